@@ -18,8 +18,8 @@ import (
 const (
 	// incrementsMax bounds the sum of a counter's exactly-once increments, whether it is positive or negative.
 	incrementsMax = 1 << 62
-	// sumMax is how large a counter's own sum may become, positive or negative, before the coordinator has to add up
-	// the exactly-once increments.
+	// sumMax bounds the absolute value of the sum of a counter's ordinary increments. Above that bound, the coordinator has to
+	// add up the exactly-once increments too, to rule out an overflow.
 	sumMax = 1 << 61
 )
 
@@ -43,7 +43,7 @@ func counterOf(k replica.Key) replica.Key {
 	return k
 }
 
-// foldedKey returns the key of the sum of the folded increments. The counter is the one that k is a part of.
+// foldedKey returns the key under which k's counter stores the sum of its old exactly-once increments (see fold.go).
 func foldedKey(k replica.Key) replica.Key {
 	folded := counterOf(k)
 	folded.Key += string(crdt.Folded().Append(nil))
@@ -53,11 +53,12 @@ func foldedKey(k replica.Key) replica.Key {
 // countedOnce is a summary of the exactly-once increments of a counter that are not folded.
 type countedOnce struct {
 	increments int
-	// units is an upper bound for the sum of their absolute values, in units of 2^unitBits.
+	// units is an upper bound for the sum of the increments' absolute values, in units of 2^unitBits.
 	units uint64
 }
 
-// unitBits is large enough to keep units far below 2^64, even if once_records_max increments are of crdt.DeltaMax each.
+// unitBits is large enough that countedOnce.units stays far below 2^64, even if a counter has the most increments allowed
+// (once_records_max) and each has the largest amount (crdt.DeltaMax).
 const unitBits = 20
 
 // with returns c with the increment o added. If isAdded is false, it takes o out instead.
@@ -113,7 +114,7 @@ func (cs *counters) update(k replica.Key, before, after causal.Object, was, is b
 		c, err = c.with(after, true)
 	}
 	if cs.summaries[name] = c; err != nil {
-		delete(cs.summaries, name) // the increment's value is stored apart, so the next summary reads all increments
+		delete(cs.summaries, name) // the increment's amount is not in its record, so the summary must be recomputed
 	}
 }
 
@@ -150,8 +151,8 @@ func (cs *counters) scanIncrements(counter replica.Key, yield func(name string, 
 	return err
 }
 
-// checkCount returns a *replica.Error if an increment would take a counter out of the range of an int64. Before is the
-// object that the increment changes. Other errors come from the disk.
+// checkCount returns a *replica.Error if an increment would take a counter out of the range of an int64. Any other error
+// comes from the disk. The argument before is the object that the increment changes.
 func (p *partition) checkCount(before causal.Object, w replica.Write) error {
 	isOnce := w.Once && p.view.IsIncrement(w.Key)
 	if w.Delete || (!isOnce && w.Change != crdt.Increment) {

@@ -97,8 +97,8 @@ func (p *partition) clearType(m replica.ClearType) error {
 	if err != nil {
 		return err
 	}
-	// A damaged mark is ignored, because its number could be so high that all later deletions are skipped. The marks of
-	// earlier releases have no checksum, and are recognised by their length.
+	// Skip a deletion that is recorded as finished. Ignore a damaged record: its number could be so high that all later
+	// deletions are skipped. The records of earlier releases have no checksum, and are recognised by their length.
 	if _, err := records.Unseal(cleared); (err == nil || len(cleared) == len(number)) && bytes.Compare(cleared, number) >= 0 {
 		p.answerAfterAll(replica.WorkAnswer{Done: true})
 		return nil

@@ -12,11 +12,11 @@ import (
 )
 
 // A dense hash tree stores an entry for every key; a sparse one scans the objects instead. A member of an earlier release
-// can't wait for such a scan, because it gives up an exchange when told to ask again. So when it joins,
-// Installed.SparseTrees goes off, and each vnode begins to make its trees dense at its next request. The executor converts
+// can't wait for such a scan, because it gives up an exchange when told to ask again. So when such a member joins the cluster,
+// Installed.SparseTrees is cleared, and each vnode begins to make its trees dense at its next request. The executor converts
 // one page whenever a batch has become durable. Each page makes a new batch, so the conversion keeps itself going.
 
-// queueForDense adds a vnode to those whose trees are to become dense, unless it is among them.
+// queueForDense queues a vnode whose hash trees need an entry for every key, unless it is queued already.
 func (x *Executor) queueForDense(p *partition) {
 	if !slices.Contains(x.toDense, p) {
 		x.toDense = append(x.toDense, p)
@@ -24,7 +24,7 @@ func (x *Executor) queueForDense(p *partition) {
 	}
 }
 
-// continueDense scans the next page for the vnodes in the queue, if that is due.
+// continueDense writes the next page of missing hash tree entries for the queued vnodes, if x.isDenseDue is set.
 func (x *Executor) continueDense() {
 	if x.view.SparseTrees || x.stopped || x.hasFailed() || x.view.RefusesWrites {
 		x.toDense = nil
@@ -87,7 +87,7 @@ type densePage struct {
 
 func (*densePage) event() {}
 
-// pagesPerSync is how many pages of a scan share a batch of MakeTreesDense.
+// pagesPerSync is how many pages of keys MakeTreesDense converts between two syncs of the disk.
 const pagesPerSync = 8
 
 func (x *Executor) takeDensePage(e *densePage) {

@@ -116,7 +116,7 @@ func (p *partition) logNews(k replica.Key) error {
 	if !p.view.Types[k.Type].Feed.IsOn() {
 		return nil
 	}
-	p.x.touch(p.id, k) // even if there is no log, so that the readers move on to another owner
+	p.x.touch(p.id, k) // wake the feed's readers even if this vnode has no log, so that they move on to another owner
 	l, err := p.changeLog(k.Type)
 	if l == nil {
 		return err
@@ -165,14 +165,14 @@ func (p *partition) loseData() {
 	p.history.AddSeen(promises)
 	p.counters.forget()
 	p.strict.forgetCampaigns()
-	p.x.versions.Drop(uint32(p.id)) // it may have records that the disk has lost
+	p.x.versions.Drop(uint32(p.id)) // the table of versions may still list records that the disk has lost
 	p.indexes.Reset()
 	if p.ownership.slot.isCopy || refutedDropped {
 		p.ownership.becomeIncomplete()
 	}
 }
 
-// loseDamaged deals with a corrupt record that was removed, so that the version of the other owners can replace it.
+// loseDamaged is called after k's corrupt record was removed. It lets the vnode accept k from the other owners again.
 func (p *partition) loseDamaged(k replica.Key) {
 	p.loseData()
 	if p.ownership.isSoleOwner(p.view.Types[k.Type]) {
@@ -180,7 +180,7 @@ func (p *partition) loseDamaged(k replica.Key) {
 	}
 }
 
-// loseRecords deals with keys of a class whose records the disk has lost.
+// loseRecords reports that the disk has lost the records of the given keys, and makes the vnode accept their writes again.
 func (p *partition) loseRecords(class int, lost []replica.Key) {
 	if detail := tree.MissingRecords(int64(len(lost))); p.trees.IsSparse() {
 		p.distrustTrees(&tree.Loss{Detail: detail})
@@ -208,15 +208,15 @@ func (p *partition) actOnLoss(err error) error {
 	return loss.Refusal
 }
 
-// distrustTrees deals with sparse trees that contradict the stored records. The vnode can't tell which keys are affected, so
-// it forgets which writes it has merged, and builds the trees anew.
+// distrustTrees is called when hash trees that have no entry per key (sparse trees) contradict the stored records. The vnode
+// can't tell which keys are affected, so it forgets which writes it has merged, and builds the trees anew.
 func (p *partition) distrustTrees(loss *tree.Loss) {
 	p.notice(NoticeReadFailed, loss.Detail)
 	p.loseData()
 	if loss.MayLackVotes && (p.ownership.strictOwners() > 1 || p.ownership.isSoleOwnerOfAny()) {
 		p.ownership.becomeIncomplete()
 	}
-	p.x.cache.Clear() // a cached copy would hide from an exchange that a record is gone
+	p.x.cache.Clear() // otherwise a comparison with another owner would find a lost record in the cache, and not repair it
 	p.trees.Discard()
 }
 
@@ -241,8 +241,8 @@ func (p *partition) resetOwner() {
 	p.forgetSeen()
 }
 
-// forgetSurplus removes the derived data of the classes that the vnode's slot does not hold, after their records were
-// dropped (see surplus.go).
+// forgetSurplus removes the derived data of keys that the vnode no longer replicates, because its slot lies beyond their
+// bucket type's n. Call it after their records were dropped (see surplus.go).
 func (p *partition) forgetSurplus() {
 	slot, classes := p.ownership.role().Slot, p.view.Classes()
 	for class := 1; class <= classes.Count(); class++ {
@@ -251,7 +251,7 @@ func (p *partition) forgetSurplus() {
 		}
 	}
 	p.counters.forget()
-	// Take the dropped writes out of the vector seen, or they would look deleted if a recovery gave the earlier slot back.
+	// Stop counting the dropped writes as merged. They would look deleted if a recovery gave the vnode its former slot back.
 	seen := classes.SeenAt(slot, p.history.Seen())
 	imported := classes.ImportsAt(slot, p.history.Imported())
 	p.forgetSeen()

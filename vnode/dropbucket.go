@@ -8,16 +8,16 @@ import (
 	"github.com/ringd/ringd/vnode/internal/view"
 )
 
-// dropBucket removes the values of a page of keys, and leaves no tombstones (see handoff.Drop). If the vnode's vector seen
-// covers a key's context, the key's record goes too. Otherwise a record with only the context stays until reap removes it,
-// so that the vnode rejects the values if they arrive again.
+// dropBucket removes the values of a page of keys, and leaves no tombstones (see handoff.Drop). If the vnode has merged all
+// writes in a key's context, the key's record goes too. Otherwise a record with only the context stays, so that the vnode
+// rejects the values if they arrive again. The cleanup of tombstones (reap.go) removes that record later.
 func (p *partition) dropBucket(m replica.DropBucket) error {
 	if err := p.checkMayDrop(m.From.Type); err != nil {
 		return err
 	}
 	lower, upper := storage.KeysRange(uint32(p.id), []byte(m.From.Type), []byte(m.From.Bucket), []byte(m.From.Key), nil)
 	limit := p.batch.Limit(records.ShortPage)
-	if len(m.Cut) == 0 { // the first request of a drop removes nothing, and only asks for seen
+	if len(m.Cut) == 0 { // the first request of a drop removes nothing, and only asks which writes the vnode has merged
 		limit = 1
 		p.trees.PrepareDrop(m.From)
 	} else {
@@ -71,8 +71,8 @@ func (p *partition) checkMayDrop(bucketType string) error {
 // worth a compaction.
 const emptiedBytes = 64 << 10
 
-// countEmptied counts the bytes of s, which loses all its siblings. That happens in a drop, and when an owner catches up with
-// a drop that it has missed.
+// countEmptied counts the size of s toward the next NoticeEmptied. Call it when s loses all its values because its bucket
+// is dropped, or because this owner catches up with such a drop that it has missed.
 func (p *partition) countEmptied(s records.Stored) {
 	if p.emptied += len(s.DiskKey) + max(len(s.Encoded), replica.SizeOf(s.Object).Bytes); p.emptied >= emptiedBytes {
 		p.emptied = 0

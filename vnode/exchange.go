@@ -43,7 +43,7 @@ func (p *partition) status() error {
 	return nil
 }
 
-// beginExchange begins an exchange, and answers as status does.
+// beginExchange begins a comparison with another owner, unless one is under way with a third. It answers like the method status.
 func (p *partition) beginExchange(from ring.MemberID) error {
 	if s := p.exchange; s.with != from && p.view.Now.Before(s.until) {
 		e := replica.Errorf(replica.KindOverloaded, "partition %d is being compared with member %v", p.id, s.with)

@@ -10,7 +10,7 @@ import (
 
 // When a slot moves to this member, the objects arrive in key order, mostly in a range where the vnode has nothing. The
 // vnode *fills* such a range: it bulk-loads it with storage.Batch.Fill, which is fast but not atomic. A crash may keep the
-// objects but lose their index entries, the roots of the hash trees, and the *cursor* (the last key received). No comparison
+// objects but lose the updates to the indexes, the hash trees and the *cursor* (the last key received). No comparison
 // would find these objects. So the vnode fills only ranges after the cursor, and at its next start it indexes all objects
 // after the cursor.
 
@@ -61,13 +61,14 @@ func (p *partition) fill(m replica.Transfer) (bool, error) {
 }
 
 // mayFill reports whether the vnode may bulk-load a range that begins with k. The vnode must have had no objects when the move
-// began, and k must lie after the cursor: indexFilled repairs no other range after a crash. The vector seen must be empty too,
-// as it is until the move's first comparison, because a bulk load does not check it for values that were already deleted.
+// began, and k must lie after the last key received, because indexFilled repairs no other range after a crash. The vector of
+// merged writes (seen) must be empty too, because a bulk load does not consult it to reject values that were already deleted.
+// That vector stays empty until the move's first comparison.
 func (p *partition) mayFill(k replica.Key) bool {
 	return p.ownership.slot.isFilling() && p.ownership.isAfterCursor(k) && len(p.history.Seen())+len(p.history.Imported()) == 0 && p.view.CheckRoom(false) == nil
 }
 
-// storeFilling does what save does for each object of f.
+// storeFilling adds the bulk-loaded objects of f to the open batch, and updates their derived data.
 func (p *partition) storeFilling(f *filling) error {
 	for i, o := range f.objects {
 		p.history.CheckDots(o.Context)
@@ -81,8 +82,8 @@ func (p *partition) storeFilling(f *filling) error {
 	return nil
 }
 
-// indexFilled gives the objects after the cursor their index entries. There are few of them: they came with
-// the batch that a crash interrupted, or with comparisons after the move had sent its last key.
+// indexFilled indexes the objects stored after the last key that the move is known to have brought. There are few of them:
+// they came with the batch that a crash interrupted, or with comparisons after the move had sent its last key.
 func (p *partition) indexFilled() error {
 	if !p.ownership.slot.isFilling() {
 		return nil

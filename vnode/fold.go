@@ -21,10 +21,11 @@ func (p *partition) awaitsFolding(k replica.Key, o causal.Object) bool {
 	return p.view.Types[k.Type].IsCounter && (crdt.HasRemoval(o) || o.Live() && p.view.IsIncrement(k))
 }
 
-// reapFolded folds or removes an object for which awaitsFolding holds.
+// reapFolded adds an old exactly-once increment to its counter's sum, or removes s once that is safe. Call it only for an
+// object that awaitsFolding accepts.
 func (p *partition) reapFolded(class int, s records.Stored) (isRemoved bool, _ error) {
 	if p.ownership.slot.isCopy {
-		return false, nil // this member is no owner (n=all); the owners remove its increments for it
+		return false, nil // a non-owner with a copy of a type that every member stores leaves the removal to the owners
 	}
 	if s.Key == foldedKey(s.Key) {
 		if s.Object.Live() {
@@ -47,8 +48,8 @@ func (p *partition) reapFolded(class int, s records.Stored) (isRemoved bool, _ e
 	return p.removeIfSeen(class, s)
 }
 
-// isFolded reports whether the increment s is included in its counter's sum. Here says that this vnode has such a sum, and
-// atAll that all owners are known to have it.
+// isFolded reports whether the increment s is included in its counter's sum. The result here is true if this vnode's sum
+// includes s. The result atAll is true if all owners are known to have such a sum.
 func (p *partition) isFolded(s records.Stored) (here, atAll bool, _ error) {
 	_, name, err := crdt.CutObject(s.Key.Key)
 	if err != nil {
@@ -70,8 +71,8 @@ func (p *partition) isFolded(s records.Stored) (here, atAll bool, _ error) {
 	return here, here && p.history.HaveAllSeen(p.view.Types[s.Key.Type].Class, s.Key, dots), err
 }
 
-// reapRemovedSum removes the tombstone of a counter's sum, once the counter has no increments left. In a shared type the
-// tombstone stays, because another site may send the removed amount again at any time.
+// reapRemovedSum removes the tombstone of a counter's sum, once the counter has no increments left. If the bucket type is
+// shared with other sites, the tombstone stays, because one of them may send the deleted increments again at any time.
 func (p *partition) reapRemovedSum(class int, s records.Stored) (isRemoved bool, _ error) {
 	if p.view.Types[s.Key.Type].IsShared || p.ownership.isIncomplete {
 		return false, nil
@@ -97,8 +98,8 @@ func (p *partition) removeIfSeen(class int, s records.Stored) (isRemoved bool, _
 	return true, nil
 }
 
-// fold adds about Config.FoldedPerStep records to the sum of the counter that k is a part of, if that is this vnode's job. It
-// stores the sum with a dot of its own, as a coordinator would.
+// fold adds about Config.FoldedPerStep exactly-once increments to the sum of k's counter, if this vnode is the owner that
+// computes the sum. It stores the sum under a new dot, like any other write.
 func (p *partition) fold(class int, k replica.Key) error {
 	slot, isOwner := p.view.Ring.SlotOf(p.id, p.view.Self)
 	if !isOwner || slot != 0 || p.ownership.isIncomplete || p.view.Types[k.Type].HomeElsewhere || p.foldedInVain == counterOf(k) {

@@ -33,7 +33,7 @@ func (p *partition) coordinateHint(m replica.Coordinate) error {
 		}
 		growth += parts[i].growthMax
 	}
-	// This is checked before the write gets a dot.
+	// Check for room now, so that a refused write does not use up a dot.
 	if err := p.checkHintRoom(growth); err != nil {
 		return err
 	}
@@ -64,9 +64,9 @@ func (p *partition) coordinateHint(m replica.Coordinate) error {
 	return nil
 }
 
-// classOfHint returns the class of a write, which depends on its bucket type's n. Normally n is m.Slots, so the vnode need
-// not know the type. But after the number of replicas was raised, m.Slots may be below n until the partition has its new
-// owners. The vnode then looks the type up.
+// classOfHint returns the class of a write, that is, its group of bucket types with the same replica count n. Normally n is
+// m.Slots, so the vnode need not know the type. But after the number of replicas was raised, m.Slots may be below n until the
+// partition has its new owners. The vnode then looks the type up.
 func (p *partition) classOfHint(m replica.Coordinate) (int, error) {
 	if len(p.view.Ring.Owners(p.id)) < p.view.Ring.Replicas() {
 		return p.view.Types[m.Write.Key.Type].Class, p.view.CheckType(m.Write.Key.Type)
@@ -76,7 +76,7 @@ func (p *partition) classOfHint(m replica.Coordinate) (int, error) {
 
 // hintedPart is the write of one key at a fallback, with the hints that the key has so far.
 type hintedPart struct {
-	before    causal.Object // of all slots
+	before    causal.Object // the key's hints for all owners, merged
 	hints     []hints.Hint  // by slot; empty if an earlier attempt of the write is here already
 	growthMax int           // upper bound for the bytes that the write adds
 	after     causal.Object // the result of the write

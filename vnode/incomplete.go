@@ -67,8 +67,8 @@ func (o *ownership) checkComplete() error {
 }
 
 // hasEnoughSources reports whether the vnode was compared with enough complete owners to have every acknowledged write
-// again, even a write whose quorum included this vnode. A member that holds a type with n=all without being an owner is
-// never part of a quorum, so one complete owner is enough for it.
+// again, even a write whose quorum included this vnode. A non-owner with a copy of a type that every member stores is
+// never part of a quorum, so it needs only one complete owner.
 func (o *ownership) hasEnoughSources() bool {
 	if o.slot.isCopy {
 		return slices.Contains(slices.Collect(maps.Values(o.sources)), true)
@@ -107,12 +107,12 @@ func (o *ownership) hasAllVoters() bool {
 	return true
 }
 
-// isEnough reports whether the map members has replica.SourcesNeeded(n) other owners, for each n of which this vnode holds keys.
+// isEnough reports whether the given members include enough other owners to restore this vnode's data. For each replica
+// count n of the vnode's keys, that takes replica.SourcesNeeded(n) of the owners of these keys.
 //
-// Limit is normally replica.AllSources. If a person has accepted that the data of some owners is lost, limit is how
-// many other owners of the partition are left. The number does not say which owners were lost. So for each class,
-// isEnough assumes that as many of the lost owners as possible held that class. It requires no more owners than the
-// class then has left.
+// The argument limit is normally replica.AllSources. If an operator has accepted that the data of some owners is lost, limit
+// is how many other owners of the partition are left. The number does not say which owners were lost. So for each n, isEnough
+// assumes that as many of the lost owners as possible held the keys with that n, and requires no more owners than then remain.
 func (o *ownership) isEnough(members map[ring.MemberID]bool, limit int) bool {
 	owners := o.view.Ring.Owners(o.id)
 	for n := 1; n <= len(owners); n++ {
@@ -133,7 +133,8 @@ func (o *ownership) isEnough(members map[ring.MemberID]bool, limit int) bool {
 }
 
 // loss reports whether the vnode has lost data, and whether it can get the data back. The loss is stuck if the vnode was
-// compared with all other owners, and too few of them were complete. A non-owner that holds a type with n=all is never stuck.
+// compared with all other owners, and too few of them were complete. The loss is never stuck at a non-owner with a copy of
+// a type that every member stores.
 func (o *ownership) loss() replica.Loss {
 	if !o.isIncomplete {
 		return replica.LossNone

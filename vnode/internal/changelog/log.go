@@ -24,7 +24,7 @@ type Log struct {
 	key, end []byte
 
 	header
-	// room is how many more bytes the last segment takes. It is not stored, so each start begins a new segment.
+	// room is how many more bytes fit into the last segment. It is not stored, so the vnode begins a new segment after a restart.
 	room int
 	tail tail
 	// space is the memory in which Append builds an entry, unless its key is long.
@@ -57,7 +57,7 @@ func (l *Log) Append(k replica.Key) error {
 	size := len(l.key) + storage.ChangeDotBytes + len(entry)
 	var dot causal.Dot
 	if l.room >= size && l.last().first.Actor == h.Actor(t.Class) && now-l.last().began <= t.Feed.Retention.Milliseconds() {
-		// Don't store the actor's counter: that costs as much as the entry. After a crash, recoverLastDot finds it in the log.
+		// Don't store the actor's counter, which would double the cost. After a crash, recoverLastDot finds the counter in the log.
 		dot = h.NextUnsavedDot(t.Class)
 	} else {
 		if len(l.segments) == segmentsMax {

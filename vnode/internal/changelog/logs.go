@@ -72,8 +72,8 @@ func (ls *Logs) load(bucketType string) (*Log, error) {
 	return l, nil
 }
 
-// Trim removes the entries of a bucket type that are too old for any valid position. If the type's feed is off, Trim
-// removes the whole log.
+// Trim removes the log entries of a bucket type that are too old for any reader to resume from. If the type's feed is off,
+// Trim removes the whole log.
 func (ls *Logs) Trim(bucketType string) error {
 	l, err := ls.load(bucketType)
 	if err != nil {

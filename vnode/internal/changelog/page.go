@@ -40,14 +40,14 @@ func (l *Log) newPage(ask replica.Changes) *page {
 
 // Export is the request of another site for a page of a log.
 type Export struct {
-	// Told and Last say which entries the site has had, as the fields of a replica.Position do.
+	// Told and Last say which log entries the site has already received. They mean the same as in replica.Position.
 	Told causal.Vector
 	Last causal.Dot
-	// BytesMax, if positive, is the size of the values at which the page ends.
+	// BytesMax, if positive, ends the page once its values add up to that many bytes.
 	BytesMax int
 	// IsWanted chooses the keys whose objects are read.
 	IsWanted func(replica.Key) bool
-	// Take gets each of these objects, and reports whether it counts toward the size of the page.
+	// Take is called with each object that IsWanted has chosen, and reports whether it counts toward the size of the page.
 	Take func(records.Stored) bool
 }
 
@@ -63,7 +63,7 @@ func (l *Log) Export(e Export) (replica.ExportAnswer, error) {
 	return replica.ExportAnswer{Done: isDone, Last: c.at.Last}, err
 }
 
-// passed returns the highest counter of an actor that the reader has passed. The reader needs only later entries.
+// passed returns the counter up to which the reader knows the log entries of an actor. The reader needs only later entries.
 func (c *page) passed(a causal.Actor) uint64 {
 	if c.at.Last.Actor == a {
 		return max(c.at.Last.Counter, c.at.Told.Get(a))
@@ -74,7 +74,7 @@ func (c *page) passed(a causal.Actor) uint64 {
 // hasPassed reports whether the reader knows all changes that this vnode had when it issued the dot d.
 func (c *page) hasPassed(d causal.Dot) bool { return c.passed(d.Actor) >= d.Counter }
 
-// readLog collects the keys of the entries that the reader has not passed, up to the goal in its position. It reports
+// readLog collects the keys of the log entries that are new to the reader, up to the vector c.at.Pass.Goal. It reports
 // whether it has reached that goal.
 func (c *page) readLog() (isDone bool, err error) {
 	l := c.log
@@ -202,14 +202,14 @@ func (l *Log) ReadFeed(m replica.Changes, life uint64) (replica.ChangesAnswer, e
 	return replica.ChangesAnswer{Keys: c.keys, Next: c.at, Objects: objects}, err
 }
 
-// beginPass makes sure that the reader is in a pass which this vnode can finish.
+// beginPass makes sure that the reader's goal, the set of writes that it is catching up with, is one this vnode can supply.
 func (c *page) beginPass(t view.Type, life uint64) {
 	at := &c.at
 	seen := slices.DeleteFunc(c.log.logs.history.Seen().Clone(), func(e causal.Entry) bool { return replica.ClassOf(e.Actor) != t.Class })
 	switch scans := !c.hasPassed(c.log.floor); {
 	case at.Pass.Scans && at.Pass.Life != life:
-		// Another vnode has supplied the first objects of the scan. So the pass can only vouch for the writes that both
-		// vnodes have seen.
+		// The scan began at another vnode, or before this one restarted or lost data. So at its end, the reader is only sure to
+		// know the writes that were merged both there and here.
 		at.Pass.Goal, at.Pass.Life = at.Pass.Goal.Meet(seen), life
 	case at.Pass.Scans:
 	case scans || !at.Pass.IsUnderWay() || at.Pass.Life != life:

@@ -18,13 +18,14 @@ import (
 // So the vnode remembers in which life each owner received the hints of each actor. A restart of the vnode erases this
 // memory. So the vnode only tells owners about *recent* actors: those with no hint delivered before the vnode's last start.
 
-// taken is a key of Hints.takenIn.
+// taken identifies the hints of one actor for the owner of one slot. It is the key type of Hints.takenIn.
 type taken struct {
 	slot  int
 	actor causal.Actor
 }
 
-// severalLives marks an owner in Hints.takenIn that restarted or lost data between two deliveries. No real life is 0.
+// severalLives is the value in Hints.takenIn for an owner that restarted or lost data between two deliveries. No owner
+// reports 0 as its life (the id that changes at these events).
 const severalLives = 0
 
 // List returns a page of the hints for a slot, in the order of their keys. If it comes upon a corrupt hint, it removes that
@@ -121,7 +122,8 @@ func (hs *Hints) Drop(m replica.DropHints) (answer replica.DropHintsAnswer, _ er
 }
 
 // noteDelivered records in hs.takenIn that a slot's owner has received a hint with the given context. At an actor's first
-// delivery, it also erases the stored fallback actors: a restart empties takenIn, and they must not count as recent then.
+// delivery, it also erases the fallback's actors from the disk. Otherwise, after a restart has emptied takenIn, the vnode
+// would load these actors and assume that none of their hints was delivered yet.
 func (hs *Hints) noteDelivered(slot int, life uint64, context causal.Vector) {
 	isFirst := false
 	for _, d := range context {

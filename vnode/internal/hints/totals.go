@@ -25,7 +25,7 @@ func newTotals(r *ring.Ring) *Totals {
 	return &Totals{Count: make([]int64, r.FirstReplicas()), Bytes: make([]int64, r.FirstReplicas())}
 }
 
-// add changes the totals of a slot. It extends them if the ring has got more slots.
+// add adds to the number and the size of a slot's hints. It grows the slices of t if the slot is new.
 func (t *Totals) add(slot int, count, bytes int64) {
 	for len(t.Count) <= slot {
 		t.Count, t.Bytes = append(t.Count, 0), append(t.Bytes, 0)

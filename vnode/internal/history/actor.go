@@ -36,7 +36,7 @@ func (s *side) actor(class int) *actor {
 // Actor returns the actor that issues the owner's dots for a class. It returns 0 if the next dot needs a new actor.
 func (h *History) Actor(class int) causal.Actor { return h.sides[Owner].actor(class).id }
 
-// NextDot returns the dot for a new write to a key of the class.
+// NextDot returns the dot for a new write. Each class (the keys with the same replica count) has an actor of its own.
 func (h *History) NextDot(as Side, class int) causal.Dot {
 	s := &h.sides[as]
 	a := s.actor(class)
@@ -188,7 +188,7 @@ func (h *History) DeleteActor(as Side, class int) { h.batch.Delete(h.actorKey(as
 type actorRecord struct {
 	isClean    bool // the member stopped cleanly, so counter is final
 	actor      causal.Actor
-	counter    uint64 // of the last dot that was issued up to the batch of this record
+	counter    uint64 // the actor's highest counter when the record was written
 	clock      causal.HLC
 	startCount uint64 // Config.StartCount when the record was written
 }
@@ -224,13 +224,13 @@ func decodeActorRecord(record []byte) (actorRecord, error) {
 	}, nil
 }
 
-// The following methods serve package hints, which hands the writes of the side Fallback over to their owners.
+// The following methods serve package hints, which delivers the writes that this vnode has coordinated as a fallback.
 
 // SeenAsFallback returns a vector that covers the writes which the vnode has coordinated as a fallback.
 func (h *History) SeenAsFallback() causal.Vector { return h.sides[Fallback].merged() }
 
-// IsRecentFallback reports whether a is an actor of the side Fallback that was created since the start, or whose record
-// was loaded at the start.
+// IsRecentFallback reports whether a is an actor for writes that this vnode coordinates as a fallback, and was created or
+// loaded from disk since the vnode last started.
 func (h *History) IsRecentFallback(a causal.Actor) bool { return h.sides[Fallback].recent[a] }
 
 func (h *History) noteRecent(as Side, a causal.Actor) {
@@ -244,7 +244,7 @@ func (h *History) noteRecent(as Side, a causal.Actor) {
 	s.recent[a] = true
 }
 
-// RetireFallbackIfIn retires the actors of the side Fallback if context has an entry for one of them.
+// RetireFallbackIfIn retires all actors that the vnode uses as a fallback, if the given context names one of them.
 func (h *History) RetireFallbackIfIn(context causal.Vector) {
 	s := &h.sides[Fallback]
 	if slices.ContainsFunc(s.actors, func(a actor) bool { return a.id != 0 && context.Get(a.id) > 0 }) {
@@ -252,8 +252,8 @@ func (h *History) RetireFallbackIfIn(context causal.Vector) {
 	}
 }
 
-// EraseFallbackActors retires the actors of the side Fallback, and erases them from their records. After the next start,
-// IsRecentFallback is false for them.
+// EraseFallbackActors retires the actors that the vnode uses as a fallback, and erases their ids from the disk. After the
+// next start, IsRecentFallback is false for them.
 func (h *History) EraseFallbackActors() {
 	h.sides[Fallback].retire()
 	h.saveSeen()

@@ -15,10 +15,10 @@ type past struct {
 }
 
 const (
-	// pastsMax bounds the number of keys for which a vnode remembers a past.
+	// pastsMax bounds the number of keys for which a vnode remembers an earlier state (see ShortenContext).
 	pastsMax = 256
-	// pastAge is the age at which a past may be dropped to make room for others. It is normally long enough for
-	// several comparisons with all owners.
+	// pastAge is the age at which a key's remembered state may be dropped to make room for others. It is normally long
+	// enough for several comparisons with all owners.
 	pastAge = 10 * time.Minute
 )
 
@@ -47,7 +47,7 @@ func (h *History) ShortenContext(class int, k replica.Key, before, after causal.
 	return after
 }
 
-// remember keeps p as the past of k. It does nothing if there are pastsMax pasts already, all younger than pastAge.
+// remember keeps p as the earlier state of k. It does nothing if s.pasts is full, and no entry is older than pastAge.
 func (s *side) remember(k replica.Key, p past) {
 	if len(s.pasts) >= pastsMax {
 		maps.DeleteFunc(s.pasts, func(_ replica.Key, old past) bool { return p.at.Sub(old.at) > pastAge })

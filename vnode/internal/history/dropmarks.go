@@ -12,14 +12,14 @@ import (
 // For each class, two reserved entries in the seen vector tell whether all owners have applied all drops. Like any entry, they
 // reach another owner only together with the removals that they stand for. The lowest byte of a reserved actor is the class.
 const (
-	// droppedActor counts the pages of keys that were dropped.
+	// droppedActor is a reserved actor whose counter is the number of pages of keys that bucket drops have removed.
 	droppedActor causal.Actor = 0xffff_ffff_ffff_e000
-	// settledActor counts the dropped pages that all owners are known to have dropped too.
+	// settledActor is a reserved actor whose counter says how many of the dropped pages all owners are known to have removed.
 	settledActor causal.Actor = 0xffff_ffff_ffff_e100
 )
 
-// MissableOwners is the lowest number of owners at which one of them can miss a drop. With fewer owners, a majority
-// includes them all.
+// MissableOwners is the lowest number of owners at which one of them can miss the drop of a bucket. A drop needs a majority,
+// and with fewer owners, a majority includes them all.
 const MissableOwners = 3
 
 // IsReserved reports whether an entry of a seen vector counts bucket drops or holds a Paxos ballot, instead of counting writes.
@@ -35,7 +35,7 @@ func (h *History) MarkDrop(class int) {
 // HasUnsettledDrops reports whether some owner may have missed a drop.
 func (h *History) HasUnsettledDrops() bool { return len(h.unsettledDrops()) > 0 }
 
-// unsettledDrops returns the entries of droppedActor that some owner may not have reached.
+// unsettledDrops returns the droppedActor entry of each class in which some owner may have missed the drop of a bucket.
 func (h *History) unsettledDrops() (marks causal.Vector) {
 	seen := h.sides[Owner].seen
 	for class := causal.Actor(1); int(class) <= h.view.Classes().Count(); class++ {

@@ -33,13 +33,13 @@ func NewGroup(v *view.View, config Config) *Group { return &Group{view: v, confi
 type Side uint8
 
 const (
-	// Owner is the side of the objects that the vnode stores.
+	// Owner is the role in which the vnode stores objects as one of their replicas.
 	Owner Side = iota
-	// Fallback is the side of the writes that the vnode has coordinated as a fallback, and keeps as hints.
+	// Fallback is the role in which the vnode coordinates writes for unreachable owners, and keeps them as hints.
 	Fallback
 )
 
-// Sides lists both sides.
+// Sides lists both roles of a vnode.
 var Sides = [...]Side{Owner, Fallback}
 
 // History is the history of one vnode.
@@ -82,7 +82,7 @@ func (g *Group) New(b *records.Batch) *History {
 	return &History{group: g, view: g.view, batch: b, peers: make(map[ring.MemberID]Peer)}
 }
 
-// The names of a history's records. The arrays have a name for each side.
+// The names under which a history is stored. Each array has one name for the owner's role and one for the fallback's.
 var (
 	seenRecords  = [...]string{Owner: "seen", Fallback: "lent"}
 	actorRecords = [...]string{Owner: "actor.", Fallback: "lent."} // followed by the class

@@ -15,7 +15,7 @@ type Peer struct {
 	ClosedUpTo time.Time
 	IsComplete bool
 
-	// ComparedAt is the time of the comparison, and Life was this vnode's life at that time.
+	// ComparedAt is the time of the comparison. Life is this vnode's id then, which changes when it restarts or loses data.
 	ComparedAt time.Time
 	Life       uint64
 	// OwnersChanged is the epoch in which the partition's owners had last changed before the comparison.
@@ -47,7 +47,7 @@ func (h *History) HaveAllSeen(class int, k replica.Key, context causal.Vector) b
 	return true
 }
 
-// knownBy is like Known for another owner, according to its last report.
+// knownBy returns a vector that covers the writes to k which another owner has merged, according to its last report.
 func (h *History) knownBy(id ring.MemberID, k replica.Key) causal.Vector {
 	return h.withImported(h.peers[id].Seen, h.peers[id].Imported, k)
 }

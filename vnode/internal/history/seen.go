@@ -9,7 +9,7 @@ import (
 // Seen returns a vector that covers the writes which the vnode has merged as an owner, its own writes included.
 func (h *History) Seen() causal.Vector { return h.sides[Owner].merged() }
 
-// merged returns seen together with the dots of the present actors.
+// merged returns a vector of all writes merged in this role: s.seen, plus the dots that the present actors have issued.
 func (s *side) merged() causal.Vector {
 	if s.all != nil {
 		return s.all
@@ -50,7 +50,7 @@ func (h *History) Forget(as Side) {
 	}
 }
 
-// saveSeen stores the seen of both sides.
+// saveSeen stores both vectors of merged writes: the one that the vnode keeps as an owner, and the one as a fallback.
 func (h *History) saveSeen() {
 	for _, as := range Sides {
 		if key, seen := h.key(seenRecords[as]), h.sides[as].seen; len(seen) == 0 {
@@ -84,13 +84,13 @@ func (h *History) LoadSeen(as Side) (isLost bool, err error) {
 // Known returns a vector that covers the writes of k which the vnode has merged, from all sites.
 func (h *History) Known(k replica.Key) causal.Vector { return h.withImported(h.Seen(), h.imported, k) }
 
-// Imported returns what the vnode has merged of the writes of other sites.
+// Imported returns vectors that cover the writes from other sites which the vnode has merged.
 func (h *History) Imported() replica.Imports { return h.imported }
 
-// ImportedOf returns the vector of Imported that is valid for k.
+// ImportedOf returns a vector that covers the writes to k from other sites which the vnode has merged.
 func (h *History) ImportedOf(k replica.Key) causal.Vector { return h.withImported(nil, h.imported, k) }
 
-// withImported joins seen with the vector of imported that is valid for k.
+// withImported picks from the argument imported the vector that applies to k, and returns its join with the vector seen.
 func (h *History) withImported(seen causal.Vector, imported replica.Imports, k replica.Key) causal.Vector {
 	switch writes := imported.Of(k.Type).Writes; len(writes) {
 	case 0:

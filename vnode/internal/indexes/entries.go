@@ -12,8 +12,8 @@ import (
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// Change updates the named indexes, given the old and the new object of k. Large values that these objects leave out must
-// still be in the store. If such a value is damaged, Change resets all indexes instead.
+// Change updates the named indexes, given the old and the new object of k. Large values are stored apart from their objects,
+// and must still be in the store. If such a value is damaged, Change resets all indexes instead.
 func (ix *Indexes) Change(k replica.Key, names []string, before, after causal.Object) error {
 	if len(names) == 0 {
 		return nil

@@ -63,7 +63,7 @@ type Indexes struct {
 	view     *view.View
 	batch    *records.Batch
 	statuses []status
-	// followed is the value of Group.changes to which statuses were last adjusted.
+	// followed is the value that Group.changes had when Follow last brought ix.statuses up to date.
 	followed int
 }
 
@@ -153,8 +153,8 @@ func (ix *Indexes) Build() (replica.WorkAnswer, error) {
 	return replica.WorkAnswer{Done: !slices.ContainsFunc(ix.statuses, status.isBuilding)}, nil
 }
 
-// buildBytes is the size of the values after which a page of a build ends. It is small because a JSON array may have a term
-// for every few bytes.
+// buildBytes bounds the total size of the values that one step of an index build reads. It is small because a JSON array may
+// yield an index term for every few bytes.
 const buildBytes = 128 << 10
 
 // buildPage adds a page of objects to all indexes whose build has reached the key at.next. A damaged record stops the build
@@ -231,7 +231,7 @@ func (ix *Indexes) save() {
 	}
 }
 
-// encodeStatuses returns a sealed record. For each index it has the bucket type, the name and next, as parts of a sortkey.
+// encodeStatuses returns a record with a checksum. For each index it has the fields bucketType, name and next, in sortkey encoding.
 func encodeStatuses(statuses []status) []byte {
 	b := []byte{records.Version}
 	for _, s := range statuses {

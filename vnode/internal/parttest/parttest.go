@@ -17,13 +17,13 @@ import (
 	"github.com/ringd/ringd/vnode/internal/view"
 )
 
-// Class is the class of the bucket type "t", which all three owners hold.
+// Class is the replication class of the test bucket type "t". It stands for n=3, so all three owners hold the type's keys.
 const Class = 3
 
 // Owners are the owners of every partition. The first is the vnode's own member.
 var Owners = []ring.MemberID{{15: 1}, {15: 2}, {15: 3}}
 
-// Vnode has what the parts of one vnode are given.
+// Vnode is a test fixture with what the components of a vnode depend on: a disk, a view, a batch and a history.
 type Vnode struct {
 	testing.TB
 	Disk    *simstore.Store
