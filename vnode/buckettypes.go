@@ -8,10 +8,10 @@ import (
 	"github.com/ringd/ringd/vnode/internal/view"
 )
 
-// updateTypes enters the bucket types of the newer agreed state e into the map types.
+// updateTypes copies the bucket types from e, a newer agreed state of the cluster, into the given map.
 //
-// A type that a recovery has dropped from the agreed state keeps its class and its data type: its objects may still be
-// stored, with entries in the hash trees.
+// If a recovery of the cluster has removed a type from the agreed state, the map keeps the type's Class and IsCounter: its objects
+// may still be stored, with entries in the hash trees.
 func updateTypes(types map[string]view.Type, e Installed) {
 	for name, t := range types {
 		types[name] = view.Type{Class: t.Class, IsCounter: t.IsCounter}
@@ -32,7 +32,7 @@ func (x *Executor) installTypes(e Installed) {
 	updateTypes(x.view.Types, e)
 	for name, deleted := range e.DeletedTypes {
 		if slices.Contains(deleted.Holders, x.view.Self) {
-			x.view.Types[name] = view.Type{Class: deleted.Class} // the hash trees count its keys until they are removed
+			x.view.Types[name] = view.Type{Class: deleted.Class} // the hash trees cover the type's keys until they are removed
 		} else if _, isReused := e.BucketTypes[name]; !isReused {
 			delete(x.view.Types, name)
 		}

@@ -15,8 +15,8 @@ import (
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// cell is the share of a vnode's keys that a message between sites is about. If the other site has more partitions than this
-// one, a vnode has several cells.
+// cell is the subset of a vnode's keys of one bucket type that two sites replicate as a unit. If the other site has more
+// partitions than this one, a vnode has several cells for each type.
 type cell struct {
 	replica.Cell
 	p *partition
@@ -24,12 +24,12 @@ type cell struct {
 	part, parts int
 }
 
-// cellScanPages limits one scan of a cell to this multiple of the records that fit into an answer. The scan needs more than
-// one answer's worth because it also reads, and skips, the records of the partition's other cells.
+// cellScanPages bounds the records that one scan of a cell reads, as a multiple of the number that fit into one answer. It is
+// above 1 because the scan also reads, and skips, the records of the partition's other cells.
 const cellScanPages = 32
 
-// openCell returns a cell of this vnode, or an error if the vnode can't serve it. A life other than 0 must match
-// ownership.life, which shows that the vnode has neither restarted nor lost data since the caller's earlier request.
+// openCell returns a cell of this vnode, or an error if the vnode can't serve it. The argument life is 0, or the ownership.life
+// from an earlier answer. openCell fails if that number has changed, because the vnode has then restarted or lost data.
 func (p *partition) openCell(id replica.Cell, life uint64) (cell, error) {
 	t, partitions, self := p.view.Types[id.Type], p.view.Ring.Partitions(), p.view.Self
 	switch role := p.ownership.role(); {
@@ -45,7 +45,7 @@ func (p *partition) openCell(id replica.Cell, life uint64) (cell, error) {
 	return cell{Cell: id, p: p, part: id.Index / partitions, parts: id.Count / partitions}, nil
 }
 
-// openComplete is like openCell, but also returns an error if the vnode is incomplete.
+// openComplete is like openCell, but also returns an error if the vnode is incomplete, that is, may lack some of its data.
 func (p *partition) openComplete(id replica.Cell, life uint64) (cell, error) {
 	c, err := p.openCell(id, life)
 	return c, cmp.Or(err, p.ownership.checkComplete())
@@ -54,7 +54,7 @@ func (p *partition) openComplete(id replica.Cell, life uint64) (cell, error) {
 // has reports whether k is in the cell. K must be a key of the cell's bucket type and partition.
 func (c cell) has(k replica.Key) bool { return c.parts == 1 || c.Has(c.p.view.Hash(k)) }
 
-// vectorOf picks the vector that applies to k from the vectors of the cell.
+// vectorOf returns the version vector that applies to k. Each of the given vectors is for an equal part of the cell's keys.
 func (c cell) vectorOf(vectors replica.CellVectors, k replica.Key) causal.Vector {
 	if len(vectors) <= 1 {
 		return vectors.At(0)
@@ -62,8 +62,8 @@ func (c cell) vectorOf(vectors replica.CellVectors, k replica.Key) causal.Vector
 	return vectors.At(c.p.view.Hash(k) / c.Count)
 }
 
-// known tells other sites which writes of the cell the vnode has merged. It leaves out the actors of bucket types with
-// another n, and the reserved entries of the vector seen (ballots and drop counts), which mean something else at each site.
+// known returns version vectors that tell other sites which writes of the cell the vnode has merged. They leave out the actors of
+// bucket types with another n, and the entries for Paxos ballots and bucket drops, which are valid only within one site.
 func (c cell) known() replica.CellVectors {
 	h, class := c.p.history, c.p.view.Types[c.Type].Class
 	seen := slices.DeleteFunc(h.Seen().Clone(), func(e causal.Entry) bool { return replica.ClassOf(e.Actor) != class || history.IsReserved(e) })
@@ -99,7 +99,7 @@ func (c cell) scan(from, to replica.Key, take func(records.Stored) bool) (next r
 	return next, cmp.Or(err, damage)
 }
 
-// listCell answers with a page of keys and their versions.
+// listCell answers with a page of a cell's keys, each with a hash of its siblings' dots.
 func (p *partition) listCell(m replica.ListCell) error {
 	c, err := p.openComplete(m.Cell, m.Life)
 	if err != nil {

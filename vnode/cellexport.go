@@ -8,7 +8,7 @@ import (
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// exportLog answers with the objects of a cell that have changed since a reader's position.
+// exportLog answers another site with the objects of a cell that have changed since that site's position in the change log.
 func (p *partition) exportLog(m replica.ExportLog) error {
 	c, err := p.openComplete(m.Cell, 0)
 	if err != nil {
@@ -38,7 +38,7 @@ func (p *partition) exportLog(m replica.ExportLog) error {
 	return c.export(changed, answer)
 }
 
-// exportRange answers with the objects in a range of a cell that differ from the reader's.
+// exportRange answers another site with those objects in a key range of a cell that differ from that site's own.
 func (p *partition) exportRange(m replica.ExportRange) error {
 	c, err := p.openComplete(m.Cell, m.Life)
 	if err != nil {
@@ -73,8 +73,8 @@ func (p *partition) exportRange(m replica.ExportRange) error {
 	return c.export(differing, replica.ExportAnswer{Done: next == m.To, Next: next})
 }
 
-// export adds objects to an answer, and sends it. The caller must have read them in this call of Executor.Step. Otherwise
-// answer.Known could cover newer writes that the objects lack, and the other site would drop these writes as replaced.
+// export adds objects to an answer, and sends it. The caller must have read them in this call of Executor.Step. Otherwise the
+// vectors in answer.Known could cover newer writes that the objects lack, and the other site would drop those as overwritten.
 func (c cell) export(objects []records.Stored, answer replica.ExportAnswer) error {
 	if slices.ContainsFunc(objects, func(s records.Stored) bool { return len(s.Encoded) == 0 }) {
 		if err := c.p.trees.CheckNoneLost(); err != nil {

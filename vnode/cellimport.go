@@ -12,8 +12,8 @@ import (
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// importPage merges objects that another site has sent. It does not change history.Imported, because one write of a foreign
-// actor does not prove that the actor's earlier writes have arrived.
+// importPage merges objects that another site has sent. It does not advance the vectors of imported writes (history.Imported),
+// because one write of another site's actor does not prove that the actor's earlier writes have arrived.
 func (p *partition) importPage(m replica.Import) error {
 	c, err := p.openCell(m.Cell, m.Life)
 	if err != nil {
@@ -61,7 +61,7 @@ func (p *partition) importObject(item replica.Item, incoming causal.Object, sour
 		if _, atAll, err := p.isFolded(s); err != nil {
 			return false, err
 		} else if !atAll {
-			sourceKnown = nil // keep the increment: the other site has folded it, but some owners here may lack the sum
+			sourceKnown = nil // the other site has added this increment to a sum that some owners here may lack, so keep it
 		}
 	}
 	isStaleHere, isStaleThere := refutes(sourceKnown, incoming, s.Object), refutes(p.history.Known(item.Key), s.Object, incoming)
@@ -70,7 +70,7 @@ func (p *partition) importObject(item replica.Item, incoming causal.Object, sour
 	}
 	merged, outcome := causal.MergeOutcome(s.Object, incoming)
 	if outcome == causal.Unchanged {
-		return false, nil // p.merge is not called, because it might shorten the context
+		return false, nil // skip p.merge, which might shorten the causal context of an otherwise unchanged object
 	}
 	if err := cmp.Or(p.view.CheckRoom(!incoming.Live()), p.x.checkSweep(s, incoming)); err != nil {
 		return false, itemRefusal{err}
@@ -81,7 +81,7 @@ func (p *partition) importObject(item replica.Item, incoming causal.Object, sour
 		}
 	}
 	if isStaleHere {
-		p.history.MarkDrop(p.view.Types[item.Key.Type].Class) // as in a drop, a value goes without a tombstone
+		p.history.MarkDrop(p.view.Types[item.Key.Type].Class) // a value is removed without a tombstone, as when a bucket is dropped
 	}
 	isOverruled := p.x.isOverruledLate(item.Key, merged)
 	if isOverruled {
@@ -100,19 +100,19 @@ func (x *Executor) isOverruledLate(k replica.Key, o causal.Object) bool {
 		return false
 	}
 	winner := causal.Fold(o, causal.FoldOptions{LastWriteWins: true}).Siblings[0]
-	shortest := min(replica.FeedRetentionMin, x.view.Types[k.Type].Feed.Retention) // the simulation's retention is below the minimum
+	shortest := min(replica.FeedRetentionMin, x.view.Types[k.Type].Feed.Retention) // only simulations have a retention below the minimum
 	return winner.Tombstone && x.view.TimeReached.Sub(winner.Time.Time()) > shortest
 }
 
-// refutes reports whether a vnode has removed one of the values in the object other, and left no trace of it in its own
-// object o. The vector known covers the writes that this vnode has merged.
+// refutes reports whether the object other has a value that a vnode once merged and has since removed without a trace. The
+// argument o is that vnode's object of the same key, and the vector known covers all writes that it has merged.
 func refutes(known causal.Vector, o, other causal.Object) bool {
 	return slices.ContainsFunc(other.Siblings, func(s causal.Sibling) bool {
 		return !s.Tombstone && known.Covers(s.Dot) && !o.Context.Covers(s.Dot)
 	})
 }
 
-// decodeItem returns the object of an item, or an error if the cell can't have it.
+// decodeItem decodes an object that another site has sent. It returns an error if the object is not valid for this cell.
 func (c cell) decodeItem(item replica.Item) (o causal.Object, err error) {
 	if k := item.Key; k.Type != c.Type || k.Bucket == "" || !c.Has(c.p.view.Hash(k)) {
 		return o, replica.Invalid("items", "the other site has sent a key that is not in cell %d of bucket type %q", c.Index, c.Type)
@@ -126,7 +126,7 @@ func (c cell) decodeItem(item replica.Item) (o causal.Object, err error) {
 	return o, err
 }
 
-// checkVectors returns an error if another site's vectors can't be valid for the cell.
+// checkVectors returns an error if the version vectors that another site has sent can't be valid for the cell.
 func (c cell) checkVectors(vectors replica.CellVectors) error {
 	hasReserved := func(v causal.Vector) bool { return slices.ContainsFunc(v, history.IsReserved) }
 	if !vectors.FitsInto(c.Count) || slices.ContainsFunc(vectors, hasReserved) {
@@ -135,8 +135,8 @@ func (c cell) checkVectors(vectors replica.CellVectors) error {
 	return nil
 }
 
-// adopt ends a pass in which another site has sent all changes of a cell. It records that the vnode has merged the writes that
-// the pass's goal covers, for the keys of that cell only.
+// adopt runs after another site has sent all its changes of a cell. It records that the vnode has now merged all writes that the
+// version vectors in m.Goal cover. This holds only for the keys of that cell.
 func (p *partition) adopt(m replica.AdoptGoal) error {
 	c, err := p.openComplete(m.Cell, m.Life)
 	if err != nil {
@@ -161,18 +161,18 @@ func (p *partition) adopt(m replica.AdoptGoal) error {
 	return nil
 }
 
-// siteSkewMax is how far another site's clock may be ahead before its expiries are refused.
+// siteSkewMax is how far another site's clock may be ahead before this site refuses its deletions of expired values.
 const siteSkewMax = 5 * time.Minute
 
-// checkSweep returns an error if incoming deletes a value of s as expired, although that value has not expired here. That
-// happens if the other site's clock is far ahead.
+// checkSweep returns an error if another site's object (incoming) deletes a stored value as expired, although that value has not
+// expired here. That happens if the other site's clock is far ahead.
 func (x *Executor) checkSweep(s records.Stored, incoming causal.Object) error {
 	soon := x.view.TimeOfDay.Add(siteSkewMax)
 	isReplacedEarly := func(v causal.Sibling) bool {
 		return !v.Tombstone && v.Expiry > soon.UnixMilli() && incoming.Context.Covers(v.Dot)
 	}
 	for _, d := range incoming.Siblings {
-		// The tombstone of a sweep differs from that of a client: its expiry is earlier than its timestamp.
+		// Only the tombstone of an expired value, unlike that of a client's deletion, has an expiry before its timestamp.
 		at := d.Time.Time()
 		if d.Tombstone && d.Expiry != 0 && d.Expiry < at.UnixMilli() && at.After(soon) && !incoming.Live() &&
 			slices.ContainsFunc(s.Object.Siblings, isReplacedEarly) {

@@ -20,7 +20,7 @@ func (p *partition) changes(m replica.Changes) error {
 		return replica.Errorf(replica.KindUnavailable, "member %v does not know this feed of bucket type %q", p.view.Self, m.Type)
 	}
 	if p.view.Doubt > max(feed.Retention/4, p.x.config.MaxSkew) {
-		// A position with a wrong time would expire too early, or outlast the tombstones that its reader needs.
+		// The clock is too uncertain. A wrongly dated feed position would expire too early, or outlive the tombstones it needs.
 		return replica.TimeUnknown("how old a position in the feed is")
 	}
 	if !m.Now && m.From.HasExpired(now, feed.Retention) {
@@ -33,8 +33,8 @@ func (p *partition) changes(m replica.Changes) error {
 	return p.respond(l.ReadFeed(m, p.ownership.life))
 }
 
-// changeLog returns the log of a bucket type whose feed is on, and begins the log if there is none. It begins none, and
-// returns nil, while the vnode gets its data from other members: logging all these keys would push real changes out.
+// changeLog returns the change log of a bucket type whose feed is on, and begins one if there is none. While the vnode still
+// copies its data from other members, it returns nil instead of beginning one: the copied keys would push real changes out.
 func (p *partition) changeLog(bucketType string) (*changelog.Log, error) {
 	l, err := p.logs.Current(bucketType)
 	if l != nil || err != nil {
@@ -55,8 +55,8 @@ func (p *partition) ownChangeLog(bucketType string) (*changelog.Log, error) {
 	return l, err
 }
 
-// digests answers with the digests of some objects. The member that serves a feed's reader uses them to check that this owner
-// has the same objects as the owner whose log it has read.
+// digests answers with the digests of some objects. A member that serves a change feed reads the log of one owner, and uses the
+// digests to check that the other owners have the same objects.
 func (p *partition) digests(m replica.Digests) error {
 	if err := p.ownership.checkComplete(); err != nil {
 		return err
@@ -77,8 +77,8 @@ func (p *partition) digests(m replica.Digests) error {
 	return nil
 }
 
-// touch wakes the feed readers that wait for changes of k. It need not wait for the sync, because the answers to the readers'
-// next requests do.
+// touch wakes the feed readers that wait for changes of k. It may do so before the change is synced to disk, because the readers
+// then send new requests, which are answered only after the sync.
 func (x *Executor) touch(id ring.PartitionID, k replica.Key) {
 	if t := x.view.Types[k.Type]; t.Feed.IsOn() {
 		x.touched = append(x.touched, replica.Touched{Partition: id, Type: k.Type, Bucket: k.Bucket, Collection: t.CollectionOf(k.Key)})

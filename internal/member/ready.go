@@ -31,7 +31,7 @@ func (m *Member) ready() (string, error) {
 func (m *Member) checkReach(agreed *state.State) error {
 	t := agreed.BucketTypes[replica.DefaultBucketType]
 	if agreed.Ring.Short() > 0 {
-		t.N = agreed.Ring.FirstReplicas() // N is being raised, and some partitions still have the old number
+		t.N = agreed.Ring.FirstReplicas() // N is being raised, and some partitions still have the old number of replicas
 	}
 	needed := max(1, min(t.R.Resolve(t.N), t.W.Resolve(t.N)))
 	reached, all := 0, 0

@@ -8,7 +8,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// withKeeper carries out a request that the keeper answers. The context that do gets also ends when the member stops.
+// withKeeper runs do, a request to the keeper (which runs repairs), with a context that also ends when the member stops.
 func (m *Member) withKeeper(ctx context.Context, do func(context.Context) error) error {
 	_, leave, err := m.enter()
 	if err != nil {

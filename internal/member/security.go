@@ -33,8 +33,8 @@ func (c *Config) exposed() bool {
 	return false
 }
 
-// capabilities returns what the member announces to the others: the features of its release, and whether it requires TLS or
-// is exposed.
+// capabilities returns what the member announces to the others: the features of its release, whether it requires TLS, and whether
+// it needs accounts because other hosts can reach it (see exposed).
 func (c *Config) capabilities() state.Capabilities {
 	all := state.CapabilitiesOf(uint32(c.WireMax))
 	if c.RequiresTLS() {

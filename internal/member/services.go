@@ -21,7 +21,7 @@ import (
 type services struct {
 	*foundation
 	own []*entity.Definition
-	// host is nil while the member starts or stops.
+	// host runs this member's own services. It is nil while the member starts or stops.
 	host atomic.Pointer[entity.Host]
 	// lastPlacement caches which members run which services. It is computed again when the agreed state has changed.
 	lastPlacement atomic.Pointer[entity.Placement]
@@ -30,8 +30,8 @@ type services struct {
 	restores   entity.Restores
 }
 
-// forwardingMax bounds the service calls that wait for other members. Such calls may take long. They must not fill the streams
-// between members, which their handlers need for reads and writes.
+// forwardingMax bounds the service calls that this member has forwarded and that await an answer. Such calls may take long. They
+// must not fill the streams between members, because the services need those streams for their own reads and writes.
 const forwardingMax = 4096
 
 var errForwardingFull = &replica.Error{
@@ -52,7 +52,7 @@ func checkServices(all []*entity.Definition) error {
 	return nil
 }
 
-// announce returns c with the capabilities that name the member's own services.
+// announce returns c with a capability added for each service that this member runs.
 func (s *services) announce(c state.Capabilities) state.Capabilities {
 	for _, d := range s.own {
 		c = c.With(state.ServiceCapability(d.Name, d.BucketType))
@@ -85,7 +85,7 @@ func (s *services) placement() *entity.Placement {
 	return pl
 }
 
-// probe has the coordinator probe the other members while any member runs a service. It returns when the member stops.
+// probe makes the coordinator check which members are up, as long as any member runs a service. It returns when this member stops.
 func (s *services) probe() {
 	s.coordinating.Load().ProbeMembers(s.ctx, func() bool { return !s.placement().IsEmpty() })
 }
@@ -109,7 +109,7 @@ func (s *services) PartitionsHere(service string) (here []ring.PartitionID) {
 	return here
 }
 
-// isFirstFor reports whether this member would run a call itself.
+// isFirstFor reports whether this member comes first among the members that are up and could run the call.
 func (s *services) isFirstFor(call replica.Call) bool {
 	if !s.node.State().Ring.HasOwners() {
 		return false
@@ -123,7 +123,7 @@ func (s *services) isFirstFor(call replica.Call) bool {
 func (s *services) ReachesMajority(bucketType string, p ring.PartitionID) bool {
 	agreed, up := s.node.State(), 0
 	n := agreed.BucketTypes[bucketType].N
-	if n == 0 || !agreed.Ring.HasOwners() { // the call came from a member with a newer agreed state
+	if n == 0 || !agreed.Ring.HasOwners() { // the caller knows a bucket type or owners that this member does not know yet
 		return false
 	}
 	owners := agreed.Ring.FirstOwners(p, n)

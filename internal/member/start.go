@@ -66,8 +66,8 @@ func (m *Member) start(ctx context.Context) error {
 	return nil
 }
 
-// openHost takes what the member needs of its host: its share of the files that may be open, its certificates, its data
-// directory and its audit log.
+// openHost acquires the member's resources on this host: a budget of file descriptors, its certificates, its data directory and
+// its audit log.
 func (m *Member) openHost(ctx context.Context) (err error) {
 	m.conns, m.storeFiles, err = ports.ShareFiles(ports.Limits{
 		ClientsMax: m.config.ClientsMax, ClientsPerAddress: m.config.ClientsPerAddress,
@@ -116,8 +116,8 @@ func (m *Member) openPorts(ctx context.Context) error {
 	return nil
 }
 
-// enterCluster has the member begin a cluster, join one or return to its own. It reports whether this start of the member was
-// recorded in the agreed state in time.
+// enterCluster makes the member found a new cluster, join one, or rejoin its own. It reports whether the cluster recorded this
+// start of the member in its agreed state within Config.StartWithin.
 func (m *Member) enterCluster(ctx context.Context) (proven bool, _ error) {
 	if err := m.node.Start(ctx); err != nil {
 		return false, err
@@ -142,13 +142,13 @@ func (m *Member) enterCluster(ctx context.Context) (proven bool, _ error) {
 	return proven, nil
 }
 
-// openToRequests makes the coordinator and the keeper. A storage member first opens its store, and starts the vnodes on it. The
-// argument proven says that this start of the member was recorded in the agreed state.
+// openToRequests creates the coordinator, and the keeper, which runs repairs. A storage member first opens its store, and starts
+// the vnodes on it. The argument proven says that this start of the member was recorded in the agreed state.
 //
-// A gateway has no store and no vnodes, and begins no repairs by itself. It has a keeper only so that a person can compare
-// other members through it (ringctl verify).
+// A gateway has no store and no vnodes, and begins no repairs by itself. It has a keeper only so that an operator can compare the
+// replicas of other members through it (ringctl verify).
 func (m *Member) openToRequests(ctx context.Context, proven bool) error {
-	m.followMembers() // before the keeper asks who is up
+	m.followMembers() // must come first: the keeper, which runs repairs, asks which members are up
 	if m.isGateway() {
 		m.coord = m.newCoordinator(nil)
 		m.keeper = m.newKeeper(nil)

@@ -58,5 +58,5 @@ func RangeAfter(ask replica.Range, page quorum.Parts) replica.Range {
 	return ask
 }
 
-// NameAfter returns the least name that can follow a page of names. The page must not be the last one.
+// NameAfter returns the smallest name with which the next page can begin. The given page must not be the last one.
 func NameAfter(page quorum.List) string { return only(page.Through).To }

@@ -72,7 +72,7 @@ func (s *session) Answer(env replica.Envelope) {
 // of all the session's unsent answers, and inQueue is the size of the queue that this answer would join. The answer to a write
 // is small, and is never refused.
 func (s *session) isTooMuch(it *item, waiting, inQueue int) bool {
-	const smallBytes = 1 << 10 // a refusal would save little
+	const smallBytes = 1 << 10 // refusing an answer up to this size would save little memory
 	if it.Bytes > s.t.config.FrameBytes {
 		return waiting >= s.t.config.QueueBytes || !s.link.quota.admits(waiting, it.Bytes)
 	}

@@ -12,9 +12,9 @@ import (
 const (
 	// piecesSince is the first version of the protocol that has pieces.
 	piecesSince = 5
-	// wholeBytesMax is the largest message that a member without pieces accepts.
+	// wholeBytesMax is the largest message that a member accepts if its version of the protocol can't split messages into pieces.
 	wholeBytesMax = 64 << 20
-	// roomKeptMax is the largest buffer that the pool keeps. It is enough for the messages that move a vnode.
+	// roomKeptMax is the size of the largest buffer that is kept for reuse. It is enough for the messages that move a vnode.
 	roomKeptMax = 8 << 20
 )
 

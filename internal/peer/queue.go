@@ -21,7 +21,7 @@ func (it *item) expired(now time.Time) bool {
 
 // queue holds items in the order of their arrival. Its owner bounds its length and guards it with a lock.
 type queue struct {
-	items []item // the items before head have been removed
+	items []item // only items[head:] are still in the queue
 	head  int
 	bytes int
 }
@@ -81,10 +81,10 @@ func (q *queue) drop(gone func(*item) bool) []item {
 func all(*item) bool { return true }
 
 // backlog holds the items that wait for one stream. Large items have a queue of their own, so that small ones can overtake them.
-// Bulk requests (anti-entropy and handoff) must keep their order, so even large ones wait in the queue next.
+// Bulk requests (anti-entropy and handoff) must keep their order, so even large ones wait with the small items.
 type backlog struct {
 	next, large queue
-	quota       *quota // counts their bytes
+	quota       *quota // counts the bytes in both queues
 }
 
 func (b *backlog) len() int   { return b.next.len() + b.large.len() }

@@ -31,7 +31,7 @@ type limitedHealth struct {
 	awaited *lru.Cache[*time.Timer, context.CancelFunc]
 	mu      struct {
 		sync.Mutex
-		watches map[netip.AddrPort]int // has no zeros
+		watches map[netip.AddrPort]int // the number of open Watch calls per connection; entries of 0 are deleted
 	}
 }
 
@@ -95,7 +95,7 @@ func (h *limitedHealth) Watch(r *healthpb.HealthCheckRequest, stream healthpb.He
 	return h.Server.Watch(&small, stream)
 }
 
-// addWatches adds n to the number of a connection's watches, and returns the sum.
+// addWatches adds n to a connection's count of open Watch calls, and returns the new count.
 func (h *limitedHealth) addWatches(from netip.AddrPort, n int) int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -117,7 +117,7 @@ func (s *Servers) newHealth() healthpb.HealthServer {
 	return s.conns.health
 }
 
-// healthEvery is how often the status of gRPC's health service follows that of /readyz.
+// healthEvery is how often the result of /readyz is copied to gRPC's health service.
 const healthEvery = 250 * time.Millisecond
 
 // WatchHealth calls UpdateHealth until ctx ends.

@@ -81,10 +81,10 @@ func serveCommandLine(w http.ResponseWriter, _ *http.Request) {
 	fmt.Fprint(w, strings.Join(args, "\x00"))
 }
 
-// httpWithin bounds reading the rest of a request and writing its answer.
+// httpWithin is the timeout for reading an HTTP request, and also that for writing its response.
 const httpWithin = 30 * time.Second
 
-// bounded ends a request if the client does not take the answer in time. Requests for profiles are not bounded,
+// bounded sets a deadline for writing the response, in case the client does not read it. Requests for pprof profiles get none,
 // because they take as long as the caller asks for.
 func bounded(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -95,7 +95,7 @@ func bounded(next http.Handler) http.Handler {
 	})
 }
 
-// loopbackOnly refuses callers of other hosts: profiles show keys and values.
+// loopbackOnly refuses requests from other hosts. It guards the pprof profiles, which can reveal stored keys and values.
 func loopbackOnly(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host, _, err := net.SplitHostPort(r.RemoteAddr)

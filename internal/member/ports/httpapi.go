@@ -18,7 +18,7 @@ func (s *Servers) newHTTPAPI() *httpfront.API {
 			if err := s.access.checkOrigin(r); err != nil {
 				return err
 			}
-			// As with gRPC, count the connection as a client's from its first login until it ends. If it counted as unused between
+			// As with gRPC, count the connection as a client connection from its first login until it ends. If it counted as unused between
 			// requests, the member might close it just as the client sends a write.
 			from, _ := netip.ParseAddrPort(r.RemoteAddr) // always valid for TCP
 			if !s.conns.http.Use(from, connlimit.API) {

@@ -16,8 +16,8 @@ import (
 	"github.com/ringd/ringd/internal/request"
 )
 
-// local serves the client of the program that embeds the member. It implements client.Local. Its requests count as those of
-// request.Program, to which accounts don't apply.
+// local serves the in-process client of a program that embeds the member. It implements client.Local. Its requests run as the
+// caller request.Program, which needs no account.
 type local struct {
 	// methods has the unary methods by their full names. The client calls them directly.
 	methods map[string]localMethod
@@ -31,7 +31,7 @@ type localMethod struct {
 	handler grpc.MethodHandler
 }
 
-// localBufferBytes is the size of the buffer of a connection in memory, in each direction.
+// localBufferBytes is the buffer size, in each direction, of an in-memory connection.
 const localBufferBytes = 256 << 10
 
 func newLocal() *local {

@@ -13,7 +13,7 @@ import (
 	"github.com/ringd/ringd/internal/request"
 )
 
-// newRedis returns the front end for Redis' clients. Without a listener, it does nothing.
+// newRedis returns the front end for Redis clients. The front end stays idle unless it is given a listener.
 func (s *Servers) newRedis() *redisfront.Server {
 	config := redisfront.Config{
 		Handshake: func(raw net.Conn, refuse func(error)) (net.Conn, error) {

@@ -4,7 +4,7 @@ package ports
 
 import "github.com/hashicorp/go-sockaddr"
 
-// defaultRoutes returns the default route, as far as the system's programs tell it. A host without one is no error.
+// defaultRoutes returns the default route that the system's command-line tools report. It is no error if there is none.
 func defaultRoutes() ([]route, error) {
 	if found, _ := sockaddr.GetDefaultInterfaces(); len(found) > 0 {
 		return []route{{device: found[0].Index}}, nil

@@ -30,7 +30,7 @@ import (
 	"github.com/ringd/ringd/internal/topic"
 )
 
-// Config has the parts of a member that the servers pass their callers to, and the settings of the ports.
+// Config has the settings of the ports, and the components of the member that handle the incoming requests.
 type Config struct {
 	Access *Access
 	Conns  Conns
@@ -77,8 +77,8 @@ type Servers struct {
 // is slower because its stack has to grow.
 const grpcWorkers = 64
 
-// New makes the servers, which take no connections before Serve. It calls register once, which has to register the client
-// services with every registrar that it gets. The direct connections of other members are closed when ctx ends.
+// New creates the servers, which accept no connections before Serve. It calls the function register once, and that function must
+// add the client services to each registrar it is given. When ctx ends, other members' direct (non-gRPC) connections are closed.
 func New(ctx context.Context, c Config, register func(...grpc.ServiceRegistrar)) *Servers {
 	s := &Servers{config: c, access: c.Access, core: c.Core, conns: c.Conns, running: gate.New(), local: newLocal()}
 	s.makeGRPC(ctx)
@@ -143,7 +143,7 @@ func (s *Servers) Redis() *redisfront.Server { return s.redis }
 
 // Close ends all connections. A clean stop calls SendClientsAway first.
 func (s *Servers) Close() error {
-	s.conns.grpc.CloseAll(connlimit.Unused) // Stop would wait for their handshakes
+	s.conns.grpc.CloseAll(connlimit.Unused) // or else grpc.Stop would wait for these connections to finish their handshakes
 	s.grpc.Stop()
 	s.local.server.Stop()
 	s.redis.Close()

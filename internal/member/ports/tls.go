@@ -59,8 +59,8 @@ func (a *Access) PeerTLS(nameOf func(ring.MemberID) string) *peer.TLS {
 	return &peer.TLS{Source: a.config.Certs, AllowPlain: a.config.AllowPlain, NameOf: nameOf}
 }
 
-// checkTLS refuses a call without TLS if TLS is required. It also refuses a call of the service for members if the caller is
-// no member. It runs before the call's message is read, and before the connection is counted as a member's.
+// checkTLS refuses a call without TLS if TLS is required. It also refuses a non-member's call to the gRPC service that members use
+// among themselves. It runs before the call's message is read, and before the connection is counted as a member's.
 func (s *Servers) checkTLS(ctx context.Context, method string) error {
 	from, ok := grpcpeer.FromContext(ctx)
 	if !ok {
@@ -85,9 +85,9 @@ func (s *Servers) CheckMember(ctx context.Context, name string) error {
 	return err
 }
 
-// checkPlainMember refuses another member's unencrypted call while accounts are on. This matters during the start. A member
-// whose flags allow such calls fails to start, but it already listens while it asks the others for the agreed state. In that
-// time it must not hand out its own copy of the state, which has secrets.
+// checkPlainMember refuses another member's unencrypted call while accounts are on. This matters only at startup. If accounts are
+// on and this member's flags allow unencrypted calls, its start will fail. But until then it already listens, while it asks the
+// others for the agreed state, and it must not hand out its own copy of that state, which has secrets.
 func (s *Servers) checkPlainMember(ctx context.Context) error {
 	if agreed := s.config.Node.State(); agreed != nil && agreed.AccountSet().Enabled && !s.access.grpcCaller(ctx).Encrypted() {
 		return errors.New("accounts are on, so members have to use TLS")

@@ -9,7 +9,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// stampFields is an upper bound for the encoded size of a replica.FeedStamp and the message's other single fields.
+// stampFields is an upper bound for the encoded size of a replica.FeedStamp plus the other non-repeated fields of its message.
 const stampFields = 40
 
 func checkAwaitChanges(m replica.AwaitChanges) error {

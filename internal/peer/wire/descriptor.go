@@ -25,7 +25,7 @@ type Descriptor struct {
 	// held marks a request whose receiver delays the answer on purpose. The transport leaves such requests out when it
 	// measures round trips.
 	held bool
-	// applied marks the answer to a request that is unsafe to repeat, such as a forwarded write. See Item.Fail.
+	// applied marks an answer whose request has taken effect and is unsafe to repeat, such as a forwarded write. See Item.Fail.
 	applied bool
 	// since returns the first version of the protocol that has the request. If since is nil, all versions have it.
 	since func(replica.Message) uint32
@@ -94,7 +94,7 @@ func (d *Descriptor) CheckVersion(m replica.Message, version uint32) error {
 	return nil
 }
 
-// validate runs d.check on m. The argument blame is the sentinel for a failed check: ErrUnsendable at the sender, and
+// validate runs d.check on m. If the check fails, the error wraps the argument blame, which is ErrUnsendable at the sender and
 // ErrMalformed at the receiver.
 func (d *Descriptor) validate(m replica.Message, blame error) error {
 	if d.check == nil {
@@ -166,7 +166,7 @@ func fieldOf(m proto.Message) protowire.Number {
 	panic(fmt.Sprintf("peerpb.Envelope has no field for %s", want.FullName()))
 }
 
-// on adapts a function of one message type, so that a column of the table can call it with any replica.Message.
+// on wraps a function of one message type so that it accepts a replica.Message, as the fields of a Descriptor require.
 func on[M replica.Message, R any](f func(M) R) func(replica.Message) R {
 	return func(m replica.Message) R { return f(m.(M)) }
 }

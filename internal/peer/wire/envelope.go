@@ -45,7 +45,7 @@ func AppendItem(b []byte, it *Item, now time.Time) ([]byte, error) {
 		b = appendUint(b, envelopeRemaining, uint64(max(1, env.Deadline.Sub(now).Microseconds())))
 	}
 	b = appendBool(b, envelopeFallback, env.Fallback)
-	if utf8.ValidString(env.Trace) { // a receiver with generated code would refuse the whole frame otherwise
+	if utf8.ValidString(env.Trace) { // protobuf's generated decoder would refuse the whole frame for invalid UTF-8
 		b = appendBytes(b, envelopeTrace, env.Trace)
 	}
 	b = appendUint(b, envelopeQueue, packMicros(env.Spent.Queue))
@@ -130,7 +130,8 @@ func AppendEnvelope(b []byte, env replica.Envelope, now time.Time) ([]byte, erro
 	return AppendItem(b, &it, now)
 }
 
-// ParseEnvelope is the inverse of AppendEnvelope. The remaining time counts from now. From and To are not on the wire.
+// ParseEnvelope is the inverse of AppendEnvelope. The deadline is the argument now plus the encoded duration. The fields From and
+// To are not encoded, so they stay unset.
 func ParseEnvelope(b []byte, now time.Time) (replica.Envelope, error) {
 	var it Item
 	err := parseEnvelope(&it, b, now)

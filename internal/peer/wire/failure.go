@@ -30,7 +30,7 @@ func unpackFailure(m *peerpb.Failure) (replica.Failure, error) {
 	return replica.Failure{Err: UnpackError(m.GetError()), State: some(m.GetState())}, nil
 }
 
-// PackError translates an error into its message in peer.proto.
+// PackError converts an error to its protobuf form.
 func PackError(e *replica.Error) *peerpb.Error {
 	return &peerpb.Error{
 		Kind: peerpb.Kind(e.Kind), Field: []byte(e.Field), Text: []byte(e.Message),

@@ -38,7 +38,7 @@ func AppendPiece(frame, data []byte, rest int) []byte {
 // BeginsPiece reports whether a frame with the given first byte holds a piece.
 func BeginsPiece(firstByte byte) bool { return firstByte == byte(framePiece) }
 
-// Parser decodes the frames of one stream, after its hello.
+// Parser decodes the frames that follow the opening handshake (hello) of one stream.
 type Parser struct {
 	BytesMax    int  // the largest envelope that may come in pieces
 	Interleaved bool // other frames may come between the pieces of an envelope

@@ -6,7 +6,7 @@ import "github.com/ringd/ringd/replica"
 type Item struct {
 	Env         replica.Envelope
 	*Descriptor        // nil if messages of this type never leave a member
-	StreamID    uint64 // the id that is written for the message; a stream numbers its requests itself
+	StreamID    uint64 // the envelope's id on the wire; each stream numbers its own requests
 	Bytes       int    // an upper bound for the size of the encoded envelope
 }
 
@@ -16,8 +16,8 @@ func NewItem(env replica.Envelope) Item {
 	return Item{Env: env, Descriptor: d, Bytes: d.sizeOf(env.Message)}
 }
 
-// Fail replaces an answer that can't be sent by a failure with the given error. If the request has already taken effect,
-// the error says that it may have been applied.
+// Fail turns an item whose answer can't be sent into a replica.Failure with the given error. If the original answer shows that the
+// request has taken effect, Fail sets err.MaybeApplied.
 func (it *Item) Fail(err *replica.Error) {
 	err.MaybeApplied = it.Descriptor != nil && it.applied
 	it.Env.Message = replica.Failure{Err: err}

@@ -22,7 +22,7 @@ var leavesMax = replica.Leaves(1)
 
 // Upper bounds for the encoded size of parts of a message, without their strings and values.
 const (
-	// envelopeBytes covers an envelope, and the fields of its message that are not repeated.
+	// envelopeBytes covers an envelope's own fields, and all fields of its message except protobuf's repeated fields.
 	envelopeBytes = 132
 	traceBytes    = 58 // a traceparent header
 	writeBytes    = 118
@@ -31,8 +31,8 @@ const (
 	metaBytes     = 16
 	nameBytes     = 32 // a name in a list
 	fieldBytes    = 6  // a tag and a length
-	keyParts      = 10 // the two lengths inside a key
-	leafBytes     = 3  // the number of a leaf
+	keyParts      = 10 // the two length prefixes in an encoded key
+	leafBytes     = 3  // the index of a leaf in a hash tree
 	sumBytes      = 8
 )
 

@@ -27,7 +27,7 @@ func unpackList(m *peerpb.List) (replica.List, error) {
 
 func sizeOfListAnswer(m replica.ListAnswer) (n int) {
 	for i := range m.Entries {
-		n += nameBytes + len(m.Entries[i].Name) + entryBytes*max(1, len(m.Entries[i].Context)) // max: an entry without a context may have a digest
+		n += nameBytes + len(m.Entries[i].Name) + entryBytes*max(1, len(m.Entries[i].Context)) // at least 1: room for a digest instead
 	}
 	return n
 }

@@ -44,7 +44,7 @@ var descriptors = []Descriptor{
 	{codec: generated(sizeOfRedisBatch, packRedisBatch, unpackRedisBatch), answers: oneOf(replica.RedisAnswer{}), since: version(redisSince)},
 	{codec: generated(sizeOfRedisAnswer, packRedisAnswer, unpackRedisAnswer), applied: true},
 
-	// Sites.
+	// Replication between sites.
 	{codec: generated(sizeOfExportLog, packExportLog, unpackExportLog), answers: oneOf(replica.ExportAnswer{}), bulk: true, since: version(sitesSince)},
 	{codec: generated(sizeOfExportRange, packExportRange, unpackExportRange), answers: oneOf(replica.ExportAnswer{}), bulk: true, since: version(sitesSince)},
 	{codec: generated(sizeOfExportAnswer, packExportAnswer, unpackExportAnswer), check: on(checkExportAnswer)},

@@ -9,9 +9,9 @@ const (
 	// PieceBytes is the size of the pieces in which a larger envelope is sent. A piece takes 2 ms on a link of 1
 	// Gbit/s.
 	PieceBytes = 256 << 10
-	// aheadFactor bounds the memory reserved for announced pieces, as a multiple of the bytes that have arrived. So a
-	// peer can't use up memory by only announcing a size. An object of the default object_bytes_max still needs just
-	// one allocation.
+	// aheadFactor bounds the buffer for an envelope that arrives in pieces, as a multiple of the bytes received so far. So a peer
+	// can't use up memory just by announcing a large size. The factor is high enough that an object of the default maximum size
+	// (object_bytes_max) needs only one allocation.
 	aheadFactor = 64
 )
 

@@ -28,8 +28,7 @@ func unpackRevert(m *peerpb.Revert) (replica.Revert, error) {
 	}, first(badItems, badKnown, badHeld, badListed)
 }
 
-// effectsOf returns the keys of m as entries whose Version holds the key's effect, so that packVersions can encode
-// them.
+// effectsOf converts m.Keys to entries, so that packVersions can encode them. The field Version carries each key's Effect.
 func effectsOf(m replica.RevertAnswer) (entries []replica.Entry) {
 	for _, d := range m.Keys {
 		entries = append(entries, replica.Entry{Key: d.Key, Version: uint64(d.Effect)})

@@ -24,7 +24,7 @@ const (
 	rangesSince      = 7
 	redisSince       = 7
 	sitesSince       = 7
-	mirroredSince    = 7 // Write.Mirrored
+	mirroredSince    = 7 // Write.Mirrored, which copies a strict key from another site
 	revertSince      = 8
 	awaitSince       = 7 // AwaitChanges, Digests, and Changes for a collection
 )

@@ -14,7 +14,7 @@ const (
 	attempt = 5 * time.Second
 )
 
-// Limits are the times of a wait. A field that is zero has its default.
+// Limits holds the timeouts and the polling interval of a wait. A field that is zero has its default.
 type Limits struct {
 	// Within is the time after which no further attempt begins. The default is a minute.
 	Within time.Duration
@@ -22,7 +22,7 @@ type Limits struct {
 	Every time.Duration
 	// Attempt is the timeout of the context that For gives each attempt. The default is 5 s.
 	Attempt time.Duration
-	// AttemptsMin is how many attempts are made even if slow ones have used up Within.
+	// AttemptsMin is the number of attempts that are made even if the timeout (the field Within) has already passed.
 	AttemptsMin int
 }
 
