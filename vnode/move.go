@@ -31,7 +31,7 @@ func (o *ownership) notUnderWay(move uint64) error {
 	return replica.Errorf(replica.KindAborted, "move %d of partition %d to member %v is not under way", move, o.id, o.view.Self)
 }
 
-// beginArrival carries out a change that prepares the vnode for a slot, and answers with the cursor of the move.
+// beginArrival prepares the vnode to receive a slot's data, and answers with the last key that the move has delivered so far.
 func (p *partition) beginArrival(change SlotChange, move uint64) error {
 	if change.KeepsObjects {
 		switch hasObjects, err := p.batch.HasObjects(); {
@@ -95,7 +95,7 @@ func (p *partition) fenceStatus() error {
 	return nil
 }
 
-// oldRingRefused notes that another owner refuses messages of rings from before a rebuild.
+// oldRingRefused notes that another owner now refuses messages sent with a ring from before this slot's rebuild.
 func (p *partition) oldRingRefused(m replica.OldRingRefused) error {
 	p.ownership.noteInformed(m.By)
 	p.answerNow(replica.OldRingRefusedAnswer{})

@@ -15,8 +15,8 @@ import (
 // owner B begins a comparison with A. After the comparison, B has everything that A ever wrote for requests up to that time.
 // So ids may be forgotten up to the time that all owners have closed.
 
-// closingsPerWindow is how often an owner advances its closed time in one Installed.OnceWindow. Each advance writes a
-// record to disk.
+// closingsPerWindow is how often per Installed.OnceWindow an owner advances its cutoff for old exactly-once requests (its
+// closed time). Each advance writes a record to disk.
 const closingsPerWindow = 8
 
 // checkNotExpired returns an error if w is an exactly-once request that this vnode can't take, because it may not know
@@ -44,11 +44,11 @@ func (p *partition) checkNotExpired(w replica.Write) error {
 	}
 }
 
-// resendAfterMin is the age from which a vnode assumes that an at-least-once request may have been sent twice. Clients wait
-// longer before they resend. So a younger write is no repetition, and may replace all siblings (see partition.write).
+// resendAfterMin is the age from which an at-least-once request may be a resend. Clients wait longer than this before they
+// resend, so a younger write is a first attempt, and may replace all siblings (see partition.write).
 const resendAfterMin = 50 * time.Millisecond
 
-// mayBeVoid reports whether w may repeat an attempt whose value was already overwritten; a merge would then drop w's value.
+// mayBeVoid reports whether w may be a retry of a write that was applied and then overwritten, so that a merge would drop w.
 // That is possible for an exactly-once write, and for a write that comes so late that its client may have resent it.
 func (p *partition) mayBeVoid(w *replica.Write) bool {
 	if w.Once {
@@ -91,8 +91,8 @@ func (p *partition) closeExpired() {
 	}
 }
 
-// closedByAll returns the time up to which the ids of exactly-once requests may be forgotten. The vnode has merged every
-// attempt of the requests that were drawn up to then.
+// closedByAll returns a time such that the ids of exactly-once requests created up to then may be forgotten. The vnode has
+// merged every attempt of those requests.
 func (p *partition) closedByAll(class int) time.Time {
 	if p.ownership.isIncomplete {
 		return time.Time{}

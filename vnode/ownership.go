@@ -11,7 +11,7 @@ import (
 	"github.com/ringd/ringd/vnode/internal/view"
 )
 
-// The names of the records of an ownership.
+// The names of the records that store the slot's status and the mark that the vnode lacks data.
 const slotRecord, incompleteRecord = "standing", "incomplete"
 
 // ownership is what a vnode knows about its right to serve its partition: the status of its slot, and whether it has all
@@ -33,8 +33,8 @@ type ownership struct {
 
 	// isIncomplete is set if data was lost, and the other owners have not returned all of it (see incomplete.go).
 	isIncomplete bool
-	// sources are the owners that were compared with this vnode since the loss. The value says whether that owner was
-	// complete.
+	// sources are the owners that were compared with this vnode since it lost data. The value is true if that owner lacked no
+	// data itself.
 	sources map[ring.MemberID]bool
 }
 
@@ -48,7 +48,7 @@ func (o *ownership) reset() {
 	o.slot, o.informed, o.isIncomplete, o.sources = SlotStatus{}, nil, false, nil
 }
 
-// changeSlot takes over the new status of a change. The caller has carried out the reset, if the change asks for one.
+// changeSlot adopts and stores the slot status c.Next. If c asks for a reset of the vnode, the caller has already done that.
 func (o *ownership) changeSlot(c SlotChange) {
 	if o.slot != c.Next {
 		o.slot = c.Next
@@ -62,7 +62,7 @@ func (o *ownership) changeSlot(c SlotChange) {
 	}
 }
 
-// noteInformed records that another owner refuses the messages of rings from before this slot's rebuild.
+// noteInformed records that another owner now refuses messages sent with a ring from before this slot's rebuild.
 func (o *ownership) noteInformed(id ring.MemberID) {
 	if o.informed == nil {
 		o.informed = make(map[ring.MemberID]bool)
@@ -84,13 +84,13 @@ func (o *ownership) rebuild() (replica.Move, bool) {
 // ownsNothing reports whether this member neither owns a slot of the partition nor is about to get one.
 func (o *ownership) ownsNothing() bool {
 	if _, isOwner := o.view.Ring.SlotOf(o.id, o.view.Self); isOwner {
-		return false // skip the rest of the role, because this runs for every replicated write
+		return false // fast path without computing the role, because this runs for every replicated write
 	}
 	role := o.role()
 	return role.ownsNothing()
 }
 
-// admit returns an error if the vnode may handle a request neither as an owner, nor as a non-owner that holds a type with n=all.
+// admit returns nil if the vnode may handle a request: as an owner, or for a bucket type that every member stores (n=all).
 func (o *ownership) admit(env *replica.Envelope) error {
 	role := o.role()
 	switch o.slot.Admit(&role, env.From, env.Message) {
@@ -128,8 +128,8 @@ func (o *ownership) loadSlot() error {
 	return nil
 }
 
-// replaceCorruptStatus replaces a slot status that can't be decoded. An owner keeps its data, and is incomplete. A
-// member that was about to get a slot begins again.
+// replaceCorruptStatus replaces a slot status that can't be decoded. An owner keeps its data, but is marked as possibly
+// lacking some (incomplete). A member that was receiving a slot begins to receive it anew.
 func (o *ownership) replaceCorruptStatus() {
 	var isOwner bool
 	if o.slot, isOwner = lostSlot(o.id, o.view.Self, o.view.Ring, o.view.Moves[o.id]); isOwner {
@@ -138,7 +138,7 @@ func (o *ownership) replaceCorruptStatus() {
 	o.saveSlot()
 }
 
-// lostSlot returns the status that takes the place of a lost one, and whether self is an owner.
+// lostSlot returns the slot status to use when the stored one is lost, and whether the member self owns a slot.
 func lostSlot(id ring.PartitionID, self ring.MemberID, r *ring.Ring, move replica.Move) (SlotStatus, bool) {
 	role := RoleOf(id, self, r, move)
 	return LostSlotStatus(&role), role.IsOwner
@@ -197,19 +197,20 @@ func decodeSlotStatus(record []byte) (SlotStatus, error) {
 	return s, nil
 }
 
-// mayRefuteDropped reports whether an owner that missed a bucket drop could depend on this vnode's vector seen to learn of
-// it. That is possible if the partition has enough owners, and the vnode owns a slot or is about to serve one.
+// mayRefuteDropped reports whether an owner that missed a bucket drop could need this vnode's vector of merged writes (seen)
+// to learn of the drop. It could if the partition has enough owners, and this vnode owns a slot or is about to serve one.
 func (o *ownership) mayRefuteDropped() bool {
 	isAboutTo := o.slot.hasArrived && o.view.Moves[o.id].To == o.view.Self
 	return (o.role().IsOwner || isAboutTo) && len(o.view.Ring.Owners(o.id)) >= history.MissableOwners
 }
 
-// refutesDropped reports whether reads need this vnode's vector seen to hide the values of an owner that missed a bucket drop.
+// refutesDropped reports whether an owner may have missed a bucket drop, so that reads need this vnode's vector of merged
+// writes (seen) to recognize that owner's values as deleted.
 func (o *ownership) refutesDropped() bool {
 	return o.mayRefuteDropped() && o.history.HasUnsettledDrops()
 }
 
-// strictOwners returns the highest n among the strict bucket types that this member's slot holds, or 0 if it holds none.
+// strictOwners returns the most replicas (n) that any strict bucket type stored by this owner has, or 0 if it stores none.
 func (o *ownership) strictOwners() int {
 	role, most := o.role(), 0
 	for _, t := range o.view.Types {

@@ -19,7 +19,7 @@ import (
 //
 // Neither step happens while a change feed or another site needs the tombstone (see view.View.IsRetained).
 //
-// Only the first condition applies to a member that holds a type with n=all without being an owner: no owner relies on it.
+// A non-owner that stores a type kept on every member (n=all) keeps tombstones only while incomplete: no owner relies on it.
 //
 // Reap also adds old exactly-once increments to the sums of their counters.
 //
@@ -27,7 +27,7 @@ import (
 // vector is on disk before the removal is, because batches become durable in order.
 func (p *partition) reap(m replica.Reap) error {
 	if !p.ownership.slot.isCopy {
-		p.closeExpired() // exchanges do this too, but the only owner of a partition has no exchanges
+		p.closeExpired() // exchanges do this too, but a partition with a single owner has no exchanges
 	}
 	lower, upper := storage.GraveRange(uint32(p.id))
 	if m.Started {
@@ -90,7 +90,7 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 	if p.awaitsFolding(k, s.Object) {
 		switch isRemoved, err := p.reapFolded(t.Class, s); {
 		case records.IsCorrupt(err):
-			// One of the counter's increments is corrupt. A read or the next check finds it, too.
+			// One of the counter's increments is corrupt. Just report it: a read or the next tree check will find it too.
 			p.notice(NoticeReadFailed, err.Error())
 			answer.Kept++
 		case err != nil || s.Object.Live():
@@ -108,8 +108,8 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 	}
 	seen := p.history.Known(k)
 	if !p.view.IsForgettable(k, s.Object, seen) {
-		// The tree must have the key's entry until the vector seen covers the deletion. The entry is missing if the vnode
-		// removed it earlier, and later cleared that vector after a loss of data. checkObject puts the entry back.
+		// The hash tree must list the deletion until the vector of merged writes (seen) covers it. Its tree entry is missing if
+		// the vnode removed the entry, and later cleared that vector after a loss of data. checkObject puts the entry back.
 		if _, err := p.checkObject(k, s.Object, seen); err != nil {
 			return err
 		}
@@ -128,7 +128,7 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 	}
 	isNeeded := p.ownership.isIncomplete
 	if !p.ownership.slot.isCopy {
-		// The tombstone also stays while it has ids of exactly-once requests of which an attempt may still arrive.
+		// The tombstone also stays while it holds the id of an exactly-once request whose retry may still arrive.
 		isNeeded = isNeeded || s.Object.Remembers(p.closedByAll(t.Class)) || !p.history.HaveAllSeen(t.Class, k, s.Object.ToForget())
 	}
 	if isNeeded {
@@ -211,14 +211,14 @@ func lastExpiry(o causal.Object) int64 {
 type feedReap struct {
 	// since is the result of view.View.RetainedSince at that visit.
 	since time.Time
-	// kept and stuck are counted as in replica.ReapAnswer. A round that skips the type reports them again.
+	// kept and stuck count tombstones as in replica.ReapAnswer. A pass that skips the bucket type reports these counts again.
 	kept, stuck int
-	// isSkipped says that the present round leaves the type out.
+	// isSkipped says that reap's current pass over the tombstones skips this bucket type.
 	isSkipped bool
 }
 
-// tendFeeds begins a round of reap. It trims the change logs, and finds the bucket types that the round can skip. A feed may
-// retain very many tombstones, so the round skips a type if its feed has released none of them since the last round.
+// tendFeeds begins a pass of reap over all tombstones. It trims the change logs, and finds the bucket types to skip. A feed may
+// retain very many tombstones, so a type is skipped if its retention cutoff has not moved since the last pass.
 func (p *partition) tendFeeds() error {
 	last := p.feedReaps
 	p.feedReaps = make(map[string]*feedReap)
@@ -227,7 +227,7 @@ func (p *partition) tendFeeds() error {
 		if err := p.logs.Trim(name); err != nil {
 			return err
 		}
-		if !feed.IsOn() || p.view.Types[name].IsCounter { // counters are never skipped, because reap also folds their increments
+		if !feed.IsOn() || p.view.Types[name].IsCounter { // never skip counters: reap also adds up their increments
 			continue
 		}
 		since := p.view.RetainedSince(name)

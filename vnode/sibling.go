@@ -9,8 +9,8 @@ import (
 	"github.com/ringd/ringd/vnode/internal/history"
 )
 
-// newSibling returns the sibling that a write with the context ctx adds to the object before. The sibling has the next dot,
-// and a later timestamp than the siblings in before. NewSibling also returns the old siblings that the write must not replace
+// newSibling returns the sibling that a write with the context ctx adds to the old object (before). The sibling has the next
+// dot, and a later timestamp than the old siblings. NewSibling also returns the old siblings that the write must not replace
 // (see setValue).
 func (p *partition) newSibling(as history.Side, class int, before causal.Object, ctx causal.Context, m *replica.Coordinate) (causal.Sibling, []causal.Sibling, error) {
 	w := &m.Write
@@ -33,9 +33,9 @@ func needsMajority(before causal.Object, w *replica.Write) bool {
 	})
 }
 
-// setValue computes the value of s, the sibling that a write adds to the object before. Now is in Unix milliseconds. If no
-// majority has confirmed the old siblings, s can't take over their values. SetValue then returns these siblings, and the
-// caller keeps them.
+// setValue computes the value of s, the sibling that a write adds to the old object (before). If s should build on old siblings
+// that no majority of owners has confirmed, it leaves their values out, and returns these siblings for the caller to keep.
+// The time now is in Unix milliseconds.
 func setValue(s *causal.Sibling, before causal.Object, ctx causal.Context, m *replica.Coordinate, now int64) (kept []causal.Sibling, err error) {
 	switch w := &m.Write; {
 	case w.Change == crdt.Increment && w.IsSweep():

@@ -13,10 +13,10 @@ import (
 //  1. An owner *closes* the record's term: it promises, for all strict keys of the class, to accept nothing up to the
 //     end of that term. The promise is an entry of seen, so exchanges spread it to the other owners.
 //  2. A vnode that was compared with every owner after that owner had closed the term has merged all states of the term.
-//     It notes that in another entry of seen. From then on it ignores such states of keys that have no value here.
-//  3. When the seen of every owner has that entry, reap removes the record, like any tombstone.
+//     It notes that in another entry of seen. From then on it ignores states of that term for keys that have no value here.
+//  3. When every owner's vector has that second entry, reap removes the record, like any tombstone.
 
-// closeLater makes the next closeTerms close the term of a deleted key.
+// closeLater notes the ballot of a deleted key, so that the next call of closeTerms closes that ballot's term (step 1 above).
 func (s *strict) closeLater(deleted causal.Object) { s.toClose = s.toClose.Join(deleted.ToForget()) }
 
 // closeTerms closes the terms of the deleted keys that reap had to keep (step 1 above). After that, the next write to any key
@@ -34,7 +34,7 @@ func (s *strict) closeTerms(window time.Duration) {
 	s.toClose = nil
 }
 
-// noteMergedTerms records the last term whose states the vnode has all merged (step 2 above). Don't call it while incomplete.
+// noteMergedTerms records up to which term the vnode has merged every state (step 2 above). The vnode must not lack data.
 func (s *strict) noteMergedTerms(role Role, life uint64) {
 	if !role.IsOwner {
 		return

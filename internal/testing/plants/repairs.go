@@ -37,10 +37,10 @@ var repairs = []Plant{
 		return false, nil
 	}
 	if outcome != causal.Replaced {
-		encoded = nil // it is not the encoding of after
+		encoded = nil // the merged object differs from incoming, so save has to encode it
 `,
 			New: `	if outcome == causal.Merged {
-		encoded = nil // it is not the encoding of after
+		encoded = nil // the merged object differs from incoming, so save has to encode it
 `,
 		}},
 		Simulated: &Simulated{Soon: true, Seed: 3125, Violations: []string{"which was acknowledged or read", "the hash tree of partition", stale, counted}},

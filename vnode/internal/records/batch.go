@@ -20,7 +20,7 @@ type Batch struct {
 	Report func(Event)
 }
 
-// Event is something that a part of a vnode reports. The vnode turns it into a vnode.Notice.
+// Event is something that a component of a vnode reports for the operator. The vnode turns it into a vnode.Notice.
 type Event struct {
 	Kind   EventKind
 	Key    replica.Key // set if Kind is Damaged

@@ -36,7 +36,7 @@ func Unseal(record []byte) ([]byte, error) {
 	return body[1:], nil
 }
 
-// EncodeNumber returns a record that consists of Version and n. The record is not sealed.
+// EncodeNumber returns a record that consists of Version and n, without a checksum.
 func EncodeNumber(n uint64) []byte {
 	return binary.BigEndian.AppendUint64(append(make([]byte, 0, 1+8), Version), n)
 }

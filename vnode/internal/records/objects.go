@@ -13,7 +13,7 @@ import (
 	"github.com/ringd/ringd/storage"
 )
 
-// Stored is what a vnode has of a key. A key without a record has an empty object.
+// Stored is a key's object as the vnode stores it. A key without a record has an empty object.
 type Stored struct {
 	Key replica.Key
 	// DiskKey is the DataKey of Key. Load sets it, but Decode and Collect don't.
@@ -73,7 +73,7 @@ func (b *Batch) WithValues(k replica.Key, o causal.Object) (causal.Object, error
 	return o, err
 }
 
-// HasApart reports whether o lacks a value because that value is stored apart.
+// HasApart reports whether one of o's values is not loaded, because it is stored in a record of its own.
 func HasApart(o causal.Object) bool {
 	return slices.ContainsFunc(o.Siblings, func(s causal.Sibling) bool { return s.Apart })
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// Entry says how a tree counts a key. The zero value stands for a key that does not count.
+// Entry says whether a hash tree includes a key, and with which object digest. The zero value means that it does not.
 type Entry struct {
 	Counts  bool
 	Version uint64 // the causal.Object.Digest of the key's object
@@ -24,7 +24,7 @@ type Entry struct {
 // Live returns the Entry of an object that has a value.
 func Live(version uint64) Entry { return Entry{true, version, true} }
 
-// share returns what a key with the given hash adds to its leaf and to its root.
+// share returns what a key with the given hash contributes to the hash sum and the key count of its tree.
 func (e Entry) share(hash uint64) root {
 	if !e.Counts {
 		return root{}
@@ -32,7 +32,7 @@ func (e Entry) share(hash uint64) root {
 	return root{entryHash(hash, e.Version), 1}
 }
 
-// entryHash mixes the hash of a key with its version, so that a sum changes even if two keys only swap their versions.
+// entryHash mixes the hash of a key with its object's digest, so that an XOR of such hashes changes if two keys swap digests.
 func entryHash(key, version uint64) uint64 {
 	var b [16]byte
 	binary.BigEndian.PutUint64(b[:], key)
@@ -40,19 +40,19 @@ func entryHash(key, version uint64) uint64 {
 	return xxhash.Sum64(b[:])
 }
 
-// Counted returns how the tree of a class counts k now. O is the stored object of k.
+// Counted returns whether the class's hash tree now includes k, and with which digest. The argument o is k's stored object.
 func (t *Trees) Counted(class int, k replica.Key, o causal.Object) (e Entry, err error) {
 	if o.Live() {
 		return Live(o.Digest()), nil
 	}
 	if len(o.Context) > 0 {
-		// Look up whether the tree includes this deletion. That depends on an earlier seen vector, so the object can't tell.
+		// The object can't tell whether the tree still includes this deletion. Only the stored tree entry can, so look it up.
 		e.Version, e.Counts, err = t.entry(class, k)
 	}
 	return e, err
 }
 
-// Change changes how the tree of a class counts k. It updates the sums, and writes or deletes the stored entry if necessary.
+// Change replaces k's Entry in the class's hash tree. It updates the hash sums and, if necessary, the entry on disk.
 func (t *Trees) Change(class int, k replica.Key, before, after Entry) {
 	if before == after || (!before.Counts && !after.Counts) {
 		return
@@ -100,7 +100,7 @@ func (t *Trees) RemoveDamaged(class int, k replica.Key) error {
 	if t.sparse == nil {
 		return t.Remove(class, k)
 	}
-	// Mark the sums as invalid. The key's hash can't be taken out of them, because only the corrupt record had its version.
+	// Mark the tree's sums as invalid. Taking the key out of them would need its object's digest, which was in the corrupt record.
 	leaf, _ := t.leafOf(k)
 	t.batch.Delete(t.entryKey(class, leaf, k))
 	t.sparse.roots.of(class).count--
@@ -128,7 +128,7 @@ func (t *Trees) setEntry(class int, leaf uint32, k replica.Key, e Entry) {
 	t.batch.Set(t.entryKey(class, leaf, k), t.batch.Copy(records.EncodeNumber(e.Version)))
 }
 
-// entry returns the version in the stored entry of k.
+// entry returns the object digest in the stored tree entry of k.
 func (t *Trees) entry(class int, k replica.Key) (version uint64, found bool, err error) {
 	leaf, _ := t.leafOf(k)
 	encoded, found, err := t.batch.Lookup(t.appendKey(nil, class, leaf, k))
@@ -145,7 +145,7 @@ func decodeVersion(record []byte) (uint64, error) {
 	return binary.BigEndian.Uint64(record[1:]), nil
 }
 
-// scanEntries calls yield for the entries between two keys of storage, in order, until yield returns false.
+// scanEntries calls yield for the tree entries in a range of the engine's keys, in order, until yield returns false.
 func (t *Trees) scanEntries(lower, upper []byte, yield func(k replica.Key, leaf uint32, version uint64) bool) error {
 	var bad error
 	err := t.batch.Scan(lower, upper, func(key, value []byte) bool {

@@ -32,13 +32,13 @@ func (t *Trees) Entries(m replica.Entries) (answer replica.EntriesAnswer, _ erro
 		}
 	}
 	if records.IsCorrupt(err) {
-		// An entry is corrupt, or the entries of a leaf don't add up. The scan before the next exchange writes them again.
+		// An entry is corrupt, or a leaf's entries don't match its sum. A scan will rebuild the tree before the next exchange.
 		err = &Loss{Detail: "hash tree: " + err.Error(), MayLackVotes: true, Refusal: t.errDoubted()}
 	}
 	return answer, err
 }
 
-// indexLeaves advances a scan that indexes the leaves of m. It returns nil once all of them are indexed.
+// indexLeaves advances a scan that writes the missing entries of m's leaves. It returns nil once these leaves have all entries.
 func (t *Trees) indexLeaves(tr *sums, m replica.Entries) error {
 	sp := t.sparse
 	var lacking leafSet
@@ -46,7 +46,7 @@ func (t *Trees) indexLeaves(tr *sums, m replica.Entries) error {
 		at := t.leafID(m.Class, leaf)
 		sp.needed.add(at)
 		if tr.leaf(m.Class, leaf) == 0 {
-			sp.indexed.add(at) // an empty leaf lacks no entry
+			sp.indexed.add(at) // an empty leaf needs no entries, so it needs no scan
 		} else if !t.isIndexed(at) {
 			lacking.add(at)
 		}
@@ -101,8 +101,8 @@ func (t *Trees) checkLeaf(class int, leaf uint32) error {
 // costs a lookup in the reap index (see records.GraveKey), because only keys listed there are sure to have a current entry.
 const examinedPerListed = 4
 
-// listQuickly lists the entries of m's leaves that need no scan: deletions, increments, and the keys that have changed while
-// the vnode's data moves to a new owner. For each leaf, answer.Rests has the sum of all keys not listed with a version.
+// listQuickly lists those keys of m's leaves that it can find without a scan: deletions and increments, with their digests,
+// and keys that changed during a move, without. For each leaf, answer.Rests is its sum without the keys listed with a digest.
 func (t *Trees) listQuickly(tr *sums, m replica.Entries) (replica.EntriesAnswer, error) {
 	answer := replica.EntriesAnswer{Rests: make([]uint64, len(m.Leaves))}
 	mayExamine := examinedPerListed * m.Limit
@@ -171,7 +171,7 @@ func (t *Trees) NoteRecent() {
 	}
 }
 
-// in returns the keys of a leaf. R may be nil.
+// in returns the recently changed keys of a leaf. The receiver may be nil.
 func (r *recentKeys) in(at leafID) []replica.Key {
 	if r == nil {
 		return nil
@@ -179,7 +179,7 @@ func (r *recentKeys) in(at leafID) []replica.Key {
 	return r.byLeaf[at]
 }
 
-// add notes a key. R may be nil.
+// add notes that k has changed. The receiver may be nil.
 func (r *recentKeys) add(at leafID, k replica.Key) {
 	if r == nil || slices.Contains(r.byLeaf[at], k) {
 		return

@@ -14,8 +14,8 @@ import (
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// RepairEntry corrects the stored entry of k, whose object is o. It returns how the tree of the class counts k, and whether
-// the entry was wrong. For a deletion that the vector seen covers, an entry is optional.
+// RepairEntry corrects the stored tree entry of k, whose object is o. It returns the right Entry, and whether the stored one
+// was wrong. A deletion may lack an entry if seen, the vector of merged writes, covers it.
 func (t *Trees) RepairEntry(class int, k replica.Key, o causal.Object, seen causal.Vector) (e Entry, wasWrong bool, err error) {
 	leaf, _ := t.leafOf(k)
 	if o.Live() && !t.isIndexed(t.leafID(class, leaf)) {
@@ -35,7 +35,7 @@ func (t *Trees) RepairEntry(class int, k replica.Key, o causal.Object, seen caus
 	case before == e || !e.Counts:
 		return e, false, nil
 	case e.IsLive && t.sparse != nil:
-		t.setEntry(class, leaf, k, e) // the sums don't change, because they come from the object
+		t.setEntry(class, leaf, k, e) // the sums stay: a sparse tree computes them from the objects, not from the entries
 	default:
 		t.Change(class, k, before, e)
 	}
@@ -52,7 +52,7 @@ func (t *Trees) RemoveWrongEntries(m replica.CheckSums, answer *replica.CheckAns
 		return nil, err
 	}
 	if t.sparse == nil {
-		// The sums are computed before the removals, so that RepairSums finds and counts the difference.
+		// Compute the leaf sums before removing entries, so that RepairSums notices which sums the wrong entries had affected.
 		if _, err := t.leafSums(); err != nil {
 			return nil, err
 		}
@@ -111,9 +111,9 @@ func (t *Trees) RepairSums(m replica.CheckSums, answer *replica.CheckAnswer) err
 	return nil
 }
 
-// ScanAlong runs a scan of sparse trees alongside a check of the objects. The first page of the check begins the scan, and
-// each page advances it up to answer.Last. The check is not done before the scan is. If the scan contradicts the roots, the
-// last answer counts one wrong sum. The answer is valid even if the error is a Loss.
+// ScanAlong verifies sparse trees by a scan that keeps pace with a paged check of the objects (replica.CheckTree). The first
+// request begins the scan, and each advances it to answer.Last. Answer.Done stays false until the scan ends. If the scan
+// contradicts the stored root hashes, the last answer reports one wrong sum. The answer is valid even if the error is a Loss.
 func (t *Trees) ScanAlong(m replica.CheckTree, answer *replica.CheckAnswer) (err error) {
 	sp := t.sparse
 	if sp == nil {
@@ -149,13 +149,13 @@ func (t *Trees) ScanAlong(m replica.CheckTree, answer *replica.CheckAnswer) (err
 const (
 	// scanTrustedFor is how long a scan counts as proof that no record is lost.
 	scanTrustedFor = 10 * time.Minute
-	// scanPagesAtOnce is how many pages CheckNoneLost scans in one call. It is more than one because each repetition of the
-	// request also repeats the request's other work.
+	// scanPagesAtOnce is how many pages CheckNoneLost scans in one call. With only one, the request would be retried for each
+	// page, and would redo all its other work each time.
 	scanPagesAtOnce = 16
 )
 
-// CheckNoneLost returns nil if the caller may assume that a key without a record was deleted, not lost. Sparse trees need a
-// recent scan that matched the roots. If there is none, CheckNoneLost advances a scan, and its error may ask for a retry.
+// CheckNoneLost returns nil if a key without a record can be taken as deleted, not lost. For sparse trees, a recent scan must
+// have matched the stored root hashes. If none has, CheckNoneLost advances a scan, and its error may ask for a retry.
 func (t *Trees) CheckNoneLost() error {
 	sp := t.sparse
 	isProven := func() bool { return sp == nil || t.view.Now.Sub(sp.confirmedAt) < scanTrustedFor }
@@ -179,7 +179,7 @@ func (t *Trees) Check(engine storage.Reader) error {
 	return t.checkInvariants(objects, entries)
 }
 
-// readForCheck returns the objects of the partition and the versions in its entries. It reports whether all could be read.
+// readForCheck returns the partition's objects and the digests in its tree entries. It reports whether all could be read.
 func (t *Trees) readForCheck(engine storage.Reader) (map[replica.Key]causal.Object, map[replica.Key]uint64, bool) {
 	objects, entries, ok := make(map[replica.Key]causal.Object), make(map[replica.Key]uint64), true
 	lower, upper := storage.DataRange(uint32(t.batch.ID))

@@ -16,9 +16,9 @@ import (
 // can begin an exchange without a scan, and a scan can still tell whether a record is missing.
 type roots struct {
 	classes []root
-	// isDoubted says that the sums are invalid, and that the counts may be too low.
+	// isDoubted says that the roots' hash sums are invalid, and that their key counts may be too low.
 	isDoubted bool
-	// isUncounted says that the counts leave out the keys that were stored while the trees were dense.
+	// isUncounted says that the roots' key counts omit the keys that were stored before the trees became sparse.
 	isUncounted bool
 }
 
@@ -56,8 +56,8 @@ func (rs *roots) sums() []replica.Root {
 	return sums
 }
 
-// Roots returns the roots of the classes that have keys. Sparse trees may first need a scan. The error then tells the sender
-// to ask again.
+// Roots returns the root hash of each tree that has keys. If the objects have to be scanned first, it returns an error that
+// tells the requester to ask again.
 func (t *Trees) Roots() ([]replica.Root, error) {
 	sp := t.sparse
 	if sp == nil {
@@ -69,7 +69,7 @@ func (t *Trees) Roots() ([]replica.Root, error) {
 	}
 	if err := t.scanUntil(func() bool { return !sp.roots.isDoubted }, nil); err != nil {
 		if loss, ok := errors.AsType[*Loss](err); ok {
-			loss.Refusal = t.errScanning() // no exchange has begun yet, so its sender can wait for the next scan
+			loss.Refusal = t.errScanning() // no exchange has begun yet, so the requester can just retry until the next scan is done
 		}
 		return nil, err
 	}
@@ -108,7 +108,7 @@ func MarkDoubted(b *storage.Batch, id ring.PartitionID) {
 	b.Set(records.PartitionKey(id, rootsRecord), (&roots{isDoubted: true}).append(nil))
 }
 
-// removeRoots marks the trees on disk as dense. The caller has given each counted key its entry, or removed all keys.
+// removeRoots deletes the records that mark the trees as sparse. Every key in the trees must have a stored entry by now.
 func (t *Trees) removeRoots() {
 	t.batch.Delete(t.key(sparseRecord))
 	t.batch.Delete(t.key(rootsRecord))
@@ -149,8 +149,8 @@ const (
 
 const rootBytes = 1 + 8 + 8
 
-// append builds the sealed record of the roots in the empty slice b. The record has the flags, and then the number, sum and
-// count of each class that has keys.
+// append encodes the roots, with a checksum, into the empty slice b. The record has the flags, and then for each tree with
+// keys its class number, hash sum and key count.
 func (rs *roots) append(b []byte) []byte {
 	var flags byte
 	if rs.isDoubted {

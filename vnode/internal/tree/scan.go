@@ -20,14 +20,14 @@ import (
 // The result of every scan is compared with the stored roots, to detect lost records. If a loss went unnoticed, an exchange
 // would find that the vnode has seen the object but does not hold it, and would delete the object at the other owner.
 type scan struct {
-	next []byte // the key of storage at which the scan continues
+	next []byte // the engine's key at which the scan continues
 	// Invariant: sums and roots describe the present state of the keys before next. Writes to these keys update them.
 	sums  *sums
 	roots roots
-	// leaves are the leaves that the scan indexes. If indexesAll is set, it indexes every leaf.
+	// leaves are the leaves for which the scan writes all entries. If indexesAll is set, it does so for every leaf.
 	leaves     leafSet
 	indexesAll bool
-	// isRefuted is set at the end, if the result contradicts the roots.
+	// isRefuted is set at the end of the scan, if its result contradicts the stored root hashes or key counts.
 	isRefuted bool
 }
 
@@ -116,8 +116,8 @@ func (t *Trees) scanPage() error {
 	return err
 }
 
-// readPage reads a page of records, beginning at a key of storage. Next is the key of the first record after the page, or
-// nil if there is none.
+// readPage reads a page of records, beginning at the engine's key from. It also returns the key of the first record after
+// the page, or nil if there is none.
 func (t *Trees) readPage(from []byte) (page []scanned, next []byte, err error) {
 	_, upper := storage.DataRange(uint32(t.batch.ID))
 	size := 0
@@ -155,8 +155,8 @@ func (t *Trees) countRecord(s *scan, r *scanned) error {
 	return nil
 }
 
-// entryOf returns the class of a record, and how the tree of that class counts it. If the record is a deletion that has
-// to count, entryOf also repairs its stored entry.
+// entryOf returns the class of a record, which selects its hash tree, and the record's Entry in that tree. If the record is
+// a deletion that the tree must include, entryOf also repairs its stored entry.
 func (t *Trees) entryOf(r *scanned) (class int, e Entry, err error) {
 	bucketType, isKnown := t.view.Types[r.key.Type]
 	class = bucketType.Class
@@ -189,7 +189,7 @@ func (t *Trees) entryOfUnknown(r *scanned) (class int, e Entry, err error) {
 		return 0, Entry{}, nil
 	}
 	if o.Live() {
-		// Prefer the class in Imported. A dot from another site carries the type's class at that site, which may differ.
+		// Prefer the class noted when the type was imported: a dot from another site has that site's class, which may differ.
 		class = cmp.Or(t.history.Imported().Of(r.key.Type).Class, replica.ClassOf(o.Siblings[0].Dot.Actor))
 		return class, Live(o.Digest()), nil
 	}
@@ -201,8 +201,8 @@ func (t *Trees) entryOfUnknown(r *scanned) (class int, e Entry, err error) {
 	return 0, Entry{}, nil
 }
 
-// damagedEntry returns the entry of a corrupt record. No other owner has its version, so every exchange finds a difference
-// at that key until the record is restored.
+// damagedEntry returns the tree entry for a corrupt record. Its digest matches no other owner's, so every exchange finds a
+// difference at that key until the record is restored.
 func damagedEntry(record []byte) Entry { return Live(xxhash.Sum64(record)) }
 
 // endScan compares the result of a scan with the roots. If they agree, the trees take over the result. Otherwise endScan
@@ -228,7 +228,7 @@ func (t *Trees) endScan(s *scan) error {
 	sp.isAllIndexed = sp.isAllIndexed || s.indexesAll
 	if isChanged {
 		t.TouchRoots()
-		t.group.SaveRoots() // at once, so that the answer to the request waits until they are durable
+		t.group.SaveRoots() // save now, so that the answer to the request waits until the new roots are durable
 	}
 	return nil
 }

@@ -19,16 +19,16 @@ import (
 //   - The root of each tree is stored in every batch that changes it (roots.go). Each scan compares its result with the
 //     roots, and so finds out whether records were lost.
 
-// sparse is the state that sparse trees need in addition to their sums.
+// sparse is the extra state of sparse trees, which store no entry for most of their keys.
 type sparse struct {
-	// Invariant: unless roots.isDoubted is set, the roots are those of the counted keys, including the changes in the open batch.
+	// Invariant: unless roots.isDoubted is set, roots matches the keys in the trees, including the changes in the open batch.
 	roots roots
 	// isMarked says that sparseRecord is stored. Until then, the trees on disk are still dense.
 	isMarked bool
-	// isUnsaved says that the open batch changes the roots, but does not have their record yet.
+	// isUnsaved says that the roots have changed, and SaveRoots has not yet written them into the open batch.
 	isUnsaved bool
 
-	// indexed has the indexed leaves. Invariant: an indexed leaf has the entries that it would have in a dense tree.
+	// indexed has the leaves whose entries are complete. Invariant: such a leaf has the same entries as in a dense tree.
 	indexed      leafSet
 	isAllIndexed bool
 	// needed has the leaves that exchanges have asked for. At the time reviewAt, all other leaves stop being indexed.
@@ -83,7 +83,7 @@ func (t *Trees) becomeSparse(isIncomplete bool) {
 		return // after a loss of data, the entries may not be rebuilt yet
 	}
 	if hasObjects && t.sums == nil {
-		// Adding up the entries holds up the executor, so its vnodes take turns.
+		// Computing the sums from all entries blocks the executor, so only one of its vnodes may do so per sparseRetry.
 		if now.Before(t.group.denseUntil) {
 			return
 		}
@@ -116,7 +116,7 @@ func (t *Trees) MakeDense() (isDone bool, _ error) {
 		}
 	}
 	t.removeRoots()
-	t.outdateSavedSums() // without the roots, the next start could not check them
+	t.outdateSavedSums() // the next start could not verify the saved sums without the stored roots
 	t.sparse = nil
 	return true, nil
 }
@@ -146,7 +146,7 @@ func (t *Trees) Doubt() {
 
 // Discard throws away the entries, sums and roots of sparse trees after a Loss. The next scan builds the trees anew.
 func (t *Trees) Discard() {
-	// Delete all entries. The entry of a lost record would hide from an exchange that the record is gone.
+	// Delete all entries. If a lost record kept its entry, an exchange would not notice that the record is gone.
 	for class := 1; class <= t.view.ClassesStored(); class++ {
 		t.batch.DeleteRange(storage.TreeRange(uint32(t.batch.ID), uint8(class), 0, t.leaves()))
 	}

@@ -55,8 +55,8 @@ func (tr *sums) roots() []replica.Root {
 	return roots
 }
 
-// Sums returns the sums that an exchange asks for. Sparse trees may first need a scan. The error then tells the sender to
-// ask again.
+// Sums returns the hash sums of the leaf ranges that an exchange asks for. If the objects have to be scanned first, it
+// returns an error that tells the requester to ask again.
 func (t *Trees) Sums(m replica.Sums) (answer replica.SumsAnswer, _ error) {
 	tr, err := t.leafSums()
 	if err != nil {
@@ -123,7 +123,7 @@ func (t *Trees) LoadSums() error {
 	return nil
 }
 
-// encode returns a sealed record. It has the number of leaves, and then for each class its number and the sums of all leaves.
+// encode returns a checksummed record: the number of leaves, and then for each tree its class number and all its leaf sums.
 func (tr *sums) encode(classes int) []byte {
 	b := binary.BigEndian.AppendUint32([]byte{records.Version}, tr.leaves)
 	for class := 1; class <= classes; class++ {

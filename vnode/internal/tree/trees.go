@@ -32,7 +32,7 @@ type Group struct {
 	unsaved []*Trees
 	// encoded is the memory in which SaveRoots builds a record.
 	encoded []byte
-	// denseUntil is when the next vnode may add up its entries in order to make its trees sparse.
+	// denseUntil is the earliest time at which another vnode may read all its tree entries, in order to make its trees sparse.
 	denseUntil time.Time
 }
 
@@ -50,7 +50,7 @@ type Trees struct {
 	sums *sums
 	// areSumsSaved is set if the disk has a record of the sums. The next change has to delete that record.
 	areSumsSaved bool
-	// sparse is nil while the trees are dense.
+	// sparse is nil while the trees are dense, that is, while they store an entry for every key.
 	sparse *sparse
 	// denseUntil is the earliest time for the next attempt to make the trees sparse.
 	denseUntil time.Time
@@ -74,7 +74,7 @@ type Loss struct {
 
 func (l *Loss) Error() string { return l.Detail }
 
-// abortOnLoss returns err. If err is a Loss, it first sets its Refusal to an error that aborts the sender's procedure.
+// abortOnLoss returns err. If err is a Loss, it first sets Loss.Refusal, so that the requester aborts instead of retrying.
 func (t *Trees) abortOnLoss(err error) error {
 	if loss, ok := errors.AsType[*Loss](err); ok {
 		loss.Refusal = t.errDoubted()
@@ -124,7 +124,7 @@ func (t *Trees) leafOf(k replica.Key) (leaf uint32, hash uint64) {
 	return uint32(hash % uint64(t.leaves())), hash
 }
 
-// checkRange returns an error for a request's field if r is empty, or reaches beyond the last leaf.
+// checkRange returns an error if r is empty, or reaches beyond the last leaf. The error names the given request field.
 func (t *Trees) checkRange(field string, r replica.LeafRange) error {
 	if r.To > t.leaves() || r.From >= r.To {
 		return replica.Invalid(field, "leaves %d to %d: a partition has %d", r.From, r.To, t.leaves())

@@ -39,8 +39,8 @@ func (v *View) MaySweep(bucketType string, expiry int64) bool {
 	return !isLinked || !v.Types[bucketType].HasParts || expiry <= heard.UnixMilli()
 }
 
-// IsForgettable reports whether the hash tree may leave out o, the object of k. It may if o is a deletion that the vector
-// seen covers, and IsRetained is false for it.
+// IsForgettable reports whether the hash tree may leave out o, the object of k. It may if o is a deletion, the vector of
+// merged writes (seen) covers it, and IsRetained is false for it.
 func (v *View) IsForgettable(k replica.Key, o causal.Object, seen causal.Vector) bool {
 	return o.Forgettable(seen) && !v.IsRetained(k, o)
 }

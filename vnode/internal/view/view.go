@@ -29,9 +29,9 @@ type View struct {
 
 	// Now is when the executor began its current work, by this process's clock. Compare it only with times of that clock.
 	Now time.Time
-	// TimeOfDay is the latest that the true time can be. Times that are stored or sent are based on it.
+	// TimeOfDay is an upper bound on the true time, given the clock's uncertainty. Stored and sent times are based on it.
 	TimeOfDay time.Time
-	// TimeReached is the earliest that the true time can be. It decides what has expired, or is old enough to be dropped.
+	// TimeReached is a lower bound on the true time. It decides what has expired, or is old enough to be dropped.
 	TimeReached time.Time
 	// Doubt is the difference between TimeOfDay and TimeReached.
 	Doubt time.Duration
@@ -72,8 +72,8 @@ func (v *View) OwnersOf(id ring.PartitionID, class int) []ring.MemberID {
 	return v.Ring.FirstOwners(id, v.Classes().Slots(class))
 }
 
-// SlotsStored returns how many slots the records of a vnode may refer to. After a recovery, that can be more slots than the
-// ring has, because the recovery may have gone back to fewer replicas.
+// SlotsStored returns how many slots (replica positions) a vnode's records may refer to. That can be more than the ring has,
+// because a recovery may have restored a ring with fewer replicas.
 func SlotsStored(r *ring.Ring) int {
 	if r.Epoch().Generation > 1 {
 		return ring.ReplicasMax
@@ -84,7 +84,7 @@ func SlotsStored(r *ring.Ring) int {
 // ClassesStored returns the highest class that the records of a vnode may refer to. Classes are numbered from 1.
 func (v *View) ClassesStored() int { return SlotsStored(v.Ring) + 1 }
 
-// Hash returns the replica.BucketType.Hash of a stored key.
+// Hash returns the hash that places a stored key on the ring (see replica.BucketType.Hash).
 func (v *View) Hash(k replica.Key) int {
 	t := v.BucketTypes[k.Type]
 	return t.Hash(v.Ring, k.Bucket, t.Object(k))
@@ -94,7 +94,7 @@ func (v *View) Hash(k replica.Key) int {
 type Type struct {
 	Class         int
 	IsCounter     bool
-	HasParts      bool // it has a data type, whose objects are stored in parts
+	HasParts      bool // its objects are CRDTs, each stored as several records (parts)
 	Separator     string
 	IsStrict      bool
 	LastWriteWins bool
@@ -115,8 +115,8 @@ func (t Type) CollectionOf(key string) string {
 	return ring.Collection(key, t.Separator) + t.Separator
 }
 
-// PrefixOf returns a prefix of all stored keys of a collection. The prefix lacks the separator, because the bare name of
-// the collection is one of its keys.
+// PrefixOf returns a prefix of all stored keys of a collection. The prefix omits the trailing separator, because a key that
+// is just the collection's name belongs to the collection too.
 func (t Type) PrefixOf(collection string) []byte {
 	name := []byte(strings.TrimSuffix(collection, t.Separator))
 	if t.HasParts {
