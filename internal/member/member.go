@@ -62,7 +62,7 @@ type Member struct {
 	gatewayLeft atomic.Bool
 }
 
-// newMember returns a member whose parts know each other, but have opened nothing.
+// newMember returns a member whose components are wired together, but have not opened any file or port yet.
 func newMember(config Config, own []*entity.Definition) *Member {
 	m := &Member{
 		foundation: foundation{
@@ -94,7 +94,7 @@ func (m *Member) Endpoints() Endpoints { return m.endpoints }
 // Name returns the name of the member.
 func (m *Member) Name() string { return m.config.Name }
 
-// Client returns the client that reaches the member directly. The member closes it.
+// Client returns an in-process client of this member. The caller need not close it: the member does.
 func (m *Member) Client() *client.Client { return m.client }
 
 // Reaches returns the names of the other members that this one can reach, sorted.

@@ -27,7 +27,7 @@ type Config struct {
 	// Vnodes runs the member's own vnodes. It is nil at a gateway.
 	Vnodes *executor.Pool
 	Time   *TimeOfDay
-	// CatchUp fetches the agreed state of a member that has a newer one. It must not block.
+	// CatchUp starts fetching the agreed state from the given member, whose state is newer. It must not block.
 	CatchUp func(ring.MemberID)
 	Metrics *metrics.Set
 	Tracer  *tracing.Tracer
@@ -73,7 +73,7 @@ func New(c Config) *Coordinator {
 // hedgeShare is the highest share of reads that may be hedged. A hedged read asks one more owner than it needs.
 const hedgeShare = 0.02
 
-// hedgeBurst is how many reads in a row may be hedged after a quiet time.
+// hedgeBurst is how many reads in a row may be hedged (ask an extra owner) after a period without hedging.
 const hedgeBurst = 10
 
 // BeginGet begins to read an object, and calls done with the outcome. If the key turns out to be large, the read waits for
@@ -98,7 +98,7 @@ func (c *Coordinator) Get(ctx context.Context, g replica.Get) (quorum.Result, er
 // endGet answers a get that has succeeded. If the key was too large to be read at once, endGet reads it again first.
 func (c *Coordinator) endGet(w waiter, v *quorum.View, r *quorum.Result) {
 	if bytes := r.Unread; bytes > 0 {
-		go func() { w.done(c.getLarge(w.ctx, *v, w.key, bytes)) }() // the request counts as under way until done is called
+		go func() { w.done(c.getLarge(w.ctx, *v, w.key, bytes)) }() // the request counts as in progress until w.done is called
 		return
 	}
 	w.done(c.time.checked(*r, nil))
@@ -151,7 +151,8 @@ func (c *Coordinator) read(ctx context.Context, op quorum.Op, v quorum.View, kin
 	return Await(func(done func(quorum.Result, error)) { c.launch(op, v, waiter{ctx, kind, k, done}) })
 }
 
-// Await calls begin with a callback, waits until the callback is called, and returns its arguments.
+// Await makes an asynchronous call synchronous: it calls the function begin, waits for the callback done, and returns done's
+// arguments.
 func Await(begin func(done func(quorum.Result, error))) (result quorum.Result, err error) {
 	var ended sync.WaitGroup
 	ended.Add(1)
@@ -168,8 +169,8 @@ func (c *Coordinator) view(ctx context.Context, k replica.Key, o replica.Options
 	return c.viewOf(ctx, k.Type, func(agreed *state.State) ring.PartitionID { return agreed.Partition(k) }, o)
 }
 
-// viewOf returns the view for a request for several keys of one bucket type. The function partition has to return the
-// partition of these keys.
+// viewOf returns the quorum.View (owners, members that are up, quorums) for a request that covers several keys of one bucket
+// type. The callback partition has to return the partition of these keys.
 func (c *Coordinator) viewOf(ctx context.Context, typeName string, partition func(*state.State) ring.PartitionID, o replica.Options) (quorum.View, error) {
 	config, err := c.viewConfig(ctx, typeName)
 	if err != nil {
@@ -180,7 +181,7 @@ func (c *Coordinator) viewOf(ctx context.Context, typeName string, partition fun
 	return quorum.NewView(config, o)
 }
 
-// viewConfig returns the part of a view that does not depend on the partition.
+// viewConfig returns the inputs of a quorum.View that are the same for all partitions of a bucket type.
 func (c *Coordinator) viewConfig(ctx context.Context, typeName string) (quorum.ViewConfig, error) {
 	t, agreed, err := c.BucketType(ctx, typeName)
 	if err != nil {
@@ -254,9 +255,9 @@ type newerState struct {
 	encoded []byte
 }
 
-// Learn looks for news of the ring in another member's refusal. If the refusal carries a newer agreed state, Learn hands
-// that state to AdoptStates. If the refusal only names a newer epoch, Learn has the sender's state fetched. It does not
-// block.
+// Learn checks whether another member's refusal of a request reveals a newer ring. If the refusal carries a newer agreed state,
+// Learn hands that state to AdoptStates. If it only names a newer ring epoch, Learn starts fetching the agreed state from that
+// member. Learn does not block.
 func (c *Coordinator) Learn(from ring.MemberID, epoch ring.Epoch, f replica.Failure) {
 	switch {
 	case f.Err.Kind == replica.KindStaleRing && len(f.State) > 0:

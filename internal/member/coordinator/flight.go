@@ -27,7 +27,7 @@ type flight struct {
 		op quorum.Op // nil once it has finished
 		// workspace is the reusable memory in which op was made, or nil. When op has finished, another flight may take it.
 		workspace *quorum.Workspace
-		// waiter is cleared as soon as it has its answer, so that a slow owner does not keep the request in memory.
+		// waiter is the waiting request. It is cleared once answered, so that a slow owner does not keep the request in memory.
 		waiter waiter
 		// tick is when the op wants its next replica.Tick. wakeAt is when the schedule will call wake. Zero means never.
 		tick, wakeAt time.Time
@@ -50,10 +50,10 @@ type waiter struct {
 // deadline itself.
 const leftWithin = 20 * time.Millisecond
 
-// workspaces is the pool of cleared workspaces that no flight uses.
+// workspaces pools the reusable memory in which ops are built. A workspace in the pool is cleared, and no flight uses it.
 var workspaces = sync.Pool{New: func() any { return new(quorum.Workspace) }}
 
-// launch starts a flight that runs op for the request w. The op must have been made with the view v.
+// launch starts a flight that runs op, and gives the result to the waiting request w. v must be the view that op was built with.
 func (c *Coordinator) launch(op quorum.Op, v quorum.View, w waiter) *flight {
 	return c.launchIn(nil, op, v, w)
 }
@@ -178,8 +178,8 @@ func (f *flight) answer(w waiter, r *quorum.Result) {
 	}
 }
 
-// scheduleLocked makes sure that the flight is woken in time for the op's tick, and to check the caller's context. If the flight
-// is already scheduled for an earlier time, that time stays. So most flights enter the schedule only once.
+// scheduleLocked schedules the flight's next wake-up, in time for the op's next tick and for the next check of the request's context.
+// If the flight is already scheduled for an earlier time, that time stays. So most flights enter the schedule only once.
 func (f *flight) scheduleLocked(now time.Time) {
 	at := f.mu.tick
 	if w := &f.mu.waiter; w.done != nil && w.ctx.Done() != nil && (at.IsZero() || at.Sub(now) > leftWithin) {
@@ -191,7 +191,8 @@ func (f *flight) scheduleLocked(now time.Time) {
 	}
 }
 
-// wake passes a Tick to the op if one is due. If the caller's context has ended, wake answers that the outcome is unknown.
+// wake is called by the schedule, and passes a replica.Tick to the op if one is due. If the request's context has ended, wake
+// tells the request that its outcome is unknown.
 func (f *flight) wake() {
 	f.mu.Lock()
 	now := clock.Now()
@@ -211,8 +212,8 @@ func (f *flight) wake() {
 	}
 }
 
-// send sends one message of the op, and has its outcome passed to step. That may happen in another goroutine, or before send
-// returns.
+// send sends one message of the op. The answer, or the failure to get one, is passed to f.step. That may happen in another
+// goroutine, or before send returns.
 func (f *flight) send(s replica.Send) {
 	env := replica.Envelope{
 		From: f.c.self, To: s.To, Epoch: f.view.Epoch, Partition: f.view.Partition, Fallback: s.Fallback,

@@ -12,8 +12,8 @@ import (
 // lag measures the queueing delay in this member: how long work waits for a processor, and behind earlier messages to the same
 // vnode.
 type lag struct {
-	// ask sends a probe that waits for a processor and a vnode as a client's request does, but causes no work. It calls done
-	// when the probe has passed the queues. See ProbeQueues.
+	// ask sends a probe that queues for a CPU and then for a vnode, like a client's request, but causes no work. It calls done when
+	// the probe has passed both queues. See ProbeQueues.
 	ask func(done func())
 
 	mu struct {
@@ -24,8 +24,8 @@ type lag struct {
 	}
 }
 
-// look begins a measurement, unless the last one is still running. The argument late says how late the caller's timer has
-// fired. That delay counts as waiting, too.
+// look begins a measurement of the queueing delay, unless the last one is still running. The argument late is how long after its
+// due time the caller's timer fired. It is added to the measured delay.
 func (l *lag) look(now time.Time, late time.Duration) {
 	l.mu.Lock()
 	open := !l.mu.since.IsZero()
@@ -46,8 +46,8 @@ func (l *lag) done() {
 	l.mu.since = time.Time{}
 }
 
-// take returns the average of the measurements since the last call. If the running measurement has already taken longer than
-// the average, take returns that time instead.
+// take returns the average queueing delay that was measured since the last call. If an unfinished measurement has already taken
+// longer than that average, take returns its elapsed time instead.
 func (l *lag) take(now time.Time) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -74,7 +74,7 @@ func (c *Coordinator) ProbeQueues(done func()) {
 	c.AskLocal(replica.Envelope{From: c.self, To: c.self, Partition: p, Deadline: longAgo, Message: replica.Status{}},
 		func(answer replica.Envelope) {
 			if f, ok := answer.Message.(replica.Failure); ok && f.Err.Kind == replica.KindOverloaded {
-				time.AfterFunc(f.Err.RetryAfter, done) // the vnode's mailbox is full
+				time.AfterFunc(f.Err.RetryAfter, done) // the vnode's mailbox is full: count the advised retry delay as queueing time
 				return
 			}
 			done()

@@ -16,16 +16,16 @@ import (
 )
 
 const (
-	// largeReadBytes is the size of a key's values above which a read counts as large. For such a key, the owner first answers only
-	// with the size. The coordinator waits until the key fits under largeReadsBytesMax, and asks again. The extra round trip is
-	// short compared with the read.
+	// largeReadBytes is the total size of a key's values above which a read counts as large. For such a key, the owner first answers
+	// only with the size. The coordinator waits until the running large reads leave room for it under largeReadsBytesMax, and asks
+	// again. The extra round trip is short compared with the read.
 	largeReadBytes = 256 << 10
 	// largeReadsBytesMax is how many bytes of large keys a member reads at the same time. Until the read is
 	// answered, a key takes several times its size in memory. A few keys keep all processors busy, so more of
 	// them at a time would only make each one slower. A key above this limit is read alone.
 	largeReadsBytesMax = memory.LargeReadBytes
-	// largeReadsWaitingMax is how many large reads may wait for their turn. The admitter counts waiting reads as under way. It
-	// always allows at least 128 requests under way, so these reads can't crowd out all others.
+	// largeReadsWaitingMax is how many large reads may wait for their turn. A waiting read counts towards the Admitter's limit of
+	// concurrent requests. That limit is never below 128, so the waiting reads can't crowd out all other requests.
 	largeReadsWaitingMax = 64
 )
 
@@ -57,7 +57,7 @@ func (c *Coordinator) HasLargeReads() bool {
 
 // largeReads limits the total size of the large reads that run at the same time.
 type largeReads struct {
-	bytes   *semaphore.Weighted // of largeReadsBytesMax
+	bytes   *semaphore.Weighted // has the capacity largeReadsBytesMax; each running read holds its size
 	waiting atomic.Int32
 }
 
@@ -65,8 +65,8 @@ func newLargeReads() *largeReads {
 	return &largeReads{bytes: semaphore.NewWeighted(largeReadsBytesMax)}
 }
 
-// begin waits until a read of the given size may run. The caller has to call end after the read. begin returns an error if the
-// deadline in the argument until passes first, or if too many reads are already waiting.
+// begin waits until a read of the given size may run. The caller has to call the returned function after the read. begin returns
+// an error if the deadline (until) passes first, or if too many reads are already waiting.
 func (l *largeReads) begin(ctx context.Context, until time.Time, bytes int) (end func(), err error) {
 	defer l.waiting.Add(-1)
 	if l.waiting.Add(1) > largeReadsWaitingMax {

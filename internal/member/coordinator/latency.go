@@ -17,9 +17,9 @@ type latencies struct {
 }
 
 type latency struct {
-	mean time.Duration // moving average of all answers
+	mean time.Duration // moving average of the latency of all requests
 	p95  time.Duration // estimate of the 95th percentile of reads
-	seen time.Time     // last observation
+	seen time.Time     // when a latency was last recorded
 }
 
 const (

@@ -32,8 +32,8 @@ func (c *Coordinator) Parts(ctx context.Context, ask replica.Parts, o replica.Op
 	return r.Parts, err
 }
 
-// Scan reads one page of the records of a partition, for a backup. Unlike Parts, it does not depend on the time of day.
-// It counts the read in the metrics.
+// Scan reads one page of a partition's records, for a backup, and counts the read in the metrics. Unlike Parts, it does not fail
+// when the cluster's time is unknown and a value seems to have expired.
 func (c *Coordinator) Scan(ctx context.Context, p ring.PartitionID, ask replica.Parts, o replica.Options) (quorum.Parts, error) {
 	began := clock.Now()
 	v, err := c.viewOf(ctx, ask.Key.Type, func(*state.State) ring.PartitionID { return p }, o)

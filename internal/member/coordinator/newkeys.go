@@ -14,7 +14,7 @@ func (c *Coordinator) PutNewKeys(ctx context.Context, writes []replica.Write) (q
 	first := &writes[0]
 	v, err := c.view(ctx, first.Key, first.Options)
 	if err != nil {
-		// Leave all puts out. The caller then writes them one by one, and each gets this error.
+		// Report every key as not written. The caller then writes them one by one, and each write gets this error.
 		return quorum.Result{Written: make([]replica.WriteResult, len(writes))}, nil
 	}
 	return Await(func(done func(quorum.Result, error)) {

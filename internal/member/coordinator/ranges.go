@@ -32,7 +32,8 @@ func (c *Coordinator) ReadRanges(ctx context.Context, partitions []ring.Partitio
 	return c.time.checked(c.read(ctx, op, views[0], metrics.List, replica.Key{Type: ask.Type, Bucket: ask.Bucket}))
 }
 
-// findIndex fetches the leader's agreed state, and returns an error if the index that ask names is not in that state either.
+// findIndex looks for an index that this member does not know. It fetches the leader's agreed state, and returns an error if the
+// index named in the request (ask) is not there either.
 func (c *Coordinator) findIndex(ctx context.Context, ask replica.Range) error {
 	if err := c.node.Refresh(ctx); err != nil {
 		return replica.Errorf(replica.KindUnavailable, "the index %.200q is not known here, and nobody could be asked: %v", ask.Index, err)
@@ -55,7 +56,7 @@ type gathering struct {
 	}
 }
 
-// gather answers the request m, which came in env, from this member's own vnodes.
+// gather reads the ranges that m asks for from this member's own vnodes, and replies. env is the envelope in which m arrived.
 func (c *Coordinator) gather(env replica.Envelope, m replica.Ranges, reply executor.Reply) {
 	g := &gathering{c: c, reply: reply}
 	var first []ordered.Ask

@@ -8,8 +8,8 @@ import (
 	"github.com/ringd/ringd/internal/base/clock"
 )
 
-// sweepGrain is the precision of the schedule: its timer fires only at multiples of sweepGrain. Under load, the hedging delay of
-// some read is always about to end. An exact timer would wake a thread for nearly every such read.
+// sweepGrain is the precision of the schedule: its timer fires only at multiples of sweepGrain. Under load, nearly every read
+// sets a wake-up for hedging (asking one more owner), and an exact timer would wake a thread for nearly each of them.
 const sweepGrain = 2 * time.Millisecond
 
 // schedule wakes flights at the times that they have asked for, with one timer for all. A timer for each flight would
@@ -31,7 +31,7 @@ type schedule struct {
 
 // appointment is a flight's entry in the schedule. The schedule's lock guards it.
 type appointment struct {
-	at    time.Duration // since schedule.mu.origin
+	at    time.Duration // when to wake the flight, as an offset from schedule.mu.origin
 	place int           // index in schedule.mu.flights plus 1; 0 if the flight is not there
 }
 
@@ -43,7 +43,7 @@ func (s *schedule) set(f *flight, now, at time.Time) {
 	if s.mu.origin.IsZero() {
 		s.mu.origin = now
 	}
-	// The offset from origin is computed via now. Both now and origin have a monotonic clock reading, but the time at may not.
+	// Compute the offset as (now - origin) + (at - now): now and origin have monotonic clock readings, but `at` may lack one.
 	f.appointment.at = now.Sub(s.mu.origin) + min(at.Sub(now), waitMax)
 	if f.appointment.place == 0 {
 		heap.Push(&s.mu.flights, f)
@@ -53,10 +53,10 @@ func (s *schedule) set(f *flight, now, at time.Time) {
 	s.setTimerLocked(now)
 }
 
-// waitMax bounds one wait, so that a huge timeout does not overflow. A flight that is woken early asks again.
+// waitMax caps how far ahead a flight is scheduled, so that a huge timeout can't overflow. A flight woken early reschedules itself.
 const waitMax = time.Hour
 
-// remove takes f out of the schedule. A sweep that has begun may still wake it.
+// remove takes f out of the schedule. If the timer has just fired, f may still be woken once.
 func (s *schedule) remove(f *flight) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -24,11 +24,11 @@ import (
 const (
 	probeEvery   = 500 * time.Millisecond
 	silentRounds = 7
-	// probeWithin is the deadline of a probe. It is longer than a dead connection stays open.
+	// probeWithin is the timeout of a probe. It is so long that a dead connection is closed before its probe times out.
 	probeWithin = time.Minute
 )
 
-// silence knows which members are silent. It is safe for concurrent use.
+// silence tracks which members have stopped answering probes. It is safe for concurrent use.
 type silence struct {
 	// probes has an entry for each member that owes the answer to a probe. The value is an *atomic.Int32 that counts the
 	// rounds without any answer from that member.
@@ -42,8 +42,8 @@ func (s *silence) isSilent(id ring.MemberID) bool {
 	return ok && rounds.(*atomic.Int32).Load() >= silentRounds
 }
 
-// heard resets a member's count of unanswered rounds. An answer to any message counts, because the probe itself may be stuck
-// behind many other messages in a busy stream.
+// heard records that a member has answered: it resets the member's count of probe rounds without an answer. An answer to any
+// message counts, because the probe itself may be stuck behind many other messages in a busy stream.
 func (s *silence) heard(id ring.MemberID) {
 	if rounds, ok := s.probes.Load(id); ok {
 		rounds.(*atomic.Int32).Store(0)
@@ -59,8 +59,8 @@ func (c *Coordinator) ProbeMembers(ctx context.Context, isNeeded func() bool) {
 	})
 }
 
-// probeOnce runs one round. It probes each neighbour, and each member for which a call has waited, unless that member still
-// owes the answer to an earlier probe.
+// probeOnce runs one round of probes. It probes the neighbours (the members to which this one stays connected), and the members
+// that have kept a service call waiting. It skips a member that has not yet answered an earlier probe.
 func (c *Coordinator) probeOnce() {
 	probes := &c.silence.probes
 	for id := range c.node.State().Members {
@@ -69,7 +69,7 @@ func (c *Coordinator) probeOnce() {
 			rounds.(*atomic.Int32).Add(1)
 		} else if (isAwaited || c.peers.IsNeighbour(id)) && c.peers.Reachable(id) {
 			probes.Store(id, new(atomic.Int32))
-			// The probe is a call without a service, which the other member refuses at once.
+			// The probe is a service call that names no service, so the other member refuses it at once. The refusal is the answer.
 			env := replica.Envelope{From: c.self, To: id, Deadline: clock.Now().Add(probeWithin), Message: replica.Call{}}
 			c.peers.Send(env, func(replica.Envelope, error) { probes.Delete(id) })
 		}

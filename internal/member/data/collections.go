@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// searchEvery is the least time between two searches for large collections. LargeCollections.patience scales it.
+	// searchEvery, multiplied by LargeCollections.patience, is the least time between two searches for large collections.
 	searchEvery = time.Minute
 	// searchPauseFactor keeps searches below 1% of one core: the pause after a search is at least this many times as long as the
 	// search. LargeCollections.patience scales this pause, too.
@@ -57,7 +57,7 @@ func (c *LargeCollections) patiently(d time.Duration) time.Duration {
 	return time.Duration(float64(d) * c.patience)
 }
 
-// update searches the store, if the pause is over and the store has changed.
+// update searches the store for large collections, if the next search is due and the store has changed since the last one.
 func (c *LargeCollections) update(ctx context.Context) {
 	began, m := clock.Now(), c.data.storeMetrics.Load()
 	version := storeVersion{m.WALBytes, m.Flushes + m.Compactions + m.Ingests}

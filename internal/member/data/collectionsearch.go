@@ -19,10 +19,10 @@ import (
 )
 
 const (
-	// largeCollectionsMax is how many collections a search keeps. Each costs a scan.
+	// largeCollectionsMax is how many of the largest collections a search reports. Measuring each one costs a scan of its records.
 	largeCollectionsMax = 10
-	// listedDivisor sets the size above which a collection is listed: the alarm's limit divided by listedDivisor. So a
-	// person can see a collection grow before it raises the alarm.
+	// A collection is reported once its size exceeds the alarm's size limit divided by listedDivisor. So an operator can see a
+	// collection grow before it raises the alarm.
 	listedDivisor = 4
 )
 
@@ -35,7 +35,7 @@ type collectionSearch struct {
 	largest []reading.Collection
 }
 
-// run returns the largest collections. It does not touch the store for types without a separator.
+// run returns the largest collections. It skips bucket types without a key separator, because they have no collections.
 func (s *collectionSearch) run(ctx context.Context, types map[string]replica.BucketType, partitions int) ([]reading.Collection, error) {
 	for name, t := range types {
 		if t.Separator == "" {
@@ -50,7 +50,7 @@ func (s *collectionSearch) run(ctx context.Context, types map[string]replica.Buc
 	return s.largest, nil
 }
 
-// floorBytes returns the size that a collection has to exceed to be kept.
+// floorBytes returns the size that a collection has to exceed to enter s.largest.
 func (s *collectionSearch) floorBytes() int64 {
 	if len(s.largest) == largeCollectionsMax {
 		return s.largest[largeCollectionsMax-1].Bytes
@@ -85,7 +85,7 @@ func (s *collectionSearch) search(ctx context.Context, t *replica.BucketType, r 
 	return s.search(ctx, t, between(records.Upper, r.Upper))
 }
 
-// offer keeps c if it is among the largest.
+// offer adds c to s.largest if it is among the largest collections found so far.
 func (s *collectionSearch) offer(c reading.Collection) {
 	if c.Bytes > s.floorBytes() {
 		s.largest = append(s.largest, c)
@@ -115,7 +115,7 @@ func (s *collectionSearch) measure(ctx context.Context, records storage.Range) (
 	return live, nil
 }
 
-// diskBytes estimates the room that a range of records takes on disk, including the values that are stored apart.
+// diskBytes estimates the disk space of a range of records, including those of their values that lie in a separate keyspace.
 func (s *collectionSearch) diskBytes(records storage.Range) (sum int64, _ error) {
 	for _, r := range []storage.Range{valuesApart(records), records} {
 		n, err := s.store.EstimateBytes(r.Lower, r.Upper)
@@ -168,7 +168,7 @@ func collectionAround(t *replica.BucketType, k storage.DataKey) (prefix string, 
 		return between(storage.ObjectsRange(k.Partition, k.BucketType, k.Bucket, stored))
 	}
 	object := t.Object(replica.Key{Key: string(k.Key)})
-	isPart := t.Data.Kind != crdt.None && object != string(k.Key) // a part's name begins with its object's key, encoded as a sortkey
+	isPart := t.Data.Kind != crdt.None && object != string(k.Key) // a part of a CRDT; its key begins with the object's key as a sortkey
 	switch prefix = CollectionPrefix(object, t.Separator); {
 	case prefix != "" && isPart:
 		return prefix, beginningWith(sortkey.AppendPrefix(nil, []byte(prefix)))

@@ -29,9 +29,9 @@ import (
 type Config struct {
 	Dir  *cluster.Dir
 	Node *cluster.Node
-	// Proven says that the agreed state has recorded this start of the member. If not, all vnodes take new actors.
+	// Proven is true if the agreed state has recorded this start of the member. If not, all vnodes write under new actor IDs.
 	Proven bool
-	// Clock is the first estimate of the time. Later ones come through executor.Pool.SetClock.
+	// Clock is the initial estimate of the cluster's time. Later estimates come through executor.Pool.SetClock.
 	Clock vnode.Clock
 	// WireMax is the highest version of the protocol between members that this member speaks.
 	WireMax int
@@ -42,9 +42,9 @@ type Config struct {
 	// BlockingSyncs makes the store sync its write-ahead log with fdatasync, even where asynchronous syncs are possible.
 	BlockingSyncs bool
 
-	// Notice gets the notices of the vnodes.
+	// Notice is called with each event that a vnode reports, such as a corrupt record or a failed read.
 	Notice func(vnode.Notice)
-	// CatchUp fetches the agreed state of a member that has a newer one. It must not block.
+	// CatchUp starts fetching the agreed state from the given member, whose state is newer. It must not block.
 	CatchUp func(ring.MemberID)
 	// Touched wakes the readers of change feeds.
 	Touched func([]replica.Touched)

@@ -38,8 +38,8 @@ type disk struct {
 	}
 }
 
-// roomTick is the time between two checks of the free space. In that time, the fastest disks write about 256 MiB. The two
-// thresholds of roomLevel are that far apart with the default reserve, so the free space can't pass both between checks.
+// roomTick is the time between two checks of the free space. In that time, the fastest disks write about 256 MiB. By default, that is
+// also the gap between refusing puts and refusing all writes (see roomLevel), so one interval can't skip the first stage.
 const roomTick = 250 * time.Millisecond
 
 func newDisk(path string, log *slog.Logger) *disk {
@@ -89,8 +89,8 @@ func (d *disk) noteFree(free, reserve int64) (vnode.RoomLevel, bool) {
 // writes might soon be refused again.
 const plentyFactor = 2
 
-// whileFull returns a context that ends once there is plenty of room, and a function that releases the context.
-// It returns nil if writes are not refused at present.
+// whileFull returns a context that is cancelled once the disk has plenty of free space again (see plentyFactor), and its cancel
+// function. It returns nil if the disk is not so full that writes are refused.
 func (d *disk) whileFull(ctx context.Context) (context.Context, context.CancelFunc) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -180,7 +180,7 @@ func WaitForRoom(ctx context.Context, path string, log *slog.Logger) error {
 	}
 }
 
-// setFailed notes that the disk has failed for the vnode of p, or that the vnode tries the disk again.
+// setFailed records that the vnode of p has got a disk error. With hasFailed false, it clears that mark: the vnode is retrying.
 func (d *disk) setFailed(p ring.PartitionID, hasFailed bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -6,9 +6,9 @@ import (
 	"github.com/ringd/ringd/storage/pebblestore"
 )
 
-// compactionShare sets how much disk space compactions must leave free: disk_reserve_bytes/compactionShare. That is less than
-// half of the reserve, where the member starts to refuse even deletions. So compactions can still run at that point, and free
-// the space of earlier deletions.
+// Compactions must leave disk_reserve_bytes/compactionShare bytes of the disk free. That is less than half of the reserve, the
+// level below which the member refuses even deletions. So compactions can still run at that level, and free the space of earlier
+// deletions.
 const compactionShare = 4
 
 // openEngine opens the member's store. Replaying the write-ahead log needs disk space. If there is too little,

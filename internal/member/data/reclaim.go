@@ -13,7 +13,7 @@ const (
 	// reclaimAfter is how long the disk has to be full before the reclaimer begins. Rewriting tables is not
 	// worthwhile if another program fills the disk only for a moment.
 	reclaimAfter = 5 * time.Second
-	// reclaimEvery is the pause between two rounds. A round that frees little space doubles the pause, up to
+	// reclaimEvery is the pause between two attempts to free disk space. An attempt that frees little doubles the pause, up to
 	// reclaimPauseMax, because there may be nothing to free.
 	reclaimEvery    = time.Second
 	reclaimPauseMax = 8 * time.Second
@@ -62,7 +62,7 @@ func (r *reclaimer) run(ctx context.Context) {
 	}
 }
 
-// round frees space until there is no more to free or the context ends. It reports whether it freed only little.
+// round frees disk space until there is no more to free or the context ends. The result little is true if it gained hardly any.
 func (r *reclaimer) round(full context.Context) (little bool, err error) {
 	before, _ := r.disk.room()
 	err = r.reclaim(full)

@@ -11,14 +11,14 @@ import (
 )
 
 const (
-	// shrinkEvery is how often the shrinker checks the store. In that time, the member searches all partitions for
-	// tombstones once.
+	// shrinkEvery is how often the shrinker checks whether to shrink the store. It matches the time that the member takes to search
+	// all partitions for tombstones.
 	shrinkEvery = time.Minute
 	// quietBytes is the most that a store may write to its log between two checks, and still count as quiet. A busier store
 	// compacts by itself.
 	quietBytes = 1 << 20
-	// The store is shrunk only after shrinkKeysMin keys were removed, and at least one key for each shrinkBytesPerKey bytes
-	// of the store. Shrinking rewrites the whole store, so these limits bound its cost for each deleted key.
+	// The store is shrunk only when the number of removed keys reaches both shrinkKeysMin and the store's size divided by
+	// shrinkBytesPerKey. Shrinking rewrites the whole store, so these thresholds bound the cost per deleted key.
 	shrinkKeysMin     = 5000
 	shrinkBytesPerKey = 16 << 10
 )
@@ -35,8 +35,8 @@ type shrinker struct {
 
 // run works until ctx ends.
 func (s *shrinker) run(ctx context.Context) {
-	var reapedBefore int64  // at the last shrinking
-	var loggedBefore uint64 // at the last look
+	var reapedBefore int64  // tombstones removed, as of the last time that the store was shrunk
+	var loggedBefore uint64 // bytes written to the write-ahead log, as of the last check
 	for clock.Sleep(ctx, shrinkEvery) {
 		reaped, store := s.reaped(), s.metrics()
 		isQuiet := store.WALBytes-loggedBefore <= quietBytes

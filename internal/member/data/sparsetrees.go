@@ -17,11 +17,11 @@ func (d *Store) knowsSparseTrees() bool {
 	return state.CapabilitiesOf(uint32(d.config.WireMax)).Has(state.CapabilitySparseTrees)
 }
 
-// forVnodes returns what the vnodes need to know of an agreed state. It allows sparse trees only after it has marked the
-// data directory.
+// forVnodes returns what the vnodes need to know of an agreed state. It allows sparse hash trees (which omit some keys) only
+// after it has marked the data directory, so that earlier releases refuse to open it.
 func (d *Store) forVnodes(agreed *state.State) vnode.Installed {
 	e := upkeep.ForVnodes(agreed, d.config.Dir.ID())
-	// Check the capabilities of this process too. The agreed state may still list those that the member had before its restart.
+	// Check that this process supports sparse hash trees. The agreed state may list the member's capabilities from before a restart.
 	e.SparseTrees = e.SparseTrees && d.knowsSparseTrees()
 	if e.SparseTrees {
 		if err := d.config.Dir.SetSparseTrees(true); err != nil {
@@ -39,8 +39,8 @@ func (d *Store) prepareGoingBack(c vnode.Config) error {
 		return nil
 	}
 	report := func(n vnode.Notice) {
-		// Pass on only failed reads, because the vnodes will not detect those a second time. Corrupt records and incomplete data can
-		// wait: the vnodes detect them again once they run, and no repair could begin earlier.
+		// Report only failed disk reads, because the vnodes will not detect those again. Corrupt records and incomplete data need no
+		// report yet: the vnodes detect them again once they run, and no repair could begin before that.
 		if n.Kind == vnode.NoticeReadFailed {
 			d.config.Notice(n)
 		}

@@ -46,7 +46,7 @@ func identifyStore(store *pebblestore.Store, dir *cluster.Dir, agreed *state.Sta
 		event.StoreIncomplete.Report(log, "partitions", n, "damaged_tables", len(damaged))
 	}
 	if journals := storage.JournalsRange(); overlaps(damaged, []storage.Range{journals}) {
-		b.DeleteRange(journals.Lower, journals.Upper) // some entries were lost, so the remaining ones may be outdated
+		b.DeleteRange(journals.Lower, journals.Upper) // some journal entries were lost, so the remaining ones may be outdated
 	}
 	if !whole {
 		name = fmt.Sprintf("%016x", randomUint64())
@@ -61,7 +61,7 @@ func identifyStore(store *pebblestore.Store, dir *cluster.Dir, agreed *state.Sta
 	if err != nil {
 		return fmt.Errorf("naming the store: %w", err)
 	}
-	// Write the name to the directory last. After a crash before that, the next start names the store again.
+	// Write the store's random name to the data directory last. After a crash before this point, the next start picks a new name.
 	return errors.Join(dir.SetStore(name), store.Forget())
 }
 

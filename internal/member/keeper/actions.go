@@ -79,7 +79,7 @@ func (k *Keeper) transfer(ctx context.Context, t upkeep.Transfer) error {
 		k.warn(event.TransferFailed, failure, "kind", p.Kind, "partition", t.Partition, "to", p.To, "error", failure)
 	}
 	if failure == nil {
-		return nil // a nil *replica.Error would become a non-nil error
+		return nil // returning the nil *replica.Error itself would give a non-nil error
 	}
 	return failure
 }
@@ -95,7 +95,7 @@ func (k *Keeper) warn(kind *event.Kind, failure *replica.Error, fields ...any) {
 	}
 }
 
-// reclaim carries out an upkeep.Reclaim.
+// reclaim frees the disk space of the deleted data of partition p. It carries out an upkeep.Reclaim.
 func (k *Keeper) reclaim(ctx context.Context, p ring.PartitionID) error {
 	for _, r := range storage.HeldRanges(uint32(p)) {
 		if err := k.store.Reclaim(ctx, r.Lower, r.Upper); err != nil {
@@ -148,7 +148,7 @@ func (k *Keeper) propose(ctx context.Context, p upkeep.Propose) error {
 	if err != nil && ctx.Err() == nil && replica.KindOf(err) != replica.KindPrecondition {
 		if p.Command.RemoveMember != nil {
 			event.LeaveUnagreed.Report(k.log, "error", err)
-		} else if p.Command.TypeCleared == nil { // a failed TypeCleared is tried again, and only delays the reuse of the type's name
+		} else if p.Command.TypeCleared == nil { // no warning for TypeCleared: it is retried, and only delays reusing a bucket type's name
 			event.MovesUnagreed.Report(k.log, "error", err)
 		}
 	}

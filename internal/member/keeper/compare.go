@@ -22,7 +22,7 @@ const (
 	// comparePause is the average pause between two tries. The actual pause is random, so that two owners that have tried to
 	// compare with each other at the same moment don't collide again.
 	comparePause = 500 * time.Millisecond
-	// differencesMax is how many differences are listed for one partition.
+	// differencesMax is the highest number of differing keys that a report lists for one partition.
 	differencesMax = 1000
 )
 

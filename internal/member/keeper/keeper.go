@@ -71,9 +71,9 @@ type Storage interface {
 }
 
 const (
-	// lookSoon is the delay before the keeper next checks for due work (an upkeep.Look) while it is busy. It is busy after any
-	// other event, and while this member hands over or receives replicas. The delay is short, because each phase of a handover may
-	// wait for a check, even if there is little data.
+	// lookSoon is the delay before the next check for due work (an upkeep.Look) while the keeper is busy. It counts as busy after
+	// any event other than such a check, and while this member hands over or receives replicas. The delay is short, because each
+	// phase of a handover may wait for a check, even if there is little data.
 	lookSoon = 50 * time.Millisecond
 	// lookIdle is the time between two checks for due work while the keeper is idle. All work that has become due in that time
 	// begins together, which saves network frames and wake-ups.
@@ -129,7 +129,7 @@ func (k *Keeper) Run(ctx context.Context) {
 	}
 }
 
-// hasMoves reports whether a slot is moving to this member, or within a partition that this member owns.
+// hasMoves reports whether a replica slot is moving to this member, or any slot of a partition that this member owns is moving.
 func (k *Keeper) hasMoves() bool {
 	agreed, self := k.node.State(), k.self
 	return slices.ContainsFunc(agreed.Moves, func(m replica.Move) bool {
@@ -137,7 +137,7 @@ func (k *Keeper) hasMoves() bool {
 	})
 }
 
-// look makes the machine search for work that is due.
+// look makes the upkeep state machine search for background work that is due.
 func (k *Keeper) look(ctx context.Context) {
 	look := k.newLook()
 	k.transfers.setRate(upkeep.Share(look.Overloaded, look.State.Settings.TransferRate))
@@ -154,7 +154,7 @@ func (k *Keeper) step(ctx context.Context, e upkeep.Event) {
 	}
 }
 
-// tell passes an event to the goroutine that steps the machine. It does not block.
+// tell queues an event for the goroutine that runs the upkeep state machine. It does not block.
 func (k *Keeper) tell(e upkeep.Event) {
 	k.mu.Lock()
 	k.mu.events = append(k.mu.events, e)
@@ -166,11 +166,11 @@ func (k *Keeper) tell(e upkeep.Event) {
 func (k *Keeper) Rouse() {
 	select {
 	case k.wake <- struct{}{}:
-	default: // it is awake already
+	default: // a wake-up is already pending
 	}
 }
 
-// Notice counts a notice of a vnode, and passes it to the machine if the machine needs it.
+// Notice counts an event that a vnode reports in the metrics, and passes it to the upkeep state machine if that needs it.
 func (k *Keeper) Notice(n vnode.Notice) {
 	switch n.Kind {
 	case vnode.NoticeHintStored:
@@ -185,14 +185,14 @@ func (k *Keeper) Notice(n vnode.Notice) {
 	k.tell(upkeep.Noticed{Notice: n})
 }
 
-// Status returns the status of the machine.
+// Status returns the status of the upkeep state machine, which plans the background work.
 func (k *Keeper) Status() upkeep.Status {
 	k.machine.Lock()
 	defer k.machine.Unlock()
 	return k.machine.Status(clock.Now())
 }
 
-// comparison is the result of a comparison that a person asked for.
+// comparison is the result of comparing two replicas of a partition at an operator's request.
 type comparison struct {
 	progress handoff.Progress
 	busy     bool

@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// each calls the function do for every element of the slice things. The argument most limits the concurrent calls. each begins
-// no call after ctx has ended, and returns when all calls have returned.
+// each calls do(x) for every x in things, concurrently. The argument `most` limits how many calls run at once. No call begins
+// after ctx has ended, and each returns when all calls have returned.
 func each[T any](ctx context.Context, most int, things []T, do func(T)) {
 	room := make(chan struct{}, most)
 	var running sync.WaitGroup

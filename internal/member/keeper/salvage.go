@@ -22,8 +22,8 @@ import (
 )
 
 const (
-	// salvageTries bounds the attempts to send a page to the owner of a slot. A page is sent again only if the
-	// slot turns out to have moved.
+	// salvageTries bounds the attempts to send a page of objects to the owner of a replica slot. A page is sent again only if the
+	// slot turns out to have moved to another member.
 	salvageTries = 3
 	// salvageHints is how many hints are written at a time.
 	salvageHints = 64
@@ -110,8 +110,8 @@ func (s *salvage) partition(ctx context.Context, p ring.PartitionID) {
 		} else if isDeleted {
 			return false
 		}
-		// Check the key's partition only if its bucket type is known, because the partition depends on the type. s.page reports the
-		// keys of unknown types.
+		// Check the key's partition only if its bucket type is known, because the partition depends on the type. A key of an unknown
+		// type is reported later, by the method page.
 		if _, isKnown := agreed.BucketType(k.Type); isKnown && f.Err == nil && agreed.Partition(k) != p {
 			f.Err = errors.New("it is not of this partition")
 		}
@@ -168,7 +168,7 @@ func (s *salvage) page(ctx context.Context, p ring.PartitionID, items []replica.
 	for n, of := range byN {
 		var owners sync.WaitGroup
 		var mu sync.Mutex
-		left := make(map[int]bool) // the objects that some slot did not get, by their index
+		left := make(map[int]bool) // indexes of the objects that could not be delivered to at least one replica slot
 		for slot := range s.keeper.node.State().Ring.FirstOwners(p, n) {
 			owners.Go(func() {
 				for _, i := range s.give(ctx, p, slot, of) {

@@ -11,11 +11,11 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// salvageStrictKeys is how many strict keys of a partition are salvaged at a time. It is low, because their reads
-// and writes compete with those of clients.
+// salvageStrictKeys is how many strict (linearizable) keys of a partition are salvaged concurrently. It is low, because the
+// reads and writes of the salvage compete with those of clients.
 const salvageStrictKeys = 16
 
-// strictValue is the unexpired value that a strict key has in the old store.
+// strictValue is the unexpired value of a strict (linearizable) key in the store that is being salvaged.
 type strictValue struct {
 	key replica.Key
 	old *causal.Sibling

@@ -42,12 +42,12 @@ const (
 	// answerWithin is how long an op waits for an answer before the message counts as lost. It is far longer than
 	// a message waits in any queue.
 	answerWithin = 15 * time.Second
-	// eventsMax is the capacity of the queue of answers to an op. No op has that many unanswered messages.
+	// eventsMax is the capacity of an op's queue of incoming answers. It never fills: no op has that many messages outstanding.
 	eventsMax = 256
 	// burstMin is the smallest burst that the limiter allows, in bytes. It is enough for the largest message.
 	burstMin = 32 << 20
-	// askAgain is the longest time that an op waits before it asks again whether it may send. The rate may
-	// have changed by then.
+	// askAgain is the longest time that a throttled op waits before it asks the rate limiter again. The configured rate may have
+	// changed by then.
 	askAgain = time.Second
 )
 
@@ -73,7 +73,7 @@ func (t *transfers) Take(now time.Time, bytes int) time.Duration {
 	defer t.mu.Unlock()
 	if owed := -t.limiter.TokensAt(now); owed > 0 {
 		wait := time.Duration(owed / float64(t.limiter.Limit()) * float64(time.Second))
-		return min(wait+time.Millisecond, askAgain) // never 0
+		return min(wait+time.Millisecond, askAgain) // never 0, which would mean "send now"
 	}
 	t.limiter.ReserveN(now, min(bytes, t.limiter.Burst()))
 	return 0

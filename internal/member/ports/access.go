@@ -36,7 +36,7 @@ type AccessConfig struct {
 	Passwords *password.Checker
 	// State returns the agreed state, or nil as long as the member has none that it can trust.
 	State func() *state.State
-	// Waiting returns what a starting member waits for, or "".
+	// Waiting describes what the member's start is waiting for. It returns "" if the start is not waiting.
 	Waiting func() string
 	Logger  *slog.Logger
 }
@@ -84,20 +84,20 @@ func (a *Access) enforcedAccounts() (account.Set, error) {
 	switch agreed := a.config.State(); {
 	case agreed != nil:
 		accounts := agreed.AccountSet()
-		// A member that other hosts can reach requires logins even if the agreed state has accounts off. The other members can still
-		// switch accounts off until they learn that this member has started as exposed.
+		// An exposed member (one that other hosts can reach) requires logins even if accounts are off in the agreed state. That can
+		// happen, because the other members may switch accounts off until they learn that this member has started as exposed.
 		accounts.Enabled = accounts.Enabled || a.config.Exposed
 		return accounts, nil
 	case a.requiresTLS():
-		if waiting := a.config.Waiting(); waiting != "" { // this is no secret: /readyz says the same to anybody
+		if waiting := a.config.Waiting(); waiting != "" { // safe to tell a caller without a login: /readyz tells anybody the same
 			return account.Set{}, api.WaitingError(waiting)
 		}
 		return account.Set{}, errAccountsUnknown
 	}
-	return account.Set{}, nil // If accounts turn out to be on, the start of this member fails.
+	return account.Set{}, nil // No logins are checked yet. If accounts turn out to be on, this member fails to start.
 }
 
-// Read returns the counts of refused callers and the end of the certificate, for the monitor.
+// Read returns the counts of refused callers, and when the member's certificate expires, for the monitor.
 func (a *Access) Read() reading.Access {
 	r := reading.Access{Refused: a.guard.Audit.Refusals(), AuditUnwritten: a.guard.Audit.Unwritten()}
 	if a.config.Certs != nil {

@@ -18,8 +18,8 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// enforcer returns what checks the logins and grants of gRPC calls. Two services are exempt: health checks are open to all,
-// and checkTLS guards the service for other members.
+// enforcer returns the checker of logins and grants for gRPC calls. Two services are exempt: health checks, which are open to
+// all, and the member-to-member service, which checkTLS guards.
 func (s *Servers) enforcer() api.Enforcer {
 	return api.Enforcer{Caller: s.access.grpcCaller, Admit: s.conns.admitClient, Exempt: []string{healthMethods, peerMethods}}
 }

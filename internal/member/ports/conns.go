@@ -46,9 +46,9 @@ type Conns struct {
 
 // Limits says how many clients a member takes, and on which ports.
 type Limits struct {
-	// ClientsMax bounds the connections of each protocol's clients.
+	// ClientsMax is the highest number of client connections for each protocol.
 	ClientsMax int
-	// ClientsPerAddress bounds the client connections from one IP address. 0 means half of the limit for all addresses.
+	// ClientsPerAddress bounds the client connections from one IP address. 0 means half of the protocol's total limit.
 	ClientsPerAddress     int
 	HasRedis, HasSentinel bool
 }
@@ -67,8 +67,8 @@ func ShareFiles(l Limits, log *slog.Logger) (_ Conns, storeFiles int, _ error) {
 	return newConns(f, l.ClientsPerAddress, log), f.store, nil
 }
 
-// newConns returns the limiters for the shares in f. One IP address may have half of the connections of each kind. If
-// clientsPerAddress is not 0, it replaces that limit for the clients of each protocol.
+// newConns returns a connection limiter for each listener, with the limits in f. One IP address may have half of the connections
+// of each kind. If clientsPerAddress is not 0, it is the limit per address for client connections instead.
 func newConns(f files, clientsPerAddress int, log *slog.Logger) Conns {
 	limiter := func(listener string, most [connlimit.Kinds]int, clients connlimit.Kind) *connlimit.Limiter {
 		var perHost [connlimit.Kinds]int
@@ -128,11 +128,11 @@ func (c Conns) serverOptions(checks ...func(ctx context.Context, method string) 
 }
 
 var (
-	peerMethods   = "/" + string(peerpb.File_peerpb_peer_proto.Package()) + "." // all services for members
+	peerMethods   = "/" + string(peerpb.File_peerpb_peer_proto.Package()) + "." // prefix of all member-to-member methods
 	healthMethods = "/" + healthpb.Health_ServiceDesc.ServiceName + "/"
 )
 
-// admitCall applies the limits for members and for health checks when a call begins.
+// admitCall runs when a gRPC call begins. It applies the connection limit for other members, and the limits for health checks.
 func (c Conns) admitCall(ctx context.Context, call *tap.Info) (context.Context, error) {
 	switch {
 	case strings.HasPrefix(call.FullMethodName, peerMethods):
@@ -146,7 +146,7 @@ func (c Conns) admitCall(ctx context.Context, call *tap.Info) (context.Context, 
 // admitClient applies the limit of client connections. It runs after the login, so that only authenticated callers count.
 func (c Conns) admitClient(ctx context.Context) error { return c.use(ctx, connlimit.Client) }
 
-// use counts the connection of a call as one of the given kind. It returns a gRPC status if there are too many.
+// use counts the call's connection towards the limit for the given kind. It returns a gRPC error if that limit is reached.
 func (c Conns) use(ctx context.Context, kind connlimit.Kind) error {
 	if !c.grpc.Use(addressOfCaller(ctx), kind) {
 		return api.StatusOf(tooManyConnections(kind))

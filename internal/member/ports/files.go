@@ -13,10 +13,10 @@ import (
 // files says how many files a member may have open for each purpose. Connections count as open files. So the store needs a
 // share of its own, or many connections could keep it from opening its tables.
 type files struct {
-	// store is the share of the store's tables. Pebble opens and closes them as it needs them; with a smaller
-	// share it is slower.
+	// store is how many table files the store may keep open. Pebble opens and closes them as needed, so a lower number only makes it
+	// slower.
 	store int
-	// These are the shares for the connections that each listener accepts, by the kind of connection.
+	// These fields say how many connections each listener may have open, for each kind of connection.
 	grpc, http, redis, sentinel [connlimit.Kinds]int
 	gossip                      int
 	// clients is the number of files that remain for the client connections of all protocols.
@@ -29,12 +29,12 @@ const (
 	filesBase = 48
 	// filesStoreMin is the lowest limit of open files that Pebble accepts.
 	filesStoreMin = 74
-	// filesMin is the lowest limit of open files at which all shares fit.
+	// filesMin is the lowest limit of open files that gives the store and every listener their minimum.
 	filesMin = 256
 )
 
-// shareFiles divides the process's limit of open files into shares. Clients get the files that remain after the other shares.
-// The argument most caps them for each protocol. If files are scarce, HTTP gets a quarter of the clients' files.
+// shareFiles divides the process's limit of open files among the store and the listeners. Client connections get what remains,
+// but no more than the argument most for each protocol. If files are scarce, HTTP gets a quarter of that remainder.
 func shareFiles(limit, most int) files {
 	share := func(part, least, most int) int { return min(max(limit/part, least), most) }
 	f := files{store: share(4, filesStoreMin, 1000), gossip: share(32, 8, 64)}
@@ -55,10 +55,10 @@ func (f *files) shareRest(rest, most int) {
 	f.grpc[connlimit.Client] = min(max(rest-f.http[connlimit.API], 8), most)
 }
 
-// shareWithRedis divides the clients' files again, to make room for Redis' clients. Those get up to three quarters, because
-// each keeps a pool of connections, while a gRPC client needs only one.
+// shareWithRedis redistributes the open files allowed for client connections, to include Redis clients. Redis clients get up to
+// three quarters, because each keeps a pool of connections, while a gRPC client needs only one.
 func (f *files) shareWithRedis(most int, hasSentinel bool) {
-	const othersMin = 12 // the least that shareRest gives to HTTP and gRPC together
+	const othersMin = 12 // the fewest connections that shareRest allows HTTP and gRPC clients together
 	rest := f.clients - othersMin
 	take := func(share, most int) int {
 		n := min(max(share, 1), most)

@@ -31,8 +31,8 @@ func (s *Servers) SendClientsAway(giveUp func() bool) {
 	httpDone, redisDone := s.httpAPI.Close(), s.redis.Drain()
 	// GracefulStop also waits for the streams of other members, so it returns only when Close has stopped the server.
 	s.running.Go(s.grpc.GracefulStop)
-	s.running.Go(s.core.CloseFeeds) // Readers of feeds would keep their connections open.
-	s.config.Topics.Close()         // So would the subscribers of topics.
+	s.running.Go(s.core.CloseFeeds) // Otherwise readers of change feeds would keep their connections open.
+	s.config.Topics.Close()         // Otherwise subscribers of topics would keep their connections open.
 	for began := clock.Now(); !giveUp() && clock.Now().Sub(began) < goAwayWithin; time.Sleep(goneEvery) {
 		if clock.Now().Sub(began) >= unusedWithin {
 			s.conns.grpc.CloseAll(connlimit.Unused) // gRPC sends no GOAWAY at all while one connection is in its handshake
@@ -53,13 +53,13 @@ func isDone(done <-chan struct{}) bool {
 	}
 }
 
-// openStreams knows the connections on which a client streams requests, as the Go client does. GOAWAY does not end such a
-// stream, so a stopping member does not wait for its connection. The client learns of the stop from the refusals of its
-// next requests.
+// openStreams tracks the connections on which a client sends its requests over a gRPC stream, as the Go client does. GOAWAY does
+// not end such a stream, so a stopping member does not wait for these connections to close. The client learns of the stop when
+// its next requests are refused.
 type openStreams struct {
 	mu struct {
 		sync.Mutex
-		count map[netip.AddrPort]int // has no zeros
+		count map[netip.AddrPort]int // open streams by client address; an entry is deleted when it reaches 0
 	}
 }
 
