@@ -32,7 +32,7 @@ func (x *Executor) installTypes(e Installed) {
 	updateTypes(x.view.Types, e)
 	for name, deleted := range e.DeletedTypes {
 		if slices.Contains(deleted.Holders, x.view.Self) {
-			x.view.Types[name] = view.Type{Class: deleted.Class} // the hash trees cover the type's keys until they are removed
+			x.view.Types[name] = view.Type{Class: deleted.Class} // the deleted type's keys stay in the hash trees until they are removed
 		} else if _, isReused := e.BucketTypes[name]; !isReused {
 			delete(x.view.Types, name)
 		}

@@ -24,12 +24,12 @@ type cell struct {
 	part, parts int
 }
 
-// cellScanPages bounds the records that one scan of a cell reads, as a multiple of the number that fit into one answer. It is
-// above 1 because the scan also reads, and skips, the records of the partition's other cells.
+// cellScanPages is the most records that one scan of a cell reads, measured in full answers. A scan needs more than one
+// answer's worth, because it also reads, and skips, the records of the partition's other cells.
 const cellScanPages = 32
 
-// openCell returns a cell of this vnode, or an error if the vnode can't serve it. The argument life is 0, or the ownership.life
-// from an earlier answer. openCell fails if that number has changed, because the vnode has then restarted or lost data.
+// openCell returns a cell of this vnode, or an error if the vnode can't serve it. A nonzero life is the vnode's incarnation
+// number from an earlier answer. If the vnode has since restarted or lost data, the number has changed, and openCell fails.
 func (p *partition) openCell(id replica.Cell, life uint64) (cell, error) {
 	t, partitions, self := p.view.Types[id.Type], p.view.Ring.Partitions(), p.view.Self
 	switch role := p.ownership.role(); {
@@ -54,7 +54,7 @@ func (p *partition) openComplete(id replica.Cell, life uint64) (cell, error) {
 // has reports whether k is in the cell. K must be a key of the cell's bucket type and partition.
 func (c cell) has(k replica.Key) bool { return c.parts == 1 || c.Has(c.p.view.Hash(k)) }
 
-// vectorOf returns the version vector that applies to k. Each of the given vectors is for an equal part of the cell's keys.
+// vectorOf returns the version vector that applies to k. The cell's keys are split evenly, by hash, among the given vectors.
 func (c cell) vectorOf(vectors replica.CellVectors, k replica.Key) causal.Vector {
 	if len(vectors) <= 1 {
 		return vectors.At(0)
@@ -62,8 +62,8 @@ func (c cell) vectorOf(vectors replica.CellVectors, k replica.Key) causal.Vector
 	return vectors.At(c.p.view.Hash(k) / c.Count)
 }
 
-// known returns version vectors that tell other sites which writes of the cell the vnode has merged. They leave out the actors of
-// bucket types with another n, and the entries for Paxos ballots and bucket drops, which are valid only within one site.
+// known returns version vectors that tell other sites which writes of the cell the vnode has merged. It omits entries that the
+// sites can't use: those for bucket types with a different n, and those that record this site's Paxos ballots and bucket drops.
 func (c cell) known() replica.CellVectors {
 	h, class := c.p.history, c.p.view.Types[c.Type].Class
 	seen := slices.DeleteFunc(h.Seen().Clone(), func(e causal.Entry) bool { return replica.ClassOf(e.Actor) != class || history.IsReserved(e) })
@@ -71,9 +71,9 @@ func (c cell) known() replica.CellVectors {
 	return imported.Join(replica.CellVectors{seen})
 }
 
-// scan calls take for the cell's objects in [from, to), until take returns false or the limit cellScanPages is reached. It
-// returns the key at which to continue, or the argument to if no object is left. A corrupt record fails the scan: if scan
-// skipped the record, the other site would take its key for deleted.
+// scan calls take for the cell's objects in [from, to), until take returns false or the limit cellScanPages is reached.
+// It returns the key at which to continue, which is the upper bound if no object is left. A corrupt record fails the
+// scan: if scan skipped the record, the other site would conclude that the key was deleted.
 func (c cell) scan(from, to replica.Key, take func(records.Stored) bool) (next replica.Key, _ error) {
 	p := c.p
 	lower, upper := storage.TypeRange(uint32(p.id), []byte(c.Type))

@@ -12,8 +12,8 @@ import (
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// importPage merges objects that another site has sent. It does not advance the vectors of imported writes (history.Imported),
-// because one write of another site's actor does not prove that the actor's earlier writes have arrived.
+// importPage merges objects that another site has sent. It leaves the vnode's version vectors as they are: they would
+// also cover the earlier writes of the same actors, which may not have arrived yet. The method adopt updates them later.
 func (p *partition) importPage(m replica.Import) error {
 	c, err := p.openCell(m.Cell, m.Life)
 	if err != nil {
@@ -46,8 +46,8 @@ func (p *partition) importPage(m replica.Import) error {
 	return nil
 }
 
-// itemRefusal is an error for one item of a page. The page's other items are still merged before the page fails. For example,
-// they may be deletions that make room on a full disk.
+// itemRefusal is the error for one object of an imported page. The page fails only after its other objects have been
+// merged, because those may be deletions that make room on a full disk.
 type itemRefusal struct{ error }
 
 // importObject merges the object of an item. It also drops the local siblings that the sending site once merged
@@ -61,7 +61,7 @@ func (p *partition) importObject(item replica.Item, incoming causal.Object, sour
 		if _, atAll, err := p.isFolded(s); err != nil {
 			return false, err
 		} else if !atAll {
-			sourceKnown = nil // the other site has added this increment to a sum that some owners here may lack, so keep it
+			sourceKnown = nil // keep the increment, even if the other site has removed it: some owner here may not have it in its sum yet
 		}
 	}
 	isStaleHere, isStaleThere := refutes(sourceKnown, incoming, s.Object), refutes(p.history.Known(item.Key), s.Object, incoming)
@@ -100,12 +100,12 @@ func (x *Executor) isOverruledLate(k replica.Key, o causal.Object) bool {
 		return false
 	}
 	winner := causal.Fold(o, causal.FoldOptions{LastWriteWins: true}).Siblings[0]
-	shortest := min(replica.FeedRetentionMin, x.view.Types[k.Type].Feed.Retention) // only simulations have a retention below the minimum
+	shortest := min(replica.FeedRetentionMin, x.view.Types[k.Type].Feed.Retention) // a feed's retention is below the minimum only in simulations
 	return winner.Tombstone && x.view.TimeReached.Sub(winner.Time.Time()) > shortest
 }
 
-// refutes reports whether the object other has a value that a vnode once merged and has since removed without a trace. The
-// argument o is that vnode's object of the same key, and the vector known covers all writes that it has merged.
+// refutes reports whether a vnode has deleted one of the values in other without keeping a tombstone. That is so if the
+// vnode's version vector (known) covers the value, but the causal context of its own object for the key (o) does not.
 func refutes(known causal.Vector, o, other causal.Object) bool {
 	return slices.ContainsFunc(other.Siblings, func(s causal.Sibling) bool {
 		return !s.Tombstone && known.Covers(s.Dot) && !o.Context.Covers(s.Dot)
@@ -172,7 +172,7 @@ func (x *Executor) checkSweep(s records.Stored, incoming causal.Object) error {
 		return !v.Tombstone && v.Expiry > soon.UnixMilli() && incoming.Context.Covers(v.Dot)
 	}
 	for _, d := range incoming.Siblings {
-		// Only the tombstone of an expired value, unlike that of a client's deletion, has an expiry before its timestamp.
+		// Recognize the tombstone of an expired value: its expiry lies before its timestamp. That is never so for a client's deletion.
 		at := d.Time.Time()
 		if d.Tombstone && d.Expiry != 0 && d.Expiry < at.UnixMilli() && at.After(soon) && !incoming.Live() &&
 			slices.ContainsFunc(s.Object.Siblings, isReplacedEarly) {

@@ -20,7 +20,7 @@ func (p *partition) changes(m replica.Changes) error {
 		return replica.Errorf(replica.KindUnavailable, "member %v does not know this feed of bucket type %q", p.view.Self, m.Type)
 	}
 	if p.view.Doubt > max(feed.Retention/4, p.x.config.MaxSkew) {
-		// The clock is too uncertain. A wrongly dated feed position would expire too early, or outlive the tombstones it needs.
+		// Refuse if the clock is too uncertain: feed positions would expire too early, or only after deletions were forgotten.
 		return replica.TimeUnknown("how old a position in the feed is")
 	}
 	if !m.Now && m.From.HasExpired(now, feed.Retention) {
@@ -33,8 +33,8 @@ func (p *partition) changes(m replica.Changes) error {
 	return p.respond(l.ReadFeed(m, p.ownership.life))
 }
 
-// changeLog returns the change log of a bucket type whose feed is on, and begins one if there is none. While the vnode still
-// copies its data from other members, it returns nil instead of beginning one: the copied keys would push real changes out.
+// changeLog returns the change log of a bucket type that has a feed, and creates the log if needed. While the vnode still
+// copies data from other members, it creates none and returns nil: the copied keys would crowd real changes out of the log.
 func (p *partition) changeLog(bucketType string) (*changelog.Log, error) {
 	l, err := p.logs.Current(bucketType)
 	if l != nil || err != nil {
@@ -85,8 +85,8 @@ func (x *Executor) touch(id ring.PartitionID, k replica.Key) {
 	}
 }
 
-// touchRefused wakes the feed readers of a key after the vnode has refused a write to it. The vnode may have stopped serving,
-// because its disk has failed or its slot is moving away. It then refuses the readers too, and they move on to another owner.
+// touchRefused wakes a key's feed readers after a write to the key was refused. The refusal may mean that the vnode has stopped
+// serving, because its disk failed or its data is moving away. The woken readers then notice that, and switch to another owner.
 func (x *Executor) touchRefused(env *replica.Envelope) {
 	k, ok := keyToLoad(env.Message)
 	if _, isRead := env.Message.(replica.Read); ok && !isRead {

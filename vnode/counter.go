@@ -11,10 +11,10 @@ import (
 	"github.com/ringd/ringd/vnode/internal/view"
 )
 
-// A counter has a sum, and a record for each increment that counts exactly once (crdt.Record). Old records are folded
-// into one further sum (see fold.go). The coordinator refuses an increment that would take the value out of the range of
-// an int64. For most increments the coordinator need not add up the records. It only checks the two bounds below, whose
-// sum fits into an int64.
+// A counter stores a sum of its ordinary increments, and one record for each exactly-once increment (crdt.Record). Old
+// records are added up into a second sum ("folded", see fold.go). The coordinator refuses an increment that would
+// overflow an int64. Usually it need not add up the records for that: a counter that stays within both bounds below can't
+// overflow.
 const (
 	// incrementsMax bounds the sum of a counter's exactly-once increments, whether it is positive or negative.
 	incrementsMax = 1 << 62
@@ -36,7 +36,7 @@ const summariesMax = 10_000
 // forget empties the cache of summaries.
 func (cs *counters) forget() { cs.summaries = nil }
 
-// counterOf returns the prefix of all parts of the counter that k is a part of.
+// counterOf returns the key prefix that k shares with all other records of the same counter.
 func counterOf(k replica.Key) replica.Key {
 	object, _, _ := crdt.CutObject(k.Key)
 	k.Key = string(crdt.AppendObject(nil, object))
@@ -50,7 +50,7 @@ func foldedKey(k replica.Key) replica.Key {
 	return folded
 }
 
-// countedOnce is a summary of the exactly-once increments of a counter that are not folded.
+// countedOnce summarizes those exactly-once increments of a counter that still have their own records.
 type countedOnce struct {
 	increments int
 	// units is an upper bound for the sum of the increments' absolute values, in units of 2^unitBits.
@@ -114,7 +114,7 @@ func (cs *counters) update(k replica.Key, before, after causal.Object, was, is b
 		c, err = c.with(after, true)
 	}
 	if cs.summaries[name] = c; err != nil {
-		delete(cs.summaries, name) // the increment's amount is not in its record, so the summary must be recomputed
+		delete(cs.summaries, name) // the amount could not be read, so compute the summary anew when it is next needed
 	}
 }
 
@@ -124,8 +124,8 @@ func (cs *counters) incrementsRange(counter replica.Key) (lower, upper []byte) {
 	return storage.Successor(records.DataKey(cs.batch.ID, foldedKey(counter))), upper
 }
 
-// scanIncrements calls yield for the increments of a counter that are not folded, in the order of their names within
-// the counter, until yield returns false or an error.
+// scanIncrements calls yield for each increment of a counter that still has its own record, in key order, until yield
+// returns false or an error.
 func (cs *counters) scanIncrements(counter replica.Key, yield func(name string, o causal.Object) (bool, error)) error {
 	lower, upper := cs.incrementsRange(counter)
 	var bad error
@@ -202,8 +202,8 @@ func absolute(delta int64) *big.Int { n := big.NewInt(delta); return n.Abs(n) }
 
 func isWithin(n *big.Int, limit int64) bool { return n.CmpAbs(big.NewInt(limit)) <= 0 }
 
-// incrementsLimit returns an upper bound for the absolute value of the sum of a counter's exactly-once increments, the
-// folded ones included. The counter is the one that k is a part of.
+// incrementsLimit returns an upper bound for the absolute value of the sum of all exactly-once increments of k's counter.
+// That includes old increments, which no longer have their own records.
 func (p *partition) incrementsLimit(k replica.Key) (*big.Int, error) {
 	c, err := p.counters.summary(k)
 	if err != nil {
@@ -217,7 +217,7 @@ func (p *partition) incrementsLimit(k replica.Key) (*big.Int, error) {
 	return limit.Add(limit, absolute(folded.Value())), nil
 }
 
-// foldedSum returns the sum of the folded increments of the counter that k is a part of.
+// foldedSum returns the stored sum of the old exactly-once increments of k's counter (see fold.go).
 func (p *partition) foldedSum(k replica.Key) (*crdt.Records, error) {
 	o, err := p.loadWhole(foldedKey(k))
 	if err != nil {

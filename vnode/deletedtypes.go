@@ -13,9 +13,9 @@ import (
 
 // checkNotDeleted returns an error if a request is about keys of a deleted bucket type.
 //
-// A transfer with such keys is refused as a whole, and succeeds once its sender has removed them. The vnode must not just
-// skip the keys, because they may belong to a new type of the same name that it does not know yet. After the transfer, its
-// vector seen would claim that it has merged the skipped writes.
+// A transfer with such keys is refused as a whole, until the sender has removed them. Just skipping the keys would be
+// unsafe: they may belong to a new type of the same name, which this vnode does not know yet. After the transfer, the
+// vnode's version vector would cover writes that the vnode never stored.
 func (x *Executor) checkNotDeleted(env *replica.Envelope) error {
 	if len(x.config.DeletedTypes) == 0 {
 		return nil
@@ -45,7 +45,7 @@ func (x *Executor) checkExists(name string, sent ring.Epoch) error {
 	return nil
 }
 
-// typeOf returns the bucket type whose keys a message writes, or reads for a client. It returns "" for other messages.
+// typeOf returns the bucket type that a write or a client's read is about. It returns "" for other messages.
 func typeOf(m replica.Message) string {
 	switch m := m.(type) {
 	case replica.Read:
@@ -80,8 +80,8 @@ func typeOf(m replica.Message) string {
 	return ""
 }
 
-// clearedRecord, followed by a bucket type's name, is the name of a record. The record has the number of the last deletion of
-// that type which the vnode has completed.
+// clearedRecord is the prefix of one record per deleted bucket type. Deletions of types are numbered, and the record
+// holds the number of the last one that the vnode has completed for this type.
 const clearedRecord = "cleared."
 
 // clearType removes a page of a deleted bucket type's objects or, once these are gone, of its hints. It removes them one by
@@ -90,8 +90,8 @@ func (p *partition) clearType(m replica.ClearType) error {
 	if _, isReused := p.view.BucketTypes[m.Name]; isReused || p.x.config.DeletedTypes[m.Name].Number != m.Number {
 		return replica.Errorf(replica.KindAborted, "bucket type %q is not being deleted here", m.Name)
 	}
-	// The mark records a finished deletion, so that the vnode never repeats it. The agreed state can go back to the deletion,
-	// after a recovery or a failed save. A repetition could then remove the keys of a new type with the same name.
+	// The record at mark keeps the vnode from repeating a finished deletion, which could remove the keys of a new type with
+	// the same name. The deletion may be requested again if the agreed state is rolled back, by a recovery or a failed save.
 	mark, number := records.PartitionKey(p.id, clearedRecord+m.Name), records.EncodeNumber(m.Number)
 	cleared, _, err := p.batch.Lookup(mark)
 	if err != nil {
@@ -139,8 +139,8 @@ func (p *partition) clearObjects(name string, from []byte) (last []byte, _ error
 	return last, err
 }
 
-// addImported records that the vnode has merged the writes of other sites that the entries cover. It ignores the entries
-// of deleted bucket types.
+// addImported records that the vnode has merged certain writes of other sites. Each entry describes such writes for one
+// bucket type. Entries for deleted bucket types are ignored.
 func (p *partition) addImported(entries ...replica.Imported) {
 	isDeleted := func(in replica.Imported) bool { return p.x.checkExists(in.Type, p.x.current.Envelope.Epoch) != nil }
 	p.history.AddImported(slices.DeleteFunc(slices.Clone(entries), isDeleted))

@@ -11,10 +11,10 @@ import (
 	"github.com/ringd/ringd/vnode/batch"
 )
 
-// A dense hash tree stores an entry for every key; a sparse one scans the objects instead. A member of an earlier release
-// can't wait for such a scan, because it gives up an exchange when told to ask again. So when such a member joins the cluster,
-// Installed.SparseTrees is cleared, and each vnode begins to make its trees dense at its next request. The executor converts
-// one page whenever a batch has become durable. Each page makes a new batch, so the conversion keeps itself going.
+// A dense hash tree stores an entry for every key. A sparse tree does not, so it has to scan the objects to list its keys,
+// and tells the asking member to retry meanwhile. Members of earlier releases abort the comparison instead of retrying. So
+// when one joins the cluster, Installed.SparseTrees is cleared, and each vnode starts to make its trees dense at its next
+// request. The executor converts one page of keys per storage batch, and starts the next page when that batch is durable.
 
 // queueForDense queues a vnode whose hash trees need an entry for every key, unless it is queued already.
 func (x *Executor) queueForDense(p *partition) {
@@ -34,15 +34,15 @@ func (x *Executor) continueDense() {
 		if isDone, err := p.makeDense(1); err != nil {
 			p.notice(NoticeReadFailed, err.Error())
 		} else if !isDone {
-			p.trees.TouchRoots() // write something, because only the sync of a batch triggers the next page
+			p.trees.TouchRoots() // keep the batch from being empty: the next page starts only after a batch is synced
 			break
 		}
 	}
 	x.isDenseDue = false
 }
 
-// MakeTreesDense gives every key in engine its entry in the hash trees. Releases without Installed.SparseTrees need these
-// entries. No executor may run on engine meanwhile. If MakeTreesDense is interrupted, it can be called again. Notify receives
+// MakeTreesDense writes a hash tree entry for every key in engine, because earlier releases need these entries. No
+// executor may run on engine meanwhile. If MakeTreesDense is interrupted, it can be called again. It calls notify with
 // the notices of the vnodes, for example about lost records.
 func MakeTreesDense(now time.Time, config Config, engine storage.Engine, notify func(Notice)) error {
 	if err := batch.Recover(engine); err != nil {
@@ -97,7 +97,7 @@ func (x *Executor) takeDensePage(e *densePage) {
 	}
 }
 
-// makeDense writes the missing entries for up to the given number of pages. It reports whether the trees are dense now.
+// makeDense writes missing hash tree entries for up to the given number of pages of keys. It reports whether none is missing now.
 func (p *partition) makeDense(pages int) (isDone bool, err error) {
 	for ; pages > 0 && !isDone && err == nil; pages-- {
 		isDone, err = p.trees.MakeDense()

@@ -21,10 +21,10 @@ import (
 //
 // Outside this file, derived data is only repaired (check.go), or cleared of entries that turn out to be outdated (reap.go).
 
-// followSave updates the derived data of a key whose object changes from before to after. Known covers the writes of the
-// key that the vnode has merged.
+// followSave updates the derived data of a key whose object changes from before to after. The version vector named known
+// covers the key's writes that the vnode has merged.
 func (p *partition) followSave(k replica.Key, before, after causal.Object, known causal.Vector) error {
-	// The log comes first. If an index fails afterwards, a log entry without a change does no harm.
+	// Write the log first: if indexing then fails, the extra log entry does no harm.
 	if changelog.IsNews(before, after) {
 		if err := p.logNews(k); err != nil {
 			return err
@@ -72,8 +72,8 @@ func mayOverwriteUnread(t view.Type) bool {
 	return !t.IsCounter && !t.IsStrict && len(t.Indexes) == 0
 }
 
-// followOverwrite updates the derived data of a key whose record is replaced without being read (see unread.go). Both
-// objects have values. Digest is that of the new object. After an error, the caller must leave the record as it is.
+// followOverwrite updates the derived data of a key whose record is replaced without being read (see unread.go). Neither the old
+// nor the new object may be a deletion. The digest is the new object's. After an error, the caller must keep the old record.
 func (p *partition) followOverwrite(k replica.Key, before replica.Predecessor, after causal.Object, digest uint64) error {
 	if err := p.logNews(k); err != nil {
 		return err
@@ -83,8 +83,8 @@ func (p *partition) followOverwrite(k replica.Key, before replica.Predecessor, a
 	return nil
 }
 
-// beginRemoval takes a deleted key, or a folded increment, out of its hash tree. The record of a deleted key may stay for
-// much longer (see reap).
+// beginRemoval removes a record from its hash tree. The record is a tombstone, or an increment that was added to its
+// counter's sum. A tombstone may stay on disk for much longer (see reap).
 func (p *partition) beginRemoval(class int, s records.Stored) error {
 	if !s.Object.Live() {
 		return p.trees.Remove(class, s.Key)
@@ -124,9 +124,9 @@ func (p *partition) logNews(k replica.Key) error {
 	return l.Append(k)
 }
 
-// retell makes the vnode send a key to all linked sites again, because they may still have a value that was deleted here
-// without a tombstone. An object is never sent to a site that already knows its whole context. So if the key has siblings,
-// retell adds a new dot to the context.
+// retell sends a key to all linked sites again, because they may still have a value that was deleted here without a
+// tombstone. If the key has siblings, retell adds a new dot to its causal context. Without that dot, the object would
+// look like nothing new to the sites, and would not be sent.
 func (p *partition) retell(k replica.Key) error {
 	s, err := p.load(k)
 	if after := s.Object; err == nil && len(after.Siblings) > 0 {
@@ -139,7 +139,7 @@ func (p *partition) retell(k replica.Key) error {
 	return p.logNews(k)
 }
 
-// changeExpiry moves the entry of a key in the expiry index. Old and next are results of lastExpiry.
+// changeExpiry moves a key's entry in the expiry index from the time old to the time next. A time of 0 means no entry.
 func (p *partition) changeExpiry(k replica.Key, old, next int64) {
 	if old == next {
 		return
@@ -165,7 +165,7 @@ func (p *partition) loseData() {
 	p.history.AddSeen(promises)
 	p.counters.forget()
 	p.strict.forgetCampaigns()
-	p.x.versions.Drop(uint32(p.id)) // the table of versions may still list records that the disk has lost
+	p.x.versions.Drop(uint32(p.id)) // the in-memory table of object versions may still list the lost records
 	p.indexes.Reset()
 	if p.ownership.slot.isCopy || refutedDropped {
 		p.ownership.becomeIncomplete()
@@ -197,8 +197,8 @@ func (p *partition) loseRecords(class int, lost []replica.Key) {
 	}
 }
 
-// actOnLoss takes an error that may come from the trees. If it is a tree.Loss, actOnLoss calls distrustTrees, and returns the
-// loss's Refusal, which may be nil. It returns any other error as it is.
+// actOnLoss handles an error of the hash trees. If the error reports lost records (tree.Loss), actOnLoss rebuilds the trees,
+// and returns the error for the current request, or nil if the request can go on. It returns other errors unchanged.
 func (p *partition) actOnLoss(err error) error {
 	loss, ok := errors.AsType[*tree.Loss](err)
 	if !ok {
@@ -208,8 +208,8 @@ func (p *partition) actOnLoss(err error) error {
 	return loss.Refusal
 }
 
-// distrustTrees is called when hash trees that have no entry per key (sparse trees) contradict the stored records. The vnode
-// can't tell which keys are affected, so it forgets which writes it has merged, and builds the trees anew.
+// distrustTrees rebuilds hash trees that contradict the stored records. These trees store only hashes of key ranges, so the vnode
+// can't tell which keys it has lost. It therefore forgets which writes it has merged, so that other owners can resend any of them.
 func (p *partition) distrustTrees(loss *tree.Loss) {
 	p.notice(NoticeReadFailed, loss.Detail)
 	p.loseData()
@@ -241,8 +241,8 @@ func (p *partition) resetOwner() {
 	p.forgetSeen()
 }
 
-// forgetSurplus removes the derived data of keys that the vnode no longer replicates, because its slot lies beyond their
-// bucket type's n. Call it after their records were dropped (see surplus.go).
+// forgetSurplus removes the derived data of keys that the vnode no longer replicates, because it is not among the first n
+// owners for their bucket type. Call it after their records were dropped (see surplus.go).
 func (p *partition) forgetSurplus() {
 	slot, classes := p.ownership.role().Slot, p.view.Classes()
 	for class := 1; class <= classes.Count(); class++ {
@@ -251,7 +251,7 @@ func (p *partition) forgetSurplus() {
 		}
 	}
 	p.counters.forget()
-	// Stop counting the dropped writes as merged. They would look deleted if a recovery gave the vnode its former slot back.
+	// Forget that the dropped writes were merged. If the vnode replicates those keys again, it would otherwise take them for deleted.
 	seen := classes.SeenAt(slot, p.history.Seen())
 	imported := classes.ImportsAt(slot, p.history.Imported())
 	p.forgetSeen()
@@ -271,16 +271,16 @@ func (p *partition) forgetType(name string) {
 	p.history.ForgetPasts()
 }
 
-// forgetSeen makes the vnode forget which writes it has merged as an owner (the vector seen). It also drops the change logs,
-// because a log may only list writes that this vector covers.
+// forgetSeen makes the vnode forget which writes it has merged as an owner. It also drops the change logs, because a log
+// may only list writes that the vnode knows to be merged.
 func (p *partition) forgetSeen() {
 	p.history.ForgetImported(func(replica.Imported) bool { return true })
 	p.logs.DropAll()
 	p.history.Forget(history.Owner)
 }
 
-// loseSeen deals with a corrupt record of the vector seen. An empty vector mostly does no harm: the vnode just merges writes
-// again. But it also held Paxos promises and the marks of bucket drops, which the vnode must get back from other owners.
+// loseSeen is called when the vnode's version vector is corrupt on disk. Mostly the vnode can just merge writes again. But the vector
+// also records Paxos promises and bucket drops. If those may be needed, the vnode is marked incomplete until it has them back.
 func (p *partition) loseSeen(as history.Side) {
 	p.logs.DropAll()
 	if as == history.Owner && (p.ownership.strictOwners() > 1 || p.ownership.mayRefuteDropped()) {
@@ -288,8 +288,8 @@ func (p *partition) loseSeen(as history.Side) {
 	}
 }
 
-// loseActor deals with the corrupt record of an actor. The vnode can take a new actor, but its vector seen may no longer
-// cover the writes of the former actor.
+// loseActor discards a corrupt record of the vnode's actor ID. The vnode's version vector may now miss that actor's
+// writes. So if reads rely on the vector to hide the values of a dropped bucket, the vnode is marked incomplete.
 func (p *partition) loseActor(as history.Side, class int) {
 	p.logs.DropAll()
 	p.history.DeleteActor(as, class)

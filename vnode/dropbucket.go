@@ -71,8 +71,8 @@ func (p *partition) checkMayDrop(bucketType string) error {
 // worth a compaction.
 const emptiedBytes = 64 << 10
 
-// countEmptied counts the size of s toward the next NoticeEmptied. Call it when s loses all its values because its bucket
-// is dropped, or because this owner catches up with such a drop that it has missed.
+// countEmptied adds the size of s to the bytes that were freed by bucket drops (see emptiedBytes). Call it when a bucket
+// drop removes all values of s, even if this owner missed the drop and applies it late.
 func (p *partition) countEmptied(s records.Stored) {
 	if p.emptied += len(s.DiskKey) + max(len(s.Encoded), replica.SizeOf(s.Object).Bytes); p.emptied >= emptiedBytes {
 		p.emptied = 0

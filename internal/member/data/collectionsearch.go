@@ -31,7 +31,7 @@ const (
 type collectionSearch struct {
 	store      *pebblestore.Store
 	limitBytes int64
-	// largest has what was found so far, the largest first.
+	// largest has the largest collections found so far, in descending order of size.
 	largest []reading.Collection
 }
 
@@ -94,9 +94,9 @@ func (s *collectionSearch) offer(c reading.Collection) {
 	}
 }
 
-// measure returns the size of a collection on disk. The store's estimate includes deleted data, so measure checks it by scanning
-// the live records. Once the scanned bytes reach the estimate or the alarm's limit, measure stops and returns the estimate. If
-// the collection ends before that, it returns the scanned bytes.
+// measure returns the approximate size of a collection on disk. The store's estimate can be far too high, because it
+// includes deleted data. So measure also scans the live records. If they add up to less than both the estimate and
+// s.limitBytes, it returns their size. Otherwise it returns the estimate.
 func (s *collectionSearch) measure(ctx context.Context, records storage.Range) (int64, error) {
 	onDisk, err := s.diskBytes(records)
 	if err != nil || onDisk <= s.floorBytes() {
@@ -115,7 +115,7 @@ func (s *collectionSearch) measure(ctx context.Context, records storage.Range) (
 	return live, nil
 }
 
-// diskBytes estimates the disk space of a range of records, including those of their values that lie in a separate keyspace.
+// diskBytes estimates the disk space of a range of records, including large values that are stored separately.
 func (s *collectionSearch) diskBytes(records storage.Range) (sum int64, _ error) {
 	for _, r := range []storage.Range{valuesApart(records), records} {
 		n, err := s.store.EstimateBytes(r.Lower, r.Upper)
@@ -168,7 +168,7 @@ func collectionAround(t *replica.BucketType, k storage.DataKey) (prefix string, 
 		return between(storage.ObjectsRange(k.Partition, k.BucketType, k.Bucket, stored))
 	}
 	object := t.Object(replica.Key{Key: string(k.Key)})
-	isPart := t.Data.Kind != crdt.None && object != string(k.Key) // a part of a CRDT; its key begins with the object's key as a sortkey
+	isPart := t.Data.Kind != crdt.None && object != string(k.Key) // k is one of a CRDT's records, and begins with the encoded key of the CRDT
 	switch prefix = CollectionPrefix(object, t.Separator); {
 	case prefix != "" && isPart:
 		return prefix, beginningWith(sortkey.AppendPrefix(nil, []byte(prefix)))

@@ -29,7 +29,7 @@ import (
 type Config struct {
 	Dir  *cluster.Dir
 	Node *cluster.Node
-	// Proven is true if the agreed state has recorded this start of the member. If not, all vnodes write under new actor IDs.
+	// Proven is true if the agreed state has recorded this start of the member. Only then may the vnodes keep their actor IDs.
 	Proven bool
 	// Clock is the initial estimate of the cluster's time. Later estimates come through executor.Pool.SetClock.
 	Clock vnode.Clock

@@ -38,8 +38,8 @@ type disk struct {
 	}
 }
 
-// roomTick is the time between two checks of the free space. In that time, the fastest disks write about 256 MiB. By default, that is
-// also the gap between refusing puts and refusing all writes (see roomLevel), so one interval can't skip the first stage.
+// roomTick is the time between two checks of the free space. It is so short that even a fast disk can't fill, between two
+// checks, the 256 MiB that by default lie between refusing puts and refusing all writes (see roomLevel).
 const roomTick = 250 * time.Millisecond
 
 func newDisk(path string, log *slog.Logger) *disk {

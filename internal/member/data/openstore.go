@@ -6,9 +6,9 @@ import (
 	"github.com/ringd/ringd/storage/pebblestore"
 )
 
-// Compactions must leave disk_reserve_bytes/compactionShare bytes of the disk free. That is less than half of the reserve, the
-// level below which the member refuses even deletions. So compactions can still run at that level, and free the space of earlier
-// deletions.
+// compactionShare sets the disk space that compactions must leave free: a quarter of disk_reserve_bytes. The member
+// refuses all writes, even deletions, once less than half of the reserve is free. Compactions can then still run, and
+// free the space of deleted data.
 const compactionShare = 4
 
 // openEngine opens the member's store. Replaying the write-ahead log needs disk space. If there is too little,

@@ -62,7 +62,7 @@ func (r *reclaimer) run(ctx context.Context) {
 	}
 }
 
-// round frees disk space until there is no more to free or the context ends. The result little is true if it gained hardly any.
+// round frees disk space until there is no more to free or the context ends. It reports whether it freed hardly any space.
 func (r *reclaimer) round(full context.Context) (little bool, err error) {
 	before, _ := r.disk.room()
 	err = r.reclaim(full)

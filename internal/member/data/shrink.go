@@ -17,8 +17,8 @@ const (
 	// quietBytes is the most that a store may write to its log between two checks, and still count as quiet. A busier store
 	// compacts by itself.
 	quietBytes = 1 << 20
-	// The store is shrunk only when the number of removed keys reaches both shrinkKeysMin and the store's size divided by
-	// shrinkBytesPerKey. Shrinking rewrites the whole store, so these thresholds bound the cost per deleted key.
+	// Shrinking rewrites the whole store, so it waits until enough keys were removed: at least shrinkKeysMin, and at least
+	// one for every shrinkBytesPerKey bytes of the store.
 	shrinkKeysMin     = 5000
 	shrinkBytesPerKey = 16 << 10
 )

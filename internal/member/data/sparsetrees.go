@@ -17,11 +17,11 @@ func (d *Store) knowsSparseTrees() bool {
 	return state.CapabilitiesOf(uint32(d.config.WireMax)).Has(state.CapabilitySparseTrees)
 }
 
-// forVnodes returns what the vnodes need to know of an agreed state. It allows sparse hash trees (which omit some keys) only
-// after it has marked the data directory, so that earlier releases refuse to open it.
+// forVnodes returns what the vnodes need to know of an agreed state. Before it lets them omit keys from their hash trees, it
+// marks the data directory. The mark keeps earlier releases, which need every key in the trees, from opening the store.
 func (d *Store) forVnodes(agreed *state.State) vnode.Installed {
 	e := upkeep.ForVnodes(agreed, d.config.Dir.ID())
-	// Check that this process supports sparse hash trees. The agreed state may list the member's capabilities from before a restart.
+	// The agreed state may list what this member supported before a restart, so also check what this process supports.
 	e.SparseTrees = e.SparseTrees && d.knowsSparseTrees()
 	if e.SparseTrees {
 		if err := d.config.Dir.SetSparseTrees(true); err != nil {
@@ -32,8 +32,8 @@ func (d *Store) forVnodes(agreed *state.State) vnode.Installed {
 	return e
 }
 
-// prepareGoingBack prepares the store for a downgrade. If --wire-max selects a release without sparse hash trees, it adds the
-// missing tree entry of every key. Call it before the vnodes start.
+// prepareGoingBack prepares the store for a downgrade. If --wire-max selects a release that needs a hash tree entry for
+// every key, it writes the missing entries. Call it before the vnodes start.
 func (d *Store) prepareGoingBack(c vnode.Config) error {
 	if !d.config.Dir.HasSparseTrees() || d.knowsSparseTrees() {
 		return nil

@@ -17,13 +17,13 @@ import (
 	"github.com/ringd/ringd/vnode"
 )
 
-// identifyStore finds out whether the store still has all of its data. For that, a new store gets a random
-// name, which is written to the data directory and to every keyspace of the store. If the name is missing
-// somewhere, or is another, the store was emptied or replaced.
+// identifyStore finds out whether the store still has all of its data. For that, a new store gets a random name, which is
+// written to the data directory and to every keyspace of the store. If the name is missing or different somewhere, the
+// store was emptied or replaced.
 //
-// The vnodes of such a store would answer "not found" for writes that they have acknowledged. So
-// identifyStore marks them as incomplete: they get their data back from the other owners before they answer
-// reads. It does the same with the vnodes that had data in damaged tables, which the store has given up.
+// The vnodes of such a store would answer "not found" for writes that they have acknowledged. So identifyStore marks them
+// as incomplete: they get their data back from the other owners before they answer reads. It also marks the vnodes that
+// lost data when the store discarded damaged tables.
 func identifyStore(store *pebblestore.Store, dir *cluster.Dir, agreed *state.State, log *slog.Logger) error {
 	name, err := dir.Store()
 	if err != nil {
@@ -61,12 +61,12 @@ func identifyStore(store *pebblestore.Store, dir *cluster.Dir, agreed *state.Sta
 	if err != nil {
 		return fmt.Errorf("naming the store: %w", err)
 	}
-	// Write the store's random name to the data directory last. After a crash before this point, the next start picks a new name.
+	// Record the store's name in the data directory only now, so that the directory never has a name that the store has yet to save.
 	return errors.Join(dir.SetStore(name), store.Forget())
 }
 
-// markLost adds changes to b that mark a partition as incomplete, for each partition for which lost returns true. It returns
-// how many partitions it has marked.
+// markLost marks as incomplete each partition for which lost returns true. It adds these changes to b, and returns the
+// number of marked partitions.
 func markLost(b *storage.Batch, left storage.Reader, dir *cluster.Dir, agreed *state.State, lost func(ring.PartitionID) bool) (n int, err error) {
 	self := dir.ID()
 	installed := upkeep.ForVnodes(agreed, self)
