@@ -40,7 +40,7 @@ func (p *partition) beginArrival(change SlotChange, move uint64) error {
 		case !hasObjects:
 			change.NothingToKeep()
 		case p.ownership.slot == SlotStatus{}:
-			// Objects but no slot status: the status may have been lost, and the indexes with it (see Lose). Rebuild them.
+			// The vnode has objects but no slot status. The status and the indexes may both be lost (see Lose), so rebuild the indexes.
 			if err := p.reindex(); err != nil {
 				return err
 			}
@@ -105,8 +105,8 @@ func (p *partition) oldRingRefused(m replica.OldRingRefused) error {
 // leftovers answers whether a vnode without a slot still has data from a former slot or an unfinished move.
 func (p *partition) leftovers() error {
 	if role := p.ownership.role(); !role.ownsNothing() {
-		// The sender may learn earlier than this vnode that a move was cancelled. An error makes the sender ask again.
-		// If the vnode answered that it has no leftovers, the sender would stop asking.
+		// The move may have been cancelled without this vnode knowing yet. So return an error, which makes the sender ask again.
+		// The answer "no leftovers" would make the sender stop asking.
 		return replica.Errorf(replica.KindAborted, "member %v owns a slot of partition %d, or is to get one", role.Self, p.id)
 	}
 	answer, err := p.ownership.findLeftovers()

@@ -10,17 +10,17 @@ import (
 
 // The id of an exactly-once request is stored with its effect: in the sibling, later in Object.Spent, or in the key of a
 // counter's increment. The id may be forgotten once this vnode has merged every attempt of the request that can still arrive.
-// No fixed waiting time ensures that. Instead, each owner durably *closes* a time. A request's id contains the time at which
-// it was drawn, and the owner refuses requests that were drawn up to its closed time. Owner A advances its closed time when
-// owner B begins a comparison with A. After the comparison, B has everything that A ever wrote for requests up to that time.
-// So ids may be forgotten up to the time that all owners have closed.
+// No fixed waiting time ensures that. Instead, each owner stores a cutoff, its *closed time*, and refuses requests that were
+// created up to then (an id contains its creation time). Owner A advances its cutoff when owner B begins anti-entropy with A.
+// Afterwards, B has everything that A will ever write for requests up to that cutoff.
+// So ids may be forgotten up to the earliest cutoff of all owners.
 
-// closingsPerWindow is how often per Installed.OnceWindow an owner advances its cutoff for old exactly-once requests (its
-// closed time). Each advance writes a record to disk.
+// closingsPerWindow limits how often an owner advances its cutoff for old exactly-once requests, because each advance writes
+// to disk. The limit applies per Installed.OnceWindow.
 const closingsPerWindow = 8
 
-// checkNotExpired returns an error if w is an exactly-once request that this vnode can't take, because it may not know
-// of an earlier attempt.
+// checkNotExpired refuses an exactly-once request if the vnode can't tell whether an earlier attempt was applied, for example
+// because the request's id is too old.
 func (p *partition) checkNotExpired(w replica.Write) error {
 	if !w.Once {
 		return nil
@@ -36,20 +36,20 @@ func (p *partition) checkNotExpired(w replica.Write) error {
 	case drawn.After(p.history.ClosedUpTo()):
 		return nil
 	case drawn.After(now.Add(-window)):
-		// This vnode's clock was ahead when it set its cutoff (ClosedUpTo). The other owners have an earlier cutoff, so they may
-		// still take the request.
+		// The request is recent, yet older than this vnode's cutoff (ClosedUpTo), which was set while the clock was ahead. Return
+		// KindNotOwner, because another owner may still take the request.
 		return replica.Errorf(replica.KindNotOwner, "member %v can't take requests that are to have their effect once before its clock reaches %v, which it has reached before", p.view.Self, p.history.ClosedUpTo().Add(window).UTC())
 	default:
 		return replica.Invalid("request_id", "has expired: it was drawn %v ago, and ids are remembered for %v (once_window). Nothing was done now; whether an earlier attempt was carried out, nobody can tell", now.Sub(drawn).Round(time.Second), window)
 	}
 }
 
-// resendAfterMin is the age from which an at-least-once request may be a resend. Clients wait longer than this before they
-// resend, so a younger write is a first attempt, and may replace all siblings (see partition.write).
+// resendAfterMin is less than the time that a client waits before it resends an at-least-once request. So a write younger than
+// this is a first attempt, and can safely replace all siblings (see partition.write).
 const resendAfterMin = 50 * time.Millisecond
 
-// mayBeVoid reports whether w may be a retry of a write that was applied and then overwritten, so that a merge would drop w.
-// That is possible for an exactly-once write, and for a write that comes so late that its client may have resent it.
+// mayBeVoid reports whether w may be a retry of a write that was already applied and then overwritten. A merge would drop such
+// a retry. Any exactly-once write may be one, and so may a write that is old enough for its client to have resent it.
 func (p *partition) mayBeVoid(w *replica.Write) bool {
 	if w.Once {
 		return true
@@ -91,8 +91,8 @@ func (p *partition) closeExpired() {
 	}
 }
 
-// closedByAll returns a time such that the ids of exactly-once requests created up to then may be forgotten. The vnode has
-// merged every attempt of those requests.
+// closedByAll returns the cutoff for forgetting the ids of exactly-once requests. If a request was created up to that time,
+// the vnode has merged all its attempts, and no longer needs its id.
 func (p *partition) closedByAll(class int) time.Time {
 	if p.ownership.isIncomplete {
 		return time.Time{}

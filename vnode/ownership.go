@@ -23,8 +23,8 @@ type ownership struct {
 	history *history.History // is only read
 	notify  func(NoticeKind)
 
-	// life is a random number that names a period in which the vnode lost no data. The vnode draws a new one when the
-	// member starts, and when it loses or drops data. The result of a comparison is valid only within one life.
+	// life is a random id for the current period without data loss. The vnode picks a new id when the member starts, and when it
+	// loses or drops data. What the vnode has learned from anti-entropy is valid only while the id stays the same.
 	life uint64
 
 	slot SlotStatus
@@ -33,12 +33,12 @@ type ownership struct {
 
 	// isIncomplete is set if data was lost, and the other owners have not returned all of it (see incomplete.go).
 	isIncomplete bool
-	// sources are the owners that were compared with this vnode since it lost data. The value is true if that owner lacked no
-	// data itself.
+	// sources has the owners that have run anti-entropy with this vnode since the vnode lost data. An owner maps to true if its
+	// own data was complete.
 	sources map[ring.MemberID]bool
 }
 
-// beginLife sets o.life to a new random number, which invalidates the results of earlier comparisons.
+// beginLife starts a new period without data loss, with the given random id. Earlier anti-entropy results no longer count.
 func (o *ownership) beginLife(life uint64) { o.life = life }
 
 // reset forgets the status of the slot and any loss of data, in memory and on disk.
@@ -48,7 +48,7 @@ func (o *ownership) reset() {
 	o.slot, o.informed, o.isIncomplete, o.sources = SlotStatus{}, nil, false, nil
 }
 
-// changeSlot adopts and stores the slot status c.Next. If c asks for a reset of the vnode, the caller has already done that.
+// changeSlot adopts and stores the slot status c.Next. If c asks for a reset of the vnode, the caller must do the reset first.
 func (o *ownership) changeSlot(c SlotChange) {
 	if o.slot != c.Next {
 		o.slot = c.Next
@@ -62,7 +62,7 @@ func (o *ownership) changeSlot(c SlotChange) {
 	}
 }
 
-// noteInformed records that another owner now refuses messages sent with a ring from before this slot's rebuild.
+// noteInformed records that the owner id knows of this slot's rebuild, and so refuses messages sent with an older ring.
 func (o *ownership) noteInformed(id ring.MemberID) {
 	if o.informed == nil {
 		o.informed = make(map[ring.MemberID]bool)
@@ -144,8 +144,8 @@ func lostSlot(id ring.PartitionID, self ring.MemberID, r *ring.Ring, move replic
 	return LostSlotStatus(&role), role.IsOwner
 }
 
-// encode returns the stored form of the status: the version, the flags, arrival, fence, the three parts of lastKey
-// with their lengths, and a CRC-32C.
+// encode returns the stored form of the status: the format version, the flags, the fields arrival and fence, lastKey as three
+// length-prefixed strings, and a CRC-32C.
 func (s *SlotStatus) encode() []byte {
 	var flags byte
 	for i, flag := range [...]bool{s.hasArrived, s.hasKeys, s.isCopy, s.wasDropped, s.keptObjects} {
@@ -197,20 +197,20 @@ func decodeSlotStatus(record []byte) (SlotStatus, error) {
 	return s, nil
 }
 
-// mayRefuteDropped reports whether an owner that missed a bucket drop could need this vnode's vector of merged writes (seen)
-// to learn of the drop. It could if the partition has enough owners, and this vnode owns a slot or is about to serve one.
+// mayRefuteDropped reports whether this vnode's version vector could be needed to show that a bucket was dropped. That is so if
+// the vnode owns a slot or is about to serve one, and the partition has so many owners that one of them can miss a drop.
 func (o *ownership) mayRefuteDropped() bool {
 	isAboutTo := o.slot.hasArrived && o.view.Moves[o.id].To == o.view.Self
 	return (o.role().IsOwner || isAboutTo) && len(o.view.Ring.Owners(o.id)) >= history.MissableOwners
 }
 
-// refutesDropped reports whether an owner may have missed a bucket drop, so that reads need this vnode's vector of merged
-// writes (seen) to recognize that owner's values as deleted.
+// refutesDropped reports whether another owner may have missed a bucket drop. If so, reads need this vnode's version vector
+// to recognize that owner's values as deleted.
 func (o *ownership) refutesDropped() bool {
 	return o.mayRefuteDropped() && o.history.HasUnsettledDrops()
 }
 
-// strictOwners returns the most replicas (n) that any strict bucket type stored by this owner has, or 0 if it stores none.
+// strictOwners returns the largest replica count (n) among the strict bucket types that this owner stores, or 0 if it stores none.
 func (o *ownership) strictOwners() int {
 	role, most := o.role(), 0
 	for _, t := range o.view.Types {

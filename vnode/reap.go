@@ -11,19 +11,19 @@ import (
 
 // reap removes tombstones that are no longer needed. Each call visits one page of the reap index (see records.GraveKey).
 //
-// A tombstone goes in two steps. First its entry is removed from the hash tree, as soon as this vnode's own vector
-// "seen" covers the tombstone's context. Later the tombstone itself is removed from the disk. The tombstone stays while
-//   - this vnode is incomplete,
-//   - some other owner has not reported a durable "seen" that covers the context, or
+// A tombstone goes in two steps. First reap removes its hash tree entry, as soon as the vnode's version vector (of all writes
+// it has merged) covers the tombstone's context. Later reap removes the tombstone from the disk. The tombstone stays while
+//   - this vnode is recovering lost data,
+//   - some other owner has not reported a durable version vector that covers the context, or
 //   - the tombstone holds the id of an exactly-once request that may still be retried.
 //
 // Neither step happens while a change feed or another site needs the tombstone (see view.View.IsRetained).
 //
-// A non-owner that stores a type kept on every member (n=all) keeps tombstones only while incomplete: no owner relies on it.
+// A non-owner (of a type that every member stores) waits only while it recovers lost data: no owner relies on its tombstones.
 //
 // Reap also adds old exactly-once increments to the sums of their counters.
 //
-// Once a tombstone is removed, only the vector "seen" makes the vnode reject late copies of the deleted values. The
+// Once a tombstone is removed, only the version vector makes the vnode reject late copies of the deleted values. The
 // vector is on disk before the removal is, because batches become durable in order.
 func (p *partition) reap(m replica.Reap) error {
 	if !p.ownership.slot.isCopy {
@@ -90,7 +90,7 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 	if p.awaitsFolding(k, s.Object) {
 		switch isRemoved, err := p.reapFolded(t.Class, s); {
 		case records.IsCorrupt(err):
-			// One of the counter's increments is corrupt. Just report it: a read or the next tree check will find it too.
+			// One of the counter's increments is corrupt. Report it and go on: a read or the next tree check will find it too.
 			p.notice(NoticeReadFailed, err.Error())
 			answer.Kept++
 		case err != nil || s.Object.Live():
@@ -108,8 +108,8 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 	}
 	seen := p.history.Known(k)
 	if !p.view.IsForgettable(k, s.Object, seen) {
-		// The hash tree must list the deletion until the vector of merged writes (seen) covers it. Its tree entry is missing if
-		// the vnode removed the entry, and later cleared that vector after a loss of data. checkObject puts the entry back.
+		// The deletion is still needed in the hash tree, so checkObject restores its entry if that is missing. This happens if
+		// the vnode removed the entry, and a loss of data then cleared the version vector that had made the removal safe.
 		if _, err := p.checkObject(k, s.Object, seen); err != nil {
 			return err
 		}
@@ -187,8 +187,8 @@ func (p *partition) needsReaping(k replica.Key, o causal.Object) bool {
 	return len(o.Context) > 0 && (!o.Live() || p.awaitsFolding(k, o))
 }
 
-// lastExpiry returns the time when the last value of an object expires, in Unix milliseconds. It returns 0 if there
-// is no value, or one that does not expire. The deletion of a strict key may expire too.
+// lastExpiry returns when the last value of an object expires, in Unix milliseconds. It returns 0 if there is no value, or if
+// some value never expires. For a strict key it returns the expiry of the current state, even if that state is a deletion.
 func lastExpiry(o causal.Object) int64 {
 	if s := o.State(); s != nil {
 		return s.Expiry
@@ -209,9 +209,9 @@ func lastExpiry(o causal.Object) int64 {
 
 // feedReap is what reap found when it last visited the tombstones of a bucket type with a feed.
 type feedReap struct {
-	// since is the result of view.View.RetainedSince at that visit.
+	// since is the retention cutoff at that visit (see view.View.RetainedSince).
 	since time.Time
-	// kept and stuck count tombstones as in replica.ReapAnswer. A pass that skips the bucket type reports these counts again.
+	// kept and stuck are this bucket type's part of ReapAnswer.Kept and Stuck. They are reused while reap skips the type.
 	kept, stuck int
 	// isSkipped says that reap's current pass over the tombstones skips this bucket type.
 	isSkipped bool

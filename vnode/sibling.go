@@ -9,9 +9,8 @@ import (
 	"github.com/ringd/ringd/vnode/internal/history"
 )
 
-// newSibling returns the sibling that a write with the context ctx adds to the old object (before). The sibling has the next
-// dot, and a later timestamp than the old siblings. NewSibling also returns the old siblings that the write must not replace
-// (see setValue).
+// newSibling returns the sibling that a write adds to the old object (before). The sibling gets the vnode's next dot, and a
+// later timestamp than the old siblings. The second result lists the old siblings that the write must keep (see setValue).
 func (p *partition) newSibling(as history.Side, class int, before causal.Object, ctx causal.Context, m *replica.Coordinate) (causal.Sibling, []causal.Sibling, error) {
 	w := &m.Write
 	stamp := p.history.Stamp(before.Siblings)
@@ -24,18 +23,18 @@ func (p *partition) newSibling(as history.Side, class int, before causal.Object,
 	return s, kept, err
 }
 
-// needsMajority reports whether the write builds on a stored value that a majority of the owners has to confirm first. Other
-// owners may have removed that value, extended its expiry, or let it expire. A counter without an expiry needs no majority,
-// because its tombstones record the removed amounts.
+// needsMajority reports whether w builds on a stored value that a majority of the owners must confirm first. The local value
+// may be stale: other owners may have removed it, or may have a different expiry for it. A counter without an expiry is exempt,
+// because its tombstones record the removed amounts, so a later merge corrects the sum.
 func needsMajority(before causal.Object, w *replica.Write) bool {
 	return w.Change.Accumulates() && !w.Delete && slices.ContainsFunc(before.Siblings, func(s causal.Sibling) bool {
 		return !s.Tombstone && (w.Change == crdt.Observe || w.Expiry != 0 || s.Expiry != 0)
 	})
 }
 
-// setValue computes the value of s, the sibling that a write adds to the old object (before). If s should build on old siblings
-// that no majority of owners has confirmed, it leaves their values out, and returns these siblings for the caller to keep.
-// The time now is in Unix milliseconds.
+// setValue computes the value of s, the sibling that a write adds to the old object (before). Some writes build on the old
+// siblings' values, but may use only those that a majority of owners has confirmed. The unconfirmed siblings are returned,
+// and the caller must keep them beside s. The argument now is in Unix milliseconds.
 func setValue(s *causal.Sibling, before causal.Object, ctx causal.Context, m *replica.Coordinate, now int64) (kept []causal.Sibling, err error) {
 	switch w := &m.Write; {
 	case w.Change == crdt.Increment && w.IsSweep():
@@ -61,7 +60,7 @@ func setValue(s *causal.Sibling, before causal.Object, ctx causal.Context, m *re
 	return kept, err
 }
 
-// replaced returns the siblings of before that a write with the context ctx replaces.
+// replaced returns the siblings that a write replaces: those in the old object (before) that the write's context covers.
 func replaced(before causal.Object, ctx causal.Context) []causal.Sibling {
 	return slices.DeleteFunc(slices.Clone(before.Siblings), func(s causal.Sibling) bool { return !ctx.Covers(s.Dot) })
 }

@@ -21,8 +21,8 @@ func (o *ownership) surplusTypes() []string {
 	})
 }
 
-// checkNoSurplus returns an error if an item has a bucket type that this member's slot does not store. It may come from an
-// exchange that began when the member had another slot. If it arrived after dropSurplus, nothing would remove it.
+// checkNoSurplus returns an error if an item has a bucket type that this member's slot does not store. Anti-entropy can send such
+// an item if it began while the member had another slot. If the item were stored after dropSurplus ran, it would stay for ever.
 func (o *ownership) checkNoSurplus(items []replica.Item) error {
 	surplus := o.surplusTypes()
 	for _, item := range items {

@@ -8,7 +8,7 @@ import (
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// sums has the sum of each leaf, for all trees of a vnode. The sum of a range of leaves is the XOR of their sums.
+// sums has a hash (sum) for each leaf of a vnode's hash trees. The sum of a range of leaves is the XOR of the leaves' sums.
 //
 // Invariant: the sums are those of the stored keys, including the changes in the open batch.
 type sums struct {
@@ -43,7 +43,7 @@ func (tr *sums) sum(class int, r replica.LeafRange) uint64 {
 	return sum
 }
 
-// roots returns the roots of the classes that have keys, in the order of the classes.
+// roots returns the root hash of each tree that has keys, ordered by the trees' class numbers.
 func (tr *sums) roots() []replica.Root {
 	var roots []replica.Root
 	for class := range tr.byClass {
@@ -73,8 +73,8 @@ func (t *Trees) Sums(m replica.Sums) (answer replica.SumsAnswer, _ error) {
 	return answer, nil
 }
 
-// leafSums returns the sums, and computes them on first use. For dense trees it adds up the entries. For sparse trees it
-// scans one page of objects with each call, and returns an error until the scan is done.
+// leafSums returns the leaves' sums, and computes them on first use from the trees' per-key entries. Trees without such entries
+// (sparse trees) need a scan of the objects: each call scans one page, and returns an error until the scan is done.
 func (t *Trees) leafSums() (*sums, error) {
 	if t.sums != nil {
 		return t.sums, nil
@@ -104,7 +104,7 @@ func (t *Trees) SaveSums() {
 	t.batch.Set(t.key(sumsRecord), t.sums.encode(t.view.ClassesStored()))
 }
 
-// outdateSavedSums removes the stored sums, because a tree changes.
+// outdateSavedSums deletes the leaf sums that were saved on disk. Call it when a tree changes, which makes them stale.
 func (t *Trees) outdateSavedSums() {
 	if t.areSumsSaved {
 		t.batch.Delete(t.key(sumsRecord))

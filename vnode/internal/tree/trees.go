@@ -28,11 +28,11 @@ type Config struct {
 type Group struct {
 	view   *view.View
 	config Config
-	// unsaved are the trees whose roots the open batch changes.
+	// unsaved are the trees whose root hashes have changed in the open batch, and still have to be saved.
 	unsaved []*Trees
 	// encoded is the memory in which SaveRoots builds a record.
 	encoded []byte
-	// denseUntil is the earliest time at which another vnode may read all its tree entries, in order to make its trees sparse.
+	// denseUntil limits how often vnodes read all their tree entries before dropping them. The next vnode waits until this time.
 	denseUntil time.Time
 }
 
@@ -52,7 +52,7 @@ type Trees struct {
 	areSumsSaved bool
 	// sparse is nil while the trees are dense, that is, while they store an entry for every key.
 	sparse *sparse
-	// denseUntil is the earliest time for the next attempt to make the trees sparse.
+	// denseUntil is the earliest time for the next attempt to drop the trees' per-key entries (to make the trees sparse).
 	denseUntil time.Time
 }
 
@@ -61,8 +61,8 @@ func (g *Group) New(b *records.Batch, h *history.History) *Trees {
 	return &Trees{group: g, view: g.view, batch: b, history: h}
 }
 
-// Loss is the error which says that sparse trees contradict the stored records. The trees can't tell which keys are
-// affected. So the caller must empty the vnode's seen vector, and then call Trees.Discard.
+// Loss is the error for hash trees that contradict the stored records, and have no per-key entries to show which keys are
+// affected. The caller must clear the vnode's version vector, and then call Trees.Discard.
 type Loss struct {
 	// Detail describes the contradiction for an operator.
 	Detail string

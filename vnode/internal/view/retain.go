@@ -13,12 +13,12 @@ import (
 // deletion. So a vnode *retains* the tombstones of a type with a feed: it keeps them in its hash tree, like values.
 // Exchanges and moves then bring them to every owner.
 
-// retainSteps is how many times the result of RetainedSince advances within a feed's retention.
+// retainSteps is the number of steps in which the tombstone cutoff (RetainedSince) advances during one retention period.
 const retainSteps = 8
 
-// RetainedSince returns the time of the oldest tombstones that are retained, for a bucket type with a feed. That time is at
-// least two retention periods ago: a reader's position may be one period old, and a deletion may reach the owner that serves
-// the reader late. The time is rounded down, so that all owners change their hash trees at about the same moment.
+// RetainedSince returns the cutoff for a bucket type with a change feed: tombstones from that time on are kept. The cutoff is at
+// least two retention periods ago: one because a reader may lag that far, and one because a deletion may reach an owner late.
+// It is rounded down, so that all owners change their hash trees at about the same moment.
 //
 // With last-write-wins, a tombstone must also beat the older writes that a linked site has not sent yet. So the tombstone
 // stays until these writes have arrived. It then stays for one more retention, because the sites' clocks may differ.
@@ -39,8 +39,8 @@ func (v *View) MaySweep(bucketType string, expiry int64) bool {
 	return !isLinked || !v.Types[bucketType].HasParts || expiry <= heard.UnixMilli()
 }
 
-// IsForgettable reports whether the hash tree may leave out o, the object of k. It may if o is a deletion, the vector of
-// merged writes (seen) covers it, and IsRetained is false for it.
+// IsForgettable reports whether the hash tree may leave out o, the object of k. That requires that o is a deletion, that the
+// vnode's version vector (seen) covers the deletion, and that nothing else needs the tombstone (see IsRetained).
 func (v *View) IsForgettable(k replica.Key, o causal.Object, seen causal.Vector) bool {
 	return o.Forgettable(seen) && !v.IsRetained(k, o)
 }

@@ -81,7 +81,7 @@ func SlotsStored(r *ring.Ring) int {
 	return r.Replicas()
 }
 
-// ClassesStored returns the highest class that the records of a vnode may refer to. Classes are numbered from 1.
+// ClassesStored returns the highest class number that a vnode's records may contain (see Classes). The numbers begin at 1.
 func (v *View) ClassesStored() int { return SlotsStored(v.Ring) + 1 }
 
 // Hash returns the hash that places a stored key on the ring (see replica.BucketType.Hash).
@@ -115,8 +115,8 @@ func (t Type) CollectionOf(key string) string {
 	return ring.Collection(key, t.Separator) + t.Separator
 }
 
-// PrefixOf returns a prefix of all stored keys of a collection. The prefix omits the trailing separator, because a key that
-// is just the collection's name belongs to the collection too.
+// PrefixOf returns a prefix that all stored keys of a collection share. It omits the trailing separator, so that it also
+// matches the key that consists of just the collection's name.
 func (t Type) PrefixOf(collection string) []byte {
 	name := []byte(strings.TrimSuffix(collection, t.Separator))
 	if t.HasParts {
