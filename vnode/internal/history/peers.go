@@ -10,15 +10,15 @@ import (
 
 // Peer is what another owner reported in its last comparison with this vnode.
 type Peer struct {
-	Seen       causal.Vector // as it was on that owner's disk
+	Seen       causal.Vector // that owner's version vector, as stored on its disk
 	Imported   replica.Imports
 	ClosedUpTo time.Time
 	IsComplete bool
 
-	// ComparedAt is the time of the comparison. Life is this vnode's id then, which changes when it restarts or loses data.
+	// ComparedAt is the time of the comparison. Life identifies this vnode's run at that time: a restart or data loss starts a new run.
 	ComparedAt time.Time
 	Life       uint64
-	// OwnersChanged is the epoch in which the partition's owners had last changed before the comparison.
+	// OwnersChanged is the epoch of the latest change of the partition's owners, as of the comparison.
 	OwnersChanged ring.Epoch
 }
 
@@ -36,8 +36,8 @@ func (h *History) ForgetPeers() { clear(h.peers) }
 
 func (h *History) ownersOf(class int) []ring.MemberID { return h.view.OwnersOf(h.batch.ID, class) }
 
-// HaveAllSeen reports whether every other owner of the class has durably merged the writes of k that context covers,
-// according to its last report.
+// HaveAllSeen reports whether every other owner of the class has reported that it durably merged all writes to k in the
+// given causal context.
 func (h *History) HaveAllSeen(class int, k replica.Key, context causal.Vector) bool {
 	for _, id := range h.ownersOf(class) {
 		if id != h.view.Self && !h.knownBy(id, k).Dominates(context) {
@@ -52,7 +52,7 @@ func (h *History) knownBy(id ring.MemberID, k replica.Key) causal.Vector {
 	return h.withImported(h.peers[id].Seen, h.peers[id].Imported, k)
 }
 
-// seenByAll returns the writes that every owner of the class has durably seen, as far as this vnode knows.
+// seenByAll returns the version vector of the writes that every owner of the class is known to have durably merged.
 func (h *History) seenByAll(class int) causal.Vector {
 	seen := h.Seen()
 	for _, id := range h.ownersOf(class) {
@@ -63,7 +63,7 @@ func (h *History) seenByAll(class int) causal.Vector {
 	return seen
 }
 
-// SeenByAny returns the writes of k that at least one owner of the class has seen, as far as this vnode knows.
+// SeenByAny returns the version vector of the writes to k that at least one owner of the class is known to have merged.
 func (h *History) SeenByAny(class int, k replica.Key) causal.Vector {
 	seen := h.Known(k)
 	for _, id := range h.ownersOf(class) {

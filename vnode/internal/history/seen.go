@@ -9,7 +9,7 @@ import (
 // Seen returns a vector that covers the writes which the vnode has merged as an owner, its own writes included.
 func (h *History) Seen() causal.Vector { return h.sides[Owner].merged() }
 
-// merged returns a vector of all writes merged in this role: s.seen, plus the dots that the present actors have issued.
+// merged returns the version vector of the writes merged in one role (owner or fallback), including the vnode's own writes.
 func (s *side) merged() causal.Vector {
 	if s.all != nil {
 		return s.all
@@ -30,7 +30,7 @@ func (h *History) AddSeen(v causal.Vector) {
 	h.saveSeen()
 }
 
-// RaiseSeen is like AddSeen, but writes nothing if Seen covers v already. It reports whether Seen has changed.
+// RaiseSeen is like AddSeen, but does nothing if the vnode's version vector already covers v. It reports whether the vector grew.
 func (h *History) RaiseSeen(v causal.Vector) bool {
 	if h.Seen().Dominates(v) {
 		return false
@@ -39,18 +39,18 @@ func (h *History) RaiseSeen(v causal.Vector) bool {
 	return true
 }
 
-// Forget empties one side of the history, in memory and on disk. The next dot of that side gets a new actor. The writes
-// of other sites are forgotten separately, with ForgetImported.
+// Forget erases which writes the vnode has merged in one role (owner or fallback), in memory and on disk. Its next write in
+// that role uses a new actor. Writes from other sites are not affected: see ForgetImported.
 func (h *History) Forget(as Side) {
 	h.sides[as] = side{}
 	h.saveSeen()
-	// Delete the actors' records too, or the next start would add their dots to the seen vector again.
+	// Delete the actors' records too. Otherwise a restart would add their dots to the version vector again.
 	for class := 1; class <= h.view.ClassesStored(); class++ {
 		h.DeleteActor(as, class)
 	}
 }
 
-// saveSeen stores both vectors of merged writes: the one that the vnode keeps as an owner, and the one as a fallback.
+// saveSeen stores the vnode's two version vectors: of the writes merged as an owner, and of those merged as a fallback.
 func (h *History) saveSeen() {
 	for _, as := range Sides {
 		if key, seen := h.key(seenRecords[as]), h.sides[as].seen; len(seen) == 0 {
@@ -61,7 +61,7 @@ func (h *History) saveSeen() {
 	}
 }
 
-// LoadSeen loads the seen vector of one side. If the record is corrupt, isLost is true and the vector stays empty.
+// LoadSeen loads the version vector for one role (owner or fallback). If it is corrupt, it stays empty and isLost is true.
 func (h *History) LoadSeen(as Side) (isLost bool, err error) {
 	encoded, found, err := h.batch.Lookup(h.key(seenRecords[as]))
 	if err != nil || !found {
@@ -77,9 +77,9 @@ func (h *History) LoadSeen(as Side) (isLost bool, err error) {
 	return err != nil, nil
 }
 
-// The seen vector covers only the writes of the vnode's own site. History.imported covers the writes from other sites, with
-// a vector for each shared bucket type and cell (a share of the keys). For one key, the join of both is called *known*. The
-// rule for seen holds for that join too: if it covers a write that the vnode lacks, the write was replaced or deleted.
+// The vnode's version vector covers only writes made at its own site. For writes from other sites, History.imported has one
+// vector per shared bucket type and cell (a subset of the keys). Known joins the two vectors that apply to a key. If the
+// result covers a write that the vnode does not hold, that write was replaced or deleted.
 
 // Known returns a vector that covers the writes of k which the vnode has merged, from all sites.
 func (h *History) Known(k replica.Key) causal.Vector { return h.withImported(h.Seen(), h.imported, k) }
@@ -90,7 +90,7 @@ func (h *History) Imported() replica.Imports { return h.imported }
 // ImportedOf returns a vector that covers the writes to k from other sites which the vnode has merged.
 func (h *History) ImportedOf(k replica.Key) causal.Vector { return h.withImported(nil, h.imported, k) }
 
-// withImported picks from the argument imported the vector that applies to k, and returns its join with the vector seen.
+// withImported returns the join of two version vectors: the first argument, and the one that imported holds for k.
 func (h *History) withImported(seen causal.Vector, imported replica.Imports, k replica.Key) causal.Vector {
 	switch writes := imported.Of(k.Type).Writes; len(writes) {
 	case 0:
@@ -102,7 +102,7 @@ func (h *History) withImported(seen causal.Vector, imported replica.Imports, k r
 	}
 }
 
-// AddImported records that the vnode has merged all writes that the entries cover.
+// AddImported records that the vnode has merged the writes from other sites that the given entries cover.
 func (h *History) AddImported(entries []replica.Imported) {
 	isChanged := false
 	for _, in := range entries {
@@ -115,7 +115,7 @@ func (h *History) AddImported(entries []replica.Imported) {
 	}
 }
 
-// ForgetImported removes the entries of Imported for which drops returns true.
+// ForgetImported forgets that writes from other sites were merged. It removes each entry for which drops returns true.
 func (h *History) ForgetImported(drops func(replica.Imported) bool) {
 	if kept := h.imported.Without(drops); len(kept) < len(h.imported) {
 		h.imported = kept

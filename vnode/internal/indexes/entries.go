@@ -12,8 +12,8 @@ import (
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// Change updates the named indexes, given the old and the new object of k. Large values are stored apart from their objects,
-// and must still be in the store. If such a value is damaged, Change resets all indexes instead.
+// Change updates the named indexes, given the old and the new object of k. Call it before deleting any large values that are
+// stored in separate records, because it reads them. If such a value is damaged, Change resets all indexes instead.
 func (ix *Indexes) Change(k replica.Key, names []string, before, after causal.Object) error {
 	if len(names) == 0 {
 		return nil
@@ -52,8 +52,8 @@ func (ix *Indexes) entryKey(k replica.Key, index string, code term.Code) []byte 
 	return ix.batch.Copy(storage.AppendTermKey(space[:0], uint32(ix.batch.ID), []byte(k.Type), []byte(index), []byte(k.Bucket), []byte(code.Entry(k.Key))))
 }
 
-// Scan calls yield for the entries in the range of m, each with its object, until yield returns false. It returns an error
-// while the index is being built. If an entry contradicts its object, Scan resets all indexes and returns that error too.
+// Scan calls yield for the index entries in the range of m, each with its object, until yield returns false. It fails while
+// the index is being built. If an entry does not match its object, Scan starts a rebuild of all indexes, and fails too.
 func (ix *Indexes) Scan(m *replica.Range, scan records.Scanner, yield func(name string, s records.Stored) bool) error {
 	if err := ix.checkBuilt(indexID{m.Type, m.Index}); err != nil {
 		return err
@@ -69,7 +69,7 @@ func (ix *Indexes) Scan(m *replica.Range, scan records.Scanner, yield func(name 
 	}); err != nil {
 		return err
 	}
-	codes := make(map[string][]term.Code) // by key; only for objects whose values are all inline
+	codes := make(map[string][]term.Code) // caches each key's encoded terms, unless the object has values in separate records
 	for _, name := range names {
 		code, key, malformed := term.CutEntry(name)
 		k := replica.Key{Type: m.Type, Bucket: m.Bucket, Key: key}
@@ -95,7 +95,7 @@ func (ix *Indexes) Scan(m *replica.Range, scan records.Scanner, yield func(name 
 // WrongEntries checks the index entries in the storage engine against the stored objects. It returns the keys of the entries
 // that are missing or surplus, or nil if a record can't be read. It is meant for tests.
 func (ix *Indexes) WrongEntries(engine storage.Reader) (wrong []string) {
-	isNeeded, ok := make(map[string]bool), true // false marks an entry that is allowed, but that the build has not reached yet
+	isNeeded, ok := make(map[string]bool), true // true: the entry must exist; false: it may, as the build has not reached it
 	for _, s := range ix.statuses {
 		lower, upper := storage.TypeRange(uint32(ix.batch.ID), []byte(s.bucketType))
 		err := records.ScanObjects(engine.Scan, lower, upper, func(k replica.Key, record []byte) bool {

@@ -13,9 +13,9 @@ import (
 	"github.com/ringd/ringd/vnode/internal/view"
 )
 
-// statusRecord names the record that lists a vnode's indexes, and how far each is built. The vnode adjusts this list to the
-// agreed state before it changes any object. So an index that is still listed has missed no change, and needs no rebuild
-// even if it was removed from the agreed state and added again in the meantime.
+// statusRecord names the record that lists a vnode's indexes, and how far each is built. Every write updates all listed
+// indexes. So a listed index never needs a rebuild, even if it was removed from the agreed state and added again before the
+// vnode noticed.
 
 const statusRecord = "indexes"
 
@@ -25,8 +25,8 @@ type indexID struct{ bucketType, name string }
 // status says how far an index is built.
 type status struct {
 	indexID
-	// next is the key of storage at which the build continues. Objects from there on may lack their entries. Next is empty
-	// once the index is built.
+	// next is the storage key of the first object that the build has not indexed yet. It is empty once the index is
+	// completely built.
 	next []byte
 }
 
@@ -43,7 +43,7 @@ type Group struct {
 // NewGroup returns a group that wants no indexes until Update is called.
 func NewGroup(v *view.View) *Group { return &Group{view: v} }
 
-// Update takes the wanted indexes from the bucket types of the view. Call it whenever these have changed.
+// Update reads from the view's bucket types which indexes should exist. Call it whenever the bucket types have changed.
 func (g *Group) Update() {
 	var wanted []indexID
 	for _, bucketType := range slices.Sorted(maps.Keys(g.view.Types)) {
@@ -72,7 +72,7 @@ func (g *Group) New(b *records.Batch) *Indexes {
 	return &Indexes{group: g, view: g.view, batch: b, followed: -1}
 }
 
-// Load reads how far the indexes are built, and calls Follow. If that record is corrupt, all indexes are built anew.
+// Load reads the stored build progress of the indexes, and calls Follow. If the progress is corrupt, all indexes are rebuilt.
 func (ix *Indexes) Load() error {
 	record, found, err := ix.batch.Lookup(records.PartitionKey(ix.batch.ID, statusRecord))
 	if err != nil {
@@ -92,7 +92,7 @@ func (ix *Indexes) Load() error {
 // Any reports whether the vnode keeps any index.
 func (ix *Indexes) Any() bool { return len(ix.statuses) > 0 }
 
-// Follow removes the indexes that are no longer wanted, and begins the new ones.
+// Follow deletes the indexes that the agreed state no longer lists, and sets up newly listed ones for Build to fill.
 func (ix *Indexes) Follow() {
 	if ix.followed == ix.group.changes {
 		return
@@ -119,7 +119,7 @@ func (ix *Indexes) Follow() {
 	}
 }
 
-// begin empties an index, and returns the key of storage at which its build begins. It returns nil if the bucket type has
+// begin empties an index, and returns the storage key at which building it must start. It returns nil if the bucket type has
 // no objects, because the empty index is then complete.
 func (ix *Indexes) begin(id indexID) []byte {
 	ix.batch.Clear(storage.TermsRange(uint32(ix.batch.ID), id.bucketType, id.name))
@@ -145,7 +145,7 @@ func (ix *Indexes) Reset() {
 func (ix *Indexes) Build() (replica.WorkAnswer, error) {
 	if i := slices.IndexFunc(ix.statuses, status.isBuilding); i >= 0 {
 		if err := ix.buildPage(ix.statuses[i]); err != nil {
-			// This index goes to the end of the list, so that a damaged record does not hold up other bucket types.
+			// Move this index to the end of the list, so that the next call builds another one instead of failing here again.
 			ix.statuses = slices.Concat(ix.statuses[i+1:], ix.statuses[:i+1])
 			return replica.WorkAnswer{}, err
 		}
@@ -157,8 +157,8 @@ func (ix *Indexes) Build() (replica.WorkAnswer, error) {
 // yield an index term for every few bytes.
 const buildBytes = 128 << 10
 
-// buildPage adds a page of objects to all indexes whose build has reached the key at.next. A damaged record stops the build
-// until the record is restored. It can't be skipped, because it might match any query.
+// buildPage adds the page of objects that starts at at.next to every index that needs this page next. A damaged object stops
+// the build until it is restored. Skipping the object could make queries miss it.
 func (ix *Indexes) buildPage(at status) error {
 	if err := ix.view.CheckRoom(false); err != nil {
 		return err

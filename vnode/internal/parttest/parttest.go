@@ -17,7 +17,7 @@ import (
 	"github.com/ringd/ringd/vnode/internal/view"
 )
 
-// Class is the replication class of the test bucket type "t". It stands for n=3, so all three owners hold the type's keys.
+// Class is the replication class of the test bucket type "t". Its keys have three replicas, one on each of the Owners.
 const Class = 3
 
 // Owners are the owners of every partition. The first is the vnode's own member.
@@ -30,7 +30,7 @@ type Vnode struct {
 	View    *view.View
 	Batch   *records.Batch
 	History *history.History
-	// Events counts what the parts have reported.
+	// Events counts, by kind, the events that the components under test have reported.
 	Events map[records.EventKind]int
 
 	batcher        *batch.Batcher[struct{}]
@@ -51,7 +51,7 @@ func New(t testing.TB) *Vnode {
 	return v
 }
 
-// Commit ends the step, and applies its batch to the disk.
+// Commit applies the open batch to the disk, as the executor does at the end of a step.
 func (v *Vnode) Commit() {
 	v.histories.SaveActors()
 	if b, _, _ := v.batcher.End(); b != nil {

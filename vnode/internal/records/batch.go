@@ -46,8 +46,8 @@ const (
 // ReportUnreadable reports that a record other than an object is corrupt or missing.
 func (b *Batch) ReportUnreadable(detail string) { b.Report(Event{Kind: ReadFailed, Detail: detail}) }
 
-// Limit returns how many entries a page may have for a request that asks for n. With n = 0, the request asks for as many
-// as possible.
+// Limit returns the page size, in entries, for a request that asks for n entries. An n of 0 asks for the largest page
+// allowed.
 func (b *Batch) Limit(n int) int {
 	if n <= 0 {
 		return b.EntriesMax

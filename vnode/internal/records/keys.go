@@ -37,13 +37,13 @@ func ValueKey(id ring.PartitionID, k replica.Key, d causal.Dot) []byte {
 	return storage.AppendValueKey(nil, uint32(id), []byte(k.Type), []byte(k.Bucket), []byte(k.Key), uint64(d.Actor), d.Counter)
 }
 
-// ValueRange returns the range of all values that are stored apart from the object of k.
+// ValueRange returns the range of storage keys that holds k's large values, each of which has a record of its own.
 func ValueRange(id ring.PartitionID, k replica.Key) (lower, upper []byte) {
 	return storage.ValueRange(uint32(id), []byte(k.Type), []byte(k.Bucket), []byte(k.Key))
 }
 
-// GraveKey returns the key of k's entry in the reap index. That index lists the keys whose records are to be removed some
-// day: deleted keys and exactly-once increments. Package storage calls such an entry a grave.
+// GraveKey returns the storage key of k's entry in the index of records that await removal: tombstones and exactly-once
+// increments. This index is called the reap index, and package storage calls its entries graves.
 func GraveKey(id ring.PartitionID, k replica.Key) []byte {
 	return storage.AppendGraveKey(nil, uint32(id), []byte(k.Type), []byte(k.Bucket), []byte(k.Key))
 }

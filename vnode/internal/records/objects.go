@@ -108,8 +108,8 @@ func ReadValues(engine storage.Reader, id ring.PartitionID, k replica.Key, o cau
 	return o, nil
 }
 
-// After returns the range of the objects whose keys come after cursor. Without a cursor, it returns the range of all
-// objects of the partition.
+// After returns the range of storage keys of the partition's objects that sort after cursor. If hasCursor is false, the range
+// covers all objects of the partition.
 func (b *Batch) After(hasCursor bool, cursor replica.Key) (lower, upper []byte) {
 	lower, upper = storage.DataRange(uint32(b.ID))
 	if hasCursor {

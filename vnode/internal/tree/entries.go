@@ -13,11 +13,11 @@ import (
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// Entry says whether a hash tree includes a key, and with which object digest. The zero value means that it does not.
+// Entry says whether a hash tree includes a key, and with which object digest. The zero value stands for an excluded key.
 type Entry struct {
 	Counts  bool
 	Version uint64 // the causal.Object.Digest of the key's object
-	// IsLive says that the object has a value. A sparse tree counts such a key even if no entry is stored for it.
+	// IsLive says that the object has a value. The tree's hashes always include such a key, even if it has no entry on disk.
 	IsLive bool
 }
 
@@ -46,7 +46,7 @@ func (t *Trees) Counted(class int, k replica.Key, o causal.Object) (e Entry, err
 		return Live(o.Digest()), nil
 	}
 	if len(o.Context) > 0 {
-		// The object can't tell whether the tree still includes this deletion. Only the stored tree entry can, so look it up.
+		// A deleted object does not show whether the tree still includes its key. The tree does if an entry is stored for the key.
 		e.Version, e.Counts, err = t.entry(class, k)
 	}
 	return e, err
@@ -63,9 +63,9 @@ func (t *Trees) Change(class int, k replica.Key, before, after Entry) {
 	case after.Counts && (!after.IsLive || t.keepsEntries(at) || t.view.IsIncrement(k)):
 		t.setEntry(class, leaf, k, after)
 	case before.IsLive && !after.Counts && t.sparse != nil && t.sparse.unlisted == bucketOf(k):
-		// PrepareDrop has found that the keys of this bucket have no entries.
+		// There is no entry to delete: PrepareDrop has found that this bucket has none.
 	case !after.Counts || before.Counts && !before.IsLive:
-		// Delete the entry even if the leaf is not indexed: an outdated entry would keep the deleted key in the tree.
+		// Always delete the entry. A leftover one would make the tree include the key whenever its object is a deletion.
 		t.batch.Delete(t.entryKey(class, leaf, k))
 	}
 	t.outdateSavedSums()
@@ -86,7 +86,7 @@ func (t *Trees) Change(class int, k replica.Key, before, after Entry) {
 	sp.recent.add(at, k)
 }
 
-// Remove takes a deleted key out of the tree of a class, whatever version its entry has.
+// Remove takes a deleted key out of the hash tree of a class, whichever object digest the key's entry holds.
 func (t *Trees) Remove(class int, k replica.Key) error {
 	version, found, err := t.entry(class, k)
 	if err == nil {
@@ -100,7 +100,7 @@ func (t *Trees) RemoveDamaged(class int, k replica.Key) error {
 	if t.sparse == nil {
 		return t.Remove(class, k)
 	}
-	// Mark the tree's sums as invalid. Taking the key out of them would need its object's digest, which was in the corrupt record.
+	// The key can't be XORed out of the hashes, because its digest was in the corrupt record. So Doubt has them recomputed.
 	leaf, _ := t.leafOf(k)
 	t.batch.Delete(t.entryKey(class, leaf, k))
 	t.sparse.roots.of(class).count--
@@ -120,7 +120,7 @@ func (t *Trees) entryKey(class int, leaf uint32, k replica.Key) []byte {
 	return t.batch.Copy(t.appendKey(space[:0], class, leaf, k))
 }
 
-// setEntry stores an entry, and leaves the sums as they are.
+// setEntry stores k's tree entry without updating the tree's hashes.
 func (t *Trees) setEntry(class int, leaf uint32, k replica.Key, e Entry) {
 	if e.IsLive && t.sparse != nil {
 		t.sparse.unlisted = replica.Key{}

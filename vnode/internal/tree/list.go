@@ -11,8 +11,8 @@ import (
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// Entries returns the entries that an exchange asks for. Sparse trees may first need a scan. The error then tells the sender
-// to ask again.
+// Entries returns the tree entries that an exchange asks for. If a scan of the objects has to write them first, Entries
+// returns an error that tells the requester to ask again.
 func (t *Trees) Entries(m replica.Entries) (answer replica.EntriesAnswer, _ error) {
 	m.Limit = t.batch.Limit(m.Limit)
 	if t.sparse == nil {
@@ -38,7 +38,7 @@ func (t *Trees) Entries(m replica.Entries) (answer replica.EntriesAnswer, _ erro
 	return answer, err
 }
 
-// indexLeaves advances a scan that writes the missing entries of m's leaves. It returns nil once these leaves have all entries.
+// indexLeaves scans one more page of objects to write the missing entries of m.Leaves. It returns nil once none is missing.
 func (t *Trees) indexLeaves(tr *sums, m replica.Entries) error {
 	sp := t.sparse
 	var lacking leafSet
@@ -56,7 +56,7 @@ func (t *Trees) indexLeaves(tr *sums, m replica.Entries) error {
 	}, lacking)
 }
 
-// listEntries returns the entries of the leaves of m, which must be indexed.
+// listEntries returns the stored entries of m.Leaves. The caller must ensure that these leaves lack no entry.
 func (t *Trees) listEntries(m replica.Entries) (answer replica.EntriesAnswer, _ error) {
 	for i, leaf := range m.Leaves {
 		lower, upper := storage.TreeRange(uint32(t.batch.ID), uint8(m.Class), leaf, leaf+1)
@@ -87,7 +87,7 @@ func (t *Trees) listEntries(m replica.Entries) (answer replica.EntriesAnswer, _ 
 	return answer, nil
 }
 
-// checkLeaf returns an error that satisfies records.IsCorrupt if the entries of an indexed leaf don't add up to its sum.
+// checkLeaf returns a corruption error (records.IsCorrupt) if a leaf's entries don't XOR to the leaf's hash.
 func (t *Trees) checkLeaf(class int, leaf uint32) error {
 	rest := t.sums.leaf(class, leaf)
 	err := t.hashEntries(class, replica.LeafRange{From: leaf, To: leaf + 1}, func(_ uint32, hash uint64) { rest ^= hash })
@@ -97,12 +97,12 @@ func (t *Trees) checkLeaf(class int, leaf uint32) error {
 	return err
 }
 
-// examinedPerListed is how many entries listQuickly may examine for each entry that fits into its answer. Examining an entry
-// costs a lookup in the reap index (see records.GraveKey), because only keys listed there are sure to have a current entry.
+// examinedPerListed limits listQuickly to examining this many entries per entry that its answer may hold. Each one costs a
+// disk lookup, to find out whether the key is a deletion or an increment. The entries of other keys may be outdated.
 const examinedPerListed = 4
 
-// listQuickly lists those keys of m's leaves that it can find without a scan: deletions and increments, with their digests,
-// and keys that changed during a move, without. For each leaf, answer.Rests is its sum without the keys listed with a digest.
+// listQuickly lists the keys in m.Leaves that need no scan: deletions, increments, and keys that changed during a move. Only
+// the first two kinds come with a digest. For each leaf, answer.Rests has the combined hash of all keys but those with a digest.
 func (t *Trees) listQuickly(tr *sums, m replica.Entries) (replica.EntriesAnswer, error) {
 	answer := replica.EntriesAnswer{Rests: make([]uint64, len(m.Leaves))}
 	mayExamine := examinedPerListed * m.Limit
@@ -148,23 +148,23 @@ func (t *Trees) firstEntries(class int, leaf uint32, limit int) (entries []repli
 	return entries, err
 }
 
-// recentKeys are the keys that have changed since the vnode began to send its objects to a new owner. When the two compare
-// their trees, they try these keys first, which usually spares a scan. The list may be incomplete, because only the sums
-// decide whether two leaves agree.
+// recentKeys are the keys that have changed since the vnode began to send its objects to a new owner. The two owners compare
+// these keys first, which usually makes a scan unnecessary. A key missing here does no harm: the leaf hashes still differ,
+// and a scan then finds the key.
 type recentKeys struct {
 	byLeaf map[leafID][]replica.Key
 	bytes  int
 }
 
 const (
-	// recentBytesMax bounds the memory of recentKeys. That is room for some 35,000 short keys. Beyond it, the vnode
-	// forgets all of them, and the next comparison needs a scan.
+	// recentBytesMax bounds the memory of recentKeys, to some 35,000 short keys. When the limit is exceeded, the vnode
+	// empties the list, and the next comparison needs a scan.
 	recentBytesMax = 4 << 20
-	// recentKeyBytes estimates the memory that a key needs in addition to its three strings.
+	// recentKeyBytes estimates the memory that a key needs beyond the bytes of its type, bucket and name.
 	recentKeyBytes = 96
 )
 
-// NoteRecent begins to remember the keys that change, if the vnode's slot is moving to another member.
+// NoteRecent starts recording which keys change, if this vnode's data is moving to another member.
 func (t *Trees) NoteRecent() {
 	if sp := t.sparse; sp != nil && sp.recent == nil && t.view.Moves[t.batch.ID].From == t.view.Self {
 		sp.recent = &recentKeys{byLeaf: make(map[leafID][]replica.Key)}

@@ -15,7 +15,7 @@ import (
 )
 
 // RepairEntry corrects the stored tree entry of k, whose object is o. It returns the right Entry, and whether the stored one
-// was wrong. A deletion may lack an entry if seen, the vector of merged writes, covers it.
+// was wrong. The argument seen is the vnode's version vector. A deletion must have an entry unless this vector covers it.
 func (t *Trees) RepairEntry(class int, k replica.Key, o causal.Object, seen causal.Vector) (e Entry, wasWrong bool, err error) {
 	leaf, _ := t.leafOf(k)
 	if o.Live() && !t.isIndexed(t.leafID(class, leaf)) {
@@ -35,7 +35,7 @@ func (t *Trees) RepairEntry(class int, k replica.Key, o causal.Object, seen caus
 	case before == e || !e.Counts:
 		return e, false, nil
 	case e.IsLive && t.sparse != nil:
-		t.setEntry(class, leaf, k, e) // the sums stay: a sparse tree computes them from the objects, not from the entries
+		t.setEntry(class, leaf, k, e) // only the entry was wrong: the leaf hashes were computed from the objects
 	default:
 		t.Change(class, k, before, e)
 	}
@@ -52,7 +52,7 @@ func (t *Trees) RemoveWrongEntries(m replica.CheckSums, answer *replica.CheckAns
 		return nil, err
 	}
 	if t.sparse == nil {
-		// Compute the leaf sums before removing entries, so that RepairSums notices which sums the wrong entries had affected.
+		// Compute the leaf hashes while the wrong entries still exist. Otherwise RepairSums could not report these hashes as wrong.
 		if _, err := t.leafSums(); err != nil {
 			return nil, err
 		}
@@ -76,7 +76,7 @@ func (t *Trees) RemoveWrongEntries(m replica.CheckSums, answer *replica.CheckAns
 			if err != nil {
 				return nil, err
 			}
-			// Keep the entry of an unknown bucket type, so that exchanges still notice its object (see entryOfUnknown).
+			// Also keep the entry if its bucket type is unknown, so that exchanges still notice the object (see entryOfUnknown).
 			if hasObject && (isInPlace || rightLeaf == leaf && t.view.CheckType(k.Type) != nil) {
 				continue
 			}
@@ -90,8 +90,8 @@ func (t *Trees) RemoveWrongEntries(m replica.CheckSums, answer *replica.CheckAns
 	return lost, nil
 }
 
-// RepairSums computes the sums of dense trees anew from their entries, in the range of m. It counts the wrong sums in the
-// answer. The sums of sparse trees come from the objects, so ScanAlong checks those.
+// RepairSums recomputes the leaf hashes in m.Range from the tree entries, and counts the wrong hashes in answer.Sums.
+// It does nothing if the trees leave entries out (are sparse). ScanAlong checks the hashes of such trees.
 func (t *Trees) RepairSums(m replica.CheckSums, answer *replica.CheckAnswer) error {
 	if t.sparse != nil {
 		return nil
@@ -111,17 +111,17 @@ func (t *Trees) RepairSums(m replica.CheckSums, answer *replica.CheckAnswer) err
 	return nil
 }
 
-// ScanAlong verifies sparse trees by a scan that keeps pace with a paged check of the objects (replica.CheckTree). The first
-// request begins the scan, and each advances it to answer.Last. Answer.Done stays false until the scan ends. If the scan
-// contradicts the stored root hashes, the last answer reports one wrong sum. The answer is valid even if the error is a Loss.
+// ScanAlong checks the stored root hashes against the objects, if the trees leave entries out (are sparse). Call it for each
+// page of a replica.CheckTree. The first call begins a scan, and each call scans up to the key answer.Last. ScanAlong keeps
+// answer.Done false until the scan ends, and then adds 1 to answer.Sums on a mismatch. A Loss leaves the answer valid.
 func (t *Trees) ScanAlong(m replica.CheckTree, answer *replica.CheckAnswer) (err error) {
 	sp := t.sparse
 	if sp == nil {
 		return nil
 	}
 	if !m.Started {
-		// A scan under way is replaced, because it may have passed a record that was lost since. The new scan indexes
-		// the same leaves.
+		// Restart any running scan, because a record that it has already read may have been lost since. The new scan writes
+		// the entries of the same leaves.
 		var leaves leafSet
 		if sp.scan != nil {
 			leaves = sp.scan.leaves
@@ -132,7 +132,7 @@ func (t *Trees) ScanAlong(m replica.CheckTree, answer *replica.CheckAnswer) (err
 	if s == nil {
 		return nil
 	}
-	// The scan is far behind if another check has restarted it. It then catches up over several requests.
+	// Limit the pages per request. If another check has restarted the scan, catching up then takes several requests.
 	pages := answer.Checked/t.batch.Limit(records.ShortPage) + t.batch.BytesMax/scanBytes + 2
 	for ; pages > 0 && sp.scan == s && (answer.Done || !s.hasPassed(t.batch.ID, answer.Last)); pages-- {
 		err = t.scanPage() // an error ends the scan, and so the loop
@@ -154,8 +154,8 @@ const (
 	scanPagesAtOnce = 16
 )
 
-// CheckNoneLost returns nil if a key without a record can be taken as deleted, not lost. For sparse trees, a recent scan must
-// have matched the stored root hashes. If none has, CheckNoneLost advances a scan, and its error may ask for a retry.
+// CheckNoneLost returns nil if the caller may assume that a missing key was deleted, not lost. If the trees leave entries out,
+// that takes a recent scan that found no loss. Without one, it scans a few pages, and returns "ask again" if more remain.
 func (t *Trees) CheckNoneLost() error {
 	sp := t.sparse
 	isProven := func() bool { return sp == nil || t.view.Now.Sub(sp.confirmedAt) < scanTrustedFor }
@@ -166,8 +166,8 @@ func (t *Trees) CheckNoneLost() error {
 	return t.abortOnLoss(err)
 }
 
-// Check returns an error if sparse trees contradict the records in the storage engine. All batches must have been applied.
-// Check returns nil if a record can't be read. It is meant for tests.
+// Check is for tests. It returns an error if the trees' hashes or entries contradict the stored objects. It checks nothing if
+// the trees store every entry (are dense), or if a record can't be read. All batches must have been applied.
 func (t *Trees) Check(engine storage.Reader) error {
 	if t.sparse == nil {
 		return nil

@@ -12,17 +12,17 @@ import (
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// roots has the root of each sparse tree. The roots are stored in the same batch as the objects. So after a crash the vnode
-// can begin an exchange without a scan, and a scan can still tell whether a record is missing.
+// roots holds the root hash and key count of each tree. They are stored in the same batch as the objects. So after a crash
+// the vnode can begin an exchange without reading all objects, and a later scan can tell whether a record is missing.
 type roots struct {
 	classes []root
 	// isDoubted says that the roots' hash sums are invalid, and that their key counts may be too low.
 	isDoubted bool
-	// isUncounted says that the roots' key counts omit the keys that were stored before the trees became sparse.
+	// isUncounted says that the key counts may be too low: they omit the keys written before the vnode began to store counts.
 	isUncounted bool
 }
 
-// root is the sum over all leaves of a tree, and the number of keys that the tree counts.
+// root is the root hash of a tree (the XOR of its leaf hashes), and the number of keys in the tree.
 type root struct {
 	sum   uint64
 	count int64
@@ -37,7 +37,7 @@ func (rs *roots) of(class int) *root {
 
 func (r *root) add(change root) { r.sum, r.count = r.sum^change.sum, r.count+change.count }
 
-// total adds up the roots of all classes.
+// total returns the XOR of all trees' root hashes, and the sum of their key counts.
 func (rs *roots) total() (all root) {
 	for _, r := range rs.classes {
 		all.add(r)
@@ -45,7 +45,7 @@ func (rs *roots) total() (all root) {
 	return all
 }
 
-// sums returns the sums of the classes that have keys, in the order of the classes.
+// sums returns the root hash of each tree that has keys, ordered by replication class.
 func (rs *roots) sums() []replica.Root {
 	var sums []replica.Root
 	for class, r := range rs.classes {
@@ -69,14 +69,14 @@ func (t *Trees) Roots() ([]replica.Root, error) {
 	}
 	if err := t.scanUntil(func() bool { return !sp.roots.isDoubted }, nil); err != nil {
 		if loss, ok := errors.AsType[*Loss](err); ok {
-			loss.Refusal = t.errScanning() // no exchange has begun yet, so the requester can just retry until the next scan is done
+			loss.Refusal = t.errScanning() // no exchange has begun, so none has to be aborted: tell the requester to ask again
 		}
 		return nil, err
 	}
 	return sp.roots.sums(), nil
 }
 
-// TouchRoots makes the next Group.SaveRoots store the roots. The trees must be sparse.
+// TouchRoots makes the next Group.SaveRoots store the root hashes. Call it only if IsSparse reports true.
 func (t *Trees) TouchRoots() {
 	if !t.sparse.isUnsaved {
 		t.sparse.isUnsaved = true
@@ -101,8 +101,8 @@ func (g *Group) SaveRoots() {
 	g.unsaved = g.unsaved[:0]
 }
 
-// MarkDoubted adds records to the batch b which mark a partition's trees as sparse and in need of a scan. Use it when the
-// original records are lost, and only while the partition's vnode is not running.
+// MarkDoubted writes to b that a partition's hash trees are incomplete, and must be recomputed from the objects. Use it when
+// the stored root hashes are lost, and only while the partition's vnode is not running.
 func MarkDoubted(b *storage.Batch, id ring.PartitionID) {
 	b.Set(records.PartitionKey(id, sparseRecord), []byte{records.Version})
 	b.Set(records.PartitionKey(id, rootsRecord), (&roots{isDoubted: true}).append(nil))
@@ -114,10 +114,10 @@ func (t *Trees) removeRoots() {
 	t.batch.Delete(t.key(rootsRecord))
 }
 
-// LoadRoots finds out whether the trees are sparse, and if so loads their roots. It may return a Loss.
+// LoadRoots finds out whether the trees leave entries out (are sparse), and if so loads their root hashes. It may return a Loss.
 //
-// Two records mark the trees as sparse, and either is enough. If a single marker got lost, the vnode would treat the trees
-// as dense, and so assume that every key has an entry.
+// The trees are sparse if either sparseRecord or rootsRecord exists. With only one such record, losing it would make the
+// vnode wrongly assume that every key has an entry.
 func (t *Trees) LoadRoots() error {
 	_, isMarked, err := t.batch.Lookup(t.key(sparseRecord))
 	if err != nil {
@@ -141,7 +141,7 @@ func (t *Trees) LoadRoots() error {
 	return nil
 }
 
-// The flags of encoded roots.
+// The bits in the flags byte of the record that stores the root hashes.
 const (
 	rootsDoubted = 1 << iota
 	rootsUncounted
@@ -149,8 +149,8 @@ const (
 
 const rootBytes = 1 + 8 + 8
 
-// append encodes the roots, with a checksum, into the empty slice b. The record has the flags, and then for each tree with
-// keys its class number, hash sum and key count.
+// append encodes rs into b, which must be empty. The record has a flags byte, then the class number, root hash and key count
+// of each non-empty tree, and a checksum.
 func (rs *roots) append(b []byte) []byte {
 	var flags byte
 	if rs.isDoubted {

@@ -13,15 +13,15 @@ import (
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// scan reads all records of a vnode with sparse trees. It adds up the sums, and writes the entries of the live objects in
-// some leaves. A request that needs the result advances the scan by one page, and its sender is told to ask again. The
-// vnode serves other requests in between.
+// scan is a pass over all objects of a vnode, to compute the leaf hashes and entries that are not stored (see sparse.go).
+// Each request that needs the result reads one more page, and is refused with "ask again" until the last page is read.
+// The vnode serves other requests in between.
 //
-// The result of every scan is compared with the stored roots, to detect lost records. If a loss went unnoticed, an exchange
-// would find that the vnode has seen the object but does not hold it, and would delete the object at the other owner.
+// Every scan also detects lost records, by comparing its result with the stored root hashes. If a loss went unnoticed, an
+// exchange would take the missing object for deleted, and would delete it at the other owner too.
 type scan struct {
 	next []byte // the engine's key at which the scan continues
-	// Invariant: sums and roots describe the present state of the keys before next. Writes to these keys update them.
+	// Invariant: sums and roots are up to date for the keys before next. A write to such a key updates both.
 	sums  *sums
 	roots roots
 	// leaves are the leaves for which the scan writes all entries. If indexesAll is set, it does so for every leaf.
@@ -47,8 +47,8 @@ func (s *scan) hasPassed(id ring.PartitionID, k replica.Key) bool {
 	return bytes.Compare(records.AppendDataKey(space[:0], id, k), s.next) < 0
 }
 
-// beginScan begins a scan that indexes the given leaves, or all leaves if the trees are to become dense. The new scan
-// replaces a scan that is under way.
+// beginScan begins a scan, and cancels any running one. The scan writes the missing entries of the given leaves, or of all
+// leaves if the agreed state no longer allows leaving entries out.
 func (t *Trees) beginScan(leaves leafSet) *scan {
 	s := &scan{sums: t.newSums(), leaves: leaves, indexesAll: !t.view.SparseTrees}
 	s.next, _ = storage.DataRange(uint32(t.batch.ID))
@@ -56,8 +56,8 @@ func (t *Trees) beginScan(leaves leafSet) *scan {
 	return s
 }
 
-// scanUntil scans one page, unless isReady reports true already. If no scan is under way, it begins one that indexes the
-// given leaves. If isReady is still false afterwards, the error tells the request's sender to ask again.
+// scanUntil returns nil if isReady reports true. Otherwise it scans one more page, first calling beginScan(leaves) if no scan
+// is running. If isReady is still false after that page, it returns an error that tells the requester to ask again.
 func (t *Trees) scanUntil(isReady func() bool, leaves leafSet) error {
 	if isReady() {
 		return nil
@@ -71,8 +71,8 @@ func (t *Trees) scanUntil(isReady func() bool, leaves leafSet) error {
 	return t.errScanning()
 }
 
-// scanForExchange is like scanUntil, but aborts the running exchange if the sums are invalid or records turn out to be lost.
-// The exchange must not go on, because the other owner already has this vnode's seen vector, which may cover lost records.
+// scanForExchange is like scanUntil, but aborts the running exchange if the hashes are invalid or records turn out to be lost.
+// The other owner already has this vnode's version vector, so it would take the lost objects for deleted.
 func (t *Trees) scanForExchange(isReady func() bool, leaves leafSet) error {
 	if t.sparse.roots.isDoubted {
 		return t.errDoubted()
@@ -90,15 +90,15 @@ func (t *Trees) errDoubted() error {
 	return replica.Errorf(replica.KindAborted, "member %v has to build its hash trees of partition %d again", t.view.Self, t.batch.ID)
 }
 
-// scanned is a record that a scan has read. If the record is a plain object (see causal.Summary) of a known bucket type,
-// only digest is set. Otherwise encoded has the record.
+// scanned is a record that a scan has read. For a plain object (see causal.Summary) of a known bucket type, it holds the
+// object's digest, and encoded is nil. For any other record, encoded holds the record's bytes.
 type scanned struct {
 	key     replica.Key
 	digest  uint64
 	encoded []byte
 }
 
-// scanPage advances the scan under way by one page. An error ends the scan. It is a Loss, or comes from the disk.
+// scanPage processes the next page of the running scan. On a disk error or a Loss, it ends the scan and returns the error.
 func (t *Trees) scanPage() error {
 	s := t.sparse.scan
 	page, next, err := t.readPage(s.next)
@@ -116,8 +116,8 @@ func (t *Trees) scanPage() error {
 	return err
 }
 
-// readPage reads a page of records, beginning at the engine's key from. It also returns the key of the first record after
-// the page, or nil if there is none.
+// readPage reads a page of object records, starting at the storage key in from. The result next is the storage key at which
+// the following page starts, or nil after the last page.
 func (t *Trees) readPage(from []byte) (page []scanned, next []byte, err error) {
 	_, upper := storage.DataRange(uint32(t.batch.ID))
 	size := 0
@@ -141,7 +141,7 @@ func (t *Trees) readPage(from []byte) (page []scanned, next []byte, err error) {
 	return page, next, err
 }
 
-// countRecord adds a record to the sums of a scan, and writes its entry if the scan indexes its leaf.
+// countRecord adds a record to the hashes that s computes. It also writes the record's tree entry, if s does so for that leaf.
 func (t *Trees) countRecord(s *scan, r *scanned) error {
 	class, e, err := t.entryOf(r)
 	if err != nil || !e.Counts {
@@ -177,19 +177,19 @@ func (t *Trees) entryOf(r *scanned) (class int, e Entry, err error) {
 	return class, e, err
 }
 
-// entryOfUnknown is like entryOf, for a bucket type that a recovery has dropped from the agreed state. It keeps the record
-// in its tree. If it did not, an exchange would skip the record, yet give the other owner a seen vector that covers it. Once
-// the type is created again, the record would look deleted at that owner, and would be deleted here too.
+// entryOfUnknown is like entryOf, for a bucket type that a recovery has dropped from the agreed state. The record must stay
+// in its hash tree. Otherwise an exchange would not send the record, but would send a version vector that covers it. If the
+// type were then created again, the other owner would seem to have deleted the record, and this vnode would delete it too.
 //
-// The class of a value follows from its dot, and that of a deletion from its entry. A corrupt record is left out of the
-// tree, so the scan treats it as lost.
+// Without the type, the class comes from the dot of a value, or for a deletion from its stored tree entry. A corrupt record
+// is left out of the tree, so the scan treats it as lost.
 func (t *Trees) entryOfUnknown(r *scanned) (class int, e Entry, err error) {
 	o, damage := causal.DecodeObject(r.encoded)
 	if damage != nil {
 		return 0, Entry{}, nil
 	}
 	if o.Live() {
-		// Prefer the class noted when the type was imported: a dot from another site has that site's class, which may differ.
+		// A dot from another site has that site's class, which may differ from ours. So prefer the class recorded at import.
 		class = cmp.Or(t.history.Imported().Of(r.key.Type).Class, replica.ClassOf(o.Siblings[0].Dot.Actor))
 		return class, Live(o.Digest()), nil
 	}
@@ -205,8 +205,8 @@ func (t *Trees) entryOfUnknown(r *scanned) (class int, e Entry, err error) {
 // difference at that key until the record is restored.
 func damagedEntry(record []byte) Entry { return Live(xxhash.Sum64(record)) }
 
-// endScan compares the result of a scan with the roots. If they agree, the trees take over the result. Otherwise endScan
-// returns a Loss.
+// endScan compares the root hashes and key counts that s has computed with the stored ones. It returns a Loss if records are
+// missing or differ. Otherwise the computed hashes and counts replace those of the trees.
 func (t *Trees) endScan(s *scan) error {
 	sp := t.sparse
 	sp.scan = nil

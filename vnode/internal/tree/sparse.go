@@ -10,8 +10,8 @@ import (
 // With a tree entry, a put writes two records instead of one. Yet only an exchange that has found a difference reads the
 // entries. So a vnode makes its trees sparse, leaving most entries out, once the agreed state allows it. The rules are:
 //
-//   - A deletion keeps its entry, because only the entry says whether the deletion counts. An exactly-once increment keeps
-//     its entry too. Owners remove both kinds of key at different times, and these differences must not cause scans.
+//   - A deletion keeps its entry, because only the entry says whether the tree includes the key. Exactly-once increments
+//     keep theirs too. Each owner removes such keys at its own time, and finding these differences must not need a scan.
 //   - Any other object gets an entry only while its leaf is *indexed*. A scan indexes the leaves that an exchange asks for
 //     (scan.go). They stay indexed for a while, but not beyond a restart.
 //   - In a leaf that is not indexed, the entry of a live object may be missing or outdated. The next scan that indexes the
@@ -23,15 +23,15 @@ import (
 type sparse struct {
 	// Invariant: unless roots.isDoubted is set, roots matches the keys in the trees, including the changes in the open batch.
 	roots roots
-	// isMarked says that sparseRecord is stored. Until then, the trees on disk are still dense.
+	// isMarked says that sparseRecord is stored. Without that record, a restarted vnode expects every key to have an entry.
 	isMarked bool
 	// isUnsaved says that the roots have changed, and SaveRoots has not yet written them into the open batch.
 	isUnsaved bool
 
-	// indexed has the leaves whose entries are complete. Invariant: such a leaf has the same entries as in a dense tree.
+	// indexed is the set of leaves in which every key has an up-to-date entry.
 	indexed      leafSet
 	isAllIndexed bool
-	// needed has the leaves that exchanges have asked for. At the time reviewAt, all other leaves stop being indexed.
+	// needed is the set of leaves that exchanges have asked for. At reviewAt, Tend removes all other leaves from sparse.indexed.
 	needed   leafSet
 	reviewAt time.Time
 
@@ -40,11 +40,11 @@ type sparse struct {
 
 	// scan is the scan under way, or nil.
 	scan *scan
-	// check is the scan that the last replica.CheckTree began.
+	// check is the scan begun for the most recent replica.CheckTree request.
 	check *scan
-	// confirmedAt is when a scan last agreed with the roots.
+	// confirmedAt is when a scan last found that the objects match the stored root hashes.
 	confirmedAt time.Time
-	// recent is nil unless the vnode's slot is moving to another member.
+	// recent lists the keys that changed while this vnode's data moves to another member. It is nil outside such a move.
 	recent *recentKeys
 }
 
@@ -55,8 +55,8 @@ const sparseRetry, sparseRetryAfterError = time.Second, 10 * time.Second
 // IsSparse reports whether the trees are sparse.
 func (t *Trees) IsSparse() bool { return t.sparse != nil }
 
-// Tend does the periodic work for the trees: it makes them sparse if that is allowed, and stops indexing the leaves that
-// no exchange needs. Call it before each request. IsIncomplete says whether the vnode lacks data.
+// Tend stops the writing of tree entries that no exchange needs, if the agreed state allows leaving entries out. Call it
+// before each request. The argument isIncomplete says whether the vnode lacks data.
 func (t *Trees) Tend(isIncomplete bool) {
 	sp, v := t.sparse, t.view
 	if sp == nil {
@@ -74,16 +74,16 @@ func (t *Trees) Tend(isIncomplete bool) {
 	}
 }
 
-// becomeSparse makes dense trees sparse, or leaves that to a later request. The entries stay where they are.
+// becomeSparse stops storing an entry for every key, but deletes no entries. If it can't do so yet, Tend tries again later.
 func (t *Trees) becomeSparse(isIncomplete bool) {
 	now := t.view.Now
 	t.denseUntil = now.Add(sparseRetry)
 	hasObjects, err := t.batch.HasObjects()
 	if err != nil || hasObjects && isIncomplete {
-		return // after a loss of data, the entries may not be rebuilt yet
+		return // try later: the root hashes are computed from the entries, which may be incomplete after a loss of data
 	}
 	if hasObjects && t.sums == nil {
-		// Computing the sums from all entries blocks the executor, so only one of its vnodes may do so per sparseRetry.
+		// Reading all entries blocks the executor. So its vnodes take turns, with a pause of sparseRetry between them.
 		if now.Before(t.group.denseUntil) {
 			return
 		}
@@ -91,7 +91,7 @@ func (t *Trees) becomeSparse(isIncomplete bool) {
 	}
 	tr, err := t.leafSums()
 	if err != nil {
-		t.denseUntil = now.Add(sparseRetryAfterError) // the next exchange reports the error
+		t.denseUntil = now.Add(sparseRetryAfterError) // ignore the error here: the next exchange will hit it and report it
 		return
 	}
 	t.sparse = &sparse{roots: roots{isUncounted: hasObjects}}
@@ -116,7 +116,7 @@ func (t *Trees) MakeDense() (isDone bool, _ error) {
 		}
 	}
 	t.removeRoots()
-	t.outdateSavedSums() // the next start could not verify the saved sums without the stored roots
+	t.outdateSavedSums() // a restart verifies the saved leaf hashes against the root hashes, which were just deleted
 	t.sparse = nil
 	return true, nil
 }
@@ -131,8 +131,8 @@ func (t *Trees) keepsEntries(at leafID) bool {
 	return t.isIndexed(at) || t.sparse.scan != nil && t.sparse.scan.indexes(at)
 }
 
-// Doubt marks the sums of sparse trees as possibly wrong, although no record was lost. The vnode then takes part in no
-// exchange until a scan has counted its objects again. Doubt does nothing to dense trees.
+// Doubt marks the trees' hashes as possibly wrong, without reporting a loss. The vnode then refuses exchanges until a scan has
+// recomputed the hashes from the objects. Doubt does nothing if the trees store every entry (are dense).
 func (t *Trees) Doubt() {
 	sp := t.sparse
 	if sp == nil {
@@ -144,7 +144,7 @@ func (t *Trees) Doubt() {
 	t.TouchRoots()
 }
 
-// Discard throws away the entries, sums and roots of sparse trees after a Loss. The next scan builds the trees anew.
+// Discard throws away all entries and hashes after a Loss, so that the next scan rebuilds them. IsSparse must be true.
 func (t *Trees) Discard() {
 	// Delete all entries. If a lost record kept its entry, an exchange would not notice that the record is gone.
 	for class := 1; class <= t.view.ClassesStored(); class++ {
@@ -157,8 +157,8 @@ func (t *Trees) Discard() {
 // entriesSearched bounds the entries that PrepareDrop reads.
 const entriesSearched = 4096
 
-// PrepareDrop checks whether any key in the bucket of k has a tree entry. If none has, Change skips deleting entries for
-// that bucket. Dropping the bucket then takes one deletion per key instead of two.
+// PrepareDrop speeds up dropping the bucket of k. If it finds that the bucket has no tree entries, later calls of Change
+// don't try to delete any. Each key then costs one deletion in the storage engine instead of two.
 func (t *Trees) PrepareDrop(k replica.Key) {
 	if t.sparse == nil {
 		return
