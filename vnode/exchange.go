@@ -43,7 +43,7 @@ func (p *partition) status() error {
 	return nil
 }
 
-// beginExchange begins a comparison with another owner, unless one is under way with a third. It answers like the method status.
+// beginExchange begins a comparison with the sender, and answers like the method status. It fails if another one is under way.
 func (p *partition) beginExchange(from ring.MemberID) error {
 	if s := p.exchange; s.with != from && p.view.Now.Before(s.until) {
 		e := replica.Errorf(replica.KindOverloaded, "partition %d is being compared with member %v", p.id, s.with)
@@ -70,8 +70,8 @@ func (p *partition) endExchange(from ring.MemberID) error {
 	return nil
 }
 
-// addSeen notes that everything that m.Seen covers is merged here. The message comes at the end of an exchange, or
-// after hints were delivered.
+// addSeen adds m.Seen to the vnode's version vector, which says that the vnode has merged all those writes. The message comes
+// at the end of a comparison with another owner, or after hints were delivered.
 func (p *partition) addSeen(m replica.AddSeen) error {
 	p.history.CheckDots(m.Seen)
 	if m.Life != p.ownership.life {
@@ -87,10 +87,9 @@ func (p *partition) addSeen(m replica.AddSeen) error {
 	}
 	closed := time.UnixMilli(m.Closed)
 	if p.ownership.isIncomplete || (p.ownership.slot.arrival != 0 && !p.ownership.slot.hasArrived) {
-		// Refuse exactly-once requests whose ids were drawn up to the time closed (see once.go). This vnode must refuse every
-		// request whose id the owners may have forgotten. Its own cutoff may be too early for that: the former owner of the
-		// slot, or this vnode before it lost its data, may have had a later one. Owners forget only ids that are older than the
-		// cutoffs of all of them, m.From included. So it is enough to adopt the cutoff of m.From.
+		// The owners may have forgotten the ids of old exactly-once requests, so this vnode must refuse those requests (see once.go).
+		// Its own cutoff time may be too early, because the vnode is new in this slot or has lost its data. So it adopts the
+		// sender's cutoff. That is late enough: an id is forgotten only once it is older than the cutoff of every owner.
 		p.history.CloseUpTo(closed)
 	}
 	p.history.NotePeer(m.From, history.Peer{

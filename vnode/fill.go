@@ -60,10 +60,10 @@ func (p *partition) fill(m replica.Transfer) (bool, error) {
 	return true, nil
 }
 
-// mayFill reports whether the vnode may bulk-load a range that begins with k. The vnode must have had no objects when the move
-// began, and k must lie after the last key received, because indexFilled repairs no other range after a crash. The vector of
-// merged writes (seen) must be empty too, because a bulk load does not consult it to reject values that were already deleted.
-// That vector stays empty until the move's first comparison.
+// mayFill reports whether the vnode may bulk-load a range that begins with k. All of the following must hold:
+//   - The vnode had no objects when the move began, and k follows the last key received. indexFilled repairs only that range.
+//   - The vnode's version vector is empty, as it is until the move's first comparison. A bulk load ignores the vector, so
+//     it could otherwise bring back deleted values.
 func (p *partition) mayFill(k replica.Key) bool {
 	return p.ownership.slot.isFilling() && p.ownership.isAfterCursor(k) && len(p.history.Seen())+len(p.history.Imported()) == 0 && p.view.CheckRoom(false) == nil
 }
@@ -82,8 +82,8 @@ func (p *partition) storeFilling(f *filling) error {
 	return nil
 }
 
-// indexFilled indexes the objects stored after the last key that the move is known to have brought. There are few of them:
-// they came with the batch that a crash interrupted, or with comparisons after the move had sent its last key.
+// indexFilled indexes the objects that follow the last key recorded for the move, since a crash may have lost their index entries.
+// There are few: those of the interrupted batch, and those that comparisons brought after the move had sent its last key.
 func (p *partition) indexFilled() error {
 	if !p.ownership.slot.isFilling() {
 		return nil

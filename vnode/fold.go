@@ -8,9 +8,9 @@ import (
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// Reap *folds* old exactly-once increments: it adds them to their counter's sum, and removes them once every owner has that
-// sum. An increment is old once this vnode has merged every attempt of its request (see once.go). The tombstone of a removed
-// increment is folded in the same way. This has nothing to do with causal.Fold, which decides what a read shows.
+// The removal of tombstones also *folds* old exactly-once increments: it adds them to their counter's sum, and removes them once
+// every owner has that sum. An increment is old once this vnode has merged every attempt of its request (see once.go). The
+// tombstones of removed increments are folded too. This has nothing to do with causal.Fold, which decides what a read shows.
 //
 // Only the owner of slot 0 at the type's home site computes the sum, and comparisons bring it to the other owners. If two
 // vnodes do compute a sum, the two sums are joined (see crdt.Folding).
@@ -21,11 +21,11 @@ func (p *partition) awaitsFolding(k replica.Key, o causal.Object) bool {
 	return p.view.Types[k.Type].IsCounter && (crdt.HasRemoval(o) || o.Live() && p.view.IsIncrement(k))
 }
 
-// reapFolded adds an old exactly-once increment to its counter's sum, or removes s once that is safe. Call it only for an
-// object that awaitsFolding accepts.
+// reapFolded takes the next step toward removing s: it first adds s to the counter's sum, and in a later call removes s, once
+// all owners have that sum. Call it only if awaitsFolding is true for s.
 func (p *partition) reapFolded(class int, s records.Stored) (isRemoved bool, _ error) {
 	if p.ownership.slot.isCopy {
-		return false, nil // a non-owner with a copy of a type that every member stores leaves the removal to the owners
+		return false, nil // only owners fold, and this member just holds a bucket type that is replicated to every member
 	}
 	if s.Key == foldedKey(s.Key) {
 		if s.Object.Live() {
@@ -48,8 +48,8 @@ func (p *partition) reapFolded(class int, s records.Stored) (isRemoved bool, _ e
 	return p.removeIfSeen(class, s)
 }
 
-// isFolded reports whether the increment s is included in its counter's sum. The result here is true if this vnode's sum
-// includes s. The result atAll is true if all owners are known to have such a sum.
+// isFolded reports whether the increment s is included in its counter's sum. It returns two answers: "here" for the sum at this
+// vnode, and "atAll" for the sums at all owners, as far as this vnode knows.
 func (p *partition) isFolded(s records.Stored) (here, atAll bool, _ error) {
 	_, name, err := crdt.CutObject(s.Key.Key)
 	if err != nil {
@@ -83,7 +83,7 @@ func (p *partition) reapRemovedSum(class int, s records.Stored) (isRemoved bool,
 	return p.removeIfSeen(class, s)
 }
 
-// removeIfSeen removes s if all owners would reject a late copy of it, and no feed needs it.
+// removeIfSeen removes s if every owner has merged its writes, and so would reject them if resent, and no change feed needs s.
 func (p *partition) removeIfSeen(class int, s records.Stored) (isRemoved bool, _ error) {
 	switch o := s.Object; {
 	case !p.history.Known(s.Key).Dominates(o.Context) || !p.history.HaveAllSeen(class, s.Key, o.Context):

@@ -23,7 +23,7 @@ func (p *partition) readHints(m replica.Read) error {
 	return nil
 }
 
-// checkTakesHints returns an error if the member is leaving the cluster, and keeps nothing for others any more.
+// checkTakesHints returns an error if the member is leaving the cluster, because a leaving member accepts no new hints.
 func (x *Executor) checkTakesHints() error {
 	if x.config.Leaving {
 		return replica.Errorf(replica.KindUnavailable, "member %v is leaving and takes no hints", x.view.Self)
@@ -100,9 +100,9 @@ func (p *partition) storeHint(m replica.Store) error {
 	return nil
 }
 
-// withReplaced adds to the context of o the dots of hinted values that the coordinator knows to be replaced. The vector seen
-// covers the writes that the coordinator had merged when it sent o. The context of o is not enough: it may no longer cover a
-// value that was replaced long ago (see history.History.ShortenContext).
+// withReplaced extends o's context to cover the hinted values of k that the coordinator knows to be replaced, so that merging o
+// removes them. The argument seen is the coordinator's version vector. It is needed because o's context may no longer cover
+// a value that was replaced long ago (see history.History.ShortenContext).
 func (p *partition) withReplaced(k replica.Key, o causal.Object, seen causal.Vector) (causal.Object, error) {
 	if len(seen) == 0 {
 		return o, nil
@@ -111,7 +111,7 @@ func (p *partition) withReplaced(k replica.Key, o causal.Object, seen causal.Vec
 	return o.Vouch(seen, have), err
 }
 
-// checkHintRoom returns an error if the executor has no room for growth more bytes of hints.
+// checkHintRoom returns an error if the executor's hints would exceed their size limit after growing by the given number of bytes.
 func (p *partition) checkHintRoom(growth int) error {
 	bytes, err := p.x.allHintBytes()
 	if err != nil {
@@ -121,7 +121,7 @@ func (p *partition) checkHintRoom(growth int) error {
 		return nil
 	}
 	p.notice(NoticeHintRefused, "")
-	if p.x.config.HintBytesMax == 0 { // a retry would be refused, too
+	if p.x.config.HintBytesMax == 0 { // hints are turned off, so the error must not invite a retry
 		return replica.Errorf(replica.KindUnavailable, "member %v keeps no hints (hint_bytes_max is 0)", p.view.Self)
 	}
 	return replica.Errorf(replica.KindOverloaded, "member %v keeps as many hints as it may (hint_bytes_max)", p.view.Self)

@@ -37,7 +37,7 @@ func (p *partition) coordinateHint(m replica.Coordinate) error {
 	if err := p.checkHintRoom(growth); err != nil {
 		return err
 	}
-	// All parts are prepared before the first is saved: either all of them change, or none.
+	// Prepare the writes of all keys before saving any, so that either all keys change or none does.
 	for i := range parts {
 		if err := p.prepareHinted(class, &parts[i], m.Part(i)); err != nil {
 			return err
@@ -64,9 +64,9 @@ func (p *partition) coordinateHint(m replica.Coordinate) error {
 	return nil
 }
 
-// classOfHint returns the class of a write, that is, its group of bucket types with the same replica count n. Normally n is
-// m.Slots, so the vnode need not know the type. But after the number of replicas was raised, m.Slots may be below n until the
-// partition has its new owners. The vnode then looks the type up.
+// classOfHint returns the class of the written key. A class is a group of bucket types with the same replica count. That count
+// is normally m.Slots, so the vnode need not know the bucket type. But m.Slots may be too low while the partition waits for
+// new owners after the replica count was raised. In that case the vnode looks the bucket type up.
 func (p *partition) classOfHint(m replica.Coordinate) (int, error) {
 	if len(p.view.Ring.Owners(p.id)) < p.view.Ring.Replicas() {
 		return p.view.Types[m.Write.Key.Type].Class, p.view.CheckType(m.Write.Key.Type)
@@ -109,7 +109,7 @@ func (p *partition) loadHintedPart(slots int, m replica.Coordinate) (hintedPart,
 	return out, nil
 }
 
-// writtenBytesMax returns an upper bound for the encoding of an object after a write.
+// writtenBytesMax returns an upper bound for the encoded size of the object that results from applying w.
 func writtenBytesMax(before causal.Object, w replica.Write) int {
 	written := causal.Sibling{ContentType: w.ContentType, Meta: w.Meta, Value: w.Value}
 	return causal.SizeBound(before) + causal.SizeBound(causal.Object{

@@ -43,7 +43,7 @@ func (o *ownership) noteSource(id ring.MemberID, wasComplete bool) {
 	}
 }
 
-// completeIfPossible makes an incomplete vnode complete if it was compared with enough complete owners.
+// completeIfPossible lets a vnode that lost data serve reads again, if it was compared with enough owners that have all their data.
 func (o *ownership) completeIfPossible() {
 	if o.isIncomplete && o.hasEnoughSources() {
 		o.becomeComplete()
@@ -67,8 +67,8 @@ func (o *ownership) checkComplete() error {
 }
 
 // hasEnoughSources reports whether the vnode was compared with enough complete owners to have every acknowledged write
-// again, even a write whose quorum included this vnode. A non-owner with a copy of a type that every member stores is
-// never part of a quorum, so it needs only one complete owner.
+// again, even a write whose quorum included this vnode. If the vnode is no owner, and only holds a bucket type that is
+// replicated to every member, then it was never part of a quorum, and one complete owner is enough.
 func (o *ownership) hasEnoughSources() bool {
 	if o.slot.isCopy {
 		return slices.Contains(slices.Collect(maps.Values(o.sources)), true)
@@ -79,9 +79,9 @@ func (o *ownership) hasEnoughSources() bool {
 	return o.isEnough(o.sources, replica.AllSources) && o.hasAllVoters() && !o.isSoleOwnerOfAny()
 }
 
-// isSoleOwner reports whether t is a strict (linearizable) type that is shared with other sites, and has no other owner here.
-// If the vnode loses keys of such a type, it stays incomplete until an operator accepts the loss. If it went on serving, the
-// sites that mirror the type would take the lost keys for deleted; at a mirror, readers would not notice that keys are missing.
+// isSoleOwner reports whether t is a strict (linearizable) type, shared with other sites, that has no other owner at this site.
+// If such a vnode loses data, it serves no reads until an operator accepts the loss. Otherwise the lost keys would look deleted,
+// both to readers and to the sites that mirror the type from this one.
 func (o *ownership) isSoleOwner(t view.Type) bool {
 	return t.IsStrict && t.IsShared && slices.Equal(o.view.OwnersOf(o.id, t.Class), []ring.MemberID{o.view.Self})
 }
@@ -110,9 +110,9 @@ func (o *ownership) hasAllVoters() bool {
 // isEnough reports whether the given members include enough other owners to restore this vnode's data. For each replica
 // count n of the vnode's keys, that takes replica.SourcesNeeded(n) of the owners of these keys.
 //
-// The argument limit is normally replica.AllSources. If an operator has accepted that the data of some owners is lost, limit
-// is how many other owners of the partition are left. The number does not say which owners were lost. So for each n, isEnough
-// assumes that as many of the lost owners as possible held the keys with that n, and requires no more owners than then remain.
+// The argument limit is normally replica.AllSources. After an operator has declared some owners lost, limit is the number of
+// other owners that are left. It does not say which owners were lost. So isEnough assumes the worst case for each replica
+// count, and never requires more owners than would be left in that case.
 func (o *ownership) isEnough(members map[ring.MemberID]bool, limit int) bool {
 	owners := o.view.Ring.Owners(o.id)
 	for n := 1; n <= len(owners); n++ {
@@ -132,9 +132,9 @@ func (o *ownership) isEnough(members map[ring.MemberID]bool, limit int) bool {
 	return true
 }
 
-// loss reports whether the vnode has lost data, and whether it can get the data back. The loss is stuck if the vnode was
-// compared with all other owners, and too few of them were complete. The loss is never stuck at a non-owner with a copy of
-// a type that every member stores.
+// loss reports whether the vnode has lost data, and whether it can get the data back. It returns LossStuck if the vnode was
+// compared with all other owners, and too few of them had all their data. A vnode that is no owner, and only holds a bucket
+// type that is replicated to every member, never returns LossStuck.
 func (o *ownership) loss() replica.Loss {
 	if !o.isIncomplete {
 		return replica.LossNone
@@ -150,9 +150,9 @@ func (o *ownership) loss() replica.Loss {
 	return replica.LossStuck
 }
 
-// acceptLoss carries out an operator's decision to accept a stuck loss: it makes the vnode complete. It returns the state of
-// the loss before the call. The vnode has everything that the other owners still have, so a write is only gone if all owners
-// that had it have lost it.
+// acceptLoss lets the vnode serve reads again on an operator's order, but only if the other owners can't restore its data
+// (LossStuck). It returns what loss returned before. By then the vnode has everything that the other owners still have, so
+// only the writes that no owner has kept are gone.
 func (o *ownership) acceptLoss() replica.Loss {
 	loss := o.loss()
 	if loss == replica.LossStuck {
@@ -164,7 +164,7 @@ func (o *ownership) acceptLoss() replica.Loss {
 
 // Lose adds to b the changes that mark a partition as having lost data. Call it before the vnode starts. The argument
 // left is the store with the remains of the partition. Objects and hints stay. Records that describe the partition as a
-// whole, such as seen, are removed.
+// whole, such as its version vector, are removed.
 //
 // The argument self is this member's id. If self is an owner in the agreed state, Lose marks the vnode as incomplete. The
 // caller must then repair the indexes with replica.CheckTree before the vnode is compared with other owners.

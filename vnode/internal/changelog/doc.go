@@ -3,5 +3,5 @@
 // misses no change.
 //
 // Each entry is named by a dot of the vnode's own actor. The caller appends the entry in the same batch as the change. It
-// calls [Logs.DropAll] whenever the vnode's seen vector may no longer cover these dots.
+// calls [Logs.DropAll] whenever the vnode's version vector may have lost these dots, as after a loss of data.
 package changelog

@@ -57,7 +57,7 @@ func (l *Log) Append(k replica.Key) error {
 	size := len(l.key) + storage.ChangeDotBytes + len(entry)
 	var dot causal.Dot
 	if l.room >= size && l.last().first.Actor == h.Actor(t.Class) && now-l.last().began <= t.Feed.Retention.Milliseconds() {
-		// Don't store the actor's counter, which would double the cost. After a crash, recoverLastDot finds the counter in the log.
+		// Storing the actor's counter would double the cost of an entry. After a crash, recoverLastDot reads it from the log instead.
 		dot = h.NextUnsavedDot(t.Class)
 	} else {
 		if len(l.segments) == segmentsMax {
@@ -75,8 +75,8 @@ func (l *Log) Append(k replica.Key) error {
 	return nil
 }
 
-// recoverLastDot adds the last dot of a log that was just loaded to the vnode's seen vector. The actor's counter is stored
-// only with the first dot of each segment, so after a crash the vector may lack the later dots.
+// recoverLastDot adds the dot of the log's last entry to the vnode's version vector, after the log was loaded. A crash may have
+// left the vector behind the log, because Append stores the actor's counter only at the start of a segment.
 func (l *Log) recoverLastDot() error {
 	if len(l.segments) == 0 {
 		return nil
@@ -192,8 +192,8 @@ const tailBytesMax = 4 << 10
 // tail is a copy of a log's last entries in memory. A reader that has caught up asks for a few entries at a time. Scanning
 // the store for them would cost more than all other work for the request.
 type tail struct {
-	// after says which entries the tail has: all entries of after.Actor with a counter above after.Counter. Until the log is
-	// first read, this field is zero and the tail is empty.
+	// The tail holds all log entries that follow this dot and have the same actor. Until the log is first read, the dot is
+	// zero and the tail is empty.
 	after   causal.Dot
 	entries []tailEntry
 	encoded []byte // the records of the entries, one after the other
@@ -204,7 +204,7 @@ type tailEntry struct {
 	size    int
 }
 
-// add copies the log's next entry into the tail. If the tail is full then, add discards its older half.
+// add copies the log's next entry into the tail. If the tail then exceeds tailBytesMax, add discards the tail's older half.
 func (t *tail) add(d causal.Dot, entry []byte) {
 	if d.Actor != t.after.Actor {
 		*t = tail{}

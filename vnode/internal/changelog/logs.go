@@ -27,8 +27,8 @@ func New(v *view.View, b *records.Batch, h *history.History, bytesMax int) *Logs
 	return &Logs{view: v, batch: b, history: h, bytesMax: bytesMax, loaded: make(map[string]*Log)}
 }
 
-// Current returns the log of a bucket type whose feed is on, or nil if there is no log. It removes a log that belongs to an
-// earlier feed, or to the time before a recovery.
+// Current returns the log of a bucket type, whose change feed must be on, or nil if there is no log. If the log began before the
+// feed was last turned on, or before a recovery of the cluster, Current removes the log and returns nil.
 func (ls *Logs) Current(bucketType string) (*Log, error) {
 	l, err := ls.load(bucketType)
 	if err != nil {
@@ -62,7 +62,7 @@ func (ls *Logs) load(bucketType string) (*Log, error) {
 	if found {
 		if err := l.decode(header); err != nil {
 			ls.batch.ReportUnreadable("change log: " + err.Error())
-			ls.batch.DeleteRange(l.key, l.end) // readers scan the objects instead
+			ls.batch.DeleteRange(l.key, l.end) // without a log, feed readers scan the objects
 		}
 	}
 	if err := l.recoverLastDot(); err != nil {
@@ -110,7 +110,7 @@ func (ls *Logs) DropAll() {
 	}
 }
 
-// IsNews reports whether the reader of a feed could tell the two objects apart. Only such a change needs an entry.
+// IsNews reports whether a feed's reader could tell a key's old and new object apart. If not, the change needs no log entry.
 func IsNews(before, after causal.Object) bool {
 	if after.IsRegister() {
 		return versionOf(before) != versionOf(after)

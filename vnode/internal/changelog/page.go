@@ -11,7 +11,7 @@ import (
 	"github.com/ringd/ringd/vnode/internal/view"
 )
 
-// keysMax bounds the number of keys in a page. The member that serves a feed's reader reads all of them at the same time.
+// keysMax bounds the number of keys in a page, because the member that serves the feed reads a page's keys concurrently.
 const keysMax = 64
 
 // page collects changed keys for one request of a reader.
@@ -28,8 +28,8 @@ type page struct {
 	left int
 	// bytes is the size of the values of the collected keys.
 	bytes int
-	// isWanted chooses the keys whose objects are read. The function take is called with each of these objects, and reports
-	// whether to add its key to the page.
+	// isWanted selects the keys whose objects are read. Each of these objects is passed to the field take, which reports
+	// whether to add the key to the page.
 	isWanted func(replica.Key) bool
 	take     func(records.Stored) bool
 }
@@ -63,7 +63,7 @@ func (l *Log) Export(e Export) (replica.ExportAnswer, error) {
 	return replica.ExportAnswer{Done: isDone, Last: c.at.Last}, err
 }
 
-// passed returns the counter up to which the reader knows the log entries of an actor. The reader needs only later entries.
+// passed returns the counter of the last log entry of an actor that the reader no longer needs.
 func (c *page) passed(a causal.Actor) uint64 {
 	if c.at.Last.Actor == a {
 		return max(c.at.Last.Counter, c.at.Told.Get(a))
@@ -74,8 +74,8 @@ func (c *page) passed(a causal.Actor) uint64 {
 // hasPassed reports whether the reader knows all changes that this vnode had when it issued the dot d.
 func (c *page) hasPassed(d causal.Dot) bool { return c.passed(d.Actor) >= d.Counter }
 
-// readLog collects the keys of the log entries that are new to the reader, up to the vector c.at.Pass.Goal. It reports
-// whether it has reached that goal.
+// readLog collects the keys of the log entries that are new to the reader, and that the version vector c.at.Pass.Goal covers.
+// It reports whether it has collected all of them.
 func (c *page) readLog() (isDone bool, err error) {
 	l := c.log
 	i := len(l.segments) - 1
@@ -96,7 +96,7 @@ func (c *page) readLog() (isDone bool, err error) {
 	return true, nil
 }
 
-// readEntries collects the keys of the entries in [from, end). It reports false if the page is full before that.
+// readEntries collects the keys of the entries in [from, end). It reports false if the page fills up before all are collected.
 func (c *page) readEntries(from, end causal.Dot) (isDone bool, err error) {
 	type entry struct {
 		key     replica.Key
@@ -152,14 +152,14 @@ func (c *page) add(s records.Stored) {
 	}
 }
 
-// IsTold reports whether a reader who knows the writes in the vector told has the present state of o. It is false for a strict
-// (linearizable) key, whose writes have no dots, and for an object without siblings, which may lack its deletion's dot.
+// IsTold reports whether a reader already has the present state of o, given the version vector of the writes sent to that reader.
+// It returns false if dots can't show this: for a strict (linearizable) key, and for an object without siblings.
 func IsTold(told causal.Vector, o causal.Object) bool {
 	return len(o.Siblings) > 0 && !o.IsRegister() && told.Dominates(o.Context)
 }
 
-// The reader of a feed advances in *passes*. The goal of a pass is the vnode's seen vector at the time when the pass began.
-// At the end of the pass, the reader knows all changes that the goal covers.
+// The reader of a feed catches up in *passes*. When a pass begins, the vnode's version vector becomes the pass's *goal*.
+// When the pass ends, the reader has received all changes that this vector covers.
 
 // ReadFeed returns the next keys that have changed since the position of a feed's reader. It reads the log if the log
 // reaches back that far, and scans the objects otherwise. The argument life changes when the vnode restarts or loses data.
@@ -170,7 +170,7 @@ func (l *Log) ReadFeed(m replica.Changes, life uint64) (replica.ChangesAnswer, e
 		return (m.Bucket == "" || m.Bucket == k.Bucket) && (m.Collection == "" || m.Collection == t.CollectionOf(k.Key))
 	}
 	c.take = func(s records.Stored) bool {
-		// Skip an object that the reader knows, unless other sites share its type: they can remove a sibling without a new dot.
+		// Skip an object that the reader already has. Never skip in a type shared with other sites: their changes may have no new dot.
 		if IsTold(c.at.Told, s.Object) && !t.IsShared {
 			return false
 		}
@@ -202,14 +202,14 @@ func (l *Log) ReadFeed(m replica.Changes, life uint64) (replica.ChangesAnswer, e
 	return replica.ChangesAnswer{Keys: c.keys, Next: c.at, Objects: objects}, err
 }
 
-// beginPass makes sure that the reader's goal, the set of writes that it is catching up with, is one this vnode can supply.
+// beginPass sets the version vector that the reader catches up to next, or lowers it to the writes that this vnode has merged.
 func (c *page) beginPass(t view.Type, life uint64) {
 	at := &c.at
 	seen := slices.DeleteFunc(c.log.logs.history.Seen().Clone(), func(e causal.Entry) bool { return replica.ClassOf(e.Actor) != t.Class })
 	switch scans := !c.hasPassed(c.log.floor); {
 	case at.Pass.Scans && at.Pass.Life != life:
-		// The scan began at another vnode, or before this one restarted or lost data. So at its end, the reader is only sure to
-		// know the writes that were merged both there and here.
+		// The scan of the objects began at another vnode, or before this one restarted or lost data. So the scan is only sure to
+		// deliver the writes that were merged both when it began and now. Lower the goal to those writes.
 		at.Pass.Goal, at.Pass.Life = at.Pass.Goal.Meet(seen), life
 	case at.Pass.Scans:
 	case scans || !at.Pass.IsUnderWay() || at.Pass.Life != life:
@@ -253,7 +253,7 @@ func (c *page) scanObjects() (isDone bool, err error) {
 		if s, damage = c.batch.Decode(k, bytes.Clone(encoded)); damage != nil {
 			return false
 		}
-		if c.isWanted(k) && (!s.Object.IsRegister() || versionOf(s.Object) != 0) { // a strict key with only a promise has not changed
+		if c.isWanted(k) && (!s.Object.IsRegister() || versionOf(s.Object) != 0) { // skip a strict key that has only a Paxos promise
 			c.add(s)
 		}
 		pass.Bucket, pass.Key = k.Bucket, k.Key

@@ -11,9 +11,9 @@ import (
 )
 
 // After a delivery, an owner has all writes that this vnode coordinated as a fallback. The vnode then tells the owner to add
-// these writes to its seen vector. That is unsafe if the owner received some of them in an earlier *life*, that is, before
-// its last restart or loss of data. The owner may have lost those writes. A write that is seen but not stored counts as
-// deleted, so the owner would delete them at the other owners too.
+// these writes to the owner's version vector. That is unsafe if the owner received some of them in an earlier *life*, that is,
+// before its last restart or loss of data, because it may have lost them. A write that the vector covers but that is not stored
+// counts as deleted, so the owner would delete the lost writes at the other owners too.
 //
 // So the vnode remembers in which life each owner received the hints of each actor. A restart of the vnode erases this
 // memory. So the vnode only tells owners about *recent* actors: those with no hint delivered before the vnode's last start.
@@ -24,8 +24,8 @@ type taken struct {
 	actor causal.Actor
 }
 
-// severalLives is the value in Hints.takenIn for an owner that restarted or lost data between two deliveries. No owner
-// reports 0 as its life (the id that changes at these events).
+// severalLives marks, in Hints.takenIn, an owner that restarted or lost data between two deliveries. It matches no owner's
+// life (the id that changes at these events), because that id is never 0.
 const severalLives = 0
 
 // List returns a page of the hints for a slot, in the order of their keys. If it comes upon a corrupt hint, it removes that
@@ -70,8 +70,8 @@ func (hs *Hints) List(m replica.Hints) (replica.HintsAnswer, error) {
 	return answer, corrupt
 }
 
-// mergedAtOwner returns the writes that a slot's owner may add to its seen vector once it has stored all present hints.
-// These are only writes that this fallback coordinated. The argument life changes when the owner restarts or loses data.
+// mergedAtOwner returns the writes that a slot's owner may add to its version vector once it has stored all present hints.
+// It returns only writes that this vnode coordinated. The id in life changes when the owner restarts or loses data.
 func (hs *Hints) mergedAtOwner(slot int, life uint64) causal.Vector {
 	if slot >= hs.view.Ring.FirstReplicas() {
 		return nil // the slot was added later, so earlier writes have left no hints for it
@@ -86,9 +86,9 @@ func (hs *Hints) mergedAtOwner(slot int, life uint64) causal.Vector {
 	return merged
 }
 
-// giveUp removes a corrupt hint, which would otherwise block the delivery of all hints after it. The hint may have held
-// writes that this fallback coordinated, and the owner will never get them. So the vnode also forgets its history as a
-// fallback, and thus never tells an owner to record these writes as seen.
+// giveUp removes a corrupt hint, which would otherwise block the delivery of all later hints. The owner will never get the
+// hint's writes, and must not be told to record them as merged. So the vnode also forgets which writes it has coordinated
+// as a fallback.
 func (hs *Hints) giveUp(slot int, diskKey []byte, size int, damage error) error {
 	hs.batch.Report(records.Event{Kind: records.HintDropped, Detail: damage.Error()})
 	if err := hs.remove(slot, diskKey, size); err != nil {
@@ -109,8 +109,8 @@ func (hs *Hints) Drop(m replica.DropHints) (answer replica.DropHintsAnswer, _ er
 		if h.size == 0 || h.Object.Digest() != m.Versions[i] {
 			continue
 		}
-		// Retire the fallback's actors if the hint has one of their writes. An actor's next write to a key must build on its
-		// previous write to that key, which is about to be removed with the hint.
+		// An actor's next write to a key must build on its previous one, which may be removed with this hint. So if the hint has a
+		// write that this vnode coordinated as a fallback, switch to new actors.
 		hs.history.RetireFallbackIfIn(h.Object.Context)
 		hs.noteDelivered(m.Slot, m.Life, h.Object.Context)
 		if err := hs.remove(m.Slot, h.diskKey, h.size); err != nil {
@@ -121,9 +121,9 @@ func (hs *Hints) Drop(m replica.DropHints) (answer replica.DropHintsAnswer, _ er
 	return answer, nil
 }
 
-// noteDelivered records in hs.takenIn that a slot's owner has received a hint with the given context. At an actor's first
-// delivery, it also erases the fallback's actors from the disk. Otherwise, after a restart has emptied takenIn, the vnode
-// would load these actors and assume that none of their hints was delivered yet.
+// noteDelivered records in hs.takenIn that a slot's owner has received a hint with the given context. The first time that a write
+// of an actor is delivered, it also erases the vnode's fallback actors from the disk. Otherwise a restart, which empties takenIn,
+// would load these actors again, and the vnode would assume that none of their writes was delivered yet.
 func (hs *Hints) noteDelivered(slot int, life uint64, context causal.Vector) {
 	isFirst := false
 	for _, d := range context {

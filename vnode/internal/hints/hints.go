@@ -21,8 +21,8 @@ type Hints struct {
 	totals *Totals
 	// allBytes points to a running total of the size of hints. The vnodes of an executor share it.
 	allBytes *int64
-	// takenIn records, by slot and actor, in which life the slot's owner received that actor's hints. A life ends when the
-	// owner restarts or loses data (see delivery.go).
+	// takenIn records, by slot and actor, the id that the slot's owner reported when it received the actor's hints. That id,
+	// the owner's life, changes when the owner restarts or loses data (see delivery.go).
 	takenIn map[taken]uint64
 }
 
@@ -31,7 +31,7 @@ func New(v *view.View, b *records.Batch, h *history.History, allBytes *int64) *H
 	return &Hints{view: v, batch: b, history: h, allBytes: allBytes, takenIn: make(map[taken]uint64)}
 }
 
-// Hint is what the vnode keeps of one key for the owner of one slot. Its Object is empty if it keeps nothing.
+// Hint is the object that the vnode keeps under one key for the owner of one slot. Object is empty if no hint is stored.
 type Hint struct {
 	Object causal.Object
 
@@ -76,7 +76,7 @@ func (hs *Hints) Merged(k replica.Key) (causal.Object, error) {
 	return merged, nil
 }
 
-// Save replaces a hint that Load has returned by an encoded object.
+// Save stores an encoded object in place of the given hint, which must come from Load.
 func (hs *Hints) Save(before Hint, encoded []byte) error {
 	added := 0
 	if before.size == 0 {
@@ -91,7 +91,7 @@ func (hs *Hints) Save(before Hint, encoded []byte) error {
 	return nil
 }
 
-// remove removes a hint whose record and key have size bytes together.
+// remove deletes a hint, and subtracts it from the totals. The argument size counts the bytes of its record and of its key.
 func (hs *Hints) remove(slot int, diskKey []byte, size int) error {
 	if err := hs.count(slot, -1, -size); err != nil {
 		return err

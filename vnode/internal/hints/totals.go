@@ -59,8 +59,8 @@ func Recount(b *storage.Batch, engine storage.Reader, id ring.PartitionID, r *ri
 	return err
 }
 
-// Totals returns the totals, which the caller must neither change nor keep. The first call loads them. If their record does
-// not match its checksum, Totals counts the hints anew: the record is damaged, or an earlier release has written it.
+// Totals returns the number and size of the hints, which the caller must neither change nor keep. The first call loads them from
+// disk. If the checksum does not match, as after damage or a write by an earlier release, Totals counts the hints anew.
 func (hs *Hints) Totals() (*Totals, error) {
 	if hs.totals != nil {
 		return hs.totals, nil
@@ -83,7 +83,7 @@ func (hs *Hints) Totals() (*Totals, error) {
 	return t, nil
 }
 
-// count changes the totals of a slot. Call it before the hint is changed, because it may have to count the stored hints.
+// count adds to a slot's totals. Call it before changing the hint, or a recount of the stored hints would count the change twice.
 func (hs *Hints) count(slot, count, bytes int) error {
 	t, err := hs.Totals()
 	if err != nil {

@@ -43,7 +43,7 @@ func (h *History) NextDot(as Side, class int) causal.Dot {
 	if a.id == 0 {
 		*a = actor{id: replica.NewActor(h.group.config.Random(), class)}
 		h.noteRecent(as, a.id)
-		// Store the seen vector, which covers the former actor's dots, because the new actor overwrites that actor's record.
+		// The new actor overwrites the former actor's record. So store the version vector, which also covers the former actor's dots.
 		h.saveSeen()
 		h.batch.Report(records.Event{Kind: records.NewActor})
 	}
@@ -151,10 +151,10 @@ func (h *History) saveActor(as Side, class int, isClean bool) {
 	}.encode())
 }
 
-// LoadActor loads the stored actor of a class. The vnode goes on using that actor if the conditions listed at the type actor
-// hold. Otherwise LoadActor only adds the actor's dots to the seen vector.
+// LoadActor loads the stored actor of a class. The vnode reuses that actor if that is safe (see the comment on type actor).
+// Otherwise LoadActor only adds the actor's dots to the vnode's version vector.
 //
-// The result isLost is true if the record is corrupt. The seen vector may then lack dots that the vnode has issued. The
+// The result isLost is true if the record is corrupt. The version vector may then lack dots that the vnode has issued. The
 // caller must handle that loss, and call DeleteActor.
 func (h *History) LoadActor(as Side, class int) (isLost bool, err error) {
 	encoded, found, err := h.batch.Lookup(h.actorKey(as, class))

@@ -22,7 +22,7 @@ func (h *History) CloseUpTo(upTo time.Time) {
 	}
 }
 
-// ClosedByAll returns the earliest ClosedUpTo among the owners of the class, according to their last reports.
+// ClosedByAll returns the time up to which all owners of the class refuse exactly-once requests, going by their last reports.
 func (h *History) ClosedByAll(class int) time.Time {
 	closed := h.closedUpTo
 	for _, id := range h.ownersOf(class) {

@@ -26,9 +26,9 @@ const (
 // and after are k's old and new object. A member writes under a new actor after each crash, so if no entries were removed,
 // contexts would grow with every crash.
 //
-// An entry can go once all owners have seen the writes that replaced it. The vnode learns that from comparisons, about once
-// a minute. If a key is written more often, the vnode never finds that all owners have seen the key's latest state. So the
-// vnode remembers an earlier state of the key, and waits until all owners have seen that state.
+// An entry can go once all owners have merged the writes that replaced it. The vnode learns that from comparisons, about once
+// a minute. If a key is written more often, the vnode never finds that all owners have merged the key's latest state. So the
+// vnode remembers an earlier state of the key, and waits until all owners have merged that state.
 func (h *History) ShortenContext(class int, k replica.Key, before, after causal.Object) causal.Object {
 	known, s := h.seenByAll(class), &h.sides[Owner]
 	now := past{causal.PastOf(before, known), h.view.Now}
@@ -47,7 +47,7 @@ func (h *History) ShortenContext(class int, k replica.Key, before, after causal.
 	return after
 }
 
-// remember keeps p as the earlier state of k. It does nothing if s.pasts is full, and no entry is older than pastAge.
+// remember keeps p as the earlier state of k. If s.pasts is full even after dropping entries older than pastAge, p is not kept.
 func (s *side) remember(k replica.Key, p past) {
 	if len(s.pasts) >= pastsMax {
 		maps.DeleteFunc(s.pasts, func(_ replica.Key, old past) bool { return p.at.Sub(old.at) > pastAge })

@@ -6,23 +6,23 @@ import (
 )
 
 // A deletion leaves a tombstone until every owner has it, but the drop of a bucket leaves nothing. An owner that has missed
-// the drop still has the values, and only the other owners' seen vectors show that these values are deleted. So a vnode that
-// has to empty its seen vector before all owners have applied the drop must stop answering reads.
+// the drop still has the values, and only the other owners' version vectors show that these values are deleted. So a vnode that
+// has to empty its version vector before all owners have applied the drop must stop answering reads.
 //
-// For each class, two reserved entries in the seen vector tell whether all owners have applied all drops. Like any entry, they
-// reach another owner only together with the removals that they stand for. The lowest byte of a reserved actor is the class.
+// For each class, two reserved entries in the version vector tell whether all owners have applied all drops. Another owner adopts
+// these entries only after it has removed the dropped values. The lowest byte of a reserved actor is the class.
 const (
-	// droppedActor is a reserved actor whose counter is the number of pages of keys that bucket drops have removed.
+	// droppedActor is a reserved actor. A bucket is dropped one page of keys at a time, and this actor's counter counts the pages.
 	droppedActor causal.Actor = 0xffff_ffff_ffff_e000
-	// settledActor is a reserved actor whose counter says how many of the dropped pages all owners are known to have removed.
+	// settledActor is a reserved actor. Its counter is the highest counter of droppedActor that all owners are known to have reached.
 	settledActor causal.Actor = 0xffff_ffff_ffff_e100
 )
 
-// MissableOwners is the lowest number of owners at which one of them can miss the drop of a bucket. A drop needs a majority,
-// and with fewer owners, a majority includes them all.
+// MissableOwners is how many owners it takes for one of them to be able to miss the drop of a bucket. A drop needs a majority,
+// and a majority of one or two owners includes them all.
 const MissableOwners = 3
 
-// IsReserved reports whether an entry of a seen vector counts bucket drops or holds a Paxos ballot, instead of counting writes.
+// IsReserved reports whether a version vector's entry holds a count of bucket drops or a Paxos ballot. Other entries count writes.
 func IsReserved(e causal.Entry) bool { return e.Actor >= droppedActor }
 
 // MarkDrop records that the open batch removes values of a class without leaving tombstones.
@@ -32,7 +32,7 @@ func (h *History) MarkDrop(class int) {
 	}
 }
 
-// HasUnsettledDrops reports whether some owner may have missed a drop.
+// HasUnsettledDrops reports whether some owner may have missed the drop of a bucket, and so may still have its values.
 func (h *History) HasUnsettledDrops() bool { return len(h.unsettledDrops()) > 0 }
 
 // unsettledDrops returns the droppedActor entry of each class in which some owner may have missed the drop of a bucket.
@@ -46,7 +46,7 @@ func (h *History) unsettledDrops() (marks causal.Vector) {
 	return marks
 }
 
-// settleDrops records the drops that all owners have by now.
+// settleDrops records in the vnode's version vector which bucket drops all owners are known to have applied.
 func (h *History) settleDrops() {
 	for _, mark := range h.unsettledDrops() {
 		if class := mark.Actor - droppedActor; h.HaveAllSeen(int(class), replica.Key{}, causal.Vector{mark}) {

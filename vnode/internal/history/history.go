@@ -29,7 +29,7 @@ type Group struct {
 // NewGroup returns a group without histories.
 func NewGroup(v *view.View, config Config) *Group { return &Group{view: v, config: config} }
 
-// Side is the role in which a vnode has merged a write: owner or fallback. Each side has its own seen vector and actors.
+// Side is the role in which a vnode has merged a write: owner or fallback. Each role has its own version vector and actors.
 type Side uint8
 
 const (
@@ -53,7 +53,8 @@ type History struct {
 	isUnsaved bool
 	// clock is the last timestamp that the vnode gave to a write.
 	clock causal.HLC
-	// imported covers the merged writes of other sites (see Known). It has the same invariant as side.seen.
+	// imported covers the writes of other sites that the vnode has merged (see Known). It never reaches the disk before those writes,
+	// and it is emptied when data is lost.
 	imported replica.Imports
 	// closedUpTo is the result of ClosedUpTo. Invariant: it never decreases, and it is on disk before another member learns it.
 	closedUpTo time.Time
@@ -64,11 +65,10 @@ type History struct {
 // side is the state of one Side.
 type side struct {
 	actors []actor // by class
-	// seen covers the merged writes of other members, and those of this side's former actors. It leaves out the present
-	// actors, whose counters have records of their own. Invariant: seen never reaches the disk before the writes that it
-	// covers, and it is emptied when data is lost.
+	// seen is the version vector of the writes merged in this role. It leaves out the vnode's present actors, whose counters are stored
+	// separately. Invariant: it never reaches the disk before the writes that it covers, and it is emptied when data is lost.
 	seen causal.Vector
-	// all caches the result of merged. It is nil if that result has to be computed again.
+	// all caches the result of the method merged. It is nil if that result has to be computed again.
 	all causal.Vector
 	// pasts has earlier states of keys with long contexts (see ShortenContext). Only the side Owner uses it.
 	pasts map[replica.Key]past
