@@ -28,8 +28,8 @@ func (s *State) AccountSet() account.Set {
 }
 
 func (s *State) changeAccounts(c account.Change) error {
-	if old := s.membersWhere(CapabilityAccounts, false); old != "" {
-		return replica.Errorf(replica.KindPrecondition, "some members run a release without accounts: first upgrade %s", old)
+	if err := s.checkAllHave(CapabilityAccounts, "without accounts"); err != nil {
+		return err
 	}
 	next, err := s.AccountSet().Apply(c)
 	if err != nil {

@@ -34,10 +34,7 @@ type TypeCleared struct {
 
 // CheckAllCanDrop returns an error of KindPrecondition that names the members without CapabilityDrop.
 func (s *State) CheckAllCanDrop() error {
-	if old := s.membersWhere(CapabilityDrop, false); old != "" {
-		return replica.Errorf(replica.KindPrecondition, "some members run a release that can't drop buckets or delete bucket types: first upgrade %s", old)
-	}
-	return nil
+	return s.checkAllHave(CapabilityDrop, "that can't drop buckets or delete bucket types")
 }
 
 func (s *State) deleteBucketType(name string) error {
@@ -122,14 +119,6 @@ func (s *State) claimTypeName(name string) (err error) {
 	s.DeletedTypes[name] = deleted
 	if s.Ring, err = s.Ring.WithArrivals(deleted.ReusedIn, nil); err != nil {
 		return replica.Errorf(replica.KindInternal, "%v", err)
-	}
-	return nil
-}
-
-// checkFitsDeletedTypes returns an error if m could not read the state.
-func (s *State) checkFitsDeletedTypes(m Member) error {
-	if len(s.DeletedTypes) > 0 && !m.Capabilities.Has(CapabilityDrop) {
-		return replica.Errorf(replica.KindPrecondition, "a bucket type was deleted in this cluster, and member %s runs a release that can't do that: upgrade it", m.Name)
 	}
 	return nil
 }

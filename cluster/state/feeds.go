@@ -1,11 +1,6 @@
 package state
 
-import (
-	"maps"
-	"slices"
-
-	"github.com/ringd/ringd/replica"
-)
+import "github.com/ringd/ringd/replica"
 
 // CapabilityFeeds says that a member can read bucket types with a change feed, and keeps their logs.
 const CapabilityFeeds Capability = "feeds"
@@ -24,8 +19,8 @@ func (s *State) prepareFeed(t replica.BucketType) error {
 	if t.Feed == (replica.Feed{}) {
 		return nil
 	}
-	if old := s.membersWhere(CapabilityFeeds, false); old != "" {
-		return replica.Errorf(replica.KindPrecondition, "some members run a release without change feeds: first upgrade %s", old)
+	if err := s.checkAllHave(CapabilityFeeds, "without change feeds"); err != nil {
+		return err
 	}
 	switch groups, exists := s.BucketTypes[FeedGroupsType]; {
 	case t.Name == FeedGroupsType:
@@ -35,16 +30,6 @@ func (s *State) prepareFeed(t replica.BucketType) error {
 		return s.claimTypeName(FeedGroupsType)
 	case !groups.Linearizable:
 		return replica.Errorf(replica.KindPrecondition, "change feeds need the name %q for a strict bucket type, and the cluster has another type of that name", FeedGroupsType)
-	}
-	return nil
-}
-
-// checkFitsFeeds returns an error of KindPrecondition if m lacks CapabilityFeeds, and a bucket type has or had a feed.
-func (s *State) checkFitsFeeds(m Member) error {
-	for _, name := range slices.Sorted(maps.Keys(s.BucketTypes)) {
-		if s.BucketTypes[name].Feed != (replica.Feed{}) && !m.Capabilities.Has(CapabilityFeeds) {
-			return replica.Errorf(replica.KindPrecondition, "bucket type %q has or had a change feed, and member %s runs a release without feeds: upgrade it", name, m.Name)
-		}
 	}
 	return nil
 }

@@ -108,10 +108,7 @@ func (s *State) stepGossipKeys(c StepGossipKeys) error {
 
 // CheckKeepsGossipKeys returns an error of KindPrecondition unless all members can take their keys from the state.
 func (s *State) CheckKeepsGossipKeys() error {
-	if old := s.membersWhere(CapabilityGossipKeys, false); old != "" {
-		return replica.Errorf(replica.KindPrecondition, "some members run a release that can't rotate the gossip key: first upgrade %s", old)
-	}
-	return nil
+	return s.checkAllHave(CapabilityGossipKeys, "that can't rotate the gossip key")
 }
 
 // NeedsGossipKey reports whether the cluster should make a new key by itself: all members require TLS, and the state

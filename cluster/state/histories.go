@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -155,16 +154,5 @@ func (s *State) editHistory(bucketType string, edit func(*History)) {
 }
 
 func (s *State) checkKeepsHistories() error {
-	if old := s.membersWhere(CapabilityHistories, false); old != "" {
-		return replica.Errorf(replica.KindPrecondition, "some members run a release that keeps no histories of sites: first upgrade %s", old)
-	}
-	return nil
-}
-
-// checkFitsHistories returns an error if m could not read the state.
-func (s *State) checkFitsHistories(m Member) error {
-	if len(s.Histories) > 0 && !m.Capabilities.Has(CapabilityHistories) {
-		return replica.Errorf(replica.KindPrecondition, "the cluster keeps the histories of its shared bucket types, and member %s runs a release without them: upgrade it", m.Name)
-	}
-	return nil
+	return s.checkAllHave(CapabilityHistories, "that keeps no histories of sites")
 }

@@ -21,7 +21,7 @@ type MoveHome struct {
 func (s *State) moveHome(c MoveHome) error {
 	t, ok := s.BucketTypes[c.Name]
 	was := t.Sharing
-	switch old := s.membersWhere(CapabilityTerms, false); {
+	switch tooOld := s.checkAllHave(CapabilityTerms, "whose homes have no terms"); {
 	case !ok:
 		return replica.Errorf(replica.KindNotFound, "there is no bucket type %q", c.Name)
 	case !t.IsShared() || !t.NeedsHome():
@@ -30,8 +30,8 @@ func (s *State) moveHome(c MoveHome) error {
 		return nil
 	case c.Was == nil:
 		c.Term, c.Handover = was.Term, replica.Handover{}
-	case old != "":
-		return replica.Errorf(replica.KindPrecondition, "some members run a release whose homes have no terms: first upgrade %s", old)
+	case tooOld != nil:
+		return tooOld
 	case *c.Was != was:
 		return replica.Errorf(replica.KindAborted, "the home of bucket type %q has changed meanwhile: try again", c.Name)
 	}
@@ -49,10 +49,7 @@ func (s *State) moveHome(c MoveHome) error {
 	return nil
 }
 
-// checkFitsTerms returns an error if m could not read the type.
-func checkFitsTerms(t replica.BucketType, m Member) error {
-	if (t.Sharing.Term != replica.HomeTerm{} || t.Sharing.Handover != replica.Handover{}) && !m.Capabilities.Has(CapabilityTerms) {
-		return replica.Errorf(replica.KindPrecondition, "the home of bucket type %q has moved, and member %s runs a release whose homes have no terms: upgrade it", t.Name, m.Name)
-	}
-	return nil
+// usesTerms reports whether a member needs CapabilityTerms to read t.
+func usesTerms(t replica.BucketType) bool {
+	return t.Sharing.Term != replica.HomeTerm{} || t.Sharing.Handover != replica.Handover{}
 }

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/ringd/ringd/replica"
@@ -129,19 +130,19 @@ func (s *State) addMember(m Member) error {
 	if err := m.Capabilities.Validate(); err != nil {
 		return err
 	}
-	if err := s.shareGossipKeys(m); err != nil {
-		return err
-	}
-	if err := s.admitToAccounts(m); err != nil {
-		return err
-	}
-	if err := s.CheckFitsBucketTypes(m); err != nil {
+	if err := s.admit(m); err != nil {
 		return err
 	}
 	m.Starts, m.Nonce = 0, ""
 	m.Placed, m.Leaving, m.Gone = false, false, false
 	s.Members[m.ID] = m
 	return nil
+}
+
+// admit returns an error if m must not run in this cluster. Otherwise the state notes whether m learns the gossip keys
+// without TLS.
+func (s *State) admit(m Member) error {
+	return cmp.Or(s.shareGossipKeys(m), s.admitToAccounts(m), s.CheckFitsBucketTypes(m))
 }
 
 // StartMember counts a start of a member, and updates its addresses and capabilities. It is refused unless the
@@ -195,13 +196,7 @@ func (s *State) startMember(c StartMember) error {
 	if err := m.Validate(); err != nil {
 		return err
 	}
-	if err := s.shareGossipKeys(m); err != nil {
-		return err
-	}
-	if err := s.admitToAccounts(m); err != nil {
-		return err
-	}
-	if err := s.CheckFitsBucketTypes(m); err != nil {
+	if err := s.admit(m); err != nil {
 		return err
 	}
 	s.Members[c.ID] = m

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/crdt"
-	"github.com/ringd/ringd/replica"
 )
 
 // CapabilityRelayLag says that a member can read FlowProgress.RelayLag.
@@ -28,14 +27,14 @@ func (s *State) RelayLag(bucketType, to string, now time.Time) (lag time.Duratio
 	return min(lag, RelayLagMax)
 }
 
-// checkFitsRelayLags returns an error if m could not read the state.
-func (s *State) checkFitsRelayLags(m Member) error {
+// hasRelayLags reports whether another site has reported a relay lag.
+func (s *State) hasRelayLags() bool {
 	for _, l := range s.Links {
 		for _, t := range l.Types {
-			if t.Progress.Incoming.RelayLag != 0 && !m.Capabilities.Has(CapabilityRelayLag) {
-				return replica.Errorf(replica.KindPrecondition, "the cluster gets writes through a relay, and member %s runs a release that does not wait for them: upgrade it", m.Name)
+			if t.Progress.Incoming.RelayLag != 0 {
+				return true
 			}
 		}
 	}
-	return nil
+	return false
 }

@@ -28,18 +28,10 @@ func (s *State) stageReplicas(n int) error {
 	case n == have:
 		n = 0
 	}
-	if old := s.membersWhere(CapabilityRaise, false); old != "" {
-		return replica.Errorf(replica.KindPrecondition, "some members run a release with a fixed number of replicas: first upgrade %s", old)
+	if err := s.checkAllHave(CapabilityRaise, "with a fixed number of replicas"); err != nil {
+		return err
 	}
 	s.StagedReplicas = n
-	return nil
-}
-
-// checkFitsReplicas returns an error if more replicas are staged or were committed, and m can't read such a state.
-func (s *State) checkFitsReplicas(m Member) error {
-	if (s.StagedReplicas != 0 || s.Ring.FirstReplicas() != s.Ring.Replicas()) && !m.Capabilities.Has(CapabilityRaise) {
-		return replica.Errorf(replica.KindPrecondition, "the number of replicas was raised in this cluster, and member %s runs a release that can't do that: upgrade it", m.Name)
-	}
 	return nil
 }
 

@@ -2,7 +2,6 @@ package state
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"github.com/ringd/ringd/replica"
@@ -57,9 +56,9 @@ func (s *State) raiseEpoch() (err error) {
 }
 
 func (s *State) checkMayShare(t replica.BucketType) error {
-	switch old := s.membersWhere(CapabilitySites, false); {
-	case old != "":
-		return replica.Errorf(replica.KindPrecondition, "some members run a release without sites: first upgrade %s", old)
+	switch err := s.checkAllHave(CapabilitySites, "without sites"); {
+	case err != nil:
+		return err
 	case !t.IsShared():
 		return replica.Invalid("sharing", "has no id")
 	case t.Name == FeedGroupsType || t.Name == TimersType:
@@ -111,19 +110,6 @@ func keepSharing(old replica.BucketType, t *replica.BucketType) error {
 	t.Sharing = old.Sharing
 	if old.IsShared() && (t.LastWriteWins != old.LastWriteWins || t.Data != old.Data) {
 		return replica.Errorf(replica.KindPrecondition, "bucket type %q is shared with other sites, so how it resolves concurrent writes is fixed", t.Name)
-	}
-	return nil
-}
-
-// checkFitsSharing returns an error if m could not read the state.
-func (s *State) checkFitsSharing(m Member) error {
-	for _, name := range slices.Sorted(maps.Keys(s.BucketTypes)) {
-		if s.BucketTypes[name].IsShared() && !m.Capabilities.Has(CapabilitySites) {
-			return replica.Errorf(replica.KindPrecondition, "bucket type %q is shared with other sites, and member %s runs a release without sites: upgrade it", name, m.Name)
-		}
-		if err := checkFitsTerms(s.BucketTypes[name], m); err != nil {
-			return err
-		}
 	}
 	return nil
 }

@@ -39,10 +39,7 @@ func (s *State) follows(bucketType string) bool {
 
 // CheckStandbys returns an error of KindPrecondition if a member lacks CapabilityStandbys.
 func (s *State) CheckStandbys() error {
-	if old := s.membersWhere(CapabilityStandbys, false); old != "" {
-		return replica.Errorf(replica.KindPrecondition, "some members run a release that can't make types read-only, or compare and mend them on request: first upgrade %s", old)
-	}
-	return nil
+	return s.checkAllHave(CapabilityStandbys, "that can't make types read-only, or compare and mend them on request")
 }
 
 func (s *State) setReadOnly(c SetReadOnly) error {
@@ -118,16 +115,8 @@ func (s *State) askComparison(c AskComparison) error {
 	return s.CheckStandbys()
 }
 
-// checkFitsStandbys returns an error if m could not read the state.
-func (s *State) checkFitsStandbys(m Member) error {
-	if m.Capabilities.Has(CapabilityStandbys) {
-		return nil
-	}
-	for _, name := range slices.Sorted(maps.Keys(s.BucketTypes)) {
-		wasAsked := slices.ContainsFunc(s.SitesOf(name), func(site string) bool { return s.Links[site].Types[name].CompareAsked != 0 })
-		if wasAsked || s.BucketTypes[name].Sharing.ReadOnly {
-			return replica.Errorf(replica.KindPrecondition, "bucket type %q is read-only, or was compared on request, and member %s runs a release without that: upgrade it", name, m.Name)
-		}
-	}
-	return nil
+// usesStandbys reports whether t is read-only, or was compared on request.
+func (s *State) usesStandbys(t replica.BucketType) bool {
+	wasAsked := slices.ContainsFunc(s.SitesOf(t.Name), func(site string) bool { return s.Links[site].Types[t.Name].CompareAsked != 0 })
+	return wasAsked || t.Sharing.ReadOnly
 }

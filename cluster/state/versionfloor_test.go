@@ -9,7 +9,7 @@ import (
 
 func TestVersionFloorNeedsUpgradedMembers(t *testing.T) {
 	old, upgraded := Member{Name: "old"}, Member{Name: "new", Capabilities: CapabilitiesOf(feedsSince)}
-	s := &State{Settings: DefaultSettings(), Members: map[ring.MemberID]Member{{1}: old, {2}: upgraded}}
+	s := &State{Ring: new(ring.Ring), Settings: DefaultSettings(), Members: map[ring.MemberID]Member{{1}: old, {2}: upgraded}}
 	raised := DefaultSettings()
 	raised.VersionFloor = 1
 	if err := s.updateSettings(nil, raised); replica.KindOf(err) != replica.KindPrecondition {
@@ -19,7 +19,7 @@ func TestVersionFloorNeedsUpgradedMembers(t *testing.T) {
 	if err := s.updateSettings(nil, raised); err != nil {
 		t.Fatal(err)
 	}
-	if s.checkFitsVersionFloor(old) == nil || s.checkFitsVersionFloor(upgraded) != nil {
+	if s.CheckFitsBucketTypes(old) == nil || s.CheckFitsBucketTypes(upgraded) != nil {
 		t.Error("only an upgraded member may join")
 	}
 }

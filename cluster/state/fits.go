@@ -1,0 +1,67 @@
+package state
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/ringd/ringd/replica"
+)
+
+// CheckFitsBucketTypes returns an error of KindPrecondition if m must not run in this cluster, because it lacks the capability
+// for a feature that is in use. Such a member could not read the state, or would treat keys wrongly. For example, it would
+// treat strict keys like other keys, or look for the keys of a collection in the wrong partitions.
+func (s *State) CheckFitsBucketTypes(m Member) error {
+	// ifCluster refuses m if the cluster uses a feature, and m lacks its capability.
+	ifCluster := func(uses bool, c Capability, refusal string) error {
+		if uses && !m.Capabilities.Has(c) {
+			return replica.Errorf(replica.KindPrecondition, refusal, m.Name)
+		}
+		return nil
+	}
+	// ifType does the same for a feature of bucket types. The refusal names the first type that uses it.
+	names := slices.Sorted(maps.Keys(s.BucketTypes))
+	ifType := func(uses func(replica.BucketType) bool, c Capability, refusal string) error {
+		for _, name := range names {
+			if uses(s.BucketTypes[name]) && !m.Capabilities.Has(c) {
+				return replica.Errorf(replica.KindPrecondition, refusal, name, m.Name)
+			}
+		}
+		return nil
+	}
+	return cmp.Or(
+		ifType(func(t replica.BucketType) bool { return t.Feed != replica.Feed{} }, CapabilityFeeds,
+			"bucket type %q has or had a change feed, and member %s runs a release without feeds: upgrade it"),
+		ifCluster(s.Settings.VersionFloor != 0, CapabilityVersionFloor,
+			"the cluster has a version_floor, and member %s runs a release without it: upgrade it"),
+		ifType(func(t replica.BucketType) bool { return t.Separator != "" }, CapabilityRanges,
+			"the bucket type %q has a separator, and member %s runs a release without collections: upgrade it"),
+		ifType(func(t replica.BucketType) bool { return t.Indexes != "" }, CapabilityIndexes,
+			"the bucket type %q has indexes, and member %s runs a release without them: upgrade it"),
+		ifCluster(len(s.DeletedTypes) > 0, CapabilityDrop,
+			"a bucket type was deleted in this cluster, and member %s runs a release that can't do that: upgrade it"),
+		ifCluster(s.StagedReplicas != 0 || s.Ring.FirstReplicas() != s.Ring.Replicas(), CapabilityRaise,
+			"the number of replicas was raised in this cluster, and member %s runs a release that can't do that: upgrade it"),
+		ifType(replica.BucketType.IsShared, CapabilitySites,
+			"bucket type %q is shared with other sites, and member %s runs a release without sites: upgrade it"),
+		ifType(usesTerms, CapabilityTerms,
+			"the home of bucket type %q has moved, and member %s runs a release whose homes have no terms: upgrade it"),
+		ifType(s.usesStandbys, CapabilityStandbys,
+			"bucket type %q is read-only, or was compared on request, and member %s runs a release without that: upgrade it"),
+		ifCluster(len(s.Histories) > 0, CapabilityHistories,
+			"the cluster keeps the histories of its shared bucket types, and member %s runs a release without them: upgrade it"),
+		ifCluster(s.hasRelayLags(), CapabilityRelayLag,
+			"the cluster gets writes through a relay, and member %s runs a release that does not wait for them: upgrade it"),
+		ifType(func(t replica.BucketType) bool { return t.Linearizable }, CapabilityStrict,
+			"the cluster has the strict bucket type %q, and member %s runs a release without strict bucket types: upgrade it"),
+	)
+}
+
+// checkAllHave returns an error of KindPrecondition that names the members without a capability. The text lacking goes on
+// from "some members run a release".
+func (s *State) checkAllHave(c Capability, lacking string) error {
+	if old := s.membersWhere(c, false); old != "" {
+		return replica.Errorf(replica.KindPrecondition, "some members run a release %s: first upgrade %s", lacking, old)
+	}
+	return nil
+}
