@@ -23,7 +23,8 @@ var pathFlags = []string{
 // pathCommands are the commands whose arguments name files or directories.
 var pathCommands = []string{"backup", "backup verify", "cert show", "export", "import", "restore", "salvage"}
 
-// readAsTyped makes cmd and the commands below it take durations such as 7d, and paths such as ~/backups.
+// readAsTyped makes cmd and the commands below it take durations such as 7d, and paths such as ~/backups. It also keeps
+// the shell from offering files for arguments that are no paths.
 func readAsTyped(ctl *cli.Session, cmd *cobra.Command) {
 	for _, flags := range []*pflag.FlagSet{cmd.PersistentFlags(), cmd.Flags()} {
 		duration.ExtendFlags(flags)
@@ -43,6 +44,8 @@ func readAsTyped(ctl *cli.Session, cmd *cobra.Command) {
 			}
 			return run(cmd, args)
 		}
+	} else if takesArguments := strings.Contains(cmd.Use, " "); takesArguments && cmd.ValidArgsFunction == nil && cmd.ValidArgs == nil {
+		cmd.ValidArgsFunction = cobra.NoFileCompletions
 	}
 	for _, sub := range cmd.Commands() {
 		readAsTyped(ctl, sub)

@@ -24,13 +24,12 @@ readonly are built in, and cover all buckets.`,
 
 func roleCreateCommand(ctl *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:               "create NAME",
-		Aliases:           []string{"add"},
-		Short:             "Create a role",
-		Long:              `create adds a role without grants. "ringctl grant --to-role" gives it some.`,
-		Example:           `  ringctl role create support`,
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Use:     "create NAME",
+		Aliases: []string{"add"},
+		Short:   "Create a role",
+		Long:    `create adds a role without grants. "ringctl grant --to-role" gives it some.`,
+		Example: `  ringctl role create support`,
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return changeAccounts(ctl, cmd, ringdv1.AccountsClient.CreateRole, &ringdv1.CreateRoleRequest{Name: args[0]}, "created role "+args[0])
 		},
@@ -39,13 +38,12 @@ func roleCreateCommand(ctl *cli.Session) *cobra.Command {
 
 func roleRemoveCommand(ctl *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:               "remove NAME",
-		Aliases:           []string{"delete"},
-		Short:             "Remove a role",
-		Long:              `remove removes a role, and takes it from all users that have it.`,
-		Example:           `  ringctl role remove support`,
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Use:     "remove NAME",
+		Aliases: []string{"delete"},
+		Short:   "Remove a role",
+		Long:    `remove removes a role, and takes it from all users that have it.`,
+		Example: `  ringctl role remove support`,
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return changeAccounts(ctl, cmd, ringdv1.AccountsClient.RemoveRole, &ringdv1.RemoveRoleRequest{Name: args[0]}, "removed role "+args[0])
 		},
@@ -73,13 +71,12 @@ func roleListCommand(ctl *cli.Session) *cobra.Command {
 
 func roleShowCommand(ctl *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:               "show NAME",
-		Aliases:           []string{"describe"},
-		Short:             "Show a role",
-		Long:              `show prints the users and the grants of a role.`,
-		Example:           `  ringctl role show readonly`,
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Use:     "show NAME",
+		Aliases: []string{"describe"},
+		Short:   "Show a role",
+		Long:    `show prints the users and the grants of a role.`,
+		Example: `  ringctl role show readonly`,
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return askAccounts(ctl, cmd, ringdv1.AccountsClient.DescribeRole, &ringdv1.DescribeRoleRequest{Name: args[0]}, func(r *ringdv1.DescribeRoleResponse) {
 				fmt.Fprintf(ctl.Out, "role %s\nusers: %s\n", r.GetRole().GetName(), namesOrNone(r.GetRole().GetUsers()))

@@ -40,8 +40,7 @@ func userCreateCommand(ctl *cli.Session) *cobra.Command {
 		Example: `  ringctl user create alice --role admin
   ringctl user create shop --new-password-file shop.password
   ringctl user create reports --no-password --role readonly`,
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			request.Name = args[0]
 			if request.Password, err = password.read(ctl, cmd, args[0]); err != nil {
@@ -66,8 +65,7 @@ func userPasswordCommand(ctl *cli.Session) *cobra.Command {
 stops working at once, unless --keep-old gives running programs time to change.`,
 		Example: `  ringctl user password alice
   ringctl user password shop --new-password-file shop.new --keep-old 1h`,
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			request := &ringdv1.SetPasswordRequest{Name: args[0], NoPassword: password.none}
 			if request.Password, err = password.read(ctl, cmd, args[0]); err != nil {
@@ -88,13 +86,12 @@ stops working at once, unless --keep-old gives running programs time to change.`
 
 func userRemoveCommand(ctl *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:               "remove NAME",
-		Aliases:           []string{"delete"},
-		Short:             "Remove a user",
-		Long:              `remove removes a user. Members refuse it from then on, on open connections too.`,
-		Example:           `  ringctl user remove alice`,
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Use:     "remove NAME",
+		Aliases: []string{"delete"},
+		Short:   "Remove a user",
+		Long:    `remove removes a user. Members refuse it from then on, on open connections too.`,
+		Example: `  ringctl user remove alice`,
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return changeAccounts(ctl, cmd, ringdv1.AccountsClient.RemoveUser, &ringdv1.RemoveUserRequest{Name: args[0]}, "removed user "+args[0])
 		},
@@ -122,13 +119,12 @@ func userListCommand(ctl *cli.Session) *cobra.Command {
 
 func userShowCommand(ctl *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:               "show USER",
-		Aliases:           []string{"describe"},
-		Short:             "Show what a user may do",
-		Long:              `show prints the roles of a user, and its grants together with those of its roles.`,
-		Example:           `  ringctl user show alice`,
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Use:     "show USER",
+		Aliases: []string{"describe"},
+		Short:   "Show what a user may do",
+		Long:    `show prints the roles of a user, and its grants together with those of its roles.`,
+		Example: `  ringctl user show alice`,
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return askAccounts(ctl, cmd, ringdv1.AccountsClient.DescribeUser, &ringdv1.DescribeUserRequest{Name: args[0]}, func(r *ringdv1.DescribeUserResponse) {
 				u := r.GetUser()

@@ -65,8 +65,7 @@ meanwhile), failed, bytes, seconds, per_second, complete, failures.`,
 		Example: `  ringctl bucket delete carts
   ringctl bucket delete sessions --bucket-type cache --yes
   ringctl bucket delete carts --yes -o json`,
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			bucket, _, err := f.key.Read(args)
 			if err != nil {

@@ -30,8 +30,7 @@ n=all take longer, because each of their keys is deleted by itself.
 it again. Where it can't ask, because the input is no terminal, it needs --yes.`,
 		Example: `  ringctl bucket drop carts
   ringctl bucket drop sessions --bucket-type cache --yes`,
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			bucket, _, err := key.Read(args)
 			if err != nil {

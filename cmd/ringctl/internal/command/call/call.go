@@ -58,7 +58,6 @@ the field service_code.`,
 			}
 			return cobra.RangeArgs(3, 4)(cmd, args)
 		},
-		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if f.all {
 				return callAll(ctl, cmd, args[0], args[1], args[2:])

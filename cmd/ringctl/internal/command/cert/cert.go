@@ -116,7 +116,6 @@ not create the user: see "ringctl user".`,
 func (c *certCommands) issuing(cmd *cobra.Command, program string, issue func(*certs.CA, []string, time.Duration) (certs.Pair, error)) *cobra.Command {
 	lifetime := daysFlag(cmd, certs.Lifetime)
 	out := cmd.Flags().String("out", "", "write into this directory instead, where renew and rotate-ca don't look")
-	cmd.ValidArgsFunction = cobra.NoFileCompletions
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		store, err := c.open()
 		if err != nil {

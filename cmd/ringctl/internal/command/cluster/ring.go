@@ -39,7 +39,6 @@ fallbacks too, in the order in which they stand in for owners that are away.`,
 			}
 			return nil
 		},
-		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			request := &ringdv1.RingRequest{}
 			if cmd.Flags().Changed("partition") {

@@ -131,8 +131,7 @@ copied. Once it is committed, the number can't be lowered.`,
   ringctl join node3
   ringctl set-replicas 3
   ringctl commit --wait`,
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			n, err := strconv.ParseUint(args[0], 10, 31)
 			if err != nil || n == 0 {

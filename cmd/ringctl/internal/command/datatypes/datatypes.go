@@ -68,7 +68,6 @@ func dataAction(ctl *cli.Session, action dataCommand) *cobra.Command {
 			}
 			return cobra.RangeArgs(2+action.least, 2+action.most)(cmd, args)
 		},
-		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			bucket, k, err := key.Read(args)
 			if err != nil {

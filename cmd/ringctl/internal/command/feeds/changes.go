@@ -63,8 +63,7 @@ other end of a pipe never reads it.`,
   ringctl changes orders --bucket-type history --collection alice --follow
   ringctl changes carts --follow --group indexer
   ringctl changes carts --group indexer --delete-group`,
-		Args:              cobra.MaximumNArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			bucket := ""
 			if len(args) > 0 {

@@ -89,9 +89,8 @@ func admitNewGroupsCommand(ctl *cli.Session) *cobra.Command {
 cluster, the type refuses every group once, because each might be an old one that has lost
 its positions. admit-new ends that. Run it when all old groups have begun anew: one that
 comes later is not told that it has missed changes.`,
-		Example:           "  ringctl groups admit-new orders",
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Example: "  ringctl groups admit-new orders",
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return withGroups(ctl, cmd, func(ctx context.Context, groups ringdv1.GroupsClient) error {
 				if _, err := groups.AdmitNewGroups(ctx, &ringdv1.AdmitNewGroupsRequest{BucketType: args[0]}); err != nil {
@@ -114,9 +113,8 @@ func deleteUnknownGroupCommand(ctl *cli.Session) *cobra.Command {
 		Long: `delete-unknown deletes the groups of a name that "ringctl groups" lists with the bucket
 "(unknown)". They must have no readers. If you know the bucket, use
 "ringctl changes BUCKET --group NAME --delete-group".`,
-		Example:           "  ringctl groups delete-unknown orders indexer",
-		Args:              cobra.ExactArgs(2),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Example: "  ringctl groups delete-unknown orders indexer",
+		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return withGroups(ctl, cmd, func(ctx context.Context, groups ringdv1.GroupsClient) error {
 				ctx, cancel := context.WithTimeout(ctx, deleteGroupWithin)

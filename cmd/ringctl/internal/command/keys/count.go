@@ -33,8 +33,7 @@ The size is left out for data types, and if you may not read the values. With
 		Example: `  ringctl count carts
   ringctl count go --prefix http/
   ringctl count carts --estimate -o json`,
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			bucket, _, err := key.Read(args)
 			if err := cmp.Or(err, readBound(key, "--prefix", &prefix)); err != nil {

@@ -28,8 +28,7 @@ In a strict bucket type, --context is refused without --if-match.
 With "-o json" it prints an object: bucket_type, bucket, key, context, request_id.`,
 		Example: `  ringctl delete carts alice
   ringctl delete carts bob --context "$(ringctl get carts bob --context-only)" --if-match`,
-		Args:              cobra.ExactArgs(2),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			bucket, k, err := key.Read(args)
 			if err != nil {

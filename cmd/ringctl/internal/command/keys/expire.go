@@ -39,8 +39,7 @@ TIME is in the past, it expires at once. "get --head" shows when a value expires
 ` + expiryLong,
 		Example: `  ringctl expire sessions 4711 30m
   ringctl expire offers spring --at 2031-06-21T00:00:00Z`,
-		Args:              cobra.RangeArgs(2, 3),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Args: cobra.RangeArgs(2, 3),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("at") == (len(args) == 3) {
 				return exit.Usagef("give either DURATION, such as 30m, or --at TIME")
@@ -77,9 +76,8 @@ func persistCommand(ctl *cli.Session) *cobra.Command {
 		Long: `persist lets the key's value stay for ever, even if its bucket type has a default expiry.
 
 ` + expiryLong,
-		Example:           `  ringctl persist sessions 4711`,
-		Args:              cobra.ExactArgs(2),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Example: `  ringctl persist sessions 4711`,
+		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return f.run(ctl, cmd, args, "removed", expiringAt(time.Time{}))
 		},

@@ -50,8 +50,7 @@ key. --head and "-o json" show it.`,
   ringctl get carts bob -o json
   ringctl get carts bob --sibling 2
   ringctl get photos cat.jpg > cat.jpg`,
-		Args:              cobra.ExactArgs(2),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			bucket, k, err := key.Read(args)
 			if err != nil {

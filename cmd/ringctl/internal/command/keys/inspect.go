@@ -34,8 +34,7 @@ With "-o json", the ballots are the counters in the context: the actor of the ac
 ballot begins with fffffffffffff0 in hex, and that of the promised with fffffffffffff1.`,
 		Example: `  ringctl inspect carts bob
   ringctl inspect carts bob -o json`,
-		Args:              cobra.ExactArgs(2),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			bucket, k, err := key.Read(args)
 			if err != nil {

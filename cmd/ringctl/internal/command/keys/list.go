@@ -38,8 +38,7 @@ it. With "-o json" it prints an object a line: {"key":"..."} or {"key_b64":"..."
   ringctl keys orders --prefix alice/ --reverse --limit 10 --values
   ringctl keys go --null | xargs -0 -n1 ringctl inspect go
   ringctl keys carts -o json`,
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			bucket, _, err := key.Read(args)
 			if err != nil {

@@ -61,8 +61,7 @@ siblings as --return asked.`,
   ringctl put carts alice '{}' --if-absent
   ringctl put carts bob '{"eggs":6}' --context "$(ringctl get carts bob --context-only)" --if-match
   ringctl put carts alice '{"milk":2}' --w all --return body`,
-		Args:              cobra.RangeArgs(2, 3),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Args: cobra.RangeArgs(2, 3),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			bucket, k, err := key.Read(args)
 			if err != nil {

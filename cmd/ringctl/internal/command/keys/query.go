@@ -40,8 +40,7 @@ The keys come in the order of their terms, once for each term that matches. With
   ringctl query people age --from 18 --to 65 --terms
   ringctl query people born --prefix 1984- --values
   ringctl query people score --reverse --limit 10`,
-		Args:              cobra.RangeArgs(2, 3),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Args: cobra.RangeArgs(2, 3),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			bucket, _, err := f.key.Read(args[:1])
 			if err != nil {

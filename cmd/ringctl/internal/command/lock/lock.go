@@ -63,7 +63,6 @@ A command line with -- always runs COMMAND, so a lock may have any of their name
 		Example: `  ringctl lock migrate -- ./migrate.sh --all
   ringctl lock nightly-report --no-wait -- make report
   ringctl lock deploy --wait 5m --ttl 30s -- sh -c 'deploy --token "$RINGD_LOCK_TOKEN"'`,
-		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.ArgsLenAtDash() < 0 {
 				return exit.New(exit.Usage, "or use its commands acquire, renew, release and holder", "%s", Usage)

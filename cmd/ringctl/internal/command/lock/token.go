@@ -38,8 +38,7 @@ It exits with 6 if --no-wait or --wait did not get the lock. With "-o json" it p
 an object: name, and token as a string.`,
 		Example: `  token=$(ringctl lock acquire deploy --ttl 5m)
   ringctl lock acquire deploy --no-wait -o json`,
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
 			if err := f.check(cmd, name); err != nil {
@@ -97,7 +96,7 @@ token.`,
 
 // withToken makes cmd call change with its arguments NAME and TOKEN, and returns cmd.
 func withToken(ctl *cli.Session, f *lockFlags, done string, change func(*coord.Lock, context.Context, uint64) error, cmd *cobra.Command) *cobra.Command {
-	cmd.Args, cmd.ValidArgsFunction = cobra.ExactArgs(2), cobra.NoFileCompletions
+	cmd.Args = cobra.ExactArgs(2)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		name := args[0]
 		token, err := strconv.ParseUint(strings.TrimSpace(args[1]), 10, 64)
@@ -123,9 +122,8 @@ func holderCommand(ctl *cli.Session) *cobra.Command {
 died is shown until the lock expires. If the lock is free, the exit code is 3.
 
 With "-o json" it prints an object: name, token as a string, and holder.`,
-		Example:           `  ringctl lock holder deploy`,
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Example: `  ringctl lock holder deploy`,
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var h coord.Holder
 			err := f.withLock(ctl, cmd, args[0], func(ctx context.Context, lock *coord.Lock) (err error) {

@@ -38,8 +38,7 @@ until Ctrl-C. An alarm is "unknown" while a member that raised it does not answe
   ringctl alarms --watch
   ringctl alarms disk_low
   ringctl alarms -o json`,
-		Args:              cobra.MaximumNArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if watch && len(args) > 0 {
 				return exit.Usagef("--watch shows all alarms, and NAME prints an entry of the runbook: give only one of them")

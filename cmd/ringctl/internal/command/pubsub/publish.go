@@ -24,8 +24,7 @@ It prints the number of subscribers, in which a queue counts as one. With "-o js
 prints an object: receivers.`,
 		Example: `  ringctl publish carts.alice changed
   ringctl publish prices - < prices.json`,
-		Args:              cobra.ExactArgs(2),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			message, err := ctl.ReadValue(args[1:], "", false)
 			if err != nil {

@@ -36,8 +36,7 @@ what is not text. A gap is the object gap, with reason and ongoing.`,
 		Example: `  ringctl subscribe 'carts.*'
   ringctl subscribe jobs --queue workers
   ringctl subscribe deployed --count 1`,
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if f.queue == "" && cmd.Flags().Changed("queue") {
 				return exit.Usagef("--queue is empty: name the queue, or leave the flag out to get every message")

@@ -35,9 +35,8 @@ Run it at ONE member, once, after the lost ones were stopped for good. It is ref
 as long as there is a leader. Then take out the lost members ("ringctl remove"). A
 key is lost only if all members that held it are. "ringctl salvage" reads data back
 from a lost member's disk.`,
-		Example:           `  ringctl --addr node4:7600 recover --i-accept-data-loss`,
-		Args:              cobra.NoArgs,
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Example: `  ringctl --addr node4:7600 recover --i-accept-data-loss`,
+		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !accept {
 				return exit.Usagef("changes of the cluster that only lost members know of will be gone: --i-accept-data-loss says that you know")

@@ -35,8 +35,7 @@ still exist, first stop these members and put the stores back.
 Partitions that have enough complete owners lose nothing: they get all back.`,
 		Example: `  ringctl repair incomplete --i-accept-data-loss
   ringctl repair incomplete --i-accept-data-loss --partition 17`,
-		Args:              cobra.NoArgs,
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !accept {
 				return exit.Usagef("a write will be gone if every owner that had it has lost its data: confirm with --i-accept-data-loss")

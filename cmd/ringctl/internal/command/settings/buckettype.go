@@ -152,8 +152,7 @@ keys for twice that time.`,
   ringctl bucket-type create people --index city --index address.zip
   ringctl bucket-type create invoices --feed
   ringctl bucket-type create sessions --last-write-wins --request-timeout 1s`,
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			t, err := flags.bucketType(cmd, args[0])
 			if err != nil {

@@ -31,7 +31,6 @@ With --wait, it shows the status once the comparison has ended, which takes at l
 seconds. The exit code is then 1 if keys still differ, and 5 if it has not ended in time.`,
 		Example: `  ringctl site compare
   ringctl site compare east --bucket-type carts --wait 1h`,
-		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, names []string) error {
 			return changeWithClient(ctl, cmd, func(ctx context.Context, c *client.Client) error {
 				chosen := func() (*ringdv1.ListSitesResponse, error) {

@@ -56,8 +56,7 @@ one way would delete keys at its former sender, link asks first, or needs --yes.
   ringctl site link main db1:7600 --bucket-type orders --direction pull --read-only --rate 10MiB
   ringctl site link hub hub:7600 --as shop17 --bucket-type stock --site-tls-dir certs/clients/shop17
   ringctl site link hub --site-tls-ca hub.crt --site-user shop17 --site-password-file new.password`,
-		Args:              cobra.MinimumNArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			request, err := flags.request(cmd, args[0], args[1:])
 			if err != nil {

@@ -29,7 +29,6 @@ Run it at the site that made the link. It reads every key at both sites, and nee
 members of the receiver. It changes nothing at the sender.`,
 		Example: `  ringctl site mend --dry-run
   ringctl site mend east --bucket-type carts`,
-		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, names []string) error {
 			return changeWithClient(ctl, cmd, func(ctx context.Context, c *client.Client) error {
 				list, err := listTypes(ctx, ringdv1.NewSitesClient(c.Conn()), names, types, isPlainOneWay)

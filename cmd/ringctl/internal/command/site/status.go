@@ -37,7 +37,6 @@ arrived. That takes at least 8 seconds. The exit code is 5 if they have not in t
 		Example: `  ringctl site status
   ringctl site status east --wait 1h
   ringctl site status -o json`,
-		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, names []string) error {
 			return withSites(ctl, cmd, func(ctx context.Context, sites ringdv1.SitesClient) error {
 				list, err := listLinks(ctx, sites, names)

@@ -23,8 +23,7 @@ waits for them. If the sites are linked again later, they catch up. With
 last-write-wins, an older write may then win against a deletion that was forgotten.`,
 		Example: `  ringctl site unlink east
   ringctl site unlink east --bucket-type sessions`,
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			request.Site = args[0]
 			return changeSites(ctl, cmd, func(ctx context.Context, sites ringdv1.SitesClient) error {

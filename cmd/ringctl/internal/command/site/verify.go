@@ -30,7 +30,6 @@ It reads every key at both sites, but sends only hashes. Keys that differ get a 
 look some seconds later, so clients may go on writing. The exit code is 1 if keys differ.`,
 		Example: `  ringctl site verify
   ringctl site verify east --bucket-type carts -o json`,
-		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, names []string) error {
 			return withSites(ctl, cmd, func(ctx context.Context, sites ringdv1.SitesClient) error {
 				list, err := listLinks(ctx, sites, names)
