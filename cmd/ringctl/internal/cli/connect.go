@@ -9,10 +9,13 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 )
 
 func checkAddrs(addrs []string) error {
@@ -81,6 +84,22 @@ func (s *Session) WithClient(cmd *cobra.Command, do func(context.Context, *clien
 // WithAdmin does what WithClient does, for the Admin service.
 func (s *Session) WithAdmin(cmd *cobra.Command, do func(context.Context, ringdv1.AdminClient) error) error {
 	return s.WithClient(cmd, func(ctx context.Context, c *client.Client) error { return do(ctx, c.Admin()) })
+}
+
+// AskAdmin calls one method of the Admin service, and prints the response as JSON or with show.
+func AskAdmin[Q, R proto.Message](s *Session, cmd *cobra.Command,
+	method func(ringdv1.AdminClient, context.Context, Q, ...grpc.CallOption) (R, error), request Q, show func(R) error,
+) error {
+	return s.WithAdmin(cmd, func(ctx context.Context, admin ringdv1.AdminClient) error {
+		r, err := method(admin, ctx, request)
+		if err != nil {
+			return err
+		}
+		if s.JSON() {
+			return printing.Proto(s.Out, r)
+		}
+		return show(r)
+	})
 }
 
 // EarlierRelease is the reason why a member lacks a service.

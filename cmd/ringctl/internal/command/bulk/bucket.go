@@ -26,11 +26,8 @@ func bucketCommand(ctl *cli.Session) *cobra.Command {
 		Long: `A bucket is a namespace of keys. It exists as long as it holds a key, and need not
 be created. "ringctl buckets" lists the buckets.`,
 		Example: `  ringctl bucket drop carts`,
-		Args:    cobra.NoArgs,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(bucketDropCommand(ctl), bucketDeleteCommand(ctl))
-	return cmd
+	return cli.WithSubcommands(cmd, bucketDropCommand(ctl), bucketDeleteCommand(ctl))
 }
 
 // bucketDeleteFlags are the flags of "ringctl bucket delete".

@@ -1,11 +1,13 @@
 package bulk
 
 import (
+	"context"
 	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 )
@@ -36,23 +38,20 @@ it again. Where it can't ask, because the input is no terminal, it needs --yes.`
 			if err != nil {
 				return err
 			}
-			c, err := ctl.Connect(cmd.Context())
-			if err != nil {
+			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
+				if _, err := confirmBucket(ctx, ctl, c, key.BucketType, bucket, yes); err != nil {
+					return err
+				}
+				began := time.Now()
+				if err := c.BucketType(key.BucketType).Bucket(bucket).Drop(ctx); err != nil {
+					return err
+				}
+				if ctl.JSON() {
+					return printing.JSON(ctl.Out, map[string]any{"bucket": bucket, "seconds": printing.Seconds(time.Since(began))})
+				}
+				_, err := fmt.Fprintf(ctl.Out, "bucket %s of type %s has no keys now; that took %.1f s\n", printing.Name(bucket), key.BucketType, time.Since(began).Seconds())
 				return err
-			}
-			defer c.Close()
-			if _, err := confirmBucket(cmd.Context(), ctl, c, key.BucketType, bucket, yes); err != nil {
-				return err
-			}
-			began := time.Now()
-			if err := c.BucketType(key.BucketType).Bucket(bucket).Drop(cmd.Context()); err != nil {
-				return err
-			}
-			if ctl.JSON() {
-				return printing.JSON(ctl.Out, map[string]any{"bucket": bucket, "seconds": printing.Seconds(time.Since(began))})
-			}
-			_, err = fmt.Fprintf(ctl.Out, "bucket %s of type %s has no keys now; that took %.1f s\n", printing.Name(bucket), key.BucketType, time.Since(began).Seconds())
-			return err
+			})
 		},
 	}
 	key.Define(ctl, cmd)

@@ -36,12 +36,9 @@ for --tls-dir. These commands only work on files, and need no cluster.`,
   ringctl cert member n1 n1.example.com 10.0.0.1
   ringctl cert client alice
   ringctl cert show`,
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.PersistentFlags().StringVar(&c.dir, "dir", "certs", "directory of the CA")
-	cmd.AddCommand(c.ca(), c.member(), c.client(), c.show(), c.renew(), c.rotateCA(), c.retireCA())
-	return cmd
+	return cli.WithSubcommands(cmd, c.ca(), c.member(), c.client(), c.show(), c.renew(), c.rotateCA(), c.retireCA())
 }
 
 func (c *certCommands) ca() *cobra.Command {

@@ -32,12 +32,9 @@ Where it can't ask, because the input is no terminal, it needs --yes.`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := ctl.Connect(cmd.Context())
-			if err != nil {
-				return err
-			}
-			defer c.Close()
-			return runCommit(cmd.Context(), ctl, c, o)
+			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
+				return runCommit(ctx, ctl, c, o)
+			})
 		},
 	}
 	cmd.Flags().BoolVar(&o.yes, "yes", false, "don't ask")

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -28,14 +27,7 @@ each service follows.`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return ctl.WithAdmin(cmd, func(ctx context.Context, admin ringdv1.AdminClient) error {
-				r, err := admin.Members(ctx, &ringdv1.MembersRequest{})
-				if err != nil {
-					return err
-				}
-				if ctl.JSON() {
-					return printing.Proto(ctl.Out, r)
-				}
+			return cli.AskAdmin(ctl, cmd, ringdv1.AdminClient.Members, &ringdv1.MembersRequest{}, func(r *ringdv1.MembersResponse) error {
 				var rows [][]string
 				for _, m := range r.GetMembers() {
 					rows = append(rows, []string{

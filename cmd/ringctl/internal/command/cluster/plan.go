@@ -29,20 +29,17 @@ are an estimate, which assumes that all slots are equally large.`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := ctl.Connect(cmd.Context())
-			if err != nil {
-				return err
-			}
-			defer c.Close()
-			p, err := askPlan(cmd.Context(), c)
-			if err != nil {
-				return err
-			}
-			if ctl.JSON() {
-				return printing.Proto(ctl.Out, p)
-			}
-			printPlan(ctl.Out, p)
-			return nil
+			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
+				p, err := askPlan(ctx, c)
+				if err != nil {
+					return err
+				}
+				if ctl.JSON() {
+					return printing.Proto(ctl.Out, p)
+				}
+				printPlan(ctl.Out, p)
+				return nil
+			})
 		},
 	}
 }

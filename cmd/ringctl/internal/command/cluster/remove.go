@@ -27,19 +27,16 @@ A gateway, and a member that owns no slots, is taken out at once.`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: completeMembers(ctl, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := ctl.Connect(cmd.Context())
-			if err != nil {
-				return err
-			}
-			defer c.Close()
-			m, err := findMember(cmd.Context(), c, args[0])
-			if err != nil {
-				return err
-			}
-			if m.GetRole() == "storage" && (m.GetSlots() > 0 || m.GetState() == "leaving" || m.GetState() == "gone") {
-				return stageChanges(ctl, cmd, &ringdv1.MemberChange{Member: m.GetName(), Action: removes})
-			}
-			return removeNow(cmd.Context(), ctl, c, m)
+			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
+				m, err := findMember(ctx, c, args[0])
+				if err != nil {
+					return err
+				}
+				if m.GetRole() == "storage" && (m.GetSlots() > 0 || m.GetState() == "leaving" || m.GetState() == "gone") {
+					return stageChanges(ctl, cmd, &ringdv1.MemberChange{Member: m.GetName(), Action: removes})
+				}
+				return removeNow(ctx, ctl, c, m)
+			})
 		},
 	}
 }

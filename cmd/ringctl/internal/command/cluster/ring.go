@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"fmt"
 	"strings"
 
@@ -51,14 +50,7 @@ fallbacks too, in the order in which they stand in for owners that are away.`,
 				}
 				request.Key = &ringdv1.Key{BucketType: key.BucketType, Bucket: []byte(bucket), Key: []byte(k)}
 			}
-			return ctl.WithAdmin(cmd, func(ctx context.Context, admin ringdv1.AdminClient) error {
-				r, err := admin.Ring(ctx, request)
-				if err != nil {
-					return err
-				}
-				if ctl.JSON() {
-					return printing.Proto(ctl.Out, r)
-				}
+			return cli.AskAdmin(ctl, cmd, ringdv1.AdminClient.Ring, request, func(r *ringdv1.RingResponse) error {
 				return printRing(ctl, r, byKey || request.Partition != nil)
 			})
 		},

@@ -183,15 +183,8 @@ are turned back with "ringctl cancel".`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return ctl.WithAdmin(cmd, func(ctx context.Context, admin ringdv1.AdminClient) error {
-				r, err := admin.Abort(ctx, &ringdv1.AbortRequest{})
-				if err != nil {
-					return err
-				}
-				if ctl.JSON() {
-					return printing.Proto(ctl.Out, r)
-				}
-				_, err = fmt.Fprintln(ctl.Out, "Dropped what was staged.")
+			return cli.AskAdmin(ctl, cmd, ringdv1.AdminClient.Abort, &ringdv1.AbortRequest{}, func(*ringdv1.AbortResponse) error {
+				_, err := fmt.Fprintln(ctl.Out, "Dropped what was staged.")
 				return err
 			})
 		},
@@ -211,19 +204,12 @@ If replicas were being added, the next commit adds the rest.`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return ctl.WithAdmin(cmd, func(ctx context.Context, admin ringdv1.AdminClient) error {
-				r, err := admin.Cancel(ctx, &ringdv1.CancelRequest{})
-				if err != nil {
-					return err
-				}
-				if ctl.JSON() {
-					return printing.Proto(ctl.Out, r)
-				}
+			return cli.AskAdmin(ctl, cmd, ringdv1.AdminClient.Cancel, &ringdv1.CancelRequest{}, func(r *ringdv1.CancelResponse) error {
 				left := ""
 				if r.GetLeft() > 0 {
 					left = fmt.Sprintf("; %d, rebuilds and what they need, go on", r.GetLeft())
 				}
-				_, err = fmt.Fprintf(ctl.Out, "%d moves were turned back%s.\n", r.GetCancelled(), left)
+				_, err := fmt.Fprintf(ctl.Out, "%d moves were turned back%s.\n", r.GetCancelled(), left)
 				return err
 			})
 		},

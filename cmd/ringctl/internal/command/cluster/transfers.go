@@ -49,15 +49,12 @@ deletions        forgotten because all owners had seen them; kept until they hav
 			if every <= 0 {
 				return exit.Usagef("--every %v: it has to be above 0", every)
 			}
-			c, err := ctl.Connect(cmd.Context())
-			if err != nil {
-				return err
-			}
-			defer c.Close()
-			if watch {
-				return watchTransfers(cmd.Context(), ctl, c, every)
-			}
-			return showTransfers(cmd.Context(), ctl, c)
+			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
+				if watch {
+					return watchTransfers(ctx, ctl, c, every)
+				}
+				return showTransfers(ctx, ctl, c)
+			})
 		},
 	}
 	cmd.Flags().BoolVar(&watch, "watch", false, "go on showing them until Ctrl-C")

@@ -35,10 +35,7 @@ type dataOptions struct {
 
 // dataType returns the command for a data type, with its actions as subcommands.
 func dataType(ctl *cli.Session, name, short, long string, actions ...dataCommand) *cobra.Command {
-	group := &cobra.Command{
-		Use: name, Short: short, Long: long, Example: actions[0].example, Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
+	group := cli.WithSubcommands(&cobra.Command{Use: name, Short: short, Long: long, Example: actions[0].example})
 	for _, action := range append(actions, dataCommand{
 		use: "clear BUCKET KEY", short: "Remove all that is there",
 		long:    "clear removes all that is there. What is changed beside that stays.",

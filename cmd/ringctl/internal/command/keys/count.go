@@ -2,6 +2,7 @@ package keys
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -39,24 +40,21 @@ The size is left out for data types, and if you may not read the values. With
 			if err := cmp.Or(err, readBound(key, "--prefix", &prefix)); err != nil {
 				return err
 			}
-			c, err := ctl.Connect(cmd.Context())
-			if err != nil {
-				return err
-			}
-			defer c.Close()
-			count := (*client.Bucket).CountKeys
-			if estimate {
-				count = (*client.Bucket).EstimateKeys
-			}
-			var options []client.ReadOption
-			if r.Given {
-				options = append(options, client.R(r.Value))
-			}
-			n, err := count(c.BucketType(key.BucketType).Bucket(bucket), cmd.Context(), prefix, options...)
-			if err != nil {
-				return err
-			}
-			return printCount(ctl, n)
+			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
+				count := (*client.Bucket).CountKeys
+				if estimate {
+					count = (*client.Bucket).EstimateKeys
+				}
+				var options []client.ReadOption
+				if r.Given {
+					options = append(options, client.R(r.Value))
+				}
+				n, err := count(c.BucketType(key.BucketType).Bucket(bucket), ctx, prefix, options...)
+				if err != nil {
+					return err
+				}
+				return printCount(ctl, n)
+			})
 		},
 	}
 	key.Define(ctl, cmd)

@@ -1,7 +1,6 @@
 package keys
 
 import (
-	"context"
 	"fmt"
 	"strconv"
 	"strings"
@@ -40,16 +39,8 @@ ballot begins with fffffffffffff0 in hex, and that of the promised with ffffffff
 			if err != nil {
 				return err
 			}
-			return ctl.WithAdmin(cmd, func(ctx context.Context, admin ringdv1.AdminClient) error {
-				r, err := admin.Inspect(ctx, &ringdv1.InspectRequest{
-					Key: &ringdv1.Key{BucketType: key.BucketType, Bucket: []byte(bucket), Key: []byte(k)},
-				})
-				if err != nil {
-					return err
-				}
-				if ctl.JSON() {
-					return printing.Proto(ctl.Out, r)
-				}
+			request := &ringdv1.InspectRequest{Key: &ringdv1.Key{BucketType: key.BucketType, Bucket: []byte(bucket), Key: []byte(k)}}
+			return cli.AskAdmin(ctl, cmd, ringdv1.AdminClient.Inspect, request, func(r *ringdv1.InspectResponse) error {
 				printInspected(ctl, r)
 				return nil
 			})

@@ -36,7 +36,7 @@ does no harm. "ringctl repair verify" checks the hash trees that sessions compar
 		Example: `  ringctl repair
   ringctl repair --watch
   ringctl repair --bucket-type carts --partition 17`,
-		Args:              cli.NoSubcommand,
+		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			bucketType, partition := scope.read(cmd)

@@ -28,11 +28,8 @@ exists.`,
 		Example: `  ringctl bucket-type list
   ringctl bucket-type create orders --r all --no-sloppy
   ringctl bucket-type create locks --strict`,
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(bucketTypeCreateCommand(ctl), bucketTypeListCommand(ctl), bucketTypeDescribeCommand(ctl), bucketTypeUpdateCommand(ctl), bucketTypeDeleteCommand(ctl))
-	return cmd
+	return cli.WithSubcommands(cmd, bucketTypeCreateCommand(ctl), bucketTypeListCommand(ctl), bucketTypeDescribeCommand(ctl), bucketTypeUpdateCommand(ctl), bucketTypeDeleteCommand(ctl))
 }
 
 // typeFlags are the defaults of a bucket type that can be set.
@@ -295,14 +292,7 @@ func bucketTypeListCommand(ctl *cli.Session) *cobra.Command {
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return ctl.WithAdmin(cmd, func(ctx context.Context, admin ringdv1.AdminClient) error {
-				r, err := admin.ListBucketTypes(ctx, &ringdv1.ListBucketTypesRequest{})
-				if err != nil {
-					return err
-				}
-				if ctl.JSON() {
-					return printing.Proto(ctl.Out, r)
-				}
+			return cli.AskAdmin(ctl, cmd, ringdv1.AdminClient.ListBucketTypes, &ringdv1.ListBucketTypesRequest{}, func(r *ringdv1.ListBucketTypesResponse) error {
 				printBucketTypes(ctl, r.GetBucketTypes())
 				return nil
 			})

@@ -32,12 +32,9 @@ func gossipKeyCommand(ctl *cli.Session) *cobra.Command {
 key for that by itself. No command shows a key, only its fingerprint.`,
 		Example: `  ringctl gossip-key list
   ringctl gossip-key rotate`,
-		Args:              cli.NoSubcommand,
 		ValidArgsFunction: cobra.NoFileCompletions,
-		RunE:              func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(gossipKeyListCommand(ctl), gossipKeyRotateCommand(ctl))
-	return cmd
+	return cli.WithSubcommands(cmd, gossipKeyListCommand(ctl), gossipKeyRotateCommand(ctl))
 }
 
 func gossipKeyListCommand(ctl *cli.Session) *cobra.Command {

@@ -24,17 +24,10 @@ with units (250ms, 1m30s, 7d).`,
   ringctl settings set anti_entropy_every 10m
   ringctl settings set hint_bytes_max 1GiB transfer_rate 16MiB
   ringctl settings reset transfer_rate`,
-		Args:              cli.NoSubcommand,
+		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return ctl.WithAdmin(cmd, func(ctx context.Context, admin ringdv1.AdminClient) error {
-				r, err := admin.GetSettings(ctx, &ringdv1.GetSettingsRequest{})
-				if err != nil {
-					return err
-				}
-				if ctl.JSON() {
-					return printing.Proto(ctl.Out, r)
-				}
+			return cli.AskAdmin(ctl, cmd, ringdv1.AdminClient.GetSettings, &ringdv1.GetSettingsRequest{}, func(r *ringdv1.GetSettingsResponse) error {
 				printSettings(ctl, r.GetSettings(), nil)
 				return nil
 			})
@@ -87,14 +80,7 @@ func settingsResetCommand(ctl *cli.Session) *cobra.Command {
 }
 
 func updateSettings(ctl *cli.Session, cmd *cobra.Command, request *ringdv1.UpdateSettingsRequest, names []string) error {
-	return ctl.WithAdmin(cmd, func(ctx context.Context, admin ringdv1.AdminClient) error {
-		r, err := admin.UpdateSettings(ctx, request)
-		if err != nil {
-			return err
-		}
-		if ctl.JSON() {
-			return printing.Proto(ctl.Out, r)
-		}
+	return cli.AskAdmin(ctl, cmd, ringdv1.AdminClient.UpdateSettings, request, func(r *ringdv1.UpdateSettingsResponse) error {
 		printSettings(ctl, r.GetSettings(), names)
 		return nil
 	})
