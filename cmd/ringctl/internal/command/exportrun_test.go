@@ -48,7 +48,7 @@ func TestBadKeysStopNoExport(t *testing.T) {
 	}
 	for _, f := range r.Failures {
 		if _, ok := bad[f.Key]; !ok {
-			t.Errorf("%s failed: %v", f.Key, f.Err)
+			t.Errorf("%s failed: %v", f.Key, f.Reason)
 		}
 	}
 }

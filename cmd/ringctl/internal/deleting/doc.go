@@ -6,7 +6,6 @@
 package deleting
 
 import (
-	"errors"
 	"time"
 
 	"github.com/ringd/ringd/client"
@@ -44,22 +43,10 @@ type Report struct {
 	Failed  int64
 	Elapsed time.Duration
 	// Failures has the first of the failed keys.
-	Failures []Failure
+	Failures []lines.Failure
 	// Stopped says why the deletion ended early. It is nil if it did not.
 	Stopped error
 }
-
-// Failure is a key that could not be deleted.
-type Failure struct {
-	Key string
-	Err error
-}
-
-// JSON returns f as one object: "key" or "key_b64", "error".
-func (f Failure) JSON() []byte { return lines.AppendFailure(nil, f.Key, patience.Reason(f.Err)) }
-
-// ErrInterrupted says that a deletion stopped because its context ended.
-var ErrInterrupted = errors.New("interrupted")
 
 // failuresShownMax bounds Report.Failures.
 const failuresShownMax = 20

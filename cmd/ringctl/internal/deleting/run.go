@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
 	"github.com/ringd/ringd/cmd/ringctl/internal/patience"
 )
 
@@ -55,7 +57,7 @@ func Run(ctx context.Context, config Config) Report {
 	report := r.mu.report
 	switch {
 	case ctx.Err() != nil:
-		report.Stopped = ErrInterrupted
+		report.Stopped = exit.ErrInterrupted
 	case r.ctx.Err() != nil:
 		report.Stopped = context.Cause(r.ctx)
 	default:
@@ -96,7 +98,7 @@ func (r *run) key(key string) {
 		report.Failed++
 		r.config.Progress.Failed(1)
 		if len(report.Failures) < failuresShownMax {
-			report.Failures = append(report.Failures, Failure{key, err})
+			report.Failures = append(report.Failures, lines.Failure{Key: key, Reason: patience.Reason(err)})
 		}
 	}
 }

@@ -1,6 +1,9 @@
 package exit
 
-import "context"
+import (
+	"context"
+	"errors"
+)
 
 // ErrInterrupted is the error of a command that the user has ended.
 var ErrInterrupted = New(Failed, "", "interrupted")
@@ -11,4 +14,12 @@ func Interrupted(ctx context.Context, err error, hint string) error {
 		return New(Failed, hint, "interrupted")
 	}
 	return err
+}
+
+// Stopped returns the error of work over many keys that ended early because of err. The text what names the work.
+func Stopped(what string, err error, hint string) error {
+	if errors.Is(err, ErrInterrupted) {
+		return New(Failed, hint, "interrupted")
+	}
+	return New(OfStop(err), hint, "%s stopped: %v", what, err)
 }

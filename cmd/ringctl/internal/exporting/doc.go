@@ -62,19 +62,10 @@ type Report struct {
 	SeveralRows int64
 	Elapsed     time.Duration
 	// Failures has the failures of this run, up to failuresShownMax.
-	Failures []Failure
+	Failures []lines.Failure
 	// Stopped says why the export is not complete. It is nil if the export is complete.
 	Stopped error
 }
-
-// Failure is a key that could not be read.
-type Failure struct {
-	Key string
-	Err error
-}
-
-// JSON returns f as one object: "key" or "key_b64", "error".
-func (f Failure) JSON() []byte { return lines.AppendFailure(nil, f.Key, patience.Reason(f.Err)) }
 
 // failuresShownMax bounds the failures that are kept for the summary, which says what an export lacks.
 const failuresShownMax = 10_000

@@ -9,12 +9,10 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
 	"github.com/ringd/ringd/cmd/ringctl/internal/patience"
 )
-
-// ErrInterrupted says that an export stopped because its context ended.
-var ErrInterrupted = errors.New("interrupted")
 
 // place is one place in the order of lines: a key being read, the end of a
 // page, or what ended the listing.
@@ -57,7 +55,7 @@ func Run(ctx context.Context, o *Output, config Config) Report {
 		stopped = r.readKeys(ctx)
 	}
 	if ctx.Err() != nil && stopped != nil {
-		stopped = ErrInterrupted
+		stopped = exit.ErrInterrupted
 	}
 	if stopped == nil {
 		stopped = r.finish(ctx)
@@ -74,7 +72,7 @@ func (r *run) finish(ctx context.Context) (err error) {
 		return r.out.Finish()
 	}
 	if r.report.SeveralRows, err = r.out.finishTable(ctx); errors.Is(err, context.Canceled) {
-		return ErrInterrupted
+		return exit.ErrInterrupted
 	}
 	return err
 }
@@ -202,7 +200,7 @@ func (r *run) take(p place) error {
 		r.report.Failed++
 		r.config.Progress.Failed(1)
 		if len(r.report.Failures) < failuresShownMax {
-			r.report.Failures = append(r.report.Failures, Failure{p.key, o.err})
+			r.report.Failures = append(r.report.Failures, lines.Failure{Key: p.key, Reason: patience.Reason(o.err)})
 		}
 		return nil
 	}

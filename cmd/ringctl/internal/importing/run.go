@@ -11,6 +11,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/patience"
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
 	"github.com/ringd/ringd/cmd/ringctl/internal/records"
@@ -68,9 +69,6 @@ type Failure struct {
 	Key string
 	Err error
 }
-
-// ErrInterrupted says that an import stopped because its context ended.
-var ErrInterrupted = errors.New("interrupted")
 
 // run is one import. Its goroutines end before Run returns.
 type run struct {
@@ -132,7 +130,7 @@ func Run(ctx context.Context, s *Source, config Config) Report {
 	case failure != nil:
 		report.Stopped = failure
 	case ctx.Err() != nil && (!complete || r.mu.dropped > 0):
-		report.Stopped = ErrInterrupted
+		report.Stopped = exit.ErrInterrupted
 	case ctx.Err() == nil:
 		report.Stopped = context.Cause(r.ctx)
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/table"
 )
 
@@ -68,7 +69,7 @@ func (s *Source) Check(ctx context.Context) error {
 	}
 	for _, err := range s.Items(func(int64) bool { return ctx.Err() == nil }) {
 		if ctx.Err() != nil {
-			return ErrInterrupted
+			return exit.ErrInterrupted
 		}
 		if err != nil {
 			return err

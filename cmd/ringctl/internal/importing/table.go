@@ -8,6 +8,7 @@ import (
 	"io"
 	"regexp"
 
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
 	"github.com/ringd/ringd/cmd/ringctl/internal/table"
 )
@@ -33,7 +34,7 @@ func (t *text) survey(ctx context.Context) (err error) {
 	t.table, err = table.Survey(ctx, open, t.options)
 	switch {
 	case ctx.Err() != nil:
-		return ErrInterrupted
+		return exit.ErrInterrupted
 	case err != nil:
 		return t.tableError(err)
 	case t.pipe != nil:

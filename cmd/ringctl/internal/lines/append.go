@@ -52,11 +52,14 @@ func AppendKey(dst []byte, name string, b []byte) []byte {
 	return appendQuoted(dst, b)
 }
 
-// AppendFailure appends an object that says why a key failed: "key" or "key_b64", "error".
-func AppendFailure(dst []byte, key, reason string) []byte {
-	dst = AppendKey(append(dst, '{'), "key", []byte(key))
-	dst = AppendKey(append(dst, ','), "error", []byte(reason))
-	return append(dst, '}')
+// Failure is a key that could not be read or deleted, and the reason.
+type Failure struct{ Key, Reason string }
+
+// JSON returns f as one object: "key" or "key_b64", "error".
+func (f Failure) JSON() []byte {
+	object := AppendKey([]byte{'{'}, "key", []byte(f.Key))
+	object = AppendKey(append(object, ','), "error", []byte(f.Reason))
+	return append(object, '}')
 }
 
 // AppendFields appends the value, content type, metadata and expiry as fields of an object, without braces.

@@ -3,7 +3,6 @@ package bulk
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"time"
 
@@ -122,7 +121,7 @@ func confirmBucket(ctx context.Context, ctl *cli.Session, c *client.Client, buck
 // reportDeleted prints the outcome. The error says what is to be done about it.
 func reportDeleted(ctl *cli.Session, bucket string, r deleting.Report) error {
 	for _, f := range r.Failures {
-		fmt.Fprintf(ctl.Err, "key %s: %s\n", printing.Short(f.Key), patience.Reason(f.Err))
+		fmt.Fprintf(ctl.Err, "key %s: %s\n", printing.Short(f.Key), f.Reason)
 	}
 	if more := r.Failed - int64(len(r.Failures)); more > 0 {
 		fmt.Fprintf(ctl.Err, "and %d more failures\n", more)
@@ -132,10 +131,8 @@ func reportDeleted(ctl *cli.Session, bucket string, r deleting.Report) error {
 	}
 	const again = "the same command goes on with the keys that are left"
 	switch {
-	case errors.Is(r.Stopped, deleting.ErrInterrupted):
-		return exit.New(exit.Failed, again, "interrupted")
 	case r.Stopped != nil:
-		return exit.New(exit.OfStop(r.Stopped), again, "the deletion stopped: %v", r.Stopped)
+		return exit.Stopped("the deletion", r.Stopped, again)
 	case r.Failed > 0:
 		return exit.New(exit.Failed, again, "%d keys were not deleted", r.Failed)
 	}

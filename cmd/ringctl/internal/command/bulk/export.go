@@ -213,7 +213,7 @@ type outcome struct {
 
 func reportExport(ctl *cli.Session, w io.Writer, bucket, unit string, r exporting.Report, resumable bool) error {
 	for _, f := range r.Failures {
-		fmt.Fprintf(ctl.Err, "key %s: %s\n", printing.Short(f.Key), patience.Reason(f.Err))
+		fmt.Fprintf(ctl.Err, "key %s: %s\n", printing.Short(f.Key), f.Reason)
 	}
 	if err := printExport(ctl, w, bucket, unit, r); err != nil {
 		return err
@@ -225,10 +225,8 @@ func reportExport(ctl *cli.Session, w io.Writer, bucket, unit string, r exportin
 		again = "" // the refusal names what is missing
 	}
 	switch {
-	case errors.Is(r.Stopped, exporting.ErrInterrupted):
-		return exit.New(exit.Failed, again, "interrupted")
 	case r.Stopped != nil:
-		return exit.New(exit.OfStop(r.Stopped), again, "the export stopped: %v", r.Stopped)
+		return exit.Stopped("the export", r.Stopped, again)
 	case r.Failed > 0:
 		return exit.New(exit.Failed, "the export is without them", "%d keys could not be read: %s", r.Failed, missing(r))
 	}

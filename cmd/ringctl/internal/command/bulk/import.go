@@ -2,7 +2,6 @@ package bulk
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -324,10 +323,8 @@ func reportImport(ctl *cli.Session, bucket string, r importing.Report) error {
 		again = "the same command goes on where it was"
 	}
 	switch {
-	case errors.Is(r.Stopped, importing.ErrInterrupted):
-		return exit.New(exit.Failed, again, "interrupted")
 	case r.Stopped != nil:
-		return exit.New(exit.OfStop(r.Stopped), again, "the import stopped: %v", r.Stopped)
+		return exit.Stopped("the import", r.Stopped, again)
 	case r.Failed > 0:
 		return exit.New(exit.Failed, "correct them and import again: what is stored already does no harm", "%d of %d lines were not stored", r.Failed, r.Stored+r.Failed+r.Expired)
 	}

@@ -42,21 +42,16 @@ func follow(ctx context.Context, ctl *cli.Session, histories ringdv1.SiteHistori
 	if err != nil {
 		return err
 	}
-	for _, sentence := range answer.Consequences {
-		if asks {
-			fmt.Fprintln(ctl.Err, "-", printing.OneLine(sentence))
-		} else if !ctl.JSON() {
-			fmt.Fprintln(ctl.Out, "-", printing.OneLine(sentence))
-		}
-	}
 	if asks {
-		if err := confirm(ctx, ctl); err != nil {
+		if err := confirmConsequences(ctx, ctl, answer.Consequences); err != nil {
 			return err
 		}
 		request.DryRun = false
 		if answer, err = histories.FollowSource(ctx, request); err != nil {
 			return err
 		}
+	} else if !ctl.JSON() {
+		printConsequences(ctl.Out, answer.Consequences)
 	}
 	switch {
 	case ctl.JSON():

@@ -3,6 +3,7 @@ package site
 import (
 	"context"
 	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 
@@ -72,11 +73,10 @@ func (m *homeMove) run(ctx context.Context, sites ringdv1.SitesClient, bucketTyp
 		if answer.Kind == ringdv1.PromotionKind_PROMOTION_KIND_UNSPECIFIED {
 			return exit.New(exit.Failed, "upgrade this site", "nothing was changed: the member runs a release that can't rule out a loss")
 		}
-		m.printConsequences(answer, true)
+		printConsequences(m.ctl.Err, answer.Consequences)
 		return exit.New(exit.Failed, "leave out --no-loss to accept that", "nothing was changed: the promotion may lose writes")
 	case asks:
-		m.printConsequences(answer, true)
-		if err := confirm(ctx, m.ctl); err != nil {
+		if err := confirmConsequences(ctx, m.ctl, answer.Consequences); err != nil {
 			return err
 		}
 	}
@@ -87,7 +87,7 @@ func (m *homeMove) run(ctx context.Context, sites ringdv1.SitesClient, bucketTyp
 		}
 	}
 	if !m.ctl.JSON() && !asks {
-		m.printConsequences(answer, false)
+		printConsequences(m.ctl.Out, answer.Consequences)
 	}
 	switch {
 	case m.ctl.JSON():
@@ -102,13 +102,14 @@ func (m *homeMove) run(ctx context.Context, sites ringdv1.SitesClient, bucketTyp
 	return nil
 }
 
-// printConsequences prints to stderr before a question or a refusal, so that a person sees them even if the output goes to a file.
-func (m *homeMove) printConsequences(answer *ringdv1.PromoteSiteResponse, toStderr bool) {
-	out := m.ctl.Out
-	if toStderr {
-		out = m.ctl.Err
-	}
-	for _, sentence := range answer.Consequences {
-		fmt.Fprintln(out, "-", printing.OneLine(sentence))
+// confirmConsequences prints to stderr before it asks, so that a person sees the consequences even if the output goes to a file.
+func confirmConsequences(ctx context.Context, ctl *cli.Session, sentences []string) error {
+	printConsequences(ctl.Err, sentences)
+	return confirm(ctx, ctl)
+}
+
+func printConsequences(w io.Writer, sentences []string) {
+	for _, sentence := range sentences {
+		fmt.Fprintln(w, "-", printing.OneLine(sentence))
 	}
 }
