@@ -16,6 +16,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/daemon"
+	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/member"
 )
 
@@ -42,9 +43,7 @@ func (m *child) supervise(ctx context.Context) {
 		if m.noRestart {
 			return
 		}
-		select {
-		case <-time.After(restartAfter):
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, restartAfter) {
 			return
 		}
 	}

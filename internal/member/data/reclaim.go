@@ -30,15 +30,8 @@ type reclaimer struct {
 
 // run works until ctx ends.
 func (r *reclaimer) run(ctx context.Context) {
-	timer := time.NewTimer(reclaimEvery)
-	defer timer.Stop()
 	pause, waited, failed := reclaimEvery, false, false
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-timer.C:
-		}
+	for clock.Sleep(ctx, pause) {
 		switch full, end := r.disk.whileFull(ctx); {
 		case full == nil:
 			pause, waited = clock.UntilTick(reclaimEvery), false
@@ -58,7 +51,6 @@ func (r *reclaimer) run(ctx context.Context) {
 				pause = reclaimEvery
 			}
 		}
-		timer.Reset(pause)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/handoff/upkeep"
+	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -101,9 +102,7 @@ func (k *Keeper) compareWithRetries(ctx context.Context, pair handoff.Pair, buck
 		if !c.busy || try == compareTries {
 			return c
 		}
-		select {
-		case <-time.After(time.Duration((0.5 + rand.Float64()) * float64(comparePause))):
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, time.Duration((0.5+rand.Float64())*float64(comparePause))) {
 			return c
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/patience"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+	"github.com/ringd/ringd/internal/base/clock"
 )
 
 // Watcher asks again and again, and outlasts the loss of members.
@@ -31,9 +32,7 @@ func (w *Watcher) Run(ctx context.Context, pause time.Duration, ask func() error
 		default:
 			return err
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, pause) {
 			return nil
 		}
 	}

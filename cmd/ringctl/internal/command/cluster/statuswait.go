@@ -10,6 +10,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+	"github.com/ringd/ringd/internal/base/clock"
 )
 
 // readyPause is the time between two checks of "status --wait".
@@ -32,9 +33,7 @@ func awaitStatus(ctx context.Context, ctl *cli.Session, within time.Duration) (*
 		case time.Until(deadline) < readyPause:
 			return nil, nil, exit.New(exit.Unavailable, failure.Hint, "the cluster is not ready after %v: %s", within, failure.Message)
 		}
-		select {
-		case <-time.After(readyPause):
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, readyPause) {
 			return nil, nil, exit.ErrInterrupted
 		}
 	}

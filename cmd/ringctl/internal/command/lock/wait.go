@@ -12,6 +12,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+	"github.com/ringd/ringd/internal/base/clock"
 )
 
 // quietWait is how long ringctl waits for a lock before it says why.
@@ -58,10 +59,8 @@ func acquire(ctx context.Context, ctl *cli.Session, c *client.Client, name strin
 
 // sayWaiting prints one line that says why the command has not started after quietWait. It prints nothing if ctx ends first.
 func sayWaiting(ctx context.Context, ctl *cli.Session, lock *coord.Lock, name string) {
-	select {
-	case <-ctx.Done():
+	if !clock.Sleep(ctx, quietWait) {
 		return
-	case <-time.After(quietWait):
 	}
 	if why := whyWaiting(ctx, lock); ctx.Err() == nil {
 		fmt.Fprintf(ctl.Err, "Waiting for lock %q: %s\n", name, why)

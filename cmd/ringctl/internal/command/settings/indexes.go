@@ -9,6 +9,7 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+	"github.com/ringd/ringd/internal/base/clock"
 )
 
 const (
@@ -49,9 +50,7 @@ func awaitIndex(ctx context.Context, ctl *cli.Session, t *client.BucketType, ind
 		if p.Ready == p.Partitions {
 			return nil
 		}
-		select {
-		case <-time.After(progressEvery):
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, progressEvery) {
 			return ctx.Err()
 		}
 	}
