@@ -160,10 +160,7 @@ func nameOf(agreed *state.State, id ring.MemberID) string {
 	if id.IsZero() {
 		return ""
 	}
-	if m, ok := agreed.Members[id]; ok {
-		return m.Name
-	}
-	return id.String()
+	return agreed.NameOf(id)
 }
 
 // Verify implements ringdv1.AdminServer.

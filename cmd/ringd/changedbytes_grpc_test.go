@@ -25,6 +25,7 @@ import (
 	"github.com/ringd/ringd/internal/access/certs"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/replica"
 )
@@ -90,7 +91,7 @@ func (r *receiver) peerSamples() []sample {
 	asMember := proctest.At(r.Name, r.At)
 	asMember.ClientTLSDir = r.absentTLSDir
 	conn := proctest.Conn(r.t, asMember)
-	hello := &peerpb.Hello{ClusterId: r.state.ClusterID, Member: r.absent.ID[:], StartCount: r.absent.Starts + 1, WireMin: peer.WireMin, WireMax: peer.WireMax}
+	hello := &peerpb.Hello{ClusterId: r.state.ClusterID, Member: r.absent.ID[:], StartCount: r.absent.Starts + 1, WireMin: wire.VersionMin, WireMax: wire.VersionMax}
 	question := fmt.Appendf(nil, `{"cluster":%q,"from":%q}`, r.state.ClusterID, r.absent.ID)
 	samples := []sample{callSample(conn, peerpb.Peer_Control_FullMethodName, &peerpb.ControlRequest{Hello: hello, Kind: "state", Body: question})}
 	k := replica.Key{Type: replica.DefaultBucketType, Bucket: "b", Key: "k"}

@@ -17,8 +17,8 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/certs"
-	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/ring"
 )
@@ -104,7 +104,7 @@ func refusedPeerCalls(t *testing.T, ca *proctest.CA, secure *proctest.Process) {
 		return proctest.Conn(t, at)
 	}
 	helloOf := func(id ring.MemberID) *peerpb.Hello {
-		return &peerpb.Hello{Member: id[:], WireMin: peer.WireMin, WireMax: peer.WireMax}
+		return &peerpb.Hello{Member: id[:], WireMin: wire.VersionMin, WireMax: wire.VersionMax}
 	}
 	m0, err := ring.ParseMemberID(proctest.Status(t, secure).Members[0].Id)
 	if err != nil {

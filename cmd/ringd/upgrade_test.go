@@ -11,8 +11,8 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/ring"
@@ -36,7 +36,7 @@ func call(t *testing.T, p *proctest.Process, kind string, command *state.Command
 		t.Fatal(err)
 	}
 	response, err := peerpb.NewPeerClient(proctest.Conn(t, p)).Control(within(t), &peerpb.ControlRequest{
-		Hello: &peerpb.Hello{ClusterId: clusterID, Member: from[:], WireMin: peer.WireMin, WireMax: peer.WireMax}, Kind: kind, Body: body,
+		Hello: &peerpb.Hello{ClusterId: clusterID, Member: from[:], WireMin: wire.VersionMin, WireMax: wire.VersionMax}, Kind: kind, Body: body,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -91,23 +91,23 @@ func aMove(s *state.State) state.Command {
 
 // waitWire waits until all members say that the cluster speaks a version, and that
 // m2 speaks no more.
-func waitWire(t *testing.T, c *proctest.Cluster, wire uint32) {
+func waitWire(t *testing.T, c *proctest.Cluster, version uint32) {
 	t.Helper()
 	for _, p := range c.Members {
-		wait.For(t, fmt.Sprintf("%s to say that version %d is spoken", p.Name, wire), func(ctx context.Context) error {
+		wait.For(t, fmt.Sprintf("%s to say that version %d is spoken", p.Name, version), func(ctx context.Context) error {
 			s, err := proctest.Admin(t, p).Status(ctx, &ringdv1.StatusRequest{})
 			if err != nil {
 				return err
 			}
-			if s.WireVersion != wire {
+			if s.WireVersion != version {
 				return fmt.Errorf("it says %d", s.WireVersion)
 			}
 			for _, m := range s.Members {
-				want := uint32(peer.WireMax)
+				want := uint32(wire.VersionMax)
 				if m.Name == "m2" {
-					want = wire
+					want = version
 				}
-				if m.WireVersion != want || slices.Contains(m.Capabilities, string(state.CapabilityShed)) != (want == peer.WireMax) {
+				if m.WireVersion != want || slices.Contains(m.Capabilities, string(state.CapabilityShed)) != (want == wire.VersionMax) {
 					return fmt.Errorf("%s speaks %d and can do %q", m.Name, m.WireVersion, m.Capabilities)
 				}
 			}
@@ -130,8 +130,8 @@ func TestUpgradeOneByOne(t *testing.T) {
 	t.Parallel()
 	c := proctest.Start(t, 5)
 	set(t, c, map[string]string{"anti_entropy_every": "0"})
-	reversion(t, c, "--wire-max", fmt.Sprint(peer.WireMin))
-	waitWire(t, c, peer.WireMin)
+	reversion(t, c, "--wire-max", fmt.Sprint(wire.VersionMin))
+	waitWire(t, c, wire.VersionMin)
 
 	// Reads, writes and hints; m4 is down meanwhile.
 	diverge(t, c)
@@ -201,13 +201,13 @@ func TestUpgradeOneByOne(t *testing.T) {
 		t.Errorf("the commit led to %d moves", agreed.LastMove)
 	}
 	reversion(t, c)
-	waitWire(t, c, peer.WireMax)
+	waitWire(t, c, wire.VersionMax)
 }
 
 func TestRefusesWireMaxThatThereIsNot(t *testing.T) {
 	t.Parallel()
 	for _, n := range []string{"0", "3", "99"} {
 		m := proctest.New(t, "m0", t.TempDir())
-		mustSay(t, m.StartRefused("--bootstrap", "--wire-max", n), "--wire-max is "+n, fmt.Sprintf("versions %d to %d", peer.WireMin, peer.WireMax))
+		mustSay(t, m.StartRefused("--bootstrap", "--wire-max", n), "--wire-max is "+n, fmt.Sprintf("versions %d to %d", wire.VersionMin, wire.VersionMax))
 	}
 }

@@ -8,7 +8,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
@@ -50,7 +50,7 @@ func TestSwitchAccountsOn(t *testing.T) {
 	says(t, errOf(accounts.RemoveUser(ctx, &ringdv1.RemoveUserRequest{Name: "root"})), "without an administrator")
 
 	old := securedConfig(t, ca, "old", m.Endpoints().GRPC)
-	old.WireMax = peer.WireMin
+	old.WireMax = wire.VersionMin
 	startIsRefused(t, old, "upgrade it")
 	stop(t, m)
 	config.TLSTransition = true

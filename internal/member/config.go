@@ -22,7 +22,7 @@ import (
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/monitor"
 	"github.com/ringd/ringd/internal/monitor/tracing"
-	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -126,7 +126,7 @@ type Config struct {
 func DefaultConfig() Config {
 	return Config{
 		Listen: "127.0.0.1:7600", HTTPAPI: httpAPIOn, Weight: 1, Partitions: 256, Replicas: 3,
-		ClientsMax: clientsMax, Role: state.RoleStorage, Logger: slog.Default(), WireMax: peer.WireMax,
+		ClientsMax: clientsMax, Role: state.RoleStorage, Logger: slog.Default(), WireMax: wire.VersionMax,
 		// Members that are started together find each other within this time, even through DNS. Only the first
 		// start of a cluster may take that long.
 		BootstrapWait: 10 * time.Second,
@@ -178,8 +178,8 @@ func (c *Config) Validate() error {
 		return fmt.Errorf("--clients-max is %d: use 1 or more", c.ClientsMax)
 	case c.ClientsPerAddress < 0:
 		return fmt.Errorf("--clients-per-address is %d: use 1 or more, or 0 for half of --clients-max", c.ClientsPerAddress)
-	case c.WireMax < peer.WireMin || c.WireMax > peer.WireMax:
-		return fmt.Errorf("--wire-max is %d: this ringd speaks versions %d to %d of the protocol between members", c.WireMax, peer.WireMin, peer.WireMax)
+	case c.WireMax < wire.VersionMin || c.WireMax > wire.VersionMax:
+		return fmt.Errorf("--wire-max is %d: this ringd speaks versions %d to %d of the protocol between members", c.WireMax, wire.VersionMin, wire.VersionMax)
 	case c.Role != state.RoleStorage && c.Role != state.RoleGateway:
 		return fmt.Errorf("--role is %q: use %s or %s", c.Role, state.RoleStorage, state.RoleGateway)
 	case c.Role == state.RoleGateway && c.Bootstrap:

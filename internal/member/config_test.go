@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/peer/wire"
 )
 
 // Validate accepts each setting up to its limit, and names the setting beyond it.
@@ -17,7 +17,7 @@ func TestValidate(t *testing.T) {
 		"": {
 			func(c *Config) { c.BootstrapExpect, c.Replicas = 1, 1 },
 			func(c *Config) { c.Name, c.Zone, c.ClientsMax, c.BootstrapWait, c.DrainWithin = long, long, 1, 0, 0 },
-			func(c *Config) { c.GossipKey, c.WireMax, c.Listen = secret(16), peer.WireMin, "localhost:65533" },
+			func(c *Config) { c.GossipKey, c.WireMax, c.Listen = secret(16), wire.VersionMin, "localhost:65533" },
 			func(c *Config) { c.GossipKey, c.Role, c.Listen = secret(24), state.RoleGateway, "[::1]:1" },
 			func(c *Config) { c.GossipKey, c.Insecure, c.Listen, c.Advertise = secret(32), true, ":1", "a:65535" },
 		},
@@ -26,7 +26,7 @@ func TestValidate(t *testing.T) {
 		"--zone":        {func(c *Config) { c.Zone = long + "x" }},
 		"--weight":      {func(c *Config) { c.Weight = 0 }},
 		"--clients-max": {func(c *Config) { c.ClientsMax = 0 }},
-		"--wire-max":    {func(c *Config) { c.WireMax++ }, func(c *Config) { c.WireMax = peer.WireMin - 1 }},
+		"--wire-max":    {func(c *Config) { c.WireMax++ }, func(c *Config) { c.WireMax = wire.VersionMin - 1 }},
 		"--role": {
 			func(c *Config) { c.Role = "" },
 			func(c *Config) { c.Role, c.Bootstrap = state.RoleGateway, true },

@@ -14,6 +14,7 @@ import (
 	"github.com/ringd/ringd/internal/access/connlimit"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/ring"
@@ -35,7 +36,7 @@ func greetDirectly(t *testing.T, m *Member, from ring.MemberID, tlsDir string) b
 		conn = tls.Client(conn, config)
 	}
 	hello, err := proto.Marshal(&peerpb.Frame{Hello: &peerpb.Hello{
-		ClusterId: m.State().ClusterID, Member: from[:], StartCount: m.State().Members[from].Starts, WireMin: peer.WireMin, WireMax: peer.WireMax,
+		ClusterId: m.State().ClusterID, Member: from[:], StartCount: m.State().Members[from].Starts, WireMin: wire.VersionMin, WireMax: wire.VersionMax,
 	}})
 	must(t, err)
 	must(t, errOf(conn.Write(append(binary.BigEndian.AppendUint32([]byte{peer.DirectFirstByte}, uint32(len(hello))), hello...))))

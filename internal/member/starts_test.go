@@ -32,6 +32,7 @@ import (
 	"github.com/ringd/ringd/internal/access/connlimit"
 	"github.com/ringd/ringd/internal/member/data"
 	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -75,7 +76,7 @@ func TestAgreedStartIsHeldAgainstAnOlderCopy(t *testing.T) {
 func TestStartAppliesTheConfig(t *testing.T) {
 	t.Parallel()
 	config := configOf(t, "a")
-	config.Zone, config.Weight, config.Partitions, config.Replicas, config.WireMax = "z", 3, 16, 1, peer.WireMin
+	config.Zone, config.Weight, config.Partitions, config.Replicas, config.WireMax = "z", 3, 16, 1, wire.VersionMin
 	config.ClientsMax, config.SweepEvery = 1, time.Millisecond
 	config.GossipKey, config.BootstrapWait = base64.StdEncoding.EncodeToString([]byte("0123456789abcdef")), time.Hour
 
@@ -97,7 +98,7 @@ func TestStartAppliesTheConfig(t *testing.T) {
 	got := m.State().Members[m.Self().ID]
 	equal(t, "member", got, state.Member{
 		ID: m.dir.ID(), Name: "a", GRPC: at.GRPC, Gossip: at.Gossip, HTTP: at.HTTP, Zone: "z", Weight: 3, Role: state.RoleStorage,
-		Starts: 1, WireVersion: peer.WireMin, Capabilities: state.CapabilitiesOf(peer.WireMin), Nonce: got.Nonce, JoinedAt: got.JoinedAt,
+		Starts: 1, WireVersion: wire.VersionMin, Capabilities: state.CapabilitiesOf(wire.VersionMin), Nonce: got.Nonce, JoinedAt: got.JoinedAt,
 	})
 	// A single member shows no effect of these two settings. Package cluster tests their effects.
 	passed := reflect.ValueOf(m.node).Elem().FieldByName("config")

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/api"
-	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
@@ -18,7 +18,7 @@ func TestStatusTellsTheWays(t *testing.T) {
 		wireMax int
 		want    api.Way
 	}{
-		{"b", peer.WireMax, api.Way{Name: "direct"}},
+		{"b", wire.VersionMax, api.Way{Name: "direct"}},
 		{"c", 6, api.Way{Name: "grpc", Reason: "no direct connection to c"}},
 	} {
 		startMemberWith(t, c.name, func(config *Config) { config.WireMax = c.wireMax }, m.Endpoints().GRPC)

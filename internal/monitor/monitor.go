@@ -108,7 +108,7 @@ func fieldsOf(a alarm.Alarm) []any {
 func (m *Monitor) Read() *reading.Reading {
 	r := m.member.Read()
 	r.Hot = m.member.Hot.Spot(r.Time)
-	r.Events, r.EventsDropped = m.member.Events.Tallies()
+	r.Events, r.EventsDropped = m.member.Events.Counts()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for i, p := range r.Peers {

@@ -410,7 +410,7 @@ func framed(frames ...*peerpb.Frame) (b []byte) {
 // greeting returns what member 1 sends first on a direct connection to member 2.
 func greeting(change func(*peerpb.Hello)) []byte {
 	from, to := id(1), id(2)
-	h := &peerpb.Hello{ClusterId: "c1", Member: from[:], To: to[:], StartCount: 1, WireMin: WireMin, WireMax: directSince}
+	h := &peerpb.Hello{ClusterId: "c1", Member: from[:], To: to[:], StartCount: 1, WireMin: wire.VersionMin, WireMax: directSince}
 	if change != nil {
 		change(h)
 	}

@@ -9,12 +9,6 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// WireMin and WireMax are the values between which Config.WireMax may lie. Package wire says what each version adds.
-const (
-	WireMin = wire.VersionMin
-	WireMax = wire.VersionMax
-)
-
 // capabilitiesMax bounds the number of capabilities in a peer's hello.
 const capabilitiesMax = 64
 
@@ -37,7 +31,7 @@ func (t *Transport) ownHello(to ring.MemberID) *peerpb.Hello {
 	epoch := t.config.Epoch()
 	h := &peerpb.Hello{
 		ClusterId: t.config.ClusterID(), Member: t.config.Self[:], StartCount: t.config.StartCount(),
-		WireMin: WireMin, WireMax: t.config.WireMax, Capabilities: t.config.Capabilities,
+		WireMin: wire.VersionMin, WireMax: t.config.WireMax, Capabilities: t.config.Capabilities,
 		Epoch: &peerpb.Epoch{Generation: epoch.Generation, Number: epoch.Number}, Process: t.process,
 	}
 	if !to.IsZero() {
@@ -75,8 +69,8 @@ func (t *Transport) parseHello(in *peerpb.Hello) (hello, error) {
 	}
 	h.wire = min(t.config.WireMax, in.GetWireMax())
 	h.directRaft = in.GetDirectRaft() && h.wire >= directSince
-	if h.wire < WireMin || h.wire < in.GetWireMin() {
-		return h, refuse("member %v speaks versions %d to %d of the protocol between members, and this one %d to %d: upgrade the older one first", h.member, in.GetWireMin(), in.GetWireMax(), WireMin, t.config.WireMax)
+	if h.wire < wire.VersionMin || h.wire < in.GetWireMin() {
+		return h, refuse("member %v speaks versions %d to %d of the protocol between members, and this one %d to %d: upgrade the older one first", h.member, in.GetWireMin(), in.GetWireMax(), wire.VersionMin, t.config.WireMax)
 	}
 	return h, nil
 }

@@ -47,7 +47,7 @@ func TestRefusals(t *testing.T) {
 			if s := a.statsOf(2); !strings.Contains(s.Problem, test.want) {
 				t.Errorf("problem: %q", s.Problem)
 			}
-			if got := b.Refused()[id(1)]; !strings.Contains(got, test.want) {
+			if got := b.turned.reason(id(1)); !strings.Contains(got, test.want) {
 				t.Errorf("the other side says %q", got)
 			}
 			// Many attempts, said once.
@@ -151,7 +151,7 @@ func TestMalformedHello(t *testing.T) {
 		"zero member id":   {change: func(h *peerpb.Hello) { h.Member = make([]byte, 16) }},
 		"long to":          {change: func(h *peerpb.Hello) { h.To = make([]byte, 17) }},
 		"capabilities":     {change: func(h *peerpb.Hello) { h.Capabilities = make([]string, 65) }},
-		"too new":          {change: func(h *peerpb.Hello) { h.WireMin = WireMax + 1 }, refused: true},
+		"too new":          {change: func(h *peerpb.Hello) { h.WireMin = wire.VersionMax + 1 }, refused: true},
 		"no wire versions": {change: func(h *peerpb.Hello) { h.WireMin, h.WireMax = 0, 0 }, refused: true},
 	} {
 		h := good()
@@ -164,7 +164,7 @@ func TestMalformedHello(t *testing.T) {
 	if _, err := plain.parseHello(nil); !errors.Is(err, wire.ErrMalformed) {
 		t.Errorf("none: %v", err)
 	}
-	if h, err := plain.parseHello(good()); err != nil || h.wire != WireMax || h.member != self || h.to != to {
+	if h, err := plain.parseHello(good()); err != nil || h.wire != wire.VersionMax || h.member != self || h.to != to {
 		t.Errorf("good: %+v, %v", h, err)
 	}
 }
@@ -203,7 +203,7 @@ func TestLowerWireMax(t *testing.T) {
 }
 
 func TestWireMaxOutOfRange(t *testing.T) {
-	for _, version := range []uint32{WireMin - 1, WireMax + 1} {
+	for _, version := range []uint32{wire.VersionMin - 1, wire.VersionMax + 1} {
 		var n network
 		good := startMember(t, &n, 1, echo{}, nil).config
 		good.WireMax = version

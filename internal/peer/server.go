@@ -2,7 +2,6 @@ package peer
 
 import (
 	"errors"
-	"maps"
 	"sync"
 
 	"github.com/ringd/ringd/internal/base/event"
@@ -58,14 +57,6 @@ func (d *turned) reason(id ring.MemberID) string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.mu.last[id]
-}
-
-// Refused returns why members that dialed this one were refused, including members of other clusters. It
-// remembers up to turnedMax of them.
-func (t *Transport) Refused() map[ring.MemberID]string {
-	t.turned.mu.Lock()
-	defer t.turned.mu.Unlock()
-	return maps.Clone(t.turned.mu.last)
 }
 
 // turnAway notes a refusal, and reports it if its reason has changed.

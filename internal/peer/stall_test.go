@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -153,7 +154,7 @@ func rawExchange(t *testing.T, m *member, from, to byte, start uint64) grpc.Bidi
 		t.Fatal(err)
 	}
 	self, other := id(from), id(to)
-	hello := &peerpb.Hello{ClusterId: "c1", Member: self[:], To: other[:], StartCount: start, WireMin: WireMin, WireMax: WireMin}
+	hello := &peerpb.Hello{ClusterId: "c1", Member: self[:], To: other[:], StartCount: start, WireMin: wire.VersionMin, WireMax: wire.VersionMin}
 	if err := stream.Send(&peerpb.Frame{Hello: hello}); err != nil {
 		t.Fatal(err)
 	}

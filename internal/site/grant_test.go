@@ -8,7 +8,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/member"
-	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/internal/site/home"
 	"github.com/ringd/ringd/internal/testing/proctest"
 )
@@ -23,16 +23,16 @@ type loneMember struct {
 func startPair(t *testing.T, mirrorsWire int) (east, west loneMember) {
 	proctest.Long(t)
 	t.Parallel()
-	start := func(wire int) loneMember {
+	start := func(version int) loneMember {
 		c := member.DefaultConfig()
-		c.DataDir, c.Name, c.BootstrapExpect, c.Partitions, c.Replicas, c.WireMax, c.StartWithin = t.TempDir(), "only", 1, 8, 1, wire, time.Minute
+		c.DataDir, c.Name, c.BootstrapExpect, c.Partitions, c.Replicas, c.WireMax, c.StartWithin = t.TempDir(), "only", 1, 8, 1, version, time.Minute
 		c.Listen, c.Gossip, c.HTTP, c.Logger = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0", slog.New(slog.DiscardHandler)
 		m, err := member.Start(t.Context(), c)
 		must(t, err)
 		t.Cleanup(func() { must(t, m.Close()) })
 		return loneMember{m, t}
 	}
-	east, west = start(peer.WireMax), start(mirrorsWire)
+	east, west = start(wire.VersionMax), start(mirrorsWire)
 	must(t, errOf(east.Client().Admin().CreateBucketType(t.Context(), &ringdv1.CreateBucketTypeRequest{BucketType: strict("t")})))
 	link := &ringdv1.LinkSiteRequest{Site: "east", Addresses: []string{east.Endpoints().GRPC}, BucketTypes: []string{"t"}}
 	must(t, errOf(ringdv1.NewSitesClient(west.Client().Conn()).LinkSite(t.Context(), link)))
@@ -59,7 +59,7 @@ func (m loneMember) mustHave(key string) {
 }
 
 func TestGrantWhoseAnswerIsLost(t *testing.T) {
-	east, west := startPair(t, peer.WireMax)
+	east, west := startPair(t, wire.VersionMax)
 	grant := func() (demotedAt int64) {
 		was := east.State().BucketTypes["t"]
 		next := home.Answer(was.Sharing, west.State().ClusterID, home.Request{Grant: was.Sharing.DemotedAt})

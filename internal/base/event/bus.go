@@ -40,7 +40,6 @@ type Bus struct {
 // Kind.PerMinute is exceeded, omitted (only counted).
 type tally struct {
 	count uint64
-	last  Event // the last event that was logged and kept, rather than only counted
 	// minute is the start of the current one-minute window for Kind.PerMinute. passed counts the events logged and kept in it.
 	minute time.Time
 	passed int
@@ -152,7 +151,6 @@ func (b *Bus) keepAndQueue(e Event, l line) (isClosed bool) {
 	defer b.mu.Unlock()
 	b.mu.number++
 	e.Number = b.mu.number
-	b.mu.tallies[e.Kind].last = e
 	if len(b.mu.kept) == 2*KeptMax {
 		b.mu.kept = slices.Delete(b.mu.kept, 0, KeptMax)
 	}
@@ -180,22 +178,15 @@ func (b *Bus) Since(number uint64) (events []Event, last uint64, missed bool) {
 	return slices.Clone(kept), b.mu.number, number != 0
 }
 
-// Tally says how often events of one kind have happened.
-type Tally struct {
-	Count uint64
-	// Last is the latest event of the kind, apart from those that Kind.PerMinute has suppressed.
-	Last Event
-}
-
-// Tallies returns a Tally for each kind that has happened. It also returns how many events were left out of the log
-// because writing was too slow.
-func (b *Bus) Tallies() (all map[*Kind]Tally, dropped uint64) {
+// Counts returns the number of events of each kind that has happened. It also returns how many events were left out of the
+// log because writing was too slow.
+func (b *Bus) Counts() (all map[*Kind]uint64, dropped uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	all = make(map[*Kind]Tally)
+	all = make(map[*Kind]uint64)
 	for k, t := range b.mu.tallies {
 		if t.count > 0 {
-			all[k] = Tally{Count: t.count, Last: t.last}
+			all[k] = t.count
 		}
 	}
 	return all, b.mu.dropped

@@ -52,7 +52,7 @@ func TestEventReachesLogStreamAndTally(t *testing.T) {
 	if !slices.Equal(events[0].Fields, fields) {
 		t.Errorf("got %q, want %q", events[0].Fields, fields)
 	}
-	if all, _ := bus.Tallies(); len(all) != 2 || all[event.MemberBack].Count != 1 || all[event.MemberLost].Last.Field("error") != "gone" {
+	if all, _ := bus.Counts(); len(all) != 2 || all[event.MemberBack] != 1 || all[event.MemberLost] != 1 {
 		t.Errorf("tallies: %+v", all)
 	}
 }
@@ -74,9 +74,9 @@ func TestReportingDoesNotWaitForTheLog(t *testing.T) {
 		for i := range n {
 			event.MemberLost.Report(bus.Logger(), "i", i)
 		}
-		all, dropped := bus.Tallies()
-		if time.Since(began) > 0 || all[event.MemberLost].Count != n || dropped < n/2 || dropped >= n {
-			t.Errorf("after %v: counted %d, dropped %d", time.Since(began), all[event.MemberLost].Count, dropped)
+		all, dropped := bus.Counts()
+		if time.Since(began) > 0 || all[event.MemberLost] != n || dropped < n/2 || dropped >= n {
+			t.Errorf("after %v: counted %d, dropped %d", time.Since(began), all[event.MemberLost], dropped)
 		}
 		if events, _, _ := bus.Since(0); len(events) != event.KeptMax || events[len(events)-1].Field("i") != "9999" {
 			t.Errorf("%d events are kept", len(events))
@@ -110,9 +110,9 @@ func TestRepeatsAreOnlyCounted(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		events, _, _ := bus.Since(0)
-		all, _ := bus.Tallies()
-		if len(events) != 2 || events[1].Field("omitted_before") != "59" || all[event.GossipKeyRefused].Count != 90 {
-			t.Errorf("got %+v, and counted %d", events, all[event.GossipKeyRefused].Count)
+		all, _ := bus.Counts()
+		if len(events) != 2 || events[1].Field("omitted_before") != "59" || all[event.GossipKeyRefused] != 90 {
+			t.Errorf("got %+v, and counted %d", events, all[event.GossipKeyRefused])
 		}
 	})
 }

@@ -136,7 +136,7 @@ func (f facts) unheard() (n int) {
 // happened returns how many events of the kinds have happened within the window.
 func (f facts) happened(kinds ...*event.Kind) (n uint64) {
 	for _, k := range kinds {
-		n += f.Events[k].Count - f.before.Events[k].Count
+		n += f.Events[k] - f.before.Events[k]
 	}
 	return n
 }

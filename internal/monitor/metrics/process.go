@@ -27,7 +27,7 @@ func processFamilies() []*Family {
 			labelled("events_total", "event,level", "Events of each kind, including those that the log has omitted.",
 				func(s *scrape, emit emit) {
 					for _, k := range event.Kinds() {
-						emit(float64(s.Events[k].Count), k.Name, strings.ToLower(k.Level.String()))
+						emit(float64(s.Events[k]), k.Name, strings.ToLower(k.Level.String()))
 					}
 				}),
 			plain("events_dropped_total", "Events that are missing in the log, because it could not be written fast enough.",

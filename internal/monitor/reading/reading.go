@@ -43,7 +43,7 @@ type Reading struct {
 	Access      Access
 	Process     Process
 	// Events has the kinds that have happened. EventsDropped counts the events that are missing in the log.
-	Events        map[*event.Kind]event.Tally
+	Events        map[*event.Kind]uint64
 	EventsDropped uint64
 
 	// While serving:

@@ -17,7 +17,7 @@ import (
 // These tests cover what internal/redis/differential can't compare with Redis.
 
 func newExecution() *Execution {
-	return &Execution{Keyspace: NewMemory(), Now: time.UnixMilli(1_000_250)}
+	return &Execution{Keyspace: Memory{}, Now: time.UnixMilli(1_000_250)}
 }
 
 func run(t *testing.T, x *Execution, line string) resp.Reply {
@@ -81,7 +81,7 @@ func (p picky) Apply(changes []Change) error {
 }
 
 func TestCommandsTakeEffectWhollyOrNotAtAll(t *testing.T) {
-	x := &Execution{Keyspace: picky{NewMemory()}}
+	x := &Execution{Keyspace: picky{Memory{}}}
 	run(t, x, "RPUSH list a")
 	for _, line := range []string{"RPOPLPUSH list %s", "RENAME list %s", "MSET list 1 %s 2"} {
 		if reply, err := x.Run(strings.Fields(fmt.Sprintf(line, "far"))); !errors.Is(err, errFar) {
@@ -134,7 +134,7 @@ func TestSamplesAreFairAndFollowTheSeed(t *testing.T) {
 		"HSET k a 1 b 1 c 1 d 1": "HRANDFIELD k 2", "ZADD k 1 a 1 b 1 c 1 d": "ZRANDMEMBER k 2",
 	} {
 		drawWith := func(seed uint64) string {
-			x := &Execution{Keyspace: NewMemory(), Seed: seed}
+			x := &Execution{Keyspace: Memory{}, Seed: seed}
 			run(t, x, fill)
 			drawn := run(t, x, draw).Elements
 			pair := drawn[0].Text + " " + drawn[1].Text

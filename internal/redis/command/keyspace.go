@@ -47,9 +47,6 @@ type Keyspace interface {
 // Memory is a [Keyspace] in a map, in which nothing expires.
 type Memory map[Key]Entry
 
-// NewMemory returns an empty Memory.
-func NewMemory() Memory { return Memory{} }
-
 // Get implements [Keyspace].
 func (m Memory) Get(key Key) (Entry, error) { return m[key], nil }
 
