@@ -86,12 +86,13 @@ func (s *Session) WithAdmin(cmd *cobra.Command, do func(context.Context, ringdv1
 	return s.WithClient(cmd, func(ctx context.Context, c *client.Client) error { return do(ctx, c.Admin()) })
 }
 
-// AskAdmin calls one method of the Admin service, and prints the response as JSON or with show.
-func AskAdmin[Q, R proto.Message](s *Session, cmd *cobra.Command,
-	method func(ringdv1.AdminClient, context.Context, Q, ...grpc.CallOption) (R, error), request Q, show func(R) error,
-) error {
-	return s.WithAdmin(cmd, func(ctx context.Context, admin ringdv1.AdminClient) error {
-		r, err := method(admin, ctx, request)
+// Method is a method of the service S, with the request Q and the response R.
+type Method[S any, Q, R proto.Message] func(S, context.Context, Q, ...grpc.CallOption) (R, error)
+
+// Call connects, calls one method of a service, and prints the response as JSON or with show.
+func Call[S any, Q, R proto.Message](s *Session, cmd *cobra.Command, service func(*client.Client) S, method Method[S, Q, R], request Q, show func(R) error) error {
+	return s.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
+		r, err := method(service(c), ctx, request)
 		if err != nil {
 			return err
 		}

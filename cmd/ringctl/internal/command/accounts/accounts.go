@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -103,25 +102,15 @@ func whoamiCommand(ctl *cli.Session) *cobra.Command {
 	}
 }
 
-// accountsMethod is a method of the Accounts service, with the request Q and the response R.
-type accountsMethod[Q, R proto.Message] func(ringdv1.AccountsClient, context.Context, Q, ...grpc.CallOption) (R, error)
-
 // askAccounts calls method, and prints the response as JSON or with show.
-func askAccounts[Q, R proto.Message](ctl *cli.Session, cmd *cobra.Command, method accountsMethod[Q, R], request Q, show func(R)) error {
-	return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
-		r, err := method(c.Accounts(), ctx, request)
-		if err != nil {
-			return err
-		}
-		if ctl.JSON() {
-			return printing.Proto(ctl.Out, r)
-		}
+func askAccounts[Q, R proto.Message](ctl *cli.Session, cmd *cobra.Command, method cli.Method[ringdv1.AccountsClient, Q, R], request Q, show func(R)) error {
+	return cli.Call(ctl, cmd, (*client.Client).Accounts, method, request, func(r R) error {
 		show(r)
 		return nil
 	})
 }
 
 // changeAccounts calls method, and prints the response as JSON, or else the line done.
-func changeAccounts[Q, R proto.Message](ctl *cli.Session, cmd *cobra.Command, method accountsMethod[Q, R], request Q, done string) error {
+func changeAccounts[Q, R proto.Message](ctl *cli.Session, cmd *cobra.Command, method cli.Method[ringdv1.AccountsClient, Q, R], request Q, done string) error {
 	return askAccounts(ctl, cmd, method, request, func(R) { fmt.Fprintln(ctl.Out, done) })
 }

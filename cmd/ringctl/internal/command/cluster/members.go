@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
@@ -27,7 +28,7 @@ each service follows.`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return cli.AskAdmin(ctl, cmd, ringdv1.AdminClient.Members, &ringdv1.MembersRequest{}, func(r *ringdv1.MembersResponse) error {
+			return cli.Call(ctl, cmd, (*client.Client).Admin, ringdv1.AdminClient.Members, &ringdv1.MembersRequest{}, func(r *ringdv1.MembersResponse) error {
 				var rows [][]string
 				for _, m := range r.GetMembers() {
 					rows = append(rows, []string{

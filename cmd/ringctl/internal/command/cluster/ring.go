@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
@@ -50,7 +51,7 @@ fallbacks too, in the order in which they stand in for owners that are away.`,
 				}
 				request.Key = &ringdv1.Key{BucketType: key.BucketType, Bucket: []byte(bucket), Key: []byte(k)}
 			}
-			return cli.AskAdmin(ctl, cmd, ringdv1.AdminClient.Ring, request, func(r *ringdv1.RingResponse) error {
+			return cli.Call(ctl, cmd, (*client.Client).Admin, ringdv1.AdminClient.Ring, request, func(r *ringdv1.RingResponse) error {
 				return printRing(ctl, r, byKey || request.Partition != nil)
 			})
 		},

@@ -183,7 +183,7 @@ are turned back with "ringctl cancel".`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return cli.AskAdmin(ctl, cmd, ringdv1.AdminClient.Abort, &ringdv1.AbortRequest{}, func(*ringdv1.AbortResponse) error {
+			return cli.Call(ctl, cmd, (*client.Client).Admin, ringdv1.AdminClient.Abort, &ringdv1.AbortRequest{}, func(*ringdv1.AbortResponse) error {
 				_, err := fmt.Fprintln(ctl.Out, "Dropped what was staged.")
 				return err
 			})
@@ -204,7 +204,7 @@ If replicas were being added, the next commit adds the rest.`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return cli.AskAdmin(ctl, cmd, ringdv1.AdminClient.Cancel, &ringdv1.CancelRequest{}, func(r *ringdv1.CancelResponse) error {
+			return cli.Call(ctl, cmd, (*client.Client).Admin, ringdv1.AdminClient.Cancel, &ringdv1.CancelRequest{}, func(r *ringdv1.CancelResponse) error {
 				left := ""
 				if r.GetLeft() > 0 {
 					left = fmt.Sprintf("; %d, rebuilds and what they need, go on", r.GetLeft())

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 )
@@ -40,7 +41,7 @@ ballot begins with fffffffffffff0 in hex, and that of the promised with ffffffff
 				return err
 			}
 			request := &ringdv1.InspectRequest{Key: &ringdv1.Key{BucketType: key.BucketType, Bucket: []byte(bucket), Key: []byte(k)}}
-			return cli.AskAdmin(ctl, cmd, ringdv1.AdminClient.Inspect, request, func(r *ringdv1.InspectResponse) error {
+			return cli.Call(ctl, cmd, (*client.Client).Admin, ringdv1.AdminClient.Inspect, request, func(r *ringdv1.InspectResponse) error {
 				printInspected(ctl, r)
 				return nil
 			})

@@ -2,6 +2,7 @@ package keys
 
 import (
 	"bufio"
+	"context"
 	"iter"
 
 	"github.com/spf13/cobra"
@@ -82,22 +83,19 @@ func nameLine(ctl *cli.Session, field string, raw bool) func(string) string {
 
 // listing prints items as they arrive. --timeout applies to each page of items, not to the whole list.
 func listing[T any](ctl *cli.Session, cmd *cobra.Command, line func(T) string, items func(*client.Client) iter.Seq2[T, error]) error {
-	c, err := ctl.Connect(cmd.Context())
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	out := bufio.NewWriter(ctl.Out)
-	for item, err := range items(c) {
-		if err != nil {
-			// Print the items that came before the error. The error says that some are missing.
-			_ = out.Flush()
-			ctl.SetAnswered(false)
-			return err
+	return ctl.WithClient(cmd, func(_ context.Context, c *client.Client) error {
+		out := bufio.NewWriter(ctl.Out)
+		for item, err := range items(c) {
+			if err != nil {
+				// Print the items that came before the error. The error says that some are missing.
+				_ = out.Flush()
+				ctl.SetAnswered(false)
+				return err
+			}
+			if _, err := out.WriteString(line(item)); err != nil {
+				return err
+			}
 		}
-		if _, err := out.WriteString(line(item)); err != nil {
-			return err
-		}
-	}
-	return out.Flush()
+		return out.Flush()
+	})
 }

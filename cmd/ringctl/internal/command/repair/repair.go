@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
@@ -40,7 +41,9 @@ does no harm. "ringctl repair verify" checks the hash trees that sessions compar
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			bucketType, partition := scope.read(cmd)
-			return runRepair(cmd.Context(), ctl, &ringdv1.RepairRequest{BucketType: bucketType, Partition: partition}, watch)
+			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
+				return runRepair(ctx, ctl, c, &ringdv1.RepairRequest{BucketType: bucketType, Partition: partition}, watch)
+			})
 		},
 	}
 	scope.define(ctl, cmd)
@@ -91,12 +94,7 @@ func (t *repairTotals) position() (now, total int64) {
 	return int64(s.SessionsDone + s.SessionsFailed), int64(s.SessionsTotal)
 }
 
-func runRepair(ctx context.Context, ctl *cli.Session, request *ringdv1.RepairRequest, watch bool) error {
-	c, err := ctl.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
+func runRepair(ctx context.Context, ctl *cli.Session, c *client.Client, request *ringdv1.RepairRequest, watch bool) error {
 	totals := repairTotals{all: make(map[string]*ringdv1.RepairProgress)}
 	var shown *progress.Display
 	if watch {

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
@@ -41,7 +42,9 @@ Partitions that have enough complete owners lose nothing: they get all back.`,
 				return exit.Usagef("a write will be gone if every owner that had it has lost its data: confirm with --i-accept-data-loss")
 			}
 			_, partition := scope.read(cmd)
-			return runRepairIncomplete(cmd.Context(), ctl, &ringdv1.RepairIncompleteRequest{AcceptDataLoss: true, Partition: partition})
+			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
+				return runRepairIncomplete(ctx, ctl, c, &ringdv1.RepairIncompleteRequest{AcceptDataLoss: true, Partition: partition})
+			})
 		},
 	}
 	scope.definePartition(cmd)
@@ -49,12 +52,7 @@ Partitions that have enough complete owners lose nothing: they get all back.`,
 	return cmd
 }
 
-func runRepairIncomplete(ctx context.Context, ctl *cli.Session, request *ringdv1.RepairIncompleteRequest) error {
-	c, err := ctl.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
+func runRepairIncomplete(ctx context.Context, ctl *cli.Session, c *client.Client, request *ringdv1.RepairIncompleteRequest) error {
 	answers, err := cli.AskAll(ctx, c, func(_ *ringdv1.Member, admin ringdv1.AdminClient) (*ringdv1.RepairIncompleteProgress, error) {
 		var failed []string
 		last := new(ringdv1.RepairIncompleteProgress)

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
@@ -37,7 +38,9 @@ other instead.`,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			_, partition := scope.read(cmd)
-			return runCheckTrees(cmd.Context(), ctl, &ringdv1.CheckTreesRequest{Partition: partition}, quiet)
+			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
+				return runCheckTrees(ctx, ctl, c, &ringdv1.CheckTreesRequest{Partition: partition}, quiet)
+			})
 		},
 	}
 	scope.definePartition(cmd)
@@ -101,12 +104,7 @@ func (t *treeTotals) position() (now, total int64) {
 	return int64(s.PartitionsDone), int64(s.PartitionsTotal)
 }
 
-func runCheckTrees(ctx context.Context, ctl *cli.Session, request *ringdv1.CheckTreesRequest, quiet bool) error {
-	c, err := ctl.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
+func runCheckTrees(ctx context.Context, ctl *cli.Session, c *client.Client, request *ringdv1.CheckTreesRequest, quiet bool) error {
 	var totals treeTotals
 	var shown *progress.Display
 	if !quiet {

@@ -44,7 +44,7 @@ partition it prints the first 1000.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			request := &ringdv1.VerifyRequest{List: list}
 			request.BucketType, request.Partition = scope.read(cmd)
-			return runVerify(cmd.Context(), ctl, request, quiet)
+			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error { return runVerify(ctx, ctl, c, request, quiet) })
 		},
 	}
 	scope.define(ctl, cmd)
@@ -78,12 +78,7 @@ func (v *verified) position() (now, total int64) {
 	return int64(p.GetPartitionsDone()), int64(p.GetPartitionsTotal())
 }
 
-func runVerify(ctx context.Context, ctl *cli.Session, request *ringdv1.VerifyRequest, quiet bool) error {
-	c, err := ctl.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
+func runVerify(ctx context.Context, ctl *cli.Session, c *client.Client, request *ringdv1.VerifyRequest, quiet bool) error {
 	v := &verified{names: make(map[string]string)}
 	if err := v.name(ctx, c); err != nil {
 		return err

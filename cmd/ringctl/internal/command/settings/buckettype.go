@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
@@ -292,7 +293,7 @@ func bucketTypeListCommand(ctl *cli.Session) *cobra.Command {
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return cli.AskAdmin(ctl, cmd, ringdv1.AdminClient.ListBucketTypes, &ringdv1.ListBucketTypesRequest{}, func(r *ringdv1.ListBucketTypesResponse) error {
+			return cli.Call(ctl, cmd, (*client.Client).Admin, ringdv1.AdminClient.ListBucketTypes, &ringdv1.ListBucketTypesRequest{}, func(r *ringdv1.ListBucketTypesResponse) error {
 				printBucketTypes(ctl, r.GetBucketTypes())
 				return nil
 			})

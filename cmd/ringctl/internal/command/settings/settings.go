@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
@@ -27,7 +28,7 @@ with units (250ms, 1m30s, 7d).`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return cli.AskAdmin(ctl, cmd, ringdv1.AdminClient.GetSettings, &ringdv1.GetSettingsRequest{}, func(r *ringdv1.GetSettingsResponse) error {
+			return cli.Call(ctl, cmd, (*client.Client).Admin, ringdv1.AdminClient.GetSettings, &ringdv1.GetSettingsRequest{}, func(r *ringdv1.GetSettingsResponse) error {
 				printSettings(ctl, r.GetSettings(), nil)
 				return nil
 			})
@@ -80,7 +81,7 @@ func settingsResetCommand(ctl *cli.Session) *cobra.Command {
 }
 
 func updateSettings(ctl *cli.Session, cmd *cobra.Command, request *ringdv1.UpdateSettingsRequest, names []string) error {
-	return cli.AskAdmin(ctl, cmd, ringdv1.AdminClient.UpdateSettings, request, func(r *ringdv1.UpdateSettingsResponse) error {
+	return cli.Call(ctl, cmd, (*client.Client).Admin, ringdv1.AdminClient.UpdateSettings, request, func(r *ringdv1.UpdateSettingsResponse) error {
 		printSettings(ctl, r.GetSettings(), names)
 		return nil
 	})
