@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -103,11 +104,7 @@ func planWarnings(agreed, planned *state.State, placement ring.Placement, alive 
 	for _, m := range placement.Moves {
 		gets[m.To], gives[m.From] = true, true
 	}
-	rows := make([]state.Member, 0, len(planned.Members))
-	for _, m := range planned.Members {
-		rows = append(rows, m)
-	}
-	slices.SortFunc(rows, func(a, b state.Member) int { return a.ID.Compare(b.ID) })
+	rows := slices.SortedFunc(maps.Values(planned.Members), func(a, b state.Member) int { return a.ID.Compare(b.ID) })
 	for _, m := range rows {
 		switch before := agreed.Members[m.ID]; {
 		case m.Gone && !before.Gone && up(m.ID):

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -266,10 +267,7 @@ const movedFailures = 3
 func (t *topology) close() {
 	t.mu.Lock()
 	t.mu.closed = true
-	all := slices.Clone(t.mu.dialed)
-	for _, e := range t.mu.advertised {
-		all = append(all, e)
-	}
+	all := slices.AppendSeq(slices.Clone(t.mu.dialed), maps.Values(t.mu.advertised))
 	t.mu.Unlock()
 	for _, e := range all {
 		e.close()

@@ -125,7 +125,7 @@ func TestCommitOfWhatNobodySaw(t *testing.T) {
 func TestBehindAfterAMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := idleHost(t).node
-		n.lag.behind.Store(ptr(standstills{}.next(time.Now(), 5, map[ring.MemberID]uint64{memberID(1): 5, memberID(2): 6})))
+		n.lag.behind.Store(new(standstills{}.next(time.Now(), 5, map[ring.MemberID]uint64{memberID(1): 5, memberID(2): 6})))
 		clock.Sleep(t.Context(), time.Minute-1)
 		wantEqual(t, "members behind", len(n.Behind()), 0)
 		clock.Sleep(t.Context(), 1)

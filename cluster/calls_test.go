@@ -65,7 +65,7 @@ func TestAnswerContents(t *testing.T) {
 	own := recoveredBy(base, 2)
 	h.adopt(own)
 	for i, known := range []*state.State{own, base, after(base, create("b")), recoveredBy(base, 1), after(own, create("b"))} {
-		wantEqual(t, fmt.Sprint("state sent to caller ", i), h.handle(callState, question{Known: ptr(stampOf(known))}).State != nil, known != own)
+		wantEqual(t, fmt.Sprint("state sent to caller ", i), h.handle(callState, question{Known: new(stampOf(known))}).State != nil, known != own)
 	}
 	for heard, want := range []state.StartRecord{{Count: 1, Nonce: "nonce"}, {Count: 1, Nonce: "nonce"}, {Count: 2}} {
 		h.transport.mu.heard = map[ring.MemberID]uint64{memberID(1): uint64(heard)}

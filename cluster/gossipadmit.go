@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 
 	"github.com/hashicorp/memberlist"
@@ -32,11 +33,7 @@ func (g *gossip) NotifyAlive(n *memberlist.Node) error {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for stranger := range g.mu.strangers {
-		if g.isMember(stranger) {
-			delete(g.mu.strangers, stranger)
-		}
-	}
+	maps.DeleteFunc(g.mu.strangers, func(stranger ring.MemberID, _ bool) bool { return g.isMember(stranger) })
 	if !g.mu.strangers[id] && len(g.mu.strangers) >= strangersMax {
 		return fmt.Errorf("it is not in the agreed state, and %d such nodes were admitted already", strangersMax)
 	}

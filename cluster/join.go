@@ -35,7 +35,7 @@ func (f *founding) join(ctx context.Context) error {
 	began, warned := clock.Now(), false
 	for {
 		for _, addr := range f.searchAddrs(ctx) {
-			answer, err := f.ask(ctx, addr, callJoin, question{Member: ptr(f.member())})
+			answer, err := f.ask(ctx, addr, callJoin, question{Member: new(f.member())})
 			if err == nil {
 				s, err := state.Decode(answer.State)
 				if err != nil {

@@ -186,5 +186,3 @@ func (n *Node) Close() error {
 	})
 	return n.closed
 }
-
-func ptr[T any](v T) *T { return &v }

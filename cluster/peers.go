@@ -173,7 +173,7 @@ func (ps *peerSet) joinAddrs(ctx context.Context) []string {
 func (ps *peerSet) findMembers() {
 	warned := false
 	for len(ps.config.Join) > 0 && ps.ctx.Err() == nil {
-		q := question{Known: ptr(stampOf(ps.State()))}
+		q := question{Known: new(stampOf(ps.State()))}
 		alone := len(ps.State().Members) == 1
 		if alone {
 			q.Founder = &claim{GRPC: ps.config.GRPC}

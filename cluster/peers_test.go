@@ -32,7 +32,7 @@ func (h *host) withGossip() *gossip {
 func meet(t *testing.T, g *gossip, n byte) *gossip {
 	other := must(startGossip(gossipConfig{
 		self: memberID(n), clusterID: "c", bind: "127.0.0.1:0", keys: keysOf(nil), isMember: noMember, log: g.log, changed: func() {},
-		local: meta{Format: metaFormat, GRPC: "live:1", Version: ptr[uint64](7), Release: "1.2.3"},
+		local: meta{Format: metaFormat, GRPC: "live:1", Version: new(uint64(7)), Release: "1.2.3"},
 		tune:  func(m *memberlist.Config) { m.ProbeInterval, m.GossipInterval = time.Hour, time.Millisecond },
 	}))
 	t.Cleanup(other.close)
@@ -76,7 +76,7 @@ func TestResolve(t *testing.T) {
 func TestLiveAndDeadPeers(t *testing.T) {
 	h := idleHost(t)
 	g := h.withGossip()
-	live, dead := meet(t, g, 1), gossipNode(2, meta{Format: metaFormat, Version: ptr[uint64](3)})
+	live, dead := meet(t, g, 1), gossipNode(2, meta{Format: metaFormat, Version: new(uint64(3))})
 	g.NotifyJoin(dead)
 	g.NotifyLeave(dead)
 	start := startMember(memberID(3), 0, "m3:1")

@@ -28,7 +28,7 @@ type poll struct {
 
 // poll asks all addresses of --join, and all leads, whether they yield to this member.
 func (f *founding) poll(ctx context.Context, claims bool) poll {
-	q := question{Founder: ptr(f.ownClaim()), Claims: claims}
+	q := question{Founder: new(f.ownClaim()), Claims: claims}
 	addrs := f.searchAddrs(ctx)
 	replies := make([]reply, len(addrs))
 	var all sync.WaitGroup

@@ -163,7 +163,7 @@ func after(s *state.State, cs ...state.Command) *state.State {
 func afterCommit(s *state.State, cs ...state.Command) *state.State {
 	s = after(s, cs...)
 	from := must(s.Planned())
-	return after(s, state.Command{CommitPlan: ptr(s.CommitOf(must(ring.Plan(from.Ring, from.Candidates())), false))})
+	return after(s, state.Command{CommitPlan: new(s.CommitOf(must(ring.Plan(from.Ring, from.Candidates())), false))})
 }
 
 // replaceM3 returns a state in which m3 is gone, and m4 rebuilds its slots.

@@ -104,7 +104,7 @@ func (n *Node) fetch(ctx context.Context, id ring.MemberID, q question) error {
 		return replica.Errorf(replica.KindUnavailable, "the address of member %v is not known", id)
 	}
 	if s := n.State(); s != nil {
-		q.Known = ptr(stampOf(s))
+		q.Known = new(stampOf(s))
 	}
 	a, err := n.ask(ctx, addr, callState, q)
 	if err != nil {
@@ -145,7 +145,7 @@ func (b *nodeBase) exchangeStates(addr string) {
 		b.fail(err)
 		return
 	}
-	a, err := b.ask(b.ctx, addr, callRecovered, question{State: encoded, Known: ptr(stampOf(s))})
+	a, err := b.ask(b.ctx, addr, callRecovered, question{State: encoded, Known: new(stampOf(s))})
 	if err == nil {
 		err = b.adoptFrom(a)
 	}

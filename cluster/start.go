@@ -108,7 +108,7 @@ func (sc *startCounter) askOthers(ctx context.Context, insist bool) ([]reply, er
 func (sc *startCounter) askAt(ctx context.Context, addrs, named []string) []reply {
 	q := question{GRPC: sc.config.GRPC, Starts: sc.config.Dir.starts().Count}
 	if s := sc.State(); s != nil {
-		q.Known = ptr(stampOf(s))
+		q.Known = new(stampOf(s))
 	}
 	replies := make([]reply, len(addrs))
 	var all sync.WaitGroup

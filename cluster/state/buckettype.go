@@ -19,7 +19,7 @@ func (s *State) addBucketType(t replica.BucketType) error {
 		return replica.Errorf(replica.KindPrecondition, "bucket type %q exists already", t.Name)
 	}
 	if t.Linearizable {
-		if err := s.checkAllHaveStrict(); err != nil {
+		if err := s.checkAllHave(CapabilityStrict, "without strict bucket types"); err != nil {
 			return err
 		}
 	}

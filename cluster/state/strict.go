@@ -5,8 +5,3 @@ const CapabilityStrict Capability = "strict-keys"
 
 // strictSince is the version of the protocol between members that introduced CapabilityStrict.
 const strictSince = 6
-
-// checkAllHaveStrict returns an error of KindPrecondition that names the members without CapabilityStrict.
-func (s *State) checkAllHaveStrict() error {
-	return s.checkAllHave(CapabilityStrict, "without strict bucket types")
-}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"strconv"
 	"strings"
 	"sync"
@@ -93,11 +94,7 @@ func (g Groups) findSets(ctx context.Context, bucketType, group string) (map[key
 // setsOf is findSets for the sets that may belong to one group.
 func (g Groups) setsOf(ctx context.Context, id GroupID) (map[keySet][]string, error) {
 	found, err := g.findSets(ctx, id.Type, id.Name)
-	for set := range found {
-		if !set.isOf(id.Bucket) {
-			delete(found, set)
-		}
-	}
+	maps.DeleteFunc(found, func(set keySet, _ []string) bool { return !set.isOf(id.Bucket) })
 	return found, err
 }
 

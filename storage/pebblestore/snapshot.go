@@ -2,6 +2,8 @@ package pebblestore
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -35,11 +37,7 @@ func (s *Store) Snapshot() (storage.Snapshot, error) {
 func (s *Store) openSnapshots() []*snapshot {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var open []*snapshot
-	for sn := range s.mu.snapshots {
-		open = append(open, sn)
-	}
-	return open
+	return slices.Collect(maps.Keys(s.mu.snapshots))
 }
 
 // Get implements storage.Reader.

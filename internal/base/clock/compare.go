@@ -1,6 +1,7 @@
 package clock
 
 import (
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -38,11 +39,7 @@ func (c *Comparison) Note(member string, theirs, ours time.Time) {
 		c.mu.readings = make(map[string]shown)
 	}
 	c.mu.readings[member] = shown{theirs, ours}
-	for id, r := range c.mu.readings {
-		if ours.Sub(r.ours) > readingAge {
-			delete(c.mu.readings, id)
-		}
-	}
+	maps.DeleteFunc(c.mu.readings, func(_ string, r shown) bool { return ours.Sub(r.ours) > readingAge })
 }
 
 // Verdict is the result of comparing several clocks.

@@ -238,11 +238,11 @@ var callers = []Plant{
 		Mistake: "a member that gossip still shows gets a vote although it does not answer",
 		Edits: []Edit{{
 			File: "cluster/voters.go",
-			Old: `	a, err := cs.ask(cs.ctx, addr, callState, question{Known: ptr(stampOf(cs.State()))})
+			Old: `	a, err := cs.ask(cs.ctx, addr, callState, question{Known: new(stampOf(cs.State()))})
 	if err != nil {
 		return false
 	}`,
-			New: `	a, err := cs.ask(cs.ctx, addr, callState, question{Known: ptr(stampOf(cs.State()))})
+			New: `	a, err := cs.ask(cs.ctx, addr, callState, question{Known: new(stampOf(cs.State()))})
 	if err != nil {
 		return true // gossip sees it, so it is only slow to answer
 	}`,

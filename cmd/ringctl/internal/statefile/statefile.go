@@ -3,6 +3,7 @@
 package statefile
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 )
@@ -15,15 +16,8 @@ func Write(path string, data []byte) error {
 		return err
 	}
 	defer os.Remove(f.Name()) // does nothing after the file was renamed
-	if _, err := f.Write(data); err != nil {
-		f.Close()
-		return err
-	}
-	if err := f.Sync(); err != nil {
-		f.Close()
-		return err
-	}
-	if err := f.Close(); err != nil {
+	_, err = f.Write(data)
+	if err := cmp.Or(err, f.Sync(), f.Close()); err != nil {
 		return err
 	}
 	return os.Rename(f.Name(), path)
