@@ -12,7 +12,7 @@ var ranges = []Plant{
 			Old:  "r.pages = append(r.pages,",
 			New:  "views[i].Quorums.R = 1\n\t\tr.pages = append(r.pages,",
 		}},
-		Simulated: &Simulated{Ranges: true, Violations: wrongRange},
+		Simulated: &Simulated{Ranges: true, Seed: 2, Violations: wrongRange},
 	},
 	{
 		Name:    "range-goes-beyond-a-full-page",

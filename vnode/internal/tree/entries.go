@@ -46,7 +46,7 @@ func (t *Trees) Counted(class int, k replica.Key, o causal.Object) (e Entry, err
 		return Live(o.Digest()), nil
 	}
 	if len(o.Context) > 0 {
-		// A deleted object does not show whether the tree still includes its key. The tree does if an entry is stored for the key.
+		// The tree may or may not include a deleted key. It includes the key exactly if a tree entry is stored for it.
 		e.Version, e.Counts, err = t.entry(class, k)
 	}
 	return e, err
