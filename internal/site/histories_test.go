@@ -210,20 +210,19 @@ func TestMirrorStopsAlthoughItsHomeHadAFullDisk(t *testing.T) {
 	west.awaitValues("t", "k", "later")
 }
 
-// The promotion is already waiting when the line opens, so it has the mirror's answer before the mirror's first report.
+// The mirror answers the promotion before it has stopped. Its full disk prolongs that moment, because it can't record the stop.
 func TestHomeFromOldDisksCallsNoMoveOffWithoutLoss(t *testing.T) {
 	proctest.Long(t)
 	t.Parallel()
 	east, west := startFragile(t, "east"), startSite(t, "west", 1, 8)
 	east.create(strict("t"))
-	line := east.linkByCable(west, east.request(west, "t"))
+	east.link(west, "t")
 	putBack := east.copyDisk()
 	east.put("t", "k", "later")
 	west.awaitValues("t", "k", "later")
-	line.cut()
+	west.setDiskFull(true)
 	putBack()
 	east.demote("t")
-	line.mend()
 	east.await("the mirror has answered", "true", func() (any, error) {
 		moved, err := east.move(&ringdv1.PromoteSiteRequest{BucketType: "t", DryRun: true})
 		if moved.GetKind() == ringdv1.PromotionKind_PROMOTION_KIND_LOSSLESS {

@@ -26,7 +26,7 @@ var sites = []Plant{
 			Old:  "if c.sourceLife == 0 {",
 			New:  "if true {",
 		}},
-		Simulated: &Simulated{Sites: true, Violations: lostAtSite},
+		Simulated: &Simulated{Sites: true, Seed: 2, Violations: lostAtSite},
 	},
 	{
 		Name:    "site-goal-counts-for-all-cells",
