@@ -157,7 +157,7 @@ func TestAMendLeavesWhatALinkHasBrought(t *testing.T) {
 	}
 	w.run()
 	line.cut()
-	if got := standby.mend(main, main, pass.MendNow); got != "[1 0 0] 1" {
+	if got := standby.mend(main, main, pass.MendNow); got != "[2 0 0] 2" {
 		t.Errorf("found %s", got)
 	}
 	standby.shows("adopted", "third")
