@@ -191,6 +191,7 @@ var sites = []Plant{
 			New:  "case false || ",
 		}},
 		Simulated: &Simulated{Sites: true, Seed: 207, Violations: lostAtSite},
+		Tested:    &Tested{Package: "./internal/site", Test: "TestMirrorsStopWhenTheirHomeIsDamaged"},
 	},
 	{
 		Name:    "site-promotion-skips-the-last-writes",
@@ -210,7 +211,7 @@ var sites = []Plant{
 			Old:  "case isLater && !isUnordered(own):",
 			New:  "case isLater && !isHome(own):",
 		}},
-		Simulated: &Simulated{Sites: true, Seed: 105, Violations: []string{"does not have one home"}},
+		Simulated: &Simulated{Sites: true, Seed: 114, Violations: append([]string{"does not have one home"}, lostAtSite...)},
 	},
 	{
 		Name:    "site-call-off-trusts-old-disks",
