@@ -63,14 +63,19 @@ func (p *partition) divergence(s records.Stored, theirs causal.Object, sourceKno
 	if p.view.IsIncrement(s.Key) && len(s.Encoded) == 0 {
 		return d, false // it has not arrived, or was folded
 	}
-	for _, v := range s.Object.Siblings {
-		switch {
-		case sourceKnown.Covers(v.Dot) || theirs.Context.Covers(v.Dot):
-		case !held.Covers(v.Dot) && wasListed && !p.history.Seen().Covers(v.Dot):
+	// A revert also undoes the writes that the siblings have replaced, so the whole context counts.
+	undone := s.Object.Context
+	if refutes(p.history.Known(s.Key), s.Object, theirs) {
+		undone = undone.Join(imported) // the deletion has left no record, so any imported write may be that deletion
+	}
+	for _, last := range undone {
+		switch dot := causal.Dot(last); {
+		case sourceKnown.Covers(dot) || theirs.Context.Covers(dot):
+		case !held.Covers(dot) && wasListed && !p.history.Seen().Covers(dot):
 			d.IsForeign = true // a source that has lost this write never sends a goal that covers it
-		case !held.Covers(v.Dot):
+		case !held.Covers(dot):
 			return d, false
-		case imported.Covers(v.Dot) && !p.history.Seen().Covers(v.Dot): // goals repeat what the reader has seen
+		case imported.Covers(dot) && !p.history.Seen().Covers(dot): // goals repeat what the reader has seen
 			d.IsForeign = true
 		}
 	}

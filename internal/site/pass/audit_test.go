@@ -163,3 +163,26 @@ func TestAMendLeavesWhatALinkHasBrought(t *testing.T) {
 	standby.shows("adopted", "third")
 	standby.shows("on its way", "third")
 }
+
+// The third site stands for a main site that has lost its writes. A mend would bring back the values that they have removed.
+func TestAMendUndoesNoWriteThatTheStandbyHasReplaced(t *testing.T) {
+	w := newWorld(t)
+	main, standby, third := w.site("main", 8), w.site("standby", 8), w.site("third", 8)
+	for _, name := range []string{"replaced", "forgotten", "forgotten and written"} {
+		main.add(name, "main")
+	}
+	third.follow(main)
+	standby.follow(main)
+	third.replace("replaced", replica.Write{Value: []byte("third")})
+	third.erase("forgotten")
+	third.erase("forgotten and written")
+	standby.follow(third)
+	standby.replace("replaced", replica.Write{Value: []byte("standby")})
+	standby.add("forgotten and written", "standby")
+	if got := standby.mend(main, main, pass.MendNow); got != "[0 2 1] 3" {
+		t.Errorf("found %s", got)
+	}
+	standby.shows("replaced", "standby")
+	standby.shows("forgotten", "")
+	standby.shows("forgotten and written", "standby")
+}
