@@ -241,13 +241,13 @@ func TestRuns(t *testing.T) {
 	}
 	close(next)
 	all.Wait()
+	if t.Failed() {
+		return // The output ends with the violation.
+	}
 	for _, state := range slices.Sorted(maps.Keys(out.reached)) {
 		t.Logf("reached %8d times, in %6d of %d runs: %s", out.reached[state], out.in[state], out.runs, state)
 	}
 	t.Logf("%d of %d runs tell nothing: of too many operations the outcome is unknown", out.empty, out.runs)
-	if t.Failed() {
-		return
-	}
 	for _, state := range wantedStates(workloads, *runs) {
 		if out.reached[state] == 0 {
 			t.Errorf("no run got into this state: %s", state)
