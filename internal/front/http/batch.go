@@ -11,6 +11,19 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
+var batchRoutes = []route{
+	{
+		id: "batchGet", summary: "Read many keys", method: http.MethodPost, path: "buckets/{bucket}/batch/get", typed: true,
+		params: readParams, body: body{getBatch{}, jsonLimit}, serve: batchGet,
+		answers: []answer{{status: http.StatusOK, doc: "The outcome of each item.", content: getResults{}}},
+	},
+	{
+		id: "batchPut", summary: "Write many keys", method: http.MethodPost, path: "buckets/{bucket}/batch/put", typed: true, writes: true,
+		params: with(countParams, paramDelivery), body: body{putBatch{}, jsonLimit}, serve: batchPut,
+		answers: []answer{{status: http.StatusOK, doc: "The outcome of each item.", content: putResults{}}},
+	},
+}
+
 type getBatch struct {
 	Items []getItem `json:"items"`
 }

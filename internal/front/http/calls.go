@@ -6,6 +6,22 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
+var (
+	callParams = []*param{paramDelivery, paramIdempotencyKey, paramTimeout}
+	result     = []answer{{status: http.StatusOK, doc: "The result of the method.", content: anyJSON}}
+)
+
+var callRoutes = []route{
+	{
+		id: "callEntity", summary: "Call a method of an entity", method: http.MethodPost, path: "services/{service}/{method}/keys/{key}", writes: true,
+		params: callParams, body: body{anyJSON, valueLimit}, serve: callEntity, answers: result,
+	},
+	{
+		id: "callPartition", summary: "Call a method of a partition", method: http.MethodPost, path: "services/{service}/{method}/partitions/{partition}", writes: true,
+		params: callParams, body: body{anyJSON, valueLimit}, serve: callPartition, answers: result,
+	},
+}
+
 func callEntity(x *exchange) error {
 	return x.call(&ringdv1.CallRequest{Target: &ringdv1.CallRequest_Key{Key: []byte(x.names.key)}})
 }

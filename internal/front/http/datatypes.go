@@ -12,6 +12,26 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
+const dataTypePath = "buckets/{bucket}/datatypes/{key}"
+
+var dataTypeRoutes = []route{
+	{
+		id: "fetchData", summary: "Read an object of a data type", method: http.MethodGet, path: dataTypePath, typed: true,
+		params: with(readParams, paramField, paramElement, paramCount, paramLimit, paramCursor), serve: fetchData,
+		answers: []answer{{status: http.StatusOK, doc: "A page of the object.", content: page{}}},
+	},
+	{
+		id: "updateData", summary: "Change an object of a data type", method: http.MethodPost, path: dataTypePath, typed: true, writes: true,
+		params: writeParams, body: body{update{}, jsonLimit}, serve: updateData,
+		answers: []answer{{status: http.StatusNoContent, doc: "The changes are stored."}, accepted},
+	},
+	{
+		id: "increment", summary: "Add to a counter, and read it", method: http.MethodPost, path: "buckets/{bucket}/counters/{key}", typed: true, writes: true,
+		params: with(writeParams, paramBy, paramField), serve: increment,
+		answers: []answer{{status: http.StatusOK, doc: "The count after the increment.", content: counter{}}},
+	},
+}
+
 // fieldKinds names the kinds that a field of a map may have.
 var fieldKinds = map[ringdv1.DataKind]string{
 	ringdv1.DataKind_DATA_KIND_COUNTER: "counter", ringdv1.DataKind_DATA_KIND_SET: "set", ringdv1.DataKind_DATA_KIND_MAP: "map",

@@ -6,6 +6,18 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
+var dropRoutes = []route{
+	{
+		id: "dropBucket", summary: "Remove all keys of a bucket", method: http.MethodPost, path: "buckets/{bucket}/drop", typed: true, writes: true,
+		serve: dropBucket, answers: []answer{{status: http.StatusNoContent, doc: "The keys are gone."}},
+	},
+	{
+		id: "deleteBucketType", summary: "Delete a bucket type", method: http.MethodPost, path: "delete", typed: true, writes: true,
+		params: []*param{paramWithKeys}, serve: deleteBucketType,
+		answers: []answer{{status: http.StatusOK, doc: "The type is deleted.", content: deletedType{}}},
+	},
+}
+
 var paramWithKeys = &param{
 	name: "with_keys", schema: boolean, doc: "Deletes the type even if it has keys.",
 	set: func(o *options, v string) (err error) { o.withKeys, err = parseBool(v); return err },

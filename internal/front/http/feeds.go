@@ -3,6 +3,7 @@ package http
 import (
 	"context"
 	"errors"
+	"net/http"
 	"strings"
 	"time"
 
@@ -10,6 +11,27 @@ import (
 	"github.com/ringd/ringd/internal/format/position"
 	"github.com/ringd/ringd/internal/request"
 )
+
+var feed = []answer{{status: http.StatusOK, doc: "The events change, position and error.", content: events}}
+
+var feedRoutes = []route{
+	{
+		id: "followBucket", summary: "Follow the changes of a bucket", method: http.MethodGet, path: "buckets/{bucket}/changes", typed: true,
+		params: []*param{paramCollection, paramFrom, paramLastEventID}, serve: follow, answers: feed,
+	},
+	{
+		id: "resumeBucket", summary: "Follow the changes of a bucket from the position in the body", method: http.MethodPost, path: "buckets/{bucket}/changes", typed: true,
+		params: []*param{paramCollection}, body: body{plainText, positionLimit}, serve: resume, answers: feed,
+	},
+	{
+		id: "followAllBuckets", summary: "Follow the changes of all buckets", method: http.MethodGet, path: "changes", typed: true,
+		params: []*param{paramFrom, paramLastEventID}, serve: follow, answers: feed,
+	},
+	{
+		id: "resumeAllBuckets", summary: "Follow the changes of all buckets from the position in the body", method: http.MethodPost, path: "changes", typed: true,
+		body: body{plainText, positionLimit}, serve: resume, answers: feed,
+	},
+}
 
 const (
 	// positionEvery is the least time between two positions. A position is far larger than most changes.

@@ -15,6 +15,50 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
+const keyPath = "buckets/{bucket}/keys/{key}"
+
+var (
+	valueHeaders = []*header{headerETag, headerMetadata, headerModified, headerExpiry, headerVersion}
+	unchanged    = answer{status: http.StatusNotModified, doc: "The value is that of If-None-Match.", headers: []*header{headerETag}}
+)
+
+var keyRoutes = []route{
+	{
+		id: "getKey", summary: "Read a key", method: http.MethodGet, path: keyPath, typed: true,
+		params: with(readParams, paramUnless), serve: getKey,
+		answers: []answer{
+			{status: http.StatusOK, doc: "The key's value.", content: anyBytes, headers: valueHeaders},
+			{status: http.StatusMultipleChoices, doc: "The key has several siblings.", content: object{}, headers: []*header{headerETag, headerSiblings}},
+			unchanged,
+		},
+	},
+	{
+		id: "putKey", summary: "Write a value", method: http.MethodPut, path: keyPath, typed: true, writes: true,
+		params: with(writeParams, paramTTL, paramExpiry, paramContext, paramIfMatch, paramIfAbsent, paramMetadata),
+		body:   body{anyBytes, valueLimit}, serve: putKey,
+		answers: []answer{{status: http.StatusNoContent, doc: "The value is stored.", headers: []*header{headerETag, headerSiblings, headerVersion}}, accepted},
+	},
+	{
+		id: "deleteKey", summary: "Delete a key", method: http.MethodDelete, path: keyPath, typed: true, writes: true,
+		params: with(writeParams, paramContext, paramIfMatch), serve: deleteKey,
+		answers: []answer{{status: http.StatusNoContent, doc: "The key is deleted, or had no value.", headers: []*header{headerETag}}, accepted},
+	},
+	{
+		id: "headKey", summary: "Read a key without its value", method: http.MethodHead, path: keyPath, typed: true,
+		params: with(readParams, paramUnless), serve: getKey,
+		answers: []answer{
+			{status: http.StatusOK, doc: "The key has one value.", headers: valueHeaders},
+			{status: http.StatusMultipleChoices, doc: "The key has several siblings.", headers: []*header{headerETag, headerSiblings}},
+			unchanged,
+		},
+	},
+	{
+		id: "expireKey", summary: "Change when a value expires", method: http.MethodPatch, path: keyPath, typed: true, writes: true,
+		params: []*param{paramW, paramPW, paramDW, paramTimeout, paramTTL, paramExpiry, paramIfMatch}, serve: expireKey,
+		answers: []answer{{status: http.StatusNoContent, doc: "The expiry is changed.", headers: []*header{headerETag, headerExpiry, headerVersion}}},
+	},
+}
+
 // header is a header of an answer.
 type header struct {
 	name, doc string // the name is in canonical form

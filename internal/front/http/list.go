@@ -1,6 +1,23 @@
 package http
 
-import ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+import (
+	"net/http"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+var listing = []answer{{status: http.StatusOK, doc: `JSON lines. The last line of a whole listing is {"end":true}.`, content: jsonLines}}
+
+var listRoutes = []route{
+	{
+		id: "listKeys", summary: "List the keys of a bucket", method: http.MethodGet, path: "buckets/{bucket}/keys", typed: true,
+		params: listParams, serve: listKeys, answers: listing,
+	},
+	{
+		id: "listBuckets", summary: "List the buckets that have keys", method: http.MethodGet, path: "buckets", typed: true,
+		params: listParams, serve: listBuckets, answers: listing,
+	},
+}
 
 // cursorEvery is the least number of names between two cursors. Most pages of a small bucket have one name or none.
 const cursorEvery = 1000

@@ -8,6 +8,31 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
+const lockPath = "buckets/{bucket}/locks/{key}"
+
+var lease = []answer{{status: http.StatusOK, doc: "The caller holds the lock.", content: lockLease{}}}
+
+var lockRoutes = []route{
+	{
+		id: "acquireLock", summary: "Take a lock that is free", method: http.MethodPost, path: lockPath, typed: true, writes: true,
+		params: []*param{paramLeaseID, paramTTL, paramTimeout}, body: body{anyBytes, valueLimit}, serve: acquireLock, answers: lease,
+	},
+	{
+		id: "renewLock", summary: "Extend the lease of a lock", method: http.MethodPut, path: lockPath, typed: true, writes: true,
+		params: []*param{paramLeaseID, paramToken, paramTTL, paramTimeout}, serve: renewLock, answers: lease,
+	},
+	{
+		id: "releaseLock", summary: "Free a lock", method: http.MethodDelete, path: lockPath, typed: true, writes: true,
+		params: []*param{paramLeaseID, paramToken, paramTimeout}, serve: releaseLock,
+		answers: []answer{{status: http.StatusOK, doc: "The lease no longer holds the lock.", content: lockRelease{}}},
+	},
+	{
+		id: "getLock", summary: "Tell who holds a lock", method: http.MethodGet, path: lockPath, typed: true,
+		params: []*param{paramTimeout}, serve: getLock,
+		answers: []answer{{status: http.StatusOK, doc: "The holder, if there is one.", content: lockHolder{}}},
+	},
+}
+
 type lockLease struct {
 	LeaseID    string `json:"lease_id"`
 	Token      string `json:"token" doc:"The fencing token, in decimal. It is above that of every earlier holder."`

@@ -9,6 +9,19 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
+var queryRoutes = []route{
+	{
+		id: "query", summary: "Find keys by an index", method: http.MethodGet, path: "buckets/{bucket}/query", typed: true,
+		params: with(with(listParams, paramIndex, paramReverse, paramLimit, paramValues), conditionParams...), serve: queryIndex,
+		answers: []answer{{status: http.StatusOK, doc: "A page of the matches.", content: queryPage{}}},
+	},
+	{
+		id: "getIndexProgress", summary: "Tell how far an index is built", method: http.MethodGet, path: "index-progress", typed: true,
+		params: []*param{paramIndex}, serve: getIndexProgress,
+		answers: []answer{{status: http.StatusOK, doc: "The progress.", content: indexProgress{}}},
+	},
+}
+
 var (
 	paramIndex = &param{
 		name: "index", schema: text, doc: "The name of an index of the bucket type.",

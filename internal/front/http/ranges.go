@@ -8,6 +8,19 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
+var rangeRoutes = []route{
+	{
+		id: "listRange", summary: "List keys in order", method: http.MethodGet, path: "buckets/{bucket}/range", typed: true,
+		params: with(listParams, paramPrefix, paramStart, paramEnd, paramReverse, paramLimit, paramValues), serve: listRange,
+		answers: []answer{{status: http.StatusOK, doc: "A page of the range.", content: rangePage{}}},
+	},
+	{
+		id: "countKeys", summary: "Count keys and their bytes", method: http.MethodGet, path: "buckets/{bucket}/count", typed: true,
+		params: []*param{paramR, paramTimeout, paramPrefix, paramEstimate}, serve: countKeys,
+		answers: []answer{{status: http.StatusOK, doc: "The count.", content: keyCount{}}},
+	},
+}
+
 type rangePage struct {
 	Items  []rangeItem `json:"items" doc:"There may be fewer than the limit, or none, although more follow."`
 	Cursor string      `json:"cursor,omitempty" doc:"Where the next page begins. Only the last page has none."`

@@ -9,6 +9,19 @@ import (
 	"github.com/ringd/ringd/internal/request"
 )
 
+var topicRoutes = []route{
+	{
+		id: "publish", summary: "Send a message to the subscribers of a topic", method: http.MethodPost, path: "topics/{topic}", writes: true,
+		body: body{anyBytes, messageLimit}, serve: publish,
+		answers: []answer{{status: http.StatusOK, doc: "The member has taken the message.", content: published{}}},
+	},
+	{
+		id: "subscribe", summary: "Receive the messages of a topic, or of a pattern with *", method: http.MethodGet, path: "topics/{topic}",
+		params: []*param{paramQueue, paramResubscribes}, serve: subscribe,
+		answers: []answer{{status: http.StatusOK, doc: "The events subscribed, message, gap and error.", content: events}},
+	},
+}
+
 var (
 	paramQueue = &param{
 		name: "queue", schema: text, doc: "The name of a queue, whose subscribers share the messages.",
