@@ -5,6 +5,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
@@ -77,6 +78,9 @@ func (s *Admin) UpdateBucketType(ctx context.Context, r *ringdv1.UpdateBucketTyp
 		}
 		if t, err = updateType(t, r.BucketType); err != nil {
 			return state.Command{}, err
+		}
+		if r.FeedOn && r.BucketType.FeedRetention == nil && !t.Feed.IsOn() {
+			setRetention(&t, request.FeedRetentionDefault)
 		}
 		// The following fields can't be changed. They are copied so that the command is refused if they differ.
 		if n := int(r.GetBucketType().GetN()); n != 0 {
@@ -194,13 +198,18 @@ func updateType(t replica.BucketType, r *ringdv1.BucketType) (replica.BucketType
 		if !r.FeedRetention.IsValid() {
 			return t, replica.Invalid("feed_retention", "is no duration")
 		}
-		wasOn := t.Feed.IsOn()
-		if t.Feed.Retention = r.FeedRetention.AsDuration(); t.Feed.IsOn() && !wasOn {
-			t.Feed.ID = rand.Uint64() | 1
-		}
+		setRetention(&t, r.FeedRetention.AsDuration())
 	}
 	t.Indexes, err = replica.NewIndexes(append(t.Indexes.Names(), r.Indexes...)...)
 	return t, err
+}
+
+// setRetention changes the retention of t's feed. A feed that this switches on gets a new id.
+func setRetention(t *replica.BucketType, retention time.Duration) {
+	wasOn := t.Feed.IsOn()
+	if t.Feed.Retention = retention; t.Feed.IsOn() && !wasOn {
+		t.Feed.ID = rand.Uint64() | 1
+	}
 }
 
 // withoutIndexes returns t without the named indexes, which it must have.

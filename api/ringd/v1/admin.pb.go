@@ -1495,6 +1495,9 @@ type UpdateBucketTypeRequest struct {
 	BucketType *BucketType `protobuf:"bytes,1,opt,name=bucket_type,json=bucketType,proto3" json:"bucket_type,omitempty"`
 	// remove_indexes are indexes that the type has, and is to lose.
 	RemoveIndexes []string `protobuf:"bytes,2,rep,name=remove_indexes,json=removeIndexes,proto3" json:"remove_indexes,omitempty"`
+	// feed_on switches a feed that is off on, with a retention of 24 hours. A feed that is on keeps its retention.
+	// bucket_type.feed_retention overrides it. A member of an earlier release ignores it, so look at the feed in the response.
+	FeedOn        bool `protobuf:"varint,3,opt,name=feed_on,json=feedOn,proto3" json:"feed_on,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1541,6 +1544,13 @@ func (x *UpdateBucketTypeRequest) GetRemoveIndexes() []string {
 		return x.RemoveIndexes
 	}
 	return nil
+}
+
+func (x *UpdateBucketTypeRequest) GetFeedOn() bool {
+	if x != nil {
+		return x.FeedOn
+	}
+	return false
 }
 
 type UpdateBucketTypeResponse struct {
@@ -2562,11 +2572,12 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"S\n" +
 	"\x1aDescribeBucketTypeResponse\x125\n" +
 	"\vbucket_type\x18\x01 \x01(\v2\x14.ringd.v1.BucketTypeR\n" +
-	"bucketType\"w\n" +
+	"bucketType\"\x90\x01\n" +
 	"\x17UpdateBucketTypeRequest\x125\n" +
 	"\vbucket_type\x18\x01 \x01(\v2\x14.ringd.v1.BucketTypeR\n" +
 	"bucketType\x12%\n" +
-	"\x0eremove_indexes\x18\x02 \x03(\tR\rremoveIndexes\"Q\n" +
+	"\x0eremove_indexes\x18\x02 \x03(\tR\rremoveIndexes\x12\x17\n" +
+	"\afeed_on\x18\x03 \x01(\bR\x06feedOn\"Q\n" +
 	"\x18UpdateBucketTypeResponse\x125\n" +
 	"\vbucket_type\x18\x01 \x01(\v2\x14.ringd.v1.BucketTypeR\n" +
 	"bucketType\"1\n" +
