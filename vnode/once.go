@@ -74,7 +74,7 @@ func (p *partition) checkRequestsKept(w replica.Write, before causal.Object) err
 	if kept < limit {
 		return nil
 	}
-	e := replica.Errorf(replica.KindOverloaded, "%s %d requests that have their effect once, and no more (once_ids_max, once_records_max): they are forgotten after %v", what, kept, p.x.config.OnceWindow)
+	e := replica.Errorf(replica.KindOverloaded, "%s %d requests that have their effect once, and no more (once_ids_max, once_records_max): they are forgotten after %v. Wait, use at-least-once delivery, or raise the setting", what, kept, p.x.config.OnceWindow)
 	e.RetryAfter = time.Minute
 	return e
 }

@@ -357,6 +357,10 @@ type PutRequest struct {
 	// the write if the key has a value.
 	IfMatch bool `protobuf:"varint,9,opt,name=if_match,json=ifMatch,proto3" json:"if_match,omitempty"`
 	// request_id has 16 bytes, and is the same for all retries of one write. If it is empty, the member draws one.
+	//
+	// With 32 to 255 bytes, it is an idempotency key instead: any text, such as a random UUID. With DELIVERY_EXACTLY_ONCE or
+	// a condition, the cluster remembers the outcome for once_window after the key's first use, and gives it to retries. It
+	// refuses another request with that key. Members of earlier releases refuse an idempotency key.
 	RequestId []byte `protobuf:"bytes,10,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// ttl is how long the value lives after the member has received the request. It is rounded up to milliseconds and may
 	// be up to 100 years. If it is 0 or not set, the default of the bucket type counts.

@@ -49,8 +49,8 @@ const (
 //   - UNAUTHENTICATED, PERMISSION_DENIED: see Accounts. A write with a condition or with return needs a grant to read, too.
 //
 // A write may have been applied if its error has maybe_applied, or has no ErrorDetail. One rule makes it safe to send
-// a write again, in any bucket type and to any member: give it DELIVERY_EXACTLY_ONCE and a UUID of version 7 as its
-// request_id, and send the same request each time.
+// a write again, in any bucket type and to any member: give it DELIVERY_EXACTLY_ONCE and an idempotency key or a
+// UUID of version 7 as its request_id, and send the same request each time.
 type KVClient interface {
 	Get(ctx context.Context, in *GetRequest, opts ...grpc.CallOption) (*GetResponse, error)
 	// GetInParts does what Get does for a key that is too large for one response. The first response has
@@ -217,8 +217,8 @@ type KV_PipelineClient = grpc.BidiStreamingClient[PipelineRequests, PipelineResp
 //   - UNAUTHENTICATED, PERMISSION_DENIED: see Accounts. A write with a condition or with return needs a grant to read, too.
 //
 // A write may have been applied if its error has maybe_applied, or has no ErrorDetail. One rule makes it safe to send
-// a write again, in any bucket type and to any member: give it DELIVERY_EXACTLY_ONCE and a UUID of version 7 as its
-// request_id, and send the same request each time.
+// a write again, in any bucket type and to any member: give it DELIVERY_EXACTLY_ONCE and an idempotency key or a
+// UUID of version 7 as its request_id, and send the same request each time.
 type KVServer interface {
 	Get(context.Context, *GetRequest) (*GetResponse, error)
 	// GetInParts does what Get does for a key that is too large for one response. The first response has

@@ -34,9 +34,9 @@ const (
 	// another write has replaced the first result.
 	Delivery_DELIVERY_AT_LEAST_ONCE Delivery = 2
 	// The write has its effect once, however often and through whichever members it is tried, even on both sides of a
-	// cut network. Its request_id has to begin with the time at which it was drawn, in Unix milliseconds and 6 bytes,
-	// like a UUID of version 7. An id that is older than the setting once_window is refused. Only owners take the
-	// write, so sloppy is off. A deletion needs a context.
+	// cut network. Only owners take the write, so sloppy is off. It needs a request_id: see PutRequest. One of 16 bytes has
+	// to begin with the time at which it was drawn, in Unix milliseconds and 6 bytes, like a UUID of version 7. It is
+	// refused once it is older than the setting once_window, and a deletion with it needs a context.
 	Delivery_DELIVERY_EXACTLY_ONCE Delivery = 3
 )
 
