@@ -191,7 +191,9 @@ type QueryResponse struct {
 	// items may be fewer than the limit, or none, although more follow.
 	Items []*QueryResponse_Item `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
 	// cursor is empty after the last match, and only there.
-	Cursor        []byte `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	Cursor []byte `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// notes may say why the query has no matches: see the service Notes.
+	Notes         []string `protobuf:"bytes,3,rep,name=notes,proto3" json:"notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -236,6 +238,13 @@ func (x *QueryResponse) GetItems() []*QueryResponse_Item {
 func (x *QueryResponse) GetCursor() []byte {
 	if x != nil {
 		return x.Cursor
+	}
+	return nil
+}
+
+func (x *QueryResponse) GetNotes() []string {
+	if x != nil {
+		return x.Notes
 	}
 	return nil
 }
@@ -457,10 +466,11 @@ const file_ringd_v1_indexes_proto_rawDesc = "" +
 	"\x06cursor\x18\r \x01(\fR\x06cursor\x12\x1d\n" +
 	"\x01r\x18\x0e \x01(\v2\x0f.ringd.v1.CountR\x01r\x123\n" +
 	"\atimeout\x18\x0f \x01(\v2\x19.google.protobuf.DurationR\atimeoutB\b\n" +
-	"\x06_equal\"\xf0\x01\n" +
+	"\x06_equal\"\x86\x02\n" +
 	"\rQueryResponse\x122\n" +
 	"\x05items\x18\x01 \x03(\v2\x1c.ringd.v1.QueryResponse.ItemR\x05items\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\fR\x06cursor\x1a\x92\x01\n" +
+	"\x06cursor\x18\x02 \x01(\fR\x06cursor\x12\x14\n" +
+	"\x05notes\x18\x03 \x03(\tR\x05notes\x1a\x92\x01\n" +
 	"\x04Item\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\fR\x04term\x12\x1b\n" +

@@ -31,7 +31,7 @@ const (
 // partition, and its answers are no snapshot.
 type IndexesClient interface {
 	// Query returns a page of matches, in the order of their terms and then of their keys. It also needs a grant to read. It
-	// fails with UNAVAILABLE while the index is being built.
+	// fails with UNAVAILABLE while the index is being built. Queries.Find takes further conditions.
 	Query(ctx context.Context, in *QueryRequest, opts ...grpc.CallOption) (*QueryResponse, error)
 	// IndexProgress tells how far an index is built.
 	IndexProgress(ctx context.Context, in *IndexProgressRequest, opts ...grpc.CallOption) (*IndexProgressResponse, error)
@@ -73,7 +73,7 @@ func (c *indexesClient) IndexProgress(ctx context.Context, in *IndexProgressRequ
 // partition, and its answers are no snapshot.
 type IndexesServer interface {
 	// Query returns a page of matches, in the order of their terms and then of their keys. It also needs a grant to read. It
-	// fails with UNAVAILABLE while the index is being built.
+	// fails with UNAVAILABLE while the index is being built. Queries.Find takes further conditions.
 	Query(context.Context, *QueryRequest) (*QueryResponse, error)
 	// IndexProgress tells how far an index is built.
 	IndexProgress(context.Context, *IndexProgressRequest) (*IndexProgressResponse, error)

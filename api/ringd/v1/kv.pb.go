@@ -1213,7 +1213,9 @@ type ListKeysResponse struct {
 	// keys may be empty, for example where many keys were deleted.
 	Keys [][]byte `protobuf:"bytes,1,rep,name=keys,proto3" json:"keys,omitempty"`
 	// cursor continues the listing after these keys. It is only valid for this bucket.
-	Cursor        []byte `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	Cursor []byte `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// notes may say why the listing has no keys: see the service Notes. Only the last response has them.
+	Notes         []string `protobuf:"bytes,3,rep,name=notes,proto3" json:"notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1258,6 +1260,13 @@ func (x *ListKeysResponse) GetKeys() [][]byte {
 func (x *ListKeysResponse) GetCursor() []byte {
 	if x != nil {
 		return x.Cursor
+	}
+	return nil
+}
+
+func (x *ListKeysResponse) GetNotes() []string {
+	if x != nil {
+		return x.Notes
 	}
 	return nil
 }
@@ -2242,10 +2251,11 @@ const file_ringd_v1_kv_proto_rawDesc = "" +
 	"\x01r\x18\x03 \x01(\v2\x0f.ringd.v1.CountR\x01r\x12\x16\n" +
 	"\x06cursor\x18\x04 \x01(\fR\x06cursor\x123\n" +
 	"\atimeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12%\n" +
-	"\x0ewith_unsettled\x18\x06 \x01(\bR\rwithUnsettled\">\n" +
+	"\x0ewith_unsettled\x18\x06 \x01(\bR\rwithUnsettled\"T\n" +
 	"\x10ListKeysResponse\x12\x12\n" +
 	"\x04keys\x18\x01 \x03(\fR\x04keys\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\fR\x06cursor\"\xa1\x01\n" +
+	"\x06cursor\x18\x02 \x01(\fR\x06cursor\x12\x14\n" +
+	"\x05notes\x18\x03 \x03(\tR\x05notes\"\xa1\x01\n" +
 	"\x12ListBucketsRequest\x12\x1f\n" +
 	"\vbucket_type\x18\x01 \x01(\tR\n" +
 	"bucketType\x12\x1d\n" +

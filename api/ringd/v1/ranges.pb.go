@@ -27,6 +27,7 @@ type ListRangeRequest struct {
 	BucketType string                 `protobuf:"bytes,1,opt,name=bucket_type,json=bucketType,proto3" json:"bucket_type,omitempty"`
 	Bucket     []byte                 `protobuf:"bytes,2,opt,name=bucket,proto3" json:"bucket,omitempty"`
 	// The range has the keys that begin with prefix, are not below start, and are below end. Each may be empty.
+	// To begin after a key, let start be that key and a zero byte.
 	Prefix []byte `protobuf:"bytes,3,opt,name=prefix,proto3" json:"prefix,omitempty"`
 	Start  []byte `protobuf:"bytes,4,opt,name=start,proto3" json:"start,omitempty"`
 	End    []byte `protobuf:"bytes,5,opt,name=end,proto3" json:"end,omitempty"`
@@ -157,7 +158,9 @@ type ListRangeResponse struct {
 	// among many deleted keys.
 	Items []*ListRangeResponse_Item `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
 	// cursor is empty at the end of the range, and only there.
-	Cursor        []byte `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	Cursor []byte `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// notes may say why the range has no keys: see the service Notes.
+	Notes         []string `protobuf:"bytes,3,rep,name=notes,proto3" json:"notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -202,6 +205,13 @@ func (x *ListRangeResponse) GetItems() []*ListRangeResponse_Item {
 func (x *ListRangeResponse) GetCursor() []byte {
 	if x != nil {
 		return x.Cursor
+	}
+	return nil
+}
+
+func (x *ListRangeResponse) GetNotes() []string {
+	if x != nil {
+		return x.Notes
 	}
 	return nil
 }
@@ -306,7 +316,9 @@ type CountKeysResponse struct {
 	// total is missing until the count has ended.
 	Total *CountKeysResponse_Total `protobuf:"bytes,1,opt,name=total,proto3" json:"total,omitempty"`
 	// cursor is set until the count has ended. Send the request again with it.
-	Cursor        []byte `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	Cursor []byte `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// notes may say why there are no keys: see the service Notes.
+	Notes         []string `protobuf:"bytes,3,rep,name=notes,proto3" json:"notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -351,6 +363,13 @@ func (x *CountKeysResponse) GetTotal() *CountKeysResponse_Total {
 func (x *CountKeysResponse) GetCursor() []byte {
 	if x != nil {
 		return x.Cursor
+	}
+	return nil
+}
+
+func (x *CountKeysResponse) GetNotes() []string {
+	if x != nil {
+		return x.Notes
 	}
 	return nil
 }
@@ -497,10 +516,11 @@ const file_ringd_v1_ranges_proto_rawDesc = "" +
 	"\x06cursor\x18\t \x01(\fR\x06cursor\x12\x1d\n" +
 	"\x01r\x18\n" +
 	" \x01(\v2\x0f.ringd.v1.CountR\x01r\x123\n" +
-	"\atimeout\x18\v \x01(\v2\x19.google.protobuf.DurationR\atimeout\"\xc6\x01\n" +
+	"\atimeout\x18\v \x01(\v2\x19.google.protobuf.DurationR\atimeout\"\xdc\x01\n" +
 	"\x11ListRangeResponse\x126\n" +
 	"\x05items\x18\x01 \x03(\v2 .ringd.v1.ListRangeResponse.ItemR\x05items\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\fR\x06cursor\x1aa\n" +
+	"\x06cursor\x18\x02 \x01(\fR\x06cursor\x12\x14\n" +
+	"\x05notes\x18\x03 \x03(\tR\x05notes\x1aa\n" +
 	"\x04Item\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12-\n" +
 	"\bsiblings\x18\x02 \x03(\v2\x11.ringd.v1.SiblingR\bsiblings\x12\x18\n" +
@@ -513,10 +533,11 @@ const file_ringd_v1_ranges_proto_rawDesc = "" +
 	"\bestimate\x18\x04 \x01(\bR\bestimate\x12\x16\n" +
 	"\x06cursor\x18\x05 \x01(\fR\x06cursor\x12\x1d\n" +
 	"\x01r\x18\x06 \x01(\v2\x0f.ringd.v1.CountR\x01r\x123\n" +
-	"\atimeout\x18\a \x01(\v2\x19.google.protobuf.DurationR\atimeout\"\xd5\x01\n" +
+	"\atimeout\x18\a \x01(\v2\x19.google.protobuf.DurationR\atimeout\"\xeb\x01\n" +
 	"\x11CountKeysResponse\x127\n" +
 	"\x05total\x18\x01 \x01(\v2!.ringd.v1.CountKeysResponse.TotalR\x05total\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\fR\x06cursor\x1ao\n" +
+	"\x06cursor\x18\x02 \x01(\fR\x06cursor\x12\x14\n" +
+	"\x05notes\x18\x03 \x03(\tR\x05notes\x1ao\n" +
 	"\x05Total\x12\x12\n" +
 	"\x04keys\x18\x01 \x01(\x04R\x04keys\x12$\n" +
 	"\vvalue_bytes\x18\x02 \x01(\x04H\x00R\n" +
