@@ -20,7 +20,7 @@ func (p *Put) stepPreRead(now time.Time, e replica.Event, fx *Effects) {
 		return
 	}
 	w := &p.coordinate.Write
-	if found.Err != nil && p.view.Quorums.Sloppy && !w.IfAbsent && !w.IfMatch && !w.Resent && !w.Context.Empty() {
+	if found.Err != nil && p.view.Quorums.Sloppy && !w.HasCondition() && !w.Resent && !w.Context.Empty() {
 		// The read failed, for example because too few members answered. A sloppy write goes on, and the value
 		// that it should replace may remain as a sibling.
 		p.begin(now, fx)
@@ -56,7 +56,7 @@ func (p *Put) stepPreRead(now time.Time, e replica.Event, fx *Effects) {
 // count.
 func (p *Put) judge(now time.Time, o causal.Object) *replica.Error {
 	w := &p.coordinate.Write
-	if w.Delete && w.Context.Empty() {
+	if w.Delete && w.Context.Empty() && !w.IfExists {
 		// This case comes before the check for an earlier attempt. Even if one was applied, some owners may still
 		// have the values, so the delete needs a context that covers them.
 		w.Context.Seen = o.Context
@@ -75,6 +75,9 @@ func (p *Put) judge(now time.Time, o causal.Object) *replica.Error {
 	if w.IfAbsent && shown.Live() {
 		return replica.Errorf(replica.KindPrecondition, "if_absent: the key already has a value")
 	}
+	if w.IfExists && !shown.Live() {
+		return replica.Errorf(replica.KindPrecondition, "the key has no value, and the write is only for a key that has one")
+	}
 	if w.IfMatch {
 		if len(o.Siblings) == 0 {
 			return replica.Errorf(replica.KindPrecondition, "if_match: the values that the context covers no longer exist")
@@ -91,7 +94,7 @@ func (p *Put) judge(now time.Time, o causal.Object) *replica.Error {
 	if w.IfAbsent {
 		w.Context.Seen = w.Context.Seen.Join(o.Context)
 	}
-	if w.IfAbsent || w.IfMatch {
+	if w.HasCondition() {
 		p.coordinate.Conditional, p.coordinate.Expect = true, o.Context
 	}
 	return nil

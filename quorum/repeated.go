@@ -18,7 +18,7 @@ import (
 func (p *Put) ifRepeated() replica.IfRepeated {
 	w := &p.coordinate.Write
 	// A condition that is not passed on to the vnode was not checked, because a majority has an earlier attempt.
-	isUnchecked := (w.IfAbsent || w.IfMatch) && !p.coordinate.Conditional
+	isUnchecked := w.HasCondition() && !p.coordinate.Conditional
 	if w.Once || w.Delete || w.Change != crdt.Put || w.Parts() > 1 || isUnchecked {
 		return replica.SkipRepeated
 	}

@@ -30,6 +30,8 @@ type Proposer struct {
 	OnceClosed time.Time
 	OnceWindow time.Duration
 	OnceMax    int
+	// Patched returns the put that a write with a patch amounts to for the given value, or the reason to refuse it.
+	Patched func(replica.Write, causal.Sibling) (replica.Write, *replica.Error)
 }
 
 // Decision is the result of [Owner.Propose].

@@ -53,6 +53,7 @@ var allowedCallers = map[string]string{
 	"Topics.Publish": "publish readwrite admin", "Topics.Subscribe": "subscribe readwrite admin",
 
 	"Values.Overwrite": bucketWriters, "Values.Expire": bucketEditors, "Counters.Increment": bucketEditors,
+	"Writes.Insert": bucketWriters, "Writes.Patch": bucketEditors,
 	"Locks": bucketEditors, "Locks.Holder": bucketReaders,
 
 	"SiteLines": allUsers, // the grants depend on the link, and package site tests them

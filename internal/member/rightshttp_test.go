@@ -38,6 +38,8 @@ var httpRequests = map[string]httpRequest{
 	"KV.ListBuckets":         {method: "GET", path: "/v1/buckets"},
 	"Values.Overwrite":       {method: "PUT", path: bucketPath + "/keys/k"},
 	"Values.Expire":          {method: "PATCH", path: bucketPath + "/keys/k?ttl=1h"},
+	"Writes.Insert":          {method: "POST", path: bucketPath + "/keys"},
+	"Writes.Patch":           {method: "PATCH", path: bucketPath + "/keys/k", body: "{}"},
 	"DataTypes.Fetch":        {method: "GET", path: bucketPath + "/datatypes/k"},
 	"DataTypes.Update":       {method: "POST", path: bucketPath + "/datatypes/k", body: `{"changes":[]}`},
 	"Counters.Increment":     {method: "POST", path: bucketPath + "/counters/k"},
@@ -58,6 +60,7 @@ var httpRequests = map[string]httpRequest{
 var httpBatches = map[string]httpRequest{
 	"KV.Get":           {method: "POST", path: bucketPath + "/batch/get", body: `{"items":[{"key":"k"}]}`},
 	"KV.Put":           {method: "POST", path: bucketPath + "/batch/put", body: `{"items":[{"key":"k","value":"","context":""}]}`},
+	"KV.Delete":        {method: "POST", path: bucketPath + "/batch/delete", body: `{"items":[{"key":"k"}]}`},
 	"Values.Overwrite": {method: "POST", path: bucketPath + "/batch/put", body: `{"items":[{"key":"k","value":""}]}`},
 }
 
@@ -75,6 +78,9 @@ func overHTTP(requests map[string]httpRequest) func(*testing.T, *visitor, operat
 		must(t, err)
 		if asked.body != "" {
 			r.Header.Set("Content-Type", "application/json")
+		}
+		if asked.method == http.MethodPatch {
+			r.Header.Set("Content-Type", "application/merge-patch+json")
 		}
 		if asked.hasContext {
 			r.Header.Set("Ringd-Context", `""`)

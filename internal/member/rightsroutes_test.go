@@ -60,7 +60,7 @@ var clientRoutes = []clientRoute{
 }
 
 // carriers are the RPCs that are routes, and no operations.
-var carriers = []string{"KV.Pipeline", "KV.BatchGet", "KV.BatchPut", "KV.GetInParts", "Topics.BatchPublish"}
+var carriers = []string{"KV.Pipeline", "KV.BatchGet", "KV.BatchPut", "Writes.BatchDelete", "KV.GetInParts", "Topics.BatchPublish"}
 
 // visitor is one caller, with a connection for each route.
 type visitor struct {
@@ -131,6 +131,12 @@ func inBatch(t *testing.T, v *visitor, op operation) error {
 		return errorOf(response.Results[0].Error)
 	case *ringdv1.PublishRequest:
 		response, err := ringdv1.NewTopicsClient(v.conn).BatchPublish(t.Context(), &ringdv1.BatchPublishRequest{Requests: []*ringdv1.PublishRequest{r}})
+		if err != nil {
+			return err
+		}
+		return errorOf(response.Results[0].Error)
+	case *ringdv1.DeleteRequest:
+		response, err := ringdv1.NewWritesClient(v.conn).BatchDelete(t.Context(), &ringdv1.BatchDeleteRequest{Requests: []*ringdv1.DeleteRequest{r}})
 		if err != nil {
 			return err
 		}

@@ -46,6 +46,16 @@ func (c *Core) batchPut(ctx context.Context, r *ringdv1.BatchPutRequest) (*ringd
 	return out, err
 }
 
+func (c *Core) batchDelete(ctx context.Context, r *ringdv1.BatchDeleteRequest) (*ringdv1.BatchDeleteResponse, error) {
+	outcomes, err := runBatch(ctx, c, r.Requests, proto.Size(r))
+	out := &ringdv1.BatchDeleteResponse{Results: make([]*ringdv1.BatchDeleteResponse_Result, len(outcomes))}
+	for i, o := range outcomes {
+		answer, failure := resultOf[*ringdv1.DeleteResponse](o)
+		out.Results[i] = &ringdv1.BatchDeleteResponse_Result{Response: answer, Error: failure}
+	}
+	return out, err
+}
+
 // resultOf returns the two fields of one result in the response to a batch.
 func resultOf[A proto.Message](o Outcome) (answer A, failure *ringdv1.ErrorDetail) {
 	if o.Err != nil {

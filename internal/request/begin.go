@@ -45,6 +45,9 @@ func (c *Core) beginPut(in *call, r *ringdv1.PutRequest) bool {
 		in.end(nil, err)
 		return true
 	}
+	if w.IfExists {
+		return false
+	}
 	in.shorten(&w.Options)
 	c.member.BeginWrite(in.ctx, w, in.expect(w.Key, (*Core).endPut))
 	return true
@@ -66,7 +69,7 @@ func (c *Core) beginDelete(in *call, r *ringdv1.DeleteRequest) bool {
 		in.end(nil, err)
 		return true
 	}
-	if w.IfAbsent {
+	if w.IfAbsent || w.IfExists {
 		return false
 	}
 	in.shorten(&w.Options)

@@ -22,9 +22,12 @@ func (c *Core) expire(ctx context.Context, r *ringdv1.ExpireRequest) (*ringdv1.E
 	if err != nil {
 		return nil, err
 	}
-	expected, err := c.open(k.key, r.IfMatch)
-	if err != nil {
-		return nil, err
+	var expected causal.Context
+	needsVersion := r.IfMatch != nil && string(r.IfMatch) != ringdv1.AnyValue
+	if needsVersion {
+		if expected, err = c.open(k.key, r.IfMatch); err != nil {
+			return nil, err
+		}
 	}
 	expiry, err := c.expiry(ctx, &ringdv1.PutRequest{Ttl: r.Ttl, ExpiryUnixMs: r.ExpiryUnixMs}, k.key.Type)
 	if err != nil {
@@ -38,7 +41,7 @@ func (c *Core) expire(ctx context.Context, r *ringdv1.ExpireRequest) (*ringdv1.E
 		switch {
 		case err != nil:
 			return nil, err
-		case r.IfMatch != nil && (len(values) == 0 || !covers(expected, found.Object)):
+		case r.IfMatch != nil && len(values) == 0, needsVersion && !covers(expected, found.Object):
 			return nil, replica.Errorf(replica.KindPrecondition, "if_match: the key has no value, or was written since the context was read")
 		case len(values) == 0:
 			return &ringdv1.ExpireResponse{}, nil

@@ -7,6 +7,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/internal/format/term"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
@@ -79,6 +80,9 @@ func (c *Core) getResponse(key replica.Key, head bool, result quorum.Result) *ri
 
 func (c *Core) put(ctx context.Context, r *ringdv1.PutRequest) (*ringdv1.PutResponse, error) {
 	w, err := c.writeFrom(ctx, r)
+	if err == nil && w.IfExists {
+		err = c.replaceAll(ctx, &w)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +110,7 @@ func (c *Core) writeFrom(ctx context.Context, r *ringdv1.PutRequest) (replica.Wr
 	if err := checkValue(r.Value, limits); err != nil {
 		return replica.Write{}, err
 	}
-	if err := checkTerms(r.Value, agreed.BucketTypes[key.Type].Indexes); err != nil {
+	if err := term.CheckCount(r.Value, agreed.BucketTypes[key.Type].Indexes.Names()); err != nil {
 		return replica.Write{}, err
 	}
 	w := replica.Write{
@@ -147,6 +151,9 @@ func (c *Core) putResponse(ctx context.Context, key replica.Key, wanted replica.
 
 func (c *Core) delete(ctx context.Context, r *ringdv1.DeleteRequest) (*ringdv1.DeleteResponse, error) {
 	w, err := c.deletionFrom(ctx, r)
+	if err == nil && w.IfExists {
+		err = c.replaceAll(ctx, &w)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -208,7 +215,12 @@ func (c *Core) completeWrite(w *replica.Write, sealed []byte, o *ringdv1.WriteOp
 	if w.Request, err = requestIDFrom(id); err != nil {
 		return err
 	}
-	if w.Context, err = c.open(w.Key, sealed); err != nil {
+	if w.IfMatch && string(sealed) == ringdv1.AnyValue {
+		w.IfMatch, w.IfExists, err = false, true, c.member.State().CheckPatches()
+	} else {
+		w.Context, err = c.open(w.Key, sealed)
+	}
+	if err != nil {
 		return err
 	}
 	if w.IfMatch && (w.Context.Empty() || w.Context.Absent) {

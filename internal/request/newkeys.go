@@ -63,7 +63,7 @@ func (o *offers) add(index int, w replica.Write) {
 	if !ok || t.Linearizable || t.RequestRate > 0 {
 		return
 	}
-	if w.Context.Empty() && !w.IfMatch && !w.Once && w.Return == replica.ReturnNothing && len(w.Value) <= bundledBytesMax {
+	if w.Context.Empty() && !w.IfMatch && !w.IfExists && !w.Once && w.Return == replica.ReturnNothing && len(w.Value) <= bundledBytesMax {
 		o.all = append(o.all, offer{index, o.agreed.Partition(w.Key), new(w)})
 	}
 }

@@ -17,25 +17,29 @@ func (c *Core) overwrite(ctx context.Context, r *ringdv1.OverwriteRequest) (*rin
 	if err != nil {
 		return nil, err
 	}
-	t, err := c.member.BucketType(ctx, w.Key.Type)
-	if err != nil {
+	if err := c.replaceAll(ctx, &w); err != nil {
 		return nil, err
-	}
-	if !t.Linearizable { // every put replaces the value of a strict key
-		if _, err := replica.Resolve(t, w.Options); err != nil { // the read would blame its r for a wrong w
-			return nil, err
-		}
-		end := deadlineAfter(w.Options.Timeout, t)
-		if w.Context, err = c.replacedBy(ctx, &w, end); err != nil {
-			return nil, err
-		}
-		w.Options.Timeout = end.left()
 	}
 	result, err := c.write(ctx, w, r.GetOptions().GetDelivery())
 	if err != nil {
 		return nil, err
 	}
 	return c.putResponse(ctx, w.Key, w.Return, result), nil
+}
+
+// replaceAll gives w the context of all that its key has.
+func (c *Core) replaceAll(ctx context.Context, w *replica.Write) error {
+	t, err := c.member.BucketType(ctx, w.Key.Type)
+	if err != nil || t.Linearizable { // every write replaces the value of a strict key
+		return err
+	}
+	if _, err := replica.Resolve(t, w.Options); err != nil { // the read would blame its r for a wrong w
+		return err
+	}
+	end := deadlineAfter(w.Options.Timeout, t)
+	w.Context, err = c.replacedBy(ctx, w, end)
+	w.Options.Timeout = end.left()
+	return err
 }
 
 // overwriteReveals does not count the read, of which the caller learns no more than from any put.

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/format/term"
 	"github.com/ringd/ringd/internal/ordered"
 	"github.com/ringd/ringd/replica"
@@ -95,21 +94,4 @@ func (c *Core) indexProgress(ctx context.Context, r *ringdv1.IndexProgressReques
 		}
 	}
 	return out, nil
-}
-
-// termsMax bounds the terms that a put may give one index. Each costs every owner about as much as a small put does.
-const termsMax = 1000
-
-// checkTerms returns an error if a value has too many terms.
-func checkTerms(value []byte, indexes replica.Indexes) error {
-	if indexes == "" || len(value) < termsMax*len("0,") {
-		return nil
-	}
-	values := term.ValuesOf([]causal.Sibling{{Value: value}})
-	for _, index := range indexes.Names() {
-		if n := len(values.Terms(index)); n > termsMax {
-			return replica.Invalid("value", "has %d terms for the index %q, and the limit is %d", n, index, termsMax)
-		}
-	}
-	return nil
 }

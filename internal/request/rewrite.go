@@ -30,10 +30,11 @@ func deadlineAfter(timeout time.Duration, t replica.BucketType) deadline {
 func (d deadline) left() time.Duration { return max(time.Time(d).Sub(clock.Now()), 1) }
 
 // readOptions returns the options of a read that belongs to the write w. The read asks as many owners as the request's w
-// says, so that it is as available as the write. It asks a quorum if w is unset, or if the write is exactly-once.
+// says, so that it is as available as the write. It asks a quorum if w is unset, or if the write is exactly-once or
+// has a condition.
 func readOptions(w *replica.Write) replica.Options {
 	o := replica.Options{R: w.Options.W, Sloppy: w.Options.Sloppy, Timeout: w.Options.Timeout}
-	if o.R == replica.Unset || w.Once {
+	if o.R == replica.Unset || w.Once || w.HasCondition() {
 		o.R = replica.Quorum
 	}
 	return o

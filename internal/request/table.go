@@ -38,6 +38,15 @@ func table() []*operation {
 			method: ringdv1.Values_Expire_FullMethodName, on: bucketOfKey[*ringdv1.ExpireRequest], reveals: always[*ringdv1.ExpireRequest](aCondition),
 			class: writes, timeout: timeoutInOptions[*ringdv1.ExpireRequest], run: (*Core).expire,
 		}.operation(),
+		row[*ringdv1.InsertRequest, *ringdv1.InsertResponse]{
+			method: ringdv1.Writes_Insert_FullMethodName, on: namedBucket[*ringdv1.InsertRequest],
+			class: writes, bytes: encodedSize[*ringdv1.InsertRequest], timeout: timeoutInOptions[*ringdv1.InsertRequest], run: (*Core).insert,
+		}.operation(),
+		// The refusals of a patch tell whether the key has a value, whether that is JSON, and how large its fields are.
+		row[*ringdv1.PatchRequest, *ringdv1.PutResponse]{
+			method: ringdv1.Writes_Patch_FullMethodName, on: bucketOfKey[*ringdv1.PatchRequest], reveals: always[*ringdv1.PatchRequest]("a patch"),
+			class: writes, bytes: encodedSize[*ringdv1.PatchRequest], timeout: timeoutInOptions[*ringdv1.PatchRequest], run: (*Core).patch,
+		}.operation(),
 
 		// Batches. Each of their requests is checked and admitted by its own row.
 		row[*ringdv1.BatchGetRequest, *ringdv1.BatchGetResponse]{
@@ -45,6 +54,9 @@ func table() []*operation {
 		}.operation(),
 		row[*ringdv1.BatchPutRequest, *ringdv1.BatchPutResponse]{
 			method: ringdv1.KV_BatchPut_FullMethodName, class: unadmitted, boundsItself: true, run: (*Core).batchPut,
+		}.operation(),
+		row[*ringdv1.BatchDeleteRequest, *ringdv1.BatchDeleteResponse]{
+			method: ringdv1.Writes_BatchDelete_FullMethodName, class: unadmitted, boundsItself: true, run: (*Core).batchDelete,
 		}.operation(),
 
 		// Listings. Their timeouts apply to each page.

@@ -355,6 +355,9 @@ type PutRequest struct {
 	IfAbsent bool `protobuf:"varint,8,opt,name=if_absent,json=ifAbsent,proto3" json:"if_absent,omitempty"`
 	// if_match refuses the write if the key has a sibling that context does not cover. With an empty context, it refuses
 	// the write if the key has a value.
+	//
+	// With the single byte "*" as context, it refuses the write if the key has no value. Otherwise the write replaces what
+	// is there, as Values.Overwrite does. Members of earlier releases refuse that context with INVALID_ARGUMENT.
 	IfMatch bool `protobuf:"varint,9,opt,name=if_match,json=ifMatch,proto3" json:"if_match,omitempty"`
 	// request_id has 16 bytes, and is the same for all retries of one write. If it is empty, the member draws one.
 	//
@@ -566,10 +569,11 @@ type DeleteRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Key   *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	// context is that of the read whose values are deleted. Without a context, everything that a quorum knows is deleted.
-	Context       []byte        `protobuf:"bytes,2,opt,name=context,proto3" json:"context,omitempty"`
-	Options       *WriteOptions `protobuf:"bytes,3,opt,name=options,proto3" json:"options,omitempty"`
-	IfMatch       bool          `protobuf:"varint,4,opt,name=if_match,json=ifMatch,proto3" json:"if_match,omitempty"`
-	RequestId     []byte        `protobuf:"bytes,5,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	Context []byte        `protobuf:"bytes,2,opt,name=context,proto3" json:"context,omitempty"`
+	Options *WriteOptions `protobuf:"bytes,3,opt,name=options,proto3" json:"options,omitempty"`
+	// if_match is as in PutRequest.
+	IfMatch       bool   `protobuf:"varint,4,opt,name=if_match,json=ifMatch,proto3" json:"if_match,omitempty"`
+	RequestId     []byte `protobuf:"bytes,5,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -801,6 +805,7 @@ type ExpireRequest struct {
 	Ttl          *durationpb.Duration `protobuf:"bytes,2,opt,name=ttl,proto3" json:"ttl,omitempty"`
 	ExpiryUnixMs *int64               `protobuf:"varint,3,opt,name=expiry_unix_ms,json=expiryUnixMs,proto3,oneof" json:"expiry_unix_ms,omitempty"`
 	// if_match is the context of a read. If it is set, the request is refused unless the key has a value that it covers.
+	// "*" covers every value.
 	IfMatch []byte `protobuf:"bytes,4,opt,name=if_match,json=ifMatch,proto3,oneof" json:"if_match,omitempty"`
 	// options can't ask for sloppy, nor for a delivery other than at least once.
 	Options       *WriteOptions `protobuf:"bytes,5,opt,name=options,proto3" json:"options,omitempty"`
@@ -944,6 +949,315 @@ func (x *ExpireResponse) GetVersion() uint64 {
 	return 0
 }
 
+// InsertRequest has the fields of a PutRequest that make sense for a new key.
+type InsertRequest struct {
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	BucketType string                 `protobuf:"bytes,1,opt,name=bucket_type,json=bucketType,proto3" json:"bucket_type,omitempty"`
+	Bucket     []byte                 `protobuf:"bytes,2,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	// prefix begins the key. It may name a collection, as "alice/" does.
+	Prefix        []byte               `protobuf:"bytes,3,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	Value         []byte               `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`
+	ContentType   string               `protobuf:"bytes,5,opt,name=content_type,json=contentType,proto3" json:"content_type,omitempty"`
+	Metadata      map[string]string    `protobuf:"bytes,6,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Options       *WriteOptions        `protobuf:"bytes,7,opt,name=options,proto3" json:"options,omitempty"`
+	RequestId     []byte               `protobuf:"bytes,8,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	Ttl           *durationpb.Duration `protobuf:"bytes,9,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	ExpiryUnixMs  *int64               `protobuf:"varint,10,opt,name=expiry_unix_ms,json=expiryUnixMs,proto3,oneof" json:"expiry_unix_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *InsertRequest) Reset() {
+	*x = InsertRequest{}
+	mi := &file_ringd_v1_kv_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *InsertRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*InsertRequest) ProtoMessage() {}
+
+func (x *InsertRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_kv_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use InsertRequest.ProtoReflect.Descriptor instead.
+func (*InsertRequest) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *InsertRequest) GetBucketType() string {
+	if x != nil {
+		return x.BucketType
+	}
+	return ""
+}
+
+func (x *InsertRequest) GetBucket() []byte {
+	if x != nil {
+		return x.Bucket
+	}
+	return nil
+}
+
+func (x *InsertRequest) GetPrefix() []byte {
+	if x != nil {
+		return x.Prefix
+	}
+	return nil
+}
+
+func (x *InsertRequest) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *InsertRequest) GetContentType() string {
+	if x != nil {
+		return x.ContentType
+	}
+	return ""
+}
+
+func (x *InsertRequest) GetMetadata() map[string]string {
+	if x != nil {
+		return x.Metadata
+	}
+	return nil
+}
+
+func (x *InsertRequest) GetOptions() *WriteOptions {
+	if x != nil {
+		return x.Options
+	}
+	return nil
+}
+
+func (x *InsertRequest) GetRequestId() []byte {
+	if x != nil {
+		return x.RequestId
+	}
+	return nil
+}
+
+func (x *InsertRequest) GetTtl() *durationpb.Duration {
+	if x != nil {
+		return x.Ttl
+	}
+	return nil
+}
+
+func (x *InsertRequest) GetExpiryUnixMs() int64 {
+	if x != nil && x.ExpiryUnixMs != nil {
+		return *x.ExpiryUnixMs
+	}
+	return 0
+}
+
+type InsertResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// key is the whole key, with its prefix.
+	Key []byte `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// context and version are as in PutResponse.
+	Context       []byte `protobuf:"bytes,2,opt,name=context,proto3" json:"context,omitempty"`
+	Version       uint64 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *InsertResponse) Reset() {
+	*x = InsertResponse{}
+	mi := &file_ringd_v1_kv_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *InsertResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*InsertResponse) ProtoMessage() {}
+
+func (x *InsertResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_kv_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use InsertResponse.ProtoReflect.Descriptor instead.
+func (*InsertResponse) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *InsertResponse) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *InsertResponse) GetContext() []byte {
+	if x != nil {
+		return x.Context
+	}
+	return nil
+}
+
+func (x *InsertResponse) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+type PatchRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Key   *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// patch is JSON in UTF-8, of at most value_bytes_max. Its objects may nest 32 deep.
+	Patch []byte `protobuf:"bytes,2,opt,name=patch,proto3" json:"patch,omitempty"`
+	// content_type replaces that of the value, if it is set.
+	ContentType *string `protobuf:"bytes,3,opt,name=content_type,json=contentType,proto3,oneof" json:"content_type,omitempty"`
+	// metadata replaces all that the value has, if it has an entry or if clear_metadata is set.
+	Metadata      map[string]string `protobuf:"bytes,4,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	ClearMetadata bool              `protobuf:"varint,5,opt,name=clear_metadata,json=clearMetadata,proto3" json:"clear_metadata,omitempty"`
+	// if_match is the context of a read, or "*". If it is set, it is a condition as in PutRequest.
+	IfMatch   []byte            `protobuf:"bytes,6,opt,name=if_match,json=ifMatch,proto3,oneof" json:"if_match,omitempty"`
+	Options   *WriteOptions     `protobuf:"bytes,7,opt,name=options,proto3" json:"options,omitempty"`
+	Return    PutRequest_Return `protobuf:"varint,8,opt,name=return,proto3,enum=ringd.v1.PutRequest_Return" json:"return,omitempty"`
+	RequestId []byte            `protobuf:"bytes,9,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// ttl and expiry_unix_ms are as in PutRequest. Without both, the value keeps its expiry.
+	Ttl           *durationpb.Duration `protobuf:"bytes,10,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	ExpiryUnixMs  *int64               `protobuf:"varint,11,opt,name=expiry_unix_ms,json=expiryUnixMs,proto3,oneof" json:"expiry_unix_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PatchRequest) Reset() {
+	*x = PatchRequest{}
+	mi := &file_ringd_v1_kv_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PatchRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PatchRequest) ProtoMessage() {}
+
+func (x *PatchRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_kv_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PatchRequest.ProtoReflect.Descriptor instead.
+func (*PatchRequest) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *PatchRequest) GetKey() *Key {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *PatchRequest) GetPatch() []byte {
+	if x != nil {
+		return x.Patch
+	}
+	return nil
+}
+
+func (x *PatchRequest) GetContentType() string {
+	if x != nil && x.ContentType != nil {
+		return *x.ContentType
+	}
+	return ""
+}
+
+func (x *PatchRequest) GetMetadata() map[string]string {
+	if x != nil {
+		return x.Metadata
+	}
+	return nil
+}
+
+func (x *PatchRequest) GetClearMetadata() bool {
+	if x != nil {
+		return x.ClearMetadata
+	}
+	return false
+}
+
+func (x *PatchRequest) GetIfMatch() []byte {
+	if x != nil {
+		return x.IfMatch
+	}
+	return nil
+}
+
+func (x *PatchRequest) GetOptions() *WriteOptions {
+	if x != nil {
+		return x.Options
+	}
+	return nil
+}
+
+func (x *PatchRequest) GetReturn() PutRequest_Return {
+	if x != nil {
+		return x.Return
+	}
+	return PutRequest_RETURN_NOTHING
+}
+
+func (x *PatchRequest) GetRequestId() []byte {
+	if x != nil {
+		return x.RequestId
+	}
+	return nil
+}
+
+func (x *PatchRequest) GetTtl() *durationpb.Duration {
+	if x != nil {
+		return x.Ttl
+	}
+	return nil
+}
+
+func (x *PatchRequest) GetExpiryUnixMs() int64 {
+	if x != nil && x.ExpiryUnixMs != nil {
+		return *x.ExpiryUnixMs
+	}
+	return 0
+}
+
 type BatchGetRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Requests      []*GetRequest          `protobuf:"bytes,1,rep,name=requests,proto3" json:"requests,omitempty"`
@@ -953,7 +1267,7 @@ type BatchGetRequest struct {
 
 func (x *BatchGetRequest) Reset() {
 	*x = BatchGetRequest{}
-	mi := &file_ringd_v1_kv_proto_msgTypes[10]
+	mi := &file_ringd_v1_kv_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -965,7 +1279,7 @@ func (x *BatchGetRequest) String() string {
 func (*BatchGetRequest) ProtoMessage() {}
 
 func (x *BatchGetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_kv_proto_msgTypes[10]
+	mi := &file_ringd_v1_kv_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -978,7 +1292,7 @@ func (x *BatchGetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchGetRequest.ProtoReflect.Descriptor instead.
 func (*BatchGetRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{10}
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *BatchGetRequest) GetRequests() []*GetRequest {
@@ -997,7 +1311,7 @@ type BatchGetResponse struct {
 
 func (x *BatchGetResponse) Reset() {
 	*x = BatchGetResponse{}
-	mi := &file_ringd_v1_kv_proto_msgTypes[11]
+	mi := &file_ringd_v1_kv_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1009,7 +1323,7 @@ func (x *BatchGetResponse) String() string {
 func (*BatchGetResponse) ProtoMessage() {}
 
 func (x *BatchGetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_kv_proto_msgTypes[11]
+	mi := &file_ringd_v1_kv_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1022,7 +1336,7 @@ func (x *BatchGetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchGetResponse.ProtoReflect.Descriptor instead.
 func (*BatchGetResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{11}
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *BatchGetResponse) GetResults() []*BatchGetResponse_Result {
@@ -1041,7 +1355,7 @@ type BatchPutRequest struct {
 
 func (x *BatchPutRequest) Reset() {
 	*x = BatchPutRequest{}
-	mi := &file_ringd_v1_kv_proto_msgTypes[12]
+	mi := &file_ringd_v1_kv_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1053,7 +1367,7 @@ func (x *BatchPutRequest) String() string {
 func (*BatchPutRequest) ProtoMessage() {}
 
 func (x *BatchPutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_kv_proto_msgTypes[12]
+	mi := &file_ringd_v1_kv_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1066,7 +1380,7 @@ func (x *BatchPutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchPutRequest.ProtoReflect.Descriptor instead.
 func (*BatchPutRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{12}
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *BatchPutRequest) GetRequests() []*PutRequest {
@@ -1085,7 +1399,7 @@ type BatchPutResponse struct {
 
 func (x *BatchPutResponse) Reset() {
 	*x = BatchPutResponse{}
-	mi := &file_ringd_v1_kv_proto_msgTypes[13]
+	mi := &file_ringd_v1_kv_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1097,7 +1411,7 @@ func (x *BatchPutResponse) String() string {
 func (*BatchPutResponse) ProtoMessage() {}
 
 func (x *BatchPutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_kv_proto_msgTypes[13]
+	mi := &file_ringd_v1_kv_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1110,7 +1424,7 @@ func (x *BatchPutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchPutResponse.ProtoReflect.Descriptor instead.
 func (*BatchPutResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{13}
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *BatchPutResponse) GetResults() []*BatchPutResponse_Result {
@@ -1138,7 +1452,7 @@ type ListKeysRequest struct {
 
 func (x *ListKeysRequest) Reset() {
 	*x = ListKeysRequest{}
-	mi := &file_ringd_v1_kv_proto_msgTypes[14]
+	mi := &file_ringd_v1_kv_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1150,7 +1464,7 @@ func (x *ListKeysRequest) String() string {
 func (*ListKeysRequest) ProtoMessage() {}
 
 func (x *ListKeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_kv_proto_msgTypes[14]
+	mi := &file_ringd_v1_kv_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1163,7 +1477,7 @@ func (x *ListKeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListKeysRequest.ProtoReflect.Descriptor instead.
 func (*ListKeysRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{14}
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListKeysRequest) GetBucketType() string {
@@ -1222,7 +1536,7 @@ type ListKeysResponse struct {
 
 func (x *ListKeysResponse) Reset() {
 	*x = ListKeysResponse{}
-	mi := &file_ringd_v1_kv_proto_msgTypes[15]
+	mi := &file_ringd_v1_kv_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1234,7 +1548,7 @@ func (x *ListKeysResponse) String() string {
 func (*ListKeysResponse) ProtoMessage() {}
 
 func (x *ListKeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_kv_proto_msgTypes[15]
+	mi := &file_ringd_v1_kv_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1247,7 +1561,7 @@ func (x *ListKeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListKeysResponse.ProtoReflect.Descriptor instead.
 func (*ListKeysResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{15}
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListKeysResponse) GetKeys() [][]byte {
@@ -1283,7 +1597,7 @@ type ListBucketsRequest struct {
 
 func (x *ListBucketsRequest) Reset() {
 	*x = ListBucketsRequest{}
-	mi := &file_ringd_v1_kv_proto_msgTypes[16]
+	mi := &file_ringd_v1_kv_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1295,7 +1609,7 @@ func (x *ListBucketsRequest) String() string {
 func (*ListBucketsRequest) ProtoMessage() {}
 
 func (x *ListBucketsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_kv_proto_msgTypes[16]
+	mi := &file_ringd_v1_kv_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1308,7 +1622,7 @@ func (x *ListBucketsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBucketsRequest.ProtoReflect.Descriptor instead.
 func (*ListBucketsRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{16}
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ListBucketsRequest) GetBucketType() string {
@@ -1350,7 +1664,7 @@ type ListBucketsResponse struct {
 
 func (x *ListBucketsResponse) Reset() {
 	*x = ListBucketsResponse{}
-	mi := &file_ringd_v1_kv_proto_msgTypes[17]
+	mi := &file_ringd_v1_kv_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1362,7 +1676,7 @@ func (x *ListBucketsResponse) String() string {
 func (*ListBucketsResponse) ProtoMessage() {}
 
 func (x *ListBucketsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_kv_proto_msgTypes[17]
+	mi := &file_ringd_v1_kv_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1375,7 +1689,7 @@ func (x *ListBucketsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBucketsResponse.ProtoReflect.Descriptor instead.
 func (*ListBucketsResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{17}
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ListBucketsResponse) GetBuckets() [][]byte {
@@ -1407,6 +1721,8 @@ type PipelineRequest struct {
 	//	*PipelineRequest_Overwrite
 	//	*PipelineRequest_Expire
 	//	*PipelineRequest_Increment
+	//	*PipelineRequest_Insert
+	//	*PipelineRequest_Patch
 	Request isPipelineRequest_Request `protobuf_oneof:"request"`
 	// traceparent is the W3C trace context of this request, if it has one. Other calls send it in their metadata instead.
 	Traceparent   string `protobuf:"bytes,7,opt,name=traceparent,proto3" json:"traceparent,omitempty"`
@@ -1416,7 +1732,7 @@ type PipelineRequest struct {
 
 func (x *PipelineRequest) Reset() {
 	*x = PipelineRequest{}
-	mi := &file_ringd_v1_kv_proto_msgTypes[18]
+	mi := &file_ringd_v1_kv_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1428,7 +1744,7 @@ func (x *PipelineRequest) String() string {
 func (*PipelineRequest) ProtoMessage() {}
 
 func (x *PipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_kv_proto_msgTypes[18]
+	mi := &file_ringd_v1_kv_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1441,7 +1757,7 @@ func (x *PipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PipelineRequest.ProtoReflect.Descriptor instead.
 func (*PipelineRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{18}
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *PipelineRequest) GetId() uint64 {
@@ -1539,6 +1855,24 @@ func (x *PipelineRequest) GetIncrement() *IncrementRequest {
 	return nil
 }
 
+func (x *PipelineRequest) GetInsert() *InsertRequest {
+	if x != nil {
+		if x, ok := x.Request.(*PipelineRequest_Insert); ok {
+			return x.Insert
+		}
+	}
+	return nil
+}
+
+func (x *PipelineRequest) GetPatch() *PatchRequest {
+	if x != nil {
+		if x, ok := x.Request.(*PipelineRequest_Patch); ok {
+			return x.Patch
+		}
+	}
+	return nil
+}
+
 func (x *PipelineRequest) GetTraceparent() string {
 	if x != nil {
 		return x.Traceparent
@@ -1587,6 +1921,15 @@ type PipelineRequest_Increment struct {
 	Increment *IncrementRequest `protobuf:"bytes,11,opt,name=increment,proto3,oneof"`
 }
 
+type PipelineRequest_Insert struct {
+	// So does one that lacks the service Writes.
+	Insert *InsertRequest `protobuf:"bytes,12,opt,name=insert,proto3,oneof"`
+}
+
+type PipelineRequest_Patch struct {
+	Patch *PatchRequest `protobuf:"bytes,13,opt,name=patch,proto3,oneof"`
+}
+
 func (*PipelineRequest_Get) isPipelineRequest_Request() {}
 
 func (*PipelineRequest_Put) isPipelineRequest_Request() {}
@@ -1605,6 +1948,10 @@ func (*PipelineRequest_Expire) isPipelineRequest_Request() {}
 
 func (*PipelineRequest_Increment) isPipelineRequest_Request() {}
 
+func (*PipelineRequest_Insert) isPipelineRequest_Request() {}
+
+func (*PipelineRequest_Patch) isPipelineRequest_Request() {}
+
 type PipelineRequests struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Requests      []*PipelineRequest     `protobuf:"bytes,1,rep,name=requests,proto3" json:"requests,omitempty"`
@@ -1614,7 +1961,7 @@ type PipelineRequests struct {
 
 func (x *PipelineRequests) Reset() {
 	*x = PipelineRequests{}
-	mi := &file_ringd_v1_kv_proto_msgTypes[19]
+	mi := &file_ringd_v1_kv_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1626,7 +1973,7 @@ func (x *PipelineRequests) String() string {
 func (*PipelineRequests) ProtoMessage() {}
 
 func (x *PipelineRequests) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_kv_proto_msgTypes[19]
+	mi := &file_ringd_v1_kv_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1639,7 +1986,7 @@ func (x *PipelineRequests) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PipelineRequests.ProtoReflect.Descriptor instead.
 func (*PipelineRequests) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{19}
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *PipelineRequests) GetRequests() []*PipelineRequest {
@@ -1664,6 +2011,8 @@ type PipelineResponse struct {
 	//	*PipelineResponse_Overwrite
 	//	*PipelineResponse_Expire
 	//	*PipelineResponse_Increment
+	//	*PipelineResponse_Insert
+	//	*PipelineResponse_Patch
 	Response      isPipelineResponse_Response `protobuf_oneof:"response"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1671,7 +2020,7 @@ type PipelineResponse struct {
 
 func (x *PipelineResponse) Reset() {
 	*x = PipelineResponse{}
-	mi := &file_ringd_v1_kv_proto_msgTypes[20]
+	mi := &file_ringd_v1_kv_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1683,7 +2032,7 @@ func (x *PipelineResponse) String() string {
 func (*PipelineResponse) ProtoMessage() {}
 
 func (x *PipelineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_kv_proto_msgTypes[20]
+	mi := &file_ringd_v1_kv_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1696,7 +2045,7 @@ func (x *PipelineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PipelineResponse.ProtoReflect.Descriptor instead.
 func (*PipelineResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{20}
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *PipelineResponse) GetId() uint64 {
@@ -1803,6 +2152,24 @@ func (x *PipelineResponse) GetIncrement() *IncrementResponse {
 	return nil
 }
 
+func (x *PipelineResponse) GetInsert() *InsertResponse {
+	if x != nil {
+		if x, ok := x.Response.(*PipelineResponse_Insert); ok {
+			return x.Insert
+		}
+	}
+	return nil
+}
+
+func (x *PipelineResponse) GetPatch() *PutResponse {
+	if x != nil {
+		if x, ok := x.Response.(*PipelineResponse_Patch); ok {
+			return x.Patch
+		}
+	}
+	return nil
+}
+
 type isPipelineResponse_Response interface {
 	isPipelineResponse_Response()
 }
@@ -1847,6 +2214,14 @@ type PipelineResponse_Increment struct {
 	Increment *IncrementResponse `protobuf:"bytes,11,opt,name=increment,proto3,oneof"`
 }
 
+type PipelineResponse_Insert struct {
+	Insert *InsertResponse `protobuf:"bytes,12,opt,name=insert,proto3,oneof"`
+}
+
+type PipelineResponse_Patch struct {
+	Patch *PutResponse `protobuf:"bytes,13,opt,name=patch,proto3,oneof"`
+}
+
 func (*PipelineResponse_Error) isPipelineResponse_Response() {}
 
 func (*PipelineResponse_Get) isPipelineResponse_Response() {}
@@ -1867,6 +2242,10 @@ func (*PipelineResponse_Expire) isPipelineResponse_Response() {}
 
 func (*PipelineResponse_Increment) isPipelineResponse_Response() {}
 
+func (*PipelineResponse_Insert) isPipelineResponse_Response() {}
+
+func (*PipelineResponse_Patch) isPipelineResponse_Response() {}
+
 type PipelineResponses struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Responses     []*PipelineResponse    `protobuf:"bytes,1,rep,name=responses,proto3" json:"responses,omitempty"`
@@ -1876,7 +2255,7 @@ type PipelineResponses struct {
 
 func (x *PipelineResponses) Reset() {
 	*x = PipelineResponses{}
-	mi := &file_ringd_v1_kv_proto_msgTypes[21]
+	mi := &file_ringd_v1_kv_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1888,7 +2267,7 @@ func (x *PipelineResponses) String() string {
 func (*PipelineResponses) ProtoMessage() {}
 
 func (x *PipelineResponses) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_kv_proto_msgTypes[21]
+	mi := &file_ringd_v1_kv_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1901,7 +2280,7 @@ func (x *PipelineResponses) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PipelineResponses.ProtoReflect.Descriptor instead.
 func (*PipelineResponses) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{21}
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *PipelineResponses) GetResponses() []*PipelineResponse {
@@ -1935,7 +2314,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_ringd_v1_kv_proto_msgTypes[22]
+	mi := &file_ringd_v1_kv_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1947,7 +2326,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_kv_proto_msgTypes[22]
+	mi := &file_ringd_v1_kv_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1960,7 +2339,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{22}
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ErrorDetail) GetCode() int32 {
@@ -2036,7 +2415,7 @@ type BatchGetResponse_Result struct {
 
 func (x *BatchGetResponse_Result) Reset() {
 	*x = BatchGetResponse_Result{}
-	mi := &file_ringd_v1_kv_proto_msgTypes[26]
+	mi := &file_ringd_v1_kv_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2048,7 +2427,7 @@ func (x *BatchGetResponse_Result) String() string {
 func (*BatchGetResponse_Result) ProtoMessage() {}
 
 func (x *BatchGetResponse_Result) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_kv_proto_msgTypes[26]
+	mi := &file_ringd_v1_kv_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2061,7 +2440,7 @@ func (x *BatchGetResponse_Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchGetResponse_Result.ProtoReflect.Descriptor instead.
 func (*BatchGetResponse_Result) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{11, 0}
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{14, 0}
 }
 
 func (x *BatchGetResponse_Result) GetResponse() *GetResponse {
@@ -2088,7 +2467,7 @@ type BatchPutResponse_Result struct {
 
 func (x *BatchPutResponse_Result) Reset() {
 	*x = BatchPutResponse_Result{}
-	mi := &file_ringd_v1_kv_proto_msgTypes[27]
+	mi := &file_ringd_v1_kv_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2100,7 +2479,7 @@ func (x *BatchPutResponse_Result) String() string {
 func (*BatchPutResponse_Result) ProtoMessage() {}
 
 func (x *BatchPutResponse_Result) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_kv_proto_msgTypes[27]
+	mi := &file_ringd_v1_kv_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2113,7 +2492,7 @@ func (x *BatchPutResponse_Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchPutResponse_Result.ProtoReflect.Descriptor instead.
 func (*BatchPutResponse_Result) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{13, 0}
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{16, 0}
 }
 
 func (x *BatchPutResponse_Result) GetResponse() *PutResponse {
@@ -2229,7 +2608,49 @@ const file_ringd_v1_kv_proto_rawDesc = "" +
 	"\x05found\x18\x01 \x01(\bR\x05found\x12$\n" +
 	"\x0eexpiry_unix_ms\x18\x02 \x01(\x03R\fexpiryUnixMs\x12\x18\n" +
 	"\acontext\x18\x03 \x01(\fR\acontext\x12\x18\n" +
-	"\aversion\x18\x04 \x01(\x04R\aversion\"C\n" +
+	"\aversion\x18\x04 \x01(\x04R\aversion\"\xd5\x03\n" +
+	"\rInsertRequest\x12\x1f\n" +
+	"\vbucket_type\x18\x01 \x01(\tR\n" +
+	"bucketType\x12\x16\n" +
+	"\x06bucket\x18\x02 \x01(\fR\x06bucket\x12\x16\n" +
+	"\x06prefix\x18\x03 \x01(\fR\x06prefix\x12\x14\n" +
+	"\x05value\x18\x04 \x01(\fR\x05value\x12!\n" +
+	"\fcontent_type\x18\x05 \x01(\tR\vcontentType\x12A\n" +
+	"\bmetadata\x18\x06 \x03(\v2%.ringd.v1.InsertRequest.MetadataEntryR\bmetadata\x120\n" +
+	"\aoptions\x18\a \x01(\v2\x16.ringd.v1.WriteOptionsR\aoptions\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\b \x01(\fR\trequestId\x12+\n" +
+	"\x03ttl\x18\t \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12)\n" +
+	"\x0eexpiry_unix_ms\x18\n" +
+	" \x01(\x03H\x00R\fexpiryUnixMs\x88\x01\x01\x1a;\n" +
+	"\rMetadataEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x11\n" +
+	"\x0f_expiry_unix_ms\"V\n" +
+	"\x0eInsertResponse\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\fR\x03key\x12\x18\n" +
+	"\acontext\x18\x02 \x01(\fR\acontext\x12\x18\n" +
+	"\aversion\x18\x03 \x01(\x04R\aversion\"\xc2\x04\n" +
+	"\fPatchRequest\x12\x1f\n" +
+	"\x03key\x18\x01 \x01(\v2\r.ringd.v1.KeyR\x03key\x12\x14\n" +
+	"\x05patch\x18\x02 \x01(\fR\x05patch\x12&\n" +
+	"\fcontent_type\x18\x03 \x01(\tH\x00R\vcontentType\x88\x01\x01\x12@\n" +
+	"\bmetadata\x18\x04 \x03(\v2$.ringd.v1.PatchRequest.MetadataEntryR\bmetadata\x12%\n" +
+	"\x0eclear_metadata\x18\x05 \x01(\bR\rclearMetadata\x12\x1e\n" +
+	"\bif_match\x18\x06 \x01(\fH\x01R\aifMatch\x88\x01\x01\x120\n" +
+	"\aoptions\x18\a \x01(\v2\x16.ringd.v1.WriteOptionsR\aoptions\x123\n" +
+	"\x06return\x18\b \x01(\x0e2\x1b.ringd.v1.PutRequest.ReturnR\x06return\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\t \x01(\fR\trequestId\x12+\n" +
+	"\x03ttl\x18\n" +
+	" \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12)\n" +
+	"\x0eexpiry_unix_ms\x18\v \x01(\x03H\x02R\fexpiryUnixMs\x88\x01\x01\x1a;\n" +
+	"\rMetadataEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x0f\n" +
+	"\r_content_typeB\v\n" +
+	"\t_if_matchB\x11\n" +
+	"\x0f_expiry_unix_ms\"C\n" +
 	"\x0fBatchGetRequest\x120\n" +
 	"\brequests\x18\x01 \x03(\v2\x14.ringd.v1.GetRequestR\brequests\"\xb9\x01\n" +
 	"\x10BatchGetResponse\x12;\n" +
@@ -2264,7 +2685,7 @@ const file_ringd_v1_kv_proto_rawDesc = "" +
 	"\atimeout\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\atimeout\"G\n" +
 	"\x13ListBucketsResponse\x12\x18\n" +
 	"\abuckets\x18\x01 \x03(\fR\abuckets\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\fR\x06cursor\"\x90\x04\n" +
+	"\x06cursor\x18\x02 \x01(\fR\x06cursor\"\xf3\x04\n" +
 	"\x0fPipelineRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12(\n" +
 	"\x03get\x18\x02 \x01(\v2\x14.ringd.v1.GetRequestH\x00R\x03get\x12(\n" +
@@ -2276,11 +2697,13 @@ const file_ringd_v1_kv_proto_rawDesc = "" +
 	"\toverwrite\x18\t \x01(\v2\x1a.ringd.v1.OverwriteRequestH\x00R\toverwrite\x121\n" +
 	"\x06expire\x18\n" +
 	" \x01(\v2\x17.ringd.v1.ExpireRequestH\x00R\x06expire\x12:\n" +
-	"\tincrement\x18\v \x01(\v2\x1a.ringd.v1.IncrementRequestH\x00R\tincrement\x12 \n" +
+	"\tincrement\x18\v \x01(\v2\x1a.ringd.v1.IncrementRequestH\x00R\tincrement\x121\n" +
+	"\x06insert\x18\f \x01(\v2\x17.ringd.v1.InsertRequestH\x00R\x06insert\x12.\n" +
+	"\x05patch\x18\r \x01(\v2\x16.ringd.v1.PatchRequestH\x00R\x05patch\x12 \n" +
 	"\vtraceparent\x18\a \x01(\tR\vtraceparentB\t\n" +
 	"\arequest\"I\n" +
 	"\x10PipelineRequests\x125\n" +
-	"\brequests\x18\x01 \x03(\v2\x19.ringd.v1.PipelineRequestR\brequests\"\xa2\x04\n" +
+	"\brequests\x18\x01 \x03(\v2\x19.ringd.v1.PipelineRequestR\brequests\"\x85\x05\n" +
 	"\x10PipelineResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12-\n" +
 	"\x05error\x18\x02 \x01(\v2\x15.ringd.v1.ErrorDetailH\x00R\x05error\x12)\n" +
@@ -2293,7 +2716,9 @@ const file_ringd_v1_kv_proto_rawDesc = "" +
 	"\toverwrite\x18\t \x01(\v2\x15.ringd.v1.PutResponseH\x00R\toverwrite\x122\n" +
 	"\x06expire\x18\n" +
 	" \x01(\v2\x18.ringd.v1.ExpireResponseH\x00R\x06expire\x12;\n" +
-	"\tincrement\x18\v \x01(\v2\x1b.ringd.v1.IncrementResponseH\x00R\tincrementB\n" +
+	"\tincrement\x18\v \x01(\v2\x1b.ringd.v1.IncrementResponseH\x00R\tincrement\x122\n" +
+	"\x06insert\x18\f \x01(\v2\x18.ringd.v1.InsertResponseH\x00R\x06insert\x12-\n" +
+	"\x05patch\x18\r \x01(\v2\x15.ringd.v1.PutResponseH\x00R\x05patchB\n" +
 	"\n" +
 	"\bresponse\"M\n" +
 	"\x11PipelineResponses\x128\n" +
@@ -2337,7 +2762,7 @@ func file_ringd_v1_kv_proto_rawDescGZIP() []byte {
 }
 
 var file_ringd_v1_kv_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_ringd_v1_kv_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
+var file_ringd_v1_kv_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
 var file_ringd_v1_kv_proto_goTypes = []any{
 	(PutRequest_Return)(0),          // 0: ringd.v1.PutRequest.Return
 	(*Sibling)(nil),                 // 1: ringd.v1.Sibling
@@ -2350,121 +2775,138 @@ var file_ringd_v1_kv_proto_goTypes = []any{
 	(*OverwriteRequest)(nil),        // 8: ringd.v1.OverwriteRequest
 	(*ExpireRequest)(nil),           // 9: ringd.v1.ExpireRequest
 	(*ExpireResponse)(nil),          // 10: ringd.v1.ExpireResponse
-	(*BatchGetRequest)(nil),         // 11: ringd.v1.BatchGetRequest
-	(*BatchGetResponse)(nil),        // 12: ringd.v1.BatchGetResponse
-	(*BatchPutRequest)(nil),         // 13: ringd.v1.BatchPutRequest
-	(*BatchPutResponse)(nil),        // 14: ringd.v1.BatchPutResponse
-	(*ListKeysRequest)(nil),         // 15: ringd.v1.ListKeysRequest
-	(*ListKeysResponse)(nil),        // 16: ringd.v1.ListKeysResponse
-	(*ListBucketsRequest)(nil),      // 17: ringd.v1.ListBucketsRequest
-	(*ListBucketsResponse)(nil),     // 18: ringd.v1.ListBucketsResponse
-	(*PipelineRequest)(nil),         // 19: ringd.v1.PipelineRequest
-	(*PipelineRequests)(nil),        // 20: ringd.v1.PipelineRequests
-	(*PipelineResponse)(nil),        // 21: ringd.v1.PipelineResponse
-	(*PipelineResponses)(nil),       // 22: ringd.v1.PipelineResponses
-	(*ErrorDetail)(nil),             // 23: ringd.v1.ErrorDetail
-	nil,                             // 24: ringd.v1.Sibling.MetadataEntry
-	nil,                             // 25: ringd.v1.PutRequest.MetadataEntry
-	nil,                             // 26: ringd.v1.OverwriteRequest.MetadataEntry
-	(*BatchGetResponse_Result)(nil), // 27: ringd.v1.BatchGetResponse.Result
-	(*BatchPutResponse_Result)(nil), // 28: ringd.v1.BatchPutResponse.Result
-	(*Key)(nil),                     // 29: ringd.v1.Key
-	(*Count)(nil),                   // 30: ringd.v1.Count
-	(*durationpb.Duration)(nil),     // 31: google.protobuf.Duration
-	(*WriteOptions)(nil),            // 32: ringd.v1.WriteOptions
-	(*UpdateRequest)(nil),           // 33: ringd.v1.UpdateRequest
-	(*FetchRequest)(nil),            // 34: ringd.v1.FetchRequest
-	(*CallRequest)(nil),             // 35: ringd.v1.CallRequest
-	(*IncrementRequest)(nil),        // 36: ringd.v1.IncrementRequest
-	(*UpdateResponse)(nil),          // 37: ringd.v1.UpdateResponse
-	(*FetchResponse)(nil),           // 38: ringd.v1.FetchResponse
-	(*CallResponse)(nil),            // 39: ringd.v1.CallResponse
-	(*IncrementResponse)(nil),       // 40: ringd.v1.IncrementResponse
+	(*InsertRequest)(nil),           // 11: ringd.v1.InsertRequest
+	(*InsertResponse)(nil),          // 12: ringd.v1.InsertResponse
+	(*PatchRequest)(nil),            // 13: ringd.v1.PatchRequest
+	(*BatchGetRequest)(nil),         // 14: ringd.v1.BatchGetRequest
+	(*BatchGetResponse)(nil),        // 15: ringd.v1.BatchGetResponse
+	(*BatchPutRequest)(nil),         // 16: ringd.v1.BatchPutRequest
+	(*BatchPutResponse)(nil),        // 17: ringd.v1.BatchPutResponse
+	(*ListKeysRequest)(nil),         // 18: ringd.v1.ListKeysRequest
+	(*ListKeysResponse)(nil),        // 19: ringd.v1.ListKeysResponse
+	(*ListBucketsRequest)(nil),      // 20: ringd.v1.ListBucketsRequest
+	(*ListBucketsResponse)(nil),     // 21: ringd.v1.ListBucketsResponse
+	(*PipelineRequest)(nil),         // 22: ringd.v1.PipelineRequest
+	(*PipelineRequests)(nil),        // 23: ringd.v1.PipelineRequests
+	(*PipelineResponse)(nil),        // 24: ringd.v1.PipelineResponse
+	(*PipelineResponses)(nil),       // 25: ringd.v1.PipelineResponses
+	(*ErrorDetail)(nil),             // 26: ringd.v1.ErrorDetail
+	nil,                             // 27: ringd.v1.Sibling.MetadataEntry
+	nil,                             // 28: ringd.v1.PutRequest.MetadataEntry
+	nil,                             // 29: ringd.v1.OverwriteRequest.MetadataEntry
+	nil,                             // 30: ringd.v1.InsertRequest.MetadataEntry
+	nil,                             // 31: ringd.v1.PatchRequest.MetadataEntry
+	(*BatchGetResponse_Result)(nil), // 32: ringd.v1.BatchGetResponse.Result
+	(*BatchPutResponse_Result)(nil), // 33: ringd.v1.BatchPutResponse.Result
+	(*Key)(nil),                     // 34: ringd.v1.Key
+	(*Count)(nil),                   // 35: ringd.v1.Count
+	(*durationpb.Duration)(nil),     // 36: google.protobuf.Duration
+	(*WriteOptions)(nil),            // 37: ringd.v1.WriteOptions
+	(*UpdateRequest)(nil),           // 38: ringd.v1.UpdateRequest
+	(*FetchRequest)(nil),            // 39: ringd.v1.FetchRequest
+	(*CallRequest)(nil),             // 40: ringd.v1.CallRequest
+	(*IncrementRequest)(nil),        // 41: ringd.v1.IncrementRequest
+	(*UpdateResponse)(nil),          // 42: ringd.v1.UpdateResponse
+	(*FetchResponse)(nil),           // 43: ringd.v1.FetchResponse
+	(*CallResponse)(nil),            // 44: ringd.v1.CallResponse
+	(*IncrementResponse)(nil),       // 45: ringd.v1.IncrementResponse
 }
 var file_ringd_v1_kv_proto_depIdxs = []int32{
-	24, // 0: ringd.v1.Sibling.metadata:type_name -> ringd.v1.Sibling.MetadataEntry
-	29, // 1: ringd.v1.GetRequest.key:type_name -> ringd.v1.Key
-	30, // 2: ringd.v1.GetRequest.r:type_name -> ringd.v1.Count
-	30, // 3: ringd.v1.GetRequest.pr:type_name -> ringd.v1.Count
-	31, // 4: ringd.v1.GetRequest.timeout:type_name -> google.protobuf.Duration
+	27, // 0: ringd.v1.Sibling.metadata:type_name -> ringd.v1.Sibling.MetadataEntry
+	34, // 1: ringd.v1.GetRequest.key:type_name -> ringd.v1.Key
+	35, // 2: ringd.v1.GetRequest.r:type_name -> ringd.v1.Count
+	35, // 3: ringd.v1.GetRequest.pr:type_name -> ringd.v1.Count
+	36, // 4: ringd.v1.GetRequest.timeout:type_name -> google.protobuf.Duration
 	1,  // 5: ringd.v1.GetResponse.siblings:type_name -> ringd.v1.Sibling
-	29, // 6: ringd.v1.PutRequest.key:type_name -> ringd.v1.Key
-	25, // 7: ringd.v1.PutRequest.metadata:type_name -> ringd.v1.PutRequest.MetadataEntry
-	32, // 8: ringd.v1.PutRequest.options:type_name -> ringd.v1.WriteOptions
+	34, // 6: ringd.v1.PutRequest.key:type_name -> ringd.v1.Key
+	28, // 7: ringd.v1.PutRequest.metadata:type_name -> ringd.v1.PutRequest.MetadataEntry
+	37, // 8: ringd.v1.PutRequest.options:type_name -> ringd.v1.WriteOptions
 	0,  // 9: ringd.v1.PutRequest.return:type_name -> ringd.v1.PutRequest.Return
-	31, // 10: ringd.v1.PutRequest.ttl:type_name -> google.protobuf.Duration
+	36, // 10: ringd.v1.PutRequest.ttl:type_name -> google.protobuf.Duration
 	1,  // 11: ringd.v1.PutResponse.siblings:type_name -> ringd.v1.Sibling
-	29, // 12: ringd.v1.DeleteRequest.key:type_name -> ringd.v1.Key
-	32, // 13: ringd.v1.DeleteRequest.options:type_name -> ringd.v1.WriteOptions
-	29, // 14: ringd.v1.OverwriteRequest.key:type_name -> ringd.v1.Key
-	26, // 15: ringd.v1.OverwriteRequest.metadata:type_name -> ringd.v1.OverwriteRequest.MetadataEntry
-	32, // 16: ringd.v1.OverwriteRequest.options:type_name -> ringd.v1.WriteOptions
+	34, // 12: ringd.v1.DeleteRequest.key:type_name -> ringd.v1.Key
+	37, // 13: ringd.v1.DeleteRequest.options:type_name -> ringd.v1.WriteOptions
+	34, // 14: ringd.v1.OverwriteRequest.key:type_name -> ringd.v1.Key
+	29, // 15: ringd.v1.OverwriteRequest.metadata:type_name -> ringd.v1.OverwriteRequest.MetadataEntry
+	37, // 16: ringd.v1.OverwriteRequest.options:type_name -> ringd.v1.WriteOptions
 	0,  // 17: ringd.v1.OverwriteRequest.return:type_name -> ringd.v1.PutRequest.Return
-	31, // 18: ringd.v1.OverwriteRequest.ttl:type_name -> google.protobuf.Duration
-	29, // 19: ringd.v1.ExpireRequest.key:type_name -> ringd.v1.Key
-	31, // 20: ringd.v1.ExpireRequest.ttl:type_name -> google.protobuf.Duration
-	32, // 21: ringd.v1.ExpireRequest.options:type_name -> ringd.v1.WriteOptions
-	2,  // 22: ringd.v1.BatchGetRequest.requests:type_name -> ringd.v1.GetRequest
-	27, // 23: ringd.v1.BatchGetResponse.results:type_name -> ringd.v1.BatchGetResponse.Result
-	4,  // 24: ringd.v1.BatchPutRequest.requests:type_name -> ringd.v1.PutRequest
-	28, // 25: ringd.v1.BatchPutResponse.results:type_name -> ringd.v1.BatchPutResponse.Result
-	30, // 26: ringd.v1.ListKeysRequest.r:type_name -> ringd.v1.Count
-	31, // 27: ringd.v1.ListKeysRequest.timeout:type_name -> google.protobuf.Duration
-	30, // 28: ringd.v1.ListBucketsRequest.r:type_name -> ringd.v1.Count
-	31, // 29: ringd.v1.ListBucketsRequest.timeout:type_name -> google.protobuf.Duration
-	2,  // 30: ringd.v1.PipelineRequest.get:type_name -> ringd.v1.GetRequest
-	4,  // 31: ringd.v1.PipelineRequest.put:type_name -> ringd.v1.PutRequest
-	6,  // 32: ringd.v1.PipelineRequest.delete:type_name -> ringd.v1.DeleteRequest
-	33, // 33: ringd.v1.PipelineRequest.update:type_name -> ringd.v1.UpdateRequest
-	34, // 34: ringd.v1.PipelineRequest.fetch:type_name -> ringd.v1.FetchRequest
-	35, // 35: ringd.v1.PipelineRequest.call:type_name -> ringd.v1.CallRequest
-	8,  // 36: ringd.v1.PipelineRequest.overwrite:type_name -> ringd.v1.OverwriteRequest
-	9,  // 37: ringd.v1.PipelineRequest.expire:type_name -> ringd.v1.ExpireRequest
-	36, // 38: ringd.v1.PipelineRequest.increment:type_name -> ringd.v1.IncrementRequest
-	19, // 39: ringd.v1.PipelineRequests.requests:type_name -> ringd.v1.PipelineRequest
-	23, // 40: ringd.v1.PipelineResponse.error:type_name -> ringd.v1.ErrorDetail
-	3,  // 41: ringd.v1.PipelineResponse.get:type_name -> ringd.v1.GetResponse
-	5,  // 42: ringd.v1.PipelineResponse.put:type_name -> ringd.v1.PutResponse
-	7,  // 43: ringd.v1.PipelineResponse.delete:type_name -> ringd.v1.DeleteResponse
-	37, // 44: ringd.v1.PipelineResponse.update:type_name -> ringd.v1.UpdateResponse
-	38, // 45: ringd.v1.PipelineResponse.fetch:type_name -> ringd.v1.FetchResponse
-	39, // 46: ringd.v1.PipelineResponse.call:type_name -> ringd.v1.CallResponse
-	5,  // 47: ringd.v1.PipelineResponse.overwrite:type_name -> ringd.v1.PutResponse
-	10, // 48: ringd.v1.PipelineResponse.expire:type_name -> ringd.v1.ExpireResponse
-	40, // 49: ringd.v1.PipelineResponse.increment:type_name -> ringd.v1.IncrementResponse
-	21, // 50: ringd.v1.PipelineResponses.responses:type_name -> ringd.v1.PipelineResponse
-	31, // 51: ringd.v1.ErrorDetail.retry_after:type_name -> google.protobuf.Duration
-	3,  // 52: ringd.v1.BatchGetResponse.Result.response:type_name -> ringd.v1.GetResponse
-	23, // 53: ringd.v1.BatchGetResponse.Result.error:type_name -> ringd.v1.ErrorDetail
-	5,  // 54: ringd.v1.BatchPutResponse.Result.response:type_name -> ringd.v1.PutResponse
-	23, // 55: ringd.v1.BatchPutResponse.Result.error:type_name -> ringd.v1.ErrorDetail
-	2,  // 56: ringd.v1.KV.Get:input_type -> ringd.v1.GetRequest
-	2,  // 57: ringd.v1.KV.GetInParts:input_type -> ringd.v1.GetRequest
-	4,  // 58: ringd.v1.KV.Put:input_type -> ringd.v1.PutRequest
-	6,  // 59: ringd.v1.KV.Delete:input_type -> ringd.v1.DeleteRequest
-	11, // 60: ringd.v1.KV.BatchGet:input_type -> ringd.v1.BatchGetRequest
-	13, // 61: ringd.v1.KV.BatchPut:input_type -> ringd.v1.BatchPutRequest
-	15, // 62: ringd.v1.KV.ListKeys:input_type -> ringd.v1.ListKeysRequest
-	17, // 63: ringd.v1.KV.ListBuckets:input_type -> ringd.v1.ListBucketsRequest
-	20, // 64: ringd.v1.KV.Pipeline:input_type -> ringd.v1.PipelineRequests
-	8,  // 65: ringd.v1.Values.Overwrite:input_type -> ringd.v1.OverwriteRequest
-	9,  // 66: ringd.v1.Values.Expire:input_type -> ringd.v1.ExpireRequest
-	3,  // 67: ringd.v1.KV.Get:output_type -> ringd.v1.GetResponse
-	3,  // 68: ringd.v1.KV.GetInParts:output_type -> ringd.v1.GetResponse
-	5,  // 69: ringd.v1.KV.Put:output_type -> ringd.v1.PutResponse
-	7,  // 70: ringd.v1.KV.Delete:output_type -> ringd.v1.DeleteResponse
-	12, // 71: ringd.v1.KV.BatchGet:output_type -> ringd.v1.BatchGetResponse
-	14, // 72: ringd.v1.KV.BatchPut:output_type -> ringd.v1.BatchPutResponse
-	16, // 73: ringd.v1.KV.ListKeys:output_type -> ringd.v1.ListKeysResponse
-	18, // 74: ringd.v1.KV.ListBuckets:output_type -> ringd.v1.ListBucketsResponse
-	22, // 75: ringd.v1.KV.Pipeline:output_type -> ringd.v1.PipelineResponses
-	5,  // 76: ringd.v1.Values.Overwrite:output_type -> ringd.v1.PutResponse
-	10, // 77: ringd.v1.Values.Expire:output_type -> ringd.v1.ExpireResponse
-	67, // [67:78] is the sub-list for method output_type
-	56, // [56:67] is the sub-list for method input_type
-	56, // [56:56] is the sub-list for extension type_name
-	56, // [56:56] is the sub-list for extension extendee
-	0,  // [0:56] is the sub-list for field type_name
+	36, // 18: ringd.v1.OverwriteRequest.ttl:type_name -> google.protobuf.Duration
+	34, // 19: ringd.v1.ExpireRequest.key:type_name -> ringd.v1.Key
+	36, // 20: ringd.v1.ExpireRequest.ttl:type_name -> google.protobuf.Duration
+	37, // 21: ringd.v1.ExpireRequest.options:type_name -> ringd.v1.WriteOptions
+	30, // 22: ringd.v1.InsertRequest.metadata:type_name -> ringd.v1.InsertRequest.MetadataEntry
+	37, // 23: ringd.v1.InsertRequest.options:type_name -> ringd.v1.WriteOptions
+	36, // 24: ringd.v1.InsertRequest.ttl:type_name -> google.protobuf.Duration
+	34, // 25: ringd.v1.PatchRequest.key:type_name -> ringd.v1.Key
+	31, // 26: ringd.v1.PatchRequest.metadata:type_name -> ringd.v1.PatchRequest.MetadataEntry
+	37, // 27: ringd.v1.PatchRequest.options:type_name -> ringd.v1.WriteOptions
+	0,  // 28: ringd.v1.PatchRequest.return:type_name -> ringd.v1.PutRequest.Return
+	36, // 29: ringd.v1.PatchRequest.ttl:type_name -> google.protobuf.Duration
+	2,  // 30: ringd.v1.BatchGetRequest.requests:type_name -> ringd.v1.GetRequest
+	32, // 31: ringd.v1.BatchGetResponse.results:type_name -> ringd.v1.BatchGetResponse.Result
+	4,  // 32: ringd.v1.BatchPutRequest.requests:type_name -> ringd.v1.PutRequest
+	33, // 33: ringd.v1.BatchPutResponse.results:type_name -> ringd.v1.BatchPutResponse.Result
+	35, // 34: ringd.v1.ListKeysRequest.r:type_name -> ringd.v1.Count
+	36, // 35: ringd.v1.ListKeysRequest.timeout:type_name -> google.protobuf.Duration
+	35, // 36: ringd.v1.ListBucketsRequest.r:type_name -> ringd.v1.Count
+	36, // 37: ringd.v1.ListBucketsRequest.timeout:type_name -> google.protobuf.Duration
+	2,  // 38: ringd.v1.PipelineRequest.get:type_name -> ringd.v1.GetRequest
+	4,  // 39: ringd.v1.PipelineRequest.put:type_name -> ringd.v1.PutRequest
+	6,  // 40: ringd.v1.PipelineRequest.delete:type_name -> ringd.v1.DeleteRequest
+	38, // 41: ringd.v1.PipelineRequest.update:type_name -> ringd.v1.UpdateRequest
+	39, // 42: ringd.v1.PipelineRequest.fetch:type_name -> ringd.v1.FetchRequest
+	40, // 43: ringd.v1.PipelineRequest.call:type_name -> ringd.v1.CallRequest
+	8,  // 44: ringd.v1.PipelineRequest.overwrite:type_name -> ringd.v1.OverwriteRequest
+	9,  // 45: ringd.v1.PipelineRequest.expire:type_name -> ringd.v1.ExpireRequest
+	41, // 46: ringd.v1.PipelineRequest.increment:type_name -> ringd.v1.IncrementRequest
+	11, // 47: ringd.v1.PipelineRequest.insert:type_name -> ringd.v1.InsertRequest
+	13, // 48: ringd.v1.PipelineRequest.patch:type_name -> ringd.v1.PatchRequest
+	22, // 49: ringd.v1.PipelineRequests.requests:type_name -> ringd.v1.PipelineRequest
+	26, // 50: ringd.v1.PipelineResponse.error:type_name -> ringd.v1.ErrorDetail
+	3,  // 51: ringd.v1.PipelineResponse.get:type_name -> ringd.v1.GetResponse
+	5,  // 52: ringd.v1.PipelineResponse.put:type_name -> ringd.v1.PutResponse
+	7,  // 53: ringd.v1.PipelineResponse.delete:type_name -> ringd.v1.DeleteResponse
+	42, // 54: ringd.v1.PipelineResponse.update:type_name -> ringd.v1.UpdateResponse
+	43, // 55: ringd.v1.PipelineResponse.fetch:type_name -> ringd.v1.FetchResponse
+	44, // 56: ringd.v1.PipelineResponse.call:type_name -> ringd.v1.CallResponse
+	5,  // 57: ringd.v1.PipelineResponse.overwrite:type_name -> ringd.v1.PutResponse
+	10, // 58: ringd.v1.PipelineResponse.expire:type_name -> ringd.v1.ExpireResponse
+	45, // 59: ringd.v1.PipelineResponse.increment:type_name -> ringd.v1.IncrementResponse
+	12, // 60: ringd.v1.PipelineResponse.insert:type_name -> ringd.v1.InsertResponse
+	5,  // 61: ringd.v1.PipelineResponse.patch:type_name -> ringd.v1.PutResponse
+	24, // 62: ringd.v1.PipelineResponses.responses:type_name -> ringd.v1.PipelineResponse
+	36, // 63: ringd.v1.ErrorDetail.retry_after:type_name -> google.protobuf.Duration
+	3,  // 64: ringd.v1.BatchGetResponse.Result.response:type_name -> ringd.v1.GetResponse
+	26, // 65: ringd.v1.BatchGetResponse.Result.error:type_name -> ringd.v1.ErrorDetail
+	5,  // 66: ringd.v1.BatchPutResponse.Result.response:type_name -> ringd.v1.PutResponse
+	26, // 67: ringd.v1.BatchPutResponse.Result.error:type_name -> ringd.v1.ErrorDetail
+	2,  // 68: ringd.v1.KV.Get:input_type -> ringd.v1.GetRequest
+	2,  // 69: ringd.v1.KV.GetInParts:input_type -> ringd.v1.GetRequest
+	4,  // 70: ringd.v1.KV.Put:input_type -> ringd.v1.PutRequest
+	6,  // 71: ringd.v1.KV.Delete:input_type -> ringd.v1.DeleteRequest
+	14, // 72: ringd.v1.KV.BatchGet:input_type -> ringd.v1.BatchGetRequest
+	16, // 73: ringd.v1.KV.BatchPut:input_type -> ringd.v1.BatchPutRequest
+	18, // 74: ringd.v1.KV.ListKeys:input_type -> ringd.v1.ListKeysRequest
+	20, // 75: ringd.v1.KV.ListBuckets:input_type -> ringd.v1.ListBucketsRequest
+	23, // 76: ringd.v1.KV.Pipeline:input_type -> ringd.v1.PipelineRequests
+	8,  // 77: ringd.v1.Values.Overwrite:input_type -> ringd.v1.OverwriteRequest
+	9,  // 78: ringd.v1.Values.Expire:input_type -> ringd.v1.ExpireRequest
+	3,  // 79: ringd.v1.KV.Get:output_type -> ringd.v1.GetResponse
+	3,  // 80: ringd.v1.KV.GetInParts:output_type -> ringd.v1.GetResponse
+	5,  // 81: ringd.v1.KV.Put:output_type -> ringd.v1.PutResponse
+	7,  // 82: ringd.v1.KV.Delete:output_type -> ringd.v1.DeleteResponse
+	15, // 83: ringd.v1.KV.BatchGet:output_type -> ringd.v1.BatchGetResponse
+	17, // 84: ringd.v1.KV.BatchPut:output_type -> ringd.v1.BatchPutResponse
+	19, // 85: ringd.v1.KV.ListKeys:output_type -> ringd.v1.ListKeysResponse
+	21, // 86: ringd.v1.KV.ListBuckets:output_type -> ringd.v1.ListBucketsResponse
+	25, // 87: ringd.v1.KV.Pipeline:output_type -> ringd.v1.PipelineResponses
+	5,  // 88: ringd.v1.Values.Overwrite:output_type -> ringd.v1.PutResponse
+	10, // 89: ringd.v1.Values.Expire:output_type -> ringd.v1.ExpireResponse
+	79, // [79:90] is the sub-list for method output_type
+	68, // [68:79] is the sub-list for method input_type
+	68, // [68:68] is the sub-list for extension type_name
+	68, // [68:68] is the sub-list for extension extendee
+	0,  // [0:68] is the sub-list for field type_name
 }
 
 func init() { file_ringd_v1_kv_proto_init() }
@@ -2480,7 +2922,9 @@ func file_ringd_v1_kv_proto_init() {
 	file_ringd_v1_kv_proto_msgTypes[3].OneofWrappers = []any{}
 	file_ringd_v1_kv_proto_msgTypes[7].OneofWrappers = []any{}
 	file_ringd_v1_kv_proto_msgTypes[8].OneofWrappers = []any{}
-	file_ringd_v1_kv_proto_msgTypes[18].OneofWrappers = []any{
+	file_ringd_v1_kv_proto_msgTypes[10].OneofWrappers = []any{}
+	file_ringd_v1_kv_proto_msgTypes[12].OneofWrappers = []any{}
+	file_ringd_v1_kv_proto_msgTypes[21].OneofWrappers = []any{
 		(*PipelineRequest_Get)(nil),
 		(*PipelineRequest_Put)(nil),
 		(*PipelineRequest_Delete)(nil),
@@ -2490,8 +2934,10 @@ func file_ringd_v1_kv_proto_init() {
 		(*PipelineRequest_Overwrite)(nil),
 		(*PipelineRequest_Expire)(nil),
 		(*PipelineRequest_Increment)(nil),
+		(*PipelineRequest_Insert)(nil),
+		(*PipelineRequest_Patch)(nil),
 	}
-	file_ringd_v1_kv_proto_msgTypes[20].OneofWrappers = []any{
+	file_ringd_v1_kv_proto_msgTypes[23].OneofWrappers = []any{
 		(*PipelineResponse_Error)(nil),
 		(*PipelineResponse_Get)(nil),
 		(*PipelineResponse_Put)(nil),
@@ -2502,6 +2948,8 @@ func file_ringd_v1_kv_proto_init() {
 		(*PipelineResponse_Overwrite)(nil),
 		(*PipelineResponse_Expire)(nil),
 		(*PipelineResponse_Increment)(nil),
+		(*PipelineResponse_Insert)(nil),
+		(*PipelineResponse_Patch)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -2509,7 +2957,7 @@ func file_ringd_v1_kv_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_ringd_v1_kv_proto_rawDesc), len(file_ringd_v1_kv_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   28,
+			NumMessages:   33,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

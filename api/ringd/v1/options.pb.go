@@ -294,7 +294,7 @@ type WriteOptions struct {
 	Timeout  *durationpb.Duration   `protobuf:"bytes,5,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	Delivery Delivery               `protobuf:"varint,6,opt,name=delivery,proto3,enum=ringd.v1.Delivery" json:"delivery,omitempty"`
 	// repeated says that an earlier attempt of this write, with the same request id, may have been applied. It matters only
-	// for a write to a strict key with if_match and a context that is not empty. Success then means that one attempt was
+	// for a write to a strict key with if_match and the context of a value. Success then means that one attempt was
 	// applied, and FAILED_PRECONDITION means that no attempt was or will be. If the key no longer remembers, the error says
 	// that the write may have been applied.
 	Repeated bool `protobuf:"varint,7,opt,name=repeated,proto3" json:"repeated,omitempty"`

@@ -9,6 +9,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
 )
 
 // metaPrefix begins the name of an index on metadata. The name of any other index is the path of a JSON field.
@@ -55,6 +56,23 @@ func (values Values) Terms(index string) (terms []Term) {
 		}
 	}
 	return terms
+}
+
+// PerIndexMax bounds the terms that a write may give one index. Each costs every owner about as much as a small put does.
+const PerIndexMax = 1000
+
+// CheckCount returns an error if a value has too many terms for one of the indexes.
+func CheckCount(value []byte, indexes []string) error {
+	if len(indexes) == 0 || len(value) < PerIndexMax*len("0,") {
+		return nil
+	}
+	values := ValuesOf([]causal.Sibling{{Value: value}})
+	for _, index := range indexes {
+		if n := len(values.Terms(index)); n > PerIndexMax {
+			return replica.Invalid("value", "has %d terms for the index %q, and the limit is %d", n, index, PerIndexMax)
+		}
+	}
+	return nil
 }
 
 // Codes returns the codes of the terms, sorted and without repeats.

@@ -97,6 +97,7 @@ type putItem struct {
 	Context        *string           `json:"context,omitempty" doc:"The context of the read whose values the write replaces. Without it, the write replaces what is there."`
 	IfMatch        bool              `json:"if_match,omitempty" doc:"The write is refused if the key has changed since the read of the context."`
 	IfAbsent       bool              `json:"if_absent,omitempty" doc:"The write is refused if the key has a value."`
+	IfExists       bool              `json:"if_exists,omitempty" doc:"The write is refused if the key has no value."`
 	IdempotencyKey string            `json:"idempotency_key,omitempty" doc:"As the header Idempotency-Key of a single write."`
 }
 
@@ -105,24 +106,16 @@ func (item *putItem) translate(x *exchange) (proto.Message, error) {
 	o := x.options
 	key, errKey := bytesOf("key", item.Key, item.KeyB64)
 	value, errValue := bytesOf("value", item.Value, item.ValueB64)
-	var errTTL, errExpiry, errID, errContext error
+	var errTTL, errExpiry, errID error
 	o.ttl, errTTL = parseGiven("ttl", item.TTL, parseTTL)
 	o.expiry, errExpiry = parseGiven("expiry", item.Expiry, parseExpiry)
 	o.requestID, errID = parseGiven("idempotency_key", item.IdempotencyKey, parseRequestID)
-	if item.Context != nil {
-		if o.context, errContext = parseContext(*item.Context); errContext != nil {
-			errContext = wrongValue("context", *item.Context, errContext)
-		}
-	}
+	errContext := o.setCondition(item.Context, item.IfMatch, item.IfExists)
 	switch err := cmp.Or(errKey, errValue, errTTL, errExpiry, errID, errContext); {
 	case err != nil:
 		return nil, err
 	case value == nil:
 		return nil, replica.Invalid("value", "is missing: give value or value_b64")
-	case item.IfMatch && o.context == nil:
-		return nil, replica.Invalid("if_match", "needs the context of a read")
-	case item.IfMatch:
-		o.ifMatch = o.context
 	}
 	o.ifAbsent, o.metadata = item.IfAbsent, item.Metadata
 	return o.put(x.keyNamed(key), value, item.ContentType)

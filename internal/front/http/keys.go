@@ -53,9 +53,10 @@ var keyRoutes = []route{
 		},
 	},
 	{
-		id: "expireKey", summary: "Change when a value expires", method: http.MethodPatch, path: keyPath, typed: true, writes: true,
-		params: []*param{paramW, paramPW, paramDW, paramTimeout, paramTTL, paramExpiry, paramIfMatch}, serve: expireKey,
-		answers: []answer{{status: http.StatusNoContent, doc: "The expiry is changed.", headers: []*header{headerETag, headerExpiry, headerVersion}}},
+		id: "expireKey", summary: "Apply a merge patch to a value, or without a body change only when it expires", method: http.MethodPatch, path: keyPath, typed: true, writes: true,
+		params: with(writeParams, paramTTL, paramExpiry, paramIfMatch, paramMetadata, paramContentType),
+		body:   body{mergePatch, valueLimit}, serve: patchKey,
+		answers: []answer{{status: http.StatusNoContent, doc: "The value or its expiry is changed.", headers: []*header{headerETag, headerExpiry, headerVersion}}, accepted},
 	},
 }
 
@@ -296,20 +297,27 @@ func (o *options) writtenStatus() int {
 	return http.StatusNoContent
 }
 
-func deleteKey(x *exchange) error {
-	write, err := x.options.writeOptions()
+// delete returns the request that deletes a key.
+func (o *options) delete(key *ringdv1.Key) (*ringdv1.DeleteRequest, error) {
+	write, err := o.writeOptions()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	context, err := x.options.replaces()
+	context, err := o.replaces()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	// An empty context covers nothing. Without a condition, the member would take it for none, and delete everything.
-	ifMatch := x.options.ifMatch != nil || context != nil && len(context) == 0
-	deleted, err := do[*ringdv1.DeleteResponse](x, &ringdv1.DeleteRequest{
-		Key: x.key(), Context: context, IfMatch: ifMatch, Options: write, RequestId: x.options.requestID,
-	})
+	ifMatch := o.ifMatch != nil || context != nil && len(context) == 0
+	return &ringdv1.DeleteRequest{Key: key, Context: context, IfMatch: ifMatch, Options: write, RequestId: o.requestID}, nil
+}
+
+func deleteKey(x *exchange) error {
+	deletion, err := x.options.delete(x.key())
+	if err != nil {
+		return err
+	}
+	deleted, err := do[*ringdv1.DeleteResponse](x, deletion)
 	if err != nil {
 		return err
 	}

@@ -109,6 +109,8 @@ func (s schemas) content(content any) schema {
 		form = s.of(reflect.TypeOf(content))
 	case m == plainText:
 		media, form = m, text
+	case m == mergePatch:
+		media, form = m, schema{"type": "object", "additionalProperties": schema{"nullable": true}}
 	case m != anyJSON:
 		media, form = m, schema{"type": "string", "format": "binary"}
 	}

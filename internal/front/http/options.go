@@ -26,6 +26,7 @@ type options struct {
 	ifAbsent         bool
 	unless           string // the If-None-Match of a read
 	metadata         map[string]string
+	contentType      *string // that a patch gives the value
 
 	cursor, element []byte
 	fields          []*ringdv1.Field
@@ -92,8 +93,15 @@ var (
 		set: func(o *options, v string) (err error) { o.context, err = parseContext(v); return err },
 	}
 	paramIfMatch = &param{
-		name: "If-Match", isHeader: true, schema: text, doc: "The context of a read. The write is refused if the key has changed since.",
-		set: func(o *options, v string) (err error) { o.ifMatch, err = parseContext(v); return err },
+		name: "If-Match", isHeader: true, schema: text, doc: "The context of a read. The write is refused if the key has changed since. With *, it is refused if the key has no value.",
+		set: func(o *options, v string) (err error) {
+			if v == ringdv1.AnyValue {
+				o.ifMatch = []byte(v)
+				return nil
+			}
+			o.ifMatch, err = parseContext(v)
+			return err
+		},
 	}
 	paramIfAbsent = &param{
 		name: "If-None-Match", isHeader: true, schema: text, doc: "With *, the write is refused if the key has a value.",

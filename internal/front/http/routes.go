@@ -75,6 +75,8 @@ func with(params []*param, more ...*param) []*param { return slices.Concat(param
 var routes = slices.Concat(
 	keyRoutes,
 	batchRoutes,
+	batchDeleteRoutes,
+	insertRoutes,
 	rangeRoutes,
 	queryRoutes,
 	dataTypeRoutes,

@@ -83,6 +83,13 @@ func genWrite(t *rapid.T) replica.Write {
 	w.HandedOver = rapid.Bool().Draw(t, "handed over")
 	w.Confirm, w.Repeated = rapid.Bool().Draw(t, "confirm"), rapid.Bool().Draw(t, "repeated")
 	w.Resent = rapid.Bool().Draw(t, "resent")
+	w.IfExists = rapid.Bool().Draw(t, "if exists")
+	if rapid.Bool().Draw(t, "patch") {
+		w.Patch = &replica.Patch{
+			KeepsContentType: rapid.Bool().Draw(t, "keeps content type"), KeepsMeta: rapid.Bool().Draw(t, "keeps meta"),
+			KeepsExpiry: rapid.Bool().Draw(t, "keeps expiry"), ValueBytesMax: genLimit(t), MetadataBytesMax: genLimit(t),
+		}
+	}
 	if rapid.Bool().Draw(t, "mirrored") {
 		w.Mirrored = &replica.Mirrored{UnchangedSince: causal.Ballot(rapid.Uint64().Draw(t, "since")), Time: causal.HLC(rapid.Uint64().Draw(t, "time"))}
 	}
@@ -352,6 +359,11 @@ func TestGoldenFrames(t *testing.T) {
 	t.Run("v8 resent", func(t *testing.T) {
 		w := replica.Write{Key: replica.Key{Type: "t", Bucket: "b", Key: "k"}, Request: causal.RequestID{1}, Once: true, Resent: true}
 		checkGolden(t, frameOf(t, []replica.Message{replica.Forward{Write: w}}, false), "testdata/frame.v8-resent.hex")
+	})
+	t.Run("v8 patch", func(t *testing.T) {
+		patch := &replica.Patch{KeepsContentType: true, KeepsMeta: true, KeepsExpiry: true, ValueBytesMax: 2, MetadataBytesMax: 3}
+		w := replica.Write{Key: replica.Key{Type: "t", Bucket: "b", Key: "k"}, Value: []byte("{}"), IfExists: true, Patch: patch}
+		checkGolden(t, frameOf(t, []replica.Message{replica.Forward{Write: w}}, false), "testdata/frame.v8-patch.hex")
 	})
 }
 

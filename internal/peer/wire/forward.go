@@ -12,6 +12,9 @@ import (
 )
 
 func forwardSince(m replica.Forward) uint32 {
+	if m.Write.Patch != nil || m.Write.IfExists {
+		return patchSince
+	}
 	if m.Write.Mirrored != nil {
 		return mirroredSince
 	}
@@ -35,6 +38,9 @@ func writtenBytes(w *replica.Write) int {
 	if w.Mirrored != nil {
 		n += fieldBytes + 2*entryBytes
 	}
+	if w.Patch != nil || w.IfExists {
+		n += 2*fieldBytes + 2*entryBytes
+	}
 	for _, e := range w.Meta {
 		n += metaBytes + len(e.Key) + len(e.Value)
 	}
@@ -51,7 +57,7 @@ func packWrite(w *replica.Write) (*peerpb.Forward, error) {
 	}
 	f := &peerpb.Forward{
 		Key: packKey(w.Key), Delete: w.Delete, Context: seen, Own: own, Value: w.Value, ContentType: []byte(w.ContentType),
-		IfAbsent: w.IfAbsent, IfMatch: w.IfMatch, Return: peerpb.Return(w.Return), ExpiryMs: uint64(w.Expiry),
+		IfAbsent: w.IfAbsent, IfMatch: w.IfMatch, IfExists: w.IfExists, Return: peerpb.Return(w.Return), ExpiryMs: uint64(w.Expiry),
 		Options: &peerpb.Options{
 			R: int32(w.Options.R), W: int32(w.Options.W), Pr: int32(w.Options.PR), Pw: int32(w.Options.PW), Dw: int32(w.Options.DW),
 			Sloppy: peerpb.Choice(w.Options.Sloppy), RepairBlocking: peerpb.Choice(w.Options.RepairBlocking),
@@ -69,6 +75,12 @@ func packWrite(w *replica.Write) (*peerpb.Forward, error) {
 	}
 	if m := w.Mirrored; m != nil {
 		f.Mirrored = &peerpb.Mirrored{UnchangedSince: uint64(m.UnchangedSince), Time: uint64(m.Time)}
+	}
+	if p := w.Patch; p != nil {
+		f.Patch = &peerpb.Patch{
+			KeepsContentType: p.KeepsContentType, KeepsMeta: p.KeepsMeta, KeepsExpiry: p.KeepsExpiry,
+			ValueBytesMax: uint32(p.ValueBytesMax), MetadataBytesMax: uint32(p.MetadataBytesMax),
+		}
 	}
 	if w.Request != (causal.RequestID{}) {
 		f.Request = w.Request[:]
@@ -88,7 +100,7 @@ func unpackWrite(f *peerpb.Forward) (replica.Write, error) {
 	o := f.GetOptions()
 	w := replica.Write{
 		Delete: f.GetDelete(), Value: some(f.GetValue()), ContentType: string(f.GetContentType()),
-		IfAbsent: f.GetIfAbsent(), IfMatch: f.GetIfMatch(), Return: replica.Return(f.GetReturn()),
+		IfAbsent: f.GetIfAbsent(), IfMatch: f.GetIfMatch(), IfExists: f.GetIfExists(), Return: replica.Return(f.GetReturn()),
 		Options: replica.Options{
 			R: replica.Count(o.GetR()), W: replica.Count(o.GetW()),
 			PR: replica.Count(o.GetPr()), PW: replica.Count(o.GetPw()), DW: replica.Count(o.GetDw()),
@@ -118,6 +130,12 @@ func unpackWrite(f *peerpb.Forward) (replica.Write, error) {
 	w.Confirm, w.Repeated, w.Resent = f.GetConfirm(), f.GetRepeated(), f.GetResent()
 	if m := f.GetMirrored(); m != nil {
 		w.Mirrored = &replica.Mirrored{UnchangedSince: causal.Ballot(m.UnchangedSince), Time: causal.HLC(m.Time)}
+	}
+	if p := f.GetPatch(); p != nil {
+		w.Patch = &replica.Patch{
+			KeepsContentType: p.KeepsContentType, KeepsMeta: p.KeepsMeta, KeepsExpiry: p.KeepsExpiry,
+			ValueBytesMax: int(p.ValueBytesMax), MetadataBytesMax: int(p.MetadataBytesMax),
+		}
 	}
 	if w.Once && w.Request == (causal.RequestID{}) {
 		return w, fmt.Errorf("%w: a write that is to have its effect once, without a request id", ErrMalformed)

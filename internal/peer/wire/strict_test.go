@@ -69,6 +69,16 @@ func TestStrictRequestsNeedVersion6(t *testing.T) {
 	}
 }
 
+// A member of version 7 would store a patch as the value, and would ignore IfExists.
+func TestPatchesNeedVersion8(t *testing.T) {
+	for _, w := range []replica.Write{{Patch: &replica.Patch{}}, {IfExists: true}} {
+		m := replica.Forward{Write: w}
+		if old, present := describe(m).CheckVersion(m, 7), describe(m).CheckVersion(m, 8); !errors.Is(old, ErrUnsendable) || present != nil {
+			t.Errorf("%+v: with version 7: %v; with version 8: %v", w, old, present)
+		}
+	}
+}
+
 // An Accept with IsOffer is not sent to a member of version 6. It would ignore the flag, and overwrite its state
 // unconditionally.
 func TestOffersNeedVersion7(t *testing.T) {

@@ -103,6 +103,11 @@ var coreRows = []row{
 		why: "lockrecord is the format of a lock, for clients and members alike",
 	},
 	{
+		folder: "internal/format/mergepatch", pure: true, std: pureBans,
+		why:     "mergepatch edits JSON, for the member that checks a patch and the vnode that applies it",
+		outside: []string{gjson},
+	},
+	{
 		folder:  "internal/format/pipewire",
 		why:     "pipewire is the encoding of a pipeline's frames, for clients and members alike",
 		within:  []string{"api/ringd/v1"},
@@ -157,7 +162,7 @@ var coreRows = []row{
 		within: []string{
 			"ring/...", "causal/...", "crdt/...", "replica/...", "register", "storage", "vnode/batch", "vnode/cache",
 			"vnode/internal/view", "vnode/internal/records", "vnode/internal/history", "vnode/internal/indexes", "vnode/internal/changelog",
-			"vnode/internal/hints", "vnode/internal/tree", "vnode/internal/versions",
+			"vnode/internal/hints", "vnode/internal/tree", "vnode/internal/versions", "internal/format/mergepatch", "internal/format/term",
 		},
 		outside: []string{xxhash},
 		tests:   []string{"storage/simstore"},

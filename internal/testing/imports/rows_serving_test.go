@@ -84,7 +84,7 @@ var servingRows = []row{
 		why: "request carries out the requests of every front end, and so knows neither gRPC nor the member's wiring",
 		within: []string{
 			"api/ringd/v1", "ring", "causal", "crdt", "replica", "register", "quorum", "cluster/state", "cluster/account",
-			"internal/access/admission", "internal/access/audit", "internal/access/guard", "internal/feed", "internal/format/lockrecord", "internal/ordered", "internal/format/term", "internal/topic",
+			"internal/access/admission", "internal/access/audit", "internal/access/guard", "internal/feed", "internal/format/lockrecord", "internal/format/mergepatch", "internal/ordered", "internal/format/term", "internal/topic",
 			"internal/redis/command", "internal/redis/group", "internal/format/resp", "internal/redis/store",
 			"internal/base/clock", "internal/base/memory", "internal/base/gate", "internal/base/workers",
 		},

@@ -1,0 +1,184 @@
+// Package mergepatch applies JSON merge patches (RFC 7396).
+//
+// It edits the text of a document, and decodes no value. So whatever a patch does not name stays byte for byte: numbers of any
+// size, escapes, white space and the order of fields. New fields follow the others, in the order of the patch.
+package mergepatch
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/tidwall/gjson"
+)
+
+// DepthMax is how deep the objects of a patch may nest. Each level reads the text below it once more.
+const DepthMax = 32
+
+// Check returns an error if patch can't be applied to any document. The text of the error goes on from "the patch".
+func Check(patch []byte) error {
+	if !utf8.Valid(patch) {
+		return errors.New("is not UTF-8")
+	}
+	if err := checkJSON(patch); err != nil {
+		return err
+	}
+	_, err := Apply([]byte("{}"), patch)
+	return err
+}
+
+// Apply returns the patched document. The patch has to have passed [Check]. The text of an error goes on from "the document".
+func Apply(document, patch []byte) ([]byte, error) {
+	text := bytes.TrimPrefix(document, []byte("\ufeff"))
+	if err := checkJSON(text); err != nil {
+		return nil, err
+	}
+	begin, end := len(document)-len(bytes.TrimLeft(text, space)), len(bytes.TrimRight(document, space))
+	out := append(make([]byte, 0, len(document)+len(patch)), document[:begin]...)
+	out, err := appendMerged(out, string(document[begin:end]), string(bytes.Trim(patch, space)), 1)
+	if err != nil {
+		return nil, err
+	}
+	return append(out, document[end:]...), nil
+}
+
+// space is the white space of JSON.
+const space = " \t\r\n"
+
+// checkJSON uses encoding/json, because gjson parses malformed texts too, and its own validation has no limit of depth.
+func checkJSON(text []byte) error {
+	if json.Valid(text) {
+		return nil
+	}
+	return fmt.Errorf("is not JSON: %w", json.Unmarshal(text, new(json.RawMessage)))
+}
+
+// field is a member of an object. Its text is gap, label and value, one after the other.
+type field struct {
+	name  string // without quotes and escapes
+	gap   string // the comma and the white space before the field
+	label string // the quoted name, the colon and the white space around that
+	value string
+}
+
+// eachField calls take for the fields of a valid object until take returns an error. It returns the text after the last field.
+func eachField(object string, take func(field) error) (rest string, _ error) {
+	end := len("{")
+	for name, value := range gjson.Parse(object).ForEach {
+		if err := take(field{name.Str, object[end:name.Index], object[name.Index:value.Index], value.Raw}); err != nil {
+			return "", err
+		}
+		end = value.Index + len(value.Raw)
+	}
+	return object[end:], nil
+}
+
+// errTwice refuses a name that occurs twice in one object, because programs disagree about which of the two counts.
+func errTwice(name string) error { return fmt.Errorf("has the field %.100q twice in one object", name) }
+
+// appendMerged appends the result of MergePatch(target, patch) of RFC 7396. Target is empty for a field that does not exist.
+func appendMerged(out []byte, target, patch string, depth int) ([]byte, error) {
+	if patch[0] != '{' {
+		return append(out, patch...), nil
+	}
+	if depth > DepthMax {
+		return nil, fmt.Errorf("has objects that nest more than %d deep", DepthMax)
+	}
+	if !strings.HasPrefix(target, "{") {
+		target = "{}"
+	}
+	changes, err := changesOf(patch)
+	if err != nil {
+		return nil, err
+	}
+	o := object{out: append(out, '{'), depth: depth, gap: ","}
+	rest, err := eachField(target, func(f field) error {
+		o.follow(f.gap)
+		switch c := changes.byName[f.name]; {
+		case c == nil:
+			o.begin(f.label)
+			o.out = append(o.out, f.value...)
+			return nil
+		case c.isApplied:
+			return errTwice(f.name)
+		default:
+			c.isApplied = true
+			return o.change(f.label, f.value, c.value)
+		}
+	})
+	if len(o.gap) > gapBytesMax {
+		o.gap = ","
+	}
+	for _, c := range changes.inOrder {
+		if err == nil && !c.isApplied {
+			err = o.change(c.label, "", c.value)
+		}
+	}
+	return append(o.out, rest...), err
+}
+
+// change is a field of a patch.
+type change struct {
+	field
+	isApplied bool
+}
+
+// changes are the fields of one object of a patch.
+type changes struct {
+	inOrder []*change
+	byName  map[string]*change
+}
+
+func changesOf(patch string) (changes, error) {
+	all := changes{byName: make(map[string]*change)}
+	_, err := eachField(patch, func(f field) error {
+		if all.byName[f.name] != nil {
+			return errTwice(f.name)
+		}
+		c := &change{field: f}
+		all.inOrder, all.byName[f.name] = append(all.inOrder, c), c
+		return nil
+	})
+	return all, err
+}
+
+// gapBytesMax bounds the white space that each new field takes over from the target. Otherwise a small patch and a small
+// document could give a huge result.
+const gapBytesMax = 64
+
+// object writes the fields of a patched object, and lays them out as the target's are.
+type object struct {
+	out   []byte
+	depth int
+	// indent is the white space before the target's first field. Gap goes before each later field of the result.
+	indent, gap string
+	hasField    bool
+}
+
+// follow takes the layout from the gap before a field of the target.
+func (o *object) follow(gap string) {
+	if o.gap = gap; !strings.Contains(gap, ",") {
+		o.indent, o.gap = gap, ","+gap
+	}
+}
+
+// begin appends a field up to its value.
+func (o *object) begin(label string) {
+	gap := o.gap
+	if !o.hasField {
+		gap = o.indent
+	}
+	o.out, o.hasField = append(append(o.out, gap...), label...), true
+}
+
+// change appends a field with its patched value, unless the patch removes the field.
+func (o *object) change(label, value, patch string) (err error) {
+	if patch != "null" {
+		o.begin(label)
+		o.out, err = appendMerged(o.out, value, patch, o.depth+1)
+	}
+	return err
+}

@@ -1,0 +1,96 @@
+package http
+
+import (
+	"cmp"
+	"net/http"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/replica"
+)
+
+var batchDeleteRoutes = []route{{
+	id: "batchDelete", summary: "Delete many keys", method: http.MethodPost, path: "buckets/{bucket}/batch/delete", typed: true, writes: true,
+	params: with(countParams, paramDelivery), body: body{deleteBatch{}, jsonLimit}, serve: batchDelete,
+	answers: []answer{{status: http.StatusOK, doc: "The outcome of each item.", content: deleteResults{}}},
+}}
+
+type deleteBatch struct {
+	Items []deleteItem `json:"items"`
+}
+
+type deleteItem struct {
+	Key            *string `json:"key,omitempty"`
+	KeyB64         []byte  `json:"key_b64,omitempty"`
+	Context        *string `json:"context,omitempty" doc:"The context of the read whose values are deleted. Without it, all values are."`
+	IfMatch        bool    `json:"if_match,omitempty" doc:"The deletion is refused if the key has changed since the read of the context."`
+	IfExists       bool    `json:"if_exists,omitempty" doc:"The deletion is refused if the key has no value."`
+	IdempotencyKey string  `json:"idempotency_key,omitempty" doc:"As the header Idempotency-Key of a single write."`
+}
+
+// translate returns the request for the item. It means what the same DELETE by itself would mean.
+func (item *deleteItem) translate(x *exchange) (*ringdv1.DeleteRequest, error) {
+	o := x.options
+	key, errKey := bytesOf("key", item.Key, item.KeyB64)
+	var errID error
+	o.requestID, errID = parseGiven("idempotency_key", item.IdempotencyKey, parseRequestID)
+	if err := cmp.Or(errKey, errID, o.setCondition(item.Context, item.IfMatch, item.IfExists)); err != nil {
+		return nil, err
+	}
+	return o.delete(x.keyNamed(key))
+}
+
+// setCondition sets the options from the fields of an item that stand for the headers Ringd-Context and If-Match.
+func (o *options) setCondition(context *string, ifMatch, ifExists bool) (err error) {
+	switch {
+	case ifExists && (context != nil || ifMatch):
+		return replica.Invalid("if_exists", "replaces whatever the key has, so it takes neither context nor if_match")
+	case ifExists:
+		o.ifMatch = []byte(ringdv1.AnyValue)
+	case context != nil:
+		if o.context, err = parseContext(*context); err != nil {
+			return wrongValue("context", *context, err)
+		}
+		if ifMatch {
+			o.ifMatch = o.context
+		}
+	case ifMatch:
+		return replica.Invalid("if_match", "needs the context of a read")
+	}
+	return nil
+}
+
+type deleteResults struct {
+	Results []deleteResult `json:"results"`
+}
+
+// deleteResult has either Error or Context.
+type deleteResult struct {
+	Context *string  `json:"context,omitempty" doc:"The key's context after the deletion. It may be empty."`
+	Error   *problem `json:"error,omitempty"`
+}
+
+func batchDelete(x *exchange) (err error) {
+	var given deleteBatch
+	if err := x.decodeBody(&given); err != nil {
+		return err
+	}
+	batch := &ringdv1.BatchDeleteRequest{Requests: make([]*ringdv1.DeleteRequest, len(given.Items))}
+	for i := range given.Items {
+		if batch.Requests[i], err = given.Items[i].translate(x); err != nil {
+			return wrongItem(i, err)
+		}
+	}
+	deleted, err := do[*ringdv1.BatchDeleteResponse](x, batch)
+	if err != nil {
+		return err
+	}
+	out := deleteResults{make([]deleteResult, len(deleted.Results))}
+	for i, result := range deleted.Results {
+		if result.Error != nil {
+			out.Results[i].Error = x.problemOfDetail(result.Error)
+		} else {
+			out.Results[i].Context = new(contextText(result.Response.Context))
+		}
+	}
+	return x.sendJSON(http.StatusOK, out)
+}
