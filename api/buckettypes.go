@@ -55,6 +55,12 @@ func (s *Admin) CreateBucketType(ctx context.Context, r *ringdv1.CreateBucketTyp
 			return create, err
 		})
 	}
+	if replica.KindOf(err) == replica.KindPrecondition {
+		// Another caller may just have created the type, and this one may use it at once.
+		if _, err := freshState(ctx, s.backend); err == nil {
+			spread(s.backend)
+		}
+	}
 	if err != nil {
 		return nil, statusOf(err)
 	}

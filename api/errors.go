@@ -11,6 +11,9 @@ import (
 // StatusOf translates err to a gRPC status with an ErrorDetail. The services do the same with their errors.
 func StatusOf(err error) error { return statusOf(err) }
 
+// ErrorOf is the reverse of StatusOf. It returns a gRPC status as an error that the core and its front ends understand.
+func ErrorOf(err error) error { return asTranslated(err) }
+
 // statusOf translates err to a gRPC status with an ErrorDetail.
 func statusOf(err error) error {
 	switch e := err.(type) {
@@ -42,6 +45,11 @@ func (t translated) Error() string { return status.Convert(t.err).Message() }
 
 // Detail returns the result of request.Detail.
 func (t translated) Detail() *ringdv1.ErrorDetail {
+	for _, d := range status.Convert(t.err).Details() {
+		if detail, ok := d.(*ringdv1.ErrorDetail); ok {
+			return detail
+		}
+	}
 	code := status.Code(t.err)
 	if code == codes.Canceled || code == codes.Unknown {
 		code = request.CodeUnknownOutcome

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { BIN, Cluster, WITHIN_MS, until } from './cluster.js';
+import { Cluster, WITHIN_MS, until } from './cluster.js';
 import { examplesBelow } from './page.js';
 import { startProxy } from './proxy.js';
 
@@ -37,7 +37,7 @@ describe('docs/languages.md', () => {
   /** run runs examples against a member's addresses, and returns what they wrote to stderr. */
   async function run(examples, { http, grpc }) {
     assert.ok(examples.some(({ script }) => script), 'the page has nothing to run');
-    const env = { PATH: `${BIN}:${process.env.PATH}`, HOME: dir, STORE_HTTP: http, STORE_GRPC: grpc };
+    const env = { PATH: process.env.PATH, HOME: dir, STORE_HTTP: http, STORE_GRPC: grpc };
     let complaints = '';
     for (const { file, text, script, prints } of examples) {
       if (file) {

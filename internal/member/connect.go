@@ -69,15 +69,16 @@ func (m *Member) connect(ctx context.Context) error {
 	}
 	m.time = coordinator.NewTimeOfDay(m.node, m.config.Logger)
 	m.peers.Handle(m.handler)
-	m.core = request.New(m, m.admitter).WithFeeds(m).WithTopics(m.topics.forClients).WithRestoreRules(&m.services.restores).WithStatus(api.NewAdmin(m).Status)
-	m.core = m.core.WithRedis(m.redisKeys.forClients)
+	m.core = request.New(m, m.admitter).WithFeeds(m).WithTopics(m.topics.forClients).WithRestoreRules(&m.services.restores)
+	admin := administrator{api.NewAdmin(m), api.NewAccounts(m, m.passwords, m.node.Spread), monitor.NewService(m.observer.monitor)}
+	m.core = m.core.WithRedis(m.redisKeys.forClients).WithAdministrator(admin, api.ErrorOf)
 	m.core.LimitFeedReaders(m.memory.Total)
 	m.core.LimitBytes(m.limits)
 	m.servers = ports.New(m.ctx, ports.Config{
 		Access: m.access, Conns: m.conns, Node: m.node, Peers: m.peers, PeerOptions: pc.ServerOptions(), Core: m.core, Topics: m.topics.hub,
 		Registry: m.observer.registry, Ready: m.ready, Memory: m.limits, HTTPAPIOff: m.config.HTTPAPI == httpAPIOff,
 		Name: m.config.Name, RedisAddress: m.endpoints.Redis, HasSentinel: m.config.RedisSentinel != "",
-	}, m.registerServices)
+	}, func(servers ...grpc.ServiceRegistrar) { m.registerServices(admin, servers) })
 	return nil
 }
 
@@ -108,18 +109,25 @@ func (m *Member) clusterConfig() (none cluster.Config, err error) {
 	}, nil
 }
 
+// administrator has the services of which the core offers some methods too.
+type administrator struct {
+	*api.Admin
+	*api.Accounts
+	*monitor.Service
+}
+
 // registerServices registers the services for clients with each of the servers.
-func (m *Member) registerServices(servers ...grpc.ServiceRegistrar) {
-	admin, accounts, gossipKeys := api.NewAdmin(m), api.NewAccounts(m, m.passwords, m.node.Spread), api.NewGossipKeys(m, m.node)
+func (m *Member) registerServices(admin administrator, servers []grpc.ServiceRegistrar) {
+	gossipKeys := api.NewGossipKeys(m, m.node)
 	for _, s := range servers {
 		api.Register(s, m.core)
-		ringdv1.RegisterAdminServer(s, admin)
-		ringdv1.RegisterAccountsServer(s, accounts)
+		ringdv1.RegisterAdminServer(s, admin.Admin)
+		ringdv1.RegisterAccountsServer(s, admin.Accounts)
 		ringdv1.RegisterGossipKeysServer(s, gossipKeys)
 		ringdv1.RegisterSitesServer(s, m.sites)
 		ringdv1.RegisterSiteLinesServer(s, m.sites)
 		ringdv1.RegisterSiteHistoriesServer(s, m.sites)
 		ringdv1.RegisterStandbysServer(s, m.sites)
-		ringdv1.RegisterMonitorServer(s, monitor.NewService(m.observer.monitor))
+		ringdv1.RegisterMonitorServer(s, admin.Service)
 	}
 }

@@ -64,6 +64,7 @@ var allowedCallers = map[string]string{
 	"Admin.ListBucketTypes": allUsers, "Admin.DescribeBucketType": allUsers, "Accounts.WhoAmI": allUsers,
 	"Monitor.Health": allUsers, "Monitor.Overview": allUsers, "Monitor.Runbook": allUsers,
 	"Admin.Inspect": bucketOwners, "Accounts.Grant": bucketOwners, "Accounts.Revoke": bucketOwners, "Admin.UpdateBucketType": "type admin",
+	"Admin.CreateBucketType": "admin",
 }
 
 // TestRights asks for each operation that a member serves, on each route, as each kind of caller. With -v, it prints who was let in.

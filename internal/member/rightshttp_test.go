@@ -53,6 +53,13 @@ var httpRequests = map[string]httpRequest{
 	"Topics.Subscribe":       {method: "GET", path: "/v1/topics/b"},
 	"Admin.Status":           {method: "GET", path: "/v1/status"},
 
+	"Admin.ListBucketTypes":    {method: "GET", path: "/v1/types"},
+	"Admin.DescribeBucketType": {method: "GET", path: "/v1/types/default"},
+	"Admin.CreateBucketType":   {method: "PUT", path: "/v1/types/default"},
+	"Admin.UpdateBucketType":   {method: "PATCH", path: "/v1/types/default", body: "{}"},
+	"Accounts.WhoAmI":          {method: "GET", path: "/v1/whoami"},
+	"Monitor.Health":           {method: "GET", path: "/v1/alarms"},
+
 	"Records.Scan": {}, "Records.Restore": {}, "Feeds.GroupChanges": {}, "Feeds.DeleteGroup": {}, "Redis.Execute": {},
 	"Groups.ListGroups": {}, "Groups.RefuseRestoredGroups": {}, "Groups.AdmitNewGroups": {}, "Groups.DeleteUnknownGroup": {},
 }

@@ -1,7 +1,52 @@
 package request
 
-import "time"
+import (
+	"context"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/account"
+)
 
 // FeedRetentionDefault is the retention of a feed that is switched on without one. A reader that fails in the evening can
 // go on in the morning.
 const FeedRetentionDefault = 24 * time.Hour
+
+// Administrator has the methods of gRPC's services for administration that other front ends offer too. The core only checks the
+// grant and writes the audit log, as Administer does for gRPC.
+type Administrator interface {
+	Status(context.Context, *ringdv1.StatusRequest) (*ringdv1.StatusResponse, error)
+	ListBucketTypes(context.Context, *ringdv1.ListBucketTypesRequest) (*ringdv1.ListBucketTypesResponse, error)
+	DescribeBucketType(context.Context, *ringdv1.DescribeBucketTypeRequest) (*ringdv1.DescribeBucketTypeResponse, error)
+	CreateBucketType(context.Context, *ringdv1.CreateBucketTypeRequest) (*ringdv1.CreateBucketTypeResponse, error)
+	UpdateBucketType(context.Context, *ringdv1.UpdateBucketTypeRequest) (*ringdv1.UpdateBucketTypeResponse, error)
+	WhoAmI(context.Context, *ringdv1.WhoAmIRequest) (*ringdv1.WhoAmIResponse, error)
+	Health(context.Context, *ringdv1.HealthRequest) (*ringdv1.HealthResponse, error)
+}
+
+type administration struct {
+	Administrator
+	errorOf func(error) error
+}
+
+// WithAdministrator returns a core that passes requests for administration to a, while the member has an agreed state. The
+// errors of a are gRPC's statuses. errorOf translates them to errors that Detail understands, and nil to nil.
+func (c Core) WithAdministrator(a Administrator, errorOf func(error) error) *Core {
+	c.admin = administration{a, errorOf}
+	return &c
+}
+
+// administered returns the column run for a method of Administrator.
+func administered[Q, A any](method func(Administrator, context.Context, Q) (A, error)) func(*Core, context.Context, Q) (A, error) {
+	return func(c *Core, ctx context.Context, r Q) (answer A, err error) {
+		if _, err := c.state(); err != nil {
+			return answer, err
+		}
+		answer, err = method(c.admin.Administrator, ctx, r)
+		return answer, c.admin.errorOf(err)
+	}
+}
+
+func updatedType(r *ringdv1.UpdateBucketTypeRequest) account.Range {
+	return bucketRange(r.GetBucketType().GetName(), "")
+}

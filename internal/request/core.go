@@ -4,7 +4,6 @@ import (
 	"context"
 	"sync/atomic"
 
-	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
@@ -56,11 +55,11 @@ type Core struct {
 	admission Admission
 	*shared
 
-	feeds  *feeds       // nil without WithFeeds
-	rules  RestoreRules // nil if there are none
-	report StatusFunc   // nil without WithStatus
-	hub    func() (*topic.Hub, error)
-	redis  func() (*store.Store, error)
+	feeds *feeds         // nil without WithFeeds
+	rules RestoreRules   // nil if there are none
+	admin administration // zero without WithAdministrator
+	hub   func() (*topic.Hub, error)
+	redis func() (*store.Store, error)
 }
 
 // shared is what the copies of a Core have in common.
@@ -86,23 +85,6 @@ func New(m Member, a Admission) *Core {
 
 // Close ends the core's idle goroutines. Requests that are under way go on.
 func (c *Core) Close() { c.workers.pool.Close() }
-
-// StatusFunc describes a member and its cluster.
-type StatusFunc func(context.Context, *ringdv1.StatusRequest) (*ringdv1.StatusResponse, error)
-
-// WithStatus returns a core that answers requests for the status with report. It calls report only while the member has an
-// agreed state.
-func (c Core) WithStatus(report StatusFunc) *Core {
-	c.report = report
-	return &c
-}
-
-func (c *Core) status(ctx context.Context, r *ringdv1.StatusRequest) (*ringdv1.StatusResponse, error) {
-	if _, err := c.state(); err != nil {
-		return nil, err
-	}
-	return c.report(ctx, r)
-}
 
 func (c *Core) state() (*state.State, error) { return StateOf(c.member) }
 

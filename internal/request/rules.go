@@ -111,8 +111,6 @@ func administeredRange(message any) account.Range {
 		return bucketOfKey(m)
 	case interface{ GetRange() *ringdv1.Range }:
 		return RangeFrom(m.GetRange())
-	case *ringdv1.UpdateBucketTypeRequest:
-		return bucketRange(m.GetBucketType().GetName(), "")
 	}
 	return account.Range{}
 }

@@ -201,9 +201,27 @@ func table() []*operation {
 			class: unadmitted, run: (*Core).deleteUnknownGroup,
 		}.operation(),
 
-		// The status, for front ends that offer no other administration.
+		// The administration that a program needs. gRPC reaches the same methods without the core: see administration.go.
 		row[*ringdv1.StatusRequest, *ringdv1.StatusResponse]{
-			method: ringdv1.Admin_Status_FullMethodName, class: unadmitted, run: (*Core).status,
+			method: ringdv1.Admin_Status_FullMethodName, class: unadmitted, run: administered(Administrator.Status),
+		}.operation(),
+		row[*ringdv1.ListBucketTypesRequest, *ringdv1.ListBucketTypesResponse]{
+			method: ringdv1.Admin_ListBucketTypes_FullMethodName, class: unadmitted, run: administered(Administrator.ListBucketTypes),
+		}.operation(),
+		row[*ringdv1.DescribeBucketTypeRequest, *ringdv1.DescribeBucketTypeResponse]{
+			method: ringdv1.Admin_DescribeBucketType_FullMethodName, class: unadmitted, run: administered(Administrator.DescribeBucketType),
+		}.operation(),
+		row[*ringdv1.CreateBucketTypeRequest, *ringdv1.CreateBucketTypeResponse]{
+			method: ringdv1.Admin_CreateBucketType_FullMethodName, class: unadmitted, run: administered(Administrator.CreateBucketType),
+		}.operation(),
+		row[*ringdv1.UpdateBucketTypeRequest, *ringdv1.UpdateBucketTypeResponse]{
+			method: ringdv1.Admin_UpdateBucketType_FullMethodName, on: updatedType, class: unadmitted, run: administered(Administrator.UpdateBucketType),
+		}.operation(),
+		row[*ringdv1.WhoAmIRequest, *ringdv1.WhoAmIResponse]{
+			method: ringdv1.Accounts_WhoAmI_FullMethodName, class: unadmitted, run: administered(Administrator.WhoAmI),
+		}.operation(),
+		row[*ringdv1.HealthRequest, *ringdv1.HealthResponse]{
+			method: ringdv1.Monitor_Health_FullMethodName, class: unadmitted, run: administered(Administrator.Health),
 		}.operation(),
 	}
 }

@@ -26,10 +26,12 @@ var withoutRow = map[string][]string{
 		"Admin/Status", "Admin/Ring", "Admin/Members", "Admin/Abort", "Admin/Cancel", "Admin/RemoveMember", "Admin/Transfers",
 		"Admin/ListBucketTypes", "Admin/DescribeBucketType", "Admin/GetSettings", "Admin/CheckTrees", "Admin/Inspect",
 		"GET /index-progress", "GET /status", "GET /openapi.json",
+		"GET /types", "GET /types/{type}", "GET /alarms", "GET /whoami",
 	},
 	"episodes send them, as faults and as changes of types": {
 		"Admin/StageChange", "Admin/Plan", "Admin/Commit", "Admin/Repair", "Admin/Verify",
 		"Admin/CreateBucketType", "Admin/UpdateBucketType", "Admin/UpdateSettings",
+		"PUT /types/{type}", "PATCH /types/{type}", "PUT /indexes/{index}", "DELETE /indexes/{index}",
 	},
 	"they are for a cluster that has lost data, of which the manual promises no state": {
 		"Admin/Recover", "Admin/RepairIncomplete", "Admin/Salvage",
@@ -126,7 +128,7 @@ func routes(t *testing.T) (names []string) {
 	}
 	for path, methods := range description.Paths {
 		for method := range methods {
-			names = append(names, strings.ToUpper(method)+" "+strings.TrimPrefix(strings.TrimPrefix(path, "/v1"), "/types/{type}"))
+			names = append(names, strings.ToUpper(method)+" "+strings.Replace(strings.TrimPrefix(path, "/v1"), "/types/{type}/", "/", 1))
 		}
 	}
 	return names

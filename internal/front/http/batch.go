@@ -2,6 +2,7 @@ package http
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"net/http"
 
@@ -14,7 +15,7 @@ import (
 var batchRoutes = []route{
 	{
 		id: "batchGet", summary: "Read many keys", method: http.MethodPost, path: "buckets/{bucket}/batch/get", typed: true,
-		params: readParams, body: body{getBatch{}, jsonLimit}, serve: batchGet,
+		params: with(readParams, paramJSON), body: body{getBatch{}, jsonLimit}, serve: batchGet,
 		answers: []answer{{status: http.StatusOK, doc: "The outcome of each item.", content: getResults{}}},
 	},
 	{
@@ -29,8 +30,8 @@ type getBatch struct {
 }
 
 type getItem struct {
-	Key    *string `json:"key,omitempty"`
-	KeyB64 []byte  `json:"key_b64,omitempty"`
+	Key    *textOrNumber `json:"key,omitempty" doc:"A whole number is taken too, and stands for its digits."`
+	KeyB64 []byte        `json:"key_b64,omitempty"`
 }
 
 type getResults struct {
@@ -70,7 +71,7 @@ func batchGet(x *exchange) error {
 		if r := result.Response; result.Error != nil {
 			out.Results[i].Error = x.problemOfDetail(result.Error)
 		} else {
-			out.Results[i] = getResult{Found: new(r.Found), Context: new(contextText(r.Context)), Siblings: siblingsOf(r.Siblings)}
+			out.Results[i] = getResult{Found: new(r.Found), Context: new(contextText(r.Context)), Siblings: x.options.siblingsOf(r.Siblings)}
 		}
 	}
 	return x.sendJSON(http.StatusOK, out)
@@ -86,9 +87,10 @@ type putBatch struct {
 }
 
 type putItem struct {
-	Key            *string           `json:"key,omitempty"`
+	Key            *textOrNumber     `json:"key,omitempty" doc:"A whole number is taken too, and stands for its digits."`
 	KeyB64         []byte            `json:"key_b64,omitempty"`
-	Value          *string           `json:"value,omitempty"`
+	Value          json.RawMessage   `json:"value,omitempty" doc:"A string is stored as its text, and any other JSON as with the field json."`
+	JSON           json.RawMessage   `json:"json,omitempty" doc:"Any JSON, a string too. It is stored as it stands, by default as application/json."`
 	ValueB64       []byte            `json:"value_b64,omitempty"`
 	ContentType    string            `json:"content_type,omitempty"`
 	Metadata       map[string]string `json:"metadata,omitempty"`
@@ -105,17 +107,17 @@ type putItem struct {
 func (item *putItem) translate(x *exchange) (proto.Message, error) {
 	o := x.options
 	key, errKey := bytesOf("key", item.Key, item.KeyB64)
-	value, errValue := bytesOf("value", item.Value, item.ValueB64)
+	value, isJSON, errValue := item.value()
+	if isJSON && item.ContentType == "" {
+		item.ContentType = string(anyJSON)
+	}
 	var errTTL, errExpiry, errID error
 	o.ttl, errTTL = parseGiven("ttl", item.TTL, parseTTL)
 	o.expiry, errExpiry = parseGiven("expiry", item.Expiry, parseExpiry)
 	o.requestID, errID = parseGiven("idempotency_key", item.IdempotencyKey, parseRequestID)
 	errContext := o.setCondition(item.Context, item.IfMatch, item.IfExists)
-	switch err := cmp.Or(errKey, errValue, errTTL, errExpiry, errID, errContext); {
-	case err != nil:
+	if err := cmp.Or(errKey, errValue, errTTL, errExpiry, errID, errContext); err != nil {
 		return nil, err
-	case value == nil:
-		return nil, replica.Invalid("value", "is missing: give value or value_b64")
 	}
 	o.ifAbsent, o.metadata = item.IfAbsent, item.Metadata
 	return o.put(x.keyNamed(key), value, item.ContentType)

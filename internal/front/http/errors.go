@@ -2,8 +2,11 @@ package http
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
+	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -81,6 +84,9 @@ func (x *exchange) problemOfDetail(d *ringdv1.ErrorDetail) *problem {
 		code, p.MaybeApplied = request.CodeUnknownOutcome, true
 	}
 	p.status, p.Code = statusOf(code)
+	if name := x.names.bucketType; code == request.CodeNotFound && strings.HasSuffix(p.Message, fmt.Sprintf("there is no bucket type %q", name)) {
+		p.Message += fmt.Sprintf(": PUT /v1/types/%s creates it, and GET /v1/types lists those that exist", url.PathEscape(name))
+	}
 	return p
 }
 

@@ -17,19 +17,19 @@ var feed = []answer{{status: http.StatusOK, doc: "The events change, position an
 var feedRoutes = []route{
 	{
 		id: "followBucket", summary: "Follow the changes of a bucket", method: http.MethodGet, path: "buckets/{bucket}/changes", typed: true,
-		params: []*param{paramCollection, paramFrom, paramLastEventID}, serve: follow, answers: feed,
+		params: []*param{paramCollection, paramJSON, paramFrom, paramLastEventID}, serve: follow, answers: feed,
 	},
 	{
 		id: "resumeBucket", summary: "Follow the changes of a bucket from the position in the body", method: http.MethodPost, path: "buckets/{bucket}/changes", typed: true,
-		params: []*param{paramCollection}, body: body{plainText, positionLimit}, serve: resume, answers: feed,
+		params: []*param{paramCollection, paramJSON}, body: body{plainText, positionLimit}, serve: resume, answers: feed,
 	},
 	{
 		id: "followAllBuckets", summary: "Follow the changes of all buckets", method: http.MethodGet, path: "changes", typed: true,
-		params: []*param{paramFrom, paramLastEventID}, serve: follow, answers: feed,
+		params: []*param{paramJSON, paramFrom, paramLastEventID}, serve: follow, answers: feed,
 	},
 	{
 		id: "resumeAllBuckets", summary: "Follow the changes of all buckets from the position in the body", method: http.MethodPost, path: "changes", typed: true,
-		body: body{plainText, positionLimit}, serve: resume, answers: feed,
+		params: []*param{paramJSON}, body: body{plainText, positionLimit}, serve: resume, answers: feed,
 	},
 }
 
@@ -140,7 +140,7 @@ func (f *follower) send(b *ringdv1.ChangesResponse) error {
 	isFirst := !f.x.streaming
 	var out []byte
 	for _, c := range b.Changes {
-		change := keyChange{Kind: strings.ToLower(c.Kind.String()), Context: contextText(c.Context), Siblings: siblingsOf(c.Siblings)}
+		change := keyChange{Kind: strings.ToLower(c.Kind.String()), Context: contextText(c.Context), Siblings: f.x.options.siblingsOf(c.Siblings)}
 		change.Bucket, change.BucketB64 = textOrBytes(c.Bucket)
 		change.Key, change.KeyB64 = textOrBytes(c.Key)
 		out = appendEvent(out, "change", "", change)

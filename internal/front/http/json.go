@@ -7,9 +7,7 @@ import (
 	"io"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
-	"unicode/utf16"
 	"unicode/utf8"
 
 	"github.com/ringd/ringd/replica"
@@ -30,10 +28,11 @@ func (x *exchange) decodeBody(into any) error {
 	if err != nil {
 		return err
 	}
-	values, err := scanJSON(x.body)
-	if err != nil {
-		return err
+	shape, isUnicode := shapeOf(x.body)
+	if !isUnicode { // encoding/json would replace parts of a string with U+FFFD, and so write to another key than was meant
+		return replica.Invalid("body", "has a string that is not UTF-8, or half a surrogate pair: give such bytes in base64, in the field that ends in _b64")
 	}
+	values := shape.decoded
 	if most := limits.BatchMax*valuesPerItem + valuesSpare; values > most {
 		return replica.Invalid("body", "has %d JSON values, above the limit of %d: a batch may have %d items (batch_max)", values, most, limits.BatchMax)
 	}
@@ -50,43 +49,6 @@ func (x *exchange) decodeBody(into any) error {
 	}
 	x.body = nil
 	return nil
-}
-
-// scanJSON returns about how many values a JSON text has. It refuses strings that are not Unicode: encoding/json would
-// replace parts of them with U+FFFD, and so write to another key than the one that was meant.
-func scanJSON(text []byte) (values int, _ error) {
-	errNoUnicode := func() error {
-		return replica.Invalid("body", "has a string that is not UTF-8, or half a surrogate pair: give such bytes in base64, in the field that ends in _b64")
-	}
-	if !utf8.Valid(text) {
-		return 0, errNoUnicode()
-	}
-	const escapeBytes = len(`\u0000`)
-	for i, inString := 0, false; i < len(text); i++ {
-		switch c := text[i]; {
-		case c == '"':
-			inString = !inString
-		case !inString && (c == ',' || c == '{' || c == '['):
-			values++
-		case c != '\\':
-		case !utf16.IsSurrogate(escapedRune(text[i:])):
-			i++
-		case utf16.DecodeRune(escapedRune(text[i:]), escapedRune(text[i+escapeBytes:])) == utf8.RuneError:
-			return 0, errNoUnicode()
-		default:
-			i += 2*escapeBytes - 1
-		}
-	}
-	return values, nil
-}
-
-// escapedRune returns the code in the escape \uXXXX with which text begins, or 0 if there is none.
-func escapedRune(text []byte) rune {
-	if len(text) < 6 || text[0] != '\\' || text[1] != 'u' {
-		return 0
-	}
-	code, _ := strconv.ParseUint(string(text[2:6]), 16, 16) // the decoder refuses a malformed one
-	return rune(code)
 }
 
 // wrongJSON translates an error of the decoder, which speaks of Go's types.
@@ -158,7 +120,7 @@ func textOrBytes(b []byte) (*string, []byte) {
 }
 
 // bytesOf is the inverse of textOrBytes. It returns nil if neither field is set.
-func bytesOf(name string, text *string, raw []byte) ([]byte, error) {
+func bytesOf[S ~string](name string, text *S, raw []byte) ([]byte, error) {
 	switch {
 	case text == nil:
 		return raw, nil
@@ -166,4 +128,28 @@ func bytesOf(name string, text *string, raw []byte) ([]byte, error) {
 		return nil, replica.Invalid(name, "stands beside %s_b64: give one of the two", name)
 	}
 	return append([]byte{}, *text...), nil
+}
+
+// textOrNumber is a string for which a request may have a whole number, which stands for its digits.
+type textOrNumber string
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (t *textOrNumber) UnmarshalJSON(value []byte) error {
+	if len(bytes.TrimLeft(value, "-0123456789")) == 0 {
+		*t = textOrNumber(value)
+		return nil
+	}
+	text, err := unquote(value)
+	*t = textOrNumber(text)
+	return err
+}
+
+// unquote returns the text of a valid JSON value, or an error if that is no string.
+func unquote(value []byte) ([]byte, error) {
+	if value[0] == '"' && bytes.IndexByte(value, '\\') < 0 {
+		return value[1 : len(value)-1], nil
+	}
+	var text string
+	err := json.Unmarshal(value, &text)
+	return []byte(text), err
 }

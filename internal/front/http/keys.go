@@ -25,7 +25,7 @@ var (
 var keyRoutes = []route{
 	{
 		id: "getKey", summary: "Read a key", method: http.MethodGet, path: keyPath, typed: true,
-		params: with(readParams, paramUnless), serve: getKey,
+		params: with(readParams, paramJSON, paramUnless), serve: getKey,
 		answers: []answer{
 			{status: http.StatusOK, doc: "The key's value.", content: anyBytes, headers: valueHeaders},
 			{status: http.StatusMultipleChoices, doc: "The key has several siblings.", content: object{}, headers: []*header{headerETag, headerSiblings}},
@@ -45,7 +45,7 @@ var keyRoutes = []route{
 	},
 	{
 		id: "headKey", summary: "Read a key without its value", method: http.MethodHead, path: keyPath, typed: true,
-		params: with(readParams, paramUnless), serve: getKey,
+		params: with(readParams, paramJSON, paramUnless), serve: getKey,
 		answers: []answer{
 			{status: http.StatusOK, doc: "The key has one value.", headers: valueHeaders},
 			{status: http.StatusMultipleChoices, doc: "The key has several siblings.", headers: []*header{headerETag, headerSiblings}},
@@ -115,31 +115,6 @@ type object struct {
 	Siblings []sibling `json:"siblings"`
 }
 
-type sibling struct {
-	Value       *string           `json:"value,omitempty" doc:"The value, if it is text."`
-	ValueB64    []byte            `json:"value_b64,omitempty" doc:"The value, if it is not text."`
-	Deleted     bool              `json:"deleted,omitempty" doc:"This sibling is a deletion, and has no value."`
-	ContentType string            `json:"content_type,omitempty"`
-	Metadata    map[string]string `json:"metadata,omitempty"`
-	Modified    string            `json:"modified" doc:"When the value was written, in RFC 3339."`
-	Expiry      string            `json:"expiry,omitempty" doc:"When the value expires, in RFC 3339."`
-	Version     string            `json:"version,omitempty" doc:"The version of a strict key, in decimal."`
-}
-
-func siblingsOf(all []*ringdv1.Sibling) []sibling {
-	out := make([]sibling, len(all))
-	for i, s := range all {
-		out[i] = sibling{
-			Deleted: s.Tombstone, ContentType: s.ContentType, Metadata: s.Metadata,
-			Modified: timeText(s.ModifiedUnixMs), Expiry: timeText(s.ExpiryUnixMs), Version: decimal(s.Version),
-		}
-		if !s.Tombstone {
-			out[i].Value, out[i].ValueB64 = textOrBytes(s.Value)
-		}
-	}
-	return out
-}
-
 // keyNamed returns a key in the bucket of the request.
 func (x *exchange) keyNamed(key []byte) *ringdv1.Key {
 	return &ringdv1.Key{BucketType: x.names.bucketType, Bucket: []byte(x.names.bucket), Key: key}
@@ -191,7 +166,7 @@ func getKey(x *exchange) error {
 			x.begin(http.StatusMultipleChoices, anyJSON)
 			return nil
 		}
-		return x.sendJSON(http.StatusMultipleChoices, object{contextText(got.Context), siblingsOf(got.Siblings)})
+		return x.sendJSON(http.StatusMultipleChoices, object{contextText(got.Context), x.options.siblingsOf(got.Siblings)})
 	case x.options.unless == "*" || strings.Contains(x.options.unless, etag):
 		x.sendStatus(http.StatusNotModified)
 	default:

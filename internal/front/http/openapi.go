@@ -1,6 +1,7 @@
 package http
 
 import (
+	"encoding/json"
 	"net/http"
 	"reflect"
 	"strconv"
@@ -123,6 +124,8 @@ func (s schemas) of(t reflect.Type) schema {
 	switch {
 	case t.Kind() == reflect.Pointer:
 		return s.of(t.Elem())
+	case t == reflect.TypeFor[json.RawMessage]():
+		return schema{} // any JSON
 	case t == reflect.TypeFor[[]byte]():
 		form["description"] = "In base64." // with the format byte, some generated clients encode it, and others don't
 	case form["type"] == "integer":

@@ -63,6 +63,8 @@ func takes(names []string) string {
 // operationIDs returns the ids in order. Generated clients name their methods by them, so none may change.
 func operationIDs() []string {
 	ids := strings.Fields("callEntity callPartition getStatus getDescription publish subscribe")
+	ids = append(ids, strings.Fields("listBucketTypes getBucketType createBucketType updateBucketType getAlarms whoAmI")...)
+	ids = append(ids, "addIndex", "addIndexOfType", "removeIndex", "removeIndexOfType")
 	for id := range strings.FieldsSeq(`getKey headKey putKey deleteKey expireKey batchGet batchPut listKeys listBuckets fetchData updateData
 		increment acquireLock renewLock releaseLock getLock followBucket resumeBucket followAllBuckets resumeAllBuckets listRange countKeys
 		query getIndexProgress dropBucket deleteBucketType`) {

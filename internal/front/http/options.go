@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"strconv"
+	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
@@ -24,6 +25,7 @@ type options struct {
 	// context and ifMatch are nil without their headers. The context of a key that was never written is empty, not nil.
 	context, ifMatch []byte
 	ifAbsent         bool
+	asJSON           bool
 	unless           string // the If-None-Match of a read
 	metadata         map[string]string
 	contentType      *string // that a patch gives the value
@@ -40,6 +42,7 @@ type options struct {
 	index            string
 	equal, keyPrefix []byte
 	asText, withKeys bool
+	wait             time.Duration
 
 	leaseID string
 	token   uint64

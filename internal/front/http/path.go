@@ -21,13 +21,15 @@ func Claims(urlPath string) bool {
 
 // names are the variable parts of a path.
 type names struct {
-	bucketType, bucket, key    string // a topic or a pattern is in key
+	bucketType, bucket, key    string // a topic, a pattern or an index is in key
 	service, method, partition string
 }
 
 // of returns the field for a variable in the path of a route.
 func (n *names) of(variable string) *string {
 	switch variable {
+	case "{type}":
+		return &n.bucketType
 	case "{bucket}":
 		return &n.bucket
 	case "{key}":
@@ -53,7 +55,8 @@ func (x *exchange) findRoute() error {
 	}
 	path = strings.TrimPrefix(path, prefix)
 	var bucketType string
-	if rest, ok := strings.CutPrefix(path, "types/"); ok && !strings.HasPrefix(rest, "/") {
+	// "types/NAME" by itself is the path of a route. Only with more segments does it say which bucket type a route is for.
+	if rest, ok := strings.CutPrefix(path, "types/"); ok && strings.IndexByte(rest, '/') > 0 {
 		bucketType, path, _ = strings.Cut(rest, "/")
 	}
 	var allowed []string
@@ -82,7 +85,7 @@ func (x *exchange) findRoute() error {
 func (n *names) match(form, path string) bool {
 	for {
 		want, moreForm, formGoesOn := strings.Cut(form, "/")
-		if want == "{key}" || want == "{topic}" {
+		if want == "{key}" || want == "{topic}" || want == "{index}" {
 			n.key = path
 			return true
 		}

@@ -12,13 +12,8 @@ import (
 var queryRoutes = []route{
 	{
 		id: "query", summary: "Find keys by an index", method: http.MethodGet, path: "buckets/{bucket}/query", typed: true,
-		params: with(with(listParams, paramIndex, paramReverse, paramLimit, paramValues), conditionParams...), serve: queryIndex,
+		params: with(with(listParams, paramIndex, paramReverse, paramLimit, paramValues, paramJSON), conditionParams...), serve: queryIndex,
 		answers: []answer{{status: http.StatusOK, doc: "A page of the matches.", content: queryPage{}}},
-	},
-	{
-		id: "getIndexProgress", summary: "Tell how far an index is built", method: http.MethodGet, path: "index-progress", typed: true,
-		params: []*param{paramIndex}, serve: getIndexProgress,
-		answers: []answer{{status: http.StatusOK, doc: "The progress.", content: indexProgress{}}},
 	},
 }
 
@@ -81,24 +76,10 @@ func queryIndex(x *exchange) error {
 	}
 	out := queryPage{Items: make([]queryItem, len(got.Items)), Cursor: cursorText(got.Cursor)}
 	for i, item := range got.Items {
-		out.Items[i] = queryItem{rangeItemOf(item.Key, item.Siblings, item.Context), string(item.Term)}
+		out.Items[i] = queryItem{o.rangeItemOf(item.Key, item.Siblings, item.Context), string(item.Term)}
 		if item.IsNumber {
 			out.Items[i].Term = json.Number(item.Term)
 		}
 	}
 	return x.sendJSON(http.StatusOK, out)
-}
-
-type indexProgress struct {
-	Ready      uint32 `json:"ready" doc:"How many of the partitions can answer a query."`
-	Partitions uint32 `json:"partitions"`
-	WaitsFor   string `json:"waits_for,omitempty" doc:"Why one of the others can't."`
-}
-
-func getIndexProgress(x *exchange) error {
-	got, err := do[*ringdv1.IndexProgressResponse](x, &ringdv1.IndexProgressRequest{BucketType: x.names.bucketType, Index: x.options.index})
-	if err != nil {
-		return err
-	}
-	return x.sendJSON(http.StatusOK, indexProgress{got.Ready, got.Partitions, got.WaitsFor})
 }

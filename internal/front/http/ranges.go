@@ -11,7 +11,7 @@ import (
 var rangeRoutes = []route{
 	{
 		id: "listRange", summary: "List keys in order", method: http.MethodGet, path: "buckets/{bucket}/range", typed: true,
-		params: with(listParams, paramPrefix, paramStart, paramEnd, paramReverse, paramLimit, paramValues), serve: listRange,
+		params: with(listParams, paramPrefix, paramStart, paramEnd, paramReverse, paramLimit, paramValues, paramJSON), serve: listRange,
 		answers: []answer{{status: http.StatusOK, doc: "A page of the range.", content: rangePage{}}},
 	},
 	{
@@ -33,9 +33,9 @@ type rangeItem struct {
 	Siblings []sibling `json:"siblings,omitempty"`
 }
 
-func rangeItemOf(key []byte, siblings []*ringdv1.Sibling, context []byte) (item rangeItem) {
+func (o *options) rangeItemOf(key []byte, siblings []*ringdv1.Sibling, context []byte) (item rangeItem) {
 	if len(siblings) > 0 {
-		item.Context, item.Siblings = contextText(context), siblingsOf(siblings)
+		item.Context, item.Siblings = contextText(context), o.siblingsOf(siblings)
 	}
 	item.Key, item.KeyB64 = textOrBytes(key)
 	return item
@@ -55,7 +55,7 @@ func listRange(x *exchange) error {
 	}
 	out := rangePage{Items: make([]rangeItem, len(got.Items)), Cursor: cursorText(got.Cursor)}
 	for i, item := range got.Items {
-		out.Items[i] = rangeItemOf(item.Key, item.Siblings, item.Context)
+		out.Items[i] = o.rangeItemOf(item.Key, item.Siblings, item.Context)
 	}
 	return x.sendJSON(http.StatusOK, out)
 }

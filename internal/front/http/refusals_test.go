@@ -62,7 +62,7 @@ func TestBadInputIsNamed(t *testing.T) {
 		{"POST " + bucket + "/batch/put", "items=1", "", 400, "not JSON at byte 1"},
 		{"POST " + bucket + "/batch/put", `{"items":[]} {}`, "", 400, "goes on"},
 		{"POST " + bucket + "/batch/put", `{"items":[{"key":"k","value":"v"},{"key":"l"}]}`, "", 400, "items[1]: value: is missing"},
-		{"POST " + bucket + "/batch/put", `{"items":[{"key":"k","value":{}}]}`, "", 400, "items.value: is a JSON object: use the type string"},
+		{"POST " + bucket + "/batch/put", `{"items":[{"key":"k","value_b64":{}}]}`, "", 400, "items.value_b64: is a JSON object: use the type string"},
 		{"POST " + bucket + "/batch/put", `{"items":[{"key":"k","value":"v","tll":"1h"}]}`, "", 400, `unknown field \"tll\"`},
 		{"POST " + bucket + "/batch/put", `{"items":[{"key":"k","value":"v","if_match":true}]}`, "", 400, "needs the context"},
 		{"POST " + bucket + "/batch/put", `{"items":[{"key":"\ud800","value":"v"}]}`, "", 400, "surrogate"},

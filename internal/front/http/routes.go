@@ -12,7 +12,7 @@ type route struct {
 	// id and summary name the operation in the OpenAPI description. The audit log has the id of a request whose login failed.
 	id, summary string
 	method      string
-	// path follows prefix. A last segment {key} or {topic} stands for the whole rest of the path.
+	// path follows prefix. A last segment {key}, {topic} or {index} stands for the whole rest of the path.
 	path string
 	// typed says that "types/{type}/" may precede path.
 	typed  bool
@@ -86,5 +86,7 @@ var routes = slices.Concat(
 	feedRoutes,
 	listRoutes,
 	dropRoutes,
+	typeRoutes,
+	indexRoutes,
 	statusRoutes,
 )

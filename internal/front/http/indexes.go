@@ -1,0 +1,83 @@
+package http
+
+import (
+	"cmp"
+	"net/http"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/replica"
+)
+
+const indexPath = "indexes/{index}"
+
+var indexRoutes = []route{
+	{
+		id: "addIndex", summary: "Add an index, unless it exists", method: http.MethodPut, path: indexPath, typed: true, writes: true,
+		serve: addIndex, answers: changedType,
+	},
+	{
+		id: "removeIndex", summary: "Remove an index", method: http.MethodDelete, path: indexPath, typed: true, writes: true,
+		serve: removeIndex, answers: changedType,
+	},
+	{
+		id: "getIndexProgress", summary: "Tell how far an index is built", method: http.MethodGet, path: "index-progress", typed: true,
+		params: []*param{paramIndex, paramWait}, serve: getIndexProgress,
+		answers: []answer{{status: http.StatusOK, doc: "The progress.", content: indexProgress{}}},
+	},
+}
+
+const (
+	// waitMax bounds the wait for an index, during which the connection is silent.
+	waitMax = 5 * time.Minute
+	// The pause between two looks at the progress doubles, because each look asks every partition.
+	progressPauseMin = 20 * time.Millisecond
+	progressPauseMax = time.Second
+)
+
+var paramWait = &param{
+	name: "wait", schema: text, doc: "The answer comes once the index is built, or after this time, such as 30s.",
+	set: func(o *options, v string) error {
+		d, err := parseDuration(v)
+		if o.wait = d.AsDuration(); err == nil && (o.wait < 0 || o.wait > waitMax) {
+			return errUse("up to " + waitMax.String() + ", and ask again if the index is not built by then")
+		}
+		return err
+	},
+}
+
+func (x *exchange) typeName() string { return cmp.Or(x.names.bucketType, replica.DefaultBucketType) }
+
+func addIndex(x *exchange) error {
+	return x.changeType(&ringdv1.UpdateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: x.typeName(), Indexes: []string{x.names.key}}})
+}
+
+func removeIndex(x *exchange) error {
+	err := x.changeType(&ringdv1.UpdateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: x.typeName()}, RemoveIndexes: []string{x.names.key}})
+	if err != nil && request.Detail(err).Field == "index" { // see replica.BucketType.CheckIndex
+		return replica.Errorf(replica.KindNotFound, "%v", err)
+	}
+	return err
+}
+
+type indexProgress struct {
+	Ready      uint32 `json:"ready" doc:"How many of the partitions can answer a query."`
+	Partitions uint32 `json:"partitions"`
+	WaitsFor   string `json:"waits_for,omitempty" doc:"Why one of the others can't."`
+}
+
+func getIndexProgress(x *exchange) error {
+	until := clock.Now().Add(x.options.wait)
+	for pause := progressPauseMin; ; pause = min(2*pause, progressPauseMax) {
+		got, err := do[*ringdv1.IndexProgressResponse](x, &ringdv1.IndexProgressRequest{BucketType: x.names.bucketType, Index: x.options.index})
+		if err != nil {
+			return err
+		}
+		left := until.Sub(clock.Now())
+		if got.Ready == got.Partitions || left <= 0 || !clock.Sleep(x.r.Context(), min(pause, left)) {
+			return x.sendJSON(http.StatusOK, indexProgress{got.Ready, got.Partitions, got.WaitsFor})
+		}
+	}
+}

@@ -1,0 +1,82 @@
+package http
+
+import (
+	"strconv"
+	"unicode/utf16"
+	"unicode/utf8"
+)
+
+// jsonShape tells what it takes to parse a JSON text.
+type jsonShape struct {
+	// decoded is about how many values the text has, without those inside of the fields value and json. A request's
+	// decoder keeps such a field as bytes.
+	decoded int
+	// depth is the deepest nesting of objects and arrays, and digits the most that a number has.
+	depth, digits int
+}
+
+// shapeOf measures a text, which may be malformed. It reports false if the text has a string that is not Unicode.
+func shapeOf(text []byte) (shape jsonShape, isUnicode bool) {
+	var (
+		name          []byte // the last string since a comma or a bracket
+		depth, digits int
+		keptAt        int // the depth of the field value or json that is open, or 0
+	)
+	for i := 0; i < len(text); i++ {
+		switch c := text[i]; c {
+		case '"':
+			length, ok := stringLength(text[i+1:])
+			if !ok {
+				return shape, false
+			}
+			name, i = text[i+1:i+1+length], i+1+length
+		case '{', '[', ',':
+			if digits = 0; c != ',' {
+				depth++
+				shape.depth = max(shape.depth, depth)
+				if keptAt == 0 && (string(name) == "value" || string(name) == "json") {
+					keptAt = depth
+				}
+			}
+			if name = nil; keptAt == 0 {
+				shape.decoded++
+			}
+		case '}', ']':
+			if depth--; depth < keptAt {
+				keptAt = 0
+			}
+		case '0', '1', '2', '3', '4', '5', '6', '7', '8', '9':
+			digits++
+			shape.digits = max(shape.digits, digits)
+		}
+	}
+	return shape, utf8.Valid(text)
+}
+
+// stringLength returns how many bytes come before the quote that ends a string. It reports false for half a surrogate pair.
+func stringLength(text []byte) (int, bool) {
+	const escapeBytes = len(`\u0000`)
+	for i := 0; i < len(text); i++ {
+		switch c := text[i]; {
+		case c == '"':
+			return i, true
+		case c != '\\':
+		case !utf16.IsSurrogate(escapedRune(text[i:])):
+			i++
+		case utf16.DecodeRune(escapedRune(text[i:]), escapedRune(text[i+escapeBytes:])) == utf8.RuneError:
+			return 0, false
+		default:
+			i += 2*escapeBytes - 1
+		}
+	}
+	return len(text), true
+}
+
+// escapedRune returns the code in the escape \uXXXX with which text begins, or 0 if there is none.
+func escapedRune(text []byte) rune {
+	if len(text) < 6 || text[0] != '\\' || text[1] != 'u' {
+		return 0
+	}
+	code, _ := strconv.ParseUint(string(text[2:6]), 16, 16) // the decoder refuses a malformed one
+	return rune(code)
+}

@@ -1,0 +1,171 @@
+package http
+
+import (
+	"fmt"
+	"net/http"
+	"reflect"
+	"strings"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/replica"
+)
+
+const typePath = "types/{type}"
+
+var changedType = []answer{{status: http.StatusOK, doc: "The bucket type after the change.", content: bucketType{}}}
+
+var typeRoutes = []route{
+	{
+		id: "listBucketTypes", summary: "List the bucket types", method: http.MethodGet, path: "types", serve: listBucketTypes,
+		answers: []answer{{status: http.StatusOK, doc: "All bucket types.", content: bucketTypes{}}},
+	},
+	{
+		id: "getBucketType", summary: "Describe a bucket type", method: http.MethodGet, path: typePath, serve: getBucketType,
+		answers: []answer{{status: http.StatusOK, doc: "The bucket type.", content: bucketType{}}},
+	},
+	{
+		id: "createBucketType", summary: "Create a bucket type, unless it exists with these options", method: http.MethodPut, path: typePath, writes: true,
+		body: body{bucketType{}, optionsLimit}, serve: createBucketType,
+		answers: []answer{
+			{status: http.StatusCreated, doc: "The bucket type is created.", content: bucketType{}},
+			{status: http.StatusOK, doc: "The bucket type existed with these options. With others, the status is 409.", content: bucketType{}},
+		},
+	},
+	{
+		id: "updateBucketType", summary: "Change the given options of a bucket type", method: http.MethodPatch, path: typePath, writes: true,
+		body: body{bucketType{}, optionsLimit}, serve: updateBucketType, answers: changedType,
+	},
+}
+
+func optionsLimit(request.Limits) (int, string) {
+	return smallBytes, "for the options of a bucket type"
+}
+
+type bucketTypes struct {
+	Types []bucketType `json:"types" doc:"In the order of their names."`
+}
+
+func listBucketTypes(x *exchange) error {
+	got, err := do[*ringdv1.ListBucketTypesResponse](x, new(ringdv1.ListBucketTypesRequest))
+	if err != nil {
+		return err
+	}
+	var out bucketTypes
+	for _, t := range got.BucketTypes {
+		out.Types = append(out.Types, descriptionOf(t))
+	}
+	return x.sendJSON(http.StatusOK, out)
+}
+
+func getBucketType(x *exchange) error {
+	t, err := x.describeType()
+	if err != nil {
+		return err
+	}
+	return x.sendJSON(http.StatusOK, t)
+}
+
+func (x *exchange) describeType() (bucketType, error) {
+	got, err := do[*ringdv1.DescribeBucketTypeResponse](x, &ringdv1.DescribeBucketTypeRequest{Name: x.names.bucketType})
+	if err != nil {
+		return bucketType{}, err
+	}
+	return descriptionOf(got.BucketType), nil
+}
+
+func createBucketType(x *exchange) error {
+	if len(x.body) == 0 {
+		x.body = []byte("{}")
+	}
+	given, err := x.decodeType()
+	if err != nil {
+		return err
+	}
+	if given.RemoveIndexes != nil {
+		return replica.Invalid("remove_indexes", "is for a change: send it with PATCH")
+	}
+	asked, err := given.message(x.names.bucketType)
+	if err != nil {
+		return err
+	}
+	wanted := optionsOf(asked)
+	if orZero(given.Feed) && asked.FeedRetention == nil { // a type that exists may have any retention
+		wanted.Feed, asked.FeedRetention = given.Feed, durationpb.New(request.FeedRetentionDefault)
+	}
+	created, err := do[*ringdv1.CreateBucketTypeResponse](x, &ringdv1.CreateBucketTypeRequest{BucketType: asked})
+	switch {
+	case err == nil:
+		return x.sendJSON(http.StatusCreated, descriptionOf(created.BucketType))
+	case request.Detail(err).Code == request.CodePrecondition:
+		return x.sendExistingType(wanted, err)
+	}
+	return err
+}
+
+// sendExistingType answers a request to create a bucket type that the cluster has refused, perhaps because the type exists.
+func (x *exchange) sendExistingType(wanted bucketType, refusal error) error {
+	t, err := x.describeType()
+	if err != nil {
+		if request.Detail(err).Code == request.CodeNotFound {
+			return refusal
+		}
+		return err
+	}
+	differences := t.differences(wanted)
+	if differences == nil {
+		return x.sendJSON(http.StatusOK, t)
+	}
+	var texts []string
+	for _, d := range differences {
+		texts = append(texts, fmt.Sprintf("%s is %s, not %s", d.option, d.has, d.wanted))
+	}
+	conflict := replica.Errorf(replica.KindPrecondition, "bucket type %q exists with other options: %s. Change it with PATCH, or choose another name", *t.Name, strings.Join(texts, "; "))
+	conflict.Field = differences[0].option
+	return withStatus(http.StatusConflict, conflict)
+}
+
+func updateBucketType(x *exchange) error {
+	given, err := x.decodeType()
+	if err != nil {
+		return err
+	}
+	asked, err := given.message(x.names.bucketType)
+	if err != nil {
+		return err
+	}
+	if err := x.checkFixed(given); err != nil {
+		return err
+	}
+	return x.changeType(&ringdv1.UpdateBucketTypeRequest{BucketType: asked, RemoveIndexes: given.RemoveIndexes, FeedOn: orZero(given.Feed)})
+}
+
+// checkFixed refuses a change of the options that no request changes. A request may name them, so that a description can be sent
+// back. The member can't check all of them, because the protocol takes "strict": false, for one, to mean that nothing is named.
+func (x *exchange) checkFixed(given bucketType) error {
+	fixed := bucketType{
+		Data: given.Data, Strict: given.Strict, Separator: given.Separator, N: given.N, Precision: given.Precision,
+		Shared: given.Shared, HomeElsewhere: given.HomeElsewhere, ReadOnly: given.ReadOnly,
+	}
+	if reflect.ValueOf(fixed).IsZero() {
+		return nil
+	}
+	t, err := x.describeType()
+	if err != nil {
+		return err
+	}
+	if d := t.differences(fixed); d != nil {
+		return replica.Invalid(d[0].option, "is %s for bucket type %q, and no request can change it to %s", d[0].has, *t.Name, d[0].wanted)
+	}
+	return nil
+}
+
+func (x *exchange) changeType(change *ringdv1.UpdateBucketTypeRequest) error {
+	got, err := do[*ringdv1.UpdateBucketTypeResponse](x, change)
+	if err != nil {
+		return err
+	}
+	return x.sendJSON(http.StatusOK, descriptionOf(got.BucketType))
+}

@@ -1,0 +1,84 @@
+package http
+
+import (
+	"encoding/json"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/replica"
+)
+
+// This file says how stored values stand in JSON documents: as text, in base64, or as the JSON that they are.
+
+var paramJSON = &param{
+	name: "json", schema: boolean, doc: "A sibling whose value is JSON has it in the field json, and not as a text in value.",
+	set: func(o *options, v string) (err error) { o.asJSON, err = parseBool(v); return err },
+}
+
+type sibling struct {
+	Value       *string           `json:"value,omitempty" doc:"The value, if it is text."`
+	ValueB64    []byte            `json:"value_b64,omitempty" doc:"The value, if it is not text."`
+	JSON        json.RawMessage   `json:"json,omitempty" doc:"The value, if it is JSON and the request has json=true."`
+	Deleted     bool              `json:"deleted,omitempty" doc:"This sibling is a deletion, and has no value."`
+	ContentType string            `json:"content_type,omitempty"`
+	Metadata    map[string]string `json:"metadata,omitempty"`
+	Modified    string            `json:"modified" doc:"When the value was written, in RFC 3339."`
+	Expiry      string            `json:"expiry,omitempty" doc:"When the value expires, in RFC 3339."`
+	Version     string            `json:"version,omitempty" doc:"The version of a strict key, in decimal."`
+}
+
+func (o *options) siblingsOf(all []*ringdv1.Sibling) []sibling {
+	out := make([]sibling, len(all))
+	for i, s := range all {
+		out[i] = sibling{
+			Deleted: s.Tombstone, ContentType: s.ContentType, Metadata: s.Metadata,
+			Modified: timeText(s.ModifiedUnixMs), Expiry: timeText(s.ExpiryUnixMs), Version: decimal(s.Version),
+		}
+		switch {
+		case s.Tombstone:
+		case o.asJSON && isPortableJSON(s.Value):
+			out[i].JSON = s.Value
+		default:
+			out[i].Value, out[i].ValueB64 = textOrBytes(s.Value)
+		}
+	}
+	return out
+}
+
+// Common parsers refuse a whole document if a part of it is nested too deeply, or has too long a number. That of .NET allows 64
+// levels, of which an answer takes some, and Jackson allows 1,000 digits.
+const (
+	portableDepthMax  = 50
+	portableDigitsMax = 1000
+)
+
+// isPortableJSON reports whether a value is JSON that can be a part of an answer. The content type does not count, because many
+// clients store JSON without saying so. The encoder removes the white space between tokens, so an event stays on its one line.
+func isPortableJSON(value []byte) bool {
+	if !json.Valid(value) {
+		return false
+	}
+	shape, isUnicode := shapeOf(value)
+	return isUnicode && shape.depth <= portableDepthMax && shape.digits <= portableDigitsMax
+}
+
+// value returns the bytes that the item stores, and whether the item has them as JSON. A null beside another field is no
+// value, because some clients send null for each field that is not set.
+func (item *putItem) value() (value []byte, isJSON bool, err error) {
+	isSet := func(field json.RawMessage) bool { return field != nil && string(field) != "null" }
+	switch {
+	case isSet(item.Value) && item.ValueB64 != nil:
+		return nil, false, replica.Invalid("value", "stands beside value_b64: give one of the two")
+	case isSet(item.JSON) && (isSet(item.Value) || item.ValueB64 != nil):
+		return nil, false, replica.Invalid("json", "stands beside value or value_b64: give one of the three")
+	case item.ValueB64 != nil:
+		return item.ValueB64, false, nil
+	case item.JSON != nil && !isSet(item.Value):
+		return item.JSON, true, nil
+	case item.Value == nil:
+		return nil, false, replica.Invalid("value", "is missing: give value, json or value_b64")
+	case item.Value[0] != '"':
+		return item.Value, true, nil
+	}
+	value, err = unquote(item.Value)
+	return value, false, err
+}
