@@ -3,6 +3,7 @@ package http
 import (
 	"context"
 	"net/http"
+	"runtime"
 	"sync"
 
 	"google.golang.org/protobuf/proto"
@@ -31,11 +32,13 @@ type API struct {
 	config      Config
 	running     *gate.Gate
 	description func() []byte
+	// compressing has an element for each compressor at work. More than one for each processor would only take memory.
+	compressing chan struct{}
 }
 
 // New returns an API. The caller has to call Close.
 func New(c Config) *API {
-	return &API{config: c, running: gate.New(), description: sync.OnceValue(describe)}
+	return &API{config: c, running: gate.New(), description: sync.OnceValue(describe), compressing: make(chan struct{}, runtime.GOMAXPROCS(0))}
 }
 
 // Close refuses further requests. It returns a channel that is closed when those under way have ended. To end them sooner,
@@ -62,6 +65,8 @@ type exchange struct {
 	bodyRead, bodyBroke bool
 	// streaming says that the status 200 was sent, so that an error has to go into the stream.
 	streaming bool
+	// compressor is nil unless the answer is a compressed stream.
+	compressor *compressor
 }
 
 func (a *API) newExchange(w http.ResponseWriter, r *http.Request) *exchange {
@@ -85,6 +90,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err := x.serve(); err != nil {
 		x.fail(x.problemOf(err))
 	}
+	x.endStream()
 }
 
 func (x *exchange) serve() error {
@@ -110,10 +116,13 @@ func (x *exchange) serve() error {
 	return x.route.serve(x)
 }
 
-// Off answers every request with the reason why there is no API.
+// ErrOff is the reason why a member has no API.
+var ErrOff = replica.Errorf(replica.KindNotFound, "the HTTP API is switched off at this member (--http-api off)")
+
+// Off answers every request with ErrOff.
 func Off(w http.ResponseWriter, r *http.Request) {
 	x := new(API).newExchange(w, r)
-	x.fail(x.problemOf(replica.Errorf(replica.KindNotFound, "the HTTP API is switched off at this member (--http-api off)")))
+	x.fail(x.problemOf(ErrOff))
 }
 
 // context returns the context for a request with one answer. Its timeout counts from now.

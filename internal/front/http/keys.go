@@ -188,13 +188,19 @@ func (x *exchange) sendValue(s *ringdv1.Sibling) {
 		x.set(headerMetadata, pairs.Encode())
 	}
 	contentType := mediaType(s.ContentType)
-	if strings.TrimSpace(s.ContentType) == "" || strings.ContainsFunc(s.ContentType, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }) {
+	if strings.TrimSpace(s.ContentType) == "" {
 		contentType = anyBytes
+	} else if strings.ContainsFunc(s.ContentType, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }) {
+		contentType = anyBytes
+		x.noteOmitted("Content-Type")
 	}
 	if strings.Contains(strings.ToLower(s.ContentType), "multipart/") { // its parts bring headers of their own
 		x.w.Header().Set("Content-Disposition", "attachment")
 	}
-	if x.r.Method == http.MethodHead {
+	if x.r.Method == http.MethodHead { // it tells the size of the value, and not that of a compressed answer
+		if s.ValueSize > smallBytes {
+			x.noteVary()
+		}
 		x.w.Header().Set("Content-Length", strconv.FormatUint(s.ValueSize, 10))
 		x.begin(http.StatusOK, contentType)
 		return

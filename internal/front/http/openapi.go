@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -97,6 +98,9 @@ func (s schemas) response(a answer) schema {
 		headers := schema{}
 		for _, h := range a.headers {
 			headers[h.name] = schema{"description": h.doc, "schema": text}
+			if slices.ContainsFunc(standIns, func(s standIn) bool { return s.name == h.name }) {
+				headers[headerOmitted.name] = schema{"description": headerOmitted.doc, "schema": text}
+			}
 		}
 		response["headers"] = headers
 	}

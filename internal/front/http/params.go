@@ -2,7 +2,6 @@ package http
 
 import (
 	"errors"
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -42,9 +41,6 @@ func (x *exchange) parseParams() error {
 				return err
 			}
 		}
-	}
-	if coding := x.r.Header.Get("Content-Encoding"); coding != "" && coding != "identity" {
-		return withStatus(http.StatusUnsupportedMediaType, replica.Invalid("Content-Encoding", "is %.40q: send the body as it is to be stored, without this header", coding))
 	}
 	return nil
 }

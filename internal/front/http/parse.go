@@ -110,6 +110,9 @@ func parseRequestID(v string) ([]byte, error) {
 // parseContext takes a context as JSON or an ETag has it. A proxy that compresses marks an ETag as weak, with "W/". The
 // result is never nil.
 func parseContext(v string) ([]byte, error) {
+	if strings.Contains(v, omitted) {
+		return nil, errOmitted
+	}
 	if strings.HasPrefix(v, `W/"`) {
 		v = v[len("W/"):]
 	}
@@ -121,6 +124,9 @@ func parseContext(v string) ([]byte, error) {
 }
 
 func parseMetadata(v string) (map[string]string, error) {
+	if v == omitted {
+		return nil, errOmitted
+	}
 	pairs, err := url.ParseQuery(v)
 	if err != nil {
 		return nil, errUse("NAME=VALUE&NAME=VALUE, percent-encoded like a query")

@@ -47,9 +47,14 @@ func grow(s *memory.Share, total int) bool {
 
 // readBody sets x.body. The buffer grows with the bytes that have come, and not with those that Content-Length announces.
 func (x *exchange) readBody() error {
+	packed, err := x.isPacked()
 	announced := x.r.ContentLength // -1 if the body comes in chunks
-	if announced == 0 {
-		return nil
+	if err != nil || announced == 0 {
+		return err
+	}
+	from, besides := io.Reader(x.r.Body), 0
+	if packed { // All limits count the unpacked bytes.
+		from, besides, announced = &unpacker{packed: from}, unpackerBytes, -1
 	}
 	most, limit := 0, ""
 	if x.route.body.limit != nil {
@@ -70,7 +75,7 @@ func (x *exchange) readBody() error {
 	for due := 0; len(body) < room; {
 		if len(body) == cap(body) {
 			size := min(max(2*len(body), smallBytes), room)
-			if !grow(&x.bodyShare, size) {
+			if !grow(&x.bodyShare, size+besides) {
 				return errNoRoomForBody
 			}
 			body = append(make([]byte, 0, size), body...)
@@ -79,11 +84,11 @@ func (x *exchange) readBody() error {
 			due = len(body) + pieceBytes
 			_ = x.control.SetReadDeadline(clock.Now().Add(sendWithin)) // it fails only if the read will
 		}
-		n, err := x.r.Body.Read(body[len(body):cap(body)])
+		n, err := from.Read(body[len(body):cap(body)])
 		if body = body[:len(body)+n]; errors.Is(err, io.EOF) {
 			break
 		} else if err != nil {
-			x.bodyBroke = true
+			x.bodyBroke = !packed || errors.Is(err, os.ErrDeadlineExceeded) // more may follow bytes that are no gzip
 			return brokenBody(err, len(body))
 		}
 	}
@@ -150,6 +155,7 @@ func (x *exchange) begin(status int, contentType mediaType) {
 
 // sendStatus sends the status and the headers.
 func (x *exchange) sendStatus(status int) {
+	x.fitHeaders()
 	x.allowPiece()
 	x.w.WriteHeader(status)
 }
@@ -170,6 +176,9 @@ func (x *exchange) reserveAnswer(bytes int) error {
 
 // send sends a whole answer.
 func (x *exchange) send(status int, contentType mediaType, body []byte) {
+	if len(body) > smallBytes {
+		body = x.compressWhole(body)
+	}
 	x.w.Header()["Content-Length"] = []string{strconv.Itoa(len(body))}
 	x.begin(status, contentType)
 	if len(body) <= pieceBytes {
@@ -197,10 +206,23 @@ func (x *exchange) stream(contentType mediaType, part []byte) error {
 	if !x.streaming {
 		x.streaming = true
 		x.w.Header().Set("X-Accel-Buffering", "no") // or else nginx holds the parts back
+		x.compressStream(contentType, part)
 		x.begin(http.StatusOK, contentType)
+	}
+	if x.compressor != nil {
+		x.compressor.add(part)
+		part = x.compressor.take()
 	}
 	if err := x.write(part); err != nil {
 		return err
 	}
 	return x.control.Flush()
+}
+
+// endStream sends what has to follow the last part of a stream.
+func (x *exchange) endStream() {
+	if x.compressor != nil {
+		x.compressor.end()
+		_ = x.write(x.compressor.take()) // the client may be gone
+	}
 }

@@ -111,7 +111,7 @@ var servingRows = []row{
 			"internal/base/bytesize", "internal/base/clock", "internal/base/memory", "internal/base/duration", "internal/base/gate", "internal/format/position",
 			"internal/base/glob", "internal/base/workers", "internal/redis/command", "internal/format/resp",
 		},
-		outside: []string{protobuf},
+		outside: []string{gzip, protobuf},
 		tests:   []string{".", "client", "client/coord", "devcluster", "service", "internal/testing/redistest"},
 	},
 	{

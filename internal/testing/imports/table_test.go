@@ -39,6 +39,7 @@ const (
 	gopherLua   = "github.com/yuin/gopher-lua"
 	goPretty    = "github.com/jedib0t/go-pretty/v6"
 	grpc        = "google.golang.org/grpc"
+	gzip        = "github.com/klauspost/compress/gzip"
 	hyperloglog = "github.com/axiomhq/hyperloglog"
 	hclog       = "github.com/hashicorp/go-hclog" // the logger in raft's configuration
 	hdr         = "github.com/HdrHistogram/hdrhistogram-go"

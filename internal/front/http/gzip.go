@@ -1,0 +1,147 @@
+package http
+
+import (
+	"bytes"
+	"cmp"
+	"io"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/klauspost/compress/gzip"
+
+	"github.com/ringd/ringd/internal/base/memory"
+	"github.com/ringd/ringd/replica"
+)
+
+// This file compresses answers for clients that ask, and unpacks bodies.
+//
+// A compressed answer has the same ETag as a plain one, because programs use it as the key's context. No cache can mix the two
+// up: answers are never stored, and never sent in ranges.
+
+const (
+	// compressorBytes is the memory of a compressor while it works on a piece. It keeps none between two pieces.
+	compressorBytes = 320 << 10
+	// unpackerBytes is the memory that it takes to unpack a body.
+	unpackerBytes = 64 << 10
+	// firstPageBytes is the size of the first page above which a listing is compressed. A page is at most one partition's part.
+	firstPageBytes = 256
+)
+
+// compressor makes a stream of gzip, piece by piece.
+type compressor struct {
+	api  *API
+	gzip *gzip.Writer
+	out  bytes.Buffer
+}
+
+// newCompressor returns nil unless the client wants gzip.
+func (x *exchange) newCompressor() *compressor {
+	x.noteVary()
+	if !wantsGzip(x.r.Header.Values("Accept-Encoding")) {
+		return nil
+	}
+	c := &compressor{api: x.api}
+	c.gzip, _ = gzip.NewWriterLevel(&c.out, gzip.StatelessCompression) // the level is valid
+	return c
+}
+
+func (x *exchange) noteVary() { x.w.Header().Set("Vary", "Accept-Encoding") }
+
+// add compresses a piece. What is in c.out then unpacks to the end of that piece.
+func (c *compressor) add(piece []byte) {
+	c.api.compressing <- struct{}{}
+	c.api.config.Answers.Add(compressorBytes)
+	_, _ = c.gzip.Write(piece) // a buffer takes everything
+	c.api.config.Answers.Release(compressorBytes)
+	<-c.api.compressing
+}
+
+func (c *compressor) end() { _ = c.gzip.Close() }
+
+// take returns the bytes that were made since the last call.
+func (c *compressor) take() []byte {
+	made := c.out.Bytes()
+	c.out = bytes.Buffer{}
+	return made
+}
+
+// compressWhole returns the bytes to send for a large answer, and sets the headers for them. It leaves the answer as it is if
+// there is no memory for a copy, or as soon as it turns out to shrink by less than an eighth, as pictures and archives do.
+func (x *exchange) compressWhole(body []byte) []byte {
+	c := x.newCompressor()
+	if c == nil {
+		return body
+	}
+	copyShare := memory.Share{Of: x.answerShare.Of}
+	defer copyShare.Release()
+	if copyShare.Add(int64(len(body))); !copyShare.Of.Fits(0) {
+		return body
+	}
+	done := 0
+	for piece := range slices.Chunk(body, pieceBytes) {
+		c.add(piece)
+		if done += len(piece); c.out.Len() > done-done/8 {
+			return body
+		}
+	}
+	c.end()
+	x.answerShare.Add(int64(c.out.Cap()))
+	x.w.Header().Set("Content-Encoding", "gzip")
+	return c.take()
+}
+
+// compressStream decides by its first part whether a stream is compressed. Events never are: most are too small to shrink, and
+// many of their readers look at the raw bytes.
+func (x *exchange) compressStream(contentType mediaType, first []byte) {
+	if contentType == events || len(first) <= firstPageBytes {
+		return
+	}
+	if x.compressor = x.newCompressor(); x.compressor != nil {
+		x.w.Header().Set("Content-Encoding", "gzip")
+	}
+}
+
+// wantsGzip reports whether the lines of Accept-Encoding allow gzip, and don't prefer the plain answer.
+func wantsGzip(lines []string) bool {
+	weights := map[string]float64{}
+	for entry := range strings.SplitSeq(strings.ToLower(strings.Join(lines, ",")), ",") {
+		coding, q, _ := strings.Cut(entry, ";")
+		weights[strings.TrimSpace(coding)], _ = strconv.ParseFloat(cmp.Or(strings.TrimPrefix(strings.TrimSpace(q), "q="), "1"), 64) // 0 if malformed
+	}
+	weight, named := weights["gzip"]
+	if !named {
+		weight = weights["*"]
+	}
+	return weight > 0 && weight >= weights["identity"]
+}
+
+// isPacked reports whether the body of the request is in gzip. It refuses other codings.
+func (x *exchange) isPacked() (bool, error) {
+	switch coding := strings.Join(x.r.Header["Content-Encoding"], ", "); strings.ToLower(coding) {
+	case "", "identity":
+		return false, nil
+	case "gzip":
+		return true, nil
+	default:
+		x.w.Header().Set("Accept-Encoding", "gzip")
+		return false, withStatus(http.StatusUnsupportedMediaType, replica.Invalid("Content-Encoding", "is %.40q: use gzip, or send the body as it is, without this header", coding))
+	}
+}
+
+// unpacker reads a body in gzip. Unlike gzip.NewReader, it reads nothing before its first Read.
+type unpacker struct {
+	packed io.Reader
+	gzip   *gzip.Reader
+}
+
+// Read implements io.Reader.
+func (u *unpacker) Read(to []byte) (n int, err error) {
+	if u.gzip == nil {
+		if u.gzip, err = gzip.NewReader(u.packed); err != nil {
+			return 0, err
+		}
+	}
+	return u.gzip.Read(to)
+}

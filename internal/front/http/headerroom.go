@@ -1,0 +1,88 @@
+package http
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+)
+
+// This file keeps the headers of an answer within what its receiver takes. Otherwise whoever stores long metadata would make
+// the key unreadable. A header is sent whole or not at all, and a batch has in JSON what is left out here.
+
+const (
+	// clientRoom is what Node takes of an answer's headers, and proxyRoom what nginx takes by default.
+	clientRoom = 16 << 10
+	proxyRoom  = 4 << 10
+	// addedBytes covers the status line, and the headers that net/http adds.
+	addedBytes = 128
+	// shortBytes is the length up to which a header always stays. Such headers fit proxyRoom together.
+	shortBytes = 512
+
+	// omitted stands in for a context or for metadata. It is neither base64 nor a query. So a program that sends it back is
+	// refused, by members of any release, and does not write without its condition or its metadata.
+	omitted = "%omitted"
+)
+
+var (
+	headerOmitted = &header{"Ringd-Omitted", "The names of the headers that can't be sent as they are stored. A batch reads them."}
+
+	errOmitted = errUse("what POST .../batch/get tells of the key, because this was too long for a header")
+)
+
+// standIn is what is sent in place of a header that is too long.
+type standIn struct {
+	name   string
+	values []string
+}
+
+// standIns has an entry for each header whose length depends on what is stored.
+var standIns = []standIn{
+	{headerMetadata.name, []string{omitted}},
+	{headerETag.name, []string{`"` + omitted + `"`}},
+	{"Content-Type", []string{string(anyBytes)}},
+	{"Location", nil},
+}
+
+// fitHeaders replaces the longest headers with their stand-ins, until the receiver has room for all.
+func (x *exchange) fitHeaders() {
+	h := x.w.Header()
+	for {
+		longest, length := -1, shortBytes
+		for i, s := range standIns {
+			if values := h[s.name]; len(values) > 0 && len(values[0]) > length {
+				longest, length = i, len(values[0])
+			}
+		}
+		if longest < 0 || addedBytes+headerBytes(h) <= headerRoom(x.r) {
+			return
+		}
+		s := standIns[longest]
+		h[s.name] = s.values
+		x.noteOmitted(s.name)
+	}
+}
+
+func (x *exchange) noteOmitted(name string) {
+	x.set(headerOmitted, strings.Join(append(x.w.Header()[headerOmitted.name], name), ", "))
+}
+
+// proxyHeaders are the headers by which a proxy makes itself known.
+var proxyHeaders = []string{"Forwarded", "Via", "X-Forwarded-For", "X-Real-Ip"}
+
+// headerRoom returns how many bytes of headers the sender of r can be expected to take. With its defaults, nginx shows only
+// in that it has the connection closed.
+func headerRoom(r *http.Request) int {
+	if r.Close || slices.ContainsFunc(proxyHeaders, func(name string) bool { return r.Header[name] != nil }) {
+		return proxyRoom
+	}
+	return clientRoom
+}
+
+func headerBytes(h http.Header) (bytes int) {
+	for name, values := range h {
+		for _, value := range values {
+			bytes += len(name) + len(value) + len(": \r\n")
+		}
+	}
+	return bytes
+}

@@ -1,0 +1,55 @@
+package http
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/ringd/ringd/internal/base/memory"
+)
+
+// These tests need answers that a healthy member does not give on demand.
+
+func recorded(answers *memory.Limit) (*exchange, *httptest.ResponseRecorder) {
+	w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/", nil)
+	r.Header.Set("Accept-Encoding", "gzip")
+	r.Close = true
+	return New(Config{Answers: answers}).newExchange(w, r), w
+}
+
+func TestAWriteIsAcknowledgedHoweverLongItsHeadersAre(t *testing.T) {
+	x, w := recorded(nil)
+	x.w.Header().Set("Location", strings.Repeat("%FF", 2048))
+	x.acknowledge(make([]byte, 3500))
+	if h := w.Header(); w.Code != 204 || h.Get("ETag") != `"%omitted"` || h.Get("Location") != "" || h.Get("Ringd-Omitted") != "Location, Etag" {
+		t.Errorf("got %d %.100q", w.Code, h)
+	}
+}
+
+func TestAnAnswerStaysPlainWithoutMemoryForItsCopy(t *testing.T) {
+	for most, want := range map[int64]string{50 << 10: "", 1 << 20: "gzip"} {
+		answers := memory.Unpooled(most)[memory.HTTPAnswers]
+		x, w := recorded(answers)
+		x.send(http.StatusOK, anyBytes, make([]byte, 100<<10))
+		x.answerShare.Release()
+		if got := w.Header().Get("Content-Encoding"); got != want || answers.Used() != 0 {
+			t.Errorf("with %d bytes: the coding is %q, want %q; %d bytes are still counted", most, got, want, answers.Used())
+		}
+	}
+}
+
+func TestEachPartOfACompressedStreamCanBeReadAtOnce(t *testing.T) {
+	x, w := recorded(memory.Unpooled(1 << 20)[memory.HTTPAnswers])
+	from := &unpacker{packed: w.Body}
+	for _, part := range []string{strings.Repeat("a line\n", 100), "another\n"} {
+		got := make([]byte, len(part))
+		if err := x.stream(jsonLines, []byte(part)); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := io.ReadFull(from, got); err != nil || string(got) != part {
+			t.Fatalf("read %q, %v; want %q", got, err, part)
+		}
+	}
+}
