@@ -110,6 +110,8 @@ func TestTheSettingSaysWhoReachesTheDataWhileAccountsAreOff(t *testing.T) {
 			}
 			got := []int{status("GET", httpKey, ""), status("POST", "/ui/rpc/ringd.v1.KV/Get", `{"key":{"bucket":"Yg==","key":"aw=="}}`), status("GET", "/metrics", "")}
 			equal(t, fmt.Sprint("the API, the page and the metrics with ", setting, v), got, []int{v.api, v.page, 200})
+			got = []int{status("GET", "/readyz", ""), status("GET", "/readyz?api", "")}
+			equal(t, fmt.Sprint("the health checks with ", setting, v), got, []int{200, map[int]int{200: 200, 403: 503, 404: 503}[v.api]})
 		}
 		stop(t, m)
 	}

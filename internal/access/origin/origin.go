@@ -64,7 +64,8 @@ func (p Policy) Check(r *http.Request) error {
 	if to.IsLoopback() || isHost("localhost") || slices.ContainsFunc(p.Hosts, isHost) || p.Open && (to.IsValid() || r.TLS != nil) {
 		return nil
 	}
-	return denied("while accounts are off, the member does not answer for the host %.100q: add it to the member's --http-hosts, or use the member's address", host)
+	return denied("while accounts are off, the member does not answer for the host %.100q: add it to the member's --http-hosts, or use the member's address. "+
+		"A proxy has to pass on the client's Host; in nginx, set \"proxy_set_header Host $http_host\"", host)
 }
 
 func denied(format string, args ...any) error {

@@ -29,7 +29,7 @@ var (
 // newHTTP returns the HTTP server for the web page, health checks, metrics and profiles. /healthz succeeds as long as the
 // process runs. /readyz reports the result of the function ready. Only callers on this host get profiles. The middleware admit
 // bounds the requests under way.
-func newHTTP(registry *prometheus.Registry, page http.Handler, ready func() (string, error), g *guard.Guard, admit func(http.Handler) http.Handler) *http.Server {
+func newHTTP(registry *prometheus.Registry, page http.Handler, ready func(*http.Request) (string, error), g *guard.Guard, admit func(http.Handler) http.Handler) *http.Server {
 	mux := http.NewServeMux()
 	mux.Handle("/ui/", http.StripPrefix("/ui", page))
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
@@ -40,8 +40,8 @@ func newHTTP(registry *prometheus.Registry, page http.Handler, ready func() (str
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintln(w, "ok")
 	})
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		text, err := ready()
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
+		text, err := ready(r)
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 			return

@@ -25,7 +25,7 @@ func httpStatus(h http.Handler, path, caller string) int {
 
 // Every caller gets health and metrics. Only callers on this host get profiles.
 func TestProfilesStayOnTheHost(t *testing.T) {
-	s := newHTTP(prometheus.NewRegistry(), http.NotFoundHandler(), func() (string, error) { return "ok", nil }, accountsOff, func(h http.Handler) http.Handler { return h })
+	s := newHTTP(prometheus.NewRegistry(), http.NotFoundHandler(), func(*http.Request) (string, error) { return "ok", nil }, accountsOff, func(h http.Handler) http.Handler { return h })
 	for caller, want := range map[string]int{"127.0.0.1:1": 200, "[::1]:1": 200, "10.0.0.1:1": 403, "192.0.2.1:1": 403, "name:1": 403, "": 403} {
 		for _, path := range []string{"/debug/pprof/", "/debug/pprof/cmdline", "/debug/pprof/symbol"} {
 			equal(t, path+" for "+caller, httpStatus(s.Handler, path, caller), want)

@@ -39,6 +39,19 @@ func (a *Access) checkOrigin(r *http.Request) error {
 	return a.config.Origin.Check(r)
 }
 
+// ready returns the answer of /readyz. With the parameter api, it also fails if the HTTP API would refuse the caller for its
+// address or its Host. Other callers need no API: they may balance gRPC, or watch a container.
+func (s *Servers) ready(r *http.Request) (string, error) {
+	text, err := s.config.Ready()
+	switch {
+	case err != nil || !r.URL.Query().Has("api"):
+		return text, err
+	case s.config.HTTPAPIOff:
+		return "", httpfront.ErrOff
+	}
+	return text, s.access.checkOrigin(r)
+}
+
 // ServeHTTP answers a request to the HTTP port. Requests for the HTTP API skip the limits of the other paths, because the
 // API has its own limits for connections and for slow clients.
 func (s *Servers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
