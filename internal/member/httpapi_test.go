@@ -112,6 +112,8 @@ func TestTheSettingSaysWhoReachesTheDataWhileAccountsAreOff(t *testing.T) {
 			equal(t, fmt.Sprint("the API, the page and the metrics with ", setting, v), got, []int{v.api, v.page, 200})
 			got = []int{status("GET", "/readyz", ""), status("GET", "/readyz?api", "")}
 			equal(t, fmt.Sprint("the health checks with ", setting, v), got, []int{200, map[int]int{200: 200, 403: 503, 404: 503}[v.api]})
+			got = []int{status("PUT", "/v1/types/default", ""), status("PATCH", "/v1/types/default", "{}"), status("GET", "/v1/alarms", "")}
+			equal(t, fmt.Sprint("the administration with ", setting, v), got, []int{v.api, v.api, v.api})
 		}
 		stop(t, m)
 	}

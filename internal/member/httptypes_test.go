@@ -1,0 +1,84 @@
+package member
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/access/audit"
+	"github.com/ringd/ringd/internal/testing/proctest"
+)
+
+// askHTTP passes a request such as "GET /v1/status" from the member's own host to its HTTP port.
+func askHTTP(t *testing.T, m *Member, request, body string) string {
+	method, path, _ := strings.Cut(request, " ")
+	r, w := httptest.NewRequest(method, path, strings.NewReader(body)), httptest.NewRecorder()
+	r.RemoteAddr, r.Host = "127.0.0.1:5000", "localhost"
+	m.servers.ServeHTTP(w, r)
+	return answerText(t, w.Result(), nil)
+}
+
+func TestProgramsCreateAndChangeATypeAtOnce(t *testing.T) {
+	c := startCluster(t, 3)
+	// inParallel runs two programs at each member, and returns their answers, sorted.
+	inParallel := func(program func(i int, m *Member) string) []string {
+		var all sync.WaitGroup
+		got := make([]string, 2*len(c.members))
+		for i := range got {
+			all.Go(func() { got[i] = program(i, c.members[i%len(c.members)]) })
+		}
+		all.Wait()
+		return slices.Sorted(slices.Values(got))
+	}
+	attempt := 0
+	proctest.DespiteStalls(t, func() error { // an election leaves outcomes unknown
+		attempt++
+		path := fmt.Sprint("/v1/types/t", attempt)
+		statuses := inParallel(func(i int, m *Member) string {
+			created := askHTTP(t, m, "PUT "+path, `{"separator":"/"}`)
+			written := askHTTP(t, c.members[(i+1)%len(c.members)], fmt.Sprintf("PUT %s/buckets/b/keys/%d/k?w=all&timeout=1m", path, i), "v")
+			return created[:4] + written[:3]
+		})
+		if want := append(slices.Repeat([]string{"200 204"}, 5), "201 204"); !slices.Equal(statuses, want) {
+			return fmt.Errorf("the statuses of the creations and the puts are %q", statuses)
+		}
+		changes := []string{`{"feed":true}`, `{"feed_retention":"72h"}`, `{"ttl":"1h"}`, `{"indexes":["a"]}`, `{"indexes":["b"]}`, `{"feed":true}`}
+		inParallel(func(i int, m *Member) string { return askHTTP(t, m, "PATCH "+path, changes[i]) })
+		return checkAnswer(askHTTP(t, c.members[2], "GET "+path, ""), 200, `"ttl":"1h0m0s","request_rate":0,"feed":true,"feed_retention":"72h0m0s","indexes":["a","b"]`)
+	})
+}
+
+func TestChangesOfTypesOverHTTPAreAuditedAsThoseOverGRPC(t *testing.T) {
+	s := startSecured(t)
+	s.newUser(t, "owner", &ringdv1.Range{BucketType: "default"}, toAdminister)
+	admin, owner := s.visitor(t, "admin"), s.visitor(t, "owner")
+	ask := func(v *visitor, method, path, body string) string {
+		r, err := http.NewRequest(method, "https://"+s.Endpoints().HTTP+path, strings.NewReader(body))
+		must(t, err)
+		response, err := v.http.Do(r)
+		return answerText(t, response, err)
+	}
+	lastLine := func(outcome audit.Outcome) string {
+		e := s.audited(t, "admin", "Admin.CreateBucketType", outcome)
+		return e.Object + ": " + e.Reason
+	}
+	answers(t, ask(admin, "PUT", "/v1/types/t", `{"strict":true}`), 201, "")
+	equal(t, "the line of the creation", lastLine(audit.OK), `bucket_type={name="t" strict=true}: `)
+	answers(t, ask(admin, "PUT", "/v1/types/t", `{"strict":true}`), 200, "")
+	overHTTP := lastLine(audit.Failed)
+	_, err := ringdv1.NewAdminClient(s.admin).CreateBucketType(t.Context(), &ringdv1.CreateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: "t", Strict: true}})
+	says(t, err, "exists already")
+	equal(t, "the line of the repetition", overHTTP, lastLine(audit.Failed))
+
+	answers(t, ask(owner, "PUT", "/v1/types/t/indexes/a", ""), 403, "")
+	answers(t, ask(owner, "DELETE", "/v1/types/t/indexes/a", ""), 403, "")
+	s.audited(t, "owner", "Admin.UpdateBucketType", audit.Denied)
+	answers(t, ask(owner, "PUT", "/v1/indexes/a", ""), 200, "")
+	s.audited(t, "owner", "Admin.UpdateBucketType", audit.OK)
+	answers(t, ask(owner, "GET", "/v1/whoami", ""), 200, `{"enabled":true,"user":"owner","method":"certificate","grants":[{"action":"administer","bucket_type":"default"}]}`)
+}
