@@ -149,7 +149,16 @@ func httpExpire(ctx context.Context, q *request) error {
 
 // httpBatch sends an item for each key, and passes on each result that is no error.
 func (q *request) httpBatch(ctx context.Context, path string, batch []map[string]string, take func(key string, result item)) error {
-	answer, err := q.httpJSON(ctx, http.MethodPost, path, nil, map[string]any{"items": batch})
+	sent := make([]map[string]any, len(batch))
+	for i, fields := range batch {
+		sent[i] = map[string]any{}
+		for name, value := range fields {
+			if sent[i][name] = value; name == "value" && q.asJSON {
+				sent[i][name] = json.RawMessage(value)
+			}
+		}
+	}
+	answer, err := q.httpJSON(ctx, http.MethodPost, path, nil, map[string]any{"items": sent})
 	if err == nil && len(answer.Results) != len(batch) {
 		return fmt.Errorf("%w: %d results for %d items", errInvalid, len(answer.Results), len(batch))
 	}
@@ -238,7 +247,7 @@ func httpDeleteType(ctx context.Context, q *request) error {
 }
 
 func httpGet(ctx context.Context, q *request) error {
-	r, err := q.at.call(ctx, http.MethodGet, q.path("keys/"+q.key.name, "r", q.quorum), nil, nil)
+	r, err := q.at.call(ctx, http.MethodGet, q.path("keys/"+q.key.name, "r", q.quorum, "json", fmt.Sprint(q.asJSON)), nil, nil)
 	if err != nil && !errors.Is(err, errNotFound) {
 		return err
 	}
@@ -272,7 +281,7 @@ func httpBatchGet(ctx context.Context, q *request) error {
 	for _, k := range q.keys {
 		batch = append(batch, map[string]string{"key": k.name})
 	}
-	return q.httpBatch(ctx, q.path("batch/get", "r", q.quorum), batch, q.showItem)
+	return q.httpBatch(ctx, q.path("batch/get", "r", q.quorum, "json", fmt.Sprint(q.asJSON)), batch, q.showItem)
 }
 
 // httpPages passes on each page of a route that has cursors.
@@ -348,7 +357,7 @@ func httpRange(ctx context.Context, q *request) error {
 			err = errors.Join(err, q.showRanged(it.Key, func() { q.showItem(it.Key, it) }))
 		}
 		return err
-	}, "prefix", q.prefix, "reverse", fmt.Sprint(q.reverse), "values", fmt.Sprint(!q.typ.kind.isData()))
+	}, "prefix", q.prefix, "reverse", fmt.Sprint(q.reverse), "values", fmt.Sprint(!q.typ.kind.isData()), "json", fmt.Sprint(q.asJSON))
 }
 
 func httpCount(ctx context.Context, q *request) error {
@@ -367,7 +376,7 @@ func httpQuery(ctx context.Context, q *request) error {
 }
 
 func httpFeed(ctx context.Context, q *request) error {
-	answer, err := q.at.open(ctx, http.MethodGet, q.path("changes"), nil, nil)
+	answer, err := q.at.open(ctx, http.MethodGet, q.path("changes", "json", fmt.Sprint(q.asJSON)), nil, nil)
 	if err != nil {
 		return err
 	}

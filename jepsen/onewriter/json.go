@@ -16,6 +16,7 @@ type item struct {
 	Term                json.Number
 	Context             []byte
 	Value               *string
+	JSON                json.RawMessage
 	Siblings, Entries   []item
 	Items, Results      []item
 	Error               *struct {
@@ -93,6 +94,8 @@ func (q *request) showItem(key string, it item) {
 	switch {
 	case it.Value != nil:
 		q.showValue(key, *it.Value)
+	case it.JSON != nil:
+		q.showValue(key, string(it.JSON))
 	case it.Element != nil:
 		q.show(key, path+*it.Element, "")
 	case it.Register != nil:

@@ -106,6 +106,9 @@ type request struct {
 	prefix  string
 	reverse bool
 
+	// asJSON says that values travel as JSON in HTTP's documents, and not as strings.
+	asJSON bool
+
 	// answer is what a write was told, in the model's words.
 	answer string
 	// failed has the errors of a batch's items, by key.
@@ -119,7 +122,7 @@ type request struct {
 func (b *bucket) request(rng *rand.Rand, favourite *member) *request {
 	q := &request{
 		bucket: b, rng: rng, door: drawDoor(rng), at: b.anyMember(rng), delivery: atLeastOnce,
-		failed: map[string]error{}, views: map[string]model.View{},
+		failed: map[string]error{}, views: map[string]model.View{}, asJSON: chance(rng, 50),
 	}
 	if favourite != nil && chance(rng, 80) {
 		q.at = favourite

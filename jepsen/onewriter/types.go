@@ -154,11 +154,17 @@ func (r *run) create(ctx context.Context, t *bucketType) error {
 	return r.define(ctx, t, append([]string{"bucket-type", "create", t.name}, t.flags...))
 }
 
-// define runs a command of ringctl that gives the type its settings.
+// define gives the type its settings, with a command of ringctl or with the same request over HTTP.
 func (r *run) define(ctx context.Context, t *bucketType, command []string) error {
 	return await(ctx, "the type "+t.name, func(ctx context.Context) error {
-		m := r.members[r.next()%len(r.members)]
-		_, err := r.ringctl(ctx, m, slices.Concat(command, t.settings())...)
+		turn, args := r.next(), slices.Concat(command, t.settings())
+		m := r.members[turn%len(r.members)]
+		var err error
+		if turn/len(r.members)%2 == 0 {
+			_, err = r.ringctl(ctx, m, args...)
+		} else {
+			err = m.defineOverHTTP(ctx, args[1], t.name, args[3:])
+		}
 		if err != nil && t.knownTo(ctx, m) == nil {
 			return nil // the answer was lost
 		}

@@ -1,0 +1,47 @@
+package onewriter
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"strings"
+)
+
+// defineOverHTTP does what "ringctl bucket-type" does with the verb create or update, and with the given flags.
+func (m *member) defineOverHTTP(ctx context.Context, verb, name string, flags []string) error {
+	path, method := "/v1/types/"+name, http.MethodPatch
+	if verb == "create" {
+		method = http.MethodPut
+	}
+	options := map[string]any{}
+	var indexMethod, index string // of a change of the indexes
+	for i := 0; i < len(flags); i++ {
+		switch option := strings.ReplaceAll(strings.TrimPrefix(flags[i], "--"), "-", "_"); {
+		case option == "no_wait":
+		case option == "no_sloppy":
+			options["sloppy"] = false
+		case strings.HasPrefix(option, "feed="):
+			options["feed"] = option == "feed=true"
+		case option == "index" && verb == "create":
+			i++
+			options["indexes"] = []string{flags[i]}
+		case option == "index":
+			i++
+			indexMethod, index = http.MethodPut, flags[i]
+		case option == "remove_index":
+			i++
+			indexMethod, index = http.MethodDelete, flags[i]
+		case i+1 < len(flags) && !strings.HasPrefix(flags[i+1], "--"):
+			i++
+			options[option] = flags[i]
+		default:
+			options[option] = true
+		}
+	}
+	body, _ := json.Marshal(options) // strings and booleans
+	_, err := m.call(ctx, method, path, nil, body)
+	if err == nil && index != "" {
+		_, err = m.call(ctx, indexMethod, path+"/indexes/"+index, nil, nil)
+	}
+	return err
+}
