@@ -54,7 +54,9 @@ func (x indexed) look(ctx context.Context) error {
 	return err
 }
 
-func (x indexed) check(ctx context.Context) error { return x.finds(ctx, kept, "alice") }
+func (x indexed) check(ctx context.Context) error {
+	return errors.Join(x.finds(ctx, kept, "alice"), x.startsUp(ctx))
+}
 
 func (x indexed) finds(ctx context.Context, want ...string) error {
 	keys, err := x.find(ctx)

@@ -1,0 +1,65 @@
+package everything
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"io"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/ringd/ringd/internal/testing/proctest"
+)
+
+// startsUp does what a program with nothing but HTTP does when it starts. It creates its bucket type, which exists, waits for the
+// index, and reads JSON values.
+func (x indexed) startsUp(ctx context.Context) error {
+	w := x.w
+	if w.release != w.present {
+		return nil // earlier releases lack these routes
+	}
+	dir, roots := w.ca.ClientDir("admin"), x509.NewCertPool()
+	roots.AddCert(w.ca.Cert)
+	login, err := tls.LoadX509KeyPair(filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key"))
+	if err != nil {
+		return err
+	}
+	web := http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{login}}, DisableKeepAlives: true}}
+	member := w.Members[slices.IndexFunc(w.Members, (*proctest.Process).Running)]
+	// ask returns the answer. It asks again while the members elect a leader.
+	ask := func(method, path, body, want string) (string, error) {
+		for {
+			r, err := http.NewRequestWithContext(ctx, method, "https://"+member.At.HTTP+"/v1/types/"+x.feature.bucketType+path, strings.NewReader(body))
+			if err != nil {
+				return "", err
+			}
+			answer, err := web.Do(r)
+			if err != nil {
+				return "", err
+			}
+			got, err := io.ReadAll(answer.Body)
+			_ = answer.Body.Close()
+			switch {
+			case method == http.MethodPut && answer.StatusCode == http.StatusServiceUnavailable: // the member has waited for one
+			case answer.StatusCode != http.StatusOK || !strings.Contains(string(got), want):
+				return "", fmt.Errorf("%s %s: got %s %s, want 200 with %s", method, r.URL, answer.Status, got, want)
+			default:
+				return string(got), err
+			}
+		}
+	}
+	described, err := ask(http.MethodGet, "", "", `"indexes":["city"]`)
+	if err == nil {
+		_, err = ask(http.MethodPut, "", described, described)
+	}
+	if err == nil {
+		_, err = ask(http.MethodGet, "/index-progress?index=city&wait=1m", "", "ready")
+	}
+	if err == nil {
+		_, err = ask(http.MethodGet, "/buckets/"+x.name()+"/query?index=city&equal=Oslo&values=true&json=true", "", `"json":{"city":"Oslo"}`)
+	}
+	return err
+}
