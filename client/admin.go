@@ -56,6 +56,7 @@ var adminReads = []string{
 	ringdv1.Records_Scan_FullMethodName, ringdv1.Groups_ListGroups_FullMethodName,
 	ringdv1.Ranges_ListRange_FullMethodName, ringdv1.Ranges_CountKeys_FullMethodName,
 	ringdv1.Indexes_Query_FullMethodName, ringdv1.Indexes_IndexProgress_FullMethodName,
+	ringdv1.Queries_Find_FullMethodName, ringdv1.Queries_CountMatches_FullMethodName, ringdv1.Notes_ExplainBucket_FullMethodName,
 	ringdv1.Monitor_Health_FullMethodName, ringdv1.Monitor_Overview_FullMethodName, ringdv1.Monitor_Runbook_FullMethodName,
 	ringdv1.Monitor_Events_FullMethodName, ringdv1.Monitor_Top_FullMethodName, ringdv1.Sites_ListSites_FullMethodName,
 }

@@ -50,6 +50,7 @@ func (b *Bucket) KeyPages(ctx context.Context, opts ...ListOption) iter.Seq2[Pag
 		})
 		return func() ([][]byte, Cursor, error) {
 			r, err := stream.Recv()
+			l.settings.tell(r.GetNotes())
 			return r.GetKeys(), r.GetCursor(), err
 		}, err
 	}

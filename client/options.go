@@ -100,7 +100,8 @@ type (
 	putOption    func(*putOp)
 	listOption   func(*listOp)
 	readSettings struct {
-		r *ringdv1.Count
+		onNote func(string)
+		r      *ringdv1.Count
 	}
 	writeSettings struct {
 		w, pw, dw *ringdv1.Count
@@ -142,6 +143,19 @@ func (o SloppyOption) applyDelete(d *deleteOp) { d.settings.sloppy = (*bool)(&o)
 
 // R sets how many owners have to answer a read.
 func R(n Count) ReadOption { return func(s *readSettings) { s.r = n.message() } }
+
+// OnNote calls f with each note by which a member tells why a listing, a range, a query or a count has found nothing: for
+// example, that the bucket is in another bucket type. A note is for people, and its words may change. Other reads have none.
+func OnNote(f func(note string)) ReadOption { return func(s *readSettings) { s.onNote = f } }
+
+// tell passes the notes of an answer to the function of OnNote.
+func (s *readSettings) tell(notes []string) {
+	if s.onNote != nil {
+		for _, note := range notes {
+			s.onNote(note)
+		}
+	}
+}
 
 // PR sets how many of the answers to a read have to come from owners, and not from fallbacks.
 func PR(n Count) GetOption { return getOption(func(g *getOp) { g.pr = n.message() }) }

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"iter"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -23,12 +24,22 @@ type Query struct {
 
 // Terms is the condition of a query.
 type Terms struct {
-	equal, prefix, from, to []byte
-	asText                  bool
+	equal                          [][]byte // nil unless the condition is Equal or OneOf
+	prefix, from, to               []byte
+	asText, withoutFrom, withoutTo bool
 }
 
 // Equal matches a text. If that reads as a number, it also matches numbers of the same value.
-func Equal(term string) Terms { return Terms{equal: []byte(term)} }
+func Equal(term string) Terms { return OneOf(term) }
+
+// OneOf matches what [Equal] matches for any of 1 to 100 terms. Each costs the members about as much as a query of its own.
+func OneOf(terms ...string) Terms {
+	equal := make([][]byte, len(terms))
+	for i, term := range terms {
+		equal[i] = []byte(term)
+	}
+	return Terms{equal: equal}
+}
 
 // BeginsWith matches the texts that begin with prefix.
 func BeginsWith(prefix string) Terms { return Terms{prefix: []byte(prefix)} }
@@ -40,6 +51,32 @@ func Between(from, to string) Terms { return Terms{from: []byte(from), to: []byt
 // TextsBetween matches the texts between two bounds, both included, in the order of their bytes.
 func TextsBetween(from, to string) Terms {
 	return Terms{from: []byte(from), to: []byte(to), asText: from != "" || to != ""}
+}
+
+// WithoutFrom leaves out the lower bound of [Between] or [TextsBetween]: Between("30", "").WithoutFrom() is all above 30.
+func (t Terms) WithoutFrom() Terms {
+	t.withoutFrom = len(t.from) > 0
+	return t
+}
+
+// WithoutTo leaves out the upper bound of [Between] or [TextsBetween].
+func (t Terms) WithoutTo() Terms {
+	t.withoutTo = len(t.to) > 0
+	return t
+}
+
+func (t Terms) message() (*ringdv1.Terms, error) {
+	if t.equal != nil && len(t.equal) == 0 { // a member would match all terms
+		return nil, invalid("equal", "has no terms: give OneOf at least one")
+	}
+	m := &ringdv1.Terms{Equal: t.equal, Prefix: t.prefix, From: t.from, To: t.to, AsText: t.asText}
+	if t.withoutFrom {
+		m.From, m.After = nil, t.from
+	}
+	if t.withoutTo {
+		m.To, m.Before = nil, t.to
+	}
+	return m, nil
 }
 
 // Match is a key with one of its terms.
@@ -65,17 +102,73 @@ func (b *Bucket) Query(ctx context.Context, q Query, opts ...ListOption) iter.Se
 // QueryPages finds the same as [Bucket.Query], in pages that have a cursor. [Query.Limit] applies to all pages together.
 func (b *Bucket) QueryPages(ctx context.Context, q Query, opts ...ListOption) iter.Seq2[QueryPage, error] {
 	return pagesUpTo[QueryPage](q.Limit, opts, func(l listOp, limit uint32) (items []Match, _ Cursor, _ error) {
-		t, got := q.Terms, new(ringdv1.QueryResponse)
-		err := b.askRanges(ctx, q.KeyPrefix, ringdv1.Indexes_Query_FullMethodName, &ringdv1.QueryRequest{
-			BucketType: b.bucketType, Bucket: []byte(b.name), Index: q.Index,
-			Equal: t.equal, Prefix: t.prefix, From: t.from, To: t.to, AsText: t.asText, KeyPrefix: []byte(q.KeyPrefix),
+		terms, err := q.Terms.message()
+		if err != nil {
+			return nil, nil, err
+		}
+		got := new(ringdv1.QueryResponse)
+		method, request := oldestFormOf(&ringdv1.FindRequest{
+			BucketType: b.bucketType, Bucket: []byte(b.name), Index: q.Index, Terms: terms, KeyPrefix: []byte(q.KeyPrefix),
 			Reverse: q.Reverse, Limit: limit, Values: q.Values, Cursor: l.cursor, R: l.settings.r,
-		}, got)
+		})
+		err = b.askRanges(ctx, q.KeyPrefix, method, request, got)
+		l.settings.tell(got.Notes)
 		for _, item := range got.Items {
 			items = append(items, Match{rangeItemOf(item.Key, item.Siblings, item.Context), string(item.Term), item.IsNumber})
 		}
-		return items, got.Cursor, err
+		return items, got.Cursor, explainOldMember(err)
 	})
+}
+
+// oldestFormOf returns a query as a call of Indexes.Query, which members of earlier releases take too, if that can express it.
+func oldestFormOf(r *ringdv1.FindRequest) (method string, request any) {
+	t := r.Terms
+	if len(t.Equal) > 1 || len(t.After)+len(t.Before) > 0 {
+		return ringdv1.Queries_Find_FullMethodName, r
+	}
+	old := &ringdv1.QueryRequest{
+		BucketType: r.BucketType, Bucket: r.Bucket, Index: r.Index, Prefix: t.Prefix, From: t.From, To: t.To, AsText: t.AsText,
+		KeyPrefix: r.KeyPrefix, Reverse: r.Reverse, Limit: r.Limit, Values: r.Values, Cursor: r.Cursor, R: r.R,
+	}
+	if len(t.Equal) == 1 {
+		old.Equal = t.Equal[0]
+	}
+	return ringdv1.Indexes_Query_FullMethodName, old
+}
+
+// explainOldMember says what to do about the error of a member that lacks the service for a query.
+func explainOldMember(err error) error {
+	if e, ok := errors.AsType[*Error](err); ok && e.unimplemented {
+		e.Message = "the members' release is too old for this query: upgrade them first (" + e.Message + ")"
+	}
+	return err
+}
+
+// CountMatches counts what [Bucket.Query] would yield without a limit, so a key counts once for each term that matches. It
+// ignores Reverse, Limit and Values. The members read every match, so without a deadline it may take any time.
+func (b *Bucket) CountMatches(ctx context.Context, q Query, opts ...ReadOption) (int64, error) {
+	var s readSettings
+	for _, o := range opts {
+		o(&s)
+	}
+	terms, err := q.Terms.message()
+	if err != nil {
+		return 0, err
+	}
+	request := &ringdv1.CountMatchesRequest{
+		BucketType: b.bucketType, Bucket: []byte(b.name), Index: q.Index, Terms: terms, KeyPrefix: []byte(q.KeyPrefix), R: s.r,
+	}
+	for {
+		got := new(ringdv1.CountMatchesResponse)
+		if err := b.askRanges(ctx, q.KeyPrefix, ringdv1.Queries_CountMatches_FullMethodName, request, got); err != nil {
+			return 0, explainOldMember(err)
+		}
+		if got.Matches != nil {
+			s.tell(got.Notes)
+			return int64(*got.Matches), nil
+		}
+		request.Cursor = got.Cursor
+	}
 }
 
 // IndexProgress says how far an index is built.

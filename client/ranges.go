@@ -19,6 +19,8 @@ type Range struct {
 	Limit int
 	// Values reads each key as [Bucket.Get] does. It is not for data types.
 	Values bool
+	// After is a lower bound in place of Start: the keys are above it.
+	After string
 }
 
 // RangeItem is a key of a range. Its Object is empty unless [Range.Values] is set.
@@ -47,11 +49,18 @@ func (b *Bucket) Range(ctx context.Context, r Range, opts ...ListOption) iter.Se
 // RangePages lists the same as [Bucket.Range], in pages that have a cursor. [Range.Limit] applies to all pages together.
 func (b *Bucket) RangePages(ctx context.Context, r Range, opts ...ListOption) iter.Seq2[RangePage, error] {
 	return pagesUpTo[RangePage](r.Limit, opts, func(l listOp, limit uint32) (items []RangeItem, _ Cursor, _ error) {
-		got := new(ringdv1.ListRangeResponse)
-		err := b.askRanges(ctx, max(r.Prefix, r.Start), ringdv1.Ranges_ListRange_FullMethodName, &ringdv1.ListRangeRequest{
-			BucketType: b.bucketType, Bucket: []byte(b.name), Prefix: []byte(r.Prefix), Start: []byte(r.Start), End: []byte(r.End),
+		start, got := r.Start, new(ringdv1.ListRangeResponse)
+		if r.After != "" {
+			if start != "" {
+				return nil, nil, invalid("after", "can't be combined with start: each is a lower bound")
+			}
+			start = r.After + "\x00" // the lowest key above it
+		}
+		err := b.askRanges(ctx, max(r.Prefix, start), ringdv1.Ranges_ListRange_FullMethodName, &ringdv1.ListRangeRequest{
+			BucketType: b.bucketType, Bucket: []byte(b.name), Prefix: []byte(r.Prefix), Start: []byte(start), End: []byte(r.End),
 			Reverse: r.Reverse, Limit: limit, Values: r.Values, Cursor: l.cursor, R: l.settings.r,
 		}, got)
+		l.settings.tell(got.Notes)
 		for _, item := range got.Items {
 			items = append(items, rangeItemOf(item.Key, item.Siblings, item.Context))
 		}
@@ -130,6 +139,7 @@ func (b *Bucket) countKeys(ctx context.Context, prefix string, estimate bool, op
 			return KeyCount{}, err
 		}
 		if t := got.Total; t != nil {
+			s.tell(got.Notes)
 			count := KeyCount{Keys: int64(t.Keys), ValueBytes: -1, Estimated: t.Estimated}
 			if t.ValueBytes != nil {
 				count.ValueBytes = int64(*t.ValueBytes)

@@ -130,6 +130,9 @@ func TestQueriesInRingctl(t *testing.T) {
 		"city --reverse --terms":         "bo\t\"a\\tb\"\nal\tBern\n",
 		"age --from 9 --to 10 -o json":   `{"key":"al","term":9}` + "\n" + `{"key":"bo","term":"10"}` + "\n",
 		"age --from 1 --to 2 --as-text":  "bo\n",
+		"age --after 9":                  "bo\n",
+		"age --before 10 --count":        "1\n",
+		"age --equal 10 --equal 9.0":     "al\nbo\n",
 		"age --limit 1":                  "al\n",
 		"meta:owner --prefix c --values": "cy\tno JSON\n",
 	} {

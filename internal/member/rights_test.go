@@ -47,6 +47,7 @@ var allowedCallers = map[string]string{
 	"KV.ListKeys": bucketListers, "KV.ListBuckets": "other " + bucketListers,
 	"Ranges":        bucketListers,
 	"Indexes.Query": "follow readwrite " + bucketOwners, "Indexes.IndexProgress": "other " + bucketListers,
+	"Queries": "follow readwrite " + bucketOwners, "Notes": bucketReaders,
 	"Drops.DropBucket": bucketOwners, "Drops.DeleteBucketType": "admin",
 	"Records.Scan": "follow readwrite " + bucketOwners, "Records.Restore": "readwrite " + bucketOwners,
 	"Feeds": feedReaders, "Services.Call": callers, "Redis.Execute": "readwrite admin",

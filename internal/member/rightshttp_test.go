@@ -31,7 +31,8 @@ var httpRequests = map[string]httpRequest{
 	"KV.ListKeys":            {method: "GET", path: bucketPath + "/keys"},
 	"Ranges.ListRange":       {method: "GET", path: bucketPath + "/range"},
 	"Ranges.CountKeys":       {method: "GET", path: bucketPath + "/count"},
-	"Indexes.Query":          {method: "GET", path: bucketPath + "/query?index=city"},
+	"Queries.Find":           {method: "GET", path: bucketPath + "/query?index=city"},
+	"Queries.CountMatches":   {method: "GET", path: bucketPath + "/query/count?index=city"},
 	"Indexes.IndexProgress":  {method: "GET", path: "/v1/index-progress?index=city"},
 	"Drops.DropBucket":       {method: "POST", path: bucketPath + "/drop"},
 	"Drops.DeleteBucketType": {method: "POST", path: "/v1/types/default/delete"},
@@ -60,6 +61,7 @@ var httpRequests = map[string]httpRequest{
 	"Accounts.WhoAmI":          {method: "GET", path: "/v1/whoami"},
 	"Monitor.Health":           {method: "GET", path: "/v1/alarms"},
 
+	"Indexes.Query": {}, "Notes.ExplainBucket": {},
 	"Records.Scan": {}, "Records.Restore": {}, "Feeds.GroupChanges": {}, "Feeds.DeleteGroup": {}, "Redis.Execute": {},
 	"Groups.ListGroups": {}, "Groups.RefuseRestoredGroups": {}, "Groups.AdmitNewGroups": {}, "Groups.DeleteUnknownGroup": {},
 }

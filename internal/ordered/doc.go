@@ -10,7 +10,8 @@
 //  5. The Listing hands out the keys up to the nearest end of a partition's page. Beyond that end, the partition may have
 //     keys that were not read. If the caller wants more, the partitions that have run dry are read again.
 //
-// A query of a secondary index takes the same way, with the entries of the index in place of the keys.
+// A query of a secondary index takes the same way, with the entries of the index in place of the keys. A query
+// for several terms takes it for one term after the other.
 //
 // Nothing is kept between two pages, except the range of the keys that are left. So any member can serve the next page.
 //

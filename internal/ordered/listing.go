@@ -27,14 +27,16 @@ const (
 type Listing struct {
 	query   Query
 	sources []source
-	// rest has the names of the records that are still to be listed. It only shrinks.
-	rest replica.KeyRange
+	// rest has the names of the records that are still to be listed in the current span. A query for several terms has a span
+	// for each, and later has those that follow. The names between the spans are never read.
+	rest  replica.KeyRange
+	later []replica.KeyRange
 	// ready has the records up to reach, in order. Reach is the nearest Through of the sources that have further
 	// records. It is empty if none has.
 	ready []quorum.Part
 	reach string
 
-	rounds, asked int // so far; asked counts records
+	rounds, asked int // in the current span; asked counts records
 }
 
 // source is a partition, with the records of its last page that lie beyond Listing.reach.
@@ -51,12 +53,25 @@ func (l *Listing) isDry(s *source) bool {
 
 // NewListing returns the listing of q in the given partitions. The position is empty, or the Position of an earlier one.
 func NewListing(q Query, partitions []ring.PartitionID, position string) *Listing {
-	l := &Listing{query: q, sources: make([]source, len(partitions)), rest: q.records()}
+	l := &Listing{query: q, sources: make([]source, len(partitions)), later: q.spans()}
 	for i, p := range partitions {
 		l.sources[i].partition = p
 	}
-	l.pass(replica.KeyRange{From: position, To: position})
-	return l
+	for {
+		l.beginSpan()
+		l.pass(replica.KeyRange{From: position, To: position})
+		if l.rest.Contains(l.rest.From) || len(l.later) == 0 {
+			return l
+		}
+	}
+}
+
+// beginSpan goes on to the next span, of which nothing is read yet.
+func (l *Listing) beginSpan() {
+	l.rest, l.later, l.rounds, l.asked = l.later[0], l.later[1:], 0, 0
+	for i := range l.sources {
+		l.sources[i].page = quorum.Parts{}
+	}
 }
 
 // Position returns where a new Listing has to begin, to have the keys that Next has not returned.
@@ -68,7 +83,10 @@ func (l *Listing) Position() string {
 }
 
 // IsDone reports whether Next is known to have returned the last key.
-func (l *Listing) IsDone() bool { return l.rounds > 0 && l.reach == "" && len(l.ready) == 0 }
+func (l *Listing) IsDone() bool { return l.HasReadAll() && len(l.ready) == 0 }
+
+// HasReadAll reports whether the Listing needs no further round.
+func (l *Listing) HasReadAll() bool { return l.rounds > 0 && l.reach == "" && len(l.later) == 0 }
 
 // IsSpent reports whether the Listing has read as many records as one page may cost.
 func (l *Listing) IsSpent() bool { return l.asked >= recordsMax }
@@ -146,6 +164,8 @@ func (l *Listing) Next(now int64) (Entry, bool) {
 	}
 	if l.reach != "" {
 		l.pass(only(l.reach))
+	} else if l.rounds > 0 && len(l.later) > 0 {
+		l.beginSpan()
 	}
 	return Entry{}, false
 }

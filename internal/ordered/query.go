@@ -1,6 +1,8 @@
 package ordered
 
 import (
+	"slices"
+
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/format/term"
 	"github.com/ringd/ringd/replica"
@@ -14,7 +16,7 @@ type Query struct {
 	Keys   replica.KeyRange
 	// Index, if not empty, names a secondary index. The Listing then has the entries that Where wants, in their order.
 	Index   string
-	Where   term.Condition
+	Where   term.Union
 	Reverse bool
 	// Values says that the caller wants the values too. It is for types without a data type.
 	Values bool
@@ -41,16 +43,22 @@ func (q *Query) recordsOf(key string) replica.KeyRange {
 	return replica.PrefixRange(string(crdt.AppendObject(nil, key)))
 }
 
-// records returns the range of the names of all records of q.
-func (q *Query) records() replica.KeyRange {
-	if q.Index != "" {
-		return q.Where.Entries()
+// spans returns the ranges of the names of all records of q, in the order in which they are listed. There is at least one.
+func (q *Query) spans() (spans []replica.KeyRange) {
+	if q.Index == "" {
+		names := replica.KeyRange{From: q.recordsOf(q.Keys.From).From}
+		if q.Keys.To != "" {
+			names.To = q.recordsOf(q.Keys.To).From
+		}
+		return []replica.KeyRange{names}
 	}
-	names := replica.KeyRange{From: q.recordsOf(q.Keys.From).From}
-	if q.Keys.To != "" {
-		names.To = q.recordsOf(q.Keys.To).From
+	for _, part := range q.Where.Split() {
+		spans = append(spans, part[0].Entries())
 	}
-	return names
+	if q.Reverse {
+		slices.Reverse(spans)
+	}
+	return spans
 }
 
 // only returns the range that has one name.

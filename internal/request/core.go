@@ -69,6 +69,7 @@ type shared struct {
 	errWriteBytes    error
 
 	workers *workerPool
+	looks   lookBudget
 	inParts chan struct{} // has an element for each key that is being read in parts
 	// inPartsWaiting counts the reads that wait for room in inParts.
 	inPartsWaiting atomic.Int32
@@ -78,7 +79,7 @@ type shared struct {
 
 // New returns the core of the member m. Each request must pass a before it goes to m.
 func New(m Member, a Admission) *Core {
-	c := &Core{member: m, admission: a, hub: noHub, redis: noRedis, shared: &shared{workers: newWorkerPool(), inParts: make(chan struct{}, inPartsMax)}}
+	c := &Core{member: m, admission: a, hub: noHub, redis: noRedis, shared: &shared{workers: newWorkerPool(), looks: newLookBudget(), inParts: make(chan struct{}, inPartsMax)}}
 	c.LimitBytes(memory.Unpooled(writeBytesMax))
 	return c
 }

@@ -41,7 +41,11 @@ func (c *Core) countKeys(ctx context.Context, r *ringdv1.CountKeysRequest) (*rin
 		case err != nil:
 			return nil, err
 		case isWhole && (isEnough || int(n.at.partition) == len(w.partitions)):
-			return &ringdv1.CountKeysResponse{Total: n.total()}, nil
+			out := &ringdv1.CountKeysResponse{Total: n.total()}
+			if n.keys == 0 {
+				out.Notes = w.notes(ctx)
+			}
+			return out, nil
 		case w.isOverdue():
 			sums := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, n.keys), n.bytes)
 			return &ringdv1.CountKeysResponse{Cursor: n.at.append(sums)}, nil

@@ -1,6 +1,7 @@
 package request
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -20,6 +21,26 @@ const listPage = 500
 // listSilence is the time after which a listing that finds no names sends an empty page. Without such pages, the
 // client would time out and try another member.
 const listSilence = 100 * time.Millisecond
+
+// listKeysWithNotes is listKeys for a client. A listing without keys may end with a page of notes.
+func (c *Core) listKeysWithNotes(ctx context.Context, r *ringdv1.ListKeysRequest, send sender[*ringdv1.ListKeysResponse]) error {
+	isEmpty := len(r.Cursor) == 0
+	err := c.listKeys(ctx, r, func(ctx context.Context, page *ringdv1.ListKeysResponse) error {
+		isEmpty = isEmpty && len(page.Keys) == 0
+		return send(ctx, page)
+	})
+	if err != nil || !isEmpty {
+		return err
+	}
+	agreed := c.member.State()
+	t, _ := agreed.BucketType(cmp.Or(r.BucketType, replica.DefaultBucketType))
+	notes := c.notesOn(ctx, t, string(r.Bucket), "", cmp.Or(r.Timeout.AsDuration(), t.Time))
+	if len(notes) == 0 {
+		return nil
+	}
+	end := cursor{of: replica.Key{Type: t.Name, Bucket: string(r.Bucket)}, partition: ring.PartitionID(agreed.Ring.Partitions())}
+	return send(ctx, &ringdv1.ListKeysResponse{Cursor: end.append(nil), Notes: notes})
+}
 
 func (c *Core) listKeys(ctx context.Context, r *ringdv1.ListKeysRequest, send sender[*ringdv1.ListKeysResponse]) error {
 	state, err := c.state()

@@ -4,59 +4,67 @@ import (
 	"context"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/format/term"
 	"github.com/ringd/ringd/internal/ordered"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
-func queryReveals(*ringdv1.QueryRequest) string { return "a query" }
+// aQuery is what the requests that match terms reveal.
+const aQuery = "a query"
 
 var errNoIndex = replica.Invalid("index", "is missing: name an index of the bucket type")
 
+// query is find, for the request that has at most one term and includes its bounds.
 func (c *Core) query(ctx context.Context, r *ringdv1.QueryRequest) (*ringdv1.QueryResponse, error) {
-	if r.Index == "" {
-		return nil, errNoIndex
+	terms := &ringdv1.Terms{Prefix: r.Prefix, From: r.From, To: r.To, AsText: r.AsText}
+	if r.Equal != nil {
+		terms.Equal = [][]byte{r.Equal}
 	}
-	where, err := conditionFrom(r)
-	if err != nil {
-		return nil, err
-	}
-	w, err := c.newWalk(ctx, r, ordered.Query{
-		Index: r.Index, Where: where, Keys: replica.PrefixRange(string(r.KeyPrefix)), Reverse: r.Reverse, Values: r.Values,
+	return c.find(ctx, &ringdv1.FindRequest{
+		BucketType: r.BucketType, Bucket: r.Bucket, Index: r.Index, Terms: terms, KeyPrefix: r.KeyPrefix,
+		Reverse: r.Reverse, Limit: r.Limit, Values: r.Values, Cursor: r.Cursor, R: r.R, Timeout: r.Timeout,
 	})
+}
+
+func (c *Core) find(ctx context.Context, r *ringdv1.FindRequest) (*ringdv1.QueryResponse, error) {
+	w, err := c.queryFrom(ctx, r)
 	if err != nil {
 		return nil, err
 	}
+	w.query.Reverse, w.query.Values = r.Reverse, r.Values
 	out := new(ringdv1.QueryResponse)
 	out.Items, out.Cursor, err = pageOf(ctx, w, r.Limit, r.Cursor, func(f *foundKey) *ringdv1.QueryResponse_Item {
 		item := &ringdv1.QueryResponse_Item{Key: []byte(f.key.Key), Term: []byte(f.term.Text), IsNumber: f.term.IsNumber}
 		item.Siblings, item.Context = w.valuesOf(f)
 		return item
 	})
-	return out, err
+	if err != nil {
+		return nil, w.explainFailure(ctx, err)
+	}
+	if isWhole(r, out) && len(out.Items) == 0 {
+		out.Notes = append(notesOnTerms(r.Terms), w.notes(ctx)...)
+	}
+	return out, nil
 }
 
-func conditionFrom(r *ringdv1.QueryRequest) (term.Condition, error) {
-	between, hasBounds := term.Between, len(r.From)+len(r.To) > 0
-	if r.AsText {
-		between = term.TextsBetween
+// queryRequest is what the requests that find and count matches have in common.
+type queryRequest interface {
+	walkRequest
+	GetIndex() string
+	GetTerms() *ringdv1.Terms
+	GetKeyPrefix() []byte
+}
+
+// queryFrom checks a request and translates it.
+func (c *Core) queryFrom(ctx context.Context, r queryRequest) (*walk, error) {
+	if r.GetIndex() == "" {
+		return nil, errNoIndex
 	}
-	switch where := between(string(r.From), string(r.To)); {
-	case r.Equal != nil && (hasBounds || len(r.Prefix) > 0):
-		return where, replica.Invalid("equal", "can't be combined with prefix, from or to")
-	case len(r.Prefix) > 0 && hasBounds:
-		return where, replica.Invalid("prefix", "can't be combined with from or to")
-	case r.AsText && !hasBounds:
-		return where, replica.Invalid("as_text", "applies only to from and to")
-	case where.IsEmpty():
-		return where, replica.Invalid("to", "is below from: from is the lower bound, also in reverse")
-	case r.Equal != nil:
-		return term.Equal(string(r.Equal)), nil
-	case hasBounds:
-		return where, nil
+	where, err := conditionFrom(r.GetTerms())
+	if err != nil {
+		return nil, err
 	}
-	return term.Prefix(string(r.Prefix)), nil
+	return c.newWalk(ctx, r, ordered.Query{Index: r.GetIndex(), Where: where, Keys: replica.PrefixRange(string(r.GetKeyPrefix()))})
 }
 
 // indexProgress tries a query in each partition, of a bucket that can't exist.

@@ -3,6 +3,7 @@ package request
 import (
 	"cmp"
 	"context"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -29,7 +30,15 @@ func (c *Core) listRange(ctx context.Context, r *ringdv1.ListRangeRequest) (*rin
 		item.Siblings, item.Context = w.valuesOf(f)
 		return item
 	})
+	if err == nil && isWhole(r, out) && len(out.Items) == 0 {
+		out.Notes = w.notes(ctx)
+	}
 	return out, err
+}
+
+// isWhole reports whether a page is both the first and the last.
+func isWhole(request, page interface{ GetCursor() []byte }) bool {
+	return len(request.GetCursor()) == 0 && len(page.GetCursor()) == 0
 }
 
 // pageOf returns the page of a walk that follows a cursor, and the next cursor.
@@ -71,10 +80,13 @@ func (w *walk) valuesOf(f *foundKey) ([]*ringdv1.Sibling, []byte) {
 	return siblingsTo(f.Object, false), w.core.seal(f.key, f.Context)
 }
 
+// namedKey returns the key that a lower bound names. A key and a zero byte is the bound of a range that begins after that key.
+func namedKey(start string) string { return strings.TrimSuffix(start, "\x00") }
+
 // rangeFrom checks a request and translates it.
 func (c *Core) rangeFrom(ctx context.Context, r *ringdv1.ListRangeRequest) (*walk, error) {
 	keys := replica.KeyRange{From: string(r.Start), To: string(r.End)}
-	if keys.To != "" && keys.To < keys.From {
+	if keys.To != "" && keys.To < namedKey(keys.From) {
 		return nil, replica.Invalid("end", "is below start: start is the lower bound, also in reverse")
 	}
 	w, err := c.newWalk(ctx, r, ordered.Query{Keys: keys.Intersect(replica.PrefixRange(string(r.Prefix))), Reverse: r.Reverse, Values: r.Values})

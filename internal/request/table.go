@@ -62,7 +62,7 @@ func table() []*operation {
 		// Listings. Their timeouts apply to each page.
 		row[*ringdv1.ListKeysRequest, *ringdv1.ListKeysResponse]{
 			method: ringdv1.KV_ListKeys_FullMethodName, on: namedBucket[*ringdv1.ListKeysRequest],
-			class: listing, stream: (*Core).listKeys,
+			class: listing, stream: (*Core).listKeysWithNotes,
 		}.operation(),
 		row[*ringdv1.ListBucketsRequest, *ringdv1.ListBucketsResponse]{
 			method: ringdv1.KV_ListBuckets_FullMethodName, on: namedType[*ringdv1.ListBucketsRequest],
@@ -79,8 +79,20 @@ func table() []*operation {
 			class: reads, timeout: ownTimeout[*ringdv1.CountKeysRequest], run: (*Core).countKeys,
 		}.operation(),
 		row[*ringdv1.QueryRequest, *ringdv1.QueryResponse]{
-			method: ringdv1.Indexes_Query_FullMethodName, on: namedBucket[*ringdv1.QueryRequest], reveals: queryReveals,
+			method: ringdv1.Indexes_Query_FullMethodName, on: namedBucket[*ringdv1.QueryRequest], reveals: always[*ringdv1.QueryRequest](aQuery),
 			class: reads, timeout: ownTimeout[*ringdv1.QueryRequest], run: (*Core).query,
+		}.operation(),
+		row[*ringdv1.FindRequest, *ringdv1.QueryResponse]{
+			method: ringdv1.Queries_Find_FullMethodName, on: namedBucket[*ringdv1.FindRequest], reveals: always[*ringdv1.FindRequest](aQuery),
+			class: reads, timeout: ownTimeout[*ringdv1.FindRequest], run: (*Core).find,
+		}.operation(),
+		row[*ringdv1.CountMatchesRequest, *ringdv1.CountMatchesResponse]{
+			method: ringdv1.Queries_CountMatches_FullMethodName, on: namedBucket[*ringdv1.CountMatchesRequest], reveals: always[*ringdv1.CountMatchesRequest](aQuery),
+			class: reads, timeout: ownTimeout[*ringdv1.CountMatchesRequest], run: (*Core).countMatches,
+		}.operation(),
+		row[*ringdv1.ExplainBucketRequest, *ringdv1.ExplainBucketResponse]{
+			method: ringdv1.Notes_ExplainBucket_FullMethodName, on: namedBucket[*ringdv1.ExplainBucketRequest],
+			class: reads, run: (*Core).explainBucket,
 		}.operation(),
 		row[*ringdv1.IndexProgressRequest, *ringdv1.IndexProgressResponse]{
 			method: ringdv1.Indexes_IndexProgress_FullMethodName, on: namedType[*ringdv1.IndexProgressRequest],

@@ -62,7 +62,7 @@ func (c *Core) newWalk(ctx context.Context, r walkRequest, q ordered.Query) (*wa
 	if err != nil {
 		return nil, err
 	}
-	if n := max(len(q.Keys.From), len(q.Keys.To)); n > agreed.Settings.KeyBytesMax {
+	if n := max(len(namedKey(q.Keys.From)), len(q.Keys.To)); n > agreed.Settings.KeyBytesMax {
 		return nil, replica.Invalid("range", "has a prefix or a bound of %d bytes, and key_bytes_max is %d", n, agreed.Settings.KeyBytesMax)
 	}
 	o := replica.Options{Sloppy: replica.Off}
@@ -83,14 +83,18 @@ func (c *Core) newWalk(ctx context.Context, r walkRequest, q ordered.Query) (*wa
 		}
 	}
 	q.Bucket, o.Timeout = bucket.Bucket, cmp.Or(o.Timeout, q.Type.Time)
-	left := o.Timeout
-	if deadline, ok := ctx.Deadline(); ok {
-		left = min(left, time.Until(deadline))
-	}
 	return &walk{
 		core: c, reader: reader, query: q, partitions: ordered.Partitions(agreed.Ring, q), options: o,
-		until: clock.Now().Add(min(walkTime, left/4)),
+		until: clock.Now().Add(min(walkTime, timeLeft(ctx, o.Timeout)/4)),
 	}, nil
+}
+
+// timeLeft returns the time until the deadline of ctx, or timeout if that is less.
+func timeLeft(ctx context.Context, timeout time.Duration) time.Duration {
+	if deadline, ok := ctx.Deadline(); ok {
+		return min(timeout, time.Until(deadline))
+	}
+	return timeout
 }
 
 func (w *walk) isOverdue() bool { return clock.Now().After(w.until) }
@@ -101,7 +105,7 @@ func (w *walk) key(name string) replica.Key {
 
 // cursor parses a cursor that only the same operation on the same range takes.
 func (w *walk) cursor(operation string, encoded []byte) (cursor, error) {
-	at := cursor{of: w.key(fmt.Sprintf("\x00%s %q %q %q %t", operation, w.query.Keys, w.query.Index, w.query.Where, w.query.Reverse))}
+	at := cursor{of: w.key(fmt.Sprintf("\x00%s %q %q %s %t", operation, w.query.Keys, w.query.Index, w.query.Where, w.query.Reverse))}
 	err := at.parse(encoded, len(w.partitions)-1)
 	return at, err
 }

@@ -60,5 +60,11 @@ func (x indexed) check(ctx context.Context) error {
 
 func (x indexed) finds(ctx context.Context, want ...string) error {
 	keys, err := x.find(ctx)
-	return errors.Join(err, same("the matches", keys, want))
+	cities := client.Query{Index: "city", Terms: client.OneOf("Oslo", "Bern")}
+	n, uncounted := x.bucket().CountMatches(ctx, cities)
+	var listed []string
+	for m, failed := range x.bucket().Query(ctx, cities) {
+		listed, err = append(listed, m.Key), errors.Join(err, failed)
+	}
+	return errors.Join(err, uncounted, same("the matches", keys, want), same("the matches of two terms", listed, want), same("their count", int(n), len(want)))
 }

@@ -260,7 +260,7 @@ func clientBuckets(ctx context.Context, q *request) error {
 }
 
 func clientRange(ctx context.Context, q *request) error {
-	r := client.Range{Prefix: q.prefix, Reverse: q.reverse, Values: !q.typ.kind.isData()}
+	r := client.Range{Prefix: q.prefix, After: q.after, Reverse: q.reverse, Values: !q.typ.kind.isData()}
 	for it, err := range q.handle().Range(ctx, r, readOptions[client.ListOption](q)...) {
 		if err != nil {
 			return clientError(err)
@@ -276,17 +276,6 @@ func clientCount(ctx context.Context, q *request) error {
 	n, err := q.handle().CountKeys(ctx, q.prefix, readOptions[client.ReadOption](q)...)
 	q.count = int(n.Keys)
 	return clientError(err)
-}
-
-func clientQuery(ctx context.Context, q *request) error {
-	query := client.Query{Index: "n", KeyPrefix: q.prefix, Reverse: q.reverse}
-	for match, err := range q.handle().Query(ctx, query, readOptions[client.ListOption](q)...) {
-		if err != nil {
-			return clientError(err)
-		}
-		q.showValue(match.Key, valueOf(match.Term))
-	}
-	return nil
 }
 
 // follower is a reader of a bucket's feed that keeps its position, and what it has built from the events.

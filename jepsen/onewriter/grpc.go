@@ -363,6 +363,9 @@ func grpcRange(ctx context.Context, q *request) error {
 		BucketType: q.typ.name, Bucket: []byte(q.name), Prefix: []byte(q.prefix), Reverse: q.reverse,
 		Limit: pageMax, Values: !q.typ.kind.isData(), R: q.protoQuorum(),
 	}
+	if q.after != "" {
+		list.Start = []byte(q.after + "\x00")
+	}
 	for {
 		page, err := ringdv1.NewRangesClient(q.at.conn).ListRange(ctx, list)
 		for _, it := range page.GetItems() {
@@ -382,22 +385,6 @@ func grpcCount(ctx context.Context, q *request) error {
 		answer, err := ringdv1.NewRangesClient(q.at.conn).CountKeys(ctx, count)
 		if count.Cursor = answer.GetCursor(); len(count.Cursor) == 0 {
 			q.count = int(answer.GetTotal().GetKeys())
-			return grpcError(err)
-		}
-	}
-}
-
-func grpcQuery(ctx context.Context, q *request) error {
-	query := &ringdv1.QueryRequest{
-		BucketType: q.typ.name, Bucket: []byte(q.name), Index: "n", KeyPrefix: []byte(q.prefix), Reverse: q.reverse,
-		Limit: pageMax, R: q.protoQuorum(),
-	}
-	for {
-		page, err := ringdv1.NewIndexesClient(q.at.conn).Query(ctx, query)
-		for _, it := range page.GetItems() {
-			q.showValue(string(it.Key), valueOf(string(it.Term)))
-		}
-		if query.Cursor = page.GetCursor(); len(query.Cursor) == 0 {
 			return grpcError(err)
 		}
 	}

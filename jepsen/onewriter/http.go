@@ -79,7 +79,7 @@ func (q *request) path(route string, parameters ...string) string {
 	query := url.Values{}
 	for i := 0; i < len(parameters); i += 2 {
 		if parameters[i+1] != "" {
-			query.Set(parameters[i], parameters[i+1])
+			query.Add(parameters[i], parameters[i+1])
 		}
 	}
 	if !strings.HasPrefix(route, "/") {
@@ -357,22 +357,13 @@ func httpRange(ctx context.Context, q *request) error {
 			err = errors.Join(err, q.showRanged(it.Key, func() { q.showItem(it.Key, it) }))
 		}
 		return err
-	}, "prefix", q.prefix, "reverse", fmt.Sprint(q.reverse), "values", fmt.Sprint(!q.typ.kind.isData()), "json", fmt.Sprint(q.asJSON))
+	}, "prefix", q.prefix, "after", q.after, "reverse", fmt.Sprint(q.reverse), "values", fmt.Sprint(!q.typ.kind.isData()), "json", fmt.Sprint(q.asJSON))
 }
 
 func httpCount(ctx context.Context, q *request) error {
 	answer, err := q.httpJSON(ctx, http.MethodGet, q.path("count", "prefix", q.prefix, "r", q.quorum), nil, nil)
 	q.count = answer.Keys
 	return err
-}
-
-func httpQuery(ctx context.Context, q *request) error {
-	return q.httpPages(ctx, "query", func(page item) error {
-		for _, it := range page.Items {
-			q.showValue(it.Key, valueOf(it.Term))
-		}
-		return nil
-	}, "index", "n", "key_prefix", q.prefix, "reverse", fmt.Sprint(q.reverse))
 }
 
 func httpFeed(ctx context.Context, q *request) error {

@@ -25,6 +25,7 @@ type item struct {
 	}
 	End, Held, Released bool
 	CaughtUp            bool `json:"caught_up"`
+	Matches             int
 	Keys, Count         int
 	Token               uint64 `json:",string"`
 

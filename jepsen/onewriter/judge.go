@@ -100,6 +100,10 @@ func (q *request) read(ctx context.Context, w *way, how reading) bool {
 		q.judgeCount(w, what, at)
 		return true
 	}
+	if w.scope == matchesCounted {
+		q.judgeMatchCount(w, what, at)
+		return true
+	}
 	q.judgeKeys(w, what, at, keys)
 	return true
 }
@@ -109,10 +113,10 @@ func (q *request) judgeKeys(w *way, what string, at model.Span, keys []*key) {
 	if w.blur != nil {
 		blur = func(v model.View) model.View { return w.blur(q, v) }
 	}
-	keys = those(keys, func(k *key) bool { return strings.HasPrefix(k.name, q.prefix) })
+	keys = those(keys, func(k *key) bool { return strings.HasPrefix(k.name, q.prefix) && k.name > q.after })
 	for name := range q.views {
 		if !slices.ContainsFunc(keys, func(k *key) bool { return k.name == name }) {
-			keys[0].fail(w.name, fmt.Sprintf("%s shows the key %q, which it was not asked for", what, name))
+			q.keys[0].fail(w.name, fmt.Sprintf("%s shows the key %q, which it was not asked for", what, name))
 		}
 	}
 	for _, k := range keys {
@@ -150,4 +154,22 @@ func (q *request) judgeCount(w *way, what string, at model.Span) {
 		return
 	}
 	slices.MaxFunc(suspects, func(a, b *key) int { return len(a.story) - len(b.story) }).fail(w.name, text+"; this key may be the cause")
+}
+
+func (q *request) judgeMatchCount(w *way, what string, at model.Span) {
+	least, most := 0, 0
+	for _, k := range those(q.keys, func(k *key) bool { return strings.HasPrefix(k.name, q.prefix) }) {
+		if k.Retired() {
+			return // it may have any number of values
+		}
+		var counts []int
+		for _, v := range k.Views(at) {
+			counts = append(counts, len(matching(q, v)))
+		}
+		least, most = least+slices.Min(counts), most+slices.Max(counts)
+	}
+	if !q.miscounted && (q.count < least || q.count > most) {
+		q.miscounted = true
+		q.failCluster(w.name+" is wrong", fmt.Sprintf("bucket %s of %v: %s gives %d, expected %d to %d", q.name, q.typ, what, q.count, least, most))
+	}
 }

@@ -14,6 +14,8 @@ const (
 	oneKey
 	// counted is the scope of ways that answer a number of keys.
 	counted
+	// matchesCounted is the scope of ways that answer a number of matches.
+	matchesCounted
 )
 
 // way is a way to read.
@@ -65,7 +67,7 @@ var reads = []*way{
 		doors: doors{http: httpBuckets, grpc: grpcBuckets, client: clientBuckets, ringctl: ringctlBuckets},
 	},
 	{
-		name: "range", kinds: storedKinds, hasQuorum: true, draw: drawRange, blur: namesOfData,
+		name: "range", kinds: storedKinds, hasQuorum: true, draw: drawRangeAfter, blur: namesOfData,
 		doors: doors{http: httpRange, grpc: grpcRange, client: clientRange, ringctl: ringctlRange},
 	},
 	{
@@ -73,8 +75,16 @@ var reads = []*way{
 		doors: doors{http: httpCount, grpc: grpcCount, client: clientCount, ringctl: ringctlCount},
 	},
 	{
-		name: "query", kinds: valueKinds, needs: func(t *bucketType) bool { return t.index }, hasQuorum: true, draw: drawRange,
+		name: "query", kinds: valueKinds, needs: hasIndex, hasQuorum: true, draw: drawRange,
 		doors: doors{http: httpQuery, grpc: grpcQuery, client: clientQuery, ringctl: ringctlQuery},
+	},
+	{
+		name: "query for terms", kinds: valueKinds, needs: hasIndex, hasQuorum: true, draw: drawQuery, blur: matching,
+		doors: doors{http: httpQuery, grpc: grpcFind, client: clientQuery, ringctl: ringctlQuery},
+	},
+	{
+		name: "count of matches", kinds: valueKinds, needs: hasIndex, scope: matchesCounted, hasQuorum: true, draw: drawQuery,
+		doors: doors{http: httpCountMatches, grpc: grpcCountMatches, client: clientCountMatches, ringctl: ringctlCountMatches},
 	},
 	{name: "scan", kinds: storedKinds, doors: doors{grpc: grpcScan}},
 	{name: "export", kinds: storedKinds, blur: sketchOnly, doors: doors{ringctl: ringctlExport}},
@@ -98,6 +108,13 @@ func drawRange(q *request) {
 	q.prefix, q.reverse = pick(q.rng, "", "", "c0/"), chance(q.rng, 50)
 	if q.prefix != "" {
 		q.text = " of " + q.prefix
+	}
+}
+
+func drawRangeAfter(q *request) {
+	if drawRange(q); chance(q.rng, 30) {
+		q.after = pick(q.rng, q.keys...).name
+		q.text += " after " + q.after
 	}
 }
 

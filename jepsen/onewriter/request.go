@@ -102,9 +102,10 @@ type request struct {
 	values map[string]string
 	// file is what an import reads.
 	file string
-	// prefix and reverse are those of a range.
-	prefix  string
-	reverse bool
+	// prefix, after and reverse are those of a range, and terms is the condition of a query.
+	prefix, after string
+	reverse       bool
+	terms         terms
 
 	// asJSON says that values travel as JSON in HTTP's documents, and not as strings.
 	asJSON bool

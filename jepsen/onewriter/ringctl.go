@@ -240,7 +240,7 @@ func ringctlBuckets(ctx context.Context, q *request) error {
 }
 
 func ringctlRange(ctx context.Context, q *request) error {
-	flags := []string{"--sorted", "--prefix", q.prefix, fmt.Sprint("--reverse=", q.reverse), fmt.Sprint("--values=", !q.typ.kind.isData())}
+	flags := []string{"--sorted", "--prefix", q.prefix, "--after", q.after, fmt.Sprint("--reverse=", q.reverse), fmt.Sprint("--values=", !q.typ.kind.isData())}
 	return q.ctlItems(ctx, func(it item) error {
 		return q.showRanged(it.Key, func() { q.showItem(it.Key, it) })
 	}, slices.Concat([]string{"keys", q.name, "-o", "json"}, flags)...)
@@ -251,13 +251,6 @@ func ringctlCount(ctx context.Context, q *request) error {
 		q.count = it.Keys
 		return nil
 	}, "count", q.name, "--prefix", q.prefix, "-o", "json")
-}
-
-func ringctlQuery(ctx context.Context, q *request) error {
-	return q.ctlItems(ctx, func(it item) error {
-		q.showValue(it.Key, valueOf(it.Term))
-		return nil
-	}, "query", q.name, "n", "--key-prefix", q.prefix, "-o", "json")
 }
 
 func ringctlExport(ctx context.Context, q *request) error {

@@ -1,10 +1,6 @@
 package term
 
-import (
-	"slices"
-
-	"github.com/ringd/ringd/replica"
-)
+import "github.com/ringd/ringd/replica"
 
 // Condition selects the terms that a query matches. The zero value matches all terms.
 type Condition struct {
@@ -21,42 +17,61 @@ func Equal(text string) Condition {
 	if n, ok := numberCode(text); ok {
 		return Condition{numbers: replica.PrefixRange(string(n)), spelling: text}
 	}
-	return Condition{texts: replica.KeyRange{From: text, To: text + "\x00"}}
+	return Condition{texts: only(text)}
 }
 
 // Prefix matches the texts that begin with prefix.
 func Prefix(prefix string) Condition { return Condition{texts: replica.PrefixRange(prefix)} }
 
-// TextsBetween matches the texts between two inclusive bounds, in the order of their bytes. An empty bound leaves that
-// side open.
-func TextsBetween(from, through string) Condition {
-	if through != "" {
-		through += "\x00"
-	}
-	return Condition{texts: replica.KeyRange{From: from, To: through}}
+// Bounds are the lowest and the highest term of a condition. An empty bound leaves that side open.
+type Bounds struct {
+	From, To string
+	// WithoutFrom and WithoutTo say that the bound itself does not match. That bound must not be empty.
+	WithoutFrom, WithoutTo bool
+	// AsText compares texts, even if the bounds read as numbers.
+	AsText bool
 }
 
-// Between matches the terms between two inclusive bounds. If the bounds read as numbers, it compares by value, and
-// matches both numbers and texts that read as numbers. Otherwise it is like TextsBetween.
-func Between(from, through string) Condition {
-	low, hasLow := numberCode(from)
-	high, hasHigh := numberCode(through)
-	if hasLow != (from != "") || hasHigh != (through != "") || !hasLow && !hasHigh {
-		return TextsBetween(from, through)
+// Condition matches the terms between the bounds. If the bounds read as numbers, it compares by value, and matches both
+// numbers and texts that read as numbers. Otherwise it matches texts, in the order of their bytes.
+func (b Bounds) Condition() Condition {
+	low, hasLow := numberCode(b.From)
+	high, hasHigh := numberCode(b.To)
+	if b.AsText || hasLow != (b.From != "") || hasHigh != (b.To != "") || !hasLow && !hasHigh {
+		return Condition{texts: b.span(only(b.From), only(b.To))}
 	}
-	codes := replica.KeyRange{From: string(low), To: replica.PrefixRange(string(high)).To}
+	codes := b.span(replica.PrefixRange(string(low)), replica.PrefixRange(string(high)))
 	return Condition{numbers: codes.Intersect(replica.PrefixRange(kindNumber))}
 }
 
-func (c Condition) comparesNumbers() bool { return c.numbers != replica.KeyRange{} }
+// span returns the range between the bounds, given the ranges of all that is equal to each.
+func (b Bounds) span(low, high replica.KeyRange) replica.KeyRange {
+	r := replica.KeyRange{From: low.From, To: high.To}
+	if b.WithoutFrom {
+		r.From = low.To
+	}
+	if b.WithoutTo {
+		r.To = high.From
+	}
+	if b.To == "" {
+		return replica.KeyRange{From: r.From}
+	}
+	return replica.KeyRange{From: min(r.From, r.To), To: r.To}
+}
 
-// IsEmpty reports whether the lower bound is above the upper one.
-func (c Condition) IsEmpty() bool {
+// AreSwapped reports whether the lower bound is above the upper one.
+func (b Bounds) AreSwapped() bool {
+	c := Bounds{From: b.From, To: b.To, AsText: b.AsText}.Condition()
 	if c.comparesNumbers() {
 		return !c.numbers.Contains(c.numbers.From)
 	}
 	return !c.texts.Contains(c.texts.From)
 }
+
+// only returns the range that has one text.
+func only(text string) replica.KeyRange { return replica.KeyRange{From: text, To: text + "\x00"} }
+
+func (c Condition) comparesNumbers() bool { return c.numbers != replica.KeyRange{} }
 
 // Entries returns the range of index entries that a query has to scan. The range may include entries that don't match.
 func (c Condition) Entries() replica.KeyRange {
@@ -82,18 +97,7 @@ func (c Condition) Wants(t Term, at Code) bool {
 	case c.comparesNumbers():
 		return c.numbers.Contains(string(at)) && (t.IsNumber || c.spelling == "" || t.Text == c.spelling)
 	case c == Condition{}:
-		_, readsAsNumber := numberCode(t.Text)
-		return at.isAmongNumbers() == readsAsNumber
+		return at.isAmongNumbers() == readsAsNumber(t.Text)
 	}
 	return !at.isAmongNumbers() && c.texts.Contains(t.Text)
-}
-
-// Find returns the first term that is listed under the given Code and for which [Condition.Wants] is true.
-func (c Condition) Find(terms []Term, at Code) (Term, bool) {
-	for _, t := range terms {
-		if c.Wants(t, at) && slices.Contains(t.appendCodes(nil), at) {
-			return t, true
-		}
-	}
-	return Term{}, false
 }

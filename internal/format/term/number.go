@@ -34,6 +34,11 @@ func numberCode(text string) (Code, bool) {
 	return Code(appendNumber(append(space[:0], kindNumber...), isNegative, strings.TrimRight(digits, "0"), exponent)), true
 }
 
+func readsAsNumber(text string) bool {
+	_, ok := numberCode(text)
+	return ok
+}
+
 func isDigits(s string) bool { return s != "" && strings.Trim(s, "0123456789") == "" }
 
 // appendNumber appends the number 0.digits × 10^exponent, so that numbers sort by their bytes. It writes a sign byte,

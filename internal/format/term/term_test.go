@@ -59,6 +59,8 @@ func wantMatch(t *rapid.T, c term.Condition, stored term.Term, want bool) {
 	}
 }
 
+func between(from, to string) term.Condition { return term.Bounds{From: from, To: to}.Condition() }
+
 func TestNumbersCompareExactly(t *testing.T) {
 	number := rapid.StringMatching(`-?(0|[19][019]{0,2}|1844674407370955161[45])(\.[019]{1,3})?([eE][-+]?([012]|128|300))?`)
 	compare := func(a, b string) int {
@@ -68,9 +70,11 @@ func TestNumbersCompareExactly(t *testing.T) {
 	}
 	rapid.Check(t, func(t *rapid.T) {
 		n, a, b := term.Term{Text: number.Draw(t, "n"), IsNumber: rapid.Bool().Draw(t, "kind")}, number.Draw(t, "a"), number.Draw(t, "b")
-		wantMatch(t, term.Between(a, b), n, compare(a, n.Text) <= 0 && compare(n.Text, b) <= 0)
-		wantMatch(t, term.Between("", b), n, compare(n.Text, b) <= 0)
-		wantMatch(t, term.Between(a, ""), n, compare(a, n.Text) <= 0)
+		wantMatch(t, between(a, b), n, compare(a, n.Text) <= 0 && compare(n.Text, b) <= 0)
+		wantMatch(t, between("", b), n, compare(n.Text, b) <= 0)
+		wantMatch(t, between(a, ""), n, compare(a, n.Text) <= 0)
+		wantMatch(t, term.Bounds{From: a, WithoutFrom: true}.Condition(), n, compare(a, n.Text) < 0)
+		wantMatch(t, term.Bounds{From: a, To: b, WithoutTo: true}.Condition(), n, compare(a, n.Text) <= 0 && compare(n.Text, b) < 0)
 		wantMatch(t, term.Equal(a), n, a == n.Text || n.IsNumber && compare(a, n.Text) == 0)
 		wantMatch(t, term.Condition{}, n, true)
 	})
@@ -83,10 +87,11 @@ func TestTextsCompareByTheirBytes(t *testing.T) {
 			return head + string(rapid.SliceOfN(rapid.SampledFrom([]byte{0, 1, 0xff}), 0, 3).Draw(t, "tail"))
 		}
 		s, a, b := term.Term{Text: draw()}, draw(), draw()
-		wantMatch(t, term.Between(a, b), s, a <= s.Text && s.Text <= b)
+		wantMatch(t, between(a, b), s, a <= s.Text && s.Text <= b)
+		wantMatch(t, term.Bounds{From: a, To: b, WithoutFrom: true, WithoutTo: true}.Condition(), s, a < s.Text && s.Text < b)
 		wantMatch(t, term.Prefix(a), s, strings.HasPrefix(s.Text, a))
 		wantMatch(t, term.Equal(a), s, s.Text == a)
 		wantMatch(t, term.Equal(s.Text), s, true)
-		wantMatch(t, term.Between("0", ""), s, false)
+		wantMatch(t, between("0", ""), s, false)
 	})
 }

@@ -104,8 +104,7 @@ func appendField(terms []Term, v gjson.Result, path string) []Term {
 	case v.Type == gjson.String:
 		terms = append(terms, Term{Text: v.Str})
 	case v.Type == gjson.Number || v.IsBool():
-		_, isNumber := numberCode(v.Raw)
-		terms = append(terms, Term{Text: v.Raw, IsNumber: isNumber})
+		terms = append(terms, Term{Text: v.Raw, IsNumber: readsAsNumber(v.Raw)})
 	}
 	return terms
 }

@@ -12,6 +12,7 @@ var listRoutes = []route{
 	{
 		id: "listKeys", summary: "List the keys of a bucket", method: http.MethodGet, path: "buckets/{bucket}/keys", typed: true,
 		params: listParams, serve: listKeys, answers: listing,
+		instead: otherRoute{"buckets/BUCKET/range", []string{"prefix", "start", "after", "end", "reverse", "limit", "values"}},
 	},
 	{
 		id: "listBuckets", summary: "List the buckets that have keys", method: http.MethodGet, path: "buckets", typed: true,
@@ -24,19 +25,23 @@ const cursorEvery = 1000
 
 // listLine is one line of a listing. It has one field.
 type listLine struct {
-	Key       *string `json:"key,omitempty"`
-	KeyB64    []byte  `json:"key_b64,omitempty"`
-	Bucket    *string `json:"bucket,omitempty"`
-	BucketB64 []byte  `json:"bucket_b64,omitempty"`
-	Cursor    string  `json:"cursor,omitempty"`
-	End       bool    `json:"end,omitempty"`
+	Key       *string  `json:"key,omitempty"`
+	KeyB64    []byte   `json:"key_b64,omitempty"`
+	Bucket    *string  `json:"bucket,omitempty"`
+	BucketB64 []byte   `json:"bucket_b64,omitempty"`
+	Cursor    string   `json:"cursor,omitempty"`
+	Notes     []string `json:"notes,omitempty"`
+	End       bool     `json:"end,omitempty"`
 }
 
 func listKeys(x *exchange) error {
 	o := &x.options
 	l := lister{x: x, lineOf: func(name []byte) (line listLine) { line.Key, line.KeyB64 = textOrBytes(name); return line }}
 	request := &ringdv1.ListKeysRequest{BucketType: x.names.bucketType, Bucket: []byte(x.names.bucket), R: o.r, Cursor: o.cursor, Timeout: o.timeout}
-	return l.end(x.session.Keys(x.streamContext(), request, func(page *ringdv1.ListKeysResponse) error { return l.send(page.Keys, page.Cursor) }))
+	return l.end(x.session.Keys(x.streamContext(), request, func(page *ringdv1.ListKeysResponse) error {
+		l.notes = page.Notes
+		return l.send(page.Keys, page.Cursor)
+	}))
 }
 
 func listBuckets(x *exchange) error {
@@ -53,6 +58,7 @@ type lister struct {
 	// cursor is that of the last page. sinceCursor counts the names since a cursor was sent.
 	cursor      []byte
 	sinceCursor int
+	notes       []string // of the last page
 }
 
 func (l *lister) send(names [][]byte, cursor []byte) error {
@@ -80,6 +86,9 @@ func (l *lister) end(err error) error {
 	var last []byte
 	switch {
 	case err == nil:
+		if len(l.notes) > 0 {
+			last = appendJSON(last, listLine{Notes: l.notes})
+		}
 		last = appendJSON(last, listLine{End: true})
 	case !l.x.streaming:
 		return err

@@ -67,7 +67,7 @@ func operationIDs() []string {
 	ids = append(ids, "addIndex", "addIndexOfType", "removeIndex", "removeIndexOfType")
 	for id := range strings.FieldsSeq(`getKey headKey putKey deleteKey expireKey batchGet batchPut listKeys listBuckets fetchData updateData
 		increment acquireLock renewLock releaseLock getLock followBucket resumeBucket followAllBuckets resumeAllBuckets listRange countKeys
-		query getIndexProgress dropBucket deleteBucketType`) {
+		query countMatches getIndexProgress dropBucket deleteBucketType`) {
 		ids = append(ids, id, id+"OfType")
 	}
 	slices.Sort(ids)

@@ -36,13 +36,14 @@ type options struct {
 	limit           uint32
 	by              *int64
 
-	prefix, start, end        []byte
+	prefix, start, after, end []byte
 	reverse, values, estimate bool
 
-	index            string
-	equal, keyPrefix []byte
-	asText, withKeys bool
-	wait             time.Duration
+	index             string
+	equal             [][]byte
+	before, keyPrefix []byte
+	asText, withKeys  bool
+	wait              time.Duration
 
 	leaseID string
 	token   uint64
@@ -171,6 +172,10 @@ var (
 	paramStart = &param{
 		name: "start", schema: text, doc: "Only keys that are not below this.",
 		set: func(o *options, v string) error { o.start = []byte(v); return nil },
+	}
+	paramAfter = &param{
+		name: "after", schema: text, doc: "In place of start: only keys that are above this.",
+		set: func(o *options, v string) error { o.after = []byte(v); return nil },
 	}
 	paramEnd = &param{
 		name: "end", schema: text, doc: "Only keys that are below this.",

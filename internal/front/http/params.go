@@ -95,6 +95,9 @@ func (r *route) unknownParam(name string, isHeader bool) error {
 		known = append(known, "none")
 	}
 	e := replica.Errorf(replica.KindInvalid, "the %s %.100q is not one of this route, which takes %s", kind, name, strings.Join(known, ", "))
+	if slices.Contains(r.instead.params, name) {
+		e.Message += ". For that, use the route " + r.instead.path
+	}
 	e.Field = name[:min(len(name), 100)]
 	return e
 }

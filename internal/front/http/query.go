@@ -14,6 +14,12 @@ var queryRoutes = []route{
 		id: "query", summary: "Find keys by an index", method: http.MethodGet, path: "buckets/{bucket}/query", typed: true,
 		params: with(with(listParams, paramIndex, paramReverse, paramLimit, paramValues, paramJSON), conditionParams...), serve: queryIndex,
 		answers: []answer{{status: http.StatusOK, doc: "A page of the matches.", content: queryPage{}}},
+		instead: otherRoute{"buckets/BUCKET/query/count", []string{"count"}},
+	},
+	{
+		id: "countMatches", summary: "Count the matches of a query", method: http.MethodGet, path: "buckets/{bucket}/query/count", typed: true,
+		params: with([]*param{paramR, paramTimeout, paramIndex}, conditionParams...), serve: countMatches,
+		answers: []answer{{status: http.StatusOK, doc: "The count.", content: matchCount{}}},
 	},
 }
 
@@ -25,8 +31,9 @@ var (
 	// conditionParams say which entries of an index match.
 	conditionParams = []*param{
 		{
-			name: "equal", schema: text, doc: "Matches this text, and numbers of the same value.",
-			set: func(o *options, v string) error { o.equal = []byte(v); return nil },
+			name: "equal", repeats: true, schema: schema{"type": "array", "items": text},
+			doc: "Matches this text, and numbers of the same value. It may be given up to 100 times.",
+			set: func(o *options, v string) error { o.equal = append(o.equal, []byte(v)); return nil },
 		},
 		{
 			name: "prefix", schema: text, doc: "Matches the texts that begin with this.",
@@ -41,12 +48,20 @@ var (
 			set: func(o *options, v string) error { o.end = []byte(v); return nil },
 		},
 		{
-			name: "as_text", schema: boolean, doc: "Compares from and to as texts, even if they read as numbers.",
+			name: "as_text", schema: boolean, doc: "Compares the bounds as texts, even if they read as numbers.",
 			set: func(o *options, v string) (err error) { o.asText, err = parseBool(v); return err },
 		},
 		{
 			name: "key_prefix", schema: text, doc: "Only keys that begin with this.",
 			set: func(o *options, v string) error { o.keyPrefix = []byte(v); return nil },
+		},
+		{
+			name: "after", schema: text, doc: "In place of from: only terms above this one match.",
+			set: func(o *options, v string) error { o.after = []byte(v); return nil },
+		},
+		{
+			name: "before", schema: text, doc: "In place of to: only terms below this one match.",
+			set: func(o *options, v string) error { o.before = []byte(v); return nil },
 		},
 	}
 )
@@ -54,6 +69,7 @@ var (
 type queryPage struct {
 	Items  []queryItem `json:"items" doc:"There may be fewer than the limit, or none, although more follow."`
 	Cursor string      `json:"cursor,omitempty" doc:"Where the next page begins. Only the last page has none."`
+	Notes  []string    `json:"notes,omitempty" doc:"May tell a person why there are no matches."`
 }
 
 type queryItem struct {
@@ -61,11 +77,14 @@ type queryItem struct {
 	Term any `json:"term" doc:"A text or a number. A key comes once for each term that matches."`
 }
 
+func (o *options) terms() *ringdv1.Terms {
+	return &ringdv1.Terms{Equal: o.equal, Prefix: o.prefix, From: o.start, After: o.after, To: o.end, Before: o.before, AsText: o.asText}
+}
+
 func queryIndex(x *exchange) error {
 	o := &x.options
-	got, err := do[*ringdv1.QueryResponse](x, &ringdv1.QueryRequest{
-		BucketType: x.names.bucketType, Bucket: []byte(x.names.bucket), Index: o.index,
-		Equal: o.equal, Prefix: o.prefix, From: o.start, To: o.end, AsText: o.asText, KeyPrefix: o.keyPrefix,
+	got, err := do[*ringdv1.QueryResponse](x, &ringdv1.FindRequest{
+		BucketType: x.names.bucketType, Bucket: []byte(x.names.bucket), Index: o.index, Terms: o.terms(), KeyPrefix: o.keyPrefix,
 		Reverse: o.reverse, Limit: o.limit, Values: o.values, Cursor: o.cursor, R: o.r, Timeout: o.timeout,
 	})
 	if err != nil {
@@ -74,7 +93,7 @@ func queryIndex(x *exchange) error {
 	if err := x.reserveAnswer(proto.Size(got)); err != nil {
 		return err
 	}
-	out := queryPage{Items: make([]queryItem, len(got.Items)), Cursor: cursorText(got.Cursor)}
+	out := queryPage{Items: make([]queryItem, len(got.Items)), Cursor: cursorText(got.Cursor), Notes: got.Notes}
 	for i, item := range got.Items {
 		out.Items[i] = queryItem{o.rangeItemOf(item.Key, item.Siblings, item.Context), string(item.Term)}
 		if item.IsNumber {
@@ -82,4 +101,28 @@ func queryIndex(x *exchange) error {
 		}
 	}
 	return x.sendJSON(http.StatusOK, out)
+}
+
+type matchCount struct {
+	Matches uint64   `json:"matches" doc:"A key counts once for each term that matches."`
+	Notes   []string `json:"notes,omitempty" doc:"May tell a person why there are no matches."`
+}
+
+// countMatches counts to the end, or until the client leaves. The timeout applies to each step.
+func countMatches(x *exchange) error {
+	o := &x.options
+	request := &ringdv1.CountMatchesRequest{
+		BucketType: x.names.bucketType, Bucket: []byte(x.names.bucket), Index: o.index, Terms: o.terms(), KeyPrefix: o.keyPrefix,
+		R: o.r, Timeout: o.timeout,
+	}
+	for {
+		got, err := do[*ringdv1.CountMatchesResponse](x, request)
+		if err != nil {
+			return err
+		}
+		if got.Matches != nil {
+			return x.sendJSON(http.StatusOK, matchCount{*got.Matches, got.Notes})
+		}
+		request.Cursor = got.Cursor
+	}
 }

@@ -1,6 +1,9 @@
 package http_test
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestQueriesAndDrops(t *testing.T) {
 	bucket := "/v1/types/indexed/buckets/" + fresh()
@@ -12,12 +15,20 @@ func TestQueriesAndDrops(t *testing.T) {
 	send(t, query+"&equal=", "").isExactly(200, `{"items":[{"key":"c","term":""}]}`)
 	first := send(t, query+"&from=0&limit=1&values=true", "").is(200, `"siblings"`)
 	send(t, query+"&from=0&cursor="+first.field("cursor"), "").isExactly(200, `{"items":[{"key":"a","term":10}]}`)
+	send(t, query+"&after=9.0", "").isExactly(200, `{"items":[{"key":"a","term":10}]}`)
+	send(t, query+"&from=9&before=10", "").isExactly(200, `{"items":[{"key":"b","term":"9"}]}`)
+	send(t, query+"&after=9&before=9", "").isExactly(200, `{"items":[]}`)
+	send(t, query+"&equal=&equal=10.0&equal=10", "").isExactly(200, `{"items":[{"key":"a","term":10},{"key":"c","term":""}]}`)
+	send(t, "GET "+bucket+"/query/count?index=n&before=11", "").isExactly(200, `{"matches":2}`)
 	progress := send(t, "GET /v1/types/indexed/index-progress?index=n", "").is(200)
 	equal(t, "the partitions that are ready", progress.field("ready"), progress.field("partitions"))
 
 	send(t, query+"&from=1&cursor="+first.field("cursor"), "").is(400, "another bucket, range or order")
 	send(t, query+"&from=10&to=9", "").is(400, "from is the lower bound")
 	send(t, query+"&equal=1&to=9", "").is(400, "can't be combined")
+	send(t, query+"&from=1&after=1", "").is(400, "each is a lower bound")
+	send(t, query+"&after=10&before=9", "").is(400, "before: is below after")
+	send(t, query+strings.Repeat("&equal=1", 101), "").is(400, "the limit is 100")
 	send(t, query+"ame", "").is(400, "has no index")
 	send(t, "GET "+bucket+"/query", "").is(400, "is missing")
 

@@ -23,6 +23,14 @@ type route struct {
 	// writes says that the route may have an effect. Its answer is never refused, and its outcome may be unknown.
 	writes bool
 	serve  func(*exchange) error
+	// instead is named in the refusal of a parameter that users expect here.
+	instead otherRoute
+}
+
+// otherRoute is the path of the route that does what some parameters ask for.
+type otherRoute struct {
+	path   string
+	params []string
 }
 
 // body describes the body of a request. With the zero value, a route takes none.

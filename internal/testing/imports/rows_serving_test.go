@@ -88,7 +88,7 @@ var servingRows = []row{
 			"internal/redis/command", "internal/redis/group", "internal/format/resp", "internal/redis/store",
 			"internal/base/clock", "internal/base/memory", "internal/base/gate", "internal/base/workers",
 		},
-		outside: []string{protobuf, xxhash},
+		outside: []string{protobuf, xxhash, lru, xrate},
 		tests:   []string{"handoff", "storage/simstore", "vnode"},
 	},
 	{

@@ -58,11 +58,32 @@ func (m *member) checkIndexes(x *executor, fx vnode.Effects) {
 	}
 }
 
-// makeQuery turns the scan into a query of a range of terms.
+// makeQuery turns the scan into a query of a range of terms, or of several terms.
 func (s *rangeScan) makeQuery() {
-	a, b := s.t.w.rng.IntN(termsUsed), s.t.w.rng.IntN(termsUsed)
-	s.lowest, s.highest = fmt.Sprint(min(a, b)), fmt.Sprint(max(a, b))
-	s.query.Index, s.query.Where, s.query.Values = indexName, term.Between(s.lowest, s.highest), false
+	w := s.t.w
+	s.query.Index, s.query.Values = indexName, false
+	if w.chance(35) {
+		var texts []string
+		for range 2 + w.rng.IntN(3) {
+			t := fmt.Sprint(w.rng.IntN(termsUsed))
+			s.terms, texts = append(s.terms, t), append(texts, t+[...]string{"", ".0"}[w.rng.IntN(2)])
+		}
+		s.query.Where = term.OneOf(texts)
+		return
+	}
+	a, b := w.rng.IntN(termsUsed), w.rng.IntN(termsUsed)
+	lowest, highest := min(a, b), max(a, b)
+	for t := lowest; t <= highest; t++ {
+		s.terms = append(s.terms, fmt.Sprint(t))
+	}
+	bounds := term.Bounds{From: fmt.Sprint(lowest), To: fmt.Sprint(highest)}
+	if w.chance(50) {
+		bounds.From, bounds.WithoutFrom = fmt.Sprint(lowest-1), true
+	}
+	if w.chance(50) {
+		bounds.To, bounds.WithoutTo = fmt.Sprint(highest+1), true
+	}
+	s.query.Where = term.Union{bounds.Condition()}
 }
 
 // confirm reads the entries that must be read singly, beginning with s.listed[i], and removes those that don't match.
@@ -107,7 +128,7 @@ func (s *rangeScan) judgeQuery() {
 	for _, r := range s.t.rows {
 		want := ""
 		for _, v := range r.values {
-			if t := v[len(beforeTerm):][:1]; t >= s.lowest && t <= s.highest && s.query.Keys.Contains(r.key.Key) {
+			if t := v[len(beforeTerm):][:1]; slices.Contains(s.terms, t) && s.query.Keys.Contains(r.key.Key) {
 				want = t
 			}
 		}

@@ -73,8 +73,8 @@ type rangeScan struct {
 	partitions []ring.PartitionID
 	listing    *ordered.Listing
 	listed     []ordered.Entry
-	// lowest and highest are the terms that a query asks for.
-	lowest, highest string
+	// terms are those that a query has to match.
+	terms []string
 }
 
 // scanRanges lists ranges that the seed chooses, until faults end.

@@ -164,6 +164,7 @@ func runExport(ctl *cli.Session, cmd *cobra.Command, f exportFlags, path string)
 	config.Progress.Close()
 	if !f.all && report.Stopped == nil && report.Counts == (exporting.Counts{}) {
 		ctl.Note(fmt.Sprintf("bucket %q of type %s has no keys: check --bucket and --bucket-type", f.bucket, bucketType.GetName()))
+		ctl.ExplainBucket(ctx, c, f.bucketType, f.bucket)
 	}
 	if n := report.SeveralRows; n > 0 {
 		fmt.Fprintf(ctl.Err, "note: %d keys have siblings, and a row for each: import --overwrite would keep only the last row\n", n)

@@ -49,12 +49,12 @@ while on a large cluster.`,
 			if all {
 				return listing(ctl, cmd, typedBucketLine(ctl), func(c *client.Client) iter.Seq2[typedBucket, error] {
 					noteHiddenBuckets(cmd.Context(), ctl, c, "")
-					return allBuckets(cmd.Context(), c, listOptions(r))
+					return allBuckets(cmd.Context(), c, listOptions(ctl, r))
 				})
 			}
 			return listing(ctl, cmd, nameLine(ctl, "bucket", raw), func(c *client.Client) iter.Seq2[string, error] {
 				noteHiddenBuckets(cmd.Context(), ctl, c, bucketType)
-				return c.BucketType(bucketType).Buckets(cmd.Context(), listOptions(r)...)
+				return c.BucketType(bucketType).Buckets(cmd.Context(), listOptions(ctl, r)...)
 			})
 		},
 	}

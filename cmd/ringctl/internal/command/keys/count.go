@@ -30,7 +30,9 @@ With --estimate, they count whole partitions until they have 10,000 keys, and
 multiply. A smaller bucket, or one whose type has a separator, is counted exactly.
 
 The size is left out for data types, and if you may not read the values. With
-"-o json" it prints {"keys":N,"value_bytes":N,"estimated":false}.`,
+"-o json" it prints {"keys":N,"value_bytes":N,"estimated":false}.
+
+"ringctl query --count" counts the matches in an index.`,
 		Example: `  ringctl count carts
   ringctl count go --prefix http/
   ringctl count carts --estimate -o json`,
@@ -45,11 +47,7 @@ The size is left out for data types, and if you may not read the values. With
 				if estimate {
 					count = (*client.Bucket).EstimateKeys
 				}
-				var options []client.ReadOption
-				if r.Given {
-					options = append(options, client.R(r.Value))
-				}
-				n, err := count(c.BucketType(key.BucketType).Bucket(bucket), ctx, prefix, options...)
+				n, err := count(c.BucketType(key.BucketType).Bucket(bucket), ctx, prefix, readOptions(ctl, r)...)
 				if err != nil {
 					return err
 				}

@@ -70,6 +70,9 @@ key. --head and "-o json" show it.`,
 				o, err := c.BucketType(key.BucketType).Bucket(bucket).Get(ctx, k, options...)
 				found := printing.Object{BucketType: key.BucketType, Bucket: bucket, Key: k, Found: o, Head: head}
 				absent := errors.Is(err, client.ErrNotFound) && o.Context != nil
+				if absent && len(o.Context) == 0 {
+					ctl.ExplainBucket(ctx, c, key.BucketType, bucket)
+				}
 				switch {
 				case contextOnly && (err == nil || absent):
 					_, err := fmt.Fprintln(ctl.Out, base64.StdEncoding.EncodeToString(o.Context))

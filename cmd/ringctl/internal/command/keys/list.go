@@ -27,9 +27,9 @@ func keysCommand(ctl *cli.Session) *cobra.Command {
 partition, in the order of their bytes within each. It is no snapshot: keys that
 come or go meanwhile may be printed or not.
 
-With --sorted, all keys come in the order of their bytes. --prefix, --start, --end,
---reverse, --limit and --values imply that. --values prints a line for each value:
-the key, a tab and the value. With "-o json", it prints each key as "get" does.
+With --sorted, all keys come in the order of their bytes. --prefix, --start, --after,
+--end, --reverse, --limit and --values imply that. --values prints a line for each
+value: the key, a tab and the value. With "-o json", it prints each key as "get" does.
 
 A key that is no readable UTF-8, or begins with a double quote, is printed quoted
 as in Go; with --null all are printed as they are, each with a zero byte after
@@ -49,7 +49,7 @@ it. With "-o json" it prints an object a line: {"key":"..."} or {"key_b64":"..."
 				return ordered.list(ctl, cmd, key, bucket, r, raw)
 			}
 			return listing(ctl, cmd, nameLine(ctl, "key", raw), func(c *client.Client) iter.Seq2[string, error] {
-				return c.BucketType(key.BucketType).Bucket(bucket).Keys(cmd.Context(), listOptions(r)...)
+				return c.BucketType(key.BucketType).Bucket(bucket).Keys(cmd.Context(), listOptions(ctl, r)...)
 			})
 		},
 	}
@@ -61,11 +61,20 @@ it. With "-o json" it prints an object a line: {"key":"..."} or {"key_b64":"..."
 	return cmd
 }
 
-func listOptions(r cli.Count) []client.ListOption {
-	if !r.Given {
-		return nil
+// readOptions returns the options of a listing or a count. The members' notes go to stderr.
+func readOptions(ctl *cli.Session, r cli.Count) []client.ReadOption {
+	options := []client.ReadOption{client.OnNote(ctl.Note)}
+	if r.Given {
+		options = append(options, client.R(r.Value))
 	}
-	return []client.ListOption{client.R(r.Value)}
+	return options
+}
+
+func listOptions(ctl *cli.Session, r cli.Count) (options []client.ListOption) {
+	for _, o := range readOptions(ctl, r) {
+		options = append(options, o)
+	}
+	return options
 }
 
 // nameLine returns the function that formats the name of a key or a bucket. Field names it in JSON.

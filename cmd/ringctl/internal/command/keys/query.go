@@ -1,7 +1,11 @@
 package keys
 
 import (
+	"cmp"
+	"context"
+	"fmt"
 	"iter"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -15,10 +19,11 @@ import (
 // queryFlags are the flags of "ringctl query".
 type queryFlags struct {
 	client.Query
-	key              cli.KeyFlags
-	r                cli.Count
-	prefix, from, to string
-	asText, terms    bool
+	key                             cli.KeyFlags
+	r                               cli.Count
+	equal                           []string
+	prefix, from, after, to, before string
+	asText, terms, count            bool
 }
 
 func queryCommand(ctl *cli.Session) *cobra.Command {
@@ -29,15 +34,20 @@ func queryCommand(ctl *cli.Session) *cobra.Command {
 		Long: `query prints the keys whose values have a term in an index of their bucket type.
 "ringctl bucket-type update TYPE --index FIELD" adds an index.
 
-TERM matches that text, and numbers of the same value. --from and --to match the terms
-between them, both included. If the bounds read as numbers, they match numbers, and
-texts that read as numbers. Otherwise, or with --as-text, they match texts by their
-bytes. Without a condition, every term matches.
+TERM matches that text, and numbers of the same value. So does --equal, which may be
+given up to 100 times. --from and --to match the terms between them, both included;
+--after and --before are bounds that are not included. If the bounds read as numbers,
+they match numbers, and texts that read as numbers. Otherwise, or with --as-text, they
+match texts by their bytes. Without a condition, every term matches.
 
 The keys come in the order of their terms, once for each term that matches. With
-"-o json", each line has the key and the term. Put -- before a negative TERM.`,
+"-o json", each line has the key and the term. Put -- before a negative TERM.
+
+--count prints only the number of these matches; with "-o json", {"matches":N}.`,
 		Example: `  ringctl query people city Berlin
   ringctl query people age --from 18 --to 65 --terms
+  ringctl query people city --equal Berlin --equal Oslo
+  ringctl query people age --after 65 --count
   ringctl query people born --prefix 1984- --values
   ringctl query people score --reverse --limit 10`,
 		Args: cobra.RangeArgs(2, 3),
@@ -49,47 +59,79 @@ The keys come in the order of their terms, once for each term that matches. With
 			if err := f.complete(cmd, args[1], args[2:]); err != nil {
 				return err
 			}
+			if f.count {
+				return f.printCount(ctl, cmd, bucket)
+			}
 			line := func(m client.Match) string { return f.line(ctl, bucket, m) }
 			return listing(ctl, cmd, line, func(c *client.Client) iter.Seq2[client.Match, error] {
-				return c.BucketType(f.key.BucketType).Bucket(bucket).Query(cmd.Context(), f.Query, listOptions(f.r)...)
+				return c.BucketType(f.key.BucketType).Bucket(bucket).Query(cmd.Context(), f.Query, listOptions(ctl, f.r)...)
 			})
 		},
 	}
 	flags := cmd.Flags()
 	f.key.Define(ctl, cmd)
+	flags.StringArrayVar(&f.equal, "equal", nil, "match this term; may be repeated")
 	flags.StringVar(&f.prefix, "prefix", "", "match the texts that begin with this")
 	flags.StringVar(&f.from, "from", "", "the lowest term that matches")
+	flags.StringVar(&f.after, "after", "", "match only terms above this")
 	flags.StringVar(&f.to, "to", "", "the highest term that matches")
-	flags.BoolVar(&f.asText, "as-text", false, "compare --from and --to as texts, even if they read as numbers")
+	flags.StringVar(&f.before, "before", "", "match only terms below this")
+	flags.BoolVar(&f.asText, "as-text", false, "compare the bounds as texts, even if they read as numbers")
 	flags.StringVar(&f.KeyPrefix, "key-prefix", "", "only keys that begin with this, such as those of a collection")
 	flags.BoolVar(&f.Reverse, "reverse", false, "begin with the highest term")
 	flags.IntVar(&f.Limit, "limit", 0, "print at most this many matches")
 	flags.BoolVar(&f.terms, "terms", false, "print the term after each key")
 	flags.BoolVar(&f.Values, "values", false, "print the values too")
+	flags.BoolVar(&f.count, "count", false, "print only how many matches there are")
 	cli.DefineCount(cmd, &f.r, "r", "owners of each partition to hear: a number, one, quorum or all")
 	return cmd
 }
 
 // complete checks the flags, and sets the rest of the query. Term has the argument TERM, if there is one.
 func (f *queryFlags) complete(cmd *cobra.Command, index string, term []string) error {
-	switch hasBounds := f.from != "" || f.to != ""; {
+	equal, from, to := slices.Concat(term, f.equal), cmp.Or(f.from, f.after), cmp.Or(f.to, f.before)
+	switch hasBounds := from != "" || to != ""; {
 	case cmd.Flags().Changed("limit") && f.Limit < 1:
 		return exit.Usagef("--limit %d: it has to be above 0", f.Limit)
-	case len(term) > 0 && (hasBounds || f.prefix != "") || hasBounds && f.prefix != "":
-		return exit.Usagef("give only one condition: TERM, --prefix, or --from and --to")
+	case f.count && (f.Limit > 0 || f.Values || f.terms):
+		return exit.Usagef("--count counts all matches and prints none: leave out --limit, --values and --terms")
+	case len(equal) > 0 && (hasBounds || f.prefix != "") || hasBounds && f.prefix != "":
+		return exit.Usagef("give only one condition: TERM or --equal, --prefix, or bounds such as --from and --to")
+	case f.from != "" && f.after != "" || f.to != "" && f.before != "":
+		return exit.Usagef("give each bound once: --from or --after, and --to or --before")
 	case f.asText && !hasBounds:
-		return exit.Usagef("--as-text applies only to --from and --to")
-	case len(term) > 0:
-		f.Terms = client.Equal(term[0])
+		return exit.Usagef("--as-text applies only to --from, --after, --to and --before")
+	case len(equal) > 0:
+		f.Terms = client.OneOf(equal...)
 	case f.asText:
-		f.Terms = client.TextsBetween(f.from, f.to)
+		f.Terms = client.TextsBetween(from, to)
 	case hasBounds:
-		f.Terms = client.Between(f.from, f.to)
+		f.Terms = client.Between(from, to)
 	default:
 		f.Terms = client.BeginsWith(f.prefix)
 	}
+	if f.after != "" {
+		f.Terms = f.Terms.WithoutFrom()
+	}
+	if f.before != "" {
+		f.Terms = f.Terms.WithoutTo()
+	}
 	f.Index = index
 	return readBound(f.key, "--key-prefix", &f.KeyPrefix)
+}
+
+func (f *queryFlags) printCount(ctl *cli.Session, cmd *cobra.Command, bucket string) error {
+	return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
+		n, err := c.BucketType(f.key.BucketType).Bucket(bucket).CountMatches(ctx, f.Query, readOptions(ctl, f.r)...)
+		if err != nil {
+			return err
+		}
+		if ctl.JSON() {
+			return printing.JSON(ctl.Out, map[string]int64{"matches": n})
+		}
+		_, err = fmt.Fprintln(ctl.Out, n)
+		return err
+	})
 }
 
 func (f *queryFlags) line(ctl *cli.Session, bucket string, m client.Match) string {

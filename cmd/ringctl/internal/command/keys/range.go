@@ -21,6 +21,7 @@ func (f *rangeFlags) define(cmd *cobra.Command) {
 	cmd.Flags().Bool("sorted", false, "print the keys in the order of their bytes")
 	cmd.Flags().StringVar(&f.Prefix, "prefix", "", "only keys that begin with this")
 	cmd.Flags().StringVar(&f.Start, "start", "", "only keys that are not below this")
+	cmd.Flags().StringVar(&f.After, "after", "", "only keys that are above this")
 	cmd.Flags().StringVar(&f.End, "end", "", "only keys that are below this")
 	cmd.Flags().BoolVar(&f.Reverse, "reverse", false, "begin with the highest key")
 	cmd.Flags().IntVar(&f.Limit, "limit", 0, "print at most this many keys")
@@ -28,7 +29,7 @@ func (f *rangeFlags) define(cmd *cobra.Command) {
 }
 
 func (*rangeFlags) given(cmd *cobra.Command) bool {
-	return slices.ContainsFunc([]string{"sorted", "prefix", "start", "end", "reverse", "limit", "values"}, cmd.Flags().Changed)
+	return slices.ContainsFunc([]string{"sorted", "prefix", "start", "after", "end", "reverse", "limit", "values"}, cmd.Flags().Changed)
 }
 
 // list prints the range of a bucket.
@@ -36,7 +37,9 @@ func (f *rangeFlags) list(ctl *cli.Session, cmd *cobra.Command, key cli.KeyFlags
 	if cmd.Flags().Changed("limit") && f.Limit < 1 {
 		return exit.Usagef("--limit %d: it has to be above 0", f.Limit)
 	}
-	if err := cmp.Or(readBound(key, "--prefix", &f.Prefix), readBound(key, "--start", &f.Start), readBound(key, "--end", &f.End)); err != nil {
+	if err := cmp.Or(
+		readBound(key, "--prefix", &f.Prefix), readBound(key, "--start", &f.Start), readBound(key, "--after", &f.After), readBound(key, "--end", &f.End),
+	); err != nil {
 		return err
 	}
 	line := func(item client.RangeItem) string {
@@ -49,7 +52,7 @@ func (f *rangeFlags) list(ctl *cli.Session, cmd *cobra.Command, key cli.KeyFlags
 		return valueLines(printing.Name(item.Key), item.Object)
 	}
 	return listing(ctl, cmd, line, func(c *client.Client) iter.Seq2[client.RangeItem, error] {
-		return c.BucketType(key.BucketType).Bucket(bucket).Range(cmd.Context(), f.Range, listOptions(r)...)
+		return c.BucketType(key.BucketType).Bucket(bucket).Range(cmd.Context(), f.Range, listOptions(ctl, r)...)
 	})
 }
 

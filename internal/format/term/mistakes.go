@@ -1,0 +1,113 @@
+package term
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/tidwall/gjson"
+)
+
+// This file recognises what a user may have meant by a query that finds nothing. It has no bearing on what matches.
+
+// looseNumber matches numbers as people and programs write them: with a plus, with spaces around them or in place of a
+// plus, with leading zeros, with groups of digits, with a decimal comma, or without a digit on one side of the point.
+var looseNumber = regexp.MustCompile(`(?i)^\s*[-+−]?(inf|infinity|nan|(\d+([,_' ]\d+)*(\.\d*)?|\d+(\.\d{3})+(,\d+)?|[.,]\d+)(e[-+ ]?\d+)?)\s*$`)
+
+// ResemblesNumber reports whether a person would take the text for a number, although it does not read as one.
+func ResemblesNumber(text string) bool {
+	return len(text) <= numberBytesMax && !readsAsNumber(text) && looseNumber.MatchString(text)
+}
+
+// MistakenBound returns a bound that makes b compare texts, although numbers seem to be meant: the bound resembles a number,
+// or the other one reads as a number.
+func (b Bounds) MistakenBound() (string, bool) {
+	if b.AsText {
+		return "", false
+	}
+	for _, pair := range [][2]string{{b.From, b.To}, {b.To, b.From}} {
+		if bound, other := pair[0], pair[1]; ResemblesNumber(bound) || bound != "" && !readsAsNumber(bound) && readsAsNumber(other) {
+			return bound, true
+		}
+	}
+	return "", false
+}
+
+const (
+	// fieldsMax, fieldBytesMax and fieldDepthMax bound the work of Fields. Each level parses all levels below it again.
+	fieldsMax     = 256
+	fieldBytesMax = 128
+	fieldDepthMax = 4
+)
+
+// Fields returns names of indexes that would find a term in the values, sorted. Of large values, it returns only some.
+func (values Values) Fields() []string {
+	fields := fieldSet{}
+	for i := range values {
+		for _, m := range values[i].meta {
+			fields.add(metaPrefix + m.Key)
+		}
+		fields.addAll(values[i].json, "", fieldDepthMax)
+	}
+	return slices.Sorted(maps.Keys(fields))
+}
+
+type fieldSet map[string]bool
+
+func (s fieldSet) add(path string) {
+	if path != "" && len(path) <= fieldBytesMax && len(s) < fieldsMax {
+		s[path] = true
+	}
+}
+
+// addAll adds the fields of v, which is at the given path. The first element of an array stands for all.
+func (s fieldSet) addAll(v gjson.Result, path string, depth int) {
+	if v.IsArray() {
+		v = v.Get("0")
+	}
+	switch {
+	case v.Type == gjson.String || v.Type == gjson.Number || v.IsBool():
+		s.add(path)
+	case v.IsObject() && depth > 0:
+		for name, field := range v.ForEach {
+			if len(s) == fieldsMax {
+				break
+			}
+			s.addAll(field, strings.TrimPrefix(path+"."+name.Str, "."), depth-1)
+		}
+	}
+}
+
+// NearestField returns the field that the name of an index was most likely meant to be, if there is one.
+func NearestField(index string, fields []string) (string, bool) {
+	for _, isNear := range []func(a, b string) bool{strings.EqualFold, endAlike, differByASlip} {
+		if i := slices.IndexFunc(fields, func(field string) bool { return isNear(plainName(index), plainName(field)) }); i >= 0 {
+			return fields[i], true
+		}
+	}
+	return "", false
+}
+
+// plainName returns the same for zipCode, zip_code and "Zip Code".
+func plainName(path string) string { return withoutGaps.Replace(strings.ToLower(path)) }
+
+var withoutGaps = strings.NewReplacer("_", "", "-", "", " ", "")
+
+// endAlike reports whether two paths have the same last name, as zip, address.zip and meta:zip do.
+func endAlike(a, b string) bool {
+	last := func(path string) string { return path[strings.LastIndexAny(path, ".:")+1:] }
+	return last(a) == last(b)
+}
+
+// differByASlip reports whether two names differ in one place only, by at most two bytes, and have as much in common.
+func differByASlip(a, b string) bool {
+	common := 0
+	for ; a != "" && b != "" && a[0] == b[0]; common++ {
+		a, b = a[1:], b[1:]
+	}
+	for ; a != "" && b != "" && a[len(a)-1] == b[len(b)-1]; common++ {
+		a, b = a[:len(a)-1], b[:len(b)-1]
+	}
+	return max(len(a), len(b)) <= min(2, common)
+}

@@ -1,0 +1,188 @@
+package request
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/format/term"
+	"github.com/ringd/ringd/internal/ordered"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+const (
+	// lookTime bounds a look. A quarter of the time that the request has left counts if that is less.
+	lookTime = time.Second
+	// lookFirst is how many partitions a look asks before all others. They are enough for most buckets that have keys.
+	lookFirst = 8
+	// lookStepsMax bounds the rounds of one search, which may be among deleted keys.
+	lookStepsMax = 3
+	// lookReadsMax is how many partitions a look reads in all other bucket types together, and lookParallel how many types it
+	// reads at a time. Among many types, it misses a small bucket.
+	lookReadsMax, lookParallel = 4096, 8
+	// sampleValues and sampleBytes bound the values in which a look searches for fields.
+	sampleValues, sampleBytes = 16, 256 << 10
+	// namesShownMax bounds the bucket types or fields that a note names.
+	namesShownMax = 8
+)
+
+// look is a search for the reason why a request has found nothing in a bucket. If a read fails, it has nothing to say.
+type look struct {
+	core   *Core
+	reader RangeReader
+	agreed *state.State
+	bucket string
+}
+
+// notesOn returns notes for an answer that has found nothing in a bucket, or in an index of it. The caller of a request that
+// names an index must be allowed to read the bucket. Timeout is that of the request.
+func (c *Core) notesOn(ctx context.Context, t replica.BucketType, bucket, index string, timeout time.Duration) []string {
+	reader, ok := c.member.(RangeReader)
+	agreed := c.member.State()
+	if !ok || !may(ctx, account.List, t.Name, bucket) || !c.looks.allow(lookSubject{userOf(ctx), t.Name, bucket, index}) || agreed.CheckAllHaveRanges() != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, min(lookTime, timeLeft(ctx, timeout)/4))
+	defer cancel()
+	l := look{core: c, reader: reader, agreed: agreed, bucket: bucket}
+	switch {
+	case index != "" && !l.isEmpty(ctx, ordered.Query{Type: t, Index: index}):
+		return nil
+	case l.isEmpty(ctx, ordered.Query{Type: t}):
+		return l.notesOnOtherTypes(ctx, t)
+	case index != "":
+		return l.notesOnFields(ctx, t, index)
+	}
+	return nil
+}
+
+// notes returns the notes for a walk that has found nothing.
+func (w *walk) notes(ctx context.Context) []string {
+	return w.core.notesOn(ctx, w.query.Type, w.query.Bucket, w.query.Index, w.options.Timeout)
+}
+
+// explainFailure adds notes to the error of a query whose bucket type lacks the index, because the type may be the wrong one.
+func (w *walk) explainFailure(ctx context.Context, err error) error {
+	if e, ok := errors.AsType[*replica.Error](err); ok && e.Kind == replica.KindInvalid && e.Field == "index" {
+		return withNotes(e, w.core.notesOn(ctx, w.query.Type, w.query.Bucket, "", w.options.Timeout))
+	}
+	return err
+}
+
+// withNotes returns a copy of an error, with the notes after its message.
+func withNotes(e *replica.Error, notes []string) error {
+	noted := *e
+	noted.Message = strings.Join(append([]string{e.Message}, notes...), "; ")
+	return &noted
+}
+
+func (c *Core) explainBucket(ctx context.Context, r *ringdv1.ExplainBucketRequest) (*ringdv1.ExplainBucketResponse, error) {
+	agreed, err := c.state()
+	if err != nil {
+		return nil, err
+	}
+	bucket, err := BucketFrom(r.BucketType, r.Bucket, agreed.Settings)
+	if err != nil {
+		return nil, err
+	}
+	t, err := c.member.BucketType(ctx, bucket.Type)
+	if err != nil {
+		return nil, err
+	}
+	return &ringdv1.ExplainBucketResponse{Notes: c.notesOn(ctx, t, bucket.Bucket, "", t.Time)}, nil
+}
+
+// notesOnOtherTypes names the types in which the bucket has keys, among those that the caller may list it in.
+func (l look) notesOnOtherTypes(ctx context.Context, t replica.BucketType) []string {
+	var others []string
+	for name := range l.agreed.BucketTypes {
+		if name != t.Name && name != state.FeedGroupsType && may(ctx, account.List, name, l.bucket) {
+			others = append(others, name)
+		}
+	}
+	partitions := l.partitions()
+	partitions = partitions[:min(len(partitions), 1+lookReadsMax/(len(others)+1))]
+	l.core.workers.eachUpTo(lookParallel, len(others), func(i int) {
+		if found, _ := l.search(ctx, ordered.Query{Type: l.agreed.BucketTypes[others[i]]}, partitions, 1); len(found) == 0 {
+			others[i] = ""
+		}
+	})
+	if others = slices.DeleteFunc(others, func(name string) bool { return name == "" }); len(others) == 0 {
+		return nil
+	}
+	slices.Sort(others)
+	return []string{fmt.Sprintf("the bucket %.100q has no keys in the bucket type %q, but it has in %s", l.bucket, t.Name, someOf(others))}
+}
+
+// notesOnFields says that an index finds nothing in a bucket that has keys, and which fields a sample of the values has.
+func (l look) notesOnFields(ctx context.Context, t replica.BucketType, index string) []string {
+	sample, _ := l.search(ctx, ordered.Query{Type: t, Values: true}, l.partitions(), sampleValues)
+	var values term.Values
+	for i := range sample {
+		values = append(values, term.ValuesOf(sample[i].Object.Siblings)...)
+	}
+	if len(values) == 0 || len(values.Terms(index)) > 0 { // the bucket has changed meanwhile
+		return nil
+	}
+	note, fields := fmt.Sprintf("no value of the bucket %.100q has a text or a number in the field %q", l.bucket, index), values.Fields()
+	if near, ok := term.NearestField(index, fields); ok {
+		note += fmt.Sprintf(", but some have the field %q, which needs an index of that very name", near)
+	} else if len(fields) > 0 {
+		note += ". Some values have " + someOf(fields)
+	} else {
+		note += ". A sample of the values has no fields: a value has to be a JSON object"
+	}
+	return []string{note}
+}
+
+// someOf returns the first names, quoted and with commas between them.
+func someOf(names []string) string {
+	var shown []string
+	for _, name := range names[:min(len(names), namesShownMax)] {
+		shown = append(shown, strconv.Quote(name))
+	}
+	if len(names) > len(shown) {
+		shown = append(shown, "and more")
+	}
+	return strings.Join(shown, ", ")
+}
+
+func (l look) partitions() []ring.PartitionID {
+	return ordered.Partitions(l.agreed.Ring, ordered.Query{})
+}
+
+// isEmpty reports whether q is known to find nothing in the bucket.
+func (l look) isEmpty(ctx context.Context, q ordered.Query) bool {
+	all := l.partitions()
+	first := min(lookFirst, len(all))
+	_, isEmpty := l.search(ctx, q, all[:first], 1)
+	if isEmpty && first < len(all) {
+		_, isEmpty = l.search(ctx, q, all[first:], 1)
+	}
+	return isEmpty
+}
+
+// search returns up to wanted keys that q finds in the bucket. If it returns none, isEmpty says whether there are none.
+func (l look) search(ctx context.Context, q ordered.Query, partitions []ring.PartitionID, wanted int) (_ []foundKey, isEmpty bool) {
+	q.Bucket = l.bucket
+	w := walk{core: l.core, reader: l.reader, query: q, options: replica.Options{Sloppy: replica.Off}}
+	listing := ordered.NewListing(q, partitions, "")
+	for steps := 0; steps < lookStepsMax && !listing.IsDone() && ctx.Err() == nil; steps++ {
+		found, err := w.step(ctx, listing, wanted, sampleBytes)
+		if err != nil {
+			return nil, false
+		}
+		if len(found) > 0 {
+			return found, false
+		}
+	}
+	return nil, listing.IsDone()
+}

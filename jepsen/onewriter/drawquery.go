@@ -1,0 +1,125 @@
+package onewriter
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/jepsen/onewriter/model"
+)
+
+// terms is the condition of a query: the values of the parameters equal, from, after, to and before, by their names.
+type terms map[string][]int
+
+// drawQuery draws a condition from the terms that the bucket may have, so that its bounds fall on values.
+func drawQuery(q *request) {
+	drawRange(q)
+	known, now := []int{0}, q.now()
+	for _, k := range q.keys {
+		for _, view := range k.Views(model.Span{Began: now, Ended: now}) {
+			for value := range view {
+				known = append(known, termOf(value))
+			}
+		}
+	}
+	slices.Sort(known)
+	a, b := pick(q.rng, known...), pick(q.rng, known...)
+	q.terms = pick(q.rng,
+		terms{}, terms{"equal": {a, b, pick(q.rng, known...)}}, terms{"after": {a}},
+		terms{pick(q.rng, "from", "after"): {min(a, b)}, pick(q.rng, "to", "before"): {max(a, b)}})
+	if len(q.terms) > 0 {
+		q.text += fmt.Sprint(" for ", q.terms.pairs())
+	}
+}
+
+// termOf is the inverse of valueOf.
+func termOf(value string) (n int) {
+	_, _ = fmt.Sscanf(value, valueOf("%d"), &n)
+	return n
+}
+
+// matching leaves the values that the query asks for.
+func matching(q *request, v model.View) model.View {
+	v = maps.Clone(v)
+	maps.DeleteFunc(v, func(value, _ string) bool { return !q.terms.match(termOf(value)) })
+	return v
+}
+
+func (t terms) match(n int) bool {
+	for name, given := range t {
+		holds := map[string]bool{"equal": slices.Contains(given, n), "from": n >= given[0], "after": n > given[0], "to": n <= given[0], "before": n < given[0]}
+		if !holds[name] {
+			return false
+		}
+	}
+	return true
+}
+
+// showMatch enters a match into what a query has shown.
+func (q *request) showMatch(key string, term any) error {
+	value := valueOf(term)
+	if _, isShown := q.views[key][value]; isShown || !q.terms.match(termOf(value)) {
+		return fmt.Errorf("%w: %s with the term %v comes twice, or was not asked for", errInvalid, key, term)
+	}
+	q.showValue(key, value)
+	return nil
+}
+
+func (t terms) texts(name string) (texts []string) {
+	for _, n := range t[name] {
+		texts = append(texts, strconv.Itoa(n))
+	}
+	return texts
+}
+
+// bound returns the first of the named bounds that t has, or "".
+func (t terms) bound(names ...string) string {
+	for _, name := range names {
+		if t[name] != nil {
+			return t.texts(name)[0]
+		}
+	}
+	return ""
+}
+
+// pairs returns each name with one of its values after it.
+func (t terms) pairs() (pairs []string) {
+	for _, name := range slices.Sorted(maps.Keys(t)) {
+		for _, text := range t.texts(name) {
+			pairs = append(pairs, name, text)
+		}
+	}
+	return pairs
+}
+
+func (t terms) flags() (flags []string) {
+	for pair := range slices.Chunk(t.pairs(), 2) {
+		flags = append(flags, "--"+pair[0], pair[1])
+	}
+	return flags
+}
+
+func (t terms) message() *ringdv1.Terms {
+	m := &ringdv1.Terms{From: []byte(t.bound("from")), After: []byte(t.bound("after")), To: []byte(t.bound("to")), Before: []byte(t.bound("before"))}
+	for _, text := range t.texts("equal") {
+		m.Equal = append(m.Equal, []byte(text))
+	}
+	return m
+}
+
+func (t terms) forClient() client.Terms {
+	if t["equal"] != nil {
+		return client.OneOf(t.texts("equal")...)
+	}
+	between := client.Between(t.bound("from", "after"), t.bound("to", "before"))
+	if t["after"] != nil {
+		between = between.WithoutFrom()
+	}
+	if t["before"] != nil {
+		between = between.WithoutTo()
+	}
+	return between
+}
