@@ -11,7 +11,8 @@ const CapabilityGroups Capability = "groups"
 // feedsSince is the version of the protocol between members that introduced CapabilityFeeds.
 const feedsSince = 6
 
-// FeedGroupsType is the strict bucket type that has the readers and positions of groups. It is created with the first feed.
+// FeedGroupsType is the strict bucket type that has the readers and positions of groups, and other records of the cluster's
+// own. It is created with the first feed, or the first receipt.
 const FeedGroupsType = "feed-groups"
 
 // prepareFeed returns an error if the cluster can't keep the feed that t has or had. It creates FeedGroupsType if necessary.

@@ -73,6 +73,12 @@ func TestDiskNearlyFull(t *testing.T) {
 	if _, err := kv.Delete(within(t), &ringdv1.DeleteRequest{Key: key("k2")}); err != nil {
 		t.Errorf("a delete while the disk is nearly full: %v", err)
 	}
+	for _, k := range []string{"k4", "k5"} { // their receipts need room too
+		keyed := &ringdv1.DeleteRequest{Key: key(k), RequestId: []byte("9f1c2d3e-4b5a-4c6d-8e7f-0a1b2c3d4e5f"), Options: &ringdv1.WriteOptions{Delivery: ringdv1.Delivery_DELIVERY_EXACTLY_ONCE}}
+		if _, err := kv.Delete(within(t), keyed); err != nil {
+			t.Errorf("a delete with an idempotency key while the disk is nearly full: %v", err)
+		}
+	}
 	if s := proctest.Status(t, m); len(s.Warnings) == 0 {
 		t.Error("the status says nothing of it")
 	}

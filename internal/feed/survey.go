@@ -62,6 +62,9 @@ func (g Groups) scanPartition(ctx context.Context, p ring.PartitionID, visit fun
 			return err
 		}
 		for _, bucket := range page.Names {
+			if bucket == state.ReceiptsBucket {
+				continue // it may have millions of keys, and none of a group
+			}
 			if err := g.scanBucket(ctx, p, bucket, func(key string, value []byte) { visit(bucket, key, value) }); err != nil {
 				return err
 			}

@@ -215,6 +215,9 @@ func (c *call) operate() (proto.Message, error) {
 	if !c.deadline.IsZero() {
 		c.ctx, c.cancel = context.WithDeadline(c.ctx, c.deadline)
 	}
+	if hasIdempotencyKey(c.request) {
+		return c.attempt()
+	}
 	return c.op.run(c)
 }
 
@@ -235,7 +238,7 @@ func (c *call) run() {
 	switch {
 	case err != nil:
 		c.end(nil, err)
-	case c.op.begin == nil || !c.op.begin(c):
+	case c.op.begin == nil || hasIdempotencyKey(c.request) || !c.op.begin(c):
 		c.core.workers.do(jobFunc(func() { c.end(c.operate()) }))
 	}
 }

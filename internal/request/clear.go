@@ -63,7 +63,7 @@ func (c *Core) clear(ctx context.Context, u update, change *ringdv1.Change, curs
 			w, err := c.removalFor(u.whole, part)
 			switch {
 			case err != nil:
-				return nil, err
+				return failed(err)
 			case w.Key == folded:
 				last = append(last, w)
 			default:

@@ -71,6 +71,7 @@ type operation struct {
 	Rule
 	method       string
 	requestType  reflect.Type // nil if the operation answers in pages
+	answerType   reflect.Type // likewise
 	class        class
 	bytes        func(any) int
 	timeout      func(any) *durationpb.Duration
@@ -103,7 +104,7 @@ func (r row[Q, A]) operation() *operation {
 		op.run = r.runStream
 		return op
 	}
-	op.requestType = reflect.TypeFor[Q]()
+	op.requestType, op.answerType = reflect.TypeFor[Q](), reflect.TypeFor[A]()
 	op.run = func(c *call) (proto.Message, error) {
 		answer, err := r.run(c.core, c.ctx, c.request.(Q))
 		if err != nil {

@@ -40,8 +40,8 @@ const (
 
 var ownerIDs = []ring.MemberID{{1}, {2}, {3}}
 
-// newOwners returns a cluster whose default bucket type has the given data type.
-func newOwners(t *testing.T, data replica.DataType) *owners {
+// newOwners returns a cluster whose default bucket type has the given data type. It also has the given types.
+func newOwners(t *testing.T, data replica.DataType, types ...replica.BucketType) *owners {
 	m := &owners{instant: newInstant(), t: t, now: time.Now(), away: nobody, busy: make(chan struct{}, 1)}
 	slots := make([][]ring.MemberID, 8)
 	for p := range slots {
@@ -50,6 +50,9 @@ func newOwners(t *testing.T, data replica.DataType) *owners {
 	m.state.Ring = must(must(ring.New(ring.Config{Seed: 1, Partitions: len(slots), Replicas: 3})).WithSlots(ring.Epoch{Generation: 1, Number: 1}, slots))
 	m.state.Members = map[ring.MemberID]state.Member{ownerIDs[0]: {WireVersion: 8}}
 	m.changeType(func(t *replica.BucketType) { t.Data = data })
+	for _, t := range types {
+		m.state.BucketTypes[t.Name] = t
+	}
 	actors := uint64(1000)
 	for i, id := range ownerIDs {
 		c := vnode.DefaultConfig()

@@ -194,7 +194,7 @@ func requestIDFrom(b []byte) (causal.RequestID, error) {
 		}
 		return id, replica.Invalid("request_id", "is all zeros: use 16 random bytes")
 	}
-	return id, replica.Invalid("request_id", "has %d bytes: use 16 random bytes, and the same ones for every retry", len(b))
+	return id, replica.Invalid("request_id", "has %d bytes: use an id of 16 bytes or an idempotency key of %d to %d, and the same one for every retry", len(b), idempotencyKeyBytesMin, idempotencyKeyBytesMax)
 }
 
 func newRequestID() causal.RequestID {

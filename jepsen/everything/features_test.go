@@ -38,6 +38,7 @@ var features = []feature{
 	{name: "flag", bucketType: "flags", bucket: "shop", create: "--data flag --sloppy=false", use: flag.use},
 	{name: "hll", bucketType: "sketches", bucket: "shop", create: "--data hll --sloppy=false", use: hyperLogLog.use},
 	{name: "strict", bucketType: "names", bucket: "shop", create: "--strict", use: useStrict},
+	{name: "idempotency keys", bucketType: "stock", bucket: "shop", create: "--strict", use: useIdempotencyKeys},
 	{name: "strict expiry", bucketType: "vouchers", bucket: "shop", create: "--strict", use: useExpiry},
 	{name: "tokens", bucketType: "locks", bucket: "shop", create: "--strict", use: useLock},
 	{name: "group", bucketType: "orders", bucket: "shop", create: "--feed --sloppy=false", use: useFeed("indexer")},

@@ -59,6 +59,8 @@ type exchange struct {
 	names   names
 	options options
 	body    []byte
+	// hasKeyedItems says that the request is a batch, and that an item has an idempotency key.
+	hasKeyedItems bool
 
 	bodyShare, answerShare memory.Share
 	// bodyRead says that the whole body has come, and bodyBroke that no more of it will.

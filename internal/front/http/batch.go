@@ -20,7 +20,7 @@ var batchRoutes = []route{
 	},
 	{
 		id: "batchPut", summary: "Write many keys", method: http.MethodPost, path: "buckets/{bucket}/batch/put", typed: true, writes: true,
-		params: with(countParams, paramDelivery), body: body{putBatch{}, jsonLimit}, serve: batchPut,
+		params: writeParams, body: body{putBatch{}, jsonLimit}, serve: batchPut,
 		answers: []answer{{status: http.StatusOK, doc: "The outcome of each item.", content: putResults{}}},
 	},
 }
@@ -100,7 +100,7 @@ type putItem struct {
 	IfMatch        bool              `json:"if_match,omitempty" doc:"The write is refused if the key has changed since the read of the context."`
 	IfAbsent       bool              `json:"if_absent,omitempty" doc:"The write is refused if the key has a value."`
 	IfExists       bool              `json:"if_exists,omitempty" doc:"The write is refused if the key has no value."`
-	IdempotencyKey string            `json:"idempotency_key,omitempty" doc:"As the header Idempotency-Key of a single write."`
+	IdempotencyKey string            `json:"idempotency_key,omitempty" doc:"As the header Idempotency-Key, which counts for the items without this field."`
 }
 
 // translate returns the request for the item. It means what the same PUT by itself would mean.
@@ -114,7 +114,7 @@ func (item *putItem) translate(x *exchange) (proto.Message, error) {
 	var errTTL, errExpiry, errID error
 	o.ttl, errTTL = parseGiven("ttl", item.TTL, parseTTL)
 	o.expiry, errExpiry = parseGiven("expiry", item.Expiry, parseExpiry)
-	o.requestID, errID = parseGiven("idempotency_key", item.IdempotencyKey, parseRequestID)
+	o.requestID, errID = x.keyOfItem(item.IdempotencyKey)
 	errContext := o.setCondition(item.Context, item.IfMatch, item.IfExists)
 	if err := cmp.Or(errKey, errValue, errTTL, errExpiry, errID, errContext); err != nil {
 		return nil, err

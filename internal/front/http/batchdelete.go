@@ -10,7 +10,7 @@ import (
 
 var batchDeleteRoutes = []route{{
 	id: "batchDelete", summary: "Delete many keys", method: http.MethodPost, path: "buckets/{bucket}/batch/delete", typed: true, writes: true,
-	params: with(countParams, paramDelivery), body: body{deleteBatch{}, jsonLimit}, serve: batchDelete,
+	params: writeParams, body: body{deleteBatch{}, jsonLimit}, serve: batchDelete,
 	answers: []answer{{status: http.StatusOK, doc: "The outcome of each item.", content: deleteResults{}}},
 }}
 
@@ -24,7 +24,7 @@ type deleteItem struct {
 	Context        *string `json:"context,omitempty" doc:"The context of the read whose values are deleted. Without it, all values are."`
 	IfMatch        bool    `json:"if_match,omitempty" doc:"The deletion is refused if the key has changed since the read of the context."`
 	IfExists       bool    `json:"if_exists,omitempty" doc:"The deletion is refused if the key has no value."`
-	IdempotencyKey string  `json:"idempotency_key,omitempty" doc:"As the header Idempotency-Key of a single write."`
+	IdempotencyKey string  `json:"idempotency_key,omitempty" doc:"As the header Idempotency-Key, which counts for the items without this field."`
 }
 
 // translate returns the request for the item. It means what the same DELETE by itself would mean.
@@ -32,7 +32,7 @@ func (item *deleteItem) translate(x *exchange) (*ringdv1.DeleteRequest, error) {
 	o := x.options
 	key, errKey := bytesOf("key", item.Key, item.KeyB64)
 	var errID error
-	o.requestID, errID = parseGiven("idempotency_key", item.IdempotencyKey, parseRequestID)
+	o.requestID, errID = x.keyOfItem(item.IdempotencyKey)
 	if err := cmp.Or(errKey, errID, o.setCondition(item.Context, item.IfMatch, item.IfExists)); err != nil {
 		return nil, err
 	}

@@ -25,7 +25,7 @@ type problem struct {
 	Field        string `json:"field,omitempty" doc:"The part of the request that is wrong."`
 	Needed       uint32 `json:"needed,omitempty" doc:"How many owners had to answer."`
 	Got          uint32 `json:"got,omitempty" doc:"How many owners did answer."`
-	MaybeApplied bool   `json:"maybe_applied" doc:"Whether the write may have been applied, or may still be."`
+	MaybeApplied bool   `json:"maybe_applied" doc:"Whether the write may have been applied, or may still be. With an idempotency key, that includes earlier attempts."`
 	ServiceCode  string `json:"service_code,omitempty" doc:"The code of an error that the method of a service has returned."`
 
 	status     int
@@ -76,7 +76,7 @@ func (x *exchange) problemOf(err error) *problem {
 }
 
 // problemOfDetail translates an error. A write that may have been applied always gets 504, whatever went wrong, so that every
-// other status says that nothing happened. Nobody knows what a fault in the member has left of a write.
+// other status says that this attempt did nothing. Nobody knows what a fault in the member has left of a write.
 func (x *exchange) problemOfDetail(d *ringdv1.ErrorDetail) *problem {
 	p := &problem{Message: d.Message, Field: d.Field, Needed: d.Needed, Got: d.Got, retryAfter: d.RetryAfter.AsDuration()}
 	code, writes := d.Code, x.route != nil && x.route.writes
@@ -87,7 +87,18 @@ func (x *exchange) problemOfDetail(d *ringdv1.ErrorDetail) *problem {
 	if name := x.names.bucketType; code == request.CodeNotFound && strings.HasSuffix(p.Message, fmt.Sprintf("there is no bucket type %q", name)) {
 		p.Message += fmt.Sprintf(": PUT /v1/types/%s creates it, and GET /v1/types lists those that exist", url.PathEscape(name))
 	}
+	switch {
+	case d.Field == request.ErrKeyReused.Field:
+		p.status = http.StatusUnprocessableEntity
+	case x.mayBeRetry() && (code == request.CodeOverloaded || code == request.CodeUnavailable || d.Field == "request_id"):
+		p.MaybeApplied = true // such a refusal may come before anybody has looked for earlier attempts
+	}
 	return p
+}
+
+// mayBeRetry reports whether the request is a write with an idempotency key.
+func (x *exchange) mayBeRetry() bool {
+	return x.hasKeyedItems || x.r.Header.Get(paramIdempotencyKey.name) != "" && (x.route == nil || x.route.writes)
 }
 
 // fail answers with an error.

@@ -80,8 +80,8 @@ var (
 		set: func(o *options, v string) (err error) { o.delivery, err = parseDelivery(v); return err },
 	}
 	paramIdempotencyKey = &param{
-		name: "Idempotency-Key", isHeader: true, schema: text, doc: "A UUID of version 7. All requests with it have one effect together.",
-		set: func(o *options, v string) (err error) { o.requestID, err = parseRequestID(v); return err },
+		name: "Idempotency-Key", isHeader: true, schema: text, doc: "Any text of up to 255 bytes, such as a random UUID. All attempts of a request with it have one effect together.",
+		set: func(o *options, v string) (err error) { o.requestID, err = parseIdempotencyKey(v); return err },
 	}
 
 	paramTTL = &param{
@@ -233,6 +233,15 @@ func countParam(name, doc string, field func(*options) **ringdv1.Count) *param {
 		name: name, schema: text, doc: doc + ": " + countForm + ".",
 		set: func(o *options, v string) (err error) { *field(o), err = parseCount(v); return err },
 	}
+}
+
+// keyOfItem returns the request id for an item of a batch: its own idempotency key, or else that of the batch.
+func (x *exchange) keyOfItem(own string) ([]byte, error) {
+	if own == "" {
+		return x.options.requestID, nil
+	}
+	x.hasKeyedItems = true
+	return parseGiven("idempotency_key", own, parseIdempotencyKey)
 }
 
 // deliveryOf returns the delivery that the parameter and the request id ask for together.

@@ -3,7 +3,6 @@ package http
 import (
 	"cmp"
 	"encoding/base64"
-	"encoding/hex"
 	"errors"
 	"net/url"
 	"strconv"
@@ -16,6 +15,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/base/duration"
 	"github.com/ringd/ringd/internal/format/position"
+	"github.com/ringd/ringd/internal/request"
 )
 
 // This file parses the values of parameters, headers and JSON fields. It checks their form. Package request checks their range.
@@ -98,11 +98,11 @@ func parseDelivery(v string) (ringdv1.Delivery, error) {
 	return 0, errUse("at-most-once, at-least-once or exactly-once")
 }
 
-// parseRequestID refuses the common UUIDs of version 4 by name. Their first bytes would pass for an absurd time.
-func parseRequestID(v string) ([]byte, error) {
-	id, err := hex.DecodeString(strings.ReplaceAll(strings.Trim(v, `"`), "-", ""))
-	if err != nil || len(id) != 16 || strings.Count(v, "-") == 4 && id[6]>>4 != 7 {
-		return nil, errUse("a UUID of version 7, or 12 hex digits of the time in Unix milliseconds followed by 20 random ones")
+// parseIdempotencyKey takes a key with or without quotes, and returns its request_id.
+func parseIdempotencyKey(v string) ([]byte, error) {
+	id, ok := request.IdempotencyKey(strings.Trim(v, `"`))
+	if !ok {
+		return nil, errUse("a text of 1 to 255 bytes that no other request has, such as a random UUID")
 	}
 	return id, nil
 }

@@ -1,0 +1,90 @@
+package request
+
+import (
+	"bytes"
+	"encoding/hex"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+)
+
+// A request_id with this many bytes is an idempotency key. Members of earlier releases refuse all lengths but 16, so none of
+// them ignores a key.
+const (
+	idempotencyKeyBytesMin = 32
+	idempotencyKeyBytesMax = 255
+)
+
+// IdempotencyKey returns the request_id that stands for a key with the given text. It reports false if the text is empty, or
+// has more than 255 bytes.
+func IdempotencyKey(text string) ([]byte, bool) {
+	padding := strings.Repeat(" ", max(idempotencyKeyBytesMin-len(text), 0))
+	return []byte(text + padding), strings.TrimSpace(text) != "" && len(text) <= idempotencyKeyBytesMax
+}
+
+// identified is a request that has a request_id.
+type identified interface{ GetRequestId() []byte }
+
+func hasIdempotencyKey(request any) bool {
+	r, ok := request.(identified)
+	return ok && len(r.GetRequestId()) >= idempotencyKeyBytesMin && len(r.GetRequestId()) <= idempotencyKeyBytesMax
+}
+
+// idempotencyKey is the name that a caller gives to all attempts of one request.
+type idempotencyKey struct {
+	// text is the same for all ways to write one UUID.
+	text string
+	// id is what the key spells, if it has the form of a request id: a UUID of version 7, or 32 hex digits. Earlier releases
+	// take only such keys, and use that id. It is zero for all other keys.
+	id causal.RequestID
+	// ageMax is the highest age at which the time in id is taken for the moment when the key was drawn, and not for chance.
+	ageMax time.Duration
+}
+
+// These are the values of idempotencyKey.ageMax for 32 hex digits. Random digits spell a time in either span twice in a
+// million keys. They never do if they are a UUID of version 4.
+const (
+	hexAgeMax      = 7 * 24 * time.Hour
+	version7AgeMax = 365 * 24 * time.Hour
+)
+
+func idempotencyKeyFrom(requestID []byte) idempotencyKey {
+	text := string(bytes.TrimRight(requestID, " "))
+	b, err := hex.DecodeString(strings.ReplaceAll(text, "-", ""))
+	if err != nil || len(b) != len(causal.RequestID{}) {
+		return idempotencyKey{text: text}
+	}
+	k := idempotencyKey{text: hex.EncodeToString(b), id: causal.RequestID(b)}
+	version, hasDashes, hasVariant := b[6]>>4, strings.Count(text, "-") == 4, b[8]>>6 == 0b10
+	switch {
+	case hasDashes && version == 7:
+		k.ageMax = math.MaxInt64
+	case hasDashes:
+		k.id = causal.RequestID{}
+	case hasVariant && version == 7:
+		k.ageMax = version7AgeMax
+	case !hasVariant || version != 4:
+		k.ageMax = hexAgeMax
+	}
+	return k
+}
+
+// aheadMax is how far in the future owners accept the time in a request id.
+const aheadMax = time.Minute
+
+// isCurrent reports whether owners accept k.id for an exactly-once write.
+func (k idempotencyKey) isCurrent(now time.Time, window time.Duration) bool {
+	age := now.Sub(k.id.Time())
+	return -aheadMax <= age && age < window
+}
+
+// checkAge returns an error if k was drawn before the window. An attempt may then have been applied and forgotten.
+func (k idempotencyKey) checkAge(now time.Time, window time.Duration) error {
+	if age := now.Sub(k.id.Time()); age < window || age-window >= k.ageMax {
+		return nil
+	}
+	return replica.Invalid("request_id", "the idempotency key begins with a time more than %v ago (once_window), so nobody can tell whether it was used before. Nothing was done now. For a new request, use a random UUID", window)
+}

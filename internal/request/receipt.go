@@ -1,0 +1,96 @@
+package request
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+
+	"github.com/ringd/ringd/replica"
+)
+
+// receipt is what the cluster remembers of the request with one idempotency key. The zero value says that it remembers nothing.
+// DESIGN.md says why its steps are safe.
+type receipt struct {
+	Format int `json:"ringd_receipt"`
+	// Fingerprint is a hash of the request.
+	Fingerprint []byte `json:"fingerprint"`
+	// Expiry is when the receipt is forgotten, in Unix milliseconds. It also tells the receipt from a later one of the same request.
+	Expiry int64 `json:"expiry"`
+	// ID is the request id of all attempts.
+	ID []byte `json:"id"`
+	// Context is what all attempts delete, if the request is a deletion that names no context and needs one.
+	Context []byte `json:"context,omitempty"`
+	// Open counts the attempts that have begun, and are not known to have ended without an effect.
+	//
+	// Invariant: an attempt is counted here before it writes.
+	Open int `json:"open,omitempty"`
+
+	// IsApplied says that the request has had its effect. Answer is then the encoded answer.
+	IsApplied bool   `json:"applied,omitempty"`
+	Answer    []byte `json:"answer,omitempty"`
+	// Unmet is the message of a failed condition. Once it is set, no attempt was or will be applied.
+	Unmet string `json:"unmet,omitempty"`
+}
+
+const receiptFormat = 1
+
+func (r receipt) encode() []byte {
+	r.Format = receiptFormat
+	encoded, _ := json.Marshal(r) // no field can fail
+	return encoded
+}
+
+func decodeReceipt(value []byte) (r receipt, err error) {
+	if err = json.Unmarshal(value, &r); err == nil && r.Format != receiptFormat {
+		err = fmt.Errorf("the receipt has the format %d, and this release reads %d", r.Format, receiptFormat)
+	}
+	return r, err
+}
+
+// ErrKeyReused is the error for a request whose idempotency key belongs to another request. No other error has its Field.
+var ErrKeyReused = replica.Invalid("idempotency_key", "was used for another request, or by another user: send a retry unchanged, and give each new request a key of its own")
+
+func (r receipt) hasOutcome() bool { return r.IsApplied || r.Unmet != "" }
+
+// isVoid reports whether the request has had no effect, and can have none unless another attempt begins.
+func (r receipt) isVoid() bool { return !r.IsApplied && (r.Open == 0 || r.Unmet != "") }
+
+// continues reports whether r is a later state of the receipt earlier.
+func (r receipt) continues(earlier receipt) bool {
+	return r.Expiry == earlier.Expiry && bytes.Equal(r.Fingerprint, earlier.Fingerprint)
+}
+
+// begin returns the receipt after one more attempt of a request has begun. If the result has an outcome, the attempt must not
+// write. The function first returns the receipt for a first attempt.
+func (r receipt) begin(fingerprint []byte, first func() (receipt, error)) (receipt, error) {
+	switch isSame := bytes.Equal(r.Fingerprint, fingerprint); {
+	case isSame && r.hasOutcome():
+		return r, nil
+	case r.isVoid():
+		return first()
+	case !isSame:
+		return r, ErrKeyReused
+	}
+	r.Open++
+	return r, nil
+}
+
+// applied returns the receipt after an attempt has succeeded.
+func (r receipt) applied(answer []byte) receipt {
+	if !r.hasOutcome() {
+		r.IsApplied, r.Answer = true, answer
+	}
+	return r
+}
+
+// refused returns the receipt after an attempt has ended without an effect. Unmet is empty unless the request's condition has
+// failed. SpeaksForAll says that this failure rules out all other attempts too.
+func (r receipt) refused(unmet string, speaksForAll bool) receipt {
+	if r.hasOutcome() {
+		return r
+	}
+	if r.Open--; r.Open == 0 || speaksForAll {
+		r.Unmet = unmet
+	}
+	return r
+}
