@@ -125,8 +125,8 @@ func ofValues(q *request) []delivery {
 		return nil
 	case q.condition != always:
 		return []delivery{exactlyOnce}
-	case isDelete && q.context == nil && !q.typ.kind.isStrict() && q.door != viaClient:
-		return []delivery{atMostOnce} // only the Go client reads the context that an exactly-once deletion needs
+	case isDelete && q.context == nil && !q.typ.kind.isStrict() && q.door == viaGRPC:
+		return []delivery{atMostOnce} // an exactly-once deletion with a plain request id needs a context
 	}
 	return []delivery{atMostOnce, exactlyOnce}
 }

@@ -79,6 +79,9 @@ func (q *request) protoID() []byte {
 	if q.delivery != exactlyOnce {
 		return nil
 	}
+	if q.idempotencyKey != "" {
+		return []byte(q.idempotencyKey)
+	}
 	return q.id[:]
 }
 

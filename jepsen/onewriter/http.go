@@ -3,6 +3,7 @@ package onewriter
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/hex"
@@ -113,7 +114,7 @@ func (q *request) httpWrite(ctx context.Context, method, route string, body any,
 		parameters = append(parameters, "delivery", string(q.delivery))
 	}
 	if q.delivery == exactlyOnce {
-		header.Set("Idempotency-Key", hex.EncodeToString(q.id[:]))
+		header.Set("Idempotency-Key", cmp.Or(q.idempotencyKey, hex.EncodeToString(q.id[:])))
 	}
 	if q.ttl == model.Never {
 		parameters = append(parameters, "expiry", "never")
@@ -204,7 +205,7 @@ func httpIncrement(ctx context.Context, q *request) error {
 	}
 	header := http.Header{}
 	if q.delivery == exactlyOnce {
-		header.Set("Idempotency-Key", hex.EncodeToString(q.id[:]))
+		header.Set("Idempotency-Key", cmp.Or(q.idempotencyKey, hex.EncodeToString(q.id[:])))
 	}
 	answer, err := q.httpJSON(ctx, http.MethodPost, path, header, nil)
 	q.answer = strconv.Itoa(answer.Count)

@@ -87,6 +87,8 @@ type request struct {
 
 	delivery delivery
 	id       client.RequestID
+	// idempotencyKey is a random text that is sent in place of id, if it is set.
+	idempotencyKey string
 	// quorum is the w of a write, or the r of a read. It is empty for the type's default.
 	quorum string
 
@@ -146,6 +148,9 @@ func (q *request) route() string {
 	}
 	if q.delivery != atLeastOnce {
 		text += ", " + string(q.delivery)
+	}
+	if q.idempotencyKey != "" {
+		text += " with a random key"
 	}
 	if q.quorum != "" {
 		text += ", quorum " + q.quorum

@@ -68,6 +68,9 @@ func (q *request) drawDelivery(o *operation, s scene) {
 		// An overwrite leaves the values that are not older than its id, which counts milliseconds.
 		time.Sleep(2 * time.Millisecond)
 		q.delivery, q.id = exactlyOnce, client.NewRequestID()
+		if (q.door == viaHTTP || q.door == viaGRPC) && chance(q.rng, 60) {
+			q.idempotencyKey = fmt.Sprintf("order %016x%016x", q.rng.Uint64(), q.rng.Uint64())
+		}
 	case slices.Contains(possible, atMostOnce) && !q.key.InDoubt() && chance(q.rng, 2):
 		q.delivery = atMostOnce
 	}
@@ -80,6 +83,17 @@ func (q *request) deliver(ctx context.Context, o *operation) error {
 	if q.delivery != exactlyOnce || q.door == viaRingctl {
 		return err
 	}
+	hasReceipt := q.door == viaHTTP || q.idempotencyKey != ""
+	if err == nil && hasReceipt && chance(q.rng, 40) {
+		// The answer counts as lost, so the model judges that of the retry.
+		lost := q.answer
+		q.at, q.answer = q.anyMember(q.rng), model.Done
+		q.text += fmt.Sprintf(" (sent again after the answer %s)", outcomeText(lost, nil))
+		if again := q.send(ctx, o.doors); again == nil || errors.Is(again, errInvalid) {
+			return again
+		}
+		q.answer = lost
+	}
 	if err == nil && q.answer == model.Done && q.condition == always && chance(q.rng, 20) {
 		again := *q
 		again.at = q.anyMember(q.rng)
@@ -88,8 +102,8 @@ func (q *request) deliver(ctx context.Context, o *operation) error {
 	for n := 1; n < attemptsMax && outcomeOfWrite(err) == unknown; n++ {
 		q.at, q.answer = q.anyMember(q.rng), model.Done
 		q.text += " (sent again)"
-		// A refusal says nothing about the earlier attempt.
-		if q.send(ctx, o.doors) == nil && q.answer != model.Unmet {
+		// Without a receipt, a refusal says nothing about the earlier attempt.
+		if q.send(ctx, o.doors) == nil && (hasReceipt || q.answer != model.Unmet) {
 			return nil
 		}
 	}

@@ -308,6 +308,9 @@ func deleteKey(x *exchange) error {
 
 func expireKey(x *exchange) error {
 	o := &x.options
+	if o.requestID != nil {
+		return replica.Invalid(paramIdempotencyKey.name, "is not for a change of the expiry alone: leave it out, and send the request again after a lost answer")
+	}
 	write, err := o.writeOptions()
 	if err != nil {
 		return err

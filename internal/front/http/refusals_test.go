@@ -45,6 +45,7 @@ func TestBadInputIsNamed(t *testing.T) {
 		{"PUT " + key + "?w=7", "v", "", 400, `"field":"w"`},
 		{"PUT " + key + "?sloppy", "v", "", 400, "true or false"},
 		{"PUT " + key + "?delivery=exactly-once", "v", "", 400, "Idempotency-Key"},
+		{"PATCH " + key + "?ttl=1h&delivery=at-least-once", "", "Idempotency-Key: k", 400, "leave it out"},
 		{"PUT " + key, "v", `Idempotency-Key: ""`, 400, "random UUID"},
 		{"PUT " + key, "v", "Idempotency-Key: " + strings.Repeat("k", 256), 400, "255 bytes"},
 		{"PUT " + key, "v", "Ringd-Meta-By: phone", 400, "Ringd-Metadata"},
