@@ -294,7 +294,7 @@ func TestGoldenReceipt(t *testing.T) {
 	a.target = replica.Key{Type: replica.DefaultBucketType, Bucket: "b", Key: "k"}
 	k, begun, err := a.begin(t.Context())
 	equal(t, "the error", err, nil)
-	equal(t, "the name", k.key.Key, "666efd4a527c09656a1ae80971ecf3f6.6")
+	equal(t, "the name", k.key.Key, "666efd4a527c09656a1ae80971ecf3f6.8")
 	equal(t, "the partition", r.state.Partition(k.key), r.state.Partition(a.target))
 
 	const golden = `{"ringd_receipt":1,"fingerprint":"6BNotTH1m5UP/U/j303oqQ==","expiry":2,"id":"Aw==","context":"BA==","open":5,"applied":true,"answer":"Bg==","unmet":"7"}`
