@@ -156,11 +156,11 @@ func (r *run) create(ctx context.Context, t *bucketType) error {
 
 // define gives the type its settings, with a command of ringctl or with the same request over HTTP.
 func (r *run) define(ctx context.Context, t *bucketType, command []string) error {
+	args, byRingctl := slices.Concat(command, t.settings()), r.next()/len(r.members)%2 == 0
 	return await(ctx, "the type "+t.name, func(ctx context.Context) error {
-		turn, args := r.next(), slices.Concat(command, t.settings())
-		m := r.members[turn%len(r.members)]
+		m := r.members[r.next()%len(r.members)]
 		var err error
-		if turn/len(r.members)%2 == 0 {
+		if byRingctl {
 			_, err = r.ringctl(ctx, m, args...)
 		} else {
 			err = m.defineOverHTTP(ctx, args[1], t.name, args[3:])
