@@ -227,6 +227,14 @@ func (e *endpoint) unary(ctx context.Context, a *attempt) (*ringdv1.PipelineResp
 		var got *ringdv1.ExpireResponse
 		got, failure = ringdv1.NewValuesClient(cc).Expire(ctx, r.Expire)
 		out.Response = &ringdv1.PipelineResponse_Expire{Expire: got}
+	case *ringdv1.PipelineRequest_Insert:
+		var got *ringdv1.InsertResponse
+		got, failure = ringdv1.NewWritesClient(cc).Insert(ctx, r.Insert)
+		out.Response = &ringdv1.PipelineResponse_Insert{Insert: got}
+	case *ringdv1.PipelineRequest_Patch:
+		var got *ringdv1.PutResponse
+		got, failure = ringdv1.NewWritesClient(cc).Patch(ctx, r.Patch)
+		out.Response = &ringdv1.PipelineResponse_Patch{Patch: got}
 	case *ringdv1.PipelineRequest_Update:
 		var got *ringdv1.UpdateResponse
 		got, failure = dataTypes.Update(ctx, r.Update)

@@ -2,47 +2,133 @@ package client
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
 // Delete deletes a key. With [Replaces] or [IfMatch], it deletes what the context covers. Otherwise it first
-// reads what a quorum of the owners knows, and deletes that. It is no error if the key has no value.
+// reads what a quorum of the owners knows, and deletes that. It is no error if the key has no value, unless
+// the delete has the option [IfExists].
 //
 // With Replaces, a nil context counts as none. The empty context that Get returns for a key that was never written
 // deletes nothing, in any bucket type.
 //
 // Apart from that, a strict key is deleted whatever its value is, unless the delete has the option IfMatch.
 func (b *Bucket) Delete(ctx context.Context, key string, opts ...DeleteOption) (Written, error) {
+	d := b.delete(key, opts)
+	if b.mustLook(d) {
+		var cancel context.CancelFunc
+		ctx, cancel = b.c.bounded(ctx)
+		defer cancel()
+		all, err := b.look(ctx, key, &d.settings)
+		if err != nil || len(all) == 0 {
+			return Written{}, err
+		}
+		d.settings.context = all
+	}
+	if d.coversNothing() {
+		return Written{Context: d.settings.context}, nil
+	}
+	d.prepare()
+	return d.result(b.c.do(ctx, d))
+}
+
+// DeleteItem is one delete of a batch.
+type DeleteItem struct {
+	Key     string
+	Options []DeleteOption // in addition to those of the batch
+}
+
+// DeleteResult is the outcome of one delete of a batch. It is what [Bucket.Delete] would return.
+type DeleteResult struct {
+	Written Written
+	Err     error
+}
+
+// BatchDelete deletes many keys independently of each other, in any order. The results are in the order of items.
+func (b *Bucket) BatchDelete(ctx context.Context, items []DeleteItem, opts ...DeleteOption) []DeleteResult {
+	ctx, cancel := b.c.whileMoving(ctx)
+	defer cancel()
+	deletes, results := make([]*deleteOp, len(items)), make([]DeleteResult, len(items))
+	var ops []operation
+	var of []int // items, parallel to ops
+	for i, item := range items {
+		if deletes[i] = b.delete(item.Key, slices.Concat(opts, item.Options)); b.mustLook(deletes[i]) {
+			ops, of = append(ops, b.lookOp(item.Key, &deletes[i].settings)), append(of, i)
+		}
+	}
+	for j, o := range b.c.batch(ctx, ops, callBatchGet) {
+		i := of[j]
+		deletes[i].settings.context, results[i].Err = ops[j].(*getOp).seen(o.response, o.err)
+		if len(deletes[i].settings.context) == 0 {
+			deletes[i] = nil // the read has failed, or there is nothing to delete
+		}
+	}
+	ops, of = nil, nil
+	for i, d := range deletes {
+		if d != nil && !d.coversNothing() {
+			d.prepare()
+			ops, of = append(ops, d), append(of, i)
+		}
+	}
+	for j, o := range b.c.batch(ctx, ops, callBatchDelete) {
+		r := &results[of[j]]
+		r.Written, r.Err = deletes[of[j]].result(o.response, o.err)
+	}
+	return results
+}
+
+// callBatchDelete is a batchCall. A member of an earlier release refuses it as a whole, and then gets the deletes one by one.
+func callBatchDelete(ctx context.Context, cc grpc.ClientConnInterface, ops []operation, timeout time.Duration) ([]*ringdv1.PipelineResponse, error) {
+	request := &ringdv1.BatchDeleteRequest{}
+	for _, op := range ops {
+		request.Requests = append(request.Requests, op.message(timeout).GetDelete())
+	}
+	got, err := ringdv1.NewWritesClient(cc).BatchDelete(ctx, request)
+	out := make([]*ringdv1.PipelineResponse, 0, len(ops))
+	for _, r := range got.GetResults() {
+		p := &ringdv1.PipelineResponse{Response: &ringdv1.PipelineResponse_Delete{Delete: r.GetResponse()}}
+		if r.GetError() != nil {
+			p.Response = &ringdv1.PipelineResponse_Error{Error: r.GetError()}
+		}
+		out = append(out, p)
+	}
+	return out, err
+}
+
+func (b *Bucket) delete(key string, opts []DeleteOption) *deleteOp {
 	d := &deleteOp{opHead: b.head("delete", key)}
 	d.write = true
 	for _, o := range opts {
 		o.applyDelete(d)
 	}
-	if len(d.settings.context) == 0 && !d.settings.ifMatch {
-		if d.settings.context != nil {
-			// The context is that of a key that had no value, so it covers nothing. A member would treat it as a
-			// missing context, and delete everything.
-			return Written{Context: d.settings.context}, nil
-		}
-		if !b.c.typeState(b.bucketType).isStrict() {
-			var cancel context.CancelFunc
-			ctx, cancel = b.c.bounded(ctx)
-			defer cancel()
-			all, err := b.look(ctx, key, &d.settings)
-			if err != nil || len(all) == 0 {
-				return Written{}, err
-			}
-			d.settings.context = all
-		}
-	}
+	return d
+}
+
+// mustLook reports whether the client has to read what d deletes.
+func (b *Bucket) mustLook(d *deleteOp) bool {
+	return d.settings.context == nil && !d.settings.ifMatch && !b.c.typeState(b.bucketType).isStrict()
+}
+
+// coversNothing reports whether d has the context of a key that had no value. A member would treat that as a missing context,
+// and delete everything.
+func (d *deleteOp) coversNothing() bool {
+	return d.settings.context != nil && len(d.settings.context) == 0 && !d.settings.ifMatch
+}
+
+// prepare sets the fields that all attempts share.
+func (d *deleteOp) prepare() {
 	d.setWrite(&d.settings)
 	d.size += len(d.settings.context)
 	d.protoKey = protoKey(d.key)
-	r, err := b.c.do(ctx, d)
+}
+
+func (d *deleteOp) result(r *ringdv1.PipelineResponse, err error) (Written, error) {
 	if err != nil {
 		return Written{}, err
 	}

@@ -19,7 +19,8 @@ var (
 	ErrNotFound = errors.New("not found")
 	// ErrInvalid means that the request is wrong or exceeds a limit. Error.Field says where.
 	ErrInvalid = errors.New("invalid")
-	// ErrPrecondition means that the condition of [IfAbsent] or [IfMatch] was not met. The write was not applied.
+	// ErrPrecondition means that the condition of [IfAbsent], [IfExists] or [IfMatch] was not met. The write was not
+	// applied.
 	ErrPrecondition = errors.New("precondition failed")
 	// ErrAborted means that the key changed while the condition of a write was checked. The write was not applied. Read
 	// the key again.

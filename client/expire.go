@@ -21,7 +21,7 @@ import (
 // bucket type is strict, a write or deletion that has not reached a majority of the owners conflicts with it, and
 // the old value comes back.
 //
-// The options are IfMatch, [W], [PW] and [DW]. Fallbacks never count.
+// The options are IfMatch, [IfExists], [W], [PW] and [DW]. Fallbacks never count.
 func (b *Bucket) Expire(ctx context.Context, key string, ttl time.Duration, opts ...WriteOption) (Written, error) {
 	e := b.expireOp(key, WithTTL(ttl), opts)
 	if ttl <= 0 {
@@ -47,13 +47,14 @@ func (b *Bucket) expireOp(key string, expiry PutOption, opts []WriteOption) *exp
 	}
 	s := &e.settings
 	if s.id != (RequestID{}) || s.delivery == AtMostOnce || s.delivery == ExactlyOnce || s.context != nil && !s.ifMatch {
-		e.wrong = invalid("options", "a change of the expiry takes only IfMatch, W, PW and DW")
+		e.wrong = invalid("options", "a change of the expiry takes only IfMatch, IfExists, W, PW and DW")
 	}
+	e.setAnyValue(s)
 	e.write, e.protoKey = true, protoKey(e.key)
 	e.size += len(s.context)
 	// A late attempt would change the expiry of a later value, or write back the value that it has read.
 	e.resend, e.repeat = resendNever, repeatNever
-	if s.ifMatch {
+	if s.ifMatch && !s.needsAnyValue() {
 		e.resend = resendOnce
 	}
 	return e
@@ -105,14 +106,17 @@ func (b *Bucket) expireByPut(ctx context.Context, e *expireOp) (Written, error) 
 		switch {
 		case err != nil && o.Context == nil:
 			return Written{}, err
-		case e.settings.ifMatch && (err != nil || !slices.Equal(o.Context, e.settings.context)):
+		case e.settings.ifMatch && (err != nil || !e.settings.needsAnyValue() && !slices.Equal(o.Context, e.settings.context)):
 			return Written{}, e.refusal(CodePrecondition, "if_match: the key has no value, or was written since the context was read")
 		case err != nil:
 			return Written{}, err
 		case len(values) > 1:
 			return Written{}, e.refusal(CodePrecondition, fmt.Sprintf("the key has %d values: merge them first", len(values)))
 		}
-		asAsked := putOption(func(p *putOp) { p.settings, p.ttl, p.expiry = e.settings, e.ttl, e.expiry })
+		asAsked := putOption(func(p *putOp) {
+			p.settings, p.ttl, p.expiry = e.settings, e.ttl, e.expiry
+			p.settings.ifExists = false // the context of the read takes its place
+		})
 		v := values[0]
 		w, err := b.Put(ctx, e.key.key, v.Value, asAsked, ContentType(v.ContentType), Metadata(v.Metadata), IfMatch(o.Context), Sloppy(false))
 		if !errors.Is(err, ErrPrecondition) && !errors.Is(err, ErrAborted) {

@@ -37,7 +37,7 @@ func (b *Bucket) overwrite(ctx context.Context, puts ...*putOp) []error {
 	var of []int // puts, parallel to looks
 	for i, p := range puts {
 		switch {
-		case !p.overwrite:
+		case !p.overwrite, p.settings.ifExists:
 		case p.ifAbsent || p.settings.ifMatch || len(p.settings.context) > 0:
 			errs[i] = invalid("options", "Overwrite says what is replaced, and so do Replaces, IfMatch and IfAbsent: use one of them")
 		case b.c.typeState(b.bucketType).isStrict(): // every put replaces the value

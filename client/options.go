@@ -108,6 +108,7 @@ type (
 		sloppy    *bool
 		context   Context
 		ifMatch   bool
+		ifExists  bool // set together with ifMatch
 		id        RequestID
 		delivery  Delivery
 	}
@@ -193,6 +194,24 @@ func Overwrite() PutOption { return putOption(func(p *putOp) { p.overwrite = tru
 func IfMatch(c Context) WriteOption {
 	return func(s *writeSettings) { s.context, s.ifMatch = c, true }
 }
+
+// IfExists refuses a write with [ErrPrecondition] if the key has no value. Otherwise the write replaces what is there, as with
+// [Overwrite]. After an attempt that may have been applied, the write is sent again only if it is [ExactlyOnce].
+func IfExists() WriteOption { return func(s *writeSettings) { s.ifMatch, s.ifExists = true, true } }
+
+// setAnyValue gives a write with IfExists the context by which the protocol asks for that.
+func (h *opHead) setAnyValue(s *writeSettings) {
+	if !s.ifExists {
+		return
+	}
+	if s.context != nil {
+		h.wrong = invalid("options", "IfExists says what is replaced, and so do Replaces and IfMatch: use one of them")
+	}
+	s.context = Context(ringdv1.AnyValue)
+}
+
+// needsAnyValue reports whether the write only requires that its key has a value. Unlike a version, that may hold again.
+func (s *writeSettings) needsAnyValue() bool { return string(s.context) == ringdv1.AnyValue }
 
 // IfAbsent refuses a put with [ErrPrecondition] if the key has a value.
 func IfAbsent() PutOption { return putOption(func(p *putOp) { p.ifAbsent = true }) }

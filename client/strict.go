@@ -26,8 +26,11 @@ const (
 func (h *opHead) setWrite(s *writeSettings) {
 	h.id, h.atMostOnce = s.requestID(), s.delivery == AtMostOnce
 	h.anyOwner, h.repeat = !s.ifMatch && s.delivery != ExactlyOnce, repeatOf(s.delivery)
+	h.setAnyValue(s)
 	switch {
-	case s.ifMatch && len(s.context) > 0:
+	case s.needsAnyValue() && s.delivery != ExactlyOnce:
+		h.resend, h.repeat = resendNever, repeatNever // a late attempt would replace whatever it finds
+	case s.ifMatch && len(s.context) > 0 && !s.needsAnyValue():
 		// A caller that names the id may be repeating an earlier call. The key itself remembers exactly-once ids.
 		h.resend, h.repeated = resendMatch, s.id != RequestID{} && s.delivery != ExactlyOnce
 	case s.delivery == ExactlyOnce:
@@ -133,7 +136,7 @@ const unknownsMax = 3
 // of that name.
 func (t *tally) endedStrict(err *Error, rule resendRule, repeated bool) step {
 	switch {
-	case err.Code == CodeNotFound && !t.atMostOnce:
+	case err.Code == CodeNotFound && err.Field != "key" && !t.atMostOnce:
 		// The type exists, but it is so new that this member has not heard of it.
 		err.Code = CodeUnavailable
 	case rule != resendMatch:

@@ -184,7 +184,7 @@ func (c *Core) deletionFrom(ctx context.Context, r *ringdv1.DeleteRequest) (repl
 	if err := c.completeWrite(&w, r.Context, r.Options, r.RequestId); err != nil {
 		return replica.Write{}, err
 	}
-	if w.Once && !w.IfAbsent && w.Context.Empty() && !c.isStrict(key.Type) {
+	if w.Once && !w.HasCondition() && w.Context.Empty() && !c.isStrict(key.Type) {
 		return replica.Write{}, replica.Invalid("context", "is missing: an exactly-once deletion must say which values it deletes, or a retry could delete a newer value. Read the key, and pass the context of that read")
 	}
 	return w, nil

@@ -28,8 +28,8 @@ const Help = `Every command exits with one of these:
   4  outcome unknown: no answer in time; a write may or may not have been applied
   5  unavailable: no member, or too few owners, could be reached, or they are
      overloaded; a write was not applied
-  6  precondition: --if-absent, --if-match or the plan seen did not hold, or
-     another write won the race; nothing was applied
+  6  precondition: --if-absent, --if-exists, --if-match or the plan seen did not
+     hold, or another write won the race; nothing was applied
   7  several siblings where one value was needed: see "ringctl get --help"
   8  denied: a certificate or the login was refused, only one side uses TLS, or a
      grant is missing; the refused request was not applied

@@ -12,20 +12,25 @@ import (
 
 // contextFlags say what a write replaces.
 type contextFlags struct {
-	context string
-	ifMatch bool
+	context           string
+	ifMatch, ifExists bool
 }
 
 func (f *contextFlags) define(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.context, "context", "", `what the write replaces: the context that "get --context-only" or "get -o json" printed`)
 	cmd.Flags().BoolVar(&f.ifMatch, "if-match", false, "refuse the write if the key has anything that --context does not cover, or, if that is empty, a value")
+	cmd.Flags().BoolVar(&f.ifExists, "if-exists", false, "refuse the write if the key has no value")
+	cmd.MarkFlagsMutuallyExclusive("if-exists", "context")
 }
 
-// option returns nil if no context was given.
+// option returns nil if neither a context nor a condition was given.
 func (f *contextFlags) option(cmd *cobra.Command) (client.WriteOption, error) {
 	if !cmd.Flags().Changed("context") {
 		if f.ifMatch {
 			return nil, exit.Usagef(`--if-match needs --context, as "get --context-only" prints it`)
+		}
+		if f.ifExists {
+			return client.IfExists(), nil
 		}
 		return nil, nil
 	}

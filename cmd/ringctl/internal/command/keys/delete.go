@@ -2,33 +2,42 @@ package keys
 
 import (
 	"context"
+	"iter"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 )
 
 func deleteCommand(ctl *cli.Session) *cobra.Command {
 	var (
-		key      cli.KeyFlags
-		write    cli.WriteFlags
-		replaces contextFlags
+		key        cli.KeyFlags
+		write      cli.WriteFlags
+		replaces   contextFlags
+		stdin, raw bool
 	)
 	cmd := &cobra.Command{
-		Use: "delete BUCKET KEY", SuggestFor: []string{"del", "rm"},
-		Short: "Delete a key",
+		Use: "delete BUCKET {KEY... | --stdin}", SuggestFor: []string{"del", "rm"},
+		Short: "Delete keys",
 		Long: `delete removes all values of the key that a quorum knows. With --context, it removes
 only the values that were read with that context, and later writes stay. To delete a
-key that is not there is no error.
+key that is not there is no error, except with --if-exists.
 
 In a strict bucket type, --context is refused without --if-match.
 
-With "-o json" it prints an object: bucket_type, bucket, key, context, request_id.`,
+With "-o json" it prints an object: bucket_type, bucket, key, context, request_id.
+
+Several keys are deleted in batches, and each has its own outcome. --stdin reads them as
+"keys" prints them. If any fails, the exit code is 1. With "-o json" it prints a line
+for each key, with key and, if it has failed, error.`,
 		Example: `  ringctl delete carts alice
-  ringctl delete carts bob --context "$(ringctl get carts bob --context-only)" --if-match`,
-		Args: cobra.ExactArgs(2),
+  ringctl delete carts bob --context "$(ringctl get carts bob --context-only)" --if-match
+  ringctl delete carts carol dave erin
+  ringctl keys carts --prefix guest/ | ringctl delete carts --stdin`,
+		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			bucket, k, err := key.Read(args)
 			if err != nil {
@@ -40,8 +49,30 @@ With "-o json" it prints an object: bucket_type, bucket, key, context, request_i
 			} else if o != nil {
 				options = append(options, o)
 			}
+			var many iter.Seq2[string, error]
+			switch {
+			case stdin && len(args) > 1:
+				err = exit.Usagef("keys are given twice: as arguments and with --stdin")
+			case stdin:
+				many = keysOfInput(&key, ctl.In, raw)
+			case raw:
+				err = exit.Usagef("--null needs --stdin")
+			case len(args) == 1:
+				err = exit.New(exit.Usage, `name keys or use --stdin; "ringctl bucket delete" deletes all keys`, "KEY is missing")
+			case len(args) > 2:
+				many, err = keysOfArgs(&key, args[1:])
+			}
+			if err != nil {
+				return err
+			}
+			if many != nil && cmd.Flags().Changed("context") {
+				return exit.Usagef("--context is that of one key, so it can't go with several")
+			}
 			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
 				b := c.BucketType(key.BucketType).Bucket(bucket)
+				if many != nil {
+					return (&deletion{ctl: ctl, bucket: b, options: cli.AsDelete(options)}).run(ctx, many)
+				}
 				if err := replaces.checkStrict(ctx, cmd, b); err != nil {
 					return err
 				}
@@ -57,5 +88,7 @@ With "-o json" it prints an object: bucket_type, bucket, key, context, request_i
 	key.Define(ctl, cmd)
 	write.Define(cmd)
 	replaces.define(cmd)
+	cmd.Flags().BoolVar(&stdin, "stdin", false, "read the keys from stdin, one a line")
+	cmd.Flags().BoolVar(&raw, "null", false, "with --stdin: the keys are as they are, each with a zero byte after it")
 	return cmd
 }

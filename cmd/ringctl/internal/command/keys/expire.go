@@ -2,8 +2,6 @@ package keys
 
 import (
 	"context"
-	"encoding/base64"
-	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -131,7 +129,6 @@ func (f *expiryFlags) run(ctl *cli.Session, cmd *cobra.Command, args []string, v
 		if !ctl.JSON() {
 			return printWritten(ctl, verb+" the expiry of", o, w, false)
 		}
-		out := fmt.Appendf(o.AppendName([]byte("{")), `,"context":%q`, base64.StdEncoding.EncodeToString(w.Context))
-		return printing.Raw(ctl.Out, append(printing.AppendVersion(out, w.Version), '}'))
+		return printContext(ctl, o, w)
 	})
 }

@@ -5,8 +5,6 @@ import (
 	"encoding/base64"
 	"fmt"
 	"strconv"
-	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -18,16 +16,13 @@ import (
 
 func putCommand(ctl *cli.Session) *cobra.Command {
 	var (
-		key         cli.KeyFlags
-		write       cli.WriteFlags
-		replaces    contextFlags
-		ifAbsent    bool
-		overwrite   bool
-		contentType string
-		metadata    []string
-		file        string
-		answer      string
-		ttl         time.Duration
+		key       cli.KeyFlags
+		write     cli.WriteFlags
+		replaces  contextFlags
+		ifAbsent  bool
+		overwrite bool
+		stored    valueFlags
+		answer    string
 	)
 	cmd := &cobra.Command{
 		Use: "put BUCKET KEY [VALUE | --file FILE | -]", SuggestFor: []string{"write", "store"},
@@ -38,7 +33,8 @@ stdin.
 With --context it replaces what was read with that context, with --overwrite all
 that a quorum of the key's owners has. With neither, the value becomes a sibling of
 the key's values, and put says so: a write never silently overwrites what its writer
-has not seen. --if-absent refuses it if the key has a value.
+has not seen. --if-absent refuses it if the key has a value. --if-exists refuses it if
+the key has none, and otherwise overwrites.
 
 A key of a strict bucket type has no siblings: put replaces its value, and prints the
 new version. To replace only what was read, give both --context and --if-match.
@@ -73,23 +69,16 @@ siblings as --return asked.`,
 			} else if o != nil {
 				common = append(common, o)
 			}
-			options := append(cli.AsPut(common), client.ContentType(contentType))
+			options, err := stored.options(cmd)
+			if err != nil {
+				return err
+			}
+			options = append(options, cli.AsPut(common)...)
 			if ifAbsent {
 				options = append(options, client.IfAbsent())
 			}
 			if overwrite {
 				options = append(options, client.Overwrite())
-			}
-			if pairs, err := metadataOf(metadata); err != nil {
-				return err
-			} else if pairs != nil {
-				options = append(options, client.Metadata(pairs))
-			}
-			if cmd.Flags().Changed("ttl") {
-				if ttl <= 0 {
-					return exit.Usagef("--ttl %v: it has to be above 0; without it the bucket type decides", ttl)
-				}
-				options = append(options, client.WithTTL(ttl))
 			}
 			switch answer {
 			case "nothing":
@@ -100,7 +89,7 @@ siblings as --return asked.`,
 			default:
 				return exit.Usagef("--return %q: use nothing, head or body", answer)
 			}
-			value, err := ctl.ReadValue(args[2:], file, cmd.Flags().Changed("file"))
+			value, err := stored.read(ctl, cmd, args[2:])
 			if err != nil {
 				return err
 			}
@@ -127,35 +116,15 @@ siblings as --return asked.`,
 	key.Define(ctl, cmd)
 	write.Define(cmd)
 	replaces.define(cmd)
+	stored.define(cmd, "value", ttlOfType)
 	f.BoolVar(&ifAbsent, "if-absent", false, "refuse the write if the key has a value")
 	f.BoolVar(&overwrite, "overwrite", false, "replace what the key has, seen or not")
-	f.StringVar(&contentType, "content-type", "", "MIME type to keep with the value")
-	f.StringArrayVar(&metadata, "meta", nil, "NAME=VALUE to keep with the value; may be repeated")
-	f.DurationVar(&ttl, "ttl", 0, "lifetime of the value, such as 90s or 12h (default: as the bucket type says)")
-	f.StringVar(&file, "file", "", "take the value from this file")
 	f.StringVar(&answer, "return", "nothing", "what the key has after the write: nothing, head (without values) or body")
 	cmd.MarkFlagsMutuallyExclusive("if-absent", "if-match", "overwrite")
+	cmd.MarkFlagsMutuallyExclusive("if-absent", "if-exists")
 	cmd.MarkFlagsMutuallyExclusive("context", "overwrite")
 	cli.Must(cmd.RegisterFlagCompletionFunc("return", cobra.FixedCompletions([]string{"nothing", "head", "body"}, cobra.ShellCompDirectiveNoFileComp)))
 	return cmd
-}
-
-func metadataOf(pairs []string) (map[string]string, error) {
-	if len(pairs) == 0 {
-		return nil, nil
-	}
-	m := make(map[string]string, len(pairs))
-	for _, p := range pairs {
-		name, value, ok := strings.Cut(p, "=")
-		if !ok || name == "" {
-			return nil, exit.Usagef("--meta %q: give it as NAME=VALUE", p)
-		}
-		if _, twice := m[name]; twice {
-			return nil, exit.Usagef("--meta %s is given twice", name)
-		}
-		m[name] = value
-	}
-	return m, nil
 }
 
 // printWritten says that a write was acknowledged.
@@ -186,4 +155,10 @@ func printWritten(ctl *cli.Session, verb string, o printing.Object, w client.Wri
 		out = printing.AppendSiblings(append(out, ','), o.Found.Siblings, o.Head)
 	}
 	return printing.Raw(ctl.Out, append(out, '}'))
+}
+
+// printContext prints the JSON for a write that has no request id.
+func printContext(ctl *cli.Session, o printing.Object, w client.Written) error {
+	out := fmt.Appendf(o.AppendName([]byte("{")), `,"context":%q`, base64.StdEncoding.EncodeToString(w.Context))
+	return printing.Raw(ctl.Out, append(printing.AppendVersion(out, w.Version), '}'))
 }

@@ -28,6 +28,7 @@ func (f *contextFlags) checkStrict(ctx context.Context, cmd *cobra.Command, b *c
 // The advice after a write to a strict key whose outcome is unknown.
 const (
 	unknownPutAdvice    = "read the key and see whether the value is your own: repeating the put could replace a newer value"
+	unknownPatchAdvice  = "read the key and see whether its fields have changed: repeating the patch could replace newer ones"
 	unknownDeleteAdvice = "read the key and see whether the old value is gone: repeating the delete could remove a newer value"
 )
 

@@ -1,0 +1,55 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+// Patch changes fields of a strict key's JSON value by a merge patch (RFC 7396): {"city":"Oslo","fax":null} sets one field, and
+// removes another. No other write comes between the reading of the value and the writing of the result. The user needs grants to
+// read and to write.
+//
+// The value keeps its content type, its metadata and its expiry, unless options set them. [Metadata] with an empty map removes the
+// metadata. If the key has no value, the error is [ErrNotFound], or [ErrPrecondition] with [IfMatch] or [IfExists]. If the value is
+// no JSON, or the bucket type is not strict, it is [ErrInvalid].
+func (b *Bucket) Patch(ctx context.Context, key string, patch []byte, opts ...PutOption) (Written, error) {
+	op := &patchOp{b.put(key, patch, opts)}
+	if s := &op.settings; op.overwrite || op.ifAbsent || s.context != nil && !s.ifMatch {
+		op.wrong = invalid("options", "a patch builds on the key's value, so it takes neither Overwrite, Replaces nor IfAbsent: use IfMatch to require a version")
+	}
+	op.name = "patch"
+	r, err := b.c.do(ctx, op)
+	if err != nil {
+		return Written{}, explainUnknownKind(err)
+	}
+	return op.result(r.GetPatch()), nil
+}
+
+// patchOp is a patch. The value of its putOp is the merge patch.
+type patchOp struct{ *putOp }
+
+func (op *patchOp) message(timeout time.Duration) *ringdv1.PipelineRequest {
+	p := op.request(timeout)
+	r := &ringdv1.PatchRequest{
+		Key: p.Key, Patch: p.Value, Metadata: p.Metadata, ClearMetadata: p.Metadata != nil, Options: p.Options,
+		Return: p.Return, RequestId: p.RequestId, Ttl: p.Ttl, ExpiryUnixMs: p.ExpiryUnixMs,
+	}
+	if p.ContentType != "" {
+		r.ContentType = &p.ContentType
+	}
+	if p.IfMatch {
+		r.IfMatch = append([]byte{}, p.Context...) // not nil, which would be no condition
+	}
+	return &ringdv1.PipelineRequest{Request: &ringdv1.PipelineRequest_Patch{Patch: r}}
+}
+
+// explainUnknownKind returns the error of a request that the client can't make up for at a member of an earlier release.
+func explainUnknownKind(err error) error {
+	if e, ok := errors.AsType[*Error](err); ok && isUnknownToMember(err) {
+		e.Field, e.Message = "", "the member runs a release without this operation: upgrade it"
+	}
+	return err
+}

@@ -1,0 +1,142 @@
+package keys
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"strconv"
+	"strings"
+
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
+	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+)
+
+// deletesPerBatch is how many keys are read before they are deleted. So input of any length takes little memory.
+const deletesPerBatch = 1000
+
+// deletion deletes several keys, and says what has become of each.
+type deletion struct {
+	ctl     *cli.Session
+	bucket  *client.Bucket
+	options []client.DeleteOption
+
+	deleted, failed int
+}
+
+// run deletes the keys. It stops after a batch in which a key has failed for another reason than its condition, because the
+// next keys would most likely fail as well.
+func (d *deletion) run(ctx context.Context, keys iter.Seq2[string, error]) error {
+	var batch []client.DeleteItem
+	for key, err := range keys {
+		if batch = append(batch, client.DeleteItem{Key: key}); err == nil && len(batch) == deletesPerBatch {
+			err, batch = d.delete(ctx, batch), nil
+		}
+		if err != nil {
+			return exit.New(exit.OfStop(err), "", "stopped with %d keys deleted: %v", d.deleted, err)
+		}
+	}
+	if err := d.delete(ctx, batch); d.failed > 0 {
+		return exit.New(exit.OfStop(err), "", "%d of %d keys have failed", d.failed, d.failed+d.deleted)
+	}
+	return nil
+}
+
+// delete deletes one batch. It returns the last error that is not about a condition.
+func (d *deletion) delete(ctx context.Context, batch []client.DeleteItem) (stop error) {
+	for i, r := range d.bucket.BatchDelete(ctx, batch, d.options...) {
+		d.print(batch[i].Key, exit.Of(r.Err))
+		if r.Err == nil {
+			d.deleted++
+			continue
+		}
+		if d.failed++; !errors.Is(r.Err, client.ErrPrecondition) && !errors.Is(r.Err, client.ErrAborted) {
+			stop = r.Err
+		}
+	}
+	return stop
+}
+
+func (d *deletion) print(key string, failure *exit.Error) {
+	switch {
+	case d.ctl.JSON():
+		line := lines.AppendKey([]byte("{"), "key", []byte(key))
+		if failure != nil {
+			line = append(append(line, `,"error":`...), bytes.TrimSpace(printing.Encoded(failure.Document().Error))...)
+		}
+		fmt.Fprintf(d.ctl.Out, "%s}\n", line)
+	case failure != nil:
+		exit.Report(d.ctl.Err, failure, false)
+	default:
+		fmt.Fprintf(d.ctl.Out, "deleted %s in %s\n", printing.Name(key), printing.Name(d.bucket.Name()))
+	}
+}
+
+// keysOfArgs returns the keys that arguments name. It checks them all first, so that a wrong command line deletes nothing.
+func keysOfArgs(flags *cli.KeyFlags, args []string) (_ iter.Seq2[string, error], err error) {
+	keys := make([]string, len(args))
+	for i, arg := range args {
+		if keys[i], err = flags.Name("KEY", arg); err != nil {
+			return nil, err
+		}
+	}
+	return func(yield func(string, error) bool) {
+		for _, key := range keys {
+			if !yield(key, nil) {
+				return
+			}
+		}
+	}, nil
+}
+
+// keysOfInput returns the keys in what the command "keys" has printed, with --null if isRaw is set. It skips empty lines.
+func keysOfInput(flags *cli.KeyFlags, in io.Reader, isRaw bool) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
+		input := bufio.NewScanner(in)
+		input.Buffer(nil, cli.InputBytesMax)
+		if isRaw {
+			input.Split(splitAtZero)
+		}
+		for n := 1; input.Scan(); n++ {
+			key := input.Text()
+			if !isRaw {
+				key = strings.TrimPrefix(key, "\ufeff") // a key that began with it would be quoted
+			}
+			if key != "" && !yield(keyOfLine(flags, n, key, isRaw)) {
+				return
+			}
+		}
+		if err := input.Err(); err != nil {
+			yield("", fmt.Errorf("reading stdin: %w", err))
+		}
+	}
+}
+
+func keyOfLine(flags *cli.KeyFlags, n int, line string, isRaw bool) (string, error) {
+	what := fmt.Sprintf("line %d of stdin", n)
+	if isRaw || line[0] != '"' {
+		return flags.Name(what, line)
+	}
+	key, err := strconv.Unquote(line)
+	if err != nil {
+		return "", fmt.Errorf("%s begins with a quote, but is not quoted as in Go: %s", what, printing.Short(line))
+	}
+	return flags.Name(what, key)
+}
+
+// splitAtZero is a bufio.SplitFunc.
+func splitAtZero(data []byte, atEOF bool) (advance int, token []byte, _ error) {
+	if i := bytes.IndexByte(data, 0); i >= 0 {
+		return i + 1, data[:i], nil
+	}
+	if atEOF && len(data) > 0 {
+		return len(data), data, nil
+	}
+	return 0, nil, nil
+}

@@ -1,0 +1,79 @@
+package keys
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+)
+
+// valueFlags say where a value comes from, and what is stored with it.
+type valueFlags struct {
+	contentType string
+	metadata    []string
+	ttl         time.Duration
+	file        string
+	what        string // the argument that --file stands for
+}
+
+// define gives cmd these flags. The argument ttlDefault says what holds without --ttl.
+func (f *valueFlags) define(cmd *cobra.Command, what, ttlDefault string) {
+	f.what = what
+	flags := cmd.Flags()
+	flags.StringVar(&f.contentType, "content-type", "", "MIME type to keep with the value")
+	flags.StringArrayVar(&f.metadata, "meta", nil, "NAME=VALUE to keep with the value; may be repeated")
+	flags.DurationVar(&f.ttl, "ttl", 0, "lifetime of the value, such as 90s or 12h (default: "+ttlDefault+")")
+	flags.StringVar(&f.file, "file", "", "take the "+what+" from this file")
+}
+
+const ttlOfType = "as the bucket type says"
+
+func (f *valueFlags) options(cmd *cobra.Command) ([]client.PutOption, error) {
+	options := []client.PutOption{client.ContentType(f.contentType)}
+	if pairs, err := metadataOf(f.metadata); err != nil {
+		return nil, err
+	} else if pairs != nil {
+		options = append(options, client.Metadata(pairs))
+	}
+	if cmd.Flags().Changed("ttl") {
+		if f.ttl <= 0 {
+			return nil, exit.Usagef("--ttl %v: it has to be above 0; leave it out for the default", f.ttl)
+		}
+		options = append(options, client.WithTTL(f.ttl))
+	}
+	return options, nil
+}
+
+// read returns the value that --file gives, or the argument in rest.
+func (f *valueFlags) read(ctl *cli.Session, cmd *cobra.Command, rest []string) ([]byte, error) {
+	fromFile := cmd.Flags().Changed("file")
+	if len(rest) == 0 && !fromFile {
+		form, _, _ := strings.Cut(cmd.Use, " [")
+		name := strings.ToUpper(f.what)
+		return nil, exit.New(exit.Usage, fmt.Sprintf(`use "ringctl %s %s", --file, or - for stdin`, form, name), "%s is missing", name)
+	}
+	return ctl.ReadValue(rest, f.file, fromFile)
+}
+
+func metadataOf(pairs []string) (map[string]string, error) {
+	if len(pairs) == 0 {
+		return nil, nil
+	}
+	m := make(map[string]string, len(pairs))
+	for _, p := range pairs {
+		name, value, ok := strings.Cut(p, "=")
+		if !ok || name == "" {
+			return nil, exit.Usagef("--meta %q: give it as NAME=VALUE", p)
+		}
+		if _, twice := m[name]; twice {
+			return nil, exit.Usagef("--meta %s is given twice", name)
+		}
+		m[name] = value
+	}
+	return m, nil
+}
