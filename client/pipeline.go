@@ -240,6 +240,10 @@ func answers(r *ringdv1.PipelineResponse, to *ringdv1.PipelineRequest) bool {
 		return r.GetPut() != nil
 	case *ringdv1.PipelineRequest_Expire:
 		return r.GetExpire() != nil
+	case *ringdv1.PipelineRequest_Insert:
+		return r.GetInsert() != nil
+	case *ringdv1.PipelineRequest_Patch:
+		return r.GetPatch() != nil
 	case *ringdv1.PipelineRequest_Update:
 		return r.GetUpdate() != nil
 	case *ringdv1.PipelineRequest_Fetch:

@@ -40,6 +40,8 @@ var features = []feature{
 	{name: "strict", bucketType: "names", bucket: "shop", create: "--strict", use: useStrict},
 	{name: "idempotency keys", bucketType: "stock", bucket: "shop", create: "--strict", use: useIdempotencyKeys},
 	{name: "strict expiry", bucketType: "vouchers", bucket: "shop", create: "--strict", use: useExpiry},
+	{name: "edits", bucketType: "drafts", bucket: "shop", create: "--sloppy=false", use: useEdits(false)},
+	{name: "strict edits", bucketType: "profiles", bucket: "shop", create: "--strict", use: useEdits(true)},
 	{name: "tokens", bucketType: "locks", bucket: "shop", create: "--strict", use: useLock},
 	{name: "group", bucketType: "orders", bucket: "shop", create: "--feed --sloppy=false", use: useFeed("indexer")},
 	{name: "position", bucketType: "invoices", bucket: "shop", create: "--feed --sloppy=false", use: useFeed("")},

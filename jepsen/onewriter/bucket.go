@@ -48,6 +48,8 @@ type key struct {
 	lease lease
 	// expires says that the key has had a value with a short TTL.
 	expires bool
+	// isUndrawn says that name is only the prefix of an insert.
+	isUndrawn bool
 	// atMostOnce says that the key's write in doubt was sent at most once.
 	atMostOnce bool
 }

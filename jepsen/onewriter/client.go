@@ -39,7 +39,9 @@ func writeOptions[O any](q *request) []O {
 	case exactlyOnce:
 		options = append(options, client.Deliver(client.ExactlyOnce), client.WithRequestID(q.id))
 	}
-	if q.condition == ifMatch {
+	if q.condition == ifExists {
+		options = append(options, client.IfExists())
+	} else if q.condition == ifMatch {
 		options = append(options, client.IfMatch(q.context))
 	} else if q.context != nil {
 		options = append(options, client.Replaces(q.context))
@@ -59,7 +61,7 @@ func readOptions[O any](q *request) []O {
 	return []O{any(client.R(map[string]client.Count{"one": 1, "all": client.All}[q.quorum])).(O)}
 }
 
-func clientPut(ctx context.Context, q *request) error {
+func (q *request) putOptions() []client.PutOption {
 	options := writeOptions[client.PutOption](q)
 	if q.overwrite {
 		options = append(options, client.Overwrite())
@@ -72,7 +74,11 @@ func clientPut(ctx context.Context, q *request) error {
 	} else if q.ttl != 0 {
 		options = append(options, client.WithTTL(q.ttl))
 	}
-	_, err := q.handle().Put(ctx, q.key.name, []byte(q.value), options...)
+	return options
+}
+
+func clientPut(ctx context.Context, q *request) error {
+	_, err := q.handle().Put(ctx, q.key.name, []byte(q.value), q.putOptions()...)
 	return clientError(err)
 }
 

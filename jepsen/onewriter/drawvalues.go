@@ -105,13 +105,13 @@ func drawExpire(q *request) model.Effect {
 
 func drawBatch(q *request) func(*key) model.Effect {
 	q.values = map[string]string{}
-	for _, k := range q.keys[1:] {
+	for _, k := range q.keys[1:keysPerBucket] {
 		q.values[k.name] = valueOf(q.next())
 	}
 	q.text = fmt.Sprint(" ", q.values)
 	q.tellLifetime()
 	return func(k *key) model.Effect {
-		if k.index == 0 {
+		if q.values[k.name] == "" {
 			return model.Effect{}
 		}
 		return q.put(q.values[k.name], model.Context{})

@@ -36,6 +36,8 @@ func detailError(d *ringdv1.ErrorDetail) error {
 		return said
 	case code == codes.FailedPrecondition:
 		return errUnmet
+	case code == codes.NotFound && d.Field == "key":
+		return errNotFound
 	case code == codes.InvalidArgument, code == codes.NotFound:
 		return fmt.Errorf("%w: %w", errInvalid, said)
 	}
@@ -90,6 +92,9 @@ func (q *request) protoPut(key, value string) *ringdv1.PutRequest {
 		Key: q.protoKey(key), Value: []byte(value), Context: q.context, Options: q.protoOptions(), RequestId: q.protoID(),
 		IfAbsent: q.condition == ifAbsent, IfMatch: q.condition == ifMatch,
 	}
+	if q.condition == ifExists {
+		p.Context, p.IfMatch = []byte(ringdv1.AnyValue), true
+	}
 	if q.ttl == model.Never {
 		p.ExpiryUnixMs = new(int64(0))
 	} else if q.ttl != 0 {
@@ -131,9 +136,8 @@ func grpcPipelinePut(ctx context.Context, q *request) error {
 }
 
 func grpcDelete(ctx context.Context, q *request) error {
-	_, err := q.kv().Delete(ctx, &ringdv1.DeleteRequest{
-		Key: q.protoKey(q.key.name), Context: q.context, Options: q.protoOptions(), IfMatch: q.condition == ifMatch, RequestId: q.protoID(),
-	})
+	p := q.protoPut(q.key.name, "")
+	_, err := q.kv().Delete(ctx, &ringdv1.DeleteRequest{Key: p.Key, Context: p.Context, Options: p.Options, IfMatch: p.IfMatch, RequestId: p.RequestId})
 	return grpcError(err)
 }
 

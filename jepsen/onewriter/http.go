@@ -121,10 +121,15 @@ func (q *request) httpWrite(ctx context.Context, method, route string, body any,
 	} else if q.ttl != 0 {
 		parameters = append(parameters, "ttl", q.ttl.String())
 	}
+	if method == http.MethodPatch && body != nil {
+		header.Set("Content-Type", "application/merge-patch+json")
+	}
 	etag := `"` + base64.StdEncoding.EncodeToString(q.context) + `"`
 	switch {
 	case q.condition == ifAbsent:
 		header.Set("If-None-Match", "*")
+	case q.condition == ifExists:
+		header.Set("If-Match", "*")
 	case q.condition == ifMatch:
 		header.Set("If-Match", etag)
 	case q.context != nil, method == http.MethodPut && !q.overwrite:

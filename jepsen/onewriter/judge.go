@@ -115,7 +115,7 @@ func (q *request) judgeKeys(w *way, what string, at model.Span, keys []*key) {
 	}
 	keys = those(keys, func(k *key) bool { return strings.HasPrefix(k.name, q.prefix) && k.name > q.after })
 	for name := range q.views {
-		if !slices.ContainsFunc(keys, func(k *key) bool { return k.name == name }) {
+		if !slices.ContainsFunc(keys, func(k *key) bool { return k.goesBy(name) }) {
 			q.keys[0].fail(w.name, fmt.Sprintf("%s shows the key %q, which it was not asked for", what, name))
 		}
 	}

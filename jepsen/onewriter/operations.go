@@ -85,6 +85,21 @@ var operations = []*operation{
 		doors: doors{http: httpExpire, grpc: grpcExpire, client: clientExpire, ringctl: ringctlExpire},
 	},
 	{name: "batch", kinds: valueKinds, whole: drawBatch, doors: doors{http: httpBatchPut, grpc: grpcBatchPut, client: clientBatchPut}},
+	{name: "put if it exists", kinds: valueKinds, one: drawPutIfExists, deliveries: ofValues, doors: putDoors},
+	{name: "delete if it exists", kinds: valueKinds, aim: removes, one: drawDeleteIfExists, deliveries: ofValues, doors: deleteDoors},
+	{
+		name: "patch", kinds: []kind{strict}, aim: alters, weight: 2, one: drawPatch, deliveries: ofValues,
+		doors: doors{http: httpPatch, grpc: grpcPatch, client: clientPatch, ringctl: ringctlPatch},
+	},
+	{
+		// It counts as piecemeal because its key can't be judged after an unknown outcome.
+		name: "insert", kinds: valueKinds, piecemeal: true, whole: drawInsert,
+		doors: doors{http: httpInsert, grpc: grpcInsert, client: clientInsert, ringctl: ringctlInsert},
+	},
+	{
+		name: "batch delete", kinds: valueKinds, aim: removes, whole: drawBatchDelete,
+		doors: doors{http: httpBatchDelete, grpc: grpcBatchDelete, client: clientBatchDelete, ringctl: ringctlBatchDelete},
+	},
 
 	{name: "update", kinds: dataKinds, weight: 4, one: drawUpdate, deliveries: ofChanges, doors: updateDoors},
 	{

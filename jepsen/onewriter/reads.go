@@ -113,7 +113,7 @@ func drawRange(q *request) {
 
 func drawRangeAfter(q *request) {
 	if drawRange(q); chance(q.rng, 30) {
-		q.after = pick(q.rng, q.keys...).name
+		q.after = pick(q.rng, q.keys[:keysPerBucket]...).name
 		q.text += " after " + q.after
 	}
 }

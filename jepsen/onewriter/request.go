@@ -72,6 +72,7 @@ const (
 	always condition = iota
 	ifAbsent
 	ifMatch
+	ifExists
 )
 
 // request is an operation or a read, in the terms that all doors share.

@@ -67,7 +67,7 @@ func (q *request) ctlWrite(ctx context.Context, args ...string) error {
 	if q.context != nil {
 		args = append(args, "--context", base64.StdEncoding.EncodeToString(q.context))
 	}
-	args = append(args, map[condition][]string{ifAbsent: {"--if-absent"}, ifMatch: {"--if-match"}}[q.condition]...)
+	args = append(args, map[condition][]string{ifAbsent: {"--if-absent"}, ifMatch: {"--if-match"}, ifExists: {"--if-exists"}}[q.condition]...)
 	if q.overwrite {
 		args = append(args, "--overwrite")
 	}
@@ -75,13 +75,17 @@ func (q *request) ctlWrite(ctx context.Context, args ...string) error {
 	return err
 }
 
-func ringctlPut(ctx context.Context, q *request) error {
-	args := []string{"put", q.name, q.key.name, q.value}
+// withTTL returns a command with the request's TTL.
+func (q *request) withTTL(args ...string) []string {
 	if q.ttl != 0 {
 		// The command can't say "never".
 		args = append(args, "--ttl", min(q.ttl, longTTL).String())
 	}
-	return q.ctlWrite(ctx, args...)
+	return args
+}
+
+func ringctlPut(ctx context.Context, q *request) error {
+	return q.ctlWrite(ctx, q.withTTL("put", q.name, q.key.name, q.value)...)
 }
 
 func ringctlDelete(ctx context.Context, q *request) error {

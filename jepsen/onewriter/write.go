@@ -103,7 +103,7 @@ func (q *request) deliver(ctx context.Context, o *operation) error {
 		q.at, q.answer = q.anyMember(q.rng), model.Done
 		q.text += " (sent again)"
 		// Without a receipt, a refusal says nothing about the earlier attempt.
-		if q.send(ctx, o.doors) == nil && (hasReceipt || q.answer != model.Unmet) {
+		if q.send(ctx, o.doors) == nil && (hasReceipt || q.answer != model.Unmet && q.answer != model.NotFound) {
 			return nil
 		}
 	}

@@ -52,6 +52,31 @@ func IfAbsent(e Effect) Effect {
 	}}
 }
 
+// IfExists has the effect only if the key has a value.
+func IfExists(e Effect) Effect {
+	return Effect{removes: e.removes, do: func(s *step) {
+		if len(s.now) == 0 {
+			s.answer = Unmet
+			return
+		}
+		e.do(s)
+	}}
+}
+
+// Patch turns the value of a strict key into another. With a ttl of 0, the new value expires when the old one would have.
+func Patch(value string, ttl time.Duration) Effect {
+	return Effect{do: func(s *step) {
+		s.answer = NotFound
+		for _, old := range s.now {
+			p := s.fresh("", ttl)
+			if ttl == 0 {
+				p.early, p.late = old.early, old.late
+			}
+			s.now, s.answer = parts{value: p}, Done
+		}
+	}}
+}
+
 // IfMatch has the effect only if the key still has what the context stands for.
 func IfMatch(c Context, e Effect) Effect {
 	return Effect{removes: e.removes, do: func(s *step) {

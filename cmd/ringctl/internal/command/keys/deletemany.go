@@ -68,7 +68,7 @@ func (d *deletion) print(key string, failure *exit.Error) {
 	case d.ctl.JSON():
 		line := lines.AppendKey([]byte("{"), "key", []byte(key))
 		if failure != nil {
-			line = append(append(line, `,"error":`...), bytes.TrimSpace(printing.Encoded(failure.Document().Error))...)
+			line = append(append(line, `,"error":`...), printing.Encoded(failure.Document().Error)...)
 		}
 		fmt.Fprintf(d.ctl.Out, "%s}\n", line)
 	case failure != nil:

@@ -1,0 +1,81 @@
+package member
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/replica"
+)
+
+// TestEditsOfBusyKeys uses the embedded client of each member, so that most writes of the strict key are forwarded.
+func TestEditsOfBusyKeys(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	strict := replica.DefaultType(3)
+	strict.Name, strict.Linearizable = "strict", true
+	c.create(t, strict)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	var clients []*client.Client
+	for _, m := range c.members {
+		local := got(client.DialLocal(ctx, m.servers.Local()))(t)
+		defer local.Close()
+		clients = append(clients, local)
+	}
+	const writers, rounds = 12, 8
+	together := func(bucketType string, members int, write func(b *client.Bucket, writer int)) *client.Bucket {
+		var running sync.WaitGroup
+		for i := range writers {
+			running.Go(func() { write(clients[i%members].BucketType(bucketType).Bucket("b"), i) })
+		}
+		running.Wait()
+		return clients[0].BucketType(bucketType).Bucket("b")
+	}
+
+	t.Run("patches lose no field", func(t *testing.T) {
+		must(t, errOf(clients[0].BucketType("strict").Bucket("b").Put(ctx, "patched", []byte("{}"))))
+		b := together("strict", 3, func(b *client.Bucket, writer int) {
+			for round := range rounds {
+				if _, err := b.Patch(ctx, "patched", fmt.Appendf(nil, `{"%d.%d":1}`, writer, round)); err != nil {
+					t.Error(err)
+				}
+			}
+		})
+		var fields map[string]int
+		must(t, json.Unmarshal(got(b.Get(ctx, "patched"))(t).Siblings[0].Value, &fields))
+		equal(t, "the fields", len(fields), writers*rounds)
+		isError(t, errOf(b.Patch(ctx, "missing", []byte("{}"))), client.ErrNotFound)
+	})
+
+	// Unless the type is strict, only writes through one owner see each other.
+	for bucketType, members := range map[string]int{"strict": 3, "default": 1} {
+		t.Run("if it exists, "+bucketType, func(t *testing.T) {
+			must(t, errOf(clients[0].BucketType(bucketType).Bucket("b").Put(ctx, "k", []byte("v"))))
+			together(bucketType, members, func(b *client.Bucket, _ int) {
+				for range rounds {
+					if _, err := b.Put(ctx, "k", []byte("v"), client.IfExists()); err != nil {
+						t.Error(err)
+					}
+				}
+			})
+			var deleted atomic.Int32
+			b := together(bucketType, members, func(b *client.Bucket, _ int) {
+				if _, err := b.Delete(ctx, "k", client.IfExists()); err == nil {
+					deleted.Add(1)
+				} else if !errors.Is(err, client.ErrPrecondition) && !errors.Is(err, client.ErrAborted) {
+					t.Error(err)
+				}
+			})
+			equal(t, "the deletions that have found the value", deleted.Load(), 1)
+			isError(t, errOf(b.Put(ctx, "k", nil, client.IfExists())), client.ErrPrecondition)
+			isError(t, errOf(b.Put(ctx, "k", nil, client.IfExists(), client.Replaces(client.Context{}))), client.ErrInvalid)
+		})
+	}
+}

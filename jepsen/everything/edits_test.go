@@ -1,0 +1,70 @@
+package everything
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/testing/proctest"
+)
+
+// edits checks inserts, writes that need a value to exist, batches of deletions, and patches. They work on values that an
+// earlier release has stored, but only once the cluster runs the present one.
+type edits struct {
+	values
+	patches bool
+}
+
+func useEdits(patches bool) func(*place) usage {
+	return func(p *place) usage { return edits{values{p}, patches} }
+}
+
+func (e edits) store(ctx context.Context) error {
+	return errors.Join(e.put(ctx, kept, "eggs"), e.put(ctx, used, `{"id":12345678901234567890,"note":""}`))
+}
+
+func (e edits) check(ctx context.Context) error {
+	if _, err := e.has(ctx, kept, "eggs"); err != nil {
+		return err
+	}
+	if slices.ContainsFunc(e.w.Members, func(m *proctest.Process) bool { return m.Program != e.w.present.program("shop") }) {
+		return e.checkNotIgnored(ctx)
+	}
+	key, _, err := e.bucket().Insert(ctx, "new/", []byte("first"), once)
+	if err != nil {
+		return err
+	}
+	if err := e.put(ctx, key, "second", client.IfExists()); err != nil {
+		return err
+	}
+	if _, err := e.has(ctx, key, "second"); err != nil {
+		return err
+	}
+	for _, r := range e.bucket().BatchDelete(ctx, []client.DeleteItem{{Key: key}, {Key: key + " was never written"}}, once) {
+		if r.Err != nil {
+			return r.Err
+		}
+	}
+	if err := (strict{e.values}).refuses(ctx, key, client.IfExists()); err != nil || !e.patches {
+		return err
+	}
+	note := rand.Text()
+	if _, err := e.bucket().Patch(ctx, used, fmt.Appendf(nil, `{"note":%q}`, note), once); err != nil {
+		return err
+	}
+	_, err = e.has(ctx, used, fmt.Sprintf(`{"id":12345678901234567890,"note":%q}`, note))
+	return err
+}
+
+// checkNotIgnored returns an error if a cluster with members of an earlier release ignores IfExists.
+func (e edits) checkNotIgnored(ctx context.Context) error {
+	key := rand.Text()
+	if e.put(ctx, key, "ignored", client.IfExists()) == nil {
+		return errors.New("a put with IfExists has created a key")
+	}
+	_, err := e.has(ctx, key)
+	return err
+}
