@@ -71,8 +71,8 @@
 //
 // # Strict keys
 //
-// The keys of a strict bucket type ([BucketType.CreateStrict]) are linearizable: reads, puts, deletes, [IfAbsent] and
-// [IfMatch] behave as if there were a single copy. There are no siblings, and every value has a Version. Each request
+// The keys of a strict bucket type ([BucketType.CreateStrict]) are linearizable: reads, puts, deletes, [Bucket.Patch]
+// and all conditions behave as if there were a single copy. There are no siblings, and every value has a Version. Each request
 // needs a majority of the key's owners. Package [github.com/ringd/ringd/client/coord] builds locks, elections, unique
 // names and counters on such keys.
 //

@@ -18,9 +18,7 @@ import (
 func TestEditsOfBusyKeys(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
-	strict := replica.DefaultType(3)
-	strict.Name, strict.Linearizable = "strict", true
-	c.create(t, strict)
+	c.create(t, replica.NewStrictBucketType("strict", 3))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var clients []*client.Client

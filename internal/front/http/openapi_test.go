@@ -65,6 +65,7 @@ func operationIDs() []string {
 	ids := strings.Fields("callEntity callPartition getStatus getDescription publish subscribe")
 	ids = append(ids, strings.Fields("listBucketTypes getBucketType createBucketType updateBucketType getAlarms whoAmI")...)
 	ids = append(ids, "addIndex", "addIndexOfType", "removeIndex", "removeIndexOfType")
+	ids = append(ids, "batchDelete", "batchDeleteOfType", "insertKey", "insertKeyOfType")
 	for id := range strings.FieldsSeq(`getKey headKey putKey deleteKey expireKey batchGet batchPut listKeys listBuckets fetchData updateData
 		increment acquireLock renewLock releaseLock getLock followBucket resumeBucket followAllBuckets resumeAllBuckets listRange countKeys
 		query countMatches getIndexProgress dropBucket deleteBucketType`) {
