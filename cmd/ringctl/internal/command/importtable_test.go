@@ -172,7 +172,7 @@ func TestImportOfTableResumes(t *testing.T) {
 	s.holds("b", peopleLines) // the row that was skipped still makes zip a text
 
 	failOnce()
-	mentions(t, s.ok(append(args, "--key", "zip")...), "2 stored, 0 failed;")
+	mentions(t, s.ok("import", args[1], "--key", "zip"), "2 stored, 0 failed;")
 
 	// The earlier run was killed after its last row, before it could remove its journal.
 	failOnce()

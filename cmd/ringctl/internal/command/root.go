@@ -106,6 +106,7 @@ format" the format of import and export.`,
 	}
 	root.AddCommand(versionCommand(ctl, version), completion(), exitCodes(), format())
 	readAsTyped(ctl, root)
+	watchRepeats(ctl, root)
 	markErrors(root)
 	explainArguments(root)
 	return root

@@ -59,6 +59,8 @@ type Item struct {
 	Size int
 	// unsure is the request id of an earlier write of the item whose outcome is unknown, or zero.
 	unsure client.RequestID
+	// checksum is 0 unless the source is a pipe, and has a journal.
+	checksum uint64
 }
 
 // Source is what is imported.

@@ -35,6 +35,8 @@ type journalState struct {
 	// Through is the number up to which all items are stored, except those in Failed.
 	Through int64   `json:"through"`
 	Failed  []int64 `json:"failed,omitempty"`
+	// Sum is the sum of the checksums of those items.
+	Sum uint64 `json:"sum,omitempty"`
 }
 
 // journalVersion is the version of the format. Version 1 counted the lines of every text. Version 2 counts
@@ -72,9 +74,9 @@ func OpenJournal(path string, s *Source, t Target, fresh bool) (j *Journal, note
 // Through returns the number of the item up to which an earlier run came.
 func (j *Journal) Through() int64 { return j.state.Through }
 
-// save records that all items up to through are stored, except for those in failed.
-func (j *Journal) save(through int64, failed []int64) error {
-	j.state.Through, j.state.Failed = through, failed
+// save records how far the import has come.
+func (j *Journal) save(s snapshot) error {
+	j.state.Through, j.state.Failed, j.state.Sum = s.through, s.failed, s.sum
 	out, err := json.Marshal(j.state)
 	if err != nil {
 		return err

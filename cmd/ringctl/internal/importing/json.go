@@ -57,8 +57,8 @@ func (t *text) itemOf(number int64, name, kind string, object []byte, long bool)
 		item.Err = &lines.Error{Message: fmt.Sprintf("the %s is longer than %d bytes, the limit of an import", kind, LineBytesMax)}
 	case len(object) == 0:
 		item.Blank = true
-	case t.options.Key != "":
-		item.Entry, item.Err = lines.ParseRow(object, t.options.Key)
+	case len(t.options.Keys) > 0:
+		item.Entry, item.Err = lines.ParseRow(object, t.options.Keys, t.options.KeySeparator)
 	default:
 		item.Entry, item.Err = lines.Parse(object)
 	}

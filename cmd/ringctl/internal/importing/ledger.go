@@ -14,8 +14,10 @@ type ledger struct {
 		sync.Mutex
 		// through: all items up to it are done. Invariant: through+1 is not in ahead.
 		through int64
-		ahead   map[int64]struct{}
-		failed  map[int64]struct{}
+		// ahead and failed have the checksums of items, by their numbers. Sum is that of the items up to through. An item
+		// that failed in an earlier run has the checksum 0 until it is tried again.
+		ahead, failed map[int64]uint64
+		sum           uint64
 		// failedOf has the items that failed in this run, by their keys. It is used only if a later item of a
 		// key replaces what an earlier one stored. Invariant: all of them are in failed.
 		failedOf map[keyHash][]int64
@@ -36,18 +38,19 @@ type keyHash [sha256.Size]byte
 type snapshot struct {
 	through int64
 	failed  []int64
+	sum     uint64
 }
 
 func newLedger(j *Journal, replaces bool) *ledger {
 	l := &ledger{replaces: replaces}
 	l.room = sync.NewCond(&l.mu)
-	l.mu.ahead = make(map[int64]struct{})
-	l.mu.failed = make(map[int64]struct{})
+	l.mu.ahead = make(map[int64]uint64)
+	l.mu.failed = make(map[int64]uint64)
 	l.mu.failedOf = make(map[keyHash][]int64)
 	if j != nil {
-		l.mu.through = j.state.Through
+		l.mu.through, l.mu.sum = j.state.Through, j.state.Sum
 		for _, n := range j.state.Failed {
-			l.mu.failed[n] = struct{}{}
+			l.mu.failed[n] = 0
 		}
 	}
 	return l
@@ -81,27 +84,32 @@ func (l *ledger) finish(item Item, stored bool) {
 	if stored {
 		delete(l.mu.failed, number)
 	} else {
-		l.failLocked(number, item.Entry.ID())
+		l.failLocked(item)
 	}
 	if number > l.mu.through {
-		l.mu.ahead[number] = struct{}{}
+		l.mu.ahead[number] = item.checksum
+	} else {
+		l.mu.sum += item.checksum
 	}
 	for {
-		if _, ok := l.mu.ahead[l.mu.through+1]; !ok {
+		checksum, ok := l.mu.ahead[l.mu.through+1]
+		if !ok {
 			break
 		}
 		l.mu.through++
+		l.mu.sum += checksum
 		delete(l.mu.ahead, l.mu.through)
 	}
 	l.room.Broadcast()
 }
 
-func (l *ledger) failLocked(number int64, key string) {
+func (l *ledger) failLocked(item Item) {
+	number, key := item.Number, item.Entry.ID()
 	if len(l.mu.failed) >= journalFailuresMax && l.mu.frozen == nil {
 		s := l.snapshotLocked()
 		l.mu.frozen = &s
 	}
-	l.mu.failed[number] = struct{}{}
+	l.mu.failed[number] = item.checksum
 	if l.replaces && l.mu.frozen == nil && key != "" {
 		hash := keyHash(sha256.Sum256([]byte(key)))
 		l.mu.failedOf[hash] = append(l.mu.failedOf[hash], number)
@@ -155,5 +163,9 @@ func (l *ledger) snapshot() snapshot {
 func (l *ledger) snapshotLocked() snapshot {
 	failed := slices.Sorted(maps.Keys(l.mu.failed))
 	n, _ := slices.BinarySearch(failed, l.mu.through+1)
-	return snapshot{l.mu.through, failed[:n]}
+	s := snapshot{l.mu.through, failed[:n], l.mu.sum}
+	for _, number := range s.failed {
+		s.sum -= l.mu.failed[number]
+	}
+	return s
 }

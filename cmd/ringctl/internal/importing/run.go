@@ -48,6 +48,8 @@ type Report struct {
 	Stored, Failed, Expired, Resumed int64
 	// Beside counts the lines that were stored beside other values of their keys.
 	Beside int64
+	// Count covers the whole source, with the lines that earlier runs have done. It is zero if the import has stopped.
+	Count KeyCount
 	// Bytes is the size of the values that were stored.
 	Bytes   int64
 	Elapsed time.Duration
@@ -75,6 +77,7 @@ type run struct {
 	config Config
 	ledger *ledger
 	order  *order
+	census *census // only read adds to it
 	// ctx ends when no more is to be begun.
 	ctx  context.Context
 	stop context.CancelCauseFunc
@@ -94,13 +97,14 @@ type run struct {
 func Run(ctx context.Context, s *Source, config Config) Report {
 	began := time.Now()
 	replaces := config.Overwrite || slices.ContainsFunc(config.BucketTypes, (*ringdv1.BucketType).GetLastWriteWins)
-	r := &run{config: config, ledger: newLedger(config.Journal, replaces), order: newOrder()}
+	r := &run{config: config, ledger: newLedger(config.Journal, replaces), order: newOrder(), census: newCensus(censusKeysMax)}
 	r.ctx, r.stop = context.WithCancelCause(ctx)
 	defer r.stop(nil)
 	defer context.AfterFunc(r.ctx, r.ledger.close)()
 	if config.Journal != nil {
 		r.mu.report.Resumed = config.Journal.Through() - int64(len(config.Journal.state.Failed))
 	}
+	resumed := newResumption(config.Journal) // before a checkpoint changes the journal
 	items := make(chan Item)
 	window := newWindow(config.Cluster.Workers)
 	var workers sync.WaitGroup
@@ -119,7 +123,7 @@ func Run(ctx context.Context, s *Source, config Config) Report {
 		checkpoints.Go(func() { r.checkpoints(ended) })
 	}
 	batches := r.startBatches(window, items)
-	complete, failure := r.read(s, items, batches)
+	complete, failure := r.read(s, resumed, items, batches)
 	batches.finish()
 	close(items)
 	workers.Wait()
@@ -134,20 +138,40 @@ func Run(ctx context.Context, s *Source, config Config) Report {
 	case ctx.Err() == nil:
 		report.Stopped = context.Cause(r.ctx)
 	}
+	if count := r.census.finish(); report.Stopped == nil {
+		report.Count = count
+	}
 	r.conclude(&report)
 	report.Elapsed = time.Since(began)
 	return report
 }
 
 // read gives the items of s to the workers, or to the batches. Complete says that it gave them all.
-func (r *run) read(s *Source, items chan<- Item, batches *batches) (complete bool, err error) {
-	for item, err := range s.Items(r.ledger.done) {
+func (r *run) read(s *Source, resumed resumption, items chan<- Item, batches *batches) (complete bool, err error) {
+	// The census and the resumption need the items that an earlier run has done. The files of a directory need neither.
+	isText := s.examine != nil
+	for item, err := range s.Items(func(number int64) bool { return !isText && r.ledger.done(number) }) {
 		if err != nil {
 			return false, err
 		}
-		r.ledger.admit(item.Number, item.Size)
+		if isText {
+			r.census.add(item)
+		}
+		if s.Identity == "" && r.config.Journal != nil {
+			item.checksum = checksumOf(item)
+		}
+		done := r.ledger.done(item.Number)
+		if err := resumed.see(item, done); err != nil {
+			return false, err
+		}
+		if !done {
+			r.ledger.admit(item.Number, item.Size)
+		}
 		if r.ctx.Err() != nil {
 			return false, nil
+		}
+		if done {
+			continue
 		}
 		if item.Blank {
 			r.ledger.finish(item, true)
@@ -162,7 +186,7 @@ func (r *run) read(s *Source, items chan<- Item, batches *batches) (complete boo
 			return false, nil
 		}
 	}
-	return true, nil
+	return true, resumed.end()
 }
 
 // item stores one item, or reports why the item can't be stored.
@@ -235,8 +259,7 @@ func (r *run) checkpoints(ended <-chan struct{}) {
 
 // save writes the journal. It reports whether it makes sense to write it again later.
 func (r *run) save() bool {
-	s := r.ledger.snapshot()
-	if err := r.config.Journal.save(s.through, s.failed); err != nil {
+	if err := r.config.Journal.save(r.ledger.snapshot()); err != nil {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.mu.report.Note = fmt.Sprintf("how far the import came can't be recorded (%v): if it is interrupted, a later one begins anew", err)

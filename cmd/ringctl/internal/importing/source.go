@@ -24,7 +24,7 @@ func Open(path string, o table.Options) (*Source, error) {
 		return nil, err
 	}
 	if info.IsDir() {
-		if o.Key != "" || o.OnlyForTables() {
+		if len(o.Keys) > 0 || o.OnlyForTables() {
 			return nil, fmt.Errorf("%s is a directory, whose files are stored whole: --key and the flags for tables need a file", path)
 		}
 		return openDir(path)

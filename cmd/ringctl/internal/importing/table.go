@@ -20,7 +20,7 @@ var beginsAsJSON = regexp.MustCompile(`^[\s\x{feff}\[]*([{\]]|$)|^\s*.*\s*\n\{\s
 // isTable reports whether the text in b is to be read as a table.
 func isTable(b *bufio.Reader, l layout, o table.Options) bool {
 	head, _ := b.Peek(b.Buffered())
-	return l == noObjects || o.Delimiter != "" || table.IsExported(head) || o.Key != "" && !beginsAsJSON.Match(head)
+	return l == noObjects || o.Delimiter != "" || table.IsExported(head) || len(o.Keys) > 0 && !beginsAsJSON.Match(head)
 }
 
 // survey reads the text as a table. A pipe is copied to a temporary file meanwhile, because it is read again later.

@@ -65,7 +65,7 @@ func (t *text) examine(ctx context.Context) (checked bool, err error) {
 		return true, t.survey(ctx)
 	}
 	if t.options.OnlyForTables() {
-		return false, fmt.Errorf("%s is JSON, but --column, --decimal and --encoding are for tables", t.name)
+		return false, fmt.Errorf("%s is JSON, but --column, --quoting, --decimal and --encoding are for tables", t.name)
 	}
 	return false, nil
 }

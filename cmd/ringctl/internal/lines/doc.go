@@ -55,7 +55,8 @@ With --all, each line also has bucket (or bucket_b64) and bucket_type.
   {"bucket_type":"default","bucket":"carts","key":"alice","value":"milk"}
 
 With --key, import takes any JSON objects, and stores each one whole. --key id names
-the field that has the key, and --key user.id a field of a nested object.`
+the field that has the key, and --key user.id a field of a nested object. With
+--key customer --key order, the key has both, as in ann/17.`
 
 // Entry is one line: a key and its values.
 type Entry struct {

@@ -9,9 +9,9 @@ import (
 	"unicode/utf8"
 )
 
-// ParseRow reads any JSON object as a value, whose key is in the given field. A name such as "user.id" leads into
+// ParseRow reads any JSON object as a value, whose key is made of the given fields. A name such as "user.id" leads into
 // nested objects. The error is an [*Error].
-func ParseRow(row []byte, keyField string) (Entry, error) {
+func ParseRow(row []byte, keyFields []string, separator string) (Entry, error) {
 	if !utf8.Valid(row) {
 		return Entry{}, &Error{Message: "it is not UTF-8: save the file as UTF-8"}
 	}
@@ -19,18 +19,50 @@ func ParseRow(row []byte, keyField string) (Entry, error) {
 	if err != nil {
 		return Entry{}, err
 	}
-	raw, err := lookUp(fields, keyField)
+	parts := make([]string, len(keyFields))
+	for i, name := range keyFields {
+		if parts[i], err = keyPart(fields, name); err != nil {
+			return Entry{}, &Error{name, err.Error()}
+		}
+	}
+	key, err := JoinKey(keyFields, parts, separator)
+	if err != nil {
+		return Entry{}, err
+	}
+	return Entry{Key: key, Values: []Value{{Data: compact(row), ContentType: jsonType}}}, nil
+}
+
+// keyPart returns the text that a field adds to a key.
+func keyPart(fields map[string]json.RawMessage, name string) (string, error) {
+	raw, err := lookUp(fields, name)
 	switch {
 	case err != nil:
-		return Entry{}, &Error{keyField, err.Error()}
+		return "", fmt.Errorf("%w%s", err, KeyAdvice(name))
 	case string(raw) == `""` || raw[0] != '"' && !isNumber(raw):
-		return Entry{}, &Error{keyField, fmt.Sprintf("is %.40s: a key is a whole number, or a string of at least 1 byte", compact(raw))}
+		return "", fmt.Errorf("is %.40s: a key is a whole number, or a string of at least 1 byte", compact(raw))
 	}
-	key, err := bytesOf("key", raw)
-	if err != nil {
-		return Entry{}, &Error{keyField, err.Error()}
+	part, err := bytesOf("key", raw)
+	return string(part), err
+}
+
+// JoinKey makes one key of the parts, which come from the fields with the given names. Only the last part may contain
+// the separator. So different parts never give the same key, and the first part is the name of the key's collection.
+// The error is an [*Error].
+func JoinKey(names, parts []string, separator string) (string, error) {
+	for i, part := range parts[:len(parts)-1] {
+		if strings.Index(part+separator, separator) < len(part) { // "a:" before "::" is as bad as "a::b"
+			return "", &Error{names[i], fmt.Sprintf("%.40q can't be told from the %q that follows it in the key: choose another --key-separator", part, separator)}
+		}
 	}
-	return Entry{Key: string(key), Values: []Value{{Data: compact(row), ContentType: jsonType}}}, nil
+	return strings.Join(parts, separator), nil
+}
+
+// KeyAdvice returns the end of a message about a --key that was not found. It is empty unless the name looks like a list.
+func KeyAdvice(name string) string {
+	if !strings.Contains(name, ",") {
+		return ""
+	}
+	return "; for a key of several parts, repeat --key"
 }
 
 // lookUp returns the field that path names. A field with a dot in its name comes before a nested one.

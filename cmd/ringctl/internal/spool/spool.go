@@ -37,7 +37,7 @@ func explain(err error) error {
 }
 
 // Reader returns a reader of what was written so far.
-func (f *File) Reader() io.Reader { return io.NewSectionReader(f.file, 0, f.bytes) }
+func (f *File) Reader() *io.SectionReader { return io.NewSectionReader(f.file, 0, f.bytes) }
 
 // Close removes the file.
 func (f *File) Close() error {

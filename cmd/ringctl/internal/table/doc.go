@@ -22,6 +22,14 @@ that is not in UTF-8 or UTF-16 needs --encoding. A row has at most 16384 cells.
   id,name,zip,age
   7,Ada,01067,36      is stored as {"id":7,"name":"Ada","zip":"01067","age":36}
 
+With several --key, the key has these columns in that order. Between them stands the
+separator of the bucket type, or /, or --key-separator. Only the last column may
+contain it.
+
+A cell in quotes may have delimiters, line breaks, and "" for a quote. With --quoting
+none, each line is a row, and quotes and apostrophes are plain text. If a quoted cell
+seems to swallow rows, the table needs --quoting none or --quoting csv.
+
 A column has one type: number or boolean if all its cells fit, and text otherwise.
 To choose the type, give --column zip:text, or write zip:text in the header.
 

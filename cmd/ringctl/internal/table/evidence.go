@@ -13,9 +13,10 @@ type evidence struct {
 	cells, numbers, booleans, amounts int64
 	// other is the first cell that is no number.
 	other sample
-	// doubtful is the first number that has two readings. Settled says that another number shows the right one.
-	doubtful sample
-	settled  bool
+	// marked is the first number with a point or a comma, and doubtful the first that has two readings, such as 1.234.
+	marked, doubtful sample
+	// point and comma are the first cells that imply a decimal point and a decimal comma.
+	point, comma sample
 }
 
 // sample is a cell for a message. Its line is 0 if there is none.
@@ -24,8 +25,11 @@ type sample struct {
 	quoted string
 }
 
+// found reports whether there is such a cell.
+func (s sample) found() bool { return s.line > 0 }
+
 func (s *sample) keepFirst(line int64, cell string) {
-	if s.line == 0 {
+	if !s.found() {
 		*s = sample{line, fmt.Sprintf("%.40q", cell)}
 	}
 }
@@ -45,17 +49,42 @@ func (e *evidence) add(line int64, cell string) {
 			e.booleans++
 		} else if amount.MatchString(cell) {
 			e.amounts++
+			e.imply(decimalMarkOf(cell), line, cell)
 		}
 		return
 	}
 	e.numbers++
-	if !e.settled && strings.ContainsAny(cell, ".,") {
-		e.settled = !twoReadings.MatchString(cell)
-		if len(e.notations) > 1 {
-			e.doubtful.keepFirst(line, cell)
-		}
-	}
 	e.notations = fitting
+	if !strings.ContainsAny(cell, ".,") {
+		return
+	}
+	e.marked.keepFirst(line, cell)
+	switch own, _ := e.marks(); {
+	case own.found() && e.doubtful.found(): // nothing is left to learn
+	case twoReadings.MatchString(cell):
+		e.doubtful.keepFirst(line, cell)
+	default:
+		e.imply(fitting[0].decimal, line, cell)
+	}
+}
+
+// imply records that a cell implies a decimal mark, which may be empty.
+func (e *evidence) imply(mark string, line int64, cell string) {
+	switch mark {
+	case withPoint.decimal:
+		e.point.keepFirst(line, cell)
+	case withComma.decimal:
+		e.comma.keepFirst(line, cell)
+	}
+}
+
+// marks returns the first cell that implies the decimal mark with which the column is read, and the first that implies
+// the other mark.
+func (e *evidence) marks() (own, other sample) {
+	if e.notations[0].decimal == withPoint.decimal {
+		return e.point, e.comma
+	}
+	return e.comma, e.point
 }
 
 // kind returns the kind that all cells fit.
@@ -70,10 +99,5 @@ func (e *evidence) kind() kind {
 	return kindText
 }
 
-// ambiguous reports whether nothing shows what the separator in the numbers means.
-func (e *evidence) ambiguous() bool { return e.doubtful.line > 0 && !e.settled }
-
-// nearlyNumbers reports whether the column is text, although at least half of its cells look like numbers.
-func (e *evidence) nearlyNumbers() bool {
-	return e.other.line > 0 && 2*(e.numbers+e.amounts) >= e.cells
-}
+// mostlyNumbers reports whether at least half of the cells look like numbers.
+func (e *evidence) mostlyNumbers() bool { return 2*(e.numbers+e.amounts) >= e.cells }

@@ -3,6 +3,7 @@ package table
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
 	"unicode/utf8"
@@ -18,6 +19,8 @@ type feed struct {
 	from      *bufio.Reader
 	decoded   bool
 	delimiter byte
+	// plain says that quotes have no meaning.
+	plain bool
 	// line is the current line, which ends with a line feed. Unread is the part that Read has not returned yet.
 	line, unread []byte
 	number       int64
@@ -26,17 +29,20 @@ type feed struct {
 
 // rowSoFar describes the lines that were read of the current row.
 type rowSoFar struct {
-	line              int64
-	bytes, delimiters int
-	quoted            bool
+	line, lastLine            int64
+	bytes, delimiters, quotes int
+	quoted                    bool
+	// The other fields describe the lines as if quotes had no meaning. firstCells counts the cells of the first line.
+	// laterCellsMin and laterCellsMax are those of the further lines that are not empty, or 0 if there is none.
+	firstCells, laterCellsMin, laterCellsMax int
 }
 
 // newFeed returns a feed of r. The encoding is nil for UTF-8.
-func newFeed(r io.Reader, e encoding.Encoding, delimiter byte) *feed {
+func newFeed(r io.Reader, e encoding.Encoding, delimiter byte, plain bool) *feed {
 	if e != nil {
 		r = e.NewDecoder().Reader(r)
 	}
-	return &feed{from: bufio.NewReader(r), decoded: e != nil, delimiter: delimiter}
+	return &feed{from: bufio.NewReader(r), decoded: e != nil, delimiter: delimiter, plain: plain}
 }
 
 func (f *feed) beginRow() { f.row = rowSoFar{} }
@@ -102,12 +108,16 @@ func (f *feed) readLine() error {
 // addToRow counts the current line toward the bounds of its row.
 func (f *feed) addToRow() error {
 	row := &f.row
-	if !row.quoted {
-		*row = rowSoFar{line: f.number}
+	if cells := bytes.Count(f.line, []byte{f.delimiter}) + 1; !row.quoted {
+		*row = rowSoFar{line: f.number, firstCells: cells}
+	} else if len(f.line) > len("\n") {
+		row.laterCellsMin, row.laterCellsMax = min(cmp.Or(row.laterCellsMin, cells), cells), max(row.laterCellsMax, cells)
 	}
+	row.lastLine = f.number
 	for _, c := range f.line {
-		if c == '"' {
+		if c == '"' && !f.plain {
 			row.quoted = !row.quoted
+			row.quotes++
 		} else if c == f.delimiter && !row.quoted {
 			row.delimiters++
 		}

@@ -8,6 +8,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
 )
 
 // header is the row that names the columns, or a row that may be it.
@@ -22,23 +24,30 @@ func IsExported(head []byte) bool {
 	return bytes.HasPrefix(bytes.TrimPrefix(head, []byte(`"`)), []byte(keyColumn))
 }
 
-// findHeader returns the first row that has the key's column, with the delimiter that gives it the most cells.
+// isExported reports whether the header is like one that Write has written.
+func (h header) isExported() bool { return h.cells[0] == keyColumn }
+
+// findHeader returns the first row that has the key's first column, with the delimiter that gives it the most cells.
 func findHeader(f *feed, o Options) (header, error) {
 	head, err := readHead(f)
 	if err != nil {
 		return header{}, err
 	}
-	key := cmp.Or(trim(o.Key), keyColumn)
+	key := keyColumn
+	if len(o.Keys) > 0 {
+		key = trim(o.Keys[0])
+	}
 	isKey := func(cell string) bool { return strings.EqualFold(parseColumn(cell).name, key) }
 	var widest, found header
 	above := make(map[byte]int) // how many cells the previous line has, by delimiter
 	for line := int64(1); len(head) > 0 && line <= headLinesMax; line++ {
 		widths := make(map[byte]int)
 		for _, d := range []byte(o.delimiters()) {
-			cells, begins, _ := newRecords(newFeed(bytes.NewReader(head), nil, d)).next() // a title need not be valid CSV
-			if begins != 1 {
+			row, _ := newRecords(newFeed(bytes.NewReader(head), nil, d, o.plain())).next() // a title need not be valid CSV
+			if row.Line != 1 {
 				continue // the line is empty
 			}
+			cells := row.cells
 			if widths[d] = filled(cells); widths[d] > filled(widest.cells) {
 				widest = header{line, d, cells}
 			}
@@ -55,7 +64,7 @@ func findHeader(f *feed, o Options) (header, error) {
 		_, head, _ = bytes.Cut(head, []byte("\n"))
 		above = widths
 	}
-	return header{}, noHeader(o.Key, widest)
+	return header{}, noHeader(o.Keys, widest)
 }
 
 // readHead returns the lines in which the header is looked for.
@@ -72,23 +81,23 @@ func readHead(f *feed) (head []byte, err error) {
 }
 
 // noHeader returns the error for a text without the key's column. Widest is the row that is most likely its header.
-func noHeader(key string, widest header) error {
+func noHeader(keys []string, widest header) error {
 	has := ""
 	if widest.line > 0 {
 		has = fmt.Sprintf("; line %d has %.300s", widest.line, fmt.Sprintf("%.60q", widest.cells))
 	}
-	if key == "" {
+	if len(keys) == 0 {
 		return fmt.Errorf("it is not JSON. If it is a table (CSV), name the column of the keys with --key%s", has)
 	}
 	if filled(widest.cells) <= 1 {
 		has += fmt.Sprintf(" (--delimiter says what separates the cells, of which there may be %d)", cellsMax)
 	}
-	return fmt.Errorf("no header with the column %q is in the first %d lines%s", key, headLinesMax, has)
+	return fmt.Errorf("no header with the column %q is in the first %d lines%s%s", keys[0], headLinesMax, has, lines.KeyAdvice(keys[0]))
 }
 
-// columns returns the columns that the header and the options describe, and the index of the one that --key names.
-// That index is -1 if the keys are in keyColumn.
-func (h header) columns(o Options) (columns []column, key int, err error) {
+// columns returns the columns that the header and the options describe, and the indexes of those that --key names.
+// There are no indexes if the keys are in keyColumn.
+func (h header) columns(o Options) (columns []column, keys []int, err error) {
 	for _, cell := range h.cells {
 		c := parseColumn(cell)
 		c.evidence.notations = o.notations(h.delimiter)
@@ -100,20 +109,30 @@ func (h header) columns(o Options) (columns []column, key int, err error) {
 		columns = columns[:len(columns)-1]
 	}
 	if err := h.checkNames(columns); err != nil {
-		return nil, 0, err
+		return nil, nil, err
 	}
-	key = -1
-	if o.Key != "" && !strings.EqualFold(o.Key, keyColumn) {
-		if key, err = h.choose(columns, column{name: trim(o.Key)}); err != nil {
-			return nil, 0, err
+	if len(o.Keys) != 1 || !strings.EqualFold(o.Keys[0], keyColumn) {
+		if keys, err = h.chooseAll(columns, "--key", o.Keys, func(name string) column { return column{name: trim(name)} }); err != nil {
+			return nil, nil, err
 		}
 	}
-	for _, flag := range o.Columns {
-		if _, err := h.choose(columns, parseColumn(flag)); err != nil {
-			return nil, 0, err
+	_, err = h.chooseAll(columns, "--column", o.Columns, parseColumn)
+	return columns, keys, err
+}
+
+// chooseAll calls choose for each value of a flag. No two values may name the same column.
+func (h header) chooseAll(columns []column, flag string, values []string, parse func(string) column) (chosen []int, err error) {
+	for _, value := range values {
+		i, err := h.choose(columns, parse(value))
+		if err != nil {
+			return nil, err
 		}
+		if slices.Contains(chosen, i) {
+			return nil, fmt.Errorf("%s is given twice for the column %q", flag, columns[i].name)
+		}
+		chosen = append(chosen, i)
 	}
-	return columns, key, nil
+	return chosen, nil
 }
 
 func (h header) checkNames(columns []column) error {

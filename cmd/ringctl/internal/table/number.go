@@ -30,6 +30,26 @@ type notation struct {
 	grouped *regexp.Regexp
 }
 
+// The notations that --decimal chooses.
+var (
+	withPoint = notation{".", groupedWithPoint}
+	withComma = notation{",", groupedWithComma}
+)
+
+// decimalMarkOf returns the decimal mark that an amount implies: "," for 0,15 € and for 3.755.251. It returns "" if the
+// amount can be read with both marks, or with neither.
+func decimalMarkOf(amount string) string {
+	digits := strings.TrimFunc(amount, func(r rune) bool { return r < '0' || r > '9' })
+	_, point := withPoint.number(digits)
+	switch _, comma := withComma.number(digits); {
+	case point == comma:
+		return ""
+	case point:
+		return withPoint.decimal
+	}
+	return withComma.decimal
+}
+
 // number returns the JSON number that a cell stands for. Its digits stay as they are.
 func (n notation) number(cell string) (number string, ok bool) {
 	if n.grouped != nil && n.grouped.MatchString(cell) {

@@ -1,8 +1,11 @@
 package table
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/htmlindex"
@@ -11,12 +14,15 @@ import (
 
 // Options are the flags that say how rows are read, as the user typed them. Each may be empty.
 type Options struct {
-	// Key is the name of the column that has the keys.
-	Key string `json:"key,omitempty"`
+	// Keys names the columns of which a key is made. If there are several, KeySeparator stands between them.
+	Keys         []string `json:"keys,omitempty"`
+	KeySeparator string   `json:"key_separator,omitempty"`
 	// Columns has elements of the form NAME or NAME:TYPE.
 	Columns []string `json:"columns,omitempty"`
 	// Delimiter is a character, or "tab".
 	Delimiter string `json:"delimiter,omitempty"`
+	// Quoting is "csv" or "none". Without it, quotes are read as in CSV unless that seems to swallow rows.
+	Quoting string `json:"quoting,omitempty"`
 	// Decimal is "point" or "comma".
 	Decimal string `json:"decimal,omitempty"`
 	// Encoding is used if the text is not UTF-8.
@@ -25,6 +31,20 @@ type Options struct {
 
 // Validate returns an error that names the flag whose value is wrong.
 func (o Options) Validate() error {
+	for i, key := range o.Keys {
+		if trim(key) == "" {
+			return errors.New("--key is empty: name a column or a field")
+		}
+		if slices.Contains(o.Keys[:i], key) {
+			return fmt.Errorf("--key %q is given twice", key)
+		}
+	}
+	if o.KeySeparator != "" && (len(o.Keys) < 2 || !utf8.ValidString(o.KeySeparator)) {
+		return errors.New("--key-separator is a text that stands between the parts of a key: give --key for each part")
+	}
+	if o.Quoting != "" && o.Quoting != "csv" && o.Quoting != "none" {
+		return fmt.Errorf("--quoting %q: give csv or none", o.Quoting)
+	}
 	if d := o.delimiters(); o.Delimiter != "" && (len(d) != 1 || strings.ContainsAny(d, "\"\r\n\ufffd")) {
 		return fmt.Errorf("--delimiter %q: give tab, or one ASCII character other than a quote", o.Delimiter)
 	}
@@ -39,7 +59,7 @@ func (o Options) Validate() error {
 
 // OnlyForTables reports whether an option is set that has no meaning for JSON.
 func (o Options) OnlyForTables() bool {
-	return len(o.Columns) > 0 || o.Delimiter != "" || o.Decimal != "" || o.Encoding != ""
+	return len(o.Columns) > 0 || o.Delimiter != "" || o.Quoting != "" || o.Decimal != "" || o.Encoding != ""
 }
 
 // delimiters returns the characters that may separate the cells.
@@ -52,6 +72,9 @@ func (o Options) delimiters() string {
 	}
 	return o.Delimiter
 }
+
+// plain reports whether quotes are text like any other.
+func (o Options) plain() bool { return o.Quoting == "none" }
 
 // encoding returns nil unless Encoding is a name that browsers or the IANA know.
 func (o Options) encoding() encoding.Encoding {
@@ -66,9 +89,9 @@ func (o Options) encoding() encoding.Encoding {
 func (o Options) notations(delimiter byte) []notation {
 	switch {
 	case o.Decimal == "point":
-		return []notation{{".", groupedWithPoint}}
+		return []notation{withPoint}
 	case o.Decimal == "comma":
-		return []notation{{",", groupedWithComma}}
+		return []notation{withComma}
 	case delimiter == ';':
 		// Spreadsheets write semicolons in countries with a decimal comma, but other programs write them too.
 		return []notation{{decimal: "."}, {decimal: ","}}

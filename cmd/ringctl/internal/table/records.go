@@ -23,22 +23,38 @@ func newCSV(r io.Reader, delimiter byte) *csv.Reader {
 	return c
 }
 
-// next returns the cells of the next row, and the line where the row begins. After the last row, the error is io.EOF.
-func (r *records) next() (cells []string, line int64, err error) {
+// next returns the next row. After the last row, the error is io.EOF.
+func (r *records) next() (Row, error) {
 	r.feed.beginRow()
-	cells, err = r.csv.Read()
-	line = r.feed.row.line
+	if r.feed.plain {
+		return r.nextPlain()
+	}
+	cells, err := r.csv.Read()
 	if wrong, ok := errors.AsType[*csv.ParseError](err); ok {
 		if cells = r.withBareQuotes(wrong); cells == nil {
-			return nil, line, errorAt(line, `a quote in this row is not closed, or text follows it: write a cell with quotes as "a ""b"" c"`)
+			return Row{}, errorAt(r.feed.row.line, `a quote in this row is not closed, or text follows it: write a cell with quotes as "a ""b"" c"; `+plainAdvice)
 		}
 	} else if err != nil {
-		return nil, line, err
+		return Row{}, err
 	}
-	for i := range cells {
-		cells[i] = unguard(cells[i])
+	row := Row{Line: r.feed.row.line, cells: cells, written: r.feed.row}
+	for i, cell := range cells {
+		cells[i] = unguard(cell)
+		row.wasGuarded = row.wasGuarded || len(cells[i]) < len(cell)
 	}
-	return cells, line, nil
+	return row, nil
+}
+
+// nextPlain returns the next line as a row, with its cells as they are written.
+func (r *records) nextPlain() (Row, error) {
+	f := r.feed
+	if err := f.nextLine(); err != nil {
+		return Row{}, err
+	}
+	if err := f.addToRow(); err != nil {
+		return Row{}, err
+	}
+	return Row{Line: f.number, cells: strings.Split(string(f.line[:len(f.line)-1]), string(f.delimiter))}, nil
 }
 
 // withBareQuotes reads a row of one line again, if it has a cell such as 5" disk. It returns nil for other errors.

@@ -16,6 +16,10 @@ type Row struct {
 	// Line is the line where the row begins.
 	Line  int64
 	cells []string
+	// written describes the row's lines. It is zero if quotes have no meaning.
+	written rowSoFar
+	// wasGuarded says that unguard has changed a cell.
+	wasGuarded bool
 }
 
 // Rows yields the rows, except for empty ones and repetitions of the header. After an error there are no more.
@@ -26,13 +30,13 @@ func (t *Table) Rows() iter.Seq2[Row, error] {
 			yield(Row{}, err)
 			return
 		}
-		f := newFeed(text, t.encoding, t.header.delimiter)
+		f := newFeed(text, t.encoding, t.header.delimiter, t.options.plain())
 		for err == nil && f.number < t.header.line-1 {
 			err = f.nextLine()
 		}
 		for r := newRecords(f); err == nil; {
 			var row Row
-			if row.cells, row.Line, err = r.next(); filled(row.cells) > 0 && !slices.Equal(row.cells, t.header.cells) && !yield(row, nil) {
+			if row, err = r.next(); filled(row.cells) > 0 && !slices.Equal(row.cells, t.header.cells) && !yield(row, nil) {
 				return
 			}
 		}
@@ -42,26 +46,40 @@ func (t *Table) Rows() iter.Seq2[Row, error] {
 	}
 }
 
-// check returns an error if a row does not fit the header, or has no usable key.
+// check returns an error if a row does not fit the header.
 func (t *Table) check(row Row) error {
 	if n := len(t.columns); len(row.cells) < n || filled(row.cells[n:]) > 0 {
-		return fmt.Errorf("the row has %d cells, but the header in line %d names %d", len(row.cells), t.header.line, n)
+		err := fmt.Errorf("the row has %d cells, but the header in line %d names %d", len(row.cells), t.header.line, n)
+		if row.written.quotes > 0 {
+			return fmt.Errorf("%w; it has quotes, and ends in line %d: %s", err, row.written.lastLine, plainAdvice)
+		}
+		return err
 	}
 	for i := range t.columns {
 		if t.columns[i].name == "" && trim(row.cells[i]) != "" {
 			return fmt.Errorf("column %d has %.40q, but no name in line %d", i+1, row.cells[i], t.header.line)
 		}
 	}
-	if t.key < 0 {
-		return nil
-	}
-	switch c, key := &t.columns[t.key], trim(row.cells[t.key]); {
-	case key == "":
-		return fmt.Errorf("column %q is empty: a key has at least 1 byte", c.name)
-	case !c.chosen && rounded.MatchString(key):
-		return fmt.Errorf("%.40s looks like an id that a spreadsheet has rounded: save all its digits, or give --column %s:text", key, c.name)
-	}
 	return nil
+}
+
+// key returns the key of a row that has passed check. It is empty if the keys are in keyColumn.
+func (t *Table) key(row Row) (string, error) {
+	if len(t.keys) == 0 {
+		return "", nil
+	}
+	parts := make([]string, len(t.keys))
+	for n, i := range t.keys {
+		c := &t.columns[i]
+		switch part := trim(row.cells[i]); {
+		case part == "":
+			return "", fmt.Errorf("column %q is empty: a key has at least 1 byte", c.name)
+		case !c.chosen && rounded.MatchString(part):
+			return "", fmt.Errorf("%.40s looks like an id that a spreadsheet has rounded: save all its digits, or give --column %s:text", part, c.name)
+		}
+		parts[n] = c.content(row.cells[i])
+	}
+	return lines.JoinKey(t.options.Keys, parts, t.options.KeySeparator)
 }
 
 // Line returns the JSON line that a row stands for.
@@ -69,14 +87,18 @@ func (t *Table) Line(row Row) ([]byte, error) {
 	if err := t.check(row); err != nil {
 		return nil, err
 	}
+	key, err := t.key(row)
+	if err != nil {
+		return nil, err
+	}
 	var line, fields []lines.Field
-	if t.key >= 0 {
-		line = append(line, lines.Field{Name: "key", JSON: lines.Quote(t.columns[t.key].content(row.cells[t.key]))})
+	if key != "" {
+		line = append(line, lines.Field{Name: "key", JSON: lines.Quote(key)})
 	}
 	for i := range t.columns {
 		c := &t.columns[i]
 		cell := c.content(row.cells[i])
-		if cell == "" || t.key >= 0 && c.ofLine && strings.HasPrefix(c.name, keyColumn) { // --key replaces the exported key
+		if cell == "" || key != "" && c.ofLine && strings.HasPrefix(c.name, keyColumn) { // --key replaces the exported key
 			continue
 		}
 		value, err := c.decode(cell)

@@ -4,29 +4,39 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
+	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/charmap"
 )
 
 // Table is a table whose header and types are known.
 type Table struct {
 	open     Opener
+	options  Options
 	encoding encoding.Encoding // nil for UTF-8
 	header   header
 	columns  []column
-	// key is the index of the column that --key names, or -1.
-	key int
+	// keys has the indexes of the columns that --key names.
+	keys []int
+
+	quotes quoteEvidence
+	odd    oddRows
+	notes  []string
 }
 
 // Survey reads a whole table, to find its header and the types of its columns. It returns an error if the table is
 // damaged or ambiguous, but not if single rows are wrong. The options have to be valid.
 func Survey(ctx context.Context, open Opener, o Options) (*Table, error) {
-	t := &Table{open: open}
-	err := t.survey(ctx, o)
+	t := &Table{open: open, options: o}
+	err := t.survey(ctx)
 	if errors.Is(err, errNotUTF8) && o.Encoding != "" {
-		t = &Table{open: open, encoding: o.encoding()}
-		err = t.survey(ctx, o)
+		t = &Table{open: open, options: o, encoding: o.encoding()}
+		if err = t.survey(ctx); err == nil {
+			err = t.noteUTF8(ctx)
+		}
 	}
 	if err != nil {
 		return nil, err
@@ -34,15 +44,15 @@ func Survey(ctx context.Context, open Opener, o Options) (*Table, error) {
 	return t, nil
 }
 
-func (t *Table) survey(ctx context.Context, o Options) error {
+func (t *Table) survey(ctx context.Context) error {
 	text, err := t.open()
 	if err != nil {
 		return err
 	}
-	if t.header, err = findHeader(newFeed(text, t.encoding, 0), o); err != nil {
+	if t.header, err = findHeader(newFeed(text, t.encoding, 0, false), t.options); err != nil {
 		return err
 	}
-	if t.columns, t.key, err = t.header.columns(o); err != nil {
+	if t.columns, t.keys, err = t.header.columns(t.options); err != nil {
 		return err
 	}
 	for row, err := range t.Rows() {
@@ -52,7 +62,15 @@ func (t *Table) survey(ctx context.Context, o Options) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if t.check(row) == nil {
+		if err := t.checkHeader(row); err != nil {
+			return err
+		}
+		if t.check(row) != nil {
+			continue
+		}
+		t.quotes.add(row, len(t.columns))
+		t.odd.add(row)
+		if _, err := t.key(row); err == nil {
 			t.observe(row)
 		}
 	}
@@ -69,41 +87,79 @@ func (t *Table) observe(row Row) {
 	}
 }
 
-// decide gives each column its kind.
+// decide gives each column its kind, and writes the notes.
 func (t *Table) decide() error {
+	if t.header.line > 1 {
+		t.notef("the header is line %d: what stands above it is left out", t.header.line)
+	}
+	if err := t.checkQuotes(); err != nil {
+		return err
+	}
+	t.noteOddRows()
+	var fields []string
 	for i := range t.columns {
 		c := &t.columns[i]
 		if !c.chosen {
 			c.kind = c.evidence.kind()
 		}
-		if cell := c.evidence.doubtful; c.kind == kindNumber && c.evidence.ambiguous() {
-			return errorAt(cell.line, "%s in column %q may have decimals or thousands: give --decimal comma or --decimal point", cell.quoted, c.name)
+		if err := t.checkDecimals(c); err != nil {
+			return err
 		}
+		if !c.ofLine && (c.chosen || c.evidence.cells > 0) {
+			fields = append(fields, c.name+":"+string(c.kind))
+		}
+		if cell := c.evidence.other; !c.chosen && cell.found() && c.evidence.mostlyNumbers() {
+			t.notef("column %q is stored as text, because line %d has %s (see --column and --decimal)", c.name, cell.line, cell.quoted)
+		}
+	}
+	t.noteKeys()
+	if len(fields) > 0 {
+		t.notef("the fields are %.1000q", strings.Join(fields, ", "))
 	}
 	return nil
 }
 
-// Notes tells the user what Survey has decided.
-func (t *Table) Notes() []string {
-	var notes, fields []string
-	if t.header.line > 1 {
-		notes = append(notes, fmt.Sprintf("the header is line %d: what stands above it is left out", t.header.line))
-	}
-	if t.key >= 0 {
-		if written := parseColumn(t.header.cells[t.key]).name; written != t.columns[t.key].name {
-			notes = append(notes, fmt.Sprintf("column %q is stored as %q; other names keep the header's letter case, unless --column spells them", written, t.columns[t.key].name))
+// noteKeys adds notes about the columns that --key names.
+func (t *Table) noteKeys() {
+	for _, i := range t.keys {
+		c := &t.columns[i]
+		if written := parseColumn(t.header.cells[i]).name; written != c.name {
+			t.notef("column %q is stored as %q; other names keep the header's letter case, unless --column spells them", written, c.name)
+		}
+		if cell := c.evidence.marked; c.kind == kindNumber && cell.found() {
+			t.notef("line %d: %s goes into the key as it is written: if column %q has whole numbers, save only their digits", cell.line, cell.quoted, c.name)
 		}
 	}
-	for _, c := range t.columns {
-		if !c.ofLine && (c.chosen || c.evidence.cells > 0) {
-			fields = append(fields, c.name+":"+string(c.kind))
-		}
-		if cell := c.evidence.other; !c.chosen && c.evidence.nearlyNumbers() {
-			notes = append(notes, fmt.Sprintf("column %q is stored as text, because line %d has %s (see --column and --decimal)", c.name, cell.line, cell.quoted))
-		}
-	}
-	if len(fields) > 0 {
-		notes = append(notes, fmt.Sprintf("the fields are %.1000q", strings.Join(fields, ", ")))
-	}
-	return notes
 }
+
+// noteUTF8 adds a note if a table in another encoding has a line that seems to be UTF-8, as after joining two files. It
+// looks only at encodings with one byte for each character, because the others often pass for UTF-8.
+func (t *Table) noteUTF8(ctx context.Context) error {
+	if _, ok := t.encoding.(*charmap.Charmap); !ok {
+		return nil
+	}
+	text, err := t.open()
+	if err != nil {
+		return err
+	}
+	for f := newFeed(text, nil, 0, false); ctx.Err() == nil; {
+		switch err := f.nextLine(); {
+		case errors.Is(err, io.EOF):
+			return nil
+		case errors.Is(err, errNotUTF8):
+		case err != nil:
+			return err
+		case utf8.RuneCount(f.line) < len(f.line):
+			t.notef("line %d looks like UTF-8, but is read as %s like the others, which garbles its letters", f.number, t.options.Encoding)
+			return nil
+		}
+	}
+	return ctx.Err()
+}
+
+func (t *Table) notef(format string, args ...any) {
+	t.notes = append(t.notes, fmt.Sprintf(format, args...))
+}
+
+// Notes tells the user what Survey has decided, and what it doubts.
+func (t *Table) Notes() []string { return t.notes }

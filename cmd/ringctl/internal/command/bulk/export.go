@@ -201,6 +201,7 @@ type outcome struct {
 	Bucket    string            `json:"bucket"`
 	Lines     int64             `json:"lines"`
 	Stored    *int64            `json:"stored,omitempty"` // of imports
+	Keys      int64             `json:"keys,omitempty"`   // of imports that have counted them
 	Failed    int64             `json:"failed"`
 	Expired   *int64            `json:"expired,omitempty"` // of imports
 	Gone      *int64            `json:"gone,omitempty"`    // of exports

@@ -1,7 +1,9 @@
 package bulk
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -60,6 +62,8 @@ is its relative path, with / as the separator, and the value is its content.
 
 With --key, import stores each row of a table (CSV, TSV) as a JSON object, or each
 object of a JSON file as it is. What is said of lines below holds for these too.
+Several --key make one key. The first names the collection, if the bucket type has a
+separator. A note says if the lines have fewer keys than there are lines.
 
 Importing again is safe: the same value for the same key is the same write, which
 members take once. A different value becomes a sibling of the key's values.
@@ -90,11 +94,13 @@ that an earlier import has stored count as stored.
 
 A line whose values have all expired is left out and counted. A line or file has at
 most 32 MiB. With "-o json" the outcome is an object: bucket, lines, stored,
-expired, failed, resumed, bytes, seconds, per_second, complete, failures.
+keys (how many different ones the lines have), expired, failed, resumed, bytes,
+seconds, per_second, complete, failures.
 
 ` + redisImportHelp,
 		Example: `  ringctl import packages.jsonl.gz --bucket debian
   ringctl import people.csv --bucket people --key id
+  ringctl import orders.tsv --key customer --key order --quoting none
   ringctl import "$(go env GOROOT)/src/net" --bucket go
   ringctl import everything.jsonl.gz --all
   zcat old.jsonl.gz | ringctl import - --bucket carts --overwrite
@@ -154,6 +160,9 @@ func runImport(ctl *cli.Session, cmd *cobra.Command, f importFlags, path string)
 	if err != nil {
 		return err
 	}
+	if len(f.rows.Keys) > 1 {
+		f.rows.KeySeparator = cmp.Or(f.rows.KeySeparator, bucketType.GetSeparator(), defaultKeySeparator)
+	}
 	source, err := openSource(ctl, path, f.rows)
 	if err != nil {
 		return suggestRedis(path, err)
@@ -192,7 +201,7 @@ func runImport(ctl *cli.Session, cmd *cobra.Command, f importFlags, path string)
 	}
 	report := importing.Run(ctx, source, config)
 	config.Progress.Close()
-	for _, note := range append(source.Notes(), besideNote(report.Beside, f.overwrite), report.Note) {
+	for _, note := range append(source.Notes(), keysNote(f.rows), repeatedNote(report.Count), besideNote(report.Beside, f.overwrite), report.Note) {
 		if note != "" {
 			fmt.Fprintln(ctl.Err, "note:", note)
 		}
@@ -213,6 +222,29 @@ func checkStored(source string, r importing.Report) error {
 		return exit.New(exit.Failed, advice, "nothing was stored: all lines of %s have expired", source)
 	}
 	return exit.New(exit.Failed, advice, "nothing was stored: %s has no lines, rows or files with data", source)
+}
+
+// keysNote returns a note that shows how keys of several parts look; empty if keys have one part.
+func keysNote(rows table.Options) string {
+	if len(rows.Keys) < 2 {
+		return ""
+	}
+	return fmt.Sprintf("the keys have the form %q", strings.Join(rows.Keys, rows.KeySeparator))
+}
+
+// repeatedNote returns a note about lines that share their keys; empty if there are none.
+func repeatedNote(c importing.KeyCount) string {
+	switch {
+	case c.Err != nil:
+		return fmt.Sprintf("it is not known whether lines share their keys: %v", c.Err)
+	case c.Keys == c.Lines:
+		return ""
+	}
+	note := fmt.Sprintf("%d lines have only %d different keys", c.Lines, c.Keys)
+	if c.RepeatedAt != "" {
+		note += fmt.Sprintf(": %s repeats the key %s", c.RepeatedAt, printing.Short(c.RepeatedKey))
+	}
+	return note
 }
 
 // besideNote returns a note about lines that were stored beside other values of their keys; empty if there are
@@ -323,6 +355,8 @@ func reportImport(ctl *cli.Session, bucket string, r importing.Report) error {
 		again = "the same command goes on where it was"
 	}
 	switch {
+	case errors.Is(r.Stopped, importing.ErrOtherInput):
+		return exit.Stopped("the import", r.Stopped, "give --from-start, or another --state")
 	case r.Stopped != nil:
 		return exit.Stopped("the import", r.Stopped, again)
 	case r.Failed > 0:
@@ -347,7 +381,7 @@ func printImport(ctl *cli.Session, bucket string, r importing.Report) error {
 		return err
 	}
 	out := outcome{
-		Bucket: bucket, Lines: all, Stored: &r.Stored, Expired: &r.Expired, Failed: r.Failed, Resumed: r.Resumed, Bytes: r.Bytes,
+		Bucket: bucket, Lines: all, Stored: &r.Stored, Keys: r.Count.Keys, Expired: &r.Expired, Failed: r.Failed, Resumed: r.Resumed, Bytes: r.Bytes,
 		Seconds: printing.Seconds(r.Elapsed), PerSecond: int64(rate), Complete: r.Stopped == nil,
 	}
 	for _, f := range r.Failures {

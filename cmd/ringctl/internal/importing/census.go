@@ -1,0 +1,109 @@
+package importing
+
+import (
+	"bufio"
+	"encoding/binary"
+	"errors"
+	"hash/maphash"
+	"io"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/ringd/ringd/cmd/ringctl/internal/spool"
+)
+
+// censusKeysMax bounds the keys that a census holds in memory, which take some 5 MB.
+const censusKeysMax = 1 << 18
+
+// KeyCount says how many different keys the lines of a source have. Lines that can't be read, and those of data types,
+// don't count.
+type KeyCount struct {
+	Lines, Keys int64
+	// RepeatedKey is a key that an earlier line has too, and RepeatedAt names the later line. Both may be empty even
+	// though keys repeat.
+	RepeatedKey, RepeatedAt string
+	// Err says why Keys is not known.
+	Err error
+}
+
+// census counts different keys in bounded memory. It keeps a hash of 64 bits for each, so that among a billion keys it
+// rarely takes even two for one. Hashes that don't fit into memory go to a temporary file, in sorted runs.
+type census struct {
+	count   KeyCount
+	keysMax int
+	seed    maphash.Seed
+	recent  map[uint64]struct{}
+	file    spool.File
+	runs    []int64 // how many hashes each run has
+}
+
+// newCensus returns a census that holds keysMax keys in memory. The caller calls finish.
+func newCensus(keysMax int) *census {
+	return &census{keysMax: keysMax, seed: maphash.MakeSeed(), recent: make(map[uint64]struct{})}
+}
+
+func (c *census) add(item Item) {
+	if item.Blank || item.Err != nil || item.Entry.Part != nil || c.count.Err != nil {
+		return
+	}
+	c.count.Lines++
+	hash := maphash.String(c.seed, item.Entry.ID())
+	if _, again := c.recent[hash]; again && c.count.RepeatedAt == "" {
+		c.count.RepeatedKey, c.count.RepeatedAt = item.Entry.Key, item.Name
+	}
+	if c.recent[hash] = struct{}{}; len(c.recent) >= c.keysMax {
+		c.spill()
+	}
+}
+
+// spill moves the hashes from memory to a new run.
+func (c *census) spill() {
+	c.count.Err = binary.Write(&c.file, binary.BigEndian, slices.Sorted(maps.Keys(c.recent)))
+	c.runs = append(c.runs, int64(len(c.recent)))
+	clear(c.recent)
+}
+
+// finish returns the count, and removes the temporary file.
+func (c *census) finish() KeyCount {
+	defer c.file.Close()
+	if len(c.runs) == 0 {
+		c.count.Keys = int64(len(c.recent))
+		return c.count
+	}
+	if c.count.Err == nil {
+		c.spill()
+	}
+	if c.count.Err == nil {
+		c.count.Keys, c.count.Err = c.merge()
+	}
+	return c.count
+}
+
+// merge counts the different hashes of all runs. It divides the hashes into as many ranges as there are runs, and counts
+// one range at a time. Hashes are spread evenly, so a range takes about as much memory as a run.
+func (c *census) merge() (keys int64, err error) {
+	const hashBytes = 8
+	var runs []*bufio.Reader
+	var offset int64
+	for _, hashes := range c.runs {
+		runs = append(runs, bufio.NewReader(io.NewSectionReader(c.file.Reader(), offset, hashes*hashBytes)))
+		offset += hashes * hashBytes
+	}
+	width := math.MaxUint64/uint64(len(runs)) + 1 // there are at least two runs
+	for part := range uint64(len(runs)) {
+		for _, run := range runs {
+			next, err := run.Peek(hashBytes)
+			for ; err == nil && binary.BigEndian.Uint64(next)/width == part; next, err = run.Peek(hashBytes) {
+				c.recent[binary.BigEndian.Uint64(next)] = struct{}{}
+				_, _ = run.Discard(hashBytes) // these bytes are in the buffer
+			}
+			if err != nil && !errors.Is(err, io.EOF) {
+				return 0, err
+			}
+		}
+		keys += int64(len(c.recent))
+		clear(c.recent)
+	}
+	return keys, nil
+}

@@ -1,0 +1,43 @@
+package table
+
+import (
+	"cmp"
+	"fmt"
+)
+
+// checkDecimals returns an error if a column of numbers has a cell such as 12.000, and the table gives reason to doubt
+// whether that means twelve or twelve thousand. If the table has no evidence either way, it adds a note.
+func (t *Table) checkDecimals(c *column) error {
+	const advice = "give --decimal comma or --decimal point"
+	cell := c.evidence.doubtful
+	if c.kind != kindNumber || !cell.found() {
+		return nil
+	}
+	doubt := fmt.Sprintf("%s in column %q may have decimals or thousands", cell.quoted, c.name)
+	own, other := c.evidence.marks()
+	point, comma := t.decimalMarks()
+	switch {
+	case other.found() && (own.found() || t.options.Decimal != ""):
+		return errorAt(cell.line, "%s, because line %d has %s: check --decimal, and write the column's numbers alike", doubt, other.line, other.quoted)
+	case own.found() || t.options.Decimal != "":
+	case len(t.options.notations(t.header.delimiter)) > 1:
+		return errorAt(cell.line, "%s: %s", doubt, advice)
+	case t.header.isExported(): // Write uses a decimal point, whatever the texts look like
+	case comma.found():
+		return errorAt(cell.line, "%s, because line %d has %s: %s", doubt, comma.line, comma.quoted, advice)
+	case !point.found():
+		t.notef("line %d: %s in column %q is read with decimals: if it has thousands, give --decimal comma", cell.line, cell.quoted, c.name)
+	}
+	return nil
+}
+
+// decimalMarks returns a cell that implies a decimal point, and one that implies a decimal comma. It looks at all
+// columns that have mostly numbers, and at those that the user has said to have numbers.
+func (t *Table) decimalMarks() (point, comma sample) {
+	for i := range t.columns {
+		if c := &t.columns[i]; c.chosen || c.evidence.mostlyNumbers() {
+			point, comma = cmp.Or(point, c.evidence.point), cmp.Or(comma, c.evidence.comma)
+		}
+	}
+	return point, comma
+}

@@ -1,0 +1,77 @@
+package table
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// total matches the label of a row with sums.
+var total = regexp.MustCompile(`(?i)^((grand )?totals?|sum|summe|gesamt):?$`)
+
+// oddRows has the lines of rows that fit the header, but may not be read as they were meant. A line is 0 if there is no
+// such row.
+type oddRows struct {
+	// guarded is the first row that has lost an apostrophe.
+	guarded int64
+	// widest is the first of the rows with the most cells. cellsMin and cellsMax count the cells of rows.
+	widest             int64
+	cellsMin, cellsMax int
+	last               Row
+}
+
+// add takes in a row that fits the header.
+func (o *oddRows) add(row Row) {
+	if o.guarded == 0 && row.wasGuarded {
+		o.guarded = row.Line
+	}
+	n := len(row.cells)
+	if n > o.cellsMax {
+		o.widest, o.cellsMax = row.Line, n
+	}
+	o.cellsMin, o.last = min(cmp.Or(o.cellsMin, n), n), row
+}
+
+// noteOddRows adds a note for each kind of odd row that the table has.
+func (t *Table) noteOddRows() {
+	o := &t.odd
+	if t.header.isExported() {
+		return
+	}
+	if o.guarded > 0 {
+		t.notef("line %d: a ' before =, +, - or @ is removed, as in an exported table", o.guarded)
+	}
+	// In 7,1,200, under id,stock,note the surplus cell is empty, so the row fits.
+	if o.cellsMax > max(o.cellsMin, len(t.header.cells)) {
+		t.notef("line %d has more cells than the header and other rows: if a %q in it belongs to a cell, the cells after it are in the wrong columns", o.widest, t.header.delimiter)
+	}
+	if o.last.Line > 0 && total.MatchString(trim(o.last.cells[0])) {
+		t.notef("line %d looks like a row of totals, but counts as a row like the others", o.last.Line)
+	}
+}
+
+// checkHeader returns an error if a row is the header of another table. The rows below it would get the wrong names.
+func (t *Table) checkHeader(row Row) error {
+	if t.header.isExported() && row.cells[0] == keyColumn || len(t.keys) > 0 && t.hasMostNames(row) {
+		return errorAt(row.Line, "this row looks like a header, but differs from the one in line %d: import each table by itself", t.header.line)
+	}
+	return nil
+}
+
+// hasMostNames reports whether the cells of a row have the name of the key's first column, and those of most columns.
+func (t *Table) hasMostNames(row Row) bool {
+	has := func(c column) bool {
+		return slices.ContainsFunc(row.cells, func(cell string) bool { return strings.EqualFold(trim(cell), c.name) })
+	}
+	if !has(t.columns[t.keys[0]]) {
+		return false
+	}
+	names := 0
+	for _, c := range t.columns {
+		if c.name != "" && has(c) {
+			names++
+		}
+	}
+	return names > max(1, len(t.columns)/2)
+}

@@ -1,0 +1,58 @@
+package table
+
+import (
+	"cmp"
+	"strings"
+)
+
+const plainAdvice = "if quotes are plain text in this table, give --quoting none"
+
+// quoteEvidence is what the rows say about the meaning of quotes. Many programs write tables without any quoting. In such
+// a table, a cell that begins with a quote would swallow all rows up to the next quote.
+type quoteEvidence struct {
+	// needed says that some row fits the header only if its quotes are read as in CSV.
+	needed bool
+	// allRows is the first row of several lines of which each would be a whole row without quoting. someRows is the first
+	// in which any further line would. Their lines are 0 if there is none.
+	allRows, someRows rowSoFar
+	// removed is the line of the first row whose cells have lost quotes.
+	removed int64
+}
+
+// add takes in a row that fits a header with so many columns.
+func (q *quoteEvidence) add(row Row, columns int) {
+	w := row.written
+	if w.quotes == 0 {
+		return
+	}
+	if q.removed == 0 && strings.Count(strings.Join(row.cells, ""), `"`) < w.quotes {
+		q.removed = row.Line
+	}
+	if w.laterCellsMax < columns {
+		q.needed = q.needed || w.lastLine > w.line || w.firstCells > len(row.cells)
+		return
+	}
+	if q.someRows.line == 0 {
+		q.someRows = w
+	}
+	if q.allRows.line == 0 && w.laterCellsMin == w.firstCells && w.laterCellsMax == w.firstCells {
+		q.allRows = w
+	}
+}
+
+// checkQuotes returns an error if the table can be read with and without quoting, and has fewer rows with it. It adds a
+// note if there is less reason for doubt.
+func (t *Table) checkQuotes() error {
+	const spans = "a quoted cell goes on to line %d, and takes in what looks like rows"
+	switch q := &t.quotes; {
+	case t.options.Quoting != "" || t.header.isExported():
+	case q.allRows.line > 0 && !q.needed:
+		return errorAt(q.allRows.line, spans+": give --quoting csv if that is meant; "+plainAdvice, q.allRows.lastLine)
+	case q.someRows.line > 0:
+		first := cmp.Or(q.allRows, q.someRows)
+		t.notef("line %d: "+spans+": "+plainAdvice, first.line, first.lastLine)
+	case q.removed > 0 && !q.needed && t.header.delimiter == '\t':
+		t.notef("line %d: the quotes around cells are removed: "+plainAdvice, q.removed)
+	}
+	return nil
+}
