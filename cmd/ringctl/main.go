@@ -19,11 +19,16 @@ func main() {
 	// The first signal ends the command cleanly, and a second one at once.
 	context.AfterFunc(ctx, stop)
 	terminal := func(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
+	columns := func(f *os.File) int {
+		width, _, _ := term.GetSize(int(f.Fd())) // with an error, it is 0 or less
+		return max(width, 0)
+	}
 	out, outErr := os.Stdout.Stat()
 	errOut, errErr := os.Stderr.Stat()
 	code := command.Main(ctx, os.Args[1:], os.Getenv, version.String(), cli.Streams{
 		In: os.Stdin, Out: os.Stdout, Err: os.Stderr,
 		InTerminal: terminal(os.Stdin), OutTerminal: terminal(os.Stdout), ErrTerminal: terminal(os.Stderr),
+		OutColumns: columns(os.Stdout), ErrColumns: columns(os.Stderr),
 		OneOutput: outErr == nil && errErr == nil && os.SameFile(out, errOut),
 		AskSecret: askSecret,
 	})

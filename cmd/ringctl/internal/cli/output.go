@@ -8,20 +8,30 @@ import (
 
 	"golang.org/x/text/runes"
 	"golang.org/x/text/transform"
+
+	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 )
 
 // output is stdout or stderr as commands write to it. On a terminal, control characters in stored text are
 // shown as visible characters, so that escape sequences have no effect. Files and pipes get the bytes as they
-// are.
+// are. Lines that are too wide for a terminal are broken between words, unless they are data.
 type output struct {
 	stream io.Writer
 	text   *transform.Writer // nil if stream is no terminal
+	// columns is the width that lines have to fit. It is 0 if they stay as they are.
+	columns atomic.Int64
 	// answered says that the command has written something of its result.
 	answered atomic.Bool
 }
 
-func newOutput(w io.Writer, terminal bool) *output {
+// columnsMin is the least width that output is made to fit. The names of a table's columns need that much.
+const columnsMin = 40
+
+func newOutput(w io.Writer, terminal bool, columns int) *output {
 	o := &output{stream: w}
+	if columns > 0 {
+		o.columns.Store(int64(max(columns, columnsMin)))
+	}
 	if terminal {
 		o.text = transform.NewWriter(w, runes.Map(visible))
 	}
@@ -33,11 +43,23 @@ func (o *output) Write(p []byte) (int, error) {
 	if len(p) > 0 {
 		o.answered.Store(true)
 	}
-	if o.text != nil {
+	if o.text == nil {
+		return o.stream.Write(p)
+	}
+	if o.Columns() == 0 {
 		return o.text.Write(p)
 	}
-	return o.stream.Write(p)
+	if _, err := io.WriteString(o.text, printing.Wrap(string(p), o.Columns())); err != nil {
+		return 0, err
+	}
+	return len(p), nil
 }
+
+// Columns implements printing.Terminal.
+func (o *output) Columns() int { return int(o.columns.Load()) }
+
+// Screen returns the stream itself, on which package progress draws with escape sequences.
+func (o *output) Screen() io.Writer { return o.stream }
 
 // close writes what is left of an incomplete rune at the end.
 func (o *output) close() {
@@ -65,6 +87,13 @@ func visible(r rune) rune {
 
 // Note prints a remark on stderr.
 func (s *Session) Note(text string) { fmt.Fprintln(s.Err, "note:", text) }
+
+// Data returns stdout for keys, values and scripts. From then on, a terminal gets the lines of stdout as they are, so that
+// they can be copied.
+func (s *Session) Data() io.Writer {
+	s.out.columns.Store(0)
+	return s.out
+}
 
 // SetAnswered says whether stdout has the command's result. If it has, Report appends no error to it. Every write to
 // stdout sets this too.

@@ -20,6 +20,8 @@ type Streams struct {
 	Out, Err                io.Writer
 	InTerminal, OutTerminal bool
 	ErrTerminal             bool
+	// OutColumns and ErrColumns are the widths of terminals. They are 0 for other outputs, and if a width is not known.
+	OutColumns, ErrColumns int
 	// OneOutput says that Out and Err are the same terminal, file or pipe.
 	OneOutput bool
 	// AskSecret prints a prompt on the terminal, and reads a line without showing it. It may be nil.
@@ -53,7 +55,10 @@ const (
 
 // NewSession begins a run. The caller has to call Close.
 func NewSession(args []string, getenv func(string) string, streams Streams) *Session {
-	out, errOut := newOutput(streams.Out, streams.OutTerminal), newOutput(streams.Err, streams.ErrTerminal)
+	if wantsJSON(args) { // a line break within a string would spoil it
+		streams.OutColumns, streams.ErrColumns = 0, 0
+	}
+	out, errOut := newOutput(streams.Out, streams.OutTerminal, streams.OutColumns), newOutput(streams.Err, streams.ErrTerminal, streams.ErrColumns)
 	streams.Out, streams.Err = out, errOut
 	return &Session{Streams: streams, Args: args, Getenv: getenv, out: out, errOut: errOut}
 }

@@ -42,6 +42,7 @@ type session struct {
 	out, errOut              io.Writer
 	outTerminal, errTerminal bool
 	oneOutput                bool
+	columns                  int
 }
 
 // start returns a session with a cluster of three members that store nothing, and give the answers that the test sets.
@@ -64,7 +65,7 @@ func (s *session) runContext(ctx context.Context, args ...string) (code exit.Cod
 		return s.env[name]
 	}
 	streams := cli.Streams{In: s.in, Out: &stdout, Err: &stderr, InTerminal: s.terminal, OutTerminal: s.outTerminal, ErrTerminal: s.errTerminal, OneOutput: s.oneOutput}
-	streams.AskSecret = s.askSecret
+	streams.AskSecret, streams.OutColumns, streams.ErrColumns = s.askSecret, s.columns, s.columns
 	if s.out != nil {
 		streams.Out = s.out
 	}

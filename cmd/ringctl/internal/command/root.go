@@ -91,6 +91,7 @@ format" the format of import and export.`,
 	}
 	root.SetVersionTemplate("{{.Name}} {{.Version}}\n")
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return flagError(ctl, cmd, err) })
+	fitHelp(root, ctl.OutColumns)
 	root.SetIn(ctl.In)
 	root.SetOut(ctl.Out)
 	root.SetErr(ctl.Err)
@@ -104,12 +105,24 @@ format" the format of import and export.`,
 			}
 		}
 	}
-	root.AddCommand(versionCommand(ctl, version), completion(), exitCodes(), format())
+	root.AddCommand(versionCommand(ctl, version), completion(ctl), exitCodes(), format())
 	readAsTyped(ctl, root)
 	watchRepeats(ctl, root)
 	markErrors(root)
 	explainArguments(root)
 	return root
+}
+
+// fitHelp makes the paragraphs and examples of all help fit a terminal with so many columns, unless that is 0.
+func fitHelp(root *cobra.Command, columns int) {
+	if columns == 0 {
+		return
+	}
+	help := root.HelpFunc()
+	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
+		cmd.Long, cmd.Example = printing.Reflow(cmd.Long, columns), printing.WrapCommands(cmd.Example, columns)
+		help(cmd, args)
+	})
 }
 
 // markErrors tells errors of running a command from those of its command line.

@@ -41,7 +41,7 @@ func versionCommand(ctl *cli.Session, version string) *cobra.Command {
 	}
 }
 
-func completion() *cobra.Command {
+func completion(ctl *cli.Session) *cobra.Command {
 	shells := []string{"bash", "zsh", "fish", "powershell"}
 	return &cobra.Command{
 		Use:   "completion SHELL",
@@ -61,7 +61,7 @@ types are asked of the cluster.`,
 		ValidArgs:             shells,
 		DisableFlagsInUseLine: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			root, out := cmd.Root(), cmd.OutOrStdout()
+			root, out := cmd.Root(), ctl.Data()
 			switch args[0] {
 			case "bash":
 				return root.GenBashCompletionV2(out, true)

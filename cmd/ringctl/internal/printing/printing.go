@@ -1,4 +1,4 @@
-// Package printing prints answers of members as tables and as JSON.
+// Package printing prints answers of members as tables and as JSON, and makes tables and text fit a terminal.
 //
 // The JSON is protobuf's mapping of the messages in api/ringd/v1, with the field names of the .proto files.
 // Empty fields are included. 64-bit numbers are strings, and enums are names.
@@ -14,39 +14,9 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/jedib0t/go-pretty/v6/table"
-	"github.com/jedib0t/go-pretty/v6/text"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 )
-
-// Table writes a table. Columns whose header ends in ">" are aligned to the right.
-func Table(w io.Writer, header []string, rows [][]string) {
-	t := table.NewWriter()
-	t.SetOutputMirror(w)
-	style := table.StyleLight
-	style.Format.Header = text.FormatDefault
-	t.SetStyle(style)
-	var columns []table.ColumnConfig
-	head := make(table.Row, len(header))
-	for i, h := range header {
-		name, right := strings.CutSuffix(h, ">")
-		head[i] = name
-		if right {
-			columns = append(columns, table.ColumnConfig{Number: i + 1, Align: text.AlignRight, AlignHeader: text.AlignRight})
-		}
-	}
-	t.SetColumnConfigs(columns)
-	t.AppendHeader(head)
-	for _, r := range rows {
-		row := make(table.Row, len(r))
-		for i, cell := range r {
-			row[i] = cell
-		}
-		t.AppendRow(row)
-	}
-	t.Render()
-}
 
 // Proto writes m as indented JSON.
 func Proto(w io.Writer, m proto.Message) error {

@@ -7,6 +7,8 @@ import (
 
 	"github.com/vbauerster/mpb/v8"
 	"github.com/vbauerster/mpb/v8/decor"
+
+	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 )
 
 // rowsMax bounds the bars. So many fit on most terminals.
@@ -52,7 +54,7 @@ func NewBoard(w io.Writer, terminal bool) *Board {
 		b.head = b.p.New(0, mpb.NopStyle(), mpb.BarWidth(1), mpb.BarPriority(-1), mpb.PrependDecorators(decor.Any(func(decor.Statistics) string {
 			b.mu.Lock()
 			defer b.mu.Unlock()
-			return b.mu.head
+			return printing.OneLine(b.mu.head)
 		})))
 	}
 	return b
@@ -106,7 +108,7 @@ func (b *Board) add(r Row) *boardBar {
 		return decor.Any(func(decor.Statistics) string {
 			bar.mu.Lock()
 			defer bar.mu.Unlock()
-			return of(bar.mu.row)
+			return printing.OneLine(of(bar.mu.row))
 		}, decor.WCSyncSpaceR)
 	}
 	bar.bar = b.p.AddBar(0, mpb.BarWidth(barWidth),

@@ -8,6 +8,8 @@ import (
 
 	"github.com/vbauerster/mpb/v8"
 	"github.com/vbauerster/mpb/v8/decor"
+
+	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 )
 
 // plainEvery is how often a line is written where there is no terminal: seldom, because it stands in a log.
@@ -57,7 +59,7 @@ func (d *Display) lines(w io.Writer) {
 
 func (d *Display) bar(w io.Writer) {
 	p := mpb.New(mpb.WithOutput(screen(w)), mpb.WithAutoRefresh())
-	words := mpb.AppendDecorators(decor.Any(func(decor.Statistics) string { return " " + d.text() }))
+	words := mpb.AppendDecorators(decor.Any(func(decor.Statistics) string { return " " + printing.OneLine(d.text()) }))
 	// A bar that was made with a total would end itself there, before the last keys are acknowledged.
 	known := func() *mpb.Bar {
 		return p.AddBar(0, words, mpb.BarWidth(barWidth), mpb.PrependDecorators(decor.Percentage(decor.WC{W: 5})))
@@ -95,7 +97,8 @@ func (d *Display) bar(w io.Writer) {
 // barWidth leaves room for words on a terminal of 80 columns.
 const barWidth = 40
 
-// screen returns the terminal behind w if w does not pass on escape sequences. Bars are drawn with them.
+// screen returns the terminal behind w if w does not pass on escape sequences. Bars are drawn with them, so
+// the words beside a bar have to pass printing.OneLine.
 func screen(w io.Writer) io.Writer {
 	if of, ok := w.(interface{ Screen() io.Writer }); ok {
 		return of.Screen()

@@ -133,8 +133,11 @@ func runExport(ctl *cli.Session, cmd *cobra.Command, f exportFlags, path string)
 			return err
 		}
 	}
-	out, summary := exporting.Stream(ctl.Out), ctl.Err
-	if path != "-" {
+	var out *exporting.Output
+	summary := ctl.Err
+	if path == "-" {
+		out = exporting.Stream(ctl.Data())
+	} else {
 		note := ""
 		target := exporting.Target{Cluster: cluster, BucketType: f.bucketType, Bucket: []byte(f.bucket)}
 		if out, note, err = exporting.File(path, target, f.resume); err != nil {

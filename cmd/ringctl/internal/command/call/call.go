@@ -134,7 +134,7 @@ func callEntity(ctl *cli.Session, cmd *cobra.Command, f callFlags, args []string
 		if ctl.JSON() {
 			return printing.JSON(ctl.Out, map[string]any{"result": json.RawMessage(result), "request_id": id.String()})
 		}
-		_, err = fmt.Fprintf(ctl.Out, "%s\n", result)
+		_, err = fmt.Fprintf(ctl.Data(), "%s\n", result)
 		return err
 	})
 }
@@ -212,7 +212,7 @@ func printPartition(ctl *cli.Session, p int, result []byte, failure error) (err 
 	case failure != nil:
 		_, err = fmt.Fprintf(ctl.Out, "%d\tmissing: %s\n", p, printing.OneLine(callFailure(failure).Message))
 	default:
-		_, err = fmt.Fprintf(ctl.Out, "%d\t%s\n", p, result)
+		_, err = fmt.Fprintf(ctl.Data(), "%d\t%s\n", p, result)
 	}
 	return err
 }

@@ -53,7 +53,7 @@ they are: read those with the Go client.`,
 				if err != nil {
 					return err
 				}
-				return printing.Raw(ctl.Out, printing.Encoded(mapOf(v)))
+				return printing.Raw(ctl.Data(), printing.Encoded(mapOf(v)))
 			},
 		})
 }

@@ -120,7 +120,7 @@ func tell(ctl *cli.Session, value any) error {
 	if ctl.JSON() {
 		return printing.Raw(ctl.Out, append(append([]byte(`{"value":`), printing.Encoded(value)...), '}'))
 	}
-	_, err := fmt.Fprintln(ctl.Out, value)
+	_, err := fmt.Fprintln(ctl.Data(), value)
 	return err
 }
 
@@ -245,7 +245,7 @@ JSON string. On a terminal, one that can't be read as a line is quoted as in Go.
 					case ctl.OutTerminal:
 						element = printing.Name(element)
 					}
-					if _, err := fmt.Fprintln(ctl.Out, element); err != nil {
+					if _, err := fmt.Fprintln(ctl.Data(), element); err != nil {
 						return err
 					}
 				}

@@ -132,7 +132,7 @@ func isTemporary(err error) bool {
 
 // take writes the events of a batch, and only then saves its position. So a crash repeats events, and loses none.
 func (r *changesRun) take(batch client.Events) error {
-	out := bufio.NewWriter(r.ctl.Out)
+	out := bufio.NewWriter(r.ctl.Data())
 	for _, e := range batch.Events {
 		_, _ = out.Write(append(r.line(e), '\n')) // Flush returns the error
 	}

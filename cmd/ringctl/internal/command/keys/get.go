@@ -121,7 +121,7 @@ func printObject(ctl *cli.Session, o printing.Object, pick int) error {
 		return exit.New(exit.NotFound, "", "sibling %d is a deletion, without a value", max(pick, 1))
 	}
 	value := o.Found.Siblings[0].Value
-	if _, err := ctl.Out.Write(value); err != nil {
+	if _, err := ctl.Data().Write(value); err != nil {
 		return err
 	}
 	if ctl.OutTerminal && ctl.ErrTerminal && len(value) > 0 && value[len(value)-1] != '\n' {

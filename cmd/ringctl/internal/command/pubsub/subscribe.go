@@ -94,7 +94,7 @@ func printGap(ctl *cli.Session, gap *client.Gap) error {
 
 func printMessage(ctl *cli.Session, m client.Message) error {
 	if !ctl.JSON() {
-		_, err := fmt.Fprintf(ctl.Out, "%s\t%s\n", printing.Name(m.Topic), printing.Name(string(m.Data)))
+		_, err := fmt.Fprintf(ctl.Data(), "%s\t%s\n", printing.Name(m.Topic), printing.Name(string(m.Data)))
 		return err
 	}
 	line := make(map[string]any)

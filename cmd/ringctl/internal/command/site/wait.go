@@ -104,6 +104,5 @@ func showProgress(ctl *cli.Session, text func() string, position func() (now, to
 	if ctl.JSON() {
 		return nil
 	}
-	_, stderr := ctl.RawOutputs()
-	return progress.Show(stderr, ctl.ErrTerminal, text, position)
+	return progress.Show(ctl.Err, ctl.ErrTerminal, text, position)
 }

@@ -1,0 +1,228 @@
+package printing
+
+import (
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/jedib0t/go-pretty/v6/table"
+	"github.com/jedib0t/go-pretty/v6/text"
+)
+
+// Terminal is a writer whose lines should not be wider than Columns, unless that is 0.
+type Terminal interface {
+	io.Writer
+	Columns() int
+}
+
+// wholeCellMax is the width up to which a cell stays in one line. Such a cell is mostly a figure with its unit.
+const wholeCellMax = 20
+
+// Table writes a table. Columns whose header ends in ">" are aligned to the right.
+//
+// If w is a Terminal that is too narrow, Table breaks long cells into lines. If that is not enough, it divides the columns
+// among several tables, each of which begins with the columns that tell the rows apart. If there is only one row, or no
+// room for that, it writes a line for each cell. It never leaves anything out.
+func Table(w io.Writer, header []string, rows [][]string) {
+	all, width := columnsOf(header, rows), 0
+	if t, ok := w.(Terminal); ok {
+		width = t.Columns()
+	}
+	if width == 0 {
+		render(w, all)
+		return
+	}
+	for i := range all {
+		all[i].measure(width)
+	}
+	parts := all.split(width)
+	if len(rows) > 0 && (len(parts) == 0 || len(parts) > 1 && len(rows) == 1) {
+		renderCells(w, all, width)
+		return
+	}
+	for _, part := range parts {
+		render(w, part.fitted(width))
+	}
+}
+
+// column is a column of a table.
+type column struct {
+	name  string
+	right bool
+	cells []string
+	// width is what the column takes with whole cells, and widthMin what it takes to stay readable.
+	width, widthMin int
+}
+
+type columns []column
+
+func columnsOf(header []string, rows [][]string) columns {
+	all := make(columns, len(header))
+	for i := range all {
+		c := &all[i]
+		c.name, c.right = strings.CutSuffix(header[i], ">")
+		c.cells = make([]string, len(rows))
+		for r, row := range rows {
+			if i < len(row) {
+				c.cells[r] = row[i]
+			}
+		}
+	}
+	return all
+}
+
+// measure sets the widths of a column for a terminal. Only a word that fills half of the terminal may be cut.
+func (c *column) measure(terminal int) {
+	c.width, c.widthMin = widthOf(c.name), longestWord(c.name)
+	for _, cell := range c.cells {
+		width := text.LongestLineLen(cell)
+		c.width, c.widthMin = max(c.width, width), max(c.widthMin, min(width, wholeCellMax), longestWord(cell))
+	}
+	c.width, c.widthMin = min(c.width, terminal), min(c.widthMin, terminal/2)
+}
+
+func longestWord(s string) (width int) {
+	for word := range strings.FieldsSeq(s) {
+		width = max(width, widthOf(word))
+	}
+	return width
+}
+
+// frameWidth returns how much the lines and blanks between and around so many columns take.
+func frameWidth(columns int) int { return 3*columns + 1 }
+
+// fit reports whether the columns can be read in one table of that width.
+func (all columns) fit(width int) bool {
+	for _, c := range all {
+		width -= c.widthMin
+	}
+	return width >= frameWidth(len(all))
+}
+
+// split divides the columns among tables that fit. It returns none if some column has no room beside those that tell the
+// rows apart.
+func (all columns) split(width int) (parts []columns) {
+	if all.fit(width) {
+		return []columns{all}
+	}
+	leading := all[:all.identifying()]
+	for rest := all[len(leading):]; len(rest) > 0; {
+		n := 0
+		for n < len(rest) && slices.Concat(leading, rest[:n+1]).fit(width) {
+			n++
+		}
+		if n == 0 {
+			return nil
+		}
+		parts, rest = append(parts, slices.Concat(leading, rest[:n])), rest[n:]
+	}
+	return parts
+}
+
+// identifying returns how many of the first columns it takes to tell the rows apart.
+func (all columns) identifying() int {
+	ids := make([]string, len(all[0].cells))
+	for n, c := range all {
+		for r, cell := range c.cells {
+			ids[r] += cell + "\x00"
+		}
+		if len(slices.Compact(slices.Sorted(slices.Values(ids)))) == len(ids) {
+			return n + 1
+		}
+	}
+	return len(all)
+}
+
+// fitted narrows the columns, the widest first, until they fit. It returns them with their cells broken into lines.
+func (all columns) fitted(width int) columns {
+	all = slices.Clone(all)
+	excess := frameWidth(len(all)) - width
+	for _, c := range all {
+		excess += c.width
+	}
+	for ; excess > 0; excess-- {
+		widest := new(column)
+		for i := range all {
+			if c := &all[i]; c.width > c.widthMin && c.width > widest.width {
+				widest = c
+			}
+		}
+		widest.width--
+	}
+	for i := range all {
+		c := &all[i]
+		c.name, c.cells = wrapCell(c.name, c.width), slices.Clone(c.cells)
+		for r, cell := range c.cells {
+			c.cells[r] = wrapCell(cell, c.width)
+		}
+	}
+	return all
+}
+
+// wrapCell breaks a cell into lines between its words, and within those that are too long.
+func wrapCell(cell string, width int) string {
+	var out []string
+	for line := range strings.SplitSeq(cell, "\n") {
+		for _, line := range breakLine(line, width, "", "") {
+			for widthOf(line) > width {
+				head := cutAt(line, width)
+				out, line = append(out, head), line[len(head):]
+			}
+			out = append(out, line)
+		}
+	}
+	return strings.Join(out, "\n")
+}
+
+// cutAt returns the longest beginning of s that is not wider than width, but at least one character.
+func cutAt(s string, width int) string {
+	for i, r := range s {
+		if width -= text.RuneWidth(r); width < 0 && i > 0 {
+			return s[:i]
+		}
+	}
+	return s
+}
+
+func newTable(w io.Writer) table.Writer {
+	t := table.NewWriter()
+	t.SetOutputMirror(w)
+	style := table.StyleLight
+	style.Format.Header = text.FormatDefault
+	t.SetStyle(style)
+	return t
+}
+
+func render(w io.Writer, all columns) {
+	t := newTable(w)
+	var configs []table.ColumnConfig
+	head, rows := table.Row{}, make([]table.Row, len(all[0].cells))
+	for i, c := range all {
+		if head = append(head, c.name); c.right {
+			configs = append(configs, table.ColumnConfig{Number: i + 1, Align: text.AlignRight, AlignHeader: text.AlignRight})
+		}
+		for r, cell := range c.cells {
+			rows[r] = append(rows[r], cell)
+		}
+	}
+	t.SetColumnConfigs(configs)
+	t.AppendHeader(head)
+	t.AppendRows(rows)
+	t.Render()
+}
+
+// renderCells writes a line for each cell, with the name of its column.
+func renderCells(w io.Writer, all columns, width int) {
+	names := 0
+	for _, c := range all {
+		names = max(names, widthOf(c.name))
+	}
+	t := newTable(w)
+	for r := range all[0].cells {
+		for _, c := range all {
+			t.AppendRow(table.Row{c.name, wrapCell(c.cells[r], width-frameWidth(2)-names)})
+		}
+		t.AppendSeparator()
+	}
+	t.Render()
+}
