@@ -92,6 +92,21 @@ func (c *walFS) isShort() bool {
 	return err == nil && int64(usage.AvailBytes) < shortOfRoom*c.reserve()
 }
 
+// allocatedBytes returns how much of the disk the logs take. It leaves out those that can't be examined, because a log may
+// be removed at any time.
+func (c *walFS) allocatedBytes() (bytes uint64) {
+	names, _ := c.List(c.dir)
+	for _, name := range names {
+		if !isLog(name) {
+			continue
+		}
+		if info, err := c.Stat(c.PathJoin(c.dir, name)); err == nil {
+			bytes += allocatedTo(info)
+		}
+	}
+	return bytes
+}
+
 // Remove implements vfs.FS.
 func (c *walFS) Remove(name string) error {
 	err := c.FS.Remove(name)

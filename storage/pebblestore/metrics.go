@@ -15,6 +15,8 @@ type Metrics struct {
 	// DataBytes is the size of the live tables, and of the writes that are not in a table yet. Unlike DiskBytes, it leaves
 	// out the files that wait to be reused or deleted.
 	DataBytes uint64
+	// LogRoomBytes is the part of DiskBytes that the write-ahead logs have been given in advance.
+	LogRoomBytes uint64
 	// LevelBytes and LevelTables describe the tables of each level.
 	LevelBytes, LevelTables [Levels]int64
 	// ReadAmplification is how many sorted runs a read may have to search.
@@ -39,6 +41,10 @@ func (s *Store) Metrics() Metrics {
 	out.WALBytes, out.DataBytes = m.WAL.BytesWritten, m.Table.Local.LiveSize+m.WAL.Size
 	// Pebble counts the present write-ahead log with the size that the file had when it was opened.
 	out.DiskBytes = m.DiskSpaceUsage() + m.WAL.Size - min(m.WAL.Size, m.WAL.PhysicalSize)
+	// It does not count the space that is allocated beyond the end of a log.
+	counted, allocated := m.WAL.ObsoletePhysicalSize+max(m.WAL.Size, m.WAL.PhysicalSize), s.wal.allocatedBytes()
+	out.LogRoomBytes = allocated - min(allocated, counted)
+	out.DiskBytes += out.LogRoomBytes
 	out.CacheHits, out.CacheMisses, out.CacheBytes = m.BlockCache.Hits, m.BlockCache.Misses, m.BlockCache.Size
 	out.CompactionDebtBytes, out.CompactionTime = m.Compact.EstimatedDebt, m.Compact.Duration
 	out.ReadAmplification, out.MemtableBytes = m.ReadAmp(), int64(m.MemTable.Size)

@@ -136,10 +136,12 @@ func (d *Store) Engine() *pebblestore.Store { return d.engine }
 // Follow passes a new agreed state to the vnodes.
 func (d *Store) Follow(agreed *state.State) { d.pool.Install(d.forVnodes(agreed)) }
 
-// Disk returns the state of the disk, and how much of it the store takes.
+// Disk returns the state of the disk, and how much of it the store has written. The room that the logs have in advance
+// does not count, because plans and alarms conclude from this figure how much there is to move or to compact.
 func (d *Store) Disk() api.Disk {
 	s := d.disk.state()
-	s.StoreBytes = int64(d.storeMetrics.Load().DiskBytes)
+	m := d.storeMetrics.Load()
+	s.StoreBytes = int64(m.DiskBytes - m.LogRoomBytes)
 	return s
 }
 
