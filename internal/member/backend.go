@@ -105,7 +105,7 @@ func (m *Member) List(ctx context.Context, p ring.PartitionID, ask replica.List,
 	defer leave()
 	began := clock.Now()
 	r, err := c.List(ctx, p, ask, o)
-	m.metrics.ObserveRequest(ctx, metrics.List, time.Since(began), err)
+	m.observer.count(ctx, metrics.List, time.Since(began), err)
 	return r, err
 }
 
@@ -148,7 +148,7 @@ func (m *Member) ReadRanges(ctx context.Context, partitions []ring.PartitionID, 
 	defer leave()
 	began := clock.Now()
 	r, err := c.ReadRanges(ctx, partitions, ask, o)
-	m.metrics.ObserveRequest(ctx, metrics.List, time.Since(began), err)
+	m.observer.count(ctx, metrics.List, time.Since(began), err)
 	return r.Ranges, err
 }
 

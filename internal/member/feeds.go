@@ -6,6 +6,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/feed"
 	"github.com/ringd/ringd/internal/feed/wake"
+	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -66,7 +67,7 @@ func (f feedPeers) Send(r wake.Request, done func(replica.Message)) {
 
 // watchGroups keeps m.groups up to date until the member stops.
 func (m *Member) watchGroups() {
-	m.groups.Run(m.ctx, feed.Groups{Backend: m, Cluster: m}, func() bool {
+	m.groups.Run(request.OwnWork(m.ctx), feed.Groups{Backend: m, Cluster: m}, func() bool {
 		// The member with the lowest ID is in charge, among those that are up and can do it. That needs no leader.
 		members := m.node.State().Members
 		for id, isUp := range m.node.Alive() {

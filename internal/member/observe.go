@@ -11,6 +11,7 @@ import (
 	"github.com/ringd/ringd/internal/member/data"
 	"github.com/ringd/ringd/internal/monitor/hot"
 	"github.com/ringd/ringd/internal/monitor/metrics"
+	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )
@@ -45,9 +46,16 @@ func (ob *observer) measured(o observed, leave func(), done func(quorum.Result, 
 	}
 }
 
+// count counts a request that has ended, unless it has failed and no client has asked for it.
+func (ob *observer) count(ctx context.Context, op metrics.Op, took time.Duration, err error) {
+	if err == nil || !request.IsOwnWork(ctx) {
+		ob.metrics.ObserveRequest(ctx, op, took, err)
+	}
+}
+
 // observe counts a request that has ended, and offers it as a sample.
 func (ob *observer) observe(o observed, r *quorum.Result, err error) {
-	ob.metrics.ObserveRequest(o.ctx, o.op, time.Since(o.began), err)
+	ob.count(o.ctx, o.op, time.Since(o.began), err)
 	bytes := o.bytes
 	if o.op.IsWrite() {
 		ob.metrics.WrittenBytes.Add(int64(bytes))

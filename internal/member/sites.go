@@ -5,13 +5,15 @@ import (
 
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/internal/base/memory"
+	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/internal/site"
+	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
 func (m *Member) newSites() *site.Service {
-	return site.New(site.Config{Cluster: ownSite{m}, Member: m, Waits: m.waits, Imports: m.limits[memory.SiteImports], StatusOf: api.StatusOf})
+	return site.New(site.Config{Cluster: ownSite{m}, Member: mirrored{m}, Waits: m.waits, Imports: m.limits[memory.SiteImports], StatusOf: api.StatusOf})
 }
 
 // answerQuery passes the query of another member to the part that it is for.
@@ -20,6 +22,25 @@ func (m *Member) answerQuery(query []byte) ([]byte, error) {
 		return m.sites.Answer(query)
 	}
 	return m.observer.monitor.Answer(query)
+}
+
+// mirrored is the member as mirrors use it. They repeat what fails, and have alarms of their own.
+type mirrored struct{ *Member }
+
+func (m mirrored) Get(ctx context.Context, g replica.Get) (quorum.Result, error) {
+	return m.Member.Get(request.OwnWork(ctx), g)
+}
+
+func (m mirrored) Write(ctx context.Context, w replica.Write) (quorum.Result, error) {
+	return m.Member.Write(request.OwnWork(ctx), w)
+}
+
+func (m mirrored) List(ctx context.Context, p ring.PartitionID, ask replica.List, o replica.Options) (quorum.List, error) {
+	return m.Member.List(request.OwnWork(ctx), p, ask, o)
+}
+
+func (m mirrored) ReadRanges(ctx context.Context, partitions []ring.PartitionID, ask replica.Range, o replica.Options) ([]quorum.Parts, error) {
+	return m.Member.ReadRanges(request.OwnWork(ctx), partitions, ask, o)
 }
 
 // ownSite implements site.Cluster.

@@ -85,6 +85,7 @@ func (c *Core) indexProgress(ctx context.Context, r *ringdv1.IndexProgressReques
 		return nil, err
 	}
 	ask := replica.Range{Type: name, Index: r.Index, Limit: 1}
+	ctx = OwnWork(ctx) // the failure of a try is part of the answer
 	errs := make([]error, agreed.Ring.Partitions())
 	try := func(p int) {
 		_, errs[p] = reader.ReadRanges(ctx, []ring.PartitionID{ring.PartitionID(p)}, ask, replica.Options{Sloppy: replica.Off})
