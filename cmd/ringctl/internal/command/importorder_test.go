@@ -44,7 +44,7 @@ func TestImportSaysThatItLeavesSiblings(t *testing.T) {
 	if _, _, errOut := s.run("import", file); !strings.Contains(errOut, note) {
 		t.Errorf("an import that leaves siblings says\n%s", errOut)
 	}
-	if _, _, errOut := s.run("import", file, "--overwrite"); errOut != "" {
+	if _, _, errOut := s.run("import", file, "--overwrite"); errOut != "note: 3 lines have only 2 different keys: "+file+":2 repeats the key k\n" {
 		t.Errorf("with --overwrite it says\n%s", errOut)
 	}
 }
