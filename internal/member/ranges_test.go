@@ -45,6 +45,28 @@ func TestCollectionsNeedUpgradedMembers(t *testing.T) {
 	startIsRefused(t, old, "a bucket type was deleted")
 }
 
+func TestQueriesOfTheEmbeddedClient(t *testing.T) {
+	t.Parallel()
+	c, ctx := startSecured(t).Client(), t.Context()
+	must(t, errOf(c.Admin().CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: "shop", Indexes: []string{"n"}}})))
+	b := c.BucketType("shop").Bucket("b")
+	must(t, errOf(b.Put(ctx, "k", []byte(`{"n":[1,2,3,""]}`))))
+	var notes []string
+	onNote := client.OnNote(func(note string) { notes = append(notes, note) })
+	for want, terms := range []client.Terms{client.Equal("01"), client.Between("1", "3").WithoutFrom().WithoutTo(), client.OneOf("", "3", "3.0")} {
+		query, found := client.Query{Index: "n", Terms: terms}, 0
+		for _, err := range b.Query(ctx, query, onNote) {
+			must(t, err)
+			found++
+		}
+		n, err := b.CountMatches(ctx, query, onNote)
+		must(t, err)
+		equal(t, "the matches and their count", [2]int{found, int(n)}, [2]int{want, want})
+	}
+	equal(t, "the notes on 01", len(notes), 2)
+	equal(t, "a query for no terms is invalid", errors.Is(errOf(b.CountMatches(ctx, client.Query{Index: "n", Terms: client.OneOf()})), client.ErrInvalid), true)
+}
+
 // A user who may only list learns neither values, nor their sizes, nor anything within the objects of a data type.
 func TestRangesRevealNoValuesToALister(t *testing.T) {
 	t.Parallel()

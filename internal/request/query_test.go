@@ -2,8 +2,8 @@ package request
 
 import (
 	"context"
+	"encoding/base64"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -162,6 +162,18 @@ func TestEntriesBetweenTheTermsAreNotRead(t *testing.T) {
 	equal(t, "the reads of their count", m.reads.Swap(0), 16)
 }
 
+func TestCursorOfTheLastReleaseIsTaken(t *testing.T) {
+	m := newIndexed("shop")
+	m.values["shop"] = map[string]string{"k1": `{"n":1}`, "k2": `{"n":1}`}
+	core := New(m, nil)
+	defer core.Close()
+	afterK1 := must(base64.RawURLEncoding.DecodeString("AQAAAABToJwJKZfa2wBugYCAgIExAW4xAAFrMQA"))
+	page := must(core.query(t.Context(), &ringdv1.QueryRequest{
+		BucketType: "shop", Bucket: []byte("t"), Index: "n", From: []byte("1"), To: []byte("9"), Cursor: afterK1,
+	}))
+	equal(t, "the matches that are left", len(page.Items), 1)
+}
+
 // lister may do everything, except in the bucket type hidden.
 type lister struct {
 	program
@@ -188,11 +200,11 @@ func TestNotesTellNothingThatGrantsHide(t *testing.T) {
 }
 
 func TestNotesStayCheap(t *testing.T) {
-	types := map[string]bool{}
+	var types []string
 	for i := range 1000 {
-		types[fmt.Sprint("t", i)] = true
+		types = append(types, fmt.Sprint("t", i))
 	}
-	m := newIndexed(slices.Collect(maps.Keys(types))...)
+	m := newIndexed(types...)
 	core := New(m, nil)
 	defer core.Close()
 	poll := func(times int, bucket func(int) string) (extraReads int64) {

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
@@ -20,6 +21,12 @@ func TestBucketsOfAllTypes(t *testing.T) {
 	e.prints(`{"bucket_type":"default","bucket":"carts"}`+"\n"+`{"bucket_type":"logs","bucket":"a\tb"}`+"\n", "buckets --all-types -o json")
 	e.fails(exit.Usage, "all-types", words("buckets --all-types --bucket-type logs")...)
 	e.fails(exit.Usage, "bucket type default", words("buckets --all-types --r 5")...)
+
+	for _, command := range []string{"get carts k", "keys carts", "keys carts --after a", "count carts", "export --bucket carts"} {
+		if _, _, notes := e.run(words(command + " --bucket-type logs")...); !strings.Contains(notes, `but it has in "default"`) {
+			t.Errorf("%s in the wrong bucket type says %q", command, notes)
+		}
+	}
 
 	e.outTerminal = true
 	e.prints("default  carts\nlogs     \"a\\tb\"\n", "buckets")
