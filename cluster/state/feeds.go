@@ -8,6 +8,14 @@ const CapabilityFeeds Capability = "feeds"
 // CapabilityGroups says that a member keeps the positions of a group under keys that no other bucket's group can have.
 const CapabilityGroups Capability = "groups"
 
+// CapabilityShortPositions says that a member can go on from a short position in a feed.
+const CapabilityShortPositions = capabilityWire8
+
+// CheckPolls returns an error if some member would take the partitions of a group's reader between two of its polls.
+func (s *State) CheckPolls() error {
+	return s.checkAllHave(capabilityWire8, "in which the readers of a group can't poll")
+}
+
 // feedsSince is the version of the protocol between members that introduced CapabilityFeeds.
 const feedsSince = 6
 

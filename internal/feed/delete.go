@@ -86,9 +86,9 @@ func (g Groups) deleteLateKeys(ctx context.Context, bucketType, group string) er
 
 func (g Groups) checkNoReaders(ctx context.Context, sets map[keySet][]string) error {
 	return each(slices.Collect(maps.Keys(sets)), func(set keySet) error {
-		haveLeft, err := groupKeys{g.Backend, set}.awaitNoReaders(ctx)
+		haveLeft, err := groupKeys{g.Backend, set}.awaitNoReaders(ctx, g.Cluster.TimeOfDay())
 		if err == nil && !haveLeft {
-			return replica.Errorf(replica.KindPrecondition, "group %q has readers: stop them first", set.group)
+			return replica.Errorf(replica.KindPrecondition, "group %q has readers: stop them first. A reader that polls counts until it leaves, or its ttl is over", set.group)
 		}
 		return err
 	})

@@ -3,6 +3,7 @@ package feed
 import (
 	"context"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -60,6 +61,29 @@ func (r *reader) awaitDue(ctx context.Context) (due []ring.PartitionID) {
 	r.waits.atHub(func() { due = r.follower.Take() })
 	// A page can fail by a repair that its source refuses, and that refusal wakes the reader.
 	return slices.DeleteFunc(due, func(p ring.PartitionID) bool { return slices.Contains(r.retries, p) })
+}
+
+// inOrder returns the partitions of a round: first those that the last round has deferred, and then the others that are due.
+func (r *reader) inOrder(due []ring.PartitionID) []ring.PartitionID {
+	if r.shuffles {
+		rand.Shuffle(len(due), func(i, j int) { due[i], due[j] = due[j], due[i] })
+	}
+	first := r.deferred
+	due, r.deferred = slices.DeleteFunc(due, func(p ring.PartitionID) bool { return r.cursors[p].isDeferred }), nil
+	for _, p := range first {
+		r.cursors[p].isDeferred = false
+	}
+	return append(first, due...)
+}
+
+// defers leaves a partition to the next round if Source.PassesMax says so, and reports whether it did.
+func (r *reader) defers(p ring.PartitionID) bool {
+	if r.source.PassesMax == 0 || len(r.inPass) < r.source.PassesMax || r.inPass[p] {
+		return false
+	}
+	r.deferred, r.cursors[p].isDeferred = append(r.deferred, p), true
+	r.wake()
+	return true
 }
 
 func (r *reader) makeDue(partitions []ring.PartitionID) {

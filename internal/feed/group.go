@@ -48,19 +48,14 @@ func (g Groups) Follow(ctx context.Context, j Join, sink Sink) error {
 	if err != nil {
 		return endOfStream(err, "the positions of the group can't be read")
 	}
-	r := &groupReader{keys: keys, id: rand.Text(), sink: sink, handled: make(map[ring.PartitionID]replica.Position)}
-	r.reader = newReader(g.Backend, j.Source, r, r.share)
+	r := g.newGroupReader(keys, rand.Text())
+	r.sink, r.reader = sink, newReader(g.Backend, j.Source, r, r.share)
 	defer r.reader.close()
 	r.reader.changesMax, r.reader.checkEvery = 1, adjustEvery
 	ctx, cancel := context.WithCancelCause(ctx)
-	joined := make(chan struct{})
 	var background sync.WaitGroup
-	background.Go(func() { cancel(r.beat(ctx, joined)) })
 	background.Go(func() { cancel(g.watchEntry(ctx, j, e.ID, keys.isHashed())) })
-	select {
-	case <-joined:
-	case <-ctx.Done():
-	}
+	r.join(ctx, cancel, &background)
 	cancel(r.run(ctx))
 	background.Wait()
 	r.leave(context.WithoutCancel(ctx))
@@ -92,10 +87,12 @@ func (g Groups) watchEntry(ctx context.Context, j Join, entryID string, usesHash
 
 // groupReader is one reader of a group. One goroutine reads (run), and another keeps the reader's seat (beat).
 type groupReader struct {
-	keys   groupKeys
-	id     string
-	sink   Sink
-	reader *reader
+	cluster Cluster
+	keys    groupKeys
+	id      string
+	claim   claim
+	sink    Sink
+	reader  *reader
 	// handled has the positions that the reader has reached, and that are not stored yet. They are stored at storeAt.
 	handled map[ring.PartitionID]replica.Position
 	storeAt time.Time
@@ -110,6 +107,21 @@ type groupReader struct {
 		share int
 		// isShareSure says that all other readers were seen to be alive. Otherwise the share may still grow.
 		isShareSure bool
+	}
+}
+
+// newGroupReader returns a groupReader that still lacks its reader.
+func (g Groups) newGroupReader(keys groupKeys, id string) *groupReader {
+	return &groupReader{cluster: g.Cluster, keys: keys, id: id, handled: make(map[ring.PartitionID]replica.Position)}
+}
+
+// join starts beat in the background, which cancels ctx when it ends. It returns when the reader has its seat, or ctx has ended.
+func (g *groupReader) join(ctx context.Context, cancel context.CancelCauseFunc, background *sync.WaitGroup) {
+	joined := make(chan struct{})
+	background.Go(func() { cancel(g.beat(ctx, joined)) })
+	select {
+	case <-joined:
+	case <-ctx.Done():
 	}
 }
 
@@ -152,13 +164,19 @@ func (g *groupReader) turn(ctx context.Context, seen *beats, hasSeat bool) error
 	var share int
 	var isSure bool
 	if err := g.keys.changeRoster(ctx, func(r roster) (roster, error) {
-		if hasSeat && r.indexOf(g.id) < 0 {
+		if i := r.indexOf(g.id); hasSeat && (i < 0 || r.Readers[i].Request != g.claim.request) {
 			return r, errSeatLost
 		}
 		var silent []string
 		*seen, silent = seen.observe(r, clock.Now())
-		isSure = seen.areAllAlive(append(silent, g.id)...)
-		r, own, share = r.without(silent...).turn(g.id, held, g.reader.source.Partitions)
+		now, partitions := g.cluster.TimeOfDay(), g.reader.source.Partitions
+		silent = append(silent, r.without(g.id).lapsed(now)...)
+		if r = r.without(silent...); g.claim != (claim{}) {
+			r, own, share, isSure = r.turnOfPoll(g.id, g.claim, !hasSeat, held, partitions, now)
+		} else {
+			r, own, share = r.turn(g.id, held, partitions)
+			isSure = seen.areAllAlive(append(silent, g.id)...)
+		}
 		return r, nil
 	}); err != nil {
 		return err
@@ -287,10 +305,5 @@ func (g *groupReader) leave(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, LeaveWithin)
 	defer cancel()
 	g.store(ctx)
-	_ = g.keys.changeRoster(ctx, func(r roster) (roster, error) {
-		if r.indexOf(g.id) < 0 {
-			return r, errUnchanged // the group may have been deleted
-		}
-		return r.without(g.id), nil
-	})
+	_ = g.keys.removeSeat(ctx, g.id)
 }

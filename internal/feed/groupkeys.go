@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
@@ -89,6 +90,15 @@ func (g groupKeys) changeRoster(ctx context.Context, change func(roster) (roster
 	return g.key(rosterName).change(ctx, func(encoded []byte) (any, error) { return change(decodeRoster(encoded)) })
 }
 
+func (g groupKeys) removeSeat(ctx context.Context, id string) error {
+	return g.changeRoster(ctx, func(r roster) (roster, error) {
+		if r.indexOf(id) < 0 {
+			return r, errUnchanged // the group may have been deleted
+		}
+		return r.without(id), nil
+	})
+}
+
 // loadPositions returns the positions that the group has for the given partitions. After an error, it returns those that
 // could be read.
 func (g groupKeys) loadPositions(ctx context.Context, partitions []ring.PartitionID) (map[ring.PartitionID]replica.Position, error) {
@@ -126,13 +136,16 @@ func (g groupKeys) storePosition(ctx context.Context, p ring.PartitionID, at rep
 }
 
 // awaitNoReaders reports whether the roster has no reader that is alive. It waits up to seatLease to find that out.
-func (g groupKeys) awaitNoReaders(ctx context.Context) (bool, error) {
+func (g groupKeys) awaitNoReaders(ctx context.Context, now clock.Span) (bool, error) {
 	for seen := beats(nil); ; {
 		encoded, _, err := g.key(rosterName).get(ctx)
 		if err != nil {
 			return false, err
 		}
 		r := decodeRoster(encoded)
+		if r = r.without(r.lapsed(now)...); slices.ContainsFunc(r.Readers, seat.polls) {
+			return false, nil
+		}
 		var silent []string
 		if seen, silent = seen.observe(r, clock.Now()); len(silent) == len(r.Readers) {
 			return true, nil

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -16,10 +17,12 @@ type Groups struct {
 	Cluster Cluster
 }
 
-// Cluster is what Groups needs of its member besides a Backend.
+// Cluster is what Groups and Bases need of their member besides a Backend.
 type Cluster interface {
 	// State returns the agreed state as the member knows it.
 	State() *state.State
+	// TimeOfDay returns the span in which the true time lies.
+	TimeOfDay() clock.Span
 	// List and Scan read a page of the names, or of the objects, that one partition has.
 	List(ctx context.Context, p ring.PartitionID, ask replica.List, o replica.Options) (quorum.List, error)
 	Scan(ctx context.Context, p ring.PartitionID, ask replica.Parts, o replica.Options) (quorum.Parts, error)

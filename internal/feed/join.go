@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 
+	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -47,7 +48,7 @@ func (g Groups) open(ctx context.Context, j Join) (*entry, groupKeys, error) {
 		default:
 			return e, hashed, hashed.begin(ctx, j.Source, nil)
 		}
-		if inherited, err = hashed.lastPositions(ctx, j.Source); err != nil {
+		if inherited, err = hashed.lastPositions(ctx, j.Source, g.Cluster.TimeOfDay()); err != nil {
 			return nil, groupKeys{}, err
 		}
 		if roster != nil && len(inherited) < j.Partitions {
@@ -137,8 +138,8 @@ func (r *registry) whyNoEntry(j Join, sets map[keySet][]string) (why string) {
 }
 
 // lastPositions returns the positions that the readers of these keys have stored when they left.
-func (g groupKeys) lastPositions(ctx context.Context, s Source) (map[ring.PartitionID]replica.Position, error) {
-	switch haveLeft, err := g.awaitNoReaders(ctx); {
+func (g groupKeys) lastPositions(ctx context.Context, s Source, now clock.Span) (map[ring.PartitionID]replica.Position, error) {
+	switch haveLeft, err := g.awaitNoReaders(ctx, now); {
 	case err != nil:
 		return nil, err
 	case !haveLeft:
@@ -153,7 +154,7 @@ func (g groupKeys) begin(ctx context.Context, s Source, inherited map[ring.Parti
 	return each(s.all(), func(p ring.PartitionID) (err error) {
 		at, ok := inherited[p]
 		if !ok {
-			if at, err = s.presentPosition(ctx, g.backend, p); err != nil {
+			if at, err = s.presentPosition(ctx, g.backend, p, ring.MemberID{}); err != nil {
 				return err
 			}
 			if !s.FromNow {

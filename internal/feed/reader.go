@@ -38,6 +38,8 @@ type Source struct {
 	Partition  ring.PartitionID
 	// Only, if not nil, has the partitions that Follow reads.
 	Only []ring.PartitionID
+	// PassesMax, if not 0, makes the other partitions wait while so many have a pass of several pages under way.
+	PassesMax int
 }
 
 func (s Source) all() []ring.PartitionID {
@@ -58,9 +60,10 @@ func (s Source) ask(from replica.Position) replica.Changes {
 	return replica.Changes{Type: s.Type, Bucket: s.Bucket, Collection: s.Collection, Feed: s.Feed.ID, From: from}
 }
 
-// presentPosition returns the position of a reader that has been told everything that a partition has now.
-func (s Source) presentPosition(ctx context.Context, b Backend, p ring.PartitionID) (replica.Position, error) {
-	ask := s.ask(replica.Position{})
+// presentPosition returns the position of a reader that has been told everything that a partition has now. It
+// asks the given owner first, unless that is zero.
+func (s Source) presentPosition(ctx context.Context, b Backend, p ring.PartitionID, owner ring.MemberID) (replica.Position, error) {
+	ask := s.ask(replica.Position{Owner: owner})
 	ask.Now = true
 	page, err := b.Changes(ctx, p, ask)
 	return page.Next, err
@@ -135,6 +138,14 @@ type reader struct {
 	// number is not sure. If it has more, it ends its round early, so that it can give them up.
 	share func() (partitions int, isSure bool)
 
+	// inPass has the partitions that count towards Source.PassesMax, and deferred those that wait for them, in order.
+	inPass   map[ring.PartitionID]bool
+	deferred []ring.PartitionID
+	// shuffles says that a round reads its partitions in random order, because it may not get to all of them.
+	shuffles bool
+	// takePage gets each page that was read. isNews says whether the page is worth passing on. The default is addToBatch.
+	takePage func(_ context.Context, _ page, isNews bool) error
+
 	batch      Batch // not sent yet
 	batchBytes int
 	// changesMax bounds the changes in the next batch.
@@ -162,6 +173,8 @@ type cursor struct {
 	at replica.Position
 	// sentAt is Position.At of the last position that was put into a batch.
 	sentAt int64
+	// isDeferred says that the partition is in reader.deferred.
+	isDeferred bool
 	// failingSince is when the requests for the partition began to fail. It is zero if the last one succeeded.
 	failingSince time.Time
 }
@@ -171,9 +184,10 @@ func newReader(b Backend, s Source, sink Sink, share func() (int, bool)) *reader
 	w := waitsOf(b)
 	r := &reader{
 		backend: inTurns{b, w.pages}, source: s, sink: sink, share: share, changesMax: batchChanges,
-		cursors: make(map[ring.PartitionID]*cursor), passesLeft: make(map[ring.PartitionID]int),
+		cursors: make(map[ring.PartitionID]*cursor), passesLeft: make(map[ring.PartitionID]int), inPass: make(map[ring.PartitionID]bool),
 		waits: w, woken: make(chan struct{}, 1), renewedAt: clock.Now(), renewEvery: renewEvery, checkEvery: checkEvery,
 	}
+	r.takePage = r.addToBatch
 	w.atHub(func() { r.follower = w.hub.machine.Follow(wake.SubjectOf(s.Type, s.Bucket, s.Collection), r.wake) })
 	return r
 }
@@ -185,6 +199,7 @@ func (r *reader) add(p ring.PartitionID, at replica.Position) {
 	r.cursors[p], r.passesLeft[p] = &cursor{at: at, sentAt: at.At}, 1
 	if at.Pass.IsUnderWay() {
 		r.passesLeft[p]++ // that pass ends at what the owner had earlier
+		r.inPass[p] = true
 	}
 	r.waits.atHub(func() { r.follower.Add(p, at) })
 }
@@ -193,6 +208,7 @@ func (r *reader) add(p ring.PartitionID, at replica.Position) {
 func (r *reader) remove(p ring.PartitionID) {
 	delete(r.cursors, p)
 	delete(r.passesLeft, p)
+	delete(r.inPass, p)
 	r.waits.atHub(func() { r.follower.Remove(p) })
 }
 
@@ -205,7 +221,7 @@ func (r *reader) presentPositions(ctx context.Context, known map[ring.PartitionI
 		if _, ok := known[p]; ok || !r.source.FromNow {
 			return nil
 		}
-		at, err := r.source.presentPosition(ctx, r.backend, p)
+		at, err := r.source.presentPosition(ctx, r.backend, p, ring.MemberID{})
 		mu.Lock()
 		defer mu.Unlock()
 		present[p] = at
@@ -232,7 +248,7 @@ type page struct {
 
 // round waits a limited time for partitions that are due, and then reads and sends one page of each.
 func (r *reader) round(ctx context.Context) error {
-	due := r.awaitDue(ctx)
+	due := r.inOrder(r.awaitDue(ctx))
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -253,13 +269,19 @@ func (r *reader) round(ctx context.Context) error {
 		}
 	}()
 	for waiting := due; asked+len(waiting) > 0; {
-		for ; asked < limits.pages && len(waiting) > 0; asked, waiting = asked+1, waiting[1:] {
+		for ; asked < limits.pages && len(waiting) > 0; waiting = waiting[1:] {
 			p, ask := waiting[0], r.source.ask(r.cursors[waiting[0]].at)
-			ask.BytesMax = limits.bytes
+			if r.defers(p) {
+				continue
+			}
+			ask.BytesMax, asked = limits.bytes, asked+1
 			go func() {
 				changes, err := r.backend.Changes(ctx, p, ask)
 				pages <- page{p, changes, err}
 			}()
+		}
+		if asked == 0 {
+			break
 		}
 		next := <-pages
 		asked--
@@ -274,7 +296,7 @@ func (r *reader) round(ctx context.Context) error {
 	return r.send(ctx)
 }
 
-// take adds a page to the batch, and sends the batch if it is full.
+// take moves a cursor past a page, and passes the page on.
 func (r *reader) take(ctx context.Context, p page) error {
 	c := r.cursors[p.partition]
 	if p.err != nil {
@@ -283,16 +305,28 @@ func (r *reader) take(ctx context.Context, p page) error {
 	endsLongPass := c.at.Pass.IsUnderWay() && !p.Next.Pass.IsUnderWay()
 	c.at, c.failingSince = p.Next, time.Time{}
 	r.waits.atHub(func() { r.follower.Read(p.partition, c.at) })
-	if !c.at.Pass.IsUnderWay() {
+	if c.at.Pass.IsUnderWay() {
+		r.inPass[p.partition] = true
+	} else {
+		delete(r.inPass, p.partition)
 		if r.passesLeft[p.partition]--; r.passesLeft[p.partition] <= 0 {
 			delete(r.passesLeft, p.partition)
 		}
 	}
-	if len(p.Changes.Changes) == 0 && !endsLongPass && c.at.At-c.sentAt < r.renewAfter().Milliseconds() {
+	isNews := len(p.Changes.Changes) > 0 || endsLongPass || c.at.At-c.sentAt >= r.renewAfter().Milliseconds()
+	if isNews {
+		c.sentAt = c.at.At
+	}
+	return r.takePage(ctx, p, isNews)
+}
+
+// addToBatch adds a page to the batch, and sends the batch if it is full.
+func (r *reader) addToBatch(ctx context.Context, p page, isNews bool) error {
+	if !isNews {
 		return nil
 	}
 	for _, change := range p.Changes.Changes {
-		size := len(change.Key.Bucket) + len(change.Key.Key) + causal.SizeBound(change.Object)
+		size := sizeOf(change)
 		if n := len(r.batch.Changes); n >= r.changesMax || n > 0 && r.batchBytes+size > r.limits.bytes {
 			if err := r.flush(ctx, false); err != nil {
 				return err
@@ -303,12 +337,17 @@ func (r *reader) take(ctx context.Context, p page) error {
 	if r.batch.Positions == nil {
 		r.batch.Positions = make(map[ring.PartitionID]replica.Position)
 	}
-	r.batch.Positions[p.partition], c.sentAt = c.at, c.at.At // only now, after all of the page's changes
+	r.batch.Positions[p.partition] = p.Next // only now, after all of the page's changes
 	return nil
+}
+
+func sizeOf(c replica.Change) int {
+	return len(c.Key.Bucket) + len(c.Key.Key) + causal.SizeBound(c.Object)
 }
 
 // failed returns an error if the stream has to end because of a page that could not be read.
 func (r *reader) failed(c *cursor, p page) error {
+	delete(r.inPass, p.partition) // it must not hold up the others
 	now := clock.Now()
 	if c.failingSince.IsZero() {
 		c.failingSince = now
@@ -322,12 +361,16 @@ func (r *reader) failed(c *cursor, p page) error {
 
 // send ends a round. It sends the batch if that tells the reader anything.
 func (r *reader) send(ctx context.Context) error {
-	share, isSure := r.share()
-	caughtUp := isSure && len(r.cursors) >= share && len(r.passesLeft) == 0
+	caughtUp := r.isCaughtUp()
 	if len(r.batch.Positions) == 0 && (r.saidCaughtUp || !caughtUp) {
 		return nil
 	}
 	return r.flush(ctx, caughtUp)
+}
+
+func (r *reader) isCaughtUp() bool {
+	share, isSure := r.share()
+	return isSure && len(r.cursors) >= share && len(r.passesLeft) == 0
 }
 
 func (r *reader) flush(ctx context.Context, caughtUp bool) error {

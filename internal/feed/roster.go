@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -15,12 +16,21 @@ type roster struct {
 	Readers []seat `json:"readers"` // in the order in which they joined
 }
 
-// seat is the entry of one reader. Only that reader changes it, and others remove it if it stops changing.
+// seat is the entry of one reader. Only that reader changes it, apart from Until. Others remove it if it stops changing.
 type seat struct {
-	ID         string             `json:"id"`
+	ID string `json:"id"`
+	// Beat is set above that of all seats with each turn.
 	Beat       uint64             `json:"beat"`
 	Partitions []ring.PartitionID `json:"partitions"`
+	// Until, if not 0, is when the seat lapses unless its reader takes a turn, in Unix milliseconds.
+	Until int64 `json:"until,omitempty"`
+	// Request is random, and names the last poll that has taken the seat. It is empty for a reader with a stream.
+	Request string `json:"request,omitempty"`
+	// Joined is the first Beat of a reader that polls.
+	Joined uint64 `json:"joined,omitempty"`
 }
+
+func (s seat) polls() bool { return s.Request != "" }
 
 // decodeRoster returns an empty roster if there is none, or a damaged one. The readers then join again.
 func decodeRoster(encoded []byte) (r roster) {
@@ -49,7 +59,10 @@ func (r roster) turn(id string, held []ring.PartitionID, partitions int) (next r
 	if share = partitions / len(next.Readers); i < partitions%len(next.Readers) {
 		share++
 	}
-	own = seat{ID: id, Beat: next.Readers[i].Beat + 1, Partitions: slices.Clone(held)}
+	own = seat{ID: id, Partitions: slices.Clone(held)}
+	for _, s := range next.Readers {
+		own.Beat = max(own.Beat, s.Beat+1)
+	}
 	next.Readers[i] = own
 	taken := make(map[ring.PartitionID]bool)
 	for _, s := range next.Readers {
@@ -67,6 +80,44 @@ func (r roster) turn(id string, held []ring.PartitionID, partitions int) (next r
 	return next, own, share
 }
 
+// claim is what a poll writes into its reader's seat. It is zero for a stream.
+type claim struct {
+	request string
+	lease   time.Duration
+}
+
+// turnOfPoll is turn for a reader that polls. The first turn of a request goes on with the partitions in the seat, and gives up
+// those above the reader's share. It also reports whether all other readers have taken a turn since this one joined.
+//
+// A poll may be too short to see that a stream has died. So it gives the seats of streams a time, which their next turn removes.
+func (r roster) turnOfPoll(id string, c claim, isFirst bool, held []ring.PartitionID, partitions int, now clock.Span) (next roster, own seat, share int, isSure bool) {
+	var before seat
+	if i := r.indexOf(id); i >= 0 {
+		before = r.Readers[i]
+	}
+	if isFirst {
+		_, _, share = r.turn(id, nil, partitions)
+		held = before.Partitions[:min(share, len(before.Partitions))]
+	}
+	next, own, share = r.turn(id, held, partitions)
+	own.Request, own.Joined, own.Until = c.request, cmp.Or(before.Joined, own.Beat), now.Latest.Add(c.lease+beatEvery).UnixMilli()
+	next.Readers[next.indexOf(id)], isSure = own, true
+	for i, s := range next.Readers {
+		next.Readers[i].Until, isSure = cmp.Or(s.Until, now.Latest.Add(seatLease).UnixMilli()), isSure && s.Beat >= own.Joined
+	}
+	return next, own, share, isSure
+}
+
+// lapsed returns the readers whose Until has passed. A time beyond any lease is from a wrong clock, and counts as passed.
+func (r roster) lapsed(now clock.Span) (ids []string) {
+	for _, s := range r.Readers {
+		if until := time.UnixMilli(s.Until); s.Until != 0 && (until.Before(now.Earliest) || until.After(now.Latest.Add(2*LeaseMax))) {
+			ids = append(ids, s.ID)
+		}
+	}
+	return ids
+}
+
 // beats notes when this member first saw each reader's present beat. Only this member's own clock is used, so the clocks
 // of the members need not agree.
 type beats map[string]beat
@@ -78,7 +129,7 @@ type beat struct {
 	isAlive bool
 }
 
-// observe returns the beats after a look at r, and the readers whose beats have not changed for seatLease.
+// observe returns the beats after a look at r, and the streams whose beats have not changed for seatLease.
 func (b beats) observe(r roster, now time.Time) (next beats, silent []string) {
 	next = make(beats, len(r.Readers))
 	for _, s := range r.Readers {
@@ -86,7 +137,7 @@ func (b beats) observe(r roster, now time.Time) (next beats, silent []string) {
 		if !ok || last.number != s.Beat {
 			last = beat{number: s.Beat, since: now, isAlive: b != nil}
 		}
-		if next[s.ID] = last; now.Sub(last.since) > seatLease {
+		if next[s.ID] = last; now.Sub(last.since) > seatLease && !s.polls() {
 			silent = append(silent, s.ID)
 		}
 	}

@@ -101,6 +101,8 @@ func (s *store) setUpgraded(is bool) {
 	s.changeState(func(agreed *state.State) { agreed.Members = map[ring.MemberID]state.Member{{1}: m} })
 }
 
+func (s *store) TimeOfDay() clock.Span { return clock.Exactly(time.Now()) }
+
 func (s *store) State() (agreed *state.State) {
 	s.locked(func() { agreed = s.agreed })
 	return agreed

@@ -62,8 +62,8 @@ func (g Groups) scanPartition(ctx context.Context, p ring.PartitionID, visit fun
 			return err
 		}
 		for _, bucket := range page.Names {
-			if bucket == state.ReceiptsBucket {
-				continue // it may have millions of keys, and none of a group
+			if bucket == state.ReceiptsBucket || bucket == basesBucket {
+				continue // they may be large, and have no key of a group
 			}
 			if err := g.scanBucket(ctx, p, bucket, func(key string, value []byte) { visit(bucket, key, value) }); err != nil {
 				return err
@@ -103,10 +103,20 @@ func (t *tally) add(bucket, key string, value []byte) {
 		s.readers = len(decodeRoster(value).Readers)
 	} else if at, err := replica.DecodePosition(value); err != nil {
 		s.isDamaged = true
-	} else if at.At != 0 {
-		s.oldest.At, s.oldest.Until = min(at.At, cmp.Or(s.oldest.At, at.At)), min(at.Until, cmp.Or(s.oldest.Until, at.Until))
+	} else {
+		s.oldest = older(s.oldest, at)
 	}
 	t.sets[set] = s
+}
+
+// older returns the lower At and the lower Until of two positions. A position that does not expire does not count.
+func older(a, b replica.Position) replica.Position {
+	if a.At == 0 {
+		a = b
+	} else if b.At == 0 {
+		b = a
+	}
+	return replica.Position{At: min(a.At, b.At), Until: min(a.Until, b.Until)}
 }
 
 func (t *tally) survey(agreed *state.State, now time.Time) (out Survey) {

@@ -50,7 +50,7 @@ var allowedCallers = map[string]string{
 	"Queries": "follow readwrite " + bucketOwners, "Notes": bucketReaders,
 	"Drops.DropBucket": bucketOwners, "Drops.DeleteBucketType": "admin",
 	"Records.Scan": "follow readwrite " + bucketOwners, "Records.Restore": "readwrite " + bucketOwners,
-	"Feeds": feedReaders, "Services.Call": callers, "Redis.Execute": "readwrite admin",
+	"Feeds": feedReaders, "Polls": feedReaders, "Services.Call": callers, "Redis.Execute": "readwrite admin",
 	"Topics.Publish": "publish readwrite admin", "Topics.Subscribe": "subscribe readwrite admin",
 
 	"Values.Overwrite": bucketWriters, "Values.Expire": bucketEditors, "Counters.Increment": bucketEditors,

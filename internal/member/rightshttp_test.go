@@ -50,6 +50,10 @@ var httpRequests = map[string]httpRequest{
 	"Locks.Holder":           {method: "GET", path: bucketPath + "/locks/k"},
 	"Services.Call":          {method: "POST", path: "/v1/services/b/m/keys/k"},
 	"Feeds.Changes":          {method: "GET", path: bucketPath + "/changes"},
+	"Feeds.DeleteGroup":      {method: "DELETE", path: bucketPath + "/groups/g"},
+	"Polls.PollGroup":        {method: "POST", path: bucketPath + "/groups/g/poll?reader=r"},
+	"Polls.LeaveGroup":       {method: "POST", path: bucketPath + "/groups/g/leave?reader=r"},
+	"Groups.ListGroups":      {method: "GET", path: "/v1/groups"},
 	"Topics.Publish":         {method: "POST", path: "/v1/topics/b"},
 	"Topics.Subscribe":       {method: "GET", path: "/v1/topics/b"},
 	"Admin.Status":           {method: "GET", path: "/v1/status"},
@@ -62,8 +66,8 @@ var httpRequests = map[string]httpRequest{
 	"Monitor.Health":           {method: "GET", path: "/v1/alarms"},
 
 	"Indexes.Query": {}, "Notes.ExplainBucket": {},
-	"Records.Scan": {}, "Records.Restore": {}, "Feeds.GroupChanges": {}, "Feeds.DeleteGroup": {}, "Redis.Execute": {},
-	"Groups.ListGroups": {}, "Groups.RefuseRestoredGroups": {}, "Groups.AdmitNewGroups": {}, "Groups.DeleteUnknownGroup": {},
+	"Records.Scan": {}, "Records.Restore": {}, "Feeds.GroupChanges": {}, "Redis.Execute": {},
+	"Groups.RefuseRestoredGroups": {}, "Groups.AdmitNewGroups": {}, "Groups.DeleteUnknownGroup": {},
 }
 
 var httpBatches = map[string]httpRequest{

@@ -23,6 +23,7 @@ var (
 type feeds struct {
 	backend feed.Backend
 	groups  feed.Groups
+	bases   feed.Bases
 	readers feedReaders
 	running *gate.Gate
 	ctx     context.Context // ends with CloseFeeds
@@ -34,6 +35,7 @@ type feeds struct {
 // WithFeeds returns a core that serves the change feeds of b, and their groups. The caller has to call CloseFeeds.
 func (c Core) WithFeeds(b feed.Backend) *Core {
 	c.feeds = &feeds{backend: b, groups: feed.Groups{Backend: b, Cluster: c.member}, running: gate.New(), surveying: make(chan struct{}, 1)}
+	c.feeds.bases.Backend, c.feeds.bases.Cluster = b, c.member
 	c.feeds.ctx, c.feeds.cancel = context.WithCancel(context.Background())
 	return &c
 }
@@ -74,11 +76,12 @@ func (c *Core) changes(ctx context.Context, r *ringdv1.ChangesRequest, send send
 		if err != nil {
 			return err
 		}
-		from, err := positionsFrom(sink.source, r.Positions)
+		bookmark := c.feeds.bases.NewBookmark(sink.source)
+		from, err := sink.resume(ctx, bookmark, r.Positions)
 		if err != nil {
 			return err
 		}
-		return feed.Follow(ctx, c.feeds.backend, sink.source, from, sink)
+		return feed.Follow(ctx, c.feeds.backend, c.prepareShortener(ctx, sink.source, bookmark), from, sink)
 	})
 }
 
@@ -104,15 +107,21 @@ func (c *Core) deleteGroup(ctx context.Context, r *ringdv1.DeleteGroupRequest) (
 	if err := checkGroup(r.Group); err != nil {
 		return nil, err
 	}
-	name, err := c.typeWithFeed(ctx, r.BucketType)
-	if err == nil && len(r.Bucket) > 0 {
-		_, err = BucketFrom(name, r.Bucket, c.member.State().Settings)
-	}
+	id, err := c.groupFrom(ctx, r, r.Group)
 	if err != nil {
 		return nil, err
 	}
-	found, err := c.feeds.groups.Delete(ctx, feed.GroupID{Type: name, Bucket: string(r.Bucket), Name: r.Group}, groupUser(ctx, name))
+	found, err := c.feeds.groups.Delete(ctx, id, groupUser(ctx, id.Type))
 	return &ringdv1.DeleteGroupResponse{Found: found}, err
+}
+
+// groupFrom checks the bucket of a group, whose feed may be off.
+func (c *Core) groupFrom(ctx context.Context, r inBucket, group string) (feed.GroupID, error) {
+	name, err := c.typeWithFeed(ctx, r.GetBucketType())
+	if err == nil && len(r.GetBucket()) > 0 {
+		_, err = BucketFrom(name, r.GetBucket(), c.member.State().Settings)
+	}
+	return feed.GroupID{Type: name, Bucket: string(r.GetBucket()), Name: group}, err
 }
 
 // groupUser describes the sender of a request about a group of a bucket type.

@@ -31,6 +31,8 @@ type feedSink struct {
 	source     feed.Source
 	bucketType replica.BucketType
 	send       sender[*ringdv1.ChangesResponse]
+	// expanded has the positions that the reader's short position stands for, until the first response passes them on.
+	expanded map[ring.PartitionID]replica.Position
 }
 
 // newSink checks a request, and returns the sink that passes its responses to send.
@@ -101,23 +103,30 @@ func (s *feedSink) Check() error {
 
 // Send implements feed.Sink.
 func (s *feedSink) Send(ctx context.Context, b feed.Batch) error {
-	out := &ringdv1.ChangesResponse{CaughtUp: b.CaughtUp, OfCollection: s.source.Collection != ""}
+	out := &ringdv1.ChangesResponse{Changes: s.changesTo(b.Changes), CaughtUp: b.CaughtUp, OfCollection: s.source.Collection != ""}
+	if s.expanded != nil {
+		maps.Copy(s.expanded, b.Positions)
+		b.Positions, s.expanded = s.expanded, nil
+	}
+	for _, p := range slices.Sorted(maps.Keys(b.Positions)) {
+		out.Positions = append(out.Positions, positionTo(s.source, p, replica.AppendPosition(nil, b.Positions[p])))
+	}
+	return s.send(ctx, out)
+}
+
+func (s *feedSink) changesTo(changes []replica.Change) (out []*ringdv1.KeyChange) {
 	named := make(map[replica.Key]bool) // the objects of a data type that have a change already
-	for _, c := range b.Changes {
+	for _, c := range changes {
 		if s.bucketType.Data.Kind == crdt.None {
-			out.Changes = append(out.Changes, s.changeTo(c))
+			out = append(out, s.changeTo(c))
 			continue
 		}
 		if c.Key.Key = s.bucketType.Object(c.Key); !named[c.Key] {
 			named[c.Key] = true
-			out.Changes = append(out.Changes, &ringdv1.KeyChange{Bucket: []byte(c.Key.Bucket), Key: []byte(c.Key.Key), Kind: ringdv1.KeyChange_CHANGED})
+			out = append(out, &ringdv1.KeyChange{Bucket: []byte(c.Key.Bucket), Key: []byte(c.Key.Key), Kind: ringdv1.KeyChange_CHANGED})
 		}
 	}
-	for _, p := range slices.Sorted(maps.Keys(b.Positions)) {
-		token := replica.AppendPosition(nil, b.Positions[p])
-		out.Positions = append(out.Positions, &ringdv1.FeedPosition{Partition: uint32(p), Token: binary.BigEndian.AppendUint32(token, tagOf(s.source, p, token))})
-	}
-	return s.send(ctx, out)
+	return out
 }
 
 func (s *feedSink) changeTo(c replica.Change) *ringdv1.KeyChange {
@@ -160,16 +169,45 @@ func tagOf(s feed.Source, p ring.PartitionID, encoded []byte) uint32 {
 	return uint32(xxhash.Sum64(append(tagged, encoded...)))
 }
 
+const tagBytes = 4
+
+func positionTo(s feed.Source, p ring.PartitionID, encoded []byte) *ringdv1.FeedPosition {
+	return &ringdv1.FeedPosition{Partition: uint32(p), Token: binary.BigEndian.AppendUint32(slices.Clip(encoded), tagOf(s, p, encoded))}
+}
+
+var errForeignPosition = replica.ReasonPositionRefused.Errorf(
+	"the position is damaged, or it is from another bucket or collection, another cluster, or a feed that was switched off since: read from the start again")
+
+// untagged returns the token of a position without its tag. It returns nil if the tag is wrong.
+func untagged(s feed.Source, g *ringdv1.FeedPosition) []byte {
+	end := len(g.GetToken()) - tagBytes
+	if end < 0 || binary.BigEndian.Uint32(g.Token[end:]) != tagOf(s, ring.PartitionID(g.Partition), g.Token[:end]) {
+		return nil
+	}
+	return g.Token[:end]
+}
+
 func positionsFrom(s feed.Source, given []*ringdv1.FeedPosition) (map[ring.PartitionID]replica.Position, error) {
 	positions := make(map[ring.PartitionID]replica.Position)
 	for _, g := range given {
-		p, end := ring.PartitionID(g.GetPartition()), max(len(g.GetToken())-4, 0)
-		at, err := replica.DecodePosition(g.GetToken()[:end])
-		if err != nil || binary.BigEndian.Uint32(g.Token[end:]) != tagOf(s, p, g.Token[:end]) {
-			return nil, replica.ReasonPositionRefused.Errorf(
-				"the position is damaged, or it is from another bucket or collection, another cluster, or a feed that was switched off since: read from the start again")
+		at, err := replica.DecodePosition(untagged(s, g))
+		if err != nil {
+			return nil, errForeignPosition
 		}
-		positions[p] = at
+		positions[ring.PartitionID(g.Partition)] = at
 	}
 	return positions, nil
+}
+
+// resume is positionsFrom for positions that may be a short one.
+func (s *feedSink) resume(ctx context.Context, m *feed.Bookmark, given []*ringdv1.FeedPosition) (map[ring.PartitionID]replica.Position, error) {
+	if len(given) != 1 || !feed.IsShort(untagged(s.source, given[0])) {
+		return positionsFrom(s.source, given)
+	}
+	all, err := m.Expand(ctx, untagged(s.source, given[0]))
+	s.expanded = make(map[ring.PartitionID]replica.Position, len(all))
+	for p, at := range all {
+		s.expanded[ring.PartitionID(p)] = at
+	}
+	return maps.Clone(s.expanded), err
 }

@@ -190,6 +190,16 @@ func table() []*operation {
 			on: namedBucket[*ringdv1.GroupChangesRequest_Join], reveals: always[*ringdv1.GroupChangesRequest_Join](returnedValues),
 			class: listing, stream: (*Core).groupChanges,
 		}.operation(),
+		row[*ringdv1.PollGroupRequest, *ringdv1.PollGroupResponse]{
+			method: ringdv1.Polls_PollGroup_FullMethodName,
+			on:     namedBucket[*ringdv1.PollGroupRequest], reveals: always[*ringdv1.PollGroupRequest](returnedValues),
+			class: listing, boundsItself: true, run: (*Core).pollGroup,
+		}.operation(),
+		row[*ringdv1.LeaveGroupRequest, *ringdv1.LeaveGroupResponse]{
+			method: ringdv1.Polls_LeaveGroup_FullMethodName,
+			on:     namedBucket[*ringdv1.LeaveGroupRequest], reveals: always[*ringdv1.LeaveGroupRequest]("a group of readers"),
+			class: listing, run: (*Core).leaveGroup,
+		}.operation(),
 		row[*ringdv1.DeleteGroupRequest, *ringdv1.DeleteGroupResponse]{
 			method: ringdv1.Feeds_DeleteGroup_FullMethodName,
 			on:     namedBucket[*ringdv1.DeleteGroupRequest], reveals: always[*ringdv1.DeleteGroupRequest]("a group of readers"),

@@ -28,6 +28,8 @@ type bucket struct {
 	// miscounted says that a count of the bucket has failed, so that no further one is judged.
 	miscounted bool
 	follower   follower
+	// hadGroup says that a group has read the bucket.
+	hadGroup bool
 }
 
 // key is a key, its model and its story.

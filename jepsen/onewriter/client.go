@@ -288,6 +288,8 @@ func clientCount(ctx context.Context, q *request) error {
 type follower struct {
 	position client.Position
 	views    map[string]model.View
+	// inGroup and inGroupOfAll are what the bucket's two groups have built. They are nil until a group begins.
+	inGroup, inGroupOfAll map[string]model.View
 }
 
 func clientFollow(ctx context.Context, q *request) error {
@@ -311,7 +313,7 @@ func clientFollow(ctx context.Context, q *request) error {
 		position = batch.Position
 	}
 	if ctx.Err() == nil {
-		q.follower = follower{position: position, views: q.views}
+		q.follower.position, q.follower.views = position, q.views
 	}
 	return ctx.Err()
 }

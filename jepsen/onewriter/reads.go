@@ -92,7 +92,12 @@ var reads = []*way{
 		name: "feed from the start", kinds: storedKinds, needs: hasFeed, lags: true,
 		doors: doors{http: httpFeed, grpc: grpcFeed, ringctl: ringctlFeed},
 	},
-	{name: "feed from its position", kinds: storedKinds, needs: hasFeed, lags: true, doors: doors{client: clientFollow}},
+	{name: "feed from its position", kinds: storedKinds, needs: hasFeed, lags: true, doors: doors{http: httpFollow, client: clientFollow}},
+	{
+		name: "feed in a group", kinds: storedKinds, needs: hasFeed, lags: true,
+		doors: doors{http: inGroup(false, httpPoll), grpc: inGroup(false, grpcPoll), client: inGroup(false, clientGroup)},
+	},
+	{name: "feed of the type in a group", kinds: storedKinds, needs: hasFeed, lags: true, doors: doors{http: inGroup(true, httpPoll)}},
 	{name: "GET or HGETALL", kinds: redisKinds, scope: oneKey, doors: doors{redis: redisGet, grpc: redisGet}},
 	{name: "KEYS", kinds: redisKinds, blur: presence, doors: doors{redis: redisKeys, grpc: redisKeys}},
 	{name: "SCAN", kinds: redisKinds, blur: presence, doors: doors{redis: redisScan, grpc: redisScan}},

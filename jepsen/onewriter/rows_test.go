@@ -27,6 +27,8 @@ var withoutRow = map[string][]string{
 		"Admin/ListBucketTypes", "Admin/DescribeBucketType", "Admin/GetSettings", "Admin/CheckTrees", "Admin/Inspect",
 		"GET /index-progress", "GET /status", "GET /openapi.json",
 		"GET /types", "GET /types/{type}", "GET /alarms", "GET /whoami",
+		"Polls/LeaveGroup", "POST /groups/{group}/leave", "POST /buckets/{bucket}/groups/{group}/leave",
+		"GET /groups", "DELETE /groups/{group}", "DELETE /buckets/{bucket}/groups/{group}",
 	},
 	"episodes send them, as faults and as changes of types": {
 		"Admin/StageChange", "Admin/Plan", "Admin/Commit", "Admin/Repair", "Admin/Verify",
@@ -83,10 +85,10 @@ func sentByRows(t *testing.T) []string {
 	for _, w := range reads {
 		rows = append(rows, w.doors)
 	}
-	b := &bucket{typ: &bucketType{name: "t"}, name: "0", keys: []*key{{name: "k"}}}
 	for _, row := range rows {
 		for _, d := range those([]door{viaHTTP, viaGRPC}, func(d door) bool { return row.of(d) != nil }) {
 			for _, overwrite := range []bool{false, true} {
+				b := &bucket{typ: &bucketType{name: "t"}, name: "0", keys: []*key{{name: "k"}}}
 				q := &request{
 					bucket: b, key: b.keys[0], door: d, overwrite: overwrite, changes: []model.Change{{}},
 					at: &member{httpAddr: "unused", conn: conn, http: &http.Client{Transport: &r}},

@@ -87,7 +87,8 @@ type ChangesRequest struct {
 	// bucket limits the feed to one bucket. If it is empty, the reader gets the changes of all buckets of the type.
 	Bucket []byte `protobuf:"bytes,2,opt,name=bucket,proto3" json:"bucket,omitempty"`
 	// positions has the last position that the reader got for each partition, from a stream with the same type, bucket
-	// and collection.
+	// and collection. The id of a server-sent event holds one short position for all partitions. The first response then
+	// has the position of each.
 	Positions []*FeedPosition `protobuf:"bytes,3,rep,name=positions,proto3" json:"positions,omitempty"`
 	// from_now is for partitions without a position. If it is set, the first response has their present positions, and the
 	// reader gets only later changes. Otherwise it gets every key first.

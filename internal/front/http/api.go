@@ -83,6 +83,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	x := a.newExchange(w, r)
 	if !a.running.Enter() {
 		w.Header().Set("Connection", "close")
+		_ = x.findRoute() // the form of the answer depends on it
 		x.fail(x.problemOf(errStopping))
 		return
 	}

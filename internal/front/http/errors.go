@@ -103,6 +103,9 @@ func (x *exchange) mayBeRetry() bool {
 
 // fail answers with an error.
 func (x *exchange) fail(p *problem) {
+	if x.failAsEvent(p) {
+		return
+	}
 	switch h := x.w.Header(); p.status {
 	case http.StatusUnauthorized:
 		h.Set("WWW-Authenticate", `Basic realm="ringd", charset="UTF-8"`)

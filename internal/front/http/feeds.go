@@ -17,19 +17,19 @@ var feed = []answer{{status: http.StatusOK, doc: "The events change, position an
 var feedRoutes = []route{
 	{
 		id: "followBucket", summary: "Follow the changes of a bucket", method: http.MethodGet, path: "buckets/{bucket}/changes", typed: true,
-		params: []*param{paramCollection, paramJSON, paramFrom, paramLastEventID}, serve: follow, answers: feed,
+		params: []*param{paramCollection, paramJSON, paramFollow, paramFrom, paramLastEventID}, serve: follow, answers: feed,
 	},
 	{
 		id: "resumeBucket", summary: "Follow the changes of a bucket from the position in the body", method: http.MethodPost, path: "buckets/{bucket}/changes", typed: true,
-		params: []*param{paramCollection, paramJSON}, body: body{plainText, positionLimit}, serve: resume, answers: feed,
+		params: []*param{paramCollection, paramJSON, paramFollow}, body: body{plainText, positionLimit}, serve: resume, answers: feed,
 	},
 	{
 		id: "followAllBuckets", summary: "Follow the changes of all buckets", method: http.MethodGet, path: "changes", typed: true,
-		params: []*param{paramJSON, paramFrom, paramLastEventID}, serve: follow, answers: feed,
+		params: []*param{paramJSON, paramFollow, paramFrom, paramLastEventID}, serve: follow, answers: feed,
 	},
 	{
 		id: "resumeAllBuckets", summary: "Follow the changes of all buckets from the position in the body", method: http.MethodPost, path: "changes", typed: true,
-		params: []*param{paramJSON}, body: body{plainText, positionLimit}, serve: resume, answers: feed,
+		params: []*param{paramJSON, paramFollow}, body: body{plainText, positionLimit}, serve: resume, answers: feed,
 	},
 }
 
@@ -38,7 +38,7 @@ const (
 	positionEvery = time.Second
 	// quietTicksMax is how many times positionEvery a feed may stay silent. Proxies close connections that seem dead.
 	quietTicksMax = 15
-	// positionBytesMax has room for the largest ring.
+	// positionBytesMax has room for the long position of the largest ring.
 	positionBytesMax = 8 << 20
 )
 
@@ -49,6 +49,15 @@ var paramCollection = &param{
 			return errors.New("use the part of the keys before the separator")
 		}
 		return nil
+	},
+}
+
+var paramFollow = &param{
+	name: "follow", schema: boolean, doc: "With false, the feed ends with the first position that has caught_up.",
+	set: func(o *options, v string) error {
+		follows, err := parseBool(v)
+		o.untilCaughtUp = !follows
+		return err
 	},
 }
 
@@ -63,6 +72,13 @@ type keyChange struct {
 	KeyB64    []byte    `json:"key_b64,omitempty"`
 	Context   string    `json:"context,omitempty"`
 	Siblings  []sibling `json:"siblings"`
+}
+
+func (x *exchange) changeOf(c *ringdv1.KeyChange) keyChange {
+	change := keyChange{Kind: strings.ToLower(c.Kind.String()), Context: contextText(c.Context), Siblings: x.options.siblingsOf(c.Siblings)}
+	change.Bucket, change.BucketB64 = textOrBytes(c.Bucket)
+	change.Key, change.KeyB64 = textOrBytes(c.Key)
+	return change
 }
 
 // progress is the data of the event position.
@@ -84,13 +100,14 @@ func follow(x *exchange) error {
 	ctx, cancel := context.WithCancel(x.streamContext())
 	f := follower{x: x, at: x.options.positions}
 	changes := &ringdv1.ChangesRequest{
-		BucketType: x.names.bucketType, Bucket: []byte(x.names.bucket), Collection: x.options.collection, Positions: f.at, FromNow: x.options.fromNow,
+		BucketType: x.names.bucketType, Bucket: []byte(x.names.bucket), Collection: x.options.collection, Positions: f.at,
+		FromNow: x.options.fromNow && len(f.at) == 0, // a browser sends both when it connects again
 	}
 	batches, sent := make(chan *ringdv1.ChangesResponse), make(chan struct{}, 1)
 	var ended error // set before batches is closed
 	go func() {
 		defer close(batches)
-		ended = x.session.Changes(ctx, changes, func(b *ringdv1.ChangesResponse) error {
+		ended = x.session.ChangesWith(ctx, &f.short, changes, func(b *ringdv1.ChangesResponse) error {
 			batches <- b
 			select { // The next batch is not read before this one is sent, because no budget would count it.
 			case <-sent:
@@ -113,9 +130,13 @@ func follow(x *exchange) error {
 			if !more {
 				return f.end(ended)
 			}
-			if err = f.send(b); err == nil {
-				sent <- struct{}{}
+			if err = f.send(b); err != nil {
+				break
 			}
+			if f.caughtUp && x.options.untilCaughtUp {
+				return nil
+			}
+			sent <- struct{}{}
 		case <-tick.C:
 			err = f.tick()
 		}
@@ -131,6 +152,8 @@ type follower struct {
 	// at covers the changes that were sent. moved says that the reader has not been told of it.
 	at    []*ringdv1.FeedPosition
 	moved bool
+	// short turns at into an id. It is ready once a batch has come.
+	short request.Shortener
 	// caughtUp says that the reader has caught up once.
 	caughtUp   bool
 	quietTicks int
@@ -140,10 +163,7 @@ func (f *follower) send(b *ringdv1.ChangesResponse) error {
 	isFirst := !f.x.streaming
 	var out []byte
 	for _, c := range b.Changes {
-		change := keyChange{Kind: strings.ToLower(c.Kind.String()), Context: contextText(c.Context), Siblings: f.x.options.siblingsOf(c.Siblings)}
-		change.Bucket, change.BucketB64 = textOrBytes(c.Bucket)
-		change.Key, change.KeyB64 = textOrBytes(c.Key)
-		out = appendEvent(out, "change", "", change)
+		out = appendEvent(out, "change", "", f.x.changeOf(c))
 	}
 	defer f.x.answerShare.Release()
 	if err := f.x.reserveAnswer(len(out)); err != nil { // before the position covers these changes
@@ -191,7 +211,7 @@ func (f *follower) stream(out []byte) error {
 
 func (f *follower) appendPosition(to []byte) []byte {
 	f.moved = false
-	return appendEvent(to, "position", position.Format(f.at), progress{f.caughtUp})
+	return appendEvent(to, "position", position.Format(f.short.Shorten(f.x.streamContext(), f.at)), progress{f.caughtUp})
 }
 
 // appendEvent appends a server-sent event. The id may be empty.

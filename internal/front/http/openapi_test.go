@@ -71,6 +71,10 @@ func operationIDs() []string {
 		query countMatches getIndexProgress dropBucket deleteBucketType`) {
 		ids = append(ids, id, id+"OfType")
 	}
+	for _, id := range []string{"pollGroup", "leaveGroup", "deleteGroup"} {
+		ids = append(ids, id, id+"OfType", id+"OfAllBuckets", id+"OfAllBucketsOfType")
+	}
+	ids = append(ids, "listGroups")
 	slices.Sort(ids)
 	return ids
 }

@@ -48,9 +48,12 @@ type options struct {
 	leaseID string
 	token   uint64
 
-	fromNow    bool
-	positions  []*ringdv1.FeedPosition
-	collection []byte
+	fromNow       bool
+	positions     []*ringdv1.FeedPosition
+	collection    []byte
+	untilCaughtUp bool
+	reader        string
+	pollWait      *durationpb.Duration
 
 	queue        string
 	resubscribes bool

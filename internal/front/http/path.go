@@ -23,6 +23,7 @@ func Claims(urlPath string) bool {
 type names struct {
 	bucketType, bucket, key    string // a topic, a pattern or an index is in key
 	service, method, partition string
+	group                      string
 }
 
 // of returns the field for a variable in the path of a route.
@@ -34,6 +35,8 @@ func (n *names) of(variable string) *string {
 		return &n.bucket
 	case "{key}":
 		return &n.key
+	case "{group}":
+		return &n.group
 	case "{service}":
 		return &n.service
 	case "{method}":
@@ -105,9 +108,9 @@ func (n *names) match(form, path string) bool {
 // decode removes the percent-encoding if there is one, and checks the names that have to be text.
 func (n *names) decode(encoded bool) error {
 	if encoded {
-		for _, name := range []*string{&n.bucketType, &n.bucket, &n.key, &n.service, &n.method, &n.partition} {
+		for _, name := range []*string{&n.bucketType, &n.bucket, &n.key, &n.service, &n.method, &n.partition, &n.group} {
 			*name, _ = url.PathUnescape(*name) // the server has refused a path that is malformed
 		}
 	}
-	return cmp.Or(checkText("bucket_type", n.bucketType), checkText("service", n.service), checkText("method", n.method))
+	return cmp.Or(checkText("bucket_type", n.bucketType), checkText("service", n.service), checkText("method", n.method), checkText("group", n.group))
 }

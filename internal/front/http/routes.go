@@ -92,6 +92,7 @@ var routes = slices.Concat(
 	callRoutes,
 	topicRoutes,
 	feedRoutes,
+	groupRoutes,
 	listRoutes,
 	dropRoutes,
 	typeRoutes,

@@ -45,7 +45,7 @@ A position says how far a reader has come. It is one word of up to some 25 KB, v
 the feed's retention. --position-file saves it after the events were written. If the
 file has a position already, the command goes on there, and --from does not count.
 --print-position prints it as the last line: "position", a tab and the word, or
-{"position":"..."}.
+{"position":"..."}. The id of an event over HTTP is a position too.
 
 In a bucket type with a separator, --collection reads only the keys of one collection,
 such as alice/0001 and alice/0002. Its position is short, and valid for it alone.

@@ -1,0 +1,74 @@
+package feed
+
+import (
+	"encoding/binary"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// This file has the pieces of which receipts, short positions and their bases are made.
+
+// appendPart appends bytes after their length.
+func appendPart(dst, part []byte) []byte {
+	return append(binary.AppendUvarint(dst, uint64(len(part))), part...)
+}
+
+// appendPosition appends a partition and a position in it.
+func appendPosition(dst []byte, p ring.PartitionID, at replica.Position) []byte {
+	return appendPart(binary.AppendUvarint(dst, uint64(p)), replica.AppendPosition(nil, at))
+}
+
+// decoder reads such pieces. After the first one that is malformed, it has no rest, and its results mean nothing.
+type decoder struct {
+	rest      []byte
+	hasFailed bool
+}
+
+func (d *decoder) fail() { d.rest, d.hasFailed = nil, true }
+
+// number reads what binary.AppendUvarint has written.
+func (d *decoder) number() uint64 {
+	n, size := binary.Uvarint(d.rest)
+	if size <= 0 {
+		d.fail()
+		return 0
+	}
+	d.rest = d.rest[size:]
+	return n
+}
+
+// signed reads what binary.AppendVarint has written.
+func (d *decoder) signed() int64 {
+	n := d.number()
+	return int64(n>>1) ^ -int64(n&1)
+}
+
+// count reads a number that is at most the given one.
+func (d *decoder) count(most int) int {
+	n := d.number()
+	if n > uint64(most) {
+		d.fail()
+		return 0
+	}
+	return int(n)
+}
+
+func (d *decoder) part() (part []byte) {
+	n := d.number()
+	if n > uint64(len(d.rest)) {
+		d.fail()
+		return nil
+	}
+	part, d.rest = d.rest[:n], d.rest[n:]
+	return part
+}
+
+func (d *decoder) position(partitions int) (ring.PartitionID, replica.Position) {
+	p := ring.PartitionID(d.count(partitions - 1))
+	at, err := replica.DecodePosition(d.part())
+	if err != nil {
+		d.fail()
+	}
+	return p, at
+}

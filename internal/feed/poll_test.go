@@ -1,0 +1,176 @@
+package feed
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ringd/ringd/replica"
+)
+
+// pollerOf is a program that polls. Each of its requests reaches another member.
+type pollerOf struct {
+	*streamOf
+	t *testing.T
+	Poll
+}
+
+func (s *store) poller(t *testing.T, name string) *pollerOf {
+	s.setUpgraded(true)
+	p := Poll{Join: Join{Source: smallSource, Group: "g"}, Reader: name, Lease: time.Minute}
+	return &pollerOf{&streamOf{store: s, got: make(map[string]int)}, t, p}
+}
+
+// ask polls, and handles nothing.
+func (p *pollerOf) ask() (Polled, error) { return p.groups().Poll(p.t.Context(), p.Poll, p.Check) }
+
+// handle polls, and handles the batch.
+func (p *pollerOf) handle() Polled {
+	p.t.Helper()
+	got, err := p.ask()
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	_ = p.Send(p.t.Context(), Batch{Changes: got.Changes})
+	p.Receipt = got.Receipt
+	return got
+}
+
+func (p *pollerOf) catchUp() {
+	p.t.Helper()
+	for range 100 {
+		if p.handle().CaughtUp {
+			return
+		}
+	}
+	p.t.Fatal("the reader does not catch up")
+}
+
+func (p *pollerOf) leave() {
+	p.t.Helper()
+	if found, err := p.groups().Leave(p.t.Context(), p.id(), p.Reader, p.Receipt); !found || err != nil {
+		p.t.Fatalf("leaving: %v, %v", found, err)
+	}
+}
+
+func TestPollsHandleEachChangeOnceWhileAnswersAreLost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSmallStore()
+		s.change(200)
+		p := s.poller(t, "a")
+		var receipts [][]byte
+		for got := (Polled{}); !got.CaughtUp; receipts = append(receipts, got.Receipt) {
+			if _, err := p.ask(); err != nil {
+				t.Fatal(err)
+			}
+			if got = p.handle(); len(got.Changes) >= batchChanges+64 || got.HasLapsed {
+				t.Fatalf("a batch has %d changes; lapsed: %v", len(got.Changes), got.HasLapsed)
+			}
+		}
+		p.handle()
+		p.Receipt = receipts[0] // a late copy of an early request
+		p.handle()
+		p.leave()
+		next := s.poller(t, "b")
+		next.catchUp()
+		wantHandledOnce(t, 8*200, p.streamOf, next.streamOf)
+	})
+}
+
+func TestPollWaitsForAChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSmallStore()
+		p := s.poller(t, "a")
+		p.Wait = 20 * time.Second
+		if began, got := time.Now(), p.handle(); !got.CaughtUp || time.Since(began).Truncate(time.Second) != p.Wait {
+			t.Errorf("after %v: %+v", time.Since(began), got)
+		}
+		time.AfterFunc(5*time.Second, func() { s.change(1) })
+		if began, got := time.Now(), p.handle(); len(got.Changes) == 0 || time.Since(began) > 6*time.Second {
+			t.Errorf("after %v: %+v", time.Since(began), got)
+		}
+	})
+}
+
+func TestPollsAndStreamsShareAGroup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSmallStore()
+		p := s.poller(t, "a")
+		stream := s.follow(t, smallSource, "g", nil)
+		p.catchUp()
+		s.change(10)
+		if n := len(p.handle().Changes); n != 40 {
+			t.Errorf("the poll has %d of 80 changes", n)
+		}
+		time.Sleep(p.Lease - time.Second) // far longer than a stream may be silent
+		p.catchUp()
+		wantHandledOnce(t, 80, p.streamOf, stream)
+
+		s.change(10)
+		p.handle()
+		time.Sleep(p.Lease + 5*time.Second)
+		if all, _ := handled(stream); all != 40+80 || !p.handle().HasLapsed {
+			t.Errorf("after the lease, the stream has %d changes, or the poll has not lapsed", all)
+		}
+	})
+}
+
+func TestPollsTakeOverFromDeadReaders(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSmallStore()
+		dead := s.poller(t, "dead")
+		stream := s.follow(t, smallSource, "g", nil)
+		dead.catchUp()
+		stream.cut()
+		s.change(3)
+		p := s.poller(t, "a")
+		p.catchUp()
+		wantHandledOnce(t, 8*3, p.streamOf)
+	})
+}
+
+func TestOnlyTheLastPollOfAReaderGoesOn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSmallStore()
+		first, second := s.poller(t, "a"), s.poller(t, "a")
+		first.Wait = 30 * time.Second
+		time.AfterFunc(1500*time.Millisecond, func() { second.handle() })
+		if _, err := first.ask(); replica.KindOf(err) != replica.KindUnavailable || !strings.Contains(err.Error(), "same name") {
+			t.Error(err)
+		}
+	})
+}
+
+func TestPollsAreRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSmallStore()
+		want := func(err error, kind replica.Kind, text string) {
+			t.Helper()
+			if replica.KindOf(err) != kind || !strings.Contains(fmt.Sprint(err), text) {
+				t.Errorf("got %v, want %q", err, text)
+			}
+		}
+		p, other := s.poller(t, "a"), s.poller(t, "b")
+		p.handle()
+		other.Receipt = p.Receipt
+		_, err := other.ask()
+		want(err, replica.KindInvalid, "another reader")
+
+		_, err = s.groups().Delete(t.Context(), p.id(), User{})
+		want(err, replica.KindPrecondition, "has readers")
+		time.Sleep(smallSource.Feed.Retention + time.Second)
+		_, err = p.ask()
+		want(err, replica.KindPrecondition, "expired")
+		if _, err = s.groups().Delete(t.Context(), p.id(), User{}); err != nil {
+			t.Fatal(err)
+		}
+		_, err = p.ask()
+		want(err, replica.KindPrecondition, "deleted")
+		other.Receipt = nil
+		other.handle()
+		_, err = p.ask()
+		want(err, replica.KindPrecondition, "deleted")
+	})
+}

@@ -1,0 +1,221 @@
+package feed
+
+import (
+	"bytes"
+	"cmp"
+	"compress/flate"
+	"encoding/binary"
+	"io"
+	"math"
+	"slices"
+	"sync"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// A short position stands for a reader's positions in all partitions. It says how their counters differ from those of a base.
+// Where it has no room for the truth, it says less, so the reader gets changes again and misses none.
+//
+//	shortVersion (1 byte), the base's slot and sum, the shift, the lowest At, the lowest Until; and then, deflated:
+//	extras   their number; for each, a partition and a position with its actors that the base lacks, its Last and its scan
+//	owners   for each partition, 0 or 1 + the index of Position.Owner among its owners
+//	lengths  for each partition's Told, and for the Goal of its scan: 0 if it is empty, or 1 + the number of its differences
+//	differences from the base's counters, in the base's order, divided by 2^shift and rounded down. Final zeros are left out
+
+const (
+	// shortVersion differs from the first byte of replica.AppendPosition.
+	shortVersion = 0x81
+	// shortBytesMax bounds a short position, so that its text has at most 4,000 characters. nginx takes headers of 8 KB.
+	shortBytesMax = 2950
+	// passBytesMax is the room for passes that are under way. It is enough for one with a key of the default key_bytes_max.
+	passBytesMax = 1500
+	// actorsMax is the room for actors that the base lacks. It halves with each step of the shift.
+	actorsMax = 192
+)
+
+// shifts are tried in order, until the short position fits.
+var shifts = []uint{0, 1, 2, 3, 4, 6, 8, 12, 16, 24}
+
+// IsShort reports whether a token is a short position, and not the position in one partition.
+func IsShort(token []byte) bool { return len(token) > 0 && token[0] == shortVersion }
+
+// short is a short position, and what it has lost.
+type short struct {
+	encoded []byte // nil if it does not fit
+	base    *base
+	// outlivesBase says that the base expires before the position does.
+	outlivesBase bool
+	// actorsLost counts the actors that are neither in the base nor among the extras.
+	actorsLost int
+	shift      uint
+}
+
+// loss returns numbers that are all 0 if the position is exact. The gravest comes first.
+func (s short) loss() []int {
+	one := map[bool]int{true: 1}
+	return []int{one[s.encoded == nil], one[s.outlivesBase], s.actorsLost, int(s.shift)}
+}
+
+// shorten returns the most exact short position that fits. The argument at has an element for each partition.
+func shorten(at []replica.Position, b *base, r *ring.Ring) (s short) {
+	for _, shift := range shifts {
+		e := shortEncoder{short: short{base: b, shift: shift}, passRoom: passBytesMax, actorRoom: actorsMax >> shift}
+		for p, position := range at {
+			e.add(ring.PartitionID(p), position, r.Owners(ring.PartitionID(p)))
+		}
+		if s = e.finish(); len(s.encoded) <= shortBytesMax {
+			return s
+		}
+	}
+	s.encoded = nil
+	return s
+}
+
+type shortEncoder struct {
+	short
+	passRoom, actorRoom int
+	// oldest has the lowest At and the lowest Until.
+	oldest                               replica.Position
+	extrasCount                          uint64
+	extras, owners, lengths, differences []byte
+}
+
+func (e *shortEncoder) add(p ring.PartitionID, at replica.Position, owners []ring.MemberID) {
+	e.oldest = older(e.oldest, at)
+	e.owners = binary.AppendUvarint(e.owners, uint64(slices.Index(owners, at.Owner)+1))
+	extra := replica.Position{Told: e.addVector(p, at.Told)}
+	const numbersBytes = 16 // about what a dot takes, and the numbers of a scan
+	if size := numbersBytes + len(at.Pass.Bucket) + len(at.Pass.Key); at.Pass.Scans && size <= e.passRoom {
+		e.passRoom, extra.Pass = e.passRoom-size, at.Pass
+		extra.Pass.Goal = e.addVector(p, at.Pass.Goal)
+	}
+	if at.Last != (causal.Dot{}) && numbersBytes <= e.passRoom { // with it, a new pass through the log goes on where this one is
+		e.passRoom, extra.Last = e.passRoom-numbersBytes, at.Last
+	}
+	if len(extra.Told) > 0 || extra.Pass.Scans || extra.Last != (causal.Dot{}) {
+		e.extras = appendPosition(e.extras, p, extra)
+		e.extrasCount++
+	}
+}
+
+// addVector adds the length and the differences of v. It returns the entries that the base lacks, as far as there is room.
+func (e *shortEncoder) addVector(p ring.PartitionID, v causal.Vector) (others causal.Vector) {
+	if len(v) == 0 {
+		e.lengths = append(e.lengths, 0)
+		return nil
+	}
+	known, found, length, end := e.base.entries(p), 0, 0, len(e.differences)
+	for i, k := range known {
+		difference := -int64(k.Counter)
+		if j, ok := slices.BinarySearchFunc(v, k, byActor); ok {
+			difference, found = difference+int64(v[j].Counter), found+1
+		}
+		if e.differences = binary.AppendVarint(e.differences, difference>>e.shift); difference>>e.shift != 0 {
+			length, end = i+1, len(e.differences)
+		}
+	}
+	e.lengths, e.differences = binary.AppendUvarint(e.lengths, uint64(length+1)), e.differences[:end]
+	if found == len(v) {
+		return nil
+	}
+	others = slices.DeleteFunc(v.Clone(), func(entry causal.Entry) bool { return indexOfActor(known, entry.Actor) >= 0 })
+	kept := min(len(others), e.actorRoom)
+	e.actorRoom, e.actorsLost = e.actorRoom-kept, e.actorsLost+len(others)-kept
+	return others[:kept]
+}
+
+func byActor(a, b causal.Entry) int { return cmp.Compare(a.Actor, b.Actor) }
+
+func indexOfActor(entries []causal.Entry, a causal.Actor) int {
+	return slices.IndexFunc(entries, func(e causal.Entry) bool { return e.Actor == a })
+}
+
+// compressors has flate writers, each of which takes a megabyte.
+var compressors = sync.Pool{New: func() any {
+	w, _ := flate.NewWriter(nil, flate.BestSpeed) // the level is valid
+	return w
+}}
+
+func (e *shortEncoder) finish() short {
+	head := []byte{shortVersion}
+	for _, n := range [...]uint64{uint64(e.base.slot), e.base.sum, uint64(e.shift), uint64(e.oldest.At), uint64(e.oldest.Until)} {
+		head = binary.AppendUvarint(head, n)
+	}
+	out, w := bytes.NewBuffer(head), compressors.Get().(*flate.Writer)
+	defer compressors.Put(w)
+	w.Reset(out)
+	for _, column := range [...][]byte{append(binary.AppendUvarint(nil, e.extrasCount), e.extras...), e.owners, e.lengths, e.differences} {
+		_, _ = w.Write(column) // a bytes.Buffer returns no errors
+		_ = w.Flush()          // so that each column gets codes of its own
+	}
+	_ = w.Close()
+	e.encoded, e.outlivesBase = out.Bytes(), e.base != noBase && e.base.expiry < e.oldest.Until
+	return e.short
+}
+
+var errShort = replica.ReasonPositionRefused.Errorf("the position is damaged: read from the start again")
+
+// expand is the inverse of shorten, apart from what that has lost. It calls find for the base.
+func expand(encoded []byte, r *ring.Ring, find func(baseID) (*base, error)) ([]replica.Position, error) {
+	if !IsShort(encoded) || len(encoded) > shortBytesMax { // which also bounds what it inflates to
+		return nil, errShort
+	}
+	head := decoder{rest: encoded[1:]}
+	id, shift := baseID{slot: int64(head.number()), sum: head.number()}, head.count(63)
+	oldest := replica.Position{At: int64(head.number()), Until: int64(head.number())}
+	columns, err := io.ReadAll(flate.NewReader(bytes.NewReader(head.rest)))
+	if _, invalid := replica.DecodePosition(replica.AppendPosition(nil, oldest)); err != nil || invalid != nil {
+		return nil, errShort
+	}
+	b, err := find(id)
+	if err != nil {
+		return nil, err
+	}
+	d, at := decoder{rest: columns}, make([]replica.Position, r.Partitions())
+	for range d.count(len(at)) {
+		p, extra := d.position(len(at))
+		at[p] = extra
+	}
+	for p := range at {
+		// A partition at the start expires too, because the reader may have got some of its keys.
+		at[p].At, at[p].Until = oldest.At, oldest.Until
+		if owners, i := r.Owners(ring.PartitionID(p)), d.count(math.MaxInt32); 0 < i && i <= len(owners) {
+			at[p].Owner = owners[i-1] // another one if the slot has moved, which is as good as any
+		}
+	}
+	type listed struct {
+		vector *causal.Vector
+		known  []causal.Entry
+		length int
+	}
+	var vectors []listed
+	for p := range at {
+		known := b.entries(ring.PartitionID(p))
+		if vectors = append(vectors, listed{&at[p].Told, known, d.count(len(d.rest))}); at[p].Pass.Scans {
+			vectors = append(vectors, listed{&at[p].Pass.Goal, known, d.count(len(d.rest))})
+		}
+	}
+	for _, l := range vectors {
+		if l.length > 0 && !d.hasFailed {
+			*l.vector = l.vector.Join(d.vector(l.known, l.length-1, shift))
+		}
+	}
+	if d.hasFailed || len(d.rest) > 0 {
+		return nil, errShort
+	}
+	return at, nil
+}
+
+// vector reads so many differences, and adds them to the entries of a base. It skips those for which there is no entry.
+func (d *decoder) vector(known []causal.Entry, differences, shift int) causal.Vector {
+	v := causal.Vector(slices.Clone(known))
+	for i := range differences {
+		if difference := d.signed() << shift; i < len(v) {
+			v[i].Counter = uint64(max(int64(v[i].Counter)+difference, 0))
+		}
+	}
+	slices.SortFunc(v, byActor)
+	return slices.DeleteFunc(v, func(e causal.Entry) bool { return e.Counter == 0 })
+}

@@ -1,0 +1,20 @@
+package http
+
+import (
+	"net/http"
+	"slices"
+)
+
+// failAsEvent answers a passing failure of an EventSource with a stream that has the error, and reports whether it did. An
+// EventSource connects again when its stream ends, but gives up for good after any status other than 200.
+func (x *exchange) failAsEvent(p *problem) bool {
+	isPassing := p.status == http.StatusTooManyRequests || p.status >= http.StatusInternalServerError
+	if !isPassing || x.route == nil || x.r.Method != http.MethodGet || x.r.Header.Get("Accept") != string(events) {
+		return false
+	}
+	if !slices.ContainsFunc(x.route.answers, func(a answer) bool { return a.content == any(events) }) {
+		return false
+	}
+	_ = x.stream(events, appendEvent(nil, "error", "", failure{p})) // the reader may be gone
+	return true
+}

@@ -1,0 +1,55 @@
+package request
+
+import (
+	"context"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/feed"
+	"github.com/ringd/ringd/replica"
+)
+
+// A short position travels as the position of partition 0. So every client that can hold positions can hold a short one, and
+// the first response of its stream replaces it.
+
+// Shortener makes short positions for one stream of changes. It is not safe for concurrent use.
+type Shortener struct {
+	source   feed.Source
+	bookmark *feed.Bookmark // nil while the stream has no short positions
+	// decoded has the positions in given, by partition.
+	given   []*ringdv1.FeedPosition
+	decoded []replica.Position
+}
+
+type shortenerKey struct{}
+
+// ChangesWith is Changes for a reader that needs short positions. It prepares short before it calls send.
+func (s Session) ChangesWith(ctx context.Context, short *Shortener, r *ringdv1.ChangesRequest, send func(*ringdv1.ChangesResponse) error) error {
+	return s.Changes(context.WithValue(ctx, shortenerKey{}, short), r, send)
+}
+
+// prepareShortener prepares the Shortener in ctx, if there is one, and returns the source that its stream has to read. A
+// collection needs no short positions, and members of an earlier release would refuse them.
+func (c *Core) prepareShortener(ctx context.Context, source feed.Source, bookmark *feed.Bookmark) feed.Source {
+	s, ok := ctx.Value(shortenerKey{}).(*Shortener)
+	if ok && source.Collection == "" && c.member.State().Has(state.CapabilityShortPositions) {
+		*s = Shortener{source, bookmark, make([]*ringdv1.FeedPosition, source.Partitions), make([]replica.Position, source.Partitions)}
+		source.PassesMax = feed.ShortPassesMax
+	}
+	return source
+}
+
+// Shorten takes the last position that the stream has sent or was given for each partition. It returns positions of a bounded
+// size that cover no more. If the stream has no short positions, it returns the same ones.
+func (s *Shortener) Shorten(ctx context.Context, all []*ringdv1.FeedPosition) []*ringdv1.FeedPosition {
+	if s.bookmark == nil {
+		return all
+	}
+	for _, g := range all {
+		if p := int(g.Partition); p < len(s.given) && s.given[p] != g {
+			s.given[p] = g
+			s.decoded[p], _ = replica.DecodePosition(g.Token[:len(g.Token)-tagBytes]) // the stream has made it, or checked it
+		}
+	}
+	return []*ringdv1.FeedPosition{positionTo(s.source, 0, s.bookmark.Shorten(ctx, s.decoded))}
+}

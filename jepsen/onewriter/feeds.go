@@ -1,0 +1,167 @@
+package onewriter
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+)
+
+// feedError keeps a refusal of a feed from counting as an answer.
+func feedError(err error) error {
+	if errors.Is(err, errUnmet) || errors.Is(err, errNotFound) {
+		return fmt.Errorf("no feed: %s", err.Error())
+	}
+	return err
+}
+
+// httpFollow shares its position with clientFollow. So each goes on from what the other has got.
+func httpFollow(ctx context.Context, q *request) error {
+	method, header, body := http.MethodGet, http.Header{}, ""
+	switch at := q.follower.position; {
+	case at.IsZero():
+	case chance(q.rng, 50):
+		method, body = http.MethodPost, at.String()
+	default:
+		header.Set("Last-Event-ID", at.String())
+	}
+	answer, err := q.at.call(ctx, method, q.path("changes", "follow", "false"), header, []byte(body))
+	if err != nil {
+		return feedError(err)
+	}
+	maps.Copy(q.views, q.follower.views)
+	var id string
+	var event item
+	for line := range strings.Lines(string(answer.body)) {
+		switch field, value, _ := strings.Cut(line, ": "); field {
+		case "id":
+			id = value
+		case "data":
+			event = item{}
+			if err := errors.Join(json.Unmarshal([]byte(value), &event), event.err(), q.showChange(ctx, event)); err != nil {
+				return err
+			}
+		}
+	}
+	if !event.CaughtUp {
+		return io.ErrUnexpectedEOF
+	}
+	q.follower.views = q.views
+	q.follower.position, err = client.ParsePosition(id)
+	return err
+}
+
+// showChange is showEvent for an event in JSON. It ignores one that is not about a key of the request's bucket.
+func (q *request) showChange(ctx context.Context, event item) error {
+	if event.Bucket != q.name {
+		return nil
+	}
+	return q.showEvent(ctx, event.Key, func() { q.showItem(event.Key, event) })
+}
+
+// inGroup returns a sender that reads in a group of the request's bucket, or in one of all buckets that is named after it. All
+// doors share the group, and what they have built from its events.
+func inGroup(ofAllBuckets bool, read func(ctx context.Context, q *request, bucket, group string) error) sender {
+	return func(ctx context.Context, q *request) error {
+		bucket, group, built := q.name, "g", &q.follower.inGroup
+		if ofAllBuckets {
+			bucket, group, built = "", q.name, &q.follower.inGroupOfAll
+		}
+		if *built == nil && q.hadGroup { // the feed was switched off since, or the type was deleted
+			if _, err := q.at.call(ctx, http.MethodDelete, q.path(groupRoute(bucket, group)), nil, nil); err != nil {
+				return feedError(err)
+			}
+		}
+		maps.Copy(q.views, *built)
+		err := read(ctx, q, bucket, group)
+		q.hadGroup = true
+		*built = maps.Clone(q.views) // after a failure too, because some batches count as handled
+		return feedError(err)
+	}
+}
+
+func groupRoute(bucket, group string) string {
+	if bucket == "" {
+		return "/groups/" + group
+	}
+	return "groups/" + group
+}
+
+// httpPoll sends each request to another member, and drops some answers.
+func httpPoll(ctx context.Context, q *request, bucket, group string) error {
+	var handled struct {
+		Receipt string `json:"receipt"`
+	}
+	post := func(route string, parameters ...string) (response, error) {
+		body, _ := json.Marshal(handled)
+		return q.at.call(ctx, http.MethodPost, q.path(groupRoute(bucket, group)+route, append(parameters, "reader", "r")...), nil, body)
+	}
+	for caughtUp := false; !caughtUp; q.at = q.anyMember(q.rng) {
+		answer, err := post("/poll", "wait", "0s", "ttl", "10s")
+		if err != nil {
+			return err
+		}
+		if chance(q.rng, 30) {
+			continue
+		}
+		var batch struct {
+			Changes  []item
+			CaughtUp bool `json:"caught_up"`
+		}
+		if err := errors.Join(json.Unmarshal(answer.body, &batch), json.Unmarshal(answer.body, &handled)); err != nil {
+			return err
+		}
+		for _, c := range batch.Changes {
+			if err := q.showChange(ctx, c); err != nil {
+				return err
+			}
+		}
+		caughtUp = batch.CaughtUp
+	}
+	_, err := post("/leave")
+	return err
+}
+
+func grpcPoll(ctx context.Context, q *request, bucket, group string) error {
+	polls, batch := ringdv1.NewPollsClient(q.at.conn), new(ringdv1.PollGroupResponse)
+	for !batch.CaughtUp {
+		var err error
+		if batch, err = polls.PollGroup(ctx, &ringdv1.PollGroupRequest{
+			BucketType: q.typ.name, Bucket: []byte(bucket), Group: group, Reader: "r", Receipt: batch.Receipt,
+			Wait: durationpb.New(0), Ttl: durationpb.New(10 * time.Second),
+		}); err != nil {
+			return err
+		}
+		for _, c := range batch.Changes {
+			if err := q.showEvent(ctx, string(c.Key), func() { q.showSiblings(string(c.Key), c.Siblings) }); err != nil {
+				return err
+			}
+		}
+	}
+	_, err := polls.LeaveGroup(ctx, &ringdv1.LeaveGroupRequest{BucketType: q.typ.name, Bucket: []byte(bucket), Group: group, Reader: "r", Receipt: batch.Receipt})
+	return err
+}
+
+func clientGroup(ctx context.Context, q *request, _, group string) error {
+	for batch, err := range q.client.Changes(ctx, q.handle(), client.InGroup(group), client.UntilCaughtUp()) {
+		if err != nil {
+			return err
+		}
+		for _, e := range batch.Events {
+			if err := q.showEvent(ctx, e.Key, func() { q.showObject(e.Key, e.Object) }); err != nil {
+				return err
+			}
+		}
+	}
+	return ctx.Err()
+}
