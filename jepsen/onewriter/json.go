@@ -15,7 +15,7 @@ type item struct {
 	Key, Bucket, Cursor string
 	Term                json.Number
 	Context             []byte
-	Value               *string
+	Value               *valueText
 	JSON                json.RawMessage
 	Siblings, Entries   []item
 	Items, Results      []item
@@ -34,6 +34,17 @@ type item struct {
 	Counter, Cardinality *int
 	Flag                 *bool
 	Sketch               []byte `json:"hll_b64"`
+}
+
+// valueText is a stored value. ringctl prints one of the type application/json as it is, and any other as a string.
+type valueText string
+
+func (v *valueText) UnmarshalJSON(raw []byte) error {
+	if raw[0] != '"' {
+		*v = valueText(raw)
+		return nil
+	}
+	return json.Unmarshal(raw, (*string)(v))
 }
 
 // fieldName is the name of a map's field. An export writes only the name, and HTTP an object.
@@ -94,7 +105,7 @@ func (q *request) showItem(key string, it item) {
 	}
 	switch {
 	case it.Value != nil:
-		q.showValue(key, *it.Value)
+		q.showValue(key, string(*it.Value))
 	case it.JSON != nil:
 		q.showValue(key, string(it.JSON))
 	case it.Element != nil:

@@ -67,6 +67,8 @@ func TestABatchTakesAnyJSON(t *testing.T) {
 		send(t, fmt.Sprintf("GET %s/keys/9007199254740993%d", bucket, i), "").isExactly(200, c.stored).has("Content-Type", c.contentType)
 	}
 	send(t, "POST "+bucket+"/batch/get", `{"items":[{"key":90071992547409933}]}`).is(200, `"value":"1"`)
+	send(t, "POST "+bucket+"/batch/delete", `{"items":[{"key":90071992547409933}]}`).is(200)
+	send(t, "GET "+bucket+"/keys/90071992547409933", "").is(404)
 	found := send(t, "GET "+bucket+"/query?index=n&values=true&json=true", "").is(200, `"json":{"n":12345678901234567890.10}`)
 	equal(t, "the answer is JSON", json.Valid([]byte(found.body)), true)
 
