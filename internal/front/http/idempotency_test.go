@@ -3,6 +3,8 @@ package http_test
 import (
 	"fmt"
 	"testing"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
 func TestAnyTextIsAnIdempotencyKey(t *testing.T) {
@@ -76,6 +78,17 @@ func TestRetriesOfInsertsPatchesAndBatchDeletes(t *testing.T) {
 	send(t, "GET "+bucket+"/keys/k", "").isExactly(200, "later")
 }
 
-func TestAnExpiredKeyIsNotCalledUnapplied(t *testing.T) {
+func TestARefusalThatKnowsNothingOfEarlierAttemptsSaysSo(t *testing.T) {
+	slow := fresh()
+	_, err := grpc.Admin().CreateBucketType(t.Context(), &ringdv1.CreateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: slow, RequestRate: new(uint32(1))}})
+	must(t, err)
+	for header, maybe := range map[string]bool{"Idempotency-Key: order-17": true, "Accept: */*": false} {
+		put := func() reply { return send(t, "PUT /v1/types/"+slow+"/buckets/b/keys/k", "v", header) }
+		got := put()
+		for n := 0; got.status != 429 && n < 100; n++ {
+			got = put()
+		}
+		got.is(429, fmt.Sprint(`"maybe_applied":`, maybe))
+	}
 	send(t, "PUT "+freshKey(), "v", "Idempotency-Key: 017f22e2-79b0-7cc3-98c4-dc0c0c07398f").is(400, "random UUID", `"maybe_applied":true`)
 }
