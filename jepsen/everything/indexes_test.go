@@ -1,12 +1,15 @@
 package everything
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/testing/proctest"
 )
 
 // indexed checks that queries find the keys of a bucket, and none from before the bucket was dropped or its type deleted.
@@ -60,11 +63,24 @@ func (x indexed) check(ctx context.Context) error {
 
 func (x indexed) finds(ctx context.Context, want ...string) error {
 	keys, err := x.find(ctx)
+	return errors.Join(err, same("the matches", keys, want), x.findsSeveral(ctx, want))
+}
+
+// findsSeveral queries and counts two terms. Members of an earlier release may refuse that, but must not answer wrongly.
+func (x indexed) findsSeveral(ctx context.Context, want []string) error {
+	judge := func(err, difference error) error {
+		isOld := func(m *proctest.Process) bool { return m.Program != x.w.present.program("shop") }
+		if errors.Is(err, client.ErrInvalid) && slices.ContainsFunc(x.w.Members, isOld) {
+			return nil
+		}
+		return cmp.Or(err, difference)
+	}
 	cities := client.Query{Index: "city", Terms: client.OneOf("Oslo", "Bern")}
 	n, uncounted := x.bucket().CountMatches(ctx, cities)
-	var listed []string
-	for m, failed := range x.bucket().Query(ctx, cities) {
-		listed, err = append(listed, m.Key), errors.Join(err, failed)
+	var keys []string
+	var unlisted error
+	for m, err := range x.bucket().Query(ctx, cities) {
+		keys, unlisted = append(keys, m.Key), err
 	}
-	return errors.Join(err, uncounted, same("the matches", keys, want), same("the matches of two terms", listed, want), same("their count", int(n), len(want)))
+	return errors.Join(judge(unlisted, same("the matches of two terms", keys, want)), judge(uncounted, same("their count", int(n), len(want))))
 }
