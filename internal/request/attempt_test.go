@@ -228,6 +228,8 @@ func TestAttemptsOfOneRequest(t *testing.T) {
 		},
 		"nothing is written without a receipt": func(r *retrier, swap *ringdv1.PutRequest) {
 			r.receiptsErr = errLost
+			r.want("unknown", swap)
+			r.receiptsErr = &replica.Error{Kind: replica.KindUnavailable, MaybeApplied: true}
 			r.want("unavailable", swap)
 			r.has("other")
 		},

@@ -90,7 +90,10 @@ func noReceipt(cause error) error {
 			return cause
 		}
 		e.Message, e.Needed, e.Got = known.Message, known.Needed, known.Got
+		if known.Kind == replica.KindUnknown { // a timeout is reported as that of any write
+			e.Kind, e.MaybeApplied = replica.KindUnknown, true
+		}
 	}
-	e.Message = "the idempotency key could not be recorded, so this attempt did nothing: " + e.Message
+	e.Message = "the idempotency key could not be recorded, so the outcome of earlier attempts is not known, and this one did nothing: " + e.Message
 	return e
 }
