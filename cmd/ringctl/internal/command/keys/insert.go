@@ -61,7 +61,7 @@ a strict key).`,
 				if ctl.JSON() {
 					return printContext(ctl, printing.Object{BucketType: key.BucketType, Bucket: bucket, Key: k}, w)
 				}
-				_, err = fmt.Fprintln(ctl.Out, printing.Name(k))
+				_, err = fmt.Fprintln(ctl.Data(), printing.Name(k))
 				return err
 			})
 		},
