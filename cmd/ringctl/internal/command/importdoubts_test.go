@@ -119,11 +119,13 @@ func TestImportResumesOnlyTheSamePipe(t *testing.T) {
 
 func TestFlagsGivenTwice(t *testing.T) {
 	s := startReal(t)
-	for _, typed := range []string{"export --bucket a --bucket b", "keys b --prefix a --prefix b", "put b k --file a --file b"} {
-		s.fails(exit.Usage, "given twice", strings.Fields(typed)...)
+	s.ok("put", "b", "k", "v")
+	for typed, want := range map[string]string{"--prefix x --prefix k": "note: --prefix is given twice: the last one counts\n", "--prefix k --prefix k": ""} {
+		if code, out, errOut := s.run(strings.Fields("keys b " + typed)...); code != exit.OK || out != "k\n" || errOut != want {
+			t.Errorf("%s: exit code %d\n%s%s", typed, code, out, errOut)
+		}
 	}
-	s.ok("keys", "b", "--prefix", "a", "--prefix", "a")
-	code, _, errOut := s.run(strings.Fields("put b k v --ttl 1h --ttl 2h --timeout 1m --timeout 2m --meta a=1 --meta b=2")...)
+	code, _, errOut := s.run(strings.Fields("put b other v --ttl 1h --ttl 2h --timeout 1m --timeout 2m --meta a=1 --meta b=2")...)
 	if want := "note: --ttl is given twice: the last one counts\nnote: --timeout is given twice: the last one counts\n"; code != exit.OK || errOut != want {
 		t.Errorf("exit code %d\n%s", code, errOut)
 	}

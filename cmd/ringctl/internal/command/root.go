@@ -107,7 +107,7 @@ format" the format of import and export.`,
 	}
 	root.AddCommand(versionCommand(ctl, version), completion(ctl), exitCodes(), format())
 	readAsTyped(ctl, root)
-	watchRepeats(ctl, root)
+	noteRepeats(ctl, root)
 	markErrors(root)
 	explainArguments(root)
 	return root

@@ -111,7 +111,7 @@ func (f *grantFlags) define(ctl *cli.Session, cmd *cobra.Command) *cobra.Command
 	flags.BoolVar(&f.everything, "everything", false, "range: the whole cluster")
 	for _, name := range []string{f.preposition, f.preposition + "-role", "role", "bucket", "prefix", "bucket-type", "topic"} {
 		flag := flags.Lookup(name)
-		flag.Value = nonEmpty{flag.Value}
+		flag.Value = singleValue{flag.Value}
 	}
 	cli.Must(cmd.RegisterFlagCompletionFunc("bucket-type", ctl.CompleteBucketTypes))
 	cmd.Args = cobra.ArbitraryArgs // read refuses them, with an example
@@ -119,14 +119,17 @@ func (f *grantFlags) define(ctl *cli.Session, cmd *cobra.Command) *cobra.Command
 	return cmd
 }
 
-// nonEmpty is a string flag that must not be empty. An empty --bucket, as from an unset shell variable, would widen a
-// grant.
-type nonEmpty struct{ pflag.Value }
+// singleValue is a string flag that must be neither empty nor repeated. An empty --bucket, as from an unset shell
+// variable, would widen a grant. Of two buckets, only the last would be revoked.
+type singleValue struct{ pflag.Value }
 
 // Set implements pflag.Value.
-func (v nonEmpty) Set(text string) error {
-	if text == "" {
+func (v singleValue) Set(text string) error {
+	switch {
+	case text == "":
 		return errors.New("it is empty")
+	case v.String() != "":
+		return errors.New("the flag is given twice: use one command for each")
 	}
 	return v.Value.Set(text)
 }
