@@ -18,7 +18,8 @@ import (
 // index, and reads JSON values.
 func (x indexed) startsUp(ctx context.Context) error {
 	w := x.w
-	if w.release != w.present {
+	upgraded := slices.IndexFunc(w.Members, func(m *proctest.Process) bool { return m.Running() && m.Program == w.present.program("shop") })
+	if upgraded < 0 {
 		return nil // earlier releases lack these routes
 	}
 	dir, roots := w.ca.ClientDir("admin"), x509.NewCertPool()
@@ -28,7 +29,7 @@ func (x indexed) startsUp(ctx context.Context) error {
 		return err
 	}
 	web := http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{login}}, DisableKeepAlives: true}}
-	member := w.Members[slices.IndexFunc(w.Members, (*proctest.Process).Running)]
+	member := w.Members[upgraded]
 	// ask returns the answer. It asks again while the members elect a leader.
 	ask := func(method, path, body, want string) (string, error) {
 		for {
