@@ -38,7 +38,7 @@ func routesOfGroup(idSuffix, path string) []route {
 
 var (
 	paramReader = &param{
-		name: "reader", schema: text, doc: "The reader's name, which no other reader of the group may have. It is required.",
+		name: "reader", schema: text, required: true, doc: "The reader's name, which no other reader of the group may have.",
 		set: func(o *options, v string) error { o.reader = v; return needText(v) },
 	}
 	paramGroupFrom = &param{

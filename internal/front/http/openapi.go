@@ -70,7 +70,7 @@ func (s schemas) operation(r *route, path, id string) schema {
 		if p.isHeader {
 			in = "header"
 		}
-		params = append(params, schema{"name": p.name, "in": in, "description": p.doc, "schema": p.schema})
+		params = append(params, schema{"name": p.name, "in": in, "required": p.required, "description": p.doc, "schema": p.schema})
 	}
 	failed := answer{doc: "An error.", content: failure{}}
 	if r.method == http.MethodHead {
@@ -128,7 +128,7 @@ func (s schemas) of(t reflect.Type) schema {
 	switch {
 	case t.Kind() == reflect.Pointer:
 		return s.of(t.Elem())
-	case t == reflect.TypeFor[json.RawMessage]():
+	case t == reflect.TypeFor[json.RawMessage](), t.Kind() == reflect.Interface:
 		return schema{} // any JSON
 	case t == reflect.TypeFor[[]byte]():
 		form["description"] = "In base64." // with the format byte, some generated clients encode it, and others don't
@@ -148,8 +148,8 @@ func (s schemas) of(t reflect.Type) schema {
 
 func (s schemas) object(t reflect.Type) schema {
 	properties, required := schema{}, []string{}
-	for f := range t.Fields() {
-		if !f.IsExported() {
+	for _, f := range reflect.VisibleFields(t) { // JSON has the fields of an embedded struct in place of it
+		if !f.IsExported() || f.Anonymous {
 			continue
 		}
 		name, _, optional := strings.Cut(f.Tag.Get("json"), ",omit")

@@ -14,9 +14,10 @@ type param struct {
 	name     string // a header's is in canonical form
 	isHeader bool
 	repeats  bool
-	// schema and doc are for the OpenAPI description.
-	schema schema
-	doc    string
+	// schema, doc and required are for the OpenAPI description.
+	schema   schema
+	doc      string
+	required bool
 	// set parses a value. Its error says what to use instead, and does not quote the value.
 	set func(o *options, value string) error
 }

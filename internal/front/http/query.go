@@ -25,7 +25,7 @@ var queryRoutes = []route{
 
 var (
 	paramIndex = &param{
-		name: "index", schema: text, doc: "The name of an index of the bucket type.",
+		name: "index", schema: text, required: true, doc: "The name of an index of the bucket type.",
 		set: func(o *options, v string) error { o.index = v; return needText(v) },
 	}
 	// conditionParams say which entries of an index match.
