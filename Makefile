@@ -1,6 +1,6 @@
 # Everything here needs Go 1.26, make and git. "race" and "test-all" also need a C
 # compiler, as Go's race detector does. Linters and generators are pinned in tools/
-# and run by go.
+# and run by go, except for those of Python: "lint" needs flake8 and mypy.
 GO ?= go
 
 # Where "make run" puts its members' data, and how many members it starts.
@@ -94,7 +94,7 @@ endef
 
 .DEFAULT_GOAL := help
 .PHONY: help run build test test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-baseline bench-growth bench-members bench-strict bench-services bench-topics bench-redis sim jepsen one-writer operator sites soak
-.PHONY: lint lint-root $(addprefix lint-,$(MODULES)) lint-tags compat
+.PHONY: lint lint-root $(addprefix lint-,$(MODULES)) lint-tags lint-python compat
 .PHONY: install dist deploy-test example-test openapi-test page-test redis-test redis-differential check-dist check-package check-image check-go-install
 
 help: ## show this text
@@ -139,7 +139,7 @@ stress: ## repeat tests while busy loops take the cores, until one fails (PKG, R
 everything: ## all features at once through each operation, such as a restore; prints the table
 	$(GO) test ./jepsen/everything -count=1 -v $(PARALLEL) $(LONG)
 
-lint: lint-root $(addprefix lint-,$(MODULES)) lint-tags compat ## gofumpt, go vet, staticcheck and go.mod tidy in all modules, and compat
+lint: lint-root $(addprefix lint-,$(MODULES)) lint-tags compat lint-python ## gofumpt, go vet, staticcheck and go.mod tidy in all modules, compat, flake8 and mypy
 
 lint-root:
 	@echo "gofumpt -l ."; files=$$($(LINT) gofumpt -l .) || exit 1; \
@@ -158,6 +158,11 @@ lint-tags:
 	$(GO) vet -tags clockshift ./internal/base/clock
 	$(LINT) staticcheck -tags clockshift ./internal/base/clock
 	staticcheck=$$($(LINT) -n staticcheck) && CGO_ENABLED=0 "$$staticcheck" -tests=false ./internal/base/memory
+
+lint-python:
+	@command -v flake8 >/dev/null && command -v mypy >/dev/null || { echo "apt-get install flake8 mypy python3-typeshed"; exit 1; }
+	flake8 --config tools/lint/python.cfg $$(git ls-files '*.py')
+	mypy --config-file tools/lint/python.cfg $$(git ls-files '*.py')
 
 compat: ## check that the exported Go names and the protocol of the releases are kept (docs/packages.md)
 	cd tools/compat && $(GO) test . && $(GO) run . check ../..
@@ -208,8 +213,9 @@ bench-redis: build ## the Redis port beside Redis and gRPC, a kill, and more dat
 deploy-test: build ## the tests of deploy/: packaging, manifests, compose file
 	cd deploy && $(GO) test -count=1 $(PARALLEL) ./...
 
-example-test: build ## the examples of docs/languages.md, and the client in examples/node; needs Node and npm
+example-test: build ## the examples of docs/languages.md, examples/shop and examples/node; needs Node, npm, Python 3.11 and nginx
 	node --test examples/languages/languages.test.js
+	python3 -B examples/shop/test/shop_test.py
 	cd examples/node && npm ci --ignore-scripts --no-audit --no-fund && npm test
 
 openapi-test: build ## generate a client from /v1/openapi.json, and use it; needs Node 20.19 and npm
