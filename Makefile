@@ -221,7 +221,7 @@ example-test: build ## the examples of docs/languages.md, examples/shop and exam
 openapi-test: build ## generate a client from /v1/openapi.json, and use it; needs Node 20.19 and npm
 	cd examples/openapi && npm ci --ignore-scripts --no-audit --no-fund && npm test
 
-page-test: build ## the web page in a browser (SCREENSHOTS=DIR keeps pictures); needs Node, npm and Chromium
+page-test: build ## the web page and a feed in a browser (SCREENSHOTS=DIR keeps pictures); needs Node, npm, Chromium and nginx
 	cd internal/monitor/web/browsertest && npm ci --ignore-scripts --no-audit --no-fund && npm test
 
 redis-test: build ## real libraries through the Redis port; needs Node 20, npm, redis-tools and python3-django-redis

@@ -107,3 +107,22 @@ func TestAnotherMemberGetsAWriteThatHadNoEffect(t *testing.T) {
 		f.expect(200, "", "PUT /v1/k", "v")
 	})
 }
+
+func TestAnEventSourceComesAgainWhileNoMemberAnswers(t *testing.T) {
+	withEach(t, func(t *testing.T, b balancer) {
+		member := standIn(t, func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+		f := b.start(t, addressOf(member))
+		const accept = "Accept: text/event-stream"
+		for _, path := range []string{"/v1/types/t/buckets/b/changes?from=now", "/v1/changes", "/v1/topics/a.html"} {
+			answer, err := f.begin("GET "+path, "", accept)
+			must(t, err)
+			must(t, answer.Body.Close())
+			if got := fmt.Sprint(answer.StatusCode, " ", answer.Header.Get("Content-Type")); got != "200 text/event-stream" {
+				t.Errorf("%s: got %s", path, got)
+			}
+		}
+		if status, _ := f.send("GET /v1/buckets/b/keys/changes", "", accept); status == http.StatusOK {
+			t.Error("a key that can't be read has the status 200")
+		}
+	})
+}

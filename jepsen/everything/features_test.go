@@ -45,6 +45,8 @@ var features = []feature{
 	{name: "tokens", bucketType: "locks", bucket: "shop", create: "--strict", use: useLock},
 	{name: "group", bucketType: "orders", bucket: "shop", create: "--feed --sloppy=false", use: useFeed("indexer")},
 	{name: "position", bucketType: "invoices", bucket: "shop", create: "--feed --sloppy=false", use: useFeed("")},
+	{name: "polls", bucketType: "parcels", bucket: "shop", create: "--feed --sloppy=false", use: useFeedOverHTTP("packer")},
+	{name: "event ids", bucketType: "returns", bucket: "shop", create: "--feed --sloppy=false", use: useFeedOverHTTP("")},
 	{name: "timers", bucketType: "services", bucket: "accounts", grantType: "calls", use: useAccounts},
 	{name: "merging", bucketType: "service-maps", bucket: "carts", grantType: "calls", use: useCarts},
 	{name: "collections", bucketType: "history", bucket: "shop", create: "--separator / --feed --sloppy=false", isNew: true, use: useCollections},

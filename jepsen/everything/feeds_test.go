@@ -22,7 +22,8 @@ type feed struct {
 	copied map[string]string
 	copyOf string
 	// isAtStart says that the reader has nothing, and has to read from the start.
-	isAtStart bool
+	isAtStart   bool
+	prefersHTTP bool
 }
 
 func useFeed(group string) func(*place) usage {
@@ -110,6 +111,9 @@ func (f *feed) options() (opts []client.ChangesOption) {
 
 // catchUp applies the waiting events to the copy.
 func (f *feed) catchUp(ctx context.Context) error {
+	if f.prefersHTTP && f.w.isUpgraded() {
+		return f.catchUpOverHTTP(ctx)
+	}
 	for batch, err := range f.w.app.Changes(ctx, f.bucket(), append(f.options(), client.UntilCaughtUp())...) {
 		if isPassing(ctx, err) {
 			continue

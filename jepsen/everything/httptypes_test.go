@@ -22,13 +22,10 @@ func (x indexed) startsUp(ctx context.Context) error {
 	if upgraded < 0 {
 		return nil // earlier releases lack these routes
 	}
-	dir, roots := w.ca.ClientDir("admin"), x509.NewCertPool()
-	roots.AddCert(w.ca.Cert)
-	login, err := tls.LoadX509KeyPair(filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key"))
+	web, err := w.webClient("admin")
 	if err != nil {
 		return err
 	}
-	web := http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{login}}, DisableKeepAlives: true}}
 	member := w.Members[upgraded]
 	// ask returns the answer. It asks again while the members elect a leader.
 	ask := func(method, path, body, want string) (string, error) {
@@ -63,4 +60,15 @@ func (x indexed) startsUp(ctx context.Context) error {
 		_, err = ask(http.MethodGet, "/buckets/"+x.name()+"/query?index=city&equal=Oslo&values=true&json=true", "", `"json":{"city":"Oslo"}`)
 	}
 	return err
+}
+
+// webClient returns a client of HTTP that logs in with a user's certificate.
+func (w *world) webClient(user string) (*http.Client, error) {
+	dir, roots := w.ca.ClientDir(user), x509.NewCertPool()
+	roots.AddCert(w.ca.Cert)
+	login, err := tls.LoadX509KeyPair(filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key"))
+	if err != nil {
+		return nil, err
+	}
+	return &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{login}}, DisableKeepAlives: true}}, nil
 }

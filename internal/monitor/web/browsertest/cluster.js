@@ -33,17 +33,18 @@ export class Cluster {
   #flags = ['--alarm-patience=0.1', '--log-level=error'];
   #env = {};
 
-  /** start starts the members n1, n2 and so on. A secure cluster has TLS, and the user admin. */
-  async start({ size, secure = false }) {
+  /** start starts the members n1, n2 and so on, and returns their addresses. A secure cluster has TLS, and the user admin. */
+  async start({ size, secure = false, partitions = 64 }) {
     if (secure) await this.#secure();
     // At n1 each request is slow, so that the names of keys appear in events.
-    const { grpc, http } = await this.add('n1', '--bootstrap', '--partitions=64', `--replicas=${size}`, '--zone=zone-1', '--slow-request=1ns');
+    const { grpc, http } = await this.add('n1', '--bootstrap', `--partitions=${partitions}`, `--replicas=${size}`, '--zone=zone-1', '--slow-request=1ns');
     this.#env.RINGCTL_ADDR = grpc;
     this.address = grpc;
     this.url = `${secure ? 'https' : 'http'}://${http}/ui/`;
     const others = await Promise.all(Array.from({ length: size - 1 }, (_, i) => this.add(`n${i + 2}`, `--zone=zone-${i + 2}`)));
     await eventually(() => this.ringctl('commit', '--yes'));
     for (const address of [grpc, ...others.map((other) => other.grpc)]) await eventually(() => this.#checkReachesAll(address, size));
+    return [{ grpc, http }, ...others];
   }
 
   /**
