@@ -10,12 +10,16 @@ const BUCKET = '/v1/types/orders/buckets/shop';
 /** follow runs in the page. It keeps a copy of the bucket, as a program would, and does nothing about failures. */
 function follow(url) {
   const source = new EventSource(url);
-  const seen = { copy: {}, changes: 0, connections: 0, idLengthMax: 0 };
+  const seen = { copy: {}, changes: 0, connections: 0, idLengthMax: 0, hasId: false };
   source.addEventListener('open', () => seen.connections++);
-  source.addEventListener('position', (event) => { seen.idLengthMax = Math.max(seen.idLengthMax, event.lastEventId.length); });
+  source.addEventListener('position', (event) => {
+    seen.hasId = true; // for all changes so far
+    seen.idLengthMax = Math.max(seen.idLengthMax, event.lastEventId.length);
+  });
   source.addEventListener('change', (event) => {
     const { kind, key, siblings } = JSON.parse(event.data);
     seen.changes++;
+    seen.hasId = false;
     if (kind === 'written') seen.copy[key] = siblings[0].value;
     else delete seen.copy[key];
   });
@@ -46,13 +50,15 @@ it('an EventSource behind nginx misses no key while its member is killed', async
   const page = await browser.newPage();
   const look = () => page.evaluate(() => window.look());
   const awaitCopy = () => eventually(async () => assert.deepEqual((await look()).copy, stored));
+  const awaitId = () => eventually(async () => assert.ok((await look()).hasId));
 
   // The browser sends from=now again with each connection, which must not make it skip anything.
   await page.goto(`${url}/healthz`);
   await page.evaluate(follow, `${BUCKET}/changes?from=now`);
-  await eventually(async () => assert.ok((await look()).idLengthMax > 0));
+  await awaitId();
   await write('before', 1000);
   await awaitCopy();
+  await awaitId();
 
   const victim = (await Promise.all(members.map(servesAFeed))).indexOf(true);
   await Promise.all([write('during', 300), cluster.kill(`n${victim + 1}`)]);
