@@ -142,8 +142,8 @@ func (g groupKeys) awaitNoReaders(ctx context.Context, now clock.Span) (bool, er
 		if err != nil {
 			return false, err
 		}
-		r := decodeRoster(encoded)
-		if r = r.without(r.lapsed(now)...); slices.ContainsFunc(r.Readers, seat.polls) {
+		r := decodeRoster(encoded).withoutLapsed(now)
+		if slices.ContainsFunc(r.Readers, seat.polls) {
 			return false, nil
 		}
 		var silent []string

@@ -65,7 +65,7 @@ func (g Groups) Poll(ctx context.Context, p Poll, check func() error) (Polled, e
 	switch {
 	case err != nil:
 		return Polled{}, endOfStream(err, "the receipt can't be stored")
-	case !hasSeat && len(seats.without(seats.lapsed(g.Cluster.TimeOfDay())...).Readers) >= pollersMax:
+	case !hasSeat && len(seats.withoutLapsed(g.Cluster.TimeOfDay()).Readers) >= pollersMax:
 		return Polled{}, &replica.Error{
 			Kind: replica.KindOverloaded, RetryAfter: seatLease,
 			Message: "the group has too many readers: let each reader keep its name, and leave when it ends",

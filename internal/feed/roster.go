@@ -118,6 +118,8 @@ func (r roster) lapsed(now clock.Span) (ids []string) {
 	return ids
 }
 
+func (r roster) withoutLapsed(now clock.Span) roster { return r.without(r.lapsed(now)...) }
+
 // beats notes when this member first saw each reader's present beat. Only this member's own clock is used, so the clocks
 // of the members need not agree.
 type beats map[string]beat

@@ -100,7 +100,7 @@ func (t *tally) add(bucket, key string, value []byte) {
 	}
 	s := t.sets[set]
 	if name == rosterName {
-		s.readers = len(decodeRoster(value).Readers)
+		s.readers = len(decodeRoster(value).withoutLapsed(clock.Exactly(clock.Wall())).Readers)
 	} else if at, err := replica.DecodePosition(value); err != nil {
 		s.isDamaged = true
 	} else {
