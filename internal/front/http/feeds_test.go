@@ -59,7 +59,7 @@ func TestAnIDAndAPositionStandForEachOther(t *testing.T) {
 	}
 
 	send(t, "PUT "+bucket+"/keys/c", "1").is(204)
-	long := send(t, changes, "", "Last-Event-ID: "+at.String(), "X-More-Partitions: "+strings.Repeat("x", 100<<10))
+	long := send(t, changes, "", "Last-Event-ID: "+at.String())
 	equal(t, "from a long position", keysIn(long), []string{"c"})
 	equal(t, "from its id", keysIn(send(t, "POST "+bucket+"/changes?follow=false", lastID(long))), nil)
 	equal(t, "from the first id again", keysIn(send(t, changes, "", "Last-Event-ID: "+id)), []string{"b", "c"})

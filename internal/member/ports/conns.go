@@ -31,10 +31,8 @@ const (
 	// client needs at most 257: one stream for all small requests, and one call for each large request. It has at
 	// most 256 large requests, because each has 256 KiB or more and their total is limited to 64 MiB.
 	streamsMax = 512
-	// headerBytesMax bounds the headers of a gRPC call. It has room for what proxies add.
+	// headerBytesMax bounds the headers of a gRPC call or an HTTP request. It has room for what proxies add.
 	headerBytesMax = 32 << 10
-	// httpHeaderBytesMax bounds those of an HTTP request. It has room for a long position in a feed with 1,024 partitions.
-	httpHeaderBytesMax = 128 << 10
 )
 
 // Conns bounds the connections to each listener of a member.

@@ -57,7 +57,7 @@ func newHTTP(registry *prometheus.Registry, page http.Handler, ready func(*http.
 	profiles.HandleFunc("/debug/pprof/trace", pprof.Trace)
 	mux.Handle("/debug/pprof/", loopbackOnly(guarded(g, profilesRule, profiles)))
 	return &http.Server{
-		Handler: admit(bounded(mux)), ReadHeaderTimeout: 5 * time.Second, ReadTimeout: httpWithin, MaxHeaderBytes: httpHeaderBytesMax,
+		Handler: admit(bounded(mux)), ReadHeaderTimeout: 5 * time.Second, ReadTimeout: httpWithin, MaxHeaderBytes: headerBytesMax,
 		// A monitoring system may pause that long between two requests.
 		IdleTimeout: 2 * time.Minute,
 	}
