@@ -23,9 +23,9 @@ type base struct {
 
 // baseID names a base.
 type baseID struct {
-	// slot names the base's key. It is a time in Unix seconds.
-	slot int64
-	// sum is a hash of the base. After a base has expired, a member with a wrong clock may store another one in its slot.
+	// period names the base's key. It is the beginning of a period, in Unix seconds.
+	period int64
+	// sum is a hash of the base. After a base has expired, a member with a wrong clock may store another one for its period.
 	sum uint64
 }
 
@@ -70,12 +70,12 @@ func encodeBase(expiry int64, byPartition [][]causal.Entry) []byte {
 }
 
 // decodeBase returns noBase for anything that encodeBase has not returned.
-func decodeBase(slot int64, encoded []byte, partitions int) *base {
+func decodeBase(period int64, encoded []byte, partitions int) *base {
 	if len(encoded) == 0 || encoded[0] != baseVersion {
 		return noBase
 	}
 	d, sum := decoder{rest: encoded[1:]}, sha256.Sum256(encoded)
-	b := &base{baseID{slot, binary.BigEndian.Uint64(sum[:])}, int64(d.number()), make([][]causal.Entry, partitions)}
+	b := &base{baseID{period, binary.BigEndian.Uint64(sum[:])}, int64(d.number()), make([][]causal.Entry, partitions)}
 	for p := range b.byPartition {
 		entries := make([]causal.Entry, d.count(len(d.rest)))
 		for i := range entries {

@@ -13,25 +13,25 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// basesBucket is the bucket of state.FeedGroupsType that has the bases, under the names TYPE/FEED/SLOT. Its name has more than 64
+// basesBucket is the bucket of state.FeedGroupsType that has the bases, under the names TYPE/FEED/PERIOD. Its name has more than 64
 // bytes.
 const basesBucket = "bases-of-short-positions-under-a-name-that-is-too-long-for-a-group"
 
 const (
-	// A feed has one slot for a base in each step of time. A retention has stepsPerRetention, unless they would be below stepMin.
-	stepsPerRetention = 512
-	stepMin           = 30 * time.Second
-	// stepsBack is how long a slot can still be filled. So that many bases can follow each other closely.
-	stepsBack = 16
-	// stepsInUse is how long new positions may refer to a base. The base stays for one retention more.
-	stepsInUse = 64
+	// A feed has room for one base in each period. A retention has periodsPerRetention, unless they would be below periodMin.
+	periodsPerRetention = 512
+	periodMin           = 30 * time.Second
+	// periodsBack is how many of the last periods can still get a base. So that many bases can follow each other closely.
+	periodsBack = 16
+	// periodsInUse is for how many periods new positions may refer to a base. The base stays for one retention more.
+	periodsInUse = 64
 	// baseWithin bounds each stage of getting a base, which a stream waits for. After a failure, none waits for basePause.
 	baseWithin = 3 * time.Second
 	basePause  = 10 * time.Second
 )
 
-func stepOf(f replica.Feed) time.Duration {
-	return max(f.Retention/stepsPerRetention, stepMin).Truncate(time.Second)
+func periodOf(f replica.Feed) time.Duration {
+	return max(f.Retention/periodsPerRetention, periodMin).Truncate(time.Second)
 }
 
 // Bases reads and stores the bases of short positions for one member. It is safe for concurrent use.
@@ -44,12 +44,12 @@ type Bases struct {
 // feedBases is what a member knows of the bases of one feed.
 type feedBases struct {
 	feed uint64
-	// newest is the base in the last slot that the member has looked at.
+	// newest is the base of the last period that the member has looked at.
 	newest atomic.Pointer[base]
 	// turn has an element while a stream looks for a base. That stream alone may use the fields below.
-	turn     chan struct{}
-	lastSlot time.Time
-	failedAt time.Time
+	turn       chan struct{}
+	lastPeriod time.Time
+	failedAt   time.Time
 }
 
 func (b *Bases) of(s Source) *feedBases {
@@ -62,8 +62,8 @@ func (b *Bases) of(s Source) *feedBases {
 	return f
 }
 
-func (b *Bases) key(s Source, slot int64) strictKey {
-	return strictKey{b.Backend, basesBucket, fmt.Sprintf("%s/%016x/%d", s.Type, s.Feed.ID, slot)}
+func (b *Bases) key(s Source, period int64) strictKey {
+	return strictKey{b.Backend, basesBucket, fmt.Sprintf("%s/%016x/%d", s.Type, s.Feed.ID, period)}
 }
 
 // find returns a base, or noBase if the cluster no longer has it.
@@ -73,22 +73,22 @@ func (b *Bases) find(ctx context.Context, s Source, id baseID) (*base, error) {
 			return known, nil
 		}
 	}
-	encoded, _, err := b.key(s, id.slot).get(ctx)
+	encoded, _, err := b.key(s, id.period).get(ctx)
 	if err != nil {
 		return nil, replica.Errorf(replica.KindUnavailable, "the stored part of the position can't be read: %v", err)
 	}
-	if found := decodeBase(id.slot, encoded, s.Partitions); found.baseID == id {
+	if found := decodeBase(id.period, encoded, s.Partitions); found.baseID == id {
 		return found, nil
 	}
 	return noBase, nil
 }
 
-// offer calls try with the newest base, and then with those of the following slots. It fills the first slot that is empty, and
-// ends there. Try returns how many steps old the next slot has to be, or false if it needs no further base.
-func (b *Bases) offer(ctx context.Context, m *Bookmark, at []replica.Position, try func(*base) (stepsOld int, wantsMore bool)) {
-	f, step := b.of(m.source), stepOf(m.source.Feed)
+// offer calls try with the newest base, and then with those of the following periods. At the first period that has no base, it
+// stores one, and ends. Try returns how long ago the next period must have begun, in periods, or false if it needs no further base.
+func (b *Bases) offer(ctx context.Context, m *Bookmark, at []replica.Position, try func(*base) (periodsOld int, wantsMore bool)) {
+	f, length := b.of(m.source), periodOf(m.source.Feed)
 	tried := f.newest.Load()
-	stepsOld, wantsMore := try(tried)
+	periodsOld, wantsMore := try(tried)
 	if !wantsMore {
 		return
 	}
@@ -99,34 +99,34 @@ func (b *Bases) offer(ctx context.Context, m *Bookmark, at []replica.Position, t
 		return
 	}
 	if newest := f.newest.Load(); newest != tried {
-		stepsOld, wantsMore = try(newest)
+		periodsOld, wantsMore = try(newest)
 	}
 	for wantsMore && (f.failedAt.IsZero() || clock.Now().Sub(f.failedAt) >= basePause) {
-		now := b.Cluster.TimeOfDay().Latest.Truncate(step)
-		slot := now.Add(-(stepsBack - 1) * step)
-		if !f.lastSlot.Before(slot) && !f.lastSlot.After(now) { // it is after now if the clock was set back
-			slot = f.lastSlot.Truncate(step).Add(step)
+		now := b.Cluster.TimeOfDay().Latest.Truncate(length)
+		period := now.Add(-(periodsBack - 1) * length)
+		if !f.lastPeriod.Before(period) && !f.lastPeriod.After(now) { // it is after now if the clock was set back
+			period = f.lastPeriod.Truncate(length).Add(length)
 		}
-		if now.Sub(slot) < time.Duration(stepsOld)*step {
+		if now.Sub(period) < time.Duration(periodsOld)*length {
 			return
 		}
-		next, isNew, err := b.fill(ctx, m, at, slot.Unix())
+		next, isNew, err := b.fill(ctx, m, at, period.Unix())
 		if err != nil {
 			if ctx.Err() == nil {
 				f.failedAt = clock.Now()
 			}
 			return
 		}
-		f.lastSlot = slot
+		f.lastPeriod = period
 		f.newest.Store(next)
-		stepsOld, wantsMore = try(next)
+		periodsOld, wantsMore = try(next)
 		wantsMore = wantsMore && !isNew
 	}
 }
 
-// fill returns the base in a slot. If there is none, it stores one.
-func (b *Bases) fill(ctx context.Context, m *Bookmark, at []replica.Position, slot int64) (_ *base, isNew bool, err error) {
-	key := b.key(m.source, slot)
+// fill returns the base of a period. If there is none, it stores one.
+func (b *Bases) fill(ctx context.Context, m *Bookmark, at []replica.Position, period int64) (_ *base, isNew bool, err error) {
+	key := b.key(m.source, period)
 	var encoded []byte
 	load := func() {
 		ctx, cancel := context.WithTimeout(ctx, baseWithin)
@@ -134,7 +134,7 @@ func (b *Bases) fill(ctx context.Context, m *Bookmark, at []replica.Position, sl
 		encoded, _, err = key.get(ctx)
 	}
 	if load(); err == nil && encoded == nil {
-		expiry := b.Cluster.TimeOfDay().Latest.Add(m.source.Feed.Retention + stepsInUse*stepOf(m.source.Feed)).UnixMilli()
+		expiry := b.Cluster.TimeOfDay().Latest.Add(m.source.Feed.Retention + periodsInUse*periodOf(m.source.Feed)).UnixMilli()
 		encoded, isNew = encodeBase(expiry, b.present(ctx, m, at)), true
 		ctx, cancel := context.WithTimeout(ctx, baseWithin)
 		defer cancel()
@@ -142,7 +142,7 @@ func (b *Bases) fill(ctx context.Context, m *Bookmark, at []replica.Position, sl
 			load() // another member was faster
 		}
 	}
-	return decodeBase(slot, encoded, m.source.Partitions), isNew, err
+	return decodeBase(period, encoded, m.source.Partitions), isNew, err
 }
 
 // present returns the entries of a new base. They come from the reader's sources, and never from its positions: a reader could

@@ -38,16 +38,16 @@ func (m *Bookmark) Shorten(ctx context.Context, at []replica.Position) []byte {
 	best := shorten(at, m.base, r)
 	isExact := func() bool { return slices.Max(best.loss()) == 0 }
 	if !isExact() {
-		m.bases.offer(ctx, m, at, func(b *base) (stepsOld int, wantsMore bool) {
+		m.bases.offer(ctx, m, at, func(b *base) (periodsOld int, wantsMore bool) {
 			if b != noBase && b.baseID != best.base.baseID {
 				if other := shorten(at, b, r); slices.Compare(other.loss(), best.loss()) <= 0 {
 					best = other
 				}
 			}
 			if best.encoded != nil && best.actorsLost == 0 {
-				stepsOld = stepsBack / 2 // a busy feed would take every slot, and leave none for the new actors after a crash
+				periodsOld = periodsBack / 2 // keep the latest periods free: after a crash, the new actors need a base at once
 			}
-			return stepsOld, !isExact()
+			return periodsOld, !isExact()
 		})
 	}
 	switch {

@@ -144,9 +144,9 @@ func TestBasesAreSharedAndBounded(t *testing.T) {
 		madeUp.crash()
 		for i := range 100 {
 			members[i%3].NewBookmark(v.source).Shorten(t.Context(), madeUp.now())
-			time.Sleep(stepOf(v.source.Feed) / 10)
+			time.Sleep(periodOf(v.source.Feed) / 10)
 		}
-		if n := v.repeated(members[0].NewBookmark(v.source), v.now()); n > 0 || len(v.stored) > 2+stepsBack+10 {
+		if n := v.repeated(members[0].NewBookmark(v.source), v.now()); n > 0 || len(v.stored) > 2+periodsBack+10 {
 			t.Errorf("there are %d bases, and an honest reader gets %d changes again", len(v.stored), n)
 		}
 	})
@@ -198,6 +198,24 @@ func TestShortPositionsDoWithoutABase(t *testing.T) {
 		v.unreadable = key
 		if _, err := v.newMember().NewBookmark(v.source).Expand(t.Context(), m.last); replica.KindOf(err) != replica.KindUnavailable {
 			t.Errorf("with a base that can't be read: %v", err)
+		}
+	})
+}
+
+func TestAnOldBaseIsBetterThanNone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := newVectors(t, 128, 0)
+		member := v.newMember()
+		member.NewBookmark(v.source).Shorten(t.Context(), v.now())
+		time.Sleep(4 * time.Hour)
+		v.fate = func(request string) (f fate) {
+			if strings.HasPrefix(request, "write") {
+				f.err = errCut
+			}
+			return f
+		}
+		if n := v.repeated(member.NewBookmark(v.source), v.now()); n > 0 {
+			t.Errorf("%d changes come again", n)
 		}
 	})
 }

@@ -18,7 +18,7 @@ import (
 // A short position stands for a reader's positions in all partitions. It says how their counters differ from those of a base.
 // Where it has no room for the truth, it says less, so the reader gets changes again and misses none.
 //
-//	shortVersion (1 byte), the base's slot and sum, the shift, the lowest At, the lowest Until; and then, deflated:
+//	shortVersion (1 byte), the base's period and sum, the shift, the lowest At, the lowest Until; and then, deflated:
 //	extras   their number; for each, a partition and a position with its actors that the base lacks, its Last and its scan
 //	owners   for each partition, 0 or 1 + the index of Position.Owner among its owners
 //	lengths  for each partition's Told, and for the Goal of its scan: 0 if it is empty, or 1 + the number of its differences
@@ -27,7 +27,7 @@ import (
 const (
 	// shortVersion differs from the first byte of replica.AppendPosition.
 	shortVersion = 0x81
-	// shortBytesMax bounds a short position, so that its text has at most 4,000 characters. nginx takes headers of 8 KB.
+	// shortBytesMax bounds a short position, so that its text has at most 4,000 characters. By default, nginx takes 8 KB in a header.
 	shortBytesMax = 2950
 	// passBytesMax is the room for passes that are under way. It is enough for one with a key of the default key_bytes_max.
 	passBytesMax = 1500
@@ -45,7 +45,7 @@ func IsShort(token []byte) bool { return len(token) > 0 && token[0] == shortVers
 type short struct {
 	encoded []byte // nil if it does not fit
 	base    *base
-	// outlivesBase says that the base expires before the position does.
+	// outlivesBase says that the base expires before the position does, or that the position needs a base and has none.
 	outlivesBase bool
 	// actorsLost counts the actors that are neither in the base nor among the extras.
 	actorsLost int
@@ -140,7 +140,7 @@ var compressors = sync.Pool{New: func() any {
 
 func (e *shortEncoder) finish() short {
 	head := []byte{shortVersion}
-	for _, n := range [...]uint64{uint64(e.base.slot), e.base.sum, uint64(e.shift), uint64(e.oldest.At), uint64(e.oldest.Until)} {
+	for _, n := range [...]uint64{uint64(e.base.period), e.base.sum, uint64(e.shift), uint64(e.oldest.At), uint64(e.oldest.Until)} {
 		head = binary.AppendUvarint(head, n)
 	}
 	out, w := bytes.NewBuffer(head), compressors.Get().(*flate.Writer)
@@ -151,7 +151,7 @@ func (e *shortEncoder) finish() short {
 		_ = w.Flush()          // so that each column gets codes of its own
 	}
 	_ = w.Close()
-	e.encoded, e.outlivesBase = out.Bytes(), e.base != noBase && e.base.expiry < e.oldest.Until
+	e.encoded, e.outlivesBase = out.Bytes(), e.base.expiry < e.oldest.Until && (e.base != noBase || e.actorsLost > 0)
 	return e.short
 }
 
@@ -163,7 +163,7 @@ func expand(encoded []byte, r *ring.Ring, find func(baseID) (*base, error)) ([]r
 		return nil, errShort
 	}
 	head := decoder{rest: encoded[1:]}
-	id, shift := baseID{slot: int64(head.number()), sum: head.number()}, head.count(63)
+	id, shift := baseID{period: int64(head.number()), sum: head.number()}, head.count(63)
 	oldest := replica.Position{At: int64(head.number()), Until: int64(head.number())}
 	columns, err := io.ReadAll(flate.NewReader(bytes.NewReader(head.rest)))
 	if _, invalid := replica.DecodePosition(replica.AppendPosition(nil, oldest)); err != nil || invalid != nil {
