@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	mathrand "math/rand/v2"
 	"slices"
 	"sync"
 
@@ -161,12 +162,13 @@ func (g groupKeys) awaitNoReaders(ctx context.Context, now clock.Span) (bool, er
 	}
 }
 
-// each calls do for each element, and returns the first error.
+// each calls do for each element, and returns the first error. It takes the elements in random order, so that a caller
+// that often runs out of time does not always miss the same ones.
 func each[T any](elements []T, do func(T) error) error {
 	var all errgroup.Group
 	all.SetLimit(atOnce)
-	for _, e := range elements {
-		all.Go(func() error { return do(e) })
+	for _, i := range mathrand.Perm(len(elements)) {
+		all.Go(func() error { return do(elements[i]) })
 	}
 	return all.Wait()
 }

@@ -17,10 +17,11 @@ import (
 const (
 	// LeaseMin and LeaseMax bound Poll.Lease.
 	LeaseMin, LeaseMax = seatLease, time.Hour
-	// settleWithin is how long a poll waits at least for a reader that has not caught up. Partitions pass to a new reader
-	// within that time, and a reader that waits for some does not ask again at once.
+	// settleWithin is the least wait of a poll that has no changes and has not caught up. That is enough for the other readers to
+	// hand over partitions, and it keeps a new reader from polling in a tight loop meanwhile.
 	settleWithin = 3 * beatEvery
-	// pollersMax bounds the seats of a roster that a poll may add to. A program that draws a new name for each poll gets there.
+	// pollersMax is the number of seats from which a roster refuses new readers that poll. It stops a program that draws a new
+	// name for each poll.
 	pollersMax = 256
 )
 
@@ -40,7 +41,7 @@ type Polled struct {
 	Changes  []replica.Change
 	Receipt  []byte
 	CaughtUp bool
-	// HasLapsed says that the reader had lost its seat, so Poll.Receipt has not counted.
+	// HasLapsed says that Poll.Receipt has not counted: the reader had lost its seat, or another reader has its name.
 	HasLapsed bool
 }
 
@@ -52,7 +53,7 @@ var (
 
 // Poll stores the positions in a reader's receipt, and returns the reader's next batch. Check is as in Sink.
 func (g Groups) Poll(ctx context.Context, p Poll, check func() error) (Polled, error) {
-	handled, err := decodeReceipt(p.id(), p.Reader, p.Receipt)
+	handled, err := g.decodeReceipt(p.id(), p.Reader, p.Receipt)
 	if err != nil {
 		return Polled{}, err
 	}
@@ -61,11 +62,11 @@ func (g Groups) Poll(ctx context.Context, p Poll, check func() error) (Polled, e
 	if err != nil {
 		return Polled{}, endOfStream(err, "the positions of the group can't be read")
 	}
-	seats, hasSeat, err := keys.confirm(ctx, e, p.Reader, handled)
+	seats, confirmed, err := keys.confirm(ctx, e, p.Reader, handled)
 	switch {
 	case err != nil:
 		return Polled{}, endOfStream(err, "the receipt can't be stored")
-	case !hasSeat && len(seats.withoutLapsed(g.Cluster.TimeOfDay()).Readers) >= pollersMax:
+	case seats.indexOf(pollerID(p.Reader)) < 0 && len(seats.withoutLapsed(g.Cluster.TimeOfDay()).Readers) >= pollersMax:
 		return Polled{}, &replica.Error{
 			Kind: replica.KindOverloaded, RetryAfter: seatLease,
 			Message: "the group has too many readers: let each reader keep its name, and leave when it ends",
@@ -74,7 +75,7 @@ func (g Groups) Poll(ctx context.Context, p Poll, check func() error) (Polled, e
 	r := &poller{groupReader: g.newGroupReader(keys, pollerID(p.Reader)), check: check, reached: make(map[ring.PartitionID]replica.Position)}
 	r.reader = newReader(g.Backend, p.Source, r, r.share)
 	defer r.reader.close()
-	r.claim = claim{rand.Text(), p.Lease}
+	r.claim = claim{request: rand.Text(), confirmed: confirmed, lease: p.Lease}
 	r.reader.takePage, r.reader.shuffles, r.reader.checkEvery = r.take, true, adjustEvery
 	switch err := r.read(ctx, p.Wait); {
 	case err == error(errSeatLost):
@@ -88,14 +89,14 @@ func (g Groups) Poll(ctx context.Context, p Poll, check func() error) (Polled, e
 	r.store(ctx)
 	next := receipt{entry: e.ID, request: r.claim.request, positions: r.reached}
 	return Polled{
-		Changes: r.changes, Receipt: next.encode(p.id(), p.Reader),
-		CaughtUp: r.isCaughtUp, HasLapsed: handled != nil && !hasSeat,
+		Changes: r.changes, Receipt: g.encodeReceipt(p.id(), p.Reader, next),
+		CaughtUp: r.isCaughtUp, HasLapsed: handled != nil && confirmed == "",
 	}, nil
 }
 
 // Leave stores the positions in the receipt of a reader that polls, and removes its seat. It reports whether there was one.
 func (g Groups) Leave(ctx context.Context, id GroupID, reader string, lastReceipt []byte) (found bool, err error) {
-	handled, err := decodeReceipt(id, reader, lastReceipt)
+	handled, err := g.decodeReceipt(id, reader, lastReceipt)
 	if err != nil {
 		return false, err
 	}
@@ -108,31 +109,37 @@ func (g Groups) Leave(ctx context.Context, id GroupID, reader string, lastReceip
 		return false, nil
 	}
 	keys := groupKeys{g.Backend, e.ownKeys(id.Type)}
-	if _, found, err = keys.confirm(ctx, e, reader, handled); err != nil {
+	seats, _, err := keys.confirm(ctx, e, reader, handled)
+	if err != nil {
 		return false, err
 	}
-	return found, keys.removeSeat(ctx, pollerID(reader))
+	return seats.indexOf(pollerID(reader)) >= 0, keys.removeSeat(ctx, pollerID(reader))
 }
 
 // pollerID returns the ID of a reader's seat. The IDs of streams have no colon.
 func pollerID(reader string) string { return "poll:" + reader }
 
 // confirm stores the positions in a receipt, which may be nil. It does so only if the receipt is from the last poll that has
-// taken the reader's seat. Any other receipt was stored before, or its changes have been sent again.
-func (g groupKeys) confirm(ctx context.Context, e *entry, reader string, handled *receipt) (_ roster, hasSeat bool, _ error) {
+// taken the reader's seat. It returns the receipt's request if the positions are stored, now or by an earlier try of this poll.
+func (g groupKeys) confirm(ctx context.Context, e *entry, reader string, handled *receipt) (_ roster, confirmed string, _ error) {
 	if handled != nil && handled.entry != e.ID {
-		return roster{}, false, refuse(g.group, whyUnknown)
+		return roster{}, "", refuse(g.group, whyUnknown)
 	}
 	encoded, _, err := g.key(rosterName).get(ctx)
 	r := decodeRoster(encoded)
 	i := r.indexOf(pollerID(reader))
-	if i < 0 || handled == nil || r.Readers[i].Request != handled.request {
-		return r, i >= 0, err
+	switch {
+	case i < 0 || handled == nil:
+		return r, "", err
+	case r.Readers[i].Confirmed == handled.request:
+		return r, handled.request, nil
+	case r.Readers[i].Request != handled.request:
+		return r, "", nil
 	}
 	held := slices.DeleteFunc(slices.Collect(maps.Keys(handled.positions)), func(p ring.PartitionID) bool {
 		return !slices.Contains(r.Readers[i].Partitions, p)
 	})
-	return r, true, each(held, func(p ring.PartitionID) error { return g.storePosition(ctx, p, handled.positions[p]) })
+	return r, handled.request, each(held, func(p ring.PartitionID) error { return g.storePosition(ctx, p, handled.positions[p]) })
 }
 
 // poller is a reader of a group for the time of one poll. Its batch has whole pages, because there is no position within one.
@@ -164,19 +171,20 @@ func (p *poller) read(ctx context.Context, wait time.Duration) error {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		case err == errBatchFull:
+			p.isCaughtUp = false
 			return nil
 		case err != nil:
 			return err
 		}
-		p.isCaughtUp = p.reader.isCaughtUp()
+		p.isCaughtUp = p.reader.isCaughtUp() && len(p.reader.inPass) == 0
 		if waited := clock.Now().Sub(began); len(p.changes) > 0 || waited >= wait && (p.isCaughtUp || waited >= settleWithin) {
 			return nil
 		}
 	}
 }
 
-// take is reader.takePage. The position after a page without changes needs no receipt: the poll ends with the first round that
-// has changes, and a round has one page of each partition.
+// take is reader.takePage. The position after a page without changes is stored without a receipt. That skips no change, because
+// the poll has none of that partition yet: it ends with the first round that has changes, and a round reads a partition once.
 func (p *poller) take(_ context.Context, next page, isNews bool) error {
 	changes := next.Changes.Changes
 	if len(changes) == 0 {

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -139,6 +140,80 @@ func TestOnlyTheLastPollOfAReaderGoesOn(t *testing.T) {
 		time.AfterFunc(1500*time.Millisecond, func() { second.handle() })
 		if _, err := first.ask(); replica.KindOf(err) != replica.KindUnavailable || !strings.Contains(err.Error(), "same name") {
 			t.Error(err)
+		}
+	})
+}
+
+func TestReadersWithOneNameAreToldThatTheirReceiptsDontCount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSmallStore()
+		s.change(1)
+		first, second := s.poller(t, "a"), s.poller(t, "a")
+		first.handle()
+		second.handle()
+		if _, err := first.ask(); err != nil { // this answer is lost
+			t.Fatal(err)
+		}
+		if got := first.handle(); len(got.Changes) != 8 || !got.HasLapsed {
+			t.Errorf("%d changes have come again; lapsed: %v", len(got.Changes), got.HasLapsed)
+		}
+	})
+}
+
+func TestAPollThatLeavesChangesHasNotCaughtUp(t *testing.T) {
+	for name, burst := range map[string][]uint64{"more than a page": {100}, "more than a batch": {60, 60, 60, 60, 60, 60}} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSmallStore()
+			p := s.poller(t, "a")
+			p.Wait = 20 * time.Second
+			time.AfterFunc(5*time.Second, func() {
+				s.locked(func() { copy(s.written, burst) })
+				s.change(0)
+			})
+			if got := p.handle(); got.CaughtUp {
+				t.Errorf("%s: caught up after %d changes", name, len(got.Changes))
+			}
+		})
+	}
+}
+
+// Each poll has time to load only a quarter of the positions, and finds changes in those partitions.
+func TestSlowPollsGetToAllPartitions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		source := smallSource
+		source.Partitions = 4 * atOnce
+		s := newStoreFor(source)
+		p := s.poller(t, "a")
+		p.Source = source
+		p.fate = func(request string) (f fate) {
+			if strings.HasPrefix(request, "get g/") && request != "get g/"+rosterName {
+				f.delay = beatEvery * 2 / 3
+			}
+			return f
+		}
+		for partition, polls := 0, 0; partition < source.Partitions; {
+			if p.got[fmt.Sprint(partition, "/0")] > 0 {
+				partition++
+				continue
+			}
+			if polls++; polls > 200 {
+				t.Fatalf("partition %d is never read", partition)
+			}
+			s.change(1)
+			p.handle()
+		}
+	})
+}
+
+// A user who may only read must not make the cluster store bytes of its choice, or make a group skip changes to come.
+func TestAReceiptCantBeMadeWithoutTheClustersSecret(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSmallStore()
+		p := s.poller(t, "a")
+		p.handle()
+		s.changeState(func(agreed *state.State) { agreed.Secret = []byte("another") })
+		if _, err := p.ask(); replica.KindOf(err) != replica.KindInvalid {
+			t.Errorf("with a receipt that was made with a wrong secret: %v", err)
 		}
 	})
 }

@@ -138,7 +138,7 @@ type reader struct {
 	// number is not sure. If it has more, it ends its round early, so that it can give them up.
 	share func() (partitions int, isSure bool)
 
-	// inPass has the partitions that count towards Source.PassesMax, and deferred those that wait for them, in order.
+	// inPass has the partitions with a pass under way, and deferred those that wait because of Source.PassesMax, in order.
 	inPass   map[ring.PartitionID]bool
 	deferred []ring.PartitionID
 	// shuffles says that a round reads its partitions in random order, because it may not get to all of them.

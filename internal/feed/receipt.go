@@ -1,10 +1,9 @@
 package feed
 
 import (
-	"encoding/binary"
+	"crypto/hmac"
+	"crypto/sha256"
 	"fmt"
-
-	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -18,30 +17,37 @@ type receipt struct {
 	positions map[ring.PartitionID]replica.Position
 }
 
-const receiptVersion = 1
+const (
+	receiptVersion = 1
+	sealBytes      = 16
+)
 
-var errReceipt = replica.Invalid("receipt", "is damaged, or was given to another reader or group: send the whole receipt of this reader's last batch")
+var errReceipt = replica.Invalid("receipt", "is damaged, or was given to another reader, group or cluster: send the whole receipt of this reader's last batch")
 
-// encode returns the version, the fields, and a checksum that ties them to the reader.
-func (r receipt) encode(id GroupID, reader string) []byte {
+// encodeReceipt returns the version, the fields, and their seal.
+func (g Groups) encodeReceipt(id GroupID, reader string, r receipt) []byte {
 	out := appendPart(appendPart([]byte{receiptVersion}, []byte(r.entry)), []byte(r.request))
 	for p, at := range r.positions {
 		out = appendPosition(out, p, at)
 	}
-	return binary.BigEndian.AppendUint64(out, receiptSum(id, reader, out))
+	return append(out, g.seal(id, reader, out)...)
 }
 
-func receiptSum(id GroupID, reader string, fields []byte) uint64 {
-	return xxhash.Sum64(fmt.Appendf(nil, "%q/%q/%q/%q/%s", id.Type, id.Bucket, id.Name, reader, fields))
+// seal returns a MAC that ties the fields of a receipt to its reader. The cluster stores a receipt's positions, so a reader
+// must not be able to make them up.
+func (g Groups) seal(id GroupID, reader string, fields []byte) []byte {
+	mac := hmac.New(sha256.New, g.Cluster.State().Secret)
+	fmt.Fprintf(mac, "receipt of a poll/%q/%q/%q/%q/%s", id.Type, id.Bucket, id.Name, reader, fields)
+	return mac.Sum(nil)[:sealBytes]
 }
 
-// decodeReceipt is the inverse of encode. It returns nil if encoded is empty.
-func decodeReceipt(id GroupID, reader string, encoded []byte) (*receipt, error) {
+// decodeReceipt is the inverse of encodeReceipt. It returns nil if encoded is empty.
+func (g Groups) decodeReceipt(id GroupID, reader string, encoded []byte) (*receipt, error) {
 	if len(encoded) == 0 {
 		return nil, nil
 	}
-	end := len(encoded) - 8
-	if end < 1 || encoded[0] != receiptVersion || binary.BigEndian.Uint64(encoded[end:]) != receiptSum(id, reader, encoded[:end]) {
+	end := len(encoded) - sealBytes
+	if end < 1 || encoded[0] != receiptVersion || !hmac.Equal(encoded[end:], g.seal(id, reader, encoded[:end])) {
 		return nil, errReceipt
 	}
 	d := decoder{rest: encoded[1:end]}

@@ -26,6 +26,8 @@ type seat struct {
 	Until int64 `json:"until,omitempty"`
 	// Request is random, and names the last poll that has taken the seat. It is empty for a reader with a stream.
 	Request string `json:"request,omitempty"`
+	// Confirmed is the Request before that one, if the reader has sent its receipt.
+	Confirmed string `json:"confirmed,omitempty"`
 	// Joined is the first Beat of a reader that polls.
 	Joined uint64 `json:"joined,omitempty"`
 }
@@ -82,8 +84,8 @@ func (r roster) turn(id string, held []ring.PartitionID, partitions int) (next r
 
 // claim is what a poll writes into its reader's seat. It is zero for a stream.
 type claim struct {
-	request string
-	lease   time.Duration
+	request, confirmed string
+	lease              time.Duration
 }
 
 // turnOfPoll is turn for a reader that polls. The first turn of a request goes on with the partitions in the seat, and gives up
@@ -100,7 +102,8 @@ func (r roster) turnOfPoll(id string, c claim, isFirst bool, held []ring.Partiti
 		held = before.Partitions[:min(share, len(before.Partitions))]
 	}
 	next, own, share = r.turn(id, held, partitions)
-	own.Request, own.Joined, own.Until = c.request, cmp.Or(before.Joined, own.Beat), now.Latest.Add(c.lease+beatEvery).UnixMilli()
+	own.Request, own.Confirmed = c.request, c.confirmed
+	own.Joined, own.Until = cmp.Or(before.Joined, own.Beat), now.Latest.Add(c.lease+beatEvery).UnixMilli()
 	next.Readers[next.indexOf(id)], isSure = own, true
 	for i, s := range next.Readers {
 		next.Readers[i].Until, isSure = cmp.Or(s.Until, now.Latest.Add(seatLease).UnixMilli()), isSure && s.Beat >= own.Joined

@@ -69,7 +69,7 @@ type changeBatch struct {
 	Changes  []keyChange `json:"changes"`
 	Receipt  string      `json:"receipt" doc:"Send it with the next request, once the changes are handled."`
 	CaughtUp bool        `json:"caught_up" doc:"Whether no further changes were waiting in the reader's share of the partitions."`
-	Lapsed   bool        `json:"lapsed,omitempty" doc:"Whether the reader had lost its partitions, so that its last batch comes again."`
+	Lapsed   bool        `json:"lapsed,omitempty" doc:"Whether the receipt has not counted, so that its batch comes again: the reader was too slow, or another one has its name."`
 }
 
 type removal struct {
