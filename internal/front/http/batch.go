@@ -89,7 +89,7 @@ type putBatch struct {
 type putItem struct {
 	Key            *textOrNumber     `json:"key,omitempty" doc:"A whole number is taken too, and stands for its digits."`
 	KeyB64         []byte            `json:"key_b64,omitempty"`
-	Value          json.RawMessage   `json:"value,omitempty" doc:"A string is stored as its text, and any other JSON as with the field json."`
+	Value          json.RawMessage   `json:"value,omitempty" doc:"A string is stored as its text, and any other JSON but null as with the field json."`
 	JSON           json.RawMessage   `json:"json,omitempty" doc:"Any JSON, a string too. It is stored as it stands, by default as application/json."`
 	ValueB64       []byte            `json:"value_b64,omitempty"`
 	ContentType    string            `json:"content_type,omitempty"`

@@ -18,6 +18,7 @@ var feedRoutes = []route{
 	{
 		id: "followBucket", summary: "Follow the changes of a bucket", method: http.MethodGet, path: "buckets/{bucket}/changes", typed: true,
 		params: []*param{paramCollection, paramJSON, paramFollow, paramFrom, paramLastEventID}, serve: follow, answers: feed,
+		instead: otherRoute{"buckets/BUCKET/groups/GROUP/poll", []string{"group"}},
 	},
 	{
 		id: "resumeBucket", summary: "Follow the changes of a bucket from the position in the body", method: http.MethodPost, path: "buckets/{bucket}/changes", typed: true,

@@ -70,9 +70,9 @@ func (x *exchange) noteOmitted(name string) {
 var proxyHeaders = []string{"Forwarded", "Via", "X-Forwarded-For", "X-Real-Ip"}
 
 // headerRoom returns how many bytes of headers the sender of r can be expected to take. With its defaults, nginx shows only
-// in that it has the connection closed.
+// in that it speaks HTTP/1.0.
 func headerRoom(r *http.Request) int {
-	if r.Close || slices.ContainsFunc(proxyHeaders, func(name string) bool { return r.Header[name] != nil }) {
+	if !r.ProtoAtLeast(1, 1) || slices.ContainsFunc(proxyHeaders, func(name string) bool { return r.Header[name] != nil }) {
 		return proxyRoom
 	}
 	return clientRoom

@@ -13,8 +13,8 @@ func TestMetadataIsSentWholeOrNamedAsOmitted(t *testing.T) {
 		note, header string
 		isSent       bool
 	}{
-		{strings.Repeat("x", 3400), "Connection: close", true},
-		{strings.Repeat("字", 450), "Connection: close", false},
+		{strings.Repeat("x", 3400), "Via: 1.1 proxy", true},
+		{strings.Repeat("字", 450), "Connection: close", true}, // as from Python's urllib
 		{strings.Repeat("字", 450), "X-Forwarded-For: 127.0.0.1", false},
 		{strings.Repeat("x", 8000), "Accept: */*", true},
 		{strings.Repeat("字", 2000), "Accept: */*", false},
@@ -35,6 +35,9 @@ func TestMetadataIsSentWholeOrNamedAsOmitted(t *testing.T) {
 	send(t, "PUT "+key, "eggs", `If-Match: "%omitted"`).is(400, "batch/get")
 
 	send(t, "PUT "+key, "eggs", "Ringd-Metadata: note="+strings.Repeat("x", 4100), "Content-Type: text/"+strings.Repeat("y", 4000)).is(204)
-	send(t, "GET "+key, "", "Connection: close").isExactly(200, "eggs").
+	conn := dial(t)
+	_, err := conn.Write([]byte("GET " + key + " HTTP/1.0\r\nHost: localhost\r\n\r\n"))
+	must(t, err)
+	readReply(t, conn).isExactly(200, "eggs").
 		has("Content-Type", "application/octet-stream").has("Ringd-Omitted", "Ringd-Metadata, Content-Type")
 }

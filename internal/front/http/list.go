@@ -2,11 +2,18 @@ package http
 
 import (
 	"net/http"
+	"strings"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
-var listing = []answer{{status: http.StatusOK, doc: `JSON lines. The last line of a whole listing is {"end":true}.`, content: jsonLines}}
+var (
+	listing = []answer{{
+		status: http.StatusOK, doc: `JSON lines. The last line of a whole listing is {"end":true}.`, content: jsonLines, headers: []*header{headerNotes},
+	}}
+	// Notes can't be a line of the listing, because programs take a line that they don't know for a key.
+	headerNotes = &header{"Ringd-Notes", "May tell a person why there are no keys."}
+)
 
 var listRoutes = []route{
 	{
@@ -25,13 +32,12 @@ const cursorEvery = 1000
 
 // listLine is one line of a listing. It has one field.
 type listLine struct {
-	Key       *string  `json:"key,omitempty"`
-	KeyB64    []byte   `json:"key_b64,omitempty"`
-	Bucket    *string  `json:"bucket,omitempty"`
-	BucketB64 []byte   `json:"bucket_b64,omitempty"`
-	Cursor    string   `json:"cursor,omitempty"`
-	Notes     []string `json:"notes,omitempty"`
-	End       bool     `json:"end,omitempty"`
+	Key       *string `json:"key,omitempty"`
+	KeyB64    []byte  `json:"key_b64,omitempty"`
+	Bucket    *string `json:"bucket,omitempty"`
+	BucketB64 []byte  `json:"bucket_b64,omitempty"`
+	Cursor    string  `json:"cursor,omitempty"`
+	End       bool    `json:"end,omitempty"`
 }
 
 func listKeys(x *exchange) error {
@@ -39,9 +45,18 @@ func listKeys(x *exchange) error {
 	l := lister{x: x, lineOf: func(name []byte) (line listLine) { line.Key, line.KeyB64 = textOrBytes(name); return line }}
 	request := &ringdv1.ListKeysRequest{BucketType: x.names.bucketType, Bucket: []byte(x.names.bucket), R: o.r, Cursor: o.cursor, Timeout: o.timeout}
 	return l.end(x.session.Keys(x.streamContext(), request, func(page *ringdv1.ListKeysResponse) error {
-		l.notes = page.Notes
+		if len(page.Notes) > 0 { // there were no keys, so the answer has not begun
+			x.set(headerNotes, strings.Map(asASCII, strings.Join(page.Notes, "; ")))
+		}
 		return l.send(page.Keys, page.Cursor)
 	}))
+}
+
+func asASCII(r rune) rune {
+	if r < ' ' || r > '~' {
+		return '?'
+	}
+	return r
 }
 
 func listBuckets(x *exchange) error {
@@ -58,7 +73,6 @@ type lister struct {
 	// cursor is that of the last page. sinceCursor counts the names since a cursor was sent.
 	cursor      []byte
 	sinceCursor int
-	notes       []string // of the last page
 }
 
 func (l *lister) send(names [][]byte, cursor []byte) error {
@@ -86,9 +100,6 @@ func (l *lister) end(err error) error {
 	var last []byte
 	switch {
 	case err == nil:
-		if len(l.notes) > 0 {
-			last = appendJSON(last, listLine{Notes: l.notes})
-		}
 		last = appendJSON(last, listLine{End: true})
 	case !l.x.streaming:
 		return err

@@ -1,6 +1,9 @@
 package http_test
 
-import "testing"
+import (
+	"path"
+	"testing"
+)
 
 func TestEmptyAnswersSayWhy(t *testing.T) {
 	name := "/buckets/" + fresh()
@@ -22,9 +25,13 @@ func TestEmptyAnswersSayWhy(t *testing.T) {
 	const elsewhere = `but it has in \"indexed\"`
 	send(t, "GET /v1"+name+"/range", "").is(200, elsewhere)
 	send(t, "GET /v1"+name+"/count", "").is(200, elsewhere)
-	send(t, "GET /v1"+name+"/keys", "").is(200, elsewhere+`"]}`+"\n"+`{"end":true}`)
+	send(t, "GET /v1"+name+"%C3%A4/keys", "").isExactly(200, `{"end":true}`).has("Ringd-Notes", "")
+	send(t, "PUT "+bucket+"%C3%A4/keys/a", "1").is(204)
+	send(t, "GET /v1"+name+"%C3%A4/keys", "").isExactly(200, `{"end":true}`).
+		has("Ringd-Notes", `the bucket "`+path.Base(name)+`?" has no keys in the bucket type "default", but it has in "indexed"`)
 	send(t, "GET /v1"+name+"/query?index=n", "").is(400, "has no indexes", elsewhere)
 
 	send(t, "GET "+bucket+"/keys?prefix=a", "").is(400, "BUCKET/range")
 	send(t, "GET "+bucket+"/count?index=n", "").is(400, "BUCKET/query/count")
+	send(t, "GET "+bucket+"/changes?group=g", "").is(400, "BUCKET/groups/GROUP/poll")
 }

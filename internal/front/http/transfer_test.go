@@ -15,7 +15,7 @@ import (
 func recorded(answers *memory.Limit) (*exchange, *httptest.ResponseRecorder) {
 	w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/", nil)
 	r.Header.Set("Accept-Encoding", "gzip")
-	r.Close = true
+	r.Header.Set("Via", "1.1 proxy")
 	return New(Config{Answers: answers}).newExchange(w, r), w
 }
 

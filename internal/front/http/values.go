@@ -61,8 +61,8 @@ func isPortableJSON(value []byte) bool {
 	return isUnicode && shape.depth <= portableDepthMax && shape.digits <= portableDigitsMax
 }
 
-// value returns the bytes that the item stores, and whether the item has them as JSON. A null beside another field is no
-// value, because some clients send null for each field that is not set.
+// value returns the bytes that the item stores, and whether the item has them as JSON. Only the field json, by itself, stores
+// a null. Some clients send null for each field that is not set, and a null in value may be meant as a deletion.
 func (item *putItem) value() (value []byte, isJSON bool, err error) {
 	isSet := func(field json.RawMessage) bool { return field != nil && string(field) != "null" }
 	switch {
@@ -74,8 +74,8 @@ func (item *putItem) value() (value []byte, isJSON bool, err error) {
 		return item.ValueB64, false, nil
 	case item.JSON != nil && !isSet(item.Value):
 		return item.JSON, true, nil
-	case item.Value == nil:
-		return nil, false, replica.Invalid("value", "is missing: give value, json or value_b64")
+	case !isSet(item.Value):
+		return nil, false, replica.Invalid("value", `is missing or null: give value, json or value_b64. To store a null, give "json": null`)
 	case item.Value[0] != '"':
 		return item.Value, true, nil
 	}

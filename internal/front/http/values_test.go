@@ -50,7 +50,7 @@ func TestABatchTakesAnyJSON(t *testing.T) {
 	cases := []struct{ fields, stored, contentType string }{
 		{`"value":{"n": 12345678901234567890.10}`, `{"n": 12345678901234567890.10}`, "application/json"},
 		{`"value":false,"content_type":"a/b"`, "false", "a/b"},
-		{`"value":null`, "null", "application/json"},
+		{`"json":null`, "null", "application/json"},
 		{`"value":"1"`, "1", "application/octet-stream"},
 		{`"value":"a\n\"","json":null`, "a\n\"", "application/octet-stream"},
 		{`"json":"text","value":null`, `"text"`, "application/json"},
@@ -74,6 +74,7 @@ func TestABatchTakesAnyJSON(t *testing.T) {
 
 	for item, words := range map[string]string{
 		`{"key":1.0,"value":""}`:                 "items.key: is a JSON number",
+		`{"key":"k","value":null}`:               "value: is missing or null",
 		`{"key":true,"value":""}`:                "items.key: is a JSON bool",
 		`{"key":"k","value":1,"json":1}`:         "give one of the three",
 		`{"key":"k","value":1,"value_b64":""}`:   "give one of the two",
