@@ -55,7 +55,7 @@ const (
 
 // NewSession begins a run. The caller has to call Close.
 func NewSession(args []string, getenv func(string) string, streams Streams) *Session {
-	if wantsJSON(args) { // a line break within a string would spoil it
+	if WantsJSON(args) { // a line break within a string would spoil it
 		streams.OutColumns, streams.ErrColumns = 0, 0
 	}
 	out, errOut := newOutput(streams.Out, streams.OutTerminal, streams.OutColumns), newOutput(streams.Err, streams.ErrTerminal, streams.ErrColumns)
@@ -109,15 +109,15 @@ func (s *Session) JSON() bool { return s.output == "json" }
 
 // Report prints the error with which the run ends.
 func (s *Session) Report(e *exit.Error) {
-	asJSON := s.JSON() || wantsJSON(s.Args)
+	asJSON := s.JSON() || WantsJSON(s.Args)
 	exit.Report(s.Err, e, asJSON)
 	if asJSON && !s.OneOutput && !s.out.answered.Load() {
 		exit.Report(s.Out, e, true) // programs expect the result there
 	}
 }
 
-// wantsJSON reports whether a command line asks for "-o json", even if the command line can't be parsed.
-func wantsJSON(args []string) bool {
+// WantsJSON reports whether a command line asks for "-o json", even if the command line can't be parsed.
+func WantsJSON(args []string) bool {
 	for i, arg := range args {
 		switch arg {
 		case "--":

@@ -28,8 +28,16 @@ func TestBucketsOfAllTypes(t *testing.T) {
 		}
 	}
 
+	if code, _, notes := e.run(words("get carts k --context-only --bucket-type logs")...); code != exit.OK || notes != "" {
+		t.Errorf("reading the context for a first write: exit code %d, %q", code, notes)
+	}
+
 	e.outTerminal = true
 	e.prints("default  carts\nlogs     \"a\\tb\"\n", "buckets")
 	e.prints("carts\n", "buckets --bucket-type default")
 	e.prints(`{"bucket":"carts"}`+"\n", "buckets -o json")
+
+	e.ok(words("bucket-type update logs --feed")...)
+	e.ok(words("put --bucket-type feed-groups", strings.Repeat("receipts-", 8), "k", "v")...)
+	e.prints(`{"bucket_type":"default","bucket":"carts"}`+"\n"+`{"bucket_type":"logs","bucket":"a\tb"}`+"\n", "buckets --all-types -o json")
 }

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"encoding/json"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -117,6 +118,16 @@ func TestImportResumesOnlyTheSamePipe(t *testing.T) {
 	mentions(t, s.ok(args...), "2 stored, 0 failed, 2 lines done with before")
 }
 
+func TestAdviceAfterFailedRowsLeavesOneValue(t *testing.T) {
+	s := startReal(t)
+	args := strings.Fields("import - --bucket b --key id")
+	s.in = strings.NewReader("id,zip\na,10115\n,01067\n")
+	s.fails(exit.Failed, "type of a column, give --overwrite", args...)
+	s.in = strings.NewReader("id,zip\na,10115\nb,01067\n")
+	s.ok(append(args, "--overwrite")...)
+	mentions(t, s.ok("get", "b", "a"), `"zip":"10115"`)
+}
+
 func TestFlagsGivenTwice(t *testing.T) {
 	s := startReal(t)
 	s.ok("put", "b", "k", "v")
@@ -124,6 +135,9 @@ func TestFlagsGivenTwice(t *testing.T) {
 		if code, out, errOut := s.run(strings.Fields("keys b " + typed)...); code != exit.OK || out != "k\n" || errOut != want {
 			t.Errorf("%s: exit code %d\n%s%s", typed, code, out, errOut)
 		}
+	}
+	if _, _, errOut := s.run(strings.Fields("get b absent --timeout 1m --timeout 2m -o json")...); !json.Valid([]byte(errOut)) {
+		t.Errorf("stderr is not one error in JSON: %s", errOut)
 	}
 	code, _, errOut := s.run(strings.Fields("put b other v --ttl 1h --ttl 2h --timeout 1m --timeout 2m --meta a=1 --meta b=2")...)
 	if want := "note: --ttl is given twice: the last one counts\nnote: --timeout is given twice: the last one counts\n"; code != exit.OK || errOut != want {

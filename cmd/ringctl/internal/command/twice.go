@@ -37,7 +37,7 @@ type lastValue struct {
 // Set implements pflag.Value.
 func (v *lastValue) Set(text string) error {
 	err := v.Value.Set(text)
-	if err == nil && v.flag.Changed && text != v.typed {
+	if err == nil && v.flag.Changed && text != v.typed && !cli.WantsJSON(v.ctl.Args) { // scripts parse stderr as the error in JSON
 		v.ctl.Note(fmt.Sprintf("--%s is given twice: the last one counts", v.flag.Name))
 	}
 	v.typed = text

@@ -23,6 +23,13 @@ func HasFeed(t *ringdv1.BucketType) bool { return t.GetFeedRetention().AsDuratio
 // feeds. The cluster creates it with its first feed. The positions are of no use in another cluster.
 func IsFeedGroups(t *ringdv1.BucketType) bool { return t.Name == "feed-groups" && t.Strict }
 
+// IsBookkeeping reports whether a bucket has only the cluster's own records, such as receipts. Such a bucket stands beside
+// those of the groups, under a name that is too long for a group.
+func IsBookkeeping(t *ringdv1.BucketType, bucket string) bool {
+	const groupNameBytesMax = 64
+	return IsFeedGroups(t) && len(bucket) > groupNameBytesMax
+}
+
 // CheckMembers returns an error if t is strict or has a feed, a separator or indexes, and a member runs a release without that
 // feature. Such a member would ignore the field, and create a type that lacks the feature.
 func CheckMembers(ctx context.Context, admin ringdv1.AdminClient, t *ringdv1.BucketType) error {

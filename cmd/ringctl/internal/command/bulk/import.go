@@ -360,7 +360,8 @@ func reportImport(ctl *cli.Session, bucket string, r importing.Report) error {
 	case r.Stopped != nil:
 		return exit.Stopped("the import", r.Stopped, again)
 	case r.Failed > 0:
-		return exit.New(exit.Failed, "correct them and import again: what is stored already does no harm", "%d of %d lines were not stored", r.Failed, r.Stored+r.Failed+r.Expired)
+		const advice = "correct them and import again: if that changes stored values, such as the type of a column, give --overwrite"
+		return exit.New(exit.Failed, advice, "%d of %d lines were not stored", r.Failed, r.Stored+r.Failed+r.Expired)
 	}
 	return nil
 }

@@ -70,7 +70,7 @@ key. --head and "-o json" show it.`,
 				o, err := c.BucketType(key.BucketType).Bucket(bucket).Get(ctx, k, options...)
 				found := printing.Object{BucketType: key.BucketType, Bucket: bucket, Key: k, Found: o, Head: head}
 				absent := errors.Is(err, client.ErrNotFound) && o.Context != nil
-				if absent && len(o.Context) == 0 && !ctl.JSON() { // scripts parse stderr as the error in JSON
+				if absent && len(o.Context) == 0 && !contextOnly && !ctl.JSON() { // scripts parse stderr as the error in JSON
 					ctl.ExplainBucket(ctx, c, key.BucketType, bucket)
 				}
 				switch {
