@@ -69,10 +69,11 @@ func (x *exchange) noteOmitted(name string) {
 // proxyHeaders are the headers by which a proxy makes itself known.
 var proxyHeaders = []string{"Forwarded", "Via", "X-Forwarded-For", "X-Real-Ip"}
 
-// headerRoom returns how many bytes of headers the sender of r can be expected to take. With its defaults, nginx shows only
-// in that it speaks HTTP/1.0.
+// headerRoom returns how many bytes of headers the sender of r can be expected to take. An nginx that adds no header shows
+// only in that it speaks HTTP/1.0, or has the connection closed. But Python's urllib has each connection closed too.
 func headerRoom(r *http.Request) int {
-	if !r.ProtoAtLeast(1, 1) || slices.ContainsFunc(proxyHeaders, func(name string) bool { return r.Header[name] != nil }) {
+	isNginx := !r.ProtoAtLeast(1, 1) || r.Close && !strings.HasPrefix(r.UserAgent(), "Python-urllib/")
+	if isNginx || slices.ContainsFunc(proxyHeaders, func(name string) bool { return r.Header[name] != nil }) {
 		return proxyRoom
 	}
 	return clientRoom

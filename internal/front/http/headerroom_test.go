@@ -10,11 +10,12 @@ func TestMetadataIsSentWholeOrNamedAsOmitted(t *testing.T) {
 	bucket := "/v1/buckets/" + fresh()
 	key := bucket + "/keys/k"
 	for _, c := range []struct {
-		note, header string
-		isSent       bool
+		note, headers string
+		isSent        bool
 	}{
 		{strings.Repeat("x", 3400), "Via: 1.1 proxy", true},
-		{strings.Repeat("字", 450), "Connection: close", true}, // as from Python's urllib
+		{strings.Repeat("字", 450), "Connection: close, User-Agent: Python-urllib/3.11", true},
+		{strings.Repeat("字", 450), "Connection: close, User-Agent: curl/7.88.1", false},
 		{strings.Repeat("字", 450), "X-Forwarded-For: 127.0.0.1", false},
 		{strings.Repeat("x", 8000), "Accept: */*", true},
 		{strings.Repeat("字", 2000), "Accept: */*", false},
@@ -22,7 +23,7 @@ func TestMetadataIsSentWholeOrNamedAsOmitted(t *testing.T) {
 		metadata := "note=" + url.QueryEscape(c.note)
 		etag := send(t, "PUT "+key, "milk", "Ringd-Metadata: "+metadata, "Content-Type: text/plain").is(204).etag()
 		for _, method := range []string{"GET ", "HEAD "} {
-			got := send(t, method+key, "", c.header).is(200).has("ETag", etag).has("Content-Type", "text/plain")
+			got := send(t, method+key, "", strings.Split(c.headers, ", ")...).is(200).has("ETag", etag).has("Content-Type", "text/plain")
 			if c.isSent {
 				got.has("Ringd-Metadata", metadata).has("Ringd-Omitted", "")
 			} else {
