@@ -238,8 +238,8 @@ var sites = []Plant{
 		Mistake: "a home with a full disk gives out states without a mark, so its mirror later follows it back in time",
 		Edits: []Edit{{
 			File: "vnode/strict.go",
-			Old:  "CheckRoom(!isNewValue); err != nil && !replica.IsMirrorCount(s.Key)",
-			New:  "CheckRoom(!isNewValue); err != nil",
+			Old:  "if replica.IsMirrorCount(s.Key) {",
+			New:  "if false {",
 		}, {
 			File: "internal/site/mirror/servehistory.go",
 			Old:  "\tcase err != nil:\n",
