@@ -11,6 +11,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/replica"
 )
 
 // failure is the body of an answer that reports an error.
@@ -71,6 +72,7 @@ func (x *exchange) problemOf(err error) *problem {
 	p := x.problemOfDetail(request.Detail(err))
 	if exact, ok := errors.AsType[statusError](err); ok {
 		p.status = exact.status
+		p.MaybeApplied = p.MaybeApplied || p.status == http.StatusRequestTimeout && x.mayBeRetry()
 	}
 	return p
 }
@@ -90,10 +92,19 @@ func (x *exchange) problemOfDetail(d *ringdv1.ErrorDetail) *problem {
 	switch {
 	case d.Field == request.ErrKeyReused.Field:
 		p.status = http.StatusUnprocessableEntity
-	case x.mayBeRetry() && (code == request.CodeOverloaded || code == request.CodeUnavailable || d.Field == "request_id"):
-		p.MaybeApplied = true // such a refusal may come before anybody has looked for earlier attempts
+	case x.mayBeRetry() && mayPrecedeReceipt(d):
+		p.MaybeApplied = true
 	}
 	return p
+}
+
+// mayPrecedeReceipt reports whether a refusal can meet the retry of an applied write, before anybody has looked for its receipt.
+func mayPrecedeReceipt(d *ringdv1.ErrorDetail) bool {
+	switch d.Code {
+	case request.CodeOverloaded, request.CodeUnavailable, request.CodeUnauthenticated, request.CodeDenied:
+		return true
+	}
+	return d.Field == "request_id" || replica.ReasonOf(&replica.Error{Field: d.Field}) == replica.ReasonMirror
 }
 
 // mayBeRetry reports whether the request is a write with an idempotency key.

@@ -89,6 +89,7 @@ func TestARefusalThatKnowsNothingOfEarlierAttemptsSaysSo(t *testing.T) {
 			got = put()
 		}
 		got.is(429, fmt.Sprint(`"maybe_applied":`, maybe))
+		send(t, "PUT "+freshKey(), "v", header, "Sec-Fetch-Site: cross-site").is(403, fmt.Sprint(`"maybe_applied":`, maybe))
 	}
 	send(t, "PUT "+freshKey(), "v", "Idempotency-Key: 017f22e2-79b0-7cc3-98c4-dc0c0c07398f").is(400, "random UUID", `"maybe_applied":true`)
 }
