@@ -105,15 +105,11 @@ func (AdoptGoalAnswer) message() {}
 
 // MirrorCountKey returns the strict key in which a site counts the answers that it has given to a mirror of a bucket type.
 func MirrorCountKey(bucketType, mirror string) Key {
-	return Key{Type: mirrorCountsType, Bucket: mirrorCountsBucket, Key: bucketType + "/" + mirror}
+	return Key{Type: OwnType, Bucket: mirrorCountsBucket, Key: bucketType + "/" + mirror}
 }
 
 // IsMirrorCount reports whether k is a [MirrorCountKey]. Such a key is written even if the disk takes no other write, because
 // a site in that state still has to hand its data over.
-func IsMirrorCount(k Key) bool { return k.Type == mirrorCountsType && k.Bucket == mirrorCountsBucket }
+func IsMirrorCount(k Key) bool { return k.Type == OwnType && k.Bucket == mirrorCountsBucket }
 
-const (
-	// mirrorCountsType is state.FeedGroupsType, which every cluster with a link has.
-	mirrorCountsType   = "feed-groups"
-	mirrorCountsBucket = "mirror-counts"
-)
+const mirrorCountsBucket = "mirror-counts"

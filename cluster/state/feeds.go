@@ -21,7 +21,7 @@ const feedsSince = 6
 
 // FeedGroupsType is the strict bucket type that has the readers and positions of groups, and other records of the cluster's
 // own. It is created with the first feed, or the first receipt.
-const FeedGroupsType = "feed-groups"
+const FeedGroupsType = replica.OwnType
 
 // prepareFeed returns an error if the cluster can't keep the feed that t has or had. It creates FeedGroupsType if necessary.
 func (s *State) prepareFeed(t replica.BucketType) error {

@@ -13,10 +13,6 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// basesBucket is the bucket of state.FeedGroupsType that has the bases, under the names TYPE/FEED/PERIOD. Its name has more than 64
-// bytes.
-const basesBucket = "bases-of-short-positions-under-a-name-that-is-too-long-for-a-group"
-
 const (
 	// A feed has room for one base in each period. A retention has periodsPerRetention, unless they would be below periodMin.
 	periodsPerRetention = 512
@@ -63,7 +59,7 @@ func (b *Bases) of(s Source) *feedBases {
 }
 
 func (b *Bases) key(s Source, period int64) strictKey {
-	return strictKey{b.Backend, basesBucket, fmt.Sprintf("%s/%016x/%d", s.Type, s.Feed.ID, period)}
+	return strictKey{b.Backend, replica.ExpiringBucket, fmt.Sprintf("%s/%016x/%d", s.Type, s.Feed.ID, period)}
 }
 
 // find returns a base, or noBase if the cluster no longer has it.

@@ -62,8 +62,8 @@ func (g Groups) scanPartition(ctx context.Context, p ring.PartitionID, visit fun
 			return err
 		}
 		for _, bucket := range page.Names {
-			if bucket == state.ReceiptsBucket || bucket == basesBucket {
-				continue // they may be large, and have no key of a group
+			if bucket == replica.ExpiringBucket {
+				continue // it may be large, and has no key of a group
 			}
 			if err := g.scanBucket(ctx, p, bucket, func(key string, value []byte) { visit(bucket, key, value) }); err != nil {
 				return err

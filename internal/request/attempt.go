@@ -35,12 +35,16 @@ type attempt struct {
 }
 
 const (
-	// settleWithin is the least time for storing an outcome, even if the request's timeout is over.
-	settleWithin = time.Second
+	// stepTimeMin is the least time for a step, even if the request's timeout is over. A step that is cut short leaves its
+	// attempt open, and on a busy key no retry could then tell whether the condition has held.
+	stepTimeMin = time.Second
 	// storedAnswerBytesMax bounds the answer in a receipt. It allows for the result of any exactly-once call. With a larger
 	// answer, a retry runs the operation again, under the same request id.
 	storedAnswerBytesMax = 128 << 10
 )
+
+// errTooLate is the error of an attempt that has no time left to run. It is reported as any timeout of a write.
+var errTooLate = &replica.Error{Kind: replica.KindUnknown, MaybeApplied: true, Message: "the timeout was over once the idempotency key was recorded"}
 
 // attempt carries out a call whose request has an idempotency key.
 func (c *call) attempt() (proto.Message, error) {
@@ -98,6 +102,11 @@ func (a *attempt) deadline(ctx context.Context) (deadline, error) {
 	return deadline(callersEnd), err
 }
 
+// stepEnd returns the deadline of a step that begins now.
+func (a *attempt) stepEnd() deadline {
+	return deadline(clock.Now().Add(max(a.end.left(), stepTimeMin)))
+}
+
 func (a *attempt) runWithReceipt(ctx context.Context) (proto.Message, error) {
 	k, begun, err := a.begin(ctx)
 	if err != nil {
@@ -106,8 +115,14 @@ func (a *attempt) runWithReceipt(ctx context.Context) (proto.Message, error) {
 	if begun.hasOutcome() {
 		return a.outcomeIn(begun)
 	}
-	r := a.request.copyWithID(begun.ID)
-	r.setTimeout(durationpb.New(a.end.left()))
+	if clock.Now().After(time.Time(a.end)) {
+		return a.settle(ctx, k, begun, nil, errTooLate)
+	}
+	r, end := a.request.copyWithID(begun.ID), a.end
+	if _, hasCondition := r.condition(); hasCondition {
+		end = a.stepEnd()
+	}
+	r.setTimeout(durationpb.New(end.left()))
 	if deletion, ok := r.Message.(*ringdv1.DeleteRequest); ok && begun.Context != nil {
 		deletion.Context = begun.Context
 	}
@@ -130,7 +145,7 @@ func (a *attempt) requiresVersion() bool {
 // begin returns the request's receipt, which either has an outcome or counts this attempt.
 func (a *attempt) begin(ctx context.Context) (*receiptKey, receipt, error) {
 	c := a.core
-	k, err := c.receiptKeyNamed(ctx, hashOf(c.sealedName(a.target.Type), a.target.Bucket, a.request.subject(), a.key.text), a.end)
+	k, err := c.receiptKeyNamed(ctx, hashOf(c.sealedName(a.target.Type), a.target.Bucket, a.request.subject(), a.key.text), a.stepEnd())
 	if err != nil {
 		return nil, receipt{}, err
 	}
@@ -190,7 +205,7 @@ func (a *attempt) settle(ctx context.Context, k *receiptKey, begun receipt, answ
 	if step == nil {
 		return answer, err // the attempt stays open
 	}
-	k.deadline = deadline(clock.Now().Add(max(a.end.left(), settleWithin)))
+	k.deadline = a.stepEnd()
 	after, failure := k.change(ctx, true, func(r receipt) (receipt, error) {
 		if !r.continues(begun) {
 			return r, errors.New("the receipt has expired")
@@ -216,7 +231,7 @@ func (a *attempt) ending(begun receipt, answer proto.Message, err error) func(re
 		return func(r receipt) receipt { return r.applied(encoded) }
 	}
 	d := Detail(err)
-	if d.MaybeApplied || d.Code == CodeUnknownOutcome || d.Code == CodeInternal {
+	if !errors.Is(err, errTooLate) && (d.MaybeApplied || d.Code == CodeUnknownOutcome || d.Code == CodeInternal) {
 		return nil
 	}
 	var unmet string

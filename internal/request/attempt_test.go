@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
@@ -26,6 +27,8 @@ type retrier struct {
 	around func(write func() error) error
 	// receiptsErr fails all writes of receipts.
 	receiptsErr error
+	// writeTakes is how long each write takes. With a shorter timeout, it is applied and its outcome is unknown.
+	writeTakes time.Duration
 }
 
 func newRetrier(t *testing.T) *retrier {
@@ -46,6 +49,8 @@ func (r *retrier) Write(ctx context.Context, w replica.Write) (result quorum.Res
 	switch around := r.around; {
 	case w.Key.Type == state.FeedGroupsType && r.receiptsErr != nil:
 		err = r.receiptsErr
+	case w.Options.Timeout > 0 && w.Options.Timeout < r.writeTakes:
+		_, err = write(), errLost
 	case w.Key.Type == state.FeedGroupsType || around == nil:
 		err = write()
 	default:
@@ -226,6 +231,20 @@ func TestAttemptsOfOneRequest(t *testing.T) {
 			r.want(unmet, claim)
 			r.has("")
 		},
+		"a short timeout leaves no doubt": func(r *retrier, _ *ringdv1.PutRequest) {
+			r.writeTakes = 500 * time.Millisecond
+			for _, timeout := range []time.Duration{1, r.writeTakes / 2} {
+				swap := r.swap(timeout.String(), "mine")
+				swap.Options.Timeout = durationpb.New(timeout)
+				if first := r.send(swap); timeout == 1 {
+					equal(r.t, "the first attempt", first, "unknown")
+				}
+				outcome := map[string]string{"mine": "ok", "other": unmet}[string(r.read().Siblings[0].Value)]
+				r.othersWrite(tooMany)
+				swap.Options.Timeout = nil
+				r.want(outcome, swap)
+			}
+		},
 		"nothing is written without a receipt": func(r *retrier, swap *ringdv1.PutRequest) {
 			r.receiptsErr = errLost
 			r.want("unknown", swap)
@@ -287,6 +306,30 @@ func TestAttemptsOfOneRequest(t *testing.T) {
 	}
 }
 
+// lagging is a member that learns of the receipts' type only when it asks for it. Another member has just created that type.
+type lagging struct {
+	*retrier
+	created replica.BucketType
+}
+
+func (lagging) Change(context.Context, func(*state.State) (state.Command, error)) error {
+	return replica.Errorf(replica.KindPrecondition, "exists already")
+}
+
+func (l lagging) BucketType(_ context.Context, name string) (replica.BucketType, error) {
+	if name == l.created.Name {
+		l.state.BucketTypes[name] = l.created
+	}
+	return l.state.BucketTypes[name], nil
+}
+
+func TestFirstIdempotencyKeysAtSeveralMembers(t *testing.T) {
+	r := newRetrier(t)
+	r.core.member = lagging{r, r.state.BucketTypes[state.FeedGroupsType]}
+	delete(r.state.BucketTypes, state.FeedGroupsType)
+	r.want("ok", keyedPut("order-17", "v"))
+}
+
 // A retry may reach a member of a later release, which has to find the same receipt and the same fingerprint.
 func TestGoldenReceipt(t *testing.T) {
 	r := newRetrier(t)
@@ -296,7 +339,7 @@ func TestGoldenReceipt(t *testing.T) {
 	a.target = replica.Key{Type: replica.DefaultBucketType, Bucket: "b", Key: "k"}
 	k, begun, err := a.begin(t.Context())
 	equal(t, "the error", err, nil)
-	equal(t, "the name", k.key.Key, "666efd4a527c09656a1ae80971ecf3f6.8")
+	equal(t, "the name", k.key.Key, "666efd4a527c09656a1ae80971ecf3f6.0")
 	equal(t, "the partition", r.state.Partition(k.key), r.state.Partition(a.target))
 
 	const golden = `{"ringd_receipt":1,"fingerprint":"6BNotTH1m5UP/U/j303oqQ==","expiry":2,"id":"Aw==","context":"BA==","open":5,"applied":true,"answer":"Bg==","unmet":"7"}`

@@ -2,6 +2,7 @@ package request
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -27,15 +28,16 @@ func (c *Core) receiptKeyNamed(ctx context.Context, name []byte, end deadline) (
 	if !c.isStrict(state.FeedGroupsType) {
 		ctx, cancel := context.WithTimeout(ctx, end.left())
 		defer cancel()
-		if err := c.createGroupsType(ctx); !c.isStrict(state.FeedGroupsType) { // another member may have been faster
-			return nil, noReceipt(err)
+		refusal := c.createGroupsType(ctx) // another member may have been faster, and this one may not know it yet
+		if t, err := c.member.BucketType(ctx, state.FeedGroupsType); !t.Linearizable {
+			return nil, noReceipt(cmp.Or(refusal, err))
 		}
 		if s, ok := c.member.(interface{ Spread() }); ok {
 			s.Spread() // an owner refuses the keys of a type that it does not know
 		}
 	}
 	t, _ := c.member.State().BucketType(state.FeedGroupsType)
-	key := replica.Key{Type: t.Name, Bucket: state.ReceiptsBucket, Key: hex.EncodeToString(name)}
+	key := replica.Key{Type: t.Name, Bucket: replica.ExpiringBucket, Key: hex.EncodeToString(name)}
 	return &receiptKey{plainKey: plainKey{core: c, key: key, bucketType: t, deadline: end}}, nil
 }
 
