@@ -25,10 +25,13 @@ const (
 
 func (r *reader) renewAfter() time.Duration { return min(r.renewEvery, r.source.Feed.Retention/16) }
 
-// wake ends the waiting of the present round, or of the next one. Any goroutine may call it.
-func (r *reader) wake() {
+// bell wakes a reader. It has room for one element.
+type bell chan struct{}
+
+// ring ends the waiting of the present round, or of the next one. Any goroutine may call it.
+func (b bell) ring() {
 	select {
-	case r.woken <- struct{}{}:
+	case b <- struct{}{}:
 	default:
 	}
 }
@@ -82,7 +85,7 @@ func (r *reader) defers(p ring.PartitionID) bool {
 		return false
 	}
 	r.deferred, r.cursors[p].isDeferred = append(r.deferred, p), true
-	r.wake()
+	r.woken.ring()
 	return true
 }
 

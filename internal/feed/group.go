@@ -51,7 +51,7 @@ func (g Groups) Follow(ctx context.Context, j Join, sink Sink) error {
 	r := g.newGroupReader(keys, rand.Text())
 	r.sink, r.reader = sink, newReader(g.Backend, j.Source, r, r.share)
 	defer r.reader.close()
-	r.reader.changesMax, r.reader.checkEvery = 1, adjustEvery
+	r.reader.load, r.reader.changesMax, r.reader.checkEvery = keys.loadPosition, 1, adjustEvery
 	ctx, cancel := context.WithCancelCause(ctx)
 	var background sync.WaitGroup
 	background.Go(func() { cancel(g.watchEntry(ctx, j, e.ID, keys.isHashed())) })
@@ -96,8 +96,6 @@ type groupReader struct {
 	// handled has the positions that the reader has reached, and that are not stored yet. They are stored at storeAt.
 	handled map[ring.PartitionID]replica.Position
 	storeAt time.Time
-	// unloadedSince is when reading the positions of the reader's partitions began to fail. It is zero if it does not.
-	unloadedSince time.Time
 
 	mu struct {
 		sync.Mutex
@@ -194,9 +192,7 @@ func (g *groupReader) turn(ctx context.Context, seen *beats, hasSeat bool) error
 
 func (g *groupReader) run(ctx context.Context) error {
 	for ctx.Err() == nil {
-		if err := g.adjust(ctx); err != nil {
-			return err
-		}
+		g.adjust(ctx)
 		if err := g.reader.round(ctx); err != nil {
 			return err
 		}
@@ -206,7 +202,7 @@ func (g *groupReader) run(ctx context.Context) error {
 }
 
 // adjust makes the reader read the partitions that it has taken, and gives up those above its share.
-func (g *groupReader) adjust(ctx context.Context) error {
+func (g *groupReader) adjust(ctx context.Context) {
 	g.mu.Lock()
 	held, share := slices.Clone(g.mu.held), g.mu.share
 	g.mu.Unlock()
@@ -222,36 +218,11 @@ func (g *groupReader) adjust(ctx context.Context) error {
 		g.mu.Unlock()
 		held = held[:share]
 	}
-	added := slices.DeleteFunc(held, func(p ring.PartitionID) bool { return g.reader.cursors[p] != nil })
-	if len(added) == 0 {
-		return nil
+	for _, p := range held {
+		if g.reader.cursors[p] == nil {
+			g.reader.addStored(p)
+		}
 	}
-	within, cancel := context.WithTimeout(ctx, beatEvery+failingFor(g.unloadedSince))
-	defer cancel()
-	positions, err := g.keys.loadPositions(within, added)
-	for p, at := range positions {
-		g.reader.add(p, at)
-	}
-	// The partitions whose positions were read go on while the others are tried again.
-	switch {
-	case err == nil && len(positions) < len(added):
-		return refuse(g.keys.group, whyDamaged)
-	case err == nil:
-		g.unloadedSince = time.Time{}
-	case replica.KindOf(err) == replica.KindPrecondition || failingFor(g.unloadedSince) > failingMax:
-		return endOfStream(err, "the positions of the group can't be read")
-	case g.unloadedSince.IsZero():
-		g.unloadedSince = clock.Now()
-	}
-	return nil
-}
-
-// failingFor returns how long ago t was, or 0 if t is zero.
-func failingFor(t time.Time) time.Duration {
-	if t.IsZero() {
-		return 0
-	}
-	return clock.Now().Sub(t)
 }
 
 func (g *groupReader) share() (partitions int, isSure bool) {

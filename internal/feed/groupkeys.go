@@ -122,6 +122,15 @@ func (g groupKeys) loadPositions(ctx context.Context, partitions []ring.Partitio
 	return found, err
 }
 
+// loadPosition returns the position of a partition. The group has begun, so it is refused if there is none.
+func (g groupKeys) loadPosition(ctx context.Context, p ring.PartitionID) (replica.Position, error) {
+	found, err := g.loadPositions(ctx, []ring.PartitionID{p})
+	if err == nil && len(found) == 0 {
+		err = refuse(g.group, whyDamaged)
+	}
+	return found[p], err
+}
+
 // createPosition stores a position, unless the group has one for the partition.
 func (g groupKeys) createPosition(ctx context.Context, p ring.PartitionID, at replica.Position) error {
 	err := g.key(p).write(ctx, replica.Write{Value: replica.AppendPosition(nil, at), IfAbsent: true})

@@ -20,12 +20,15 @@ const (
 	// settleWithin is the least wait of a poll that has no changes and has not caught up. That is enough for the other readers to
 	// hand over partitions, and it keeps a new reader from polling in a tight loop meanwhile.
 	settleWithin = 3 * beatEvery
+	// gatherFor is how long changes gather after a batch with which a reader has caught up. Otherwise a trickle of writes
+	// would take a poll for each.
+	gatherFor = 250 * time.Millisecond
 	// pollersMax is the number of seats from which a roster refuses new readers that poll. It stops a program that draws a new
 	// name for each poll.
 	pollersMax = 256
 )
 
-// Poll is the request of a reader that keeps no stream. Between two polls, all that is known of the reader is in its seat, and
+// Poll is the request of a reader that keeps no stream. Between two polls, all that a poll needs of the reader is in its seat, and
 // in the receipt that it holds. So each poll may reach another member.
 type Poll struct {
 	Join
@@ -76,7 +79,10 @@ func (g Groups) Poll(ctx context.Context, p Poll, check func() error) (Polled, e
 	r.reader = newReader(g.Backend, p.Source, r, r.share)
 	defer r.reader.close()
 	r.claim = claim{request: rand.Text(), confirmed: confirmed, lease: p.Lease}
-	r.reader.takePage, r.reader.shuffles, r.reader.checkEvery = r.take, true, adjustEvery
+	r.reader.load, r.reader.takePage, r.reader.shuffles, r.reader.checkEvery = keys.loadPosition, r.take, true, adjustEvery
+	if handled != nil {
+		r.gatherUntil = time.UnixMilli(handled.gatherUntil)
+	}
 	switch err := r.read(ctx, p.Wait); {
 	case err == error(errSeatLost):
 		return Polled{}, errPollSeatLost
@@ -88,6 +94,9 @@ func (g Groups) Poll(ctx context.Context, p Poll, check func() error) (Polled, e
 	}
 	r.store(ctx)
 	next := receipt{entry: e.ID, request: r.claim.request, positions: r.reached}
+	if r.isCaughtUp && len(r.changes) > 0 {
+		next.gatherUntil = g.Cluster.TimeOfDay().Earliest.Add(gatherFor).UnixMilli()
+	}
 	return Polled{
 		Changes: r.changes, Receipt: g.encodeReceipt(p.id(), p.Reader, next),
 		CaughtUp: r.isCaughtUp, HasLapsed: handled != nil && confirmed == "",
@@ -145,7 +154,8 @@ func (g groupKeys) confirm(ctx context.Context, e *entry, reader string, handled
 // poller is a reader of a group for the time of one poll. Its batch has whole pages, because there is no position within one.
 type poller struct {
 	*groupReader
-	check func() error
+	check       func() error
+	gatherUntil time.Time
 
 	changes []replica.Change
 	bytes   int
@@ -162,12 +172,17 @@ func (p *poller) read(ctx context.Context, wait time.Duration) error {
 	defer background.Wait()
 	defer cancel(nil)
 	p.join(ctx, cancel, &background)
+	id := seatID{p.keys.keySet, p.id}
+	if wait > 0 { // otherwise the reader wants to know what there is now, and marks may still be on their way
+		clock.Sleep(ctx, min(p.gatherUntil.Sub(p.cluster.TimeOfDay().Earliest), gatherFor, wait))
+		p.mu.Lock()
+		held := slices.Clone(p.mu.held)
+		p.mu.Unlock()
+		p.reader.unpark(id, held)
+	}
 	for {
-		err := p.adjust(ctx)
-		if err == nil {
-			err = p.reader.round(ctx)
-		}
-		switch {
+		p.adjust(ctx)
+		switch err := p.reader.round(ctx); {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		case err == errBatchFull:
@@ -178,6 +193,9 @@ func (p *poller) read(ctx context.Context, wait time.Duration) error {
 		}
 		p.isCaughtUp = p.reader.isCaughtUp() && len(p.reader.inPass) == 0
 		if waited := clock.Now().Sub(began); len(p.changes) > 0 || waited >= wait && (p.isCaughtUp || waited >= settleWithin) {
+			if wait > 0 && p.isCaughtUp {
+				p.reader.park(id, slices.Collect(maps.Keys(p.reached)))
+			}
 			return nil
 		}
 	}

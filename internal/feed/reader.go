@@ -3,6 +3,7 @@ package feed
 import (
 	"context"
 	"fmt"
+	"math"
 	"sync"
 	"time"
 
@@ -92,6 +93,8 @@ const (
 	batchChanges = 256
 	// failingMax is how long a partition may fail before the stream ends. The reader then tries another member.
 	failingMax = 10 * time.Second
+	// loadWithin bounds the first try to load a position, so that it does not hold up the other partitions.
+	loadWithin = time.Second
 )
 
 // Follow sends the changes of s to sink, beginning at the given positions. It returns when ctx ends, or with
@@ -143,6 +146,8 @@ type reader struct {
 	deferred []ring.PartitionID
 	// shuffles says that a round reads its partitions in random order, because it may not get to all of them.
 	shuffles bool
+	// load returns the position of a partition that was added with addStored.
+	load func(context.Context, ring.PartitionID) (replica.Position, error)
 	// takePage gets each page that was read. isNews says whether the page is worth passing on. The default is addToBatch.
 	takePage func(_ context.Context, _ page, isNews bool) error
 
@@ -154,9 +159,9 @@ type reader struct {
 	saidCaughtUp bool
 
 	waits *Waits
-	// follower may be used only within waits.atHub. It sends to woken when a partition is due.
+	// follower may be used only within waits.atHub. It rings woken when a partition is due.
 	follower *wake.Follower
-	woken    chan struct{}
+	woken    bell
 	limits   roundLimits
 	// checkEvery bounds how long a round waits.
 	checkEvery time.Duration
@@ -171,6 +176,8 @@ type reader struct {
 // cursor is a reader's progress in one partition.
 type cursor struct {
 	at replica.Position
+	// isUnloaded says that at is not known yet. It is loaded with the partition's first page.
+	isUnloaded bool
 	// sentAt is Position.At of the last position that was put into a batch.
 	sentAt int64
 	// isDeferred says that the partition is in reader.deferred.
@@ -185,14 +192,20 @@ func newReader(b Backend, s Source, sink Sink, share func() (int, bool)) *reader
 	r := &reader{
 		backend: inTurns{b, w.pages}, source: s, sink: sink, share: share, changesMax: batchChanges,
 		cursors: make(map[ring.PartitionID]*cursor), passesLeft: make(map[ring.PartitionID]int), inPass: make(map[ring.PartitionID]bool),
-		waits: w, woken: make(chan struct{}, 1), renewedAt: clock.Now(), renewEvery: renewEvery, checkEvery: checkEvery,
+		waits: w, woken: make(bell, 1), renewedAt: clock.Now(), renewEvery: renewEvery, checkEvery: checkEvery,
 	}
 	r.takePage = r.addToBatch
-	w.atHub(func() { r.follower = w.hub.machine.Follow(wake.SubjectOf(s.Type, s.Bucket, s.Collection), r.wake) })
+	w.atHub(func() {
+		r.follower = w.hub.machine.Follow(wake.SubjectOf(s.Type, s.Bucket, s.Collection), r.woken.ring)
+	})
 	return r
 }
 
-func (r *reader) close() { r.waits.atHub(r.follower.Leave) }
+func (r *reader) close() {
+	if r.follower != nil { // otherwise it is parked
+		r.waits.atHub(r.follower.Leave)
+	}
+}
 
 // add makes the reader read a partition.
 func (r *reader) add(p ring.PartitionID, at replica.Position) {
@@ -203,6 +216,14 @@ func (r *reader) add(p ring.PartitionID, at replica.Position) {
 	}
 	r.waits.atHub(func() { r.follower.Add(p, at) })
 }
+
+// addStored is add for a partition whose position r.load returns.
+func (r *reader) addStored(p ring.PartitionID) {
+	r.add(p, replica.Position{})
+	r.cursors[p] = unloadedCursor()
+}
+
+func unloadedCursor() *cursor { return &cursor{isUnloaded: true, sentAt: math.MaxInt64} }
 
 // remove makes the reader stop reading a partition.
 func (r *reader) remove(p ring.PartitionID) {
@@ -242,8 +263,29 @@ func endOfStream(err error, what string) error {
 // page is the outcome of one request.
 type page struct {
 	partition ring.PartitionID
+	from      replica.Position
 	quorum.Changes
 	err error
+}
+
+// readPage reads the page after a cursor. Any goroutine may call it.
+func (r *reader) readPage(ctx context.Context, p ring.PartitionID, c cursor, bytesMax int) page {
+	next := page{partition: p, from: c.at}
+	if c.isUnloaded {
+		within := loadWithin
+		if !c.failingSince.IsZero() {
+			within += clock.Now().Sub(c.failingSince)
+		}
+		ctx, cancel := context.WithTimeout(ctx, within)
+		defer cancel()
+		if next.from, next.err = r.load(ctx, p); next.err != nil {
+			return next
+		}
+	}
+	ask := r.source.ask(next.from)
+	ask.BytesMax = bytesMax
+	next.Changes, next.err = r.backend.Changes(ctx, p, ask)
+	return next
 }
 
 // round waits a limited time for partitions that are due, and then reads and sends one page of each.
@@ -270,15 +312,12 @@ func (r *reader) round(ctx context.Context) error {
 	}()
 	for waiting := due; asked+len(waiting) > 0; {
 		for ; asked < limits.pages && len(waiting) > 0; waiting = waiting[1:] {
-			p, ask := waiting[0], r.source.ask(r.cursors[waiting[0]].at)
+			p, c := waiting[0], *r.cursors[waiting[0]]
 			if r.defers(p) {
 				continue
 			}
-			ask.BytesMax, asked = limits.bytes, asked+1
-			go func() {
-				changes, err := r.backend.Changes(ctx, p, ask)
-				pages <- page{p, changes, err}
-			}()
+			asked++
+			go func() { pages <- r.readPage(ctx, p, c, limits.bytes) }()
 		}
 		if asked == 0 {
 			break
@@ -302,7 +341,14 @@ func (r *reader) take(ctx context.Context, p page) error {
 	if p.err != nil {
 		return r.failed(c, p)
 	}
-	endsLongPass := c.at.Pass.IsUnderWay() && !p.Next.Pass.IsUnderWay()
+	if c.isUnloaded {
+		c.isUnloaded, c.sentAt = false, min(c.sentAt, p.from.At)
+		if p.from.Pass.IsUnderWay() { // that pass ends at what the owner had earlier, which the follower does not know
+			r.passesLeft[p.partition] = 2
+			r.makeDue([]ring.PartitionID{p.partition})
+		}
+	}
+	endsLongPass := p.from.Pass.IsUnderWay() && !p.Next.Pass.IsUnderWay()
 	c.at, c.failingSince = p.Next, time.Time{}
 	r.waits.atHub(func() { r.follower.Read(p.partition, c.at) })
 	if c.at.Pass.IsUnderWay() {

@@ -3,6 +3,7 @@ package feed
 import (
 	"crypto/hmac"
 	"crypto/sha256"
+	"encoding/binary"
 	"fmt"
 
 	"github.com/ringd/ringd/replica"
@@ -13,6 +14,8 @@ import (
 type receipt struct {
 	// entry is the ID of the group's entry, and request is the seat.Request of the poll.
 	entry, request string
+	// gatherUntil is when the next poll should begin to read, in Unix milliseconds. It is 0 if that is at once.
+	gatherUntil int64
 	// positions has the partitions of the batch's changes.
 	positions map[ring.PartitionID]replica.Position
 }
@@ -27,6 +30,7 @@ var errReceipt = replica.Invalid("receipt", "is damaged, or was given to another
 // encodeReceipt returns the version, the fields, and their seal.
 func (g Groups) encodeReceipt(id GroupID, reader string, r receipt) []byte {
 	out := appendPart(appendPart([]byte{receiptVersion}, []byte(r.entry)), []byte(r.request))
+	out = binary.AppendVarint(out, r.gatherUntil)
 	for p, at := range r.positions {
 		out = appendPosition(out, p, at)
 	}
@@ -51,7 +55,7 @@ func (g Groups) decodeReceipt(id GroupID, reader string, encoded []byte) (*recei
 		return nil, errReceipt
 	}
 	d := decoder{rest: encoded[1:end]}
-	r := &receipt{entry: string(d.part()), request: string(d.part()), positions: make(map[ring.PartitionID]replica.Position)}
+	r := &receipt{entry: string(d.part()), request: string(d.part()), gatherUntil: d.signed(), positions: make(map[ring.PartitionID]replica.Position)}
 	for len(d.rest) > 0 {
 		p, at := d.position(ring.PartitionsMax)
 		r.positions[p] = at

@@ -27,6 +27,8 @@ type Waits struct {
 	// wide has an element for each round with wideRound, and pages one for each page that is being read.
 	wide  chan struct{}
 	pages *turns
+	// parked is guarded by the hub's lock.
+	parked map[seatID]*parked
 }
 
 // Waiter is a Backend whose readers wait for changes. The readers of other backends poll.
@@ -60,6 +62,7 @@ func (d *driven[Machine]) callAtLocked(now, next time.Time, step func()) {
 // NewWaits returns the Waits of a member. It needs no closing: its timers run out once there are no readers and no requests.
 func NewWaits(p Peers) *Waits {
 	w := &Waits{peers: p, wide: make(chan struct{}, wideRoundsMax), pages: &turns{all: make(chan struct{}, pagesMax)}}
+	w.parked = make(map[seatID]*parked)
 	w.hub.machine, w.board.machine = wake.NewHub(p), wake.NewBoard(rand.Uint64())
 	return w
 }
