@@ -98,12 +98,26 @@ func (p *partition) removeIfSeen(class int, s records.Stored) (isRemoved bool, _
 	return true, nil
 }
 
+// awaitsOtherSites reports whether k's counter has to stay unfolded for now. A member that has started may be back from old
+// disks, and another site may then have a second attempt of one of its increments. Only the increment's own record shows that
+// the two are the same. The wait ends early for a large counter, so that an absent site does not make it slow or full.
+func (p *partition) awaitsOtherSites(k replica.Key) (bool, error) {
+	if heard, isLinked := p.view.HeardUpTo[k.Type]; !isLinked || heard.After(p.view.Started) {
+		return false, nil
+	}
+	c, err := p.counters.summary(k)
+	return c.increments < p.x.config.OnceRecordsMax/10, err
+}
+
 // fold adds about Config.FoldedPerStep exactly-once increments to the sum of k's counter, if this vnode is the owner that
 // computes the sum. It stores the sum under a new dot, like any other write.
 func (p *partition) fold(class int, k replica.Key) error {
 	slot, isOwner := p.view.Ring.SlotOf(p.id, p.view.Self)
 	if !isOwner || slot != 0 || p.ownership.isIncomplete || p.view.Types[k.Type].HomeElsewhere || p.foldedInVain == counterOf(k) {
 		return nil
+	}
+	if waits, err := p.awaitsOtherSites(k); waits || err != nil {
+		return err
 	}
 	before, err := p.load(foldedKey(k))
 	if err != nil {

@@ -168,6 +168,28 @@ func TestFoldingInSmallSteps(t *testing.T) {
 	}
 }
 
+// TestFoldingAwaitsOtherSitesAfterAStart: until the links have caught up beyond a start, only a large counter is folded.
+func TestFoldingAwaitsOtherSitesAfterAStart(t *testing.T) {
+	for _, c := range []struct {
+		heardAfterStart time.Duration
+		increments      int
+		isFolded        bool
+	}{{-time.Second, 2, false}, {time.Second, 2, true}, {-time.Second, 3, true}} {
+		b := newOwner(t)
+		b.config.OnceRecordsMax, b.config.HeardUpTo = 30, map[string]time.Time{"counters": b.now.Add(c.heardAfterStart)}
+		b.restart()
+		for i := range c.increments {
+			b.count(b.now.Add(time.Duration(i) * time.Millisecond))
+		}
+		b.now = b.now.Add(2 * window)
+		b.exchanged(b.status().Seen, other, third)
+		b.reap()
+		if value, _, isFolded, _ := b.counted(); value != int64(c.increments) || isFolded != c.isFolded {
+			t.Errorf("%+v: the counter has the value %d, and is folded: %v", c, value, isFolded)
+		}
+	}
+}
+
 // TestClearBesideFolding: a clear has read two increments, and they are folded before its write arrives. Nothing of the
 // counter is left in the end, but not before the other owners have seen the removal.
 func TestClearBesideFolding(t *testing.T) {

@@ -1,13 +1,11 @@
 package sim
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )
@@ -41,8 +39,6 @@ func (f *federation) runNewest() {
 			f.after(f.upTo(4*time.Second), func() { n.put(f.anySite()) })
 		}
 	})
-	f.every(siteRetention, f.noteProgress)
-	f.noteProgress()
 }
 
 // put writes a value that stays, expires, or is deleted at the same site.
@@ -112,36 +108,4 @@ func (n *newestKey) final(w *world) {
 			w.check.violateKey(n.key.Key, "the last write does not win at site %s: it shows %q instead of %q", w.site, got, last.shows)
 		}
 	})
-}
-
-// noteProgress puts into the agreed states how far the links of newestType have got, as the surveys of package site do.
-func (f *federation) noteProgress() {
-	for _, l := range f.links {
-		l.noteProgress(l.sites[0], l.sites[1])
-		l.noteProgress(l.sites[1], l.sites[0])
-	}
-}
-
-func (l *siteLink) noteProgress(w, other *world) {
-	link, isLinked := w.agreed.state.Links[other.site]
-	noted := link.Types[newestType].Progress
-	p := state.LinkProgress{
-		Incoming: noted.Incoming,
-		Outgoing: state.FlowProgress{CaughtUp: cmp.Or(l.caughtUp(newestType, w), noted.Outgoing.CaughtUp)},
-	}
-	if at := l.caughtUp(newestType, other); !at.IsZero() {
-		p.Incoming = state.FlowProgress{CaughtUp: at, RelayLag: other.agreed.state.RelayLag(newestType, w.agreed.state.ClusterID, l.f.now)}
-	}
-	command := state.Command{NoteProgress: &[]state.NoteProgress{{ClusterID: link.ClusterID, Type: newestType, Progress: p}}}
-	if !isLinked {
-		d := state.Direction{Sends: l.carries(w, other), Receives: l.carries(other, w)}
-		link = w.linkTo(other)
-		link.Types = map[string]state.LinkedType{newestType: {Direction: d, Since: begin}}
-		command = state.Command{SetLink: &state.SetLink{Link: link}}
-	} else if p == noted {
-		return
-	}
-	if err := w.agreed.apply(command); err != nil {
-		w.check.violate("site %s can't note the progress of a link: %v", w.site, err)
-	}
 }

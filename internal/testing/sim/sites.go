@@ -98,6 +98,7 @@ func runSites(config Config) (Report, error) {
 		f.runHomes(counterType)
 		f.runOnceCounters()
 		f.runNewest()
+		f.runProgress()
 	default:
 		f.runCounters()
 	}

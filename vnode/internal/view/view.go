@@ -35,6 +35,8 @@ type View struct {
 	TimeReached time.Time
 	// Doubt is the difference between TimeOfDay and TimeReached.
 	Doubt time.Duration
+	// Started is the TimeOfDay of the executor's first work.
+	Started time.Time
 
 	// RefusesWrites is set if the disk is nearly full. RefusesDeletions is set too if it lacks even the room for deletions.
 	RefusesWrites, RefusesDeletions bool
