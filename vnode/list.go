@@ -50,7 +50,7 @@ func (p *partition) listKeys(m replica.List) (replica.ListAnswer, error) {
 		lower = storage.Successor(storage.AppendDataKey(nil, uint32(p.id), []byte(m.Type), []byte(m.Bucket), []byte(m.After)))
 	}
 	answer := replica.ListAnswer{Done: true}
-	err := p.listRange(lower, upper, func(k storage.DataKey, o causal.Object) bool {
+	err := p.listRange(m, lower, upper, func(k storage.DataKey, o causal.Object) bool {
 		if len(answer.Entries) == m.Limit {
 			answer.Done = false
 			return false
@@ -82,13 +82,16 @@ func (x *Executor) listEntry(bucketType string, key []byte, o causal.Object) rep
 
 // listRange calls yield for the objects in a range of the engine's keys, in order, until yield returns false. The
 // arguments of yield are valid during the call only.
-func (p *partition) listRange(lower, upper []byte, yield func(storage.DataKey, causal.Object) bool) error {
+func (p *partition) listRange(m replica.List, lower, upper []byte, yield func(storage.DataKey, causal.Object) bool) error {
 	var bad error
 	err := p.batch.Scan(lower, upper, func(key, value []byte) bool {
 		k, err := storage.ParseDataKey(key)
 		var o causal.Object
 		if err == nil {
 			o, err = causal.DecodeObject(value)
+		}
+		if err == nil && !m.Buckets && p.x.mayHaveExpired(o) { // a backup lists the buckets, and has to work without a clock
+			err = replica.TimeUnknown("whether the value has expired")
 		}
 		bad = err
 		return err == nil && yield(k, o)
@@ -103,6 +106,12 @@ func (p *partition) listRange(lower, upper []byte, yield func(storage.DataKey, c
 func (x *Executor) isLive(bucketType string, o causal.Object) bool {
 	t := x.view.Types[bucketType]
 	return causal.Fold(o, causal.FoldOptions{LastWriteWins: t.LastWriteWins, Part: t.HasParts, Now: x.view.TimeReached.UnixMilli()}).Live()
+}
+
+// mayHaveExpired reports whether the values of o have expired by a clock that no other has confirmed. The executor can then
+// neither show nor hide them.
+func (x *Executor) mayHaveExpired(o causal.Object) bool {
+	return x.config.Clock.IsUnknown && o.Live() && !o.LiveAt(x.view.TimeOfDay.UnixMilli())
 }
 
 // partsPrefix returns the prefix of all parts of the object of a data type that k is a part of.
@@ -127,7 +136,7 @@ func (p *partition) listGroups(m replica.List, lower, upper []byte, g grouping) 
 	}
 	var answer replica.ListAnswer
 	for len(answer.Entries) < m.Limit {
-		e, found, err := p.nextGroup(lower, upper, g)
+		e, found, err := p.nextGroup(m, lower, upper, g)
 		if err != nil {
 			return answer, err
 		}
@@ -142,9 +151,9 @@ func (p *partition) listGroups(m replica.List, lower, upper []byte, g grouping) 
 }
 
 // nextGroup returns the entry of the first group in a range, if there is one.
-func (p *partition) nextGroup(lower, upper []byte, g grouping) (e replica.ListEntry, found bool, err error) {
+func (p *partition) nextGroup(m replica.List, lower, upper []byte, g grouping) (e replica.ListEntry, found bool, err error) {
 	scanned := 0
-	err = p.listRange(lower, upper, func(k storage.DataKey, o causal.Object) bool {
+	err = p.listRange(m, lower, upper, func(k storage.DataKey, o causal.Object) bool {
 		if of := g.nameOf(k); scanned == 0 {
 			e.Name = string(of)
 		} else if string(of) != e.Name {

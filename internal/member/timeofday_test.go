@@ -3,6 +3,7 @@ package member
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -47,7 +48,9 @@ func TestUnconfirmedClockDestroysNothing(t *testing.T) {
 	a, b := c.members[0], c.members[1]
 	wait.Until(t, "the members know the time", func() bool { return a.TimeOfDay().Known() && b.TimeOfDay().Known() })
 	must(t, createStrict(t, a, "strict", 1))
-	share(t, a, b)
+	front := startMemberWith(t, fmt.Sprint("front", serial.Add(1)), func(c *Config) { c.Role = state.RoleGateway }, a.Endpoints().GRPC)
+	wait.Until(t, "the gateway knows the time", func() bool { return front.TimeOfDay().Known() })
+	share(t, a, b, front)
 	p := ring.PartitionID(0)
 	for c.owner(p, 0) != a {
 		p++
@@ -72,10 +75,22 @@ func TestUnconfirmedClockDestroysNothing(t *testing.T) {
 		refusedWith(t, errOf(kv().Get(ctx, &ringdv1.GetRequest{Key: k})), codes.Unavailable, "whether the value has expired")
 		refusedWith(t, errOf(kv().Put(ctx, &ringdv1.PutRequest{Key: k, IfAbsent: true})), codes.FailedPrecondition, "already has a value")
 		refusedWith(t, errOf(kv().Put(ctx, &ringdv1.PutRequest{Key: k, Ttl: patient})), codes.Unavailable, "when the ttl ends")
+		if names, err := a.List(ctx, p, replica.List{Type: k.BucketType, Bucket: string(k.Bucket), Limit: 10}, replica.Options{}); !strings.Contains(fmt.Sprint(err), "whether the value has expired") {
+			t.Errorf("a listing gives %+v, %v", names, err)
+		}
 		backup, err := api.NewRecords(kv()).Scan(ctx, &ringdv1.ScanRequest{BucketType: k.BucketType, Partition: uint32(p)})
 		must(t, err)
 		equal(t, "records in a backup", len(backup.Records), 1)
 	}
+
+	// The gateway knows the time, but only the leader of a strict key may let its value expire.
+	wait.Until(t, "the gateway is refused by the leader", func() bool {
+		r, err := api.NewKV(front, forKV{front.admitter}).Get(ctx, &ringdv1.GetRequest{Key: keys[0]})
+		if err == nil {
+			t.Fatalf("the gateway answers %v", r)
+		}
+		return strings.Contains(err.Error(), "whether the value has expired")
+	})
 
 	config = b.config
 	config.Join = []string{a.Endpoints().GRPC}

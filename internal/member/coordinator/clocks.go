@@ -48,7 +48,7 @@ func (t *TimeOfDay) Now() clock.Span {
 // ForVnodes returns the current estimate of the cluster's time as a vnode.Clock.
 func (t *TimeOfDay) ForVnodes() vnode.Clock {
 	e := t.estimate.Load()
-	return vnode.Clock{At: e.At, Behind: e.Latest.Sub(e.At.Round(0)), Doubt: e.Latest.Sub(e.Earliest)}
+	return vnode.Clock{At: e.At, Behind: e.Latest.Sub(e.At.Round(0)), Doubt: e.Latest.Sub(e.Earliest), IsUnknown: !e.Known()}
 }
 
 // checked returns the outcome of a read unchanged, with one exception. It fails the read if the cluster's time is unknown and a

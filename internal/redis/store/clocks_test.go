@@ -2,6 +2,7 @@ package store
 
 import (
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -84,6 +85,20 @@ func TestKeysExpireLateButNeverEarlyWhileClocksDiffer(t *testing.T) {
 		}
 		time.Sleep(2*skewMax + 2*time.Second)
 		c.equal("after the time", c.do(gateway, "exists {t}k a b"), "0")
+	})
+}
+
+func TestAMemberThatDoesNotKnowTheTimeListsNoKeys(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.expect("set {t}k v ex 60", "OK")
+		c.expect("set {t}stays v", "OK")
+		time.Sleep(61 * time.Second)
+		c.clocks[gateway] = offsets{earliest: -time.Since(time.Unix(0, 0).Add(-time.Hour))}
+		for _, command := range []string{"keys *", "scan 0 count 1000", "dbsize", "randomkey"} {
+			if got := c.do(gateway, command); !strings.Contains(got, "which keys have expired") {
+				c.Errorf("%s gives %s", command, got)
+			}
+		}
 	})
 }
 

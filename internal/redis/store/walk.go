@@ -144,11 +144,14 @@ func (w walk) keysIn(record quorum.Part) (_ []group.Entry, err error) {
 	if err != nil {
 		return nil, err
 	}
-	now := w.store.member.TimeOfDay().Earliest
-	keys := g.Live(now)
+	world, err := w.store.world()
+	if err != nil {
+		return nil, err
+	}
+	keys := g.Live(world.Earliest)
 	if t := w.within; t != nil && t.copies[id] != nil {
 		isLocked := func(e group.Entry) bool { return t.isLocked[command.Key{DB: w.db, Name: e.Name}] }
-		keys = append(slices.DeleteFunc(keys, isLocked), t.copies[id].Live(now)...)
+		keys = append(slices.DeleteFunc(keys, isLocked), t.copies[id].Live(world.Earliest)...)
 	}
 	return keys, nil
 }
