@@ -100,7 +100,7 @@ type (
 	putOption    func(*putOp)
 	listOption   func(*listOp)
 	readSettings struct {
-		onNote func(string)
+		onNote *func(string) // a pointer keeps the settings comparable
 		r      *ringdv1.Count
 	}
 	writeSettings struct {
@@ -147,13 +147,13 @@ func R(n Count) ReadOption { return func(s *readSettings) { s.r = n.message() } 
 
 // OnNote calls f with each note by which a member tells why a listing, a range, a query or a count has found nothing: for
 // example, that the bucket is in another bucket type. A note is for people, and its words may change. Other reads have none.
-func OnNote(f func(note string)) ReadOption { return func(s *readSettings) { s.onNote = f } }
+func OnNote(f func(note string)) ReadOption { return func(s *readSettings) { s.onNote = &f } }
 
 // tell passes the notes of an answer to the function of OnNote.
 func (s *readSettings) tell(notes []string) {
-	if s.onNote != nil {
+	if s.onNote != nil && *s.onNote != nil {
 		for _, note := range notes {
-			s.onNote(note)
+			(*s.onNote)(note)
 		}
 	}
 }

@@ -30,8 +30,14 @@ type Proposer struct {
 	OnceClosed time.Time
 	OnceWindow time.Duration
 	OnceMax    int
+	// Patcher is needed only for a write with a patch.
+	Patcher Patcher
+}
+
+// Patcher applies patches, whose format the register does not know.
+type Patcher interface {
 	// Patched returns the put that a write with a patch amounts to for the given value, or the reason to refuse it.
-	Patched func(replica.Write, causal.Sibling) (replica.Write, *replica.Error)
+	Patched(replica.Write, causal.Sibling) (replica.Write, *replica.Error)
 }
 
 // Decision is the result of [Owner.Propose].

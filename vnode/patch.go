@@ -9,40 +9,41 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// patcher returns register.Proposer.Patched for a bucket type with the given indexes. The member that got the request could not
-// check the limits of a put, because only the key's leader knows the result.
-func patcher(indexes []string) func(replica.Write, causal.Sibling) (replica.Write, *replica.Error) {
-	return func(w replica.Write, old causal.Sibling) (replica.Write, *replica.Error) {
-		if old.Tombstone {
-			return w, &replica.Error{Kind: replica.KindNotFound, Field: "key", Message: "the key has no value to patch"}
-		}
-		value, err := mergepatch.Apply(old.Value, w.Value)
-		if err != nil {
-			return w, replica.Invalid("value", "can't be patched, because it %v", err)
-		}
-		if len(value) > w.Patch.ValueBytesMax {
-			return w, replica.Invalid("value", "would have %d bytes after the patch, above the limit of %d (value_bytes_max)", len(value), w.Patch.ValueBytesMax)
-		}
-		if refusal, ok := errors.AsType[*replica.Error](term.CheckCount(value, indexes)); ok {
-			return w, refusal
-		}
-		w.Value = value
-		if w.Patch.KeepsContentType {
-			w.ContentType = old.ContentType
-		}
-		if w.Patch.KeepsMeta {
-			w.Meta = old.Meta
-		}
-		if w.Patch.KeepsExpiry {
-			w.Expiry = old.Expiry
-		}
-		size := len(w.ContentType)
-		for _, m := range w.Meta {
-			size += len(m.Key) + len(m.Value)
-		}
-		if size > w.Patch.MetadataBytesMax {
-			return w, replica.Invalid("metadata", "would have %d bytes, content type included, above the limit of %d (metadata_bytes_max)", size, w.Patch.MetadataBytesMax)
-		}
-		return w, nil
+// patcher is the register.Patcher of a bucket type with the given indexes.
+type patcher struct{ indexes []string }
+
+// Patched also checks the limits of a put. The member that got the request could not, because only the key's leader knows the
+// result.
+func (p patcher) Patched(w replica.Write, old causal.Sibling) (replica.Write, *replica.Error) {
+	if old.Tombstone {
+		return w, &replica.Error{Kind: replica.KindNotFound, Field: "key", Message: "the key has no value to patch"}
 	}
+	value, err := mergepatch.Apply(old.Value, w.Value)
+	if err != nil {
+		return w, replica.Invalid("value", "can't be patched, because it %v", err)
+	}
+	if len(value) > w.Patch.ValueBytesMax {
+		return w, replica.Invalid("value", "would have %d bytes after the patch, above the limit of %d (value_bytes_max)", len(value), w.Patch.ValueBytesMax)
+	}
+	if refusal, ok := errors.AsType[*replica.Error](term.CheckCount(value, p.indexes)); ok {
+		return w, refusal
+	}
+	w.Value = value
+	if w.Patch.KeepsContentType {
+		w.ContentType = old.ContentType
+	}
+	if w.Patch.KeepsMeta {
+		w.Meta = old.Meta
+	}
+	if w.Patch.KeepsExpiry {
+		w.Expiry = old.Expiry
+	}
+	size := len(w.ContentType)
+	for _, m := range w.Meta {
+		size += len(m.Key) + len(m.Value)
+	}
+	if size > w.Patch.MetadataBytesMax {
+		return w, replica.Invalid("metadata", "would have %d bytes, content type included, above the limit of %d (metadata_bytes_max)", size, w.Patch.MetadataBytesMax)
+	}
+	return w, nil
 }
