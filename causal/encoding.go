@@ -20,11 +20,13 @@ var (
 )
 
 // Versions of an object's encoding. Only objects with exactly-once requests, or with tombstones that have a
-// value, need the second version. Only registers with a state need the third. All others are written in the first.
+// value, need the second version. Only registers with a state need the third, and with a ledger the fourth. All others
+// are written in the first.
 const (
-	objectVersion      = 1
-	objectVersionOnce  = 2
-	objectVersionState = 3
+	objectVersion       = 1
+	objectVersionOnce   = 2
+	objectVersionState  = 3
+	objectVersionLedger = 4
 )
 
 // valueSizeMax is far above all limits for values, and fits into an int on every platform.
@@ -95,6 +97,9 @@ func AppendObject(dst []byte, o Object) []byte {
 
 // version returns the lowest version that can encode o.
 func (o Object) version() byte {
+	if o.IsUnsettled() {
+		return objectVersionLedger
+	}
 	if slices.ContainsFunc(o.Siblings, func(s Sibling) bool { return s.State != nil }) {
 		return objectVersionState
 	}
@@ -110,11 +115,15 @@ func (o Object) version() byte {
 func SizeBound(o Object) int {
 	n := 1 + 10 + 18*len(o.Context) + 10 + 4 + 10 + 16*len(o.Spent)
 	for i := range o.Siblings {
-		s := &o.Siblings[i]
-		n += 1 + 8 + 10 + 10 + 8 + 10 + 16 + 10 + len(s.ContentType) + 10 + len(s.Value) + s.State.sizeBound()
-		for _, m := range s.Meta {
-			n += 20 + len(m.Key) + len(m.Value)
-		}
+		n += o.Siblings[i].sizeBound()
+	}
+	return n
+}
+
+func (s *Sibling) sizeBound() int {
+	n := 1 + 8 + 10 + 10 + 8 + 10 + 16 + 10 + len(s.ContentType) + 10 + len(s.Value) + s.State.sizeBound()
+	for _, m := range s.Meta {
+		n += 20 + len(m.Key) + len(m.Value)
 	}
 	return n
 }
@@ -172,7 +181,7 @@ func DecodeObject(src []byte) (Object, error) {
 	if crc32.Checksum(body, castagnoli) != binary.BigEndian.Uint32(src[len(body):]) {
 		return Object{}, ErrChecksum
 	}
-	if src[0] < objectVersion || src[0] > objectVersionState {
+	if src[0] < objectVersion || src[0] > objectVersionLedger {
 		return Object{}, fmt.Errorf("version %d: %w", src[0], ErrVersion)
 	}
 	d := decoder{src: body[1:], flags: flagsKnown}

@@ -108,6 +108,10 @@ func (o Object) Header() Object {
 			s.Apart, s.Value = true, nil
 		}
 	}
+	if s := out.State(); s != nil && s.State.Staged != nil {
+		s.State = new(*s.State)
+		s.State.Staged = nil
+	}
 	return out
 }
 

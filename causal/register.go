@@ -73,6 +73,12 @@ type State struct {
 	Forgotten Ballot
 	// Once has the exactly-once writes of which an attempt may still arrive, oldest first.
 	Once []OnceWrite
+	// Ledger has the lock of a transaction, and the commits that the key has decided, in the encoding of package internal/txn.
+	// It is nil if there are none.
+	Ledger []byte
+	// Staged is what the key becomes if the transaction with the lock commits. It has no dot and no state, and its value is never
+	// kept apart. It is nil if there is no such write, and in the head of an object.
+	Staged *Sibling
 }
 
 // RecentWrite is a write that led to a state. Request is a hash of its request id.
@@ -112,10 +118,16 @@ func (o Object) State() *Sibling {
 }
 
 // MustBeKept reports whether o has something that a vnode's seen can't stand in for. That is a value, or a register's
-// list of exactly-once writes.
+// list of exactly-once writes, or its ledger.
 func (o Object) MustBeKept() bool {
 	s := o.State()
-	return o.Live() || s != nil && len(s.State.Once) > 0
+	return o.Live() || s != nil && (len(s.State.Once) > 0 || s.State.Ledger != nil)
+}
+
+// IsUnsettled reports whether o is a register with the lock or the commit of a transaction. Its value may then be out of date.
+func (o Object) IsUnsettled() bool {
+	s := o.State()
+	return s != nil && s.State.Ledger != nil
 }
 
 // HasVote reports whether o is a register whose owner voted for the ballot Ballots.Accepted.

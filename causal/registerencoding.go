@@ -2,19 +2,33 @@ package causal
 
 import "encoding/binary"
 
+// Flags of a state's encoding.
+const (
+	flagVoted  = 1 << iota
+	flagLedger // since version 4
+	flagStaged // only with flagLedger
+)
+
 // appendState appends the encoding of s:
 //
-//	voted (1), version, leader (8), forgotten,
+//	flags (1), version, leader (8), forgotten,
 //	the number of recent writes, for each: request (8), distance
 //	the number of exactly-once writes, for each: request id (16), distance
+//	if it has them: the ledger as a text, the staged sibling
 //
 // A distance is the state's version minus that of the write. Numbers are varints unless their size is given here.
 func appendState(dst []byte, s *State) []byte {
-	var voted byte
+	var flags byte
 	if s.Voted {
-		voted = 1
+		flags |= flagVoted
 	}
-	dst = binary.AppendUvarint(append(dst, voted), uint64(s.Version))
+	if s.Ledger != nil {
+		flags |= flagLedger
+	}
+	if s.Staged != nil {
+		flags |= flagStaged
+	}
+	dst = binary.AppendUvarint(append(dst, flags), uint64(s.Version))
 	dst = binary.BigEndian.AppendUint64(dst, s.Leader)
 	dst = binary.AppendUvarint(dst, uint64(s.Forgotten))
 	dst = binary.AppendUvarint(dst, uint64(len(s.Recent)))
@@ -25,6 +39,12 @@ func appendState(dst []byte, s *State) []byte {
 	for i := range s.Once {
 		dst = binary.AppendUvarint(append(dst, s.Once[i].Request[:]...), uint64(s.Version-s.Once[i].Version))
 	}
+	if s.Ledger != nil {
+		dst = append(binary.AppendUvarint(dst, uint64(len(s.Ledger))), s.Ledger...)
+	}
+	if s.Staged != nil {
+		dst = appendSibling(dst, s.Staged)
+	}
 	return dst
 }
 
@@ -33,13 +53,20 @@ func (s *State) sizeBound() int {
 	if s == nil {
 		return 0
 	}
-	return 1 + 10 + 8 + 10 + 10 + 18*len(s.Recent) + 10 + 26*len(s.Once)
+	n := 1 + 10 + 8 + 10 + 10 + 18*len(s.Recent) + 10 + 26*len(s.Once)
+	if s.Ledger != nil {
+		n += 10 + len(s.Ledger)
+	}
+	if s.Staged != nil {
+		n += s.Staged.sizeBound()
+	}
+	return n
 }
 
 func (d *decoder) state() *State {
-	voted := d.number()
-	s := &State{Voted: voted == 1, Version: Ballot(d.number()), Leader: d.fixed64(), Forgotten: Ballot(d.number())}
-	d.bad = d.bad || voted > 1
+	flags := d.number()
+	s := &State{Voted: flags&flagVoted != 0, Version: Ballot(d.number()), Leader: d.fixed64(), Forgotten: Ballot(d.number())}
+	d.bad = d.bad || flags > flagVoted|flagLedger|flagStaged || flags&(flagLedger|flagStaged) == flagStaged
 	if n := d.count(8 + 1); n > 0 {
 		s.Recent = make([]RecentWrite, n)
 		for i := range s.Recent {
@@ -52,6 +79,16 @@ func (d *decoder) state() *State {
 			copy(s.Once[i].Request[:], d.take(uint64(len(RequestID{}))))
 			s.Once[i].Version = s.Version - Ballot(d.number())
 		}
+	}
+	if flags&flagLedger != 0 {
+		s.Ledger = d.take(d.number())
+		d.bad = d.bad || len(s.Ledger) == 0
+	}
+	if flags&flagStaged != 0 {
+		outer := d.flags
+		s.Staged, d.flags = new(Sibling), flagTombstone
+		d.sibling(s.Staged)
+		d.flags = outer
 	}
 	return s
 }

@@ -64,9 +64,10 @@ func NewForward(v View, w replica.Write) *Forward {
 }
 
 // isRepeatable reports whether w has its effect once, however often and however late it is applied. An exactly-once write is
-// recognised by its id, and a strict key never returns to the version that a write requires.
+// recognised by its id, and a strict key never returns to the version that a write requires. The steps of a transaction
+// name their intent.
 func isRepeatable(v *View, w *replica.Write) bool {
-	return !w.AtMostOnce && (w.Once && !w.Resent || v.Quorums.Linearizable && (w.IfMatch || w.Confirm))
+	return !w.AtMostOnce && (w.Once && !w.Resent || v.Quorums.Linearizable && (w.IfMatch || w.Confirm || w.Step != nil))
 }
 
 // Step implements Op.
@@ -154,8 +155,12 @@ func (f *Forward) mayBeApplied() bool { return f.maybe || f.awaitsAttempt() }
 func (f *Forward) wasTried() bool { return !isRepeatable(&f.view, &f.write) && f.mayBeApplied() }
 
 // isDecisive reports whether one attempt of the write can tell the outcome of all attempts. That holds for a write that
-// requires a version of a strict key, because the key never returns to a version.
-func (f *Forward) isDecisive() bool { return f.view.Quorums.Linearizable && f.write.IfMatch }
+// requires a version of a strict key, because the key never returns to a version. It also holds for a commit, which
+// requires an intent.
+func (f *Forward) isDecisive() bool {
+	w := &f.write
+	return f.view.Quorums.Linearizable && (w.IfMatch || w.Step != nil && w.Step.Kind == replica.StepCommit)
+}
 
 // probe asks member i for a sign of life. Members of all releases answer a read, most often from memory.
 func (f *Forward) probe(now time.Time, i int, fx *Effects) {
@@ -236,7 +241,7 @@ func (f *Forward) answer(now time.Time, e replica.Answer, fx *Effects) {
 	}
 	switch m := e.Message.(type) {
 	case replica.ForwardAnswer:
-		f.finish(fx, Result{Object: m.Result.Object, Context: m.Result.Context, Siblings: m.Result.Siblings})
+		f.finish(fx, Result{Object: m.Result.Object, Context: m.Result.Context, Siblings: m.Result.Siblings, Step: m.Result.Step})
 	case replica.Failure:
 		f.failed(i, m.Err, fx)
 	default:

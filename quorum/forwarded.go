@@ -7,5 +7,5 @@ func (r Result) AnswerToForward() replica.Message {
 	if r.Err != nil {
 		return replica.Failure{Err: r.Err}
 	}
-	return replica.ForwardAnswer{Result: replica.WriteResult{Context: r.Context, Object: r.Object, Siblings: r.Siblings}}
+	return replica.ForwardAnswer{Result: replica.WriteResult{Context: r.Context, Object: r.Object, Siblings: r.Siblings, Step: r.Step}}
 }

@@ -28,9 +28,14 @@ type Result struct {
 	Ranges []Parts
 	// Written has an element for each put of [NewPutOfNewKeys]. Its Context is empty if the put was left out.
 	Written []replica.WriteResult
-	// Unread is set if a read ended because the key's values exceed View.ReadBytesMax. It is their size in bytes.
+	// Unread is set if a read ended because the key's values exceed View.ReadBytesMax. It is their size in bytes. Of a
+	// strict key, Object then has all but the value.
 	Unread int
-	Err    *replica.Error
+	// Merged is set if a strict key has no state. It is the highest register.Report.Merged of the owners that have answered.
+	Merged causal.Ballot
+	// Step is the answer to replica.Write.Step.
+	Step *replica.StepAnswer
+	Err  *replica.Error
 }
 
 // Effects is what the caller of Step has to do.

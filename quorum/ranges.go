@@ -65,7 +65,8 @@ func ifOwnersAgree(judge partJudge) partJudge {
 	}
 }
 
-// chosenPart returns the state of a strict key, by the rule of a strictRead.
+// chosenPart returns the state of a strict key, by the rule of a strictRead. A key that a transaction has locked may have a newer
+// value, which only a read of the key finds.
 func chosenPart(all []causal.Known, class, majority int) Part {
 	reports := make([]register.Report, len(all))
 	for i, k := range all {
@@ -75,7 +76,8 @@ func chosenPart(all []causal.Known, class, majority int) Part {
 	if !isChosen {
 		return Part{Object: causal.LatestRegister(class, all...), Unconfirmed: true}
 	}
-	return Part{Object: all[slices.IndexFunc(reports, func(r register.Report) bool { return r.Accepted == ballot })].Object}
+	chosen := all[slices.IndexFunc(reports, func(r register.Report) bool { return r.Accepted == ballot })].Object
+	return Part{Object: chosen, Unconfirmed: chosen.IsUnsettled()}
 }
 
 // Step implements Op.

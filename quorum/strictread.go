@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -65,13 +66,13 @@ func (r *strictRead) Step(now time.Time, e replica.Event) Effects {
 		// The source may have a later state. After the leader's confirmation, that state is chosen or never will be.
 		return r.askLeader(now)
 	case isChosen && ballot == 0:
-		return ended(Result{})
+		return ended(Result{Merged: slices.MaxFunc(r.reports, func(a, b register.Report) int { return cmp.Compare(a.Merged, b.Merged) }).Merged})
 	case isChosen && ballot == r.register.Ballots().Accepted && s != nil:
 		if s.Expired(r.view.timeReached(now)) {
 			return r.askLeader(now)
 		}
 		if s.Apart {
-			return ended(Result{Unread: s.ValueSize})
+			return ended(Result{Object: r.register, Unread: s.ValueSize})
 		}
 		return ended(r.result(r.register))
 	case len(r.view.Owners)-r.fan.count(failed) < majority:

@@ -298,6 +298,9 @@ func (w *strictWrite) result() Result {
 	if w.proposed.Refusal != nil {
 		return Result{Err: w.proposed.Refusal}
 	}
+	if w.proposed.Step != nil {
+		return Result{Step: w.proposed.Step}
+	}
 	var r Result
 	write, class := &w.propose.Write, w.view.class()
 	if !write.Delete {

@@ -49,6 +49,8 @@ type Decision struct {
 	// Version and Refusal are as in replica.Proposed.
 	Version causal.Ballot
 	Refusal *replica.Error
+	// Step is the answer to the step of a transaction, or nil.
+	Step *replica.StepAnswer
 
 	// The further fields are set by [Owner.ProposeOrOffer] only.
 

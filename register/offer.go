@@ -61,7 +61,8 @@ func (o Owner) ProposeOrOffer(p Proposer, shared SharedTerm, m replica.Propose) 
 // request id does not count, because the owner could not find it in the offered state.
 func (o Owner) isFirstWrite(p Proposer, m replica.Propose) bool {
 	w := &m.Write
-	isCreation := !w.Confirm && !w.Delete && !w.IfMatch && !w.IfExists && w.Patch == nil && w.Request != causal.RequestID{}
+	isCreation := !w.Confirm && !w.Delete && !w.IfMatch && !w.IfExists && w.Patch == nil && w.Request != causal.RequestID{} &&
+		(w.Step == nil || w.Step.Kind == replica.StepLock)
 	isFirstTry := m.Since == 0 && m.Above == 0 && m.Won == replica.Campaign{}
 	owners := cmp.Or(o.Owners, o.Class)
 	return p.Slot == 0 && owners > 1 && owners <= offerOwnersMax && !o.Object.IsRegister() && isCreation && isFirstTry

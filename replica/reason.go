@@ -22,6 +22,7 @@ const (
 	ReasonRemoved                       // the member was removed from the cluster
 	ReasonDiskFull                      // an owner has no more free space than disk_reserve_bytes
 	ReasonMirror                        // a client has written to the mirror of a strict type, or to a read-only type
+	ReasonKeyLocked                     // a transaction has locked a strict key
 )
 
 // reasonForm is the form of the errors that have a reason.
@@ -44,6 +45,7 @@ var reasonForms = [...]reasonForm{
 	ReasonRemoved:         {KindPrecondition, "removed"},
 	ReasonDiskFull:        {KindOverloaded, "disk_full"},
 	ReasonMirror:          {KindInvalid, "mirror"},
+	ReasonKeyLocked:       {KindAborted, "locked"},
 }
 
 // Errorf returns an error with this reason, and with the kind that belongs to it.
@@ -55,6 +57,14 @@ func (r Reason) Errorf(format string, args ...any) *Error {
 	e := Errorf(form.kind, format, args...)
 	e.Field = form.field
 	return e
+}
+
+// AsError returns the Error that err wraps, or else one of KindInternal with the text of err.
+func AsError(err error) *Error {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e
+	}
+	return Errorf(KindInternal, "%v", err)
 }
 
 // ReasonOf returns the reason of err. It is ReasonNone if err wraps no Error.

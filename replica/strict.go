@@ -42,6 +42,8 @@ type Proposed struct {
 	// Offer, if not zero, says that the vnode has only promised this campaign, and has not stored the state. The
 	// coordinator may offer the state to one other owner. If that owner accepts it, the campaign is won.
 	Offer Campaign
+	// Step is the answer to Write.Step.
+	Step *StepAnswer
 }
 
 // Prepare asks an owner to promise that it accepts no state of the key below Ballot. The answer is Promise or Outbid.

@@ -10,6 +10,8 @@ func (x *Executor) checkWriter(w *replica.Write) error {
 	switch isMirror := x.view.Types[w.Key.Type].HomeElsewhere; {
 	case w.Confirm || isMirror == (w.Mirrored != nil):
 		return nil
+	case w.Step != nil && w.Step.Kind >= replica.StepDecide:
+		return nil // a transaction that began before the home moved must not keep its locks
 	case isMirror:
 		return x.view.BucketTypes[w.Key.Type].CheckNoMirror()
 	}

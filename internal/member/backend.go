@@ -2,7 +2,6 @@ package member
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/ringd/ringd/api"
@@ -12,6 +11,7 @@ import (
 	"github.com/ringd/ringd/internal/member/coordinator"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/internal/txn/strict"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -53,6 +53,16 @@ func (m *Member) BeginWrite(ctx context.Context, w replica.Write, done func(quor
 		return
 	}
 	c.BeginWrite(ctx, w, false, m.observer.measured(observedWrite(ctx, &w), leave, done))
+}
+
+// Transact implements request.Transactor.
+func (m *Member) Transact(ctx context.Context, r *strict.Request) (strict.Result, error) {
+	c, leave, err := m.enter()
+	if err != nil {
+		return strict.Result{}, err
+	}
+	defer leave()
+	return c.Transact(ctx, r)
 }
 
 // Send implements api.Backend.
@@ -170,14 +180,6 @@ func (m *Member) Inspect(ctx context.Context, k replica.Key) ([]api.Copy, error)
 	}
 	defer leave()
 	return c.Inspect(ctx, k)
-}
-
-func asError(err error) *replica.Error {
-	var e *replica.Error
-	if errors.As(err, &e) {
-		return e
-	}
-	return replica.Errorf(replica.KindInternal, "%v", err)
 }
 
 // BucketType implements api.Backend.

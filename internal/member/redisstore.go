@@ -40,7 +40,7 @@ func (r *redisStore) forClients() (*store.Store, error) {
 func (r *redisStore) receive(env replica.Envelope, batch replica.RedisBatch, reply func(replica.Envelope)) {
 	r.store.Receive(batch, func(answer replica.RedisAnswer, err error) {
 		if err != nil {
-			reply(answerTo(env, replica.Failure{Err: asError(err)}))
+			reply(answerTo(env, replica.Failure{Err: replica.AsError(err)}))
 			return
 		}
 		reply(answerTo(env, answer))

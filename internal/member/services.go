@@ -229,7 +229,7 @@ func (s *services) runForwarded(env replica.Envelope, call replica.Call) replica
 	defer cancel()
 	answer, err := s.runHere(ctx, env.Partition, call, env.Trace)
 	if err != nil {
-		return replica.Failure{Err: asError(err)}
+		return replica.Failure{Err: replica.AsError(err)}
 	}
 	return answer
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/monitor/tracing"
 	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/txn/turns"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -53,6 +54,7 @@ type Coordinator struct {
 	hedges     *allowance
 	largeReads *largeReads
 	schedule   schedule
+	lockTurns  turns.Queues[replica.Key]
 	// newer holds the newest agreed state that another member has sent with a refusal, until AdoptStates takes it.
 	newer chan newerState // of capacity 1
 
@@ -84,10 +86,18 @@ func (c *Coordinator) BeginGet(ctx context.Context, g replica.Get, done func(quo
 		done(quorum.Result{}, err)
 		return
 	}
-	v.AnswerBytesMax, v.ReadBytesMax = g.BytesMax, largeReadBytes
+	if v.AnswerBytesMax = g.BytesMax; v.Quorums.Linearizable {
+		done = c.pastIntents(ctx, g.Key, v.Deadline, done)
+	}
+	c.beginGet(ctx, v, g.Key, done)
+}
+
+// beginGet is BeginGet without regard to the locks of transactions.
+func (c *Coordinator) beginGet(ctx context.Context, v quorum.View, k replica.Key, done func(quorum.Result, error)) {
+	v.ReadBytesMax = largeReadBytes
 	c.hedges.earn()
 	ws := workspaces.Get().(*quorum.Workspace)
-	c.launchIn(ws, ws.NewRead(v, g.Key), v, waiter{ctx, metrics.Get, g.Key, done})
+	c.launchIn(ws, ws.NewRead(v, k), v, waiter{ctx, metrics.Get, k, done})
 }
 
 // Get is like BeginGet, but waits for the outcome.
@@ -97,7 +107,7 @@ func (c *Coordinator) Get(ctx context.Context, g replica.Get) (quorum.Result, er
 
 // endGet answers a get that has succeeded. If the key was too large to be read at once, endGet reads it again first.
 func (c *Coordinator) endGet(w waiter, v *quorum.View, r *quorum.Result) {
-	if bytes := r.Unread; bytes > 0 {
+	if bytes := r.Unread; bytes > 0 && v.ReadBytesMax == largeReadBytes { // with another limit, the caller wants no larger value
 		go func() { w.done(c.getLarge(w.ctx, *v, w.key, bytes)) }() // the request counts as in progress until w.done is called
 		return
 	}
@@ -107,10 +117,18 @@ func (c *Coordinator) endGet(w waiter, v *quorum.View, r *quorum.Result) {
 // BeginWrite begins a put or a delete, and calls done with the outcome. If this member does not own the key, it forwards the
 // write to an owner. The argument forwarded says that the write has come from another member in that way.
 func (c *Coordinator) BeginWrite(ctx context.Context, w replica.Write, forwarded bool, done func(quorum.Result, error)) {
+	c.beginWrite(ctx, w, forwarded, !forwarded, done)
+}
+
+// beginWrite is BeginWrite. The argument waits says whether the write waits for a transaction that has locked its key.
+func (c *Coordinator) beginWrite(ctx context.Context, w replica.Write, forwarded, waits bool, done func(quorum.Result, error)) {
 	v, err := c.view(ctx, w.Key, w.Options)
 	if err != nil {
 		done(quorum.Result{}, err)
 		return
+	}
+	if waits && v.Quorums.Linearizable {
+		done = c.behindLocks(ctx, w, v.Deadline, done)
 	}
 	ws := workspaces.Get().(*quorum.Workspace)
 	c.launchIn(ws, ws.NewWrite(v, w, forwarded), v, waiter{ctx, OpOf(&w), w.Key, done})

@@ -12,7 +12,7 @@ import (
 )
 
 func forwardSince(m replica.Forward) uint32 {
-	if m.Write.Patch != nil || m.Write.IfExists {
+	if m.Write.Patch != nil || m.Write.IfExists || m.Write.Step != nil {
 		return patchSince
 	}
 	if m.Write.Mirrored != nil {
@@ -34,7 +34,7 @@ func unpackForward(f *peerpb.Forward) (replica.Forward, error) {
 }
 
 func writtenBytes(w *replica.Write) int {
-	n := writeBytes + keyBytes(w.Key) + len(w.Value) + len(w.ContentType) + entryBytes*(len(w.Context.Seen)+len(w.Context.Own))
+	n := writeBytes + keyBytes(w.Key) + len(w.Value) + len(w.ContentType) + entryBytes*(len(w.Context.Seen)+len(w.Context.Own)) + stepBytes(w.Step)
 	if w.Mirrored != nil {
 		n += fieldBytes + 2*entryBytes
 	}
@@ -64,6 +64,7 @@ func packWrite(w *replica.Write) (*peerpb.Forward, error) {
 			TimeoutNs: int64(w.Options.Timeout),
 		},
 		Change: uint32(w.Change), Once: w.Once, Handed: w.HandedOver, Confirm: w.Confirm, Repeated: w.Repeated, Resent: w.Resent,
+		Step: packStep(w.Step),
 	}
 	for i := range w.Also {
 		part, err := packWrite(&w.Also[i])
@@ -157,6 +158,9 @@ func unpackWrite(f *peerpb.Forward) (replica.Write, error) {
 	if w.Key, err = unpackKey(f.GetKey()); err != nil {
 		return w, err
 	}
+	if w.Step, err = unpackStep(f.GetStep()); err != nil {
+		return w, err
+	}
 	w.Context, err = unpackContext(f.GetContext(), f.GetOwn())
 	return w, err
 }
@@ -164,11 +168,11 @@ func unpackWrite(f *peerpb.Forward) (replica.Write, error) {
 func known(c peerpb.Choice) bool { return c >= peerpb.Choice_UNSET && c <= peerpb.Choice_OFF }
 
 func sizeOfForwardAnswer(m replica.ForwardAnswer) int {
-	return entryBytes*(len(m.Result.Context.Seen)+len(m.Result.Context.Own)) + objectBytes(&m.Result.Object)
+	return entryBytes*(len(m.Result.Context.Seen)+len(m.Result.Context.Own)) + objectBytes(&m.Result.Object) + stepAnswerBytes(m.Result.Step)
 }
 
 func packForwardAnswer(m replica.ForwardAnswer) (out *peerpb.ForwardAnswer, err error) {
-	out = &peerpb.ForwardAnswer{Siblings: uint32(m.Result.Siblings)}
+	out = &peerpb.ForwardAnswer{Siblings: uint32(m.Result.Siblings), Step: packStepAnswer(m.Result.Step)}
 	if out.Context, out.Own, err = packContext(m.Result.Context); err == nil {
 		out.Object, err = packObject(&m.Result.Object)
 	}
@@ -177,6 +181,9 @@ func packForwardAnswer(m replica.ForwardAnswer) (out *peerpb.ForwardAnswer, err 
 
 func unpackForwardAnswer(a *peerpb.ForwardAnswer) (out replica.ForwardAnswer, err error) {
 	out.Result.Siblings = int(a.GetSiblings())
+	if out.Result.Step, err = unpackStepAnswer(a.GetStep()); err != nil {
+		return out, err
+	}
 	if out.Result.Object, err = unpackObject(a.GetObject()); err == nil {
 		out.Result.Context, err = unpackContext(a.GetContext(), a.GetOwn())
 	}

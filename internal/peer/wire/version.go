@@ -26,6 +26,6 @@ const (
 	sitesSince       = 7
 	mirroredSince    = 7 // Write.Mirrored, which copies a strict key from another site
 	revertSince      = 8
-	patchSince       = 8 // Write.Patch and Write.IfExists
+	patchSince       = 8 // Write.Patch, Write.IfExists and Write.Step
 	awaitSince       = 7 // AwaitChanges, Digests, and Changes for a collection
 )

@@ -26,7 +26,7 @@ var (
 // layers is the layout that docs/design.md shows. It binds all code but tests.
 var layers = []layer{
 	{"base", []string{"internal/base/..."}, nil},
-	{"values", []string{"ring/...", "causal/...", "sortkey", "crdt/...", "replica/...", "register", "api/ringd/v1"}, nil},
+	{"values", []string{"ring/...", "causal/...", "sortkey", "crdt/...", "replica/...", "register", "internal/txn", "api/ringd/v1"}, nil},
 	{"format", []string{"internal/format/..."}, []string{"values"}},
 	{"storage", []string{"storage/..."}, []string{"base", "values"}},
 	{"cluster", []string{"cluster/..."}, []string{"base", "values"}},
@@ -34,7 +34,7 @@ var layers = []layer{
 	{"access", []string{"internal/access/..."}, []string{"base", "values", "cluster/account"}},
 	{"peer", []string{"internal/peer/..."}, []string{"base", "values", "access"}},
 	{"callers", []string{"client/...", "internal/load/...", "cmd/ringctl/..."}, []string{"base", "values", "format", "internal/access/certs"}},
-	{"features", []string{"internal/ordered", "internal/feed/...", "internal/topic", "internal/redis/..."}, core},
+	{"features", []string{"internal/ordered", "internal/feed/...", "internal/topic", "internal/redis/...", "internal/txn/..."}, core},
 	{"request", []string{"internal/request"}, slices.Concat(core, []string{"features"})},
 	{"protocols", []string{"api/...", "internal/front/...", "internal/site/..."}, slices.Concat(core, []string{"features", "request"})},
 	{"monitor", []string{"internal/monitor/..."}, serving},

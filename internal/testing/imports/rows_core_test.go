@@ -85,8 +85,13 @@ var coreRows = []row{
 	{
 		folder: "register", pure: true, std: pureBans,
 		why:     "register decides how owners agree on a strict key: vnode stores what it decides, and the model explores it",
-		within:  []string{"ring", "causal", "replica"},
+		within:  []string{"ring", "causal", "replica", "internal/txn"},
 		outside: []string{xxhash},
+	},
+	{
+		folder: "internal/txn", pure: true, std: pureBans,
+		why:    "txn decides how transactions commit, for every kind of key: the model and the simulation run it",
+		within: []string{"causal", "replica"},
 	},
 	{
 		folder:  "api/ringd/v1",

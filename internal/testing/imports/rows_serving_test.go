@@ -27,6 +27,15 @@ var servingRows = []row{
 		within: []string{"ring", "causal", "crdt", "replica", "quorum", "internal/format/term"},
 	},
 	{
+		folder: "internal/txn/strict", pure: true, std: pureBans,
+		why:    "strict decides what the transactions of clients read and write, for members and for the simulation",
+		within: []string{"causal", "replica", "register", "quorum", "internal/txn"},
+	},
+	{
+		folder: "internal/txn/turns", clock: true,
+		why: "turns only orders goroutines",
+	},
+	{
 		folder: "internal/feed", clock: true,
 		why:     "feed drives the requests of a reader, and knows neither gRPC nor the owners' logs",
 		within:  []string{"internal/feed/wake", "internal/ordered", "causal", "replica", "ring", "quorum", "cluster/state", "internal/base/clock"},
@@ -186,7 +195,7 @@ var servingRows = []row{
 		folder: "internal/member/coordinator", clock: true, std: driverBans,
 		why: "the coordinator drives quorum, and reaches stored data only through messages to vnodes",
 		within: []string{
-			"quorum", "causal", "replica", "ring", "cluster", "cluster/state", "vnode", "vnode/executor", "api", "internal/request", "internal/ordered", "internal/peer",
+			"quorum", "causal", "replica", "ring", "cluster", "cluster/state", "vnode", "vnode/executor", "api", "internal/request", "internal/ordered", "internal/peer", "internal/txn/...",
 			"internal/access/admission", "internal/base/clock", "internal/base/event", "internal/base/memory",
 			"internal/monitor/metrics", "internal/monitor/reading", "internal/monitor/tracing",
 		},

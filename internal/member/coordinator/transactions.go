@@ -1,0 +1,137 @@
+package coordinator
+
+import (
+	"context"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/monitor/metrics"
+	"github.com/ringd/ringd/internal/txn"
+	"github.com/ringd/ringd/internal/txn/strict"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+)
+
+// Transact carries out a transaction over strict keys.
+func (c *Coordinator) Transact(ctx context.Context, r *strict.Request) (strict.Result, error) {
+	v, err := c.view(ctx, r.Keys()[0], replica.Options{Timeout: r.Timeout})
+	if err != nil {
+		return strict.Result{}, err
+	}
+	m, cancel := c.StrictMember(ctx, v.Deadline)
+	defer cancel()
+	return strict.Transact(m, r)
+}
+
+// pastIntents returns the function that ends a read of a strict key. It asks the primary if a transaction has locked the key.
+func (c *Coordinator) pastIntents(ctx context.Context, k replica.Key, deadline time.Time, done func(quorum.Result, error)) func(quorum.Result, error) {
+	return func(r quorum.Result, err error) {
+		if err != nil || !r.Object.IsUnsettled() {
+			done(r, err)
+			return
+		}
+		go func() { // the request counts as in progress until done is called
+			m, cancel := c.StrictMember(ctx, deadline)
+			defer cancel()
+			done(c.time.checked(strict.Resolve(m, k, r, 0)))
+		}()
+	}
+}
+
+// behindLocks returns the function that ends a plain write of a strict key. It repeats a write that has met a transaction's lock.
+func (c *Coordinator) behindLocks(ctx context.Context, w replica.Write, deadline time.Time, done func(quorum.Result, error)) func(quorum.Result, error) {
+	return func(r quorum.Result, err error) {
+		if replica.ReasonOf(err) != replica.ReasonKeyLocked || txn.MayBeApplied(err) {
+			done(r, err)
+			return
+		}
+		go func() { // the request counts as in progress until done is called
+			m, cancel := c.StrictMember(ctx, deadline)
+			defer cancel()
+			done(strict.WriteBehindLock(m, w))
+		}()
+	}
+}
+
+// StrictMember returns this member as one request sees it. If ctx ends, the request waits for no further lock. But its steps go
+// on until the deadline, so that it leaves no locks behind. The caller has to call cancel.
+func (c *Coordinator) StrictMember(ctx context.Context, deadline time.Time) (_ strict.Member, cancel func()) {
+	steps, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline)
+	return &strictMember{c, ctx, steps, deadline}, cancel
+}
+
+type strictMember struct {
+	c             *Coordinator
+	caller, steps context.Context
+	deadline      time.Time
+}
+
+func (m *strictMember) Now() time.Time { return clock.Now() }
+
+func (m *strictMember) TimeReached() time.Time { return m.c.time.Now().Earliest }
+
+func (m *strictMember) Random() uint64 { return rand.Uint64() }
+
+func (m *strictMember) Pause(d time.Duration) bool {
+	return time.Until(m.deadline) > d && m.caller.Err() == nil && (d == 0 || clock.Sleep(m.caller, d))
+}
+
+// Turn gives up before the deadline, because a request that has no time left would only hold up the next one.
+func (m *strictMember) Turn(keys []replica.Key) (end func(), isInTime bool) {
+	end, isInTime = m.c.lockTurns.Await(keys, m.deadline.Add(-time.Until(m.deadline)/8))
+	return end, isInTime && m.caller.Err() == nil
+}
+
+func (m *strictMember) Write(writes []replica.Write) []quorum.Result {
+	return sideBySide(len(writes), func(i int, done func(quorum.Result, error)) {
+		w := writes[i]
+		w.Options.Timeout = m.timeout()
+		m.c.beginWrite(m.steps, w, false, false, done)
+	})
+}
+
+// postWithin bounds a write whose result nobody waits for.
+const postWithin = 5 * time.Second
+
+func (m *strictMember) Post(writes []replica.Write) {
+	for _, w := range writes {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(m.caller), postWithin)
+		m.c.beginWrite(ctx, w, false, false, func(quorum.Result, error) { cancel() })
+	}
+}
+
+func (m *strictMember) Read(keys []replica.Key, bytesMax int) []quorum.Result {
+	return sideBySide(len(keys), func(i int, done func(quorum.Result, error)) {
+		v, err := m.c.view(m.steps, keys[i], replica.Options{Timeout: m.timeout()})
+		switch {
+		case err != nil:
+			done(quorum.Result{}, err)
+		case bytesMax == 0:
+			m.c.beginGet(m.steps, v, keys[i], done)
+		default:
+			v.ReadBytesMax = bytesMax
+			m.c.launch(quorum.NewRead(v, keys[i]), v, waiter{m.steps, metrics.Get, keys[i], done})
+		}
+	})
+}
+
+func (m *strictMember) timeout() time.Duration { return max(time.Until(m.deadline), time.Nanosecond) } // 0 would be the default
+
+// sideBySide begins n requests, and waits for their results. An error is in its result.
+func sideBySide(n int, begin func(i int, done func(quorum.Result, error))) []quorum.Result {
+	results := make([]quorum.Result, n)
+	var running sync.WaitGroup
+	running.Add(n)
+	for i := range n {
+		begin(i, func(r quorum.Result, err error) {
+			if results[i] = r; err != nil {
+				results[i] = quorum.Result{Err: replica.AsError(err)}
+			}
+			running.Done()
+		})
+	}
+	running.Wait()
+	return results
+}

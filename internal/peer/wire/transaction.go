@@ -1,0 +1,114 @@
+package wire
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/replica"
+)
+
+// stepOverhead bounds what a step or its answer takes besides keys, values and lists.
+const stepOverhead = 8*entryBytes + 4*fieldBytes
+
+func stepBytes(s *replica.Step) int {
+	if s == nil {
+		return 0
+	}
+	n := stepOverhead + keyBytes(s.Transaction.Primary)
+	for _, other := range s.Others {
+		n += 2*fieldBytes + 2*entryBytes + keyBytes(other.Key)
+	}
+	for _, c := range s.Conditions {
+		n += 2*fieldBytes + entryBytes + len(c.Value)
+	}
+	return n
+}
+
+func packStep(s *replica.Step) *peerpb.Step {
+	if s == nil {
+		return nil
+	}
+	out := &peerpb.Step{Kind: uint32(s.Kind), Transaction: packTransaction(s.Transaction), Ticket: uint64(s.Ticket), Stages: s.Stages, Since: uint64(s.Since)}
+	for _, other := range s.Others {
+		out.Others = append(out.Others, &peerpb.Step_Lock{Key: packKey(other.Key), Ticket: uint64(other.Ticket)})
+	}
+	for _, c := range s.Conditions {
+		out.Conditions = append(out.Conditions, &peerpb.Step_Condition{Kind: uint32(c.Kind), Version: uint64(c.Version), Value: c.Value})
+	}
+	return out
+}
+
+func unpackStep(s *peerpb.Step) (_ *replica.Step, err error) {
+	if s == nil {
+		return nil, nil
+	}
+	if s.Kind > uint32(replica.StepKindMax) {
+		return nil, fmt.Errorf("%w: step %d of a transaction", ErrMalformed, s.Kind)
+	}
+	out := &replica.Step{Kind: replica.StepKind(s.Kind), Ticket: causal.Ballot(s.Ticket), Stages: s.Stages, Since: causal.Ballot(s.Since)}
+	for _, other := range s.Others {
+		k, err := unpackKey(other.GetKey())
+		if err != nil {
+			return nil, err
+		}
+		out.Others = append(out.Others, replica.Lock{Key: k, Ticket: causal.Ballot(other.GetTicket())})
+	}
+	for _, c := range s.Conditions {
+		if c.GetKind() > uint32(replica.ConditionKindMax) {
+			return nil, fmt.Errorf("%w: condition %d of a transaction", ErrMalformed, c.GetKind())
+		}
+		out.Conditions = append(out.Conditions, replica.Condition{Kind: replica.ConditionKind(c.GetKind()), Version: causal.Ballot(c.GetVersion()), Value: some(c.GetValue())})
+	}
+	out.Transaction, err = unpackTransaction(s.Transaction)
+	return out, err
+}
+
+func stepAnswerBytes(a *replica.StepAnswer) int {
+	if a == nil {
+		return 0
+	}
+	return stepOverhead + keyBytes(a.Holder.Primary) + fieldBytes*len(a.Failed)
+}
+
+func packStepAnswer(a *replica.StepAnswer) *peerpb.StepAnswer {
+	if a == nil {
+		return nil
+	}
+	out := &peerpb.StepAnswer{Outcome: uint32(a.Outcome), Ticket: uint64(a.Ticket), Holder: packTransaction(a.Holder)}
+	for _, i := range a.Failed {
+		out.Failed = append(out.Failed, uint32(i))
+	}
+	return out
+}
+
+func unpackStepAnswer(a *peerpb.StepAnswer) (_ *replica.StepAnswer, err error) {
+	if a == nil {
+		return nil, nil
+	}
+	if a.Outcome > uint32(replica.OutcomeMax) {
+		return nil, fmt.Errorf("%w: outcome %d of a transaction's step", ErrMalformed, a.Outcome)
+	}
+	out := &replica.StepAnswer{Outcome: replica.Outcome(a.Outcome), Ticket: causal.Ballot(a.Ticket)}
+	for _, i := range a.Failed {
+		out.Failed = append(out.Failed, int(i))
+	}
+	out.Holder, err = unpackTransaction(a.Holder)
+	return out, err
+}
+
+func packTransaction(t replica.Transaction) *peerpb.Transaction {
+	if t == (replica.Transaction{}) {
+		return nil
+	}
+	return &peerpb.Transaction{Id: t.ID, BeganMs: t.Began, LeaseNs: int64(t.Lease), Primary: packKey(t.Primary)}
+}
+
+func unpackTransaction(t *peerpb.Transaction) (replica.Transaction, error) {
+	if t == nil {
+		return replica.Transaction{}, nil
+	}
+	primary, err := unpackKey(t.Primary)
+	return replica.Transaction{ID: t.Id, Began: t.BeganMs, Lease: time.Duration(t.LeaseNs), Primary: primary}, err
+}

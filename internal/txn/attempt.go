@@ -1,0 +1,188 @@
+package txn
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+)
+
+const (
+	// Lease is how long the keys of a transaction stay locked if its member dies. It outlasts a Redis script, which can't renew it.
+	Lease = 1500 * time.Millisecond
+	// renewEvery is how often an attempt that takes long gives a sign of life.
+	renewEvery = Lease / 6
+	// retryAfter is the pause before another attempt, in which the request that has aborted the last one can take its locks.
+	retryAfter = time.Millisecond
+)
+
+// An Attempt is one try to carry out a transaction, at the member that coordinates it.
+type Attempt struct {
+	// Transaction is sent with each step. The caller may lengthen its Lease.
+	replica.Transaction
+
+	host Host
+	// keys are those that may have an intent of the attempt, in the order of their first steps.
+	keys []replica.Key
+	// tickets has an entry for each of the keys. It is 0 until the lock is known to be taken.
+	tickets   map[replica.Key]causal.Ballot
+	renewedAt time.Time
+}
+
+// Run calls try with new attempts, until one ends with something else than ErrAborted. Try has to end with a call of Commit or
+// Confirm, or else with an error. Run then removes the attempt's locks.
+func Run(h Host, try func(*Attempt) error) error {
+	for began := h.TimeReached().UnixMilli(); ; {
+		a := &Attempt{Transaction: replica.Transaction{ID: h.Random(), Began: began, Lease: Lease}, host: h, tickets: make(map[replica.Key]causal.Ballot)}
+		err := try(a)
+		if len(a.keys) > 0 {
+			h.Post(a.stepsAt(a.keys, replica.StepRelease))
+		}
+		if !errors.Is(err, ErrAborted) {
+			return err
+		}
+		if !h.Pause(retryAfter) {
+			return ErrBusy
+		}
+	}
+}
+
+// Ticket returns the ticket of the attempt's lock at k.
+func (a *Attempt) Ticket(k replica.Key) causal.Ballot { return a.tickets[k] }
+
+// Lock locks keys, and waits for other transactions if necessary. The first key of the first call becomes the primary. A key that
+// an earlier call has locked gets a replica.StepExtend.
+//
+// The error is ErrAborted, ErrRefused, or one that says that nothing was applied.
+func (a *Attempt) Lock(keys []replica.Key) error {
+	if len(a.keys) == 0 && len(keys) > 0 {
+		a.Primary = keys[0]
+		if err := a.lockAll(keys[:1], new(Waiter)); err != nil {
+			return err
+		}
+		keys, a.renewedAt = keys[1:], a.host.Now()
+	}
+	return a.lockAll(keys, &Waiter{holding: &a.Transaction})
+}
+
+func (a *Attempt) lockAll(keys []replica.Key, w *Waiter) error {
+	steps := a.stepsAt(keys, replica.StepLock)
+	for i, k := range keys {
+		if _, isLocked := a.tickets[k]; isLocked {
+			steps[i].Kind = replica.StepExtend
+		}
+	}
+	for {
+		var left []Step
+		var obstacles []Obstacle
+		for some := range slices.Chunk(steps, sideBySideMax) {
+			a.KeepAlive()
+			var first error
+			for i, answer := range a.host.Take(some) {
+				a.note(some[i], answer)
+				if first = cmp.Or(first, errorOf(answer)); answer.Err == nil && answer.Outcome == replica.OutcomeBlocked {
+					left, obstacles = append(left, some[i]), append(obstacles, Obstacle{some[i].Key, answer.Holder})
+				}
+			}
+			if errors.Is(first, ErrAborted) || errors.Is(first, ErrRefused) {
+				return first
+			}
+			if first != nil {
+				return WithOutcome(first, false)
+			}
+		}
+		if steps = left; len(steps) == 0 {
+			return nil
+		}
+		if err := w.Wait(a.host, obstacles...); err != nil {
+			return err
+		}
+	}
+}
+
+// note remembers a key at which a step may have made an intent.
+func (a *Attempt) note(s Step, answer Answer) {
+	if s.Kind == replica.StepLock && (answer.Err != nil || answer.Outcome == replica.OutcomeDone) {
+		a.keys, a.tickets[s.Key] = append(a.keys, s.Key), answer.Ticket
+	}
+}
+
+// KeepAlive renews the lease if that is due. It does not block. The caller has to call it while it computes for long.
+func (a *Attempt) KeepAlive() {
+	if now := a.host.Now(); !a.renewedAt.IsZero() && now.Sub(a.renewedAt) >= renewEvery {
+		a.renewedAt = now
+		a.host.Post(a.stepsAt(a.keys[:1], replica.StepExtend))
+	}
+}
+
+// Commit carries out the writes that are staged at the keys in written, and at the primary. It removes all locks.
+//
+// After ErrAborted and ErrRefused, the attempt has had no effect. After ErrUnfinished, it is committed. Any other error says itself
+// whether the attempt may have committed.
+func (a *Attempt) Commit(written []replica.Key) error {
+	commit := a.stepsAt(a.keys[:1], replica.StepCommit)[0]
+	for _, k := range written {
+		if k != a.Primary {
+			commit.Others = append(commit.Others, replica.Lock{Key: k, Ticket: a.tickets[k]})
+		}
+	}
+	answer := takeOne(a.host, commit)
+	if answer.Err != nil {
+		// Only the primary knows the outcome. Once it has decided, whoever meets the other intents settles them at once.
+		a.keys = nil
+		a.host.Post([]Step{stepAt(a.Primary, replica.StepDecide, a.Transaction)})
+	}
+	if err := errorOf(answer); err != nil {
+		return err
+	}
+	finishes := a.stepsAt(a.keys[1:], replica.StepFinish)
+	a.keys = nil
+	if left, err := takeAll(a.host, finishes); err != nil {
+		a.host.Post(left) // the note stays, so the sweep completes the commit if these steps fail too
+		return fmt.Errorf("%w (%v)", ErrUnfinished, err)
+	}
+	if len(commit.Others) > 0 {
+		a.host.Post([]Step{stepAt(a.Primary, replica.StepForget, a.Transaction)})
+	}
+	return nil
+}
+
+// Confirm ends an attempt without its writes. It returns nil if all locks have held until now, which only the primary can tell.
+// Its errors are those of Lock.
+func (a *Attempt) Confirm() error {
+	if len(a.keys) == 0 {
+		return nil
+	}
+	answer := takeOne(a.host, a.stepsAt(a.keys[:1], replica.StepRelease)[0])
+	if answer.Err != nil {
+		return WithOutcome(answer.Err, false)
+	}
+	a.keys = a.keys[1:]
+	return errorOf(answer)
+}
+
+func (a *Attempt) stepsAt(keys []replica.Key, kind replica.StepKind) []Step {
+	steps := make([]Step, len(keys))
+	for i, k := range keys {
+		steps[i] = stepAt(k, kind, a.Transaction)
+		steps[i].Ticket = a.tickets[k]
+	}
+	return steps
+}
+
+// takeAll takes steps that remove intents. It returns those that have failed, and the first error. One key that fails must not
+// keep the others locked.
+func takeAll(h Host, steps []Step) (failed []Step, first error) {
+	for some := range slices.Chunk(steps, sideBySideMax) {
+		for i, answer := range h.Take(some) {
+			if answer.Err != nil {
+				failed, first = append(failed, some[i]), cmp.Or(first, answer.Err)
+			}
+		}
+	}
+	return failed, first
+}

@@ -1,0 +1,54 @@
+package txn
+
+import (
+	"errors"
+
+	"github.com/ringd/ringd/replica"
+)
+
+var (
+	// ErrAborted says that an attempt has lost its locks, and has had no effect. Another attempt may succeed.
+	ErrAborted = errors.New("another request has aborted the transaction")
+	// ErrRefused says that a key has refused a step. The host has seen the reason in the step's answer.
+	ErrRefused = errors.New("a key has refused the transaction")
+	// ErrUnfinished says that a transaction is committed, but that some of its keys don't have their new values yet.
+	ErrUnfinished = errors.New("the transaction is committed, but not all of its keys could be reached: they get their values later")
+	// ErrBusy ends a request whose time has run out while it waited for locks.
+	ErrBusy = replica.Errorf(replica.KindUnavailable, "transactions have held the key for too long")
+)
+
+// MayBeApplied reports whether err leaves the outcome of a write open.
+func MayBeApplied(err error) bool {
+	e, ok := errors.AsType[*replica.Error](err)
+	return ok && e.MaybeApplied
+}
+
+// WithOutcome returns the error of a part as the error of the whole, which may have been applied or certainly was not.
+func WithOutcome(err error, mayBeApplied bool) error {
+	if err == nil {
+		return nil
+	}
+	whole := replica.Error{Kind: replica.KindUnavailable, Message: err.Error()}
+	if part, ok := errors.AsType[*replica.Error](err); ok {
+		whole = *part
+	}
+	if whole.MaybeApplied = mayBeApplied; mayBeApplied {
+		whole.Kind = replica.KindUnknown
+	} else if whole.Kind == replica.KindUnknown {
+		whole.Kind = replica.KindUnavailable
+	}
+	return &whole
+}
+
+// errorOf returns the error that ends an attempt after this answer, or nil if the step is done or only has to wait.
+func errorOf(a Answer) error {
+	switch {
+	case a.Err != nil:
+		return a.Err
+	case a.Outcome == replica.OutcomeDone, a.Outcome == replica.OutcomeBlocked:
+		return nil
+	case a.Outcome == replica.OutcomeAborted:
+		return ErrAborted
+	}
+	return ErrRefused
+}

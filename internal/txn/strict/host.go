@@ -1,0 +1,76 @@
+package strict
+
+import (
+	"github.com/ringd/ringd/internal/txn"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+)
+
+// Member is the member that carries out one request, and knows the request's deadline.
+type Member interface {
+	txn.World
+	// Write carries out writes side by side, as quorum.NewWrite does. It waits for no lock.
+	Write([]replica.Write) []quorum.Result
+	// Post is Write for writes whose results nobody needs. It does not block, and the request's deadline does not apply.
+	Post([]replica.Write)
+	// Read reads keys side by side, as quorum.NewRead does. It leaves out a value above bytesMax, unless that is 0.
+	Read(keys []replica.Key, bytesMax int) []quorum.Result
+	// Turn waits until the member's earlier requests for locks of these keys have ended, and reports whether that was in time. In
+	// either case the caller has to call end.
+	Turn([]replica.Key) (end func(), isInTime bool)
+}
+
+// headOnly is the bytesMax of a read that needs no value.
+const headOnly = 1
+
+// HostAt returns the txn.Host for settling the transactions of others.
+func HostAt(m Member) txn.Host { return host{m} }
+
+type host struct{ Member }
+
+func (h host) Take(steps []txn.Step) []txn.Answer { return h.take(writesOf(steps)) }
+
+func (h host) Post(steps []txn.Step) { h.Member.Post(writesOf(steps)) }
+
+func (h host) take(writes []replica.Write) []txn.Answer {
+	answers := make([]txn.Answer, len(writes))
+	for i, r := range h.Write(writes) {
+		switch kind := writes[i].Step.Kind; {
+		case r.Err == nil && r.Step != nil:
+			answers[i].StepAnswer = *r.Step
+		case r.Err == nil:
+			answers[i].Err = txn.WithOutcome(replica.Errorf(replica.KindInternal, "an owner has not answered the step of a transaction"), true)
+		case kind == replica.StepCommit && r.Err.Kind == replica.KindPrecondition && !r.Err.MaybeApplied,
+			kind >= replica.StepDecide && isDeletedType(r.Err):
+			answers[i].Outcome = replica.OutcomeAborted
+		default:
+			answers[i].Err = r.Err
+		}
+	}
+	return answers
+}
+
+func (h host) Look(keys []replica.Key) []txn.Sight {
+	sights := make([]txn.Sight, len(keys))
+	for i, r := range h.Read(keys, headOnly) {
+		if r.Err == nil {
+			sights[i].Ledger, r.Err = txn.LedgerIn(r.Object.State())
+		}
+		if r.Err != nil && !isDeletedType(r.Err) {
+			sights[i].Err = r.Err
+		}
+	}
+	return sights
+}
+
+// isDeletedType reports whether the error of a read or a step says that the key's bucket type no longer exists. Such a key has an
+// empty ledger.
+func isDeletedType(err *replica.Error) bool { return err.Kind == replica.KindNotFound }
+
+func writesOf(steps []txn.Step) []replica.Write {
+	writes := make([]replica.Write, len(steps))
+	for i, s := range steps {
+		writes[i] = replica.Write{Key: s.Key, Step: &s.Step}
+	}
+	return writes
+}

@@ -1,0 +1,96 @@
+package strict
+
+import (
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/txn"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/register"
+	"github.com/ringd/ringd/replica"
+)
+
+// Resolve returns what a client has to see of k, after a read has found a state that causal.Object.IsUnsettled. The argument
+// bytesMax is that of the read.
+//
+// Resolve writes nothing and does not wait, unless the value has expired: only the key's leader may decide that, and not while
+// the key is locked.
+func Resolve(m Member, k replica.Key, found quorum.Result, bytesMax int) (quorum.Result, error) {
+	h, readAgain := host{m}, func() quorum.Result { return m.Read([]replica.Key{k}, bytesMax)[0] }
+	for w := new(txn.Waiter); found.Err == nil; {
+		ledger, damage := txn.LedgerIn(found.Object.State())
+		if damage != nil {
+			return quorum.Result{}, damage
+		}
+		if len(ledger.Intents) == 0 {
+			return found, nil
+		}
+		in, state := ledger.Intents[0], found.Object.State().State
+		// A primary gets its new value with the commit. So while it is locked, it has the old one.
+		if state.Staged != nil && k != in.Primary {
+			primary := h.Look([]replica.Key{in.Primary})[0]
+			if primary.Err != nil {
+				return quorum.Result{}, primary.Err
+			}
+			version := in.Ticket
+			if commit := primary.CommitOf(in.ID); commit == nil || commit.TicketOf(k) != in.Ticket {
+				// The transaction may have been committed, finished and forgotten since the read. The key then shows that.
+				again := readAgain()
+				if version = versionOf(again); again.Err != nil || version != versionOf(found) && version != in.Ticket {
+					found = again
+					continue
+				}
+			}
+			if version == in.Ticket {
+				found = resultOf(found.Object, *state.Staged, in.Ticket)
+			}
+		}
+		if s := found.Object.State(); s.Tombstone || !s.Expired(m.TimeReached().UnixMilli()) {
+			return found, nil
+		}
+		if err := w.Wait(h, txn.Obstacle{Key: k, Holder: in.Transaction}); err != nil {
+			return quorum.Result{}, err
+		}
+		found = readAgain()
+	}
+	return quorum.Result{}, found.Err
+}
+
+// versionOf returns a number that differs between two reads of a key if the key was written in between, even if it has no value
+// before and after.
+func versionOf(r quorum.Result) causal.Ballot {
+	if s := r.Object.State(); s != nil {
+		return max(s.State.Version, s.State.Forgotten)
+	}
+	return r.Merged
+}
+
+// resultOf returns the result of a read that finds s, with the given version, in place of the state of o.
+func resultOf(o causal.Object, s causal.Sibling, version causal.Ballot) quorum.Result {
+	s.Dot, s.State = o.Siblings[0].Dot, &causal.State{Version: version}
+	o.Siblings = []causal.Sibling{s}
+	return quorum.Result{Object: o, Context: register.ContextFor(o)}
+}
+
+// WriteBehindLock carries out a plain write that its key has refused with replica.ReasonKeyLocked.
+func WriteBehindLock(m Member, write replica.Write) (quorum.Result, error) {
+	h, keys := host{m}, []replica.Key{write.Key}
+	end, isInTime := m.Turn(keys)
+	defer end()
+	for w := new(txn.Waiter); isInTime; isInTime = m.Pause(0) {
+		sight := h.Look(keys)[0]
+		if sight.Err != nil {
+			return quorum.Result{}, txn.WithOutcome(sight.Err, false)
+		}
+		if len(sight.Intents) > 0 {
+			if err := w.Wait(h, txn.Obstacle{Key: write.Key, Holder: sight.Intents[0].Transaction}); err != nil {
+				return quorum.Result{}, err
+			}
+		}
+		switch r := m.Write([]replica.Write{write})[0]; {
+		case r.Err == nil:
+			return r, nil
+		case replica.ReasonOf(r.Err) != replica.ReasonKeyLocked || r.Err.MaybeApplied:
+			return r, r.Err
+		}
+	}
+	return quorum.Result{}, txn.ErrBusy
+}

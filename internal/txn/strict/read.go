@@ -1,0 +1,132 @@
+package strict
+
+import (
+	"slices"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/txn"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+)
+
+// This file has the reads of a transaction.
+
+// snapshotTries is how often a transaction without writes tries to do without locks.
+const snapshotTries = 2
+
+// smallMax is the size up to which values are read side by side. Larger ones are read in turn, while they stay within BytesMax.
+const smallMax = BytesMax / KeysMax
+
+var errTooMuch = replica.ReasonTooLarge.Errorf("of the transaction would have more than %d MiB of values: get fewer keys in it", BytesMax>>20)
+
+// findings has what reads have found of keys.
+type findings map[replica.Key]quorum.Result
+
+// snapshot carries out a transaction without writes, and reports false if its keys keep changing. It reads the keys twice. If none
+// has changed, they all had their states during the time in between.
+func (t *transaction) snapshot() (_ Result, isSnapshot bool, _ error) {
+	for range snapshotTries {
+		first, err := t.read(t.keys, true)
+		if err != nil {
+			return Result{}, false, err
+		}
+		if failed := t.failedIn(first); len(failed) > 0 {
+			return Result{Failed: failed}, true, nil
+		}
+		second := first
+		if len(t.keys) > 1 {
+			if second, err = t.readSome(t.keys, headOnly, true, func(replica.Key, int) bool { return false }); err != nil {
+				return Result{}, false, err
+			}
+		}
+		if !slices.ContainsFunc(t.keys, func(k replica.Key) bool { return versionOf(first[k]) != versionOf(second[k]) }) {
+			states, err := t.statesAfter(first, nil)
+			return Result{States: states}, true, err
+		}
+	}
+	return Result{}, false, nil
+}
+
+// read reads keys with the values that the request's gets and conditions need.
+func (t *transaction) read(keys []replica.Key, resolves bool) (findings, error) {
+	return t.readSome(keys, smallMax, resolves, func(k replica.Key, size int) bool { return t.request.getsOldValue(k) || t.mayEqual(k, size) })
+}
+
+func (t *transaction) readForConditions(keys []replica.Key) (findings, error) {
+	return t.readSome(keys, smallMax, true, t.mayEqual)
+}
+
+// mayEqual reports whether a condition requires of k a value with the given size.
+func (t *transaction) mayEqual(k replica.Key, size int) bool {
+	return slices.ContainsFunc(t.request.Conditions, func(c Condition) bool { return c.Key == k && c.Kind == replica.IfValue && len(c.Value) == size })
+}
+
+// readSome reads keys. It reads a value above bytesMax only if isNeeded says so. Unless it resolves, it ignores intents.
+func (t *transaction) readSome(keys []replica.Key, bytesMax int, resolves bool, isNeeded func(k replica.Key, size int) bool) (findings, error) {
+	if len(keys) == 0 {
+		return nil, nil
+	}
+	settled := func(k replica.Key, r quorum.Result, bytesMax int) (quorum.Result, error) {
+		switch {
+		case r.Err != nil:
+			return r, r.Err
+		case resolves && r.Object.IsUnsettled():
+			return Resolve(t.Member, k, r, bytesMax)
+		}
+		return r, nil
+	}
+	found, room := make(findings, len(keys)), 2*BytesMax // for gets and for conditions
+	for i, first := range t.Read(keys, bytesMax) {
+		k := keys[i]
+		r, err := settled(k, first, bytesMax)
+		if err == nil && r.Unread > 0 && isNeeded(k, r.Unread) {
+			if room -= r.Unread; room < 0 {
+				return nil, errTooMuch
+			}
+			r, err = settled(k, t.Read(keys[i:i+1], 0)[0], 0)
+		}
+		if err != nil {
+			return nil, txn.WithOutcome(err, false)
+		}
+		found[k] = r
+	}
+	return found, nil
+}
+
+// failedIn returns the positions of the conditions that don't hold for the keys that were found.
+func (t *transaction) failedIn(found findings) (failed []int) {
+	for i, c := range t.request.Conditions {
+		if r, ok := found[c.Key]; ok && !c.Holds(r.Object.State()) {
+			failed = append(failed, i)
+		}
+	}
+	return failed
+}
+
+// statesAfter returns Result.States. Before has the keys that are read before they are written.
+func (t *transaction) statesAfter(before findings, versionAt func(replica.Key) causal.Ballot) ([]*causal.Sibling, error) {
+	states, room := make([]*causal.Sibling, len(t.request.Operations)), BytesMax
+	written := make(map[replica.Key]*causal.Sibling)
+	for i := range t.request.Operations {
+		op := &t.request.Operations[i]
+		if !op.IsGet {
+			s := op.Sibling(causal.HLC(0).Next(t.TimeReached()))
+			s.State = &causal.State{Version: versionAt(op.Key)}
+			written[op.Key] = &s
+		}
+		s := written[op.Key]
+		if s == nil {
+			s = before[op.Key].Object.State()
+		}
+		if s == nil || s.Tombstone {
+			continue
+		}
+		if states[i] = s; op.IsGet {
+			room -= s.ValueSize
+		}
+	}
+	if room < 0 {
+		return nil, errTooMuch
+	}
+	return states, nil
+}

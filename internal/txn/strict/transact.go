@@ -1,0 +1,169 @@
+package strict
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/txn"
+	"github.com/ringd/ringd/replica"
+)
+
+var (
+	errForgotten = errors.New("a key was written so often since an earlier attempt that its outcome is no longer known")
+	errUndecided = errors.New("a condition fails now, but an earlier attempt may still be under way, and find that it holds")
+)
+
+// A transaction is a request that is under way. It is the txn.Host of its attempts.
+type transaction struct {
+	host
+	request *Request
+	keys    []replica.Key // see Request.Keys
+	// verdicts has the answers of the keys that the present attempt has locked, or that have refused it.
+	verdicts map[replica.Key]replica.StepAnswer
+}
+
+// Transact carries out a transaction. Its error says whether the transaction may have been applied.
+//
+// It succeeds only when all keys have their new values. So listings, indexes, feeds and backups show an acknowledged transaction
+// without knowing of intents.
+func Transact(m Member, r *Request) (Result, error) {
+	t := &transaction{host: host{m}, request: r, keys: r.Keys()}
+	if !r.isWritten(t.keys[0]) {
+		if result, isSnapshot, err := t.snapshot(); isSnapshot || err != nil {
+			return result, err
+		}
+	}
+	result, err := t.withLocks()
+	switch {
+	case errors.Is(err, txn.ErrRefused):
+		return t.refusal()
+	case errors.Is(err, txn.ErrUnfinished):
+		return Result{}, txn.WithOutcome(err, true)
+	}
+	return result, err
+}
+
+func (t *transaction) withLocks() (result Result, err error) {
+	end, isInTime := t.Turn(t.keys)
+	defer end()
+	if !isInTime {
+		return Result{}, txn.ErrBusy
+	}
+	err = txn.Run(t, func(a *txn.Attempt) (err error) {
+		result.States, err = t.attempt(a)
+		return err
+	})
+	return result, err
+}
+
+func (t *transaction) attempt(a *txn.Attempt) ([]*causal.Sibling, error) {
+	t.verdicts = make(map[replica.Key]replica.StepAnswer, len(t.keys))
+	if err := a.Lock(t.keys); err != nil {
+		if errors.Is(err, txn.ErrRefused) {
+			// Unless the primary has stayed locked, another attempt of this very request may be why a condition fails.
+			if lost := a.Confirm(); lost != nil {
+				return nil, lost
+			}
+		}
+		return nil, err
+	}
+	// The keys are locked, so their own intents can be ignored. If the locks are lost, the primary says so.
+	found, err := t.read(keep(t.keys, t.request.getsOldValue), false)
+	if err != nil {
+		return nil, err
+	}
+	states, err := t.statesAfter(found, a.Ticket)
+	if err != nil {
+		return nil, err
+	}
+	if written := keep(t.keys, t.request.isWritten); len(written) > 0 {
+		return states, a.Commit(written)
+	}
+	return states, a.Confirm()
+}
+
+// Take adds the request's conditions and writes to the steps.
+func (t *transaction) Take(steps []txn.Step) []txn.Answer {
+	writes := writesOf(steps)
+	for i := range writes {
+		if kind := steps[i].Kind; kind == replica.StepLock || kind == replica.StepCommit {
+			t.complete(&writes[i])
+		}
+	}
+	answers := t.take(writes)
+	for i, a := range answers {
+		if steps[i].Kind == replica.StepLock && a.Err == nil && a.Outcome != replica.OutcomeBlocked {
+			t.verdicts[steps[i].Key] = a.StepAnswer
+		}
+	}
+	return answers
+}
+
+// complete adds to a lock or a commit what the request says about its key.
+func (t *transaction) complete(w *replica.Write) {
+	r, step := t.request, w.Step
+	own, isPrimary := r.writeOf(w.Key), w.Key == t.keys[0]
+	if own != nil {
+		w.Request, w.Once = r.ID, r.Once && isPrimary
+	}
+	if step.Kind != replica.StepLock {
+		return
+	}
+	for _, i := range r.conditionsOf(w.Key) {
+		step.Conditions = append(step.Conditions, r.Conditions[i].Condition)
+	}
+	if step.Stages = own != nil; step.Stages {
+		w.Delete, w.Value, w.ContentType, w.Meta, w.Expiry = own.Delete, own.Value, own.ContentType, own.Meta, own.Expiry
+	}
+	if isPrimary && r.Repeated && r.isDecisive(w.Key) {
+		step.Since = r.versionOf(w.Key) + 1
+	}
+}
+
+// refusal returns the outcome of a transaction that a key has refused.
+func (t *transaction) refusal() (Result, error) {
+	r := t.request
+	switch t.verdicts[t.keys[0]].Outcome {
+	case replica.OutcomeApplied:
+		return Result{IsReplay: true}, txn.WithOutcome(txn.Complete(t.host, t.keys[0]), true)
+	case replica.OutcomeForgotten:
+		return Result{}, txn.WithOutcome(errForgotten, true)
+	}
+	var failed []int
+	var unasked []replica.Key
+	for _, k := range t.keys {
+		verdict, isKnown := t.verdicts[k]
+		positions := r.conditionsOf(k)
+		for at, i := range positions {
+			if slices.Contains(verdict.Failed, at) {
+				failed = append(failed, i)
+			}
+		}
+		if !isKnown && len(positions) > 0 {
+			unasked = append(unasked, k)
+		}
+	}
+	if len(failed) == 0 {
+		return Result{}, replica.Errorf(replica.KindInternal, "an owner has refused a transaction without a reason")
+	}
+	isForGood := func(i int) bool { return r.Conditions[i].Kind == replica.IfVersion }
+	if r.Repeated && r.isWritten(t.keys[0]) && !slices.ContainsFunc(failed, isForGood) {
+		return Result{}, txn.WithOutcome(errUndecided, true)
+	}
+	// One failed condition is enough to refuse. So a key that can't be read only leaves the list shorter.
+	if found, err := t.readForConditions(unasked); err == nil {
+		failed = append(failed, t.failedIn(found)...)
+	}
+	slices.Sort(failed)
+	return Result{Failed: failed}, nil
+}
+
+func keep(keys []replica.Key, isKept func(replica.Key) bool) (kept []replica.Key) {
+	for _, k := range keys {
+		if isKept(k) {
+			kept = append(kept, k)
+		}
+	}
+	return kept
+}

@@ -1,0 +1,50 @@
+package txn
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/ringd/ringd/replica"
+)
+
+// Tidy removes what transactions have left at keys that no request meets. It completes their commits, and settles their intents
+// unless the transactions are alive. It does not wait, and reports whether it has removed all that it found. Use one Waiter for
+// all calls, because it remembers since when a transaction is silent.
+func (w *Waiter) Tidy(h Host, keys []replica.Key) (isTidy bool, first error) {
+	isTidy = true
+	for some := range slices.Chunk(keys, sideBySideMax) {
+		var obstacles []Obstacle
+		for i, sight := range h.Look(some) {
+			first = cmp.Or(first, complete(h, some[i], sight))
+			for _, in := range sight.Intents {
+				obstacles = append(obstacles, Obstacle{some[i], in.Transaction})
+			}
+		}
+		left, err := w.settle(h, obstacles)
+		isTidy, first = isTidy && left == 0, cmp.Or(first, err)
+	}
+	return isTidy && first == nil, first
+}
+
+// Complete returns nil once all transactions that have committed at the primary have given their values to all their keys.
+func Complete(h Host, primary replica.Key) error {
+	return complete(h, primary, h.Look([]replica.Key{primary})[0])
+}
+
+func complete(h Host, primary replica.Key, sight Sight) error {
+	first := sight.Err
+	for _, c := range sight.Commits {
+		t := replica.Transaction{ID: c.ID, Primary: primary}
+		finishes := make([]Step, len(c.Others))
+		for i, other := range c.Others {
+			finishes[i] = stepAt(other.Key, replica.StepFinish, t)
+			finishes[i].Ticket = other.Ticket
+		}
+		_, err := takeAll(h, finishes)
+		if err == nil {
+			err = takeOne(h, stepAt(primary, replica.StepForget, t)).Err
+		}
+		first = cmp.Or(first, err)
+	}
+	return first
+}

@@ -1,0 +1,65 @@
+// Package turns lets the requests of one member use a key in the order of their arrival. The locks of transactions have no queue, so
+// if many requests polled for the same lock, some would never get it. Safety does not depend on turns.
+package turns
+
+import (
+	"sync"
+	"time"
+)
+
+// Queues has a queue for each key in use. The zero value is ready for use.
+type Queues[K comparable] struct {
+	mu struct {
+		sync.Mutex
+		// last has, for each key in use, the channel that is closed at the end of its last turn.
+		last map[K]chan struct{}
+	}
+}
+
+// Await waits until all earlier turns at the keys have ended, and reports whether that was in time. In either case the caller has to
+// call end.
+func (q *Queues[K]) Await(keys []K, deadline time.Time) (end func(), isInTime bool) {
+	own := make(chan struct{})
+	end = func() { q.leave(keys, own) }
+	earlier := q.join(keys, own)
+	if len(earlier) == 0 {
+		return end, true
+	}
+	late := time.NewTimer(time.Until(deadline))
+	defer late.Stop()
+	for _, turn := range earlier {
+		select {
+		case <-turn:
+		case <-late.C:
+			return end, false
+		}
+	}
+	return end, true
+}
+
+// join joins the queues of all keys at once, so no two turns wait for each other.
+func (q *Queues[K]) join(keys []K, own chan struct{}) (earlier []chan struct{}) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.mu.last == nil {
+		q.mu.last = make(map[K]chan struct{})
+	}
+	for _, key := range keys {
+		if last := q.mu.last[key]; last != nil && last != own {
+			earlier = append(earlier, last)
+		}
+		q.mu.last[key] = own
+	}
+	return earlier
+}
+
+func (q *Queues[K]) leave(keys []K, own chan struct{}) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, key := range keys {
+		if q.mu.last[key] == own {
+			delete(q.mu.last, key)
+		}
+	}
+	close(own)
+}

@@ -1,0 +1,87 @@
+package register
+
+import (
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/txn"
+	"github.com/ringd/ringd/replica"
+)
+
+// This file has the steps of transactions, which are writes of a strict key like any other. Package txn has their rules.
+
+// takeStep takes the step of a transaction at a key whose state is s, and reports whether that has changed s or its ledger.
+// A new state gets the given ballot.
+func (p Proposer) takeStep(d *Decision, s *causal.Sibling, ledger *txn.Ledger, m *replica.Propose, ballot causal.Ballot) (hasChanged bool) {
+	w, state := &m.Write, s.State
+	if w.Step.Kind == replica.StepLock {
+		hasChanged = p.lock(d, s, ledger, w, ballot)
+	} else {
+		d.Step.Outcome, hasChanged = ledger.Take(w.Step, p.Time.Time().UnixMilli(), func(in *txn.Intent[struct{}]) {
+			if state.Staged == nil {
+				return
+			}
+			*s = *state.Staged
+			s.Time, s.State, state.Version = p.Time, state, in.Ticket
+			if w.Step.Kind == replica.StepCommit {
+				p.remember(state, w)
+			}
+		})
+	}
+	if w.Step.Kind == replica.StepCommit {
+		judgeCommit(d, state, m)
+	}
+	if state.Ledger = txn.Encode(ledger); len(ledger.Intents) == 0 {
+		state.Staged = nil
+	}
+	return hasChanged
+}
+
+// lock locks the key and stages the write, if the step's conditions hold.
+func (p Proposer) lock(d *Decision, s *causal.Sibling, ledger *txn.Ledger, w *replica.Write, ballot causal.Ballot) (hasLocked bool) {
+	step := w.Step
+	own := ledger.IntentOf(step.Transaction.ID)
+	switch {
+	case own != nil:
+		d.Step.Ticket, d.Version = own.Ticket, own.Ticket
+		return false
+	case w.Key == step.Transaction.Primary && versionOf(s.State, w.Request) != 0:
+		d.Step.Outcome = replica.OutcomeApplied
+		return false
+	case len(ledger.Intents) > 0:
+		d.Step = &replica.StepAnswer{Outcome: replica.OutcomeBlocked, Holder: ledger.Intents[0].Transaction}
+		return false
+	case step.Since != 0 && mayHaveForgotten(s.State, w, step.Since):
+		d.Step.Outcome = replica.OutcomeForgotten
+		return false
+	}
+	for i, c := range step.Conditions {
+		if !c.Holds(s) {
+			d.Step.Outcome, d.Step.Failed = replica.OutcomeRefused, append(d.Step.Failed, i)
+		}
+	}
+	if d.Step.Outcome == replica.OutcomeRefused {
+		return false
+	}
+	if d.Refusal = p.checkRoom(s.State, w); d.Refusal != nil {
+		return false
+	}
+	ledger.Intents = []txn.Intent[struct{}]{{Transaction: step.Transaction, Ticket: ballot, Renewed: p.Time.Time().UnixMilli()}}
+	if step.Stages {
+		s.State.Staged = new(w.Sibling(p.Time))
+	}
+	d.Step.Ticket, d.Version = ballot, ballot
+	return true
+}
+
+// judgeCommit completes the decision about a commit. A commit that has not found its intent may have been applied by an earlier
+// attempt, whose note is gone. Like a compare-and-set, it can never be applied later.
+func judgeCommit(d *Decision, s *causal.State, m *replica.Propose) {
+	w := &m.Write
+	switch ticket := w.Step.Ticket; {
+	case d.Step.Outcome == replica.OutcomeDone || versionOf(s, w.Request) == ticket:
+		d.Step.Outcome, d.Version = replica.OutcomeDone, ticket
+	case (w.Repeated || m.Since != 0) && mayHaveForgotten(s, w, ticket):
+		d.Refusal = errForgotten()
+	default:
+		d.Refusal = replica.Errorf(replica.KindPrecondition, "the transaction has lost its lock")
+	}
+}

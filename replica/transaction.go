@@ -1,0 +1,131 @@
+package replica
+
+import (
+	"bytes"
+	"cmp"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+)
+
+// These are the parts of a transaction that travel to the leaders of its keys. Package internal/txn explains the protocol.
+
+// Transaction is one attempt to change several keys together.
+type Transaction struct {
+	ID uint64 // random
+	// Began is when the first attempt began, in Unix milliseconds.
+	Began int64
+	// Lease is how long others wait for a sign of life before they abort the transaction. Safety does not depend on it.
+	Lease time.Duration
+	// Primary is the key that decides. It is locked before any other. So if it has neither an intent nor a commit of the
+	// transaction, the transaction will never commit, or all its writes are carried out.
+	Primary Key
+}
+
+// IsOlderThan orders transactions that wait for each other.
+func (t Transaction) IsOlderThan(other Transaction) bool {
+	return cmp.Or(cmp.Compare(t.Began, other.Began), cmp.Compare(t.ID, other.ID)) < 0
+}
+
+// Lock names one intent of a transaction.
+type Lock struct {
+	Key Key
+	// Ticket is the ballot of the state that took the lock, and the version that a staged write gets. It tells the intent from
+	// one that a late copy of the same message has made. It is 0 where messages take effect only once.
+	Ticket causal.Ballot
+}
+
+// Step is what a transaction asks of one key.
+type Step struct {
+	Kind        StepKind
+	Transaction Transaction
+	// Ticket is that of the intent which the step is about.
+	Ticket causal.Ballot
+	// Others are the further keys with staged writes, for StepCommit.
+	Others []Lock
+
+	// The further fields are for StepLock at a strict key.
+
+	// Conditions have to hold, or the key is not locked.
+	Conditions []Condition
+	// Stages says that the Write with this step is what the key becomes if the transaction commits.
+	Stages bool
+	// Since, if not 0, is the lowest version that an earlier attempt of the request can have given to the primary.
+	Since causal.Ballot
+}
+
+// StepKind says what a step does.
+type StepKind uint8
+
+// The kinds of steps. Their numbers travel between members.
+const (
+	StepLock    StepKind = iota // makes an intent
+	StepExtend                  // renews an intent, and may add to it
+	StepCommit                  // at the primary: carries the intent out, and notes that Others have staged writes
+	StepDecide                  // at the primary: aborts the transaction, unless it is committed
+	StepFinish                  // removes the intent, and carries it out if it has the ticket
+	StepRelease                 // removes the intent
+	StepForget                  // at the primary: removes the note of the commit
+
+	StepKindMax = StepForget
+)
+
+// StepAnswer says how a step has ended.
+type StepAnswer struct {
+	Outcome Outcome
+	// Ticket is that of the intent which a StepLock has made or found.
+	Ticket causal.Ballot
+	// Holder is the transaction that blocks the step.
+	Holder Transaction
+	// Failed has the positions of the step's conditions that don't hold.
+	Failed []int
+}
+
+// Outcome is the kind of a StepAnswer.
+type Outcome uint8
+
+// The outcomes. Their numbers travel between members.
+const (
+	OutcomeDone      Outcome = iota
+	OutcomeBlocked           // another transaction has locked the key
+	OutcomeAborted           // the transaction has lost its lock
+	OutcomeRefused           // the key does not take the step, as when a condition fails
+	OutcomeApplied           // an earlier attempt of the request has committed
+	OutcomeForgotten         // the key no longer knows whether an earlier attempt has committed
+
+	OutcomeMax = OutcomeForgotten
+)
+
+// Condition is what a transaction requires of a strict key.
+type Condition struct {
+	Kind    ConditionKind
+	Version causal.Ballot // for IfVersion
+	Value   []byte        // for IfValue
+}
+
+// ConditionKind says what a condition requires.
+type ConditionKind uint8
+
+// The kinds of conditions. Their numbers travel between members.
+const (
+	IfAbsent  ConditionKind = iota // the key has no value
+	IfExists                       // the key has a value
+	IfVersion                      // the key has a value with this version
+	IfValue                        // the key has this value
+
+	ConditionKindMax = IfValue
+)
+
+// Holds reports whether the condition holds for the state of a key, which is nil if there is none. A value that is kept apart
+// equals no other.
+func (c Condition) Holds(s *causal.Sibling) bool {
+	switch {
+	case s == nil || s.Tombstone:
+		return c.Kind == IfAbsent
+	case c.Kind == IfVersion:
+		return s.State.Version == c.Version
+	case c.Kind == IfValue:
+		return !s.Apart && bytes.Equal(s.Value, c.Value)
+	}
+	return c.Kind == IfExists
+}
