@@ -1706,6 +1706,151 @@ func (x *ListBucketsResponse) GetCursor() []byte {
 	return nil
 }
 
+// TransactRequest is the request of Transactions.Transact.
+type TransactRequest struct {
+	state      protoimpl.MessageState       `protogen:"open.v1"`
+	Conditions []*TransactRequest_Condition `protobuf:"bytes,1,rep,name=conditions,proto3" json:"conditions,omitempty"`
+	Operations []*TransactRequest_Operation `protobuf:"bytes,2,rep,name=operations,proto3" json:"operations,omitempty"`
+	// Of the options, timeout, delivery and repeated apply. After an unknown outcome, a transaction may be sent again with the
+	// same request_id and with repeated set, if it has DELIVERY_EXACTLY_ONCE or requires a version of a key that it writes. It
+	// then takes effect once.
+	Options *WriteOptions `protobuf:"bytes,3,opt,name=options,proto3" json:"options,omitempty"`
+	// request_id is as in PutRequest, and may be an idempotency key.
+	RequestId     []byte `protobuf:"bytes,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TransactRequest) Reset() {
+	*x = TransactRequest{}
+	mi := &file_ringd_v1_kv_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TransactRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TransactRequest) ProtoMessage() {}
+
+func (x *TransactRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_kv_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TransactRequest.ProtoReflect.Descriptor instead.
+func (*TransactRequest) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *TransactRequest) GetConditions() []*TransactRequest_Condition {
+	if x != nil {
+		return x.Conditions
+	}
+	return nil
+}
+
+func (x *TransactRequest) GetOperations() []*TransactRequest_Operation {
+	if x != nil {
+		return x.Operations
+	}
+	return nil
+}
+
+func (x *TransactRequest) GetOptions() *WriteOptions {
+	if x != nil {
+		return x.Options
+	}
+	return nil
+}
+
+func (x *TransactRequest) GetRequestId() []byte {
+	if x != nil {
+		return x.RequestId
+	}
+	return nil
+}
+
+type TransactResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// committed says that all conditions held, and that all operations took effect. Otherwise none did.
+	Committed bool `protobuf:"varint,1,opt,name=committed,proto3" json:"committed,omitempty"`
+	// failed_conditions has the positions of the conditions that failed, from 0. Each failed at some moment during the call.
+	FailedConditions []uint32 `protobuf:"varint,2,rep,packed,name=failed_conditions,json=failedConditions,proto3" json:"failed_conditions,omitempty"`
+	// results has one for each operation, if the transaction is committed and this is no replay.
+	Results []*TransactResponse_Result `protobuf:"bytes,3,rep,name=results,proto3" json:"results,omitempty"`
+	// replayed says that an earlier attempt of the request has committed, and that its results are not known.
+	Replayed      bool `protobuf:"varint,4,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TransactResponse) Reset() {
+	*x = TransactResponse{}
+	mi := &file_ringd_v1_kv_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TransactResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TransactResponse) ProtoMessage() {}
+
+func (x *TransactResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_kv_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TransactResponse.ProtoReflect.Descriptor instead.
+func (*TransactResponse) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *TransactResponse) GetCommitted() bool {
+	if x != nil {
+		return x.Committed
+	}
+	return false
+}
+
+func (x *TransactResponse) GetFailedConditions() []uint32 {
+	if x != nil {
+		return x.FailedConditions
+	}
+	return nil
+}
+
+func (x *TransactResponse) GetResults() []*TransactResponse_Result {
+	if x != nil {
+		return x.Results
+	}
+	return nil
+}
+
+func (x *TransactResponse) GetReplayed() bool {
+	if x != nil {
+		return x.Replayed
+	}
+	return false
+}
+
 type PipelineRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// id is chosen by the client. No two requests that wait for their answers may have the same id.
@@ -1723,6 +1868,7 @@ type PipelineRequest struct {
 	//	*PipelineRequest_Increment
 	//	*PipelineRequest_Insert
 	//	*PipelineRequest_Patch
+	//	*PipelineRequest_Transact
 	Request isPipelineRequest_Request `protobuf_oneof:"request"`
 	// traceparent is the W3C trace context of this request, if it has one. Other calls send it in their metadata instead.
 	Traceparent   string `protobuf:"bytes,7,opt,name=traceparent,proto3" json:"traceparent,omitempty"`
@@ -1732,7 +1878,7 @@ type PipelineRequest struct {
 
 func (x *PipelineRequest) Reset() {
 	*x = PipelineRequest{}
-	mi := &file_ringd_v1_kv_proto_msgTypes[21]
+	mi := &file_ringd_v1_kv_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1744,7 +1890,7 @@ func (x *PipelineRequest) String() string {
 func (*PipelineRequest) ProtoMessage() {}
 
 func (x *PipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_kv_proto_msgTypes[21]
+	mi := &file_ringd_v1_kv_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1757,7 +1903,7 @@ func (x *PipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PipelineRequest.ProtoReflect.Descriptor instead.
 func (*PipelineRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{21}
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *PipelineRequest) GetId() uint64 {
@@ -1873,6 +2019,15 @@ func (x *PipelineRequest) GetPatch() *PatchRequest {
 	return nil
 }
 
+func (x *PipelineRequest) GetTransact() *TransactRequest {
+	if x != nil {
+		if x, ok := x.Request.(*PipelineRequest_Transact); ok {
+			return x.Transact
+		}
+	}
+	return nil
+}
+
 func (x *PipelineRequest) GetTraceparent() string {
 	if x != nil {
 		return x.Traceparent
@@ -1930,6 +2085,11 @@ type PipelineRequest_Patch struct {
 	Patch *PatchRequest `protobuf:"bytes,13,opt,name=patch,proto3,oneof"`
 }
 
+type PipelineRequest_Transact struct {
+	// So does one that lacks the service Transactions.
+	Transact *TransactRequest `protobuf:"bytes,14,opt,name=transact,proto3,oneof"`
+}
+
 func (*PipelineRequest_Get) isPipelineRequest_Request() {}
 
 func (*PipelineRequest_Put) isPipelineRequest_Request() {}
@@ -1952,6 +2112,8 @@ func (*PipelineRequest_Insert) isPipelineRequest_Request() {}
 
 func (*PipelineRequest_Patch) isPipelineRequest_Request() {}
 
+func (*PipelineRequest_Transact) isPipelineRequest_Request() {}
+
 type PipelineRequests struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Requests      []*PipelineRequest     `protobuf:"bytes,1,rep,name=requests,proto3" json:"requests,omitempty"`
@@ -1961,7 +2123,7 @@ type PipelineRequests struct {
 
 func (x *PipelineRequests) Reset() {
 	*x = PipelineRequests{}
-	mi := &file_ringd_v1_kv_proto_msgTypes[22]
+	mi := &file_ringd_v1_kv_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1973,7 +2135,7 @@ func (x *PipelineRequests) String() string {
 func (*PipelineRequests) ProtoMessage() {}
 
 func (x *PipelineRequests) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_kv_proto_msgTypes[22]
+	mi := &file_ringd_v1_kv_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1986,7 +2148,7 @@ func (x *PipelineRequests) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PipelineRequests.ProtoReflect.Descriptor instead.
 func (*PipelineRequests) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{22}
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *PipelineRequests) GetRequests() []*PipelineRequest {
@@ -2013,6 +2175,7 @@ type PipelineResponse struct {
 	//	*PipelineResponse_Increment
 	//	*PipelineResponse_Insert
 	//	*PipelineResponse_Patch
+	//	*PipelineResponse_Transact
 	Response      isPipelineResponse_Response `protobuf_oneof:"response"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2020,7 +2183,7 @@ type PipelineResponse struct {
 
 func (x *PipelineResponse) Reset() {
 	*x = PipelineResponse{}
-	mi := &file_ringd_v1_kv_proto_msgTypes[23]
+	mi := &file_ringd_v1_kv_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2032,7 +2195,7 @@ func (x *PipelineResponse) String() string {
 func (*PipelineResponse) ProtoMessage() {}
 
 func (x *PipelineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_kv_proto_msgTypes[23]
+	mi := &file_ringd_v1_kv_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2045,7 +2208,7 @@ func (x *PipelineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PipelineResponse.ProtoReflect.Descriptor instead.
 func (*PipelineResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{23}
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *PipelineResponse) GetId() uint64 {
@@ -2170,6 +2333,15 @@ func (x *PipelineResponse) GetPatch() *PutResponse {
 	return nil
 }
 
+func (x *PipelineResponse) GetTransact() *TransactResponse {
+	if x != nil {
+		if x, ok := x.Response.(*PipelineResponse_Transact); ok {
+			return x.Transact
+		}
+	}
+	return nil
+}
+
 type isPipelineResponse_Response interface {
 	isPipelineResponse_Response()
 }
@@ -2222,6 +2394,10 @@ type PipelineResponse_Patch struct {
 	Patch *PutResponse `protobuf:"bytes,13,opt,name=patch,proto3,oneof"`
 }
 
+type PipelineResponse_Transact struct {
+	Transact *TransactResponse `protobuf:"bytes,14,opt,name=transact,proto3,oneof"`
+}
+
 func (*PipelineResponse_Error) isPipelineResponse_Response() {}
 
 func (*PipelineResponse_Get) isPipelineResponse_Response() {}
@@ -2246,6 +2422,8 @@ func (*PipelineResponse_Insert) isPipelineResponse_Response() {}
 
 func (*PipelineResponse_Patch) isPipelineResponse_Response() {}
 
+func (*PipelineResponse_Transact) isPipelineResponse_Response() {}
+
 type PipelineResponses struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Responses     []*PipelineResponse    `protobuf:"bytes,1,rep,name=responses,proto3" json:"responses,omitempty"`
@@ -2255,7 +2433,7 @@ type PipelineResponses struct {
 
 func (x *PipelineResponses) Reset() {
 	*x = PipelineResponses{}
-	mi := &file_ringd_v1_kv_proto_msgTypes[24]
+	mi := &file_ringd_v1_kv_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2267,7 +2445,7 @@ func (x *PipelineResponses) String() string {
 func (*PipelineResponses) ProtoMessage() {}
 
 func (x *PipelineResponses) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_kv_proto_msgTypes[24]
+	mi := &file_ringd_v1_kv_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2280,7 +2458,7 @@ func (x *PipelineResponses) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PipelineResponses.ProtoReflect.Descriptor instead.
 func (*PipelineResponses) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{24}
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *PipelineResponses) GetResponses() []*PipelineResponse {
@@ -2314,7 +2492,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_ringd_v1_kv_proto_msgTypes[25]
+	mi := &file_ringd_v1_kv_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2326,7 +2504,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_kv_proto_msgTypes[25]
+	mi := &file_ringd_v1_kv_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2339,7 +2517,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{25}
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ErrorDetail) GetCode() int32 {
@@ -2415,7 +2593,7 @@ type BatchGetResponse_Result struct {
 
 func (x *BatchGetResponse_Result) Reset() {
 	*x = BatchGetResponse_Result{}
-	mi := &file_ringd_v1_kv_proto_msgTypes[31]
+	mi := &file_ringd_v1_kv_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2427,7 +2605,7 @@ func (x *BatchGetResponse_Result) String() string {
 func (*BatchGetResponse_Result) ProtoMessage() {}
 
 func (x *BatchGetResponse_Result) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_kv_proto_msgTypes[31]
+	mi := &file_ringd_v1_kv_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2467,7 +2645,7 @@ type BatchPutResponse_Result struct {
 
 func (x *BatchPutResponse_Result) Reset() {
 	*x = BatchPutResponse_Result{}
-	mi := &file_ringd_v1_kv_proto_msgTypes[32]
+	mi := &file_ringd_v1_kv_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2479,7 +2657,7 @@ func (x *BatchPutResponse_Result) String() string {
 func (*BatchPutResponse_Result) ProtoMessage() {}
 
 func (x *BatchPutResponse_Result) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_kv_proto_msgTypes[32]
+	mi := &file_ringd_v1_kv_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2505,6 +2683,372 @@ func (x *BatchPutResponse_Result) GetResponse() *PutResponse {
 func (x *BatchPutResponse_Result) GetError() *ErrorDetail {
 	if x != nil {
 		return x.Error
+	}
+	return nil
+}
+
+// Condition is what a key must be like before the operations.
+type TransactRequest_Condition struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Key   *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// Types that are valid to be assigned to Requires:
+	//
+	//	*TransactRequest_Condition_Version
+	//	*TransactRequest_Condition_Value
+	//	*TransactRequest_Condition_Exists
+	Requires      isTransactRequest_Condition_Requires `protobuf_oneof:"requires"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TransactRequest_Condition) Reset() {
+	*x = TransactRequest_Condition{}
+	mi := &file_ringd_v1_kv_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TransactRequest_Condition) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TransactRequest_Condition) ProtoMessage() {}
+
+func (x *TransactRequest_Condition) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_kv_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TransactRequest_Condition.ProtoReflect.Descriptor instead.
+func (*TransactRequest_Condition) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{21, 0}
+}
+
+func (x *TransactRequest_Condition) GetKey() *Key {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *TransactRequest_Condition) GetRequires() isTransactRequest_Condition_Requires {
+	if x != nil {
+		return x.Requires
+	}
+	return nil
+}
+
+func (x *TransactRequest_Condition) GetVersion() uint64 {
+	if x != nil {
+		if x, ok := x.Requires.(*TransactRequest_Condition_Version); ok {
+			return x.Version
+		}
+	}
+	return 0
+}
+
+func (x *TransactRequest_Condition) GetValue() []byte {
+	if x != nil {
+		if x, ok := x.Requires.(*TransactRequest_Condition_Value); ok {
+			return x.Value
+		}
+	}
+	return nil
+}
+
+func (x *TransactRequest_Condition) GetExists() bool {
+	if x != nil {
+		if x, ok := x.Requires.(*TransactRequest_Condition_Exists); ok {
+			return x.Exists
+		}
+	}
+	return false
+}
+
+type isTransactRequest_Condition_Requires interface {
+	isTransactRequest_Condition_Requires()
+}
+
+type TransactRequest_Condition_Version struct {
+	// The key has a value with this version. As in etcd, 0 means that it has no value.
+	Version uint64 `protobuf:"varint,2,opt,name=version,proto3,oneof"`
+}
+
+type TransactRequest_Condition_Value struct {
+	// The key has this value.
+	Value []byte `protobuf:"bytes,3,opt,name=value,proto3,oneof"`
+}
+
+type TransactRequest_Condition_Exists struct {
+	// The key has a value, or, if false, has none.
+	Exists bool `protobuf:"varint,4,opt,name=exists,proto3,oneof"`
+}
+
+func (*TransactRequest_Condition_Version) isTransactRequest_Condition_Requires() {}
+
+func (*TransactRequest_Condition_Value) isTransactRequest_Condition_Requires() {}
+
+func (*TransactRequest_Condition_Exists) isTransactRequest_Condition_Requires() {}
+
+// Put has the fields of PutRequest that describe a value.
+type TransactRequest_Put struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Value         []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	ContentType   string                 `protobuf:"bytes,3,opt,name=content_type,json=contentType,proto3" json:"content_type,omitempty"`
+	Metadata      map[string]string      `protobuf:"bytes,4,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Ttl           *durationpb.Duration   `protobuf:"bytes,5,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	ExpiryUnixMs  *int64                 `protobuf:"varint,6,opt,name=expiry_unix_ms,json=expiryUnixMs,proto3,oneof" json:"expiry_unix_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TransactRequest_Put) Reset() {
+	*x = TransactRequest_Put{}
+	mi := &file_ringd_v1_kv_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TransactRequest_Put) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TransactRequest_Put) ProtoMessage() {}
+
+func (x *TransactRequest_Put) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_kv_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TransactRequest_Put.ProtoReflect.Descriptor instead.
+func (*TransactRequest_Put) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{21, 1}
+}
+
+func (x *TransactRequest_Put) GetKey() *Key {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *TransactRequest_Put) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *TransactRequest_Put) GetContentType() string {
+	if x != nil {
+		return x.ContentType
+	}
+	return ""
+}
+
+func (x *TransactRequest_Put) GetMetadata() map[string]string {
+	if x != nil {
+		return x.Metadata
+	}
+	return nil
+}
+
+func (x *TransactRequest_Put) GetTtl() *durationpb.Duration {
+	if x != nil {
+		return x.Ttl
+	}
+	return nil
+}
+
+func (x *TransactRequest_Put) GetExpiryUnixMs() int64 {
+	if x != nil && x.ExpiryUnixMs != nil {
+		return *x.ExpiryUnixMs
+	}
+	return 0
+}
+
+type TransactRequest_Operation struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Types that are valid to be assigned to Kind:
+	//
+	//	*TransactRequest_Operation_Put
+	//	*TransactRequest_Operation_Delete
+	//	*TransactRequest_Operation_Get
+	Kind          isTransactRequest_Operation_Kind `protobuf_oneof:"kind"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TransactRequest_Operation) Reset() {
+	*x = TransactRequest_Operation{}
+	mi := &file_ringd_v1_kv_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TransactRequest_Operation) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TransactRequest_Operation) ProtoMessage() {}
+
+func (x *TransactRequest_Operation) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_kv_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TransactRequest_Operation.ProtoReflect.Descriptor instead.
+func (*TransactRequest_Operation) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{21, 2}
+}
+
+func (x *TransactRequest_Operation) GetKind() isTransactRequest_Operation_Kind {
+	if x != nil {
+		return x.Kind
+	}
+	return nil
+}
+
+func (x *TransactRequest_Operation) GetPut() *TransactRequest_Put {
+	if x != nil {
+		if x, ok := x.Kind.(*TransactRequest_Operation_Put); ok {
+			return x.Put
+		}
+	}
+	return nil
+}
+
+func (x *TransactRequest_Operation) GetDelete() *Key {
+	if x != nil {
+		if x, ok := x.Kind.(*TransactRequest_Operation_Delete); ok {
+			return x.Delete
+		}
+	}
+	return nil
+}
+
+func (x *TransactRequest_Operation) GetGet() *Key {
+	if x != nil {
+		if x, ok := x.Kind.(*TransactRequest_Operation_Get); ok {
+			return x.Get
+		}
+	}
+	return nil
+}
+
+type isTransactRequest_Operation_Kind interface {
+	isTransactRequest_Operation_Kind()
+}
+
+type TransactRequest_Operation_Put struct {
+	Put *TransactRequest_Put `protobuf:"bytes,1,opt,name=put,proto3,oneof"`
+}
+
+type TransactRequest_Operation_Delete struct {
+	Delete *Key `protobuf:"bytes,2,opt,name=delete,proto3,oneof"`
+}
+
+type TransactRequest_Operation_Get struct {
+	// A get sees the operations before it.
+	Get *Key `protobuf:"bytes,3,opt,name=get,proto3,oneof"`
+}
+
+func (*TransactRequest_Operation_Put) isTransactRequest_Operation_Kind() {}
+
+func (*TransactRequest_Operation_Delete) isTransactRequest_Operation_Kind() {}
+
+func (*TransactRequest_Operation_Get) isTransactRequest_Operation_Kind() {}
+
+type TransactResponse_Result struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// found says that the key has a value after the operation.
+	Found bool `protobuf:"varint,1,opt,name=found,proto3" json:"found,omitempty"`
+	// version is that of the value.
+	Version uint64 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
+	// value is what a get has found.
+	Value *Sibling `protobuf:"bytes,3,opt,name=value,proto3" json:"value,omitempty"`
+	// context lets a plain write with if_match replace the value.
+	Context       []byte `protobuf:"bytes,4,opt,name=context,proto3" json:"context,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TransactResponse_Result) Reset() {
+	*x = TransactResponse_Result{}
+	mi := &file_ringd_v1_kv_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TransactResponse_Result) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TransactResponse_Result) ProtoMessage() {}
+
+func (x *TransactResponse_Result) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_kv_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TransactResponse_Result.ProtoReflect.Descriptor instead.
+func (*TransactResponse_Result) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_kv_proto_rawDescGZIP(), []int{22, 0}
+}
+
+func (x *TransactResponse_Result) GetFound() bool {
+	if x != nil {
+		return x.Found
+	}
+	return false
+}
+
+func (x *TransactResponse_Result) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *TransactResponse_Result) GetValue() *Sibling {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *TransactResponse_Result) GetContext() []byte {
+	if x != nil {
+		return x.Context
 	}
 	return nil
 }
@@ -2685,7 +3229,50 @@ const file_ringd_v1_kv_proto_rawDesc = "" +
 	"\atimeout\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\atimeout\"G\n" +
 	"\x13ListBucketsResponse\x12\x18\n" +
 	"\abuckets\x18\x01 \x03(\fR\abuckets\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\fR\x06cursor\"\xf3\x04\n" +
+	"\x06cursor\x18\x02 \x01(\fR\x06cursor\"\xdd\x06\n" +
+	"\x0fTransactRequest\x12C\n" +
+	"\n" +
+	"conditions\x18\x01 \x03(\v2#.ringd.v1.TransactRequest.ConditionR\n" +
+	"conditions\x12C\n" +
+	"\n" +
+	"operations\x18\x02 \x03(\v2#.ringd.v1.TransactRequest.OperationR\n" +
+	"operations\x120\n" +
+	"\aoptions\x18\x03 \x01(\v2\x16.ringd.v1.WriteOptionsR\aoptions\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x04 \x01(\fR\trequestId\x1a\x86\x01\n" +
+	"\tCondition\x12\x1f\n" +
+	"\x03key\x18\x01 \x01(\v2\r.ringd.v1.KeyR\x03key\x12\x1a\n" +
+	"\aversion\x18\x02 \x01(\x04H\x00R\aversion\x12\x16\n" +
+	"\x05value\x18\x03 \x01(\fH\x00R\x05value\x12\x18\n" +
+	"\x06exists\x18\x04 \x01(\bH\x00R\x06existsB\n" +
+	"\n" +
+	"\brequires\x1a\xd0\x02\n" +
+	"\x03Put\x12\x1f\n" +
+	"\x03key\x18\x01 \x01(\v2\r.ringd.v1.KeyR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value\x12!\n" +
+	"\fcontent_type\x18\x03 \x01(\tR\vcontentType\x12G\n" +
+	"\bmetadata\x18\x04 \x03(\v2+.ringd.v1.TransactRequest.Put.MetadataEntryR\bmetadata\x12+\n" +
+	"\x03ttl\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12)\n" +
+	"\x0eexpiry_unix_ms\x18\x06 \x01(\x03H\x00R\fexpiryUnixMs\x88\x01\x01\x1a;\n" +
+	"\rMetadataEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x11\n" +
+	"\x0f_expiry_unix_ms\x1a\x92\x01\n" +
+	"\tOperation\x121\n" +
+	"\x03put\x18\x01 \x01(\v2\x1d.ringd.v1.TransactRequest.PutH\x00R\x03put\x12'\n" +
+	"\x06delete\x18\x02 \x01(\v2\r.ringd.v1.KeyH\x00R\x06delete\x12!\n" +
+	"\x03get\x18\x03 \x01(\v2\r.ringd.v1.KeyH\x00R\x03getB\x06\n" +
+	"\x04kind\"\xb3\x02\n" +
+	"\x10TransactResponse\x12\x1c\n" +
+	"\tcommitted\x18\x01 \x01(\bR\tcommitted\x12+\n" +
+	"\x11failed_conditions\x18\x02 \x03(\rR\x10failedConditions\x12;\n" +
+	"\aresults\x18\x03 \x03(\v2!.ringd.v1.TransactResponse.ResultR\aresults\x12\x1a\n" +
+	"\breplayed\x18\x04 \x01(\bR\breplayed\x1a{\n" +
+	"\x06Result\x12\x14\n" +
+	"\x05found\x18\x01 \x01(\bR\x05found\x12\x18\n" +
+	"\aversion\x18\x02 \x01(\x04R\aversion\x12'\n" +
+	"\x05value\x18\x03 \x01(\v2\x11.ringd.v1.SiblingR\x05value\x12\x18\n" +
+	"\acontext\x18\x04 \x01(\fR\acontext\"\xac\x05\n" +
 	"\x0fPipelineRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12(\n" +
 	"\x03get\x18\x02 \x01(\v2\x14.ringd.v1.GetRequestH\x00R\x03get\x12(\n" +
@@ -2699,11 +3286,12 @@ const file_ringd_v1_kv_proto_rawDesc = "" +
 	" \x01(\v2\x17.ringd.v1.ExpireRequestH\x00R\x06expire\x12:\n" +
 	"\tincrement\x18\v \x01(\v2\x1a.ringd.v1.IncrementRequestH\x00R\tincrement\x121\n" +
 	"\x06insert\x18\f \x01(\v2\x17.ringd.v1.InsertRequestH\x00R\x06insert\x12.\n" +
-	"\x05patch\x18\r \x01(\v2\x16.ringd.v1.PatchRequestH\x00R\x05patch\x12 \n" +
+	"\x05patch\x18\r \x01(\v2\x16.ringd.v1.PatchRequestH\x00R\x05patch\x127\n" +
+	"\btransact\x18\x0e \x01(\v2\x19.ringd.v1.TransactRequestH\x00R\btransact\x12 \n" +
 	"\vtraceparent\x18\a \x01(\tR\vtraceparentB\t\n" +
 	"\arequest\"I\n" +
 	"\x10PipelineRequests\x125\n" +
-	"\brequests\x18\x01 \x03(\v2\x19.ringd.v1.PipelineRequestR\brequests\"\x85\x05\n" +
+	"\brequests\x18\x01 \x03(\v2\x19.ringd.v1.PipelineRequestR\brequests\"\xbf\x05\n" +
 	"\x10PipelineResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12-\n" +
 	"\x05error\x18\x02 \x01(\v2\x15.ringd.v1.ErrorDetailH\x00R\x05error\x12)\n" +
@@ -2718,7 +3306,8 @@ const file_ringd_v1_kv_proto_rawDesc = "" +
 	" \x01(\v2\x18.ringd.v1.ExpireResponseH\x00R\x06expire\x12;\n" +
 	"\tincrement\x18\v \x01(\v2\x1b.ringd.v1.IncrementResponseH\x00R\tincrement\x122\n" +
 	"\x06insert\x18\f \x01(\v2\x18.ringd.v1.InsertResponseH\x00R\x06insert\x12-\n" +
-	"\x05patch\x18\r \x01(\v2\x15.ringd.v1.PutResponseH\x00R\x05patchB\n" +
+	"\x05patch\x18\r \x01(\v2\x15.ringd.v1.PutResponseH\x00R\x05patch\x128\n" +
+	"\btransact\x18\x0e \x01(\v2\x1a.ringd.v1.TransactResponseH\x00R\btransactB\n" +
 	"\n" +
 	"\bresponse\"M\n" +
 	"\x11PipelineResponses\x128\n" +
@@ -2762,151 +3351,172 @@ func file_ringd_v1_kv_proto_rawDescGZIP() []byte {
 }
 
 var file_ringd_v1_kv_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_ringd_v1_kv_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
+var file_ringd_v1_kv_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_ringd_v1_kv_proto_goTypes = []any{
-	(PutRequest_Return)(0),          // 0: ringd.v1.PutRequest.Return
-	(*Sibling)(nil),                 // 1: ringd.v1.Sibling
-	(*GetRequest)(nil),              // 2: ringd.v1.GetRequest
-	(*GetResponse)(nil),             // 3: ringd.v1.GetResponse
-	(*PutRequest)(nil),              // 4: ringd.v1.PutRequest
-	(*PutResponse)(nil),             // 5: ringd.v1.PutResponse
-	(*DeleteRequest)(nil),           // 6: ringd.v1.DeleteRequest
-	(*DeleteResponse)(nil),          // 7: ringd.v1.DeleteResponse
-	(*OverwriteRequest)(nil),        // 8: ringd.v1.OverwriteRequest
-	(*ExpireRequest)(nil),           // 9: ringd.v1.ExpireRequest
-	(*ExpireResponse)(nil),          // 10: ringd.v1.ExpireResponse
-	(*InsertRequest)(nil),           // 11: ringd.v1.InsertRequest
-	(*InsertResponse)(nil),          // 12: ringd.v1.InsertResponse
-	(*PatchRequest)(nil),            // 13: ringd.v1.PatchRequest
-	(*BatchGetRequest)(nil),         // 14: ringd.v1.BatchGetRequest
-	(*BatchGetResponse)(nil),        // 15: ringd.v1.BatchGetResponse
-	(*BatchPutRequest)(nil),         // 16: ringd.v1.BatchPutRequest
-	(*BatchPutResponse)(nil),        // 17: ringd.v1.BatchPutResponse
-	(*ListKeysRequest)(nil),         // 18: ringd.v1.ListKeysRequest
-	(*ListKeysResponse)(nil),        // 19: ringd.v1.ListKeysResponse
-	(*ListBucketsRequest)(nil),      // 20: ringd.v1.ListBucketsRequest
-	(*ListBucketsResponse)(nil),     // 21: ringd.v1.ListBucketsResponse
-	(*PipelineRequest)(nil),         // 22: ringd.v1.PipelineRequest
-	(*PipelineRequests)(nil),        // 23: ringd.v1.PipelineRequests
-	(*PipelineResponse)(nil),        // 24: ringd.v1.PipelineResponse
-	(*PipelineResponses)(nil),       // 25: ringd.v1.PipelineResponses
-	(*ErrorDetail)(nil),             // 26: ringd.v1.ErrorDetail
-	nil,                             // 27: ringd.v1.Sibling.MetadataEntry
-	nil,                             // 28: ringd.v1.PutRequest.MetadataEntry
-	nil,                             // 29: ringd.v1.OverwriteRequest.MetadataEntry
-	nil,                             // 30: ringd.v1.InsertRequest.MetadataEntry
-	nil,                             // 31: ringd.v1.PatchRequest.MetadataEntry
-	(*BatchGetResponse_Result)(nil), // 32: ringd.v1.BatchGetResponse.Result
-	(*BatchPutResponse_Result)(nil), // 33: ringd.v1.BatchPutResponse.Result
-	(*Key)(nil),                     // 34: ringd.v1.Key
-	(*Count)(nil),                   // 35: ringd.v1.Count
-	(*durationpb.Duration)(nil),     // 36: google.protobuf.Duration
-	(*WriteOptions)(nil),            // 37: ringd.v1.WriteOptions
-	(*UpdateRequest)(nil),           // 38: ringd.v1.UpdateRequest
-	(*FetchRequest)(nil),            // 39: ringd.v1.FetchRequest
-	(*CallRequest)(nil),             // 40: ringd.v1.CallRequest
-	(*IncrementRequest)(nil),        // 41: ringd.v1.IncrementRequest
-	(*UpdateResponse)(nil),          // 42: ringd.v1.UpdateResponse
-	(*FetchResponse)(nil),           // 43: ringd.v1.FetchResponse
-	(*CallResponse)(nil),            // 44: ringd.v1.CallResponse
-	(*IncrementResponse)(nil),       // 45: ringd.v1.IncrementResponse
+	(PutRequest_Return)(0),            // 0: ringd.v1.PutRequest.Return
+	(*Sibling)(nil),                   // 1: ringd.v1.Sibling
+	(*GetRequest)(nil),                // 2: ringd.v1.GetRequest
+	(*GetResponse)(nil),               // 3: ringd.v1.GetResponse
+	(*PutRequest)(nil),                // 4: ringd.v1.PutRequest
+	(*PutResponse)(nil),               // 5: ringd.v1.PutResponse
+	(*DeleteRequest)(nil),             // 6: ringd.v1.DeleteRequest
+	(*DeleteResponse)(nil),            // 7: ringd.v1.DeleteResponse
+	(*OverwriteRequest)(nil),          // 8: ringd.v1.OverwriteRequest
+	(*ExpireRequest)(nil),             // 9: ringd.v1.ExpireRequest
+	(*ExpireResponse)(nil),            // 10: ringd.v1.ExpireResponse
+	(*InsertRequest)(nil),             // 11: ringd.v1.InsertRequest
+	(*InsertResponse)(nil),            // 12: ringd.v1.InsertResponse
+	(*PatchRequest)(nil),              // 13: ringd.v1.PatchRequest
+	(*BatchGetRequest)(nil),           // 14: ringd.v1.BatchGetRequest
+	(*BatchGetResponse)(nil),          // 15: ringd.v1.BatchGetResponse
+	(*BatchPutRequest)(nil),           // 16: ringd.v1.BatchPutRequest
+	(*BatchPutResponse)(nil),          // 17: ringd.v1.BatchPutResponse
+	(*ListKeysRequest)(nil),           // 18: ringd.v1.ListKeysRequest
+	(*ListKeysResponse)(nil),          // 19: ringd.v1.ListKeysResponse
+	(*ListBucketsRequest)(nil),        // 20: ringd.v1.ListBucketsRequest
+	(*ListBucketsResponse)(nil),       // 21: ringd.v1.ListBucketsResponse
+	(*TransactRequest)(nil),           // 22: ringd.v1.TransactRequest
+	(*TransactResponse)(nil),          // 23: ringd.v1.TransactResponse
+	(*PipelineRequest)(nil),           // 24: ringd.v1.PipelineRequest
+	(*PipelineRequests)(nil),          // 25: ringd.v1.PipelineRequests
+	(*PipelineResponse)(nil),          // 26: ringd.v1.PipelineResponse
+	(*PipelineResponses)(nil),         // 27: ringd.v1.PipelineResponses
+	(*ErrorDetail)(nil),               // 28: ringd.v1.ErrorDetail
+	nil,                               // 29: ringd.v1.Sibling.MetadataEntry
+	nil,                               // 30: ringd.v1.PutRequest.MetadataEntry
+	nil,                               // 31: ringd.v1.OverwriteRequest.MetadataEntry
+	nil,                               // 32: ringd.v1.InsertRequest.MetadataEntry
+	nil,                               // 33: ringd.v1.PatchRequest.MetadataEntry
+	(*BatchGetResponse_Result)(nil),   // 34: ringd.v1.BatchGetResponse.Result
+	(*BatchPutResponse_Result)(nil),   // 35: ringd.v1.BatchPutResponse.Result
+	(*TransactRequest_Condition)(nil), // 36: ringd.v1.TransactRequest.Condition
+	(*TransactRequest_Put)(nil),       // 37: ringd.v1.TransactRequest.Put
+	(*TransactRequest_Operation)(nil), // 38: ringd.v1.TransactRequest.Operation
+	nil,                               // 39: ringd.v1.TransactRequest.Put.MetadataEntry
+	(*TransactResponse_Result)(nil),   // 40: ringd.v1.TransactResponse.Result
+	(*Key)(nil),                       // 41: ringd.v1.Key
+	(*Count)(nil),                     // 42: ringd.v1.Count
+	(*durationpb.Duration)(nil),       // 43: google.protobuf.Duration
+	(*WriteOptions)(nil),              // 44: ringd.v1.WriteOptions
+	(*UpdateRequest)(nil),             // 45: ringd.v1.UpdateRequest
+	(*FetchRequest)(nil),              // 46: ringd.v1.FetchRequest
+	(*CallRequest)(nil),               // 47: ringd.v1.CallRequest
+	(*IncrementRequest)(nil),          // 48: ringd.v1.IncrementRequest
+	(*UpdateResponse)(nil),            // 49: ringd.v1.UpdateResponse
+	(*FetchResponse)(nil),             // 50: ringd.v1.FetchResponse
+	(*CallResponse)(nil),              // 51: ringd.v1.CallResponse
+	(*IncrementResponse)(nil),         // 52: ringd.v1.IncrementResponse
 }
 var file_ringd_v1_kv_proto_depIdxs = []int32{
-	27, // 0: ringd.v1.Sibling.metadata:type_name -> ringd.v1.Sibling.MetadataEntry
-	34, // 1: ringd.v1.GetRequest.key:type_name -> ringd.v1.Key
-	35, // 2: ringd.v1.GetRequest.r:type_name -> ringd.v1.Count
-	35, // 3: ringd.v1.GetRequest.pr:type_name -> ringd.v1.Count
-	36, // 4: ringd.v1.GetRequest.timeout:type_name -> google.protobuf.Duration
+	29, // 0: ringd.v1.Sibling.metadata:type_name -> ringd.v1.Sibling.MetadataEntry
+	41, // 1: ringd.v1.GetRequest.key:type_name -> ringd.v1.Key
+	42, // 2: ringd.v1.GetRequest.r:type_name -> ringd.v1.Count
+	42, // 3: ringd.v1.GetRequest.pr:type_name -> ringd.v1.Count
+	43, // 4: ringd.v1.GetRequest.timeout:type_name -> google.protobuf.Duration
 	1,  // 5: ringd.v1.GetResponse.siblings:type_name -> ringd.v1.Sibling
-	34, // 6: ringd.v1.PutRequest.key:type_name -> ringd.v1.Key
-	28, // 7: ringd.v1.PutRequest.metadata:type_name -> ringd.v1.PutRequest.MetadataEntry
-	37, // 8: ringd.v1.PutRequest.options:type_name -> ringd.v1.WriteOptions
+	41, // 6: ringd.v1.PutRequest.key:type_name -> ringd.v1.Key
+	30, // 7: ringd.v1.PutRequest.metadata:type_name -> ringd.v1.PutRequest.MetadataEntry
+	44, // 8: ringd.v1.PutRequest.options:type_name -> ringd.v1.WriteOptions
 	0,  // 9: ringd.v1.PutRequest.return:type_name -> ringd.v1.PutRequest.Return
-	36, // 10: ringd.v1.PutRequest.ttl:type_name -> google.protobuf.Duration
+	43, // 10: ringd.v1.PutRequest.ttl:type_name -> google.protobuf.Duration
 	1,  // 11: ringd.v1.PutResponse.siblings:type_name -> ringd.v1.Sibling
-	34, // 12: ringd.v1.DeleteRequest.key:type_name -> ringd.v1.Key
-	37, // 13: ringd.v1.DeleteRequest.options:type_name -> ringd.v1.WriteOptions
-	34, // 14: ringd.v1.OverwriteRequest.key:type_name -> ringd.v1.Key
-	29, // 15: ringd.v1.OverwriteRequest.metadata:type_name -> ringd.v1.OverwriteRequest.MetadataEntry
-	37, // 16: ringd.v1.OverwriteRequest.options:type_name -> ringd.v1.WriteOptions
+	41, // 12: ringd.v1.DeleteRequest.key:type_name -> ringd.v1.Key
+	44, // 13: ringd.v1.DeleteRequest.options:type_name -> ringd.v1.WriteOptions
+	41, // 14: ringd.v1.OverwriteRequest.key:type_name -> ringd.v1.Key
+	31, // 15: ringd.v1.OverwriteRequest.metadata:type_name -> ringd.v1.OverwriteRequest.MetadataEntry
+	44, // 16: ringd.v1.OverwriteRequest.options:type_name -> ringd.v1.WriteOptions
 	0,  // 17: ringd.v1.OverwriteRequest.return:type_name -> ringd.v1.PutRequest.Return
-	36, // 18: ringd.v1.OverwriteRequest.ttl:type_name -> google.protobuf.Duration
-	34, // 19: ringd.v1.ExpireRequest.key:type_name -> ringd.v1.Key
-	36, // 20: ringd.v1.ExpireRequest.ttl:type_name -> google.protobuf.Duration
-	37, // 21: ringd.v1.ExpireRequest.options:type_name -> ringd.v1.WriteOptions
-	30, // 22: ringd.v1.InsertRequest.metadata:type_name -> ringd.v1.InsertRequest.MetadataEntry
-	37, // 23: ringd.v1.InsertRequest.options:type_name -> ringd.v1.WriteOptions
-	36, // 24: ringd.v1.InsertRequest.ttl:type_name -> google.protobuf.Duration
-	34, // 25: ringd.v1.PatchRequest.key:type_name -> ringd.v1.Key
-	31, // 26: ringd.v1.PatchRequest.metadata:type_name -> ringd.v1.PatchRequest.MetadataEntry
-	37, // 27: ringd.v1.PatchRequest.options:type_name -> ringd.v1.WriteOptions
+	43, // 18: ringd.v1.OverwriteRequest.ttl:type_name -> google.protobuf.Duration
+	41, // 19: ringd.v1.ExpireRequest.key:type_name -> ringd.v1.Key
+	43, // 20: ringd.v1.ExpireRequest.ttl:type_name -> google.protobuf.Duration
+	44, // 21: ringd.v1.ExpireRequest.options:type_name -> ringd.v1.WriteOptions
+	32, // 22: ringd.v1.InsertRequest.metadata:type_name -> ringd.v1.InsertRequest.MetadataEntry
+	44, // 23: ringd.v1.InsertRequest.options:type_name -> ringd.v1.WriteOptions
+	43, // 24: ringd.v1.InsertRequest.ttl:type_name -> google.protobuf.Duration
+	41, // 25: ringd.v1.PatchRequest.key:type_name -> ringd.v1.Key
+	33, // 26: ringd.v1.PatchRequest.metadata:type_name -> ringd.v1.PatchRequest.MetadataEntry
+	44, // 27: ringd.v1.PatchRequest.options:type_name -> ringd.v1.WriteOptions
 	0,  // 28: ringd.v1.PatchRequest.return:type_name -> ringd.v1.PutRequest.Return
-	36, // 29: ringd.v1.PatchRequest.ttl:type_name -> google.protobuf.Duration
+	43, // 29: ringd.v1.PatchRequest.ttl:type_name -> google.protobuf.Duration
 	2,  // 30: ringd.v1.BatchGetRequest.requests:type_name -> ringd.v1.GetRequest
-	32, // 31: ringd.v1.BatchGetResponse.results:type_name -> ringd.v1.BatchGetResponse.Result
+	34, // 31: ringd.v1.BatchGetResponse.results:type_name -> ringd.v1.BatchGetResponse.Result
 	4,  // 32: ringd.v1.BatchPutRequest.requests:type_name -> ringd.v1.PutRequest
-	33, // 33: ringd.v1.BatchPutResponse.results:type_name -> ringd.v1.BatchPutResponse.Result
-	35, // 34: ringd.v1.ListKeysRequest.r:type_name -> ringd.v1.Count
-	36, // 35: ringd.v1.ListKeysRequest.timeout:type_name -> google.protobuf.Duration
-	35, // 36: ringd.v1.ListBucketsRequest.r:type_name -> ringd.v1.Count
-	36, // 37: ringd.v1.ListBucketsRequest.timeout:type_name -> google.protobuf.Duration
-	2,  // 38: ringd.v1.PipelineRequest.get:type_name -> ringd.v1.GetRequest
-	4,  // 39: ringd.v1.PipelineRequest.put:type_name -> ringd.v1.PutRequest
-	6,  // 40: ringd.v1.PipelineRequest.delete:type_name -> ringd.v1.DeleteRequest
-	38, // 41: ringd.v1.PipelineRequest.update:type_name -> ringd.v1.UpdateRequest
-	39, // 42: ringd.v1.PipelineRequest.fetch:type_name -> ringd.v1.FetchRequest
-	40, // 43: ringd.v1.PipelineRequest.call:type_name -> ringd.v1.CallRequest
-	8,  // 44: ringd.v1.PipelineRequest.overwrite:type_name -> ringd.v1.OverwriteRequest
-	9,  // 45: ringd.v1.PipelineRequest.expire:type_name -> ringd.v1.ExpireRequest
-	41, // 46: ringd.v1.PipelineRequest.increment:type_name -> ringd.v1.IncrementRequest
-	11, // 47: ringd.v1.PipelineRequest.insert:type_name -> ringd.v1.InsertRequest
-	13, // 48: ringd.v1.PipelineRequest.patch:type_name -> ringd.v1.PatchRequest
-	22, // 49: ringd.v1.PipelineRequests.requests:type_name -> ringd.v1.PipelineRequest
-	26, // 50: ringd.v1.PipelineResponse.error:type_name -> ringd.v1.ErrorDetail
-	3,  // 51: ringd.v1.PipelineResponse.get:type_name -> ringd.v1.GetResponse
-	5,  // 52: ringd.v1.PipelineResponse.put:type_name -> ringd.v1.PutResponse
-	7,  // 53: ringd.v1.PipelineResponse.delete:type_name -> ringd.v1.DeleteResponse
-	42, // 54: ringd.v1.PipelineResponse.update:type_name -> ringd.v1.UpdateResponse
-	43, // 55: ringd.v1.PipelineResponse.fetch:type_name -> ringd.v1.FetchResponse
-	44, // 56: ringd.v1.PipelineResponse.call:type_name -> ringd.v1.CallResponse
-	5,  // 57: ringd.v1.PipelineResponse.overwrite:type_name -> ringd.v1.PutResponse
-	10, // 58: ringd.v1.PipelineResponse.expire:type_name -> ringd.v1.ExpireResponse
-	45, // 59: ringd.v1.PipelineResponse.increment:type_name -> ringd.v1.IncrementResponse
-	12, // 60: ringd.v1.PipelineResponse.insert:type_name -> ringd.v1.InsertResponse
-	5,  // 61: ringd.v1.PipelineResponse.patch:type_name -> ringd.v1.PutResponse
-	24, // 62: ringd.v1.PipelineResponses.responses:type_name -> ringd.v1.PipelineResponse
-	36, // 63: ringd.v1.ErrorDetail.retry_after:type_name -> google.protobuf.Duration
-	3,  // 64: ringd.v1.BatchGetResponse.Result.response:type_name -> ringd.v1.GetResponse
-	26, // 65: ringd.v1.BatchGetResponse.Result.error:type_name -> ringd.v1.ErrorDetail
-	5,  // 66: ringd.v1.BatchPutResponse.Result.response:type_name -> ringd.v1.PutResponse
-	26, // 67: ringd.v1.BatchPutResponse.Result.error:type_name -> ringd.v1.ErrorDetail
-	2,  // 68: ringd.v1.KV.Get:input_type -> ringd.v1.GetRequest
-	2,  // 69: ringd.v1.KV.GetInParts:input_type -> ringd.v1.GetRequest
-	4,  // 70: ringd.v1.KV.Put:input_type -> ringd.v1.PutRequest
-	6,  // 71: ringd.v1.KV.Delete:input_type -> ringd.v1.DeleteRequest
-	14, // 72: ringd.v1.KV.BatchGet:input_type -> ringd.v1.BatchGetRequest
-	16, // 73: ringd.v1.KV.BatchPut:input_type -> ringd.v1.BatchPutRequest
-	18, // 74: ringd.v1.KV.ListKeys:input_type -> ringd.v1.ListKeysRequest
-	20, // 75: ringd.v1.KV.ListBuckets:input_type -> ringd.v1.ListBucketsRequest
-	23, // 76: ringd.v1.KV.Pipeline:input_type -> ringd.v1.PipelineRequests
-	8,  // 77: ringd.v1.Values.Overwrite:input_type -> ringd.v1.OverwriteRequest
-	9,  // 78: ringd.v1.Values.Expire:input_type -> ringd.v1.ExpireRequest
-	3,  // 79: ringd.v1.KV.Get:output_type -> ringd.v1.GetResponse
-	3,  // 80: ringd.v1.KV.GetInParts:output_type -> ringd.v1.GetResponse
-	5,  // 81: ringd.v1.KV.Put:output_type -> ringd.v1.PutResponse
-	7,  // 82: ringd.v1.KV.Delete:output_type -> ringd.v1.DeleteResponse
-	15, // 83: ringd.v1.KV.BatchGet:output_type -> ringd.v1.BatchGetResponse
-	17, // 84: ringd.v1.KV.BatchPut:output_type -> ringd.v1.BatchPutResponse
-	19, // 85: ringd.v1.KV.ListKeys:output_type -> ringd.v1.ListKeysResponse
-	21, // 86: ringd.v1.KV.ListBuckets:output_type -> ringd.v1.ListBucketsResponse
-	25, // 87: ringd.v1.KV.Pipeline:output_type -> ringd.v1.PipelineResponses
-	5,  // 88: ringd.v1.Values.Overwrite:output_type -> ringd.v1.PutResponse
-	10, // 89: ringd.v1.Values.Expire:output_type -> ringd.v1.ExpireResponse
-	79, // [79:90] is the sub-list for method output_type
-	68, // [68:79] is the sub-list for method input_type
-	68, // [68:68] is the sub-list for extension type_name
-	68, // [68:68] is the sub-list for extension extendee
-	0,  // [0:68] is the sub-list for field type_name
+	35, // 33: ringd.v1.BatchPutResponse.results:type_name -> ringd.v1.BatchPutResponse.Result
+	42, // 34: ringd.v1.ListKeysRequest.r:type_name -> ringd.v1.Count
+	43, // 35: ringd.v1.ListKeysRequest.timeout:type_name -> google.protobuf.Duration
+	42, // 36: ringd.v1.ListBucketsRequest.r:type_name -> ringd.v1.Count
+	43, // 37: ringd.v1.ListBucketsRequest.timeout:type_name -> google.protobuf.Duration
+	36, // 38: ringd.v1.TransactRequest.conditions:type_name -> ringd.v1.TransactRequest.Condition
+	38, // 39: ringd.v1.TransactRequest.operations:type_name -> ringd.v1.TransactRequest.Operation
+	44, // 40: ringd.v1.TransactRequest.options:type_name -> ringd.v1.WriteOptions
+	40, // 41: ringd.v1.TransactResponse.results:type_name -> ringd.v1.TransactResponse.Result
+	2,  // 42: ringd.v1.PipelineRequest.get:type_name -> ringd.v1.GetRequest
+	4,  // 43: ringd.v1.PipelineRequest.put:type_name -> ringd.v1.PutRequest
+	6,  // 44: ringd.v1.PipelineRequest.delete:type_name -> ringd.v1.DeleteRequest
+	45, // 45: ringd.v1.PipelineRequest.update:type_name -> ringd.v1.UpdateRequest
+	46, // 46: ringd.v1.PipelineRequest.fetch:type_name -> ringd.v1.FetchRequest
+	47, // 47: ringd.v1.PipelineRequest.call:type_name -> ringd.v1.CallRequest
+	8,  // 48: ringd.v1.PipelineRequest.overwrite:type_name -> ringd.v1.OverwriteRequest
+	9,  // 49: ringd.v1.PipelineRequest.expire:type_name -> ringd.v1.ExpireRequest
+	48, // 50: ringd.v1.PipelineRequest.increment:type_name -> ringd.v1.IncrementRequest
+	11, // 51: ringd.v1.PipelineRequest.insert:type_name -> ringd.v1.InsertRequest
+	13, // 52: ringd.v1.PipelineRequest.patch:type_name -> ringd.v1.PatchRequest
+	22, // 53: ringd.v1.PipelineRequest.transact:type_name -> ringd.v1.TransactRequest
+	24, // 54: ringd.v1.PipelineRequests.requests:type_name -> ringd.v1.PipelineRequest
+	28, // 55: ringd.v1.PipelineResponse.error:type_name -> ringd.v1.ErrorDetail
+	3,  // 56: ringd.v1.PipelineResponse.get:type_name -> ringd.v1.GetResponse
+	5,  // 57: ringd.v1.PipelineResponse.put:type_name -> ringd.v1.PutResponse
+	7,  // 58: ringd.v1.PipelineResponse.delete:type_name -> ringd.v1.DeleteResponse
+	49, // 59: ringd.v1.PipelineResponse.update:type_name -> ringd.v1.UpdateResponse
+	50, // 60: ringd.v1.PipelineResponse.fetch:type_name -> ringd.v1.FetchResponse
+	51, // 61: ringd.v1.PipelineResponse.call:type_name -> ringd.v1.CallResponse
+	5,  // 62: ringd.v1.PipelineResponse.overwrite:type_name -> ringd.v1.PutResponse
+	10, // 63: ringd.v1.PipelineResponse.expire:type_name -> ringd.v1.ExpireResponse
+	52, // 64: ringd.v1.PipelineResponse.increment:type_name -> ringd.v1.IncrementResponse
+	12, // 65: ringd.v1.PipelineResponse.insert:type_name -> ringd.v1.InsertResponse
+	5,  // 66: ringd.v1.PipelineResponse.patch:type_name -> ringd.v1.PutResponse
+	23, // 67: ringd.v1.PipelineResponse.transact:type_name -> ringd.v1.TransactResponse
+	26, // 68: ringd.v1.PipelineResponses.responses:type_name -> ringd.v1.PipelineResponse
+	43, // 69: ringd.v1.ErrorDetail.retry_after:type_name -> google.protobuf.Duration
+	3,  // 70: ringd.v1.BatchGetResponse.Result.response:type_name -> ringd.v1.GetResponse
+	28, // 71: ringd.v1.BatchGetResponse.Result.error:type_name -> ringd.v1.ErrorDetail
+	5,  // 72: ringd.v1.BatchPutResponse.Result.response:type_name -> ringd.v1.PutResponse
+	28, // 73: ringd.v1.BatchPutResponse.Result.error:type_name -> ringd.v1.ErrorDetail
+	41, // 74: ringd.v1.TransactRequest.Condition.key:type_name -> ringd.v1.Key
+	41, // 75: ringd.v1.TransactRequest.Put.key:type_name -> ringd.v1.Key
+	39, // 76: ringd.v1.TransactRequest.Put.metadata:type_name -> ringd.v1.TransactRequest.Put.MetadataEntry
+	43, // 77: ringd.v1.TransactRequest.Put.ttl:type_name -> google.protobuf.Duration
+	37, // 78: ringd.v1.TransactRequest.Operation.put:type_name -> ringd.v1.TransactRequest.Put
+	41, // 79: ringd.v1.TransactRequest.Operation.delete:type_name -> ringd.v1.Key
+	41, // 80: ringd.v1.TransactRequest.Operation.get:type_name -> ringd.v1.Key
+	1,  // 81: ringd.v1.TransactResponse.Result.value:type_name -> ringd.v1.Sibling
+	2,  // 82: ringd.v1.KV.Get:input_type -> ringd.v1.GetRequest
+	2,  // 83: ringd.v1.KV.GetInParts:input_type -> ringd.v1.GetRequest
+	4,  // 84: ringd.v1.KV.Put:input_type -> ringd.v1.PutRequest
+	6,  // 85: ringd.v1.KV.Delete:input_type -> ringd.v1.DeleteRequest
+	14, // 86: ringd.v1.KV.BatchGet:input_type -> ringd.v1.BatchGetRequest
+	16, // 87: ringd.v1.KV.BatchPut:input_type -> ringd.v1.BatchPutRequest
+	18, // 88: ringd.v1.KV.ListKeys:input_type -> ringd.v1.ListKeysRequest
+	20, // 89: ringd.v1.KV.ListBuckets:input_type -> ringd.v1.ListBucketsRequest
+	25, // 90: ringd.v1.KV.Pipeline:input_type -> ringd.v1.PipelineRequests
+	8,  // 91: ringd.v1.Values.Overwrite:input_type -> ringd.v1.OverwriteRequest
+	9,  // 92: ringd.v1.Values.Expire:input_type -> ringd.v1.ExpireRequest
+	3,  // 93: ringd.v1.KV.Get:output_type -> ringd.v1.GetResponse
+	3,  // 94: ringd.v1.KV.GetInParts:output_type -> ringd.v1.GetResponse
+	5,  // 95: ringd.v1.KV.Put:output_type -> ringd.v1.PutResponse
+	7,  // 96: ringd.v1.KV.Delete:output_type -> ringd.v1.DeleteResponse
+	15, // 97: ringd.v1.KV.BatchGet:output_type -> ringd.v1.BatchGetResponse
+	17, // 98: ringd.v1.KV.BatchPut:output_type -> ringd.v1.BatchPutResponse
+	19, // 99: ringd.v1.KV.ListKeys:output_type -> ringd.v1.ListKeysResponse
+	21, // 100: ringd.v1.KV.ListBuckets:output_type -> ringd.v1.ListBucketsResponse
+	27, // 101: ringd.v1.KV.Pipeline:output_type -> ringd.v1.PipelineResponses
+	5,  // 102: ringd.v1.Values.Overwrite:output_type -> ringd.v1.PutResponse
+	10, // 103: ringd.v1.Values.Expire:output_type -> ringd.v1.ExpireResponse
+	93, // [93:104] is the sub-list for method output_type
+	82, // [82:93] is the sub-list for method input_type
+	82, // [82:82] is the sub-list for extension type_name
+	82, // [82:82] is the sub-list for extension extendee
+	0,  // [0:82] is the sub-list for field type_name
 }
 
 func init() { file_ringd_v1_kv_proto_init() }
@@ -2924,7 +3534,7 @@ func file_ringd_v1_kv_proto_init() {
 	file_ringd_v1_kv_proto_msgTypes[8].OneofWrappers = []any{}
 	file_ringd_v1_kv_proto_msgTypes[10].OneofWrappers = []any{}
 	file_ringd_v1_kv_proto_msgTypes[12].OneofWrappers = []any{}
-	file_ringd_v1_kv_proto_msgTypes[21].OneofWrappers = []any{
+	file_ringd_v1_kv_proto_msgTypes[23].OneofWrappers = []any{
 		(*PipelineRequest_Get)(nil),
 		(*PipelineRequest_Put)(nil),
 		(*PipelineRequest_Delete)(nil),
@@ -2936,8 +3546,9 @@ func file_ringd_v1_kv_proto_init() {
 		(*PipelineRequest_Increment)(nil),
 		(*PipelineRequest_Insert)(nil),
 		(*PipelineRequest_Patch)(nil),
+		(*PipelineRequest_Transact)(nil),
 	}
-	file_ringd_v1_kv_proto_msgTypes[23].OneofWrappers = []any{
+	file_ringd_v1_kv_proto_msgTypes[25].OneofWrappers = []any{
 		(*PipelineResponse_Error)(nil),
 		(*PipelineResponse_Get)(nil),
 		(*PipelineResponse_Put)(nil),
@@ -2950,6 +3561,18 @@ func file_ringd_v1_kv_proto_init() {
 		(*PipelineResponse_Increment)(nil),
 		(*PipelineResponse_Insert)(nil),
 		(*PipelineResponse_Patch)(nil),
+		(*PipelineResponse_Transact)(nil),
+	}
+	file_ringd_v1_kv_proto_msgTypes[35].OneofWrappers = []any{
+		(*TransactRequest_Condition_Version)(nil),
+		(*TransactRequest_Condition_Value)(nil),
+		(*TransactRequest_Condition_Exists)(nil),
+	}
+	file_ringd_v1_kv_proto_msgTypes[36].OneofWrappers = []any{}
+	file_ringd_v1_kv_proto_msgTypes[37].OneofWrappers = []any{
+		(*TransactRequest_Operation_Put)(nil),
+		(*TransactRequest_Operation_Delete)(nil),
+		(*TransactRequest_Operation_Get)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -2957,7 +3580,7 @@ func file_ringd_v1_kv_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_ringd_v1_kv_proto_rawDesc), len(file_ringd_v1_kv_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   33,
+			NumMessages:   40,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

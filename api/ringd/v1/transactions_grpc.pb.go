@@ -26,14 +26,15 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Transactions changes and reads several strict keys at one moment. Errors are those of KV.
+// Transactions changes and reads several strict keys at one moment. Errors are those of KV. Its messages are in
+// kv.proto, because KV.Pipeline carries them too.
 type TransactionsClient interface {
 	// Transact checks conditions, and if all hold, carries out puts, deletions and gets: all of them, or none. Transactions are
 	// strictly serializable, also against plain reads and writes of their keys.
 	//
-	// The keys may be in any buckets of strict bucket types. There may be 100 of them, each written at most once. The request may
-	// have 4 MiB, and so may the values that it gets. The caller needs a grant to read each key of a condition or a get, and a
-	// grant to write each key of a put or a deletion.
+	// The keys may be in any buckets of strict bucket types. There may be 100 of them, each written at most once. The values in
+	// the request may have 4 MiB together, and so may those that it gets. The caller needs a grant to read each key of a condition
+	// or a get, and a grant to write each key of a put or a deletion.
 	//
 	// A condition that fails is no error: see TransactResponse.committed.
 	Transact(ctx context.Context, in *TransactRequest, opts ...grpc.CallOption) (*TransactResponse, error)
@@ -61,14 +62,15 @@ func (c *transactionsClient) Transact(ctx context.Context, in *TransactRequest, 
 // All implementations must embed UnimplementedTransactionsServer
 // for forward compatibility.
 //
-// Transactions changes and reads several strict keys at one moment. Errors are those of KV.
+// Transactions changes and reads several strict keys at one moment. Errors are those of KV. Its messages are in
+// kv.proto, because KV.Pipeline carries them too.
 type TransactionsServer interface {
 	// Transact checks conditions, and if all hold, carries out puts, deletions and gets: all of them, or none. Transactions are
 	// strictly serializable, also against plain reads and writes of their keys.
 	//
-	// The keys may be in any buckets of strict bucket types. There may be 100 of them, each written at most once. The request may
-	// have 4 MiB, and so may the values that it gets. The caller needs a grant to read each key of a condition or a get, and a
-	// grant to write each key of a put or a deletion.
+	// The keys may be in any buckets of strict bucket types. There may be 100 of them, each written at most once. The values in
+	// the request may have 4 MiB together, and so may those that it gets. The caller needs a grant to read each key of a condition
+	// or a get, and a grant to write each key of a put or a deletion.
 	//
 	// A condition that fails is no error: see TransactResponse.committed.
 	Transact(context.Context, *TransactRequest) (*TransactResponse, error)

@@ -25,11 +25,14 @@ const (
 	Put
 	Delete
 	Send // a write whose client waits for no answer
+	Transact
 	ops
 )
 
 // String returns the value of the label "op".
-func (o Op) String() string { return [ops]string{"get", "list", "parts", "put", "delete", "send"}[o] }
+func (o Op) String() string {
+	return [ops]string{"get", "list", "parts", "put", "delete", "send", "transact"}[o]
+}
 
 // IsWrite reports whether the request may change a key.
 func (o Op) IsWrite() bool { return o >= Put }
