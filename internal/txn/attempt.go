@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	// Lease is how long the keys of a transaction stay locked if its member dies. It outlasts a Redis script, which can't renew it.
+	// Lease is how long the keys of a transaction stay locked if its member dies.
 	Lease = 1500 * time.Millisecond
-	// renewEvery is how often an attempt that takes long gives a sign of life.
-	renewEvery = Lease / 6
+	// RenewEvery is how often an attempt that takes long gives a sign of life.
+	RenewEvery = Lease / 6
 	// retryAfter is the pause before another attempt, in which the request that has aborted the last one can take its locks.
 	retryAfter = time.Millisecond
 )
@@ -113,7 +113,7 @@ func (a *Attempt) note(s Step, answer Answer) {
 
 // KeepAlive renews the lease if that is due. It does not block. The caller has to call it while it computes for long.
 func (a *Attempt) KeepAlive() {
-	if now := a.host.Now(); !a.renewedAt.IsZero() && now.Sub(a.renewedAt) >= renewEvery {
+	if now := a.host.Now(); len(a.keys) > 0 && !a.renewedAt.IsZero() && now.Sub(a.renewedAt) >= RenewEvery {
 		a.renewedAt = now
 		a.host.Post(a.stepsAt(a.keys[:1], replica.StepExtend))
 	}

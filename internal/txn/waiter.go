@@ -46,6 +46,11 @@ func (w *Waiter) Wait(h Host, obstacles ...Obstacle) error {
 	now := h.Now()
 	if w.began.IsZero() {
 		w.began, w.askedAt = now, now
+		// An old transaction may be dead. A client that walks over its keys must not wait at each of them.
+		longAgo := h.TimeReached().Add(-Lease).UnixMilli()
+		if slices.ContainsFunc(obstacles, func(o Obstacle) bool { return o.Holder.Began < longAgo }) {
+			w.askedAt = now.Add(-askEvery)
+		}
 	}
 	pause := 1 + time.Duration(h.Random()%uint64(min(time.Millisecond+now.Sub(w.began), pauseMax)))
 	if now.Sub(w.askedAt) >= askEvery {
