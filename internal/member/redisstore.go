@@ -47,7 +47,7 @@ func (r *redisStore) receive(env replica.Envelope, batch replica.RedisBatch, rep
 	})
 }
 
-func (r *redisStore) sweep() { r.store.KeepSweeping(r.ctx) }
+func (r *redisStore) sweep() { r.store.Sweep(r.ctx) }
 
 func (r *redisStore) stop() error {
 	r.store.Close()

@@ -21,8 +21,8 @@ func (g *Group) Saved(now time.Time) *Group {
 // restore takes a StepAdd or a StepReplace.
 func (r *Round) restore(s *Step) Result {
 	g := r.group
-	if len(g.Intents) > 0 {
-		return g.Intents[0].blocks(r.draft.Earliest)
+	if len(g.Ledger.Intents) > 0 {
+		return r.draft.blockedBy(&g.Ledger.Intents[0])
 	}
 	writes := slices.DeleteFunc(slices.Clone(s.Entries), func(e Entry) bool { return isSameKey(e, g.Entry(e.Name)) })
 	if s.Kind == StepReplace {

@@ -1,27 +1,33 @@
 package group
 
-import "slices"
+import (
+	"slices"
 
-// This file has the steps of a transaction, in their order.
+	"github.com/ringd/ringd/replica"
+)
+
+// This file has the steps of a transaction. The group decides what conflicts and what fits, and its ledger decides the rest.
 
 func (r *Round) lock(s *Step) Result {
 	g, namesBytes := r.group, sizeOfTexts(s.Names)
-	for _, in := range g.Intents {
-		namesBytes += sizeOfTexts(in.names)
+	for _, in := range g.Ledger.Intents {
+		namesBytes += sizeOfTexts(in.Claim.names)
 	}
-	switch own, holder := g.IntentOf(s.Transaction), g.holderOf(s.Names...); {
+	switch own, holder := g.Ledger.IntentOf(s.Transaction.ID), g.holderOf(s.Names...); {
 	case own == nil && s.Kind == StepLockMore:
 		return Result{Outcome: Aborted}
 	case holder != nil:
-		return holder.blocks(r.draft.Earliest)
+		return r.draft.blockedBy(holder)
 	case namesBytes > r.draft.BytesMax:
 		return Result{Outcome: TooLarge}
 	case own == nil:
-		g.Intents = append(g.Intents, Intent{Transaction: s.Transaction, since: r.draft.Earliest.UnixMilli()})
+		g.Ledger.Intents = append(g.Ledger.Intents, intent{Transaction: s.Transaction, Renewed: g.time})
+	default:
+		r.enter(replica.StepExtend, s)
 	}
-	own := g.IntentOf(s.Transaction)
-	own.names, r.hasEffect = append(own.names, s.Names...), true
-	slices.Sort(own.names)
+	claim := &g.Ledger.IntentOf(s.Transaction.ID).Claim
+	claim.names, r.hasEffect = append(claim.names, s.Names...), true
+	slices.Sort(claim.names)
 	if entries := g.EntriesOf(s.Names); SizeOf(entries) <= resultBytesMax {
 		return Result{Entries: entries}
 	}
@@ -29,7 +35,7 @@ func (r *Round) lock(s *Step) Result {
 }
 
 func (r *Round) stage(s *Step) Result {
-	own := r.group.IntentOf(s.Transaction)
+	own := r.group.Ledger.IntentOf(s.Transaction.ID)
 	switch {
 	case own == nil:
 		return Result{Outcome: Aborted}
@@ -39,7 +45,7 @@ func (r *Round) stage(s *Step) Result {
 	for _, e := range s.Entries {
 		r.noteWrite(r.group.Entry(e.Name), e)
 	}
-	own.Writes = s.Entries
+	own.Claim.Writes = s.Entries
 	return Result{}
 }
 
@@ -47,37 +53,20 @@ func (r *Round) commit(s *Step) Result {
 	if staged := r.stage(s); staged.Outcome != Done {
 		return staged
 	}
-	if len(s.Others) > 0 {
-		r.group.Commits = append(r.group.Commits, Commit{ID: s.Transaction.ID, Others: s.Others})
-	}
-	return r.finish(s)
+	return r.enter(replica.StepCommit, s)
 }
 
-func (r *Round) decide(s *Step) Result {
-	if r.group.HasCommitted(s.Transaction) {
-		return Result{}
-	}
-	r.release(s)
-	return Result{Outcome: Aborted}
+// byLedger returns the taker of a step that only the ledger decides.
+func byLedger(kind replica.StepKind) func(*Round, *Step) Result {
+	return func(r *Round, s *Step) Result { return r.enter(kind, s) }
 }
 
-func (r *Round) finish(s *Step) Result {
-	if own := r.group.IntentOf(s.Transaction); own != nil {
-		r.group.Put(own.Writes...)
-	}
-	return r.release(s)
-}
-
-func (r *Round) release(s *Step) Result {
-	if g := r.group; g.IntentOf(s.Transaction) != nil {
-		g.Intents, r.hasEffect = slices.DeleteFunc(g.Intents, func(in Intent) bool { return in.ID == s.Transaction.ID }), true
-	}
-	return Result{}
-}
-
-func (r *Round) forget(s *Step) Result {
-	if g := r.group; g.HasCommitted(s.Transaction) {
-		g.Commits, r.hasEffect = slices.DeleteFunc(g.Commits, func(c Commit) bool { return c.ID == s.Transaction.ID }), true
+// enter has the ledger take a step.
+func (r *Round) enter(kind replica.StepKind, s *Step) Result {
+	g, step := r.group, replica.Step{Kind: kind, Transaction: s.Transaction, Others: s.Others}
+	outcome, hasChanged := g.Ledger.Take(&step, g.time, func(in *intent) { g.Put(in.Claim.Writes...) })
+	if r.hasEffect = r.hasEffect || hasChanged; outcome != replica.OutcomeDone {
+		return Result{Outcome: Aborted}
 	}
 	return Result{}
 }
@@ -98,8 +87,8 @@ func (g *Group) growthBy(writes []Entry) (bytes int) {
 // promisedBytes returns the size that the entries may reach by the writes that are staged.
 func (g *Group) promisedBytes() int {
 	bytes := g.bytes
-	for _, in := range g.Intents {
-		bytes += max(g.growthBy(in.Writes), 0)
+	for _, in := range g.Ledger.Intents {
+		bytes += max(g.growthBy(in.Claim.Writes), 0)
 	}
 	return bytes
 }

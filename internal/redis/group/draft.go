@@ -58,7 +58,7 @@ type Draft struct {
 	isWritten map[command.Key]bool
 	growth    int // of all groups together
 
-	blocker *Intent // that has refused the last access
+	blocker *intent // that has refused the last access
 	isSlow  bool    // a script has taken too long for Try
 }
 
@@ -85,7 +85,7 @@ func (d *Draft) read(key command.Key) (*Entry, error) {
 		return nil, errOutOfReach
 	}
 	i, exists := search(g.entries, key.Name)
-	if holder := g.holderOf(key.Name); exists && g.entries[i].hasExpired(d.Earliest.UnixMilli()) || holder != nil && holder.writes(key.Name) {
+	if holder := g.holderOf(key.Name); exists && g.entries[i].hasExpired(d.Earliest.UnixMilli()) || holder != nil && holder.Claim.changes(key.Name) {
 		d.blocker = holder
 		return nil, errOutOfReach
 	}

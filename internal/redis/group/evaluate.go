@@ -75,7 +75,7 @@ func (d *Draft) Try(db int, s *Step, replyBytesMax int) Result {
 	}
 	d.Undo()
 	if d.isSlow = d.isSlow || errors.Is(err, command.ErrSlow); d.blocker != nil {
-		return d.blocker.blocks(d.Earliest)
+		return d.blockedBy(d.blocker)
 	}
 	return Result{Outcome: Returned}
 }

@@ -1,13 +1,18 @@
 package group
 
-import "time"
+import (
+	"time"
+
+	"github.com/ringd/ringd/internal/txn"
+	"github.com/ringd/ringd/replica"
+)
 
 // The stored form of a group is:
 //
 //	group        'R', the version, time as a number, and lists of entries, receipts, intents, commits and pages
 //	entry        name as a text, stamp as a word, expiry as a number, value as a text (see package value)
 //	receipt      sender as a word, serial and time as numbers, results as a text (see wire.go)
-//	intent       transaction, since as a number, list of names, list of entries
+//	intent       transaction, its last renewal as a number, list of names, list of entries
 //	commit       id of the transaction as a word, list of groups
 //	transaction  id as a word, beginning and lease in milliseconds as numbers, primary group
 //
@@ -24,8 +29,8 @@ func (g *Group) Encode() []byte {
 	buf := appendNumber(append(make([]byte, 0, size), header...), g.time)
 	buf = appendList(buf, g.entries, appendEntry)
 	buf = appendList(buf, g.Receipts, appendReceipt)
-	buf = appendList(buf, g.Intents, appendIntent)
-	buf = appendList(buf, g.Commits, appendCommit)
+	buf = appendList(buf, g.Ledger.Intents, appendIntent)
+	buf = appendList(buf, g.Ledger.Commits, appendCommit)
 	return appendNumber(buf, 0)
 }
 
@@ -35,7 +40,7 @@ func Decode(stored []byte) (*Group, error) {
 	d.expect(string(d.take(len(header))) == header)
 	g := &Group{
 		time: d.number(), entries: d.sortedEntries(), Receipts: readList(d, (*decoder).receipt),
-		Intents: readList(d, (*decoder).intent), Commits: readList(d, (*decoder).commit),
+		Ledger: txn.LedgerOf[Claim]{Intents: readList(d, (*decoder).intent), Commits: readList(d, (*decoder).commit)},
 	}
 	d.expect(d.number() == 0)
 	g.bytes = SizeOf(g.entries)
@@ -73,27 +78,33 @@ func (d *decoder) batchID() BatchID {
 	return BatchID{Sender: d.word(), Serial: d.number(), SentAt: d.number()}
 }
 
-func appendIntent(buf []byte, in Intent) []byte {
-	buf = appendNumber(appendTransaction(buf, in.Transaction), in.since)
-	return appendList(appendTexts(buf, in.names), in.Writes, appendEntry)
+func appendIntent(buf []byte, in intent) []byte {
+	buf = appendNumber(appendTransaction(buf, in.Transaction), in.Renewed)
+	return appendList(appendTexts(buf, in.Claim.names), in.Claim.Writes, appendEntry)
 }
 
-func (d *decoder) intent() Intent {
-	return Intent{Transaction: d.transaction(), since: d.number(), names: d.texts(), Writes: d.sortedEntries()}
+func (d *decoder) intent() intent {
+	return intent{Transaction: d.transaction(), Renewed: d.number(), Claim: Claim{names: d.texts(), Writes: d.sortedEntries()}}
 }
 
-func appendCommit(buf []byte, c Commit) []byte {
-	return appendList(appendWord(buf, c.ID), c.Others, appendID)
+func appendCommit(buf []byte, c txn.Commit) []byte {
+	return appendList(appendWord(buf, c.ID), c.Others, appendLock)
 }
 
-func (d *decoder) commit() Commit { return Commit{ID: d.word(), Others: readList(d, (*decoder).id)} }
-
-func appendTransaction(buf []byte, t Transaction) []byte {
-	return appendID(appendNumber(appendNumber(appendWord(buf, t.ID), t.Began), t.Lease.Milliseconds()), t.Primary)
+func (d *decoder) commit() txn.Commit {
+	return txn.Commit{ID: d.word(), Others: readList(d, (*decoder).lock)}
 }
 
-func (d *decoder) transaction() Transaction {
-	return Transaction{ID: d.word(), Began: d.number(), Lease: time.Duration(d.number()) * time.Millisecond, Primary: d.id()}
+func appendLock(buf []byte, l replica.Lock) []byte { return appendID(buf, At(l.Key)) }
+
+func (d *decoder) lock() replica.Lock { return replica.Lock{Key: d.id().Key()} }
+
+func appendTransaction(buf []byte, t replica.Transaction) []byte {
+	return appendID(appendNumber(appendNumber(appendWord(buf, t.ID), t.Began), t.Lease.Milliseconds()), At(t.Primary))
+}
+
+func (d *decoder) transaction() replica.Transaction {
+	return replica.Transaction{ID: d.word(), Began: d.number(), Lease: time.Duration(d.number()) * time.Millisecond, Primary: d.id().Key()}
 }
 
 func appendID(buf []byte, id ID) []byte { return appendText(appendNumber(buf, id.DB), id.Name) }

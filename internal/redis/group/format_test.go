@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/replica"
 )
 
 // These bytes are on users' disks, or come from members of this release. They never change.
@@ -32,12 +33,12 @@ func fromHex(t testing.TB, digits string) []byte {
 }
 
 func TestGoldenBytes(t *testing.T) {
-	key, other := command.Key{DB: 1, Name: "k"}, ID{2, "o"}
-	first, second := Transaction{ID: 0xa}, Transaction{0xb, 99, time.Second, other}
+	key, other := command.Key{DB: 1, Name: "k"}, ID{2, "o"}.Key()
+	first, second := replica.Transaction{ID: 0xa}, replica.Transaction{ID: 0xb, Began: 99, Lease: time.Second, Primary: other}
 	batch := Batch{BatchID{0xc, 2, 98}, Of(key), true, []Step{
 		{Commands: [][]string{{"set", "k", "v", "px", "5"}}},
 		{Kind: StepLock, Transaction: first},
-		{Kind: StepCommit, Transaction: first, Others: []ID{other}},
+		{Kind: StepCommit, Transaction: first, Others: []replica.Lock{{Key: other}}},
 		{Kind: StepLock, Transaction: second, Names: []string{"k"}},
 		{Kind: StepStage, Transaction: second, Entries: []Entry{{Name: "k"}}},
 		{Watches: []Watch{{key, 2}}},

@@ -3,15 +3,15 @@ package group
 import (
 	"slices"
 	"time"
+
+	"github.com/ringd/ringd/internal/txn"
 )
 
 // A Group is the value of one strict key. The zero value is a group that does not exist. Even reading may change it, so it is not
 // safe for concurrent use.
 type Group struct {
-	// Intents are the locks of transactions. No key is in two of them.
-	Intents []Intent
-	// Commits are the committed transactions whose primary this group is, for as long as other groups may have their intents.
-	Commits []Commit
+	// Ledger has the locks of transactions, and the commits whose primary this group is. No key is in two intents.
+	Ledger txn.LedgerOf[Claim]
 	// Receipts has at most one for each sender.
 	Receipts []Receipt
 
@@ -65,7 +65,7 @@ func (g *Group) HasExpired(now time.Time) bool {
 }
 
 // IsSettled reports whether no transaction has left anything in the group.
-func (g *Group) IsSettled() bool { return len(g.Intents) == 0 && len(g.Commits) == 0 }
+func (g *Group) IsSettled() bool { return g.Ledger.IsEmpty() }
 
 // expiryMax is the latest expiry that a strict key can have: the end of the year 9999.
 const expiryMax = 253402300799999

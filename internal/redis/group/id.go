@@ -10,7 +10,9 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/replica"
 )
 
 // An ID names a group.
@@ -37,6 +39,17 @@ func TagOf(key string) string {
 
 // Of returns the group of a key.
 func Of(key command.Key) ID { return ID{key.DB, string(appendName(make([]byte, 0, 128), key.Name))} }
+
+// Key returns the strict key that stores the group.
+func (id ID) Key() replica.Key {
+	return replica.Key{Type: state.RedisType, Bucket: strconv.Itoa(id.DB), Key: id.Name}
+}
+
+// At is the reverse of ID.Key.
+func At(k replica.Key) ID {
+	db, _ := strconv.Atoi(k.Bucket)
+	return ID{db, k.Key}
+}
 
 // Has reports whether a key belongs to the group.
 func (id ID) Has(key command.Key) bool {

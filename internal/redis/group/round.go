@@ -3,6 +3,8 @@ package group
 import (
 	"slices"
 	"time"
+
+	"github.com/ringd/ringd/replica"
 )
 
 const (
@@ -91,10 +93,10 @@ var takers = [kinds]func(*Round, *Step) Result{
 	StepLockMore: (*Round).lock,
 	StepStage:    (*Round).stage,
 	StepCommit:   (*Round).commit,
-	StepDecide:   (*Round).decide,
-	StepFinish:   (*Round).finish,
-	StepRelease:  (*Round).release,
-	StepForget:   (*Round).forget,
+	StepDecide:   byLedger(replica.StepDecide),
+	StepFinish:   byLedger(replica.StepFinish),
+	StepRelease:  byLedger(replica.StepRelease),
+	StepForget:   byLedger(replica.StepForget),
 }
 
 func (r *Round) run(s *Step) Result {

@@ -3,6 +3,7 @@ package group
 import (
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/replica"
 )
 
 // A Step is something that happens to one group wholly or not at all. Its Kind says which fields count.
@@ -10,10 +11,10 @@ type Step struct {
 	Kind        Kind
 	Commands    [][]string
 	Watches     []Watch
-	Transaction Transaction
+	Transaction replica.Transaction
 	Names       []string
 	Entries     []Entry // sorted by name
-	Others      []ID
+	Others      []replica.Lock
 }
 
 // A Watch is the stamp that WATCH has found at a key.
@@ -34,7 +35,7 @@ const (
 
 	// These are steps of Transaction.
 	StepLock     // locks Names, and returns their entries
-	StepLockMore // is StepLock in a group where the transaction has to have an intent already
+	StepLockMore // is StepLock in a group where the transaction has to have an intent already; renews its lease
 	StepStage    // adds Entries to the intent, as its writes
 	StepCommit   // at the primary: writes Entries, and notes that Others have staged writes
 	StepDecide   // at the primary: is Done if the transaction is committed, and otherwise aborts it
@@ -56,8 +57,8 @@ func (s *Step) Size() int {
 	for _, w := range s.Watches {
 		size += entryOverhead + len(w.Key.Name)
 	}
-	for _, id := range s.Others {
-		size += len(id.Name)
+	for _, other := range s.Others {
+		size += len(other.Key.Key)
 	}
 	return size
 }
@@ -75,7 +76,7 @@ type Result struct {
 	Replies []resp.Reply // one for each command
 	Entries []Entry
 	// Holder is the transaction that blocks the step.
-	Holder Transaction
+	Holder replica.Transaction
 }
 
 // Outcome is the kind of a result. Only a step that is Done or Unread has had its effect.
@@ -87,7 +88,7 @@ const (
 	Unread            // the keys are locked, but their entries are too large for a receipt: the sender has to read them
 	Aborted           // a watched key has changed, or the transaction has lost its locks
 	Locked            // a transaction holds a key
-	Overdue           // a transaction holds a key beyond its lease
+	Overdue           // a transaction has held a key for longer than its lease: only senders of release 92bc24a0 tell this from Locked
 	Postponed         // the receipt is full, or the time is up: the sender has to put the step into its next batch
 	Returned          // the sender has to execute the commands itself, as a transaction
 	TooLarge          // the group would outgrow its limit

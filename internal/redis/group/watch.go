@@ -9,7 +9,7 @@ const watchLife = 10 * time.Minute
 func (r *Round) watch(s *Step) Result {
 	g := r.group
 	if holder := g.holderOf(s.Names...); holder != nil {
-		return holder.blocks(r.draft.Earliest)
+		return r.draft.blockedBy(holder)
 	}
 	if g.bytes+sizeOfTexts(s.Names) > 2*r.draft.BytesMax { // a full group can still be watched
 		return Result{Outcome: TooLarge}

@@ -30,7 +30,7 @@ func appendStep(buf []byte, s Step) []byte {
 		return appendList(appendList(buf, s.Commands, appendTexts), s.Watches, appendWatch)
 	}
 	buf = appendTexts(appendTransaction(buf, s.Transaction), s.Names)
-	return appendList(appendList(buf, s.Entries, appendEntry), s.Others, appendID)
+	return appendList(appendList(buf, s.Entries, appendEntry), s.Others, appendLock)
 }
 
 func (d *decoder) step() Step {
@@ -38,7 +38,7 @@ func (d *decoder) step() Step {
 	if kind == StepRun {
 		return Step{Commands: readList(d, (*decoder).texts), Watches: readList(d, (*decoder).watch)}
 	}
-	return Step{Kind: kind, Transaction: d.transaction(), Names: d.texts(), Entries: d.sortedEntries(), Others: readList(d, (*decoder).id)}
+	return Step{Kind: kind, Transaction: d.transaction(), Names: d.texts(), Entries: d.sortedEntries(), Others: readList(d, (*decoder).lock)}
 }
 
 func appendWatch(buf []byte, w Watch) []byte {

@@ -1,126 +1,152 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
-	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/txn"
+	"github.com/ringd/ringd/replica"
 )
 
-// This file has the messages of a transaction. The model in internal/testing/model/redis explores their order.
+// This file connects a transaction with its txn.Attempt, which decides the order of the steps.
 
-// lock locks further keys, and copies them. The first group becomes the primary, and is locked before all others.
+// lock locks further keys, and copies them.
 func (t *transaction) lock(keys []command.Key) error {
-	names := byGroup(keys)
-	ids := slices.SortedFunc(maps.Keys(names), group.ID.Compare)
-	groups := len(t.copies)
-	for _, id := range ids {
+	t.names = byGroup(keys)
+	for id := range t.names {
 		if t.copies[id] == nil {
-			groups++
+			t.copies[id] = new(group.Group)
 		}
 	}
-	if groups > groupsMax {
+	if len(t.copies) > groupsMax {
 		return errTooManyGroups
 	}
 	for _, key := range keys {
 		t.isLocked[key] = true
 	}
-	t.Lease, t.deadline = leaseMin+t.lastTook+timeFor(len(t.isLocked)), t.began.Add(callWithin+timeFor(len(t.isLocked)))
-	if len(t.copies) == 0 && len(ids) > 0 {
-		t.Primary = ids[0]
-		if err := t.lockGroups(ids[:1], names); err != nil {
-			return err
-		}
-		ids = ids[1:]
+	t.until = t.began.Add(callWithin + timeFor(len(t.isLocked)))
+	if !t.member.State().Has(state.CapabilityTransactions) {
+		// Older members know no renewals, so the lease has to last for the whole attempt.
+		t.attempt.Lease = time.Second + t.lastTook + timeFor(len(t.isLocked))
 	}
-	return t.lockGroups(ids, names)
+	return t.attempt.Lock(strictKeysOf(t.names))
 }
 
-func (t *transaction) lockGroups(ids []group.ID, names map[group.ID][]string) error {
-	kinds := make([]group.Kind, len(ids))
-	for i, id := range ids {
-		if kinds[i] = group.StepLockMore; t.copies[id] == nil {
-			kinds[i], t.copies[id] = group.StepLock, new(group.Group)
-		}
-	}
-	return t.store.each(len(ids), func(i int) error {
-		id := ids[i]
-		result, err := t.take(id, group.Step{Kind: kinds[i], Names: names[id]})
-		if err != nil {
-			return err
-		}
-		if result.Outcome == group.Unread {
-			g, err := t.store.readGroup(id, t.deadline)
-			if err != nil {
-				return err
-			}
-			result.Entries = g.EntriesOf(names[id]) // if the locks are lost by now, the commit fails
-		}
-		t.copies[id].Put(result.Entries...)
-		return t.memory.raise(group.SizeOf(result.Entries))
-	})
-}
-
-// take takes a step of the transaction.
-func (t *transaction) take(id group.ID, step group.Step) (group.Result, error) {
-	step.Transaction = t.Transaction
-	result, err := t.store.insist(id, step, t.deadline)
-	if err == nil && result.Outcome == group.Aborted {
-		err = errAborted
-	}
-	return result, err
-}
-
-// commit carries out the writes, and removes the locks. Even without writes, only the primary can tell that all locks have held.
-func (t *transaction) commit(writes map[group.ID][]group.Entry) error {
+// commit carries out the writes of the draft, and removes the locks. It does so even without writes: unlike txn.Attempt.Confirm,
+// a commit learns from a runner of any release whether the locks have held.
+func (t *transaction) commit() error {
 	if len(t.copies) == 0 {
 		return nil
 	}
-	written := t.withoutPrimary(slices.Collect(maps.Keys(writes)))
-	if err := t.store.each(len(written), func(i int) error {
-		_, err := t.take(written[i], group.Step{Kind: group.StepStage, Entries: writes[written[i]]})
+	t.writes = t.draft.Writes()
+	others := slices.DeleteFunc(strictKeysOf(t.writes), func(k replica.Key) bool { return k == t.attempt.Primary })
+	if err := t.attempt.Lock(others); err != nil { // which stages their writes
 		return err
-	}); err != nil {
-		return t.abandon(err)
 	}
-	switch _, err := t.take(t.Primary, group.Step{Kind: group.StepCommit, Entries: writes[t.Primary], Others: written}); {
-	case mayBeApplied(err):
-		t.store.spawn(func() { _ = t.store.settle(t.Transaction, t.others(), t.later()) })
+	switch err := t.attempt.Commit(others); {
+	case errors.Is(err, txn.ErrRefused):
+		return t.refusal
+	case err != nil && !errors.Is(err, txn.ErrUnfinished): // commands, listings and backups all see the writes of a committed intent
 		return err
-	case err != nil:
-		return t.abandon(err)
 	}
-	t.store.counters.Transactions.Add(1)
-	// The transaction is committed. Whoever meets an intent that is left finishes it.
-	if t.store.tell(t.others(), group.StepFinish, t.Transaction, t.deadline) == nil && len(written) > 0 {
-		t.store.spawn(func() { _ = t.store.tell([]group.ID{t.Primary}, group.StepForget, t.Transaction, t.later()) })
-	}
+	t.counters.Transactions.Add(1)
 	return nil
 }
 
-// abandon removes the locks of a transaction that will never commit, and returns the error for its caller.
-func (t *transaction) abandon(cause error) error {
-	release := func() {
-		_ = t.store.tell(slices.Collect(maps.Keys(t.copies)), group.StepRelease, t.Transaction, t.later())
+func strictKeysOf[V any](groups map[group.ID]V) []replica.Key {
+	keys := make([]replica.Key, len(groups))
+	for i, id := range slices.SortedFunc(maps.Keys(groups), group.ID.Compare) {
+		keys[i] = id.Key()
 	}
-	t.store.spawn(release)
-	if errors.Is(cause, errAborted) {
-		return cause
+	return keys
+}
+
+// Take adds the names and the writes to the steps of the attempt, and copies the keys that they lock.
+func (t *transaction) Take(steps []txn.Step) []txn.Answer {
+	defer t.keepAlive()()
+	if steps[0].Transaction.ID != t.attempt.ID {
+		return t.host.Take(steps)
 	}
-	return withOutcome(cause, false)
+	results, answers := t.takeAll(steps, t.complete)
+	if t.writes == nil {
+		t.copyLocked(steps, results, answers)
+	} else if err := answers[0].Err; steps[0].Kind == replica.StepCommit && err != nil && !txn.MayBeApplied(err) {
+		t.refusal, answers[0].Err, answers[0].Outcome = err, nil, replica.OutcomeRefused // so the attempt releases all its locks
+	}
+	return answers
 }
 
-func (t *transaction) others() []group.ID {
-	return t.withoutPrimary(slices.Collect(maps.Keys(t.copies)))
+func (t *transaction) complete(s *txn.Step) group.Step {
+	step, id := stepOf(s), group.At(s.Key)
+	switch {
+	case t.writes == nil:
+		step.Names = t.names[id]
+	case s.Kind == replica.StepExtend:
+		step.Kind, step.Entries = group.StepStage, t.writes[id]
+	case s.Kind == replica.StepCommit:
+		step.Entries = t.writes[id]
+	}
+	return step
 }
 
-func (t *transaction) withoutPrimary(ids []group.ID) []group.ID {
-	return slices.DeleteFunc(ids, func(id group.ID) bool { return id == t.Primary })
+// copyLocked copies the keys that steps have locked. If that fails, it changes an answer.
+func (t *transaction) copyLocked(steps []txn.Step, results []group.Result, answers []txn.Answer) {
+	var unread []int
+	keep := func(i int, entries []group.Entry) error {
+		t.copies[group.At(steps[i].Key)].Put(entries...)
+		answers[i].Err = cmp.Or(answers[i].Err, t.memory.raise(group.SizeOf(entries)))
+		return answers[i].Err
+	}
+	for i, r := range results {
+		if r.Outcome == group.Unread {
+			unread = append(unread, i)
+		} else if keep(i, r.Entries) != nil {
+			return
+		}
+	}
+	_ = t.each(len(unread), func(n int) error {
+		i, id := unread[n], group.At(steps[unread[n]].Key)
+		g, err := t.readGroup(id, t.until)
+		if answers[i].Err = err; err != nil {
+			return err
+		}
+		return keep(i, g.EntriesOf(t.names[id])) // if the locks are lost by now, the commit fails
+	})
 }
 
-// later returns the deadline for work that goes on after the answer.
-func (t *transaction) later() time.Time { return clock.Now().Add(callWithin + timeFor(len(t.copies))) }
+// Look keeps the attempt alive while it asks about other transactions.
+func (t *transaction) Look(keys []replica.Key) []txn.Sight {
+	defer t.keepAlive()()
+	return t.host.Look(keys)
+}
+
+// keepAlive renews the lease from a timer, however long a message, a listing or a script takes. The caller must not use the attempt
+// until it has called stop.
+func (t *transaction) keepAlive() (stop func()) {
+	t.attempt.KeepAlive()
+	var mu sync.Mutex
+	var timer *time.Timer // nil after stop
+	mu.Lock()
+	defer mu.Unlock()
+	timer = time.AfterFunc(txn.RenewEvery, func() {
+		mu.Lock()
+		defer mu.Unlock()
+		if timer != nil && t.Now().Before(t.until) {
+			t.attempt.KeepAlive()
+			timer.Reset(txn.RenewEvery)
+		}
+	})
+	return func() {
+		mu.Lock()
+		defer mu.Unlock()
+		timer.Stop()
+		timer = nil
+	}
+}

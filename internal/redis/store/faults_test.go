@@ -13,6 +13,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -203,12 +204,12 @@ func sumOf(words string) (sum int64) {
 	return sum
 }
 
-func TestASlowTransactionGetsALongerLease(t *testing.T) {
+func TestASlowTransactionKeepsItsLocks(t *testing.T) {
 	inCluster(t, func(c *cluster) {
 		c.change(func(s *state.State) { s.Settings.ReadAfter = time.Second })
 		c.setFault(func(member int, at point) error {
 			if member == gateway && at == afterForward {
-				time.Sleep(leaseMin * 35 / 100) // three answers come between the first lock and the commit
+				time.Sleep(txn.Lease * 35 / 100) // three answers come between the first lock and the commit
 			}
 			return nil
 		})

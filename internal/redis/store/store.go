@@ -13,8 +13,10 @@ import (
 	"github.com/ringd/ringd/internal/base/gate"
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/base/workers"
+	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/internal/redis/script"
+	"github.com/ringd/ringd/internal/txn/turns"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -62,7 +64,8 @@ type Store struct {
 	counters Counters
 	engine   *script.Engine
 	scripts  scripts
-	turns    turns
+	turns    turns.Queues[command.Key]
+	looks    looks
 
 	// fitting is the last agreed state that was found to have a fitting bucket type. Preparing has an element while one is looked for.
 	fitting   atomic.Pointer[state.State]

@@ -19,9 +19,7 @@ import (
 // Bucket returns the bucket of state.RedisType that has a database.
 func Bucket(db int) string { return strconv.Itoa(db) }
 
-func keyOf(id group.ID) replica.Key {
-	return replica.Key{Type: state.RedisType, Bucket: Bucket(id.DB), Key: id.Name}
-}
+func keyOf(id group.ID) replica.Key { return id.Key() }
 
 // isPrepared reports whether prepare has nothing to do.
 func (s *Store) isPrepared() bool {

@@ -3,7 +3,6 @@ package store
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -11,38 +10,52 @@ import (
 	"github.com/ringd/ringd/internal/ordered"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
-// A command removes the intents in its way. The sweep is for those that no command meets, and for the notes of commits. They only
-// take room, but a group that has them never expires.
+// A member learns from its vnodes which groups become unsettled, and passes them to Tidy. The sweep in this file is for the groups
+// that release 92bc24a0 has left unsettled, of which the vnodes know nothing.
 const (
-	firstSweepAfter = 5 * time.Minute
-	sweepEvery      = 6 * time.Hour
+	sweepAfter      = 2 * time.Second
+	sweepAgainAfter = time.Minute
 	// sweepRest is how many times as long as a page has taken the sweep rests.
 	sweepRest = 20
 )
 
-// KeepSweeping sweeps from time to time, until ctx ends. What a sweep has failed to remove is left to the next one.
-func (s *Store) KeepSweeping(ctx context.Context) {
-	for pause := firstSweepAfter; clock.Sleep(ctx, pause); pause = sweepEvery {
-		_ = s.sweep(ctx)
+// Sweep settles what an earlier release has left. It returns when it has succeeded once, or ctx ends.
+func (s *Store) Sweep(ctx context.Context) {
+	for pause := sweepAfter; clock.Sleep(ctx, pause) && s.sweep(ctx) != nil; {
+		pause = sweepAgainAfter
 	}
 }
 
-// sweep settles what transactions have left in the partitions whose first owner this member is.
+// sweep settles the groups in the partitions whose first owner this member is.
 func (s *Store) sweep(ctx context.Context) (last error) {
+	var w txn.Waiter
+	var held []replica.Key
+	tidy := func(keys []replica.Key) {
+		isTidy, err := s.Tidy(&w, keys, clock.Now().Add(callWithin+timeFor(groupsMax)))
+		if last = cmp.Or(err, last); !isTidy && err == nil {
+			held = append(held, keys...)
+		}
+	}
 	for p := range ring.PartitionID(s.member.State().Ring.Partitions()) {
 		for db := 0; db < command.Databases && s.isPrepared() && s.member.State().Ring.FirstOwners(p, 1)[0] == s.member.ID(); db++ {
-			last = cmp.Or(s.sweepPartition(ctx, db, p), last)
+			err := s.findUnsettled(ctx, db, p, tidy)
+			last = cmp.Or(err, last)
 		}
+	}
+	if len(held) > 0 && clock.Sleep(ctx, sweepAgainAfter) { // which outlasts any lease
+		tidy(held)
 	}
 	return last
 }
 
-func (s *Store) sweepPartition(ctx context.Context, db int, p ring.PartitionID) (last error) {
+// findUnsettled calls found with the unsettled groups of each page.
+func (s *Store) findUnsettled(ctx context.Context, db int, p ring.PartitionID, found func([]replica.Key)) error {
 	first := pageOf(db, pageRecordsMax)
 	first.Heads = true
 	readAndRest := func(ask replica.Range) (page quorum.Parts, err error) {
@@ -59,37 +72,13 @@ func (s *Store) sweepPartition(ctx context.Context, db int, p ring.PartitionID) 
 		if err != nil {
 			return err
 		}
+		var keys []replica.Key
 		for _, record := range page.Parts {
 			if record.Object.Live() && slices.Equal(record.Object.State().Meta, unsettled) {
-				last = cmp.Or(s.sweepGroup(group.ID{DB: db, Name: record.Name}), last)
+				keys = append(keys, group.ID{DB: db, Name: record.Name}.Key())
 			}
 		}
+		found(keys)
 	}
-	return last
-}
-
-func (s *Store) sweepGroup(id group.ID) error {
-	if !s.calls.Enter() {
-		return errStopping
-	}
-	defer s.calls.Leave()
-	deadline := clock.Now().Add(callWithin + timeFor(groupsMax))
-	g, err := s.readGroup(id, deadline)
-	if err != nil {
-		return err
-	}
-	var errs []error
-	for _, in := range g.Intents {
-		if in.IsOverdue(s.member.TimeOfDay().Earliest) {
-			errs = append(errs, s.settle(in.Transaction, []group.ID{id}, deadline))
-		}
-	}
-	for _, c := range g.Commits {
-		t := group.Transaction{ID: c.ID}
-		if err = s.tell(c.Others, group.StepFinish, t, deadline); err == nil {
-			err = s.tell([]group.ID{id}, group.StepForget, t, deadline)
-		}
-		errs = append(errs, err)
-	}
-	return errors.Join(errs...)
+	return nil
 }

@@ -3,7 +3,6 @@ package store
 import (
 	"errors"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -11,36 +10,38 @@ import (
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/replica"
 )
 
-const (
-	// groupsMax bounds the groups of a transaction. Its primary has to list them.
-	groupsMax = 10_000
-	// leaseMin is how long the keys of a small transaction stay locked if its member dies.
-	leaseMin = time.Second
-)
+// groupsMax bounds the groups of a transaction. Its primary has to list them.
+const groupsMax = 10_000
 
-// timeFor returns what so many keys add to the deadline and the lease.
+// timeFor returns what so many keys add to the deadline.
 func timeFor(keys int) time.Duration {
 	return time.Duration(min(keys, groupsMax)) * 2 * time.Millisecond
 }
 
-var (
-	errAborted       = errors.New("another command has aborted the transaction")
-	errTooManyGroups = replica.Errorf(replica.KindInvalid, "a transaction or script may use at most %d keys with different {tags}: send it in parts", groupsMax)
-)
+var errTooManyGroups = replica.Errorf(replica.KindInvalid, "a transaction or script may use at most %d keys with different {tags}: send it in parts", groupsMax)
 
-// A transaction is one attempt to carry out a call at this member, on keys that it locks.
+// A transaction carries out a call at this member, on keys that it locks. It is the txn.Host of its attempts.
 type transaction struct {
 	*progress
-	group.Transaction
-	// copies has a group for each one in which the transaction may have an intent. It has only the locked keys.
+	host
+	// lastTook is the duration of the attempt before.
+	lastTook time.Duration
+
+	// These are of the present attempt.
+	attempt *txn.Attempt
+	// copies has a group for each one in which the attempt may have an intent. It has only the locked keys.
 	copies   map[group.ID]*group.Group
 	isLocked map[command.Key]bool
 	memory   loan
-	// lastTook is the duration of the attempt before. It lengthens the lease, or a slow transaction would be aborted again and again.
-	lastTook time.Duration
+	// names has the keys that are being locked. Writes is nil until all are locked.
+	names  map[group.ID][]string
+	writes map[group.ID][]group.Entry
+	// refusal is the reason why the primary has not taken the commit.
+	refusal error
 
 	// These are of the last execution. Missed has the keys that it has asked for although they were not locked.
 	draft    group.Draft
@@ -51,41 +52,37 @@ type transaction struct {
 }
 
 // transact carries out any commands. It tries again if another command aborts the transaction.
-func (p *progress) transact() (group.Result, error) {
-	began, keys := p.store.member.TimeOfDay().Latest.UnixMilli(), p.call.plan.keys
+func (p *progress) transact() (result group.Result, err error) {
+	keys := p.call.plan.keys
 	// The wait ends before the deadline, because a transaction that has no time left would only hold up the next one.
-	endTurn, isInTime := p.store.turns.await(keys, p.deadline.Add(-callWithin/8))
+	endTurn, isInTime := p.store.turns.Await(keys, p.deadline.Add(-callWithin/8))
 	defer endTurn()
 	if !isInTime {
 		return group.Result{}, errBusy
 	}
-	for lastTook := time.Duration(0); ; {
-		attemptBegan := clock.Now()
-		t := &transaction{
-			progress: p, Transaction: group.Transaction{ID: rand.Uint64(), Began: began}, lastTook: lastTook,
-			copies: make(map[group.ID]*group.Group), isLocked: make(map[command.Key]bool), memory: loanFrom(p.store.callsMemory),
+	t := &transaction{progress: p, host: host{p.store, p.deadline}, memory: loanFrom(p.store.callsMemory)}
+	err = txn.Run(t, func(a *txn.Attempt) (err error) {
+		began := clock.Now()
+		t.attempt, t.copies, t.isLocked, t.writes = a, make(map[group.ID]*group.Group), make(map[command.Key]bool), nil
+		result, err = t.try(keys)
+		if t.memory.Release(); errors.Is(err, txn.ErrAborted) {
+			keys, t.lastTook = slices.Collect(maps.Keys(t.isLocked)), time.Since(began)
 		}
-		result, err := t.attempt(keys)
-		if t.memory.Release(); !errors.Is(err, errAborted) {
-			return result, err
-		}
-		if !p.store.pause(time.Millisecond, p.deadline) {
-			return group.Result{}, errBusy
-		}
-		keys, lastTook = slices.Collect(maps.Keys(t.isLocked)), time.Since(attemptBegan)
-	}
+		return err
+	})
+	return result, err
 }
 
-func (t *transaction) attempt(keys []command.Key) (group.Result, error) {
+func (t *transaction) try(keys []command.Key) (group.Result, error) {
 	result, err := t.lockAndExecute(keys)
 	if err == nil {
 		err = t.memory.raise(t.draft.Growth())
 	}
-	if err != nil {
-		return result, t.abandon(err)
+	if err == nil {
+		err = t.commit()
 	}
-	if err := t.commit(t.draft.Writes()); err != nil {
-		return result, err
+	if err != nil {
+		return group.Result{}, err
 	}
 	for i, m := range t.messages {
 		receivers := t.caller.Publish(m)
@@ -104,7 +101,7 @@ func (t *transaction) lockAndExecute(keys []command.Key) (group.Result, error) {
 		}
 		result, err := t.execute()
 		if keys = t.missed; len(keys) == 0 {
-			return result, err
+			return result, txn.WithOutcome(err, false)
 		}
 		t.draft.Undo()
 	}
@@ -122,6 +119,7 @@ func (t *transaction) Find(key command.Key) *group.Group {
 }
 
 func (t *transaction) execute() (group.Result, error) {
+	defer t.keepAlive()()
 	world, err := t.store.world()
 	if err != nil {
 		return group.Result{}, err

@@ -66,7 +66,7 @@ var servingRows = []row{
 	{
 		folder: "internal/redis/group", pure: true, std: pureBans,
 		why:     "group decides about receipts and locks: runners store what it decides, and the model explores it",
-		within:  []string{"internal/redis/command", "internal/format/resp", "internal/redis/value", "replica"},
+		within:  []string{"internal/redis/command", "internal/format/resp", "internal/redis/value", "replica", "cluster/state", "internal/txn"},
 		outside: []string{xxhash},
 	},
 	{
@@ -79,7 +79,7 @@ var servingRows = []row{
 		folder: "internal/redis/store", std: driverBans, clock: true,
 		why: "store drives groups over the strict keys of the member that it is given, and knows neither connections nor grants",
 		within: []string{
-			"internal/redis/command", "internal/redis/group", "internal/format/resp", "internal/redis/script", "internal/ordered",
+			"internal/redis/command", "internal/redis/group", "internal/format/resp", "internal/redis/script", "internal/ordered", "internal/txn", "internal/txn/turns",
 			"causal", "replica", "register", "ring", "quorum", "cluster/state",
 			"internal/base/clock", "internal/base/memory", "internal/base/gate", "internal/base/workers",
 		},

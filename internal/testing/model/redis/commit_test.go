@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/internal/testing/model/explore"
+	"github.com/ringd/ringd/replica"
 )
 
 const (
@@ -93,8 +94,8 @@ func (m commits) effectOf(i int, values [2]int) [2]int {
 	return values
 }
 
-func transactionOf(i int) group.Transaction {
-	return group.Transaction{ID: uint64(i), Primary: idOf(keys[i])}
+func transactionOf(i int) replica.Transaction {
+	return replica.Transaction{ID: uint64(i), Primary: idOf(keys[i]).Key()}
 }
 
 func (m commits) explore(b bug) explore.Result {
@@ -111,7 +112,7 @@ func (m commits) check(s *commitsState) error {
 	for i, key := range keys {
 		g := decode(s.groups[i])
 		if m.bug == readPastIntent {
-			g.Intents = nil
+			g.Ledger.Intents = nil
 		}
 		if r := run(g, key, "get "+key); !r.Outcome.IsBlocked() && r.Replies[0].Text != strconv.Itoa(s.truth[i]) {
 			return fmt.Errorf("a read of %s returns %s, and not %d", key, r.Replies[0].Text, s.truth[i])
@@ -138,11 +139,11 @@ func (m commits) steps(s *commitsState, yield func(label, *commitsState)) {
 		step(!c.hasGivenUp && (c.next < commitAt || c.next == commitAt && m.bug == unknownIsAborted), name, "gives up", func(s *commitsState) {
 			s.coordinators[i].hasGivenUp, s.coordinators[i].isLate = true, true
 		})
-		step(isIdle && m.bug != noSweep && groups[i].HasCommitted(transactionOf(i)), "the settler", "sweeps "+keys[i], func(s *commitsState) {
+		step(isIdle && m.bug != noSweep && groups[i].Ledger.CommitOf(uint64(i)) != nil, "the settler", "sweeps "+keys[i], func(s *commitsState) {
 			s.settler = settler{i, 1 - i, group.StepFinish, true}
 		})
 		for at, g := range groups {
-			hasIntent := g.IntentOf(transactionOf(i)) != nil
+			hasIntent := g.Ledger.IntentOf(uint64(i)) != nil
 			step(hasIntent && c.hasGivenUp, name, "releases "+keys[at], func(s *commitsState) { s.tell(at, group.StepRelease, i) })
 			step(hasIntent && isIdle, "the settler", "meets the intent in "+keys[at], func(s *commitsState) { s.settler = settler{i, at, group.StepDecide, false} })
 		}
@@ -170,16 +171,16 @@ func (m commits) advance(s *commitsState, i int, mv move) {
 	step := group.Step{Kind: mv.kind, Transaction: transactionOf(i), Names: keys[at : at+1]}
 	step.Entries = decode(holding(keys[at], strconv.Itoa(m.effectOf(i, c.found)[at]))).EntriesOf(step.Names)
 	if m.bug != noNote && !m.onlyReads(i) {
-		step.Others = []group.ID{idOf(keys[1-i])}
+		step.Others = []replica.Lock{{Key: idOf(keys[1-i]).Key()}}
 	}
 	result := s.take(at, step)
 	if result.Outcome == group.Done && mv.kind == group.StepCommit {
 		s.truth, c.found = m.effectOf(i, s.truth), [2]int{}
 	}
 	switch {
-	case result.Outcome == group.Aborted, c.isLate:
+	case result.Outcome == group.Aborted && mv.kind != group.StepFinish, c.isLate:
 		*c = coordinator{hasGivenUp: true}
-	case result.Outcome == group.Done:
+	case !result.Outcome.IsBlocked():
 		if c.next++; mv.kind == group.StepLock {
 			locked := new(group.Group)
 			locked.Put(result.Entries...)
@@ -209,12 +210,12 @@ func (m commits) settle(s *commitsState) {
 
 func (m commits) increment(s *commitsState) {
 	g := decode(s.groups[1])
-	intents := g.Intents
+	intents := g.Ledger.Intents
 	if m.bug == writePastIntent {
-		g.Intents = nil
+		g.Ledger.Intents = nil
 	}
 	if run(g, "b", "incr b").Outcome == group.Done {
-		g.Intents = intents
+		g.Ledger.Intents = intents
 		s.groups[1], s.hasIncremented = string(g.Encode()), true
 		s.truth[1]++
 	}

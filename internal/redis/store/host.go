@@ -1,0 +1,97 @@
+package store
+
+import (
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/txn"
+	"github.com/ringd/ringd/replica"
+)
+
+// A host is the txn.Host for settling the transactions of others.
+type host struct {
+	*Store
+	until time.Time
+}
+
+func (h host) Now() time.Time { return clock.Now() }
+
+func (h host) TimeReached() time.Time { return h.member.TimeOfDay().Earliest }
+
+func (h host) Random() uint64 { return rand.Uint64() }
+
+func (h host) Pause(d time.Duration) bool { return h.pause(d, h.until) }
+
+func (h host) Take(steps []txn.Step) []txn.Answer {
+	_, answers := h.takeAll(steps, stepOf)
+	for i, s := range steps {
+		if answers[i].Err == nil && (s.Kind == replica.StepFinish || s.Kind == replica.StepRelease) {
+			h.counters.Settled.Add(1)
+		}
+	}
+	return answers
+}
+
+func (h host) Post(steps []txn.Step) {
+	h.until = clock.Now().Add(callWithin + timeFor(len(steps)))
+	h.spawn(func() {
+		for some := range slices.Chunk(steps, parallelMax) {
+			h.takeAll(some, stepOf)
+		}
+	})
+}
+
+func (h host) Look(keys []replica.Key) []txn.Sight {
+	sights := make([]txn.Sight, len(keys))
+	_ = h.each(len(keys), func(i int) error {
+		sights[i] = h.look(group.At(keys[i]), h.until)
+		return nil
+	})
+	return sights
+}
+
+// takeAll has the runners take steps side by side, in the form that translate gives them.
+func (h host) takeAll(steps []txn.Step, translate func(*txn.Step) group.Step) ([]group.Result, []txn.Answer) {
+	results, answers := make([]group.Result, len(steps)), make([]txn.Answer, len(steps))
+	var ended sync.WaitGroup
+	ended.Add(len(steps))
+	for i := range steps {
+		h.outgoing.add(group.At(steps[i].Key), &errand{step: translate(&steps[i]), deadline: h.until, done: func(r group.Result, err error) {
+			results[i], answers[i].Err = r, err
+			ended.Done()
+		}})
+	}
+	ended.Wait()
+	for i, r := range results {
+		switch a := &answers[i]; r.Outcome {
+		case group.Locked, group.Overdue:
+			h.counters.Waits.Add(1)
+			a.Outcome, a.Holder = replica.OutcomeBlocked, r.Holder
+		case group.Aborted:
+			a.Outcome = replica.OutcomeAborted
+		case group.TooLarge:
+			a.Err = h.errTooLarge()
+		}
+	}
+	return results, answers
+}
+
+// kinds has the step of a group for each step of the protocol.
+var kinds = [replica.StepKindMax + 1]group.Kind{
+	replica.StepLock:    group.StepLock,
+	replica.StepExtend:  group.StepLockMore,
+	replica.StepCommit:  group.StepCommit,
+	replica.StepDecide:  group.StepDecide,
+	replica.StepFinish:  group.StepFinish,
+	replica.StepRelease: group.StepRelease,
+	replica.StepForget:  group.StepForget,
+}
+
+// stepOf returns a step without names and entries.
+func stepOf(s *txn.Step) group.Step {
+	return group.Step{Kind: kinds[s.Kind], Transaction: s.Transaction, Others: s.Others}
+}

@@ -1,0 +1,45 @@
+package store
+
+import (
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/txn"
+	"github.com/ringd/ringd/internal/txn/turns"
+)
+
+// looks lets the commands that wait for one transaction share the reads of its primary. One read of a group is under way at a time.
+type looks struct {
+	turns turns.Queues[group.ID]
+	// next has a *look for each group whose next read has not begun.
+	next sync.Map
+}
+
+type look struct {
+	ended chan struct{}
+	sight txn.Sight
+}
+
+// look returns the ledger of a group, from a read that begins after this call. The caller must not change it.
+func (s *Store) look(id group.ID, deadline time.Time) txn.Sight {
+	next, isShared := s.looks.next.LoadOrStore(id, &look{ended: make(chan struct{})})
+	l := next.(*look)
+	if isShared {
+		select {
+		case <-l.ended:
+			return l.sight
+		case <-time.After(time.Until(deadline)):
+			return txn.Sight{Err: errSilent}
+		}
+	}
+	defer close(l.ended)
+	endTurn, _ := s.looks.turns.Await([]group.ID{id}, deadline) // after the deadline, the read fails
+	defer endTurn()
+	s.looks.next.Delete(id)
+	g, err := s.readGroup(id, deadline)
+	if l.sight.Err = err; err == nil {
+		l.sight.Ledger = g.Ledger.WithoutClaims()
+	}
+	return l.sight
+}
