@@ -3,6 +3,8 @@ package causal_test
 import (
 	"bytes"
 	"errors"
+	"maps"
+	"slices"
 	"testing"
 
 	"github.com/ringd/ringd/causal"
@@ -11,7 +13,7 @@ import (
 // FuzzDecodeObject fuzzes the body, with the checksum put behind it: few inputs
 // would get past that by chance.
 func FuzzDecodeObject(f *testing.F) {
-	for _, o := range golden {
+	for _, o := range append(slices.Collect(maps.Values(golden)), lockedRegister()) {
 		b := causal.AppendObject(nil, o)
 		f.Add(b[:len(b)-4])
 	}

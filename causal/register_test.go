@@ -114,7 +114,31 @@ func TestGoldenRegister(t *testing.T) {
 		Recent: []causal.RecentWrite{{Request: 7, Version: 301}, {Request: 1<<64 - 1, Version: 0x10_0004}},
 		Once:   []causal.OnceWrite{{Request: causal.RequestID{1, 15: 16}, Version: 0x10_0001}},
 	}
-	file := checkGolden(t, "object-v3-register.hex", causal.AppendObject(nil, o))
+	checkGoldenRegister(t, "object-v3-register.hex", o)
+}
+
+// lockedRegister returns a register with a ledger and a staged write.
+func lockedRegister() causal.Object {
+	o := stateAt(0x10_0005, 0x10_0000)
+	*o.Siblings[0].State = causal.State{Version: 0x10_0004, Ledger: []byte("ledger"), Staged: &causal.Sibling{
+		Value: []byte("staged"), ValueSize: 6, ContentType: "text/plain", Meta: []causal.Meta{{Key: "k", Value: "v"}},
+		Time: 7, Expiry: 8, Request: causal.RequestID{9},
+	}}
+	return o
+}
+
+func TestGoldenLockedRegister(t *testing.T) {
+	o := lockedRegister()
+	checkGoldenRegister(t, "object-v4-staged.hex", o)
+	o.State().State.Staged = &causal.Sibling{Tombstone: true}
+	checkGoldenRegister(t, "object-v4-staged-deletion.hex", o)
+	o.State().State.Staged = nil
+	checkGoldenRegister(t, "object-v4-ledger.hex", o)
+}
+
+func checkGoldenRegister(t *testing.T, name string, o causal.Object) {
+	t.Helper()
+	file := checkGolden(t, name, causal.AppendObject(nil, o))
 	if got, err := causal.DecodeObject(file); err != nil || !reflect.DeepEqual(got, o) || len(file) > causal.SizeBound(o) {
 		t.Errorf("it is read as %+v: %v", got, err)
 	}

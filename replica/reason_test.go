@@ -21,6 +21,7 @@ func TestReasonsKeepTheirForm(t *testing.T) {
 		ReasonRemoved:         {Kind: KindPrecondition, Field: "removed", Message: "m"},
 		ReasonDiskFull:        {Kind: KindOverloaded, Field: "disk_full", Message: "m"},
 		ReasonMirror:          {Kind: KindInvalid, Field: "mirror", Message: "mirror: m"},
+		ReasonKeyLocked:       {Kind: KindAborted, Field: "locked", Message: "m"},
 	}
 	for r := range Reason(len(reasonForms)) {
 		want := sent[r]

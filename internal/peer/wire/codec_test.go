@@ -124,7 +124,9 @@ func genPart(t *rapid.T) replica.Write {
 }
 
 func genMessage(t *rapid.T) replica.Message {
-	switch kind := rapid.IntRange(-7, 11+exchangeKinds-1).Draw(t, "message"); kind {
+	switch kind := rapid.IntRange(-8, 11+exchangeKinds-1).Draw(t, "message"); kind {
+	case -8:
+		return genStep(t)
 	case -7:
 		return genSites(t)
 	case -6:
@@ -434,7 +436,7 @@ func FuzzDecodeFrame(f *testing.F) {
 	}
 	f.Add(whole)
 	f.Add(whole[:len(whole)/2])
-	for _, e := range slices.Concat(goldenFrame(f).Envelopes, goldenFrame2(f).Envelopes, goldenFrame3(f).Envelopes, goldenFrame6(f).Envelopes, goldenFrameOfCalls(f).Envelopes) {
+	for _, e := range slices.Concat(goldenFrame(f).Envelopes, goldenFrame2(f).Envelopes, goldenFrame3(f).Envelopes, goldenFrame6(f).Envelopes, goldenFrameOfCalls(f).Envelopes, goldenFrameOfSteps(f).Envelopes) {
 		b, err := proto.Marshal(&peerpb.Frame{Envelopes: []*peerpb.Envelope{e}})
 		if err != nil {
 			f.Fatal(err)
