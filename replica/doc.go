@@ -33,6 +33,7 @@
 //
 //	Get and list (package quorum)
 //	Read             coordinator → owners, fallbacks               ReadAnswer
+//	Reads            coordinator → members that own strict keys    ReadsAnswer
 //	Store            coordinator → owners that lacked something    StoreAnswer
 //	List             coordinator → owners                          ListAnswer
 //	Parts            coordinator → owners                          PartsAnswer

@@ -29,6 +29,8 @@ var descriptors = []Descriptor{
 	{codec: byHand[peerpb.Accept](sizeOfAccept, appendAccept, parseAccept), answers: oneOf(replica.Accepted{}, replica.Outbid{}), since: on(acceptSince), check: on(checkAccept)},
 	{codec: empty[replica.Accepted, peerpb.Accepted]()},
 	{codec: generated(noBytes, packOutbid, unpackOutbid), check: on(checkOutbid)},
+	{codec: generated(sizeOfReads, packReads, unpackReads), answers: oneOf(replica.ReadsAnswer{}), since: version(ReadsSince), check: on(checkReads)},
+	{codec: generated(sizeOfReadsAnswer, packReadsAnswer, unpackReadsAnswer)},
 
 	// Change feeds and services.
 	{codec: generated(sizeOfChanges, packChanges, unpackChanges), answers: oneOf(replica.ChangesAnswer{}), since: on(changesSince)},
