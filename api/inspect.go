@@ -54,7 +54,7 @@ func (s *Admin) Inspect(ctx context.Context, r *ringdv1.InspectRequest) (*ringdv
 }
 
 func inspectObject(row *ringdv1.InspectResponse_Copy, o causal.Object) {
-	row.Digest = o.Digest()
+	row.Digest, row.InTransaction = o.Digest(), o.IsUnsettled()
 	for _, e := range o.Context {
 		row.Context = append(row.Context, &ringdv1.InspectResponse_Dot{Actor: uint64(e.Actor), Counter: e.Counter})
 	}

@@ -2220,7 +2220,9 @@ type InspectResponse_Copy struct {
 	Siblings []*InspectResponse_Copy_Sibling `protobuf:"bytes,4,rep,name=siblings,proto3" json:"siblings,omitempty"`
 	Digest   uint64                          `protobuf:"varint,5,opt,name=digest,proto3" json:"digest,omitempty"`
 	// size of the object's encoding in bytes.
-	Size          uint64 `protobuf:"varint,6,opt,name=size,proto3" json:"size,omitempty"`
+	Size uint64 `protobuf:"varint,6,opt,name=size,proto3" json:"size,omitempty"`
+	// in_transaction says that a transaction has locked the strict key, or that the key notes a commit which is being finished.
+	InTransaction bool `protobuf:"varint,7,opt,name=in_transaction,json=inTransaction,proto3" json:"in_transaction,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2295,6 +2297,13 @@ func (x *InspectResponse_Copy) GetSize() uint64 {
 		return x.Size
 	}
 	return 0
+}
+
+func (x *InspectResponse_Copy) GetInTransaction() bool {
+	if x != nil {
+		return x.InTransaction
+	}
+	return false
 }
 
 type InspectResponse_Copy_Sibling struct {
@@ -2582,20 +2591,21 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\vbucket_type\x18\x01 \x01(\v2\x14.ringd.v1.BucketTypeR\n" +
 	"bucketType\"1\n" +
 	"\x0eInspectRequest\x12\x1f\n" +
-	"\x03key\x18\x01 \x01(\v2\r.ringd.v1.KeyR\x03key\"\xc5\x06\n" +
+	"\x03key\x18\x01 \x01(\v2\r.ringd.v1.KeyR\x03key\"\xec\x06\n" +
 	"\x0fInspectResponse\x12\x1c\n" +
 	"\tpartition\x18\x01 \x01(\rR\tpartition\x126\n" +
 	"\x06copies\x18\x02 \x03(\v2\x1e.ringd.v1.InspectResponse.CopyR\x06copies\x1a5\n" +
 	"\x03Dot\x12\x14\n" +
 	"\x05actor\x18\x01 \x01(\x04R\x05actor\x12\x18\n" +
-	"\acounter\x18\x02 \x01(\x04R\acounter\x1a\xa4\x05\n" +
+	"\acounter\x18\x02 \x01(\x04R\acounter\x1a\xcb\x05\n" +
 	"\x04Copy\x12(\n" +
 	"\x06member\x18\x01 \x01(\v2\x10.ringd.v1.MemberR\x06member\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\x127\n" +
 	"\acontext\x18\x03 \x03(\v2\x1d.ringd.v1.InspectResponse.DotR\acontext\x12B\n" +
 	"\bsiblings\x18\x04 \x03(\v2&.ringd.v1.InspectResponse.Copy.SiblingR\bsiblings\x12\x16\n" +
 	"\x06digest\x18\x05 \x01(\x04R\x06digest\x12\x12\n" +
-	"\x04size\x18\x06 \x01(\x04R\x04size\x1a\xb2\x03\n" +
+	"\x04size\x18\x06 \x01(\x04R\x04size\x12%\n" +
+	"\x0ein_transaction\x18\a \x01(\bR\rinTransaction\x1a\xb2\x03\n" +
 	"\aSibling\x12/\n" +
 	"\x03dot\x18\x01 \x01(\v2\x1d.ringd.v1.InspectResponse.DotR\x03dot\x12\x1c\n" +
 	"\ttombstone\x18\x02 \x01(\bR\ttombstone\x12\x1d\n" +

@@ -46,5 +46,8 @@ func describeStrict(c *ringdv1.InspectResponse_Copy) (has, ballots string) {
 	if s.GetTombstone() {
 		what = "deletion"
 	}
-	return fmt.Sprintf("%s, version %d", what, s.GetVersion()), ballots
+	if has = fmt.Sprintf("%s, version %d", what, s.GetVersion()); c.GetInTransaction() {
+		has += ", in a transaction"
+	}
+	return has, ballots
 }
