@@ -235,6 +235,10 @@ func (e *endpoint) unary(ctx context.Context, a *attempt) (*ringdv1.PipelineResp
 		var got *ringdv1.PutResponse
 		got, failure = ringdv1.NewWritesClient(cc).Patch(ctx, r.Patch)
 		out.Response = &ringdv1.PipelineResponse_Patch{Patch: got}
+	case *ringdv1.PipelineRequest_Transact:
+		var got *ringdv1.TransactResponse
+		got, failure = ringdv1.NewTransactionsClient(cc).Transact(ctx, r.Transact)
+		out.Response = &ringdv1.PipelineResponse_Transact{Transact: got}
 	case *ringdv1.PipelineRequest_Update:
 		var got *ringdv1.UpdateResponse
 		got, failure = dataTypes.Update(ctx, r.Update)

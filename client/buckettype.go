@@ -132,10 +132,10 @@ func (s *typeState) learn(strict bool) {
 	}
 }
 
-// learnFrom notes that the type is strict if r has a version.
+// learnFrom notes that the type is strict if r has a version, or answers a transaction.
 func (s *typeState) learnFrom(r *ringdv1.PipelineResponse) {
 	found := r.GetGet().GetSiblings()
-	if (r.GetPut().GetVersion() != 0 || len(found) > 0 && found[0].GetVersion() != 0) && !s.isStrict() {
+	if (r.GetPut().GetVersion() != 0 || r.GetTransact() != nil || len(found) > 0 && found[0].GetVersion() != 0) && !s.isStrict() {
 		s.learn(true)
 	}
 }

@@ -19,8 +19,8 @@ var (
 	ErrNotFound = errors.New("not found")
 	// ErrInvalid means that the request is wrong or exceeds a limit. Error.Field says where.
 	ErrInvalid = errors.New("invalid")
-	// ErrPrecondition means that the condition of [IfAbsent], [IfExists] or [IfMatch] was not met. The write was not
-	// applied.
+	// ErrPrecondition means that the condition of [IfAbsent], [IfExists] or [IfMatch] was not met, or one of a
+	// [Transaction]. The write was not applied.
 	ErrPrecondition = errors.New("precondition failed")
 	// ErrAborted means that the key changed while the condition of a write was checked. The write was not applied. Read
 	// the key again.
@@ -123,6 +123,10 @@ type Error struct {
 	inParts bool
 	// unimplemented says that the member does not know the method. A member of a later release may.
 	unimplemented bool
+	// refusal is the response to a transaction whose conditions have failed. isForGood says that one of them is about a version,
+	// and so will never hold again.
+	refusal   *ringdv1.TransactResponse
+	isForGood bool
 }
 
 // Error returns what was asked for, what went wrong, and which member said so.

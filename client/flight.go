@@ -326,11 +326,14 @@ func (f *flight) answered(ctx context.Context, r reply) (response *ringdv1.Pipel
 	i := slices.Index(f.open, r.attempt)
 	f.open = slices.Delete(f.open, i, i+1)
 	if r.err == nil {
+		f.kind.learnFrom(r.response)
+		r.err = refusalIn(r)
+	}
+	if r.err == nil {
 		f.kind.overload.answered(f.c.now())
 		if f.pass == passUnderWay {
 			f.kind.overload.passes.helped()
 		}
-		f.kind.learnFrom(r.response)
 		if f.awaitResent(r.response) {
 			return nil, nil, false
 		}

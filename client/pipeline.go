@@ -244,6 +244,8 @@ func answers(r *ringdv1.PipelineResponse, to *ringdv1.PipelineRequest) bool {
 		return r.GetInsert() != nil
 	case *ringdv1.PipelineRequest_Patch:
 		return r.GetPatch() != nil
+	case *ringdv1.PipelineRequest_Transact:
+		return r.GetTransact() != nil
 	case *ringdv1.PipelineRequest_Update:
 		return r.GetUpdate() != nil
 	case *ringdv1.PipelineRequest_Fetch:

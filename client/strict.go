@@ -20,6 +20,9 @@ const (
 	resendOnce
 	// resendMatch is for writes that require a version. A key never returns to a version, so at most one attempt is applied.
 	resendMatch
+	// resendTransaction is for transactions that require a version of a key that they write, or are exactly-once. A hedge lacks
+	// the option repeated, with which a member can't confirm the failure of a condition that may hold again.
+	resendTransaction
 )
 
 // setWrite sets the fields that all attempts of a put or a delete share.
@@ -54,7 +57,7 @@ func (f *flight) mayLaunch() bool {
 		f.head.resent = f.head.repeat == repeatResent
 		return f.mayRepeat()
 	case f.kind.isStrict():
-		f.head.repeated = f.head.resend == resendMatch
+		f.head.repeated = f.head.repeated || f.head.resend == resendMatch || f.head.resend == resendTransaction && (f.tally.doubt || f.tally.needsRepeated)
 		return f.head.resend != resendNever
 	case f.lookup == nil:
 		f.lookup = f.c.lookUp(f.kind).done
@@ -139,15 +142,15 @@ func (t *tally) endedStrict(err *Error, rule resendRule, repeated bool) step {
 	case err.Code == CodeNotFound && err.Field != "key" && !t.atMostOnce:
 		// The type exists, but it is so new that this member has not heard of it.
 		err.Code = CodeUnavailable
-	case rule != resendMatch:
+	case rule != resendMatch && rule != resendTransaction:
 	case err.Code == CodePrecondition && !err.MaybeApplied && repeated:
 		t.inFlight--
 		t.final, t.settled = err, true
 		return stepEnd
-	case err.Code == CodePrecondition && (t.doubt || t.inFlight > 1):
+	case err.Code == CodePrecondition && (t.doubt || t.inFlight > 1) && (rule == resendMatch || err.isForGood):
 		// The first attempt may have lost against a later one. Only a repeated attempt can tell.
 		t.inFlight--
-		t.failed = err
+		t.failed, t.needsRepeated = err, true
 		return stepRetry
 	case err.Code == CodeUnknown && err.told && err.Needed == 0 && repeated:
 		if t.unknowns++; t.unknowns >= unknownsMax {

@@ -22,6 +22,7 @@ var (
 	_ request.Member        = (*Member)(nil)
 	_ request.NewKeysWriter = (*Member)(nil)
 	_ request.RangeReader   = (*Member)(nil)
+	_ request.Transactor    = (*Member)(nil)
 	_ request.Dropper       = (*Member)(nil)
 )
 
@@ -62,7 +63,10 @@ func (m *Member) Transact(ctx context.Context, r *strict.Request) (strict.Result
 		return strict.Result{}, err
 	}
 	defer leave()
-	return c.Transact(ctx, r)
+	began := clock.Now()
+	result, err := c.Transact(ctx, r)
+	m.observer.observeTransaction(ctx, r, result, time.Since(began), err)
+	return result, err
 }
 
 // Send implements api.Backend.

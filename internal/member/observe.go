@@ -12,6 +12,7 @@ import (
 	"github.com/ringd/ringd/internal/monitor/hot"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/internal/txn/strict"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )
@@ -67,13 +68,42 @@ func (ob *observer) observe(o observed, r *quorum.Result, err error) {
 	if siblings > 1 {
 		siblings = ob.observeSiblings(o, siblings)
 	}
+	ob.sample(o.ctx, o.key, bytes, siblings)
+}
+
+// observeTransaction counts a transaction that has ended as one request, and offers each of its keys as a sample.
+func (ob *observer) observeTransaction(ctx context.Context, r *strict.Request, result strict.Result, took time.Duration, err error) {
+	if len(result.Failed) > 0 {
+		err = errRefused
+	}
+	ob.count(ctx, metrics.Transact, took, err)
+	bytes := make(map[replica.Key]int, len(r.Operations))
+	for i := range r.Operations {
+		op := &r.Operations[i]
+		ob.metrics.WrittenBytes.Add(int64(len(op.Value)))
+		bytes[op.Key] += len(op.Value)
+		if op.IsGet && i < len(result.States) && result.States[i] != nil {
+			ob.metrics.ReadBytes.Add(int64(result.States[i].ValueSize))
+			bytes[op.Key] += result.States[i].ValueSize
+		}
+	}
+	for _, k := range r.Keys() {
+		ob.sample(ctx, k, bytes[k], 1)
+	}
+}
+
+// errRefused is the outcome under which a transaction is counted if a condition has failed.
+var errRefused = replica.Errorf(replica.KindPrecondition, "a condition does not hold")
+
+// sample offers a request for k to the search for hot keys.
+func (ob *observer) sample(ctx context.Context, k replica.Key, bytes, siblings int) {
 	if weight := ob.hot.Draw(bytes, siblings); weight > 0 {
 		agreed := ob.node.State()
-		t := agreed.BucketTypes[o.key.Type]
-		object := t.Object(o.key)
+		t := agreed.BucketTypes[k.Type]
+		object := t.Object(k)
 		ob.hot.Add(clock.Now(), hot.Request{
-			Type: o.key.Type, Bucket: o.key.Bucket, Key: object, PrefixBytes: len(data.CollectionPrefix(object, t.Separator)),
-			Partition: agreed.Partition(o.key), Client: api.ClientOf(o.ctx), Bytes: bytes, Siblings: siblings,
+			Type: k.Type, Bucket: k.Bucket, Key: object, PrefixBytes: len(data.CollectionPrefix(object, t.Separator)),
+			Partition: agreed.Partition(k), Client: api.ClientOf(ctx), Bytes: bytes, Siblings: siblings,
 		}, weight)
 	}
 }

@@ -39,7 +39,8 @@ const (
 	// attempt open, and on a busy key no retry could then tell whether the condition has held.
 	stepTimeMin = time.Second
 	// storedAnswerBytesMax bounds the answer in a receipt. It allows for the result of any exactly-once call. With a larger
-	// answer, a retry runs the operation again, under the same request id.
+	// answer, a retry runs the operation again, under the same request id. That of a transaction is told of the commit
+	// without the results.
 	storedAnswerBytesMax = 128 << 10
 )
 
@@ -135,8 +136,11 @@ func (a *attempt) runWithReceipt(ctx context.Context) (proto.Message, error) {
 	return a.settle(ctx, k, begun, answer, err)
 }
 
-// requiresVersion reports whether the request is a compare-and-set of a strict key.
+// requiresVersion reports whether the request is a compare-and-set of a strict key, or a transaction that contains one.
 func (a *attempt) requiresVersion() bool {
+	if r, ok := a.request.Message.(*ringdv1.TransactRequest); ok {
+		return isDecisive(r)
+	}
 	sealed, _ := a.request.condition()
 	seen, err := a.core.open(a.target, sealed)
 	return err == nil && a.core.isStrict(a.target.Type) && register.Version(seen) != 0
@@ -212,21 +216,31 @@ func (a *attempt) settle(ctx context.Context, k *receiptKey, begun receipt, answ
 		}
 		return step(r), nil
 	})
-	switch {
+	switch transacted, _ := answer.(*ringdv1.TransactResponse); {
+	case len(transacted.GetResults()) > 0: // the receipt may lack them
+		return answer, nil
 	case failure == nil && after.hasOutcome():
 		return a.outcomeIn(after)
-	case err == nil, failure == nil && after.isVoid():
+	case err == nil && !isRefusal(answer), failure == nil && after.isVoid():
 		return answer, err
 	}
-	return nil, failedAfterWrite("another attempt with this idempotency key may have had an effect. This one was refused", err)
+	return nil, failedAfterWrite("another attempt with this idempotency key may have had an effect. This one was refused", cmp.Or(err, errUnmet))
 }
 
 // ending returns the step that enters the end of this attempt into the receipt, or nil if the attempt has to stay open.
 func (a *attempt) ending(begun receipt, answer proto.Message, err error) func(receipt) receipt {
+	// Only a repeated compare-and-set makes the key's leader rule out the other attempts.
+	speaksForAll := begun.Open > 1 && a.requiresVersion()
 	if err == nil {
+		if _, ok := answer.(*ringdv1.TransactResponse); ok && proto.Size(answer) > storedAnswerBytesMax {
+			answer = &ringdv1.TransactResponse{Committed: true, Replayed: true}
+		}
 		encoded, err := proto.Marshal(answer)
 		if err != nil || len(encoded) > storedAnswerBytesMax {
 			return nil
+		}
+		if isRefusal(answer) {
+			return func(r receipt) receipt { return r.refusedWith(encoded, speaksForAll) }
 		}
 		return func(r receipt) receipt { return r.applied(encoded) }
 	}
@@ -238,14 +252,12 @@ func (a *attempt) ending(begun receipt, answer proto.Message, err error) func(re
 	if _, hasCondition := a.request.condition(); hasCondition && d.Code == CodePrecondition {
 		unmet = d.Message
 	}
-	// Only a repeated compare-and-set makes the key's leader rule out the other attempts.
-	speaksForAll := begun.Open > 1 && a.requiresVersion()
 	return func(r receipt) receipt { return r.refused(unmet, speaksForAll) }
 }
 
 // outcomeIn returns the outcome that a receipt has.
 func (a *attempt) outcomeIn(r receipt) (proto.Message, error) {
-	if !r.IsApplied {
+	if !r.IsApplied && r.Answer == nil {
 		return nil, replica.Errorf(replica.KindPrecondition, "%s", r.Unmet)
 	}
 	answer := reflect.New(a.op.answerType.Elem()).Interface().(proto.Message)

@@ -37,6 +37,9 @@ func (r keyedRequest) isOnce() bool { return r.delivery() == ringdv1.Delivery_DE
 
 // needsReceipt reports whether an attempt has to know of the others. A condition may fail because another attempt was applied.
 func (r keyedRequest) needsReceipt() bool {
+	if t, ok := r.Message.(*ringdv1.TransactRequest); ok && onlyReads(t) {
+		return false
+	}
 	_, hasCondition := r.condition()
 	return r.isOnce() || hasCondition && !isAtMostOnce(r.options()) && checkDelivery(r.delivery()) == nil
 }
@@ -80,6 +83,8 @@ func (r keyedRequest) subject() string {
 // condition reports whether the request has a condition. It also returns the context that if_match names, if there is one.
 func (r keyedRequest) condition() (context []byte, exists bool) {
 	switch m := r.Message.(type) {
+	case *ringdv1.TransactRequest:
+		return nil, len(m.Conditions) > 0
 	case interface{ GetIfMatch() []byte }:
 		return m.GetIfMatch(), m.GetIfMatch() != nil
 	case interface {
@@ -98,6 +103,9 @@ func (r keyedRequest) condition() (context []byte, exists bool) {
 func (r keyedRequest) onlyRemoves() bool {
 	if u, ok := r.Message.(*ringdv1.UpdateRequest); ok {
 		return !slices.ContainsFunc(u.Changes, func(c *ringdv1.Change) bool { return c.GetRemove() == nil })
+	}
+	if t, ok := r.Message.(*ringdv1.TransactRequest); ok {
+		return !slices.ContainsFunc(t.Operations, func(op *ringdv1.TransactRequest_Operation) bool { return op.GetPut() != nil })
 	}
 	_, isDeletion := r.Message.(*ringdv1.DeleteRequest)
 	return isDeletion

@@ -31,6 +31,8 @@ type row[Q any, A proto.Message] struct {
 	// alsoNeeds checks further grants, for a request whose parts need different ones. It may be nil.
 	alsoNeeds func(context.Context, Caller, Q) error
 	class     class
+	// isRead reports whether a request has the class reads instead. It may be nil.
+	isRead func(Q) bool
 	// bytes returns what a request counts against the budget of writes. It may be nil.
 	bytes func(Q) int
 	// timeout returns the timeout that a request names, from which the wait for admission is subtracted. Beyond that, the
@@ -79,6 +81,9 @@ type operation struct {
 	alsoNeeds    func(*call) error
 	run          func(*call) (proto.Message, error)
 	begin        func(*call) bool
+	// asRead takes the place of the operation for the requests of which isRead says so. Both may be nil.
+	asRead *operation
+	isRead func(any) bool
 }
 
 func (op *operation) bytesOf(request any) int {
@@ -111,6 +116,10 @@ func (r row[Q, A]) operation() *operation {
 			return nil, err
 		}
 		return answer, nil
+	}
+	if r.isRead != nil {
+		op.asRead, op.isRead = new(*op), untyped(r.isRead)
+		op.asRead.class = reads
 	}
 	return op
 }
@@ -159,10 +168,14 @@ func init() {
 var ErrUnknown = replica.Invalid("request", "is missing, of a kind that this member does not know, or has text that is not UTF-8")
 
 func operationOf(r proto.Message) (*operation, error) {
-	if op, ok := byType[reflect.TypeOf(r)]; ok {
+	switch op, ok := byType[reflect.TypeOf(r)]; {
+	case !ok:
+		return nil, ErrUnknown
+	case op.isRead != nil && op.isRead(r):
+		return op.asRead, nil
+	default:
 		return op, nil
 	}
-	return nil, ErrUnknown
 }
 
 // Methods returns the full names of the RPCs that have a row, sorted.

@@ -25,7 +25,7 @@ type receipt struct {
 	// Invariant: an attempt is counted here before it writes.
 	Open int `json:"open,omitempty"`
 
-	// IsApplied says that the request has had its effect. Answer is then the encoded answer.
+	// IsApplied says that the request has had its effect. Answer is then the encoded answer. A refused transaction has one too.
 	IsApplied bool   `json:"applied,omitempty"`
 	Answer    []byte `json:"answer,omitempty"`
 	// Unmet is the message of a failed condition. Once it is set, no attempt was or will be applied.
@@ -93,4 +93,16 @@ func (r receipt) refused(unmet string, speaksForAll bool) receipt {
 		r.Unmet = unmet
 	}
 	return r
+}
+
+// errUnmet stands for the answer to a transaction whose conditions have failed.
+var errUnmet error = replica.Errorf(replica.KindPrecondition, "a condition does not hold")
+
+// refusedWith is refused for a transaction, which names its failed conditions in an answer.
+func (r receipt) refusedWith(answer []byte, speaksForAll bool) receipt {
+	after := r.refused(errUnmet.Error(), speaksForAll)
+	if after.hasOutcome() && !r.hasOutcome() {
+		after.Answer = answer
+	}
+	return after
 }

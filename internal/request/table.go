@@ -59,6 +59,13 @@ func table() []*operation {
 			method: ringdv1.Writes_BatchDelete_FullMethodName, class: unadmitted, boundsItself: true, run: (*Core).batchDelete,
 		}.operation(),
 
+		// Transactions.
+		row[*ringdv1.TransactRequest, *ringdv1.TransactResponse]{
+			method: ringdv1.Transactions_Transact_FullMethodName, on: firstBucket, alsoNeeds: checkTransactionGrants,
+			class: writes, isRead: onlyReads, bytes: encodedSize[*ringdv1.TransactRequest], timeout: timeoutInOptions[*ringdv1.TransactRequest],
+			run: (*Core).transact,
+		}.operation(),
+
 		// Listings. Their timeouts apply to each page.
 		row[*ringdv1.ListKeysRequest, *ringdv1.ListKeysResponse]{
 			method: ringdv1.KV_ListKeys_FullMethodName, on: namedBucket[*ringdv1.ListKeysRequest],

@@ -94,7 +94,7 @@ var servingRows = []row{
 		within: []string{
 			"api/ringd/v1", "ring", "causal", "crdt", "replica", "register", "quorum", "cluster/state", "cluster/account",
 			"internal/access/admission", "internal/access/audit", "internal/access/guard", "internal/feed", "internal/format/lockrecord", "internal/format/mergepatch", "internal/ordered", "internal/format/term", "internal/topic",
-			"internal/redis/command", "internal/redis/group", "internal/format/resp", "internal/redis/store",
+			"internal/redis/command", "internal/redis/group", "internal/format/resp", "internal/redis/store", "internal/txn/strict",
 			"internal/base/clock", "internal/base/memory", "internal/base/gate", "internal/base/workers",
 		},
 		outside: []string{protobuf, xxhash, lru, xrate},

@@ -1,0 +1,272 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+// Transaction reads and changes up to 100 keys of strict bucket types at one moment. The keys may be in any buckets, and each is
+// written at most once.
+type Transaction struct {
+	// If has the conditions. Unless all hold, the transaction has no effect.
+	If []Condition
+	// Then has the operations. A get sees the operations before it.
+	Then []Operation
+}
+
+// Condition is what a [Transaction] requires of a key. Methods of [Bucket] make conditions.
+type Condition struct {
+	key     objectKey
+	message *ringdv1.TransactRequest_Condition
+}
+
+// HasVersion is the condition that the key's value has the given [Object.Version]. With 0, the key must have no value.
+func (b *Bucket) HasVersion(key string, version uint64) Condition {
+	return b.condition(key, &ringdv1.TransactRequest_Condition{Requires: &ringdv1.TransactRequest_Condition_Version{Version: version}})
+}
+
+// HasValue is the condition that the key has the given value.
+func (b *Bucket) HasValue(key string, value []byte) Condition {
+	return b.condition(key, &ringdv1.TransactRequest_Condition{Requires: &ringdv1.TransactRequest_Condition_Value{Value: slices.Clone(value)}})
+}
+
+// Exists is the condition that the key has a value.
+func (b *Bucket) Exists(key string) Condition {
+	return b.condition(key, &ringdv1.TransactRequest_Condition{Requires: &ringdv1.TransactRequest_Condition_Exists{Exists: true}})
+}
+
+// Absent is the condition that the key has no value.
+func (b *Bucket) Absent(key string) Condition { return b.HasVersion(key, 0) }
+
+func (b *Bucket) condition(key string, c *ringdv1.TransactRequest_Condition) Condition {
+	k := b.objectKey(key)
+	c.Key = protoKey(k)
+	return Condition{k, c}
+}
+
+func (b *Bucket) objectKey(key string) objectKey {
+	return objectKey{bucketType: b.bucketType, bucket: b.name, key: key}
+}
+
+// String says what the condition requires.
+func (c Condition) String() string {
+	requires := "has no value"
+	switch _, isValue := c.message.GetRequires().(*ringdv1.TransactRequest_Condition_Value); {
+	case isValue:
+		requires = "has the value " + quoted(string(c.message.GetValue()))
+	case c.message.GetExists():
+		requires = "has a value"
+	case c.message.GetVersion() != 0:
+		requires = fmt.Sprintf("has version %d", c.message.GetVersion())
+	}
+	return quoted(c.key.bucket) + " " + quoted(c.key.key) + " " + requires
+}
+
+// Operation is a put, a deletion or a get in a [Transaction]. Methods of [Bucket] make operations.
+type Operation struct {
+	key     objectKey
+	message *ringdv1.TransactRequest_Operation
+	wrong   *Error
+}
+
+// PutOp is the operation that writes a value. The options are [ContentType], [Metadata], [WithTTL] and [WithExpiry].
+func (b *Bucket) PutOp(key string, value []byte, opts ...PutOption) Operation {
+	p := b.put(key, value, opts)
+	s := &p.settings
+	if p.overwrite || p.ifAbsent || p.answer != 0 || s.ifMatch || s.context != nil || s.hasQuorums() || s.id != (RequestID{}) || s.delivery != 0 {
+		p.wrong = invalid("options", "a put in a transaction takes only ContentType, Metadata, WithTTL and WithExpiry")
+	}
+	return Operation{p.key, &ringdv1.TransactRequest_Operation{Kind: &ringdv1.TransactRequest_Operation_Put{Put: &ringdv1.TransactRequest_Put{
+		Key: p.protoKey, Value: p.value, ContentType: p.contentType, Metadata: p.metadata, Ttl: p.ttl, ExpiryUnixMs: p.expiry,
+	}}}, p.wrong}
+}
+
+func (s *writeSettings) hasQuorums() bool {
+	return s.w != nil || s.pw != nil || s.dw != nil || s.sloppy != nil
+}
+
+// DeleteOp is the operation that removes a key's value, if it has one.
+func (b *Bucket) DeleteOp(key string) Operation {
+	k := b.objectKey(key)
+	return Operation{key: k, message: &ringdv1.TransactRequest_Operation{Kind: &ringdv1.TransactRequest_Operation_Delete{Delete: protoKey(k)}}}
+}
+
+// GetOp is the operation that reads a key.
+func (b *Bucket) GetOp(key string) Operation {
+	k := b.objectKey(key)
+	return Operation{key: k, message: &ringdv1.TransactRequest_Operation{Kind: &ringdv1.TransactRequest_Operation_Get{Get: protoKey(k)}}}
+}
+
+func (o Operation) isWrite() bool { return o.message.GetGet() == nil }
+
+// Committed is what a transaction has returned.
+type Committed struct {
+	// Results has, for each operation, its key just after it. An Object is empty if the key has no value. Only that of a get has a
+	// sibling.
+	Results []Object
+	// Replayed says that an attempt has committed whose answer was lost. There are no Results then.
+	Replayed bool
+	// RequestID is the id of the transaction. It is zero if the transaction writes nothing.
+	RequestID RequestID
+}
+
+// ConditionsError names the conditions for which a transaction was refused. An [Error] with [ErrPrecondition] wraps it.
+type ConditionsError struct {
+	// Failed has the positions of these conditions in [Transaction.If], in order.
+	Failed []int
+	all    []Condition
+}
+
+// Error says which conditions do not hold.
+func (e *ConditionsError) Error() string {
+	var required []string
+	for _, i := range e.Failed {
+		if i < len(e.all) {
+			required = append(required, e.all[i].String())
+		}
+	}
+	return "the transaction requires that " + strings.Join(required, ", and that ")
+}
+
+// Transact carries out all operations of t if all its conditions hold, and otherwise none. The error is then [ErrPrecondition],
+// and wraps a [*ConditionsError]. To compute writes from reads, use [Client.RunTransaction].
+//
+// After an attempt with an unknown outcome, the client tries again if the transaction can take effect only once: if it requires
+// a version of a key that it writes, or is [ExactlyOnce]. Any other transaction that writes ends with [ErrUnknown] then.
+//
+// The options are [Deliver] and [WithRequestID].
+func (c *Client) Transact(ctx context.Context, t Transaction, opts ...WriteOption) (Committed, error) {
+	op := newTransactOp(t, opts)
+	r, err := c.do(ctx, op)
+	if e, ok := errors.AsType[*Error](err); ok {
+		e.Bucket, e.Key = "", "" // they only say where the attempts went
+		if e.Code == CodePrecondition && e.refusal != nil {
+			failed := &ConditionsError{all: t.If}
+			for _, i := range e.refusal.FailedConditions {
+				failed.Failed = append(failed.Failed, int(i))
+			}
+			e.Message, e.cause = "", failed
+		}
+		return Committed{}, explainUnknownKind(e)
+	}
+	out := Committed{Replayed: r.GetTransact().GetReplayed(), RequestID: op.id}
+	for _, result := range r.GetTransact().GetResults() {
+		o := Object{Context: result.GetContext(), Version: result.GetVersion()}
+		if found := result.GetValue(); found != nil {
+			o.Siblings = siblings([]*ringdv1.Sibling{found})
+		}
+		out.Results = append(out.Results, o)
+	}
+	return out, nil
+}
+
+type transactOp struct {
+	opHead
+	request ringdv1.TransactRequest // without the fields of one attempt
+	isOnce  bool
+}
+
+func newTransactOp(t Transaction, opts []WriteOption) *transactOp {
+	var s writeSettings
+	for _, o := range opts {
+		o(&s)
+	}
+	op := &transactOp{opHead: opHead{name: "transact"}, isOnce: s.delivery == ExactlyOnce}
+	for _, c := range t.If {
+		op.request.Conditions = append(op.request.Conditions, c.message)
+		op.wrong = cmp.Or(op.wrong, checkTexts(textField{"bucket_type", c.key.bucketType}))
+	}
+	for _, o := range t.Then {
+		op.request.Operations = append(op.request.Operations, o.message)
+		op.wrong = cmp.Or(op.wrong, o.wrong, checkTexts(textField{"bucket_type", o.key.bucketType}))
+	}
+	if s.ifMatch || s.context != nil || s.hasQuorums() || s.delivery == AtMostOnce {
+		op.wrong = invalid("options", "a transaction takes only WithRequestID, and Deliver with AtLeastOnce or ExactlyOnce")
+	}
+	primary, role := t.primary()
+	op.key, op.size, op.write = primary, proto.Size(&op.request), role <= roleWritten
+	op.key.bucketType = cmp.Or(op.key.bucketType, defaultBucketType) // a member refuses a transaction without keys
+	if op.write {
+		op.id, op.resend, op.repeat = s.requestID(), resendNever, repeatNever
+		if op.isOnce || role == roleDecides {
+			// A caller that names the id may be repeating an earlier call. The key itself remembers exactly-once ids.
+			op.resend, op.repeated = resendTransaction, s.id != RequestID{} && !op.isOnce
+		}
+	}
+	return op
+}
+
+// keyRole says what a transaction does with a key.
+type keyRole uint8
+
+const (
+	roleDecides keyRole = iota // writes it, and requires a version of it
+	roleWritten
+	roleRead
+	roleNone
+)
+
+// primary returns the key at which a member decides the transaction: the first key with the lowest role. The client sends the
+// transaction to that key's leader, which saves messages.
+func (t Transaction) primary() (primary objectKey, lowest keyRole) {
+	lowest = roleNone
+	consider := func(k objectKey, role keyRole) {
+		if cmp.Or(cmp.Compare(role, lowest), cmp.Compare(k.bucketType, primary.bucketType), cmp.Compare(k.bucket, primary.bucket), cmp.Compare(k.key, primary.key)) < 0 {
+			primary, lowest = k, role
+		}
+	}
+	for _, c := range t.If {
+		consider(c.key, roleRead)
+	}
+	for _, o := range t.Then {
+		switch {
+		case !o.isWrite():
+			consider(o.key, roleRead)
+		case slices.ContainsFunc(t.If, func(c Condition) bool { return c.key == o.key && c.message.GetVersion() != 0 }):
+			consider(o.key, roleDecides)
+		default:
+			consider(o.key, roleWritten)
+		}
+	}
+	return primary, lowest
+}
+
+func (op *transactOp) head() *opHead { return &op.opHead }
+
+func (op *transactOp) message(timeout time.Duration) *ringdv1.PipelineRequest {
+	r := &ringdv1.TransactRequest{
+		Conditions: op.request.Conditions, Operations: op.request.Operations,
+		Options: &ringdv1.WriteOptions{Timeout: durationpb.New(timeout), Repeated: op.repeated},
+	}
+	if op.write {
+		r.RequestId = op.id[:]
+	}
+	if op.isOnce {
+		r.Options.Delivery = ringdv1.Delivery_DELIVERY_EXACTLY_ONCE
+	}
+	return &ringdv1.PipelineRequest{Request: &ringdv1.PipelineRequest_Transact{Transact: r}}
+}
+
+// refusalIn returns the refusal of a transaction as an error, and nil for any other reply. Like the error of a failed condition,
+// a refusal may be due to another attempt.
+func refusalIn(r reply) *Error {
+	answer := r.response.GetTransact()
+	if answer == nil || answer.Committed {
+		return nil
+	}
+	conditions := r.attempt.request.GetTransact().GetConditions()
+	return &Error{
+		Code: CodePrecondition, Message: "a condition does not hold", Address: r.attempt.endpoint.address, told: true, refusal: answer,
+		isForGood: slices.ContainsFunc(answer.FailedConditions, func(i uint32) bool { return int(i) < len(conditions) && conditions[i].GetVersion() != 0 }),
+	}
+}

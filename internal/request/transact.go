@@ -1,0 +1,146 @@
+package request
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/internal/access/guard"
+	"github.com/ringd/ringd/internal/txn/strict"
+	"github.com/ringd/ringd/register"
+	"github.com/ringd/ringd/replica"
+)
+
+// Transactor is a Member that carries out transactions over strict keys.
+type Transactor interface {
+	Transact(ctx context.Context, r *strict.Request) (strict.Result, error)
+}
+
+func (c *Core) transact(ctx context.Context, r *ringdv1.TransactRequest) (*ringdv1.TransactResponse, error) {
+	member, ok := c.member.(Transactor)
+	if !ok {
+		return nil, ErrUnknown
+	}
+	t, err := c.transactionFrom(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	result, err := member.Transact(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	out := &ringdv1.TransactResponse{Committed: len(result.Failed) == 0, Replayed: result.IsReplay}
+	for _, i := range result.Failed {
+		out.FailedConditions = append(out.FailedConditions, uint32(i))
+	}
+	for i, s := range result.States {
+		out.Results = append(out.Results, c.transactResult(&t.Operations[i], s))
+	}
+	return out, nil
+}
+
+// transactResult returns the result of an operation after which its key has the state s, or no value if s is nil.
+func (c *Core) transactResult(op *strict.Operation, s *causal.Sibling) *ringdv1.TransactResponse_Result {
+	if s == nil {
+		return new(ringdv1.TransactResponse_Result)
+	}
+	agreed := c.member.State()
+	seen := register.Context(s.State.Version, replica.ClassesOf(agreed.Ring).Of(agreed.BucketTypes[op.Key.Type]))
+	out := &ringdv1.TransactResponse_Result{Found: true, Version: VersionOf(s), Context: c.seal(op.Key, seen)}
+	if op.IsGet {
+		out.Value = new(ringdv1.Sibling)
+		setSibling(out.Value, s, false)
+	}
+	return out
+}
+
+// keyOfOperation returns the key that an operation names, and what the operation does to it.
+func keyOfOperation(op *ringdv1.TransactRequest_Operation) (*ringdv1.Key, account.Action) {
+	switch kind := op.GetKind().(type) {
+	case *ringdv1.TransactRequest_Operation_Put:
+		return kind.Put.GetKey(), account.Write
+	case *ringdv1.TransactRequest_Operation_Delete:
+		return kind.Delete, account.Write
+	}
+	return op.GetGet(), account.Read
+}
+
+// onlyReads reports whether a transaction has neither a put nor a deletion.
+func onlyReads(r *ringdv1.TransactRequest) bool {
+	return !slices.ContainsFunc(r.GetOperations(), func(op *ringdv1.TransactRequest_Operation) bool {
+		_, action := keyOfOperation(op)
+		return action == account.Write
+	})
+}
+
+// isDecisive is strict.Request.IsDecisive for a request that has not been checked yet.
+func isDecisive(r *ringdv1.TransactRequest) bool {
+	named := func(k *ringdv1.Key) replica.Key {
+		on := namedBucket(k)
+		return replica.Key{Type: on.Type, Bucket: string(on.Bucket), Key: string(k.GetKey())}
+	}
+	versioned := make(map[replica.Key]bool)
+	for _, condition := range r.Conditions {
+		if condition.GetVersion() != 0 {
+			versioned[named(condition.Key)] = true
+		}
+	}
+	return slices.ContainsFunc(r.Operations, func(op *ringdv1.TransactRequest_Operation) bool {
+		k, action := keyOfOperation(op)
+		return action == account.Write && versioned[named(k)]
+	})
+}
+
+// isRefusal reports whether answer is that of a transaction whose conditions have failed.
+func isRefusal(answer proto.Message) bool {
+	r, ok := answer.(*ringdv1.TransactResponse)
+	return ok && !r.GetCommitted()
+}
+
+// firstBucket returns the bucket that a transaction names first. Admission charges its type.
+func firstBucket(r *ringdv1.TransactRequest) account.Range {
+	var k *ringdv1.Key
+	if len(r.GetConditions()) > 0 {
+		k = r.Conditions[0].GetKey()
+	} else if len(r.GetOperations()) > 0 {
+		k, _ = keyOfOperation(r.Operations[0])
+	}
+	return namedBucket(k)
+}
+
+// checkTransactionGrants returns an error unless the caller may read each key of a condition or a get, and write each other key.
+func checkTransactionGrants(ctx context.Context, caller Caller, r *ringdv1.TransactRequest) error {
+	if err := checkItemCounts(r); err != nil { // bounds the work below
+		return err
+	}
+	var needs []account.Need
+	add := func(k *ringdv1.Key, action account.Action) {
+		if need := (account.Need{Action: action, Range: namedBucket(k)}); k != nil && !slices.Contains(needs, need) {
+			needs = append(needs, need)
+		}
+	}
+	for _, condition := range r.GetConditions() {
+		add(condition.GetKey(), account.Read)
+	}
+	for _, op := range r.GetOperations() {
+		add(keyOfOperation(op))
+	}
+	for _, need := range needs {
+		if err := caller.Check(ctx, guard.Request{Action: "Transactions.Transact", Need: need}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// inItem returns the error of one condition or operation as that of the transaction.
+func inItem(list string, position int, err error) error {
+	e := *replica.AsError(err)
+	e.Message = fmt.Sprintf("%s[%d]: %s", list, position, e.Message)
+	return &e
+}

@@ -1,0 +1,172 @@
+package request
+
+import (
+	"context"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/txn/strict"
+	"github.com/ringd/ringd/replica"
+)
+
+// This file checks transactions and translates them.
+
+const (
+	// TransactionBytesMax bounds the values in a transaction's conditions and puts.
+	TransactionBytesMax = strict.BytesMax
+	// TransactionKeysMax bounds the distinct keys of a transaction.
+	TransactionKeysMax = strict.KeysMax
+	// TransactionItemsMax bounds a transaction's conditions, and separately its operations. It allows each key to be read before
+	// and after its write.
+	TransactionItemsMax = 3 * strict.KeysMax
+)
+
+func (c *Core) transactionFrom(ctx context.Context, r *ringdv1.TransactRequest) (*strict.Request, error) {
+	agreed, err := c.state()
+	if err != nil {
+		return nil, err
+	}
+	if err := agreed.CheckTransactions(); err != nil {
+		return nil, err
+	}
+	if err := checkItemCounts(r); err != nil {
+		return nil, err
+	}
+	t := &strict.Request{Conditions: make([]strict.Condition, len(r.Conditions)), Operations: make([]strict.Operation, len(r.Operations))}
+	for i, condition := range r.Conditions {
+		if t.Conditions[i], err = c.conditionFrom(ctx, condition, agreed.Settings); err != nil {
+			return nil, inItem("conditions", i, err)
+		}
+	}
+	for i, op := range r.Operations {
+		if t.Operations[i], err = c.operationFrom(ctx, op, agreed.Settings); err != nil {
+			return nil, inItem("operations", i, err)
+		}
+	}
+	if err := checkTransaction(t); err != nil {
+		return nil, err
+	}
+	if t.ID, err = requestIDFrom(r.RequestId); err != nil {
+		return nil, err
+	}
+	return t, setTransactionOptions(t, r)
+}
+
+func checkItemCounts(r *ringdv1.TransactRequest) error {
+	switch conditions, operations := len(r.GetConditions()), len(r.GetOperations()); {
+	case conditions+operations == 0:
+		return replica.Invalid("operations", "are missing: a transaction needs at least one condition or operation")
+	case conditions > TransactionItemsMax:
+		return replica.Invalid("conditions", "are %d, above the limit of %d", conditions, TransactionItemsMax)
+	case operations > TransactionItemsMax:
+		return replica.Invalid("operations", "are %d, above the limit of %d", operations, TransactionItemsMax)
+	}
+	return nil
+}
+
+func (c *Core) conditionFrom(ctx context.Context, r *ringdv1.TransactRequest_Condition, limits state.Settings) (out strict.Condition, err error) {
+	if out.Key, err = c.transactionKeyFrom(ctx, r.GetKey(), limits); err != nil {
+		return out, err
+	}
+	switch requires := r.Requires.(type) {
+	case *ringdv1.TransactRequest_Condition_Version:
+		if requires.Version != 0 {
+			out.Kind, out.Version = replica.IfVersion, causal.Ballot(requires.Version)
+		}
+	case *ringdv1.TransactRequest_Condition_Value:
+		out.Kind, out.Value = replica.IfValue, requires.Value
+	case *ringdv1.TransactRequest_Condition_Exists:
+		if requires.Exists {
+			out.Kind = replica.IfExists
+		}
+	default:
+		return out, replica.Invalid("requires", "is missing, or unknown to this member: set version, value or exists")
+	}
+	return out, nil
+}
+
+func (c *Core) operationFrom(ctx context.Context, r *ringdv1.TransactRequest_Operation, limits state.Settings) (out strict.Operation, err error) {
+	if r.GetKind() == nil {
+		return out, replica.Invalid("kind", "is missing, or unknown to this member: set put, delete or get")
+	}
+	k, _ := keyOfOperation(r)
+	if out.Key, err = c.transactionKeyFrom(ctx, k, limits); err != nil {
+		return out, err
+	}
+	out.IsGet, out.Delete = r.GetGet() != nil, r.GetDelete() != nil
+	if p := r.GetPut(); p != nil {
+		out.Write, err = c.writeFrom(ctx, &ringdv1.PutRequest{
+			Key: k, Value: p.Value, ContentType: p.ContentType, Metadata: p.Metadata, Ttl: p.Ttl, ExpiryUnixMs: p.ExpiryUnixMs,
+		})
+	}
+	return out, err
+}
+
+// transactionKeyFrom is KeyFrom for a key that a transaction may lock. It may lock any of its keys, even one that it only reads.
+func (c *Core) transactionKeyFrom(ctx context.Context, k *ringdv1.Key, limits state.Settings) (replica.Key, error) {
+	key, err := KeyFrom(k, limits)
+	if err != nil {
+		return key, err
+	}
+	switch key.Type {
+	case state.RedisType:
+		return key, replica.Invalid("bucket_type", "%q has the data of Redis' clients: use MULTI at the Redis port", key.Type)
+	case state.FeedGroupsType, state.TimersType:
+		return key, replica.Invalid("bucket_type", "%q has the cluster's own records, which take no transactions", key.Type)
+	}
+	t, err := c.member.BucketType(ctx, key.Type)
+	if err != nil {
+		return key, err
+	}
+	if !t.Linearizable {
+		return key, replica.Invalid("bucket_type", "%q is not strict: transactions need a type that was made with `ringctl bucket-type create NAME --strict`", key.Type)
+	}
+	return key, t.CheckWritable()
+}
+
+// checkTransaction checks what holds for the conditions and operations together.
+func checkTransaction(t *strict.Request) error {
+	if n := len(t.Keys()); n > TransactionKeysMax {
+		return replica.Invalid("operations", "the transaction has %d keys, above the limit of %d", n, TransactionKeysMax)
+	}
+	bytes, written := 0, make(map[replica.Key]int, len(t.Operations))
+	for i := range t.Conditions {
+		bytes += len(t.Conditions[i].Value)
+	}
+	for i := range t.Operations {
+		op := &t.Operations[i]
+		if op.IsGet {
+			continue
+		}
+		if first, isWritten := written[op.Key]; isWritten {
+			return replica.Invalid("operations", "%d and %d write the same key: a transaction writes each key at most once", first, i)
+		}
+		written[op.Key], bytes = i, bytes+len(op.Value)
+	}
+	if bytes > TransactionBytesMax {
+		return replica.Invalid("operations", "the transaction has %d bytes of values, above the limit of %d", bytes, TransactionBytesMax)
+	}
+	return nil
+}
+
+func setTransactionOptions(t *strict.Request, r *ringdv1.TransactRequest) (err error) {
+	o := r.GetOptions()
+	if err := checkDelivery(o.GetDelivery()); err != nil {
+		return err
+	}
+	t.Once, t.Repeated = o.GetDelivery() == ringdv1.Delivery_DELIVERY_EXACTLY_ONCE, o.GetRepeated()
+	switch {
+	case o.GetW() != nil, o.GetPw() != nil, o.GetDw() != nil, o.GetSloppy(), o.GetResent():
+		return replica.Invalid("options", "a transaction waits for a majority of each key's owners, so it takes neither w, pw, dw, sloppy nor resent")
+	case isAtMostOnce(o):
+		return replica.Invalid("delivery", "can't be at most once for a transaction, because its sender has to learn the outcome")
+	case !t.Repeated || onlyReads(r):
+	case len(r.RequestId) == 0:
+		return replica.Invalid("repeated", "needs the request_id of the earlier attempt")
+	case !t.Once && !t.IsDecisive():
+		return replica.Invalid("repeated", "is only safe for a transaction that has exactly-once delivery, or requires a version of a key that it writes")
+	}
+	t.Timeout, err = TimeoutFrom(o.GetTimeout())
+	return err
+}
