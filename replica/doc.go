@@ -109,5 +109,6 @@
 //	DropBucket       member that drops a bucket → owners           DropBucketAnswer
 //	ClearType        any member → its own vnode                    WorkAnswer
 //	Expired          owner → its own vnode                         ExpiredAnswer
+//	Unsettled        any member → its own vnode                    UnsettledAnswer
 //	Reap             owner → its own vnode                         ReapAnswer
 package replica

@@ -102,6 +102,16 @@ func ExpiryRange(partition uint32, millis int64) (lower, upper []byte) {
 	return lower, binary.BigEndian.AppendUint64(bytes.Clone(lower), uint64(millis))
 }
 
+// UnsettledTime is the time under which the expiry index lists the keys at which transactions have left something. It sorts after
+// all real times.
+const UnsettledTime = -1
+
+// UnsettledRange returns the range of the expiry index's entries with UnsettledTime.
+func UnsettledRange(partition uint32) (lower, upper []byte) {
+	head, lower := ExpiryRange(partition, UnsettledTime)
+	return lower, prefixEnd(head)
+}
+
 // Range is [Lower, Upper).
 type Range struct{ Lower, Upper []byte }
 

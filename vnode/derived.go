@@ -15,9 +15,9 @@ import (
 	"github.com/ringd/ringd/vnode/internal/view"
 )
 
-// A vnode derives much from its records: hash trees, change logs, secondary indexes, the reap index, the expiry index, and
-// the summaries of counters. The first half of this file decides how these follow the change of a record, with one
-// function for each kind of change. The second half decides what the vnode forgets when records are gone.
+// A vnode derives much from its records: hash trees, change logs, secondary indexes, the reap index, the expiry index, the
+// index of unsettled keys, and the summaries of counters. The first half of this file decides how these follow the change of a
+// record, with one function for each kind of change. The second half decides what the vnode forgets when records are gone.
 //
 // Outside this file, derived data is only repaired (check.go), or cleared of entries that turn out to be outdated (reap.go).
 
@@ -63,6 +63,7 @@ func (p *partition) index(k replica.Key, before, after causal.Object, known caus
 		p.batch.Delete(records.GraveKey(p.id, k))
 	}
 	p.changeExpiry(k, lastExpiry(before), lastExpiry(after))
+	p.changeUnsettled(k, replica.IsUnsettled(k, before), replica.IsUnsettled(k, after))
 	return nil
 }
 

@@ -95,6 +95,9 @@ const (
 	NoticeUnindexed
 	// NoticeEmptied says that the vnode has removed many values from the bucket of Key, whose disk space can be freed.
 	NoticeEmptied
+	// NoticeUnsettled says that a transaction has left something at a key. It comes again only after the vnode has answered
+	// replica.Unsettled with IsClear.
+	NoticeUnsettled
 )
 
 // noticeKinds translates the events that the parts of a vnode report.

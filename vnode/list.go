@@ -22,6 +22,8 @@ func (p *partition) list(m replica.List) error {
 	var answer replica.ListAnswer
 	var err error
 	switch {
+	case m.InTransactions:
+		answer, err = p.findUnsettled(m.Type)
 	case m.Buckets:
 		lower, upper := storage.TypeRange(uint32(p.id), []byte(m.Type))
 		answer, err = p.listGroups(m, lower, upper, grouping{
@@ -65,6 +67,9 @@ func (p *partition) listKeys(m replica.List) (replica.ListAnswer, error) {
 // The context may have entries that another owner has left out or forgotten, and a later deletion at that owner would
 // then look concurrent.
 func (x *Executor) listEntry(bucketType string, key []byte, o causal.Object) replica.ListEntry {
+	if o.IsUnsettled() { // without a context, the coordinator treats the key like one on which the owners differ
+		return replica.ListEntry{Name: string(key), Live: x.isLive(bucketType, o)}
+	}
 	if o.IsRegister() {
 		o.Context = causal.Ballots{Accepted: o.Ballots().Accepted}.Vector(x.view.Types[bucketType].Class) // a promise changes no value
 	}
@@ -164,7 +169,7 @@ func (p *partition) nextGroup(m replica.List, lower, upper []byte, g grouping) (
 		switch {
 		case p.x.isLive(string(k.BucketType), o):
 			e.Live, e.Digest = true, digest
-		case scanned == groupScanMax:
+		case scanned == groupScanMax, o.IsUnsettled():
 			e.Live, e.Digest = true, 0
 		default:
 			e.Digest += digest

@@ -58,6 +58,7 @@ var readsOfData = []replica.Message{
 	replica.ScanObjects{},
 	replica.Reap{Limit: 9},
 	replica.Expired{Limit: 9},
+	replica.Unsettled{Limit: 9},
 	replica.CheckTree{Limit: 9},
 	replica.CheckSums{Class: 3, Range: allLeaves},
 	replica.Restore{Key: testKey("k")},

@@ -189,7 +189,11 @@ func (p *partition) needsReaping(k replica.Key, o causal.Object) bool {
 
 // lastExpiry returns when the last value of an object expires, in Unix milliseconds. It returns 0 if there is no value, or if
 // some value never expires. For a strict key it returns the expiry of the current state, even if that state is a deletion.
+// An unsettled key does not expire, because a transaction may have seen its value.
 func lastExpiry(o causal.Object) int64 {
+	if o.IsUnsettled() {
+		return 0
+	}
 	if s := o.State(); s != nil {
 		return s.Expiry
 	}

@@ -47,7 +47,7 @@ func (s *SlotStatus) Admit(r *Role, from ring.MemberID, m replica.Message) Admis
 	switch m.(type) {
 	case replica.BeginMove, replica.TakeSlot, replica.Leftovers, replica.DropLeftovers:
 		return Admitted // the methods with these names decide
-	case replica.BuildIndexes, replica.ClearType:
+	case replica.BuildIndexes, replica.ClearType, replica.Unsettled:
 		return Admitted // the vnode may have objects in any role
 	case replica.Store, replica.Coordinate:
 		isWrite = true

@@ -6,7 +6,7 @@ import "github.com/ringd/ringd/replica"
 const CapabilityRedis = capabilityWire7
 
 // RedisType is the strict bucket type that has the data of Redis' clients. It is created for their first command.
-const RedisType = "redis"
+const RedisType = replica.RedisType
 
 // CheckRedis returns an error if the cluster can't keep the data of Redis' clients. RedisType need not exist yet.
 func (s *State) CheckRedis() error {

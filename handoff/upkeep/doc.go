@@ -5,6 +5,7 @@
 //   - It compares partitions with their other owners, and delivers hints.
 //   - It restores corrupt records, and gets back data that a vnode has lost.
 //   - It removes tombstones that every owner has seen, and deletes expired values.
+//   - It settles what transactions have left at keys that no request meets.
 //   - It drops data that the member no longer owns, and takes a leaving member out of the cluster.
 //
 // All of that is one step machine, [Machine]. It never waits and does no I/O: Step takes an event and returns

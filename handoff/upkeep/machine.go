@@ -35,6 +35,7 @@ type Machine struct {
 	damage   damage
 	reaping  reaping
 	sweeping sweeping
+	settling settling
 	indexing indexing
 	clearing clearing
 	emptied  emptied
@@ -52,6 +53,7 @@ func New(c Config) *Machine {
 	m.hints = newHints()
 	m.damage.records = make(map[record]*restore)
 	m.reaping.kept = make(map[ring.PartitionID]replica.ReapAnswer)
+	m.settling.watched = make(map[ring.PartitionID]replica.Key)
 	m.indexing.pending = make(map[ring.PartitionID]bool)
 	m.emptied.buckets = make(map[record]bool)
 	return m
@@ -95,7 +97,7 @@ func (CheckTree) event() {}
 // Action is what the caller of Step has to do. When it has ended, the caller sends a Done with the same ID.
 type Action struct {
 	ID uint64
-	// Do is an Ask, Transfer, GiveBack, Reclaim, ReclaimBucket, Delete or Propose.
+	// Do is an Ask, Transfer, GiveBack, Reclaim, ReclaimBucket, Delete, Settle, Confirm or Propose.
 	Do any
 }
 
@@ -162,6 +164,7 @@ func (m *Machine) lookFor(l Look) {
 	m.startRestores()
 	m.startReaping()
 	m.startSweep()
+	m.startSettling()
 	m.startIndexing()
 	m.startClearing()
 	m.startReclaimingBuckets()
@@ -178,6 +181,8 @@ func (m *Machine) notice(n vnode.Notice) {
 		m.noteDamage(n.Partition, n.Key)
 	case vnode.NoticeUnindexed:
 		m.indexing.pending[n.Partition] = true
+	case vnode.NoticeUnsettled:
+		m.settling.watched[n.Partition] = replica.Key{}
 	case vnode.NoticeEmptied:
 		m.noteEmptied(n.Partition, n.Key)
 	case vnode.NoticeDropped:

@@ -53,7 +53,8 @@ func (m *Member) recordNotice(n vnode.Notice) (isForKeeper bool) {
 		m.metrics.Campaigns.Inc()
 	case vnode.NoticeTwin:
 		m.metrics.OnceMerged.Inc()
-	case vnode.NoticeIncomplete, vnode.NoticeUnindexed, vnode.NoticeEmptied, vnode.NoticeHintStored, vnode.NoticeHintRefused, vnode.NoticeHintDropped:
+	case vnode.NoticeIncomplete, vnode.NoticeUnindexed, vnode.NoticeEmptied, vnode.NoticeUnsettled,
+		vnode.NoticeHintStored, vnode.NoticeHintRefused, vnode.NoticeHintDropped:
 		return true
 	}
 	return false

@@ -186,7 +186,7 @@ func (m *Member) newCoordinator(vnodes *executor.Pool) *coordinator.Coordinator 
 
 func (m *Member) newKeeper(store keeper.Storage) *keeper.Keeper {
 	return keeper.New(keeper.Config{
-		Node: m.node, Coordinator: m.coord, Storage: store, Look: m.newLook, SweepEvery: m.config.SweepEvery,
+		Node: m.node, Coordinator: m.coord, Storage: store, Look: m.newLook, SweepEvery: m.config.SweepEvery, Redis: m.redisKeys.store,
 		Metrics: m.metrics, Logger: m.config.Logger,
 	})
 }

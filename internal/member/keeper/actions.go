@@ -31,6 +31,10 @@ func (k *Keeper) Do(ctx context.Context, a upkeep.Action, done func(upkeep.Done)
 		run(func() error { return k.reclaimBucket(ctx, do) })
 	case upkeep.Delete:
 		run(func() error { return k.deleteExpired(ctx, do.Write) })
+	case upkeep.Settle:
+		run(func() error { return k.settle(ctx, do.Keys) })
+	case upkeep.Confirm:
+		run(func() error { return k.confirm(ctx, do.Key) })
 	case upkeep.Propose:
 		run(func() error { return k.propose(ctx, do) })
 	}

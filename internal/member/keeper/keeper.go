@@ -14,6 +14,8 @@ import (
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/member/coordinator"
 	"github.com/ringd/ringd/internal/monitor/metrics"
+	"github.com/ringd/ringd/internal/redis/store"
+	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
@@ -30,8 +32,10 @@ type Config struct {
 	Look func() upkeep.Look
 	// SweepEvery is the average pause between two searches for expired keys.
 	SweepEvery time.Duration
-	Metrics    *metrics.Set
-	Logger     *slog.Logger
+	// Redis settles the groups of Redis' keys.
+	Redis   *store.Store
+	Metrics *metrics.Set
+	Logger  *slog.Logger
 }
 
 // Keeper runs the step machine of package upkeep for this member: it passes events to the machine, and
@@ -47,6 +51,8 @@ type Keeper struct {
 	metrics   *metrics.Set
 	log       *slog.Logger
 	running   sync.WaitGroup
+	redis     *store.Store
+	waiter    txn.Waiter // of the one upkeep.Settle that is under way
 	// wake wakes the goroutine of Run when there are new events, or a new agreed state.
 	wake chan struct{} // of capacity 1
 
@@ -87,7 +93,7 @@ func New(c Config) *Keeper {
 	k := &Keeper{
 		config: upkeep.DefaultConfig(), self: c.Node.ID(), node: c.Node, newLook: c.Look, coord: c.Coordinator,
 		transfers: newTransfers(c.Coordinator, c.Node, c.Node.State().Settings.TransferRate), store: c.Storage,
-		metrics: c.Metrics, log: c.Logger, wake: make(chan struct{}, 1),
+		metrics: c.Metrics, log: c.Logger, redis: c.Redis, wake: make(chan struct{}, 1),
 	}
 	k.config.Self, k.config.Random, k.config.Sending = k.self, rand.Float64, handoff.Sending{Throttle: k.transfers}
 	k.config.Pace.Sweep = c.SweepEvery

@@ -25,6 +25,8 @@ func TestUnsendableExchange(t *testing.T) {
 		replica.ReapAnswer{},
 		replica.Expired{},
 		replica.ExpiredAnswer{},
+		replica.Unsettled{},
+		replica.UnsettledAnswer{},
 		replica.CheckTree{},
 		replica.CheckSums{},
 		replica.CheckAnswer{},

@@ -14,14 +14,14 @@ func sizeOfList(m replica.List) int { return nameBytes + len(m.Type) + len(m.Buc
 func packList(m replica.List) (*peerpb.List, error) {
 	return &peerpb.List{
 		BucketType: []byte(m.Type), Bucket: []byte(m.Bucket), Buckets: m.Buckets,
-		After: []byte(m.After), Started: m.Started, Limit: uint32(m.Limit), Wholes: m.Wholes,
+		After: []byte(m.After), Started: m.Started, Limit: uint32(m.Limit), Wholes: m.Wholes, InTransactions: m.InTransactions,
 	}, nil
 }
 
 func unpackList(m *peerpb.List) (replica.List, error) {
 	return replica.List{
 		Type: string(m.GetBucketType()), Bucket: string(m.GetBucket()), Buckets: m.GetBuckets(),
-		After: string(m.GetAfter()), Started: m.GetStarted(), Limit: int(m.GetLimit()), Wholes: m.GetWholes(),
+		After: string(m.GetAfter()), Started: m.GetStarted(), Limit: int(m.GetLimit()), Wholes: m.GetWholes(), InTransactions: m.GetInTransactions(),
 	}, nil
 }
 

@@ -275,7 +275,7 @@ func (m *member) Lead(w replica.Write, deadline time.Time) (quorum.Result, error
 	if err := m.pass(beforeWrite); err != nil || time.Now().After(deadline) {
 		return quorum.Result{}, cmp.Or(err, errLost)
 	}
-	if id := m.stuck.Load(); id != nil && w.Key == keyOf(*id) && !slices.Equal(w.Meta, unsettled) {
+	if id := m.stuck.Load(); id != nil && w.Key == keyOf(*id) && !slices.Equal(w.Meta, replica.UnsettledGroup) {
 		return quorum.Result{}, errDown
 	}
 	result, err := m.Write(m.Context(), w)

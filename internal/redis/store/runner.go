@@ -137,9 +137,6 @@ func (r *runner) adopt(s stored) (err error) {
 	return err
 }
 
-// unsettled is the metadata of a group with intents or commits. The sweep finds such groups by it, and need not read values.
-var unsettled = []causal.Meta{{Key: "redis", Value: "unsettled"}}
-
 // write stores the group, unless its key has changed.
 func (r *runner) write(round *group.Round, deadline time.Time) error {
 	w := replica.Write{
@@ -150,7 +147,7 @@ func (r *runner) write(round *group.Round, deadline time.Time) error {
 		w.ContentType = replica.RemainderType
 	}
 	if !r.group.IsSettled() {
-		w.Meta = unsettled
+		w.Meta = replica.UnsettledGroup
 	}
 	r.counters.Writes.Add(1)
 	written, err := r.member.Lead(w, deadline)

@@ -3,7 +3,6 @@ package store
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
@@ -74,8 +73,8 @@ func (s *Store) findUnsettled(ctx context.Context, db int, p ring.PartitionID, f
 		}
 		var keys []replica.Key
 		for _, record := range page.Parts {
-			if record.Object.Live() && slices.Equal(record.Object.State().Meta, unsettled) {
-				keys = append(keys, group.ID{DB: db, Name: record.Name}.Key())
+			if k := (group.ID{DB: db, Name: record.Name}).Key(); replica.IsUnsettled(k, record.Object) {
+				keys = append(keys, k)
 			}
 		}
 		found(keys)

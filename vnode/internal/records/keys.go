@@ -53,6 +53,11 @@ func ExpiryKey(id ring.PartitionID, millis int64, k replica.Key) []byte {
 	return storage.AppendExpiryKey(nil, uint32(id), millis, []byte(k.Type), []byte(k.Bucket), []byte(k.Key))
 }
 
+// UnsettledKey returns the key of k's entry in the index of unsettled keys.
+func UnsettledKey(id ring.PartitionID, k replica.Key) []byte {
+	return ExpiryKey(id, storage.UnsettledTime, k)
+}
+
 // AfterType returns a key that sorts after all keys of a bucket type, and before those of the next type.
 func AfterType(bucketType string) replica.Key { return replica.Key{Type: bucketType + "\x00"} }
 

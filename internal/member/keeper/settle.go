@@ -1,0 +1,47 @@
+package keeper
+
+import (
+	"context"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/redis/store"
+	"github.com/ringd/ringd/internal/txn"
+	"github.com/ringd/ringd/internal/txn/strict"
+	"github.com/ringd/ringd/replica"
+)
+
+// settleWithin bounds one upkeep.Settle. It is enough to complete the largest commit.
+const settleWithin = 20 * time.Second
+
+// settle carries out an upkeep.Settle. It reports no errors: the sweep comes back, and owners that fail have their own alarms.
+func (k *Keeper) settle(ctx context.Context, keys []replica.Key) error {
+	var groups, others []replica.Key
+	for _, key := range keys {
+		t, _ := k.node.State().BucketType(key.Type)
+		if _, isGroup := store.GroupAt(t, key); isGroup {
+			groups = append(groups, key)
+		} else {
+			others = append(others, key)
+		}
+	}
+	deadline := clock.Now().Add(settleWithin)
+	m, cancel := k.coord.StrictMember(ctx, deadline)
+	defer cancel()
+	defer context.AfterFunc(ctx, cancel)() // a member that stops leaves the rest to the others
+	isTidy, _ := k.waiter.Tidy(strict.HostAt(m), others)
+	if len(groups) > 0 {
+		areGroupsTidy, _ := k.redis.Tidy(&k.waiter, groups, deadline)
+		isTidy = isTidy && areGroupsTidy
+	}
+	if !isTidy {
+		return txn.ErrBusy
+	}
+	return nil
+}
+
+// confirm carries out an upkeep.Confirm.
+func (k *Keeper) confirm(ctx context.Context, key replica.Key) error {
+	_, err := k.coord.Lead(ctx, replica.Write{Key: key, Confirm: true, Return: replica.ReturnNothing}, clock.Now().Add(answerWithin))
+	return err
+}

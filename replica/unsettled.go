@@ -1,0 +1,40 @@
+package replica
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+)
+
+// RedisType is the strict bucket type that has Redis' keys.
+const RedisType = "redis"
+
+// UnsettledGroup is the metadata of a key of RedisType whose value has the intents or the commits of transactions.
+var UnsettledGroup = []causal.Meta{{Key: "redis", Value: "unsettled"}}
+
+// IsUnsettled reports whether o, the object of k, has the intent of a transaction or the note of a commit.
+func IsUnsettled(k Key, o causal.Object) bool {
+	s := o.State()
+	return s != nil && (s.State.Ledger != nil || k.Type == RedisType && slices.Equal(s.Meta, UnsettledGroup))
+}
+
+// Unsettled asks a vnode of the same member for the keys after a cursor that have been unsettled for some time. Keys of which
+// the vnode does not know that time count too. See [IsUnsettled].
+type Unsettled struct {
+	For   time.Duration
+	After Key // zero at the beginning
+	Limit int
+}
+
+// UnsettledAnswer has up to Limit keys, in order.
+type UnsettledAnswer struct {
+	Keys []Key
+	// Next is the cursor for the next request. It is zero if there are no more keys.
+	Next Key
+	// IsClear says that the vnode has no unsettled keys of any age. It sends a notice when it gets one.
+	IsClear bool
+}
+
+func (Unsettled) message()       {}
+func (UnsettledAnswer) message() {}

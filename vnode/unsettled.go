@@ -1,0 +1,124 @@
+package vnode
+
+import (
+	"hash/maphash"
+	"maps"
+	"time"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
+)
+
+// unsettled finds the keys at which transactions have left something (see replica.IsUnsettled), so that the member can settle them.
+//
+// An index on the disk lists all of them. Most stay for milliseconds, so the index is full of deletions, and slow to read. The
+// vnode therefore remembers the young keys, and reads the index only if there may be others.
+type unsettled struct {
+	// young has the time at which a key became unsettled, by the key's hash.
+	young map[uint64]time.Time
+	// hasOld says that the index may list keys that are not in young.
+	hasOld bool
+	// isWatched says that the member has got a NoticeUnsettled, and asks until it is told that there are no such keys.
+	isWatched bool
+}
+
+// youngMax bounds unsettled.young. Further keys count as old, which costs the member a look at them.
+const youngMax = 1024
+
+var youngSeed = maphash.MakeSeed()
+
+func youngHash(k replica.Key) uint64 { return maphash.Comparable(youngSeed, k) }
+
+// loadUnsettled finds out whether the vnode has stored unsettled keys before this start.
+func (p *partition) loadUnsettled() (err error) {
+	if p.unsettled.hasOld, err = p.batch.HasAny(storage.UnsettledRange(uint32(p.id))); p.unsettled.hasOld {
+		p.watchUnsettled()
+	}
+	return err
+}
+
+func (p *partition) watchUnsettled() {
+	if !p.unsettled.isWatched {
+		p.unsettled.isWatched = true
+		p.notice(NoticeUnsettled, "")
+	}
+}
+
+// changeUnsettled follows a key that was unsettled or not, and now is or not.
+func (p *partition) changeUnsettled(k replica.Key, was, is bool) {
+	switch u := &p.unsettled; {
+	case is && !was:
+		p.batch.Set(records.UnsettledKey(p.id, k), nil)
+		if u.young == nil {
+			u.young = make(map[uint64]time.Time)
+		}
+		if len(u.young) < youngMax {
+			u.young[youngHash(k)] = p.view.Now
+		} else {
+			u.hasOld = true
+		}
+		p.watchUnsettled()
+	case was && !is:
+		p.batch.Delete(records.UnsettledKey(p.id, k))
+		delete(u.young, youngHash(k))
+	}
+}
+
+// listUnsettled answers with a page of the old keys.
+func (p *partition) listUnsettled(m replica.Unsettled) error {
+	u, wereYoung := &p.unsettled, len(p.unsettled.young)
+	maps.DeleteFunc(u.young, func(_ uint64, since time.Time) bool { return p.view.Now.Sub(since) >= m.For })
+	var answer replica.UnsettledAnswer
+	if u.hasOld = u.hasOld || len(u.young) < wereYoung; u.hasOld {
+		var old []replica.Key
+		if err := p.scanUnsettled(m.After, func(k replica.Key) bool {
+			if _, isYoung := u.young[youngHash(k)]; !isYoung {
+				old = append(old, k)
+			}
+			return len(old) < m.Limit
+		}); err != nil {
+			return err
+		}
+		for _, k := range old {
+			switch s, err := p.load(k); {
+			case err != nil && !records.IsCorrupt(err):
+				return err
+			case err == nil && replica.IsUnsettled(k, s.Object):
+				answer.Keys = append(answer.Keys, k)
+			case err == nil:
+				p.batch.Delete(records.UnsettledKey(p.id, k)) // the record was damaged, or removed with a whole range
+			}
+		}
+		if len(old) == m.Limit {
+			answer.Next = old[len(old)-1]
+		}
+		u.hasOld = len(old) > 0 || m.After != replica.Key{}
+	}
+	if answer.IsClear = !u.hasOld && len(u.young) == 0; answer.IsClear {
+		*u = unsettled{}
+	}
+	p.answerNow(answer)
+	return nil
+}
+
+// findUnsettled answers a listing with the first bucket of a type that has an unsettled key.
+func (p *partition) findUnsettled(bucketType string) (replica.ListAnswer, error) {
+	answer := replica.ListAnswer{Done: true}
+	err := p.scanUnsettled(replica.Key{Type: bucketType}, func(k replica.Key) bool {
+		if k.Type == bucketType {
+			answer.Entries = []replica.ListEntry{{Name: k.Bucket}}
+		}
+		return false
+	})
+	return answer, err
+}
+
+// scanUnsettled calls yield for the keys of the index that follow a key, until yield returns false.
+func (p *partition) scanUnsettled(after replica.Key, yield func(replica.Key) bool) error {
+	_, upper := storage.UnsettledRange(uint32(p.id))
+	return p.batch.Scan(storage.Successor(records.UnsettledKey(p.id, after)), upper, func(key, _ []byte) bool {
+		parsed, _, err := storage.ParseExpiryKey(key)
+		return err != nil || yield(records.KeyOf(parsed))
+	})
+}
