@@ -77,6 +77,9 @@ func (b *Batch) Len() int { return len(b.ops) }
 // Size returns the bytes of all keys and values.
 func (b *Batch) Size() int { return b.size + b.shared }
 
+// Room returns the bytes of keys and values for which an empty batch has memory.
+func (b *Batch) Room() int { return cap(b.buf) }
+
 // SizeOf returns the bytes of the keys and values of ops.
 func SizeOf(ops []Op) int {
 	size := 0

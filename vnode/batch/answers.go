@@ -72,11 +72,12 @@ func (b *Batcher[Answer]) Synced(id ID) {
 }
 
 func (b *Batcher[Answer]) reuse(p pending) {
-	if len(b.spare) == spareMax {
+	if len(b.spare) == spareMax || b.spareBytes >= spareBytesMax {
 		return
 	}
 	clear(p.touched)
 	p.batch.Reset()
+	b.spareBytes += p.batch.Room()
 	b.spare = append(b.spare, pending{batch: p.batch, touched: p.touched[:0]})
 }
 

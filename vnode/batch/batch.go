@@ -2,6 +2,7 @@ package batch
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 
 	"github.com/ringd/ringd/storage"
@@ -37,7 +38,9 @@ type Writer struct {
 	last ID // of the batches that were handed out
 	// unsynced maps each touched key to the last batch that touched it. The entry goes when that batch is durable.
 	unsynced map[string]ID
-	spare    []pending
+
+	spare      []pending
+	spareBytes int // the sum of their Room
 
 	// These are the pieces from which keys are cut: see keys.go.
 	freeBytes []byte
@@ -52,8 +55,9 @@ type pending struct {
 }
 
 const (
-	// spareMax bounds the batches that are kept for further use: about as many as wait for their sync at once.
-	spareMax = 8
+	// spareMax and spareBytesMax bound the batches that are kept for further use. One sync of a busy disk ends dozens of small ones.
+	spareMax      = 64
+	spareBytesMax = 8 << 20
 	// changedMax is the largest size at which the map Writer.changed is reused. The time to clear a map depends on the
 	// largest size that the map ever had.
 	changedMax = 4096
@@ -97,7 +101,7 @@ func (b *Writer) openBatch() {
 	}
 	if n := len(b.spare) - 1; n >= 0 {
 		b.open, b.touched = b.spare[n].batch, b.spare[n].touched
-		b.spare = b.spare[:n]
+		b.spare, b.spareBytes = slices.Delete(b.spare, n, n+1), b.spareBytes-b.open.Room()
 		return
 	}
 	b.open = new(storage.Batch)

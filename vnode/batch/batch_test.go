@@ -213,3 +213,20 @@ func TestBatchIsReusedOnlyAfterItsSync(t *testing.T) {
 		}
 	}
 }
+
+// One sync of a busy disk ends many batches.
+func TestBatchesOfOneSyncAreReused(t *testing.T) {
+	b, seen := newBench(t), make(map[*storage.Batch]bool)
+	const batchesPerSync = 40
+	for i := range 3 * batchesPerSync {
+		b.Set([]byte("k"), nil)
+		made, id, _ := b.End()
+		seen[made] = true
+		if b.Begin(b.engine); (i+1)%batchesPerSync == 0 {
+			b.Synced(id)
+		}
+	}
+	if len(seen) != batchesPerSync {
+		t.Errorf("%d batches were made, want %d", len(seen), batchesPerSync)
+	}
+}
