@@ -57,7 +57,7 @@ func AppendVector(dst []byte, v Vector) []byte {
 // DecodeVector decodes src, which must be exactly the output of AppendVector. The error is ErrMalformed.
 func DecodeVector(src []byte) (Vector, error) {
 	d := decoder{src: src}
-	v := d.vector()
+	v := d.vector(nil)
 	if err := d.end(); err != nil {
 		return nil, err
 	}
@@ -173,7 +173,11 @@ func appendText(dst []byte, s string) []byte {
 // memory with src, which must not change while the object is in use. Whatever counts src contains, DecodeObject
 // allocates at most a small multiple of its size. The error is ErrChecksum, ErrVersion or ErrMalformed. Every
 // version ends in the same checksum.
-func DecodeObject(src []byte) (Object, error) {
+func DecodeObject(src []byte) (Object, error) { return DecodeObjectOver(src, Object{}) }
+
+// DecodeObjectOver is [DecodeObject], but saves allocations by overwriting the context, the siblings and the state of old. Old
+// has to be empty or a result of either function, and nothing of it may be used afterwards, even if there is an error.
+func DecodeObjectOver(src []byte, old Object) (Object, error) {
 	if len(src) < 5 {
 		return Object{}, fmt.Errorf("object of %d bytes: %w", len(src), ErrMalformed)
 	}
@@ -191,9 +195,12 @@ func DecodeObject(src []byte) (Object, error) {
 	if src[0] >= objectVersionState {
 		d.flags |= flagState
 	}
-	o := Object{Context: d.vector()}
+	if s := old.State(); s != nil {
+		d.oldState = s.State
+	}
+	o := Object{Context: d.vector(old.Context)}
 	if n := d.count(siblingBytesMin); n > 0 {
-		o.Siblings = make([]Sibling, n)
+		o.Siblings = remake(old.Siblings, n)
 		for i := range o.Siblings {
 			d.sibling(&o.Siblings[i])
 		}
@@ -229,6 +236,17 @@ type decoder struct {
 	src   []byte
 	bad   bool
 	flags byte // the flags that siblings may have
+
+	oldState *State // what the next state overwrites, or nil
+}
+
+// remake is make([]T, n), but uses the memory of old if that is large enough.
+func remake[T any](old []T, n int) []T {
+	if cap(old) < n {
+		return make([]T, n)
+	}
+	clear(old[:n])
+	return old[:n]
 }
 
 func (d *decoder) take(n uint64) []byte {
@@ -272,12 +290,12 @@ func (d *decoder) fixed64() uint64 {
 
 func (d *decoder) text() string { return string(d.take(d.number())) }
 
-func (d *decoder) vector() Vector {
+func (d *decoder) vector(old Vector) Vector {
 	n := d.count(entryBytesMin)
 	if n == 0 {
 		return nil
 	}
-	v := make(Vector, n)
+	v := remake(old, n)
 	for i := range v {
 		v[i] = Entry{Actor(d.fixed64()), d.number()}
 	}

@@ -64,11 +64,15 @@ func (s *State) sizeBound() int {
 }
 
 func (d *decoder) state() *State {
-	flags := d.number()
-	s := &State{Voted: flags&flagVoted != 0, Version: Ballot(d.number()), Leader: d.fixed64(), Forgotten: Ballot(d.number())}
+	s := d.oldState
+	if d.oldState = nil; s == nil {
+		s = new(State)
+	}
+	flags, oldRecent := d.number(), s.Recent
+	*s = State{Voted: flags&flagVoted != 0, Version: Ballot(d.number()), Leader: d.fixed64(), Forgotten: Ballot(d.number())}
 	d.bad = d.bad || flags > flagVoted|flagLedger|flagStaged || flags&(flagLedger|flagStaged) == flagStaged
 	if n := d.count(8 + 1); n > 0 {
-		s.Recent = make([]RecentWrite, n)
+		s.Recent = remake(oldRecent, n)
 		for i := range s.Recent {
 			s.Recent[i] = RecentWrite{d.fixed64(), s.Version - Ballot(d.number())}
 		}

@@ -1,8 +1,6 @@
 package cache
 
 import (
-	"bytes"
-
 	"github.com/ringd/ringd/storage"
 )
 
@@ -41,9 +39,8 @@ func (c *Cache) Get(key []byte) ([]byte, error) {
 	if !storage.IsDataKey(key) {
 		return c.Reader.Get(key)
 	}
-	if value, ok := c.records.get(key); ok {
-		c.hits++
-		return bytes.Clone(value), nil
+	if value, ok := c.Append([]byte{}, key); ok {
+		return value, nil
 	}
 	c.misses++
 	value, err := c.Reader.Get(key)
@@ -51,6 +48,15 @@ func (c *Cache) Get(key []byte) ([]byte, error) {
 		c.records.set(key, value)
 	}
 	return value, err
+}
+
+// Append appends the record under key to dst, if the cache has it. It does not ask the engine.
+func (c *Cache) Append(dst, key []byte) (_ []byte, ok bool) {
+	value, ok := c.records.get(key)
+	if ok {
+		c.hits++
+	}
+	return append(dst, value...), ok
 }
 
 // Applied updates the cache with the changes of a batch. The caller applies the batch to the engine before the next

@@ -1,0 +1,51 @@
+package vnode
+
+import (
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/internal/records"
+)
+
+// scratch is the memory in which an executor decodes objects that it needs during one request only. The next request overwrites
+// them. A strict write decodes five such objects at its three owners, and each is larger than its record.
+type scratch struct {
+	record       []byte // a copy from the cache, which has no large records
+	stored, sent causal.Object
+}
+
+// scratchSentMax bounds the encoding of scratch.sent, which stays in memory while the executor is idle.
+const scratchSentMax = 16 << 10
+
+// loadBriefly is load for a caller that keeps nothing of the result beyond the current request, not even in an answer or in
+// the batch. With keepsEncoded, the caller may keep Stored.Encoded.
+func (p *partition) loadBriefly(k replica.Key, keepsEncoded bool) (records.Stored, error) {
+	x, s := p.x, records.Stored{Key: k, DiskKey: p.batch.DiskKey(k)}
+	if p.batch.Changes(s.DiskKey) {
+		return p.loadAt(k, s.DiskKey)
+	}
+	var isCached bool
+	if keepsEncoded {
+		s.Encoded, isCached = x.cache.Append(nil, s.DiskKey)
+	} else {
+		x.scratch.record, isCached = x.cache.Append(x.scratch.record[:0], s.DiskKey)
+		s.Encoded = x.scratch.record
+	}
+	if !isCached {
+		return p.loadAt(k, s.DiskKey)
+	}
+	var err error
+	if x.scratch.stored, err = causal.DecodeObjectOver(s.Encoded, x.scratch.stored); err != nil {
+		return p.loadAt(k, s.DiskKey) // which reports the damage
+	}
+	s.Object, x.fetches.mayPark = x.scratch.stored, false
+	return s, nil
+}
+
+// decodeSent decodes an object that is valid during the current request only.
+func (s *scratch) decodeSent(encoded []byte) (_ causal.Object, err error) {
+	if len(encoded) > scratchSentMax {
+		return decodeSent(encoded)
+	}
+	s.sent, err = causal.DecodeObjectOver(encoded, s.sent)
+	return asSent(s.sent, err)
+}
