@@ -64,11 +64,13 @@ func (p Proposer) lock(d *Decision, s *causal.Sibling, ledger *txn.Ledger, w *re
 	if d.Refusal = p.checkRoom(s.State, w); d.Refusal != nil {
 		return false
 	}
-	ledger.Intents = []txn.Intent[struct{}]{{Transaction: step.Transaction, Ticket: ballot, Renewed: p.Time.Time().UnixMilli()}}
+	// If the value has just expired, the deletion has this ballot as its version. The next ballot is free, because the key is locked.
+	ticket := max(ballot, s.State.Version+1)
+	ledger.Intents = []txn.Intent[struct{}]{{Transaction: step.Transaction, Ticket: ticket, Renewed: p.Time.Time().UnixMilli()}}
 	if step.Stages {
 		s.State.Staged = new(w.Sibling(p.Time))
 	}
-	d.Step.Ticket, d.Version = ballot, ballot
+	d.Step.Ticket, d.Version = ticket, ticket
 	return true
 }
 

@@ -30,16 +30,19 @@ func Resolve(m Member, k replica.Key, found quorum.Result, bytesMax int) (quorum
 			if primary.Err != nil {
 				return quorum.Result{}, primary.Err
 			}
-			version := in.Ticket
-			if commit := primary.CommitOf(in.ID); commit == nil || commit.TicketOf(k) != in.Ticket {
+			commit := primary.CommitOf(in.ID)
+			isCommitted := commit != nil && commit.TicketOf(k) == in.Ticket
+			if !isCommitted {
 				// The transaction may have been committed, finished and forgotten since the read. The key then shows that.
 				again := readAgain()
-				if version = versionOf(again); again.Err != nil || version != versionOf(found) && version != in.Ticket {
+				s := again.Object.State()
+				isCommitted = s != nil && s.State.Version == in.Ticket
+				if again.Err != nil || !isCommitted && versionOf(again) != versionOf(found) {
 					found = again
 					continue
 				}
 			}
-			if version == in.Ticket {
+			if isCommitted {
 				found = resultOf(found.Object, *state.Staged, in.Ticket)
 			}
 		}
