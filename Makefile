@@ -64,7 +64,7 @@ PROTO_ROOTS := $(wildcard api internal/peer internal/site/mirror)
 # their tests only watch other processes. The slowest come first, so that none of them runs alone at the end.
 MODULE := github.com/ringd/ringd
 RACE_FREE := $(addprefix $(MODULE)/,jepsen cmd/ringd jepsen/everything jepsen/alarms jepsen/internal/clockshift \
-	internal/testing/sim internal/testing/model internal/testing/model/moves internal/testing/model/redis internal/testing/model/sites internal/testing/model/strict internal/testing/imports internal/testing/links internal/testing/plants \
+	internal/testing/sim internal/testing/model internal/testing/model/moves internal/testing/model/redis internal/testing/model/sites internal/testing/model/strict internal/testing/model/txn internal/testing/imports internal/testing/links internal/testing/plants \
 	internal/redis/command internal/format/resp internal/redis/value \
 	jepsen/internal/report jepsen/onewriter jepsen/onewriter/model ring causal replica sortkey crdt $(addprefix vnode/internal/,changelog hints history indexes records tree view) \
 	vnode quorum handoff cluster/state)

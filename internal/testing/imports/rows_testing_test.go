@@ -22,7 +22,7 @@ var testingRows = []row{
 		folder: "internal/testing/model/...", pure: true, std: pureBans,
 		why:    "the models explore the product's pure decisions, and need neither a store nor a driver",
 		within: []string{"causal", "handoff"},
-		tests:  []string{"internal/testing/model/explore", "replica", "ring", "register", "vnode", "quorum", "cluster/state", "internal/redis/command", "internal/redis/group"},
+		tests:  []string{"internal/testing/model/explore", "replica", "ring", "register", "vnode", "quorum", "cluster/state", "internal/redis/command", "internal/redis/group", "internal/txn", "internal/txn/strict"},
 	},
 	{
 		folder: "internal/testing/nodetest",
@@ -54,7 +54,7 @@ var testingRows = []row{
 		within: []string{
 			"internal/testing/sim/...", "internal/feed/wake", "internal/site/pass", "ring/...", "causal/...", "crdt/...", "replica/...",
 			"register", "vnode", "vnode/batch", "quorum", "handoff/...", "storage/...", "cluster/state", "internal/ordered", "internal/format/term",
-			"internal/site/home", "internal/site/mirror/...",
+			"internal/site/home", "internal/site/mirror/...", "internal/txn", "internal/txn/strict",
 			"internal/peer/wire",
 		},
 		outside: []string{xxhash, porcupine},
@@ -63,7 +63,7 @@ var testingRows = []row{
 	{
 		folder: "internal/testing/sim/blocking", pure: true,
 		std: slices.DeleteFunc(slices.Clone(pureBans), func(b ban) bool { return b.path == "context" }),
-		why: "blocking runs mirrors as coroutines of the simulator: their calls take contexts, which only the simulator ends",
+		why: "blocking runs mirrors and transactions as coroutines of the simulator: their calls take contexts, which only the simulator ends",
 		within: []string{
 			"internal/site/mirror/...", "internal/site/pass", "internal/feed", "internal/base/clock", "ring", "causal", "replica", "quorum", "cluster/state",
 		},
