@@ -13,7 +13,8 @@
 //   - workloads: contended keys (client.go), counters (counting.go), values that expire (leases.go), and new bucket
 //     types of every n, with batches and slow readers (tables.go);
 //   - keys with one writer, whose writes don't name what they replace (singles.go), and buckets that are dropped (drops.go);
-//   - strict keys (strict.go), with faults that aim at their leaders (strictfaults.go);
+//   - strict keys (strict.go), with faults that aim at their leaders (strictfaults.go), and transactions over these keys
+//     (transactions.go), whose coordinators run as coroutines (transactionhost.go);
 //   - change feeds (feeds.go), with readers (feedreader.go) and keys that are written only a few times (feedledger.go);
 //   - three such clusters as sites (sites.go), with lines between them (sitelines.go). A site may be put back from a copy of
 //     all its disks (siterollback.go). An operator moves the home (sitehomes.go) of counters (siteonce.go) or of a strict type
@@ -22,7 +23,8 @@
 //
 // Checks compare what clients saw with what ringd promises (checker.go, audit.go). They also look at the disks:
 // whenever a member drops data (redundancy.go), and after the faults have ended (unattended.go). The history of
-// each strict key must be linearizable (stricthistory.go), and its owners must agree in the end (strictfinal.go). The
+// each strict key must be linearizable (stricthistory.go), and its owners must agree in the end (strictfinal.go). One
+// order must fit all keys of transactions (transactionorder.go), and no ledger may be left. The
 // reader of a feed must be told the states of each key in order, and its final state in the end.
 //
 // A write that its client sent once must take effect once, whoever forwards it, and so must one that was resent as the Go

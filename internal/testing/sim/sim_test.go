@@ -21,7 +21,7 @@ var (
 	runs    = flag.Int("sim.runs", 40, "number of simulated runs, besides the seeds that found something once")
 	seed    = flag.Uint64("sim.seed", 1, "seed of the first run; each run's is one more; 0 draws it")
 	workers = flag.Int("sim.workers", 1, "runs side by side")
-	only    = flag.String("sim.workloads", "all", "all, strict (only strict keys: much faster), others (no strict keys), feeds (with change feeds), ranges (with listings in key order), indexes (with queries and drops), raise (with more and more replicas), sites (three linked clusters) or many (300 members)")
+	only    = flag.String("sim.workloads", "all", "all, strict (only strict keys: much faster), transactions (strict keys with transactions), others (no strict keys), feeds (with change feeds), ranges (with listings in key order), indexes (with queries and drops), raise (with more and more replicas), sites (three linked clusters) or many (300 members)")
 	history = flag.String("sim.history", "", "file for the history of the first run that fails, or of the only one")
 )
 
@@ -81,6 +81,13 @@ var (
 	}
 )
 
+// transactionsWanted is the same for transactions.
+var transactionsWanted = []string{
+	"transaction: succeeded with 3 keys", "transaction: refused", "transaction: retry that found its commit", "transaction: staged value read",
+	"transaction: plain write that waited", "transaction: aborted by another request", "transaction: finished twice",
+	"transaction: unknown outcome, and applied",
+}
+
 // feedsWantedSoon and feedsWanted are the same for change feeds.
 var (
 	feedsWantedSoon = []string{
@@ -119,7 +126,8 @@ var sitesWanted = []string{
 // mirrorsWanted are the states of mirrors that take more runs.
 var mirrorsWanted = []string{"sites: write that only a mirror has kept", "sites: stopped mirror promoted", "sites: stopped mirror follows"}
 
-// feedsEvery says which of the seeds of all workloads also get a run with change feeds, with ranges, with indexes, with a raise, and with sites.
+// feedsEvery says which of the seeds of all workloads also get a run with change feeds, with ranges, with indexes, with a raise, with sites,
+// and with transactions.
 const feedsEvery = 10
 
 // wantedStates returns the states that so many runs have to get into.
@@ -136,9 +144,11 @@ func wantedStates(workloads sim.Workloads, runs int) []string {
 	}
 	switch workloads {
 	case sim.AllWorkloads:
-		soon, later = slices.Concat(soon, feedsWantedSoon), slices.Concat(later, feedsWanted, rangesWanted, indexesWanted, raiseWanted, sitesWanted)
+		soon, later = slices.Concat(soon, feedsWantedSoon, transactionsWanted), slices.Concat(later, feedsWanted, rangesWanted, indexesWanted, raiseWanted, sitesWanted)
 	case sim.WithSites:
 		soon, later = sitesWanted, mirrorsWanted
+	case sim.WithTransactions:
+		soon, later = transactionsWanted, nil
 	case sim.WithRaise:
 		soon, later = raiseWanted, nil
 	case sim.ManyMembers:
@@ -166,6 +176,8 @@ func chosenWorkloads(t *testing.T) sim.Workloads {
 		switch {
 		case p.Simulated.Strict:
 			return sim.OnlyStrict
+		case p.Simulated.Transactions:
+			return sim.WithTransactions
 		case p.Simulated.Sites:
 			return sim.WithSites
 		case p.Simulated.Raise:
@@ -180,8 +192,8 @@ func chosenWorkloads(t *testing.T) sim.Workloads {
 		return sim.WithoutStrict
 	}
 	workloads := sim.Workloads(*only)
-	if !slices.Contains([]sim.Workloads{sim.AllWorkloads, sim.OnlyStrict, sim.WithoutStrict, sim.WithFeeds, sim.WithRanges, sim.WithIndexes, sim.WithRaise, sim.WithSites, sim.ManyMembers}, workloads) {
-		t.Fatalf("-sim.workloads is %q: use all, strict, others, feeds, ranges, indexes, raise, sites or many", *only)
+	if !slices.Contains([]sim.Workloads{sim.AllWorkloads, sim.OnlyStrict, sim.WithTransactions, sim.WithoutStrict, sim.WithFeeds, sim.WithRanges, sim.WithIndexes, sim.WithRaise, sim.WithSites, sim.ManyMembers}, workloads) {
+		t.Fatalf("-sim.workloads is %q: use all, strict, transactions, others, feeds, ranges, indexes, raise, sites or many", *only)
 	}
 	return workloads
 }
@@ -221,7 +233,7 @@ func TestRuns(t *testing.T) {
 		if workloads == sim.AllWorkloads && i%feedsEvery == feedsEvery-1 {
 			configs = append(configs, sim.DefaultConfig(first+i, sim.WithFeeds), sim.DefaultConfig(first+i, sim.WithRanges), sim.DefaultConfig(first+i, sim.WithIndexes))
 			configs = append(configs, sim.DefaultConfig(first+i/feedsEvery, sim.WithRaise)) // its seed chooses the replicas
-			configs = append(configs, sim.DefaultConfig(first+i, sim.WithSites))
+			configs = append(configs, sim.DefaultConfig(first+i, sim.WithSites), sim.DefaultConfig(first+i, sim.WithTransactions))
 		}
 	}
 	out := outcome{reached: make(map[string]int), in: make(map[string]int)}
@@ -344,18 +356,26 @@ func TestSameSeedSameHistory(t *testing.T) {
 	}
 }
 
-// Mirrors are the only part of a run that has coroutines. Every third seed has them.
+// Mirrors and transactions are the only parts of a run that have coroutines. Every third seed with sites has mirrors.
 func TestSameSeedSameHistoryWithMirrors(t *testing.T) {
+	checkSameHistory(t, sim.DefaultConfig(3**seed, sim.WithSites), " copies from ")
+}
+
+func TestSameSeedSameHistoryWithTransactions(t *testing.T) {
+	checkSameHistory(t, sim.DefaultConfig(*seed, sim.WithTransactions), " in a transaction")
+}
+
+func checkSameHistory(t *testing.T, c sim.Config, wanted string) {
 	var histories [2][]byte
 	for i := range histories {
-		report, err := sim.Run(sim.DefaultConfig(3**seed, sim.WithSites))
+		report, err := sim.Run(c)
 		if err != nil {
 			t.Fatal(err)
 		}
 		histories[i] = report.History
 	}
-	if !bytes.Contains(histories[0], []byte(" copies from ")) {
-		t.Fatal("the run has no mirror")
+	if !bytes.Contains(histories[0], []byte(wanted)) {
+		t.Fatalf("the history lacks %q", wanted)
 	}
 	if !bytes.Equal(histories[0], histories[1]) {
 		t.Fatalf("two histories:\n%s", fork(histories[0], histories[1]))

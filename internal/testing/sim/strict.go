@@ -64,7 +64,7 @@ func (w *world) addStrictKey(key replica.Key, n int) *strictKey {
 // first write of each. One of these writes wins a shared term, so that the later ones are offered.
 func (k *strictKey) addNeighbours(within time.Duration) {
 	w, most := k.w, lastingStrictKeys+6
-	if w.config.Workloads == OnlyStrict {
+	if w.config.hasOnlyStrict() {
 		most = lastingStrictKeys + 30
 	}
 	for range 3 {
@@ -115,7 +115,7 @@ func (w *world) runStrict() {
 		return
 	}
 	clients := 2
-	if w.config.Workloads == OnlyStrict {
+	if w.config.hasOnlyStrict() {
 		clients = 4
 	}
 	for range clients {
@@ -123,6 +123,9 @@ func (w *world) runStrict() {
 	}
 	w.after(w.upTo(w.config.Length/2), func() { w.strictKeys[2].addNeighbours(time.Second) }) // that key has n=3
 	w.watchStrictRecords()
+	if w.hasTransactions() {
+		w.sweepTransactions()
+	}
 }
 
 // awakeKey draws a strict key that does not rest. The first key never rests.
@@ -190,9 +193,9 @@ func (w *world) noteStrictRebuilt(move replica.Move) {
 // excuseStrictKeys is called before a recovery goes back to the ring known. If a later ring gave a strict key other owners,
 // the former owners lack the writes since then, and may replace them. The history of such a key is checked up to now, and
 // begins anew once the cluster has settled. Its ballots must still be unique, and its owners must still agree in the end. All
-// other keys have to stay linearizable.
+// other keys have to stay linearizable. Transactions spread the loss, so all their keys are excused together.
 func (w *world) excuseStrictKeys(known *ring.Ring) {
-	for i, k := range w.strictKeys {
+	isLost := func(k *strictKey) bool {
 		differs := func(r *ring.Ring) bool {
 			return r.Epoch().Compare(known.Epoch()) > 0 && !slices.Equal(k.ownersIn(r), k.ownersIn(known))
 		}
@@ -200,7 +203,11 @@ func (w *world) excuseStrictKeys(known *ring.Ring) {
 		for _, r := range w.agreed.rings {
 			isLost = isLost || differs(r)
 		}
-		if isLost {
+		return isLost
+	}
+	w.checkOrder()
+	for i, k := range w.strictKeys {
+		if isLost(k) || k.isTransactional() && slices.ContainsFunc(w.strictKeys[:lastingStrictKeys], isLost) {
 			w.reach("strict: excused by a recovery")
 			k.checkHistory()
 			k.isExcused = true

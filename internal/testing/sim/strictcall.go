@@ -24,6 +24,8 @@ type call struct {
 	err     *replica.Error // of the last attempt
 	// result is what a successful call has read or written.
 	result versioned
+	// of is the transaction of which the call is a part, or nil.
+	of *transaction
 }
 
 // callOutcome is what a client may conclude from the answers to a call.

@@ -40,8 +40,12 @@ func (c *strictClient) work(choose func() *strictKey, pauseMax time.Duration, un
 		pause = pauseMax
 	}
 	w.after(w.upTo(pause), func() {
-		if !w.healed && w.now.Before(until) {
-			k := choose()
+		if w.healed || !w.now.Before(until) {
+			return
+		}
+		if k := choose(); k.isTransactional() && w.chance(50) {
+			c.transact(c.drawTransaction(k), func() { c.work(choose, pauseMax, until) })
+		} else {
 			c.do(k, c.draw(k), func(*call) { c.work(choose, pauseMax, until) })
 		}
 	})
@@ -129,15 +133,15 @@ func (c *strictClient) attempt(k *strictKey, op *call, attempt int, done func())
 			if w.hasRanges() && w.chance(70) {
 				read = m.readStrictAsRange
 			}
-			read(k.key, deadline, answer)
+			read(k.key, deadline, m.pastIntents(k.key, deadline, answer))
 			return
 		}
-		m.write(write, deadline, false, func(r quorum.Result) {
+		m.write(write, deadline, false, m.behindLocks(write, deadline, func(r quorum.Result) {
 			if w.chance(5) {
 				r = quorum.Result{Err: &replica.Error{Kind: replica.KindUnknown, Message: "the connection broke", MaybeApplied: true}}
 			}
 			answer(r)
-		})
+		}))
 	}, func(r quorum.Result) {
 		op.take(r)
 		mayRepeat := op.isGet || !op.maybe || write.Once || write.IfMatch

@@ -14,7 +14,7 @@ import (
 
 // strictShare returns the chance, in percent, that a fault aims at strict keys.
 func (w *world) strictShare() int {
-	if w.config.Workloads == OnlyStrict {
+	if w.config.hasOnlyStrict() {
 		return 70
 	}
 	return 20
@@ -30,7 +30,7 @@ func (w *world) drawStrictFaults() {
 			w.faults.kinds = append(w.faults.kinds, f)
 		}
 	}
-	if w.config.Workloads == OnlyStrict && !w.loses() && w.chance(50) {
+	if w.config.hasOnlyStrict() && !w.loses() && w.chance(50) {
 		w.faults.kinds = append(w.faults.kinds, losesDisk[w.rng.IntN(len(losesDisk))])
 	}
 }

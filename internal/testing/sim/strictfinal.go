@@ -47,6 +47,9 @@ func (w *world) finalStrict() {
 		c.mustSucceed(k, &call{isGet: true})
 		c.mustSucceed(k, c.put(k))
 		c.mustSucceed(k, &call{isGet: true})
+	}
+	w.checkOrder()
+	for _, k := range w.strictKeys {
 		k.checkHistory()
 	}
 }
@@ -93,15 +96,17 @@ func (k *strictKey) compareOwners() {
 	}
 }
 
-// strictLeftovers describes a record of a strict key that has no value: a deletion, or a promise without a state. It returns
-// "" if no member has such a record.
+// strictLeftovers describes a record of a strict key that has no value (a deletion, or a promise without a state), or that
+// has a ledger. It returns "" if no member has such a record.
 func (w *world) strictLeftovers() string {
 	for _, k := range w.strictKeys {
 		for _, m := range w.serving() {
 			if !m.hasRecord(k) {
 				continue
 			}
-			if o := m.register(k); !o.Live() {
+			if o := m.register(k); o.IsUnsettled() {
+				return fmt.Sprintf("%s has the ledger of a transaction at %s", m.name, k.key.Key)
+			} else if !o.Live() {
 				return fmt.Sprintf("%s has not forgotten %s, which has no value and the ballots %#x", m.name, k.key.Key, o.Ballots())
 			}
 		}

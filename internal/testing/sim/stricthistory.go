@@ -61,6 +61,9 @@ func (k *strictKey) modelCalls() []modelCall {
 		case seen != nil:
 			m.outcome, m.version, m.until = succeeded, seen.result.version, seen.ended
 			k.w.reach("strict: write with unknown outcome was applied")
+		case c.of != nil && !c.of.seenAt.IsZero():
+			m.outcome, m.until = succeeded, c.of.seenAt
+			k.w.reach("transaction: unknown outcome, and applied")
 		default:
 			m.outcome, m.until = unknown, k.settledBy(i)
 		}

@@ -23,7 +23,7 @@ func (w *world) awaitRepair() {
 				return fmt.Sprintf("partition %d is not repaired: %s", p, left)
 			}
 		}
-		if w.config.Workloads == OnlyStrict {
+		if w.config.hasOnlyStrict() {
 			return w.strictLeftovers() // with other workloads, the wait would cost too much: finalStrict checks it
 		}
 		return ""

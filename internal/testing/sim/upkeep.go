@@ -26,7 +26,7 @@ func (m *member) upkeepConfig() upkeep.Config {
 		Moves: 300 * time.Millisecond, Former: 200 * time.Millisecond, GiveBack: 500 * time.Millisecond, Losses: 500 * time.Millisecond,
 		Refill: 200 * time.Millisecond, Stuck: time.Second, Restore: 300 * time.Millisecond, Reap: 5 * time.Second, Sweep: 2 * time.Second,
 	}
-	if m.w.config.Workloads == OnlyStrict {
+	if m.w.config.hasOnlyStrict() {
 		c.Pace.Reap = 1500 * time.Millisecond // forgetting a strict key takes three turns
 	}
 	c.Pages = m.w.limits.pages

@@ -38,6 +38,8 @@ const (
 	AllWorkloads Workloads = "all"
 	// OnlyStrict has only strict keys, and more requests for them.
 	OnlyStrict Workloads = "strict"
+	// WithTransactions is OnlyStrict with transactions among the requests.
+	WithTransactions Workloads = "transactions"
 	// WithoutStrict has neither strict keys nor the faults that aim at them. So a change to these does not alter what a
 	// seed stands for.
 	WithoutStrict Workloads = "others"
@@ -56,8 +58,12 @@ const (
 	ManyMembers Workloads = "many"
 )
 
+func (c Config) hasOnlyStrict() bool {
+	return c.Workloads == OnlyStrict || c.Workloads == WithTransactions
+}
+
 // DefaultConfig returns a run of one minute with five members, a few busy clients, and faults chosen by the seed. With
-// OnlyStrict, every third seed has five replicas on six members.
+// only strict keys, every third seed has five replicas on six members.
 func DefaultConfig(seed uint64, workloads Workloads) Config {
 	c := Config{
 		Seed: seed, Members: 5, Replicas: 3, Partitions: 8, Keys: 6, Clients: 10, Operations: 1000,
@@ -77,7 +83,7 @@ func DefaultConfig(seed uint64, workloads Workloads) Config {
 	if workloads == ManyMembers {
 		c.Members, c.Partitions = 300, 256
 	}
-	if workloads == OnlyStrict {
+	if c.hasOnlyStrict() {
 		c.Keys, c.Clients, c.Operations = 0, 0, 0
 		if seed%3 == 0 {
 			c.Members, c.Replicas = 6, 5
@@ -174,7 +180,7 @@ func Run(config Config) (Report, error) {
 	}
 	w.scheduleFaults()
 	w.runRaise()
-	if config.Workloads != OnlyStrict {
+	if !config.hasOnlyStrict() {
 		w.startClients()
 		w.runAudits()
 		w.runCounting()

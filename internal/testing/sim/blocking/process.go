@@ -102,6 +102,15 @@ func await[T any](ctx context.Context, p *Process, begin func(done func(T))) (re
 	return result, context.Cause(ctx)
 }
 
+// Go begins a coroutine that blocks only in Await. For that, the process needs no Host.
+func (p *Process) Go(do func()) { p.spawn(do) }
+
+// Await calls begin, and blocks the running coroutine until done is called. It reports false if the process has ended first.
+func (p *Process) Await(begin func(done func())) bool {
+	_, err := await(p.ctx, p, func(done func(bool)) { begin(func() { done(true) }) })
+	return err == nil
+}
+
 // Sleep implements mirror.Runtime.
 func (p *Process) Sleep(ctx context.Context, d time.Duration) {
 	_, _ = await(ctx, p, func(done func(bool)) { p.Later(d, func() { done(true) }) }) // the caller looks at ctx

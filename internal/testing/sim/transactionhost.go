@@ -1,0 +1,151 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/internal/testing/sim/blocking"
+	"github.com/ringd/ringd/internal/txn"
+	"github.com/ringd/ringd/internal/txn/strict"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+)
+
+// postWithin bounds a write whose result nobody waits for.
+const postWithin = 5 * time.Second
+
+// transactionHost is a member as one request sees it. It implements strict.Member.
+type transactionHost struct {
+	m        *member
+	process  *blocking.Process
+	deadline time.Time
+	// ahead is the error of its clock, which makes it abort transactions that are alive.
+	ahead time.Duration
+	// hasEnded is true once the coroutine only has to unwind, because its member has died.
+	hasEnded bool
+}
+
+// block runs do as a coroutine, and passes its result to done unless the member dies.
+func (m *member) block(deadline time.Time, done func(quorum.Result), do func(strict.Member) (quorum.Result, error)) {
+	h := &transactionHost{m: m, process: blocking.NewProcess(nil), deadline: deadline}
+	if m.w.chance(15) {
+		h.ahead = m.w.upTo(3 * txn.Lease)
+	}
+	m.w.at(deadline.Add(windowMax), func() {
+		h.hasEnded = true
+		h.process.End()
+	})
+	h.process.Go(func() {
+		r, err := do(h)
+		if err != nil {
+			r = quorum.Result{Err: replica.AsError(err)}
+		}
+		if !h.hasEnded {
+			done(r)
+		}
+	})
+}
+
+// pastIntents returns the function that ends a plain read of a strict key.
+func (m *member) pastIntents(k replica.Key, deadline time.Time, done func(quorum.Result)) func(quorum.Result) {
+	return func(r quorum.Result) {
+		if !r.Object.IsUnsettled() {
+			done(r)
+			return
+		}
+		m.block(deadline, done, func(h strict.Member) (quorum.Result, error) {
+			resolved, err := strict.Resolve(h, k, r, 0)
+			if staged := r.Object.State().State.Staged; err == nil && staged != nil && resolved.Object.Live() && resolved.Object.State().Request == staged.Request {
+				m.reach("transaction: staged value read")
+			}
+			return resolved, err
+		})
+	}
+}
+
+// behindLocks returns the function that ends a plain write of a strict key.
+func (m *member) behindLocks(w replica.Write, deadline time.Time, done func(quorum.Result)) func(quorum.Result) {
+	return func(r quorum.Result) {
+		if r.Err == nil || replica.ReasonOf(r.Err) != replica.ReasonKeyLocked || r.Err.MaybeApplied {
+			done(r)
+			return
+		}
+		m.reach("transaction: plain write that waited")
+		m.block(deadline, done, func(h strict.Member) (quorum.Result, error) { return strict.WriteBehindLock(h, w) })
+	}
+}
+
+func (h *transactionHost) Now() time.Time { return h.m.w.now }
+
+func (h *transactionHost) TimeReached() time.Time { return h.Now().Add(h.ahead) }
+
+func (h *transactionHost) Random() uint64 { return h.m.w.rng.Uint64() }
+
+func (h *transactionHost) Pause(d time.Duration) bool {
+	return h.deadline.Sub(h.Now()) > d && h.process.Await(func(done func()) { h.m.later(d, done) })
+}
+
+// Turn lets all requests contend.
+func (h *transactionHost) Turn([]replica.Key) (end func(), isInTime bool) { return func() {}, true }
+
+func (h *transactionHost) Write(writes []replica.Write) []quorum.Result {
+	return h.sideBySide(len(writes), func(i int, done func(quorum.Result)) {
+		h.m.write(writes[i], h.deadline, false, func(r quorum.Result) {
+			if step := writes[i].Step; step != nil && r.Step != nil {
+				h.observe(step.Kind, r.Step.Outcome)
+			}
+			done(r)
+		})
+	})
+}
+
+func (h *transactionHost) observe(kind replica.StepKind, outcome replica.Outcome) {
+	switch isAborted := outcome == replica.OutcomeAborted; {
+	case kind == replica.StepDecide && isAborted:
+		h.m.reach("transaction: aborted by another request")
+	case kind == replica.StepFinish && isAborted:
+		h.m.reach("transaction: finished twice")
+	}
+}
+
+func (h *transactionHost) Post(writes []replica.Write) {
+	for _, w := range writes {
+		if !h.hasEnded {
+			h.m.write(w, h.Now().Add(postWithin), false, func(quorum.Result) {})
+		}
+	}
+}
+
+func (h *transactionHost) Read(keys []replica.Key, bytesMax int) []quorum.Result {
+	return h.sideBySide(len(keys), func(i int, done func(quorum.Result)) {
+		if bytesMax == 0 {
+			h.m.readStrict(keys[i], h.deadline, done)
+			return
+		}
+		v := h.m.view(keys[i], replica.Options{}, h.deadline)
+		v.ReadBytesMax = bytesMax
+		h.m.launch(quorum.NewRead(v, keys[i]), v, done)
+	})
+}
+
+// sideBySide begins n requests, and waits for their results. Now and then one is slow to begin, so that others overtake it.
+func (h *transactionHost) sideBySide(n int, begin func(i int, done func(quorum.Result))) []quorum.Result {
+	w, left := h.m.w, n
+	results := slices.Repeat([]quorum.Result{{Err: &replica.Error{Kind: replica.KindUnknown, MaybeApplied: true}}}, n)
+	h.process.Await(func(allDone func()) {
+		for i := range n {
+			delay := time.Microsecond
+			if w.chance(5) {
+				delay = opTimeout / 2
+			}
+			h.m.later(w.upTo(delay), func() {
+				begin(i, func(r quorum.Result) {
+					if results[i], left = r, left-1; left == 0 {
+						allDone()
+					}
+				})
+			})
+		}
+	})
+	return results
+}
