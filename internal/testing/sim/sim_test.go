@@ -81,12 +81,17 @@ var (
 	}
 )
 
-// transactionsWanted is the same for transactions.
-var transactionsWanted = []string{
-	"transaction: succeeded with 3 keys", "transaction: refused", "transaction: retry that found its commit", "transaction: staged value read",
-	"transaction: plain write that waited", "transaction: aborted by another request", "transaction: finished twice",
-	"transaction: unknown outcome, and applied",
-}
+// transactionsWantedSoon and transactionsWanted are the same for transactions.
+var (
+	transactionsWantedSoon = []string{
+		"transaction: succeeded with 3 keys", "transaction: refused", "transaction: plain write that waited",
+		"transaction: aborted by another request", "transaction: finished twice", "transaction: swept",
+	}
+	transactionsWanted = []string{
+		"transaction: retry that found its commit", "transaction: staged value read", "transaction: unknown outcome, and applied",
+		"transaction: stale ledger confirmed away",
+	}
+)
 
 // feedsWantedSoon and feedsWanted are the same for change feeds.
 var (
@@ -144,11 +149,11 @@ func wantedStates(workloads sim.Workloads, runs int) []string {
 	}
 	switch workloads {
 	case sim.AllWorkloads:
-		soon, later = slices.Concat(soon, feedsWantedSoon, transactionsWanted), slices.Concat(later, feedsWanted, rangesWanted, indexesWanted, raiseWanted, sitesWanted)
+		soon, later = slices.Concat(soon, feedsWantedSoon, transactionsWantedSoon), slices.Concat(later, transactionsWanted, feedsWanted, rangesWanted, indexesWanted, raiseWanted, sitesWanted)
 	case sim.WithSites:
 		soon, later = sitesWanted, mirrorsWanted
 	case sim.WithTransactions:
-		soon, later = transactionsWanted, nil
+		soon, later = slices.Concat(transactionsWantedSoon, transactionsWanted), nil
 	case sim.WithRaise:
 		soon, later = raiseWanted, nil
 	case sim.ManyMembers:

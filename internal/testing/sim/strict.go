@@ -123,9 +123,6 @@ func (w *world) runStrict() {
 	}
 	w.after(w.upTo(w.config.Length/2), func() { w.strictKeys[2].addNeighbours(time.Second) }) // that key has n=3
 	w.watchStrictRecords()
-	if w.hasTransactions() {
-		w.sweepTransactions()
-	}
 }
 
 // awakeKey draws a strict key that does not rest. The first key never rests.

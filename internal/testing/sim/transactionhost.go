@@ -21,7 +21,7 @@ type transactionHost struct {
 	deadline time.Time
 	// ahead is the error of its clock, which makes it abort transactions that are alive.
 	ahead time.Duration
-	// hasEnded is true once the coroutine only has to unwind, because its member has died.
+	// hasEnded is true once the request has its result, or its member has died.
 	hasEnded bool
 }
 
@@ -31,18 +31,37 @@ func (m *member) block(deadline time.Time, done func(quorum.Result), do func(str
 	if m.w.chance(15) {
 		h.ahead = m.w.upTo(3 * txn.Lease)
 	}
-	m.w.at(deadline.Add(windowMax), func() {
-		h.hasEnded = true
-		h.process.End()
-	})
 	h.process.Go(func() {
 		r, err := do(h)
 		if err != nil {
 			r = quorum.Result{Err: replica.AsError(err)}
 		}
 		if !h.hasEnded {
+			h.hasEnded = true
 			done(r)
 		}
+	})
+	h.endWith(m.life)
+}
+
+// endWith unwinds the coroutine some time after its member's life has ended.
+func (h *transactionHost) endWith(life int) {
+	if !h.hasEnded && h.m.alive(life) {
+		h.m.w.after(time.Second, func() { h.endWith(life) })
+		return
+	}
+	h.hasEnded = true
+	h.process.End()
+}
+
+// settleTransactions carries out an upkeep.Settle.
+func (m *member) settleTransactions(keys []replica.Key, done func(*replica.Error)) {
+	m.reach("transaction: swept")
+	m.block(m.w.now.Add(answerWithin), func(r quorum.Result) { done(r.Err) }, func(h strict.Member) (quorum.Result, error) {
+		if isTidy, _ := m.waiter.Tidy(strict.HostAt(h), keys); !isTidy {
+			return quorum.Result{}, txn.ErrBusy
+		}
+		return quorum.Result{}, nil
 	})
 }
 
@@ -92,15 +111,19 @@ func (h *transactionHost) Write(writes []replica.Write) []quorum.Result {
 	return h.sideBySide(len(writes), func(i int, done func(quorum.Result)) {
 		h.m.write(writes[i], h.deadline, false, func(r quorum.Result) {
 			if step := writes[i].Step; step != nil && r.Step != nil {
-				h.observe(step.Kind, r.Step.Outcome)
+				h.observe(step, r.Step.Outcome)
 			}
 			done(r)
 		})
 	})
 }
 
-func (h *transactionHost) observe(kind replica.StepKind, outcome replica.Outcome) {
-	switch isAborted := outcome == replica.OutcomeAborted; {
+// observe counts the outcome of a step. After some commits, a client asks for a key that may not be finished yet.
+func (h *transactionHost) observe(step *replica.Step, outcome replica.Outcome) {
+	switch w, kind, isAborted := h.m.w, step.Kind, outcome == replica.OutcomeAborted; {
+	case len(step.Others) > 0 && w.chance(30):
+		k := w.strictKey(step.Others[0].Key)
+		w.newStrictClient().work(func() *strictKey { return k }, time.Millisecond, w.now.Add(20*time.Millisecond))
 	case kind == replica.StepDecide && isAborted:
 		h.m.reach("transaction: aborted by another request")
 	case kind == replica.StepFinish && isAborted:

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/internal/txn/strict"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
@@ -183,24 +182,4 @@ func versionedOf(s *causal.Sibling) versioned {
 		return versioned{}
 	}
 	return versioned{string(s.Value), s.State.Version}
-}
-
-// sweepTransactions has a member settle the transactions that have left something on its disk, about once in a second.
-func (w *world) sweepTransactions() {
-	if w.settled {
-		return
-	}
-	w.after(w.upTo(2*time.Second), w.sweepTransactions)
-	k := w.strictKeys[w.rng.IntN(lastingStrictKeys)]
-	able := w.where(func(m *member) bool { return m.serving() && m.register(k).IsUnsettled() })
-	if len(able) == 0 {
-		return
-	}
-	m := able[w.rng.IntN(len(able))]
-	m.later(0, func() {
-		m.block(w.now.Add(patientTimeout), func(quorum.Result) {}, func(h strict.Member) (quorum.Result, error) {
-			_, err := new(txn.Waiter).Tidy(strict.HostAt(h), []replica.Key{k.key})
-			return quorum.Result{}, err
-		})
-	})
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/handoff/upkeep"
+	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -35,7 +36,7 @@ func (m *member) upkeepConfig() upkeep.Config {
 
 // runUpkeep has the member look for what is due until its process, or the run, ends.
 func (m *member) runUpkeep() {
-	m.upkeep = upkeep.New(m.upkeepConfig())
+	m.upkeep, m.waiter = upkeep.New(m.upkeepConfig()), new(txn.Waiter)
 	m.handing = make(map[ring.PartitionID]bool)
 	every := lookEvery
 	if m.w.config.Workloads == ManyMembers {
@@ -128,6 +129,11 @@ func (m *member) carryOut(a upkeep.Action) {
 		ended(nil)
 	case upkeep.Delete:
 		m.write(do.Write, m.w.now.Add(answerWithin), false, func(r quorum.Result) { failed(r.Err) })
+	case upkeep.Settle:
+		m.settleTransactions(do.Keys, failed)
+	case upkeep.Confirm:
+		m.reach("transaction: stale ledger confirmed away")
+		m.write(replica.Write{Key: do.Key, Confirm: true}, m.w.now.Add(answerWithin), true, func(r quorum.Result) { failed(r.Err) })
 	case upkeep.Propose:
 		m.noteRebuilt(do.Command)
 		m.w.agreed.propose(m, do.Command, func(err error) {
