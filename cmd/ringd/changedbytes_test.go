@@ -191,7 +191,7 @@ type footprint struct{ heapKiB, residentKiB, goroutines int }
 
 func (r *receiver) footprint() footprint {
 	figure := func(profile, name string) int {
-		answer, err := converse(r.At.HTTP, r.tls, []byte("GET /debug/pprof/"+profile+"?debug=1&gc=1 HTTP/1.0\r\n\r\n"))
+		answer, err := converse(r.At.HTTP, r.tls, []byte("GET /debug/pprof/"+profile+"?debug=1&gc=1 HTTP/1.0\r\nHost: localhost\r\n\r\n"))
 		found := regexp.MustCompile(name + ` (\d+)`).FindSubmatch(answer)
 		if found == nil {
 			r.t.Fatalf("the profile %s: %.200q, %v", profile, answer, err)

@@ -4,12 +4,46 @@
 // [^a]. A backslash makes the next byte stand for itself. No pattern is malformed.
 package glob
 
-// Match reports whether all of text fits the pattern. Its time is at most the product of the two lengths.
+import "math"
+
+// Match reports whether all of text fits the pattern. Its time is at most the product of the two lengths, so the caller has to
+// bound these, or use a Budget.
 func Match(pattern, text string) bool {
+	steps := math.MaxInt
+	return match(pattern, text, &steps)
+}
+
+// A step reads one byte of a pattern. Common patterns take one to three steps for each byte of a text.
+const (
+	stepsPerByte = 32
+	spareSteps   = 1 << 24
+)
+
+// A Budget keeps the time of many matches in proportion to their texts, whatever the patterns are. The zero value is ready to use.
+type Budget struct {
+	debt int // the steps that were taken beyond those that the texts have earned
+}
+
+// Match is like the function Match, but returns false once the budget is spent.
+func (b *Budget) Match(pattern, text string) bool {
+	if b.IsSpent() {
+		return false
+	}
+	steps := spareSteps - b.debt + stepsPerByte*(1+len(text))
+	fits := match(pattern, text, &steps)
+	b.debt = max(0, spareSteps-steps)
+	return fits
+}
+
+// IsSpent reports whether a match was given up, so that its result means nothing.
+func (b *Budget) IsSpent() bool { return b.debt > spareSteps }
+
+// match counts its steps down, and gives up below zero.
+func match(pattern, text string, steps *int) bool {
 	// After a mismatch, only the latest star takes another byte: an earlier one could not lead any further.
 	var afterStar, notTaken string
 	hasStar := false
-	for {
+	for *steps--; *steps >= 0; *steps-- {
 		if pattern != "" && pattern[0] == '*' {
 			if pattern = pattern[1:]; pattern == "" {
 				return true
@@ -20,7 +54,8 @@ func Match(pattern, text string) bool {
 		if text == "" {
 			return pattern == ""
 		}
-		if rest, ok := cutByte(pattern, text[0]); ok {
+		rest, ok := cutByte(pattern, text[0])
+		if *steps -= max(0, len(pattern)-len(rest)-1); ok {
 			pattern, text = rest, text[1:]
 			continue
 		}
@@ -30,6 +65,7 @@ func Match(pattern, text string) bool {
 		notTaken = notTaken[1:]
 		pattern, text = afterStar, notTaken
 	}
+	return false
 }
 
 // cutByte reports whether b fits the first element of a pattern, and returns the elements after it.

@@ -27,12 +27,12 @@ func (r *Reader) Command(limits Limits) ([]string, error) {
 			return nil, err
 		}
 		var args []string
-		if first[0] == '*' {
+		if r.isInCommand = true; first[0] == '*' {
 			args, err = r.arrayCommand(limits)
 		} else {
 			args, err = r.inlineCommand(limits)
 		}
-		if err != nil || len(args) > 0 {
+		if r.isInCommand = false; err != nil || len(args) > 0 {
 			return args, err
 		}
 	}

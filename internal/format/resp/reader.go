@@ -30,7 +30,8 @@ type Reader struct {
 	// error.
 	Reserve func(bytes int) error
 
-	in *bufio.Reader
+	in          *bufio.Reader
+	isInCommand bool
 }
 
 // NewReader returns a Reader with a buffer of 4 KiB, or with the buffer of in if that is a larger bufio.Reader.
@@ -38,6 +39,9 @@ func NewReader(in io.Reader) *Reader { return &Reader{in: bufio.NewReader(in)} }
 
 // Buffered returns the number of bytes that have arrived and were not read yet.
 func (r *Reader) Buffered() int { return r.in.Buffered() }
+
+// IsInCommand reports whether Command has got the first byte of a request, and not yet its last. An empty line begins no request.
+func (r *Reader) IsInCommand() bool { return r.isInCommand }
 
 // Wait blocks until there is a byte to read.
 func (r *Reader) Wait() error {

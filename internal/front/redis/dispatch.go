@@ -80,6 +80,8 @@ func (c *conn) dispatch(args []string) {
 	switch h := handlers[row.Name]; {
 	case c.onlyListens() && !row.Is(command.WhileSubscribed):
 		c.refuseCommand(args, resp.Errorf("ERR Can't execute '%s': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context", row.FullName(args)))
+	case row.NeverFits(args, c.in.valueBytesMax):
+		c.refuse(command.TooLarge(c.in.valueBytesMax).Reply())
 	case c.transaction.isOpen && !h.steers:
 		c.queue(row, h, args)
 	case h.act != nil:

@@ -78,8 +78,11 @@ func (c *conn) info(args []string) resp.Reply {
 	return resp.Verbatim(strings.Join(texts, "\r\n"))
 }
 
+// configPatternsMax is more than Redis has settings.
+const configPatternsMax = 1024
+
 var configCommands = subcommands{
-	"get": {1, argumentsMax, (*conn).getConfig},
+	"get": {1, configPatternsMax, (*conn).getConfig},
 
 	"resetstat": {}, "rewrite": {}, "set": {},
 }
@@ -91,11 +94,18 @@ func (c *conn) getConfig(patterns []string) resp.Reply {
 		"maxclients", strconv.Itoa(c.server.config.Describe().ClientsMax), "maxmemory", "0", "maxmemory-policy", "noeviction",
 		"notify-keyspace-events", "", "replica-read-only", "yes", "save", "", "slave-read-only", "yes", "timeout", "0",
 	}
+	for i := range patterns {
+		patterns[i] = strings.ToLower(patterns[i])
+	}
 	var found []string
+	var budget glob.Budget
 	for setting := range slices.Chunk(settings, 2) {
-		if slices.ContainsFunc(patterns, func(p string) bool { return glob.Match(strings.ToLower(p), setting[0]) }) {
+		if slices.ContainsFunc(patterns, func(p string) bool { return budget.Match(p, setting[0]) }) {
 			found = append(found, setting...)
 		}
+	}
+	if budget.IsSpent() {
+		return command.ErrPattern.Reply()
 	}
 	return textMap(found...)
 }

@@ -27,8 +27,11 @@ type input struct {
 	reader *resp.Reader
 	// taken is the part of the connection's share that the latest command holds.
 	taken int
-	// isBetween says that no byte of the next command has arrived.
-	isBetween bool
+	// valueBytesMax is the setting as of the latest command.
+	valueBytesMax int
+	// waited is how long the client has taken for the latest bytes of a command. These are fewer than chunkBytes.
+	waited  time.Duration
+	arrived int
 }
 
 func newInput(c *conn) *input {
@@ -45,11 +48,10 @@ func (in *input) next() ([]string, error) {
 		c.settle()
 		c.out.drain()
 	}
-	in.isBetween = true
 	if err := in.reader.Wait(); err != nil {
 		return nil, err
 	}
-	in.isBetween = false
+	in.waited, in.arrived = 0, 0
 	return in.reader.Command(in.limits())
 }
 
@@ -67,6 +69,7 @@ func (in *input) limits() resp.Limits {
 	if err != nil {
 		return strangerLimits
 	}
+	in.valueBytesMax = limits.ValueBytesMax
 	return resp.Limits{ArgumentsMax: argumentsMax, BytesMax: limits.ValueBytesMax + limits.BatchBytesMax}
 }
 
@@ -101,20 +104,23 @@ func (in *input) reserve(bytes int) error {
 // Read implements io.Reader.
 func (in *input) Read(p []byte) (int, error) {
 	c := in.conn
-	if !in.isBetween && len(c.wave.calls) > 0 {
+	if in.reader.IsInCommand() && len(c.wave.calls) > 0 {
 		if n, err := in.readUntil(p, clock.Now().Add(gatherWithin)); !errors.Is(err, os.ErrDeadlineExceeded) {
 			return n, err
 		}
 	}
 	c.settle()
 	c.out.flush()
-	if in.taken > 0 {
-		return in.readUntil(p, clock.Now().Add(stallWithin))
-	}
-	if in.isBetween {
+	if !in.reader.IsInCommand() {
 		c.wave.doubted = nil // the pipeline has ended
+		return in.readUntil(p, time.Time{})
 	}
-	return in.readUntil(p, time.Time{})
+	began := clock.Now()
+	n, err := in.readUntil(p, began.Add(stallWithin-in.waited))
+	if in.waited, in.arrived = in.waited+time.Since(began), in.arrived+n; in.arrived >= chunkBytes {
+		in.waited, in.arrived = 0, 0
+	}
+	return n, err
 }
 
 func (in *input) readUntil(p []byte, deadline time.Time) (int, error) {

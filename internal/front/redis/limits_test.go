@@ -26,6 +26,7 @@ func (c cluster) testLimits(t *testing.T) {
 	for name, test := range map[string]func(*testing.T){
 		"malformed": c.testMalformed, "too large": c.testTooLarge, "unread replies": c.testUnreadReplies,
 		"endless transaction": c.testEndlessTransaction, "slow subscriber": c.testSlowSubscriber,
+		"all or nothing": c.testAllOrNothing, "slow patterns": c.testSlowPatterns, "never fits": c.testNeverFits,
 	} {
 		t.Run(name, test)
 		wait.Until(t, "the release of all memory after "+name, func() bool { return c.figure(t, "mem_clients_normal") == 0 })

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// A client has stallWithin to take each chunkBytes of its replies, and to go on with a request that it has begun.
+	// A client has stallWithin to take each chunkBytes of its replies, and to send each chunkBytes of a request that it has begun.
 	stallWithin = 30 * time.Second
 	chunkBytes  = 32 << 10
 )

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringd/ringd/internal/base/glob"
 	"github.com/ringd/ringd/internal/format/resp"
+	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/request"
 )
 
@@ -104,7 +105,12 @@ func (f family) list(c *conn, args []string) resp.Reply {
 	if err != nil {
 		return request.RedisFailure(err)
 	}
-	return resp.Bulks(slices.DeleteFunc(names, func(name string) bool { return len(args) > 0 && !glob.Match(args[0], name) }))
+	var budget glob.Budget
+	names = slices.DeleteFunc(names, func(name string) bool { return len(args) > 0 && !budget.Match(args[0], name) })
+	if budget.IsSpent() {
+		return command.ErrPattern.Reply()
+	}
+	return resp.Bulks(names)
 }
 
 func (f family) count(c *conn, names []string) resp.Reply {

@@ -1,7 +1,6 @@
 package redis
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/ringd/ringd/internal/format/resp"
@@ -117,7 +116,7 @@ func (c *conn) execAlone(t *transaction) resp.Reply {
 	if one.err != nil {
 		return request.RedisFailure(one.err)
 	}
-	replies := slices.Clone(one.take(0, len(one.Replies)))
+	stored := one.take(0, len(one.Replies))
 	if one.IsAborted {
 		return resp.NullArray()
 	}
@@ -126,14 +125,16 @@ func (c *conn) execAlone(t *transaction) resp.Reply {
 			c.runWithoutKeys(args)
 		}
 	}
+	replies := make([]resp.Reply, 0, len(stored)+len(t.own))
 	for _, own := range t.own {
 		reply := own.answer(c, own.args)
 		if !c.keepForExec(reply.Size()) {
 			reply = resp.Error("ERR the command was carried out, but there is no room for its reply")
 		}
-		replies = slices.Insert(replies, own.place, reply)
+		before := own.place - len(replies)
+		replies, stored = append(append(replies, stored[:before]...), reply), stored[before:]
 	}
-	return resp.Array(replies...)
+	return resp.Array(append(replies, stored...)...)
 }
 
 func (c *conn) discard([]string) {

@@ -1,6 +1,7 @@
 package ports
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -16,8 +17,10 @@ import (
 
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/internal/access/guard"
+	"github.com/ringd/ringd/internal/access/origin"
 	"github.com/ringd/ringd/internal/base/clock"
 	httpfront "github.com/ringd/ringd/internal/front/http"
+	"github.com/ringd/ringd/replica"
 )
 
 // These rules say who may read metrics and profiles while accounts are on. Health checks need no login.
@@ -27,9 +30,11 @@ var (
 )
 
 // newHTTP returns the HTTP server for the web page, health checks, metrics and profiles. /healthz succeeds as long as the
-// process runs. /readyz reports the result of the function ready. Only callers on this host get profiles. The middleware admit
-// bounds the requests under way.
-func newHTTP(registry *prometheus.Registry, page http.Handler, ready func(*http.Request) (string, error), g *guard.Guard, admit func(http.Handler) http.Handler) *http.Server {
+// process runs. /readyz reports the result of the function ready. Only callers on this host get profiles, and only if
+// checkOrigin lets them reach stored data. The middleware admit bounds the requests under way.
+func newHTTP(registry *prometheus.Registry, page http.Handler, ready func(*http.Request) (string, error), g *guard.Guard,
+	checkOrigin func(*http.Request) error, admit func(http.Handler) http.Handler,
+) *http.Server {
 	mux := http.NewServeMux()
 	mux.Handle("/ui/", http.StripPrefix("/ui", page))
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
@@ -55,7 +60,7 @@ func newHTTP(registry *prometheus.Registry, page http.Handler, ready func(*http.
 	profiles.HandleFunc("/debug/pprof/profile", pprof.Profile)
 	profiles.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
 	profiles.HandleFunc("/debug/pprof/trace", pprof.Trace)
-	mux.Handle("/debug/pprof/", loopbackOnly(guarded(g, profilesRule, profiles)))
+	mux.Handle("/debug/pprof/", loopbackOnly(checkOrigin, guarded(g, profilesRule, profiles)))
 	return &http.Server{
 		Handler: admit(bounded(mux)), ReadHeaderTimeout: 5 * time.Second, ReadTimeout: httpWithin, MaxHeaderBytes: headerBytesMax,
 		// A monitoring system may pause that long between two requests.
@@ -95,12 +100,20 @@ func bounded(next http.Handler) http.Handler {
 	})
 }
 
-// loopbackOnly refuses requests from other hosts. It guards the pprof profiles, which can reveal stored keys and values.
-func loopbackOnly(next http.Handler) http.Handler {
+// loopbackOnly refuses requests from other hosts, and those that a foreign page has a browser on this host send. It guards the
+// pprof profiles, which can reveal stored keys and values.
+func loopbackOnly(checkOrigin func(*http.Request) error, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host, _, err := net.SplitHostPort(r.RemoteAddr)
 		if ip := net.ParseIP(host); err != nil || ip == nil || !ip.IsLoopback() {
 			http.Error(w, "profiles are served to callers on this host only", http.StatusForbidden)
+			return
+		}
+		if err := cmp.Or(origin.CheckPage(r), checkOrigin(r)); replica.KindOf(err) == replica.KindDenied {
+			http.Error(w, err.Error(), http.StatusForbidden)
+			return
+		} else if err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 			return
 		}
 		next.ServeHTTP(w, r)

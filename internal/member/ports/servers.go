@@ -83,7 +83,7 @@ func New(ctx context.Context, c Config, register func(...grpc.ServiceRegistrar))
 	s := &Servers{config: c, access: c.Access, core: c.Core, conns: c.Conns, running: gate.New(), local: newLocal()}
 	s.makeGRPC(ctx)
 	page, pageServices := s.newPage()
-	s.http = newHTTP(c.Registry, page, s.ready, s.access.guard, s.conns.admitHTTP)
+	s.http = newHTTP(c.Registry, page, s.ready, s.access.guard, s.access.checkOrigin, s.conns.admitHTTP)
 	s.otherPaths, s.http.Handler = s.http.Handler, s
 	s.httpAPI, s.redis = s.newHTTPAPI(), s.newRedis()
 	register(s.enforcer().LoginFirst(s.grpc), pageServices, s.local)

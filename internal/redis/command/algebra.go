@@ -81,24 +81,27 @@ func (c *call) combine(op operation, operands []operand, merge aggregate) []valu
 			o = operands[0] // each of its members is looked up in every operand
 		}
 		if work += o.Len(); work > combinedMembersMax {
-			c.fail(Refusal("ERR the sets are too large to combine: name fewer keys at a time"))
+			c.fail(OwnRefusal("ERR the sets are too large to combine: name fewer keys at a time"))
 			return nil
 		}
 	}
 	switch op {
 	case union:
-		return unite(operands, merge)
+		return c.unite(operands, merge)
 	case intersection:
-		return intersect(operands, merge)
+		return c.intersect(operands, merge)
 	default:
-		return subtract(operands)
+		return c.subtract(operands)
 	}
 }
 
-func unite(operands []operand, merge aggregate) (members []value.Member) {
+func (c *call) unite(operands []operand, merge aggregate) (members []value.Member) {
 	positions := map[string]int{}
 	for _, o := range operands {
 		for member := range o.All() {
+			if !c.goesOn() {
+				return nil
+			}
 			member.Score = storable(member.Score * o.weight)
 			if i, found := positions[member.Name]; found {
 				members[i].Score = merge(members[i].Score, member.Score)
@@ -111,11 +114,14 @@ func unite(operands []operand, merge aggregate) (members []value.Member) {
 	return members
 }
 
-func intersect(operands []operand, merge aggregate) []value.Member {
-	members := unite(operands[:1], merge)
+func (c *call) intersect(operands []operand, merge aggregate) []value.Member {
+	members := c.unite(operands[:1], merge)
 	for _, o := range operands[1:] {
 		kept := members[:0]
 		for _, member := range members {
+			if !c.goesOn() {
+				return nil
+			}
 			if score, found := o.Score(member.Name); found {
 				member.Score = merge(member.Score, score*o.weight)
 				kept = append(kept, member)
@@ -126,10 +132,13 @@ func intersect(operands []operand, merge aggregate) []value.Member {
 	return members
 }
 
-func subtract(operands []operand) []value.Member {
+func (c *call) subtract(operands []operand) []value.Member {
 	members := slices.Collect(operands[0].All())
 	for _, o := range operands[1:] {
 		members = slices.DeleteFunc(members, func(member value.Member) bool {
+			if !c.goesOn() {
+				return true
+			}
 			_, found := o.Score(member.Name)
 			return found
 		})

@@ -18,6 +18,7 @@ type call struct {
 	args  []string // args[0] is the name; there are as many as the row's arity demands
 	draft Draft
 	err   error
+	steps int // see goesOn
 }
 
 // A function executes a command.
@@ -27,9 +28,14 @@ func (c *call) run(f function) (resp.Reply, error) {
 	if c.checkRights(c.DB); c.failed() {
 		return resp.Reply{}, c.err
 	}
+	if c.row.NeverFits(c.args, c.BytesMax) {
+		return resp.Reply{}, TooLarge(c.BytesMax)
+	}
 	reply := f(c)
 	// A script has committed by now, so it must not be refused. It has a smaller limit of its own.
-	c.require(c.row.Is(Scripted) || c.repliesBytes+reply.Size() <= repliesBytesMax, errReplySize)
+	if !c.row.Is(Scripted) && c.repliesBytes+reply.Size() > repliesBytesMax {
+		c.fail(errReplySize)
+	}
 	if c.failed() {
 		return resp.Reply{}, c.err
 	}
@@ -74,7 +80,7 @@ func (c *call) key(i int) Key { return Key{c.DB, c.args[i]} }
 
 // entry returns what a key holds. To a call that has failed, all keys are missing.
 func (c *call) entry(key Key) Entry {
-	if c.failed() {
+	if !c.goesOn() {
 		return Entry{}
 	}
 	entry, err := c.draft.Get(key)

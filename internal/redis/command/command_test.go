@@ -23,6 +23,9 @@ func newExecution() *Execution {
 func run(t *testing.T, x *Execution, line string) resp.Reply {
 	t.Helper()
 	reply, err := x.Run(strings.Fields(line))
+	if own, ok := errors.AsType[OwnRefusal](err); ok {
+		return own.Reply()
+	}
 	if err != nil {
 		t.Fatalf("%.60s: %v", line, err)
 	}
@@ -125,6 +128,26 @@ func TestShortRequestsCannotTakeMuch(t *testing.T) {
 		SRANDMEMBER set -9000000000 => -ERR the reply is too large:
 		MGET`+strings.Repeat(" k", 200)+` => -ERR the reply is too large:
 		SUNION`+strings.Repeat(" set", 2000)+` => -ERR the sets are too large`)
+}
+
+func TestLargeCommandsLookAtTheTime(t *testing.T) {
+	var many strings.Builder
+	for i := range 2 * stepsPerLook {
+		fmt.Fprint(&many, " ", i, " ", i)
+	}
+	x := newExecution()
+	lines := []string{"SADD s" + many.String(), "HSET h" + many.String(), "ZADD z" + many.String(), "RPUSH l" + strings.Repeat(" 1", 4*stepsPerLook)}
+	for _, line := range lines {
+		run(t, x, line)
+	}
+	x.IsTimeUp = func() bool { return true }
+	for _, line := range append(lines, "SREM s"+many.String(), "MSET"+many.String(), "SPOP s 9000", "SUNION s", "SDIFF s s", "ZINTER 2 z s",
+		"LPOP l 9000", "LTRIM l 9000 -1", "LTRIM l 0 9000", "LREM l 0 1", "ZPOPMIN z 9000", "ZREMRANGEBYRANK z 0 -1") {
+		if _, err := x.Run(strings.Fields(line)); !errors.Is(err, ErrTimeUp) {
+			t.Errorf("%.20s: got %v", line, err)
+		}
+	}
+	talk(t, x, "LTRIM l 0 1 => +OK \n LLEN l => :2")
 }
 
 func TestSamplesAreFairAndFollowTheSeed(t *testing.T) {

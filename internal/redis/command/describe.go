@@ -115,10 +115,14 @@ func listCommands(options []string) resp.Reply {
 		return ErrSyntax.Reply()
 	}
 	var names []string
+	scan, category := Scan{Pattern: wanted}, "@"+wanted
 	for _, row := range rows {
-		if filter == "pattern" && Match(wanted, row.Name) || filter == "aclcat" && slices.Contains(row.categories(), "@"+wanted) {
+		if filter == "pattern" && scan.Matches(row.Name) || filter == "aclcat" && slices.Contains(row.categories(), category) {
 			names = append(names, row.Name)
 		}
+	}
+	if scan.Err() != nil {
+		return ErrPattern.Reply()
 	}
 	return resp.Bulks(names)
 }

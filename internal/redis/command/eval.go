@@ -22,7 +22,9 @@ func (c *call) script() Script {
 func eval(c *call) resp.Reply {
 	script := c.script()
 	c.require(c.Eval != nil, "ERR scripts are not available here")
-	c.require(c.repliesBytes < repliesBytesMax, errReplySize)
+	if c.repliesBytes >= repliesBytesMax {
+		c.fail(errReplySize)
+	}
 	if c.failed() {
 		return resp.Reply{}
 	}

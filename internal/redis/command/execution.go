@@ -37,9 +37,11 @@ type Execution struct {
 	Eval func(x *Execution, script Script) (resp.Reply, error)
 	// Patience, unless it is zero, is the time after which a script aborts the execution with ErrSlow.
 	Patience time.Duration
+	// IsTimeUp, unless it is nil, is asked now and then during a command with many elements. True aborts with ErrTimeUp.
+	IsTimeUp func() bool
 	// List serves the commands of the place Listing. Its errors mean what those of a Keyspace do. Nil refuses them.
 	List func(args []string) (resp.Reply, error)
-	// BytesMax is the length to which SETRANGE and APPEND may extend a string. Zero means 64 MiB.
+	// BytesMax bounds the values that commands begin to build. The Keyspace has the exact limit. Zero means 64 MiB.
 	BytesMax int
 
 	// Messages are what the commands have published. The caller sends them once the changes are stored.
@@ -55,11 +57,16 @@ type Message struct {
 	Sharded          bool
 }
 
-// Run executes a command. A command that is refused has an error as its reply. Run itself returns an error only if the
-// execution is aborted; the caller then discards the changes and messages of all its commands.
+// Run executes a command. A command that Redis would refuse has an error as its reply. Run itself returns an error only if the
+// execution is aborted, as by an [OwnRefusal]; the caller then discards the changes and messages of all its commands.
 func (x *Execution) Run(args []string) (resp.Reply, error) {
 	row, refusal := Find(args)
 	if row == nil {
+		if len(args) > 0 {
+			if own, ok := Unsupported(args[0]); ok {
+				return resp.Reply{}, OwnRefusal(own)
+			}
+		}
 		return refusal, nil
 	}
 	reply, err := x.RunRow(row, args)
@@ -74,7 +81,7 @@ func (x *Execution) RunRow(row *Row, args []string) (resp.Reply, error) {
 		f = listKeys
 	}
 	if f == nil {
-		return resp.Errorf("ERR ringd does not support '%s' inside a transaction or a script", row.Name), nil
+		return resp.Reply{}, OwnRefusal("ERR ringd does not support '" + row.Name + "' inside a transaction or a script")
 	}
 	c := call{Execution: x, row: row, args: args, draft: Draft{Base: x.Keyspace}}
 	reply, err := c.run(f)

@@ -17,7 +17,7 @@ func hset(c *call) resp.Reply {
 	c.requireArity(len(c.args)%2 == 0)
 	old := c.hash()
 	hash := old
-	for i := 2; c.has(i + 1); i += 2 {
+	for i := 2; c.has(i+1) && c.goesOn(); i += 2 {
 		hash = hash.With(c.args[i], c.args[i+1])
 	}
 	c.update(1, hash)
@@ -43,8 +43,8 @@ func removeNamed[V interface {
 }](c *call) resp.Reply {
 	old, _ := load[V](c, 1)
 	rest := old
-	for _, name := range c.args[2:] {
-		rest = rest.Without(name)
+	for i := 2; c.has(i) && c.goesOn(); i++ {
+		rest = rest.Without(c.args[i])
 	}
 	return c.resize(1, old, rest)
 }

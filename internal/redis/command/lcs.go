@@ -30,7 +30,7 @@ func lcs(c *call) resp.Reply {
 	}
 	c.require(!onlyLength || !indexes, "ERR If you want both the length and indexes, please just use IDX.")
 	if c.failed() || len(a)+1 > lcsCellsMax/(len(b)+1) {
-		return c.fail(Refusal("ERR String too long for LCS"))
+		return c.fail(tooLong("ERR String too long for LCS", len(a)+1 > redisBytesMax/4/(len(b)+1)))
 	}
 
 	var common string

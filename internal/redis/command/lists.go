@@ -16,8 +16,8 @@ func (c *call) list(i int) value.List {
 // pushElements adds elements to the list at the key in argument i, and replies with its length.
 func (c *call) pushElements(i int, to end, elements []string) resp.Reply {
 	list := c.list(i)
-	for _, element := range elements {
-		list = list.Insert(to.position(0, list.Len()+1), element)
+	for n := 0; n < len(elements) && c.goesOn(); n++ {
+		list = list.Insert(to.position(0, list.Len()+1), elements[n])
 	}
 	c.update(i, list)
 	return resp.Integer(list.Len())
@@ -27,7 +27,7 @@ func (c *call) pushElements(i int, to end, elements []string) resp.Reply {
 func (c *call) popElements(i int, from end, count int64) []string {
 	old := c.list(i)
 	rest, popped := old, make([]string, atMost(count, old.Len()))
-	for n := range popped {
+	for n := 0; n < len(popped) && c.goesOn(); n++ {
 		at := from.position(0, rest.Len())
 		popped[n], rest = rest.At(at), rest.Remove(at)
 	}
@@ -121,10 +121,13 @@ func lrange(c *call) resp.Reply {
 func ltrim(c *call) resp.Reply {
 	first, last, list := c.integer(2), c.integer(3), c.list(1)
 	from, to := span(first, last, list.Len())
-	for list.Len() > to {
+	if to-from < list.Len()/8 { // it is faster to copy the few elements that stay
+		list, from, to = value.ListOf(slices.Collect(list.Between(from, to))), 0, to-from
+	}
+	for list.Len() > to && c.goesOn() {
 		list = list.Remove(to)
 	}
-	for range from {
+	for ; from > 0 && c.goesOn(); from-- {
 		list = list.Remove(0)
 	}
 	c.update(1, list)

@@ -47,8 +47,8 @@ func lrem(c *call) resp.Reply {
 	old := c.list(1)
 	rest, positions := old, occurrences(old, c.args[3], from, count, 0)
 	slices.Sort(positions)
-	for _, at := range slices.Backward(positions) {
-		rest = rest.Remove(at)
+	for i := len(positions) - 1; i >= 0 && c.goesOn(); i-- {
+		rest = rest.Remove(positions[i])
 	}
 	return c.resize(1, old, rest)
 }

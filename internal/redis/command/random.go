@@ -12,7 +12,9 @@ const repeatsMax = 1 << 18
 // sample returns count distinct elements of a collection at random, or all if it has fewer. For a negative count, it
 // returns exactly that many, which may repeat.
 func sample[T any](c *call, count int64, length int, at func(int) T) []T {
-	c.require(length == 0 || count >= -repeatsMax, errReplySize)
+	if length > 0 && count < -repeatsMax {
+		c.fail(errReplySize)
+	}
 	if length == 0 || c.failed() {
 		return nil
 	}
@@ -22,7 +24,7 @@ func sample[T any](c *call, count int64, length int, at func(int) T) []T {
 	}
 	// These are the first steps of a Fisher-Yates shuffle of the positions. Position i holds i + shift[i].
 	shift := map[int]int{}
-	for i := range atMost(count, length) {
+	for i := 0; i < atMost(count, length) && c.goesOn(); i++ {
 		j := i + c.Random().IntN(length-i)
 		chosen = append(chosen, at(j+shift[j]))
 		shift[j] = i + shift[i] - j
@@ -87,8 +89,8 @@ func srandMember(c *call) resp.Reply {
 func spop(c *call) resp.Reply {
 	count, old := c.popCount(), c.set(1)
 	popped, rest := sample(c, count, old.Len(), old.At), old
-	for _, member := range popped {
-		rest = rest.Without(member)
+	for i := 0; i < len(popped) && c.goesOn(); i++ {
+		rest = rest.Without(popped[i])
 	}
 	c.resize(1, old, rest)
 	return c.oneUnlessCounted(setOf(popped))

@@ -16,6 +16,15 @@ func (r Refusal) Error() string { return string(r) }
 // Reply returns the refusal as a reply.
 func (r Refusal) Reply() resp.Reply { return resp.Error(string(r)) }
 
+// An OwnRefusal is an error that Redis would not give, such as that of a limit of ringd. Programs rely on all commands of a MULTI
+// or a script being carried out if Redis would do so. So an OwnRefusal aborts the execution, whereas a [Refusal] is only a reply.
+type OwnRefusal string
+
+func (r OwnRefusal) Error() string { return string(r) }
+
+// Reply returns the refusal as the reply to a command that was sent alone.
+func (r OwnRefusal) Reply() resp.Reply { return resp.Error(string(r)) }
+
 // The refusals that commands outside this package share with those in it.
 const (
 	ErrSyntax     Refusal = "ERR syntax error"
@@ -33,7 +42,6 @@ const (
 	errNegativeLimit Refusal = "ERR LIMIT can't be negative"
 	errNoKeyCount    Refusal = "ERR numkeys should be greater than 0"
 	errTooFewKeys    Refusal = "ERR Number of keys can't be greater than number of args"
-	errReplySize     Refusal = "ERR the reply is too large: ask for less at a time"
 )
 
 func refusalf(format string, args ...any) Refusal { return Refusal(fmt.Sprintf(format, args...)) }

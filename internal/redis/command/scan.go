@@ -12,14 +12,15 @@ import (
 	"github.com/ringd/ringd/internal/redis/value"
 )
 
-// A Scan is the arguments of SCAN.
+// A Scan is the arguments of SCAN, or the pattern of another command.
 type Scan struct {
 	Cursor  uint64
 	Count   int    // how many keys the client would like to be looked at
 	Pattern string // "*" unless MATCH was given
 	Type    string // in lower case
 
-	typed bool // TYPE was given
+	typed  bool // TYPE was given
+	budget glob.Budget
 }
 
 // ParseScan reads a SCAN that [Find] has accepted. An error is a [Refusal].
@@ -32,12 +33,20 @@ func ParseScan(args []string) (Scan, error) {
 }
 
 // Accepts reports whether a key passes the scan's filters.
-func (s Scan) Accepts(name string, t value.Type) bool {
-	return (!s.typed || s.Type == t.String()) && Match(s.Pattern, name)
+func (s *Scan) Accepts(name string, t value.Type) bool {
+	return (!s.typed || s.Type == t.String()) && s.Matches(name)
 }
 
-// Match reports whether the name of a key or an element fits the pattern of KEYS or of a scan.
-func Match(pattern, name string) bool { return pattern == "*" || glob.Match(pattern, name) }
+// Matches reports whether a name fits the pattern. The results count only if Err returns nil afterwards.
+func (s *Scan) Matches(name string) bool { return s.Pattern == "*" || s.budget.Match(s.Pattern, name) }
+
+// Err returns ErrPattern if the matches have taken too long.
+func (s *Scan) Err() error {
+	if s.budget.IsSpent() {
+		return ErrPattern
+	}
+	return nil
+}
 
 // cursor reads argument i as C's strtoul does, which allows a sign and the empty text.
 func (c *call) cursor(i int) uint64 {
@@ -82,10 +91,11 @@ func scanCollection[V value.Value](elements func(V) [][]string) function {
 		if collection, found := load[V](c, 1); found {
 			scan := c.scanOptions(3, false)
 			for _, element := range elements(collection) {
-				if Match(scan.Pattern, element[0]) {
+				if scan.Matches(element[0]) {
 					page = append(page, element...)
 				}
 			}
+			c.fail(scan.Err())
 		}
 		return resp.Array(resp.Bulk("0"), resp.Bulks(page))
 	}

@@ -34,8 +34,8 @@ func listed(members value.Set) []string {
 func sadd(c *call) resp.Reply {
 	old := c.set(1)
 	members := old
-	for _, member := range c.args[2:] {
-		members = members.With(member)
+	for i := 2; c.has(i) && c.goesOn(); i++ {
+		members = members.With(c.args[i])
 	}
 	return c.resize(1, old, members)
 }

@@ -152,6 +152,9 @@ func zremRange(by measure) function {
 		find, old := c.rankRange(2, by, front), c.sortedSet(1)
 		rest := old
 		for member := range old.Between(find(old)) {
+			if !c.goesOn() {
+				break
+			}
 			rest = rest.Without(member.Name)
 		}
 		return c.resize(1, old, rest)

@@ -60,6 +60,9 @@ func (c *call) addMembers(a addition) resp.Reply {
 	old := c.sortedSet(1)
 	sorted, changed, newScore := old, 0, resp.Null()
 	for _, member := range a.members {
+		if !c.goesOn() {
+			break
+		}
 		score, found := sorted.Score(member.Name)
 		if !a.admit(found) {
 			continue
@@ -120,7 +123,7 @@ func zrank(from end) function {
 func (c *call) popMembers(i int, from end, count int64) resp.Reply {
 	old := c.sortedSet(i)
 	rest, popped := old, make([]value.Member, atMost(count, old.Len()))
-	for n := range popped {
+	for n := 0; n < len(popped) && c.goesOn(); n++ {
 		popped[n] = old.At(from.position(n, old.Len()))
 		rest = rest.Without(popped[n].Name)
 	}

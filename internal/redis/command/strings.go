@@ -186,7 +186,7 @@ func setRange(c *call) resp.Reply {
 // writeAt stores text with a patch written over it, and with zeros in a gap between the two.
 func (c *call) writeAt(text value.String, offset int64, patch string) resp.Reply {
 	if offset > int64(max(len(text), cmp.Or(c.BytesMax, defaultBytesMax))-len(patch)) {
-		return c.fail(Refusal("ERR string exceeds maximum allowed size (value_bytes_max)"))
+		return c.fail(tooLong("ERR string exceeds maximum allowed size (value_bytes_max)", offset > int64(redisBytesMax-len(patch))))
 	}
 	from := int(offset)
 	gap := strings.Repeat("\x00", max(0, from-len(text)))

@@ -3,6 +3,7 @@ package differential
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -36,6 +37,9 @@ func (e *executor) Pipeline(commands [][]string) (replies []resp.Reply) {
 	for i, args := range commands {
 		x := command.Execution{Keyspace: e.keys, DB: e.db, Now: time.Now(), Seed: uint64(i), Eval: e.scripts.Eval}
 		reply, err := x.Run(args)
+		if own, ok := errors.AsType[command.OwnRefusal](err); ok {
+			reply, err = own.Reply(), nil
+		}
 		if err == nil {
 			reply, _, err = resp.Parse(reply.Append(nil, e.version))
 		}

@@ -2,8 +2,8 @@ package group
 
 import (
 	"errors"
-	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ringd/ringd/internal/format/resp"
@@ -103,7 +103,7 @@ func (d *Draft) Get(key command.Key) (command.Entry, error) {
 	}
 	if e.decoded == nil {
 		if e.decoded, err = value.Decode(e.encoded); err != nil {
-			return command.Entry{}, command.Refusal("ERR " + err.Error())
+			return command.Entry{}, command.OwnRefusal("ERR " + err.Error())
 		}
 	}
 	return command.Entry{Value: e.decoded, ExpiresAt: e.ExpiresAt}, nil
@@ -128,17 +128,19 @@ func (d *Draft) Apply(changes []command.Change) error {
 			after.Stamp, after.ExpiresAt, after.decoded = d.draw(), c.ExpiresAt, c.Value
 		}
 		d.undo = append(d.undo, overwritten{c.Key, g, g.Entry(c.Name)})
-		g.Put(after)
-	}
-	for _, u := range d.undo[first:] {
-		if g := u.group; g.promisedBytes() > d.BytesMax && g.bytes > bytesBefore[g] {
-			d.undoFrom(first)
-			return command.Refusal("ERR " + TooLargeText(d.BytesMax))
+		// The remaining changes can free at most the bytes that the group had before.
+		if g.Put(after); g.bytes-bytesBefore[g] > max(d.BytesMax, bytesBefore[g]) {
+			break
 		}
 	}
+	growth := d.growth
 	for g, before := range bytesBefore {
-		d.growth += g.bytes - before
+		if growth += g.bytes - before; g.bytes > before && g.promisedBytes() > d.BytesMax {
+			d.undoFrom(first)
+			return command.TooLarge(d.BytesMax)
+		}
 	}
+	d.growth = growth
 	if d.dropRewrites(first); d.growth > max(CallBytesMax, d.BytesMax) {
 		return ErrTooMuch
 	}
@@ -167,7 +169,7 @@ func (d *Draft) Growth() int { return max(d.growth, 0) }
 
 // TooLargeText says that a group would outgrow its limit.
 func TooLargeText(bytesMax int) string {
-	return fmt.Sprintf("a key, or all keys with the same {tag} together, would have more than %d bytes (value_bytes_max)", bytesMax)
+	return strings.TrimPrefix(string(command.TooLarge(bytesMax)), "ERR ")
 }
 
 // Undo takes back all changes.
@@ -191,8 +193,10 @@ func (d *Draft) Writes() map[ID][]Entry {
 	writes := make(map[ID][]Entry)
 	for _, u := range d.undo {
 		id := Of(u.key)
-		i, _ := search(writes[id], u.key.Name)
-		writes[id] = slices.Insert(writes[id], i, u.group.Entry(u.key.Name))
+		writes[id] = append(writes[id], u.group.Entry(u.key.Name))
+	}
+	for _, entries := range writes {
+		slices.SortFunc(entries, func(a, b Entry) int { return strings.Compare(a.Name, b.Name) })
 	}
 	return writes
 }

@@ -2,6 +2,7 @@ package group
 
 import (
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/ringd/ringd/internal/format/resp"
@@ -24,7 +25,7 @@ var errTooLong = replica.Errorf(replica.KindInvalid, "the commands take too long
 
 // Execution returns an execution on the draft that begins in a database.
 func (d *Draft) Execution(db int) *command.Execution {
-	return &command.Execution{Keyspace: d, DB: db, Now: d.Latest, Seed: d.draw(), Eval: d.Eval, BytesMax: d.BytesMax}
+	return &command.Execution{Keyspace: d, DB: db, Now: d.Latest, Seed: d.draw(), Eval: d.Eval, BytesMax: d.BytesMax, IsTimeUp: d.IsTimeUp}
 }
 
 // Evaluate takes a StepRun, and passes each of its commands to run. After an error, the caller has to call Undo.
@@ -40,13 +41,29 @@ func (d *Draft) Evaluate(s *Step, replyBytesMax int, run func(args []string) (re
 			return Result{}, errTooLong
 		}
 		if replies[i], err = run(args); err != nil {
-			return Result{}, err
+			if replies[i], err = s.Answer(err); err != nil {
+				return Result{}, err
+			}
 		}
 		if replyBytesMax -= SizeOfReplies(replies[i : i+1]); replyBytesMax < 0 {
 			return Result{}, ErrTooMuch
 		}
 	}
 	return Result{Replies: replies}, nil
+}
+
+// Answer returns what becomes of an error that has aborted a command of a StepRun. A command.OwnRefusal is the reply to a lone
+// command, which has changed nothing. Among several commands, it fails them all.
+func (s *Step) Answer(err error) (resp.Reply, error) {
+	switch own, isOwn := errors.AsType[command.OwnRefusal](err); {
+	case isOwn && len(s.Commands) == 1:
+		return own.Reply(), nil
+	case isOwn:
+		err = replica.Errorf(replica.KindInvalid, "the transaction has changed nothing: %s", strings.TrimPrefix(string(own), "ERR "))
+	case errors.Is(err, command.ErrTimeUp):
+		err = errTooLong
+	}
+	return resp.Reply{}, err
 }
 
 // SizeOfReplies returns about how long the encoding of replies is.

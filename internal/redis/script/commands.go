@@ -72,6 +72,8 @@ func (in *interpreter) check(row *command.Row, args []string) command.Refusal {
 		return cmp.Or(refusal, "ERR Unknown Redis command called from script")
 	case !row.Takes(len(args)):
 		return "ERR Wrong number of args calling Redis command from script"
+	case row.Name == "info", row.Name == "pubsub", row.Place == command.Listing && row.Is(command.Write): // a flush could not be taken back
+		return command.Refusal("ERR This Redis command is not allowed from script: ringd does not support '" + row.Name + "' there")
 	case !isCallable(row):
 		return "ERR This Redis command is not allowed from script"
 	case in.readOnly && row.Rights&(command.WriteRight|command.PublishRight) != 0:
@@ -81,10 +83,7 @@ func (in *interpreter) check(row *command.Row, args []string) command.Refusal {
 }
 
 func isCallable(row *command.Row) bool {
-	if row.Place == command.Listing {
-		return !row.Is(command.Write) // a flush could not be taken back
-	}
-	return row.Executable() && !row.Is(command.Scripted) && row.Name != "unwatch"
+	return row.Place == command.Listing || row.Executable() && !row.Is(command.Scripted) && row.Name != "unwatch"
 }
 
 // mayCall is redis.acl_check_cmd.

@@ -31,7 +31,7 @@ func NewEngine(limits Limits, shared *memory.Limit) *Engine {
 	}
 }
 
-// Check returns a [command.Refusal] if a script can't be compiled.
+// Check returns a [command.Refusal] or a [command.OwnRefusal] if a script can't be compiled.
 func (e *Engine) Check(source string) error {
 	_, err := e.load(source)
 	return err
@@ -39,7 +39,7 @@ func (e *Engine) Check(source string) error {
 
 func (e *Engine) load(source string) (*compiled, error) {
 	if len(source) > e.limits.SourceBytes {
-		return nil, command.Refusal(fmt.Sprintf("ERR the script is longer than the limit of %d bytes", e.limits.SourceBytes))
+		return nil, command.OwnRefusal(fmt.Sprintf("ERR the script is longer than the limit of %d bytes", e.limits.SourceBytes))
 	}
 	return e.cache.load(source)
 }

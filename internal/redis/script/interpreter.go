@@ -36,13 +36,18 @@ func newInterpreter() *interpreter {
 	return in
 }
 
-// transact runs a script on the draft, and commits its changes unless the script was stopped.
+// transact runs a script on the draft, and commits its changes unless ringd has stopped the script.
 func (in *interpreter) transact(ctx context.Context, code *compiled, request command.Script) (resp.Reply, error) {
 	x := in.execution
-	db, messages := x.DB, x.Messages
-	x.Keyspace = &in.draft
+	db, messages, isTimeUp := x.DB, x.Messages, x.IsTimeUp
+	x.Keyspace, x.IsTimeUp = &in.draft, func() bool { return ctx.Err() != nil }
 	reply, err := in.evaluate(ctx, code, request)
-	x.Keyspace, x.DB = in.draft.Base, db
+	x.Keyspace, x.DB, x.IsTimeUp = in.draft.Base, db, isTimeUp
+	if errors.Is(err, command.ErrTimeUp) {
+		err = context.Cause(ctx)
+	} else if reply.IsError() {
+		err = asOwn(reply.Text)
+	}
 	if err == nil {
 		err = in.draft.Commit()
 	}

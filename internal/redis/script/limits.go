@@ -2,6 +2,7 @@ package script
 
 import (
 	"fmt"
+	"regexp"
 	"time"
 
 	"github.com/ringd/ringd/internal/base/memory"
@@ -29,10 +30,24 @@ func DefaultLimits() Limits {
 // smallBytes is the memory that a script gets however much other scripts have taken.
 const smallBytes = 1 << 20
 
-const errCrowded command.Refusal = "ERR the script was stopped and has changed nothing: other scripts take too much memory"
+const errCrowded command.OwnRefusal = "ERR the script was stopped and has changed nothing: other scripts take too much memory"
 
-func errLimit(limit string) command.Refusal {
-	return command.Refusal("ERR the script was stopped and has changed nothing: it exceeded the limit of " + limit)
+func errLimit(limit string) command.OwnRefusal {
+	return command.OwnRefusal("ERR the script was stopped and has changed nothing: it exceeded the limit of " + limit)
+}
+
+// ownErrors finds the errors that a script gets from ringd, and might not get from Redis. Some of them come from gopher-lua, and
+// a script may catch each and raise it again, so only the text tells them apart.
+var ownErrors = regexp.MustCompile(`stack overflow( script:|$)|registry overflow|ringd does not support|` +
+	`nonexistent global variable '(cmsgpack|coroutine|load|loadstring)'|` +
+	`chunk has too many (constants|functions)|table constructor too complex|pattern too complex`)
+
+// asOwn returns a command.OwnRefusal if the error with which a script has ended is one of ownErrors, and otherwise nil.
+func asOwn(text string) error {
+	if ownErrors.MatchString(text[:min(len(text), 1<<10)]) {
+		return command.OwnRefusal(text)
+	}
+	return nil
 }
 
 // A budget counts the memory of one script.

@@ -24,7 +24,11 @@ func newExecution(limit time.Duration) *command.Execution {
 
 func expect(t *testing.T, x *command.Execution, source, want string) {
 	t.Helper()
-	if reply, err := x.Run([]string{"EVAL", source, "0"}); err != nil || !strings.Contains(reply.String(), want) {
+	reply, err := x.Run([]string{"EVAL", source, "0"})
+	if own, ok := errors.AsType[command.OwnRefusal](err); ok {
+		reply, err = own.Reply(), nil
+	}
+	if err != nil || !strings.Contains(reply.String(), want) {
 		t.Errorf("%.200s: got %.200s, %v; want %s", source, reply, err, want)
 	}
 }

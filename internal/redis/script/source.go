@@ -1,6 +1,7 @@
 package script
 
 import (
+	"cmp"
 	"crypto/sha1"
 	"encoding/hex"
 	"strings"
@@ -38,7 +39,8 @@ func compile(source string) (*compiled, error) {
 	}
 	var err error
 	if code.program, err = sandbox.Compile(source); err != nil {
-		return nil, command.Refusal("ERR Error compiling script (new function): " + err.Error())
+		text := "ERR Error compiling script (new function): " + err.Error()
+		return nil, cmp.Or[error](asOwn(text), command.Refusal(text))
 	}
 	return code, nil
 }

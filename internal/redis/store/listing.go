@@ -42,6 +42,9 @@ func (p *progress) list(db int, args []string, within *transaction) (reply resp.
 	if refusal, ok := errors.AsType[command.Refusal](err); ok {
 		return refusal.Reply(), nil
 	}
+	if err != nil && within == nil {
+		return p.step.Answer(err)
+	}
 	return reply, err
 }
 
@@ -64,9 +67,9 @@ func (w walk) scan(args []string) (resp.Reply, error) {
 				names, bytes = append(names, e.Name), bytes+resp.ReplyOverhead+len(e.Name)
 			}
 		}
-		return true
+		return asked.Err() == nil
 	})
-	return resp.Array(resp.Bulk(strconv.FormatUint(uint64(next), 10)), resp.Bulks(names)), err
+	return resp.Array(resp.Bulk(strconv.FormatUint(uint64(next), 10)), resp.Bulks(names)), cmp.Or(err, asked.Err())
 }
 
 func (w walk) keys(pattern string) (resp.Reply, error) {
@@ -74,18 +77,19 @@ func (w walk) keys(pattern string) (resp.Reply, error) {
 	defer memory.Release()
 	var names []string
 	var full error
+	asked := command.Scan{Pattern: pattern}
 	err := w.from(0, pageRecordsMax, func(_ cursor, keys []group.Entry) bool {
 		for _, e := range keys {
-			if pattern == "*" || command.Match(pattern, e.Name) {
+			if asked.Matches(e.Name) {
 				names, full = append(names, e.Name), memory.raise(resp.ReplyOverhead+len(e.Name))
 			}
 		}
-		return full == nil
+		return full == nil && asked.Err() == nil
 	})
 	if errors.Is(full, group.ErrTooMuch) {
-		full = command.Refusal("ERR too many keys match for one reply: use SCAN")
+		full = command.OwnRefusal("ERR too many keys match for one reply: use SCAN")
 	}
-	return resp.Bulks(names), cmp.Or(err, full)
+	return resp.Bulks(names), cmp.Or(err, full, asked.Err())
 }
 
 func (w walk) count() (resp.Reply, error) {

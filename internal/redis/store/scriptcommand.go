@@ -29,7 +29,10 @@ func (p *progress) manageScripts(args []string) (resp.Reply, error) {
 		if refusal, ok := errors.AsType[command.Refusal](err); ok {
 			return refusal.Reply(), nil
 		}
-		return resp.Bulk(script.Digest(rest[0])), err
+		if err != nil {
+			return p.step.Answer(err)
+		}
+		return resp.Bulk(script.Digest(rest[0])), nil
 	case name == "exists" && len(rest) > 0:
 		return p.haveScripts(rest)
 	case name == "flush" && isFlushMode(rest):

@@ -1,0 +1,102 @@
+package redis_test
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/ringd/ringd/internal/testing/redistest"
+	"github.com/ringd/ringd/internal/topic"
+)
+
+// Each refusal is tried with keys of one group, which a runner executes, and of several, which a transaction locks.
+func (c cluster) testAllOrNothing(t *testing.T) {
+	conn := c.dial(t, "m1")
+	for _, tag := range []string{"", "{shop}"} {
+		balance, list, text := tag+"balance", tag+"list", tag+"text"
+		conn.Do(redistest.Command("RPUSH", list, large))
+		conn.Talk("SET " + balance + " 100 => OK \n SETRANGE " + text + " 5000 x => 5001")
+		eval := func(source string) string {
+			return redistest.Command("EVAL", "redis.call('DECR', KEYS[1]) "+source, "2", balance, list)
+		}
+		push := redistest.Command("RPUSH", list, large[:200<<10])
+		for _, refused := range []string{
+			push,
+			"SETRANGE " + text + " 2000000 x",
+			"LCS " + text + " " + text,
+			redistest.Command("PUBLISH", large[:1025], "x"),
+			redistest.Command("PUBLISH", "news", strings.Repeat("x", topic.MessageBytesMax+1)),
+			redistest.Command("SCRIPT", "LOAD", strings.Repeat(" ", 300<<10)),
+			eval("redis.pcall('RPUSH', KEYS[2], ('x'):rep(2e5))"),
+			eval("redis.pcall('SETRANGE', KEYS[1], 2e6, 'x')"),
+			eval("return ('x'):rep(2e8)"),
+			eval("redis.call('XADD', 'log', '*', 'a', 1)"),
+			eval("redis.call('INFO')"),
+			eval("return cmsgpack.pack(1)"),
+			eval("local function f(n) return n > 0 and 1 + f(n - 1) or 0 end return f(3000)"),
+			eval(strings.Repeat("type(function() end) ", 600)),
+		} {
+			conn.Send("MULTI", "DECR "+balance, refused, "EXEC", refused, "GET "+balance)
+			for _, want := range []string{"OK", "QUEUED", "QUEUED", "-ERR the transaction has changed nothing: ...", "-ERR ...", "100"} {
+				conn.Expect(want)
+			}
+		}
+		// The commands of a pipeline are no transaction, and neither do the errors that Redis has too take anything back.
+		conn.Send("DECR "+balance, push, eval("redis.call('INCR', KEYS[2])"))
+		for _, want := range []string{"99", "-ERR a key, ...", "-WRONGTYPE ..."} {
+			conn.Expect(want)
+		}
+		conn.Talk(fmt.Sprintf(`MULTI => OK
+			DECR %s => QUEUED
+			INCR %s => QUEUED
+			SETRANGE %s 600000000 x => QUEUED
+			EXEC => [97 -WRONGTYPE ... -ERR string exceeds ...]`, balance, list, text))
+	}
+	conn.Send("MULTI", "DECR balance", redistest.Command("EVAL", "while true do end", "0"), "EXEC", "GET balance")
+	for _, want := range []string{"OK", "QUEUED", "QUEUED", "-ERR the transaction has changed nothing: ...1s of time", "97"} {
+		conn.Expect(want)
+	}
+}
+
+func (c cluster) testSlowPatterns(t *testing.T) {
+	conn, listener := c.dial(t, "m1"), c.dial(t, "m1")
+	listener.Talk("SUBSCRIBE " + large[:1000] + " => ...")
+	conn.Do(redistest.Command("SADD", "texts", large))
+	conn.Do(redistest.Command("SET", large[:500], "1"))
+	long, class := "*"+large[:400_000]+"y", "*["+strings.Repeat("y", 2<<20)+"]"
+	for _, args := range [][]string{
+		{"SSCAN", "texts", "0", "MATCH", long},
+		{"EVAL", "return redis.pcall('SSCAN', KEYS[1], 0, 'MATCH', ARGV[1])", "1", "texts", long},
+		{"KEYS", class},
+		{"SCAN", "0", "COUNT", "100000", "MATCH", class},
+		{"PUBSUB", "CHANNELS", class},
+		{"CONFIG", "GET", class},
+		{"COMMAND", "LIST", "FILTERBY", "PATTERN", class},
+	} {
+		conn.Send(redistest.Command(args...))
+		conn.Expect("-ERR the pattern takes too long...")
+	}
+	conn.Talk("SSCAN texts 0 MATCH *xx[x-z]*x => [0 [xxx...]]")
+}
+
+func (c cluster) testNeverFits(t *testing.T) {
+	conn := c.dial(t, "m1")
+	distinct, same := make([]string, 6000), make([]string, 6000)
+	for i := range distinct {
+		distinct[i], same[i] = "0."+strings.Repeat("1", 400)+strconv.Itoa(i), "0."+strings.Repeat("1", 400)
+	}
+	for _, name := range []string{"SADD", "HSET", "ZADD", "RPUSH"} {
+		// The command is not even queued, so no key is read or locked for it.
+		conn.Send("MULTI", redistest.Command(append([]string{name, "many"}, distinct...)...), "EXEC")
+		for _, want := range []string{"OK", "-ERR ...value_bytes_max...", "-EXECABORT ..."} {
+			conn.Expect(want)
+		}
+		if name != "RPUSH" {
+			conn.Send(redistest.Command(append([]string{name, "same" + name}, same...)...))
+			conn.Expect("1")
+		}
+	}
+	conn.Send(redistest.Command(append([]string{"ZADD", "many", "CH", "XX"}, distinct...)...))
+	conn.Expect("0")
+}
