@@ -49,7 +49,7 @@ func killServer(ctx context.Context, s stores.RedisService, table *figures.Table
 	defer s.Close()
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	// The client learns of the other sentinels from the first, and so uses the server that Kill ends.
+	// The client learns of the other sentinels from the first.
 	client := redis.NewFailoverClient(&redis.FailoverOptions{MasterName: stores.MasterName, SentinelAddrs: s.Sentinels[:1:1], PoolSize: redisConnections})
 	defer client.Close()
 	if err := client.Ping(ctx).Err(); err != nil {

@@ -70,6 +70,8 @@ type gossip struct {
 		versions map[ring.MemberID]uint64
 		// releases holds the version of the program that each other member has last gossiped.
 		releases map[ring.MemberID]string
+		// offers holds the offer that each member has last made, also this one.
+		offers map[ring.MemberID]redisOffer
 		// strangers holds the nodes that were admitted although isMember was false.
 		strangers map[ring.MemberID]bool
 	}
@@ -119,6 +121,7 @@ func startGossip(c gossipConfig) (*gossip, error) {
 	}
 	g.mu.versions, g.mu.strangers = make(map[ring.MemberID]uint64), make(map[ring.MemberID]bool)
 	g.mu.releases, g.mu.alive = make(map[ring.MemberID]string), make(map[ring.MemberID]bool)
+	g.mu.offers = make(map[ring.MemberID]redisOffer)
 	m := memberlist.DefaultLANConfig()
 	m.Name = c.self.String()
 	m.BindPort, m.AdvertisePort = int(port), int(port)
@@ -185,13 +188,16 @@ func ipOf(host string) (string, error) {
 func (g *gossip) address() string { return g.at }
 
 // update changes this member's metadata and gossips it.
-func (g *gossip) update(change func(*meta)) {
+func (g *gossip) update(change func(*meta)) { g.updateWithin(leaveWithin, change) }
+
+// updateWithin is update with a bound on the wait. Gossip goes on spreading the change afterwards.
+func (g *gossip) updateWithin(wait time.Duration, change func(*meta)) {
 	g.updating.Lock()
 	defer g.updating.Unlock()
 	g.mu.Lock()
 	change(&g.mu.local)
 	g.mu.Unlock()
-	if err := g.list.UpdateNode(leaveWithin); err != nil {
+	if err := g.list.UpdateNode(wait); err != nil {
 		g.log.Debug("gossip: telling the others of a change", "error", err)
 	}
 }

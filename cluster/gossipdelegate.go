@@ -25,6 +25,8 @@ type meta struct {
 	Release string `json:"r,omitempty"`
 	// Sentinel is Config.Sentinel. It is left out if the rest leaves no room for it.
 	Sentinel string `json:"n,omitempty"`
+	// Offer is set while the member offers itself to the clients of Sentinel. It is the first to be left out.
+	Offer redisOffer `json:"o,omitzero"`
 }
 
 const metaFormat = 1
@@ -51,7 +53,7 @@ func (g *gossip) record(n *memberlist.Node) (changed bool) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.mu.releases[id] = m.Release
+	g.mu.releases[id], g.mu.offers[id] = m.Release, m.Offer
 	delete(g.mu.versions, id)
 	if m.Version != nil {
 		g.mu.versions[id] = *m.Version
@@ -102,6 +104,10 @@ func (g *gossip) NodeMeta(limit int) []byte {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	b, err := json.Marshal(g.mu.local)
+	if len(b) > limit {
+		g.mu.local.Offer = redisOffer{}
+		b, err = json.Marshal(g.mu.local)
+	}
 	if len(b) > limit {
 		g.mu.local.Sentinel = ""
 		b, err = json.Marshal(g.mu.local)

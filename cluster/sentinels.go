@@ -1,8 +1,12 @@
 package cluster
 
 import (
+	"cmp"
 	"maps"
+	"slices"
+	"time"
 
+	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -22,5 +26,58 @@ func (n *Node) Sentinels() map[ring.MemberID]string {
 			all[id] = at
 		}
 	}
+	return all
+}
+
+// redisOffer says that a member is ready to serve the clients of Sentinel. The zero value is no offer.
+type redisOffer struct {
+	Address string `json:"a"`
+	// Since is when the offer was made, in Unix milliseconds. All members compare the same numbers, so a wrong clock does no harm.
+	Since int64 `json:"s"`
+}
+
+// OfferRedis tells the other members that Sentinel may send clients to an address of this member. The empty address takes that
+// back. A call that changes nothing is cheap.
+func (n *Node) OfferRedis(address string) {
+	g := n.peers.gossip.Load()
+	if g == nil {
+		return
+	}
+	g.mu.Lock()
+	isNew := g.mu.offers[g.self].Address != address
+	g.mu.Unlock()
+	if !isNew {
+		return
+	}
+	var offer redisOffer
+	if address != "" {
+		offer = redisOffer{address, clock.Now().UnixMilli()}
+	}
+	g.updateWithin(time.Nanosecond, func(m *meta) { m.Offer, g.mu.offers[g.self] = offer, offer })
+}
+
+// RedisOffer is an address that a member has passed to OfferRedis.
+type RedisOffer struct {
+	Member  ring.MemberID
+	Address string
+}
+
+// RedisOffers returns the offers of the members that gossip sees, the oldest first. All members find the same order.
+func (n *Node) RedisOffers() []RedisOffer {
+	g, agreed := n.peers.gossip.Load(), n.State()
+	if g == nil || agreed == nil {
+		return nil
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	var all []RedisOffer
+	for id, offer := range g.mu.offers {
+		if m, isMember := agreed.Members[id]; offer.Address != "" && g.mu.alive[id] && isMember && !m.Gone {
+			all = append(all, RedisOffer{id, offer.Address})
+		}
+	}
+	slices.SortFunc(all, func(a, b RedisOffer) int {
+		return cmp.Or(cmp.Compare(g.mu.offers[a.Member].Since, g.mu.offers[b.Member].Since), a.Member.Compare(b.Member))
+	})
 	return all
 }

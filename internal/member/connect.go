@@ -78,6 +78,7 @@ func (m *Member) connect(ctx context.Context) error {
 		Access: m.access, Conns: m.conns, Node: m.node, Peers: m.peers, PeerOptions: pc.ServerOptions(), Core: m.core, Topics: m.topics.hub,
 		Registry: m.observer.registry, Ready: m.ready, Memory: m.limits, HTTPAPIOff: m.config.HTTPAPI == httpAPIOff,
 		Name: m.config.Name, RedisAddress: m.endpoints.Redis, HasSentinel: m.config.RedisSentinel != "",
+		IsUp: feedPeers{m}.Up,
 	}, func(servers ...grpc.ServiceRegistrar) { m.registerServices(admin, servers) })
 	return nil
 }

@@ -6,9 +6,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/ringd/ringd/internal/testing/process"
 )
 
 // MasterName is the name by which clients ask the sentinels of a RedisService.
@@ -18,7 +22,7 @@ const MasterName = "mymaster"
 type RedisService struct {
 	Cluster
 	Name string
-	// Address is the server that the first of the Sentinels names, and Kill ends it as kill -9 does.
+	// Address is a server that takes writes. Kill ends the one that the Sentinels name, as kill -9 does.
 	Address   string
 	Sentinels []string
 	Kill      func()
@@ -26,11 +30,18 @@ type RedisService struct {
 
 // AsRedis returns a cluster with RingdConfig.Redis as Redis' clients see it.
 func (c *RingdCluster) AsRedis() RedisService {
-	s := RedisService{Cluster: c, Name: "ringd", Address: c.Members[0].At.Redis, Kill: c.Members[0].Kill}
+	s := RedisService{Cluster: c, Name: "ringd", Address: c.Members[0].At.Redis, Kill: c.killMaster}
 	for _, m := range c.Members {
 		s.Sentinels = append(s.Sentinels, m.At.RedisSentinel)
 	}
 	return s
+}
+
+func (c *RingdCluster) killMaster() {
+	sentinel := redis.NewSentinelClient(&redis.Options{Addr: c.Members[0].At.RedisSentinel})
+	defer sentinel.Close()
+	named := strings.Join(sentinel.GetMasterAddrByName(context.Background(), MasterName).Val(), ":")
+	c.Members[max(0, slices.IndexFunc(c.Members, func(m *process.Process) bool { return m.At.Redis == named }))].Kill()
 }
 
 // StartRedisService starts a primary and two replicas that sync every write, and so many sentinels. These give up on a primary

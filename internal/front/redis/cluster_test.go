@@ -17,6 +17,7 @@ func TestThreeMembers(t *testing.T) {
 		c := start(t, 3)
 		c.testSentinel(t)
 		c.testChannels(t)
+		c.testSwitch(t)
 		c.testStop(t)
 		c.testNoMajority(t)
 	})
@@ -55,7 +56,7 @@ func (c cluster) testChannels(t testing.TB) {
 
 func (c cluster) testSentinel(t testing.TB) {
 	sentinel := c.dialSentinel(t, "m2")
-	_, port, _ := net.SplitHostPort(c.Member("m2").Endpoints().Redis)
+	port := c.portOf(c.agreedMaster(t))
 	for _, other := range []string{"m1", "m3"} {
 		_, port, _ := net.SplitHostPort(c.Member(other).Endpoints().RedisSentinel)
 		wait.Until(t, "gossip of "+other, func() bool { return strings.Contains(sentinel.Do("SENTINEL sentinels shop"), "port "+port) })
@@ -63,10 +64,76 @@ func (c cluster) testSentinel(t testing.TB) {
 	sentinel.Talk(`
 		SENTINEL get-master-addr-by-name shop => [127.0.0.1 ` + port + `]
 		SENTINEL masters => [[name ringd ip 127.0.0.1 port ` + port + ` ... num-other-sentinels 2 ...]]
+		SENTINEL master "ringd a 1 b 2" => -ERR No such master with that name
 		ROLE => [sentinel ...]
 		GET first => -ERR unknown command 'GET': this is the port of Sentinel...
 		SUBSCRIBE +switch-master => [subscribe +switch-master 1]`)
 	c.dial(t, "m2").Talk("PUBLISH +switch-master forged => 0")
+}
+
+func (c cluster) portOf(member string) string {
+	_, port, _ := net.SplitHostPort(c.Member(member).Endpoints().Redis)
+	return port
+}
+
+// agreedMaster waits until the Sentinels of all three members name the same one.
+func (c cluster) agreedMaster(t testing.TB) (master string) {
+	members := []string{"m1", "m2", "m3"}
+	wait.Until(t, "one master", func() bool {
+		named := map[string]bool{}
+		for _, member := range members {
+			sentinel := c.dialSentinel(t, member)
+			named[sentinel.Do("SENTINEL get-master-addr-by-name ringd")] = true
+			_ = sentinel.Close()
+		}
+		for _, master = range members {
+			if named["[127.0.0.1 "+c.portOf(master)+"]"] {
+				break
+			}
+		}
+		return len(named) == 1
+	})
+	return master
+}
+
+// Each kind of listener hears of the new master, and the old one does not take its clients back when it returns.
+func (c cluster) testSwitch(t testing.TB) {
+	old := c.agreedMaster(t)
+	other, oldPort := map[string]string{"m1": "m2", "m2": "m3", "m3": "m1"}[old], c.portOf(old)
+	jedis, late, goRedis, lettuce := c.dialSentinel(t, other), c.dialSentinel(t, other), c.dialSentinel(t, other), c.dialSentinel(t, other)
+	jedis.Talk("SENTINEL get-master-addr-by-name orders => ... \n SUBSCRIBE +switch-master => ...")
+	late.Talk("SENTINEL get-master-addr-by-name orders => ...")
+	goRedis.Talk("HELLO 3 => ... \n SUBSCRIBE +switch-master => ...")
+	lettuce.Talk("PSUBSCRIBE * => ...")
+	if err := c.Stop(old); err != nil {
+		t.Fatal(err)
+	}
+	// hear skips the announcements of other names, and those that repeat the old master.
+	hear := func(listener *redistest.Conn, start string) (newPort string) {
+		for {
+			event := listener.Next()
+			if rest, ok := strings.CutPrefix(event, start+" 127.0.0.1 "+oldPort+" 127.0.0.1 "); ok && rest[:len(rest)-1] != oldPort {
+				return rest[:len(rest)-1]
+			} else if event == redistest.Closed {
+				t.Fatal("the listener was disconnected")
+			}
+		}
+	}
+	newPort := hear(jedis, "[message +switch-master orders")
+	late.Talk("SUBSCRIBE +switch-master => ...")
+	heard := []string{
+		hear(late, "[message +switch-master orders"), hear(goRedis, "<message +switch-master orders"),
+		hear(lettuce, "[pmessage * +switch-master mymaster"),
+	}
+	if err := c.Restart(t.Context(), old); err != nil {
+		t.Fatal(err)
+	}
+	for _, port := range append(heard, c.portOf(c.agreedMaster(t))) {
+		if port != newPort {
+			t.Fatalf("the master is at %s, and at %s", newPort, port)
+		}
+	}
+	wait.Until(t, "a write at the restarted member", func() bool { return c.once(t, old, "SET first 1") == "OK" })
 }
 
 // A member that stops answers exactly the commands that it has applied. Subscribers elsewhere notice the gap, and can

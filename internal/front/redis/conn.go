@@ -49,6 +49,7 @@ type conn struct {
 	wave          wave
 	transaction   transaction
 	subscriptions *subscriptions // nil while there are none
+	inquiry       inquiry
 }
 
 // open carries out the handshake, and reports whether the connection may go on.

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/ringd/ringd/internal/base/glob"
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
 )
@@ -14,7 +15,22 @@ import (
 // masterNames are listed for clients that look for their name in a list. A client that asks for a name may use any.
 var masterNames = []string{"ringd", "mymaster"}
 
-// sentinelCommands name this member as the master, because any member serves any key.
+// switchChannel is where Sentinel announces a new master.
+const switchChannel = "+switch-master"
+
+// isName reports whether a text may name the master. With a space in it, a client could add words to other clients' announcements.
+func isName(text string) bool {
+	const bytesMax = 256
+	return text != "" && len(text) <= bytesMax && !strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' })
+}
+
+// inquiry is what a connection to the Sentinel port has asked for, and was told. It is zero before the first question.
+type inquiry struct {
+	name string
+	view *view
+}
+
+// sentinelCommands name one member as the master, although any member serves any key.
 var sentinelCommands = subcommands{
 	"get-master-addr-by-name": {1, 1, (*conn).masterAddress},
 	"master":                  {1, 1, (*conn).master},
@@ -36,7 +52,9 @@ func (c *conn) sentinel(args []string) resp.Reply {
 		return resp.Errorf("ERR unknown command '%.128s': this is the port of Sentinel, and the data is at %s", args[0], c.server.config.Describe().Address)
 	case len(args) == 1:
 		return command.WrongArity("sentinel")
-	case c.server.config.Ready() != nil:
+	case len(args) > 2 && !isName(args[2]):
+		return resp.Error("ERR No such master with that name")
+	case !c.server.masters.look():
 		// After most other errors, redis-py would not ask the next member.
 		c.end()
 		return resp.Error("LOADING the member is starting, stopping or cut off: ask another one")
@@ -44,13 +62,20 @@ func (c *conn) sentinel(args []string) resp.Reply {
 	return sentinelCommands.answer(c, args)
 }
 
-func (c *conn) masterAddress([]string) resp.Reply {
-	host, port, _ := net.SplitHostPort(c.server.config.Describe().Address)
+// askFor returns the master, and notes its name for the announcements. Some clients listen on another connection.
+func (c *conn) askFor(name string) Candidate {
+	c.inquiry = inquiry{name, c.server.masters.latest()}
+	c.server.masters.noteName(name)
+	return c.inquiry.view.master()
+}
+
+func (c *conn) masterAddress(args []string) resp.Reply {
+	host, port, _ := net.SplitHostPort(c.askFor(args[0]).Address)
 	return resp.Bulks([]string{host, port})
 }
 
 func (c *conn) master(args []string) resp.Reply {
-	m := c.server.config.Describe()
+	m := c.askFor(args[0])
 	return textMap(append(instance(args[0], m.Address, m.ID, "master"), "role-reported", "master", "num-slaves", "0",
 		"num-other-sentinels", strconv.Itoa(len(c.server.config.Sentinels())), "quorum", "1")...)
 }
@@ -76,4 +101,47 @@ func (c *conn) otherSentinels([]string) resp.Reply {
 func instance(name, address, id, flags string) []string {
 	host, port, _ := net.SplitHostPort(address)
 	return []string{"name", name, "ip", host, "port", port, "runid", id, "flags", flags}
+}
+
+// announce tells a subscriber of each change of the master, from the view on that the client knows.
+//
+// Jedis asks on the same connection, and never again. It may have followed another Sentinel to a member that this one has never
+// named. So a subscriber that has asked is also told the master when only other candidates have come or gone.
+func (s *subscriptions) announce(known *view, askedFor string) {
+	masters := &s.conn.server.masters
+	for {
+		select {
+		case <-s.ctx.Done():
+			return
+		case <-known.outdated:
+		}
+		before := known.master()
+		known = masters.latest()
+		var names []string
+		if before != known.master() && before != (Candidate{}) {
+			names = masters.names()
+		}
+		if askedFor != "" && !slices.Contains(names, askedFor) {
+			names = append(names, askedFor)
+		}
+		oldHost, oldPort, _ := net.SplitHostPort(before.Address)
+		newHost, newPort, _ := net.SplitHostPort(known.master().Address)
+		for _, name := range names {
+			s.sendEvent(switchChannel, strings.Join([]string{name, oldHost, oldPort, newHost, newPort}, " "))
+		}
+		s.conn.out.drain()
+	}
+}
+
+func (s *subscriptions) sendEvent(channel, text string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.names[channels][channel] {
+		s.conn.out.add(resp.Push(resp.Bulk("message"), resp.Bulk(channel), resp.Bulk(text)))
+	}
+	for pattern := range s.names[patterns] {
+		if glob.Match(pattern, channel) {
+			s.conn.out.add(resp.Push(resp.Bulk("pmessage"), resp.Bulk(pattern), resp.Bulk(channel), resp.Bulk(text)))
+		}
+	}
 }

@@ -35,6 +35,8 @@ type Config struct {
 	Describe func() Member
 	// Sentinels returns the Sentinel addresses of the other members, by their ids. It is nil if this member has none.
 	Sentinels func() map[string]string
+	// Candidates returns the members that could be the master, in an order on which all members agree. It is nil if Sentinels is.
+	Candidates func() []Candidate
 	// Budget bounds the requests and replies in memory, beyond a little for each connection.
 	Budget *memory.Limit
 }
@@ -71,6 +73,8 @@ type Server struct {
 	accepting, ctx        context.Context
 	stopAccepting, cancel context.CancelFunc
 
+	masters masters
+
 	lastID atomic.Int64
 	// received counts the commands of each row. Only the counters change.
 	received map[*command.Row]*atomic.Uint64
@@ -93,12 +97,16 @@ func New(config Config) *Server {
 		s.received[row] = new(atomic.Uint64)
 	}
 	s.mu.conns = make(map[int64]*conn)
+	s.masters.init(&s.config)
 	return s
 }
 
 // Serve accepts connections until Drain or Close, which close the listener.
 func (s *Server) Serve(l net.Listener, mode Mode) {
 	context.AfterFunc(s.accepting, func() { _ = l.Close() })
+	if mode == Sentinel {
+		s.running.Go(func() { clock.Every(s.accepting, mastersEvery, func() { s.masters.look() }) })
+	}
 	for {
 		switch raw, err := l.Accept(); {
 		case errors.Is(err, net.ErrClosed):

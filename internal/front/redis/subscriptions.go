@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -25,14 +26,14 @@ type subscriptions struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	passing sync.WaitGroup
-	// names belongs to the connection's goroutine.
+	// names is changed only by the connection's goroutine, with the lock.
 	names [families]map[string]bool
 
 	// mu is held from a change until its confirmation is in the outbox. So the messages of a channel come only between the
 	// confirmations of SUBSCRIBE and UNSUBSCRIBE.
 	mu struct {
 		sync.Mutex
-		// listener is nil before the first subscription, and at the Sentinel port, which has no events.
+		// listener is nil before the first subscription, and at the Sentinel port.
 		listener *request.Listener
 	}
 }
@@ -40,13 +41,17 @@ type subscriptions struct {
 // changeSubscriptions calls change with the lock, after the replies to all earlier commands.
 func (c *conn) changeSubscriptions(change func(*subscriptions)) {
 	c.settle()
-	s := c.subscriptions
-	if s == nil {
+	s, isFirst := c.subscriptions, c.subscriptions == nil
+	if isFirst {
 		s = &subscriptions{conn: c, names: [families]map[string]bool{{}, {}, {}}}
 		s.ctx, s.cancel = context.WithCancel(c.server.accepting)
 		c.subscriptions = s
 	}
 	s.mu.Lock()
+	if isFirst && c.mode == Sentinel {
+		known, name := cmp.Or(c.inquiry.view, c.server.masters.latest()), c.inquiry.name
+		s.passing.Go(func() { s.announce(known, name) })
+	}
 	change(s)
 	s.mu.Unlock()
 	if c.profile.subscribed == [families]int{} {

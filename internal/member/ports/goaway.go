@@ -28,6 +28,7 @@ const (
 // serves meanwhile, so a call that was sent before the GOAWAY arrived still succeeds.
 func (s *Servers) SendClientsAway(giveUp func() bool) {
 	s.health.Shutdown()
+	s.offerRedis(false)
 	httpDone, redisDone := s.httpAPI.Close(), s.redis.Drain()
 	// GracefulStop also waits for the streams of other members, so it returns only when Close has stopped the server.
 	s.running.Go(s.grpc.GracefulStop)

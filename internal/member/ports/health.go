@@ -123,13 +123,14 @@ const healthEvery = 250 * time.Millisecond
 // WatchHealth calls UpdateHealth until ctx ends.
 func (s *Servers) WatchHealth(ctx context.Context) { clock.Every(ctx, healthEvery, s.UpdateHealth) }
 
-// UpdateHealth sets the status of gRPC's health service to that of /readyz.
+// UpdateHealth sets the status of gRPC's health service to that of /readyz, and tells it to the other members' Sentinels.
 func (s *Servers) UpdateHealth() {
 	status := healthpb.HealthCheckResponse_SERVING
 	if _, err := s.config.Ready(); err != nil {
 		status = healthpb.HealthCheckResponse_NOT_SERVING
 	}
 	s.health.SetServingStatus("", status)
+	s.offerRedis(status == healthpb.HealthCheckResponse_SERVING)
 }
 
 // StopHealth makes the health service report, from now on, that the member does not serve.

@@ -38,7 +38,7 @@ func (s *Servers) newRedis() *redisfront.Server {
 		Describe: s.describeToRedis, Budget: s.config.Memory[memory.RedisBuffers],
 	}
 	if s.config.HasSentinel {
-		config.Sentinels = s.otherSentinels
+		config.Sentinels, config.Candidates = s.otherSentinels, s.redisCandidates
 	}
 	return redisfront.New(config)
 }
@@ -76,6 +76,25 @@ func (s *Servers) otherSentinels() map[string]string {
 	all := make(map[string]string)
 	for id, address := range s.config.Node.Sentinels() {
 		all[id.String()] = address
+	}
+	return all
+}
+
+// offerRedis tells the other members whether their Sentinels may name this one.
+func (s *Servers) offerRedis(isReady bool) {
+	if isReady && s.config.HasSentinel {
+		s.config.Node.OfferRedis(s.config.RedisAddress)
+	} else {
+		s.config.Node.OfferRedis("")
+	}
+}
+
+// redisCandidates leaves out the members that are not up. A broken connection shows that seconds before gossip does.
+func (s *Servers) redisCandidates() (all []redisfront.Candidate) {
+	for _, offer := range s.config.Node.RedisOffers() {
+		if s.config.IsUp(offer.Member) {
+			all = append(all, redisfront.Candidate{ID: offer.Member.String(), Address: offer.Address})
+		}
 	}
 	return all
 }

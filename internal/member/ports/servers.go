@@ -28,6 +28,7 @@ import (
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/internal/topic"
+	"github.com/ringd/ringd/ring"
 )
 
 // Config has the settings of the ports, and the components of the member that handle the incoming requests.
@@ -45,6 +46,8 @@ type Config struct {
 	Registry *prometheus.Registry
 	// Ready returns the answer of /readyz. It returns an error if the member can't answer requests.
 	Ready func() (string, error)
+	// IsUp reports whether a member is this one, or answers it.
+	IsUp func(ring.MemberID) bool
 	// Memory bounds the buffers of the HTTP API and of the Redis port.
 	Memory memory.Limits
 	// HTTPAPIOff makes the HTTP port refuse all paths of the HTTP API.

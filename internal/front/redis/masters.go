@@ -1,0 +1,92 @@
+package redis
+
+import (
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	// mastersEvery is how often a member looks whether the master has changed, besides whenever a client asks.
+	mastersEvery = 250 * time.Millisecond
+	// askedNamesMax bounds the names under which a change of the master is announced, besides masterNames.
+	askedNamesMax = 64
+)
+
+// A Candidate is a member that Sentinel could name as the master.
+type Candidate struct {
+	ID string
+	// Address is where clients reach its port for data.
+	Address string
+}
+
+// masters knows which member Sentinel names. It is safe for concurrent use.
+type masters struct {
+	config *Config
+
+	mu struct {
+		sync.Mutex
+		latest *view
+		// asked has the names by which clients have lately asked for the master, the latest one last.
+		asked []string
+	}
+}
+
+// A view has the candidates of some time. The first one is the master. There are none before the member was first ready.
+type view struct {
+	candidates []Candidate
+	// outdated is closed when there is a later view.
+	outdated chan struct{}
+}
+
+func (v *view) master() Candidate {
+	if len(v.candidates) == 0 {
+		return Candidate{}
+	}
+	return v.candidates[0]
+}
+
+func (m *masters) init(config *Config) {
+	m.config, m.mu.latest = config, &view{outdated: make(chan struct{})}
+}
+
+// look brings the view up to date. A member that is not ready keeps its last one: if it is cut off, it takes all others for dead.
+func (m *masters) look() (isReady bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	candidates := m.config.Candidates()
+	if m.config.Ready() != nil {
+		return false
+	}
+	if len(candidates) == 0 { // this member is about to become one
+		self := m.config.Describe()
+		candidates = []Candidate{{self.ID, self.Address}}
+	}
+	if !slices.Equal(candidates, m.mu.latest.candidates) {
+		close(m.mu.latest.outdated)
+		m.mu.latest = &view{candidates, make(chan struct{})}
+	}
+	return true
+}
+
+func (m *masters) latest() *view {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.mu.latest
+}
+
+func (m *masters) noteName(name string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	asked := append(slices.DeleteFunc(m.mu.asked, func(other string) bool { return other == name }), name)
+	m.mu.asked = asked[max(0, len(asked)-askedNamesMax):]
+}
+
+// names returns the names under which clients may know the master.
+func (m *masters) names() []string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	names := slices.Concat(masterNames, m.mu.asked)
+	slices.Sort(names)
+	return slices.Compact(names)
+}
