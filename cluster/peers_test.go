@@ -100,7 +100,7 @@ func TestChangesAreReportedAndSaved(t *testing.T) {
 		n := h.node
 		g := &gossip{log: n.log, changed: n.notify}
 		g.mu.peers, g.mu.releases = make(map[ring.MemberID]Peer), make(map[ring.MemberID]string)
-		g.mu.alive = make(map[ring.MemberID]bool)
+		g.mu.alive, g.mu.offers = make(map[ring.MemberID]bool), make(map[ring.MemberID]redisOffer)
 		n.peers.gossip.Store(g)
 		defer n.peers.gossip.Store(nil)
 		n.running.Go(func() { n.watchChanges(n.peers.save) })

@@ -1,22 +1,61 @@
-// Kills the first member of run.sh, which is the only one that the clients were told of.
+// Stops the master cleanly, and then kills the next one. Each time, all clients have to find the same other member.
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { createInterface } from 'node:readline';
 import { test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
 
 import Redis from 'ioredis';
 import { createSentinel } from 'redis';
 
-test('clients find another member through Sentinel', { timeout: 120_000 }, async (t) => {
-  const first = () => [{ host: '127.0.0.1', port: Number(process.env.SENTINEL_PORTS.split(' ')[0]) }];
-  const ioredis = new Redis({ name: 'ringd', sentinels: first() });
-  const nodeRedis = createSentinel({ name: 'ringd', sentinelRootNodes: first() });
-  t.after(() => Promise.all([ioredis.disconnect(), nodeRedis.destroy()]));
-  for (const client of [ioredis, nodeRedis]) client.on('error', () => {}); // they report the broken connections
-  await nodeRedis.connect();
-  for (const client of [ioredis, nodeRedis]) await client.incr('survivor');
+const sentinels = process.env.SENTINEL_PORTS.split(' ').map((port) => ({ host: '127.0.0.1', port: Number(port) }));
 
-  const closed = new Promise((resolve) => ioredis.once('close', resolve));
-  process.kill(Number(process.env.FIRST_PID), 'SIGKILL');
-  await closed;
-  assert.equal(await ioredis.incr('survivor'), 3);
-  assert.equal(await nodeRedis.get('survivor'), '3');
+// A client is a function that tries a write, and returns INFO of its server, or nothing.
+function inNode(library) {
+  library.on('error', () => {}); // they report the broken connections
+  return () => library.incr('survivor').then(() => library.info('server')).catch(() => '');
+}
+
+function inProcess(t, program, ...args) {
+  const child = spawn(program, [...args, ...sentinels.map((s) => `${s.host}:${s.port}`)]);
+  t.after(() => child.stdin.end());
+  const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
+  return async () => {
+    child.stdin.write('\n');
+    const { value, done } = await lines.next();
+    assert.ok(!done, `${program} has ended`);
+    return value;
+  };
+}
+
+// masterOf waits until all clients write to one process other than the given one, and returns its id.
+async function masterOf(t, clients, ended) {
+  for (;;) {
+    const infos = await Promise.all(clients.map((client) => client()));
+    const [id, ...others] = new Set(infos.map((info) => Number(/process_id:(\d+)/.exec(info)?.[1])));
+    if (id && id !== ended && others.length === 0) return id;
+    await setTimeout(50, null, { signal: t.signal });
+  }
+}
+
+test('clients find another member through Sentinel', { timeout: 240_000 }, async (t) => {
+  // These two learn of the other Sentinels from the first.
+  const ioredis = new Redis({ name: 'orders', sentinels: [{ ...sentinels[0] }] });
+  const nodeRedis = createSentinel({ name: 'orders', sentinelRootNodes: [{ ...sentinels[0] }] });
+  t.after(() => Promise.all([ioredis.disconnect(), nodeRedis.destroy()]));
+  const clients = [
+    inNode(ioredis),
+    inNode(nodeRedis),
+    inProcess(t, process.env.GO, 'run', './follower'),
+    inProcess(t, process.env.PYTHON, '-B', 'follower/main.py'),
+  ];
+  await nodeRedis.connect();
+
+  let master = await masterOf(t, clients);
+  for (const signal of ['SIGTERM', 'SIGKILL']) {
+    const began = Date.now();
+    process.kill(master, signal);
+    master = await masterOf(t, clients, master);
+    t.diagnostic(`all clients write again ${Date.now() - began} ms after ${signal}`);
+  }
 });

@@ -8,7 +8,7 @@ command -v redis-cli >/dev/null || { echo "there is no redis-cli: apt-get instal
 
 work=$(mktemp -d)
 mkfifo "$work/ready"
-../../../../bin/ringd dev --dir "$work" --base-port 0 --partitions 8 --no-restart >"$work/ready" 2>"$work/log" &
+../../../../bin/ringd dev --dir "$work" --base-port 0 --partitions 8 >"$work/ready" 2>"$work/log" &
 dev=$!
 trap 'kill "$dev" || true; wait; rm -rf "$work"' EXIT
 read -r <"$work/ready" || { cat "$work/log"; exit 1; }
@@ -16,8 +16,7 @@ read -r <"$work/ready" || { cat "$work/log"; exit 1; }
 ports() { sed -E "s/.*\"$1\":\"127.0.0.1:([0-9]+)\".*/\1/" "$work"/n?/endpoints.json | paste -sd ' '; }
 REDIS_PORTS=$(ports redis)
 SENTINEL_PORTS=$(ports redis_sentinel)
-FIRST_PID=$(sed -n 's/^n0 | runs as process //p' "$work/log")
-export REDIS_PORTS SENTINEL_PORTS FIRST_PID
+export REDIS_PORTS SENTINEL_PORTS GO=${GO:-go} PYTHON=${PYTHON:-/usr/bin/python3}
 
 # The first command creates the bucket type. On a busy machine, that can take longer than one command may.
 for port in $REDIS_PORTS; do
@@ -28,9 +27,9 @@ for port in $REDIS_PORTS; do
 done
 
 failed=0
-"${GO:-go}" test -count=1 -vet=off . || failed=1
-"${PYTHON:-/usr/bin/python3}" -B libraries_test.py || failed=1
+"$GO" test -count=1 -vet=off . || failed=1
+"$PYTHON" -B libraries_test.py || failed=1
 node --test-reporter=spec libraries.test.js || failed=1
-node --test-reporter=spec failover.test.js || failed=1 # comes last, because it kills a member
+node --test-reporter=spec failover.test.js || failed=1 # comes last, because it ends members
 ((failed == 0)) || tail -n 40 "$work/log"
 exit "$failed"
