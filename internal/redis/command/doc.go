@@ -5,6 +5,8 @@
 // it on a [Keyspace]. The result depends only on the keys, the arguments, a time and a seed. So a caller may execute a
 // command on a copy of some keys, and execute it again if the copy turns out to be stale or incomplete.
 //
+// An error is a [Refusal] if Redis has it too, and otherwise an [OwnRefusal], which aborts all commands of the execution.
+//
 // A new command is a row in table.go, a function in the file of its family, and a line in the grammar of
 // internal/redis/differential, which compares it with a real Redis.
 package command
