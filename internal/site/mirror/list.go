@@ -3,7 +3,9 @@ package mirror
 import (
 	"context"
 	"slices"
+	"time"
 
+	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/ordered"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -16,6 +18,8 @@ const (
 	partitionKeysMin = 32
 	// rangeBytes bounds what an owner sends for one page.
 	rangeBytes = 1 << 20
+	// A listing waits for a transaction settledTries times, which outlasts the sweep of a dead one.
+	settledTries, settledPause = 100, 100 * time.Millisecond
 )
 
 // page has the keys with values from some key up to next, in order. The zero Key is the end of the section.
@@ -91,11 +95,9 @@ func (j *Job) listBucket(ctx context.Context, p ring.PartitionID, from replica.K
 	for _, part := range found.Parts {
 		key := replica.Key{Type: from.Type, Bucket: from.Bucket, Key: part.Name}
 		if part.Unconfirmed {
-			read, err := j.Member.Get(ctx, replica.Get{Key: key})
-			if err != nil {
+			if part.Object, err = j.readListed(ctx, key); err != nil {
 				return out, err
 			}
-			part.Object = read.Object
 		}
 		if part.Object.LiveAt(now) {
 			out.entries = append(out.entries, entry{key, stampOf(part.Object)})
@@ -105,4 +107,25 @@ func (j *Job) listBucket(ctx context.Context, p ring.PartitionID, from replica.K
 		out.next = replica.Key{Type: from.Type, Bucket: from.Bucket, Key: ordered.RangeAfter(ask, found).Keys.From}
 	}
 	return out, nil
+}
+
+// readListed reads a key whose state the listing does not show.
+//
+// At a former home, it waits until transactions have left the key. Otherwise a commit could follow the last comparison, and the new
+// home could get only some of its keys. A get would hide the lock, so the key's leader confirms the state instead.
+func (j *Job) readListed(ctx context.Context, key replica.Key) (causal.Object, error) {
+	if j.Member.State().BucketTypes[j.Type.Name].Sharing.DemotedAt == 0 {
+		read, err := j.Member.Get(ctx, replica.Get{Key: key})
+		return read.Object, err
+	}
+	for range settledTries {
+		read, err := j.Member.Write(ctx, replica.Write{Key: key, Confirm: true, Return: replica.ReturnHead})
+		if err != nil || !read.Object.IsUnsettled() {
+			return read.Object, err
+		}
+		if err := j.sleep(ctx, settledPause); err != nil {
+			return causal.Object{}, err
+		}
+	}
+	return causal.Object{}, replica.Errorf(replica.KindUnavailable, "a transaction still holds key %q in bucket %q", key.Key, key.Bucket)
 }

@@ -38,6 +38,7 @@ func TestMirror(t *testing.T) {
 	run("hanging-first-copy", small, large, testCheckpointWhileTheFirstCopyHangs)
 	run("late-copier", small, large, testCopierAfterPromotion)
 	run("handover", small, large, testHandoverAndBack)
+	run("transaction", small, large, testHandoverAwaitsTransactions)
 	run("verify", small, large, testVerify)
 	run("read-only", small, large, testClientsCannotWrite)
 }
