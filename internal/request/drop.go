@@ -3,6 +3,8 @@ package request
 import (
 	"cmp"
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -27,6 +29,8 @@ const (
 	dropPause    = 100 * time.Millisecond
 	// clearedWithin is how long the deletion of a bucket type waits for the members.
 	clearedWithin = 3 * time.Second
+	// settledWithin is how long that deletion first waits for transactions. It outlasts the sweep of a dead one.
+	settledWithin = 5 * time.Second
 )
 
 func (c *Core) dropBucket(ctx context.Context, r *ringdv1.DropBucketRequest) (*ringdv1.DropBucketResponse, error) {
@@ -142,6 +146,9 @@ func (c *Core) deleteBucketType(ctx context.Context, r *ringdv1.DeleteBucketType
 		if err == nil && !r.WithKeys && agreed.Ring.HasOwners() {
 			err = c.checkNoKeys(ctx, name)
 		}
+		if err == nil && mayDecideForOthers(agreed, name) {
+			err = c.awaitTransactions(ctx, agreed, name)
+		}
 		return command, err
 	}); err != nil {
 		return nil, err
@@ -165,4 +172,36 @@ func (c *Core) checkNoKeys(ctx context.Context, bucketType string) error {
 		e.Field = "with_keys"
 		return e
 	})
+}
+
+// mayDecideForOthers reports whether a key of a bucket type may be the primary of a transaction with keys of another type.
+func mayDecideForOthers(agreed *state.State, bucketType string) bool {
+	takesPart := func(name string) bool {
+		return agreed.BucketTypes[name].Linearizable && name != replica.RedisType && name != replica.OwnType
+	}
+	isOther := func(name string) bool { return name != bucketType && takesPart(name) }
+	return agreed.Ring.HasOwners() && agreed.Has(state.CapabilityTransactions) && takesPart(bucketType) &&
+		slices.ContainsFunc(slices.Collect(maps.Keys(agreed.BucketTypes)), isOther)
+}
+
+// awaitTransactions waits until no key of a bucket type has a lock or the note of a commit. If such a note vanished with its type,
+// the commit's unfinished keys would take it for aborted.
+func (c *Core) awaitTransactions(ctx context.Context, agreed *state.State, bucketType string) error {
+	ask := replica.List{Type: bucketType, Buckets: true, Limit: 1, WithUnsettled: true, InTransactions: true}
+	began := clock.Now()
+	for p := range ring.PartitionID(agreed.Ring.Partitions()) {
+		for {
+			found, err := c.member.List(ctx, p, ask, replica.Options{R: replica.Quorum})
+			if err != nil {
+				return err
+			}
+			if len(found.Names) == 0 {
+				break
+			}
+			if time.Since(began) > settledWithin || !clock.Sleep(ctx, dropPause) {
+				return replica.Errorf(replica.KindUnavailable, "bucket type %q still has keys in transactions, such as in bucket %q: stop its writers, and try again", bucketType, found.Names[0])
+			}
+		}
+	}
+	return nil
 }
