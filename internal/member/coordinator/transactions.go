@@ -85,11 +85,17 @@ func (m *strictMember) Turn(keys []replica.Key) (end func(), isInTime bool) {
 }
 
 func (m *strictMember) Write(writes []replica.Write) []quorum.Result {
-	return sideBySide(len(writes), func(i int, done func(quorum.Result, error)) {
+	results := sideBySide(len(writes), func(i int, done func(quorum.Result, error)) {
 		w := writes[i]
 		w.Options.Timeout = m.timeout()
 		m.c.beginWrite(m.steps, w, false, false, done)
 	})
+	for _, r := range results {
+		if r.Step != nil && r.Step.Outcome == replica.OutcomeBlocked || r.Err != nil && replica.ReasonOf(r.Err) == replica.ReasonKeyLocked {
+			m.c.metrics.LockWaits.Inc()
+		}
+	}
+	return results
 }
 
 // postWithin bounds a write whose result nobody waits for.

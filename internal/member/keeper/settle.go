@@ -37,6 +37,7 @@ func (k *Keeper) settle(ctx context.Context, keys []replica.Key) error {
 	if !isTidy {
 		return txn.ErrBusy
 	}
+	k.metrics.KeysSettled.Add(int64(len(keys)))
 	return nil
 }
 

@@ -36,6 +36,7 @@ type Set struct {
 	ObjectsSent, BytesSent, BytesCompared                        Counter
 	Reaped, Expired, RecordsCorrupt, RecordsRestored             Counter
 	MovesHandedOver, MovesFailed, MovedObjects, MovedBytes       Counter
+	LockWaits, KeysSettled                                       Counter
 	FeedChanges                                                  Counter
 	RedisWrites, RedisRepeats, RedisTransactions                 Counter
 	RedisWaits, RedisSettled                                     Counter
