@@ -98,7 +98,7 @@ func (p *partition) listUnsettled(m replica.Unsettled) error {
 	if answer.IsClear = !u.hasOld && len(u.young) == 0; answer.IsClear {
 		*u = unsettled{}
 	}
-	p.answerNow(answer)
+	p.answerAfterAll(answer)
 	return nil
 }
 
