@@ -1,9 +1,10 @@
 package vnode
 
 import (
-	"hash/maphash"
 	"maps"
 	"time"
+
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
@@ -26,9 +27,9 @@ type unsettled struct {
 // youngMax bounds unsettled.young. Further keys count as old, which costs the member a look at them.
 const youngMax = 1024
 
-var youngSeed = maphash.MakeSeed()
-
-func youngHash(k replica.Key) uint64 { return maphash.Comparable(youngSeed, k) }
+func youngHash(k replica.Key) uint64 {
+	return xxhash.Sum64String(k.Key) + 3*xxhash.Sum64String(k.Bucket) + 5*xxhash.Sum64String(k.Type)
+}
 
 // loadUnsettled finds out whether the vnode has stored unsettled keys before this start.
 func (p *partition) loadUnsettled() (err error) {
