@@ -39,6 +39,10 @@ func TestEverything(t *testing.T) {
 			upgradeSites(t, programs, isDiallerFirst)
 		})
 	}
+	t.Run("Redis transactions of two releases", func(t *testing.T) {
+		t.Parallel()
+		killDuringMultis(t, programs)
+	})
 	for _, op := range operations {
 		t.Run(op.name, func(t *testing.T) {
 			t.Parallel()

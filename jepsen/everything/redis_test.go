@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"google.golang.org/grpc"
+
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
@@ -22,12 +24,16 @@ func (r redisKeys) execute(ctx context.Context, commands ...string) ([]string, e
 	if err != nil {
 		return nil, err
 	}
+	return executeRedis(ctx, r.w.app.Conn(), uint32(database), commands)
+}
+
+func executeRedis(ctx context.Context, conn grpc.ClientConnInterface, database uint32, commands []string) ([]string, error) {
 	transaction := new(ringdv1.RedisTransaction)
 	for _, line := range commands {
 		transaction.Commands = append(transaction.Commands, &ringdv1.RedisCommand{Arguments: bytes.Fields([]byte(line))})
 	}
-	request := &ringdv1.RedisRequest{Database: uint32(database), Transactions: []*ringdv1.RedisTransaction{transaction}}
-	answer, err := ringdv1.NewRedisClient(r.w.app.Conn()).Execute(ctx, request)
+	request := &ringdv1.RedisRequest{Database: database, Transactions: []*ringdv1.RedisTransaction{transaction}}
+	answer, err := ringdv1.NewRedisClient(conn).Execute(ctx, request)
 	if err != nil {
 		return nil, err
 	}

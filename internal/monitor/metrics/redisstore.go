@@ -10,7 +10,7 @@ func redisStoreFamilies() []*Family {
 			func(s *Set) *Counter { return &s.RedisTransactions }),
 		counted("redis_lock_waits_total", "How often a command of this member has found a key locked.",
 			func(s *Set) *Counter { return &s.RedisWaits }),
-		counted("redis_locks_settled_total", "How often this member has removed the lock of a transaction that seemed dead or deadlocked.",
+		counted("redis_locks_settled_total", "How often this member has removed the lock of a transaction that had ended, or seemed dead or deadlocked.",
 			func(s *Set) *Counter { return &s.RedisSettled }),
 	)
 }

@@ -7,7 +7,8 @@
 //   - It only reads several groups: reads that are repeated until they agree (snapshot.go).
 //   - It stays in one group: a step in this member's next batch (sender.go, delivery.go), which an owner executes and stores
 //     with one conditional write (runner.go).
-//   - Otherwise this member locks the keys, executes the commands, and commits their writes (transaction.go, commit.go).
+//   - Otherwise this member locks the keys, executes the commands, and commits their writes (transaction.go). Package txn has
+//     that protocol, and commit.go and host.go carry its steps to the groups.
 //
 // A way that turns out not to fit has changed nothing, and the call takes the next one. DESIGN.md has the reasons.
 package store

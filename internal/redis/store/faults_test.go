@@ -148,10 +148,8 @@ func TestACommitOutlastsAGroupThatCantFinish(t *testing.T) {
 
 func (c *cluster) expectSettledBySweep() {
 	c.must(c.members[0].store.sweep(c.Context()))
-	for k, o := range c.liveKeys() {
-		if g, err := group.Decode(o.State().Value); err == nil && !g.IsSettled() {
-			c.Errorf("the sweep has left %+v in %s", g, k.Key)
-		}
+	for k, l := range c.ledgers() {
+		c.Errorf("the sweep has left %+v in %s", l, k.Key)
 	}
 }
 

@@ -82,7 +82,7 @@ var testingRows = []row{
 	{
 		folder: "jepsen/everything",
 		why:    "everything uses ringd as programs do, and judges it from outside",
-		tests:  []string{"jepsen/internal/clockshift", "client", "client/coord", "service", "api/ringd/v1", grpc, protobuf},
+		tests:  []string{"jepsen/internal/clockshift", "internal/testing/process", "client", "client/coord", "service", "api/ringd/v1", grpc, protobuf},
 	},
 	{
 		folder: "jepsen/everything/shop",
