@@ -89,7 +89,7 @@ func TestWaitersDontAbortALiveTransaction(t *testing.T) {
 }
 
 func TestALargeTransactionOutlastsItsLease(t *testing.T) {
-	const keys = 600
+	const keys = 800
 	inCluster(t, func(c *cluster) {
 		c.setFault(func(member int, at point) error {
 			if member == gateway && at == afterForward {
