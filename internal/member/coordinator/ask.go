@@ -58,7 +58,7 @@ func (c *Coordinator) askFor(asker stepper, env replica.Envelope, seq uint32) {
 // a member answers clients.
 func isRequest(m replica.Message) bool {
 	switch m.(type) {
-	case replica.Read, replica.Store, replica.Forward, replica.List, replica.Prepare, replica.Accept:
+	case replica.Read, replica.Reads, replica.Store, replica.Forward, replica.List, replica.Prepare, replica.Accept:
 		return true
 	}
 	return false
@@ -70,8 +70,12 @@ func (c *Coordinator) AskLocal(env replica.Envelope, reply executor.Reply) {
 		reply(c.refusal(env, errGateway))
 		return
 	}
-	if m, ok := env.Message.(replica.Ranges); ok {
+	switch m := env.Message.(type) {
+	case replica.Ranges:
 		c.gather(env, m, reply)
+		return
+	case replica.Reads:
+		c.readMany(env, m, reply)
 		return
 	}
 	err := c.pool.Submit(env, reply)

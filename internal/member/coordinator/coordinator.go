@@ -11,6 +11,8 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/base/schedule"
+	"github.com/ringd/ringd/internal/base/waves"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/monitor/tracing"
 	"github.com/ringd/ringd/internal/peer"
@@ -53,7 +55,8 @@ type Coordinator struct {
 	silence    silence
 	hedges     *allowance
 	largeReads *largeReads
-	schedule   schedule
+	schedule   schedule.Schedule
+	readWaves  *waves.Waves[*strictRead]
 	lockTurns  turns.Queues[replica.Key]
 	// newer holds the newest agreed state that another member has sent with a refusal, until AdoptStates takes it.
 	newer chan newerState // of capacity 1
@@ -64,12 +67,14 @@ type Coordinator struct {
 
 // New returns a coordinator. The caller has to run AdoptStates.
 func New(c Config) *Coordinator {
-	return &Coordinator{
+	made := &Coordinator{
 		self: c.Node.ID(), node: c.Node, peers: c.Peers, pool: c.Vnodes, time: c.Time, catchUp: c.CatchUp,
 		metrics: c.Metrics, tracer: c.Tracer, log: c.Logger,
 		latency: newLatencies(), hedges: &allowance{share: hedgeShare, most: hedgeBurst}, largeReads: newLargeReads(),
 		newer: make(chan newerState, 1),
 	}
+	made.readWaves = waves.New(made.beginWave)
+	return made
 }
 
 // hedgeShare is the highest share of reads that may be hedged. A hedged read asks one more owner than it needs.
@@ -79,25 +84,29 @@ const hedgeShare = 0.02
 const hedgeBurst = 10
 
 // BeginGet begins to read an object, and calls done with the outcome. If the key turns out to be large, the read waits for
-// its turn among the large reads, and is then repeated.
+// its turn among the large reads, and is then repeated. While many strict keys are being read, the read of another one waits
+// for further ones, with which it shares its messages.
 func (c *Coordinator) BeginGet(ctx context.Context, g replica.Get, done func(quorum.Result, error)) {
+	if r, ok := newStrictRead(ctx, c.node.State(), &g, done); ok {
+		c.readWaves.Add(r, nil)
+		return
+	}
+	c.beginLoneGet(ctx, g, done)
+}
+
+// beginLoneGet is BeginGet for a read that shares no messages.
+func (c *Coordinator) beginLoneGet(ctx context.Context, g replica.Get, done func(quorum.Result, error)) {
 	v, err := c.view(ctx, g.Key, g.Options)
 	if err != nil {
 		done(quorum.Result{}, err)
 		return
 	}
-	if v.AnswerBytesMax = g.BytesMax; v.Quorums.Linearizable {
+	if v.AnswerBytesMax, v.ReadBytesMax = g.BytesMax, largeReadBytes; v.Quorums.Linearizable {
 		done = c.pastIntents(ctx, g.Key, v.Deadline, done)
 	}
-	c.beginGet(ctx, v, g.Key, done)
-}
-
-// beginGet is BeginGet without regard to the locks of transactions.
-func (c *Coordinator) beginGet(ctx context.Context, v quorum.View, k replica.Key, done func(quorum.Result, error)) {
-	v.ReadBytesMax = largeReadBytes
 	c.hedges.earn()
 	ws := workspaces.Get().(*quorum.Workspace)
-	c.launchIn(ws, ws.NewRead(v, k), v, waiter{ctx, metrics.Get, k, done})
+	c.launchIn(ws, ws.NewRead(v, g.Key), v, waiter{ctx, metrics.Get, g.Key, done})
 }
 
 // Get is like BeginGet, but waits for the outcome.
@@ -139,18 +148,22 @@ func (c *Coordinator) Write(ctx context.Context, w replica.Write, forwarded bool
 	return Await(func(done func(quorum.Result, error)) { c.BeginWrite(ctx, w, forwarded, done) })
 }
 
-// Lead carries out a write of a key that this member owns, and never forwards it. It takes an absolute deadline, not a timeout,
-// so that the write gets no extra time if the process is paused just before the call.
-func (c *Coordinator) Lead(ctx context.Context, w replica.Write, deadline time.Time) (quorum.Result, error) {
-	v, err := c.view(ctx, w.Key, w.Options)
+// BeginLead begins a write of a key that this member owns, and never forwards it. It takes an absolute deadline, not a timeout,
+// so that the write gets no extra time if the process is paused just before the call. It does not block.
+func (c *Coordinator) BeginLead(ctx context.Context, w replica.Write, deadline time.Time, done func(quorum.Result, error)) {
+	v, err := c.presentView(w.Key, w.Options)
 	if err != nil {
-		return quorum.Result{}, err
+		done(quorum.Result{}, err)
+		return
 	}
 	v.Deadline = deadline
-	return Await(func(done func(quorum.Result, error)) {
-		ws := workspaces.Get().(*quorum.Workspace)
-		c.launchIn(ws, ws.NewWrite(v, w, true), v, waiter{ctx, metrics.Put, w.Key, done})
-	})
+	ws := workspaces.Get().(*quorum.Workspace)
+	c.launchIn(ws, ws.NewWrite(v, w, true), v, waiter{ctx, metrics.Put, w.Key, done})
+}
+
+// Lead is like BeginLead, but waits for the outcome.
+func (c *Coordinator) Lead(ctx context.Context, w replica.Write, deadline time.Time) (quorum.Result, error) {
+	return Await(func(done func(quorum.Result, error)) { c.BeginLead(ctx, w, deadline, done) })
 }
 
 // OpOf returns the kind of operation under which metrics and traces count a write.
@@ -194,8 +207,12 @@ func (c *Coordinator) viewOf(ctx context.Context, typeName string, partition fun
 	if err != nil {
 		return quorum.View{}, err
 	}
-	config.Partition = partition(config.Agreed)
-	config.Fallbacks = c.Fallbacks(config.Agreed, config.Partition, config.Type.N)
+	return c.viewIn(config, partition(config.Agreed), o)
+}
+
+// viewIn returns the view for a request in the partition p.
+func (c *Coordinator) viewIn(config quorum.ViewConfig, p ring.PartitionID, o replica.Options) (quorum.View, error) {
+	config.Partition, config.Fallbacks = p, c.Fallbacks(config.Agreed, p, config.Type.N)
 	return quorum.NewView(config, o)
 }
 
@@ -211,10 +228,16 @@ func (c *Coordinator) viewConfig(ctx context.Context, typeName string) (quorum.V
 		}
 		return c.viewConfig(ctx, typeName) // read the bucket type again, so that it comes from the same state as the ring
 	}
-	deadline, _ := ctx.Deadline()
+	config := c.configOf(agreed, t)
+	config.Deadline, _ = ctx.Deadline()
+	return config, nil
+}
+
+// configOf is viewConfig for a known bucket type, in an agreed state whose partitions have owners. It sets no deadline.
+func (c *Coordinator) configOf(agreed *state.State, t replica.BucketType) quorum.ViewConfig {
 	now := clock.Now()
 	behind := c.time.estimate.Load().Advanced(now).Earliest.Sub(now.Round(0))
-	return quorum.ViewConfig{Self: c.self, Agreed: agreed, Type: t, Peers: c, Now: now, Deadline: deadline, ClockBehind: behind}, nil
+	return quorum.ViewConfig{Self: c.self, Agreed: agreed, Type: t, Peers: c, Now: now, ClockBehind: behind}
 }
 
 // WithOwners returns an agreed state in which the partitions have owners, or an error. If the given state has no owners, it
@@ -263,7 +286,11 @@ func (c *Coordinator) BucketType(ctx context.Context, name string) (replica.Buck
 	if t, ok := agreed.BucketType(name); ok {
 		return t, agreed, nil
 	}
-	return replica.BucketType{}, nil, replica.Errorf(replica.KindNotFound, "there is no bucket type %q", name)
+	return replica.BucketType{}, nil, errNoType(name)
+}
+
+func errNoType(name string) error {
+	return replica.Errorf(replica.KindNotFound, "there is no bucket type %q", name)
 }
 
 // newerState is an agreed state that another member has sent when it refused a request.

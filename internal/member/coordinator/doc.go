@@ -5,8 +5,10 @@
 //  1. The [Admitter] lets the request begin, makes it wait, or refuses it.
 //  2. The [Coordinator] takes a view of the key's owners and of who is up, and makes an op of package quorum.
 //  3. A flight (flight.go) steps that op. It sends the op's messages (ask.go), and passes the answers back. One timer
-//     (schedule.go) wakes all flights.
+//     (package schedule) wakes all flights.
 //  4. The flight answers the request as soon as the op has a result, and goes on until the op has finished.
+//
+// Reads of strict keys that begin together first try a convoy, which has one message for each member (strictreads.go, convoys.go).
 //
 // The coordinator also keeps what a view needs to know: how fast the other members answer (latency.go), which of them are
 // silent (silence.go), and the time of day ([TimeOfDay]).

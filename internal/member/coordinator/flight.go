@@ -7,10 +7,12 @@ import (
 
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/schedule"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/monitor/tracing"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
 )
 
 // flight runs one quorum.Op: it carries out the op's effects, and passes the answers to the op, until the op
@@ -20,7 +22,7 @@ type flight struct {
 	view quorum.View
 	// traceparent is the trace context that is sent with a forwarded write. It is empty unless the request is traced.
 	traceparent string
-	appointment appointment
+	appointment schedule.Appointment
 
 	mu struct {
 		sync.Mutex
@@ -29,7 +31,7 @@ type flight struct {
 		workspace *quorum.Workspace
 		// waiter is the waiting request. It is cleared once answered, so that a slow owner does not keep the request in memory.
 		waiter waiter
-		// tick is when the op wants its next replica.Tick. wakeAt is when the schedule will call wake. Zero means never.
+		// tick is when the op wants its next replica.Tick. wakeAt is when the schedule will call Wake. Zero means never.
 		tick, wakeAt time.Time
 		timeline     *tracing.Timeline // nil once the op has finished
 	}
@@ -61,15 +63,23 @@ func (c *Coordinator) launch(op quorum.Op, v quorum.View, w waiter) *flight {
 // launchIn is like launch, for an op that was made in the workspace ws. When the op has finished, the flight returns ws to
 // the pool.
 func (c *Coordinator) launchIn(ws *quorum.Workspace, op quorum.Op, v quorum.View, w waiter) *flight {
-	f := &flight{c: c, view: v}
-	f.mu.op, f.mu.workspace, f.mu.waiter = op, ws, w
-	arrival := api.ArrivalOf(w.ctx)
-	f.mu.timeline = c.tracer.Begin(clock.Now(), tracing.Request{
-		Op: w.kind.String(), Key: w.key, Partition: v.Partition, Arrived: arrival.Time, Traceparent: arrival.Traceparent,
-	})
-	f.traceparent = f.mu.timeline.Traceparent()
+	return c.launchWith(c.beginTimeline(clock.Now(), &w, v.Partition), ws, op, v, w)
+}
+
+// launchWith is like launchIn, for a request whose timeline has begun.
+func (c *Coordinator) launchWith(l *tracing.Timeline, ws *quorum.Workspace, op quorum.Op, v quorum.View, w waiter) *flight {
+	f := &flight{c: c, view: v, traceparent: l.Traceparent()}
+	f.mu.op, f.mu.workspace, f.mu.waiter, f.mu.timeline = op, ws, w, l
 	f.step(replica.Begin{}, replica.Spent{})
 	return f
+}
+
+// beginTimeline returns the timeline of a request, or nil if nobody would look at it.
+func (c *Coordinator) beginTimeline(began time.Time, w *waiter, p ring.PartitionID) *tracing.Timeline {
+	arrival := api.ArrivalOf(w.ctx)
+	return c.tracer.Begin(began, tracing.Request{
+		Op: w.kind.String(), Key: w.key, Partition: p, Arrived: arrival.Time, Traceparent: arrival.Traceparent,
+	})
 }
 
 // step passes an event to the op, and carries out the effects. If the event is an answer, the argument spent says where the
@@ -122,7 +132,7 @@ const usualSends = 4
 
 // finishLocked cleans up after the op has finished: it unschedules the flight, and returns the workspace to the pool.
 func (f *flight) finishLocked() {
-	f.c.schedule.remove(f)
+	f.c.schedule.Remove(&f.appointment)
 	if ws := f.mu.workspace; ws != nil {
 		ws.Clear()
 		workspaces.Put(ws)
@@ -187,13 +197,13 @@ func (f *flight) scheduleLocked(now time.Time) {
 	}
 	if !at.IsZero() && (f.mu.wakeAt.IsZero() || at.Before(f.mu.wakeAt)) {
 		f.mu.wakeAt = at
-		f.c.schedule.set(f, now, at)
+		f.c.schedule.Set(&f.appointment, f, now, at)
 	}
 }
 
-// wake is called by the schedule, and passes a replica.Tick to the op if one is due. If the request's context has ended, wake
+// Wake implements schedule.Sleeper. It passes a replica.Tick to the op if one is due. If the request's context has ended, Wake
 // tells the request that its outcome is unknown.
-func (f *flight) wake() {
+func (f *flight) Wake() {
 	f.mu.Lock()
 	now := clock.Now()
 	f.mu.wakeAt = time.Time{}

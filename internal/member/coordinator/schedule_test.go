@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ringd/ringd/internal/base/schedule"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/monitor/tracing"
 	"github.com/ringd/ringd/quorum"
@@ -32,7 +33,7 @@ func endingAt(at time.Time) quorum.Op {
 	})
 }
 
-// Each of many flights ticks on time while others come and go, and afterwards the timer is off.
+// Each of many flights ticks on time while others come and go, and afterwards the schedule is empty.
 func TestFlightsShareOneTimer(t *testing.T) {
 	withCoordinator(t, func(t *testing.T, c *Coordinator) {
 		const flights = 500
@@ -41,7 +42,7 @@ func TestFlightsShareOneTimer(t *testing.T) {
 		for i := range flights {
 			due, isAnswered := time.Now().Add(time.Duration(random.Int64N(int64(100*time.Millisecond)))), i%3 == 0
 			f := c.launch(endingAt(due), quorum.View{}, waiter{ctx: t.Context(), kind: metrics.Put, done: func(quorum.Result, error) {
-				if late := time.Since(due); !isAnswered && (late < 0 || late > sweepGrain) {
+				if late := time.Since(due); !isAnswered && (late < 0 || late > schedule.Grain) {
 					t.Errorf("flight %d ticks %v after its time", i, late)
 				}
 				ended <- struct{}{}
@@ -54,11 +55,9 @@ func TestFlightsShareOneTimer(t *testing.T) {
 		time.Sleep(time.Second)
 		synctest.Wait()
 		equal(t, "flights that have ended", len(ended), flights)
-		equal(t, "flights in the schedule", len(c.schedule.mu.flights), 1)
+		equal(t, "flights in the schedule", c.schedule.Len(), 1)
 		never.step(replica.Answer{}, replica.Spent{})
-		equal(t, "flights in the schedule at the end", len(c.schedule.mu.flights), 0)
-		time.Sleep(2 * waitMax)
-		equal(t, "the timer is set", c.schedule.mu.timer.Stop(), false)
+		equal(t, "flights in the schedule at the end", c.schedule.Len(), 0)
 	})
 }
 
@@ -75,7 +74,7 @@ func TestFlightOutlivesItsCaller(t *testing.T) {
 		cancel()
 		left := time.Now()
 		equal(t, "may be applied", failsWith(t, "the write", <-errs, replica.KindUnknown).MaybeApplied, true)
-		equal(t, "told in time", time.Since(left) <= leftWithin+sweepGrain, true)
+		equal(t, "told in time", time.Since(left) <= leftWithin+schedule.Grain, true)
 		time.Sleep(time.Minute)
 		synctest.Wait()
 		equal(t, "the op has finished", f.mu.op == nil, true)

@@ -1,13 +1,13 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"sync"
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/internal/txn/strict"
 	"github.com/ringd/ringd/quorum"
@@ -109,16 +109,17 @@ func (m *strictMember) Post(writes []replica.Write) {
 }
 
 func (m *strictMember) Read(keys []replica.Key, bytesMax int) []quorum.Result {
+	reads := make([]*strictRead, 0, len(keys))
 	return sideBySide(len(keys), func(i int, done func(quorum.Result, error)) {
-		v, err := m.c.view(m.steps, keys[i], replica.Options{Timeout: m.timeout()})
-		switch {
-		case err != nil:
-			done(quorum.Result{}, err)
-		case bytesMax == 0:
-			m.c.beginGet(m.steps, v, keys[i], done)
-		default:
-			v.ReadBytesMax = bytesMax
-			m.c.launch(quorum.NewRead(v, keys[i]), v, waiter{m.steps, metrics.Get, keys[i], done})
+		g := replica.Get{Key: keys[i], Options: replica.Options{Timeout: m.timeout()}}
+		if r, ok := newStrictRead(m.steps, m.c.node.State(), &g, done); ok {
+			r.readBytesMax, r.showsLocks = cmp.Or(bytesMax, largeReadBytes), true
+			reads = append(reads, r)
+		} else {
+			m.c.beginLoneGet(m.steps, g, done)
+		}
+		if i == len(keys)-1 {
+			m.c.beginTogether(reads, nil)
 		}
 	})
 }

@@ -26,6 +26,7 @@ func (c *Counter) Inc() { c.Add(1) }
 // Set has the counters and histograms of one member. The families say what each counts. It is safe for concurrent use.
 type Set struct {
 	ReadBytes, WrittenBytes                                      Counter
+	SharedReads, Stragglers                                      Counter
 	Forwarded, HedgedReads, ReadRepairs                          Counter
 	FallbackMessages, MessagesLost                               Counter
 	OnceRepeated, OnceMerged, Campaigns                          Counter

@@ -52,6 +52,15 @@ var coreRows = []row{
 		why:    "version is one string, for members and tools alike",
 	},
 	{
+		folder: "internal/base/schedule", clock: true,
+		why:    "schedule wakes requests with one timer, and does not know what they wait for",
+		within: []string{"internal/base/clock"},
+	},
+	{
+		folder: "internal/base/waves",
+		why:    "waves decides when requests begin, and does not know what they do",
+	},
+	{
 		folder: "internal/base/workers",
 		why:    "workers keeps goroutines, for members and clients alike, and does not know what their jobs do",
 	},

@@ -27,6 +27,11 @@ var servingRows = []row{
 		within: []string{"ring", "causal", "crdt", "replica", "quorum", "internal/format/term"},
 	},
 	{
+		folder: "internal/convoy", pure: true, std: pureBans,
+		why:    "convoy decides what reads of strict keys that share messages may answer, and the coordinator drives it",
+		within: []string{"ring", "causal", "replica", "register", "quorum"},
+	},
+	{
 		folder: "internal/txn/strict", pure: true, std: pureBans,
 		why:    "strict decides what the transactions of clients read and write, for members and for the simulation",
 		within: []string{"causal", "replica", "register", "quorum", "internal/txn"},
@@ -81,7 +86,7 @@ var servingRows = []row{
 		within: []string{
 			"internal/redis/command", "internal/redis/group", "internal/format/resp", "internal/redis/script", "internal/ordered", "internal/txn", "internal/txn/turns",
 			"causal", "replica", "register", "ring", "quorum", "cluster/state",
-			"internal/base/clock", "internal/base/memory", "internal/base/gate", "internal/base/workers",
+			"internal/base/clock", "internal/base/memory", "internal/base/gate", "internal/base/workers", "internal/base/schedule", "internal/base/waves",
 		},
 	},
 	{
@@ -197,6 +202,7 @@ var servingRows = []row{
 		within: []string{
 			"quorum", "causal", "replica", "ring", "cluster", "cluster/state", "vnode", "vnode/executor", "api", "internal/request", "internal/ordered", "internal/peer", "internal/txn/...",
 			"internal/access/admission", "internal/base/clock", "internal/base/event", "internal/base/memory",
+			"internal/convoy", "internal/base/schedule", "internal/base/waves",
 			"internal/monitor/metrics", "internal/monitor/reading", "internal/monitor/tracing",
 		},
 		outside: []string{xsync},

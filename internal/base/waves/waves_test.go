@@ -1,0 +1,50 @@
+package waves
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestWhoWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sizes := make(chan int, 1000)
+		w := New(func(wave []int) { sizes <- len(wave) })
+		add := func(n int, client any) {
+			for i := range n {
+				w.Add(i, client)
+			}
+		}
+		expect := func(what string, want ...int) {
+			t.Helper()
+			synctest.Wait()
+			var got []int
+			for len(sizes) > 0 {
+				got = append(got, <-sizes)
+			}
+			if !slices.Equal(got, want) {
+				t.Fatalf("%s: waves of %v, want %v", what, got, want)
+			}
+		}
+		ones := func(n int) []int { return slices.Repeat([]int{1}, n) }
+
+		add(crowdMin, nil)
+		expect("few requests", ones(crowdMin)...)
+		add(crowdMin/share+2, nil)
+		expect("a crowd", crowdMin/share)
+		time.Sleep(Within)
+		expect("those that are left over", 2)
+		add(1, nil)
+		expect("one more")
+		w.Done(crowdMin + crowdMin/share + 2)
+		expect("after the others have ended", 1)
+		w.Done(1)
+
+		add(3*SizeMax, "a")
+		expect("a lone client", ones(3*SizeMax)...)
+		add(1, "b")
+		add(SizeMax-1, "a")
+		expect("two clients", SizeMax)
+	})
+}

@@ -1,0 +1,122 @@
+package coordinator
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/monitor/metrics"
+	"github.com/ringd/ringd/internal/monitor/tracing"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+)
+
+// strictRead is the read of a strict key. Reads that begin together share a convoy (see convoys.go), and the others go alone.
+type strictRead struct {
+	waiter
+	deadline time.Time
+	options  replica.Options
+	majority int
+	// readBytesMax and answerBytesMax are as in quorum.View.
+	readBytesMax, answerBytesMax int
+	// showsLocks says that the read returns a key which a transaction has locked as it is.
+	showsLocks bool
+}
+
+// newStrictRead returns the read for g. It reports false if the type is unknown or not strict, or if the options are wrong.
+func newStrictRead(ctx context.Context, agreed *state.State, g *replica.Get, done func(quorum.Result, error)) (*strictRead, bool) {
+	t, _ := agreed.BucketType(g.Key.Type)
+	if !t.Linearizable || !agreed.Ring.HasOwners() {
+		return nil, false
+	}
+	q, err := replica.Resolve(t, g.Options)
+	if err != nil {
+		return nil, false
+	}
+	r := &strictRead{
+		waiter: waiter{ctx, metrics.Get, g.Key, done}, deadline: clock.Now().Add(q.Timeout), options: g.Options, majority: q.R,
+		readBytesMax: largeReadBytes, answerBytesMax: g.BytesMax,
+	}
+	if deadline, ok := ctx.Deadline(); ok && deadline.Before(r.deadline) {
+		r.deadline = deadline
+	}
+	return r, true
+}
+
+// BeginGets is BeginGet for several keys, whose reads begin at once. The function get returns each of the n reads.
+func (c *Coordinator) BeginGets(ctx context.Context, n int, get func(i int) (replica.Get, func(quorum.Result, error))) {
+	agreed, reads := c.node.State(), make([]*strictRead, 0, n)
+	for i := range n {
+		g, done := get(i)
+		if r, ok := newStrictRead(ctx, agreed, &g, done); ok {
+			reads = append(reads, r)
+		} else {
+			c.beginLoneGet(ctx, g, done)
+		}
+	}
+	c.beginTogether(reads, nil)
+}
+
+// beginWave begins the reads of clients that have waited for each other.
+func (c *Coordinator) beginWave(reads []*strictRead) { c.beginTogether(reads, c.readWaves.Done) }
+
+// beginTogether puts reads into convoys, as far as they fit. The function ended may be nil. It is told how many of the reads have
+// ended, or have left their convoy.
+func (c *Coordinator) beginTogether(reads []*strictRead, ended func(n int)) {
+	agreed, now := c.node.State(), clock.Now()
+	for len(reads) > 0 {
+		first, n := reads[0], 1
+		for i := 1; i < len(reads) && n < replica.ReadsKeysMax; i++ {
+			if r := reads[i]; r.key.Type == first.key.Type && r.readBytesMax == first.readBytesMax && r.majority == first.majority {
+				reads[i], reads[n], n = reads[n], r, n+1
+			}
+		}
+		alone := reads[:n]
+		if t, _ := agreed.BucketType(first.key.Type); n > 1 && t.Linearizable {
+			alone = c.beginConvoy(agreed, t, now, slices.Clip(reads[:n]), ended)
+		}
+		for _, r := range alone {
+			if done := r.done; ended != nil {
+				r.done = func(result quorum.Result, err error) {
+					ended(1)
+					done(result, err)
+				}
+			}
+			c.readAlone(r, nil)
+		}
+		reads = reads[n:]
+	}
+}
+
+// readAlone begins the ordinary read, and does not block. A straggler brings the timeline of its convoy.
+func (c *Coordinator) readAlone(r *strictRead, l *tracing.Timeline) {
+	v, err := c.presentView(r.key, r.options)
+	if err != nil {
+		now := clock.Now()
+		l.Decided(now, replica.AsError(err))
+		l.End(now)
+		r.done(quorum.Result{}, err)
+		return
+	}
+	v.Deadline, v.ReadBytesMax, v.AnswerBytesMax = r.deadline, r.readBytesMax, r.answerBytesMax
+	w := r.waiter
+	if !r.showsLocks {
+		w.done = c.pastIntents(w.ctx, w.key, v.Deadline, w.done)
+	}
+	if l == nil {
+		l = c.beginTimeline(clock.Now(), &w, v.Partition)
+	}
+	c.launchWith(l, nil, quorum.NewRead(v, w.key), v, w)
+}
+
+// presentView is like view for a type that has been known, and never waits for a newer agreed state.
+func (c *Coordinator) presentView(k replica.Key, o replica.Options) (quorum.View, error) {
+	agreed := c.node.State()
+	t, ok := agreed.BucketType(k.Type)
+	if !ok {
+		return quorum.View{}, errNoType(k.Type)
+	}
+	return c.viewIn(c.configOf(agreed, t), agreed.Partition(k), o)
+}
