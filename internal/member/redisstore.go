@@ -61,31 +61,27 @@ func (h redisHost) ID() ring.MemberID { return h.node.ID() }
 
 func (h redisHost) IsUp(id ring.MemberID) bool { return h.coord.Reaches(id) }
 
-func (h redisHost) Read(g replica.Get) (quorum.Result, error) { return h.coord.Get(h.ctx, g) }
-
-func (h redisHost) Peek(k replica.Key, deadline time.Time) (causal.Object, error) {
-	agreed, answers := h.node.State(), make(chan replica.Message, 1)
-	h.coord.AskLocal(replica.Envelope{
-		From: h.ID(), To: h.ID(), Epoch: agreed.Ring.Epoch(), Partition: agreed.Partition(k), Deadline: deadline, Message: replica.Read{Key: k, Full: true},
-	}, func(answer replica.Envelope) { answers <- answer.Message })
-	late := time.NewTimer(time.Until(deadline))
-	defer late.Stop()
-	select {
-	case m := <-answers:
-		if f, ok := m.(replica.Failure); ok {
-			return causal.Object{}, f.Err
-		}
-		if found := m.(replica.ReadAnswer).Object; len(found) > 0 {
-			return causal.DecodeObject(found)
-		}
-		return causal.Object{}, nil
-	case <-late.C:
-		return causal.Object{}, replica.Errorf(replica.KindUnavailable, "the disk of member %s does not answer", h.config.Name)
-	}
+func (h redisHost) BeginReads(reads []store.Read) {
+	h.coord.BeginGets(h.ctx, len(reads), func(i int) (replica.Get, func(quorum.Result, error)) { return reads[i].Get(), reads[i].Done })
 }
 
-func (h redisHost) Lead(w replica.Write, deadline time.Time) (quorum.Result, error) {
-	return h.coord.Lead(h.ctx, w, deadline)
+func (h redisHost) BeginPeek(k replica.Key, deadline time.Time, done func(causal.Object, error)) {
+	agreed := h.node.State()
+	h.coord.AskLocal(replica.Envelope{
+		From: h.ID(), To: h.ID(), Epoch: agreed.Ring.Epoch(), Partition: agreed.Partition(k), Deadline: deadline, Message: replica.Read{Key: k, Full: true},
+	}, func(answer replica.Envelope) {
+		if f, ok := answer.Message.(replica.Failure); ok {
+			done(causal.Object{}, f.Err)
+		} else if found := answer.Message.(replica.ReadAnswer).Object; len(found) > 0 {
+			done(causal.DecodeObject(found))
+		} else {
+			done(causal.Object{}, nil)
+		}
+	})
+}
+
+func (h redisHost) BeginLead(w replica.Write, deadline time.Time, done func(quorum.Result, error)) {
+	h.coord.BeginLead(h.ctx, w, deadline, done)
 }
 
 func (h redisHost) Forward(to ring.MemberID, m replica.RedisBatch, deadline time.Time, done func(replica.RedisAnswer, error)) {

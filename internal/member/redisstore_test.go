@@ -16,9 +16,11 @@ import (
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/audit"
+	"github.com/ringd/ringd/internal/member/coordinator"
 	"github.com/ringd/ringd/internal/redis/script"
 	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/internal/testing/wait"
+	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -85,9 +87,12 @@ func TestRunnersProposeNothingAfterTheirDeadline(t *testing.T) {
 	m := startCluster(t, 1).members[0]
 	awaitRedisType(t, m)
 	w := replica.Write{Key: replica.Key{Type: state.RedisType, Bucket: "0", Key: "k"}, IfAbsent: true, Request: causal.RequestID{1}}
-	failsWith(t, "a late write", errOf(redisHost{m}.Lead(w, time.Now().Add(-time.Second))), replica.KindUnknown)
+	lead := func(deadline time.Time) error {
+		return errOf(coordinator.Await(func(done func(quorum.Result, error)) { redisHost{m}.BeginLead(w, deadline, done) }))
+	}
+	failsWith(t, "a late write", lead(time.Now().Add(-time.Second)), replica.KindUnknown)
 	w.Request = causal.RequestID{2}
-	must(t, errOf(redisHost{m}.Lead(w, time.Now().Add(time.Minute))))
+	must(t, lead(time.Now().Add(time.Minute)))
 }
 
 func TestRedisKeysInABackup(t *testing.T) {

@@ -31,7 +31,7 @@ type call struct {
 }
 
 func (c *conn) newCall(f footprint) *call {
-	return &call{RedisCall: request.RedisCall{DB: c.profile.db}, conn: c, groups: f.groups, writes: f.writes}
+	return &call{RedisCall: request.RedisCall{DB: c.profile.db, Connection: c}, conn: c, groups: f.groups, writes: f.writes}
 }
 
 // Ready implements request.Receiver.

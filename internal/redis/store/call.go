@@ -13,6 +13,9 @@ type Call struct {
 	Commands [][]string
 	// Watches have to be unchanged, or the call is aborted. A call whose only command is WATCH adds to them instead.
 	Watches []group.Watch
+	// Connection is a pointer that stands for the client's connection, or nil. Calls wait for each other only if they have
+	// come on several connections.
+	Connection any
 
 	// Replies has a reply to each command once the call has succeeded, unless it IsAborted.
 	Replies   []resp.Reply

@@ -20,6 +20,7 @@ import (
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
@@ -72,7 +73,7 @@ const owners = 3
 
 var (
 	errDown = replica.Errorf(replica.KindUnavailable, "down")
-	errLost = withOutcome(errDown, true)
+	errLost = txn.WithOutcome(errDown, true)
 )
 
 // inCluster runs a test in a new cluster.
@@ -145,7 +146,7 @@ func (c *cluster) carryOut(at int, call *Call) string {
 	ended := make(chan error, 1)
 	c.members[at].store.Begin(c.Context(), call, c, func(err error) { ended <- err })
 	switch err := <-ended; {
-	case mayBeApplied(err):
+	case txn.MayBeApplied(err):
 		return "unknown"
 	case err != nil:
 		return "failed: " + err.Error()
@@ -221,6 +222,8 @@ type member struct {
 	*cluster
 	index int
 	store *Store
+	// peekTakes is how long the member's disk takes, as a time.Duration.
+	peekTakes atomic.Int64
 }
 
 // pass takes the time of a message.
@@ -254,6 +257,23 @@ func (m *member) BucketType(_ context.Context, name string) (replica.BucketType,
 	return m.State().BucketTypes[name], nil
 }
 
+func (m *member) BeginReads(reads []Read) {
+	for _, r := range reads {
+		go func() { r.Done(m.Read(r.Get())) }()
+	}
+}
+
+func (m *member) BeginPeek(k replica.Key, deadline time.Time, done func(causal.Object, error)) {
+	go func() {
+		time.Sleep(time.Duration(m.peekTakes.Load()))
+		done(m.Peek(k, deadline))
+	}()
+}
+
+func (m *member) BeginLead(w replica.Write, deadline time.Time, done func(quorum.Result, error)) {
+	go func() { done(m.Lead(w, deadline)) }()
+}
+
 func (m *member) Read(g replica.Get) (quorum.Result, error) {
 	err := m.pass(beforeRead)
 	m.mu.Lock()
@@ -275,11 +295,11 @@ func (m *member) Lead(w replica.Write, deadline time.Time) (quorum.Result, error
 	if err := m.pass(beforeWrite); err != nil || time.Now().After(deadline) {
 		return quorum.Result{}, cmp.Or(err, errLost)
 	}
-	if id := m.stuck.Load(); id != nil && w.Key == keyOf(*id) && !slices.Equal(w.Meta, replica.UnsettledGroup) {
+	if id := m.stuck.Load(); id != nil && w.Key == id.Key() && !slices.Equal(w.Meta, replica.UnsettledGroup) {
 		return quorum.Result{}, errDown
 	}
 	result, err := m.Write(m.Context(), w)
-	return result, cmp.Or(withOutcome(m.pass(afterWrite), true), err)
+	return result, cmp.Or(txn.WithOutcome(m.pass(afterWrite), true), err)
 }
 
 func (m *member) Write(_ context.Context, w replica.Write) (quorum.Result, error) {
@@ -320,7 +340,7 @@ func (m *member) Forward(to ring.MemberID, batch replica.RedisBatch, _ time.Time
 			return
 		}
 		m.members[to[0]-1].store.Receive(batch, func(answer replica.RedisAnswer, err error) {
-			go func() { done(answer, cmp.Or(withOutcome(m.pass(afterForward), true), err)) }()
+			go func() { done(answer, cmp.Or(txn.WithOutcome(m.pass(afterForward), true), err)) }()
 		})
 	}()
 }

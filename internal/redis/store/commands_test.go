@@ -215,7 +215,7 @@ func TestRemovalsAreMarkedForFullDisks(t *testing.T) {
 	inCluster(t, func(c *cluster) {
 		for _, w := range [][2]string{{"sadd k a b", ""}, {"srem k a", replica.RemainderType}, {"set k longer", ""}, {"del k", replica.RemainderType}} {
 			c.do(0, w[0])
-			c.equal(w[0], c.liveKeys()[keyOf(group.Of(command.Key{Name: "k"}))].State().ContentType, w[1])
+			c.equal(w[0], c.liveKeys()[group.Of(command.Key{Name: "k"}).Key()].State().ContentType, w[1])
 		}
 	})
 }

@@ -7,13 +7,14 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
 // A delivery brings one batch to a runner. It asks the owners in turn: the next one when one fails, or is silent for read_after.
 type delivery struct {
-	*Store
+	*sender
 	errands  []*errand
 	batch    group.Batch
 	attempts group.Attempts
@@ -21,8 +22,9 @@ type delivery struct {
 
 	// asked has the owners that were asked in this turn, and awaited those whose report is missing.
 	asked, awaited []ring.MemberID
-	reports        chan report // has room for all that are awaited
-	failure        error       // the one that says most
+	failure        error // the one that says most
+	alarm          alarm
+	hasEnded       bool
 }
 
 // A report is the end of one attempt.
@@ -32,42 +34,58 @@ type report struct {
 	err    error
 }
 
-// deliver ends each of the errands, except those that the runner postpones.
-func (s *Store) deliver(id group.ID, errands []*errand) {
-	d := delivery{Store: s, errands: errands, began: clock.Now(), failure: errSilent}
-	d.batch.BatchID = group.BatchID{Sender: s.sender, Serial: s.serial.Add(1), SentAt: s.member.TimeOfDay().Latest.UnixMilli()}
-	d.batch.Group, d.batch.Steps = id, make([]group.Step, len(errands))
+// deliver begins a delivery. That ends each of the errands, except those that the runner postpones, and then calls s.next.
+func (s *sender) deliver(errands []*errand) {
+	d := &delivery{sender: s, errands: errands, began: clock.Now(), failure: errSilent, alarm: alarm{loop: s.loop}}
+	d.batch.BatchID = group.BatchID{Sender: s.senderID, Serial: s.serial.Add(1), SentAt: s.member.TimeOfDay().Latest.UnixMilli()}
+	d.batch.Group, d.batch.Steps = s.id, make([]group.Step, len(errands))
 	for i, e := range errands {
 		d.batch.Steps[i] = e.step
 	}
-	d.reports = make(chan report, s.member.State().Ring.Replicas())
-	timer := time.NewTimer(d.askNext())
-	defer timer.Stop()
-	for {
-		isCrowded := false
-		select {
-		case r := <-d.reports:
-			if d.hear(r) {
-				return
-			}
-			isCrowded = replica.KindOf(r.err) == replica.KindOverloaded && !isLasting(r.err)
-		case <-timer.C:
-			if isCrowded = d.isOnlySlow(); isCrowded {
-				break
-			}
-			for _, owner := range d.awaited {
-				s.hearing.missed(owner)
-			}
-		}
-		if !d.goesOn() {
-			return
-		}
-		if isCrowded { // a second runner would only add to the load
-			timer.Reset(d.endTurn())
-		} else {
-			timer.Reset(d.askNext())
+	d.wait(d.askNext())
+}
+
+// wait calls afterSilence, unless a report comes in time.
+func (d *delivery) wait(patience time.Duration) {
+	now := clock.Now()
+	d.alarm.set(now, now.Add(patience), d.afterSilence)
+}
+
+func (d *delivery) afterReport(r report) {
+	switch {
+	case d.hasEnded:
+	case d.hear(r):
+		d.end()
+	default:
+		d.tryAgain(replica.KindOf(r.err) == replica.KindOverloaded && !isLasting(r.err))
+	}
+}
+
+func (d *delivery) afterSilence() {
+	isCrowded := d.isOnlySlow()
+	if !isCrowded {
+		for _, owner := range d.awaited {
+			d.hearing.missed(owner)
 		}
 	}
+	d.tryAgain(isCrowded)
+}
+
+func (d *delivery) tryAgain(isCrowded bool) {
+	switch {
+	case !d.goesOn():
+		d.end()
+	case isCrowded: // a second runner would only add to the load
+		d.wait(d.endTurn())
+	default:
+		d.wait(d.askNext())
+	}
+}
+
+func (d *delivery) end() {
+	d.hasEnded = true
+	d.alarm.stop()
+	d.next()
 }
 
 // askNext asks the best owner that is left, and returns how long to wait.
@@ -80,7 +98,7 @@ func (d *delivery) askNext() time.Duration {
 	if d.batch.IsRepeated = d.attempts.Begin(); d.batch.IsRepeated {
 		d.counters.Repeats.Add(1)
 	}
-	d.send(owner, &d.batch, d.reports)
+	d.send(owner)
 	return min(d.member.State().Settings.ReadAfter, callWithin/8)
 }
 
@@ -92,9 +110,9 @@ func (d *delivery) endTurn() time.Duration {
 // nextOwner returns the first owner that is left in this turn. Those that are down or silent come last.
 func (d *delivery) nextOwner() (next ring.MemberID, ok bool) {
 	agreed := d.member.State()
-	for _, owner := range agreed.Ring.FirstOwners(agreed.Partition(keyOf(d.batch.Group)), agreed.BucketTypes[state.RedisType].N) {
+	for _, owner := range agreed.Ring.FirstOwners(agreed.Partition(d.batch.Group.Key()), agreed.BucketTypes[state.RedisType].N) {
 		switch {
-		case slices.Contains(d.asked, owner), slices.Contains(d.awaited, owner), len(d.awaited) == cap(d.reports):
+		case slices.Contains(d.asked, owner), slices.Contains(d.awaited, owner), len(d.awaited) >= agreed.Ring.Replicas():
 		case d.member.IsUp(owner) && !d.hearing.isSilent(owner):
 			return owner, true
 		case !ok:
@@ -113,13 +131,13 @@ func (d *delivery) isOnlySlow() bool {
 }
 
 // send begins one attempt.
-func (s *Store) send(to ring.MemberID, b *group.Batch, reports chan<- report) {
-	sent := clock.Now()
+func (d *delivery) send(to ring.MemberID) {
+	s, b, sent := d.Store, &d.batch, clock.Now()
 	done := func(answer group.Answer, err error) {
 		if err == nil {
 			s.hearing.answered(to, time.Since(sent), s.member.State().Settings.ReadAfter)
 		}
-		reports <- report{to, answer, err}
+		d.loop.do(func() { d.afterReport(report{to, answer, err}) })
 	}
 	if to == s.member.ID() {
 		s.incoming.add(b.Group, &arrival{batch: *b, done: done})
@@ -129,7 +147,7 @@ func (s *Store) send(to ring.MemberID, b *group.Batch, reports chan<- report) {
 	s.member.Forward(to, replica.RedisBatch{Body: b.Encode()}, clock.Now().Add(callWithin), func(m replica.RedisAnswer, err error) {
 		answer, damage := group.DecodeAnswer(m.Body)
 		if err == nil && (damage != nil || len(answer.Results) != steps) {
-			err = withOutcome(group.ErrFormat, true)
+			err = txn.WithOutcome(group.ErrFormat, true)
 		}
 		done(answer, err)
 	})
@@ -139,7 +157,7 @@ func (s *Store) send(to ring.MemberID, b *group.Batch, reports chan<- report) {
 func (d *delivery) hear(r report) bool {
 	d.awaited = slices.DeleteFunc(d.awaited, func(owner ring.MemberID) bool { return owner == r.from })
 	if r.err != nil {
-		if !mayBeApplied(r.err) {
+		if !txn.MayBeApplied(r.err) {
 			d.attempts.Refused()
 		}
 		if !isLasting(d.failure) && (d.failure == error(errSilent) || replica.KindOf(r.err) != replica.KindNotOwner) {
@@ -169,7 +187,7 @@ func (d *delivery) goesOn() (anyWaits bool) {
 		!isInDoubt && (now.Sub(d.began) > refusedFor || slices.ContainsFunc(d.errands, isDue))
 	for _, e := range d.errands {
 		if isOver || isDue(e) {
-			e.end(group.Result{}, withOutcome(d.failure, isInDoubt))
+			e.end(group.Result{}, txn.WithOutcome(d.failure, isInDoubt))
 		}
 		anyWaits = anyWaits || e.done != nil
 	}

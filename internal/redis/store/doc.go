@@ -10,5 +10,6 @@
 //   - Otherwise this member locks the keys, executes the commands, and commits their writes (transaction.go). Package txn has
 //     that protocol, and commit.go and host.go carry its steps to the groups.
 //
-// A way that turns out not to fit has changed nothing, and the call takes the next one. DESIGN.md has the reasons.
+// A way that turns out not to fit has changed nothing, and the call takes the next one. A few loops (loop.go) drive the
+// readers, senders and runners of all groups (lanes.go). DESIGN.md has the reasons.
 package store

@@ -2,7 +2,6 @@ package store
 
 import (
 	"github.com/ringd/ringd/internal/redis/group"
-	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -15,7 +14,3 @@ var (
 func (s *Store) errTooLarge() error {
 	return replica.Errorf(replica.KindInvalid, "%s", group.TooLargeText(s.member.State().Settings.ValueBytesMax))
 }
-
-func mayBeApplied(err error) bool { return txn.MayBeApplied(err) }
-
-func withOutcome(err error, mayBeApplied bool) error { return txn.WithOutcome(err, mayBeApplied) }

@@ -8,6 +8,7 @@ import (
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/txn"
 )
 
 // flushRights are needed to remove all keys of a database.
@@ -60,7 +61,7 @@ func (w walk) emptyGroups() error {
 		}
 		return failure == nil
 	})
-	return withOutcome(cmp.Or(err, failure, empty()), true)
+	return txn.WithOutcome(cmp.Or(err, failure, empty()), true)
 }
 
 // removeInTransaction removes the keys as a DEL of all of them would.

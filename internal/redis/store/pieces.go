@@ -6,6 +6,7 @@ import (
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/txn"
 )
 
 // pieceKeys is how many keys one piece of a command has.
@@ -22,11 +23,11 @@ func (p *progress) inPieces() (whole resp.Reply, _ error) {
 		call := &Call{DB: p.call.DB, Commands: [][]string{slices.Concat(args[:1], piece)}}
 		result, err := p.store.newProgress(p.ctx, call, p.caller).carryOut()
 		if err != nil {
-			return whole, withOutcome(err, hasBegun || mayBeApplied(err))
+			return whole, txn.WithOutcome(err, hasBegun || txn.MayBeApplied(err))
 		}
 		reply := result.Replies[0]
 		if reply.IsError() && hasBegun {
-			return whole, withOutcome(command.Refusal(reply.Text), true)
+			return whole, txn.WithOutcome(command.Refusal(reply.Text), true)
 		}
 		reply.Integer, reply.Elements = whole.Integer+reply.Integer, append(whole.Elements, reply.Elements...)
 		if whole, hasBegun = reply, true; whole.IsError() {

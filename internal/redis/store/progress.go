@@ -9,6 +9,7 @@ import (
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -48,9 +49,9 @@ func (s *Store) Begin(ctx context.Context, c *Call, caller Caller, ended func(er
 		p.goOn(p.carryOut)
 	case c.plan.writes():
 		p.errand.done = p.afterFirstTry
-		s.outgoing.add(p.id, &p.errand)
+		s.outgoing.addInWave(p.id, &p.errand, c.Connection)
 	default:
-		s.reads.add(p.id, p)
+		s.reads.addInWave(p.id, p, c.Connection)
 	}
 }
 
@@ -85,7 +86,7 @@ func (p *progress) carryOut() (group.Result, error) {
 		return group.Result{}, err
 	}
 	if err := p.fillInScripts(); err != nil {
-		return group.Result{}, withOutcome(err, false)
+		return group.Result{}, txn.WithOutcome(err, false)
 	}
 	switch isAlone := only != nil && len(c.Watches) == 0; {
 	case c.isWatch():
@@ -118,7 +119,7 @@ func (p *progress) atRunner() (group.Result, error) {
 func (p *progress) finish(result group.Result, err error) {
 	c := p.call
 	if err == nil && result.Outcome == group.Done && len(result.Replies) != len(c.Commands) {
-		err = withOutcome(group.ErrFormat, true)
+		err = txn.WithOutcome(group.ErrFormat, true)
 	}
 	if c.IsAborted = err == nil && result.Outcome != group.Done; err == nil && !c.IsAborted {
 		c.Replies = result.Replies
@@ -126,9 +127,9 @@ func (p *progress) finish(result group.Result, err error) {
 			c.Replies[i] = reply
 		}
 	}
-	err = withOutcome(err, mayBeApplied(err) && c.MayWrite())
+	err = txn.WithOutcome(err, txn.MayBeApplied(err) && c.MayWrite())
 	if len(c.plan.keys) > 0 {
-		o := Observation{Key: keyOf(p.id), IsWrite: c.plan.writes(), Bytes: c.plan.bytes, Began: p.began, Err: err}
+		o := Observation{Key: p.id.Key(), IsWrite: c.plan.writes(), Bytes: c.plan.bytes, Began: p.began, Err: err}
 		if !o.IsWrite {
 			o.Bytes = group.SizeOfReplies(c.Replies)
 		}
@@ -152,5 +153,5 @@ func (p *progress) watch() (resp.Reply, error) {
 	if err == nil {
 		p.call.Watches = slices.Concat(p.call.Watches, watches)
 	}
-	return resp.OK(), withOutcome(err, false)
+	return resp.OK(), txn.WithOutcome(err, false)
 }

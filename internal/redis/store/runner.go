@@ -7,6 +7,8 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/txn"
+	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -48,99 +50,182 @@ func (s *Store) Receive(m replica.RedisBatch, reply func(replica.RedisAnswer, er
 }
 
 // A runner executes the batches of one group, for as long as some wait. Other members may do the same.
+//
+// A *run* takes all batches that wait. It makes rounds until one is stored, or confirmed by a read. The methods below follow a run
+// from its beginning. Each ends by passing the runner on, so one goroutine at a time has it.
 type runner struct {
-	*Store
-	id group.ID
-	// last is the state that the next round begins with, and group is its content. It is a guess, until the round is stored.
-	last   stored
-	group  *group.Group // nil if there is no guess
-	memory loan
+	lane[*arrival]
+	// last is the state that the next round begins with. It is a guess, until the round is stored or confirmed.
+	last     stored
+	hasGuess bool
+	// group is the content of last, or nil if that is not decoded yet. It is encoded in groupBytes.
+	group      *group.Group
+	groupBytes int
+	memory     loan
+	peeking    alarm
+
+	// These describe the present run.
+	arrivals []*arrival
+	deadline time.Time
+	// isConfirmed says that a majority has returned last during the run.
+	isConfirmed bool
 }
 
-func (s *Store) runFor(id group.ID) {
-	r := runner{Store: s, id: id, memory: loanFrom(s.runnersMemory)}
-	defer r.memory.Release()
-	for arrivals := s.incoming.take(id); len(arrivals) > 0; arrivals = s.incoming.take(id) {
-		r.memory.forBatches = 0
-		for _, a := range arrivals {
-			r.memory.forBatches += a.bytes
-		}
-		err := r.run(arrivals)
-		if err != nil {
-			r.group = nil
-		}
-		for _, a := range arrivals {
-			a.done(a.answer, cmp.Or(err, a.refusal))
-		}
-	}
+func startRunner(l lane[*arrival]) {
+	(&runner{lane: l, memory: loanFrom(l.runnersMemory), peeking: alarm{loop: l.loop}}).next()
 }
 
-// run executes the batches, and repeats that until no other runner has come in between.
-func (r *runner) run(arrivals []*arrival) error {
-	deadline := clock.Now().Add(group.WriteWithin) // before a round judges the age of the batches
-	if r.group == nil {
-		if err := r.guess(deadline); err != nil {
-			return err
-		}
+// next begins a run.
+func (r *runner) next() {
+	if r.arrivals = r.takeWaiting(); len(r.arrivals) == 0 {
+		r.memory.Release()
+		r.leave()
+		return
 	}
-	for isConfirmed := false; clock.Now().Before(deadline); isConfirmed = true {
-		world, err := r.world()
-		if err != nil {
-			return err
-		}
-		round := group.NewRound(r.id, r.group, world)
-		for _, a := range arrivals {
-			a.answer, a.refusal = round.Execute(&a.batch)
-		}
-		if round.HasChanged() {
-			if err := r.write(round, deadline); replica.KindOf(err) != replica.KindPrecondition || mayBeApplied(err) {
-				return err
+	r.memory.forBatches = 0
+	for _, a := range r.arrivals {
+		r.memory.forBatches += a.bytes
+	}
+	r.deadline, r.isConfirmed = clock.Now().Add(group.WriteWithin), false // before a round judges the age of the batches
+	switch {
+	case r.hasGuess:
+		r.beginRound()
+	case r.isPrepared():
+		r.guess()
+	default:
+		r.spawn(func() {
+			if err := r.prepare(r.deadline); err != nil {
+				r.end(err)
+				return
 			}
-		} else if isConfirmed {
-			return nil
-		}
-		found, err := r.member.Read(replica.Get{Key: keyOf(r.id), Options: until(deadline)})
-		latest := storedIn(found.Object)
-		if err != nil || !round.HasChanged() && latest.version() == r.last.version() {
-			return err
-		}
-		if err := r.adopt(latest); err != nil {
-			return err
-		}
+			r.loop.do(r.guess)
+		})
 	}
-	return errBusy
 }
 
 // guess takes the state of this member's own vnode. That is nearly always the latest one, and costs no message.
-func (r *runner) guess(deadline time.Time) error {
-	if err := r.prepare(deadline); err != nil {
-		return err
-	}
-	own, err := r.member.Peek(keyOf(r.id), deadline)
-	if err != nil {
-		return err
-	}
-	if !own.LiveAt(r.member.TimeOfDay().Earliest.UnixMilli()) {
-		own = causal.Object{}
-	}
-	return r.adopt(storedIn(own))
+func (r *runner) guess() {
+	isLate := false
+	r.peeking.set(clock.Now(), r.deadline, func() {
+		isLate = true
+		r.end(replica.Errorf(replica.KindUnavailable, "the disk of member %s does not answer", r.member.State().NameOf(r.member.ID())))
+	})
+	r.member.BeginPeek(r.id.Key(), r.deadline, func(own causal.Object, err error) {
+		r.loop.do(func() {
+			if isLate {
+				return
+			}
+			if r.peeking.stop(); !own.LiveAt(r.member.TimeOfDay().Earliest.UnixMilli()) {
+				own = causal.Object{}
+			}
+			r.adopt(storedIn(own), err)
+		})
+	})
 }
 
-func (r *runner) adopt(s stored) (err error) {
+// adopt begins a round with the state that was read, unless the read has failed.
+func (r *runner) adopt(s stored, err error) {
 	const copies = 3 // as it was read, decoded, and as it is written
-	r.memory.Release()
-	if err := r.memory.raise(copies * len(s.value)); err != nil {
-		return err
+	if r.memory.Release(); err == nil {
+		err = r.memory.raise(copies * len(s.value))
 	}
-	r.last = s
-	r.group, err = s.decode(r.id)
-	return err
+	if err != nil {
+		r.end(err)
+		return
+	}
+	r.last, r.hasGuess, r.group, r.groupBytes = s, true, nil, len(s.value)
+	r.beginRound()
 }
 
-// write stores the group, unless its key has changed.
-func (r *runner) write(round *group.Round, deadline time.Time) error {
+func (r *runner) beginRound() {
+	effort := 0
+	for _, a := range r.arrivals {
+		for i := range a.batch.Steps {
+			effort += effortOf(&a.batch.Steps[i], r.groupBytes)
+		}
+	}
+	if effort > loopEffortMax {
+		r.spawn(r.makeRound)
+	} else {
+		r.makeRound()
+	}
+}
+
+// makeRound executes the batches, and has the result stored or confirmed. It may run outside the loop.
+func (r *runner) makeRound() {
+	round, err := r.execute()
+	switch {
+	case err != nil:
+		r.end(err)
+	case round.HasChanged():
+		r.member.BeginLead(r.writeOf(round), r.deadline, r.afterWrite)
+	case r.isConfirmed:
+		r.end(nil)
+	default:
+		r.readLatest(true)
+	}
+}
+
+func (r *runner) execute() (_ *group.Round, err error) {
+	if !clock.Now().Before(r.deadline) {
+		return nil, errBusy
+	}
+	if r.group == nil {
+		if r.group, err = r.last.decode(r.id); err != nil {
+			return nil, err
+		}
+	}
+	world, err := r.world()
+	if err != nil {
+		return nil, err
+	}
+	round := group.NewRound(r.id, r.group, world)
+	for _, a := range r.arrivals {
+		a.answer, a.refusal = round.Execute(&a.batch)
+	}
+	return round, nil
+}
+
+func (r *runner) afterWrite(written quorum.Result, err error) {
+	r.last = stored{context: written.Context}
+	if replica.KindOf(err) == replica.KindPrecondition && !txn.MayBeApplied(err) { // another runner has come in between
+		r.readLatest(false)
+		return
+	}
+	r.end(err)
+}
+
+// readLatest reads the group from a majority, and makes another round. If the last round has changed nothing and has begun with
+// the same state, it ends the run instead.
+func (r *runner) readLatest(isUnchanged bool) {
+	r.loop.readSoon(Read{r.id.Key(), r.deadline, func(found quorum.Result, err error) {
+		latest := storedIn(found.Object)
+		if err == nil && isUnchanged && latest.version() == r.last.version() {
+			r.end(nil)
+			return
+		}
+		r.isConfirmed = true
+		r.loop.do(func() { r.adopt(latest, err) })
+	}})
+}
+
+// end answers the batches, and goes on with the next run. It may be called from any goroutine.
+func (r *runner) end(err error) {
+	r.loop.do(func() {
+		if err != nil {
+			r.hasGuess = false
+		}
+		for _, a := range r.arrivals {
+			a.done(a.answer, cmp.Or(err, a.refusal))
+		}
+		r.next()
+	})
+}
+
+// writeOf returns the write that stores the group after a round, unless its key has changed.
+func (r *runner) writeOf(round *group.Round) replica.Write {
 	w := replica.Write{
-		Key: keyOf(r.id), Value: r.group.Encode(), Expiry: r.group.ExpiresAt(), Request: newRequestID(),
+		Key: r.id.Key(), Value: r.group.Encode(), Expiry: r.group.ExpiresAt(), Request: newRequestID(),
 		Context: r.last.context, IfMatch: !r.last.context.Empty(), IfAbsent: r.last.context.Empty(),
 	}
 	if round.OnlyRemoves() {
@@ -150,7 +235,6 @@ func (r *runner) write(round *group.Round, deadline time.Time) error {
 		w.Meta = replica.UnsettledGroup
 	}
 	r.counters.Writes.Add(1)
-	written, err := r.member.Lead(w, deadline)
-	r.last = stored{context: written.Context}
-	return err
+	r.groupBytes = len(w.Value)
+	return w
 }

@@ -30,13 +30,24 @@ func (e *errand) end(result group.Result, err error) {
 	}
 }
 
-// sendFor delivers the steps that wait for a group, one batch at a time.
-func (s *Store) sendFor(id group.ID) {
-	for waiting := s.outgoing.take(id); len(waiting) > 0; waiting = s.outgoing.take(id) {
-		for waiting = s.stillWaiting(waiting); len(waiting) > 0; waiting = s.stillWaiting(waiting) {
-			s.deliver(id, firstBatch(waiting))
+// A sender delivers the steps that wait for a group, one batch at a time. It stays in its loop.
+type sender struct {
+	lane[*errand]
+	// waiting has the errands that were taken from the lane. The present batch is a first part of them.
+	waiting []*errand
+}
+
+func startSender(l lane[*errand]) { (&sender{lane: l}).next() }
+
+// next begins the next delivery.
+func (s *sender) next() {
+	for s.waiting = s.stillWaiting(s.waiting); len(s.waiting) == 0; s.waiting = s.stillWaiting(s.waiting) {
+		if s.waiting = s.takeWaiting(); len(s.waiting) == 0 {
+			s.leave()
+			return
 		}
 	}
+	s.deliver(firstBatch(s.waiting))
 }
 
 // stillWaiting ends the errands whose time is over, and removes all that have ended.

@@ -43,7 +43,7 @@ func (p *progress) snap(ids []group.ID, now time.Time, memory *loan) (snapshot, 
 	}
 	hasChanged := make([]bool, len(ids))
 	compare := func(i int) error {
-		found, err := p.store.read(keyOf(ids[i]), p.deadline)
+		found, err := p.store.read(ids[i].Key(), p.deadline)
 		hasChanged[i] = found.version() != versions[i]
 		return err
 	}
@@ -70,7 +70,7 @@ func (p *progress) snap(ids []group.ID, now time.Time, memory *loan) (snapshot, 
 // loadUnexpired reads a group. If it has expired keys, its runner removes them first, which is cheaper than to lock all groups.
 func (p *progress) loadUnexpired(id group.ID, now time.Time, memory *loan) (*group.Group, causal.Ballot, error) {
 	for isTidied := false; ; isTidied = true {
-		found, err := p.store.read(keyOf(id), p.deadline)
+		found, err := p.store.read(id.Key(), p.deadline)
 		if err != nil {
 			return nil, 0, err
 		}

@@ -31,12 +31,16 @@ type Member interface {
 	TimeOfDay() clock.Span
 	IsUp(ring.MemberID) bool
 
-	// Read reads a key from a majority, and does not count as a client's request.
-	Read(replica.Get) (quorum.Result, error)
-	// Peek returns what the member's own vnode has of a key. It may be out of date, or never have been chosen.
-	Peek(k replica.Key, deadline time.Time) (causal.Object, error)
-	// Lead has this member coordinate a write. Its vnode proposes nothing after the deadline.
-	Lead(w replica.Write, deadline time.Time) (quorum.Result, error)
+	// The next three methods don't block. They call each done once, from any goroutine, and it must not block either.
+
+	// BeginReads reads keys from a majority. The reads don't count as clients' requests. It does not keep the slice.
+	BeginReads([]Read)
+	// BeginPeek gets what the member's own vnode has of a key. That may be out of date, or never have been chosen. With a disk
+	// that hangs, done is called long after the deadline.
+	BeginPeek(k replica.Key, deadline time.Time, done func(causal.Object, error))
+	// BeginLead has this member coordinate a write. Its vnode proposes nothing after the deadline.
+	BeginLead(w replica.Write, deadline time.Time, done func(quorum.Result, error))
+
 	Write(ctx context.Context, w replica.Write) (quorum.Result, error)
 	ReadRanges(ctx context.Context, partitions []ring.PartitionID, ask replica.Range, o replica.Options) ([]quorum.Parts, error)
 
@@ -45,6 +49,16 @@ type Member interface {
 	// Observe counts a client's call that has ended.
 	Observe(ctx context.Context, o Observation)
 }
+
+// A Read is one of several reads that begin together.
+type Read struct {
+	Key      replica.Key
+	Deadline time.Time
+	Done     func(quorum.Result, error)
+}
+
+// Get returns the request of the read.
+func (r *Read) Get() replica.Get { return replica.Get{Key: r.Key, Options: until(r.Deadline)} }
 
 // An Observation describes a call for metrics and for the list of hot keys.
 type Observation struct {
@@ -71,10 +85,11 @@ type Store struct {
 	fitting   atomic.Pointer[state.State]
 	preparing chan struct{}
 
+	loops    loops
 	reads    lanes[*progress]
 	outgoing lanes[*errand]
 	incoming lanes[*arrival]
-	sender   uint64
+	senderID uint64
 	serial   atomic.Int64
 	hearing  hearing
 	// Runners have memory of their own, because a call frees its memory only with their help.
@@ -84,27 +99,28 @@ type Store struct {
 	cancel  context.CancelFunc
 	calls   *gate.Gate
 	workers *workers.Pool[func()]
-	working sync.WaitGroup // the jobs of workers
+	working sync.WaitGroup // the jobs of workers, and the lanes that are in use
 }
 
 // New returns the store of a member.
 func New(m Member, counters Counters, limits memory.Limits) *Store {
 	s := &Store{
 		member: m, counters: counters, engine: script.NewEngine(script.DefaultLimits(), limits[memory.RedisScripts]), preparing: make(chan struct{}, 1),
-		sender: rand.Uint64(), runnersMemory: limits[memory.RedisRunners], callsMemory: limits[memory.RedisCalls], calls: gate.New(),
+		senderID: rand.Uint64(), runnersMemory: limits[memory.RedisRunners], callsMemory: limits[memory.RedisCalls], calls: gate.New(),
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.workers = workers.New(func(job func()) {
 		defer s.working.Done()
 		job()
 	})
-	s.reads.init(s.spawn, s.readFor)
-	s.outgoing.init(s.spawn, s.sendFor)
-	s.incoming.init(s.spawn, s.runFor)
+	s.loops.init(m)
+	s.reads.init(s, startReader)
+	s.outgoing.init(s, startSender)
+	s.incoming.init(s, startRunner)
 	return s
 }
 
-// spawn runs a job in a goroutine for which Close waits. The caller is such a goroutine, or is inside s.calls.
+// spawn runs a job in a goroutine for which Close waits. The caller is such a goroutine, works for a lane, or is inside s.calls.
 func (s *Store) spawn(job func()) {
 	s.working.Add(1)
 	s.workers.Do(job)
@@ -120,6 +136,7 @@ func (s *Store) Close() {
 	s.working.Wait()
 	s.cancel()
 	s.workers.Close()
+	s.loops.workers.Close()
 }
 
 // world returns what commands depend on now.

@@ -6,20 +6,21 @@ import (
 	"encoding/binary"
 	"math/rand/v2"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/txn"
+	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
 )
 
 // Bucket returns the bucket of state.RedisType that has a database.
 func Bucket(db int) string { return strconv.Itoa(db) }
-
-func keyOf(id group.ID) replica.Key { return id.Key() }
 
 // isPrepared reports whether prepare has nothing to do.
 func (s *Store) isPrepared() bool {
@@ -54,7 +55,7 @@ func (s *Store) prepare(deadline time.Time) error {
 	if _, _ = s.member.BucketType(ctx, state.RedisType); s.isPrepared() { // another member may have been quicker
 		return nil
 	}
-	return withOutcome(cmp.Or(err, error(errSilent)), false)
+	return txn.WithOutcome(cmp.Or(err, error(errSilent)), false)
 }
 
 func createType(agreed *state.State) (state.Command, error) {
@@ -102,19 +103,33 @@ const (
 
 // read reads a strict key from a majority.
 func (s *Store) read(k replica.Key, deadline time.Time) (stored, error) {
-	for began := clock.Now(); ; {
-		found, err := s.member.Read(replica.Get{Key: k, Options: until(deadline)})
-		if err == nil {
-			return storedIn(found.Object), nil
-		}
+	found, err := s.readOnce(k, deadline)
+	return s.readAgain(k, deadline, found, err)
+}
+
+// readAgain takes the outcome of a first read. If that has failed, it tries again for as long as there is hope.
+func (s *Store) readAgain(k replica.Key, deadline time.Time, found stored, err error) (stored, error) {
+	for began := clock.Now(); err != nil; found, err = s.readOnce(k, deadline) {
 		if isLasting(err) || time.Since(began) > refusedFor || !s.pause(retryPause, deadline) {
-			return stored{}, withOutcome(err, false)
+			return stored{}, txn.WithOutcome(err, false)
 		}
 	}
+	return found, nil
+}
+
+func (s *Store) readOnce(k replica.Key, deadline time.Time) (found stored, err error) {
+	var ended sync.WaitGroup
+	ended.Add(1)
+	s.loops.pick().readSoon(Read{k, deadline, func(r quorum.Result, e error) {
+		found, err = storedIn(r.Object), e
+		ended.Done()
+	}})
+	ended.Wait()
+	return found, err
 }
 
 func (s *Store) readGroup(id group.ID, deadline time.Time) (*group.Group, error) {
-	found, err := s.read(keyOf(id), deadline)
+	found, err := s.read(id.Key(), deadline)
 	if err != nil {
 		return nil, err
 	}

@@ -133,7 +133,7 @@ func (w walk) keysIn(record quorum.Part) (_ []group.Entry, err error) {
 		return nil, nil
 	}
 	if mustRead(record) {
-		if found, err = w.store.read(keyOf(id), clock.Now().Add(callWithin)); err != nil {
+		if found, err = w.store.read(id.Key(), clock.Now().Add(callWithin)); err != nil {
 			return nil, err
 		}
 	}

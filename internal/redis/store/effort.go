@@ -1,0 +1,29 @@
+package store
+
+import (
+	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/redis/group"
+)
+
+// loopEffortMax is the most effort that a loop spends on one group at a time, which is about a millisecond. Greater work gets a
+// goroutine, so that it holds up no other group.
+const loopEffortMax = 256 << 10
+
+// effortOf estimates how many bytes the execution of a step handles, in a group of the given size.
+func effortOf(s *group.Step, groupBytes int) int {
+	for _, args := range s.Commands {
+		if row, _ := command.Find(args); row != nil && mayTakeLong(row) {
+			return loopEffortMax + 1
+		}
+	}
+	return s.Size() + max(len(s.Commands), 1)*groupBytes
+}
+
+// mayTakeLong reports whether a command can take much longer than the sizes of its arguments and its keys suggest.
+func mayTakeLong(row *command.Row) bool {
+	switch row.Name {
+	case "lcs", "setrange", "hrandfield", "srandmember", "zrandmember", "hscan", "sscan", "zscan":
+		return true
+	}
+	return row.Is(command.Scripted)
+}

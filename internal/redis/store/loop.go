@@ -1,0 +1,116 @@
+package store
+
+import (
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/schedule"
+	"github.com/ringd/ringd/internal/base/workers"
+)
+
+// loops drives the readers, senders and runners of a store. Each of them stays with one loop.
+type loops struct {
+	all     []loop
+	picked  atomic.Uint32
+	workers *workers.Pool[*loop] // a loop has a goroutine only while it has jobs
+}
+
+// init makes a loop for every two cores: the loops do less than half of a member's work, and each splits the batches further.
+func (ls *loops) init(m Member) {
+	ls.all, ls.workers = make([]loop, (runtime.GOMAXPROCS(0)+1)/2), workers.New((*loop).run)
+	for i := range ls.all {
+		ls.all[i].member, ls.all[i].workers = m, ls.workers
+	}
+}
+
+func (ls *loops) pick() *loop { return &ls.all[ls.picked.Add(1)%uint32(len(ls.all))] }
+
+// A loop runs short jobs that don't block, one after the other. So the messages of jobs that are due together reach the vnodes
+// and the other members together, and share steps, syncs and frames.
+type loop struct {
+	member   Member
+	workers  *workers.Pool[*loop]
+	schedule schedule.Schedule
+
+	// Only the loop's goroutine uses these. The reads begin together, after the present jobs.
+	spare []func()
+	reads []Read
+
+	mu struct {
+		sync.Mutex
+		due       []func()
+		isRunning bool
+	}
+}
+
+// do has the loop run a job. It does not block, and may be called from any goroutine.
+func (l *loop) do(job func()) {
+	l.mu.Lock()
+	wasRunning := l.mu.isRunning
+	l.mu.due, l.mu.isRunning = append(l.mu.due, job), true
+	l.mu.Unlock()
+	if !wasRunning {
+		l.workers.Do(l)
+	}
+}
+
+// read begins a read together with the others of the present jobs. Only a job may call it.
+func (l *loop) read(r Read) { l.reads = append(l.reads, r) }
+
+// readSoon is like read, but may be called from any goroutine.
+func (l *loop) readSoon(r Read) { l.do(func() { l.read(r) }) }
+
+func (l *loop) run() {
+	for jobs := l.take(); len(jobs) > 0; jobs = l.take() {
+		for _, job := range jobs {
+			job()
+		}
+		if len(l.reads) > 0 {
+			l.member.BeginReads(l.reads)
+		}
+		clear(jobs)
+		clear(l.reads)
+		l.spare, l.reads = jobs[:0], l.reads[:0]
+	}
+}
+
+// take returns the jobs that are due. If there are none, the caller has to leave the loop alone.
+func (l *loop) take() (jobs []func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.mu.isRunning = len(l.mu.due) > 0; l.mu.isRunning {
+		jobs, l.mu.due = l.mu.due, l.spare
+	}
+	return jobs
+}
+
+// An alarm runs a job in its loop at a time, unless it is stopped before. Only the jobs of that loop may set and stop it.
+type alarm struct {
+	loop        *loop
+	at          time.Time
+	job         func() // nil unless the alarm is set
+	appointment schedule.Appointment
+}
+
+func (a *alarm) set(now, at time.Time, job func()) {
+	a.at, a.job = at, job
+	a.loop.schedule.Set(&a.appointment, a, now, at)
+}
+
+func (a *alarm) stop() {
+	a.job = nil
+	a.loop.schedule.Remove(&a.appointment)
+}
+
+// Wake implements schedule.Sleeper. The alarm may be stopped or set anew before the loop gets to it.
+func (a *alarm) Wake() {
+	a.loop.do(func() {
+		if job := a.job; job != nil && !clock.Now().Before(a.at) {
+			a.stop()
+			job()
+		}
+	})
+}
