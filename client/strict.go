@@ -143,6 +143,8 @@ func (t *tally) endedStrict(err *Error, rule resendRule, repeated bool) step {
 		// The type exists, but it is so new that this member has not heard of it.
 		err.Code = CodeUnavailable
 	case rule != resendMatch && rule != resendTransaction:
+	case rule == resendTransaction && err.isKeyFull():
+		t.final = err // RunTransaction has another way
 	case err.Code == CodePrecondition && !err.MaybeApplied && repeated:
 		t.inFlight--
 		t.final, t.settled = err, true

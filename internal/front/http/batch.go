@@ -2,7 +2,6 @@ package http
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"net/http"
 
@@ -87,40 +86,29 @@ type putBatch struct {
 }
 
 type putItem struct {
-	Key            *textOrNumber     `json:"key,omitempty" doc:"A whole number is taken too, and stands for its digits."`
-	KeyB64         []byte            `json:"key_b64,omitempty"`
-	Value          json.RawMessage   `json:"value,omitempty" doc:"A string is stored as its text, and any other JSON but null as with the field json."`
-	JSON           json.RawMessage   `json:"json,omitempty" doc:"Any JSON, a string too. It is stored as it stands, by default as application/json."`
-	ValueB64       []byte            `json:"value_b64,omitempty"`
-	ContentType    string            `json:"content_type,omitempty"`
-	Metadata       map[string]string `json:"metadata,omitempty"`
-	TTL            string            `json:"ttl,omitempty" doc:"How long the value lasts, such as 30m."`
-	Expiry         string            `json:"expiry,omitempty" doc:"When the value expires, in RFC 3339, or never."`
-	Context        *string           `json:"context,omitempty" doc:"The context of the read whose values the write replaces. Without it, the write replaces what is there."`
-	IfMatch        bool              `json:"if_match,omitempty" doc:"The write is refused if the key has changed since the read of the context."`
-	IfAbsent       bool              `json:"if_absent,omitempty" doc:"The write is refused if the key has a value."`
-	IfExists       bool              `json:"if_exists,omitempty" doc:"The write is refused if the key has no value."`
-	IdempotencyKey string            `json:"idempotency_key,omitempty" doc:"As the header Idempotency-Key, which counts for the items without this field."`
+	Key    *textOrNumber `json:"key,omitempty" doc:"A whole number is taken too, and stands for its digits."`
+	KeyB64 []byte        `json:"key_b64,omitempty"`
+	storedValue
+	Context        *string `json:"context,omitempty" doc:"The context of the read whose values the write replaces. Without it, the write replaces what is there."`
+	IfMatch        bool    `json:"if_match,omitempty" doc:"The write is refused if the key has changed since the read of the context."`
+	IfAbsent       bool    `json:"if_absent,omitempty" doc:"The write is refused if the key has a value."`
+	IfExists       bool    `json:"if_exists,omitempty" doc:"The write is refused if the key has no value."`
+	IdempotencyKey string  `json:"idempotency_key,omitempty" doc:"As the header Idempotency-Key, which counts for the items without this field."`
 }
 
 // translate returns the request for the item. It means what the same PUT by itself would mean.
 func (item *putItem) translate(x *exchange) (proto.Message, error) {
 	o := x.options
 	key, errKey := bytesOf("key", item.Key, item.KeyB64)
-	value, isJSON, errValue := item.value()
-	if isJSON && item.ContentType == "" {
-		item.ContentType = string(anyJSON)
-	}
-	var errTTL, errExpiry, errID error
-	o.ttl, errTTL = parseGiven("ttl", item.TTL, parseTTL)
-	o.expiry, errExpiry = parseGiven("expiry", item.Expiry, parseExpiry)
+	value, contentType, errValue := item.parse(&o)
+	var errID error
 	o.requestID, errID = x.keyOfItem(item.IdempotencyKey)
 	errContext := o.setCondition(item.Context, item.IfMatch, item.IfExists)
-	if err := cmp.Or(errKey, errValue, errTTL, errExpiry, errID, errContext); err != nil {
+	if err := cmp.Or(errKey, errValue, errID, errContext); err != nil {
 		return nil, err
 	}
-	o.ifAbsent, o.metadata = item.IfAbsent, item.Metadata
-	return o.put(x.keyNamed(key), value, item.ContentType)
+	o.ifAbsent = item.IfAbsent
+	return o.put(x.keyNamed(key), value, contentType)
 }
 
 type putResults struct {

@@ -21,13 +21,14 @@ type failure struct {
 
 // problem describes an error as "ringctl -o json" does.
 type problem struct {
-	Code         string `json:"code" doc:"usage, denied, not_found, precondition, unavailable, unknown or failed."`
-	Message      string `json:"message"`
-	Field        string `json:"field,omitempty" doc:"The part of the request that is wrong."`
-	Needed       uint32 `json:"needed,omitempty" doc:"How many owners had to answer."`
-	Got          uint32 `json:"got,omitempty" doc:"How many owners did answer."`
-	MaybeApplied bool   `json:"maybe_applied" doc:"Whether the write may have been applied, or may still be. With an idempotency key, that includes earlier attempts."`
-	ServiceCode  string `json:"service_code,omitempty" doc:"The code of an error that the method of a service has returned."`
+	Code             string   `json:"code" doc:"usage, denied, not_found, precondition, unavailable, unknown or failed."`
+	Message          string   `json:"message"`
+	Field            string   `json:"field,omitempty" doc:"The part of the request that is wrong."`
+	Needed           uint32   `json:"needed,omitempty" doc:"How many owners had to answer."`
+	Got              uint32   `json:"got,omitempty" doc:"How many owners did answer."`
+	MaybeApplied     bool     `json:"maybe_applied" doc:"Whether the write may have been applied, or may still be. With an idempotency key, that includes earlier attempts."`
+	ServiceCode      string   `json:"service_code,omitempty" doc:"The code of an error that the method of a service has returned."`
+	FailedConditions []uint32 `json:"failed_conditions,omitempty" doc:"The positions of a transaction's conditions that do not hold, from 0."`
 
 	status     int
 	retryAfter time.Duration
@@ -73,6 +74,9 @@ func (x *exchange) problemOf(err error) *problem {
 	if exact, ok := errors.AsType[statusError](err); ok {
 		p.status = exact.status
 		p.MaybeApplied = p.MaybeApplied || p.status == http.StatusRequestTimeout && x.mayBeRetry()
+	}
+	if failed, ok := errors.AsType[failedConditions](err); ok {
+		p.FailedConditions = failed.positions
 	}
 	return p
 }

@@ -84,6 +84,7 @@ var routes = slices.Concat(
 	keyRoutes,
 	batchRoutes,
 	batchDeleteRoutes,
+	transactionRoutes,
 	insertRoutes,
 	rangeRoutes,
 	queryRoutes,

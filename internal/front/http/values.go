@@ -1,6 +1,7 @@
 package http
 
 import (
+	"cmp"
 	"encoding/json"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -61,10 +62,41 @@ func isPortableJSON(value []byte) bool {
 	return isUnicode && shape.depth <= portableDepthMax && shape.digits <= portableDigitsMax
 }
 
+// givenValue has the fields of a request that spell a value.
+type givenValue struct {
+	Value    json.RawMessage `json:"value,omitempty" doc:"A string stands for its text, and any other JSON but null is taken as in the field json."`
+	JSON     json.RawMessage `json:"json,omitempty" doc:"Any JSON, a string too. It is taken as it stands, and by default stored as application/json."`
+	ValueB64 []byte          `json:"value_b64,omitempty"`
+}
+
+// storedValue has the fields of a request that describe a value to be stored.
+type storedValue struct {
+	givenValue
+	ContentType string            `json:"content_type,omitempty"`
+	Metadata    map[string]string `json:"metadata,omitempty"`
+	TTL         string            `json:"ttl,omitempty" doc:"How long the value lasts, such as 30m."`
+	Expiry      string            `json:"expiry,omitempty" doc:"When the value expires, in RFC 3339, or never."`
+}
+
+// parse returns the value and its content type, and sets the metadata and the expiry in o.
+func (item *storedValue) parse(o *options) (value []byte, contentType string, _ error) {
+	value, isJSON, errValue := item.value()
+	if contentType = item.ContentType; isJSON && contentType == "" {
+		contentType = string(anyJSON)
+	}
+	var errTTL, errExpiry error
+	o.metadata = item.Metadata
+	o.ttl, errTTL = parseGiven("ttl", item.TTL, parseTTL)
+	o.expiry, errExpiry = parseGiven("expiry", item.Expiry, parseExpiry)
+	return value, contentType, cmp.Or(errValue, errTTL, errExpiry)
+}
+
+// isSet reports whether a field is there, and not null.
+func isSet(field json.RawMessage) bool { return field != nil && string(field) != "null" }
+
 // value returns the bytes that the item stores, and whether the item has them as JSON. Only the field json, by itself, stores
 // a null. Some clients send null for each field that is not set, and a null in value may be meant as a deletion.
-func (item *putItem) value() (value []byte, isJSON bool, err error) {
-	isSet := func(field json.RawMessage) bool { return field != nil && string(field) != "null" }
+func (item *givenValue) value() (value []byte, isJSON bool, err error) {
 	switch {
 	case isSet(item.Value) && item.ValueB64 != nil:
 		return nil, false, replica.Invalid("value", "stands beside value_b64: give one of the two")

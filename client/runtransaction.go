@@ -1,0 +1,187 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/ringd/ringd/internal/base/clock"
+)
+
+// RunTransaction calls f, and commits what f has written if nothing that f has read has changed meanwhile. Otherwise it calls f
+// again after a pause, so f should have no other effects. All calls together may last until ctx ends, or for Config.Timeout if
+// ctx has no deadline. If that time is over after a conflict, the error is [ErrAborted].
+//
+// If f returns an error, nothing is written. Two reads of f may see different moments, but RunTransaction returns f's error only
+// if all of them were current together.
+//
+// The writes take effect once, even if an answer is lost. The error is [ErrUnknown] only if the client can't find out in time
+// whether they did. The limits are those of a [Transaction]. The user needs a grant to read the written keys too.
+func (c *Client) RunTransaction(ctx context.Context, f func(*Tx) error) error {
+	ctx, cancel := c.bounded(ctx)
+	defer cancel()
+	for conflicts := 0; ; conflicts++ {
+		tx := &Tx{c: c, ctx: ctx, found: make(map[objectKey]Object)}
+		err := tx.run(f)
+		if !tx.hasConflict {
+			return err
+		}
+		if !clock.Sleep(ctx, jitter(conflicts)) {
+			return &Error{Op: "transact", Code: CodeAborted, Message: "others kept changing the keys", cause: context.Cause(ctx)}
+		}
+	}
+}
+
+// Tx is what the function of [Client.RunTransaction] reads and writes with. It is only valid during that call, and for one
+// goroutine at a time.
+type Tx struct {
+	c   *Client
+	ctx context.Context
+	// found has what was read from the cluster, and gets the operations that have read it.
+	found map[objectKey]Object
+	gets  []Operation
+	// writes has one operation for each key that was written.
+	writes []Operation
+	// fetches counts the requests that have read keys. The keys of one request are from one moment.
+	fetches int
+	// failure is the first error of a read. It ends the transaction, even if the function ignores it.
+	failure     error
+	hasConflict bool
+}
+
+// Get reads a key, or what the transaction has written to it. If the key has no value, the error is [ErrNotFound]. A value that the
+// transaction has written has no version and no times yet.
+func (tx *Tx) Get(b *Bucket, key string) (Object, error) {
+	all, err := tx.GetAll(b, key)
+	if err != nil {
+		return Object{}, err
+	}
+	if len(all[0].Siblings) == 0 {
+		return Object{}, &Error{Code: CodeNotFound, Op: "get", Bucket: b.name, Key: key}
+	}
+	return all[0], nil
+}
+
+// GetAll is Get for several keys, with one request. The Object of a key without a value is empty.
+func (tx *Tx) GetAll(b *Bucket, keys ...string) ([]Object, error) {
+	var missing []Operation
+	for _, key := range keys {
+		get := b.GetOp(key)
+		if _, isKnown := tx.lookUp(get.key); !isKnown && indexOfKey(missing, get.key) < 0 {
+			missing = append(missing, get)
+		}
+	}
+	if err := tx.fetch(missing); err != nil {
+		return nil, err
+	}
+	all := make([]Object, len(keys))
+	for i, key := range keys {
+		all[i], _ = tx.lookUp(b.objectKey(key))
+	}
+	return all, nil
+}
+
+// Put writes a value when the transaction commits. The options are those of [Bucket.PutOp].
+func (tx *Tx) Put(b *Bucket, key string, value []byte, opts ...PutOption) {
+	tx.write(b.PutOp(key, value, opts...))
+}
+
+// Delete removes a key's value when the transaction commits.
+func (tx *Tx) Delete(b *Bucket, key string) { tx.write(b.DeleteOp(key)) }
+
+func (tx *Tx) write(op Operation) {
+	if i := indexOfKey(tx.writes, op.key); i >= 0 {
+		tx.writes[i] = op
+	} else {
+		tx.writes = append(tx.writes, op)
+	}
+}
+
+func indexOfKey(ops []Operation, k objectKey) int {
+	return slices.IndexFunc(ops, func(op Operation) bool { return op.key == k })
+}
+
+// lookUp returns a key as the transaction sees it, and reports false if it has to be read first.
+func (tx *Tx) lookUp(k objectKey) (o Object, isKnown bool) {
+	i := indexOfKey(tx.writes, k)
+	if i < 0 {
+		o, isKnown = tx.found[k]
+	} else if p := tx.writes[i].message.GetPut(); p != nil {
+		o.Siblings = []Sibling{{Value: slices.Clone(p.Value), Size: len(p.Value), ContentType: p.ContentType, Metadata: maps.Clone(p.Metadata)}}
+	}
+	return o, isKnown || i >= 0
+}
+
+// fetch reads keys at one moment, and remembers them.
+func (tx *Tx) fetch(gets []Operation) error {
+	if len(gets) == 0 || tx.failure != nil {
+		return tx.failure
+	}
+	read, err := tx.c.Transact(tx.ctx, Transaction{Then: gets})
+	if tx.failure = err; err != nil {
+		return err
+	}
+	for i, o := range read.Results {
+		tx.found[gets[i].key] = o
+	}
+	tx.gets, tx.fetches = append(tx.gets, gets...), tx.fetches+1
+	return nil
+}
+
+// run calls f, and ends the transaction. It sets hasConflict if f has to be called again.
+func (tx *Tx) run(f func(*Tx) error) error {
+	own := f(tx)
+	var err error
+	switch {
+	case tx.failure != nil:
+		return tx.failure
+	case own == nil && len(tx.writes) > 0:
+		err = tx.commit()
+	case tx.fetches > 1:
+		_, err = tx.c.Transact(tx.ctx, tx.onCondition(nil))
+	}
+	_, tx.hasConflict = errors.AsType[*ConditionsError](err)
+	return cmp.Or(err, own)
+}
+
+// onCondition returns the transaction that carries out writes if all that was read is still current.
+func (tx *Tx) onCondition(writes []Operation) Transaction {
+	t := Transaction{Then: writes}
+	for _, get := range tx.gets {
+		t.If = append(t.If, bucketOf(get.key).HasVersion(get.key.key, tx.found[get.key].Version))
+	}
+	return t
+}
+
+// commit sends the writes in a way that can be repeated. A key takes only so many exactly-once writes, so commit prefers to require
+// the version of a written key, and reads one for that if it has to.
+func (tx *Tx) commit() error {
+	isDecisive := func() bool {
+		return slices.ContainsFunc(tx.writes, func(op Operation) bool { return tx.found[op.key].Version != 0 })
+	}
+	unread := slices.IndexFunc(tx.writes, func(op Operation) bool { return indexOfKey(tx.gets, op.key) < 0 })
+	if unread >= 0 && !isDecisive() {
+		k := tx.writes[unread].key
+		if err := tx.fetch([]Operation{bucketOf(k).GetOp(k.key)}); err != nil {
+			return err
+		}
+	}
+	t := tx.onCondition(tx.writes)
+	if !isDecisive() {
+		// A key that is created and deleted all the time may be full. Its writes then go without a second attempt.
+		_, err := tx.c.Transact(tx.ctx, t, Deliver(ExactlyOnce))
+		if e, ok := errors.AsType[*Error](err); !ok || !e.isKeyFull() {
+			return err
+		}
+	}
+	_, err := tx.c.Transact(tx.ctx, t)
+	return err
+}
+
+// bucketOf returns a bucket that can only make conditions and operations.
+func bucketOf(k objectKey) *Bucket { return &Bucket{bucketType: k.bucketType, name: k.bucket} }
+
+// isKeyFull reports whether a strict key has refused a write because it remembers once_ids_max others.
+func (e *Error) isKeyFull() bool { return e.Code == CodeOverloaded && e.Field == "once_ids_max" }

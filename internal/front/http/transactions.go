@@ -1,0 +1,204 @@
+package http
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strconv"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/replica"
+)
+
+var transactionRoutes = []route{{
+	id: "transact", summary: "Read and change several strict keys at one moment", method: http.MethodPost, path: "transactions", writes: true,
+	params: []*param{paramTimeout, paramDelivery, paramIdempotencyKey, paramJSON}, body: body{transaction{}, transactionLimit}, serve: transact,
+	answers: []answer{
+		{status: http.StatusOK, doc: "All conditions held, and all operations took effect.", content: committed{}},
+		{status: http.StatusPreconditionFailed, doc: "The conditions in failed_conditions do not hold. No operation took effect.", content: failure{}},
+	},
+}}
+
+// transactionLimit allows for base64, and for the names and metadata in each item. The decoded values are checked later.
+func transactionLimit(s request.Limits) (int, string) {
+	names := 2 * request.TransactionItemsMax * (3*s.KeyBytesMax + 256)
+	return 2*(request.TransactionBytesMax+request.TransactionKeysMax*s.MetadataBytesMax) + names, "for a transaction, as JSON"
+}
+
+type transaction struct {
+	inBucket
+	Conditions []transactionCondition `json:"conditions,omitempty" doc:"Unless all of them hold, the transaction has no effect."`
+	Operations []transactionOperation `json:"operations,omitempty" doc:"A get sees the operations before it. Each key is written at most once."`
+}
+
+// inBucket names a bucket. That of a transaction is the default for its keys.
+type inBucket struct {
+	Type      string  `json:"type,omitempty" doc:"A strict bucket type. That of the transaction is the default for its keys."`
+	Bucket    *string `json:"bucket,omitempty" doc:"That of the transaction is the default for its keys."`
+	BucketB64 []byte  `json:"bucket_b64,omitempty"`
+}
+
+type transactionKey struct {
+	inBucket
+	getItem
+}
+
+func (k *transactionKey) translate(defaults inBucket) (*ringdv1.Key, error) {
+	in := k.inBucket
+	if in.Bucket == nil && in.BucketB64 == nil {
+		in = defaults
+	}
+	bucket, errBucket := bytesOf("bucket", in.Bucket, in.BucketB64)
+	key, errKey := bytesOf("key", k.Key, k.KeyB64)
+	return &ringdv1.Key{BucketType: cmp.Or(k.Type, defaults.Type), Bucket: bucket, Key: key}, cmp.Or(errBucket, errKey)
+}
+
+// transactionCondition has one of Version, Exists and a value. A version is a string, because JavaScript would round a number.
+type transactionCondition struct {
+	transactionKey
+	Version *string `json:"version,omitempty" doc:"The key's value has this version, in decimal. With 0, the key has no value."`
+	Exists  *bool   `json:"exists,omitempty" doc:"The key has a value, or, if false, has none."`
+	givenValue
+}
+
+func (c *transactionCondition) translate(defaults inBucket) (*ringdv1.TransactRequest_Condition, error) {
+	key, err := c.transactionKey.translate(defaults)
+	out := &ringdv1.TransactRequest_Condition{Key: key}
+	// Some clients send null for each field that is not set.
+	hasValue := isSet(c.Value) || isSet(c.JSON) || c.ValueB64 != nil || c.JSON != nil && c.Version == nil && c.Exists == nil
+	switch {
+	case err != nil:
+	case !isOneOf(c.Version != nil, c.Exists != nil, hasValue):
+		err = errUse("exactly one of version, exists and value")
+	case c.Exists != nil:
+		out.Requires = &ringdv1.TransactRequest_Condition_Exists{Exists: *c.Exists}
+	case c.Version != nil:
+		version, wrong := strconv.ParseUint(*c.Version, 10, 64)
+		if out.Requires = (&ringdv1.TransactRequest_Condition_Version{Version: version}); wrong != nil {
+			err = wrongValue("version", *c.Version, errUse(`the version of a read, or "0" for a key without a value`))
+		}
+	default:
+		var value []byte
+		value, _, err = c.value()
+		out.Requires = &ringdv1.TransactRequest_Condition_Value{Value: value}
+	}
+	return out, err
+}
+
+// isOneOf reports whether exactly one of its arguments is true.
+func isOneOf(a, b, c bool) bool { return a && !b && !c || !a && b != c }
+
+// transactionOperation has one of its fields.
+type transactionOperation struct {
+	Put    *transactionPut `json:"put,omitempty"`
+	Delete *transactionKey `json:"delete,omitempty"`
+	Get    *transactionKey `json:"get,omitempty"`
+}
+
+type transactionPut struct {
+	transactionKey
+	storedValue
+}
+
+func (op *transactionOperation) translate(defaults inBucket) (*ringdv1.TransactRequest_Operation, error) {
+	switch {
+	case !isOneOf(op.Put != nil, op.Delete != nil, op.Get != nil):
+		return nil, errUse("exactly one of put, delete and get")
+	case op.Delete != nil:
+		key, err := op.Delete.translate(defaults)
+		return &ringdv1.TransactRequest_Operation{Kind: &ringdv1.TransactRequest_Operation_Delete{Delete: key}}, err
+	case op.Get != nil:
+		key, err := op.Get.translate(defaults)
+		return &ringdv1.TransactRequest_Operation{Kind: &ringdv1.TransactRequest_Operation_Get{Get: key}}, err
+	}
+	var o options
+	key, errKey := op.Put.translate(defaults)
+	value, contentType, errValue := op.Put.parse(&o)
+	return &ringdv1.TransactRequest_Operation{Kind: &ringdv1.TransactRequest_Operation_Put{Put: &ringdv1.TransactRequest_Put{
+		Key: key, Value: value, ContentType: contentType, Metadata: o.metadata, Ttl: o.ttl, ExpiryUnixMs: o.expiry,
+	}}}, cmp.Or(errKey, errValue)
+}
+
+type committed struct {
+	Results  []transactionResult `json:"results" doc:"One for each operation, unless the answer is replayed."`
+	Replayed bool                `json:"replayed,omitempty" doc:"An earlier attempt has committed, and its results are not known."`
+}
+
+// transactionResult describes a key just after an operation. Only that of a get has a value.
+type transactionResult struct {
+	Found       bool              `json:"found" doc:"Whether the key has a value after the operation."`
+	Version     string            `json:"version" doc:"In decimal. It is 0 if the key has no value."`
+	Context     string            `json:"context,omitempty" doc:"For the If-Match of a later write."`
+	Value       *string           `json:"value,omitempty" doc:"What a get has found, if it is text."`
+	ValueB64    []byte            `json:"value_b64,omitempty" doc:"What a get has found, if it is not text."`
+	JSON        json.RawMessage   `json:"json,omitempty" doc:"What a get has found, if it is JSON and the request has json=true."`
+	ContentType string            `json:"content_type,omitempty"`
+	Metadata    map[string]string `json:"metadata,omitempty"`
+	Modified    string            `json:"modified,omitempty" doc:"When the value was written, in RFC 3339."`
+	Expiry      string            `json:"expiry,omitempty" doc:"When the value expires, in RFC 3339."`
+}
+
+func (o *options) transactionResultOf(r *ringdv1.TransactResponse_Result) transactionResult {
+	out := transactionResult{Found: r.Found, Version: strconv.FormatUint(r.Version, 10), Context: contextText(r.Context)}
+	if r.Value != nil {
+		s := o.siblingsOf([]*ringdv1.Sibling{r.Value})[0]
+		out.Value, out.ValueB64, out.JSON = s.Value, s.ValueB64, s.JSON
+		out.ContentType, out.Metadata, out.Modified, out.Expiry = s.ContentType, s.Metadata, s.Modified, s.Expiry
+	}
+	return out
+}
+
+// failedConditions is the error of a transaction whose conditions at these positions do not hold.
+type failedConditions struct{ positions []uint32 }
+
+func (e failedConditions) Error() string { return e.Unwrap().Error() }
+
+func (e failedConditions) Unwrap() error {
+	return replica.Errorf(replica.KindPrecondition, "the conditions at the positions %v do not hold, so the transaction had no effect", e.positions)
+}
+
+func transact(x *exchange) error {
+	r, err := x.transaction()
+	if err != nil {
+		return err
+	}
+	done, err := do[*ringdv1.TransactResponse](x, r)
+	if err != nil {
+		return err
+	}
+	if !done.Committed {
+		return failedConditions{done.FailedConditions}
+	}
+	out := committed{Results: make([]transactionResult, len(done.Results)), Replayed: done.Replayed}
+	for i, result := range done.Results {
+		out.Results[i] = x.options.transactionResultOf(result)
+	}
+	return x.sendJSON(http.StatusOK, out)
+}
+
+// transaction returns the request that the body and the parameters spell.
+func (x *exchange) transaction() (*ringdv1.TransactRequest, error) {
+	var given transaction
+	err := x.decodeBody(&given)
+	if err != nil {
+		return nil, err
+	}
+	r := &ringdv1.TransactRequest{
+		Conditions: make([]*ringdv1.TransactRequest_Condition, len(given.Conditions)),
+		Operations: make([]*ringdv1.TransactRequest_Operation, len(given.Operations)), RequestId: x.options.requestID,
+	}
+	for i := range given.Conditions {
+		if r.Conditions[i], err = given.Conditions[i].translate(given.inBucket); err != nil {
+			return nil, replica.Invalid(fmt.Sprintf("conditions[%d]", i), "%v", err)
+		}
+	}
+	for i := range given.Operations {
+		if r.Operations[i], err = given.Operations[i].translate(given.inBucket); err != nil {
+			return nil, replica.Invalid(fmt.Sprintf("operations[%d]", i), "%v", err)
+		}
+	}
+	r.Options, err = x.options.writeOptions()
+	return r, err
+}
