@@ -89,6 +89,8 @@
 // A program need not tell the client which types are strict. Before the client first sends a write of some type again, it
 // asks the cluster.
 //
+// [Client.RunTransaction] reads and changes several strict keys together, and [Client.Transact] does so in one request.
+//
 // # Data types
 //
 // In buckets of a type whose objects are counters, sets, maps, registers, flags or HyperLogLogs,

@@ -50,6 +50,7 @@ func TestOperationsThatReadAndWrite(t *testing.T) {
 	t.Run("expire with a condition", p.testExpireIfMatch)
 	t.Run("expire loses no write", p.testExpireBesideWrites)
 	t.Run("increment returns the count", p.testIncrement)
+	t.Run("a transaction needs a grant for each key", p.testTransactionGrants)
 	t.Run("wrong requests", p.testRefusals)
 	t.Run("the Go client expires", func(t *testing.T) { p.testClientExpires(t, "get") })
 	t.Run("the Go client expires at an earlier release", func(t *testing.T) { p.testClientExpires(t, "expire") })

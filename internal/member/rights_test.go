@@ -54,7 +54,7 @@ var allowedCallers = map[string]string{
 	"Topics.Publish": "publish readwrite admin", "Topics.Subscribe": "subscribe readwrite admin",
 
 	"Values.Overwrite": bucketWriters, "Values.Expire": bucketEditors, "Counters.Increment": bucketEditors,
-	"Writes.Insert": bucketWriters, "Writes.Patch": bucketEditors,
+	"Writes.Insert": bucketWriters, "Writes.Patch": bucketEditors, "Transactions.Transact": bucketEditors,
 	"Locks": bucketEditors, "Locks.Holder": bucketReaders,
 
 	"SiteLines": allUsers, // the grants depend on the link, and package site tests them
@@ -196,6 +196,10 @@ func newMessage(t *testing.T, d protoreflect.MessageDescriptor) proto.Message {
 
 // aimAtBucket makes a request name the bucket "b", if it can name a bucket, or else the service "b".
 func aimAtBucket(m protoreflect.Message) {
+	if r, ok := m.Interface().(*ringdv1.TransactRequest); ok {
+		r.Conditions = []*ringdv1.TransactRequest_Condition{{Key: keyInBucket("b")}}
+		r.Operations = []*ringdv1.TransactRequest_Operation{{Kind: &ringdv1.TransactRequest_Operation_Delete{Delete: keyInBucket("b")}}}
+	}
 	fields := m.Descriptor().Fields()
 	for i := range fields.Len() {
 		switch f := fields.Get(i); {

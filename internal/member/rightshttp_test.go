@@ -58,6 +58,8 @@ var httpRequests = map[string]httpRequest{
 	"Topics.Subscribe":       {method: "GET", path: "/v1/topics/b"},
 	"Admin.Status":           {method: "GET", path: "/v1/status"},
 
+	"Transactions.Transact": {method: "POST", path: "/v1/transactions", body: `{"bucket":"b","conditions":[{"key":"k","exists":true}],"operations":[{"delete":{"key":"k"}}]}`},
+
 	"Admin.ListBucketTypes":    {method: "GET", path: "/v1/types"},
 	"Admin.DescribeBucketType": {method: "GET", path: "/v1/types/default"},
 	"Admin.CreateBucketType":   {method: "PUT", path: "/v1/types/default"},

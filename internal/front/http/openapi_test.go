@@ -74,7 +74,7 @@ func operationIDs() []string {
 	for _, id := range []string{"pollGroup", "leaveGroup", "deleteGroup"} {
 		ids = append(ids, id, id+"OfType", id+"OfAllBuckets", id+"OfAllBucketsOfType")
 	}
-	ids = append(ids, "listGroups")
+	ids = append(ids, "listGroups", "transact")
 	slices.Sort(ids)
 	return ids
 }

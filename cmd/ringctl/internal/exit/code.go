@@ -28,8 +28,8 @@ const Help = `Every command exits with one of these:
   4  outcome unknown: no answer in time; a write may or may not have been applied
   5  unavailable: no member, or too few owners, could be reached, or they are
      overloaded; a write was not applied
-  6  precondition: --if-absent, --if-exists, --if-match or the plan seen did not
-     hold, or another write won the race; nothing was applied
+  6  precondition: --if-absent, --if-exists, --if-match, a transaction's condition
+     or the plan seen did not hold, or another write won the race; nothing was applied
   7  several siblings where one value was needed: see "ringctl get --help"
   8  denied: a certificate or the login was refused, only one side uses TLS, or a
      grant is missing; the refused request was not applied
@@ -42,7 +42,8 @@ What went wrong is said on stderr, in a line that begins with "ringctl:"; with
 
   {"error":{"code":"not_found","exit_code":3,"message":"..."}}
 
-with "field", "needed", "got", "maybe_applied" and "service_code" where they apply.`
+with "field", "needed", "got", "maybe_applied", "service_code" and "failed_conditions"
+where they apply.`
 
 // names are the codes as JSON names them.
 var names = map[Code]string{

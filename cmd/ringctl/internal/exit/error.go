@@ -21,6 +21,8 @@ type Error struct {
 	MaybeApplied bool
 	// ServiceCode is the code of an error that a method of a service has returned.
 	ServiceCode string
+	// FailedConditions has the positions of a transaction's conditions that do not hold.
+	FailedConditions []int
 
 	cause error
 }

@@ -11,6 +11,6 @@ import (
 func Commands(ctl *cli.Session) []*cobra.Command {
 	return []*cobra.Command{
 		getCommand(ctl), putCommand(ctl), insertCommand(ctl), patchCommand(ctl), deleteCommand(ctl), expireCommand(ctl), persistCommand(ctl),
-		keysCommand(ctl), bucketsCommand(ctl), queryCommand(ctl), countCommand(ctl), inspectCommand(ctl),
+		transactCommand(ctl), keysCommand(ctl), bucketsCommand(ctl), queryCommand(ctl), countCommand(ctl), inspectCommand(ctl),
 	}
 }

@@ -24,11 +24,16 @@ type valueFlags struct {
 // define gives cmd these flags. The argument ttlDefault says what holds without --ttl.
 func (f *valueFlags) define(cmd *cobra.Command, what, ttlDefault string) {
 	f.what = what
+	f.defineAttributes(cmd, ttlDefault)
+	cmd.Flags().StringVar(&f.file, "file", "", "take the "+what+" from this file")
+}
+
+// defineAttributes is define without --file.
+func (f *valueFlags) defineAttributes(cmd *cobra.Command, ttlDefault string) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.contentType, "content-type", "", "MIME type to keep with the value")
 	flags.StringArrayVar(&f.metadata, "meta", nil, "NAME=VALUE to keep with the value; may be repeated")
 	flags.DurationVar(&f.ttl, "ttl", 0, "lifetime of the value, such as 90s or 12h (default: "+ttlDefault+")")
-	flags.StringVar(&f.file, "file", "", "take the "+what+" from this file")
 }
 
 const ttlOfType = "as the bucket type says"

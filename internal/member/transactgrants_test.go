@@ -1,0 +1,41 @@
+package member
+
+import (
+	"testing"
+
+	"google.golang.org/grpc/codes"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+func (p protocol) testTransactionGrants(t *testing.T) {
+	type operation = ringdv1.TransactRequest_Operation
+	key := func(bucket string) *ringdv1.Key {
+		return &ringdv1.Key{BucketType: "strict", Bucket: []byte(bucket), Key: []byte("k")}
+	}
+	get := func(b string) *operation {
+		return &operation{Kind: &ringdv1.TransactRequest_Operation_Get{Get: key(b)}}
+	}
+	put := func(b string) *operation {
+		return &operation{Kind: &ringdv1.TransactRequest_Operation_Put{Put: &ringdv1.TransactRequest_Put{Key: key(b)}}}
+	}
+	as := func(user string, action ringdv1.Action) func(*ringdv1.Key, ...*operation) error {
+		c := ringdv1.NewTransactionsClient(p.newUser(t, user, &ringdv1.Range{BucketType: "strict", Bucket: []byte("mine")}, action))
+		return func(absent *ringdv1.Key, operations ...*operation) error {
+			r := &ringdv1.TransactRequest{Operations: operations}
+			if absent != nil {
+				r.Conditions = []*ringdv1.TransactRequest_Condition{{Key: absent, Requires: new(ringdv1.TransactRequest_Condition_Version)}}
+			}
+			return errOf(c.Transact(t.Context(), r))
+		}
+	}
+	reader, writer := as("transacts-reads", toRead), as("transacts-writes", toWrite)
+	must(t, reader(key("mine"), get("mine")))
+	must(t, writer(nil, put("mine")))
+	for _, err := range []error{
+		reader(nil, get("mine"), get("theirs")), reader(key("theirs"), get("mine")), reader(nil, get("mine"), put("mine")),
+		writer(nil, put("mine"), put("theirs")), writer(nil, put("mine"), get("mine")), writer(key("mine"), put("mine")),
+	} {
+		refusedWith(t, err, codes.PermissionDenied, "")
+	}
+}
