@@ -234,6 +234,7 @@ func (m *Member) client() (workload.Member, bool) {
 		Name: m.Name, Addr: m.mu.at, HTTPAddr: m.httpAddr(), RedisAddr: m.RedisAddr(),
 		KV: ringdv1.NewKVClient(m.mu.conn), DataTypes: ringdv1.NewDataTypesClient(m.mu.conn), Admin: ringdv1.NewAdminClient(m.mu.conn),
 		Ranges: ringdv1.NewRangesClient(m.mu.conn), Indexes: ringdv1.NewIndexesClient(m.mu.conn), Topics: ringdv1.NewTopicsClient(m.mu.conn),
+		Transactions: ringdv1.NewTransactionsClient(m.mu.conn),
 	}, true
 }
 

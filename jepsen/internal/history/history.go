@@ -39,6 +39,8 @@ type Op struct {
 	Values []string `json:"values,omitempty"`
 	// Version is the version of the strict key that was written or read, or 0.
 	Version uint64 `json:"version,omitempty"`
+	// Accesses are the parts of an operation that may concern several keys, in the order in which they take effect.
+	Accesses []Access `json:"accesses,omitempty"`
 	// Level is what the request asked of the owners, such as "r=2 pr=2".
 	Level string `json:"level,omitempty"`
 	// Request is the id of the write. All its attempts share it.
@@ -53,6 +55,17 @@ type Op struct {
 	Attempts int     `json:"attempts,omitempty"` // 0 is 1
 	Error    string  `json:"error,omitempty"`
 }
+
+// Access is what an operation has done with one key.
+type Access struct {
+	Verb  string `json:"verb"` // as its workload names it
+	Key   string `json:"key"`
+	Value string `json:"value,omitempty"` // empty if the key has none
+	// Version is that of the value, or 0 if the client was not told.
+	Version uint64 `json:"version,omitempty"`
+}
+
+func (a Access) String() string { return a.Verb + " " + a.Key + " [" + a.Value + "]" }
 
 // Fault is a fault, the members that it hit, and the time that it lasted.
 type Fault struct {

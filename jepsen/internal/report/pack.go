@@ -1,6 +1,7 @@
 package report
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ringd/ringd/jepsen/internal/history"
@@ -109,6 +110,9 @@ func pack(r Run) packed {
 		c.Flags = append(c.Flags, flags)
 		c.Begin = append(c.Begin, op.Begin.Microseconds())
 		c.End = append(c.End, max(op.Begin, op.End).Microseconds())
+		for _, a := range op.Accesses {
+			op.Values = append(slices.Clip(op.Values), a.String())
+		}
 		if len(op.Values) > 0 || len(op.Replaces) > 0 {
 			c.Many[i] = many{list(op.Values), len(op.Values), list(op.Replaces), len(op.Replaces)}
 		}

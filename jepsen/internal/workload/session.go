@@ -20,6 +20,7 @@ type Member struct {
 	Ranges                    ringdv1.RangesClient
 	Indexes                   ringdv1.IndexesClient
 	Topics                    ringdv1.TopicsClient
+	Transactions              ringdv1.TransactionsClient
 	// DataTypes updates and reads counters, sets and maps.
 	DataTypes ringdv1.DataTypesClient
 	// Admin is used to set things up and to read the ring. Faults are made by nemeses only.
