@@ -69,12 +69,17 @@ func (q *request) putOptions() []client.PutOption {
 	if q.condition == ifAbsent {
 		options = append(options, client.IfAbsent())
 	}
-	if q.ttl == model.Never {
-		options = append(options, client.WithExpiry(time.Time{}))
-	} else if q.ttl != 0 {
-		options = append(options, client.WithTTL(q.ttl))
+	return append(options, q.ttlOptions()...)
+}
+
+func (q *request) ttlOptions() []client.PutOption {
+	switch q.ttl {
+	case 0:
+		return nil
+	case model.Never:
+		return []client.PutOption{client.WithExpiry(time.Time{})}
 	}
-	return options
+	return []client.PutOption{client.WithTTL(q.ttl)}
 }
 
 func clientPut(ctx context.Context, q *request) error {

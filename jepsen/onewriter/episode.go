@@ -172,7 +172,9 @@ func (e *episode) act(ctx context.Context, buckets []*bucket, n int, s scene) {
 	each(buckets, func(b *bucket) {
 		a := e.plots[b][n]
 		if a.whole != nil {
-			b.write(ctx, a.whole, s)
+			for range max(1, a.whole.times) {
+				b.write(ctx, a.whole, s)
+			}
 			return
 		}
 		each(b.keys, func(k *key) {

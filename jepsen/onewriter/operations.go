@@ -30,9 +30,12 @@ type operation struct {
 	// bucket. Both return the zero value if the operation is not possible now.
 	one   func(*request) model.Effect
 	whole func(*request) func(*key) model.Effect
+	// times says how often an act carries out an operation on the whole bucket. The default is 1.
+	times int
 	// deliveries returns those that the request may have besides at least once.
 	deliveries func(*request) []delivery
 	// needsRead says that the request carries the context of a read, and freshRead that no write has come since that read.
+	// For an operation on the whole bucket, that read is a snapshot.
 	needsRead, freshRead bool
 	// lone says that one owner can carry the operation out.
 	lone bool
@@ -57,6 +60,7 @@ var (
 	deleteDoors = doors{http: httpDelete, grpc: grpcDelete, client: clientDelete, ringctl: ringctlDelete}
 	updateDoors = doors{http: httpUpdate, grpc: grpcUpdate, client: clientUpdate, ringctl: ringctlUpdate}
 	redisDoors  = doors{redis: redisWrite, grpc: redisWrite}
+	strictKinds = []kind{strict}
 	lockKinds   = []kind{locks}
 	redisKinds  = []kind{redis}
 )
@@ -99,6 +103,15 @@ var operations = []*operation{
 	{
 		name: "batch delete", kinds: valueKinds, aim: removes, whole: drawBatchDelete,
 		doors: doors{http: httpBatchDelete, grpc: grpcBatchDelete, client: clientBatchDelete, ringctl: ringctlBatchDelete},
+	},
+	{name: "transact", kinds: strictKinds, weight: 4, times: 4, whole: drawTransaction(stores), deliveries: ofTransactions, doors: transactDoors},
+	{
+		name: "transact after a read", kinds: strictKinds, weight: 4, times: 4, needsRead: true,
+		whole: drawTransaction(stores), deliveries: ofTransactions, doors: transactDoors,
+	},
+	{
+		name: "transact to delete", kinds: strictKinds, aim: removes, weight: 4, times: 2,
+		whole: drawTransaction(removes), deliveries: ofTransactions, doors: transactDoors,
 	},
 
 	{name: "update", kinds: dataKinds, weight: 4, one: drawUpdate, deliveries: ofChanges, doors: updateDoors},

@@ -52,6 +52,7 @@ var reads = []*way{
 	{name: "get in parts", kinds: valueKinds, scope: oneKey, hasQuorum: true, hasContext: true, doors: doors{grpc: grpcGetInParts, http: httpGet}},
 	{name: "head", kinds: valueKinds, blur: presence, doors: doors{http: httpHeads}},
 	{name: "batch get", kinds: valueKinds, hasQuorum: true, doors: doors{http: httpBatchGet, grpc: grpcBatchGet, client: clientBatchGet}},
+	snapshot,
 	{
 		name: "fetch", kinds: dataKinds, scope: oneKey, hasQuorum: true, blur: typed,
 		doors: doors{http: httpFetch, grpc: grpcFetch, client: clientFetch, ringctl: ringctlFetch},
@@ -103,6 +104,9 @@ var reads = []*way{
 	{name: "SCAN", kinds: redisKinds, blur: presence, doors: doors{redis: redisScan, grpc: redisScan}},
 	{name: "DBSIZE", kinds: redisKinds, scope: counted, doors: doors{redis: redisSize, grpc: redisSize}},
 }
+
+// snapshot is a transaction that gets all keys of the bucket.
+var snapshot = &way{name: "snapshot", kinds: strictKinds, draw: drawSnapshot, doors: transactDoors}
 
 // pageMax is small, so that reads follow cursors.
 const pageMax = 3

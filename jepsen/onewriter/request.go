@@ -103,6 +103,9 @@ type request struct {
 	commands  [][]string
 	// values are those of a batch, by key.
 	values map[string]string
+	// transaction is what a transaction asks, and before is the snapshot that it may rely on.
+	transaction transaction
+	before      *request
 	// file is what an import reads.
 	file string
 	// prefix, after and reverse are those of a range, and terms is the condition of a query.
@@ -115,6 +118,9 @@ type request struct {
 
 	// answer is what a write was told, in the model's words.
 	answer string
+	// verdict is the last answer to a transaction. It counts only if isAnswered says that the outcome is known.
+	verdict    verdict
+	isAnswered bool
 	// failed has the errors of a batch's items, by key.
 	failed map[string]error
 	// views are what a read has shown, by key. A get also sets context.

@@ -55,7 +55,7 @@ type recorder struct{ sent []string }
 var errRecorded = errors.New("recorded")
 
 func (r *recorder) RoundTrip(h *http.Request) (*http.Response, error) {
-	r.sent = append(r.sent, h.Method+" "+strings.TrimPrefix(h.URL.Path, "/v1/types/t"))
+	r.sent = append(r.sent, h.Method+" "+strings.TrimPrefix(strings.TrimPrefix(h.URL.Path, "/v1"), "/types/t"))
 	return nil, errRecorded
 }
 

@@ -137,12 +137,20 @@ func (b *bucket) write(ctx context.Context, o *operation, s scene) {
 		q.door = viaRingctl
 	}
 	q.door = o.doors.draw(b.rng, q.door)
+	if o.needsRead {
+		if q.before = b.request(b.rng, s.favourite); !q.before.read(ctx, snapshot, reading{}) {
+			return
+		}
+	}
 	effectOn := o.whole(q)
 	if effectOn == nil {
 		return
 	}
+	if o.deliveries != nil {
+		q.drawDelivery(o, s)
+	}
 	began := b.now()
-	err := q.send(ctx, o.doors)
+	err := q.deliver(ctx, o)
 	// An operation that goes piece by piece may have done a part before it was refused. The manual says to run it again.
 	for n := 1; o.piecemeal && errors.Is(err, errRefused); n++ {
 		if n == attemptsMax {
@@ -155,6 +163,7 @@ func (b *bucket) write(ctx context.Context, o *operation, s scene) {
 	}
 	at := model.Span{Began: began, Ended: b.now()}
 	outcome := outcomeOfWrite(err)
+	q.isAnswered = err == nil
 	for _, k := range b.keys {
 		effect := effectOn(k)
 		if effect.IsZero() {

@@ -2,6 +2,7 @@ package model
 
 import (
 	"maps"
+	"slices"
 	"time"
 )
 
@@ -60,6 +61,26 @@ func IfExists(e Effect) Effect {
 			return
 		}
 		e.do(s)
+	}}
+}
+
+// Sees is a part of a transaction whose answer has told something about the key. It changes nothing. Unless the key fits,
+// the caller should have got the other answer.
+func Sees(fits func(View) bool, other string) Effect {
+	return Effect{removes: true, do: func(s *step) {
+		if !fits(s.now.view()) {
+			s.answer = other
+		}
+	}}
+}
+
+// InOneStep has the effects of a transaction on one key, in order. Its answer is the given one, unless an effect has another.
+func InOneStep(answer string, effects ...Effect) Effect {
+	return Effect{removes: !slices.ContainsFunc(effects, func(e Effect) bool { return !e.removes }), do: func(s *step) {
+		s.answer = answer
+		for _, e := range effects {
+			e.do(s)
+		}
 	}}
 }
 

@@ -1,0 +1,175 @@
+package onewriter
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/ringd/ringd/jepsen/onewriter/model"
+)
+
+// transaction is a transaction over strict keys of one bucket.
+type transaction struct {
+	conditions []requirement
+	steps      []step
+}
+
+// requirement is a condition of a transaction. One of version, value and exists is set.
+type requirement struct {
+	key     *key
+	version *uint64
+	value   *string
+	exists  *bool
+	// holdsWith and holdsWithout say whether the condition holds if the key has a value, and if it has none. That is enough,
+	// because nobody else writes the key.
+	holdsWith, holdsWithout bool
+}
+
+func (r requirement) holds(v model.View) bool {
+	return len(v) > 0 && r.holdsWith || len(v) == 0 && r.holdsWithout
+}
+
+func (r requirement) String() string {
+	switch {
+	case r.version != nil:
+		return fmt.Sprint(r.key.name, " has version ", *r.version)
+	case r.value != nil:
+		return r.key.name + " is " + strings.TrimSpace(*r.value)
+	}
+	return fmt.Sprint(r.key.name, " exists: ", *r.exists)
+}
+
+// step is an operation of a transaction.
+type step struct {
+	verb  string
+	key   *key
+	value string
+}
+
+const verbPut, verbDelete, verbGet = "put", "delete", "get"
+
+// verdict is the answer to a transaction.
+type verdict struct {
+	// failed has the positions of the conditions that a refusal has named.
+	failed []int
+	// results has one for each step, unless the transaction was refused or is a replay.
+	results  []stepResult
+	isReplay bool
+}
+
+// stepResult is what a step has told of its key. The version is 0 if the key has no value, and only a get tells the value.
+type stepResult struct {
+	version uint64
+	value   string
+}
+
+func drawSnapshot(q *request) {
+	for _, k := range q.keys {
+		q.transaction.steps = append(q.transaction.steps, step{verb: verbGet, key: k})
+	}
+}
+
+// drawTransaction draws a transaction that writes at least one key. It leaves out the keys whose state is in doubt.
+func drawTransaction(a aim) func(*request) func(*key) model.Effect {
+	return func(q *request) func(*key) model.Effect {
+		keys := those(q.keys, func(k *key) bool { return !k.Retired() && !k.InDoubt() })
+		if len(keys) == 0 {
+			return nil
+		}
+		q.rng.Shuffle(len(keys), func(i, j int) { keys[i], keys[j] = keys[j], keys[i] })
+		t, failingPercent := &q.transaction, pick(q.rng, 0, 0, 40)
+		for i, k := range keys[:1+q.rng.IntN(len(keys))] {
+			for range pick(q.rng, 0, 0, 1, 1, 2) {
+				t.conditions = append(t.conditions, q.drawRequirement(k, !chance(q.rng, failingPercent)))
+			}
+			if i == 0 || chance(q.rng, 70) {
+				t.steps = append(t.steps, q.drawWriteStep(k, a))
+			}
+			for range pick(q.rng, 0, 0, 1, 2) {
+				t.steps = append(t.steps, step{verb: verbGet, key: k})
+			}
+		}
+		q.rng.Shuffle(len(t.steps), func(i, j int) { t.steps[i], t.steps[j] = t.steps[j], t.steps[i] })
+		q.text = fmt.Sprint(" if ", t.conditions)
+		for _, s := range t.steps {
+			q.text += strings.TrimRight(fmt.Sprintf(", %s %s %s", s.verb, s.key.name, s.value), " ")
+		}
+		q.drawTTL(0, 0, 0, shortTTL, longTTL, model.Never)
+		return q.effectOfTransaction
+	}
+}
+
+func (q *request) drawWriteStep(k *key, a aim) step {
+	if a == removes || chance(q.rng, 20) {
+		return step{verb: verbDelete, key: k}
+	}
+	s := step{verb: verbPut, key: k, value: valueOf(q.next())}
+	if chance(q.rng, 10) {
+		s.value += strings.Repeat(" ", largeBytes)
+	}
+	return s
+}
+
+// drawRequirement draws a condition that probably holds, or probably fails. Only a snapshot tells versions and exact values.
+func (q *request) drawRequirement(k *key, shouldHold bool) requirement {
+	absent := []requirement{{exists: new(false), holdsWithout: true}, {version: new(uint64(0)), holdsWithout: true}}
+	present := []requirement{{exists: new(true), holdsWith: true}}
+	never := []requirement{{version: new(uint64(1))}, {value: new(valueOf(`"never"`))}, {value: new("")}}
+	if q.before != nil {
+		if read := q.before.verdict.results[k.index]; read.version != 0 {
+			present = []requirement{{version: &read.version, holdsWith: true}, {value: &read.value, holdsWith: true}}
+			never = []requirement{{version: new(read.version - 1)}, {version: new(read.version + 1)}, {value: new(strings.Replace(read.value, "n", "m", 1))}}
+		}
+	}
+	holding, failing := present, absent
+	if now := q.now(); !k.mayShow(model.Span{Began: now, Ended: now}, true) {
+		holding, failing = absent, present
+	}
+	r := pick(q.rng, holding...)
+	if !shouldHold {
+		r = pick(q.rng, append(failing, never...)...)
+	}
+	r.key = k
+	return r
+}
+
+func ofTransactions(*request) []delivery { return []delivery{exactlyOnce} }
+
+// effectOfTransaction returns what the answer says about a key, and what the transaction does to it.
+func (q *request) effectOfTransaction(k *key) model.Effect {
+	var effects []model.Effect
+	for i, r := range q.transaction.conditions {
+		if isNamed := slices.Contains(q.verdict.failed, i); r.key == k && q.isAnswered {
+			fits := func(v model.View) bool { return r.holds(v) != isNamed }
+			effects = append(effects, model.Sees(fits, fmt.Sprintf("a refusal that names %q: %v", r, !isNamed)))
+		}
+	}
+	for i, s := range q.transaction.steps {
+		if s.key != k || q.isAnswered && q.answer == model.Unmet {
+			continue
+		}
+		switch s.verb {
+		case verbPut:
+			effects = append(effects, model.Overwrite(strings.TrimSpace(s.value), q.lifetime()))
+		case verbDelete:
+			effects = append(effects, model.Erase())
+		}
+		if q.isAnswered && !q.verdict.isReplay {
+			effects = append(effects, q.verdict.results[i].seenBy(s))
+		}
+	}
+	if effects == nil {
+		return model.Effect{}
+	}
+	return model.InOneStep(q.answer, effects...)
+}
+
+func (r stepResult) seenBy(s step) model.Effect {
+	return model.Sees(func(v model.View) bool {
+		if s.verb != verbGet || r.version == 0 {
+			return len(v) > 0 == (r.version != 0)
+		}
+		return maps.Equal(v, model.View{strings.TrimSpace(r.value): ""})
+	}, fmt.Sprintf("another result of the %s than %q with version %d", s.verb, strings.TrimSpace(r.value), r.version))
+}
