@@ -5,10 +5,8 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/internal/testing/proctest"
 )
 
 // edits checks inserts, writes that need a value to exist, batches of deletions, and patches. They work on values that an
@@ -30,7 +28,7 @@ func (e edits) check(ctx context.Context) error {
 	if _, err := e.has(ctx, kept, "eggs"); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(e.w.Members, func(m *proctest.Process) bool { return m.Program != e.w.present.program("shop") }) {
+	if e.w.hasEarlierRelease() {
 		return e.checkNotIgnored(ctx)
 	}
 	key, _, err := e.bucket().Insert(ctx, "new/", []byte("first"), once)

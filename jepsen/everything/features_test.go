@@ -42,6 +42,7 @@ var features = []feature{
 	{name: "strict expiry", bucketType: "vouchers", bucket: "shop", create: "--strict", use: useExpiry},
 	{name: "edits", bucketType: "drafts", bucket: "shop", create: "--sloppy=false", use: useEdits(false)},
 	{name: "strict edits", bucketType: "profiles", bucket: "shop", create: "--strict", use: useEdits(true)},
+	{name: "transactions", bucketType: "balances", bucket: "shop", create: "--strict", use: useTransactions},
 	{name: "tokens", bucketType: "locks", bucket: "shop", create: "--strict", use: useLock},
 	{name: "group", bucketType: "orders", bucket: "shop", create: "--feed --sloppy=false", use: useFeed("indexer")},
 	{name: "position", bucketType: "invoices", bucket: "shop", create: "--feed --sloppy=false", use: useFeed("")},

@@ -4,13 +4,11 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"slices"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
@@ -45,7 +43,7 @@ func (x idempotent) check(ctx context.Context) error {
 		Value: []byte("9"), Context: read.Context, IfMatch: true,
 		RequestId: []byte(rand.Text() + rand.Text()), Options: &ringdv1.WriteOptions{Delivery: ringdv1.Delivery_DELIVERY_EXACTLY_ONCE},
 	}
-	if slices.ContainsFunc(x.w.Members, func(m *proctest.Process) bool { return m.Program != x.w.present.program("shop") }) {
+	if x.w.hasEarlierRelease() {
 		_, err := x.send(ctx, put, codes.InvalidArgument) // by old and by upgraded members
 		return err
 	}

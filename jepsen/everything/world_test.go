@@ -91,6 +91,11 @@ func (w *world) beginNewFeatures() {
 	}
 }
 
+// hasEarlierRelease reports whether a member has yet to be upgraded.
+func (w *world) hasEarlierRelease() bool {
+	return slices.ContainsFunc(w.Members, func(m *proctest.Process) bool { return m.Program != w.present.program("shop") })
+}
+
 func (w *world) must(err error) {
 	w.t.Helper()
 	if err != nil {
