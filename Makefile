@@ -93,7 +93,7 @@ define all-tests
 endef
 
 .DEFAULT_GOAL := help
-.PHONY: help run build test test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-baseline bench-growth bench-members bench-strict bench-services bench-topics bench-redis sim jepsen one-writer operator sites soak
+.PHONY: help run build test test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-baseline bench-growth bench-members bench-strict bench-transactions bench-services bench-topics bench-redis sim jepsen one-writer operator sites soak
 .PHONY: lint lint-root $(addprefix lint-,$(MODULES)) lint-tags lint-python compat
 .PHONY: install dist deploy-test example-test openapi-test page-test redis-test redis-differential check-dist check-package check-image check-go-install
 
@@ -199,6 +199,9 @@ bench-members: build ## clusters of 3 to 100 members, and the loss of a zone (AR
 
 bench-strict: build ## strict keys beside etcd: compare-and-set, reads, failing members; takes five minutes (ARGS)
 	cd bench && $(GO) run . strict $(ARGS)
+
+bench-transactions: build ## transactions beside etcd's, and beside MULTI; takes seven minutes (ARGS)
+	cd bench && $(GO) run . transactions $(ARGS)
 
 bench-services: ## calls beside proto.actor, the cost of a feed, a million entities; needs redis-server (ARGS="--tables calls,feed")
 	cd bench && $(GO) run . services $(ARGS)

@@ -10,12 +10,17 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringd/ringd/bench/internal/stores"
 	"github.com/ringd/ringd/internal/load"
 )
 
+// errTurnOver ends an operation that has met only conflicts until the end of its turn. It is no failure, and its time so far
+// counts as its latency. Waiting for all such operations would take many turns.
+var errTurnOver = errors.New("the turn is over")
+
 // callerTally is what one caller has measured.
 type callerTally struct {
-	latencies []time.Duration // of the operations that succeeded
+	latencies []time.Duration // of the operations that did not fail
 	failed    int64
 	lastErr   error
 }
@@ -37,8 +42,10 @@ func drive(ctx context.Context, pids []int, failure func(error) load.Failure, ca
 				from := time.Now()
 				err := operation(caller, n)
 				if err == nil {
-					t.latencies = append(t.latencies, time.Since(from))
 					succeeded.Add(1)
+				}
+				if err == nil || errors.Is(err, errTurnOver) {
+					t.latencies = append(t.latencies, time.Since(from))
 					continue
 				}
 				t.failed, t.lastErr = t.failed+1, err
@@ -103,6 +110,18 @@ func forEach(ctx context.Context, n, inFlight int, do func(ctx context.Context, 
 	}
 	workers.Wait()
 	return context.Cause(ctx)
+}
+
+// fillWithin limits the tries of one write of fillEach.
+const fillWithin = 30 * time.Second
+
+// fillEach is forEach for writes that prepare a measurement. It repeats one that fails, as it may while other stores start.
+func fillEach(ctx context.Context, n, inFlight int, write func(ctx context.Context, i int) error) error {
+	return forEach(ctx, n, inFlight, func(ctx context.Context, i int) error {
+		ctx, cancel := context.WithTimeout(ctx, fillWithin)
+		defer cancel()
+		return stores.Wait(ctx, func(ctx context.Context) error { return write(ctx, i) })
+	})
 }
 
 // pause returns after d, or when ctx ends.

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,6 +18,8 @@ import (
 // redisConfig configures the measurements of the Redis port.
 type redisConfig struct {
 	place
+	baseline string
+	kvrocks  string
 	tables   []string
 	rounds   int
 	kills    int
@@ -33,7 +37,8 @@ func redisCommand() *cobra.Command {
 		Long: `redis starts three members of ringd for each table. It needs redis-server and
 redis-benchmark.
 
-  rates   redis-benchmark, beside Redis with two replicas that syncs every write
+  rates   redis-benchmark, beside Redis with two replicas that syncs every write,
+          and beside the programs that --baseline and --kvrocks name
   grpc    SET and GET beside puts and gets of strict keys
   kill    the kill of the serving member, beside Redis with Sentinel
   limits  idle connections, malformed requests, huge lengths, an endless script
@@ -46,6 +51,8 @@ redis-benchmark.
 	}
 	f := cmd.Flags()
 	c.flags(f)
+	f.StringVar(&c.baseline, "baseline", "", "another build of ringd, for the table rates")
+	f.StringVar(&c.kvrocks, "kvrocks", "", "Kvrocks' server, as a path or a name in PATH, for the table rates")
 	f.StringSliceVar(&c.tables, "tables", redisTables, "tables to measure")
 	f.IntVar(&c.rounds, "rounds", defaultRounds, "how many turns each store has in each row")
 	f.IntVar(&c.kills, "kills", 3, "how often each store is started, and loses its server")
@@ -60,6 +67,9 @@ func (c *redisConfig) run(ctx context.Context) (err error) {
 	if c.rounds < 1 || c.kills < 1 || c.turn < 100*time.Millisecond {
 		return fmt.Errorf("--rounds is %d, --kills %d and --time %v: use at least 1, 1 and 100ms", c.rounds, c.kills, c.turn)
 	}
+	if err := c.missing(); err != nil {
+		return err
+	}
 	dir, remove, err := c.temporary(ctx)
 	if err != nil {
 		return err
@@ -71,25 +81,75 @@ func (c *redisConfig) run(ctx context.Context) (err error) {
 	results := heading("The Redis port")
 	for _, name := range c.tables {
 		var text string
-		if text, err = measure[name](ctx, dir); err != nil {
+		text, err = measure[name](ctx, dir)
+		if results += text + "\n"; err != nil {
 			break
 		}
-		results += text + "\n"
 	}
 	return errors.Join(err, c.write(results))
 }
 
-func (c *redisConfig) startRingd(ctx context.Context, dir, memory string) (*stores.RingdCluster, error) {
-	return c.startMembers(ctx, dir, memory, 3)
+// missing returns an error that names all programs that are needed and not there.
+func (c *redisConfig) missing() error {
+	err := missingBuilds(c.ringd, c.baseline)
+	if slices.Contains(c.tables, "rates") {
+		if _, lack := exec.LookPath("redis-benchmark"); lack != nil {
+			err = errors.Join(err, errors.New("there is no redis-benchmark: apt-get install redis-tools"))
+		}
+	}
+	if c.kvrocks != "" {
+		err = errors.Join(err, stores.KvrocksMissing(c.kvrocks))
+	}
+	return err
 }
 
-// startMembers starts a cluster in a new directory below dir, and makes the first write through its Redis port.
-func (c *redisConfig) startMembers(ctx context.Context, dir, memory string, members int) (*stores.RingdCluster, error) {
+// missingBuilds returns an error unless the programs that --ringd and --baseline name exist. The second may be empty.
+func missingBuilds(program, otherProgram string) error {
+	err := stores.Ringd(stores.RingdConfig{Program: program}).Missing()
+	if _, lack := os.Stat(otherProgram); otherProgram != "" && lack != nil {
+		return errors.Join(err, fmt.Errorf("--baseline: %w", lack))
+	}
+	return err
+}
+
+// redisPorts has a cluster of ringd, and then one of the baseline if there is one.
+type redisPorts []stores.RedisService
+
+func startRedisPorts(ctx context.Context, dir, program, otherProgram string) (redisPorts, error) {
+	own, err := startRedisMembers(ctx, dir, program, "1GiB", 3)
+	if err != nil {
+		return nil, err
+	}
+	ports := redisPorts{own.AsRedis()}
+	if otherProgram == "" {
+		return ports, nil
+	}
+	other, err := startRedisMembers(ctx, dir, otherProgram, "1GiB", 3)
+	if err != nil {
+		return nil, errors.Join(err, own.Close())
+	}
+	ports = append(ports, other.AsRedis())
+	ports[1].Name = baseline
+	return ports, nil
+}
+
+func (ports redisPorts) close() {
+	for _, s := range ports {
+		_ = s.Close()
+	}
+}
+
+func (c *redisConfig) startRingd(ctx context.Context, dir, memory string) (*stores.RingdCluster, error) {
+	return startRedisMembers(ctx, dir, c.ringd, memory, 3)
+}
+
+// startRedisMembers starts a cluster in a new directory below dir, and makes the first write through its Redis port.
+func startRedisMembers(ctx context.Context, dir, program, memory string, members int) (*stores.RingdCluster, error) {
 	dir, err := os.MkdirTemp(dir, "ringd")
 	if err != nil {
 		return nil, err
 	}
-	ringd, err := stores.StartRingd(ctx, dir, stores.RingdConfig{Program: c.ringd, Members: members, Memory: memory, Redis: true})
+	ringd, err := stores.StartRingd(ctx, dir, stores.RingdConfig{Program: program, Members: members, Memory: memory, Redis: true})
 	if err != nil {
 		return nil, err
 	}

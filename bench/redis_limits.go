@@ -113,7 +113,7 @@ func endure(ctx context.Context, n nuisance, address string) (slowest time.Durat
 func (c *redisConfig) large(ctx context.Context, dir string) (string, error) {
 	const valueBytes, inFlight = 64 << 10, 16
 	const keys = 5 * leastMemory / valueBytes
-	ringd, err := c.startMembers(ctx, dir, fmt.Sprint(leastMemory), 1)
+	ringd, err := startRedisMembers(ctx, dir, c.ringd, fmt.Sprint(leastMemory), 1)
 	if err != nil {
 		return "", err
 	}

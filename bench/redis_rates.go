@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -17,6 +18,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/bench/internal/figures"
 	"github.com/ringd/ringd/bench/internal/stores"
+	"github.com/ringd/ringd/internal/load"
 )
 
 const (
@@ -31,72 +33,129 @@ func redisClient(address string) *redis.Client {
 	return redis.NewClient(&redis.Options{Addr: address, PoolSize: redisConnections, MaxRetries: -1, ReadTimeout: -1})
 }
 
-// redisKey returns a key as redis-benchmark makes it of "key:__rand_int__".
+func redisFailure(err error) load.Failure {
+	return load.Failure{Code: fmt.Sprintf("%.60s", err), Unknown: true}
+}
+
+// anyKey is what redis-benchmark replaces by one of the keys that redisKey returns.
+const anyKey = "key:__rand_int__"
+
 func redisKey(i int) string { return fmt.Sprintf("key:%012d", i) }
 
-// redisRow is a command, and how many of it each connection has under way.
+// redisRow is a command, with the number of connections that send it, and how many of it each has under way.
 type redisRow struct {
-	name, command string
-	pipeline      int
+	name, command         string
+	connections, pipeline int
 }
 
-func (r redisRow) String() string { return fmt.Sprintf("%s, pipeline %d", r.name, r.pipeline) }
+func (r redisRow) String() string {
+	return fmt.Sprintf("%s, %d connections, pipeline %d", r.name, r.connections, r.pipeline)
+}
+
+func (r redisRow) writes() bool { return !strings.HasPrefix(r.command, "GET ") }
 
 var redisRows = []redisRow{
-	{name: "SET", command: "SET key:__rand_int__ " + redisValue},
-	{name: "GET", command: "GET key:__rand_int__"},
-	{name: "INCR of one key", command: "INCR counter"},
-	{name: "HSET", command: "HSET hash:key:__rand_int__ field " + redisValue},
+	{"SET", "SET " + anyKey + " " + redisValue, redisConnections, 1},
+	{"SET", "SET " + anyKey + " " + redisValue, redisConnections, 16},
+	{"GET", "GET " + anyKey, redisConnections, 1},
+	{"GET", "GET " + anyKey, redisConnections, 16},
+	{"SET", "SET " + anyKey + " " + redisValue, 1, 1},
+	{"GET", "GET " + anyKey, 1, 1},
+	{"INCR of one key", "INCR counter", redisConnections, 1},
+	{"INCR of one key", "INCR counter", redisConnections, 16},
+	{"GET of one key", "GET " + redisKey(0), redisConnections, 1},
+	{"HSET", "HSET hash:" + anyKey + " field " + redisValue, redisConnections, 1},
+	{"HSET", "HSET hash:" + anyKey + " field " + redisValue, redisConnections, 16},
 }
 
-func (c *redisConfig) rates(ctx context.Context, dir string) (string, error) {
-	ringd, err := c.startRingd(ctx, dir, "1GiB")
+// rates measures the table "rates". After an error, it still returns the complete rows.
+func (c *redisConfig) rates(ctx context.Context, dir string) (_ string, err error) {
+	ringds, err := startRedisPorts(ctx, dir, c.ringd, c.baseline)
 	if err != nil {
 		return "", err
 	}
-	defer ringd.Close()
-	other, err := startRedis(ctx, dir, 0)
+	defer ringds.close()
+	replicated, err := startRedis(ctx, dir, 0)
 	if err != nil {
 		return "", err
 	}
-	defer other.Close()
-	own, t := ringd.AsRedis(), newTurns[redisRow](c.rounds, c.progress)
-	if err := cmp.Or(fillRedis(ctx, own), fillRedis(ctx, other)); err != nil {
-		return "", err
+	defer replicated.Close()
+	all := append(slices.Clone(ringds), replicated)
+	if c.kvrocks != "" {
+		kvrocks, err := stores.StartKvrocks(ctx, dir, c.kvrocks)
+		if err != nil {
+			return "", err
+		}
+		defer kvrocks.Close()
+		all = append(all, kvrocks)
 	}
-	table := figures.Table{Head: []string{"command", "pipeline", own.Name, other.Name, "ringd's rate to Redis's"}}
-	for _, r := range redisRows {
-		for _, r.pipeline = range []int{1, 16} {
-			if err := t.measure(ctx, r, []player{c.benchmarker(own, r), c.benchmarker(other, r)}); err != nil {
-				return "", err
-			}
-			table.Add(r.name, fmt.Sprint(r.pipeline), t.medians(r, own.Name), t.medians(r, other.Name), t.ratio(r, own.Name, other.Name, sample.rate))
+	var names []string
+	for _, s := range all {
+		if err := fillRedis(ctx, s); err != nil {
+			return "", fmt.Errorf("%s: %w", s.Name, err)
+		}
+		if names = append(names, s.Name); s.Name == replicated.Name {
+			names = append(names, waiterName(s))
 		}
 	}
-	return fmt.Sprintf("Commands per second, the servers' processor time for each, and the p99.\n%s\n\n%s%s", t.method(c.turn), table.String(), t.remarks()), nil
+	t := newTurns[redisRow](c.rounds, c.progress)
+	for _, r := range redisRows {
+		var players []player
+		for _, s := range all {
+			players = append(players, c.benchmarker(s, r))
+		}
+		if r.writes() {
+			players = append(players, c.waiter(replicated, r))
+		}
+		if err = t.measure(ctx, r, players); err != nil {
+			break
+		}
+	}
+	return c.ratesResults(t, names), err
+}
+
+// ratesResults returns the complete rows as Markdown. The first of the names is that of ringd.
+func (c *redisConfig) ratesResults(t *turns[redisRow], names []string) string {
+	head := []string{"command", "connections", "pipeline"}
+	absolute, relative := figures.Table{Head: slices.Concat(head, names)}, figures.Table{Head: slices.Concat(head, names[1:])}
+	for _, r := range t.rows {
+		cells := []string{r.name, fmt.Sprint(r.connections), fmt.Sprint(r.pipeline)}
+		ratios := slices.Clone(cells)
+		for i, name := range names {
+			if cells = append(cells, t.medians(r, name)); i > 0 {
+				ratios = append(ratios, t.ratio(r, base, name, sample.rate))
+			}
+		}
+		absolute.Add(cells...)
+		relative.Add(ratios...)
+	}
+	return fmt.Sprintf("%s\n\nCommands per second, the servers' processor time for each, and the p99:\n\n%s\n"+
+		"The rate of ringd as a multiple of each other's in the same round:\n\n%s%s", t.method(c.turn), absolute.String(), relative.String(), t.remarks())
 }
 
 func fillRedis(ctx context.Context, s stores.RedisService) error {
 	client := redisClient(s.Address)
 	defer client.Close()
-	_, err := client.Pipelined(ctx, func(p redis.Pipeliner) error {
-		for i := range redisKeys {
+	const pipeline = 100
+	return fillEach(ctx, redisKeys/pipeline, 4, func(ctx context.Context, n int) error {
+		p := client.Pipeline()
+		for i := n * pipeline; i < (n+1)*pipeline; i++ {
 			p.Set(ctx, redisKey(i), redisValue, 0)
 			p.HSet(ctx, "hash:"+redisKey(i), "field", redisValue)
 		}
-		return nil
+		_, err := p.Exec(ctx)
+		return err
 	})
-	return err
 }
 
 // benchmarker returns a player that runs redis-benchmark. That program takes a number of requests and no time, so each turn goes
 // by the rate of the one before. It fails at the first error that it is answered.
 func (c *redisConfig) benchmarker(s stores.RedisService, r redisRow) player {
 	host, port, _ := net.SplitHostPort(s.Address)
-	inFlight, rate := redisConnections*r.pipeline, 10_000.0
+	inFlight, rate := r.connections*r.pipeline, min(10_000, 1000*float64(r.connections))
 	return player{s.Name, s.Pids(), func(ctx context.Context) (got sample, err error) {
 		requests := inFlight * max(4, int(rate*c.turn.Seconds())/inFlight)
-		args := fmt.Sprintf("-h %s -p %s --csv -c %d -P %d -r %d -n %d %s", host, port, redisConnections, r.pipeline, redisKeys, requests, r.command)
+		args := fmt.Sprintf("-h %s -p %s --csv -c %d -P %d -r %d -n %d %s", host, port, r.connections, r.pipeline, redisKeys, requests, r.command)
 		before, errBefore := cpu(s.Pids())
 		out, err := exec.CommandContext(ctx, "redis-benchmark", strings.Fields(args)...).CombinedOutput()
 		after, errAfter := cpu(s.Pids())
@@ -152,7 +211,7 @@ func (c *redisConfig) besideGRPC(ctx context.Context, dir string) (string, error
 	}
 	t, own, calls, client := newTurns[redisRow](c.rounds, c.progress), routes[0].name, routes[1].name, routes[2].name
 	table := figures.Table{Head: []string{"", own, calls, client, "cost to " + calls, "cost to " + client}}
-	for _, r := range []redisRow{{name: "SET", pipeline: 1}, {name: "GET", pipeline: 1}} {
+	for _, r := range []redisRow{{"SET", "", redisConnections, 1}, {"GET", "", redisConnections, 1}} {
 		var players []player
 		for _, route := range routes {
 			operation := func(int, int) error { return route.do[r.name](strconv.Itoa(rand.N(redisKeys))) }
