@@ -166,7 +166,7 @@ func genMessage(t *rapid.T) replica.Message {
 		return replica.List{
 			Type: genText(t, "type"), Bucket: genText(t, "bucket"), Buckets: rapid.Bool().Draw(t, "buckets"),
 			After: genText(t, "after"), Started: rapid.Bool().Draw(t, "started"), Limit: rapid.IntRange(0, maxUint32).Draw(t, "limit"),
-			Wholes: rapid.Bool().Draw(t, "wholes"),
+			Wholes: rapid.Bool().Draw(t, "wholes"), InTransactions: rapid.Bool().Draw(t, "in transactions"),
 		}
 	case 7:
 		a := replica.ListAnswer{Done: rapid.Bool().Draw(t, "done")}
