@@ -136,8 +136,8 @@ func (c *redisConfig) ratesResults(t *turns[redisRow], names []string) string {
 func fillRedis(ctx context.Context, s stores.RedisService) error {
 	client := redisClient(s.Address)
 	defer client.Close()
-	const pipeline = 100
-	return fillEach(ctx, redisKeys/pipeline, 4, func(ctx context.Context, n int) error {
+	const pipeline = 50
+	return fillEach(ctx, redisKeys/pipeline, 2, func(ctx context.Context, n int) error {
 		p := client.Pipeline()
 		for i := n * pipeline; i < (n+1)*pipeline; i++ {
 			p.Set(ctx, redisKey(i), redisValue, 0)
