@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/request"
 )
 
 // handler is a command that the connection carries out itself. It has one of the two functions.
@@ -80,7 +81,7 @@ func (c *conn) dispatch(args []string) {
 	switch h := handlers[row.Name]; {
 	case c.onlyListens() && !row.Is(command.WhileSubscribed):
 		c.refuseCommand(args, resp.Errorf("ERR Can't execute '%s': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context", row.FullName(args)))
-	case row.NeverFits(args, c.in.valueBytesMax):
+	case request.RedisNeverFits(row, args, c.in.valueBytesMax):
 		c.refuse(command.TooLarge(c.in.valueBytesMax).Reply())
 	case c.transaction.isOpen && !h.steers:
 		c.queue(row, h, args)

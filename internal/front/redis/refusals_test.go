@@ -99,4 +99,13 @@ func (c cluster) testNeverFits(t *testing.T) {
 	}
 	conn.Send(redistest.Command(append([]string{"ZADD", "many", "CH", "XX"}, distinct...)...))
 	conn.Expect("0")
+
+	mset := []string{"MSET"}
+	for i := range 30_000 {
+		mset = append(mset, "{many}"+strconv.Itoa(i), "")
+	}
+	conn.Send("MULTI", redistest.Command(mset...), "DISCARD")
+	for _, want := range []string{"OK", "-ERR ...value_bytes_max...", "OK"} {
+		conn.Expect(want)
+	}
 }

@@ -112,6 +112,9 @@ func (d *Draft) Get(key command.Key) (command.Entry, error) {
 // Apply implements command.Keyspace.
 func (d *Draft) Apply(changes []command.Change) error {
 	first, bytesBefore := len(d.undo), make(map[*Group]int)
+	if len(changes) > 1 { // in another order, each new key would move many entries of its group
+		changes = slices.SortedFunc(slices.Values(changes), func(a, b command.Change) int { return strings.Compare(a.Name, b.Name) })
+	}
 	for _, c := range changes {
 		g := d.Groups.Find(c.Key)
 		if g == nil {
@@ -166,6 +169,23 @@ func (d *Draft) dropRewrites(first int) {
 
 // Growth returns by how many bytes the changes have made the groups larger.
 func (d *Draft) Growth() int { return max(d.growth, 0) }
+
+// NeverFits reports whether the arguments of a command alone would make a group larger than bytesMax.
+func NeverFits(row *command.Row, args []string, bytesMax int) bool {
+	if row.Name != "mset" || len(args)*entryOverhead < bytesMax || len(args)%2 == 0 {
+		return row.NeverFits(args, bytesMax)
+	}
+	isCounted, bytesOf := map[string]bool{}, map[string]int{}
+	for i := len(args) - 2; i > 0; i -= 2 { // the last value of a key is the one that stays
+		if name, tag := args[i], TagOf(args[i]); tag != name && !isCounted[name] {
+			isCounted[name] = true
+			if bytesOf[tag] += entryOverhead + len(name) + len(args[i+1]); bytesOf[tag] > bytesMax {
+				return true
+			}
+		}
+	}
+	return false
+}
 
 // TooLargeText says that a group would outgrow its limit.
 func TooLargeText(bytesMax int) string {
