@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/internal/testing/redistest"
-	"github.com/ringd/ringd/internal/topic"
 )
 
 // Each refusal is tried with keys of one group, which a runner executes, and of several, which a transaction locks.
@@ -26,7 +25,7 @@ func (c cluster) testAllOrNothing(t *testing.T) {
 			"SETRANGE " + text + " 2000000 x",
 			"LCS " + text + " " + text,
 			redistest.Command("PUBLISH", large[:1025], "x"),
-			redistest.Command("PUBLISH", "news", strings.Repeat("x", topic.MessageBytesMax+1)),
+			redistest.Command("PUBLISH", "news", strings.Repeat("x", 1<<20+1)),
 			redistest.Command("SCRIPT", "LOAD", strings.Repeat(" ", 300<<10)),
 			eval("redis.pcall('RPUSH', KEYS[2], ('x'):rep(2e5))"),
 			eval("redis.pcall('SETRANGE', KEYS[1], 2e6, 'x')"),
