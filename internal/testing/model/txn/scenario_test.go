@@ -7,7 +7,7 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-var large = flag.Bool("model.large", false, "allow one more fault in each scenario, which takes minutes and gigabytes")
+var large = flag.Bool("model.large", false, "allow one more fault in each scenario, which takes half a minute and much memory")
 
 // A scenario has actors that begin at any time. Keys have a value at the beginning, unless they are named here.
 type scenario struct {
