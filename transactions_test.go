@@ -44,7 +44,9 @@ func TestTransactions(t *testing.T) {
 	b := bank{cluster: cluster}
 	b.Client = b.dial(t)
 	need(b.Admin().CreateBucketType(t.Context(), &ringdv1.CreateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: "bank", Strict: true}}))(t)
-	need(b.Admin().UpdateSettings(t.Context(), &ringdv1.UpdateSettingsRequest{Values: map[string]string{"once_ids_max": strconv.Itoa(onceMax)}}))(t)
+	// On a busy machine, a large step outlasts the default of read_after. The next owners then compete with the first for the key.
+	settings := map[string]string{"once_ids_max": strconv.Itoa(onceMax), "read_after": "4s"}
+	need(b.Admin().UpdateSettings(t.Context(), &ringdv1.UpdateSettingsRequest{Values: settings}))(t)
 	t.Run("conditions and results", b.testConditions)
 	t.Run("expiry", b.testExpiry)
 	t.Run("the limits are reached", b.testLargest)

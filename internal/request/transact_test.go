@@ -1,0 +1,67 @@
+package request
+
+import (
+	"context"
+	"testing"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/txn/strict"
+	"github.com/ringd/ringd/replica"
+)
+
+// refuser is a member at which the first transaction has an unknown outcome, and the condition of every later one fails.
+type refuser struct {
+	*retrier
+	got []*strict.Request
+}
+
+func newRefuser(t *testing.T) *refuser {
+	r := &refuser{retrier: newRetrier(t)}
+	r.core.member = r
+	return r
+}
+
+func (r *refuser) Transact(_ context.Context, t *strict.Request) (strict.Result, error) {
+	if r.got = append(r.got, t); len(r.got) == 1 {
+		return strict.Result{}, errLost
+	}
+	return strict.Result{Failed: []int{0}}, nil
+}
+
+// keyedDeletion returns a transaction with an idempotency key that deletes a key with the given version.
+func keyedDeletion(version uint64) *ringdv1.TransactRequest {
+	put := keyedPut("key", "")
+	return &ringdv1.TransactRequest{
+		Conditions: []*ringdv1.TransactRequest_Condition{{Key: writersKey, Requires: &ringdv1.TransactRequest_Condition_Version{Version: version}}},
+		Operations: []*ringdv1.TransactRequest_Operation{{Kind: &ringdv1.TransactRequest_Operation_Delete{Delete: writersKey}}},
+		RequestId:  put.RequestId, Options: put.Options,
+	}
+}
+
+func TestARefusedTransactionSpeaksForOtherAttemptsOnlyIfItIsDecisive(t *testing.T) {
+	r := newRefuser(t)
+	r.want("unknown", keyedDeletion(0))
+	r.want("unknown", keyedDeletion(0))
+	equal(t, "the retry is exactly-once, under the same id", r.got[1].Once && r.got[1].ID == r.got[0].ID, true)
+
+	r = newRefuser(t)
+	r.want("unknown", keyedDeletion(7))
+	r.want("ok", keyedDeletion(7))
+	r.want("ok", keyedDeletion(7))
+	equal(t, "the attempts that have run", len(r.got), 2)
+	equal(t, "the retry is repeated", r.got[1].Repeated, true)
+	equal(t, "an attempt counts toward once_ids_max", r.got[0].Once || r.got[1].Once, false)
+}
+
+func TestTransactionsNeedWritableTypesAndUpgradedMembers(t *testing.T) {
+	r, deletion := newRefuser(t), keyedDeletion(7)
+	deletion.RequestId = nil
+	for _, sharing := range []replica.Sharing{{ReadOnly: true}, {HomeElsewhere: true}} {
+		bucketType := r.state.BucketTypes[replica.DefaultBucketType]
+		bucketType.Sharing = sharing
+		r.state.BucketTypes[replica.DefaultBucketType] = bucketType
+		r.want(replica.KindInvalid.String(), deletion)
+	}
+	r.runRelease(7)
+	r.want(replica.KindUnavailable.String(), deletion)
+}
