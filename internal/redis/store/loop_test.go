@@ -16,7 +16,10 @@ func TestARunnerGivesUpOnADiskThatHangs(t *testing.T) {
 		c.members[0].peekTakes.Store(int64(group.WriteWithin + time.Second))
 		c.expect("incr k", "1")
 		time.Sleep(group.WriteWithin)
-		c.equal("runners that wait", len(c.members[0].store.incoming.mu.waiting), 0)
+		incoming := &c.members[0].store.incoming
+		incoming.mu.Lock()
+		c.equal("runners that wait", len(incoming.mu.waiting), 0)
+		incoming.mu.Unlock()
 		c.members[0].peekTakes.Store(0)
 		time.Sleep(time.Minute) // the disk answers after all
 		c.expect("incr k", "2")
