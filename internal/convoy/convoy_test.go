@@ -31,7 +31,9 @@ func configOf(t *testing.T, n int, self byte, down ...byte) Config {
 	}
 	return Config{
 		Self: ring.MemberID{self}, Ring: r, Type: replica.NewStrictBucketType("s", n), Majority: n/2 + 1, BytesMax: 1 << 20,
-		Reach: func(id ring.MemberID) (time.Duration, bool) { return time.Duration(id[0]), !slices.Contains(down, id[0]) },
+		Reach: func(id ring.MemberID) (time.Duration, bool) {
+			return time.Duration(id[0]), !slices.Contains(down, id[0])
+		},
 	}
 }
 
