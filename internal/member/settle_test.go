@@ -213,10 +213,13 @@ func TestSweepAfterRestartAndMove(t *testing.T) {
 	a := startConfig(t, config)
 	must(t, createStrict(t, a, "strict", 1))
 	restarted, moved := keysIn(a, "strict", 2), keysIn(a, "strict", config.Partitions)
-	slow := stall(t, a, time.Hour, moved...)
-	stall(t, a, time.Hour, restarted...).commit(t, a)
+	for _, k := range slices.Concat(restarted, moved) {
+		strictClientOf(t, a, "strict").put(k.Key, "old") // the cleanup of tombstones would find keys without a value too
+	}
+	first, slow := stall(t, a, time.Hour, restarted...), stall(t, a, time.Hour, moved...)
 	stop(t, a)
 	a = startConfig(t, config)
+	first.commit(t, a)
 	awaitSettled(t, a, "new", restarted...)
 
 	b := startMember(t, "b", a.Endpoints().GRPC)
@@ -224,5 +227,5 @@ func TestSweepAfterRestartAndMove(t *testing.T) {
 	commitAll(t, a, nil)
 	wait.Until(t, "all slots have moved", func() bool { return len(a.State().Moves) == 0 })
 	slow.take(t, a, slow.Primary, replica.Step{Kind: replica.StepDecide})
-	awaitSettled(t, a, "", moved...)
+	awaitSettled(t, a, "old", moved...)
 }
