@@ -76,10 +76,11 @@ func (x transactions) checkTransfer(ctx context.Context) error {
 	return errors.Join(unpaid, lost)
 }
 
+// checkConditions requires a version that no value has, so the client can repeat the transaction after a lost answer.
 func (x transactions) checkConditions(ctx context.Context) error {
 	b := x.bucket()
 	_, err := x.w.app.Transact(ctx, client.Transaction{
-		If:   []client.Condition{b.Exists(payer), b.HasValue(kept, []byte("closed"))},
+		If:   []client.Condition{b.Exists(payer), b.HasVersion(kept, 1)},
 		Then: []client.Operation{b.DeleteOp(kept), b.DeleteOp(payer)},
 	})
 	refusal, ok := errors.AsType[*client.ConditionsError](err)
