@@ -36,13 +36,15 @@ type item struct {
 	Sketch               []byte `json:"hll_b64"`
 }
 
-// valueText is a stored value. ringctl prints one of the type application/json as it is, and any other as a string.
+// valueText is a stored value. ringctl prints one of the type application/json as indented JSON, and any other as a string.
 type valueText string
 
 func (v *valueText) UnmarshalJSON(raw []byte) error {
 	if raw[0] != '"' {
-		*v = valueText(raw)
-		return nil
+		var compact bytes.Buffer
+		err := json.Compact(&compact, raw)
+		*v = valueText(compact.String())
+		return err
 	}
 	return json.Unmarshal(raw, (*string)(v))
 }
