@@ -126,19 +126,19 @@ func (c *Coordinator) endGet(w waiter, v *quorum.View, r *quorum.Result) {
 // BeginWrite begins a put or a delete, and calls done with the outcome. If this member does not own the key, it forwards the
 // write to an owner. The argument forwarded says that the write has come from another member in that way.
 func (c *Coordinator) BeginWrite(ctx context.Context, w replica.Write, forwarded bool, done func(quorum.Result, error)) {
-	c.beginWrite(ctx, w, forwarded, !forwarded, done)
-}
-
-// beginWrite is BeginWrite. The argument waits says whether the write waits for a transaction that has locked its key.
-func (c *Coordinator) beginWrite(ctx context.Context, w replica.Write, forwarded, waits bool, done func(quorum.Result, error)) {
 	v, err := c.view(ctx, w.Key, w.Options)
 	if err != nil {
 		done(quorum.Result{}, err)
 		return
 	}
-	if waits && v.Quorums.Linearizable {
+	if !forwarded && v.Quorums.Linearizable {
 		done = c.behindLocks(ctx, w, v.Deadline, done)
 	}
+	c.launchWrite(ctx, v, w, forwarded, done)
+}
+
+// launchWrite begins a write that does not wait for the lock of a transaction.
+func (c *Coordinator) launchWrite(ctx context.Context, v quorum.View, w replica.Write, forwarded bool, done func(quorum.Result, error)) {
 	ws := workspaces.Get().(*quorum.Workspace)
 	c.launchIn(ws, ws.NewWrite(v, w, forwarded), v, waiter{ctx, OpOf(&w), w.Key, done})
 }

@@ -20,7 +20,7 @@ func (c *Coordinator) Transact(ctx context.Context, r *strict.Request) (strict.R
 	if err != nil {
 		return strict.Result{}, err
 	}
-	m, cancel := c.StrictMember(ctx, v.Deadline)
+	m, cancel := c.strictMember(ctx, v.Deadline, r.Slack())
 	defer cancel()
 	return strict.Transact(m, r)
 }
@@ -58,14 +58,20 @@ func (c *Coordinator) behindLocks(ctx context.Context, w replica.Write, deadline
 // StrictMember returns this member as one request sees it. If ctx ends, the request waits for no further lock. But its steps go
 // on until the deadline, so that it leaves no locks behind. The caller has to call cancel.
 func (c *Coordinator) StrictMember(ctx context.Context, deadline time.Time) (_ strict.Member, cancel func()) {
+	return c.strictMember(ctx, deadline, 0)
+}
+
+func (c *Coordinator) strictMember(ctx context.Context, deadline time.Time, slack time.Duration) (_ *strictMember, cancel func()) {
 	steps, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline)
-	return &strictMember{c, ctx, steps, deadline}, cancel
+	return &strictMember{c, ctx, steps, deadline, slack}, cancel
 }
 
 type strictMember struct {
 	c             *Coordinator
 	caller, steps context.Context
 	deadline      time.Time
+	// slack is added to read_after. A second owner that gets a large write would compete for its key, and slow both down.
+	slack time.Duration
 }
 
 func (m *strictMember) Now() time.Time { return clock.Now() }
@@ -88,7 +94,7 @@ func (m *strictMember) Write(writes []replica.Write) []quorum.Result {
 	results := sideBySide(len(writes), func(i int, done func(quorum.Result, error)) {
 		w := writes[i]
 		w.Options.Timeout = m.timeout()
-		m.c.beginWrite(m.steps, w, false, false, done)
+		m.begin(m.steps, w, done)
 	})
 	for _, r := range results {
 		if r.Step != nil && r.Step.Outcome == replica.OutcomeBlocked || r.Err != nil && replica.ReasonOf(r.Err) == replica.ReasonKeyLocked {
@@ -104,8 +110,18 @@ const postWithin = 5 * time.Second
 func (m *strictMember) Post(writes []replica.Write) {
 	for _, w := range writes {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(m.caller), postWithin)
-		m.c.beginWrite(ctx, w, false, false, func(quorum.Result, error) { cancel() })
+		m.begin(ctx, w, func(quorum.Result, error) { cancel() })
 	}
+}
+
+func (m *strictMember) begin(ctx context.Context, w replica.Write, done func(quorum.Result, error)) {
+	v, err := m.c.view(ctx, w.Key, w.Options)
+	if err != nil {
+		done(quorum.Result{}, err)
+		return
+	}
+	v.ReadAfter += m.slack
+	m.c.launchWrite(ctx, v, w, false, done)
 }
 
 func (m *strictMember) Read(keys []replica.Key, bytesMax int) []quorum.Result {

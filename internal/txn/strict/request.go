@@ -78,6 +78,18 @@ func (r *Request) Keys() []replica.Key {
 	return keys
 }
 
+// slackMax is the Slack of the largest request. With it, the keys of a dead member are still free within three seconds.
+const slackMax = time.Second
+
+// Slack returns how much longer the request's steps may take because of its values.
+func (r *Request) Slack() time.Duration {
+	bytes := 0
+	for i := range r.Operations {
+		bytes += len(r.Operations[i].Value)
+	}
+	return (slackMax * time.Duration(bytes) / BytesMax).Truncate(time.Millisecond)
+}
+
 // IsDecisive reports whether the request requires a version of a key that it writes. A version never comes back, so such a request
 // takes effect at most once, however often it is sent.
 func (r *Request) IsDecisive() bool {

@@ -58,6 +58,7 @@ func (t *transaction) withLocks() (result Result, err error) {
 }
 
 func (t *transaction) attempt(a *txn.Attempt) ([]*causal.Sibling, error) {
+	a.Lease += t.request.Slack()
 	t.verdicts = make(map[replica.Key]replica.StepAnswer, len(t.keys))
 	if err := a.Lock(t.keys); err != nil {
 		if errors.Is(err, txn.ErrRefused) {
