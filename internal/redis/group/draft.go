@@ -170,9 +170,9 @@ func (d *Draft) dropRewrites(first int) {
 // Growth returns by how many bytes the changes have made the groups larger.
 func (d *Draft) Growth() int { return max(d.growth, 0) }
 
-// NeverFits reports whether the arguments of a command alone would make a group larger than bytesMax.
+// NeverFits reports whether the arguments of a command alone would make a group larger than bytesMax. That is 0 if it is unknown.
 func NeverFits(row *command.Row, args []string, bytesMax int) bool {
-	if row.Name != "mset" || len(args)*entryOverhead < bytesMax || len(args)%2 == 0 {
+	if row.Name != "mset" || bytesMax == 0 || len(args)*entryOverhead < bytesMax || len(args)%2 == 0 {
 		return row.NeverFits(args, bytesMax)
 	}
 	isCounted, bytesOf := map[string]bool{}, map[string]int{}

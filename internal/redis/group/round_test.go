@@ -29,3 +29,10 @@ func TestARoundEndsWhenItsTimeIsUp(t *testing.T) {
 	expect(1, []Step{{Commands: [][]string{eval}}, {Commands: [][]string{eval, eval}}, increment}, Done, Returned, Postponed)
 	expect(2, []Step{increment, increment}, Done, Postponed)
 }
+
+func TestAnUnknownLimitRefusesNoMSET(t *testing.T) {
+	args := []string{"mset", "{a}1", "x"}
+	if row, _ := command.Find(args); NeverFits(row, args, 0) {
+		t.Error("the command is refused")
+	}
+}
