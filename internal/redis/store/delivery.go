@@ -125,8 +125,8 @@ func (d *delivery) nextOwner() (next ring.MemberID, ok bool) {
 // isOnlySlow reports whether an owner whose report is missing still answers other batches. After half of a call's time, that no
 // longer counts: the owner may be stuck on this group alone.
 func (d *delivery) isOnlySlow() bool {
-	now := clock.Now()
-	isAlive := func(owner ring.MemberID) bool { return now.Before(d.hearing.of(owner).aliveUntil) }
+	now, readAfter := clock.Now(), d.member.State().Settings.ReadAfter
+	isAlive := func(owner ring.MemberID) bool { return now.Before(d.hearing.of(owner).aliveUntil(d.began, readAfter)) }
 	return now.Sub(d.began) < callWithin/2 && slices.ContainsFunc(d.awaited, isAlive)
 }
 
@@ -135,7 +135,7 @@ func (d *delivery) send(to ring.MemberID) {
 	s, b, sent := d.Store, &d.batch, clock.Now()
 	done := func(answer group.Answer, err error) {
 		if err == nil {
-			s.hearing.answered(to, time.Since(sent), s.member.State().Settings.ReadAfter)
+			s.hearing.answered(to, time.Since(sent))
 		}
 		d.loop.do(func() { d.afterReport(report{to, answer, err}) })
 	}

@@ -63,6 +63,31 @@ func TestSlowOwnersGetNoSecondRunner(t *testing.T) {
 	})
 }
 
+// A large transaction sends its steps in bursts. An owner has nothing to answer while a burst waits for the others.
+func TestAnOwnerIsNotSilentWhileNobodyAsksIt(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.setFault(func(_ int, at point) error {
+			if at == beforeWrite {
+				time.Sleep(400 * time.Millisecond)
+			}
+			return nil
+		})
+		c.expect("incr first", "1")
+		c.repeats.Store(0)
+		for i := range 5 {
+			time.Sleep(time.Second)
+			c.expect(fmt.Sprint("incr k", i), "1")
+		}
+		c.equal("repeated batches", c.repeats.Load(), int64(0))
+
+		time.Sleep(time.Minute)
+		c.setFault(freezeOnce(0, beforeWrite, time.Minute))
+		began := time.Now()
+		c.expect("incr last", "1")
+		c.equal("a slow answer of long ago excuses no silence", time.Since(began) < time.Second/2, true)
+	})
+}
+
 func TestARefusedLockIsNotTakenByALateAttempt(t *testing.T) {
 	inCluster(t, func(c *cluster) {
 		c.expect("set lock other", "OK")

@@ -22,15 +22,25 @@ type hearing struct {
 
 // heard is the latest news of one owner. At most one of its times is set.
 type heard struct {
-	// aliveUntil is how long the owner's last answer shows that it works.
-	aliveUntil time.Time
+	// answeredAt is the time of the owner's last answer, and took is how long that was awaited.
+	answeredAt time.Time
+	took       time.Duration
 	// silentUntil is how long the owner is asked last, because an attempt became overdue.
 	silentUntil time.Time
 }
 
-// answered notes an answer. The longer it took, the longer the next one may take.
-func (h *hearing) answered(owner ring.MemberID, took, readAfter time.Duration) {
-	h.note(owner, heard{aliveUntil: clock.Now().Add(max(readAfter, 2*took))})
+// aliveUntil returns how long the last answer shows that the owner works on a batch. The longer it took, the longer the next one may
+// take. A short pause before the batch does not count, because the owner may have had nothing to answer.
+func (h heard) aliveUntil(batchBegan time.Time, readAfter time.Duration) time.Time {
+	patience := max(readAfter, 2*h.took)
+	if pause := batchBegan.Sub(h.answeredAt); pause > 0 && pause < silentFor {
+		patience = max(patience, pause+2*h.took)
+	}
+	return h.answeredAt.Add(patience)
+}
+
+func (h *hearing) answered(owner ring.MemberID, took time.Duration) {
+	h.note(owner, heard{answeredAt: clock.Now(), took: took})
 }
 
 // missed notes that an attempt is overdue.
