@@ -2,6 +2,8 @@ package store
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -176,5 +178,35 @@ func TestWaitersShareTheReadsOfAPrimary(t *testing.T) {
 		if waiters.Wait(); reads.Load() > keys/10 {
 			c.Errorf("%d waiters have sent %d reads", keys, reads.Load())
 		}
+	})
+}
+
+func TestALookDoesNotFailWithTheDeadlineOfAnother(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		s, id := c.members[gateway].store, group.ID{Name: "k"}
+		c.setFault(freezeOnce(gateway, beforeRead, time.Second))
+		go s.look(id, time.Now().Add(callWithin))
+		time.Sleep(time.Millisecond)
+		c.setFault(func(int, point) error { return errDown })
+		go s.look(id, time.Now().Add(100*time.Millisecond))
+		time.Sleep(time.Millisecond)
+		time.AfterFunc(200*time.Millisecond, func() { c.setFault(nil) })
+		c.must(s.look(id, time.Now().Add(callWithin)).Err)
+	})
+}
+
+func TestTidyLeavesALargeCommitToItsMemberAtFirst(t *testing.T) {
+	const keys = 200
+	inCluster(t, func(c *cluster) {
+		c.dieAfter(2*keys, "mset"+numbered(" k%d 7", keys)) // the locks, the stagings, and the commit
+		var w txn.Waiter
+		tidy := func() int {
+			_, _ = c.members[0].store.Tidy(&w, slices.Collect(maps.Keys(c.ledgers())), time.Now().Add(time.Second))
+			return len(c.ledgers())
+		}
+		c.equal("unsettled groups at first", tidy(), keys)
+		time.Sleep(txn.Lease + timeFor(keys))
+		c.equal("unsettled groups later", tidy(), 0)
+		c.expect("mget k0 k199", "7 7")
 	})
 }

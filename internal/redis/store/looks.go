@@ -17,17 +17,21 @@ type looks struct {
 }
 
 type look struct {
-	ended chan struct{}
-	sight txn.Sight
+	deadline time.Time // of the command that reads for all
+	ended    chan struct{}
+	sight    txn.Sight
 }
 
 // look returns the ledger of a group, from a read that begins after this call. The caller must not change it.
 func (s *Store) look(id group.ID, deadline time.Time) txn.Sight {
-	next, isShared := s.looks.next.LoadOrStore(id, &look{ended: make(chan struct{})})
+	next, isShared := s.looks.next.LoadOrStore(id, &look{deadline: deadline, ended: make(chan struct{})})
 	l := next.(*look)
 	if isShared {
 		select {
 		case <-l.ended:
+			if l.sight.Err != nil && time.Until(l.deadline) <= retryPause && time.Until(deadline) > retryPause {
+				return s.look(id, deadline) // only the other command has run out of time
+			}
 			return l.sight
 		case <-time.After(time.Until(deadline)):
 			return txn.Sight{Err: errSilent}

@@ -6,7 +6,6 @@ import (
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/internal/txn"
-	"github.com/ringd/ringd/replica"
 )
 
 // insist is take for a step that may meet locks. It waits for them, and settles a transaction that is decided or seems dead.
@@ -22,15 +21,6 @@ func (s *Store) insist(id group.ID, step group.Step, deadline time.Time) (group.
 			return group.Result{}, err
 		}
 	}
-}
-
-// Tidy is txn.Waiter.Tidy for the strict keys of groups.
-func (s *Store) Tidy(w *txn.Waiter, keys []replica.Key, deadline time.Time) (isTidy bool, err error) {
-	if !s.calls.Enter() {
-		return false, errStopping
-	}
-	defer s.calls.Leave()
-	return w.Tidy(host{s, deadline}, keys)
 }
 
 // withCommitted returns a group with the writes of its committed transactions, for listings and backups. It neither waits nor writes.

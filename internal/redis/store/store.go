@@ -81,6 +81,8 @@ type Store struct {
 	turns    turns.Queues[command.Key]
 	looks    looks
 
+	largeCommits sightings
+
 	// fitting is the last agreed state that was found to have a fitting bucket type. Preparing has an element while one is looked for.
 	fitting   atomic.Pointer[state.State]
 	preparing chan struct{}

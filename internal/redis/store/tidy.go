@@ -1,0 +1,60 @@
+package store
+
+import (
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/txn"
+	"github.com/ringd/ringd/replica"
+)
+
+// Tidy is txn.Waiter.Tidy for the strict keys of groups.
+func (s *Store) Tidy(w *txn.Waiter, keys []replica.Key, deadline time.Time) (isTidy bool, err error) {
+	if !s.calls.Enter() {
+		return false, errStopping
+	}
+	defer s.calls.Leave()
+	return w.Tidy(tidier{host{s, deadline}}, keys)
+}
+
+// A tidier is the host of Tidy. It leaves a large commit alone while the transaction's own member may be finishing it. That takes
+// seconds, in which each owner would send all the same steps again.
+type tidier struct{ host }
+
+func (t tidier) Look(keys []replica.Key) []txn.Sight {
+	sights := t.host.Look(keys)
+	for i, sight := range sights {
+		for _, c := range sight.Commits {
+			if n := len(c.Others); n > parallelMax && t.largeCommits.ageOf(c.ID) < txn.Lease+timeFor(n) {
+				sights[i] = txn.Sight{Err: txn.ErrBusy}
+			}
+		}
+	}
+	return sights
+}
+
+// sightings remembers when transactions were first seen. It is safe for concurrent use.
+type sightings struct {
+	mu struct {
+		sync.Mutex
+		first map[uint64]time.Time
+	}
+}
+
+func (s *sightings) ageOf(id uint64) time.Duration {
+	const keptFor = 10 * sweepAgainAfter
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := clock.Now()
+	if first, isKnown := s.mu.first[id]; isKnown {
+		return now.Sub(first)
+	}
+	if s.mu.first == nil {
+		s.mu.first = make(map[uint64]time.Time)
+	}
+	maps.DeleteFunc(s.mu.first, func(_ uint64, first time.Time) bool { return now.Sub(first) > keptFor })
+	s.mu.first[id] = now
+	return 0
+}
