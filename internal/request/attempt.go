@@ -185,7 +185,8 @@ func (a *attempt) begin(ctx context.Context) (*receiptKey, receipt, error) {
 // firstReceipt returns the receipt of a request that no earlier attempt with a receipt can have applied.
 func (a *attempt) firstReceipt(ctx context.Context, fingerprint []byte, now time.Time, window time.Duration) (r receipt, err error) {
 	id := a.key.id // an attempt from before the upgrade has used this one
-	if !a.key.isCurrent(now, window) {
+	// A put with the same idempotency key has a receipt of its own. With its id, a transaction would count as its retry.
+	if _, isTransaction := a.request.Message.(*ringdv1.TransactRequest); isTransaction || !a.key.isCurrent(now, window) {
 		random := newRequestID()
 		id = causal.NewRequestID(now, [10]byte(random[6:]))
 	}

@@ -3,6 +3,7 @@ package request
 import (
 	"context"
 	"testing"
+	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/txn/strict"
@@ -64,4 +65,14 @@ func TestTransactionsNeedWritableTypesAndUpgradedMembers(t *testing.T) {
 	}
 	r.runRelease(7)
 	r.want(replica.KindUnavailable.String(), deletion)
+}
+
+// A key that has seen a request id takes a transaction with that id for a retry, and reports a commit.
+func TestATransactionSharesNoIDWithAPutThatHasItsIdempotencyKey(t *testing.T) {
+	r, deletion, key := newRefuser(t), keyedDeletion(0), timedKey(time.Now(), 7)
+	deletion.RequestId = []byte(key)
+	r.want("unknown", deletion)
+	r.want("unknown", deletion)
+	equal(t, "the transaction has the id of the put", r.got[0].ID == idempotencyKeyFrom([]byte(key)).id, false)
+	equal(t, "the retry has the id of the first attempt", r.got[1].ID, r.got[0].ID)
 }
