@@ -29,7 +29,7 @@ type Config struct {
 	// Type is the strict type of all keys, and Majority is the R of its quorums.
 	Type     replica.BucketType
 	Majority int
-	// BytesMax is as quorum.View.ReadBytesMax, and above 0.
+	// BytesMax is as quorum.View.ReadBytesMax, and above 0. Small values are read in any case.
 	BytesMax int
 	// Reach says how long another member's recent answers took, and whether it is up and understands replica.Reads.
 	Reach func(ring.MemberID) (latency time.Duration, ok bool)
@@ -129,9 +129,10 @@ func (c *Convoy) member(id ring.MemberID) int {
 
 func (c *Convoy) legTo(m *candidate) *Leg {
 	if m.leg < 0 {
-		leg := Leg{To: m.id, Message: replica.Reads{Class: c.class, BytesMax: c.config.BytesMax}}
-		if m.id != c.config.Self {
-			leg.Message.BytesMax = min(c.config.BytesMax, sentBytesMax)
+		// The bound is for whole objects. With a lower one, a read that needs no value would not even get the versions.
+		leg := Leg{To: m.id, Message: replica.Reads{Class: c.class, BytesMax: sentBytesMax}}
+		if m.id == c.config.Self {
+			leg.Message.BytesMax = max(c.config.BytesMax, sentBytesMax)
 		}
 		if m.leg = len(c.Legs); m.leg < c.config.Majority { // in a small cluster, these legs get all keys
 			leg.Message.Keys, leg.keys = make([]replica.KeyRead, 0, cap(c.keys)), make([]int, 0, cap(c.keys))

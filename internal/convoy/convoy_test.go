@@ -179,3 +179,19 @@ func TestOwnersThatCantBeAskedArePassedOver(t *testing.T) {
 		t.Errorf("without a majority: %+v", c.Legs)
 	}
 }
+
+// Transactions read versions and ledgers with a BytesMax of 1.
+func TestAConvoyAnswersReadsThatNeedNoValue(t *testing.T) {
+	for _, self := range []byte{1, 9} {
+		config := configOf(t, 3, self)
+		config.BytesMax = 1
+		c := New(config, 1)
+		c.Add(keyOf(0))
+		w := world(func(ring.MemberID, replica.Key) replica.Message {
+			return answerOf(5, c.class, func(*causal.Sibling) {})
+		})
+		if got := w.drive(c, 0, 1); len(got) != 1 || got[0].IsStraggler {
+			t.Errorf("member %d reads the key a second time", self)
+		}
+	}
+}
