@@ -2,6 +2,7 @@ package txn
 
 import (
 	"errors"
+	"strings"
 
 	"github.com/ringd/ringd/replica"
 )
@@ -35,7 +36,7 @@ func WithOutcome(err error, mayBeApplied bool) error {
 	if whole.MaybeApplied = mayBeApplied; mayBeApplied {
 		whole.Kind = replica.KindUnknown
 	} else if whole.Kind == replica.KindUnknown {
-		whole.Kind = replica.KindUnavailable
+		whole.Kind, whole.Message = replica.KindUnavailable, strings.TrimSuffix(whole.Message, ": the outcome is unknown")
 	}
 	return &whole
 }

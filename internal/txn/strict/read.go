@@ -112,6 +112,7 @@ func (t *transaction) statesAfter(before findings, versionAt func(replica.Key) c
 		if !op.IsGet {
 			s := op.Sibling(causal.HLC(0).Next(t.TimeReached()))
 			s.State = &causal.State{Version: versionAt(op.Key)}
+			s.Tombstone = s.Tombstone || s.Expired(t.TimeReached().UnixMilli())
 			written[op.Key] = &s
 		}
 		s := written[op.Key]

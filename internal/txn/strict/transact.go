@@ -152,10 +152,11 @@ func (t *transaction) refusal() (Result, error) {
 	if r.Repeated && r.isWritten(t.keys[0]) && !slices.ContainsFunc(failed, isForGood) {
 		return Result{}, txn.WithOutcome(errUndecided, true)
 	}
-	// One failed condition is enough to refuse. So a key that can't be read only leaves the list shorter.
-	if found, err := t.readForConditions(unasked); err == nil {
-		failed = append(failed, t.failedIn(found)...)
+	found, err := t.readForConditions(unasked)
+	if err != nil {
+		return Result{}, err
 	}
+	failed = append(failed, t.failedIn(found)...)
 	slices.Sort(failed)
 	return Result{Failed: failed}, nil
 }

@@ -4,7 +4,8 @@ import sys
 
 import redis
 
-master = redis.Sentinel([address.split(":") for address in sys.argv[1:]]).master_for("ringd")
+addresses = [address.split(":") for address in sys.argv[1:]]
+master = redis.Sentinel([(host, int(port)) for host, port in addresses]).master_for("ringd")
 for _ in sys.stdin:
     try:
         master.incr("survivor")
