@@ -23,11 +23,14 @@ func (s *Store) Tidy(w *txn.Waiter, keys []replica.Key, deadline time.Time) (isT
 // seconds, in which each owner would send all the same steps again.
 type tidier struct{ host }
 
+// leftAloneMax leaves the sweep enough time to finish the largest commit of a dead member within ten seconds.
+const leftAloneMax = 3 * time.Second
+
 func (t tidier) Look(keys []replica.Key) []txn.Sight {
 	sights := t.host.Look(keys)
 	for i, sight := range sights {
 		for _, c := range sight.Commits {
-			if n := len(c.Others); n > parallelMax && t.largeCommits.ageOf(c.ID) < txn.Lease+timeFor(n) {
+			if n := len(c.Others); n > parallelMax && t.largeCommits.ageOf(c.ID) < min(txn.Lease+timeFor(n), leftAloneMax) {
 				sights[i] = txn.Sight{Err: txn.ErrBusy}
 			}
 		}

@@ -62,6 +62,9 @@ the failed conditions, from 0, in "failed_conditions".`,
 			if err != nil {
 				return err
 			}
+			if d == client.AtMostOnce {
+				return exit.Usagef("--delivery is at-least-once or exactly-once for a transaction, because its sender has to learn the outcome")
+			}
 			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
 				t, operations := transactionOf(c, steps, options)
 				done, err := c.Transact(ctx, t, client.Deliver(d))
