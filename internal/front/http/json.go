@@ -2,6 +2,7 @@ package http
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"io"
@@ -54,10 +55,9 @@ func (x *exchange) decodeBody(into any) error {
 // wrongJSON translates an error of the decoder, which speaks of Go's types.
 func wrongJSON(err error) error {
 	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		field := e.Field
-		if field == "" {
-			field = "body"
-		}
+		// The decoder also names the embedded structs on the way to the field. Only their names have capitals.
+		path := slices.DeleteFunc(strings.Split(e.Field, "."), func(name string) bool { return name != strings.ToLower(name) })
+		field := cmp.Or(strings.Join(path, "."), "body")
 		return replica.Invalid(field, "is a JSON %.40s: use the type %s", e.Value, jsonType(e.Type))
 	}
 	if e, ok := errors.AsType[*json.SyntaxError](err); ok {
