@@ -133,6 +133,16 @@ func TestWaitingIsBounded(t *testing.T) {
 	})
 }
 
+func TestAttemptsOfOneChangeGetOneHash(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		first, _ := f.Hash(f.t.Context(), "the next password", f.valid.Present)
+		second, _ := f.Hash(f.t.Context(), "the next password", f.valid.Present)
+		if first != second || first == f.valid.Present {
+			f.t.Errorf("%s is replaced by %s and by %s", f.valid.Present, first, second)
+		}
+	})
+}
+
 func TestArgon2id(t *testing.T) {
 	c := NewChecker()
 	// Made by the reference implementation: printf password | argon2 ringd-salt -id -t 2 -k 256 -e

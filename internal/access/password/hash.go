@@ -3,6 +3,7 @@ package password
 import (
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
 	"crypto/subtle"
 	"sync/atomic"
 	"time"
@@ -92,6 +93,12 @@ func (c *Checker) Hash(ctx context.Context, password string, present account.Has
 			return
 		}
 		a := newArgon2()
+		if present != "" {
+			// A retry may still see the same present hash. With another salt, it would count as a second change, and push out the
+			// old password that the first attempt has kept.
+			sum := sha256.Sum256([]byte(present))
+			copy(a.Salt, sum[:])
+		}
 		a.Key = c.hasher.derive(password, a)
 		hash = a.Hash()
 	})
