@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 
@@ -76,11 +77,11 @@ func (x transactions) checkTransfer(ctx context.Context) error {
 	return errors.Join(unpaid, lost)
 }
 
-// checkConditions requires a version that no value has, so the client can repeat the transaction after a lost answer.
+// checkConditions requires a version that no value has had yet. After a lost answer, the key then knows that no attempt was applied.
 func (x transactions) checkConditions(ctx context.Context) error {
 	b := x.bucket()
 	_, err := x.w.app.Transact(ctx, client.Transaction{
-		If:   []client.Condition{b.Exists(payer), b.HasVersion(kept, 1)},
+		If:   []client.Condition{b.Exists(payer), b.HasVersion(kept, math.MaxInt64)},
 		Then: []client.Operation{b.DeleteOp(kept), b.DeleteOp(payer)},
 	})
 	refusal, ok := errors.AsType[*client.ConditionsError](err)
