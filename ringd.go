@@ -107,6 +107,10 @@ func (m *Member) Reaches() []string { return m.m.Reaches() }
 // ErrLeft says that the member has left its cluster, as it was told to. Its data directory can be deleted.
 var ErrLeft = cluster.ErrLeft
 
+// IsOut reports whether a member has failed with err because it has left its cluster, or was removed from it. With
+// Config.Kubernetes, the next Start then sets the old data aside, and joins as a new member.
+func IsOut(err error) bool { return member.IsOut(err) }
+
 // Failed returns a channel that receives one error if the member can't go on, such as [ErrLeft]. The caller then has to
 // close the member.
 func (m *Member) Failed() <-chan error { return m.m.Failed() }
@@ -118,6 +122,11 @@ func (m *Member) Failed() <-chan error { return m.m.Failed() }
 // A gateway needs no setting. It stops serving at once, and has to be closed even if Drain fails. With the same data
 // directory, it later joins as a new member.
 func (m *Member) Drain(ctx context.Context) error { return m.m.Drain(ctx) }
+
+// PrepareStop returns when a member with Config.Kubernetes may be closed, or when ctx ends. Call it at SIGTERM. The member
+// serves meanwhile. It leaves the cluster if its StatefulSet has no place for it, and otherwise waits until the other members
+// can do without it. If it has left, Failed receives [ErrLeft] soon. Without Config.Kubernetes, PrepareStop returns at once.
+func (m *Member) PrepareStop(ctx context.Context) { m.m.PrepareStop(ctx) }
 
 // Left reports whether the member has left its cluster, or was removed from it.
 func (m *Member) Left() bool { return m.m.Left() }

@@ -154,6 +154,8 @@ type Self struct {
 	ClockWarning string
 	// Waiting says what the member waits for while it forms or joins a cluster; empty otherwise.
 	Waiting string
-	Memory  Memory
-	IO      IO
+	// PodWarning says how the members differ from the pods of their StatefulSet; empty if they don't.
+	PodWarning string
+	Memory     Memory
+	IO         IO
 }

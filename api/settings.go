@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -53,6 +54,9 @@ var settingsTable = []setting{
 	{"once_records_max", kindCount, "exactly-once requests that one counter remembers", func(s *state.Settings) any { return &s.OnceRecordsMax }},
 	{"elastic", kindFlag, "members may join (--auto-commit) and leave (--drain) by themselves", func(s *state.Settings) any { return &s.Elastic }},
 	{"version_floor", kindCount, "new versions of strict keys are above it; a restore raises it, and it never falls", func(s *state.Settings) any { return &s.VersionFloor }},
+	{"backup_every", kindDuration, "how often members with --backup-to back the cluster up; 0 is never", func(s *state.Settings) any { return &s.BackupEvery }},
+	{"backup_full_every", kindDuration, "how often such a backup is a full one; 0 is only when needed", func(s *state.Settings) any { return &s.BackupFullEvery }},
+	{"backup_keep", kindDuration, "how far back these backups reach; 0 deletes none", func(s *state.Settings) any { return &s.BackupKeep }},
 }
 
 // GetSettings implements ringdv1.AdminServer.
@@ -76,7 +80,7 @@ func (s *Admin) UpdateSettings(ctx context.Context, r *ringdv1.UpdateSettingsReq
 			return state.Command{}, err
 		}
 		were := agreed.Settings
-		return state.Command{UpdateSettings: &next, SettingsWere: &were}, agreed.CheckVersionFloor(next)
+		return state.Command{UpdateSettings: &next, SettingsWere: &were}, cmp.Or(agreed.CheckVersionFloor(next), agreed.CheckBackupSettings(next))
 	})
 	if err != nil {
 		return nil, statusOf(err)

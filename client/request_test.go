@@ -166,6 +166,7 @@ func TestAnotherMemberWhenOneIsGone(t *testing.T) {
 			if _, err := c.Bucket("b").Put(t.Context(), fmt.Sprint(i), nil); err != nil {
 				t.Fatal(err)
 			}
+			synctest.Wait() // for the probe, which a write sends beside itself
 		}
 		if !slices.ContainsFunc(f.log(), func(r received) bool { return r.member == 0 }) {
 			t.Error("a member that came back is not used")

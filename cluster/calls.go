@@ -35,6 +35,8 @@ type question struct {
 	From    ring.MemberID   `json:"from"`
 	Member  *state.Member   `json:"member,omitempty"`
 	Command json.RawMessage `json:"command,omitempty"`
+	// Succeeds is the Config.Succeeds of a member that asks to join. Earlier releases ignore it, and refuse a name that is taken.
+	Succeeds bool `json:"succeeds,omitempty"`
 	// GRPC is the present address of a member that has restarted. Starts is how many starts it knows of.
 	GRPC   string `json:"grpc,omitempty"`
 	Starts uint64 `json:"starts,omitempty"`
@@ -199,7 +201,16 @@ func (n *Node) answer(ctx context.Context, kind string, body []byte) (answer, er
 		if err := s.CheckFitsAccounts(*q.Member); err != nil {
 			return answer{}, err
 		}
-		if err := n.consensus.apply(ctx, state.Command{AddMember: &state.AddMember{Member: *q.Member}}); err != nil {
+		if q.Succeeds {
+			if err := n.freeName(*q.Member); err != nil {
+				return answer{}, err
+			}
+		}
+		err := n.consensus.apply(ctx, state.Command{AddMember: &state.AddMember{Member: *q.Member}})
+		if reason := replica.ReasonOf(err); reason == replica.ReasonLeft || reason == replica.ReasonRemoved {
+			err = errNoLeader // The leader may mean this member. The caller must not conclude that it is out itself.
+		}
+		if err != nil {
 			return answer{}, err
 		}
 	case callApply:

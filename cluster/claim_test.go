@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -49,7 +50,7 @@ func TestCandidateYields(t *testing.T) {
 	wantEqual(t, "yields to a higher id", ask(ring.MemberID(bytes.Repeat([]byte{0xff}, 16)), 16, 3).Yields, false)
 	wantEqual(t, "refuses other partitions", ask(memberID(1), 8, 3).Err != nil, true)
 	wantEqual(t, "refuses other replicas", ask(memberID(1), 16, 2).Err != nil, true)
-	mend := h.breakFile(identityFile)
+	mend := h.breakFile(datadir.IdentityFile)
 	wantEqual(t, "yields without saving the claim", ask(memberID(1), 16, 3).Yields, false)
 	mend()
 	wantEqual(t, "yields to a lower id", ask(memberID(1), 16, 3).Yields, true)

@@ -14,6 +14,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/durable"
+	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -50,7 +52,7 @@ type identity struct {
 	Claims  uint64 `json:"claims,omitempty"`
 }
 
-// startsOnDisk is the content of startsFile.
+// startsOnDisk is the content of datadir.StartsFile.
 type startsOnDisk struct {
 	Format int `json:"format"`
 	state.StartRecord
@@ -58,20 +60,12 @@ type startsOnDisk struct {
 
 const (
 	dirFormat = 1
-	// sparseFormat is the format of identityFile while the store may have sparse hash trees. The file is otherwise the same.
+	// sparseFormat is the format of datadir.IdentityFile while the store may have sparse hash trees. The file is otherwise the same.
 	sparseFormat = 2
 )
 
-// The files and directories that this package keeps in a data directory.
-const (
-	lockFile     = "LOCK"
-	identityFile = "identity.json"
-	startsFile   = "starts.json"
-	stateFile    = "state.json"
-	peersFile    = "peers.json"
-	storeFile    = "store.json"
-	raftDir      = "raft"
-)
+// lockFile is held by the process that uses the directory.
+const lockFile = "LOCK"
 
 // OpenDir locks and opens a data directory, and creates it if it does not exist. If name is empty, an existing
 // member keeps its name, and a new member is named after the host.
@@ -80,19 +74,29 @@ func OpenDir(path, name string) (*Dir, error) {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
 	// A process that may not read the parent can't sync it. It has not made the directory either.
-	if err := syncDir(filepath.Dir(filepath.Clean(path))); err != nil && !errors.Is(err, fs.ErrPermission) {
-		return nil, err
+	if err := durable.SyncDir(filepath.Dir(filepath.Clean(path))); err != nil && !errors.Is(err, fs.ErrPermission) {
+		return nil, fmt.Errorf("data directory: %w", err)
 	}
 	d := &Dir{path: path}
 	if err := d.takeLock(); err != nil {
 		return nil, err
 	}
-	err := d.load(name, d.write)
-	if err != nil {
+	if err := d.open(name); err != nil {
 		_ = d.Close()
 		return nil, err
 	}
 	return d, nil
+}
+
+// open loads the directory. If its member was being set aside, open finishes that, and loads a new member.
+func (d *Dir) open(name string) error {
+	if err := d.load(name, d.write); err != nil {
+		return err
+	}
+	if hasMoved, err := datadir.FinishAside(d.path, d.ID()); err != nil || !hasMoved {
+		return err
+	}
+	return d.load(name, d.write)
 }
 
 func (d *Dir) takeLock() error {
@@ -122,7 +126,7 @@ func (d *Dir) takeLock() error {
 // load reads the member's identity and its starts. If the directory has no identity, load passes a new one to save.
 func (d *Dir) load(name string, save func(file string, v any) error) error {
 	var have identity
-	found, err := d.read(identityFile, &have)
+	found, err := d.read(datadir.IdentityFile, &have)
 	if err != nil {
 		return err
 	}
@@ -134,25 +138,25 @@ func (d *Dir) load(name string, save func(file string, v any) error) error {
 			return err
 		}
 		have = identity{Format: dirFormat, ID: ring.MemberID(uuid.New()), Name: name}
-		if err := save(identityFile, have); err != nil {
+		if err := save(datadir.IdentityFile, have); err != nil {
 			return err
 		}
 	}
-	if err := d.checkFormat(identityFile, have.Format); err != nil {
+	if err := d.checkFormat(datadir.IdentityFile, have.Format); err != nil {
 		return err
 	}
 	if name != "" && have.Name != name {
 		return fmt.Errorf("the data directory %s belongs to member %q, not %q: a member keeps its name, so leave it out, or start with an empty directory", d.path, have.Name, name)
 	}
 	if have.ID.IsZero() {
-		return fmt.Errorf("data directory: %s names no member", d.Path(identityFile))
+		return fmt.Errorf("data directory: %s names no member", d.Path(datadir.IdentityFile))
 	}
 	var counted startsOnDisk
-	if found, err = d.read(startsFile, &counted); err != nil {
+	if found, err = d.read(datadir.StartsFile, &counted); err != nil {
 		return err
 	}
 	if found {
-		if err := d.checkFormat(startsFile, counted.Format); err != nil {
+		if err := d.checkFormat(datadir.StartsFile, counted.Format); err != nil {
 			return err
 		}
 	}
@@ -165,9 +169,9 @@ func (d *Dir) load(name string, save func(file string, v any) error) error {
 // refuseLeftovers returns an error if a directory without identity has data of a member. Otherwise a new member
 // would take over that data.
 func (d *Dir) refuseLeftovers() error {
-	for _, name := range []string{startsFile, stateFile, raftDir} {
+	for _, name := range []string{datadir.StartsFile, datadir.StateFile, datadir.RaftDir} {
 		if _, err := os.Lstat(d.Path(name)); err == nil {
-			return fmt.Errorf("the data directory %s has a member's %s but no %s: restore that file, or start with an empty directory, under another name", d.path, name, identityFile)
+			return fmt.Errorf("the data directory %s has a member's %s but no %s: restore that file, or start with an empty directory, under another name", d.path, name, datadir.IdentityFile)
 		} else if !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("data directory: %w", err)
 		}
@@ -176,7 +180,7 @@ func (d *Dir) refuseLeftovers() error {
 }
 
 func (d *Dir) checkFormat(name string, format int) error {
-	if format != dirFormat && (name != identityFile || format != sparseFormat) {
+	if format != dirFormat && (name != datadir.IdentityFile || format != sparseFormat) {
 		return fmt.Errorf("data directory: %s has format %d, and this ringd reads %d", d.Path(name), format, dirFormat)
 	}
 	return nil
@@ -233,7 +237,7 @@ func (d *Dir) change(f func(*identity)) error {
 	if f(&next); next == before {
 		return nil
 	}
-	if err := d.write(identityFile, next); err != nil {
+	if err := d.write(datadir.IdentityFile, next); err != nil {
 		return err
 	}
 	d.mu.Lock()
@@ -250,7 +254,7 @@ func (d *Dir) starts() state.StartRecord {
 
 // setStarts durably saves the record of the member's starts. It is not safe for concurrent use.
 func (d *Dir) setStarts(s state.StartRecord) error {
-	if err := d.write(startsFile, startsOnDisk{Format: dirFormat, StartRecord: s}); err != nil {
+	if err := d.write(datadir.StartsFile, startsOnDisk{Format: dirFormat, StartRecord: s}); err != nil {
 		return err
 	}
 	d.mu.Lock()
@@ -259,7 +263,7 @@ func (d *Dir) setStarts(s state.StartRecord) error {
 	return nil
 }
 
-// peersOnDisk is the content of peersFile.
+// peersOnDisk is the content of datadir.PeersFile.
 type peersOnDisk struct {
 	Format int                    `json:"format"`
 	Peers  map[ring.MemberID]Peer `json:"peers"`
@@ -268,18 +272,18 @@ type peersOnDisk struct {
 // peers returns where the other members were last seen.
 func (d *Dir) peers() (map[ring.MemberID]Peer, error) {
 	var p peersOnDisk
-	found, err := d.read(peersFile, &p)
+	found, err := d.read(datadir.PeersFile, &p)
 	if err != nil || !found {
 		return nil, err
 	}
-	return p.Peers, d.checkFormat(peersFile, p.Format)
+	return p.Peers, d.checkFormat(datadir.PeersFile, p.Format)
 }
 
 func (d *Dir) setPeers(peers map[ring.MemberID]Peer) error {
-	return d.write(peersFile, peersOnDisk{Format: dirFormat, Peers: peers})
+	return d.write(datadir.PeersFile, peersOnDisk{Format: dirFormat, Peers: peers})
 }
 
-// storeID is the content of storeFile.
+// storeID is the content of datadir.StoreFile.
 type storeID struct {
 	Store string `json:"store"`
 }
@@ -288,12 +292,12 @@ type storeID struct {
 // directory never had a store.
 func (d *Dir) Store() (string, error) {
 	var id storeID
-	_, err := d.read(storeFile, &id)
+	_, err := d.read(datadir.StoreFile, &id)
 	return id.Store, err
 }
 
 // SetStore sets the name of the store, durably.
-func (d *Dir) SetStore(name string) error { return d.write(storeFile, storeID{Store: name}) }
+func (d *Dir) SetStore(name string) error { return d.write(datadir.StoreFile, storeID{Store: name}) }
 
 // HasSparseTrees returns what SetSparseTrees has noted.
 func (d *Dir) HasSparseTrees() bool { return d.identity().Format == sparseFormat }
@@ -311,7 +315,7 @@ func (d *Dir) SetSparseTrees(isSparse bool) error {
 // Reset turns the directory of a gateway that has left its cluster into that of a new member with the same name. No Node
 // may use the directory meanwhile.
 func (d *Dir) Reset() error {
-	for _, name := range []string{startsFile, peersFile, stateFile} {
+	for _, name := range []string{datadir.StartsFile, datadir.PeersFile, datadir.StateFile} {
 		if err := os.Remove(d.Path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("data directory: %w", err)
 		}
@@ -372,17 +376,8 @@ func (d *Dir) writeBytes(name string, raw []byte) error {
 	if err = errors.Join(err, f.Close()); err == nil {
 		err = os.Rename(final+".new", final)
 	}
-	if err != nil {
-		return fmt.Errorf("data directory: %w", err)
-	}
-	return syncDir(d.path)
-}
-
-// syncDir makes the list of files in a directory durable.
-func syncDir(path string) error {
-	dir, err := os.Open(path)
 	if err == nil {
-		err = errors.Join(dir.Sync(), dir.Close())
+		err = durable.SyncDir(d.path)
 	}
 	if err != nil {
 		return fmt.Errorf("data directory: %w", err)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -41,9 +42,9 @@ func TestDirectoryFormat(t *testing.T) {
 			wantEqual(t, fmt.Sprintf("must begin %q after %q", log, begun), d.mustBegin(log), j > i)
 		}
 	}
-	check(t, os.WriteFile(d.Path(storeFile), nil, 0o600))
+	check(t, os.WriteFile(d.Path(datadir.StoreFile), nil, 0o600))
 	_, err := d.Store()
-	mustSay(t, err, storeFile)
+	mustSay(t, err, datadir.StoreFile)
 }
 
 // TestDamagedDirectory checks that a member does not start with a damaged file, and unlocks the directory again.
@@ -56,7 +57,7 @@ func TestDamagedDirectory(t *testing.T) {
 			t.Fatalf("%s: %v", what, err)
 		}
 	}
-	for _, name := range []string{identityFile, startsFile, peersFile, stateFile} {
+	for _, name := range []string{datadir.IdentityFile, datadir.StartsFile, datadir.PeersFile, datadir.StateFile} {
 		path := h.dir.Path(name)
 		good := string(must(os.ReadFile(path)))
 		laterFormat := strings.NewReplacer(`"format": 1`, `"format": 3`, `"format":3`, `"format":4`).Replace(good)
@@ -71,13 +72,13 @@ func TestDamagedDirectory(t *testing.T) {
 		check(t, errors.Join(os.Remove(path), os.WriteFile(path, []byte(good), 0o600)))
 	}
 	mustSay(t, h.try(gateway, func(c *Config) { c.Weight = 0 }), "weight")
-	check(t, os.Remove(h.dir.Path(stateFile)))
+	check(t, os.Remove(h.dir.Path(datadir.StateFile)))
 	mustSay(t, h.try(gateway), "has no state")
-	for _, leftover := range []string{startsFile, stateFile, raftDir} {
+	for _, leftover := range []string{datadir.StartsFile, datadir.StateFile, datadir.RaftDir} {
 		path := t.TempDir()
 		check(t, os.WriteFile(filepath.Join(path, leftover), nil, 0o600))
 		_, err := OpenDir(path, "m")
-		mustSay(t, err, "but no "+identityFile)
+		mustSay(t, err, "but no "+datadir.IdentityFile)
 	}
 }
 
@@ -92,7 +93,7 @@ func TestSalvageDir(t *testing.T) {
 		mustSay(t, err, words)
 	}
 	refused("relative", replica.KindInvalid, "absolute")
-	refused(t.TempDir(), replica.KindInvalid, identityFile)
+	refused(t.TempDir(), replica.KindInvalid, datadir.IdentityFile)
 	refused(h.path, replica.KindPrecondition, fmt.Sprint("process ", os.Getpid()))
 	h.stop()
 
@@ -115,15 +116,15 @@ func TestSalvageDir(t *testing.T) {
 	check(t, os.Remove(d.Path(lockFile)))
 	check(t, must(OpenSalvageDir(h.path)).Close())
 	for _, bad := range []string{"{", `{"format":3}`} {
-		check(t, os.WriteFile(d.Path(identityFile), []byte(bad), 0o600))
-		refused(h.path, replica.KindPrecondition, identityFile)
+		check(t, os.WriteFile(d.Path(datadir.IdentityFile), []byte(bad), 0o600))
+		refused(h.path, replica.KindPrecondition, datadir.IdentityFile)
 	}
 }
 
 // TestIdentityWithoutID checks that OpenDir refuses an identity that names no member.
 func TestIdentityWithoutID(t *testing.T) {
 	path := t.TempDir()
-	check(t, os.WriteFile(filepath.Join(path, identityFile), []byte(`{"format":1,"name":"m"}`), 0o600))
+	check(t, os.WriteFile(filepath.Join(path, datadir.IdentityFile), []byte(`{"format":1,"name":"m"}`), 0o600))
 	_, err := OpenDir(path, "m")
 	mustSay(t, err, "names no member")
 }

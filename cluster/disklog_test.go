@@ -18,6 +18,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
@@ -98,7 +99,7 @@ func TestFollowsAfterFailedWrites(t *testing.T) {
 // damage breaks the newest snapshot of a member.
 func damage(t *testing.T, h *host) {
 	t.Helper()
-	files, err := raft.NewFileSnapshotStore(filepath.Join(h.path, raftDir), snapshotsKept, io.Discard)
+	files, err := raft.NewFileSnapshotStore(filepath.Join(h.path, datadir.RaftDir), snapshotsKept, io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -106,7 +107,7 @@ func damage(t *testing.T, h *host) {
 	if err != nil || len(all) == 0 {
 		t.Fatalf("%d snapshots: %v", len(all), err)
 	}
-	if err := os.Truncate(filepath.Join(h.path, raftDir, snapshotsDir, all[0].ID, "state.bin"), all[0].Size/2); err != nil {
+	if err := os.Truncate(filepath.Join(h.path, datadir.RaftDir, snapshotsDir, all[0].ID, "state.bin"), all[0].Size/2); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -115,7 +116,7 @@ func damage(t *testing.T, h *host) {
 // snapshot then lacks the entries that follow it.
 func shorten(t *testing.T, h *host) {
 	t.Helper()
-	store, err := openStore(filepath.Join(h.path, raftDir, "log.db"))
+	store, err := openStore(filepath.Join(h.path, datadir.RaftDir, "log.db"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -192,7 +193,7 @@ func TestLostLog(t *testing.T) {
 		},
 		"removed": func(t *testing.T, h *host) {
 			h.stop()
-			if err := os.RemoveAll(filepath.Join(h.path, raftDir)); err != nil {
+			if err := os.RemoveAll(filepath.Join(h.path, datadir.RaftDir)); err != nil {
 				t.Fatal(err)
 			}
 		},
@@ -368,7 +369,7 @@ func TestAgreedOnWithAFullDisk(t *testing.T) {
 	h.start(joining(hosts[0].addr), func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(said, nil)) })
 	h.started()
 	before := h.node.State().Version
-	next := filepath.Join(h.path, stateFile+".new")
+	next := filepath.Join(h.path, datadir.StateFile+".new")
 	if err := os.Symlink("/dev/full", next); err != nil {
 		t.Fatal(err)
 	}

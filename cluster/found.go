@@ -25,6 +25,7 @@ import (
 //     has passed, both since its start and since the last answer of a member that did not yield.
 //   - With --bootstrap-expect N, the members that agree must include N storage members, and must outnumber the
 //     silent addresses. The claimant counts as one of them.
+//   - With Config.Hosts, they must include all of these hosts.
 //
 // A founder that is still alone announces its cluster to all addresses of --join. A candidate that has seen a
 // cluster, or was told of one, does not begin another, even after a restart. It may do so only if the member at
@@ -46,7 +47,7 @@ type founding struct {
 
 // mayBegin reports whether the member's flags allow it to begin a cluster.
 func (b *nodeBase) mayBegin() bool {
-	return b.config.Bootstrap || (b.config.Expect > 0 && !b.isGateway())
+	return !b.config.NeverFounds && (b.config.Bootstrap || (b.config.Expect > 0 && !b.isGateway()))
 }
 
 // enterCluster has a member with an empty data directory begin a cluster or join one.

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -38,7 +39,7 @@ func TestLogBehindTheServedState(t *testing.T) {
 	wantEqual(t, "reported", reported, s.Version+1)
 	wantEqual(t, "snapshot", h.snapshotVersion(), s.Version+1)
 	wantEqual(t, "served", h.node.State().Version, s.Version+2)
-	wantEqual(t, "saved", must(state.Decode(must(h.dir.readBytes(stateFile)))).Version, s.Version+2)
+	wantEqual(t, "saved", must(state.Decode(must(h.dir.readBytes(datadir.StateFile)))).Version, s.Version+2)
 
 	// After a recovery, a command of the old log has no effect, so it must not be acknowledged.
 	h.adopt(recoveredBy(s, 1))
@@ -51,11 +52,11 @@ func TestStateThatCannotBeSaved(t *testing.T) {
 	h := idleHost(t)
 	s := h.node.State()
 	check(t, h.restore(s))
-	mend := h.breakFile(stateFile)
-	mustSay(t, h.restore(after(s, create("a"))), stateFile)
+	mend := h.breakFile(datadir.StateFile)
+	mustSay(t, h.restore(after(s, create("a"))), datadir.StateFile)
 	wantEqual(t, "snapshot", h.snapshotVersion(), s.Version)
 	wantKind(t, h.applyEntry(create("a")), replica.KindUnknown)
-	mustSay(t, h.failure(), stateFile)
+	mustSay(t, h.failure(), datadir.StateFile)
 	mend()
 	wantKind(t, h.applyEntry(create("b")), replica.KindUnknown)
 	wantEqual(t, "served", h.node.State().Version, s.Version)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -37,7 +38,7 @@ func TestGatewayFollows(t *testing.T) {
 		m := hosts[0].node.State().Members[front.node.ID()]
 		return m.Role == state.RoleGateway && m.Starts == 1
 	})
-	if _, err := os.Stat(front.dir.Path(raftDir)); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(front.dir.Path(datadir.RaftDir)); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("it has a log of its own: %v", err)
 	}
 	mustAgree(t, front, create("one"))

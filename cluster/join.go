@@ -19,6 +19,8 @@ const (
 	// joinQuiet is how long it does so before it logs a warning. A cluster that begins has no leader for some
 	// seconds.
 	joinQuiet = 5 * time.Second
+	// succeedEvery is how often it asks while its name is taken. Each question costs the other member a plan.
+	succeedEvery = 2 * time.Second
 )
 
 // errNotAdmitted says that joinWithin has passed without an admission or a refusal.
@@ -34,8 +36,9 @@ func (f *founding) join(ctx context.Context) error {
 	last := errors.New("--join names no other member than this one")
 	began, warned := clock.Now(), false
 	for {
+		var nameTaken error
 		for _, addr := range f.searchAddrs(ctx) {
-			answer, err := f.ask(ctx, addr, callJoin, question{Member: new(f.member())})
+			answer, err := f.ask(ctx, addr, callJoin, question{Member: new(f.member()), Succeeds: f.config.Succeeds})
 			if err == nil {
 				s, err := state.Decode(answer.State)
 				if err != nil {
@@ -49,20 +52,27 @@ func (f *founding) join(ctx context.Context) error {
 				return f.config.Dir.setCluster(s.ClusterID, false)
 			}
 			last = fmt.Errorf("joining at %s: %w", addr, err)
-			if state.IsRefusal(err) {
+			if f.config.Succeeds && isNameTaken(err) {
+				nameTaken = err
+			} else if state.IsRefusal(err) {
 				return last
 			}
-			if isElecting(err) {
+			if isElecting(err) || nameTaken != nil {
 				giveUp.Reset(joinWithin)
 			}
 		}
-		waited := clock.Now().Sub(began)
-		f.waitFor("a member of --join to admit this one to its cluster", last.Error())
+		waited, pause := clock.Now().Sub(began), retryEvery
+		if nameTaken != nil {
+			f.waitFor("the member of this name to be replaced, as the data directory is empty: "+nameTaken.Error(), "")
+			pause = succeedEvery
+		} else {
+			f.waitFor("a member of --join to admit this one to its cluster", last.Error())
+		}
 		if waited > joinQuiet && !warned && f.config.Expect == 0 {
 			warned = true
 			event.JoinPending.Report(f.log, "error", last)
 		}
-		if !clock.Sleep(ctx, retryEvery) {
+		if !clock.Sleep(ctx, pause) {
 			return fmt.Errorf("%w within %v: %w", errNotAdmitted, waited.Round(time.Second), last)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -95,9 +96,9 @@ func (cs *consensus) writeFirstEntry(name string) bool {
 // logDir returns the name of the directory of a log, below a member's data directory.
 func logDir(name string) string {
 	if name == "" {
-		return raftDir
+		return datadir.RaftDir
 	}
-	return raftDir + "." + name
+	return datadir.RaftDir + "." + name
 }
 
 // removeLogsBut removes the directories of all logs but one.
@@ -108,7 +109,7 @@ func (d *Dir) removeLogsBut(log string) error {
 	}
 	var errs []error
 	for _, e := range entries {
-		if name := e.Name(); name != logDir(log) && (name == raftDir || strings.HasPrefix(name, raftDir+".")) {
+		if name := e.Name(); name != logDir(log) && (name == datadir.RaftDir || strings.HasPrefix(name, datadir.RaftDir+".")) {
 			errs = append(errs, os.RemoveAll(d.Path(name)))
 		}
 	}

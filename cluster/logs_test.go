@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -45,7 +46,7 @@ func TestRecoveryAsksTheOthers(t *testing.T) {
 		refused("have a leader, m1", leads(s))
 		refused("scripted refusal", saysRemoved)
 		refused("can't be read", answers(answer{State: []byte("{}")}))
-		for _, file := range []string{identityFile, stateFile} {
+		for _, file := range []string{datadir.IdentityFile, datadir.StateFile} {
 			mend := h.breakFile(file)
 			refused(file, disconnects)
 			mend()

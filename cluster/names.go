@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -15,7 +16,7 @@ func NameFor(path, name string) (string, error) {
 		return name, nil
 	}
 	var have identity
-	if found, err := (&Dir{path: path}).read(identityFile, &have); found || err != nil {
+	if found, err := (&Dir{path: path}).read(datadir.IdentityFile, &have); found || err != nil {
 		return have.Name, err
 	}
 	name, err := os.Hostname()
@@ -25,10 +26,10 @@ func NameFor(path, name string) (string, error) {
 	return name, nil
 }
 
-// NameOf returns the name of a member in the agreed state, or "" if the member is not known.
+// NameOf returns the name that a member of the agreed state calls itself, or "" if the member is not known.
 func (b *nodeBase) NameOf(id ring.MemberID) string {
 	if s := b.State(); s != nil {
-		return s.Members[id].Name
+		return s.Members[id].OwnName()
 	}
 	return ""
 }

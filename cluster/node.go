@@ -71,6 +71,16 @@ type Config struct {
 	// Expect is how many storage members have to meet before one of them begins a cluster. If it is above 0, it
 	// takes the place of Bootstrap, and the member waits for its cluster without a time limit.
 	Expect int
+	// NeverFounds keeps the member from beginning a cluster, whatever Bootstrap and Expect say.
+	NeverFounds bool
+	// Hosts, if set, returns the names of all storage members that are to run. The member begins a cluster only if each
+	// of them has answered that it has none.
+	Hosts func(context.Context) ([]string, error)
+	// Succeeds says that no other process runs under this name. So if the data directory is empty, and the cluster has a
+	// member of this name, that member has lost its data. The new member then waits until it can replace it.
+	Succeeds bool
+	// GiveUpAfter is how long a member has to be away before it is removed without a person. 0 stands for 30 seconds.
+	GiveUpAfter time.Duration
 	// Accounts are those of a cluster that this member begins. They may be nil.
 	Accounts *account.Set
 	// BootstrapWait is how long a member waits for addresses of Join that don't answer, before it begins a
@@ -111,6 +121,7 @@ type Node struct {
 	keys      *keyRotation
 	lag       *lagWatch
 	recovery  *recovery
+	absent    *absences
 
 	closing sync.Once
 	closed  error // what closing returned
@@ -126,7 +137,7 @@ func New(config Config, transport Transport) (*Node, error) {
 	if err := b.loadState(); err != nil {
 		return nil, err
 	}
-	n := &Node{nodeBase: b, peers: &peerSet{nodeBase: b}}
+	n := &Node{nodeBase: b, peers: &peerSet{nodeBase: b}, absent: new(absences)}
 	n.consensus = newConsensus(b, n.peers, n.WaitStarted)
 	n.consensus.stuck = n.Behind
 	n.founding = &founding{nodeBase: b, peers: n.peers, consensus: n.consensus}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -107,7 +108,7 @@ func TestChangesAreReportedAndSaved(t *testing.T) {
 		synctest.Wait()
 		<-h.change
 		calls := 0
-		mend := h.breakFile(peersFile)
+		mend := h.breakFile(datadir.PeersFile)
 		node := gossipNode(1, meta{Format: metaFormat, GRPC: "a:1"})
 		for i, event := range []func(){
 			func() { n.OnChange(func() { calls++ }) },

@@ -24,6 +24,7 @@ type poll struct {
 	silent  map[string]error         // addresses that did not answer, and why
 	empty   map[string]ring.MemberID // members without a cluster, by their addresses
 	storage map[string]bool          // names of the storage members without a cluster, including the candidate
+	lacking string                   // what the candidate waits for because of Config.Hosts
 }
 
 // poll asks all addresses of --join, and all leads, whether they yield to this member.
@@ -51,7 +52,21 @@ func (f *founding) poll(ctx context.Context, claims bool) poll {
 		f.addLeads(r.answer.Leads...)
 		f.leads.update(r.addr, p.silent[r.addr] == nil)
 	}
+	if f.config.Hosts != nil && p.cluster == "" && !p.tooFew() {
+		p.lacking = p.lackingOf(f.config.Hosts(ctx))
+	}
 	return p
+}
+
+// lackingOf says what a candidate waits for, given the result of Config.Hosts. It is empty if all hosts have answered.
+func (p poll) lackingOf(hosts []string, err error) string {
+	if err != nil {
+		return fmt.Sprintf("the list of all members, to be sure that none has a cluster: %v", err)
+	}
+	if i := slices.IndexFunc(hosts, func(name string) bool { return !p.storage[name] }); i >= 0 {
+		return fmt.Sprintf("%s to start, because it may have the data of an existing cluster", hosts[i])
+	}
+	return ""
 }
 
 // add counts the reply of another member.
@@ -81,7 +96,7 @@ func (p *poll) add(r reply) {
 // mayFound reports whether a candidate with these answers may create a cluster. It waits for silent addresses until
 // waited has reached wait.
 func (p poll) mayFound(waited, wait time.Duration) bool {
-	if p.cluster != "" || p.rival != "" || p.refused != nil || p.tooFew() || p.outnumbered() {
+	if p.cluster != "" || p.rival != "" || p.refused != nil || p.lacking != "" || p.tooFew() || p.outnumbered() {
 		return false
 	}
 	return waited >= wait || p.allYield()
@@ -133,6 +148,8 @@ func (p poll) awaited(bound claim) string {
 		return fmt.Sprintf("the cluster of the member that was last seen at %s (if that cluster is gone for good, delete this member's data directory, which holds no data yet)", bound.GRPC)
 	case p.tooFew():
 		return fmt.Sprintf("%d storage members to form a cluster: found %d %q", p.expect, len(p.storage), slices.Sorted(maps.Keys(p.storage)))
+	case p.lacking != "":
+		return p.lacking
 	case p.outnumbered():
 		return "more than half of the hosts in --join to answer"
 	case p.rival != "":

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
+	"github.com/ringd/ringd/internal/base/durable"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -61,7 +62,7 @@ func startRaft(cs *consensus, name string, begin bool) (_ *raftLog, err error) {
 		return nil, fmt.Errorf("raft: %w", err)
 	}
 	// The store syncs what it writes into its file, but not the directory that lists the file.
-	if err := errors.Join(syncDir(dir), syncDir(cs.config.Dir.path)); err != nil {
+	if err := errors.Join(durable.SyncDir(dir), durable.SyncDir(cs.config.Dir.path)); err != nil {
 		return nil, errors.Join(fmt.Errorf("raft: %w", err), store.Close())
 	}
 	l := &raftLog{name: name, self: cs.id, store: store, streams: newStreams(cs, name)}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -41,7 +42,7 @@ func mustFollow(t *testing.T, h *host, s *state.State) {
 		}
 	}
 	h.await("it has removed its other logs", func() bool {
-		logs, err := filepath.Glob(filepath.Join(h.path, raftDir+"*"))
+		logs, err := filepath.Glob(filepath.Join(h.path, datadir.RaftDir+"*"))
 		return err == nil && slices.Equal(logs, []string{filepath.Join(h.path, logDir(s.Log()))})
 	})
 }
@@ -335,7 +336,7 @@ func TestRecoverCutShort(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := h.dir.writeBytes(stateFile, b); err != nil {
+	if err := h.dir.writeBytes(datadir.StateFile, b); err != nil {
 		t.Fatal(err)
 	}
 	h.stop()
@@ -398,9 +399,9 @@ func TestChangeThatAMemberCannotSave(t *testing.T) {
 			continue
 		}
 		// A directory is in the place of the file that the state is written to.
-		err := os.Mkdir(filepath.Join(h.path, stateFile+".new"), 0o700)
+		err := os.Mkdir(filepath.Join(h.path, datadir.StateFile+".new"), 0o700)
 		for ctx := within(t); errors.Is(err, os.ErrExist) && clock.Sleep(ctx, retryEvery); { // it is being written
-			err = os.Mkdir(filepath.Join(h.path, stateFile+".new"), 0o700)
+			err = os.Mkdir(filepath.Join(h.path, datadir.StateFile+".new"), 0o700)
 		}
 		if err != nil {
 			t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -80,11 +81,11 @@ func TestRefusesLostIdentity(t *testing.T) {
 	if err := d.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Remove(d.Path(identityFile)); err != nil {
+	if err := os.Remove(d.Path(datadir.IdentityFile)); err != nil {
 		t.Fatal(err)
 	}
 	_, err = OpenDir(path, "m")
-	mustSay(t, err, identityFile, "another name")
+	mustSay(t, err, datadir.IdentityFile, "another name")
 }
 
 func TestRefusesStrangers(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -32,18 +33,18 @@ func OpenSalvageDir(path string) (*SalvageDir, error) {
 	}
 	d := &SalvageDir{path: filepath.Clean(path)}
 	d.state, d.stateErr = d.readState()
-	raw, err := os.ReadFile(d.Path(identityFile))
+	raw, err := os.ReadFile(d.Path(datadir.IdentityFile))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, replica.Invalid("directory", "%s is no data directory of ringd, or not on this host: there is no %s", path, d.Path(identityFile))
+		return nil, replica.Invalid("directory", "%s is no data directory of ringd, or not on this host: there is no %s", path, d.Path(datadir.IdentityFile))
 	case err != nil:
 		return nil, replica.Errorf(replica.KindPrecondition, "the data directory %s can't be read: %v", path, err)
 	}
 	if err := json.Unmarshal(raw, &d.identity); err != nil {
-		return nil, replica.Errorf(replica.KindPrecondition, "%s: %v", d.Path(identityFile), err)
+		return nil, replica.Errorf(replica.KindPrecondition, "%s: %v", d.Path(datadir.IdentityFile), err)
 	}
 	if f := d.identity.Format; f != dirFormat && f != sparseFormat {
-		return nil, replica.Errorf(replica.KindPrecondition, "%s has format %d, and this ringd reads %d", d.Path(identityFile), d.identity.Format, dirFormat)
+		return nil, replica.Errorf(replica.KindPrecondition, "%s has format %d, and this ringd reads %d", d.Path(datadir.IdentityFile), d.identity.Format, dirFormat)
 	}
 	if d.lock, err = os.Open(d.Path(lockFile)); errors.Is(err, fs.ErrNotExist) {
 		return d, nil // The directory is a copy without the lock file.
@@ -63,7 +64,7 @@ func OpenSalvageDir(path string) (*SalvageDir, error) {
 }
 
 func (d *SalvageDir) readState() (*state.State, error) {
-	encoded, err := os.ReadFile(d.Path(stateFile))
+	encoded, err := os.ReadFile(d.Path(datadir.StateFile))
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -16,7 +17,7 @@ func (b *nodeBase) State() *state.State { return b.served.Load() }
 
 // loadState serves the state that the data directory has, if there is one.
 func (b *nodeBase) loadState() error {
-	raw, err := b.config.Dir.readBytes(stateFile)
+	raw, err := b.config.Dir.readBytes(datadir.StateFile)
 	if err != nil {
 		return err
 	}
@@ -45,7 +46,7 @@ func (b *nodeBase) serve(s *state.State) error {
 	if err != nil {
 		return err
 	}
-	if err := b.config.Dir.writeBytes(stateFile, encoded); err != nil {
+	if err := b.config.Dir.writeBytes(datadir.StateFile, encoded); err != nil {
 		return err
 	}
 	before := b.served.Swap(s)

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -46,8 +47,8 @@ func TestReturnLearns(t *testing.T) {
 		wantEqual(t, "question", q, question{Cluster: h.dir.ClusterID(), From: h.node.ID(), GRPC: h.addr, Starts: 4, Known: new(stampOf(h.node.State()))})
 		return answer{Starts: 5, Nonce: "n", Gossip: []string{"seed"}, State: must(after(h.node.State(), create("b")).Encode())}, nil
 	})
-	mend := h.breakFile(startsFile)
-	mustSay(t, h.node.starts.returnToCluster(within(t)), startsFile)
+	mend := h.breakFile(datadir.StartsFile)
+	mustSay(t, h.node.starts.returnToCluster(within(t)), datadir.StartsFile)
 	wantEqual(t, "an unsaved count is in use", h.node.Starts() == 5, false)
 	mend()
 	check(t, h.node.starts.returnToCluster(within(t)))
@@ -92,7 +93,7 @@ func TestStartIsCountedOnce(t *testing.T) {
 			return leader(ctx, kind, q)
 		}
 		want.Nonce = must(state.DecodeCommand(q.Command)).StartMember.Nonce
-		wantEqual(t, "the nonce is on disk", bytes.Contains(must(h.dir.readBytes(startsFile)), []byte(want.Nonce)), true)
+		wantEqual(t, "the nonce is on disk", bytes.Contains(must(h.dir.readBytes(datadir.StartsFile)), []byte(want.Nonce)), true)
 		wantEqual(t, "committed", h.node.Committed(), false)
 		if proposals++; proposals > 1 {
 			must(leader(ctx, kind, q))
@@ -116,11 +117,11 @@ func TestStartIsCountedOnce(t *testing.T) {
 
 // TestStartThatIsNotCounted checks that a member ends if the log refuses its start, or its nonce can't be saved.
 func TestStartThatIsNotCounted(t *testing.T) {
-	for _, reason := range []string{"not in this cluster", startsFile} {
+	for _, reason := range []string{"not in this cluster", datadir.StartsFile} {
 		h := idleHost(t, gateway)
 		h.net.play("m1:1", leads(firstState(t)))
-		if reason == startsFile {
-			h.breakFile(startsFile)
+		if reason == datadir.StartsFile {
+			h.breakFile(datadir.StartsFile)
 		}
 		check(t, h.node.Start(within(t)))
 		mustSay(t, h.awaitFailure(), reason)
@@ -151,7 +152,7 @@ func TestBootstrap(t *testing.T) {
 // TestEnteringOnABrokenDisk checks that a directory names its cluster only after the state is saved.
 func TestEnteringOnABrokenDisk(t *testing.T) {
 	for _, how := range []func(*Config){begin, joining("m1:1")} {
-		for _, file := range []string{stateFile, identityFile} {
+		for _, file := range []string{datadir.StateFile, datadir.IdentityFile} {
 			h := newHost(t, newFakeNet(), "new")
 			h.net.play("m1:1", leads(firstState(t)))
 			check(t, h.prepare(how))

@@ -140,6 +140,16 @@ func votes(role string) bool { return role == "voter" || role == roleLeader }
 // Roles returns each member's role in raft: "leader", "voter" or "nonvoter".
 func (n *Node) Roles() map[ring.MemberID]string { return n.consensus.roles() }
 
+// Voters returns the members that have a vote in raft, in no particular order.
+func (n *Node) Voters() (ids []ring.MemberID) {
+	for id, role := range n.Roles() {
+		if votes(role) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
 func (cs *consensus) roles() map[ring.MemberID]string {
 	if r := cs.raft.Load(); r != nil {
 		return r.roles()

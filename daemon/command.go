@@ -37,17 +37,18 @@ over the file.`,
 		SilenceErrors: true,
 	}
 	cmd.SetVersionTemplate("{{.Name}} {{.Version}}\n")
+	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return lastingError{err} })
 	config := ringd.DefaultConfig()
 	defineFlags(cmd.Flags(), &config)
 	checkOnly := cmd.Flags().Bool("check-config", false, "check the settings and the files that they name, and exit; changes nothing, and opens no port")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		onCommandLine := *checkOnly
 		if err := loadConfig(cmd.Flags(), &config, os.Environ()); err != nil {
-			return err
+			return lastingError{err}
 		}
 		switch {
 		case *checkOnly != onCommandLine: // every start would end at once, and look like a success
-			return errors.New("check-config is no setting: give it on the command line only")
+			return lastingError{errors.New("check-config is no setting: give it on the command line only")}
 		case *checkOnly:
 			if err := ringd.Check(cmd.Context(), config, services...); err != nil {
 				return err
@@ -55,19 +56,19 @@ over the file.`,
 			_, err := fmt.Fprintln(cmd.OutOrStdout(), "the configuration is valid")
 			return err
 		}
-		return serve(cmd.Context(), config, services)
+		return markIfLasting(cmd.Context(), serve(cmd.Context(), config, services), config, services)
 	}
 	return cmd
 }
 
 // Run runs a command until it ends, or until SIGINT or SIGTERM. If the command fails, Run prints the error and ends the
-// process with the status 1.
+// process with the status 1. In a systemd unit with Type=notify, the status is 78 if a restart would not help.
 func Run(cmd *cobra.Command) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if err := cmd.ExecuteContext(ctx); err != nil && !errors.Is(err, context.Canceled) {
-		fmt.Fprintf(os.Stderr, "%s: %v\n", cmd.Name(), err)
+		printError(fmt.Sprintf("%s: %v\n", cmd.Name(), err))
 		stop()
-		os.Exit(1)
+		os.Exit(exitStatus(err))
 	}
 }

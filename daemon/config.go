@@ -3,7 +3,6 @@ package daemon
 import (
 	"fmt"
 	"log/slog"
-	"os"
 	"slices"
 	"strings"
 
@@ -30,6 +29,7 @@ func defineFlags(flags *pflag.FlagSet, c *ringd.Config) {
 	flags.StringSliceVar(&c.HTTPHosts, "http-hosts", nil, "names, besides localhost, by which callers may address the HTTP port while accounts are off")
 	flags.StringVar(&c.Redis, "redis", "", "address for Redis' clients, such as 127.0.0.1:6379 (default: none)")
 	flags.StringVar(&c.RedisSentinel, "redis-sentinel", "", "with --redis: address at which clients find a member by the protocol of Redis Sentinel, such as 127.0.0.1:26379 (default: none)")
+	flags.StringSliceVar(&c.RedisLossyChannels, "redis-lossy-channels", c.RedisLossyChannels, "patterns of channels whose subscribers stay connected when another member fails, though they may miss messages")
 	flags.Var((*size)(&c.Memory), "memory", "memory that this member may use, such as 4GiB; at least 512MiB (default: a quarter of the machine's, or half of the cgroup's limit if that is less)")
 	flags.BoolVar(&c.BlockingSyncs, "blocking-syncs", false, "sync the write-ahead log with fdatasync, even where asynchronous syncs are possible; as durable, but takes more processor time")
 	flags.Var((*wholeNumber)(&c.ClientsMax), "clients-max", "most connections that clients may have over gRPC, and as many over HTTP and over --redis; fewer if the process may open only few files (ulimit -n)")
@@ -52,7 +52,15 @@ func defineFlags(flags *pflag.FlagSet, c *ringd.Config) {
 	flags.BoolVar(&c.AutoCommit, "auto-commit", false, "take a share of the partitions at once, if the cluster's setting elastic allows it")
 	flags.BoolVar(&c.Drain, "drain", false, "hand over all partitions and leave the cluster before stopping on SIGTERM, if the setting elastic allows it; a gateway needs no setting")
 	flags.DurationVar(&c.DrainWithin, "drain-timeout", c.DrainWithin, "with --drain: stop after this even if partitions are left")
+	flags.BoolVar(&c.Kubernetes, "kubernetes", false, "in a pod of a StatefulSet: join without a plan; on SIGTERM, leave if the StatefulSet has shrunk, or else wait until the others can do without this member")
+	flags.StringVar(&c.ZoneOfNode, "zone-of-node", "", "with --kubernetes: take --zone from the label topology.kubernetes.io/zone of this node")
+	flags.Var((*filePath)(&c.KubernetesAccountDir), "kubernetes-account-dir", "with --kubernetes: directory with the service account's token, ca.crt and namespace (default: where Kubernetes mounts them)")
 	flags.Var((*filePath)(&c.AdminPasswordFile), "admin-password-file", "when a new cluster begins: create the user admin with the password in this file, and switch accounts on")
+	flags.Var((*filePath)(&c.BackupTo), "backup-to", "s3://BUCKET/PREFIX, or a directory that all members share: the cluster backs itself up there; prepare it with \"ringctl backup init\"")
+	flags.Var((*filePath)(&c.BackupKeyFile), "backup-key-file", "with --backup-to: file with the keys of the backups; the first encrypts; a changed file is used without a restart")
+	flags.Var((*filePath)(&c.BackupCredentialsFile), "backup-credentials-file", "with --backup-to: credentials for S3, in the format of ~/.aws/credentials (default: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY)")
+	flags.BoolVar(&c.BackupMetadataCredentials, "backup-metadata-credentials", false, "with --backup-to: without other credentials, ask the cloud's metadata service for those of the machine or pod")
+	flags.StringSliceVar(&c.BackupSkipBucketTypes, "backup-skip-bucket-type", nil, "with --backup-to: leave out this bucket type, such as a cache; may be repeated")
 	flags.Var((*filePath)(&c.AuditLog), "audit-log", "file for administrative acts and refusals; - is the standard output (default: audit.log in --data-dir)")
 	flags.BoolVar(&c.Insecure, "insecure", false, "allow addresses that others can reach even without TLS or accounts")
 	flags.Var((*wholeNumber)(&c.WireMax), "wire-max", "speak at most this version of the protocol between members, as an earlier release does; to try an upgrade")
@@ -95,7 +103,7 @@ func loadConfig(flags *pflag.FlagSet, config *ringd.Config, environ []string) er
 	if text := flags.Lookup("log-level").Value.String(); level.UnmarshalText([]byte(text)) != nil {
 		return fmt.Errorf("log-level is %q: use debug, info, warn or error", text)
 	}
-	config.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level}))
+	config.Logger = slog.New(slog.NewTextHandler(logOutput(), &slog.HandlerOptions{Level: level}))
 	for _, name := range strangers {
 		config.Logger.Warn("there is no such setting: the variable is ignored (ringd --help names the settings)", "variable", name)
 	}

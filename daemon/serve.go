@@ -20,20 +20,32 @@ func serve(ctx context.Context, config ringd.Config, services []ringd.Service) e
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(memory.Divide(config.Memory).Heap)
 	}
+	systemd := newNotifier(ctx, &config)
+	defer systemd.close()
 	m, err := ringd.Start(ctx, config, services...)
 	if err != nil {
 		return err
 	}
+	systemd.serving()
 	config.Name = m.Name()
 	select {
 	case <-ctx.Done():
 		if config.Drain {
-			if err := drain(ctx, m, config); err != nil {
-				_ = stop(m)
-				return err
-			}
+			err = drain(ctx, m, config)
+		} else if config.Kubernetes {
+			err = prepareStop(ctx, m)
+		}
+		if err != nil {
+			_ = stop(m)
+			return err
 		}
 	case err := <-m.Failed():
+		if config.Kubernetes && ringd.IsOut(err) { // The next start makes a new member of the pod.
+			if err := stop(m); err != nil {
+				return err
+			}
+			return serve(ctx, config, services)
+		}
 		if errors.Is(err, ringd.ErrLeft) {
 			config.Logger.Info("this member has left the cluster: nothing of the cluster is on it any more, and its data directory can be deleted", "name", config.Name, "data-dir", config.DataDir)
 			return stop(m)

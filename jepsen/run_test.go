@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -19,12 +20,21 @@ import (
 // runWithin limits a short run, with its start and its end.
 const runWithin = 5 * time.Minute
 
-// makeRun builds this program and makes a run with it.
+var buildOnce struct {
+	sync.Once
+	out []byte
+	err error
+}
+
+// makeRun makes a run with this program. It builds the program once, in the folder of ringd, which proctest removes.
 func makeRun(t *testing.T, ringd string, args ...string) (code int, out string, dir string) {
 	t.Helper()
-	program := filepath.Join(t.TempDir(), "jepsen")
-	if out, err := exec.Command("go", "build", "-o", program, ".").CombinedOutput(); err != nil {
-		t.Fatalf("go build: %v\n%s", err, out)
+	program := filepath.Join(filepath.Dir(proctest.Binary(t, "ringd")), "jepsen")
+	buildOnce.Do(func() {
+		buildOnce.out, buildOnce.err = exec.Command("go", "build", "-o", program, ".").CombinedOutput()
+	})
+	if buildOnce.err != nil {
+		t.Fatalf("go build: %v\n%s", buildOnce.err, buildOnce.out)
 	}
 	dir = filepath.Join(t.TempDir(), "run")
 	ctx, cancel := context.WithTimeout(context.Background(), runWithin)

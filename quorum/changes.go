@@ -141,7 +141,9 @@ func (c *changesPage) readKeys(now time.Time, source ring.MemberID, m replica.Ch
 }
 
 func (c *changesPage) beginRead(now time.Time, i int, fx *Effects) {
-	c.reads[i] = keyRead{hasBegun: true, op: NewRead(c.view, c.page.Changes[i].Key)}
+	view := c.view
+	view.latest = nil // the reads of a page share one epoch
+	c.reads[i] = keyRead{hasBegun: true, op: NewRead(view, c.page.Changes[i].Key)}
 	c.stepRead(now, i, replica.Begin{}, fx)
 }
 

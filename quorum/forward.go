@@ -217,7 +217,7 @@ func (f *Forward) stepOwn(now time.Time, e replica.Event, fx *Effects) {
 	}
 	own := ownSeqs.addTo(f.own.put.Step(now, ownSeqs.subtractFrom(e)))
 	fx.Sends = append(fx.Sends, own.Sends...)
-	fx.Hedged, fx.Repairs = own.Hedged, own.Repairs
+	fx.Epoch, fx.Hedged, fx.Repairs = own.Epoch, own.Hedged, own.Repairs
 	f.own.tick, f.own.finished = own.Tick, own.Finished
 	switch r := own.Result; {
 	case r == nil:

@@ -41,6 +41,8 @@ type Result struct {
 // Effects is what the caller of Step has to do.
 type Effects struct {
 	Sends []replica.Send
+	// Epoch, if not zero, is the epoch that the Sends carry in place of the View's. See ViewConfig.Latest.
+	Epoch ring.Epoch
 	// Tick is when to call Step with a replica.Tick. Zero is never. It replaces the time that earlier effects
 	// asked for.
 	Tick time.Time

@@ -11,6 +11,7 @@ import "github.com/ringd/ringd/replica"
 //	ownersWrite  a Put, then a Forward
 //	Put          a Get before the write, one if it is repeated, and those of a catchUp; a Forward if it hands the write over
 //	Forward      a Put or a strictWrite, when this member's turn comes
+//	strictWrite  a Forward for each time that it hands the write on
 //	newKeys      a Put, whose lowest numbers it uses itself
 //	strictRead   a Forward
 //	listCheck    a Page for each read
@@ -38,6 +39,9 @@ const forwardSeqs seqOffset = 1 << 28
 
 // The range of Forward.own. The lower numbers are those of the forwarded writes.
 const ownSeqs seqOffset = 1 << 20
+
+// The range of strictWrite.heir, which has partSeqs numbers for each round. The lower numbers are those of the rounds.
+const heirSeqs seqOffset = 1 << 18
 
 // The range of strictRead.confirm. The lower numbers are those of the reads.
 const confirmSeqs seqOffset = 1 << 10

@@ -2,6 +2,7 @@ package quorum_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/quorum"
@@ -122,8 +123,31 @@ func TestOutbidWriteTriesAgain(t *testing.T) {
 	d.tick()
 	m = d.sent("a").(replica.Propose)
 	wantSame(t, "since, above", []causal.Ballot{m.Since, m.Above}, []int{7, 64})
-	d.answer("a", refused(replica.KindNotOwner))
+	d.answer("a", refused(replica.KindStorage))
 	d.wantError(replica.KindUnavailable, true)
+}
+
+// The winner needs about as long as the loser's attempt took. After a shorter pause, the loser would outbid it in turn.
+func TestOutbidWriteLeavesASlowWinnerTime(t *testing.T) {
+	for took, least := range map[time.Duration]time.Duration{
+		20 * time.Millisecond: 0, 400 * time.Millisecond: 400 * time.Millisecond, 5 * time.Second: time.Second,
+	} {
+		d := strictPut(t, strictView("a", ""))
+		for attempt := range causal.Ballot(4) {
+			d.answer("a", replica.Campaign{Ballot: 16 + 32*attempt})
+			d.answer("a", replica.Committed{})
+			d.now = d.now.Add(took)
+			d.answer("b", replica.Outbid{Promised: 32 + 32*attempt})
+			d.answer("c", replica.Outbid{Promised: 32 + 32*attempt})
+			if attempt == 0 {
+				continue // the first rival is mostly a former leader, which is idle
+			}
+			if pause := d.last.Tick.Sub(d.now); pause <= least || pause > least+16*time.Millisecond {
+				t.Errorf("attempt %d took %v: the pause is %v, want a little more than %v", attempt, took, pause, least)
+			}
+			d.tick()
+		}
+	}
 }
 
 func TestFailedConditionNeedsAMajority(t *testing.T) {

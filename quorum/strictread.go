@@ -18,7 +18,9 @@ func (ws *Workspace) NewRead(v View, key replica.Key) Op {
 	if v.Quorums.Linearizable {
 		return &strictRead{view: v, key: key, fan: newFanout(v, v.Quorums.R), whole: -1}
 	}
-	return occupy(&ws.get, &ws.isReading).init(v, key)
+	g := occupy(&ws.get, &ws.isReading).init(v, key)
+	g.followsRing = v.Source.IsZero()
+	return g
 }
 
 // strictRead reads a strict key. It asks the nearest owner for its register, and the rest of a majority for their

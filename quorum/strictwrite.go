@@ -22,7 +22,7 @@ import (
 //
 // If a round fails because an owner has promised a higher ballot, the next round campaigns above it. The winner of that
 // ballot may have continued from a state that includes this write. The vnode then finds the write in the state, and
-// does not apply it again.
+// does not apply it again. The same goes for a round that fails because the owners have changed: see newring.go.
 type strictWrite struct {
 	view    View
 	propose replica.Propose
@@ -41,9 +41,16 @@ type strictWrite struct {
 	offeredTo int
 
 	outbid  int       // how many rounds were given up
+	triedAt time.Time // when the write began, or began again after it was outbid
 	retryAt time.Time // when the next round begins; zero while one is under way
-	maybe   bool      // a state with the write was proposed
+	wait    ringWait
+	failure *replica.Error // of the last round, while the next one waits for a newer ring, or another owner has the write
+	heir    *Forward       // nil unless another owner has the write: see handon.go
+	maybe   bool           // a state with the write was proposed
 	done    bool
+	// isFenced says that this member's slot is moving or has moved. HasLostTrack says that its vnode may have proposed the
+	// write without telling the version.
+	isFenced, hasLostTrack bool
 }
 
 // After a write is outbid for the second time, it pauses for a random time of at most backoffMin. That bound doubles
@@ -51,6 +58,13 @@ type strictWrite struct {
 const (
 	backoffMin = 4 * time.Millisecond
 	backoffMax = 256 * time.Millisecond
+)
+
+// With slow disks or large values, the winner needs longer than those pauses. So if the attempt that was outbid took more
+// than slowAttempt, the pause grows by the attempt's time, but at most by slowPauseMax.
+const (
+	slowAttempt  = 100 * time.Millisecond
+	slowPauseMax = time.Second
 )
 
 // outbidPatience is how long a round waits for the remaining owners after one of them has refused it. The remaining
@@ -63,7 +77,7 @@ const offerPatience = 50 * time.Millisecond
 
 // newStrictWrite returns the op that has this member coordinate a write to a strict key.
 func newStrictWrite(v View, w replica.Write) Op {
-	return &strictWrite{view: v, propose: replica.Propose{Write: w}}
+	return &strictWrite{view: v, propose: replica.Propose{Write: w, Since: w.Since}}
 }
 
 // forwardStrict returns the op that sends a write of a strict key to the first owner that is up. A key is fastest while
@@ -84,12 +98,26 @@ func forwardStrict(v View, w replica.Write) *Forward {
 // Step implements Op.
 func (w *strictWrite) Step(now time.Time, e replica.Event) Effects {
 	var fx Effects
+	if w.heir != nil {
+		w.stepHeir(now, e, &fx)
+	} else {
+		w.stepRound(now, e, &fx)
+	}
+	if w.heir == nil {
+		fx.Tick = earliest(w.view.Deadline, earliest(w.retryAt, w.giveUpAt))
+	}
+	fx.Finished = w.done
+	return fx
+}
+
+func (w *strictWrite) stepRound(now time.Time, e replica.Event, fx *Effects) {
 	switch e := e.(type) {
 	case replica.Begin:
-		w.begin(&fx)
+		w.triedAt = now
+		w.begin(fx)
 	case replica.Answer:
 		if slot, ok := w.slotOf(e.Seq); ok {
-			w.take(now, slot, e.Message, &fx)
+			w.take(now, slot, e.Message, fx)
 		}
 	case replica.Lost:
 		if slot, ok := w.slotOf(e.Seq); ok {
@@ -102,16 +130,17 @@ func (w *strictWrite) Step(now time.Time, e replica.Event) Effects {
 		switch {
 		case !w.view.Deadline.IsZero() && !now.Before(w.view.Deadline):
 			isProposing := w.retryAt.IsZero() && w.campaign.Ballot == 0 && w.proposed.Ballot == 0
-			w.finish(&fx, Result{Err: unknown(w.view.Quorums.W, w.count(answered), w.maybe || isProposing)})
-		case !w.retryAt.IsZero() && !now.Before(w.retryAt):
-			w.nextRound(&fx)
+			w.finish(fx, Result{Err: unknown(w.view.Quorums.W, w.count(answered), w.maybe || isProposing)})
+		case w.retryAt.IsZero() || now.Before(w.retryAt):
+		case w.failure != nil:
+			w.fail(now, w.failure, fx)
+		default:
+			w.nextRound(fx)
 		}
 	}
-	if !w.done && w.retryAt.IsZero() {
-		w.decide(now, &fx)
+	if !w.done && w.retryAt.IsZero() && w.heir == nil {
+		w.decide(now, fx)
 	}
-	fx.Tick, fx.Finished = earliest(w.view.Deadline, earliest(w.retryAt, w.giveUpAt)), w.done
-	return fx
 }
 
 // begin refuses the write if too few owners are up, before anything is stored.
@@ -133,17 +162,17 @@ func (w *strictWrite) begin(fx *Effects) {
 func (w *strictWrite) nextRound(fx *Effects) {
 	w.round++
 	w.campaign, w.proposed, w.latest = replica.Campaign{}, replica.Proposed{}, causal.Object{}
-	w.retryAt, w.giveUpAt, w.closedBy = time.Time{}, time.Time{}, 0
+	w.retryAt, w.giveUpAt, w.closedBy, w.wait = time.Time{}, time.Time{}, 0, ringWait{}
 	clear(w.answers[:])
 	w.send(w.ownSlot(), w.propose, fx)
 }
 
 func (w *strictWrite) ownSlot() int {
-	return slices.IndexFunc(w.view.Owners, func(c Candidate) bool { return c.ID == w.view.Self })
+	return w.view.slotOf(w.view.Self)
 }
 
 func (w *strictWrite) send(slot int, m replica.Message, fx *Effects) {
-	w.answers[slot] = outstanding
+	w.answers[slot], fx.Epoch = outstanding, w.view.Epoch
 	fx.Sends = append(fx.Sends, replica.Send{Seq: w.round*ring.ReplicasMax + uint32(slot), To: w.view.Owners[slot].ID, Message: m})
 }
 
@@ -203,7 +232,7 @@ func (w *strictWrite) take(now time.Time, slot int, m replica.Message, fx *Effec
 		w.sendOthers(replica.Prepare{Key: key, Ballot: m.Ballot}, fx)
 	case replica.Proposed:
 		w.proposed, w.maybe = m, w.maybe || m.Version != 0
-		if w.propose.Since == 0 {
+		if w.propose.Since == 0 || m.Version != 0 && m.Version < w.propose.Since { // an heir may lead an earlier term
 			w.propose.Since = m.Version
 		}
 		if w.isOffering() {
@@ -232,6 +261,10 @@ func (w *strictWrite) take(now time.Time, slot int, m replica.Message, fx *Effec
 		w.giveUpAt = earliest(w.giveUpAt, now.Add(outbidPatience))
 	case replica.Failure:
 		w.answers[slot], w.lastErr, w.maybe = failed, m.Err, w.maybe || m.Err.MaybeApplied && slot == w.ownSlot()
+		if slot == w.ownSlot() {
+			w.isFenced, w.hasLostTrack = m.Err.Kind == replica.KindNotOwner, w.hasLostTrack || m.Err.MaybeApplied
+		}
+		w.wait.note(m.Err)
 	default:
 		w.answers[slot], w.lastErr = failed, replica.Errorf(replica.KindInternal, "an owner answered a strict write with %T", m)
 	}
@@ -242,6 +275,7 @@ func (w *strictWrite) giveUpRound(now time.Time, fx *Effects) {
 	w.propose.Won, w.propose.Latest, w.giveUpAt = replica.Campaign{}, causal.Object{}, time.Time{}
 	w.propose.MajorityHasClosed, w.offer = false, replica.Proposed{}
 	if w.outbid++; w.outbid == 1 {
+		w.triedAt = now
 		w.nextRound(fx)
 		return
 	}
@@ -250,7 +284,12 @@ func (w *strictWrite) giveUpRound(now time.Time, fx *Effects) {
 		most *= 2
 	}
 	random := xxhash.Sum64(now.AppendFormat(w.view.Self[:len(w.view.Self):len(w.view.Self)], time.StampNano))
-	w.retryAt = now.Add(1 + time.Duration(random%uint64(most)))
+	pause := 1 + time.Duration(random%uint64(most))
+	if took := now.Sub(w.triedAt); took > slowAttempt {
+		pause += min(took, slowPauseMax)
+	}
+	w.retryAt = now.Add(pause)
+	w.triedAt = w.retryAt
 }
 
 func (w *strictWrite) count(s askState) int {
@@ -272,8 +311,10 @@ func (w *strictWrite) decide(now time.Time, fx *Effects) {
 		w.decideOffer(now, fx)
 	case w.proposed.Ballot != 0 && got >= majority:
 		w.finish(fx, w.result())
+	case w.proposed.Ballot == 0 && own == failed && w.isFenced && w.mayHandOn():
+		w.handOn(now, w.ownFailure(), fx)
 	case w.proposed.Ballot == 0 && own == failed:
-		w.finish(fx, Result{Err: w.ownFailure()})
+		w.fail(now, w.ownFailure(), fx)
 	case w.campaign.Ballot != 0 && got >= majority && own == answered:
 		// The own promise must be durable. Otherwise the vnode could campaign for the same ballot after a crash.
 		w.propose.Won, w.propose.Latest, w.propose.Above = w.campaign, w.latest, 0
@@ -282,7 +323,7 @@ func (w *strictWrite) decide(now time.Time, fx *Effects) {
 	case !w.giveUpAt.IsZero() && (isHopeless || !now.Before(w.giveUpAt)):
 		w.giveUpRound(now, fx)
 	case isHopeless:
-		w.finish(fx, Result{Err: unavailable(majority, got, w.maybe, w.lastErr)})
+		w.fail(now, unavailable(majority, got, w.maybe, w.lastErr), fx)
 	}
 }
 
@@ -319,5 +360,6 @@ func (w *strictWrite) result() Result {
 func (w *strictWrite) finish(fx *Effects, r Result) {
 	if !w.done {
 		w.done, fx.Result = true, &r
+		w.retryAt, w.giveUpAt = time.Time{}, time.Time{} // a Forward would keep asking for these ticks
 	}
 }

@@ -46,6 +46,8 @@ type View struct {
 	began time.Time
 	// agreed is the state that the view was made from, or nil.
 	agreed *state.State
+	// latest is ViewConfig.Latest.
+	latest func() *state.State
 	// ReadAfter is how long an owner may take to answer before the next one is asked in its place.
 	ReadAfter time.Duration
 	// SloppyAfter is how long a write waits for an owner before it is sent to a fallback as well.
@@ -101,6 +103,9 @@ type ViewConfig struct {
 	// Deadline is the client's deadline, or zero. If the request's timeout ends earlier, the View uses that time.
 	Deadline    time.Time
 	ClockBehind time.Duration // as in View
+	// Latest, if not nil, returns the member's present agreed state, and must not block. With it, a read or a write
+	// goes on when the key's owners change. The caller then has to heed Effects.Epoch.
+	Latest func() *state.State
 }
 
 // Peers is what a member has found out about the other members.
@@ -134,7 +139,7 @@ func NewView(c ViewConfig, o replica.Options) (View, error) {
 		Quorums: q, Deadline: earliest(c.Now.Add(q.Timeout), c.Deadline), ClockBehind: c.ClockBehind, began: c.Now,
 		ReadAfter: settings.ReadAfter, SloppyAfter: settings.SloppyAfter,
 		SiblingsMax: settings.SiblingsMax, ObjectBytesMax: settings.ObjectBytesMax, ValueBytesMax: settings.ValueBytesMax,
-		OmitValues: true, agreed: c.Agreed,
+		OmitValues: true, agreed: c.Agreed, latest: c.Latest,
 	}
 	v.Owners = make([]Candidate, len(owners))
 	for i, id := range owners {

@@ -8,7 +8,7 @@ type RedisBatch struct{ Body []byte }
 type RedisAnswer struct{ Body []byte }
 
 // RemainderType is the content type of a strict key's value from which a write has only removed something, or which a
-// deletion needs. A nearly full disk takes such a value for as long as it takes deletions.
+// deletion needs. A nearly full disk takes such a value, and its Redis pages, for as long as it takes deletions.
 const RemainderType = "ringd/remainder"
 
 func (RedisBatch) message()  {}

@@ -169,6 +169,24 @@ func TestFullDisk(t *testing.T) {
 	b.do(set("k", "v"))
 }
 
+func TestOnlyPagesThatMakeRoomUseTheReserve(t *testing.T) {
+	b := newOwner(t)
+	b.config.BucketTypes["redis-pages"] = replica.BucketType{N: 3}
+	b.install()
+	b.step(vnode.Room{Level: vnode.RoomReserve})
+	writes := func(bucketType, contentType string) []replica.Message {
+		c, s := set(bucketType+"/k", "v"), replica.Store{Key: keyNamed(bucketType + "/j")}
+		c.Write.ContentType = contentType
+		page := causal.Sibling{Dot: foreign(1), Value: []byte("v"), ValueSize: 1, ContentType: contentType}
+		s.Object = causal.AppendObject(nil, causal.Write(causal.Object{}, causal.Context{}, page))
+		return []replica.Message{c, s}
+	}
+	b.refuses(replica.KindOverloaded, append(writes("default", replica.RemainderType), writes("redis-pages", "")...)...)
+	for _, m := range writes("redis-pages", replica.RemainderType) {
+		b.do(m)
+	}
+}
+
 // TestRollbackIsNoticedInEveryMessage shows a vnode the next dot of each of its actors, in each way that a dot can arrive.
 func TestRollbackIsNoticedInEveryMessage(t *testing.T) {
 	for _, write := range []replica.Message{set("own", "v"), hinted{set("own", "v")}} {

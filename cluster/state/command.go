@@ -16,11 +16,14 @@ type Command struct {
 	AddMember        *AddMember          `json:"add_member,omitempty"`
 	StartMember      *StartMember        `json:"start_member,omitempty"`
 	RemoveMember     *RemoveMember       `json:"remove_member,omitempty"`
+	GiveUp           *GiveUp             `json:"give_up,omitempty"`
 	Stage            *Stage              `json:"stage,omitempty"`
 	Unstage          *Unstage            `json:"unstage,omitempty"`
 	CommitPlan       *CommitPlan         `json:"commit_plan,omitempty"`
 	FinishMoves      *FinishMoves        `json:"finish_moves,omitempty"`
 	CancelMoves      *CancelMoves        `json:"cancel_moves,omitempty"`
+	TakeTurn         *TakeTurn           `json:"take_turn,omitempty"`
+	Leave            *Leave              `json:"leave,omitempty"`
 	CreateBucketType *replica.BucketType `json:"create_bucket_type,omitempty"`
 	UpdateBucketType *replica.BucketType `json:"update_bucket_type,omitempty"`
 	DeleteBucketType *DeleteBucketType   `json:"delete_bucket_type,omitempty"`
@@ -36,6 +39,9 @@ type Command struct {
 	AskComparison    *AskComparison      `json:"ask_comparison,omitempty"`
 	ChangeAccounts   *account.Change     `json:"change_accounts,omitempty"`
 	StepGossipKeys   *StepGossipKeys     `json:"step_gossip_keys,omitempty"`
+	ClaimBackup      *ClaimBackup        `json:"claim_backup,omitempty"`
+	ReportBackup     *ReportBackup       `json:"report_backup,omitempty"`
+	AskBackup        *AskBackup          `json:"ask_backup,omitempty"`
 	UpdateSettings   *Settings           `json:"update_settings,omitempty"`
 	// TypeWas and SettingsWere optionally hold the values on which UpdateBucketType and UpdateSettings are based. If
 	// the current values differ, the update is refused with KindAborted.
@@ -103,6 +109,8 @@ func (s *State) carryOut(c Command) error {
 		return s.startMember(*c.StartMember)
 	case c.RemoveMember != nil:
 		return s.removeMember(c.RemoveMember.ID)
+	case c.GiveUp != nil:
+		return s.giveUp(*c.GiveUp)
 	case c.Stage != nil:
 		return s.stage(*c.Stage)
 	case c.Unstage != nil:
@@ -113,6 +121,10 @@ func (s *State) carryOut(c Command) error {
 		return s.finishMoves(*c.FinishMoves)
 	case c.CancelMoves != nil:
 		return s.cancelMoves()
+	case c.TakeTurn != nil:
+		return s.takeTurn(*c.TakeTurn)
+	case c.Leave != nil:
+		return s.leave(*c.Leave)
 	case c.CreateBucketType != nil:
 		return s.createBucketType(*c.CreateBucketType)
 	case c.UpdateBucketType != nil:
@@ -143,6 +155,12 @@ func (s *State) carryOut(c Command) error {
 		return s.changeAccounts(*c.ChangeAccounts)
 	case c.StepGossipKeys != nil:
 		return s.stepGossipKeys(*c.StepGossipKeys)
+	case c.ClaimBackup != nil:
+		return s.claimBackup(*c.ClaimBackup)
+	case c.ReportBackup != nil:
+		return s.reportBackup(*c.ReportBackup)
+	case c.AskBackup != nil:
+		return s.askBackup(*c.AskBackup)
 	case c.UpdateSettings != nil:
 		return s.updateSettings(c.SettingsWere, *c.UpdateSettings)
 	}

@@ -21,3 +21,14 @@ func (s *State) CheckRedis() error {
 	}
 	return nil
 }
+
+// CapabilityRedisQueues says that a member knows Redis keys in pages, streams, and the commands that came with them.
+const CapabilityRedisQueues = capabilityWire8
+
+// RedisPagesType is the bucket type that has the pages of large Redis keys. It is created for the first of them.
+const RedisPagesType = "redis-pages"
+
+// CheckRedisQueues returns an error unless all members have CapabilityRedisQueues.
+func (s *State) CheckRedisQueues() error {
+	return s.checkAllHave(CapabilityRedisQueues, "without large Redis keys, streams, bit commands and blocking commands")
+}

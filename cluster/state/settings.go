@@ -2,6 +2,7 @@ package state
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"time"
 
@@ -62,6 +63,12 @@ type Settings struct {
 	// VersionFloor is below every version that a strict key gets from now on. A restore raises it, so that fencing tokens
 	// are above those of the cluster that was backed up.
 	VersionFloor int64 `json:"version_floor,omitempty"`
+	// BackupEvery is the time between the starts of two backups, if a member has a place for them. With 0, none is scheduled.
+	BackupEvery time.Duration `json:"backup_every"`
+	// BackupFullEvery is the age of the last full backup at which the next is a full one, too. With 0, its age does not count.
+	BackupFullEvery time.Duration `json:"backup_full_every"`
+	// BackupKeep is how far back the backups have to reach. Older ones are removed. With 0, none is removed.
+	BackupKeep time.Duration `json:"backup_keep"`
 }
 
 // DefaultSettings returns the settings of a new cluster.
@@ -72,6 +79,7 @@ func DefaultSettings() Settings {
 		SloppyAfter: 500 * time.Millisecond, HintBytesMax: 8 << 30, HintEvery: 10 * time.Second,
 		AntiEntropyEvery: time.Minute, TransferRate: 64 << 20, TransferConcurrency: 8, DiskReserveBytes: 512 << 20,
 		OnceWindow: 2 * time.Hour, OnceIDsMax: 1000, OnceRecordsMax: 1_000_000,
+		BackupEvery: time.Hour, BackupFullEvery: 24 * time.Hour, BackupKeep: 14 * 24 * time.Hour,
 	}
 }
 
@@ -129,7 +137,7 @@ func (s Settings) Validate() error {
 			return replica.Invalid(wait.name, "is %v: use a millisecond or more", wait.d)
 		}
 	}
-	return nil
+	return s.validateBackups()
 }
 
 // Upper bounds of the size settings.
@@ -164,18 +172,25 @@ func (s Settings) CheckSizes(before Settings) error {
 	return nil
 }
 
-// MarshalJSON leaves out the three settings of exactly-once delivery if they all have their defaults.
+// MarshalJSON leaves out the three settings of exactly-once delivery if they all have their defaults, and likewise those of
+// backups. Releases without these settings can then read the rest.
 func (s Settings) MarshalJSON() ([]byte, error) {
 	type plain Settings
 	out := struct {
 		plain
 		// These fields hide the fields of the same names in plain.
-		OnceWindow     *time.Duration `json:"once_window,omitempty"`
-		OnceIDsMax     *int           `json:"once_ids_max,omitempty"`
-		OnceRecordsMax *int           `json:"once_records_max,omitempty"`
+		OnceWindow      *time.Duration `json:"once_window,omitempty"`
+		OnceIDsMax      *int           `json:"once_ids_max,omitempty"`
+		OnceRecordsMax  *int           `json:"once_records_max,omitempty"`
+		BackupEvery     *time.Duration `json:"backup_every,omitempty"`
+		BackupFullEvery *time.Duration `json:"backup_full_every,omitempty"`
+		BackupKeep      *time.Duration `json:"backup_keep,omitempty"`
 	}{plain: plain(s)}
 	if d := DefaultSettings(); s.OnceWindow != d.OnceWindow || s.OnceIDsMax != d.OnceIDsMax || s.OnceRecordsMax != d.OnceRecordsMax {
 		out.OnceWindow, out.OnceIDsMax, out.OnceRecordsMax = &s.OnceWindow, &s.OnceIDsMax, &s.OnceRecordsMax
+	}
+	if s.changesBackups() {
+		out.BackupEvery, out.BackupFullEvery, out.BackupKeep = &s.BackupEvery, &s.BackupFullEvery, &s.BackupKeep
 	}
 	return json.Marshal(out)
 }
@@ -198,7 +213,7 @@ func (s *State) updateSettings(were *Settings, to Settings) error {
 	if err := to.Validate(); err != nil {
 		return err
 	}
-	if err := s.CheckVersionFloor(to); err != nil {
+	if err := cmp.Or(s.CheckVersionFloor(to), s.CheckBackupSettings(to)); err != nil {
 		return err
 	}
 	if were != nil && *were != s.Settings {

@@ -36,10 +36,14 @@ type State struct {
 	Accounts *account.Set `json:"accounts,omitempty"`
 	// GossipKeys is zero until the cluster makes a key. From then on, all members have CapabilityGossipKeys.
 	GossipKeys GossipKeys `json:"gossip_keys,omitzero"`
+	// Backups is zero until a member claims a backup, or one is asked for. From then on, all members have CapabilityBackups.
+	Backups Backups `json:"backups,omitzero"`
 	// Links has the links with other sites, by their names.
 	Links map[string]Link `json:"links,omitempty"`
 	// Histories has an entry for some shared bucket types. While it has one, all members have CapabilityHistories.
 	Histories map[string]History `json:"histories,omitempty"`
+	// GivenUp counts the commands GiveUp in the log. Once it is above 0, all members have CapabilityGiveUp.
+	GivenUp int `json:"given_up,omitempty"`
 	// Staged has the changes that the next commit carries out, by member.
 	Staged map[ring.MemberID]Change `json:"staged,omitempty"`
 	// StagedReplicas is the number of replicas to which the next commit raises the cluster, or 0.
@@ -55,6 +59,8 @@ type State struct {
 	// MovesTotal is the number of Moves, plus those that have finished since Moves was last empty. It only serves
 	// to show progress.
 	MovesTotal int `json:"moves_total,omitempty"`
+	// Turn is zero until a member takes a turn to stop, or leaves without staging. From then on, all members have CapabilityTurns.
+	Turn Turn `json:"turn,omitzero"`
 	// Recovery describes the last recovery. Each recovery begins a new generation of the ring, so it is nil in the
 	// first generation.
 	Recovery *Recovery `json:"recovery,omitempty"`

@@ -7,10 +7,10 @@ import (
 	"github.com/ringd/ringd/internal/testing/proctest"
 )
 
-// TestAllAddressesChange: every process of proctest takes free ports, so a
+// TestAllMembersGetNewAddresses: every process of proctest takes free ports, so a
 // cluster whose members all stop comes back at other addresses. One hint each is
 // enough; so is none for a single member that comes back to the others.
-func TestAllAddressesChange(t *testing.T) {
+func TestAllMembersGetNewAddresses(t *testing.T) {
 	t.Parallel()
 	cluster := proctest.Start(t, 3)
 	c := cluster.Client()

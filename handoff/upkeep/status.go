@@ -1,6 +1,7 @@
 package upkeep
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -14,6 +15,8 @@ type Status struct {
 	Hints, HintBytes int64
 	// Hinted has the partitions for which the member keeps hints, in order.
 	Hinted []ring.PartitionID
+	// Uncounted has the partitions that may have hints which are not counted yet, in order.
+	Uncounted []ring.PartitionID
 	// OldestCompare is the longest time that any pair in this member's schedule has gone without a successful
 	// comparison.
 	OldestCompare time.Duration
@@ -56,6 +59,7 @@ func (m *Machine) Status(now time.Time) Status {
 		}
 	}
 	slices.Sort(s.Hinted)
+	s.Uncounted = slices.Sorted(maps.Keys(m.hints.noted))
 	for _, a := range m.reaping.kept {
 		s.Tombstones += a.Kept
 		s.Stuck += a.Stuck

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/testing/bubble"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -57,7 +57,7 @@ func (p *pollerOf) leave() {
 }
 
 func TestPollsHandleEachChangeOnceWhileAnswersAreLost(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := newSmallStore()
 		s.change(200)
 		p := s.poller(t, "a")
@@ -81,7 +81,7 @@ func TestPollsHandleEachChangeOnceWhileAnswersAreLost(t *testing.T) {
 }
 
 func TestPollWaitsForAChange(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := newSmallStore()
 		p := s.poller(t, "a")
 		p.Wait = 20 * time.Second
@@ -96,7 +96,7 @@ func TestPollWaitsForAChange(t *testing.T) {
 }
 
 func TestPollsAndStreamsShareAGroup(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := newSmallStore()
 		p := s.poller(t, "a")
 		stream := s.follow(t, smallSource, "g", nil)
@@ -119,7 +119,7 @@ func TestPollsAndStreamsShareAGroup(t *testing.T) {
 }
 
 func TestPollsTakeOverFromDeadReaders(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := newSmallStore()
 		dead := s.poller(t, "dead")
 		stream := s.follow(t, smallSource, "g", nil)
@@ -133,7 +133,7 @@ func TestPollsTakeOverFromDeadReaders(t *testing.T) {
 }
 
 func TestOnlyTheLastPollOfAReaderGoesOn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := newSmallStore()
 		first, second := s.poller(t, "a"), s.poller(t, "a")
 		first.Wait = 30 * time.Second
@@ -145,7 +145,7 @@ func TestOnlyTheLastPollOfAReaderGoesOn(t *testing.T) {
 }
 
 func TestReadersWithOneNameAreToldThatTheirReceiptsDontCount(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := newSmallStore()
 		s.change(1)
 		first, second := s.poller(t, "a"), s.poller(t, "a")
@@ -162,7 +162,7 @@ func TestReadersWithOneNameAreToldThatTheirReceiptsDontCount(t *testing.T) {
 
 func TestAPollThatLeavesChangesHasNotCaughtUp(t *testing.T) {
 	for name, burst := range map[string][]uint64{"more than a page": {100}, "more than a batch": {60, 60, 60, 60, 60, 60}} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			s := newSmallStore()
 			p := s.poller(t, "a")
 			p.Wait = 20 * time.Second
@@ -179,7 +179,7 @@ func TestAPollThatLeavesChangesHasNotCaughtUp(t *testing.T) {
 
 // Each poll has time to load only a quarter of the positions, and finds changes in those partitions.
 func TestSlowPollsGetToAllPartitions(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		source := smallSource
 		source.Partitions = 4 * atOnce
 		s := newStoreFor(source)
@@ -207,7 +207,7 @@ func TestSlowPollsGetToAllPartitions(t *testing.T) {
 
 // A user who may only read must not make the cluster store bytes of its choice, or make a group skip changes to come.
 func TestAReceiptCantBeMadeWithoutTheClustersSecret(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := newSmallStore()
 		p := s.poller(t, "a")
 		p.handle()
@@ -219,7 +219,7 @@ func TestAReceiptCantBeMadeWithoutTheClustersSecret(t *testing.T) {
 }
 
 func TestPollsAreRefused(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := newSmallStore()
 		want := func(err error, kind replica.Kind, text string) {
 			t.Helper()

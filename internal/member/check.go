@@ -112,7 +112,7 @@ func (c *Config) checkListeners(ctx context.Context) error {
 		if own, err := isOfThisHost(tcp.IP); err != nil {
 			return fmt.Errorf("the addresses of this host: %w", err)
 		} else if !own {
-			return fmt.Errorf("--%s %s: no interface of this host has that address", a.flag, a.addr)
+			return fmt.Errorf("--%s %s: %w", a.flag, a.addr, errAddressAbsent)
 		}
 		if other, twice := taken[tcp.AddrPort()]; twice && tcp.Port != 0 {
 			return fmt.Errorf("--%s and --%s are both %s: give each a port of its own", other, a.flag, a.addr)

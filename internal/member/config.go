@@ -20,6 +20,8 @@ import (
 	"github.com/ringd/ringd/internal/access/certs"
 	"github.com/ringd/ringd/internal/base/bytesize"
 	"github.com/ringd/ringd/internal/base/memory"
+	"github.com/ringd/ringd/internal/kube"
+	"github.com/ringd/ringd/internal/member/turn"
 	"github.com/ringd/ringd/internal/monitor"
 	"github.com/ringd/ringd/internal/monitor/tracing"
 	"github.com/ringd/ringd/internal/peer/wire"
@@ -52,6 +54,9 @@ type Config struct {
 	Redis string
 	// RedisSentinel is the address at which such clients ask for a server, as they would ask Redis Sentinel. It may be empty.
 	RedisSentinel string
+	// RedisLossyChannels has patterns as PSUBSCRIBE takes them. A subscriber of only such channels stays connected when another
+	// member fails, though it may miss messages.
+	RedisLossyChannels []string
 	// TLS names the member's certificate, its key and the trusted CAs. If it is zero, the member has no TLS.
 	TLS certs.Files
 	// TLSTransition allows connections without TLS too, while a running cluster switches to TLS.
@@ -91,6 +96,15 @@ type Config struct {
 	// AdminPasswordFile names a file with the password of the user "admin". If it is set, a cluster that this member
 	// begins has that user, and accounts are on.
 	AdminPasswordFile string
+	// BackupTo is s3://BUCKET/PREFIX or a directory, to which the member backs the cluster up when it is its turn. If it is
+	// empty, the member makes no backups. BackupKeyFile has the keys that encrypt them.
+	BackupTo, BackupKeyFile string
+	// BackupCredentialsFile has credentials for S3, in the format of ~/.aws/credentials. Without it, they come from the
+	// environment, or else from the cloud's metadata service if BackupMetadataCredentials allows that.
+	BackupCredentialsFile     string
+	BackupMetadataCredentials bool
+	// BackupSkipBucketTypes names bucket types that the member leaves out of its backups, such as caches.
+	BackupSkipBucketTypes []string
 	// AuditLog is the path of the audit log, or "-" for the standard output. By default, the log is in DataDir.
 	AuditLog string
 	// Insecure allows the member to listen on addresses that other hosts can reach, even without TLS or accounts.
@@ -112,6 +126,20 @@ type Config struct {
 	// DrainWithin bounds the wait for that.
 	Drain       bool
 	DrainWithin time.Duration
+	// Kubernetes says that the member runs in a pod of a StatefulSet, and that Name, or else the host's name, is the pod's.
+	// The member then joins, leaves and stops as the StatefulSet requires.
+	Kubernetes bool
+	// KubernetesAPI is the host:port of the API server, and KubernetesAccountDir has the files of the service account. By
+	// default, both are those that Kubernetes gives to every pod.
+	KubernetesAPI, KubernetesAccountDir string
+	// ZoneOfNode is the name of the pod's node. If it is set, the member takes Zone from that node's label.
+	ZoneOfNode string
+	// pod is set by Validate. It is nil without Kubernetes.
+	pod *kube.Pod
+	// stopTimes differ from the default only in tests.
+	stopTimes turn.Times
+	// giveUpAfter and podsEvery shorten the waits of a pod in tests.
+	giveUpAfter, podsEvery time.Duration
 	// StartWithin is how long a starting member waits until the agreed state has counted this start. After
 	// that time, it serves anyway, and its vnodes take new actors.
 	StartWithin time.Duration
@@ -137,7 +165,9 @@ func DefaultConfig() Config {
 		StartWithin: 5 * time.Second,
 		// Reads never return expired values, so this only decides how long they take up space.
 		SweepEvery: time.Minute,
-		Alarms:     monitor.DefaultConfig(), Traces: tracing.DefaultConfig(),
+		// The commands and events of Celery's and RQ's workers, to whom a disconnection does more harm than a lost message.
+		RedisLossyChannels: []string{"*.celery.pidbox", "*.celeryev/*", "rq:pubsub:*"},
+		Alarms:             monitor.DefaultConfig(), Traces: tracing.DefaultConfig(), stopTimes: turn.DefaultTimes(),
 	}
 }
 
@@ -166,6 +196,8 @@ func (c *Config) Validate() error {
 		return fmt.Errorf("--name has %d bytes: use 1 to %d", len(c.Name), NameBytesMax)
 	case len(c.Zone) > NameBytesMax:
 		return fmt.Errorf("--zone has %d bytes: use at most %d", len(c.Zone), NameBytesMax)
+	case c.ZoneOfNode != "" && (!c.Kubernetes || c.Zone != ""):
+		return errors.New("--zone-of-node needs --kubernetes, and stands in place of --zone")
 	case c.TLSTransition && c.TLS.IsZero():
 		return errors.New("--tls-transition without certificates: name them with --tls-dir")
 	case c.AdminPasswordFile != "" && !c.RequiresTLS():
@@ -196,7 +228,7 @@ func (c *Config) Validate() error {
 	if err := (ring.Config{Partitions: c.Partitions, Replicas: c.Replicas}).Validate(); err != nil {
 		return fmt.Errorf("--%w", err)
 	}
-	if err := cmp.Or(c.checkExpect(), c.checkHTTPAPI(), c.Alarms.Validate(), c.Traces.Validate()); err != nil {
+	if err := cmp.Or(c.checkExpect(), c.checkHTTPAPI(), c.checkBackups(), c.Alarms.Validate(), c.Traces.Validate(), c.openPod()); err != nil {
 		return err
 	}
 	if machine := memory.OfMachine(); c.Memory == 0 {

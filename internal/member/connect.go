@@ -67,6 +67,7 @@ func (m *Member) connect(ctx context.Context) error {
 	if m.node, err = cluster.New(cc, clusterTransport{m.peers}); err != nil {
 		return err
 	}
+	m.topics.earlierStarts = m.node.Starts()
 	m.time = coordinator.NewTimeOfDay(m.node, m.config.Logger)
 	m.peers.Handle(m.handler)
 	m.core = request.New(m, m.admitter).WithFeeds(m).WithTopics(m.topics.forClients).WithRestoreRules(&m.services.restores)
@@ -100,14 +101,14 @@ func (m *Member) clusterConfig() (none cluster.Config, err error) {
 	if err != nil {
 		return none, err
 	}
-	return cluster.Config{
+	return m.withPodRules(cluster.Config{
 		Dir: m.dir, Name: m.config.Name, GRPC: m.endpoints.GRPC, HTTP: m.endpoints.HTTP, Sentinel: m.endpoints.RedisSentinel,
 		GossipKey: key, Zone: m.config.Zone, Weight: m.config.Weight, Role: m.config.Role, Bootstrap: m.config.Bootstrap,
 		Partitions: m.config.Partitions, Replicas: m.config.Replicas, HashSeed: m.config.HashSeed,
 		Join: m.config.Join, Logger: m.config.Logger, BootstrapWait: m.config.BootstrapWait,
 		Expect: m.config.BootstrapExpect, WireVersion: uint32(m.config.WireMax), Capabilities: capabilities,
 		Accounts: accounts, Release: version.String(),
-	}, nil
+	}), nil
 }
 
 // administrator has the services of which the core offers some methods too.
@@ -120,11 +121,13 @@ type administrator struct {
 // registerServices registers the services for clients with each of the servers.
 func (m *Member) registerServices(admin administrator, servers []grpc.ServiceRegistrar) {
 	gossipKeys := api.NewGossipKeys(m, m.node)
+	m.backups = m.newBackups()
 	for _, s := range servers {
 		api.Register(s, m.core)
 		ringdv1.RegisterAdminServer(s, admin.Admin)
 		ringdv1.RegisterAccountsServer(s, admin.Accounts)
 		ringdv1.RegisterGossipKeysServer(s, gossipKeys)
+		ringdv1.RegisterBackupsServer(s, m.backups)
 		ringdv1.RegisterSitesServer(s, m.sites)
 		ringdv1.RegisterSiteLinesServer(s, m.sites)
 		ringdv1.RegisterSiteHistoriesServer(s, m.sites)

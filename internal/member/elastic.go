@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
@@ -47,8 +46,8 @@ const (
 
 // nextElastic returns the next step of a member that wants to join or to leave by itself. If it has to wait,
 // the text says why; it is empty if only moves are under way. The member never commits changes that a person
-// has staged.
-func nextElastic(s *state.State, self ring.MemberID, want state.Change) (elasticStep, string) {
+// has staged. A member in a pod does not need the setting elastic.
+func nextElastic(s *state.State, self ring.MemberID, want state.Change, inPod bool) (elasticStep, string) {
 	m, ok := s.Members[self]
 	switch {
 	case !ok || m.Gone:
@@ -59,21 +58,11 @@ func nextElastic(s *state.State, self ring.MemberID, want state.Change) (elastic
 		return elasticWait, ""
 	case !s.Ring.HasOwners():
 		return elasticWait, "the partitions have no owners yet, and the first plan is for a person: ringctl plan, ringctl commit"
-	case !s.Settings.Elastic:
+	case !s.Settings.Elastic && !inPod:
 		return elasticWait, fmt.Sprintf("the setting elastic is off: ringctl %s %s, ringctl plan, ringctl commit, or ringctl settings set elastic true", verb(want), m.Name)
 	}
-	var others []string
-	for id, c := range s.Staged {
-		if !c.Own {
-			others = append(others, s.Members[id].Name)
-		}
-	}
-	if s.StagedReplicas != 0 {
-		others = append(others, "the number of replicas")
-	}
-	if len(others) > 0 {
-		slices.Sort(others)
-		return elasticWait, fmt.Sprintf("a person has staged changes of %s: ringctl commit, or ringctl abort", strings.Join(others, ", "))
+	if others := s.StagedByPerson(); others != "" {
+		return elasticWait, fmt.Sprintf("a person has staged changes of %s: ringctl commit, or ringctl abort", others)
 	}
 	if staged := s.Staged[self]; (want.Join && staged.Join) || (want.Leave && staged.Leave) {
 		return elasticCommit, ""
@@ -118,7 +107,7 @@ func (e *elastic) joinOrLeave(ctx context.Context, want state.Change) (why strin
 			return "the leave was cancelled: ringctl cancel"
 		}
 		begun = begun || leaving
-		step, wait := nextElastic(agreed, self, want)
+		step, wait := nextElastic(agreed, self, want, e.config.Kubernetes)
 		why = wait
 		var err error
 		try, cancel := context.WithTimeout(ctx, elasticTry)
@@ -151,9 +140,11 @@ func (e *elastic) joinOrLeave(ctx context.Context, want state.Change) (why strin
 }
 
 // joinByItself stages and commits the member's join, so that the member gets its share of the partitions. It does
-// nothing without Config.AutoCommit.
+// nothing without Config.AutoCommit or Config.Kubernetes.
 func (e *elastic) joinByItself() {
-	if !e.config.AutoCommit {
+	if e.config.Kubernetes {
+		e.dropStagedLeave()
+	} else if !e.config.AutoCommit {
 		return
 	}
 	e.joinOrLeave(e.joining, state.Change{Join: true})
@@ -180,7 +171,7 @@ func (m *Member) Drain(ctx context.Context) error {
 func (e *elastic) leave(ctx context.Context) error {
 	e.endJoining()
 	agreed, want := e.node.State(), state.Change{Leave: true}
-	_, why := nextElastic(agreed, e.dir.ID(), want)
+	_, why := nextElastic(agreed, e.dir.ID(), want, e.config.Kubernetes)
 	if why == "" || (agreed.Settings.Elastic && agreed.Ring.HasOwners()) {
 		why = e.joinOrLeave(ctx, want)
 	}

@@ -101,7 +101,7 @@ func TestNextElastic(t *testing.T) {
 			if c.change != nil {
 				c.change(s, ids)
 			}
-			step, why := nextElastic(s, ids[c.who], c.want)
+			step, why := nextElastic(s, ids[c.who], c.want, false)
 			if step != c.step || !strings.Contains(why, c.says) || (why == "") != (c.says == "") {
 				t.Errorf("step %d, because %q; want %d, because of %q", step, why, c.step, c.says)
 			}

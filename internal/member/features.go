@@ -28,7 +28,8 @@ func (m *Member) features() []feature {
 		{run: func() { m.time.Watch(m.ctx, m.setClock) }},
 		{run: m.services.probe},
 		{run: m.redisKeys.sweep, stop: m.redisKeys.stop},
-		{stop: m.topics.stop},
+		{run: m.redisKeys.collect},
+		{start: m.topics.announceStart, stop: m.topics.stop},
 		{run: func() { m.coord.AdoptStates(m.ctx) }},
 		{run: func() { m.admitter.Run(m.ctx, m.coord.ProbeQueues) }},
 
@@ -42,7 +43,9 @@ func (m *Member) features() []feature {
 		{run: m.watchGroups},
 		{run: m.sites.Run, stop: func() error { m.sites.Close(); return nil }},
 		{run: m.watchCollections},
+		{run: m.makeBackups},
 		{run: m.elastic.joinByItself},
+		{run: m.pods.watch},
 	}
 }
 

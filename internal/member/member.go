@@ -13,6 +13,7 @@ import (
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/entity"
 	"github.com/ringd/ringd/internal/feed"
+	"github.com/ringd/ringd/internal/member/backups"
 	"github.com/ringd/ringd/internal/member/coordinator"
 	"github.com/ringd/ringd/internal/member/data"
 	"github.com/ringd/ringd/internal/member/keeper"
@@ -35,6 +36,7 @@ type Member struct {
 	redisKeys *redisStore
 	crowded   *crowdedKeys
 	elastic   *elastic
+	pods      *podWatch
 	groups    feed.Watcher
 	waits     *feed.Waits
 	sites     *site.Service
@@ -47,6 +49,7 @@ type Member struct {
 	time    *coordinator.TimeOfDay
 	core    *request.Core
 	servers *ports.Servers
+	backups *backups.Service
 	data    *data.Store
 	large   *data.LargeCollections
 	coord   *coordinator.Coordinator
@@ -57,7 +60,8 @@ type Member struct {
 	unawaited chan struct{}
 
 	// stops has the stop functions of the features that were started.
-	stops []func() error
+	stops       []func() error
+	termination termination
 	// gatewayLeft is set once a gateway has taken itself out of the cluster.
 	gatewayLeft atomic.Bool
 }
@@ -82,6 +86,7 @@ func newMember(config Config, own []*entity.Definition) *Member {
 	m.sites = m.newSites()
 	m.services = &services{foundation: f, own: own}
 	m.elastic = newElastic(f)
+	m.pods = &podWatch{foundation: f}
 	m.admitter = coordinator.NewAdmitter(admission.DefaultConfig(), f.metrics)
 	m.redisKeys = newRedisStore(m)
 	m.handler = &handler{foundation: f, admitter: m.admitter, services: m.services, waits: m.waits, redisKeys: m.redisKeys}

@@ -2,6 +2,7 @@ package member
 
 import (
 	"fmt"
+	"os"
 	"testing"
 	"time"
 
@@ -11,7 +12,8 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// Keys stay readable at all owners while two members join and one leaves.
+// Keys stay readable at all owners while two members join and one leaves. A large Redis key stays whole, also when a member
+// then loses its data.
 func TestMembersJoinAndLeave(t *testing.T) {
 	t.Parallel()
 	members := []*Member{startMember(t, "a")}
@@ -35,6 +37,7 @@ func TestMembersJoinAndLeave(t *testing.T) {
 	for i := range 500 {
 		put(members[i%3], i)
 	}
+	checkLargeKey := storeLargeRedisKey(t, members[0])
 	for _, name := range []string{"d", "e"} {
 		members = append(members, startMember(t, name, members[0].Endpoints().GRPC))
 	}
@@ -58,7 +61,18 @@ func TestMembersJoinAndLeave(t *testing.T) {
 		}
 	}
 	check(members[4])
+	checkLargeKey(members[4])
 	commitAll(t, members[2], map[ring.MemberID]state.Change{members[0].dir.ID(): {Leave: true}})
 	wait.Until(t, "the member that leaves is out", func() bool { return members[2].State().Removed[members[0].dir.ID()] })
 	check(members[3])
+	checkLargeKey(members[3])
+
+	stop(t, members[4])
+	config := members[4].config
+	must(t, os.RemoveAll(members[4].dir.Path("store")))
+	config.Join = []string{members[1].Endpoints().GRPC}
+	repaired := startConfig(t, config)
+	wait.Until(t, "the lost data is back", func() bool { return repaired.Self().StartCommitted && holdsAllPages(t, repaired) })
+	stop(t, members[3])
+	checkLargeKey(repaired)
 }

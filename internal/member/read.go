@@ -34,7 +34,11 @@ func (m *Member) read() *reading.Reading {
 	r.State, r.Cluster, r.Behind, r.Clocks = m.node.State(), m.node.Status(), m.node.Behind(), m.node.Clocks()
 	r.Links, r.Upkeep, r.Transfers = m.peers.Stats(), m.keeper.Status(), m.keeper.ReadTransfers()
 	r.Peers, r.Crowded = peersOf(r, m.node.Alive()), m.crowded.read()
-	r.Sites = m.sites.Status()
+	if why := m.termination.waitsFor.Load(); why != nil {
+		r.StopWaitsFor = *why
+	}
+	r.Sites, r.Backups = m.sites.Status(), m.backups.Status()
+	r.Pods = m.pods.read()
 	for _, traffic := range m.sites.Traffic() {
 		r.SiteTraffic = append(r.SiteTraffic, reading.SiteTraffic(traffic))
 	}

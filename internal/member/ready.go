@@ -20,6 +20,8 @@ func (m *Member) ready() (string, error) {
 		return "", errors.New(waiting)
 	case !m.serving.Load() || m.stopping.Load():
 		return "", errNotServing
+	case m.termination.unready.Load():
+		return "", errAboutToStop
 	case !m.node.State().Ring.HasOwners():
 		return "ok: the partitions have no owners yet: ringctl commit", nil
 	}

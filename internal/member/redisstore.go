@@ -5,8 +5,10 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/internal/redis/store"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
@@ -49,6 +51,12 @@ func (r *redisStore) receive(env replica.Envelope, batch replica.RedisBatch, rep
 
 func (r *redisStore) sweep() { r.store.Sweep(r.ctx) }
 
+func (r *redisStore) collect() {
+	r.store.Collect(func(id group.ID, err error) {
+		event.ReclaimFailed.Report(r.config.Logger, "database", id.DB, "key", id.Name, "error", err)
+	})
+}
+
 func (r *redisStore) stop() error {
 	r.store.Close()
 	return nil
@@ -82,6 +90,10 @@ func (h redisHost) BeginPeek(k replica.Key, deadline time.Time, done func(causal
 
 func (h redisHost) BeginLead(w replica.Write, deadline time.Time, done func(quorum.Result, error)) {
 	h.coord.BeginLead(h.ctx, w, deadline, done)
+}
+
+func (h redisHost) WriteUncounted(ctx context.Context, w replica.Write) (quorum.Result, error) {
+	return h.coord.Write(ctx, w, false)
 }
 
 func (h redisHost) Forward(to ring.MemberID, m replica.RedisBatch, deadline time.Time, done func(replica.RedisAnswer, error)) {

@@ -19,6 +19,7 @@ import (
 	"github.com/ringd/ringd/internal/member/coordinator"
 	"github.com/ringd/ringd/internal/redis/script"
 	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
@@ -51,8 +52,9 @@ func awaitRedisType(t *testing.T, members ...*Member) {
 	}
 }
 
+// The test is not parallel: its RENAME writes a large value several times within the four seconds of one call. Beside other
+// clusters, under the race detector, each message would wait for a processor too long.
 func TestRedisCommandsOnThreeMembers(t *testing.T) {
-	t.Parallel()
 	members := startCluster(t, 3).members
 	awaitRedisType(t, members...)
 	var clients sync.WaitGroup
@@ -66,10 +68,15 @@ func TestRedisCommandsOnThreeMembers(t *testing.T) {
 	}
 	clients.Wait()
 	large := strings.Repeat("x", 300<<10)
+	proctest.DespiteStalls(t, func() error {
+		set, renamed := executeAt(t, members[1], "set large "+large), executeAt(t, members[2], "rename large moved; strlen moved")
+		if set != "+OK" || renamed != "+OK :307200" {
+			return fmt.Errorf("a large value: SET answers %q, and RENAME with STRLEN %q", set, renamed)
+		}
+		return nil
+	})
 	for i, c := range [][2]string{
 		{"mget n from to", "*3 $2 30 $3 -30 $2 30"},
-		{"set large " + large, "+OK"},
-		{"rename large moved; strlen moved", "+OK :307200"},
 		{"dbsize", ":4"},
 		{"scan 0 match mo*", "*2 $1 0 *1 $5 moved"},
 		{"script load return(1)", "$40 " + script.Digest("return(1)")},

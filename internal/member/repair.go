@@ -60,7 +60,13 @@ func (m *Member) salvage(ctx context.Context, directory string, writesStrictKeys
 	if m.isGateway() {
 		return replica.Errorf(replica.KindPrecondition, "member %s is a gateway: salvage at a storage member", m.config.Name)
 	}
-	return m.withKeeper(ctx, func(ctx context.Context) error { return m.keeper.Salvage(ctx, directory, writesStrictKeys, report) })
+	return m.withKeeper(ctx, func(ctx context.Context) error {
+		var last api.SalvageProgress
+		if err := m.keeper.Salvage(ctx, directory, writesStrictKeys, func(p api.SalvageProgress) { last = p; report(p) }); err != nil {
+			return err
+		}
+		return m.deleteIfSalvaged(directory, last)
+	})
 }
 
 // Transfers implements api.Backend.

@@ -13,6 +13,7 @@ import (
 	"github.com/ringd/ringd/internal/access/certs"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/testing/redistest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // dialRedis connects with the certificate of a user, or with none.
@@ -43,6 +44,9 @@ func overRedis(t *testing.T, v *visitor, op operation) error {
 
 // leastRequest returns a command with as few arguments as it takes.
 func leastRequest(row *command.Row) string {
+	if row.Is(command.Container) {
+		return row.Name + " help"
+	}
 	return row.Name + strings.Repeat(" 1", max(row.Arity, -row.Arity)-1)
 }
 
@@ -92,6 +96,15 @@ func TestRedisRights(t *testing.T) {
 			}
 		}
 	})
+	t.Run("counts of keys", func(t *testing.T) {
+		s.newUser(t, "lister", database, toRead, toList)
+		admin := as(t, "admin")
+		admin.Talk("SELECT 1 => OK \n SET other v => OK")
+		wait.Until(t, "the count of keys", func() bool { return strings.Contains(admin.Do("INFO keyspace"), "db1:keys=1,expires=0,avg_ttl=0") })
+		for user, want := range map[string]int{"reader": 0, "lister": 1, "admin": 2} {
+			equal(t, "the databases in the INFO of "+user, strings.Count(as(t, user).Do("INFO"), ":keys="), want)
+		}
+	})
 	t.Run("pipelines and transactions", func(t *testing.T) {
 		as(t, "reader").Talk("GET k => v \n DEL k => -NOPERM... \n GET k => v")
 		as(t, "editor").Talk(`
@@ -112,6 +125,18 @@ func TestRedisRights(t *testing.T) {
 			GETSET k w => v
 			SELECT 1 => OK
 			GET k => -NOPERM...`)
+	})
+	t.Run("waiters", func(t *testing.T) {
+		s.newUser(t, "worker", database, toRead, toWrite)
+		worker, admin := as(t, "worker"), as(t, "admin")
+		id := worker.Do("CLIENT ID")
+		worker.Send("BLPOP jobs 0")
+		wait.Until(t, "a waiter", func() bool { return strings.Contains(admin.Do("INFO clients"), "blocked_clients:1") })
+		as(t, "reader").Talk("BLPOP jobs 0 => -NOPERM... \n CLIENT UNBLOCK " + id + " => 0")
+		must(t, errOf(s.accounts.Revoke(t.Context(), &ringdv1.RevokeRequest{User: "worker", Actions: []ringdv1.Action{toWrite}, Range: database})))
+		admin.Talk("RPUSH jobs job => 1")
+		worker.Expect("-NOPERM...")
+		admin.Talk("LPOP jobs => job")
 	})
 	t.Run("channels and revocation", func(t *testing.T) {
 		listener, other, admin := as(t, "listener"), as(t, "listener"), as(t, "admin")

@@ -2,6 +2,7 @@ package member
 
 import (
 	"context"
+	"encoding/json"
 
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/internal/base/memory"
@@ -18,6 +19,9 @@ func (m *Member) newSites() *site.Service {
 
 // answerQuery passes the query of another member to the part that it is for.
 func (m *Member) answerQuery(query []byte) ([]byte, error) {
+	if string(query) == turnQuery {
+		return json.Marshal(m.turnReport())
+	}
 	if site.IsQuery(query) {
 		return m.sites.Answer(query)
 	}

@@ -21,16 +21,24 @@ import (
 )
 
 // Start starts a member that runs the given services, and returns when it serves. If the member must not take part in
-// the cluster, the error says what to do.
+// the cluster, the error says what to do. In a pod, a member that is out of its cluster makes way for a new one instead.
 func Start(ctx context.Context, config Config, services ...*entity.Definition) (*Member, error) {
 	if err := cmp.Or(config.Validate(), checkServices(services)); err != nil {
 		return nil, err
 	}
-	m := newMember(config, services)
-	if err := m.start(ctx); err != nil {
-		return nil, errors.Join(err, m.Close())
+	for {
+		m := newMember(config, services)
+		err := m.start(ctx)
+		if err == nil {
+			return m, nil
+		}
+		if closing := m.Close(); closing != nil || !config.Kubernetes || !IsOut(err) {
+			return nil, errors.Join(err, closing)
+		}
+		if err := setAside(config); err != nil {
+			return nil, err
+		}
 	}
-	return m, nil
 }
 
 // start opens the parts of the member, each after the parts that it depends on. Then it starts the features.
@@ -89,6 +97,9 @@ func (m *Member) openHost(ctx context.Context) (err error) {
 		return err
 	}
 	m.config.Name = m.dir.Name()
+	if err := m.learnZone(ctx); err != nil {
+		return err
+	}
 	if err := RemoveEndpoints(m.config.DataDir); err != nil {
 		return err
 	}

@@ -18,7 +18,9 @@ func (m *Member) Close() error {
 	errs := []error{m.stopFeatures()}
 
 	// The member stops to serve.
-	m.serving.Store(false)
+	if m.serving.Swap(false) {
+		m.topics.finish()
+	}
 	m.cancel()
 	if m.servers != nil {
 		m.servers.StopHealth()
@@ -63,6 +65,7 @@ func (m *Member) Close() error {
 // sendClientsAway asks the clients to leave, and waits a short time for them. Further calls do nothing.
 func (m *Member) sendClientsAway() {
 	if m.serving.Load() && !m.stopping.Swap(true) {
+		m.topics.announceStop()
 		m.servers.SendClientsAway(m.broken.Load)
 	}
 }

@@ -13,15 +13,26 @@ import (
 type topics struct {
 	*foundation
 	hub *topic.Hub
+	// earlierStarts is how many starts of the member were counted before this process began.
+	earlierStarts uint64
 }
 
 func newTopics(f *foundation) *topics {
-	return &topics{foundation: f, hub: topic.NewHub(topic.Config{
-		Memory: f.limits, Logger: f.config.Logger,
+	t := &topics{foundation: f}
+	t.hub = topic.NewHub(topic.Config{
+		Memory: f.limits, Logger: f.config.Logger, Starts: t.starts, Lossy: f.config.RedisLossyChannels,
 		Dial: func(ctx context.Context, to ring.MemberID) (topic.DialedLink, error) {
 			return f.peers.DialTopics(ctx, to)
 		},
-	})}
+	})
+	return t
+}
+
+func (t *topics) starts() (earlier, present uint64) {
+	if !t.node.Committed() {
+		return t.earlierStarts, 0
+	}
+	return t.earlierStarts, t.node.Starts()
 }
 
 // forClients returns the hub, or why clients can't use it.
@@ -35,15 +46,47 @@ func (t *topics) forClients() (*topic.Hub, error) {
 	return t.hub, nil
 }
 
-// follow tells the hub the other members. Those of older releases take no messages, so subscribers miss nothing there.
-func (t *topics) follow() {
-	names := make(map[ring.MemberID]string)
+// others returns the other members. It leaves out those of releases without topics, because subscribers miss nothing there.
+func (t *topics) others() map[ring.MemberID]topic.Member {
+	all := make(map[ring.MemberID]topic.Member)
 	for id, other := range t.node.State().Members {
 		if id != t.dir.ID() && !other.Gone && other.WireVersion >= peer.TopicsSince {
-			names[id] = other.Name
+			all[id] = topic.Member{Name: other.Name, Starts: other.Starts}
 		}
 	}
-	t.hub.SetMembers(names)
+	return all
+}
+
+func (t *topics) follow() { t.hub.SetMembers(t.others()) }
+
+// toInvite returns the other members that are up. Waiting for the rest would only delay a start or a stop.
+func (t *topics) toInvite(isUp func(ring.MemberID) bool) (ids []ring.MemberID) {
+	for id := range t.others() {
+		if isUp(id) && t.config.WireMax >= peer.TopicsSince {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+func (t *topics) announceStart(ctx context.Context) error {
+	alive := t.node.Alive() // the transport may not have connected yet
+	t.hub.AnnounceStart(ctx, t.dir.ID(), t.toInvite(func(id ring.MemberID) bool { return alive[id] }))
+	return nil
+}
+
+func (t *topics) announceStop() {
+	if !t.broken.Load() {
+		t.hub.AnnounceStop(t.ctx, t.dir.ID(), t.toInvite(t.peers.Reachable))
+	}
+}
+
+// finish tells the other members that they have all messages of this process. A broken member must not say so: it has refused
+// the messages of transactions that it has committed.
+func (t *topics) finish() {
+	if !t.broken.Load() {
+		t.hub.Finish()
+	}
 }
 
 func (t *topics) stop() error {

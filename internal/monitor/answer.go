@@ -95,7 +95,7 @@ func (m *Monitor) ownOverview(r *ringdv1.OverviewRequest) *ringdv1.OverviewRespo
 	}
 	m.mu.Unlock()
 
-	health.Sites = withoutSettings(last.Sites)
+	health.Sites, health.Backups = withoutSettings(last.Sites), last.Backups
 	report := reportOf(last)
 	dated := func(p timedPoint) *ringdv1.Point {
 		out := proto.CloneOf(p.point)

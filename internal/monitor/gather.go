@@ -50,6 +50,18 @@ func gather[A any, P interface {
 	return answered, unanswered, nil
 }
 
+// ReportOf asks one member how it is doing.
+func (m *Monitor) ReportOf(ctx context.Context, id ring.MemberID) (*ringdv1.MemberReport, error) {
+	var answer ringdv1.OverviewResponse
+	if err := m.query(ctx, id, queryOverview, new(ringdv1.OverviewRequest), &answer); err != nil {
+		return nil, err
+	}
+	if len(answer.Members) != 1 {
+		return nil, errors.New("its answer has no report")
+	}
+	return answer.Members[0], nil
+}
+
 // query sends a query to one member, and decodes its answer.
 func (m *Monitor) query(ctx context.Context, id ring.MemberID, kind string, request, answer proto.Message) error {
 	raw, err := proto.Marshal(request)

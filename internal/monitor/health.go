@@ -18,6 +18,9 @@ func healthOf(answers []*ringdv1.OverviewResponse, unanswered []*ringdv1.Unanswe
 		if sites := answer.GetHealth().GetSites(); len(sites) > 0 { // one member watches the links
 			h.Sites = sites
 		}
+		if b := answer.GetHealth().GetBackups(); b != nil && (h.Backups == nil || knowsMore(b, h.Backups)) {
+			h.Backups = b
+		}
 		for _, a := range answer.GetHealth().GetAlarms() {
 			id := alarm.ID{Name: a.Name, Member: a.Member}
 			merged, ok := byID[id]
@@ -38,6 +41,15 @@ func healthOf(answers []*ringdv1.OverviewResponse, unanswered []*ringdv1.Unanswe
 	})
 	h.Well, h.Summary = len(h.Alarms) == 0 && len(unanswered) == 0, summaryOf(h)
 	return h
+}
+
+// knowsMore reports whether a is a later view of the backups than b. Of equal ones, it prefers that with an error: only a
+// member that tries to begin a run knows why it can't.
+func knowsMore(a, b *ringdv1.BackupStatus) bool {
+	return cmp.Or(
+		cmp.Compare(a.Runs, b.Runs), a.Last.GetEnded().AsTime().Compare(b.Last.GetEnded().AsTime()),
+		cmp.Compare(a.Failures, b.Failures), cmp.Compare(len(a.Error), len(b.Error)),
+	) > 0
 }
 
 // summaryOf returns a line such as "2 alarms, 1 critical: disk_full (a), member_unreachable (b)".

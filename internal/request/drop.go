@@ -47,7 +47,7 @@ func (c *Core) dropBucket(ctx context.Context, r *ringdv1.DropBucketRequest) (*r
 		return nil, err
 	}
 	t, err := c.member.BucketType(ctx, bucket.Type)
-	if err := cmp.Or(err, t.CheckWritable(), agreed.CheckAllCanDrop()); err != nil {
+	if err := cmp.Or(err, t.CheckWritable(), agreed.CheckAllCanDrop(), checkNotPages(agreed, t.Name, "they go with their keys, so use FLUSHDB")); err != nil {
 		return nil, err
 	}
 	if t.NeedsTombstones() {
@@ -142,6 +142,9 @@ func (c *Core) deleteBucketType(ctx context.Context, r *ringdv1.DeleteBucketType
 		_, err := agreed.Apply(command)
 		if _, wasDeleted := agreed.DeletedTypes[name]; wasDeleted && replica.KindOf(err) == replica.KindNotFound {
 			return state.Command{}, nil
+		}
+		if err == nil {
+			err = checkNotPages(agreed, name, "delete that type first")
 		}
 		if err == nil && !r.WithKeys && agreed.Ring.HasOwners() {
 			err = c.checkNoKeys(ctx, name)

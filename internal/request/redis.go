@@ -22,12 +22,7 @@ type (
 )
 
 // RedisGroupOf returns a text that two keys of a database share exactly if they are stored together.
-func RedisGroupOf(key string) string { return group.TagOf(key) }
-
-// RedisNeverFits reports whether a command adds so much that it has to be refused, whatever its keys hold.
-func RedisNeverFits(row *command.Row, args []string, valueBytesMax int) bool {
-	return group.NeverFits(row, args, valueBytesMax)
-}
+func RedisGroupOf(key command.Key) string { return group.TagOf(key) }
 
 // WithRedis returns a core that carries out Redis' commands. While open returns an error, they fail with it.
 func (c Core) WithRedis(open func() (*store.Store, error)) *Core {

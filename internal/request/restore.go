@@ -8,6 +8,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/format/redisrecord"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -100,17 +101,23 @@ func (c *Core) restoreRecords(ctx context.Context, r *ringdv1.RestoreRequest) (o
 		return nil, err
 	}
 	c.restoreNewKeys(ctx, r.Records, out.Results)
-	var open []int
+	var open [][]int // each has the indexes of records that have to be restored in order
 	for i, result := range out.Results {
-		if result == nil {
-			open = append(open, i)
+		if result == nil && len(open) > 0 && redisrecord.IsRun(r.Records[i-1]) {
+			open[len(open)-1] = append(open[len(open)-1], i)
+		} else if result == nil {
+			open = append(open, []int{i})
 		}
 	}
 	c.workers.each(len(open), func(n int) {
-		i := open[n]
 		var err error
-		if out.Results[i], err = As[*ringdv1.RestoreResponse_Result](c.part(ctx, recordRestore, restoredRecord{r.Records[i], r.Overwrite})); err != nil {
-			out.Results[i] = &ringdv1.RestoreResponse_Result{Error: Detail(err)}
+		for _, i := range open[n] {
+			if err == nil {
+				out.Results[i], err = As[*ringdv1.RestoreResponse_Result](c.part(ctx, recordRestore, restoredRecord{r.Records[i], r.Overwrite}))
+			}
+			if err != nil {
+				out.Results[i] = &ringdv1.RestoreResponse_Result{Error: Detail(err)}
+			}
 		}
 	})
 	return out, nil
@@ -129,7 +136,9 @@ var recordRestore = row[restoredRecord, *ringdv1.RestoreResponse_Result]{
 
 func (c *Core) restoreRecord(ctx context.Context, r restoredRecord) (*ringdv1.RestoreResponse_Result, error) {
 	restore := c.restoreValues
-	if r.Entry != nil {
+	if redisrecord.IsPart(r.Record) {
+		restore = c.restorePart
+	} else if r.Entry != nil {
 		restore = c.restoreEntry
 	}
 	outcome, err := restore(ctx, r.Record, r.overwrite)

@@ -10,6 +10,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/internal/format/redisrecord"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )
@@ -42,7 +43,7 @@ func (c *Core) pruneRanges(ctx context.Context, r *ringdv1.RestoreRequest) ([]*p
 	var ranges []*pruneRange
 	byKey := make(map[replica.Key]*pruneRange)
 	for _, record := range r.Records {
-		if record.Entry == nil {
+		if record.Entry == nil || redisrecord.IsPart(record) {
 			continue
 		}
 		of, err := c.wholeFrom(ctx, record.Key)

@@ -20,6 +20,9 @@ const (
 	scanTime = time.Second
 	// everyOwnerWithin is how long a scan waits for all owners before it makes do with a majority.
 	everyOwnerWithin = 2 * time.Second
+	// ownScanMax is how many objects a member asks for at once when it scans for itself, as for a backup. Each owner's vnode reads
+	// them in one step, during which clients' requests wait.
+	ownScanMax = 64
 )
 
 func (c *Core) scan(ctx context.Context, r *ringdv1.ScanRequest) (*ringdv1.ScanResponse, error) {
@@ -29,6 +32,7 @@ func (c *Core) scan(ctx context.Context, r *ringdv1.ScanRequest) (*ringdv1.ScanR
 	}
 	var cursor *ringdv1.ScanCursor
 	switch after := r.Cursor.GetAfter(); {
+	case hasPagesInUse(c.member.State(), page.bucketType.Name): // they come with their keys
 	case len(r.Bucket) > 0:
 		if cursor, err = page.readBucket(ctx, string(r.Bucket), string(after)); len(cursor.GetAfter()) == 0 {
 			cursor = nil
@@ -52,6 +56,7 @@ type scanPage struct {
 	owners     int // how many owners are asked
 	majority   int
 	now        int64 // in Unix milliseconds
+	takesParts bool  // of Redis keys
 
 	records []*ringdv1.Record
 	bytes   int
@@ -70,7 +75,7 @@ func (c *Core) newScanPage(ctx context.Context, r *ringdv1.ScanRequest) (*scanPa
 	if n := agreed.Ring.Partitions(); r.Partition >= uint32(n) {
 		return nil, replica.Invalid("partition", "is %d: use 0 to %d", r.Partition, n-1)
 	}
-	page := &scanPage{core: c, partition: ring.PartitionID(r.Partition), now: c.expiredBy()}
+	page := &scanPage{core: c, partition: ring.PartitionID(r.Partition), now: c.expiredBy(), takesParts: r.RedisParts}
 	if page.bucketType, err = c.member.BucketType(ctx, name); err != nil {
 		return nil, err
 	}
@@ -120,7 +125,13 @@ func (p *scanPage) readBucketsAfter(ctx context.Context, bucket string) (*ringdv
 
 // readBucket reads as many objects of a bucket as owners send in one answer.
 func (p *scanPage) readBucket(ctx context.Context, bucket, after string) (*ringdv1.ScanCursor, error) {
+	if through, isGroup, err := p.goOnInGroup(bucket, after); isGroup {
+		return &ringdv1.ScanCursor{Bucket: []byte(bucket), After: []byte(through)}, err
+	}
 	ask := replica.Parts{Key: replica.Key{Type: p.bucketType.Name, Bucket: bucket}, After: after, Limit: fetchMax}
+	if IsOwnWork(ctx) {
+		ask.Limit = ownScanMax
+	}
 	found, err := askOwners(p, func(o replica.Options) (quorum.Parts, error) { return p.core.member.Scan(ctx, p.partition, ask, o) })
 	if err != nil {
 		return nil, err
@@ -128,7 +139,9 @@ func (p *scanPage) readBucket(ctx context.Context, bucket, after string) (*ringd
 	found.Parts = slices.DeleteFunc(found.Parts, func(part quorum.Part) bool { return !p.bucketType.Shown(part.Object, p.now).Live() })
 	switch p.bucketType.Data.Kind {
 	case crdt.None:
-		err = p.addValues(bucket, found.Parts)
+		if through, err := p.addValues(bucket, found.Parts); through != "" || err != nil {
+			return &ringdv1.ScanCursor{Bucket: []byte(bucket), After: []byte(through)}, err
+		}
 	case crdt.Counter:
 		found.Through, err = p.addCounters(ctx, bucket, found)
 	default:
@@ -140,18 +153,21 @@ func (p *scanPage) readBucket(ctx context.Context, bucket, after string) (*ringd
 	return &ringdv1.ScanCursor{Bucket: []byte(bucket), After: []byte(found.Through)}, err
 }
 
-func (p *scanPage) addValues(bucket string, objects []quorum.Part) error {
+// addValues adds the records of plain objects. If it stops early, it returns the name after which the scan goes on.
+func (p *scanPage) addValues(bucket string, objects []quorum.Part) (through string, _ error) {
 	for _, o := range objects {
-		key := replica.Key{Type: p.bucketType.Name, Bucket: bucket, Key: o.Name}
-		values, err := p.core.savedValues(p.bucketType, key, shownValues(p.bucketType, o.Object, p.now))
-		if err != nil {
-			return err
+		values := shownValues(p.bucketType, o.Object, p.now)
+		if len(values) == 0 {
+			continue
 		}
-		if len(values) > 0 {
+		switch through, isGroup, err := p.addGroup(replica.Key{Type: p.bucketType.Name, Bucket: bucket, Key: o.Name}, values[0].Value); {
+		case !isGroup:
 			p.add(bucket, o.Name, valuesRecord(values))
+		case through != "" || err != nil:
+			return through, err
 		}
 	}
-	return nil
+	return "", nil
 }
 
 func (p *scanPage) addEntries(bucket string, parts []quorum.Part) error {

@@ -23,12 +23,14 @@ func (s *Subscription) tellLocked(gap *notice) {
 	s.hub.postLocked(s.mailbox, item{notice: gap})
 }
 
-// tellAllLocked posts a gap to all subscribers of this member.
+// tellAllLocked tells the subscribers of this member that another member is missing, or no longer is.
 func (h *Hub) tellAllLocked(reason string) {
 	gap := h.gapLocked(reason)
 	for _, in := range h.mu.own {
 		for _, s := range in.subscriptions {
-			s.tellLocked(gap)
+			if !s.isLossy {
+				s.tellLocked(gap)
+			}
 		}
 	}
 }

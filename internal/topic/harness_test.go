@@ -19,7 +19,10 @@ import (
 
 // world has hubs that are linked in memory.
 type world struct {
-	t       testing.TB
+	t     testing.TB
+	bytes int
+	// mu guards the elements of hubs against dials.
+	mu      sync.Mutex
 	hubs    []*node
 	serving sync.WaitGroup
 	// links counts the open links, and crossed the messages that were sent on any.
@@ -30,11 +33,16 @@ type world struct {
 type node struct {
 	*Hub
 	w  *world
-	mu sync.Mutex
+	id ring.MemberID
+	// start is the number of the present start.
+	start       uint64
+	isUncounted atomic.Bool
+	mu          sync.Mutex
 	// reachable ends with cut, and thawed is closed unless the links stand still.
-	reachable context.Context
-	cut       context.CancelFunc
-	thawed    chan struct{}
+	reachable    context.Context
+	cut          context.CancelFunc
+	thawed       chan struct{}
+	refusesLinks bool
 	// holds chooses the frames that wait for thawed. Nil chooses all.
 	holds func(frame any) bool
 }
@@ -42,17 +50,29 @@ type node struct {
 const testBytes = 32 << 20
 
 func newWorld(t testing.TB, members, bytes int) *world {
-	w := &world{t: t}
+	w := &world{t: t, bytes: bytes}
 	t.Cleanup(w.serving.Wait)
-	for range members {
-		n := &node{w: w, thawed: make(chan struct{}), Hub: NewHub(Config{Memory: memory.Unpooled(int64(bytes / 2)), Dial: w.dial, Logger: slog.New(slog.DiscardHandler)})}
-		n.reachable, n.cut = context.WithCancel(t.Context())
-		close(n.thawed)
-		w.hubs = append(w.hubs, n)
-		t.Cleanup(n.Close)
+	for i := range members {
+		w.hubs = append(w.hubs, w.newNode(ring.MemberID{byte(i)}, 1))
 	}
 	w.setMembers(members)
 	return w
+}
+
+func (w *world) newNode(id ring.MemberID, start uint64) *node {
+	n := &node{w: w, id: id, start: start, thawed: make(chan struct{})}
+	n.Hub = NewHub(Config{Memory: memory.Unpooled(int64(w.bytes / 2)), Dial: w.dial, Starts: n.starts, Logger: slog.New(slog.DiscardHandler)})
+	n.reachable, n.cut = context.WithCancel(w.t.Context())
+	close(n.thawed)
+	w.t.Cleanup(n.Close)
+	return n
+}
+
+func (n *node) starts() (earlier, present uint64) {
+	if n.isUncounted.Load() {
+		return n.start - 1, 0
+	}
+	return n.start - 1, n.start
 }
 
 func withThree(t *testing.T, test func(t *testing.T, a, b, c *node)) {
@@ -65,9 +85,9 @@ func withThree(t *testing.T, test func(t *testing.T, a, b, c *node)) {
 // setMembers makes the first n hubs the cluster.
 func (w *world) setMembers(n int) {
 	for self, h := range w.hubs {
-		names := make(map[ring.MemberID]string)
+		names := make(map[ring.MemberID]Member)
 		for i := range n {
-			names[ring.MemberID{byte(i)}] = fmt.Sprint("m", i)
+			names[ring.MemberID{byte(i)}] = Member{fmt.Sprint("m", i), w.hubs[i].start}
 		}
 		delete(names, ring.MemberID{byte(self)})
 		h.SetMembers(names)
@@ -75,10 +95,12 @@ func (w *world) setMembers(n int) {
 }
 
 func (w *world) dial(ctx context.Context, to ring.MemberID) (DialedLink, error) {
+	w.mu.Lock()
 	n := w.hubs[to[0]]
+	w.mu.Unlock()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.reachable.Err() != nil {
+	if n.reachable.Err() != nil || n.refusesLinks {
 		return nil, errors.New("cut off")
 	}
 	ctx, hangUp := context.WithCancelCause(ctx)
@@ -133,10 +155,21 @@ func (e end[Out, In]) Recv() (*In, error) {
 
 // heal ends a cut, and lets the bubble's time pass until the others have dialed again.
 func (n *node) heal() {
-	n.mu.Lock()
-	n.reachable, n.cut = context.WithCancel(n.w.t.Context())
-	n.mu.Unlock()
+	n.reconnect()
 	time.Sleep(redialMax)
+}
+
+func (n *node) reconnect() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.reachable, n.cut = context.WithCancel(n.w.t.Context())
+}
+
+// refuseLinks closes the listener. Open links stay.
+func (n *node) refuseLinks() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.refusesLinks = true
 }
 
 func (n *node) freeze() (thaw func()) { return n.hold(nil) }

@@ -16,7 +16,12 @@ type Config struct {
 	// Memory has the limits for waiting messages and for the interests of all members.
 	Memory memory.Limits
 	// Dial opens a link to a member, whose hub gets the other end in Serve. The link has to break when ctx ends.
-	Dial   func(ctx context.Context, to ring.MemberID) (DialedLink, error)
+	Dial func(ctx context.Context, to ring.MemberID) (DialedLink, error)
+	// Starts returns how many starts of the member were counted before this process began, and the number of the present
+	// one. That is 0 until the cluster has counted it.
+	Starts func() (earlier, present uint64)
+	// Lossy has globs. A Listener's pattern whose text matches one of them gets no gap for a missing member.
+	Lossy  []string
 	Logger *slog.Logger
 }
 
@@ -40,7 +45,7 @@ type Stats struct {
 }
 
 // Hub has the subscriptions of one member, and knows what the other members subscribe to. It has no goroutine and no
-// timer before its first subscription.
+// timer before its first subscription or invitation.
 type Hub struct {
 	config  Config
 	limits  limits
@@ -52,24 +57,27 @@ type Hub struct {
 		stats     Stats
 		index     index
 		mailboxes map[*mailbox]struct{}
+		outlets   map[*outlet]struct{}
 		epochs    epochs
 
 		// own has the interests of this member.
 		own map[interestKey]*interest
-		// serial is the number of the latest subscription.
+		// serial is the number of the latest subscription. It begins at 1, so that a link without subscriptions is confirmed too.
 		serial uint64
 		// unconfirmed has the subscriptions that wait for other members, in the order of their numbers.
 		unconfirmed []*Subscription
 		// perUser counts the subscriptions of each user, and bytesPerUser adds up their patterns.
 		perUser, bytesPerUser map[string]int
 
-		// members has the names of the other members.
-		members map[ring.MemberID]string
-		// sources is nil while the hub needs no links. Otherwise it has all of members.
+		// members has the other members.
+		members map[ring.MemberID]Member
+		// sources has all of members while there are subscriptions.
 		sources map[ring.MemberID]*source
+		excuses map[ring.MemberID]*excuse
 		// linger runs while there are sources but no subscriptions.
-		linger   *time.Timer
-		isClosed bool
+		linger *time.Timer
+		// isClosed is set by Close, and isFinished by Finish.
+		isClosed, isFinished bool
 	}
 }
 
@@ -78,11 +86,13 @@ func NewHub(config Config) *Hub {
 	h := &Hub{config: config, limits: limitsFor(config.Memory), closed: make(chan struct{})}
 	h.mu.index, h.mu.mailboxes = newIndex(h.limits.interests), make(map[*mailbox]struct{})
 	h.mu.own, h.mu.perUser, h.mu.bytesPerUser = make(map[interestKey]*interest), make(map[string]int), make(map[string]int)
+	h.mu.outlets, h.mu.sources, h.mu.excuses = make(map[*outlet]struct{}), make(map[ring.MemberID]*source), make(map[ring.MemberID]*excuse)
+	h.mu.serial = 1
 	return h
 }
 
-// Close ends the subscriptions, and the links that this member has dialed. Publishing to other members still works, so a
-// stopping member can finish its requests. Close may be called again.
+// Close ends the subscriptions, and the links that this member has dialed. Publishing to other members works until Finish,
+// so a stopping member can finish its requests. Close may be called again.
 func (h *Hub) Close() {
 	h.mu.Lock()
 	if !h.mu.isClosed {

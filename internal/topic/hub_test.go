@@ -238,7 +238,7 @@ func TestTopicsGoOnWhileOtherClientsHoldThePool(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		limits := memory.NewLimits(memory.Divide(memory.Min))
 		limits[memory.HTTPBodies].Add(memory.Min)
-		n := &node{w: &world{t: t}, Hub: NewHub(Config{Memory: limits})}
+		n := &node{w: &world{t: t}, Hub: NewHub(Config{Memory: limits, Starts: func() (uint64, uint64) { return 0, 1 }})}
 		defer n.Close()
 		quick, slow := n.subscribe("t", ""), n.subscribe("s", "")
 		n.publish("s", large(0))

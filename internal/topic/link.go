@@ -133,7 +133,12 @@ func (src *source) receive(frame *peerpb.Deliveries) error {
 		h.tellQueueLocked(frame.ShrunkQueue)
 	}
 	if frame.Confirmed != 0 {
+		src.checkExcuseLocked(frame.UnusedStart)
 		src.confirmLocked(frame.Confirmed)
+	}
+	if frame.NextStart != 0 {
+		src.excuseStoppedLocked(frame.NextStart)
+		return errStopping // the member waits for the end of the link
 	}
 	for _, d := range frame.Deliveries {
 		if err := Check(d.Topic, d.Messages...); err != nil {

@@ -54,8 +54,8 @@ type item struct {
 type notice struct {
 	gap *Gap
 	// These are only for outlets: see peerpb.Deliveries.
-	confirmed   uint64
-	shrunkQueue string
+	confirmed, unusedStart, nextStart uint64
+	shrunkQueue                       string
 }
 
 // ownBytes is the memory that the item shares with no other.

@@ -15,6 +15,7 @@ import (
 type outlet struct {
 	mailbox   *mailbox
 	interests map[interestKey]*interest
+	closed    chan struct{}
 }
 
 var errTooManyInterests = errors.New("the members subscribe to more topics and patterns than fit into this member's --memory")
@@ -22,15 +23,20 @@ var errTooManyInterests = errors.New("the members subscribe to more topics and p
 // Serve sends another member the messages that it asks for, until the link breaks. HangUp has to break the link, and
 // end ctx.
 func (h *Hub) Serve(ctx context.Context, link AcceptedLink, hangUp context.CancelCauseFunc) {
-	h.mu.Lock()
-	o := &outlet{mailbox: h.openMailboxLocked(), interests: make(map[interestKey]*interest)}
-	h.mu.Unlock()
+	o := h.openOutlet()
+	if o == nil {
+		hangUp(errStopping)
+		return
+	}
 	var sending sync.WaitGroup
 	sending.Go(func() { hangUp(h.sendDeliveries(ctx, o, link)) })
 	var err error
 	for err == nil {
 		var frame *peerpb.Interests
-		if frame, err = link.Recv(); err == nil {
+		if frame, err = link.Recv(); err == nil && frame.Invitation != nil {
+			err = h.accept(ctx, frame.Invitation)
+		}
+		if err == nil {
 			err = h.applyInterests(o, frame)
 		}
 	}
@@ -40,6 +46,18 @@ func (h *Hub) Serve(ctx context.Context, link AcceptedLink, hangUp context.Cance
 	hangUp(err)
 	sending.Wait()
 	h.closeOutlet(o)
+}
+
+// openOutlet returns nil after Finish.
+func (h *Hub) openOutlet() *outlet {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.mu.isFinished {
+		return nil
+	}
+	o := &outlet{mailbox: h.openMailboxLocked(), interests: make(map[interestKey]*interest), closed: make(chan struct{})}
+	h.mu.outlets[o] = struct{}{}
+	return o
 }
 
 func (h *Hub) sendDeliveries(ctx context.Context, o *outlet, link AcceptedLink) error {
@@ -54,6 +72,7 @@ func (h *Hub) sendDeliveries(ctx context.Context, o *outlet, link AcceptedLink) 
 		first := h.takeLocked(o.mailbox, func(runs []item) { frame.Deliveries = deliveriesOf(runs) })
 		h.mu.Unlock()
 		frame.Confirmed, frame.HasDropped, frame.ShrunkQueue = first.confirmed, first.gap != nil, first.shrunkQueue
+		frame.UnusedStart, frame.NextStart = first.unusedStart, first.nextStart
 		if err := link.Send(frame); err != nil {
 			return err
 		}
@@ -79,7 +98,7 @@ func (h *Hub) applyInterests(o *outlet, frame *peerpb.Interests) error {
 		}
 	}
 	if frame.Serial != 0 {
-		h.postLocked(o.mailbox, item{notice: &notice{confirmed: frame.Serial}})
+		h.postLocked(o.mailbox, item{notice: &notice{confirmed: frame.Serial, unusedStart: h.unusedStartLocked()}})
 	}
 	return nil
 }
@@ -121,6 +140,8 @@ func (h *Hub) closeOutlet(o *outlet) {
 		}
 	}
 	h.closeMailboxLocked(o.mailbox)
+	delete(h.mu.outlets, o)
+	close(o.closed)
 	for _, in := range chosen {
 		h.shrinkLocked(in)
 	}

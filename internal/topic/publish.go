@@ -24,6 +24,9 @@ func (h *Hub) Publish(b Batch) (receivers int, _ error) {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if err := h.checkMayPublishLocked(); err != nil {
+		return 0, err
+	}
 	h.mu.stats.Published += len(b.Messages)
 	matches := h.mu.index.appendMatches(make([]*interest, 0, 8), &b)
 	queues, perRun := queuesOf(matches), MessagesMax

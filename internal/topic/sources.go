@@ -20,6 +20,8 @@ type source struct {
 	// changed wakes the sender of interests, and redial ends the pause after a failure.
 	changed, redial chan struct{}
 
+	// linked, unless it is nil, is closed when confirmed reaches owed.
+	linked chan struct{}
 	// unsent has the interests that the member has to be told of, and whether each has shrunk. It is nil without a link.
 	unsent map[interestKey]bool
 	// confirmed is the number of the latest subscription that the member has confirmed on the present link.
@@ -29,47 +31,58 @@ type source struct {
 	isSilent bool
 	owed     uint64
 	// isMissing says that some subscription may not get the member's messages. It holds from when the member is silent
-	// until confirmed reaches owed. Each change is a gap for all subscribers.
+	// without an excuse, until confirmed reaches owed. Each change is a gap for all subscribers.
 	isMissing bool
 }
 
-// SetMembers tells the hub the names of the other members at which messages can be published. It keeps the map. Call it
-// also when a member has come up, to have it dialed at once.
-func (h *Hub) SetMembers(names map[ring.MemberID]string) {
+// Member is what the agreed state says of another member.
+type Member struct {
+	Name   string
+	Starts uint64
+}
+
+// SetMembers tells the hub the other members at which messages can be published. It keeps the map. Call it also when a
+// member has come up, to have it dialed at once.
+func (h *Hub) SetMembers(members map[ring.MemberID]Member) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.mu.members = names; h.mu.sources == nil {
-		return
-	}
+	h.mu.members = members
 	for _, src := range h.mu.sources {
 		signal(src.redial)
 	}
-	for id := range names {
-		if h.mu.sources[id] == nil {
-			h.addSourceLocked(id).loseLocked() // it may have taken messages already
+	for id := range members {
+		if h.mu.stats.Subscriptions > 0 && !h.mu.isClosed && h.mu.sources[id] == nil {
+			h.mu.excuses[id] = &excuse{nextStart: 1}
+			h.sourceLocked(id)
 		}
 	}
+	h.reviewExcusesLocked()
 }
 
 func (h *Hub) openSourcesLocked() {
 	h.stopLingeringLocked()
-	if h.mu.sources == nil {
-		h.mu.sources = make(map[ring.MemberID]*source)
-		for id := range h.mu.members {
-			h.addSourceLocked(id)
-		}
+	for id := range h.mu.members {
+		h.sourceLocked(id)
 	}
 }
 
-func (h *Hub) addSourceLocked(id ring.MemberID) *source {
+// sourceLocked returns the source of a member. If there is none, it makes one, which begins to dial.
+func (h *Hub) sourceLocked(id ring.MemberID) *source {
+	if src := h.mu.sources[id]; src != nil {
+		return src
+	}
 	ctx, cancel := context.WithCancel(context.Background())
-	src := &source{hub: h, id: id, name: h.mu.members[id], cancel: cancel, changed: make(chan struct{}, 1), redial: make(chan struct{}, 1)}
+	src := &source{
+		hub: h, id: id, name: h.mu.members[id].Name, cancel: cancel, changed: make(chan struct{}, 1), redial: make(chan struct{}, 1),
+		isSilent: h.mu.excuses[id] != nil,
+	}
 	h.mu.sources[id] = src
 	h.running.Go(func() { src.keepLinked(ctx) })
 	return src
 }
 
 func (h *Hub) lingerLocked() {
+	h.stopLingeringLocked()
 	last := h.mu.serial
 	h.mu.linger = time.AfterFunc(lingerFor, func() {
 		h.mu.Lock()
@@ -91,7 +104,9 @@ func (h *Hub) closeSourcesLocked() {
 	for _, src := range h.mu.sources {
 		src.cancel()
 	}
-	h.mu.sources, h.mu.stats.MissingMembers = nil, 0
+	clear(h.mu.sources)
+	h.mu.stats.MissingMembers = 0
+	h.reviewExcusesLocked()
 }
 
 // releaseConfirmedLocked ends the wait of the subscriptions that all members have confirmed, except for silent ones.
@@ -121,10 +136,10 @@ func (h *Hub) giveUpOnSilent(serial uint64) {
 
 func (src *source) missingText() string { return "member " + src.name + " is not connected" }
 
-// loseLocked makes the member silent and missing.
+// loseLocked makes the member silent, and missing unless it has an excuse.
 func (src *source) loseLocked() {
 	h := src.hub
-	if src.isSilent = true; !src.isMissing {
+	if src.isSilent = true; !src.isMissing && h.mu.excuses[src.id] == nil {
 		src.isMissing = true
 		h.mu.stats.MissingMembers++
 		h.tellAllLocked(src.missingText())
@@ -137,8 +152,14 @@ func (src *source) confirmLocked(serial uint64) {
 	if src.confirmed = serial; src.isSilent {
 		src.isSilent, src.owed = false, src.hub.mu.serial
 	}
-	if src.isMissing && serial >= src.owed {
-		src.endGapLocked("was not connected until now")
+	if serial >= src.owed {
+		if src.hub.dropExcuseLocked(src.id); src.isMissing {
+			src.endGapLocked("was not connected until now")
+		}
+		if src.linked != nil {
+			close(src.linked)
+			src.linked = nil
+		}
 	}
 	src.hub.releaseConfirmedLocked()
 }
@@ -160,9 +181,14 @@ func (src *source) unlink() (again bool) {
 	}
 	src.unsent, src.confirmed = nil, 0
 	src.loseLocked()
-	if _, again = h.mu.members[src.id]; !again {
-		delete(h.mu.sources, src.id)
+	if _, isMember := h.mu.members[src.id]; isMember {
+		return true
+	}
+	if e := h.dropExcuseLocked(src.id); e != nil && e.overdue != nil {
+		src.loseLocked() // a process has run without a link
+	}
+	if delete(h.mu.sources, src.id); src.isMissing {
 		src.endGapLocked("has left the cluster")
 	}
-	return again
+	return false
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringd/ringd/internal/base/glob"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -23,6 +24,8 @@ type Subscription struct {
 	confirmed chan struct{} // closed when the subscription waits for no member any more
 	// isOfListener says that the mailbox belongs to a Listener.
 	isOfListener bool
+	// isLossy is set by Config.Lossy.
+	isLossy bool
 }
 
 // Page is what a subscriber gets at one time. The gap may be nil, and comes first.
@@ -92,6 +95,7 @@ func (h *Hub) add(pattern Pattern, queue, user string, shared *mailbox) (*Subscr
 	if s.isOfListener = shared != nil; !s.isOfListener {
 		s.mailbox = h.openMailboxLocked()
 	}
+	s.isLossy = s.isOfListener && slices.ContainsFunc(h.config.Lossy, func(g string) bool { return glob.Match(g, pattern.text) })
 	in.subscriptions = append(in.subscriptions, s)
 	in.subscribers++
 	h.mu.stats.Subscriptions++

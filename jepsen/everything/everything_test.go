@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -43,9 +44,13 @@ func TestEverything(t *testing.T) {
 		t.Parallel()
 		killDuringMultis(t, programs)
 	})
+	// Each of these clusters uses all features at once. More of them would keep each other from answering in time.
+	places := make(chan struct{}, 2*runtime.GOMAXPROCS(0))
 	for _, op := range operations {
 		t.Run(op.name, func(t *testing.T) {
 			t.Parallel()
+			places <- struct{}{}
+			t.Cleanup(func() { <-places })
 			first := programs.present
 			if op.beginsAt != "" {
 				first = programs.of(t, op.beginsAt)

@@ -22,7 +22,9 @@ type feature struct {
 	copySuffix string
 	// isNew says that olderRelease lacks the feature. If an operation begins there, the use begins after it.
 	isNew bool
-	use   func(*place) usage
+	// isUnreleased is isNew for lastRelease too.
+	isUnreleased bool
+	use          func(*place) usage
 }
 
 // Most features have the same names for their buckets and keys, so that the test notices if they are mixed up.
@@ -55,6 +57,7 @@ var features = []feature{
 	{name: "indexes", bucketType: "people", bucket: "shop", create: "--index city --sloppy=false", isNew: true, use: useIndexes},
 	{name: "strict indexes", bucketType: "citizens", bucket: "shop", create: "--index city --strict", isNew: true, use: useIndexes},
 	{name: "redis", bucketType: "redis", bucket: "1", copySuffix: "0", isNew: true, use: useRedis},
+	{name: "large redis keys", bucketType: "redis", bucket: "1", copySuffix: "0", isUnreleased: true, use: useLargeRedisKeys},
 	{name: "users", bucketType: "default", bucket: usersBucket, use: useUsers},
 }
 

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
@@ -28,6 +29,7 @@ var operations = []operation{
 	{name: "backup", run: func(w *world) { w.backUp() }},
 	{name: "restore, nothing is missing", run: func(w *world) { w.ctl("restore", w.backUp()) }},
 	{name: "restore into a new cluster", run: restoreLostCluster},
+	{name: "restore of a scheduled backup", run: restoreScheduled},
 	{name: "restore --stream", run: restoreFromPipe},
 	{name: "restore --resume", run: resumeRestore},
 	{name: "restore --overwrite", run: undoMistakes},
@@ -73,6 +75,31 @@ func restoreLostCluster(w *world) {
 	dir := w.backUp()
 	w.lose()
 	w.ctl("restore", dir)
+	w.connect()
+}
+
+// restoreScheduled has the members make encrypted backups themselves: a full one by their schedule, and one of changes on
+// request. As in backUp, the features are in use between the two and afterwards.
+func restoreScheduled(w *world) {
+	dir, keyFile := w.t.TempDir(), filepath.Join(w.t.TempDir(), "key")
+	w.ctl("backup", "init", dir, "--key-file", keyFile)
+	for _, m := range w.Members {
+		m.Args = append(m.Args, "--backup-to", dir, "--backup-key-file", keyFile)
+	}
+	restartAll(w)
+	monitor := ringdv1.NewMonitorClient(w.admin.Conn())
+	wait.For(w.t, "the first scheduled backup", func(ctx context.Context) error {
+		health, err := monitor.Health(ctx, new(ringdv1.HealthRequest))
+		if err == nil && health.Backups.GetLast() == nil {
+			err = fmt.Errorf("the backups' status is {%v}", health.Backups)
+		}
+		return err
+	})
+	w.mustAll("after the full backup", usage.check)
+	w.ctl("backup", "now")
+	w.mustAll("after the backup of changes", usage.check)
+	w.lose()
+	w.ctl("restore", dir, "--key-file", keyFile)
 	w.connect()
 }
 
@@ -251,8 +278,10 @@ func revokeGrants(w *world) {
 			streams = append(streams, r.follow(ctx))
 		}
 	}
-	for _, f := range features {
-		w.agree(append([]string{"revoke", "--from-role", appRole}, f.grant()...)...)
+	for i, f := range features {
+		if !slices.ContainsFunc(features[:i], func(earlier feature) bool { return slices.Equal(earlier.grant(), f.grant()) }) {
+			w.agree(append([]string{"revoke", "--from-role", appRole}, f.grant()...)...)
+		}
 	}
 	for _, ended := range streams {
 		w.must(refused(<-ended, client.ErrDenied))

@@ -12,21 +12,19 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/released"
 	"github.com/ringd/ringd/jepsen/internal/clockshift"
 )
 
-// The commits that clusters are upgraded from.
 const (
-	lastRelease  = "92bc24a0"
-	olderRelease = "d95d358"
+	lastRelease  = released.Last
+	olderRelease = released.Older
 )
 
 const (
 	moduleRoot  = "../.."
 	shopPackage = "./jepsen/everything/shop"
 )
-
-var errNoHistory = errors.New("this clone lacks the commit of the release: git fetch --unshallow brings it")
 
 // release is a directory with the programs shop and ringctl.
 type release string
@@ -57,7 +55,7 @@ func build(t *testing.T) programs {
 // of returns the programs of an earlier release.
 func (p programs) of(t *testing.T, commit string) release {
 	r, err := p.earlier[commit]()
-	if err == errNoHistory && os.Getenv("CI") == "" { // in CI, no row of the table may be empty
+	if err == released.ErrNoHistory && os.Getenv("CI") == "" { // in CI, no row of the table may be empty
 		t.Skip(err)
 	} else if err != nil {
 		t.Fatal(err)
@@ -67,7 +65,7 @@ func (p programs) of(t *testing.T, commit string) release {
 
 // buildRelease builds ringctl of an earlier release, and the present shop with that release's packages.
 func buildRelease(commit, into string) error {
-	source, err := sourceOf(commit)
+	source, err := released.Source(moduleRoot, commit)
 	if err != nil {
 		return err
 	}
@@ -85,41 +83,6 @@ func buildRelease(commit, into string) error {
 	}
 	_, err = run(source, nil, "go", "build", "-buildvcs=false", "-overlay", overlayFile, "-o", into, shopPackage, "./cmd/ringctl")
 	return err
-}
-
-// sourceOf returns a directory with a release's files. It stays in the user's cache, because Go reuses what it
-// has compiled only if the path is the same.
-func sourceOf(commit string) (string, error) {
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		return "", err
-	}
-	source := filepath.Join(cache, "ringd-"+commit)
-	if _, err := os.Stat(source); err == nil {
-		return source, nil
-	}
-	if _, err := run(moduleRoot, nil, "git", "cat-file", "-e", commit+"^{commit}"); err != nil {
-		return "", errNoHistory
-	}
-	archive, err := run(moduleRoot, nil, "git", "archive", commit)
-	if err != nil {
-		return "", err
-	}
-	if err := os.MkdirAll(cache, 0o700); err != nil {
-		return "", err
-	}
-	unfinished, err := os.MkdirTemp(cache, "ringd-unfinished-")
-	if err != nil {
-		return "", err
-	}
-	defer os.RemoveAll(unfinished)
-	if _, err := run(unfinished, archive, "tar", "-xf", "-"); err != nil {
-		return "", err
-	}
-	if err := os.Rename(unfinished, source); err != nil && !os.IsExist(err) { // another test may have been faster
-		return "", err
-	}
-	return source, nil
 }
 
 // run runs a program in a directory, and returns its standard output.

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -71,5 +73,37 @@ func (r redisKeys) look(ctx context.Context) error {
 
 func (r redisKeys) spoil(ctx context.Context) error {
 	_, err := r.insist(ctx, "del kept", "hset {cart}items apple 3")
+	return err
+}
+
+// largeRedisKeys has a list and a tag that need pages.
+type largeRedisKeys struct{ redisKeys }
+
+func useLargeRedisKeys(p *place) usage { return largeRedisKeys{redisKeys{p}} }
+
+const largeRedisElements = 300
+
+func largeRedisElement(i int) string { return fmt.Sprintf("%01000d", i) }
+
+func (r largeRedisKeys) store(ctx context.Context) error {
+	push, set := "rpush backlog", "mset"
+	for i := range largeRedisElements {
+		push, set = push+" "+largeRedisElement(i), fmt.Sprint(set, " {jobs}", i, " ", largeRedisElement(i))
+	}
+	_, err := r.insist(ctx, "del backlog", push, set)
+	return err
+}
+
+func (r largeRedisKeys) check(ctx context.Context) error {
+	get, want := "mget", []string{fmt.Sprint("*", largeRedisElements)}
+	for i := range largeRedisElements {
+		get, want = fmt.Sprint(get, " {jobs}", i), append(want, "$1000", largeRedisElement(i))
+	}
+	lines, err := r.insist(ctx, "lrange backlog 0 -1", get)
+	return errors.Join(err, same("all elements are there", slices.Equal(lines, slices.Concat(want, want)), true))
+}
+
+func (r largeRedisKeys) spoil(ctx context.Context) error {
+	_, err := r.insist(ctx, "ltrim backlog 1 -1", "del {jobs}7", "set {jobs}8 other")
 	return err
 }

@@ -54,7 +54,7 @@ func newWorld(t *testing.T, first, present release, hasNewFeatures bool) *world 
 	w.createAccounts()
 	w.places, w.usages = make([]*place, len(features)), make([]usage, len(features))
 	for i, f := range features {
-		if !f.isNew || hasNewFeatures {
+		if (!f.isNew || hasNewFeatures) && (!f.isUnreleased || first == present) {
 			w.setUp(i)
 		}
 	}

@@ -12,8 +12,8 @@ import (
 const (
 	// keysPerBucket is small, so that listings are cheap. An import brings only the first keysImported.
 	keysPerBucket, keysImported = 6, 4
-	// redisDatabases is how many buckets the type redis has.
-	redisDatabases = 16
+	// redisDatabases is how many buckets the type redis has. In the second half of them, all keys count as having one tag.
+	redisDatabases = 32
 )
 
 // bucket is a bucket and the models of its keys. Either one goroutine works on the whole bucket, or one on each key.
@@ -48,6 +48,8 @@ type key struct {
 	read *readContext
 	// lease is the last lease of a lock.
 	lease lease
+	// lastID is the number in the id of the last entry that was drawn for a stream.
+	lastID int
 	// expires says that the key has had a value with a short TTL.
 	expires bool
 	// isUndrawn says that name is only the prefix of an insert.
@@ -71,12 +73,19 @@ func (r *run) bucketFor(t *bucketType, taken []*bucket) *bucket {
 		return pick(r.rng, free...)
 	}
 	b := &bucket{run: r, typ: t, name: strconv.Itoa(len(old)), rng: fork(r.rng)}
+	if t.kind == redis {
+		b.name = strconv.Itoa(len(old) * 9 % redisDatabases) // each once, and soon from both halves
+	}
 	// The keys are in two collections. Redis' keys of a collection share a tag in every other database.
 	pattern := "c%d/k%d"
 	if t.kind == redis && len(old)%2 == 0 {
 		pattern = "c%[1]d/{t%[1]d}k%[2]d"
 	}
-	for i := range keysPerBucket {
+	count := keysPerBucket
+	if t.kind == redis {
+		count = len(shapes)
+	}
+	for i := range count {
 		b.keys = append(b.keys, &key{bucket: b, name: fmt.Sprintf(pattern, i%2, i), index: i, rng: fork(r.rng)})
 	}
 	r.buckets = append(r.buckets, b)

@@ -127,7 +127,7 @@ func (q *request) judgeKeys(w *way, what string, at model.Span, keys []*key) {
 		if err := k.Read(q.views[k.name], at, blur); err != nil {
 			k.fail(w.name, fmt.Sprintf("%s %v", what, err))
 		} else if q.key != nil {
-			k.story = append(k.story, line{at: at.Began, text: fmt.Sprintf("%s shows %v", what, q.views[k.name]), isRead: true})
+			k.story = append(k.story, line{at: at.Began, text: brief(fmt.Sprintf("%s shows %v", what, q.views[k.name])), isRead: true})
 		}
 	}
 }

@@ -99,7 +99,7 @@ var reads = []*way{
 		doors: doors{http: inGroup(false, httpPoll), grpc: inGroup(false, grpcPoll), client: inGroup(false, clientGroup)},
 	},
 	{name: "feed of the type in a group", kinds: storedKinds, needs: hasFeed, lags: true, doors: doors{http: inGroup(true, httpPoll)}},
-	{name: "GET or HGETALL", kinds: redisKinds, scope: oneKey, doors: doors{redis: redisGet, grpc: redisGet}},
+	{name: "the whole key", kinds: redisKinds, scope: oneKey, doors: doors{redis: redisGet, grpc: redisGet}},
 	{name: "KEYS", kinds: redisKinds, blur: presence, doors: doors{redis: redisKeys, grpc: redisKeys}},
 	{name: "SCAN", kinds: redisKinds, blur: presence, doors: doors{redis: redisScan, grpc: redisScan}},
 	{name: "DBSIZE", kinds: redisKinds, scope: counted, doors: doors{redis: redisSize, grpc: redisSize}},

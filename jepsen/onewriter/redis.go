@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/jepsen/onewriter/model"
 )
 
 // redis sends commands to a database at the member's Redis port, as a transaction if there are several. It returns the strings
@@ -56,7 +57,7 @@ func appendReply(words []string, r *bufio.Reader) ([]string, error) {
 	rest := strings.TrimSpace(line[1:])
 	n, _ := strconv.Atoi(rest) // only lengths are used
 	switch line[0] {
-	case '+', ':':
+	case '+', ':', ',':
 		return append(words, rest), nil
 	case '_':
 		return words, nil
@@ -69,7 +70,7 @@ func appendReply(words []string, r *bufio.Reader) ([]string, error) {
 		return append(words, string(text[:n])), err
 	case '*', '~', '%':
 		if n < 0 {
-			return nil, fmt.Errorf("%w: EXEC has answered null", errRefused)
+			return words, nil
 		}
 		if line[0] == '%' {
 			n *= 2
@@ -79,7 +80,9 @@ func appendReply(words []string, r *bufio.Reader) ([]string, error) {
 		}
 		return words, err
 	}
-	switch {
+	switch code, _, _ := strings.Cut(rest, " "); {
+	case code == model.NoGroup, code == model.BusyGroup:
+		return append(words, code), nil
 	case strings.HasPrefix(rest, "UNKNOWN"):
 		return nil, errors.New(rest)
 	case strings.HasPrefix(rest, "UNAVAILABLE"):
@@ -126,17 +129,22 @@ func redisWrite(ctx context.Context, q *request) error {
 }
 
 func redisGet(ctx context.Context, q *request) error {
-	if !q.key.isHash() {
-		words, err := q.execute(ctx, []string{"GET", q.key.name})
-		for _, value := range words {
-			q.show(q.key.name, "", value)
+	shape := q.key.shape()
+	words, err := q.execute(ctx, q.key.commands(shape.read)...)
+	switch {
+	case len(words) == 0, shape == streamShape && words[0] == "0":
+		return err
+	case shape == hashShape:
+		for i := 0; i+1 < len(words); i += 2 {
+			q.show(q.key.name, words[i], words[i+1])
 		}
 		return err
+	case shape == setShape:
+		slices.Sort(words)
+	case shape == streamShape:
+		words = words[1:]
 	}
-	words, err := q.execute(ctx, []string{"HGETALL", q.key.name})
-	for i := 0; i+1 < len(words); i += 2 {
-		q.show(q.key.name, words[i], words[i+1])
-	}
+	q.show(q.key.name, "", strings.Join(words, " "))
 	return err
 }
 

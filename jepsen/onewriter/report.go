@@ -193,7 +193,7 @@ func (r *Report) fail(out io.Writer, dir, title, heading string, lines []line) {
 	slices.SortStableFunc(lines, func(a, b line) int { return cmp.Compare(a.at, b.at) })
 	told := fmt.Sprintf("FAILED %s\n  %s\n", title, heading)
 	for _, l := range lines {
-		told += fmt.Sprintf("  %7.3f %s\n", l.at.Seconds(), l.text)
+		told += fmt.Sprintf("  %7.3f %s\n", l.at.Seconds(), brief(l.text))
 	}
 
 	r.mu.Lock()
@@ -204,6 +204,22 @@ func (r *Report) fail(out io.Writer, dir, title, heading string, lines []line) {
 	if err := appendLine(filepath.Join(dir, "failures.txt"), told); err != nil {
 		fmt.Fprintln(out, "the story is not kept:", err)
 	}
+}
+
+// brief shortens each long run of the same byte to one, with its length.
+func brief(text string) string {
+	const runMax = 20
+	var short strings.Builder
+	for text != "" {
+		n := len(text) - len(strings.TrimLeftFunc(text, func(r rune) bool { return r == rune(text[0]) }))
+		if n > runMax {
+			fmt.Fprintf(&short, "<%d of %q>", n, text[0])
+		} else {
+			short.WriteString(text[:max(n, 1)])
+		}
+		text = text[max(n, 1):]
+	}
+	return short.String()
 }
 
 func appendLine(path, text string) error {

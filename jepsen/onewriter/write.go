@@ -112,8 +112,8 @@ func (q *request) deliver(ctx context.Context, o *operation) error {
 
 // enter enters the outcome of a write into a key's story and model.
 func (q *request) enter(o *operation, k *key, effect model.Effect, at model.Span, err error) {
-	k.story = append(k.story, line{at: at.Began, text: fmt.Sprintf("%s%s %s: %s after %v",
-		o.name, q.text, q.route(), outcomeText(q.answer, err), (at.Ended - at.Began).Round(time.Millisecond))})
+	k.story = append(k.story, line{at: at.Began, text: brief(fmt.Sprintf("%s%s %s: %s after %v",
+		o.name, q.text, q.route(), outcomeText(q.answer, err), (at.Ended - at.Began).Round(time.Millisecond)))})
 	k.lastWrite = o.name
 	k.expires = k.expires || q.lifetime() == shortTTL
 	switch outcome := outcomeOfWrite(err); {

@@ -393,7 +393,9 @@ type HealthResponse struct {
 	Alarms     []*Alarm      `protobuf:"bytes,3,rep,name=alarms,proto3" json:"alarms,omitempty"`
 	Unanswered []*Unanswered `protobuf:"bytes,4,rep,name=unanswered,proto3" json:"unanswered,omitempty"`
 	// sites has the links to other sites, as they were some seconds ago. Only their fields site and types are set.
-	Sites         []*SiteLink `protobuf:"bytes,5,rep,name=sites,proto3" json:"sites,omitempty"`
+	Sites []*SiteLink `protobuf:"bytes,5,rep,name=sites,proto3" json:"sites,omitempty"`
+	// backups is missing if no member has ever had --backup-to.
+	Backups       *BackupStatus `protobuf:"bytes,6,opt,name=backups,proto3" json:"backups,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -459,6 +461,13 @@ func (x *HealthResponse) GetUnanswered() []*Unanswered {
 func (x *HealthResponse) GetSites() []*SiteLink {
 	if x != nil {
 		return x.Sites
+	}
+	return nil
+}
+
+func (x *HealthResponse) GetBackups() *BackupStatus {
+	if x != nil {
+		return x.Backups
 	}
 	return nil
 }
@@ -1843,7 +1852,7 @@ var File_ringd_v1_monitor_proto protoreflect.FileDescriptor
 
 const file_ringd_v1_monitor_proto_rawDesc = "" +
 	"\n" +
-	"\x16ringd/v1/monitor.proto\x12\bringd.v1\x1a\x16ringd/v1/options.proto\x1a\x13ringd/v1/rule.proto\x1a\x14ringd/v1/sites.proto\"<\n" +
+	"\x16ringd/v1/monitor.proto\x12\bringd.v1\x1a\x16ringd/v1/options.proto\x1a\x16ringd/v1/backups.proto\x1a\x13ringd/v1/rule.proto\x1a\x14ringd/v1/sites.proto\"<\n" +
 	"\n" +
 	"Unanswered\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12\x16\n" +
@@ -1858,7 +1867,7 @@ const file_ringd_v1_monitor_proto_rawDesc = "" +
 	"\aseen_by\x18\a \x03(\tR\x06seenBy\x12\x1a\n" +
 	"\bclearing\x18\b \x01(\bR\bclearing\x12\x16\n" +
 	"\x06posted\x18\t \x01(\bR\x06posted\"\x0f\n" +
-	"\rHealthRequest\"\xc7\x01\n" +
+	"\rHealthRequest\"\xf9\x01\n" +
 	"\x0eHealthResponse\x12\x12\n" +
 	"\x04well\x18\x01 \x01(\bR\x04well\x12\x18\n" +
 	"\asummary\x18\x02 \x01(\tR\asummary\x12'\n" +
@@ -1866,7 +1875,8 @@ const file_ringd_v1_monitor_proto_rawDesc = "" +
 	"\n" +
 	"unanswered\x18\x04 \x03(\v2\x14.ringd.v1.UnansweredR\n" +
 	"unanswered\x12(\n" +
-	"\x05sites\x18\x05 \x03(\v2\x12.ringd.v1.SiteLinkR\x05sites\":\n" +
+	"\x05sites\x18\x05 \x03(\v2\x12.ringd.v1.SiteLinkR\x05sites\x120\n" +
+	"\abackups\x18\x06 \x01(\v2\x16.ringd.v1.BackupStatusR\abackups\":\n" +
 	"\x0fOverviewRequest\x12'\n" +
 	"\x0fhistory_seconds\x18\x01 \x01(\rR\x0ehistorySeconds\"v\n" +
 	"\x10OverviewResponse\x120\n" +
@@ -2061,55 +2071,57 @@ var file_ringd_v1_monitor_proto_goTypes = []any{
 	(*TopResponse_Row)(nil),             // 24: ringd.v1.TopResponse.Row
 	(*TopResponse_LargeCollection)(nil), // 25: ringd.v1.TopResponse.LargeCollection
 	(*SiteLink)(nil),                    // 26: ringd.v1.SiteLink
-	(*Key)(nil),                         // 27: ringd.v1.Key
+	(*BackupStatus)(nil),                // 27: ringd.v1.BackupStatus
+	(*Key)(nil),                         // 28: ringd.v1.Key
 }
 var file_ringd_v1_monitor_proto_depIdxs = []int32{
 	0,  // 0: ringd.v1.Alarm.severity:type_name -> ringd.v1.Severity
 	4,  // 1: ringd.v1.HealthResponse.alarms:type_name -> ringd.v1.Alarm
 	3,  // 2: ringd.v1.HealthResponse.unanswered:type_name -> ringd.v1.Unanswered
 	26, // 3: ringd.v1.HealthResponse.sites:type_name -> ringd.v1.SiteLink
-	6,  // 4: ringd.v1.OverviewResponse.health:type_name -> ringd.v1.HealthResponse
-	9,  // 5: ringd.v1.OverviewResponse.members:type_name -> ringd.v1.MemberReport
-	11, // 6: ringd.v1.MemberReport.present:type_name -> ringd.v1.Point
-	11, // 7: ringd.v1.MemberReport.history:type_name -> ringd.v1.Point
-	10, // 8: ringd.v1.MemberReport.moving:type_name -> ringd.v1.MoveProgress
-	19, // 9: ringd.v1.RunbookResponse.entries:type_name -> ringd.v1.RunbookResponse.Entry
-	1,  // 10: ringd.v1.Event.level:type_name -> ringd.v1.Level
-	21, // 11: ringd.v1.Event.fields:type_name -> ringd.v1.Event.Field
-	1,  // 12: ringd.v1.EventsRequest.level:type_name -> ringd.v1.Level
-	22, // 13: ringd.v1.EventsRequest.cursors:type_name -> ringd.v1.EventsRequest.CursorsEntry
-	14, // 14: ringd.v1.EventsResponse.events:type_name -> ringd.v1.Event
-	23, // 15: ringd.v1.EventsResponse.cursors:type_name -> ringd.v1.EventsResponse.CursorsEntry
-	3,  // 16: ringd.v1.EventsResponse.unanswered:type_name -> ringd.v1.Unanswered
-	2,  // 17: ringd.v1.TopRequest.by:type_name -> ringd.v1.TopRequest.Order
-	24, // 18: ringd.v1.TopResponse.keys:type_name -> ringd.v1.TopResponse.Row
-	24, // 19: ringd.v1.TopResponse.buckets:type_name -> ringd.v1.TopResponse.Row
-	24, // 20: ringd.v1.TopResponse.clients:type_name -> ringd.v1.TopResponse.Row
-	24, // 21: ringd.v1.TopResponse.partitions:type_name -> ringd.v1.TopResponse.Row
-	3,  // 22: ringd.v1.TopResponse.unanswered:type_name -> ringd.v1.Unanswered
-	24, // 23: ringd.v1.TopResponse.collections:type_name -> ringd.v1.TopResponse.Row
-	25, // 24: ringd.v1.TopResponse.large_collections:type_name -> ringd.v1.TopResponse.LargeCollection
-	0,  // 25: ringd.v1.RunbookResponse.Entry.severity:type_name -> ringd.v1.Severity
-	20, // 26: ringd.v1.RunbookResponse.Entry.steps:type_name -> ringd.v1.RunbookResponse.Step
-	27, // 27: ringd.v1.TopResponse.Row.key:type_name -> ringd.v1.Key
-	27, // 28: ringd.v1.TopResponse.LargeCollection.key:type_name -> ringd.v1.Key
-	5,  // 29: ringd.v1.Monitor.Health:input_type -> ringd.v1.HealthRequest
-	7,  // 30: ringd.v1.Monitor.Overview:input_type -> ringd.v1.OverviewRequest
-	12, // 31: ringd.v1.Monitor.Runbook:input_type -> ringd.v1.RunbookRequest
-	15, // 32: ringd.v1.Monitor.Events:input_type -> ringd.v1.EventsRequest
-	15, // 33: ringd.v1.Monitor.FollowEvents:input_type -> ringd.v1.EventsRequest
-	17, // 34: ringd.v1.Monitor.Top:input_type -> ringd.v1.TopRequest
-	6,  // 35: ringd.v1.Monitor.Health:output_type -> ringd.v1.HealthResponse
-	8,  // 36: ringd.v1.Monitor.Overview:output_type -> ringd.v1.OverviewResponse
-	13, // 37: ringd.v1.Monitor.Runbook:output_type -> ringd.v1.RunbookResponse
-	16, // 38: ringd.v1.Monitor.Events:output_type -> ringd.v1.EventsResponse
-	16, // 39: ringd.v1.Monitor.FollowEvents:output_type -> ringd.v1.EventsResponse
-	18, // 40: ringd.v1.Monitor.Top:output_type -> ringd.v1.TopResponse
-	35, // [35:41] is the sub-list for method output_type
-	29, // [29:35] is the sub-list for method input_type
-	29, // [29:29] is the sub-list for extension type_name
-	29, // [29:29] is the sub-list for extension extendee
-	0,  // [0:29] is the sub-list for field type_name
+	27, // 4: ringd.v1.HealthResponse.backups:type_name -> ringd.v1.BackupStatus
+	6,  // 5: ringd.v1.OverviewResponse.health:type_name -> ringd.v1.HealthResponse
+	9,  // 6: ringd.v1.OverviewResponse.members:type_name -> ringd.v1.MemberReport
+	11, // 7: ringd.v1.MemberReport.present:type_name -> ringd.v1.Point
+	11, // 8: ringd.v1.MemberReport.history:type_name -> ringd.v1.Point
+	10, // 9: ringd.v1.MemberReport.moving:type_name -> ringd.v1.MoveProgress
+	19, // 10: ringd.v1.RunbookResponse.entries:type_name -> ringd.v1.RunbookResponse.Entry
+	1,  // 11: ringd.v1.Event.level:type_name -> ringd.v1.Level
+	21, // 12: ringd.v1.Event.fields:type_name -> ringd.v1.Event.Field
+	1,  // 13: ringd.v1.EventsRequest.level:type_name -> ringd.v1.Level
+	22, // 14: ringd.v1.EventsRequest.cursors:type_name -> ringd.v1.EventsRequest.CursorsEntry
+	14, // 15: ringd.v1.EventsResponse.events:type_name -> ringd.v1.Event
+	23, // 16: ringd.v1.EventsResponse.cursors:type_name -> ringd.v1.EventsResponse.CursorsEntry
+	3,  // 17: ringd.v1.EventsResponse.unanswered:type_name -> ringd.v1.Unanswered
+	2,  // 18: ringd.v1.TopRequest.by:type_name -> ringd.v1.TopRequest.Order
+	24, // 19: ringd.v1.TopResponse.keys:type_name -> ringd.v1.TopResponse.Row
+	24, // 20: ringd.v1.TopResponse.buckets:type_name -> ringd.v1.TopResponse.Row
+	24, // 21: ringd.v1.TopResponse.clients:type_name -> ringd.v1.TopResponse.Row
+	24, // 22: ringd.v1.TopResponse.partitions:type_name -> ringd.v1.TopResponse.Row
+	3,  // 23: ringd.v1.TopResponse.unanswered:type_name -> ringd.v1.Unanswered
+	24, // 24: ringd.v1.TopResponse.collections:type_name -> ringd.v1.TopResponse.Row
+	25, // 25: ringd.v1.TopResponse.large_collections:type_name -> ringd.v1.TopResponse.LargeCollection
+	0,  // 26: ringd.v1.RunbookResponse.Entry.severity:type_name -> ringd.v1.Severity
+	20, // 27: ringd.v1.RunbookResponse.Entry.steps:type_name -> ringd.v1.RunbookResponse.Step
+	28, // 28: ringd.v1.TopResponse.Row.key:type_name -> ringd.v1.Key
+	28, // 29: ringd.v1.TopResponse.LargeCollection.key:type_name -> ringd.v1.Key
+	5,  // 30: ringd.v1.Monitor.Health:input_type -> ringd.v1.HealthRequest
+	7,  // 31: ringd.v1.Monitor.Overview:input_type -> ringd.v1.OverviewRequest
+	12, // 32: ringd.v1.Monitor.Runbook:input_type -> ringd.v1.RunbookRequest
+	15, // 33: ringd.v1.Monitor.Events:input_type -> ringd.v1.EventsRequest
+	15, // 34: ringd.v1.Monitor.FollowEvents:input_type -> ringd.v1.EventsRequest
+	17, // 35: ringd.v1.Monitor.Top:input_type -> ringd.v1.TopRequest
+	6,  // 36: ringd.v1.Monitor.Health:output_type -> ringd.v1.HealthResponse
+	8,  // 37: ringd.v1.Monitor.Overview:output_type -> ringd.v1.OverviewResponse
+	13, // 38: ringd.v1.Monitor.Runbook:output_type -> ringd.v1.RunbookResponse
+	16, // 39: ringd.v1.Monitor.Events:output_type -> ringd.v1.EventsResponse
+	16, // 40: ringd.v1.Monitor.FollowEvents:output_type -> ringd.v1.EventsResponse
+	18, // 41: ringd.v1.Monitor.Top:output_type -> ringd.v1.TopResponse
+	36, // [36:42] is the sub-list for method output_type
+	30, // [30:36] is the sub-list for method input_type
+	30, // [30:30] is the sub-list for extension type_name
+	30, // [30:30] is the sub-list for extension extendee
+	0,  // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_ringd_v1_monitor_proto_init() }
@@ -2118,6 +2130,7 @@ func file_ringd_v1_monitor_proto_init() {
 		return
 	}
 	file_ringd_v1_options_proto_init()
+	file_ringd_v1_backups_proto_init()
 	file_ringd_v1_rule_proto_init()
 	file_ringd_v1_sites_proto_init()
 	type x struct{}

@@ -216,7 +216,10 @@ type ScanRequest struct {
 	Bucket    []byte `protobuf:"bytes,2,opt,name=bucket,proto3" json:"bucket,omitempty"`
 	Partition uint32 `protobuf:"varint,3,opt,name=partition,proto3" json:"partition,omitempty"`
 	// cursor is that of the response before. It is not set for the first page.
-	Cursor        *ScanCursor `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	Cursor *ScanCursor `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// redis_parts says that the caller restores the records of one key in their order. Large Redis keys and streams take
+	// several records, so without it the scan fails when it meets one. The bucket type of their pages has no records.
+	RedisParts    bool `protobuf:"varint,5,opt,name=redis_parts,json=redisParts,proto3" json:"redis_parts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -277,6 +280,13 @@ func (x *ScanRequest) GetCursor() *ScanCursor {
 		return x.Cursor
 	}
 	return nil
+}
+
+func (x *ScanRequest) GetRedisParts() bool {
+	if x != nil {
+		return x.RedisParts
+	}
+	return false
 }
 
 // ScanCursor is the place at which a scan of a partition goes on.
@@ -645,13 +655,15 @@ const file_ringd_v1_records_proto_rawDesc = "" +
 	"\tpartition\x18\a \x01(\rR\tpartition\x12\x19\n" +
 	"\bpiece_of\x18\b \x01(\fR\apieceOf\x12\x18\n" +
 	"\aearlier\x18\t \x03(\fR\aearlierB\x11\n" +
-	"\x0f_expiry_unix_ms\"\x92\x01\n" +
+	"\x0f_expiry_unix_ms\"\xb3\x01\n" +
 	"\vScanRequest\x12\x1f\n" +
 	"\vbucket_type\x18\x01 \x01(\tR\n" +
 	"bucketType\x12\x16\n" +
 	"\x06bucket\x18\x02 \x01(\fR\x06bucket\x12\x1c\n" +
 	"\tpartition\x18\x03 \x01(\rR\tpartition\x12,\n" +
-	"\x06cursor\x18\x04 \x01(\v2\x14.ringd.v1.ScanCursorR\x06cursor\":\n" +
+	"\x06cursor\x18\x04 \x01(\v2\x14.ringd.v1.ScanCursorR\x06cursor\x12\x1f\n" +
+	"\vredis_parts\x18\x05 \x01(\bR\n" +
+	"redisParts\":\n" +
 	"\n" +
 	"ScanCursor\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\fR\x06bucket\x12\x14\n" +

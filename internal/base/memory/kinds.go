@@ -20,6 +20,8 @@ const (
 	RedisCalls
 	// RedisScripts is what running scripts have allocated.
 	RedisScripts
+	// RedisPages is the cache of the pages of large Redis keys.
+	RedisPages
 	// TopicMessages are the messages that wait for subscribers.
 	TopicMessages
 	// TopicPatterns is the memory for the topic names and patterns that subscribers on all members listen to.
@@ -47,6 +49,8 @@ var kinds = [Kinds]struct {
 	RedisRunners: {"redis_runners", 16, 512 << 20},
 	RedisCalls:   {"redis_calls", 16, 512 << 20},
 	RedisScripts: {"redis_scripts", 4, 128 << 20},
+	// A page that is not in this cache takes a message to an owner.
+	RedisPages: {"redis_pages", 16, 1 << 30},
 	// If messages for slow subscribers exceed this limit, it is better to drop some and tell those subscribers of the gap.
 	TopicMessages: {"topic_messages", 32, 512 << 20},
 	TopicPatterns: {"topic_patterns", 32, 512 << 20},

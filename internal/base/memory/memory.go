@@ -23,7 +23,7 @@ const (
 	// writeCopies is how many times the value of a write under way may be in memory.
 	writeCopies = 3
 	// poolBytesMin makes each limit's guaranteed part of the pool larger than a message of a topic.
-	poolBytesMin = 32 << 20
+	poolBytesMin = 36 << 20
 )
 
 // Budget says how many bytes each part of a member may use.

@@ -69,7 +69,7 @@ func (r *Reader) numbered(kind Kind, n int64, depth int) (Reply, error) {
 	case kind == KindBulk, kind == KindVerbatim && int(n) >= len(plainText):
 		text, err := r.bulk(int(n))
 		return Reply{Kind: kind, Text: text}, err
-	case kind == KindMap, kind == KindPairs:
+	case kind == KindMap, kind == KindPairs, kind == KindPairedMap:
 		n *= 2
 	case kind != KindArray && kind != KindSet && kind != KindPush:
 		return Reply{}, errBadReply

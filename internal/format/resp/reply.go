@@ -25,6 +25,7 @@ const (
 	KindPush
 	KindMap
 	KindPairs
+	KindPairedMap
 )
 
 // A Reply is an answer to a command. The zero value is [Null].
@@ -101,6 +102,9 @@ func Map(elements ...Reply) Reply { return Reply{Kind: KindMap, Elements: elemen
 // Pairs returns a list of pairs, such as members with their scores. RESP3 writes each pair as an array of two, and
 // RESP2 writes one flat array.
 func Pairs(elements ...Reply) Reply { return Reply{Kind: KindPairs, Elements: elements} }
+
+// PairedMap is like [Map], but RESP2 writes each key and its value as an array of two.
+func PairedMap(elements ...Reply) Reply { return Reply{Kind: KindPairedMap, Elements: elements} }
 
 // IsError reports whether r is an error.
 func (r Reply) IsError() bool { return r.Kind == KindError }

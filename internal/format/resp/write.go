@@ -11,7 +11,7 @@ type Version uint8
 // The protocol versions in which a reply can be written.
 const (
 	// Neutral is a lossless form for replies that members store or forward. It is RESP3, plus the null array of RESP2
-	// and a type byte for pairs. No client can read it.
+	// and type bytes for pairs and paired maps. No client can read it.
 	Neutral Version = 1
 	// Version2 is RESP2, with which a connection begins.
 	Version2 Version = 2
@@ -23,22 +23,24 @@ const (
 var marks = [...]byte{
 	KindNull: '_', KindStatus: '+', KindError: '-', KindInteger: ':', KindBoolean: '#', KindDouble: ',',
 	KindBigNumber: '(', KindBulk: '$', KindVerbatim: '=', KindArray: '*', KindSet: '~', KindPush: '>', KindMap: '%',
-	KindPairs: '&',
+	KindPairs: '&', KindPairedMap: '@',
 }
 
 // In converts r to a kind that exists in the given version. It does not convert the elements of r.
 func (r Reply) In(version Version) Reply {
 	switch {
-	case version == Version2:
-		return r.inVersion2()
-	case version == Version3 && r.Kind == KindNullArray:
-		return Null()
-	case version == Version3 && r.Kind == KindPairs:
+	case version == Version3 && r.Kind == KindPairs, version == Version2 && r.Kind == KindPairedMap:
 		pairs := make([]Reply, 0, len(r.Elements)/2)
 		for pair := range slices.Chunk(r.Elements, 2) {
 			pairs = append(pairs, Array(pair...))
 		}
 		return Array(pairs...)
+	case version == Version2:
+		return r.inVersion2()
+	case version == Version3 && r.Kind == KindNullArray:
+		return Null()
+	case version == Version3 && r.Kind == KindPairedMap:
+		return Map(r.Elements...)
 	}
 	return r
 }
@@ -85,7 +87,7 @@ func (r Reply) Append(buf []byte, version Version) []byte {
 		return appendLine(buf, mark, FormatDouble(r.Double))
 	case KindBulk, KindVerbatim:
 		return appendBulk(buf, mark, r.Text)
-	case KindMap, KindPairs:
+	case KindMap, KindPairs, KindPairedMap:
 		buf = appendNumber(buf, mark, len(r.Elements)/2)
 	case KindArray, KindSet, KindPush:
 		buf = appendNumber(buf, mark, len(r.Elements))

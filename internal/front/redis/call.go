@@ -68,7 +68,7 @@ func sizeOf(replies []resp.Reply) (bytes int) {
 func (c *conn) run(calls ...*call) {
 	began := clock.Now()
 	for left, waited := c.try(calls), time.Duration(0); len(left) > 0 && waited < busyFor && !c.isEnding.Load(); left = c.try(left) {
-		clock.Sleep(c.server.ctx, busyPauseMin+rand.N(busyPauseMin+waited/4))
+		clock.Sleep(c.server.ctx, busyPause(waited))
 		waited = time.Since(began)
 	}
 	for _, one := range calls {
@@ -76,6 +76,10 @@ func (c *conn) run(calls ...*call) {
 			c.noteFailure(one)
 		}
 	}
+}
+
+func busyPause(waited time.Duration) time.Duration {
+	return busyPauseMin + rand.N(busyPauseMin+waited/4)
 }
 
 // try makes one attempt at each call, and returns those that are worth another.

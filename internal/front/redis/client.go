@@ -61,11 +61,12 @@ var clientCommands = subcommands{
 	"getname":  {run: (*conn).getName},
 	"setname":  {1, 1, (*conn).setName},
 	"setinfo":  {2, 2, (*conn).setInfo},
+	"unblock":  {1, 2, (*conn).unblock},
 	"getredir": {run: always(resp.Integer(-1))},
 	"no-evict": {1, 1, onOrOff},
 	"no-touch": {1, 1, onOrOff},
 
-	"caching": {}, "kill": {}, "pause": {}, "reply": {}, "tracking": {}, "trackinginfo": {}, "unblock": {}, "unpause": {},
+	"caching": {}, "kill": {}, "pause": {}, "reply": {}, "tracking": {}, "trackinginfo": {}, "unpause": {},
 }
 
 // onOrOff answers a switch that has no effect, because nothing is evicted.
@@ -154,8 +155,12 @@ func (p profile) kind() string {
 
 // describe returns a line of CLIENT LIST. It also has the numbers that libraries insist on, though ringd does not keep them.
 func (c *conn) describe(p profile) string {
+	flags := strings.ToUpper(p.kind()[:1])
+	if c.blockage.isBlocked.Load() {
+		flags = strings.TrimPrefix(flags+"b", "N")
+	}
 	return fmt.Sprintf("id=%d addr=%v laddr=%v fd=0 name=%s age=%d idle=0 flags=%s db=%d sub=%d psub=%d ssub=%d "+
 		"multi=-1 qbuf=0 qbuf-free=0 argv-mem=0 obl=0 oll=0 omem=0 tot-mem=0 user=%s resp=%d lib-name=%s lib-ver=%s\n",
-		c.id, c.raw.RemoteAddr(), c.raw.LocalAddr(), p.name, int(clock.Now().Sub(c.began).Seconds()), strings.ToUpper(p.kind()[:1]), p.db,
+		c.id, c.raw.RemoteAddr(), c.raw.LocalAddr(), p.name, int(clock.Now().Sub(c.began).Seconds()), flags, p.db,
 		p.subscribed[channels], p.subscribed[patterns], p.subscribed[shardChannels], p.user, p.version, p.library, p.libraryVersion)
 }

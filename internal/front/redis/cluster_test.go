@@ -136,8 +136,8 @@ func (c cluster) testSwitch(t testing.TB) {
 	wait.Until(t, "a write at the restarted member", func() bool { return c.once(t, old, "SET first 1") == "OK" })
 }
 
-// A member that stops answers exactly the commands that it has applied. Subscribers elsewhere notice the gap, and can
-// subscribe again.
+// A member that stops answers exactly the commands that it has applied. Subscribers elsewhere stay connected, and
+// miss nothing while it stops and starts again.
 func (c cluster) testStop(t testing.TB) {
 	subscriber, busy := c.dial(t, "m1"), c.dial(t, "m3")
 	subscriber.Talk("SUBSCRIBE news => ...")
@@ -155,16 +155,32 @@ func (c cluster) testStop(t testing.TB) {
 		t.Fatal(last)
 	}
 	c.dial(t, "m1").Talk("GET stop => " + last)
-	subscriber.Expect(redistest.Closed)
-	subscriber = c.dial(t, "m1")
-	subscriber.Talk("SUBSCRIBE news => ...")
-	c.dial(t, "m2").Do("PUBLISH news again")
-	subscriber.Expect("[message news again]")
+	late := c.dial(t, "m2")
+	late.Talk("SUBSCRIBE news => ...")
+	if err := c.Restart(t.Context(), "m3"); err != nil {
+		t.Fatal(err)
+	}
+	c.dial(t, "m3").Talk("PUBLISH news again => 2")
+	if err := c.Stop("m3"); err != nil {
+		t.Fatal(err)
+	}
+	c.dial(t, "m2").Talk("PUBLISH news last => 2")
+	for _, s := range []*redistest.Conn{subscriber, late} {
+		s.Expect("[message news again]")
+		s.Expect("[message news last]")
+	}
 }
 
-// A member that is cut off refuses commands, and sends the clients of Sentinel to other members.
+// A member that is cut off refuses commands, and sends the clients of Sentinel to other members. Only the subscribers that have
+// nothing but lossy channels stay connected elsewhere.
 func (c cluster) testNoMajority(t testing.TB) {
+	subscriber, celery := c.dial(t, "m2"), c.dial(t, "m2")
+	subscriber.Talk("SUBSCRIBE news rq:pubsub:worker => ... => ...")
+	celery.Talk("PSUBSCRIBE /0.celery.pidbox /0.celeryev/worker.* => ... => ...")
 	c.Cut("m1")
+	subscriber.Expect(redistest.Closed)
+	c.dial(t, "m2").Talk("PUBLISH /0.celery.pidbox ping => 1")
+	celery.Expect("[pmessage /0.celery.pidbox /0.celery.pidbox ping]")
 	sentinel := c.dialSentinel(t, "m1")
 	wait.Until(t, "a refusal", func() bool { return strings.HasPrefix(sentinel.Do("SENTINEL masters"), "-LOADING") })
 	c.dial(t, "m1").Talk("GET first => -UNAVAILABLE ... => (closed)")

@@ -29,6 +29,7 @@ type conn struct {
 	raw    net.Conn
 
 	isEnding atomic.Bool
+	blockage blockage
 
 	// profile is what CLIENT LIST shows. The goroutine of serve needs the lock only to change it.
 	profile struct {
@@ -117,7 +118,7 @@ func (c *conn) close() {
 	c.settle()
 	c.closeSubscriptions()
 	c.endTransaction()
-	c.share.release(c.in.keep())
+	c.share.release(c.in.keep() + len(c.in.ahead))
 	c.out.drain()
 	if half, ok := c.stream.(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
 		_ = c.raw.SetReadDeadline(clock.Now().Add(lingerWithin))

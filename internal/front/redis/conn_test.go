@@ -24,7 +24,7 @@ var dialogues = map[string]string{
 		CLIENT TRACKING ON => -ERR ringd does not support CLIENT TRACKING
 		PUBSUB CHANNELS a b => -ERR unknown subcommand or wrong number of arguments for 'CHANNELS'. Try PUBSUB HELP.
 		PUBLISH "" x => 0
-		SELECT 16 => -ERR DB index is out of range
+		SELECT 32 => -ERR DB index is out of range
 		SELECT 3 => OK
 		EXISTS hello => 0
 		CLIENT LIST TYPE normal => ... name=shop ... db=3 ... user=default resp=3 lib-name=lib ...
@@ -35,11 +35,11 @@ var dialogues = map[string]string{
 	"server": `
 		INFO => ...redis_version:7.2.4...maxmemory_policy:noeviction...loading:0...role:master...cluster_enabled:0...
 		INFO cluster => # Cluster...
-		CONFIG GET maxmemory* DATABASES => [databases 16 maxmemory 0 maxmemory-policy noeviction]
+		CONFIG GET maxmemory* DATABASES => [databases 32 maxmemory 0 maxmemory-policy noeviction]
 		CONFIG SET notify-keyspace-events Ex => -ERR ringd does not support CONFIG SET
 		CLUSTER SLOTS => -ERR This instance has cluster support disabled
 		SENTINEL masters => -ERR unknown command...
-		BLPOP jobs 0 => -ERR unknown command 'BLPOP': ringd does not support...
+		PFADD seen 0 => -ERR unknown command 'PFADD': ringd does not support...
 		ROLE => [master 0 []]
 		WAIT 1 -1 => -ERR timeout is negative
 		WAITAOF 1 0 0 => [1 0]`,

@@ -5,7 +5,6 @@ import (
 
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
-	"github.com/ringd/ringd/internal/request"
 )
 
 // handler is a command that the connection carries out itself. It has one of the two functions.
@@ -81,8 +80,6 @@ func (c *conn) dispatch(args []string) {
 	switch h := handlers[row.Name]; {
 	case c.onlyListens() && !row.Is(command.WhileSubscribed):
 		c.refuseCommand(args, resp.Errorf("ERR Can't execute '%s': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context", row.FullName(args)))
-	case request.RedisNeverFits(row, args, c.in.valueBytesMax):
-		c.refuse(command.TooLarge(c.in.valueBytesMax).Reply())
 	case c.transaction.isOpen && !h.steers:
 		c.queue(row, h, args)
 	case h.act != nil:
@@ -92,7 +89,11 @@ func (c *conn) dispatch(args []string) {
 		c.reply(h.answer(c, args))
 	default:
 		var touched footprint
-		touched.add(row, args)
-		c.enter(slot{commands: [][]string{args}, bytes: c.in.keep()}, touched)
+		touched.add(c.profile.db, row, args)
+		if wait, waits := row.Wait(c.profile.db, args); waits {
+			c.block(wait, args, touched)
+		} else {
+			c.enter(slot{commands: [][]string{args}, bytes: c.in.keep()}, touched)
+		}
 	}
 }

@@ -20,11 +20,13 @@ type cluster struct{ *devcluster.Cluster }
 
 const clientsMax = 400
 
-func start(t testing.TB, members int) cluster {
+func start(t testing.TB, members int) cluster { return startWith(t, members, "127.0.0.1:0") }
+
+func startWith(t testing.TB, members int, sentinel string) cluster {
 	started, err := devcluster.Start(t.Context(), devcluster.Config{
 		Dir: t.TempDir(), Members: devcluster.Alike(members), Partitions: 8, Logger: slog.New(slog.DiscardHandler),
 		Configure: func(c *ringd.Config) {
-			c.Redis, c.RedisSentinel, c.ClientsMax = "127.0.0.1:0", "127.0.0.1:0", clientsMax
+			c.Redis, c.RedisSentinel, c.ClientsMax = "127.0.0.1:0", sentinel, clientsMax
 		},
 	})
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/glob"
@@ -27,7 +28,7 @@ type infoSection struct {
 	fields []any
 }
 
-// infoSections counts no keys, because many clients send INFO whenever they connect.
+// infoSections leaves the section Keyspace empty.
 func (c *conn) infoSections() []infoSection {
 	s, m := c.server, c.server.config.Describe()
 	_, port, _ := net.SplitHostPort(c.raw.LocalAddr().String())
@@ -47,7 +48,7 @@ func (c *conn) infoSections() []infoSection {
 			"os", runtime.GOOS, "arch_bits", 64, "process_id", os.Getpid(), "run_id", m.ID, "tcp_port", port,
 			"uptime_in_seconds", int(uptime.Seconds()), "uptime_in_days", int(uptime.Hours() / 24),
 		}},
-		{"Clients", []any{"connected_clients", clients, "maxclients", m.ClientsMax, "blocked_clients", 0}},
+		{"Clients", []any{"connected_clients", clients, "maxclients", m.ClientsMax, "blocked_clients", s.blocked.Load()}},
 		{"Memory", []any{
 			"used_memory", used, "used_memory_human", fmt.Sprintf("%.2fM", float64(used)/(1<<20)), "maxmemory", 0, "maxmemory_policy", "noeviction",
 			"mem_clients_normal", s.config.Budget.Used(),
@@ -68,6 +69,9 @@ func (c *conn) info(args []string) resp.Reply {
 	var texts []string
 	for _, section := range c.infoSections() {
 		if isAll || isAsked(section.name) {
+			if section.name == "Keyspace" && c.mode == Standalone {
+				section.fields = c.keyspace(isAsked(section.name))
+			}
 			text := fmt.Appendf(nil, "# %s\r\n", section.name)
 			for field := range slices.Chunk(section.fields, 2) {
 				text = fmt.Appendf(text, "%v:%v\r\n", field...)
@@ -76,6 +80,21 @@ func (c *conn) info(args []string) resp.Reply {
 		}
 	}
 	return resp.Verbatim(strings.Join(texts, "\r\n"))
+}
+
+// keyspace returns a field for each database that has keys. Unless they were asked for by name, it hardly waits for new figures: many
+// clients send INFO whenever they connect.
+func (c *conn) keyspace(isNamed bool) (fields []any) {
+	patience := 100 * time.Millisecond
+	if isNamed {
+		patience = 3 * time.Second
+	}
+	for db, t := range c.session.RedisTallies(c.server.ctx, patience) {
+		if t.Keys > 0 {
+			fields = append(fields, fmt.Sprint("db", db), fmt.Sprintf("keys=%.0f,expires=%.0f,avg_ttl=%.0f", t.Keys, t.Expiring, t.TimeLeft/max(t.Expiring, 1)))
+		}
+	}
+	return fields
 }
 
 // configPatternsMax is more than Redis has settings.

@@ -27,11 +27,11 @@ type input struct {
 	reader *resp.Reader
 	// taken is the part of the connection's share that the latest command holds.
 	taken int
-	// valueBytesMax is the setting as of the latest command.
-	valueBytesMax int
 	// waited is how long the client has taken for the latest bytes of a command. These are fewer than chunkBytes.
 	waited  time.Duration
 	arrived int
+	// ahead has the bytes that were read during a blocking command. They hold a part of the share.
+	ahead []byte
 }
 
 func newInput(c *conn) *input {
@@ -69,7 +69,6 @@ func (in *input) limits() resp.Limits {
 	if err != nil {
 		return strangerLimits
 	}
-	in.valueBytesMax = limits.ValueBytesMax
 	return resp.Limits{ArgumentsMax: argumentsMax, BytesMax: limits.ValueBytesMax + limits.BatchBytesMax}
 }
 
@@ -104,6 +103,9 @@ func (in *input) reserve(bytes int) error {
 // Read implements io.Reader.
 func (in *input) Read(p []byte) (int, error) {
 	c := in.conn
+	if len(in.ahead) > 0 {
+		return in.takeAhead(p), nil
+	}
 	if in.reader.IsInCommand() && len(c.wave.calls) > 0 {
 		if n, err := in.readUntil(p, clock.Now().Add(gatherWithin)); !errors.Is(err, os.ErrDeadlineExceeded) {
 			return n, err

@@ -26,7 +26,7 @@ func (c cluster) testLimits(t *testing.T) {
 	for name, test := range map[string]func(*testing.T){
 		"malformed": c.testMalformed, "too large": c.testTooLarge, "unread replies": c.testUnreadReplies,
 		"endless transaction": c.testEndlessTransaction, "slow subscriber": c.testSlowSubscriber,
-		"all or nothing": c.testAllOrNothing, "slow patterns": c.testSlowPatterns, "never fits": c.testNeverFits,
+		"all or nothing": c.testAllOrNothing, "slow patterns": c.testSlowPatterns,
 	} {
 		t.Run(name, test)
 		wait.Until(t, "the release of all memory after "+name, func() bool { return c.figure(t, "mem_clients_normal") == 0 })
@@ -71,8 +71,8 @@ func (c cluster) testTooLarge(t *testing.T) {
 		}
 	}
 	conn := c.dial(t, "m1")
-	for _, times := range []int{2, 24} {
-		conn.Send(redistest.Command("SET", "huge", strings.Repeat(large, times)))
+	for name, times := range map[string]int{"RPUSH": 2, "SET": 24} {
+		conn.Send(redistest.Command(name, "huge", strings.Repeat(large, times)))
 		conn.Expect("-ERR ...value_bytes_max...")
 	}
 	conn.Talk("EXISTS huge => 0")

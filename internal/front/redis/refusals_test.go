@@ -2,7 +2,6 @@ package redis_test
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -19,20 +18,19 @@ func (c cluster) testAllOrNothing(t *testing.T) {
 		eval := func(source string) string {
 			return redistest.Command("EVAL", "redis.call('DECR', KEYS[1]) "+source, "2", balance, list)
 		}
-		push := redistest.Command("RPUSH", list, large[:200<<10])
+		push := redistest.Command("RPUSH", list, "a", large+large)
 		for _, refused := range []string{
 			push,
-			"SETRANGE " + text + " 2000000 x",
+			"SETRANGE " + text + " 20000000 x",
 			"LCS " + text + " " + text,
 			redistest.Command("PUBLISH", large[:1025], "x"),
 			redistest.Command("PUBLISH", "news", strings.Repeat("x", 1<<20+1)),
 			redistest.Command("SCRIPT", "LOAD", strings.Repeat(" ", 300<<10)),
-			eval("redis.pcall('RPUSH', KEYS[2], ('x'):rep(2e5))"),
-			eval("redis.pcall('SETRANGE', KEYS[1], 2e6, 'x')"),
+			eval("redis.pcall('RPUSH', KEYS[2], ('x'):rep(2e6))"),
+			eval("redis.pcall('SETRANGE', KEYS[1], 2e7, 'x')"),
 			eval("return ('x'):rep(2e8)"),
-			eval("redis.call('XADD', 'log', '*', 'a', 1)"),
+			eval("redis.call('PFADD', 'log', 'a')"),
 			eval("redis.call('INFO')"),
-			eval("return cmsgpack.pack(1)"),
 			eval("local function f(n) return n > 0 and 1 + f(n - 1) or 0 end return f(3000)"),
 			eval(strings.Repeat("type(function() end) ", 600)),
 		} {
@@ -43,7 +41,7 @@ func (c cluster) testAllOrNothing(t *testing.T) {
 		}
 		// The commands of a pipeline are no transaction, and neither do the errors that Redis has too take anything back.
 		conn.Send("DECR "+balance, push, eval("redis.call('INCR', KEYS[2])"))
-		for _, want := range []string{"99", "-ERR a key, ...", "-WRONGTYPE ..."} {
+		for _, want := range []string{"99", "-ERR a name or an element ...", "-WRONGTYPE ..."} {
 			conn.Expect(want)
 		}
 		conn.Talk(fmt.Sprintf(`MULTI => OK
@@ -77,34 +75,4 @@ func (c cluster) testSlowPatterns(t *testing.T) {
 		conn.Expect("-ERR the pattern takes too long...")
 	}
 	conn.Talk("SSCAN texts 0 MATCH *xx[x-z]*x => [0 [xxx...]]")
-}
-
-func (c cluster) testNeverFits(t *testing.T) {
-	conn := c.dial(t, "m1")
-	distinct, same := make([]string, 6000), make([]string, 6000)
-	for i := range distinct {
-		distinct[i], same[i] = "0."+strings.Repeat("1", 400)+strconv.Itoa(i), "0."+strings.Repeat("1", 400)
-	}
-	for _, name := range []string{"SADD", "HSET", "ZADD", "RPUSH"} {
-		// The command is not even queued, so no key is read or locked for it.
-		conn.Send("MULTI", redistest.Command(append([]string{name, "many"}, distinct...)...), "EXEC")
-		for _, want := range []string{"OK", "-ERR ...value_bytes_max...", "-EXECABORT ..."} {
-			conn.Expect(want)
-		}
-		if name != "RPUSH" {
-			conn.Send(redistest.Command(append([]string{name, "same" + name}, same...)...))
-			conn.Expect("1")
-		}
-	}
-	conn.Send(redistest.Command(append([]string{"ZADD", "many", "CH", "XX"}, distinct...)...))
-	conn.Expect("0")
-
-	mset := []string{"MSET"}
-	for i := range 30_000 {
-		mset = append(mset, "{many}"+strconv.Itoa(i), "")
-	}
-	conn.Send("MULTI", redistest.Command(mset...), "DISCARD")
-	for _, want := range []string{"OK", "-ERR ...value_bytes_max...", "OK"} {
-		conn.Expect(want)
-	}
 }

@@ -76,6 +76,8 @@ type Server struct {
 	masters masters
 
 	lastID atomic.Int64
+	// blocked counts the connections that wait for an element.
+	blocked atomic.Int64
 	// received counts the commands of each row. Only the counters change.
 	received map[*command.Row]*atomic.Uint64
 

@@ -54,7 +54,7 @@ func (c *conn) queue(row *command.Row, h handler, args []string) {
 		return
 	case h.answer == nil || row.Executable():
 		t.stored = append(t.stored, args)
-		t.touched.add(row, args)
+		t.touched.add(c.profile.db, row, args)
 	default:
 		t.own = append(t.own, ownCommand{len(t.stored) + len(t.own), args, h.answer})
 	}

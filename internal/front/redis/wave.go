@@ -63,10 +63,10 @@ type footprint struct {
 	loadsScript, needsScript bool
 }
 
-func (f *footprint) add(row *command.Row, args []string) {
+func (f *footprint) add(db int, row *command.Row, args []string) {
 	keys := row.Keys(args)
 	for _, key := range keys {
-		if group := request.RedisGroupOf(key); len(f.groups) == 0 || f.groups[len(f.groups)-1] != group {
+		if group := request.RedisGroupOf(command.Key{DB: db, Name: key}); len(f.groups) == 0 || f.groups[len(f.groups)-1] != group {
 			f.groups = append(f.groups, group)
 		}
 	}

@@ -51,6 +51,7 @@ type Coordinator struct {
 	tracer  *tracing.Tracer
 	log     *slog.Logger
 
+	latest     func() *state.State // node.State, bound once so that no request allocates it
 	latency    *latencies
 	silence    silence
 	hedges     *allowance
@@ -71,7 +72,7 @@ func New(c Config) *Coordinator {
 		self: c.Node.ID(), node: c.Node, peers: c.Peers, pool: c.Vnodes, time: c.Time, catchUp: c.CatchUp,
 		metrics: c.Metrics, tracer: c.Tracer, log: c.Logger,
 		latency: newLatencies(), hedges: &allowance{share: hedgeShare, most: hedgeBurst}, largeReads: newLargeReads(),
-		newer: make(chan newerState, 1),
+		newer: make(chan newerState, 1), latest: c.Node.State,
 	}
 	made.readWaves = waves.New(made.beginWave)
 	return made
@@ -156,7 +157,7 @@ func (c *Coordinator) BeginLead(ctx context.Context, w replica.Write, deadline t
 		done(quorum.Result{}, err)
 		return
 	}
-	v.Deadline = deadline
+	v.Deadline, w.AtMostOnce = deadline, true
 	ws := workspaces.Get().(*quorum.Workspace)
 	c.launchIn(ws, ws.NewWrite(v, w, true), v, waiter{ctx, metrics.Put, w.Key, done})
 }
@@ -237,7 +238,7 @@ func (c *Coordinator) viewConfig(ctx context.Context, typeName string) (quorum.V
 func (c *Coordinator) configOf(agreed *state.State, t replica.BucketType) quorum.ViewConfig {
 	now := clock.Now()
 	behind := c.time.estimate.Load().Advanced(now).Earliest.Sub(now.Round(0))
-	return quorum.ViewConfig{Self: c.self, Agreed: agreed, Type: t, Peers: c, Now: now, ClockBehind: behind}
+	return quorum.ViewConfig{Self: c.self, Agreed: agreed, Type: t, Peers: c, Now: now, ClockBehind: behind, Latest: c.latest}
 }
 
 // WithOwners returns an agreed state in which the partitions have owners, or an error. If the given state has no owners, it

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -123,7 +124,7 @@ func (f *flight) step(e replica.Event, spent replica.Spent) {
 		f.c.metrics.ReadRepairs.Add(int64(fx.Repairs))
 	}
 	for _, s := range sends {
-		f.send(s)
+		f.send(s, cmp.Or(fx.Epoch, f.view.Epoch))
 	}
 }
 
@@ -224,9 +225,9 @@ func (f *flight) Wake() {
 
 // send sends one message of the op. The answer, or the failure to get one, is passed to f.step. That may happen in another
 // goroutine, or before send returns.
-func (f *flight) send(s replica.Send) {
+func (f *flight) send(s replica.Send, epoch ring.Epoch) {
 	env := replica.Envelope{
-		From: f.c.self, To: s.To, Epoch: f.view.Epoch, Partition: f.view.Partition, Fallback: s.Fallback,
+		From: f.c.self, To: s.To, Epoch: epoch, Partition: f.view.Partition, Fallback: s.Fallback,
 		Deadline: f.view.Deadline, Message: s.Message,
 	}
 	if _, ok := s.Message.(replica.Forward); ok {

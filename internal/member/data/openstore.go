@@ -3,6 +3,7 @@ package data
 import (
 	"context"
 
+	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/storage/pebblestore"
 )
 
@@ -24,7 +25,7 @@ func openEngine(ctx context.Context, c Config) (*pebblestore.Store, error) {
 	}
 	opened := make(chan result, 1)
 	go func() {
-		store, err := pebblestore.Open(c.Dir.Path("store"), o)
+		store, err := pebblestore.Open(c.Dir.Path(datadir.StoreDir), o)
 		opened <- result{store, err}
 	}()
 	select {

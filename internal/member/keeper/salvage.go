@@ -14,6 +14,7 @@ import (
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
@@ -67,7 +68,7 @@ func (k *Keeper) Salvage(ctx context.Context, directory string, writesStrictKeys
 	}
 	o := pebblestore.DefaultOptions()
 	o.ReadOnly, o.CacheBytes, o.OpenFilesMax, o.Logger = true, salvageCache, salvageFiles, k.log
-	store, err := pebblestore.Open(old.Path("store"), o)
+	store, err := pebblestore.Open(old.Path(datadir.StoreDir), o)
 	if err != nil {
 		return replica.Errorf(replica.KindPrecondition, "what the data directory %s holds can't be read: %v", directory, err)
 	}

@@ -61,6 +61,13 @@ func (s *Servers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case s.config.HTTPAPIOff:
 		httpfront.Off(w, r)
 	default:
+		if s.noKeepAlives.Load() {
+			w.Header().Set("Connection", "close")
+		}
 		s.httpAPI.ServeHTTP(w, r)
 	}
 }
+
+// EndKeepAlives makes each further answer of the HTTP API close its connection. So clients move to other members before
+// this one has to refuse a request.
+func (s *Servers) EndKeepAlives() { s.noKeepAlives.Store(true) }

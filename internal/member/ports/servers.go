@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
@@ -74,6 +75,8 @@ type Servers struct {
 	otherPaths http.Handler
 	redis      *redisfront.Server
 	local      *local
+	// noKeepAlives is set by EndKeepAlives.
+	noKeepAlives atomic.Bool
 }
 
 // grpcWorkers is how many goroutines the gRPC server keeps for RPCs. When all are busy, an RPC gets a new goroutine, which

@@ -61,7 +61,7 @@ type Step struct {
 
 // Rules returns all rules, in the order of the runbook.
 func Rules() []*Rule {
-	return slices.Concat(clusterRules, diskRules, repairRules, loadRules, collectionRules, groupRules, siteRules, hostRules)
+	return slices.Concat(clusterRules, podRules, stopRules, diskRules, repairRules, loadRules, collectionRules, groupRules, siteRules, backupRules, hostRules)
 }
 
 // Raised says when the alarm is raised, with all waits multiplied by patience.

@@ -46,7 +46,7 @@ type emit func(value float64, labels ...string)
 
 // Families returns all families whose names begin with "ringd_", in the order of the reference.
 var Families = sync.OnceValue(func() []*Family {
-	return slices.Concat(requestFamilies(), serviceFamilies(), groupFamilies(), topicFamilies(), transactionFamilies(), redisStoreFamilies(), siteFamilies(), storageFamilies(), repairFamilies(), clusterFamilies(), processFamilies())
+	return slices.Concat(requestFamilies(), serviceFamilies(), groupFamilies(), topicFamilies(), transactionFamilies(), redisStoreFamilies(), siteFamilies(), backupFamilies(), storageFamilies(), repairFamilies(), clusterFamilies(), processFamilies())
 })
 
 // When the series of a family exist.

@@ -17,6 +17,7 @@ import (
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/base/memory"
+	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/internal/feed"
 	"github.com/ringd/ringd/internal/monitor/hot"
 	"github.com/ringd/ringd/internal/peer"
@@ -59,6 +60,9 @@ type Reading struct {
 	Upkeep    upkeep.Status
 	Transfers Transfers
 	Crowded   Crowded
+	// StopWaitsFor says why a member in a pod has not stopped since SIGTERM. It is empty unless the member waits.
+	StopWaitsFor string
+	Pods         Pods
 	// Collections has none until the member has searched its store.
 	Collections Collections
 	// Storage is nil at a gateway, too.
@@ -75,6 +79,8 @@ type Reading struct {
 	// Sites has the links to other sites, if this member is the one that watches them.
 	Sites       []*ringdv1.SiteLink
 	SiteTraffic []SiteTraffic
+	// Backups is nil if the member knows of no scheduled backups.
+	Backups *ringdv1.BackupStatus
 }
 
 // SiteTraffic counts what the member itself has exchanged with another site, for one bucket type.
@@ -95,6 +101,14 @@ type Requests struct {
 type Crowded struct {
 	// Keys counts them. Siblings is how many the oldest of them had when it was last read.
 	Keys, Siblings int
+}
+
+// Pods is what a member with --kubernetes has found out about its StatefulSet and its volume.
+type Pods struct {
+	// Mismatch says how the members differ from the pods of the StatefulSet. It is empty if they don't.
+	Mismatch string
+	// Former has the data of the pod's former members.
+	Former []datadir.FormerDir
 }
 
 // Collections describes the largest collections in the member's store.

@@ -27,7 +27,9 @@ type Interests struct {
 	Hello   *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
 	Changes []*Interest            `protobuf:"bytes,2,rep,name=changes,proto3" json:"changes,omitempty"`
 	// serial, unless 0, is the number of the dialer's latest subscription that the changes so far cover.
-	Serial        uint64 `protobuf:"varint,3,opt,name=serial,proto3" json:"serial,omitempty"`
+	Serial uint64 `protobuf:"varint,3,opt,name=serial,proto3" json:"serial,omitempty"`
+	// invitation, since version 8, delays the confirmation of serial until the dialed member has a link to the dialer.
+	Invitation    *Invitation `protobuf:"bytes,4,opt,name=invitation,proto3" json:"invitation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -83,6 +85,66 @@ func (x *Interests) GetSerial() uint64 {
 	return 0
 }
 
+func (x *Interests) GetInvitation() *Invitation {
+	if x != nil {
+		return x.Invitation
+	}
+	return nil
+}
+
+// Invitation comes from a member that starts or stops. One that starts invites only members that have subscribers.
+type Invitation struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Member        []byte                 `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
+	IsStopping    bool                   `protobuf:"varint,2,opt,name=is_stopping,json=isStopping,proto3" json:"is_stopping,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Invitation) Reset() {
+	*x = Invitation{}
+	mi := &file_peerpb_topics_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Invitation) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Invitation) ProtoMessage() {}
+
+func (x *Invitation) ProtoReflect() protoreflect.Message {
+	mi := &file_peerpb_topics_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Invitation.ProtoReflect.Descriptor instead.
+func (*Invitation) Descriptor() ([]byte, []int) {
+	return file_peerpb_topics_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Invitation) GetMember() []byte {
+	if x != nil {
+		return x.Member
+	}
+	return nil
+}
+
+func (x *Invitation) GetIsStopping() bool {
+	if x != nil {
+		return x.IsStopping
+	}
+	return false
+}
+
 // Interest says how many subscribers the dialer has for a pattern and a queue.
 type Interest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
@@ -99,7 +161,7 @@ type Interest struct {
 
 func (x *Interest) Reset() {
 	*x = Interest{}
-	mi := &file_peerpb_topics_proto_msgTypes[1]
+	mi := &file_peerpb_topics_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -111,7 +173,7 @@ func (x *Interest) String() string {
 func (*Interest) ProtoMessage() {}
 
 func (x *Interest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerpb_topics_proto_msgTypes[1]
+	mi := &file_peerpb_topics_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -124,7 +186,7 @@ func (x *Interest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Interest.ProtoReflect.Descriptor instead.
 func (*Interest) Descriptor() ([]byte, []int) {
-	return file_peerpb_topics_proto_rawDescGZIP(), []int{1}
+	return file_peerpb_topics_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Interest) GetPattern() []byte {
@@ -171,15 +233,21 @@ type Deliveries struct {
 	// has_dropped says that messages for the dialer were dropped.
 	HasDropped bool `protobuf:"varint,3,opt,name=has_dropped,json=hasDropped,proto3" json:"has_dropped,omitempty"`
 	// shrunk_queue names a queue that has lost a subscriber toward which messages were sent.
-	ShrunkQueue   string      `protobuf:"bytes,4,opt,name=shrunk_queue,json=shrunkQueue,proto3" json:"shrunk_queue,omitempty"`
-	Deliveries    []*Delivery `protobuf:"bytes,5,rep,name=deliveries,proto3" json:"deliveries,omitempty"`
+	ShrunkQueue string      `protobuf:"bytes,4,opt,name=shrunk_queue,json=shrunkQueue,proto3" json:"shrunk_queue,omitempty"`
+	Deliveries  []*Delivery `protobuf:"bytes,5,rep,name=deliveries,proto3" json:"deliveries,omitempty"`
+	// unused_start, since version 8, may come with confirmed. Unless it is 0, nothing has been published yet at the member's
+	// start with this number, or at a later one.
+	UnusedStart uint64 `protobuf:"varint,6,opt,name=unused_start,json=unusedStart,proto3" json:"unused_start,omitempty"`
+	// next_start, since version 8, is not 0 in the last frame of a member that stops cleanly. Nothing more is published there
+	// before the cluster has counted the member's start with this number.
+	NextStart     uint64 `protobuf:"varint,7,opt,name=next_start,json=nextStart,proto3" json:"next_start,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Deliveries) Reset() {
 	*x = Deliveries{}
-	mi := &file_peerpb_topics_proto_msgTypes[2]
+	mi := &file_peerpb_topics_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -191,7 +259,7 @@ func (x *Deliveries) String() string {
 func (*Deliveries) ProtoMessage() {}
 
 func (x *Deliveries) ProtoReflect() protoreflect.Message {
-	mi := &file_peerpb_topics_proto_msgTypes[2]
+	mi := &file_peerpb_topics_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -204,7 +272,7 @@ func (x *Deliveries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deliveries.ProtoReflect.Descriptor instead.
 func (*Deliveries) Descriptor() ([]byte, []int) {
-	return file_peerpb_topics_proto_rawDescGZIP(), []int{2}
+	return file_peerpb_topics_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Deliveries) GetHello() *Hello {
@@ -242,6 +310,20 @@ func (x *Deliveries) GetDeliveries() []*Delivery {
 	return nil
 }
 
+func (x *Deliveries) GetUnusedStart() uint64 {
+	if x != nil {
+		return x.UnusedStart
+	}
+	return 0
+}
+
+func (x *Deliveries) GetNextStart() uint64 {
+	if x != nil {
+		return x.NextStart
+	}
+	return 0
+}
+
 // Delivery has consecutive messages of one publisher and topic. They are for all matching subscribers without a queue,
 // and for one subscriber of each of the queues.
 type Delivery struct {
@@ -259,7 +341,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_peerpb_topics_proto_msgTypes[3]
+	mi := &file_peerpb_topics_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -271,7 +353,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_peerpb_topics_proto_msgTypes[3]
+	mi := &file_peerpb_topics_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -284,7 +366,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_peerpb_topics_proto_rawDescGZIP(), []int{3}
+	return file_peerpb_topics_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Delivery) GetTopic() []byte {
@@ -333,18 +415,26 @@ var File_peerpb_topics_proto protoreflect.FileDescriptor
 
 const file_peerpb_topics_proto_rawDesc = "" +
 	"\n" +
-	"\x13peerpb/topics.proto\x12\rringd.peer.v1\x1a\x11peerpb/peer.proto\"\x82\x01\n" +
+	"\x13peerpb/topics.proto\x12\rringd.peer.v1\x1a\x11peerpb/peer.proto\"\xbd\x01\n" +
 	"\tInterests\x12*\n" +
 	"\x05hello\x18\x01 \x01(\v2\x14.ringd.peer.v1.HelloR\x05hello\x121\n" +
 	"\achanges\x18\x02 \x03(\v2\x17.ringd.peer.v1.InterestR\achanges\x12\x16\n" +
-	"\x06serial\x18\x03 \x01(\x04R\x06serial\"\x8f\x01\n" +
+	"\x06serial\x18\x03 \x01(\x04R\x06serial\x129\n" +
+	"\n" +
+	"invitation\x18\x04 \x01(\v2\x19.ringd.peer.v1.InvitationR\n" +
+	"invitation\"E\n" +
+	"\n" +
+	"Invitation\x12\x16\n" +
+	"\x06member\x18\x01 \x01(\fR\x06member\x12\x1f\n" +
+	"\vis_stopping\x18\x02 \x01(\bR\n" +
+	"isStopping\"\x8f\x01\n" +
 	"\bInterest\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\fR\apattern\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12 \n" +
 	"\vsubscribers\x18\x03 \x01(\rR\vsubscribers\x12\x1d\n" +
 	"\n" +
 	"has_shrunk\x18\x04 \x01(\bR\thasShrunk\x12\x12\n" +
-	"\x04kind\x18\x05 \x01(\rR\x04kind\"\xd3\x01\n" +
+	"\x04kind\x18\x05 \x01(\rR\x04kind\"\x95\x02\n" +
 	"\n" +
 	"Deliveries\x12*\n" +
 	"\x05hello\x18\x01 \x01(\v2\x14.ringd.peer.v1.HelloR\x05hello\x12\x1c\n" +
@@ -354,7 +444,10 @@ const file_peerpb_topics_proto_rawDesc = "" +
 	"\fshrunk_queue\x18\x04 \x01(\tR\vshrunkQueue\x127\n" +
 	"\n" +
 	"deliveries\x18\x05 \x03(\v2\x17.ringd.peer.v1.DeliveryR\n" +
-	"deliveries\"\xa7\x01\n" +
+	"deliveries\x12!\n" +
+	"\funused_start\x18\x06 \x01(\x04R\vunusedStart\x12\x1d\n" +
+	"\n" +
+	"next_start\x18\a \x01(\x04R\tnextStart\"\xa7\x01\n" +
 	"\bDelivery\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\fR\x05topic\x12\x1a\n" +
 	"\bmessages\x18\x02 \x03(\fR\bmessages\x12\x1c\n" +
@@ -379,26 +472,28 @@ func file_peerpb_topics_proto_rawDescGZIP() []byte {
 	return file_peerpb_topics_proto_rawDescData
 }
 
-var file_peerpb_topics_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_peerpb_topics_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
 var file_peerpb_topics_proto_goTypes = []any{
 	(*Interests)(nil),  // 0: ringd.peer.v1.Interests
-	(*Interest)(nil),   // 1: ringd.peer.v1.Interest
-	(*Deliveries)(nil), // 2: ringd.peer.v1.Deliveries
-	(*Delivery)(nil),   // 3: ringd.peer.v1.Delivery
-	(*Hello)(nil),      // 4: ringd.peer.v1.Hello
+	(*Invitation)(nil), // 1: ringd.peer.v1.Invitation
+	(*Interest)(nil),   // 2: ringd.peer.v1.Interest
+	(*Deliveries)(nil), // 3: ringd.peer.v1.Deliveries
+	(*Delivery)(nil),   // 4: ringd.peer.v1.Delivery
+	(*Hello)(nil),      // 5: ringd.peer.v1.Hello
 }
 var file_peerpb_topics_proto_depIdxs = []int32{
-	4, // 0: ringd.peer.v1.Interests.hello:type_name -> ringd.peer.v1.Hello
-	1, // 1: ringd.peer.v1.Interests.changes:type_name -> ringd.peer.v1.Interest
-	4, // 2: ringd.peer.v1.Deliveries.hello:type_name -> ringd.peer.v1.Hello
-	3, // 3: ringd.peer.v1.Deliveries.deliveries:type_name -> ringd.peer.v1.Delivery
-	0, // 4: ringd.peer.v1.PeerTopics.Link:input_type -> ringd.peer.v1.Interests
-	2, // 5: ringd.peer.v1.PeerTopics.Link:output_type -> ringd.peer.v1.Deliveries
-	5, // [5:6] is the sub-list for method output_type
-	4, // [4:5] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	5, // 0: ringd.peer.v1.Interests.hello:type_name -> ringd.peer.v1.Hello
+	2, // 1: ringd.peer.v1.Interests.changes:type_name -> ringd.peer.v1.Interest
+	1, // 2: ringd.peer.v1.Interests.invitation:type_name -> ringd.peer.v1.Invitation
+	5, // 3: ringd.peer.v1.Deliveries.hello:type_name -> ringd.peer.v1.Hello
+	4, // 4: ringd.peer.v1.Deliveries.deliveries:type_name -> ringd.peer.v1.Delivery
+	0, // 5: ringd.peer.v1.PeerTopics.Link:input_type -> ringd.peer.v1.Interests
+	3, // 6: ringd.peer.v1.PeerTopics.Link:output_type -> ringd.peer.v1.Deliveries
+	6, // [6:7] is the sub-list for method output_type
+	5, // [5:6] is the sub-list for method input_type
+	5, // [5:5] is the sub-list for extension type_name
+	5, // [5:5] is the sub-list for extension extendee
+	0, // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_peerpb_topics_proto_init() }
@@ -413,7 +508,7 @@ func file_peerpb_topics_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peerpb_topics_proto_rawDesc), len(file_peerpb_topics_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   4,
+			NumMessages:   5,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -83,7 +83,7 @@ func genWrite(t *rapid.T) replica.Write {
 	w.HandedOver = rapid.Bool().Draw(t, "handed over")
 	w.Confirm, w.Repeated = rapid.Bool().Draw(t, "confirm"), rapid.Bool().Draw(t, "repeated")
 	w.Resent = rapid.Bool().Draw(t, "resent")
-	w.IfExists = rapid.Bool().Draw(t, "if exists")
+	w.IfExists, w.Since = rapid.Bool().Draw(t, "if exists"), causal.Ballot(rapid.Uint64().Draw(t, "since"))
 	if rapid.Bool().Draw(t, "patch") {
 		w.Patch = &replica.Patch{
 			KeepsContentType: rapid.Bool().Draw(t, "keeps content type"), KeepsMeta: rapid.Bool().Draw(t, "keeps meta"),

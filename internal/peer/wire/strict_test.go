@@ -69,9 +69,9 @@ func TestStrictRequestsNeedVersion6(t *testing.T) {
 	}
 }
 
-// A member of version 7 would store a patch as the value, and would ignore IfExists and the step of a transaction.
+// A member of version 7 would store a patch as the value, and would ignore IfExists, Since and the step of a transaction.
 func TestPatchesNeedVersion8(t *testing.T) {
-	for _, w := range []replica.Write{{Patch: &replica.Patch{}}, {IfExists: true}, {Step: &replica.Step{}}} {
+	for _, w := range []replica.Write{{Patch: &replica.Patch{}}, {IfExists: true}, {Since: 1}, {Step: &replica.Step{}}} {
 		m := replica.Forward{Write: w}
 		if old, present := describe(m).CheckVersion(m, 7), describe(m).CheckVersion(m, 8); !errors.Is(old, ErrUnsendable) || present != nil {
 			t.Errorf("%+v: with version 7: %v; with version 8: %v", w, old, present)

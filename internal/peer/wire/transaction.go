@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"time"
 
+	"google.golang.org/protobuf/encoding/protowire"
+
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/replica"
@@ -18,10 +20,10 @@ func stepBytes(s *replica.Step) int {
 	}
 	n := stepOverhead + keyBytes(s.Transaction.Primary)
 	for _, other := range s.Others {
-		n += 2*fieldBytes + 2*entryBytes + keyBytes(other.Key)
+		n += 2*fieldBytes + keyParts + keyBytes(other.Key) + 1 + protowire.SizeVarint(uint64(other.Ticket))
 	}
 	for _, c := range s.Conditions {
-		n += 2*fieldBytes + entryBytes + len(c.Value)
+		n += 3*fieldBytes + len(c.Value) + protowire.SizeVarint(uint64(c.Version))
 	}
 	return n
 }

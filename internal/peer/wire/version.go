@@ -6,7 +6,7 @@ package wire
 //   - Version 5 sends large messages in pieces, and lets a replica.Store leave out values that the receiver has.
 //   - Version 6 adds the messages of strict keys, change feeds and services.
 //   - Version 7 adds direct connections, which need no gRPC, and the messages of ranges, sites and Redis' keys.
-//   - Version 8 adds replica.Revert and replica.Reads. A forwarded write can be resent, be a patch, or require that its key has a value.
+//   - Version 8 adds replica.Revert and replica.Reads. A forwarded write can be resent or handed on, be a patch, or require that its key has a value.
 const (
 	VersionMin = 4
 	VersionMax = 8
@@ -27,6 +27,6 @@ const (
 	mirroredSince    = 7 // Write.Mirrored, which copies a strict key from another site
 	revertSince      = 8
 	ReadsSince       = 8 // many strict keys in one read
-	patchSince       = 8 // Write.Patch, Write.IfExists and Write.Step
+	patchSince       = 8 // Write.Patch, Write.IfExists, Write.Since and Write.Step
 	awaitSince       = 7 // AwaitChanges, Digests, and Changes for a collection
 )

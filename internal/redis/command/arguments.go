@@ -60,6 +60,9 @@ func (c *call) database(i int) int {
 		c.fail(ErrDatabase)
 		return c.DB
 	}
+	if db >= FirstWithOneTag {
+		c.checkRecent()
+	}
 	return int(db)
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/ringd/ringd/internal/format/resp"
+	"github.com/ringd/ringd/internal/redis/paged"
 	"github.com/ringd/ringd/internal/redis/value"
 )
 
@@ -19,17 +20,19 @@ type call struct {
 	draft Draft
 	err   error
 	steps int // see goesOn
+	built int // see counted
 }
 
 // A function executes a command.
 type function func(c *call) resp.Reply
 
-func (c *call) run(f function) (resp.Reply, error) {
-	if c.checkRights(c.DB); c.failed() {
-		return resp.Reply{}, c.err
+func (c *call) run(f function) (_ resp.Reply, err error) {
+	defer paged.Catch(&err)
+	if c.checkRights(c.DB); c.row.Is(Recent) {
+		c.checkRecent()
 	}
-	if c.row.NeverFits(c.args, c.BytesMax) {
-		return resp.Reply{}, TooLarge(c.BytesMax)
+	if c.failed() {
+		return resp.Reply{}, c.err
 	}
 	reply := f(c)
 	// A script has committed by now, so it must not be refused. It has a smaller limit of its own.
@@ -40,6 +43,16 @@ func (c *call) run(f function) (resp.Reply, error) {
 		return resp.Reply{}, c.err
 	}
 	return reply, c.draft.Commit()
+}
+
+// checkRecent fails the call while the cluster has a member of release 92bc24a0.
+func (c *call) checkRecent() {
+	if c.CheckRecent == nil {
+		return
+	}
+	if err := c.CheckRecent(); err != nil {
+		c.fail(OwnRefusal("ERR " + err.Error()))
+	}
 }
 
 // fail notes an error, unless it is nil or the call has failed before. It returns a reply for the function to end with.
@@ -102,13 +115,17 @@ func load[V value.Value](c *call, i int) (v V, found bool) {
 	return v, found
 }
 
-// put gives a key an entry. An empty collection deletes the key. Only the keyspace decides when a stored expiry is
+// put gives a key an entry. An empty collection deletes the key; strings and streams are none. Only the keyspace decides when a stored expiry is
 // over, so that a key does not vanish in the middle of a transaction.
 func (c *call) put(key Key, entry Entry) {
-	if entry.exists() && entry.Value.Len() == 0 && entry.Value.Type() != value.TypeString {
+	if entry.exists() && entry.Value.Len() == 0 && entry.Value.Type() != value.TypeString && entry.Value.Type() != value.TypeStream {
 		entry = Entry{}
 	}
-	if c.entry(key).exists() || entry.exists() {
+	old := c.entry(key)
+	if c.HasPages && entry.exists() && (!old.exists() || entry.Value.Size() > old.Value.Size()) {
+		c.checkSize(key, entry.Value)
+	}
+	if old.exists() || entry.exists() {
 		c.draft.add(Change{key, entry})
 	}
 }

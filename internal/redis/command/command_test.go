@@ -123,6 +123,8 @@ func TestShortRequestsCannotTakeMuch(t *testing.T) {
 	talk(t, x, `SETRANGE k 1048575 x => :1048576
 		APPEND k x => -ERR string exceeds
 		SETRANGE k 9223372036854775807 x => -ERR string exceeds
+		SETBIT k 8388608 1 => -ERR string exceeds
+		BITFIELD k SET u2 8388607 1 => -ERR string exceeds
 		LCS k k => -ERR String too long
 		INCRBYFLOAT n 1e2000000000 => -ERR value is not a valid float
 		SRANDMEMBER set -9000000000 => -ERR the reply is too large:
@@ -142,12 +144,13 @@ func TestLargeCommandsLookAtTheTime(t *testing.T) {
 	}
 	x.IsTimeUp = func() bool { return true }
 	for _, line := range append(lines, "SREM s"+many.String(), "MSET"+many.String(), "SPOP s 9000", "SUNION s", "SDIFF s s", "ZINTER 2 z s",
-		"LPOP l 9000", "LTRIM l 9000 -1", "LTRIM l 0 9000", "LREM l 0 1", "ZPOPMIN z 9000", "ZREMRANGEBYRANK z 0 -1") {
+		"LPOP l 9000", "LREM l 0 1", "LPOS l 2", "ZPOPMIN z 9000", "ZREMRANGEBYRANK z 0 5000") {
 		if _, err := x.Run(strings.Fields(line)); !errors.Is(err, ErrTimeUp) {
 			t.Errorf("%.20s: got %v", line, err)
 		}
 	}
-	talk(t, x, "LTRIM l 0 1 => +OK \n LLEN l => :2")
+	// These take no time for each element that they remove.
+	talk(t, x, "LTRIM l 9000 -1 => +OK \n LTRIM l 0 1 => +OK \n LLEN l => :2 \n ZREMRANGEBYRANK z 0 -1 => :8192")
 }
 
 func TestSamplesAreFairAndFollowTheSeed(t *testing.T) {
@@ -180,7 +183,9 @@ func TestSamplesAreFairAndFollowTheSeed(t *testing.T) {
 }
 
 func TestRefusalsNameTheCommand(t *testing.T) {
-	talk(t, newExecution(), `XADD s * a b => -ERR unknown command 'XADD': ringd does not support streams
+	talk(t, newExecution(), `PFADD s a => -ERR unknown command 'PFADD': ringd does not support HyperLogLog
+		MEMORY STATS => -ERR ringd does not support MEMORY STATS
+		XGROUP HELP => *5 +XGROUP CREATE key
 		CLIENT ID => -ERR ringd does not support 'client' inside`)
 }
 

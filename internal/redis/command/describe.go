@@ -77,7 +77,7 @@ func (r *Row) flagNames() (names []string) {
 	case r.Is(BeforeLogin):
 		names = append(names, "no_auth")
 	}
-	if r.counter > 0 {
+	if r.counter > 0 || r.finder == afterStreams {
 		names = append(names, "movablekeys")
 	}
 	return names
@@ -86,6 +86,7 @@ func (r *Row) flagNames() (names []string) {
 // familyCategories has the category that Redis's access lists have for each family.
 var familyCategories = map[string]string{
 	"strings": "@string", "hashes": "@hash", "sets": "@set", "lists": "@list", "sorted sets": "@sortedset",
+	"bits": "@bitmap", "streams": "@stream",
 	"keys": "@keyspace", "expiry": "@keyspace", "whole databases": "@keyspace", "transactions": "@transaction",
 	"scripts": "@scripting", "pub/sub": "@pubsub", "connections": "@connection",
 }

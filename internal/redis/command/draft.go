@@ -1,5 +1,7 @@
 package command
 
+import "github.com/ringd/ringd/internal/redis/value"
+
 // A Draft is a [Keyspace] that keeps its changes to itself until they are committed.
 type Draft struct {
 	// Base has the keys that the draft has not changed.
@@ -26,7 +28,7 @@ func (d *Draft) Apply(changes []Change) error {
 	return nil
 }
 
-// Size returns the bytes of the changed keys and their values.
+// Size returns the bytes of the changed keys and their values, without those in pages.
 func (d *Draft) Size() int { return d.bytes }
 
 // Commit applies all changes to the base, in one call.
@@ -62,5 +64,5 @@ func (c Change) size() int {
 	if !c.exists() {
 		return len(c.Name)
 	}
-	return len(c.Name) + c.Value.Size()
+	return len(c.Name) + value.Held(c.Value)
 }

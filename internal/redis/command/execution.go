@@ -43,6 +43,10 @@ type Execution struct {
 	List func(args []string) (resp.Reply, error)
 	// BytesMax bounds the values that commands begin to build. The Keyspace has the exact limit. Zero means 64 MiB.
 	BytesMax int
+	// HasPages says that the Keyspace can keep values in pages. BytesMax then only bounds names and elements.
+	HasPages bool
+	// CheckRecent returns why the commands with the flag Recent and the databases with one tag are refused, or nil. A nil function allows them.
+	CheckRecent func() error
 
 	// Messages are what the commands have published. The caller sends them once the changes are stored.
 	Messages []Message

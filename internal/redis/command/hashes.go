@@ -1,6 +1,7 @@
 package command
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/ringd/ringd/internal/format/resp"
@@ -53,7 +54,7 @@ func hget(c *call) resp.Reply { return bulkOrNull(c.hash().Get(c.args[2])) }
 
 func hmget(c *call) resp.Reply {
 	hash := c.hash()
-	return arrayOf(c.args[2:], func(name string) resp.Reply { return bulkOrNull(hash.Get(name)) })
+	return gather(c, slices.Values(c.args[2:]), func(name string) resp.Reply { return bulkOrNull(hash.Get(name)) })
 }
 
 func hexists(c *call) resp.Reply {

@@ -33,7 +33,7 @@ func typeOf(c *call) resp.Reply {
 	return resp.Status(value.TypeNone.String())
 }
 
-// length is STRLEN, HLEN, SCARD, LLEN and ZCARD.
+// length is HLEN, SCARD, LLEN, ZCARD and XLEN.
 func length[V value.Value](c *call) resp.Reply {
 	v, _ := load[V](c, 1)
 	return resp.Integer(v.Len())

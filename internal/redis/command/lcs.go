@@ -2,7 +2,6 @@ package command
 
 import (
 	"github.com/ringd/ringd/internal/format/resp"
-	"github.com/ringd/ringd/internal/redis/value"
 )
 
 // lcsCellsMax bounds the product of the lengths of two strings that LCS compares. It takes two bytes for each cell.
@@ -52,7 +51,7 @@ func lcs(c *call) resp.Reply {
 
 func (c *call) lcsInput(i int) string {
 	entry := c.entry(c.key(i))
-	text, ok := entry.Value.(value.String)
+	text, ok := wholeText(entry.Value)
 	c.require(ok || !entry.exists(), "ERR The specified keys must contain string values")
 	return string(text)
 }

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"strings"
+	"slices"
+
+	"github.com/ringd/ringd/internal/redis/value"
 )
 
 const (
@@ -16,9 +18,47 @@ const (
 // ErrTimeUp aborts an execution whose IsTimeUp has returned true.
 var ErrTimeUp = errors.New("the time of the commands is up")
 
-// TooLarge returns the refusal of a write that would make a key larger than its limit.
+// TooLarge returns the refusal of a write that would make a key larger than its limit, while keys can't have pages.
 func TooLarge(bytesMax int) OwnRefusal {
-	return OwnRefusal(fmt.Sprintf("ERR a key, or all keys with the same {tag} together, would have more than %d bytes (value_bytes_max)", bytesMax))
+	return OwnRefusal(fmt.Sprintf("ERR a key, or all keys with the same {tag} together, would have more than %d bytes (value_bytes_max), which is the limit until all members are upgraded", bytesMax))
+}
+
+const (
+	// StringBytesMax bounds a string, unless value_bytes_max is higher. A member with the least memory can still read it at once.
+	StringBytesMax = 16 << 20
+	// CollectionBytesMax bounds a collection, and the keys with the same {tag}. The names of their pages have to fit into memory.
+	CollectionBytesMax = 8 << 30
+)
+
+const stringTooLong = "ERR string exceeds maximum allowed size (%d bytes)"
+
+// stringBytesMax returns the length of the longest string that the command may make.
+func (c *call) stringBytesMax() int {
+	if c.HasPages {
+		return max(c.BytesMax, StringBytesMax)
+	}
+	return cmp.Or(c.BytesMax, defaultBytesMax)
+}
+
+// checkSize fails the call if a key must not grow to a value in pages.
+func (c *call) checkSize(key Key, v value.Value) {
+	most, isString := cmp.Or(c.BytesMax, defaultBytesMax), v.Type() == value.TypeString
+	switch {
+	case len(key.Name) > most, !isString && slices.ContainsFunc(c.args, func(arg string) bool { return len(arg) > most }):
+		c.fail(OwnRefusal(fmt.Sprintf("ERR a name or an element has more than %d bytes (value_bytes_max)", most)))
+	case isString && v.Len() > c.stringBytesMax():
+		c.fail(OwnRefusal(fmt.Sprintf(stringTooLong, c.stringBytesMax())))
+	case v.Size() > CollectionBytesMax && !c.isForConsumers(key, v):
+		c.fail(OwnRefusal(fmt.Sprintf("ERR the key would have more than %d GiB", CollectionBytesMax>>30)))
+	}
+}
+
+// isForConsumers reports whether a stream grows only by what its groups note. They get as much room again, so that they can
+// drain a full stream.
+func (c *call) isForConsumers(key Key, v value.Value) bool {
+	old, _ := c.entry(key).Value.(value.Stream)
+	s, isStream := v.(value.Stream)
+	return isStream && s.Last == old.Last && s.Size() <= 2*CollectionBytesMax
 }
 
 // redisBytesMax is the most that Redis allocates for a string, or for the table of LCS.
@@ -41,60 +81,4 @@ func (c *call) goesOn() bool {
 		c.fail(ErrTimeUp)
 	}
 	return !c.failed()
-}
-
-// An elementLayout says where the arguments of a command have the elements that it adds to a collection.
-type elementLayout struct {
-	// width is the number of arguments for each element. Name is the place of the element's name among them.
-	width, name int
-	// overhead is the least that an element takes besides its name.
-	overhead int
-	// mayRepeat says that each argument is added, even if an earlier one has the same name.
-	mayRepeat bool
-}
-
-var elementLayouts = map[string]elementLayout{
-	"sadd":  {width: 1, overhead: 1},
-	"hset":  {width: 2, overhead: 3},
-	"hmset": {width: 2, overhead: 3},
-	"zadd":  {width: 2, name: 1, overhead: 9},
-	"lpush": {width: 1, overhead: 1, mayRepeat: true},
-	"rpush": {width: 1, overhead: 1, mayRepeat: true},
-}
-
-// NeverFits reports whether the elements that a command adds have more than bytesMax by themselves. It needs no key, and far less
-// time than to build the collection. It leaves commands with few elements to their execution.
-func (r *Row) NeverFits(args []string, bytesMax int) bool {
-	if len(args) < stepsPerLook {
-		return false
-	}
-	layout, adds := elementLayouts[r.Name]
-	if !adds {
-		return false
-	}
-	elements, room := args[2:], cmp.Or(bytesMax, defaultBytesMax)
-	for r.Name == "zadd" && len(elements) > 0 {
-		if strings.EqualFold(elements[0], "xx") {
-			return false // it adds nothing
-		}
-		if _, isScore := parseDouble(elements[0]); isScore {
-			break
-		}
-		elements = elements[1:]
-	}
-	// The last element of a name is the one that stays.
-	isCounted := map[string]bool{}
-	for i := len(elements) - layout.width; i >= 0 && room >= 0 && len(elements)%layout.width == 0; i -= layout.width {
-		if name := elements[i+layout.name]; !layout.mayRepeat {
-			if isCounted[name] {
-				continue
-			}
-			isCounted[name] = true
-		}
-		room -= layout.overhead
-		for _, text := range elements[i+layout.name : i+layout.width] {
-			room -= len(text)
-		}
-	}
-	return room < 0
 }

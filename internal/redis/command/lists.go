@@ -1,6 +1,7 @@
 package command
 
 import (
+	"iter"
 	"slices"
 
 	"github.com/ringd/ringd/internal/format/resp"
@@ -25,14 +26,25 @@ func (c *call) pushElements(i int, to end, elements []string) resp.Reply {
 
 // popElements removes up to count elements from the list at the key in argument i.
 func (c *call) popElements(i int, from end, count int64) []string {
-	old := c.list(i)
-	rest, popped := old, make([]string, atMost(count, old.Len()))
-	for n := 0; n < len(popped) && c.goesOn(); n++ {
-		at := from.position(0, rest.Len())
-		popped[n], rest = rest.At(at), rest.Remove(at)
+	list := c.list(i)
+	n := atMost(count, list.Len())
+	first := min(from.position(0, list.Len()), list.Len()-n)
+	popped := slices.Collect(c.fromEnd(list, from, n))
+	if n > 0 {
+		c.update(i, list.Cut(first, first+n))
 	}
-	c.resize(i, old, rest)
 	return popped
+}
+
+// fromEnd yields n elements of a list, beginning at one end. It stops if the call fails.
+func (c *call) fromEnd(list value.List, from end, n int) iter.Seq[string] {
+	elements := list.Between(0, n)
+	if from == back {
+		elements = list.Backward(list.Len()-n, list.Len())
+	}
+	return func(yield func(string) bool) {
+		elements(func(element string) bool { return c.goesOn() && yield(element) })
+	}
 }
 
 func push(to end) function {
@@ -121,15 +133,6 @@ func lrange(c *call) resp.Reply {
 func ltrim(c *call) resp.Reply {
 	first, last, list := c.integer(2), c.integer(3), c.list(1)
 	from, to := span(first, last, list.Len())
-	if to-from < list.Len()/8 { // it is faster to copy the few elements that stay
-		list, from, to = value.ListOf(slices.Collect(list.Between(from, to))), 0, to-from
-	}
-	for list.Len() > to && c.goesOn() {
-		list = list.Remove(to)
-	}
-	for ; from > 0 && c.goesOn(); from-- {
-		list = list.Remove(0)
-	}
-	c.update(1, list)
+	c.update(1, list.Cut(to, list.Len()).Cut(0, from))
 	return resp.OK()
 }

@@ -11,13 +11,15 @@ import (
 
 // occurrences returns the positions of an element among the first depth elements from one end of a list. It stops
 // after count of them. A count or a depth of 0 is no limit.
-func occurrences(list value.List, element string, from end, count, depth int64) (positions []int) {
-	for n := range atMost(cmp.Or(depth, math.MaxInt64), list.Len()) {
-		if at := from.position(n, list.Len()); list.At(at) == element {
-			if positions = append(positions, at); int64(len(positions)) == count {
+func (c *call) occurrences(list value.List, element string, from end, count, depth int64) (positions []int) {
+	n := 0
+	for found := range c.fromEnd(list, from, atMost(cmp.Or(depth, math.MaxInt64), list.Len())) {
+		if found == element {
+			if positions = append(positions, from.position(n, list.Len())); int64(len(positions)) == count {
 				break
 			}
 		}
+		n++
 	}
 	return positions
 }
@@ -30,7 +32,7 @@ func linsert(c *call) resp.Reply {
 	if list.Len() == 0 {
 		return resp.Integer(0)
 	}
-	pivots := occurrences(list, c.args[3], front, 1, 0)
+	pivots := c.occurrences(list, c.args[3], front, 1, 0)
 	if len(pivots) == 0 {
 		return resp.Integer(-1)
 	}
@@ -45,7 +47,7 @@ func linsert(c *call) resp.Reply {
 func lrem(c *call) resp.Reply {
 	from, count := directed(c.integer(2))
 	old := c.list(1)
-	rest, positions := old, occurrences(old, c.args[3], from, count, 0)
+	rest, positions := old, c.occurrences(old, c.args[3], from, count, 0)
 	slices.Sort(positions)
 	for i := len(positions) - 1; i >= 0 && c.goesOn(); i-- {
 		rest = rest.Remove(positions[i])
@@ -72,7 +74,11 @@ func lpos(c *call) resp.Reply {
 			c.fail(ErrSyntax)
 		}
 	}
-	positions := occurrences(c.list(1), c.args[2], from, 0, depth)
+	var needed int64 // 0 is all
+	if count > 0 && rank-1 <= math.MaxInt64-count {
+		needed = max(0, rank-1) + count
+	}
+	positions := c.occurrences(c.list(1), c.args[2], from, needed, depth)
 	positions = positions[atMost(max(0, rank-1), len(positions)):]
 	switch {
 	case counted:

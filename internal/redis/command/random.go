@@ -1,35 +1,60 @@
 package command
 
 import (
+	"iter"
 	"math"
 
 	"github.com/ringd/ringd/internal/format/resp"
+	"github.com/ringd/ringd/internal/redis/value"
 )
 
 // repeatsMax bounds a sample with repetitions, which may be larger than its collection.
 const repeatsMax = 1 << 18
 
-// sample returns count distinct elements of a collection at random, or all if it has fewer. For a negative count, it
-// returns exactly that many, which may repeat.
-func sample[T any](c *call, count int64, length int, at func(int) T) []T {
-	if length > 0 && count < -repeatsMax {
-		c.fail(errReplySize)
+// sample yields count distinct positions of a collection at random, or all if it has fewer. For a negative count, it
+// yields exactly that many, which may repeat.
+func (c *call) sample(count int64, length int) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		if length > 0 && count < -repeatsMax {
+			c.fail(errReplySize)
+		}
+		for n := count; n < 0 && length > 0; n++ {
+			if !yield(c.Random().IntN(length)) {
+				return
+			}
+		}
+		// These are the first steps of a Fisher-Yates shuffle of the positions. Position i holds i + shift[i].
+		shift := map[int]int{}
+		for i := range atMost(count, length) {
+			j := i + c.Random().IntN(length-i)
+			if !yield(j + shift[j]) {
+				return
+			}
+			shift[j] = i + shift[i] - j
+		}
 	}
-	if length == 0 || c.failed() {
-		return nil
+}
+
+// samplePairs is HRANDFIELD and ZRANDMEMBER. It replies with the first of each pair, or with both.
+func (c *call) samplePairs(positions iter.Seq[int], both bool, at func(int) (first, second resp.Reply)) resp.Reply {
+	var elements []resp.Reply
+	for i := range positions {
+		if !c.goesOn() {
+			break
+		}
+		first, second := at(i)
+		if elements = append(elements, c.counted(first)); both {
+			elements = append(elements, c.counted(second))
+		}
 	}
-	var chosen []T
-	for range -count {
-		chosen = append(chosen, at(c.Random().IntN(length)))
+	if both {
+		return resp.Pairs(elements...)
 	}
-	// These are the first steps of a Fisher-Yates shuffle of the positions. Position i holds i + shift[i].
-	shift := map[int]int{}
-	for i := 0; i < atMost(count, length) && c.goesOn(); i++ {
-		j := i + c.Random().IntN(length-i)
-		chosen = append(chosen, at(j+shift[j]))
-		shift[j] = i + shift[i] - j
-	}
-	return chosen
+	return c.oneUnlessCounted(resp.Array(elements...))
+}
+
+func (c *call) sampleMembers(count int64, members value.Set) resp.Reply {
+	return gather(c, c.sample(count, members.Len()), func(i int) resp.Reply { return resp.Bulk(members.At(i)) })
 }
 
 // sampleOptions reads the count of HRANDFIELD or ZRANDMEMBER, and the option that asks for pairs.
@@ -66,32 +91,33 @@ func (c *call) popCount() int64 {
 func hrandField(c *call) resp.Reply {
 	count, withValues := c.sampleOptions("withvalues")
 	hash := c.hash()
-	fields := sample(c, count, hash.Len(), hash.At)
-	if withValues {
-		return resp.Pairs(namesAndValues(fields)...)
-	}
-	return c.oneUnlessCounted(arrayOf(fields, fieldName))
+	return c.samplePairs(c.sample(count, hash.Len()), withValues, func(i int) (_, _ resp.Reply) {
+		field := hash.At(i)
+		return fieldName(field), fieldValue(field)
+	})
 }
 
 func zrandMember(c *call) resp.Reply {
 	count, withScores := c.sampleOptions("withscores")
 	sorted := c.sortedSet(1)
-	return c.oneUnlessCounted(membersReply(sample(c, count, sorted.Len(), sorted.At), withScores))
+	return c.samplePairs(c.sample(count, sorted.Len()), withScores, func(i int) (_, _ resp.Reply) {
+		member := sorted.At(i)
+		return resp.Bulk(member.Name), resp.Double(member.Score)
+	})
 }
 
 func srandMember(c *call) resp.Reply {
 	c.require(!c.has(3), ErrSyntax)
 	count, _ := c.sampleOptions("")
-	members := c.set(1)
-	return c.oneUnlessCounted(resp.Bulks(sample(c, count, members.Len(), members.At)))
+	return c.oneUnlessCounted(c.sampleMembers(count, c.set(1)))
 }
 
 func spop(c *call) resp.Reply {
 	count, old := c.popCount(), c.set(1)
-	popped, rest := sample(c, count, old.Len(), old.At), old
+	popped, rest := c.sampleMembers(count, old).Elements, old
 	for i := 0; i < len(popped) && c.goesOn(); i++ {
-		rest = rest.Without(popped[i])
+		rest = rest.Without(popped[i].Text)
 	}
 	c.resize(1, old, rest)
-	return c.oneUnlessCounted(setOf(popped))
+	return c.oneUnlessCounted(resp.Set(popped...))
 }

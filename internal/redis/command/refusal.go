@@ -67,6 +67,9 @@ func excerpt(word string, bytesMax int) string {
 	return word
 }
 
+// quoted returns a name for an error, as excerpt does.
+func quoted(name string) string { return excerpt(name, quotedBytesMax) }
+
 func errUnknown(args []string) Refusal {
 	var quoted strings.Builder
 	for _, arg := range args[1:] {

@@ -1,6 +1,10 @@
 package command
 
-import "github.com/ringd/ringd/internal/format/resp"
+import (
+	"iter"
+
+	"github.com/ringd/ringd/internal/format/resp"
+)
 
 // oneIf returns 1 or 0. Commands use these integers for truth, also in RESP3.
 func oneIf(condition bool) resp.Reply {
@@ -31,6 +35,26 @@ func arrayOf[T any](items []T, reply func(T) resp.Reply) resp.Reply {
 		elements[i] = reply(item)
 	}
 	return resp.Array(elements...)
+}
+
+// gather is like arrayOf, for items that may be too many for a reply.
+func gather[T any](c *call, items iter.Seq[T], reply func(T) resp.Reply) resp.Reply {
+	var elements []resp.Reply
+	for item := range items {
+		if !c.goesOn() {
+			break
+		}
+		elements = append(elements, c.counted(reply(item)))
+	}
+	return resp.Array(elements...)
+}
+
+// counted returns a part of the call's reply. It fails the call once such parts are too large together.
+func (c *call) counted(part resp.Reply) resp.Reply {
+	if c.built += part.Size(); c.repliesBytes+c.built > repliesBytesMax {
+		c.fail(errReplySize)
+	}
+	return part
 }
 
 func setOf(members []string) resp.Reply { return resp.Set(resp.Bulks(members).Elements...) }

@@ -2,6 +2,8 @@ package command
 
 import (
 	"slices"
+	"strings"
+	"unicode"
 
 	"github.com/ringd/ringd/internal/format/resp"
 )
@@ -22,7 +24,9 @@ type Row struct {
 	Rights Rights
 	KeyPositions
 
-	function function
+	function    function
+	wait        func(*call) Wait // nil unless the command blocks
+	subcommands subcommands
 }
 
 // KeyPositions say which arguments are keys.
@@ -32,7 +36,17 @@ type KeyPositions struct {
 	First, Last, Step int
 
 	counter int // the argument that says how many further keys follow it, or 0
+	// finder is set if the keys are at neither fixed nor counted positions.
+	finder finder
 }
+
+// A finder is a way to find the keys of a request.
+type finder uint8
+
+const (
+	afterSubcommand finder = iota + 1
+	afterStreams           // the first half of the arguments after the word STREAMS
+)
 
 // A Place is the part of ringd that serves a command.
 type Place uint8
@@ -56,6 +70,7 @@ const (
 	BeforeLogin                       // it is served without a login
 	WhileSubscribed                   // it is served on a RESP2 connection that has subscriptions
 	Container                         // its first argument is a subcommand
+	Recent                            // the runners of release 92bc24a0 don't know it
 )
 
 // Rights are what a caller may do with a database or a channel.
@@ -86,7 +101,9 @@ func (r *Row) FullName(args []string) string {
 func (r *Row) Executable() bool { return r.function != nil }
 
 // Takes reports whether the command may have that many arguments, with its name.
-func (r *Row) Takes(count int) bool { return count == r.Arity || r.Arity < 0 && count >= -r.Arity }
+func (r *Row) Takes(count int) bool { return fits(r.Arity, count) }
+
+func fits(arity, count int) bool { return count == arity || arity < 0 && count >= -arity }
 
 // Keys returns the keys that a request names, which may repeat. The result may be a part of args. Scripts, COPY and
 // MOVE may use further keys. If the request has a wrong number of keys, the counted keys are left out.
@@ -97,6 +114,10 @@ func (r *Row) Keys(args []string) []string {
 	}
 	var keys []string
 	switch {
+	case r.finder == afterSubcommand && len(args) > 2:
+		keys = args[2:3:3]
+	case r.finder == afterStreams:
+		keys = keysOfStreamRead(args)
 	case r.Step == 1:
 		keys = slices.Clip(args[r.First : last+1])
 	case r.Step > 1:
@@ -138,6 +159,16 @@ func Named(name string) *Row {
 	return rowsByName[string(appendLower(buf[:0], name[:min(len(name), nameBytesMax)]))]
 }
 
+// NamesRecent reports whether a text, such as a script, has the name of a command with the flag Recent among its words.
+func NamesRecent(text string) bool {
+	for word := range strings.FieldsFuncSeq(text, func(r rune) bool { return !unicode.IsLetter(r) }) {
+		if row := Named(word); row != nil && row.Is(Recent) {
+			return true
+		}
+	}
+	return false
+}
+
 // Find returns the row of a request. If the command is not supported, or has a wrong number of arguments, Find returns
 // nil and the reply.
 func Find(args []string) (*Row, resp.Reply) {
@@ -153,6 +184,12 @@ func Find(args []string) (*Row, resp.Reply) {
 		return nil, errUnknown(args).Reply()
 	case !row.Takes(len(args)):
 		return nil, WrongArity(row.Name)
+	}
+	switch isKnown, takes := row.Subcommand(args); {
+	case !isKnown:
+		return nil, UnknownSubcommand(args)
+	case !takes:
+		return nil, WrongArity(row.FullName(args))
 	}
 	return row, resp.Reply{}
 }

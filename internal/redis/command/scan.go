@@ -2,6 +2,7 @@ package command
 
 import (
 	"cmp"
+	"iter"
 	"math"
 	"slices"
 	"strconv"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/ringd/ringd/internal/base/glob"
 	"github.com/ringd/ringd/internal/format/resp"
+	"github.com/ringd/ringd/internal/redis/paged"
 	"github.com/ringd/ringd/internal/redis/value"
 )
 
@@ -82,39 +84,58 @@ func (c *call) scanOptions(i int, ofKeys bool) Scan {
 	return scan
 }
 
-// scanCollection is HSCAN, SSCAN and ZSCAN. It returns all elements in one page, as Redis does for small collections:
-// a collection is stored as a whole, so every further page would read all of it again.
-func scanCollection[V value.Value](elements func(V) [][]string) function {
+// scanCollection is HSCAN, SSCAN and ZSCAN. The cursor is the hash of the next element's name. A collection without pages is
+// returned at once, as Redis does with small ones.
+func scanCollection[V value.Value](elements func(V, uint32) iter.Seq[[]string]) function {
 	return func(c *call) resp.Reply {
-		c.cursor(2)
+		cursor, next := c.cursor(2), uint32(0)
 		var page []string
 		if collection, found := load[V](c, 1); found {
-			scan := c.scanOptions(3, false)
-			for _, element := range elements(collection) {
-				if scan.Matches(element[0]) {
+			scan, isPaged, last := c.scanOptions(3, false), value.IsPaged(collection), uint32(0)
+			left, bytes := scan.Count, 0
+			for element := range elements(collection, uint32(min(cursor, math.MaxUint32))) {
+				hash := paged.HashOf(element[0])
+				if isPaged && hash != last && (left <= 0 || bytes > scanBytesMax) {
+					next = hash
+					break
+				}
+				if last, left, bytes = hash, left-1, bytes+resp.ReplyOverhead+len(element[0])+len(element[len(element)-1]); scan.Matches(element[0]) {
 					page = append(page, element...)
 				}
 			}
 			c.fail(scan.Err())
 		}
-		return resp.Array(resp.Bulk("0"), resp.Bulks(page))
+		return resp.Array(resp.Bulk(strconv.FormatUint(uint64(next), 10)), resp.Bulks(page))
 	}
 }
 
-func hashElements(hash value.Hash) (elements [][]string) {
-	for _, field := range hash.Fields() {
-		elements = append(elements, []string{field.Name, field.Value})
-	}
-	return elements
+// scanBytesMax is after how many bytes a page of a collection ends, whatever its COUNT.
+const scanBytesMax = 4 << 20
+
+// texts yields the texts that a scan returns for each element.
+func texts[T any](elements iter.Seq[T], of func(T) []string) iter.Seq[[]string] {
+	return func(yield func([]string) bool) { elements(func(e T) bool { return yield(of(e)) }) }
 }
 
-func setElements(members value.Set) [][]string {
-	return slices.Collect(slices.Chunk(listed(members), 1))
+func hashElements(hash value.Hash, from uint32) iter.Seq[[]string] {
+	fields := hash.From(from)
+	if !value.IsPaged(hash) {
+		fields = slices.Values(hash.Fields())
+	}
+	return texts(fields, func(f value.Field) []string { return []string{f.Name, f.Value} })
 }
 
-func sortedSetElements(sorted value.SortedSet) (elements [][]string) {
-	for member := range sorted.All() {
-		elements = append(elements, []string{member.Name, resp.FormatDouble(member.Score)})
+func setElements(set value.Set, from uint32) iter.Seq[[]string] {
+	if !value.IsPaged(set) {
+		return slices.Chunk(listed(set), 1)
 	}
-	return elements
+	return texts(set.From(from), func(member string) []string { return []string{member} })
+}
+
+func sortedSetElements(sorted value.SortedSet, from uint32) iter.Seq[[]string] {
+	members := sorted.From(from)
+	if !value.IsPaged(sorted) {
+		members = sorted.All()
+	}
+	return texts(members, func(m value.Member) []string { return []string{m.Name, resp.FormatDouble(m.Score)} })
 }

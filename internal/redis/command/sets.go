@@ -45,7 +45,7 @@ func sisMember(c *call) resp.Reply { return oneIf(c.set(1).Has(c.args[2])) }
 
 func smisMember(c *call) resp.Reply {
 	members := c.set(1)
-	return arrayOf(c.args[2:], func(member string) resp.Reply { return oneIf(members.Has(member)) })
+	return gather(c, slices.Values(c.args[2:]), func(member string) resp.Reply { return oneIf(members.Has(member)) })
 }
 
 func smove(c *call) resp.Reply {

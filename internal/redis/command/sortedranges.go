@@ -22,8 +22,8 @@ const (
 // A rankRange finds a range in a sorted set, as the bounds of a slice of its ranks.
 type rankRange func(value.SortedSet) (from, to int)
 
-// A bound reports whether a member comes after one end of a range.
-type bound func(value.Member) bool
+// A bound returns the rank of the first member that comes after one end of a range.
+type bound func(value.SortedSet) int
 
 // rankRange reads the range in arguments i and i+1, which a client gives as seen from one end.
 func (c *call) rankRange(i int, by measure, start end) rankRange {
@@ -47,29 +47,41 @@ func (c *call) rankRange(i int, by measure, start end) rankRange {
 	}
 	lower, upper := read(lowest, front), read(highest, back)
 	return func(sorted value.SortedSet) (int, int) {
-		from := sorted.Search(lower)
-		return from, max(from, sorted.Search(upper))
+		from := lower(sorted)
+		return from, max(from, upper(sorted))
 	}
 }
 
-// after reports whether something that compares so with a bound comes after that side of the range.
-func after(comparison int, side end, exclusive bool) bool {
-	return comparison > 0 || comparison == 0 && exclusive == (side == back)
-}
+// isAfter reports whether something that equals a bound comes after that side of the range.
+func isAfter(side end, exclusive bool) bool { return exclusive == (side == back) }
 
 func (c *call) scoreBound(text string, side end) bound {
 	text, exclusive := strings.CutPrefix(text, "(")
 	score, _, ok := parseRounded(strings.TrimLeft(cmp.Or(text, "0"), " \t\r\n\v\f"))
 	c.require(ok, "ERR min or max is not a float")
-	return func(m value.Member) bool { return after(cmp.Compare(m.Score, score), side, exclusive) }
+	return func(sorted value.SortedSet) int {
+		if isAfter(side, exclusive) {
+			return sorted.Rank(value.Member{Score: score})
+		}
+		return sorted.RankAbove(score)
+	}
 }
 
+// nameBound takes all scores for equal. Redis leaves open what a range of names is otherwise.
 func (c *call) nameBound(text string, side end) bound {
-	if strings.HasPrefix(text, "(") || strings.HasPrefix(text, "[") {
-		return func(m value.Member) bool { return after(strings.Compare(m.Name, text[1:]), side, text[0] == '(') }
+	isName := strings.HasPrefix(text, "(") || strings.HasPrefix(text, "[")
+	c.require(isName || text == "-" || text == "+", "ERR min or max not valid string range item")
+	return func(sorted value.SortedSet) int {
+		switch {
+		case text == "-":
+			return 0
+		case !isName || sorted.Len() == 0:
+			return sorted.Len()
+		case isAfter(side, text[0] == '('):
+			return sorted.Rank(value.Member{Name: text[1:], Score: sorted.At(0).Score})
+		}
+		return sorted.Rank(value.Member{Name: text[1:] + "\x00", Score: sorted.At(0).Score})
 	}
-	c.require(text == "-" || text == "+", "ERR min or max not valid string range item")
-	return func(value.Member) bool { return text == "-" }
 }
 
 // A rangeQuery is the options of ZRANGE and its relatives.
@@ -150,13 +162,7 @@ func zcount(by measure) function {
 func zremRange(by measure) function {
 	return func(c *call) resp.Reply {
 		find, old := c.rankRange(2, by, front), c.sortedSet(1)
-		rest := old
-		for member := range old.Between(find(old)) {
-			if !c.goesOn() {
-				break
-			}
-			rest = rest.Without(member.Name)
-		}
-		return c.resize(1, old, rest)
+		from, to := find(old)
+		return c.resize(1, old, old.Cut(from, to, c.goesOn))
 	}
 }

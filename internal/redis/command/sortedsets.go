@@ -3,6 +3,7 @@ package command
 import (
 	"cmp"
 	"math"
+	"slices"
 
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/value"
@@ -96,7 +97,7 @@ func zscore(c *call) resp.Reply { return doubleOrNull(c.sortedSet(1).Score(c.arg
 
 func zmscore(c *call) resp.Reply {
 	sorted := c.sortedSet(1)
-	return arrayOf(c.args[2:], func(name string) resp.Reply { return doubleOrNull(sorted.Score(name)) })
+	return gather(c, slices.Values(c.args[2:]), func(name string) resp.Reply { return doubleOrNull(sorted.Score(name)) })
 }
 
 func zrank(from end) function {
@@ -122,13 +123,13 @@ func zrank(from end) function {
 // popMembers removes up to count members from the sorted set at the key in argument i, and replies with them as pairs.
 func (c *call) popMembers(i int, from end, count int64) resp.Reply {
 	old := c.sortedSet(i)
-	rest, popped := old, make([]value.Member, atMost(count, old.Len()))
-	for n := 0; n < len(popped) && c.goesOn(); n++ {
-		popped[n] = old.At(from.position(n, old.Len()))
-		rest = rest.Without(popped[n].Name)
+	rest, popped := old, []resp.Reply(nil)
+	for n := 0; n < atMost(count, old.Len()) && c.goesOn(); n++ {
+		member := old.At(from.position(n, old.Len()))
+		rest, popped = rest.Without(member.Name), append(popped, c.counted(resp.Bulk(member.Name)), c.counted(resp.Double(member.Score)))
 	}
 	c.resize(i, old, rest)
-	return membersReply(popped, true)
+	return resp.Pairs(popped...)
 }
 
 func zpop(from end) function {

@@ -2,16 +2,41 @@ package command
 
 import (
 	"cmp"
+	"fmt"
 	"math"
+	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/value"
 )
 
-// text returns the string at the key in argument i.
-func (c *call) text(i int) (text value.String, found bool) { return load[value.String](c, i) }
+// text returns all bytes of the string at the key in argument i.
+func (c *call) text(i int) (text value.String, found bool) {
+	lazy, found := load[value.Text](c, i)
+	if found {
+		return wholeText(lazy)
+	}
+	return "", false
+}
+
+// lazyText returns the string at the key in argument i, for a command that needs only a part of it.
+func (c *call) lazyText(i int) value.Text {
+	if text, found := load[value.Text](c, i); found {
+		return text
+	}
+	return value.String("")
+}
+
+// wholeText returns all bytes of a value, if that is a string.
+func wholeText(v value.Value) (_ value.String, isText bool) {
+	if text, isText := v.(value.Text); isText {
+		return value.String(text.Slice(0, text.Len())), true
+	}
+	return "", false
+}
+
+func strlen(c *call) resp.Reply { return resp.Integer(c.lazyText(1).Len()) }
 
 func get(c *call) resp.Reply { return bulkOrNull(c.text(1)) }
 
@@ -109,9 +134,8 @@ func setExpiring(form timeForm) function {
 }
 
 func mget(c *call) resp.Reply {
-	return arrayOf(c.args[1:], func(name string) resp.Reply {
-		text, found := c.entry(Key{c.DB, name}).Value.(value.String)
-		return bulkOrNull(text, found)
+	return gather(c, slices.Values(c.args[1:]), func(name string) resp.Reply {
+		return bulkOrNull(wholeText(c.entry(Key{c.DB, name}).Value))
 	})
 }
 
@@ -158,39 +182,35 @@ func incrByFloat(c *call) resp.Reply {
 }
 
 func getRange(c *call) resp.Reply {
-	first, last := c.integer(2), c.integer(3)
-	text, _ := c.text(1)
+	first, last, text := c.integer(2), c.integer(3), c.lazyText(1)
 	if last < first && first < 0 {
 		return resp.Bulk("")
 	}
 	// Unlike in a list, a last index before the start means the first byte.
-	from, to := span(first, max(last, -int64(len(text))), len(text))
-	return resp.Bulk(string(text[from:to]))
+	return resp.Bulk(text.Slice(span(first, max(last, -int64(text.Len())), text.Len())))
 }
 
 func appendText(c *call) resp.Reply {
-	text, _ := c.text(1)
-	return c.writeAt(text, int64(len(text)), c.args[2])
+	text := c.lazyText(1)
+	return c.writeAt(text, int64(text.Len()), c.args[2])
 }
 
 func setRange(c *call) resp.Reply {
 	offset := c.integer(2)
 	c.require(offset >= 0, "ERR offset is out of range")
-	text, _ := c.text(1)
+	text := c.lazyText(1)
 	if c.failed() || c.args[3] == "" {
-		return resp.Integer(len(text))
+		return resp.Integer(text.Len())
 	}
 	return c.writeAt(text, offset, c.args[3])
 }
 
 // writeAt stores text with a patch written over it, and with zeros in a gap between the two.
-func (c *call) writeAt(text value.String, offset int64, patch string) resp.Reply {
-	if offset > int64(max(len(text), cmp.Or(c.BytesMax, defaultBytesMax))-len(patch)) {
-		return c.fail(tooLong("ERR string exceeds maximum allowed size (value_bytes_max)", offset > int64(redisBytesMax-len(patch))))
+func (c *call) writeAt(text value.Text, offset int64, patch string) resp.Reply {
+	if offset > int64(max(text.Len(), c.stringBytesMax())-len(patch)) {
+		return c.fail(tooLong(fmt.Sprintf(stringTooLong, c.stringBytesMax()), offset > int64(redisBytesMax-len(patch))))
 	}
-	from := int(offset)
-	gap := strings.Repeat("\x00", max(0, from-len(text)))
-	text = text[:min(from, len(text))] + value.String(gap+patch) + text[min(from+len(patch), len(text)):]
+	text = text.Patch(int(offset), patch)
 	c.update(1, text)
-	return resp.Integer(len(text))
+	return resp.Integer(text.Len())
 }

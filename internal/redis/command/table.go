@@ -28,8 +28,17 @@ var table = []struct {
 		writes("setex", 4, oneKey, setExpiring(inSeconds)),
 		writes("setnx", 3, oneKey, setNew),
 		writes("setrange", 4, oneKey, setRange),
-		reads("strlen", 2, oneKey, length[value.String]),
+		reads("strlen", 2, oneKey, strlen),
 		reads("substr", 4, oneKey, getRange),
+	}},
+	{"bits", []*Row{
+		reads("bitcount", -2, oneKey, bitCount).with(Recent),
+		writes("bitfield", -2, oneKey, bitField).with(Recent),
+		reads("bitfield_ro", -2, oneKey, bitField).with(Recent),
+		writes("bitop", -4, wordAndKeys, bitOp).with(Recent),
+		reads("bitpos", -3, oneKey, bitPos).with(Recent),
+		reads("getbit", 3, oneKey, getBit).with(Recent),
+		writes("setbit", 4, oneKey, setBit).with(Recent),
 	}},
 	{"hashes", []*Row{
 		writes("hdel", -3, oneKey, removeNamed[value.Hash]),
@@ -69,6 +78,11 @@ var table = []struct {
 		writes("sunionstore", -3, allKeys, scombineStore(union)),
 	}},
 	{"lists", []*Row{
+		blocking("blmove", 6, twoKeys, waitToMove, lmove).with(Ordered),
+		blocking("blmpop", -5, timeoutAndCountedKeys, waitForCounted(value.TypeList, "left", "right"), afterTimeout(lmpop)),
+		blocking("blpop", -3, keysAndTimeout, waitForAny(value.TypeList), bpop(front)),
+		blocking("brpop", -3, keysAndTimeout, waitForAny(value.TypeList), bpop(back)),
+		blocking("brpoplpush", 4, twoKeys, waitToMove, rpopLpush).with(Ordered),
 		reads("lindex", 3, oneKey, lindex),
 		writes("linsert", 5, oneKey, linsert).with(Ordered),
 		reads("llen", 2, oneKey, length[value.List]),
@@ -88,6 +102,9 @@ var table = []struct {
 		writes("rpushx", -3, oneKey, pushIfExists(back)).with(Ordered),
 	}},
 	{"sorted sets", []*Row{
+		blocking("bzmpop", -5, timeoutAndCountedKeys, waitForCounted(value.TypeSortedSet, "min", "max"), afterTimeout(zmpop)),
+		blocking("bzpopmax", -3, keysAndTimeout, waitForAny(value.TypeSortedSet), bzpop(back)),
+		blocking("bzpopmin", -3, keysAndTimeout, waitForAny(value.TypeSortedSet), bzpop(front)),
 		writes("zadd", -4, oneKey, zadd),
 		reads("zcard", 2, oneKey, length[value.SortedSet]),
 		reads("zcount", 4, oneKey, zcount(byScore)),
@@ -121,10 +138,28 @@ var table = []struct {
 		reads("zunion", -3, countedKeys, zcombine(union)),
 		writes("zunionstore", -4, targetAndCountedKeys, zcombineStore(union)),
 	}},
+	{"streams", []*Row{
+		writes("xack", -4, oneKey, xack).with(Recent),
+		writes("xadd", -5, oneKey, xadd).with(Recent | Ordered),
+		writes("xautoclaim", -6, oneKey, xautoClaim).with(Recent),
+		writes("xclaim", -6, oneKey, xclaim).with(Recent),
+		writes("xdel", -3, oneKey, xdel).with(Recent),
+		writes("xgroup", -2, subcommandAndKey, runSubcommand).having(xgroupCommands).with(Recent),
+		reads("xinfo", -2, subcommandAndKey, runSubcommand).having(xinfoCommands).with(Recent),
+		reads("xlen", 2, oneKey, length[value.Stream]).with(Recent),
+		reads("xpending", -3, oneKey, xpending).with(Recent),
+		reads("xrange", -4, oneKey, xrange(front)).with(Recent),
+		reads("xread", -4, streamsAndIDs, xread).with(Recent).waits(waitForEntries),
+		writes("xreadgroup", -7, streamsAndIDs, xread).with(Recent).waits(waitForEntries),
+		reads("xrevrange", -4, oneKey, xrange(back)).with(Recent),
+		writes("xsetid", -3, oneKey, xsetID).with(Recent),
+		writes("xtrim", -4, oneKey, xtrim).with(Recent),
+	}},
 	{"keys", []*Row{
 		writes("copy", -3, twoKeys, copyKey),
 		writes("del", -2, allKeys, del).with(Splittable),
 		reads("exists", -2, allKeys, exists).with(Splittable),
+		reads("memory", -2, subcommandAndKey, runSubcommand).having(memoryCommands).with(Recent),
 		writes("move", 3, oneKey, move),
 		writes("rename", 3, twoKeys, rename),
 		writes("renamenx", 3, twoKeys, renameNX),
@@ -208,6 +243,9 @@ var (
 	keysAndValues        = KeyPositions{First: 1, Last: -1, Step: 2}
 	countedKeys          = KeyPositions{counter: 1}
 	targetAndCountedKeys = KeyPositions{First: 1, Last: 1, Step: 1, counter: 2}
+	wordAndKeys          = KeyPositions{First: 2, Last: -1, Step: 1}
+	subcommandAndKey     = KeyPositions{finder: afterSubcommand}
+	streamsAndIDs        = KeyPositions{finder: afterStreams}
 )
 
 func reads(name string, arity int, keys KeyPositions, f function) *Row {

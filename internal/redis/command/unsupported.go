@@ -4,16 +4,13 @@ import "strings"
 
 // unsupported has the commands of Redis 7.2 that ringd refuses, by what they are for.
 var unsupported = []struct{ feature, names string }{
-	{"blocking pops", "blmove blmpop blpop brpop brpoplpush bzmpop bzpopmax bzpopmin"},
-	{"streams", "xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim"},
-	{"bitmaps", "bitcount bitfield bitfield_ro bitop bitpos getbit setbit"},
 	{"HyperLogLog", "pfadd pfcount pfdebug pfmerge pfselftest"},
 	{"geospatial indexes", "geoadd geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch geosearchstore"},
 	{"sorting", "sort sort_ro"},
 	{"functions and modules", "fcall fcall_ro function module"},
 	{"Redis's dump format", "dump migrate restore restore-asking"},
 	{"Redis's replication", "asking failover psync replconf replicaof slaveof sync"},
-	{"Redis's administration", "bgrewriteaof bgsave debug lastsave latency lolwut memory monitor object save shutdown slowlog swapdb"},
+	{"Redis's administration", "bgrewriteaof bgsave debug lastsave latency lolwut monitor object save shutdown slowlog swapdb"},
 }
 
 var missingFeatures = func() map[string]string {

@@ -40,7 +40,12 @@ func TestCluster(t *testing.T) {
 		g := generator{grammar: readGrammar(p.t, "grammar.txt"), random: random, redis: p.redis, member: true}
 		p.compareRandom(g, cmp.Or(*commands, 1500))
 		p.compareData()
+		p.compareWaits()
 		p.compareSubscriber(g)
+		p.compareLarge(random, cmp.Or(*commands/10, 600))
+		if *commands > 0 {
+			p.compareDeep(random, *commands/100)
+		}
 	})
 }
 
@@ -59,31 +64,50 @@ func (p pair) compareData() {
 	p.t.Helper()
 	for db := range command.Databases {
 		p.compare(newRequest("SELECT", strconv.Itoa(db)))
-		keys := scanAll(p.redis)
-		if got := scanAll(p.ringd); !slices.Equal(got, keys) {
-			p.t.Errorf("a scan of database %d finds %q, want %q", db, got, keys)
-		}
-		for _, key := range keys {
+		for _, key := range p.compareScan(1, 3+int(p.redis.Call("DBSIZE").Integer/10), "SCAN") {
+			switch p.redis.Call("TYPE", key).Text {
+			case "string": // there may be thousands
+				p.compare(newRequest("PEXPIRETIME", key), newRequest("GET", key))
+				continue
+			case "set":
+				p.compareScan(1, 50, "SSCAN", key)
+			case "hash":
+				p.compareScan(2, 50, "HSCAN", key)
+			case "zset":
+				p.compareScan(2, 50, "ZSCAN", key)
+			}
 			p.compare(
 				newRequest("PEXPIRETIME", key), newRequest("GET", key), newRequest("HGETALL", key), newRequest("SMEMBERS", key),
 				newRequest("LRANGE", key, "0", "-1"), newRequest("ZRANGE", key, "0", "-1", "WITHSCORES"),
+				newRequest("XINFO", "STREAM", key, "FULL", "COUNT", "0"),
 			)
 		}
 	}
 }
 
-func scanAll(s server) []string {
-	keys := map[string]bool{}
+// compareScan compares what a whole scan finds, and returns the names. The arguments are those of scanAll.
+func (p pair) compareScan(width, count int, command ...string) []string {
+	p.t.Helper()
+	got, want := scanAll(p.ringd, width, count, command...), scanAll(p.redis, width, count, command...)
+	if !maps.EqualFunc(got, want, func(a, b string) bool { return a == b || command[0] == "ZSCAN" && p.redis.sameScore(a, b) }) {
+		p.t.Errorf("%q finds %.40q, want %.40q", command, got, want)
+	}
+	return slices.Sorted(maps.Keys(want))
+}
+
+// scanAll follows the cursors of a scan to the end. It returns the last text of each element, which has width texts, by the first.
+func scanAll(s server, width, count int, command ...string) map[string]string {
+	found := map[string]string{}
 	for cursor := "0"; ; {
-		page := s.Pipeline([][]string{{"SCAN", cursor, "COUNT", "3"}})[0]
+		page := s.Pipeline([][]string{slices.Concat(command, []string{cursor, "COUNT", strconv.Itoa(count)})})[0]
 		if page.IsError() {
-			return []string{page.Text}
+			return map[string]string{page.Text: ""}
 		}
-		for _, key := range page.Elements[1].Elements {
-			keys[key.Text] = true
+		for element := range slices.Chunk(page.Elements[1].Elements, width) {
+			found[element[0].Text] = element[width-1].Text
 		}
 		if cursor = page.Elements[0].Text; cursor == "0" {
-			return slices.Sorted(maps.Keys(keys))
+			return found
 		}
 	}
 }

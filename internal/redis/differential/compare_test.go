@@ -48,8 +48,9 @@ func inBothProtocols(t *testing.T, connect func(*testing.T, resp.Version) server
 	t.Helper()
 	for _, version := range []resp.Version{resp.Version2, resp.Version3} {
 		t.Run(fmt.Sprint("RESP", version), func(t *testing.T) {
-			// Redis keeps the order of a hash only while its values are short.
-			conn := redistest.Dial(t, redistest.StartRedis(t, "--hash-max-listpack-value", "100000"))
+			// Redis keeps the order of a hash only while it has few and short values. It trims a stream by whole nodes.
+			settings := "--databases 32 --hash-max-listpack-value 100000 --hash-max-listpack-entries 100000 --stream-node-max-entries 1"
+			conn := redistest.Dial(t, redistest.StartRedis(t, strings.Fields(settings)...))
 			release := conn.Call("HELLO", fmt.Sprint(version)).Elements[3].Text
 			redis := reference{conn, strings.HasPrefix(release, "7.0.")}
 			if !redis.is70 && !strings.HasPrefix(release, "7.2.") {
@@ -88,9 +89,9 @@ func (p pair) compare(requests ...request) (refused int) {
 		}
 		if !agrees {
 			for j := max(0, i-20); j < i; j++ {
-				p.t.Logf("%q: %v", lines[j], want[j])
+				p.t.Logf("%.500s: %.500v", fmt.Sprintf("%.60q", lines[j]), want[j])
 			}
-			p.t.Errorf("the replies differ: %q\nringd: %v\nRedis: %v", r.args, got[i], want[i])
+			p.t.Errorf("the replies differ: %.2000s\nringd: %.2000v\nRedis: %.2000v", fmt.Sprintf("%.1000q", r.args), got[i], want[i])
 			break
 		}
 	}

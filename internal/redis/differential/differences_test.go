@@ -2,6 +2,7 @@ package differential
 
 import (
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -36,11 +37,23 @@ func (r request) hasDuration(highest int64) bool {
 	return r.is("expire pexpire setex psetex") && r.hasNumber(2, 1, highest)
 }
 
+// setsLowestInteger reports whether a BITFIELD has a SET with about the lowest integer.
+func (r request) setsLowestInteger() bool {
+	for i, arg := range r.args {
+		if strings.EqualFold(arg, "SET") && r.hasNumber(i+3, math.MinInt64, math.MinInt64/2) {
+			return true
+		}
+	}
+	return false
+}
+
 // isComparable reports whether both servers have to answer a request alike.
 func (redis reference) isComparable(r request) bool {
 	switch {
 	case r.hasDuration(1_000_000): // the key might expire at one server before the other is asked
 	case r.is("setrange") && r.hasNumber(2, 1<<20, math.MaxInt64): // the refusal names ringd's setting
+	case r.is("bitfield") && r.hasOption("SAT") && r.setsLowestInteger(): // Redis' check overflows, and takes it for too high
+	case r.dependsOnIdleTime():
 	case r.is("srandmember hrandfield zrandmember") && r.hasNumber(2, -math.MaxInt64, -1<<18): // Redis would never finish
 	case r.is("sscan hscan zscan scan") && !r.asksForAll(): // cursors and pages are each server's own
 	case r.is("eval eval_ro") && len(r.args) > 1 && !strings.HasPrefix(r.args[1], "return"): // syntax errors are worded differently
@@ -49,6 +62,12 @@ func (redis reference) isComparable(r request) bool {
 		return !redis.is70 || !changedIn72(r)
 	}
 	return false
+}
+
+// isComparableIfLarge is false for LCS, which takes too long, and for the scans of collections, which compareData follows to the end.
+// An approximate trim needs a LIMIT, because the default of Redis is 100 nodes, and a node has one entry here.
+func isComparableIfLarge(r request) bool {
+	return !r.is("lcs hscan sscan zscan") && (!r.hasOption("~") || r.hasOption("LIMIT"))
 }
 
 // asksForAll reports whether a scan starts at the beginning, and has a count that is above the size of any collection.
@@ -64,6 +83,7 @@ func (r request) asksForAll() bool {
 // changedIn72 reports whether Redis 7.0 answers a request differently from 7.2.
 func changedIn72(r request) bool {
 	return r.is("zrank zrevrank") && len(r.args) > 3 || // WITHSCORE is new
+		r.hasHugeTimeout() ||
 		r.is("lpos") && r.hasOption("RANK") && r.hasOption("-9223372036854775808") // 7.0 accepts this rank
 }
 
@@ -73,6 +93,8 @@ func settle(r request) (before, after []request) {
 		return nil, nil
 	}
 	switch key := r.args[1]; {
+	case r.is(blockingPops): // it might wait for ever
+		return feed(r), nil
 	case r.is("spop"): // each server has removed other members
 		return nil, []request{newRequest("SCARD", key), newRequest("DEL", key)}
 	case r.hasDuration(math.MaxInt64): // each server has read its own clock
@@ -88,23 +110,40 @@ func settle(r request) (before, after []request) {
 	return nil, nil
 }
 
+// longWord matches a word of which an error of ringd quotes only the beginning.
+var longWord = regexp.MustCompile(`(\w{128})\w+`)
+
 // agrees reports whether ringd's reply to a request is as good as that of Redis.
 func (redis reference) agrees(r request, got, want resp.Reply) bool {
 	switch {
 	case got.Kind != want.Kind:
 		return false
-	case want.IsError() || want.Kind == resp.KindStatus:
+	case redis.is70 && strings.HasPrefix(want.Text, "ERR Unbalanced"): // 7.2 names the command
+		return strings.HasPrefix(got.Text, "ERR Unbalanced")
+	case redis.is70 && strings.HasPrefix(want.Text, "ERR Elements are too large"): // its XADD says so if no sequence is left
+		return strings.Contains(got.Text, "equal or smaller")
+	case want.IsError():
+		want.Text = longWord.ReplaceAllString(want.Text, "$1")
+	case want.Kind == resp.KindStatus:
 	case r.is("ttl pttl") && want.Integer > 0: // the servers are asked one after the other
 		return math.Abs(float64(got.Integer-want.Integer)) < map[string]float64{"ttl": 120, "pttl": 120_000}[r.subject]
 	case r.is("spop srandmember hrandfield zrandmember randomkey time"): // only the form is given
 		return equal(got, want, func(_, _ string) bool { return true })
+	case r.is("memory"): // each server has its own format
+		return got.Integer > 0 == (want.Integer > 0)
+	case r.is("xpending"):
+		got, want = withRoughAges(got, false), withRoughAges(want, false)
+	case r.is("xinfo xread xreadgroup"):
+		if got, want = redis.comparableInfo(got), redis.comparableInfo(want); slices.Contains(r.args, inVersion3) {
+			got, want = sorted(got, 2), sorted(want, 2)
+		}
 	case r.is("scan"): // compareData follows the cursors to the end
 		return len(got.Elements) == len(want.Elements)
 	case r.is("smembers sunion sinter sdiff sscan keys"):
 		got, want = sorted(got, 1), sorted(want, 1)
 	case r.is("hgetall lcs") && slices.Contains(r.args, inVersion3): // the map went through a table of Lua
 		got, want = sorted(got, 2), sorted(want, 2)
-	case strings.HasPrefix(r.subject, "z"):
+	case strings.HasPrefix(r.subject, "z"), strings.HasPrefix(r.subject, "bz"):
 		return equal(got, want, redis.sameScore)
 	}
 	return equal(got, want, func(a, b string) bool { return a == b })

@@ -126,6 +126,51 @@ func TestLuaRecords(t *testing.T) {
 	})
 }
 
+// TestLuaValues has cmsgpack and cjson write and read random values, and what is left of those after some damage.
+func TestLuaValues(t *testing.T) {
+	const frame = `local json = cjson.new() local function try(f, ...) local all = {pcall(f, ...)}
+			return all[1] and cmsgpack.pack(unpack(all, 1, table.maxn(all))) or all[2]:match("[^:(]*$") end
+		local value, cut, code = %s, %d, %d
+		local packed = cmsgpack.pack(value, value)
+		local replies = {packed, %s, try(json.encode, value), try(cmsgpack.unpack_one, packed), try(cmsgpack.unpack_limit, packed, 2, code %% 2 * #packed / 2),
+			try(cmsgpack.unpack, packed:sub(1, cut)), try(cmsgpack.unpack_one, string.char(code) .. "\0\0\0\1\2\3\4\5" .. ("\0"):rep(40)), try(json.decode, ARGV[1])}
+		return replies`
+	g := readGrammar(t, "values.txt")
+	inBothProtocols(t, newExecutor, func(p pair, random *rand.Rand) {
+		draw := func(rule, separator string) string { return strings.Join(g.expand(random, rule), separator) }
+		for sent := 0; sent < cmp.Or(*commands, 300) && !p.t.Failed(); sent++ {
+			source := fmt.Sprintf(frame, draw("value", " "), random.IntN(20), 0x90+random.IntN(0x70), draw("settings", " "))
+			if refused := p.compare(newRequest("EVAL", source, "0", draw("json", ""))); refused > 0 {
+				p.t.Errorf("the grammar has made a wrong program: %s", source)
+			}
+		}
+	})
+}
+
+// TestLuaTables changes tables whose integer keys lie close together or far apart.
+func TestLuaTables(t *testing.T) {
+	const source = `local t, seen = {[40] = "a", [90] = "b", 1, x = 0}, {}
+		for i = 1, #ARGV, 3 do
+			local from, to = tonumber(ARGV[i]), tonumber(ARGV[i + 1])
+			for k = from, to, from < to and 1 or -1 do t[k] = ARGV[i + 2] ~= "0" and i or nil end
+			seen[#seen + 1] = {t[from] or 0, rawget(t, to + 1) or 0, t[40] or 0, table.maxn(t), t[#t + 1] == nil, cmsgpack.pack(unpack(t, from, from + 2))}
+		end
+		local keys = {}
+		for k, v in pairs(t) do keys[#keys + 1], t[k] = k .. "=" .. v, nil end
+		table.sort(keys)
+		return {seen, table.concat(keys, " "), next(t) == nil}`
+	inBothProtocols(t, newExecutor, func(p pair, random *rand.Rand) {
+		for sent := 0; sent < cmp.Or(*commands, 200) && !p.t.Failed(); sent++ {
+			args := []string{"EVAL", source, "0"}
+			for range 8 {
+				from := pick(random, []int{0, 0, 0, 900_000}) + random.IntN(150)
+				args = append(args, fmt.Sprint(from), fmt.Sprint(from+random.IntN(80)-40), fmt.Sprint(random.IntN(4)))
+			}
+			p.compare(newRequest(args...))
+		}
+	})
+}
+
 func TestDescribe(t *testing.T) {
 	inBothProtocols(t, newExecutor, func(p pair, _ *rand.Rand) {
 		for _, line := range []string{

@@ -24,6 +24,7 @@ type generator struct {
 	random  *rand.Rand
 	redis   reference
 	member  bool // the requests go to a member, and not only to an execution
+	large   bool // the grammar has the rules of large.txt
 }
 
 func (g *generator) oneIn(n int) bool { return g.random.IntN(n) == 0 }
@@ -41,8 +42,12 @@ func (g *generator) next() []request {
 
 func (g *generator) step() []request {
 	r := g.draw("command")
+	if g.large && g.oneIn(6) {
+		r = g.draw("resize")
+	}
 	before, after := settle(r)
-	if g.oneIn(8) {
+	before = append(before, g.redis.prepareStream(r)...)
+	if g.oneIn(8) && !(g.redis.is70 && r.is(blockingPops)) { // 7.0 refuses these in scripts
 		r = g.inScript(r)
 	}
 	return slices.Concat(before, []request{r}, after)
@@ -54,7 +59,7 @@ func (g *generator) draw(rule string) request {
 		for g.oneIn(6) {
 			args = g.spoil(args)
 		}
-		if r := newRequest(args...); g.redis.isComparable(r) {
+		if r := newRequest(args...); g.redis.isComparable(r) && !(g.member && r.surprisesWatcher()) && (!g.large || isComparableIfLarge(r)) {
 			return r
 		}
 	}

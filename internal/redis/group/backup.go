@@ -1,72 +1,91 @@
 package group
 
 import (
-	"bytes"
-	"slices"
+	"cmp"
+	"math"
 	"time"
+
+	"github.com/ringd/ringd/internal/redis/paged"
+	"github.com/ringd/ringd/internal/redis/value"
 )
 
-// Saved returns what a backup keeps of the group: the keys that exist at a time, without their stamps. It is nil if there are none.
-func (g *Group) Saved(now time.Time) *Group {
+// Saved returns what a backup keeps of the group: the keys that exist at a time, without their stamps. It reports false if the backup
+// has to keep parts instead, because the keys need pages or have a form that not every release reads.
+func (g *Group) Saved(now time.Time) (_ *Group, isWhole bool) {
+	if g.HasShelf() {
+		return nil, false
+	}
 	live := g.Live(now)
-	if len(live) == 0 {
-		return nil
-	}
 	for i := range live {
-		live[i].Stamp = 0
-	}
-	return &Group{entries: live, bytes: SizeOf(live)}
-}
-
-// restore takes a StepAdd or a StepReplace.
-func (r *Round) restore(s *Step) Result {
-	g := r.group
-	if len(g.Ledger.Intents) > 0 {
-		return r.draft.blockedBy(&g.Ledger.Intents[0])
-	}
-	writes := slices.DeleteFunc(slices.Clone(s.Entries), func(e Entry) bool { return isSameKey(e, g.Entry(e.Name)) })
-	if s.Kind == StepReplace {
-		writes = append(s.removals(g.Live(r.draft.Earliest)), writes...)
-	}
-	if len(writes) == 0 {
-		return Result{Outcome: Equal}
-	}
-	if s.Kind == StepAdd {
-		if writes = slices.DeleteFunc(writes, func(e Entry) bool { return g.Entry(e.Name).HasValue() }); len(writes) == 0 {
-			return Result{Outcome: Kept}
+		if live[i].Stamp = 0; !value.IsStoredPlain(live[i].encoded) {
+			return nil, false
 		}
 	}
-	if !r.hasRoomFor(writes) {
-		return Result{Outcome: TooLarge}
-	}
-	for _, e := range writes {
-		r.write(e)
-	}
-	return Result{}
+	return &Group{entries: live, bytes: SizeOf(live)}, true
 }
 
-// removals returns the writes that remove those of the live keys which a StepReplace concerns and does not bring. The last key
-// comes first, because a group removes its last entry fastest.
-func (s *Step) removals(live []Entry) (writes []Entry) {
-	for _, e := range slices.Backward(live) {
-		_, isNamed := slices.BinarySearch(s.Names, e.Name)
-		if _, isBrought := search(s.Entries, e.Name); !isBrought && (isNamed || len(s.Names) == 0) {
-			writes = append(writes, Entry{Name: e.Name})
+// A Part is what a backup keeps of one key, or of one run of its items (see value.Partial). The runs come before their key.
+type Part struct {
+	Place
+	// From is the number of the key's items in earlier parts.
+	From      int
+	IsRun     bool
+	ExpiresAt int64
+	Value     []byte
+}
+
+// Entry returns the entry with which a StepAdd or a StepReplace restores the part.
+func (p Part) Entry() Entry { return Entry{Name: p.Name, ExpiresAt: p.ExpiresAt, encoded: p.Value} }
+
+// A Bookmark is a state of a group, and the first of its parts that was not read yet.
+type Bookmark struct {
+	Group *Group
+	place Place
+	from  int
+}
+
+// partOverhead is about what a backup takes for a part besides its name and its value.
+const partOverhead = 64
+
+// Read returns parts of about so many bytes, and moves the bookmark past them. It panics as the methods of package paged do.
+func (b *Bookmark) Read(room int, now time.Time) (parts []Part, isLast bool, _ error) {
+	add := func(p Part) { parts, room = append(parts, p), room-partOverhead-len(p.Name)-len(p.Value) }
+	for at, e := range b.Group.From(b.place, now) {
+		if at != b.place {
+			b.place, b.from = at, 0
 		}
-	}
-	return writes
-}
-
-// Names returns the names of all keys of the group in order, also of those that have expired.
-func (g *Group) Names() (names []string) {
-	for _, e := range g.entries {
-		if e.HasValue() {
-			names = append(names, e.Name)
+		if e.IsPaged() {
+			v, err := e.valueIn(b.Group.Pages)
+			if err != nil {
+				return nil, false, err
+			}
+			for name := partialName(e); room > 0; {
+				run := value.RunOf(v, name, b.from)
+				if run.Len() == 0 {
+					break
+				}
+				add(Part{at, b.from, true, e.ExpiresAt, value.Append(nil, run)})
+				b.from += run.Len()
+			}
 		}
+		if room <= 0 {
+			return parts, false, nil
+		}
+		add(Part{at, b.from, false, e.ExpiresAt, e.encoded})
 	}
-	return names
+	return parts, true, nil
 }
 
-func isSameKey(a, b Entry) bool {
-	return a.Name == b.Name && a.ExpiresAt == b.ExpiresAt && bytes.Equal(a.appendValue(nil), b.appendValue(nil))
+// Encode returns the bookmark for a cursor. It has only the keys of the group.
+func (b *Bookmark) Encode() []byte {
+	keys := Group{entries: b.Group.entries, shelf: b.Group.shelf, bytes: b.Group.bytes}
+	return appendText(appendNumber(appendText(nil, b.place.Name), b.from), keys.Encode())
+}
+
+// DecodeBookmark is the reverse of Bookmark.Encode. Pages becomes Group.Pages.
+func DecodeBookmark(encoded []byte, pages paged.Store) (_ *Bookmark, err error) {
+	d := &decoder{rest: encoded}
+	b := &Bookmark{place: PlaceOf(d.text()), from: d.below(math.MaxInt)}
+	b.Group, err = Decode(d.bytes(), pages)
+	return b, cmp.Or(d.end(), err)
 }

@@ -25,8 +25,9 @@ func (r *Round) lock(s *Step) Result {
 	default:
 		r.enter(replica.StepExtend, s)
 	}
+	r.expire(s.Names...)
 	claim := &g.Ledger.IntentOf(s.Transaction.ID).Claim
-	claim.names, r.hasEffect = append(claim.names, s.Names...), true
+	claim.names, r.hasEffect = slices.Concat(claim.names, s.Names), true // a clone of the group keeps the old names
 	slices.Sort(claim.names)
 	if entries := g.EntriesOf(s.Names); SizeOf(entries) <= resultBytesMax {
 		return Result{Entries: entries}
@@ -42,7 +43,7 @@ func (r *Round) stage(s *Step) Result {
 	case !r.hasRoomFor(s.Entries):
 		return Result{Outcome: TooLarge}
 	}
-	for _, e := range s.Entries {
+	for e := range r.group.loadingEntries(s.Entries) {
 		r.noteWrite(r.group.Entry(e.Name), e)
 	}
 	own.Claim.Writes = s.Entries
@@ -69,26 +70,4 @@ func (r *Round) enter(kind replica.StepKind, s *Step) Result {
 		return Result{Outcome: Aborted}
 	}
 	return Result{}
-}
-
-// hasRoomFor reports whether the group stays within its limit after the writes, or at least does not grow.
-func (r *Round) hasRoomFor(writes []Entry) bool {
-	growth := r.group.growthBy(writes)
-	return growth <= 0 || r.group.promisedBytes()+growth <= r.draft.BytesMax
-}
-
-func (g *Group) growthBy(writes []Entry) (bytes int) {
-	for _, e := range writes {
-		bytes += e.size() - g.Entry(e.Name).size()
-	}
-	return bytes
-}
-
-// promisedBytes returns the size that the entries may reach by the writes that are staged.
-func (g *Group) promisedBytes() int {
-	bytes := g.bytes
-	for _, in := range g.Ledger.Intents {
-		bytes += max(g.growthBy(in.Claim.Writes), 0)
-	}
-	return bytes
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
-	"github.com/ringd/ringd/internal/redis/value"
+	"github.com/ringd/ringd/internal/redis/paged"
 )
 
 // World is what commands depend on, besides their keys.
@@ -17,8 +17,12 @@ type World struct {
 	Earliest, Latest time.Time
 	// Seed is a random number.
 	Seed uint64
-	// BytesMax bounds the entries of a group.
+	// BytesMax bounds the entries of a group. With HasPages, it only bounds names and elements.
 	BytesMax int
+	// HasPages says that all members know pages.
+	HasPages bool
+	// CheckRecent is that of command.Execution.
+	CheckRecent func() error
 	// Eval runs scripts.
 	Eval func(*command.Execution, command.Script) (resp.Reply, error)
 	// IsTimeUp reports whether further commands would delay the answers to the earlier ones for too long. Nil means never.
@@ -58,8 +62,9 @@ type Draft struct {
 	isWritten map[command.Key]bool
 	growth    int // of all groups together
 
-	blocker *intent // that has refused the last access
-	isSlow  bool    // a script has taken too long for Try
+	blocker     *intent // that has refused the last access
+	slowScripts int     // counts those that have taken too long for Try
+	round       *Round  // that the draft belongs to, or nil
 }
 
 // overwritten is an entry as it was before a write.
@@ -67,6 +72,14 @@ type overwritten struct {
 	key    command.Key
 	group  *Group
 	before Entry
+}
+
+// after returns the entry as it is now. A key that was written is not on the shelf.
+func (u *overwritten) after() Entry {
+	if i, exists := search(u.group.entries, u.key.Name); exists {
+		return u.group.entries[i]
+	}
+	return Entry{Name: u.key.Name}
 }
 
 // errOutOfReach stops commands at a key that is in another group, is locked, or has to be removed first because it has expired.
@@ -79,20 +92,33 @@ func (d *Draft) draw() uint64 {
 }
 
 // read returns the entry of a key, or nil if it has none.
-func (d *Draft) read(key command.Key) (*Entry, error) {
+func (d *Draft) read(key command.Key) (e *Entry, err error) {
 	g := d.Groups.Find(key)
 	if g == nil {
 		return nil, errOutOfReach
 	}
-	i, exists := search(g.entries, key.Name)
-	if holder := g.holderOf(key.Name); exists && g.entries[i].hasExpired(d.Earliest.UnixMilli()) || holder != nil && holder.Claim.changes(key.Name) {
+	if i, exists := search(g.entries, key.Name); exists {
+		e = &g.entries[i]
+	} else if g.shelf.Len() > 0 {
+		if e, err = d.readShelf(g, key.Name); err != nil {
+			return nil, err
+		}
+	}
+	if holder := g.holderOf(key.Name); e != nil && e.hasExpired(d.Earliest.UnixMilli()) || holder != nil && holder.Claim.changes(key.Name) {
 		d.blocker = holder
 		return nil, errOutOfReach
 	}
-	if !exists {
+	return e, nil
+}
+
+// readShelf returns a copy of an entry on the shelf, or nil.
+func (d *Draft) readShelf(g *Group, name string) (_ *Entry, err error) {
+	defer paged.Catch(&err)
+	e := g.shelved(name)
+	if e.isMissing() || d.round != nil && d.round.removeIfExpired(e) {
 		return nil, nil
 	}
-	return &g.entries[i], nil
+	return &e, nil
 }
 
 // Get implements command.Keyspace.
@@ -102,7 +128,7 @@ func (d *Draft) Get(key command.Key) (command.Entry, error) {
 		return command.Entry{}, err
 	}
 	if e.decoded == nil {
-		if e.decoded, err = value.Decode(e.encoded); err != nil {
+		if e.decoded, err = e.valueIn(d.Groups.Find(key).Pages); err != nil {
 			return command.Entry{}, command.OwnRefusal("ERR " + err.Error())
 		}
 	}
@@ -111,43 +137,51 @@ func (d *Draft) Get(key command.Key) (command.Entry, error) {
 
 // Apply implements command.Keyspace.
 func (d *Draft) Apply(changes []command.Change) error {
-	first, bytesBefore := len(d.undo), make(map[*Group]int)
+	first := len(d.undo)
 	if len(changes) > 1 { // in another order, each new key would move many entries of its group
 		changes = slices.SortedFunc(slices.Values(changes), func(a, b command.Change) int { return strings.Compare(a.Name, b.Name) })
 	}
-	for _, c := range changes {
-		g := d.Groups.Find(c.Key)
-		if g == nil {
-			return errOutOfReach
-		}
-		if d.blocker = g.holderOf(c.Name); d.blocker != nil {
-			return errOutOfReach
-		}
-		if _, ok := bytesBefore[g]; !ok {
-			bytesBefore[g] = g.bytes
-		}
-		after := Entry{Name: c.Name}
-		if c.Value != nil {
-			after.Stamp, after.ExpiresAt, after.decoded = d.draw(), c.ExpiresAt, c.Value
-		}
-		d.undo = append(d.undo, overwritten{c.Key, g, g.Entry(c.Name)})
-		// The remaining changes can free at most the bytes that the group had before.
-		if g.Put(after); g.bytes-bytesBefore[g] > max(d.BytesMax, bytesBefore[g]) {
-			break
-		}
+	growth, err := d.write(changes)
+	if err != nil {
+		d.undoFrom(first)
+		return err
 	}
-	growth := d.growth
-	for g, before := range bytesBefore {
-		if growth += g.bytes - before; g.bytes > before && g.promisedBytes() > d.BytesMax {
-			d.undoFrom(first)
-			return command.TooLarge(d.BytesMax)
-		}
-	}
-	d.growth = growth
+	d.growth += growth
 	if d.dropRewrites(first); d.growth > max(CallBytesMax, d.BytesMax) {
 		return ErrTooMuch
 	}
 	return nil
+}
+
+// write makes changes until one fails. It returns by how much they have made the stored forms of their groups larger.
+func (d *Draft) write(changes []command.Change) (growth int, err error) {
+	defer paged.Catch(&err)
+	added := make(map[*Group]int)
+	for _, c := range changes {
+		g := d.Groups.Find(c.Key)
+		if g == nil {
+			return 0, errOutOfReach
+		}
+		if d.blocker = g.holderOf(c.Name); d.blocker != nil {
+			return 0, errOutOfReach
+		}
+		before, after := g.Entry(c.Name), Entry{Name: c.Name}
+		if c.Value != nil {
+			after.Stamp, after.ExpiresAt, after.decoded = d.draw(), c.ExpiresAt, c.Value
+		}
+		g.putOne(after)
+		d.undo, growth = append(d.undo, overwritten{c.Key, g, before}), growth+after.size()-before.size()
+		// The remaining changes can free at most the bytes that the group had before.
+		if added[g] += after.weight() - before.weight(); !d.HasPages && added[g] > max(d.BytesMax, g.bytes-added[g]) {
+			break
+		}
+	}
+	for g, bytes := range added {
+		if bytes > 0 && !d.admits(g, 0) {
+			return 0, d.TooLarge()
+		}
+	}
+	return growth, nil
 }
 
 // dropRewrites removes those of undo[first:] whose keys were written before. A MULTI may make thousands of versions of a large value.
@@ -170,28 +204,6 @@ func (d *Draft) dropRewrites(first int) {
 // Growth returns by how many bytes the changes have made the groups larger.
 func (d *Draft) Growth() int { return max(d.growth, 0) }
 
-// NeverFits reports whether the arguments of a command alone would make a group larger than bytesMax. That is 0 if it is unknown.
-func NeverFits(row *command.Row, args []string, bytesMax int) bool {
-	if row.Name != "mset" || bytesMax == 0 || len(args)*entryOverhead < bytesMax || len(args)%2 == 0 {
-		return row.NeverFits(args, bytesMax)
-	}
-	isCounted, bytesOf := map[string]bool{}, map[string]int{}
-	for i := len(args) - 2; i > 0; i -= 2 { // the last value of a key is the one that stays
-		if name, tag := args[i], TagOf(args[i]); tag != name && !isCounted[name] {
-			isCounted[name] = true
-			if bytesOf[tag] += entryOverhead + len(name) + len(args[i+1]); bytesOf[tag] > bytesMax {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// TooLargeText says that a group would outgrow its limit.
-func TooLargeText(bytesMax int) string {
-	return strings.TrimPrefix(string(command.TooLarge(bytesMax)), "ERR ")
-}
-
 // Undo takes back all changes.
 func (d *Draft) Undo() {
 	d.undoFrom(0)
@@ -203,7 +215,7 @@ func (d *Draft) keep() { d.undo, d.isWritten, d.growth = d.undo[:0], nil, 0 }
 
 func (d *Draft) undoFrom(first int) {
 	for _, u := range slices.Backward(d.undo[first:]) {
-		u.group.Put(u.before)
+		u.group.put(u.before)
 	}
 	d.undo = d.undo[:first]
 }
@@ -213,10 +225,10 @@ func (d *Draft) Writes() map[ID][]Entry {
 	writes := make(map[ID][]Entry)
 	for _, u := range d.undo {
 		id := Of(u.key)
-		writes[id] = append(writes[id], u.group.Entry(u.key.Name))
+		writes[id] = append(writes[id], u.after())
 	}
 	for _, entries := range writes {
-		slices.SortFunc(entries, func(a, b Entry) int { return strings.Compare(a.Name, b.Name) })
+		slices.SortFunc(entries, compareNames)
 	}
 	return writes
 }

@@ -3,7 +3,9 @@ package group
 import (
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/ringd/ringd/internal/redis/paged"
 	"github.com/ringd/ringd/internal/redis/value"
 )
 
@@ -19,6 +21,8 @@ type Entry struct {
 	// The value is decoded when a command first needs it, and encoded when the group is.
 	encoded []byte
 	decoded value.Value
+	// idle counts the rounds since the entry was written, while its group has a shelf.
+	idle int
 }
 
 // entryOverhead is more than an entry takes besides its name and its value, even together with the header of a group. So a saved
@@ -41,21 +45,62 @@ func (e Entry) isMissing() bool { return !e.HasValue() && e.ExpiresAt == 0 }
 // hasExpired follows Redis, where a key still exists in the millisecond of its expiry.
 func (e Entry) hasExpired(now int64) bool { return e.ExpiresAt != 0 && e.ExpiresAt < now }
 
-func (e Entry) valueBytes() int {
+// isLive reports whether the entry is a key that exists at a time.
+func (e Entry) isLive(now time.Time) bool {
+	return e.HasValue() && !e.hasExpired(now.UnixMilli()) && e.Type() != value.TypePartial
+}
+
+// IsPaged reports whether the value needs the pages of its group.
+func (e Entry) IsPaged() bool {
 	if e.decoded != nil {
-		return e.decoded.Size()
+		return value.IsPaged(e.decoded)
+	}
+	return value.IsStoredPaged(e.encoded)
+}
+
+// isFresh reports whether a command has made the value, so that it has no stored form yet.
+func (e Entry) isFresh() bool { return len(e.encoded) == 0 && e.decoded != nil }
+
+// valueIn returns the value of an entry that has one.
+func (e Entry) valueIn(pages paged.Source) (value.Value, error) {
+	if e.decoded != nil {
+		return e.decoded, nil
+	}
+	return value.Decode(e.encoded, pages)
+}
+
+// detached returns the entry such that another goroutine or member may use it with its own access to the group's pages.
+func (e Entry) detached() Entry {
+	if e.decoded != nil && !value.IsPlain(e.decoded) {
+		e.encoded, e.decoded = e.appendValue(nil), nil
+	}
+	return e
+}
+
+// valueBytes returns the length of the stored value. It is an estimate for a fresh value that is not plain.
+func (e Entry) valueBytes() int {
+	if e.isFresh() {
+		return value.Held(e.decoded)
 	}
 	return len(e.encoded)
 }
 
+// weight is like size, but also counts what is in pages.
+func (e Entry) weight() int {
+	if e.isFresh() {
+		return entryOverhead + len(e.Name) + e.decoded.Size()
+	}
+	return e.size() - len(e.encoded) + value.SizeOf(e.encoded)
+}
+
 func (e Entry) appendValue(buf []byte) []byte {
-	if len(e.encoded) == 0 && e.decoded != nil {
+	if e.isFresh() {
 		return value.Append(buf, e.decoded)
 	}
 	return append(buf, e.encoded...)
 }
 
-// size returns what the entry counts against the limit of its group.
+// size returns about what the entry takes in the stored form of its group.
 func (e Entry) size() int {
 	if e.isMissing() {
 		return 0
@@ -70,6 +115,8 @@ func SizeOf(entries []Entry) (bytes int) {
 	}
 	return bytes
 }
+
+func compareNames(a, b Entry) int { return strings.Compare(a.Name, b.Name) }
 
 // search finds a name among entries that are sorted by their names.
 func search(entries []Entry, name string) (int, bool) {

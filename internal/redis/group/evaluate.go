@@ -14,6 +14,9 @@ import (
 // asks the next runner, so an endless script does not occupy all owners.
 const scriptPatience = 50 * time.Millisecond
 
+// slowScriptsMax is after how many slow scripts a draft returns all further ones. Until then, each quarters the patience.
+const slowScriptsMax = 3
+
 // CallBytesMax bounds the keys that commands hold at once, and separately their replies.
 const CallBytesMax = 32 << 20
 
@@ -25,7 +28,10 @@ var errTooLong = replica.Errorf(replica.KindInvalid, "the commands take too long
 
 // Execution returns an execution on the draft that begins in a database.
 func (d *Draft) Execution(db int) *command.Execution {
-	return &command.Execution{Keyspace: d, DB: db, Now: d.Latest, Seed: d.draw(), Eval: d.Eval, BytesMax: d.BytesMax, IsTimeUp: d.IsTimeUp}
+	return &command.Execution{
+		Keyspace: d, DB: db, Now: d.Latest, Seed: d.draw(), Eval: d.Eval, IsTimeUp: d.IsTimeUp,
+		BytesMax: d.BytesMax, HasPages: d.HasPages, CheckRecent: d.CheckRecent,
+	}
 }
 
 // Evaluate takes a StepRun, and passes each of its commands to run. After an error, the caller has to call Undo.
@@ -76,22 +82,25 @@ func SizeOfReplies(replies []resp.Reply) (size int) {
 }
 
 // Try is Evaluate for a caller who is only known to have the grants that the commands name, in one database. It returns the
-// commands to their sender if they need more than that, a key outside the groups, much time, or larger replies.
+// commands to their sender if they need more than that, a key outside the groups, much time or memory, or larger replies.
 func (d *Draft) Try(db int, s *Step, replyBytesMax int) Result {
 	const checked = command.ReadRight | command.WriteRight | command.ScriptRight
 	x, needsMore := d.Execution(db), false
-	x.Patience, d.blocker = scriptPatience, nil
+	x.Patience, d.blocker = scriptPatience>>(2*min(d.slowScripts, slowScriptsMax)), nil
 	x.List = func([]string) (resp.Reply, error) { return resp.Reply{}, errOutOfReach }
 	x.Allowed = func(in int, need command.Rights, _ string) bool {
-		needsMore = needsMore || in != db || need&^checked != 0 || d.isSlow && need&command.ScriptRight != 0
+		needsMore = needsMore || in != db || need&^checked != 0 || d.slowScripts >= slowScriptsMax && need&command.ScriptRight != 0
 		return !needsMore
 	}
 	result, err := d.Evaluate(s, replyBytesMax, x.Run)
-	if err == nil && !needsMore {
+	if err == nil && !needsMore && (!d.HasPages || d.growth <= heldBytesMax) {
 		return result
 	}
 	d.Undo()
-	if d.isSlow = d.isSlow || errors.Is(err, command.ErrSlow); d.blocker != nil {
+	if errors.Is(err, command.ErrSlow) {
+		d.slowScripts++
+	}
+	if d.blocker != nil {
 		return d.blockedBy(d.blocker)
 	}
 	return Result{Outcome: Returned}

@@ -1,23 +1,32 @@
 package group
 
 import (
+	"bytes"
 	"time"
 
+	"github.com/ringd/ringd/internal/redis/paged"
 	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/replica"
 )
 
 // The stored form of a group is:
 //
-//	group        'R', the version, time as a number, and lists of entries, receipts, intents, commits and pages
+//	group        'R', the version, time as a number, lists of entries, receipts, intents and commits, and an end
 //	entry        name as a text, stamp as a word, expiry as a number, value as a text (see package value)
 //	receipt      sender as a word, serial and time as numbers, results as a text (see wire.go)
 //	intent       transaction, its last renewal as a number, list of names, list of entries
 //	commit       id of the transaction as a word, list of groups
 //	transaction  id as a word, beginning and lease in milliseconds as numbers, primary group
 //
-// The list of pages is reserved for groups that outgrow one value. It is empty, and a group that has pages is refused.
-const header = "R\x01"
+// A group without pages has version 1, and its end is the number 0. In version 2, the end is KeptUntil as a number, idle of each entry as
+// a number, and as a text the root of the shelf (see package paged). The data of an item there is an entry without its name.
+const (
+	header      = "R\x01"
+	pagedHeader = "R\x02"
+)
+
+// HasPages is Group.HasPages for a stored group.
+func HasPages(stored []byte) bool { return bytes.HasPrefix(stored, []byte(pagedHeader)) }
 
 // Encode returns the stored form of the group.
 func (g *Group) Encode() []byte {
@@ -26,34 +35,57 @@ func (g *Group) Encode() []byte {
 	for _, r := range g.Receipts {
 		size += overhead + len(r.results)
 	}
-	buf := appendNumber(append(make([]byte, 0, size), header...), g.time)
+	begin, hasPages := header, g.HasPages()
+	if hasPages {
+		begin = pagedHeader
+	}
+	buf := appendNumber(append(make([]byte, 0, size), begin...), g.time)
 	buf = appendList(buf, g.entries, appendEntry)
 	buf = appendList(buf, g.Receipts, appendReceipt)
 	buf = appendList(buf, g.Ledger.Intents, appendIntent)
 	buf = appendList(buf, g.Ledger.Commits, appendCommit)
-	return appendNumber(buf, 0)
+	if buf = appendNumber(buf, g.KeptUntil); !hasPages {
+		return buf
+	}
+	for _, e := range g.entries {
+		buf = appendNumber(buf, e.idle)
+	}
+	return appendText(buf, g.shelf.Append(nil))
 }
 
-// Decode is the reverse of Encode. The group refers to stored, and never changes it.
-func Decode(stored []byte) (*Group, error) {
+// Decode is the reverse of Encode. The group refers to stored, and never changes it. Pages becomes Group.Pages.
+func Decode(stored []byte, pages paged.Store) (*Group, error) {
 	d := &decoder{rest: stored}
-	d.expect(string(d.take(len(header))) == header)
+	d.expect(string(d.take(len(header))) == header || HasPages(stored))
 	g := &Group{
-		time: d.number(), entries: d.sortedEntries(), Receipts: readList(d, (*decoder).receipt),
+		Pages: pages, time: d.number(), entries: d.sortedEntries(), Receipts: readList(d, (*decoder).receipt),
 		Ledger: txn.LedgerOf[Claim]{Intents: readList(d, (*decoder).intent), Commits: readList(d, (*decoder).commit)},
 	}
-	d.expect(d.number() == 0)
+	if g.KeptUntil = d.number(); HasPages(stored) {
+		for i := range g.entries {
+			g.entries[i].idle = d.below(idleMax + 1)
+		}
+		root := paged.Reader{Rest: d.text(), Source: pages}
+		g.shelf = root.Map()
+		d.expect(!root.IsDamaged && root.Rest == "")
+	}
+	d.expect(g.HasPages() == HasPages(stored))
 	g.bytes = SizeOf(g.entries)
 	return g, d.end()
 }
 
-func appendEntry(buf []byte, e Entry) []byte {
-	buf = appendNumber(appendWord(appendText(buf, e.Name), e.Stamp), e.ExpiresAt)
+func appendEntry(buf []byte, e Entry) []byte { return appendNameless(appendText(buf, e.Name), e) }
+
+func appendNameless(buf []byte, e Entry) []byte {
+	e = e.detached() // so valueBytes is exact
+	buf = appendNumber(appendWord(buf, e.Stamp), e.ExpiresAt)
 	return e.appendValue(appendNumber(buf, e.valueBytes()))
 }
 
-func (d *decoder) entry() Entry {
-	return Entry{Name: d.text(), Stamp: d.word(), ExpiresAt: d.number(), encoded: d.bytes()}
+func (d *decoder) entry() Entry { return d.nameless(d.text()) }
+
+func (d *decoder) nameless(name string) Entry {
+	return Entry{Name: name, Stamp: d.word(), ExpiresAt: d.number(), encoded: d.bytes()}
 }
 
 func (d *decoder) sortedEntries() []Entry {

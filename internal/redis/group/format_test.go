@@ -60,7 +60,7 @@ func TestGoldenBytes(t *testing.T) {
 
 // encodeAgain decodes a group, a batch or an answer, and encodes it. It returns nil for other bytes.
 func encodeAgain(encoded []byte) []byte {
-	if g, err := Decode(encoded); err == nil {
+	if g, err := Decode(encoded, nil); err == nil {
 		return g.Encode()
 	}
 	if b, err := DecodeBatch(encoded); err == nil {
@@ -78,7 +78,7 @@ func TestGroupsOfOtherFormatsAreRefused(t *testing.T) {
 		others = append(others, goldenGroup[:end])
 	}
 	for _, other := range others {
-		if _, err := Decode(fromHex(t, other)); err == nil {
+		if _, err := Decode(fromHex(t, other), nil); err == nil {
 			t.Errorf("%s is taken for a group", other)
 		}
 	}
@@ -100,13 +100,13 @@ func FuzzRound(f *testing.F) {
 	f.Add(fromHex(f, goldenGroup), fromHex(f, goldenBatch))
 	f.Add(new(Group).Encode(), fromHex(f, goldenBatch))
 	f.Fuzz(func(t *testing.T, stored, sent []byte) {
-		g, damage := Decode(stored)
+		g, damage := Decode(stored, nil)
 		batch, err := DecodeBatch(sent)
 		if damage != nil || err != nil {
 			return
 		}
 		_, _ = NewRound(batch.Group, g, testWorld).Execute(&batch)
-		if again, err := Decode(g.Encode()); err != nil || again.bytes != g.bytes {
+		if again, err := Decode(g.Encode(), nil); err != nil || again.bytes != g.bytes {
 			t.Errorf("the group has %d bytes, and counts %d: %v", again.bytes, g.bytes, err)
 		}
 	})

@@ -29,16 +29,20 @@ const (
 )
 
 // TagOf returns the text that Redis Cluster would hash: what stands between the first braces, or else the whole key.
-func TagOf(key string) string {
-	_, rest, _ := strings.Cut(key, "{")
+// From the database command.FirstWithOneTag on, all tags are empty.
+func TagOf(key command.Key) string {
+	if key.DB >= command.FirstWithOneTag {
+		return ""
+	}
+	_, rest, _ := strings.Cut(key.Name, "{")
 	if tag, _, isClosed := strings.Cut(rest, "}"); isClosed && tag != "" {
 		return tag
 	}
-	return key
+	return key.Name
 }
 
 // Of returns the group of a key.
-func Of(key command.Key) ID { return ID{key.DB, string(appendName(make([]byte, 0, 128), key.Name))} }
+func Of(key command.Key) ID { return ID{key.DB, string(appendName(make([]byte, 0, 128), key))} }
 
 // Key returns the strict key that stores the group.
 func (id ID) Key() replica.Key {
@@ -53,7 +57,12 @@ func At(k replica.Key) ID {
 
 // Has reports whether a key belongs to the group.
 func (id ID) Has(key command.Key) bool {
-	return key.DB == id.DB && string(appendName(make([]byte, 0, 128), key.Name)) == id.Name
+	return key.DB == id.DB && string(appendName(make([]byte, 0, 128), key)) == id.Name
+}
+
+// FitsInSomeDatabase reports whether a key belongs to the group of this name in a database with one tag, or in one without.
+func (id ID) FitsInSomeDatabase(name string) bool {
+	return Of(command.Key{Name: name}).Name == id.Name || Of(command.Key{DB: command.FirstWithOneTag}).Name == id.Name
 }
 
 // Compare orders groups.
@@ -61,7 +70,7 @@ func (id ID) Compare(other ID) int {
 	return cmp.Or(cmp.Compare(id.DB, other.DB), strings.Compare(id.Name, other.Name))
 }
 
-func appendName(buf []byte, key string) []byte {
+func appendName(buf []byte, key command.Key) []byte {
 	tag := TagOf(key)
 	buf = appendHash(buf, uint32(xxhash.Sum64String(tag)))
 	if len(tag) <= tagBytesMax {

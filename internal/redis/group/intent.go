@@ -46,9 +46,9 @@ func (g *Group) holderOf(names ...string) *intent {
 
 // EntriesOf returns the entries of those keys that have one.
 func (g *Group) EntriesOf(names []string) (entries []Entry) {
-	for _, name := range names {
+	for name := range g.loadingNames(names) {
 		if e := g.Entry(name); !e.isMissing() {
-			entries = append(entries, e)
+			entries = append(entries, e.detached())
 		}
 	}
 	return entries

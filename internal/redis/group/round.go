@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -14,10 +15,17 @@ const (
 	receiptBytesMax = 16 << 10
 	// aheadMax is how far a stored time may lie in the future before it counts as that of a wrong clock.
 	aheadMax = 10 * time.Second
+	// keptMax is far above any Step.KeepFor. So a backup under a wrong clock does not stop the collector for long.
+	keptMax = 10 * time.Minute
 )
 
 // A Round executes batches on a group, for one write.
 type Round struct {
+	// NoRoom, unless it is nil, is the error of a full disk. The round then refuses each step that adds data.
+	NoRoom error
+	// BeforeStep, unless it is nil, is called before each step. It reports whether the earlier ones have left memory for more.
+	BeforeStep func() bool
+
 	id    ID
 	group *Group
 	draft Draft
@@ -33,18 +41,40 @@ func NewRound(id ID, g *Group, w World) *Round {
 		w.Latest = last // scripts that limit rates rely on a time that does not go back when the runner changes
 	}
 	r := &Round{id: id, group: g, draft: Draft{World: w}}
-	r.draft.Groups = only{id, g}
+	r.draft.Groups, r.draft.round = only{id, g}, r
 	reached := w.Earliest.UnixMilli()
 	g.time = w.Latest.UnixMilli()
 	g.Receipts = slices.DeleteFunc(g.Receipts, func(receipt Receipt) bool { return receipt.expiresAt() <= reached })
+	g.edited, g.isFlushed = nil, false
 	r.hasChanged = g.removeIf(func(e Entry) bool { return e.hasExpired(reached) && g.holderOf(e.Name) == nil })
+	if g.isEdited = r.hasChanged; g.KeptUntil <= reached {
+		g.KeptUntil = 0
+	}
+	g.KeptUntil = min(g.KeptUntil, g.time+keptMax.Milliseconds())
 	return r
+}
+
+// expire does for some keys on the shelf what NewRound does for all others.
+func (r *Round) expire(names ...string) {
+	for name := range r.group.loadingNames(names) {
+		r.removeIfExpired(r.group.shelved(name))
+	}
+}
+
+func (r *Round) removeIfExpired(e Entry) bool {
+	if !e.hasExpired(r.draft.Earliest.UnixMilli()) || r.group.holderOf(e.Name) != nil {
+		return false
+	}
+	r.group.Put(Entry{Name: e.Name})
+	r.hasChanged = true
+	return true
 }
 
 // HasChanged reports whether the group has to be written. Otherwise a majority has to confirm that it is the latest.
 func (r *Round) HasChanged() bool { return r.hasChanged }
 
-// OnlyRemoves reports whether each key that the round has written has become smaller. A nearly full disk takes such a round.
+// OnlyRemoves reports whether each key that the round has written has become smaller, except by taking jobs. A nearly
+// full disk takes such a round.
 func (r *Round) OnlyRemoves() bool { return !r.hasAdded }
 
 // Execute takes the steps of a batch, unless the group has its receipt.
@@ -75,8 +105,9 @@ func (r *Round) takeAll(steps []Step) (results []Result, encoded []byte) {
 	results, encoded = make([]Result, len(steps)), appendNumber(make([]byte, 0, 16*len(steps)), len(steps))
 	for i := range steps {
 		results[i].Outcome = Postponed
-		if i == 0 || len(encoded) < receiptBytesMax && !r.draft.isTimeUp() {
-			results[i] = takers[steps[i].Kind](r, &steps[i])
+		hasMemory := r.BeforeStep == nil || r.BeforeStep()
+		if i == 0 || hasMemory && len(encoded) < receiptBytesMax && !r.draft.isTimeUp() && !r.isFull() {
+			results[i] = r.take(&steps[i])
 		}
 		encoded = appendResult(encoded, results[i])
 	}
@@ -97,19 +128,29 @@ var takers = [kinds]func(*Round, *Step) Result{
 	StepFinish:   byLedger(replica.StepFinish),
 	StepRelease:  byLedger(replica.StepRelease),
 	StepForget:   byLedger(replica.StepForget),
+	StepKeep:     (*Round).keep,
 }
 
 func (r *Round) run(s *Step) Result {
-	result := r.draft.Try(r.id.DB, s, resultBytesMax)
+	result, hadAdded := r.draft.Try(r.id.DB, s, resultBytesMax), r.hasAdded
 	for _, u := range r.draft.undo {
-		r.noteWrite(u.before, r.group.Entry(u.before.Name))
+		r.noteWrite(u.before, u.after())
+	}
+	if r.hasAdded && !hadAdded && !slices.ContainsFunc(s.Commands, takesNoJob) {
+		r.hasAdded = false
 	}
 	r.draft.keep()
 	return result
 }
 
+// takesNoJob is false for the commands with which workers take jobs. They make a key larger, but a queue needs them to drain.
+func takesNoJob(args []string) bool {
+	row, _ := command.Find(args)
+	return row == nil || !slices.Contains([]string{"lmove", "blmove", "rpoplpush", "brpoplpush", "xreadgroup", "xclaim", "xautoclaim"}, row.Name)
+}
+
 func (r *Round) noteWrite(before, after Entry) {
-	r.hasEffect, r.hasAdded = true, r.hasAdded || !after.isMissing() && after.size() >= before.size()
+	r.hasEffect, r.hasAdded = true, r.hasAdded || !after.isMissing() && after.weight() >= before.weight()
 }
 
 // write writes an entry with a new stamp.

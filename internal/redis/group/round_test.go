@@ -30,9 +30,20 @@ func TestARoundEndsWhenItsTimeIsUp(t *testing.T) {
 	expect(2, []Step{increment, increment}, Done, Postponed)
 }
 
-func TestAnUnknownLimitRefusesNoMSET(t *testing.T) {
-	args := []string{"mset", "{a}1", "x"}
-	if row, _ := command.Find(args); NeverFits(row, args, 0) {
-		t.Error("the command is refused")
+func TestOnlySeveralSlowScriptsReturnTheQuickOnes(t *testing.T) {
+	now := time.Unix(1, 0)
+	round := NewRound(Of(command.Key{Name: "k"}), new(Group), World{
+		Earliest: now, Latest: now, BytesMax: 1 << 10,
+		Eval: func(_ *command.Execution, s command.Script) (resp.Reply, error) {
+			if len(s.Keys) > 0 {
+				return resp.Reply{}, command.ErrSlow
+			}
+			return resp.OK(), nil
+		},
+	})
+	slow, quick := Step{Commands: [][]string{{"eval", "return", "1", "k"}}}, Step{Commands: [][]string{{"eval", "return", "0"}}}
+	answer, err := round.Execute(&Batch{Steps: []Step{slow, quick, slow, slow, quick}})
+	if err != nil || answer.Results[1].Outcome != Done || answer.Results[4].Outcome != Returned {
+		t.Errorf("got %v and %v", answer.Results, err)
 	}
 }

@@ -1,6 +1,8 @@
 package group
 
 import (
+	"time"
+
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/replica"
@@ -15,6 +17,7 @@ type Step struct {
 	Names       []string
 	Entries     []Entry // sorted by name
 	Others      []replica.Lock
+	KeepFor     time.Duration
 }
 
 // A Watch is the stamp that WATCH has found at a key.
@@ -42,6 +45,8 @@ const (
 	StepFinish   // carries out the intent's writes, and removes it
 	StepRelease  // removes the intent
 	StepForget   // at the primary: removes the note of the commit
+
+	StepKeep // has the group written, keeps its pages for KeepFor, and removes those of Names that have expired
 	kinds
 )
 
@@ -94,6 +99,10 @@ const (
 	TooLarge          // the group would outgrow its limit
 	Equal             // the group has exactly the entries that it was given
 	Kept              // the group has all keys that were to be added, but differs
+
+	// These occur only once all members know pages. See Result.Err.
+	NoRoom   // the step would add data, and the disks are full
+	Unloaded // the pages that the step needs could not be read
 	outcomes
 )
 

@@ -11,9 +11,10 @@ func (r *Round) watch(s *Step) Result {
 	if holder := g.holderOf(s.Names...); holder != nil {
 		return r.draft.blockedBy(holder)
 	}
-	if g.bytes+sizeOfTexts(s.Names) > 2*r.draft.BytesMax { // a full group can still be watched
+	if bytes := sizeOfTexts(s.Names); bytes > 2*r.draft.BytesMax || !r.draft.HasPages && g.bytes+bytes > 2*r.draft.BytesMax { // a full group can still be watched
 		return Result{Outcome: TooLarge}
 	}
+	r.expire(s.Names...)
 	stamps, life := make([]Entry, len(s.Names)), watchLife.Milliseconds()
 	for i, name := range s.Names {
 		switch e := g.Entry(name); {

@@ -1,6 +1,8 @@
 package group
 
 import (
+	"time"
+
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
 )
@@ -29,6 +31,9 @@ func appendStep(buf []byte, s Step) []byte {
 	if buf = appendNumber(buf, s.Kind); s.Kind == StepRun {
 		return appendList(appendList(buf, s.Commands, appendTexts), s.Watches, appendWatch)
 	}
+	if s.Kind == StepKeep {
+		return appendNumber(appendTexts(buf, s.Names), s.KeepFor)
+	}
 	buf = appendTexts(appendTransaction(buf, s.Transaction), s.Names)
 	return appendList(appendList(buf, s.Entries, appendEntry), s.Others, appendLock)
 }
@@ -37,6 +42,9 @@ func (d *decoder) step() Step {
 	kind := Kind(d.below(int(kinds)))
 	if kind == StepRun {
 		return Step{Commands: readList(d, (*decoder).texts), Watches: readList(d, (*decoder).watch)}
+	}
+	if kind == StepKeep {
+		return Step{Kind: kind, Names: d.texts(), KeepFor: time.Duration(d.number())}
 	}
 	return Step{Kind: kind, Transaction: d.transaction(), Names: d.texts(), Entries: d.sortedEntries(), Others: readList(d, (*decoder).lock)}
 }

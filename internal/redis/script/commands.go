@@ -32,14 +32,40 @@ func (in *interpreter) execute(c sandbox.Call) resp.Reply {
 	if refusal := in.check(row, args); refusal != "" {
 		return refusal.Reply()
 	}
-	before := in.draft.Size()
-	reply, err := in.execution.RunRow(row, args)
+	reply, err := in.runCommand(row, args)
 	c.Abort(err)
-	c.Allocate(max(0, in.draft.Size()-before))
 	if reason, denied := strings.CutPrefix(reply.Text, "NOPERM "); denied && reply.IsError() {
 		return resp.Error("ERR ACL failure in script: " + reason)
 	}
 	return reply
+}
+
+// runCommand executes a command, and counts the memory of its effects.
+//
+// A command may wait for pages or for a listing, so its time is that of the execution, and not the script's own. Patience is about
+// holding others up, and so includes it.
+func (r *run) runCommand(row *command.Row, args []string) (resp.Reply, error) {
+	x := r.execution
+	if x.Patience == 0 {
+		r.stopwatch.pause()
+		defer r.stopwatch.resume()
+	}
+	size, messages := r.draft.Size(), len(x.Messages)
+	reply, err := x.RunRow(row, args)
+	switch {
+	case err != nil:
+		return reply, err
+	case x.IsTimeUp != nil && x.IsTimeUp():
+		return reply, command.ErrTimeUp
+	}
+	growth := r.draft.Size() - size
+	if growth > 0 {
+		growth += len(args) * resp.ReplyOverhead // each may have become an element
+	}
+	for _, m := range x.Messages[messages:] {
+		growth += resp.ReplyOverhead + len(m.Channel) + len(m.Payload)
+	}
+	return reply, r.keep(growth)
 }
 
 func commandArguments(c sandbox.Call) ([]string, command.Refusal) {
@@ -59,7 +85,6 @@ func commandArguments(c sandbox.Call) ([]string, command.Refusal) {
 		default:
 			return nil, "ERR Lua redis lib command arguments must be strings or integers"
 		}
-		c.Allocate(resp.ReplyOverhead + len(args[i])) // the argument may stay, as an element or a message
 	}
 	return args, ""
 }
@@ -71,6 +96,12 @@ func (in *interpreter) check(row *command.Row, args []string) command.Refusal {
 		refusal, _ := command.Unsupported(args[0])
 		return cmp.Or(refusal, "ERR Unknown Redis command called from script")
 	case !row.Takes(len(args)):
+		return "ERR Wrong number of args calling Redis command from script"
+	}
+	switch isKnown, takes := row.Subcommand(args); {
+	case !isKnown:
+		return "ERR Unknown Redis command called from script"
+	case !takes:
 		return "ERR Wrong number of args calling Redis command from script"
 	case row.Name == "info", row.Name == "pubsub", row.Place == command.Listing && row.Is(command.Write): // a flush could not be taken back
 		return command.Refusal("ERR This Redis command is not allowed from script: ringd does not support '" + row.Name + "' there")

@@ -61,7 +61,7 @@ func (r *run) toLua(c sandbox.Call, reply resp.Reply) lua.LValue {
 		}
 		return tagged(c, "map", table)
 	default:
-		return lua.LString(reply.Text)
+		return lua.LString(strings.Clone(reply.Text)) // a part of a larger value would keep all of that in memory
 	}
 }
 
@@ -71,7 +71,7 @@ func (r *run) toReply(ctx context.Context, v lua.LValue, depth int) (resp.Reply,
 		return resp.Error("ERR reached lua stack limit"), nil
 	}
 	reply, elements := r.outline(v)
-	if err := cmp.Or(context.Cause(ctx), r.Allocate(len(reply.Text)+len(elements)*resp.ReplyOverhead)); err != nil {
+	if err := cmp.Or(context.Cause(ctx), r.keep(len(reply.Text)+len(elements)*resp.ReplyOverhead)); err != nil {
 		return resp.Reply{}, err
 	}
 	reply.Elements = slices.Grow(reply.Elements, len(elements))

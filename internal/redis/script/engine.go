@@ -8,7 +8,6 @@ import (
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
-	"github.com/ringd/ringd/internal/redis/script/sandbox"
 )
 
 // An Engine runs scripts. It is safe for concurrent use.
@@ -22,7 +21,6 @@ type Engine struct {
 
 // NewEngine returns an engine whose running scripts together stay within shared.
 func NewEngine(limits Limits, shared *memory.Limit) *Engine {
-	limits.MemoryBytes = min(limits.MemoryBytes, sandbox.MemoryBytesMax)
 	return &Engine{
 		limits:       limits,
 		shared:       shared,
@@ -58,20 +56,22 @@ func (e *Engine) Eval(x *command.Execution, request command.Script) (resp.Reply,
 	if 0 < x.Patience && x.Patience < limit {
 		limit, errTime = x.Patience, command.ErrSlow
 	}
-	ctx, cancel := context.WithTimeoutCause(context.Background(), limit, errTime)
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(context.Background())
+	defer cancel(nil)
 
 	in, _ := e.interpreters.Get().(*interpreter)
 	in.run = run{
-		budget:    budget{limit: e.limits.MemoryBytes, shared: e.shared},
+		budget:    budget{limit: e.limits.MemoryBytes, shared: e.shared, measure: in.machine.HeldBytes},
+		stopwatch: startStopwatch(limit, func() { cancel(errTime) }),
 		execution: x,
 		draft:     command.Draft{Base: x.Keyspace},
 		readOnly:  request.ReadOnly || code.noWrites,
 		version:   resp.Version2,
 	}
 	reply, err := in.transact(ctx, code, request)
+	in.stopwatch.pause()
 	// The stacks of a machine may still refer to values of the script, so it is kept only if those are small.
-	if in.release(); in.excess() == 0 {
+	if in.release(); !in.wasLarge {
 		in.run = run{}
 		e.interpreters.Put(in)
 	}

@@ -21,6 +21,7 @@ type interpreter struct {
 // A run is the state of the script that an interpreter is running.
 type run struct {
 	budget
+	stopwatch stopwatch
 	execution *command.Execution
 	draft     command.Draft
 	readOnly  bool
@@ -40,11 +41,13 @@ func newInterpreter() *interpreter {
 func (in *interpreter) transact(ctx context.Context, code *compiled, request command.Script) (resp.Reply, error) {
 	x := in.execution
 	db, messages, isTimeUp := x.DB, x.Messages, x.IsTimeUp
-	x.Keyspace, x.IsTimeUp = &in.draft, func() bool { return ctx.Err() != nil }
+	if x.Keyspace = &in.draft; x.Patience > 0 {
+		x.IsTimeUp = func() bool { return ctx.Err() != nil }
+	}
 	reply, err := in.evaluate(ctx, code, request)
 	x.Keyspace, x.DB, x.IsTimeUp = in.draft.Base, db, isTimeUp
 	if errors.Is(err, command.ErrTimeUp) {
-		err = context.Cause(ctx)
+		err = cmp.Or(context.Cause(ctx), err)
 	} else if reply.IsError() {
 		err = asOwn(reply.Text)
 	}
@@ -73,13 +76,13 @@ func (in *interpreter) evaluate(ctx context.Context, code *compiled, request com
 
 func (in *interpreter) defineList(name string, texts []string) error {
 	list := in.machine.NewTable(len(texts), 0)
+	in.machine.Define(name, list)
 	for _, text := range texts {
 		if err := in.Allocate(sandbox.EntryBytes + len(text)); err != nil {
 			return err
 		}
 		list.Append(lua.LString(text))
 	}
-	in.machine.Define(name, list)
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ringd/ringd/internal/base/memory"
@@ -48,6 +49,7 @@ func TestTimeLimit(t *testing.T) {
 		`while true do end`,
 		`while true do pcall(function() while true do end end) end`,
 		`local function f() return f() end f()`,
+		`while true do redis.call("GET", "k") end`,
 		`xpcall(error, function() repeat until false end)`,
 		`string.find(("a"):rep(200), ("a*"):rep(50) .. "b")`,
 		`string.gsub(("("):rep(1e6), "%b()", "")`,
@@ -70,7 +72,7 @@ func TestMemoryLimit(t *testing.T) {
 		`for i = 1, 1e9 do t[i] = i end`,
 		`for i = 1, 1e9 do rawset(t, -i, i) end`,
 		`for i = 1, 1e9 do table.insert(t, s:upper()) end`,
-		`for i = 1, 1e9 do t[i] = select(2, pcall(error, s)) end`,
+		`for i = 1, 1e9 do t[i] = select(2, pcall(function() error(s) end)) end`,
 		`for i = 1, 1e9 do t[i] = {} t[i][1e5] = 1 end`,
 		`while true do t = {t} end`,
 		`while true do t = {[1e5] = t} end`,
@@ -81,6 +83,15 @@ func TestMemoryLimit(t *testing.T) {
 		`for i = 1, 1e9 do redis.call("SETRANGE", i, 1e5, "x") end`,
 		`while true do redis.call("PUBLISH", "c", s) end`,
 		`t[1], t[2] = t, t return t`,
+		`while true do s = cmsgpack.pack(s, s) end`,
+		`for i = 1, 16 do t = {t, t, t, s} end cmsgpack.pack(t)`,
+		`cmsgpack.unpack("\221\255\255\255\255" .. ("\144"):rep(1e6))`,
+		`cjson.encode_sparse_array(false, 0) cjson.encode({[2^40] = 1})`,
+		`for i = 1, 1e9 do t[i] = cjson.new() end`,
+		`for i = 1, 1e9 do t[s .. i] = 1 t[s .. i] = nil end`,
+		`for i = 1, 1e9 do t[i] = s:upper():gmatch("x") end`,
+		`local function f(...) return 1 + f(s:upper()) end f()`,
+		`local function f(a, b) pcall(f, s:upper(), s:upper()) end f()`,
 	} {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
@@ -91,6 +102,69 @@ func TestMemoryLimit(t *testing.T) {
 		}
 	}
 	expect(t, x, `return #("x"):rep(3e6)`, ":3000000")
+}
+
+func TestWhatAScriptHasDroppedDoesNotCount(t *testing.T) {
+	x := newExecution(time.Minute)
+	for _, step := range []string{
+		`text = text .. ("x"):rep(5000) .. ","`,
+		`text = ("x"):rep(100) .. text`,
+		`t[i] = {[700001] = 1} t[i][900003 + i] = 1`,
+		`for j = 1, 30 do local dropped = {j} end`,
+		`t[i] = s`,
+		`t[i] = s:upper():sub(1, 9)`,
+		`t[i] = s:upper():match("^X")`,
+		`t[i] = cmsgpack.unpack(cmsgpack.pack("a", s))`,
+		`redis.call("SET", "k", s:upper()) t[i] = redis.call("GETRANGE", "k", 0, 0)`,
+	} {
+		// The commands of a listing run while the script still holds its values.
+		var before, during runtime.MemStats
+		x.List = func([]string) (resp.Reply, error) {
+			runtime.GC()
+			runtime.ReadMemStats(&during)
+			return resp.OK(), nil
+		}
+		runtime.ReadMemStats(&before)
+		expect(t, x, `local s, t, text = ("x"):rep(5e4), {}, "" for i = 1, 300 do `+step+` end local reply = redis.call("DBSIZE") return reply`, "OK")
+		if during.HeapAlloc > before.HeapAlloc+6<<20 {
+			t.Errorf("%s holds %d MiB", step, (during.HeapAlloc-before.HeapAlloc)>>20)
+		}
+	}
+}
+
+func TestAppendingTakesLinearMemory(t *testing.T) {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	expect(t, newExecution(time.Minute), `local a, b, line = "", "b", ("x"):rep(100) for i = 1, 5000 do a, b = a .. line, b .. line end return #a`, ":500000")
+	if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc > 40<<20 {
+		t.Errorf("the script has allocated %d MiB", (after.TotalAlloc-before.TotalAlloc)>>20)
+	}
+}
+
+func TestCommandsHaveTheTimeOfTheExecution(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x, began := newExecution(time.Second), time.Now()
+		x.IsTimeUp = func() bool { return time.Since(began) > time.Minute }
+		x.List = func([]string) (resp.Reply, error) {
+			time.Sleep(2 * time.Second)
+			return resp.OK(), nil
+		}
+		expect(t, x, `redis.call("DBSIZE") return redis.call("DBSIZE")`, "OK")
+		if reply, err := x.Run([]string{"EVAL", `while true do pcall(redis.pcall, "DBSIZE") end`, "0"}); !errors.Is(err, command.ErrTimeUp) {
+			t.Errorf("got %v, %v", reply, err)
+		}
+		x.Patience = time.Second / 2
+		if reply, err := x.Run([]string{"EVAL", `return redis.call("DBSIZE")`, "0"}); !errors.Is(err, command.ErrSlow) {
+			t.Errorf("with little patience: got %v, %v", reply, err)
+		}
+	})
+}
+
+func TestSettingsEndWithTheScript(t *testing.T) {
+	x := newExecution(time.Minute)
+	for range 10 { // the pool of interpreters may drop one
+		expect(t, x, `local before = cjson.encode(1/3) cjson.encode_number_precision(2) return before .. cjson.encode(1/3)`, "0.333333333333330.33")
+	}
 }
 
 func TestScriptsShareTheirMemory(t *testing.T) {
@@ -123,7 +197,8 @@ func TestWrongScripts(t *testing.T) {
 		"tostring(setmetatable({}, {__tostring = tostring}))":    "stack overflow",
 		"string.find('', ('a?'):rep(1e5))":                       "pattern too complex",
 		"local t = {} t[1] = t return t":                         "reached lua stack limit",
-		"redis.call('XADD', 's')":                                "does not support streams",
+		"cmsgpack.unpack(('\\145'):rep(1e5))":                    "stack overflow",
+		"redis.call('PFADD', 's')":                               "does not support HyperLogLog",
 		"redis.call('FLUSHALL')":                                 "not allowed from script",
 		strings.Repeat(" ", 300<<10):                             "longer than the limit",
 		"return " + strings.Repeat("not ", 10_000) + "1":         "too many syntax levels",
@@ -155,7 +230,7 @@ func TestScriptsReachNothingAndLeaveNothing(t *testing.T) {
 			for _, inner in pairs(v) do visit(inner) end
 		end
 		visit(_G)
-		return count`, `":12\r`)
+		return count`, `":13\r`)
 }
 
 func TestAbortsCannotBeCaught(t *testing.T) {

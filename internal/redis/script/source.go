@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha1"
 	"encoding/hex"
+	"slices"
 	"strings"
 
 	"github.com/ringd/ringd/internal/format/resp"
@@ -15,6 +16,14 @@ import (
 func Digest(source string) string {
 	sum := sha1.Sum([]byte(source))
 	return hex.EncodeToString(sum[:])
+}
+
+// newNames are parts of the names of cmsgpack, and of what cjson has besides encode, decode and null.
+var newNames = []string{"cmsgpack", "cjson.new", "encode_sparse", "code_max_depth", "encode_number", "code_invalid", "encode_keep"}
+
+// MayUseNewLibraries reports whether a script names a function that members without state.CapabilityRedisQueues lack.
+func MayUseNewLibraries(source string) bool {
+	return slices.ContainsFunc(newNames, func(name string) bool { return strings.Contains(source, name) })
 }
 
 // A compiled script is ready to run.

@@ -1,8 +1,6 @@
 package store
 
 import (
-	"maps"
-	"slices"
 	"strconv"
 	"time"
 
@@ -10,6 +8,8 @@ import (
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/redis/paged"
+	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -23,68 +23,99 @@ func GroupAt(t replica.BucketType, k replica.Key) (group.ID, bool) {
 	return group.ID{DB: db, Name: k.Key}, hasHash && db >= 0 && db < command.Databases && Bucket(db) == k.Bucket
 }
 
-// Save returns what a backup keeps of the stored value of a group, and when that expires. It is nil if the group has no keys. A value
-// that is no group gives group.ErrFormat.
-func (s *Store) Save(id group.ID, value []byte) (saved []byte, expiresAt int64, _ error) {
-	g, err := group.Decode(value)
-	if err == nil {
-		g, err = s.withCommitted(id, g)
-	}
-	if err != nil {
-		return nil, 0, err
-	}
-	if g = g.Saved(s.member.TimeOfDay().Earliest); g == nil {
-		return nil, 0, nil
-	}
-	return g.Encode(), g.ExpiresAt(), nil
+// Saved is what a backup keeps of a group: either Whole or Parts. It has neither if the group has no keys.
+type Saved struct {
+	Whole     []byte
+	ExpiresAt int64 // of Whole
+	Parts     []group.Part
+	// Bookmark is not nil if there are further parts, which SaveMore returns.
+	Bookmark []byte
 }
 
-// Restore brings back those keys of a saved group that are missing. With overwrite, it also replaces the keys that differ, and
-// removes the keys that only the earlier states of the group have. It leaves all other keys alone. The outcome is group.Done, Equal
-// or Kept.
-func (s *Store) Restore(id group.ID, saved *group.Group, earlier []*group.Group, overwrite bool) (group.Outcome, error) {
+const (
+	// savedBytes is about how many bytes of parts are read at a time.
+	savedBytes = 1 << 20
+	// keepFor is how long a bookmark can be used, at least.
+	keepFor = 2 * time.Minute
+)
+
+// Save begins to save a group, given its stored value. All parts are of one state. A value that is no group gives group.ErrFormat.
+func (s *Store) Save(id group.ID, value []byte) (Saved, error) {
 	if !s.calls.Enter() {
-		return 0, errStopping
+		return Saved{}, errStopping
 	}
 	defer s.calls.Leave()
-	step, deadline := group.Step{Kind: group.StepAdd, Entries: saved.Live(s.member.TimeOfDay().Earliest)}, clock.Now().Add(callWithin)
-	if slices.ContainsFunc(step.Entries, func(e group.Entry) bool { return !id.Has(command.Key{DB: id.DB, Name: e.Name}) }) {
-		return 0, replica.Invalid("value", "has a Redis key that belongs to another record")
+	g, err := group.Decode(value, &pages{store: s, id: id})
+	if err != nil {
+		return Saved{}, err
 	}
-	if overwrite {
-		step.Kind, step.Names = group.StepReplace, deletedKeys(saved, earlier)
-		for _, e := range step.Entries {
-			step.Names = append(step.Names, e.Name)
-		}
-		if slices.Sort(step.Names); len(step.Names) == 0 {
-			return s.keep(id, deadline) // a step without names would empty the group
-		}
+	saved, err := s.saveState(id, g)
+	if saved.Bookmark == nil && err != error(errPageMissing) {
+		return saved, err
 	}
-	if err := s.prepare(deadline); err != nil {
-		return 0, err
+	// Only a state that is read after this step is sure to keep its pages.
+	if err := s.keepPages(id); err != nil {
+		return Saved{}, err
 	}
-	result, err := s.insist(id, step, deadline)
-	return result.Outcome, err
+	if g, err = s.readGroup(id, clock.Now().Add(callWithin)); err != nil {
+		return Saved{}, err
+	}
+	saved, err = s.saveState(id, g)
+	return saved, explainMissing(id, err)
 }
 
-// keep returns the outcome of a restore that names no key of a group.
-func (s *Store) keep(id group.ID, deadline time.Time) (group.Outcome, error) {
-	g, err := s.readGroup(id, deadline)
-	if err == nil && len(g.Live(s.member.TimeOfDay().Earliest)) == 0 {
-		return group.Equal, nil
+// SaveMore goes on at a bookmark.
+func (s *Store) SaveMore(id group.ID, bookmark []byte) (Saved, error) {
+	if !s.calls.Enter() {
+		return Saved{}, errStopping
 	}
-	return group.Kept, err
+	defer s.calls.Leave()
+	b, err := group.DecodeBookmark(bookmark, &pages{store: s, id: id})
+	if err != nil {
+		return Saved{}, replica.Invalid("cursor", "is damaged")
+	}
+	if err := s.keepPages(id); err != nil {
+		return Saved{}, err
+	}
+	saved, err := s.saveParts(b)
+	return saved, explainMissing(id, err)
 }
 
-// deletedKeys returns the names of the keys that an earlier state of a group has, and the saved one lacks.
-func deletedKeys(saved *group.Group, earlier []*group.Group) []string {
-	isDeleted := make(map[string]bool)
-	for _, g := range earlier {
-		for _, name := range g.Names() {
-			if !saved.Entry(name).HasValue() {
-				isDeleted[name] = true
-			}
+// explainMissing turns a missing page of a state that was kept into an error that no retry cures.
+func explainMissing(id group.ID, err error) error {
+	if err != error(errPageMissing) {
+		return err
+	}
+	return replica.Errorf(replica.KindPrecondition,
+		"a page of %q in Redis database %d is missing: unless the backup has paused for %v, restore that key or {tag}, or delete it", id.Name, id.DB, keepFor)
+}
+
+func (s *Store) keepPages(id group.ID) error {
+	_, err := s.take(id, group.Step{Kind: group.StepKeep, KeepFor: keepFor}, clock.Now().Add(callWithin))
+	return txn.WithOutcome(err, false)
+}
+
+func (s *Store) saveState(id group.ID, g *group.Group) (Saved, error) {
+	g, err := s.withCommitted(id, g)
+	if err != nil {
+		return Saved{}, err
+	}
+	agreed := s.member.State()
+	if keys, isWhole := g.Saved(s.member.TimeOfDay().Earliest); isWhole && len(keys.Names()) == 0 {
+		return Saved{}, nil
+	} else if isWhole {
+		if whole := keys.Encode(); len(whole) <= agreed.Settings.ValueBytesMax || !s.isUpgraded(agreed) {
+			return Saved{Whole: whole, ExpiresAt: keys.ExpiresAt()}, nil
 		}
 	}
-	return slices.Collect(maps.Keys(isDeleted))
+	return s.saveParts(&group.Bookmark{Group: g})
+}
+
+func (s *Store) saveParts(b *group.Bookmark) (saved Saved, err error) {
+	defer paged.Catch(&err)
+	var isLast bool
+	if saved.Parts, isLast, err = b.Read(savedBytes, s.member.TimeOfDay().Earliest); err == nil && !isLast {
+		saved.Bookmark = b.Encode()
+	}
+	return saved, err
 }

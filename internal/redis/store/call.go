@@ -58,6 +58,7 @@ type plan struct {
 	// hasSelect says that rights and keys are only those up to the first SELECT.
 	hasSelect  bool
 	hasScripts bool
+	isRecent   bool // see command.Recent
 	flushes    bool
 	flushesAll bool
 }
@@ -117,6 +118,7 @@ func (c *Call) makePlan() {
 }
 
 func (p *plan) addCommand(row *command.Row, args []string) {
+	p.isRecent = p.isRecent || row.Is(command.Recent)
 	switch {
 	case row.Name == "select":
 		p.hasSelect = true
@@ -160,7 +162,7 @@ func (p *plan) addKey(key command.Key) {
 		if key == first {
 			return
 		}
-		p.isSpread = p.isSpread || key.DB != first.DB || group.TagOf(key.Name) != group.TagOf(first.Name)
+		p.isSpread = p.isSpread || key.DB != first.DB || group.TagOf(key) != group.TagOf(first)
 	}
 	p.keys = append(p.keys, key)
 }

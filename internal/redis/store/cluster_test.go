@@ -64,6 +64,7 @@ const (
 	afterWrite
 	beforeForward
 	afterForward
+	beforePageWrite
 )
 
 // These members own nothing.
@@ -86,6 +87,7 @@ func inCluster(t *testing.T, test func(*cluster)) {
 		r, err = r.WithSlots(ring.Epoch{Generation: 1, Number: 2}, slices.Repeat([][]ring.MemberID{{{1}, {2}, {3}}}, r.Partitions()))
 		c.must(err)
 		types := map[string]replica.BucketType{state.RedisType: replica.NewStrictBucketType(state.RedisType, owners)}
+		types[state.RedisPagesType] = replica.NewBucketType(state.RedisPagesType, owners)
 		c.agreed.Store(&state.State{Ring: r, Settings: state.DefaultSettings(), BucketTypes: types})
 		for i := range c.members {
 			m, unread := &member{cluster: c, index: i}, new(atomic.Int64)
@@ -224,6 +226,8 @@ type member struct {
 	store *Store
 	// peekTakes is how long the member's disk takes, as a time.Duration.
 	peekTakes atomic.Int64
+	// isFull makes the member refuse the writes that it coordinates, except those that may use the reserve for deletions.
+	isFull atomic.Bool
 }
 
 // pass takes the time of a message.
@@ -303,6 +307,9 @@ func (m *member) Lead(w replica.Write, deadline time.Time) (quorum.Result, error
 }
 
 func (m *member) Write(_ context.Context, w replica.Write) (quorum.Result, error) {
+	if m.isFull.Load() && !w.Delete && w.ContentType != replica.RemainderType {
+		return quorum.Result{}, replica.ReasonDiskFull.Errorf("the disk is full")
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if (w.IfAbsent || w.IfMatch) && storedIn(m.objectLocked(w.Key)).version() != register.Version(w.Context) {
@@ -316,10 +323,17 @@ func (m *member) Write(_ context.Context, w replica.Write) (quorum.Result, error
 	return quorum.Result{Context: written}, nil
 }
 
+func (m *member) WriteUncounted(ctx context.Context, w replica.Write) (quorum.Result, error) {
+	if err := m.pass(beforePageWrite); err != nil {
+		return quorum.Result{}, err
+	}
+	return m.Write(ctx, w)
+}
+
 func (m *member) ReadRanges(_ context.Context, partitions []ring.PartitionID, ask replica.Range, _ replica.Options) ([]quorum.Parts, error) {
 	pages := make([]quorum.Parts, len(partitions))
 	for k, o := range m.liveKeys() {
-		if i := slices.Index(partitions, m.State().Partition(k)); i >= 0 && k.Bucket == ask.Bucket && ask.Keys.Contains(k.Key) {
+		if i := slices.Index(partitions, m.State().Partition(k)); i >= 0 && k.Type == ask.Type && k.Bucket == ask.Bucket && ask.Keys.Contains(k.Key) {
 			pages[i].Parts = append(pages[i].Parts, quorum.Part{Name: k.Key, Object: o})
 		}
 	}

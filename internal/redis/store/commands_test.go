@@ -169,8 +169,16 @@ func TestVeryManyKeys(t *testing.T) {
 	})
 }
 
-func TestAGroupCanShrinkButNotOutgrowItsLimit(t *testing.T) {
+// addOldMember gives the cluster a member of release 92bc24a0.
+func (c *cluster) addOldMember() {
+	c.change(func(s *state.State) {
+		s.Members = map[ring.MemberID]state.Member{{1}: {Name: "old", Capabilities: state.CapabilitiesOf(7)}}
+	})
+}
+
+func TestBesideAnOldMemberAGroupCanShrinkButNotOutgrowItsLimit(t *testing.T) {
 	inCluster(t, func(c *cluster) {
+		c.addOldMember()
 		c.expect("rpush {t}list"+numbered(" %d", 100), "100")
 		c.change(func(s *state.State) { s.Settings.ValueBytesMax = 200 })
 		for _, lines := range []string{"rpush {t}list more", "mset {t}k v a v", "mset {t}k v b v", "mset {t}k v c v"} {

@@ -11,6 +11,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/redis/paged"
 	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/replica"
 )
@@ -22,7 +23,7 @@ func (t *transaction) lock(keys []command.Key) error {
 	t.names = byGroup(keys)
 	for id := range t.names {
 		if t.copies[id] == nil {
-			t.copies[id] = new(group.Group)
+			t.copies[id] = &group.Group{Pages: &pages{store: t.store, id: id, last: paged.PageID{Writer: t.attempt.ID}}}
 		}
 	}
 	if len(t.copies) > groupsMax {
@@ -45,7 +46,11 @@ func (t *transaction) commit() error {
 	if len(t.copies) == 0 {
 		return nil
 	}
-	t.writes = t.draft.Writes()
+	if t.writes = t.draft.Writes(); t.draft.HasPages {
+		if err := t.settleWrites(); err != nil {
+			return err
+		}
+	}
 	others := slices.DeleteFunc(strictKeysOf(t.writes), func(k replica.Key) bool { return k == t.attempt.Primary })
 	if err := t.attempt.Lock(others); err != nil { // which stages their writes
 		return err
@@ -58,6 +63,49 @@ func (t *transaction) commit() error {
 	}
 	t.counters.Transactions.Add(1)
 	return nil
+}
+
+const (
+	// copiedBytesMax bounds the values whose pages a transaction copies from one group to another.
+	copiedBytesMax = 256 << 20
+	// pagedPerSecond is how many bytes of pages add a second to the time of a transaction.
+	pagedPerSecond = 2 << 20
+)
+
+var errTooMuchToCopy = replica.Errorf(replica.KindInvalid,
+	"at most %d MiB can be renamed, moved or copied to keys with another {tag}: give both keys the same tag", copiedBytesMax>>20)
+
+// settleWrites moves large writes into pages. The collector spares these, because they bear the id of a lock in their group.
+func (t *transaction) settleWrites() error {
+	copied := 0
+	for id, writes := range t.writes {
+		copied += t.copies[id].BytesToCopy(writes)
+	}
+	if copied > copiedBytesMax {
+		return errTooMuchToCopy
+	}
+	t.until = t.until.Add(time.Second * time.Duration((copied+t.draft.Growth())/pagedPerSecond))
+	defer t.keepAlive()()
+	t.usePagesUntil(t.until, nil)
+	for id, writes := range t.writes {
+		g := t.copies[id]
+		settled, err := g.SettleWrites(writes)
+		if err = cmp.Or(err, g.Pages.(*pages).await()); mayStayUnsettled(err, copied == 0) { // the runner refuses writes that add
+			settled, err = group.Detached(writes), nil
+		}
+		if t.writes[id] = settled; err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// usePagesUntil sets the deadline for the pages of all copies, and the loan that counts them.
+func (t *transaction) usePagesUntil(deadline time.Time, memory *loan) {
+	for _, g := range t.copies {
+		p := g.Pages.(*pages)
+		p.until, p.memory = deadline, memory
+	}
 }
 
 func strictKeysOf[V any](groups map[group.ID]V) []replica.Key {
@@ -112,13 +160,23 @@ func (t *transaction) copyLocked(steps []txn.Step, results []group.Result, answe
 		}
 	}
 	_ = t.each(len(unread), func(n int) error {
-		i, id := unread[n], group.At(steps[unread[n]].Key)
-		g, err := t.readGroup(id, t.until)
+		i := unread[n]
+		entries, err := t.readLocked(group.At(steps[i].Key))
 		if answers[i].Err = err; err != nil {
 			return err
 		}
-		return keep(i, g.EntriesOf(t.names[id])) // if the locks are lost by now, the commit fails
+		return keep(i, entries)
 	})
+}
+
+// readLocked reads the keys that were just locked in a group. If the locks are lost by now, the commit fails.
+func (t *transaction) readLocked(id group.ID) (_ []group.Entry, err error) {
+	defer paged.Catch(&err)
+	g, err := t.readGroup(id, t.until)
+	if err != nil {
+		return nil, err
+	}
+	return g.EntriesOf(t.names[id]), nil
 }
 
 // Look keeps the attempt alive while it asks about other transactions.

@@ -110,7 +110,7 @@ func (d *delivery) endTurn() time.Duration {
 // nextOwner returns the first owner that is left in this turn. Those that are down or silent come last.
 func (d *delivery) nextOwner() (next ring.MemberID, ok bool) {
 	agreed := d.member.State()
-	for _, owner := range agreed.Ring.FirstOwners(agreed.Partition(d.batch.Group.Key()), agreed.BucketTypes[state.RedisType].N) {
+	for _, owner := range ownersOf(agreed, d.batch.Group) {
 		switch {
 		case slices.Contains(d.asked, owner), slices.Contains(d.awaited, owner), len(d.awaited) >= agreed.Ring.Replicas():
 		case d.member.IsUp(owner) && !d.hearing.isSilent(owner):
@@ -120,6 +120,11 @@ func (d *delivery) nextOwner() (next ring.MemberID, ok bool) {
 		}
 	}
 	return next, ok
+}
+
+// ownersOf returns the members that may run a group, the preferred one first.
+func ownersOf(agreed *state.State, id group.ID) []ring.MemberID {
+	return agreed.Ring.FirstOwners(agreed.Partition(id.Key()), agreed.BucketTypes[state.RedisType].N)
 }
 
 // isOnlySlow reports whether an owner whose report is missing still answers other batches. After half of a call's time, that no
@@ -171,7 +176,7 @@ func (d *delivery) hear(r report) bool {
 	}
 	for i, result := range r.answer.Results {
 		if result.Outcome != group.Postponed {
-			d.errands[i].end(result, nil)
+			d.errands[i].end(result, result.Err())
 		}
 	}
 	return true

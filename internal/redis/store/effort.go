@@ -11,6 +11,9 @@ const loopEffortMax = 256 << 10
 
 // effortOf estimates how many bytes the execution of a step handles, in a group of the given size.
 func effortOf(s *group.Step, groupBytes int) int {
+	if group.ArePaged(s.Entries) { // later steps may need their pages
+		return loopEffortMax + 1
+	}
 	for _, args := range s.Commands {
 		if row, _ := command.Find(args); row != nil && mayTakeLong(row) {
 			return loopEffortMax + 1
@@ -22,7 +25,7 @@ func effortOf(s *group.Step, groupBytes int) int {
 // mayTakeLong reports whether a command can take much longer than the sizes of its arguments and its keys suggest.
 func mayTakeLong(row *command.Row) bool {
 	switch row.Name {
-	case "lcs", "setrange", "hrandfield", "srandmember", "zrandmember", "hscan", "sscan", "zscan":
+	case "lcs", "setrange", "setbit", "bitfield", "bitop", "hrandfield", "srandmember", "zrandmember", "hscan", "sscan", "zscan":
 		return true
 	}
 	return row.Is(command.Scripted)

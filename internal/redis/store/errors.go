@@ -1,6 +1,9 @@
 package store
 
 import (
+	"strings"
+
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/replica"
 )
@@ -12,5 +15,7 @@ var (
 )
 
 func (s *Store) errTooLarge() error {
-	return replica.Errorf(replica.KindInvalid, "%s", group.TooLargeText(s.member.State().Settings.ValueBytesMax))
+	agreed := s.member.State()
+	w := group.World{BytesMax: agreed.Settings.ValueBytesMax, HasPages: agreed.Has(state.CapabilityRedisQueues)}
+	return replica.Errorf(replica.KindInvalid, "%s", strings.TrimPrefix(string(w.TooLarge()), "ERR "))
 }

@@ -51,9 +51,9 @@ func (w walk) emptyGroups() error {
 		})
 	}
 	var failure error
-	err := w.from(0, pageRecordsMax, func(_ cursor, keys []group.Entry) bool {
-		if len(keys) > 0 {
-			ids = append(ids, group.Of(command.Key{DB: w.db, Name: keys[0].Name}))
+	err := w.from(0, pageRecordsMax, func(_ cursor, g *listed) bool {
+		if group.HasPages(g.found.value) || g.hasKeys() { // so that even a group that has lost a page can be emptied
+			ids = append(ids, g.id)
 		}
 		if len(ids) == pageRecordsMax {
 			failure = empty()

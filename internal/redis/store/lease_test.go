@@ -43,7 +43,7 @@ func (c *cluster) dieAfter(batches int, lines string) {
 func (c *cluster) ledgers() map[replica.Key]txn.Ledger {
 	all := make(map[replica.Key]txn.Ledger)
 	for k, o := range c.liveKeys() {
-		if g, err := group.Decode(o.State().Value); err == nil && !g.IsSettled() {
+		if g, err := group.Decode(o.State().Value, nil); err == nil && !g.IsSettled() {
 			all[k] = g.Ledger.WithoutClaims()
 		}
 	}

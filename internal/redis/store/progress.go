@@ -10,7 +10,6 @@ import (
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/internal/txn"
-	"github.com/ringd/ringd/replica"
 )
 
 // callWithin is how long a call on a few keys may take. go-redis gives up after five seconds, and sends its command again.
@@ -34,8 +33,8 @@ type progress struct {
 
 // Begin begins a call, and does not block. It calls ended once, from any goroutine, and ended must not block either.
 func (s *Store) Begin(ctx context.Context, c *Call, caller Caller, ended func(error)) {
-	if c.DB < 0 || c.DB >= command.Databases {
-		ended(replica.Invalid("database", "is %d: use 0 to %d", c.DB, command.Databases-1))
+	if err := s.checkDatabase(c.DB); err != nil {
+		ended(err)
 		return
 	}
 	if !s.calls.Enter() {
@@ -45,7 +44,7 @@ func (s *Store) Begin(ctx context.Context, c *Call, caller Caller, ended func(er
 	defer s.calls.Leave()
 	p := s.newProgress(ctx, c, caller)
 	switch p.ended = ended; {
-	case !c.isPlain() || c.plan.isSpread || !s.isPrepared() || c.plan.hasScripts && !p.fillInKnownScripts():
+	case !c.isPlain() || c.plan.isSpread || !s.isPrepared() || c.plan.hasScripts && !p.fillInKnownScripts() || p.mustRunHere():
 		p.goOn(p.carryOut)
 	case c.plan.writes():
 		p.errand.done = p.afterFirstTry
@@ -95,10 +94,13 @@ func (p *progress) carryOut() (group.Result, error) {
 		return replying(p.list(c.DB, c.Commands[0], nil))
 	case isAlone && only.Is(command.Splittable) && c.plan.isSpread && len(c.plan.keys) > groupsMax:
 		return replying(p.inPieces())
+	case p.mustRunHere():
 	case c.isPlain() && !c.plan.writes():
 		return p.fromSnapshot()
 	case c.isPlain() && !c.plan.isSpread:
 		return p.atRunner()
+	case c.isPlain() && isAlone && only.Blocks():
+		return p.popAcross()
 	}
 	return p.transact()
 }

@@ -23,7 +23,7 @@ func (r *reader) next() {
 		r.leave()
 		return
 	}
-	r.loop.read(Read{r.id.Key(), r.calls[0].deadline, func(found quorum.Result, err error) {
+	r.loop.read(Read{Key: r.id.Key(), Deadline: r.calls[0].deadline, Done: func(found quorum.Result, err error) {
 		r.found, r.err = storedIn(found.Object), err
 		r.loop.do(r.afterRead)
 	}})
@@ -34,7 +34,7 @@ func (r *reader) afterRead() {
 	for _, p := range r.calls {
 		effort += effortOf(&p.step, len(r.found.value))
 	}
-	if r.err == nil && effort <= loopEffortMax {
+	if r.err == nil && effort <= loopEffortMax && !group.HasPages(r.found.value) {
 		r.answer()
 		r.next()
 		return
@@ -47,7 +47,11 @@ func (r *reader) afterRead() {
 }
 
 func (r *reader) answer() {
-	g, damage := r.found.decode(r.id)
+	var memory *loan
+	if group.HasPages(r.found.value) {
+		memory = new(loanFrom(r.callsMemory))
+	}
+	g, damage := r.decode(r.id, r.found, memory)
 	world, doubt := r.world()
 	err := cmp.Or(r.err, damage, doubt)
 	draft := group.Draft{World: world, Groups: group.Only(r.id, g)}
@@ -57,7 +61,11 @@ func (r *reader) answer() {
 		} else if result := draft.Try(r.id.DB, &p.step, group.CallBytesMax); isFinal(result) {
 			p.finish(result, nil)
 		} else {
-			p.goOn(p.atRunner) // which removes expired keys, and waits for locks
+			p.goOn(p.atRunner) // which removes expired keys, waits for locks, and has the latest pages
+		}
+		if err == nil && memory != nil { // each call has the limit to itself
+			memory.Release()
+			clear(g.Pages.(*pages).counted)
 		}
 	}
 }

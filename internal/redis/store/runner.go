@@ -2,11 +2,14 @@ package store
 
 import (
 	"cmp"
+	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/redis/paged"
 	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
@@ -32,6 +35,10 @@ func (s *Store) Receive(m replica.RedisBatch, reply func(replica.RedisAnswer, er
 		return
 	}
 	defer s.calls.Leave()
+	if group.IsNotice(m.Body) {
+		s.receiveNotice(m.Body, reply)
+		return
+	}
 	memory := loanFrom(s.runnersMemory)
 	const copies = 2 // as it has come, and decoded
 	a := &arrival{bytes: copies * int64(len(m.Body)), done: func(answer group.Answer, err error) {
@@ -61,18 +68,25 @@ type runner struct {
 	// group is the content of last, or nil if that is not decoded yet. It is encoded in groupBytes.
 	group      *group.Group
 	groupBytes int
-	memory     loan
-	peeking    alarm
+	// hasPages says that last has pages, so that a round may block.
+	hasPages bool
+	pages    pages
+	memory   loan
+	peeking  alarm
 
 	// These describe the present run.
 	arrivals []*arrival
 	deadline time.Time
 	// isConfirmed says that a majority has returned last during the run.
 	isConfirmed bool
+	// noRoom is the error with which full disks have refused a round, or nil.
+	noRoom error
+	// before is the version with which the last round began.
+	before causal.Ballot
 }
 
 func startRunner(l lane[*arrival]) {
-	(&runner{lane: l, memory: loanFrom(l.runnersMemory), peeking: alarm{loop: l.loop}}).next()
+	(&runner{lane: l, memory: loanFrom(l.runnersMemory), pages: pages{store: l.Store, id: l.id}, peeking: alarm{loop: l.loop}}).next()
 }
 
 // next begins a run.
@@ -86,7 +100,7 @@ func (r *runner) next() {
 	for _, a := range r.arrivals {
 		r.memory.forBatches += a.bytes
 	}
-	r.deadline, r.isConfirmed = clock.Now().Add(group.WriteWithin), false // before a round judges the age of the batches
+	r.deadline, r.isConfirmed, r.noRoom = clock.Now().Add(group.WriteWithin), false, nil // before a round judges the age of the batches
 	switch {
 	case r.hasGuess:
 		r.beginRound()
@@ -133,7 +147,7 @@ func (r *runner) adopt(s stored, err error) {
 		r.end(err)
 		return
 	}
-	r.last, r.hasGuess, r.group, r.groupBytes = s, true, nil, len(s.value)
+	r.last, r.hasGuess, r.group, r.groupBytes, r.hasPages = s, true, nil, len(s.value), group.HasPages(s.value)
 	r.beginRound()
 }
 
@@ -144,7 +158,7 @@ func (r *runner) beginRound() {
 			effort += effortOf(&a.batch.Steps[i], r.groupBytes)
 		}
 	}
-	if effort > loopEffortMax {
+	if effort > loopEffortMax || r.hasPages {
 		r.spawn(r.makeRound)
 	} else {
 		r.makeRound()
@@ -156,7 +170,9 @@ func (r *runner) makeRound() {
 	round, err := r.execute()
 	switch {
 	case err != nil:
-		r.end(err)
+		r.failRound(err)
+	case round.NeedsSettling():
+		r.spawn(func() { r.settle(round) })
 	case round.HasChanged():
 		r.member.BeginLead(r.writeOf(round), r.deadline, r.afterWrite)
 	case r.isConfirmed:
@@ -166,12 +182,50 @@ func (r *runner) makeRound() {
 	}
 }
 
+// failRound ends the run, unless another round may succeed: with a later state, or without the steps that add data.
+func (r *runner) failRound(err error) {
+	switch {
+	case err == error(errPageMissing) && !r.isConfirmed:
+		r.readLatest(false)
+	case replica.ReasonOf(err) == replica.ReasonDiskFull && !txn.MayBeApplied(err) && r.noRoom == nil && r.speaksForMajority():
+		r.noRoom = err
+		r.readLatest(false)
+	default:
+		r.end(err)
+	}
+}
+
+// speaksForMajority reports whether the owners that senders ask after this one are no majority. Otherwise these may have room.
+func (r *runner) speaksForMajority() bool {
+	owners := ownersOf(r.member.State(), r.id)
+	return slices.Index(owners, r.member.ID()) >= (len(owners)-1)/2
+}
+
+// settle stores the new pages of a round, and then the group.
+func (r *runner) settle(round *group.Round) {
+	r.pages.until, r.pages.last, r.pages.contentType = r.deadline, paged.PageID{Writer: rand.Uint64()}, contentTypeOf(round)
+	if err := round.Settle(r.pages.await); err != nil && !mayStayUnsettled(err, round.OnlyRemoves()) {
+		r.failRound(err)
+		return
+	}
+	r.member.BeginLead(r.writeOf(round), r.deadline, r.afterWrite)
+}
+
+// mayStayUnsettled reports whether changes go on without the pages that have failed. On a full disk, that is the way to make room.
+func mayStayUnsettled(err error, onlyRemoves bool) bool {
+	return onlyRemoves && replica.ReasonOf(err) == replica.ReasonDiskFull
+}
+
+// loadFor is how long a round waits for pages. A command that needs more becomes a transaction, and so holds up no other key.
+const loadFor = time.Second
+
 func (r *runner) execute() (_ *group.Round, err error) {
+	defer paged.Catch(&err)
 	if !clock.Now().Before(r.deadline) {
 		return nil, errBusy
 	}
 	if r.group == nil {
-		if r.group, err = r.last.decode(r.id); err != nil {
+		if r.group, err = r.last.decode(r.id, &r.pages); err != nil {
 			return nil, err
 		}
 	}
@@ -180,6 +234,16 @@ func (r *runner) execute() (_ *group.Round, err error) {
 		return nil, err
 	}
 	round := group.NewRound(r.id, r.group, world)
+	round.NoRoom, r.before = r.noRoom, r.last.version()
+	if r.pages.until = r.deadline; r.hasPages {
+		memory := loanFrom(r.callsMemory)
+		round.BeforeStep = memory.beginStep
+		r.pages.until, r.pages.memory, r.pages.counted = clock.Now().Add(loadFor), &memory, nil
+		defer func() {
+			r.pages.memory = nil
+			memory.Release()
+		}()
+	}
 	for _, a := range r.arrivals {
 		a.answer, a.refusal = round.Execute(&a.batch)
 	}
@@ -188,17 +252,20 @@ func (r *runner) execute() (_ *group.Round, err error) {
 
 func (r *runner) afterWrite(written quorum.Result, err error) {
 	r.last = stored{context: written.Context}
-	if replica.KindOf(err) == replica.KindPrecondition && !txn.MayBeApplied(err) { // another runner has come in between
+	switch {
+	case err == nil:
+		r.end(nil)
+	case replica.KindOf(err) == replica.KindPrecondition && !txn.MayBeApplied(err): // another runner has come in between
 		r.readLatest(false)
-		return
+	default:
+		r.failRound(err)
 	}
-	r.end(err)
 }
 
 // readLatest reads the group from a majority, and makes another round. If the last round has changed nothing and has begun with
 // the same state, it ends the run instead.
 func (r *runner) readLatest(isUnchanged bool) {
-	r.loop.readSoon(Read{r.id.Key(), r.deadline, func(found quorum.Result, err error) {
+	r.loop.readSoon(Read{Key: r.id.Key(), Deadline: r.deadline, Done: func(found quorum.Result, err error) {
 		latest := storedIn(found.Object)
 		if err == nil && isUnchanged && latest.version() == r.last.version() {
 			r.end(nil)
@@ -211,7 +278,7 @@ func (r *runner) readLatest(isUnchanged bool) {
 
 // end answers the batches, and goes on with the next run. It may be called from any goroutine.
 func (r *runner) end(err error) {
-	r.loop.do(func() {
+	r.afterWaking(err, func() {
 		if err != nil {
 			r.hasGuess = false
 		}
@@ -222,19 +289,27 @@ func (r *runner) end(err error) {
 	})
 }
 
+// contentTypeOf lets the root and the pages of a round that only removes use the disks' reserve for deletions.
+func contentTypeOf(round *group.Round) string {
+	if round.OnlyRemoves() {
+		return replica.RemainderType
+	}
+	return ""
+}
+
 // writeOf returns the write that stores the group after a round, unless its key has changed.
 func (r *runner) writeOf(round *group.Round) replica.Write {
 	w := replica.Write{
-		Key: r.id.Key(), Value: r.group.Encode(), Expiry: r.group.ExpiresAt(), Request: newRequestID(),
+		Key: r.id.Key(), Value: r.group.Encode(), Expiry: r.group.ExpiresAt(), ContentType: contentTypeOf(round), Request: newRequestID(),
 		Context: r.last.context, IfMatch: !r.last.context.Empty(), IfAbsent: r.last.context.Empty(),
-	}
-	if round.OnlyRemoves() {
-		w.ContentType = replica.RemainderType
 	}
 	if !r.group.IsSettled() {
 		w.Meta = replica.UnsettledGroup
 	}
 	r.counters.Writes.Add(1)
-	r.groupBytes = len(w.Value)
+	hadPages := r.hasPages
+	if r.groupBytes, r.hasPages = len(w.Value), group.HasPages(w.Value); round.IsEdited() && (hadPages || r.hasPages) {
+		r.collector.note(r.id, clock.Now())
+	}
 	return w
 }

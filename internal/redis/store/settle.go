@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/redis/paged"
 	"github.com/ringd/ringd/internal/txn"
 )
 
@@ -24,7 +25,8 @@ func (s *Store) insist(id group.ID, step group.Step, deadline time.Time) (group.
 }
 
 // withCommitted returns a group with the writes of its committed transactions, for listings and backups. It neither waits nor writes.
-func (s *Store) withCommitted(id group.ID, g *group.Group) (*group.Group, error) {
+func (s *Store) withCommitted(id group.ID, g *group.Group) (_ *group.Group, err error) {
+	defer paged.Catch(&err)
 	deadline := clock.Now().Add(callWithin)
 	var committed []uint64
 	hasStaged := false
@@ -43,7 +45,7 @@ func (s *Store) withCommitted(id group.ID, g *group.Group) (*group.Group, error)
 	if !hasStaged {
 		return g, nil
 	}
-	g, err := s.readGroup(id, deadline) // a commit may have been finished and forgotten meanwhile
+	g, err = s.readGroup(id, deadline) // a commit may have been finished and forgotten meanwhile
 	if err != nil {
 		return nil, err
 	}

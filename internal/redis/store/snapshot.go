@@ -74,7 +74,7 @@ func (p *progress) loadUnexpired(id group.ID, now time.Time, memory *loan) (*gro
 		if err != nil {
 			return nil, 0, err
 		}
-		g, err := found.decode(id)
+		g, err := p.store.decode(id, found, memory)
 		if err != nil {
 			return nil, 0, err
 		}

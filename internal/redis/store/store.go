@@ -42,6 +42,8 @@ type Member interface {
 	BeginLead(w replica.Write, deadline time.Time, done func(quorum.Result, error))
 
 	Write(ctx context.Context, w replica.Write) (quorum.Result, error)
+	// WriteUncounted is like Write, but does not count as a client's request.
+	WriteUncounted(ctx context.Context, w replica.Write) (quorum.Result, error)
 	ReadRanges(ctx context.Context, partitions []ring.PartitionID, ask replica.Range, o replica.Options) ([]quorum.Parts, error)
 
 	// Forward passes a batch to Store.Receive at another member. It calls done once, and neither of them blocks.
@@ -55,10 +57,16 @@ type Read struct {
 	Key      replica.Key
 	Deadline time.Time
 	Done     func(quorum.Result, error)
+	// R is set only for a page.
+	R replica.Count
 }
 
 // Get returns the request of the read.
-func (r *Read) Get() replica.Get { return replica.Get{Key: r.Key, Options: until(r.Deadline)} }
+func (r *Read) Get() replica.Get {
+	get := replica.Get{Key: r.Key, Options: until(r.Deadline)}
+	get.Options.R = r.R
+	return get
+}
 
 // An Observation describes a call for metrics and for the list of hot keys.
 type Observation struct {
@@ -80,12 +88,17 @@ type Store struct {
 	scripts  scripts
 	turns    turns.Queues[command.Key]
 	looks    looks
+	survey   survey
 
 	largeCommits sightings
+	cache        cache
+	collector    agenda
 
 	// fitting is the last agreed state that was found to have a fitting bucket type. Preparing has an element while one is looked for.
 	fitting   atomic.Pointer[state.State]
 	preparing chan struct{}
+	// upgraded is the last agreed state in which all members were found to know pages.
+	upgraded atomic.Pointer[state.State]
 
 	loops    loops
 	reads    lanes[*progress]
@@ -94,14 +107,19 @@ type Store struct {
 	senderID uint64
 	serial   atomic.Int64
 	hearing  hearing
+	waiters  waiters
+	demands  demands
 	// Runners have memory of their own, because a call frees its memory only with their help.
 	runnersMemory, callsMemory *memory.Limit
 
-	ctx     context.Context // ends with Close
-	cancel  context.CancelFunc
-	calls   *gate.Gate
-	workers *workers.Pool[func()]
-	working sync.WaitGroup // the jobs of workers, and the lanes that are in use
+	ctx    context.Context // ends with Close
+	cancel context.CancelFunc
+	// closing ends when Close begins.
+	closing    context.Context
+	beginClose context.CancelFunc
+	calls      *gate.Gate
+	workers    *workers.Pool[func()]
+	working    sync.WaitGroup // the jobs of workers, and the lanes that are in use
 }
 
 // New returns the store of a member.
@@ -111,10 +129,12 @@ func New(m Member, counters Counters, limits memory.Limits) *Store {
 		senderID: rand.Uint64(), runnersMemory: limits[memory.RedisRunners], callsMemory: limits[memory.RedisCalls], calls: gate.New(),
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.closing, s.beginClose = context.WithCancel(s.ctx)
 	s.workers = workers.New(func(job func()) {
 		defer s.working.Done()
 		job()
 	})
+	s.cache.memory = limits[memory.RedisPages]
 	s.loops.init(m)
 	s.reads.init(s, startReader)
 	s.outgoing.init(s, startSender)
@@ -134,6 +154,7 @@ const closeWithin = 2 * time.Second
 // Close refuses further calls and batches, and waits for those under way. It may be called again.
 func (s *Store) Close() {
 	defer time.AfterFunc(closeWithin, s.cancel).Stop()
+	s.beginClose()
 	<-s.calls.Close()
 	s.working.Wait()
 	s.cancel()
@@ -147,10 +168,15 @@ func (s *Store) world() (group.World, error) {
 	if !now.Known() {
 		return group.World{}, replica.TimeUnknown("which keys have expired")
 	}
-	return group.World{
-		Earliest: now.Earliest, Latest: now.Latest, Seed: rand.Uint64(), BytesMax: s.member.State().Settings.ValueBytesMax, Eval: s.engine.Eval,
-		IsTimeUp: timeLimit(tryFor),
-	}, nil
+	agreed := s.member.State()
+	w := group.World{
+		Earliest: now.Earliest, Latest: now.Latest, Seed: rand.Uint64(), BytesMax: agreed.Settings.ValueBytesMax, HasPages: s.isUpgraded(agreed),
+		Eval: s.engine.Eval, IsTimeUp: timeLimit(tryFor),
+	}
+	if !w.HasPages {
+		w.CheckRecent = agreed.CheckRedisQueues
+	}
+	return w, nil
 }
 
 // tryFor is how long commands are executed outside a transaction. After a much longer time, senders would take a runner for frozen.

@@ -1,8 +1,6 @@
 package store
 
 import (
-	"cmp"
-	"context"
 	"encoding/binary"
 	"math/rand/v2"
 	"strconv"
@@ -13,6 +11,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/redis/paged"
 	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/register"
@@ -21,52 +20,6 @@ import (
 
 // Bucket returns the bucket of state.RedisType that has a database.
 func Bucket(db int) string { return strconv.Itoa(db) }
-
-// isPrepared reports whether prepare has nothing to do.
-func (s *Store) isPrepared() bool {
-	agreed := s.member.State()
-	if agreed == s.fitting.Load() {
-		return true
-	}
-	if _, exists := agreed.BucketType(state.RedisType); !exists || !agreed.Ring.HasOwners() || agreed.CheckRedis() != nil {
-		return false
-	}
-	s.fitting.Store(agreed)
-	return true
-}
-
-// prepare creates the bucket type, unless the cluster has it.
-func (s *Store) prepare(deadline time.Time) error {
-	if s.isPrepared() {
-		return nil
-	}
-	ctx, cancel := context.WithDeadline(s.ctx, deadline)
-	defer cancel()
-	select {
-	case s.preparing <- struct{}{}:
-		defer func() { <-s.preparing }()
-	case <-ctx.Done():
-		return replica.Errorf(replica.KindUnavailable, "the members have not agreed on the bucket type %q in time", state.RedisType)
-	}
-	if s.isPrepared() {
-		return nil
-	}
-	err := s.member.Change(ctx, createType)
-	if _, _ = s.member.BucketType(ctx, state.RedisType); s.isPrepared() { // another member may have been quicker
-		return nil
-	}
-	return txn.WithOutcome(cmp.Or(err, error(errSilent)), false)
-}
-
-func createType(agreed *state.State) (state.Command, error) {
-	_, exists := agreed.BucketType(state.RedisType)
-	if err := cmp.Or(agreed.CheckRedis(), agreed.CheckOwners()); err != nil || exists {
-		return state.Command{}, err
-	}
-	create := state.Command{CreateBucketType: new(replica.NewStrictBucketType(state.RedisType, agreed.Ring.Replicas()))}
-	_, err := agreed.Apply(create) // a command that is refused must stay out of the log
-	return create, err
-}
 
 // stored is one state of a group's strict key. The zero value is a key without a value.
 type stored struct {
@@ -83,11 +36,24 @@ func storedIn(o causal.Object) stored {
 
 func (s stored) version() causal.Ballot { return register.Version(s.context) }
 
-func (s stored) decode(id group.ID) (*group.Group, error) {
-	if s.context.Empty() {
-		return new(group.Group), nil
+// decode returns a group that is only read. Unless memory is nil, the group is for commands, whose pages take that memory and the
+// time of a call.
+func (s *Store) decode(id group.ID, found stored, memory *loan) (*group.Group, error) {
+	if !group.HasPages(found.value) {
+		return found.decode(id, nil)
 	}
-	g, err := group.Decode(s.value)
+	p := &pages{store: s, id: id, memory: memory}
+	if memory != nil {
+		p.until = clock.Now().Add(callWithin)
+	}
+	return found.decode(id, p)
+}
+
+func (s stored) decode(id group.ID, pages paged.Store) (*group.Group, error) {
+	if s.context.Empty() {
+		return &group.Group{Pages: pages}, nil
+	}
+	g, err := group.Decode(s.value, pages)
 	if err != nil {
 		return nil, replica.Errorf(replica.KindInvalid, "the key %q in bucket %d of the type %q is %v: delete it there", id.Name, id.DB, state.RedisType, err)
 	}
@@ -117,13 +83,20 @@ func (s *Store) readAgain(k replica.Key, deadline time.Time, found stored, err e
 	return found, nil
 }
 
-func (s *Store) readOnce(k replica.Key, deadline time.Time) (found stored, err error) {
+func (s *Store) readOnce(k replica.Key, deadline time.Time) (stored, error) {
+	found, err := s.await(Read{Key: k, Deadline: deadline})
+	return storedIn(found.Object), err
+}
+
+// await reads a key, and waits for the result.
+func (s *Store) await(r Read) (found quorum.Result, err error) {
 	var ended sync.WaitGroup
 	ended.Add(1)
-	s.loops.pick().readSoon(Read{k, deadline, func(r quorum.Result, e error) {
-		found, err = storedIn(r.Object), e
+	r.Done = func(result quorum.Result, e error) {
+		found, err = result, e
 		ended.Done()
-	}})
+	}
+	s.loops.pick().readSoon(r)
 	ended.Wait()
 	return found, err
 }
@@ -133,7 +106,7 @@ func (s *Store) readGroup(id group.ID, deadline time.Time) (*group.Group, error)
 	if err != nil {
 		return nil, err
 	}
-	return found.decode(id)
+	return s.decode(id, found, nil)
 }
 
 // isLasting reports whether it is no use to ask the same owner again.

@@ -3,6 +3,7 @@ package store
 import (
 	"cmp"
 	"context"
+	"iter"
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
@@ -41,8 +42,8 @@ func (s *Store) sweep(ctx context.Context) (last error) {
 			held = append(held, keys...)
 		}
 	}
-	for p := range ring.PartitionID(s.member.State().Ring.Partitions()) {
-		for db := 0; db < command.Databases && s.isPrepared() && s.member.State().Ring.FirstOwners(p, 1)[0] == s.member.ID(); db++ {
+	for p, db := range s.ownRanges() {
+		if db < command.FirstWithOneTag {
 			err := s.findUnsettled(ctx, db, p, tidy)
 			last = cmp.Or(err, last)
 		}
@@ -51,6 +52,19 @@ func (s *Store) sweep(ctx context.Context) (last error) {
 		tidy(held)
 	}
 	return last
+}
+
+// ownRanges yields each partition whose first owner this member is, with each database.
+func (s *Store) ownRanges() iter.Seq2[ring.PartitionID, int] {
+	return func(yield func(ring.PartitionID, int) bool) {
+		for p := range ring.PartitionID(s.member.State().Ring.Partitions()) {
+			for db := 0; db < command.Databases && s.isPrepared() && s.member.State().Ring.FirstOwners(p, 1)[0] == s.member.ID(); db++ {
+				if !yield(p, db) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // findUnsettled calls found with the unsettled groups of each page.

@@ -30,6 +30,8 @@ type transaction struct {
 	host
 	// lastTook is the duration of the attempt before.
 	lastTook time.Duration
+	// executedFor is the time that all executions have taken.
+	executedFor time.Duration
 
 	// These are of the present attempt.
 	attempt *txn.Attempt
@@ -52,8 +54,10 @@ type transaction struct {
 }
 
 // transact carries out any commands. It tries again if another command aborts the transaction.
-func (p *progress) transact() (result group.Result, err error) {
-	keys := p.call.plan.keys
+func (p *progress) transact() (group.Result, error) { return p.transactOn(p.call.plan.keys) }
+
+// transactOn is transact with the keys that are locked first.
+func (p *progress) transactOn(keys []command.Key) (result group.Result, err error) {
 	// The wait ends before the deadline, because a transaction that has no time left would only hold up the next one.
 	endTurn, isInTime := p.store.turns.Await(keys, p.deadline.Add(-callWithin/8))
 	defer endTurn()
@@ -100,7 +104,7 @@ func (t *transaction) lockAndExecute(keys []command.Key) (group.Result, error) {
 			return group.Result{}, err
 		}
 		result, err := t.execute()
-		if keys = t.missed; len(keys) == 0 {
+		if keys = t.missed; len(keys) == 0 || err != nil && t.draft.IsTimeUp() {
 			return result, txn.WithOutcome(err, false)
 		}
 		t.draft.Undo()
@@ -125,7 +129,10 @@ func (t *transaction) execute() (group.Result, error) {
 		return group.Result{}, err
 	}
 	world.Earliest = time.Time{} // a key does not expire while it is locked
-	world.IsTimeUp = timeLimit(callWithin)
+	// The executions together end with the time of the call, so that an endless script does not look like a lack of owners.
+	world.IsTimeUp = timeLimit(min(callWithin, t.until.Sub(t.began)-t.executedFor))
+	defer func(began time.Time) { t.executedFor += time.Since(began) }(clock.Now())
+	t.usePagesUntil(clock.Now().Add(callWithin), &t.memory)
 	t.draft, t.missed, t.publisherOf = group.Draft{World: world, Groups: t}, nil, make(map[int]int)
 	x, index := t.draft.Execution(t.call.DB), 0
 	x.Allowed, x.User = t.caller.Allowed, t.caller.User()

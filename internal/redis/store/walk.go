@@ -2,13 +2,14 @@ package store
 
 import (
 	"context"
+	"iter"
 	"slices"
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/ordered"
-	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/redis/paged"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -50,8 +51,8 @@ type walk struct {
 	within *transaction
 }
 
-// A visitor gets the keys of a group, and reports whether the walk goes on. It may also get no keys, to learn how far the walk is.
-type visitor func(at cursor, keys []group.Entry) bool
+// A visitor gets a group, and reports whether the walk goes on. It may also get an empty one, to learn how far the walk is.
+type visitor func(at cursor, g *listed) bool
 
 // from walks from a cursor to the end, in pages of so many records.
 func (w walk) from(start cursor, records int, visit visitor) error {
@@ -95,63 +96,106 @@ func (w walk) read(window []ring.PartitionID, ask replica.Range) ([]quorum.Parts
 
 func (w walk) visitPage(p ring.PartitionID, page quorum.Parts, visit visitor) (goesOn bool, _ error) {
 	for records := range slices.Chunk(page.Parts, loadedMax) {
-		keys, err := w.load(records)
+		groups, err := w.load(records)
 		if err != nil {
 			return false, err
 		}
 		for i := range records {
-			if hash, ok := group.HashIn(records[i].Name); ok && !visit(cursorAt(p, hash), keys[i]) {
-				return false, nil
+			if hash, ok := group.HashIn(records[i].Name); ok && (!visit(cursorAt(p, hash), &groups[i]) || groups[i].err != nil) {
+				return false, groups[i].err
 			}
 		}
 	}
+	if page.Done {
+		return visit(cursorAt(p+1, 0), new(listed)), nil
+	}
 	hash, ok := group.HashIn(page.Through) // a page may have nothing but deleted records
-	return !ok || visit(cursorAt(p, hash), nil), nil
+	return !ok || visit(cursorAt(p, hash), new(listed)), nil
 }
 
-// load returns the keys of each record.
-func (w walk) load(records []quorum.Part) (keys [loadedMax][]group.Entry, err error) {
-	loadOne := func(i int) (err error) {
-		keys[i], err = w.keysIn(records[i])
-		return err
-	}
-	if slices.ContainsFunc(records, mustRead) {
-		err = w.store.each(len(records), loadOne)
-		return keys, err
-	}
-	for i := 0; i < len(records) && err == nil; i++ {
-		err = loadOne(i)
-	}
-	return keys, err
-}
-
-func mustRead(record quorum.Part) bool { return record.Unconfirmed || record.Object.State().Apart }
-
-func (w walk) keysIn(record quorum.Part) (_ []group.Entry, err error) {
-	id, found := group.ID{DB: w.db, Name: record.Name}, storedIn(record.Object)
-	if _, ok := group.HashIn(id.Name); !ok {
-		return nil, nil
-	}
-	if mustRead(record) {
-		if found, err = w.store.read(id.Key(), clock.Now().Add(callWithin)); err != nil {
-			return nil, err
+// load returns the group of each record.
+func (w walk) load(records []quorum.Part) ([]listed, error) {
+	groups := make([]listed, len(records))
+	var unread []*listed
+	for i, record := range records {
+		groups[i] = listed{walk: w, id: group.ID{DB: w.db, Name: record.Name}, found: storedIn(record.Object)}
+		if _, ok := group.HashIn(record.Name); ok && (record.Unconfirmed || record.Object.State().Apart) {
+			unread = append(unread, &groups[i])
 		}
 	}
-	g, err := found.decode(id)
+	return groups, w.store.each(len(unread), func(i int) error { return unread[i].readAgain() })
+}
+
+// A listed is a group that a walk has found. The zero value has no keys.
+type listed struct {
+	walk  walk
+	id    group.ID
+	found stored
+	// group is the content of found, or nil if that is not decoded yet.
+	group *group.Group
+	// err says why keys could not be listed. It ends the walk.
+	err error
+}
+
+func (g *listed) readAgain() (err error) {
+	g.group = nil
+	g.found, err = g.walk.store.read(g.id.Key(), clock.Now().Add(callWithin))
+	return err
+}
+
+// from yields the keys whose hashes are at least the given one, with those hashes. If a page is gone, it goes on in the latest state.
+func (g *listed) from(hash uint32) iter.Seq2[uint32, group.Entry] {
+	const triesMax = 3 // at one place
+	return func(yield func(uint32, group.Entry) bool) {
+		start, last, tries := group.Place{Hash: hash}, group.Place{}, 0
+		for hasBegun := false; len(g.found.value) > 0 && g.err == nil; {
+			err := g.each(start, func(at group.Place, e group.Entry) bool {
+				last, hasBegun, tries = at, true, 0
+				return yield(at.Hash, e)
+			})
+			if tries++; err != error(errPageMissing) || tries == triesMax {
+				g.err = err
+				return
+			}
+			if g.err = g.readAgain(); hasBegun {
+				start = last.Next()
+			}
+		}
+	}
+}
+
+func (g *listed) each(start group.Place, yield func(group.Place, group.Entry) bool) (err error) {
+	defer paged.Catch(&err)
+	world, err := g.walk.store.world()
+	if err == nil && g.group == nil {
+		g.group, err = g.decode()
+	}
+	if err != nil {
+		return err
+	}
+	g.group.From(start, world.Earliest)(func(at group.Place, e group.Entry) bool {
+		if g.group.HasShelf() && g.walk.ctx.Err() != nil {
+			err = errSilent
+		}
+		return err == nil && yield(at, e)
+	})
+	return err
+}
+
+func (g *listed) decode() (*group.Group, error) {
+	decoded, err := g.walk.store.decode(g.id, g.found, nil)
 	if err == nil {
-		g, err = w.store.withCommitted(id, g)
+		decoded, err = g.walk.store.withCommitted(g.id, decoded)
 	}
-	if err != nil {
-		return nil, err
+	if t := g.walk.within; err == nil && t != nil && t.copies[g.id] != nil {
+		decoded.Adopt(t.attempt.ID, t.copies[g.id])
 	}
-	world, err := w.store.world()
-	if err != nil {
-		return nil, err
+	return decoded, err
+}
+
+func (g *listed) hasKeys() bool {
+	for range g.from(0) {
+		return true
 	}
-	keys := g.Live(world.Earliest)
-	if t := w.within; t != nil && t.copies[id] != nil {
-		isLocked := func(e group.Entry) bool { return t.isLocked[command.Key{DB: w.db, Name: e.Name}] }
-		keys = append(slices.DeleteFunc(keys, isLocked), t.copies[id].Live(world.Earliest)...)
-	}
-	return keys, nil
+	return false
 }

@@ -2,14 +2,14 @@ package value
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
-	"math"
-	"math/bits"
 	"slices"
+
+	"github.com/ringd/ringd/internal/redis/paged"
 )
 
-// The stored form of a value is a byte for the version, a byte for the type, and the content:
+// The stored form of a value is a byte for the form, a byte for the type, and the content. It is made of the numbers, texts and roots
+// of [paged.Reader]. The content of the plain form, which every release reads, is:
 //
 //	string      its bytes
 //	list        for each element: text
@@ -17,105 +17,113 @@ import (
 //	hash        for each field, ascending by name: text, text, and the ordinal as a number
 //	sorted set  for each member, ascending by name: text, and the score in IEEE 754, high byte first
 //
-// A number is a varint. A text is its length as a number, and its bytes.
+// The two other forms have Size as a number, and then what the type's method appendRoots writes.
 const (
-	formatVersion = 1
-	headerBytes   = 2
-	scoreBytes    = 8
+	plainForm = iota + 1
+	pagedForm
+	// rootsForm is for a value that is not paged, and whose type has no plain form.
+	rootsForm
+
+	headerBytes = 2
 )
 
 // ErrFormat says that bytes are damaged, or were written by a newer release.
-var ErrFormat = errors.New("not a Redis value of a known format")
+var ErrFormat = paged.ErrFormat
+
+// decoders has the functions that read the content of each type: in the plain form, and in the others.
+var decoders = [...]struct{ plain, roots func(*decoder) Value }{
+	TypeString:    {(*decoder).string, (*decoder).longStringRoots},
+	TypeHash:      {(*decoder).hash, (*decoder).hashRoots},
+	TypeSet:       {(*decoder).set, (*decoder).setRoots},
+	TypeList:      {(*decoder).list, (*decoder).listRoots},
+	TypeSortedSet: {(*decoder).sortedSet, (*decoder).sortedSetRoots},
+	TypeStream:    {nil, (*decoder).streamRoots},
+	TypePartial:   {nil, (*decoder).partialRoots},
+}
+
+// IsPlain reports whether a value is stored in the plain form, whose length is Size.
+func IsPlain(v Value) bool {
+	p, ok := v.(plain)
+	return ok && !p.isPaged()
+}
 
 // Append appends the stored form of v to buf. The caller has to keep its length.
 func Append(buf []byte, v Value) []byte {
-	return v.appendContent(append(slices.Grow(buf, v.Size()), formatVersion, byte(v.Type())))
+	if IsPlain(v) {
+		return v.(plain).appendContent(append(slices.Grow(buf, v.Size()), plainForm, byte(v.Type())))
+	}
+	form := byte(rootsForm)
+	if IsPaged(v) {
+		form = pagedForm
+	}
+	return v.appendRoots(paged.AppendNumbers(append(slices.Grow(buf, Held(v)), form, byte(v.Type())), v.Size()))
 }
 
 // TypeOf returns the type of a stored value without decoding it, or TypeNone if its format is unknown.
 func TypeOf(stored []byte) Type {
-	if len(stored) < headerBytes || stored[0] != formatVersion || Type(stored[1]) > TypeSortedSet {
+	if len(stored) < headerBytes || stored[0] < plainForm || stored[0] > rootsForm || int(stored[1]) >= len(decoders) {
 		return TypeNone
 	}
 	return Type(stored[1])
 }
 
-// Decode returns the value that [Append] wrote. The value does not refer to stored.
-func Decode(stored []byte) (Value, error) {
-	header := stored[:min(len(stored), headerBytes)]
-	d := decoder{rest: string(stored[len(header):])}
-	var v Value
-	switch TypeOf(stored) {
-	case TypeNone:
-		return nil, fmt.Errorf("%w: it begins with %x", ErrFormat, header)
-	case TypeString:
-		v = String(d.rest)
-	case TypeHash:
-		v = d.hash()
-	case TypeSet:
-		v = d.set()
-	case TypeList:
-		v = d.list()
-	case TypeSortedSet:
-		v = d.sortedSet()
+// IsStoredPlain is [IsPlain] for a stored value.
+func IsStoredPlain(stored []byte) bool { return len(stored) > 0 && stored[0] == plainForm }
+
+// IsStoredPaged is [IsPaged] for a stored value.
+func IsStoredPaged(stored []byte) bool { return len(stored) > 0 && stored[0] == pagedForm }
+
+// SizeOf returns the Size of a stored value without decoding it.
+func SizeOf(stored []byte) int {
+	if len(stored) < headerBytes || stored[0] == plainForm {
+		return len(stored)
 	}
-	if d.damaged || v.Size() != len(stored) {
-		return nil, fmt.Errorf("%w: a %s of %d bytes is damaged", ErrFormat, v.Type(), len(stored))
+	size, _ := binary.Uvarint(stored[headerBytes:])
+	return int(size)
+}
+
+// Decode returns the value that [Append] wrote. The value does not refer to stored. Source has its pages, and may be nil if it has none.
+func Decode(stored []byte, source paged.Source) (Value, error) {
+	t, header := TypeOf(stored), stored[:min(len(stored), headerBytes)]
+	read := decoders[t].roots
+	if t != TypeNone && stored[0] == plainForm {
+		read = decoders[t].plain
+	}
+	if read == nil {
+		return nil, fmt.Errorf("%w: it begins with %x", ErrFormat, header)
+	}
+	d := decoder{Reader: paged.Reader{Rest: string(stored[headerBytes:]), Source: source}, size: len(stored)}
+	if stored[0] != plainForm {
+		d.size = d.Int()
+	}
+	v := read(&d)
+	if d.IsDamaged || d.Rest != "" || v.Size() != d.size || IsPaged(v) != IsStoredPaged(stored) {
+		return nil, fmt.Errorf("%w: a %s of %d bytes is damaged", ErrFormat, t, len(stored))
 	}
 	return v, nil
 }
 
-func numberSize(n uint64) int { return (bits.Len64(n|1) + 6) / 7 }
-
-func textSize(text string) int { return numberSize(uint64(len(text))) + len(text) }
-
-func appendText(buf []byte, text string) []byte {
-	return append(binary.AppendUvarint(buf, uint64(len(text))), text...)
-}
-
-// A decoder reads the content of a value. Its results mean nothing once it has found damage.
+// A decoder reads the content of a value.
 type decoder struct {
-	rest     string
-	damaged  bool
+	paged.Reader
+	size     int  // of the value
 	named    bool // a name has been read
 	lastName string
 }
 
-func (d *decoder) more() bool { return d.rest != "" && !d.damaged }
-
-func (d *decoder) take(length uint64) (taken string) {
-	if length > uint64(len(d.rest)) {
-		d.damaged = true
-		return ""
-	}
-	taken, d.rest = d.rest[:length], d.rest[length:]
-	return taken
-}
-
-func (d *decoder) number() uint64 {
-	n, width := binary.Uvarint([]byte(d.rest[:min(len(d.rest), binary.MaxVarintLen64)]))
-	if width <= 0 {
-		d.damaged = true
-		return 0
-	}
-	d.rest = d.rest[width:]
-	return n
-}
-
-func (d *decoder) text() string { return d.take(d.number()) }
-
 // name reads a text that has to be above the name before it.
 func (d *decoder) name() string {
-	name := d.text()
-	d.damaged = d.damaged || d.named && name <= d.lastName
+	name := d.Text()
+	d.Expect(!d.named || name > d.lastName)
 	d.named, d.lastName = true, name
 	return name
 }
 
-func (d *decoder) score() float64 {
-	var raw [scoreBytes]byte
-	copy(raw[:], d.take(scoreBytes))
-	score := math.Float64frombits(binary.BigEndian.Uint64(raw[:]))
-	d.damaged = d.damaged || math.IsNaN(score)
-	return score
+// items reads items up to the end.
+func (d *decoder) items(read func() paged.Item) paged.Seq {
+	var items []paged.Item
+	for d.Rest != "" {
+		items = append(items, read())
+	}
+	return paged.SeqOf(len(items), func(i int) paged.Item { return items[i] })
 }

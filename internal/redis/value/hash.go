@@ -3,15 +3,18 @@ package value
 import (
 	"cmp"
 	"encoding/binary"
+	"iter"
 	"slices"
+
+	"github.com/ringd/ringd/internal/redis/paged"
 )
 
 // A Hash maps the names of fields to strings. It remembers the order in which the fields were added. Redis does so for
 // small hashes, and programs have come to rely on it.
 type Hash struct {
-	fields *tree[Field] // ascending by name
-	bytes  int          // of the stored content
-	next   uint64       // above the ordinal of every field
+	fields paged.Map // the data of a field is its value as a text, and its ordinal as a number
+	bytes  int       // of the plain content
+	next   uint64    // above the ordinal of every field
 }
 
 // A Field is an element of a hash.
@@ -20,77 +23,82 @@ type Field struct {
 	ordinal     uint64 // higher for a field that was added later
 }
 
-func (f Field) size() int { return textSize(f.Name) + textSize(f.Value) + numberSize(f.ordinal) }
+func fieldIn(item paged.Item) Field {
+	r := paged.Reader{Rest: item.Data}
+	return Field{item.Key, r.Text(), r.Number()}
+}
 
 // Type implements [Value].
 func (Hash) Type() Type { return TypeHash }
 
 // Len implements [Value].
-func (h Hash) Len() int { return h.fields.len() }
+func (h Hash) Len() int { return h.fields.Len() }
 
 // Size implements [Value].
 func (h Hash) Size() int { return headerBytes + h.bytes }
 
-// At returns the field at a position of the order by name.
-func (h Hash) At(i int) Field { return h.fields.at(i) }
+// At returns the field at a position of the order of a [paged.Map].
+func (h Hash) At(i int) Field { return fieldIn(h.fields.At(i)) }
+
+// From yields the fields as [paged.Map.From] does.
+func (h Hash) From(hash uint32) iter.Seq[Field] { return each(h.fields.From(hash), fieldIn) }
 
 // Fields returns the fields in the order in which they were added.
 func (h Hash) Fields() []Field {
-	return slices.SortedFunc(h.fields.all(), func(a, b Field) int { return cmp.Compare(a.ordinal, b.ordinal) })
+	return slices.SortedFunc(h.From(0), func(a, b Field) int { return cmp.Compare(a.ordinal, b.ordinal) })
 }
 
 // Get returns the value of a field.
 func (h Hash) Get(name string) (value string, found bool) {
-	if _, field := h.find(name); field != nil {
-		return field.Value, true
-	}
-	return "", false
+	data, found := h.fields.Get(name)
+	return fieldIn(paged.Item{Data: data}).Value, found
 }
 
 // With returns the hash with a field set to a value.
 func (h Hash) With(name, value string) Hash {
-	i, old := h.find(name)
-	if old == nil {
-		field := Field{name, value, h.next}
-		return Hash{h.fields.insert(i, field), h.bytes + field.size(), h.next + 1}
+	ordinal := h.next
+	if old, found := h.fields.Get(name); found {
+		ordinal, h.bytes = fieldIn(paged.Item{Data: old}).ordinal, h.bytes-paged.TextSize(name)-len(old)
 	}
-	field := Field{name, value, old.ordinal}
-	return Hash{h.fields.replace(i, field), h.bytes + field.size() - old.size(), h.next}
+	data := string(binary.AppendUvarint(paged.AppendText(make([]byte, 0, 64), value), ordinal))
+	return Hash{h.fields.With(name, data), h.bytes + paged.TextSize(name) + len(data), max(h.next, ordinal+1)}
 }
 
 // Without returns the hash without a field.
 func (h Hash) Without(name string) Hash {
-	if i, old := h.find(name); old != nil {
-		return Hash{h.fields.remove(i), h.bytes - old.size(), h.next}
+	if old, found := h.fields.Get(name); found {
+		return Hash{h.fields.Without(name), h.bytes - paged.TextSize(name) - len(old), h.next}
 	}
 	return h
 }
 
-// find returns the position that a field has or would have, and the field or nil.
-func (h Hash) find(name string) (int, *Field) {
-	i, field := h.fields.search(func(f Field) bool { return f.Name >= name })
-	if field == nil || field.Name != name {
-		return i, nil
-	}
-	return i, field
-}
+func (h Hash) isPaged() bool { return h.fields.IsPaged() }
+
+func (h Hash) moved(m paged.Mover) Value { return Hash{m.Map(h.fields), h.bytes, h.next} }
 
 func (h Hash) appendContent(buf []byte) []byte {
-	for field := range h.fields.all() {
-		buf = binary.AppendUvarint(appendText(appendText(buf, field.Name), field.Value), field.ordinal)
+	for field := range h.fields.All() {
+		buf = append(paged.AppendText(buf, field.Key), field.Data...)
 	}
 	return buf
 }
 
-func (d *decoder) hash() Hash {
+func (h Hash) appendRoots(buf []byte) []byte {
+	return h.fields.Append(binary.AppendUvarint(buf, h.next))
+}
+
+func (d *decoder) hash() Value {
 	var h Hash
-	var fields []Field
-	for d.more() {
-		field := Field{d.name(), d.text(), d.number()}
-		fields = append(fields, field)
-		h.bytes += field.size()
-		h.next = max(h.next, field.ordinal+1)
-	}
-	h.fields = treeOf(fields)
+	h.fields = paged.MapOf(d.items(func() paged.Item {
+		name, data := d.name(), d.Rest
+		value, ordinal := d.Text(), d.Number()
+		h.bytes += paged.TextSize(name) + paged.TextSize(value) + paged.NumberSize(ordinal)
+		h.next = max(h.next, ordinal+1)
+		return paged.Item{Key: name, Data: data[:len(data)-len(d.Rest)]}
+	}))
 	return h
+}
+
+func (d *decoder) hashRoots() Value {
+	return Hash{next: d.Number(), fields: d.Map(), bytes: d.size - headerBytes}
 }

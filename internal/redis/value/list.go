@@ -1,59 +1,81 @@
 package value
 
-import "iter"
+import (
+	"iter"
+
+	"github.com/ringd/ringd/internal/redis/paged"
+)
 
 // A List is a sequence of strings. Positions count from 0, and have to be in range.
 type List struct {
-	elements *tree[string]
-	bytes    int // of the stored content
+	elements paged.Seq // without keys
 }
 
 // ListOf returns the list of some elements.
 func ListOf(elements []string) List {
-	l := List{elements: treeOf(elements)}
-	for _, element := range elements {
-		l.bytes += textSize(element)
-	}
-	return l
+	return List{paged.SeqOf(len(elements), func(i int) paged.Item { return paged.Item{Data: elements[i]} })}
 }
 
 // Type implements [Value].
 func (List) Type() Type { return TypeList }
 
 // Len implements [Value].
-func (l List) Len() int { return l.elements.len() }
+func (l List) Len() int { return l.elements.Len() }
 
-// Size implements [Value].
-func (l List) Size() int { return headerBytes + l.bytes }
+// Size implements [Value]. The plain form does without the byte that each item has for its empty key.
+func (l List) Size() int { return headerBytes + l.elements.Bytes() - l.Len() }
 
 // At returns the element at a position.
-func (l List) At(i int) string { return l.elements.at(i) }
+func (l List) At(i int) string { return l.elements.At(i).Data }
 
 // All yields the elements in order.
-func (l List) All() iter.Seq[string] { return l.elements.all() }
+func (l List) All() iter.Seq[string] { return l.Between(0, l.Len()) }
 
 // Between yields the elements from one position up to, but without, another.
-func (l List) Between(from, to int) iter.Seq[string] { return l.elements.between(from, to) }
+func (l List) Between(from, to int) iter.Seq[string] {
+	return each(l.elements.Between(from, to), dataOf)
+}
+
+// Backward yields the elements of Between in reverse.
+func (l List) Backward(from, to int) iter.Seq[string] {
+	return each(l.elements.Backward(from, to), dataOf)
+}
 
 // Insert returns the list with a further element, which has position i.
 func (l List) Insert(i int, element string) List {
-	return List{l.elements.insert(i, element), l.bytes + textSize(element)}
+	return List{l.elements.Insert(i, paged.Item{Data: element})}
 }
 
 // Remove returns the list without the element at a position.
-func (l List) Remove(i int) List { return List{l.elements.remove(i), l.bytes - textSize(l.At(i))} }
+func (l List) Remove(i int) List { return List{l.elements.Remove(i)} }
+
+// Cut returns the list without the elements from one position up to, but without, another.
+func (l List) Cut(from, to int) List { return List{l.elements.Cut(from, to)} }
+
+func dataOf(item paged.Item) string { return item.Data }
+
+// each yields what convert makes of each item.
+func each[T any](items iter.Seq[paged.Item], convert func(paged.Item) T) iter.Seq[T] {
+	return func(yield func(T) bool) {
+		items(func(item paged.Item) bool { return yield(convert(item)) })
+	}
+}
+
+func (l List) isPaged() bool { return l.elements.IsPaged() }
+
+func (l List) moved(m paged.Mover) Value { return List{m.Seq(l.elements)} }
 
 func (l List) appendContent(buf []byte) []byte {
-	for element := range l.All() {
-		buf = appendText(buf, element)
+	for element := range l.elements.All() {
+		buf = paged.AppendText(buf, element.Data)
 	}
 	return buf
 }
 
-func (d *decoder) list() List {
-	var elements []string
-	for d.more() {
-		elements = append(elements, d.text())
-	}
-	return ListOf(elements)
+func (l List) appendRoots(buf []byte) []byte { return l.elements.Append(buf) }
+
+func (d *decoder) list() Value {
+	return List{d.items(func() paged.Item { return paged.Item{Data: d.Text()} })}
 }
+
+func (d *decoder) listRoots() Value { return List{d.Seq()} }

@@ -1,19 +1,20 @@
 package value
 
 import (
-	"cmp"
 	"encoding/binary"
 	"iter"
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/ringd/ringd/internal/redis/paged"
 )
 
 // A SortedSet is distinct strings with scores. A member's rank is its position in the order by score, and by name
 // among equal scores.
 type SortedSet struct {
-	byName, byRank *tree[Member] // have the same members
-	bytes          int           // of the stored content
+	byName paged.Map // the data of a member is its score in IEEE 754, high byte first
+	byRank paged.Seq // has the same members, as the keys that rankKey makes
 }
 
 // A Member is an element of a sorted set.
@@ -22,101 +23,151 @@ type Member struct {
 	Score float64 // never NaN
 }
 
-func (m Member) size() int { return textSize(m.Name) + scoreBytes }
+const scoreBytes = 8
 
-func compareRanks(a, b Member) int {
-	if a.Score != b.Score {
-		return cmp.Compare(a.Score, b.Score)
+// ordered returns a number that ascends with the score. It is the same for 0 and -0.
+func ordered(score float64) uint64 {
+	if score < 0 {
+		return ^math.Float64bits(score)
 	}
-	return strings.Compare(a.Name, b.Name)
+	return math.Float64bits(score) | 1<<63
+}
+
+func rankKey(ordered uint64, name string) string { return wordText(ordered) + name }
+
+func wordText(word uint64) string {
+	return string(binary.BigEndian.AppendUint64(make([]byte, 0, scoreBytes), word))
+}
+
+func wordIn(text string) uint64 {
+	var word [scoreBytes]byte
+	copy(word[:], text)
+	return binary.BigEndian.Uint64(word[:])
+}
+
+func named(item paged.Item) Member { return Member{item.Key, math.Float64frombits(wordIn(item.Data))} }
+
+func ranked(item paged.Item) Member {
+	bits := wordIn(item.Key) ^ 1<<63
+	if bits>>63 == 1 {
+		bits ^= 1<<63 - 1
+	}
+	return Member{item.Key[min(scoreBytes, len(item.Key)):], math.Float64frombits(bits)}
 }
 
 // SortedSetOf returns the sorted set of some members, whose names are distinct. It reorders the slice.
 func SortedSetOf(members []Member) SortedSet {
-	var s SortedSet
 	slices.SortFunc(members, func(a, b Member) int { return strings.Compare(a.Name, b.Name) })
-	s.byName = treeOf(members)
-	slices.SortFunc(members, compareRanks)
-	s.byRank = treeOf(members)
-	for _, member := range members {
-		s.bytes += member.size()
+	return withRanks(paged.SeqOf(len(members), func(i int) paged.Item {
+		return paged.Item{Key: members[i].Name, Data: wordText(math.Float64bits(members[i].Score))}
+	}))
+}
+
+// withRanks returns the sorted set with the given items in byName.
+func withRanks(byName paged.Seq) SortedSet {
+	var all strings.Builder // one allocation for all keys
+	all.Grow(byName.Bytes())
+	keys := make([]string, 0, byName.Len())
+	for item := range byName.All() {
+		begin := all.Len()
+		all.Write(binary.BigEndian.AppendUint64(make([]byte, 0, scoreBytes), ordered(named(item).Score)))
+		all.WriteString(item.Key)
+		keys = append(keys, all.String()[begin:])
 	}
-	return s
+	slices.Sort(keys)
+	return SortedSet{paged.MapOf(byName), paged.SeqOf(len(keys), func(i int) paged.Item { return paged.Item{Key: keys[i]} })}
 }
 
 // Type implements [Value].
 func (SortedSet) Type() Type { return TypeSortedSet }
 
 // Len implements [Value].
-func (s SortedSet) Len() int { return s.byName.len() }
+func (s SortedSet) Len() int { return s.byName.Len() }
 
-// Size implements [Value].
-func (s SortedSet) Size() int { return headerBytes + s.bytes }
+// Size implements [Value]. The plain form does without the byte that each item has for the length of its score.
+func (s SortedSet) Size() int { return headerBytes + s.byName.Bytes() - s.Len() }
 
 // At returns the member with a rank.
-func (s SortedSet) At(rank int) Member { return s.byRank.at(rank) }
+func (s SortedSet) At(rank int) Member { return ranked(s.byRank.At(rank)) }
 
 // All yields the members by rank.
-func (s SortedSet) All() iter.Seq[Member] { return s.byRank.all() }
+func (s SortedSet) All() iter.Seq[Member] { return s.Between(0, s.Len()) }
 
 // Between yields the members from one rank up to, but without, another.
-func (s SortedSet) Between(from, to int) iter.Seq[Member] { return s.byRank.between(from, to) }
-
-// Search returns the first rank whose member has reached a goal, or the length. All later members must have reached
-// the goal too.
-func (s SortedSet) Search(reached func(Member) bool) int {
-	rank, _ := s.byRank.search(reached)
-	return rank
+func (s SortedSet) Between(from, to int) iter.Seq[Member] {
+	return each(s.byRank.Between(from, to), ranked)
 }
+
+// From yields the members as [paged.Map.From] does.
+func (s SortedSet) From(hash uint32) iter.Seq[Member] { return each(s.byName.From(hash), named) }
 
 // Rank returns the rank that a member has or would have.
-func (s SortedSet) Rank(member Member) int {
-	return s.Search(func(m Member) bool { return compareRanks(m, member) >= 0 })
-}
+func (s SortedSet) Rank(m Member) int { return s.byRank.Seek(rankKey(ordered(m.Score), m.Name)) }
+
+// RankAbove returns the rank of the first member whose score is above the given one, or the length.
+func (s SortedSet) RankAbove(score float64) int { return s.byRank.Seek(rankKey(ordered(score)+1, "")) }
 
 // Score returns the score of a member.
 func (s SortedSet) Score(name string) (score float64, found bool) {
-	if _, member := s.find(name); member != nil {
-		return member.Score, true
-	}
-	return 0, false
+	data, found := s.byName.Get(name)
+	return math.Float64frombits(wordIn(data)), found
 }
 
 // With returns the sorted set with a member, which replaces one of the same name.
-func (s SortedSet) With(member Member) SortedSet {
-	s = s.Without(member.Name)
-	i, _ := s.find(member.Name)
-	return SortedSet{s.byName.insert(i, member), s.byRank.insert(s.Rank(member), member), s.bytes + member.size()}
+func (s SortedSet) With(m Member) SortedSet {
+	if old, found := s.Score(m.Name); found {
+		s.byRank = s.byRank.Remove(s.Rank(Member{m.Name, old}))
+	}
+	key := rankKey(ordered(m.Score), m.Name)
+	return SortedSet{s.byName.With(m.Name, wordText(math.Float64bits(m.Score))), s.byRank.Insert(s.byRank.Seek(key), paged.Item{Key: key})}
 }
 
 // Without returns the sorted set without a member.
 func (s SortedSet) Without(name string) SortedSet {
-	if i, old := s.find(name); old != nil {
-		return SortedSet{s.byName.remove(i), s.byRank.remove(s.Rank(*old)), s.bytes - old.size()}
+	if old, found := s.Score(name); found {
+		return SortedSet{s.byName.Without(name), s.byRank.Remove(s.Rank(Member{name, old}))}
 	}
 	return s
 }
 
-// find returns the position that a member has or would have in byName, and the member or nil.
-func (s SortedSet) find(name string) (int, *Member) {
-	i, member := s.byName.search(func(m Member) bool { return m.Name >= name })
-	if member == nil || member.Name != name {
-		return i, nil
+// Cut returns the sorted set without the members from one rank up to, but without, another. It takes time for each member that goes,
+// or for each that stays if those are few. It stops early once goesOn returns false.
+func (s SortedSet) Cut(from, to int, goesOn func() bool) SortedSet {
+	if s.Len()-(to-from) <= (to-from)/4 {
+		return SortedSetOf(slices.AppendSeq(slices.Collect(s.Between(0, from)), s.Between(to, s.Len())))
 	}
-	return i, member
+	for m := range s.Between(from, to) {
+		if !goesOn() {
+			break
+		}
+		s.byName = s.byName.Without(m.Name)
+	}
+	return SortedSet{s.byName, s.byRank.Cut(from, to)}
 }
 
+func (s SortedSet) isPaged() bool { return s.byName.IsPaged() }
+
+func (s SortedSet) moved(m paged.Mover) Value { return SortedSet{m.Map(s.byName), m.Seq(s.byRank)} }
+
 func (s SortedSet) appendContent(buf []byte) []byte {
-	for member := range s.byName.all() {
-		buf = binary.BigEndian.AppendUint64(appendText(buf, member.Name), math.Float64bits(member.Score))
+	for member := range s.byName.All() {
+		buf = append(paged.AppendText(buf, member.Key), member.Data...)
 	}
 	return buf
 }
 
-func (d *decoder) sortedSet() SortedSet {
-	var members []Member
-	for d.more() {
-		members = append(members, Member{d.name(), d.score()})
-	}
-	return SortedSetOf(members)
+func (s SortedSet) appendRoots(buf []byte) []byte { return s.byRank.Append(s.byName.Append(buf)) }
+
+func (d *decoder) sortedSet() Value {
+	return withRanks(d.items(func() paged.Item {
+		item := paged.Item{Key: d.name(), Data: d.Take(scoreBytes)}
+		d.Expect(!math.IsNaN(named(item).Score))
+		return item
+	}))
+}
+
+func (d *decoder) sortedSetRoots() Value {
+	s := SortedSet{d.Map(), d.Seq()}
+	d.Expect(s.byName.Len() == s.byRank.Len())
+	return s
 }

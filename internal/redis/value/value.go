@@ -1,5 +1,7 @@
 package value
 
+import "github.com/ringd/ringd/internal/redis/paged"
+
 // A Type is the kind of a value. Its number is stored.
 type Type uint8
 
@@ -11,35 +13,32 @@ const (
 	TypeSet
 	TypeList
 	TypeSortedSet
+	TypeStream
+	TypePartial
 )
 
 // String returns the word with which the command TYPE answers.
 func (t Type) String() string {
-	return [...]string{"none", "string", "hash", "set", "list", "zset"}[t]
+	return [...]string{"none", "string", "hash", "set", "list", "zset", "stream", "partial"}[t]
 }
 
-// A Value is a [String], [Hash], [Set], [List] or [SortedSet].
+// A Value is a [Text], [Hash], [Set], [List], [SortedSet] or [Stream].
 type Value interface {
 	// Type returns the kind of the value.
 	Type() Type
 	// Len returns the number of elements, or of the bytes of a string.
 	Len() int
-	// Size returns the length of the stored form, in constant time.
+	// Size returns the length of the plain stored form, in constant time. For a value that has no such form, it is an estimate.
 	Size() int
 
-	appendContent(buf []byte) []byte
+	// moved returns the value whose sequences and maps are those that m makes of the present ones.
+	moved(m paged.Mover) Value
+	// appendRoots appends the content of the form with roots.
+	appendRoots(buf []byte) []byte
 }
 
-// A String is any bytes.
-type String string
-
-// Type implements [Value].
-func (String) Type() Type { return TypeString }
-
-// Len implements [Value].
-func (s String) Len() int { return len(s) }
-
-// Size implements [Value].
-func (s String) Size() int { return headerBytes + len(s) }
-
-func (s String) appendContent(buf []byte) []byte { return append(buf, s...) }
+// A plain value has the plain stored form, unless it is paged.
+type plain interface {
+	isPaged() bool
+	appendContent(buf []byte) []byte
+}

@@ -5,8 +5,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"math"
-	"math/rand/v2"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -35,7 +33,7 @@ func TestGoldenBytes(t *testing.T) {
 		if got := Append(nil, v); !bytes.Equal(got, want) || v.Size() != len(want) {
 			t.Errorf("a %s of size %d is stored as %x, want %s", v.Type(), v.Size(), got, text)
 		}
-		if decoded, err := Decode(want); err != nil || !bytes.Equal(Append(nil, decoded), want) {
+		if decoded, err := Decode(want, nil); err != nil || !bytes.Equal(Append(nil, decoded), want) {
 			t.Errorf("%s is decoded as %v, %v", text, decoded, err)
 		}
 	}
@@ -43,10 +41,10 @@ func TestGoldenBytes(t *testing.T) {
 
 func TestDecodeRefusesDamage(t *testing.T) {
 	for damage, text := range map[string]string{
-		"empty": "", "a newer version": "0201", "an unknown type": "0106", "cut off": "0104 0261", "a padded length": "0104 8000",
+		"empty": "", "a newer version": "0401", "an unknown type": "0107", "cut off": "0104 0261", "a padded length": "0104 8000",
 		"a member twice": "0103 0161 0161", "out of order": "0103 0162 0161", "NaN": "0105 00 7ff8000000000001",
 	} {
-		if v, err := Decode(fromHex(t, text)); !errors.Is(err, ErrFormat) {
+		if v, err := Decode(fromHex(t, text), nil); !errors.Is(err, ErrFormat) {
 			t.Errorf("%s: got %v, %v", damage, v, err)
 		}
 	}
@@ -57,41 +55,8 @@ func FuzzDecode(f *testing.F) {
 		f.Add(fromHex(f, text))
 	}
 	f.Fuzz(func(t *testing.T, stored []byte) {
-		if v, err := Decode(stored); err == nil && !bytes.Equal(Append(nil, v), stored) {
+		if v, err := Decode(stored, nil); err == nil && stored[0] == plainForm && !bytes.Equal(Append(nil, v), stored) {
 			t.Errorf("%x is stored again as %x", stored, Append(nil, v))
 		}
 	})
-}
-
-func (t *tree[T]) isBalanced() bool {
-	return t == nil || t.left.isBalanced() && t.right.isBalanced() &&
-		max(t.left.weight(), t.right.weight()) <= imbalanceMax*min(t.left.weight(), t.right.weight())
-}
-
-func TestTreeIsAnImmutableBalancedSequence(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
-	model := random.Perm(100)
-	current := treeOf(model)
-	for step := range 3000 {
-		old, oldModel := current, slices.Clone(model)
-		switch i := random.IntN(len(model)); random.IntN(8) {
-		case 0, 1, 2:
-			current, model = current.remove(i), slices.Delete(model, i, i+1)
-		case 3:
-			current, model[i] = current.replace(i, step), step
-		default:
-			i = []int{0, i, len(model)}[random.IntN(3)]
-			current, model = current.insert(i, step), slices.Insert(model, i, step)
-		}
-		to := random.IntN(len(model))
-		from := random.IntN(to + 1)
-		switch {
-		case !current.isBalanced():
-			t.Fatalf("step %d: the tree is out of balance", step)
-		case current.at(to) != model[to] || !slices.Equal(slices.Collect(current.between(from, to)), model[from:to]):
-			t.Fatalf("step %d: the tree has the wrong items from %d to %d", step, from, to)
-		case !slices.Equal(slices.Collect(old.all()), oldModel):
-			t.Fatalf("step %d: the old tree has changed", step)
-		}
-	}
 }

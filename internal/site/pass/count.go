@@ -52,13 +52,14 @@ type tally struct {
 }
 
 const (
-	countBits = 28
+	countBits = 22
 	countMask = 1<<countBits - 1
 )
 
 // nextMark returns the dot of a mark with the given low bits. The time orders the marks of sessions that have not seen each other's.
+// It is in milliseconds, because an operator's next request begins a new session within the same second.
 func (c *cell) nextMark(low int) causal.Dot {
-	serial := max(c.tally.mark>>countBits+1, uint64(max(0, c.s.now.Unix())))
+	serial := max(c.tally.mark>>countBits+1, uint64(max(0, c.s.now.UnixMilli())))
 	return causal.Dot{Actor: c.s.marks.counted, Counter: serial<<countBits | uint64(min(low, countMask))}
 }
 
@@ -96,11 +97,15 @@ func (c *cell) adopt(m replica.AdoptGoal, reply func(replica.Message)) {
 
 // count audits the cell, and stores the result. After a failure, it begins again after the pause.
 func (c *cell) count(pause time.Duration) {
-	t, found := &c.tally, new(Findings)
+	t, found, began := &c.tally, new(Findings), c.tally.mark
 	t.isCounting = true
 	c.audit(true, found, func(err *replica.Error) {
 		if err != nil && err != errOldSender {
 			c.s.after(pause, func() { c.count(min(2*pause, c.s.config.ProbeEvery)) })
+			return
+		}
+		if t.mark != began { // a further comparison has ended meanwhile
+			c.count(retryMin)
 			return
 		}
 		differing := found.keys()

@@ -20,7 +20,7 @@ var (
 	// core are the layers that store and replicate keys.
 	core       = []string{"base", "values", "format", "storage", "cluster", "machines", "access", "peer"}
 	serving    = slices.Concat(core, []string{"features", "request", "protocols"})
-	everything = slices.Concat(serving, []string{"callers", "monitor", "entity"})
+	everything = slices.Concat(serving, []string{"callers", "monitor", "entity", "kube"})
 )
 
 // layers is the layout that docs/design.md shows. It binds all code but tests.
@@ -29,16 +29,17 @@ var layers = []layer{
 	{"values", []string{"ring/...", "causal/...", "sortkey", "crdt/...", "replica/...", "register", "internal/txn", "api/ringd/v1"}, nil},
 	{"format", []string{"internal/format/..."}, []string{"values"}},
 	{"storage", []string{"storage/..."}, []string{"base", "values"}},
-	{"cluster", []string{"cluster/..."}, []string{"base", "values"}},
+	{"cluster", []string{"cluster/...", "internal/datadir"}, []string{"base", "values"}},
 	{"machines", []string{"vnode/...", "quorum", "handoff/..."}, []string{"base", "values", "format", "storage", "cluster/state"}},
 	{"access", []string{"internal/access/..."}, []string{"base", "values", "cluster/account"}},
 	{"peer", []string{"internal/peer/..."}, []string{"base", "values", "access"}},
-	{"callers", []string{"client/...", "internal/load/...", "cmd/ringctl/..."}, []string{"base", "values", "format", "internal/access/certs"}},
+	{"callers", []string{"client/...", "internal/load/...", "internal/bulk/...", "internal/backup/...", "cmd/ringctl/..."}, []string{"base", "values", "format", "internal/access/certs"}},
 	{"features", []string{"internal/ordered", "internal/convoy", "internal/feed/...", "internal/topic", "internal/redis/...", "internal/txn/..."}, core},
 	{"request", []string{"internal/request"}, slices.Concat(core, []string{"features"})},
 	{"protocols", []string{"api/...", "internal/front/...", "internal/site/..."}, slices.Concat(core, []string{"features", "request"})},
 	{"monitor", []string{"internal/monitor/..."}, serving},
 	{"entity", []string{"internal/entity"}, slices.Concat(serving, []string{"callers", "monitor"})},
+	{"kube", []string{"internal/kube"}, nil},
 	{"wiring", []string{"internal/member/...", ".", "service", "daemon", "devcluster", "cmd/ringd/...", "examples/..."}, everything},
 	{"testing", []string{"internal/testing/...", "jepsen/..."}, slices.Concat(everything, []string{"wiring"})},
 }

@@ -11,6 +11,10 @@ var coreRows = []row{
 		why:    "clock is where a member reads the time: importing it must bring in nothing else",
 	},
 	{
+		folder: "internal/base/durable",
+		why:    "members and ringctl both sync directories, so durable can import neither",
+	},
+	{
 		folder:  "internal/base/duration",
 		why:     "duration reads what people type, for ringd, ringctl and the shared settings alike",
 		outside: []string{pflag},
@@ -134,6 +138,12 @@ var coreRows = []row{
 		outside: []string{protobuf},
 	},
 	{
+		folder: "internal/format/redisrecord", pure: true, std: pureBans,
+		why:     "redisrecord says how a backup has Redis' keys, for members and ringctl alike",
+		within:  []string{"api/ringd/v1"},
+		outside: []string{protobuf},
+	},
+	{
 		folder: "internal/format/resp", pure: true, std: pureBans,
 		why: "resp is the wire format of Redis, for members and ringctl alike",
 	},
@@ -152,8 +162,13 @@ var coreRows = []row{
 	{
 		folder: "cluster", clock: true,
 		why:     "cluster agrees on members, ring and bucket types; it knows neither the data nor the client's protocol, and its transport is handed to it",
-		within:  []string{"cluster/gossipwire", "cluster/state", "cluster/account", "ring/...", "replica", "internal/base/clock", "internal/base/event"},
+		within:  []string{"cluster/gossipwire", "cluster/state", "cluster/account", "ring/...", "replica", "internal/datadir", "internal/base/clock", "internal/base/durable", "internal/base/event"},
 		outside: []string{memberlist, raft, raftBolt, hclog, uuid},
+	},
+	{
+		folder: "internal/datadir",
+		why:    "datadir moves a member's files, and reads of them only whether the member has left",
+		within: []string{"cluster/state", "ring", "internal/base/durable"},
 	},
 	{
 		folder: "cluster/account", pure: true, std: pureBans,

@@ -15,11 +15,32 @@ var servingRows = []row{
 		outside: []string{hdr},
 	},
 	{
+		folder:  "internal/bulk/...",
+		why:     "bulk reads and stores all records through a client, for ringctl and for members alike",
+		within:  []string{"internal/bulk/...", "client", "api/ringd/v1", "internal/base/clock", "internal/format/redisrecord"},
+		outside: []string{protobuf},
+		tests:   []string{"internal/testing/fakecluster", grpc},
+	},
+	{
+		folder:  "internal/backup/...",
+		why:     "ringctl and members make backups with the same code, which knows a cluster only as a client does",
+		within:  []string{"internal/backup/...", "internal/bulk/...", "client", "api/ringd/v1", "internal/base/durable", "internal/base/textfile", "internal/format/redisrecord"},
+		outside: []string{protobuf, age, flate, uuid, xsync},
+		tests:   []string{"internal/testing/fakecluster", "internal/testing/s3test", grpc},
+	},
+	{
+		folder:  "internal/backup/objects",
+		why:     "objects is the only package that talks to S3, and it knows nothing about backups",
+		within:  []string{"internal/base/durable"},
+		outside: []string{minio},
+		tests:   []string{"internal/testing/s3test"},
+	},
+	{
 		folder:  "cmd/ringctl/...",
 		why:     "ringctl is a client that prints: it gets all its information from a member",
-		within:  []string{"cmd/ringctl/...", "client/...", "api/ringd/v1", "internal/base/bytesize", "internal/base/clock", "internal/access/certs", "internal/base/duration", "internal/base/homedir", "internal/load/...", "internal/format/resp", "internal/format/linkstatus", "internal/base/textfile", "internal/base/version"},
+		within:  []string{"cmd/ringctl/...", "client/...", "internal/format/redisrecord", "api/ringd/v1", "internal/base/bytesize", "internal/base/clock", "internal/access/certs", "internal/base/duration", "internal/base/homedir", "internal/load/...", "internal/bulk/...", "internal/backup/...", "internal/format/resp", "internal/format/linkstatus", "internal/base/textfile", "internal/base/version"},
 		outside: []string{grpc, protobuf, cobra, pflag, goPretty, mpb, term, xsys, xtext, yaml},
-		tests:   []string{".", "devcluster", "internal/testing/redistest", "service"},
+		tests:   []string{".", "devcluster", "internal/testing/fakecluster", "internal/testing/redistest", "internal/testing/s3test", "service"},
 	},
 	{
 		folder: "internal/ordered", pure: true, std: pureBans,
@@ -61,17 +82,22 @@ var servingRows = []row{
 	{
 		folder: "internal/redis/command", pure: true, std: pureBans,
 		why:    "a command is a function of keys, arguments, a time and a seed, so that it can be executed again",
-		within: []string{"internal/format/resp", "internal/redis/value", "internal/base/glob"},
+		within: []string{"internal/format/resp", "internal/redis/value", "internal/redis/paged", "internal/base/glob"},
 	},
 	{
 		folder: "internal/redis/differential",
 		why:    "differential has only tests, which compare replies",
-		tests:  []string{".", "devcluster", "internal/redis/command", "internal/format/resp", "internal/redis/script", "internal/base/memory", "internal/testing/redistest"},
+		tests:  []string{".", "devcluster", "internal/redis/command", "internal/format/resp", "internal/redis/script", "internal/base/memory", "internal/testing/redistest", "internal/testing/wait"},
 	},
 	{
 		folder: "internal/redis/group", pure: true, std: pureBans,
 		why:     "group decides about receipts and locks: runners store what it decides, and the model explores it",
-		within:  []string{"internal/redis/command", "internal/format/resp", "internal/redis/value", "replica", "cluster/state", "internal/txn"},
+		within:  []string{"internal/redis/command", "internal/format/resp", "internal/redis/value", "internal/redis/paged", "replica", "cluster/state", "internal/txn"},
+		outside: []string{xxhash},
+	},
+	{
+		folder: "internal/redis/paged", pure: true, std: pureBans,
+		why:     "paged arranges items in pages, and knows neither what they mean nor where pages are kept",
 		outside: []string{xxhash},
 	},
 	{
@@ -85,13 +111,14 @@ var servingRows = []row{
 		why: "store drives groups over the strict keys of the member that it is given, and knows neither connections nor grants",
 		within: []string{
 			"internal/redis/command", "internal/redis/group", "internal/format/resp", "internal/redis/script", "internal/ordered", "internal/txn", "internal/txn/turns",
-			"causal", "replica", "register", "ring", "quorum", "cluster/state",
+			"internal/redis/paged", "causal", "crdt", "replica", "register", "ring", "quorum", "cluster/state",
 			"internal/base/clock", "internal/base/memory", "internal/base/gate", "internal/base/workers", "internal/base/schedule", "internal/base/waves",
 		},
 	},
 	{
 		folder: "internal/redis/value", pure: true, std: pureBans,
-		why: "value is what a Redis key holds, and knows no commands",
+		why:    "value is what a Redis key holds, and knows no commands",
+		within: []string{"internal/redis/paged"},
 	},
 	{
 		folder: "internal/request", clock: true,
@@ -99,7 +126,7 @@ var servingRows = []row{
 		within: []string{
 			"api/ringd/v1", "ring", "causal", "crdt", "replica", "register", "quorum", "cluster/state", "cluster/account",
 			"internal/access/admission", "internal/access/audit", "internal/access/guard", "internal/feed", "internal/format/lockrecord", "internal/format/mergepatch", "internal/ordered", "internal/format/term", "internal/topic",
-			"internal/redis/command", "internal/redis/group", "internal/format/resp", "internal/redis/store", "internal/txn/strict",
+			"internal/redis/command", "internal/redis/group", "internal/format/resp", "internal/redis/store", "internal/txn/strict", "internal/format/redisrecord",
 			"internal/base/clock", "internal/base/memory", "internal/base/gate", "internal/base/workers",
 		},
 		outside: []string{protobuf, xxhash, lru, xrate},
@@ -174,7 +201,7 @@ var servingRows = []row{
 		folder: "internal/monitor/...", clock: true,
 		why: "the monitor reads what the parts of a member tell about themselves, and none of them knows the monitor",
 		within: []string{
-			"internal/monitor/...", "api/...", "cluster", "cluster/state", "handoff/...", "replica", "ring", "storage/pebblestore",
+			"internal/monitor/...", "api/...", "cluster", "cluster/state", "internal/datadir", "handoff/...", "replica", "ring", "storage/pebblestore",
 			"vnode/executor", "internal/access/admission", "internal/base/clock", "internal/base/memory", "internal/base/event", "internal/feed", "internal/feed/wake", "internal/peer", "internal/format/linkstatus", "internal/topic", "internal/base/version",
 		},
 		outside: []string{grpc, protobuf, otel, prometheus, xxhash},
@@ -191,10 +218,23 @@ var servingRows = []row{
 		tests:   []string{"internal/monitor/alarm", "internal/monitor/reading", grpc, protobuf},
 	},
 	{
+		folder: "internal/kube",
+		why:    "kube reads two objects with net/http: Kubernetes' own client would add tens of modules",
+	},
+	{
 		folder: "internal/member", clock: true,
 		why:     "member wires one member, for ringd and for tests",
 		within:  []string{all},
 		outside: []string{all},
+	},
+	{
+		folder: "internal/member/backups", clock: true,
+		why: "backups decides when a member makes a backup, and reads the cluster only as a client does",
+		within: []string{
+			"internal/backup/...", "internal/bulk/...", "client", "cluster", "cluster/state", "replica", "ring", "api", "api/ringd/v1",
+			"internal/base/clock", "internal/base/event",
+		},
+		outside: []string{protobuf, xrate},
 	},
 	{
 		folder: "internal/member/coordinator", clock: true, std: driverBans,
@@ -212,7 +252,7 @@ var servingRows = []row{
 		folder: "internal/member/data", clock: true,
 		why: "data keeps the store and the vnodes, and knows neither clients nor other members",
 		within: []string{
-			"storage", "storage/pebblestore", "vnode", "vnode/executor", "handoff/upkeep", "cluster", "cluster/state", "crdt", "replica", "ring", "sortkey",
+			"storage", "storage/pebblestore", "vnode", "vnode/executor", "handoff/upkeep", "cluster", "cluster/state", "internal/datadir", "crdt", "replica", "ring", "sortkey",
 			"internal/base/clock", "internal/base/event", "internal/base/memory", "internal/monitor/metrics", "internal/monitor/reading",
 			"api", // only for the types of the status
 		},
@@ -222,7 +262,7 @@ var servingRows = []row{
 		folder: "internal/member/keeper", clock: true, std: driverBans,
 		why: "the keeper drives handoff, and reaches vnodes and other members only through the coordinator",
 		within: []string{
-			"internal/member/coordinator", "handoff", "handoff/upkeep", "causal", "replica", "ring", "cluster", "cluster/state", "vnode", "storage",
+			"internal/member/coordinator", "handoff", "handoff/upkeep", "causal", "replica", "ring", "cluster", "cluster/state", "internal/datadir", "vnode", "storage",
 			"internal/base/clock", "internal/base/event", "internal/monitor/metrics", "internal/monitor/reading",
 			"internal/txn", "internal/txn/strict", "internal/redis/store", // only to settle transactions
 			"api",                 // only for the types of the reports
@@ -230,6 +270,12 @@ var servingRows = []row{
 		},
 		outside: []string{xrate},
 		tests:   []string{"internal/testing/nodetest", "internal/member/data", "internal/base/memory"},
+	},
+	{
+		folder: "internal/member/turn", pure: true, std: pureBans,
+		why:    "turn decides when a member in a pod may stop, from facts that the member collects",
+		within: []string{"cluster/state", "ring"},
+		tests:  []string{"replica"},
 	},
 	{
 		folder: "internal/member/ports", clock: true,
@@ -260,8 +306,8 @@ var servingRows = []row{
 	{
 		folder:  "daemon",
 		why:     "daemon is the command line around package ringd",
-		within:  []string{".", "internal/base/bytesize", "internal/base/duration", "internal/base/homedir", "internal/base/memory", "internal/base/textfile", "internal/base/version"},
-		outside: []string{cobra, pflag, yaml},
+		within:  []string{".", "internal/member", "internal/base/bytesize", "internal/base/duration", "internal/base/event", "internal/base/homedir", "internal/base/memory", "internal/base/textfile", "internal/base/version"},
+		outside: []string{cobra, goSystemd, pflag, yaml},
 	},
 	{
 		folder: "devcluster",

@@ -5,6 +5,24 @@ import "slices"
 // testingRows are the rows of the layer that finds faults.
 var testingRows = []row{
 	{
+		folder: "internal/testing/bubble",
+		why:    "the tests of any package may use bubble, so it can import none of them",
+	},
+	{
+		folder: "internal/testing/kubemock",
+		why:    "kubemock answers as Kubernetes does, and shares no code with the package that reads the answers",
+	},
+	{
+		folder:  "internal/testing/fakecluster",
+		why:     "fakecluster answers as members would, and must not bring any of their code",
+		within:  []string{"api/ringd/v1", "client"},
+		outside: []string{grpc, protobuf},
+	},
+	{
+		folder: "internal/testing/s3test",
+		why:    "s3test answers as S3 does, and shares no code with the client",
+	},
+	{
 		folder: "internal/testing/imports",
 		why:    "the import test reads source files; it must build when nothing else does",
 	},
@@ -22,7 +40,7 @@ var testingRows = []row{
 		folder: "internal/testing/model/...", pure: true, std: pureBans,
 		why:    "the models explore the product's pure decisions, and need neither a store nor a driver",
 		within: []string{"causal", "handoff"},
-		tests:  []string{"internal/testing/model/explore", "replica", "ring", "register", "vnode", "quorum", "cluster/state", "internal/redis/command", "internal/redis/group", "internal/txn", "internal/txn/strict"},
+		tests:  []string{"internal/testing/model/explore", "replica", "ring", "register", "vnode", "quorum", "cluster/state", "internal/redis/command", "internal/redis/group", "internal/redis/paged", "internal/txn", "internal/txn/strict"},
 	},
 	{
 		folder: "internal/testing/nodetest",
@@ -47,6 +65,16 @@ var testingRows = []row{
 		folder: "internal/testing/redistest",
 		why:    "redistest talks to a port, and knows nothing of what is behind it",
 		within: []string{"internal/format/resp"},
+	},
+	{
+		folder: "internal/testing/released",
+		why:    "released unpacks earlier releases, and needs nothing of the present one",
+	},
+	{
+		folder:  "internal/testing/seaweed",
+		why:     "seaweed runs a store, and knows nothing of what ringd keeps there",
+		within:  []string{"internal/testing/wait"},
+		outside: []string{minio},
 	},
 	{
 		folder: "internal/testing/sim/...", pure: true, std: pureBans,
@@ -80,9 +108,14 @@ var testingRows = []row{
 		outside: []string{grpc, protobuf, cobra, pflag, goFuse, porcupine, xsys},
 	},
 	{
+		folder: "jepsen/backups",
+		why:    "backups judges by what ringctl lists and restores, and shares no code with the backups",
+		tests:  []string{"jepsen/internal/clockshift", "internal/testing/seaweed", "client", "api/ringd/v1"},
+	},
+	{
 		folder: "jepsen/everything",
 		why:    "everything uses ringd as programs do, and judges it from outside",
-		tests:  []string{"jepsen/internal/clockshift", "internal/testing/process", "client", "client/coord", "service", "api/ringd/v1", grpc, protobuf},
+		tests:  []string{"jepsen/internal/clockshift", "internal/testing/process", "internal/testing/released", "client", "client/coord", "service", "api/ringd/v1", grpc, protobuf},
 	},
 	{
 		folder: "jepsen/everything/shop",

@@ -30,9 +30,13 @@ const all = "..."
 const (
 	argon2      = "golang.org/x/crypto/argon2"
 	btree       = "github.com/google/btree"
+	age         = "filippo.io/age"
+	minio       = "github.com/minio/minio-go/v7"
 	cobra       = "github.com/spf13/cobra"
+	goSystemd   = "github.com/coreos/go-systemd/v22"
 	consistent  = "github.com/buraksezer/consistent"
 	datadriven  = "github.com/cockroachdb/datadriven"
+	flate       = "github.com/klauspost/compress/flate"
 	gjson       = "github.com/tidwall/gjson"
 	goFuse      = "github.com/hanwen/go-fuse/v2"
 	goldmark    = "github.com/yuin/goldmark"
@@ -73,6 +77,6 @@ const (
 var testOutside = []string{"go.uber.org/goleak", "pgregory.net/rapid"}
 
 // Folders that tests may import besides what their row allows, if it isn't pure.
-var testWithin = []string{"internal/testing/leaktest", "internal/member", "internal/testing/proctest", "internal/testing/wait"}
+var testWithin = []string{"internal/testing/bubble", "internal/testing/kubemock", "internal/testing/leaktest", "internal/member", "internal/testing/proctest", "internal/testing/wait"}
 
 var table = slices.Concat(coreRows, servingRows, testingRows)

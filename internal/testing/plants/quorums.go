@@ -64,7 +64,7 @@ var quorums = []Plant{
 			Old:  "maybe := f.mayBeApplied()",
 			New:  "maybe := f.maybe",
 		}},
-		Simulated: &Simulated{Soon: true, Strict: true, Seed: 23, Violations: []string{"refused as certainly not applied", "not linearizable"}},
+		Simulated: &Simulated{Soon: true, Strict: true, Seed: 42, Violations: []string{"refused as certainly not applied", "not linearizable"}},
 	},
 	{
 		Name:    "epoch-not-checked",

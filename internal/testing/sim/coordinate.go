@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -47,6 +48,13 @@ func (f *flight) step(e replica.Event) {
 	if fx.Hedged {
 		f.m.reach("hedged read")
 	}
+	if fx.Epoch.Compare(f.view.Epoch) > 0 {
+		if f.view.Quorums.Linearizable {
+			f.m.reach("strict: write went on with new owners")
+		} else {
+			f.m.reach("request went on with new owners")
+		}
+	}
 	if fx.Repairs > 0 {
 		f.m.reach("read repair")
 	}
@@ -68,7 +76,7 @@ func (f *flight) step(e replica.Event) {
 			f.prepared = append(f.prepared, s)
 		}
 		f.m.ask(replica.Envelope{
-			ID: uint64(s.Seq), From: f.m.id, To: s.To, Epoch: f.view.Epoch, Partition: f.view.Partition, Fallback: s.Fallback,
+			ID: uint64(s.Seq), From: f.m.id, To: s.To, Epoch: cmp.Or(fx.Epoch, f.view.Epoch), Partition: f.view.Partition, Fallback: s.Fallback,
 			Deadline: f.view.Deadline, Message: s.Message,
 		}, s.Seq, f.step)
 	}
@@ -152,6 +160,9 @@ func (m *member) write(w replica.Write, deadline time.Time, forwarded bool, done
 		return
 	}
 	v := m.view(w.Key, w.Options, deadline)
+	if w.Since != 0 {
+		m.reach("strict write handed on")
+	}
 	m.launch(quorum.NewWrite(v, w, forwarded), v, done)
 }
 
@@ -165,7 +176,7 @@ func (m *member) viewOf(typeName string, p ring.PartitionID, o replica.Options, 
 	t := m.state.BucketTypes[typeName]
 	v, err := quorum.NewView(quorum.ViewConfig{
 		Self: m.id, Agreed: m.state, Type: t, Partition: p, Fallbacks: quorum.Fallbacks(m.state, p, t.N), Peers: m,
-		Now: m.w.now, Deadline: deadline,
+		Now: m.w.now, Deadline: deadline, Latest: func() *state.State { return m.state },
 	}, o)
 	if err != nil {
 		panic(err) // the clients ask for what the type allows

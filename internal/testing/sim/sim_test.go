@@ -22,6 +22,7 @@ var (
 	seed    = flag.Uint64("sim.seed", 1, "seed of the first run; each run's is one more; 0 draws it")
 	workers = flag.Int("sim.workers", 1, "runs side by side")
 	only    = flag.String("sim.workloads", "all", "all, strict (only strict keys: much faster), transactions (strict keys with transactions), others (no strict keys), feeds (with change feeds), ranges (with listings in key order), indexes (with queries and drops), raise (with more and more replicas), sites (three linked clusters) or many (300 members)")
+	replay  = flag.Bool("sim.regressions", true, "also run the seeds that found something once")
 	history = flag.String("sim.history", "", "file for the history of the first run that fails, or of the only one")
 )
 
@@ -78,6 +79,7 @@ var (
 	}
 	strictWanted = []string{
 		"strict: rebuilt", "strict: restored after corruption", "strict: write with n=1", "strict: offer refused", "strict: crash after an offer",
+		"strict: write went on with new owners",
 	}
 )
 
@@ -213,10 +215,14 @@ type outcome struct {
 	failed  bool
 }
 
+func TestMain(m *testing.M) {
+	// A run keeps little memory and allocates much: with the default, the collector takes a third of the time.
+	debug.SetGCPercent(1000)
+	m.Run()
+}
+
 // TestRuns checks many runs: whatever a seed says goes wrong in them.
 func TestRuns(t *testing.T) {
-	// A run keeps little memory and allocates much: with the default, the collector takes a third of the time.
-	defer debug.SetGCPercent(debug.SetGCPercent(1000))
 	first := *seed
 	if first == 0 {
 		first = uint64(time.Now().UnixNano())
@@ -224,7 +230,7 @@ func TestRuns(t *testing.T) {
 	t.Logf("%d runs, with seeds from %d", *runs, first)
 	workloads := chosenWorkloads(t)
 	var configs []sim.Config
-	if !planted && *runs > 1 {
+	if *replay && !planted && *runs > 1 {
 		for _, r := range regressions {
 			if workloads == sim.AllWorkloads || workloads == r.workloads {
 				for _, s := range r.seeds {

@@ -29,7 +29,8 @@ type sibling struct {
 	Actor   uint64 `json:"actor"`
 	Counter uint64 `json:"counter"`
 	// Write is its request id.
-	Write string `json:"write"`
+	Write     string `json:"write"`
+	Tombstone bool   `json:"tombstone,omitempty"`
 }
 
 // inspect reads each owner's copy of a key. In the final reads, all owners have to answer.
@@ -40,6 +41,7 @@ func inspect(ctx context.Context, s *Session, op history.Op) history.Op {
 		if err != nil {
 			return err
 		}
+		op.Owners = len(r.Copies)
 		for _, c := range r.Copies {
 			if c.Error == "" {
 				op.Values = append(op.Values, heldBy(c).String())
@@ -57,7 +59,7 @@ func heldBy(c *ringdv1.InspectResponse_Copy) held {
 		h.Context[d.Actor] = d.Counter
 	}
 	for _, s := range c.Siblings {
-		h.Siblings = append(h.Siblings, sibling{Actor: s.Dot.GetActor(), Counter: s.Dot.GetCounter(), Write: fmt.Sprintf("%x", s.RequestId)})
+		h.Siblings = append(h.Siblings, sibling{Actor: s.Dot.GetActor(), Counter: s.Dot.GetCounter(), Write: fmt.Sprintf("%x", s.RequestId), Tombstone: s.Tombstone})
 	}
 	slices.SortFunc(h.Siblings, func(a, b sibling) int {
 		return slices.Compare([]uint64{a.Actor, a.Counter}, []uint64{b.Actor, b.Counter})
@@ -69,6 +71,21 @@ func (h held) String() string {
 	// This can't fail: maps of integers and structs of them always encode.
 	raw, _ := json.Marshal(h)
 	return string(raw)
+}
+
+// areSame reports whether the owners hold the same. Each owner removes a deleted key's tombstones in its own time, so some may
+// hold nothing while the others hold the same tombstones.
+func areSame(copies []held) bool {
+	distinct, hasRemoved, hasValue := make(map[string]bool), false, false
+	for _, h := range copies {
+		if h.Owner = ""; len(h.Context)+len(h.Siblings) == 0 {
+			hasRemoved = true
+			continue
+		}
+		distinct[h.String()] = true
+		hasValue = hasValue || slices.ContainsFunc(h.Siblings, func(s sibling) bool { return !s.Tombstone })
+	}
+	return len(distinct) <= 1 && !(hasRemoved && hasValue)
 }
 
 // judgeCopies checks copies for the properties above. A dot names one write of one key, so no second
@@ -84,8 +101,8 @@ func judgeCopies(ops []history.Op) (found []history.Anomaly) {
 		tell := func(property, text string, ids ...int) {
 			found = append(found, history.Anomaly{Property: property, Key: op.Key, Ops: append(ids, op.ID), Text: text})
 		}
-		var first held
-		for i, raw := range op.Values {
+		var copies []held
+		for _, raw := range op.Values {
 			var h held
 			if err := json.Unmarshal([]byte(raw), &h); err != nil {
 				tell(isEqual, "not a copy: "+err.Error())
@@ -103,13 +120,10 @@ func judgeCopies(ops []history.Op) (found []history.Anomaly) {
 					tell(isUnique, fmt.Sprintf("%d:%d is of %s of %s and of %s of %s", s.Actor, s.Counter, was.write, was.key, now.write, now.key), was.op)
 				}
 			}
-			if i == 0 {
-				first = h
-			}
-			h.Owner, first.Owner = "", ""
-			if op.Final && h.String() != first.String() {
-				tell(isEqual, fmt.Sprintf("%v", op.Values))
-			}
+			copies = append(copies, h)
+		}
+		if op.Final && !areSame(copies) {
+			tell(isEqual, fmt.Sprintf("%v", op.Values))
 		}
 	}
 	return found

@@ -18,7 +18,7 @@ const (
 )
 
 // judgeOwners does what judgeLineages does, and also checks the copies that Admin.Inspect showed.
-// Inspect asks each owner as a read would. If two of three owners lack an acknowledged write, some
+// Inspect asks each owner as a read would. If two of three owners lack an acknowledged write, or three of five, some
 // read without fallbacks would miss it, even if no read happened to ask these two. If all owners had to
 // acknowledge the write, none may lack it.
 func judgeOwners(ops []history.Op) (found []history.Anomaly) {
@@ -49,7 +49,7 @@ func judgeOwners(ops []history.Op) (found []history.Anomaly) {
 			continue
 		}
 		// This is the last write before the look. Earlier writes were checked by earlier looks.
-		w, allowed := list[n-1], 1
+		w, allowed := list[n-1], max(1, (op.Owners-1)/2)
 		if w.Level == allWrite {
 			allowed = 0
 		}

@@ -14,7 +14,7 @@ func TestHolders(t *testing.T) {
 	look := func(outcome history.Outcome, copies ...held) func(*story) {
 		return func(s *story) {
 			s.put("a").Request, s.ops[0].Outcome = "r", outcome
-			op := s.add(history.Op{Kind: kindHolders})
+			op := s.add(history.Op{Kind: kindHolders, Owners: len(copies)})
 			for _, h := range copies {
 				op.Values = append(op.Values, h.String())
 			}
@@ -41,6 +41,9 @@ func TestHolders(t *testing.T) {
 		{"all may be behind a write that has no answer", look(history.Unknown, has, behind, behind), nil},
 		{"replaced everywhere", look(history.OK, replaced, behind, behind), nil},
 		{"one has it, two are behind", look(history.OK, has, behind, behind), []string{isHeld}},
+		{"three of five have it", look(history.OK, has, has, has, behind, behind), nil},
+		{"two of five have it", look(history.OK, has, has, behind, behind, behind), []string{isHeld}},
+		{"two of four have it", look(history.OK, has, has, behind, behind), []string{isHeld}},
 		{"one has it, and two have nothing", look(history.OK, has, held{}, held{}), []string{isHeld}},
 	})
 }

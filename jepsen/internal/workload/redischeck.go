@@ -22,12 +22,17 @@ const (
 	isExpectedReply    = "valid commands fail only with UNAVAILABLE, UNKNOWN or OOM"
 )
 
-func judgeRedis(all []history.Op) (found []history.Anomaly) {
+func judgeReplies(all []history.Op) (found []history.Anomaly) {
 	for _, op := range all {
 		if strings.Contains(op.Error, unexpectedReply) {
 			found = append(found, history.Anomaly{Property: isExpectedReply, Key: op.Key, Ops: []int{op.ID}, Text: op.Error})
 		}
 	}
+	return found
+}
+
+func judgeRedis(all []history.Op) []history.Anomaly {
+	found := judgeReplies(all)
 	for _, ops := range byKey(slices.DeleteFunc(slices.Clone(all), func(op history.Op) bool { return op.Outcome == history.Failed })) {
 		switch ops[0].Kind {
 		case kindIncrement, kindCount:

@@ -17,6 +17,9 @@ import (
 // errNoEffect marks the failure of commands that were certainly not applied.
 var errNoEffect = errors.New("no effect")
 
+// errNullArray is the reply of an EXEC after a watched key has changed, and of a blocking command that has found nothing.
+var errNullArray = fmt.Errorf("%w: the reply is null", errNoEffect)
+
 // unexpectedReply begins the error for a reply that no fault explains.
 const unexpectedReply = "unexpected reply: "
 
@@ -130,7 +133,7 @@ func (c *redisConn) appendReply(to []string) ([]string, error) {
 		line, err = c.in.ReadString('\n') // no value of a workload has several lines
 		return append(to, strings.TrimSpace(line)), err
 	case kind == '*' && n < 0:
-		return nil, fmt.Errorf("%w: a watched key has changed", errNoEffect)
+		return nil, errNullArray
 	case kind == '*':
 		for ; n > 0 && err == nil; n-- {
 			to, err = c.appendReply(to)

@@ -39,6 +39,7 @@ func All() []Workload {
 		&entities{}, &entities{inMemory: true}, &feed{}, throughHTTP(&set{}), throughHTTP(&register{}), &ranges{},
 		&ranges{byIndex: true}, &topics{}, &redisKeys{},
 		redisBank{},
+		&redisQueue{},
 		&newest{}, &transfers{}, &appends{},
 	}
 }

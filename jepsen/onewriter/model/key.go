@@ -34,6 +34,8 @@ type part struct {
 	value string
 	// sketch says that value has the elements of a HyperLogLog, with commas between them.
 	sketch bool
+	// stream is what value shows, if the key is a stream of Redis.
+	stream stream
 	// born is the number of the write that stored the part.
 	born int
 	// The part expires between early and late.

@@ -134,7 +134,9 @@ func Expire(ttl time.Duration) Effect {
 // renew gives all parts a new lifetime.
 func (s *step) renew(ttl time.Duration) {
 	for name, p := range s.now {
-		s.now[name] = s.fresh(p.value, ttl)
+		renewed := s.fresh(p.value, ttl)
+		renewed.stream = p.stream
+		s.now[name] = renewed
 	}
 }
 

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
-	"github.com/ringd/ringd/cmd/ringctl/internal/patience"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/bulk/patience"
 )
 
 // Watcher asks again and again, and outlasts the loss of members.

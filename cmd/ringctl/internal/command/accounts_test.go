@@ -9,8 +9,8 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
-	"github.com/ringd/ringd/cmd/ringctl/internal/fakecluster"
 	"github.com/ringd/ringd/internal/access/certs"
+	"github.com/ringd/ringd/internal/testing/fakecluster"
 )
 
 // startAsAdmin starts a member with TLS. Commands log in as admin, with the given password.

@@ -5,9 +5,10 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
-	"github.com/ringd/ringd/cmd/ringctl/internal/backupfile"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+	"github.com/ringd/ringd/internal/backup/backupfile"
 )
 
 // writeBackups writes an empty backup for each base into a new directory. The id of a backup is its number, and the
@@ -20,7 +21,7 @@ func writeBackups(t *testing.T, bases ...string) (dir string, files []string) {
 		must(err)
 		w, err := d.Begin(h)
 		must(err)
-		must(w.End())
+		must(w.End(time.Time{}))
 		file, err := d.Commit(h)
 		must(err)
 		d.Close()

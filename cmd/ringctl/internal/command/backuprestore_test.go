@@ -7,10 +7,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
-	"github.com/ringd/ringd/cmd/ringctl/internal/backupfile"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/testing/s3test"
 )
 
 // runAll runs command lines that have to succeed. They are separated by semicolons.
@@ -86,9 +88,15 @@ func TestBackupAndRestoreOfRealMembers(t *testing.T) {
 	}
 
 	t.Run("a bucket was deleted by mistake", func(t *testing.T) { e.sub(t).testRestoreBesideNewerWrites(dir) })
-	t.Run("the cluster is lost", func(t *testing.T) { startEmbedded(t, devcluster.Alike(1)).testRestoreOfALostCluster(dir) })
+	t.Run("the cluster is lost", func(t *testing.T) {
+		next := startEmbedded(t, devcluster.Alike(1))
+		place := e.sub(t).testEncryptedBackups(next, s3test.Start(t), filepath.Join(t.TempDir(), "key"))
+		next.testRestoreOfALostCluster(dir)
+		next.testRestoreAmongSeveralClusters(place)
+	})
 	t.Run("later backups", func(t *testing.T) { e.sub(t).testLaterBackups() })
 	t.Run("resuming", func(t *testing.T) { e.sub(t).testResumedBackups() })
+	t.Run("earlier releases", func(t *testing.T) { e.sub(t).testBackupsOfEarlierReleases() })
 }
 
 func (e embedded) testRestoreBesideNewerWrites(dir string) {
@@ -190,7 +198,7 @@ func (e embedded) addBackup(dir string, change func(*backupfile.Header), isCompl
 	for range newest.Backups[0].Totals.Records {
 		w.Unchanged()
 	}
-	must(w.End())
+	must(w.End(time.Time{}))
 	_, err = d.Commit(h)
 	must(err)
 }

@@ -15,8 +15,8 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cmd/ringctl/internal/benching"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
-	"github.com/ringd/ringd/cmd/ringctl/internal/fakecluster"
 	"github.com/ringd/ringd/internal/load"
+	"github.com/ringd/ringd/internal/testing/fakecluster"
 )
 
 // quickBench is the beginning of command lines that are done soon.

@@ -4,15 +4,16 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/cmd/ringctl/internal/backupfile"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
-	"github.com/ringd/ringd/cmd/ringctl/internal/fakecluster"
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/testing/fakecluster"
 )
 
 func TestOnlyARestoreExceedsTheBoundOnBucketTypes(t *testing.T) {
@@ -28,7 +29,7 @@ func TestOnlyARestoreExceedsTheBoundOnBucketTypes(t *testing.T) {
 	must(err)
 	w, err := d.Begin(h)
 	must(err)
-	must(w.End())
+	must(w.End(time.Time{}))
 	_, err = d.Commit(h)
 	must(err)
 	d.Close()

@@ -13,7 +13,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
-	"github.com/ringd/ringd/cmd/ringctl/internal/fakecluster"
+	"github.com/ringd/ringd/internal/testing/fakecluster"
 )
 
 // filled starts a cluster whose bucket "b" has n keys, "k0000" and so on.

@@ -4,11 +4,12 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/cmd/ringctl/internal/backupfile"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/internal/backup/backupfile"
 	"github.com/ringd/ringd/service"
 )
 
@@ -107,7 +108,7 @@ func TestOnlyARestoreCreatesABucketTypeNamedCalls(t *testing.T) {
 	must(err)
 	w, err := d.Begin(h)
 	must(err)
-	must(w.End())
+	must(w.End(time.Time{}))
 	_, err = d.Commit(h)
 	must(err)
 	d.Close()

@@ -10,10 +10,10 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/ringd/ringd/cmd/ringctl/internal/backupfile"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/internal/backup/backupfile"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
-	"github.com/ringd/ringd/cmd/ringctl/internal/fakecluster"
+	"github.com/ringd/ringd/internal/testing/fakecluster"
 )
 
 func TestExitCodes(t *testing.T) {
@@ -55,7 +55,7 @@ func TestExitCodes(t *testing.T) {
 		{exit.Usage, "n is fixed", []string{"bucket-type", "update", "default", "--n", "2"}},
 		{exit.Usage, `required flag(s) "bucket" not set`, []string{"export"}},
 		{exit.Usage, `use "ringctl backup DIR"`, []string{"backup"}},
-		{exit.Usage, "is not a command of backup", []string{"backup", "list"}},
+		{exit.Usage, "is not a command of backup", []string{"backup", "ls"}},
 		{exit.Usage, "--since is for backups to stdout", []string{"backup", "new", "--since", "old"}},
 		{exit.Usage, "--into needs exactly one --bucket", []string{"restore", "-", "--into", "b"}},
 		{exit.Usage, "--resume needs FILE", []string{"export", "--bucket", "b", "--resume"}},

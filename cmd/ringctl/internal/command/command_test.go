@@ -16,7 +16,7 @@ import (
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
-	"github.com/ringd/ringd/cmd/ringctl/internal/fakecluster"
+	"github.com/ringd/ringd/internal/testing/fakecluster"
 	"github.com/ringd/ringd/internal/testing/leaktest"
 	"github.com/ringd/ringd/internal/testing/proctest"
 )

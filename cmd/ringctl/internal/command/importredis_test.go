@@ -1,32 +1,32 @@
 package command
 
 import (
+	"bufio"
 	"bytes"
 	"crypto/tls"
 	"crypto/x509"
+	"fmt"
+	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 
-	"github.com/ringd/ringd"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
-	"github.com/ringd/ringd/devcluster"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/redistest"
 )
 
 func TestImportRedis(t *testing.T) {
 	t.Parallel()
-	cluster, err := devcluster.Start(t.Context(), devcluster.Config{
-		Dir: t.TempDir(), Members: devcluster.Alike(1), Partitions: 8,
-		Configure: func(c *ringd.Config) { c.Redis = "127.0.0.1:0" },
-	})
-	must(err)
-	t.Cleanup(func() { must(cluster.Close()) })
+	cluster := startWithRedisPort(t)
 	for name, test := range map[string]func(*session, *redistest.Conn){
 		"types and expiries": importsRedisTypes, "failures": namesRedisFailures, "logins": logsInToRedis, "TLS": importsRedisOverTLS,
+		"large keys": importsLargeRedisKeys, "streams": importsRedisStreams, "mixed sizes": importsRedisKeysOfMixedSizes,
+		"running consumers": noticesRedisConsumers,
 	} {
 		t.Run(name, func(t *testing.T) {
 			target := redistest.Dial(t, cluster.Member("m1").Endpoints().Redis)
@@ -70,8 +70,93 @@ func importsRedisTypes(s *session, target *redistest.Conn) {
 	target.Talk("GET 7 => mine\nSELECT 0 => OK\nHGETALL hash => [b 1 a 2]\nTTL hash => -1\nLLEN list => 2500")
 }
 
+func importsLargeRedisKeys(s *session, target *redistest.Conn) {
+	address := redistest.StartRedis(s.t)
+	source := redistest.Dial(s.t, address)
+	addMany(s.t, source, "RPUSH list", "%02000d", 1200)
+	addMany(s.t, source, "HSET {tag}hash", "%[1]d %04000[1]d", 600)
+	addMany(s.t, source, "SADD a}set", "%04000d", 600)
+	addMany(s.t, source, "ZADD sorted", "%[1]d.5 %04000[1]d", 600)
+	source.Talk("SETRANGE text 1500000 x => 1500001\nEXPIRE list 100900 => 1")
+	target.Talk("SET sorted mine EX 1000 => OK")
+	s.ok("import", "redis://"+address)
+	target.Talk("GET sorted => mine\nDBSIZE => 5\nEXPIRE list 100000 GT => 0\nEXPIRE list 101000 LT => 0")
+	source.Talk("MOVE sorted 1 => 1\nSELECT 1 => OK")
+	s.ok("import", "redis://"+address+"/1")
+	sameReplies(s.t, target, redistest.Dial(s.t, address), "LRANGE list 0 -1; HLEN {tag}hash; HGET {tag}hash 599; TTL {tag}hash; SCARD a}set; GET text")
+	target.Talk("SELECT 1 => OK\nZREMRANGEBYRANK sorted 0 9 => 10")
+	s.ok("import", "redis://"+address+"/1", "--overwrite")
+	sameReplies(s.t, target, source, "DBSIZE; ZRANGE sorted 0 -1 WITHSCORES")
+}
+
+func importsRedisStreams(s *session, target *redistest.Conn) {
+	address := redistest.StartRedis(s.t)
+	source := redistest.Dial(s.t, address)
+	source.Talk(`EVAL "for i = 1, 700 do redis.call('XADD', 'long', i .. '-1', 'a', i, 'b', string.rep('x', 1000)) end" 0 => nil
+		XGROUP CREATE long workers 0 => OK
+		XGROUP CREATE long idle $ => OK
+		XGROUP CREATECONSUMER long workers lazy => 1
+		EVAL "redis.call('XREADGROUP', 'GROUP', 'workers', 'ann', 'COUNT', 30, 'STREAMS', 'long', '>')" 0 => nil
+		XCLAIM long workers bob 0 7-1 IDLE 500000 RETRYCOUNT 5 JUSTID => [7-1]
+		XACK long workers 2-1 => 1
+		XDEL long 700-1 => 1
+		XGROUP CREATE empty g 0 MKSTREAM => OK
+		XADD short 5-5 k v => 5-5
+		EXPIRE short 100900 => 1`)
+	s.ok("import", "redis://"+address)
+	sameReplies(s.t, target, source, "DBSIZE; XRANGE long - +; XINFO GROUPS long; XPENDING long workers; XADD long 700-1 k v; XINFO GROUPS empty; "+
+		"XRANGE short - +; EXPIRE short 101000 LT; XGROUP CREATECONSUMER long workers lazy; XAUTOCLAIM long workers eve 400000 0 JUSTID")
+	if pending := target.Call("XPENDING", "long", "workers", "7-1", "7-1", "1").Elements; len(pending) != 1 || pending[0].Elements[3].Integer != 5 {
+		s.t.Errorf("the entry that was delivered five times: %v", pending)
+	}
+}
+
+// Without Redis' estimate, the list seems short. Its first pages say nothing about the large elements at its end either.
+func importsRedisKeysOfMixedSizes(s *session, target *redistest.Conn) {
+	address := redistest.StartRedis(s.t, "--databases", "32")
+	source := redistest.Dial(s.t, address)
+	source.Talk(`ACL SETUSER default -memory => OK
+		SELECT 17 => OK
+		EVAL "for i = 1, 3000 do redis.call('RPUSH', 'jobs', i) end" 0 => nil
+		EVAL "for i = 1, 340 do redis.call('RPUSH', 'jobs', string.rep('x', 100000)) end" 0 => nil
+		EVAL "redis.call('XADD', 'bulky', '*', 'f', string.rep('x', 34e6))" 0 => nil`)
+	s.fails(exit.Failed, "key bulky: ", "import", "redis://"+address)
+	target.Talk("SELECT 17 => OK")
+	sameReplies(s.t, target, source, "LLEN jobs; LRANGE jobs 2990 3010")
+}
+
+func noticesRedisConsumers(s *session, target *redistest.Conn) {
+	address := redistest.StartRedis(s.t)
+	consumer := redistest.Dial(s.t, address)
+	consumer.Talk("XADD jobs 1-1 k v => 1-1 \n XGROUP CREATE jobs g 0 => OK")
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	must(err)
+	var relay sync.WaitGroup
+	defer relay.Wait()
+	defer listener.Close()
+	// The relay lets the consumer read just before the import asks what is pending.
+	relay.Go(func() {
+		importer, err := listener.Accept()
+		if err != nil {
+			return
+		}
+		defer importer.Close()
+		source, err := net.Dial("tcp", address)
+		must(err)
+		defer source.Close()
+		relay.Go(func() { _, _ = io.Copy(importer, source) })
+		for lines := bufio.NewScanner(importer); lines.Scan(); fmt.Fprint(source, lines.Text(), "\r\n") {
+			if lines.Text() == "XPENDING" {
+				consumer.Do("XREADGROUP GROUP g ann STREAMS jobs >")
+			}
+		}
+	})
+	s.fails(exit.Failed, "stop its consumers", "import", "redis://"+listener.Addr().String())
+	target.Talk("DBSIZE => 0")
+}
+
 func namesRedisFailures(s *session, target *redistest.Conn) {
-	address := redistest.StartRedis(s.t, "--databases", "20")
+	address := redistest.StartRedis(s.t, "--databases", "40")
 	s.fails(exit.Failed, "no keys were found", "import", "redis://"+address)
 	s.ok("import", "redis://"+address, "--allow-empty")
 	s.fails(exit.NotFound, "redis://HOST:PORT", "import", address)
@@ -80,19 +165,19 @@ func namesRedisFailures(s *session, target *redistest.Conn) {
 	must(os.WriteFile(dump, []byte("REDIS0011\xfa\x09redis-ver"), 0o600))
 	s.fails(exit.Failed, "start a redis-server", "import", dump)
 	redistest.Dial(s.t, address).Talk(`SET fine 1 => OK
-		XADD events 1-1 a b => 1-1
 		PFADD visitors a => 1
-		SETRANGE large 1100000 x => 1100001
+		SETRANGE large 17000000 x => 17000001
 		SETRANGE huge 40000000 x => 40000001
-		SELECT 17 => OK
+		EVAL "for i = 1, 8 do redis.call('RPUSH', 'bulky', string.rep('x', i * 150000)) end" 0 => nil
+		SELECT 33 => OK
 		SET far 1 => OK`)
-	target.Talk("SET large mine => OK")
+	target.Talk("MSET large mine bulky mine => OK")
 
 	file := filepath.Join(s.t.TempDir(), "errors")
 	code, _, errOut := s.run("import", "redis://"+address, "--overwrite", "--errors", file)
 	for _, want := range []string{
-		"key events: .* stream", "key visitors: .* HyperLogLog", "key large: .*value_bytes_max", "key huge: .*value_bytes_max",
-		"database 17: key far: .* 0 to 15", "5 of 6 keys were not copied",
+		"key bulky: .*value_bytes_max", "key visitors: .* HyperLogLog", "key large: .*limit for a string", "key huge: .*limit for a string",
+		"database 33: key far: .* 0 to 31", "5 of 6 keys were not copied",
 	} {
 		if code != exit.Failed || !regexp.MustCompile(want).MatchString(errOut) {
 			s.t.Errorf("exit code %d, want a failure with %q:\n%s", code, want, errOut)
@@ -101,7 +186,7 @@ func namesRedisFailures(s *session, target *redistest.Conn) {
 	if written, err := os.ReadFile(file); bytes.Count(written, []byte("\n")) != 5 {
 		s.t.Errorf("the file of errors has %q, %v", written, err)
 	}
-	target.Talk("MGET fine large => [1 mine]\nDBSIZE => 2")
+	target.Talk("MGET fine large bulky => [1 mine mine]\nDBSIZE => 3")
 }
 
 func logsInToRedis(s *session, target *redistest.Conn) {

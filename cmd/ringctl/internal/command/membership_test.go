@@ -9,8 +9,8 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cmd/ringctl/internal/capacity"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
-	"github.com/ringd/ringd/cmd/ringctl/internal/fakecluster"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+	"github.com/ringd/ringd/internal/testing/fakecluster"
 )
 
 func row(i int, now, next, firstNow, firstNext uint32, state string) *ringdv1.PlanResponse_Row {

@@ -15,13 +15,13 @@ import (
 
 // pathFlags are the flags that name a file or a directory, in whichever command they are.
 var pathFlags = []string{
-	"dir", "errors", "file", "new-password-file", "out", "password-file", "plot", "position-file", "redis-tls-dir", "since", "state",
+	"credentials-file", "dir", "errors", "file", "key-file", "new-password-file", "out", "password-file", "plot", "position-file", "redis-tls-dir", "since", "state",
 	"tls-ca", "tls-cert", "tls-dir", "tls-key",
 	"site-password-file", "site-tls-ca", "site-tls-cert", "site-tls-dir", "site-tls-key",
 }
 
 // pathCommands are the commands whose arguments name files or directories.
-var pathCommands = []string{"backup", "backup verify", "cert show", "export", "import", "restore", "salvage"}
+var pathCommands = []string{"backup", "backup init", "backup list", "backup verify", "cert show", "export", "import", "restore", "salvage"}
 
 // readAsTyped makes cmd and the commands below it take durations such as 7d, and paths such as ~/backups. It also keeps
 // the shell from offering files for arguments that are no paths.

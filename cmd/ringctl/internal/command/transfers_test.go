@@ -12,7 +12,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
-	"github.com/ringd/ringd/cmd/ringctl/internal/fakecluster"
+	"github.com/ringd/ringd/internal/testing/fakecluster"
 	"github.com/ringd/ringd/internal/testing/proctest"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
-	"github.com/ringd/ringd/cmd/ringctl/internal/patience"
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
+	"github.com/ringd/ringd/internal/bulk/patience"
 )
 
 // DefaultWorkers is how many keys are deleted at the same time by default.

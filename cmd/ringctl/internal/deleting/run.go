@@ -10,7 +10,7 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
-	"github.com/ringd/ringd/cmd/ringctl/internal/patience"
+	"github.com/ringd/ringd/internal/bulk/patience"
 )
 
 // run is one deletion. Its goroutines end before Run returns.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
-	"github.com/ringd/ringd/cmd/ringctl/internal/patience"
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
+	"github.com/ringd/ringd/internal/bulk/patience"
 )
 
 // DefaultWorkers is how many keys are read at once. Each may have 16 MiB, which bounds what an export has in

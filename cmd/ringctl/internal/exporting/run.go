@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,7 +12,8 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
-	"github.com/ringd/ringd/cmd/ringctl/internal/patience"
+	"github.com/ringd/ringd/internal/bulk/patience"
+	"github.com/ringd/ringd/internal/format/redisrecord"
 )
 
 // place is one place in the order of lines: a key being read, the end of a
@@ -241,6 +243,9 @@ func (r *run) write(key string, o client.Object) error {
 
 // writeLine writes and counts a line whose values have the given size.
 func (r *run) writeLine(e lines.Entry, bytes int64) error {
+	if r.config.Scan == nil && r.config.Bucket.Type() == redisrecord.Type && slices.ContainsFunc(e.Values, func(v lines.Value) bool { return redisrecord.NeedsPages(v.Data) }) {
+		return ErrRedisPages
+	}
 	if _, err := r.out.lines.Write(e.Append(nil)); err != nil {
 		return err
 	}

@@ -6,9 +6,14 @@ import (
 	"slices"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
-	"github.com/ringd/ringd/cmd/ringctl/internal/records"
+	"github.com/ringd/ringd/internal/bulk/records"
+	"github.com/ringd/ringd/internal/format/redisrecord"
 )
+
+// ErrRedisPages stops an export that would have a part of a large Redis key, or of a stream.
+var ErrRedisPages = exit.New(exit.Precondition, `use "ringctl backup", or name another --bucket-type`, "large Redis keys and streams can't be exported")
 
 // Scan describes an export that reads records, as a backup does. Data types are exported so, and all buckets at once.
 type Scan struct {
@@ -45,6 +50,9 @@ func (r *run) writePage(s *Scan, page records.Page) error {
 		return t.Name == page.Section.BucketType && t.DefaultTtl.AsDuration() > 0
 	})
 	for _, record := range page.Records {
+		if redisrecord.IsPart(record) {
+			return ErrRedisPages
+		}
 		e := lineOf(record, never)
 		if s.Bucket == "" {
 			e.BucketType, e.Bucket = record.Key.GetBucketType(), string(record.Key.GetBucket())

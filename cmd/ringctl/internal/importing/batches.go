@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/cmd/ringctl/internal/patience"
-	"github.com/ringd/ringd/cmd/ringctl/internal/records"
+	"github.com/ringd/ringd/internal/bulk/patience"
+	"github.com/ringd/ringd/internal/bulk/records"
 )
 
 // batchedBytesMax bounds a value in a batch. Larger values fill frames by themselves.

@@ -11,8 +11,8 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/cmd/ringctl/internal/fakecluster"
 	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
+	"github.com/ringd/ringd/internal/testing/fakecluster"
 )
 
 func TestBatchHandsOpenItemsToTheWorkers(t *testing.T) {

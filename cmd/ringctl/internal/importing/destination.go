@@ -10,7 +10,8 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
-	"github.com/ringd/ringd/cmd/ringctl/internal/records"
+	"github.com/ringd/ringd/internal/bulk/records"
+	"github.com/ringd/ringd/internal/format/redisrecord"
 )
 
 var errOtherValue = errors.New("it has another value already: --overwrite replaces that")
@@ -34,6 +35,9 @@ func (r *run) destinationOf(e lines.Entry) (destination, error) {
 		return destination{}, errors.New("the line names no bucket: import such lines with --bucket instead of --all")
 	case i < 0:
 		return destination{}, fmt.Errorf(`there is no bucket type %q: create it with "ringctl bucket-type create"`, name)
+	case redisrecord.IsPagesType(c.BucketTypes[i]),
+		name == redisrecord.Type && slices.ContainsFunc(e.Values, func(v lines.Value) bool { return redisrecord.NeedsPages(v.Data) }):
+		return destination{}, errors.New(`the line has a piece of a large Redis key: copy such keys with "ringctl backup" and "ringctl restore"`)
 	}
 	switch isPlain := c.BucketTypes[i].Data == ringdv1.DataKind_DATA_KIND_NONE; {
 	case isPlain && e.Part != nil:

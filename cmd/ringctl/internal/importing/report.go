@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
-	"github.com/ringd/ringd/cmd/ringctl/internal/patience"
+	"github.com/ringd/ringd/internal/bulk/patience"
 )
 
 func (r *run) stored(bytes int) {

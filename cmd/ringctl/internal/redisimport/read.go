@@ -18,6 +18,10 @@ const (
 	pageKeys = 256
 	// unknownBytes stands for the size of a key if Redis won't tell it.
 	unknownBytes = 64 << 10
+	// wholeLengthMax is the most elements that are read with one command, and stored by one script.
+	wholeLengthMax = 32 << 10
+	// argumentsMax is the most texts that one command adds. Lua can't unpack many more. It is even, because some come in pairs.
+	argumentsMax = 1000
 )
 
 // A kind says how the keys of one type are copied.
@@ -25,14 +29,18 @@ type kind struct {
 	read    string
 	options []string // after the key
 	write   string
+	// length counts the elements, and pieces reads a key of any size. A kind has both, or neither.
+	length string
+	pieces func(*reading) error
 }
 
 var kinds = map[string]kind{
-	"string": {"GET", nil, "SET"},
-	"hash":   {"HGETALL", nil, "HSET"},
-	"set":    {"SMEMBERS", nil, "SADD"},
-	"list":   {"LRANGE", []string{"0", "-1"}, "RPUSH"},
-	"zset":   {"ZRANGE", []string{"0", "-1", "WITHSCORES"}, "ZADD"},
+	"string": {"GET", nil, "SET", "", nil},
+	"hash":   {"HGETALL", nil, "HSET", "HLEN", scanning("HSCAN")},
+	"set":    {"SMEMBERS", nil, "SADD", "SCARD", scanning("SSCAN")},
+	"list":   {"LRANGE", []string{"0", "-1"}, "RPUSH", "LLEN", (*reading).list},
+	"zset":   {"ZRANGE", []string{"0", "-1", "WITHSCORES"}, "ZADD", "ZCARD", scanning("ZSCAN")},
+	"stream": {"", nil, "", "XLEN", (*reading).stream},
 }
 
 // An outcome is what has become of a key.
@@ -48,10 +56,14 @@ const (
 
 // A key is on its way from Redis to the cluster.
 type key struct {
-	name    string
-	kind    kind
-	bytes   int64     // in the memory of Redis until the key is read, and then of its content
-	content []string  // the arguments of kind.write
+	name   string
+	kind   kind
+	bytes  int64 // in the memory of Redis until the key is read, and then of its content
+	length int64 // of a collection
+	// content has the commands that make the key, without its name. The name belongs after the words of a command's first text.
+	content [][]string
+	// command, unless it is nil, is sent in place of the script that stores the content.
+	command []string
 	expiry  time.Time // by this process's clock, so that the clocks of Redis and the cluster need not agree
 	retries int       // after a member has stopped the key's script
 	outcome outcome
@@ -59,6 +71,11 @@ type key struct {
 }
 
 func (k *key) fail(problem string) { k.outcome, k.problem = failed, problem }
+
+// isLong reports whether the key is read in pieces.
+func (k *key) isLong() bool {
+	return k.kind.read == "" || k.kind.pieces != nil && (k.bytes > batchBytes || k.length > wholeLengthMax)
+}
 
 func stillPending(keys []*key) []*key {
 	return slices.DeleteFunc(slices.Clone(keys), func(k *key) bool { return k.outcome != pending })
@@ -82,8 +99,18 @@ func (s *Source) scan(ctx context.Context, cursor string) (keys []*key, next str
 	if err != nil {
 		return nil, "", err
 	}
+	var collections []*key
+	questions = nil
 	for i, k := range keys {
-		k.classify(replies[2*i], replies[2*i+1])
+		if k.classify(replies[2*i], replies[2*i+1]); k.kind.length != "" {
+			collections, questions = append(collections, k), append(questions, []string{k.kind.length, k.name})
+		}
+	}
+	if replies, err = s.pipeline(ctx, questions); err != nil {
+		return nil, "", err
+	}
+	for i, k := range collections {
+		k.length = replies[i].Integer
 	}
 	s.scanned.Add(int64(len(keys)))
 	return keys, page.Elements[0].Text, nil
@@ -132,26 +159,66 @@ func (s *Source) read(ctx context.Context, keys []*key) error {
 
 // fill takes the reply of the kind's read command, and that of PTTL.
 func (k *key) fill(content resp.Reply, milliseconds int64) {
-	const missing, longest = -2, math.MaxInt64 / int64(time.Millisecond)
 	elements := content.Elements
-	switch {
-	case content.Kind == resp.KindBulk:
+	if content.Kind == resp.KindBulk {
 		elements = []resp.Reply{content}
-	case k.kind.write == "ZADD":
-		slices.Reverse(elements) // puts each score before its member
 	}
 	k.bytes = 0
-	for _, element := range elements {
-		k.content, k.bytes = append(k.content, element.Text), k.bytes+int64(len(element.Text))
-	}
+	k.addElements(elements)
 	switch {
-	case milliseconds == missing || len(elements) == 0:
+	case len(elements) == 0:
 		k.outcome = gone
 	case k.kind.write == "SET" && isHyperLogLog(content.Text):
 		k.fail("ringd does not support HyperLogLog")
-	case milliseconds >= 0:
+	default:
+		k.expireIn(milliseconds)
+	}
+}
+
+// expireIn takes the reply of PTTL.
+func (k *key) expireIn(milliseconds int64) {
+	const missing, longest = -2, math.MaxInt64 / int64(time.Millisecond)
+	if milliseconds == missing {
+		k.outcome = gone
+	} else if milliseconds >= 0 {
 		k.expiry = time.Now().Add(time.Duration(min(milliseconds, longest)) * time.Millisecond)
 	}
+}
+
+// addElements adds the commands that write some elements, as Redis has returned them.
+func (k *key) addElements(elements []resp.Reply) {
+	if k.kind.write == "ZADD" {
+		slices.Reverse(elements) // puts each score before its member
+	}
+	const pair = 2
+	command, bytes := []string{k.kind.write}, 0
+	for i, element := range elements {
+		command, bytes = append(command, element.Text), bytes+len(element.Text)
+		if count := len(command) - 1; i == len(elements)-1 || count == argumentsMax || count%pair == 0 && bytes >= pieceBytes {
+			k.add(command...)
+			command, bytes = []string{k.kind.write}, 0
+		}
+	}
+}
+
+func (k *key) add(command ...string) {
+	k.content, k.bytes = append(k.content, command), k.bytes+int64(bytesOf(command))
+}
+
+// bytesOf returns the size of a command's arguments.
+func bytesOf(command []string) (bytes int) {
+	for _, text := range command[1:] {
+		bytes += len(text)
+	}
+	return bytes
+}
+
+func textsOf(replies []resp.Reply) []string {
+	texts := make([]string, len(replies))
+	for i, r := range replies {
+		texts[i] = r.Text
+	}
+	return texts
 }
 
 // isHyperLogLog recognises the header of the strings in which Redis keeps them, in both encodings.

@@ -4,23 +4,23 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/cmd/ringctl/internal/patience"
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
 	"github.com/ringd/ringd/internal/base/bytesize"
+	"github.com/ringd/ringd/internal/bulk/patience"
 )
 
 const (
 	// databases is the number of databases that a cluster has.
-	databases = 16
+	databases = 32
 	// batchBytes is the size of the keys that are read or written at once, unless one key is larger.
 	batchBytes = 2 << 20
-	// inflation is how many times more memory a value may take in Redis than in ringd. A key beyond that is not even
-	// read, because Redis would serve nobody else meanwhile.
-	inflation = 32
+	// stringBytesMax is the limit of the cluster for a string, unless value_bytes_max is higher.
+	stringBytesMax = 16 << 20
 )
 
 // Config says where keys go.
@@ -116,22 +116,33 @@ func firstBatch(keys []*key, lengthMax int) []*key {
 }
 
 func (r *run) copyBatch(ctx context.Context, db int, keys []*key) error {
-	r.refuseUnfit(db, keys, max(inflation*r.valueBytesMax, unknownBytes))
-	if err := r.source.read(ctx, stillPending(keys)); err != nil {
+	// A string may take twice its length in the memory of Redis. One beyond that is not even read.
+	limit := max(r.valueBytesMax, stringBytesMax)
+	refuseUnfit(db, keys, limit, 2*limit+unknownBytes)
+	short := slices.DeleteFunc(stillPending(keys), (*key).isLong)
+	if err := r.source.read(ctx, short); err != nil {
 		return err
 	}
-	// Now the sizes are known. The script decides on the keys near the limit, whose stored form may be shorter.
-	r.refuseUnfit(db, keys, r.valueBytesMax+batchBytes)
+	refuseUnfit(db, short, limit, limit)
+	// Redis estimates a size from a few elements, so a key that seemed short may be long by now.
+	for _, k := range stillPending(keys) {
+		if !k.isLong() {
+			continue
+		}
+		if err := r.copyLong(ctx, db, k); err != nil {
+			return err
+		}
+	}
 	return r.store(ctx, db, keys)
 }
 
-func (r *run) refuseUnfit(db int, keys []*key, bytesMax int64) {
+func refuseUnfit(db int, keys []*key, limit, bytesMax int64) {
 	for _, k := range stillPending(keys) {
 		switch {
 		case db >= databases:
 			k.fail(fmt.Sprintf("ringd has only the databases 0 to %d", databases-1))
-		case k.bytes > bytesMax:
-			k.fail(fmt.Sprintf("it has %s, and the limit is %s (value_bytes_max)", progress.Bytes(k.bytes), bytesize.Format(r.valueBytesMax)))
+		case k.kind.write == "SET" && k.bytes > bytesMax:
+			k.fail(fmt.Sprintf("it has %s, and the limit for a string is %s", progress.Bytes(k.bytes), bytesize.Format(limit)))
 		}
 	}
 }

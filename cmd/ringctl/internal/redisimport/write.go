@@ -17,28 +17,53 @@ import (
 	"github.com/ringd/ringd/internal/format/resp"
 )
 
+// runCommands is Lua that runs the commands from ARGV[3] on. Each follows the number of its arguments.
+const runCommands = `local at = 3
+while at < #ARGV do
+  local last = at + ARGV[at]
+  redis.call(unpack(ARGV, at + 1, last))
+  at = last + 1
+end
+`
+
 // storeScript stores a key, and returns whether it did. Unlike MULTI, a script can leave an existing key alone, and it
 // does not delete the old value if the new one is too large. Running it twice does no harm.
-const storeScript = `local key, overwrite, milliseconds, write = KEYS[1], ARGV[1], ARGV[2], ARGV[3]
+const storeScript = `local key, overwrite, milliseconds = KEYS[1], ARGV[1], ARGV[2]
 if overwrite ~= "true" and redis.call("EXISTS", key) == 1 then return 0 end
 redis.call("DEL", key)
-for i = 4, #ARGV, 1000 do redis.call(write, key, unpack(ARGV, i, math.min(i + 999, #ARGV))) end
-if milliseconds ~= "" then redis.call("PEXPIRE", key, milliseconds) end
+` + runCommands + `if milliseconds ~= "" then redis.call("PEXPIRE", key, milliseconds) end
 return 1`
 
 // retriesMax is how often a key is sent again after its script has hit a limit. At a busy member, that may be chance.
 const retriesMax = 2
 
+// left returns the milliseconds until the key expires, or nothing.
+func (k *key) left() string {
+	if k.expiry.IsZero() {
+		return ""
+	}
+	return strconv.FormatInt(time.Until(k.expiry).Milliseconds(), 10)
+}
+
+// arguments returns content for runCommands, as that of a key with the given name.
+func arguments(content [][]string, name string) (args []string) {
+	for _, command := range content {
+		words := strings.Fields(command[0])
+		args = append(append(append(append(args, strconv.Itoa(len(words)+len(command))), words...), name), command[1:]...)
+	}
+	return args
+}
+
 func (k *key) transaction(overwrite bool) *ringdv1.RedisTransaction {
-	var left string
-	if !k.expiry.IsZero() {
-		left = strconv.FormatInt(time.Until(k.expiry).Milliseconds(), 10)
+	args := k.command
+	if args == nil {
+		args = append([]string{"EVAL", storeScript, "1", k.name, strconv.FormatBool(overwrite), k.left()}, arguments(k.content, k.name)...)
 	}
-	eval := &ringdv1.RedisCommand{}
-	for _, arg := range append([]string{"EVAL", storeScript, "1", k.name, strconv.FormatBool(overwrite), left, k.kind.write}, k.content...) {
-		eval.Arguments = append(eval.Arguments, []byte(arg))
+	command := &ringdv1.RedisCommand{}
+	for _, arg := range args {
+		command.Arguments = append(command.Arguments, []byte(arg))
 	}
-	return &ringdv1.RedisTransaction{Commands: []*ringdv1.RedisCommand{eval}}
+	return &ringdv1.RedisTransaction{Commands: []*ringdv1.RedisCommand{command}}
 }
 
 // store writes keys until none of them is pending.

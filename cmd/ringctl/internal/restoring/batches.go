@@ -7,8 +7,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/cmd/ringctl/internal/backupfile"
-	"github.com/ringd/ringd/cmd/ringctl/internal/records"
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/bulk/records"
 )
 
 // A batch has up to batchRecords records. It has up to batchBytes, unless it has only one record.
@@ -16,10 +16,6 @@ const (
 	batchRecords = 256
 	batchBytes   = 1 << 20
 )
-
-// redisType is the bucket type of Redis' keys. One of its records holds all keys that share a {tag}. So only the earlier states of
-// a record tell a key that was deleted from one that the backup does not know.
-const redisType = "redis"
 
 // ErrNotInBackup says that a chosen bucket or bucket type has no values in the backup.
 var ErrNotInBackup = errors.New("not in the backup")
@@ -33,7 +29,7 @@ type batch struct {
 
 // batcher cuts the chosen records of a backup into batches.
 type batcher struct {
-	from   *backupfile.Merged
+	from   source
 	choice Choice
 	types  map[string]*ringdv1.BucketType
 	// found says for each chosen bucket whether it had a value so far.
@@ -54,7 +50,7 @@ func newBatcher(chain backupfile.Chain, choice Choice, types map[string]*ringdv1
 	for _, name := range choice.Buckets {
 		b.found[name] = false
 	}
-	if b.from, err = chain.Merge(); err != nil {
+	if b.from.chain, err = chain.Merge(); err != nil {
 		return nil, err
 	}
 	return b, b.advance()
@@ -66,7 +62,7 @@ func (b *batcher) more() bool { return b.next != nil }
 func (b *batcher) advance() (err error) {
 	b.last = b.next
 	for {
-		if b.next, err = b.from.Next(); b.next == nil {
+		if b.next, err = b.from.next(); b.next == nil {
 			return err
 		}
 		if b.choose(b.next) {
@@ -77,9 +73,8 @@ func (b *batcher) advance() (err error) {
 		b.next = proto.CloneOf(b.next)
 		b.next.Key.Bucket = []byte(b.choice.Into)
 	}
-	if b.choice.Overwrite && b.next.Key.BucketType == redisType {
-		b.next = proto.CloneOf(b.next)
-		b.next.Earlier = b.from.EarlierValues()
+	if !b.choice.Overwrite {
+		b.next.Earlier = nil
 	}
 	if b.types[b.next.Key.BucketType].Strict {
 		b.services.note(b.next)

@@ -11,14 +11,15 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc/codes"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/cmd/ringctl/internal/backupfile"
-	"github.com/ringd/ringd/cmd/ringctl/internal/fakecluster"
-	"github.com/ringd/ringd/cmd/ringctl/internal/records"
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/bulk/records"
+	"github.com/ringd/ringd/internal/testing/fakecluster"
 	"github.com/ringd/ringd/internal/testing/leaktest"
 )
 
@@ -79,7 +80,7 @@ func (b backup) chain(t *testing.T) backupfile.Chain {
 	for _, r := range b.records {
 		check(t, w.Add(r))
 	}
-	check(t, w.End())
+	check(t, w.End(time.Time{}))
 	sources := &backupfile.Sources{Stdin: &file, Stream: b.isStream}
 	t.Cleanup(sources.Close)
 	check(t, sources.Open(t.Context(), "-"))
@@ -375,7 +376,7 @@ func TestAStreamThatBreaksOffIsNoCompleteRestore(t *testing.T) {
 	for _, r := range numbered("t/b/", 300) {
 		check(t, w.Add(r))
 	}
-	check(t, w.End())
+	check(t, w.End(time.Time{}))
 	file.Truncate(file.Len() - 1)
 	sources, c := &backupfile.Sources{Stdin: &file, Stream: true}, newTarget(t)
 	check(t, sources.Open(t.Context(), "-"))

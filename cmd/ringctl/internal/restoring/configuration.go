@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/cmd/ringctl/internal/records"
+	"github.com/ringd/ringd/cmd/ringctl/internal/buckettypes"
+	"github.com/ringd/ringd/internal/bulk/records"
 )
 
 // configure restores what the header of the backup has. If a bucket type can't take its data, it changes nothing.
@@ -40,7 +42,7 @@ func (r *run) configure(ctx context.Context) error {
 		if present[name] != nil && !records.HasFeed(r.types[name]) {
 			continue
 		}
-		if err := records.CheckMembers(ctx, admin, r.types[name]); err != nil {
+		if err := buckettypes.CheckMembers(ctx, admin, r.types[name]); err != nil {
 			return fmt.Errorf("restoring bucket type %s: %w", name, err)
 		}
 	}
@@ -74,7 +76,8 @@ func exists(ctx context.Context, admin ringdv1.AdminClient, name string) bool {
 }
 
 // restoreSettings sets the settings of the backup. Without Overwrite, a setting that somebody chose stays. In the
-// backup's own cluster, that is every setting which differs.
+// backup's own cluster, that is every setting which differs. The settings of scheduled backups always stay, so that a
+// restore never ends the backups, or has old ones removed.
 func (r *run) restoreSettings(ctx context.Context, admin ringdv1.AdminClient) error {
 	present, err := admin.GetSettings(ctx, &ringdv1.GetSettingsRequest{})
 	if err != nil {
@@ -89,7 +92,7 @@ func (r *run) restoreSettings(ctx context.Context, admin ringdv1.AdminClient) er
 		}
 		switch {
 		case saved == s.Value, s.Name == versionFloorSetting:
-		case r.Overwrite || r.isOtherCluster() && s.Value == s.DefaultValue:
+		case !strings.HasPrefix(s.Name, "backup_") && (r.Overwrite || r.isOtherCluster() && s.Value == s.DefaultValue):
 			changes[s.Name] = saved
 			r.notef("setting %s changes from %s to %s, as in the backup", s.Name, s.Value, saved)
 		default:
@@ -109,7 +112,7 @@ func (r *run) restoreSettings(ctx context.Context, admin ringdv1.AdminClient) er
 func (r *run) restoreType(ctx context.Context, admin ringdv1.AdminClient, saved, present *ringdv1.BucketType) error {
 	wanted := r.fitted(saved, present)
 	if present == nil {
-		_, err := records.CreateBucketType(ctx, admin, &ringdv1.CreateBucketTypeRequest{BucketType: wanted, Restored: true})
+		_, err := buckettypes.Create(ctx, admin, &ringdv1.CreateBucketTypeRequest{BucketType: wanted, Restored: true})
 		return err
 	}
 	if present.Shared {
@@ -138,7 +141,7 @@ func (r *run) restoreType(ctx context.Context, admin ringdv1.AdminClient, saved,
 	}
 	if takes {
 		r.notef("bucket type %s gets these options from the backup: %v", saved.Name, differing)
-		_, err := records.UpdateBucketType(ctx, admin, wanted)
+		_, err := buckettypes.Update(ctx, admin, wanted)
 		return err
 	}
 	r.notef("bucket type %s keeps options that differ from the backup: %v", saved.Name, differing)

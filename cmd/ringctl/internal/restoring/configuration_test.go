@@ -15,8 +15,8 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/cmd/ringctl/internal/backupfile"
-	"github.com/ringd/ringd/cmd/ringctl/internal/fakecluster"
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/testing/fakecluster"
 )
 
 func typeOf(t *testing.T, text string) *ringdv1.BucketType {
@@ -123,6 +123,7 @@ func TestSettings(t *testing.T) {
 		{Name: "own/default", Value: "1", DefaultValue: "0"},
 		{Name: "own/own", Value: "1", DefaultValue: "0"},
 		{Name: "own/same", Value: "1", DefaultValue: "0"},
+		{Name: "backup_keep", Value: "0s", DefaultValue: "336h"}, // it always stays
 	}}
 	b, all := backup{records: recordsOf("t/b/k")}, map[string]string{"default/own": "2", "own/default": "0", "own/own": "2"}
 	b.Settings = map[string]string{"default/own": "2", "own/own": "2", "own/same": "1", "unknown": "2"}

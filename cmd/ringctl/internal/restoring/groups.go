@@ -7,7 +7,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
-	"github.com/ringd/ringd/cmd/ringctl/internal/records"
+	"github.com/ringd/ringd/internal/bulk/records"
 )
 
 // refuseGroups has the cluster refuse the groups that have read a bucket type in the cluster of the backup, where their

@@ -11,7 +11,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/cmd/ringctl/internal/records"
+	"github.com/ringd/ringd/internal/bulk/records"
 )
 
 // A backup is in the order of the partitions of its own cluster. Another cluster spreads the same keys in another way. So

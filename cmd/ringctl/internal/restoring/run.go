@@ -6,9 +6,11 @@ import (
 	"sync"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/cmd/ringctl/internal/backupfile"
-	"github.com/ringd/ringd/cmd/ringctl/internal/patience"
-	"github.com/ringd/ringd/cmd/ringctl/internal/records"
+	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/bulk/patience"
+	"github.com/ringd/ringd/internal/bulk/records"
+	"github.com/ringd/ringd/internal/format/redisrecord"
 )
 
 // DefaultBucketType is the bucket type that every cluster has.
@@ -68,6 +70,10 @@ type run struct {
 	status  *ringdv1.StatusResponse
 	journal *journal
 	report  Report
+	// runs counts the last records if they are runs of a Redis key. A later restore has to repeat them unless the key is complete.
+	runs int
+	// named counts the kept records that notes have named.
+	named int
 }
 
 // Run restores the last backup of a chain. Records that the cluster refuses are counted, and are no error.
@@ -153,6 +159,7 @@ func (r *run) restoreRecords(ctx context.Context, chain backupfile.Chain) error 
 		return err
 	}
 	var sent []*sentBatch
+	var unfinished chan struct{} // is that of the last batch, if the next one goes on with its Redis key
 	calls := make(chan struct{}, r.Cluster.Workers)
 	for ; batches.more() || len(sent) > 0; sent = sent[1:] {
 		for batches.more() && r.hasRoom(sent) {
@@ -160,9 +167,18 @@ func (r *run) restoreRecords(ctx context.Context, chain backupfile.Chain) error 
 			if s.batch, err = batches.takeRound(); err != nil {
 				return err
 			}
-			sent = append(sent, s)
+			if err := r.checkMembers(s.Records); err != nil {
+				return err
+			}
+			before := unfinished
+			if sent, unfinished = append(sent, s), nil; redisrecord.IsRun(s.Records[len(s.Records)-1]) {
+				unfinished = s.done
+			}
 			senders.Go(func() {
 				defer close(s.done)
+				if before != nil {
+					<-before
+				}
 				s.stored, s.err = r.store(ctx, s.Batch, calls)
 			})
 		}
@@ -182,15 +198,19 @@ func (r *run) await(s *sentBatch) error {
 		return s.err
 	}
 	r.report.Deleted += int64(s.stored.Pruned)
+	done := r.runs + len(s.Records)
 	for i, result := range s.stored.Results {
+		if r.runs++; !redisrecord.IsRun(s.Records[i]) {
+			r.runs = 0
+		}
 		if result.Err == nil {
 			r.count(s.Records[i], result.Outcome)
 		} else if r.report.Failed++; r.report.Failed <= namedMax {
-			r.notef("%s failed: %s", records.Describe(s.Records[i]), patience.Reason(result.Err))
+			r.notef("%s failed: %s", describe(s.Records[i]), patience.Reason(result.Err))
 		}
 	}
 	if r.report.Failed == 0 { // a later run has to try the failed records again
-		r.journal.advance(len(s.Records))
+		r.journal.advance(done - r.runs)
 	}
 	r.Progress(s.Records, s.read)
 	return nil
@@ -209,8 +229,18 @@ func (r *run) count(record *ringdv1.Record, outcome ringdv1.RestoreResponse_Outc
 	case ringdv1.RestoreResponse_DERIVED:
 		r.report.Derived++
 	case ringdv1.RestoreResponse_KEPT:
-		if r.report.Kept++; r.report.Kept <= namedMax {
-			r.notef("%s keeps its present value", records.Describe(record))
+		if r.report.Kept++; r.named < namedMax && !redisrecord.IsRun(record) {
+			r.named++
+			r.notef("%s keeps its present value", describe(record))
 		}
 	}
+}
+
+// describe names the key of r in a message.
+func describe(r *ringdv1.Record) string {
+	if redisrecord.IsPart(r) {
+		return fmt.Sprintf("Redis key %s in database %s", printing.Short(redisrecord.Name(r)), printing.Short(string(r.Key.Bucket)))
+	}
+	return fmt.Sprintf("key %s in bucket %s of type %s",
+		printing.Short(string(r.Key.GetKey())), printing.Short(string(r.Key.GetBucket())), printing.Short(r.Key.GetBucketType()))
 }

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/cmd/ringctl/internal/backupfile"
-	"github.com/ringd/ringd/cmd/ringctl/internal/fakecluster"
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/testing/fakecluster"
 )
 
 // The member gets none of the entities, as after a failover. It answers the last batch after two rounds of empty requests.

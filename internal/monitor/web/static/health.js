@@ -2,6 +2,7 @@
 import { byId, html, render } from './dom.js';
 import * as format from './format.js';
 import { note, prose, state } from './parts.js';
+import { visible } from './stored.js';
 import { total, totalData } from './totals.js';
 
 /** showHealth shows the summary. error is that of the last refresh, if it failed. */
@@ -15,7 +16,8 @@ export function showHealth(cluster, { error, paused }) {
       html('div', { role: 'status' }, html('h2', {}, state(kind, headline))),
       current && figures(cluster)),
     detail && note(detail),
-    current && remarks(cluster.status)));
+    current && remarks(cluster.status),
+    current && backupProblems(cluster.health.backups)));
 }
 
 function summarize({ health, status, updatedAt }, error, paused) {
@@ -32,10 +34,11 @@ function summarize({ health, status, updatedAt }, error, paused) {
   const critical = health.alarms?.some((alarm) => alarm.severity === 'SEVERITY_CRITICAL');
   const headline = health.summary.replace(/^./, (first) => first.toUpperCase());
   if (critical) return { kind: 'critical', headline };
+  if (health.well && backupProblems(health.backups)) return { kind: 'warning', headline: 'No alarm, but a problem with backups' };
   return { kind: health.well ? 'well' : 'warning', headline };
 }
 
-function figures({ members, status, moves }) {
+function figures({ members, status, moves, health: { backups } }) {
   const reports = members.flatMap(({ report }) => report ?? []);
   const expected = members.filter(({ state }) => state !== 'gone');
   const figure = (label, value) => html('div', {}, html('small', {}, label), html('b', {}, value));
@@ -45,6 +48,7 @@ function figures({ members, status, moves }) {
     figure('Writes', total(expected, 'writesPerSecond', format.rate)),
     figure('Data', totalData(expected, format.bytes)),
     figure('Moves', format.number(moves.length)),
+    backups && figure('Last backup', backups.last ? `${format.duration(backups.ageSeconds)} ago` : 'none yet'),
     figure('Seen from', status.self.name));
 }
 
@@ -53,6 +57,12 @@ function remarks({ warnings = [], staged = [], stagedReplicas }) {
   const changes = [...staged.map(describeChange), ...(stagedReplicas ? [`${stagedReplicas} replicas`] : [])];
   if (changes.length > 0) lines.push(`Staged: ${changes.join('; ')}. \`ringctl plan\` shows what a commit would do.`);
   return lines.length > 0 && html('ul', {}, lines.map((line) => html('li', {}, prose(line))));
+}
+
+/** backupProblems follows backupWarnings of ringctl. */
+function backupProblems({ every = '0s', error, pruneError } = {}) {
+  const lines = [error && `The last backup has failed: ${error}`, pruneError && `Old backups could not be removed: ${pruneError}`].filter(Boolean);
+  return parseFloat(every) > 0 && lines.length > 0 && html('ul', {}, lines.map((line) => html('li', {}, visible(line))));
 }
 
 function describeChange({ member, action, weight, zone }) {

@@ -138,3 +138,24 @@ local t = {} t[1] = t cjson.encode(t)
 local v = cjson.decode(' {"a": [1, -2.5e1, null, true, {}], "b": "\\u00e9\\ud83d\\ude00\\n\255"} ') return {v.a, v.b, v.a[3] == cjson.null}
 local t = {} for i, s in ipairs({"", "x", "[1,]", "[1 2]", "{1:2}", '{"a" 1}', '{"a":1,}', "1 2", '"a', '"\\x"', '"\\ud83d"'}) do t[i] = select(2, pcall(function() cjson.decode(s) end)) end return t
 cjson.decode(("["):rep(2000))
+local json = cjson.new() json.encode_invalid_numbers(true) return {json.encode({0/0, 1/0}), json.encode(json.decode("[NaN, -nan]")), cjson.encode_invalid_numbers(), json._NAME, json._VERSION}
+cjson.encode_max_depth(1, 2)
+cjson.encode_keep_buffer("maybe")
+cjson.encode_number_precision(15)
+-- cmsgpack
+return {cmsgpack.pack(("x"):rep(65535)):sub(1, 6), cmsgpack.pack(("x"):rep(65536)):sub(1, 6), #cmsgpack.unpack(cmsgpack.pack(("x"):rep(65536))), cmsgpack._NAME, cmsgpack._VERSION}
+local t, r = {}, {} for _, n in ipairs({15, 16, 65535, 65536}) do for i = #t + 1, n do t[i] = 1 end local s = cmsgpack.pack(t) r[#r + 1] = {s:sub(1, 6), #s, #cmsgpack.unpack(s)} end return r
+local t = {} for i = 1, 16 do t["k" .. i] = i end local s = cmsgpack.pack(t) return {s:sub(1, 3), #s, cmsgpack.unpack(s).k16}
+local t = {} t[1] = t return cmsgpack.pack(t)
+return {tostring(cmsgpack.unpack("\207\255\255\255\255\255\255\255\0")), cmsgpack.unpack("\223\0\0\0\1\161a\1").a, cmsgpack.unpack_limit("\1\2", 0, 1)}
+cmsgpack.pack()
+cmsgpack.unpack("\196\1a")
+cmsgpack.unpack_one("\1", 2)
+cmsgpack.unpack_limit("\1", -1)
+cmsgpack.unpack_limit("\1")
+-- Large scripts
+local t, seen = {1, 2, 3, x = 4}, 0 for k, v in pairs(t) do t[k], seen = nil, seen + v end local stack = {1, 2, 3} for k in pairs(stack) do stack[k] = nil end stack[1] = 7 stack[#stack] = nil stack[#stack + 1] = 8 return {seen, stack}
+local t = {} for i = 1, 7000 do t[i] = i end redis.call("DEL", "many") return {redis.call("RPUSH", "many", unpack(t)), redis.call("DEL", "many")}
+local text, kept = ("x"):rep(2000), {} for i = 1, 3 do text = text .. i kept[i] = text .. "a" kept[i + 3] = text .. "b" end for i = 1, 6 do kept[i] = kept[i]:sub(1999) end return kept
+local t = {} for i = 100, 1, -1 do t[i] = i end t[102] = "far" local length = #cjson.encode(t) t[102] = nil table.insert(t, 1, 0) return {length, #t, t}
+local ids = {[900001] = "a"} local t = setmetatable({}, {__index = ids}) return {t[900001], #ids, (("1"):gsub("()1", t)), table.concat(t[1] or ids, "", 900001, 900001)}

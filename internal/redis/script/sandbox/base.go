@@ -2,7 +2,6 @@ package sandbox
 
 import (
 	"errors"
-	"iter"
 	"strconv"
 	"strings"
 
@@ -19,7 +18,7 @@ var baseFunctions = Functions{
 	"pairs":          func(c Call) int { return c.Return(c.GetGlobal("next"), c.table(1), lua.LNil) },
 	"pcall":          pcall,
 	"rawequal":       func(c Call) int { return c.Return(lua.LBool(c.any(1) == c.any(2))) },
-	"rawget":         func(c Call) int { return c.Return(c.table(1).RawGet(c.any(2))) },
+	"rawget":         func(c Call) int { return c.Return(load(c.table(1), c.any(2))) },
 	"rawset":         rawSet,
 	"select":         selectArguments,
 	"setmetatable":   setMetatable,
@@ -54,7 +53,7 @@ func raise(c Call) int {
 
 // try calls a function, and returns true and its results, or false and what handle makes of its error.
 func (c Call) try(f lua.LValue, args []lua.LValue, handle func(lua.LValue) lua.LValue) int {
-	if c.machine.depth >= protectedCallsMax {
+	if len(c.machine.running) >= protectedCallsMax {
 		return c.failf("stack overflow")
 	}
 	results, err := c.machine.protect(c.Context(), f, args)
@@ -87,16 +86,6 @@ func next(c Call) int {
 		return c.Return(key)
 	}
 	return c.Return(key, v)
-}
-
-// Entries yields the keys and values of a table, in an order that is the same in every run.
-func Entries(table *lua.LTable) iter.Seq2[lua.LValue, lua.LValue] {
-	return func(yield func(key, v lua.LValue) bool) {
-		key, v := table.Next(lua.LNil)
-		for key != lua.LNil && yield(key, v) {
-			key, v = table.Next(key)
-		}
-	}
 }
 
 func nextIndex(c Call) int {
@@ -167,7 +156,7 @@ func unpack(c Call) int {
 		c.failf("too many results to unpack")
 	}
 	for i := first; i <= last; i++ {
-		c.Push(table.RawGet(lua.LNumber(i)))
+		c.Push(load(table, lua.LNumber(i)))
 	}
 	return max(0, last-first+1)
 }

@@ -1,8 +1,6 @@
 package sandbox
 
 import (
-	"strings"
-
 	lua "github.com/yuin/gopher-lua"
 )
 
@@ -11,6 +9,7 @@ const (
 	hookAssign = "(assign)"
 	hookBound  = "(bound)"
 	hookConcat = "(concat)"
+	hookIndex  = "(index)"
 	hookKey    = "(key)"
 	hookMade   = "(made)"
 	hookValues = "(values)"
@@ -21,10 +20,32 @@ var hooks = Functions{
 	hookAssign: assign,
 	hookBound:  loopBound,
 	hookConcat: concatenate,
+	hookIndex:  func(c Call) int { return c.Return(c.index(c.Get(1), c.Get(2))) },
 	hookKey:    constructorKey,
 	hookMade:   made,
 	hookValues: func(c Call) int { return c.GetTop() },
 	hookTable:  func(c Call) int { return c.Return(c.newTable()) },
+}
+
+// index is object[key].
+func (c Call) index(object, key lua.LValue) lua.LValue {
+	for range lua.MaxTableGetLoop {
+		table, ok := object.(*lua.LTable)
+		if !ok {
+			return c.GetTable(object, key)
+		}
+		if v := load(table, key); v != lua.LNil {
+			return v
+		}
+		switch object = c.GetMetaField(table, "__index"); object.Type() {
+		case lua.LTNil:
+			return lua.LNil
+		case lua.LTFunction:
+			return c.invoke(object, table, key)
+		}
+	}
+	c.failf("loop in gettable")
+	return lua.LNil
 }
 
 // assign is object[key] = v.
@@ -36,7 +57,7 @@ func assign(c Call) int {
 			return c.failf("attempt to index a %s value", object.Type())
 		}
 		switch object = c.GetMetaField(table, "__newindex"); {
-		case object == lua.LNil || table.RawGet(key) != lua.LNil:
+		case object == lua.LNil || load(table, key) != lua.LNil:
 			c.store(table, key, v)
 			return 0
 		case object.Type() == lua.LTFunction:
@@ -72,15 +93,6 @@ func concatenate(c Call) int {
 	return c.Return(operands...)
 }
 
-func (c Call) join(operands []lua.LValue) lua.LString {
-	texts := make([]string, len(operands))
-	for i, operand := range operands {
-		texts[i] = describe(operand)
-		c.Allocate(len(texts[i]))
-	}
-	return lua.LString(strings.Join(texts, ""))
-}
-
 func (c Call) concatenateObjects(left, right lua.LValue) lua.LValue {
 	for _, operand := range []lua.LValue{left, right} {
 		if method := c.GetMetaField(operand, "__concat"); method != lua.LNil {
@@ -94,24 +106,37 @@ func (c Call) concatenateObjects(left, right lua.LValue) lua.LValue {
 	return lua.LNil
 }
 
-// constructorKey accounts for the key in {[key] = v}, and returns it.
+// A heldKey stands for a far index in a constructor, until made has stored the entry under that index.
+type heldKey struct{ lua.LNumber }
+
+// constructorKey returns what gopher-lua may use for the key in {[key] = v}.
 func constructorKey(c Call) int {
-	c.allocateHoles(c.Get(1), 0)
+	if farIndex(c.Get(1)) {
+		return c.Return(heldKey{c.ToNumber(1)})
+	}
 	return c.Return(c.Get(1))
 }
 
 // made accounts for a new closure, or for a new table with a number of keyed fields, and returns it.
 func made(c Call) int {
-	entries := max(0, c.integerOr(2, 0))
 	switch v := c.Get(1).(type) {
 	case *lua.LTable:
-		for i := 1; v.RawGetInt(i) != lua.LNil; i++ {
-			entries++
+		c.Allocate(objectBytes + v.Len()*elementBytes)
+		if keyed := c.integerOr(2, 0); keyed > 0 {
+			c.Allocate(TableBytes + keyed*EntryBytes)
+			c.storeHeld(v)
 		}
-		c.Allocate(v.Len() * holeBytes)
 	case *lua.LFunction:
-		entries = len(v.Upvalues)
+		c.Allocate((1 + len(v.Upvalues)) * objectBytes)
 	}
-	c.Allocate(TableBytes + entries*EntryBytes)
 	return c.Return(c.Get(1))
+}
+
+func (c Call) storeHeld(table *lua.LTable) {
+	for key, v := range Entries(table) {
+		if held, ok := key.(heldKey); ok {
+			table.RawSetH(held, lua.LNil)
+			c.store(table, held.LNumber, v)
+		}
+	}
 }

@@ -1,6 +1,8 @@
 package sandbox
 
 import (
+	"math"
+	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf16"
@@ -12,6 +14,7 @@ import (
 // A jsonDecoder reads JSON as cjson does. Unlike encoding/json, it keeps bytes that are not UTF-8.
 type jsonDecoder struct {
 	call       Call
+	settings   *jsonSettings
 	text, rest string
 
 	// These fields describe the current token.
@@ -33,9 +36,9 @@ const (
 
 var punctuation = [256]string{'{': objectBegin, '}': objectEnd, '[': arrayBegin, ']': arrayEnd, ':': colon, ',': comma}
 
-func decodeJSON(c Call) int {
+func (s *jsonSettings) decode(c Call) int {
 	c.require(c.GetTop() == 1, 1, "expected 1 argument")
-	d := jsonDecoder{call: c, text: c.text(1), rest: c.text(1)}
+	d := jsonDecoder{call: c, settings: s, text: c.text(1), rest: c.text(1)}
 	d.advance()
 	v := d.decode(1)
 	d.skip(endOfText, "the end")
@@ -48,7 +51,7 @@ func (d *jsonDecoder) decode(depth int) lua.LValue {
 		d.advance()
 		return v
 	}
-	if depth > jsonDepthMax {
+	if (d.kind == arrayBegin || d.kind == objectBegin) && depth > min(d.settings.decodeDepthMax, jsonDepthMax) {
 		d.call.failf("Found too many nested data structures (%d) at character %d", depth, d.start+1)
 	}
 	begin, end, expected := arrayBegin, arrayEnd, "comma or array end"
@@ -99,11 +102,34 @@ func (d *jsonDecoder) advance() {
 	case d.take("null"):
 		d.kind, d.literal = "T_NULL", d.call.machine.null
 	default:
-		after := strings.TrimLeft(d.rest, "+-.0123456789eE")
-		if f, ok := ToNumber(lua.LString(d.rest[:len(d.rest)-len(after)])); ok {
-			d.kind, d.literal, d.rest = "T_NUMBER", lua.LNumber(f), after
-		}
+		d.readNumber()
 	}
+}
+
+var (
+	// numberSyntax is what C takes for a number, and beyondJSON the beginnings of those that JSON lacks.
+	numberSyntax = regexp.MustCompile(`^(?i)[+-]?(?:inf(?:inity)?|nan|0x(?:[\da-f]+\.?[\da-f]*|\.[\da-f]+)(?:p[+-]?\d+)?|(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?)`)
+	beyondJSON   = regexp.MustCompile(`^(?i)(?:\+|-?(?:0[x\d]|inf|nan))`)
+)
+
+func (d *jsonDecoder) readNumber() {
+	word := d.rest
+	if end := strings.IndexAny(word, ",]}"); end >= 0 {
+		word = word[:end] // a regular expression is much slower on a long text
+	}
+	isLenient := d.settings.decodeInvalid == on
+	if first := d.rest[0]; first != '-' && (first < '0' || first > '9') && (!isLenient || !beyondJSON.MatchString(word)) {
+		return
+	}
+	d.kind, word = "invalid number", numberSyntax.FindString(word)
+	if word == "" || !isLenient && beyondJSON.MatchString(d.rest) {
+		return
+	}
+	f, ok := ToNumber(lua.LString(word))
+	if !ok {
+		f = math.NaN() // Go knows none with a sign
+	}
+	d.kind, d.literal, d.rest = "T_NUMBER", lua.LNumber(f), d.rest[len(word):]
 }
 
 func (d *jsonDecoder) begin(kind string) {

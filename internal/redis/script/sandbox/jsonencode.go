@@ -3,16 +3,10 @@ package sandbox
 import (
 	"fmt"
 	"math"
+	"strconv"
 	"strings"
 
 	lua "github.com/yuin/gopher-lua"
-)
-
-// These are the defaults of cjson.
-const (
-	jsonDepthMax = 1000
-	// An array is too sparse to be encoded if it is longer than sparseLengthSafe, and more than half of it is missing.
-	sparseLengthSafe = 10
 )
 
 // The bytes of jsonSpecials are written as a backslash and the byte at the same place of jsonEscapes.
@@ -21,14 +15,17 @@ const (
 	jsonEscapes  = `"\/bfnrt`
 )
 
-func encodeJSON(c Call) int {
+func (s *jsonSettings) encode(c Call) int {
 	c.require(c.GetTop() == 1, 1, "expected 1 argument")
-	e := jsonEncoder{builder{call: c}}
+	e := jsonEncoder{builder{call: c}, s}
 	e.encode(c.Get(1), 1)
 	return c.Return(e.result())
 }
 
-type jsonEncoder struct{ builder }
+type jsonEncoder struct {
+	builder
+	settings *jsonSettings
+}
 
 func (e *jsonEncoder) refuse(v lua.LValue, reason string) {
 	e.call.failf("Cannot serialise %s: %s", v.Type(), reason)
@@ -41,14 +38,11 @@ func (e *jsonEncoder) encode(v lua.LValue, depth int) {
 	case lua.LBool:
 		e.add(v.String())
 	case lua.LNumber:
-		if !isFinite(float64(v)) {
-			e.refuse(v, "must not be NaN or Inf")
-		}
-		e.add(describe(v))
+		e.add(e.number(v))
 	case lua.LString:
 		e.quote(string(v))
 	case *lua.LTable:
-		if depth > jsonDepthMax {
+		if depth > min(e.settings.encodeDepthMax, jsonDepthMax) {
 			e.call.failf("Cannot serialise, excessive nesting (%d)", depth)
 		}
 		if length := e.arrayLength(v); length > 0 {
@@ -61,27 +55,36 @@ func (e *jsonEncoder) encode(v lua.LValue, depth int) {
 	}
 }
 
-// arrayLength returns the highest key of a table whose keys are all positive integers, and otherwise 0.
-func (e *jsonEncoder) arrayLength(table *lua.LTable) int {
-	var highest, count float64
-	for key := range Entries(table) {
-		index, _ := key.(lua.LNumber)
-		if index < 1 || float64(index) != math.Floor(float64(index)) {
-			return 0
-		}
-		highest, count = max(highest, float64(index)), count+1
+func (e *jsonEncoder) number(n lua.LNumber) string {
+	switch {
+	case isFinite(float64(n)):
+		return strconv.FormatFloat(float64(n), 'g', e.settings.precision, 64)
+	case e.settings.encodeInvalid == off:
+		e.refuse(n, "must not be NaN or Inf")
+	case e.settings.encodeInvalid == asNull:
+		return "null"
 	}
-	if highest > max(sparseLengthSafe, 2*count) {
+	return describe(n)
+}
+
+// arrayLength returns the length of the array that stands for a table. It is below 1 if the table becomes an object.
+func (e *jsonEncoder) arrayLength(table *lua.LTable) int {
+	s := e.settings
+	highest, count := highestPosition(table)
+	if s.sparseRatio == 0 || highest <= float64(max(s.sparseSafe, s.sparseRatio*count)) {
+		return int(min(highest, math.MaxInt32))
+	}
+	if s.convertSparse == off {
 		e.refuse(table, "excessively sparse array")
 	}
-	return int(highest)
+	return 0
 }
 
 func (e *jsonEncoder) array(table *lua.LTable, length, depth int) {
 	separator := "["
 	for i := range length {
 		e.add(separator)
-		e.encode(table.RawGetInt(i+1), depth+1)
+		e.encode(load(table, lua.LNumber(i+1)), depth+1)
 		separator = ","
 	}
 	e.add("]")
@@ -91,12 +94,15 @@ func (e *jsonEncoder) object(table *lua.LTable, depth int) {
 	e.add("{")
 	separator := ""
 	for key, v := range Entries(table) {
-		name, ok := ToText(key)
-		if !ok {
+		e.add(separator)
+		switch key := key.(type) {
+		case lua.LString:
+			e.quote(string(key))
+		case lua.LNumber:
+			e.quote(e.number(key))
+		default:
 			e.refuse(key, "table key must be a number or string")
 		}
-		e.add(separator)
-		e.quote(name)
 		e.add(":")
 		e.encode(v, depth+1)
 		separator = ","

@@ -39,9 +39,13 @@ type Machine struct {
 	null    lua.LValue // cjson.null
 
 	// These fields belong to the running program.
-	host   Host
-	depth  int // of protected calls
-	random *rand.Rand
+	host    Host
+	running []*lua.LState // one for each protected call
+	random  *rand.Rand
+	json    jsonSettings
+	growing growingTexts
+	// unfinishedBytes is what the running functions of the libraries have allocated. It may not be on a stack yet.
+	unfinishedBytes int
 }
 
 // NewMachine returns a machine with the standard libraries.
@@ -62,7 +66,10 @@ func NewMachine() *Machine {
 	m.AddLibrary("table", tableFunctions)
 	m.AddLibrary("bit", bitFunctions)
 	m.AddLibrary("struct", structFunctions)
-	m.AddLibrary("cjson", Functions{"encode": encodeJSON, "decode": decodeJSON}).RawSetString("null", m.null)
+	m.Define("cjson", m.freeze(m.newJSONLibrary(&m.json)))
+	msgpack := m.AddLibrary("cmsgpack", msgpackFunctions)
+	msgpack.RawSetString("_NAME", lua.LString("cmsgpack"))
+	msgpack.RawSetString("_VERSION", lua.LString("lua-cmsgpack 0.4.0"))
 	constants := m.AddLibrary("math", mathFunctions)
 	constants.RawSetString("pi", lua.LNumber(math.Pi))
 	constants.RawSetString("huge", lua.LNumber(math.Inf(1)))
@@ -85,14 +92,22 @@ func (m *Machine) NewTable(elements, fields int) *lua.LTable {
 }
 
 func (m *Machine) newLibrary(parts ...Functions) *lua.LTable {
-	library := m.root.NewTable()
+	return m.freeze(m.newFunctions(parts...))
+}
+
+func (m *Machine) freeze(table *lua.LTable) *lua.LTable {
+	m.frozen[table] = true
+	return table
+}
+
+func (m *Machine) newFunctions(parts ...Functions) *lua.LTable {
+	table := m.root.NewTable()
 	for _, functions := range parts {
 		for _, name := range slices.Sorted(maps.Keys(functions)) {
-			library.RawSetString(name, m.newFunction(name, functions[name]))
+			table.RawSetString(name, m.newFunction(name, functions[name]))
 		}
 	}
-	m.frozen[library] = true
-	return library
+	return table
 }
 
 func (m *Machine) newMetatable(index *lua.LTable, functions Functions) *lua.LTable {
@@ -101,8 +116,14 @@ func (m *Machine) newMetatable(index *lua.LTable, functions Functions) *lua.LTab
 	return metatable
 }
 
-func (m *Machine) newFunction(name string, f Function) *lua.LFunction {
-	return m.root.NewFunction(func(state *lua.LState) int { return f(Call{state, m, name}) })
+// newFunction returns f as a value. Held has the values that f keeps in memory.
+func (m *Machine) newFunction(name string, f Function, held ...lua.LValue) *lua.LFunction {
+	return m.root.NewClosure(func(state *lua.LState) int {
+		ofCallers := m.unfinishedBytes
+		results := f(Call{state, m, name})
+		m.unfinishedBytes = ofCallers
+		return results
+	}, held...)
 }
 
 // A Failure is an error that a program raised and did not catch.
@@ -116,9 +137,9 @@ func (f *Failure) Error() string { return describe(f.Value) }
 // Run returns the first result of a program. The error is a *Failure, the cause of the end of ctx, or what the host or
 // a function has aborted the program with.
 func (m *Machine) Run(ctx context.Context, program *Program, host Host) (lua.LValue, error) {
-	m.host, m.random = host, nil
+	m.host, m.random, m.json = host, nil, defaultJSONSettings
 	results, err := m.protect(ctx, m.root.NewFunctionFromProto(program.code), nil)
-	m.host = nil
+	m.host, m.growing = nil, growingTexts{}
 	if len(results) == 0 {
 		return lua.LNil, err
 	}
@@ -133,9 +154,10 @@ type abortion struct{ err error }
 func (m *Machine) protect(ctx context.Context, f lua.LValue, args []lua.LValue) (results []lua.LValue, err error) {
 	stack := m.takeStack()
 	stack.SetContext(ctx)
-	m.depth++
+	m.running = append(m.running, stack)
+	ofCallers := m.unfinishedBytes
 	defer func() {
-		m.depth--
+		m.running, m.unfinishedBytes = slices.Delete(m.running, len(m.running)-1, len(m.running)), ofCallers
 		switch raised := recover().(type) {
 		case nil:
 			stack.SetTop(0)

@@ -18,7 +18,7 @@ const (
 	functionsMax = 500
 )
 
-// A rewriter changes a syntax tree, so that whatever takes memory or changes a table calls one of the hooks.
+// A rewriter changes a syntax tree, so that whatever takes memory, changes a table or may read a far index calls one of the hooks.
 type rewriter struct {
 	depth     int
 	constants map[string]bool
@@ -65,7 +65,7 @@ func (r *rewriter) statement(statement ast.Stmt) []ast.Stmt {
 	}
 	switch s := statement.(type) {
 	case *ast.AssignStmt:
-		statement = assignment(r.expressions(s.Lhs), r.expressions(s.Rhs))
+		statement = assignment(r.targets(s.Lhs), r.expressions(s.Rhs))
 	case *ast.FuncDefStmt:
 		return r.statement(at(s, &ast.AssignStmt{Lhs: []ast.Expr{at(s, definedName(s))}, Rhs: []ast.Expr{s.Func}}))
 	case *ast.LocalAssignStmt:
@@ -104,8 +104,8 @@ func (r *rewriter) function(f *ast.FunctionExpr) {
 		r.fail(f, "chunk has too many functions")
 	}
 	f.Stmts = r.block(f.Stmts)
-	if f.ParList.HasVargs { // each call may make the table arg
-		f.Stmts = slices.Insert(f.Stmts, 0, hookStatement(f, hookMade, variable(f, "arg")))
+	if f.ParList.HasVargs { // each call may make the table arg, with its field n
+		f.Stmts = slices.Insert(f.Stmts, 0, hookStatement(f, hookMade, variable(f, "arg"), at(f, &ast.NumberExpr{Value: "1"})))
 	}
 }
 
@@ -113,6 +113,14 @@ func (r *rewriter) function(f *ast.FunctionExpr) {
 func (r *rewriter) expressions(list []ast.Expr) []ast.Expr {
 	for i, e := range list {
 		list[i] = r.expression(e)
+	}
+	return list
+}
+
+// targets rewrites the left side of an assignment in place, and returns it. Its fields stay fields.
+func (r *rewriter) targets(list []ast.Expr) []ast.Expr {
+	for _, target := range list {
+		r.expression(target)
 	}
 	return list
 }
@@ -144,6 +152,9 @@ func (r *rewriter) expression(expression ast.Expr) ast.Expr {
 		e.Func, e.Receiver, e.Args = r.expression(e.Func), r.expression(e.Receiver), r.expressions(e.Args)
 	case *ast.AttrGetExpr:
 		e.Object, e.Key = r.expression(e.Object), r.expression(e.Key)
+		if mayBeFarIndex(e.Key) {
+			return hookCall(e, hookIndex, e.Object, e.Key)
+		}
 	case *ast.LogicalOpExpr:
 		e.Lhs, e.Rhs = r.expression(e.Lhs), r.expression(e.Rhs)
 	case *ast.RelationalOpExpr:
@@ -185,7 +196,7 @@ func (r *rewriter) constructor(e *ast.TableExpr) ast.Expr {
 		}
 		keyed++
 		single(field.Value)
-		if _, named := field.Key.(*ast.StringExpr); !named {
+		if mayBeFarIndex(field.Key) {
 			field.Key = hookCall(e, hookKey, field.Key)
 		}
 	}

@@ -21,7 +21,7 @@ var stringFunctions = Functions{
 	"match":   matchFirst,
 	"rep":     repeat,
 	"reverse": transform(slices.Reverse[[]byte]),
-	"sub":     func(c Call) int { return c.Return(lua.LString(substring(c.text(1), c.integer(2), c.integerOr(3, -1)))) },
+	"sub":     cut,
 	"upper":   transform(changeCase('a', 'A')),
 }
 
@@ -39,6 +39,11 @@ func substring(text string, first, last int) string {
 		return ""
 	}
 	return text[first-1 : last]
+}
+
+func cut(c Call) int {
+	text := c.text(1)
+	return c.Return(c.part(text, substring(text, c.integer(2), c.integerOr(3, -1))))
 }
 
 func toBytes(c Call) int {

@@ -46,15 +46,15 @@ func (s *search) advance(c Call) bool {
 func (s *search) matched() string { return s.Subject[s.from:s.to] }
 
 // results returns the captures, or the whole match if the pattern has none.
-func (s *search) results() (results []lua.LValue) {
+func (s *search) results(c Call) (results []lua.LValue) {
 	if len(s.Captures) == 0 {
-		return []lua.LValue{lua.LString(s.matched())}
+		return []lua.LValue{c.part(s.Subject, s.matched())}
 	}
 	for _, capture := range s.Captures {
 		if capture.IsPosition {
 			results = append(results, lua.LNumber(capture.From+1))
 		} else {
-			results = append(results, lua.LString(s.Subject[capture.From:capture.To]))
+			results = append(results, c.part(s.Subject, s.Subject[capture.From:capture.To]))
 		}
 	}
 	return results
@@ -67,14 +67,14 @@ func find(c Call) int {
 			return c.Return(lua.LNumber(s.next+i+1), lua.LNumber(s.next+i+len(wanted)))
 		}
 	} else if s.advance(c) {
-		return c.Return(lua.LNumber(s.from+1), lua.LNumber(s.to)) + c.Return(s.results()[:len(s.Captures)]...)
+		return c.Return(lua.LNumber(s.from+1), lua.LNumber(s.to)) + c.Return(s.results(c)[:len(s.Captures)]...)
 	}
 	return c.Return(lua.LNil)
 }
 
 func matchFirst(c Call) int {
 	if s := c.newSearch(c.integerOr(3, 1)); s.advance(c) {
-		return c.Return(s.results()...)
+		return c.Return(s.results(c)...)
 	}
 	return c.Return(lua.LNil)
 }
@@ -87,8 +87,8 @@ func matchAll(c Call) int {
 		if !s.advance(c) {
 			return 0
 		}
-		return c.Return(s.results()...)
-	}))
+		return c.Return(s.results(c)...)
+	}, c.Get(1), c.Get(2)))
 }
 
 func substitute(c Call) int {
@@ -122,7 +122,7 @@ func (s *search) expand(out *builder, template string) {
 		case rest[0] == '0':
 			out.add(s.matched())
 		case index < max(1, len(s.Captures)):
-			out.add(describe(s.results()[index]))
+			out.add(describe(s.results(out.call)[index]))
 		default:
 			out.call.failf("invalid capture index")
 		}
@@ -134,9 +134,9 @@ func (s *search) expand(out *builder, template string) {
 func (s *search) lookUp(c Call, source lua.LValue) string {
 	var replacement lua.LValue
 	if source.Type() == lua.LTTable {
-		replacement = c.GetTable(source, s.results()[0])
+		replacement = c.index(source, s.results(c)[0])
 	} else {
-		replacement = c.invoke(source, s.results()...)
+		replacement = c.invoke(source, s.results(c)...)
 	}
 	if lua.LVIsFalse(replacement) {
 		return s.matched()

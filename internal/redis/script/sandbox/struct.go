@@ -63,7 +63,7 @@ func unpackRecord(c Call) int {
 			}
 		}
 		if f.letter != 'x' {
-			values = append(values, f.unpack(data[offset:]))
+			values = append(values, f.unpack(c, data, offset))
 		}
 		if offset += f.size; len(values) >= resultsMax {
 			c.failf("stack overflow (too many results)")
@@ -82,13 +82,14 @@ func (c Call) popSize(values []lua.LValue) (rest []lua.LValue, size int) {
 	return nil, c.failf("format 'c0' needs a previous size")
 }
 
-// unpack returns the value of the field at the start of data.
-func (f field) unpack(data string) lua.LValue {
+// unpack returns the value of the field at an offset of a record.
+func (f field) unpack(c Call, record string, offset int) lua.LValue {
+	data := record[offset:]
 	switch f.letter {
 	case 's':
-		return lua.LString(data[:f.size-1])
+		return c.part(record, data[:f.size-1])
 	case 'c':
-		return lua.LString(data[:f.size])
+		return c.part(record, data[:f.size])
 	case 'f':
 		return lua.LNumber(math.Float32frombits(uint32(f.decode(data))))
 	case 'd':

@@ -40,6 +40,18 @@ func hookStatement(origin ast.PositionHolder, hook string, args ...ast.Expr) ast
 	return at(origin, &ast.FuncCallStmt{Expr: hookCall(origin, hook, args...)})
 }
 
+// mayBeFarIndex reports whether farIndex may hold for the value of a key.
+func mayBeFarIndex(key ast.Expr) bool {
+	switch key := key.(type) {
+	case *ast.StringExpr:
+		return false
+	case *ast.NumberExpr:
+		f, _ := ToNumber(lua.LString(key.Value))
+		return farIndex(lua.LNumber(f))
+	}
+	return true
+}
+
 // chain returns the operands of a .. b .. c.
 func chain(e ast.Expr) (operands []ast.Expr) {
 	for {

@@ -45,7 +45,7 @@ func joinElements(c Call) int {
 	table, separator := c.table(1), c.textOr(2, "")
 	out := builder{call: c}
 	for i, last := c.integerOr(3, 1), c.integerOr(4, table.Len()); i <= last; i++ {
-		element := table.RawGet(lua.LNumber(i))
+		element := load(table, lua.LNumber(i))
 		text, ok := ToText(element)
 		if !ok {
 			c.failf("invalid value (%s) at index %d in table for 'concat'", element.Type(), i)
@@ -78,13 +78,17 @@ func insertElement(c Call) int {
 		c.failf("wrong number of arguments to 'insert'")
 	}
 	if 1 <= index && index <= length {
-		table.Insert(index, lua.LNil)
+		// Only store may make the array longer than it has been.
+		c.store(table, lua.LNumber(length+1), table.RawGetInt(length))
+		table.Remove(length)
+		table.Insert(index, c.Get(-1))
+	} else {
+		c.store(table, lua.LNumber(index), c.Get(-1))
 	}
-	c.store(table, lua.LNumber(index), c.Get(-1))
 	return 0
 }
 
-// removeElement and sortElements need not check for a frozen table, because those have no elements.
+// removeElement need not check for a frozen table, because those have no elements.
 func removeElement(c Call) int {
 	table := c.table(1)
 	index := c.integerOr(2, table.Len())
@@ -97,7 +101,7 @@ func removeElement(c Call) int {
 func sortElements(c Call) int {
 	table, order := c.table(1), c.Get(2)
 	c.requireType(order == lua.LNil || order.Type() == lua.LTFunction, 2, "function")
-	c.Allocate(table.Len() * holeBytes)
+	c.Allocate(table.Len() * elementBytes)
 	sorted := make([]lua.LValue, 0, table.Len())
 	for _, v := range elements(table) {
 		sorted = append(sorted, v)
@@ -110,7 +114,7 @@ func sortElements(c Call) int {
 		return lua.LVAsBool(c.invoke(order, sorted[i], sorted[j]))
 	})
 	for i, v := range sorted {
-		table.RawSetInt(i+1, v)
+		c.store(table, lua.LNumber(i+1), v)
 	}
 	return 0
 }

@@ -1,4 +1,4 @@
-// Package redis has two exhaustive models of how Redis' commands are stored. Both run the code of internal/redis/group, on groups
+// Package redis has three exhaustive models of how Redis' commands are stored. They run the code of internal/redis/group, on groups
 // in their stored form, and take strict keys as given.
 //
 // The model of receipts has two senders, whose batches reach several runners. Runners guess wrongly, freeze and lose their
@@ -8,6 +8,10 @@
 // transactions lock the same groups in opposite orders, and may die at any point. Anybody may settle them at any time. Whatever a
 // command can read must be what the committed transactions have made, and it must always be possible to remove all their traces.
 //
-// The models have their own runners and coordinators, which follow those of internal/redis/store. Each planted bug takes one rule
-// out, and has to be found.
+// The model of pages has lists that are too large for their group. Runners and a transaction store pages and may die before their
+// roots, while collectors delete pages, a reader or a backup holds an old root, and the group expires. Reads must return what plain
+// lists would, and it must always be possible to remove every page and every group that no key needs.
+//
+// The models have their own runners, coordinators and collectors, which follow those of internal/redis/store. Each planted bug takes
+// one rule out, and has to be found.
 package redis

@@ -40,7 +40,7 @@ func decode(stored string) *group.Group {
 	if stored == "" {
 		return new(group.Group)
 	}
-	return must(group.Decode([]byte(stored)))
+	return must(group.Decode([]byte(stored), nil))
 }
 
 func stepOf(line string) group.Step { return group.Step{Commands: [][]string{strings.Fields(line)}} }

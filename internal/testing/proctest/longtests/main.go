@@ -1,5 +1,5 @@
-// Longtests prints a pattern for "go test -run". It matches the tests in the given folders that may do less under
-// "go test -short". So a run with the pattern completes a run with -short, and repeats little of it.
+// Longtests prints arguments for "go test". They select the tests in the given folders that may do less under
+// "go test -short". So a run with these arguments completes a run with -short, and repeats little of it.
 //
 // Run it in the module's root. It goes by names and not by types, so it may name too many tests, but never too few.
 package main
@@ -10,7 +10,6 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
-	"maps"
 	"os"
 	"path"
 	"regexp"
@@ -19,12 +18,12 @@ import (
 )
 
 func main() {
-	pattern, err := longTests(os.DirFS("."), os.Args[1:])
+	args, err := longTests(os.DirFS("."), os.Args[1:])
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "longtests:", err)
 		os.Exit(1)
 	}
-	fmt.Println(pattern)
+	fmt.Println(args)
 }
 
 var testName = regexp.MustCompile(`^(Test|Fuzz|Example)`)
@@ -34,18 +33,24 @@ func longTests(module fs.FS, folders []string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	var long []string
+	var long, packages []string
 	for _, folder := range folders {
 		own := tests[path.Clean(folder)]
 		users := usersOf("Short", slices.Concat(helpers, own))
-		if users["TestMain"] || users["init"] {
-			return ".", nil
+		before := len(long)
+		for name := range users {
+			if name == "TestMain" || name == "init" {
+				long = append(long, ".*")
+			} else if testName.MatchString(name) {
+				long = append(long, name)
+			}
 		}
-		long = slices.AppendSeq(long, maps.Keys(users))
+		if len(long) > before {
+			packages = append(packages, "./"+path.Clean(folder))
+		}
 	}
-	long = slices.DeleteFunc(long, func(name string) bool { return !testName.MatchString(name) })
 	slices.Sort(long)
-	return "^(" + strings.Join(slices.Compact(long), "|") + ")$", nil
+	return "-run ^(" + strings.Join(slices.Compact(long), "|") + ")$ " + strings.Join(packages, " "), nil
 }
 
 // parseTestCode returns the test files of each folder, and the other files that import package testing.

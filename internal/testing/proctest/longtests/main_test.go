@@ -22,7 +22,7 @@ func TestEveryWayToAskForShortIsFound(t *testing.T) {
 		"b/b_test.go": {Data: []byte(`package b; func TestOther() { seeds() }; func seeds() {}`)},
 		"c/c_test.go": {Data: []byte(`package c; func TestMain() { _ = testing.Short() }`)},
 	}
-	for folder, want := range map[string]string{"./a": "^(TestDirect|TestHelper|TestMethod|TestTable)$", "b": "^()$", "c": "."} {
+	for folder, want := range map[string]string{"./a": "-run ^(TestDirect|TestHelper|TestMethod|TestTable)$ ./a", "b": "-run ^()$ ", "c": "-run ^(.*)$ ./c"} {
 		if got, err := longTests(module, []string{folder}); got != want || err != nil {
 			t.Errorf("%s: got %q, %v; want %q", folder, got, err, want)
 		}

@@ -1,13 +1,16 @@
 package backup
 
 import (
+	"os"
+	"regexp"
 	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
-	"github.com/ringd/ringd/cmd/ringctl/internal/records"
+	"github.com/ringd/ringd/internal/backup/vault"
+	"github.com/ringd/ringd/internal/bulk/records"
 )
 
 // backupFlags are the flags of "ringctl backup".
@@ -21,54 +24,64 @@ type backupFlags struct {
 func backupCommand(ctl *cli.Session) *cobra.Command {
 	var f backupFlags
 	cmd := &cobra.Command{
-		Use:   "backup DIR | -",
+		Use:   "backup [URL | DIR | -]",
 		Short: "Back up all data, bucket types, settings and users",
-		Long: `backup adds a backup of the running cluster to DIR, or writes one to stdout (-).
-The first backup in DIR is a full one. Each later one has only what changed,
-deletions included, and needs all backups since the last full one. A backup to
-stdout is a full one, unless --since names the earlier backups.
+		Long: `backup adds a backup of the running cluster to s3://BUCKET/PREFIX or to DIR, or
+writes one to stdout (-). The first backup in a place is a full one. Each later one
+has only what changed, deletions included, and needs all backups since the last full
+one. A backup to stdout is a full one, unless --since names the earlier backups.
+Members that were started with --backup-to make backups by themselves.
+
+` + placeHelp + `
 
 A backup has every write that a majority of its owners had acknowledged when the
 backup started. It is no snapshot: later writes may be in it or not. If most owners
 of some key are away for --retry-for, the backup stops, and --resume goes on with it.
 
-A backup has all values and the hashes of all passwords. It is not encrypted. It leaves
-out the bucket type feed-groups, which has the positions of groups that read feeds. It
-names the groups, so that a restore into another cluster can refuse them.
+A backup has all values and the hashes of all passwords. It leaves out the bucket type
+feed-groups, which has the positions of groups that read feeds. It names the groups,
+so that a restore into another cluster can refuse them.
 
-With "-o json" the outcome is an object: number, kind, started, records, changed,
-deleted, bytes, file. It goes to stderr if the backup goes to stdout.`,
-		Example: `  ringctl backup /var/backups/ringd
+With "-o json" the outcome is an object: cluster, number, kind, started, ended,
+records, changed, deleted, bytes, file. It goes to stderr if the backup goes to
+stdout.`,
+		Example: `  ringctl backup init s3://acme/ringd --key-file backup.key
+  ringctl backup s3://acme/ringd --key-file backup.key
+  ringctl backup /var/backups/ringd
   ringctl backup /var/backups/ringd --resume
   ringctl backup verify /var/backups/ringd
   ringctl backup - > monday.ringbackup
   ringctl backup - --since monday.ringbackup > tuesday.ringbackup`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkBackup(ctl, f, args); err != nil {
+			p, err := f.locate(ctl, cmd, args)
+			if err != nil {
 				return err
 			}
-			return runBackup(cmd.Context(), ctl, f, args[0])
+			if err := checkBackup(ctl, f, p.paths); err != nil {
+				return err
+			}
+			return runBackup(cmd.Context(), ctl, f, p)
 		},
 	}
 	f.define(cmd, records.DefaultWorkers)
 	cmd.Flags().BoolVar(&f.full, "full", false, "write a full backup, which needs no earlier one")
 	cmd.Flags().StringArrayVar(&f.since, "since", nil, "with -: write the changes since the backups in this directory, file or pipe (- is stdin); may be repeated")
 	cmd.Flags().StringSliceVar(&f.skipTypes, "skip-bucket-type", nil, "leave out this bucket type, such as a cache; may be repeated")
-	cmd.AddCommand(backupVerifyCommand(ctl))
+	cmd.AddCommand(backupInitCommand(ctl), backupNowCommand(ctl), backupListCommand(ctl), backupVerifyCommand(ctl))
 	return cmd
 }
 
 // checkBackup checks the command line of a backup.
 func checkBackup(ctl *cli.Session, f backupFlags, args []string) error {
 	if len(args) != 1 || args[0] == "" {
-		return exit.Usagef(`use "ringctl backup DIR", "ringctl backup -", "ringctl backup verify DIR" or "ringctl restore DIR"`)
+		return exit.Usagef(`use "ringctl backup DIR", "ringctl backup URL", "ringctl backup -", "ringctl backup list DIR" or "ringctl restore DIR"`)
 	}
 	toStdout := args[0] == "-"
 	ctl.SetAnswered(toStdout) // an error must not be appended to the backup
 	switch {
-	case slices.Contains([]string{"list", "ls", "show", "status", "create", "restore", "help"}, args[0]):
-		return exit.Usagef(`%q is not a command of backup: "ringctl backup verify DIR" lists backups, and ./%[1]s names a directory`, args[0])
+	case slices.Contains([]string{"ls", "show", "status", "create", "restore", "help"}, args[0]), isMistypedCommand(ctl, args[0]):
+		return exit.Usagef(`%q is not a command of backup: "ringctl backup list" lists backups, and ./%[1]s names a directory`, args[0])
 	case toStdout && ctl.OutTerminal:
 		return exit.Usagef("- writes the backup to stdout, which is a terminal: use a pipe, or name a directory")
 	case toStdout && ctl.OneOutput:
@@ -77,8 +90,20 @@ func checkBackup(ctl *cli.Session, f backupFlags, args []string) error {
 		return exit.Usagef("--resume needs DIR: a backup to stdout has to begin anew")
 	case !toStdout && len(f.since) > 0:
 		return exit.Usagef("--since is for backups to stdout (-): a backup in a directory builds on those that are there")
+	case slices.ContainsFunc(f.since, vault.IsAt):
+		return exit.Usagef("--since takes plain backups: a backup to stdout can't build on encrypted ones")
 	case f.full && len(f.since) > 0:
 		return exit.Usagef("--full and --since exclude each other")
 	}
 	return cli.CheckWorkers(f.workers, f.retryFor)
+}
+
+var word = regexp.MustCompile(`^[a-zA-Z]+$`)
+
+// isMistypedCommand reports whether arg is a word that names no directory, while the environment names the place. So
+// "ringctl backup verfy" does not succeed with a plain backup, where the user has encrypted ones.
+func isMistypedCommand(ctl *cli.Session, arg string) bool {
+	place := ctl.Getenv(placeVariable)
+	_, err := os.Stat(arg)
+	return place != "" && place != arg && word.MatchString(arg) && err != nil
 }

@@ -2,19 +2,22 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/cmd/ringctl/internal/backingup"
-	"github.com/ringd/ringd/cmd/ringctl/internal/backupfile"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
-	"github.com/ringd/ringd/cmd/ringctl/internal/records"
+	"github.com/ringd/ringd/internal/backup/backingup"
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/backup/vault"
+	"github.com/ringd/ringd/internal/bulk/records"
 )
 
 // backupRun is one run of "ringctl backup".
@@ -28,7 +31,7 @@ type backupRun struct {
 	base    backupfile.Chain // empty for a full backup
 }
 
-func runBackup(ctx context.Context, ctl *cli.Session, f backupFlags, path string) error {
+func runBackup(ctx context.Context, ctl *cli.Session, f backupFlags, p place) error {
 	c, err := ctl.Connect(ctx)
 	if err != nil {
 		return err
@@ -40,10 +43,13 @@ func runBackup(ctx context.Context, ctl *cli.Session, f backupFlags, path string
 		return err
 	}
 	r.noteHints(ctx)
-	if path == "-" {
+	switch {
+	case p.vault != nil:
+		return r.toVault(ctx, *p.vault)
+	case p.paths[0] == "-":
 		return r.toStdout(ctx)
 	}
-	return r.toDir(ctx, path)
+	return r.toDir(ctx, p.paths[0])
 }
 
 func (r *backupRun) readHeader(ctx context.Context) (err error) {
@@ -56,11 +62,7 @@ func (r *backupRun) readHeader(ctx context.Context) (err error) {
 			return exit.Usagef("--skip-bucket-type %s: there is no such bucket type", printing.Name(name))
 		}
 	}
-	r.header.Skipped = slices.Compact(slices.Sorted(slices.Values(r.flags.skipTypes)))
-	r.header.BucketTypes = slices.DeleteFunc(types, func(t *ringdv1.BucketType) bool {
-		return slices.Contains(r.flags.skipTypes, t.Name) || records.IsFeedGroups(t)
-	})
-	if len(r.header.BucketTypes) == 0 {
+	if !backingup.LeaveOut(&r.header, r.flags.skipTypes) {
 		return exit.Usagef("--skip-bucket-type leaves no bucket type to back up")
 	}
 	return nil
@@ -100,7 +102,35 @@ func (r *backupRun) toStdout(ctx context.Context) error {
 	if err != nil {
 		return withAdvice(ctx, err, "what was written is not a complete backup")
 	}
-	return r.print(r.ctl.Err, w, "stdout")
+	return r.print(r.ctl.Err, writtenEntry(w, "stdout"))
+}
+
+func (r *backupRun) toVault(ctx context.Context, config vault.Config) error {
+	v, err := vault.Open(config)
+	if err != nil {
+		return err
+	}
+	defer v.Close()
+	if err := askStore(ctx, r.ctl, v, v.CheckMark); err != nil {
+		return err
+	}
+	meter := newRecordMeter(r.ctl, r.flags.quiet, "read", int64(len(r.header.BucketTypes))*int64(r.header.Partitions))
+	job := vault.Job{
+		Cluster: r.cluster, Now: time.Now, Full: r.flags.full, Note: r.ctl.Note,
+		Header: func(ctx context.Context) (backupfile.Header, error) {
+			err := r.cluster.Retry(ctx, r.readHeader)
+			return r.header, err
+		},
+		Progress: func(p records.Page, complete, _ int) { meter.add(p.Records, int64(complete)) },
+	}
+	if r.flags.resume {
+		job.ResumeWithin = math.MaxInt64
+	}
+	m, err := v.Make(ctx, job)
+	if meter.Close(); err != nil {
+		return withAdvice(ctx, err, "the backup is unfinished, and --resume goes on with it")
+	}
+	return r.print(r.ctl.Out, manifestEntry(v, m))
 }
 
 func (r *backupRun) toDir(ctx context.Context, path string) error {
@@ -113,14 +143,16 @@ func (r *backupRun) toDir(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
-	if err := r.write(ctx, w); err != nil {
+	if err := r.write(ctx, w); errors.Is(err, backupfile.ErrDamaged) {
+		return withAdvice(ctx, err, "--full writes a backup that needs no earlier one")
+	} else if err != nil {
 		return withAdvice(ctx, err, "the backup is unfinished, and --resume goes on with it")
 	}
 	file, err := dir.Commit(w.Header())
 	if err != nil {
 		return err
 	}
-	return r.print(r.ctl.Out, w, file)
+	return r.print(r.ctl.Out, writtenEntry(w, file))
 }
 
 // writerIn resumes or begins a backup in dir, and opens its base.
@@ -152,7 +184,9 @@ func (r *backupRun) writerIn(ctx context.Context, dir *backupfile.Dir, path stri
 
 // buildOn makes the newest backup at the paths the base of this one.
 func (r *backupRun) buildOn(ctx context.Context, paths ...string) error {
-	if err := openBackups(ctx, r.ctl, &r.sources, r.flags.sourceFlags, paths); err != nil {
+	stop := showReading(r.ctl, r.flags.quiet, &r.sources.BytesRead)
+	err := openSources(ctx, r.ctl, &r.sources, r.flags.stream, paths)
+	if stop(); err != nil {
 		return err
 	}
 	chain, err := r.sources.Chain(0)
@@ -164,8 +198,8 @@ func (r *backupRun) buildOn(ctx context.Context, paths ...string) error {
 		return fmt.Errorf("%s is a backup of another cluster (%s, not %s)", last.Name, printing.Name(last.Cluster), r.header.Cluster)
 	}
 	r.header.Number = last.Number + 1
-	if len(chain) >= backupfile.ChainMax {
-		r.ctl.Note(fmt.Sprintf("%d backups build on each other, the limit: this one is a full backup", len(chain)))
+	if why := chain.WhyNoBase(r.header.BucketTypes); why != "" {
+		r.ctl.Note(why + ": this one is a full backup")
 		return nil
 	}
 	r.base, r.header.Base = chain, last.ID
@@ -176,18 +210,25 @@ func (r *backupRun) write(ctx context.Context, w *backupfile.Writer) error {
 	sections := int64(len(w.Header().BucketTypes)) * int64(w.Header().Partitions)
 	meter := newRecordMeter(r.ctl, r.flags.quiet, "read", sections)
 	defer meter.Close()
-	return backingup.Run(ctx, r.cluster, r.base, w, func(p records.Page) { meter.add(p.Records, int64(w.Totals().Sections)) })
+	return backingup.Run(ctx, r.cluster, r.base, w, func(p records.Page) error {
+		meter.add(p.Records, int64(w.Totals().Sections))
+		return nil
+	})
 }
 
-func (r *backupRun) print(to io.Writer, w *backupfile.Writer, file string) error {
-	s := summarizeBackup(&backupfile.Backup{Name: file, Header: w.Header(), Totals: w.Totals(), Size: w.Size()})
+func writtenEntry(w *backupfile.Writer, file string) entry {
+	return fileEntry(&backupfile.Backup{Name: file, Header: w.Header(), Ended: w.Ended(), Totals: w.Totals(), Size: w.Size()})
+}
+
+func (r *backupRun) print(to io.Writer, e entry) error {
+	s := e.summary()
 	if r.ctl.JSON() {
 		return printing.JSON(to, s)
 	}
 	content := fmt.Sprintf("all %d records", s.Records)
-	if len(r.base) > 0 {
+	if s.Kind != "full" {
 		content = fmt.Sprintf("%d of %d records are new or changed, %d were deleted", s.Changed, s.Records, s.Deleted)
 	}
-	_, err := fmt.Fprintf(to, "backup %d: %s; %s to %s in %.1f s\n", s.Number, content, progress.Bytes(s.Bytes), file, time.Since(r.began).Seconds())
+	_, err := fmt.Fprintf(to, "backup %d: %s; %s to %s in %.1f s\n", s.Number, content, progress.Bytes(s.Bytes), s.File, time.Since(r.began).Seconds())
 	return err
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,18 +13,19 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringd/ringd/cmd/ringctl/internal/backupfile"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/cmd/ringctl/internal/restoring"
+	"github.com/ringd/ringd/internal/backup/backupfile"
 )
 
 // restoreFlags are the flags of "ringctl restore".
 type restoreFlags struct {
 	copyFlags
 	choice    restoring.Choice
-	number    int
+	wanted    wanted
+	before    string
 	skipUsers bool
 	state     string
 }
@@ -34,11 +36,21 @@ const restoreJournal = ".ringctl-restore"
 func restoreCommand(ctl *cli.Session) *cobra.Command {
 	var f restoreFlags
 	cmd := &cobra.Command{
-		Use:   "restore DIR | FILE... | -",
+		Use:   "restore [URL | DIR | FILE... | -]",
 		Short: "Bring back everything, or some buckets, from a backup",
-		Long: `restore writes the newest backup, or the one that --number names, into the running
-cluster. The cluster may have other members and partitions than the one that was
-backed up. All checksums are verified before anything is written.
+		Long: `restore writes the newest backup, or the one that --number or --before chooses, into
+the running cluster. The cluster may have other members and partitions than the one
+that was backed up. The backup is read and verified before anything is written. If it
+can't be restored, restore names an earlier one that can, and stops.
+
+--before takes the newest backup that had ended by then, so nothing that was written
+later is restored. TIME is like 2030-01-31T14:05:00Z, "2030-01-31 15:05 +01:00",
+"2030-01-31 15:05" or "90m ago". Without a zone, it is this machine's local time.
+
+` + placeHelp + `
+
+If several clusters have encrypted backups with records in one place, --from-cluster
+has to choose one.
 
 Keys, elements and fields that have no value get that of the backup, so what was
 deleted comes back. Those that have a value keep it. With --overwrite, each key that
@@ -56,18 +68,23 @@ The timers of restored entities begin to fire a few seconds after the restore.
 Restoring again is safe: it adds no siblings and counts nothing twice. --resume
 skips what an interrupted restore has done.
 
-With "-o json" the outcome is an object: number, written, equal, kept, expired,
-deleted, derived, failed, resumed, seconds, complete.`,
-		Example: `  ringctl restore /var/backups/ringd
+With "-o json" the outcome is an object: cluster, number, started, ended, written,
+equal, kept, expired, deleted, derived, failed, resumed, seconds, complete.`,
+		Example: `  ringctl restore s3://acme/ringd --key-file backup.key
+  ringctl restore /var/backups/ringd --bucket carts --before '2030-01-31 15:05'
   ringctl restore /var/backups/ringd --bucket carts --number 7
   ringctl restore /var/backups/ringd --bucket-type counters --bucket views --into old-views
   cat monday.ringbackup tuesday.ringbackup | ringctl restore -`,
-		Args: cobra.MinimumNArgs(1),
+		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, paths []string) error {
-			if err := f.check(cmd); err != nil {
+			if err := f.check(ctl, cmd); err != nil {
 				return err
 			}
-			return runRestore(cmd.Context(), ctl, f, paths)
+			p, err := f.locate(ctl, cmd, paths)
+			if err != nil {
+				return err
+			}
+			return runRestore(cmd.Context(), ctl, f, p)
 		},
 	}
 	f.define(cmd, restoring.DefaultWorkers)
@@ -76,27 +93,39 @@ deleted, derived, failed, resumed, seconds, complete.`,
 	flags.StringArrayVar(&f.choice.Buckets, "bucket", nil, "restore only this bucket; may be repeated")
 	flags.StringVar(&f.choice.Into, "into", "", "write the --bucket under this name")
 	flags.BoolVar(&f.choice.Overwrite, "overwrite", false, "replace what was written since the backup")
-	flags.IntVar(&f.number, "number", 0, `the backup to restore, as "backup verify" lists them (default: the newest)`)
+	flags.IntVar(&f.wanted.number, "number", 0, `the backup to restore, as "backup list" shows them (default: the newest)`)
+	flags.StringVar(&f.before, "before", "", "restore the newest backup that had ended by this `TIME`")
+	flags.StringVar(&f.wanted.cluster, "from-cluster", "", "restore a backup of the cluster whose `ID` begins like this")
 	flags.BoolVar(&f.skipUsers, "skip-users", false, "leave users and roles as they are")
-	flags.StringVar(&f.state, "state", "", "file that records the progress (default: DIR/"+restoreJournal+" or FILE"+restoreJournal+"; none for pipes)")
+	flags.StringVar(&f.state, "state", "", "file that records the progress (default: DIR/"+restoreJournal+" or FILE"+restoreJournal+"; in TMPDIR for encrypted backups; none for pipes)")
 	return cmd
 }
 
 // check checks the flags. An empty name, as from an unset variable of a script, must not widen the restore.
-func (f *restoreFlags) check(cmd *cobra.Command) error {
+func (f *restoreFlags) check(ctl *cli.Session, cmd *cobra.Command) (err error) {
 	c, given := f.choice, cmd.Flags().Changed
 	switch {
 	case slices.Contains(c.Buckets, ""), given("bucket-type") && c.BucketType == "", given("into") && c.Into == "":
 		return exit.Usagef("--bucket, --bucket-type and --into can't be empty")
 	case c.Into != "" && len(c.Buckets) != 1:
 		return exit.Usagef("--into needs exactly one --bucket")
-	case given("number") && f.number < 1:
-		return exit.Usagef("--number %d: backups are numbered from 1", f.number)
+	case given("number") && f.wanted.number < 1:
+		return exit.Usagef("--number %d: backups are numbered from 1", f.wanted.number)
+	case given("from-cluster") && f.wanted.cluster == "":
+		return exit.Usagef("--from-cluster can't be empty")
+	case given("before") && given("number"):
+		return exit.Usagef("--before and --number exclude each other")
+	case given("before") && f.stream:
+		return exit.Usagef("--before and --stream exclude each other: a backup has the time of its end in its last bytes")
+	case given("before"):
+		if f.wanted.before, err = readBefore(ctl, f.before); err != nil {
+			return err
+		}
 	}
 	return cli.CheckWorkers(f.workers, f.retryFor)
 }
 
-func runRestore(ctx context.Context, ctl *cli.Session, f restoreFlags, paths []string) error {
+func runRestore(ctx context.Context, ctl *cli.Session, f restoreFlags, p place) error {
 	began := time.Now()
 	if len(f.choice.Buckets) > 0 {
 		f.choice.BucketType = cmp.Or(f.choice.BucketType, restoring.DefaultBucketType)
@@ -106,40 +135,61 @@ func runRestore(ctx context.Context, ctl *cli.Session, f restoreFlags, paths []s
 		return err
 	}
 	defer c.Close()
-	sources := backupfile.Sources{Number: f.number}
-	defer sources.Close()
+	backups := new(catalog)
+	defer backups.close()
 	var chain backupfile.Chain
-	if err = openBackups(ctx, ctl, &sources, f.sourceFlags, paths); err == nil {
-		chain, err = sources.Chain(f.number)
+	stop := showReading(ctl, f.quiet, backups.bytesRead())
+	if err = backups.open(ctx, ctl, p, f.stream, forRestore); err == nil {
+		chain, err = backups.choose(ctx, f.wanted)
 	}
-	if err != nil {
+	if stop(); err != nil {
 		return withAdvice(ctx, err, "nothing was restored")
 	}
-	noteUnfinished(ctl, paths)
+	noteIgnored(ctl, p)
+	if b := chain.Last(); p.vault != nil || !f.wanted.before.IsZero() {
+		ctl.Note(fmt.Sprintf("restoring backup %d of cluster %s, made from %s", b.Number, printing.Name(b.Cluster), formatSpan(b.Started, b.Ended)))
+	}
 	meter := newRecordMeter(ctl, f.quiet, "restored", chain.Last().Totals.Records)
 	report, err := restoring.Run(ctx, chain, restoring.Config{
 		Choice: f.choice, Cluster: ctl.RecordsOf(c, f.workers, f.retryFor), SkipUsers: f.skipUsers,
-		Journal: cmp.Or(f.state, restoreJournalOf(paths[0])), Resume: f.resume, Note: ctl.Note, Progress: meter.add,
+		Journal: cmp.Or(f.state, restoreJournalOf(p, chain.Last())), Resume: f.resume, Note: ctl.Note, Progress: meter.add,
 	})
 	meter.Close()
-	advice := ""
+	advice, resume := "", resumeFlags(p, f.wanted, chain.Last())
 	if err == nil || report != (restoring.Report{}) {
-		advice = "the restore is unfinished, and --resume goes on with it"
+		advice = "the restore is unfinished, and " + resume + " goes on with it"
 		err = errors.Join(err, printRestore(ctl, chain.Last(), report, time.Since(began), err == nil && report.Failed == 0))
 	}
 	switch {
 	case errors.Is(err, restoring.ErrNotInBackup):
-		return exit.New(exit.NotFound, "check --bucket-type, or choose a backup from before the deletion with --number", "%v", err)
+		return exit.New(exit.NotFound, "check --bucket-type, or choose a backup from before the deletion with --number or --before", "%v", err)
 	case errors.Is(err, backupfile.ErrSeveralInStream):
 		advice = "outdated values may have been restored, and only a restore with --overwrite replaces them"
 	case err == nil && report.Failed > 0:
-		return exit.New(exit.Failed, "remove the cause, and go on with --resume", "the cluster refused %d records", report.Failed)
+		return exit.New(exit.Failed, "remove the cause, and go on with "+resume, "the cluster refused %d records", report.Failed)
 	}
 	return withAdvice(ctx, err, advice)
 }
 
-// restoreJournalOf returns where a restore from path records its progress by default. It is empty for a pipe.
-func restoreJournalOf(path string) string {
+// resumeFlags returns the flags that go on with a restore of b. Members may add backups to a vault meanwhile, also those of
+// the cluster that is half restored.
+func resumeFlags(p place, w wanted, b *backupfile.Backup) string {
+	switch {
+	case p.vault == nil:
+		return "--resume"
+	case !w.before.IsZero():
+		return fmt.Sprintf("--resume --from-cluster %s --before %s", b.Cluster, w.before.Format(time.RFC3339Nano))
+	}
+	return fmt.Sprintf("--resume --from-cluster %s --number %d", b.Cluster, b.Number)
+}
+
+// restoreJournalOf returns where a restore of b records its progress by default. It is empty for a pipe. A vault may be
+// read-only, and so may all of a container but its directory for temporary files.
+func restoreJournalOf(p place, b *backupfile.Backup) string {
+	if p.vault != nil {
+		return filepath.Join(os.TempDir(), url.PathEscape(b.ID)+restoreJournal)
+	}
+	path := p.paths[0]
 	switch info, err := os.Stat(path); {
 	case err != nil || path == "-":
 	case info.IsDir():
@@ -153,13 +203,16 @@ func restoreJournalOf(path string) string {
 func printRestore(ctl *cli.Session, b *backupfile.Backup, r restoring.Report, took time.Duration, complete bool) error {
 	if ctl.JSON() {
 		return printing.JSON(ctl.Out, struct {
-			Number int `json:"number"`
+			Cluster string `json:"cluster"`
+			Number  int    `json:"number"`
+			Started string `json:"started"`
+			Ended   string `json:"ended,omitempty"`
 			restoring.Report
 			Seconds  float64 `json:"seconds"`
 			Complete bool    `json:"complete"`
-		}{b.Number, r, printing.Seconds(took), complete})
+		}{b.Cluster, b.Number, formatStart(b.Started), formatEnd(b.Ended), r, printing.Seconds(took), complete})
 	}
-	text := fmt.Sprintf("backup %d of %s: %d records written", b.Number, b.Started.Format(time.RFC3339), r.Written)
+	text := fmt.Sprintf("backup %d of %s: %d records written", b.Number, formatSpan(b.Started, b.Ended), r.Written)
 	add := func(n int64, what string) {
 		if n > 0 {
 			text += fmt.Sprintf(", %d %s", n, what)

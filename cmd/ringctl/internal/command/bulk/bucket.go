@@ -13,9 +13,9 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/deleting"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
-	"github.com/ringd/ringd/cmd/ringctl/internal/patience"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
+	"github.com/ringd/ringd/internal/bulk/patience"
 )
 
 func bucketCommand(ctl *cli.Session) *cobra.Command {

@@ -13,14 +13,15 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/cmd/ringctl/internal/backupfile"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exporting"
-	"github.com/ringd/ringd/cmd/ringctl/internal/patience"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
-	"github.com/ringd/ringd/cmd/ringctl/internal/records"
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/bulk/patience"
+	"github.com/ringd/ringd/internal/bulk/records"
+	"github.com/ringd/ringd/internal/format/redisrecord"
 )
 
 // exportFlags are the flags of "ringctl export".
@@ -123,6 +124,9 @@ func runExport(ctl *cli.Session, cmd *cobra.Command, f exportFlags, path string)
 	cluster, bucketType, err := cli.Target(ctx, c, f.bucketType)
 	if err != nil {
 		return err
+	}
+	if redisrecord.IsPagesType(bucketType) {
+		return exporting.ErrRedisPages
 	}
 	var scan *exporting.Scan
 	if f.all && !cmd.Flags().Changed("bucket-type") {

@@ -21,20 +21,20 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/importing"
-	"github.com/ringd/ringd/cmd/ringctl/internal/patience"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
 	"github.com/ringd/ringd/cmd/ringctl/internal/redisimport"
 	"github.com/ringd/ringd/internal/access/certs"
+	"github.com/ringd/ringd/internal/bulk/patience"
 )
 
 const redisImportHelp = `Given redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE], import copies the keys of a
 running Redis, with their types and expiries, into the databases that members serve
 with --redis. rediss:// uses TLS. The password may also be in ` + redisPasswordVariable + `. Keys
 that the cluster has already are kept, unless --overwrite is given. Keys that can't
-be copied, such as streams, are named. The copy is no snapshot: stop the writers
-first. The outcome in JSON has stored, kept, gone, failed, bytes, seconds, complete
-and failures.`
+be copied, such as HyperLogLogs, are named. The copy is no snapshot: stop the
+writers first. The outcome in JSON has stored, kept, gone, failed, bytes, seconds,
+complete and failures.`
 
 // redisPasswordVariable is the one that redis-cli reads.
 const redisPasswordVariable = "REDISCLI_AUTH"

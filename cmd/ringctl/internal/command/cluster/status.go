@@ -22,7 +22,8 @@ func statusCommand(ctl *cli.Session) *cobra.Command {
 		Use:   "status",
 		Short: "Show the cluster's health, its members and their warnings",
 		Long: `status first says whether all is well, and lists the alarms that are raised. Its exit
-code does not depend on them; that of "ringctl alarms" does.
+code does not depend on them; that of "ringctl alarms" does. If the cluster backs itself
+up, the age of the last good backup follows.
 
 It then shows the cluster as the member asked sees it: the epoch of its ring, the
 leader that agrees on changes, the version of the protocol between members ("wire")
@@ -52,12 +53,14 @@ partitions. Members without slots take requests and pass them on. States are "ne
 			if err != nil {
 				return err
 			}
+			s.Warnings = append(s.Warnings, backupWarnings(h.GetBackups())...)
 			countWarnings(h, s)
 			if ctl.JSON() {
 				return statusJSON(ctl, s, h)
 			}
 			brief := brevity(!all && len(s.GetMembers()) > fullStatusMax)
 			printHealth(ctl, h, brief)
+			printBackups(ctl, h.GetBackups())
 			printStatus(ctl, s, brief)
 			printSites(ctl, h, all)
 			return nil

@@ -10,8 +10,8 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
-	"github.com/ringd/ringd/cmd/ringctl/internal/patience"
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
+	"github.com/ringd/ringd/internal/bulk/patience"
 )
 
 // watchTransfers shows transfers until ctx ends.

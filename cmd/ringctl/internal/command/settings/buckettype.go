@@ -13,10 +13,10 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cmd/ringctl/internal/buckettypes"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
-	"github.com/ringd/ringd/cmd/ringctl/internal/records"
 )
 
 func bucketTypeCommand(ctl *cli.Session) *cobra.Command {
@@ -172,7 +172,7 @@ keys for twice that time.`,
 				t.DisableWins = &disable
 			}
 			return ctl.WithAdmin(cmd, func(ctx context.Context, admin ringdv1.AdminClient) error {
-				created, err := records.CreateBucketType(ctx, admin, &ringdv1.CreateBucketTypeRequest{BucketType: t})
+				created, err := buckettypes.Create(ctx, admin, &ringdv1.CreateBucketTypeRequest{BucketType: t})
 				if n := created.GetN(); created.GetStrict() && n < 3 {
 					fmt.Fprintf(ctl.Err, "note: with n = %d, a strict type serves no read or write of a key while one of its owners is away; n = 3 tolerates that\n", n)
 				}
@@ -261,7 +261,7 @@ positions of all its readers, even if it is switched on again.`,
 				if err := flags.feed.keepRetention(ctx, admin, t); err != nil {
 					return err
 				}
-				updated, err := records.UpdateBucketType(ctx, admin, t, remove...)
+				updated, err := buckettypes.Update(ctx, admin, t, remove...)
 				return bucketTypeAnswer(ctl, updated, err)
 			})
 			if err != nil || noWait || len(t.Indexes) == 0 {

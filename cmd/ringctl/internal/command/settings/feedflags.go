@@ -9,7 +9,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
-	"github.com/ringd/ringd/cmd/ringctl/internal/records"
+	"github.com/ringd/ringd/internal/bulk/records"
 )
 
 // defaultRetention is the retention of a feed that is switched on without one. A reader that fails in the evening can

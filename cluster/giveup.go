@@ -1,0 +1,130 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+const (
+	// giveUpAfter is the default of Config.GiveUpAfter. It outlasts a restart, and a short cut of the network.
+	giveUpAfter = 30 * time.Second
+	// absenceGapMax is the longest time between two looks at an absent member that counts as one absence.
+	absenceGapMax = 20 * time.Second
+	// probeWithin bounds the call to an absent member. It is below askWithin, because a successor waits for the outcome.
+	probeWithin = askWithin / 2
+)
+
+// absences has the members that GiveUp has found to be away. The zero value is ready to use.
+type absences struct {
+	mu struct {
+		sync.Mutex
+		of map[ring.MemberID]absence
+	}
+}
+
+// absence is a time in which a member was away at each look, and has not started.
+type absence struct {
+	starts      uint64
+	first, last time.Time
+}
+
+// note records a look at m, and returns how long m has been away without a break.
+func (a *absences) note(m state.Member, isAway bool, now time.Time) time.Duration {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !isAway {
+		delete(a.mu.of, m.ID)
+		return 0
+	}
+	known := a.mu.of[m.ID]
+	if known.starts != m.Starts || now.Sub(known.last) > absenceGapMax {
+		known = absence{starts: m.Starts, first: now}
+	}
+	known.last = now
+	if a.mu.of == nil {
+		a.mu.of = make(map[ring.MemberID]absence)
+	}
+	a.mu.of[m.ID] = known
+	return now.Sub(known.first)
+}
+
+// GiveUp removes a member that is known not to come back, if no acknowledged write is lost by that. Otherwise the
+// error says why not. Call it every few seconds: it succeeds only at the leader, and only after the member has been away
+// at each call for Config.GiveUpAfter.
+func (n *Node) GiveUp(m state.Member) error { return n.giveUp(m, nil) }
+
+// giveUp is GiveUp, with an optional successor that takes the member's name.
+func (n *Node) giveUp(m state.Member, successor *state.Member) error {
+	alive := n.Alive()
+	leader, hasLeader := n.consensus.leader()
+	leads := leader == n.id
+	// Only the leader calls the member. A successor asks one member after the other, and would wait for each call.
+	isAway := alive != nil && !alive[m.ID] && !(leads && n.answers(m.ID))
+	away := n.absent.note(m, isAway && leads, clock.Now())
+	switch {
+	case !isAway:
+		return errors.New("it still seems to run")
+	case !hasLeader:
+		return errors.New("the members have no leader: start a majority of them with their data, or see ringctl recover")
+	}
+	c, err := n.State().PlanGiveUp(m.ID, successor, func(id ring.MemberID) bool { return alive[id] })
+	if err != nil {
+		return err
+	}
+	onlyStages := c.GiveUp != nil && c.GiveUp.Plan == nil // A person has said that the member is gone, and will commit.
+	if wait := cmp.Or(n.config.GiveUpAfter, giveUpAfter); !leads || (away < wait && !onlyStages) {
+		return fmt.Errorf("the leader removes it once it has been away for %v", wait)
+	}
+	if c.GiveUp != nil {
+		c.GiveUp.Starts = m.Starts // The state may be newer than the look at m.
+	}
+	if err := n.consensus.propose(c); err != nil {
+		return err
+	}
+	if !onlyStages {
+		event.MemberGivenUp.Report(n.log, "name", m.Name, "id", m.ID, "away", away.Round(time.Second), "replaced", successor != nil)
+	}
+	return nil
+}
+
+// answers reports whether a member answers at its last address. Another member may have that address by now.
+func (n *Node) answers(id ring.MemberID) bool {
+	addr, ok := n.peers.resolve(id)
+	if !ok {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(n.ctx, probeWithin)
+	defer cancel()
+	a, err := n.ask(ctx, addr, callClock, question{})
+	return err == nil && a.From == id
+}
+
+// freeName returns nil once a new member can be added under its name. It gives up the member that has the name.
+func (n *Node) freeName(successor state.Member) error {
+	m, isTaken := n.State().MemberNamed(successor.Name)
+	if !isTaken || m.ID == successor.ID {
+		return nil
+	}
+	if err := n.giveUp(m, &successor); err != nil {
+		return replica.Errorf(replica.KindPrecondition, "the name %q belongs to member %v: %v", m.Name, m.ID, err)
+	}
+	return nil
+}
+
+// isNameTaken reports whether a join was refused because another member has the name. It goes by the words, because
+// earlier releases give no other sign.
+func isNameTaken(err error) bool {
+	e, ok := errors.AsType[*replica.Error](err)
+	return ok && e.Kind == replica.KindPrecondition && strings.HasPrefix(e.Message, "the name ")
+}

@@ -1,0 +1,131 @@
+package state
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// CapabilityGiveUp says that a member knows the command GiveUp.
+const CapabilityGiveUp = capabilityWire8
+
+// GiveUp removes a member that is gone for good, and may pass its name on to a new member. PlanGiveUp returns it.
+type GiveUp struct {
+	ID ring.MemberID `json:"id"`
+	// Starts is how often the member had started when it was found to be away. A later start refuses the command.
+	Starts uint64 `json:"starts"`
+	// Successor, if set, is a new member with the same name. It joins in the same step, and the former member's name
+	// gets a suffix.
+	Successor *Member `json:"successor,omitempty"`
+	// Plan commits the change, in place of all that is staged. Without it, the change is only staged.
+	Plan *CommitPlan `json:"plan,omitempty"`
+}
+
+// formerSuffix is what GiveUp appends to the name of a member that has a successor.
+func (m Member) formerSuffix() string { return "~" + m.ID.String()[:6] }
+
+// OwnName returns the name that the member calls itself, and that its certificate has. It differs from Name only if the
+// member has a successor.
+func (m Member) OwnName() string { return strings.TrimSuffix(m.Name, m.formerSuffix()) }
+
+// PlanGiveUp returns the command that takes the absent member id out of the cluster without a person. The successor may
+// be nil. isUp reports whether another member runs. If acknowledged writes might be lost, or if something else has to
+// happen first, the error says what a person can do.
+//
+// If a person has staged the member's removal, the command only adds the successor to that change. The person can then
+// commit a plan that loses data.
+func (s *State) PlanGiveUp(id ring.MemberID, successor *Member, isUp func(ring.MemberID) bool) (Command, error) {
+	m := s.Members[id]
+	c := &GiveUp{ID: id, Starts: m.Starts, Successor: successor}
+	switch byPerson := s.StagedByPerson(); {
+	case m.Gone:
+		return Command{}, replica.Errorf(replica.KindPrecondition, "it was removed, and its partitions are still being rebuilt")
+	case !m.Placed && !s.inRingOrMoves(id):
+		return Command{RemoveMember: &RemoveMember{ID: id}}, nil
+	case successor != nil && s.Staged[id].Remove:
+		_, err := s.Apply(Command{GiveUp: c})
+		return Command{GiveUp: c}, err
+	case byPerson != "":
+		return Command{}, replica.Errorf(replica.KindPrecondition, "a person has staged changes of %s: ringctl commit, or ringctl abort", byPerson)
+	}
+	next := s.clone()
+	next.Staged = nil
+	if err := next.stageGiveUp(*c); err != nil {
+		return Command{}, err
+	}
+	from, err := next.Planned()
+	if err != nil {
+		return Command{}, err
+	}
+	placement, err := ring.Plan(from.Ring, from.Candidates())
+	if err != nil {
+		return Command{}, replica.Errorf(replica.KindPrecondition, "without it, %v", err)
+	}
+	c.Plan = new(next.CommitOf(placement, false))
+	if err := next.commitPlan(next.CommitOf(placement, true)); err != nil {
+		return Command{}, err
+	}
+	// The members that are down may be lost too, so they don't count as sources.
+	for other, record := range next.Members {
+		record.Gone = record.Gone || !isUp(other)
+		next.Members[other] = record
+	}
+	for _, move := range next.Moves {
+		if short := next.findShortage(move, next.classes()); short != nil {
+			return Command{}, replica.Errorf(replica.KindPrecondition, "the members that are up may lack acknowledged writes to bucket types of n=%d: bring back the members that are down, with their data, or accept the loss with \"ringctl remove %s\", \"ringctl plan\" and \"ringctl commit --accept-data-loss\"", short.n, m.Name)
+		}
+	}
+	return Command{GiveUp: c}, nil
+}
+
+// StagedByPerson names what a person has staged changes of. It is empty if members have staged all changes themselves.
+func (s *State) StagedByPerson() string {
+	var names []string
+	for id, c := range s.Staged {
+		if !c.Own {
+			names = append(names, s.Members[id].Name)
+		}
+	}
+	if s.StagedReplicas != 0 {
+		names = append(names, "the number of replicas")
+	}
+	slices.Sort(names)
+	return strings.Join(names, ", ")
+}
+
+func (s *State) giveUp(c GiveUp) error {
+	if c.Plan == nil {
+		return s.stageGiveUp(c)
+	}
+	s.Staged = nil // If a person has staged something since the plan was made, commitPlan finds another revision.
+	if err := s.stageGiveUp(c); err != nil {
+		return err
+	}
+	return s.commitPlan(*c.Plan)
+}
+
+func (s *State) stageGiveUp(c GiveUp) error {
+	m, ok := s.Members[c.ID]
+	if !ok || m.Starts != c.Starts {
+		return replica.Errorf(replica.KindAborted, "member %s has started again, or is out already", s.NameOf(c.ID))
+	}
+	if err := s.checkAllHave(CapabilityGiveUp, "that removes no member without a person"); err != nil {
+		return err
+	}
+	s.GivenUp++
+	changes := map[ring.MemberID]Change{c.ID: {Remove: true}}
+	if c.Successor != nil {
+		m.Name += m.formerSuffix()
+		if _, isTaken := s.MemberNamed(m.Name); isTaken || m.Validate() != nil {
+			return replica.Errorf(replica.KindPrecondition, "member %s can't be renamed to %q", m.OwnName(), m.Name)
+		}
+		s.Members[c.ID] = m
+		if err := s.addMember(*c.Successor); err != nil {
+			return err
+		}
+		changes[c.Successor.ID] = Change{Join: true}
+	}
+	return s.stage(Stage{Changes: changes})
+}

@@ -1,0 +1,107 @@
+package state
+
+import (
+	"cmp"
+	"maps"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// CapabilityTurns says that a member knows State.Turn and the commands TakeTurn and Leave.
+const CapabilityTurns = capabilityWire8
+
+// Turn records which member was last allowed to stop, so that members that are told to stop do so one after the other.
+// See DESIGN.md of package internal/member/turn.
+type Turn struct {
+	// Number counts the commands TakeTurn and Leave. Each of them outdates what other members have found out before.
+	Number uint64 `json:"number"`
+	// Member took the last turn, after its start with the count Starts.
+	Member ring.MemberID `json:"member,omitzero"`
+	Starts uint64        `json:"starts,omitempty"`
+}
+
+// TurnHolder returns the member that took the last turn, unless it has started again since, or is out of the cluster.
+func (s *State) TurnHolder() (Member, bool) {
+	m, ok := s.Members[s.Turn.Member]
+	return m, ok && !m.Gone && m.Starts == s.Turn.Starts
+}
+
+// TakeTurn gives the turn to a member. The state can't tell who serves, so the member has to check first that the others
+// can do without it, and that Turn.Member has caught up.
+type TakeTurn struct {
+	ID ring.MemberID `json:"id"`
+	// After is the Turn.Number that the member knew before it checked.
+	After uint64 `json:"after"`
+}
+
+func (s *State) takeTurn(c TakeTurn) error {
+	if err := s.checkMayGo(c.ID); err != nil {
+		return err
+	}
+	if holder, held := s.TurnHolder(); held {
+		return replica.Errorf(replica.KindPrecondition, "member %s has the turn to stop", holder.Name)
+	}
+	if c.After != s.Turn.Number {
+		return replica.Errorf(replica.KindAborted, "another member has stopped or begun to leave meanwhile")
+	}
+	s.Turn = Turn{Number: s.Turn.Number + 1, Member: c.ID, Starts: s.Members[c.ID].Starts}
+	return nil
+}
+
+func (s *State) checkMayGo(id ring.MemberID) error {
+	if _, ok := s.Members[id]; !ok {
+		return replica.Errorf(replica.KindNotFound, "member %v is not in this cluster", id)
+	}
+	return cmp.Or(s.CheckNotOut(id), s.checkAllHave(CapabilityTurns, "whose members don't take turns to stop"))
+}
+
+// Leave commits the leave of one member without staging it. What is staged for other members stays staged.
+type Leave struct {
+	ID   ring.MemberID `json:"id"`
+	Plan CommitPlan    `json:"plan"`
+}
+
+// LeaveOf plans the leave of a member. It returns an error if the other members can't take its slots.
+func (s *State) LeaveOf(id ring.MemberID) (Leave, error) {
+	alone := s.clone()
+	if err := alone.stageOnlyLeave(id); err != nil {
+		return Leave{}, err
+	}
+	from, err := alone.Planned()
+	if err != nil {
+		return Leave{}, err
+	}
+	p, err := ring.Plan(from.Ring, from.Candidates())
+	if err != nil {
+		return Leave{}, replica.Errorf(replica.KindPrecondition, "%v", err)
+	}
+	return Leave{ID: id, Plan: s.CommitOf(p, false)}, nil
+}
+
+// stageOnlyLeave replaces all staged changes by the leave of a member.
+func (s *State) stageOnlyLeave(id ring.MemberID) error {
+	if err := cmp.Or(s.checkMayGo(id), s.CheckOwners()); err != nil {
+		return err
+	}
+	leave, err := Change{}.with(s.Members[id], Change{Leave: true})
+	s.Staged, s.StagedReplicas = map[ring.MemberID]Change{id: leave}, 0
+	return err
+}
+
+func (s *State) leave(c Leave) error {
+	staged, replicas := s.Staged, s.StagedReplicas
+	if err := s.stageOnlyLeave(c.ID); err != nil {
+		return err
+	}
+	if err := s.commitPlan(c.Plan); err != nil {
+		return err
+	}
+	maps.DeleteFunc(staged, func(id ring.MemberID, _ Change) bool {
+		_, stays := s.Members[id]
+		return id == c.ID || !stays
+	})
+	s.Staged, s.StagedReplicas = staged, replicas
+	s.Turn.Number++
+	return nil
+}

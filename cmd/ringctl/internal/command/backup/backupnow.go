@@ -1,0 +1,88 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
+)
+
+const (
+	// lookEvery is how often "backup now" asks how the backup is doing.
+	lookEvery = 500 * time.Millisecond
+	// idleMax is how long it waits while no member makes a backup.
+	idleMax = time.Minute
+)
+
+func backupNowCommand(ctl *cli.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "now",
+		Short: "Have the cluster back itself up at once",
+		Long: `now has a member make a backup at the place that "ringd --backup-to" names, and waits
+until it is read back. The backup has all that was written before the command. If
+another one is under way, that ends first. The backup goes on if now is interrupted.
+
+With "-o json" the outcome is an object: number, kind, started, ended, size_bytes, run.`,
+		Example:           `  ringctl backup now`,
+		Args:              cobra.NoArgs,
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return ctl.WithMonitor(cmd, func(ctx context.Context, c *client.Client) error {
+				asked, err := ringdv1.NewBackupsClient(c.Conn()).AskForBackup(ctx, new(ringdv1.AskForBackupRequest))
+				if err != nil {
+					return err
+				}
+				made, err := awaitRun(ctx, ctl, c, asked.Run)
+				if err != nil {
+					return err
+				}
+				if ctl.JSON() {
+					return printing.Proto(ctl.Out, made)
+				}
+				fmt.Fprintf(ctl.Out, "Backup %d (%s, %s) is stored, and was read back.\n", made.Number, printing.OneLine(made.Kind), progress.Bytes(int64(made.SizeBytes)))
+				return nil
+			})
+		},
+	}
+}
+
+// awaitRun returns the backup of a run or of a later one, or the error with which the run has failed.
+func awaitRun(ctx context.Context, ctl *cli.Session, c *client.Client, run uint64) (made *ringdv1.VerifiedBackup, _ error) {
+	watching, stop := context.WithCancel(ctx)
+	defer stop()
+	watcher, busyAt := cli.Watcher{Notes: ctl.Err}, time.Now()
+	err := watcher.Run(watching, lookEvery, func() error {
+		health, err := c.Monitor().Health(ctx, new(ringdv1.HealthRequest))
+		if err != nil {
+			return err
+		}
+		watcher.Heard()
+		switch b := health.GetBackups(); {
+		case b.GetLast().GetRun() >= run:
+			made = b.Last
+			stop()
+		case b.GetRuns() > run, b.GetRuns() == run && b.GetRunner() == "":
+			return exit.New(exit.Failed, "unless backup_every is 0, the cluster tries again by itself", "the backup has failed: %s", printing.OneLine(b.Error))
+		case b.GetRunner() != "" && !isUnanswered(health, b.Runner):
+			busyAt = time.Now()
+		case time.Since(busyAt) > idleMax:
+			return exit.New(exit.Failed, "check that a member with --backup-to is up", "no member takes up the backup")
+		}
+		return nil
+	})
+	return made, cmp.Or(err, ctx.Err())
+}
+
+func isUnanswered(health *ringdv1.HealthResponse, member string) bool {
+	return slices.ContainsFunc(health.Unanswered, func(u *ringdv1.Unanswered) bool { return u.Member == member })
+}

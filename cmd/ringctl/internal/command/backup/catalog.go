@@ -1,0 +1,181 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/backup/vault"
+)
+
+// catalog lists the backups of a place, plain or encrypted. Its owner calls open, and close in any case.
+type catalog struct {
+	// entries is sorted by number, oldest first. A vault numbers the backups of each cluster apart, so it is sorted by
+	// cluster first.
+	entries []entry
+
+	vault   *vault.Vault // nil for plain backups
+	sources backupfile.Sources
+}
+
+// entry is a backup in a catalog. If it has a fault, the other fields may be unknown, and are zero then.
+type entry struct {
+	cluster string
+	number  int
+	kind    string
+	// ended is also zero in a file of an earlier release.
+	started, ended time.Time
+	totals         backupfile.Totals
+	bytes          int64
+	// file is the name of the file or pipe, or of the vault.
+	file string
+
+	// fault says why the backup can't be restored, as far as that is known. Without a fault, chain opens the backup.
+	fault error
+	chain func() (backupfile.Chain, error)
+}
+
+func fileEntry(b *backupfile.Backup) entry {
+	return entry{cluster: b.Cluster, number: b.Number, kind: b.Kind(), started: b.Started, ended: b.Ended, totals: b.Totals, bytes: b.Size, file: b.Name}
+}
+
+func manifestEntry(v *vault.Vault, m *vault.Manifest) entry {
+	return entry{cluster: m.Cluster, number: m.Number(), kind: m.Kind(), started: m.Started, ended: m.Ended, totals: m.Totals, bytes: m.Size(), file: v.String()}
+}
+
+// purpose says how closely a catalog looks for faults.
+type purpose int
+
+const (
+	// forRestore leaves a plain backup without its base to catalog.choose, which needs its times.
+	forRestore purpose = iota
+	// forList finds the backups that are cut off, or lack their key, a part or their base.
+	forList
+	// forVerify reads all records.
+	forVerify
+)
+
+func (c *catalog) open(ctx context.Context, ctl *cli.Session, p place, stream bool, why purpose) (err error) {
+	if p.vault == nil {
+		return c.addFiles(ctx, ctl, p.paths, stream, why)
+	}
+	if c.vault, err = vault.Open(*p.vault); err != nil {
+		return err
+	}
+	var all []*vault.Series
+	err = askStore(ctx, ctl, c.vault, func(ctx context.Context) (err error) {
+		all, err = c.vault.AllSeries(ctx)
+		return err
+	})
+	for _, s := range all {
+		if err := c.addSeries(ctx, s, why); err != nil {
+			return err
+		}
+	}
+	return err
+}
+
+func (c *catalog) close() {
+	if c.sources.Close(); c.vault != nil {
+		c.vault.Close()
+	}
+}
+
+// bytesRead counts what is read from the files or from the vault.
+func (c *catalog) bytesRead() *atomic.Int64 { return &c.sources.BytesRead }
+
+func (c *catalog) addFiles(ctx context.Context, ctl *cli.Session, paths []string, stream bool, why purpose) error {
+	s := &c.sources
+	s.All = true
+	if err := openSources(ctx, ctl, s, stream, paths); err != nil {
+		return err
+	}
+	switch why {
+	case forList:
+		s.DropWithoutBase()
+	case forVerify:
+		if err := s.Verify(ctx); err != nil {
+			return err
+		}
+	}
+	var entries []entry
+	for _, f := range s.Faults {
+		entries = append(entries, entry{number: f.Number, fault: f.Err})
+	}
+	for _, b := range s.Backups {
+		e := fileEntry(b)
+		e.chain = func() (backupfile.Chain, error) { return s.Chain(b.Number) }
+		entries = append(entries, e)
+	}
+	c.add(entries)
+	return nil
+}
+
+func (c *catalog) addSeries(ctx context.Context, s *vault.Series, why purpose) error {
+	count := func(_ context.Context, bytes int) error {
+		c.bytesRead().Add(int64(bytes))
+		return nil
+	}
+	list := s.List
+	if why == forVerify {
+		list = func(ctx context.Context) ([]*vault.Manifest, []vault.Fault, error) { return s.Verify(ctx, count) }
+	}
+	manifests, faults, err := list(ctx)
+	var entries []entry
+	for _, f := range faults {
+		e := entry{cluster: s.Cluster, number: f.Number}
+		if f.Manifest != nil {
+			e = manifestEntry(c.vault, f.Manifest)
+		}
+		e.fault = f
+		entries = append(entries, e)
+	}
+	for _, m := range manifests {
+		e := manifestEntry(c.vault, m)
+		e.chain = func() (backupfile.Chain, error) { return s.Chain(ctx, m, count) }
+		entries = append(entries, e)
+	}
+	c.add(entries)
+	return err
+}
+
+func (c *catalog) add(entries []entry) {
+	slices.SortStableFunc(entries, func(a, b entry) int { return cmp.Compare(a.number, b.number) })
+	c.entries = append(c.entries, entries...)
+}
+
+// byCluster groups entries by their clusters, in the order in which these first come.
+func byCluster(entries []entry) (groups [][]entry) {
+	for _, e := range entries {
+		if i := slices.IndexFunc(groups, func(g []entry) bool { return g[0].cluster == e.cluster }); i >= 0 {
+			groups[i] = append(groups[i], e)
+		} else {
+			groups = append(groups, []entry{e})
+		}
+	}
+	return groups
+}
+
+// openSources opens the plain backups at the paths. The caller closes s in any case.
+func openSources(ctx context.Context, ctl *cli.Session, s *backupfile.Sources, stream bool, paths []string) error {
+	if ctl.InTerminal && slices.Contains(paths, "-") {
+		return exit.Usagef("- reads a backup from stdin, which is a terminal: use a pipe, or name a file or directory")
+	}
+	s.Stdin, s.Stream = ctl.In, stream
+	return s.Open(ctx, paths...)
+}
+
+// showReading shows how many bytes of backups were read, until stop is called.
+func showReading(ctl *cli.Session, quiet bool, bytes *atomic.Int64) (stop func()) {
+	if quiet {
+		return func() {}
+	}
+	text := func() string { return "verifying backups: " + progress.Bytes(bytes.Load()) + " read" }
+	return progress.Show(ctl.Err, ctl.ErrTerminal, text, func() (int64, int64) { return 0, 0 }).Close
+}

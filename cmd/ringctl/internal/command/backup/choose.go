@@ -1,0 +1,166 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/backup/vault"
+)
+
+// wanted says which backup to restore. The zero value asks for the newest.
+type wanted struct {
+	// cluster is the beginning of a cluster's id.
+	cluster string
+	number  int
+	// before is the time by which the backup has to have ended.
+	before time.Time
+}
+
+// choose returns the wanted backup with those that it builds on. It has read all their records, unless they are streamed.
+// It never returns another backup in place of one that can't be restored.
+func (c *catalog) choose(ctx context.Context, w wanted) (backupfile.Chain, error) {
+	if len(c.entries) == 0 {
+		return nil, exit.New(exit.NotFound, "", "%s has no backup yet", c.vault)
+	}
+	if e := c.entries[0]; e.number == 0 && e.fault != nil {
+		return nil, e.fault // a file that the user has named, and that may be the newest
+	}
+	entries, err := c.ofCluster(w.cluster)
+	if err == nil {
+		entries, err = w.upTo(entries)
+	}
+	if err != nil {
+		return nil, err
+	}
+	chain, err := entries[len(entries)-1].read()
+	if err == nil {
+		return chain, nil
+	}
+	if other, ok := c.newestIntact(ctx, w, entries[:len(entries)-1], chain, err); ok {
+		err = fmt.Errorf("%w; backup %d of %s is intact, and --number %[2]d restores it", err, other.number, formatSpan(other.started, other.ended))
+	}
+	return nil, err
+}
+
+// ofCluster returns the entries of the cluster whose id begins with prefix. Without a prefix, that is the only cluster of a
+// vault that may have had records. Plain backups are one series, even if it passes from one cluster to another.
+func (c *catalog) ofCluster(prefix string) ([]entry, error) {
+	if prefix == "" && c.vault == nil {
+		return c.entries, nil
+	}
+	all := slices.DeleteFunc(byCluster(c.entries), func(g []entry) bool { return g[0].cluster == "" })
+	fitting := slices.DeleteFunc(slices.Clone(all), func(g []entry) bool {
+		if prefix == "" {
+			return !slices.ContainsFunc(g, func(e entry) bool { return e.totals.Records > 0 || e.started.IsZero() })
+		}
+		return !strings.HasPrefix(g[0].cluster, strings.ToLower(prefix))
+	})
+	switch {
+	case len(fitting) == 1: // a damaged file may be of any cluster
+		return slices.DeleteFunc(slices.Clone(c.entries), func(e entry) bool { return e.cluster != "" && e.cluster != fitting[0][0].cluster }), nil
+	case c.wrongKey() != nil:
+		return nil, c.wrongKey()
+	case len(fitting) > 1:
+		return nil, exit.Usagef(`several clusters have backups here, so choose one with --from-cluster ID ("ringctl status" shows the id of the running cluster, which is not that of a lost one): %s`, describeClusters(fitting))
+	case prefix == "":
+		return nil, exit.New(exit.NotFound, "", "no backup in %s has any records, so check the place, or insist with --from-cluster ID: %s", c.vault, describeClusters(all))
+	}
+	return nil, exit.New(exit.NotFound, "", "--from-cluster %s: only these clusters have backups here: %s", printing.Short(prefix), describeClusters(all))
+}
+
+// wrongKey returns an error if the key file has the key of none of the backups.
+func (c *catalog) wrongKey() error {
+	if len(c.entries) == 0 || slices.ContainsFunc(c.entries, func(e entry) bool { return !errors.Is(e.fault, vault.ErrWrongKey) }) {
+		return nil
+	}
+	return errors.Unwrap(c.entries[len(c.entries)-1].fault)
+}
+
+func describeClusters(groups [][]entry) string {
+	var texts []string
+	for _, g := range groups {
+		last := g[len(g)-1]
+		about := fmt.Sprintf("of %s has %d records", formatStart(last.started), last.totals.Records)
+		if last.started.IsZero() {
+			about = "is damaged or has another key"
+		}
+		texts = append(texts, fmt.Sprintf("%s (its last backup %s)", printing.Name(last.cluster), about))
+	}
+	return strings.Join(texts, ", ")
+}
+
+// upTo returns the entries up to the wanted one.
+func (w wanted) upTo(entries []entry) ([]entry, error) {
+	if !w.before.IsZero() {
+		return w.upToTime(entries)
+	}
+	for i, e := range slices.Backward(entries) {
+		if w.number == 0 || e.number == w.number {
+			return entries[:i+1], nil
+		}
+	}
+	return nil, fmt.Errorf(`there is no backup %d: "ringctl backup list" shows those that exist`, w.number)
+}
+
+// upToTime returns the entries up to the newest that may have ended in time. Unless that one has a fault, it is certain to
+// have.
+func (w wanted) upToTime(entries []entry) ([]entry, error) {
+	at, tooLate := -1, false
+	for i, e := range entries {
+		// A backup whose times can't be read has begun after those with lower numbers.
+		if !e.started.IsZero() {
+			tooLate = e.started.After(w.before)
+		}
+		if !tooLate && !e.ended.After(w.before) {
+			at = i
+		}
+	}
+	if at < 0 {
+		return nil, exit.New(exit.NotFound, "", "no backup had ended by %s: the first is of %s", formatStart(w.before), formatSpan(entries[0].started, entries[0].ended))
+	}
+	if e := entries[at]; e.fault == nil && e.ended.IsZero() {
+		return nil, fmt.Errorf("%s began at %s, but an earlier release made it and recorded no end, so it may have writes from after %s: choose a backup with --number",
+			e.file, formatStart(e.started), formatStart(w.before))
+	}
+	return entries[:at+1], nil
+}
+
+// read opens the chain of e, and reads it unless it is streamed. It returns a chain that it could open also with an error.
+func (e entry) read() (backupfile.Chain, error) {
+	if e.fault != nil {
+		return nil, e.fault
+	}
+	chain, err := e.chain()
+	if err != nil || chain.IsStreamed() {
+		return chain, err
+	}
+	return chain, chain.ReadAll()
+}
+
+// newestIntact returns the newest of the entries that is within w.before and can be restored, after a later chain has failed
+// with err. It gives up if the store fails.
+func (c *catalog) newestIntact(ctx context.Context, w wanted, entries []entry, failed backupfile.Chain, err error) (entry, bool) {
+	for _, e := range slices.Backward(entries) {
+		_, wasListed := errors.AsType[vault.Fault](err)
+		if hasStoreFailed := c.vault != nil && !wasListed && !vault.IsFault(err); hasStoreFailed || ctx.Err() != nil || c.sources.Stream {
+			break
+		}
+		damage, ok := errors.AsType[*backupfile.ReadError](err)
+		needsDamaged := ok && e.number >= damage.Backup.Number && slices.ContainsFunc(failed, func(b *backupfile.Backup) bool { return b.Number == e.number })
+		isLate := !w.before.IsZero() && (e.ended.IsZero() || e.ended.After(w.before))
+		if e.fault != nil || needsDamaged || isLate {
+			continue
+		}
+		if failed, err = e.read(); err == nil {
+			return e, true
+		}
+	}
+	return entry{}, false
+}

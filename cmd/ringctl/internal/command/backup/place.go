@@ -1,0 +1,144 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/backup/objects"
+	"github.com/ringd/ringd/internal/backup/vault"
+)
+
+// The environment variables that stand in for the argument and for vaultFlags. They never apply to plain backups.
+const (
+	placeVariable       = "RINGCTL_BACKUP_TO"
+	keyFileVariable     = "RINGCTL_BACKUP_KEY_FILE"
+	credentialsVariable = "RINGCTL_BACKUP_CREDENTIALS_FILE"
+	metadataVariable    = "RINGCTL_BACKUP_METADATA_CREDENTIALS"
+)
+
+const placeHelp = `Backups at a URL, or in a directory that "ringctl backup init" has prepared, are
+encrypted and need --key-file. Other directories, files and pipes have plain backups.
+Without an argument, the place is ` + placeVariable + `.`
+
+// place is where the backups of a command are.
+type place struct {
+	// paths has the directories, files and pipes with plain backups, or the location of the vault.
+	paths []string
+	// vault is nil for plain backups.
+	vault *vault.Config
+}
+
+// vaultFlags are the flags that open a vault.
+type vaultFlags struct {
+	keyFile     string
+	credentials objects.Credentials
+}
+
+func (f *vaultFlags) define(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.StringVar(&f.keyFile, "key-file", "", "file with the keys of encrypted backups (environment: "+keyFileVariable+")")
+	flags.StringVar(&f.credentials.File, "credentials-file", "", "file with credentials for S3, like ~/.aws/credentials (environment: "+credentialsVariable+"; default: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY)")
+	flags.BoolVar(&f.credentials.Metadata, "metadata-credentials", false, "ask the cloud's metadata service for credentials if there are no others (environment: "+metadataVariable+")")
+}
+
+// locate returns the place that a command line names.
+func (f vaultFlags) locate(ctl *cli.Session, cmd *cobra.Command, args []string) (place, error) {
+	if len(args) == 0 || slices.ContainsFunc(args, vault.IsAt) {
+		config, err := f.config(ctl, cmd, args)
+		return place{[]string{config.Location}, &config}, err
+	}
+	for _, path := range args {
+		if err := checkNoURL(path); err != nil {
+			return place{}, err
+		}
+	}
+	for _, name := range []string{"key-file", "credentials-file", "metadata-credentials"} {
+		switch {
+		case !cmd.Flags().Changed(name):
+		case args[0] == "-":
+			return place{}, exit.Usagef("--%s is for a URL or a prepared directory: backups in pipes are not encrypted", name)
+		default:
+			return place{}, exit.New(exit.Failed, `"ringctl backup init" prepares a directory, and plain backups need no --`+name,
+				"%s is no place for encrypted backups, or is not mounted", printing.Name(args[0]))
+		}
+	}
+	return place{paths: args}, nil
+}
+
+// config returns the vault that the arguments, the flags and the environment name.
+func (f vaultFlags) config(ctl *cli.Session, cmd *cobra.Command, args []string) (c vault.Config, err error) {
+	given := cmd.Flags().Changed
+	c = vault.Config{Location: ctl.Getenv(placeVariable), KeyFile: f.keyFile, Credentials: f.credentials}
+	if len(args) > 0 {
+		c.Location = args[0]
+	}
+	if !given("key-file") {
+		c.KeyFile = ctl.Getenv(keyFileVariable)
+	}
+	if !given("credentials-file") {
+		c.Credentials.File = ctl.Getenv(credentialsVariable)
+	}
+	if !given("metadata-credentials") {
+		if c.Credentials.Metadata, err = strconv.ParseBool(cmp.Or(ctl.Getenv(metadataVariable), "false")); err != nil {
+			return c, exit.Usagef("%s has to be true or false", metadataVariable)
+		}
+	}
+	switch {
+	case len(args) > 1:
+		return c, exit.Usagef(`a place for encrypted backups has to be the only argument: see "%s --help"`, cmd.CommandPath())
+	case c.Location == "" || c.Location == "-":
+		return c, exit.Usagef(`use "%s DIR" or "%[1]s s3://BUCKET/PREFIX", or set %s`, cmd.CommandPath(), placeVariable)
+	case c.KeyFile == "":
+		return c, exit.Usagef(`encrypted backups need --key-file FILE or %s: "ringctl backup init" makes that file for a new place`, keyFileVariable)
+	case objects.IsURL(c.Location):
+		return c, nil
+	}
+	return c, checkNoURL(c.Location)
+}
+
+// mistypedURL matches such paths as s3//bucket, s3;//bucket, https:/host and bucket/prefix?region=r.
+var mistypedURL = regexp.MustCompile(`(?i)^\s*(s3\W*//|s3\s*[:;]|[a-z0-9]{2,}:[/\\])|[?&](endpoint|region)=`)
+
+// checkNoURL returns an error for a path that does not exist, and was probably meant as a URL.
+func checkNoURL(path string) error {
+	if _, err := os.Stat(path); err != nil && mistypedURL.MatchString(path) {
+		return exit.Usagef("the place looks like a URL with a typing error: write s3://BUCKET/PREFIX, or create the directory first")
+	}
+	return nil
+}
+
+// firstAnswerTimeouts is how many times --timeout the first question to a store may take. It needs a few requests.
+const firstAnswerTimeouts = 3
+
+// askStore asks a vault its first question. Later calls have minutes, which is too long to learn that a store is down.
+func askStore(ctx context.Context, ctl *cli.Session, v *vault.Vault, ask func(context.Context) error) error {
+	within := firstAnswerTimeouts * ctl.Timeout
+	limited, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	err := ask(limited)
+	if err != nil && limited.Err() != nil && ctx.Err() == nil {
+		return exit.New(exit.Failed, "", "the store of %s has not answered within %v (a higher --timeout waits longer): %v", v, within, err)
+	}
+	return err
+}
+
+// noteIgnored tells the user of the files in a place that a command does not read.
+func noteIgnored(ctl *cli.Session, p place) {
+	for _, path := range p.paths {
+		if p.vault != nil && backupfile.HasBackups(path) {
+			ctl.Note(path + " also has plain backup files, which are ignored: name the files to use them")
+		} else if backupfile.HasUnfinished(path) {
+			ctl.Note(path + " also has an unfinished backup, which is ignored")
+		}
+	}
+}

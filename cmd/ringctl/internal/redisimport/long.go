@@ -1,0 +1,181 @@
+package redisimport
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
+	"github.com/ringd/ringd/internal/format/resp"
+)
+
+// temporaryLife is how long a temporary key waits for its next piece. An import that was killed leaves nothing for longer.
+const temporaryLife = 10 * time.Minute
+
+// stepScript begins the scripts that build a key under the temporary name KEYS[1]. KEYS[2] counts their steps, so that a repeated
+// one does nothing, and so that none builds on a key that has expired. ARGV[1] is the number of the step, and ARGV[2] a lifetime.
+const stepScript = `local step, done = tonumber(ARGV[1]), tonumber(redis.call("GET", KEYS[2]) or 0)
+if done >= step then return 1 end
+if done < step - 1 or done > 0 and redis.call("EXISTS", KEYS[1]) == 0 then
+  return redis.error_reply("ERR its temporary copy has expired or was deleted")
+end
+`
+
+// stepEnd ends those scripts.
+const stepEnd = `redis.call("SET", KEYS[2], step, "PX", ARGV[2])
+return 1`
+
+// pieceScript adds a piece.
+const pieceScript = stepScript + runCommands + `redis.call("PEXPIRE", KEYS[1], ARGV[2])
+` + stepEnd
+
+// renameScript is the last step. It gives the key its name KEYS[3], and is otherwise like storeScript.
+const renameScript = stepScript + `local key, overwrite, milliseconds = KEYS[3], ARGV[3], ARGV[4]
+if overwrite ~= "true" and redis.call("EXISTS", key) == 1 then return 0 end
+redis.call("RENAME", KEYS[1], key)
+if milliseconds == "" then redis.call("PERSIST", key) else redis.call("PEXPIRE", key, milliseconds) end
+` + stepEnd
+
+// errSettled ends the reading of a key that has got its outcome.
+var errSettled = errors.New("the key is settled")
+
+// A reading is the copying of one long key.
+type reading struct {
+	*run
+	ctx context.Context
+	db  int
+	key *key
+	// temporary is the name under which the key is built. Steps counts the scripts that were sent for it.
+	temporary string
+	steps     int
+}
+
+// copyLong reads a key in pieces. If it turns out to be one piece, the key stays pending with that content.
+func (r *run) copyLong(ctx context.Context, db int, k *key) error {
+	long := &reading{run: r, ctx: ctx, db: db, key: k, temporary: temporaryName(k.name)}
+	err := long.copy()
+	if errors.Is(err, errSettled) {
+		err = nil
+	}
+	if long.steps > 0 && err == nil {
+		_, err = long.send("DEL", long.temporary, long.counter())
+	}
+	return err
+}
+
+// temporaryName returns a new name with the {tag} of a key, so that renaming copies nothing. A key with a brace may have no such tag.
+func temporaryName(name string) string {
+	_, rest, _ := strings.Cut(name, "{")
+	tag, _, isClosed := strings.Cut(rest, "}")
+	if !isClosed || tag == "" {
+		tag = name
+	}
+	if tag == "" || strings.Contains(tag, "}") {
+		tag = "ringctl-import"
+	}
+	return "{" + tag + "}ringctl-import-" + rand.Text()
+}
+
+func (r *reading) counter() string { return r.temporary + "-steps" }
+
+func (r *reading) copy() error {
+	k := r.key
+	k.bytes, k.content, k.expiry = 0, nil, time.Time{}
+	// A user without the right to WATCH goes without the check for changes.
+	if _, err := r.source.pipeline(r.ctx, [][]string{{"WATCH", k.name}}); err != nil {
+		return err
+	}
+	failure := k.kind.pieces(r)
+	if failure != nil && !errors.Is(failure, errSettled) {
+		return failure
+	}
+	replies, err := r.source.pipeline(r.ctx, [][]string{{"MULTI"}, {"PTTL", k.name}, {"EXEC"}, {"EXISTS", k.name}})
+	switch {
+	case err != nil:
+		return err
+	case replies[3].Kind == resp.KindInteger && replies[3].Integer == 0:
+		k.outcome = gone
+	case failure != nil:
+	case slices.ContainsFunc(replies, resp.Reply.IsError):
+		k.fail("Redis answers: " + replies[slices.IndexFunc(replies, resp.Reply.IsError)].Text)
+	case len(replies[2].Elements) == 0:
+		k.fail("it was written while it was read: stop its writers, and import again")
+	default:
+		k.expireIn(replies[2].Elements[0].Integer)
+	}
+	if k.outcome != pending || r.steps == 0 {
+		return nil
+	}
+	if err := r.flush(len(k.content)); err != nil {
+		return err
+	}
+	last, err := r.step(renameScript, []string{k.name}, strconv.FormatBool(r.Overwrite), k.left())
+	k.outcome, k.problem = last.outcome, last.problem
+	return err
+}
+
+// ask sends a command about the key to Redis.
+func (r *reading) ask(args ...string) ([]resp.Reply, error) {
+	reply, err := r.source.do(r.ctx, args...)
+	if reply.IsError() {
+		r.key.fail("Redis answers: " + reply.Text)
+		return nil, errSettled
+	}
+	return reply.Elements, err
+}
+
+// flushFull flushes as many full pieces as the content has.
+func (r *reading) flushFull() error {
+	var length, bytes, texts int
+	for _, command := range r.key.content {
+		length, bytes, texts = length+1, bytes+bytesOf(command), texts+len(command)
+		if bytes > requestBytesMax {
+			r.key.fail("it has an element of about " + progress.Bytes(int64(bytes)) + ", which is more than a request takes")
+			return errSettled
+		}
+		if bytes >= pieceBytes || texts >= pieceArguments {
+			if err := r.flush(length); err != nil {
+				return err
+			}
+			length, bytes, texts = 0, 0, 0
+		}
+	}
+	return nil
+}
+
+// flush moves the first commands of the content to the temporary key.
+func (r *reading) flush(length int) error {
+	k := r.key
+	if r.steps == 0 && !r.Overwrite {
+		if exists, err := r.send("EXISTS", k.name); err != nil {
+			return err
+		} else if exists.outcome == stored {
+			k.outcome = kept
+			return errSettled
+		}
+	}
+	piece, err := r.step(pieceScript, nil, arguments(k.content[:length], r.temporary)...)
+	if k.content = k.content[length:]; err == nil && piece.outcome == failed {
+		k.fail(piece.problem)
+		return errSettled
+	}
+	return err
+}
+
+func (r *reading) step(script string, moreKeys []string, args ...string) (*key, error) {
+	r.steps++
+	return r.send(slices.Concat(
+		[]string{"EVAL", script, strconv.Itoa(2 + len(moreKeys)), r.temporary, r.counter()}, moreKeys,
+		[]string{strconv.Itoa(r.steps), strconv.FormatInt(temporaryLife.Milliseconds(), 10)}, args,
+	)...)
+}
+
+// send has the cluster carry out a command that may be repeated. The outcome is kept if the reply is 0.
+func (r *reading) send(command ...string) (*key, error) {
+	k := &key{command: command}
+	return k, r.store(r.ctx, r.db, []*key{k})
+}

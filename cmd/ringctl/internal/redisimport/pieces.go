@@ -1,0 +1,152 @@
+package redisimport
+
+import (
+	"errors"
+	"reflect"
+	"slices"
+	"strconv"
+
+	"github.com/ringd/ringd/internal/format/resp"
+)
+
+// A piece of a long key ends with so many bytes, or arguments of commands.
+const pieceBytes, pieceArguments = 512 << 10, 4000
+
+// requestBytesMax leaves room for the script in the 32 MiB that a member accepts.
+const requestBytesMax = 31 << 20
+
+// inPages calls read until that reports the last page. It asks for about as many elements as a piece has room for.
+func (r *reading) inPages(read func(count int) (isLast bool, _ error)) error {
+	for count := 4; ; {
+		before := r.key.bytes
+		isLast, err := read(count)
+		if err == nil {
+			err = r.flushFull()
+		}
+		if err != nil || isLast {
+			return err
+		}
+		count = max(1, min(4*count, argumentsMax, count*pieceBytes/int(r.key.bytes-before+1)))
+	}
+}
+
+func (r *reading) list() error {
+	from := 0
+	return r.inPages(func(count int) (bool, error) {
+		elements, err := r.ask("LRANGE", r.key.name, strconv.Itoa(from), strconv.Itoa(from+count-1))
+		r.key.addElements(elements)
+		from += count
+		return len(elements) < count, err
+	})
+}
+
+// scanning returns the function that reads a key with HSCAN, SSCAN or ZSCAN.
+func scanning(command string) func(*reading) error {
+	return func(r *reading) error {
+		cursor := "0"
+		return r.inPages(func(count int) (bool, error) {
+			page, err := r.ask(command, r.key.name, cursor, "COUNT", strconv.Itoa(count))
+			if err != nil {
+				return false, err
+			}
+			if len(page) != 2 {
+				return false, r.source.named(errors.New("its reply to " + command + " is malformed"))
+			}
+			r.key.addElements(page[1].Elements)
+			cursor = page[0].Text
+			return cursor == "0", nil
+		})
+	}
+}
+
+// stream reads the entries, and then the groups.
+func (r *reading) stream() error {
+	k := r.key
+	k.add("XGROUP CREATE", "", "0", "MKSTREAM") // the only way to make a stream that has never had an entry
+	k.add("XGROUP DESTROY", "")
+	err := r.eachWithID([]string{"XRANGE", k.name}, []string{"COUNT"}, 2, func(entry []resp.Reply) {
+		k.add(append([]string{"XADD", entry[0].Text}, textsOf(entry[1].Elements)...)...)
+	})
+	if err != nil {
+		return err
+	}
+	info, err := r.ask("XINFO", "STREAM", k.name)
+	if err != nil {
+		return err
+	}
+	if stream := fieldsOf(info); stream["entries-added"] == "" { // before Redis 7
+		k.add("XSETID", stream["last-generated-id"])
+	} else {
+		k.add("XSETID", stream["last-generated-id"], "ENTRIESADDED", stream["entries-added"], "MAXDELETEDID", stream["max-deleted-entry-id"])
+	}
+	groups, err := r.ask("XINFO", "GROUPS", k.name)
+	for i := 0; i < len(groups) && err == nil; i++ {
+		err = r.group(fieldsOf(groups[i].Elements))
+	}
+	if err != nil {
+		return err
+	}
+	// WATCH does not notice what consumers do.
+	after, err := r.ask("XINFO", "GROUPS", k.name)
+	if err == nil && !reflect.DeepEqual(groups, after) {
+		k.fail("its groups changed while it was read: stop its consumers and writers, and import again")
+		return errSettled
+	}
+	return err
+}
+
+func (r *reading) group(info map[string]string) error {
+	k, name := r.key, info["name"]
+	if info["entries-read"] == "" {
+		k.add("XGROUP CREATE", name, info["last-delivered-id"])
+	} else {
+		k.add("XGROUP CREATE", name, info["last-delivered-id"], "ENTRIESREAD", info["entries-read"])
+	}
+	consumers, err := r.ask("XINFO", "CONSUMERS", k.name, name)
+	for i := 0; i < len(consumers) && err == nil; i++ {
+		k.add("XGROUP CREATECONSUMER", name, fieldsOf(consumers[i].Elements)["name"])
+		err = r.flushFull()
+	}
+	if err != nil {
+		return err
+	}
+	return r.eachWithID([]string{"XPENDING", k.name, name}, nil, 4, func(pending []resp.Reply) {
+		k.add("XCLAIM", name, pending[1].Text, "0", pending[0].Text, "IDLE", textOf(pending[2]), "RETRYCOUNT", textOf(pending[3]), "FORCE", "JUSTID")
+	})
+}
+
+// eachWithID pages through the replies of a command whose further arguments are a range of ids, some options, and a count. Each
+// reply has width elements, of which the first is its id.
+func (r *reading) eachWithID(command, options []string, width int, found func([]resp.Reply)) error {
+	last := "-"
+	return r.inPages(func(count int) (bool, error) {
+		// The page begins with the last id again, because ranges that exclude it need Redis 6.2.
+		page, err := r.ask(slices.Concat(command, []string{last, "+"}, options, []string{strconv.Itoa(count + 1)})...)
+		for _, one := range page {
+			if len(one.Elements) != width {
+				return false, r.source.named(errors.New("its reply to " + command[0] + " is malformed"))
+			}
+			if id := one.Elements[0].Text; id != last {
+				found(one.Elements)
+				last = id
+			}
+		}
+		return len(page) <= count, err
+	})
+}
+
+// fieldsOf returns the texts and numbers of a reply that has names and values in turn.
+func fieldsOf(pairs []resp.Reply) map[string]string {
+	fields := make(map[string]string)
+	for i := 1; i < len(pairs); i += 2 {
+		fields[pairs[i-1].Text] = textOf(pairs[i])
+	}
+	return fields
+}
+
+func textOf(r resp.Reply) string {
+	if r.Kind == resp.KindInteger {
+		return strconv.FormatInt(r.Integer, 10)
+	}
+	return r.Text
+}

@@ -1,0 +1,96 @@
+package restoring
+
+import (
+	"maps"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/format/redisrecord"
+)
+
+// source reads the records of a chain, and lets them delete exactly those of Redis' keys that were deleted. A group of such keys is
+// one record in some backups and parts in others (see package redisrecord), so the deletion of a record need not be that of its keys.
+type source struct {
+	chain *backupfile.Merged
+	ready []*ringdv1.Record
+	// whole is the record of the present group, with its earlier values, or nil. If it is a deletion, it waits for the group's end.
+	whole *ringdv1.Record
+	// names is nil until a part has followed whole. It has the keys of whole, or of its earlier values those that no part has named.
+	names map[string]bool
+}
+
+// next returns the next record, or nil after the last.
+func (s *source) next() (*ringdv1.Record, error) {
+	for len(s.ready) == 0 {
+		r, err := s.chain.Next()
+		if err != nil {
+			return nil, err
+		}
+		if s.whole != nil && !proto.Equal(r.GetKey(), s.whole.Key) {
+			s.endGroup()
+		}
+		switch {
+		case redisrecord.IsPart(r):
+			s.addPart(r)
+		case r.GetKey().GetBucketType() == redisrecord.Type && r.Entry == nil:
+			s.whole = proto.CloneOf(r)
+			if s.whole.Earlier = s.chain.EarlierValues(); !r.Deleted {
+				s.ready = append(s.ready, s.whole)
+			}
+		default:
+			s.ready = append(s.ready, r)
+		}
+	}
+	r := s.ready[0]
+	s.ready = s.ready[1:]
+	return r, nil
+}
+
+func (s *source) addPart(r *ringdv1.Record) {
+	if s.whole != nil && s.names == nil {
+		values := s.whole.Earlier
+		if len(s.whole.Siblings) > 0 {
+			values = [][]byte{s.whole.Siblings[0].Value}
+		}
+		s.names = make(map[string]bool)
+		for _, value := range values {
+			for _, name := range redisrecord.Names(value) {
+				s.names[name] = true
+			}
+		}
+	}
+	if s.whole.GetDeleted() {
+		delete(s.names, redisrecord.Name(r))
+	}
+	if !r.Deleted || !redisrecord.IsRun(r) && !s.names[redisrecord.Name(r)] {
+		s.ready = append(s.ready, r)
+	}
+}
+
+func (s *source) endGroup() {
+	if s.whole.Deleted && s.names == nil {
+		s.ready = append(s.ready, s.whole)
+	} else if s.whole.Deleted {
+		for _, name := range slices.Sorted(maps.Keys(s.names)) {
+			s.ready = append(s.ready, &ringdv1.Record{Key: s.whole.Key, Entry: redisrecord.KeyEntry(0, name), Deleted: true})
+		}
+	}
+	s.whole, s.names = nil, nil
+}
+
+// partsCapability is the capability of members that restore parts.
+const partsCapability = "wire-8"
+
+// checkMembers returns an error if some member would refuse records for a reason that it can't explain.
+func (r *run) checkMembers(records []*ringdv1.Record) error {
+	for _, m := range r.status.Members {
+		if m.State != "gone" && !slices.Contains(m.Capabilities, partsCapability) && slices.ContainsFunc(records, redisrecord.IsPart) {
+			return exit.New(exit.Precondition, "first upgrade all members", "the backup has large Redis keys or streams, and member %s runs a release without them", m.Name)
+		}
+	}
+	return nil
+}

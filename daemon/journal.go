@@ -1,0 +1,87 @@
+package daemon
+
+import (
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/coreos/go-systemd/v22/journal"
+)
+
+// journalLineBytesMax is below the 48 KiB at which journald cuts a line. It would take the beginning of the rest for a
+// priority.
+const journalLineBytesMax = 32 << 10
+
+// stderrIsJournal reports whether the standard error output leads to systemd's journal.
+func stderrIsJournal() bool {
+	is, err := journal.StderrIsJournalStream()
+	return is && err == nil
+}
+
+// logOutput returns where the log goes.
+func logOutput() io.Writer {
+	if stderrIsJournal() {
+		return journalLog{}
+	}
+	return os.Stderr
+}
+
+// printError prints the error with which the program ends.
+func printError(text string) {
+	if stderrIsJournal() {
+		text = withPriority(journal.PriErr, text)
+	}
+	fmt.Fprint(os.Stderr, text)
+}
+
+// A journalLog takes the output of a slog.TextHandler, which writes one record at a time, and gives each record the
+// priority of its level.
+type journalLog struct{}
+
+func (journalLog) Write(record []byte) (int, error) {
+	text := string(record)
+	if _, err := os.Stderr.WriteString(withPriority(priorityOf(text), text)); err != nil {
+		return 0, err
+	}
+	return len(record), nil
+}
+
+// priorityOf returns the priority of a record. Only the time comes before its level.
+func priorityOf(record string) journal.Priority {
+	_, rest, _ := strings.Cut(record, slog.LevelKey+"=")
+	name, _, _ := strings.Cut(rest, " ")
+	var level slog.Level
+	switch err := level.UnmarshalText([]byte(name)); {
+	case err != nil || level >= slog.LevelError:
+		return journal.PriErr
+	case level >= slog.LevelWarn:
+		return journal.PriWarning
+	case level >= slog.LevelInfo:
+		return journal.PriInfo
+	}
+	return journal.PriDebug
+}
+
+// withPriority puts a priority before every line of text, so that no part of the text can pass for one.
+func withPriority(priority journal.Priority, text string) string {
+	var b strings.Builder
+	for _, line := range journalLines(text) {
+		for line != "" {
+			end := min(len(line), journalLineBytesMax)
+			for end < len(line) && end > journalLineBytesMax-utf8.UTFMax && !utf8.RuneStart(line[end]) {
+				end--
+			}
+			fmt.Fprintf(&b, "<%d>%s\n", priority, line[:end])
+			line = line[end:]
+		}
+	}
+	return b.String()
+}
+
+// journalLines splits text at the characters with which systemd ends a line.
+func journalLines(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return r == '\n' || r == '\r' || r == 0 })
+}

@@ -1,0 +1,140 @@
+package daemon
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	systemd "github.com/coreos/go-systemd/v22/daemon"
+
+	"github.com/ringd/ringd"
+	"github.com/ringd/ringd/internal/base/event"
+)
+
+// readyAfterWaiting is how long a member waits for its first cluster before it counts as started. It can't hold out
+// until it serves, because the next host may be started only after this one. The delay lets the last host return from
+// "systemctl start" with a cluster that serves, and lets a refusal by the others fail the start.
+const readyAfterWaiting = 5 * time.Second
+
+// hasNotifySocket reports whether a service manager listens, as systemd does for a unit with Type=notify.
+func hasNotifySocket() bool { return os.Getenv("NOTIFY_SOCKET") != "" }
+
+// A notifier tells systemd how the member is doing. Every user of the host can read what it sends, so it sends no
+// errors: they may quote the configuration.
+type notifier struct {
+	log       *slog.Logger
+	stopWatch func() bool
+
+	mu struct {
+		sync.Mutex             // held while sending, which keeps the messages in order
+		started    bool        // the start is over, so its events, which are logged with a delay, are outdated
+		ready      *time.Timer // runs while the member waits for its first cluster
+	}
+}
+
+// newNotifier returns a notifier for a member that stops when ctx ends. It wraps config.Logger, to learn what the start
+// waits for. The caller must close it.
+func newNotifier(ctx context.Context, config *ringd.Config) *notifier {
+	n := &notifier{log: config.Logger}
+	if hasNotifySocket() {
+		config.Logger = slog.New(startWatcher{config.Logger.Handler(), n})
+	}
+	n.starting("starting", false)
+	stopping := systemd.SdNotifyStopping + "\nSTATUS=stopping"
+	if config.Drain {
+		stopping += fmt.Sprintf(", after it has handed over its partitions\nEXTEND_TIMEOUT_USEC=%d",
+			(config.DrainWithin + 2*StopWithin).Microseconds())
+	}
+	n.stopWatch = context.AfterFunc(ctx, func() { n.endStart(stopping) })
+	return n
+}
+
+// starting says what the start is doing. The status must be one line.
+func (n *notifier) starting(status string, awaitsCluster bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.mu.started {
+		return
+	}
+	n.sendLocked("STATUS=" + status)
+	if awaitsCluster && n.mu.ready == nil {
+		n.mu.ready = time.AfterFunc(readyAfterWaiting, n.readyWhileWaiting)
+	}
+}
+
+func (n *notifier) readyWhileWaiting() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if !n.mu.started {
+		n.sendLocked(systemd.SdNotifyReady)
+	}
+}
+
+// serving says that the member serves, unless it has been told to stop meanwhile.
+func (n *notifier) serving() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if !n.mu.started {
+		n.mu.started = true
+		n.sendLocked(systemd.SdNotifyReady + "\nSTATUS=serving")
+	}
+}
+
+func (n *notifier) endStart(message string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.mu.started = true
+	n.sendLocked(message)
+}
+
+// close clears the status, which systemd would go on showing.
+func (n *notifier) close() {
+	n.stopWatch()
+	n.endStart("STATUS=")
+}
+
+// sendLocked does nothing without a service manager.
+func (n *notifier) sendLocked(message string) {
+	if _, err := systemd.SdNotify(false, message); err != nil {
+		n.log.Warn("systemd could not be told how this member is doing", "error", err)
+	}
+}
+
+// A startWatcher is a log handler that also shows a notifier the events that hold up a start, at any log level.
+type startWatcher struct {
+	next     slog.Handler
+	notifier *notifier
+}
+
+func (w startWatcher) Enabled(ctx context.Context, level slog.Level) bool {
+	return level >= event.Waiting.Level || w.next.Enabled(ctx, level)
+}
+
+func (w startWatcher) Handle(ctx context.Context, r slog.Record) error {
+	switch r.Message {
+	case event.DiskFullAtStart.Text, event.HostUnresolved.Text:
+		w.notifier.starting(r.Message, false)
+	case event.Waiting.Text:
+		for a := range r.Attrs {
+			if a.Key == "reason" {
+				w.notifier.starting(strings.Join(journalLines(a.Value.String()), " "), true)
+			}
+		}
+	}
+	if !w.next.Enabled(ctx, r.Level) {
+		return nil
+	}
+	return w.next.Handle(ctx, r)
+}
+
+func (w startWatcher) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return startWatcher{w.next.WithAttrs(attrs), w.notifier}
+}
+
+func (w startWatcher) WithGroup(name string) slog.Handler {
+	return startWatcher{w.next.WithGroup(name), w.notifier}
+}

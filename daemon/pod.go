@@ -1,0 +1,38 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/signal"
+
+	"github.com/ringd/ringd"
+)
+
+// prepareStop returns when a member in a pod may stop. The first signal has ended the context stopped. If the member fails,
+// prepareStop returns its error.
+//
+// SIGINT ends the wait. A further SIGTERM does not, because a kubelet that restarts may send it again.
+func prepareStop(stopped context.Context, m *ringd.Member) error {
+	ctx, cancel := signal.NotifyContext(context.WithoutCancel(stopped), os.Interrupt)
+	defer cancel()
+	prepared := make(chan struct{})
+	go func() {
+		defer close(prepared)
+		m.PrepareStop(ctx)
+		if m.Left() {
+			<-ctx.Done() // The member has left only when the raft log does not count it any more. It then fails with ErrLeft.
+		}
+	}()
+	select {
+	case <-prepared:
+		return nil
+	case err := <-m.Failed():
+		cancel()
+		<-prepared
+		if errors.Is(err, ringd.ErrLeft) {
+			return nil
+		}
+		return err
+	}
+}

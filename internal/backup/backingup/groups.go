@@ -1,0 +1,44 @@
+package backingup
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/bulk/records"
+)
+
+// groupsWithin bounds listing the groups.
+const groupsWithin = time.Minute
+
+// readGroups returns Header.Groups for a cluster with the given bucket types. If the groups can't be listed, the backup goes
+// on without their names. That is safe, because a restore then refuses all groups.
+func readGroups(ctx context.Context, c *client.Client, types []*ringdv1.BucketType) map[string][]backupfile.Group {
+	if !slices.ContainsFunc(types, records.IsFeedGroups) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, groupsWithin)
+	defer cancel()
+	list, err := ringdv1.NewGroupsClient(c.Conn()).ListGroups(ctx, new(ringdv1.ListGroupsRequest))
+	if err != nil {
+		return nil
+	}
+	groups, unknown := make(map[string][]backupfile.Group), list.RefusingNew
+	for _, t := range types {
+		if records.HasFeed(t) {
+			groups[t.Name] = []backupfile.Group{}
+		}
+	}
+	for _, g := range list.Groups {
+		if groups[g.BucketType] = append(groups[g.BucketType], backupfile.Group{Name: g.Name, Bucket: g.Bucket}); g.BucketUnknown {
+			unknown = append(unknown, g.BucketType)
+		}
+	}
+	for _, name := range unknown {
+		groups[name] = nil
+	}
+	return groups
+}

@@ -1,0 +1,84 @@
+package backingup
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/bulk/records"
+	"github.com/ringd/ringd/internal/format/redisrecord"
+)
+
+// NewHeader reads the cluster's configuration into the header of a first, full backup.
+func NewHeader(ctx context.Context, c *client.Client) (backupfile.Header, error) {
+	h := backupfile.Header{ID: rand.Text(), Number: 1, Started: time.Now().UTC().Truncate(time.Second), Settings: make(map[string]string)}
+	accounts, err := c.Accounts().ExportAccounts(ctx, &ringdv1.ExportAccountsRequest{})
+	if err != nil {
+		return h, fmt.Errorf("reading the users: %w", err)
+	}
+	h.Accounts, h.AccountsOn = accounts.Accounts, accounts.Enabled
+	status, err := c.Admin().Status(ctx, &ringdv1.StatusRequest{})
+	if err != nil {
+		return h, err
+	}
+	h.Cluster, h.Partitions = status.ClusterId, status.Partitions
+	if err := readLatestConfiguration(ctx, c, status.Members, &h); err != nil {
+		return h, err
+	}
+	h.Groups = readGroups(ctx, c, h.BucketTypes)
+	return h, nil
+}
+
+// LeaveOut removes the skipped bucket types from h, the one with the positions of groups, and the one with Redis' pages, whose
+// content comes with their keys. It reports whether any is left.
+func LeaveOut(h *backupfile.Header, skipped []string) bool {
+	h.BucketTypes = slices.DeleteFunc(h.BucketTypes, func(t *ringdv1.BucketType) bool {
+		isSkipped := slices.Contains(skipped, t.Name)
+		if isSkipped {
+			h.Skipped = append(h.Skipped, t.Name)
+		}
+		return isSkipped || records.IsFeedGroups(t) || redisrecord.IsPagesType(t)
+	})
+	slices.Sort(h.Skipped)
+	return len(h.BucketTypes) > 0
+}
+
+func readLatestConfiguration(ctx context.Context, c *client.Client, members []*ringdv1.Member, h *backupfile.Header) error {
+	// The leader knows even a bucket type that was created a moment ago. Without a leader, any member has to do.
+	for _, m := range members {
+		if m.Raft == "leader" && readConfiguration(ctx, c.AdminOf(m.Id), h) == nil {
+			return nil
+		}
+	}
+	return readConfiguration(ctx, c.Admin(), h)
+}
+
+// configurationWithin bounds the wait for a member that hangs.
+const configurationWithin = 10 * time.Second
+
+func readConfiguration(ctx context.Context, admin ringdv1.AdminClient, h *backupfile.Header) error {
+	ctx, cancel := context.WithTimeout(ctx, configurationWithin)
+	defer cancel()
+	types, err := admin.ListBucketTypes(ctx, &ringdv1.ListBucketTypesRequest{})
+	if err != nil {
+		return err
+	}
+	h.BucketTypes = types.BucketTypes
+	for _, t := range h.BucketTypes {
+		if !records.HasFeed(t) {
+			t.FeedRetention = nil // a ringctl of a release without feeds refuses a header with this field
+		}
+	}
+	settings, err := admin.GetSettings(ctx, &ringdv1.GetSettingsRequest{})
+	for _, s := range settings.GetSettings() {
+		if s.Value != s.DefaultValue {
+			h.Settings[s.Name] = s.Value
+		}
+	}
+	return err
+}

@@ -1,0 +1,208 @@
+package backupfile
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/bulk/records"
+)
+
+// ChainMax is the length of a chain after which the next backup is a full one. It bounds the memory and the open files
+// of a restore, and how many backups one damaged file can spoil.
+const ChainMax = 100
+
+// ErrSeveralInStream says that a streamed pipe had more than one backup. Only the first was read.
+var ErrSeveralInStream = errors.New("with --stream, each backup needs a pipe of its own")
+
+// Backup is one backup among the [Sources].
+type Backup struct {
+	// Name is that of the file or pipe.
+	Name string
+	Header
+	// Ended is when the reading of the cluster had ended. It is zero in a backup of an earlier release.
+	Ended time.Time
+	// Totals and Size, in bytes, are zero for a streamed backup until it has been read. So is Ended.
+	Totals Totals
+	Size   int64
+
+	open       func() (*reader, error)
+	isStreamed bool
+}
+
+func (b *Backup) setEnd(r *reader) {
+	b.Ended, b.Totals, b.Size = r.ending.Ended, r.ending.Totals, r.at.offset
+}
+
+// ReadError says which backup of a chain could not be read.
+type ReadError struct {
+	Backup *Backup
+	Err    error
+}
+
+func (e *ReadError) Error() string { return e.Backup.Name + ": " + e.Err.Error() }
+func (e *ReadError) Unwrap() error { return e.Err }
+
+// Chain is a full backup and those that build on it, oldest first. Together they hold the state at the last one.
+type Chain []*Backup
+
+// Last returns the newest backup of the chain.
+func (c Chain) Last() *Backup { return c[len(c)-1] }
+
+// WhyNoBase says why the next backup, which has the given bucket types, can't build on the chain. It is empty if it can.
+func (c Chain) WhyNoBase(types BucketTypes) string {
+	if len(c) >= ChainMax {
+		return fmt.Sprintf("%d backups build on each other, the limit", len(c))
+	}
+	present := make(map[string]*ringdv1.BucketType)
+	for _, t := range types {
+		present[t.Name] = t
+	}
+	for _, b := range c {
+		for _, former := range b.BucketTypes {
+			// A backup of changes would have the deletions of the former records, which the type would refuse in a restore.
+			if t := present[former.Name]; t != nil && t.Data != former.Data {
+				return fmt.Sprintf("bucket type %s has another data type than in backup %d", t.Name, b.Number)
+			}
+		}
+	}
+	return ""
+}
+
+// IsStreamed reports whether the chain can be read only once.
+func (c Chain) IsStreamed() bool {
+	return slices.ContainsFunc(c, func(b *Backup) bool { return b.isStreamed })
+}
+
+// Chain returns the chain that ends with the backup of the given number, or with the newest for 0.
+func (s *Sources) Chain(number int) (Chain, error) {
+	if len(s.Backups) == 0 {
+		return nil, errors.New("there is no backup")
+	}
+	at := len(s.Backups) - 1
+	if number != 0 {
+		if at = slices.IndexFunc(s.Backups, func(b *Backup) bool { return b.Number == number }); at < 0 {
+			return nil, fmt.Errorf("there is no backup %d", number)
+		}
+	}
+	chain := Chain{s.Backups[at]}
+	for first := chain[0]; first.Base != ""; first = chain[0] {
+		if at = slices.IndexFunc(s.Backups[:at], func(b *Backup) bool { return b.ID == first.Base }); at < 0 {
+			if i := slices.IndexFunc(s.Faults, func(f Fault) bool { return f.Number == first.Number-1 }); i >= 0 {
+				return nil, s.Faults[i].Err
+			}
+			return nil, fmt.Errorf("%s has only the changes since backup %d, which is missing or belongs to another series: all backups since the last full one are needed",
+				first.Name, first.Number-1)
+		}
+		chain = slices.Insert(chain, 0, s.Backups[at])
+	}
+	return chain, nil
+}
+
+// Merged reads the backups of a chain side by side. For each key and entry, the newest backup that has it counts.
+type Merged struct {
+	chain   Chain
+	readers []*reader
+	values  int64 // records that Next returned and that are not deletions
+	// replaced has the records that the last result of Next replaces.
+	replaced []*ringdv1.Record
+}
+
+// Merge begins to read the chain. An empty chain has no records. A chain with streamed backups can be read only once.
+func (c Chain) Merge() (*Merged, error) {
+	m := &Merged{chain: c}
+	for _, b := range c {
+		r, err := b.open()
+		if err == nil {
+			err = r.advance()
+		}
+		if err != nil {
+			return nil, &ReadError{b, err}
+		}
+		m.readers = append(m.readers, r)
+	}
+	return m, nil
+}
+
+// Next returns the next record, which may be a deletion. It returns nil after the last one.
+func (m *Merged) Next() (*ringdv1.Record, error) {
+	var next *ringdv1.Record
+	for _, r := range m.readers {
+		if r.record != nil && (next == nil || records.Compare(r.record, next) <= 0) {
+			next = r.record
+		}
+	}
+	if next == nil {
+		return nil, m.checkEnd()
+	}
+	m.replaced = m.replaced[:0]
+	for i, r := range m.readers {
+		if r.record == next || r.record != nil && records.Compare(r.record, next) == 0 {
+			if r.record != next {
+				m.replaced = append(m.replaced, r.record)
+			}
+			if err := r.advance(); err != nil {
+				return nil, &ReadError{m.chain[i], err}
+			}
+		}
+	}
+	if !next.Deleted {
+		m.values++
+	}
+	return next, nil
+}
+
+// EarlierValues returns the plain values that the key of the last result of Next has in the earlier backups.
+func (m *Merged) EarlierValues() (values [][]byte) {
+	for _, r := range m.replaced {
+		for _, s := range r.Siblings {
+			values = append(values, s.Value)
+		}
+	}
+	return values
+}
+
+// checkEnd checks that no input has further bytes, and that the chain had as many records as the cluster had.
+func (m *Merged) checkEnd() error {
+	for i, r := range m.readers {
+		if n, _ := r.in.Read(make([]byte, 1)); n > 0 {
+			return fmt.Errorf("%s has more after its first backup, which was not read: %w", m.chain[i].Name, ErrSeveralInStream)
+		}
+		if m.chain[i].isStreamed {
+			m.chain[i].setEnd(r)
+		}
+	}
+	if len(m.chain) > 0 && m.values != m.chain.Last().Totals.Records {
+		last := m.chain.Last()
+		return fmt.Errorf("%s: %w: it leads to %d records instead of %d", last.Name, ErrDamaged, m.values, last.Totals.Records)
+	}
+	return nil
+}
+
+// DropWithoutBase moves the backups that lack an earlier one from Backups to Faults.
+func (s *Sources) DropWithoutBase() {
+	var kept []*Backup
+	for _, b := range s.Backups {
+		if b.Base == "" || slices.ContainsFunc(kept, func(base *Backup) bool { return base.ID == b.Base }) {
+			kept = append(kept, b)
+		} else {
+			s.Faults = append(s.Faults, Fault{b.Number, fmt.Errorf("%s depends on backup %d, which is missing, belongs to another series or can't be restored", b.Name, b.Number-1)})
+		}
+	}
+	s.Backups = kept
+}
+
+// ReadAll reads all records, and so checks them.
+func (c Chain) ReadAll() error {
+	m, err := c.Merge()
+	if err != nil {
+		return err
+	}
+	for {
+		if r, err := m.Next(); r == nil {
+			return err
+		}
+	}
+}

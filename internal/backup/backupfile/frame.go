@@ -1,0 +1,121 @@
+package backupfile
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"slices"
+	"strings"
+)
+
+// A backup begins with magic, whose last word is the version of the format.
+const (
+	magicPrefix = "ringd backup "
+	magic       = magicPrefix + "01\n"
+)
+
+// The kinds of frames.
+const (
+	headerFrame     = 'H'
+	recordsFrame    = 'R'
+	partsFrame      = 'P' // is a recordsFrame with parts of Redis' keys, which an earlier release must refuse
+	checkpointFrame = 'C'
+	endFrame        = 'E'
+)
+
+const (
+	// headBytes is the size of a frame's head: its kind, the length of its payload, and a CRC-32 of these two.
+	headBytes = 1 + 4 + 4
+	// payloadBytesMax bounds a payload, compressed or not. It is above the largest key that a scan returns.
+	payloadBytesMax = 257 << 20
+)
+
+// Errors of a backup that can't be used.
+var (
+	ErrCutOff  = errors.New("the backup is cut off")
+	ErrDamaged = errors.New("the backup is damaged")
+)
+
+// position is a place between two frames.
+type position struct {
+	offset int64
+	// sum is the checksum of the frame before. Each checksum covers the one before it, so that no frame can be lost,
+	// repeated or moved unnoticed.
+	sum [sha256.Size]byte
+}
+
+// after returns the position after the frame that begins at p.
+func (p position) after(head, payload []byte) position {
+	h := sha256.New()
+	h.Write(p.sum[:])
+	h.Write(head)
+	h.Write(payload)
+	return position{p.offset + int64(len(head)+len(payload)+sha256.Size), [sha256.Size]byte(h.Sum(nil))}
+}
+
+func frameHead(kind byte, length uint32) []byte {
+	head := binary.BigEndian.AppendUint32([]byte{kind}, length)
+	return binary.BigEndian.AppendUint32(head, crc32.ChecksumIEEE(head))
+}
+
+// writeFrame writes a frame at p, and advances p.
+func (p *position) writeFrame(w io.Writer, kind byte, payload []byte) error {
+	head := frameHead(kind, uint32(len(payload)))
+	*p = p.after(head, payload)
+	_, err := w.Write(slices.Concat(head, payload, p.sum[:]))
+	return err
+}
+
+// readFrame reads and verifies the frame at p, and advances p.
+func (p *position) readFrame(r io.Reader) (kind byte, payload []byte, err error) {
+	head := make([]byte, headBytes)
+	if err := readFull(r, head, p.offset); err != nil {
+		return 0, nil, err
+	}
+	kind, length := head[0], binary.BigEndian.Uint32(head[1:])
+	if !bytes.Equal(head, frameHead(kind, length)) || length > payloadBytesMax {
+		return 0, nil, fmt.Errorf("%w: the frame at byte %d has a wrong head", ErrDamaged, p.offset)
+	}
+	rest := make([]byte, length+sha256.Size)
+	if err := readFull(r, rest, p.offset+headBytes); err != nil {
+		return 0, nil, err
+	}
+	next := p.after(head, rest[:length])
+	if !bytes.Equal(next.sum[:], rest[length:]) {
+		return 0, nil, fmt.Errorf("%w: bytes %d to %d don't match their checksum", ErrDamaged, p.offset, next.offset)
+	}
+	*p = next
+	return kind, rest[:length], nil
+}
+
+// readFull fills b from r, which is at the given offset.
+func readFull(r io.Reader, b []byte, offset int64) error {
+	n, err := io.ReadFull(r, b)
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return fmt.Errorf("%w after %d bytes", ErrCutOff, offset+int64(n))
+	}
+	return err
+}
+
+// readMagic reads the first line of a backup. If r has something else, the error says what that seems to be.
+func readMagic(r io.Reader) error {
+	b, err := io.ReadAll(io.LimitReader(r, int64(len(magic))))
+	found := string(b)
+	switch {
+	case err != nil || found == magic:
+		return err
+	case strings.HasPrefix(magic, found):
+		return fmt.Errorf("%w after %d bytes", ErrCutOff, len(found))
+	case found == strings.Replace(magic, "\n", "\r", 1), strings.HasPrefix(found, "\xff\xfer\x00"), strings.HasPrefix(found, "\ufeffringd"):
+		return fmt.Errorf("%w: it was converted like a text, and has to be copied byte for byte", ErrDamaged)
+	case strings.HasPrefix(found, magicPrefix):
+		return fmt.Errorf("the backup has format %q, which needs a newer ringctl", strings.TrimSpace(found[len(magicPrefix):]))
+	case strings.HasPrefix(found, "\x1f\x8b"):
+		return errors.New(`this is compressed with gzip: unpack it if it is a backup, or use "ringctl import" if it is an export`)
+	}
+	return errors.New(`this is not a backup, or its beginning is damaged (exports are read by "ringctl import")`)
+}

@@ -1,0 +1,99 @@
+package backupfile
+
+import (
+	"encoding/json"
+	"time"
+
+	"google.golang.org/protobuf/encoding/protojson"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+// Header is the beginning of a backup. Each header has the cluster's whole configuration.
+type Header struct {
+	// ID is a random name.
+	ID string `json:"id"`
+	// Base is the ID of the backup to which this one adds changes. It is empty in a full backup.
+	Base string `json:"base,omitempty"`
+	// Number counts the backups of a series from 1. It is above the number of the base.
+	Number int `json:"number"`
+	// Started is by the clock of the program that made the backup.
+	Started time.Time `json:"started"`
+
+	Cluster     string      `json:"cluster"`
+	Partitions  uint32      `json:"partitions"`
+	BucketTypes BucketTypes `json:"bucket_types"`
+	// Skipped names the bucket types that the backup leaves out, sorted.
+	Skipped []string `json:"skipped,omitempty"`
+	// Groups names the groups that read the change feed of each bucket type. The list is empty if there were none. It is
+	// nil if they are not known.
+	Groups map[string][]Group `json:"groups,omitempty"`
+	// Settings has the settings that differ from their defaults.
+	Settings map[string]string `json:"settings,omitempty"`
+	// Accounts is the document of the RPC ExportAccounts, and AccountsOn says that users had to log in.
+	Accounts   []byte `json:"accounts,omitempty"`
+	AccountsOn bool   `json:"accounts_on,omitempty"`
+}
+
+// Group names a group of readers. Bucket is empty if it reads the whole bucket type.
+type Group struct {
+	Name   string `json:"name"`
+	Bucket []byte `json:"bucket,omitempty"`
+}
+
+// Kind returns "full" or "changes".
+func (h Header) Kind() string {
+	if h.Base == "" {
+		return "full"
+	}
+	return "changes"
+}
+
+// BucketTypes are bucket types that are encoded in the JSON form of protobuf.
+type BucketTypes []*ringdv1.BucketType
+
+// MarshalJSON implements json.Marshaler.
+func (types BucketTypes) MarshalJSON() (_ []byte, err error) {
+	encoded := make([]json.RawMessage, len(types))
+	for i, t := range types {
+		if encoded[i], err = (protojson.MarshalOptions{UseProtoNames: true}).Marshal(t); err != nil {
+			return nil, err
+		}
+	}
+	return json.Marshal(encoded)
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (types *BucketTypes) UnmarshalJSON(src []byte) error {
+	var encoded []json.RawMessage
+	if err := json.Unmarshal(src, &encoded); err != nil {
+		return err
+	}
+	for _, one := range encoded {
+		t := new(ringdv1.BucketType)
+		if err := protojson.Unmarshal(one, t); err != nil {
+			return err
+		}
+		*types = append(*types, t)
+	}
+	return nil
+}
+
+// Totals say how far a backup has come. They are written at each checkpoint, and at the end.
+type Totals struct {
+	// Sections is how many sections (records.Section) are complete.
+	Sections int `json:"sections"`
+	// Records is how many records the cluster had in them, changed or not.
+	Records int64 `json:"records"`
+	// Changed and Deleted count the values and the deletions in this backup.
+	Changed int64 `json:"changed"`
+	Deleted int64 `json:"deleted"`
+}
+
+// ending is the payload of the last frame. Earlier releases write and read only the Totals.
+type ending struct {
+	Totals
+	Ended time.Time `json:"ended,omitzero"`
+	// Offset is where this frame begins. It shows whether a file has other backups before this one.
+	Offset int64 `json:"offset,omitempty"`
+}

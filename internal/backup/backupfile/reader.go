@@ -1,0 +1,148 @@
+package backupfile
+
+import (
+	"bytes"
+	"compress/flate"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"io"
+
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/bulk/records"
+)
+
+// reader reads one backup, and no byte beyond its end.
+type reader struct {
+	in     io.Reader
+	at     position
+	header Header
+	block  bytes.Buffer // the unread records of the last frame
+	// record is the one that advance read last. It is nil before the first and after the last.
+	record *ringdv1.Record
+	ended  bool
+
+	// ending is that of the backup, or has the totals of the last checkpoint. A writer can go on at resumeAt.
+	ending   ending
+	resumeAt position
+}
+
+// newReader reads the beginning of a backup.
+func newReader(in io.Reader) (*reader, error) {
+	if err := readMagic(in); err != nil {
+		return nil, err
+	}
+	r := &reader{in: in, at: position{offset: int64(len(magic))}}
+	kind, payload, err := r.at.readFrame(in)
+	if err != nil {
+		return nil, err
+	}
+	if kind != headerFrame {
+		return nil, r.damaged("the header is missing")
+	}
+	if err := json.Unmarshal(payload, &r.header); err != nil {
+		return nil, fmt.Errorf("the header can't be read, and may need a newer ringctl: %w", err)
+	}
+	r.resumeAt = r.at
+	return r, nil
+}
+
+// nextFrame reads a frame. If it has records, nextFrame returns them, still compressed.
+func (r *reader) nextFrame() (packed []byte, err error) {
+	before := r.at
+	kind, payload, err := r.at.readFrame(r.in)
+	switch {
+	case err != nil || kind == recordsFrame || kind == partsFrame:
+		return payload, err
+	case kind != checkpointFrame && kind != endFrame:
+		return nil, r.damaged("a frame is of an unknown kind")
+	}
+	var e ending
+	if json.Unmarshal(payload, &e) != nil || e.Sections < 0 || e.Sections > len(r.header.BucketTypes)*int(r.header.Partitions) {
+		return nil, r.damaged("the totals are malformed")
+	}
+	r.ending, r.resumeAt, r.ended = e, r.at, kind == endFrame
+	if r.ended {
+		r.resumeAt = before
+	}
+	return nil, nil
+}
+
+// skipToEnd verifies the checksums of all further frames.
+func (r *reader) skipToEnd() error {
+	for !r.ended {
+		if _, err := r.nextFrame(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// tailBytes has room for an end frame and the checksum before it.
+const tailBytes = 512
+
+// jumpToEnd reads only the end frame of a file that has one backup, and reports whether that has worked. The end frames of
+// earlier releases don't show whether the file has several backups, so they count only if isAlone says that it has one.
+func (r *reader) jumpToEnd(file *io.SectionReader, isAlone bool) bool {
+	from := max(0, file.Size()-tailBytes)
+	tail := make([]byte, file.Size()-from)
+	if _, err := file.ReadAt(tail, from); err != nil {
+		return false
+	}
+	for i := len(tail) - headBytes - sha256.Size; i >= sha256.Size; i-- {
+		if !bytes.HasPrefix(tail[i:], frameHead(endFrame, uint32(len(tail)-i-headBytes-sha256.Size))) {
+			continue
+		}
+		at := position{from + int64(i), [sha256.Size]byte(tail[i-sha256.Size : i])}
+		end := reader{in: bytes.NewReader(tail[i:]), at: at, header: r.header}
+		if _, err := end.nextFrame(); err == nil && (end.ending.Offset == at.offset || end.ending.Offset == 0 && isAlone) {
+			*r = end
+			return true
+		}
+	}
+	return false
+}
+
+// advance reads the next record.
+func (r *reader) advance() error {
+	if err := r.fill(); err != nil || r.ended {
+		r.record = nil
+		return err
+	}
+	next := new(ringdv1.Record)
+	encoded, n := protowire.ConsumeBytes(r.block.Bytes())
+	switch {
+	case n < 0 || proto.Unmarshal(encoded, next) != nil || next.Key == nil:
+		return r.damaged("a record is malformed")
+	case r.record != nil && records.Compare(r.record, next) >= 0:
+		return r.damaged("a record is out of order")
+	}
+	r.block.Next(n)
+	r.record = next
+	return nil
+}
+
+// fill reads frames until there are unread records, or the backup has ended.
+func (r *reader) fill() error {
+	for r.block.Len() == 0 && !r.ended {
+		packed, err := r.nextFrame()
+		if err != nil {
+			return err
+		}
+		if packed == nil {
+			continue
+		}
+		n, err := r.block.ReadFrom(io.LimitReader(flate.NewReader(bytes.NewReader(packed)), payloadBytesMax+1))
+		if err != nil || n > payloadBytesMax {
+			return r.damaged("records can't be unpacked")
+		}
+	}
+	return nil
+}
+
+func (r *reader) damaged(what string) error {
+	return fmt.Errorf("%w: %s before byte %d", ErrDamaged, what, r.at.offset)
+}

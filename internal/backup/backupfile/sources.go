@@ -1,0 +1,217 @@
+package backupfile
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"sync/atomic"
+)
+
+// Sources are the backups in some directories, files and pipes. The owner sets the options, and calls Open and Close.
+type Sources struct {
+	// Stdin is read for the path "-".
+	Stdin io.Reader
+	// Stream has pipes read only once, when their records are needed. Otherwise Open copies them to temporary files,
+	// to verify them first.
+	Stream bool
+	// All opens all backups of a directory. Otherwise only those are opened that the newest needs. With All, Open adds a
+	// damaged file to Faults, and goes on.
+	All bool
+
+	// Backups are sorted by their numbers, and no number comes twice.
+	Backups []*Backup
+	// Faults has the backups that can't be restored. Such a backup is not among Backups.
+	Faults []Fault
+	// BytesRead shows the progress.
+	BytesRead atomic.Int64
+
+	files     []io.Closer
+	temporary []string // paths that Close removes
+}
+
+// Fault is a backup that can't be restored. Its error names the file.
+type Fault struct {
+	// Number is 0 if the file can't be read, and was not found in a directory.
+	Number int
+	Err    error
+}
+
+// Open finds the backups at the paths. Where it can, it reads only their headers and ends. A file or pipe may have several
+// backups, one after the other. When ctx ends, all reading fails, also that of a chain.
+func (s *Sources) Open(ctx context.Context, paths ...string) error {
+	for _, path := range paths {
+		if err := s.openPath(ctx, path); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Close closes the files, and removes the temporary ones.
+func (s *Sources) Close() {
+	for _, f := range s.files {
+		_ = f.Close() // none has anything that must last
+	}
+	for _, path := range s.temporary {
+		_ = os.Remove(path)
+	}
+}
+
+func (s *Sources) openPath(ctx context.Context, path string) error {
+	if path == "-" {
+		return s.openPipe(ctx, "stdin", s.Stdin)
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	s.files = append(s.files, f)
+	info, err := f.Stat()
+	switch {
+	case err != nil:
+		return err
+	case info.IsDir():
+		return s.openDir(ctx, path)
+	case info.Mode().IsRegular():
+		return s.openFile(ctx, namedFile{path: path}, io.NewSectionReader(f, 0, info.Size()))
+	}
+	return s.openPipe(ctx, path, f)
+}
+
+func (s *Sources) openDir(ctx context.Context, dir string) error {
+	files, err := backupsIn(dir, s.All)
+	if err != nil {
+		return err
+	}
+	for _, named := range files {
+		f := &lazyFile{path: named.path}
+		s.files = append(s.files, f)
+		if info, failed := os.Stat(named.path); failed != nil {
+			err = s.fail(ctx, named.number, failed)
+		} else {
+			err = s.openFile(ctx, named, io.NewSectionReader(f, 0, info.Size()))
+		}
+		if err := cmp.Or(err, f.Close()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// lazyFile is a file that a read opens, also after Close. So a directory may have more backups than a process may open.
+type lazyFile struct {
+	path string
+	file *os.File
+}
+
+func (f *lazyFile) ReadAt(p []byte, offset int64) (_ int, err error) {
+	if f.file == nil {
+		if f.file, err = os.Open(f.path); err != nil {
+			return 0, err
+		}
+	}
+	return f.file.ReadAt(p, offset)
+}
+
+func (f *lazyFile) Close() (err error) {
+	if f.file != nil {
+		err, f.file = f.file.Close(), nil
+	}
+	return err
+}
+
+// openFile adds the backups in a file. Only a file that was found in a directory has a number.
+func (s *Sources) openFile(ctx context.Context, named namedFile, file *io.SectionReader) error {
+	readAt := func(offset, n int64) (*reader, error) {
+		return newReader(meteredReader{ctx, io.NewSectionReader(file, offset, n), &s.BytesRead})
+	}
+	for offset := int64(0); offset == 0 || offset < file.Size(); {
+		b, start := &Backup{Name: named.path}, offset
+		if start > 0 {
+			b.Name = fmt.Sprintf("%s from byte %d", named.path, start)
+		}
+		r, err := readAt(start, file.Size()-start)
+		if err == nil && (start > 0 || !r.jumpToEnd(file, named.number > 0)) {
+			err = r.skipToEnd()
+		}
+		if err != nil {
+			return s.fail(ctx, named.number, &ReadError{b, err})
+		}
+		b.Header = r.header
+		b.setEnd(r)
+		b.open = func() (*reader, error) { return readAt(start, b.Size) }
+		if err := s.add(b); err != nil {
+			return err
+		}
+		offset += b.Size
+	}
+	return nil
+}
+
+// fail returns the error of a file, or adds it to Faults.
+func (s *Sources) fail(ctx context.Context, number int, err error) error {
+	if !s.All || ctx.Err() != nil {
+		return err
+	}
+	s.Faults = append(s.Faults, Fault{number, err})
+	return nil
+}
+
+func (s *Sources) openPipe(ctx context.Context, name string, pipe io.Reader) error {
+	pipe = meteredReader{ctx, pipe, &s.BytesRead}
+	if s.Stream {
+		r, err := newReader(pipe)
+		if err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		return s.add(&Backup{Name: name, Header: r.header, isStreamed: true, open: func() (*reader, error) { return r, nil }})
+	}
+	f, size, err := s.spool(pipe)
+	if err != nil {
+		return fmt.Errorf("copying %s to a temporary file (TMPDIR says where; --stream needs none): %w", name, err)
+	}
+	return s.openFile(ctx, namedFile{path: name}, io.NewSectionReader(f, 0, size))
+}
+
+// spool copies a pipe to a temporary file.
+func (s *Sources) spool(pipe io.Reader) (f *os.File, size int64, err error) {
+	if f, err = os.CreateTemp("", "ringctl-backup-"); err != nil {
+		return nil, 0, err
+	}
+	s.files = append(s.files, f)
+	// A file without a name is gone even if ringctl is killed. Windows does not remove open files.
+	if os.Remove(f.Name()) != nil {
+		s.temporary = append(s.temporary, f.Name())
+	}
+	size, err = io.Copy(f, pipe)
+	return f, size, err
+}
+
+func (s *Sources) add(b *Backup) error {
+	i, found := slices.BinarySearchFunc(s.Backups, b, func(a, b *Backup) int { return cmp.Compare(a.Number, b.Number) })
+	if !found {
+		s.Backups = slices.Insert(s.Backups, i, b)
+	} else if other := s.Backups[i]; other.ID != b.ID {
+		return fmt.Errorf("%s and %s are different backups with the number %d: name only one of them", other.Name, b.Name, b.Number)
+	}
+	return nil
+}
+
+// meteredReader counts the bytes that are read, and fails when its context has ended.
+type meteredReader struct {
+	ctx   context.Context
+	from  io.Reader
+	bytes *atomic.Int64
+}
+
+func (r meteredReader) Read(p []byte) (int, error) {
+	if err := r.ctx.Err(); err != nil {
+		return 0, err
+	}
+	n, err := r.from.Read(p)
+	r.bytes.Add(int64(n))
+	return n, err
+}

@@ -1,0 +1,73 @@
+package backupfile
+
+import (
+	"context"
+	"errors"
+	"slices"
+)
+
+// Link is the place of a backup in its chain.
+type Link struct {
+	// Base is the ID of the backup that this one builds on. It is empty for a full backup.
+	ID, Base string
+	// Name is the backup's name in a ReadError.
+	Name string
+}
+
+// FindDamage returns why backups can't be restored, by their IDs. The links are sorted oldest first, and read reads all
+// records of the chain that ends with one of them. Each chain is read once, and once more for each damaged backup in it.
+// If isFault says that an error is not about a backup, FindDamage returns that error.
+func FindDamage(links []Link, read func(i int) error, isFault func(error) bool) (map[string]error, error) {
+	verdicts := make(map[string]error)
+	for i, l := range slices.Backward(links) {
+		err, isKnown := verdicts[l.ID]
+		if !isKnown {
+			if err = read(i); err != nil && !isFault(err) {
+				return nil, err
+			}
+		}
+		verdicts[l.ID] = err
+		if l.Base != "" && (err == nil || isInherited(err, l.Name)) {
+			verdicts[l.Base] = err
+		}
+	}
+	return verdicts, nil
+}
+
+// isInherited reports whether the chain of the named backup has failed in an earlier backup.
+func isInherited(err error, name string) bool {
+	damage, ok := errors.AsType[*ReadError](err)
+	return ok && damage.Backup.Name != name
+}
+
+// Verify reads all records of each chain among the sources. It moves the backups that can't be restored from Backups to
+// Faults. An error says that it could not check all backups.
+func (s *Sources) Verify(ctx context.Context) error {
+	s.DropWithoutBase()
+	links := make([]Link, len(s.Backups))
+	for i, b := range s.Backups {
+		links[i] = Link{ID: b.ID, Base: b.Base, Name: b.Name}
+	}
+	var chain Chain
+	read := func(i int) (err error) {
+		if chain, err = s.Chain(s.Backups[i].Number); err != nil {
+			return err
+		}
+		return chain.ReadAll()
+	}
+	// A stream can't be read again, to judge the earlier backups.
+	damage, err := FindDamage(links, read, func(error) bool { return ctx.Err() == nil && !chain.IsStreamed() })
+	if err != nil {
+		return err
+	}
+	s.Backups = slices.DeleteFunc(s.Backups, func(b *Backup) bool {
+		err := damage[b.ID]
+		if err == nil || isInherited(err, b.Name) {
+			return false
+		}
+		s.Faults = append(s.Faults, Fault{b.Number, err})
+		return true
+	})
+	s.DropWithoutBase()
+	return nil
+}

@@ -1,0 +1,153 @@
+package backupfile
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/klauspost/compress/flate"
+	"google.golang.org/protobuf/proto"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/bulk/records"
+	"github.com/ringd/ringd/internal/format/redisrecord"
+)
+
+const (
+	// blockBytes is the size at which collected records are compressed and written as a frame.
+	blockBytes = 256 << 10
+	// checkpointEvery is the time between checkpoints while there is little to write.
+	checkpointEvery = time.Second
+)
+
+// Writer writes one backup. It can't be used after an error.
+type Writer struct {
+	out    io.Writer
+	at     position
+	header Header
+	totals Totals
+	ended  time.Time
+	last   *ringdv1.Record
+	block  []byte // records that are not written yet
+	zip    *flate.Writer
+	// hasParts says that block needs a partsFrame.
+	hasParts bool
+
+	// checkpoint is the offset after the last checkpoint, and checkpointed its time.
+	checkpoint   int64
+	checkpointed time.Time
+}
+
+// NewWriter writes the beginning of a backup to out.
+func NewWriter(out io.Writer, h Header) (*Writer, error) {
+	if _, err := io.WriteString(out, magic); err != nil {
+		return nil, err
+	}
+	w := &Writer{out: out, at: position{offset: int64(len(magic))}, header: h}
+	return w, w.writeJSON(headerFrame, h)
+}
+
+// Resume reads an unfinished backup, and returns a writer that goes on after its last intact checkpoint. The bytes for out
+// belong after the first Size bytes of in. The error says why the reading has stopped, if that was before the backup's end.
+// The writer is nil only if not even the header is intact.
+func Resume(in io.Reader, out io.Writer) (*Writer, error) {
+	r, err := newReader(in)
+	if err != nil {
+		return nil, err
+	}
+	err = r.skipToEnd()
+	return &Writer{out: out, at: r.resumeAt, header: r.header, totals: r.ending.Totals}, err
+}
+
+// Header returns the header of the backup.
+func (w *Writer) Header() Header { return w.header }
+
+// Totals returns the totals so far, including those of an earlier run that w resumes.
+func (w *Writer) Totals() Totals { return w.totals }
+
+// Size returns how many bytes the backup has so far.
+func (w *Writer) Size() int64 { return w.at.offset }
+
+// Unchanged counts a record that the base has already.
+func (w *Writer) Unchanged() { w.totals.Records++ }
+
+// Add adds a record. Records must come in the order of records.Compare.
+func (w *Writer) Add(r *ringdv1.Record) (err error) {
+	if w.last != nil && records.Compare(w.last, r) >= 0 {
+		return fmt.Errorf("key %.80q in bucket %.80q of type %q came out of order", r.Key.GetKey(), r.Key.GetBucket(), r.Key.GetBucketType())
+	}
+	w.last, w.hasParts = r, w.hasParts || redisrecord.IsPart(r)
+	if r.Deleted {
+		w.totals.Deleted++
+	} else {
+		w.totals.Changed++
+		w.totals.Records++
+	}
+	w.block = binary.AppendUvarint(w.block, uint64(proto.Size(r)))
+	if w.block, err = (proto.MarshalOptions{Deterministic: true}).MarshalAppend(w.block, r); err != nil || len(w.block) < blockBytes {
+		return err
+	}
+	return w.flush()
+}
+
+// EndSection says that a section is complete. It writes a checkpoint, unless very little happened since the last one.
+func (w *Writer) EndSection(now time.Time) error {
+	w.totals.Sections++
+	if w.at.offset == w.checkpoint && now.Sub(w.checkpointed) < checkpointEvery {
+		return nil
+	}
+	err := w.writeJSON(checkpointFrame, w.totals)
+	w.checkpoint, w.checkpointed = w.at.offset, now
+	return err
+}
+
+// End completes the backup, whose last record was read before now. Without it, readers take the backup for cut off.
+func (w *Writer) End(now time.Time) error {
+	if err := w.flush(); err != nil {
+		return err
+	}
+	w.ended = now.UTC()
+	return w.writeJSON(endFrame, ending{w.totals, w.ended, w.at.offset})
+}
+
+// Ended returns the time that was given to End.
+func (w *Writer) Ended() time.Time { return w.ended }
+
+// writeJSON writes the records that were added, and then a frame with v.
+func (w *Writer) writeJSON(kind byte, v any) error {
+	if err := w.flush(); err != nil {
+		return err
+	}
+	payload, err := json.Marshal(v)
+	if err != nil {
+		return err
+	}
+	return w.at.writeFrame(w.out, kind, payload)
+}
+
+func (w *Writer) flush() (err error) {
+	if len(w.block) == 0 {
+		return nil
+	}
+	var packed bytes.Buffer
+	if w.zip != nil {
+		w.zip.Reset(&packed)
+	} else if w.zip, err = flate.NewWriter(&packed, flate.BestSpeed); err != nil {
+		return err
+	}
+	if _, err := w.zip.Write(w.block); err != nil {
+		return err
+	}
+	if err := w.zip.Close(); err != nil {
+		return err
+	}
+	kind := byte(recordsFrame)
+	if w.hasParts {
+		kind = partsFrame
+	}
+	w.block, w.hasParts = w.block[:0], false
+	return w.at.writeFrame(w.out, kind, packed.Bytes())
+}

@@ -1,0 +1,65 @@
+package objects
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/url"
+	"os"
+	"strings"
+
+	"github.com/minio/minio-go/v7/pkg/s3utils"
+)
+
+// address is a prefix in an S3 bucket.
+type address struct {
+	bucket, prefix string // the prefix has no slash at its ends
+	endpoint       *url.URL
+	region         string // if it is empty, the store is asked
+}
+
+var errEndpoint = errors.New("needs an endpoint like https://HOST or http://HOST:PORT, without a path")
+
+// parseAddress reads s3://BUCKET/PREFIX?endpoint=URL&region=NAME. An error completes a sentence about the URL. It never
+// repeats the URL, into which a user may have put a secret.
+func parseAddress(location string) (a address, _ error) {
+	u, err := url.Parse(location)
+	switch {
+	case strings.Contains(location, "@"):
+		return a, errors.New("can't have credentials: put them into a file, or into AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	case err != nil || u.Scheme != "s3" || u.Host == "" || u.Fragment != "":
+		return a, errors.New("must look like s3://BUCKET/PREFIX, with ?endpoint=https://HOST for another store than Amazon's")
+	case u.Port() != "":
+		return a, errors.New("must begin with the bucket, not with a host: s3://BUCKET/PREFIX?endpoint=https://HOST:PORT")
+	}
+	a.bucket, a.prefix = u.Host, strings.Trim(u.Path, "/")
+	if err := s3utils.CheckValidBucketName(a.bucket); err != nil {
+		return a, fmt.Errorf("has the bucket %q: %w", a.bucket, err)
+	}
+	if a.prefix != "" && (a.prefix == "." || !fs.ValidPath(a.prefix)) {
+		return a, fmt.Errorf(`has the prefix %q: leave out "//", "." and ".."`, a.prefix)
+	}
+	options, err := url.ParseQuery(u.RawQuery)
+	if err != nil {
+		return a, errors.New("must have its options as ?endpoint=URL&region=NAME")
+	}
+	if options.Has("endpoint") && options.Get("endpoint") == "" { // as from an unset variable, which must not mean Amazon
+		return a, errEndpoint
+	}
+	for name := range options {
+		if name != "endpoint" && name != "region" {
+			return a, fmt.Errorf("has the option %q, and only endpoint and region exist", name)
+		}
+	}
+	a.region = cmp.Or(options.Get("region"), os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"))
+	a.endpoint, err = url.Parse(cmp.Or(options.Get("endpoint"), os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"), "https://s3.amazonaws.com"))
+	if e := a.endpoint; err != nil || e.Scheme != "http" && e.Scheme != "https" || e.Host == "" || e.User != nil || strings.Trim(e.Path, "/") != "" {
+		return a, errEndpoint
+	}
+	return a, nil
+}
+
+func (a address) String() string {
+	return strings.TrimSuffix("s3://"+a.bucket+"/"+(&url.URL{Path: a.prefix}).EscapedPath(), "/")
+}

@@ -1,0 +1,109 @@
+package objects
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"github.com/ringd/ringd/internal/base/durable"
+)
+
+// dir is a Store in a directory. Only its owner can read what it writes.
+type dir string
+
+func (d dir) path(name string) string { return filepath.Join(string(d), filepath.FromSlash(name)) }
+
+func (d dir) String() string { return string(d) }
+
+func (d dir) Close() {}
+
+func (d dir) Put(ctx context.Context, name string, content []byte) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if err := WriteFile(d.path(name), content); err != nil {
+		return err
+	}
+	d.handOver(name)
+	return nil
+}
+
+// WriteFile durably replaces a private file, by renaming a temporary one. After a crash that one stays, under a name that
+// begins with the file's.
+func WriteFile(path string, content []byte) error {
+	folder := filepath.Dir(path)
+	if err := durable.MakeDir(folder); err != nil {
+		return err
+	}
+	f, err := os.CreateTemp(folder, filepath.Base(path)+".tmp")
+	if err != nil {
+		return err
+	}
+	if _, err = f.Write(content); err == nil {
+		err = f.Sync()
+	}
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = os.Rename(f.Name(), path)
+	}
+	if err != nil {
+		return errors.Join(err, os.Remove(f.Name()))
+	}
+	return durable.SyncDir(folder)
+}
+
+func (d dir) Read(ctx context.Context, name string, offset int64, p []byte) (int, error) {
+	if err := ctx.Err(); err != nil {
+		return 0, err
+	}
+	f, err := os.Open(d.path(name))
+	if errors.Is(err, fs.ErrNotExist) {
+		return 0, fmt.Errorf("%s: %w", d.path(name), ErrNotFound)
+	} else if err != nil {
+		return 0, markUnreadable(err)
+	}
+	defer f.Close()
+	n, err := f.ReadAt(p, offset)
+	if err == io.EOF {
+		err = nil
+	}
+	return n, markUnreadable(err)
+}
+
+// markUnreadable wraps ErrUnreadable around the errors that are about one file.
+func markUnreadable(err error) error {
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EIO) {
+		return fmt.Errorf("%w: %v", ErrUnreadable, err)
+	}
+	return err
+}
+
+func (d dir) List(_ context.Context, folder string) (entries []Entry, _ error) {
+	found, err := os.ReadDir(d.path(folder))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	for _, f := range found {
+		info, err := f.Info()
+		if errors.Is(err, fs.ErrNotExist) {
+			continue // deleted meanwhile
+		} else if err != nil {
+			return nil, err
+		}
+		entries = append(entries, Entry{Name: f.Name(), IsFolder: f.IsDir(), Size: info.Size(), Stored: info.ModTime()})
+	}
+	return entries, nil
+}
+
+func (d dir) Delete(_ context.Context, name string) error {
+	if err := os.Remove(d.path(name)); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return durable.SyncDir(filepath.Dir(d.path(name)))
+}

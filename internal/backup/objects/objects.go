@@ -1,0 +1,73 @@
+// Package objects keeps named objects in a directory or an S3 bucket. It knows nothing about their contents.
+//
+// A name is a path with slashes, below the store's root. An object appears whole or not at all.
+package objects
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+)
+
+// ErrNotFound says that the store has answered, and has no object of the name.
+var ErrNotFound = errors.New("it does not exist")
+
+// ErrUnreadable says that the store has answered, and can't or won't give out one object. Others may still be readable.
+var ErrUnreadable = errors.New("it can't be read")
+
+// Store is a directory, or a prefix in an S3 bucket.
+type Store interface {
+	// Put durably stores an object, in place of any other with that name.
+	Put(ctx context.Context, name string, content []byte) error
+	// Read fills p with the object's bytes from offset on. It reads fewer only if the object ends.
+	Read(ctx context.Context, name string, offset int64, p []byte) (int, error)
+	// List returns what is directly in a folder, sorted by name. The root is "". A missing folder is empty.
+	List(ctx context.Context, folder string) ([]Entry, error)
+	// Delete removes an object. A missing one is no error.
+	Delete(ctx context.Context, name string) error
+	// Close frees the connections.
+	Close()
+	// String names the store in messages.
+	String() string
+}
+
+// Entry is an object or a folder.
+type Entry struct {
+	// Name is without the folder.
+	Name     string
+	IsFolder bool
+	Size     int64
+	// Stored is when the object was written, by the store's clock. It may be rounded down to a second.
+	Stored time.Time
+}
+
+// Credentials says where the credentials for S3 come from. The file comes first, then the environment, then the
+// metadata service.
+type Credentials struct {
+	// File is in the format of ~/.aws/credentials.
+	File string
+	// Metadata allows asking the cloud's metadata or token service.
+	Metadata bool
+}
+
+// IsURL reports whether location is meant as a URL, even a wrong one. Any other location is a directory.
+func IsURL(location string) bool {
+	return strings.Contains(location, "://") || strings.HasPrefix(strings.ToLower(location), "s3:")
+}
+
+// Open returns the store at s3://BUCKET/PREFIX, or in a directory. It reads the credentials, and contacts nothing.
+func Open(location string, c Credentials) (Store, error) {
+	switch {
+	case location == "":
+		return nil, errors.New("name a directory, or s3://BUCKET/PREFIX")
+	case !IsURL(location):
+		return dir(location), nil
+	}
+	address, err := parseAddress(location)
+	if err != nil {
+		return nil, fmt.Errorf("the URL %w", err)
+	}
+	return openS3(address, c)
+}

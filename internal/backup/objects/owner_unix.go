@@ -1,0 +1,28 @@
+//go:build unix
+
+package objects
+
+import (
+	"os"
+	"path"
+	"syscall"
+)
+
+// handOver gives an object that root has written, and its folders, to the owner of the directory. That is the members' user,
+// who could not go on otherwise. It follows no link out of the directory.
+func (d dir) handOver(name string) {
+	if os.Geteuid() != 0 {
+		return
+	}
+	root, err := os.OpenRoot(string(d))
+	if err != nil {
+		return
+	}
+	defer root.Close()
+	if info, err := root.Stat("."); err == nil {
+		owner := info.Sys().(*syscall.Stat_t)
+		for ; name != "."; name = path.Dir(name) {
+			_ = root.Lchown(name, int(owner.Uid), int(owner.Gid)) // a file server may refuse, and chooses the owner itself then
+		}
+	}
+}

@@ -1,0 +1,153 @@
+package objects
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+)
+
+const (
+	// callWithin bounds a call with all its attempts. It lets 16 MiB pass at 60 KiB a second.
+	callWithin = 5 * time.Minute
+	// attemptsMax is how often a call is tried if the store fails or is busy.
+	attemptsMax = 5
+)
+
+// s3 is a Store in an S3 bucket. It uses only plain uploads, ranged downloads, listings and single deletions, which all
+// stores with that protocol have.
+type s3 struct {
+	address
+	client    *minio.Client
+	transport *http.Transport
+}
+
+func openS3(a address, c Credentials) (Store, error) {
+	provider, err := c.provider()
+	if err != nil {
+		return nil, err
+	}
+	s, secure := &s3{address: a}, a.endpoint.Scheme == "https"
+	if s.transport, err = minio.DefaultTransport(secure); err != nil {
+		return nil, err
+	}
+	s.client, err = minio.New(a.endpoint.Host, &minio.Options{Creds: provider, Secure: secure, Region: a.region, Transport: s.transport, MaxRetries: attemptsMax})
+	if err != nil {
+		return nil, fmt.Errorf("the endpoint of %s: %w", a, err)
+	}
+	return s, nil
+}
+
+func (s *s3) Close() { s.transport.CloseIdleConnections() }
+
+func (s *s3) key(name string) string { return path.Join(s.prefix, name) }
+
+func (s *s3) Put(ctx context.Context, name string, content []byte) error {
+	ctx, cancel := context.WithTimeout(ctx, callWithin)
+	defer cancel()
+	// Buckets with an object lock require the MD5 sum.
+	_, err := s.client.PutObject(ctx, s.bucket, s.key(name), bytes.NewReader(content), int64(len(content)), minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true})
+	return s.explain("writing", name, err)
+}
+
+// errBrokenOff says that an answer has ended early. The library repeats requests only until their answers begin.
+var errBrokenOff = errors.New("the download has broken off")
+
+func (s *s3) Read(ctx context.Context, name string, offset int64, p []byte) (n int, err error) {
+	ctx, cancel := context.WithTimeout(ctx, callWithin)
+	defer cancel()
+	for range attemptsMax {
+		if n, err = s.readRange(ctx, name, offset, p); !errors.Is(err, errBrokenOff) {
+			break
+		}
+	}
+	if minio.ToErrorResponse(err).StatusCode == http.StatusForbidden { // also of an object that was moved to an archive
+		return 0, fmt.Errorf("%w: %v", ErrUnreadable, s.explain("reading", name, err))
+	}
+	return n, s.explain("reading", name, err)
+}
+
+func (s *s3) readRange(ctx context.Context, name string, offset int64, p []byte) (int, error) {
+	var options minio.GetObjectOptions
+	if err := options.SetRange(offset, offset+int64(len(p))-1); err != nil {
+		return 0, err
+	}
+	body, info, _, err := minio.Core{Client: s.client}.GetObject(ctx, s.bucket, s.key(name), options)
+	if minio.ToErrorResponse(err).StatusCode == http.StatusRequestedRangeNotSatisfiable {
+		return 0, nil // the object ends before the offset
+	} else if err != nil {
+		return 0, err
+	}
+	defer body.Close()
+	if info.Size < 0 || info.Size > int64(len(p)) {
+		return 0, errors.New("the store does not answer with the range of bytes that was asked for")
+	}
+	n, err := io.ReadFull(body, p[:info.Size])
+	if err != nil {
+		return 0, fmt.Errorf("%w: %v", errBrokenOff, err) // not wrapped: callers take io.EOF for the object's end
+	}
+	return n, nil
+}
+
+func (s *s3) List(ctx context.Context, folder string) (entries []Entry, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, callWithin)
+	defer cancel()
+	prefix := strings.TrimPrefix(s.key(folder)+"/", "/")
+	for o := range s.client.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: prefix}) {
+		if o.Err != nil {
+			return nil, s.explain("listing", folder, o.Err)
+		}
+		if name, isFolder := strings.CutSuffix(strings.TrimPrefix(o.Key, prefix), "/"); name != "" {
+			entries = append(entries, Entry{Name: name, IsFolder: isFolder, Size: o.Size, Stored: o.LastModified})
+		}
+	}
+	if err := ctx.Err(); err != nil { // the iterator ends early then, without an error
+		return nil, s.explain("listing", folder, err)
+	}
+	slices.SortFunc(entries, func(a, b Entry) int { return cmp.Compare(a.Name, b.Name) })
+	return entries, nil
+}
+
+func (s *s3) Delete(ctx context.Context, name string) error {
+	ctx, cancel := context.WithTimeout(ctx, callWithin)
+	defer cancel()
+	err := s.explain("deleting", name, s.client.RemoveObject(ctx, s.bucket, s.key(name), minio.RemoveObjectOptions{}))
+	if errors.Is(err, ErrNotFound) {
+		return nil
+	}
+	return err
+}
+
+// causes has the usual refusals of S3, in the user's terms.
+var causes = map[string]string{
+	minio.NoSuchBucket:      "the bucket does not exist",
+	minio.AccessDenied:      "the credentials are wrong, or don't allow this",
+	"InvalidAccessKeyId":    "the store does not know the id of the access key",
+	"SignatureDoesNotMatch": "the secret of the access key is wrong",
+	"RequestTimeTooSkewed":  "the clocks of this host and of the store differ too much",
+}
+
+// explain returns err with the operation and the object, and nil for nil. It wraps only ErrNotFound.
+func (s *s3) explain(doing, name string, err error) error {
+	what := strings.TrimSuffix(fmt.Sprintf("%s %s/%s", doing, s.address, name), "/")
+	switch answer := minio.ToErrorResponse(err); {
+	case err == nil:
+		return nil
+	case answer.Code == minio.NoSuchKey:
+		return fmt.Errorf("%s: %w", what, ErrNotFound)
+	case causes[answer.Code] != "":
+		return fmt.Errorf("%s at %s: %s (%s)", what, s.endpoint.Host, causes[answer.Code], answer.Code)
+	case answer.StatusCode != 0:
+		return fmt.Errorf("%s at %s: the store answers %d %.60q: %.200q", what, s.endpoint.Host, answer.StatusCode, answer.Code, answer.Message)
+	}
+	return fmt.Errorf("%s at %s: %v", what, s.endpoint.Host, err)
+}

@@ -1,0 +1,118 @@
+package vault
+
+import (
+	"bytes"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"filippo.io/age"
+
+	"github.com/ringd/ringd/internal/backup/objects"
+	"github.com/ringd/ringd/internal/base/textfile"
+)
+
+// keyFileBytesMax bounds a key file. It has room for some hundred keys.
+const keyFileBytesMax = 64 << 10
+
+// key encrypts parts and signs manifests. Its public half is stored nowhere, so only the key's holders can make a part.
+type key struct {
+	*age.X25519Identity
+	// id names the key in the store, and tells nothing about it.
+	id string
+}
+
+func newKey(identity *age.X25519Identity) key {
+	k := key{X25519Identity: identity}
+	k.id = k.mac("id", nil)[:16]
+	return k
+}
+
+// mac returns the HMAC-SHA-256 of a message for one purpose, in hexadecimal digits.
+func (k key) mac(purpose string, message []byte) string {
+	h := hmac.New(sha256.New, []byte(k.String()))
+	h.Write([]byte("ringd backup " + purpose + "\n"))
+	h.Write(message)
+	return hex.EncodeToString(h.Sum(nil))
+}
+
+func (v *Vault) keyOf(id string) (key, bool) {
+	if i := slices.IndexFunc(v.keys, func(k key) bool { return k.id == id }); i >= 0 {
+		return v.keys[i], true
+	}
+	return key{}, false
+}
+
+// readKeys reads a file with keys, empty lines and comments, as age-keygen writes it. No error quotes a line.
+func readKeys(path string) (keys []key, _ error) {
+	if path == "" {
+		return nil, errors.New(`encrypted backups need a key file, which "ringctl backup init" makes`)
+	}
+	text, err := readKeyFile(path)
+	if err != nil {
+		return nil, fmt.Errorf("reading the keys of the backups: %w", err)
+	}
+	for i, line := range strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text)), "\n") {
+		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+			continue
+		}
+		identity, err := age.ParseX25519Identity(line)
+		if err != nil {
+			return nil, fmt.Errorf("line %d of %s is no key, or has a typing error: a key begins with AGE-SECRET-KEY-1", i+1, path)
+		}
+		keys = append(keys, newKey(identity))
+	}
+	if len(keys) == 0 {
+		return nil, fmt.Errorf("%s has no key", path)
+	}
+	return keys, nil
+}
+
+func readKeyFile(path string) ([]byte, error) {
+	if strings.Contains(path, "AGE-SECRET-KEY-") { // other errors have the path
+		return nil, errors.New("name the file that has the key, not the key itself")
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	r, err := textfile.NewReader(f)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	text, err := io.ReadAll(io.LimitReader(r, keyFileBytesMax+1))
+	if len(text) > keyFileBytesMax {
+		return nil, fmt.Errorf("%s is too large for a key file", path)
+	}
+	return text, err
+}
+
+// AddKey puts a new key before those of a key file. It creates the file if there is none.
+func AddKey(path string) error {
+	var text bytes.Buffer
+	identity, err := age.GenerateX25519Identity()
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(&text, "# Without this key, the ringd backups that it has encrypted are lost. Its id is %s.\n%s\n", newKey(identity).id, identity)
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		path = target
+	}
+	earlier, err := readKeyFile(path)
+	if err == nil {
+		_, err = readKeys(path) // any other file must stay as it is
+	}
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	text.Write(earlier)
+	return objects.WriteFile(path, text.Bytes())
+}

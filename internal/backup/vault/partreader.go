@@ -1,0 +1,139 @@
+package vault
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"hash"
+	"io"
+	"path"
+
+	"filippo.io/age"
+
+	"github.com/ringd/ringd/internal/backup/backupfile"
+)
+
+// Parts are downloaded in chunks, so no connection stays open while a slow reader waits. A reader begins with small chunks,
+// because some callers only want the header.
+const (
+	chunkBytesMin = 128 << 10
+	// chunksBytesMax bounds the chunks of all readers of one chain together, unless they have chunkBytesMin.
+	chunksBytesMax = 1 << 20
+)
+
+// Pace is called after so many bytes were read. It may count them, and wait. Its error ends the work. It may be nil.
+type Pace func(ctx context.Context, bytes int) error
+
+func (p Pace) after(ctx context.Context, bytes int) error {
+	if p == nil {
+		return nil
+	}
+	return p(ctx, bytes)
+}
+
+// partReader reads the parts of a backup as one stream. Only holders of the key can have written the bytes that it returns.
+// It checks a part's hash before it returns the part's last bytes.
+type partReader struct {
+	key    key
+	rest   []part // the parts that are not opened yet
+	source download
+	plain  io.Reader // decrypts source
+	left   int64     // bytes of plain that are still to be returned
+}
+
+// newPartReader returns a reader of m, which is one of so many that are read side by side.
+func (v *Vault) newPartReader(ctx context.Context, m *Manifest, readers int, pace Pace) io.Reader {
+	k, _ := v.keyOf(m.KeyID) // readManifest has found it
+	return &partReader{key: k, rest: m.Parts, source: download{
+		ctx: ctx, vault: v, folder: path.Join(m.Cluster, partsFolder), pace: pace, hash: sha256.New(),
+		chunkBytesMax: max(chunkBytesMin, chunksBytesMax/int64(readers)),
+	}}
+}
+
+func (r *partReader) Read(p []byte) (n int, err error) {
+	if r.left == 0 {
+		if len(r.rest) == 0 {
+			return 0, io.EOF
+		}
+		r.source.begin(r.rest[0])
+		if r.plain, err = age.Decrypt(&r.source, r.key.X25519Identity); err != nil {
+			return 0, r.source.explain("can't be decrypted")
+		}
+		r.left, r.rest = r.rest[0].Used, r.rest[1:]
+	}
+	if n, err = io.ReadFull(r.plain, p[:min(int64(len(p)), r.left)]); err != nil {
+		return 0, r.source.explain("can't be decrypted")
+	}
+	if r.left -= int64(n); r.left == 0 {
+		if _, err := io.Copy(io.Discard, &r.source); err != nil || hex.EncodeToString(r.source.hash.Sum(nil)) != r.source.part.SHA256 {
+			return 0, r.source.explain("does not match its checksum")
+		}
+	}
+	return n, nil
+}
+
+// download reads the encrypted bytes of one part after the other.
+type download struct {
+	ctx           context.Context
+	vault         *Vault
+	folder        string
+	pace          Pace
+	chunkBytesMax int64
+
+	part   part
+	offset int64     // of the next chunk
+	hash   hash.Hash // of the bytes before offset
+	chunk  []byte
+	unread []byte // the end of chunk
+	err    error  // why the part can't be downloaded
+}
+
+func (d *download) begin(p part) {
+	d.part, d.offset, d.unread = p, 0, nil
+	d.hash.Reset()
+}
+
+func (d *download) Read(p []byte) (int, error) {
+	if len(d.unread) == 0 && d.err == nil {
+		if d.offset == d.part.Size {
+			return 0, io.EOF
+		}
+		d.err = d.fetch()
+	}
+	if d.err != nil {
+		return 0, d.err
+	}
+	n := copy(p, d.unread)
+	d.unread = d.unread[n:]
+	return n, nil
+}
+
+func (d *download) fetch() error {
+	size := min(max(chunkBytesMin, 2*int64(len(d.chunk))), d.chunkBytesMax, d.part.Size-d.offset)
+	if size > int64(len(d.chunk)) {
+		d.chunk = make([]byte, size)
+	}
+	n, err := d.vault.store.Read(d.ctx, path.Join(d.folder, d.part.Name), d.offset, d.chunk[:size])
+	if err != nil {
+		return err
+	}
+	if int64(n) < size {
+		return d.damaged("is cut off")
+	}
+	d.unread, d.offset = d.chunk[:n], d.offset+size
+	d.hash.Write(d.unread)
+	return d.pace.after(d.ctx, n)
+}
+
+// explain returns why the download has failed. If it has not, the part's bytes are wrong in the given way.
+func (d *download) explain(how string) error {
+	if d.err != nil {
+		return d.err
+	}
+	return d.damaged(how)
+}
+
+func (d *download) damaged(how string) error {
+	return fmt.Errorf("%w: %s/%s/%s %s", backupfile.ErrDamaged, d.vault, d.folder, d.part.Name, how)
+}

@@ -1,0 +1,74 @@
+package vault
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"path"
+	"time"
+
+	"filippo.io/age"
+)
+
+// partWriter cuts a backup into parts, and encrypts and stores them. After each part it stores the draft, from which
+// another run can resume.
+type partWriter struct {
+	ctx   context.Context
+	vault *Vault
+	draft *Manifest
+
+	// The open part: used bytes have gone through plain into sealed, since the time opened. plain is nil without one.
+	plain  io.WriteCloser
+	sealed bytes.Buffer
+	used   int64
+	opened time.Time
+}
+
+func (w *partWriter) Write(p []byte) (written int, err error) {
+	for len(p) > 0 {
+		if w.plain == nil {
+			w.sealed.Reset()
+			w.sealed.Grow(int(w.vault.partBytes + w.vault.partBytes/1024 + 1024)) // with what age adds, so that it never doubles
+			if w.plain, err = age.Encrypt(&w.sealed, w.vault.keys[0].Recipient()); err != nil {
+				return written, err
+			}
+			w.used, w.opened = 0, time.Now()
+		}
+		n, err := w.plain.Write(p[:min(int64(len(p)), w.vault.partBytes-w.used)])
+		p, written, w.used = p[n:], written+n, w.used+int64(n)
+		if err == nil && w.used == w.vault.partBytes {
+			err = w.flush()
+		}
+		if err != nil {
+			return written, err
+		}
+	}
+	return written, nil
+}
+
+// flush stores the open part, if there is one, and then the draft.
+func (w *partWriter) flush() error {
+	if w.plain != nil {
+		if err := w.plain.Close(); err != nil {
+			return err
+		}
+		sum := sha256.Sum256(w.sealed.Bytes())
+		p := part{Name: fmt.Sprintf("%s-%06d.age", w.draft.Name, len(w.draft.Parts)+1), Size: int64(w.sealed.Len()), SHA256: hex.EncodeToString(sum[:]), Used: w.used}
+		if err := w.vault.store.Put(w.ctx, path.Join(w.draft.Cluster, partsFolder, p.Name), w.sealed.Bytes()); err != nil {
+			return err
+		}
+		w.draft.Parts, w.plain = append(w.draft.Parts, p), nil
+	}
+	return w.vault.putManifest(w.ctx, draftsFolder, w.draft)
+}
+
+// flushIfOlder stores the open part if it has waited for so long.
+func (w *partWriter) flushIfOlder(than time.Duration) error {
+	if w.plain == nil || time.Since(w.opened) < than {
+		return nil
+	}
+	return w.flush()
+}

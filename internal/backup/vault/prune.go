@@ -1,0 +1,143 @@
+package vault
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/internal/backup/objects"
+)
+
+const (
+	// chainsMin is how many of the newest chains are kept, however old they are.
+	chainsMin = 2
+	// abandonedAfter is how long after its last write a run that has no manifest counts as ended.
+	abandonedAfter = 24 * time.Hour
+)
+
+// Prune removes the chains of newest's cluster that no time within keep needs, and what failed runs have left. Make has
+// just returned newest. With a keep of 0, Prune removes nothing. It returns how many backups it has removed. It ends at
+// the first deletion that the store refuses, and every backup that is still listed is whole then.
+func (v *Vault) Prune(ctx context.Context, newest *Manifest, keep time.Duration) (removed int, _ error) {
+	if keep == 0 {
+		return 0, nil
+	}
+	// A run stores its parts, then its draft, then its manifest, and then deletes the draft. Listing in this order misses no
+	// claim on a part.
+	parts, err := v.store.List(ctx, path.Join(newest.Cluster, partsFolder))
+	if err != nil {
+		return 0, err
+	}
+	drafts, err := v.list(ctx, newest.Cluster, draftsFolder)
+	if err != nil {
+		return 0, err
+	}
+	s, err := v.series(ctx, newest.Cluster)
+	if err != nil {
+		return 0, err
+	}
+	own := find(s.listed, newest.Name)
+	if own == nil {
+		return 0, fmt.Errorf("%s does not list the new backup", v)
+	}
+	if err := s.read(ctx, draftsFolder, drafts...); err != nil {
+		return 0, err
+	}
+	whole, _, err := s.List(ctx)
+	if err != nil {
+		return 0, err
+	}
+	for _, l := range s.listed {
+		if errors.Is(l.fault, errNewerFormat) || errors.Is(l.fault, objects.ErrUnreadable) {
+			return 0, l.fault // it may be a good backup, which may need any other
+		}
+	}
+	old := expired(s.listed, whole, newest, keep)
+	for _, l := range old {
+		if err := v.store.Delete(ctx, path.Join(s.Cluster, backupsFolder, l.Name)); err != nil {
+			return removed, err
+		}
+		removed++
+	}
+	for _, name := range leftovers(s.listed, old, drafts, parts, own.Stored) {
+		if err := v.store.Delete(ctx, path.Join(s.Cluster, name)); err != nil {
+			return removed, err
+		}
+	}
+	return removed, nil
+}
+
+// expired returns the backups to remove, newest first, so that none loses its base. All is the cluster's backups, oldest
+// first, and whole are those that can be restored. An age counts from a backup's end to the start of newest. So it is
+// the least that the runners' clocks and the store's allow.
+//
+// A backup whose manifest can't be trusted is never removed: the missing key may turn up.
+func expired(all []*listed, whole []*Manifest, newest *Manifest, keep time.Duration) (old []*listed) {
+	isOld := func(m *Manifest) bool { return newest.Started.Sub(m.Ended) > keep }
+	roots := make(map[string]string) // the first backup of each backup's chain
+	needed := make(map[string]bool)  // by root
+	for _, l := range all {
+		if roots[l.Name] = l.Name; l.fault != nil {
+			needed[l.Name] = true
+			continue
+		}
+		if root, ok := roots[l.manifest.Base]; ok {
+			roots[l.Name] = root
+		}
+		if !isOld(l.manifest) {
+			needed[roots[l.Name]] = true
+		}
+	}
+	lastChains, hasOld := make(map[string]bool), false
+	for _, m := range slices.Backward(whole) {
+		if len(lastChains) < chainsMin {
+			lastChains[roots[m.Name]], needed[roots[m.Name]] = true, true
+		}
+		if !hasOld && isOld(m) {
+			hasOld, needed[roots[m.Name]] = true, true // it has the state at the beginning of keep
+		}
+	}
+	for _, l := range slices.Backward(all) {
+		if !needed[roots[l.Name]] {
+			old = append(old, l)
+		}
+	}
+	return old
+}
+
+// leftovers returns the drafts and parts that nothing needs once the old backups are removed, as paths below the cluster's
+// id. Now is by the store's clock.
+func leftovers(all, old, drafts []*listed, parts []objects.Entry, now time.Time) (names []string) {
+	needed := make(map[string]bool) // parts, and runs whose parts all stay
+	need := func(l *listed) {
+		needed[l.Name] = true
+		if l.manifest != nil {
+			for _, p := range l.manifest.Parts {
+				needed[p.Name] = true
+			}
+		}
+	}
+	ended := make(map[string]bool) // runs
+	for _, l := range all {
+		if ended[l.Name] = true; !slices.Contains(old, l) {
+			need(l)
+		}
+	}
+	for _, d := range drafts {
+		if ended[d.Name] || now.Sub(d.Stored) > abandonedAfter {
+			names = append(names, path.Join(draftsFolder, d.Name))
+		} else {
+			need(d)
+		}
+	}
+	for _, p := range parts {
+		run := runName.FindString(p.Name)
+		if run != "" && !needed[run] && !needed[p.Name] && (ended[run] || now.Sub(p.Stored) > abandonedAfter) {
+			names = append(names, path.Join(partsFolder, p.Name))
+		}
+	}
+	return names
+}

@@ -1,0 +1,284 @@
+package vault
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+	"google.golang.org/protobuf/proto"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/backup/backingup"
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/bulk/records"
+)
+
+// partAgeMax is after how long a part is stored although it is not full. It bounds the work that a resumed run repeats.
+const partAgeMax = time.Minute
+
+// Job says what to back up, and how.
+type Job struct {
+	Cluster records.Cluster
+	// Header returns the header of a full backup that begins now. See backingup.NewHeader.
+	Header func(context.Context) (backupfile.Header, error)
+	// Now is the runner's clock.
+	Now func() time.Time
+
+	// Full asks for a full backup. So does a newest full backup that is FullEvery old, unless that is 0.
+	Full      bool
+	FullEvery time.Duration
+	// ResumeWithin is up to which age an unfinished backup is completed. With 0, the run begins anew.
+	ResumeWithin time.Duration
+
+	// Pace is told the bytes that are read from the cluster and from the store.
+	Pace Pace
+	// Progress is called after each page, with how many of all sections are complete. It may be nil.
+	Progress func(p records.Page, complete, sections int)
+	// Note is told when the run resumes, and why it makes a full backup that was not due.
+	Note func(string)
+}
+
+// Make adds a backup, reads it back, and returns its manifest. If the store fails in the last step, the backup may exist
+// despite the error. It is complete then.
+func (v *Vault) Make(ctx context.Context, job Job) (*Manifest, error) {
+	if err := v.CheckMark(ctx); err != nil {
+		return nil, err
+	}
+	r := &run{Job: job, vault: v}
+	m, err := r.make(ctx)
+	if r.base != nil && IsFault(err) {
+		job.Note(fmt.Sprintf("making a full backup, because the backup of changes can't be used: %v", err))
+		job.Full = true
+		return (&run{Job: job, vault: v}).make(ctx)
+	}
+	return m, err
+}
+
+// run is one attempt at a backup.
+type run struct {
+	Job
+	vault  *Vault
+	header backupfile.Header
+	base   backupfile.Chain // nil for a full backup
+	draft  *Manifest
+	parts  *partWriter
+}
+
+func (r *run) make(ctx context.Context) (_ *Manifest, err error) {
+	w, err := r.begin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	sections := len(r.header.BucketTypes) * int(r.header.Partitions)
+	err = backingup.Run(ctx, r.Cluster, r.base, w, func(p records.Page) error {
+		if r.Progress != nil {
+			r.Progress(p, w.Totals().Sections, sections)
+		}
+		size := 0
+		for _, record := range p.Records {
+			size += proto.Size(record)
+		}
+		if err := r.Pace.after(ctx, size); err != nil || !p.Last {
+			return err
+		}
+		return r.parts.flushIfOlder(partAgeMax)
+	})
+	if err != nil {
+		return nil, err
+	}
+	ended := r.Now()
+	stored, err := r.flush(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if r.Now().Before(stored) && stored.Nanosecond() == 0 {
+		stored = stored.Add(time.Second) // the runner's clock is behind, and the store's may be rounded down
+	}
+	r.draft.Totals, r.draft.Ended = w.Totals(), slices.MaxFunc([]time.Time{ended, stored}, time.Time.Compare).UTC()
+	if _, err := io.Copy(io.Discard, r.vault.newPartReader(ctx, r.draft, 1, r.Pace)); err != nil {
+		return nil, fmt.Errorf("reading the new backup back: %w", err)
+	}
+	return r.draft, r.commit(ctx)
+}
+
+// begin chooses the base, takes a number by storing the draft, and returns the writer of a new or resumed backup.
+func (r *run) begin(ctx context.Context) (w *backupfile.Writer, err error) {
+	began, started := time.Now(), r.Now()
+	if r.header, err = r.Header(ctx); err != nil {
+		return nil, err
+	}
+	cluster := r.header.Cluster
+	if uuid.Validate(cluster) != nil {
+		return nil, fmt.Errorf("the cluster's id %.40q can't name a folder", cluster)
+	}
+	s, err := r.vault.series(ctx, cluster)
+	if err != nil {
+		return nil, err
+	}
+	drafts, err := r.vault.list(ctx, cluster, draftsFolder)
+	if err != nil {
+		return nil, err
+	}
+	r.header.Number, r.header.Started = max(lastNumber(s.listed), lastNumber(drafts))+1, started.UTC()
+	r.draft = &Manifest{Format: manifestFormat, Cluster: cluster, Name: newRunName(r.header.Number), ID: r.header.ID, KeyID: r.vault.keys[0].id, Started: r.header.Started}
+	r.parts = &partWriter{ctx: ctx, vault: r.vault, draft: r.draft}
+	if err := r.chooseBase(ctx, s); err != nil {
+		return nil, err
+	}
+	if w, err = r.resume(ctx, s, drafts); err != nil {
+		return nil, err
+	}
+	stored, err := r.flush(ctx)
+	if err == nil {
+		err = r.checkNumber(ctx)
+	}
+	if err != nil || w != nil {
+		return w, err
+	}
+	if byStore := stored.Add(-time.Since(began)); started.Sub(byStore) > clocksAgreeWithin {
+		r.draft.Started = byStore.UTC()
+	}
+	return backupfile.NewWriter(r.parts, r.header)
+}
+
+// checkNumber fails if another run has taken the same number before this one had stored its draft. Each run looks after it has
+// stored, so the later of two sees the other. Drafts come first, because a run stores its manifest before it deletes its draft.
+func (r *run) checkNumber(ctx context.Context) error {
+	own := r.draft
+	isRival := func(l *listed) bool { return l.Name != own.Name && numberOf(l.Name) == own.Number() }
+	for _, folder := range []string{draftsFolder, backupsFolder} {
+		all, err := r.vault.list(ctx, own.Cluster, folder)
+		if err != nil {
+			return err
+		}
+		if slices.ContainsFunc(all, isRival) {
+			return fmt.Errorf("another backup has taken the number %d at the same time: try again", own.Number())
+		}
+	}
+	return nil
+}
+
+// clocksAgreeWithin is by how much the runner's clock may seem to be ahead of the store's, which may count whole seconds.
+const clocksAgreeWithin = 2 * time.Second
+
+func lastNumber(all []*listed) int {
+	if len(all) == 0 {
+		return 0
+	}
+	return numberOf(all[len(all)-1].Name)
+}
+
+// chooseBase builds on the newest backup, unless a full one is due or needed.
+func (r *run) chooseBase(ctx context.Context, s *Series) error {
+	if r.Full || len(s.listed) == 0 {
+		return nil
+	}
+	var chain backupfile.Chain
+	manifests, err := s.lineage(ctx, s.listed[len(s.listed)-1].Name)
+	if err == nil {
+		if r.FullEvery > 0 && r.Now().Sub(manifests[0].Started).Abs() >= r.FullEvery {
+			return nil
+		}
+		if manifests[0].KeyID != r.draft.KeyID {
+			r.Note("making a full backup, because the key is new")
+			return nil
+		}
+		chain, err = s.Chain(ctx, manifests[len(manifests)-1], r.Pace)
+	}
+	if IsFault(err) {
+		r.Note(fmt.Sprintf("making a full backup, because the last one can't be used: %v", err))
+		return nil
+	} else if err != nil {
+		return err
+	}
+	if why := chain.WhyNoBase(r.header.BucketTypes); why != "" {
+		r.Note(why + ": this one is a full backup")
+		return nil
+	}
+	r.base, r.header.Base, r.draft.Base = chain, chain.Last().ID, manifests[len(manifests)-1].Name
+	return nil
+}
+
+// resume takes over the parts of the newest unfinished backup, up to its last checkpoint. It returns nil if there is
+// none, if it is damaged, or if it is not the one that this run would make.
+func (r *run) resume(ctx context.Context, s *Series, drafts []*listed) (*backupfile.Writer, error) {
+	if r.ResumeWithin == 0 || lastNumber(drafts) <= lastNumber(s.listed) {
+		return nil, nil
+	}
+	last := drafts[len(drafts)-1]
+	if err := s.read(ctx, draftsFolder, last); err != nil || last.fault != nil {
+		return nil, err
+	}
+	old := last.manifest
+	if old.Base != "" && old.Base != r.draft.Base || old.KeyID != r.draft.KeyID || r.Now().Sub(old.Started).Abs() > r.ResumeWithin {
+		return nil, nil
+	}
+	w, err := backupfile.Resume(r.vault.newPartReader(ctx, old, 1, r.Pace), r.parts)
+	if err != nil && !IsFault(err) {
+		return nil, err
+	}
+	// A checkpoint may be intact in a damaged part, which would then fail the reading back.
+	isDamaged := err != nil && !errors.Is(err, backupfile.ErrCutOff)
+	if w == nil || isDamaged || !slices.EqualFunc(w.Header().BucketTypes, r.header.BucketTypes, func(a, b *ringdv1.BucketType) bool { return proto.Equal(a, b) }) {
+		return nil, nil
+	}
+	if old.Base == "" {
+		r.base = nil
+	}
+	r.draft.ID, r.draft.Base, r.draft.Started = old.ID, old.Base, old.Started
+	for left, i := w.Size(), 0; left > 0; i++ {
+		p := old.Parts[i]
+		p.Used = min(p.Used, left)
+		r.draft.Parts, left = append(r.draft.Parts, p), left-p.Used
+	}
+	r.Note(fmt.Sprintf("going on with the backup of %s after %d records", old.Started.Format(time.RFC3339), w.Totals().Records))
+	return w, nil
+}
+
+// flush stores the open part and the draft, and returns the time of that by the store's clock.
+func (r *run) flush(ctx context.Context) (time.Time, error) {
+	if err := r.parts.flush(); err != nil {
+		return time.Time{}, err
+	}
+	drafts, err := r.vault.list(ctx, r.draft.Cluster, draftsFolder)
+	if err != nil {
+		return time.Time{}, err
+	}
+	own := find(drafts, r.draft.Name)
+	if own == nil {
+		return time.Time{}, fmt.Errorf("%s does not list what was just written to it", r.vault)
+	}
+	return own.Stored, nil
+}
+
+// commit stores the manifest. A run that was stopped for long may find that Prune has removed its base or its parts
+// meanwhile. It then takes the manifest back.
+func (r *run) commit(ctx context.Context) error {
+	v, m := r.vault, r.draft
+	if err := v.putManifest(ctx, backupsFolder, m); err != nil {
+		return err
+	}
+	s, err := v.series(ctx, m.Cluster)
+	if err != nil {
+		return err
+	}
+	sizes, err := v.partSizes(ctx, m.Cluster)
+	if err != nil {
+		return err
+	}
+	if _, err = s.lineage(ctx, m.Name); err == nil {
+		err = v.checkSizes(m, sizes)
+	}
+	if IsFault(err) {
+		return errors.Join(fmt.Errorf("reading the new backup back: %w", err), v.store.Delete(ctx, path.Join(m.Cluster, backupsFolder, m.Name)))
+	} else if err != nil {
+		return err
+	}
+	_ = v.store.Delete(ctx, path.Join(m.Cluster, draftsFolder, m.Name)) // Prune tries again, and reports a refusal
+	return nil
+}

@@ -1,0 +1,237 @@
+package vault
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+
+	"github.com/google/uuid"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/backup/objects"
+)
+
+// readersMax is how many manifests are read at once.
+const readersMax = 8
+
+// Series is the backups of one cluster, as they were listed at one time. It is not for concurrent use.
+type Series struct {
+	Cluster string
+
+	vault *Vault
+	// listed is sorted by number, oldest first.
+	listed []*listed
+}
+
+// listed is a manifest or a draft in the store.
+type listed struct {
+	objects.Entry
+	// manifest and fault are both nil until the object is read. With ErrWrongKey there is a manifest too, which can't be trusted.
+	manifest *Manifest
+	fault    error
+}
+
+// Fault is a backup that can't be restored.
+type Fault struct {
+	Number int
+	Cause  error
+	// Manifest is nil if it is the manifest that can't be read or trusted.
+	Manifest *Manifest
+}
+
+func (f Fault) Error() string {
+	return fmt.Sprintf("backup %d can't be restored: %v", f.Number, f.Cause)
+}
+func (f Fault) Unwrap() error { return f.Cause }
+
+// AllSeries returns the series that have backups, sorted by the clusters' ids.
+func (v *Vault) AllSeries(ctx context.Context) (all []*Series, _ error) {
+	entries, err := v.store.List(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	if !slices.ContainsFunc(entries, func(e objects.Entry) bool { return e.Name == marksFolder }) {
+		return nil, fmt.Errorf("%s is no place for backups: check the name, to its last letter", v)
+	}
+	for _, e := range entries {
+		if e.IsFolder && uuid.Validate(e.Name) == nil {
+			s, err := v.series(ctx, e.Name)
+			if err != nil {
+				return nil, err
+			}
+			if len(s.listed) > 0 {
+				all = append(all, s)
+			}
+		}
+	}
+	return all, nil
+}
+
+func (v *Vault) series(ctx context.Context, cluster string) (s *Series, err error) {
+	s = &Series{Cluster: cluster, vault: v}
+	s.listed, err = v.list(ctx, cluster, backupsFolder)
+	return s, err
+}
+
+// list returns the manifests or drafts of a cluster, oldest first.
+func (v *Vault) list(ctx context.Context, cluster, folder string) (all []*listed, _ error) {
+	entries, err := v.store.List(ctx, path.Join(cluster, folder))
+	for _, e := range entries {
+		if !e.IsFolder && runName.FindString(e.Name) == e.Name {
+			all = append(all, &listed{Entry: e})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b *listed) int { return cmp.Compare(numberOf(a.Name), numberOf(b.Name)) })
+	return all, err
+}
+
+// read reads the manifests or drafts that are not read yet. An error says that the store has failed.
+func (s *Series) read(ctx context.Context, folder string, all ...*listed) error {
+	readers, ctx := errgroup.WithContext(ctx)
+	readers.SetLimit(readersMax)
+	for _, l := range all {
+		if l.manifest == nil && l.fault == nil {
+			readers.Go(func() error {
+				m, err := s.vault.readManifest(ctx, s.Cluster, folder, l.Entry)
+				if err != nil && !IsFault(err) {
+					return err
+				}
+				l.manifest, l.fault = m, err
+				return nil
+			})
+		}
+	}
+	return readers.Wait()
+}
+
+func find(all []*listed, name string) *listed {
+	if i := slices.IndexFunc(all, func(l *listed) bool { return l.Name == name }); i >= 0 {
+		return all[i]
+	}
+	return nil
+}
+
+// lineage returns the manifests from a full backup up to the named one.
+func (s *Series) lineage(ctx context.Context, name string) (manifests []*Manifest, _ error) {
+	for name != "" {
+		l := find(s.listed, name)
+		if l == nil {
+			return nil, fmt.Errorf("the manifest of backup %d: %w", numberOf(name), objects.ErrNotFound)
+		}
+		if err := s.read(ctx, backupsFolder, l); err != nil || l.fault != nil {
+			return nil, cmp.Or(err, l.fault)
+		}
+		manifests, name = append(manifests, l.manifest), l.manifest.Base
+	}
+	slices.Reverse(manifests)
+	return manifests, nil
+}
+
+// List returns the backups, oldest first. It reads only manifests and the list of parts. So it finds the backups that lack
+// their key, their base or a part, but not those with a damaged part. An error says that the store has failed.
+func (s *Series) List(ctx context.Context) (backups []*Manifest, faults []Fault, _ error) {
+	if err := s.read(ctx, backupsFolder, s.listed...); err != nil {
+		return nil, nil, err
+	}
+	sizes, err := s.vault.partSizes(ctx, s.Cluster)
+	if err != nil {
+		return nil, nil, err
+	}
+	whole := map[string]bool{"": true}
+	for _, l := range s.listed {
+		cause := l.fault
+		if cause == nil {
+			cause = s.vault.checkSizes(l.manifest, sizes)
+		}
+		if cause == nil && !whole[l.manifest.Base] {
+			cause = fmt.Errorf("it builds on backup %d, which is missing or can't be restored", numberOf(l.manifest.Base))
+		}
+		if whole[l.Name] = cause == nil; cause == nil {
+			backups = append(backups, l.manifest)
+		} else {
+			fault := Fault{Number: numberOf(l.Name), Cause: cause}
+			if l.fault == nil {
+				fault.Manifest = l.manifest
+			}
+			faults = append(faults, fault)
+		}
+	}
+	return backups, faults, nil
+}
+
+func (v *Vault) partSizes(ctx context.Context, cluster string) (map[string]int64, error) {
+	entries, err := v.store.List(ctx, path.Join(cluster, partsFolder))
+	sizes := make(map[string]int64, len(entries))
+	for _, e := range entries {
+		sizes[e.Name] = e.Size
+	}
+	return sizes, err
+}
+
+// checkSizes returns an error unless all parts of m are there, with their sizes.
+func (v *Vault) checkSizes(m *Manifest, sizes map[string]int64) error {
+	for _, p := range m.Parts {
+		if size, ok := sizes[p.Name]; !ok {
+			return fmt.Errorf("%w: %s/%s is missing", backupfile.ErrDamaged, v, path.Join(m.Cluster, partsFolder, p.Name))
+		} else if size != p.Size {
+			return fmt.Errorf("%w: %s/%s has %d bytes instead of %d", backupfile.ErrDamaged, v, path.Join(m.Cluster, partsFolder, p.Name), size, p.Size)
+		}
+	}
+	return nil
+}
+
+// Chain opens m and the backups that it builds on. It reads only their headers. When ctx ends, all reading of the chain fails.
+func (s *Series) Chain(ctx context.Context, m *Manifest, pace Pace) (chain backupfile.Chain, _ error) {
+	manifests, err := s.lineage(ctx, m.Name)
+	if err != nil {
+		return nil, err
+	}
+	for _, m := range manifests {
+		b, err := backupfile.Remote(nameOf(m), func() io.Reader { return s.vault.newPartReader(ctx, m, len(manifests), pace) })
+		if err != nil {
+			return nil, err
+		}
+		if b.ID != m.ID {
+			return nil, fmt.Errorf("%s: %w: its first part belongs to another backup", b.Name, backupfile.ErrDamaged)
+		}
+		b.Number, b.Started, b.Ended, b.Totals, b.Size = m.Number(), m.Started, m.Ended, m.Totals, m.Size()
+		chain = append(chain, b)
+	}
+	return chain, nil
+}
+
+// Verify is like List, but reads all records of all backups.
+func (s *Series) Verify(ctx context.Context, pace Pace) (backups []*Manifest, faults []Fault, err error) {
+	if backups, faults, err = s.List(ctx); err != nil {
+		return nil, nil, err
+	}
+	links := make([]backupfile.Link, len(backups))
+	for i, m := range backups {
+		links[i] = backupfile.Link{ID: m.Name, Base: m.Base, Name: nameOf(m)}
+	}
+	damage, err := backupfile.FindDamage(links, func(i int) error { return s.readAll(ctx, backups[i], pace) }, IsFault)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, m := range backups {
+		if err := damage[m.Name]; err != nil {
+			faults = append(faults, Fault{m.Number(), err, m})
+		}
+	}
+	slices.SortStableFunc(faults, func(a, b Fault) int { return cmp.Compare(a.Number, b.Number) })
+	return slices.DeleteFunc(backups, func(m *Manifest) bool { return damage[m.Name] != nil }), faults, nil
+}
+
+func (s *Series) readAll(ctx context.Context, m *Manifest, pace Pace) error {
+	chain, err := s.Chain(ctx, m, pace)
+	if err != nil {
+		return err
+	}
+	return chain.ReadAll()
+}
+
+func nameOf(m *Manifest) string { return fmt.Sprintf("backup %d", m.Number()) }

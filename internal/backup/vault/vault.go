@@ -1,0 +1,99 @@
+package vault
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/ringd/ringd/internal/backup/objects"
+)
+
+// marksFolder has an object for each key that may write backups. Its name is the key's id.
+const marksFolder = "ringd-keys"
+
+// ErrNotMarked says that a place was not prepared for the key, so it may be a wrong place or a wrong key.
+var ErrNotMarked = errors.New(`"ringctl backup init" prepares a place for a key`)
+
+// Config says where a vault is, and how to get in.
+type Config struct {
+	// Location is s3://BUCKET/PREFIX, or a directory.
+	Location string
+	// KeyFile has age keys, one on each line. The first encrypts new backups.
+	KeyFile     string
+	Credentials objects.Credentials
+}
+
+// Vault is a place for the backups of any number of clusters.
+type Vault struct {
+	store   objects.Store
+	keys    []key
+	keyFile string
+	// partBytes is the size into which backups are cut. A run holds one part in memory.
+	partBytes int64
+}
+
+// Open reads the keys and the credentials. It does not contact the store. The caller closes the vault.
+func Open(c Config) (*Vault, error) {
+	store, err := objects.Open(c.Location, c.Credentials)
+	if err != nil {
+		return nil, err
+	}
+	keys, err := readKeys(c.KeyFile)
+	if err != nil {
+		return nil, err
+	}
+	return &Vault{store: store, keys: keys, keyFile: c.KeyFile, partBytes: 16 << 20}, nil
+}
+
+// Close frees the connections to the store.
+func (v *Vault) Close() { v.store.Close() }
+
+// String returns the location, without its options.
+func (v *Vault) String() string { return v.store.String() }
+
+// IsAt reports whether location is a URL, or a directory that was marked. Other directories have plain backup files.
+func IsAt(location string) bool {
+	if objects.IsURL(location) {
+		return true
+	}
+	_, err := os.Stat(filepath.Join(location, marksFolder))
+	return err == nil
+}
+
+// Mark allows backups with the first key. It may be repeated. It returns for how many keys the place is marked that the
+// key file lacks.
+func (v *Vault) Mark(ctx context.Context) (unknown int, _ error) {
+	marks, err := v.store.List(ctx, marksFolder)
+	if err != nil {
+		return 0, err
+	}
+	for _, m := range marks {
+		if _, ok := v.keyOf(m.Name); !ok {
+			unknown++
+		}
+	}
+	name, text := marksFolder+"/"+v.keys[0].id, []byte("ringd may write backups here with the key that has this id.\n")
+	if err := v.store.Put(ctx, name, text); err != nil {
+		return 0, err
+	}
+	_, err = v.store.Read(ctx, name, 0, text) // a run has to read, too
+	return unknown, err
+}
+
+// CheckMark returns ErrNotMarked unless the place is marked for the first key. So a member can't fill its own disk below
+// an unmounted directory, nor write backups with a key that its operator does not have.
+func (v *Vault) CheckMark(ctx context.Context) error {
+	marks, err := v.store.List(ctx, marksFolder)
+	switch {
+	case err != nil:
+		return err
+	case len(marks) == 0:
+		return fmt.Errorf("%s is no place for backups, or is not mounted: %w", v, ErrNotMarked)
+	case !slices.ContainsFunc(marks, func(m objects.Entry) bool { return m.Name == v.keys[0].id }):
+		return fmt.Errorf("%s is prepared for another key than the first in %s: %w", v, v.keyFile, ErrNotMarked)
+	}
+	return nil
+}

@@ -1,0 +1,153 @@
+package records
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"sync"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/bulk/patience"
+	"github.com/ringd/ringd/internal/format/redisrecord"
+)
+
+// DefaultWorkers is how many pages or batches are on their way at once. Each has about 1 MiB.
+const DefaultWorkers = 4
+
+// timeoutMin is the least time that a page or a batch may take. It is the work of hundreds of ordinary requests.
+const timeoutMin = 30 * time.Second
+
+// Cluster is a cluster whose records are read or stored.
+type Cluster struct {
+	Client *client.Client
+	// Patience says how long to wait for members that are away.
+	Patience patience.Patience
+	// Timeout bounds each call, if it is above timeoutMin.
+	Timeout time.Duration
+	// Workers is how many calls are on their way at once, at least 1. With 1, a scan reads a page only when its caller waits for it.
+	Workers int
+}
+
+// Retry calls attempt until it succeeds, fails for good, or the patience ends. An attempt ends when ctx does.
+func (c Cluster) Retry(ctx context.Context, attempt func(context.Context) error) error {
+	return c.Patience.Do(ctx, func(context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, max(c.Timeout, timeoutMin))
+		defer cancel()
+		return attempt(ctx)
+	})
+}
+
+// Page is some records of one section.
+type Page struct {
+	Section Section
+	Records []*ringdv1.Record
+	// Last says that the section ends with this page.
+	Last bool
+	// next is the cursor of the page after this one.
+	next *ringdv1.ScanCursor
+	err  error
+}
+
+// Scan yields the pages of the sections in order. If bucket is not empty, only that bucket is read. An error is the
+// last thing that Scan yields.
+func (c Cluster) Scan(ctx context.Context, sections []Section, bucket string) iter.Seq2[Page, error] {
+	if c.Workers > 1 {
+		return c.scanAhead(ctx, sections, bucket)
+	}
+	return func(yield func(Page, error) bool) {
+		for _, s := range sections {
+			for page := range c.pages(ctx, s, bucket) {
+				if !yield(page, page.err) || page.err != nil {
+					return
+				}
+			}
+		}
+	}
+}
+
+// scanAhead is Scan with several sections being read at once.
+func (c Cluster) scanAhead(ctx context.Context, sections []Section, bucket string) iter.Seq2[Page, error] {
+	return func(yield func(Page, error) bool) {
+		var readers sync.WaitGroup
+		defer readers.Wait()
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		var reading []chan Page
+		for rest := sections; len(rest) > 0 || len(reading) > 0; {
+			for ; len(rest) > 0 && len(reading) < c.Workers; rest = rest[1:] {
+				section, pages := rest[0], make(chan Page, 1)
+				reading = append(reading, pages)
+				readers.Go(func() {
+					for page := range c.pages(ctx, section, bucket) {
+						select {
+						case pages <- page:
+						case <-ctx.Done():
+							return
+						}
+					}
+				})
+			}
+			var page Page
+			select {
+			case page = <-reading[0]:
+			case <-ctx.Done():
+				page.err = ctx.Err()
+			}
+			if !yield(page, page.err) || page.err != nil {
+				return
+			}
+			if page.Last {
+				reading = reading[1:]
+			}
+		}
+	}
+}
+
+// pages yields the pages of one section. A page with an error is the last.
+func (c Cluster) pages(ctx context.Context, s Section, bucket string) iter.Seq[Page] {
+	return func(yield func(Page) bool) {
+		var page Page
+		for more := true; more; {
+			got, err := c.readPage(ctx, s, bucket, page.next)
+			page = Page{Section: s, Records: got.GetRecords(), Last: got.GetCursor() == nil, next: got.GetCursor(), err: err}
+			stop := c.keepPlace(ctx, page, bucket)
+			more = yield(page) && !page.Last
+			stop()
+		}
+	}
+}
+
+func (c Cluster) readPage(ctx context.Context, s Section, bucket string, cursor *ringdv1.ScanCursor) (got *ringdv1.ScanResponse, _ error) {
+	err := c.Retry(ctx, func(ctx context.Context) (err error) {
+		got, err = c.Client.Scan(ctx, &ringdv1.ScanRequest{BucketType: s.BucketType, Bucket: []byte(bucket), Partition: s.Partition, Cursor: cursor, RedisParts: true})
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("reading partition %d of bucket type %s: %w", s.Partition, s.BucketType, err)
+	}
+	return got, nil
+}
+
+// renewEvery is a quarter of the time for which a cluster keeps the state of a large Redis key that is being scanned.
+const renewEvery = 30 * time.Second
+
+// keepPlace has the cluster keep the state in which a page has ended, until stop is called. It reads the next page again and again.
+func (c Cluster) keepPlace(ctx context.Context, page Page, bucket string) (stop func()) {
+	if n := len(page.Records); n == 0 || page.Last || !redisrecord.IsPart(page.Records[n-1]) {
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var renewing sync.WaitGroup
+	renewing.Go(func() {
+		for clock.Sleep(ctx, renewEvery) {
+			_, _ = c.readPage(ctx, page.Section, bucket, page.next) // an error that lasts comes again
+		}
+	})
+	return func() {
+		cancel()
+		renewing.Wait()
+	}
+}

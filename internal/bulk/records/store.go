@@ -1,0 +1,120 @@
+package records
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/bulk/patience"
+)
+
+// wholeBytesMax is the size above which a record is sent in pieces. A request has at most 32 MiB.
+const wholeBytesMax = 24 << 20
+
+// Batch is records of one bucket type that are stored together. A record of more than a few MiB must be alone in its
+// batch. Overwrite and Prune are those of ringdv1.RestoreRequest.
+type Batch struct {
+	Records   []*ringdv1.Record
+	Overwrite bool
+	Prune     *ringdv1.Prune
+}
+
+// Stored is the outcome of a batch.
+type Stored struct {
+	// Results are in the order of the records. An error among them would be the same in another attempt.
+	Results []client.RestoreResult
+	Pruned  uint64
+}
+
+// Store stores a batch. It repeats the records that fail because members are away or busy. The patience begins anew
+// whenever some record gets through.
+func (c Cluster) Store(ctx context.Context, b Batch) (Stored, error) {
+	if r := b.Records[0]; len(b.Records) == 1 && (len(r.Siblings) > 1 || len(r.Earlier) > 1) && proto.Size(r) > wholeBytesMax {
+		return c.storePieces(ctx, r, b.Overwrite)
+	}
+	stored := Stored{Results: make([]client.RestoreResult, len(b.Records))}
+	open := make([]int, len(b.Records)) // indexes of the records without a result
+	for i := range open {
+		open[i] = i
+	}
+	attempt := func(ctx context.Context) error {
+		results, pruned, err := c.Client.Restore(ctx, b.request(open))
+		if err != nil {
+			return err
+		}
+		b.Prune = nil // it would remove the entries that the next attempt leaves out
+		stored.Pruned += pruned
+		for i, result := range results {
+			stored.Results[open[i]] = result
+		}
+		open = slices.DeleteFunc(open, func(i int) bool { return !patience.Transient(stored.Results[i].Err) })
+		if len(open) == len(results) {
+			return results[0].Err
+		}
+		return nil
+	}
+	for len(open) > 0 {
+		if err := c.Retry(ctx, attempt); err != nil {
+			return Stored{}, err
+		}
+	}
+	return stored, nil
+}
+
+// request returns the request for the records with the given indexes.
+func (b Batch) request(indexes []int) *ringdv1.RestoreRequest {
+	first := b.Records[0].Key
+	r := &ringdv1.RestoreRequest{BucketType: first.GetBucketType(), Bucket: first.GetBucket(), Overwrite: b.Overwrite, Prune: b.Prune}
+	for _, i := range indexes {
+		r.Records = append(r.Records, b.Records[i])
+		if !bytes.Equal(b.Records[i].Key.GetBucket(), r.Bucket) {
+			r.Bucket = nil
+		}
+	}
+	return r
+}
+
+// piecesOf splits a record into one for each of its siblings, or for each of its earlier values.
+func piecesOf(r *ringdv1.Record) (pieces []*ringdv1.Record, _ error) {
+	if len(r.Siblings) <= 1 {
+		for earlier := range slices.Chunk(r.Earlier, 1) {
+			pieces = append(pieces, &ringdv1.Record{Key: r.Key, Siblings: r.Siblings, Deleted: r.Deleted, Earlier: earlier})
+		}
+		return pieces, nil
+	}
+	encoded, err := proto.MarshalOptions{Deterministic: true}.Marshal(r)
+	if err != nil {
+		return nil, err
+	}
+	hash := sha256.Sum256(encoded)
+	for sibling := range slices.Chunk(r.Siblings, 1) {
+		pieces = append(pieces, &ringdv1.Record{Key: r.Key, Siblings: sibling, PieceOf: hash[:]})
+	}
+	return pieces, nil
+}
+
+// storePieces stores each piece of r with a request of its own.
+func (c Cluster) storePieces(ctx context.Context, r *ringdv1.Record, overwrite bool) (Stored, error) {
+	pieces, err := piecesOf(r)
+	if err != nil {
+		return Stored{}, err
+	}
+	outcome := ringdv1.RestoreResponse_EXPIRED
+	for _, piece := range pieces {
+		stored, err := c.Store(ctx, Batch{Records: []*ringdv1.Record{piece}, Overwrite: overwrite})
+		if err != nil || stored.Results[0].Err != nil || stored.Results[0].Outcome == ringdv1.RestoreResponse_KEPT {
+			return stored, err
+		}
+		if got := stored.Results[0].Outcome; got == ringdv1.RestoreResponse_DELETED || outcome == ringdv1.RestoreResponse_DELETED {
+			outcome = ringdv1.RestoreResponse_DELETED
+		} else {
+			outcome = min(outcome, got) // WRITTEN comes before EQUAL, and EQUAL before EXPIRED
+		}
+	}
+	return Stored{Results: []client.RestoreResult{{Outcome: outcome}}}, nil
+}

@@ -1,0 +1,81 @@
+// Package redisrecord says how the records of a backup have Redis' keys, for members and ringctl alike.
+//
+// The keys that share a {tag} are a *group*, and the key of their records is that of the group. A small group is one record of plain
+// values. Any other has a *part* for each Redis key. Before the part of a key with pages come its *runs*, which are parts with some
+// of its elements. A part has one sibling, which only members understand, and an entry that no data type has:
+//
+//	field    without a kind. Its name is four bytes that order the keys of the group, and the name of the Redis key
+//	element  for a run the number of its first element in eight bytes, and otherwise the byte 0xff
+package redisrecord
+
+import (
+	"bytes"
+	"encoding/binary"
+
+	"google.golang.org/protobuf/encoding/protowire"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+// Type is the bucket type of Redis' keys, and PagesType that of the pages of large ones.
+const Type, PagesType = "redis", "redis-pages"
+
+const orderBytes, keyElement = 4, "\xff"
+
+// IsPagesType reports whether t has the pages of Redis' keys. They mean nothing without the roots of the same moment.
+func IsPagesType(t *ringdv1.BucketType) bool {
+	return t.GetName() == PagesType && !t.Strict && t.Data == ringdv1.DataKind_DATA_KIND_NONE
+}
+
+// NeedsPages reports whether a stored value of Type may name pages. A backup has no such value.
+func NeedsPages(value []byte) bool { return bytes.HasPrefix(value, []byte("R\x02")) }
+
+// KeyEntry returns the entry of the part that has a Redis key.
+func KeyEntry(order uint32, name string) *ringdv1.Entry {
+	field := &ringdv1.Field{Name: append(binary.BigEndian.AppendUint32(nil, order), name...)}
+	return &ringdv1.Entry{Fields: []*ringdv1.Field{field}, Value: &ringdv1.Entry_Element{Element: []byte(keyElement)}}
+}
+
+// RunEntry returns the entry of a run.
+func RunEntry(order uint32, name string, from int) *ringdv1.Entry {
+	e := KeyEntry(order, name)
+	e.Value = &ringdv1.Entry_Element{Element: binary.BigEndian.AppendUint64(nil, uint64(from))}
+	return e
+}
+
+// IsPart reports whether a record is a part, or the deletion of one.
+func IsPart(r *ringdv1.Record) bool {
+	fields := r.GetEntry().GetFields()
+	return len(fields) == 1 && fields[0].GetKind() == ringdv1.DataKind_DATA_KIND_NONE && len(fields[0].GetName()) >= orderBytes && r.Key.GetBucketType() == Type
+}
+
+// IsRun reports whether a record is a run, or the deletion of one. The record after a run must not be restored before it.
+func IsRun(r *ringdv1.Record) bool { return IsPart(r) && string(r.Entry.GetElement()) != keyElement }
+
+// Name returns the name of the Redis key of a part.
+func Name(part *ringdv1.Record) string { return string(part.Entry.Fields[0].Name[orderBytes:]) }
+
+// Names returns the names of the Redis keys in the value of a small group. Package group describes that form, which never changes.
+func Names(value []byte) (names []string) {
+	rest, isGroup := bytes.CutPrefix(value, []byte("R\x01"))
+	next := func(t protowire.Type) (field []byte) {
+		if n := protowire.ConsumeFieldValue(0, t, rest); n >= 0 {
+			field, rest = rest[:n], rest[n:]
+		} else {
+			isGroup = false
+		}
+		return field
+	}
+	next(protowire.VarintType) // the time
+	for count, _ := protowire.ConsumeVarint(next(protowire.VarintType)); count > 0 && isGroup; count-- {
+		name, _ := protowire.ConsumeString(next(protowire.BytesType))
+		names = append(names, name)
+		for _, t := range [...]protowire.Type{protowire.Fixed64Type, protowire.VarintType, protowire.BytesType} { // stamp, expiry, value
+			next(t)
+		}
+	}
+	if !isGroup {
+		return nil
+	}
+	return names
+}

@@ -1,0 +1,226 @@
+package redis
+
+import (
+	"errors"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/format/resp"
+	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/request"
+)
+
+const (
+	// A blocking command whose tries fail without effect is tried every retryEvery, for retryFor at most. That outlasts the loss of
+	// a member. Then the client had better ask another one.
+	retryEvery = 250 * time.Millisecond
+	retryFor   = 10 * time.Second
+	// Long timeouts end together, at multiples of timeoutStep, as they do in an idle Redis. To rouse an idle member costs more than
+	// to answer a client.
+	timeoutStep = 100 * time.Millisecond
+	// wantBytes is about the memory that the member needs for each key of a waiter.
+	wantBytes = 400
+)
+
+// unblocked is the error with which CLIENT UNBLOCK ends a wait. It has the reply to the blocking command.
+type unblocked struct{ resp.Reply }
+
+func (unblocked) Error() string { return "the client was unblocked" }
+
+// blockage is the part of a connection that other goroutines use while it waits for an element.
+type blockage struct {
+	isBlocked, isRoused atomic.Bool
+	// The connection holds mu during a blocking command, except while it sleeps. So no try can succeed after CLIENT UNBLOCK has.
+	mu struct {
+		sync.Mutex
+		verdict error // nil, or unblocked
+	}
+}
+
+// A blocked is a blocking command that is under way.
+type blocked struct {
+	*conn
+	args    []string
+	touched footprint
+	// deadline is zero if there is none.
+	deadline time.Time
+	waiter   *request.RedisWaiter
+}
+
+// block carries out a command that may wait. The commands behind it wait too.
+func (c *conn) block(wait command.Wait, args []string, touched footprint) {
+	if c.settle(); c.wave.doubts(touched) {
+		c.reply(afterDoubt)
+		return
+	}
+	b := blocked{conn: c, args: args, touched: touched, deadline: c.server.deadlineAfter(wait.Timeout)}
+	reply, err := b.carryOut(wait)
+	switch verdict, isUnblocked := errors.AsType[unblocked](err); {
+	case err == nil:
+		c.reply(reply)
+	case isUnblocked:
+		c.reply(verdict.Reply)
+	case errors.Is(err, errHungUp): // the command has taken nothing, so the client may send it to another member
+		c.end()
+	default:
+		c.reply(request.RedisFailure(err))
+	}
+}
+
+// deadlineAfter returns when a wait that begins now ends, or zero for a timeout of 0.
+func (s *Server) deadlineAfter(timeout time.Duration) time.Time {
+	if timeout == 0 {
+		return time.Time{}
+	}
+	end := clock.Now().Sub(s.began) + timeout
+	if timeout >= 5*timeoutStep {
+		end = end.Truncate(timeoutStep) + timeoutStep
+	}
+	return s.began.Add(end)
+}
+
+func (b *blocked) carryOut(wait command.Wait) (_ resp.Reply, err error) {
+	b.blockage.mu.Lock()
+	defer b.finish()
+	if err = b.in.reserve(len(wait.Wants) * wantBytes); err == nil && len(wait.Questions) > 0 {
+		wait, err = b.pin(wait)
+	}
+	if err != nil {
+		return resp.Reply{}, err
+	}
+	asked := request.RedisCall{DB: b.profile.db, Commands: [][]string{b.args}}
+	if b.waiter, err = b.session.AwaitRedis(b.server.ctx, &asked, wait.Wants, b.rouse); err != nil {
+		return resp.Reply{}, err
+	}
+	for mustTry := !b.waiter.MaySleepAtOnce(); ; mustTry = true {
+		if mustTry {
+			replies, err := b.insist(b.args)
+			if err != nil {
+				return resp.Reply{}, err
+			}
+			if reply := replies[0]; reply.Kind != resp.KindNull && reply.Kind != resp.KindNullArray {
+				return reply, nil
+			}
+		}
+		b.blockage.isRoused.Store(false)
+		b.waiter.Sleep(mustTry)
+		if err := b.sleep(b.deadline); err != nil {
+			return resp.Reply{}, err
+		}
+		if b.endsBy(clock.Now()) && b.waiter.Leave() {
+			return resp.NullArray(), nil
+		}
+	}
+}
+
+// pin asks the questions of a wait, and rewrites the command by their replies.
+func (b *blocked) pin(wait command.Wait) (command.Wait, error) {
+	replies, err := b.insist(wait.Questions...)
+	if err != nil {
+		return wait, err
+	}
+	b.args = wait.Pin(b.args, replies)
+	pinned, _ := command.Named(b.args[0]).Wait(b.profile.db, b.args)
+	return pinned, nil
+}
+
+func (b *blocked) endsBy(t time.Time) bool { return !b.deadline.IsZero() && !t.Before(b.deadline) }
+
+// insist tries commands until they succeed, or their failure is worth sending. Unlike conn.run, it reads the connection in each
+// pause, so that it takes nothing for a client that has hung up.
+func (b *blocked) insist(commands ...[]string) ([]resp.Reply, error) {
+	for began, hasDrained := clock.Now(), false; ; {
+		one := b.newCall(b.touched)
+		one.Commands, one.isRetry = commands, hasDrained
+		if b.try([]*call{one}); one.err == nil {
+			return one.take(0, len(commands)), nil
+		}
+		next := clock.Now()
+		switch waited := next.Sub(began); {
+		case errors.Is(one.err, errNoRoom) && !hasDrained:
+			b.out.drain()
+			hasDrained = true
+		case isBusy(one.err) && waited < busyFor:
+			next = next.Add(busyPause(waited))
+		default:
+			b.noteFailure(one)
+			next = next.Add(retryEvery)
+			if !strings.HasPrefix(request.RedisFailure(one.err).Text, "UNAVAILABLE ") || b.endsBy(next) || next.Sub(began) > retryFor {
+				return nil, one.err
+			}
+		}
+		b.leave() // a waiter at another member may do better
+		b.blockage.isRoused.Store(false)
+		if err := b.sleep(next); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// leave takes the command out of the queues of its keys, if it has come so far.
+func (b *blocked) leave() {
+	if b.waiter != nil {
+		b.waiter.Leave()
+	}
+}
+
+// sleep returns at a time, which may be zero for never, or when the connection is roused. After an error, the command must not try.
+func (b *blocked) sleep(until time.Time) error {
+	if !b.blockage.isBlocked.Swap(true) {
+		b.server.blocked.Add(1)
+	}
+	b.blockage.mu.Unlock()
+	b.out.flush()
+	err := b.in.readAhead(until, &b.blockage.isRoused)
+	if b.blockage.mu.Lock(); b.blockage.mu.verdict != nil {
+		return b.blockage.mu.verdict
+	}
+	return err
+}
+
+// rouse ends the sleep of a connection. It would break any other read, so only its waiter and CLIENT UNBLOCK may call it.
+func (c *conn) rouse() {
+	c.blockage.isRoused.Store(true)
+	_ = c.raw.SetReadDeadline(clock.Now())
+}
+
+// finish ends the command, and releases the lock. Nobody rouses the connection afterwards.
+func (b *blocked) finish() {
+	defer b.blockage.mu.Unlock()
+	b.leave()
+	if b.blockage.mu.verdict = nil; b.blockage.isBlocked.Swap(false) {
+		b.server.blocked.Add(-1)
+	}
+}
+
+// unblock answers CLIENT UNBLOCK. It reaches the connections that CLIENT LIST shows.
+func (c *conn) unblock(args []string) resp.Reply {
+	verdict := unblocked{resp.NullArray()}
+	if len(args) > 1 && strings.EqualFold(args[1], "error") {
+		verdict.Reply = resp.Error("UNBLOCKED client unblocked via CLIENT UNBLOCK")
+	} else if len(args) > 1 && !strings.EqualFold(args[1], "timeout") {
+		return resp.Error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
+	}
+	id, ok := resp.ParseInteger(args[0])
+	if !ok {
+		return command.ErrNotInteger.Reply()
+	}
+	c.server.mu.Lock()
+	other := c.server.mu.conns[id]
+	c.server.mu.Unlock()
+	if other == nil || other.mode != c.mode {
+		return resp.Integer(0)
+	}
+	other.blockage.mu.Lock()
+	defer other.blockage.mu.Unlock()
+	// A connection that is blocked does not change its profile.
+	if !other.blockage.isBlocked.Load() || other.blockage.mu.verdict != nil || other.profile.user != c.profile.user {
+		return resp.Integer(0)
+	}
+	other.blockage.mu.verdict = verdict
+	other.rouse()
+	return resp.Integer(1)
+}

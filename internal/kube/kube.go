@@ -1,0 +1,184 @@
+// Package kube tells a member that runs in a pod of a StatefulSet what Kubernetes wants of that StatefulSet. It only
+// reads, with the pod's service account.
+package kube
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// AccountDir is where Kubernetes mounts the files of a pod's service account: token, ca.crt and namespace.
+const AccountDir = "/var/run/secrets/kubernetes.io/serviceaccount"
+
+const (
+	// answerWithin bounds a request. A working API server answers within milliseconds.
+	answerWithin = 5 * time.Second
+	// answerBytesMax bounds an answer. Kubernetes stores no object above 1.5 MiB.
+	answerBytesMax = 4 << 20
+)
+
+// ErrRefused says that the API server does not know the service account, or that the account lacks the right.
+var ErrRefused = errors.New("the API server refuses the pod's service account")
+
+var errNotFound = errors.New("not found")
+
+// Pod is a pod of a StatefulSet. It is safe for concurrent use.
+type Pod struct {
+	// Namespace and Set name the StatefulSet.
+	Namespace, Set string
+	// Ordinal is the number at the end of the pod's name.
+	Ordinal int
+
+	api, accountDir string
+}
+
+var podName = regexp.MustCompile(`^([a-z0-9][a-z0-9.-]*)-(0|[1-9][0-9]{0,8})$`)
+
+// SplitName returns the StatefulSet and the ordinal of the pod with a name. It reports false if no StatefulSet gives
+// that name to a pod.
+func SplitName(name string) (set string, ordinal int, ok bool) {
+	parts := podName.FindStringSubmatch(name)
+	if parts == nil {
+		return "", 0, false
+	}
+	ordinal, _ = strconv.Atoi(parts[2]) // at most nine digits
+	return parts[1], ordinal, true
+}
+
+// Open returns the pod with a name. It checks the files of the service account, and sends no request. Api is the
+// host:port of the API server. If api or accountDir is empty, Open takes what Kubernetes gives to every pod.
+func Open(name, api, accountDir string) (*Pod, error) {
+	p := &Pod{api: api, accountDir: cmp.Or(accountDir, AccountDir)}
+	var ok bool
+	if p.Set, p.Ordinal, ok = SplitName(name); !ok {
+		return nil, fmt.Errorf("%q is not the name of a StatefulSet's pod, such as ringd-0", name)
+	}
+	if api == "" {
+		host, port := os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")
+		if host == "" || port == "" {
+			return nil, errors.New("KUBERNETES_SERVICE_HOST or KUBERNETES_SERVICE_PORT is not set, so this is no pod")
+		}
+		p.api = net.JoinHostPort(host, port)
+	}
+	var err error
+	if p.Namespace, err = p.accountFile("namespace"); err == nil {
+		_, _, err = p.credentials()
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the pod needs a mounted service account (automountServiceAccountToken): %w", err)
+	}
+	return p, nil
+}
+
+// StatefulSet is what Kubernetes wants of a StatefulSet.
+type StatefulSet struct {
+	// Deleted is true if the StatefulSet is gone or being deleted. The other fields are 0 then.
+	Deleted bool
+	// Replicas is the number of pods, and First the lowest of their ordinals.
+	Replicas, First int
+}
+
+// HasPlace reports whether Kubernetes keeps a pod with an ordinal running.
+func (s StatefulSet) HasPlace(ordinal int) bool {
+	return s.First <= ordinal && ordinal < s.First+s.Replicas
+}
+
+// object has the fields that this package reads of StatefulSets, namespaces, nodes and errors.
+type object struct {
+	Kind     string
+	Message  string
+	Metadata struct {
+		DeletionTimestamp string
+		Labels            map[string]string
+	}
+	Spec struct {
+		Replicas *int
+		Ordinals struct{ Start int }
+	}
+}
+
+// StatefulSet reads the pod's StatefulSet. The error may wrap ErrRefused.
+func (p *Pod) StatefulSet(ctx context.Context) (StatefulSet, error) {
+	o, err := p.get(ctx, "/apis/apps/v1/namespaces/"+p.Namespace+"/statefulsets/"+p.Set)
+	switch {
+	case errors.Is(err, errNotFound), err == nil && o.Metadata.DeletionTimestamp != "":
+		return StatefulSet{Deleted: true}, nil
+	case err == nil && (o.Kind != "StatefulSet" || o.Spec.Replicas == nil):
+		err = errors.New("the answer is no StatefulSet")
+	case err == nil:
+		return StatefulSet{Replicas: *o.Spec.Replicas, First: o.Spec.Ordinals.Start}, nil
+	}
+	return StatefulSet{}, fmt.Errorf("reading the StatefulSet %s/%s: %w", p.Namespace, p.Set, err)
+}
+
+// NamespaceDeleted reports whether the pod's namespace is known to be being deleted. The StatefulSet does not show that,
+// because Kubernetes deletes the pods of a namespace first. Without the right to get the namespace, the result is false.
+func (p *Pod) NamespaceDeleted(ctx context.Context) bool {
+	o, err := p.get(ctx, "/api/v1/namespaces/"+p.Namespace)
+	return err == nil && o.Metadata.DeletionTimestamp != ""
+}
+
+func (p *Pod) get(ctx context.Context, path string) (o object, err error) {
+	token, roots, err := p.credentials()
+	if err != nil {
+		return o, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerWithin)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, (&url.URL{Scheme: "https", Host: p.api, Path: path}).String(), nil)
+	if err != nil {
+		return o, err
+	}
+	request.Header.Set("Authorization", "Bearer "+token)
+	request.Header.Set("Accept", "application/json")
+	// A bare transport uses no proxy and follows no redirect, so the token goes only to the API server.
+	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true}
+	answer, err := transport.RoundTrip(request)
+	if err != nil {
+		return o, err
+	}
+	defer answer.Body.Close()
+	err = json.NewDecoder(io.LimitReader(answer.Body, answerBytesMax)).Decode(&o)
+	switch code := answer.StatusCode; {
+	case code == http.StatusOK:
+		return o, err
+	case code == http.StatusNotFound && o.Kind == "Status": // A proxy's own 404 says nothing about the object.
+		return o, errNotFound
+	case code == http.StatusUnauthorized, code == http.StatusForbidden:
+		return o, fmt.Errorf("%w: %d %.300q", ErrRefused, code, o.Message)
+	}
+	return o, fmt.Errorf("the API server answers %d %.300q", answer.StatusCode, o.Message)
+}
+
+// credentials reads the token and the trusted CAs. Kubernetes replaces both files while the pod runs.
+func (p *Pod) credentials() (token string, roots *x509.CertPool, err error) {
+	pem, err := p.accountFile("ca.crt")
+	if err != nil {
+		return "", nil, err
+	}
+	if roots = x509.NewCertPool(); !roots.AppendCertsFromPEM([]byte(pem)) {
+		return "", nil, fmt.Errorf("%s has no certificate", filepath.Join(p.accountDir, "ca.crt"))
+	}
+	token, err = p.accountFile("token")
+	return token, roots, err
+}
+
+func (p *Pod) accountFile(name string) (string, error) {
+	content, err := os.ReadFile(filepath.Join(p.accountDir, name))
+	return strings.TrimSpace(string(content)), err
+}

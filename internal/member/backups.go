@@ -1,0 +1,44 @@
+package member
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/ringd/ringd/internal/backup/objects"
+	"github.com/ringd/ringd/internal/backup/vault"
+	"github.com/ringd/ringd/internal/member/backups"
+	"github.com/ringd/ringd/internal/request"
+)
+
+func (c *Config) vault() vault.Config {
+	return vault.Config{
+		Location: c.BackupTo, KeyFile: c.BackupKeyFile,
+		Credentials: objects.Credentials{File: c.BackupCredentialsFile, Metadata: c.BackupMetadataCredentials},
+	}
+}
+
+// checkBackups reads the keys and the credentials for backups. It does not contact the store, which may be down.
+func (c *Config) checkBackups() error {
+	switch {
+	case c.vault() == vault.Config{} && len(c.BackupSkipBucketTypes) == 0:
+		return nil
+	case c.BackupTo == "":
+		return errors.New("--backup-to is missing, which the other --backup flags need: name s3://BUCKET/PREFIX, or a directory")
+	case c.BackupKeyFile == "":
+		return errors.New(`--backup-to without --backup-key-file: backups are encrypted, and "ringctl backup init" makes the key`)
+	}
+	v, err := vault.Open(c.vault())
+	if err != nil {
+		return fmt.Errorf("--backup-to: %w", err)
+	}
+	v.Close()
+	return nil
+}
+
+func (m *Member) newBackups() *backups.Service {
+	return backups.New(backups.Config{
+		Vault: m.config.vault(), Skipped: m.config.BackupSkipBucketTypes, Self: m.dir.ID(), Node: m.node, Serves: ownSite{m}.Serves, Logger: m.config.Logger,
+	})
+}
+
+func (m *Member) makeBackups() { m.backups.Run(request.OwnWork(m.ctx), m.client) }

@@ -1,0 +1,160 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/event"
+)
+
+const (
+	// stepEvery is how often a member checks whether a run is due, and how its own run is doing.
+	stepEvery = time.Second
+	// changeWithin bounds one change of the agreed state.
+	changeWithin = 5 * time.Second
+	// unheardMax is how long a runner goes on without a report that has arrived. It stops before its claim lapses.
+	unheardMax = lapseAfter - 2*changeWithin
+	// stalledMax is how long a run may read nothing. It has room for a large page at the lowest transfer_rate.
+	stalledMax = 5 * time.Minute
+	// stopWithin is how long a member that stops waits for its cancelled run.
+	stopWithin = 500 * time.Millisecond
+)
+
+var (
+	errRestarted = errors.New("its run was interrupted")
+	errClaimLost = errors.New("another member has taken over")
+	errStalled   = fmt.Errorf("its run has made no progress for %v", stalledMax)
+)
+
+// Run makes backups through c whenever it is this member's turn, until ctx ends.
+func (s *Service) Run(ctx context.Context, c *client.Client) {
+	if !s.hasVault() {
+		return
+	}
+	var last *run
+	clock.Every(ctx, stepEvery, func() {
+		if b := s.config.Node.State().Backups; b.Runner == s.config.Self {
+			s.release(ctx, b.Run, last)
+		} else if last == nil || last.hasReturned() {
+			if claimed, ok := s.claim(ctx); ok {
+				last = s.start(ctx, c, claimed)
+				s.supervise(ctx, last)
+			}
+		}
+	})
+	if last != nil {
+		select {
+		case <-last.returned:
+		case <-time.After(stopWithin):
+		}
+	}
+}
+
+// claim claims the next run if it is due, and reports whether the member has it.
+func (s *Service) claim(ctx context.Context) (_ state.Backups, ok bool) {
+	// due returns an empty command unless a run is due.
+	due := func(*state.State) (state.Command, error) {
+		now := s.look()
+		b := now.agreed.Backups
+		if s.config.Serves() != nil || !now.agreed.Ring.HasOwners() || !now.isDue(b.Runner.IsZero() || s.config.Node.Alive()[b.Runner]) {
+			return state.Command{}, nil
+		}
+		claim := state.ClaimBackup{ID: s.config.Self, At: now.now.wall.UTC(), Run: b.Run, Reports: b.Reports}
+		return state.Command{ClaimBackup: &claim}, now.agreed.CheckBackups()
+	}
+	command, err := due(nil)
+	if command.ClaimBackup != nil && err == nil {
+		ctx, cancel := context.WithTimeout(ctx, changeWithin)
+		defer cancel()
+		err = s.config.Node.Change(ctx, due) // decides again, in the leader's state
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.mu.claimError = ""; err != nil {
+		s.mu.claimError = "no run can begin: " + err.Error()
+	}
+	b := s.config.Node.State().Backups
+	return b, b.Runner == s.config.Self
+}
+
+// supervise reports on a run until it has ended, or has to be cancelled. It leaves the last report in r.
+func (s *Service) supervise(ctx context.Context, r *run) {
+	err := s.follow(ctx, r)
+	r.cancel()
+	if ctx.Err() != nil {
+		return
+	}
+	r.final = r.report()
+	r.final.HasEnded, r.final.Error = true, s.describe(err)
+	switch {
+	case r.final.Made.Run == 0:
+		event.BackupFailed.Report(s.config.Logger, "error", err)
+	case err != nil:
+		event.BackupsNotRemoved.Report(s.config.Logger, "error", err)
+	}
+	s.release(ctx, r.number, r)
+}
+
+// follow returns the error with which a run has ended, or the reason for which it must not go on.
+func (s *Service) follow(ctx context.Context, r *run) error {
+	var sent state.ReportBackup
+	for sentAt := clock.Now(); ; {
+		select {
+		case <-r.returned:
+			return r.err
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(stepEvery):
+		}
+		switch report := r.report(); {
+		case !s.config.Node.State().Backups.IsRunBy(r.number, s.config.Self):
+			return errClaimLost
+		case r.stalledFor() > stalledMax:
+			return errStalled
+		case report.Made.Run != sent.Made.Run || time.Since(sentAt) >= reportEvery:
+			if err := s.send(ctx, report); err == nil {
+				sent, sentAt = report, clock.Now()
+			} else if state.IsRefusal(err) {
+				return errClaimLost
+			} else if time.Since(sentAt) > unheardMax {
+				return fmt.Errorf("it could not renew its claim: %w", err)
+			}
+		}
+	}
+}
+
+// release gives up the member's claim on a run that is not going on. That is the run last, unless the member has restarted
+// since, or has never learned that its claim was granted. If the report fails, the next step sends it again.
+func (s *Service) release(ctx context.Context, number uint64, last *run) {
+	report := state.ReportBackup{ID: s.config.Self, Run: number, HasEnded: true, Error: s.describe(errRestarted)}
+	if last != nil && last.number == number {
+		report = last.final
+	}
+	s.mu.Lock()
+	if s.mu.schedule.failedRun = 0; report.Made.Run == 0 {
+		s.mu.schedule.failedRun = number
+	}
+	s.mu.Unlock()
+	_ = s.send(ctx, report)
+}
+
+func (s *Service) send(ctx context.Context, report state.ReportBackup) error {
+	ctx, cancel := context.WithTimeout(ctx, changeWithin)
+	defer cancel()
+	return s.config.Node.Apply(ctx, state.Command{ReportBackup: &report})
+}
+
+// describe returns an error of this member as the agreed state takes it.
+func (s *Service) describe(err error) string {
+	if err == nil {
+		return ""
+	}
+	text := fmt.Sprintf("member %s: %v", s.config.Node.State().NameOf(s.config.Self), err)
+	return strings.ToValidUTF8(text[:min(len(text), state.BackupErrorBytesMax)], "?")
+}

@@ -1,0 +1,111 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"github.com/ringd/ringd/api"
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/backup/vault"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// Config is what a Service needs of its member.
+type Config struct {
+	// Vault has no Location if the member makes no backups.
+	Vault vault.Config
+	// Skipped names the bucket types that backups leave out. They need not exist.
+	Skipped []string
+	Self    ring.MemberID
+	Node    *cluster.Node
+	// Serves returns an error unless the member takes requests.
+	Serves func() error
+	Logger *slog.Logger
+}
+
+// Service is one member's part in the backups of its cluster. It serves ringd.v1.Backups, and is safe for concurrent use.
+type Service struct {
+	ringdv1.UnimplementedBackupsServer
+	config Config
+	began  time.Time
+
+	mu struct {
+		sync.Mutex
+		schedule schedule
+		// claimError says why the member could not claim the run that is due.
+		claimError string
+	}
+}
+
+// New returns a service. It makes no backups until Run is called.
+func New(config Config) *Service { return &Service{config: config, began: clock.Now()} }
+
+func (s *Service) hasVault() bool { return s.config.Vault.Location != "" }
+
+// look returns a copy of the schedule that has observed the present state.
+func (s *Service) look() schedule {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.schedule.observe(s.config.Node.State(), moment{time.Since(s.began), clock.Wall()})
+	return s.mu.schedule
+}
+
+// Status returns how the backups are doing, or nil if the member knows of none that are wanted. Call it about once a second
+// while the member serves: that is how it learns when a backup was made.
+func (s *Service) Status() *ringdv1.BackupStatus {
+	now := s.look()
+	b := now.agreed.Backups
+	if b.Run == 0 && !s.hasVault() {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	out := &ringdv1.BackupStatus{
+		Last: backupTo(b.Last), AgeSeconds: now.age().Seconds(), Every: durationpb.New(now.agreed.Settings.BackupEvery),
+		Runs: b.Run, Failures: uint32(b.Failures), Error: cmp.Or(s.mu.claimError, b.Error), PruneError: b.PruneError,
+	}
+	if !b.Runner.IsZero() {
+		out.Runner = now.agreed.NameOf(b.Runner)
+	}
+	return out
+}
+
+func backupTo(b state.Backup) *ringdv1.VerifiedBackup {
+	if b.Run == 0 {
+		return nil
+	}
+	return &ringdv1.VerifiedBackup{
+		Run: b.Run, Number: uint32(b.Number), Kind: b.Kind, Started: timestamppb.New(b.Started), Ended: timestamppb.New(b.Ended), SizeBytes: uint64(b.Bytes),
+	}
+}
+
+// AskForBackup implements ringdv1.BackupsServer.
+func (s *Service) AskForBackup(ctx context.Context, _ *ringdv1.AskForBackupRequest) (*ringdv1.AskForBackupResponse, error) {
+	if err := s.config.Serves(); err != nil {
+		return nil, api.StatusOf(err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, changeWithin)
+	defer cancel()
+	out := new(ringdv1.AskForBackupResponse)
+	err := s.config.Node.Change(ctx, func(agreed *state.State) (state.Command, error) {
+		if agreed.Backups.Run == 0 && !s.hasVault() {
+			return state.Command{}, replica.Errorf(replica.KindPrecondition, "the cluster has no place for backups: start its members with --backup-to")
+		}
+		out.Run = agreed.Backups.Run + 1
+		return state.Command{AskBackup: &state.AskBackup{Run: out.Run}}, cmp.Or(agreed.CheckOwners(), agreed.CheckBackups())
+	})
+	if err != nil {
+		return nil, api.StatusOf(err)
+	}
+	return out, nil
+}

@@ -1,0 +1,138 @@
+package member
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/backup/vault"
+	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
+	"github.com/ringd/ringd/replica"
+)
+
+func newBackupKey(t *testing.T) string {
+	path := filepath.Join(t.TempDir(), "key")
+	must(t, vault.AddKey(path))
+	return path
+}
+
+func TestBackupFlagsAreChecked(t *testing.T) {
+	t.Parallel()
+	key, missing := newBackupKey(t), filepath.Join(t.TempDir(), "missing")
+	for _, c := range []struct{ to, key, credentials, want string }{
+		{"", key, "", "--backup-to is missing"},
+		{"dir", "", "", "without --backup-key-file"},
+		{"dir", missing, "", "reading the keys"},
+		{"s4://bucket", key, "", "s3://BUCKET/PREFIX"},
+		{"s3://bucket?endpoint=http://127.0.0.1:1", key, missing, "reading the credentials"},
+	} {
+		config := configOf(t, "a")
+		config.BackupTo, config.BackupKeyFile, config.BackupCredentialsFile = c.to, c.key, c.credentials
+		says(t, config.Validate(), c.want)
+	}
+}
+
+// Accounts are on. Member a stores the data, and has a wrong key. Member b has the right one, and stores nothing.
+func TestScheduledBackups(t *testing.T) {
+	t.Parallel()
+	ca, place := proctest.NewCA(t), vault.Config{Location: t.TempDir(), KeyFile: newBackupKey(t)}
+	v, err := vault.Open(place)
+	must(t, err)
+	defer v.Close()
+	must(t, errOf(v.Mark(t.Context())))
+	start := func(name, keyFile string, join ...string) *Member {
+		c := securedConfig(t, ca, name, join...)
+		c.BackupTo, c.BackupKeyFile, c.Alarms.Patience = place.Location, keyFile, 0.01
+		c.BackupSkipBucketTypes = []string{"cache", "absent"}
+		return startConfig(t, c)
+	}
+	a := start("a", newBackupKey(t))
+	commitAll(t, a, nil)
+	set := func(name, value string) {
+		wait.For(t, name, func(ctx context.Context) error {
+			return errOf(a.Client().Admin().UpdateSettings(ctx, &ringdv1.UpdateSettingsRequest{Values: map[string]string{name: value}}))
+		})
+	}
+	await := func(what string, holds func(b *ringdv1.BackupStatus, alarm string) bool) {
+		t.Helper()
+		wait.For(t, what, func(ctx context.Context) error {
+			h, err := a.Client().Monitor().Health(ctx, new(ringdv1.HealthRequest))
+			alarm := ""
+			for _, raised := range h.GetAlarms() {
+				if raised.Name == "backup_stale" {
+					alarm = raised.Detail
+				}
+			}
+			if err == nil && !holds(h.Backups, alarm) {
+				err = fmt.Errorf("the health is %v", h)
+			}
+			return err
+		})
+	}
+	put := func(key string, size int) {
+		wait.For(t, "a put", func(ctx context.Context) error {
+			return errOf(a.Client().Bucket("b").Put(ctx, key, []byte(strings.Repeat("v", size))))
+		})
+	}
+	put("small", 1)
+	agree(t, func() error {
+		return a.Apply(t.Context(), state.Command{CreateBucketType: new(replica.NewBucketType("cache", 1))})
+	})
+	wait.For(t, "a put into the cache", func(ctx context.Context) error {
+		return errOf(a.Client().BucketType("cache").Bucket("b").Put(ctx, "k", []byte("v")))
+	})
+	set("backup_every", "1s")
+	await("the alarm names the wrong key", func(_ *ringdv1.BackupStatus, alarm string) bool {
+		return strings.Contains(alarm, "no backup has succeeded") && strings.Contains(alarm, "another key")
+	})
+
+	b := start("b", place.KeyFile, a.Endpoints().GRPC)
+	await("b makes backups in turn", func(b *ringdv1.BackupStatus, alarm string) bool {
+		return b.GetLast().GetKind() == "changes" && alarm == ""
+	})
+	wait.Until(t, "a serves the metrics of b's backups", func() bool { return metric(t, a.observer.registry, "backup_size_bytes") > 0 })
+	equal(t, "the interval in the metrics", metric(t, a.observer.registry, "backup_interval_seconds"), 1)
+	equal(t, "the audit log of b", secured{Member: b}.auditText(t), "")
+
+	// b stops in a run that would take minutes. Member a has the right key by then.
+	set("backup_every", "0")
+	await("the last run has ended", func(b *ringdv1.BackupStatus, _ string) bool { return b.GetEvery().GetSeconds() == 0 && b.Runner == "" })
+	key, err := os.ReadFile(place.KeyFile)
+	must(t, err)
+	must(t, os.WriteFile(a.config.BackupKeyFile, key, 0o600))
+	set("transfer_rate", "64KiB")
+	for i := range 4 {
+		put(fmt.Sprint(i), 1<<20)
+	}
+	asked, err := ringdv1.NewBackupsClient(a.Client().Conn()).AskForBackup(t.Context(), new(ringdv1.AskForBackupRequest))
+	must(t, err)
+	wait.Until(t, "the run begins", func() bool { return a.State().Backups.Run == asked.Run })
+	runner, config := a, a.config
+	if a.State().Backups.Runner == b.dir.ID() {
+		runner, config = b, b.config
+	}
+	set("backup_every", "1h")
+	stop(t, runner)
+	config.Listen, config.Gossip, config.Logger = runner.Endpoints().GRPC, runner.Endpoints().Gossip, discard
+	if restarted := startConfig(t, config); runner == a {
+		a = restarted
+	}
+	set("transfer_rate", "1GiB")
+	await("the backup is made after all", func(b *ringdv1.BackupStatus, _ string) bool { return b.GetLast().GetRun() > asked.Run })
+
+	all, err := v.AllSeries(t.Context())
+	must(t, err)
+	made, faults, err := all[0].Verify(t.Context(), nil)
+	must(t, err)
+	equal(t, "faults", len(faults), 0)
+	last := made[len(made)-1]
+	equal(t, "the number", last.Number(), a.State().Backups.Last.Number)
+	equal(t, "the records", last.Totals.Records, 5)
+	equal(t, "the changed records", last.Totals.Changed, 4)
+}

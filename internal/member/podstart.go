@@ -1,0 +1,92 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/datadir"
+	"github.com/ringd/ringd/internal/kube"
+)
+
+// This file has what a member in a pod does at its start. cluster/DESIGN.md has the reasons.
+
+// founderPods is how many pods, from ordinal 0 on, may create a cluster.
+const founderPods = 3
+
+// withPodRules returns c with the rules by which a pod enters its cluster. Outside a pod, it changes nothing.
+func (f *foundation) withPodRules(c cluster.Config) cluster.Config {
+	pod := f.config.pod
+	if pod == nil {
+		return c
+	}
+	c.Succeeds, c.GiveUpAfter, c.NeverFounds = true, f.config.giveUpAfter, pod.Ordinal >= founderPods
+	c.Hosts = func(ctx context.Context) ([]string, error) {
+		set, err := pod.StatefulSet(ctx)
+		if err == nil && !set.HasPlace(pod.Ordinal) {
+			err = fmt.Errorf("the StatefulSet %s has no place for this pod", pod.Set)
+		}
+		return podNames(pod.Set, set), err
+	}
+	return c
+}
+
+// podsMax bounds the pods that a member looks for, so that a mistyped number of replicas costs no memory.
+const podsMax = 10_000
+
+// podNames returns the names of the pods that a StatefulSet wants.
+func podNames(name string, set kube.StatefulSet) (names []string) {
+	for i := range min(set.Replicas, podsMax) {
+		names = append(names, fmt.Sprintf("%s-%d", name, set.First+i))
+	}
+	return names
+}
+
+// setAside makes the data directory of a pod whose member is out of the cluster fit for a new member.
+func setAside(c Config) error {
+	dir, err := cluster.OpenDir(c.DataDir, c.Name)
+	if err != nil {
+		return err
+	}
+	kept, err := datadir.SetAside(c.DataDir, dir.ID())
+	switch err = errors.Join(err, dir.Close()); {
+	case err != nil:
+		return err
+	case kept == "":
+		event.DirectoryRenewed.Report(c.Logger, "directory", c.DataDir)
+	default:
+		event.DirectorySetAside.Report(c.Logger, "directory", kept)
+	}
+	return nil
+}
+
+// deleteIfSalvaged deletes a directory that this member has set aside, if a salvage has brought in all of it. That
+// excludes a strict key with another value in the cluster: after a loss of data, the directory may have the newer one.
+func (f *foundation) deleteIfSalvaged(directory string, p api.SalvageProgress) error {
+	if p.PartitionsDone < p.PartitionsTotal || p.LastError != nil || len(p.PartitionsLeft)+p.ObjectsLeft+p.RecordsDamaged+p.StrictKeysMissing+p.StrictKeysDiffering > 0 {
+		return nil
+	}
+	for _, former := range datadir.FormerDirs(f.config.DataDir) {
+		if former.Path == filepath.Clean(directory) {
+			return former.Delete()
+		}
+	}
+	return nil
+}
+
+// dropStagedLeave takes back a leave that an earlier pod of this name has staged, and could not commit. Otherwise the next
+// member that joins would commit it. Other members stage their own changes again.
+func (e *elastic) dropStagedLeave() {
+	// If this fails, the member leaves at the next commit, and then joins anew.
+	_ = e.node.Change(e.joining, func(s *state.State) (state.Command, error) {
+		if !s.Staged[e.dir.ID()].Leave || s.StagedByPerson() != "" {
+			return state.Command{}, nil
+		}
+		return state.Command{Unstage: &state.Unstage{}}, nil
+	})
+}

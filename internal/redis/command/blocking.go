@@ -1,0 +1,164 @@
+package command
+
+import (
+	"math"
+	"time"
+
+	"github.com/ringd/ringd/internal/format/resp"
+	"github.com/ringd/ringd/internal/redis/value"
+)
+
+// The function of a blocking command never waits. It replies with null if there is nothing to take, which is all that happens in a
+// transaction or a script. A connection waits instead, as the command's Wait says, and executes the command again.
+
+// A Wait says what a blocking command waits for.
+type Wait struct {
+	// Wants are in the order of the command's keys. Any one of them ends the wait.
+	Wants []Want
+	// Timeout is 0 for a wait without end.
+	Timeout time.Duration
+	// Questions are commands to be executed first, if the request has a $. The request that Pin returns then takes its place.
+	Questions [][]string
+
+	open []int // the argument that each question is about
+}
+
+// A Want is what a waiter needs of one key. An element that serves one waiter serves any other with an equal want.
+type Want struct {
+	Key
+	Type value.Type
+	// XREAD wants the entries of a stream After an id. XREADGROUP, which IsByGroup, wants those that its Group has not got yet.
+	After     value.StreamID
+	IsByGroup bool
+	Group     string
+}
+
+// Blocks reports whether the command may wait.
+func (r *Row) Blocks() bool { return r.wait != nil }
+
+// Wait returns how a request waits in a database. It reports false if the request does not wait, or has wrong arguments.
+func (r *Row) Wait(db int, args []string) (Wait, bool) {
+	if !r.Blocks() {
+		return Wait{}, false
+	}
+	c := call{Execution: &Execution{DB: db}, row: r, args: args}
+	w := r.wait(&c)
+	return w, !c.failed() && len(w.Wants) > 0
+}
+
+// Supply returns how many waiters with a want the keyspace could serve. The error is a [Refusal] if the key has another type.
+func (x *Execution) Supply(w Want) (int, error) {
+	c := call{Execution: x, row: &Row{}, draft: Draft{Base: x.Keyspace}}
+	count, err := c.run(func(c *call) resp.Reply { return resp.Integer(c.supply(w)) })
+	return int(count.Integer), err
+}
+
+func (c *call) supply(w Want) int {
+	entry := c.entry(w.Key)
+	c.require(!entry.exists() || entry.Value.Type() == w.Type || w.IsByGroup, errWrongType)
+	switch {
+	case w.Type == value.TypeStream:
+		return c.streamSupply(w)
+	case !entry.exists():
+		return 0
+	}
+	return entry.Value.Len()
+}
+
+var (
+	keysAndTimeout        = KeyPositions{First: 1, Last: -2, Step: 1}
+	timeoutAndCountedKeys = KeyPositions{counter: 2}
+)
+
+// blocking returns the row of a command that takes an element, or waits for one.
+func blocking(name string, arity int, keys KeyPositions, wait func(*call) Wait, take function) *Row {
+	return writes(name, arity, keys, func(c *call) resp.Reply {
+		wait(c) // checks the arguments
+		return take(c)
+	}).with(Recent).waits(wait)
+}
+
+func (r *Row) waits(wait func(*call) Wait) *Row {
+	r.wait = wait
+	return r
+}
+
+// waitFor returns a wait for elements in the keys from argument first up to, but without, argument end.
+func (c *call) waitFor(t value.Type, first, end int, timeout time.Duration) Wait {
+	w := Wait{Timeout: timeout}
+	for i := first; i < end; i++ {
+		w.Wants = append(w.Wants, Want{Key: c.key(i), Type: t})
+	}
+	return w
+}
+
+// timeout returns argument i, which counts seconds.
+func (c *call) timeout(i int) time.Duration {
+	seconds, _ := c.longDouble(c.args[i], "ERR timeout is not a float or out of range").Float64()
+	milliseconds := math.Ceil(seconds * 1000)
+	c.require(milliseconds >= 0, "ERR timeout is negative")
+	c.require(milliseconds < math.MaxInt64, "ERR timeout is out of range")
+	return timeoutOf(int64(milliseconds))
+}
+
+// timeoutOf shortens a timeout to a century, so that it can be added to a time.
+func timeoutOf(milliseconds int64) time.Duration {
+	const century = 100 * 365 * 24 * time.Hour
+	return time.Duration(min(milliseconds, century.Milliseconds())) * time.Millisecond
+}
+
+// waitForAny reads the arguments of BLPOP and BZPOPMIN.
+func waitForAny(t value.Type) func(*call) Wait {
+	return func(c *call) Wait {
+		last := len(c.args) - 1
+		return c.waitFor(t, 1, last, c.timeout(last))
+	}
+}
+
+// fromFirst returns a function that pops from the first key that exists. Its reply is that key, and the elements of pop's reply.
+func fromFirst(pop func(c *call, i int) resp.Reply) function {
+	return func(c *call) resp.Reply {
+		for i := 1; i < len(c.args)-1; i++ {
+			if c.exists(i) {
+				return resp.Array(append([]resp.Reply{resp.Bulk(c.args[i])}, pop(c, i).Elements...)...)
+			}
+		}
+		return resp.NullArray()
+	}
+}
+
+func bpop(from end) function {
+	return fromFirst(func(c *call, i int) resp.Reply { return resp.Bulks(c.popElements(i, from, 1)) })
+}
+
+func bzpop(from end) function {
+	return fromFirst(func(c *call, i int) resp.Reply { return c.popMembers(i, from, 1) })
+}
+
+// waitForCounted reads the arguments of BLMPOP and BZMPOP.
+func waitForCounted(t value.Type, frontName, backName string) func(*call) Wait {
+	return func(c *call) Wait {
+		args := c.args
+		c.args = args[1:]
+		keys, _, _ := c.multiPop(frontName, backName)
+		c.args = args
+		return c.waitFor(t, 3, 3+keys, c.timeout(1))
+	}
+}
+
+// afterTimeout returns a function that passes the arguments behind the timeout to f.
+func afterTimeout(f function) function {
+	return func(c *call) resp.Reply {
+		c.args = c.args[1:]
+		return f(c)
+	}
+}
+
+// waitToMove reads the arguments of BLMOVE and BRPOPLPUSH.
+func waitToMove(c *call) Wait {
+	last := len(c.args) - 1
+	for i := 3; i < last; i++ {
+		c.end(i, "left", "right")
+	}
+	return c.waitFor(value.TypeList, 1, 2, c.timeout(last))
+}

@@ -1,0 +1,155 @@
+package command
+
+import (
+	"iter"
+	"math"
+
+	"github.com/ringd/ringd/internal/format/resp"
+	"github.com/ringd/ringd/internal/redis/value"
+)
+
+// A streamRead is the arguments of XREAD or XREADGROUP.
+type streamRead struct {
+	blocks  bool
+	timeout int64 // in milliseconds
+	count   int64 // for each stream
+
+	byGroup         bool
+	group, consumer string
+	noAck           bool
+
+	// First is the argument of the first key, and keys their number. As many ids follow them.
+	first, keys int
+}
+
+// streamRead reads no key, and leaves the ids to its caller. After an error, the result has no keys.
+func (c *call) streamRead() streamRead {
+	r, hasGroup := streamRead{count: math.MaxInt64, byGroup: c.row.Is(Write)}, false
+	onlyByGroup := func(option string) {
+		if !r.byGroup {
+			c.fail(refusalf("ERR The %s option is only supported by XREADGROUP. You called XREAD instead.", option))
+		}
+	}
+	for i := 1; c.has(i) && r.first == 0; i++ {
+		switch word := c.word(i); {
+		case word == "block" && c.has(i+1):
+			i++
+			r.blocks, r.timeout = true, c.atLeast(i, math.MinInt64, "ERR timeout is not an integer or out of range")
+			c.require(r.timeout >= 0, "ERR timeout is negative")
+			c.require(r.timeout <= math.MaxInt64-c.milliseconds(), "ERR timeout is out of range")
+		case word == "count" && c.has(i+1):
+			i++
+			r.count = orAll(c.integer(i))
+		case word == "group" && c.has(i+2):
+			onlyByGroup("GROUP")
+			r.group, r.consumer, hasGroup, i = c.args[i+1], c.args[i+2], true, i+2
+		case word == "noack":
+			onlyByGroup("NOACK")
+			r.noAck = true
+		case word == "streams" && c.has(i+1):
+			r.first, r.keys = i+1, (len(c.args)-i-1)/2
+			if r.first+2*r.keys < len(c.args) {
+				c.fail(refusalf("ERR Unbalanced '%s' list of streams: for each stream key an ID or '%s' must be specified.", c.row.Name, r.newest()))
+			}
+		default:
+			c.fail(ErrSyntax)
+		}
+	}
+	c.require(r.first > 0, ErrSyntax)
+	if c.require(hasGroup == r.byGroup, "ERR Missing GROUP option for XREADGROUP"); c.failed() {
+		return streamRead{}
+	}
+	return r
+}
+
+// orAll returns a count for which 0 and less mean no limit.
+func orAll(count int64) int64 {
+	if count <= 0 {
+		return math.MaxInt64
+	}
+	return count
+}
+
+// newest returns the word that asks for new entries.
+func (r streamRead) newest() string {
+	if r.byGroup {
+		return ">"
+	}
+	return "$"
+}
+
+// keysOfStreamRead returns the keys of XREAD or XREADGROUP. It accepts options with wrong values.
+func keysOfStreamRead(args []string) []string {
+	for i := 1; i < len(args); i++ {
+		switch lower(args[i]) {
+		case "block", "count":
+			i++
+		case "group":
+			i += 2
+		case "streams":
+			rest := args[i+1:]
+			return rest[: len(rest)/2 : len(rest)/2]
+		}
+	}
+	return nil
+}
+
+// xread is XREAD and XREADGROUP. It never waits.
+func xread(c *call) resp.Reply {
+	r, found := c.streamRead(), []resp.Reply(nil)
+	for i := r.first; i < r.first+r.keys && c.goesOn(); i++ {
+		read := c.readAlone
+		if r.byGroup {
+			read = c.readByGroup
+		}
+		if entries, isServed := read(r, i); isServed {
+			found = append(found, resp.Bulk(c.args[i]), entries)
+		}
+	}
+	if len(found) == 0 {
+		return resp.NullArray()
+	}
+	return resp.PairedMap(found...)
+}
+
+// readBytesMax is after how many bytes a read ends, whatever its COUNT. Otherwise a large backlog would be refused on every try.
+const readBytesMax = 4 << 20
+
+// gatherPart is like gather, but ends once one stream has used up its share of readBytesMax. It always takes the first item.
+func gatherPart[T any](c *call, r streamRead, items iter.Seq[T], reply func(T) resp.Reply) resp.Reply {
+	limit := c.built + readBytesMax/r.keys
+	return gather(c, func(yield func(T) bool) {
+		items(func(item T) bool { return yield(item) && c.built < limit })
+	}, reply)
+}
+
+// readAlone reads the stream at the key in argument i.
+func (c *call) readAlone(r streamRead, i int) (_ resp.Reply, isServed bool) {
+	s, _ := load[value.Stream](c, i)
+	c.require(c.args[i+r.keys] != ">", "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.")
+	if c.args[i+r.keys] == r.newest() {
+		return resp.Reply{}, false
+	}
+	entries := s.After(c.streamID(i + r.keys)).First(r.count)
+	return gatherPart(c, r, entries.All(), entryReply), entries.Len() > 0
+}
+
+// readByGroup gives a consumer new entries of the stream at the key in argument i, or those again that it has not acknowledged.
+func (c *call) readByGroup(r streamRead, i int) (reply resp.Reply, isServed bool) {
+	s, g := c.streamAndGroup(i, r.group, " in XREADGROUP with GROUP option")
+	c.require(c.args[i+r.keys] != "$", "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this "+
+		"consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set.")
+	after := value.MaxStreamID // which Redis takes for ">" too
+	if c.args[i+r.keys] != r.newest() {
+		after = c.streamID(i + r.keys)
+	}
+	v := c.visit(s, g, r.consumer)
+	if after == value.MaxStreamID {
+		deliver := func(e value.StreamEntry) resp.Reply { return v.deliver(e, r.noAck) }
+		reply = gatherPart(c, r, s.After(g.Last).First(r.count).All(), deliver)
+	} else {
+		reply = gatherPart(c, r, s.PendingAt(g, v.consumer, after.Next(), value.MaxStreamID).First(r.count).All(), v.deliverAgain)
+	}
+	v.end(i)
+	return reply, len(reply.Elements) > 0 || after != value.MaxStreamID
+}

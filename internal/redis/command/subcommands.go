@@ -1,0 +1,64 @@
+package command
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/ringd/ringd/internal/format/resp"
+)
+
+// subcommands are those of a command on keys, such as XGROUP, by their names. The key follows the subcommand. HELP is implied.
+type subcommands map[string]subcommand
+
+type subcommand struct {
+	arity    int // as Row.Arity
+	usage    string
+	function function // nil if ringd does not support it
+}
+
+// having returns the row with subcommands.
+func (r *Row) having(all subcommands) *Row {
+	r.subcommands = all
+	return r.with(Container)
+}
+
+// Subcommand reports whether Redis knows the subcommand of a request, and whether that takes so many arguments. Both hold for a
+// command whose subcommands, if any, are left to the front end.
+func (r *Row) Subcommand(args []string) (isKnown, takes bool) {
+	if r.subcommands == nil {
+		return true, true
+	}
+	if lower(args[1]) == "help" {
+		return true, len(args) == 2
+	}
+	sub, isKnown := r.subcommands[lower(args[1])]
+	return isKnown, fits(sub.arity, len(args))
+}
+
+func runSubcommand(c *call) resp.Reply {
+	sub, isKnown := c.row.subcommands[c.word(1)]
+	switch {
+	case !isKnown:
+		return c.row.help()
+	case sub.function == nil:
+		return c.fail(OwnRefusal("ERR ringd does not support " + strings.ToUpper(c.row.Name+" "+c.word(1))))
+	}
+	return sub.function(c)
+}
+
+func (r *Row) help() resp.Reply {
+	var lines []string
+	for _, name := range slices.Sorted(maps.Keys(r.subcommands)) {
+		if sub := r.subcommands[name]; sub.function != nil {
+			lines = append(lines, strings.ToUpper(r.Name+" "+name)+" "+sub.usage)
+		}
+	}
+	return arrayOf(lines, resp.Status)
+}
+
+func (c *call) requireSubcommandSyntax(condition bool) {
+	if !condition {
+		c.fail(refusalf("ERR unknown subcommand or wrong number of arguments for '%s'. Try %s HELP.", c.args[1], strings.ToUpper(c.row.Name)))
+	}
+}

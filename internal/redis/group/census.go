@@ -1,0 +1,67 @@
+package group
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/ringd/ringd/internal/redis/paged"
+	"github.com/ringd/ringd/internal/redis/value"
+)
+
+// A Census says which pages a state of a group needs, and which of its keys expire.
+//
+// A page is garbage if it was stored before a StepKeep began, and if a state that was read after the end of that step does not need it.
+// A runner's page can only come into use by the write of its round, whose condition fails after any other write.
+type Census struct {
+	// Expired has some keys whose time is over.
+	Expired []string
+	// NextExpiry is the earliest expiry of a key, or 0.
+	NextExpiry int64
+
+	named map[paged.PageID]struct{}
+	// writers has the transactions that hold locks. They may yet stage the pages that they have stored.
+	writers []uint64
+}
+
+// expiredMax bounds Census.Expired.
+const expiredMax = 100_000
+
+// Census counts the group at a time in Unix milliseconds. It loads the whole shelf, but no leaf of a value.
+func (g *Group) Census(now int64) (c Census, err error) {
+	defer paged.Catch(&err)
+	c.named = make(map[paged.PageID]struct{})
+	name := func(id paged.PageID) { c.named[id] = struct{}{} }
+	count := func(e Entry) {
+		if err == nil && e.IsPaged() {
+			var v value.Value
+			if v, err = e.valueIn(g.Pages); err == nil {
+				value.Pages(v, name)
+			}
+		}
+	}
+	paged.Visitor(func(s paged.Seq) { s.Pages(name) }).Map(g.shelf)
+	for e := range g.all() {
+		if count(e); e.ExpiresAt != 0 && (c.NextExpiry == 0 || e.ExpiresAt < c.NextExpiry) {
+			c.NextExpiry = e.ExpiresAt
+		}
+		if e.hasExpired(now) && len(c.Expired) < expiredMax {
+			c.Expired = append(c.Expired, strings.Clone(e.Name)) // or it would keep a page in memory
+		}
+	}
+	for _, in := range g.Ledger.Intents {
+		c.writers = append(c.writers, in.ID)
+		for _, e := range in.Claim.Writes {
+			count(e)
+		}
+	}
+	return c, err
+}
+
+// Needs reports whether the state names a page, or a later state may come to name it.
+func (c *Census) Needs(id paged.PageID) bool {
+	_, isNamed := c.named[id]
+	return isNamed || c.IsUndecided(id)
+}
+
+// IsUndecided reports whether a page is that of a transaction which has not ended.
+func (c *Census) IsUndecided(id paged.PageID) bool { return slices.Contains(c.writers, id.Writer) }

@@ -1,0 +1,64 @@
+package group
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ringd/ringd/internal/redis/paged"
+)
+
+// A Place is where a key stands in the order in which listings and backups read a group, which is that of the shelf. The zero value
+// is before all keys.
+type Place struct {
+	Hash uint32
+	Name string
+}
+
+// PlaceOf returns the place of a key.
+func PlaceOf(name string) Place { return Place{paged.HashOf(name), name} }
+
+// Next returns the first place after p.
+func (p Place) Next() Place { return Place{p.Hash, p.Name + "\x00"} }
+
+func (p Place) compare(other Place) int {
+	return cmp.Or(cmp.Compare(p.Hash, other.Hash), strings.Compare(p.Name, other.Name))
+}
+
+// HasShelf reports whether the group may have more keys than fit into memory.
+func (g *Group) HasShelf() bool { return g.shelf.Len() > 0 }
+
+// From yields the keys that exist at a time, from a place on. Their names may keep a page in memory.
+func (g *Group) From(start Place, now time.Time) iter.Seq2[Place, Entry] {
+	return func(yield func(Place, Entry) bool) {
+		pass := func(at Place, e Entry) bool { return at.compare(start) < 0 || !e.isLive(now) || yield(at, e) }
+		unshelved := slices.SortedFunc(slices.Values(g.entries), func(a, b Entry) int { return PlaceOf(a.Name).compare(PlaceOf(b.Name)) })
+		for item := range g.shelf.From(start.Hash) {
+			at := PlaceOf(item.Key)
+			for ; len(unshelved) > 0 && PlaceOf(unshelved[0].Name).compare(at) < 0; unshelved = unshelved[1:] {
+				if !pass(PlaceOf(unshelved[0].Name), unshelved[0]) {
+					return
+				}
+			}
+			if !pass(at, entryIn(item)) {
+				return
+			}
+		}
+		for _, e := range unshelved {
+			if !pass(PlaceOf(e.Name), e) {
+				return
+			}
+		}
+	}
+}
+
+// Adopt gives the keys that a transaction has locked the state that they have in its copy of the group.
+func (g *Group) Adopt(transaction uint64, copied *Group) {
+	if in := g.Ledger.IntentOf(transaction); in != nil {
+		for _, name := range in.Claim.names {
+			g.Put(copied.Entry(name))
+		}
+	}
+}

@@ -1,0 +1,106 @@
+package group
+
+import (
+	"slices"
+
+	"github.com/ringd/ringd/internal/redis/paged"
+	"github.com/ringd/ringd/internal/redis/value"
+)
+
+const (
+	// plainBytesMax is the size beyond which a value, or a group with several keys, gets pages.
+	plainBytesMax = 32 << 10
+	// shelvedBytesMax is plainBytesMax for a value in a group with a shelf.
+	shelvedBytesMax = 8 << 10
+)
+
+// HasPages reports whether the group may need pages.
+func (g *Group) HasPages() bool {
+	return g.KeptUntil != 0 || g.shelf.IsPaged() || ArePaged(g.entries) ||
+		slices.ContainsFunc(g.Ledger.Intents, func(in intent) bool { return ArePaged(in.Claim.Writes) })
+}
+
+// ArePaged reports whether any of the entries is paged.
+func ArePaged(entries []Entry) bool { return slices.ContainsFunc(entries, Entry.IsPaged) }
+
+// IsEdited reports whether the round has written or removed keys.
+func (r *Round) IsEdited() bool { return r.group.isEdited }
+
+// NeedsSettling reports whether Settle may have something to do.
+func (r *Round) NeedsSettling() bool {
+	return r.draft.HasPages && r.hasChanged && r.group.isEdited && (r.group.bytes > plainBytesMax || r.group.HasPages())
+}
+
+// Settle moves what has grown into pages, and then calls awaitPages, which returns once they are stored. After an error, the group is
+// as before. It is right to store it so, but it may be large.
+func (r *Round) Settle(awaitPages func() error) error {
+	settled := *r.group
+	err := settled.settle()
+	if failure := awaitPages(); err == nil {
+		err = failure
+	}
+	if err == nil {
+		*r.group = settled
+	}
+	return err
+}
+
+func (g *Group) settle() (err error) {
+	defer paged.Catch(&err)
+	bytesMax := plainBytesMax
+	if g.shelf.IsPaged() {
+		bytesMax = shelvedBytesMax
+	}
+	g.entries = slices.Clone(g.entries)
+	for i := range g.entries {
+		// A transaction builds on the pages of the keys that it has locked, so these must stay in use.
+		if e := &g.entries[i]; e.isFresh() && g.holderOf(e.Name) == nil {
+			if e.decoded = value.Settle(e.decoded, g.Pages, bytesMax); value.IsPaged(e.decoded) {
+				e.encoded = value.Append(nil, e.decoded)
+			}
+		}
+	}
+	g.bytes = SizeOf(g.entries)
+	g.settleShelf()
+	return nil
+}
+
+// SettleWrites returns the writes of a transaction to the group in the form in which it stages them. The caller then has to wait
+// until the pages are stored.
+func (g *Group) SettleWrites(writes []Entry) (settled []Entry, err error) {
+	defer paged.Catch(&err)
+	settled = slices.Clone(writes)
+	for i := range settled {
+		if e := &settled[i]; e.isFresh() {
+			e.decoded = value.Settle(e.decoded, g.Pages, plainBytesMax)
+		}
+	}
+	return Detached(settled), nil
+}
+
+// Detached returns entries that others may use, each with its own access to the pages of their group. It changes the slice.
+func Detached(entries []Entry) []Entry {
+	for i, e := range entries {
+		entries[i] = e.detached()
+	}
+	return entries
+}
+
+// BytesToCopy returns the size of those values among writes to the group whose pages are in another group.
+func (g *Group) BytesToCopy(writes []Entry) (bytes int) {
+	for _, e := range writes {
+		if e.isFresh() && !value.IsIn(e.decoded, g.Pages) {
+			bytes += e.decoded.Size()
+		}
+	}
+	return bytes
+}
+
+// keep takes a StepKeep.
+func (r *Round) keep(s *Step) Result {
+	if r.expire(s.Names...); s.KeepFor > 0 {
+		r.group.KeptUntil = max(r.group.KeptUntil, r.draft.Latest.Add(s.KeepFor).UnixMilli())
+	}
+	r.hasEffect = true
+	return Result{}
+}

@@ -1,0 +1,141 @@
+package group
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ringd/ringd/internal/redis/paged"
+	"github.com/ringd/ringd/internal/redis/value"
+)
+
+// restore takes a StepAdd or a StepReplace.
+func (r *Round) restore(s *Step) Result {
+	g, names := r.group, slices.Clone(s.Names)
+	for _, e := range s.Entries {
+		names = append(names, e.Name)
+	}
+	isFlush, holder := s.Kind == StepReplace && len(s.Names) == 0, g.holderOf(names...)
+	if isFlush && len(g.Ledger.Intents) > 0 {
+		holder = &g.Ledger.Intents[0]
+	}
+	if holder != nil {
+		return r.draft.blockedBy(holder)
+	}
+	r.expire(names...)
+	if i := slices.IndexFunc(s.Entries, func(e Entry) bool { return e.IsPaged() || e.Type() == value.TypePartial }); i >= 0 {
+		return Result{Outcome: r.restorePaged(s.Entries[i], s.Kind == StepReplace)}
+	}
+	if isFlush && g.shelf.IsPaged() {
+		g.shelf, g.isEdited, g.isFlushed, r.hasEffect = paged.Map{}, true, true, true
+	}
+	writes := slices.DeleteFunc(slices.Clone(s.Entries), func(e Entry) bool { return isSameKey(e, g.Entry(e.Name)) })
+	if s.Kind == StepReplace {
+		writes = append(r.removals(s), writes...)
+	}
+	if len(writes) == 0 {
+		return Result{Outcome: Equal}
+	}
+	if s.Kind == StepAdd {
+		if writes = slices.DeleteFunc(writes, func(e Entry) bool { return g.Entry(e.Name).HasValue() }); len(writes) == 0 {
+			return Result{Outcome: Kept}
+		}
+	}
+	if !r.hasRoomFor(writes) {
+		return Result{Outcome: TooLarge}
+	}
+	for _, e := range writes {
+		r.write(e)
+	}
+	return Result{}
+}
+
+// removals returns the writes that remove those of the live keys which a StepReplace concerns and does not bring. The last key
+// comes first, because a group removes its last entry fastest.
+func (r *Round) removals(s *Step) (writes []Entry) {
+	names := s.Names
+	if len(names) == 0 {
+		names = r.group.Names()
+	}
+	for _, name := range slices.Backward(names) {
+		if _, isBrought := search(s.Entries, name); !isBrought && r.group.Entry(name).HasValue() {
+			writes = append(writes, Entry{Name: name})
+		}
+	}
+	return writes
+}
+
+// Names returns the names of all keys of the group in order, also of those that have expired.
+func (g *Group) Names() (names []string) {
+	for e := range g.all() {
+		if e.HasValue() {
+			names = append(names, e.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+func isSameKey(a, b Entry) bool {
+	return a.Name == b.Name && a.ExpiresAt == b.ExpiresAt && bytes.Equal(a.appendValue(nil), b.appendValue(nil))
+}
+
+const (
+	// partialLife is how long the runs of a key wait for the next one.
+	partialLife = 10 * time.Minute
+	// partialPrefix makes a name its own tag, so no command looks for it in another group.
+	partialPrefix = "{}"
+)
+
+// partialName returns the name of the entry that gathers the runs of a paged key. Pages never change, so equal names mean equal runs.
+func partialName(e Entry) string {
+	digest := sha256.Sum256(e.appendValue(appendText(nil, e.Name)))
+	return partialPrefix + hex.EncodeToString(digest[:16])
+}
+
+// restorePaged restores a part of a paged key. The runs gather in an entry that expires, so their pages are collected like all others.
+// The last part turns that entry into the key. Each part may be repeated. The outcome is Aborted if an earlier one is missing.
+func (r *Round) restorePaged(part Entry, overwrite bool) Outcome {
+	g := r.group
+	decoded, _ := value.Decode(part.encoded, nil) // which fails for the roots of the key
+	run, isRun := decoded.(value.Partial)
+	if !isRun {
+		run.Of = partialName(part)
+	}
+	r.expire(run.Of)
+	present, gathered := g.Entry(part.Name), g.Entry(run.Of)
+	isSame := present.IsPaged() && (present.Stamp == gathered.Stamp || partialName(present) == run.Of)
+	switch {
+	case !strings.HasPrefix(run.Of, partialPrefix):
+		return Aborted
+	case isSame && present.ExpiresAt == part.ExpiresAt:
+		return Equal
+	case present.HasValue() && !overwrite:
+		return Kept
+	}
+	decoded, _ = gathered.valueIn(g.Pages)
+	partial, _ := decoded.(value.Partial)
+	gathered = Entry{Name: run.Of, ExpiresAt: g.time + partialLife.Milliseconds()}
+	switch {
+	case isRun && run.From > partial.Len():
+		return Aborted
+	case isRun:
+		if run.From == partial.Len() {
+			partial = partial.Join(run)
+		}
+		gathered.decoded = partial
+		r.write(gathered)
+		return Done
+	}
+	whole, isWhole := partial.Complete(part.encoded, g.Pages)
+	if !isWhole {
+		return Aborted
+	}
+	r.write(Entry{Name: part.Name, ExpiresAt: part.ExpiresAt, decoded: whole})
+	gathered.Stamp = g.Entry(part.Name).Stamp // a placeholder, by which a repeated part knows the key
+	g.Put(gathered)
+	return Done
+}

@@ -1,0 +1,83 @@
+package group
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+
+	"github.com/ringd/ringd/internal/redis/paged"
+)
+
+// A group with many keys keeps most of them on its *shelf*, a map in pages. A key leaves the shelf when it is written.
+
+const (
+	// A key of at least bulkyBytes returns to the shelf only after idleMax rounds without a write, while such keys have less than
+	// bulkyBytesMax together. Otherwise a busy one would cost a page in each round.
+	bulkyBytes    = 1 << 10
+	bulkyBytesMax = 64 << 10
+	idleMax       = 4
+)
+
+// shelved returns the entry that the shelf has of a key, which may be missing.
+func (g *Group) shelved(name string) Entry {
+	if data, ok := g.shelf.Get(name); ok {
+		return entryIn(paged.Item{Key: name, Data: data})
+	}
+	return Entry{Name: name}
+}
+
+func entryIn(item paged.Item) Entry { return (&decoder{rest: []byte(item.Data)}).nameless(item.Key) }
+
+func (g *Group) unshelve(name string) {
+	if _, isOff := search(g.entries, name); !isOff {
+		g.shelf = g.shelf.Without(name)
+	}
+}
+
+// all yields all entries, in no order.
+func (g *Group) all() iter.Seq[Entry] {
+	return func(yield func(Entry) bool) {
+		for _, e := range g.entries {
+			if !yield(e) {
+				return
+			}
+		}
+		g.shelf.All()(func(item paged.Item) bool { return yield(entryIn(item)) })
+	}
+}
+
+// settleShelf moves entries to the shelf, or gives the shelf up once the group has become small.
+func (g *Group) settleShelf() {
+	switch {
+	case !g.shelf.IsPaged() && (len(g.entries) < 2 || g.bytes <= plainBytesMax):
+		return
+	case g.shelf.Bytes()+g.bytes <= plainBytesMax/2:
+		g.entries, g.shelf = slices.Collect(g.all()), paged.Map{}
+	default:
+		g.shelveIdle()
+	}
+	slices.SortFunc(g.entries, compareNames)
+	g.bytes = SizeOf(g.entries)
+}
+
+// shelveIdle leaves the remaining entries in no order.
+func (g *Group) shelveIdle() {
+	rank := func(e Entry) int {
+		if e.IsPaged() { // such as a queue, which new jobs must not displace
+			return e.idle - idleMax
+		}
+		return e.idle
+	}
+	slices.SortFunc(g.entries, func(a, b Entry) int { return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.size(), b.size())) })
+	var kept []Entry
+	room := bulkyBytesMax
+	for e := range g.loadingEntries(g.entries) {
+		if size := e.size(); size >= bulkyBytes && size <= room && e.idle < idleMax {
+			e.idle++
+			kept, room = append(kept, e), room-size
+		} else {
+			g.shelf = g.shelf.With(e.Name, string(appendNameless(nil, e)))
+		}
+	}
+	g.entries, g.shelf = kept, paged.Into{Store: g.Pages}.Map(g.shelf)
+}

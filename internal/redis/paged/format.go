@@ -1,0 +1,130 @@
+package paged
+
+import (
+	"encoding/binary"
+	"errors"
+)
+
+// The stored forms are made of the numbers and texts of [Reader]:
+//
+//	page       the version, and a row
+//	root       1 if it is paged and otherwise 0, and a row
+//	row        the number of its pieces, and for each of them one of:
+//	             0, key and data as texts
+//	             1, a reference, and a span
+//	             2, and a span of the same page as the span before
+//	reference  writer, serial, level, count and bytes as numbers, and the beginning of the first key as a text
+//	span       from, count, skipped and bytes as numbers
+const pageVersion = 1
+
+const (
+	anItem = iota
+	aFirstSpan
+	aFurtherSpan
+)
+
+// ErrFormat says that bytes are damaged, or were written by a newer release.
+var ErrFormat = errors.New("not a Redis value of a known format")
+
+// A reference describes a page. The spans of one page in a row share their reference.
+type reference struct {
+	id           PageID
+	level        int
+	count, bytes int    // of all items, also those in further pages
+	first        string // the first firstBytesMax bytes of the first item's key
+}
+
+const firstBytesMax = 48
+
+// A Page is a decoded page. It is safe for concurrent use.
+type Page struct {
+	root  *node
+	bytes int
+}
+
+// DecodePage returns the page that was passed to [Store.Add]. The page does not refer to stored.
+func DecodePage(stored []byte) (*Page, error) {
+	r := Reader{Rest: string(stored)}
+	r.Expect(r.Number() == pageVersion)
+	root := r.row(true)
+	if r.IsDamaged || r.Rest != "" {
+		return nil, ErrFormat
+	}
+	return &Page{root, len(stored)}, nil
+}
+
+// Bytes returns the length of the stored form.
+func (p *Page) Bytes() int { return p.bytes }
+
+// IsLeaf reports whether the page names no other one.
+func (p *Page) IsLeaf() bool { return !p.root.hasSpans() }
+
+// Memory returns about how much memory the page takes.
+func (p *Page) Memory() int {
+	const nodeBytes = 80
+	return p.bytes + p.root.weight()*nodeBytes
+}
+
+// Append appends the stored form of the root. [Reader.Seq] reads it.
+func (s Seq) Append(buf []byte) []byte {
+	if s.IsPaged() {
+		return appendRow(append(buf, 1), s.pieces())
+	}
+	return appendRow(append(buf, 0), s.pieces())
+}
+
+// Append appends the stored form of the root. [Reader.Map] reads it.
+func (m Map) Append(buf []byte) []byte { return m.items.Append(buf) }
+
+func appendRow(buf []byte, pieces []piece) []byte {
+	buf = AppendNumbers(buf, len(pieces))
+	var page *reference
+	for _, p := range pieces {
+		switch {
+		case p.span == nil:
+			buf = AppendText(AppendText(append(buf, anItem), p.Key), p.Data)
+			continue
+		case p.span.page != page:
+			page = p.span.page
+			buf = binary.AppendUvarint(binary.AppendUvarint(append(buf, aFirstSpan), page.id.Writer), uint64(page.id.Serial))
+			buf = AppendText(AppendNumbers(buf, page.level, page.count, page.bytes), page.first)
+		default:
+			buf = append(buf, aFurtherSpan)
+		}
+		buf = AppendNumbers(buf, p.span.from, p.span.count, p.span.skipped, p.span.bytes)
+	}
+	return buf
+}
+
+// Seq reads a root.
+func (r *Reader) Seq() (s Seq) {
+	if r.upTo(1) == 1 && r.Expect(r.Source != nil) {
+		s.source = r.Source
+	}
+	s.root = r.row(s.IsPaged())
+	return s
+}
+
+// Map reads a root.
+func (r *Reader) Map() Map { return Map{r.Seq()} }
+
+func (r *Reader) row(mayHaveSpans bool) *node {
+	const pieceBytesMin, levelMax = 3, 32
+	nodes := make([]node, r.upTo(len(r.Rest)/pieceBytesMin))
+	var page *reference
+	for i := range nodes {
+		kind := r.upTo(aFurtherSpan)
+		if kind == anItem {
+			nodes[i].Item = Item{r.Text(), r.Text()}
+			continue
+		}
+		if kind == aFirstSpan {
+			page = &reference{PageID{r.Number(), uint32(r.Number())}, r.upTo(levelMax), r.Int(), r.Int(), r.Text()}
+		}
+		s := &span{page, r.Int(), r.Int(), r.Int(), r.Int()}
+		if r.Expect(mayHaveSpans && page != nil && s.count > 0 && s.from+s.count <= page.count) {
+			nodes[i].span = s
+		}
+	}
+	return link(nodes)
+}

@@ -1,0 +1,25 @@
+package paged
+
+// Concat returns the sequence with further items, which must not be paged.
+func (s Seq) Concat(more Seq) Seq {
+	s.root = treeOf(append(s.pieces(), more.pieces()...))
+	return s
+}
+
+// Graft is a Mover that replaces each paged sequence. It gets the inner sequence of a map.
+type Graft struct {
+	// Replace returns a sequence that needs no pages but those of Source.
+	Replace func(Seq) Seq
+	Source  Source
+}
+
+// Seq implements [Mover].
+func (g Graft) Seq(s Seq) Seq {
+	if !s.IsPaged() {
+		return s
+	}
+	return Seq{g.Replace(s).root, g.Source}
+}
+
+// Map implements [Mover].
+func (g Graft) Map(m Map) Map { return Map{g.Seq(m.items)} }

@@ -1,0 +1,112 @@
+package paged
+
+import (
+	"encoding/binary"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/cespare/xxhash/v2"
+)
+
+// A Map is items with distinct keys. The zero value is empty.
+//
+// A map in memory is ordered by its keys. A paged one is ordered by their hashes, so that a number can serve as the cursor of a scan.
+type Map struct {
+	// items has the hash in front of each key if it is paged.
+	items Seq
+}
+
+const hashBytes = 4
+
+// HashOf returns the number by which a paged map orders a key. It is a part of the stored format.
+func HashOf(key string) uint32 { return uint32(xxhash.Sum64String(key) >> 32) }
+
+func withHash(hash uint32, key string) string {
+	return string(binary.BigEndian.AppendUint32(make([]byte, 0, hashBytes), hash)) + key
+}
+
+// MapOf returns the map of items that are in memory, and whose keys ascend.
+func MapOf(items Seq) Map { return Map{items} }
+
+// Len returns the number of items.
+func (m Map) Len() int { return m.items.Len() }
+
+// Bytes is like [Seq.Bytes].
+func (m Map) Bytes() int { return m.items.Bytes() }
+
+// IsPaged is like [Seq.IsPaged].
+func (m Map) IsPaged() bool { return m.items.IsPaged() }
+
+// HasPages reports whether any item is in a page.
+func (m Map) HasPages() bool { return m.items.root.hasSpans() }
+
+// At returns the item at a position of the map's order.
+func (m Map) At(i int) Item { return m.plain(m.items.At(i)) }
+
+// All yields the items in the map's order.
+func (m Map) All() iter.Seq[Item] { return m.From(0) }
+
+// From yields the items of a paged map whose hashes are at least the given one. Of another map it yields all.
+func (m Map) From(hash uint32) iter.Seq[Item] {
+	return func(yield func(Item) bool) {
+		from := 0
+		if m.IsPaged() && hash > 0 {
+			from = m.items.Seek(withHash(hash, ""))
+		}
+		m.items.walk(from, m.Len(), false, func(item Item) bool { return yield(m.plain(item)) })
+	}
+}
+
+// Get returns the data of a key.
+func (m Map) Get(key string) (data string, found bool) {
+	_, item, found := m.find(key)
+	return item.Data, found
+}
+
+// With returns the map with an item, which replaces one of the same key.
+func (m Map) With(key, data string) Map {
+	i, item, found := m.find(key)
+	if item.Data = data; found {
+		return Map{m.items.Replace(i, item)}
+	}
+	return Map{m.items.Insert(i, item)}
+}
+
+// Without returns the map without a key.
+func (m Map) Without(key string) Map {
+	if i, _, found := m.find(key); found {
+		return Map{m.items.Remove(i)}
+	}
+	return m
+}
+
+// find returns the position that a key has or would have, and its item as m.items has it or would have it.
+func (m Map) find(key string) (position int, _ Item, found bool) {
+	if m.IsPaged() {
+		key = withHash(HashOf(key), key)
+	}
+	if position = m.items.Seek(key); position < m.Len() {
+		if item := m.items.At(position); item.Key == key {
+			return position, item, true
+		}
+	}
+	return position, Item{Key: key}, false
+}
+
+func (m Map) plain(item Item) Item {
+	if m.IsPaged() {
+		item.Key = item.Key[min(hashBytes, len(item.Key)):]
+	}
+	return item
+}
+
+// sortedBy returns the items in memory, with the keys that rename gives them, and in the order of those.
+func (m Map) sortedBy(rename func(key string) string) Seq {
+	items := make([]Item, 0, m.Len())
+	for item := range m.All() {
+		items = append(items, Item{rename(item.Key), item.Data})
+	}
+	slices.SortFunc(items, func(a, b Item) int { return strings.Compare(a.Key, b.Key) })
+	return SeqOf(len(items), func(i int) Item { return items[i] })
+}

@@ -1,0 +1,53 @@
+package paged
+
+import "slices"
+
+// A Mover does the same to each sequence and map that a value consists of.
+type Mover interface {
+	Seq(Seq) Seq
+	Map(Map) Map
+}
+
+// Visitor is a Mover that only looks. It gets the inner sequence of a map.
+type Visitor func(Seq)
+
+// Seq implements [Mover].
+func (v Visitor) Seq(s Seq) Seq {
+	v(s)
+	return s
+}
+
+// Map implements [Mover].
+func (v Visitor) Map(m Map) Map { return Map{v.Seq(m.items)} }
+
+// IntoMemory is a Mover that loads all items, so that the result has no pages.
+type IntoMemory struct{}
+
+// Seq implements [Mover].
+func (IntoMemory) Seq(s Seq) Seq {
+	items := slices.Collect(s.All())
+	return SeqOf(len(items), func(i int) Item { return items[i] })
+}
+
+// Map implements [Mover].
+func (IntoMemory) Map(m Map) Map { return Map{m.sortedBy(func(key string) string { return key })} }
+
+// Into is a Mover that adds pages to a store until the root is small. It copies the pages that are in another source.
+type Into struct{ Store Store }
+
+// Seq implements [Mover].
+func (into Into) Seq(s Seq) Seq {
+	w, pieces := writer{Seq{source: into.Store}, into.Store}, s.pieces()
+	if !s.IsIn(into.Store) {
+		w.copyPages(s, pieces)
+	}
+	return Seq{treeOf(w.fitRoot(pieces)), into.Store}
+}
+
+// Map implements [Mover].
+func (into Into) Map(m Map) Map {
+	if !m.IsPaged() {
+		m.items = m.sortedBy(func(key string) string { return withHash(HashOf(key), key) })
+	}
+	return Map{into.Seq(m.items)}
+}

@@ -1,0 +1,187 @@
+package paged
+
+// A piece is an item, unless it has a span.
+type piece struct {
+	Item
+	span *span
+}
+
+// A span is some consecutive items of a page.
+type span struct {
+	page           *reference
+	from, count    int // in items
+	skipped, bytes int // of the items before from, and of those in the span
+}
+
+// spanBytes is about what a span takes in a root or a page, without the reference.
+const spanBytes = 10
+
+// measure returns the number of the piece's items, their bytes, and the bytes of the piece itself.
+func (p *piece) measure() (count, bytes, held int) {
+	if p.span != nil {
+		return p.span.count, p.span.bytes, spanBytes
+	}
+	bytes = p.size()
+	return 1, bytes, bytes
+}
+
+// A node is a weight-balanced binary tree of pieces, which are addressed by the positions of their items. Nil is the empty tree.
+// A change copies only the path to the changed piece.
+type node struct {
+	piece
+	left, right *node // neither weighs more than imbalanceMax times the other
+	// These are sums over the node and both subtrees.
+	count, bytes int
+	pieces, held int32
+}
+
+// Hirai and Yamamoto ("Balancing weight-balanced trees") prove that with these two numbers, one single or double
+// rotation restores the balance after each insertion or removal.
+const (
+	imbalanceMax        = 3
+	doubleRotationRatio = 2
+)
+
+// treeOf returns the tree of some pieces, in one allocation.
+func treeOf(pieces []piece) *node {
+	nodes := make([]node, len(pieces))
+	for i := range pieces {
+		nodes[i].piece = pieces[i]
+	}
+	return link(nodes)
+}
+
+// link makes a tree of nodes that have nothing but their pieces.
+func link(nodes []node) *node {
+	if len(nodes) == 0 {
+		return nil
+	}
+	mid := len(nodes) / 2
+	return nodes[mid].adopt(link(nodes[:mid]), link(nodes[mid+1:]))
+}
+
+// adopt gives a new node its subtrees.
+func (t *node) adopt(left, right *node) *node {
+	count, bytes, held := t.measure()
+	t.left, t.right, t.count, t.bytes, t.pieces, t.held = left, right, count, bytes, 1, int32(held)
+	for _, sub := range [...]*node{left, right} {
+		if sub != nil {
+			t.count, t.bytes, t.pieces, t.held = t.count+sub.count, t.bytes+sub.bytes, t.pieces+sub.pieces, t.held+sub.held
+		}
+	}
+	return t
+}
+
+func join(left *node, p piece, right *node) *node { return (&node{piece: p}).adopt(left, right) }
+
+// balance is like join, for subtrees that are out of balance by at most one piece.
+func balance(left *node, p piece, right *node) *node {
+	switch {
+	case right.weight() > imbalanceMax*left.weight():
+		inner := right.left
+		if inner.weight() < doubleRotationRatio*right.right.weight() {
+			return join(join(left, p, inner), right.piece, right.right)
+		}
+		return join(join(left, p, inner.left), inner.piece, join(inner.right, right.piece, right.right))
+	case left.weight() > imbalanceMax*right.weight():
+		inner := left.right
+		if inner.weight() < doubleRotationRatio*left.left.weight() {
+			return join(left.left, left.piece, join(inner, p, right))
+		}
+		return join(join(left.left, left.piece, inner.left), inner.piece, join(inner.right, p, right))
+	}
+	return join(left, p, right)
+}
+
+func (t *node) len() int {
+	if t == nil {
+		return 0
+	}
+	return t.count
+}
+
+func (t *node) size() int {
+	if t == nil {
+		return 0
+	}
+	return t.bytes
+}
+
+func (t *node) weight() int {
+	if t == nil {
+		return 1
+	}
+	return int(t.pieces) + 1
+}
+
+func (t *node) hasSpans() bool {
+	return !t.visit(0, t.len(), false, func(p *piece, _, _ int) bool { return p.span == nil })
+}
+
+// own returns the positions of the node's own piece, as the bounds of a slice.
+func (t *node) own() (from, to int) { return t.left.len(), t.count - t.right.len() }
+
+// find returns the piece that has position i, the number of its items before i, and the bytes of all earlier pieces.
+func (t *node) find(i int) (_ *piece, offset, bytesBefore int) {
+	for {
+		switch from, to := t.own(); {
+		case i < from:
+			t = t.left
+		case i >= to:
+			i, bytesBefore, t = i-to, bytesBefore+t.bytes-t.right.size(), t.right
+		default:
+			return &t.piece, i - from, bytesBefore + t.left.size()
+		}
+	}
+}
+
+// replace puts p in place of the piece that has position i.
+func (t *node) replace(i int, p piece) *node {
+	switch from, to := t.own(); {
+	case i < from:
+		return join(t.left.replace(i, p), t.piece, t.right)
+	case i >= to:
+		return join(t.left, t.piece, t.right.replace(i-to, p))
+	}
+	return join(t.left, p, t.right)
+}
+
+// insert adds a piece at position i, which is not inside a span.
+func (t *node) insert(i int, p piece) *node {
+	if t == nil {
+		return join(nil, p, nil)
+	}
+	if _, to := t.own(); i >= to {
+		return balance(t.left, t.piece, t.right.insert(i-to, p))
+	}
+	return balance(t.left.insert(i, p), t.piece, t.right)
+}
+
+// remove drops the piece that has position i.
+func (t *node) remove(i int) *node {
+	switch from, to := t.own(); {
+	case i < from:
+		return balance(t.left.remove(i), t.piece, t.right)
+	case i >= to:
+		return balance(t.left, t.piece, t.right.remove(i-to))
+	case t.right == nil:
+		return t.left
+	}
+	next, _, _ := t.right.find(0)
+	return balance(t.left, *next, t.right.remove(0))
+}
+
+// visit calls yield with each piece that has positions in [from, to), and with those positions as offsets into the piece.
+func (t *node) visit(from, to int, isBackward bool, yield func(p *piece, from, to int) bool) bool {
+	if t == nil || to <= 0 || from >= t.count {
+		return true
+	}
+	begin, end := t.own()
+	first, firstAt, last, lastAt := t.left, 0, t.right, end
+	if isBackward {
+		first, firstAt, last, lastAt = last, lastAt, first, firstAt
+	}
+	return first.visit(from-firstAt, to-firstAt, isBackward, yield) &&
+		(max(from, begin) >= min(to, end) || yield(&t.piece, max(from, begin)-begin, min(to, end)-begin)) &&
+		last.visit(from-lastAt, to-lastAt, isBackward, yield)
+}

@@ -1,0 +1,242 @@
+package paged
+
+import (
+	"iter"
+	"strings"
+)
+
+// An Item is an element of a sequence.
+type Item struct {
+	// Key is what [Seq.Seek] compares. It may be empty in a sequence that is only addressed by position.
+	Key  string
+	Data string
+}
+
+func (i *Item) size() int { return TextSize(i.Key) + TextSize(i.Data) }
+
+// A Seq is a sequence of items. Positions count from 0, and have to be in range. The zero value is empty.
+type Seq struct {
+	root *node
+	// source has the pages. It is nil unless the sequence was moved [Into] a store.
+	source Source
+}
+
+// SeqOf returns the sequence of the items that item returns for 0 to count-1.
+func SeqOf(count int, item func(i int) Item) Seq {
+	nodes := make([]node, count)
+	for i := range nodes {
+		nodes[i].Item = item(i)
+	}
+	return Seq{root: link(nodes)}
+}
+
+// Len returns the number of items.
+func (s Seq) Len() int { return s.root.len() }
+
+// Bytes returns the size of all items: the sum of [TextSize] of their keys and their data.
+func (s Seq) Bytes() int { return s.root.size() }
+
+// Held returns about how many bytes the root has. That is Bytes for a sequence without pages.
+func (s Seq) Held() int {
+	if s.root == nil {
+		return 0
+	}
+	return int(s.root.held)
+}
+
+// IsPaged reports whether the sequence belongs to a store. It may still be so small that it has no pages.
+func (s Seq) IsPaged() bool { return s.source != nil }
+
+// IsIn reports whether the sequence needs no pages but those of source.
+func (s Seq) IsIn(source Source) bool { return s.source == nil || s.source == source }
+
+// open returns the items of a page.
+func (s Seq) open(page *reference) Seq { return Seq{s.load(page).root, s.source} }
+
+func (s Seq) load(page *reference) *Page {
+	loaded, err := s.source.Load(page.id)
+	if check(err); loaded.root.len() != page.count {
+		check(ErrFormat)
+	}
+	return loaded
+}
+
+// At returns the item at a position. The item keeps no page in memory.
+func (s Seq) At(i int) Item {
+	p, offset, _ := s.root.find(i)
+	if p.span == nil {
+		return p.Item
+	}
+	for p.span != nil {
+		p, offset, _ = s.load(p.span.page).root.find(p.span.from + offset)
+	}
+	return Item{strings.Clone(p.Key), strings.Clone(p.Data)}
+}
+
+// BytesBefore returns the size of the items before a position, which may be Len.
+func (s Seq) BytesBefore(i int) int {
+	if i == s.Len() {
+		return s.Bytes()
+	}
+	p, offset, bytes := s.root.find(i)
+	if offset == 0 {
+		return bytes
+	}
+	return bytes + s.open(p.span.page).BytesBefore(p.span.from+offset) - p.span.skipped
+}
+
+// All yields the items in order.
+func (s Seq) All() iter.Seq[Item] { return s.Between(0, s.Len()) }
+
+// Between yields the items from one position up to, but without, another.
+func (s Seq) Between(from, to int) iter.Seq[Item] {
+	return func(yield func(Item) bool) { s.walk(from, to, false, yield) }
+}
+
+// Backward yields the items of Between in reverse.
+func (s Seq) Backward(from, to int) iter.Seq[Item] {
+	return func(yield func(Item) bool) { s.walk(from, to, true, yield) }
+}
+
+func (s Seq) walk(from, to int, isBackward bool, yield func(Item) bool) bool {
+	return s.root.visit(from, to, isBackward, func(p *piece, from, to int) bool {
+		if p.span == nil {
+			return yield(p.Item)
+		}
+		page := s.load(p.span.page)
+		if meter, ok := s.source.(Meter); ok {
+			check(meter.Count(p.span.page.id, page))
+		}
+		return Seq{page.root, s.source}.walk(p.span.from+from, p.span.from+to, isBackward, yield)
+	})
+}
+
+// Seek returns the number of items whose keys are below key. The keys have to ascend.
+func (s Seq) Seek(key string) int { return (&search{Seq: s, key: key}).below(s.root) }
+
+// A search is one Seek in one root or page.
+type search struct {
+	Seq
+	key string
+	// inPage is the result of Seek in the page that was last opened. Several spans in a row may be of that page.
+	page   *reference
+	inPage int
+}
+
+func (s *search) below(t *node) int {
+	if t == nil {
+		return 0
+	}
+	from, to := t.own()
+	if t.span == nil && t.Key >= s.key || t.span != nil && !s.mayBeginBelow(t.span) {
+		return s.below(t.left)
+	}
+	if later := s.below(t.right); later > 0 || t.span == nil {
+		return to + later
+	}
+	if s.page != t.span.page {
+		s.page, s.inPage = t.span.page, s.open(t.span.page).Seek(s.key)
+	}
+	if s.inPage <= t.span.from {
+		return s.below(t.left)
+	}
+	return min(from+s.inPage-t.span.from, to)
+}
+
+// mayBeginBelow reports whether the first key of a span can be below the key that is sought. It is exact for the page that was last
+// opened. Otherwise a search would visit each span of that page, and a large command can split a page into thousands.
+func (s *search) mayBeginBelow(of *span) bool {
+	if of.page == s.page {
+		return of.from < s.inPage
+	}
+	return s.beginsBelow(of.page)
+}
+
+// beginsBelow reports whether the first key of a page is below the key that is sought.
+func (s *search) beginsBelow(page *reference) bool {
+	if len(page.first) == firstBytesMax && strings.HasPrefix(s.key, page.first) {
+		return s.open(page).At(0).Key < s.key
+	}
+	return page.first < s.key
+}
+
+// Insert returns the sequence with a further item, which has position i.
+func (s Seq) Insert(i int, item Item) Seq {
+	s.root = s.split(i).root.insert(i, piece{Item: item})
+	return s
+}
+
+// Replace returns the sequence with another item at a position.
+func (s Seq) Replace(i int, item Item) Seq {
+	s.root = s.split(i).split(i+1).root.replace(i, piece{Item: item})
+	return s
+}
+
+// Remove returns the sequence without the item at a position.
+func (s Seq) Remove(i int) Seq { return s.Cut(i, i+1) }
+
+// Cut returns the sequence without the items from one position up to, but without, another. It loads only the pages at both ends.
+func (s Seq) Cut(from, to int) Seq {
+	const removalCost = 16 // in pieces that could be copied instead
+	if to-from > 1 && (to-from)*removalCost > s.root.weight() {
+		s.root = treeOf(s.appendPieces(s.appendPieces(nil, 0, from), to, s.Len()))
+	} else if from < to {
+		s = s.split(from).split(to)
+		for left := s.Len() - (to - from); s.Len() > left; {
+			s.root = s.root.remove(from)
+		}
+	}
+	return s
+}
+
+// split returns the same items, such that position i is not inside a span.
+func (s Seq) split(i int) Seq {
+	if s.source == nil || i == s.Len() {
+		return s
+	}
+	if p, offset, _ := s.root.find(i); offset > 0 {
+		s.root = s.root.replace(i, s.clip(p, 0, offset)).insert(i, s.clip(p, offset, p.span.count))
+	}
+	return s
+}
+
+// clip returns the part of a piece from one offset up to, but without, another.
+func (s Seq) clip(p *piece, from, to int) piece {
+	if p.span == nil || to-from == p.span.count {
+		return *p
+	}
+	whole, page := p.span, s.open(p.span.page)
+	begin, end := whole.skipped, whole.skipped+whole.bytes
+	if from > 0 {
+		begin = page.BytesBefore(whole.from + from)
+	}
+	if to < whole.count {
+		end = page.BytesBefore(whole.from + to)
+	}
+	return piece{span: &span{whole.page, whole.from + from, to - from, begin, end - begin}}
+}
+
+// appendPieces appends the pieces that have the items from one position up to, but without, another.
+func (s Seq) appendPieces(pieces []piece, from, to int) []piece {
+	s.root.visit(from, to, false, func(p *piece, from, to int) bool {
+		pieces = append(pieces, s.clip(p, from, to))
+		return true
+	})
+	return pieces
+}
+
+func (s Seq) pieces() []piece { return s.appendPieces(make([]piece, 0, s.root.weight()), 0, s.Len()) }
+
+// Pages calls visit with each page that the sequence needs, and perhaps with a page twice. It loads no leaf.
+func (s Seq) Pages(visit func(PageID)) {
+	var last *reference
+	s.root.visit(0, s.Len(), false, func(p *piece, _, _ int) bool {
+		if p.span != nil && p.span.page != last {
+			last = p.span.page
+			if visit(last.id); last.level > 0 {
+				s.open(last).Pages(visit)
+			}
+		}
+		return true
+	})
+}

@@ -1,0 +1,47 @@
+package paged
+
+// A PageID names a page among those of a store. No name is used twice.
+type PageID struct {
+	// Writer is a random number that stands for one attempt to write a root.
+	Writer uint64
+	Serial uint32
+}
+
+// A Source has pages. Sources are compared with ==.
+type Source interface {
+	// Load returns a page that [DecodePage] has made.
+	Load(PageID) (*Page, error)
+}
+
+// A Meter is a source that wants to know which pages the callers of a sequence may keep in memory.
+type Meter interface {
+	// Count is called before the items of a page are yielded. Single items are copied instead.
+	Count(PageID, *Page) error
+}
+
+// A Store is a source that takes new pages.
+type Store interface {
+	Source
+	// Add names a page and begins to store it. The caller of [Into] must not store the root before all its pages are stored.
+	Add(stored []byte) (PageID, error)
+}
+
+// A fault is what a method panics with if a page can't be loaded or added.
+type fault struct{ err error }
+
+func check(err error) {
+	if err != nil {
+		panic(fault{err})
+	}
+}
+
+// Catch has to be deferred. If a page could not be loaded or added, it ends the panic and sets *err to the cause.
+func Catch(err *error) {
+	switch r := recover().(type) {
+	case nil:
+	case fault:
+		*err = r.err
+	default:
+		panic(r)
+	}
+}

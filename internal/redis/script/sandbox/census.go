@@ -1,0 +1,94 @@
+package sandbox
+
+import (
+	"reflect"
+
+	lua "github.com/yuin/gopher-lua"
+)
+
+// HeldBytes returns the memory that the running program still holds. It takes time in proportion to the number of its values.
+//
+// It reads gopher-lua's structures by reflection, because they hold more than their methods show: the removed keys of a table,
+// the spare room of an array, and the registers of all callers.
+func (m *Machine) HeldBytes() int {
+	m.growing = growingTexts{} // the program may have dropped them
+	c := census{seen: map[uintptr]struct{}{}, bytes: m.unfinishedBytes}
+	c.add(reflect.ValueOf(m.globals))
+	for _, stack := range m.running {
+		c.add(reflect.ValueOf(stack).Elem().FieldByName("reg"))
+	}
+	for len(c.unvisited) > 0 {
+		last := len(c.unvisited) - 1
+		v := c.unvisited[last]
+		c.unvisited = c.unvisited[:last]
+		c.add(v)
+	}
+	return c.bytes
+}
+
+// A census adds up the memory that can be reached from some values.
+type census struct {
+	bytes int
+	seen  map[uintptr]struct{}
+	// unvisited has the targets of pointers. Recursion would be as deep as a linked list is long.
+	unvisited []reflect.Value
+}
+
+// shortTextBytes is the length up to which a string is counted for each reference, which is cheaper than to remember it.
+const shortTextBytes = 32
+
+var (
+	valueType = reflect.TypeFor[lua.LValue]()
+	codeType  = reflect.TypeFor[*lua.FunctionProto]()
+)
+
+// add counts what v refers to. It leaves out compiled code, and all interfaces but values of Lua: those lead out of the machine.
+func (c *census) add(v reflect.Value) {
+	switch v.Kind() {
+	case reflect.String:
+		if v.Len() <= shortTextBytes || c.isNew(v) {
+			c.bytes += v.Len()
+		}
+	case reflect.Interface:
+		if v.Type() == valueType && !v.IsNil() {
+			c.bytes += int(v.Elem().Type().Size())
+			c.add(v.Elem())
+		}
+	case reflect.Pointer:
+		if !v.IsNil() && v.Type() != codeType && c.isNew(v) {
+			c.bytes += int(v.Type().Elem().Size())
+			c.unvisited = append(c.unvisited, v.Elem())
+		}
+	case reflect.Struct:
+		for i := range v.NumField() {
+			c.add(v.Field(i))
+		}
+	case reflect.Slice:
+		c.bytes += v.Cap() * int(v.Type().Elem().Size())
+		for i := range v.Len() {
+			c.add(v.Index(i))
+		}
+	case reflect.Map:
+		c.addMap(v)
+	}
+}
+
+// addMap does not follow the keys, because a table has those in a slice too.
+func (c *census) addMap(v reflect.Value) {
+	const slotsMin, slotBytes = 8, 48 // a map is about two thirds full
+	if v.IsNil() {
+		return
+	}
+	c.bytes += max(v.Len(), slotsMin) * slotBytes
+	if v.Type().Elem() == valueType {
+		for entries := v.MapRange(); entries.Next(); {
+			c.add(entries.Value())
+		}
+	}
+}
+
+func (c *census) isNew(v reflect.Value) bool {
+	before := len(c.seen)
+	c.seen[v.Pointer()] = struct{}{}
+	return len(c.seen) > before
+}

@@ -1,0 +1,125 @@
+package sandbox
+
+import (
+	"iter"
+	"math"
+	"reflect"
+
+	lua "github.com/yuin/gopher-lua"
+)
+
+// Gopher-lua keeps every positive integer key of a table in an array, so t[900000] = true would take 14 MB. The functions of this
+// file put a key that is far beyond the end of the array into the table's map instead. Gopher-lua does not look for it there, so
+// a program reads and writes such keys through hooks.
+//
+// Each integer in the map is above gapMax, and above the length of the array plus 1. Gopher-lua's Len and Next rely on the latter.
+
+// gapMax is how far beyond its end an array takes a new key.
+const gapMax = 32
+
+// farIndex reports whether a key is an integer that may be in either part of a table.
+func farIndex(key lua.LValue) bool {
+	index, ok := arrayIndex(key)
+	return ok && index > gapMax
+}
+
+// arrayIndex returns a key that gopher-lua would put into the array.
+func arrayIndex(key lua.LValue) (index int, ok bool) {
+	n, _ := key.(lua.LNumber)
+	return int(n), 1 <= n && n < lua.LNumber(lua.MaxArrayIndex) && n == lua.LNumber(int(n))
+}
+
+// load returns an entry without asking a metatable.
+func load(table *lua.LTable, key lua.LValue) lua.LValue {
+	if v := table.RawGet(key); v != lua.LNil || !farIndex(key) {
+		return v
+	}
+	return table.RawGetH(key)
+}
+
+// store sets an entry without asking a metatable. Every entry that a program adds to a table passes here.
+func (c Call) store(table *lua.LTable, key, v lua.LValue) {
+	c.checkWritable(table)
+	number, _ := key.(lua.LNumber)
+	switch index, isIndex := arrayIndex(key); {
+	case key == lua.LNil:
+		c.failf("table index is nil")
+	case math.IsNaN(float64(number)):
+		c.failf("table index is NaN")
+	case table.RawGet(key) != lua.LNil:
+		if table.RawSet(key, v); isIndex && v == lua.LNil {
+			trim(table, index)
+		}
+	case isIndex && table.RawGetH(key) != lua.LNil:
+		table.RawSetH(key, v)
+	case v == lua.LNil:
+	case isIndex:
+		c.addAt(table, index, v)
+	default:
+		c.Allocate(EntryBytes)
+		table.RawSetH(key, v)
+	}
+}
+
+// arrayLength is like Len, but counts the unused indexes at the end too.
+func arrayLength(table *lua.LTable) int {
+	return reflect.ValueOf(table).Elem().FieldByName("array").Len()
+}
+
+// trim removes an unused index from the end of an array, because Len steps over each: a loop with t[#t] = nil would take
+// quadratic time. The index stays if the map has entries, which Next could not find from there.
+func trim(table *lua.LTable, index int) {
+	if table.RawGetInt(index+1) == lua.LNil && index == arrayLength(table) {
+		if next, _ := table.Next(lua.LNumber(index)); next == lua.LNil {
+			table.Remove(index)
+		}
+	}
+}
+
+// addAt adds an entry with an integer key.
+func (c Call) addAt(table *lua.LTable, index int, v lua.LValue) {
+	length := index - 1 // at least
+	if length > 0 && table.RawGetInt(length) == lua.LNil {
+		length = min(length, arrayLength(table))
+	}
+	if index > length+gapMax {
+		c.Allocate(EntryBytes)
+		table.RawSetInt(1, table.RawGetInt(1)) // Next needs an array
+		table.RawSetH(lua.LNumber(index), v)
+		return
+	}
+	c.Allocate((index - length) * elementBytes)
+	table.RawSetInt(index, v)
+	// The entries of the map that the array has reached move over.
+	for i := length + 1; ; i++ {
+		if moved := table.RawGetH(lua.LNumber(i)); moved != lua.LNil {
+			table.RawSetH(lua.LNumber(i), lua.LNil)
+			table.RawSetInt(i, moved)
+		} else if i > index {
+			return
+		}
+	}
+}
+
+// Entries yields the keys and values of a table, in an order that is the same in every run.
+func Entries(table *lua.LTable) iter.Seq2[lua.LValue, lua.LValue] {
+	return func(yield func(key, v lua.LValue) bool) {
+		key, v := table.Next(lua.LNil)
+		for key != lua.LNil && yield(key, v) {
+			key, v = table.Next(key)
+		}
+	}
+}
+
+// highestPosition returns the highest key of a table, or -1 unless all keys are positive integers. It also counts the keys.
+func highestPosition(table *lua.LTable) (highest float64, count int) {
+	for key := range Entries(table) {
+		n, _ := key.(lua.LNumber)
+		if count++; highest < 0 || n < 1 || float64(n) != math.Floor(float64(n)) {
+			highest = -1
+		} else {
+			highest = max(highest, float64(n))
+		}
+	}
+	return highest, count
+}

@@ -1,0 +1,54 @@
+package sandbox
+
+import (
+	"strings"
+
+	lua "github.com/yuin/gopher-lua"
+)
+
+// growingBytesMin is the length from which a text gets room to grow. Copying a shorter one costs less than the call.
+const growingBytesMin = 1 << 10
+
+// growingTexts has the last long results of concatenations, with room at their ends. So a loop with text = text .. more takes
+// linear time.
+type growingTexts struct {
+	buffers [4]strings.Builder
+	oldest  int
+}
+
+// bufferFor returns the buffer that has a text, or else an empty one.
+func (g *growingTexts) bufferFor(text string) *strings.Builder {
+	for i := range g.buffers {
+		if g.buffers[i].String() == text {
+			return &g.buffers[i]
+		}
+	}
+	buffer := &g.buffers[g.oldest]
+	g.oldest = (g.oldest + 1) % len(g.buffers)
+	buffer.Reset()
+	return buffer
+}
+
+// join concatenates strings and numbers.
+func (c Call) join(operands []lua.LValue) lua.LString {
+	texts, length := make([]string, len(operands)), 0
+	for i, operand := range operands {
+		texts[i] = describe(operand)
+		length += len(texts[i])
+	}
+	if len(texts[0]) < growingBytesMin {
+		c.Allocate(length)
+		return lua.LString(strings.Join(texts, ""))
+	}
+	out := c.machine.growing.bufferFor(texts[0])
+	if length > out.Cap() {
+		out.Reset()
+		c.Allocate(length + length/4)
+		out.Grow(length + length/4)
+		out.WriteString(texts[0])
+	}
+	for _, text := range texts[1:] {
+		out.WriteString(text)
+	}
+	return lua.LString(out.String())
+}

@@ -1,0 +1,112 @@
+package sandbox
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	lua "github.com/yuin/gopher-lua"
+)
+
+// jsonDepthMax bounds nesting, whatever the settings say. Redis runs out of stack before this depth.
+const jsonDepthMax = 8000
+
+// A choice is the value of a setting that is no number.
+type choice int
+
+const (
+	off choice = iota
+	on
+	asNull
+)
+
+var choiceNames = []string{off: "off", on: "on", asNull: "null"}
+
+// jsonSettings are those of one instance of cjson.
+type jsonSettings struct {
+	// An array is too sparse if its length is above both sparseSafe and sparseRatio times the number of its elements. It is then
+	// refused, or with convertSparse written as an object. A ratio of 0 allows all arrays.
+	sparseRatio, sparseSafe int
+	convertSparse           choice
+
+	encodeDepthMax, decodeDepthMax int
+	// precision is the number of significant digits.
+	precision int
+	// encodeInvalid and decodeInvalid are about the numbers that JSON lacks, such as inf.
+	encodeInvalid, decodeInvalid choice
+	// keepBuffer has no effect.
+	keepBuffer choice
+}
+
+var defaultJSONSettings = jsonSettings{
+	sparseRatio: 2, sparseSafe: 10, encodeDepthMax: 1000, decodeDepthMax: 1000, precision: 14, decodeInvalid: on, keepBuffer: on,
+}
+
+// newJSONLibrary returns an instance of cjson, which reads and changes s.
+func (m *Machine) newJSONLibrary(s *jsonSettings) *lua.LTable {
+	library := m.newFunctions(Functions{
+		"encode":                  s.encode,
+		"decode":                  s.decode,
+		"encode_sparse_array":     configure(oneOf(&s.convertSparse, on), between(&s.sparseRatio, 0, math.MaxInt32), between(&s.sparseSafe, 0, math.MaxInt32)),
+		"encode_max_depth":        configure(between(&s.encodeDepthMax, 1, math.MaxInt32)),
+		"decode_max_depth":        configure(between(&s.decodeDepthMax, 1, math.MaxInt32)),
+		"encode_number_precision": configure(between(&s.precision, 1, 14)),
+		"encode_invalid_numbers":  configure(oneOf(&s.encodeInvalid, asNull)),
+		"decode_invalid_numbers":  configure(oneOf(&s.decodeInvalid, on)),
+		"encode_keep_buffer":      configure(oneOf(&s.keepBuffer, on)),
+		"new": func(c Call) int {
+			c.Allocate(8 * TableBytes)
+			return c.Return(m.newJSONLibrary(new(defaultJSONSettings)))
+		},
+	})
+	library.RawSetString("null", m.null)
+	library.RawSetString("_NAME", lua.LString("cjson"))
+	library.RawSetString("_VERSION", lua.LString("2.1.0"))
+	return library
+}
+
+// An option changes a setting to argument i, unless that is nil. It returns the setting.
+type option func(c Call, i int) lua.LValue
+
+// configure returns a function with an argument and a result for each option.
+func configure(options ...option) Function {
+	return func(c Call) int {
+		c.require(c.GetTop() <= len(options), len(options)+1, "found too many arguments")
+		results := make([]lua.LValue, len(options))
+		for i, apply := range options {
+			results[i] = apply(c, i+1)
+		}
+		return c.Return(results...)
+	}
+}
+
+func between(setting *int, lowest, highest int) option {
+	return func(c Call, i int) lua.LValue {
+		n := c.integerOr(i, *setting)
+		// Redis always blames the first argument.
+		c.require(lowest <= n && n <= highest, 1, fmt.Sprintf("expected integer between %d and %d", lowest, highest))
+		*setting = n
+		return lua.LNumber(n)
+	}
+}
+
+// oneOf is an option that takes a boolean, or the name of a choice up to last.
+func oneOf(setting *choice, last choice) option {
+	return func(c Call, i int) lua.LValue {
+		switch c.Get(i) {
+		case lua.LNil:
+		case lua.LFalse:
+			*setting = off
+		case lua.LTrue:
+			*setting = on
+		default:
+			named := slices.Index(choiceNames[:last+1], c.text(i))
+			c.require(named >= 0, i, "invalid option '"+c.text(i)+"'")
+			*setting = choice(named)
+		}
+		if *setting == asNull {
+			return lua.LString(choiceNames[asNull])
+		}
+		return lua.LBool(*setting == on)
+	}
+}

@@ -1,0 +1,122 @@
+package sandbox
+
+import (
+	"math"
+
+	lua "github.com/yuin/gopher-lua"
+)
+
+// packedDepthMax is the nesting from which cmsgpack packs a table as nil. So a table may contain itself.
+const packedDepthMax = 16
+
+// These are the first bytes of values in MessagePack. A name with a size is followed by the codes for twice that size, and so on.
+const (
+	codeShortMap    = 0x80 // plus the length
+	codeShortArray  = 0x90
+	codeShortString = 0xa0
+	codeNil         = 0xc0
+	codeFalse       = 0xc2
+	codeTrue        = 0xc3
+	codeFloat       = 0xca
+	codeDouble      = 0xcb
+	codeUnsigned8   = 0xcc
+	codeSigned8     = 0xd0
+	codeString8     = 0xd9
+	codeArray16     = 0xdc
+	codeMap16       = 0xde
+	codeNegative    = 0xe0 // the codes from here on are the numbers -32 to -1
+)
+
+func packValues(c Call) int {
+	c.require(c.GetTop() > 0, 0, "MessagePack pack needs input.")
+	p := packer{builder{call: c}}
+	for _, v := range c.from(1) {
+		p.pack(v, 0)
+	}
+	return c.Return(p.result())
+}
+
+// A packer writes MessagePack as cmsgpack does: each value in its shortest form.
+type packer struct{ builder }
+
+// head writes a code, and then a number in so many bytes.
+func (p *packer) head(code byte, n uint64, size int) {
+	p.add(string([]byte{code}) + field{size: size, bigEndian: true}.encode(n))
+}
+
+// unsigned writes n in the fewest bytes that hold it. Code stands for the smallest size.
+func (p *packer) unsigned(code byte, n uint64, size int) {
+	for ; size < wordBytes && n>>(8*size) != 0; size *= 2 {
+		code++
+	}
+	p.head(code, n, size)
+}
+
+func (p *packer) pack(v lua.LValue, depth int) {
+	switch v := v.(type) {
+	case lua.LBool:
+		if v {
+			p.head(codeTrue, 0, 0)
+		} else {
+			p.head(codeFalse, 0, 0)
+		}
+	case lua.LNumber:
+		p.number(float64(v))
+	case lua.LString:
+		p.length(len(v), codeShortString, 32, codeString8, 1)
+		p.add(string(v))
+	case *lua.LTable:
+		p.table(v, depth)
+	default:
+		p.head(codeNil, 0, 0)
+	}
+}
+
+// length begins a string or a table. A length below shortEnd is a part of the code.
+func (p *packer) length(n int, short byte, shortEnd int, long byte, size int) {
+	if n < shortEnd {
+		p.head(short+byte(n), 0, 0)
+	} else {
+		p.unsigned(long, uint64(n), size)
+	}
+}
+
+func (p *packer) number(f float64) {
+	switch n := Truncate(f); {
+	case float64(n) != f && float64(float32(f)) == f:
+		p.head(codeFloat, uint64(math.Float32bits(float32(f))), 4)
+	case float64(n) != f:
+		p.head(codeDouble, math.Float64bits(f), 8)
+	case -32 <= n && n <= math.MaxInt8:
+		p.head(byte(n), 0, 0)
+	case n > 0:
+		p.unsigned(codeUnsigned8, uint64(n), 1)
+	default:
+		code, size := byte(codeSigned8), 1
+		for ; n>>(8*size-1) != -1; size *= 2 {
+			code++
+		}
+		p.head(code, uint64(n), size)
+	}
+}
+
+// table writes an array if the keys are 1 to some n, and otherwise a map.
+func (p *packer) table(table *lua.LTable, depth int) {
+	if depth == packedDepthMax {
+		p.head(codeNil, 0, 0)
+		return
+	}
+	highest, count := highestPosition(table)
+	isArray := highest == float64(count)
+	if isArray {
+		p.length(count, codeShortArray, 16, codeArray16, 2)
+	} else {
+		p.length(count, codeShortMap, 16, codeMap16, 2)
+	}
+	for key, v := range Entries(table) {
+		if !isArray {
+			p.pack(key, depth+1)
+		}
+		p.pack(v, depth+1)
+	}
+}

@@ -1,0 +1,24 @@
+package script
+
+import "time"
+
+// A stopwatch calls a function when it has run for some time.
+type stopwatch struct {
+	timer *time.Timer
+	left  time.Duration // at since
+	since time.Time
+}
+
+func startStopwatch(limit time.Duration, expire func()) stopwatch {
+	return stopwatch{time.AfterFunc(limit, expire), limit, time.Now()}
+}
+
+func (w *stopwatch) pause() {
+	w.timer.Stop()
+	w.left -= time.Since(w.since)
+}
+
+func (w *stopwatch) resume() {
+	w.since = time.Now()
+	w.timer.Reset(w.left)
+}

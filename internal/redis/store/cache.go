@@ -1,0 +1,63 @@
+package store
+
+import (
+	"container/list"
+	"sync"
+
+	"github.com/ringd/ringd/internal/base/memory"
+	"github.com/ringd/ringd/internal/redis/paged"
+)
+
+// A cache has the pages that were used last. Pages never change, so it is never wrong. It is safe for concurrent use.
+type cache struct {
+	memory *memory.Limit
+	mu     struct {
+		sync.Mutex
+		byName map[pageName]*list.Element
+		byUse  list.List // of cached, the latest first
+	}
+}
+
+type cached struct {
+	name pageName
+	page *paged.Page
+}
+
+// get returns a page, or nil.
+func (c *cache) get(name pageName) *paged.Page {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e := c.mu.byName[name]
+	if e == nil {
+		return nil
+	}
+	c.mu.byUse.MoveToFront(e)
+	return e.Value.(cached).page
+}
+
+func (c *cache) put(name pageName, page *paged.Page) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.mu.byName == nil {
+		c.mu.byName = make(map[pageName]*list.Element)
+	}
+	c.dropLocked(name)
+	c.mu.byName[name] = c.mu.byUse.PushFront(cached{name, page})
+	// A cache is always full, so it leaves half of its room in the member's pool to requests.
+	for c.memory.Add(int64(page.Memory())); c.memory.Used() > c.memory.Room()/2 && c.mu.byUse.Len() > 0; {
+		c.dropLocked(c.mu.byUse.Back().Value.(cached).name)
+	}
+}
+
+func (c *cache) drop(name pageName) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.dropLocked(name)
+}
+
+func (c *cache) dropLocked(name pageName) {
+	if e := c.mu.byName[name]; e != nil {
+		delete(c.mu.byName, name)
+		c.memory.Release(int64(c.mu.byUse.Remove(e).(cached).page.Memory()))
+	}
+}

@@ -1,0 +1,116 @@
+package store
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/ring"
+)
+
+const (
+	// The tally of a database ends after so many groups, so many bytes or so much time, and estimates the rest.
+	talliedGroupsMax = 10_000
+	talliedBytesMax  = 8 << 20
+	tallyWithin      = 2 * time.Second
+	// A survey serves for surveyRest times as long as it has taken, within two bounds. So frequent questions cost little.
+	surveyRest                   = 100
+	surveyRestMin, surveyRestMax = time.Second, time.Minute
+)
+
+// Tallies has a tally of each database.
+type Tallies = [command.Databases]group.Tally
+
+// A survey counts the keys of all databases in the background. It only runs because somebody has asked.
+type survey struct {
+	mu struct {
+		sync.Mutex
+		tallies Tallies
+		// began is when the last survey began, and due when its tallies become outdated.
+		began, due time.Time
+		// ended is nil unless a survey runs, whose end closes it.
+		ended chan struct{}
+	}
+}
+
+// Tallies returns the result of the last survey, which is zero if that has failed. If it is outdated, Tallies begins the next one, and
+// waits until that has ended or has run for as long as patience. The reads of the survey have the values of ctx.
+func (s *Store) Tallies(ctx context.Context, patience time.Duration) Tallies {
+	if !s.isPrepared() || !s.calls.Enter() {
+		return Tallies{}
+	}
+	mu := &s.survey.mu
+	mu.Lock()
+	if now := clock.Now(); mu.ended == nil && !now.Before(mu.due) {
+		mu.began, mu.ended = now, make(chan struct{})
+		s.spawn(func() { s.takeSurvey(context.WithoutCancel(ctx)) })
+	}
+	began, ended := mu.began, mu.ended
+	mu.Unlock()
+	if s.calls.Leave(); ended != nil {
+		select {
+		case <-ended:
+		case <-ctx.Done():
+		case <-time.After(patience - time.Since(began)):
+		}
+	}
+	mu.Lock()
+	defer mu.Unlock()
+	return mu.tallies
+}
+
+func (s *Store) takeSurvey(ctx context.Context) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(s.closing, cancel)()
+	var tallies Tallies
+	err := s.each(len(tallies), func(db int) (err error) {
+		tallies[db], err = walk{store: s, ctx: ctx, db: db}.tally()
+		return err
+	})
+	if err != nil {
+		tallies = Tallies{}
+	}
+	mu := &s.survey.mu
+	mu.Lock()
+	defer mu.Unlock()
+	close(mu.ended)
+	mu.tallies, mu.ended = tallies, nil
+	mu.due = clock.Now().Add(min(max(surveyRest*time.Since(mu.began), surveyRestMin), surveyRestMax))
+}
+
+// tally counts the keys of the database. Groups are spread evenly over the cursors, so the beginning of a walk is a fair sample.
+func (w walk) tally() (whole group.Tally, _ error) {
+	world, err := w.store.world()
+	if err != nil {
+		return whole, err
+	}
+	var sample group.Tally
+	end := cursorAt(ring.PartitionID(w.store.member.State().Ring.Partitions()), 0)
+	reached, groups, bytes, isTimeUp := end, 0, 0, timeLimit(tallyWithin)
+	err = w.from(0, pageRecordsMax, func(at cursor, g *listed) bool {
+		if at > 0 && (groups >= talliedGroupsMax || bytes >= talliedBytesMax || isTimeUp()) {
+			reached = at
+			return false
+		}
+		if len(g.found.value) > 0 {
+			t, loaded := g.tally(world.Earliest)
+			sample.Add(t, 1)
+			groups, bytes = groups+1, bytes+len(g.found.value)+loaded
+		}
+		return true
+	})
+	whole.Add(sample, float64(end)/float64(reached))
+	return whole, err
+}
+
+// tally is group.Group.Tally. An error ends the walk.
+func (g *listed) tally(now time.Time) (t group.Tally, bytes int) {
+	if g.group, g.err = g.decode(); g.err == nil {
+		t, bytes, g.err = g.group.Tally(now)
+	}
+	return t, bytes
+}

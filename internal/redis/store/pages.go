@@ -1,0 +1,194 @@
+package store
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/redis/paged"
+	"github.com/ringd/ringd/internal/txn"
+	"github.com/ringd/ringd/replica"
+)
+
+// A pageName names a page in the whole cluster.
+type pageName struct {
+	group group.ID
+	paged.PageID
+}
+
+// The key of a page is the name of its group, a slash, and its writer and serial in hexadecimal digits.
+const writerDigits, serialDigits = 16, 8
+
+func (n pageName) key() replica.Key {
+	key := fmt.Sprintf("%s/%0*x%0*x", n.group.Name, writerDigits, n.Writer, serialDigits, n.Serial)
+	return replica.Key{Type: state.RedisPagesType, Bucket: Bucket(n.group.DB), Key: key}
+}
+
+// pageAt is the reverse of pageName.key. It reports false for a key that no page can have.
+func pageAt(db int, key string) (n pageName, ok bool) {
+	slash := len(key) - serialDigits - writerDigits - 1
+	if slash < 0 {
+		return n, false
+	}
+	writer, _ := strconv.ParseUint(key[slash+1:][:writerDigits], 16, 64)
+	serial, _ := strconv.ParseUint(key[len(key)-serialDigits:], 16, 32)
+	n = pageName{group.ID{DB: db, Name: key[:slash]}, paged.PageID{Writer: writer, Serial: uint32(serial)}}
+	_, isGroup := group.HashIn(n.group.Name)
+	return n, isGroup && n.key().Key == key
+}
+
+// errPageMissing is harmless unless the root that names the page is the latest one, or a part of a locked key.
+var errPageMissing = replica.Errorf(replica.KindUnavailable,
+	"a page of the key is missing: if that lasts, restore the key from a backup, or delete it. If even that fails, FLUSHDB first")
+
+// pages is the paged.Store of a group, for one goroutine at a time.
+type pages struct {
+	store *Store
+	id    group.ID
+	// until, unless it is zero, is the deadline of all reads and writes.
+	until time.Time
+	// memory, unless it is nil, counts the pages whose items were read, because replies may refer to them. Counted has their names.
+	memory  *loan
+	counted map[paged.PageID]struct{}
+	// isSweeping says that each page is read once, so it would only push others out of the cache.
+	isSweeping bool
+
+	// last is the name of the page that was added last. Set its Writer before the first Add.
+	last paged.PageID
+	// contentType is that of the pages that are added.
+	contentType string
+	// writes is nil while no page is being written.
+	writes *pageWrites
+}
+
+type pageWrites struct {
+	running sync.WaitGroup
+	places  chan struct{} // has an element for each write under way
+	failure atomic.Pointer[error]
+}
+
+func (p *pages) deadline() time.Time { return cmp.Or(p.until, clock.Now().Add(callWithin)) }
+
+// Load implements paged.Source.
+func (p *pages) Load(id paged.PageID) (page *paged.Page, err error) {
+	name := pageName{p.id, id}
+	if page = p.store.cache.get(name); page == nil {
+		if p.writes != nil && id.Writer == p.last.Writer {
+			p.writes.running.Wait()
+		}
+		if page, err = p.store.readPageObject(name, p.deadline()); err != nil {
+			return nil, err
+		}
+		if !p.isSweeping || !page.IsLeaf() {
+			p.store.cache.put(name, page)
+		}
+	}
+	return page, nil
+}
+
+// Preload lets a group load pages side by side.
+func (p *pages) Preload(n int, load func(i int)) {
+	var running sync.WaitGroup
+	for i := range n {
+		running.Go(func() { load(i) })
+	}
+	running.Wait()
+}
+
+// Count implements paged.Meter.
+func (p *pages) Count(id paged.PageID, page *paged.Page) error {
+	if _, isCounted := p.counted[id]; isCounted || p.memory == nil {
+		return nil
+	}
+	if p.counted == nil {
+		p.counted = make(map[paged.PageID]struct{})
+	}
+	p.counted[id] = struct{}{}
+	return p.memory.raiseForPage(page.Memory())
+}
+
+// Add implements paged.Store.
+func (p *pages) Add(stored []byte) (paged.PageID, error) {
+	s, deadline := p.store, p.deadline()
+	if p.writes == nil {
+		if err := s.preparePages(deadline); err != nil {
+			return paged.PageID{}, err
+		}
+		p.writes = &pageWrites{places: make(chan struct{}, parallelMax)}
+		s.collector.note(p.id, clock.Now()) // nothing may come to name the pages
+	}
+	page, err := paged.DecodePage(stored)
+	if err = cmp.Or(err, p.writes.err()); err != nil {
+		return paged.PageID{}, err
+	}
+	p.last.Serial++
+	name, w := pageName{p.id, p.last}, p.writes
+	s.cache.put(name, page)
+	w.places <- struct{}{}
+	w.running.Add(1)
+	s.spawn(func() {
+		defer w.running.Done()
+		if err := s.writePageObject(replica.Write{Key: name.key(), Value: stored, ContentType: p.contentType}, deadline); err != nil {
+			w.failure.CompareAndSwap(nil, &err)
+		}
+		<-w.places
+	})
+	return p.last, nil
+}
+
+// await returns when a majority has each page that was added.
+func (p *pages) await() error {
+	w := p.writes
+	if p.writes = nil; w == nil {
+		return nil
+	}
+	w.running.Wait()
+	return w.err()
+}
+
+func (w *pageWrites) err() error {
+	if failure := w.failure.Load(); failure != nil {
+		return *failure
+	}
+	return nil
+}
+
+// readPageObject asks one owner at first, because any copy of a page is right. Only a majority can tell that it is missing.
+func (s *Store) readPageObject(name pageName, deadline time.Time) (*paged.Page, error) {
+	if !clock.Now().Before(deadline) || s.ctx.Err() != nil {
+		return nil, errSilent
+	}
+	for began, r := clock.Now(), replica.Count(1); ; r = replica.Quorum {
+		found, err := s.await(Read{Key: name.key(), Deadline: deadline, R: r})
+		for _, sibling := range found.Object.Siblings {
+			if !sibling.Tombstone {
+				return paged.DecodePage(sibling.Value)
+			}
+		}
+		switch {
+		case r == 1:
+		case err == nil:
+			return nil, errPageMissing
+		case time.Since(began) > refusedFor || !s.pause(retryPause, deadline):
+			return nil, txn.WithOutcome(err, false)
+		}
+	}
+}
+
+// writePageObject stores or deletes a page. A write that fails has changed no key, whatever has become of the page.
+func (s *Store) writePageObject(w replica.Write, deadline time.Time) error {
+	w.Options = replica.Options{W: replica.Quorum, PW: replica.Quorum, DW: replica.Quorum}
+	// Only an exactly-once write passes a frozen owner, but it costs more. So it is kept for the second try.
+	for patience := callWithin / 8; ; patience, w.Once = callWithin, true {
+		w.Request, w.Options.Timeout = newRequestID(), min(patience, until(deadline).Timeout)
+		if _, err := s.member.WriteUncounted(s.ctx, w); err == nil || isLasting(err) || !s.pause(retryPause, deadline) {
+			return txn.WithOutcome(err, false)
+		}
+	}
+}

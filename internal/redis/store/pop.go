@@ -1,0 +1,40 @@
+package store
+
+import (
+	"slices"
+
+	"github.com/ringd/ringd/internal/format/resp"
+	"github.com/ringd/ringd/internal/redis/group"
+)
+
+// popAcross carries out a blocking command whose keys are in several groups. It takes locks only to move an element to another
+// group, or to take one from behind an empty key.
+func (p *progress) popAcross() (group.Result, error) {
+	wait, waits := p.call.plan.only.Wait(p.call.DB, p.call.Commands[0])
+	if !waits || wait.Wants[0].IsByGroup { // XREADGROUP may write all its streams
+		return p.transact()
+	}
+	// The command reaches no further key if its first key has an element, or if it has nothing to move.
+	if result, err := p.store.insist(p.id, p.step, p.deadline); err != nil || result.Outcome != group.Returned {
+		return result, err
+	}
+	if len(wait.Wants) < 2 || len(wait.Wants) > sightsMax {
+		return p.transact()
+	}
+	keys := make([]emptiness, len(wait.Wants))
+	for range 3 { // the second reads confirm the first ones, unless a group has changed
+		sights := p.store.see(wait.Wants, p.deadline)
+		if filled := slices.IndexFunc(sights, func(s sight) bool { return !s.isEmpty() }); filled >= 0 {
+			// The earlier keys have to stay empty until the pop. If it needs the later ones after all, it locks them too.
+			needed := p.call.plan.keys[:slices.Index(p.call.plan.keys, wait.Wants[filled].Key)+1]
+			return p.transactOn(needed)
+		}
+		for i := range keys {
+			keys[i] = keys[i].after(sights[i])
+		}
+		if wereEmptyTogether(keys, p.began) {
+			return replying(resp.NullArray(), nil)
+		}
+	}
+	return p.transact()
+}

@@ -1,0 +1,123 @@
+package store
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/replica"
+)
+
+var errPartMissing = replica.Errorf(replica.KindPrecondition, "an earlier part of the large Redis key is missing, so the key is left as it is: restore it again")
+
+// RestorePart is Restore for one part. The parts of a key have to come in order, and the key changes with the last one. A part without
+// a value removes its key.
+func (s *Store) RestorePart(id group.ID, part group.Part, overwrite bool) (group.Outcome, error) {
+	if err := s.member.State().CheckRedisQueues(); err != nil {
+		return 0, err
+	}
+	var entries []group.Entry
+	if len(part.Value) > 0 {
+		entries = []group.Entry{part.Entry()}
+	}
+	outcome, err := s.restore(id, entries, []string{part.Name}, overwrite)
+	if outcome == group.Aborted {
+		return 0, errPartMissing
+	}
+	return outcome, err
+}
+
+// Restore brings back those keys of a saved group that are missing. With overwrite, it also replaces the keys that differ, and
+// removes the keys that only the earlier states of the group have. It leaves all other keys alone. The outcome is group.Done, Equal
+// or Kept.
+func (s *Store) Restore(id group.ID, saved *group.Group, earlier []*group.Group, overwrite bool) (group.Outcome, error) {
+	entries, names := saved.Live(s.member.TimeOfDay().Earliest), deletedKeys(saved, earlier)
+	for _, e := range entries {
+		names = append(names, e.Name)
+	}
+	slices.Sort(names)
+	return s.restore(id, entries, names, overwrite)
+}
+
+// restore adds entries. With overwrite, they replace the named keys. The record may be from a database that groups its keys in the
+// other way, so each key goes to the group that it has here.
+func (s *Store) restore(id group.ID, entries []group.Entry, names []string, overwrite bool) (group.Outcome, error) {
+	if !s.calls.Enter() {
+		return 0, errStopping
+	}
+	defer s.calls.Leave()
+	if slices.ContainsFunc(entries, func(e group.Entry) bool { return !id.FitsInSomeDatabase(e.Name) }) {
+		return 0, replica.Invalid("value", "has a Redis key that belongs to another record")
+	}
+	if err := cmp.Or(s.checkDatabase(id.DB), s.prepare(clock.Now().Add(callWithin))); err != nil {
+		return 0, err
+	}
+	steps := restoringSteps(id.DB, entries, names, overwrite)
+	if len(steps) == 0 && overwrite {
+		return s.keep(id, clock.Now().Add(callWithin))
+	} else if len(steps) == 0 {
+		return group.Equal, nil
+	}
+	ids := slices.Collect(maps.Keys(steps))
+	outcomes := make([]group.Outcome, len(ids))
+	err := s.each(len(ids), func(i int) error {
+		result, err := s.insist(ids[i], *steps[ids[i]], clock.Now().Add(callWithin))
+		outcomes[i] = result.Outcome
+		return err
+	})
+	for _, weightiest := range []group.Outcome{group.Done, group.Kept} {
+		if slices.Contains(outcomes, weightiest) {
+			return weightiest, err
+		}
+	}
+	return outcomes[0], err
+}
+
+// restoringSteps returns a step for each group that has some of the keys.
+func restoringSteps(db int, entries []group.Entry, names []string, overwrite bool) map[group.ID]*group.Step {
+	steps := make(map[group.ID]*group.Step)
+	stepFor := func(name string) *group.Step {
+		id := group.Of(command.Key{DB: db, Name: name})
+		if steps[id] == nil {
+			steps[id] = &group.Step{Kind: group.StepAdd}
+		}
+		return steps[id]
+	}
+	for _, e := range entries {
+		step := stepFor(e.Name)
+		step.Entries = append(step.Entries, e)
+	}
+	if overwrite {
+		for _, name := range names {
+			step := stepFor(name)
+			step.Kind, step.Names = group.StepReplace, append(step.Names, name)
+		}
+	}
+	return steps
+}
+
+// keep returns the outcome of a restore that names no key of a group.
+func (s *Store) keep(id group.ID, deadline time.Time) (group.Outcome, error) {
+	g, err := s.readGroup(id, deadline)
+	if err == nil && !g.HasShelf() && len(g.Live(s.member.TimeOfDay().Earliest)) == 0 {
+		return group.Equal, nil
+	}
+	return group.Kept, err
+}
+
+// deletedKeys returns the names of the keys that an earlier state of a group has, and the saved one lacks.
+func deletedKeys(saved *group.Group, earlier []*group.Group) []string {
+	isDeleted := make(map[string]bool)
+	for _, g := range earlier {
+		for _, name := range g.Names() {
+			if !saved.Entry(name).HasValue() {
+				isDeleted[name] = true
+			}
+		}
+	}
+	return slices.Collect(maps.Keys(isDeleted))
+}

@@ -1,0 +1,87 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/internal/txn"
+	"github.com/ringd/ringd/replica"
+)
+
+// isPrepared reports whether prepare has nothing to do.
+func (s *Store) isPrepared() bool {
+	agreed := s.member.State()
+	if agreed == s.fitting.Load() {
+		return true
+	}
+	if _, exists := agreed.BucketType(state.RedisType); !exists || !agreed.Ring.HasOwners() || agreed.CheckRedis() != nil {
+		return false
+	}
+	s.fitting.Store(agreed)
+	return true
+}
+
+// prepare creates the bucket type, unless the cluster has it.
+func (s *Store) prepare(deadline time.Time) error {
+	return s.ensureType(state.RedisType, s.isPrepared, createType, deadline)
+}
+
+// ensureType has the cluster create a bucket type, unless isThere.
+func (s *Store) ensureType(name string, isThere func() bool, create func(*state.State) (state.Command, error), deadline time.Time) error {
+	if isThere() {
+		return nil
+	}
+	ctx, cancel := context.WithDeadline(s.ctx, deadline)
+	defer cancel()
+	select {
+	case s.preparing <- struct{}{}:
+		defer func() { <-s.preparing }()
+	case <-ctx.Done():
+		return replica.Errorf(replica.KindUnavailable, "the members have not agreed on the bucket type %q in time", name)
+	}
+	if isThere() {
+		return nil
+	}
+	err := s.member.Change(ctx, create)
+	if _, _ = s.member.BucketType(ctx, name); isThere() { // another member may have been quicker
+		return nil
+	}
+	return txn.WithOutcome(cmp.Or(err, error(errSilent)), false)
+}
+
+func createType(agreed *state.State) (state.Command, error) {
+	_, exists := agreed.BucketType(state.RedisType)
+	if err := cmp.Or(agreed.CheckRedis(), agreed.CheckOwners()); err != nil || exists {
+		return state.Command{}, err
+	}
+	create := state.Command{CreateBucketType: new(replica.NewStrictBucketType(state.RedisType, agreed.Ring.Replicas()))}
+	_, err := agreed.Apply(create) // a command that is refused must stay out of the log
+	return create, err
+}
+
+// preparePages creates the bucket type for pages, unless the cluster has it.
+func (s *Store) preparePages(deadline time.Time) error {
+	return s.ensureType(state.RedisPagesType, func() bool { return HasPagesType(s.member.State()) }, createPagesType, deadline)
+}
+
+// HasPagesType reports whether the cluster has a bucket type that can keep pages.
+func HasPagesType(agreed *state.State) bool {
+	t, exists := agreed.BucketType(state.RedisPagesType)
+	return exists && !t.Linearizable && t.Data.Kind == crdt.None && t.Separator == "" && t.N >= agreed.BucketTypes[state.RedisType].N
+}
+
+func createPagesType(agreed *state.State) (state.Command, error) {
+	if _, exists := agreed.BucketType(state.RedisPagesType); exists && !HasPagesType(agreed) {
+		return state.Command{}, replica.Errorf(replica.KindPrecondition,
+			"large Redis keys need the name %q for a plain bucket type, and the cluster has another type of that name: move its keys, and delete it", state.RedisPagesType)
+	} else if err := agreed.CheckRedisQueues(); err != nil || exists {
+		return state.Command{}, err
+	}
+	t := replica.NewBucketType(state.RedisPagesType, agreed.BucketTypes[state.RedisType].N)
+	t.SetSloppy(false)
+	_, err := agreed.Apply(state.Command{CreateBucketType: &t})
+	return state.Command{CreateBucketType: &t}, err
+}

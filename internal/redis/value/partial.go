@@ -1,0 +1,118 @@
+package value
+
+import (
+	"slices"
+
+	"github.com/ringd/ringd/internal/redis/paged"
+)
+
+// A Partial is consecutive items of a paged value of any type. They are numbered through all paged sequences of that value. A backup
+// has a value as short Partials, called *runs*, and its roots. A restore joins the runs, and puts them in place of the roots' pages.
+type Partial struct {
+	// Of names the value.
+	Of string
+	// From is the number of the first item.
+	From int
+	// seqs has the items. The first one goes on with the sequence of the item before From, and each further one begins a sequence.
+	seqs []paged.Seq
+}
+
+// runBytes is the size at which a run ends. An item counts itemOverhead more than it has, because it takes time and memory.
+const runBytes, itemOverhead = 256 << 10, 16
+
+// RunOf returns the run of a value that begins with an item. It is empty if the value has no further items.
+func RunOf(v Value, name string, from int) Partial {
+	run, room := Partial{Of: name, From: from}, runBytes
+	visit(v, func(s paged.Seq) {
+		if !s.IsPaged() || room <= 0 {
+			return
+		}
+		if from >= s.Len() {
+			from -= s.Len()
+			return
+		}
+		if from == 0 && len(run.seqs) == 0 {
+			run.seqs = []paged.Seq{{}}
+		}
+		var items []paged.Item
+		for item := range s.Between(from, s.Len()) {
+			if items, room = append(items, item), room-itemOverhead-len(item.Key)-len(item.Data); room <= 0 {
+				break
+			}
+		}
+		run.seqs, from = append(run.seqs, paged.SeqOf(len(items), func(i int) paged.Item { return items[i] })), 0
+	})
+	return run
+}
+
+// Join returns p with a run that begins where p ends.
+func (p Partial) Join(run Partial) Partial {
+	p.seqs = slices.Clone(p.seqs)
+	if last := len(p.seqs) - 1; last >= 0 && len(run.seqs) > 0 {
+		p.seqs[last], run.seqs = p.seqs[last].Concat(run.seqs[0]), run.seqs[1:]
+	}
+	p.seqs = append(p.seqs, run.seqs...)
+	return p
+}
+
+// Complete returns the value whose stored form is given, with the items of p in place of its own pages. Source has the pages of p.
+// It reports false if p lacks items.
+func (p Partial) Complete(stored []byte, source paged.Source) (_ Value, isWhole bool) {
+	v, err := Decode(stored, source)
+	if err != nil {
+		return nil, false
+	}
+	left, isWhole := slices.DeleteFunc(slices.Clone(p.seqs), func(s paged.Seq) bool { return s.Len() == 0 }), true
+	v = v.moved(paged.Graft{Source: source, Replace: func(original paged.Seq) (joined paged.Seq) {
+		if original.Len() > 0 && len(left) > 0 {
+			joined, left = left[0], left[1:]
+		}
+		isWhole = isWhole && joined.Len() == original.Len() && joined.Bytes() == original.Bytes()
+		return joined
+	}})
+	return v, isWhole && len(left) == 0
+}
+
+// Type implements [Value].
+func (Partial) Type() Type { return TypePartial }
+
+// Len implements [Value].
+func (p Partial) Len() (items int) {
+	for _, s := range p.seqs {
+		items += s.Len()
+	}
+	return items
+}
+
+// Size implements [Value].
+func (p Partial) Size() int {
+	size := headerBytes
+	for _, s := range p.seqs {
+		size += s.Bytes()
+	}
+	return size
+}
+
+func (p Partial) moved(m paged.Mover) Value {
+	p.seqs = slices.Clone(p.seqs)
+	for i, s := range p.seqs {
+		p.seqs[i] = m.Seq(s)
+	}
+	return p
+}
+
+func (p Partial) appendRoots(buf []byte) []byte {
+	buf = paged.AppendNumbers(paged.AppendText(buf, p.Of), p.From)
+	for _, s := range p.seqs {
+		buf = s.Append(buf)
+	}
+	return buf
+}
+
+func (d *decoder) partialRoots() Value {
+	p := Partial{Of: d.Text(), From: d.Int()}
+	for d.Rest != "" {
+		p.seqs = append(p.seqs, d.Seq())
+	}
+	return p
+}

@@ -1,0 +1,83 @@
+package value
+
+import (
+	"iter"
+
+	"github.com/ringd/ringd/internal/redis/paged"
+)
+
+// A Run is some consecutive entries, groups, consumers or deliveries of a stream. It loads only those that are read.
+type Run[T any] struct {
+	items    paged.Seq
+	from, to int
+	read     func(paged.Item) T
+}
+
+// runBetween returns the items whose keys are a prefix and an id from first to last.
+func runBetween[T any](items paged.Seq, prefix string, first, last StreamID, read func(paged.Item) T) Run[T] {
+	from := items.Seek(prefix + first.key())
+	return Run[T]{items, from, max(from, items.Seek(prefix+last.key()+"\x00")), read}
+}
+
+// Len returns the length of the run.
+func (r Run[T]) Len() int { return r.to - r.from }
+
+// At returns the element at a position of the run.
+func (r Run[T]) At(i int) T { return r.read(r.items.At(r.from + i)) }
+
+// First returns the beginning of the run, with at most so many elements.
+func (r Run[T]) First(count int64) Run[T] {
+	r.to = r.from + int(min(count, int64(r.Len())))
+	return r
+}
+
+// Last returns the end of the run, with at most so many elements.
+func (r Run[T]) Last(count int64) Run[T] {
+	r.from = r.to - int(min(count, int64(r.Len())))
+	return r
+}
+
+// All yields the elements in order.
+func (r Run[T]) All() iter.Seq[T] { return each(r.items.Between(r.from, r.to), r.read) }
+
+// Backward yields the elements in reverse.
+func (r Run[T]) Backward() iter.Seq[T] { return each(r.items.Backward(r.from, r.to), r.read) }
+
+// The functions below treat a sequence whose keys ascend as a map. Unlike a paged.Map, it keeps that order in pages.
+
+// lookUp returns the position that a key has or would have, and its item.
+func lookUp(items paged.Seq, key string) (position int, _ paged.Item, found bool) {
+	if position = items.Seek(key); position < items.Len() {
+		if item := items.At(position); item.Key == key {
+			return position, item, true
+		}
+	}
+	return position, paged.Item{Key: key}, false
+}
+
+func withItem(items paged.Seq, key, data string) paged.Seq {
+	i, old, found := lookUp(items, key)
+	switch {
+	case !found:
+		return items.Insert(i, paged.Item{Key: key, Data: data})
+	case old.Data != data:
+		return items.Replace(i, paged.Item{Key: key, Data: data})
+	}
+	return items
+}
+
+func withoutItem(items paged.Seq, key string) paged.Seq {
+	if i, _, found := lookUp(items, key); found {
+		return items.Remove(i)
+	}
+	return items
+}
+
+// under returns the positions of the keys that begin with a prefix, whose last byte is below 255.
+func under(items paged.Seq, prefix string) (from, to int) {
+	above := []byte(prefix)
+	above[len(above)-1]++
+	return items.Seek(prefix), items.Seek(string(above))
+}
+
+func withoutPrefix(items paged.Seq, prefix string) paged.Seq { return items.Cut(under(items, prefix)) }

@@ -1,0 +1,31 @@
+package request
+
+import (
+	"context"
+	"time"
+
+	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/internal/redis/store"
+)
+
+// RedisTallies is store.Store.Tallies, with zeros for the databases that the caller may not list.
+func (s Session) RedisTallies(ctx context.Context, patience time.Duration) (allowed store.Tallies) {
+	var listable []int
+	for db := range allowed {
+		mayDo := func(action account.Action) bool {
+			return s.caller.May(account.Need{Action: action, Range: databaseRange(db)})
+		}
+		if mayDo(account.Read) && mayDo(account.List) {
+			listable = append(listable, db)
+		}
+	}
+	keys, err := s.core.redis()
+	if err != nil || len(listable) == 0 {
+		return allowed
+	}
+	all := keys.Tallies(OwnWork(ctx), patience)
+	for _, db := range listable {
+		allowed[db] = all[db]
+	}
+	return allowed
+}

@@ -1,0 +1,57 @@
+// Package released gives tests the source of earlier releases, from the clone's history.
+package released
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+)
+
+// The commits that clusters are upgraded from.
+const (
+	Last  = "92bc24a0"
+	Older = "d95d358"
+)
+
+// ErrNoHistory says that the clone is too shallow to have a release.
+var ErrNoHistory = errors.New("this clone lacks the commit of the release: git fetch --unshallow brings it")
+
+// Source returns a directory with the files of a commit. The argument clone is the top directory of the clone.
+// The files stay in the user's cache, because Go reuses what it has compiled only if the path is the same.
+func Source(clone, commit string) (string, error) {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return "", err
+	}
+	source := filepath.Join(cache, "ringd-"+commit)
+	if _, err := os.Stat(source); err == nil {
+		return source, nil
+	}
+	if exec.Command("git", "-C", clone, "cat-file", "-e", commit+"^{commit}").Run() != nil {
+		return "", ErrNoHistory
+	}
+	archive, err := exec.Command("git", "-C", clone, "archive", commit).Output()
+	if err != nil {
+		return "", fmt.Errorf("git archive %s: %w", commit, err)
+	}
+	if err := os.MkdirAll(cache, 0o700); err != nil {
+		return "", err
+	}
+	unfinished, err := os.MkdirTemp(cache, "ringd-unfinished-")
+	if err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(unfinished)
+	unpack := exec.Command("tar", "-C", unfinished, "-xf", "-")
+	unpack.Stdin = bytes.NewReader(archive)
+	if out, err := unpack.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("%s: %w\n%s", unpack, err, out)
+	}
+	if err := os.Rename(unfinished, source); err != nil && !os.IsExist(err) { // another test may have been faster
+		return "", err
+	}
+	return source, nil
+}

@@ -1,0 +1,148 @@
+package topic
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// This file has what a member does when it starts and stops, so that the subscribers of other members need no gap.
+
+// handOverWithin bounds each wait for the other members. The subscribers of a member that is too slow may get a gap.
+const handOverWithin = 2 * time.Second
+
+var (
+	errUncounted = replica.Errorf(replica.KindUnavailable, "the member takes no messages until a majority of the cluster knows of its start")
+	errStranger  = errors.New("the inviting member is not known here yet")
+)
+
+// AnnounceStart returns when those of the members that have subscribers have linked to this one. Call it before the first Publish.
+func (h *Hub) AnnounceStart(ctx context.Context, self ring.MemberID, members []ring.MemberID) {
+	earlier, _ := h.config.Starts()
+	h.inviteAll(ctx, members, &peerpb.Invitation{Member: self[:]}, earlier == 0) // the others may not know a new member yet
+}
+
+// AnnounceStop returns when the members have linked to this one, whether they have subscribers or not. So subscribers can move
+// there while this member still publishes. Call it while the member accepts connections, and before Close.
+func (h *Hub) AnnounceStop(ctx context.Context, self ring.MemberID, members []ring.MemberID) {
+	h.inviteAll(ctx, members, &peerpb.Invitation{Member: self[:], IsStopping: true}, false)
+}
+
+func (h *Hub) inviteAll(ctx context.Context, members []ring.MemberID, invitation *peerpb.Invitation, insists bool) {
+	ctx, cancel := context.WithTimeout(ctx, handOverWithin)
+	defer cancel()
+	var all sync.WaitGroup
+	for _, id := range members {
+		all.Go(func() {
+			err := h.invite(ctx, id, invitation)
+			for err != nil && insists && clock.Sleep(ctx, redialMin) {
+				err = h.invite(ctx, id, invitation)
+			}
+		})
+	}
+	all.Wait()
+}
+
+// invite returns when the member has answered. One that knows no invitations confirms the serial at once.
+func (h *Hub) invite(ctx context.Context, to ring.MemberID, invitation *peerpb.Invitation) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	link, err := h.config.Dial(ctx, to)
+	if err == nil {
+		err = link.Send(&peerpb.Interests{Invitation: invitation, Serial: 1})
+	}
+	if err == nil {
+		_, err = link.Recv()
+	}
+	return err
+}
+
+// accept returns when the inviting member has confirmed all subscriptions of this one, or need not.
+func (h *Hub) accept(ctx context.Context, invitation *peerpb.Invitation) error {
+	var id ring.MemberID
+	copy(id[:], invitation.Member)
+	linked, err := h.linkTo(id, invitation.IsStopping)
+	if linked == nil {
+		return err
+	}
+	select {
+	case <-linked:
+	case <-h.closed:
+	case <-ctx.Done():
+	}
+	return ctx.Err()
+}
+
+// linkTo dials a member that has invited this one. It returns nil if there is nothing to wait for.
+func (h *Hub) linkTo(id ring.MemberID, isStopping bool) (linked <-chan struct{}, _ error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	_, isMember := h.mu.members[id]
+	switch hasSubscribers := h.mu.stats.Subscriptions > 0; {
+	case h.mu.isClosed:
+		return nil, nil
+	case !isMember && hasSubscribers:
+		return nil, errStranger
+	case !isMember || !isStopping && h.mu.sources[id] == nil:
+		h.dropExcuseLocked(id)
+		return nil, nil
+	case !hasSubscribers:
+		h.lingerLocked()
+	}
+	src := h.sourceLocked(id)
+	if src.confirmed != 0 && src.confirmed >= src.owed {
+		return nil, nil
+	}
+	if signal(src.redial); src.linked == nil {
+		src.linked = make(chan struct{})
+	}
+	return src.linked, nil
+}
+
+// Finish refuses further messages, and tells the linked members so. It returns when they have taken all earlier messages.
+func (h *Hub) Finish() {
+	earlier, present := h.config.Starts()
+	h.mu.Lock()
+	h.mu.isFinished = true
+	outlets := slices.Collect(maps.Keys(h.mu.outlets))
+	for _, o := range outlets {
+		h.postLocked(o.mailbox, item{notice: &notice{nextStart: max(earlier, present) + 1}})
+	}
+	h.mu.Unlock()
+	timeout := time.After(handOverWithin)
+	for _, o := range outlets {
+		select {
+		case <-o.closed:
+		case <-timeout:
+			return
+		}
+	}
+}
+
+// checkMayPublishLocked refuses the messages that a member which has excused this one could miss unawares.
+func (h *Hub) checkMayPublishLocked() error {
+	if h.mu.isFinished {
+		return errStopping
+	}
+	if _, present := h.config.Starts(); present == 0 {
+		return errUncounted
+	}
+	return nil
+}
+
+// unusedStartLocked returns peerpb.Deliveries.UnusedStart.
+func (h *Hub) unusedStartLocked() uint64 {
+	if h.mu.stats.Published > 0 {
+		return 0
+	}
+	earlier, _ := h.config.Starts()
+	return earlier + 1
+}

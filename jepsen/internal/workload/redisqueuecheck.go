@@ -1,0 +1,162 @@
+package workload
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/jepsen/internal/history"
+)
+
+// The properties of queues.
+const (
+	losesNoJob    = "an acknowledged job is delivered, or still there"
+	inventsNoJob  = "each job was enqueued, and not by a command that has failed"
+	repeatsNoJob  = "no job is delivered twice"
+	keepsJobOrder = "jobs are delivered in order, and no consumer gives up while one waits"
+	keepsReserved = "a job is reserved from its delivery until it is finished"
+)
+
+// The jobs that still wait leave their queue from afterTheRun on. An operation with an unknown outcome ends even later.
+const afterTheRun, neverCompleted time.Duration = math.MaxInt64 / 2, math.MaxInt64
+
+func judgeQueues(all []history.Op) []history.Anomaly {
+	found := judgeReplies(all)
+	for _, ops := range byKey(slices.DeleteFunc(slices.Clone(all), func(op history.Op) bool { return op.Outcome == history.Failed })) {
+		found = append(found, judgeQueue(ops)...)
+	}
+	return found
+}
+
+// A job is what the history tells of one job.
+type job struct {
+	enqueue, finish *history.Op
+	// exits has each way in which the job has left the waiting ones. A job that still waits leaves after the run, in its turn.
+	exits       []history.Op
+	isDelivered bool
+	// reserved counts how often the final read has it among the reserved ones.
+	reserved int
+}
+
+// A passage is the way of a job through a queue. A consumer that has found no job counts as both ends of one.
+type passage struct{ entry, exit history.Op }
+
+// A queueJudge judges the operations on one queue, none of which has failed.
+type queueJudge struct {
+	key  string
+	jobs map[string]*job
+	// unknown has the takes with an unknown outcome, by kind. Each may have taken one job.
+	unknown  map[string]int
+	passages []passage
+	// isRead says that the history has the final read, and reserves that the queue keeps the jobs that it delivers.
+	isRead, reserves bool
+	found            []history.Anomaly
+}
+
+func judgeQueue(ops []history.Op) []history.Anomaly {
+	q := queueJudge{key: ops[0].Key, jobs: make(map[string]*job), unknown: make(map[string]int)}
+	for _, op := range ops {
+		q.enter(op)
+	}
+	for _, name := range slices.Sorted(maps.Keys(q.jobs)) {
+		q.judgeJob(name, q.jobs[name])
+	}
+	q.judgeOrder()
+	return q.found
+}
+
+func (q *queueJudge) tell(property, text string, ops ...history.Op) {
+	anomaly := history.Anomaly{Property: property, Key: q.key, Text: text}
+	for _, op := range ops {
+		anomaly.Ops = append(anomaly.Ops, op.ID)
+	}
+	q.found = append(q.found, anomaly)
+}
+
+func (q *queueJudge) job(name string) *job {
+	if q.jobs[name] == nil {
+		q.jobs[name] = new(job)
+	}
+	return q.jobs[name]
+}
+
+func (q *queueJudge) enter(op history.Op) {
+	if op.Outcome == history.Unknown {
+		op.End = neverCompleted
+	}
+	switch q.reserves = q.reserves || op.Kind == kindReserve; {
+	case op.Kind == kindEnqueue:
+		q.job(op.Value).enqueue = &op
+	case op.Kind == kindFinish:
+		q.job(op.Value).finish = &op
+	case op.Kind == kindRemains:
+		q.enterRemains(op)
+	case op.Outcome == history.Unknown:
+		q.unknown[op.Kind]++
+	case len(op.Values) == 0:
+		q.passages = append(q.passages, passage{op, op})
+	default:
+		j := q.job(op.Values[0])
+		j.exits, j.isDelivered = append(j.exits, op), true
+	}
+}
+
+func (q *queueJudge) enterRemains(op history.Op) {
+	q.isRead = true
+	for i, a := range op.Accesses {
+		if j, turn := q.job(a.Value), afterTheRun+time.Duration(i); a.Verb == verbWaits {
+			j.exits = append(j.exits, history.Op{ID: op.ID, Kind: op.Kind, Begin: turn, End: turn})
+		} else {
+			j.reserved++
+		}
+	}
+}
+
+// isExcused reports whether a take of some kind is left that has an unknown outcome, and uses it up.
+func (q *queueJudge) isExcused(kind string) bool {
+	q.unknown[kind]--
+	return q.unknown[kind] >= 0
+}
+
+func (q *queueJudge) judgeJob(name string, j *job) {
+	isFinished := j.finish != nil && j.finish.Outcome == history.OK
+	switch {
+	case j.enqueue == nil, len(j.exits) > 0 && j.exits[0].End < j.enqueue.Begin:
+		q.tell(inventsNoJob, fmt.Sprintf("nobody had enqueued %s", name), j.exits...)
+	case len(j.exits) > 1, j.reserved > 1, j.reserved > 0 && len(j.exits) > 0 && !j.isDelivered:
+		q.tell(repeatsNoJob, fmt.Sprintf("%s is delivered or waits %d times, and is reserved %d times", name, len(j.exits), j.reserved), append(j.exits, *j.enqueue)...)
+	case j.reserved > 0 && isFinished:
+		q.tell(keepsReserved, name+" is finished, and still reserved", *j.finish)
+	case j.reserved > 0 && !j.isDelivered && !q.isExcused(kindReserve):
+		q.tell(keepsReserved, name+" is reserved, and no consumer has got it or lost a reply", *j.enqueue)
+	case q.isRead && q.reserves && j.isDelivered && j.finish == nil && j.reserved == 0:
+		q.tell(keepsReserved, name+" is neither finished nor reserved", j.exits...)
+	case len(j.exits) > 0:
+		q.passages = append(q.passages, passage{*j.enqueue, j.exits[0]})
+	case q.isRead && j.reserved == 0 && j.enqueue.Outcome == history.OK && !q.isExcused(kindPop):
+		q.tell(losesNoJob, name+" is gone, and no consumer has got it or lost a reply", *j.enqueue)
+	}
+}
+
+// judgeOrder looks for a job that has entered the queue before another, and left it later. Since no job is enqueued twice, that
+// needs no search.
+func (q *queueJudge) judgeOrder() {
+	byEnd := slices.SortedFunc(slices.Values(q.passages), func(a, b passage) int { return cmp.Compare(a.entry.End, b.entry.End) })
+	slices.SortFunc(q.passages, func(a, b passage) int { return cmp.Compare(a.entry.Begin, b.entry.Begin) })
+	var slowest passage // of those that had entered before p began to
+	for _, p := range q.passages {
+		for ; len(byEnd) > 0 && byEnd[0].entry.End < p.entry.Begin; byEnd = byEnd[1:] {
+			if byEnd[0].exit.Begin > slowest.exit.Begin {
+				slowest = byEnd[0]
+			}
+		}
+		if p.exit.End < slowest.exit.Begin {
+			text := fmt.Sprintf("%s still waited after a consumer had got %s", slowest.entry.Value, cmp.Or(p.entry.Value, "nothing"))
+			q.tell(keepsJobOrder, text, slowest.entry, p.entry, p.exit, slowest.exit)
+			return // one job that is stuck is overtaken by all others
+		}
+	}
+}

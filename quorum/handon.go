@@ -1,0 +1,44 @@
+package quorum
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/replica"
+)
+
+// A coordinator may lose its slot after it has proposed a strict write. It can then neither finish the write nor take it back. So
+// it hands the write to an *heir*, with the version of its first attempt. The heir goes on like a coordinator that was outbid: it
+// finds the write in the key's state, or applies it, or says that the key may have forgotten it.
+
+// mayHandOn reports whether the outcome would otherwise be unknown. The sender of a repeatable write asks the next owner itself.
+func (w *strictWrite) mayHandOn() bool {
+	write := &w.propose.Write
+	return w.maybe && w.propose.Since != 0 && !w.hasLostTrack && !write.AtMostOnce && !isRepeatable(&w.view, write)
+}
+
+// handOn asks the other owners in turn. Failure is the error of the write if none of them finishes it.
+func (w *strictWrite) handOn(now time.Time, failure *replica.Error, fx *Effects) {
+	others, write := w.view, w.propose.Write
+	others.Owners = slices.DeleteFunc(slices.Clone(others.Owners), func(c Candidate) bool { return c.ID == others.Self })
+	write.Since = w.propose.Since
+	w.heir, w.failure, w.retryAt, w.giveUpAt, w.isFenced = forwardStrict(others, write), failure, time.Time{}, time.Time{}, true
+	w.round++
+	w.stepHeir(now, replica.Begin{}, fx)
+}
+
+func (w *strictWrite) stepHeir(now time.Time, e replica.Event, fx *Effects) {
+	part := w.heir.stepPart(now, e, heirSeqs+seqOffset(w.round)*partSeqs)
+	fx.Sends, fx.Epoch, fx.Tick = append(fx.Sends, part.Sends...), w.view.Epoch, part.Tick
+	switch r := part.Result; {
+	case r == nil:
+	case r.Err == nil:
+		w.finish(fx, *r)
+	case r.Err.MaybeApplied:
+		w.finish(fx, Result{Err: w.failure})
+	default: // the owners may have changed again
+		w.heir = nil
+		w.wait.note(r.Err)
+		w.fail(now, w.failure, fx)
+	}
+}

@@ -1,0 +1,137 @@
+package quorum
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// This file lets a request go on when the owners of its key change under it, as at the end of each move. Owners refuse
+// the messages of the old ring. Without this file, the request would fail although all members are well.
+
+// An op that was refused for its old ring looks for the new one every ringPoll, for at most ringPatience. The refusal
+// brings the new ring with it, but this member first has to store that.
+const (
+	ringPoll     = 5 * time.Millisecond
+	ringPatience = time.Second
+)
+
+// ringWait is an op's wait for a newer ring.
+type ringWait struct {
+	isStale bool      // a member has refused the op for its old ring
+	until   time.Time // zero before the wait begins
+}
+
+func (w *ringWait) note(refusal *replica.Error) {
+	w.isStale = w.isStale || refusal != nil && refusal.Kind == replica.KindStaleRing
+}
+
+// next is for an op that can't succeed with the view v. It returns a view with the new owners, or the time to ask again. If
+// it returns neither, the op has to fail.
+func (w *ringWait) next(now time.Time, v *View, typeName string) (later *View, again time.Time) {
+	if !w.isStale || v.latest == nil {
+		return nil, time.Time{}
+	}
+	if latest := v.latest(); latest.Ring.OwnersChanged(v.Partition).Compare(v.Epoch) > 0 {
+		*w = ringWait{}
+		return v.movedTo(latest, typeName), time.Time{}
+	}
+	if w.until.IsZero() {
+		w.until = now.Add(ringPatience)
+	}
+	if now.Before(w.until) {
+		again = now.Add(ringPoll)
+	}
+	return nil, again
+}
+
+// movedTo returns v with the owners and the epoch of a later state, and without fallbacks and copies. It returns nil if more has
+// changed than who the owners are: their number, or the keys, because their type was deleted or the cluster was recovered.
+func (v *View) movedTo(later *state.State, typeName string) *View {
+	t, exists := later.BucketType(typeName)
+	if !exists || later.DeletedTypes[typeName].Number != v.agreed.DeletedTypes[typeName].Number ||
+		later.Ring.Epoch().Generation != v.Epoch.Generation {
+		return nil
+	}
+	moved := *v
+	moved.Epoch, moved.agreed, moved.Owners, moved.Fallbacks, moved.Copies = later.Ring.Epoch(), later, nil, nil, nil
+	for _, id := range later.Ring.FirstOwners(v.Partition, t.N) {
+		owner := Candidate{ID: id, Up: true} // a new owner has just received its slot
+		if slot := v.slotOf(id); slot >= 0 {
+			owner = v.Owners[slot]
+		}
+		moved.Owners = append(moved.Owners, owner)
+	}
+	if len(moved.Owners) != len(v.Owners) {
+		return nil
+	}
+	return &moved
+}
+
+// slotOf returns the slot of an owner, or -1.
+func (v *View) slotOf(id ring.MemberID) int {
+	return slices.IndexFunc(v.Owners, func(c Candidate) bool { return c.ID == id })
+}
+
+// fail ends a strict write with err, unless the write can go on with new owners. It then does so as if it had been outbid.
+func (w *strictWrite) fail(now time.Time, err *replica.Error, fx *Effects) {
+	switch later, again := w.wait.next(now, &w.view, w.propose.Write.Key.Type); {
+	case later != nil && later.slotOf(later.Self) >= 0 && !(w.isFenced && w.mayHandOn()):
+		w.view, w.failure, w.retryAt = *later, nil, time.Time{}
+		w.giveUpRound(now, fx)
+	case later != nil && w.mayHandOn():
+		w.view = *later
+		w.handOn(now, err, fx)
+	case !again.IsZero():
+		w.failure, w.retryAt, w.giveUpAt = err, again, time.Time{}
+	default:
+		w.finish(fx, Result{Err: err})
+	}
+}
+
+// failOrResend ends a put that too few members have stored, unless it can send its object to new owners. It returns when it
+// has to be called again.
+func (p *Put) failOrResend(now time.Time, err *replica.Error, fx *Effects) time.Time {
+	later, again := p.wait.next(now, &p.view, p.write.Key.Type)
+	switch {
+	case later != nil && p.keepsSlots(later):
+		p.view = *later
+		p.replicate(now, p.prepared, fx)
+	case again.IsZero():
+		p.finish(fx, Result{Err: err})
+	}
+	return again
+}
+
+// keepsSlots reports whether this member is an owner in both views, no owner has changed its slot, and no fallback has
+// the object. Acknowledgements are counted by their slots, so a member with another slot would count twice.
+func (p *Put) keepsSlots(later *View) bool {
+	for slot, c := range p.view.Owners {
+		if other := later.slotOf(c.ID); other >= 0 && other != slot {
+			return false
+		}
+	}
+	hasHint := slices.ContainsFunc(p.shares, func(s share) bool { return s.fallback && s.ack != ackFailed })
+	return !hasHint && p.view.slotOf(p.view.Self) >= 0 && later.slotOf(p.view.Self) >= 0
+}
+
+// failOrAskAgain ends a read that too few members have answered, unless it can begin again with new owners. It returns when
+// it has to be called again.
+func (g *Get) failOrAskAgain(now time.Time, fx *Effects) time.Time {
+	var later *View
+	var again time.Time
+	if g.followsRing {
+		later, again = g.wait.next(now, &g.view, g.key.Type)
+	}
+	switch {
+	case later != nil:
+		g.init(*later, g.key)
+		g.askEnough(now, fx)
+	case again.IsZero():
+		g.finish(fx, Result{Err: unavailable(g.fan.need, g.fan.got(), false, g.fan.lastErr)})
+	}
+	return again
+}

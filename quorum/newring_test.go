@@ -1,0 +1,156 @@
+package quorum_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/register"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+var (
+	nextEpoch = ring.Epoch{Generation: 1, Number: 3}
+	staleRing = replica.Failure{Err: &replica.Error{Kind: replica.KindStaleRing}}
+)
+
+// ownedBy returns the state that follows agreedState, in which the members with the given names own all partitions.
+func ownedBy(t *testing.T, names ...string) *state.State {
+	next := agreedState(t)
+	var owners []ring.MemberID
+	for _, name := range names {
+		owners = append(owners, idOf(name))
+	}
+	var err error
+	if next.Ring, err = next.Ring.WithSlots(nextEpoch, slices.Repeat([][]ring.MemberID{owners}, next.Ring.Partitions())); err != nil {
+		t.Fatal(err)
+	}
+	next.BucketTypes = map[string]replica.BucketType{testKey.Type: replica.NewBucketType(testKey.Type, 3)}
+	return next
+}
+
+// refusedForItsRing returns a write that a has stored, and that b and c have refused because the owners have changed. The
+// member a learns of a state when the test assigns it to the variable that latest points to.
+func refusedForItsRing(t *testing.T) (d *driver, latest **state.State) {
+	latest = new(agreedState(t))
+	v := viewFrom(t, "a", peers{}, func(c *quorum.ViewConfig) { c.Latest = func() *state.State { return *latest } }, replica.Options{})
+	v.Quorums.Linearizable = true
+	d = strictPut(t, v)
+	d.answer("a", proposedAt(7))
+	d.answer("a", replica.Committed{})
+	for _, owner := range []string{"b", "c"} {
+		d.answer(owner, staleRing)
+	}
+	d.tick()
+	d.wantNoResult()
+	return d, latest
+}
+
+func TestStrictWriteGoesOnWithNewOwners(t *testing.T) {
+	d, latest := refusedForItsRing(t)
+	*latest = ownedBy(t, "a", "b", "d")
+	d.tick()
+	wantSame(t, "epoch, first proposal", []any{d.last.Epoch, d.sent("a").(replica.Propose).Since}, []any{nextEpoch, 7})
+	d.answer("a", proposedAt(7))
+	wantSame(t, "epoch of the states", d.last.Epoch, nextEpoch)
+	d.answer("a", replica.Committed{})
+	d.wantNoResult()
+	d.answer("d", replica.Accepted{})
+	d.wantVersion(7)
+}
+
+func TestFormerOwnerHandsAStrictWriteOn(t *testing.T) {
+	for name, c := range map[string]struct {
+		answer replica.Message
+		want   func(*driver)
+	}{
+		"the heir finishes it": {replica.ForwardAnswer{Result: replica.WriteResult{Context: register.Context(7, 3)}}, func(d *driver) { d.wantVersion(7) }},
+		"the heir is silent":   {nil, func(d *driver) { d.wantError(replica.KindUnavailable, true) }},
+		"the heir refuses it":  {refused(replica.KindInvalid), func(d *driver) { d.wantError(replica.KindUnavailable, true) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d, latest := refusedForItsRing(t)
+			*latest = ownedBy(t, "d", "b", "c")
+			d.tick()
+			d.passProbe("d")
+			wantSame(t, "epoch, first proposal", []any{d.last.Epoch, d.sent("d").(replica.Forward).Write.Since}, []any{nextEpoch, 7})
+			d.answer("d", c.answer)
+			c.want(d)
+		})
+	}
+}
+
+func TestFencedOwnerHandsAnOfferOn(t *testing.T) {
+	d := offering(t, "")
+	d.answer("b", replica.Accepted{})
+	d.answer("a", refused(replica.KindNotOwner))
+	d.passProbe("b")
+	wantSame(t, "first proposal", d.sent("b").(replica.Forward).Write.Since, 17)
+	d.answer("b", replica.ForwardAnswer{Result: replica.WriteResult{Context: register.Context(17, 3)}})
+	d.wantVersion(17)
+}
+
+func TestHeirLooksForTheLowestAttempt(t *testing.T) {
+	d := drive(t, quorum.NewWrite(strictView("a", ""), replica.Write{Key: testKey, Since: 17}, true))
+	wantSame(t, "the attempt before", d.sent("a").(replica.Propose).Since, 17)
+	d.answer("a", proposedAt(7))
+	d.answer("a", replica.Committed{})
+	for _, owner := range []string{"b", "c"} {
+		d.answer(owner, replica.Outbid{Promised: 16})
+	}
+	wantSame(t, "its own attempt", d.sent("a").(replica.Propose).Since, 7)
+}
+
+func TestStrictWriteEndsIfItCannotFollowTheRing(t *testing.T) {
+	recreated := ownedBy(t, "a", "b", "d")
+	recreated.DeletedTypes = map[string]replica.DeletedType{testKey.Type: {Number: 1}}
+	for name, next := range map[string]*state.State{
+		"another type of that name": recreated, "no news": agreedState(t),
+	} {
+		t.Run(name, func(t *testing.T) {
+			d, latest := refusedForItsRing(t)
+			*latest = next
+			for d.result == nil {
+				d.tick()
+			}
+			d.wantError(replica.KindUnavailable, true)
+			if tick := d.last.Tick; !tick.IsZero() && !tick.After(d.now) {
+				t.Errorf("the write that has ended wants a tick at %v, which has passed", tick)
+			}
+		})
+	}
+}
+
+// viewBeforeAMove returns the view of a, which has since learnt that d owns the slot of c.
+func viewBeforeAMove(t *testing.T) quorum.View {
+	moved := ownedBy(t, "a", "b", "d")
+	v := viewFrom(t, "a", peers{}, func(c *quorum.ViewConfig) { c.Latest = func() *state.State { return moved } }, replica.Options{})
+	v.Fallbacks = nil
+	return v
+}
+
+func TestPutGoesOnWithNewOwners(t *testing.T) {
+	d := drive(t, quorum.NewWrite(viewBeforeAMove(t), replica.Write{Key: testKey}, false))
+	d.answer("a", replica.Prepared{Object: proposedAt(7).Object})
+	d.answer("a", replica.Committed{})
+	d.answer("b", staleRing)
+	d.answer("c", staleRing)
+	wantSame(t, "epoch", d.last.Epoch, nextEpoch)
+	d.wantNoResult()
+	d.answer("d", replica.StoreAnswer{Durable: true})
+	wantSame(t, "success", d.result != nil && d.result.Err == nil, true)
+}
+
+func TestReadGoesOnWithNewOwners(t *testing.T) {
+	d := drive(t, quorum.NewRead(viewBeforeAMove(t), testKey))
+	d.answer("a", replica.ReadAnswer{})
+	for d.last.Epoch != nextEpoch {
+		d.answerAt(0, staleRing)
+	}
+	d.answerAt(0, replica.ReadAnswer{})
+	d.wantNoResult() // the answer under the old ring does not count
+	d.answerAt(0, replica.ReadAnswer{})
+	wantSame(t, "success", d.result != nil && d.result.Err == nil, true)
+}
