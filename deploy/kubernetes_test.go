@@ -4,26 +4,26 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"maps"
+	"net"
 	"net/http"
 	"os"
 	"path"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	certmanager "github.com/cert-manager/cert-manager/pkg/apis/certmanager/v1"
 	apps "k8s.io/api/apps/v1"
 	core "k8s.io/api/core/v1"
 	policy "k8s.io/api/policy/v1"
+	rbac "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
-	"github.com/ringd/ringd/internal/testing/process"
+	"github.com/ringd/ringd/internal/testing/kubemock"
 )
 
-func statefulSet(t *testing.T) (*apps.StatefulSet, core.Container) {
-	set := find[*apps.StatefulSet](t, "ringd")
+func statefulSet(t *testing.T, all objects, name string) (*apps.StatefulSet, core.Container) {
+	set := find[*apps.StatefulSet](t, all, name)
 	return set, set.Spec.Template.Spec.Containers[0]
 }
 
@@ -50,15 +50,30 @@ func mountPath(t *testing.T, c core.Container, volume string) string {
 	return c.VolumeMounts[i].MountPath
 }
 
-func TestManifestsFitTogether(t *testing.T) {
-	set, c := statefulSet(t)
+// volumeWith returns the volume in which the container has a file or directory.
+func volumeWith(t *testing.T, pod core.PodSpec, c core.Container, file string) core.Volume {
+	t.Helper()
+	for _, volume := range pod.Volumes {
+		if slices.ContainsFunc(c.VolumeMounts, func(m core.VolumeMount) bool {
+			return m.Name == volume.Name && strings.HasPrefix(file+"/", m.MountPath+"/")
+		}) {
+			return volume
+		}
+	}
+	t.Fatalf("%s is in no volume of the container %s", file, c.Name)
+	return core.Volume{}
+}
+
+func TestManifestsFitTogether(t *testing.T) { checkFitTogether(t, manifests(t), "ringd") }
+
+// checkFitTogether checks the objects of the release with a name.
+func checkFitTogether(t *testing.T, all objects, name string) {
+	set, c := statefulSet(t, all, name)
 	pod := set.Spec.Template
-	clients, members := find[*core.Service](t, "ringd"), find[*core.Service](t, set.Spec.ServiceName)
-	budget := find[*policy.PodDisruptionBudget](t, "ringd")
+	clients, members := find[*core.Service](t, all, name), find[*core.Service](t, all, set.Spec.ServiceName)
+	budget := find[*policy.PodDisruptionBudget](t, all, name)
 	grpc := portNumber(c, clients.Spec.Ports[0].TargetPort)
-	drain, err := time.ParseDuration(flagValue(t, c.Args, "drain-timeout"))
-	must(t, err)
-	stop := float64(c.Lifecycle.PreStop.Sleep.Seconds) + 10 // a member stops within ten seconds
+	const stop = 10 // a member stops within ten seconds
 	want := func(holds bool, rule string) {
 		t.Helper()
 		if !holds {
@@ -67,119 +82,155 @@ func TestManifestsFitTogether(t *testing.T) {
 	}
 
 	for _, selector := range []map[string]string{set.Spec.Selector.MatchLabels, budget.Spec.Selector.MatchLabels, clients.Spec.Selector, members.Spec.Selector} {
-		want(maps.Equal(selector, pod.Labels), fmt.Sprint(selector, " selects the pods"))
+		want(len(selector) == 1 && selector["app.kubernetes.io/name"] == name && pod.Labels["app.kubernetes.io/name"] == name, fmt.Sprint(selector, " selects the pods"))
 	}
 	for _, probe := range probes(c) {
 		want(portNumber(c, probe.Port) == grpc+2, probe.Path+" is asked at the HTTP port")
 	}
 	want(flagValue(t, c.Args, "listen") == fmt.Sprint("0.0.0.0:", grpc), "members listen at the service's port")
+	want(portNumber(c, clients.Spec.Ports[1].TargetPort) == grpc+2, "the service has HTTP")
+	want(flagValue(t, c.Args, "redis") == fmt.Sprint("0.0.0.0:", portNumber(c, clients.Spec.Ports[2].TargetPort)), "the service has Redis")
 	want(flagValue(t, c.Args, "join") == fmt.Sprint(members.Name, ":", grpc), "members join through their service")
 	want(members.Spec.ClusterIP == core.ClusterIPNone && members.Spec.PublishNotReadyAddresses, "that service names all pods")
 	want(set.Spec.PodManagementPolicy == apps.ParallelPodManagement, "pods start together")
-	want(set.Spec.UpdateStrategy.Type == apps.OnDeleteStatefulSetStrategyType, "no update stops a pod without the disruption budget")
+	want(set.Spec.UpdateStrategy.Type == apps.RollingUpdateStatefulSetStrategyType && slices.Contains(c.Args, "--kubernetes"), "Kubernetes updates pods that wait for their turn")
 	want(path.Dir(flagValue(t, c.Args, "data-dir")) == mountPath(t, c, set.Spec.VolumeClaimTemplates[0].Name), "the data is on the claimed volume")
-	want(float64(*pod.Spec.TerminationGracePeriodSeconds) > drain.Seconds()+stop, "a pod has time to drain")
-	want(float64(*c.LivenessProbe.TerminationGracePeriodSeconds) > stop, "a pod that is restarted has time to stop")
+	want(volumeWith(t, pod.Spec, c, "/tmp").EmptyDir != nil, `"ringctl restore -" has room`)
+	want(*pod.Spec.TerminationGracePeriodSeconds >= 3600, "a pod has time to leave")
+	for _, probe := range []*core.Probe{c.StartupProbe, c.LivenessProbe} {
+		want(*probe.TerminationGracePeriodSeconds > stop && *probe.TerminationGracePeriodSeconds < 60, "a pod that hangs has time to stop, and is soon restarted")
+	}
+	want(c.ReadinessProbe.PeriodSeconds*c.ReadinessProbe.FailureThreshold < 5 && !clients.Spec.PublishNotReadyAddresses, "clients turn away from a pod before it stops")
 	want(budget.Spec.MaxUnavailable.IntValue() == 1, "only one pod is evicted at a time")
 
-	leaf := find[*certmanager.Certificate](t, "ringd-members").Spec
-	ca := find[*certmanager.Certificate](t, "ringd-ca").Spec
-	want(slices.Contains(leaf.Usages, certmanager.UsageServerAuth) && slices.Contains(leaf.Usages, certmanager.UsageClientAuth), "members can serve and dial")
-	want(ca.IsCA && find[*certmanager.Issuer](t, leaf.IssuerRef.Name).Spec.CA.SecretName == ca.SecretName, "the CA signs the members' certificate")
-	want(ca.PrivateKey.RotationPolicy == certmanager.RotationPolicyNever, "the CA keeps its key, by which members know it")
-	want(find[*certmanager.Issuer](t, ca.IssuerRef.Name).Spec.SelfSigned != nil, "the CA signs itself")
+	account, binding := find[*core.ServiceAccount](t, all, pod.Spec.ServiceAccountName), find[*rbac.RoleBinding](t, all, name)
+	rules := find[*rbac.Role](t, all, binding.RoleRef.Name).Rules
+	want(*pod.Spec.AutomountServiceAccountToken && binding.Subjects[0].Name == account.Name, "the pods have the role")
+	want(rules[0].Resources[0] == "statefulsets" && rules[0].ResourceNames[0] == name, "the role covers the StatefulSet")
+	for _, rule := range rules {
+		want(slices.Equal(rule.Verbs, []string{"get"}) && len(rule.ResourceNames) == 1, "the role only gets single objects")
+	}
+
+	if certificate, ok := lookUp[*certmanager.Certificate](all, name+"-members"); ok {
+		leaf, ca := certificate.Spec, find[*certmanager.Certificate](t, all, name+"-ca").Spec
+		want(volumeWith(t, pod.Spec, c, flagValue(t, c.Args, "tls-dir")).Secret.SecretName == leaf.SecretName, "members have the certificate")
+		want(leaf.URIs[0] == "ringd://member/"+name+"-*", "the certificate names the pods")
+		want(slices.Contains(leaf.Usages, certmanager.UsageServerAuth) && slices.Contains(leaf.Usages, certmanager.UsageClientAuth), "members can serve and dial")
+		want(ca.IsCA && find[*certmanager.Issuer](t, all, leaf.IssuerRef.Name).Spec.CA.SecretName == ca.SecretName, "the CA signs the members' certificate")
+		want(ca.PrivateKey.RotationPolicy == certmanager.RotationPolicyNever, "the CA keeps its key, by which members know it")
+		want(ca.IssuerRef.Kind == "ClusterIssuer" || find[*certmanager.Issuer](t, all, ca.IssuerRef.Name).Spec.SelfSigned != nil, "the CA has an issuer")
+	}
 }
 
-// startPods runs processes that have the pods' arguments and secrets. It also returns a function that describes one more.
-func startPods(t *testing.T) (s *site, addPod func()) {
-	set, c := statefulSet(t)
-	s = newSite(t)
-	mountSecrets(s, set.Spec.Template.Spec)
+// pods runs processes that have the arguments and the secrets of the pods of the release ringd.
+type pods struct {
+	*site
+	spec core.PodSpec
+	api  *kubemock.Server
+}
+
+func startPods(t *testing.T, all objects) pods {
+	set, c := statefulSet(t, all, "ringd")
+	p := pods{newSite(t), set.Spec.Template.Spec, kubemock.Start(t, set.Name, int(*set.Spec.Replicas))}
+	p.mountSecrets(all)
 	for _, v := range c.Env {
-		s.setenv(v.Name, v.Value)
+		p.setenv(v.Name, v.Value)
 	}
-	addPod = func() { s.add(fmt.Sprint(set.Name, "-", len(s.members)), append(c.Args, "--partitions=16")...) }
 	for range *set.Spec.Replicas {
-		addPod()
+		p.addPod()
 	}
-	s.start()
-	if out := s.ask("status", "--wait", within.String()); strings.Contains(string(out), "no report") {
+	p.start()
+	if out := p.ask("status", "--wait", within.String()); strings.Contains(string(out), "no report") {
 		t.Errorf("the first start looks ill:\n%s", out)
 	}
-	s.checkServes()
-	return s, addPod
+	p.checkServes()
+	return p
 }
 
-// TestPods does what docs/install.md describes.
+// addPod describes one more pod, and runs its init containers.
+func (p pods) addPod() {
+	name := fmt.Sprint("ringd-", len(p.members))
+	args := slices.Concat(p.spec.Containers[0].Args, []string{"--partitions=16", "--redis=127.0.0.1:0"})
+	for _, c := range p.spec.InitContainers {
+		var command []string
+		for _, arg := range slices.Concat(c.Command[1:], c.Args) {
+			command = append(command, p.rooted(strings.ReplaceAll(arg, "$(POD_NAME)", name)))
+		}
+		_, err := p.ringctl(command...)
+		must(p.t, err)
+		// The pods share a file system here, so each gets a copy of its certificate.
+		dir := flagValue(p.t, args, "tls-dir")
+		must(p.t, os.CopyFS(p.root+dir+"-"+name, os.DirFS(p.root+dir)))
+		must(p.t, os.Chmod(p.root+dir+"-"+name+"/tls.key", 0o600))
+		args = append(args, "--tls-dir="+dir+"-"+name)
+	}
+	p.add(name, append(args, "--kubernetes-account-dir", p.api.AccountDir)...)
+	host, port, err := net.SplitHostPort(p.api.Addr)
+	must(p.t, err)
+	p.members[len(p.members)-1].Wrap = []string{"env", "KUBERNETES_SERVICE_HOST=" + host, "KUBERNETES_SERVICE_PORT=" + port}
+}
+
+// mountSecrets writes the files that the pod gets from the chart, from cert-manager and from the operator.
+func (p pods) mountSecrets(all objects) {
+	for _, c := range slices.Concat(p.spec.InitContainers, p.spec.Containers) {
+		for _, volume := range p.spec.Volumes {
+			if volume.Secret == nil || !slices.ContainsFunc(c.VolumeMounts, func(m core.VolumeMount) bool { return m.Name == volume.Name }) {
+				continue
+			}
+			name, dir := volume.Secret.SecretName, mountPath(p.t, c, volume.Name)
+			if secret, ok := lookUp[*core.Secret](all, name); ok {
+				for key, data := range secret.Data {
+					if i := slices.IndexFunc(volume.Secret.Items, func(item core.KeyToPath) bool { return item.Key == key }); i >= 0 {
+						key = volume.Secret.Items[i].Path
+					}
+					p.writeFile(dir+"/"+key, string(data))
+				}
+			} else if certificate, ok := lookUp[*certmanager.Certificate](all, name); ok {
+				p.writeCertificate(dir, strings.TrimPrefix(certificate.Spec.URIs[0], "ringd://member/"), certificate.Spec.DNSNames...)
+				must(p.t, os.Chmod(path.Join(p.root, dir, "tls.key"), os.FileMode(*volume.Secret.DefaultMode)))
+			} else {
+				p.writePassword(dir + "/password")
+			}
+		}
+	}
+}
+
+// TestPods does what docs/kubernetes.md describes, with the plain manifests.
 func TestPods(t *testing.T) {
 	t.Parallel()
-	_, c := statefulSet(t)
-	s, addPod := startPods(t)
-	for _, p := range probes(c) {
-		patiently.For(t, "a probe to pass", func(context.Context) error { return probe(p, s.members[0].At.HTTP) })
+	p := startPods(t, manifests(t))
+	for _, action := range probes(p.spec.Containers[0]) {
+		patiently.For(t, "a probe to pass", func(context.Context) error { return probe(action, p.members[0].At.HTTP) })
 	}
 
-	t.Log("a restarted pod stays in the cluster, despite --drain")
-	must(t, s.members[2].Stop(within))
-	s.start()
-	s.checkServes()
+	t.Log("a restarted pod stays in the cluster")
+	must(t, p.members[2].Stop(within))
+	p.start()
+	p.checkServes()
 
-	t.Log("with elastic on, a pod joins and leaves")
-	s.checkUpdateRuns(true)
-	s.ask("settings", "set", "elastic", "true")
-	s.checkUpdateRuns(false)
-	addPod()
-	s.start()
-	s.waitForOwners(4)
-	must(t, s.members[3].Stop(within))
-	s.waitForOwners(3)
-	s.ask("get", "carts", "alice")
+	t.Log("a pod joins and leaves")
+	p.api.Scale(4)
+	p.addPod()
+	p.start()
+	p.waitForOwners(4)
+	p.api.Scale(3)
+	must(t, p.members[3].Stop(within))
+	p.waitForOwners(3)
+	p.ask("get", "carts", "alice")
 }
 
-// TestPodLosesItsVolume does what docs/cluster.md describes.
+// TestPodLosesItsVolume does what docs/kubernetes.md describes, with the chart's own CA and password.
 func TestPodLosesItsVolume(t *testing.T) {
+	needHelm(t)
 	t.Parallel()
-	s, addPod := startPods(t)
-	lost := s.members[1]
+	p := startPods(t, render(t, "ringd"))
+	lost := p.members[1]
 	lost.Kill()
 	must(t, os.RemoveAll(lost.Dir))
-	must(t, lost.Begin("--join", s.members[0].At.GRPC))
-	patiently.For(t, "the pod without data to end", func(context.Context) error { return checkEnded(lost) }) // its name is taken
-	addPod()
-	s.startOnly(s.members[3])
-	s.ask("replace", "ringd-1", "ringd-3", "--gone")
-	s.ask("commit", "--yes", "--wait")
-	s.waitForOwners(3)
-
-	s.start() // as the kubelet does again and again
-	s.ask("replace", "ringd-3", "ringd-1")
-	s.ask("commit", "--yes", "--wait")
-	patiently.For(t, "the removed member to end", func(context.Context) error { return checkEnded(s.members[3]) })
-	s.waitForOwners(3)
-	if got := s.ask("get", "carts", "alice", "--r", "3", "--pr", "3"); string(got) != "milk" {
+	p.start()
+	p.waitForOwners(3)
+	if got := p.ask("get", "carts", "alice", "--r", "3", "--pr", "3"); string(got) != "milk" {
 		t.Errorf("read %q, want milk", got)
-	}
-}
-
-func checkEnded(p *process.Process) error {
-	if p.Running() {
-		return fmt.Errorf("%s still runs", p.Name)
-	}
-	return nil
-}
-
-// mountSecrets writes the files that the pod gets from cert-manager and from the operator.
-func mountSecrets(s *site, pod core.PodSpec) {
-	certificate := find[*certmanager.Certificate](s.t, "ringd-members").Spec
-	for _, volume := range pod.Volumes {
-		dir := mountPath(s.t, pod.Containers[0], volume.Name)
-		switch volume.Secret.SecretName {
-		case certificate.SecretName:
-			s.writeCertificate(dir, strings.TrimPrefix(certificate.URIs[0], "ringd://member/"), certificate.DNSNames...)
-			must(s.t, os.Chmod(path.Join(s.root, dir, "tls.key"), os.FileMode(*volume.Secret.DefaultMode)))
-		case "ringd-admin":
-			s.writePassword(dir + "/password")
-		}
 	}
 }
 

@@ -2,15 +2,21 @@ package deploy
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
+	"reflect"
+	"regexp"
 	"strings"
 	"testing"
 
 	certmanager "github.com/cert-manager/cert-manager/pkg/apis/certmanager/v1"
+	admission "k8s.io/api/admissionregistration/v1"
 	apps "k8s.io/api/apps/v1"
 	core "k8s.io/api/core/v1"
 	policy "k8s.io/api/policy/v1"
+	rbac "k8s.io/api/rbac/v1"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/serializer/json"
 )
@@ -18,41 +24,115 @@ import (
 // decode reads a YAML document with the strict decoder of the API server.
 func decode(t *testing.T, document string) (runtime.Object, error) {
 	scheme := runtime.NewScheme()
-	kinds := runtime.NewSchemeBuilder(core.AddToScheme, apps.AddToScheme, policy.AddToScheme, certmanager.AddToScheme)
+	kinds := runtime.NewSchemeBuilder(core.AddToScheme, apps.AddToScheme, policy.AddToScheme, rbac.AddToScheme, admission.AddToScheme, certmanager.AddToScheme)
 	must(t, kinds.AddToScheme(scheme))
 	strict := json.NewSerializerWithOptions(json.DefaultMetaFactory, scheme, scheme, json.SerializerOptions{Yaml: true, Strict: true})
+	if strings.Contains(document, "apiVersion: monitoring.coreos.com/v1\n") { // The Prometheus Operator's types would be a further module.
+		object, _, err := strict.Decode([]byte(document), nil, &unstructured.Unstructured{})
+		return object, err
+	}
 	return runtime.Decode(strict, []byte(document))
 }
 
+// objects are the objects of one installation.
+type objects []runtime.Object
+
+var hasKind = regexp.MustCompile(`(?m)^kind: `)
+
+func decodeAll(t *testing.T, text string) (all objects) {
+	t.Helper()
+	for document := range strings.SplitSeq(text, "\n---\n") {
+		if !hasKind.MatchString(document) {
+			continue // only comments
+		}
+		object, err := decode(t, document)
+		if err != nil {
+			t.Fatalf("%v:\n%s", err, document)
+		}
+		all = append(all, object)
+	}
+	return all
+}
+
 // manifests returns all objects in kubernetes/.
-func manifests(t *testing.T) []runtime.Object {
-	paths, err := filepath.Glob("kubernetes/*.yaml")
+func manifests(t *testing.T) objects { return manifestsIn(t, "kubernetes") }
+
+func manifestsIn(t *testing.T, dir string) (all objects) {
+	paths, err := filepath.Glob(dir + "/*.yaml")
 	must(t, err)
-	var objects []runtime.Object
 	for _, path := range paths {
 		text, err := os.ReadFile(path)
 		must(t, err)
-		for document := range strings.SplitSeq(string(text), "\n---\n") {
-			object, err := decode(t, document)
-			if err != nil {
-				t.Fatalf("%s: %v", path, err)
-			}
-			objects = append(objects, object)
-		}
+		all = append(all, decodeAll(t, string(text))...)
 	}
-	return objects
+	return all
 }
 
-// find returns the object of type T with the given name.
-func find[T meta.Object](t *testing.T, name string) (found T) {
-	t.Helper()
-	for _, object := range manifests(t) {
+// lookUp returns the object of type T with the given name.
+func lookUp[T meta.Object](all objects, name string) (found T, ok bool) {
+	for _, object := range all {
 		if o, ok := object.(T); ok && o.GetName() == name {
-			return o
+			return o, true
 		}
 	}
-	t.Fatalf("there is no %T named %q", found, name)
+	return found, false
+}
+
+// find is lookUp for an object that has to exist.
+func find[T meta.Object](t *testing.T, all objects, name string) T {
+	t.Helper()
+	found, ok := lookUp[T](all, name)
+	if !ok {
+		t.Fatalf("there is no %T named %q", found, name)
+	}
 	return found
+}
+
+func TestManifestsAreThoseOfTheChart(t *testing.T) {
+	needHelm(t)
+	t.Parallel()
+	dir := t.TempDir()
+	if out, err := exec.Command("make", "-C", "..", "manifests", "MANIFESTS="+dir).CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	if !reflect.DeepEqual(manifests(t), manifestsIn(t, dir)) {
+		t.Error(`kubernetes/ differs from the chart: run "make manifests"`)
+	}
+}
+
+// Kubernetes refuses to change these fields, and the secrets have the CA and the password of a running cluster.
+func TestManifestsApplyOverThoseOfEarlierReleases(t *testing.T) {
+	earlier, err := decode(t, `
+apiVersion: apps/v1
+kind: StatefulSet
+spec:
+  serviceName: ringd-members
+  podManagementPolicy: Parallel
+  selector: {matchLabels: {app.kubernetes.io/name: ringd}}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 10Gi}}}`)
+	must(t, err)
+	all := manifests(t)
+	set, c := statefulSet(t, all, "ringd")
+	fixed := apps.StatefulSetSpec{
+		ServiceName: set.Spec.ServiceName, PodManagementPolicy: set.Spec.PodManagementPolicy,
+		Selector: set.Spec.Selector, VolumeClaimTemplates: set.Spec.VolumeClaimTemplates,
+	}
+	if want := earlier.(*apps.StatefulSet).Spec; !reflect.DeepEqual(fixed, want) {
+		t.Errorf("got %v, want %v", &fixed, &want)
+	}
+	if dir := flagValue(t, c.Args, "data-dir"); dir != "/data/ringd" {
+		t.Errorf("the data is now in %s", dir)
+	}
+	for flag, want := range map[string]string{"tls-dir": "ringd-members", "admin-password-file": "ringd-admin"} {
+		if got := volumeWith(t, set.Spec.Template.Spec, c, flagValue(t, c.Args, flag)).Secret.SecretName; got != want {
+			t.Errorf("--%s is in the secret %s, want %s", flag, got, want)
+		}
+	}
+	if got := find[*certmanager.Certificate](t, all, "ringd-ca").Spec; got.SecretName != "ringd-ca" || got.CommonName != "ringd CA" {
+		t.Errorf("the CA is now %+v", got)
+	}
 }
 
 func TestDecodingIsStrict(t *testing.T) {

@@ -2,7 +2,6 @@ package deploy
 
 import (
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,26 +9,18 @@ import (
 
 	certmanager "github.com/cert-manager/cert-manager/pkg/apis/certmanager/v1"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/yaml"
 )
 
-// kubernetesSections returns the text of the manual's sections on Kubernetes.
-func kubernetesSections(t *testing.T) (all string) {
-	pages, err := filepath.Glob("../docs/*.md")
+func kubernetesPage(t *testing.T) string {
+	text, err := os.ReadFile("../docs/kubernetes.md")
 	must(t, err)
-	for _, page := range pages {
-		text, err := os.ReadFile(page)
-		must(t, err)
-		for section := range strings.SplitSeq(string(text), "\n## ") {
-			if strings.HasPrefix(section, "Kubernetes") {
-				all += section
-			}
-		}
-	}
-	return all
+	return string(text)
 }
 
 func TestManualFitsTheManifests(t *testing.T) {
-	manual, certificate := kubernetesSections(t), find[*certmanager.Certificate](t, "ringd-members").Spec
+	manual, certificate := kubernetesPage(t), find[*certmanager.Certificate](t, manifests(t), "ringd-members").Spec
 	objects := []string{"ringd-admin"}
 	for _, object := range manifests(t) {
 		objects = append(objects, object.(meta.Object).GetName())
@@ -42,13 +33,9 @@ func TestManualFitsTheManifests(t *testing.T) {
 		holds   func(found string) bool
 		not     string
 	}{
-		{`(?:--name|exec|replace|replace \S+) ([a-z][a-z0-9-]*)(?: --|\n)`, isMember, "is no member in the certificate"},
-		{`([a-z][a-z.-]*):7600`, func(host string) bool { return slices.Contains(certificate.DNSNames, host) }, "is no host in the certificate"},
-		{"(?:secret `|statefulset[ /])([a-z-]+)", func(name string) bool { return slices.Contains(objects, name) }, "is in no manifest"},
-		// The next "apply" undoes these, and "rollout status" refuses the strategy OnDelete.
-		{`kubectl -n ringd (\w+ \w*)`, func(verb string) bool {
-			return !regexp.MustCompile(`^(scale|patch|edit|set|rollout status)`).MatchString(verb)
-		}, "does not work with the manifests"},
+		{`exec ([a-z][a-z0-9-]*) --`, isMember, "is no member in the certificate"},
+		{"dial `([a-z.-]+)`", func(host string) bool { return slices.Contains(certificate.DNSNames, host) }, "is no host in the certificate"},
+		{"(?:secret `|get secret |statefulset/)([a-z-]+)", func(name string) bool { return slices.Contains(objects, name) }, "is in no manifest"},
 	} {
 		matches := regexp.MustCompile(rule.pattern).FindAllStringSubmatch(manual, -1)
 		if len(matches) == 0 {
@@ -58,6 +45,19 @@ func TestManualFitsTheManifests(t *testing.T) {
 			if !rule.holds(match[1]) {
 				t.Errorf("in %q, %q %s", match[0], match[1], rule.not)
 			}
+		}
+	}
+}
+
+func TestManualNamesValuesOfTheChart(t *testing.T) {
+	text, err := os.ReadFile(chart + "/values.yaml")
+	must(t, err)
+	var values map[string]any
+	must(t, yaml.Unmarshal(text, &values))
+	named := regexp.MustCompile("[ ,`]((?:tls|backup|storage|prometheus|resources)\\.[a-zA-Z.]+)[=`]")
+	for _, match := range named.FindAllStringSubmatch(kubernetesPage(t), -1) {
+		if _, ok, _ := unstructured.NestedFieldNoCopy(values, strings.Split(match[1], ".")...); !ok && match[1] != "prometheus.yml" {
+			t.Errorf("the chart has no value %s", match[1])
 		}
 	}
 }

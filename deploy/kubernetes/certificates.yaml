@@ -1,12 +1,6 @@
-# cert-manager makes a CA for this cluster, and one certificate that all members share. It renews the
-# files in place, and members use the new ones without a restart.
-apiVersion: cert-manager.io/v1
-kind: Issuer
-metadata:
-  name: ringd-self-signed
-spec:
-  selfSigned: {}
+# "make manifests" renders this file. docs/kubernetes.md says how to use it.
 ---
+# Source: deploy/helm/ringd/templates/certificates.yaml
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
@@ -21,14 +15,7 @@ spec:
   # Your company's issuer may stand here, but not in the certificate of the members.
   issuerRef: {kind: Issuer, name: ringd-self-signed}
 ---
-# Whoever may use this issuer can become a member, or any user.
-apiVersion: cert-manager.io/v1
-kind: Issuer
-metadata:
-  name: ringd-ca
-spec:
-  ca: {secretName: ringd-ca}
----
+# Source: deploy/helm/ringd/templates/certificates.yaml
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
@@ -39,8 +26,27 @@ spec:
   duration: 2160h # 90 days
   # The names of the members, which are those of the pods.
   uris: ["ringd://member/ringd-*"]
-  # The names that clients dial. Two of them include the namespace, ringd.
-  dnsNames: [ringd, ringd.ringd.svc, ringd.ringd.svc.cluster.local, localhost]
+  # The names that clients dial. Some include the namespace.
+  dnsNames: ["ringd","ringd.ringd","ringd.ringd.svc","ringd.ringd.svc.cluster.local","localhost"]
   usages: [digital signature, server auth, client auth]
   privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Always}
   issuerRef: {kind: Issuer, name: ringd-ca}
+---
+# Source: deploy/helm/ringd/templates/certificates.yaml
+# cert-manager makes a CA for this cluster, and one certificate that all members share. It renews the
+# files in place, and members use the new ones without a restart.
+apiVersion: cert-manager.io/v1
+kind: Issuer
+metadata:
+  name: ringd-self-signed
+spec:
+  selfSigned: {}
+---
+# Source: deploy/helm/ringd/templates/certificates.yaml
+# Whoever may use this issuer can become a member, or any user.
+apiVersion: cert-manager.io/v1
+kind: Issuer
+metadata:
+  name: ringd-ca
+spec:
+  ca: {secretName: ringd-ca}

@@ -1,28 +1,42 @@
+# "make manifests" renders this file. docs/kubernetes.md says how to use it.
+---
+# Source: deploy/helm/ringd/templates/statefulset.yaml
+# With three replicas, every key keeps a majority of its owners while one member is away.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: ringd
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: ringd}
+---
+# Source: deploy/helm/ringd/templates/statefulset.yaml
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: ringd
 spec:
-  # Scale by changing this number: "kubectl apply" would undo a "kubectl scale". See docs/install.md.
   replicas: 3
   serviceName: ringd-members
   # No member is ready alone, neither in a new cluster nor after a restart of all pods.
   podManagementPolicy: Parallel
-  # With Parallel, a rolling update stops a pod even while another is down. Run update.sh after a change instead.
-  updateStrategy:
-    type: OnDelete
-    rollingUpdate: null # removes the default from a StatefulSet that had rolling updates
-  # Gives a restarted member time to get the writes that it missed, before update.sh stops the next one.
-  minReadySeconds: 60
+  # Kubernetes may stop a pod while another is down. The member then serves on until it is its turn.
+  updateStrategy: {type: RollingUpdate}
+  minReadySeconds: 10
   selector:
     matchLabels: {app.kubernetes.io/name: ringd}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: ringd}
+      labels:
+        app.kubernetes.io/name: ringd
+      annotations:
+        kubectl.kubernetes.io/default-container: ringd
     spec:
-      automountServiceAccountToken: false
+      serviceAccountName: ringd
+      automountServiceAccountToken: true
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 630 # above --drain-timeout
+      terminationGracePeriodSeconds: 3600 # to wait for the turn, or to hand over the data
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -30,31 +44,30 @@ spec:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
+      # A strict rule could keep a restarted pod away from the only node or zone that has its volume.
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
-          whenUnsatisfiable: DoNotSchedule
+          whenUnsatisfiable: ScheduleAnyway
           nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels: {app.kubernetes.io/name: ringd}
       containers:
         - name: ringd
-          image: localhost/ringd # replace it by the name under which you pushed the image
+          image: "localhost/ringd"
           imagePullPolicy: IfNotPresent
           args:
+            - --kubernetes
             - --data-dir=/data/ringd
             - --listen=0.0.0.0:7600
+            - --redis=0.0.0.0:6379
             - --join=ringd-members:7600
             - --bootstrap-expect=3 # stays 3 when the cluster grows
-            - --memory=1GiB # as much as the pod requests
+            - --memory=1024MiB
             - --tls-dir=/tls
             - --admin-password-file=/admin/password
-            # These act only while the setting elastic is on. Switch it on for scaling only:
-            # meanwhile, every pod that is stopped leaves the cluster for good.
-            - --auto-commit
-            - --drain
-            - --drain-timeout=10m
-          env: # for "kubectl exec ringd-0 -- ringctl status"
+          env:
+            # For "kubectl exec ringd-0 -- ringctl status".
             - {name: RINGCTL_ADDR, value: "localhost:7600"}
             - {name: RINGCTL_TLS_CA, value: /tls/ca.crt}
             - {name: RINGCTL_USER, value: admin}
@@ -64,34 +77,40 @@ spec:
             - {name: gossip-tcp, containerPort: 7601}
             - {name: gossip-udp, containerPort: 7601, protocol: UDP}
             - {name: https, containerPort: 7602}
+            - {name: redis, containerPort: 6379}
           startupProbe:
             httpGet: {scheme: HTTPS, port: https, path: /healthz}
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 120
+            terminationGracePeriodSeconds: 20
           livenessProbe:
             httpGet: {scheme: HTTPS, port: https, path: /healthz}
             timeoutSeconds: 5
             failureThreshold: 6
             terminationGracePeriodSeconds: 20
+          # A stopping member serves on for five seconds after it has become unready. The probe has to notice within that time.
           readinessProbe:
             httpGet: {scheme: HTTPS, port: https, path: /readyz}
-            periodSeconds: 5
+            periodSeconds: 1
+            failureThreshold: 2
             timeoutSeconds: 5
-          lifecycle:
-            # The member serves on until the nodes have stopped sending it new connections.
-            preStop: {sleep: {seconds: 5}}
           resources:
-            requests: {cpu: 500m, memory: 1Gi}
+            requests:
+              cpu: 500m
+              memory: 1Gi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /data}
+            - {name: tmp, mountPath: /tmp}
             - {name: tls, mountPath: /tls, readOnly: true}
             - {name: admin, mountPath: /admin, readOnly: true}
       volumes:
+        - name: tmp
+          emptyDir: {}
         - name: tls
           secret: {secretName: ringd-members, defaultMode: 0440}
         - name: admin
@@ -103,13 +122,3 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: 10Gi}
----
-# With three replicas, every key keeps a majority of its owners while one member is away.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: ringd
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app.kubernetes.io/name: ringd}

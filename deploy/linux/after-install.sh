@@ -14,7 +14,8 @@ chmod 0750 /etc/ringd
 
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload || true
-	if systemctl is-active --quiet ringd.service; then
+	# A member that is still starting is not active yet, but has a process.
+	if systemctl show --property=MainPID ringd.service | grep -q '=[1-9]'; then
 		echo 'ringd: the previous version still runs. Run "systemctl restart ringd", on one member at a time.'
 		exit 0
 	fi

@@ -6,7 +6,7 @@
 #
 # To try ringd on this host alone, set only "bootstrap-expect: 1" and "replicas: 1".
 
-# The unit lets ringd write to this directory only.
+# As installed, the unit lets ringd write to this directory only.
 data-dir: /var/lib/ringd
 
 ## The cluster
@@ -30,6 +30,20 @@ data-dir: /var/lib/ringd
 
 # The password that the user admin gets in a new cluster.
 #admin-password-file: /etc/ringd/admin-password
+
+## Backups
+# Give all members the same settings. The user ringd must be able to read the files.
+
+# Where the cluster backs itself up: s3://BUCKET/PREFIX, or a directory that all members have mounted.
+# For a directory, add ReadWritePaths with "systemctl edit ringd".
+#backup-to: /mnt/backups
+
+# The key that encrypts the backups. "ringctl backup init" makes it, and prepares the place.
+#backup-key-file: /etc/ringd/backup.key
+
+# For S3, add one of these: a file like ~/.aws/credentials, or permission to ask the cloud's metadata service.
+#   backup-credentials-file: /etc/ringd/credentials
+#   backup-metadata-credentials: true
 
 ## Optional
 

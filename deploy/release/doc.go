@@ -4,6 +4,6 @@
 // The same commit and the same release of Go give the same bytes. For that, the programs are built in a fresh
 // clone, and every file gets the time of the commit.
 //
-// The unit, the configuration and the packages' scripts come from deploy/linux in the working tree. So it can also
-// package a commit that has none, to try an upgrade.
+// The unit, the configuration and the packages' scripts come from deploy/linux of that commit too, because a unit
+// fits only its own ringd. A commit that has none gets those of the working tree, to try an upgrade without systemd.
 package main

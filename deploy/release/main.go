@@ -67,6 +67,9 @@ func run(o options) error {
 			return fmt.Errorf("packing for %s: %w", t, err)
 		}
 	}
+	if err := r.writeChart(); err != nil {
+		return fmt.Errorf("packing the chart: %w", err)
+	}
 	if err := writeChecksums(o.out); err != nil {
 		return err
 	}

@@ -63,7 +63,11 @@ func (f format) destination(c file) string {
 
 // describe returns the description of a package with the files of deploy/linux.
 func (r *release) describe(t target, f format) *nfpm.Info {
-	linux := func(name string) string { return filepath.Join(r.repository, "deploy", "linux", name) }
+	dir := filepath.Join(r.source.dir, "deploy", "linux")
+	if _, err := os.Stat(dir); err != nil {
+		dir = filepath.Join(r.repository, "deploy", "linux")
+	}
+	linux := func(name string) string { return filepath.Join(dir, name) }
 	return nfpm.WithDefaults(&nfpm.Info{
 		Name: "ringd", Arch: t.arch, Version: r.version, VersionSchema: "none", MTime: r.source.committed,
 		Description: description, Section: "database", Priority: "optional", License: "Apache-2.0",

@@ -39,6 +39,7 @@ func pack(t *testing.T) string {
 	must(t, r.write(b))
 	b.target = target{"windows", "amd64"}
 	must(t, r.write(b))
+	must(t, r.writeChart())
 	must(t, writeChecksums(o.out))
 	return o.out
 }
@@ -59,6 +60,7 @@ func TestRelease(t *testing.T) {
 		{"dpkg-deb --contents *.deb", []string{"/usr/bin/ringd", "/system/ringd.service", "/completions/ringctl", "/zsh/vendor-completions/_ringctl", "/ringd-dev.1.gz"}},
 		{unpack + "zcat man/man1/ringctl-set-add.1.gz", []string{".SH SYNOPSIS\n.nf\nringctl set add", ".TP\n" + `\fB\-\-addr strings\fR`}},
 		{unpack + "zcat man/man1/ringctl-exit-codes.1.gz", []string{".TH RINGCTL-EXIT-CODES 1 2026-01-31"}},
+		{"helm show chart *.tgz && helm template ringd *.tgz", []string{"version: 1.2.0-rc.1\n", "kind: StatefulSet"}},
 		{"rpm -qp --info --list *.rpm", []string{": 1.2.0~rc.1\n", "/usr/bin/ringd", "/zsh/site-functions/_ringctl"}},
 	} {
 		tool, _, _ := strings.Cut(c.command, " ")

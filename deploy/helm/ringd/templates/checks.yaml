@@ -1,0 +1,65 @@
+{{- /* This file renders nothing. It refuses values that contradict each other, or that would harm the running cluster. */}}
+{{- $name := .Release.Name }}
+{{- $tls := .Values.tls }}
+{{- $backup := .Values.backup }}
+
+{{- if not (regexMatch "^[a-z]([a-z0-9-]{0,50}[a-z0-9])?$" $name) }}
+  {{- fail "the release's name is also that of its service: begin with a letter, and use at most 52 letters, digits and hyphens" }}
+{{- end }}
+{{- if has (include "ringd.replicas" .) (list "1" "2") }}
+  {{- fail "replicas: three members hold each key, so ringd needs 3 pods or more; 0 stops the cluster" }}
+{{- end }}
+{{- if and $tls.certManager $tls.secret }}
+  {{- fail "set only one of tls.certManager and tls.secret" }}
+{{- end }}
+{{- if and $tls.issuerRef (not $tls.certManager) }}
+  {{- fail "tls.issuerRef needs tls.certManager" }}
+{{- end }}
+{{- if and .Values.admin.password (lt (len (trim .Values.admin.password)) 8) }}
+  {{- fail "admin.password needs 8 or more characters" }}
+{{- end }}
+{{- if and .Values.prometheus.rules (not .Values.prometheus.serviceMonitor) }}
+  {{- fail "prometheus.rules needs prometheus.serviceMonitor" }}
+{{- end }}
+
+{{- if include "ringd.backupTo" . }}
+  {{- if and $backup.secret (or $backup.key $backup.credentials) }}
+    {{- fail "backup.secret stands in place of backup.key and backup.credentials: set either" }}
+  {{- else if not (or $backup.secret $backup.key) }}
+    {{- fail "backup.to needs a key: add --set-file backup.key=FILE. To restore, give the file that has made the backups. For the first backups, make one with \"ringctl backup init\"" }}
+  {{- else if and $backup.key (not (contains "AGE-SECRET-KEY-" $backup.key)) }}
+    {{- fail "backup.key is the text of the key file: give it with --set-file" }}
+  {{- else if and $backup.credentials (not (contains "=" $backup.credentials)) }}
+    {{- fail "backup.credentials is the text of the credentials file: give it with --set-file" }}
+  {{- else if hasPrefix "/" $backup.to }}
+    {{- $_ := required "backup.to is a directory, which needs backup.claim" $backup.claim }}
+  {{- else if not (or $backup.secret $backup.credentials $backup.metadataCredentials .Values.extraEnv) }}
+    {{- fail "backup.to needs credentials: add --set-file backup.credentials=FILE, or set backup.metadataCredentials" }}
+  {{- end }}
+{{- else if and (not $backup.to) (or $backup.secret $backup.key $backup.credentials $backup.claim) }}
+  {{- fail "backup.to is missing" }}
+{{- end }}
+
+{{- /* "helm upgrade --set" forgets all earlier values. */}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+  {{- $args := (first .spec.template.spec.containers).args }}
+  {{- $ca := lookup "v1" "Secret" $.Release.Namespace (print $name "-ca") }}
+  {{- if and (not $backup.to) (contains "--backup-to=" (join " " $args)) }}
+    {{- fail "this would end the backups: add --reset-then-reuse-values to keep the earlier values, or set backup.to=none" }}
+  {{- end }}
+  {{- if not (or $ca $tls.secret) }}
+    {{- fail (printf "there is no secret %s-ca, and the running members would not trust a new CA: name their secret in tls.secret" $name) }}
+  {{- end }}
+  {{- if and $tls.certManager $ca.immutable }}
+    {{- fail "tls.certManager: cert-manager can't take over the CA that the chart has made" }}
+  {{- end }}
+  {{- if and (not (has "--kubernetes" $args)) (lt (int .status.readyReplicas) (int .spec.replicas)) }}
+    {{- fail "the present pods don't wait for each other when they stop: try again when all of them are ready" }}
+  {{- end }}
+{{- end }}
+
+{{- if and (lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name)) (not .Values.admin.password) }}
+  {{- if not (lookup "v1" "Secret" .Release.Namespace (print $name "-admin")) }}
+    {{- fail (printf "the volumes of a cluster are here, but its secret %s-admin is not: give its password as admin.password" $name) }}
+  {{- end }}
+{{- end }}

@@ -1,0 +1,79 @@
+# docs/kubernetes.md is the manual of this chart. NAME stands for the name of the release.
+
+# The name under which you pushed the image. Give each build a tag of its own.
+image: localhost/ringd
+imagePullPolicy: IfNotPresent
+imagePullSecrets: [] # names of secrets
+
+# The number of pods: 3 or more, or 0. Without it, the chart keeps the present number, so that "kubectl scale" lasts.
+replicas: null
+
+# A member gets the requested memory as --memory, but at most half of a limit. It needs 512Mi.
+resources:
+  requests: {cpu: 500m, memory: 1Gi}
+
+# Each pod's volume. Kubernetes refuses to change these later.
+storage:
+  size: 10Gi
+  class: "" # the default class
+
+# Spreads the pods over the nodes' topology.kubernetes.io/zone, and each key over the zones.
+# The pods get the right to read nodes, which takes a ClusterRole.
+zones: false
+
+# Refuses 1 or 2 pods, also from "kubectl scale". Switch it off if you may not create a ValidatingAdmissionPolicy.
+admissionPolicy: true
+
+# By default, the chart makes a CA in the secret NAME-ca, unless that exists. Each pod issues its certificate when it starts.
+tls:
+  # Leaves the CA and the certificate to cert-manager.
+  certManager: false
+  # With certManager: the issuer that signs the cluster's CA, such as {kind: ClusterIssuer, name: company}.
+  issuerRef: {}
+  # Your own secret with ca.crt, tls.crt and tls.key. The certificate names ringd://member/NAME-*, NAME and localhost.
+  secret: ""
+  # Further DNS names that clients dial.
+  hosts: []
+
+clusterDomain: cluster.local
+
+# The password of the user admin is in the secret NAME-admin. The chart makes one up, unless that secret exists.
+admin:
+  # Sets the secret. A cluster takes the password from there only when it is new.
+  password: ""
+
+backup:
+  # s3://BUCKET/PREFIX, or /backups with a claim. "none" ends the backups of a cluster that has them.
+  to: ""
+  # The text of the key file, and of a credentials file in AWS's format. Give them with --set-file.
+  key: ""
+  credentials: ""
+  # In place of these two: your own secret with the entries key and credentials.
+  secret: ""
+  # In place of credentials: asks the cloud's metadata service.
+  metadataCredentials: false
+  # A ReadWriteMany claim that the pods mount at /backups.
+  claim: ""
+
+# These need the Prometheus Operator.
+prometheus:
+  # Scrapes as the user prometheus, whose password the chart makes up in the secret NAME-prometheus, unless that exists.
+  serviceMonitor: false
+  rules: false
+  # The labels by which your Prometheus selects both.
+  labels: {}
+
+# The service that clients dial.
+service:
+  type: ClusterIP
+  annotations: {}
+
+extraArgs: [] # further flags of ringd, such as --log-level=debug
+extraEnv: []
+podAnnotations: {}
+podLabels: {}
+serviceAccountAnnotations: {}
+nodeSelector: {}
+tolerations: []
+affinity: {}
+priorityClassName: ""
