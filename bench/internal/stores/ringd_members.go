@@ -26,6 +26,9 @@ func (c *RingdCluster) Add(ctx context.Context, n int) error {
 			// Connections come from 127.0.0.1, so none of them can take the port of a member whose zone is down.
 			m.Host = fmt.Sprintf("127.0.%d.%d", 1+i/250, 1+i%250)
 		}
+		if i == 0 {
+			m.Args = slices.Concat(m.Args, c.config.FirstArgs)
+		}
 		log, err := os.Create(m.Dir + ".log")
 		if err != nil {
 			return err
