@@ -18,6 +18,9 @@ RUN ?= .
 COUNT ?= 20
 LOAD ?= $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
 
+# How many scenarios "make kube-test" runs at once. Each has a cluster of its own. RUN selects scenarios.
+AT_ONCE ?= 3
+
 # Further arguments for "make bench-peers", "bench-baseline", "bench-growth", "bench-strict" and "bench-services".
 # To list them, run "go run . peers --help" in bench/, or the same with growth, strict or services.
 ARGS ?=
@@ -41,12 +44,20 @@ RUNS ?= 1000
 # Which keys the runs of "make sim" have: all, strict (only strict keys, which is much faster), others, feeds (keys with change feeds), ranges (keys that are listed in order), indexes (keys that are queried and dropped), raise (while the cluster gets more replicas), sites (in three linked clusters), or many (on 300 members).
 KEYS ?= all
 
+# How many jobs "make queue-test" runs, with which libraries (such as sidekiq,bullmq-16), and on which stores.
+JOBS ?= 10000
+QUEUES ?= all
+STORES ?= ringd,redis
+
 # What "make dist" builds: a commit or tag, and systems such as linux/amd64,linux/arm64 (empty is all).
 # MAINTAINER is written into the packages, as NAME <ADDRESS>.
 COMMIT ?= HEAD
 TARGETS ?=
 MAINTAINER ?=
 RELEASE = -commit "$(COMMIT)" $(if $(TARGETS),-targets "$(TARGETS)") $(if $(MAINTAINER),-maintainer "$(MAINTAINER)")
+
+# Where "make manifests" writes.
+MANIFESTS ?= deploy/kubernetes
 
 # In a git clone, the programs get their version even if GOFLAGS turns that off.
 STAMP = $(shell git rev-parse HEAD >/dev/null 2>&1 && echo -buildvcs=auto)
@@ -65,7 +76,7 @@ PROTO_ROOTS := $(wildcard api internal/peer internal/site/mirror)
 MODULE := github.com/ringd/ringd
 RACE_FREE := $(addprefix $(MODULE)/,jepsen cmd/ringd jepsen/everything jepsen/alarms jepsen/internal/clockshift \
 	internal/testing/sim internal/testing/model internal/testing/model/moves internal/testing/model/redis internal/testing/model/sites internal/testing/model/strict internal/testing/model/txn internal/testing/imports internal/testing/links internal/testing/plants \
-	internal/redis/command internal/format/resp internal/redis/value \
+	internal/redis/command internal/format/resp internal/redis/paged internal/redis/value \
 	jepsen/internal/report jepsen/onewriter jepsen/onewriter/model ring causal replica sortkey crdt $(addprefix vnode/internal/,changelog hints history indexes records tree view) \
 	vnode quorum handoff cluster/state)
 
@@ -84,18 +95,20 @@ LONG := -timeout 20m -vet=off
 RACE := -race -parallel 4 $(LONG)
 
 # all-tests runs the tests of the packages with goroutines under the race detector. Without the detector, it runs
-# those tests of the other packages, and of the store, whose names match the argument.
+# those tests of the other packages, and of the store, that the argument selects. Three packages of real processes at
+# once would starve their clusters.
 define all-tests
 	failed=0; \
-	$(GO) test -p 3 $(PARALLEL) $(LONG) -run "$(1)" $(RACE_FREE) $(STORE) || failed=1; \
+	$(GO) test -p 2 $(PARALLEL) $(LONG) $(1) || failed=1; \
 	$(GO) test -tags clockshift ./internal/base/clock || failed=1; \
 	CGO_ENABLED=1 $(GO) test -p 3 $(RACE) -skip '$(STORE_SEEDS)' $(RACED) && exit $$failed
 endef
 
 .DEFAULT_GOAL := help
 .PHONY: help run build test test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-baseline bench-growth bench-members bench-strict bench-transactions bench-services bench-topics bench-redis sim jepsen one-writer operator sites soak
+.PHONY: backup-test bench-backups
 .PHONY: lint lint-root $(addprefix lint-,$(MODULES)) lint-tags lint-python compat
-.PHONY: install dist deploy-test example-test openapi-test page-test redis-test redis-differential check-dist check-package check-image check-go-install
+.PHONY: install dist manifests deploy-test systemd-test kube-test example-test openapi-test page-test redis-test queue-test redis-differential check-dist check-package check-image check-go-install
 
 help: ## show this text
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -113,11 +126,18 @@ dist: ## archives, packages and the image's contents in dist/, from a commit (CO
 	rm -rf dist
 	$(GO) run -C deploy ./release $(RELEASE)
 
+manifests: ## render deploy/kubernetes from the chart; needs helm
+	for name in access certificates policy services statefulset; do \
+		text=$$(helm template ringd deploy/helm/ringd -n ringd --set tls.certManager=true --show-only templates/$$name.yaml) || exit 1; \
+		printf '# "make manifests" renders this file. docs/kubernetes.md says how to use it.\n%s\n' "$$text" | \
+			sed '/^$$/d; s|^# Source: |# Source: deploy/helm/|' >$(MANIFESTS)/$$name.yaml; \
+	done
+
 test: ## the tests that don't take long; some need root, to cut networks and to mount file systems
 	$(GO) test -short -vet=off -p 4 $(PARALLEL) ./...
 
 test-all: ## all tests, those of packages with goroutines under the race detector
-	$(call all-tests,.)
+	$(call all-tests,$(RACE_FREE) $(STORE))
 
 test-rest: ## what "test-all" runs beyond "test"
 	long=$$($(GO) run ./internal/testing/proctest/longtests $(patsubst $(MODULE)/%,%,$(RACE_FREE) $(STORE))) || exit 1; \
@@ -157,7 +177,10 @@ $(addprefix lint-,$(MODULES)): lint-%:
 lint-tags:
 	$(GO) vet -tags clockshift ./internal/base/clock
 	$(LINT) staticcheck -tags clockshift ./internal/base/clock
+	$(GO) vet -tags seaweed ./jepsen/backups
+	$(LINT) staticcheck -tags seaweed ./jepsen/backups
 	staticcheck=$$($(LINT) -n staticcheck) && CGO_ENABLED=0 "$$staticcheck" -tests=false ./internal/base/memory
+	staticcheck=$$($(LINT) -n staticcheck) && cd deploy && $(GO) vet -tags box ./... && "$$staticcheck" -tags box ./...
 
 lint-python:
 	@command -v flake8 >/dev/null && command -v mypy >/dev/null || { echo "apt-get install flake8 mypy python3-typeshed"; exit 1; }
@@ -209,12 +232,18 @@ bench-services: ## calls beside proto.actor, the cost of a feed, a million entit
 bench-topics: build ## topics beside NATS, and subscribers that stop reading; takes two minutes (ARGS)
 	cd bench && $(GO) run . topics $(ARGS)
 
-bench-redis: build ## the Redis port beside Redis and gRPC, a kill, and more data than memory; needs redis-server (ARGS)
+bench-redis: build ## the Redis port beside Redis and gRPC, a kill, more data than memory, large keys; needs redis-server (ARGS)
 	cd bench && $(GO) run . redis $(ARGS)
 
+bench-backups: build ## backups of 200 MB and 2 GB: time, memory, and puts meanwhile; needs SeaweedFS' weed, and 20 GB of disk (ARGS)
+	cd bench && $(GO) run . backups $(ARGS)
+
 # deploy/ is a module of its own, too. Its tests run the programs in bin/.
-deploy-test: build ## the tests of deploy/: packaging, manifests, compose file
+deploy-test: build ## the tests of deploy/: packaging, chart, compose file; those of the chart need helm
 	cd deploy && $(GO) test -count=1 $(PARALLEL) ./...
+
+kube-test: ## the chart and the manifests on a real Kubernetes node, under writes (RUN=scenario, AT_ONCE); needs root
+	cd deploy && $(GO) test -tags box -count=1 -v -timeout 0 -run 'TestKubernetes/($(value RUN))' ./kubetest -at-once $(AT_ONCE)
 
 example-test: build ## the examples of docs/languages.md, examples/shop and examples/node; needs Node, npm, Python 3.11 and nginx
 	node --test examples/languages/languages.test.js
@@ -229,6 +258,13 @@ page-test: build ## the web page and a feed in a browser (SCREENSHOTS=DIR keeps 
 
 redis-test: build ## real libraries through the Redis port; needs Node 20, npm, redis-tools and python3-django-redis
 	cd internal/front/redis/libraries && npm ci --ignore-scripts --no-audit --no-fund && GO=$(GO) ./run.sh
+
+queue-test: build ## five job queues while servers are killed (JOBS, QUEUES, STORES, ARGS=-kills=false); needs Node 20, npm, ruby-sidekiq, python3-celery, python3-rq and redis-server
+	cd internal/front/redis/libraries && { npm ls >/dev/null 2>&1 || npm ci --ignore-scripts --no-audit --no-fund; }
+	cd internal/front/redis/libraries/queues && $(GO) test -vet=off -timeout 1h -jobs $(JOBS) -queues $(QUEUES) -stores $(STORES) $(ARGS)
+
+systemd-test: ## the Debian package of the last commit under a real systemd; needs root and debootstrap
+	cd deploy && $(GO) test -tags box -count=1 -timeout 30m -v ./box ./systemdtest
 
 check-dist: ## build the release twice and compare (TARGETS; COLD=1 compiles everything again)
 	deploy/check/dist.sh $(RELEASE)
@@ -245,8 +281,8 @@ check-go-install: ## go install from this clone's git URL, and use the programs;
 redis-differential: ## a million random commands to three members and to redis-server, with equal replies (SEED)
 	$(GO) test ./internal/redis/differential -v -count=1 -timeout 0 -run '^TestCluster$$' -commands 500000 -seed $(SEED)
 
-sim: ## simulated runs of the step machines, each decided by its seed (RUNS, SEED, KEYS)
-	$(GO) test ./internal/testing/sim -run '^TestRuns$$' -count=1 -timeout 0 -v -sim.runs $(RUNS) -sim.seed $(SEED) -sim.workloads $(KEYS) -sim.workers 2
+sim: ## simulated runs of the step machines, each decided by its seed (RUNS, SEED, KEYS, ARGS)
+	$(GO) test ./internal/testing/sim -run '^TestRuns$$' -count=1 -timeout 0 -v -sim.runs $(RUNS) -sim.seed $(SEED) -sim.workloads $(KEYS) -sim.workers 2 $(ARGS)
 
 jepsen: ## one run under faults (WORKLOAD, NEMESIS, TIME, SEED); network faults need root
 	$(GO) run ./jepsen run --workload $(WORKLOAD) --nemesis $(NEMESIS) --time $(TIME) --seed $(SEED)
@@ -256,6 +292,9 @@ one-writer: ## every operation and way to read against a model, under faults (TI
 
 operator: ## linked sites under an operator's random commands, against a ledger of writes (TIME, SEED)
 	$(GO) run ./jepsen one-writer --sites --time $(TIME) --seed $(SEED)
+
+backup-test: ## scheduled backups while members, the store and clocks fail (RUN=regexp of scenarios); needs SeaweedFS' weed
+	$(GO) test -tags seaweed ./jepsen/backups -count=1 -v -parallel 4 $(LONG) -run 'TestBackups/($(value RUN))'
 
 sites: ## linked clusters, 80 ms apart: two runs under faults, and three measurements; needs root, takes twenty minutes
 	for scenario in faults islands delay cost copy; do $(GO) run ./jepsen sites $$scenario || exit 1; done
