@@ -11,10 +11,10 @@ import (
 // it hands the write to an *heir*, with the version of its first attempt. The heir goes on like a coordinator that was outbid: it
 // finds the write in the key's state, or applies it, or says that the key may have forgotten it.
 
-// mayHandOn reports whether the outcome would otherwise be unknown. The sender of a repeatable write asks the next owner itself.
+// mayHandOn reports whether an heir is needed and allowed: the write was proposed, the versions of all its attempts are known, and its
+// sender has not forbidden another try.
 func (w *strictWrite) mayHandOn() bool {
-	write := &w.propose.Write
-	return w.maybe && w.propose.Since != 0 && !w.hasLostTrack && !write.AtMostOnce && !isRepeatable(&w.view, write)
+	return w.maybe && w.propose.Since != 0 && !w.hasLostTrack && !w.propose.Write.AtMostOnce
 }
 
 // handOn asks the other owners in turn. Failure is the error of the write if none of them finishes it.
@@ -36,7 +36,7 @@ func (w *strictWrite) stepHeir(now time.Time, e replica.Event, fx *Effects) {
 		w.finish(fx, *r)
 	case r.Err.MaybeApplied:
 		w.finish(fx, Result{Err: w.failure})
-	default: // the owners may have changed again
+	default: // no heir has applied the write, maybe because the owners have changed again
 		w.heir = nil
 		w.wait.note(r.Err)
 		w.fail(now, w.failure, fx)

@@ -135,3 +135,18 @@ func (g *Get) failOrAskAgain(now time.Time, fx *Effects) time.Time {
 	}
 	return again
 }
+
+// failOrAskAgain ends a strict read that too few owners have answered, unless it can begin again with new owners. A read for
+// a Source can't, because that member may be no owner any more.
+func (r *strictRead) failOrAskAgain(now time.Time) Effects {
+	if r.view.Source.IsZero() {
+		switch later, again := r.wait.next(now, &r.view, r.key.Type); {
+		case later != nil:
+			*r = strictRead{view: *later, key: r.key, fan: newFanout(*later, later.Quorums.R), seq: r.seq, whole: -1}
+			return r.askMore(now, false)
+		case !again.IsZero():
+			return Effects{Tick: earliest(r.view.Deadline, again)}
+		}
+	}
+	return ended(Result{Err: unavailable(r.view.Quorums.R, len(r.reports), false, r.fan.lastErr)})
+}

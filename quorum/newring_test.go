@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/register"
@@ -33,11 +34,15 @@ func ownedBy(t *testing.T, names ...string) *state.State {
 
 // refusedForItsRing returns a write that a has stored, and that b and c have refused because the owners have changed. The
 // member a learns of a state when the test assigns it to the variable that latest points to.
-func refusedForItsRing(t *testing.T) (d *driver, latest **state.State) {
+func refusedForItsRing(t *testing.T, changes ...func(*replica.Write)) (d *driver, latest **state.State) {
 	latest = new(agreedState(t))
 	v := viewFrom(t, "a", peers{}, func(c *quorum.ViewConfig) { c.Latest = func() *state.State { return *latest } }, replica.Options{})
 	v.Quorums.Linearizable = true
-	d = strictPut(t, v)
+	w := replica.Write{Key: testKey, Request: causal.RequestID{1}}
+	for _, change := range changes {
+		change(&w)
+	}
+	d = drive(t, quorum.NewWrite(v, w, true))
 	d.answer("a", proposedAt(7))
 	d.answer("a", replica.Committed{})
 	for _, owner := range []string{"b", "c"} {
@@ -80,6 +85,23 @@ func TestFormerOwnerHandsAStrictWriteOn(t *testing.T) {
 			c.want(d)
 		})
 	}
+}
+
+func TestFormerOwnerHandsACompareAndSetOn(t *testing.T) {
+	d, latest := refusedForItsRing(t, func(w *replica.Write) { w.IfMatch = true })
+	*latest = ownedBy(t, "d", "b", "c")
+	d.tick()
+	wantSame(t, "first proposal", d.sent("d").(replica.Forward).Write.Since, 7)
+	d.answer("d", replica.ForwardAnswer{Result: replica.WriteResult{Context: register.Context(7, 3)}})
+	d.wantVersion(7)
+}
+
+func TestAtMostOnceIsNotHandedOn(t *testing.T) {
+	d, latest := refusedForItsRing(t, func(w *replica.Write) { w.AtMostOnce = true })
+	*latest = ownedBy(t, "d", "b", "c")
+	d.tick()
+	wantSame(t, "messages", len(d.last.Sends), 0)
+	d.wantError(replica.KindUnavailable, true)
 }
 
 func TestFencedOwnerHandsAnOfferOn(t *testing.T) {
@@ -153,4 +175,22 @@ func TestReadGoesOnWithNewOwners(t *testing.T) {
 	d.wantNoResult() // the answer under the old ring does not count
 	d.answerAt(0, replica.ReadAnswer{})
 	wantSame(t, "success", d.result != nil && d.result.Err == nil, true)
+}
+
+func TestStrictReadGoesOnWithNewOwners(t *testing.T) {
+	latest := agreedState(t)
+	v := viewFrom(t, "a", peers{}, func(c *quorum.ViewConfig) { c.Latest = func() *state.State { return latest } }, replica.Options{})
+	v.Quorums.Linearizable = true
+	d := drive(t, quorum.NewRead(v, testKey))
+	d.answer("a", voteOf(registerAt(7)))
+	d.answerAt(0, staleRing)
+	d.answerAt(0, staleRing)
+	d.wantNoResult()
+	latest = ownedBy(t, "a", "b", "d")
+	d.tick()
+	wantSame(t, "epoch", d.last.Epoch, nextEpoch)
+	d.answerAt(1, voteOf(registerAt(7)))
+	d.wantNoResult() // the answer under the old ring does not count
+	d.answerAt(0, voteOf(registerAt(7)))
+	d.wantVersion(7)
 }

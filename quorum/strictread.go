@@ -42,12 +42,19 @@ type strictRead struct {
 	register causal.Object // the last register that came
 	// ofSource is the accepted ballot of View.Source, or nil if that owner has not answered.
 	ofSource *causal.Ballot
+	wait     ringWait
 
 	confirm *Forward // nil until the leader is asked
 }
 
 // Step implements Op.
 func (r *strictRead) Step(now time.Time, e replica.Event) Effects {
+	fx := r.step(now, e)
+	fx.Epoch = cmp.Or(fx.Epoch, r.view.Epoch)
+	return fx
+}
+
+func (r *strictRead) step(now time.Time, e replica.Event) Effects {
 	if r.confirm != nil {
 		return r.stepConfirm(now, e)
 	}
@@ -78,7 +85,7 @@ func (r *strictRead) Step(now time.Time, e replica.Event) Effects {
 		}
 		return ended(r.result(r.register))
 	case len(r.view.Owners)-r.fan.count(failed) < majority:
-		return ended(Result{Err: unavailable(majority, len(r.reports), false, r.fan.lastErr)})
+		return r.failOrAskAgain(now)
 	}
 	return r.askMore(now, isChosen)
 }
@@ -130,6 +137,7 @@ func (r *strictRead) take(seq uint32, m replica.Message) {
 	switch m := m.(type) {
 	case replica.Failure:
 		r.fan.lastErr = m.Err
+		r.wait.note(m.Err)
 	case replica.ReadAnswer:
 		if len(m.Object) > 0 {
 			o, err := causal.DecodeObject(m.Object)

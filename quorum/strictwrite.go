@@ -48,8 +48,8 @@ type strictWrite struct {
 	heir    *Forward       // nil unless another owner has the write: see handon.go
 	maybe   bool           // a state with the write was proposed
 	done    bool
-	// isFenced says that this member's slot is moving or has moved. HasLostTrack says that its vnode may have proposed the
-	// write without telling the version.
+	// isFenced says that this member's vnode has refused to act as an owner, mostly because its slot moves. HasLostTrack says
+	// that the vnode may have proposed the write without telling the version.
 	isFenced, hasLostTrack bool
 }
 
@@ -232,7 +232,8 @@ func (w *strictWrite) take(now time.Time, slot int, m replica.Message, fx *Effec
 		w.sendOthers(replica.Prepare{Key: key, Ballot: m.Ballot}, fx)
 	case replica.Proposed:
 		w.proposed, w.maybe = m, w.maybe || m.Version != 0
-		if w.propose.Since == 0 || m.Version != 0 && m.Version < w.propose.Since { // an heir may lead an earlier term
+		// Since is the lowest version of any attempt. An heir may propose in an earlier term than the first coordinator did.
+		if w.propose.Since == 0 || m.Version != 0 && m.Version < w.propose.Since {
 			w.propose.Since = m.Version
 		}
 		if w.isOffering() {

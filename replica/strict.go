@@ -8,7 +8,7 @@ import "github.com/ringd/ringd/causal"
 // Proposed at once, and with Committed when its part is durable.
 type Propose struct {
 	Write Write
-	// Since is the ballot of the first state that this coordinator proposed with the write. It is 0 if there is none.
+	// Since is the lowest version with which this coordinator, or one before it, has proposed the write. It is 0 if there is none.
 	Since causal.Ballot
 	// Above is the highest promise that made another owner refuse the coordinator.
 	Above causal.Ballot
