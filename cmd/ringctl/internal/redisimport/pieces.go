@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/ringd/ringd/internal/format/resp"
+	"github.com/ringd/ringd/internal/redis/paged"
 )
 
 // A piece of a long key ends with so many bytes, or arguments of commands.
@@ -40,23 +41,48 @@ func (r *reading) list() error {
 	})
 }
 
-// scanning returns the function that reads a key with HSCAN, SSCAN or ZSCAN.
-func scanning(command string) func(*reading) error {
+// windowBytes is about the memory for the elements that are sorted together. Each text takes textBytes besides its own bytes.
+const windowBytes, textBytes = 64 << 20, 64
+
+// scanning returns the function that reads a key with HSCAN, SSCAN or ZSCAN, whose elements have width texts. It writes them in the
+// order of the cluster's pages, because in Redis' order each element would rewrite another page.
+func scanning(command string, width int) func(*reading) error {
 	return func(r *reading) error {
-		cursor := "0"
+		var window []string
+		cursor, held := "0", 0
 		return r.inPages(func(count int) (bool, error) {
 			page, err := r.ask(command, r.key.name, cursor, "COUNT", strconv.Itoa(count))
 			if err != nil {
 				return false, err
 			}
-			if len(page) != 2 {
+			if len(page) != 2 || len(page[1].Elements)%width != 0 {
 				return false, r.source.named(errors.New("its reply to " + command + " is malformed"))
 			}
-			r.key.addElements(page[1].Elements)
-			cursor = page[0].Text
+			for _, e := range page[1].Elements {
+				window, held = append(window, e.Text), held+len(e.Text)+textBytes
+				r.key.bytes += int64(len(e.Text))
+			}
+			if cursor = page[0].Text; cursor == "0" || held >= windowBytes {
+				r.key.content = append(r.key.content, r.key.kind.commands(inPageOrder(window, width))...)
+				window, held = nil, 0
+			}
 			return cursor == "0", nil
 		})
 	}
+}
+
+// inPageOrder sorts elements that have width texts, of which the first is the name.
+func inPageOrder(texts []string, width int) []string {
+	order := make([]uint64, len(texts)/width) // the hash of each name, and below it the index
+	for i := range order {
+		order[i] = uint64(paged.HashOf(texts[i*width]))<<32 | uint64(i*width)
+	}
+	slices.Sort(order)
+	sorted := make([]string, 0, len(texts))
+	for _, place := range order {
+		sorted = append(sorted, texts[uint32(place):][:width]...)
+	}
+	return sorted
 }
 
 // stream reads the entries, and then the groups.

@@ -36,10 +36,10 @@ type kind struct {
 
 var kinds = map[string]kind{
 	"string": {"GET", nil, "SET", "", nil},
-	"hash":   {"HGETALL", nil, "HSET", "HLEN", scanning("HSCAN")},
-	"set":    {"SMEMBERS", nil, "SADD", "SCARD", scanning("SSCAN")},
+	"hash":   {"HGETALL", nil, "HSET", "HLEN", scanning("HSCAN", 2)},
+	"set":    {"SMEMBERS", nil, "SADD", "SCARD", scanning("SSCAN", 1)},
 	"list":   {"LRANGE", []string{"0", "-1"}, "RPUSH", "LLEN", (*reading).list},
-	"zset":   {"ZRANGE", []string{"0", "-1", "WITHSCORES"}, "ZADD", "ZCARD", scanning("ZSCAN")},
+	"zset":   {"ZRANGE", []string{"0", "-1", "WITHSCORES"}, "ZADD", "ZCARD", scanning("ZSCAN", 2)},
 	"stream": {"", nil, "", "XLEN", (*reading).stream},
 }
 
@@ -187,18 +187,25 @@ func (k *key) expireIn(milliseconds int64) {
 
 // addElements adds the commands that write some elements, as Redis has returned them.
 func (k *key) addElements(elements []resp.Reply) {
-	if k.kind.write == "ZADD" {
-		slices.Reverse(elements) // puts each score before its member
+	for _, command := range k.kind.commands(textsOf(elements)) {
+		k.add(command...)
+	}
+}
+
+// commands returns the commands that write some elements, given as Redis has sent them. It may reorder the texts.
+func (k kind) commands(texts []string) (all [][]string) {
+	if k.write == "ZADD" {
+		slices.Reverse(texts) // puts each score before its member
 	}
 	const pair = 2
-	command, bytes := []string{k.kind.write}, 0
-	for i, element := range elements {
-		command, bytes = append(command, element.Text), bytes+len(element.Text)
-		if count := len(command) - 1; i == len(elements)-1 || count == argumentsMax || count%pair == 0 && bytes >= pieceBytes {
-			k.add(command...)
-			command, bytes = []string{k.kind.write}, 0
+	command, bytes := []string{k.write}, 0
+	for i, text := range texts {
+		command, bytes = append(command, text), bytes+len(text)
+		if count := len(command) - 1; i == len(texts)-1 || count == argumentsMax || count%pair == 0 && bytes >= pieceBytes {
+			all, command, bytes = append(all, command), []string{k.write}, 0
 		}
 	}
+	return all
 }
 
 func (k *key) add(command ...string) {
