@@ -18,7 +18,8 @@ type Census struct {
 	// NextExpiry is the earliest expiry of a key, or 0.
 	NextExpiry int64
 
-	named map[paged.PageID]struct{}
+	// isUnnamed has those of the counted pages that the state does not name.
+	isUnnamed map[paged.PageID]bool
 	// writers has the transactions that hold locks. They may yet stage the pages that they have stored.
 	writers []uint64
 }
@@ -26,11 +27,14 @@ type Census struct {
 // expiredMax bounds Census.Expired.
 const expiredMax = 100_000
 
-// Census counts the group at a time in Unix milliseconds. It loads the whole shelf, but no leaf of a value.
-func (g *Group) Census(now int64) (c Census, err error) {
+// Census counts the group's keys at a time in Unix milliseconds, and some of its pages. It loads the whole shelf, but no leaf of a value.
+func (g *Group) Census(now int64, pages []paged.PageID) (c Census, err error) {
 	defer paged.Catch(&err)
-	c.named = make(map[paged.PageID]struct{})
-	name := func(id paged.PageID) { c.named[id] = struct{}{} }
+	c.isUnnamed = make(map[paged.PageID]bool, len(pages))
+	for _, id := range pages {
+		c.isUnnamed[id] = true
+	}
+	name := func(id paged.PageID) { delete(c.isUnnamed, id) }
 	count := func(e Entry) {
 		if err == nil && e.IsPaged() {
 			var v value.Value
@@ -57,9 +61,9 @@ func (g *Group) Census(now int64) (c Census, err error) {
 	return c, err
 }
 
-// Needs reports whether the state names a page, or a later state may come to name it.
+// Needs reports whether the state names a page, or a later state may come to name it. A page that was not counted is needed.
 func (c *Census) Needs(id paged.PageID) bool {
-	_, isNamed := c.named[id]
+	isNamed := !c.isUnnamed[id]
 	return isNamed || c.IsUndecided(id)
 }
 

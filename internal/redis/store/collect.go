@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/ordered"
 	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/redis/paged"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -23,6 +25,10 @@ const (
 	expiryRest = 100
 	// A member searches its partitions for groups with pages, because the member that has noted a group may have died.
 	searchAfter, searchEvery = time.Minute, time.Hour
+	// searchedMax is how many of the groups that a search has found are collected in a row. Those that are being written come between.
+	searchedMax = 16
+	// pagesListedMax is about how many pages are compared with a root at a time. Each takes some 200 bytes of memory.
+	pagesListedMax = 50_000
 	// deletionsMax is how many pages are deleted at the same time.
 	deletionsMax = 16
 )
@@ -30,14 +36,18 @@ const (
 // Collect deletes the pages that no group needs any more, until Close. It reports the groups that it can't collect for a lost page.
 func (s *Store) Collect(report func(group.ID, error)) {
 	ctx := s.closing
+	var searched []group.ID
 	for nextSearch := clock.Now().Add(searchAfter); ; {
 		ids, goesOn := s.collector.takeDue(ctx)
 		if !goesOn || !s.calls.Enter() {
 			return
 		}
-		s.collectAll(ctx, ids, report)
-		if clock.Now().After(nextSearch) {
-			if nextSearch = clock.Now().Add(searchEvery); s.search(ctx) != nil {
+		some := min(len(searched), searchedMax)
+		s.collectAll(ctx, append(ids, searched[:some]...), report)
+		if searched = searched[some:]; len(searched) == 0 && clock.Now().After(nextSearch) {
+			var err error
+			nextSearch = clock.Now().Add(searchEvery)
+			if searched, err = s.search(ctx); err != nil {
 				nextSearch = clock.Now().Add(searchAfter)
 			}
 		}
@@ -52,21 +62,24 @@ type listedPage struct {
 }
 
 func (s *Store) collectAll(ctx context.Context, ids []group.ID, report func(group.ID, error)) {
-	const gatheredMax = 10_000 // pages, unless one group has more
+	const gatheredMax = 10_000 // pages, unless one listing has more
 	var garbage []listedPage
-	for i := 0; i < len(ids) && ctx.Err() == nil; i++ {
-		began := clock.Now()
-		found, err := s.findGarbage(ctx, ids[i])
+	for from := ring.PartitionID(0); len(ids) > 0 && ctx.Err() == nil; {
+		id, began := ids[0], clock.Now()
+		found, next, err := s.findGarbage(ctx, id, from)
+		if from = next; next == 0 {
+			ids = ids[1:]
+		}
 		switch garbage = append(garbage, found...); {
 		case err == nil:
 		case err != error(errPageMissing):
-			s.collector.note(ids[i], clock.Now().Add(collectAfter))
-		case s.isRunnerOf(ids[i]): // elsewhere, the runner's collector has most likely been quicker
-			report(ids[i], err)
-			s.collector.note(ids[i], clock.Now().Add(searchAfter))
+			s.collector.note(id, clock.Now().Add(collectAfter))
+		case s.isRunnerOf(id): // elsewhere, the runner's collector has most likely been quicker
+			report(id, err)
+			s.collector.note(id, clock.Now().Add(searchAfter))
 		}
 		rest := collectRest * time.Since(began)
-		if len(garbage) > 0 && (i == len(ids)-1 || len(garbage) > gatheredMax) && clock.Sleep(ctx, garbageLife) {
+		if len(garbage) > 0 && (len(ids) == 0 || len(garbage) > gatheredMax) && clock.Sleep(ctx, garbageLife) {
 			s.deletePages(ctx, garbage)
 			garbage, rest = nil, rest-time.Since(began)
 		}
@@ -74,25 +87,35 @@ func (s *Store) collectAll(ctx context.Context, ids []group.ID, report func(grou
 	}
 }
 
-// findGarbage returns the pages that a group will never need again. See group.Census for the order of its steps.
-func (s *Store) findGarbage(ctx context.Context, id group.ID) (listed []listedPage, err error) {
+// findGarbage returns pages that a group will never need again. It begins at a partition, and returns the one at which to go on, or 0.
+func (s *Store) findGarbage(ctx context.Context, id group.ID, from ring.PartitionID) (garbage []listedPage, next ring.PartitionID, err error) {
 	if !s.isPrepared() {
-		return nil, nil
+		return nil, 0, nil
 	}
-	all := make([]ring.PartitionID, s.member.State().Ring.Partitions())
-	for i := range all {
-		all[i] = ring.PartitionID(i)
+	var partitions []ring.PartitionID
+	for p := int(from); p < s.member.State().Ring.Partitions(); p++ {
+		partitions = append(partitions, ring.PartitionID(p))
 	}
-	err = s.listPages(ctx, id.DB, all, id.Name+"/", func(page listedPage) {
+	var listed []listedPage
+	left, err := s.listPages(ctx, id.DB, partitions, id.Name+"/", func(page listedPage) bool {
 		if page.group == id {
 			page.group = id // which shares the name
 			listed = append(listed, page)
 		}
+		return len(listed) >= s.pagesListedMax
 	})
 	if err == nil {
-		_, err = s.take(id, group.Step{Kind: group.StepKeep}, clock.Now().Add(callWithin))
+		garbage, err = s.garbageAmong(ctx, id, listed)
 	}
-	if err != nil {
+	if err == nil && len(left) > 0 {
+		next = left[0]
+	}
+	return garbage, next, err
+}
+
+// garbageAmong returns those of some listed pages that their group will never need again. See group.Census for the order of its steps.
+func (s *Store) garbageAmong(ctx context.Context, id group.ID, listed []listedPage) ([]listedPage, error) {
+	if _, err := s.take(id, group.Step{Kind: group.StepKeep}, clock.Now().Add(callWithin)); err != nil {
 		return nil, err
 	}
 	found, err := s.read(id.Key(), clock.Now().Add(callWithin))
@@ -111,14 +134,18 @@ func (s *Store) findGarbage(ctx context.Context, id group.ID) (listed []listedPa
 		noteAt(g.KeptUntil)
 		return nil, nil
 	}
-	census, err := g.Census(now)
+	counted := make([]paged.PageID, len(listed))
+	for i := range listed {
+		counted[i] = listed[i].PageID
+	}
+	census, err := g.Census(now, counted)
 	if err != nil {
 		return nil, err
 	}
 	if census.NextExpiry != 0 && len(listed) > 0 && s.isRunnerOf(id) {
 		noteAt(max(census.NextExpiry, now+expiryRest*time.Since(began).Milliseconds()))
 	}
-	if slices.ContainsFunc(listed, func(page listedPage) bool { return census.IsUndecided(page.PageID) }) {
+	if slices.ContainsFunc(counted, census.IsUndecided) {
 		noteAt(now)
 	}
 	for names := range slices.Chunk(census.Expired, batchStepsMax) {
@@ -136,19 +163,22 @@ func (s *Store) isRunnerOf(id group.ID) bool {
 	return first >= 0 && owners[first] == s.member.ID()
 }
 
-// listPages calls found with each page in some partitions whose key has a prefix.
-func (s *Store) listPages(ctx context.Context, db int, partitions []ring.PartitionID, prefix string, found func(listedPage)) error {
+// listPages calls found with each page in some partitions whose key has a prefix. Once found has enough, listPages ends with the
+// present partition, and returns those that are left.
+func (s *Store) listPages(ctx context.Context, db int, partitions []ring.PartitionID, prefix string, found func(listedPage) (hasEnough bool)) ([]ring.PartitionID, error) {
 	if _, exists := s.member.State().BucketType(state.RedisPagesType); !exists {
-		return nil
+		return nil, nil
 	}
+	left, hasEnough := partitions, false
 	first := replica.Range{Type: state.RedisPagesType, Bucket: Bucket(db), Keys: replica.PrefixRange(prefix), Limit: pageRecordsMax, BytesMax: pageBytesMax, Heads: true}
 	for window := range slices.Chunk(partitions, windowMax) {
 		answers, err := s.member.ReadRanges(ctx, window, first, replica.Options{})
-		for i := 0; i < len(answers) && err == nil; i++ {
+		for i := 0; i < len(answers) && err == nil && !hasEnough; i++ {
+			left = left[1:]
 			for ask, records := first, answers[i]; err == nil; records, err = s.readPage(ctx, window[i], ask, replica.Options{}) {
 				for _, record := range records.Parts {
 					if name, ok := pageAt(db, record.Name); ok {
-						found(listedPage{name, causal.Context{Seen: record.Object.Context}})
+						hasEnough = found(listedPage{name, causal.Context{Seen: record.Object.Context}})
 					}
 				}
 				if ask = ordered.RangeAfter(ask, records); records.Done {
@@ -156,11 +186,11 @@ func (s *Store) listPages(ctx context.Context, db int, partitions []ring.Partiti
 				}
 			}
 		}
-		if err != nil {
-			return err
+		if err != nil || hasEnough {
+			return left, err
 		}
 	}
-	return nil
+	return nil, nil
 }
 
 func (s *Store) deletePages(ctx context.Context, garbage []listedPage) {
@@ -178,14 +208,21 @@ func (s *Store) deletePages(ctx context.Context, garbage []listedPage) {
 	}
 }
 
-// search notes each group that has pages in the partitions whose first owner this member is.
-func (s *Store) search(ctx context.Context) error {
+// search returns the groups that have pages in the partitions whose first owner this member is. After an error, it returns some.
+func (s *Store) search(ctx context.Context) (_ []group.ID, err error) {
+	ids := make(map[group.ID]struct{})
+	add := func(page listedPage) bool {
+		if len(ids) < agendaMax {
+			ids[page.group] = struct{}{}
+		}
+		return false
+	}
 	for p, db := range s.ownRanges() {
 		began := clock.Now()
-		if err := s.listPages(ctx, db, []ring.PartitionID{p}, "", func(page listedPage) { s.collector.note(page.group, began) }); err != nil {
-			return err
+		if _, err = s.listPages(ctx, db, []ring.PartitionID{p}, "", add); err != nil {
+			break
 		}
 		clock.Sleep(ctx, collectRest*time.Since(began))
 	}
-	return nil
+	return slices.Collect(maps.Keys(ids)), err
 }

@@ -1,6 +1,8 @@
 package store
 
 import (
+	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -39,14 +41,7 @@ func TestOnlyTheRunnerComesBackForExpiries(t *testing.T) {
 func TestACollectorReportsALostPage(t *testing.T) {
 	inCluster(t, func(c *cluster) {
 		c.do(0, fill("mset", "{t}%d %s", 1000))
-		for k := range c.liveKeys() {
-			if name, isPage := pageAt(0, k.Key); isPage {
-				c.mu.Lock()
-				delete(c.mu.keys, k)
-				c.mu.Unlock()
-				c.members[0].store.cache.drop(name)
-			}
-		}
+		c.losePages()
 		var reported atomic.Value
 		go c.members[0].store.Collect(func(id group.ID, _ error) { reported.Store(id) })
 		time.Sleep(time.Minute)
@@ -67,5 +62,42 @@ func TestABackupUnderAWrongClockHoldsPagesOnlyForMinutes(t *testing.T) {
 		c.collect()
 		time.Sleep(10 * time.Minute)
 		c.equal("the bytes of pages", c.storedBytes(state.RedisPagesType), 0)
+	})
+}
+
+func TestACollectorTakesManyPagesInSeveralListings(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		for _, m := range c.members {
+			m.store.pagesListedMax = 10
+		}
+		c.do(0, fill("rpush {t}kept", "%d%s", 4000))
+		kept := c.storedBytes(state.RedisPagesType)
+		c.do(0, fill("rpush {t}gone", "%d%s", 4000))
+		c.expect("del {t}gone", "1")
+		_, next, err := c.members[gateway].store.findGarbage(c.Context(), group.Of(command.Key{Name: "{t}"}), 0)
+		c.equal("a listing ends early", err == nil && next > 0, true)
+		go c.members[0].store.Collect(func(group.ID, error) {})
+		c.equal("the pages are no more than before", c.storedBytes(state.RedisPagesType) <= kept, true)
+		c.equal("the elements", strings.Count(c.do(gateway, "lrange {t}kept 0 -1"), padding), 4000)
+	})
+}
+
+func TestIdleKeysDontDelayTheCollectionOfABusyOne(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		for i := range 10 * searchedMax {
+			c.do(0, fill(fmt.Sprint("rpush idle", i), "%d%s", 200))
+		}
+		clear(c.members[0].store.collector.mu.due)
+		c.setFault(func(_ int, at point) error {
+			if at == beforeRead {
+				time.Sleep(200 * time.Millisecond)
+			}
+			return nil
+		})
+		go c.members[0].store.Collect(func(group.ID, error) {})
+		idle := c.storedBytes(state.RedisPagesType) // by now the search has found them
+		c.do(0, fill("rpush busy", "%d%s", 1000))
+		c.expect("del busy", "1")
+		c.equal("the bytes of pages", c.storedBytes(state.RedisPagesType), idle)
 	})
 }

@@ -58,6 +58,8 @@ type pages struct {
 	counted map[paged.PageID]struct{}
 	// isSweeping says that each page is read once, so it would only push others out of the cache.
 	isSweeping bool
+	// isImpatient says that a page which is not in the cache counts as missing.
+	isImpatient bool
 
 	// last is the name of the page that was added last. Set its Writer before the first Add.
 	last paged.PageID
@@ -79,6 +81,9 @@ func (p *pages) deadline() time.Time { return cmp.Or(p.until, clock.Now().Add(ca
 func (p *pages) Load(id paged.PageID) (page *paged.Page, err error) {
 	name := pageName{p.id, id}
 	if page = p.store.cache.get(name); page == nil {
+		if p.isImpatient {
+			return nil, errPageMissing
+		}
 		if p.writes != nil && id.Writer == p.last.Writer {
 			p.writes.running.Wait()
 		}

@@ -36,9 +36,21 @@ func (c *cluster) collect() {
 // collectNow has a member delete the garbage of a key's group, without the usual delay.
 func (c *cluster) collectNow(key string) {
 	s := c.members[gateway].store
-	garbage, err := s.findGarbage(c.Context(), group.Of(command.Key{Name: key}))
+	garbage, _, err := s.findGarbage(c.Context(), group.Of(command.Key{Name: key}), 0)
 	c.equal("the error of a collection", err, nil)
 	s.deletePages(c.Context(), garbage)
+}
+
+// losePages removes all pages from the disks, and from the cache of the first owner.
+func (c *cluster) losePages() {
+	for k := range c.liveKeys() {
+		if name, isPage := pageAt(0, k.Key); isPage {
+			c.mu.Lock()
+			delete(c.mu.keys, k)
+			c.mu.Unlock()
+			c.members[0].store.cache.drop(name)
+		}
+	}
 }
 
 // storedBytes waits for the collectors, and returns the size of the keys of a bucket type.
@@ -166,14 +178,7 @@ func TestLargeKeysShrinkOnAFullDisk(t *testing.T) {
 func TestAMissingPageIsAnError(t *testing.T) {
 	inCluster(t, func(c *cluster) {
 		c.do(0, fill("rpush k", "%d%s", 1000))
-		for k := range c.liveKeys() {
-			if name, isPage := pageAt(0, k.Key); isPage {
-				c.mu.Lock()
-				delete(c.mu.keys, k)
-				c.mu.Unlock()
-				c.members[0].store.cache.drop(name)
-			}
-		}
+		c.losePages()
 		c.expectWords("lindex k 500", "a page of the key is missing")
 		c.expectWords("eval return~redis.pcall('lpop','k') 1 k", "a page of the key is missing")
 		c.expect("del k", "1")
@@ -197,5 +202,18 @@ func TestLimitsOfLargeKeys(t *testing.T) {
 			fmt.Fprint(&scattered, "; lset many ", 400*i, " x")
 		}
 		c.expect("del other"+scattered.String(), "0"+strings.Repeat(" OK", 1000))
+	})
+}
+
+func TestAReadThatWaitsForPagesDelaysNoOther(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.do(0, fill("hset {t}large", "f%d %s", 8000)+"; set {t}small 1")
+		long := make(chan string)
+		go func() { long <- c.do(gateway, "hgetall {t}large") }()
+		time.Sleep(time.Millisecond)
+		began := time.Now()
+		c.equal("the small key", c.do(gateway, "get {t}small"), "1")
+		c.equal("its read takes one message", time.Since(began) < time.Millisecond, true)
+		c.equal("the fields", strings.Count(<-long, padding), 8000)
 	})
 }

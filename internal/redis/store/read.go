@@ -46,28 +46,67 @@ func (r *reader) afterRead() {
 	})
 }
 
+// answer never waits for a page. A call that needs one from another member goes on alone, so that it delays no other call.
 func (r *reader) answer() {
-	var memory *loan
-	if group.HasPages(r.found.value) {
-		memory = new(loanFrom(r.callsMemory))
+	found := r.found
+	v, err := r.viewOf(r.id, found, r.err)
+	if v.pages != nil {
+		v.pages.isImpatient = true
 	}
-	g, damage := r.decode(r.id, r.found, memory)
-	world, doubt := r.world()
-	err := cmp.Or(r.err, damage, doubt)
-	draft := group.Draft{World: world, Groups: group.Only(r.id, g)}
 	for _, p := range r.calls {
 		if err != nil {
 			p.finish(group.Result{}, err)
-		} else if result := draft.Try(r.id.DB, &p.step, group.CallBytesMax); isFinal(result) {
+		} else if result := v.try(p); isFinal(result) {
 			p.finish(result, nil)
+		} else if v.pages != nil {
+			p.goOn(func() (group.Result, error) { return p.readPages(found) })
 		} else {
-			p.goOn(p.atRunner) // which removes expired keys, waits for locks, and has the latest pages
-		}
-		if err == nil && memory != nil { // each call has the limit to itself
-			memory.Release()
-			clear(g.Pages.(*pages).counted)
+			p.goOn(p.atRunner)
 		}
 	}
+}
+
+// readPages carries out a call that only reads, on a state of its group that was read after the call began.
+func (p *progress) readPages(found stored) (group.Result, error) {
+	v, err := p.store.viewOf(p.id, found, nil)
+	if err != nil {
+		return group.Result{}, err
+	}
+	if result := v.try(p); isFinal(result) {
+		return result, nil
+	}
+	return p.atRunner() // which removes expired keys, waits for locks, and has the latest pages
+}
+
+// A view is a state of a group on which calls that only read are tried, one at a time.
+type view struct {
+	draft group.Draft
+	pages *pages // nil if the group has none
+}
+
+// viewOf decodes the outcome of a read.
+func (s *Store) viewOf(id group.ID, found stored, failure error) (v view, _ error) {
+	var memory *loan
+	if group.HasPages(found.value) {
+		memory = new(loanFrom(s.callsMemory))
+	}
+	g, damage := s.decode(id, found, memory)
+	world, doubt := s.world()
+	if err := cmp.Or(failure, damage, doubt); err != nil {
+		return view{}, err
+	}
+	v.pages, _ = g.Pages.(*pages)
+	v.draft = group.Draft{World: world, Groups: group.Only(id, g)}
+	return v, nil
+}
+
+func (v *view) try(p *progress) group.Result {
+	result := v.draft.Try(p.id.DB, &p.step, group.CallBytesMax)
+	if v.pages != nil { // each call has the limit to itself
+		v.pages.memory.Release()
+		clear(v.pages.counted)
+	}
+	return result
 }
 
 // isFinal reports whether the result of commands is what their caller gets.

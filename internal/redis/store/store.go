@@ -92,7 +92,9 @@ type Store struct {
 
 	largeCommits sightings
 	cache        cache
-	collector    agenda
+	// pagesListedMax is the constant of that name, except in tests.
+	pagesListedMax int
+	collector      agenda
 
 	// fitting is the last agreed state that was found to have a fitting bucket type. Preparing has an element while one is looked for.
 	fitting   atomic.Pointer[state.State]
@@ -134,7 +136,7 @@ func New(m Member, counters Counters, limits memory.Limits) *Store {
 		defer s.working.Done()
 		job()
 	})
-	s.cache.memory = limits[memory.RedisPages]
+	s.cache.memory, s.pagesListedMax = limits[memory.RedisPages], pagesListedMax
 	s.loops.init(m)
 	s.reads.init(s, startReader)
 	s.outgoing.init(s, startSender)

@@ -267,7 +267,12 @@ func (m *pages) spare(s *pagesState, at int, listed pageSet) pageSet {
 	if in := g.Ledger.IntentOf(transactionID); m.bug == noSparing && in != nil && len(in.Claim.Writes) == 0 {
 		g.Ledger.Intents = nil
 	}
-	census := must(g.Census(s.world().Earliest.UnixMilli()))
+	var counted []paged.PageID
+	s.pagesWhere(listed, func(p page) bool {
+		counted = append(counted, p.id)
+		return true
+	})
+	census := must(g.Census(s.world().Earliest.UnixMilli(), counted))
 	if len(census.Expired) > 0 {
 		m.take(s, at, group.Step{Kind: group.StepKeep, Names: census.Expired})
 	}
