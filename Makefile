@@ -133,8 +133,8 @@ manifests: ## render deploy/kubernetes from the chart; needs helm
 			sed '/^$$/d; s|^# Source: |# Source: deploy/helm/|' >$(MANIFESTS)/$$name.yaml; \
 	done
 
-test: ## the tests that don't take long; some need root, to cut networks and to mount file systems
-	$(GO) test -short -vet=off -p 4 $(PARALLEL) ./...
+test: ## the tests that don't take long (PKG); some need root, to cut networks and to mount file systems
+	$(GO) test -short -vet=off -p 4 $(PARALLEL) $(PKG)
 
 test-all: ## all tests, those of packages with goroutines under the race detector
 	$(call all-tests,$(RACE_FREE) $(STORE))
