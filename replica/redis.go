@@ -7,6 +7,9 @@ type RedisBatch struct{ Body []byte }
 // RedisAnswer has the results of a RedisBatch.
 type RedisAnswer struct{ Body []byte }
 
+// RedisPagesType is the bucket type of the pages of large Redis keys.
+const RedisPagesType = "redis-pages"
+
 // RemainderType is the content type of a strict key's value from which a write has only removed something, or which a
 // deletion needs. A nearly full disk takes such a value, and its Redis pages, for as long as it takes deletions.
 const RemainderType = "ringd/remainder"

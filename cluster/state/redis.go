@@ -26,7 +26,7 @@ func (s *State) CheckRedis() error {
 const CapabilityRedisQueues = capabilityWire8
 
 // RedisPagesType is the bucket type that has the pages of large Redis keys. It is created for the first of them.
-const RedisPagesType = "redis-pages"
+const RedisPagesType = replica.RedisPagesType
 
 // CheckRedisQueues returns an error unless all members have CapabilityRedisQueues.
 func (s *State) CheckRedisQueues() error {

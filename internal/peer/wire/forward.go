@@ -13,7 +13,7 @@ import (
 
 func forwardSince(m replica.Forward) uint32 {
 	if m.Write.Patch != nil || m.Write.IfExists || m.Write.Step != nil || m.Write.Since != 0 {
-		return patchSince
+		return writeFieldsSince
 	}
 	if m.Write.Mirrored != nil {
 		return mirroredSince

@@ -27,6 +27,6 @@ const (
 	mirroredSince    = 7 // Write.Mirrored, which copies a strict key from another site
 	revertSince      = 8
 	ReadsSince       = 8 // many strict keys in one read
-	patchSince       = 8 // Write.Patch, Write.IfExists, Write.Since and Write.Step
+	writeFieldsSince = 8 // Write.Patch, Write.IfExists, Write.Since and Write.Step
 	awaitSince       = 7 // AwaitChanges, Digests, and Changes for a collection
 )
