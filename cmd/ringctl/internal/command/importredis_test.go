@@ -174,7 +174,7 @@ func namesRedisFailures(s *session, target *redistest.Conn) {
 	target.Talk("MSET large mine bulky mine => OK")
 
 	file := filepath.Join(s.t.TempDir(), "errors")
-	code, _, errOut := s.run("import", "redis://"+address, "--overwrite", "--errors", file)
+	code, _, errOut := s.run("import", "redis://"+address, "--overwrite", "--errors", file, "--timeout", "1m")
 	for _, want := range []string{
 		"key bulky: .*value_bytes_max", "key visitors: .* HyperLogLog", "key large: .*limit for a string", "key huge: .*limit for a string",
 		"database 33: key far: .* 0 to 31", "5 of 6 keys were not copied",

@@ -22,7 +22,6 @@ type Source struct {
 	Notes []string
 
 	address   Address
-	timeout   time.Duration
 	conn      net.Conn
 	replies   *resp.Reader
 	selected  int
@@ -31,13 +30,14 @@ type Source struct {
 	scanned   atomic.Int64
 }
 
-// Open connects, logs in, and counts the keys. The timeout is for each round trip. The caller closes the source.
+// Open connects, logs in, and counts the keys. The timeout bounds each silence of the Redis. The caller closes the source.
 func Open(ctx context.Context, address Address, timeout time.Duration) (*Source, error) {
-	s := &Source{address: address, timeout: timeout}
+	s := &Source{address: address}
 	conn, err := (&net.Dialer{Timeout: timeout}).DialContext(ctx, "tcp", address.HostPort)
 	if err != nil {
 		return nil, s.named(err)
 	}
+	conn = watchedConn{conn, timeout}
 	if address.TLS != nil {
 		conn = tls.Client(conn, address.TLS)
 	}
@@ -52,6 +52,24 @@ func Open(ctx context.Context, address Address, timeout time.Duration) (*Source,
 	return s, nil
 }
 
+// A watchedConn fails only if nothing moves for its timeout. So a large key may take longer than that on a slow link.
+type watchedConn struct {
+	net.Conn
+	timeout time.Duration
+}
+
+func (c watchedConn) Read(p []byte) (int, error) {
+	c.extend()
+	return c.Conn.Read(p)
+}
+
+func (c watchedConn) Write(p []byte) (int, error) {
+	c.extend()
+	return c.Conn.Write(p)
+}
+
+func (c watchedConn) extend() { _ = c.SetDeadline(time.Now().Add(c.timeout)) } // if this fails, so does the read or write
+
 // Close ends the connection.
 func (s *Source) Close() { _ = s.conn.Close() } // nothing was written that could be lost
 
@@ -64,7 +82,6 @@ func (s *Source) named(err error) error {
 
 func (s *Source) pipeline(ctx context.Context, commands [][]string) ([]resp.Reply, error) {
 	defer context.AfterFunc(ctx, s.Close)()
-	_ = s.conn.SetDeadline(time.Now().Add(s.timeout)) // if this fails, so does the exchange
 	replies, err := resp.Exchange(s.conn, s.replies, commands)
 	if err != nil {
 		return nil, s.named(err)
