@@ -77,7 +77,12 @@ func wantError(t *testing.T, err, want error, words string) {
 
 func (b bank) dial(t *testing.T, options ...grpc.DialOption) *client.Client {
 	config := client.DefaultConfig()
-	config.Timeout, config.DialOptions = proctest.Within, options
+	config.DialOptions = options
+	return b.dialConfig(t, config)
+}
+
+func (b bank) dialConfig(t *testing.T, config client.Config) *client.Client {
+	config.Timeout = proctest.Within
 	c := need(client.DialConfig(t.Context(), config, b.cluster.Addresses()...))(t)
 	t.Cleanup(func() { _ = c.Close() })
 	return c
@@ -144,6 +149,10 @@ func (b bank) testExpiry(t *testing.T) {
 }
 
 func (b bank) testLargest(t *testing.T) {
+	// Under the race detector these transactions take seconds. Further attempts at other members would compete with the first one.
+	config := client.DefaultConfig()
+	config.AttemptAfter = proctest.Within
+	b.Client = b.dialConfig(t, config)
 	in, large := b.bucket(t), bytes.Repeat([]byte("x"), 1<<20)
 	var puts, gets operations
 	for i := range 100 {
