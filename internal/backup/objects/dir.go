@@ -33,8 +33,8 @@ func (d dir) Put(ctx context.Context, name string, content []byte) error {
 	return nil
 }
 
-// WriteFile durably replaces a private file, by renaming a temporary one. After a crash that one stays, under a name that
-// begins with the file's.
+// WriteFile durably replaces a file, by renaming a temporary one. After a crash that one stays, under a name that
+// begins with the file's. A new file is private, and an existing one keeps its owner and its mode.
 func WriteFile(path string, content []byte) error {
 	folder := filepath.Dir(path)
 	if err := durable.MakeDir(folder); err != nil {
@@ -43,6 +43,9 @@ func WriteFile(path string, content []byte) error {
 	f, err := os.CreateTemp(folder, filepath.Base(path)+".tmp")
 	if err != nil {
 		return err
+	}
+	if old, err := os.Stat(path); err == nil {
+		inherit(f, old)
 	}
 	if _, err = f.Write(content); err == nil {
 		err = f.Sync()

@@ -26,3 +26,10 @@ func (d dir) handOver(name string) {
 		}
 	}
 }
+
+// inherit gives f the owner, the group and the mode of the file that it replaces. If that is refused, f stays private.
+func inherit(f *os.File, old os.FileInfo) {
+	if owner := old.Sys().(*syscall.Stat_t); f.Chown(int(owner.Uid), int(owner.Gid)) == nil {
+		_ = f.Chmod(old.Mode().Perm())
+	}
+}

@@ -23,3 +23,18 @@ func TestRootWritesForTheDirectorysOwner(t *testing.T) {
 		}
 	}
 }
+
+func TestAReplacedFileKeepsItsOwnerAndMode(t *testing.T) {
+	const member = 4711
+	file := filepath.Join(t.TempDir(), "key")
+	check(t, WriteFile(file, nil))
+	check(t, os.Chmod(file, 0o640))
+	if err := os.Chown(file, 0, member); err != nil {
+		t.Skip("needs root:", err)
+	}
+	check(t, WriteFile(file, []byte("new")))
+	info, err := os.Stat(file)
+	if check(t, err); info.Sys().(*syscall.Stat_t).Gid != member || info.Mode() != 0o640 {
+		t.Errorf("the file has the group %d and the mode %v", info.Sys().(*syscall.Stat_t).Gid, info.Mode())
+	}
+}

@@ -75,9 +75,17 @@ func readKeys(path string) (keys []key, _ error) {
 	return keys, nil
 }
 
+// CheckKeyPath refuses a key that was given in place of its file's path. Call it before any error that quotes the path.
+func CheckKeyPath(path string) error {
+	if strings.Contains(path, "AGE-SECRET-KEY-") {
+		return errors.New("name the file that has the key, not the key itself")
+	}
+	return nil
+}
+
 func readKeyFile(path string) ([]byte, error) {
-	if strings.Contains(path, "AGE-SECRET-KEY-") { // other errors have the path
-		return nil, errors.New("name the file that has the key, not the key itself")
+	if err := CheckKeyPath(path); err != nil {
+		return nil, err
 	}
 	f, err := os.Open(path)
 	if err != nil {

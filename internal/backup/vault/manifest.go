@@ -103,14 +103,14 @@ func (v *Vault) putManifest(ctx context.Context, folder string, m *Manifest) err
 	if len(text) > manifestBytesMax {
 		return fmt.Errorf("the backup has %d parts, which is more than a manifest can name", len(m.Parts))
 	}
-	return v.store.Put(ctx, path.Join(m.Cluster, folder, m.Name), text)
+	return v.put(ctx, path.Join(m.Cluster, folder, m.Name), text)
 }
 
 // readManifest reads and authenticates a manifest or a draft. With ErrWrongKey it also returns what the manifest claims.
 func (v *Vault) readManifest(ctx context.Context, cluster, folder string, e objects.Entry) (*Manifest, error) {
 	name := path.Join(cluster, folder, e.Name)
 	text := make([]byte, min(e.Size, manifestBytesMax)+1) // never empty
-	n, err := v.store.Read(ctx, name, 0, text)
+	n, err := v.read(ctx, name, 0, text)
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +121,7 @@ func (v *Vault) readManifest(ctx context.Context, cluster, folder string, e obje
 	switch {
 	case m.Format > manifestFormat:
 		return nil, fmt.Errorf("%s/%s has format %d: %w", v, name, m.Format, errNewerFormat)
-	case err != nil || m.Cluster != cluster || m.Name != e.Name:
+	case err != nil || m.Cluster != cluster || m.Name != e.Name || folder == backupsFolder && m.Ended.IsZero():
 		return nil, fmt.Errorf("%w: %s/%s is no manifest, or belongs under another name", backupfile.ErrDamaged, v, name)
 	case !hasKey:
 		return m, fmt.Errorf("%w: %s lacks the key with the id %.16q", ErrWrongKey, v.keyFile, m.KeyID)

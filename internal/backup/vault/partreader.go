@@ -114,7 +114,7 @@ func (d *download) fetch() error {
 	if size > int64(len(d.chunk)) {
 		d.chunk = make([]byte, size)
 	}
-	n, err := d.vault.store.Read(d.ctx, path.Join(d.folder, d.part.Name), d.offset, d.chunk[:size])
+	n, err := d.vault.read(d.ctx, path.Join(d.folder, d.part.Name), d.offset, d.chunk[:size])
 	if err != nil {
 		return err
 	}

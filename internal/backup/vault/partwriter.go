@@ -57,7 +57,7 @@ func (w *partWriter) flush() error {
 		}
 		sum := sha256.Sum256(w.sealed.Bytes())
 		p := part{Name: fmt.Sprintf("%s-%06d.age", w.draft.Name, len(w.draft.Parts)+1), Size: int64(w.sealed.Len()), SHA256: hex.EncodeToString(sum[:]), Used: w.used}
-		if err := w.vault.store.Put(w.ctx, path.Join(w.draft.Cluster, partsFolder, p.Name), w.sealed.Bytes()); err != nil {
+		if err := w.vault.put(w.ctx, path.Join(w.draft.Cluster, partsFolder, p.Name), w.sealed.Bytes()); err != nil {
 			return err
 		}
 		w.draft.Parts, w.plain = append(w.draft.Parts, p), nil

@@ -253,6 +253,10 @@ func (r *run) flush(ctx context.Context) (time.Time, error) {
 	if own == nil {
 		return time.Time{}, fmt.Errorf("%s does not list what was just written to it", r.vault)
 	}
+	// A run that may write but not read has to end before it fills the store with parts.
+	if _, err := r.vault.readManifest(ctx, r.draft.Cluster, draftsFolder, own.Entry); err != nil {
+		return time.Time{}, fmt.Errorf("reading the new backup back: %w", err)
+	}
 	return own.Stored, nil
 }
 

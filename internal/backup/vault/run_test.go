@@ -147,6 +147,35 @@ func TestAnUnreadableBackupHoldsUpOnlyRetention(t *testing.T) {
 	w.expect("1 2 3 4 5 6! 7")
 }
 
+func TestOneFailingObjectStopsNeitherBackupsNorRestores(t *testing.T) {
+	for _, object := range []string{"/backups/000001", "/parts/000001"} {
+		w := newWorld(t)
+		w.backUp("full")
+		w.refuseFrom(1, func(r *http.Request) bool { return strings.Contains(r.URL.Path, object) })
+		w.expect(fmt.Sprint("1! ", w.backUp("full").Number()))
+	}
+}
+
+func TestARunThatCantReadStoresNoPart(t *testing.T) {
+	w := newWorld(t)
+	w.refuseFrom(1, func(r *http.Request) bool { return r.Method == http.MethodGet && strings.Contains(r.URL.Path, "/v/") })
+	if _, err := w.try(); err == nil || len(w.s3.Keys(".age")) > 0 {
+		t.Errorf("got %v, and the parts %q", err, w.s3.Keys(".age"))
+	}
+}
+
+func TestARunEndsWhenItsDirectoryIsUnmounted(t *testing.T) {
+	w := newWorld(t).enlarge()
+	w.config.Location = filepath.Join(t.TempDir(), "mount")
+	w.addKey()
+	w.backUp("full")
+	w.job.Progress = func(records.Page, int, int) { _ = os.Rename(w.config.Location, w.config.Location+"-away") }
+	_, err := w.try()
+	if _, statErr := os.Stat(w.config.Location); !errors.Is(err, ErrNotMarked) || statErr == nil {
+		t.Errorf("got %v, and something was written below the mount point: %t", err, statErr == nil)
+	}
+}
+
 func TestPartsCantBeSwapped(t *testing.T) {
 	w := newWorld(t)
 	m := w.backUp("full")

@@ -97,3 +97,33 @@ func (v *Vault) CheckMark(ctx context.Context) error {
 	}
 	return nil
 }
+
+// put stores an object of a backup. It looks for the mark each time, because a directory may be unmounted during a run.
+func (v *Vault) put(ctx context.Context, name string, content []byte) error {
+	if err := v.CheckMark(ctx); err != nil {
+		return err
+	}
+	return v.store.Put(ctx, name, content)
+}
+
+// read is like Store.Read. But an object that fails twice, while the store gives out a mark after each time, is unreadable. Otherwise one
+// object on a lost disk of the store would stop all backups and all restores.
+func (v *Vault) read(ctx context.Context, name string, offset int64, p []byte) (int, error) {
+	n, err := v.store.Read(ctx, name, offset, p)
+	if err == nil || IsFault(err) || !v.givesOutAMark(ctx) {
+		return n, err
+	}
+	if n, err = v.store.Read(ctx, name, offset, p); err != nil && !IsFault(err) && v.givesOutAMark(ctx) {
+		err = fmt.Errorf("%w: %v", objects.ErrUnreadable, err)
+	}
+	return n, err
+}
+
+func (v *Vault) givesOutAMark(ctx context.Context) bool {
+	marks, err := v.store.List(ctx, marksFolder)
+	if err != nil || len(marks) == 0 {
+		return false
+	}
+	_, err = v.store.Read(ctx, marksFolder+"/"+marks[0].Name, 0, make([]byte, 1))
+	return err == nil
+}

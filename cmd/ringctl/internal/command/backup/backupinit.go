@@ -68,6 +68,9 @@ func runInit(ctx context.Context, ctl *cli.Session, c vault.Config, newKey bool)
 		return err
 	}
 	store.Close()
+	if err := vault.CheckKeyPath(c.KeyFile); err != nil {
+		return err
+	}
 	_, err = os.Stat(c.KeyFile)
 	isMissing := errors.Is(err, fs.ErrNotExist)
 	o := initOutcome{Place: store.String(), KeyFile: c.KeyFile, NewKey: isMissing || newKey}
