@@ -18,7 +18,7 @@ type Census struct {
 	// NextExpiry is the earliest expiry of a key, or 0.
 	NextExpiry int64
 
-	// isUnnamed has those of the counted pages that the state does not name.
+	// isUnnamed has those of the given pages that the state does not name.
 	isUnnamed map[paged.PageID]bool
 	// writers has the transactions that hold locks. They may yet stage the pages that they have stored.
 	writers []uint64
@@ -27,7 +27,8 @@ type Census struct {
 // expiredMax bounds Census.Expired.
 const expiredMax = 100_000
 
-// Census counts the group's keys at a time in Unix milliseconds, and some of its pages. It loads the whole shelf, but no leaf of a value.
+// Census counts the group at a time in Unix milliseconds. Pages are those that Needs will be asked about. Census loads the whole
+// shelf, but no leaf of a value.
 func (g *Group) Census(now int64, pages []paged.PageID) (c Census, err error) {
 	defer paged.Catch(&err)
 	c.isUnnamed = make(map[paged.PageID]bool, len(pages))
@@ -61,7 +62,7 @@ func (g *Group) Census(now int64, pages []paged.PageID) (c Census, err error) {
 	return c, err
 }
 
-// Needs reports whether the state names a page, or a later state may come to name it. A page that was not counted is needed.
+// Needs reports whether the state names a page, or a later state may come to name it. A page that Census was not given counts as needed.
 func (c *Census) Needs(id paged.PageID) bool {
 	isNamed := !c.isUnnamed[id]
 	return isNamed || c.IsUndecided(id)

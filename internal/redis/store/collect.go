@@ -25,8 +25,8 @@ const (
 	expiryRest = 100
 	// A member searches its partitions for groups with pages, because the member that has noted a group may have died.
 	searchAfter, searchEvery = time.Minute, time.Hour
-	// searchedMax is how many of the groups that a search has found are collected in a row. Those that are being written come between.
-	searchedMax = 16
+	// Each turn of the collector takes the groups that were written, and as many from the last search, but at least searchedMin.
+	searchedMin = 16
 	// pagesListedMax is about how many pages are compared with a root at a time. Each takes some 200 bytes of memory.
 	pagesListedMax = 50_000
 	// deletionsMax is how many pages are deleted at the same time.
@@ -42,7 +42,7 @@ func (s *Store) Collect(report func(group.ID, error)) {
 		if !goesOn || !s.calls.Enter() {
 			return
 		}
-		some := min(len(searched), searchedMax)
+		some := min(len(searched), max(searchedMin, len(ids)))
 		s.collectAll(ctx, append(ids, searched[:some]...), report)
 		if searched = searched[some:]; len(searched) == 0 && clock.Now().After(nextSearch) {
 			var err error
@@ -163,8 +163,8 @@ func (s *Store) isRunnerOf(id group.ID) bool {
 	return first >= 0 && owners[first] == s.member.ID()
 }
 
-// listPages calls found with each page in some partitions whose key has a prefix. Once found has enough, listPages ends with the
-// present partition, and returns those that are left.
+// listPages calls found with each page in some partitions whose key has a prefix. When found returns true, listPages finishes the
+// present partition, and returns the remaining ones.
 func (s *Store) listPages(ctx context.Context, db int, partitions []ring.PartitionID, prefix string, found func(listedPage) (hasEnough bool)) ([]ring.PartitionID, error) {
 	if _, exists := s.member.State().BucketType(state.RedisPagesType); !exists {
 		return nil, nil
@@ -208,7 +208,8 @@ func (s *Store) deletePages(ctx context.Context, garbage []listedPage) {
 	}
 }
 
-// search returns the groups that have pages in the partitions whose first owner this member is. After an error, it returns some.
+// search returns the groups that have pages in the partitions whose first owner this member is. With an error, it returns
+// those that it has found so far.
 func (s *Store) search(ctx context.Context) (_ []group.ID, err error) {
 	ids := make(map[group.ID]struct{})
 	add := func(page listedPage) bool {

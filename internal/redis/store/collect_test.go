@@ -84,7 +84,7 @@ func TestACollectorTakesManyPagesInSeveralListings(t *testing.T) {
 
 func TestIdleKeysDontDelayTheCollectionOfABusyOne(t *testing.T) {
 	inCluster(t, func(c *cluster) {
-		for i := range 10 * searchedMax {
+		for i := range 10 * searchedMin {
 			c.do(0, fill(fmt.Sprint("rpush idle", i), "%d%s", 200))
 		}
 		clear(c.members[0].store.collector.mu.due)

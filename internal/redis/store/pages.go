@@ -58,8 +58,9 @@ type pages struct {
 	counted map[paged.PageID]struct{}
 	// isSweeping says that each page is read once, so it would only push others out of the cache.
 	isSweeping bool
-	// isImpatient says that a page which is not in the cache counts as missing.
-	isImpatient bool
+	// isCachedOnly says that a page which is not in the cache counts as missing. Uncached then gets the first such page.
+	isCachedOnly bool
+	uncached     atomic.Pointer[paged.PageID]
 
 	// last is the name of the page that was added last. Set its Writer before the first Add.
 	last paged.PageID
@@ -81,7 +82,8 @@ func (p *pages) deadline() time.Time { return cmp.Or(p.until, clock.Now().Add(ca
 func (p *pages) Load(id paged.PageID) (page *paged.Page, err error) {
 	name := pageName{p.id, id}
 	if page = p.store.cache.get(name); page == nil {
-		if p.isImpatient {
+		if p.isCachedOnly {
+			p.uncached.CompareAndSwap(nil, new(id))
 			return nil, errPageMissing
 		}
 		if p.writes != nil && id.Writer == p.last.Writer {

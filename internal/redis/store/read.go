@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/redis/paged"
 	"github.com/ringd/ringd/quorum"
 )
 
@@ -46,46 +47,18 @@ func (r *reader) afterRead() {
 	})
 }
 
-// answer never waits for a page. A call that needs one from another member goes on alone, so that it delays no other call.
+// answer answers the calls from the present read. Those that need a page which is not in the cache go on in other goroutines, so that
+// they delay nobody else. Calls that lack the same page stay together, and so fetch it once.
 func (r *reader) answer() {
-	found := r.found
-	v, err := r.viewOf(r.id, found, r.err)
-	if v.pages != nil {
-		v.pages.isImpatient = true
-	}
-	for _, p := range r.calls {
-		if err != nil {
-			p.finish(group.Result{}, err)
-		} else if result := v.try(p); isFinal(result) {
-			p.finish(result, nil)
-		} else if v.pages != nil {
-			p.goOn(func() (group.Result, error) { return p.readPages(found) })
-		} else {
-			p.goOn(p.atRunner)
-		}
+	id, found := r.id, r.found
+	for _, calls := range r.tryCalls(id, found, r.err, r.calls, true) {
+		r.spawn(func() { r.tryCalls(id, found, nil, calls, false) })
 	}
 }
 
-// readPages carries out a call that only reads, on a state of its group that was read after the call began.
-func (p *progress) readPages(found stored) (group.Result, error) {
-	v, err := p.store.viewOf(p.id, found, nil)
-	if err != nil {
-		return group.Result{}, err
-	}
-	if result := v.try(p); isFinal(result) {
-		return result, nil
-	}
-	return p.atRunner() // which removes expired keys, waits for locks, and has the latest pages
-}
-
-// A view is a state of a group on which calls that only read are tried, one at a time.
-type view struct {
-	draft group.Draft
-	pages *pages // nil if the group has none
-}
-
-// viewOf decodes the outcome of a read.
-func (s *Store) viewOf(id group.ID, found stored, failure error) (v view, _ error) {
+// tryCalls answers calls from the outcome of a read of their group, or passes them to its runner. If isCachedOnly is set, it returns
+// the calls that need a page which is not in the cache, by the first such page.
+func (s *Store) tryCalls(id group.ID, found stored, failure error, calls []*progress, isCachedOnly bool) (lacking map[paged.PageID][]*progress) {
 	var memory *loan
 	if group.HasPages(found.value) {
 		memory = new(loanFrom(s.callsMemory))
@@ -93,20 +66,34 @@ func (s *Store) viewOf(id group.ID, found stored, failure error) (v view, _ erro
 	g, damage := s.decode(id, found, memory)
 	world, doubt := s.world()
 	if err := cmp.Or(failure, damage, doubt); err != nil {
-		return view{}, err
+		for _, p := range calls {
+			p.finish(group.Result{}, err)
+		}
+		return nil
 	}
-	v.pages, _ = g.Pages.(*pages)
-	v.draft = group.Draft{World: world, Groups: group.Only(id, g)}
-	return v, nil
-}
-
-func (v *view) try(p *progress) group.Result {
-	result := v.draft.Try(p.id.DB, &p.step, group.CallBytesMax)
-	if v.pages != nil { // each call has the limit to itself
-		v.pages.memory.Release()
-		clear(v.pages.counted)
+	source, hasPages := g.Pages.(*pages)
+	if hasPages {
+		source.isCachedOnly, lacking = isCachedOnly, make(map[paged.PageID][]*progress)
 	}
-	return result
+	draft := group.Draft{World: world, Groups: group.Only(id, g)}
+	for _, p := range calls {
+		result := draft.Try(id.DB, &p.step, group.CallBytesMax)
+		var uncached *paged.PageID
+		if hasPages { // each call has the limit to itself
+			memory.Release()
+			clear(source.counted)
+			uncached = source.uncached.Swap(nil)
+		}
+		switch {
+		case isFinal(result):
+			p.finish(result, nil)
+		case uncached != nil:
+			lacking[*uncached] = append(lacking[*uncached], p)
+		default:
+			p.goOn(p.atRunner) // which removes expired keys, waits for locks, and has the latest pages
+		}
+	}
+	return lacking
 }
 
 // isFinal reports whether the result of commands is what their caller gets.
