@@ -15,7 +15,7 @@ import (
 
 	"github.com/ringd/ringd/bench/internal/figures"
 	"github.com/ringd/ringd/bench/internal/stores"
-	"github.com/ringd/ringd/internal/redis/paged"
+	"github.com/ringd/ringd/internal/format/pageorder"
 	"github.com/ringd/ringd/internal/testing/process"
 )
 
@@ -206,7 +206,7 @@ func fillCollections(ctx context.Context, client *redis.Client, size int) error 
 	for i := range names {
 		names[i] = redisKey(i)
 	}
-	slices.SortFunc(names, func(a, b string) int { return cmp.Compare(paged.HashOf(a), paged.HashOf(b)) })
+	slices.SortFunc(names, func(a, b string) int { return cmp.Compare(pageorder.HashOf(a), pageorder.HashOf(b)) })
 	return forEach(ctx, (size+elementsAtOnce-1)/elementsAtOnce, 1, func(ctx context.Context, n int) error {
 		list, hash, sorted := []any{"LPUSH", "list"}, []any{"HSET", "hash"}, []any{"ZADD", "sorted"}
 		for i := n * elementsAtOnce; i < min(size, (n+1)*elementsAtOnce); i++ {

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/ringd/ringd/internal/base/glob"
+	"github.com/ringd/ringd/internal/format/pageorder"
 	"github.com/ringd/ringd/internal/format/resp"
-	"github.com/ringd/ringd/internal/redis/paged"
 	"github.com/ringd/ringd/internal/redis/value"
 )
 
@@ -94,7 +94,7 @@ func scanCollection[V value.Value](elements func(V, uint32) iter.Seq[[]string]) 
 			scan, isPaged, last := c.scanOptions(3, false), value.IsPaged(collection), uint32(0)
 			left, bytes := scan.Count, 0
 			for element := range elements(collection, uint32(min(cursor, math.MaxUint32))) {
-				hash := paged.HashOf(element[0])
+				hash := pageorder.HashOf(element[0])
 				if isPaged && hash != last && (left <= 0 || bytes > scanBytesMax) {
 					next = hash
 					break

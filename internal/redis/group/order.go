@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringd/ringd/internal/redis/paged"
+	"github.com/ringd/ringd/internal/format/pageorder"
 )
 
 // A Place is where a key stands in the order in which listings and backups read a group, which is that of the shelf. The zero value
@@ -18,7 +18,7 @@ type Place struct {
 }
 
 // PlaceOf returns the place of a key.
-func PlaceOf(name string) Place { return Place{paged.HashOf(name), name} }
+func PlaceOf(name string) Place { return Place{pageorder.HashOf(name), name} }
 
 // Next returns the first place after p.
 func (p Place) Next() Place { return Place{p.Hash, p.Name + "\x00"} }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cespare/xxhash/v2"
+	"github.com/ringd/ringd/internal/format/pageorder"
 )
 
 // A Map is items with distinct keys. The zero value is empty.
@@ -18,9 +18,6 @@ type Map struct {
 }
 
 const hashBytes = 4
-
-// HashOf returns the number by which a paged map orders a key. It is a part of the stored format.
-func HashOf(key string) uint32 { return uint32(xxhash.Sum64String(key) >> 32) }
 
 func withHash(hash uint32, key string) string {
 	return string(binary.BigEndian.AppendUint32(make([]byte, 0, hashBytes), hash)) + key
@@ -84,7 +81,7 @@ func (m Map) Without(key string) Map {
 // find returns the position that a key has or would have, and its item as m.items has it or would have it.
 func (m Map) find(key string) (position int, _ Item, found bool) {
 	if m.IsPaged() {
-		key = withHash(HashOf(key), key)
+		key = withHash(pageorder.HashOf(key), key)
 	}
 	if position = m.items.Seek(key); position < m.Len() {
 		if item := m.items.At(position); item.Key == key {

@@ -1,6 +1,10 @@
 package paged
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/ringd/ringd/internal/format/pageorder"
+)
 
 // A Mover does the same to each sequence and map that a value consists of.
 type Mover interface {
@@ -47,7 +51,7 @@ func (into Into) Seq(s Seq) Seq {
 // Map implements [Mover].
 func (into Into) Map(m Map) Map {
 	if !m.IsPaged() {
-		m.items = m.sortedBy(func(key string) string { return withHash(HashOf(key), key) })
+		m.items = m.sortedBy(func(key string) string { return withHash(pageorder.HashOf(key), key) })
 	}
 	return Map{into.Seq(m.items)}
 }

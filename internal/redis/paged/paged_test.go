@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/ringd/ringd/internal/format/pageorder"
 )
 
 var errMissing = errors.New("the page is missing")
@@ -129,7 +131,7 @@ func TestMapKeepsItsItemsInPagesAndInMemory(t *testing.T) {
 		t.Error("the map differs after it was in pages")
 	}
 	const half = 1 << 31
-	upper := slices.DeleteFunc(slices.Collect(m.All()), func(i Item) bool { return HashOf(i.Key) < half })
+	upper := slices.DeleteFunc(slices.Collect(m.All()), func(i Item) bool { return pageorder.HashOf(i.Key) < half })
 	if got := slices.Collect(m.From(half)); !slices.Equal(got, upper) || len(got) == 0 {
 		t.Errorf("From yields %d items, want %d", len(got), len(upper))
 	}
@@ -213,7 +215,7 @@ func TestGoldenBytes(t *testing.T) {
 	if got := hex.EncodeToString(seq.Append(nil)); got != goldenRoot {
 		t.Errorf("the root is stored as %s", got)
 	}
-	if got := HashOf("a"); got != 0xd24ec4f1 {
+	if got := pageorder.HashOf("a"); got != 0xd24ec4f1 {
 		t.Errorf("the hash is %x", got)
 	}
 }

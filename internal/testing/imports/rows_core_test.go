@@ -126,6 +126,11 @@ var coreRows = []row{
 		outside: []string{gjson},
 	},
 	{
+		folder: "internal/format/pageorder", pure: true, std: pureBans,
+		why:     "pageorder is the order of names in pages, for members and for the import of ringctl",
+		outside: []string{xxhash},
+	},
+	{
 		folder:  "internal/format/pipewire",
 		why:     "pipewire is the encoding of a pipeline's frames, for clients and members alike",
 		within:  []string{"api/ringd/v1"},

@@ -38,7 +38,7 @@ var servingRows = []row{
 	{
 		folder:  "cmd/ringctl/...",
 		why:     "ringctl is a client that prints: it gets all its information from a member",
-		within:  []string{"cmd/ringctl/...", "client/...", "internal/format/redisrecord", "internal/redis/paged", "api/ringd/v1", "internal/base/bytesize", "internal/base/clock", "internal/access/certs", "internal/base/duration", "internal/base/homedir", "internal/load/...", "internal/bulk/...", "internal/backup/...", "internal/format/resp", "internal/format/linkstatus", "internal/base/textfile", "internal/base/version"},
+		within:  []string{"cmd/ringctl/...", "client/...", "internal/format/redisrecord", "internal/format/pageorder", "api/ringd/v1", "internal/base/bytesize", "internal/base/clock", "internal/access/certs", "internal/base/duration", "internal/base/homedir", "internal/load/...", "internal/bulk/...", "internal/backup/...", "internal/format/resp", "internal/format/linkstatus", "internal/base/textfile", "internal/base/version"},
 		outside: []string{grpc, protobuf, cobra, pflag, goPretty, mpb, term, xsys, xtext, yaml},
 		tests:   []string{".", "devcluster", "internal/testing/fakecluster", "internal/testing/redistest", "internal/testing/s3test", "service"},
 	},
@@ -82,7 +82,7 @@ var servingRows = []row{
 	{
 		folder: "internal/redis/command", pure: true, std: pureBans,
 		why:    "a command is a function of keys, arguments, a time and a seed, so that it can be executed again",
-		within: []string{"internal/format/resp", "internal/redis/value", "internal/redis/paged", "internal/base/glob"},
+		within: []string{"internal/format/resp", "internal/redis/value", "internal/redis/paged", "internal/format/pageorder", "internal/base/glob"},
 	},
 	{
 		folder: "internal/redis/differential",
@@ -92,13 +92,13 @@ var servingRows = []row{
 	{
 		folder: "internal/redis/group", pure: true, std: pureBans,
 		why:     "group decides about receipts and locks: runners store what it decides, and the model explores it",
-		within:  []string{"internal/redis/command", "internal/format/resp", "internal/redis/value", "internal/redis/paged", "replica", "cluster/state", "internal/txn"},
+		within:  []string{"internal/redis/command", "internal/format/resp", "internal/redis/value", "internal/redis/paged", "internal/format/pageorder", "replica", "cluster/state", "internal/txn"},
 		outside: []string{xxhash},
 	},
 	{
 		folder: "internal/redis/paged", pure: true, std: pureBans,
-		why:     "paged arranges items in pages, and knows neither what they mean nor where pages are kept",
-		outside: []string{xxhash},
+		why:    "paged arranges items in pages, and knows neither what they mean nor where pages are kept",
+		within: []string{"internal/format/pageorder"},
 	},
 	{
 		folder: "internal/redis/script/...", std: driverBans,

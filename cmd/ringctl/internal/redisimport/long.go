@@ -61,6 +61,9 @@ func (r *run) copyLong(ctx context.Context, db int, k *key) error {
 	if errors.Is(err, errSettled) {
 		err = nil
 	}
+	if k.outcome != pending {
+		k.content = nil
+	}
 	if long.steps > 0 && err == nil {
 		_, err = long.send("DEL", long.temporary, long.counter())
 	}
@@ -85,6 +88,14 @@ func (r *reading) counter() string { return r.temporary + "-steps" }
 func (r *reading) copy() error {
 	k := r.key
 	k.bytes, k.content, k.expiry = 0, nil, time.Time{}
+	if !r.Overwrite {
+		if exists, err := r.send("EXISTS", k.name); err != nil {
+			return err
+		} else if exists.outcome == stored {
+			k.outcome = kept
+			return nil
+		}
+	}
 	// A user without the right to WATCH goes without the check for changes.
 	if _, err := r.source.pipeline(r.ctx, [][]string{{"WATCH", k.name}}); err != nil {
 		return err
@@ -150,15 +161,12 @@ func (r *reading) flushFull() error {
 // flush moves the first commands of the content to the temporary key.
 func (r *reading) flush(length int) error {
 	k := r.key
-	if r.steps == 0 && !r.Overwrite {
-		if exists, err := r.send("EXISTS", k.name); err != nil {
-			return err
-		} else if exists.outcome == stored {
-			k.outcome = kept
-			return errSettled
-		}
+	// Many pieces may be written in a row, and Redis or a proxy would close a connection that is idle meanwhile.
+	if _, err := r.source.pipeline(r.ctx, [][]string{{"EXISTS", k.name}}); err != nil {
+		return err
 	}
 	piece, err := r.step(pieceScript, nil, arguments(k.content[:length], r.temporary)...)
+	clear(k.content[:length])
 	if k.content = k.content[length:]; err == nil && piece.outcome == failed {
 		k.fail(piece.problem)
 		return errSettled

@@ -5,9 +5,10 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"time"
 
+	"github.com/ringd/ringd/internal/format/pageorder"
 	"github.com/ringd/ringd/internal/format/resp"
-	"github.com/ringd/ringd/internal/redis/paged"
 )
 
 // A piece of a long key ends with so many bytes, or arguments of commands.
@@ -49,7 +50,7 @@ const windowBytes, textBytes = 64 << 20, 64
 func scanning(command string, width int) func(*reading) error {
 	return func(r *reading) error {
 		var window []string
-		cursor, held := "0", 0
+		cursor, held, began := "0", 0, time.Now()
 		return r.inPages(func(count int) (bool, error) {
 			page, err := r.ask(command, r.key.name, cursor, "COUNT", strconv.Itoa(count))
 			if err != nil {
@@ -62,9 +63,9 @@ func scanning(command string, width int) func(*reading) error {
 				window, held = append(window, e.Text), held+len(e.Text)+textBytes
 				r.key.bytes += int64(len(e.Text))
 			}
-			if cursor = page[0].Text; cursor == "0" || held >= windowBytes {
+			if cursor = page[0].Text; cursor == "0" || held >= windowBytes || time.Since(began) > temporaryLife/2 {
 				r.key.content = append(r.key.content, r.key.kind.commands(inPageOrder(window, width))...)
-				window, held = nil, 0
+				window, held, began = nil, 0, time.Now()
 			}
 			return cursor == "0", nil
 		})
@@ -75,7 +76,7 @@ func scanning(command string, width int) func(*reading) error {
 func inPageOrder(texts []string, width int) []string {
 	order := make([]uint64, len(texts)/width) // the hash of each name, and below it the index
 	for i := range order {
-		order[i] = uint64(paged.HashOf(texts[i*width]))<<32 | uint64(i*width)
+		order[i] = uint64(pageorder.HashOf(texts[i*width]))<<32 | uint64(i*width)
 	}
 	slices.Sort(order)
 	sorted := make([]string, 0, len(texts))
