@@ -282,8 +282,9 @@ func second(_ client.Written, err error) error { return err }
 // equalSiblings are no conflict, and are replaced together.
 func equalSiblings(t *testing.T, cluster *proctest.Cluster) {
 	one, two := proctest.KV(t, cluster.Members[0]), proctest.KV(t, cluster.Members[1])
+	toAll := &ringdv1.WriteOptions{W: number(3)} // a put knows only the siblings that have reached its coordinator
 	same := func(ttl time.Duration) *ringdv1.PutRequest {
-		return &ringdv1.PutRequest{Key: key("equal"), Value: []byte("v"), ContentType: "text/plain", Ttl: durationpb.New(ttl)}
+		return &ringdv1.PutRequest{Key: key("equal"), Value: []byte("v"), ContentType: "text/plain", Ttl: durationpb.New(ttl), Options: toAll}
 	}
 	mustPut(t, one, same(0))
 	if w := mustPut(t, two, same(time.Hour)); w.SiblingCount != 1 {
@@ -301,7 +302,7 @@ func equalSiblings(t *testing.T, cluster *proctest.Cluster) {
 	mustPut(t, two, &ringdv1.PutRequest{Key: key("equal"), Value: []byte("w"), Context: read.Context})
 	mustHold(t, one, "equal", "w")
 	// A client that wrote a value also knows of equal values, and replaces them, too.
-	mustPut(t, one, &ringdv1.PutRequest{Key: key("equals"), Value: []byte("v")})
+	mustPut(t, one, &ringdv1.PutRequest{Key: key("equals"), Value: []byte("v"), Options: toAll})
 	last := mustPut(t, two, &ringdv1.PutRequest{Key: key("equals"), Value: []byte("v")})
 	mustPut(t, one, &ringdv1.PutRequest{Key: key("equals"), Value: []byte("w"), Context: last.Context})
 	mustHold(t, two, "equals", "w")
