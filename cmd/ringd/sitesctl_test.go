@@ -44,6 +44,7 @@ func TestSiteCommands(t *testing.T) {
 		{"site link east --site-tls-dir ~/none", 2, o.home + "/none/ca.crt"},
 
 		{"site link east east1:7600 --as west --bucket-type shop --direction pull", 0, "created bucket type shop here, with n=1 (at east: n=1)"},
+		{"site status east --wait 2m", 0, "following"}, // a new rate ends the line, and a page that is not acknowledged by then is not counted
 		{"site link east --rate 2MiB/s -o json", 0, "2097152"},
 		{"site list", 0, "shop (pull)"},
 		{"site status east --wait 2m", 0, "following"},
