@@ -38,7 +38,13 @@ func (c *cluster) fillDisks(members ...int) {
 func (c *cluster) limitCaches(bytes int64) {
 	time.Sleep(moment)
 	for _, m := range c.members {
-		m.store.cache = cache{memory: memory.Unpooled(2 * bytes)[memory.RedisPages]}
+		pages := &m.store.cache
+		pages.mu.Lock()
+		for name := range pages.mu.byName {
+			pages.dropLocked(name)
+		}
+		pages.memory = memory.Unpooled(2 * bytes)[memory.RedisPages]
+		pages.mu.Unlock()
 	}
 }
 
