@@ -145,7 +145,9 @@ func testBrokenLine(p *pair) {
 	p.reader.awaitStatus(func(t *ringdv1.LinkedType) bool { return t.Incoming.Keys > 0 })
 	must(p.T, p.source.cluster.Restart(p.Context(), "m1"))
 	p.link(p.reader, slowRate)
-	p.reader.awaitStatus(isRetryingAfter("the connection ended"))
+	p.reader.awaitStatus(func(t *ringdv1.LinkedType) bool { // the source may have refused a request before it closed the line
+		return isRetryingAfter("the connection ended")(t) || isRetryingAfter("the member is starting, or stopping")(t)
+	})
 	p.link(p.reader, 0)
 	p.awaitBoth(isWell)
 }
