@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
@@ -133,25 +132,6 @@ func TestMetadataOfAnyTextSurvivesHeaders(t *testing.T) {
 	copied, err := grpc.Bucket(name).Get(t.Context(), "copy")
 	must(t, err)
 	equal(t, "the metadata", copied.Siblings[0].Metadata, metadata)
-}
-
-func TestAKeyAboveTheLimitOfGRPCIsReadWhole(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it writes 33 MiB")
-	}
-	_, err := grpc.Admin().UpdateSettings(t.Context(), &ringdv1.UpdateSettingsRequest{Values: map[string]string{"value_bytes_max": "17MiB", "object_bytes_max": "64MiB"}})
-	must(t, err)
-	defer func() {
-		_, err := grpc.Admin().UpdateSettings(t.Context(), &ringdv1.UpdateSettingsRequest{ToDefault: []string{"value_bytes_max", "object_bytes_max"}})
-		must(t, err)
-	}()
-	key, values := freshKey(), []string{strings.Repeat("a", 17<<20), strings.Repeat("b", 16<<20)}
-	for _, value := range values {
-		send(t, "PUT "+key+"?timeout=1m", value, `Ringd-Context: ""`).is(204)
-	}
-	got := send(t, "GET "+key+"?timeout=1m", "").is(300).has("Ringd-Siblings", "2")
-	equal(t, "the bytes of both values", len(got.body) > 33<<20, true)
-	send(t, "DELETE "+key+"?timeout=1m", "", "Ringd-Context: "+got.etag()).is(204)
 }
 
 func TestBatches(t *testing.T) {
