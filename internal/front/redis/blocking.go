@@ -130,13 +130,20 @@ func (b *blocked) pin(wait command.Wait) (command.Wait, error) {
 func (b *blocked) endsBy(t time.Time) bool { return !b.deadline.IsZero() && !t.Before(b.deadline) }
 
 // insist tries commands until they succeed, or their failure is worth sending. Unlike conn.run, it reads the connection in each
-// pause, so that it takes nothing for a client that has hung up.
+// pause and after each wait for a lock, so that it takes nothing for a client that has hung up.
 func (b *blocked) insist(commands ...[]string) ([]resp.Reply, error) {
 	for began, hasDrained := clock.Now(), false; ; {
 		one := b.newCall(b.touched)
 		one.Commands, one.isRetry = commands, hasDrained
+		var ended error
+		one.IsAbandoned = func() bool { // this goroutine leaves the connection alone during the try
+			ended = b.in.readAhead(clock.Now(), &b.blockage.isRoused)
+			return ended != nil
+		}
 		if b.try([]*call{one}); one.err == nil {
 			return one.take(0, len(commands)), nil
+		} else if ended != nil {
+			return nil, ended
 		}
 		next := clock.Now()
 		switch waited := next.Sub(began); {

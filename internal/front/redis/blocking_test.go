@@ -21,6 +21,7 @@ func TestBlocking(t *testing.T) {
 		c.testWaiting(t)
 		c.testWaitingForEntries(t)
 		c.testHangingUp(t)
+		c.testHangingUpBehindALock(t)
 		c.testUnblock(t)
 		c.testWorkers(t)
 		c.testHangingUpUnderLoad(t)
@@ -87,6 +88,23 @@ func (c cluster) testHangingUp(t testing.TB) {
 		gone.Expect(redistest.Closed)
 		c.dial(t, "m2").Talk("LPOP left 5 => [job]")
 	}
+}
+
+func (c cluster) testHangingUpBehindALock(t testing.TB) {
+	other := c.dial(t, "m1")
+	wait.Until(t, "a pop that comes while a script has its key", func() bool {
+		holder, gone := c.dial(t, "m1"), c.dial(t, "m1")
+		defer holder.Close()
+		defer gone.Close()
+		defer holder.Next()
+		other.Talk("RPUSH locked job => 1")
+		holder.Send(redistest.Command("EVAL", "while true do end", "2", "locked", "further"))
+		other.Do("MSET delay 1 more 1") // it takes longer than the script's locks, as a rule
+		gone.Send("BLPOP locked 0")
+		_ = gone.Conn.(*net.TCPConn).CloseWrite()
+		return gone.Next() == redistest.Closed
+	})
+	other.Talk("LPOP locked 5 => [job]")
 }
 
 func (c cluster) testHangingUpUnderLoad(t testing.TB) {

@@ -9,9 +9,10 @@ import (
 )
 
 var (
-	errStopping = replica.Errorf(replica.KindUnavailable, "the member is stopping")
-	errSilent   = replica.Errorf(replica.KindUnavailable, "the key's owners have not answered in time")
-	errBusy     = replica.Errorf(replica.KindUnavailable, "other commands have held the key for too long")
+	errStopping  = replica.Errorf(replica.KindUnavailable, "the member is stopping")
+	errSilent    = replica.Errorf(replica.KindUnavailable, "the key's owners have not answered in time")
+	errBusy      = replica.Errorf(replica.KindUnavailable, "other commands have held the key for too long")
+	errAbandoned = replica.Errorf(replica.KindUnavailable, "the client has hung up")
 )
 
 func (s *Store) errTooLarge() error {

@@ -15,7 +15,7 @@ func (p *progress) popAcross() (group.Result, error) {
 		return p.transact()
 	}
 	// The command reaches no further key if its first key has an element, or if it has nothing to move.
-	if result, err := p.store.insist(p.id, p.step, p.deadline); err != nil || result.Outcome != group.Returned {
+	if result, err := p.insist(); err != nil || result.Outcome != group.Returned {
 		return result, err
 	}
 	if len(wait.Wants) < 2 || len(wait.Wants) > sightsMax {

@@ -15,6 +15,9 @@ import (
 // callWithin is how long a call on a few keys may take. go-redis gives up after five seconds, and sends its command again.
 const callWithin = 4 * time.Second
 
+// abandonAfter is how long a call goes on whatever its client does. So a client may close its side of the connection behind a command.
+const abandonAfter = 100 * time.Millisecond
+
 // progress is a call that is under way.
 type progress struct {
 	store  *Store
@@ -111,11 +114,20 @@ func replying(reply resp.Reply, err error) (group.Result, error) {
 
 // atRunner has the runner of the call's only group execute it.
 func (p *progress) atRunner() (group.Result, error) {
-	result, err := p.store.insist(p.id, p.step, p.deadline)
+	result, err := p.insist()
 	if err == nil && result.Outcome == group.Returned {
 		return p.transact()
 	}
 	return result, err
+}
+
+// insist has the runner of the call's first group execute it, once no lock is in the way.
+func (p *progress) insist() (group.Result, error) {
+	return p.store.insistUnless(p.isAbandoned, p.id, p.step, p.deadline)
+}
+
+func (p *progress) isAbandoned() bool {
+	return p.call.IsAbandoned != nil && time.Since(p.began) > abandonAfter && p.call.IsAbandoned()
 }
 
 func (p *progress) finish(result group.Result, err error) {

@@ -11,6 +11,11 @@ import (
 
 // insist is take for a step that may meet locks. It waits for them, and settles a transaction that is decided or seems dead.
 func (s *Store) insist(id group.ID, step group.Step, deadline time.Time) (group.Result, error) {
+	return s.insistUnless(func() bool { return false }, id, step, deadline)
+}
+
+// insistUnless is insist, but ends after a wait if isAbandoned reports true.
+func (s *Store) insistUnless(isAbandoned func() bool, id group.ID, step group.Step, deadline time.Time) (group.Result, error) {
 	var w txn.Waiter
 	for {
 		result, err := s.take(id, step, deadline)
@@ -20,6 +25,9 @@ func (s *Store) insist(id group.ID, step group.Step, deadline time.Time) (group.
 		s.counters.Waits.Add(1)
 		if err := w.Wait(host{s, deadline}, txn.Obstacle{Key: id.Key(), Holder: result.Holder}); err != nil {
 			return group.Result{}, err
+		}
+		if isAbandoned() {
+			return group.Result{}, errAbandoned
 		}
 	}
 }

@@ -79,6 +79,9 @@ func (p *progress) transactOn(keys []command.Key) (result group.Result, err erro
 
 func (t *transaction) try(keys []command.Key) (group.Result, error) {
 	result, err := t.lockAndExecute(keys)
+	if err == nil && t.isAbandoned() {
+		err = errAbandoned
+	}
 	if err == nil {
 		err = t.memory.raise(t.draft.Growth())
 	}

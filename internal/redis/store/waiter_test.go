@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/txn"
 )
 
 // moment is time for many messages, but for no timer of a waiter.
@@ -195,6 +196,22 @@ func TestPopAcrossGroups(t *testing.T) {
 		c.equal("the writes for the first key", writesOf("BLPOP a b c d 1", "a 1"), int64(1))
 		c.equal("the writes for the second key", writesOf("BLPOP a b c d 1", "b 2"), writesOf("BLPOP a b 1", "b 3"))
 	})
+}
+
+func TestPopBehindADeadMemberTakesNothingForAClientThatHasLeft(t *testing.T) {
+	for _, pop := range []string{"BLPOP a 1", "BLPOP empty a 1", "BRPOPLPUSH a other 1"} {
+		for hasLeft, want := range map[bool]string{false: "0", true: "1"} {
+			inCluster(t, func(c *cluster) {
+				c.fill("RPUSH a job")
+				c.dieAfter(2, "LMOVE a b LEFT LEFT") // with both locks
+				call, began := callOf(pop), time.Now()
+				call.IsAbandoned = func() bool { return hasLeft && time.Since(began) > txn.Lease/2 }
+				c.carryOut(otherGateway, call)
+				c.expect("LLEN a", want)
+				time.Sleep(callWithin) // the dead member gives up
+			})
+		}
+	}
 }
 
 // An element moves from b to a between the reads of the two keys, so that each read finds nothing.
