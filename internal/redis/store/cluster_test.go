@@ -228,6 +228,8 @@ type member struct {
 	peekTakes atomic.Int64
 	// isFull makes the member refuse the writes that it coordinates, except those that may use the reserve for deletions.
 	isFull atomic.Bool
+	// beforeListing may delay or fail the ranges that the member reads. Set it before they begin.
+	beforeListing func(replica.Range) error
 }
 
 // pass takes the time of a message.
@@ -331,6 +333,11 @@ func (m *member) WriteUncounted(ctx context.Context, w replica.Write) (quorum.Re
 }
 
 func (m *member) ReadRanges(_ context.Context, partitions []ring.PartitionID, ask replica.Range, _ replica.Options) ([]quorum.Parts, error) {
+	if list := m.beforeListing; list != nil {
+		if err := list(ask); err != nil {
+			return nil, err
+		}
+	}
 	pages := make([]quorum.Parts, len(partitions))
 	for k, o := range m.liveKeys() {
 		if i := slices.Index(partitions, m.State().Partition(k)); i >= 0 && k.Type == ask.Type && k.Bucket == ask.Bucket && ask.Keys.Contains(k.Key) {

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"time"
 
@@ -23,9 +22,7 @@ const (
 	collectRest = 10
 	// expiryRest is the same for a group that nobody writes, and whose keys keep expiring.
 	expiryRest = 100
-	// A member searches its partitions for groups with pages, because the member that has noted a group may have died.
-	searchAfter, searchEvery = time.Minute, time.Hour
-	// Each turn of the collector takes the groups that were written, and as many from the last search, but at least searchedMin.
+	// Each turn of the collector takes the groups that were written, and as many from the search, but at least searchedMin.
 	searchedMin = 16
 	// pagesListedMax is about how many pages are compared with a root at a time. Each takes some 200 bytes of memory.
 	pagesListedMax = 50_000
@@ -36,21 +33,13 @@ const (
 // Collect deletes the pages that no group needs any more, until Close. It reports the groups that it can't collect for a lost page.
 func (s *Store) Collect(report func(group.ID, error)) {
 	ctx := s.closing
-	var searched []group.ID
-	for nextSearch := clock.Now().Add(searchAfter); ; {
+	searching := search{store: s, resumeAt: clock.Now().Add(searchAfter)}
+	for {
 		ids, goesOn := s.collector.takeDue(ctx)
 		if !goesOn || !s.calls.Enter() {
 			return
 		}
-		some := min(len(searched), max(searchedMin, len(ids)))
-		s.collectAll(ctx, append(ids, searched[:some]...), report)
-		if searched = searched[some:]; len(searched) == 0 && clock.Now().After(nextSearch) {
-			var err error
-			nextSearch = clock.Now().Add(searchEvery)
-			if searched, err = s.search(ctx); err != nil {
-				nextSearch = clock.Now().Add(searchAfter)
-			}
-		}
+		s.collectAll(ctx, append(ids, searching.take(ctx, max(searchedMin, len(ids)))...), report)
 		s.calls.Leave()
 	}
 }
@@ -206,24 +195,4 @@ func (s *Store) deletePages(ctx context.Context, garbage []listedPage) {
 			return nil
 		})
 	}
-}
-
-// search returns the groups that have pages in the partitions whose first owner this member is. With an error, it returns
-// those that it has found so far.
-func (s *Store) search(ctx context.Context) (_ []group.ID, err error) {
-	ids := make(map[group.ID]struct{})
-	add := func(page listedPage) bool {
-		if len(ids) < agendaMax {
-			ids[page.group] = struct{}{}
-		}
-		return false
-	}
-	for p, db := range s.ownRanges() {
-		began := clock.Now()
-		if _, err = s.listPages(ctx, db, []ring.PartitionID{p}, "", add); err != nil {
-			break
-		}
-		clock.Sleep(ctx, collectRest*time.Since(began))
-	}
-	return slices.Collect(maps.Keys(ids)), err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/replica"
 )
 
 func TestACollectorSparesTheCache(t *testing.T) {
@@ -79,6 +80,31 @@ func TestACollectorTakesManyPagesInSeveralListings(t *testing.T) {
 		go c.members[0].store.Collect(func(group.ID, error) {})
 		c.equal("the pages are no more than before", c.storedBytes(state.RedisPagesType) <= kept, true)
 		c.equal("the elements", strings.Count(c.do(gateway, "lrange {t}kept 0 -1"), padding), 4000)
+	})
+}
+
+func TestASlowSearchDelaysNoCollectionAndPassesRangesThatFail(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.do(0, fill("rpush forgotten", "%d%s", 4000))
+		c.expect("del forgotten", "1")
+		clear(c.members[0].store.collector.mu.due)
+		var failed atomic.Bool
+		c.members[0].beforeListing = func(ask replica.Range) error {
+			if ask.Keys != replica.PrefixRange("") {
+				return nil
+			} else if ask.Bucket == Bucket(1) {
+				failed.Store(true)
+				return errDown
+			}
+			time.Sleep(time.Second)
+			return nil
+		}
+		go c.members[0].store.Collect(func(group.ID, error) {})
+		c.equal("the bytes that only the search finds", c.storedBytes(state.RedisPagesType), 0)
+		c.do(0, fill("rpush busy", "%d%s", 1000))
+		c.expect("del busy", "1")
+		c.equal("the bytes of a key that is written meanwhile", c.storedBytes(state.RedisPagesType), 0)
+		c.equal("a range has failed", failed.Load(), true)
 	})
 }
 

@@ -58,9 +58,9 @@ type pages struct {
 	counted map[paged.PageID]struct{}
 	// isSweeping says that each page is read once, so it would only push others out of the cache.
 	isSweeping bool
-	// isCachedOnly says that a page which is not in the cache counts as missing. Uncached then gets the first such page.
-	isCachedOnly bool
-	uncached     atomic.Pointer[paged.PageID]
+	// isCachedOnly says that a page which is not in the cache counts as missing. Such a page sets hasMissedCache.
+	isCachedOnly   bool
+	hasMissedCache atomic.Bool
 
 	// last is the name of the page that was added last. Set its Writer before the first Add.
 	last paged.PageID
@@ -83,20 +83,42 @@ func (p *pages) Load(id paged.PageID) (page *paged.Page, err error) {
 	name := pageName{p.id, id}
 	if page = p.store.cache.get(name); page == nil {
 		if p.isCachedOnly {
-			p.uncached.CompareAndSwap(nil, new(id))
+			p.hasMissedCache.Store(true)
 			return nil, errPageMissing
 		}
 		if p.writes != nil && id.Writer == p.last.Writer {
 			p.writes.running.Wait()
 		}
-		if page, err = p.store.readPageObject(name, p.deadline()); err != nil {
-			return nil, err
-		}
-		if !p.isSweeping || !page.IsLeaf() {
-			p.store.cache.put(name, page)
-		}
+		return p.fetch(name)
 	}
 	return page, nil
+}
+
+// A fetch is a read of a page that is under way. Page is set before done is closed, and stays nil after a failure.
+type fetch struct {
+	done chan struct{}
+	page *paged.Page
+}
+
+// fetch reads a page, unless it gets it from a read that another goroutine has begun.
+func (p *pages) fetch(name pageName) (_ *paged.Page, err error) {
+	s, own, deadline := p.store, &fetch{done: make(chan struct{})}, p.deadline()
+	if first, isUnderWay := s.fetches.LoadOrStore(name, own); isUnderWay {
+		select {
+		case <-first.(*fetch).done:
+			if page := first.(*fetch).page; page != nil {
+				return page, nil
+			}
+		case <-time.After(deadline.Sub(clock.Now())):
+		}
+	} else {
+		defer close(own.done)
+		defer s.fetches.Delete(name)
+	}
+	if own.page, err = s.readPageObject(name, deadline); err == nil && (!p.isSweeping || !own.page.IsLeaf()) {
+		s.cache.put(name, own.page)
+	}
+	return own.page, err
 }
 
 // Preload lets a group load pages side by side.

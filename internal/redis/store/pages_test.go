@@ -3,6 +3,7 @@ package store
 import (
 	"fmt"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -202,6 +203,30 @@ func TestLimitsOfLargeKeys(t *testing.T) {
 			fmt.Fprint(&scattered, "; lset many ", 400*i, " x")
 		}
 		c.expect("del other"+scattered.String(), "0"+strings.Repeat(" OK", 1000))
+	})
+}
+
+func TestColdReadsGoOnSideBySideAndSharePages(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.do(0, fill("hset large", "f%d %s", 8000))
+		const readTakes, clients = 50 * time.Millisecond, 30
+		reads := c.slowReads(readTakes)
+		together := func(line func(i int) string) (took time.Duration, count int64) {
+			c.limitCaches(64 << 20)
+			began, before := time.Now(), reads.Load()
+			var all sync.WaitGroup
+			for i := range clients {
+				all.Go(func() { c.equal(line(i), c.do(gateway, line(i)), padding) })
+			}
+			all.Wait()
+			return time.Since(began), reads.Load() - before
+		}
+		if took, _ := together(func(i int) string { return fmt.Sprint("hget large f", i) }); took > 6*readTakes {
+			c.Errorf("the reads of different fields take %v", took)
+		}
+		if _, count := together(func(int) string { return "hget large f1" }); count > 6 {
+			c.Errorf("the reads of one field take %d messages", count)
+		}
 	})
 }
 

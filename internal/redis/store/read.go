@@ -4,7 +4,6 @@ import (
 	"cmp"
 
 	"github.com/ringd/ringd/internal/redis/group"
-	"github.com/ringd/ringd/internal/redis/paged"
 	"github.com/ringd/ringd/quorum"
 )
 
@@ -47,18 +46,17 @@ func (r *reader) afterRead() {
 	})
 }
 
-// answer answers the calls from the present read. Those that need a page which is not in the cache go on in other goroutines, so that
-// they delay nobody else. Calls that lack the same page stay together, and so fetch it once.
+// answer answers the calls from the present read. One that needs a page which is not in the cache goes on alone, and so delays no other.
 func (r *reader) answer() {
 	id, found := r.id, r.found
-	for _, calls := range r.tryCalls(id, found, r.err, r.calls, true) {
-		r.spawn(func() { r.tryCalls(id, found, nil, calls, false) })
+	for _, p := range r.tryCalls(id, found, r.err, r.calls, true) {
+		r.spawn(func() { r.tryCalls(id, found, nil, []*progress{p}, false) })
 	}
 }
 
 // tryCalls answers calls from the outcome of a read of their group, or passes them to its runner. If isCachedOnly is set, it returns
-// the calls that need a page which is not in the cache, by the first such page.
-func (s *Store) tryCalls(id group.ID, found stored, failure error, calls []*progress, isCachedOnly bool) (lacking map[paged.PageID][]*progress) {
+// the calls that need a page which is not in the cache.
+func (s *Store) tryCalls(id group.ID, found stored, failure error, calls []*progress, isCachedOnly bool) (lacking []*progress) {
 	var memory *loan
 	if group.HasPages(found.value) {
 		memory = new(loanFrom(s.callsMemory))
@@ -73,22 +71,22 @@ func (s *Store) tryCalls(id group.ID, found stored, failure error, calls []*prog
 	}
 	source, hasPages := g.Pages.(*pages)
 	if hasPages {
-		source.isCachedOnly, lacking = isCachedOnly, make(map[paged.PageID][]*progress)
+		source.isCachedOnly, source.until = isCachedOnly, calls[0].deadline
 	}
 	draft := group.Draft{World: world, Groups: group.Only(id, g)}
 	for _, p := range calls {
 		result := draft.Try(id.DB, &p.step, group.CallBytesMax)
-		var uncached *paged.PageID
+		lacksPage := false
 		if hasPages { // each call has the limit to itself
 			memory.Release()
 			clear(source.counted)
-			uncached = source.uncached.Swap(nil)
+			lacksPage = source.hasMissedCache.Swap(false)
 		}
 		switch {
 		case isFinal(result):
 			p.finish(result, nil)
-		case uncached != nil:
-			lacking[*uncached] = append(lacking[*uncached], p)
+		case lacksPage:
+			lacking = append(lacking, p)
 		default:
 			p.goOn(p.atRunner) // which removes expired keys, waits for locks, and has the latest pages
 		}

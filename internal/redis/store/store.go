@@ -92,6 +92,7 @@ type Store struct {
 
 	largeCommits sightings
 	cache        cache
+	fetches      sync.Map // of *fetch, by pageName
 	// pagesListedMax is the constant of that name, except in tests.
 	pagesListedMax int
 	collector      agenda
