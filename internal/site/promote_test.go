@@ -80,15 +80,21 @@ func TestHomeMovesWithoutLossAndBack(t *testing.T) {
 		to.awaitValues("t", "k", from.name)
 		to.awaitStatus(isCaughtUp)
 		token := from.token(from.name)
-		acknowledged := make(chan int, 1)
+		acknowledged, isWriting := make(chan int, 1), make(chan struct{})
 		go func() {
 			n := 0
 			for errOf(from.bucket("t").Put(t.Context(), fmt.Sprint(from.name, n), []byte("v"))) == nil {
-				n++
+				if n++; n == 20 {
+					close(isWriting)
+				}
 			}
 			acknowledged <- n
 		}()
-		to.awaitValues("t", from.name+"20", "v")
+		select { // not for the mirror: a slow one would fall further behind with each write
+		case <-isWriting:
+		case n := <-acknowledged:
+			t.Fatalf("write %d has failed at %s before its demotion", n, from.name)
+		}
 		from.demote("t")
 		to.promote("t", "Nothing is lost")
 		for i := range <-acknowledged {
