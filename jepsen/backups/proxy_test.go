@@ -71,8 +71,10 @@ type proxy struct {
 
 // run is what the proxy has seen of a run.
 type run struct {
-	member      int
-	parts       int
+	member int
+	parts  int
+	// isInPart says that no draft has followed the last part. A run reads its first part then, long before the read-back.
+	isInPart    bool
 	hasManifest bool
 }
 
@@ -159,13 +161,16 @@ func (p *proxy) note(member int, method string, u *url.URL) (request, fault) {
 	}
 	switch method + " " + name[1] {
 	case "PUT parts":
+		seen.isInPart = true
 		if seen.parts++; seen.parts == 1 {
 			r.step = firstPart
 		} else {
 			r.step = laterPart
 		}
+	case "PUT unfinished":
+		seen.isInPart = false
 	case "GET parts":
-		if seen.member == member && !seen.hasManifest {
+		if seen.member == member && !seen.hasManifest && !seen.isInPart {
 			r.step = readBack
 		}
 	case "PUT backups":

@@ -27,9 +27,10 @@ func (d dir) handOver(name string) {
 	}
 }
 
-// inherit gives f the owner, the group and the mode of the file that it replaces. If that is refused, f stays private.
+// inherit gives f the owner, the group and the mode of the file that it replaces. Only root may change the owner. If even the
+// group is refused, f stays private.
 func inherit(f *os.File, old os.FileInfo) {
-	if owner := old.Sys().(*syscall.Stat_t); f.Chown(int(owner.Uid), int(owner.Gid)) == nil {
+	if owner := old.Sys().(*syscall.Stat_t); f.Chown(int(owner.Uid), int(owner.Gid)) == nil || f.Chown(-1, int(owner.Gid)) == nil {
 		_ = f.Chmod(old.Mode().Perm())
 	}
 }

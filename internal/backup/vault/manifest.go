@@ -46,6 +46,8 @@ type Manifest struct {
 	Name string `json:"name"`
 	// Base is the Name of the backup to which this one adds changes. It is empty in a full backup.
 	Base string `json:"base,omitempty"`
+	// Damaged is the Name of the backup on which this one would have built, if that had been usable.
+	Damaged string `json:"damaged,omitempty"`
 	// ID is the one in the backup's header.
 	ID    string `json:"id"`
 	KeyID string `json:"key_id"`

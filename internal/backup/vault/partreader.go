@@ -51,6 +51,14 @@ func (v *Vault) newPartReader(ctx context.Context, m *Manifest, readers int, pac
 	}}
 }
 
+// readBack reads all parts of a new backup.
+func (v *Vault) readBack(ctx context.Context, m *Manifest, pace Pace) error {
+	if _, err := io.Copy(io.Discard, v.newPartReader(ctx, m, 1, pace)); err != nil {
+		return fmt.Errorf("reading the new backup back: %w", err)
+	}
+	return nil
+}
+
 func (r *partReader) Read(p []byte) (n int, err error) {
 	if r.left == 0 {
 		if len(r.rest) == 0 {

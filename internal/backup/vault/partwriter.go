@@ -19,6 +19,8 @@ type partWriter struct {
 	ctx   context.Context
 	vault *Vault
 	draft *Manifest
+	// hasReadBack says that a part of this writer could be read.
+	hasReadBack bool
 
 	// The open part: used bytes have gone through plain into sealed, since the time opened. plain is nil without one.
 	plain  io.WriteCloser
@@ -57,12 +59,26 @@ func (w *partWriter) flush() error {
 		}
 		sum := sha256.Sum256(w.sealed.Bytes())
 		p := part{Name: fmt.Sprintf("%s-%06d.age", w.draft.Name, len(w.draft.Parts)+1), Size: int64(w.sealed.Len()), SHA256: hex.EncodeToString(sum[:]), Used: w.used}
-		if err := w.vault.put(w.ctx, path.Join(w.draft.Cluster, partsFolder, p.Name), w.sealed.Bytes()); err != nil {
+		if err := w.put(p); err != nil {
 			return err
 		}
 		w.draft.Parts, w.plain = append(w.draft.Parts, p), nil
 	}
 	return w.vault.putManifest(w.ctx, draftsFolder, w.draft)
+}
+
+// put stores the open part, and reads the first one back. Otherwise each retry would add a whole backup to a store whose parts can't be read.
+func (w *partWriter) put(p part) error {
+	v, name := w.vault, path.Join(w.draft.Cluster, partsFolder, p.Name)
+	if err := v.put(w.ctx, name, w.sealed.Bytes()); err != nil || w.hasReadBack {
+		return err
+	}
+	if err := v.readBack(w.ctx, &Manifest{Cluster: w.draft.Cluster, KeyID: w.draft.KeyID, Parts: []part{p}}, nil); err != nil {
+		_ = v.store.Delete(w.ctx, name) // or else Prune does, after the next good backup
+		return err
+	}
+	w.hasReadBack = true
+	return nil
 }
 
 // flushIfOlder stores the open part if it has waited for so long.

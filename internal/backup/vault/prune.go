@@ -50,12 +50,18 @@ func (v *Vault) Prune(ctx context.Context, newest *Manifest, keep time.Duration)
 	if err != nil {
 		return 0, err
 	}
+	// A manifest that can't be read may be that of a good backup, which may need any earlier object.
+	var unread error
+	keptUpTo := 0
 	for _, l := range s.listed {
-		if errors.Is(l.fault, errNewerFormat) || errors.Is(l.fault, objects.ErrUnreadable) {
-			return 0, l.fault // it may be a good backup, which may need any other
+		if errors.Is(l.fault, errNewerFormat) {
+			return 0, l.fault
+		} else if errors.Is(l.fault, objects.ErrUnreadable) {
+			keptUpTo = numberOf(l.Name)
+			unread = fmt.Errorf("all backups up to %d stay until its manifest is readable or deleted: %w", keptUpTo, l.fault)
 		}
 	}
-	old := expired(s.listed, whole, newest, keep)
+	old := slices.DeleteFunc(expired(s.listed, whole, newest, keep), func(l *listed) bool { return numberOf(l.Name) <= keptUpTo })
 	for _, l := range old {
 		if err := v.store.Delete(ctx, path.Join(s.Cluster, backupsFolder, l.Name)); err != nil {
 			return removed, err
@@ -63,22 +69,27 @@ func (v *Vault) Prune(ctx context.Context, newest *Manifest, keep time.Duration)
 		removed++
 	}
 	for _, name := range leftovers(s.listed, old, drafts, parts, own.Stored) {
+		if numberOf(path.Base(name)) <= keptUpTo {
+			continue
+		}
 		if err := v.store.Delete(ctx, path.Join(s.Cluster, name)); err != nil {
 			return removed, err
 		}
 	}
-	return removed, nil
+	return removed, unread
 }
 
 // expired returns the backups to remove, newest first, so that none loses its base. All is the cluster's backups, oldest
 // first, and whole are those that can be restored. An age counts from a backup's end to the start of newest. So it is
 // the least that the runners' clocks and the store's allow.
 //
-// A backup whose manifest can't be trusted is never removed: the missing key may turn up.
+// A backup whose manifest can't be trusted is never removed: the missing key may turn up. A chain in which a run has found damage
+// may stay, but takes the place of no other.
 func expired(all []*listed, whole []*Manifest, newest *Manifest, keep time.Duration) (old []*listed) {
 	isOld := func(m *Manifest) bool { return newest.Started.Sub(m.Ended) > keep }
 	roots := make(map[string]string) // the first backup of each backup's chain
 	needed := make(map[string]bool)  // by root
+	damaged := make(map[string]bool) // by root
 	for _, l := range all {
 		if roots[l.Name] = l.Name; l.fault != nil {
 			needed[l.Name] = true
@@ -87,17 +98,19 @@ func expired(all []*listed, whole []*Manifest, newest *Manifest, keep time.Durat
 		if root, ok := roots[l.manifest.Base]; ok {
 			roots[l.Name] = root
 		}
+		damaged[roots[l.manifest.Damaged]] = true
 		if !isOld(l.manifest) {
 			needed[roots[l.Name]] = true
 		}
 	}
 	lastChains, hasOld := make(map[string]bool), false
 	for _, m := range slices.Backward(whole) {
-		if len(lastChains) < chainsMin {
-			lastChains[roots[m.Name]], needed[roots[m.Name]] = true, true
+		root := roots[m.Name]
+		if len(lastChains) < chainsMin || !hasOld && isOld(m) { // the first old one has the state at the beginning of keep
+			needed[root] = true
 		}
-		if !hasOld && isOld(m) {
-			hasOld, needed[roots[m.Name]] = true, true // it has the state at the beginning of keep
+		if !damaged[root] {
+			lastChains[root], hasOld = true, hasOld || isOld(m)
 		}
 	}
 	for _, l := range slices.Backward(all) {

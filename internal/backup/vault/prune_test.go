@@ -61,6 +61,29 @@ func TestRetentionKeepsTwoChainsThatAreWhole(t *testing.T) {
 	w.expect("3 4 7 8 9")
 }
 
+func TestRetentionDoesNotCountAChainThatARunHasFoundDamaged(t *testing.T) {
+	for _, part := range []int{0, 2} { // the run notices before it begins, or on its way
+		w := newWorld(t).enlarge()
+		w.chains(3)
+		w.s3.Change(w.s3.Keys("parts/000005")[part], func(b []byte) []byte { b[300] ^= 1; return b })
+		w.pass(day)
+		w.prune(w.backUp("full"), time.Hour)
+		if got := w.verified(); !strings.HasPrefix(got, "3 4 5! 6! ") {
+			t.Errorf("part %d: the backups are %q", part, got)
+		}
+	}
+}
+
+func TestRetentionGoesOnAboveAManifestThatCantBeRead(t *testing.T) {
+	w := newWorld(t)
+	newest := w.chains(5)
+	refused := w.refuseFrom(1, func(r *http.Request) bool { return strings.Contains(r.URL.Path, "/backups/000004") })
+	if _, err := w.Prune(t.Context(), newest, time.Hour); !refused() || !strings.Contains(fmt.Sprint(err), "up to 4 stay") {
+		t.Errorf("got %v", err)
+	}
+	w.expect("1 2 3 4 7 8 9 10")
+}
+
 func TestRetentionNeedsBothClocks(t *testing.T) {
 	for _, jump := range []func(*world){func(w *world) { w.ahead += 365 * day }, func(w *world) { w.s3.Advance(365 * day) }} {
 		w := newWorld(t)
@@ -104,7 +127,7 @@ func TestRetentionKeepsThePartsThatAResumedBackupNames(t *testing.T) {
 	for within, left := range map[time.Duration]int{time.Hour: 2, 0: 0} {
 		w := newWorld(t).enlarge()
 		w.job.ResumeWithin = within
-		refused := w.refuseFrom(3, func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, ".age") })
+		refused := w.refuseFrom(3, storesAPart)
 		if _, err := w.try(); !refused() || err == nil {
 			t.Fatalf("got %v", err)
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"path"
 	"slices"
 	"time"
@@ -54,7 +53,7 @@ func (v *Vault) Make(ctx context.Context, job Job) (*Manifest, error) {
 	if r.base != nil && IsFault(err) {
 		job.Note(fmt.Sprintf("making a full backup, because the backup of changes can't be used: %v", err))
 		job.Full = true
-		return (&run{Job: job, vault: v}).make(ctx)
+		return (&run{Job: job, vault: v, damaged: r.draft.Base}).make(ctx)
 	}
 	return m, err
 }
@@ -67,6 +66,8 @@ type run struct {
 	base   backupfile.Chain // nil for a full backup
 	draft  *Manifest
 	parts  *partWriter
+	// damaged is the backup on which an earlier attempt has failed to build, if any.
+	damaged string
 }
 
 func (r *run) make(ctx context.Context) (_ *Manifest, err error) {
@@ -100,8 +101,8 @@ func (r *run) make(ctx context.Context) (_ *Manifest, err error) {
 		stored = stored.Add(time.Second) // the runner's clock is behind, and the store's may be rounded down
 	}
 	r.draft.Totals, r.draft.Ended = w.Totals(), slices.MaxFunc([]time.Time{ended, stored}, time.Time.Compare).UTC()
-	if _, err := io.Copy(io.Discard, r.vault.newPartReader(ctx, r.draft, 1, r.Pace)); err != nil {
-		return nil, fmt.Errorf("reading the new backup back: %w", err)
+	if err := r.vault.readBack(ctx, r.draft, r.Pace); err != nil {
+		return nil, err
 	}
 	return r.draft, r.commit(ctx)
 }
@@ -125,7 +126,7 @@ func (r *run) begin(ctx context.Context) (w *backupfile.Writer, err error) {
 		return nil, err
 	}
 	r.header.Number, r.header.Started = max(lastNumber(s.listed), lastNumber(drafts))+1, started.UTC()
-	r.draft = &Manifest{Format: manifestFormat, Cluster: cluster, Name: newRunName(r.header.Number), ID: r.header.ID, KeyID: r.vault.keys[0].id, Started: r.header.Started}
+	r.draft = &Manifest{Format: manifestFormat, Cluster: cluster, Name: newRunName(r.header.Number), ID: r.header.ID, KeyID: r.vault.keys[0].id, Started: r.header.Started, Damaged: r.damaged}
 	r.parts = &partWriter{ctx: ctx, vault: r.vault, draft: r.draft}
 	if err := r.chooseBase(ctx, s); err != nil {
 		return nil, err
@@ -192,6 +193,7 @@ func (r *run) chooseBase(ctx context.Context, s *Series) error {
 	}
 	if IsFault(err) {
 		r.Note(fmt.Sprintf("making a full backup, because the last one can't be used: %v", err))
+		r.draft.Damaged = s.listed[len(s.listed)-1].Name
 		return nil
 	} else if err != nil {
 		return err
@@ -230,7 +232,7 @@ func (r *run) resume(ctx context.Context, s *Series, drafts []*listed) (*backupf
 	if old.Base == "" {
 		r.base = nil
 	}
-	r.draft.ID, r.draft.Base, r.draft.Started = old.ID, old.Base, old.Started
+	r.draft.ID, r.draft.Base, r.draft.Started, r.draft.Damaged = old.ID, old.Base, old.Started, old.Damaged
 	for left, i := w.Size(), 0; left > 0; i++ {
 		p := old.Parts[i]
 		p.Used = min(p.Used, left)
@@ -253,7 +255,7 @@ func (r *run) flush(ctx context.Context) (time.Time, error) {
 	if own == nil {
 		return time.Time{}, fmt.Errorf("%s does not list what was just written to it", r.vault)
 	}
-	// A run that may write but not read has to end before it fills the store with parts.
+	// A run that may write but not read has to end before it stores a part.
 	if _, err := r.vault.readManifest(ctx, r.draft.Cluster, draftsFolder, own.Entry); err != nil {
 		return time.Time{}, fmt.Errorf("reading the new backup back: %w", err)
 	}

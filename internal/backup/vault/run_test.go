@@ -15,8 +15,10 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/backup/objects"
 	"github.com/ringd/ringd/internal/bulk/records"
 	"github.com/ringd/ringd/internal/testing/s3test"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 func TestBackupsAreFullWhenDueOrNeeded(t *testing.T) {
@@ -156,11 +158,33 @@ func TestOneFailingObjectStopsNeitherBackupsNorRestores(t *testing.T) {
 	}
 }
 
-func TestARunThatCantReadStoresNoPart(t *testing.T) {
+func TestOneHangingObjectIsUnreadableAlthoughAMarkFailsToo(t *testing.T) {
 	w := newWorld(t)
-	w.refuseFrom(1, func(r *http.Request) bool { return r.Method == http.MethodGet && strings.Contains(r.URL.Path, "/v/") })
-	if _, err := w.try(); err == nil || len(w.s3.Keys(".age")) > 0 {
-		t.Errorf("got %v, and the parts %q", err, w.s3.Keys(".age"))
+	w.addKey()
+	m := w.backUp("full")
+	w.s3.Intercept(func(out http.ResponseWriter, r *http.Request) bool {
+		if strings.HasSuffix(r.URL.Path, min(w.keys[0].id, w.keys[1].id)) {
+			s3test.Refuse(out, http.StatusConflict, "OperationAborted")
+		} else if strings.Contains(r.URL.Path, "/parts/000001") {
+			<-r.Context().Done()
+		} else {
+			return false
+		}
+		return true
+	})
+	w.readWithin = 100 * time.Millisecond
+	wait.Until(t, "the marks are read in time", func() bool { return errors.Is(w.readBack(t.Context(), m, nil), objects.ErrUnreadable) })
+}
+
+func TestARunThatCantReadLeavesNoPart(t *testing.T) {
+	for _, unreadable := range []string{"/v/", ".age"} {
+		w := newWorld(t)
+		w.refuseFrom(1, func(r *http.Request) bool {
+			return r.Method == http.MethodGet && strings.Contains(r.URL.Path, unreadable)
+		})
+		if _, err := w.try(); err == nil || len(w.s3.Keys(".age")) > 0 {
+			t.Errorf("%s: got %v, and the parts %q", unreadable, err, w.s3.Keys(".age"))
+		}
 	}
 }
 
@@ -252,7 +276,7 @@ func TestAResumedBackupKeepsItsStartUnlessItIsOld(t *testing.T) {
 	for pause, resumes := range map[time.Duration]bool{time.Hour: true, 3 * time.Hour: false} {
 		w := newWorld(t)
 		w.job.ResumeWithin = 2 * time.Hour
-		refused := w.refuseFrom(2, func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, ".age") })
+		refused := w.refuseFrom(2, storesAPart)
 		if _, err := w.try(); !refused() || err == nil {
 			t.Fatalf("got %v", err)
 		}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/ringd/ringd/internal/backup/objects"
 )
@@ -33,6 +34,8 @@ type Vault struct {
 	keyFile string
 	// partBytes is the size into which backups are cut. A run holds one part in memory.
 	partBytes int64
+	// readWithin bounds a read, besides the time for its bytes. Two of them must not look like a run that has stalled.
+	readWithin time.Duration
 }
 
 // Open reads the keys and the credentials. It does not contact the store. The caller closes the vault.
@@ -45,7 +48,7 @@ func Open(c Config) (*Vault, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Vault{store: store, keys: keys, keyFile: c.KeyFile, partBytes: 16 << 20}, nil
+	return &Vault{store: store, keys: keys, keyFile: c.KeyFile, partBytes: 16 << 20, readWithin: time.Minute}, nil
 }
 
 // Close frees the connections to the store.
@@ -93,7 +96,7 @@ func (v *Vault) CheckMark(ctx context.Context) error {
 	case len(marks) == 0:
 		return fmt.Errorf("%s is no place for backups, or is not mounted: %w", v, ErrNotMarked)
 	case !slices.ContainsFunc(marks, func(m objects.Entry) bool { return m.Name == v.keys[0].id }):
-		return fmt.Errorf("%s is prepared for another key than the first in %s: %w", v, v.keyFile, ErrNotMarked)
+		return fmt.Errorf("%s is prepared for another key than the first in %s: if the key was changed, use the new key file. Otherwise, %w", v, v.keyFile, ErrNotMarked)
 	}
 	return nil
 }
@@ -109,21 +112,27 @@ func (v *Vault) put(ctx context.Context, name string, content []byte) error {
 // read is like Store.Read. But an object that fails twice, while the store gives out a mark after each time, is unreadable. Otherwise one
 // object on a lost disk of the store would stop all backups and all restores.
 func (v *Vault) read(ctx context.Context, name string, offset int64, p []byte) (int, error) {
-	n, err := v.store.Read(ctx, name, offset, p)
+	n, err := v.readOnce(ctx, name, offset, p)
 	if err == nil || IsFault(err) || !v.givesOutAMark(ctx) {
 		return n, err
 	}
-	if n, err = v.store.Read(ctx, name, offset, p); err != nil && !IsFault(err) && v.givesOutAMark(ctx) {
+	if n, err = v.readOnce(ctx, name, offset, p); err != nil && !IsFault(err) && v.givesOutAMark(ctx) {
 		err = fmt.Errorf("%w: %v", objects.ErrUnreadable, err)
 	}
 	return n, err
 }
 
+func (v *Vault) readOnce(ctx context.Context, name string, offset int64, p []byte) (int, error) {
+	const bytesPerWithin = 4 << 20
+	ctx, cancel := context.WithTimeout(ctx, v.readWithin+v.readWithin*time.Duration(len(p))/bytesPerWithin)
+	defer cancel()
+	return v.store.Read(ctx, name, offset, p)
+}
+
 func (v *Vault) givesOutAMark(ctx context.Context) bool {
 	marks, err := v.store.List(ctx, marksFolder)
-	if err != nil || len(marks) == 0 {
-		return false
-	}
-	_, err = v.store.Read(ctx, marksFolder+"/"+marks[0].Name, 0, make([]byte, 1))
-	return err == nil
+	return err == nil && slices.ContainsFunc(marks, func(m objects.Entry) bool {
+		_, err := v.readOnce(ctx, marksFolder+"/"+m.Name, 0, make([]byte, 1))
+		return err == nil
+	})
 }

@@ -158,6 +158,10 @@ func (w *world) refuseFrom(n int32, matches func(*http.Request) bool) (refused f
 	return func() bool { w.s3.Intercept(nil); return seen.Load() >= n }
 }
 
+func storesAPart(r *http.Request) bool {
+	return r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, ".age")
+}
+
 func (w *world) ownSeries() *Series {
 	s, err := w.series(w.t.Context(), w.cluster)
 	check(w.t, err)
