@@ -91,8 +91,8 @@ STORE_SEEDS := TestCrashAtEverySync/seed_[1-9]
 PARALLEL := -parallel 8
 # "make lint" runs go vet, so the tests leave it out.
 LONG := -timeout 20m -vet=off
-# Under the race detector, eight clusters in one process starve each other: requests wait for seconds.
-RACE := -race -parallel 4 $(LONG)
+# Under the race detector, the clusters in one process starve each other: with four tests at once, requests miss their deadlines.
+RACE := -race -parallel 2 $(LONG)
 
 # all-tests runs the tests of the packages with goroutines under the race detector. Without the detector, it runs
 # those tests of the other packages, and of the store, that the argument selects. Three packages of real processes at

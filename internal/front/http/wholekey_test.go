@@ -7,8 +7,8 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
-// The name of this file makes its test the last one. Under the race detector on a busy machine, the requests of later tests
-// have timed out at the shared member.
+// The name of this file makes its test the last one. The key leaves a block in the shared member's store that is too large for the
+// cache. Each later scan would decompress it, which takes a third of a second under the race detector.
 func TestAKeyAboveTheLimitOfGRPCIsReadWhole(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it writes 33 MiB")
