@@ -19,6 +19,7 @@ type partWriter struct {
 	ctx   context.Context
 	vault *Vault
 	draft *Manifest
+	pace  Pace
 	// hasReadBack says that a part of this writer could be read.
 	hasReadBack bool
 
@@ -73,7 +74,7 @@ func (w *partWriter) put(p part) error {
 	if err := v.put(w.ctx, name, w.sealed.Bytes()); err != nil || w.hasReadBack {
 		return err
 	}
-	if err := v.readBack(w.ctx, &Manifest{Cluster: w.draft.Cluster, KeyID: w.draft.KeyID, Parts: []part{p}}, nil); err != nil {
+	if err := v.readBack(w.ctx, &Manifest{Cluster: w.draft.Cluster, KeyID: w.draft.KeyID, Parts: []part{p}}, w.pace); err != nil {
 		_ = v.store.Delete(w.ctx, name) // or else Prune does, after the next good backup
 		return err
 	}

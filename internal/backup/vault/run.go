@@ -1,6 +1,7 @@
 package vault
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -127,7 +128,7 @@ func (r *run) begin(ctx context.Context) (w *backupfile.Writer, err error) {
 	}
 	r.header.Number, r.header.Started = max(lastNumber(s.listed), lastNumber(drafts))+1, started.UTC()
 	r.draft = &Manifest{Format: manifestFormat, Cluster: cluster, Name: newRunName(r.header.Number), ID: r.header.ID, KeyID: r.vault.keys[0].id, Started: r.header.Started, Damaged: r.damaged}
-	r.parts = &partWriter{ctx: ctx, vault: r.vault, draft: r.draft}
+	r.parts = &partWriter{ctx: ctx, vault: r.vault, draft: r.draft, pace: r.Pace}
 	if err := r.chooseBase(ctx, s); err != nil {
 		return nil, err
 	}
@@ -232,7 +233,7 @@ func (r *run) resume(ctx context.Context, s *Series, drafts []*listed) (*backupf
 	if old.Base == "" {
 		r.base = nil
 	}
-	r.draft.ID, r.draft.Base, r.draft.Started, r.draft.Damaged = old.ID, old.Base, old.Started, old.Damaged
+	r.draft.ID, r.draft.Base, r.draft.Started, r.draft.Damaged = old.ID, old.Base, old.Started, cmp.Or(r.draft.Damaged, old.Damaged)
 	for left, i := w.Size(), 0; left > 0; i++ {
 		p := old.Parts[i]
 		p.Used = min(p.Used, left)
