@@ -21,6 +21,8 @@ const (
 	// Long timeouts end together, at multiples of timeoutStep, as they do in an idle Redis. To rouse an idle member costs more than
 	// to answer a client.
 	timeoutStep = 100 * time.Millisecond
+	// firstTryFor is how long a first try goes on although its client has closed its side of the connection, as "nc" does.
+	firstTryFor = 100 * time.Millisecond
 	// wantBytes is about the memory that the member needs for each key of a waiter.
 	wantBytes = 400
 )
@@ -137,12 +139,14 @@ func (b *blocked) insist(commands ...[]string) ([]resp.Reply, error) {
 		one.Commands, one.isRetry = commands, hasDrained
 		var ended error
 		one.IsAbandoned = func() bool { // this goroutine leaves the connection alone during the try
-			ended = b.in.readAhead(clock.Now(), &b.blockage.isRoused)
-			return ended != nil
+			if ended == nil && (b.blockage.isBlocked.Load() || time.Since(began) > firstTryFor) {
+				ended = b.in.readAhead(clock.Now(), &b.blockage.isRoused)
+			}
+			return errors.Is(ended, errHungUp)
 		}
 		if b.try([]*call{one}); one.err == nil {
 			return one.take(0, len(commands)), nil
-		} else if ended != nil {
+		} else if errors.Is(ended, errHungUp) {
 			return nil, ended
 		}
 		next := clock.Now()

@@ -16,8 +16,8 @@ type Call struct {
 	// Connection is a pointer that stands for the client's connection, or nil. Calls wait for each other only if they have
 	// come on several connections.
 	Connection any
-	// IsAbandoned may be nil. It is called when the call has waited long for locks, by one goroutine at a time. If it reports true,
-	// the call fails without effect.
+	// IsAbandoned may be nil. It is called after each wait for a lock and before a transaction's commit, by one goroutine at a time.
+	// If it reports true, the call fails without effect.
 	IsAbandoned func() bool
 
 	// Replies has a reply to each command once the call has succeeded, unless it IsAborted.

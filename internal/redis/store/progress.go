@@ -15,9 +15,6 @@ import (
 // callWithin is how long a call on a few keys may take. go-redis gives up after five seconds, and sends its command again.
 const callWithin = 4 * time.Second
 
-// abandonAfter is how long a call goes on whatever its client does. So a client may close its side of the connection behind a command.
-const abandonAfter = 100 * time.Millisecond
-
 // progress is a call that is under way.
 type progress struct {
 	store  *Store
@@ -126,9 +123,7 @@ func (p *progress) insist() (group.Result, error) {
 	return p.store.insistUnless(p.isAbandoned, p.id, p.step, p.deadline)
 }
 
-func (p *progress) isAbandoned() bool {
-	return p.call.IsAbandoned != nil && time.Since(p.began) > abandonAfter && p.call.IsAbandoned()
-}
+func (p *progress) isAbandoned() bool { return p.call.IsAbandoned != nil && p.call.IsAbandoned() }
 
 func (p *progress) finish(result group.Result, err error) {
 	c := p.call
