@@ -66,6 +66,12 @@ func IsAt(location string) bool {
 	return err == nil
 }
 
+// IsMarked reports whether a store is prepared for any key.
+func IsMarked(ctx context.Context, store objects.Store) (bool, error) {
+	marks, err := store.List(ctx, marksFolder)
+	return len(marks) > 0, err
+}
+
 // Mark allows backups with the first key. It may be repeated. It returns for how many keys the place is marked that the
 // key file lacks.
 func (v *Vault) Mark(ctx context.Context) (unknown int, _ error) {

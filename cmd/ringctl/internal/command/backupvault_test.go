@@ -50,11 +50,14 @@ func (e embedded) testEncryptedBackups(empty embedded, store *s3test.Server, key
 	fails(exit.NotFound, "no backup had ended", "restore --before 2001-01-01")
 	fails(exit.NotFound, "not in the backup", "restore --number 3 --bucket-type flag")
 
-	// A pod's environment names the place. It changes nothing about plain backups.
+	// A pod's environment names the place. Plain backups go on where they have begun.
 	pod, plain := e.sub(e.t), e.t.TempDir()
 	pod.env = map[string]string{addrVariable: e.env[addrVariable], "RINGCTL_BACKUP_TO": place[0], "RINGCTL_BACKUP_KEY_FILE": key, "RINGCTL_BACKUP_CREDENTIALS_FILE": store.CredentialsFile}
+	for _, line := range []string{"backup verfy", "backup " + plain, "backup list " + plain, "restore " + plain} {
+		pod.fails(exit.Failed, "no place for encrypted backups", words(line)...)
+	}
+	e.runAll("backup " + plain)
 	pod.runAll("backup list; backup " + plain)
-	pod.fails(exit.Usage, "is not a command of backup", "backup", "verfy")
 	pod.in = strings.NewReader(pod.ok(words("backup -")...))
 	pod.runAll("restore - --bucket vault; restore --bucket vault " + filepath.Join(plain, "000001-full.ringbackup"))
 
@@ -119,7 +122,8 @@ func TestBackupInit(t *testing.T) {
 	if both := contentOf(key); len(both) != 2*len(first) || !bytes.HasSuffix(both, first) {
 		t.Error("the new key is not before the old one")
 	}
-	if _, _, errOut := s.run("backup", "init", dir, "--key-file", key+"2"); !strings.Contains(errOut, "also marked for 2 keys") {
+	s.fails(exit.NotFound, "is prepared for a key already", "backup", "init", dir, "--key-file", key+"2")
+	if _, _, errOut := s.run("backup", "init", dir, "--key-file", key+"2", "--new-key"); !strings.Contains(errOut, "also marked for 2 keys") {
 		t.Errorf("with another key file: %s", errOut)
 	}
 	plain, _ := writeBackups(t, "")

@@ -12,11 +12,10 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
 	"github.com/ringd/ringd/internal/base/bytesize"
 	"github.com/ringd/ringd/internal/bulk/patience"
+	"github.com/ringd/ringd/internal/format/redisrecord"
 )
 
 const (
-	// databases is the number of databases that a cluster has.
-	databases = 32
 	// batchBytes is the size of the keys that are read or written at once, unless one key is larger.
 	batchBytes = 2 << 20
 	// stringBytesMax is the limit of the cluster for a string, unless value_bytes_max is higher.
@@ -139,8 +138,8 @@ func (r *run) copyBatch(ctx context.Context, db int, keys []*key) error {
 func refuseUnfit(db int, keys []*key, limit, bytesMax int64) {
 	for _, k := range stillPending(keys) {
 		switch {
-		case db >= databases:
-			k.fail(fmt.Sprintf("ringd has only the databases 0 to %d", databases-1))
+		case db >= redisrecord.Databases:
+			k.fail(fmt.Sprintf("ringd has only the databases 0 to %d", redisrecord.Databases-1))
 		case k.kind.write == "SET" && k.bytes > bytesMax:
 			k.fail(fmt.Sprintf("it has %s, and the limit for a string is %s", progress.Bytes(k.bytes), bytesize.Format(limit)))
 		}

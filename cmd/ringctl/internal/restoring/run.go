@@ -238,8 +238,14 @@ func (r *run) count(record *ringdv1.Record, outcome ringdv1.RestoreResponse_Outc
 
 // describe names the key of r in a message.
 func describe(r *ringdv1.Record) string {
+	var redisKeys []string
 	if redisrecord.IsPart(r) {
-		return fmt.Sprintf("Redis key %s in database %s", printing.Short(redisrecord.Name(r)), printing.Short(string(r.Key.Bucket)))
+		redisKeys = []string{redisrecord.Name(r)}
+	} else if r.Key.GetBucketType() == redisrecord.Type && len(r.Siblings) == 1 {
+		redisKeys = redisrecord.Names(r.Siblings[0].GetValue())
+	}
+	if len(redisKeys) == 1 {
+		return fmt.Sprintf("Redis key %s in database %s", printing.Short(redisKeys[0]), printing.Short(string(r.Key.Bucket)))
 	}
 	return fmt.Sprintf("key %s in bucket %s of type %s",
 		printing.Short(string(r.Key.GetKey())), printing.Short(string(r.Key.GetBucket())), printing.Short(r.Key.GetBucketType()))

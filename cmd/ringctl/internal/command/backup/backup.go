@@ -1,8 +1,6 @@
 package backup
 
 import (
-	"os"
-	"regexp"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -54,6 +52,9 @@ stdout.`,
   ringctl backup - --since monday.ringbackup > tuesday.ringbackup`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 1 && slices.Contains([]string{"ls", "show", "status", "create", "restore", "help"}, args[0]) {
+				return exit.Usagef(`%q is not a command of backup: "ringctl backup list" lists backups, and ./%[1]s names a directory`, args[0])
+			}
 			p, err := f.locate(ctl, cmd, args)
 			if err != nil {
 				return err
@@ -80,8 +81,6 @@ func checkBackup(ctl *cli.Session, f backupFlags, args []string) error {
 	toStdout := args[0] == "-"
 	ctl.SetAnswered(toStdout) // an error must not be appended to the backup
 	switch {
-	case slices.Contains([]string{"ls", "show", "status", "create", "restore", "help"}, args[0]), isMistypedCommand(ctl, args[0]):
-		return exit.Usagef(`%q is not a command of backup: "ringctl backup list" lists backups, and ./%[1]s names a directory`, args[0])
 	case toStdout && ctl.OutTerminal:
 		return exit.Usagef("- writes the backup to stdout, which is a terminal: use a pipe, or name a directory")
 	case toStdout && ctl.OneOutput:
@@ -96,14 +95,4 @@ func checkBackup(ctl *cli.Session, f backupFlags, args []string) error {
 		return exit.Usagef("--full and --since exclude each other")
 	}
 	return cli.CheckWorkers(f.workers, f.retryFor)
-}
-
-var word = regexp.MustCompile(`^[a-zA-Z]+$`)
-
-// isMistypedCommand reports whether arg is a word that names no directory, while the environment names the place. So
-// "ringctl backup verfy" does not succeed with a plain backup, where the user has encrypted ones.
-func isMistypedCommand(ctl *cli.Session, arg string) bool {
-	place := ctl.Getenv(placeVariable)
-	_, err := os.Stat(arg)
-	return place != "" && place != arg && word.MatchString(arg) && err != nil
 }

@@ -25,7 +25,7 @@ func backupInitCommand(ctl *cli.Session) *cobra.Command {
 		Short: "Prepare a place for encrypted backups, and make their key",
 		Long: `init makes the key file if it is missing, and marks the place for the file's first key.
 A place takes no backup with a key for which it is not marked. init needs no cluster,
-and may be repeated. The bucket has to exist.
+and may be repeated. The bucket has to exist. A second key file for a place needs --new-key.
 
 Keep a copy of the key file away from the cluster. Without it, all backups are lost.
 
@@ -67,15 +67,17 @@ func runInit(ctx context.Context, ctl *cli.Session, c vault.Config, newKey bool)
 	if err != nil {
 		return err
 	}
-	store.Close()
+	defer store.Close()
 	if err := vault.CheckKeyPath(c.KeyFile); err != nil {
 		return err
 	}
 	_, err = os.Stat(c.KeyFile)
 	isMissing := errors.Is(err, fs.ErrNotExist)
 	o := initOutcome{Place: store.String(), KeyFile: c.KeyFile, NewKey: isMissing || newKey}
-	if isMissing && newKey {
-		return exit.New(exit.NotFound, "name the file with the present key, or leave out --new-key", "%s does not exist", c.KeyFile)
+	if isMissing {
+		if err := checkFirstKey(ctx, ctl, store, c.KeyFile, newKey); err != nil {
+			return err
+		}
 	}
 	// The present key is marked before a new one is added. So a store that is down leaves a key file that still works.
 	if !isMissing {
@@ -92,6 +94,23 @@ func runInit(ctx context.Context, ctl *cli.Session, c vault.Config, newKey bool)
 		}
 	}
 	return o.print(ctl, newKey)
+}
+
+// checkFirstKey refuses to create a key file whose name is probably mistyped.
+func checkFirstKey(ctx context.Context, ctl *cli.Session, store objects.Store, keyFile string, newKey bool) error {
+	var isMarked bool
+	err := askStore(ctx, ctl, store, func(ctx context.Context) (err error) {
+		isMarked, err = vault.IsMarked(ctx, store)
+		return err
+	})
+	switch {
+	case err != nil || isMarked == newKey:
+		return err
+	case newKey:
+		return exit.New(exit.NotFound, "name the file with the present key, or leave out --new-key", "%s does not exist", keyFile)
+	}
+	return exit.New(exit.NotFound, "name the file with its key. If that is lost, or another cluster's, --new-key makes a new file",
+		"%s does not exist, and %s is prepared for a key already", keyFile, store)
 }
 
 func mark(ctx context.Context, ctl *cli.Session, c vault.Config) (otherKeys int, _ error) {

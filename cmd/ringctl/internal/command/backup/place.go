@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"os"
 	"regexp"
 	"slices"
@@ -18,7 +19,7 @@ import (
 	"github.com/ringd/ringd/internal/backup/vault"
 )
 
-// The environment variables that stand in for the argument and for vaultFlags. They never apply to plain backups.
+// The environment variables that stand in for the argument and for vaultFlags.
 const (
 	placeVariable       = "RINGCTL_BACKUP_TO"
 	keyFileVariable     = "RINGCTL_BACKUP_KEY_FILE"
@@ -72,7 +73,17 @@ func (f vaultFlags) locate(ctl *cli.Session, cmd *cobra.Command, args []string) 
 				"%s is no place for encrypted backups, or is not mounted", printing.Name(args[0]))
 		}
 	}
+	if ctl.Getenv(keyFileVariable) != "" && len(args) == 1 && !hasPlainBackups(args[0]) {
+		return place{}, exit.New(exit.Failed, `check the name. "ringctl backup init" prepares a directory, and plain backups begin only without `+keyFileVariable,
+			"%s is no place for encrypted backups, or is not mounted", printing.Name(args[0]))
+	}
 	return place{paths: args}, nil
+}
+
+// hasPlainBackups reports whether a path is a pipe, a file, or a directory with plain backups.
+func hasPlainBackups(path string) bool {
+	info, err := os.Stat(path)
+	return path == "-" || err == nil && !info.IsDir() || backupfile.HasBackups(path) || backupfile.HasUnfinished(path)
 }
 
 // config returns the vault that the arguments, the flags and the environment name.
@@ -99,7 +110,7 @@ func (f vaultFlags) config(ctl *cli.Session, cmd *cobra.Command, args []string) 
 	case c.Location == "" || c.Location == "-":
 		return c, exit.Usagef(`use "%s DIR" or "%[1]s s3://BUCKET/PREFIX", or set %s`, cmd.CommandPath(), placeVariable)
 	case c.KeyFile == "":
-		return c, exit.Usagef(`encrypted backups need --key-file FILE or %s: "ringctl backup init" makes that file for a new place`, keyFileVariable)
+		return c, exit.Usagef(`encrypted backups need --key-file FILE or %s: name the file that "ringctl backup init" has made, or run that for a new place`, keyFileVariable)
 	case objects.IsURL(c.Location):
 		return c, nil
 	}
@@ -121,7 +132,7 @@ func checkNoURL(path string) error {
 const firstAnswerTimeouts = 3
 
 // askStore asks a vault its first question. Later calls have minutes, which is too long to learn that a store is down.
-func askStore(ctx context.Context, ctl *cli.Session, v *vault.Vault, ask func(context.Context) error) error {
+func askStore(ctx context.Context, ctl *cli.Session, v fmt.Stringer, ask func(context.Context) error) error {
 	within := firstAnswerTimeouts * ctl.Timeout
 	limited, cancel := context.WithTimeout(ctx, within)
 	defer cancel()

@@ -18,6 +18,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/cmd/ringctl/internal/restoring"
 	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/format/redisrecord"
 )
 
 // restoreFlags are the flags of "ringctl restore".
@@ -109,6 +110,8 @@ func (f *restoreFlags) check(ctl *cli.Session, cmd *cobra.Command) (err error) {
 		return exit.Usagef("--bucket, --bucket-type and --into can't be empty")
 	case c.Into != "" && len(c.Buckets) != 1:
 		return exit.Usagef("--into needs exactly one --bucket")
+	case c.Into != "" && c.BucketType == redisrecord.Type && redisrecord.IsDatabase(c.Buckets[0]) && !redisrecord.IsDatabase(c.Into):
+		return exit.Usagef("--into %s is no Redis database: name one of 0 to %d", printing.Name(c.Into), redisrecord.Databases-1)
 	case given("number") && f.wanted.number < 1:
 		return exit.Usagef("--number %d: backups are numbered from 1", f.wanted.number)
 	case given("from-cluster") && f.wanted.cluster == "":
@@ -162,7 +165,8 @@ func runRestore(ctx context.Context, ctl *cli.Session, f restoreFlags, p place) 
 	}
 	switch {
 	case errors.Is(err, restoring.ErrNotInBackup):
-		return exit.New(exit.NotFound, "check --bucket-type, or choose a backup from before the deletion with --number or --before", "%v", err)
+		return exit.New(exit.NotFound,
+			"check --bucket-type (Redis' database 0 is --bucket-type redis --bucket 0), or choose a backup from before the deletion with --number or --before", "%v", err)
 	case errors.Is(err, backupfile.ErrSeveralInStream):
 		advice = "outdated values may have been restored, and only a restore with --overwrite replaces them"
 	case err == nil && report.Failed > 0:
