@@ -56,6 +56,7 @@ func (e embedded) testEncryptedBackups(empty embedded, store *s3test.Server, key
 	for _, line := range []string{"backup verfy", "backup " + plain, "backup list " + plain, "restore " + plain} {
 		pod.fails(exit.Failed, "no place for encrypted backups", words(line)...)
 	}
+	pod.fails(exit.NotFound, "no such file", "restore", "mondy.ringbackup")
 	e.runAll("backup " + plain)
 	pod.runAll("backup list; backup " + plain)
 	pod.in = strings.NewReader(pod.ok(words("backup -")...))

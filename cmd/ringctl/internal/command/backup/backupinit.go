@@ -25,7 +25,8 @@ func backupInitCommand(ctl *cli.Session) *cobra.Command {
 		Short: "Prepare a place for encrypted backups, and make their key",
 		Long: `init makes the key file if it is missing, and marks the place for the file's first key.
 A place takes no backup with a key for which it is not marked. init needs no cluster,
-and may be repeated. The bucket has to exist. A second key file for a place needs --new-key.
+and may be repeated. The bucket has to exist. A second key file for a place
+needs --new-key.
 
 Keep a copy of the key file away from the cluster. Without it, all backups are lost.
 
@@ -109,7 +110,7 @@ func checkFirstKey(ctx context.Context, ctl *cli.Session, store objects.Store, k
 	case newKey:
 		return exit.New(exit.NotFound, "name the file with the present key, or leave out --new-key", "%s does not exist", keyFile)
 	}
-	return exit.New(exit.NotFound, "name the file with its key. If that is lost, or another cluster's, --new-key makes a new file",
+	return exit.New(exit.NotFound, "name the file with its key, of which members have a copy. For another cluster, or if no copy is left, --new-key makes a new file",
 		"%s does not exist, and %s is prepared for a key already", keyFile, store)
 }
 

@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"regexp"
@@ -29,7 +30,8 @@ const (
 
 const placeHelp = `Backups at a URL, or in a directory that "ringctl backup init" has prepared, are
 encrypted and need --key-file. Other directories, files and pipes have plain backups.
-Without an argument, the place is ` + placeVariable + `.`
+Without an argument, the place is ` + placeVariable + `. While that or
+` + keyFileVariable + ` is set, no directory gets its first plain backup.`
 
 // place is where the backups of a command are.
 type place struct {
@@ -73,17 +75,19 @@ func (f vaultFlags) locate(ctl *cli.Session, cmd *cobra.Command, args []string) 
 				"%s is no place for encrypted backups, or is not mounted", printing.Name(args[0]))
 		}
 	}
-	if ctl.Getenv(keyFileVariable) != "" && len(args) == 1 && !hasPlainBackups(args[0]) {
-		return place{}, exit.New(exit.Failed, `check the name. "ringctl backup init" prepares a directory, and plain backups begin only without `+keyFileVariable,
+	if ctl.Getenv(placeVariable)+ctl.Getenv(keyFileVariable) != "" && len(args) == 1 && isUnusedDirectory(args[0], cmd.Name() == "backup") {
+		return place{}, exit.New(exit.Failed,
+			`check the name. "ringctl backup init" prepares a directory, and plain backups begin only without `+placeVariable+" and "+keyFileVariable,
 			"%s is no place for encrypted backups, or is not mounted", printing.Name(args[0]))
 	}
 	return place{paths: args}, nil
 }
 
-// hasPlainBackups reports whether a path is a pipe, a file, or a directory with plain backups.
-func hasPlainBackups(path string) bool {
-	info, err := os.Stat(path)
-	return path == "-" || err == nil && !info.IsDir() || backupfile.HasBackups(path) || backupfile.HasUnfinished(path)
+// isUnusedDirectory reports whether a path is a directory without plain backups, or would be created as one.
+func isUnusedDirectory(path string, creates bool) bool {
+	_, err := os.ReadDir(path)
+	isDirectory := path != "-" && path != "" && (err == nil || creates && errors.Is(err, os.ErrNotExist))
+	return isDirectory && !backupfile.HasBackups(path) && !backupfile.HasUnfinished(path)
 }
 
 // config returns the vault that the arguments, the flags and the environment name.
