@@ -41,6 +41,8 @@ const (
 	// transferBurst is what a member sends at once before transfer_rate holds it back,
 	// as long as the rate is no more.
 	transferBurst = 32 << 20
+	// beyondBurst is so much more that a move of it stands still for minutes at the lowest rate.
+	beyondBurst = transferBurst + 12<<20
 )
 
 // noise is what values are cut from: it can't be compressed.

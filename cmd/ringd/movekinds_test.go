@@ -24,8 +24,7 @@ func TestEveryKindOfDataMoves(t *testing.T) {
 	s.put(s.bucket("locks", "b"), "k", string(noise[:5000]))
 	s.put(s.bucket("default", "b"), "deleted", "v")
 	s.run("delete", "b", "deleted")
-	// These are more than a member sends at once. At the lowest rate, the move then stands still.
-	const keys = (transferBurst + 12<<20) / largeValue
+	const keys = beyondBurst / largeValue
 	value := func(i int) string { return string(noise[i : i+largeValue]) }
 	s.each(keys, 8, func(ctx context.Context, i int) error {
 		_, err := s.bucket("default", "b").Put(ctx, fmt.Sprint(i), []byte(value(i)))

@@ -17,6 +17,7 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
+	"github.com/ringd/ringd/ring"
 )
 
 // joining starts members that have no slots yet.
@@ -94,28 +95,55 @@ func settled(t testing.TB, first *proctest.Process, others ...*proctest.Process)
 	}
 }
 
-// midMove waits until some moves are done and others are not.
-func midMove(t *testing.T, p *proctest.Process) {
+// joinInPart starts a member, and has it join. It returns when some moves are done, and one stands still in its middle. That one
+// goes on after releaseMoves, or after a restart of its source.
+func joinInPart(t *testing.T, c *proctest.Cluster, name string) {
 	t.Helper()
+	joining(t, c, name)
+	set(t, c, map[string]string{"transfer_concurrency": "1", "transfer_rate": "64KiB"})
+	first, target := c.Members[0], c.Members[len(c.Members)-1]
+	stage(t, first, change(name, ringdv1.MemberChange_JOIN))
+	target.Kill() // so no move can end before one of them has more data than its source sends at once
+	commit(t, first)
+	fillPartition(t, c, ring.PartitionID(proctest.Status(t, first).Moves.Active[0].Partition), beyondBurst)
+	target.Start()
 	wait.For(t, "moves to be under way", func(ctx context.Context) error {
-		s, err := proctest.Admin(t, p).Status(ctx, &ringdv1.StatusRequest{})
+		s, err := proctest.Admin(t, first).Status(ctx, &ringdv1.StatusRequest{})
 		if err != nil {
 			return err
 		}
-		if s.Moves.GetDone() < 2 {
-			return fmt.Errorf("%d moves are done", s.Moves.GetDone())
-		}
 		if len(s.Moves.GetActive()) == 0 {
 			t.Fatal("all moves are done already")
+		}
+		if s.Moves.GetDone() < 2 {
+			return fmt.Errorf("%d moves are done", s.Moves.GetDone())
 		}
 		return nil
 	})
 }
 
-// slowly has slots move one at a time, so that there is time to get in between.
-func slowly(t *testing.T, c *proctest.Cluster) {
+// releaseMoves lets the moves go on that joinInPart has held.
+func releaseMoves(t *testing.T, c *proctest.Cluster) {
 	t.Helper()
-	set(t, c, map[string]string{"transfer_concurrency": "1"})
+	set(t, c, map[string]string{"transfer_concurrency": "8", "transfer_rate": "64MiB"})
+}
+
+// fillPartition stores so many bytes at each owner of a partition.
+func fillPartition(t *testing.T, c *proctest.Cluster, p ring.PartitionID, bytes int) {
+	t.Helper()
+	table, err := proctest.Admin(t, c.Members[0]).Ring(within(t), &ringdv1.RingRequest{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	name := fmt.Sprint("filling-", table.Epoch.GetNumber())
+	bucket := c.Client().Bucket(name)
+	every(t, 0, bytes/largeValue, func(ctx context.Context, key string) error {
+		for ring.HashKey(table.Seed, "default", name, key, int(table.Partitions)) != p {
+			key += "+"
+		}
+		_, err := bucket.Put(ctx, key, noise[:largeValue], client.W(client.All))
+		return err
+	})
 }
 
 // agree waits until a comparison of all owners finds nothing.
@@ -203,14 +231,11 @@ func TestKillsInMidMove(t *testing.T) {
 	proctest.Long(t)
 	t.Parallel()
 	c := proctest.Start(t, 4)
-	slowly(t, c)
 	load := keepLedger(c.Client())
 	load.awaitWrites(t, 500)
-	joining(t, c, "m4")
-	stage(t, c.Members[0], change("m4", ringdv1.MemberChange_JOIN))
-	commit(t, c.Members[0])
-	midMove(t, c.Members[0])
+	joinInPart(t, c, "m4")
 	killInTurn(t, c, load)
+	releaseMoves(t, c)
 	settled(t, c.Members[0], c.Members...)
 	even(t, c.Members[0], "m0", "m1", "m2", "m3", "m4")
 	load.awaitWrites(t, 300)
@@ -223,17 +248,14 @@ func TestCancelInMidMove(t *testing.T) {
 	proctest.Long(t)
 	t.Parallel()
 	c := proctest.Start(t, 3)
-	slowly(t, c)
 	load := keepLedger(c.Client())
 	load.awaitWrites(t, 500)
-	joining(t, c, "m3")
-	stage(t, c.Members[0], change("m3", ringdv1.MemberChange_JOIN))
-	commit(t, c.Members[0])
-	midMove(t, c.Members[0])
+	joinInPart(t, c, "m3")
 	r, err := proctest.Admin(t, c.Members[1]).Cancel(within(t), &ringdv1.CancelRequest{})
 	if err != nil || r.Cancelled == 0 || r.Left != 0 {
 		t.Fatalf("cancelled: %v, %v", r, err)
 	}
+	releaseMoves(t, c)
 	settled(t, c.Members[0], c.Members...)
 	load.awaitWrites(t, 300)
 	agree(t, c.Members[0])
