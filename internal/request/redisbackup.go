@@ -11,8 +11,8 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/format/redisrecord"
-	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/internal/redis/store"
 	"github.com/ringd/ringd/replica"
@@ -146,7 +146,7 @@ func (c *Core) restorePart(ctx context.Context, r *ringdv1.Record, overwrite boo
 	}
 	switch {
 	case !isGroup:
-		return 0, replica.Invalid("bucket", "is no Redis database: a large Redis key or a stream needs one of 0 to %d", command.Databases-1)
+		return 0, replica.Invalid("bucket", "is no Redis database: a large Redis key or a stream needs one of 0 to %d", redisdb.Count-1)
 	case r.Deleted != (len(part.Value) == 0):
 		return 0, replica.Invalid("siblings", "are %d: a deletion has none, and a part of a Redis key has one", len(r.Siblings))
 	case r.Deleted && redisrecord.IsRun(r):

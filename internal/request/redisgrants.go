@@ -6,11 +6,11 @@ import (
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/guard"
+	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/redis/command"
-	"github.com/ringd/ringd/internal/redis/store"
 )
 
-func databaseRange(db int) account.Range { return bucketRange(state.RedisType, store.Bucket(db)) }
+func databaseRange(db int) account.Range { return bucketRange(state.RedisType, redisdb.Bucket(db)) }
 
 // redisRangeOf returns the range that a call has to be allowed to read, and that the audit log names.
 func redisRangeOf(r *RedisCall) account.Range {

@@ -11,7 +11,6 @@ package redisrecord
 import (
 	"bytes"
 	"encoding/binary"
-	"strconv"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -20,15 +19,6 @@ import (
 
 // Type is the bucket type of Redis' keys, and PagesType that of the pages of large ones.
 const Type, PagesType = "redis", "redis-pages"
-
-// Databases is the number of databases. Each is a bucket of Type, whose name is its number.
-const Databases = 32
-
-// IsDatabase reports whether a bucket of Type is a database.
-func IsDatabase(bucket string) bool {
-	db, _ := strconv.Atoi(bucket)
-	return db >= 0 && db < Databases && strconv.Itoa(db) == bucket
-}
 
 const orderBytes, keyElement = 4, "\xff"
 

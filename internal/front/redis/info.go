@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/glob"
+	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
 )
@@ -109,7 +110,7 @@ var configCommands = subcommands{
 // getConfig answers with the settings under which Redis would behave most like ringd.
 func (c *conn) getConfig(patterns []string) resp.Reply {
 	settings := []string{
-		"appendfsync", "always", "appendonly", "yes", "cluster-enabled", "no", "databases", strconv.Itoa(command.Databases),
+		"appendfsync", "always", "appendonly", "yes", "cluster-enabled", "no", "databases", strconv.Itoa(redisdb.Count),
 		"maxclients", strconv.Itoa(c.server.config.Describe().ClientsMax), "maxmemory", "0", "maxmemory-policy", "noeviction",
 		"notify-keyspace-events", "", "replica-read-only", "yes", "save", "", "slave-read-only", "yes", "timeout", "0",
 	}

@@ -3,6 +3,7 @@ package command
 import (
 	"math"
 
+	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/format/resp"
 )
 
@@ -56,7 +57,7 @@ func (c *call) negatable(i int) int64 { return c.within(i, -math.MaxInt64, math.
 // database returns argument i as the number of a database.
 func (c *call) database(i int) int {
 	db := c.within(i, math.MinInt32, math.MaxInt32)
-	if db < 0 || db >= Databases {
+	if db < 0 || db >= redisdb.Count {
 		c.fail(ErrDatabase)
 		return c.DB
 	}

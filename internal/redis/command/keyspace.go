@@ -6,12 +6,8 @@ import (
 	"github.com/ringd/ringd/internal/redis/value"
 )
 
-const (
-	// Databases is the number of databases. They count from 0.
-	Databases = 32
-	// FirstWithOneTag is the first of the databases whose keys all count as having the same tag. Release 92bc24a0 has only those before it.
-	FirstWithOneTag = 16
-)
+// FirstWithOneTag is the first of the databases whose keys all count as having the same tag. Release 92bc24a0 has only those before it.
+const FirstWithOneTag = 16
 
 // A Key is a name in a database.
 type Key struct {

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/format/redisdb"
 )
 
 // Groups and batches are made of these pieces:
@@ -90,7 +90,7 @@ func (d *decoder) below(bound int) int {
 
 func (d *decoder) flag() bool { return d.below(2) == 1 }
 
-func (d *decoder) database() int { return d.below(command.Databases) }
+func (d *decoder) database() int { return d.below(redisdb.Count) }
 
 func (d *decoder) word() uint64 {
 	var word [8]byte

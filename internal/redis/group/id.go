@@ -11,6 +11,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/replica"
 )
@@ -46,12 +47,12 @@ func Of(key command.Key) ID { return ID{key.DB, string(appendName(make([]byte, 0
 
 // Key returns the strict key that stores the group.
 func (id ID) Key() replica.Key {
-	return replica.Key{Type: state.RedisType, Bucket: strconv.Itoa(id.DB), Key: id.Name}
+	return replica.Key{Type: state.RedisType, Bucket: redisdb.Bucket(id.DB), Key: id.Name}
 }
 
 // At is the reverse of ID.Key.
 func At(k replica.Key) ID {
-	db, _ := strconv.Atoi(k.Bucket)
+	db, _ := redisdb.Of(k.Bucket)
 	return ID{db, k.Key}
 }
 

@@ -1,12 +1,11 @@
 package store
 
 import (
-	"strconv"
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/internal/redis/paged"
 	"github.com/ringd/ringd/internal/txn"
@@ -18,9 +17,9 @@ func GroupAt(t replica.BucketType, k replica.Key) (group.ID, bool) {
 	if t.Name != state.RedisType || !t.Linearizable {
 		return group.ID{}, false
 	}
-	db, _ := strconv.Atoi(k.Bucket)
+	db, isDatabase := redisdb.Of(k.Bucket)
 	_, hasHash := group.HashIn(k.Key)
-	return group.ID{DB: db, Name: k.Key}, hasHash && db >= 0 && db < command.Databases && Bucket(db) == k.Bucket
+	return group.ID{DB: db, Name: k.Key}, isDatabase && hasHash
 }
 
 // Saved is what a backup keeps of a group: either Whole or Parts. It has neither if the group has no keys.

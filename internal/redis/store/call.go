@@ -1,6 +1,7 @@
 package store
 
 import (
+	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
@@ -125,7 +126,7 @@ func (p *plan) addCommand(row *command.Row, args []string) {
 	switch {
 	case row.Name == "select":
 		p.hasSelect = true
-		if db, ok := resp.ParseInteger(args[1]); ok && db >= 0 && db < command.Databases {
+		if db, ok := resp.ParseInteger(args[1]); ok && db >= 0 && db < redisdb.Count {
 			p.db = int(db)
 		}
 	case row.Rights == command.PublishRight:
@@ -134,7 +135,7 @@ func (p *plan) addCommand(row *command.Row, args []string) {
 		p.flushes = true
 	case row.Name == "flushall" && !p.flushesAll:
 		p.flushes, p.flushesAll = true, true
-		for db := range command.Databases {
+		for db := range redisdb.Count {
 			p.further = append(p.further, Need{DB: db, Rights: flushRights})
 		}
 	case row.Name == "watch":

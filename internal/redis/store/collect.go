@@ -8,6 +8,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/ordered"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/internal/redis/paged"
@@ -159,7 +160,7 @@ func (s *Store) listPages(ctx context.Context, db int, partitions []ring.Partiti
 		return nil, nil
 	}
 	left, hasEnough := partitions, false
-	first := replica.Range{Type: state.RedisPagesType, Bucket: Bucket(db), Keys: replica.PrefixRange(prefix), Limit: pageRecordsMax, BytesMax: pageBytesMax, Heads: true}
+	first := replica.Range{Type: state.RedisPagesType, Bucket: redisdb.Bucket(db), Keys: replica.PrefixRange(prefix), Limit: pageRecordsMax, BytesMax: pageBytesMax, Heads: true}
 	for window := range slices.Chunk(partitions, windowMax) {
 		answers, err := s.member.ReadRanges(ctx, window, first, replica.Options{})
 		for i := 0; i < len(answers) && err == nil && !hasEnough; i++ {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/replica"
@@ -92,7 +93,7 @@ func TestASlowSearchDelaysNoCollectionAndPassesRangesThatFail(t *testing.T) {
 		c.members[0].beforeListing = func(ask replica.Range) error {
 			if ask.Keys != replica.PrefixRange("") {
 				return nil
-			} else if ask.Bucket == Bucket(1) {
+			} else if ask.Bucket == redisdb.Bucket(1) {
 				failed.Store(true)
 				return errDown
 			}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/ring"
 )
@@ -22,7 +22,7 @@ const (
 )
 
 // Tallies has a tally of each database.
-type Tallies = [command.Databases]group.Tally
+type Tallies = [redisdb.Count]group.Tally
 
 // A survey counts the keys of all databases in the background. It only runs because somebody has asked.
 type survey struct {

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"strings"
 
+	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
@@ -28,7 +29,7 @@ func (p *progress) list(db int, args []string, within *transaction) (reply resp.
 		reply, err = p.flush(w, db+1, args)
 	case "flushall":
 		w.db = 0
-		reply, err = p.flush(w, command.Databases, args)
+		reply, err = p.flush(w, redisdb.Count, args)
 	}
 	if refusal, ok := errors.AsType[command.Refusal](err); ok {
 		return refusal.Reply(), nil

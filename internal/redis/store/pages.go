@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/internal/redis/paged"
 	"github.com/ringd/ringd/internal/txn"
@@ -27,7 +28,7 @@ const writerDigits, serialDigits = 16, 8
 
 func (n pageName) key() replica.Key {
 	key := fmt.Sprintf("%s/%0*x%0*x", n.group.Name, writerDigits, n.Writer, serialDigits, n.Serial)
-	return replica.Key{Type: state.RedisPagesType, Bucket: Bucket(n.group.DB), Key: key}
+	return replica.Key{Type: state.RedisPagesType, Bucket: redisdb.Bucket(n.group.DB), Key: key}
 }
 
 // pageAt is the reverse of pageName.key. It reports false for a key that no page can have.

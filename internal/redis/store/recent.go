@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/script"
 	"github.com/ringd/ringd/replica"
@@ -23,8 +24,8 @@ func (s *Store) isUpgraded(agreed *state.State) bool {
 
 // checkDatabase returns an error unless all members have the database.
 func (s *Store) checkDatabase(db int) error {
-	if db < 0 || db >= command.Databases {
-		return replica.Invalid("database", "is %d: use 0 to %d", db, command.Databases-1)
+	if db < 0 || db >= redisdb.Count {
+		return replica.Invalid("database", "is %d: use 0 to %d", db, redisdb.Count-1)
 	}
 	if db >= command.FirstWithOneTag && !s.isUpgraded(s.member.State()) {
 		return replica.Errorf(replica.KindPrecondition, "database %d can't be used yet: %v", db, s.member.State().CheckRedisQueues())

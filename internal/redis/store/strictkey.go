@@ -3,7 +3,6 @@ package store
 import (
 	"encoding/binary"
 	"math/rand/v2"
-	"strconv"
 	"sync"
 	"time"
 
@@ -17,9 +16,6 @@ import (
 	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
 )
-
-// Bucket returns the bucket of state.RedisType that has a database.
-func Bucket(db int) string { return strconv.Itoa(db) }
 
 // stored is one state of a group's strict key. The zero value is a key without a value.
 type stored struct {

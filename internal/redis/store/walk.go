@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/ordered"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/internal/redis/paged"
@@ -30,7 +31,7 @@ const (
 )
 
 func pageOf(db, records int) replica.Range {
-	return replica.Range{Type: state.RedisType, Bucket: Bucket(db), Limit: min(records, pageRecordsMax), BytesMax: pageBytesMax}
+	return replica.Range{Type: state.RedisType, Bucket: redisdb.Bucket(db), Limit: min(records, pageRecordsMax), BytesMax: pageBytesMax}
 }
 
 // readPage reads one page of one partition.

@@ -126,6 +126,10 @@ var coreRows = []row{
 		outside: []string{gjson},
 	},
 	{
+		folder: "internal/format/redisdb", pure: true, std: pureBans,
+		why: "redisdb names Redis' databases, for members and ringctl alike",
+	},
+	{
 		folder: "internal/format/pageorder", pure: true, std: pureBans,
 		why:     "pageorder is the order of names in pages, for members and for the import of ringctl",
 		outside: []string{xxhash},

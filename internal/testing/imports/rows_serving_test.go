@@ -38,7 +38,7 @@ var servingRows = []row{
 	{
 		folder:  "cmd/ringctl/...",
 		why:     "ringctl is a client that prints: it gets all its information from a member",
-		within:  []string{"cmd/ringctl/...", "client/...", "internal/format/redisrecord", "internal/format/pageorder", "api/ringd/v1", "internal/base/bytesize", "internal/base/clock", "internal/access/certs", "internal/base/duration", "internal/base/homedir", "internal/load/...", "internal/bulk/...", "internal/backup/...", "internal/format/resp", "internal/format/linkstatus", "internal/base/textfile", "internal/base/version"},
+		within:  []string{"cmd/ringctl/...", "client/...", "internal/format/redisdb", "internal/format/redisrecord", "internal/format/pageorder", "api/ringd/v1", "internal/base/bytesize", "internal/base/clock", "internal/access/certs", "internal/base/duration", "internal/base/homedir", "internal/load/...", "internal/bulk/...", "internal/backup/...", "internal/format/resp", "internal/format/linkstatus", "internal/base/textfile", "internal/base/version"},
 		outside: []string{grpc, protobuf, cobra, pflag, goPretty, mpb, term, xsys, xtext, yaml},
 		tests:   []string{".", "devcluster", "internal/testing/fakecluster", "internal/testing/redistest", "internal/testing/s3test", "service"},
 	},
@@ -82,17 +82,17 @@ var servingRows = []row{
 	{
 		folder: "internal/redis/command", pure: true, std: pureBans,
 		why:    "a command is a function of keys, arguments, a time and a seed, so that it can be executed again",
-		within: []string{"internal/format/resp", "internal/redis/value", "internal/redis/paged", "internal/format/pageorder", "internal/base/glob"},
+		within: []string{"internal/format/redisdb", "internal/format/resp", "internal/redis/value", "internal/redis/paged", "internal/format/pageorder", "internal/base/glob"},
 	},
 	{
 		folder: "internal/redis/differential",
 		why:    "differential has only tests, which compare replies",
-		tests:  []string{".", "devcluster", "internal/redis/command", "internal/format/resp", "internal/redis/script", "internal/base/memory", "internal/testing/redistest", "internal/testing/wait"},
+		tests:  []string{".", "devcluster", "internal/redis/command", "internal/format/redisdb", "internal/format/resp", "internal/redis/script", "internal/base/memory", "internal/testing/redistest", "internal/testing/wait"},
 	},
 	{
 		folder: "internal/redis/group", pure: true, std: pureBans,
 		why:     "group decides about receipts and locks: runners store what it decides, and the model explores it",
-		within:  []string{"internal/redis/command", "internal/format/resp", "internal/redis/value", "internal/redis/paged", "internal/format/pageorder", "replica", "cluster/state", "internal/txn"},
+		within:  []string{"internal/redis/command", "internal/format/redisdb", "internal/format/resp", "internal/redis/value", "internal/redis/paged", "internal/format/pageorder", "replica", "cluster/state", "internal/txn"},
 		outside: []string{xxhash},
 	},
 	{
@@ -110,7 +110,7 @@ var servingRows = []row{
 		folder: "internal/redis/store", std: driverBans, clock: true,
 		why: "store drives groups over the strict keys of the member that it is given, and knows neither connections nor grants",
 		within: []string{
-			"internal/redis/command", "internal/redis/group", "internal/format/resp", "internal/redis/script", "internal/ordered", "internal/txn", "internal/txn/turns",
+			"internal/redis/command", "internal/redis/group", "internal/format/redisdb", "internal/format/resp", "internal/redis/script", "internal/ordered", "internal/txn", "internal/txn/turns",
 			"internal/redis/paged", "causal", "crdt", "replica", "register", "ring", "quorum", "cluster/state",
 			"internal/base/clock", "internal/base/memory", "internal/base/gate", "internal/base/workers", "internal/base/schedule", "internal/base/waves",
 		},
@@ -126,7 +126,7 @@ var servingRows = []row{
 		within: []string{
 			"api/ringd/v1", "ring", "causal", "crdt", "replica", "register", "quorum", "cluster/state", "cluster/account",
 			"internal/access/admission", "internal/access/audit", "internal/access/guard", "internal/feed", "internal/format/lockrecord", "internal/format/mergepatch", "internal/ordered", "internal/format/term", "internal/topic",
-			"internal/redis/command", "internal/redis/group", "internal/format/resp", "internal/redis/store", "internal/txn/strict", "internal/format/redisrecord",
+			"internal/redis/command", "internal/redis/group", "internal/format/redisdb", "internal/format/resp", "internal/redis/store", "internal/txn/strict", "internal/format/redisrecord",
 			"internal/base/clock", "internal/base/memory", "internal/base/gate", "internal/base/workers",
 		},
 		outside: []string{protobuf, xxhash, lru, xrate},
@@ -150,7 +150,7 @@ var servingRows = []row{
 		within: []string{
 			"internal/front/...", "internal/request", "api/ringd/v1", "replica", "internal/access/guard", "internal/access/origin",
 			"internal/base/bytesize", "internal/base/clock", "internal/base/memory", "internal/base/duration", "internal/base/gate", "internal/format/position",
-			"internal/base/glob", "internal/base/workers", "internal/redis/command", "internal/format/resp",
+			"internal/base/glob", "internal/base/workers", "internal/redis/command", "internal/format/redisdb", "internal/format/resp",
 		},
 		outside: []string{gzip, protobuf},
 		tests:   []string{".", "client", "client/coord", "devcluster", "service", "internal/testing/redistest"},

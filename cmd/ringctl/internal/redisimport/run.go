@@ -12,7 +12,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
 	"github.com/ringd/ringd/internal/base/bytesize"
 	"github.com/ringd/ringd/internal/bulk/patience"
-	"github.com/ringd/ringd/internal/format/redisrecord"
+	"github.com/ringd/ringd/internal/format/redisdb"
 )
 
 const (
@@ -138,8 +138,8 @@ func (r *run) copyBatch(ctx context.Context, db int, keys []*key) error {
 func refuseUnfit(db int, keys []*key, limit, bytesMax int64) {
 	for _, k := range stillPending(keys) {
 		switch {
-		case db >= redisrecord.Databases:
-			k.fail(fmt.Sprintf("ringd has only the databases 0 to %d", redisrecord.Databases-1))
+		case db >= redisdb.Count:
+			k.fail(fmt.Sprintf("ringd has only the databases 0 to %d", redisdb.Count-1))
 		case k.kind.write == "SET" && k.bytes > bytesMax:
 			k.fail(fmt.Sprintf("it has %s, and the limit for a string is %s", progress.Bytes(k.bytes), bytesize.Format(limit)))
 		}

@@ -55,7 +55,7 @@ stdout.`,
 			if len(args) == 1 && slices.Contains([]string{"ls", "show", "status", "create", "restore", "help"}, args[0]) {
 				return exit.Usagef(`%q is not a command of backup: "ringctl backup list" lists backups, and ./%[1]s names a directory`, args[0])
 			}
-			p, err := f.locate(ctl, cmd, args)
+			p, err := f.locate(ctl, cmd, args, true)
 			if err != nil {
 				return err
 			}

@@ -76,15 +76,13 @@ func runInit(ctx context.Context, ctl *cli.Session, c vault.Config, newKey bool)
 	isMissing := errors.Is(err, fs.ErrNotExist)
 	o := initOutcome{Place: store.String(), KeyFile: c.KeyFile, NewKey: isMissing || newKey}
 	if isMissing {
-		if err := checkFirstKey(ctx, ctl, store, c.KeyFile, newKey); err != nil {
-			return err
-		}
+		err = checkFirstKey(ctx, ctl, store, c.KeyFile, newKey)
+	} else {
+		// The present key is marked before a new one is added. So a store that is down leaves a key file that still works.
+		o.OtherKeys, err = mark(ctx, ctl, c)
 	}
-	// The present key is marked before a new one is added. So a store that is down leaves a key file that still works.
-	if !isMissing {
-		if o.OtherKeys, err = mark(ctx, ctl, c); err != nil {
-			return err
-		}
+	if err != nil {
+		return err
 	}
 	if o.NewKey {
 		if err := vault.AddKey(c.KeyFile); err != nil {

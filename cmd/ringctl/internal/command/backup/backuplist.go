@@ -61,7 +61,7 @@ With "-o json" the outcome is an object with the lists "backups" and "faults".`,
 }
 
 func runList(ctl *cli.Session, cmd *cobra.Command, f sourceFlags, args []string, why purpose) error {
-	p, err := f.locate(ctl, cmd, args)
+	p, err := f.locate(ctl, cmd, args, false)
 	if err != nil {
 		return err
 	}

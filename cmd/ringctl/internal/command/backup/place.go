@@ -54,8 +54,8 @@ func (f *vaultFlags) define(cmd *cobra.Command) {
 	flags.BoolVar(&f.credentials.Metadata, "metadata-credentials", false, "ask the cloud's metadata service for credentials if there are no others (environment: "+metadataVariable+")")
 }
 
-// locate returns the place that a command line names.
-func (f vaultFlags) locate(ctl *cli.Session, cmd *cobra.Command, args []string) (place, error) {
+// locate returns the place that a command line names. Creates says that the command would create a missing directory.
+func (f vaultFlags) locate(ctl *cli.Session, cmd *cobra.Command, args []string, creates bool) (place, error) {
 	if len(args) == 0 || slices.ContainsFunc(args, vault.IsAt) {
 		config, err := f.config(ctl, cmd, args)
 		return place{[]string{config.Location}, &config}, err
@@ -71,16 +71,19 @@ func (f vaultFlags) locate(ctl *cli.Session, cmd *cobra.Command, args []string) 
 		case args[0] == "-":
 			return place{}, exit.Usagef("--%s is for a URL or a prepared directory: backups in pipes are not encrypted", name)
 		default:
-			return place{}, exit.New(exit.Failed, `"ringctl backup init" prepares a directory, and plain backups need no --`+name,
-				"%s is no place for encrypted backups, or is not mounted", printing.Name(args[0]))
+			return place{}, notPrepared(args[0], "need no --"+name)
 		}
 	}
-	if ctl.Getenv(placeVariable)+ctl.Getenv(keyFileVariable) != "" && len(args) == 1 && isUnusedDirectory(args[0], cmd.Name() == "backup") {
-		return place{}, exit.New(exit.Failed,
-			`check the name. "ringctl backup init" prepares a directory, and plain backups begin only without `+placeVariable+" and "+keyFileVariable,
-			"%s is no place for encrypted backups, or is not mounted", printing.Name(args[0]))
+	if ctl.Getenv(placeVariable)+ctl.Getenv(keyFileVariable) != "" && len(args) == 1 && isUnusedDirectory(args[0], creates) {
+		return place{}, notPrepared(args[0], "begin only without "+placeVariable+" and "+keyFileVariable)
 	}
 	return place{paths: args}, nil
+}
+
+// notPrepared returns the error for a directory that was probably meant to have encrypted backups. Rule says what plain ones require.
+func notPrepared(path, rule string) error {
+	return exit.New(exit.Failed, `check the name. "ringctl backup init" prepares a directory, and plain backups `+rule,
+		"%s is no place for encrypted backups, or is not mounted", printing.Name(path))
 }
 
 // isUnusedDirectory reports whether a path is a directory without plain backups, or would be created as one.

@@ -18,6 +18,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/cmd/ringctl/internal/restoring"
 	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/format/redisrecord"
 )
 
@@ -81,7 +82,7 @@ equal, kept, expired, deleted, derived, failed, resumed, seconds, complete.`,
 			if err := f.check(ctl, cmd); err != nil {
 				return err
 			}
-			p, err := f.locate(ctl, cmd, paths)
+			p, err := f.locate(ctl, cmd, paths, false)
 			if err != nil {
 				return err
 			}
@@ -110,8 +111,8 @@ func (f *restoreFlags) check(ctl *cli.Session, cmd *cobra.Command) (err error) {
 		return exit.Usagef("--bucket, --bucket-type and --into can't be empty")
 	case c.Into != "" && len(c.Buckets) != 1:
 		return exit.Usagef("--into needs exactly one --bucket")
-	case c.Into != "" && c.BucketType == redisrecord.Type && redisrecord.IsDatabase(c.Buckets[0]) && !redisrecord.IsDatabase(c.Into):
-		return exit.Usagef("--into %s is no Redis database: name one of 0 to %d", printing.Name(c.Into), redisrecord.Databases-1)
+	case c.Into != "" && c.BucketType == redisrecord.Type && isDatabase(c.Buckets[0]) && !isDatabase(c.Into):
+		return exit.Usagef("--into %s is no Redis database: name one of 0 to %d", printing.Name(c.Into), redisdb.Count-1)
 	case given("number") && f.wanted.number < 1:
 		return exit.Usagef("--number %d: backups are numbered from 1", f.wanted.number)
 	case given("from-cluster") && f.wanted.cluster == "":
@@ -230,4 +231,9 @@ func printRestore(ctl *cli.Session, b *backupfile.Backup, r restoring.Report, to
 	add(r.Resumed, "done before")
 	_, err := fmt.Fprintf(ctl.Out, "%s, %d failed; %.1f s\n", text, r.Failed, took.Seconds())
 	return err
+}
+
+func isDatabase(bucket string) bool {
+	_, ok := redisdb.Of(bucket)
+	return ok
 }
