@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 func TestAbsencesHaveNoBreak(t *testing.T) {
@@ -70,14 +71,18 @@ func TestOnlyAnAbsentMemberIsGivenUp(t *testing.T) {
 	t.Parallel()
 	f := newFakeNet()
 	hosts := newCluster(t, f, 2)
-	h, follower := hosts[0], hosts[1]
-	check(t, follower.node.Apply(within(t), addMember(2)))
-	m := h.node.State().Members[memberID(2)]
-	f.play(m.GRPC, answers(answer{From: m.ID}))
-	mustSay(t, h.node.GiveUp(m), "still seems to run")
-	mustSay(t, follower.node.GiveUp(m), "the leader removes it") // It has not called the member.
-	f.play(m.GRPC, answers(answer{From: memberID(3)}))
-	mustSay(t, h.node.GiveUp(m), "once it has been away for 30s")
+	check(t, hosts[1].node.Apply(within(t), addMember(2)))
+	m := hosts[1].node.State().Members[memberID(2)]
+	var h, follower *host
+	wait.For(t, "the answers of one leader and its follower", func(context.Context) error { // a stall causes an election
+		if h, follower = hosts[0], hosts[1]; leaderOf(t, hosts) == follower {
+			h, follower = follower, h
+		}
+		f.play(m.GRPC, answers(answer{From: m.ID}))
+		ofLeader, ofFollower := h.node.GiveUp(m), follower.node.GiveUp(m) // the follower does not call the member
+		f.play(m.GRPC, answers(answer{From: memberID(3)}))
+		return errors.Join(says(ofLeader, "still seems to run"), says(ofFollower, "the leader removes it"), says(h.node.GiveUp(m), "once it has been away for 30s"))
+	})
 
 	t.Log("a member that is out does not pass its own refusal on to a new member")
 	f.play(h.addr, saysRemoved)

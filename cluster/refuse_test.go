@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -16,10 +17,18 @@ import (
 func mustSay(t *testing.T, err error, words ...string) {
 	t.Helper()
 	for _, w := range words {
-		if err == nil || !strings.Contains(err.Error(), w) {
-			t.Errorf("it does not say %q: %v", w, err)
+		if complaint := says(err, w); complaint != nil {
+			t.Error(complaint)
 		}
 	}
+}
+
+// says returns a complaint unless err has the words.
+func says(err error, words string) error {
+	if err == nil || !strings.Contains(err.Error(), words) {
+		return fmt.Errorf("it does not say %q: %v", words, err)
+	}
+	return nil
 }
 
 func TestRefusesSecondProcess(t *testing.T) {

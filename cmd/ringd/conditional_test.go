@@ -311,7 +311,7 @@ func equalSiblings(t *testing.T, cluster *proctest.Cluster) {
 // overwrite replaces what a key has, whoever wrote it.
 func overwrite(t *testing.T, b *client.Bucket) {
 	for i, want := range []int{1, 2, 3} {
-		if w, err := b.Put(within(t), "k", fmt.Append(nil, i)); err != nil || w.SiblingCount != want {
+		if w, err := b.Put(within(t), "k", fmt.Append(nil, i), client.W(client.All)); err != nil || w.SiblingCount != want {
 			t.Fatalf("put %d left %d siblings, %v", i, w.SiblingCount, err)
 		}
 	}

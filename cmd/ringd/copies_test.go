@@ -48,7 +48,8 @@ func TestEveryMemberAnswers(t *testing.T) {
 	c := proctest.Start(t, 4)
 	joining(t, c, "late")
 	admin := proctest.Admin(t, c.Members[0])
-	made, err := admin.CreateBucketType(within(t), &ringdv1.CreateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: "flags", Everywhere: true}})
+	createType(t, admin, &ringdv1.BucketType{Name: "flags", Everywhere: true})
+	made, err := admin.DescribeBucketType(within(t), &ringdv1.DescribeBucketTypeRequest{Name: "flags"})
 	if err != nil || !made.BucketType.Everywhere || made.BucketType.N != 3 || made.BucketType.R.GetNumber() != 1 {
 		t.Fatalf("%v: %v", made, err)
 	}

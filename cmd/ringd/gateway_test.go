@@ -75,7 +75,7 @@ func TestGateway(t *testing.T) {
 	front.Start("--join", cluster.Members[1].At.GRPC)
 	throughOne(t, front, "up-", 200)
 
-	t.Run("ringctl", func(t *testing.T) { ctlThrough(t, front) })
+	t.Run("ringctl", func(t *testing.T) { ctlThrough(t, front, cluster.Members[0]) })
 	t.Run("keeps nothing", func(t *testing.T) {
 		files, err := os.ReadDir(front.Dir)
 		if err != nil {
@@ -130,7 +130,7 @@ func TestGateway(t *testing.T) {
 }
 
 // ctlThrough has ringctl know of the gateway only.
-func ctlThrough(t *testing.T, front *proctest.Process) {
+func ctlThrough(t *testing.T, front, member *proctest.Process) {
 	ctl(t, front, "put", "b", "by ringctl", "some value")
 	if out := ctl(t, front, "get", "b", "by ringctl"); !strings.Contains(out, "some value") {
 		t.Errorf("get: %s", out)
@@ -148,8 +148,9 @@ func ctlThrough(t *testing.T, front *proctest.Process) {
 	if out := ctl(t, front, "keys", "files"); strings.Count(out, "file-") != 20 {
 		t.Errorf("keys: %s", out)
 	}
+	agree(t, member) // the third owners may not have the import yet
 	for command, says := range map[string]string{
-		"status": "leader      m", "members": "gateway", "plan": "m0", "verify": "0", "transfers": "m1", "repair": "96 sessions, 0 keys differed",
+		"members": "gateway", "plan": "m0", "verify": "0", "transfers": "m1", "repair": "96 sessions, 0 keys differed",
 		"ring": "32 partitions", "inspect b k": "partition",
 	} {
 		if out := ctl(t, front, strings.Fields(command)...); !strings.Contains(out, says) {
@@ -160,8 +161,8 @@ func ctlThrough(t *testing.T, front *proctest.Process) {
 		t.Errorf("a gateway is a fallback:\n%s", out)
 	}
 	wait.For(t, "a status without warnings", func(context.Context) error { // an election causes one for a while
-		if out := ctl(t, front, "status"); strings.Contains(out, "warning:") {
-			return fmt.Errorf("status warns:\n%s", out)
+		if out := ctl(t, front, "status"); strings.Contains(out, "warning:") || !strings.Contains(out, "leader      m") {
+			return fmt.Errorf("status warns, or names no leader:\n%s", out)
 		}
 		return nil
 	})

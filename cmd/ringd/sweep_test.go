@@ -88,9 +88,7 @@ func TestSweep(t *testing.T) {
 	for i := range keys {
 		waitDeleted(t, cluster.Members[:3], key(fmt.Sprint(i)))
 	}
-	if n := sweptBy(t, cluster.Members); n < keys {
-		t.Errorf("the members say that they deleted %d keys of %d", n, keys)
-	}
+	wait.Until(t, "the members have counted their deletions", func() bool { return sweptBy(t, cluster.Members) >= keys })
 	// Every partition was swept by now, more than once.
 	mustHold(t, kv, "later", "v")
 	mustHold(t, kv, "siblings", "stays")

@@ -292,8 +292,12 @@ func TestOneWrongClockCantNarrowABackupsTime(t *testing.T) {
 	for _, wrong := range []time.Duration{-day, day} {
 		w := newWorld(t)
 		w.ahead = wrong
-		before := time.Now()
-		var lastRead time.Time
+		var before, lastRead time.Time
+		header := w.job.Header
+		w.job.Header = func(ctx context.Context) (backupfile.Header, error) {
+			before = time.Now()
+			return header(ctx)
+		}
 		w.job.Progress = func(records.Page, int, int) { lastRead = time.Now() }
 		if m := w.backUp("full"); m.Started.After(before.Add(time.Second)) || m.Ended.Before(lastRead) {
 			t.Errorf("a clock wrong by %v: from %v to %v", wrong, m.Started, m.Ended)

@@ -11,8 +11,8 @@ import (
 
 	"github.com/ringd/ringd"
 	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/format/resp"
-	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/testing/redistest"
 )
 
@@ -62,7 +62,7 @@ func (p pair) compareSubscriber(g generator) {
 // compareData compares the keys that a whole scan finds, and all that they hold.
 func (p pair) compareData() {
 	p.t.Helper()
-	for db := range command.Databases {
+	for db := range redisdb.Count {
 		p.compare(newRequest("SELECT", strconv.Itoa(db)))
 		for _, key := range p.compareScan(1, 3+int(p.redis.Call("DBSIZE").Integer/10), "SCAN") {
 			switch p.redis.Call("TYPE", key).Text {
@@ -99,7 +99,11 @@ func (p pair) compareScan(width, count int, command ...string) []string {
 func scanAll(s server, width, count int, command ...string) map[string]string {
 	found := map[string]string{}
 	for cursor := "0"; ; {
-		page := s.Pipeline([][]string{slices.Concat(command, []string{cursor, "COUNT", strconv.Itoa(count)})})[0]
+		ask := [][]string{slices.Concat(command, []string{cursor, "COUNT", strconv.Itoa(count)})}
+		page := s.Pipeline(ask)[0]
+		for stalls := 0; isTimeout(page) && stalls < stallsMax; stalls++ {
+			page = s.Pipeline(ask)[0]
+		}
 		if page.IsError() {
 			return map[string]string{page.Text: ""}
 		}

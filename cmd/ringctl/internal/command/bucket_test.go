@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"google.golang.org/grpc/codes"
@@ -141,15 +142,15 @@ func TestBucketDeleteGoesOn(t *testing.T) {
 			stopsAt := s.member.listed("default", "b")[40]
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
+			var deletions atomic.Int64
 			s.member.setHook(func(r *ringdv1.PipelineRequest) *ringdv1.ErrorDetail {
-				if string(r.GetDelete().GetKey().GetKey()) != stopsAt {
-					return nil
-				}
-				if stop == "interruption" {
+				switch {
+				case stop == "failure" && string(r.GetDelete().GetKey().GetKey()) == stopsAt:
+					return fakecluster.Refuse(codes.Unavailable, "0 of 2 owners answered")
+				case stop == "interruption" && r.GetDelete() != nil && deletions.Add(1) > 40:
 					cancel()
-					return nil
 				}
-				return fakecluster.Refuse(codes.Unavailable, "0 of 2 owners answered")
+				return nil
 			})
 			code, out, errOut := s.runContext(ctx, "bucket", "delete", "b", "--yes", "--workers", "4", "--retry-for", "0s")
 			left := s.member.keys("b")

@@ -286,13 +286,17 @@ func TestImportInterrupted(t *testing.T) {
 	if code != exit.Failed || !strings.Contains(errOut, "interrupted") {
 		t.Fatalf("exit code %d\n%s%s", code, out, errOut)
 	}
-	stored := s.member.keys("b")
-	if stored < 99 || stored >= n {
-		t.Errorf("%d keys were stored before the interruption", stored)
+	stored := s.member.listed("default", "b")
+	if len(stored) < 99 || len(stored) >= n {
+		t.Errorf("%d keys were stored before the interruption", len(stored))
+	}
+	inRow := 0 // one worker may have stored a line, and the other given up an earlier one
+	for slices.Contains(stored, fmt.Sprintf("k%04d", inRow)) {
+		inRow++
 	}
 	doc := parse(t, s.ok("import", file, "--state", state, "-o", "json"))
-	if doc["resumed"] != float64(stored) || s.member.keys("b") != n {
-		t.Errorf("after %d keys the second import says %v, and there are %d", stored, doc, s.member.keys("b"))
+	if doc["resumed"] != float64(inRow) || s.member.keys("b") != n {
+		t.Errorf("after %d keys the second import says %v, and there are %d", inRow, doc, s.member.keys("b"))
 	}
 }
 

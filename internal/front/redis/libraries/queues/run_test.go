@@ -109,7 +109,9 @@ func (r *run) awaitRecovery() {
 		if !r.isEmpty(append([]string{r.library.backlog}, r.library.taken...)...) {
 			held = time.Now()
 		}
-		return min(time.Since(held), time.Since(r.ran.now().last)) > emptyFor
+		// On a busy machine, a worker may report a job that no key names much later.
+		quiet := min(time.Since(held), time.Since(r.ran.now().last))
+		return quiet > hungAfter || quiet > emptyFor && len(r.pops.unexplained(r.ran.missing(*jobs))) == 0
 	})
 }
 
