@@ -17,7 +17,6 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
-	"github.com/ringd/ringd/ring"
 )
 
 // joining starts members that have no slots yet.
@@ -93,57 +92,6 @@ func settled(t testing.TB, first *proctest.Process, others ...*proctest.Process)
 			return nil
 		})
 	}
-}
-
-// joinInPart starts a member, and has it join. It returns when some moves are done, and one stands still in its middle. That one
-// goes on after releaseMoves, or after a restart of its source.
-func joinInPart(t *testing.T, c *proctest.Cluster, name string) {
-	t.Helper()
-	joining(t, c, name)
-	set(t, c, map[string]string{"transfer_concurrency": "1", "transfer_rate": "64KiB"})
-	first, target := c.Members[0], c.Members[len(c.Members)-1]
-	stage(t, first, change(name, ringdv1.MemberChange_JOIN))
-	target.Kill() // so no move can end before one of them has more data than its source sends at once
-	commit(t, first)
-	fillPartition(t, c, ring.PartitionID(proctest.Status(t, first).Moves.Active[0].Partition), beyondBurst)
-	target.Start()
-	wait.For(t, "moves to be under way", func(ctx context.Context) error {
-		s, err := proctest.Admin(t, first).Status(ctx, &ringdv1.StatusRequest{})
-		if err != nil {
-			return err
-		}
-		if len(s.Moves.GetActive()) == 0 {
-			t.Fatal("all moves are done already")
-		}
-		if s.Moves.GetDone() < 2 {
-			return fmt.Errorf("%d moves are done", s.Moves.GetDone())
-		}
-		return nil
-	})
-}
-
-// releaseMoves lets the moves go on that joinInPart has held.
-func releaseMoves(t *testing.T, c *proctest.Cluster) {
-	t.Helper()
-	set(t, c, map[string]string{"transfer_concurrency": "8", "transfer_rate": "64MiB"})
-}
-
-// fillPartition stores so many bytes at each owner of a partition.
-func fillPartition(t *testing.T, c *proctest.Cluster, p ring.PartitionID, bytes int) {
-	t.Helper()
-	table, err := proctest.Admin(t, c.Members[0]).Ring(within(t), &ringdv1.RingRequest{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	name := fmt.Sprint("filling-", table.Epoch.GetNumber())
-	bucket := c.Client().Bucket(name)
-	every(t, 0, bytes/largeValue, func(ctx context.Context, key string) error {
-		for ring.HashKey(table.Seed, "default", name, key, int(table.Partitions)) != p {
-			key += "+"
-		}
-		_, err := bucket.Put(ctx, key, noise[:largeValue], client.W(client.All))
-		return err
-	})
 }
 
 // agree waits until a comparison of all owners finds nothing.
@@ -225,7 +173,7 @@ func TestMembersComeAndGo(t *testing.T) {
 	agree(t, c.Members[0])
 }
 
-// TestKillsInMidMove: the source, the target and the leader of the log are killed
+// TestKillsInMidMove: the leader of the log, the target and the source are killed
 // while slots move, and started again.
 func TestKillsInMidMove(t *testing.T) {
 	proctest.Long(t)
@@ -233,8 +181,7 @@ func TestKillsInMidMove(t *testing.T) {
 	c := proctest.Start(t, 4)
 	load := keepLedger(c.Client())
 	load.awaitWrites(t, 500)
-	joinInPart(t, c, "m4")
-	killInTurn(t, c, load)
+	killInTurn(t, c, joinInPart(t, c, "m4"), load)
 	releaseMoves(t, c)
 	settled(t, c.Members[0], c.Members...)
 	even(t, c.Members[0], "m0", "m1", "m2", "m3", "m4")

@@ -15,7 +15,6 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
-	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 var inputFile = flag.String("ringd.input", "", "TestRealInput: a gzipped file of JSON lines with a key and a value each")
@@ -77,8 +76,7 @@ func TestRealInput(t *testing.T) {
 		agree(t, c.Members[0])
 	})
 	step("source, target and leader are killed in mid-move", func() {
-		joinInPart(t, c, "m6")
-		killInTurn(t, c, load)
+		killInTurn(t, c, joinInPart(t, c, "m6"), load)
 		releaseMoves(t, c)
 		all()
 		even(t, c.Members[0], "m3", "m4", "m5", "m6")
@@ -121,41 +119,6 @@ func TestRealInput(t *testing.T) {
 		return err
 	})
 	t.Logf("all %d records are there", len(records))
-}
-
-// killInTurn kills the target, the leader of the log and the source of the moves
-// under way, one after the other, and starts each again.
-func killInTurn(t *testing.T, c *proctest.Cluster, load *ledger) {
-	t.Helper()
-	restart := func(p *proctest.Process) {
-		t.Logf("%s is killed", p.Name)
-		p.Kill()
-		load.awaitWrites(t, 50)
-		p.Start()
-	}
-	named := func(name string) *proctest.Process {
-		for _, m := range c.Members {
-			if m.Name == name {
-				return m
-			}
-		}
-		return nil
-	}
-	target := c.Members[len(c.Members)-1]
-	restart(target)
-	wait.For(t, "a leader", func(ctx context.Context) error {
-		s, err := proctest.Admin(t, target).Status(ctx, &ringdv1.StatusRequest{})
-		if err == nil && named(s.Leader) == nil {
-			err = fmt.Errorf("there is none")
-		}
-		if err == nil {
-			restart(named(s.Leader))
-		}
-		return err
-	})
-	if active := proctest.Status(t, target).Moves.GetActive(); len(active) > 0 && named(active[0].From) != nil {
-		restart(named(active[0].From))
-	}
 }
 
 func readInput(t *testing.T) []record {
