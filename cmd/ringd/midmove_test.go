@@ -15,7 +15,7 @@ import (
 )
 
 // joinInPart starts a member, and has it join. It returns a move that stands still in its middle, until releaseMoves or a restart of
-// its source. The moves of all other sources are done.
+// its source. The moves of all other sources are done, so none of them may have more than transferBurst to hand over.
 func joinInPart(t *testing.T, c *proctest.Cluster, name string) (held *ringdv1.Move) {
 	t.Helper()
 	joining(t, c, name)
@@ -44,7 +44,9 @@ func awaitHeld(t *testing.T, c *proctest.Cluster, held *ringdv1.Move) {
 			return fmt.Errorf("%d of %d moves are done", s.Moves.Done, s.Moves.Total)
 		}
 		r, err := source.Transfers(ctx, &ringdv1.TransfersRequest{})
-		isHeld := func(tr *ringdv1.Transfer) bool { return tr.Kind == "move" && tr.Partition == held.Partition }
+		isHeld := func(tr *ringdv1.Transfer) bool {
+			return tr.Kind == "move" && tr.Partition == held.Partition && tr.BytesDone > 0
+		}
 		if err == nil && !slices.ContainsFunc(r.Transfers, isHeld) {
 			err = fmt.Errorf("its source sends %v", r.Transfers)
 		}
@@ -58,6 +60,8 @@ func releaseMoves(t *testing.T, c *proctest.Cluster) {
 	set(t, c, map[string]string{"transfer_concurrency": "8", "transfer_rate": "64MiB"})
 }
 
+const fillingBucket = "filling"
+
 // fillPartition stores so many bytes at each owner of a partition.
 func fillPartition(t *testing.T, c *proctest.Cluster, p ring.PartitionID, bytes int) {
 	t.Helper()
@@ -65,10 +69,9 @@ func fillPartition(t *testing.T, c *proctest.Cluster, p ring.PartitionID, bytes 
 	if err != nil {
 		t.Fatal(err)
 	}
-	name := fmt.Sprint("filling-", table.Epoch.GetNumber())
-	bucket := c.Client().Bucket(name)
+	bucket := c.Client().Bucket(fillingBucket)
 	every(t, 0, bytes/largeValue, func(ctx context.Context, key string) error {
-		for ring.HashKey(table.Seed, "default", name, key, int(table.Partitions)) != p {
+		for ring.HashKey(table.Seed, "default", fillingBucket, key, int(table.Partitions)) != p {
 			key += "+"
 		}
 		_, err := bucket.Put(ctx, key, noise[:largeValue], client.W(client.All))

@@ -17,7 +17,7 @@ import (
 	"github.com/ringd/ringd/internal/testing/proctest"
 )
 
-var inputFile = flag.String("ringd.input", "", "TestRealInput: a gzipped file of JSON lines with a key and a value each")
+var inputFile = flag.String("ringd.input", "", "TestRealInput: a gzipped file of JSON lines with a key and a value each; at most 100 MiB of values")
 
 type record struct {
 	Key   string          `json:"key"`
@@ -79,6 +79,7 @@ func TestRealInput(t *testing.T) {
 		killInTurn(t, c, joinInPart(t, c, "m6"), load)
 		releaseMoves(t, c)
 		all()
+		ctl(t, c.Members[0], "bucket", "delete", fillingBucket, "--yes") // or it would hold a move of the next step
 		even(t, c.Members[0], "m3", "m4", "m5", "m6")
 		agree(t, c.Members[0])
 	})
