@@ -41,3 +41,31 @@ func TestExpiredValuesDontCount(t *testing.T) {
 		t.Errorf("a write that leaves one value: %+v", fx.Result)
 	}
 }
+
+// withoutTime returns the view of a member whose clock no other has confirmed.
+func withoutTime(v quorum.View) quorum.View {
+	v.TimeUnknown, v.ClockBehind = true, -start.Sub(time.UnixMilli(1))
+	return v
+}
+
+func TestWithoutTheTimeTheLeaderJudgesAnExpiry(t *testing.T) {
+	expired := registerAt(7)
+	expired.Siblings[0].Expiry = start.UnixMilli()
+	d := drive(t, quorum.NewRead(withoutTime(strictView("a", "")), testKey))
+	d.answer("a", voteOf(expired))
+	d.answer("b", voteOf(expired))
+	d.wantNoResult()
+	wantSame(t, "confirms", d.sent("a").(replica.Propose).Write.Confirm, true)
+}
+
+// One owner has missed the write that gave the key its expiry.
+func TestWithoutTheTimeAnExpiredKeyIsNotListed(t *testing.T) {
+	old, expired := written(1, 1), written(1, 2)
+	expired.Siblings[0].Expiry = start.UnixMilli()
+	d := drive(t, quorum.NewListPage(withoutTime(viewAt("a", "")), replica.List{}))
+	d.answer("a", replica.ListAnswer{Entries: []replica.ListEntry{{Name: "k", Live: true, Context: old.Context}}})
+	d.answer("b", replica.ListAnswer{Entries: []replica.ListEntry{{Name: "k", Context: expired.Context}}})
+	d.answer("a", onePart("k", old))
+	d.answer("b", onePart("k", expired))
+	d.wantError(replica.KindUnavailable, false)
+}

@@ -96,9 +96,12 @@ func (c *listCheck) stepRead(now time.Time, r *checkRead, e replica.Event, fx *E
 		return
 	}
 	hasValue := func(p Part) bool { return (!c.isOfKeys() || p.Name == r.name) && c.view.shown(p.Object, now).Live() }
+	isInDoubt := func(p Part) bool { return hasValue(p) && c.view.mayHaveExpired(p.Object, now) }
 	switch r.page = nil; {
 	case found.Err != nil:
 		c.err = found.Err
+	case slices.ContainsFunc(found.Parts.Parts, isInDoubt):
+		c.err = replica.TimeUnknown("whether the value has expired")
 	case slices.ContainsFunc(found.Parts.Parts, hasValue):
 	case found.Parts.Done || c.isOfKeys():
 		c.list.Names = slices.DeleteFunc(c.list.Names, func(name string) bool { return name == r.name })

@@ -77,7 +77,7 @@ func (r *strictRead) step(now time.Time, e replica.Event) Effects {
 	case isChosen && ballot == 0:
 		return ended(Result{Merged: slices.MaxFunc(r.reports, func(a, b register.Report) int { return cmp.Compare(a.Merged, b.Merged) }).Merged})
 	case isChosen && ballot == r.register.Ballots().Accepted && s != nil:
-		if s.Expired(r.view.timeReached(now)) {
+		if s.Expired(r.view.timeReached(now)) || r.view.mayHaveExpired(r.register, now) {
 			return r.askLeader(now)
 		}
 		if s.Apart {

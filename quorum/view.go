@@ -42,6 +42,8 @@ type View struct {
 	Deadline time.Time
 	// ClockBehind is added to the time of a step to get the earliest that the time of day can be. Values expire by that.
 	ClockBehind time.Duration
+	// TimeUnknown says that no other clock has confirmed the member's. By ClockBehind, no value has expired then.
+	TimeUnknown bool
 	// began is when ClockBehind was measured, or zero.
 	began time.Time
 	// agreed is the state that the view was made from, or nil.
@@ -83,6 +85,11 @@ func (v *View) timeReached(now time.Time) int64 {
 	return now.Add(v.ClockBehind).UnixMilli()
 }
 
+// mayHaveExpired reports whether the values of o have expired by a clock that no other has confirmed.
+func (v *View) mayHaveExpired(o causal.Object, now time.Time) bool {
+	return v.TimeUnknown && o.Live() && !o.LiveAt(now.UnixMilli())
+}
+
 // isUp reports whether id is an owner that is up.
 func (v *View) isUp(id ring.MemberID) bool {
 	return slices.ContainsFunc(v.Owners, func(c Candidate) bool { return c.ID == id && c.Up })
@@ -103,6 +110,7 @@ type ViewConfig struct {
 	// Deadline is the client's deadline, or zero. If the request's timeout ends earlier, the View uses that time.
 	Deadline    time.Time
 	ClockBehind time.Duration // as in View
+	TimeUnknown bool          // as in View
 	// Latest, if not nil, returns the member's present agreed state, and must not block. With it, a read or a write
 	// goes on when the key's owners change. The caller then has to heed Effects.Epoch.
 	Latest func() *state.State
@@ -136,7 +144,7 @@ func NewView(c ViewConfig, o replica.Options) (View, error) {
 	settings := &c.Agreed.Settings
 	v := View{
 		Self: c.Self, Partition: c.Partition, Epoch: c.Agreed.Ring.Epoch(), Class: replica.ClassesOf(c.Agreed.Ring).Of(c.Type),
-		Quorums: q, Deadline: earliest(c.Now.Add(q.Timeout), c.Deadline), ClockBehind: c.ClockBehind, began: c.Now,
+		Quorums: q, Deadline: earliest(c.Now.Add(q.Timeout), c.Deadline), ClockBehind: c.ClockBehind, TimeUnknown: c.TimeUnknown, began: c.Now,
 		ReadAfter: settings.ReadAfter, SloppyAfter: settings.SloppyAfter,
 		SiblingsMax: settings.SiblingsMax, ObjectBytesMax: settings.ObjectBytesMax, ValueBytesMax: settings.ValueBytesMax,
 		OmitValues: true, agreed: c.Agreed, latest: c.Latest,

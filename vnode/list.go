@@ -52,7 +52,7 @@ func (p *partition) listKeys(m replica.List) (replica.ListAnswer, error) {
 		lower = storage.Successor(storage.AppendDataKey(nil, uint32(p.id), []byte(m.Type), []byte(m.Bucket), []byte(m.After)))
 	}
 	answer := replica.ListAnswer{Done: true}
-	err := p.listRange(m, lower, upper, func(k storage.DataKey, o causal.Object) bool {
+	err := p.listRange(lower, upper, func(k storage.DataKey, o causal.Object) bool {
 		if len(answer.Entries) == m.Limit {
 			answer.Done = false
 			return false
@@ -87,7 +87,7 @@ func (x *Executor) listEntry(bucketType string, key []byte, o causal.Object) rep
 
 // listRange calls yield for the objects in a range of the engine's keys, in order, until yield returns false. The
 // arguments of yield are valid during the call only.
-func (p *partition) listRange(m replica.List, lower, upper []byte, yield func(storage.DataKey, causal.Object) bool) error {
+func (p *partition) listRange(lower, upper []byte, yield func(storage.DataKey, causal.Object) bool) error {
 	var bad error
 	err := p.batch.Scan(lower, upper, func(key, value []byte) bool {
 		k, err := storage.ParseDataKey(key)
@@ -95,7 +95,7 @@ func (p *partition) listRange(m replica.List, lower, upper []byte, yield func(st
 		if err == nil {
 			o, err = causal.DecodeObject(value)
 		}
-		if err == nil && !m.Buckets && p.x.mayHaveExpired(o) { // a backup lists the buckets, and has to work without a clock
+		if err == nil && p.x.mayHaveExpired(o) {
 			err = replica.TimeUnknown("whether the value has expired")
 		}
 		bad = err
@@ -158,7 +158,7 @@ func (p *partition) listGroups(m replica.List, lower, upper []byte, g grouping) 
 // nextGroup returns the entry of the first group in a range, if there is one.
 func (p *partition) nextGroup(m replica.List, lower, upper []byte, g grouping) (e replica.ListEntry, found bool, err error) {
 	scanned := 0
-	err = p.listRange(m, lower, upper, func(k storage.DataKey, o causal.Object) bool {
+	err = p.listRange(lower, upper, func(k storage.DataKey, o causal.Object) bool {
 		if of := g.nameOf(k); scanned == 0 {
 			e.Name = string(of)
 		} else if string(of) != e.Name {

@@ -63,7 +63,7 @@ func TestUnconfirmedClockDestroysNothing(t *testing.T) {
 	}
 	for _, k := range keys {
 		past := time.Now().Add(-time.Hour).UnixMilli()
-		must(t, errOf(kv().Put(ctx, &ringdv1.PutRequest{Key: k, Value: []byte("v"), ExpiryUnixMs: &past})))
+		must(t, errOf(kv().Put(ctx, &ringdv1.PutRequest{Key: k, Value: []byte("{}"), ExpiryUnixMs: &past})))
 	}
 	stop(t, b)
 	stop(t, a)
@@ -78,10 +78,13 @@ func TestUnconfirmedClockDestroysNothing(t *testing.T) {
 		if names, err := a.List(ctx, p, replica.List{Type: k.BucketType, Bucket: string(k.Bucket), Limit: 10}, replica.Options{}); !strings.Contains(fmt.Sprint(err), "whether the value has expired") {
 			t.Errorf("a listing gives %+v, %v", names, err)
 		}
-		backup, err := api.NewRecords(kv()).Scan(ctx, &ringdv1.ScanRequest{BucketType: k.BucketType, Partition: uint32(p)})
-		must(t, err)
-		equal(t, "records in a backup", len(backup.Records), 1)
+		for _, bucket := range [][]byte{k.Bucket, nil} {
+			_, err := api.NewRecords(kv()).Scan(ctx, &ringdv1.ScanRequest{BucketType: k.BucketType, Bucket: bucket, Partition: uint32(p)})
+			refusedWith(t, err, codes.Unavailable, "whether the value has expired")
+		}
 	}
+	patch := &ringdv1.PatchRequest{Key: keys[0], Patch: []byte("{}")}
+	refusedWith(t, errOf(ringdv1.NewWritesClient(a.Client().Conn()).Patch(ctx, patch)), codes.Unavailable, "whether the value has expired")
 
 	// The gateway knows the time, but only the leader of a strict key may let its value expire.
 	wait.Until(t, "the gateway is refused by the leader", func() bool {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -44,6 +45,24 @@ func (c *Core) expiry(ctx context.Context, r *ringdv1.PutRequest, bucketType str
 
 // expiredBy returns the time up to which values have expired, in Unix milliseconds.
 func (c *Core) expiredBy() int64 { return c.member.TimeOfDay().Earliest.UnixMilli() }
+
+// expiredByAfterRead takes what expiredBy has returned before a read, and returns the time by which to judge that read. The member
+// may have learned the time meanwhile. It has then not refused the values that have expired.
+func (c *Core) expiredByAfterRead(before int64) int64 {
+	if clock.Exactly(time.UnixMilli(before)).Known() {
+		return before
+	}
+	return c.expiredBy()
+}
+
+// hasExpired reports whether an expiry in Unix milliseconds has come. It fails if only a clock says so that no other has confirmed.
+func (c *Core) hasExpired(at int64) (bool, error) {
+	now := c.member.TimeOfDay()
+	if !now.Known() && at != 0 && at <= now.Latest.UnixMilli() {
+		return false, replica.TimeUnknown("whether the value has expired")
+	}
+	return at != 0 && at <= now.Earliest.UnixMilli(), nil
+}
 
 // expiryAfter returns when a ttl that begins now has certainly ended, in Unix milliseconds.
 func (c *Core) expiryAfter(ttl time.Duration) (int64, error) {

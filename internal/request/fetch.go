@@ -102,6 +102,7 @@ func (p *pager) pages(ctx context.Context) iter.Seq2[quorum.Parts, error] {
 	return ordered.PartPages(p.ask, func(ask replica.Parts) (quorum.Parts, error) {
 		ask.Limit = p.ask.Limit
 		page, err := p.core.member.Parts(ctx, ask, p.options)
+		p.now = p.core.expiredByAfterRead(p.now)
 		page.Parts = slices.DeleteFunc(page.Parts, func(part quorum.Part) bool { return !p.of.bucketType.Shown(part.Object, p.now).Live() })
 		return page, err
 	})

@@ -166,16 +166,19 @@ func (c *Core) restoreNewKeys(ctx context.Context, records []*ringdv1.Record, re
 	if !c.takesOffers(len(records)) || !c.knowsOwners(records[0].Key) {
 		return
 	}
-	o, now := &offers{agreed: c.member.State()}, c.expiredBy()
+	o := &offers{agreed: c.member.State()}
 	for i, r := range records {
 		if r.Entry != nil || len(r.Siblings) != 1 || len(r.PieceOf) > 0 {
 			continue
 		}
 		key, values, err := c.valuesFrom(ctx, r)
-		if err != nil || values[0].Expired(now) {
+		if err != nil {
 			continue
 		}
 		v := values[0]
+		if hasExpired, err := c.hasExpired(v.Expiry); hasExpired || err != nil {
+			continue
+		}
 		o.add(i, replica.Write{
 			Key: key, Value: v.Value, ContentType: v.ContentType, Meta: v.Meta, Expiry: v.Expiry,
 			Request: markOf(nil, values).requestID(v, causal.Context{}), IfAbsent: true, Options: ownersMajority,

@@ -144,6 +144,7 @@ func (c *Core) restorePart(ctx context.Context, r *ringdv1.Record, overwrite boo
 	if len(r.Siblings) == 1 {
 		part.Value, part.ExpiresAt = r.Siblings[0].GetValue(), r.Siblings[0].GetExpiryUnixMs()
 	}
+	hasExpired, err := c.hasExpired(part.ExpiresAt)
 	switch {
 	case !isGroup:
 		return 0, replica.Invalid("bucket", "is no Redis database: a large Redis key or a stream needs one of 0 to %d", redisdb.Count-1)
@@ -151,8 +152,8 @@ func (c *Core) restorePart(ctx context.Context, r *ringdv1.Record, overwrite boo
 		return 0, replica.Invalid("siblings", "are %d: a deletion has none, and a part of a Redis key has one", len(r.Siblings))
 	case r.Deleted && redisrecord.IsRun(r):
 		return ringdv1.RestoreResponse_EQUAL, nil
-	case part.ExpiresAt != 0 && part.ExpiresAt < c.expiredBy():
-		return ringdv1.RestoreResponse_EXPIRED, nil
+	case hasExpired || err != nil:
+		return ringdv1.RestoreResponse_EXPIRED, err
 	}
 	s, err := c.redis()
 	if err != nil {

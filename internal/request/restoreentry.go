@@ -35,11 +35,10 @@ func (c *Core) restoreEntry(ctx context.Context, r *ringdv1.Record, overwrite bo
 	if err != nil {
 		return 0, err
 	}
-	now := c.expiredBy()
-	if at := e.write.Expiry; at != 0 && at <= now && !r.Deleted {
-		return ringdv1.RestoreResponse_EXPIRED, nil
+	if hasExpired, err := c.hasExpired(e.write.Expiry); !r.Deleted && (hasExpired || err != nil) {
+		return ringdv1.RestoreResponse_EXPIRED, err
 	}
-	if err := e.readPresent(ctx, now); err != nil {
+	if err := e.readPresent(ctx, c.expiredBy()); err != nil {
 		return 0, err
 	}
 	keeps := e.present != nil && !overwrite
@@ -142,6 +141,7 @@ func (e *entryRestore) readPresent(ctx context.Context, now int64) (err error) {
 	if e.stored.Object, e.write.Context, err = e.core.readRestored(ctx, e.write.Key); err != nil {
 		return err
 	}
+	now = e.core.expiredByAfterRead(now)
 	switch data := e.of.bucketType.Data; {
 	case data.Kind == crdt.Counter:
 		var read *quorum.CounterRead
@@ -149,7 +149,7 @@ func (e *entryRestore) readPresent(ctx context.Context, now int64) (err error) {
 			return err
 		}
 		e.once.Set(read.Records.Total())
-		e.present, err = counterRecord(read, now)
+		e.present, err = counterRecord(read, e.core.expiredByAfterRead(now))
 	case e.of.bucketType.Shown(e.stored.Object, now).Live():
 		e.present, err = entryRecord(data, e.stored, now)
 	}

@@ -2,6 +2,7 @@ package request
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -27,9 +28,13 @@ func (c *Core) restoreValues(ctx context.Context, r *ringdv1.Record, overwrite b
 		return outcome, err
 	}
 	mark, now := markOf(r.PieceOf, wanted), c.expiredBy()
-	wanted = slices.DeleteFunc(wanted, func(v causal.Sibling) bool { return v.Expired(now) })
-	if len(wanted) == 0 && !r.Deleted {
-		return ringdv1.RestoreResponse_EXPIRED, nil
+	wanted = slices.DeleteFunc(wanted, func(v causal.Sibling) bool {
+		hasExpired, doubt := c.hasExpired(v.Expiry)
+		err = cmp.Or(err, doubt)
+		return hasExpired
+	})
+	if err != nil || len(wanted) == 0 && !r.Deleted {
+		return ringdv1.RestoreResponse_EXPIRED, err
 	}
 	if (t.LastWriteWins || t.Linearizable) && len(wanted) > 1 {
 		wanted = wanted[len(wanted)-1:]
@@ -38,7 +43,7 @@ func (c *Core) restoreValues(ctx context.Context, r *ringdv1.Record, overwrite b
 	if err != nil {
 		return 0, err
 	}
-	present := shownValues(t, found, now)
+	present := shownValues(t, found, c.expiredByAfterRead(now))
 	if c.rules != nil && t.Linearizable && len(present) == 1 && len(wanted) == 1 {
 		if value, ok := c.rules.Revived(present[0].Value, wanted[0].Value); ok {
 			wanted[0].Value = value

@@ -136,6 +136,7 @@ func (p *scanPage) readBucket(ctx context.Context, bucket, after string) (*ringd
 	if err != nil {
 		return nil, err
 	}
+	p.now = p.core.expiredByAfterRead(p.now)
 	found.Parts = slices.DeleteFunc(found.Parts, func(part quorum.Part) bool { return !p.bucketType.Shown(part.Object, p.now).Live() })
 	switch p.bucketType.Data.Kind {
 	case crdt.None:
@@ -219,7 +220,7 @@ func (p *scanPage) addCounters(ctx context.Context, bucket string, found quorum.
 }
 
 func (p *scanPage) addCounter(bucket, key string, read *quorum.CounterRead) error {
-	r, err := counterRecord(read, p.now)
+	r, err := counterRecord(read, p.core.expiredByAfterRead(p.now))
 	if r != nil {
 		p.add(bucket, key, r)
 	}

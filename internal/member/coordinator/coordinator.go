@@ -237,8 +237,11 @@ func (c *Coordinator) viewConfig(ctx context.Context, typeName string) (quorum.V
 // configOf is viewConfig for a known bucket type, in an agreed state whose partitions have owners. It sets no deadline.
 func (c *Coordinator) configOf(agreed *state.State, t replica.BucketType) quorum.ViewConfig {
 	now := clock.Now()
-	behind := c.time.estimate.Load().Advanced(now).Earliest.Sub(now.Round(0))
-	return quorum.ViewConfig{Self: c.self, Agreed: agreed, Type: t, Peers: c, Now: now, ClockBehind: behind, Latest: c.latest}
+	span := c.time.estimate.Load().Advanced(now)
+	return quorum.ViewConfig{
+		Self: c.self, Agreed: agreed, Type: t, Peers: c, Latest: c.latest,
+		Now: now, ClockBehind: span.Earliest.Sub(now.Round(0)), TimeUnknown: !span.Known(),
+	}
 }
 
 // WithOwners returns an agreed state in which the partitions have owners, or an error. If the given state has no owners, it

@@ -32,15 +32,14 @@ func (c *Coordinator) Parts(ctx context.Context, ask replica.Parts, o replica.Op
 	return r.Parts, err
 }
 
-// Scan reads one page of a partition's records, for a backup, and counts the read in the metrics. Unlike Parts, it does not fail
-// when the cluster's time is unknown and a value seems to have expired.
+// Scan reads one page of a partition's records, as for a backup or an export, and counts the read in the metrics.
 func (c *Coordinator) Scan(ctx context.Context, p ring.PartitionID, ask replica.Parts, o replica.Options) (quorum.Parts, error) {
 	began := clock.Now()
 	v, err := c.viewOf(ctx, ask.Key.Type, func(*state.State) ring.PartitionID { return p }, o)
 	if err != nil {
 		return quorum.Parts{}, err
 	}
-	r, err := c.read(ctx, quorum.NewPartsPage(v, ask), v, metrics.Parts, ask.Key)
+	r, err := c.time.checked(c.read(ctx, quorum.NewPartsPage(v, ask), v, metrics.Parts, ask.Key))
 	c.metrics.ObserveRequest(ctx, metrics.Parts, time.Since(began), err)
 	return r.Parts, err
 }

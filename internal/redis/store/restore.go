@@ -35,7 +35,11 @@ func (s *Store) RestorePart(id group.ID, part group.Part, overwrite bool) (group
 // removes the keys that only the earlier states of the group have. It leaves all other keys alone. The outcome is group.Done, Equal
 // or Kept.
 func (s *Store) Restore(id group.ID, saved *group.Group, earlier []*group.Group, overwrite bool) (group.Outcome, error) {
-	entries, names := saved.Live(s.member.TimeOfDay().Earliest), deletedKeys(saved, earlier)
+	world, err := s.world()
+	if err != nil {
+		return 0, err
+	}
+	entries, names := saved.Live(world.Earliest), deletedKeys(saved, earlier)
 	for _, e := range entries {
 		names = append(names, e.Name)
 	}
