@@ -262,7 +262,9 @@ func (f *Forward) failed(i int, err *replica.Error, fx *Effects) {
 	f.maybe = f.maybe || err.MaybeApplied
 	// With a strict key, an owner may fail to reach a majority because it alone is cut off. So the next owner is asked.
 	isAlone := f.view.Quorums.Linearizable && err.Kind == replica.KindUnavailable && !err.MaybeApplied
-	if isAlone || !final(err) {
+	// An overloaded first owner still lets the key grow, so no other owner may do that too. One with a full disk doesn't.
+	staysFirst := f.write.HandedOver && err.Kind == replica.KindOverloaded && replica.ReasonOf(err) != replica.ReasonDiskFull
+	if isAlone || !final(err) && !staysFirst {
 		return
 	}
 	switch {

@@ -206,8 +206,8 @@ func (p *Put) counted() ([]causal.Object, replica.Size) {
 
 // forwardToFirstOwner returns the op that hands a write to the first owner that is up. If that owner can't take
 // the write, the next one is asked. When this member's turn comes, it carries out the write itself. The op does not
-// skip an owner that is only slow. If it did, two owners could each act as the first one, and let a key grow beyond
-// the limits.
+// skip an owner that is only slow or overloaded. If it did, two owners could each act as the first one, and let a key
+// grow beyond the limits.
 func forwardToFirstOwner(v View, w replica.Write) *Forward {
 	w.HandedOver = true
 	f := &Forward{view: v, write: w, fan: fanout{need: 1, readAfter: math.MaxInt64}}

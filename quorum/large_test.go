@@ -51,6 +51,18 @@ func TestHandedWriteIsMarked(t *testing.T) {
 	wantSame(t, "the write", d.sent("b"), replica.Forward{Write: replica.Write{Key: testKey, HandedOver: true}})
 }
 
+func TestOnlyAFullDiskPassesTheFirstOwnerOver(t *testing.T) {
+	refusedWith := func(err *replica.Error) *driver {
+		d := drive(t, quorum.NewPut(limitedView("c", ""), replica.Write{Key: testKey}))
+		d.answer("c", replica.AskOthers{})
+		d.answer("a", replica.Failure{Err: err})
+		return d
+	}
+	refusedWith(replica.Errorf(replica.KindOverloaded, "busy")).wantError(replica.KindOverloaded, false)
+	passed := refusedWith(replica.ReasonDiskFull.Errorf("full")).sent("b")
+	wantSame(t, "the write", passed, replica.Forward{Write: replica.Write{Key: testKey, HandedOver: true}})
+}
+
 // The first owner counts each part at each owner, and leaves the room that the emptiest part needs.
 func TestCountOfSeveralParts(t *testing.T) {
 	other := replica.Key{Key: "other"}
