@@ -136,7 +136,13 @@ func (b bank) testConditions(t *testing.T) {
 
 func (b bank) testExpiry(t *testing.T) {
 	in := b.bucket(t)
-	done := need(b.do(t, nil, in.PutOp("short", []byte("v"), client.WithTTL(50*time.Millisecond)), in.PutOp("long", []byte("v"), client.WithTTL(time.Hour))))(t)
+	var done client.Committed
+	ttl := 25 * time.Millisecond
+	wait.Until(t, "a value outlasts its transaction", func() bool { // otherwise its version is 0
+		ttl *= 2
+		done = need(b.do(t, nil, in.PutOp("short", []byte("v"), client.WithTTL(ttl)), in.PutOp("long", []byte("v"), client.WithTTL(time.Hour))))(t)
+		return done.Results[0].Version != 0
+	})
 	wait.For(t, "the expiry", func(context.Context) error {
 		_, err := b.do(t, conditions{in.Absent("short")}, in.PutOp("seen", nil))
 		return err
