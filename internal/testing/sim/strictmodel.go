@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,16 +37,38 @@ func (c modelCall) stepAmong(doubtful []modelCall, s modelState) []any {
 	if len(next) > 0 && !c.mayExpire(s) {
 		return next
 	}
-	for i, d := range doubtful {
-		mark := fmt.Sprintf("[%d]", i)
-		if d.began.After(c.until) || d.until.Before(c.began) || strings.Contains(s.used, mark) {
-			continue
-		}
-		for _, between := range d.step(modelState{s.value, s.expiry, s.version, s.used + mark}) {
+	for _, i := range c.worthTrying(doubtful, s) {
+		for _, between := range doubtful[i].step(modelState{s.value, s.expiry, s.version, s.used + markOf(i)}) {
 			next = append(next, c.step(between.(modelState))...)
 		}
 	}
 	return next
+}
+
+func markOf(i int) string { return fmt.Sprintf("[%d]", i) }
+
+// worthTrying returns the indexes of the doubtful writes that may take effect just before c. Of those that have begun and are alike,
+// it returns only the first to be settled: any later place that would suit that one suits the others too.
+func (c modelCall) worthTrying(doubtful []modelCall, s modelState) (indexes []int) {
+	for i, d := range doubtful {
+		if d.began.After(c.until) || d.until.Before(c.began) || strings.Contains(s.used, markOf(i)) {
+			continue
+		}
+		switch twin := slices.IndexFunc(indexes, func(j int) bool { return d.isLike(doubtful[j], c.began) }); {
+		case twin < 0:
+			indexes = append(indexes, i)
+		case d.until.Before(doubtful[indexes[twin]].until):
+			indexes[twin] = i
+		}
+	}
+	return indexes
+}
+
+// isLike reports whether two doubtful writes have begun by a time, and differ only in values that no client has read.
+func (c modelCall) isLike(other modelCall, by time.Time) bool {
+	a, b := &c.write, &other.write
+	return !c.began.After(by) && !other.began.After(by) && a.Delete == b.Delete && a.Expiry == b.Expiry &&
+		a.IfAbsent == b.IfAbsent && a.IfMatch == b.IfMatch && (!a.IfMatch || c.expected == other.expected)
 }
 
 // withoutSettled returns s without the marks of doubtful writes that can't take effect at time t any more. Otherwise states that
@@ -53,7 +76,7 @@ func (c modelCall) stepAmong(doubtful []modelCall, s modelState) []any {
 func (s modelState) withoutSettled(doubtful []modelCall, t time.Time) modelState {
 	for i := 0; i < len(doubtful) && s.used != ""; i++ {
 		if doubtful[i].until.Before(t) {
-			s.used = strings.Replace(s.used, fmt.Sprintf("[%d]", i), "", 1)
+			s.used = strings.Replace(s.used, markOf(i), "", 1)
 		}
 	}
 	return s
