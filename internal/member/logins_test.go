@@ -130,6 +130,7 @@ func (s secured) testLostPassword(t *testing.T) {
 }
 
 func (s secured) testWithoutState(t *testing.T) {
+	s.cancel() // ends the background work, which relies on the state
 	s.dirChecked.Store(false)
 	defer s.dirChecked.Store(true)
 	refusedWith(t, errOf(s.accounts.WhoAmI(t.Context(), &ringdv1.WhoAmIRequest{})), codes.Unavailable, "can't check logins")

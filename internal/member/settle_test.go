@@ -58,6 +58,12 @@ func (s *stalled) commit(t *testing.T, m *Member) {
 // could settle them.
 func awaitSettled(t *testing.T, m *Member, value string, keys ...replica.Key) {
 	t.Helper()
+	for _, k := range keys {
+		wait.Until(t, "the key is settled", func() bool { return isSettled(t, m, value, k) })
+	}
+}
+
+func isSettled(t *testing.T, m *Member, value string, k replica.Key) bool {
 	differs := func(c api.Copy) bool {
 		var has []byte
 		if s := c.Object.State(); s != nil {
@@ -65,12 +71,8 @@ func awaitSettled(t *testing.T, m *Member, value string, keys ...replica.Key) {
 		}
 		return c.Err == nil && (c.Object.IsUnsettled() || string(has) != value)
 	}
-	for _, k := range keys {
-		wait.Until(t, "the key is settled", func() bool {
-			copies, err := m.Inspect(t.Context(), k)
-			return err == nil && !slices.ContainsFunc(copies, differs) && slices.ContainsFunc(copies, func(c api.Copy) bool { return c.Err == nil })
-		})
-	}
+	copies, err := m.Inspect(t.Context(), k)
+	return err == nil && !slices.ContainsFunc(copies, differs) && slices.ContainsFunc(copies, func(c api.Copy) bool { return c.Err == nil })
 }
 
 // keysIn returns a new key in each of the first partitions.
@@ -137,8 +139,10 @@ func stalledAreSwept(t *testing.T, c *testCluster, bucketType string) {
 // Only the last owner has an intent, which reads don't show.
 func unchosenIntentIsSwept(t *testing.T, c *testCluster, bucketType string) {
 	last, k := c.owner(0, 2), keyIn(c.members[0], bucketType, 0)
-	must(t, errOf(last.Client().BucketType(bucketType).Bucket(k.Bucket).Put(t.Context(), k.Key, []byte("old"))))
-	awaitSettled(t, last, "old", k)
+	wait.Until(t, "all owners have the value", func() bool { // a write may pass a slow owner over
+		must(t, errOf(last.Client().BucketType(bucketType).Bucket(k.Bucket).Put(t.Context(), k.Key, []byte("old"))))
+		return wait.Limits{Within: time.Second}.Holds(func() bool { return isSettled(t, last, "old", k) })
+	})
 	copies, err := last.Inspect(t.Context(), k)
 	must(t, err)
 	o := copies[2].Object
