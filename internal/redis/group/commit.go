@@ -43,8 +43,12 @@ func (r *Round) stage(s *Step) Result {
 	case !r.hasRoomFor(s.Entries):
 		return Result{Outcome: TooLarge}
 	}
+	hadAdded := r.hasAdded
 	for e := range r.group.loadingEntries(s.Entries) {
 		r.noteWrite(r.group.Entry(e.Name), e)
+	}
+	if s.TakesJobs {
+		r.hasAdded = hadAdded
 	}
 	own.Claim.Writes = s.Entries
 	return Result{}

@@ -136,14 +136,17 @@ func (r *Round) run(s *Step) Result {
 	for _, u := range r.draft.undo {
 		r.noteWrite(u.before, u.after())
 	}
-	if r.hasAdded && !hadAdded && !slices.ContainsFunc(s.Commands, takesNoJob) {
+	if r.hasAdded && !hadAdded && OnlyTakeJobs(s.Commands) {
 		r.hasAdded = false
 	}
 	r.draft.keep()
 	return result
 }
 
-// takesNoJob is false for the commands with which workers take jobs. They make a key larger, but a queue needs them to drain.
+// OnlyTakeJobs reports whether all commands are those with which workers take jobs. They make a key larger, but a nearly full disk
+// allows them, because a queue needs them to drain.
+func OnlyTakeJobs(commands [][]string) bool { return !slices.ContainsFunc(commands, takesNoJob) }
+
 func takesNoJob(args []string) bool {
 	row, _ := command.Find(args)
 	return row == nil || !slices.Contains([]string{"lmove", "blmove", "rpoplpush", "brpoplpush", "xreadgroup", "xclaim", "xautoclaim"}, row.Name)

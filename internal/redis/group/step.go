@@ -18,6 +18,8 @@ type Step struct {
 	Entries     []Entry // sorted by name
 	Others      []replica.Lock
 	KeepFor     time.Duration
+	// TakesJobs says that Entries come from commands of which [OnlyTakeJobs] holds. Set it only once all members know pages.
+	TakesJobs bool
 }
 
 // A Watch is the stamp that WATCH has found at a key.

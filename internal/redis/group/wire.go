@@ -27,7 +27,13 @@ func DecodeBatch(encoded []byte) (Batch, error) {
 	return b, d.end()
 }
 
+// takesJobsBit stands for Step.TakesJobs in the number of a step's kind.
+const takesJobsBit = 1 << 6
+
 func appendStep(buf []byte, s Step) []byte {
+	if s.TakesJobs {
+		s.Kind |= takesJobsBit
+	}
 	if buf = appendNumber(buf, s.Kind); s.Kind == StepRun {
 		return appendList(appendList(buf, s.Commands, appendTexts), s.Watches, appendWatch)
 	}
@@ -39,14 +45,19 @@ func appendStep(buf []byte, s Step) []byte {
 }
 
 func (d *decoder) step() Step {
-	kind := Kind(d.below(int(kinds)))
+	number := Kind(d.below(2 * takesJobsBit))
+	kind, takesJobs := number&^takesJobsBit, number&takesJobsBit != 0
+	d.expect(number < kinds || kind == StepStage || kind == StepCommit)
 	if kind == StepRun {
 		return Step{Commands: readList(d, (*decoder).texts), Watches: readList(d, (*decoder).watch)}
 	}
 	if kind == StepKeep {
 		return Step{Kind: kind, Names: d.texts(), KeepFor: time.Duration(d.number())}
 	}
-	return Step{Kind: kind, Transaction: d.transaction(), Names: d.texts(), Entries: d.sortedEntries(), Others: readList(d, (*decoder).lock)}
+	return Step{
+		Kind: kind, TakesJobs: takesJobs,
+		Transaction: d.transaction(), Names: d.texts(), Entries: d.sortedEntries(), Others: readList(d, (*decoder).lock),
+	}
 }
 
 func appendWatch(buf []byte, w Watch) []byte {

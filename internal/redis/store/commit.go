@@ -89,8 +89,10 @@ func (t *transaction) settleWrites() error {
 	t.usePagesUntil(t.until, nil)
 	for id, writes := range t.writes {
 		g := t.copies[id]
+		p := g.Pages.(*pages)
+		p.contentType = contentTypeFor(t.takesJobs())
 		settled, err := g.SettleWrites(writes)
-		if err = cmp.Or(err, g.Pages.(*pages).await()); mayStayUnsettled(err, copied == 0) { // the runner refuses writes that add
+		if err = cmp.Or(err, p.await()); mayStayUnsettled(err, copied == 0) { // the runner refuses writes that add
 			settled, err = group.Detached(writes), nil
 		}
 		if t.writes[id] = settled; err != nil {
@@ -137,11 +139,16 @@ func (t *transaction) complete(s *txn.Step) group.Step {
 	case t.writes == nil:
 		step.Names = t.names[id]
 	case s.Kind == replica.StepExtend:
-		step.Kind, step.Entries = group.StepStage, t.writes[id]
+		step.Kind, step.Entries, step.TakesJobs = group.StepStage, t.writes[id], t.takesJobs()
 	case s.Kind == replica.StepCommit:
-		step.Entries = t.writes[id]
+		step.Entries, step.TakesJobs = t.writes[id], t.takesJobs()
 	}
 	return step
+}
+
+// takesJobs reports whether the writes may use the disks' reserve for deletions, although they make a key larger.
+func (t *transaction) takesJobs() bool {
+	return t.draft.HasPages && group.OnlyTakeJobs(t.step.Commands)
 }
 
 // copyLocked copies the keys that steps have locked. If that fails, it changes an answer.

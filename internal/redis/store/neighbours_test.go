@@ -76,6 +76,23 @@ func TestAFullDiskRefusesOnlyTheCommandsThatAdd(t *testing.T) {
 	})
 }
 
+// A command becomes a transaction if its keys have different tags, or if its reply is large.
+func TestTransactionsTakeJobsOnAFullDisk(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		large := strings.Repeat(".", 40<<10)
+		c.expect("rpush {t}q "+large+" a b", "3")
+		c.do(gateway, repeated("xgroup create s g 0 mkstream;", "xadd s %d-0 f "+padding+";", 1, 2001)+" ping")
+		c.fillDisks(0, 1, 2)
+		c.expectWords("lmove {t}q {t}taken left left", large)
+		c.expect("lmove {t}q taken left left", "a")
+		c.expect("lmove taken {t}q left left", "a")
+		c.expectWords("xreadgroup group g worker count 200 streams s >", "200-0")
+		c.expectWords("xreadgroup group g worker streams s >", "2000-0")
+		c.expectWords("lmove {t}q taken left left; rpush taken new", "the disk is full")
+		c.expect("lrange {t}q 0 -1; llen {t}taken; llen taken; xpending s g", "a b 1 0 2000 1-0 2000-0 worker 2000")
+	})
+}
+
 func TestDeletingShelvedKeysMakesRoomOnAFullDisk(t *testing.T) {
 	inCluster(t, func(c *cluster) {
 		c.collect()

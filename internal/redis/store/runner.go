@@ -203,7 +203,7 @@ func (r *runner) speaksForMajority() bool {
 
 // settle stores the new pages of a round, and then the group.
 func (r *runner) settle(round *group.Round) {
-	r.pages.until, r.pages.last, r.pages.contentType = r.deadline, paged.PageID{Writer: rand.Uint64()}, contentTypeOf(round)
+	r.pages.until, r.pages.last, r.pages.contentType = r.deadline, paged.PageID{Writer: rand.Uint64()}, contentTypeFor(round.OnlyRemoves())
 	if err := round.Settle(r.pages.await); err != nil && !mayStayUnsettled(err, round.OnlyRemoves()) {
 		r.failRound(err)
 		return
@@ -289,9 +289,9 @@ func (r *runner) end(err error) {
 	})
 }
 
-// contentTypeOf lets the root and the pages of a round that only removes use the disks' reserve for deletions.
-func contentTypeOf(round *group.Round) string {
-	if round.OnlyRemoves() {
+// contentTypeFor returns the content type of a root or a page, which says whether it may use the disks' reserve for deletions.
+func contentTypeFor(mayUseReserve bool) string {
+	if mayUseReserve {
 		return replica.RemainderType
 	}
 	return ""
@@ -300,7 +300,7 @@ func contentTypeOf(round *group.Round) string {
 // writeOf returns the write that stores the group after a round, unless its key has changed.
 func (r *runner) writeOf(round *group.Round) replica.Write {
 	w := replica.Write{
-		Key: r.id.Key(), Value: r.group.Encode(), Expiry: r.group.ExpiresAt(), ContentType: contentTypeOf(round), Request: newRequestID(),
+		Key: r.id.Key(), Value: r.group.Encode(), Expiry: r.group.ExpiresAt(), ContentType: contentTypeFor(round.OnlyRemoves()), Request: newRequestID(),
 		Context: r.last.context, IfMatch: !r.last.context.Empty(), IfAbsent: r.last.context.Empty(),
 	}
 	if !r.group.IsSettled() {
