@@ -197,6 +197,7 @@ generate: ## regenerate code from the .proto files, and the reference pages from
 	done
 	$(GO) test ./internal/monitor -run '^TestReferencePages$$' -update
 	$(GO) test ./internal/redis/command -run '^TestCommandsPage$$' -update
+	cp deploy/monitoring/alerts.yml deploy/helm/ringd/alerts.yml
 
 bench: ## benchmarks (BENCH=regexp, PKG=packages, BENCHTIME)
 	$(GO) test -run '^$$' -bench '$(BENCH)' -benchtime $(BENCHTIME) -benchmem $(PKG)

@@ -136,6 +136,17 @@ func TestChartKeepsReleasesApart(t *testing.T) {
 	}
 }
 
+// Users copy or mount either directory by itself, so neither file can be a link to the other.
+func TestChartHasACopyOfTheAlerts(t *testing.T) {
+	original, err := os.ReadFile("monitoring/alerts.yml")
+	must(t, err)
+	copied, err := os.ReadFile(chart + "/alerts.yml")
+	must(t, err)
+	if string(copied) != string(original) {
+		t.Error(`the chart has other alerts: change monitoring/alerts.yml, and run "make generate"`)
+	}
+}
+
 func TestChartNamesMistakes(t *testing.T) {
 	needHelm(t)
 	t.Parallel()
