@@ -2,6 +2,7 @@ package vnode_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/register"
@@ -63,6 +64,21 @@ func TestRepeatedPromiseAndVoteWaitForTheSync(t *testing.T) {
 		b.equal("answers before the sync", len(b.step(b.address(m))), 0)
 		b.equal("answers after it", len(b.sync()["r"]), 2)
 	}
+}
+
+// The vnode has missed the write of the value, and learns of it in its campaign.
+func TestWithoutTheTimeAPatchRevivesNothing(t *testing.T) {
+	writer, expiring := newStrictOwner(t, self, other, third), proposal("{}")
+	expiring.Write.Expiry = writer.now.Add(time.Minute).UnixMilli()
+	missed, err := causal.DecodeObject(writer.lead(expiring).Object)
+	writer.equal("the error of decoding", err, nil)
+
+	b, patch := newStrictOwner(t, other, self, third), proposal(`{"field":1}`)
+	b.now = b.now.Add(time.Hour)
+	b.step(vnode.Clock{IsUnknown: true, Doubt: b.now.Sub(time.UnixMilli(1))})
+	patch.Write.Patch = &replica.Patch{ValueBytesMax: 100}
+	patch.Won, patch.Latest = b.wantCampaign(patch), missed
+	b.refuses(replica.KindUnavailable, patch)
 }
 
 func TestLeaderCampaignsAgainAfterAStart(t *testing.T) {
