@@ -142,11 +142,11 @@ func (b *blocked) insist(commands ...[]string) ([]resp.Reply, error) {
 			if ended == nil && (b.blockage.isBlocked.Load() || time.Since(began) > firstTryFor) {
 				ended = b.in.readAhead(clock.Now(), &b.blockage.isRoused)
 			}
-			return errors.Is(ended, errHungUp)
+			return ended != nil // without room to read on, a hang-up would not show
 		}
 		if b.try([]*call{one}); one.err == nil {
 			return one.take(0, len(commands)), nil
-		} else if errors.Is(ended, errHungUp) {
+		} else if ended != nil {
 			return nil, ended
 		}
 		next := clock.Now()

@@ -91,18 +91,31 @@ func (c cluster) testHangingUp(t testing.TB) {
 }
 
 func (c cluster) testHangingUpBehindALock(t testing.TB) {
+	c.popBehindALock(t, func(gone *redistest.Conn) bool {
+		_ = gone.Conn.(*net.TCPConn).CloseWrite()
+		return gone.Next() == redistest.Closed
+	})
+	// A member that has no room to read on could not see a hang-up.
+	c.popBehindALock(t, func(flooder *redistest.Conn) bool {
+		go func() { _, _ = flooder.Conn.Write(make([]byte, bufferBytes)) }()
+		return strings.Contains(flooder.Next(), "fill the member's buffers")
+	})
+}
+
+// popBehindALock sends pops while a script has their key, until isDropped reports true of one. That pop must take nothing.
+func (c cluster) popBehindALock(t testing.TB, isDropped func(*redistest.Conn) bool) {
 	other := c.dial(t, "m1")
 	wait.Until(t, "a pop that comes while a script has its key", func() bool {
-		holder, gone := c.dial(t, "m1"), c.dial(t, "m1")
+		holder, popper := c.dial(t, "m1"), c.dial(t, "m1")
 		defer holder.Close()
-		defer gone.Close()
 		defer holder.Next()
+		defer popper.Close()
+		other.Do("DEL locked")
 		other.Talk("RPUSH locked job => 1")
 		holder.Send(redistest.Command("EVAL", "while true do end", "2", "locked", "further"))
 		other.Do("MSET delay 1 more 1") // it takes longer than the script's locks, as a rule
-		gone.Send("BLPOP locked 0")
-		_ = gone.Conn.(*net.TCPConn).CloseWrite()
-		return gone.Next() == redistest.Closed
+		popper.Send("BLPOP locked 0")
+		return isDropped(popper)
 	})
 	other.Talk("LPOP locked 5 => [job]")
 }
