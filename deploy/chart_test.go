@@ -17,7 +17,7 @@ import (
 const chart = "helm/ringd"
 
 // withBackups are the values of a cluster that backs itself up.
-const withBackups = "backup.to=s3://bucket/prefix?region=r,backup.key=AGE-SECRET-KEY-1,backup.credentials=a=b"
+const withBackups = "backup.to=s3://bucket/prefix?region=r,backup.key=AGE-SECRET-KEY-1,backup.credentials=aws_access_key_id=a"
 
 func needHelm(t *testing.T) {
 	if _, err := exec.LookPath("helm"); err != nil {
@@ -163,6 +163,7 @@ func TestChartNamesMistakes(t *testing.T) {
 		"backup.to=s3://b,backup.key=./key":            "--set-file",
 		"backup.to=s3://b,backup.key=AGE-SECRET-KEY-1": "needs credentials",
 		"backup.to=/backups,backup.secret=mine":        "needs backup.claim",
+		withBackups + ",backup.credentials=KEY_ID=a":   "aws_access_key_id",
 	} {
 		if _, err := helm(t, "template", "ringd", chart, "--set", values); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want an error with %q", values, err, want)

@@ -26,6 +26,10 @@ func (c *Config) checkBackups() error {
 		return errors.New("--backup-to is missing, which the other --backup flags need: name s3://BUCKET/PREFIX, or a directory")
 	case c.BackupKeyFile == "":
 		return errors.New(`--backup-to without --backup-key-file: backups are encrypted, and "ringctl backup init" makes the key`)
+	case c.Kubernetes && objects.CheckLocation(c.BackupTo) == nil:
+		// The files come from a secret, which changes without a rollout. A mistake in it must not keep all pods from starting
+		// again. Each run reads them, and reports what is wrong.
+		return nil
 	}
 	v, err := vault.Open(c.vault())
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/backup/vault"
+	"github.com/ringd/ringd/internal/testing/kubemock"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
@@ -36,6 +37,25 @@ func TestBackupFlagsAreChecked(t *testing.T) {
 		config.BackupTo, config.BackupKeyFile, config.BackupCredentialsFile = c.to, c.key, c.credentials
 		says(t, config.Validate(), c.want)
 	}
+}
+
+func TestAPodStartsWithABrokenBackupSecret(t *testing.T) {
+	t.Parallel()
+	api, c := kubemock.Start(t, "ringd", 3), configOf(t, "ringd-0")
+	c.Kubernetes, c.KubernetesAPI, c.KubernetesAccountDir = true, api.Addr, api.AccountDir
+	c.BackupTo, c.BackupKeyFile = "s4://bucket", filepath.Join(t.TempDir(), "missing")
+	says(t, c.Validate(), "s3://BUCKET/PREFIX")
+
+	c.BackupTo, c.Replicas = t.TempDir(), 1
+	m := startConfig(t, c)
+	commitAll(t, m, nil)
+	wait.For(t, "the status names the cause", func(ctx context.Context) error {
+		h, err := m.Client().Monitor().Health(ctx, new(ringdv1.HealthRequest))
+		if err == nil && !strings.Contains(h.GetBackups().String(), "reading the keys") {
+			err = fmt.Errorf("the health is %v", h)
+		}
+		return err
+	})
 }
 
 // Accounts are on. Member a stores the data, and has a wrong key. Member b has the right one, and stores nothing.

@@ -57,6 +57,15 @@ func IsURL(location string) bool {
 	return strings.Contains(location, "://") || strings.HasPrefix(strings.ToLower(location), "s3:")
 }
 
+// CheckLocation returns an error if location is meant as a URL, but is none that Open takes.
+func CheckLocation(location string) error {
+	if !IsURL(location) {
+		return nil
+	}
+	_, err := parseAddress(location)
+	return err
+}
+
 // Open returns the store at s3://BUCKET/PREFIX, or in a directory. It reads the credentials, and contacts nothing.
 func Open(location string, c Credentials) (Store, error) {
 	switch {

@@ -29,8 +29,8 @@
     {{- fail "backup.to needs a key: add --set-file backup.key=FILE. To restore, give the file that has made the backups. For the first backups, make one with \"ringctl backup init\"" }}
   {{- else if and $backup.key (not (contains "AGE-SECRET-KEY-" $backup.key)) }}
     {{- fail "backup.key is the text of the key file: give it with --set-file" }}
-  {{- else if and $backup.credentials (not (contains "=" $backup.credentials)) }}
-    {{- fail "backup.credentials is the text of the credentials file: give it with --set-file" }}
+  {{- else if and $backup.credentials (not (contains "aws_access_key_id" $backup.credentials)) }}
+    {{- fail "backup.credentials is the text of a file like ~/.aws/credentials, with aws_access_key_id in lower case: give it with --set-file" }}
   {{- else if hasPrefix "/" $backup.to }}
     {{- $_ := required "backup.to is a directory, which needs backup.claim" $backup.claim }}
   {{- else if not (or $backup.secret $backup.credentials $backup.metadataCredentials .Values.extraEnv) }}
