@@ -36,7 +36,7 @@ func WithOutcome(err error, mayBeApplied bool) error {
 	if whole.MaybeApplied = mayBeApplied; mayBeApplied {
 		whole.Kind = replica.KindUnknown
 	} else if whole.Kind == replica.KindUnknown {
-		whole.Kind, whole.Message = replica.KindUnavailable, strings.TrimSuffix(whole.Message, ": the outcome is unknown")
+		whole.Kind, whole.Message = replica.KindUnavailable, strings.Replace(whole.Message, ": the outcome is unknown", "", 1)
 	}
 	return &whole
 }
