@@ -89,6 +89,7 @@ STORE_SEEDS := TestCrashAtEverySync/seed_[1-9]
 
 # Tests of real processes mostly wait for them, so more run at once than there are cores.
 PARALLEL := -parallel 8
+# On two slow cores that it shares with others, a package can come near Go's limit of ten minutes.
 # "make lint" runs go vet, so the tests leave it out.
 LONG := -timeout 20m -vet=off
 # Under the race detector, the clusters in one process starve each other: with four tests at once, requests miss their deadlines.
@@ -134,7 +135,7 @@ manifests: ## render deploy/kubernetes from the chart; needs helm
 	done
 
 test: ## the tests that don't take long (PKG); some need root, to cut networks and to mount file systems
-	$(GO) test -short -vet=off -p 4 $(PARALLEL) $(PKG)
+	$(GO) test -short -p 4 $(PARALLEL) $(LONG) $(PKG)
 
 test-all: ## all tests, those of packages with goroutines under the race detector
 	$(call all-tests,$(RACE_FREE) $(STORE))

@@ -11,7 +11,9 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/testing/redistest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // startWithRedisPort starts a cluster of one member.
@@ -25,14 +27,20 @@ func startWithRedisPort(t *testing.T) *devcluster.Cluster {
 	return cluster
 }
 
-// addMany sends a command with further arguments, which a format makes of the numbers below count.
+// addMany sends a command with further arguments, which a format makes of the numbers below count. On a busy machine, a
+// command of megabytes can miss its deadline. It is then sent again, if the reply says that it was not applied.
 func addMany(t *testing.T, c *redistest.Conn, command, format string, count int) {
 	t.Helper()
 	args := strings.Fields(command)
 	for i := range count {
 		args = append(args, strings.Fields(fmt.Sprintf(format, i))...)
 	}
-	if reply := c.Call(args...); reply.IsError() {
+	var reply resp.Reply
+	wait.Until(t, command+" is applied", func() bool {
+		reply = c.Call(args...)
+		return !strings.HasPrefix(reply.Text, "UNAVAILABLE ")
+	})
+	if reply.IsError() {
 		t.Fatalf("%s: %s", command, reply.Text)
 	}
 }
