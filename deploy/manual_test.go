@@ -20,9 +20,10 @@ func kubernetesPage(t *testing.T) string {
 }
 
 func TestManualFitsTheManifests(t *testing.T) {
+	needHelm(t)
 	manual, certificate := kubernetesPage(t), find[*certmanager.Certificate](t, manifests(t), "ringd-members").Spec
-	objects := []string{"ringd-admin"}
-	for _, object := range manifests(t) {
+	var objects []string
+	for _, object := range slices.Concat(manifests(t), render(t, "ringd", "--set", withBackups)) {
 		objects = append(objects, object.(meta.Object).GetName())
 	}
 	isMember := func(name string) bool {
