@@ -50,16 +50,16 @@ func (k *strictKey) checkHistory() {
 
 // modelCalls returns the calls that tell something about the key, or may have changed it.
 func (k *strictKey) modelCalls() []modelCall {
-	firstSeen := k.checkValues()
+	sightings := k.sightings()
 	var calls []modelCall
 	for i, c := range k.calls {
 		m := modelCall{call: c, outcome: c.outcome, version: c.result.version, until: c.ended}
-		switch seen := firstSeen[string(c.write.Value)]; {
+		switch seen, isSeen := sightings[string(c.write.Value)]; {
 		case c.isAnswered():
 		case c.isGet, c.outcome == failed && !c.ended.IsZero():
 			continue
-		case seen != nil:
-			m.outcome, m.version, m.until = succeeded, seen.result.version, seen.ended
+		case isSeen:
+			m.outcome, m.version, m.until = succeeded, seen.version, seen.at
 			k.w.reach("strict: write with unknown outcome was applied")
 		case c.of != nil && !c.of.seenAt.IsZero():
 			m.outcome, m.until = succeeded, c.of.seenAt
@@ -94,6 +94,27 @@ func (k *strictKey) settledBy(i int) time.Time {
 		}
 	}
 	return k.w.now
+}
+
+// A sighting is when a client has first learned of a value.
+type sighting struct {
+	at      time.Time
+	version causal.Ballot // 0 if the history lacks it
+}
+
+// sightings returns the values that clients were given. Among them are those that a transaction has read, and then replaced.
+func (k *strictKey) sightings() map[string]sighting {
+	all := make(map[string]sighting)
+	for value, c := range k.checkValues() {
+		all[value] = sighting{c.ended, c.result.version}
+	}
+	for _, c := range k.calls {
+		value := c.valueRead()
+		if first, isSeen := all[value]; c.outcome == succeeded && value != "" && (!isSeen || c.ended.Before(first.at)) {
+			all[value] = sighting{c.ended, first.version}
+		}
+	}
+	return all
 }
 
 // checkValues checks that each value that clients were given was written, and has one version. It returns, for each such

@@ -12,11 +12,11 @@ import (
 // noteSeenTransactions sets the seenAt of all transactions.
 func (w *world) noteSeenTransactions() {
 	for _, k := range w.strictKeys[:lastingStrictKeys] {
-		firstSeen := k.checkValues()
+		sightings := k.sightings()
 		for _, c := range k.calls {
-			if seen := firstSeen[string(c.write.Value)]; seen != nil && c.of != nil {
-				if c.of.seenAt.IsZero() || seen.ended.Before(c.of.seenAt) {
-					c.of.seenAt = seen.ended
+			if seen, isSeen := sightings[string(c.write.Value)]; isSeen && c.of != nil {
+				if c.of.seenAt.IsZero() || seen.at.Before(c.of.seenAt) {
+					c.of.seenAt = seen.at
 				}
 			}
 		}
