@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -36,15 +37,24 @@ func TestEditsOfBusyKeys(t *testing.T) {
 		running.Wait()
 		return clients[0].BucketType(bucketType).Bucket("b")
 	}
+	// repeat has each writer write in rounds. After a stall, a second owner may try a write, whose outcome the busy key then forgets.
+	repeat := func(t *testing.T, bucketType string, members int, write func(b *client.Bucket, writer, round int) error) {
+		proctest.DespiteStalls(t, func() error {
+			errs := make([]error, writers)
+			together(bucketType, members, func(b *client.Bucket, writer int) {
+				for round := range rounds {
+					errs[writer] = errors.Join(errs[writer], write(b, writer, round))
+				}
+			})
+			return errors.Join(errs...)
+		})
+	}
 
 	t.Run("patches lose no field", func(t *testing.T) {
-		must(t, errOf(clients[0].BucketType("strict").Bucket("b").Put(ctx, "patched", []byte("{}"))))
-		b := together("strict", 3, func(b *client.Bucket, writer int) {
-			for round := range rounds {
-				if _, err := b.Patch(ctx, "patched", fmt.Appendf(nil, `{"%d.%d":1}`, writer, round)); err != nil {
-					t.Error(err)
-				}
-			}
+		b := clients[0].BucketType("strict").Bucket("b")
+		must(t, errOf(b.Put(ctx, "patched", []byte("{}"))))
+		repeat(t, "strict", 3, func(b *client.Bucket, writer, round int) error {
+			return errOf(b.Patch(ctx, "patched", fmt.Appendf(nil, `{"%d.%d":1}`, writer, round)))
 		})
 		var fields map[string]int
 		must(t, json.Unmarshal(got(b.Get(ctx, "patched"))(t).Siblings[0].Value, &fields))
@@ -56,12 +66,8 @@ func TestEditsOfBusyKeys(t *testing.T) {
 	for bucketType, members := range map[string]int{"strict": 3, "default": 1} {
 		t.Run("if it exists, "+bucketType, func(t *testing.T) {
 			must(t, errOf(clients[0].BucketType(bucketType).Bucket("b").Put(ctx, "k", []byte("v"))))
-			together(bucketType, members, func(b *client.Bucket, _ int) {
-				for range rounds {
-					if _, err := b.Put(ctx, "k", []byte("v"), client.IfExists()); err != nil {
-						t.Error(err)
-					}
-				}
+			repeat(t, bucketType, members, func(b *client.Bucket, _, _ int) error {
+				return errOf(b.Put(ctx, "k", []byte("v"), client.IfExists()))
 			})
 			var deleted atomic.Int32
 			b := together(bucketType, members, func(b *client.Bucket, _ int) {
