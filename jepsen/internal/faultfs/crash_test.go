@@ -167,6 +167,22 @@ func TestCrash(t *testing.T) {
 	}
 }
 
+// The kernel remembers a removed directory while it is open, and for a moment after it was closed.
+func TestCrashRevivesARemovedDirectoryThatIsOpen(t *testing.T) {
+	for _, removal := range []string{"rm d", "mkdir e; mv e d"} {
+		f := mount(t)
+		script(t, f, "mkdir d; sync .")
+		err := with(filepath.Join(f.Dir, "d"), os.O_RDONLY, func(*os.File) error {
+			script(t, f, removal+"; crash")
+			_, err := os.ReadDir(filepath.Join(f.Dir, "d"))
+			return err
+		})
+		if err != nil {
+			t.Errorf("%s: %v", removal, err)
+		}
+	}
+}
+
 // TestCrashLosesSome: some seeds lose all unsynced data, some none. No seed keeps a later change of a
 // directory without the earlier ones.
 func TestCrashLosesSome(t *testing.T) {

@@ -47,6 +47,9 @@ type FS struct {
 	names struct {
 		sync.RWMutex
 		journal *journal
+		// removals counts how often a directory was removed, by its inode number. A crash can bring it back, but the kernel takes
+		// it for dead. So it returns with another generation.
+		removals map[uint64]uint64
 	}
 	files struct {
 		sync.Mutex
@@ -66,7 +69,7 @@ func Mount(dir, store string) (*FS, error) {
 		return nil, fmt.Errorf("faultfs: %w", err)
 	}
 	f.room.dir = f.live
-	f.names.journal = newJournal(f.grave)
+	f.names.journal, f.names.removals = newJournal(f.grave), make(map[uint64]uint64)
 	f.files.known = make(map[uint64]*file)
 
 	var st syscall.Stat_t

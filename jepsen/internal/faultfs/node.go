@@ -43,7 +43,21 @@ func (n *node) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (*fs
 	defer n.fs.world.RUnlock()
 	n.fs.names.RLock()
 	defer n.fs.names.RUnlock()
-	return n.LoopbackNode.Lookup(ctx, name, out)
+	child, errno := n.LoopbackNode.Lookup(ctx, name, out)
+	if errno != 0 || !child.IsDir() {
+		return child, errno
+	}
+	id := child.StableAttr()
+	id.Gen += n.fs.names.removals[id.Ino]
+	return n.NewInode(ctx, &fs.LoopbackNode{RootData: n.RootData}, id), 0
+}
+
+// noteRemovalLocked counts the removal of the directory name, unless it has failed with err. It returns err.
+func (n *node) noteRemovalLocked(name string, err error) error {
+	if child := n.GetChild(name); err == nil && child != nil && child.IsDir() {
+		n.fs.names.removals[child.StableAttr().Ino]++
+	}
+	return err
 }
 
 // Create implements fs.NodeCreater.
@@ -147,7 +161,7 @@ func (n *node) Rmdir(_ context.Context, name string) syscall.Errno {
 		if err := wantEmpty(filepath.Join(n.path(), name)); err != nil {
 			return err
 		}
-		return j.remove(n.path(), name)
+		return n.noteRemovalLocked(name, j.remove(n.path(), name))
 	})
 }
 
@@ -172,7 +186,7 @@ func (n *node) Rename(_ context.Context, name string, newParent fs.InodeEmbedder
 				}
 			}
 		}
-		return j.rename(n.path(), name, to.path(), newName)
+		return to.noteRemovalLocked(newName, j.rename(n.path(), name, to.path(), newName))
 	})
 }
 
