@@ -27,6 +27,9 @@ func (p *Put) stepPreRead(now time.Time, e replica.Event, fx *Effects) {
 		return
 	}
 	if found.Err != nil {
+		if p.preRead.wait.isStale && found.Err.Kind == replica.KindUnavailable {
+			found.Err.Kind = replica.KindStaleRing // so a member that has forwarded the write learns of the new ring
+		}
 		p.finish(fx, Result{Err: found.Err})
 		fx.Finished = true
 		return

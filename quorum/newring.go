@@ -57,6 +57,7 @@ func (v *View) movedTo(later *state.State, typeName string) *View {
 		return nil
 	}
 	moved := *v
+	moved.OmitValues = false // a new owner may be of an older release
 	moved.Epoch, moved.agreed, moved.Owners, moved.Fallbacks, moved.Copies = later.Ring.Epoch(), later, nil, nil, nil
 	for _, id := range later.Ring.FirstOwners(v.Partition, t.N) {
 		owner := Candidate{ID: id, Up: true} // a new owner has just received its slot
@@ -94,28 +95,24 @@ func (w *strictWrite) fail(now time.Time, err *replica.Error, fx *Effects) {
 
 // failOrResend ends a put that too few members have stored, unless it can send its object to new owners. It returns when it
 // has to be called again.
+//
+// Acknowledgements count by their slots, and a slot may have another owner now. So only those under the new ring count, and
+// every owner gets the object, also this member. It need not be an owner any more.
 func (p *Put) failOrResend(now time.Time, err *replica.Error, fx *Effects) time.Time {
 	later, again := p.wait.next(now, &p.view, p.write.Key.Type)
 	switch {
-	case later != nil && p.keepsSlots(later):
-		p.view = *later
-		p.replicate(now, p.prepared, fx)
+	case later != nil:
+		p.view, p.whole.waiting = *later, nil
+		for i := range p.shares {
+			p.shares[i].ack = ackFailed
+		}
+		for slot := range p.view.Owners {
+			p.sendOwner(now, slot, fx)
+		}
 	case again.IsZero():
 		p.finish(fx, Result{Err: err})
 	}
 	return again
-}
-
-// keepsSlots reports whether this member is an owner in both views, no owner has changed its slot, and no fallback has
-// the object. Acknowledgements are counted by their slots, so a member with another slot would count twice.
-func (p *Put) keepsSlots(later *View) bool {
-	for slot, c := range p.view.Owners {
-		if other := later.slotOf(c.ID); other >= 0 && other != slot {
-			return false
-		}
-	}
-	hasHint := slices.ContainsFunc(p.shares, func(s share) bool { return s.fallback && s.ack != ackFailed })
-	return !hasHint && p.view.slotOf(p.view.Self) >= 0 && later.slotOf(p.view.Self) >= 0
 }
 
 // failOrAskAgain ends a read that too few members have answered, unless it can begin again with new owners. It returns when

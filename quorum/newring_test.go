@@ -147,22 +147,111 @@ func TestStrictWriteEndsIfItCannotFollowTheRing(t *testing.T) {
 
 // viewBeforeAMove returns the view of a, which has since learnt that d owns the slot of c.
 func viewBeforeAMove(t *testing.T) quorum.View {
-	moved := ownedBy(t, "a", "b", "d")
-	v := viewFrom(t, "a", peers{}, func(c *quorum.ViewConfig) { c.Latest = func() *state.State { return moved } }, replica.Options{})
+	v := viewBefore(t, "a", new(ownedBy(t, "a", "b", "d")))
 	v.Fallbacks = nil
 	return v
 }
 
+// viewBefore returns the view that a member has of agreedState. Its present state is the one that latest points to.
+func viewBefore(t *testing.T, self string, latest **state.State) quorum.View {
+	return viewFrom(t, self, peers{}, func(c *quorum.ViewConfig) { c.Latest = func() *state.State { return *latest } }, replica.Options{})
+}
+
+// refuseOldRing refuses all messages for their ring, until the op uses the next one, or only waits.
+func (d *driver) refuseOldRing() {
+	d.t.Helper()
+	for len(d.open) > 0 && d.last.Epoch != nextEpoch {
+		d.answerAt(0, staleRing)
+	}
+}
+
+func (d *driver) wantSuccess() {
+	d.t.Helper()
+	if d.result == nil || d.result.Err != nil {
+		d.t.Fatalf("the result is %+v, want a success", d.result)
+	}
+}
+
 func TestPutGoesOnWithNewOwners(t *testing.T) {
-	d := drive(t, quorum.NewWrite(viewBeforeAMove(t), replica.Write{Key: testKey}, false))
-	d.answer("a", replica.Prepared{Object: proposedAt(7).Object})
-	d.answer("a", replica.Committed{})
-	d.answer("b", staleRing)
-	d.answer("c", staleRing)
-	wantSame(t, "epoch", d.last.Epoch, nextEpoch)
-	d.wantNoResult()
-	d.answer("d", replica.StoreAnswer{Durable: true})
-	wantSame(t, "success", d.result != nil && d.result.Err == nil, true)
+	for name, owners := range map[string][]string{
+		"another owner has left": {"a", "b", "d"}, "the coordinator has left": {"d", "b", "c"}, "it has another slot": {"d", "a", "c"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			v := viewBefore(t, "a", new(ownedBy(t, owners...)))
+			v.Quorums.Sloppy = false
+			d := drive(t, quorum.NewWrite(v, replica.Write{Key: testKey}, false))
+			object := proposedAt(7).Object
+			d.answer("a", replica.Prepared{Object: object})
+			d.answer("a", replica.Committed{})
+			d.answer("b", staleRing)
+			d.answer("f", replica.StoreAnswer{Durable: true}) // a fallback that does not know the new ring yet
+			d.answer("c", staleRing)
+			wantSame(t, "epoch", d.last.Epoch, nextEpoch)
+			d.open = d.open[len(d.open)-len(owners):]
+			for _, owner := range owners[:2] {
+				d.wantNoResult() // acknowledgements under the old ring don't count
+				wantSame(t, "object", d.sent(owner).(replica.Store).Object, object)
+				d.answer(owner, replica.StoreAnswer{Durable: true})
+			}
+			d.wantSuccess()
+		})
+	}
+}
+
+func TestWriteWithoutEffectBeginsAgain(t *testing.T) {
+	for name, c := range map[string]struct {
+		self     string
+		isStrict bool
+		write    replica.Write
+	}{
+		"at a former owner":            {self: "a", write: replica.Write{Key: testKey, Once: true}},
+		"in the read before the write": {self: "a", write: replica.Write{Key: testKey, Once: true, IfAbsent: true}},
+		"at a gateway":                 {self: "e", write: replica.Write{Key: testKey, Once: true}},
+		"strict":                       {self: "e", isStrict: true, write: replica.Write{Key: testKey, IfMatch: true}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			latest := agreedState(t)
+			v := viewBefore(t, c.self, &latest)
+			v.Quorums.Linearizable, v.Quorums.Sloppy = c.isStrict, false
+			d := drive(t, quorum.NewWrite(v, c.write, false))
+			first := d.open[0].Seq
+			d.refuseOldRing()
+			d.tick()
+			d.wantNoResult()
+			latest = ownedBy(t, "d", "b", "c")
+			d.tick()
+			wantSame(t, "epoch", d.last.Epoch, nextEpoch)
+			d.step(replica.Lost{Seq: first, Sent: true})
+			d.answer("d", replica.ForwardAnswer{})
+			d.wantSuccess()
+		})
+	}
+}
+
+func TestWriteEndsIfNoNewRingComes(t *testing.T) {
+	d := drive(t, quorum.NewWrite(viewBefore(t, "a", new(agreedState(t))), replica.Write{Key: testKey}, false))
+	d.refuseOldRing()
+	for d.result == nil {
+		d.tick()
+	}
+	d.wantError(replica.KindStaleRing, false)
+}
+
+func TestWriteThatMayBeAppliedDoesNotBeginAgain(t *testing.T) {
+	d := drive(t, quorum.NewWrite(viewBefore(t, "e", new(ownedBy(t, "d", "b", "c"))), replica.Write{Key: testKey}, false))
+	d.passProbe("a")
+	d.answer("a", staleRing)
+	d.passProbe("b")
+	d.answer("b", nil)
+	d.wantError(replica.KindUnavailable, true)
+}
+
+func TestForwardedWriteTellsOfTheNewRing(t *testing.T) {
+	d := drive(t, quorum.NewWrite(viewBeforeAMove(t), replica.Write{Key: testKey, IfAbsent: true}, true))
+	for d.result == nil {
+		d.answerAt(0, staleRing)
+	}
+	d.wantError(replica.KindStaleRing, false)
 }
 
 func TestReadGoesOnWithNewOwners(t *testing.T) {

@@ -7,7 +7,7 @@ package quorum
 type Workspace struct {
 	// Each is nil until it is needed, and zero while it is not in use.
 	get   *Get
-	write *ownersWrite
+	write *clientsWrite
 	// These say which one is in use.
 	isReading, isWriting bool
 }
@@ -19,7 +19,7 @@ func (ws *Workspace) Clear() {
 		*ws.get = Get{}
 	}
 	if ws.isWriting {
-		*ws.write = ownersWrite{}
+		*ws.write = clientsWrite{}
 	}
 	ws.isReading, ws.isWriting = false, false
 }

@@ -15,6 +15,8 @@ import (
 //   - If no owner is up and the write is sloppy, the first fallback that is up coordinates it.
 //   - A write to a strict key goes to the first owner that is up ([forwardStrict]).
 //
+// If the owners change before the write has had an effect, the client's member begins again ([clientsWrite]).
+//
 // Forwarded says that another member sent the write. If this member can't coordinate such a write, it returns the
 // error, and the sender asks the next member. A forwarded write is forwarded again only if the key would grow beyond
 // this owner's allowance (see large.go).
@@ -27,22 +29,37 @@ func NewWrite(v View, w replica.Write, forwarded bool) Op {
 
 // NewWrite is [NewWrite] with the memory of ws.
 func (ws *Workspace) NewWrite(v View, w replica.Write, forwarded bool) Op {
-	owner := slices.ContainsFunc(v.Owners, func(c Candidate) bool { return c.ID == v.Self })
+	if forwarded {
+		return newForwardedWrite(v, w)
+	}
+	op := occupy(&ws.write, &ws.isWriting)
+	op.view, op.write = v, w
+	op.attempt = newAttempt(v, w, &op.first)
+	return op
+}
+
+// newAttempt returns the op for a client's write under the ring of v. It may use room, which is zero.
+func newAttempt(v View, w replica.Write, room *ownersWrite) Op {
 	switch {
-	case v.Quorums.Linearizable && !forwarded:
+	case v.Quorums.Linearizable:
 		return forwardStrict(v, w)
-	case v.Quorums.Linearizable && owner:
-		return newStrictWrite(v, w)
-	case owner && !forwarded:
-		op := occupy(&ws.write, &ws.isWriting)
-		op.put.init(v, w)
-		return op
-	case owner, forwarded && v.Quorums.Sloppy, !forwarded && v.firstFallback():
+	case v.slotOf(v.Self) >= 0:
+		room.put.init(v, w)
+		return room
+	case v.firstFallback():
 		return NewPut(v, w)
-	case forwarded:
-		return refusal{replica.Errorf(replica.KindNotOwner, "member %v owns no slot of partition %d in its ring %v", v.Self, v.Partition, v.Epoch)}
 	}
 	return NewForward(v, w)
+}
+
+func newForwardedWrite(v View, w replica.Write) Op {
+	switch isOwner := v.slotOf(v.Self) >= 0; {
+	case isOwner && v.Quorums.Linearizable:
+		return newStrictWrite(v, w)
+	case isOwner, v.Quorums.Sloppy:
+		return NewPut(v, w)
+	}
+	return refusal{replica.Errorf(replica.KindNotOwner, "member %v owns no slot of partition %d in its ring %v", v.Self, v.Partition, v.Epoch)}
 }
 
 // firstFallback reports whether the request is sloppy, no owner is up, and this member is the first fallback that
