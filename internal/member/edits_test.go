@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -38,12 +39,12 @@ func TestEditsOfBusyKeys(t *testing.T) {
 		return clients[0].BucketType(bucketType).Bucket("b")
 	}
 	// repeat has each writer write in rounds. After a stall, a second owner may try a write, whose outcome the busy key then forgets.
-	repeat := func(t *testing.T, bucketType string, members int, write func(b *client.Bucket, writer, round int) error) {
+	repeat := func(t *testing.T, bucketType string, members int, write func(b *client.Bucket, writer int) error) {
 		proctest.DespiteStalls(t, func() error {
 			errs := make([]error, writers)
 			together(bucketType, members, func(b *client.Bucket, writer int) {
-				for round := range rounds {
-					errs[writer] = errors.Join(errs[writer], write(b, writer, round))
+				for range rounds {
+					errs[writer] = errors.Join(errs[writer], write(b, writer))
 				}
 			})
 			return errors.Join(errs...)
@@ -53,12 +54,21 @@ func TestEditsOfBusyKeys(t *testing.T) {
 	t.Run("patches lose no field", func(t *testing.T) {
 		b := clients[0].BucketType("strict").Bucket("b")
 		must(t, errOf(b.Put(ctx, "patched", []byte("{}"))))
-		repeat(t, "strict", 3, func(b *client.Bucket, writer, round int) error {
-			return errOf(b.Patch(ctx, "patched", fmt.Appendf(nil, `{"%d.%d":1}`, writer, round)))
+		var sent atomic.Int32
+		acknowledged := make([][]string, writers)
+		repeat(t, "strict", 3, func(b *client.Bucket, writer int) error {
+			field := fmt.Sprint(sent.Add(1))
+			_, err := b.Patch(ctx, "patched", fmt.Appendf(nil, `{%q:1}`, field))
+			if err == nil {
+				acknowledged[writer] = append(acknowledged[writer], field)
+			}
+			return err
 		})
 		var fields map[string]int
 		must(t, json.Unmarshal(got(b.Get(ctx, "patched"))(t).Siblings[0].Value, &fields))
-		equal(t, "the fields", len(fields), writers*rounds)
+		for _, field := range slices.Concat(acknowledged...) {
+			equal(t, "field "+field, fields[field], 1)
+		}
 		isError(t, errOf(b.Patch(ctx, "missing", []byte("{}"))), client.ErrNotFound)
 	})
 
@@ -66,7 +76,7 @@ func TestEditsOfBusyKeys(t *testing.T) {
 	for bucketType, members := range map[string]int{"strict": 3, "default": 1} {
 		t.Run("if it exists, "+bucketType, func(t *testing.T) {
 			must(t, errOf(clients[0].BucketType(bucketType).Bucket("b").Put(ctx, "k", []byte("v"))))
-			repeat(t, bucketType, members, func(b *client.Bucket, _, _ int) error {
+			repeat(t, bucketType, members, func(b *client.Bucket, _ int) error {
 				return errOf(b.Put(ctx, "k", []byte("v"), client.IfExists()))
 			})
 			var deleted atomic.Int32
