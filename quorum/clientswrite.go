@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -34,7 +35,7 @@ func (w *clientsWrite) Step(now time.Time, e replica.Event) Effects {
 		fx = w.stepAttempt(now, e)
 	}
 	for w.failure != nil {
-		later, again := w.wait.next(now, &w.view, w.write.Key.Type)
+		later, again := w.wait.nextState(now, &w.view, w.write.Key.Type)
 		switch {
 		case !w.view.Deadline.IsZero() && !now.Before(w.view.Deadline), later == nil && again.IsZero():
 			return ended(Result{Err: w.failure})
@@ -42,7 +43,11 @@ func (w *clientsWrite) Step(now time.Time, e replica.Event) Effects {
 			w.tick = earliest(w.view.Deadline, again)
 			return Effects{Tick: w.tick}
 		}
-		w.view, w.failure = *later, nil
+		view, err := w.view.renewed(later, &w.write)
+		if err != nil {
+			return ended(Result{Err: w.failure})
+		}
+		w.view, w.failure = view, nil
 		w.attempt = newAttempt(w.view, w.write, new(ownersWrite))
 		w.number++
 		fx = w.stepAttempt(now, replica.Begin{})
@@ -65,6 +70,17 @@ func (w *clientsWrite) stepAttempt(now time.Time, e replica.Event) Effects {
 		w.failure = fx.Result.Err
 	}
 	return fx
+}
+
+// renewed returns the view that the write w would have got from a later state.
+func (v *View) renewed(later *state.State, w *replica.Write) (View, error) {
+	t, _ := later.BucketType(w.Key.Type)
+	renewed, err := NewView(ViewConfig{
+		Self: v.Self, Agreed: later, Type: t, Partition: v.Partition, Fallbacks: Fallbacks(later, v.Partition, t.N), Peers: v.peers,
+		Now: v.began, Deadline: v.Deadline, ClockBehind: v.ClockBehind, TimeUnknown: v.TimeUnknown, Latest: v.latest,
+	}, w.Options)
+	renewed.ReadAfter = v.ReadAfter // a transaction gives the owners more time
+	return renewed, err
 }
 
 // foundNoOwners reports whether err says that nothing was written, because too few of the members asked serve the key.

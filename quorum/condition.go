@@ -28,7 +28,8 @@ func (p *Put) stepPreRead(now time.Time, e replica.Event, fx *Effects) {
 	}
 	if found.Err != nil {
 		if p.preRead.wait.isStale && found.Err.Kind == replica.KindUnavailable {
-			found.Err.Kind = replica.KindStaleRing // so a member that has forwarded the write learns of the new ring
+			// A member that has forwarded the write then asks the next owner, and looks for the new ring.
+			found.Err.Kind = replica.KindStaleRing
 		}
 		p.finish(fx, Result{Err: found.Err})
 		fx.Finished = true

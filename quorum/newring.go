@@ -29,15 +29,20 @@ func (w *ringWait) note(refusal *replica.Error) {
 	w.isStale = w.isStale || refusal != nil && refusal.Kind == replica.KindStaleRing
 }
 
-// next is for an op that can't succeed with the view v. It returns a view with the new owners, or the time to ask again. If
-// it returns neither, the op has to fail.
-func (w *ringWait) next(now time.Time, v *View, typeName string) (later *View, again time.Time) {
+// nextState is for an op that can't succeed with the view v. It returns a state with new owners, or the time to ask again. If
+// it returns neither, the op has to fail. That is also so if the keys are no longer the same, because their type was deleted or the
+// cluster was recovered.
+func (w *ringWait) nextState(now time.Time, v *View, typeName string) (later *state.State, again time.Time) {
 	if !w.isStale || v.latest == nil {
 		return nil, time.Time{}
 	}
-	if latest := v.latest(); latest.Ring.OwnersChanged(v.Partition).Compare(v.Epoch) > 0 {
+	if later = v.latest(); later.Ring.OwnersChanged(v.Partition).Compare(v.Epoch) > 0 {
 		*w = ringWait{}
-		return v.movedTo(latest, typeName), time.Time{}
+		if _, exists := later.BucketType(typeName); !exists || later.Ring.Epoch().Generation != v.Epoch.Generation ||
+			later.DeletedTypes[typeName].Number != v.agreed.DeletedTypes[typeName].Number {
+			return nil, time.Time{}
+		}
+		return later, time.Time{}
 	}
 	if w.until.IsZero() {
 		w.until = now.Add(ringPatience)
@@ -48,16 +53,20 @@ func (w *ringWait) next(now time.Time, v *View, typeName string) (later *View, a
 	return nil, again
 }
 
-// movedTo returns v with the owners and the epoch of a later state, and without fallbacks and copies. It returns nil if more has
-// changed than who the owners are: their number, or the keys, because their type was deleted or the cluster was recovered.
-func (v *View) movedTo(later *state.State, typeName string) *View {
-	t, exists := later.BucketType(typeName)
-	if !exists || later.DeletedTypes[typeName].Number != v.agreed.DeletedTypes[typeName].Number ||
-		later.Ring.Epoch().Generation != v.Epoch.Generation {
-		return nil
+// next is nextState for an op that goes on with its quorums. It returns v with the new owners.
+func (w *ringWait) next(now time.Time, v *View, typeName string) (later *View, again time.Time) {
+	agreed, again := w.nextState(now, v, typeName)
+	if agreed == nil {
+		return nil, again
 	}
+	return v.movedTo(agreed, typeName), again
+}
+
+// movedTo returns v with the owners and the epoch of a later state, and without fallbacks and copies. It returns nil if the
+// number of the owners has changed.
+func (v *View) movedTo(later *state.State, typeName string) *View {
+	t, _ := later.BucketType(typeName)
 	moved := *v
-	moved.OmitValues = false // a new owner may be of an older release
 	moved.Epoch, moved.agreed, moved.Owners, moved.Fallbacks, moved.Copies = later.Ring.Epoch(), later, nil, nil, nil
 	for _, id := range later.Ring.FirstOwners(v.Partition, t.N) {
 		owner := Candidate{ID: id, Up: true} // a new owner has just received its slot
@@ -97,7 +106,7 @@ func (w *strictWrite) fail(now time.Time, err *replica.Error, fx *Effects) {
 // has to be called again.
 //
 // Acknowledgements count by their slots, and a slot may have another owner now. So only those under the new ring count, and
-// every owner gets the object, also this member. It need not be an owner any more.
+// every owner gets the object, also this member. If it is no owner any more, it can't help one that lacks an omitted value.
 func (p *Put) failOrResend(now time.Time, err *replica.Error, fx *Effects) time.Time {
 	later, again := p.wait.next(now, &p.view, p.write.Key.Type)
 	switch {

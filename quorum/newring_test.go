@@ -212,13 +212,16 @@ func TestWriteWithoutEffectBeginsAgain(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			latest := agreedState(t)
 			v := viewBefore(t, c.self, &latest)
-			v.Quorums.Linearizable, v.Quorums.Sloppy = c.isStrict, false
+			v.Quorums.Linearizable = c.isStrict
 			d := drive(t, quorum.NewWrite(v, c.write, false))
 			first := d.open[0].Seq
 			d.refuseOldRing()
 			d.tick()
 			d.wantNoResult()
 			latest = ownedBy(t, "d", "b", "c")
+			if c.isStrict {
+				latest.BucketTypes[testKey.Type] = replica.NewStrictBucketType(testKey.Type, 3)
+			}
 			d.tick()
 			wantSame(t, "epoch", d.last.Epoch, nextEpoch)
 			d.step(replica.Lost{Seq: first, Sent: true})
@@ -226,6 +229,18 @@ func TestWriteWithoutEffectBeginsAgain(t *testing.T) {
 			d.wantSuccess()
 		})
 	}
+}
+
+func TestSecondAttemptHasAllOwnersAndFallbacks(t *testing.T) {
+	d := drive(t, quorum.NewWrite(viewBefore(t, "a", new(ownedBy(t, "a", "b", "d"))), replica.Write{Key: testKey}, false))
+	d.answer("a", staleRing)
+	wantSame(t, "epoch, messages", []any{d.last.Epoch, len(d.open)}, []any{nextEpoch, 1})
+	d.answer("a", replica.Prepared{Object: proposedAt(7).Object})
+	d.answer("a", replica.Committed{})
+	d.answer("b", nil)
+	wantSame(t, "a hint is sent", d.last.Sends[0].Fallback, true)
+	d.answer("d", replica.StoreAnswer{Durable: true})
+	d.wantSuccess()
 }
 
 func TestWriteEndsIfNoNewRingComes(t *testing.T) {

@@ -48,8 +48,9 @@ type View struct {
 	began time.Time
 	// agreed is the state that the view was made from, or nil.
 	agreed *state.State
-	// latest is ViewConfig.Latest.
+	// latest and peers are those of ViewConfig.
 	latest func() *state.State
+	peers  Peers
 	// ReadAfter is how long an owner may take to answer before the next one is asked in its place.
 	ReadAfter time.Duration
 	// SloppyAfter is how long a write waits for an owner before it is sent to a fallback as well.
@@ -112,7 +113,7 @@ type ViewConfig struct {
 	ClockBehind time.Duration // as in View
 	TimeUnknown bool          // as in View
 	// Latest, if not nil, returns the member's present agreed state, and must not block. With it, a read or a write
-	// goes on when the key's owners change. The caller then has to heed Effects.Epoch.
+	// goes on when the key's owners change. The caller then has to heed Effects.Epoch, and the op may use Peers.
 	Latest func() *state.State
 }
 
@@ -147,7 +148,7 @@ func NewView(c ViewConfig, o replica.Options) (View, error) {
 		Quorums: q, Deadline: earliest(c.Now.Add(q.Timeout), c.Deadline), ClockBehind: c.ClockBehind, TimeUnknown: c.TimeUnknown, began: c.Now,
 		ReadAfter: settings.ReadAfter, SloppyAfter: settings.SloppyAfter,
 		SiblingsMax: settings.SiblingsMax, ObjectBytesMax: settings.ObjectBytesMax, ValueBytesMax: settings.ValueBytesMax,
-		OmitValues: true, agreed: c.Agreed, latest: c.Latest,
+		OmitValues: true, agreed: c.Agreed, latest: c.Latest, peers: c.Peers,
 	}
 	v.Owners = make([]Candidate, len(owners))
 	for i, id := range owners {

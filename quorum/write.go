@@ -77,7 +77,7 @@ func (v *View) firstFallback() bool {
 // its slot is moving to another member. The owner then forwards the write to another owner.
 type ownersWrite struct {
 	put     Put
-	forward *Forward // nil until the vnode refuses
+	forward *Forward // nil until the put is refused
 }
 
 // Step implements Op.
@@ -86,7 +86,7 @@ func (w *ownersWrite) Step(now time.Time, e replica.Event) Effects {
 		return w.forward.stepPart(now, e, forwardSeqs)
 	}
 	fx := w.put.Step(now, e)
-	if fx.Result == nil || !anotherMay(fx.Result.Err) {
+	if fx.Result == nil || !w.anotherMay(fx.Result.Err) {
 		return fx
 	}
 	// The put wrote nothing, so it waits for no acknowledgement and need not be stepped any more.
@@ -96,15 +96,16 @@ func (w *ownersWrite) Step(now time.Time, e replica.Event) Effects {
 	return w.forward.stepPart(now, replica.Begin{}, forwardSeqs)
 }
 
-// anotherMay reports whether err, from this member's own vnode, says that nothing was written and that another
-// owner may take the write.
-func anotherMay(err *replica.Error) bool {
+// anotherMay reports whether the put's error says that nothing was written, and that another owner may take the write.
+func (w *ownersWrite) anotherMay(err *replica.Error) bool {
 	if err == nil || err.MaybeApplied {
 		return false
 	}
 	switch err.Kind {
-	case replica.KindStorage, replica.KindCorrupt, replica.KindNotOwner, replica.KindStaleRing:
+	case replica.KindStorage, replica.KindCorrupt, replica.KindNotOwner:
 		return true
+	case replica.KindStaleRing:
+		return w.put.view.latest == nil // otherwise clientsWrite looks for the new owners
 	}
 	return false
 }
