@@ -88,10 +88,10 @@ func (c cluster) agreedMaster(t testing.TB) (master string) {
 		}
 		for _, master = range members {
 			if named["[127.0.0.1 "+c.portOf(master)+"]"] {
-				break
+				return len(named) == 1
 			}
 		}
-		return len(named) == 1
+		return false
 	})
 	return master
 }
@@ -108,31 +108,33 @@ func (c cluster) testSwitch(t testing.TB) {
 	if err := c.Stop(old); err != nil {
 		t.Fatal(err)
 	}
-	// hear skips the announcements of other names, and those that repeat the old master.
-	hear := func(listener *redistest.Conn, start string) (newPort string) {
-		for {
+	// follow goes where the announcements lead from a port, until hasArrived holds. It skips those of other names.
+	follow := func(listener *redistest.Conn, start, port string, hasArrived func(port string) bool) string {
+		for !hasArrived(port) {
 			event := listener.Next()
-			if rest, ok := strings.CutPrefix(event, start+" 127.0.0.1 "+oldPort+" 127.0.0.1 "); ok && rest[:len(rest)-1] != oldPort {
-				return rest[:len(rest)-1]
+			if rest, ok := strings.CutPrefix(event, start+" 127.0.0.1 "+port+" 127.0.0.1 "); ok {
+				port = rest[:len(rest)-1]
 			} else if event == redistest.Closed {
 				t.Fatal("the listener was disconnected")
 			}
 		}
+		return port
 	}
-	newPort := hear(jedis, "[message +switch-master orders")
+	firstPort := follow(jedis, "[message +switch-master orders", oldPort, func(port string) bool { return port != oldPort })
 	late.Talk("SUBSCRIBE +switch-master => ...")
-	heard := []string{
-		hear(late, "[message +switch-master orders"), hear(goRedis, "<message +switch-master orders"),
-		hear(lettuce, "[pmessage * +switch-master mymaster"),
-	}
 	if err := c.Restart(t.Context(), old); err != nil {
 		t.Fatal(err)
 	}
-	for _, port := range append(heard, c.portOf(c.agreedMaster(t))) {
-		if port != newPort {
-			t.Fatalf("the master is at %s, and at %s", newPort, port)
-		}
+	master := c.agreedMaster(t)
+	if master == old {
+		t.Fatal("the restarted member is the master again")
 	}
+	// In a cluster this young, gossip may not have told a Sentinel of all candidates yet. It then announces a second switch.
+	isMaster := func(port string) bool { return port == c.portOf(master) }
+	follow(jedis, "[message +switch-master orders", firstPort, isMaster)
+	follow(late, "[message +switch-master orders", oldPort, isMaster)
+	follow(goRedis, "<message +switch-master orders", oldPort, isMaster)
+	follow(lettuce, "[pmessage * +switch-master mymaster", oldPort, isMaster)
 	wait.Until(t, "a write at the restarted member", func() bool { return c.once(t, old, "SET first 1") == "OK" })
 }
 
