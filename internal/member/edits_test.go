@@ -69,6 +69,9 @@ func TestEditsOfBusyKeys(t *testing.T) {
 		for _, field := range slices.Concat(acknowledged...) {
 			equal(t, "field "+field, fields[field], 1)
 		}
+		if len(fields) > int(sent.Load()) {
+			t.Errorf("the value has %d fields after %d patches", len(fields), sent.Load())
+		}
 		isError(t, errOf(b.Patch(ctx, "missing", []byte("{}"))), client.ErrNotFound)
 	})
 

@@ -77,8 +77,10 @@ func (c cluster) portOf(member string) string {
 }
 
 // agreedMaster waits until the Sentinels of all three members name the same one.
-func (c cluster) agreedMaster(t testing.TB) (master string) {
-	members := []string{"m1", "m2", "m3"}
+func (c cluster) agreedMaster(t testing.TB) string { return c.masterAmong(t, "m1", "m2", "m3") }
+
+// masterAmong waits until the Sentinels of some members name the same one of these members.
+func (c cluster) masterAmong(t testing.TB, members ...string) (master string) {
 	wait.Until(t, "one master", func() bool {
 		named := map[string]bool{}
 		for _, member := range members {
@@ -99,7 +101,8 @@ func (c cluster) agreedMaster(t testing.TB) (master string) {
 // Each kind of listener hears of the new master, and the old one does not take its clients back when it returns.
 func (c cluster) testSwitch(t testing.TB) {
 	old := c.agreedMaster(t)
-	other, oldPort := map[string]string{"m1": "m2", "m2": "m3", "m3": "m1"}[old], c.portOf(old)
+	next := map[string]string{"m1": "m2", "m2": "m3", "m3": "m1"}
+	other, oldPort := next[old], c.portOf(old)
 	jedis, late, goRedis, lettuce := c.dialSentinel(t, other), c.dialSentinel(t, other), c.dialSentinel(t, other), c.dialSentinel(t, other)
 	jedis.Talk("SENTINEL get-master-addr-by-name orders => ... \n SUBSCRIBE +switch-master => ...")
 	late.Talk("SENTINEL get-master-addr-by-name orders => ...")
@@ -108,9 +111,11 @@ func (c cluster) testSwitch(t testing.TB) {
 	if err := c.Stop(old); err != nil {
 		t.Fatal(err)
 	}
-	// follow goes where the announcements lead from a port, until hasArrived holds. It skips those of other names.
-	follow := func(listener *redistest.Conn, start, port string, hasArrived func(port string) bool) string {
-		for !hasArrived(port) {
+	master := c.masterAmong(t, other, next[other])
+	// follow reads announcements until they have led to the new master, and skips those of other names. There may be two
+	// switches: in a cluster this young, gossip may not have told a Sentinel of all candidates yet.
+	follow := func(listener *redistest.Conn, start string) {
+		for port := oldPort; port != c.portOf(master); {
 			event := listener.Next()
 			if rest, ok := strings.CutPrefix(event, start+" 127.0.0.1 "+port+" 127.0.0.1 "); ok {
 				port = rest[:len(rest)-1]
@@ -118,23 +123,18 @@ func (c cluster) testSwitch(t testing.TB) {
 				t.Fatal("the listener was disconnected")
 			}
 		}
-		return port
 	}
-	firstPort := follow(jedis, "[message +switch-master orders", oldPort, func(port string) bool { return port != oldPort })
+	follow(jedis, "[message +switch-master orders")
 	late.Talk("SUBSCRIBE +switch-master => ...")
+	follow(late, "[message +switch-master orders")
+	follow(goRedis, "<message +switch-master orders")
+	follow(lettuce, "[pmessage * +switch-master mymaster")
 	if err := c.Restart(t.Context(), old); err != nil {
 		t.Fatal(err)
 	}
-	master := c.agreedMaster(t)
-	if master == old {
-		t.Fatal("the restarted member is the master again")
+	if after := c.agreedMaster(t); after != master {
+		t.Fatalf("the restart of %s has moved the master from %s to %s", old, master, after)
 	}
-	// In a cluster this young, gossip may not have told a Sentinel of all candidates yet. It then announces a second switch.
-	isMaster := func(port string) bool { return port == c.portOf(master) }
-	follow(jedis, "[message +switch-master orders", firstPort, isMaster)
-	follow(late, "[message +switch-master orders", oldPort, isMaster)
-	follow(goRedis, "<message +switch-master orders", oldPort, isMaster)
-	follow(lettuce, "[pmessage * +switch-master mymaster", oldPort, isMaster)
 	wait.Until(t, "a write at the restarted member", func() bool { return c.once(t, old, "SET first 1") == "OK" })
 }
 
