@@ -106,7 +106,7 @@ func (w *strictWrite) fail(now time.Time, err *replica.Error, fx *Effects) {
 // has to be called again.
 //
 // Acknowledgements count by their slots, and a slot may have another owner now. So only those under the new ring count, and
-// every owner gets the object, also this member. If it is no owner any more, it can't help one that lacks an omitted value.
+// every new owner is sent the object. If this member has lost its slot, it can't supply values that the object omits (whole.go).
 func (p *Put) failOrResend(now time.Time, err *replica.Error, fx *Effects) time.Time {
 	later, again := p.wait.next(now, &p.view, p.write.Key.Type)
 	switch {

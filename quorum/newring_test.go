@@ -3,6 +3,7 @@ package quorum_test
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
@@ -36,7 +37,7 @@ func ownedBy(t *testing.T, names ...string) *state.State {
 // member a learns of a state when the test assigns it to the variable that latest points to.
 func refusedForItsRing(t *testing.T, changes ...func(*replica.Write)) (d *driver, latest **state.State) {
 	latest = new(agreedState(t))
-	v := viewFrom(t, "a", peers{}, func(c *quorum.ViewConfig) { c.Latest = func() *state.State { return *latest } }, replica.Options{})
+	v := viewBefore(t, "a", latest)
 	v.Quorums.Linearizable = true
 	w := replica.Write{Key: testKey, Request: causal.RequestID{1}}
 	for _, change := range changes {
@@ -188,8 +189,8 @@ func TestPutGoesOnWithNewOwners(t *testing.T) {
 			d.answer("c", staleRing)
 			wantSame(t, "epoch", d.last.Epoch, nextEpoch)
 			d.open = d.open[len(d.open)-len(owners):]
-			for _, owner := range owners[:2] {
-				d.wantNoResult() // acknowledgements under the old ring don't count
+			for _, owner := range []string{owners[1], owners[0]} {
+				d.wantNoResult() // the first slot was acknowledged under the old ring, which does not count
 				wantSame(t, "object", d.sent(owner).(replica.Store).Object, object)
 				d.answer(owner, replica.StoreAnswer{Durable: true})
 			}
@@ -231,7 +232,7 @@ func TestWriteWithoutEffectBeginsAgain(t *testing.T) {
 	}
 }
 
-func TestSecondAttemptHasAllOwnersAndFallbacks(t *testing.T) {
+func TestSecondAttemptHasFallbacks(t *testing.T) {
 	d := drive(t, quorum.NewWrite(viewBefore(t, "a", new(ownedBy(t, "a", "b", "d"))), replica.Write{Key: testKey}, false))
 	d.answer("a", staleRing)
 	wantSame(t, "epoch, messages", []any{d.last.Epoch, len(d.open)}, []any{nextEpoch, 1})
@@ -248,6 +249,36 @@ func TestWriteEndsIfNoNewRingComes(t *testing.T) {
 	d.refuseOldRing()
 	for d.result == nil {
 		d.tick()
+	}
+	d.wantError(replica.KindStaleRing, false)
+}
+
+func TestWaitForTheNewRingEndsAtTheDeadline(t *testing.T) {
+	v := viewBefore(t, "a", new(agreedState(t)))
+	v.Deadline = start.Add(20 * time.Millisecond)
+	d := drive(t, quorum.NewWrite(v, replica.Write{Key: testKey}, false))
+	d.refuseOldRing()
+	for d.result == nil {
+		d.tick()
+	}
+	wantSame(t, "the end", d.now, v.Deadline)
+	d.wantError(replica.KindStaleRing, false)
+}
+
+func TestWriteEndsIfTheOwnersKeepChanging(t *testing.T) {
+	latest := agreedState(t)
+	d := drive(t, quorum.NewWrite(viewBefore(t, "a", &latest), replica.Write{Key: testKey}, false))
+	for attempt := range 8 {
+		d.wantNoResult()
+		owners := []ring.MemberID{idOf("a"), idOf("b"), idOf([]string{"d", "c"}[attempt%2])}
+		epoch, next := latest.Ring.Epoch(), ownedBy(t, "a", "b", "c")
+		epoch.Number++
+		var err error
+		if next.Ring, err = latest.Ring.WithSlots(epoch, slices.Repeat([][]ring.MemberID{owners}, latest.Ring.Partitions())); err != nil {
+			t.Fatal(err)
+		}
+		latest = next
+		d.answer("a", staleRing)
 	}
 	d.wantError(replica.KindStaleRing, false)
 }
@@ -278,12 +309,12 @@ func TestReadGoesOnWithNewOwners(t *testing.T) {
 	d.answerAt(0, replica.ReadAnswer{})
 	d.wantNoResult() // the answer under the old ring does not count
 	d.answerAt(0, replica.ReadAnswer{})
-	wantSame(t, "success", d.result != nil && d.result.Err == nil, true)
+	d.wantSuccess()
 }
 
 func TestStrictReadGoesOnWithNewOwners(t *testing.T) {
 	latest := agreedState(t)
-	v := viewFrom(t, "a", peers{}, func(c *quorum.ViewConfig) { c.Latest = func() *state.State { return latest } }, replica.Options{})
+	v := viewBefore(t, "a", &latest)
 	v.Quorums.Linearizable = true
 	d := drive(t, quorum.NewRead(v, testKey))
 	d.answer("a", voteOf(registerAt(7)))

@@ -15,7 +15,7 @@ import (
 //   - If no owner is up and the write is sloppy, the first fallback that is up coordinates it.
 //   - A write to a strict key goes to the first owner that is up ([forwardStrict]).
 //
-// If the owners change before the write has had an effect, the client's member begins again ([clientsWrite]).
+// If the owners change before the write has had an effect, the member that got it from the client begins again ([clientsWrite]).
 //
 // Forwarded says that another member sent the write. If this member can't coordinate such a write, it returns the
 // error, and the sender asks the next member. A forwarded write is forwarded again only if the key would grow beyond
