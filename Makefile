@@ -1,7 +1,12 @@
-# Everything here needs Go 1.26, make and git. "race" and "test-all" also need a C
-# compiler, as Go's race detector does. Linters and generators are pinned in tools/
-# and run by go, except for those of Python: "lint" needs flake8 and mypy.
+# Everything here needs Go 1.26, make and git. "integration" also needs a C compiler, as Go's race detector does.
+# Linters and generators are pinned in tools/ and run by go. .ci/install installs the other programs that tests need.
 GO ?= go
+
+# All targets compile as a release does, so they share their compiled packages, also with other clones.
+# With cgo, Pebble would use the C allocator, whose overhead takes a member beyond --memory.
+export CGO_ENABLED := 0
+# The compiler and the linker are faster if they rarely collect garbage.
+export GOFLAGS := -trimpath '-toolexec=env GOGC=off GOMEMLIMIT=1GiB' $(shell $(GO) env GOFLAGS)
 
 # Where "make run" puts its members' data, and how many members it starts.
 DEV_DIR ?= ./.dev
@@ -71,53 +76,48 @@ MODULES := bench deploy tools/compat internal/front/redis/libraries
 # The folders that .proto files are named relative to (see buf.yaml).
 PROTO_ROOTS := $(wildcard api internal/peer internal/site/mirror)
 
-# The race detector would find nothing in these packages. They start no goroutines, or
-# their tests only watch other processes. The slowest come first, so that none of them runs alone at the end.
-MODULE := github.com/ringd/ringd
-RACE_FREE := $(addprefix $(MODULE)/,jepsen cmd/ringd jepsen/everything jepsen/alarms jepsen/internal/clockshift \
-	internal/testing/sim internal/testing/model internal/testing/model/moves internal/testing/model/redis internal/testing/model/sites internal/testing/model/strict internal/testing/model/txn internal/testing/imports internal/testing/links internal/testing/plants \
-	internal/redis/command internal/format/resp internal/redis/paged internal/redis/value \
-	jepsen/internal/report jepsen/onewriter jepsen/onewriter/model ring causal replica sortkey crdt $(addprefix vnode/internal/,changelog hints history indexes records tree view) \
-	vnode quorum handoff cluster/state)
+# A test's folder decides its tier. CONTRIBUTING.md describes the tiers.
+# The packages after the first have clusters in tests that can't move: these use unexported names, or are examples.
+INTEGRATION := ./tests/integration/... ./internal/member ./cmd/ringctl/internal/command ./cluster ./client/coord ./service \
+	./devcluster ./examples/... ./jepsen/internal/faultfs
+E2E := ./tests/e2e ./jepsen ./jepsen/everything ./jepsen/alarms ./jepsen/internal/clockshift ./jepsen/onewriter
+MODELS := ./internal/testing/model/...
 
-RACED = $$($(GO) list ./... | grep -vxF $(addprefix -e ,$(RACE_FREE)))
+# The race detector would find nothing in these unit tests, because they start no goroutines.
+SEQUENTIAL := $(addprefix ./,internal/testing/sim ring causal replica sortkey crdt vnode quorum handoff cluster/state \
+	$(addprefix vnode/internal/,changelog hints history indexes records tree view) \
+	internal/redis/command internal/format/resp internal/redis/paged internal/redis/value)
+# Nor in these, which test no code of the product in their own process.
+UNRACED := ./tests/smoke ./internal/testing/imports ./internal/testing/links ./internal/testing/plants ./jepsen/internal/report ./jepsen/onewriter/model
 
-# Under the race detector, each seed of the store's crash test takes most of a minute. So "test-all"
-# runs one of them with it, and all of them without it.
-STORE := $(MODULE)/storage/pebblestore
-STORE_SEEDS := TestCrashAtEverySync/seed_[1-9]
+# tested-except lists the packages that have tests, without those in the argument.
+tested-except = $$($(GO) list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | grep -vxF "$$($(GO) list $(1))")
+UNIT = $(call tested-except,$(INTEGRATION) $(E2E) $(MODELS))
+CONCURRENT = $(call tested-except,$(INTEGRATION) $(E2E) $(MODELS) $(SEQUENTIAL) $(UNRACED))
 
-# Tests of real processes mostly wait for them, so more run at once than there are cores.
+# Tests of clusters mostly wait for them, so more run at once than there are cores.
 PARALLEL := -parallel 8
-# On two slow cores that it shares with others, a package can come near Go's limit of ten minutes.
-# "make lint" runs go vet, so the tests leave it out.
-LONG := -timeout 20m -vet=off
-# Under the race detector, the clusters in one process starve each other: with four tests at once, requests miss their deadlines.
-RACE := -race -parallel 2 $(LONG)
-
-# all-tests runs the tests of the packages with goroutines under the race detector. Without the detector, it runs
-# those tests of the other packages, and of the store, that the argument selects. Three packages of real processes at
-# once would starve their clusters.
-define all-tests
-	failed=0; \
-	$(GO) test -p 2 $(PARALLEL) $(LONG) $(1) || failed=1; \
-	$(GO) test -tags clockshift ./internal/base/clock || failed=1; \
-	CGO_ENABLED=1 $(GO) test -p 3 $(RACE) -skip '$(STORE_SEEDS)' $(RACED) && exit $$failed
-endef
+# On two slow cores, a package can come near Go's limit of ten minutes. "make lint" runs go vet, so the tests leave it out.
+TEST := $(GO) test -timeout 20m -vet=off
+# The race detector needs cgo. The tag keeps Pebble from compiling a C library then, which ringd does not use.
+RACE := -race -tags pebblegozstd
+# Under the race detector, each seed of the store's crash test takes most of a minute. So only the first runs there.
+RACE_SKIP := -skip 'TestCrashAtEverySync/seed_[1-9]'
 
 .DEFAULT_GOAL := help
-.PHONY: help run build test test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-baseline bench-growth bench-members bench-strict bench-transactions bench-services bench-topics bench-redis sim jepsen one-writer operator sites soak
+.PHONY: test test-long integration race-unit race-clusters e2e nightly nightly-simulated nightly-faults plants older-releases
+.PHONY: help run build test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-baseline bench-growth bench-members bench-strict bench-transactions bench-services bench-topics bench-redis sim jepsen one-writer operator sites soak
 .PHONY: backup-test bench-backups
 .PHONY: lint lint-root $(addprefix lint-,$(MODULES)) lint-tags lint-python compat
 .PHONY: install dist manifests deploy-test systemd-test kube-test example-test openapi-test page-test redis-test queue-test redis-differential check-dist check-package check-image check-go-install
 
 help: ## show this text
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 run: build ## a cluster on this machine until Ctrl-C (NODES, DEV_DIR, BASE_PORT)
 	./bin/ringd dev --nodes $(NODES) --dir $(DEV_DIR) --base-port $(BASE_PORT)
 
-build: ## bin/ringd and bin/ringctl
+build: ## bin/ringd and bin/ringctl: static, like those of a release
 	$(GO) build $(STAMP) -o bin/ ./cmd/ringd ./cmd/ringctl
 
 install: ## ringd and ringctl, into ~/go/bin (GOBIN)
@@ -134,22 +134,61 @@ manifests: ## render deploy/kubernetes from the chart; needs helm
 			sed '/^$$/d; s|^# Source: |# Source: deploy/helm/|' >$(MANIFESTS)/$$name.yaml; \
 	done
 
-test: ## the tests that don't take long (PKG); some need root, to cut networks and to mount file systems
-	$(GO) test -short -p 4 $(PARALLEL) $(LONG) $(PKG)
+test: ## unit tests, five simulated runs, and one cluster of real processes; or the tests of PKG
+ifeq ($(origin PKG),file)
+	@$(TEST) -short $(PARALLEL) $(UNIT)
+	$(TEST) -run '^TestAllocations' ./internal/member
+	$(TEST) -tags clockshift ./internal/base/clock
+else
+	$(TEST) -short $(PARALLEL) $(PKG)
+endif
 
-test-all: ## all tests, those of packages with goroutines under the race detector
-	$(call all-tests,$(RACE_FREE) $(STORE))
+test-long: ## the exhaustive models, all fixed seeds of the simulation, and all rounds of the property tests
+	$(TEST) $(SEQUENTIAL) $(MODELS) ./storage/pebblestore
 
-test-rest: ## what "test-all" runs beyond "test"
-	long=$$($(GO) run ./internal/testing/proctest/longtests $(patsubst $(MODULE)/%,%,$(RACE_FREE) $(STORE))) || exit 1; \
-	$(call all-tests,$$long)
+integration: race-unit race-clusters ## under the race detector: clusters in one process, and unit tests with goroutines
 
-race: ## all tests of the packages with goroutines, under the race detector
-	CGO_ENABLED=1 $(GO) test $(RACE) $(RACED)
+race-unit: race-build
+	@CGO_ENABLED=1 $(TEST) $(RACE) $(RACE_SKIP) $(CONCURRENT)
 
-# race-build compiles the tests of "race", and neither links nor runs them.
+# Clusters miss their deadlines if they compete for the cores with a compiler, or with too many other clusters.
+race-clusters: race-build
+	CGO_ENABLED=1 $(TEST) $(RACE) -p 1 -parallel 4 $(INTEGRATION)
+
+# race-build compiles the tests of "integration" on all cores, and neither links nor runs them.
 race-build:
-	CGO_ENABLED=1 $(GO) list -race -test -export $(RACED) >/dev/null
+	@CGO_ENABLED=1 $(GO) list $(RACE) -test -export $(CONCURRENT) $(INTEGRATION) >/dev/null
+
+e2e: ## clusters of real processes; some tests need root, to cut networks and to mount file systems
+	$(TEST) -p 1 $(PARALLEL) $(E2E)
+
+# The simulation has no deadlines, so it takes the CPU time that the runs under faults leave.
+nightly: ## fresh seeds, planted bugs, older releases, other stores, the browser and job queues; needs root and .ci/install
+	$(MAKE) --keep-going older-releases bench-test page-test queue-test JOBS=300 QUEUES=bullmq-16,sidekiq STORES=ringd
+	$(MAKE) --keep-going --jobs 2 --output-sync=recurse nightly-faults nightly-simulated
+
+nightly-faults:
+	$(MAKE) jepsen WORKLOAD=register TIME=30s
+	$(MAKE) soak HOURS=0.17
+	$(MAKE) one-writer TIME=10m
+
+# Every tenth seed gets six further runs, so these are 512.
+nightly-simulated:
+	nice -n 19 $(MAKE) sim RUNS=320 ARGS=-sim.regressions=false
+	nice -n 19 $(MAKE) plants
+
+plants: ## check that the simulation finds planted bugs (ARGS=-sim.plants adds those that take minutes)
+	$(TEST) -tags nightly ./internal/testing/sim -count=1 -timeout 0 -run '^TestRunsFindPlants$$' $(ARGS)
+
+older-releases: ## upgrades and restores from the releases before the last; "e2e" has the last
+	$(TEST) -tags nightly ./jepsen/everything -count=1 $(PARALLEL) -run '^TestOlderReleases$$'
+
+test-all: test test-rest ## all Go tests of this module
+
+test-rest: test-long integration e2e plants older-releases
+
+race: RACE_SKIP :=
+race: integration
 
 stress: ## repeat tests while busy loops take the cores, until one fails (PKG, RUN=regexp, COUNT, LOAD)
 	@test "$(origin PKG)" != file || { echo "name the packages, as in: make stress PKG=./service"; exit 2; }
@@ -158,15 +197,15 @@ stress: ## repeat tests while busy loops take the cores, until one fails (PKG, R
 	set -x; $(GO) test -run '$(value RUN)' -count $(COUNT) -failfast -timeout 0 $(PARALLEL) $(PKG)
 
 everything: ## all features at once through each operation, such as a restore; prints the table
-	$(GO) test ./jepsen/everything -count=1 -v $(PARALLEL) $(LONG)
+	$(TEST) -tags nightly ./jepsen/everything -count=1 -v $(PARALLEL)
 
 lint: lint-root $(addprefix lint-,$(MODULES)) lint-tags compat lint-python ## gofumpt, go vet, staticcheck and go.mod tidy in all modules, compat, flake8 and mypy
 
 lint-root:
 	@echo "gofumpt -l ."; files=$$($(LINT) gofumpt -l .) || exit 1; \
 	if [ -n "$$files" ]; then echo "not formatted (gofumpt -w FILE does it):"; echo "$$files"; exit 1; fi
-	$(GO) vet ./...
-	$(LINT) staticcheck ./...
+	$(GO) vet -tags nightly ./...
+	$(LINT) staticcheck -tags nightly ./...
 	$(GO) mod tidy -diff
 	$(GO) mod verify
 
@@ -180,7 +219,7 @@ lint-tags:
 	$(LINT) staticcheck -tags clockshift ./internal/base/clock
 	$(GO) vet -tags seaweed ./jepsen/backups
 	$(LINT) staticcheck -tags seaweed ./jepsen/backups
-	staticcheck=$$($(LINT) -n staticcheck) && CGO_ENABLED=0 "$$staticcheck" -tests=false ./internal/base/memory
+	staticcheck=$$($(LINT) -n staticcheck) && CGO_ENABLED=1 "$$staticcheck" -tests=false ./internal/base/memory
 	staticcheck=$$($(LINT) -n staticcheck) && cd deploy && $(GO) vet -tags box ./... && "$$staticcheck" -tags box ./...
 
 lint-python:
@@ -281,10 +320,10 @@ check-go-install: ## go install from this clone's git URL, and use the programs;
 	deploy/check/go-install.sh
 
 redis-differential: ## a million random commands to three members and to redis-server, with equal replies (SEED)
-	$(GO) test ./internal/redis/differential -v -count=1 -timeout 0 -run '^TestCluster$$' -commands 500000 -seed $(SEED)
+	$(GO) test ./tests/integration/differential -v -count=1 -timeout 0 -run '^TestCluster$$' -commands 500000 -seed $(SEED)
 
 sim: ## simulated runs of the step machines, each decided by its seed (RUNS, SEED, KEYS, ARGS)
-	$(GO) test ./internal/testing/sim -run '^TestRuns$$' -count=1 -timeout 0 -v -sim.runs $(RUNS) -sim.seed $(SEED) -sim.workloads $(KEYS) -sim.workers 2 $(ARGS)
+	$(GO) test ./internal/testing/sim -run '^TestRuns$$' -count=1 -timeout 0 -v -sim.runs $(RUNS) -sim.seed $(SEED) -sim.workloads $(KEYS) $(ARGS)
 
 jepsen: ## one run under faults (WORKLOAD, NEMESIS, TIME, SEED); network faults need root
 	$(GO) run ./jepsen run --workload $(WORKLOAD) --nemesis $(NEMESIS) --time $(TIME) --seed $(SEED)
@@ -296,7 +335,7 @@ operator: ## linked sites under an operator's random commands, against a ledger 
 	$(GO) run ./jepsen one-writer --sites --time $(TIME) --seed $(SEED)
 
 backup-test: ## scheduled backups while members, the store and clocks fail (RUN=regexp of scenarios); needs SeaweedFS' weed
-	$(GO) test -tags seaweed ./jepsen/backups -count=1 -v -parallel 4 $(LONG) -run 'TestBackups/($(value RUN))'
+	$(TEST) -tags seaweed ./jepsen/backups -count=1 -v -parallel 4 -run 'TestBackups/($(value RUN))'
 
 sites: ## linked clusters, 80 ms apart: two runs under faults, and three measurements; needs root, takes twenty minutes
 	for scenario in faults islands delay cost copy; do $(GO) run ./jepsen sites $$scenario || exit 1; done

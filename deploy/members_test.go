@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -79,10 +78,9 @@ func (s *site) add(name string, args ...string) {
 		Host: fmt.Sprintf("127.0.0.%d", 2+len(s.members)), Output: s.t.Output(),
 	}
 	// Members have to know each other's ports before they start.
-	free, err := net.Listen("tcp", p.Host+":0")
+	free, err := process.FreeAddresses(p.Host, 1)
 	must(s.t, err)
-	p.At.GRPC = free.Addr().String()
-	must(s.t, free.Close())
+	p.At.GRPC = free[0]
 	for _, arg := range args {
 		if !strings.HasPrefix(arg, "--join=") {
 			p.Args = append(p.Args, s.rooted(arg))

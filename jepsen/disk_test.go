@@ -13,7 +13,6 @@ import (
 // TestDisks: a power failure loses nothing that was acknowledged. On disks that lied about their syncs
 // it does, and the checker finds that.
 func TestDisks(t *testing.T) {
-	proctest.Long(t)
 	if err := hosts.Available(); err != nil {
 		t.Skip(err)
 	}

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
@@ -20,7 +19,6 @@ var formingTries = flag.Int("forming-tries", 2, "number of tries of TestFormsOne
 // TestFormsOneCluster starts three members with the same list in --join, all at once or in some order. One of them is
 // killed at a random moment, and started again.
 func TestFormsOneCluster(t *testing.T) {
-	proctest.Long(t)
 	t.Parallel()
 	orders := [][]int{nil, {2, 1, 0}, {0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}}
 	for try := range *formingTries {
@@ -54,7 +52,6 @@ func TestFormsOneCluster(t *testing.T) {
 
 // TestFormsDespiteALateKill kills the first member that logs one of the last steps, which a random moment rarely hits.
 func TestFormsDespiteALateKill(t *testing.T) {
-	proctest.Long(t)
 	t.Parallel()
 	for name, step := range map[string]string{"joined": "before the partitions are assigned", "committed": "and the partitions are assigned"} {
 		t.Run(name, func(t *testing.T) {
@@ -82,7 +79,6 @@ func TestFormsDespiteALateKill(t *testing.T) {
 // TestFormsByName follows members whose --join is one name. At first the name is unknown, and then it stands for one
 // member only. Later a member loses its disk while the others are down.
 func TestFormsByName(t *testing.T) {
-	proctest.Long(t)
 	t.Parallel()
 	f := newFleet(t, 3, "--insecure", "--join", fleetAddr, "--bootstrap-wait", "0s")
 	const alone = `waiting for 3 storage members to form a cluster: found 1 ["m0"]`
@@ -111,7 +107,6 @@ func TestFormsByName(t *testing.T) {
 // TestAllAddressesChange kills all members, and starts them at new addresses, and then at each other's. A client that
 // has dialed their name follows them.
 func TestAllAddressesChange(t *testing.T) {
-	proctest.Long(t)
 	t.Parallel()
 	for version, prefix := range map[string]string{"IPv4": "10.77.0.", "IPv6": "fd77::"} {
 		t.Run(version, func(t *testing.T) {

@@ -12,7 +12,6 @@ import (
 // certificate without their addresses, a password for the admin, and other addresses at each start. Then it adds a fourth
 // member with the same flags.
 func TestFormsLikeAStatefulSet(t *testing.T) {
-	proctest.Long(t)
 	t.Parallel()
 	secrets := proctest.NewCA(t).MemberDir("m*", fleetName)
 	password := filepath.Join(secrets, "password")

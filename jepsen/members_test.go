@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -161,16 +160,13 @@ func (m *member) ringctl(args ...string) (int, []byte) {
 	if connect == nil {
 		connect = []string{"--addr", m.At.GRPC}
 	}
-	line := slices.Concat(m.Wrap, []string{proctest.Binary(m.t, "ringctl")}, connect, args)
-	out, err := exec.CommandContext(ctx, line[0], line[1:]...).CombinedOutput()
-	var exit *exec.ExitError
-	if ctx.Err() != nil || err != nil && !errors.As(err, &exit) {
-		m.t.Fatalf("ringctl %q by %s: %v\n%s", args, m.Name, errors.Join(ctx.Err(), err), out)
+	ringctl := proctest.NewCtl(m.t, connect...)
+	ringctl.Wrap = m.Wrap
+	r := ringctl.Run(ctx, args...)
+	if r.Code < 0 {
+		m.t.Fatalf("ringctl %q by %s: %v\n%s", args, m.Name, errors.Join(ctx.Err(), r.Err), r.Stdout)
 	}
-	if err != nil {
-		return exit.ExitCode(), out
-	}
-	return exitOK, out
+	return r.Code, []byte(r.Output())
 }
 
 // put writes a value, expects one of the exit codes, and returns how long it took.

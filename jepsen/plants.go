@@ -174,7 +174,7 @@ func (b *bench) hunt(ctx context.Context, p plants.Plant, o options, runs int, s
 // simulate runs the simulation with the bug. It returns in one line what was found, or "".
 func (b *bench) simulate(ctx context.Context, p plants.Plant) (string, error) {
 	out, failed, err := b.goTest(ctx, p, "./internal/testing/sim", "TestRuns", "-timeout", simulatedWithin.String(),
-		"-sim.runs", fmt.Sprint(simulatedRuns), "-sim.seed", fmt.Sprint(max(p.Simulated.Seed, 1)))
+		"-sim.workers", "1", "-sim.runs", fmt.Sprint(simulatedRuns), "-sim.seed", fmt.Sprint(max(p.Simulated.Seed, 1)))
 	if err != nil {
 		return "", err
 	}

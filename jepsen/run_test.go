@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -20,22 +19,10 @@ import (
 // runWithin limits a short run, with its start and its end.
 const runWithin = 5 * time.Minute
 
-var buildOnce struct {
-	sync.Once
-	out []byte
-	err error
-}
-
-// makeRun makes a run with this program. It builds the program once, in the folder of ringd, which proctest removes.
+// makeRun makes a run with this program.
 func makeRun(t *testing.T, ringd string, args ...string) (code int, out string, dir string) {
 	t.Helper()
-	program := filepath.Join(filepath.Dir(proctest.Binary(t, "ringd")), "jepsen")
-	buildOnce.Do(func() {
-		buildOnce.out, buildOnce.err = exec.Command("go", "build", "-o", program, ".").CombinedOutput()
-	})
-	if buildOnce.err != nil {
-		t.Fatalf("go build: %v\n%s", buildOnce.err, buildOnce.out)
-	}
+	program := filepath.Join(proctest.Build(t, "", "./jepsen"), "jepsen")
 	dir = filepath.Join(t.TempDir(), "run")
 	ctx, cancel := context.WithTimeout(context.Background(), runWithin)
 	defer cancel()
@@ -64,7 +51,6 @@ func noNamespaces(t *testing.T, pid int) {
 }
 
 func TestRunPasses(t *testing.T) {
-	proctest.Long(t)
 	if err := hosts.Available(); err != nil {
 		t.Skip(err)
 	}
@@ -106,7 +92,6 @@ exec %s $args
 `
 
 func TestRunFails(t *testing.T) {
-	proctest.Long(t)
 	path := filepath.Join(t.TempDir(), "ringd")
 	if err := os.WriteFile(path, fmt.Appendf(nil, forgetful, proctest.Binary(t, "ringd")), 0o755); err != nil {
 		t.Fatal(err)

@@ -24,7 +24,6 @@ scp() { local to=${!#}; cp "${@:1:$#-1}" "../${to/://}"; }
 
 // TestTenCommands runs the first two shell blocks of docs/security.md as they are written.
 func TestTenCommands(t *testing.T) {
-	proctest.Long(t)
 	page, err := os.ReadFile("../docs/security.md")
 	if err != nil {
 		t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 	"github.com/ringd/ringd"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/internal/testing/clustertest"
 )
 
 // subscribe returns a subscription whose member reaches all others.
@@ -169,13 +170,11 @@ func TestTopicsHearOnlyOfStoredChanges(t *testing.T) {
 
 func TestTopicsDoWithoutAnOlderMember(t *testing.T) {
 	ctx := patient(t)
-	mixed, err := devcluster.Start(ctx, devcluster.Config{Dir: t.TempDir(), Members: devcluster.Alike(2), Configure: func(c *ringd.Config) {
+	mixed := clustertest.Start(t, devcluster.Config{Members: devcluster.Alike(2), Configure: func(c *ringd.Config) {
 		if c.Name == "m1" {
 			c.WireMax = 6
 		}
 	}})
-	check(err)
-	defer mixed.Close()
 	c, err := client.Dial(ctx, mixed.Addresses()...)
 	check(err)
 	defer c.Close()

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -20,7 +19,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/internal/member"
+	"github.com/ringd/ringd/devcluster"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
@@ -34,23 +33,16 @@ func TestMain(m *testing.M) {
 	defer os.RemoveAll(dir)
 	ctx, cancel := context.WithTimeout(context.Background(), proctest.Within)
 	defer cancel()
-	var all []string
-	for i := range 3 {
-		c := member.DefaultConfig()
-		c.Name, c.Partitions, c.Logger = fmt.Sprint("m", i), 8, slog.New(slog.DiscardHandler)
-		c.DataDir, c.Listen, c.Gossip, c.HTTP = filepath.Join(dir, c.Name), "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
-		c.Bootstrap, c.Join = i == 0, all
-		started, err := member.Start(ctx, c)
-		orExit(err)
-		defer started.Close()
-		all = append(all, started.Endpoints().GRPC)
-	}
+	cluster, err := devcluster.Start(ctx, devcluster.Config{Dir: dir, Members: devcluster.Alike(3), Partitions: 8, Logger: slog.New(slog.DiscardHandler)})
+	orExit(err)
+	defer cluster.Close()
+	all := cluster.Addresses()
 	address = all[0]
 	orExit(wait.Poll(ctx, 20*time.Millisecond, func() error { return prepare(ctx, all) }))
 	m.Run()
 }
 
-// prepare commits the first ring and creates the bucket type. It succeeds once every member knows both.
+// prepare creates the bucket type. It succeeds once every member knows it.
 func prepare(ctx context.Context, all []string) error {
 	c, err := client.Dial(ctx, all...)
 	if err != nil {
@@ -58,10 +50,7 @@ func prepare(ctx context.Context, all []string) error {
 	}
 	defer c.Close()
 	s, err := c.Admin().Status(ctx, &ringdv1.StatusRequest{})
-	if err != nil || len(s.Members) < len(all) {
-		return errors.Join(errors.New("not all members have joined"), err)
-	}
-	if _, err := c.Admin().Commit(ctx, &ringdv1.CommitRequest{Epoch: s.Epoch}); err != nil {
+	if err != nil {
 		return err
 	}
 	err = c.BucketType("locks").CreateStrict(ctx)

@@ -4,8 +4,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -98,7 +96,6 @@ func TestCounterWhileMembersAreKilled(t *testing.T) {
 	if !*kill {
 		t.Skip("it builds and starts ringd: run it with -kill")
 	}
-	t.Cleanup(func() { _ = os.RemoveAll(filepath.Dir(proctest.Binary(t, "ringd"))) })
 	cluster := proctest.Start(t, 3)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*proctest.Within)
 	defer cancel()

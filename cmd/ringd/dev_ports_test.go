@@ -18,6 +18,13 @@ func TestDevAvoidsATakenRedisPort(t *testing.T) {
 	var log strings.Builder
 	m := site.newChild(0)
 	m.logs, m.sentinel = &lineWriter{to: &log}, "127.0.0.2:0"
-	mustSay(t, strings.Join(m.redisArgs(), " "), "--redis 127.0.0.1:0 --redis-sentinel 127.0.0.2:0")
-	mustSay(t, log.String(), taken.Addr().String(), "another port")
+	const want = "--redis 127.0.0.1:0 --redis-sentinel 127.0.0.2:0"
+	if got := strings.Join(m.redisArgs(), " "); got != want {
+		t.Errorf("the flags are %q, want %q", got, want)
+	}
+	for _, words := range []string{taken.Addr().String(), "another port"} {
+		if !strings.Contains(log.String(), words) {
+			t.Errorf("the log lacks %q: %s", words, &log)
+		}
+	}
 }

@@ -3,10 +3,10 @@
 package kubetest
 
 import (
+	"os"
 	"os/exec"
 	"path"
 	"runtime"
-	"strings"
 	"testing"
 
 	"github.com/ringd/ringd/deploy/box"
@@ -21,12 +21,7 @@ const (
 func (n *node) addImage(t *testing.T, name, source string) {
 	bin := t.TempDir()
 	build := exec.CommandContext(t.Context(), "go", "build", "-C", source, "-buildvcs=false", "-o", bin)
-	// The image has no C library. A release is built without cgo, but that would compile most packages again.
-	cgo, err := exec.Command("go", "env", "CGO_ENABLED").Output()
-	must(t, err)
-	if strings.TrimSpace(string(cgo)) == "1" {
-		build.Args = append(build.Args, "-ldflags=-w -linkmode=external -extldflags=-static")
-	}
+	build.Env = append(os.Environ(), "CGO_ENABLED=0") // the image has no C library
 	build.Args = append(build.Args, "./cmd/ringd", "./cmd/ringctl")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", build, err, out)

@@ -32,9 +32,10 @@ func releaseToChart(t *testing.T, c *cluster) {
 	c.check(t, 4)
 }
 
-// installRelease installs the last release from its manifests, and begins to write. Its Service has only gRPC.
+// installRelease installs the last release that had no chart from its manifests, and begins to write.
+// Its Service has only gRPC.
 func (c *cluster) installRelease(t *testing.T) {
-	source, err := released.Source(repository, released.Last)
+	source, err := released.Source(repository, released.Sites)
 	if errors.Is(err, released.ErrNoHistory) {
 		t.Skip(err)
 	}

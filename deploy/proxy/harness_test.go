@@ -104,10 +104,9 @@ func awaitServing(t *testing.T, m *process.Process) {
 }
 
 func freeAddress(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	free, err := process.FreeAddresses("127.0.0.1", 1)
 	must(t, err)
-	must(t, l.Close())
-	return l.Addr().String()
+	return free[0]
 }
 
 // balancer is nginx or HAProxy.

@@ -20,7 +20,7 @@ import (
 )
 
 // Most tests of this package are about time or faults, so they run on a fake clock and on the fake store of this file.
-// Those in cluster_test.go have members.
+// Those in tests/integration have members.
 
 var (
 	testSource  = Source{Type: "t", Feed: replica.Feed{ID: 1, Retention: 24 * time.Hour}, Partitions: 64}

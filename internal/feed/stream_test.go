@@ -220,3 +220,10 @@ func TestReaderThatClosesItsSideLeavesWithItsPositions(t *testing.T) {
 		}
 	})
 }
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

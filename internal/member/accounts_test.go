@@ -25,7 +25,6 @@ func startIsRefused(t *testing.T, c Config, words string) {
 
 // A cluster without TLS gets accounts step by step. Each step that comes too early is refused.
 func TestSwitchAccountsOn(t *testing.T) {
-	proctest.Long(t)
 	t.Parallel()
 	ctx, ca := t.Context(), proctest.NewCA(t)
 	config := configOf(t, "a")
@@ -59,7 +58,6 @@ func TestSwitchAccountsOn(t *testing.T) {
 
 // A member that other hosts can reach runs only with accounts, or with --insecure.
 func TestExposedMemberNeedsAccounts(t *testing.T) {
-	proctest.Long(t)
 	t.Parallel()
 	ca := proctest.NewCA(t)
 	config := securedConfig(t, ca, "a")
@@ -89,7 +87,6 @@ func TestExposedMemberNeedsAccounts(t *testing.T) {
 
 // A gateway asks for the agreed state only once a second. Still, it has a change as soon as the change is acknowledged.
 func TestAccountsReachAGatewayAtOnce(t *testing.T) {
-	proctest.Long(t)
 	t.Parallel()
 	s := startSecured(t)
 	config := securedConfig(t, s.ca, "gateway", s.Endpoints().GRPC)

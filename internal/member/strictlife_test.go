@@ -11,7 +11,6 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -32,7 +31,6 @@ func startSweeping(t *testing.T) []*Member {
 
 // Strict keys keep their values and versions while a member joins, one leaves, and one is rebuilt.
 func TestStrictKeysSurviveChangesOfOwners(t *testing.T) {
-	proctest.Long(t)
 	t.Parallel()
 	members := startSweeping(t)
 	a, b, leaver := members[0], members[1], members[2]
@@ -73,7 +71,6 @@ func TestStrictKeysSurviveChangesOfOwners(t *testing.T) {
 
 // The record of a deleted or expired strict key is finally removed at all owners. The key's next version is still higher.
 func TestStrictKeysAreForgotten(t *testing.T) {
-	proctest.Long(t)
 	t.Parallel()
 	members := startSweeping(t)
 	c, a := &testCluster{members: members}, members[0]

@@ -58,7 +58,6 @@ var scenarios = []scenario{
 
 // TestAlarms raises each alarm by causing its problem, and clears it by mending the problem.
 func TestAlarms(t *testing.T) {
-	proctest.Long(t)
 	t.Run("runbook", runbookIsCovered)
 
 	// t.Parallel would start the scenarios in any order, and the longest might be the last.

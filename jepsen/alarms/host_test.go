@@ -2,7 +2,6 @@ package alarms
 
 import (
 	"context"
-	"os/exec"
 	"path/filepath"
 	"time"
 
@@ -50,10 +49,7 @@ func unreadAnswers(t *trial) {
 }
 
 func wrongClock(t *trial) {
-	program := filepath.Join(t.TempDir(), "ringd")
-	if out, err := exec.Command("go", "build", "-tags", clockshift.Tag, "-o", program, "github.com/ringd/ringd/cmd/ringd").CombinedOutput(); err != nil {
-		t.Fatalf("go build: %v\n%s", err, out)
-	}
+	program := filepath.Join(proctest.Build(t.T, clockshift.Tag, "./cmd/ringd"), "ringd")
 	clock, err := clockshift.New(filepath.Join(t.TempDir(), "offset"))
 	check(t.T, err)
 	t.Cleanup(func() { _ = clock.Close() })

@@ -4,7 +4,6 @@ package backups
 
 import (
 	"flag"
-	"os/exec"
 	"testing"
 	"time"
 
@@ -57,10 +56,7 @@ func TestBackups(t *testing.T) {
 	}
 	programs := *built
 	if programs == "" {
-		programs = t.TempDir()
-		if out, err := exec.Command("go", "build", "-tags", clockshift.Tag, "-o", programs, "../../cmd/ringd", "../../cmd/ringctl").CombinedOutput(); err != nil {
-			t.Fatalf("go build: %v\n%s", err, out)
-		}
+		programs = proctest.Build(t, clockshift.Tag, "./cmd/ringd", "./cmd/ringctl")
 	}
 	shared := startStore(t)
 	for _, s := range scenarios {

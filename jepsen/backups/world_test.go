@@ -3,10 +3,8 @@
 package backups
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -80,12 +78,7 @@ func newWorld(t *testing.T, programs string, store *seaweed.Server) *world {
 			// A member has an address of its own, so that no connection takes its ports while it is down.
 			proctest.Host(fmt.Sprintf("127.0.52.%d", i+1)), proctest.Args(to...), proctest.Args("--backup-key-file", keyFile, "--alarm-patience", "0.05")))
 	}
-	w.Members[0].Start("--bootstrap", "--replicas", "3", "--partitions", fmt.Sprint(partitions))
-	for _, m := range w.Members[1:] {
-		m.Start("--join", w.Members[0].At.GRPC)
-	}
-	w.Commit()
-	w.WaitServing()
+	w.Bootstrap(partitions)
 	w.checker = checker{target: w.newTarget(), seen: make(map[int]*backup), spoiled: make(map[int]bool)}
 
 	var writing sync.WaitGroup
@@ -111,10 +104,8 @@ type target struct {
 
 func (w *world) newTarget() target {
 	m := proctest.New(w.t, "target", w.t.TempDir(), w.ringd())
-	m.Start("--bootstrap", "--replicas", "1", "--partitions", fmt.Sprint(partitions))
 	c := proctest.Of(w.t, m)
-	c.Commit()
-	c.WaitServing()
+	c.Bootstrap(partitions)
 	return target{m.At.GRPC, c.Client()}
 }
 
@@ -150,14 +141,11 @@ func (w *world) must(err error) {
 func (w *world) ctl(args ...string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(w.t.Context(), patiently.Within)
 	defer cancel()
-	var stderr bytes.Buffer
-	cmd := exec.CommandContext(ctx, filepath.Join(w.programs, "ringctl"), args...)
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
-	if err != nil {
-		err = fmt.Errorf("ringctl %s: %w\n%s", strings.Join(args, " "), err, &stderr)
+	r := proctest.Ctl{Program: filepath.Join(w.programs, "ringctl")}.Run(ctx, args...)
+	if r.Err != nil {
+		return []byte(r.Stdout), fmt.Errorf("ringctl %s: %w", strings.Join(args, " "), r.Err)
 	}
-	return out, err
+	return []byte(r.Stdout), nil
 }
 
 func (w *world) mustCtl(args ...string) {

@@ -1,4 +1,4 @@
-// Package everything has only a test. It looks for faults where two features meet.
+// Package everything has only tests. They look for faults where two features meet.
 //
 // TestEverything starts a secured cluster of real processes for each operation, such as a restore or an upgrade. It uses
 // all features at once, carries out the operation, and then demands that each feature still has its data and still
@@ -11,5 +11,6 @@
 // writes all the time, and demand that no request fails. The subtests "upgrade of sites" upgrade two linked sites one by one,
 // and demand that writes go on travelling both ways.
 //
+// TestEverything upgrades from the last release. TestOlderReleases, which needs the build tag nightly, does so from the others.
 // The operations with an earlier release build it from the git history, and are skipped in a clone without that history.
 package everything

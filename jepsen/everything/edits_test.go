@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/testing/released"
 )
 
 // edits checks inserts, writes that need a value to exist, batches of deletions, and patches. They work on values that an
@@ -28,7 +29,7 @@ func (e edits) check(ctx context.Context) error {
 	if _, err := e.has(ctx, kept, "eggs"); err != nil {
 		return err
 	}
-	if e.w.hasEarlierRelease() {
+	if e.w.hasMemberBefore(released.Transactions) {
 		return e.checkNotIgnored(ctx)
 	}
 	key, _, err := e.bucket().Insert(ctx, "new/", []byte("first"), once)

@@ -12,38 +12,40 @@ import (
 	"text/tabwriter"
 
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/released"
 )
 
 func TestMain(m *testing.M) { proctest.Main(m) }
 
 func TestEverything(t *testing.T) {
-	proctest.Long(t)
 	programs := build(t)
-	var results table
+	testUpgrades(t, programs, released.Last)
+	testOperations(t, programs, slices.Concat(operations, operationsFrom(released.Last)))
+}
+
+// testUpgrades begins the subtests that upgrade clusters of an earlier release while clients work.
+func testUpgrades(t *testing.T, programs programs, from string) {
+	run := func(name string, test func(*testing.T)) {
+		t.Run(name+", from "+from, func(t *testing.T) {
+			t.Parallel()
+			test(t)
+		})
+	}
+	run("upgrade under load, TLS", func(t *testing.T) { upgradeUnderLoad(t, programs, from, true) })
+	if from == released.StrictKeys {
+		// This release has neither sites nor Redis keys.
+		run("upgrade under load", func(t *testing.T) { upgradeUnderLoad(t, programs, from, false) })
+		return
+	}
+	run("upgrade of sites, the dialling one first", func(t *testing.T) { upgradeSites(t, programs, from, true) })
+	run("upgrade of sites, the dialled one first", func(t *testing.T) { upgradeSites(t, programs, from, false) })
+	run("Redis transactions of two releases", func(t *testing.T) { killDuringMultis(t, programs, from) })
+}
+
+// testOperations begins a subtest for each operation, and logs the table of their results at the end.
+func testOperations(t *testing.T, programs programs, operations []operation) {
+	results := table{operations: operations}
 	t.Cleanup(func() { t.Logf("\n%s", &results) })
-	for _, u := range []struct {
-		name, from string
-		withTLS    bool
-	}{
-		{"upgrade under load, TLS", lastRelease, true},
-		{"upgrade under load from an older release", olderRelease, false},
-		{"upgrade under load from an older release, TLS", olderRelease, true},
-	} {
-		t.Run(u.name, func(t *testing.T) {
-			t.Parallel()
-			upgradeUnderLoad(t, programs, u.from, u.withTLS)
-		})
-	}
-	for name, isDiallerFirst := range map[string]bool{"upgrade of sites, the dialling one first": true, "upgrade of sites, the dialled one first": false} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			upgradeSites(t, programs, isDiallerFirst)
-		})
-	}
-	t.Run("Redis transactions of two releases", func(t *testing.T) {
-		t.Parallel()
-		killDuringMultis(t, programs)
-	})
 	// Each of these clusters uses all features at once. More of them would keep each other from answering in time.
 	places := make(chan struct{}, 2*runtime.GOMAXPROCS(0))
 	for _, op := range operations {
@@ -51,11 +53,7 @@ func TestEverything(t *testing.T) {
 			t.Parallel()
 			places <- struct{}{}
 			t.Cleanup(func() { <-places })
-			first := programs.present
-			if op.beginsAt != "" {
-				first = programs.of(t, op.beginsAt)
-			}
-			w := newWorld(t, first, programs.present, op.beginsAt != olderRelease)
+			w := newWorld(t, programs, op.beginsAt)
 			w.mustAll("storing", usage.store)
 			op.run(w)
 			w.beginNewFeatures()
@@ -102,7 +100,8 @@ func (w *world) mustAll(when string, step func(usage, context.Context) error) {
 
 // table has the result of each feature after each operation.
 type table struct {
-	cells sync.Map // from the names of an operation and a feature
+	operations []operation
+	cells      sync.Map // from the names of an operation and a feature
 }
 
 func (t *table) set(operation, feature, cell string) {
@@ -120,7 +119,7 @@ func (t *table) String() string {
 	}
 	line(head)
 	line(slices.Repeat([]string{"---"}, len(head)))
-	for _, op := range operations {
+	for _, op := range t.operations {
 		cells := []string{op.name}
 		for _, f := range features {
 			cell, _ := t.cells.LoadOrStore([2]string{op.name, f.name}, "")

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/testing/released"
 )
 
 // feature is one thing that users do with ringd, in a bucket of its own.
@@ -20,11 +21,10 @@ type feature struct {
 	grantType string
 	// copySuffix ends the name of a copy of the bucket, if "-copy" can't.
 	copySuffix string
-	// isNew says that olderRelease lacks the feature. If an operation begins there, the use begins after it.
-	isNew bool
-	// isUnreleased is isNew for lastRelease too.
-	isUnreleased bool
-	use          func(*place) usage
+	// since is the release that has brought the feature, unless all have it. If an operation begins at an older release, the
+	// use begins after the operation.
+	since string
+	use   func(*place) usage
 }
 
 // Most features have the same names for their buckets and keys, so that the test notices if they are mixed up.
@@ -52,12 +52,12 @@ var features = []feature{
 	{name: "event ids", bucketType: "returns", bucket: "shop", create: "--feed --sloppy=false", use: useFeedOverHTTP("")},
 	{name: "timers", bucketType: "services", bucket: "accounts", grantType: "calls", use: useAccounts},
 	{name: "merging", bucketType: "service-maps", bucket: "carts", grantType: "calls", use: useCarts},
-	{name: "collections", bucketType: "history", bucket: "shop", create: "--separator / --feed --sloppy=false", isNew: true, use: useCollections},
-	{name: "strict collections", bucketType: "ledgers", bucket: "shop", create: "--separator / --strict", isNew: true, use: useCollections},
-	{name: "indexes", bucketType: "people", bucket: "shop", create: "--index city --sloppy=false", isNew: true, use: useIndexes},
-	{name: "strict indexes", bucketType: "citizens", bucket: "shop", create: "--index city --strict", isNew: true, use: useIndexes},
-	{name: "redis", bucketType: "redis", bucket: "1", copySuffix: "0", isNew: true, use: useRedis},
-	{name: "large redis keys", bucketType: "redis", bucket: "1", copySuffix: "0", isUnreleased: true, use: useLargeRedisKeys},
+	{name: "collections", bucketType: "history", bucket: "shop", create: "--separator / --feed --sloppy=false", since: released.Sites, use: useCollections},
+	{name: "strict collections", bucketType: "ledgers", bucket: "shop", create: "--separator / --strict", since: released.Sites, use: useCollections},
+	{name: "indexes", bucketType: "people", bucket: "shop", create: "--index city --sloppy=false", since: released.Sites, use: useIndexes},
+	{name: "strict indexes", bucketType: "citizens", bucket: "shop", create: "--index city --strict", since: released.Sites, use: useIndexes},
+	{name: "redis", bucketType: "redis", bucket: "1", copySuffix: "0", since: released.Sites, use: useRedis},
+	{name: "large redis keys", bucketType: "redis", bucket: "1", copySuffix: "0", since: released.Transactions, use: useLargeRedisKeys},
 	{name: "users", bucketType: "default", bucket: usersBucket, use: useUsers},
 }
 
@@ -85,10 +85,10 @@ const kept, used = "kept", "used"
 
 var once = client.Deliver(client.ExactlyOnce)
 
-// delivery takes turns between the default and exactly once: each acknowledged write must take effect once. Members of the
-// last release only promise that with exactly-once delivery.
+// delivery takes turns between the default and exactly once: each acknowledged write must take effect once. Members of
+// older releases only promise that with exactly-once delivery.
 func (p *place) delivery() client.WriteOption {
-	if p.w.hadLastRelease || p.writes.Add(1)%2 == 0 {
+	if p.w.beganBefore(released.Transactions) || p.writes.Add(1)%2 == 0 {
 		return once
 	}
 	return client.Deliver(client.AtLeastOnce)

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/testing/released"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
@@ -43,7 +44,7 @@ func (x idempotent) check(ctx context.Context) error {
 		Value: []byte("9"), Context: read.Context, IfMatch: true,
 		RequestId: []byte(rand.Text() + rand.Text()), Options: &ringdv1.WriteOptions{Delivery: ringdv1.Delivery_DELIVERY_EXACTLY_ONCE},
 	}
-	if x.w.hasEarlierRelease() {
+	if x.w.hasMemberBefore(released.Transactions) {
 		_, err := x.send(ctx, put, codes.InvalidArgument) // by old and by upgraded members
 		return err
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -36,18 +35,22 @@ var operations = []operation{
 	{name: "restore --bucket", run: restoreDeleted("--bucket")},
 	{name: "restore --bucket-type", run: restoreDeleted("--bucket-type")},
 	{name: "restore --into", run: restoreAsCopies},
-	{name: "restore of the last release's backup", run: restoreLostCluster, beginsAt: lastRelease},
-	{name: "restore of an older release's backup", run: restoreLostCluster, beginsAt: olderRelease},
 	{name: "move to a new site", run: moveToNewSite},
 	{name: "restart", run: restartAll},
 	{name: "join", run: join},
 	{name: "leave", run: leave},
 	{name: "rebuild", run: rebuild},
-	{name: "rolling upgrade", run: upgrade, beginsAt: lastRelease},
-	{name: "rolling upgrade from an older release", run: upgrade, beginsAt: olderRelease},
 	{name: "clock ahead", run: wrongClock(2 * time.Hour)},
 	{name: "clock behind", run: wrongClock(-2 * time.Hour)},
 	{name: "revoked grant", run: revokeGrants},
+}
+
+// operationsFrom returns the operations that begin at an earlier release.
+func operationsFrom(commit string) []operation {
+	return []operation{
+		{name: "restore of a backup of " + commit, run: restoreLostCluster, beginsAt: commit},
+		{name: "rolling upgrade from " + commit, run: upgrade, beginsAt: commit},
+	}
 }
 
 // backUp returns a directory with a full backup and one of changes. The features are in use between the two and
@@ -124,7 +127,7 @@ func resumeRestore(w *world) {
 	dir := w.backUp()
 	w.lose()
 	w.agree("bucket-type", "create", slowType, "--request-rate", "1")
-	restore := exec.CommandContext(w.t.Context(), w.release.program("ringctl"), w.ctlArgs("restore", dir)...)
+	restore := w.release.ctl(w.Cluster).Command(w.t.Context(), "restore", dir)
 	w.must(restore.Start())
 	wait.For(w.t, "the restore to record its progress", func(context.Context) error {
 		_, err := os.Stat(filepath.Join(dir, ".ringctl-restore"))

@@ -1,9 +1,7 @@
 package everything
 
 import (
-	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -17,11 +15,6 @@ import (
 )
 
 const (
-	lastRelease  = released.Last
-	olderRelease = released.Older
-)
-
-const (
 	moduleRoot  = "../.."
 	shopPackage = "./jepsen/everything/shop"
 )
@@ -31,6 +24,13 @@ type release string
 
 func (r release) program(name string) string { return filepath.Join(string(r), name) }
 
+// ctl returns the release's ringctl for the administrator of a cluster.
+func (r release) ctl(c *proctest.Cluster) proctest.Ctl {
+	ctl := c.Ctl()
+	ctl.Program = r.program("ringctl")
+	return ctl
+}
+
 // programs has the present source and the earlier releases, built.
 type programs struct {
 	present release
@@ -39,13 +39,9 @@ type programs struct {
 
 // build builds the present source. An earlier release is built when the first operation needs it.
 func build(t *testing.T) programs {
-	proctest.DependOnSources(t)
-	present := t.TempDir()
-	if _, err := run(moduleRoot, nil, "go", "build", "-tags", clockshift.Tag, "-o", present, shopPackage, "./cmd/ringctl"); err != nil {
-		t.Fatal(err)
-	}
+	present := proctest.Build(t, clockshift.Tag, shopPackage, "./cmd/ringctl")
 	p := programs{release(present), make(map[string]func() (release, error))}
-	for _, commit := range []string{lastRelease, olderRelease} {
+	for _, commit := range released.All {
 		into := t.TempDir()
 		p.earlier[commit] = sync.OnceValues(func() (release, error) { return release(into), buildRelease(commit, into) })
 	}
@@ -81,29 +77,12 @@ func buildRelease(commit, into string) error {
 	if err := os.WriteFile(overlayFile, overlay, 0o600); err != nil {
 		return err
 	}
-	_, err = run(source, nil, "go", "build", "-buildvcs=false", "-overlay", overlayFile, "-o", into, shopPackage, "./cmd/ringctl")
-	return err
-}
-
-// run runs a program in a directory, and returns its standard output.
-func run(dir string, stdin []byte, program string, args ...string) ([]byte, error) {
-	var stderr bytes.Buffer
-	cmd := exec.Command(program, args...)
-	cmd.Dir, cmd.Stdin, cmd.Stderr = dir, bytes.NewReader(stdin), &stderr
-	out, err := cmd.Output()
-	if err != nil {
-		err = fmt.Errorf("%s: %w\n%s", cmd, err, &stderr)
+	cmd := exec.Command("go", "build", "-C", source, "-buildvcs=false", "-ldflags=-w", "-overlay", overlayFile, "-o", into, shopPackage, "./cmd/ringctl")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w\n%s", cmd, err, out)
 	}
-	return out, err
+	return nil
 }
 
 // exitPrecondition is the exit code of ringctl for a failed precondition.
 const exitPrecondition = 6
-
-// exitCode returns the exit code in an error of run, or 0 if it has none.
-func exitCode(err error) int {
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-		return exit.ExitCode()
-	}
-	return 0
-}

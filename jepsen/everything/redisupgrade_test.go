@@ -47,11 +47,10 @@ func (y *tally) increment(ctx context.Context, t *testing.T, conn *grpc.ClientCo
 	return nil
 }
 
-// killDuringMultis has two members of the last release and two of this one run transactions on the same keys. It kills a member of
+// killDuringMultis has two members of an earlier release and two of this one run transactions on the same keys. It kills a member of
 // each release while that has locks, and has a member of the other release settle them.
-func killDuringMultis(t *testing.T, programs programs) {
-	host := fmt.Sprintf("127.%d.%d.1", 1+rand.IntN(254), rand.IntN(256)) // as in upgradeUnderLoad
-	c := proctest.StartPartitioned(t, 4, 8, proctest.Program(programs.of(t, lastRelease).program("shop")), proctest.Host(host), proctest.Args("--memory", "512MiB"))
+func killDuringMultis(t *testing.T, programs programs, from string) {
+	c := proctest.StartPartitioned(t, 4, 8, proctest.Program(programs.of(t, from).program("shop")), proctest.OwnHost(), proctest.Args("--memory", "512MiB"))
 	for _, m := range c.Members[2:] {
 		m.Stop()
 		startAs(m, programs.present.program("shop"))

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -25,9 +24,7 @@ type upgradingSite struct {
 
 func (s *upgradingSite) ctl(args ...string) {
 	s.t.Helper()
-	if _, err := run("", nil, s.release.program("ringctl"), append([]string{"--addr", s.Addrs()[0], "--timeout", proctest.Within.String()}, args...)...); err != nil {
-		s.t.Fatal(err)
-	}
+	s.release.ctl(s.Cluster).Must(s.t, args...)
 }
 
 func (s *upgradingSite) bucket(bucketType string) *client.Bucket {
@@ -55,13 +52,12 @@ type upgradingSites struct {
 	round  int
 }
 
-// upgradeSites upgrades two linked sites of the last release one after the other. At each stage, all kinds of types travel in
+// upgradeSites upgrades two linked sites of an earlier release one after the other. At each stage, all kinds of types travel in
 // both directions, whether they were linked before or are linked then.
-func upgradeSites(t *testing.T, programs programs, isDiallerFirst bool) {
-	last := programs.of(t, lastRelease)
+func upgradeSites(t *testing.T, programs programs, from string, isDiallerFirst bool) {
+	last := programs.of(t, from)
 	start := func(name string, partitions int) *upgradingSite {
-		host := fmt.Sprintf("127.%d.%d.1", 1+rand.IntN(254), rand.IntN(256)) // as in upgradeUnderLoad
-		c := proctest.StartPartitioned(t, 1, partitions, proctest.Program(last.program("shop")), proctest.Host(host), proctest.Args("--memory", "512MiB"))
+		c := proctest.StartPartitioned(t, 1, partitions, proctest.Program(last.program("shop")), proctest.OwnHost(), proctest.Args("--memory", "512MiB"))
 		return &upgradingSite{t, name, c, last, c.Client()}
 	}
 	u := &upgradingSites{

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/testing/released"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
@@ -35,7 +36,7 @@ func (x transactions) check(ctx context.Context) error {
 	if _, err := x.has(ctx, kept, "open"); err != nil {
 		return err
 	}
-	if x.w.hasEarlierRelease() {
+	if x.w.hasMemberBefore(released.Transactions) {
 		return x.checkRefused(ctx)
 	}
 	// Members learn only after a moment that the last of them is upgraded.

@@ -19,6 +19,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/released"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
@@ -35,9 +36,7 @@ const (
 // reads and writes all the time. No request may fail, and no acknowledged write may be lost.
 func upgradeUnderLoad(t *testing.T, programs programs, from string, withTLS bool) {
 	last, present := programs.of(t, from).program("shop"), programs.present.program("shop")
-	// The members keep their ports across the upgrade. On an address of their own, no other test can take a port meanwhile.
-	host := fmt.Sprintf("127.%d.%d.1", 1+rand.IntN(254), rand.IntN(256))
-	options := []proctest.Option{proctest.Program(last), proctest.Host(host), proctest.Args("--memory", "512MiB")}
+	options := []proctest.Option{proctest.Program(last), proctest.OwnHost(), proctest.Args("--memory", "512MiB")}
 	if withTLS {
 		options = append(options, proctest.TLS(proctest.NewCA(t)))
 	}
@@ -49,7 +48,7 @@ func upgradeUnderLoad(t *testing.T, programs programs, from string, withTLS bool
 		load.goesOn(t, "while "+m.Name+" is away")
 		startAs(m, program)
 		c.WaitServing()
-		wait.For(t, "a repair", func(context.Context) error { return repairCluster(programs, c) })
+		wait.For(t, "a repair", func(context.Context) error { return c.Ctl().Run(t.Context(), "repair").Err })
 		load.goesOn(t, "after "+m.Name+" is back")
 	}
 	// Until the last member is upgraded, going back needs no preparation.
@@ -61,7 +60,7 @@ func upgradeUnderLoad(t *testing.T, programs programs, from string, withTLS bool
 	load.stop()
 	load.checkAll(t, "after the upgrade")
 	load.start(t)
-	if from == olderRelease {
+	if from == released.StrictKeys {
 		goBackToDenseTrees(t, last, present, c, load)
 	} else {
 		for _, m := range c.Members {
@@ -70,9 +69,7 @@ func upgradeUnderLoad(t *testing.T, programs programs, from string, withTLS bool
 	}
 	load.stop()
 	// The check fails if it finds an entry missing.
-	if err := repairCluster(programs, c, "verify"); err != nil {
-		t.Fatalf("the hash trees after going back: %v", err)
-	}
+	c.Ctl().Must(t, "repair", "verify")
 	load.checkAll(t, "after going back")
 	writes, slowest := int64(0), time.Duration(0)
 	for _, w := range load.writers {
@@ -81,7 +78,7 @@ func upgradeUnderLoad(t *testing.T, programs programs, from string, withTLS bool
 	t.Logf("%d writes; the slowest read and write took %v together", writes, slowest)
 }
 
-// goBackToDenseTrees takes an upgraded cluster back to olderRelease, member by member, as docs/upgrading.md says.
+// goBackToDenseTrees takes an upgraded cluster back to released.StrictKeys, member by member, as docs/upgrading.md says.
 func goBackToDenseTrees(t *testing.T, last, present string, c *proctest.Cluster, load *steadyLoad) {
 	for _, m := range c.Members {
 		m.Stop()
@@ -102,15 +99,6 @@ func goBackToDenseTrees(t *testing.T, last, present string, c *proctest.Cluster,
 func startAs(m *proctest.Process, program string, args ...string) {
 	m.Program = program
 	m.Start(append(args, "--listen", m.At.GRPC, "--gossip", m.At.Gossip, "--http", m.At.HTTP)...)
-}
-
-// repairCluster runs "ringctl repair" with these arguments.
-func repairCluster(programs programs, c *proctest.Cluster, args ...string) error {
-	args = append([]string{"--addr", strings.Join(c.Addrs(), ","), "--tls-dir", c.Members[0].ClientTLSDir, "repair"}, args...)
-	if said, err := run("", nil, programs.present.program("ringctl"), args...); err != nil {
-		return fmt.Errorf("%w\n%s", err, said)
-	}
-	return nil
 }
 
 // steadyLoad is the writers of an upgrade.

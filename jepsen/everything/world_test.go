@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/released"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/jepsen/internal/clockshift"
 )
@@ -42,19 +43,24 @@ type world struct {
 	usesCopies bool
 	// isAnotherCluster says that the first cluster was lost. Readers of feeds may then be told to begin anew.
 	isAnotherCluster bool
-	hadLastRelease   bool
+	// beganAt is the earlier release that the cluster ran at first, if any.
+	beganAt string
 }
 
-// newWorld starts three members of the release first, and creates the bucket types and accounts for its features.
-func newWorld(t *testing.T, first, present release, hasNewFeatures bool) *world {
-	w := &world{t: t, release: first, present: present, hadLastRelease: first != present, ca: proctest.NewCA(t), clocks: map[string]*clockshift.Clock{}}
+// newWorld starts three members, and creates the bucket types and accounts for their features. They run the release
+// beginsAt, or the present source if that is empty.
+func newWorld(t *testing.T, programs programs, beginsAt string) *world {
+	w := &world{t: t, release: programs.present, present: programs.present, beganAt: beginsAt, ca: proctest.NewCA(t), clocks: map[string]*clockshift.Clock{}}
+	if beginsAt != "" {
+		w.release = programs.of(t, beginsAt)
+	}
 	w.passwordFile = filepath.Join(t.TempDir(), "password")
 	w.must(os.WriteFile(w.passwordFile, []byte(password), 0o600))
 	w.startCluster(3, 8)
 	w.createAccounts()
 	w.places, w.usages = make([]*place, len(features)), make([]usage, len(features))
 	for i, f := range features {
-		if (!f.isNew || hasNewFeatures) && (!f.isUnreleased || first == present) {
+		if f.since == "" || !w.beganBefore(f.since) {
 			w.setUp(i)
 		}
 	}
@@ -91,9 +97,15 @@ func (w *world) beginNewFeatures() {
 	}
 }
 
-// hasEarlierRelease reports whether a member has yet to be upgraded.
-func (w *world) hasEarlierRelease() bool {
-	return slices.ContainsFunc(w.Members, func(m *proctest.Process) bool { return m.Program != w.present.program("shop") })
+// beganBefore reports whether the cluster at first ran a release that is older than the given one.
+func (w *world) beganBefore(commit string) bool {
+	return w.beganAt != "" && released.Before(w.beganAt, commit)
+}
+
+// hasMemberBefore reports whether a member still runs a release that is older than the given one.
+func (w *world) hasMemberBefore(commit string) bool {
+	isOld := func(m *proctest.Process) bool { return m.Program != w.present.program("shop") }
+	return w.beganBefore(commit) && slices.ContainsFunc(w.Members, isOld)
 }
 
 func (w *world) must(err error) {
@@ -106,13 +118,10 @@ func (w *world) must(err error) {
 // startCluster starts a new, empty cluster. The flags are for its founder.
 func (w *world) startCluster(members, partitions int, flags ...string) {
 	w.Cluster = proctest.Of(w.t)
-	first := w.newMember()
-	first.Start(append(flags, "--bootstrap", "--replicas", "3", "--partitions", fmt.Sprint(partitions), "--admin-password-file", w.passwordFile)...)
-	for range members - 1 {
-		w.newMember().Start("--join", first.At.GRPC)
+	for range members {
+		w.newMember()
 	}
-	w.Commit()
-	w.WaitServing()
+	w.Bootstrap(partitions, append(flags, "--admin-password-file", w.passwordFile)...)
 }
 
 // newMember adds a member with a clock of its own, and does not start it.
@@ -145,17 +154,12 @@ func (w *world) connect() {
 	}
 }
 
-// ctlArgs returns the arguments with which ringctl runs a command as the administrator.
-func (w *world) ctlArgs(args ...string) []string {
-	return slices.Concat([]string{"--addr", strings.Join(w.Addrs(), ","), "--tls-dir", w.Members[0].ClientTLSDir, "--timeout", proctest.Within.String()}, args)
-}
-
 // pipe runs ringctl with an input, and returns its output.
 func (w *world) pipe(stdin []byte, args ...string) []byte {
 	w.t.Helper()
-	out, err := run("", stdin, w.release.program("ringctl"), w.ctlArgs(args...)...)
-	w.must(err)
-	return out
+	ctl := w.release.ctl(w.Cluster)
+	ctl.Stdin = string(stdin)
+	return []byte(ctl.Must(w.t, args...).Stdout)
 }
 
 func (w *world) ctl(args ...string) {
@@ -169,11 +173,11 @@ func (w *world) agree(args ...string) {
 	w.t.Helper()
 	isRepeated := false
 	wait.For(w.t, "a change to be agreed on", func(context.Context) error {
-		_, err := run("", nil, w.release.program("ringctl"), w.ctlArgs(args...)...)
-		if isRepeated && exitCode(err) == exitPrecondition {
+		r := w.release.ctl(w.Cluster).Run(w.t.Context(), args...)
+		if isRepeated && r.Code == exitPrecondition {
 			return nil
 		}
 		isRepeated = true
-		return err
+		return r.Err
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/internal/testing/clustertest"
 	"github.com/ringd/ringd/jepsen/onewriter/model"
 )
 
@@ -118,11 +119,7 @@ func rpcs() (names []string) {
 
 // routes returns the routes that a member describes, without the version and the bucket type.
 func routes(t *testing.T) (names []string) {
-	c, err := devcluster.Start(t.Context(), devcluster.Config{Dir: t.TempDir(), Members: []devcluster.Member{{Name: "a"}}, Partitions: partitions})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
+	c := clustertest.Start(t, devcluster.Config{Members: []devcluster.Member{{Name: "a"}}, Partitions: partitions})
 	m := &member{httpAddr: c.Member("a").Endpoints().HTTP, http: &http.Client{}}
 	answer, err := m.call(t.Context(), http.MethodGet, "/v1/openapi.json", nil, nil)
 	var description struct{ Paths map[string]map[string]any }

@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"syscall"
 	"time"
+
+	"github.com/ringd/ringd/internal/testing/process"
 )
 
 // startWithin limits the start of a cluster.
@@ -152,19 +154,8 @@ func tail(path string) string {
 	return string(raw[max(0, len(raw)-2000):])
 }
 
-// freePorts returns n ports that nothing listens on now.
-func freePorts(n int) ([]int, error) {
-	ports := make([]int, n)
-	for i := range ports {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, err
-		}
-		defer l.Close()
-		ports[i] = l.Addr().(*net.TCPAddr).Port
-	}
-	return ports, nil
-}
+// freePorts returns n ports of 127.0.0.1 that nothing listens on now.
+func freePorts(n int) ([]int, error) { return process.FreePorts("127.0.0.1", n) }
 
 // listens returns nil if a server accepts connections at port.
 func listens(ctx context.Context, port int) error {

@@ -14,7 +14,7 @@ import (
 	"github.com/ringd/ringd/internal/format/resp"
 )
 
-// These tests cover what internal/redis/differential can't compare with Redis.
+// These tests cover what tests/integration/differential can't compare with Redis.
 
 func newExecution() *Execution {
 	return &Execution{Keyspace: Memory{}, Now: time.UnixMilli(1_000_250)}

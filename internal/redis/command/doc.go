@@ -8,5 +8,5 @@
 // An error is a [Refusal] if Redis has it too, and otherwise an [OwnRefusal], which aborts all commands of the execution.
 //
 // A new command is a row in table.go, a function in the file of its family, and a line in the grammar of
-// internal/redis/differential, which compares it with a real Redis.
+// tests/integration/differential, which compares it with a real Redis.
 package command

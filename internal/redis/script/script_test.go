@@ -15,7 +15,7 @@ import (
 	"github.com/ringd/ringd/internal/redis/command"
 )
 
-// These tests cover what internal/redis/differential can't compare with Redis.
+// These tests cover what tests/integration/differential can't compare with Redis.
 
 func newExecution(limit time.Duration) *command.Execution {
 	limits := DefaultLimits()

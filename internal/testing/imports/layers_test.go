@@ -41,7 +41,7 @@ var layers = []layer{
 	{"entity", []string{"internal/entity"}, slices.Concat(serving, []string{"callers", "monitor"})},
 	{"kube", []string{"internal/kube"}, nil},
 	{"wiring", []string{"internal/member/...", ".", "service", "daemon", "devcluster", "cmd/ringd/...", "examples/..."}, everything},
-	{"testing", []string{"internal/testing/...", "jepsen/..."}, slices.Concat(everything, []string{"wiring"})},
+	{"testing", []string{"internal/testing/...", "jepsen/...", "tests/..."}, slices.Concat(everything, []string{"wiring"})},
 }
 
 // layerOf returns the position in layers of the layer that has the folder or the name, or -1.

@@ -7,6 +7,7 @@ var servingRows = []row{
 		why:     "the client is imported by programs other than members: it brings nothing of the server with it",
 		within:  []string{"client/...", "api/ringd/v1", "internal/access/certs", "internal/base/clock", "internal/base/gate", "internal/base/rawsock", "internal/format/pipewire", "internal/format/position", "internal/base/textfile", "internal/base/workers", "internal/format/lockrecord", "ring/...", "causal/..."},
 		outside: []string{grpc, protobuf, xsys, otel + "/trace", otel + "/attribute", otel + "/codes"},
+		tests:   []string{"devcluster"},
 	},
 	{
 		folder:  "internal/load/...",
@@ -66,7 +67,7 @@ var servingRows = []row{
 		why:     "feed drives the requests of a reader, and knows neither gRPC nor the owners' logs",
 		within:  []string{"internal/feed/wake", "internal/ordered", "causal", "replica", "ring", "quorum", "cluster/state", "internal/base/clock"},
 		outside: []string{xxhash, xsync},
-		tests:   []string{".", "client", "devcluster", "api", "api/ringd/v1", "internal/access/admission", grpc, protobuf},
+		tests:   []string{"client", "api", "api/ringd/v1", "internal/access/admission", grpc, protobuf},
 	},
 	{
 		folder: "internal/feed/wake", pure: true, std: pureBans,
@@ -83,11 +84,6 @@ var servingRows = []row{
 		folder: "internal/redis/command", pure: true, std: pureBans,
 		why:    "a command is a function of keys, arguments, a time and a seed, so that it can be executed again",
 		within: []string{"internal/format/redisdb", "internal/format/resp", "internal/redis/value", "internal/redis/paged", "internal/format/pageorder", "internal/base/glob"},
-	},
-	{
-		folder: "internal/redis/differential",
-		why:    "differential has only tests, which compare replies",
-		tests:  []string{".", "devcluster", "internal/redis/command", "internal/format/redisdb", "internal/format/resp", "internal/redis/script", "internal/base/memory", "internal/testing/redistest", "internal/testing/wait"},
 	},
 	{
 		folder: "internal/redis/group", pure: true, std: pureBans,
@@ -153,7 +149,6 @@ var servingRows = []row{
 			"internal/base/glob", "internal/base/workers", "internal/redis/command", "internal/format/redisdb", "internal/format/resp",
 		},
 		outside: []string{gzip, protobuf},
-		tests:   []string{".", "client", "client/coord", "devcluster", "service", "internal/testing/redistest"},
 	},
 	{
 		folder: "internal/site", clock: true,
@@ -163,7 +158,6 @@ var servingRows = []row{
 			"internal/access/certs", "internal/access/guard", "internal/base/clock", "internal/base/memory", "internal/feed", "internal/peer/wire", "internal/request",
 		},
 		outside: []string{grpc, protobuf, xsync, xxhash},
-		tests:   []string{".", "client", "devcluster", "service", "internal/peer"},
 	},
 	{
 		folder: "internal/site/home", pure: true, std: pureBans,
@@ -178,7 +172,6 @@ var servingRows = []row{
 			"causal", "register", "replica", "ring", "quorum", "cluster/state",
 		},
 		outside: []string{protobuf, xxhash, xsync},
-		tests:   []string{"api/ringd/v1", "client"},
 	},
 	{
 		folder:  "internal/site/mirror/mirrorpb",
@@ -295,7 +288,6 @@ var servingRows = []row{
 		folder: ".",
 		why:    "package ringd is the public face of a member, and decides nothing itself",
 		within: []string{"client", "cluster", "cluster/state", "internal/entity", "internal/member"},
-		tests:  []string{"service", "devcluster", "api/ringd/v1", prometheus, grpc, protobuf, otel, otlp},
 	},
 	{
 		folder: "service",

@@ -9,6 +9,11 @@ var testingRows = []row{
 		why:    "the tests of any package may use bubble, so it can import none of them",
 	},
 	{
+		folder: "internal/testing/clustertest",
+		why:    "clustertest starts members as any program does",
+		within: []string{"devcluster", "internal/testing/wait"},
+	},
+	{
 		folder: "internal/testing/kubemock",
 		why:    "kubemock answers as Kubernetes does, and shares no code with the package that reads the answers",
 	},
@@ -56,15 +61,15 @@ var testingRows = []row{
 		why:    "process starts ringd and knows nothing of what it does",
 	},
 	{
-		folder:  "internal/testing/proctest/...",
+		folder:  "internal/testing/proctest",
 		why:     "proctest starts real ringd processes and speaks to them as any client does",
-		within:  []string{"internal/testing/proctest/...", "internal/access/certs", "internal/testing/process", "internal/testing/wait", "client/...", "api/ringd/v1"},
+		within:  []string{"internal/access/certs", "internal/testing/process", "internal/testing/wait", "client/...", "api/ringd/v1"},
 		outside: []string{grpc, otlp},
 	},
 	{
 		folder: "internal/testing/redistest",
 		why:    "redistest talks to a port, and knows nothing of what is behind it",
-		within: []string{"internal/format/resp"},
+		within: []string{"internal/format/resp", "internal/testing/process"},
 	},
 	{
 		folder: "internal/testing/released",
@@ -73,7 +78,7 @@ var testingRows = []row{
 	{
 		folder:  "internal/testing/seaweed",
 		why:     "seaweed runs a store, and knows nothing of what ringd keeps there",
-		within:  []string{"internal/testing/wait"},
+		within:  []string{"internal/testing/process", "internal/testing/wait"},
 		outside: []string{minio},
 	},
 	{
@@ -146,5 +151,11 @@ var testingRows = []row{
 		folder: "jepsen/servicemember",
 		why:    "servicemember is the program under test in the runs with services: it is judged, and judges nothing",
 		within: []string{".", "service", "client", "daemon"},
+	},
+	{
+		folder:  "tests/...",
+		why:     "tests has only tests of whole clusters",
+		within:  []string{all},
+		outside: []string{all},
 	},
 }

@@ -191,7 +191,7 @@ var sites = []Plant{
 			New:  "case false || ",
 		}},
 		Simulated: &Simulated{Sites: true, Seed: 207, Violations: lostAtSite},
-		Tested:    &Tested{Package: "./internal/site", Test: "TestMirrorsStopWhenTheirHomeIsDamaged"},
+		Tested:    &Tested{Package: "./tests/integration/sites", Test: "TestMirrorsStopWhenTheirHomeIsDamaged"},
 	},
 	{
 		Name:    "site-promotion-skips-the-last-writes",
@@ -221,7 +221,7 @@ var sites = []Plant{
 			Old:  "answer.Lineage != nil {",
 			New:  "false {",
 		}},
-		Tested: &Tested{Package: "./internal/site", Test: "TestHomeFromOldDisksCallsNoMoveOffWithoutLoss"},
+		Tested: &Tested{Package: "./tests/integration/sites", Test: "TestHomeFromOldDisksCallsNoMoveOffWithoutLoss"},
 	},
 	{
 		Name:    "site-count-misses-the-last-writes",
@@ -231,7 +231,7 @@ var sites = []Plant{
 			Old:  "&& wasListed &&",
 			New:  "&& false &&",
 		}},
-		Tested: &Tested{Package: "./internal/site", Test: "TestWritesThatTheMainSiteHasLostAreCountedAndKept"},
+		Tested: &Tested{Package: "./tests/integration/sites", Test: "TestWritesThatTheMainSiteHasLostAreCountedAndKept"},
 	},
 	{
 		Name:    "site-full-source-does-not-count",
@@ -245,7 +245,7 @@ var sites = []Plant{
 			Old:  "\tcase err != nil:\n",
 			New:  "\tcase replica.ReasonOf(err) == replica.ReasonDiskFull:\n\t\treturn nil, nil\n\tcase err != nil:\n",
 		}},
-		Tested: &Tested{Package: "./internal/site", Test: "TestMirrorStopsAlthoughItsHomeHadAFullDisk"},
+		Tested: &Tested{Package: "./tests/integration/sites", Test: "TestMirrorStopsAlthoughItsHomeHadAFullDisk"},
 	},
 	{
 		Name:    "site-mend-ignores-a-third-site",
@@ -255,7 +255,7 @@ var sites = []Plant{
 			Old:  "c.s.config.HasSentOn:",
 			New:  "false:",
 		}},
-		Tested: &Tested{Package: "./internal/site", Test: "TestAMendIsRefusedOnceWritesHaveReachedAThirdSite"},
+		Tested: &Tested{Package: "./tests/integration/sites", Test: "TestAMendIsRefusedOnceWritesHaveReachedAThirdSite"},
 	},
 	{
 		Name:    "site-origins-are-not-compared",
@@ -265,7 +265,7 @@ var sites = []Plant{
 			Old:  "id != \"\" {",
 			New:  "id != \"\" && false {",
 		}},
-		Tested: &Tested{Package: "./internal/site", Test: "TestCopyFromBeforeTheFirstLinkIsRefused"},
+		Tested: &Tested{Package: "./tests/integration/sites", Test: "TestCopyFromBeforeTheFirstLinkIsRefused"},
 	},
 	{
 		Name:    "site-silent-line-has-no-lag",
@@ -275,6 +275,6 @@ var sites = []Plant{
 			Old:  "if !l.bucketType.Linearizable || !l.direction.Receives {",
 			New:  "if true {",
 		}},
-		Tested: &Tested{Package: "./internal/site", Test: "TestBothKindsOfType"},
+		Tested: &Tested{Package: "./tests/integration/sites", Test: "TestBothKindsOfType"},
 	},
 }

@@ -15,9 +15,8 @@ import (
 
 // Cluster is some members of one cluster.
 type Cluster struct {
-	Members    []*Process
-	t          testing.TB
-	partitions int
+	Members []*Process
+	t       testing.TB
 }
 
 // Start starts n members on 127.0.0.1, joins them, and gives them the
@@ -40,24 +39,27 @@ func StartWith(t testing.TB, n int, options ...Option) *Cluster {
 func StartPartitioned(t testing.TB, n, partitions int, options ...Option) *Cluster {
 	t.Helper()
 	dir := t.TempDir()
-	c := &Cluster{t: t, partitions: partitions}
+	c := Of(t)
 	for i := range n {
 		p := New(t, fmt.Sprintf("m%d", i), filepath.Join(dir, fmt.Sprint(i)), options...)
 		c.Members = append(c.Members, p)
 	}
-	c.StartAll(min(3, n))
+	c.Bootstrap(partitions)
 	return c
 }
 
-// Of returns the cluster of members that the test has started itself.
+// Of returns the cluster of members that the test has described itself.
 func Of(t testing.TB, members ...*Process) *Cluster {
-	return &Cluster{Members: members, t: t, partitions: defaultPartitions}
+	return &Cluster{Members: members, t: t}
 }
 
-// StartAll starts the members of a new cluster and commits its first ring.
-func (c *Cluster) StartAll(replicas int) {
+// Bootstrap starts the members as a new cluster with up to three replicas, and returns when all of them serve. The flags are
+// for the first member only.
+func (c *Cluster) Bootstrap(partitions int, flags ...string) {
 	c.t.Helper()
-	c.Members[0].Start("--bootstrap", "--replicas", fmt.Sprint(replicas), "--partitions", fmt.Sprint(c.partitions))
+	replicas := min(3, len(c.Members))
+	args := []string{"--bootstrap", "--replicas", fmt.Sprint(replicas), "--partitions", fmt.Sprint(partitions)}
+	c.Members[0].Start(append(args, flags...)...)
 	for _, m := range c.Members[1:] {
 		m.Start("--join", c.Members[0].At.GRPC)
 	}

@@ -1,4 +1,6 @@
-// Package proctest starts real ringd processes for tests. It builds ringd once for each test binary. The
-// processes listen on free ports of 127.0.0.1, keep their data in the test's directory, and end with the
-// test.
+// Package proctest starts real ringd processes for tests, and runs ringctl against them. The processes listen on free
+// ports of 127.0.0.1, keep their data in the test's directory, and end with the test.
+//
+// Start returns a cluster that serves. A test whose members differ describes each with New, and calls Bootstrap.
+// The programs are built into bin/test, where all packages of tests share them.
 package proctest

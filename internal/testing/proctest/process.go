@@ -5,9 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
+	"math/rand/v2"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync"
 	"syscall"
@@ -23,53 +22,6 @@ const Within = wait.Within
 
 // stopWithin is a little more than a member gives itself for a clean stop.
 const stopWithin = 15 * time.Second
-
-var built struct {
-	once sync.Once
-	dir  string
-	err  error
-}
-
-// Binary returns the path of a program of this repository, ringd or ringctl,
-// built from the present source.
-func Binary(t testing.TB, name string) string {
-	t.Helper()
-	DependOnSources(t)
-	built.once.Do(func() {
-		// Not t.TempDir: the binaries outlive the first test that needs them.
-		built.dir, built.err = os.MkdirTemp("", "ringd-proctest-")
-		if built.err != nil {
-			return
-		}
-		cmd := exec.Command("go", "build", "-o", built.dir, "github.com/ringd/ringd/cmd/ringd", "github.com/ringd/ringd/cmd/ringctl")
-		if out, err := cmd.CombinedOutput(); err != nil {
-			built.err = fmt.Errorf("go build: %w\n%s", err, out)
-		}
-	})
-	if built.err != nil {
-		t.Fatal(built.err)
-	}
-	return filepath.Join(built.dir, name)
-}
-
-// Main runs a package's tests and removes the binaries that they had built.
-func Main(m *testing.M) {
-	// ringctl must not read the configuration of whoever runs the tests.
-	_ = os.Setenv("RINGCTL_CONFIG", os.DevNull)
-	code := m.Run()
-	if built.dir != "" {
-		_ = os.RemoveAll(built.dir)
-	}
-	os.Exit(code)
-}
-
-// Long marks a test that takes long: "make test" leaves it out, and "make test-all" runs it.
-func Long(t testing.TB) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("it takes long: make test-all runs it")
-	}
-}
 
 // Endpoints is where a member serves.
 type Endpoints = process.Endpoints
@@ -90,6 +42,12 @@ type Option func(*Process)
 
 // Host makes the process listen on an address other than 127.0.0.1.
 func Host(ip string) Option { return func(p *Process) { p.Host = ip } }
+
+// OwnHost makes the process listen on a random loopback address. A member can then restart at the ports that it had, because no
+// other test takes them meanwhile. All processes that get the returned option share the address.
+func OwnHost() Option {
+	return Host(fmt.Sprintf("127.%d.%d.1", 1+rand.IntN(254), rand.IntN(256)))
+}
 
 // Wrap runs the program by a command, such as "ip", "netns", "exec", NAME.
 func Wrap(command ...string) Option { return func(p *Process) { p.Wrap = command } }

@@ -10,10 +10,10 @@ import (
 	"testing"
 )
 
-// DependOnSources has go test run the calling test again after any file of the module has changed. A test that builds a
-// program has to call it, as Binary does. Go reuses a result as long as the imported packages, and the files and folders
-// that the test has opened, are the same. It does not see what another go command has compiled.
-func DependOnSources(t testing.TB) {
+// dependOnSources has go test run the calling test again after any file of the module has changed. Go reuses a result as long
+// as the imported packages, and the files and folders that the test has opened, are the same. It does not see what another
+// go command has compiled.
+func dependOnSources(t testing.TB) {
 	t.Helper()
 	if err := openSourceFolders(); err != nil {
 		t.Fatalf("listing the module's files: %v", err)
@@ -23,12 +23,16 @@ func DependOnSources(t testing.TB) {
 // notSources are folders that are written while tests run.
 var notSources = []string{"node_modules", "bin", "dist", "jepsen-runs"}
 
-var openSourceFolders = sync.OnceValue(func() error {
+var moduleRoot = sync.OnceValues(func() (string, error) {
 	out, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/ringd/ringd").Output()
+	return strings.TrimSpace(string(out)), err
+})
+
+var openSourceFolders = sync.OnceValue(func() error {
+	root, err := moduleRoot()
 	if err != nil {
 		return err
 	}
-	root := strings.TrimSpace(string(out))
 	return filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && path != root && entry.IsDir() && (entry.Name()[0] == '.' || slices.Contains(notSources, entry.Name())) {
 			return fs.SkipDir

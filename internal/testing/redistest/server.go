@@ -2,12 +2,14 @@ package redistest
 
 import (
 	"bufio"
-	"errors"
 	"io"
 	"net"
 	"os/exec"
+	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/ringd/ringd/internal/testing/process"
 )
 
 // StartRedis runs the redis-server of the PATH until the end of the test, and returns its address. It skips the test if there
@@ -20,7 +22,9 @@ func StartRedis(t testing.TB, args ...string) string {
 	// Redis can't choose a port, and another process may take a free one before Redis does.
 	var log string
 	for range 5 {
-		port := freePort(t)
+		free, err := process.FreePorts("127.0.0.1", 1)
+		must(t, err)
+		port := strconv.Itoa(free[0])
 		var ready bool
 		if log, ready = launch(t, port, args); ready {
 			return net.JoinHostPort("127.0.0.1", port)
@@ -28,15 +32,6 @@ func StartRedis(t testing.TB, args ...string) string {
 	}
 	t.Fatalf("redis-server does not start:\n%s", log)
 	return ""
-}
-
-func freePort(t testing.TB) string {
-	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	_, port, err := net.SplitHostPort(listener.Addr().String())
-	must(t, errors.Join(err, listener.Close()))
-	return port
 }
 
 func launch(t testing.TB, port string, args []string) (log string, ready bool) {

@@ -8,13 +8,24 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 )
 
-// The commits that clusters are upgraded from.
+// The commits that clusters are upgraded from. Each is named after a feature that it has brought.
 const (
-	Last  = "92bc24a0"
-	Older = "d95d358"
+	StrictKeys   = "d95d358"
+	Sites        = "92bc24a0"
+	Transactions = "14962550"
+
+	// Last is the newest release.
+	Last = Transactions
 )
+
+// All has these commits, from the oldest to the newest.
+var All = []string{StrictKeys, Sites, Transactions}
+
+// Before reports whether the release a is older than the release b.
+func Before(a, b string) bool { return slices.Index(All, a) < slices.Index(All, b) }
 
 // ErrNoHistory says that the clone is too shallow to have a release.
 var ErrNoHistory = errors.New("this clone lacks the commit of the release: git fetch --unshallow brings it")

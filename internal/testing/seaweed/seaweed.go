@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path"
@@ -20,6 +19,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"github.com/ringd/ringd/internal/testing/process"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
@@ -65,18 +65,16 @@ func New(dir string) (*Server, error) {
 		"server", "-dir=.", "-ip=127.0.0.1", "-master.telemetry=false", "-master.electionTimeout=1s", "-master.volumeSizeLimitMB=1024", "-volume.max=64",
 		"-filer.localSocket=filer.sock", "-s3", "-s3.config=s3.json", "-s3.localSocket=s3.sock", "-s3.port.iceberg=0",
 	}}
-	for _, flag := range portFlags {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, err
-		}
-		defer l.Close() // only after the last, so that the ports differ
-		port := strconv.Itoa(l.Addr().(*net.TCPAddr).Port)
+	free, err := process.FreePorts("127.0.0.1", len(portFlags))
+	if err != nil {
+		return nil, err
+	}
+	for i, flag := range portFlags {
+		port := strconv.Itoa(free[i])
 		s.args, s.ports = append(s.args, "-"+flag+"="+port), append(s.ports, port)
 	}
 	s.Addr = "127.0.0.1:" + s.ports[0]
 	const users = `{"identities": [{"name": "ringd", "actions": ["Admin"], "credentials": [{"accessKey": %q, "secretKey": %q}]}]}`
-	var err error
 	s.client, err = minio.New(s.Addr, &minio.Options{Creds: credentials.NewStaticV4(accessKey, secretKey, ""), Region: region, MaxRetries: 1})
 	return s, errors.Join(err,
 		os.WriteFile(filepath.Join(dir, "s3.json"), fmt.Appendf(nil, users, accessKey, secretKey), 0o600),

@@ -1,3 +1,5 @@
+//go:build nightly
+
 package sim_test
 
 import (
@@ -13,10 +15,6 @@ import (
 	"github.com/ringd/ringd/internal/testing/plants"
 )
 
-// planted says that this is a run of source with a bug, which is not to look for bugs
-// in turn.
-var planted = os.Getenv("RINGD_PLANTED") != ""
-
 var allPlants = flag.Bool("sim.plants", false, "look for every planted bug that runs find, also after minutes only")
 
 // plantedRuns bounds the runs that have to find a bug.
@@ -27,9 +25,6 @@ const plantedRuns = "1000"
 func TestRunsFindPlants(t *testing.T) {
 	if planted {
 		t.Skip("this is a run with a plant")
-	}
-	if testing.Short() {
-		t.Skip("it takes long: make test-all runs it")
 	}
 	root, err := filepath.Abs(filepath.Join("..", "..", ".."))
 	if err != nil {
@@ -49,7 +44,7 @@ func TestRunsFindPlants(t *testing.T) {
 				t.Fatal(err)
 			}
 			cmd := exec.Command("go", "test", "-overlay", overlay, "-vet=off", "-timeout", "30m", "-run", "^TestRuns$",
-				"-sim.runs", plantedRuns, "-sim.seed", fmt.Sprint(max(p.Simulated.Seed, 1)), ".")
+				"-sim.workers", "1", "-sim.runs", plantedRuns, "-sim.seed", fmt.Sprint(max(p.Simulated.Seed, 1)), ".")
 			cmd.Env = append(os.Environ(), "RINGD_PLANTED="+p.Name)
 			out, err := cmd.CombinedOutput()
 			if err == nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -20,11 +21,15 @@ import (
 var (
 	runs    = flag.Int("sim.runs", 40, "number of simulated runs, besides the seeds that found something once")
 	seed    = flag.Uint64("sim.seed", 1, "seed of the first run; each run's is one more; 0 draws it")
-	workers = flag.Int("sim.workers", 1, "runs side by side")
+	workers = flag.Int("sim.workers", runtime.GOMAXPROCS(0), "runs side by side")
 	only    = flag.String("sim.workloads", "all", "all, strict (only strict keys: much faster), transactions (strict keys with transactions), others (no strict keys), feeds (with change feeds), ranges (with listings in key order), indexes (with queries and drops), raise (with more and more replicas), sites (three linked clusters) or many (300 members)")
 	replay  = flag.Bool("sim.regressions", true, "also run the seeds that found something once")
 	history = flag.String("sim.history", "", "file for the history of the first run that fails, or of the only one")
 )
+
+// planted says that this is a run of source with a bug, which is not to look for bugs
+// in turn.
+var planted = os.Getenv("RINGD_PLANTED") != ""
 
 // regressions are seeds that found something once. What that was, the log tells.
 var regressions = []struct {
@@ -216,9 +221,17 @@ type outcome struct {
 	failed  bool
 }
 
+// shortRuns is the number of runs with -short.
+const shortRuns = 5
+
 func TestMain(m *testing.M) {
 	// A run keeps little memory and allocates much: with the default, the collector takes a third of the time.
 	debug.SetGCPercent(1000)
+	flag.Parse()
+	if testing.Short() {
+		*runs = min(*runs, shortRuns)
+		*replay = false
+	}
 	m.Run()
 }
 
@@ -345,7 +358,11 @@ func historyOf(all []byte, key string) string {
 
 // TestSameSeedSameHistory runs some seeds twice.
 func TestSameSeedSameHistory(t *testing.T) {
-	for i := range uint64(5) {
+	seeds := uint64(5)
+	if testing.Short() {
+		seeds = 1
+	}
+	for i := range seeds {
 		first, err := sim.Run(sim.DefaultConfig(*seed+i, sim.AllWorkloads))
 		if err != nil {
 			t.Fatal(err)

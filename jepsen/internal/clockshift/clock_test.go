@@ -2,10 +2,7 @@ package clockshift
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -20,25 +17,6 @@ import (
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
-// program is the path of a ringd whose clock can be shifted.
-var program string
-
-func TestMain(m *testing.M) {
-	dir, err := os.MkdirTemp("", "ringd-clockshift-")
-	if err == nil {
-		program = filepath.Join(dir, "ringd")
-		var out []byte
-		out, err = exec.Command("go", "build", "-tags", Tag, "-o", program, "github.com/ringd/ringd/cmd/ringd").CombinedOutput()
-		os.Stderr.Write(out)
-	}
-	code := 1
-	if err == nil {
-		code = m.Run()
-	}
-	_ = os.RemoveAll(dir)
-	os.Exit(code)
-}
-
 // cluster is a cluster of three members. The clock of the first can be shifted.
 type cluster struct {
 	t       *testing.T
@@ -49,7 +27,7 @@ type cluster struct {
 
 func start(t *testing.T) *cluster {
 	t.Helper()
-	proctest.DependOnSources(t)
+	program := filepath.Join(proctest.Build(t, Tag, "./cmd/ringd"), "ringd")
 	dir := t.TempDir()
 	clock, err := New(filepath.Join(dir, "clock"))
 	if err != nil {
@@ -64,48 +42,16 @@ func start(t *testing.T) *cluster {
 	for i := range 3 {
 		name := fmt.Sprint("m", i)
 		options := []proctest.Option{proctest.Program(program)}
-		args := []string{"--bootstrap", "--replicas", "3", "--partitions", "8"}
 		if i == 0 {
 			options = append(options, proctest.Wrap(clock.Wrap()...))
-		} else {
-			args = []string{"--join", c.members[0].At.GRPC}
 		}
-		m := proctest.New(t, name, filepath.Join(dir, name), options...)
-		m.Start(args...)
-		c.members = append(c.members, m)
+		c.members = append(c.members, proctest.New(t, name, filepath.Join(dir, name), options...))
 	}
-	c.serve()
+	proctest.Of(t, c.members...).Bootstrap(8)
 	for _, m := range c.members {
 		c.kv = append(c.kv, proctest.KV(t, m))
 	}
 	return c
-}
-
-// serve waits until every member has the ring and sees the others.
-func (c *cluster) serve() {
-	c.t.Helper()
-	for _, m := range c.members {
-		admin := proctest.Admin(c.t, m)
-		wait.For(c.t, m.Name+" to serve and see the others", func(ctx context.Context) error {
-			s, err := admin.Status(ctx, &ringdv1.StatusRequest{})
-			if err != nil {
-				return err
-			}
-			if len(s.Members) < len(c.members) {
-				return fmt.Errorf("%d members", len(s.Members))
-			}
-			if !s.HasOwners {
-				_, err := admin.Commit(ctx, &ringdv1.CommitRequest{Epoch: s.Epoch})
-				return errors.Join(err, errors.New("no owners yet"))
-			}
-			for _, o := range s.Members {
-				if o.Liveness != ringdv1.Member_ALIVE {
-					return fmt.Errorf("%s is %v", o.Name, o.Liveness)
-				}
-			}
-			return nil
-		})
-	}
 }
 
 func key(bucketType, k string) *ringdv1.Key {
@@ -234,7 +180,12 @@ func TestNothingIsLost(t *testing.T) {
 	}
 	stop()
 	writers.Wait()
-	c.serve()
+	for _, m := range c.members {
+		if !m.Running() {
+			t.Fatalf("%s has ended: %v", m.Name, m.Err())
+		}
+	}
+	proctest.Of(t, c.members...).WaitServing()
 	i := 0
 	for k, values := range l.mu.values {
 		i++

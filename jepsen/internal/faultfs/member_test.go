@@ -142,10 +142,7 @@ func TestMemberLosesNothing(t *testing.T) {
 	m := startMember(t, f.Dir, f)
 	m.serve()
 	all := make(map[string]string)
-	rounds := 6
-	if testing.Short() {
-		rounds = 2
-	}
+	const rounds = 6
 	for round := range rounds {
 		loss := Loss{Some: round%3 > 0, Seed: uint64(round)}
 		p := m.put(round, 16, 100+1000*(round%2))
@@ -172,10 +169,8 @@ func TestYoungMemberStarts(t *testing.T) {
 		seed  uint64
 	}
 	moments := []moment{{0, 0}, {5, 1}}
-	if !testing.Short() {
-		for n := int64(1); n <= 24; n += 1 + n/4 {
-			moments = append(moments, moment{n, 0}, moment{n, uint64(n)})
-		}
+	for n := int64(1); n <= 24; n += 1 + n/4 {
+		moments = append(moments, moment{n, 0}, moment{n, uint64(n)})
 	}
 	for _, at := range moments {
 		t.Run(fmt.Sprintf("fsync %d, seed %d", at.syncs, at.seed), func(t *testing.T) {

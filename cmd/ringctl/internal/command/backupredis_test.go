@@ -12,19 +12,17 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/devcluster"
 	"github.com/ringd/ringd/internal/format/resp"
+	"github.com/ringd/ringd/internal/testing/clustertest"
 	"github.com/ringd/ringd/internal/testing/redistest"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // startWithRedisPort starts a cluster of one member.
 func startWithRedisPort(t *testing.T) *devcluster.Cluster {
-	cluster, err := devcluster.Start(t.Context(), devcluster.Config{
-		Dir: t.TempDir(), Members: devcluster.Alike(1), Partitions: 8,
+	return clustertest.Start(t, devcluster.Config{
+		Members: devcluster.Alike(1), Partitions: 8,
 		Configure: func(c *ringd.Config) { c.Redis = "127.0.0.1:0" },
 	})
-	must(err)
-	t.Cleanup(func() { must(cluster.Close()) })
-	return cluster
 }
 
 // addMany sends a command with further arguments, which a format makes of the numbers below count. On a busy machine, a

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/internal/testing/clustertest"
 )
 
 // patient is the time limit of a request to a real member, and of waiting for one.
@@ -18,15 +19,7 @@ type embedded struct{ *session }
 
 // startEmbedded starts a cluster with eight partitions.
 func startEmbedded(t *testing.T, members []devcluster.Member) embedded {
-	c, err := devcluster.Start(t.Context(), devcluster.Config{Dir: t.TempDir(), Members: members, Partitions: 8})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := c.Close(); err != nil {
-			t.Error(err)
-		}
-	})
+	c := clustertest.Start(t, devcluster.Config{Members: members, Partitions: 8})
 	return embedded{&session{t: t, in: strings.NewReader(""), env: map[string]string{addrVariable: c.Addresses()[0]}}}
 }
 

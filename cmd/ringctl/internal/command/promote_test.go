@@ -6,7 +6,6 @@ import (
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/devcluster"
-	"github.com/ringd/ringd/internal/testing/proctest"
 )
 
 // lateYes is a person who agrees after something has happened.
@@ -18,7 +17,6 @@ func (happen lateYes) Read(p []byte) (int, error) {
 }
 
 func TestPromotionLosesNoMoreThanWasAgreed(t *testing.T) {
-	proctest.Long(t)
 	t.Parallel()
 	east, west := startEmbedded(t, devcluster.Alike(1)), startEmbedded(t, devcluster.Alike(1))
 	east.ok("bucket-type", "create", "names", "--strict")

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringd/ringd"
 	"github.com/ringd/ringd/devcluster"
 	"github.com/ringd/ringd/internal/testing/redistest"
 )
@@ -84,12 +83,7 @@ func TestImportOverwriteAddsToSetsAndHyperLogLogs(t *testing.T) {
 // Redis' keys with one {tag} share a record. Each of them fares as the first table of docs/backup.md says.
 func TestRestoreOverwritesOnlyTheRedisKeysThatItKnows(t *testing.T) {
 	t.Parallel()
-	cluster, err := devcluster.Start(t.Context(), devcluster.Config{
-		Dir: t.TempDir(), Members: devcluster.Alike(1), Partitions: 8,
-		Configure: func(c *ringd.Config) { c.Redis = "127.0.0.1:0" },
-	})
-	must(err)
-	t.Cleanup(func() { must(cluster.Close()) })
+	cluster := startWithRedisPort(t)
 	e, dir := embedded{&session{t: t, env: map[string]string{addrVariable: cluster.Addresses()[0]}}}, t.TempDir()
 	redis := redistest.Dial(t, cluster.Member("m1").Endpoints().Redis)
 	redis.Talk("MSET {a}changed saved {a}deleted saved {b}deleted saved untagged saved => OK")

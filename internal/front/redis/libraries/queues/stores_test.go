@@ -44,7 +44,8 @@ func startRingd(t *testing.T) store {
 	for i := range serverCount {
 		// Connections come from 127.0.0.1, so none of them can take the port of a member that is down.
 		m := &process.Process{Name: fmt.Sprint("m", i), Dir: t.TempDir(), Program: *ringdProgram, Host: fmt.Sprint("127.0.0.", 2+i)}
-		ports := freeAddresses(t, m.Host, 3)
+		ports, err := process.FreeAddresses(m.Host, 3)
+		must(t, err)
 		m.Args = []string{"--listen", ports[0], "--gossip", ports[1], "--redis", ports[2], "--log-level", "warn", "--memory", "1GiB"}
 		m.Output, members, join = newLog(t, m.Name), append(members, m), append(join, ports[0])
 		t.Cleanup(m.Kill)
@@ -107,7 +108,8 @@ type redisStore struct {
 }
 
 func startRedis(t *testing.T) store {
-	addresses := freeAddresses(t, "127.0.0.1", 2*serverCount)
+	addresses, err := process.FreeAddresses("127.0.0.1", 2*serverCount)
+	must(t, err)
 	s := &redisStore{t: t, dir: t.TempDir(), sentinels: addresses[serverCount:], kills: map[string]func(){}}
 	for _, address := range addresses[:serverCount] {
 		s.startServer(address, addresses[0])
@@ -205,16 +207,6 @@ func askAll(address string, commands ...[]string) (resp.Reply, error) {
 		return resp.Reply{}, errors.New(replies[i].Text)
 	}
 	return replies[len(replies)-1], nil
-}
-
-func freeAddresses(t *testing.T, host string, count int) (addresses []string) {
-	for range count {
-		l, err := net.Listen("tcp", host+":0")
-		must(t, err)
-		defer l.Close()
-		addresses = append(addresses, l.Addr().String())
-	}
-	return addresses
 }
 
 func must(t *testing.T, err error) {

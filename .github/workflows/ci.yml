@@ -1,0 +1,40 @@
+# Runs the targets of .ci/run, each in a job of its own, and "make nightly" once a day.
+name: ci
+
+on:
+  pull_request:
+  push:
+    branches: [main]
+  schedule:
+    - cron: "17 2 * * *"
+
+permissions:
+  contents: read
+
+jobs:
+  make:
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    container:
+      # .ci/install names Debian's packages. Tests make network namespaces, and mount file systems.
+      image: golang:1.26-bookworm
+      options: --privileged --init
+    strategy:
+      fail-fast: false
+      matrix:
+        target: >-
+          ${{ fromJSON(github.event_name == 'schedule' && '["nightly"]' ||
+          '["test", "lint", "test-long", "integration", "e2e", "deploy-test", "redis-test", "openapi-test", "example-test"]') }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the upgrade tests build earlier releases
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 20
+      - run: .ci/install
+        if: matrix.target != 'test'
+      - uses: azure/setup-helm@v4
+        if: matrix.target == 'deploy-test'
+      - run: make --keep-going ${{ matrix.target }}

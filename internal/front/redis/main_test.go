@@ -1,0 +1,9 @@
+package redis
+
+import (
+	"testing"
+
+	"github.com/ringd/ringd/internal/testing/leaktest"
+)
+
+func TestMain(m *testing.M) { leaktest.Main(m) }

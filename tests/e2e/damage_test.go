@@ -1,0 +1,91 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
+)
+
+// TestDamagedTable: a member that finds a bit of its store flipped ends, and gets what it lost from
+// the others at its next start. Meanwhile nobody is told anything else than was written.
+func TestDamagedTable(t *testing.T) {
+	t.Parallel()
+	c := proctest.Start(t, 3)
+	bucket := c.Client().Bucket("b")
+	const keys = 2000
+	key := func(i int) string { return fmt.Sprint("k", i) }
+	every(t, 0, keys, func(ctx context.Context, key string) error {
+		_, err := bucket.Put(ctx, key, []byte(strings.Repeat(key, 100)), client.W(client.All))
+		return err
+	})
+	m := c.Members[0]
+	m.Stop()
+	m.Start() // which makes a table of the log
+	m.Stop()
+	flipBit(t, filepath.Join(m.Dir, "store"))
+	if err := m.Begin(); err != nil {
+		t.Fatal(err)
+	}
+	read := func(ctx context.Context, i int, options ...client.GetOption) error {
+		o, err := bucket.Get(ctx, key(i), options...)
+		if errors.Is(err, client.ErrNotFound) || err == nil && string(o.Siblings[0].Value) != strings.Repeat(key(i), 100) {
+			t.Fatalf("%s: %+v, %v", key(i), o, err)
+		}
+		return err
+	}
+	all := []client.GetOption{client.R(client.All), client.Sloppy(false)}
+	// A busy machine needs several attempts to read all keys, so each attempt goes on where the last one has ended.
+	next := 0
+	wait.For(t, "the damage to be found", func(ctx context.Context) error {
+		for m.Running() {
+			if err := read(ctx, next%keys, all...); err != nil {
+				return fmt.Errorf("the member runs after %d reads: %w", next, err)
+			}
+			next++
+		}
+		return nil
+	})
+	for i := range keys {
+		if err := read(within(t), i); err != nil {
+			t.Fatalf("without the member: %v", err)
+		}
+	}
+	m.Start()
+	for i := range keys {
+		wait.For(t, "all owners to have "+key(i), func(ctx context.Context) error { return read(ctx, i, all...) })
+	}
+	if !m.Running() || !strings.Contains(m.Log(), "part of the store's data is gone") {
+		t.Errorf("the member says\n%s", m.Log())
+	}
+}
+
+// flipBit damages the largest table of a store.
+func flipBit(t *testing.T, dir string) {
+	t.Helper()
+	tables, err := filepath.Glob(filepath.Join(dir, "*.sst"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	largest, size := "", int64(0)
+	for _, name := range tables {
+		if info, err := os.Stat(name); err == nil && info.Size() > size {
+			largest, size = name, info.Size()
+		}
+	}
+	b, err := os.ReadFile(largest)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b[len(b)/4] ^= 1
+	if err := os.WriteFile(largest, b, 0o600); err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,3 @@
+// Package integration and its subfolders have the tests of clusters that run inside the test's process.
+// "make integration" runs them under the race detector. Package internal/testing/clustertest starts such a cluster.
+package integration

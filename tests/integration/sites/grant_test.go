@@ -1,0 +1,89 @@
+package sites_test
+
+import (
+	"context"
+	"log/slog"
+	"testing"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/member"
+	"github.com/ringd/ringd/internal/peer/wire"
+	"github.com/ringd/ringd/internal/site/home"
+)
+
+// loneMember is a site whose release and agreed state a test can choose.
+type loneMember struct {
+	*member.Member
+	t *testing.T
+}
+
+// startPair starts a home and its mirror, which speaks a version of the protocol between members.
+func startPair(t *testing.T, mirrorsWire int) (east, west loneMember) {
+	t.Parallel()
+	start := func(version int) loneMember {
+		c := member.DefaultConfig()
+		c.DataDir, c.Name, c.BootstrapExpect, c.Partitions, c.Replicas, c.WireMax, c.StartWithin = t.TempDir(), "only", 1, 8, 1, version, time.Minute
+		c.Listen, c.Gossip, c.HTTP, c.Logger = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0", slog.New(slog.DiscardHandler)
+		m, err := member.Start(t.Context(), c)
+		must(t, err)
+		t.Cleanup(func() { must(t, m.Close()) })
+		return loneMember{m, t}
+	}
+	east, west = start(wire.VersionMax), start(mirrorsWire)
+	must(t, errOf(east.Client().Admin().CreateBucketType(t.Context(), &ringdv1.CreateBucketTypeRequest{BucketType: strict("t")})))
+	link := &ringdv1.LinkSiteRequest{Site: "east", Addresses: []string{east.Endpoints().GRPC}, BucketTypes: []string{"t"}}
+	must(t, errOf(ringdv1.NewSitesClient(west.Client().Conn()).LinkSite(t.Context(), link)))
+	return east, west
+}
+
+func (m loneMember) move(r *ringdv1.PromoteSiteRequest) ringdv1.PromotionKind {
+	m.t.Helper()
+	ctx, cancel := context.WithTimeout(m.t.Context(), time.Minute)
+	defer cancel()
+	r.BucketType = "t"
+	moved, err := ringdv1.NewSitesClient(m.Client().Conn()).PromoteSite(ctx, r)
+	must(m.t, err)
+	return moved.Kind
+}
+
+func (m loneMember) writeAndDemote(key string) {
+	must(m.t, errOf(m.Client().BucketType("t").Bucket("b").Put(m.t.Context(), key, []byte("v"))))
+	m.move(&ringdv1.PromoteSiteRequest{Demote: true})
+}
+
+func (m loneMember) mustHave(key string) {
+	must(m.t, errOf(m.Client().BucketType("t").Bucket("b").Get(m.t.Context(), key)))
+}
+
+func TestGrantWhoseAnswerIsLost(t *testing.T) {
+	east, west := startPair(t, wire.VersionMax)
+	grant := func() (demotedAt int64) {
+		was := east.State().BucketTypes["t"]
+		next := home.Answer(was.Sharing, west.State().ClusterID, home.Request{Grant: was.Sharing.DemotedAt})
+		must(t, east.Apply(t.Context(), home.Command(east.State(), was, next)))
+		return was.Sharing.DemotedAt
+	}
+	east.writeAndDemote("first")
+	calledOff := grant()
+	east.move(&ringdv1.PromoteSiteRequest{Accepts: lossless})
+	if got := west.State().BucketTypes["t"].Sharing.Handover; got.Declined != calledOff {
+		t.Errorf("the move is called off, and the successor may still use its grant: %+v", got)
+	}
+	east.writeAndDemote("second")
+	grant()
+	west.move(&ringdv1.PromoteSiteRequest{Accepts: lossless})
+	west.mustHave("second")
+}
+
+func TestSiteWithoutTermsWaitsForTheLastWrites(t *testing.T) {
+	east, west := startPair(t, 7)
+	east.writeAndDemote("last")
+	if kind := west.move(new(ringdv1.PromoteSiteRequest)); kind != forced {
+		t.Errorf("a promotion without a grant is %v", kind)
+	}
+	west.mustHave("last")
+	if kind := east.move(&ringdv1.PromoteSiteRequest{DryRun: true}); kind == lossless {
+		t.Errorf("a promotion of the former home is %v", kind)
+	}
+}

@@ -1,0 +1,134 @@
+package sites_test
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+const (
+	lossless    = ringdv1.PromotionKind_PROMOTION_KIND_LOSSLESS
+	unconfirmed = ringdv1.PromotionKind_PROMOTION_KIND_UNCONFIRMED
+	forced      = ringdv1.PromotionKind_PROMOTION_KIND_FORCED
+)
+
+// startMirrors starts the home of the strict type t, and sites that dial it.
+func startMirrors(t *testing.T, names ...string) (home *testSite, mirrors []*testSite) {
+	t.Parallel()
+	home = startSite(t, "east", 1, 8)
+	home.create(strict("t"))
+	for _, name := range names {
+		mirror := startSite(t, name, 1, 8)
+		mirror.link(home, "t")
+		mirror.awaitStatus(isCaughtUp)
+		mirrors = append(mirrors, mirror)
+	}
+	return home, mirrors
+}
+
+func (s *testSite) awaitSafePromotion() {
+	s.t.Helper()
+	s.awaitMove(&ringdv1.PromoteSiteRequest{BucketType: "t", DryRun: true}, "Nothing is lost")
+}
+
+// promoteAs promotes the site once, and checks what it says.
+func (s *testSite) promoteAs(kind ringdv1.PromotionKind, text string) {
+	s.t.Helper()
+	moved, err := s.move(&ringdv1.PromoteSiteRequest{BucketType: "t"})
+	must(s.t, err)
+	if said := fmt.Sprint(moved.Consequences); moved.Kind != kind || !strings.Contains(said, text) || strings.Contains(said, "Nothing is lost") != (kind == lossless) {
+		s.t.Errorf("at %s: got %v, want %v with %q", s.name, moved, kind, text)
+	}
+}
+
+func (s *testSite) isHome() bool { return s.links()[0].Types[0].Home }
+
+func TestMoveIsCalledOffWhileTheMirrorIsAway(t *testing.T) {
+	east, _ := startMirrors(t)
+	west := startSite(t, "west", 1, 8)
+	line := west.linkByCable(east, west.request(east, "t"))
+	east.demote("t")
+	west.awaitSafePromotion()
+	line.cut()
+	east.promoteAs(unconfirmed, `No answer has come from site "west"`)
+	east.put("t", "unsent", "v")
+
+	mustRefuse(t, errOf(west.move(&ringdv1.PromoteSiteRequest{BucketType: "t", Accepts: lossless})), "may now lose more than was accepted")
+	west.promoteAs(forced, "If another site is still the home")
+
+	line.mend()
+	east.awaitStatus(func(t *ringdv1.LinkedType) bool { return !t.Home })
+	east.awaitValues("t", "unsent", "v")
+	west.put("t", "k", "v")
+}
+
+func TestFormerHomeThatRelaysGrantsNothing(t *testing.T) {
+	east, mirrors := startMirrors(t, "west", "north")
+	west, north := mirrors[0], mirrors[1]
+	east.demote("t")
+	north.awaitSafePromotion()
+	west.promote("t", "Nothing is lost")
+	west.link(east, "t")
+	west.put("t", "relayed", "v")
+	north.awaitValues("t", "relayed", "v")
+	mustRefuse(t, errOf(north.move(&ringdv1.PromoteSiteRequest{BucketType: "t"})), `site "west" is connected, and is still the home`)
+
+	must(t, west.cluster.Stop("m1"))
+	north.promoteAs(forced, "If another site is still the home")
+}
+
+func TestOnlyOneOfRivalPromotionsLosesNothing(t *testing.T) {
+	east, mirrors := startMirrors(t, "west", "north")
+	east.demote("t")
+	east.promote("t", "Nothing is lost")
+	east.put("t", "k", "v")
+	east.demote("t")
+	all := append(mirrors, east)
+	for _, s := range all {
+		s.awaitSafePromotion()
+	}
+	var promoting sync.WaitGroup
+	for _, s := range all {
+		promoting.Go(func() {
+			_, err := s.move(&ringdv1.PromoteSiteRequest{BucketType: "t", Accepts: unconfirmed})
+			t.Logf("%s: %v", s.name, err)
+		})
+	}
+	promoting.Wait()
+	var homes []string
+	for _, s := range all {
+		if s.awaitValues("t", "k", "v"); s.isHome() {
+			homes = append(homes, s.name)
+		}
+	}
+	if len(homes) != 1 {
+		t.Errorf("the homes are %v", homes)
+	}
+}
+
+func TestSiteThatMayOnlyReadStopsNoHome(t *testing.T) {
+	t.Parallel()
+	ctx, hub, ship := t.Context(), startSecured(t, "hub"), startSecured(t, "ship")
+	accounts := ringdv1.NewAccountsClient(hub.as("admin"))
+	grant := func(actions ...ringdv1.Action) {
+		must(t, errOf(accounts.Grant(ctx, &ringdv1.GrantRequest{User: "ship", Actions: actions, Range: &ringdv1.Range{BucketType: "t"}})))
+	}
+	hub.create(strict("t"))
+	must(t, errOf(accounts.CreateUser(ctx, &ringdv1.CreateUserRequest{Name: "ship"})))
+	grant(ringdv1.Action_ACTION_LIST, ringdv1.Action_ACTION_READ, ringdv1.Action_ACTION_ADMINISTER)
+	r := ship.request(hub.testSite, "t")
+	r.Login = hub.loginOf("ship")
+	line := ship.linkByCable(hub.testSite, r)
+	administer := []ringdv1.Action{ringdv1.Action_ACTION_ADMINISTER}
+	must(t, errOf(accounts.Revoke(ctx, &ringdv1.RevokeRequest{User: "ship", Actions: administer, Range: &ringdv1.Range{BucketType: "t"}})))
+	line.cut()
+	ship.promoteAs(forced, "may be lost")
+	line.mend()
+	hub.awaitStatus(isDownWith(`both sites are the home of bucket type "t": demote this site`))
+	hub.put("t", "k", "v")
+	grant(ringdv1.Action_ACTION_WRITE)
+	hub.awaitStatus(func(t *ringdv1.LinkedType) bool { return !t.Home })
+}
