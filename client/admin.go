@@ -16,7 +16,8 @@ import (
 // Admin returns the cluster's Admin service. A call goes to the first address given to [Dial] whose member can
 // be reached, or else to any other member. If the member is lost during the call, a call that only reads is
 // tried at the next member. A call that changes something returns [ErrUnknown]. A call that only reads also goes to
-// the next member if the first one's release is too old for it.
+// the next member if the first one's release is too old for it. If no member takes a call and one of them is starting,
+// the call waits for up to the client's Timeout.
 //
 // Errors are [*Error]. A context without a deadline gets the client's Timeout. Streams have no timeout. They
 // end with [ErrUnavailable] if their member is lost.
@@ -81,17 +82,27 @@ func (f failover) Invoke(ctx context.Context, method string, args, reply any, op
 	reads := slices.Contains(adminReads, method)
 	last := f.nobody()
 	attempts := 0
-	for _, e := range f.members() {
-		attempts++
-		err := f.invoke(ctx, e, reads, method, args, reply, opts)
-		if err == nil {
-			return nil
+	var wait startWait
+rounds:
+	for {
+		starting := false
+		for _, e := range f.members() {
+			attempts++
+			err := f.invoke(ctx, e, reads, method, args, reply, opts)
+			if err == nil {
+				return nil
+			}
+			if !last.told || err.told || err.MaybeApplied && !reads {
+				last = err
+			}
+			again := err.rejection != nil || reads && (!err.final() || err.unimplemented) || err.Code == CodeUnavailable && !err.MaybeApplied && !err.Lasting
+			if !again || ctx.Err() != nil {
+				break rounds
+			}
+			starting = starting || err.starting()
 		}
-		if !last.told || err.told || err.MaybeApplied && !reads {
-			last = err
-		}
-		again := err.rejection != nil || reads && (!err.final() || err.unimplemented) || err.Code == CodeUnavailable && !err.MaybeApplied && !err.Lasting
-		if !again || ctx.Err() != nil {
+		// Status does not wait, because its caller wants to know that the member is starting.
+		if !starting || method == ringdv1.Admin_Status_FullMethodName || !wait.pause(ctx, f.c) {
 			break
 		}
 	}

@@ -65,14 +65,18 @@ func (c *Client) requireStrictMembers(ctx context.Context) error {
 // there is no such type, the error is [ErrNotFound].
 func (t *BucketType) Strict(ctx context.Context) (bool, error) {
 	s := t.c.typeState(t.name)
-	if !s.isKnown() {
+	var wait startWait
+	for !s.isKnown() {
 		l := t.c.lookUp(s)
 		select {
 		case <-l.done:
 		case <-ctx.Done():
 			return false, &Error{Code: CodeUnavailable, Op: opDescribe, Message: "no member answered in time", cause: context.Cause(ctx)}
 		}
-		if l.err != nil {
+		if l.err == nil {
+			break
+		}
+		if !l.err.starting() || !wait.pause(ctx, t.c) {
 			return false, new(*l.err)
 		}
 	}

@@ -137,6 +137,7 @@ func (l *listOp) pages(ctx context.Context) iter.Seq2[Page, error] {
 		}
 		cursor, failures := l.cursor, 0
 		var tried []*endpoint
+		var wait startWait
 		for attempts := 1; ; attempts++ {
 			e := l.c.topology.current.Load().pickAny(l.c.now(), tried)
 			if e == nil {
@@ -147,6 +148,7 @@ func (l *listOp) pages(ctx context.Context) iter.Seq2[Page, error] {
 			stopped := false
 			err := l.from(ctx, e, cursor, func(p Page) bool {
 				cursor, failures = p.Cursor, 0
+				wait = startWait{}
 				stopped = !yield(p, nil)
 				return !stopped
 			})
@@ -154,8 +156,12 @@ func (l *listOp) pages(ctx context.Context) iter.Seq2[Page, error] {
 				return
 			}
 			failures++
+			if err.starting() && wait.pause(ctx, l.c) {
+				failures = 0
+				continue
+			}
 			cause := l.c.interruption(ctx)
-			final := err.final() || failures >= listFailuresMax
+			final := err.final() || failures >= listFailuresMax || err.starting() && wait.pauses > 0
 			if err.rejection != nil {
 				final = failures >= rejectionsMax
 			}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"strings"
 
 	"github.com/ringd/ringd/client"
 )
@@ -114,6 +115,9 @@ func hint(e *client.Error) string {
 		}
 		return "something else changed first: look and decide again"
 	case client.CodeUnavailable:
+		if strings.Contains(e.Message, "the member is starting") {
+			return "try again, or wait longer with --timeout"
+		}
 		return `"ringctl status" shows who is up`
 	case client.CodeUnknown:
 		switch {

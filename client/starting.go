@@ -1,0 +1,98 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/ringd/ringd/internal/base/clock"
+)
+
+// starting reports whether a member has refused the request because it does not serve yet. Members say that only in the
+// message.
+func (e *Error) starting() bool {
+	return e.Code == CodeUnavailable && !e.MaybeApplied && strings.Contains(e.Message, "the member is starting")
+}
+
+// lastAttemptTime is the time that has to be left for another attempt at a starting member. An attempt that ran into the
+// deadline would turn a clear refusal into an unknown outcome.
+const lastAttemptTime = 250 * time.Millisecond
+
+// startWait paces the attempts of one call while members are starting. The zero value is ready for use.
+type startWait struct {
+	deadline time.Time // set by the first pause
+	pauses   int
+}
+
+// pause waits before another attempt. It returns false if there is no time for one within Config.Timeout and the deadline
+// of ctx. A local client never waits, because the start or stop of its member may be waiting for the call.
+func (w *startWait) pause(ctx context.Context, c *Client) bool {
+	if w.deadline.IsZero() {
+		w.deadline = time.Now().Add(c.config.Timeout)
+	}
+	left := time.Until(w.deadline)
+	if at, ok := ctx.Deadline(); ok {
+		left = min(left, time.Until(at))
+	}
+	if c.local != nil || left <= lastAttemptTime {
+		return false
+	}
+	w.pauses++
+	return clock.Sleep(ctx, min(jitter(w.pauses), left-lastAttemptTime))
+}
+
+// retryingStream is a stream with one request. While starting members refuse that request, it goes to the next member.
+type retryingStream struct {
+	grpc.ClientStream
+	members  failover
+	caller   context.Context
+	open     func(failover) (grpc.ClientStream, error)
+	request  any
+	answered bool // a response has arrived, so another stream would repeat it
+}
+
+// SendMsg implements grpc.ClientStream.
+func (s *retryingStream) SendMsg(m any) error {
+	s.request = m
+	return s.ClientStream.SendMsg(m)
+}
+
+// RecvMsg implements grpc.ClientStream.
+func (s *retryingStream) RecvMsg(m any) error {
+	var wait startWait
+	for {
+		err := s.ClientStream.RecvMsg(m)
+		if err == nil {
+			s.answered = true
+			return nil
+		}
+		refusal, ok := errors.AsType[*Error](err)
+		if s.answered || !ok || !refusal.starting() {
+			return err
+		}
+		if !wait.pause(s.caller, s.members.c) {
+			refusal.cause = s.members.c.interruption(s.caller)
+			return refusal
+		}
+		if err := s.resend(); err != nil {
+			return err
+		}
+	}
+}
+
+// resend sends the request on a new stream to the next member.
+func (s *retryingStream) resend() error {
+	s.members.skip++
+	stream, err := s.open(s.members)
+	if err != nil {
+		return err
+	}
+	s.ClientStream = stream
+	if err := stream.SendMsg(s.request); err != nil {
+		return err
+	}
+	return stream.CloseSend()
+}
