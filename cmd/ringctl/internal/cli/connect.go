@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,12 +43,14 @@ func (s *Session) Connect(ctx context.Context) (*client.Client, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
+	ports := &portCheck{addrs: cluster.Addr, stopDial: cancel}
+	config.DialOptions = append(config.DialOptions, grpc.WithChainUnaryInterceptor(ports.intercept))
 	c, err := client.DialConfig(ctx, config, cluster.Addr...)
 	if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Code == client.CodeDenied {
 		return nil, notLetIn(cluster, refusal)
 	}
 	if err != nil {
-		return nil, notReached(cluster.Addr, err)
+		return nil, cmp.Or(ports.err(), notReached(cluster.Addr, err))
 	}
 	return c, nil
 }

@@ -1,0 +1,60 @@
+package cli
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+
+	"google.golang.org/grpc"
+
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+)
+
+// portCheck finds the addresses at which a server answers in another protocol than gRPC.
+type portCheck struct {
+	addrs []string
+	// stopDial is called when all addresses are wrong, because waiting would not help.
+	stopDial func()
+	wrong    sync.Map // of the result of otherProtocol, by address
+}
+
+// intercept is a grpc.UnaryClientInterceptor.
+func (p *portCheck) intercept(ctx context.Context, method string, request, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+	err := invoke(ctx, method, request, reply, cc, opts...)
+	if err == nil {
+		return nil
+	}
+	if what := otherProtocol(err.Error()); what != "" {
+		p.wrong.Store(cc.Target(), what)
+		if p.err() != nil {
+			p.stopDial()
+		}
+	}
+	return err
+}
+
+// err returns an error if all addresses are wrong.
+func (p *portCheck) err() error {
+	mayBeRight := func(addr string) bool {
+		_, isWrong := p.wrong.Load(addr)
+		return !isWrong
+	}
+	if slices.ContainsFunc(p.addrs, mayBeRight) {
+		return nil
+	}
+	what, _ := p.wrong.Load(p.addrs[0])
+	return exit.New(exit.Unavailable, "give --addr the member's gRPC port: that of its --listen, 7600 by default", "%s %s", p.addrs[0], what)
+}
+
+// otherProtocol describes the port at which a connection has failed with the given text, which is all that gRPC passes on. It
+// returns "" if the port may be one for gRPC.
+func otherProtocol(failure string) string {
+	switch {
+	case strings.Contains(failure, "looked like an HTTP/1.1 header"):
+		return "is an HTTP port"
+	case strings.Contains(failure, "server preface: http2: frame too large"), strings.Contains(failure, "missing selected ALPN property"):
+		return "does not speak gRPC, and may be the Redis port"
+	}
+	return ""
+}
