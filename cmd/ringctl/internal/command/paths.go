@@ -23,6 +23,10 @@ var pathFlags = []string{
 // pathCommands are the commands whose arguments name files or directories.
 var pathCommands = []string{"backup", "backup init", "backup list", "backup verify", "cert show", "export", "import", "restore", "salvage"}
 
+func takesPaths(cmd *cobra.Command) bool {
+	return slices.Contains(pathCommands, strings.TrimPrefix(cmd.CommandPath(), "ringctl "))
+}
+
 // readAsTyped makes cmd and the commands below it take durations such as 7d, and paths such as ~/backups. It also keeps
 // the shell from offering files for arguments that are no paths.
 func readAsTyped(ctl *cli.Session, cmd *cobra.Command) {
@@ -35,7 +39,7 @@ func readAsTyped(ctl *cli.Session, cmd *cobra.Command) {
 			}
 		})
 	}
-	if run := cmd.RunE; slices.Contains(pathCommands, strings.TrimPrefix(cmd.CommandPath(), "ringctl ")) {
+	if run := cmd.RunE; takesPaths(cmd) {
 		cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 			for i := range args {
 				if args[i], err = resolvePath(ctl, args[i]); err != nil {

@@ -14,6 +14,9 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 )
 
+// guessedPathFlags are the flags that users try for a path that a command takes as an argument.
+var guessedPathFlags = []string{"to", "from", "backup-to", "dir", "file", "path", "out", "dest", "target"}
+
 // flagError explains an error about an unknown flag. The user may have misspelled a flag or a command, or typed
 // a value that begins with a dash.
 func flagError(ctl *cli.Session, cmd *cobra.Command, err error) error {
@@ -27,6 +30,10 @@ func flagError(ctl *cli.Session, cmd *cobra.Command, err error) error {
 	_, _, takesArguments := strings.Cut(cmd.Use, " ")
 	if cmd.HasSubCommands() && !takesArguments && cmd.Flags().NArg() > 0 {
 		return unknownCommand(cmd, cmd.Flags().Arg(0))
+	}
+	if takesPaths(cmd) && slices.Contains(guessedPathFlags, unknown.GetSpecifiedName()) {
+		usage, _, _ := strings.Cut(cmd.UseLine(), " [flags]")
+		return fmt.Errorf("%w: give the path as an argument: %q", err, usage)
 	}
 	typed := "-" + unknown.GetSpecifiedShortnames()
 	if unknown.GetSpecifiedShortnames() == "" {

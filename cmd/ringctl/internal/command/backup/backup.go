@@ -1,12 +1,14 @@
 package backup
 
 import (
+	"os"
 	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/internal/backup/vault"
 	"github.com/ringd/ringd/internal/bulk/records"
 )
@@ -52,8 +54,8 @@ stdout.`,
   ringctl backup - --since monday.ringbackup > tuesday.ringbackup`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 1 && slices.Contains([]string{"ls", "show", "status", "create", "restore", "help"}, args[0]) {
-				return exit.Usagef(`%q is not a command of backup: "ringctl backup list" lists backups, and ./%[1]s names a directory`, args[0])
+			if err := checkNoCommand(cmd, args); err != nil {
+				return err
 			}
 			p, err := f.locate(ctl, cmd, args, true)
 			if err != nil {
@@ -93,6 +95,10 @@ func checkBackup(ctl *cli.Session, f backupFlags, args []string) error {
 		return exit.Usagef("--since takes plain backups: a backup to stdout can't build on encrypted ones")
 	case f.full && len(f.since) > 0:
 		return exit.Usagef("--full and --since exclude each other")
+	}
+	if info, err := os.Stat(args[0]); err == nil && !toStdout && !info.IsDir() {
+		return exit.New(exit.Failed, `name one, or use "ringctl backup - > FILE" to write a file and "ringctl backup verify FILE" to check one`,
+			"%s is not a directory", printing.Name(args[0]))
 	}
 	return cli.CheckWorkers(f.workers, f.retryFor)
 }
