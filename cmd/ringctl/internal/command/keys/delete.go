@@ -32,7 +32,10 @@ With "-o json" it prints an object: bucket_type, bucket, key, context, request_i
 
 Several keys are deleted in batches, and each has its own outcome. --stdin reads them as
 "keys" prints them. If any fails, the exit code is 1. With "-o json" it prints a line
-for each key, with key and, if it has failed, error.`,
+for each key, with key and, if it has failed, error.
+
+--stdin stops at a line in another format, such as that of "keys -o json" or "keys
+--values". Give --null to both commands, or to neither.`,
 		Example: `  ringctl delete carts alice
   ringctl delete carts bob --context "$(ringctl get carts bob --context-only)" --if-match
   ringctl delete carts carol dave erin

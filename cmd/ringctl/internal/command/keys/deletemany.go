@@ -1,15 +1,10 @@
 package keys
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"iter"
-	"strconv"
-	"strings"
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
@@ -93,50 +88,4 @@ func keysOfArgs(flags *cli.KeyFlags, args []string) (_ iter.Seq2[string, error],
 			}
 		}
 	}, nil
-}
-
-// keysOfInput returns the keys in what the command "keys" has printed, with --null if isRaw is set. It skips empty lines.
-func keysOfInput(flags *cli.KeyFlags, in io.Reader, isRaw bool) iter.Seq2[string, error] {
-	return func(yield func(string, error) bool) {
-		input := bufio.NewScanner(in)
-		input.Buffer(nil, cli.InputBytesMax)
-		if isRaw {
-			input.Split(splitAtZero)
-		}
-		for n := 1; input.Scan(); n++ {
-			key := input.Text()
-			if !isRaw {
-				key = strings.TrimPrefix(key, "\ufeff") // a key that began with it would be quoted
-			}
-			if key != "" && !yield(keyOfLine(flags, n, key, isRaw)) {
-				return
-			}
-		}
-		if err := input.Err(); err != nil {
-			yield("", fmt.Errorf("reading stdin: %w", err))
-		}
-	}
-}
-
-func keyOfLine(flags *cli.KeyFlags, n int, line string, isRaw bool) (string, error) {
-	what := fmt.Sprintf("line %d of stdin", n)
-	if isRaw || line[0] != '"' {
-		return flags.Name(what, line)
-	}
-	key, err := strconv.Unquote(line)
-	if err != nil {
-		return "", fmt.Errorf("%s begins with a quote, but is not quoted as in Go: %s", what, printing.Short(line))
-	}
-	return flags.Name(what, key)
-}
-
-// splitAtZero is a bufio.SplitFunc.
-func splitAtZero(data []byte, atEOF bool) (advance int, token []byte, _ error) {
-	if i := bytes.IndexByte(data, 0); i >= 0 {
-		return i + 1, data[:i], nil
-	}
-	if atEOF && len(data) > 0 {
-		return len(data), data, nil
-	}
-	return 0, nil, nil
 }

@@ -31,9 +31,11 @@ With --sorted, all keys come in the order of their bytes. --prefix, --start, --a
 --end, --reverse, --limit and --values imply that. --values prints a line for each
 value: the key, a tab and the value. With "-o json", it prints each key as "get" does.
 
-A key that is no readable UTF-8, or begins with a double quote, is printed quoted
-as in Go; with --null all are printed as they are, each with a zero byte after
-it. With "-o json" it prints an object a line: {"key":"..."} or {"key_b64":"..."}.`,
+A key that is no readable UTF-8, begins with a double quote, or looks like the output
+of "-o json", is printed quoted as in Go; with --null all are printed as they are, each
+with a zero byte after it.
+
+With "-o json" it prints an object a line: {"key":"..."} or {"key_b64":"..."}.`,
 		Example: `  ringctl keys carts
   ringctl keys go --prefix http/ --limit 20
   ringctl keys orders --prefix alice/ --reverse --limit 10 --values
@@ -85,6 +87,8 @@ func nameLine(ctl *cli.Session, field string, raw bool) func(string) string {
 			return string(lines.AppendKey([]byte("{"), field, []byte(name))) + "}\n"
 		case raw:
 			return name + "\x00"
+		case field == "key":
+			return listedKey(name) + "\n"
 		}
 		return printing.Name(name) + "\n"
 	}

@@ -146,7 +146,7 @@ func (f *queryFlags) line(ctl *cli.Session, bucket string, m client.Match) strin
 		}
 		return string(lines.AppendKey(append(out, ','), "term", []byte(m.Term))) + "}\n"
 	}
-	head := printing.Name(m.Key)
+	head := listedKey(m.Key)
 	if f.terms {
 		head += "\t" + printing.Name(m.Term)
 	}

@@ -49,7 +49,7 @@ func (f *rangeFlags) list(ctl *cli.Session, cmd *cobra.Command, key cli.KeyFlags
 		case ctl.JSON():
 			return string(printing.Object{BucketType: key.BucketType, Bucket: bucket, Key: item.Key, Found: item.Object}.JSON()) + "\n"
 		}
-		return valueLines(printing.Name(item.Key), item.Object)
+		return valueLines(listedKey(item.Key), item.Object)
 	}
 	return listing(ctl, cmd, line, func(c *client.Client) iter.Seq2[client.RangeItem, error] {
 		return c.BucketType(key.BucketType).Bucket(bucket).Range(cmd.Context(), f.Range, listOptions(ctl, r)...)
