@@ -24,9 +24,12 @@ are left. For a member that is up, use "ringctl leave" instead.
 A gateway, and a member that owns no slots, is taken out at once.`,
 		Example: `  ringctl remove node2
   ringctl commit`,
-		Args:              cobra.ExactArgs(1),
+		Args:              cobra.MinimumNArgs(1),
 		ValidArgsFunction: completeMembers(ctl, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 1 { // some members are taken out at once, so a list could fail half done
+				return exit.Usagef(`remove takes one member: run "ringctl remove NAME" for each, then "ringctl commit" once`)
+			}
 			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
 				m, err := findMember(ctx, c, args[0])
 				if err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -24,36 +25,36 @@ const (
 
 func joinCommand(ctl *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:   "join NAME",
-		Short: "Stage the joining of a member",
+		Use:   "join NAME...",
+		Short: "Stage the joining of members",
 		Long: `join stages a change that gives a member its share of the slots. The member must
 have been started with "ringd --join". Nothing moves before "ringctl commit". Before
 the first commit it is not needed: that gives slots to all members.`,
 		Example: `  ringctl join node4
   ringctl plan
   ringctl commit`,
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: completeMembers(ctl, 1),
+		Args:              cobra.MinimumNArgs(1),
+		ValidArgsFunction: completeMembers(ctl, math.MaxInt),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return stageChanges(ctl, cmd, &ringdv1.MemberChange{Member: args[0], Action: joins})
+			return stageForEach(ctl, cmd, joins, args)
 		},
 	}
 }
 
 func leaveCommand(ctl *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:   "leave NAME",
-		Short: "Stage the leaving of a member",
+		Use:   "leave NAME...",
+		Short: "Stage the leaving of members",
 		Long: `leave stages a change in which a member hands over all its data, and then takes
 itself out of the cluster: its ringd ends, with exit code 0. Until then it has to be
 up. A member that can't come back is taken out with "ringctl remove".`,
 		Example: `  ringctl leave node4
   ringctl plan
   ringctl commit --wait`,
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: completeMembers(ctl, 1),
+		Args:              cobra.MinimumNArgs(1),
+		ValidArgsFunction: completeMembers(ctl, math.MaxInt),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return stageChanges(ctl, cmd, &ringdv1.MemberChange{Member: args[0], Action: leaves})
+			return stageForEach(ctl, cmd, leaves, args)
 		},
 	}
 }
@@ -127,8 +128,7 @@ func setReplicasCommand(ctl *cli.Session) *cobra.Command {
 many members, and their joins may be staged with it. Bucket types that use all
 replicas follow; "ringctl plan" names them. The cluster serves while the data is
 copied. Once it is committed, the number can't be lowered.`,
-		Example: `  ringctl join node2
-  ringctl join node3
+		Example: `  ringctl join node2 node3
   ringctl set-replicas 3
   ringctl commit --wait`,
 		Args: cobra.ExactArgs(1),
@@ -140,6 +140,15 @@ copied. Once it is committed, the number can't be lowered.`,
 			return stage(ctl, cmd, &ringdv1.StageChangeRequest{Replicas: uint32(n)})
 		},
 	}
+}
+
+// stageForEach stages the same action for all named members, in one request.
+func stageForEach(ctl *cli.Session, cmd *cobra.Command, action ringdv1.MemberChange_Action, names []string) error {
+	var changes []*ringdv1.MemberChange
+	for _, name := range names {
+		changes = append(changes, &ringdv1.MemberChange{Member: name, Action: action})
+	}
+	return stageChanges(ctl, cmd, changes...)
 }
 
 func stageChanges(ctl *cli.Session, cmd *cobra.Command, changes ...*ringdv1.MemberChange) error {
