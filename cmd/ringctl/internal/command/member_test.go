@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/ringd/ringd"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/devcluster"
@@ -51,7 +52,8 @@ func startSharedMember() (*sharedMember, error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), patient)
 	defer cancel()
-	cluster, err := devcluster.Start(ctx, devcluster.Config{Dir: dir, Members: devcluster.Alike(1), Partitions: 8})
+	withRedis := func(c *ringd.Config) { c.Redis = "127.0.0.1:0" }
+	cluster, err := devcluster.Start(ctx, devcluster.Config{Dir: dir, Members: devcluster.Alike(1), Partitions: 8, Configure: withRedis})
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
