@@ -125,7 +125,7 @@ func (f *founding) checkClaim(c claim) error {
 	own := f.config
 	switch {
 	case c.Name == own.Name:
-		return replica.Errorf(replica.KindPrecondition, "the members at %s and %s are both named %q: delete the data directory of one, and start it with another --name", c.GRPC, own.GRPC, own.Name)
+		return replica.Errorf(replica.KindPrecondition, "the members at %s and %s are both named %q: start one of them with another --name", c.GRPC, own.GRPC, own.Name)
 	case !f.mayBegin():
 		return nil
 	case c.Partitions != own.Partitions || c.Replicas != own.Replicas:

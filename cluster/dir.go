@@ -7,9 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
-	"syscall"
 
 	"github.com/google/uuid"
 
@@ -33,11 +31,13 @@ type Dir struct {
 	}
 }
 
-// identity says which member the directory belongs to. ID and Name never change.
+// identity says which member the directory belongs to. ID never changes, and Name only while Renamable is set.
 type identity struct {
 	Format int           `json:"format"`
 	ID     ring.MemberID `json:"id"`
 	Name   string        `json:"name"`
+	// Renamable is true from AllowRename until the member belongs to a cluster.
+	Renamable bool `json:"renamable,omitempty"`
 	// ClusterID is empty until the member belongs to a cluster.
 	ClusterID string `json:"cluster_id"`
 	// Begins is true if the member created the cluster and has not yet written the first entry of the log.
@@ -65,10 +65,11 @@ const (
 )
 
 // lockFile is held by the process that uses the directory.
-const lockFile = "LOCK"
+const lockFile = datadir.LockFile
 
 // OpenDir locks and opens a data directory, and creates it if it does not exist. If name is empty, an existing
-// member keeps its name, and a new member is named after the host.
+// member keeps its name, and a new member is named after the host. Another name than the existing one is
+// refused, except after AllowRename.
 func OpenDir(path, name string) (*Dir, error) {
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
@@ -77,10 +78,11 @@ func OpenDir(path, name string) (*Dir, error) {
 	if err := durable.SyncDir(filepath.Dir(filepath.Clean(path))); err != nil && !errors.Is(err, fs.ErrPermission) {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
-	d := &Dir{path: path}
-	if err := d.takeLock(); err != nil {
+	lock, err := datadir.Lock(path)
+	if err != nil {
 		return nil, err
 	}
+	d := &Dir{path: path, lock: lock}
 	if err := d.open(name); err != nil {
 		_ = d.Close()
 		return nil, err
@@ -97,30 +99,6 @@ func (d *Dir) open(name string) error {
 		return err
 	}
 	return d.load(name, d.write)
-}
-
-func (d *Dir) takeLock() error {
-	f, err := os.OpenFile(d.Path(lockFile), os.O_RDWR|os.O_CREATE, 0o600)
-	if err != nil {
-		return fmt.Errorf("data directory: %w", err)
-	}
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		pid, _ := os.ReadFile(f.Name())
-		_ = f.Close()
-		if !errors.Is(err, syscall.EWOULDBLOCK) {
-			return fmt.Errorf("data directory %s: %w", d.path, err)
-		}
-		return fmt.Errorf("the data directory %s is in use by another ringd (process %s): stop that one first, or use another directory", d.path, strings.TrimSpace(string(pid)))
-	}
-	err = f.Truncate(0)
-	if err == nil {
-		_, err = fmt.Fprintln(f, os.Getpid())
-	}
-	if err != nil {
-		return errors.Join(fmt.Errorf("data directory: %w", err), f.Close())
-	}
-	d.lock = f
-	return nil
 }
 
 // load reads the member's identity and its starts. If the directory has no identity, load passes a new one to save.
@@ -146,7 +124,13 @@ func (d *Dir) load(name string, save func(file string, v any) error) error {
 		return err
 	}
 	if name != "" && have.Name != name {
-		return fmt.Errorf("the data directory %s belongs to member %q, not %q: a member keeps its name, so leave it out, or start with an empty directory", d.path, have.Name, name)
+		if !have.Renamable {
+			return fmt.Errorf("the data directory %s belongs to member %q, not %q: a member keeps its name, so leave it out, or start with an empty directory", d.path, have.Name, name)
+		}
+		have.Name = name
+		if err := save(datadir.IdentityFile, have); err != nil {
+			return err
+		}
 	}
 	if have.ID.IsZero() {
 		return fmt.Errorf("data directory: %s names no member", d.Path(datadir.IdentityFile))
@@ -198,6 +182,14 @@ func (d *Dir) ID() ring.MemberID { return d.identity().ID }
 // Name returns the member's name.
 func (d *Dir) Name() string { return d.identity().Name }
 
+// AllowRename lets later calls of OpenDir give the member another name, until it belongs to a cluster.
+//
+// A renamed member keeps its id. So if a cluster has added the member, and only the answer was lost, that cluster refuses
+// the new name and tells the old one.
+func (d *Dir) AllowRename() error {
+	return d.change(func(i *identity) { i.Renamable = i.ClusterID == "" })
+}
+
 // ClusterID returns the id of the member's cluster. It is empty if the member has not joined one.
 func (d *Dir) ClusterID() string { return d.identity().ClusterID }
 
@@ -225,7 +217,12 @@ func (d *Dir) setMustBegin(log string) error {
 
 // setCluster notes which cluster the member belongs to, and whether it began the cluster.
 func (d *Dir) setCluster(id string, begins bool) error {
-	return d.change(func(i *identity) { i.ClusterID, i.Begins, i.Founder = id, begins, claim{} })
+	return d.change(func(i *identity) {
+		i.ClusterID = id
+		i.Begins = begins
+		i.Founder = claim{}
+		i.Renamable = false
+	})
 }
 
 // change applies f to the identity, and saves the result durably.

@@ -116,6 +116,9 @@ func (n *Node) freeName(successor state.Member) error {
 	if !isTaken || m.ID == successor.ID {
 		return nil
 	}
+	if added, ok := n.State().Members[successor.ID]; ok {
+		return replica.Errorf(replica.KindPrecondition, "member %v is named %q, not %q: a member keeps its name", added.ID, added.Name, successor.Name)
+	}
 	if err := n.giveUp(m, &successor); err != nil {
 		return replica.Errorf(replica.KindPrecondition, "the name %q belongs to member %v: %v", m.Name, m.ID, err)
 	}

@@ -1,5 +1,5 @@
-// Package datadir names the files in a member's data directory, and sets them aside when the member is out of its cluster.
-// Package cluster locks the directory, and knows what the files hold.
+// Package datadir locks a member's data directory, names its files, and sets them aside when the member is out of its cluster.
+// Package cluster knows what the files hold.
 package datadir
 
 // The files and directories of one member.

@@ -84,8 +84,7 @@ func (m *Member) openHost(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	// Read the certificates before opening the data directory. A new directory stores the member's name permanently, so the name
-	// must first be checked against the certificate.
+	// Read the certificates before opening the data directory, so that it stores no name that the certificate does not allow.
 	source, err := m.config.readCertificates()
 	if err != nil {
 		return err
@@ -97,6 +96,9 @@ func (m *Member) openHost(ctx context.Context) (err error) {
 		return err
 	}
 	m.config.Name = m.dir.Name()
+	if err := m.dir.AllowRename(); err != nil {
+		return err
+	}
 	if err := m.learnZone(ctx); err != nil {
 		return err
 	}
