@@ -49,7 +49,8 @@ func dev() *cobra.Command {
 		Use:   "dev",
 		Short: "Run a cluster on this machine, as child processes",
 		Long: `dev starts members as child processes on 127.0.0.1, joins them, gives them the
-partitions, and prints a line that begins with "ready" and then their addresses.
+partitions, and prints a line that begins with "ready" and then their addresses,
+once all of them serve. A second cluster needs its own --dir and --base-port.
 Member i, from 0, listens on base-port + 10*i for gRPC, one above for gossip, two
 above for HTTP, three above for Redis' clients, and four above for those of Redis
 Sentinel; base-port 0 takes free ports. What they store is kept in --dir
@@ -121,6 +122,11 @@ func runDev(ctx context.Context, c devConfig, stdout, stderr io.Writer) error {
 	if err != nil {
 		return fmt.Errorf("finding this program: %w", err)
 	}
+	lock, err := c.prepare()
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
 	if c.useTLS {
 		if c.tls, err = prepareDevTLS(c.dir); err != nil {
 			return fmt.Errorf("--tls: %w", err)
@@ -164,7 +170,7 @@ func startSites(ctx context.Context, c devConfig, launch func(*child)) (sites []
 			return nil, fmt.Errorf("reaching the members: %w", err)
 		}
 		defer s.client.Close()
-		if err := waitCommitted(ctx, s.client, c.nodes); err != nil {
+		if err := awaitReady(ctx, s.client, c.nodes); err != nil {
 			return nil, err
 		}
 		ring, err := s.client.Admin().Ring(ctx, new(ringdv1.RingRequest))
@@ -180,14 +186,16 @@ func startSites(ctx context.Context, c devConfig, launch func(*child)) (sites []
 func (s *devSite) startMembers(ctx context.Context, launch func(*child)) (err error) {
 	children := make([]*child, s.nodes)
 	first := s.address(0, 0)
+	// The other members join at the first one's address. A free port is unknown until that member serves. A fixed port may
+	// go to a cluster that starts at the same time, which new members must not join.
+	awaitsFirst := s.basePort == 0 || s.isNew()
 	for i := range children {
 		children[i] = s.newChild(i)
 		if i > 0 {
 			children[i].join = first
 		}
 		launch(children[i])
-		if i == 0 && s.basePort == 0 {
-			// The other members need its address to join.
+		if i == 0 && awaitsFirst {
 			if first, err = children[0].address(ctx); err != nil {
 				return err
 			}

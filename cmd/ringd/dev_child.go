@@ -13,8 +13,6 @@ import (
 	"syscall"
 	"time"
 
-	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/daemon"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/member"
@@ -103,53 +101,6 @@ func (m *child) address(ctx context.Context) (string, error) {
 			return "", fmt.Errorf("member %s did not come up in time: see its log above", m.name)
 		}
 	}
-}
-
-// waitCommitted waits until the cluster has the given number of members, commits the first plan if partitions
-// have no owners yet, and waits until every member has that ring.
-func waitCommitted(ctx context.Context, c *client.Client, nodes int) error {
-	return repeatUntilDone(ctx, func() (bool, error) { return tryCommit(ctx, c.Admin(), nodes) })
-}
-
-// repeatUntilDone calls try until it is done, and returns the error of that call.
-func repeatUntilDone(ctx context.Context, try func() (done bool, _ error)) error {
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	var last error
-	for {
-		done, err := try()
-		if done {
-			return err
-		}
-		if err != nil {
-			last = err
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return fmt.Errorf("the cluster did not get ready within %v: %w", devReadyWithin, last)
-		}
-	}
-}
-
-func tryCommit(ctx context.Context, admin ringdv1.AdminClient, nodes int) (bool, error) {
-	status, err := admin.Status(ctx, &ringdv1.StatusRequest{})
-	if err != nil {
-		return false, err
-	}
-	if len(status.Members) < nodes {
-		return false, fmt.Errorf("%d of %d members have joined", len(status.Members), nodes)
-	}
-	if !status.HasOwners {
-		_, err := admin.Commit(ctx, &ringdv1.CommitRequest{Epoch: status.Epoch})
-		return false, err
-	}
-	for _, m := range status.Members {
-		if m.Liveness != ringdv1.Member_ALIVE {
-			return false, fmt.Errorf("member %s is not up yet", m.Name)
-		}
-	}
-	return true, nil
 }
 
 // lineWriter combines the lines of several sources in one stream.

@@ -12,11 +12,30 @@ func (m *child) redisArgs() []string {
 }
 
 func (m *child) unlessTaken(address string) string {
-	l, err := net.Listen("tcp", address)
-	if err != nil {
+	if err := checkFree(address); err != nil {
 		m.logs.line(m.name, fmt.Sprintf("Redis' clients get another port, which endpoints.json in %s will name: %v", m.dir, err))
 		return "127.0.0.1:0"
 	}
-	_ = l.Close()
 	return address
+}
+
+// requiredPorts is the number of ports without which a member can't start: gRPC, gossip and HTTP.
+const requiredPorts = 3
+
+// checkPorts returns an error if a required port of member i is taken.
+func (s *devSite) checkPorts(i int) error {
+	for service := range requiredPorts {
+		if err := checkFree(s.address(i, service)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkFree(address string) error {
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		return err
+	}
+	return l.Close()
 }
