@@ -104,6 +104,7 @@ func TestDeleteRefusesListsInOtherFormats(t *testing.T) {
 		{"\xff\xfex\x00a\x00\n\x00", "--null", "leave out --null"},
 		{"a\nj\xfcrgen\n", "", "line 2 of stdin is not UTF-8"},
 		{"a\rb\r", "", "LF or CRLF"},
+		{"a \n", "", "ends with a blank"},
 	} {
 		s.in = strings.NewReader(c.list)
 		s.fails(exit.Failed, c.says, strings.Fields("delete b --stdin "+c.flags)...)

@@ -26,7 +26,7 @@ var jsonListing = regexp.MustCompile(`^(?:[\[{]$|\[?\{ *"(?:key|key_b64|bucket|b
 
 // listedKey returns a key as it stands in a list with one key a line.
 func listedKey(key string) string {
-	if jsonListing.MatchString(key) {
+	if jsonListing.MatchString(key) || strings.HasSuffix(key, " ") {
 		return strconv.Quote(key)
 	}
 	return printing.Name(key)
@@ -116,6 +116,8 @@ func wrongFormat(line string) string {
 		return "is not UTF-8: save the list as UTF-8"
 	case strings.ContainsFunc(line, unicode.IsControl):
 		return "has a control character: save the list as plain text, with LF or CRLF after each key"
+	case strings.HasSuffix(line, " "):
+		return "ends with a blank: remove it"
 	}
 	return ""
 }

@@ -31,9 +31,9 @@ With --sorted, all keys come in the order of their bytes. --prefix, --start, --a
 --end, --reverse, --limit and --values imply that. --values prints a line for each
 value: the key, a tab and the value. With "-o json", it prints each key as "get" does.
 
-A key that is no readable UTF-8, begins with a double quote, or looks like the output
-of "-o json", is printed quoted as in Go; with --null all are printed as they are, each
-with a zero byte after it.
+A key that is no readable UTF-8, begins with a double quote, ends with a blank, or looks
+like the output of "-o json", is printed quoted as in Go; with --null all are printed as
+they are, each with a zero byte after it.
 
 With "-o json" it prints an object a line: {"key":"..."} or {"key_b64":"..."}.`,
 		Example: `  ringctl keys carts
