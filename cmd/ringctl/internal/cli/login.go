@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"google.golang.org/grpc"
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/clusters"
@@ -106,6 +107,9 @@ func checkCluster(c clusters.Cluster) error {
 func (s *Session) clientConfig(ctx context.Context, c clusters.Cluster) (config client.Config, err error) {
 	config = client.DefaultConfig()
 	config.Timeout = s.Timeout
+	if s.Dial != nil {
+		config.DialOptions = append(config.DialOptions, grpc.WithContextDialer(s.Dial))
+	}
 	config.TLS, config.TLSDir, config.ServerName = c.TLS, c.TLSDir, c.ServerName
 	config.CAFile, config.CertFile, config.KeyFile = c.CA, c.Cert, c.Key
 	if config.User = c.User; c.User == "" {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"strings"
 	"time"
 
@@ -26,6 +27,8 @@ type Streams struct {
 	OneOutput bool
 	// AskSecret prints a prompt on the terminal, and reads a line without showing it. It may be nil.
 	AskSecret func(ctx context.Context, prompt string) (string, error)
+	// Dial, if not nil, makes the connections to members in place of TCP.
+	Dial func(ctx context.Context, address string) (net.Conn, error)
 }
 
 // Session is one run of ringctl. It has what all commands share, and no command adds to it.

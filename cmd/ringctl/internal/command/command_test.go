@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"fmt"
 	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -18,7 +18,6 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/internal/testing/fakecluster"
 	"github.com/ringd/ringd/internal/testing/leaktest"
-	"github.com/ringd/ringd/internal/testing/proctest"
 )
 
 const addrVariable = "RINGCTL_ADDR"
@@ -37,6 +36,7 @@ type session struct {
 	// env has environment variables. They replace the addresses of cluster.
 	env       map[string]string
 	askSecret func(context.Context, string) (string, error)
+	dial      func(context.Context, string) (net.Conn, error) // set by withFakeClock
 
 	// What reads the output while the command runs, and takes it for a terminal.
 	out, errOut              io.Writer
@@ -66,6 +66,7 @@ func (s *session) runContext(ctx context.Context, args ...string) (code exit.Cod
 	}
 	streams := cli.Streams{In: s.in, Out: &stdout, Err: &stderr, InTerminal: s.terminal, OutTerminal: s.outTerminal, ErrTerminal: s.errTerminal, OneOutput: s.oneOutput}
 	streams.AskSecret, streams.OutColumns, streams.ErrColumns = s.askSecret, s.columns, s.columns
+	streams.Dial = s.dial
 	if s.out != nil {
 		streams.Out = s.out
 	}
@@ -107,31 +108,21 @@ func (s *session) ok(args ...string) string {
 // fails runs a command that has to fail with code, saying says on stderr.
 func (s *session) fails(code exit.Code, says string, args ...string) {
 	s.t.Helper()
-	if err := s.checkFailure(code, says, args...); err != nil {
-		s.t.Error(err)
-	}
-}
-
-// checkFailure does what fails does, but returns its complaint.
-func (s *session) checkFailure(code exit.Code, says string, args ...string) error {
 	got, out, errOut := s.run(args...)
 	if got != code || !strings.Contains(errOut, says) {
-		return fmt.Errorf("ringctl %q: exit code %d, want %d and %q\n%s%s", args, got, code, says, out, errOut)
+		s.t.Errorf("ringctl %q: exit code %d, want %d and %q\n%s%s", args, got, code, says, out, errOut)
+	} else if last := lastLine(errOut); !strings.Contains(last, "ringctl: ") {
+		s.t.Errorf("ringctl %q: the last line of stderr is %q", args, last)
 	}
-	if last := lastLine(errOut); !strings.Contains(last, "ringctl: ") {
-		return fmt.Errorf("ringctl %q: the last line of stderr is %q", args, last)
-	}
-	return nil
 }
 
 // completes checks how the completions of a command line begin. Completion waits only for completeTimeout.
 func (s *session) completes(want string, args ...string) {
 	s.t.Helper()
-	proctest.DespiteStalls(s.t, func() error {
+	s.withFakeClock(func(s *session) {
 		if out := s.ok(append([]string{"__complete"}, args...)...); !strings.HasPrefix(out, want) {
-			return fmt.Errorf("completing %q: want %q first in\n%s", args, want, out)
+			s.t.Errorf("completing %q: want %q first in\n%s", args, want, out)
 		}
-		return nil
 	})
 }
 

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"fmt"
 	"io"
 	"testing"
 	"time"
@@ -11,7 +10,6 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/internal/testing/fakecluster"
-	"github.com/ringd/ringd/internal/testing/proctest"
 )
 
 // pausing is an output whose reader pauses before it takes the first line, as less does.
@@ -39,17 +37,15 @@ func TestTimeoutIsOfEachRequest(t *testing.T) {
 		}
 		return nil
 	})
-	proctest.DespiteStalls(t, func() error {
+	s.withFakeClock(func(s *session) {
 		var out lockedBuffer
 		const timeout = time.Second
 		s.out = &pausing{&out, timeout + timeout/10}
 		code, _, errOut := s.run("set", "members", "b", "letters", sets, "--timeout", timeout.String())
 		if got := out.String(); code != exit.OK || got != "a\nb\nc\nd\ne\nf\ng\n" {
-			return fmt.Errorf("exit code %d, the elements are %q\n%s", code, got, errOut)
+			s.t.Errorf("exit code %d, the elements are %q\n%s", code, got, errOut)
 		}
-		return nil
 	})
-	s.out = nil
 	if got := s.ok("set", "size", "b", "letters", sets); got != "7\n" {
 		t.Errorf("the size is %q", got)
 	}

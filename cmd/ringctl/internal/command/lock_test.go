@@ -14,6 +14,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc/codes"
 
@@ -99,30 +100,21 @@ func holdLock(t *testing.T, address, script string, args ...string) (*lockHolder
 // ends waits until ringctl and all processes that share its output have ended. It checks the exit code and the output.
 func (h *lockHolder) ends(t *testing.T, code exit.Code, output string) {
 	t.Helper()
-	if err := h.checkEnd(t, code, output); err != nil {
-		t.Error(err)
-	}
-}
-
-// checkEnd does what ends does, but returns its complaint about the exit code or the output.
-func (h *lockHolder) checkEnd(t *testing.T, code exit.Code, output string) error {
-	t.Helper()
 	rest, err := io.ReadAll(h.out)
 	if err != nil {
 		t.Fatalf("a process is still running: %v", err)
 	}
 	_ = h.Wait()
 	if got := h.ProcessState.ExitCode(); got != int(code) || string(rest) != output {
-		return fmt.Errorf("exit code %d and output %q, want %d and %q\n%s", got, rest, code, output, h.errOut.String())
+		t.Errorf("exit code %d and output %q, want %d and %q\n%s", got, rest, code, output, h.errOut.String())
 	}
-	return nil
 }
 
 // interruptWaiting interrupts "ringctl lock" when it has said why it waits. That line and the error have to contain why.
 func interruptWaiting(t *testing.T, s *session, name, why string) {
 	t.Helper()
-	defer func() { s.errOut = nil }()
-	proctest.DespiteStalls(t, func() error { // the command looks for the reason only for explainTimeout
+	s.withFakeClock(func(s *session) { // the command looks for the reason only for cli.ExplainTimeout
+		t := s.t
 		ctx, cancel := context.WithTimeout(t.Context(), proctest.Within)
 		defer cancel()
 		errOut := &interruptingBuffer{interrupt: cancel}
@@ -133,16 +125,15 @@ func interruptWaiting(t *testing.T, s *session, name, why string) {
 			t.Fatalf("exit code %d, output %q\n%s", code, out, errOut)
 		}
 		if !strings.Contains(waiting, why) || !strings.Contains(last, why) {
-			return fmt.Errorf("want %q in both lines of\n%s", why, errOut)
+			t.Errorf("want %q in both lines of\n%s", why, errOut)
 		}
-		return nil
 	})
 }
 
 // givesUpWaiting checks the error of "ringctl lock --wait".
 func givesUpWaiting(t *testing.T, s *session, name, wait string, code exit.Code, says string) {
 	t.Helper()
-	proctest.DespiteStalls(t, func() error { return s.checkFailure(code, says, "lock", name, "--wait", wait, "--", "true") })
+	s.withFakeClock(func(s *session) { s.fails(code, says, "lock", name, "--wait", wait, "--", "true") })
 }
 
 // interruptingBuffer is a buffer that calls interrupt when it is written to.
@@ -229,14 +220,19 @@ func TestLock(t *testing.T) {
 	})
 	t.Run("the lock is lost", func(t *testing.T) {
 		t.Parallel()
-		proctest.DespiteStalls(t, func() error { // the script has only a tenth of the TTL to answer SIGTERM
-			h, _ := holdLock(t, address, `trap '' TERM; sleep 100 & trap 'echo asked' TERM; echo; wait; wait`, "d", "--ttl", "4s")
-			at(t).ok(words("delete locks d --bucket-type locks")...)
-			err := h.checkEnd(t, exit.Unknown, "asked\n")
-			if !strings.Contains(h.errOut.String(), "the lease was lost") {
-				t.Errorf("stderr is %q", h.errOut.String())
-			}
-			return err
-		})
+		// The job ignores SIGTERM, because a busy machine may not run a handler within the grace period. Package job tests
+		// such a handler with a longer period.
+		const ttl = 4 * time.Second
+		began := time.Now()
+		h, _ := holdLock(t, address, `trap '' TERM; sleep 100 & echo; wait`, "d", "--ttl", ttl.String())
+		at(t).ok(words("delete locks d --bucket-type locks")...)
+		h.ends(t, exit.Unknown, "")
+		if !strings.Contains(h.errOut.String(), "the lease was lost") {
+			t.Errorf("stderr is %q", h.errOut.String())
+		}
+		const firstRenewal, grace = ttl / 4, ttl / 10
+		if took := time.Since(began); took < firstRenewal+grace {
+			t.Errorf("the job was killed after %v, before its grace period was over", took)
+		}
 	})
 }

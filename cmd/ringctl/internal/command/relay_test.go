@@ -40,12 +40,10 @@ func (r *relay) setHook(h hook) { r.hook.Store(&h) }
 
 // forward carries out any call, unary or not, at the member.
 func (r *relay) forward(_ any, caller grpc.ServerStream) error {
-	name, _ := grpc.MethodFromServerStream(caller)
-	found, err := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(strings.ReplaceAll(name[1:], "/", ".")))
+	name, method, err := methodOf(caller)
 	if err != nil {
 		return err
 	}
-	method := found.(protoreflect.MethodDescriptor)
 	member, err := r.member.conn.NewStream(caller.Context(), &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, name)
 	if err != nil {
 		return err
@@ -77,6 +75,16 @@ func (r *relay) forward(_ any, caller grpc.ServerStream) error {
 			return err
 		}
 	}
+}
+
+// methodOf returns the name and the descriptor of the method that a stream calls.
+func methodOf(caller grpc.ServerStream) (string, protoreflect.MethodDescriptor, error) {
+	name, _ := grpc.MethodFromServerStream(caller)
+	found, err := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(strings.ReplaceAll(name[1:], "/", ".")))
+	if err != nil {
+		return "", nil, err
+	}
+	return name, found.(protoreflect.MethodDescriptor), nil
 }
 
 func newMessage(d protoreflect.MessageDescriptor) proto.Message {

@@ -2,7 +2,6 @@ package command
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"strings"
 	"testing"
@@ -13,7 +12,6 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/internal/testing/fakecluster"
-	"github.com/ringd/ringd/internal/testing/proctest"
 )
 
 var moving = &ringdv1.TransfersResponse{
@@ -91,13 +89,9 @@ func TestTransfersWatchOutlastsMembers(t *testing.T) {
 		<-alone.seen
 		cancel()
 	}()
-	// If the first request times out, the command ends before it watches. Once the members are stopped, every try fails.
-	proctest.DespiteStalls(t, func() error {
-		if code, _, errOut := s.runContext(ctx, "transfers", "--watch", "--every", "10ms", "--timeout", "1s"); code != exit.OK {
-			return fmt.Errorf("exit code %d\n%s", code, errOut)
-		}
-		return nil
-	})
+	if code, _, errOut := s.runContext(ctx, "transfers", "--watch", "--every", "10ms", "--timeout", patient.String()); code != exit.OK {
+		t.Errorf("exit code %d\n%s", code, errOut)
+	}
 }
 
 func TestNoAnswerIsNotNothing(t *testing.T) {

@@ -36,6 +36,11 @@ type running struct {
 
 func runScript(t *testing.T, start starter, script string) *running {
 	t.Helper()
+	return runScriptWithGrace(t, start, script, 50*time.Millisecond)
+}
+
+func runScriptWithGrace(t *testing.T, start starter, script string, grace time.Duration) *running {
+	t.Helper()
 	in, input, _ := os.Pipe()
 	output, out, _ := os.Pipe()
 	_ = output.SetReadDeadline(time.Now().Add(time.Minute))
@@ -48,7 +53,7 @@ func runScript(t *testing.T, start starter, script string) *running {
 	go func() {
 		defer close(r.ended)
 		defer out.Close()
-		r.result, r.err = run(t.Context(), Config{Command: command, Lease: r.lease, Grace: 50 * time.Millisecond, Say: func(s string) { r.said <- s }}, start)
+		r.result, r.err = run(t.Context(), Config{Command: command, Lease: r.lease, Grace: grace, Say: func(s string) { r.said <- s }}, start)
 	}()
 	t.Cleanup(func() {
 		_ = errors.Join(input.Close(), output.Close())
@@ -126,6 +131,17 @@ func TestLostLeaseStopsEveryProcess(t *testing.T) {
 			r.awaitEnd(t, Result{Started: true, Code: 128 + 9})
 		})
 	}
+}
+
+func TestJobMayHandleSIGTERMAfterALostLease(t *testing.T) {
+	t.Parallel()
+	r := runScriptWithGrace(t, start, `exec 2>/dev/null; trap 'echo asked; exit 3' TERM; echo; for _ in $(seq 600); do sleep 0.1; done`, time.Hour)
+	r.line(t)
+	close(r.lease.done)
+	if line := r.line(t); line != "asked" {
+		t.Errorf("the job says %q", line)
+	}
+	r.awaitEnd(t, Result{Started: true, Code: 3})
 }
 
 func TestCommandThatCannotStart(t *testing.T) {
