@@ -53,7 +53,7 @@ func (m *Member) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	m.time.Learn(ctx)
+	m.learnTime(ctx, proven)
 	if err := m.openToRequests(ctx, proven); err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package member
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -14,7 +13,6 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/member/coordinator"
-	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -110,14 +108,9 @@ func TestUnconfirmedClockDestroysNothing(t *testing.T) {
 func TestOnlyMemberKnowsTheTime(t *testing.T) {
 	t.Parallel()
 	a := startMember(t, "a")
-	proctest.DespiteStalls(t, func() error { // a start waits only briefly for another member's time
-		front := startMemberWith(t, fmt.Sprint("front", serial.Add(1)), func(c *Config) { c.Role = state.RoleGateway }, a.Endpoints().GRPC)
-		defer stop(t, front)
-		if !front.TimeOfDay().Known() {
-			return errors.New("the gateway does not know the time when it begins to serve")
-		}
-		return nil
-	})
+	front := startMemberWith(t, fmt.Sprint("front", serial.Add(1)), func(c *Config) { c.Role = state.RoleGateway }, a.Endpoints().GRPC)
+	equal(t, "the gateway knows the time when it begins to serve", front.TimeOfDay().Known(), true)
+	stop(t, front)
 	stop(t, a)
 	equal(t, "the member knows the time", startConfig(t, a.config).TimeOfDay().Known(), true)
 }
