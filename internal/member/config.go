@@ -140,6 +140,8 @@ type Config struct {
 	stopTimes turn.Times
 	// giveUpAfter and podsEvery shorten the waits of a pod in tests.
 	giveUpAfter, podsEvery time.Duration
+	// goAwayWithin replaces ports.GoAwayWithin in tests.
+	goAwayWithin time.Duration
 	// StartWithin is how long a starting member waits until the agreed state has counted this start. After
 	// that time, it serves anyway, and its vnodes take new actors.
 	StartWithin time.Duration

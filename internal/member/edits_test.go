@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -20,6 +20,8 @@ import (
 func TestEditsOfBusyKeys(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
+	// Otherwise a second owner tries a slow write too, and the busy key may forget the outcome.
+	c.set(t, func(s *state.Settings) { s.ReadAfter = time.Minute })
 	c.create(t, replica.NewStrictBucketType("strict", 3))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -38,16 +40,14 @@ func TestEditsOfBusyKeys(t *testing.T) {
 		running.Wait()
 		return clients[0].BucketType(bucketType).Bucket("b")
 	}
-	// repeat has each writer write in rounds. After a stall, a second owner may try a write, whose outcome the busy key then forgets.
+	// repeat has each writer write in rounds.
 	repeat := func(t *testing.T, bucketType string, members int, write func(b *client.Bucket, writer int) error) {
-		proctest.DespiteStalls(t, func() error {
-			errs := make([]error, writers)
-			together(bucketType, members, func(b *client.Bucket, writer int) {
-				for range rounds {
-					errs[writer] = errors.Join(errs[writer], write(b, writer))
+		together(bucketType, members, func(b *client.Bucket, writer int) {
+			for range rounds {
+				if err := write(b, writer); err != nil {
+					t.Error(err)
 				}
-			})
-			return errors.Join(errs...)
+			}
 		})
 	}
 

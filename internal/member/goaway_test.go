@@ -15,7 +15,6 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
@@ -40,7 +39,7 @@ func writesAcross(t *testing.T, act func(), members ...*Member) error {
 		writers.Go(func() {
 			for !ended.Load() {
 				k := &ringdv1.Key{Bucket: []byte("b"), Key: fmt.Append(nil, writes.Add(1))}
-				if _, err := ringdv1.NewKVClient(conn).Put(t.Context(), &ringdv1.PutRequest{Key: k}); err != nil {
+				if _, err := ringdv1.NewKVClient(conn).Put(t.Context(), &ringdv1.PutRequest{Key: k, Options: &ringdv1.WriteOptions{Timeout: patient}}); err != nil {
 					failure.CompareAndSwap(nil, &err)
 				}
 			}
@@ -67,25 +66,23 @@ func TestStockClientSeesNoErrorAtAStop(t *testing.T) {
 	started := 0
 	startGateway := func() *Member {
 		started++
-		g := startMemberWith(t, fmt.Sprint("front", started), func(c *Config) { c.Role = state.RoleGateway }, a.Endpoints().GRPC)
+		g := startMemberWith(t, fmt.Sprint("front", started), func(c *Config) {
+			c.Role = state.RoleGateway
+			c.goAwayWithin = wait.Within
+		}, a.Endpoints().GRPC)
 		awaitReadiness(t, "the gateway is ready", g, true)
 		return g
 	}
 	t.Run("with a connection that stays silent", func(t *testing.T) {
-		proctest.DespiteStalls(t, func() error {
-			g := startGateway()
-			silent, err := net.Dial("tcp", g.Endpoints().GRPC)
-			must(t, err)
-			defer silent.Close()
-			return writesAcross(t, func() { stop(t, g) }, g, a)
-		})
+		g := startGateway()
+		silent, err := net.Dial("tcp", g.Endpoints().GRPC)
+		must(t, err)
+		defer silent.Close()
+		must(t, writesAcross(t, func() { stop(t, g) }, g, a))
 	})
 	t.Run("of a gateway that takes itself out", func(t *testing.T) {
-		var g *Member
-		proctest.DespiteStalls(t, func() error {
-			g = startGateway()
-			return writesAcross(t, func() { must(t, g.Drain(t.Context())) }, g, a)
-		})
+		g := startGateway()
+		must(t, writesAcross(t, func() { must(t, g.Drain(t.Context())) }, g, a))
 		equal(t, "the gateway's end", receive(t, "Failed", g.Failed()), cluster.ErrLeft)
 		_, listed := a.State().MemberNamed(g.Name())
 		equal(t, "the gateway is still listed", listed, false)

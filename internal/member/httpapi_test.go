@@ -3,7 +3,6 @@ package member
 import (
 	"bufio"
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -16,7 +15,6 @@ import (
 	"github.com/ringd/ringd/internal/access/audit"
 	"github.com/ringd/ringd/internal/access/certs"
 	"github.com/ringd/ringd/internal/access/connlimit"
-	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
@@ -36,16 +34,9 @@ func answerText(t *testing.T, response *http.Response, err error) string {
 
 func answers(t *testing.T, got string, status int, words string) {
 	t.Helper()
-	if err := checkAnswer(got, status, words); err != nil {
-		t.Error(err)
-	}
-}
-
-func checkAnswer(got string, status int, words string) error {
 	if !strings.HasPrefix(got, fmt.Sprint(status, " ")) || !strings.Contains(got, words) {
-		return fmt.Errorf("got %s, want %d with %q", got, status, words)
+		t.Errorf("got %s, want %d with %q", got, status, words)
 	}
-	return nil
 }
 
 func TestTheHTTPAPIHasTheLoginsTheAuditLogAndTheMetricsOfGRPC(t *testing.T) {
@@ -174,19 +165,18 @@ func TestConnectionsOfTheHTTPAPIAreKeptAndBounded(t *testing.T) {
 }
 
 func TestAStoppingMemberEndsHTTPRequestsAndRefusesNewOnes(t *testing.T) {
-	proctest.DespiteStalls(t, func() error { // the member waits only for goAwayWithin
-		m := startAlone(t, func(*Config) {})
-		writing, idle := keep(t, m), keep(t, m)
-		answers(t, idle.get(httpKey), 200, "")
-		answers(t, writing.exchange("PUT "+httpKey+" HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\nExpect: 100-continue\r\n\r\n"), 100, "")
-		stopped := async(m.Close)
-		var refusal string
-		wait.Until(t, "new requests are refused", func() bool {
-			refusal = idle.get(httpKey)
-			return !strings.HasPrefix(refusal, "200")
-		})
-		written := writing.exchange("v")
-		must(t, receive(t, "the stop", stopped))
-		return errors.Join(checkAnswer(refusal, 503, `stopping: use another one","maybe_applied":false`), checkAnswer(written, 204, ""))
+	m := startAlone(t, func(c *Config) { c.goAwayWithin = wait.Within })
+	writing, idle := keep(t, m), keep(t, m)
+	answers(t, idle.get(httpKey), 200, "")
+	answers(t, writing.exchange("PUT "+httpKey+" HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\nExpect: 100-continue\r\n\r\n"), 100, "")
+	stopped := async(m.Close)
+	var refusal string
+	wait.Until(t, "new requests are refused", func() bool {
+		refusal = idle.get(httpKey)
+		return !strings.HasPrefix(refusal, "200")
 	})
+	written := writing.exchange("v")
+	must(t, receive(t, "the stop", stopped))
+	answers(t, refusal, 503, `stopping: use another one","maybe_applied":false`)
+	answers(t, written, 204, "")
 }

@@ -7,11 +7,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/access/audit"
-	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // askHTTP passes a request such as "GET /v1/status" from the member's own host to its HTTP port.
@@ -35,22 +36,37 @@ func TestProgramsCreateAndChangeATypeAtOnce(t *testing.T) {
 		all.Wait()
 		return slices.Sorted(slices.Values(got))
 	}
-	attempt := 0
-	proctest.DespiteStalls(t, func() error { // an election leaves outcomes unknown
-		attempt++
-		path := fmt.Sprint("/v1/types/t", attempt)
-		statuses := inParallel(func(i int, m *Member) string {
-			created := askHTTP(t, m, "PUT "+path, `{"separator":"/"}`)
-			written := askHTTP(t, c.members[(i+1)%len(c.members)], fmt.Sprintf("PUT %s/buckets/b/keys/%d/k?w=all&timeout=1m", path, i), "v")
-			return created[:4] + written[:3]
+	// administer sends a request again after 503 or 504, as a program has to during an election.
+	var wasUnknown atomic.Bool
+	administer := func(m *Member, request, body string) (answer string) {
+		wait.Holds(func() bool {
+			answer = askHTTP(t, m, request, body)
+			status := answer[:3]
+			if status == "504" {
+				wasUnknown.Store(true)
+			}
+			return status != "503" && status != "504"
 		})
-		if want := append(slices.Repeat([]string{"200 204"}, 5), "201 204"); !slices.Equal(statuses, want) {
-			return fmt.Errorf("the statuses of the creations and the puts are %q", statuses)
-		}
-		changes := []string{`{"feed":true}`, `{"feed_retention":"72h"}`, `{"ttl":"1h"}`, `{"indexes":["a"]}`, `{"indexes":["b"]}`, `{"feed":true}`}
-		inParallel(func(i int, m *Member) string { return askHTTP(t, m, "PATCH "+path, changes[i]) })
-		return checkAnswer(askHTTP(t, c.members[2], "GET "+path, ""), 200, `"ttl":"1h0m0s","request_rate":0,"feed":true,"feed_retention":"72h0m0s","indexes":["a","b"]`)
+		return answer
+	}
+	const path = "/v1/types/t"
+	statuses := inParallel(func(i int, m *Member) string {
+		created := administer(m, "PUT "+path, `{"separator":"/"}`)
+		written := askHTTP(t, c.members[(i+1)%len(c.members)], fmt.Sprintf("PUT %s/buckets/b/keys/%d/k?w=all&timeout=1m", path, i), "v")
+		return created[:4] + written[:3]
 	})
+	want := slices.Repeat([]string{"200 204"}, 6)
+	isCreatorUnknown := wasUnknown.Load() && slices.Equal(statuses, want)
+	if !isCreatorUnknown {
+		want[5] = "201 204"
+	}
+	equal(t, "the statuses of the creations and the puts", statuses, want)
+
+	changes := []string{`{"feed":true}`, `{"feed_retention":"72h"}`, `{"ttl":"1h"}`, `{"indexes":["a"]}`, `{"indexes":["b"]}`, `{"feed":true}`}
+	for _, answer := range inParallel(func(i int, m *Member) string { return administer(m, "PATCH "+path, changes[i]) }) {
+		answers(t, answer, 200, "")
+	}
+	answers(t, administer(c.members[2], "GET "+path, ""), 200, `"ttl":"1h0m0s","request_rate":0,"feed":true,"feed_retention":"72h0m0s","indexes":["a","b"]`)
 }
 
 func TestChangesOfTypesOverHTTPAreAuditedAsThoseOverGRPC(t *testing.T) {

@@ -19,7 +19,6 @@ import (
 	"github.com/ringd/ringd/internal/member/coordinator"
 	"github.com/ringd/ringd/internal/redis/script"
 	"github.com/ringd/ringd/internal/request"
-	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
@@ -46,6 +45,30 @@ func executeAt(t *testing.T, m *Member, lines string) string {
 	return wordsOf(request.As[*ringdv1.RedisResponse](m.core.Open(request.Program).Do(t.Context(), redisRequestOf(lines))))
 }
 
+// executeInTime does what executeAt does, but sends the transaction again if the member has run out of time or has too much load.
+// It also reports whether such an earlier attempt may have been applied.
+func executeInTime(t *testing.T, m *Member, lines string) (replies string, wasUnknown bool) {
+	t.Helper()
+	wait.Until(t, "the member answers in time", func() bool {
+		r, err := request.As[*ringdv1.RedisResponse](m.core.Open(request.Program).Do(t.Context(), redisRequestOf(lines)))
+		replies = wordsOf(r, err)
+		var failure *ringdv1.ErrorDetail
+		if err != nil {
+			failure = request.Detail(err)
+		} else {
+			failure = r.Results[0].Error
+		}
+		switch failure.GetCode() {
+		case request.CodeUnknownOutcome, request.CodeUnavailable, request.CodeOverloaded:
+			t.Logf("%.20s: %s", lines, replies)
+			wasUnknown = wasUnknown || failure.GetMaybeApplied()
+			return false
+		}
+		return true
+	})
+	return replies, wasUnknown
+}
+
 func awaitRedisType(t *testing.T, members ...*Member) {
 	for _, m := range members {
 		wait.Until(t, "the type for Redis exists", func() bool { return executeAt(t, m, "exists k") == ":0" })
@@ -68,13 +91,12 @@ func TestRedisCommandsOnThreeMembers(t *testing.T) {
 	}
 	clients.Wait()
 	large := strings.Repeat("x", 300<<10)
-	proctest.DespiteStalls(t, func() error {
-		set, renamed := executeAt(t, members[1], "set large "+large), executeAt(t, members[2], "rename large moved; strlen moved")
-		if set != "+OK" || renamed != "+OK :307200" {
-			return fmt.Errorf("a large value: SET answers %q, and RENAME with STRLEN %q", set, renamed)
-		}
-		return nil
-	})
+	set, _ := executeInTime(t, members[1], "set large "+large)
+	equal(t, "SET of a large value", set, "+OK")
+	renamed, wasUnknown := executeInTime(t, members[2], "rename large moved; strlen moved")
+	if wasRenamedBefore := wasUnknown && renamed == "-ERR no such key :307200"; !wasRenamedBefore {
+		equal(t, "RENAME with STRLEN of a large value", renamed, "+OK :307200")
+	}
 	for i, c := range [][2]string{
 		{"mget n from to", "*3 $2 30 $3 -30 $2 30"},
 		{"dbsize", ":4"},

@@ -1,9 +1,11 @@
 package member
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/member/ports"
 )
 
 // Close stops the member cleanly. It sends its clients away, and waits a short time for requests under way. The vnodes
@@ -66,6 +68,6 @@ func (m *Member) Close() error {
 func (m *Member) sendClientsAway() {
 	if m.serving.Load() && !m.stopping.Swap(true) {
 		m.topics.announceStop()
-		m.servers.SendClientsAway(m.broken.Load)
+		m.servers.SendClientsAway(cmp.Or(m.config.goAwayWithin, ports.GoAwayWithin), m.broken.Load)
 	}
 }

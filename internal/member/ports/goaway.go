@@ -13,10 +13,10 @@ import (
 )
 
 const (
-	// goAwayWithin bounds the wait for clients to finish their calls and close their connections.
-	goAwayWithin = 2 * time.Second
+	// GoAwayWithin is how long a member usually waits for clients to finish their calls and close their connections.
+	GoAwayWithin = 2 * time.Second
 	// unusedWithin is how long a stopping member waits for connections that have made no call yet. Then it closes them.
-	unusedWithin = goAwayWithin / 2
+	unusedWithin = GoAwayWithin / 2
 	// goneEvery is how often the member looks whether its clients have gone.
 	goneEvery = 10 * time.Millisecond
 )
@@ -24,9 +24,9 @@ const (
 // SendClientsAway is the first step of a clean stop. The member reports that it is not ready, closes its gRPC listener, and
 // sends GOAWAY on every connection. The HTTP API and the Redis port finish their running requests, and take no new ones.
 //
-// SendClientsAway then waits until the clients have closed their connections, or until giveUp returns true. The member
-// serves meanwhile, so a call that was sent before the GOAWAY arrived still succeeds.
-func (s *Servers) SendClientsAway(giveUp func() bool) {
+// SendClientsAway then waits until the clients have closed their connections, or until giveUp returns true, but no longer
+// than within. The member serves meanwhile, so a call that was sent before the GOAWAY arrived still succeeds.
+func (s *Servers) SendClientsAway(within time.Duration, giveUp func() bool) {
 	s.health.Shutdown()
 	s.offerRedis(false)
 	httpDone, redisDone := s.httpAPI.Close(), s.redis.Drain()
@@ -34,7 +34,7 @@ func (s *Servers) SendClientsAway(giveUp func() bool) {
 	s.running.Go(s.grpc.GracefulStop)
 	s.running.Go(s.core.CloseFeeds) // Otherwise readers of change feeds would keep their connections open.
 	s.config.Topics.Close()         // Otherwise subscribers of topics would keep their connections open.
-	for began := clock.Now(); !giveUp() && clock.Now().Sub(began) < goAwayWithin; time.Sleep(goneEvery) {
+	for began := clock.Now(); !giveUp() && clock.Now().Sub(began) < within; time.Sleep(goneEvery) {
 		if clock.Now().Sub(began) >= unusedWithin {
 			s.conns.grpc.CloseAll(connlimit.Unused) // gRPC sends no GOAWAY at all while one connection is in its handshake
 		}
