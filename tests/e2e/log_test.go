@@ -24,11 +24,6 @@ func warningsOf(p *proctest.Process) (lines []string) {
 
 func TestHealthyStartLogsNoWarningAndALostMemberOne(t *testing.T) {
 	t.Parallel()
-	proctest.DespiteStalls(t, func() error { return startAndLoseAMember(t) }) // members are right to warn of a stall
-}
-
-// startAndLoseAMember starts a cluster and kills a member. It returns an error unless the loss is the only warning of the others.
-func startAndLoseAMember(t *testing.T) error {
 	// Comparisons and raft fail again and again while the member is away. The alarm would come much later.
 	c := proctest.StartPartitioned(t, 3, 256, proctest.Args("--alarm-patience", "100"))
 	for _, m := range c.Members {
@@ -36,7 +31,7 @@ func startAndLoseAMember(t *testing.T) error {
 	}
 	for _, m := range c.Members {
 		if lines := warningsOf(m); len(lines) > 0 {
-			return fmt.Errorf("the start of %s: %q", m.Name, lines)
+			t.Fatalf("the start of %s: %q", m.Name, lines)
 		}
 	}
 	c.Members[2].Kill()
@@ -49,8 +44,7 @@ func startAndLoseAMember(t *testing.T) error {
 			return err
 		})
 		if lines := warningsOf(m); len(lines) != 1 || !strings.Contains(lines[0], "peer=m2") {
-			return fmt.Errorf("%s after the loss of a member: %q", m.Name, lines)
+			t.Errorf("%s after the loss of a member: %q", m.Name, lines)
 		}
 	}
-	return nil
 }

@@ -16,17 +16,15 @@ import (
 
 // The order and the cost of wake-ups are tested in internal/redis/store, and the replies in tests/integration/differential.
 func TestBlocking(t *testing.T) {
-	despiteStalls(t, func(t testing.TB) {
-		c := start(t, 3)
-		c.testWaiting(t)
-		c.testWaitingForEntries(t)
-		c.testHangingUp(t)
-		c.testHangingUpBehindALock(t)
-		c.testUnblock(t)
-		c.testWorkers(t)
-		c.testHangingUpUnderLoad(t)
-		c.testStopWithWaiters(t)
-	})
+	c := start(t, 3)
+	c.testWaiting(t)
+	c.testWaitingForEntries(t)
+	c.testHangingUp(t)
+	c.testHangingUpBehindALock(t)
+	c.testUnblock(t)
+	c.testWorkers(t)
+	c.testHangingUpUnderLoad(t)
+	c.testStopWithWaiters(t)
 }
 
 func (c cluster) awaitBlocked(t testing.TB, member string, count int) {

@@ -13,14 +13,12 @@ import (
 
 // A stall of three seconds is a gap, which disconnects the subscribers.
 func TestThreeMembers(t *testing.T) {
-	despiteStalls(t, func(t testing.TB) {
-		c := start(t, 3)
-		c.testSentinel(t)
-		c.testChannels(t)
-		c.testSwitch(t)
-		c.testStop(t)
-		c.testNoMajority(t)
-	})
+	c := start(t, 3)
+	c.testSentinel(t)
+	c.testChannels(t)
+	c.testSwitch(t)
+	c.testStop(t)
+	c.testNoMajority(t)
 }
 
 func (c cluster) testChannels(t testing.TB) {
