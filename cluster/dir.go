@@ -31,13 +31,11 @@ type Dir struct {
 	}
 }
 
-// identity says which member the directory belongs to. ID never changes, and Name only while Renamable is set.
+// identity says which member the directory belongs to. ID never changes, and Name only while ClusterID is empty.
 type identity struct {
 	Format int           `json:"format"`
 	ID     ring.MemberID `json:"id"`
 	Name   string        `json:"name"`
-	// Renamable is true from AllowRename until the member belongs to a cluster.
-	Renamable bool `json:"renamable,omitempty"`
 	// ClusterID is empty until the member belongs to a cluster.
 	ClusterID string `json:"cluster_id"`
 	// Begins is true if the member created the cluster and has not yet written the first entry of the log.
@@ -64,12 +62,11 @@ const (
 	sparseFormat = 2
 )
 
-// lockFile is held by the process that uses the directory.
-const lockFile = datadir.LockFile
-
 // OpenDir locks and opens a data directory, and creates it if it does not exist. If name is empty, an existing
-// member keeps its name, and a new member is named after the host. Another name than the existing one is
-// refused, except after AllowRename.
+// member keeps its name, and a new member is named after the host.
+//
+// A member can take another name until it belongs to a cluster, but it keeps its id. So if a cluster has added the member, and
+// only the answer was lost, that cluster refuses the new name and tells the old one.
 func OpenDir(path, name string) (*Dir, error) {
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
@@ -124,7 +121,7 @@ func (d *Dir) load(name string, save func(file string, v any) error) error {
 		return err
 	}
 	if name != "" && have.Name != name {
-		if !have.Renamable {
+		if have.ClusterID != "" {
 			return fmt.Errorf("the data directory %s belongs to member %q, not %q: a member keeps its name, so leave it out, or start with an empty directory", d.path, have.Name, name)
 		}
 		have.Name = name
@@ -182,14 +179,6 @@ func (d *Dir) ID() ring.MemberID { return d.identity().ID }
 // Name returns the member's name.
 func (d *Dir) Name() string { return d.identity().Name }
 
-// AllowRename lets later calls of OpenDir give the member another name, until it belongs to a cluster.
-//
-// A renamed member keeps its id. So if a cluster has added the member, and only the answer was lost, that cluster refuses
-// the new name and tells the old one.
-func (d *Dir) AllowRename() error {
-	return d.change(func(i *identity) { i.Renamable = i.ClusterID == "" })
-}
-
 // ClusterID returns the id of the member's cluster. It is empty if the member has not joined one.
 func (d *Dir) ClusterID() string { return d.identity().ClusterID }
 
@@ -221,7 +210,6 @@ func (d *Dir) setCluster(id string, begins bool) error {
 		i.ClusterID = id
 		i.Begins = begins
 		i.Founder = claim{}
-		i.Renamable = false
 	})
 }
 

@@ -113,7 +113,7 @@ func TestSalvageDir(t *testing.T) {
 	check(t, d.Close())
 	check(t, must(OpenDir(h.path, "")).Close())
 
-	check(t, os.Remove(d.Path(lockFile)))
+	check(t, os.Remove(d.Path(datadir.LockFile)))
 	check(t, must(OpenSalvageDir(h.path)).Close())
 	for _, bad := range []string{"{", `{"format":3}`} {
 		check(t, os.WriteFile(d.Path(datadir.IdentityFile), []byte(bad), 0o600))

@@ -49,6 +49,7 @@ func TestRefusesSecondProcess(t *testing.T) {
 	if again.ID() != d.ID() {
 		t.Error("the directory has another member now")
 	}
+	check(t, again.setCluster("joined", false))
 	if err := again.Close(); err != nil {
 		t.Fatal(err)
 	}

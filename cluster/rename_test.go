@@ -15,7 +15,6 @@ func TestAddedMemberKeepsItsName(t *testing.T) {
 	first.started()
 	h := newHost(t, f, "added")
 	check(t, h.prepare())
-	check(t, h.dir.AllowRename())
 	check(t, first.node.Apply(within(t), state.Command{AddMember: &state.AddMember{Member: h.node.member()}}))
 	h.stop()
 

@@ -46,7 +46,7 @@ func OpenSalvageDir(path string) (*SalvageDir, error) {
 	if f := d.identity.Format; f != dirFormat && f != sparseFormat {
 		return nil, replica.Errorf(replica.KindPrecondition, "%s has format %d, and this ringd reads %d", d.Path(datadir.IdentityFile), d.identity.Format, dirFormat)
 	}
-	if d.lock, err = os.Open(d.Path(lockFile)); errors.Is(err, fs.ErrNotExist) {
+	if d.lock, err = os.Open(d.Path(datadir.LockFile)); errors.Is(err, fs.ErrNotExist) {
 		return d, nil // The directory is a copy without the lock file.
 	}
 	if err == nil {
@@ -55,7 +55,7 @@ func OpenSalvageDir(path string) (*SalvageDir, error) {
 	if err == nil {
 		return d, nil
 	}
-	pid, _ := os.ReadFile(d.Path(lockFile))
+	pid, _ := os.ReadFile(d.Path(datadir.LockFile))
 	_ = d.Close()
 	if errors.Is(err, syscall.EWOULDBLOCK) {
 		return nil, replica.Errorf(replica.KindPrecondition, "the data directory %s is in use by a ringd (process %s): the directory of a running member can't be salvaged", path, strings.TrimSpace(string(pid)))

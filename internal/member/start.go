@@ -96,9 +96,6 @@ func (m *Member) openHost(ctx context.Context) (err error) {
 		return err
 	}
 	m.config.Name = m.dir.Name()
-	if err := m.dir.AllowRename(); err != nil {
-		return err
-	}
 	if err := m.learnZone(ctx); err != nil {
 		return err
 	}
