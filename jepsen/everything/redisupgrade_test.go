@@ -50,7 +50,7 @@ func (y *tally) increment(ctx context.Context, t *testing.T, conn *grpc.ClientCo
 // killDuringMultis has two members of an earlier release and two of this one run transactions on the same keys. It kills a member of
 // each release while that has locks, and has a member of the other release settle them.
 func killDuringMultis(t *testing.T, programs programs, from string) {
-	c := proctest.StartPartitioned(t, 4, 8, proctest.Program(programs.of(t, from).program("shop")), proctest.OwnHost(), proctest.Args("--memory", "512MiB"))
+	c := proctest.StartPartitioned(t, 4, 8, proctest.Program(programs.of(t, from).program("shop")), proctest.Host(proctest.RandomHost()), proctest.Args("--memory", "512MiB"))
 	for _, m := range c.Members[2:] {
 		m.Stop()
 		startAs(m, programs.present.program("shop"))

@@ -57,7 +57,7 @@ type upgradingSites struct {
 func upgradeSites(t *testing.T, programs programs, from string, isDiallerFirst bool) {
 	last := programs.of(t, from)
 	start := func(name string, partitions int) *upgradingSite {
-		c := proctest.StartPartitioned(t, 1, partitions, proctest.Program(last.program("shop")), proctest.OwnHost(), proctest.Args("--memory", "512MiB"))
+		c := proctest.StartPartitioned(t, 1, partitions, proctest.Program(last.program("shop")), proctest.Host(proctest.RandomHost()), proctest.Args("--memory", "512MiB"))
 		return &upgradingSite{t, name, c, last, c.Client()}
 	}
 	u := &upgradingSites{

@@ -36,7 +36,7 @@ const (
 // reads and writes all the time. No request may fail, and no acknowledged write may be lost.
 func upgradeUnderLoad(t *testing.T, programs programs, from string, withTLS bool) {
 	last, present := programs.of(t, from).program("shop"), programs.present.program("shop")
-	options := []proctest.Option{proctest.Program(last), proctest.OwnHost(), proctest.Args("--memory", "512MiB")}
+	options := []proctest.Option{proctest.Program(last), proctest.Host(proctest.RandomHost()), proctest.Args("--memory", "512MiB")}
 	if withTLS {
 		options = append(options, proctest.TLS(proctest.NewCA(t)))
 	}

@@ -88,7 +88,7 @@ func (o *operator) follow(block string) {
 func (o *operator) found(name string, flags ...string) *proctest.Process {
 	o.Helper()
 	o.expect(0, fmt.Sprintf("umask 077; echo 'secret of %s' > %[1]s.password", name))
-	m := proctest.New(o.T, name, o.TempDir(), proctest.OwnHost(), proctest.TLS(proctest.NewCA(o.T)))
+	m := proctest.New(o.T, name, o.TempDir(), proctest.Host(proctest.RandomHost()), proctest.TLS(proctest.NewCA(o.T)))
 	m.Start(append([]string{"--bootstrap", "--replicas=1", "--admin-password-file", filepath.Join(o.home, name+".password")}, flags...)...)
 	proctest.Of(o.T, m).Commit()
 	o.addresses[name] = m.At.GRPC

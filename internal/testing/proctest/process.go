@@ -43,10 +43,9 @@ type Option func(*Process)
 // Host makes the process listen on an address other than 127.0.0.1.
 func Host(ip string) Option { return func(p *Process) { p.Host = ip } }
 
-// OwnHost makes the process listen on a random loopback address. A member can then restart at the ports that it had, because no
-// other test takes them meanwhile. All processes that get the returned option share the address.
-func OwnHost() Option {
-	return Host(fmt.Sprintf("127.%d.%d.1", 1+rand.IntN(254), rand.IntN(256)))
+// RandomHost returns a random loopback address. No other test takes ports there, so a member can restart at the ports that it had.
+func RandomHost() string {
+	return fmt.Sprintf("127.%d.%d.1", 1+rand.IntN(254), rand.IntN(256))
 }
 
 // Wrap runs the program by a command, such as "ip", "netns", "exec", NAME.

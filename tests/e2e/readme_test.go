@@ -1,9 +1,7 @@
-package main
+package e2e
 
 import (
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringd/ringd/internal/member"
+	"github.com/ringd/ringd/internal/testing/process"
 	"github.com/ringd/ringd/internal/testing/proctest"
 )
 
@@ -52,8 +52,14 @@ func main() {
 func TestReadmeOnOneMachine(t *testing.T) {
 	t.Parallel()
 	o := newOperator(t)
-	addr := startDev(t, t.TempDir()).addrs[0]
-	o.follow(withAddr(addr, readmeExample(t, "Store a value")))
+	dir := t.TempDir()
+	addr := startDev(t, dir).addrs[0]
+	first, err := member.ReadEndpoints(filepath.Join(dir, "n0"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	commands := strings.ReplaceAll(readmeExample(t, "Store a value"), "127.0.0.1:7602", first.HTTP)
+	o.follow(withAddr(addr, commands))
 
 	code := strings.ReplaceAll(readmeExample(t, "Call it from Go"), "127.0.0.1:7600", addr)
 	code = regexp.MustCompile(`err :?= .*`).ReplaceAllString(code, "$0\nif err != nil { panic(err) }")
@@ -69,24 +75,17 @@ func TestReadmeOnOneMachine(t *testing.T) {
 	}
 }
 
-// unusedLoopbackAddr returns a free port on a random loopback address, where no other test takes it.
-func unusedLoopbackAddr(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", fmt.Sprintf("127.%d.%d.%d:0", 1+rand.IntN(254), rand.IntN(256), 1+rand.IntN(254)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
-}
-
 func TestReadmeOnThreeHosts(t *testing.T) {
 	t.Parallel()
 	o := newOperator(t)
 	example := readmeExample(t, "Run it on three hosts")
 	addrs := make(map[string]string)
 	for _, host := range []string{"h1", "h2", "h3", "h4"} {
-		addrs[host] = unusedLoopbackAddr(t)
+		free, err := process.FreeAddresses(proctest.RandomHost(), 1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		addrs[host] = free[0]
 		example = strings.ReplaceAll(example, host+":7600", addrs[host])
 	}
 	// Each step begins with a comment that names its hosts.
