@@ -22,7 +22,7 @@ import (
 // withFakeClock calls test in a synctest bubble, with a copy of the session. The bubble's clock stands still while a member
 // works on a request. So a command's time limits expire only by its own waiting, however busy the machine is.
 //
-// The commands may use unary calls and pipelines, without TLS.
+// The commands may use unary calls, pipelines and streams that end by themselves, without TLS.
 func (s *session) withFakeClock(test func(*session)) {
 	s.t.Helper()
 	p := &bubbleProxy{requests: make(chan proxiedRequest), results: make(chan proxiedResult)}
@@ -47,7 +47,7 @@ type bubbleProxy struct {
 	results  chan proxiedResult
 }
 
-// proxiedRequest is the request of a unary call, or one frame of a pipeline.
+// proxiedRequest is the only request of a call, or one frame of a pipeline.
 type proxiedRequest struct {
 	address, method string
 	message         proto.Message
@@ -132,7 +132,7 @@ func (r proxiedRequest) send(ctx context.Context, conn *grpc.ClientConn) (respon
 	ctx, cancel := context.WithTimeout(ctx, patient)
 	defer cancel()
 	frame, isPipeline := r.message.(*ringdv1.PipelineRequests)
-	member, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: isPipeline, ServerStreams: isPipeline}, r.method)
+	member, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: isPipeline, ServerStreams: true}, r.method)
 	if err != nil {
 		return nil, err
 	}
@@ -140,11 +140,7 @@ func (r proxiedRequest) send(ctx context.Context, conn *grpc.ClientConn) (respon
 		return nil, err
 	}
 	if !isPipeline {
-		response := newMessage(r.responseType)
-		if err := member.RecvMsg(response); err != nil {
-			return nil, err
-		}
-		return []proto.Message{response}, nil
+		return receiveAll(member, r.responseType)
 	}
 	for unanswered := len(frame.Requests); unanswered > 0; {
 		answers := new(ringdv1.PipelineResponses)
@@ -155,4 +151,17 @@ func (r proxiedRequest) send(ctx context.Context, conn *grpc.ClientConn) (respon
 		unanswered -= len(answers.Responses)
 	}
 	return responses, nil
+}
+
+// receiveAll returns the responses up to the end of a call.
+func receiveAll(call grpc.ClientStream, responseType protoreflect.MessageDescriptor) (responses []proto.Message, _ error) {
+	for {
+		response := newMessage(responseType)
+		if err := call.RecvMsg(response); errors.Is(err, io.EOF) {
+			return responses, nil
+		} else if err != nil {
+			return responses, err
+		}
+		responses = append(responses, response)
+	}
 }
