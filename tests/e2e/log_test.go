@@ -22,8 +22,8 @@ func warningsOf(p *proctest.Process) (lines []string) {
 	return lines
 }
 
+// The test is not parallel: if other clusters took the cores, members would be right to warn of slow answers.
 func TestHealthyStartLogsNoWarningAndALostMemberOne(t *testing.T) {
-	t.Parallel()
 	// Comparisons and raft fail again and again while the member is away. The alarm would come much later.
 	c := proctest.StartPartitioned(t, 3, 256, proctest.Args("--alarm-patience", "100"))
 	for _, m := range c.Members {

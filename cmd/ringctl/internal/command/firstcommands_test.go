@@ -13,7 +13,6 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
-	"github.com/ringd/ringd/internal/testing/proctest"
 )
 
 func TestCommandsWaitForAStartingMember(t *testing.T) {
@@ -46,8 +45,8 @@ func TestCommandsWaitForAStartingMember(t *testing.T) {
 	}
 	refusalsLeft.Store(1 << 30)
 	for _, typed := range []string{"export --bucket b", "verify"} {
-		proctest.DespiteStalls(t, func() error {
-			return s.checkFailure(exit.Unavailable, "wait longer with --timeout", strings.Fields(typed+" --timeout 1s")...)
+		s.withFakeClock(func(s *session) {
+			s.fails(exit.Unavailable, "wait longer with --timeout", strings.Fields(typed+" --timeout 1s")...)
 		})
 	}
 }
