@@ -350,3 +350,10 @@ func TestRemembersCluster(t *testing.T) {
 	}
 	first.await("both are members", func() bool { return len(first.node.State().Members) == 2 })
 }
+
+func TestFirstMemberWaitsForNoHeartbeat(t *testing.T) {
+	t.Parallel()
+	first := newHost(t, newFakeNet(), "first")
+	first.start(begin, func(c *Config) { c.heartbeat = time.Hour })
+	first.started()
+}

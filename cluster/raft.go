@@ -109,7 +109,25 @@ func startRaft(cs *consensus, name string, begin bool) (_ *raftLog, err error) {
 		return nil, err
 	}
 	l.terms.running.Store(true)
+	if begin {
+		if err := campaignNow(l.raft); err != nil {
+			return nil, err
+		}
+	}
 	return l, nil
+}
+
+// campaignNow starts an election at a member that has not heard from a leader. The only voter of a new log would otherwise
+// wait up to three seconds for a leader that can't exist. The library has no call for this, but it fires a follower's timer
+// whenever the heartbeat timeout is lowered.
+func campaignNow(r *raft.Raft) error {
+	usual := r.ReloadableConfig()
+	lowered := usual
+	lowered.HeartbeatTimeout--
+	if err := r.ReloadConfig(lowered); err != nil {
+		return err
+	}
+	return r.ReloadConfig(usual)
 }
 
 func raftConfig(cs *consensus, logger hclog.Logger) *raft.Config {
