@@ -126,6 +126,7 @@ func (t *Trees) LoadSums() error {
 // encode returns a checksummed record: the number of leaves, and then for each tree its class number and all its leaf sums.
 func (tr *sums) encode(classes int) []byte {
 	b := binary.BigEndian.AppendUint32([]byte{records.Version}, tr.leaves)
+	b = slices.Grow(b, len(tr.byClass)*(1+8*int(tr.leaves)))
 	for class := 1; class <= classes; class++ {
 		sums, ok := tr.byClass[class]
 		if !ok {
