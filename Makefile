@@ -77,9 +77,9 @@ MODULES := bench deploy tools/compat internal/front/redis/libraries
 PROTO_ROOTS := $(wildcard api internal/peer internal/site/mirror)
 
 # A test's folder decides its tier. CONTRIBUTING.md describes the tiers.
-# The packages after the first have clusters in tests that can't move: these use unexported names, or are examples.
-INTEGRATION := ./tests/integration/... ./internal/member ./cmd/ringctl/internal/command ./cluster ./client/coord ./service \
-	./devcluster ./examples/... ./jepsen/internal/faultfs
+# Some tests of clusters can't move to tests/, because they use unexported names or are examples. The slowest come first.
+INTEGRATION := ./internal/member ./cmd/ringctl/internal/command ./tests/integration/... ./cluster ./client/coord ./service \
+	./jepsen/internal/faultfs ./devcluster ./examples/...
 E2E := ./tests/e2e ./jepsen ./jepsen/everything ./jepsen/alarms ./jepsen/internal/clockshift ./jepsen/onewriter
 MODELS := ./internal/testing/model/...
 
@@ -101,6 +101,9 @@ PARALLEL := -parallel 8
 TEST := $(GO) test -timeout 20m -vet=off
 # The race detector needs cgo. The tag keeps Pebble from compiling a C library then, which ringd does not use.
 RACE := -race -tags pebblegozstd
+# By default, the detector sleeps for a second before each exit. It also maps its shadow memory anew for each large
+# allocation, and then spends a quarter of its time in page faults.
+RACE_ENV := CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 clear_shadow_mmap_threshold=1073741824 $(GORACE)"
 # Under the race detector, each seed of the store's crash test takes most of a minute. So only the first runs there.
 RACE_SKIP := -skip 'TestCrashAtEverySync/seed_[1-9]'
 
@@ -149,15 +152,16 @@ test-long: ## the exhaustive models, all fixed seeds of the simulation, and all 
 integration: race-unit race-clusters ## under the race detector: clusters in one process, and unit tests with goroutines
 
 race-unit: race-build
-	@CGO_ENABLED=1 $(TEST) $(RACE) $(RACE_SKIP) $(CONCURRENT)
+	@$(RACE_ENV) $(TEST) $(RACE) $(RACE_SKIP) $(CONCURRENT)
 
 # Clusters miss their deadlines if they compete for the cores with a compiler, or with too many other clusters.
+# But one package alone leaves the cores idle for half of the time.
 race-clusters: race-build
-	CGO_ENABLED=1 $(TEST) $(RACE) -p 1 -parallel 4 $(INTEGRATION)
+	$(RACE_ENV) $(TEST) $(RACE) -p 2 -parallel 3 $(INTEGRATION)
 
 # race-build compiles the tests of "integration" on all cores, and neither links nor runs them.
 race-build:
-	@CGO_ENABLED=1 $(GO) list $(RACE) -test -export $(CONCURRENT) $(INTEGRATION) >/dev/null
+	@$(RACE_ENV) $(GO) list $(RACE) -test -export $(CONCURRENT) $(INTEGRATION) >/dev/null
 
 e2e: ## clusters of real processes; some tests need root, to cut networks and to mount file systems
 	$(TEST) -p 1 $(PARALLEL) $(E2E)
