@@ -17,7 +17,7 @@ import (
 // be reached, or else to any other member. If the member is lost during the call, a call that only reads is
 // tried at the next member. A call that changes something returns [ErrUnknown]. A call that only reads also goes to
 // the next member if the first one's release is too old for it. If no member takes a call and one of them is starting,
-// the call waits for up to the client's Timeout.
+// the call waits for up to the client's Timeout. Only Status fails at once.
 //
 // Errors are [*Error]. A context without a deadline gets the client's Timeout. Streams have no timeout. They
 // end with [ErrUnavailable] if their member is lost.
@@ -82,6 +82,8 @@ func (f failover) Invoke(ctx context.Context, method string, args, reply any, op
 	reads := slices.Contains(adminReads, method)
 	last := f.nobody()
 	attempts := 0
+	// A caller that asks for the status, or asks one particular member, wants to know that the member is starting.
+	mayWait := f.only == "" && method != ringdv1.Admin_Status_FullMethodName
 	var wait startWait
 rounds:
 	for {
@@ -101,8 +103,7 @@ rounds:
 			}
 			starting = starting || err.starting()
 		}
-		// Status does not wait, because its caller wants to know that the member is starting.
-		if !starting || method == ringdv1.Admin_Status_FullMethodName || !wait.pause(ctx, f.c) {
+		if !starting || !mayWait || !wait.pause(ctx, f.c) {
 			break
 		}
 	}

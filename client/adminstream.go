@@ -23,7 +23,9 @@ func (f failover) NewStream(ctx context.Context, desc *grpc.StreamDesc, method s
 	if err != nil || desc.ClientStreams {
 		return stream, err
 	}
-	return &retryingStream{ClientStream: stream, members: f, caller: ctx, open: open}, nil
+	retrying := &retryingStream{members: f, caller: ctx, open: open}
+	retrying.mu.stream = stream
+	return retrying, nil
 }
 
 func (f failover) openStream(ctx context.Context, desc *grpc.StreamDesc, method string, opts []grpc.CallOption) (grpc.ClientStream, error) {

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 
 	"github.com/ringd/ringd/internal/base/clock"
 )
@@ -46,25 +48,43 @@ func (w *startWait) pause(ctx context.Context, c *Client) bool {
 
 // retryingStream is a stream with one request. While starting members refuse that request, it goes to the next member.
 type retryingStream struct {
-	grpc.ClientStream
 	members  failover
 	caller   context.Context
 	open     func(failover) (grpc.ClientStream, error)
-	request  any
 	answered bool // a response has arrived, so another stream would repeat it
+
+	// gRPC lets one goroutine receive while others use the other methods.
+	mu struct {
+		sync.Mutex
+		stream  grpc.ClientStream
+		request any
+	}
 }
+
+func (s *retryingStream) current() grpc.ClientStream {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.mu.stream
+}
+
+func (s *retryingStream) Header() (metadata.MD, error) { return s.current().Header() }
+func (s *retryingStream) Trailer() metadata.MD         { return s.current().Trailer() }
+func (s *retryingStream) CloseSend() error             { return s.current().CloseSend() }
+func (s *retryingStream) Context() context.Context     { return s.current().Context() }
 
 // SendMsg implements grpc.ClientStream.
 func (s *retryingStream) SendMsg(m any) error {
-	s.request = m
-	return s.ClientStream.SendMsg(m)
+	s.mu.Lock()
+	s.mu.request = m
+	s.mu.Unlock()
+	return s.current().SendMsg(m)
 }
 
 // RecvMsg implements grpc.ClientStream.
 func (s *retryingStream) RecvMsg(m any) error {
 	var wait startWait
 	for {
-		err := s.ClientStream.RecvMsg(m)
+		err := s.current().RecvMsg(m)
 		if err == nil {
 			s.answered = true
 			return nil
@@ -90,8 +110,11 @@ func (s *retryingStream) resend() error {
 	if err != nil {
 		return err
 	}
-	s.ClientStream = stream
-	if err := stream.SendMsg(s.request); err != nil {
+	s.mu.Lock()
+	s.mu.stream = stream
+	request := s.mu.request
+	s.mu.Unlock()
+	if err := stream.SendMsg(request); err != nil {
 		return err
 	}
 	return stream.CloseSend()
