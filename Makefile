@@ -4,7 +4,7 @@ GO ?= go
 
 # All targets compile as a release does, so they share their compiled packages, also with other clones.
 # With cgo, Pebble would use the C allocator, whose overhead takes a member beyond --memory.
-export CGO_ENABLED := 0
+export CGO_ENABLED ?= 0
 # The compiler and the linker are faster if they rarely collect garbage.
 export GOFLAGS := -trimpath '-toolexec=env GOGC=off GOMEMLIMIT=1GiB' $(shell $(GO) env GOFLAGS)
 
@@ -107,8 +107,11 @@ RACE_ENV := CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 clear_shadow_mmap_threshold=
 # Under the race detector, each seed of the store's crash test takes most of a minute. So only the first runs there.
 RACE_SKIP := -skip 'TestCrashAtEverySync/seed_[1-9]'
 
+# With these flags, make runs its targets one after the other, and a failure hides none of them.
+EACH := --keep-going --jobs 1
+
 .DEFAULT_GOAL := help
-.PHONY: test test-long integration race-unit race-clusters e2e nightly nightly-simulated nightly-faults plants older-releases
+.PHONY: test test-long integration race-unit race-clusters e2e nightly nightly-simulated nightly-faults nightly-register plants older-releases
 .PHONY: help run build test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-baseline bench-growth bench-members bench-strict bench-transactions bench-services bench-topics bench-redis sim jepsen one-writer operator sites soak
 .PHONY: backup-test bench-backups
 .PHONY: lint lint-root $(addprefix lint-,$(MODULES)) lint-tags lint-python compat
@@ -138,7 +141,7 @@ manifests: ## render deploy/kubernetes from the chart; needs helm
 	done
 
 test: ## unit tests, five simulated runs, and one cluster of real processes; or the tests of PKG
-ifeq ($(origin PKG),file)
+ifeq ($(PKG),./...)
 	@$(TEST) -short $(PARALLEL) $(UNIT)
 	$(TEST) -run '^TestAllocations' ./internal/member
 	$(TEST) -tags clockshift ./internal/base/clock
@@ -168,18 +171,19 @@ e2e: ## clusters of real processes; some tests need root, to cut networks and to
 
 # The simulation has no deadlines, so it takes the CPU time that the runs under faults leave.
 nightly: ## fresh seeds, planted bugs, older releases, other stores, the browser and job queues; needs root and .ci/install
-	$(MAKE) --keep-going older-releases bench-test page-test queue-test JOBS=300 QUEUES=bullmq-16,sidekiq STORES=ringd
-	$(MAKE) --keep-going --jobs 2 --output-sync=recurse nightly-faults nightly-simulated
+	failed=0; \
+	$(MAKE) $(EACH) older-releases bench-test page-test queue-test JOBS=300 QUEUES=bullmq-16,sidekiq STORES=ringd || failed=1; \
+	$(MAKE) --keep-going --jobs 2 nightly-faults nightly-simulated && exit $$failed
 
 nightly-faults:
+	$(MAKE) $(EACH) soak HOURS=0.17 one-writer TIME=10m nightly-register
+
+nightly-register:
 	$(MAKE) jepsen WORKLOAD=register TIME=30s
-	$(MAKE) soak HOURS=0.17
-	$(MAKE) one-writer TIME=10m
 
 # Every tenth seed gets six further runs, so these are 512.
 nightly-simulated:
-	nice -n 19 $(MAKE) sim RUNS=320 ARGS=-sim.regressions=false
-	nice -n 19 $(MAKE) plants
+	nice -n 19 $(MAKE) $(EACH) sim RUNS=320 ARGS=-sim.regressions=false plants
 
 plants: ## check that the simulation finds planted bugs (ARGS=-sim.plants adds those that take minutes)
 	$(TEST) -tags nightly ./internal/testing/sim -count=1 -timeout 0 -run '^TestRunsFindPlants$$' $(ARGS)
@@ -223,6 +227,7 @@ lint-tags:
 	$(LINT) staticcheck -tags clockshift ./internal/base/clock
 	$(GO) vet -tags seaweed ./jepsen/backups
 	$(LINT) staticcheck -tags seaweed ./jepsen/backups
+	CGO_ENABLED=1 $(GO) vet ./internal/base/memory
 	staticcheck=$$($(LINT) -n staticcheck) && CGO_ENABLED=1 "$$staticcheck" -tests=false ./internal/base/memory
 	staticcheck=$$($(LINT) -n staticcheck) && cd deploy && $(GO) vet -tags box ./... && "$$staticcheck" -tags box ./...
 
