@@ -160,6 +160,7 @@ func runDev(ctx context.Context, c devConfig, stdout, stderr io.Writer) error {
 func startSites(ctx context.Context, c devConfig, launch func(*child)) (sites []*devSite, err error) {
 	config := client.DefaultConfig()
 	config.TLSDir = c.tls.adminDir
+	config.RingRefresh = time.Second // the client can ask only those members that its ring has
 	var hashSeed uint64
 	for i := range c.sites {
 		s := &devSite{devConfig: c, index: i, hashSeed: hashSeed}
