@@ -80,7 +80,10 @@ PROTO_ROOTS := $(wildcard api internal/peer internal/site/mirror)
 # Some tests of clusters can't move to tests/, because they use unexported names or are examples. The slowest come first.
 INTEGRATION := ./internal/member ./cmd/ringctl/internal/command ./tests/integration/... ./cluster ./client/coord ./service \
 	./jepsen/internal/faultfs ./devcluster ./examples/...
-E2E := ./tests/e2e ./jepsen ./jepsen/everything ./jepsen/alarms ./jepsen/internal/clockshift ./jepsen/onewriter
+# Each package of E2E_BUSY fills two cores. Those of E2E_IDLE mostly wait for timeouts.
+E2E_BUSY := ./tests/e2e ./jepsen/everything
+E2E_IDLE := ./jepsen ./jepsen/alarms ./jepsen/internal/clockshift ./jepsen/onewriter
+E2E := $(E2E_BUSY) $(E2E_IDLE)
 MODELS := ./internal/testing/model/...
 
 # The race detector would find nothing in these unit tests, because they start no goroutines.
@@ -167,7 +170,9 @@ race-build:
 	@$(RACE_ENV) $(GO) list $(RACE) -test -export $(CONCURRENT) $(INTEGRATION) >/dev/null
 
 e2e: ## clusters of real processes; some tests need root, to cut networks and to mount file systems
-	$(TEST) -p 1 $(PARALLEL) $(E2E)
+	failed=0; \
+	$(TEST) -p 1 $(PARALLEL) $(E2E_BUSY) || failed=1; \
+	$(TEST) -p 2 $(PARALLEL) $(E2E_IDLE) && exit $$failed
 
 # The simulation has no deadlines, so it takes the CPU time that the runs under faults leave.
 nightly: ## fresh seeds, planted bugs, older releases, other stores, the browser and job queues; needs root and .ci/install
