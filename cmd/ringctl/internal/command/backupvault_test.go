@@ -53,7 +53,7 @@ func (e embedded) testEncryptedBackups(empty embedded, store *s3test.Server, key
 	// A pod's environment names the place. Plain backups go on where they have begun.
 	pod, plain := e.sub(e.t), e.t.TempDir()
 	pod.env = map[string]string{addrVariable: e.env[addrVariable], "RINGCTL_BACKUP_TO": place[0], "RINGCTL_BACKUP_KEY_FILE": key, "RINGCTL_BACKUP_CREDENTIALS_FILE": store.CredentialsFile}
-	for _, line := range []string{"backup verfy", "backup " + plain, "backup list " + plain, "restore " + plain} {
+	for _, line := range []string{"backup ./verfy", "backup " + plain, "backup list " + plain, "restore " + plain} {
 		pod.fails(exit.Failed, "no place for encrypted backups", words(line)...)
 	}
 	pod.fails(exit.NotFound, "no such file", "restore", "mondy.ringbackup")
