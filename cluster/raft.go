@@ -109,7 +109,8 @@ func startRaft(cs *consensus, name string, begin bool) (_ *raftLog, err error) {
 		return nil, err
 	}
 	l.terms.running.Store(true)
-	if begin {
+	isNewCluster := begin && name == ""
+	if isNewCluster {
 		if err := campaignNow(l.raft); err != nil {
 			return nil, err
 		}
@@ -117,7 +118,7 @@ func startRaft(cs *consensus, name string, begin bool) (_ *raftLog, err error) {
 	return l, nil
 }
 
-// campaignNow starts an election at a member that has not heard from a leader. The only voter of a new log would otherwise
+// campaignNow starts an election at a member that has not heard from a leader. The only voter of a new cluster would otherwise
 // wait up to three seconds for a leader that can't exist. The library has no call for this, but it fires a follower's timer
 // whenever the heartbeat timeout is lowered.
 func campaignNow(r *raft.Raft) error {
