@@ -41,7 +41,7 @@ func build(tag string, packages []string) (dir string, err error) {
 	if err != nil {
 		return "", err
 	}
-	dir = filepath.Join(root, "bin", "test", tag)
+	dir = filepath.Join(root, ".testbin", tag)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err
 	}

@@ -2,5 +2,5 @@
 // ports of 127.0.0.1, keep their data in the test's directory, and end with the test.
 //
 // Start returns a cluster that serves. A test whose members differ describes each with New, and calls Bootstrap.
-// The programs are built into bin/test, where all packages of tests share them.
+// The programs are built into .testbin, where all packages of tests share them.
 package proctest
