@@ -211,18 +211,19 @@ func (f *FS) unmount() error {
 	if err := unix.Stat(f.Dir, &st); err != nil {
 		return fmt.Errorf("faultfs: %s: %w", f.Dir, err)
 	}
+	// The abort has to come first. After the unmount, the kernel gives the number of the connection to the next mount.
+	errAbort := abort(unix.Minor(st.Dev))
 	if err := unix.Unmount(f.Dir, unix.MNT_DETACH); err != nil {
 		return fmt.Errorf("faultfs: unmount %s: %w", f.Dir, err)
 	}
-	if err := abort(unix.Minor(st.Dev)); err != nil {
-		return fmt.Errorf("faultfs: end of the mount on %s: %w", f.Dir, err)
+	if errAbort != nil {
+		return fmt.Errorf("faultfs: end of the mount on %s: %w", f.Dir, errAbort)
 	}
 	f.server.Wait()
 	return nil
 }
 
-// abort ends a FUSE connection of the kernel by its number. The connection does not exist any more if
-// nobody uses the file system.
+// abort ends a FUSE connection of the kernel by its number.
 func abort(connection uint32) error {
 	dir, err := os.MkdirTemp("", "ringd-fusectl-")
 	if err != nil {
@@ -232,8 +233,5 @@ func abort(connection uint32) error {
 		return errors.Join(err, os.Remove(dir))
 	}
 	err = os.WriteFile(filepath.Join(dir, fmt.Sprint(connection), "abort"), []byte("1"), 0)
-	if errors.Is(err, os.ErrNotExist) {
-		err = nil
-	}
 	return errors.Join(err, unix.Unmount(dir, unix.MNT_DETACH), os.Remove(dir))
 }
