@@ -42,11 +42,14 @@ func (m *member) runUpkeep() {
 	if m.w.config.Workloads == ManyMembers {
 		every *= 6 // each look asks about every other member
 	}
+	// The machine's first event has to be a Look. So a member that starts just before the run ends still gets one.
+	hasLooked := false
 	var look func()
 	look = func() {
-		if m.w.settled {
+		if m.w.settled && hasLooked {
 			return
 		}
+		hasLooked = true
 		m.followLog()
 		if !m.up {
 			return
