@@ -57,6 +57,8 @@ type Progress struct {
 	Read int64
 	// Differed is how many keys were found to differ.
 	Differed int
+	// Left estimates how many keys an exchange still has to send, including those that it has not found yet.
+	Left int
 }
 
 // Throttle limits how fast objects leave a member. All ops of the member share one.

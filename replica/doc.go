@@ -49,6 +49,8 @@
 //	BeginExchange    member that compares → its own vnode, peer    StatusAnswer
 //	Sums             member that compares → both                   SumsAnswer
 //	Entries          member that compares → both                   EntriesAnswer
+//	ChangedKeys      member that compares → both                   ChangedKeysAnswer
+//	ScanVersions     member that compares → both                   ScanVersionsAnswer
 //	Heads            member that compares → both                   HeadsAnswer
 //	Fetch            member that compares → the one that has more  FetchAnswer
 //	Transfer         member that compares → the one that has less  TransferAnswer

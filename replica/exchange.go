@@ -34,6 +34,15 @@ type StatusAnswer struct {
 	Closed int64
 	// Imported is what the vnode has durably got from other sites.
 	Imported Imports
+
+	// HasKeyLog says that the vnode takes ChangedKeys, ScanVersions and Entries.Keys. Only then are the fields below set.
+	HasKeyLog bool
+	// Keys is the number of keys in the vnode's hash trees. It may be too low for a store of an early release.
+	Keys int64
+	// Changes is the number of the next entry in the key log. It grows with each change of a key, and begins anew after a loss.
+	Changes uint64
+	// Cursor is where an interrupted scan in key order goes on.
+	Cursor ScanCursor
 }
 
 // Root is the hash over all keys of one class. There is none for a class without keys.
@@ -79,6 +88,9 @@ type Entries struct {
 	Limit   int
 	// Quick allows an answer that needs no scan: one with Rests. It does not go with a cursor.
 	Quick bool
+	// Keys are keys of Leaves that a quick answer has to list with their versions, if the hash tree has them. They don't
+	// count toward Limit.
+	Keys []Key
 }
 
 // AskAgain is the RetryAfter of a KindOverloaded with which a vnode says that it has done a part of the work for a

@@ -1,0 +1,54 @@
+package replica
+
+// With the messages in this file, an exchange finds keys that may differ. Their answers prove nothing: only the hash trees
+// decide whether two vnodes agree. A vnode takes them if its StatusAnswer has HasKeyLog.
+
+// ChangedKeys asks for a page of a vnode's key log, which lists the keys that have changed lately. The entries of the log
+// are numbered from 0.
+type ChangedKeys struct {
+	Class int
+	// Known are the entries that the sender has already. The zero value stands for the empty range at the end of the log.
+	Known LogRange
+}
+
+// LogRange is the entries of a key log from From up to, but not including, To.
+type LogRange struct{ From, To uint64 }
+
+// ChangedKeysAnswer has the entries next to the known ones: some that are older, and some that are newer.
+type ChangedKeysAnswer struct {
+	// Entries have no versions. A key may come more than once.
+	Entries []Entry
+	// Known is the range for the next request.
+	Known LogRange
+	// Done says that the log has no entry outside of Known.
+	Done bool
+}
+
+// ScanVersions asks for the versions of a class's keys, in the order of the keys. Corrupt records are left out.
+type ScanVersions struct {
+	Class int
+	// The page has keys above After, up to and including UpTo. The zero Key is no bound.
+	After, UpTo Key
+	// SavesCursor has the vnode store Class and After as its StatusAnswer.Cursor. It removes the cursor at the last page.
+	SavesCursor bool
+}
+
+// ScanVersionsAnswer has a page of versions.
+type ScanVersionsAnswer struct {
+	Entries []Entry
+	// UpTo is where the page ends. It is that of the request if the page has all keys that were asked for.
+	UpTo Key
+	// Bytes is how much the vnode has read for the page.
+	Bytes int
+}
+
+// ScanCursor says up to which key an unfinished scan in key order has brought a class. The zero value stands for no scan.
+type ScanCursor struct {
+	Class int
+	After Key
+}
+
+func (ChangedKeys) message()        {}
+func (ChangedKeysAnswer) message()  {}
+func (ScanVersions) message()       {}
+func (ScanVersionsAnswer) message() {}
