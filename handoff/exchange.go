@@ -18,8 +18,13 @@ import (
 // Some keys differ only because a write is on its way to one of the owners. So Exchange pauses between the
 // comparison of the hashes and that of the keys. Most of these keys agree by then.
 //
-// A vnode may have to scan its partition to list all keys of a leaf. So Exchange first asks what the vnodes can list
-// without a scan, and for all keys only where that does not explain the difference (see exchange_tree.go).
+// A vnode may have to scan its partition to list all keys of a leaf. So Exchange tries cheaper ways first, each for the leaves
+// that are still *unexplained*:
+//
+//  1. It asks what the vnodes can list without a scan (exchange_tree.go).
+//  2. It searches their key logs (exchange_log.go).
+//  3. If many leaves are left, it compares them in key order, and begins anew (exchange_scan.go). A rebuild begins here.
+//  4. It has the vnodes index the remaining leaves, and list all their keys.
 //
 // There are two special cases:
 //
@@ -37,10 +42,19 @@ type Exchange struct {
 	ranges  []replica.LeafRange // the ranges whose sums (hashes) are compared next
 	leaves  []uint32            // leaves of the class under way that differ
 	lookAt  time.Time           // the end of the pause
-	// unexplained are the leaves of the class under way whose keys all have to be listed. The vnodes were told of the
-	// first ones, as many as announced says.
-	unexplained []uint32
-	announced   int
+	// unexplained are the leaves of the class under way that differ in keys which were not listed yet.
+	unexplained map[uint32]bool
+	search      logSearch
+	scan        orderedScan
+	// indexed are leaves whose keys both vnodes are ready to list.
+	indexed []uint32
+	// hasWithheld says that a key was not sent, because it is unproven (see chunk).
+	hasWithheld bool
+	// expected estimates how many objects the exchange sends in all.
+	expected int
+	// isConcurrent says that the exchange neither waits for other exchanges of its vnodes, nor keeps them away. That is safe, but
+	// may send an object twice.
+	isConcurrent bool
 	// hasSkipped says that a rehearsal has left out a leaf.
 	hasSkipped bool
 	// hasDescended says that sums were read after the beginning, and that the lives of the sides are not confirmed yet.
@@ -100,6 +114,9 @@ type side struct {
 	life       uint64 // of the vnode at the beginning
 	incomplete bool   // the vnode lacks data
 	closed     int64  // as in replica.StatusAnswer
+	hasKeyLog  bool
+	keys       int64
+	cursor     replica.ScanCursor
 	roots      map[int]uint64
 	sums       []uint64 // the last answer to replica.Sums
 	sender     Sender   // sends objects of the other side to this one
@@ -127,9 +144,13 @@ const (
 // chunk is the part of the differing leaves that is compared at present.
 type chunk struct {
 	leaves  []uint32
-	isQuick bool                      // see replica.Entries
-	looks   int                       // how often leaves were listed
-	entries [2]map[replica.Key]uint64 // the versions of each side's keys
+	isQuick bool                     // see replica.Entries
+	looks   int                      // how often leaves were listed
+	guesses map[uint32][]replica.Key // by leaf, the keys that a quick list has to include
+	entries [2][]replica.Entry
+	// unproven has the keys of which no sum has confirmed that the vnodes have listed them right. If a vnode lacks a value of
+	// such a key, its disk may have lost the record. So the value must not be taken for deleted.
+	unproven map[replica.Key]bool
 	// rests has the rests of both sides by leaf, and lastRests has those of the look before.
 	rests, lastRests map[uint32][2]uint64
 	keys             []replica.Key // keys that differ, and whose heads were not compared yet
@@ -152,7 +173,13 @@ func NewExchange(c ExchangeConfig) *Exchange {
 }
 
 // Progress implements Op.
-func (x *Exchange) Progress() Progress { return x.progress }
+func (x *Exchange) Progress() Progress {
+	p := x.progress
+	if !x.finished {
+		p.Left = max(x.expected, p.Total) - p.Done
+	}
+	return p
+}
 
 // Agreed reports whether everything that differed was compared and sent. It is false if only one bucket type
 // was compared. The answer is valid once the exchange has finished without an error.
@@ -187,8 +214,13 @@ func (x *Exchange) fail(err *replica.Error, _ *Effects) {
 
 // ask sends a message to one side. The callback gets the answer, and reports whether it is of the right type.
 func (x *Exchange) ask(i int, m replica.Message, fx *Effects, then func(m replica.Message) bool) {
+	x.askPaced(i, m, 0, fx, then)
+}
+
+// askPaced is like ask, but first charges the throttle for bytes that were read.
+func (x *Exchange) askPaced(i int, m replica.Message, bytes int, fx *Effects, then func(m replica.Message) bool) {
 	x.waiting++
-	x.calls.insist(fx, replica.Send{To: x.sides[i].id, Message: m}, func(_ time.Time, m replica.Message, fx *Effects) {
+	x.calls.insistPaced(fx, bytes, replica.Send{To: x.sides[i].id, Message: m}, func(_ time.Time, m replica.Message, fx *Effects) {
 		x.waiting--
 		if !then(m) {
 			x.fail(wrong(m), fx)
@@ -198,7 +230,11 @@ func (x *Exchange) ask(i int, m replica.Message, fx *Effects, then func(m replic
 
 // capture begins the exchange at one side, and notes the status of its vnode.
 func (x *Exchange) capture(i int, fx *Effects) {
-	x.ask(i, replica.BeginExchange{}, fx, func(m replica.Message) bool {
+	var begin replica.Message = replica.BeginExchange{}
+	if x.isConcurrent {
+		begin = replica.Status{}
+	}
+	x.ask(i, begin, fx, func(m replica.Message) bool {
 		a, ok := m.(replica.StatusAnswer)
 		if !ok {
 			x.busy = wrong(m).Kind == replica.KindOverloaded
@@ -207,6 +243,9 @@ func (x *Exchange) capture(i int, fx *Effects) {
 		s := &x.sides[i]
 		s.seen, s.life, s.incomplete, s.closed, s.captured = a.Seen, a.Life, a.Incomplete, a.Closed, true
 		s.imported, s.roots = a.Imported, make(map[int]uint64)
+		s.hasKeyLog = a.HasKeyLog
+		s.keys = a.Keys
+		s.cursor = a.Cursor
 		for _, r := range a.Roots {
 			s.roots[r.Class] = r.Sum
 		}
@@ -218,8 +257,9 @@ func (x *Exchange) capture(i int, fx *Effects) {
 // advance takes the next step, and reports whether another one can follow at once. It returns false if the
 // exchange waits for an answer or for the end of the pause.
 func (x *Exchange) advance(now time.Time, fx *Effects) bool {
-	for i := range x.sides {
-		if x.err == nil {
+	if x.err == nil {
+		x.calls.sendDelayed(now, x.config.Sending.Throttle, fx)
+		for i := range x.sides {
 			x.sides[i].sender.advance(now, fx)
 		}
 	}
@@ -237,7 +277,7 @@ func (x *Exchange) advance(now time.Time, fx *Effects) bool {
 			return true
 		}
 		x.beginClasses()
-		x.stage = descending
+		x.beginDescent()
 	case descending:
 		return x.descend(now, fx)
 	case pausing:
@@ -276,22 +316,36 @@ func (x *Exchange) compare(fx *Effects) bool {
 		x.askHeads(fx)
 	case len(c.leaves) > 0:
 		x.askEntries(fx)
-	case len(x.leaves) > 0:
-		n := min(len(x.leaves), leavesAtOnce)
-		*c = chunk{leaves: x.leaves[:n:n], isQuick: true}
-		x.leaves = x.leaves[n:]
-	case len(x.unexplained) > 0 && x.announced == 0:
-		x.announce(fx)
-	case len(x.unexplained) > 0:
-		n := min(x.announced, leavesAtOnce)
-		*c = chunk{leaves: x.unexplained[:n:n]}
-		x.unexplained, x.announced = x.unexplained[n:], x.announced-n
 	default:
-		x.classes = x.classes[1:]
-		x.ranges = []replica.LeafRange{{To: x.config.Leaves}}
-		x.stage = descending
+		x.findMore(fx)
 	}
 	return true
+}
+
+// findMore makes the next chunk, or asks for what the next chunk needs.
+func (x *Exchange) findMore(fx *Effects) {
+	switch {
+	case len(x.leaves) > 0:
+		n := min(len(x.leaves), leavesAtOnce)
+		x.chunk = chunk{leaves: x.leaves[:n:n], isQuick: true}
+		x.leaves = x.leaves[n:]
+	case len(x.search.queue) > 0:
+		x.chunk = x.search.nextChunk()
+	case x.scan.isRunning:
+		x.continueScan(fx)
+	case len(x.indexed) > 0:
+		n := min(len(x.indexed), leavesAtOnce)
+		x.chunk = chunk{leaves: x.indexed[:n:n]}
+		x.indexed = x.indexed[n:]
+	case len(x.unexplained) == 0:
+		x.nextClass()
+	case x.hasKeyLogs() && !x.search.isOver():
+		x.askLogs(fx)
+	case x.isWorthAScan(len(x.unexplained)):
+		x.beginScan()
+	default:
+		x.announce(fx)
+	}
 }
 
 // confirm fails the exchange if a side has lost data or started again since the beginning. Its sums may have changed to
@@ -339,7 +393,7 @@ func (x *Exchange) release(fx *Effects) {
 	x.stage = releasing
 	x.waiting = 0
 	for i := range x.sides {
-		if x.sides[i].captured {
+		if x.sides[i].captured && !x.isConcurrent {
 			x.calls.send(fx, replica.Send{To: x.sides[i].id, Message: replica.EndExchange{}}, func(time.Time, replica.Message, *Effects) {})
 		}
 	}

@@ -71,6 +71,10 @@ func (x *Exchange) judge(keys []replica.Key) {
 			continue
 		}
 		sides := [2]Side{sideOf(c.heads[0], j), sideOf(c.heads[1], j)}
+		if c.unproven[k] && (len(vouched(sides[0], sides[1])) > 0 || len(vouched(sides[1], sides[0])) > 0) {
+			x.hasWithheld = true
+			continue
+		}
 		toA, toB := compare(sides[0], sides[1], x.config.Whole || x.classes[0] == x.config.classes().Copies())
 		toA = toA && !x.config.Former
 		if (toA || toB) && !awaitRemoval(sides[0], sides[1]) { // Verify does not count these either

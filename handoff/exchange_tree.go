@@ -12,8 +12,7 @@ import (
 //
 // The leaves that differ are first listed *quickly*: each side names the keys that it can name without a scan, and sums up
 // the rest of each leaf. Where the two rests are equal, only the named keys can differ. That settles a leaf that differed
-// because of a write under way, or in its tombstones, or in what was written during a move. Of the other leaves, the
-// *unexplained* ones, all keys are listed.
+// because of a write under way, or in its tombstones. The other leaves are *unexplained*.
 
 const (
 	// looksMax is how often a leaf is listed quickly while its rests change, and still differ.
@@ -41,7 +40,38 @@ func (x *Exchange) beginClasses() {
 			x.classes = append(x.classes, class)
 		}
 	}
+}
+
+func (x *Exchange) nextClass() {
+	x.classes = x.classes[1:]
+	x.scan = orderedScan{}
+	x.beginDescent()
+}
+
+// beginDescent begins to compare the current class at the roots of its trees.
+func (x *Exchange) beginDescent() {
+	x.stage = descending
 	x.ranges = []replica.LeafRange{{To: x.config.Leaves}}
+	x.unexplained = make(map[uint32]bool)
+	x.search = logSearch{}
+}
+
+// endDescent decides what follows once all leaves that differ are known.
+func (x *Exchange) endDescent(now time.Time) {
+	x.stage = comparing
+	x.expected = max(x.lostKeys(), x.progress.Done+len(x.leaves))
+	switch {
+	case len(x.leaves) == 0:
+	case !x.scan.isRead && x.isWorthAScan(min(len(x.leaves), x.lostKeys())):
+		for _, leaf := range x.leaves {
+			x.unexplained[leaf] = true
+		}
+		x.leaves = nil
+		x.beginScan()
+	default:
+		x.stage = pausing
+		x.lookAt = now.Add(x.config.SecondLook)
+	}
 }
 
 // descend compares sums of the current class's hash trees until it has found all leaves that differ.
@@ -56,10 +86,7 @@ func (x *Exchange) descend(now time.Time, fx *Effects) bool {
 	}
 	x.hasDescended = true
 	if len(x.ranges) == 0 {
-		x.stage, x.lookAt = pausing, now.Add(x.config.SecondLook)
-		if len(x.leaves) == 0 {
-			x.stage = comparing
-		}
+		x.endDescent(now)
 		return true
 	}
 	n := min(len(x.ranges), rangesAtOnce)
@@ -108,8 +135,12 @@ func (x *Exchange) differing(asked []replica.LeafRange) bool {
 
 // announce has both sides prepare the entries of the next unexplained leaves. Without it, each chunk would cost a scan.
 func (x *Exchange) announce(fx *Effects) {
-	x.announced = min(len(x.unexplained), announcedMax)
-	ask := replica.Entries{Class: x.classes[0], Leaves: x.unexplained[:x.announced:x.announced], Limit: 1}
+	leaves := slices.Sorted(maps.Keys(x.unexplained))
+	x.indexed = leaves[:min(len(leaves), announcedMax)]
+	for _, leaf := range x.indexed {
+		delete(x.unexplained, leaf)
+	}
+	ask := replica.Entries{Class: x.classes[0], Leaves: x.indexed, Limit: 1}
 	for i := range x.sides {
 		x.ask(i, ask, fx, func(m replica.Message) bool {
 			_, ok := m.(replica.EntriesAnswer)
@@ -123,9 +154,13 @@ func (x *Exchange) askEntries(fx *Effects) {
 	c := &x.chunk
 	c.looks++
 	c.rests, c.lastRests = make(map[uint32][2]uint64), c.rests
+	ask := replica.Entries{Class: x.classes[0], Leaves: c.leaves, Quick: c.isQuick}
+	for _, leaf := range c.leaves {
+		ask.Keys = append(ask.Keys, c.guesses[leaf]...)
+		delete(x.unexplained, leaf) // until judgeRests finds otherwise
+	}
 	for i := range x.sides {
-		c.entries[i] = make(map[replica.Key]uint64)
-		x.askEntriesOf(i, replica.Entries{Class: x.classes[0], Leaves: c.leaves, Quick: c.isQuick}, fx)
+		x.askEntriesOf(i, ask, fx)
 	}
 	c.leaves = nil
 }
@@ -146,9 +181,9 @@ func (x *Exchange) askEntriesOf(i int, ask replica.Entries, fx *Effects) {
 			c.rests[ask.Leaves[j]] = rests
 		}
 		x.progress.Read += int64(8 * len(a.Rests))
+		c.entries[i] = append(c.entries[i], a.Entries...)
 		for _, e := range a.Entries {
-			c.entries[i][e.Key] = e.Version
-			x.progress.Read += keyBytes(e.Key) + 12
+			x.progress.Read += entryBytes(e)
 		}
 		if a.More && len(a.Entries) > 0 {
 			last := a.Entries[len(a.Entries)-1]
@@ -157,9 +192,8 @@ func (x *Exchange) askEntriesOf(i int, ask replica.Entries, fx *Effects) {
 			return
 		}
 		if x.waiting == 0 {
-			c.keys = differ(c.entries[0], c.entries[1])
-			c.entries = [2]map[replica.Key]uint64{}
 			x.judgeRests()
+			x.judgeEntries()
 		}
 	})
 }
@@ -174,27 +208,68 @@ func (x *Exchange) judgeRests() {
 		case rests[0] == rests[1]:
 		case isChanging && c.looks < looksMax:
 			c.leaves = append(c.leaves, leaf)
-		case isChanging && x.config.Rehearsal:
+		case x.config.Rehearsal && x.keepsChanging(isChanging):
 			x.hasSkipped = true
 		default:
-			x.unexplained = append(x.unexplained, leaf)
+			x.unexplained[leaf] = true
 		}
 	}
 }
 
-// differ returns, in order, the keys whose versions differ between a and b, or that only one of them has.
-func differ(a, b map[replica.Key]uint64) []replica.Key {
-	var keys []replica.Key
-	for k, version := range a {
-		if other, ok := b[k]; !ok || other != version {
-			keys = append(keys, k)
+// keepsChanging reports whether a leaf whose rests still differ is written too often to be explained.
+func (x *Exchange) keepsChanging(areRestsChanging bool) bool {
+	if x.hasKeyLogs() {
+		return x.search.isOver() // even the last page has a guess for the leaf
+	}
+	return areRestsChanging
+}
+
+// judgeEntries notes the listed keys that differ.
+func (x *Exchange) judgeEntries() {
+	c := &x.chunk
+	c.unproven = make(map[replica.Key]bool)
+	for _, d := range differ(c.entries) {
+		c.keys = append(c.keys, d.Key)
+		if c.guesses == nil {
+			continue
+		}
+		rests := c.rests[d.Leaf]
+		c.unproven[d.Key] = rests[0] != rests[1]
+		if x.unexplained[d.Leaf] {
+			x.search.keep(d.Entry)
 		}
 	}
-	for k := range b {
-		if _, ok := a[k]; !ok {
-			keys = append(keys, k)
+	c.entries = [2][]replica.Entry{}
+}
+
+// differingEntry is a key that the two sides have not listed alike.
+type differingEntry struct {
+	replica.Entry
+	missingAt int // the side that has not listed the key, or neither
+}
+
+const neither = -1
+
+// differ sorts the entries of both sides, and returns those that differ, in the order of their keys.
+func differ(entries [2][]replica.Entry) (found []differingEntry) {
+	byKey := func(x, y replica.Entry) int { return x.Key.Compare(y.Key) }
+	a, b := entries[0], entries[1]
+	slices.SortFunc(a, byKey)
+	slices.SortFunc(b, byKey)
+	for len(a) > 0 || len(b) > 0 {
+		switch {
+		case len(b) == 0 || len(a) > 0 && byKey(a[0], b[0]) < 0:
+			found = append(found, differingEntry{a[0], 1})
+			a = a[1:]
+		case len(a) == 0 || a[0].Key != b[0].Key:
+			found = append(found, differingEntry{b[0], 0})
+			b = b[1:]
+		default:
+			if a[0].Version != b[0].Version {
+				found = append(found, differingEntry{a[0], neither})
+			}
+			a, b = a[1:], b[1:]
 		}
 	}
-	slices.SortFunc(keys, replica.Key.Compare)
-	return keys
+	return found
 }

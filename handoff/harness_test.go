@@ -41,6 +41,8 @@ type cluster struct {
 	leaves uint32
 	// sparse allows sparse hash trees to members that start from now on.
 	sparse bool
+	// hidesKeyLogs makes ops compare the vnodes like those of an earlier release.
+	hidesKeyLogs bool
 }
 
 // host is a member: an executor on a disk.
@@ -273,6 +275,10 @@ func (c *cluster) run(self *host, op handoff.Op) *replica.Error {
 			}
 			if answer == nil {
 				c.t.Fatalf("%s did not answer %T", to.name, s.Message)
+			}
+			if status, ok := answer.(replica.StatusAnswer); ok && c.hidesKeyLogs {
+				status.HasKeyLog = false
+				answer = status
 			}
 			events = append(events, replica.Answer{Seq: s.Seq, Message: answer})
 		}

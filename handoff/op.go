@@ -61,7 +61,7 @@ type Progress struct {
 	Left int
 }
 
-// Throttle limits how fast objects leave a member. All ops of the member share one.
+// Throttle limits how fast the background work of a member reads and sends. All of that work shares one.
 type Throttle interface {
 	// Take asks whether the given number of bytes may be sent now. A result of 0 allows it, and the bytes then count as
 	// sent. Any other result is how long the caller has to wait before it asks again.
@@ -73,6 +73,9 @@ type Throttle interface {
 type calls struct {
 	seq  uint32
 	open map[uint32]func(now time.Time, m replica.Message, fx *Effects)
+	// delayed are the messages that wait for the throttle (see pace.go).
+	delayed []delayedCall
+	pacer   pacer
 }
 
 func (c *calls) send(fx *Effects, s replica.Send, then func(now time.Time, m replica.Message, fx *Effects)) {
@@ -83,17 +86,6 @@ func (c *calls) send(fx *Effects, s replica.Send, then func(now time.Time, m rep
 	s.Seq = c.seq
 	c.open[c.seq] = then
 	fx.Sends = append(fx.Sends, s)
-}
-
-// insist is like send, but repeats the message for as long as the vnode answers with replica.AskAgain.
-func (c *calls) insist(fx *Effects, s replica.Send, then func(now time.Time, m replica.Message, fx *Effects)) {
-	c.send(fx, s, func(now time.Time, m replica.Message, fx *Effects) {
-		if f, ok := m.(replica.Failure); ok && f.Err != nil && f.Err.Kind == replica.KindOverloaded && f.Err.RetryAfter == replica.AskAgain {
-			c.insist(fx, s, then)
-			return
-		}
-		then(now, m, fx)
-	})
 }
 
 // take passes an answer to the function that waits for it. If the answer was lost, the function gets a
@@ -129,6 +121,8 @@ func wrong(m replica.Message) *replica.Error {
 func headBytes(k replica.Key, head replica.Head) int64 {
 	return keyBytes(k) + int64(causal.SizeBound(head.Object))
 }
+
+func entryBytes(e replica.Entry) int64 { return keyBytes(e.Key) + 12 }
 
 func keyBytes(k replica.Key) int64 { return int64(len(k.Type) + len(k.Bucket) + len(k.Key)) }
 

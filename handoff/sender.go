@@ -48,8 +48,7 @@ type Sender struct {
 	changed  int
 	waiting  [][]replica.Item // one message each
 	underway int              // messages that are not answered yet
-	// askAt is when the sender next asks the throttle whether it may send waiting[0].
-	askAt time.Time
+	pacer    pacer
 }
 
 // offer adds objects to those that are to be sent.
@@ -89,13 +88,7 @@ func (s *Sender) idle() bool { return len(s.waiting) == 0 && s.underway == 0 }
 func (s *Sender) advance(now time.Time, fx *Effects) {
 	for len(s.waiting) > 0 && s.underway < cmp.Or(s.window, windowMax) {
 		items := s.waiting[0]
-		if !now.Before(s.askAt) {
-			s.askAt = now.Add(s.sending.Throttle.Take(now, objectBytes(items)))
-		}
-		if now.Before(s.askAt) {
-			if fx.Tick.IsZero() || s.askAt.Before(fx.Tick) {
-				fx.Tick = s.askAt
-			}
+		if !s.pacer.allows(now, s.sending.Throttle, objectBytes(items), fx) {
 			return
 		}
 		s.waiting = s.waiting[1:]

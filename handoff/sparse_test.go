@@ -83,9 +83,10 @@ func TestEqualSparseTreesNeedNoScan(t *testing.T) {
 	c.wantScans("")
 }
 
-// However many leaves differ, each side scans once. The leaves stay indexed for a while, and no longer.
+// Without key logs, and however many leaves differ, each side scans once. The leaves stay indexed for a while, and no longer.
 func TestOneScanServesAllLeaves(t *testing.T) {
 	c := sparseCluster(t, 300)
+	c.hidesKeyLogs = true
 	for i := range 150 {
 		c.overwrite(fmt.Sprintf("k%04d", i), "missed", "C")
 	}
@@ -132,6 +133,8 @@ func TestPassingDifferencesNeedNoScan(t *testing.T) {
 func TestWritesDuringAScan(t *testing.T) {
 	c := sparseCluster(t, 100)
 	c.overwrite("k0050", "missed", "C")
+	c.hidesKeyLogs = true
+	c.host("A").vanish(c.host("A").keyLogRecords()[0])
 	c.host("A").crash() // its sums need a scan too
 	i := 0
 	c.intercept = func(to *host, m replica.Message) replica.Message {
@@ -162,6 +165,7 @@ func TestLostRecordOfASparseTree(t *testing.T) {
 			a := c.host("A")
 			c.put("A", "lost", "v", nil, "C")
 			if how == "indexed, check" {
+				c.hidesKeyLogs = true
 				c.agree("A", "B")
 			}
 			a.vanish(dataKeyOf(key("lost")))
@@ -192,6 +196,7 @@ func TestLostPartsOfASparseTree(t *testing.T) {
 	for _, lost := range []string{"roots", "sparse", "entry"} {
 		c := sparseCluster(t, 50)
 		a := c.host("A")
+		c.hidesKeyLogs = lost == "entry"
 		c.overwrite("k0001", "first", "C")
 		c.agree("A", "B")
 		c.overwrite("k0001", "second", "C")

@@ -20,11 +20,11 @@ type ChangedKeysAnswer struct {
 	Entries []Entry
 	// Known is the range for the next request.
 	Known LogRange
-	// Done says that the log has no entry outside of Known.
+	// Done says that the log has no entry before Known.
 	Done bool
 }
 
-// ScanVersions asks for the versions of a class's keys, in the order of the keys. Corrupt records are left out.
+// ScanVersions asks for the versions of a class's keys, in the order of the keys. A corrupt record has the version 0.
 type ScanVersions struct {
 	Class int
 	// The page has keys above After, up to and including UpTo. The zero Key is no bound.

@@ -102,8 +102,8 @@ type EntriesAnswer struct {
 	Entries []Entry
 	More    bool // there are further entries
 	// Rests, if not empty, has for each leaf of the request the sum over the keys that are left out. If two vnodes have
-	// the same rest, they can differ only in the keys that they list. An entry with Version 0 is then a guess that its
-	// key may differ; the key still counts in the rest.
+	// the same rest, they can differ only in the keys that they list. An earlier release may add entries with
+	// Version 0, as guesses that their keys differ; these keys still count in the rest.
 	Rests []uint64
 }
 

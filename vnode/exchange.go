@@ -38,7 +38,8 @@ func (p *partition) status() error {
 	p.strict.withdrawOffers()
 	p.answerAfterAll(replica.StatusAnswer{
 		Seen: p.history.Seen(), Life: p.ownership.life, Roots: roots, Incomplete: p.ownership.isIncomplete, Closed: max(0, p.history.ClosedUpTo().UnixMilli()),
-		Imported: p.history.Imported(),
+		Imported:  p.history.Imported(),
+		HasKeyLog: p.trees.IsSparse(), Keys: p.trees.Keys(), Changes: p.trees.Changes(), Cursor: p.trees.Cursor(),
 	})
 	return nil
 }

@@ -15,7 +15,6 @@ import (
 // end of the move finds them. That comparison also finds what was written while the page was read.
 func (p *partition) scanObjects(m replica.ScanObjects) error {
 	page, err := await(p, func() *objectPage {
-		p.trees.NoteRecent()
 		page := &objectPage{id: p.id, entriesMax: p.batch.Limit(0), bytesMax: p.x.config.AnswerBytes}
 		page.lower, page.upper = p.batch.After(m.Started, m.After)
 		return page

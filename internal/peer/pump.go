@@ -112,6 +112,7 @@ func (p *pump) encode(it *item, now time.Time) error {
 	if err != nil {
 		return err
 	}
+	it.Env.Message = wire.ForVersion(it.Env.Message, p.s.wire)
 	if !it.isLarge() {
 		p.frame, err = wire.AppendToFrame(p.frame, &it.Item, now)
 		return err

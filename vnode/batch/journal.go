@@ -26,6 +26,10 @@ type journal struct {
 	records map[string]*record
 	byAge   list.List
 	encoded []byte // memory for the next entry
+
+	// extended takes the place of byAge for the records of Extend. Suffixes is what the open batch adds to them.
+	extended list.List
+	suffixes []byte
 }
 
 // record is the newest value of a key in the journal.
@@ -35,6 +39,10 @@ type record struct {
 	entry uint64 // the last entry with the value; journal.next stands for that of the open batch
 	isNew bool   // the engine has no placeholder for the key yet
 	place *list.Element
+
+	// isExtended says that the record is one of Extend. The field entry then names the entry with its oldest suffix.
+	isExtended bool
+	checksum   uint32 // of an extended value
 }
 
 // OpenJournal makes SetOften use a journal of size entries. It does nothing if a journal is open, or if size is 0.
@@ -50,10 +58,13 @@ func (b *Batcher[Answer]) OpenJournal(id, size int) {
 // CloseJournal sets the keys in the journal to their values, and deletes the journal, both in the open batch.
 func (b *Batcher[Answer]) CloseJournal() {
 	j := &b.journal
-	for j.byAge.Len() > 0 {
-		r := recordAt(j.byAge.Front())
-		b.Set([]byte(r.key), r.value)
+	for _, records := range [...]*list.List{&j.byAge, &j.extended} {
+		for records.Len() > 0 {
+			r := recordAt(records.Front())
+			b.Set([]byte(r.key), r.value)
+		}
 	}
+	j.suffixes = nil
 	for position := range uint32(min(j.next, uint64(j.size))) {
 		b.Delete(storage.AppendJournalKey(nil, j.id, position))
 	}
@@ -100,16 +111,17 @@ func (j *journal) isInNext(r *record) bool { return r != nil && r.entry == j.nex
 // write adds the values that this step has set often to its batch.
 func (j *journal) write(batch *storage.Batch) {
 	last := recordAt(j.byAge.Back())
-	if !j.isInNext(last) {
+	hasSuffixes := len(j.suffixes) > 0
+	if !hasSuffixes && !j.isInNext(last) {
 		return
 	}
-	if last.isNew && !j.isInNext(recordAt(last.place.Prev())) {
+	if !hasSuffixes && last.isNew && !j.isInNext(recordAt(last.place.Prev())) {
 		batch.Set([]byte(last.key), last.value) // one record instead of a placeholder and an entry
 		j.remove(last)
 		return
 	}
 	// The new entry overwrites the oldest, and so takes over the values that no other entry has.
-	for r := recordAt(j.byAge.Front()); r.entry+uint64(j.size) == j.next; r = recordAt(j.byAge.Front()) {
+	for r := recordAt(j.byAge.Front()); r != nil && r.entry+uint64(j.size) == j.next; r = recordAt(j.byAge.Front()) {
 		j.addToNext(r)
 	}
 	j.encoded = appendEntryHead(j.encoded[:0], entryHead{journal: uint64(j.id), size: uint64(j.size), number: j.next})
@@ -120,6 +132,9 @@ func (j *journal) write(batch *storage.Batch) {
 			r.isNew = false
 		}
 	}
+	j.flushExtended(batch)
+	j.encoded = append(j.encoded, j.suffixes...)
+	j.suffixes = j.suffixes[:0]
 	j.encoded = sealEntry(j.encoded)
 	var space [16]byte
 	batch.Set(storage.AppendJournalKey(space[:0], j.id, uint32(j.next%uint64(j.size))), j.encoded)
@@ -144,7 +159,11 @@ func (j *journal) forgetRange(lower, upper []byte) {
 
 func (j *journal) remove(r *record) {
 	delete(j.records, r.key)
-	j.byAge.Remove(r.place)
+	if r.isExtended {
+		j.extended.Remove(r.place)
+	} else {
+		j.byAge.Remove(r.place)
+	}
 }
 
 // Get is storage.Reader.Get.

@@ -25,7 +25,7 @@ func Recover(engine storage.Engine) error {
 
 func recoverJournals(engine storage.Engine) error {
 	b := new(storage.Batch)
-	found := recovery{newest: make(map[string]record), rings: make(map[uint64]ringCount)}
+	found := recovery{newest: make(map[string]record), suffixes: make(map[string][]foundSuffix), rings: make(map[uint64]ringCount)}
 	all := storage.JournalsRange()
 	err := engine.Scan(all.Lower, all.Upper, func(key, entry []byte) bool {
 		found.add(entry)
@@ -40,14 +40,18 @@ func recoverJournals(engine storage.Engine) error {
 			return err
 		}
 	}
+	if err := found.applySuffixes(b, engine); err != nil {
+		return err
+	}
 	_, err = engine.Apply(b)
 	return err
 }
 
 // recovery collects the entries of all journals, in any order.
 type recovery struct {
-	newest    map[string]record    // by key; a key is only ever in one journal
-	rings     map[uint64]ringCount // by journal
+	newest    map[string]record        // by key; a key is only ever in one journal
+	suffixes  map[string][]foundSuffix // by key
+	rings     map[uint64]ringCount     // by journal
 	isDamaged bool
 }
 
@@ -63,6 +67,9 @@ func (rec *recovery) add(entry []byte) {
 	c := rec.rings[h.journal]
 	rec.rings[h.journal] = ringCount{found: c.found + 1, expected: max(c.expected, min(h.number+1, h.size))}
 	for _, v := range values {
+		if rec.addSuffix(h.number, v) {
+			continue
+		}
 		if r, ok := rec.newest[string(v.key)]; !ok || r.entry < h.number {
 			rec.newest[string(v.key)] = record{value: bytes.Clone(v.value), entry: h.number}
 		}

@@ -124,7 +124,9 @@ func genPart(t *rapid.T) replica.Write {
 }
 
 func genMessage(t *rapid.T) replica.Message {
-	switch kind := rapid.IntRange(-8, 11+exchangeKinds-1).Draw(t, "message"); kind {
+	switch kind := rapid.IntRange(-9, 11+exchangeKinds-1).Draw(t, "message"); kind {
+	case -9:
+		return genCatchUp(t)
 	case -8:
 		return genStep(t)
 	case -7:

@@ -34,16 +34,25 @@ func checkStatusAnswer(m replica.StatusAnswer) error {
 		}
 		known[r.Class] = true
 	}
-	return nil
+	if m.Keys < 0 {
+		return fmt.Errorf("%d keys", m.Keys)
+	}
+	return checkClass(m.Cursor.Class)
 }
 
 func sizeOfStatusAnswer(m replica.StatusAnswer) int {
-	return entryBytes*len(m.Seen) + (2+sumBytes)*len(m.Roots) + importsBytes(m.Imported)
+	keyLog := 2*(fieldBytes+sumBytes) + keysBytes([]replica.Key{m.Cursor.After})
+	return entryBytes*len(m.Seen) + (2+sumBytes)*len(m.Roots) + importsBytes(m.Imported) + keyLog
 }
 
 func packStatusAnswer(m replica.StatusAnswer) (*peerpb.StatusAnswer, error) {
 	seen, err := packVector(m.Seen)
 	out := &peerpb.StatusAnswer{Seen: seen, Life: m.Life, Incomplete: m.Incomplete, ClosedMs: uint64(m.Closed), Imported: replica.AppendImports(nil, m.Imported)}
+	out.HasKeyLog = m.HasKeyLog
+	out.Keys = m.Keys
+	out.Changes = m.Changes
+	out.CursorClass = uint32(m.Cursor.Class)
+	out.CursorAfter = packCursor(m.Cursor.After != replica.Key{}, m.Cursor.After)
 	for _, r := range m.Roots {
 		out.Classes, out.Sums = append(out.Classes, uint32(r.Class)), append(out.Sums, r.Sum)
 	}
@@ -55,8 +64,12 @@ func unpackStatusAnswer(a *peerpb.StatusAnswer) (replica.Message, error) {
 	if len(classes) != len(sums) || len(classes) > classMax+1 {
 		return nil, fmt.Errorf("%w: %d classes with %d sums", ErrMalformed, len(classes), len(sums))
 	}
-	out := replica.StatusAnswer{Life: a.GetLife(), Incomplete: a.GetIncomplete()}
+	out := replica.StatusAnswer{Life: a.GetLife(), Incomplete: a.GetIncomplete(), HasKeyLog: a.GetHasKeyLog(), Keys: a.GetKeys(), Changes: a.GetChanges()}
+	out.Cursor.Class = int(a.GetCursorClass())
 	var err error
+	if _, out.Cursor.After, err = unpackCursor(a.GetCursorAfter()); err != nil {
+		return nil, err
+	}
 	if out.Closed, err = unpackTime(a.GetClosedMs()); err != nil {
 		return nil, err
 	}

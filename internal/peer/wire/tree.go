@@ -63,7 +63,7 @@ func checkEntries(m replica.Entries) error {
 	if m.Started && len(m.Leaves) == 0 {
 		return errors.New("a cursor without the leaf that it is in")
 	}
-	return first(checkClass(m.Class), checkLimit(m.Limit), checkLeaves(m.Leaves))
+	return first(checkClass(m.Class), checkLimit(m.Limit), checkLeaves(m.Leaves), checkParts(len(m.Keys)))
 }
 
 func checkLeaves(leaves []uint32) error {
@@ -76,49 +76,68 @@ func checkLeaves(leaves []uint32) error {
 }
 
 func sizeOfEntries(m replica.Entries) int {
-	return keyParts + keyBytes(m.After) + leafBytes*len(m.Leaves)
+	return keyParts + keyBytes(m.After) + leafBytes*len(m.Leaves) + keysBytes(m.Keys)
 }
 
 func packEntries(m replica.Entries) (*peerpb.Entries, error) {
-	return &peerpb.Entries{Class: uint32(m.Class), Leaves: m.Leaves, After: packCursor(m.Started, m.After), Limit: uint32(m.Limit), Quick: m.Quick}, nil
+	return &peerpb.Entries{Class: uint32(m.Class), Leaves: m.Leaves, After: packCursor(m.Started, m.After), Limit: uint32(m.Limit), Quick: m.Quick, Keys: packKeys(m.Keys)}, nil
 }
 
 func unpackEntries(m *peerpb.Entries) (replica.Entries, error) {
 	started, after, err := unpackCursor(m.GetAfter())
+	keys, keysErr := unpackKeys(m.GetKeys())
 	return replica.Entries{
-		Class: int(m.GetClass()), Leaves: m.GetLeaves(), Started: started, After: after, Limit: int(m.GetLimit()), Quick: m.GetQuick(),
-	}, err
+		Class: int(m.GetClass()), Leaves: m.GetLeaves(), Started: started, After: after, Limit: int(m.GetLimit()), Quick: m.GetQuick(), Keys: keys,
+	}, first(err, keysErr)
 }
 
 func checkEntriesAnswer(m replica.EntriesAnswer) error {
-	for i := range m.Entries {
-		if m.Entries[i].Leaf >= leavesMax {
-			return fmt.Errorf("leaf %d", m.Entries[i].Leaf)
-		}
-	}
-	return first(checkParts(len(m.Entries)), checkParts(len(m.Rests)))
+	return first(checkEntryList(m.Entries), checkParts(len(m.Rests)))
 }
 
-func sizeOfEntriesAnswer(m replica.EntriesAnswer) (n int) {
-	for i := range m.Entries {
-		n += fieldBytes + keyParts + keyBytes(m.Entries[i].Key) + leafBytes + sumBytes
-	}
-	return n + sumBytes*len(m.Rests)
+func sizeOfEntriesAnswer(m replica.EntriesAnswer) int {
+	return entryListBytes(m.Entries) + sumBytes*len(m.Rests)
 }
 
 func packEntriesAnswer(m replica.EntriesAnswer) (*peerpb.EntriesAnswer, error) {
-	n := len(m.Entries)
-	out := &peerpb.EntriesAnswer{
-		Leaves: make([]uint32, n), Keys: make([][]byte, n), Versions: make([]uint64, n), More: m.More, Rests: m.Rests,
-	}
-	for i := range m.Entries {
-		e := &m.Entries[i]
-		out.Leaves[i], out.Keys[i], out.Versions[i] = e.Leaf, packKey(e.Key), e.Version
-	}
+	out := packEntryList(m.Entries)
+	out.More = m.More
+	out.Rests = m.Rests
 	return out, nil
 }
 
-func unpackEntriesAnswer(a *peerpb.EntriesAnswer) (replica.Message, error) {
+func unpackEntriesAnswer(a *peerpb.EntriesAnswer) (replica.EntriesAnswer, error) {
+	entries, err := unpackEntryList(a)
+	return replica.EntriesAnswer{Entries: entries, More: a.GetMore(), Rests: a.GetRests()}, err
+}
+
+func checkEntryList(entries []replica.Entry) error {
+	for i := range entries {
+		if entries[i].Leaf >= leavesMax {
+			return fmt.Errorf("leaf %d", entries[i].Leaf)
+		}
+	}
+	return checkParts(len(entries))
+}
+
+func entryListBytes(entries []replica.Entry) (n int) {
+	for i := range entries {
+		n += fieldBytes + keyParts + keyBytes(entries[i].Key) + leafBytes + sumBytes
+	}
+	return n
+}
+
+func packEntryList(entries []replica.Entry) *peerpb.EntriesAnswer {
+	n := len(entries)
+	out := &peerpb.EntriesAnswer{Leaves: make([]uint32, n), Keys: make([][]byte, n), Versions: make([]uint64, n)}
+	for i := range entries {
+		e := &entries[i]
+		out.Leaves[i], out.Keys[i], out.Versions[i] = e.Leaf, packKey(e.Key), e.Version
+	}
+	return out
+}
+
+func unpackEntryList(a *peerpb.EntriesAnswer) ([]replica.Entry, error) {
 	leaves, versions := a.GetLeaves(), a.GetVersions()
 	keys, err := unpackKeys(a.GetKeys())
 	if err != nil {
@@ -127,12 +146,12 @@ func unpackEntriesAnswer(a *peerpb.EntriesAnswer) (replica.Message, error) {
 	if len(leaves) != len(keys) || len(versions) != len(keys) {
 		return nil, fmt.Errorf("%w: %d keys in %d leaves with %d versions", ErrMalformed, len(keys), len(leaves), len(versions))
 	}
-	out := replica.EntriesAnswer{More: a.GetMore(), Rests: a.GetRests()}
-	if len(keys) > 0 {
-		out.Entries = make([]replica.Entry, len(keys))
+	if len(keys) == 0 {
+		return nil, nil
 	}
-	for i := range out.Entries {
-		out.Entries[i] = replica.Entry{Leaf: leaves[i], Key: keys[i], Version: versions[i]}
+	entries := make([]replica.Entry, len(keys))
+	for i := range entries {
+		entries[i] = replica.Entry{Leaf: leaves[i], Key: keys[i], Version: versions[i]}
 	}
-	return out, nil
+	return entries, nil
 }

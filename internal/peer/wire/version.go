@@ -7,9 +7,10 @@ package wire
 //   - Version 6 adds the messages of strict keys, change feeds and services.
 //   - Version 7 adds direct connections, which need no gRPC, and the messages of ranges, sites and Redis' keys.
 //   - Version 8 adds replica.Revert and replica.Reads. A forwarded write can be resent or handed on, be a patch, or require that its key has a value.
+//   - Version 9 adds replica.ChangedKeys and replica.ScanVersions.
 const (
 	VersionMin = 4
-	VersionMax = 8
+	VersionMax = 9
 )
 
 // Each constant is the first version of the protocol that has a feature. A member of an older version is never sent a
@@ -29,4 +30,5 @@ const (
 	ReadsSince       = 8 // many strict keys in one read
 	writeFieldsSince = 8 // Write.Patch, Write.IfExists, Write.Since and Write.Step
 	awaitSince       = 7 // AwaitChanges, Digests, and Changes for a collection
+	keyLogSince      = 9
 )

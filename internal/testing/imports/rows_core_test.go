@@ -261,9 +261,14 @@ var coreRows = []row{
 		tests:  []string{"vnode/internal/parttest"},
 	},
 	{
+		folder: "vnode/internal/keylog", pure: true, std: pureBans,
+		why:    "the key log only stores entries: the hash trees decide what they mean, and how many are kept",
+		within: []string{"replica", "vnode/internal/records"},
+	},
+	{
 		folder: "vnode/internal/tree", pure: true, std: pureBans,
 		why:     "hash trees only read the history: they return a loss, and the vnode decides what it forgets",
-		within:  []string{"ring", "causal", "replica", "storage", "vnode/internal/records", "vnode/internal/view", "vnode/internal/history"},
+		within:  []string{"ring", "causal", "replica", "storage", "vnode/internal/keylog", "vnode/internal/records", "vnode/internal/view", "vnode/internal/history"},
 		outside: []string{xxhash},
 		tests:   []string{"vnode/internal/parttest"},
 	},

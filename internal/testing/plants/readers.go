@@ -28,7 +28,7 @@ var readers = []Plant{
 		Name:    "keeps-sums-of-last-clean-stop",
 		Mistake: "a start leaves the hash sums that it loaded on disk; after a crash these stale sums hide newer writes from the comparison, and the writes then count as deleted",
 		Edits: []Edit{{
-			File: "vnode/internal/tree/sums.go",
+			File: "vnode/internal/tree/checkpoint.go",
 			Old:  "\tt.areSumsSaved = true\n\tt.sums = decodeSums",
 			New:  "\tt.sums = decodeSums",
 		}},

@@ -68,7 +68,6 @@ func (t *Trees) Change(class int, k replica.Key, before, after Entry) {
 		// Always delete the entry. A leftover one would make the tree include the key whenever its object is a deletion.
 		t.batch.Delete(t.entryKey(class, leaf, k))
 	}
-	t.outdateSavedSums()
 	old, next := before.share(hash), after.share(hash)
 	change := root{old.sum ^ next.sum, next.count - old.count}
 	if t.sums != nil {
@@ -76,6 +75,7 @@ func (t *Trees) Change(class int, k replica.Key, before, after Entry) {
 	}
 	sp := t.sparse
 	if sp == nil {
+		t.outdateSavedSums()
 		return
 	}
 	sp.roots.of(class).add(change)
@@ -83,7 +83,7 @@ func (t *Trees) Change(class int, k replica.Key, before, after Entry) {
 	if sp.scan != nil && sp.scan.hasPassed(t.batch.ID, k) {
 		sp.scan.add(class, leaf, change)
 	}
-	sp.recent.add(at, k)
+	t.logChange(class, k, hash, change.sum)
 }
 
 // Remove takes a deleted key out of the hash tree of a class, whichever object digest the key's entry holds.

@@ -3,7 +3,6 @@ package tree
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
@@ -101,13 +100,19 @@ func (t *Trees) checkLeaf(class int, leaf uint32) error {
 // disk lookup, to find out whether the key is a deletion or an increment. The entries of other keys may be outdated.
 const examinedPerListed = 4
 
-// listQuickly lists the keys in m.Leaves that need no scan: deletions, increments, and keys that changed during a move. Only
-// the first two kinds come with a digest. For each leaf, answer.Rests has the combined hash of all keys but those with a digest.
+// listQuickly lists the keys in m.Leaves that need no scan: deletions, increments, and m.Keys. For each leaf, answer.Rests has
+// the combined hash of all other keys.
 func (t *Trees) listQuickly(tr *sums, m replica.Entries) (replica.EntriesAnswer, error) {
 	answer := replica.EntriesAnswer{Rests: make([]uint64, len(m.Leaves))}
+	isListed := make(map[replica.Key]bool)
+	list := func(i int, e replica.Entry) {
+		_, hash := t.leafOf(e.Key)
+		isListed[e.Key] = true
+		answer.Entries = append(answer.Entries, e)
+		answer.Rests[i] ^= entryHash(hash, e.Version)
+	}
 	mayExamine := examinedPerListed * m.Limit
 	for i, leaf := range m.Leaves {
-		first := len(answer.Entries)
 		entries, err := t.firstEntries(m.Class, leaf, mayExamine)
 		if err != nil {
 			return answer, err
@@ -120,19 +125,37 @@ func (t *Trees) listQuickly(tr *sums, m replica.Entries) (replica.EntriesAnswer,
 				return answer, err
 			}
 			if hasGrave && len(answer.Entries) < m.Limit {
-				_, hash := t.leafOf(e.Key)
-				answer.Entries = append(answer.Entries, e)
-				answer.Rests[i] ^= entryHash(hash, e.Version)
-			}
-		}
-		for _, k := range t.sparse.recent.in(t.leafID(m.Class, leaf)) {
-			isListed := slices.ContainsFunc(answer.Entries[first:], func(e replica.Entry) bool { return e.Key == k })
-			if !isListed && len(answer.Entries) < m.Limit {
-				answer.Entries = append(answer.Entries, replica.Entry{Leaf: leaf, Key: k})
+				list(i, e)
 			}
 		}
 	}
+	for _, k := range m.Keys {
+		leaf := t.Leaf(k)
+		i := slices.Index(m.Leaves, leaf)
+		if i < 0 || isListed[k] || t.view.Types[k.Type].Class != m.Class {
+			continue
+		}
+		e, err := t.lookUp(m.Class, k)
+		if err != nil {
+			return answer, err
+		}
+		if e.Counts {
+			list(i, replica.Entry{Leaf: leaf, Key: k, Version: e.Version})
+		}
+	}
 	return answer, nil
+}
+
+// lookUp returns the Entry of a key from its record. For a corrupt record it returns none, so the key stays in its leaf's rest.
+func (t *Trees) lookUp(class int, k replica.Key) (Entry, error) {
+	s, err := t.batch.Load(k, t.batch.DiskKey(k))
+	if records.IsCorrupt(err) {
+		return Entry{}, nil
+	}
+	if err != nil {
+		return Entry{}, err
+	}
+	return t.Counted(class, k, s.Object)
 }
 
 // firstEntries returns up to limit entries of a leaf.
@@ -146,50 +169,4 @@ func (t *Trees) firstEntries(class int, leaf uint32, limit int) (entries []repli
 		return true
 	})
 	return entries, err
-}
-
-// recentKeys are the keys that have changed since the vnode began to send its objects to a new owner. The two owners compare
-// these keys first, which usually makes a scan unnecessary. A key missing here does no harm: the leaf hashes still differ,
-// and a scan then finds the key.
-type recentKeys struct {
-	byLeaf map[leafID][]replica.Key
-	bytes  int
-}
-
-const (
-	// recentBytesMax bounds the memory of recentKeys, to some 35,000 short keys. When the limit is exceeded, the vnode
-	// empties the list, and the next comparison needs a scan.
-	recentBytesMax = 4 << 20
-	// recentKeyBytes estimates the memory that a key needs beyond the bytes of its type, bucket and name.
-	recentKeyBytes = 96
-)
-
-// NoteRecent starts recording which keys change, if this vnode's data is moving to another member.
-func (t *Trees) NoteRecent() {
-	if sp := t.sparse; sp != nil && sp.recent == nil && t.view.Moves[t.batch.ID].From == t.view.Self {
-		sp.recent = &recentKeys{byLeaf: make(map[leafID][]replica.Key)}
-	}
-}
-
-// in returns the recently changed keys of a leaf. The receiver may be nil.
-func (r *recentKeys) in(at leafID) []replica.Key {
-	if r == nil {
-		return nil
-	}
-	return r.byLeaf[at]
-}
-
-// add notes that k has changed. The receiver may be nil.
-func (r *recentKeys) add(at leafID, k replica.Key) {
-	if r == nil || slices.Contains(r.byLeaf[at], k) {
-		return
-	}
-	if r.bytes > recentBytesMax {
-		clear(r.byLeaf)
-		r.bytes = 0
-	}
-	r.bytes += recentKeyBytes + len(k.Type) + len(k.Bucket) + len(k.Key)
-	// The strings are copied, because they might keep a whole message in memory.
-	k = replica.Key{Type: strings.Clone(k.Type), Bucket: strings.Clone(k.Bucket), Key: strings.Clone(k.Key)}
-	r.byLeaf[at] = append(r.byLeaf[at], k)
 }

@@ -3,7 +3,6 @@ package tree
 import (
 	"encoding/binary"
 	"errors"
-	"slices"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
@@ -84,7 +83,7 @@ func (t *Trees) TouchRoots() {
 	}
 }
 
-// SaveRoots writes the roots that have changed into the open batch.
+// SaveRoots writes the roots that have changed into the open batch, and the checkpoints that are due.
 func (g *Group) SaveRoots() {
 	for _, t := range g.unsaved {
 		sp := t.sparse
@@ -97,6 +96,7 @@ func (g *Group) SaveRoots() {
 		sp.isMarked, sp.isUnsaved = true, false
 		g.encoded = sp.roots.append(g.encoded[:0])
 		t.batch.SetOften(t.key(rootsRecord), g.encoded)
+		t.checkpointIfDue()
 	}
 	g.unsaved = g.unsaved[:0]
 }
@@ -135,10 +135,7 @@ func (t *Trees) LoadRoots() error {
 	if sp.roots, err = decodeRoots(encoded); err != nil {
 		return &Loss{Detail: "roots of the hash trees: " + err.Error()}
 	}
-	if t.sums != nil && (sp.roots.isDoubted || !slices.Equal(t.sums.roots(), sp.roots.sums())) {
-		t.sums = nil
-	}
-	return nil
+	return t.recoverSums()
 }
 
 // The bits in the flags byte of the record that stores the root hashes.

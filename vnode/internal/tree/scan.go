@@ -224,6 +224,7 @@ func (t *Trees) endScan(s *scan) error {
 	}
 	isChanged := !bytes.Equal(sp.roots.append(nil), s.roots.append(nil))
 	sp.roots, t.sums, sp.confirmedAt = s.roots, s.sums, t.view.Now
+	t.checkpointIfDue()
 	sp.indexed.addAll(s.leaves)
 	sp.isAllIndexed = sp.isAllIndexed || s.indexesAll
 	if isChanged {

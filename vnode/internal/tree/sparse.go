@@ -44,8 +44,6 @@ type sparse struct {
 	check *scan
 	// confirmedAt is when a scan last found that the objects match the stored root hashes.
 	confirmedAt time.Time
-	// recent lists the keys that changed while this vnode's data moves to another member. It is nil outside such a move.
-	recent *recentKeys
 }
 
 // sparseRetry is the pause between two attempts to make a vnode's trees sparse. After an error of the disk, the pause is
@@ -68,9 +66,6 @@ func (t *Trees) Tend(isIncomplete bool) {
 	if v.SparseTrees && !v.Now.Before(sp.reviewAt) {
 		sp.indexed.keepOnly(sp.needed)
 		sp.isAllIndexed, sp.needed, sp.reviewAt = false, nil, v.Now.Add(t.group.config.IndexedFor)
-	}
-	if sp.recent != nil && v.Moves[t.batch.ID].From != v.Self {
-		sp.recent = nil
 	}
 }
 
@@ -116,7 +111,8 @@ func (t *Trees) MakeDense() (isDone bool, _ error) {
 		}
 	}
 	t.removeRoots()
-	t.outdateSavedSums() // a restart verifies the saved leaf hashes against the root hashes, which were just deleted
+	t.clearLog() // with the saved sums, which a restart could no longer verify against the roots
+	t.SaveCursor(replica.ScanCursor{})
 	t.sparse = nil
 	return true, nil
 }
@@ -151,6 +147,7 @@ func (t *Trees) Discard() {
 		t.batch.DeleteRange(storage.TreeRange(uint32(t.batch.ID), uint8(class), 0, t.leaves()))
 	}
 	t.sparse.roots = roots{}
+	t.SaveCursor(replica.ScanCursor{})
 	t.Doubt()
 }
 

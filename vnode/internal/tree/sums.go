@@ -95,34 +95,6 @@ func (t *Trees) leafSums() (*sums, error) {
 	return tr, nil
 }
 
-// SaveSums stores the sums at a clean stop, so that the next start need not compute them.
-func (t *Trees) SaveSums() {
-	if t.sums == nil {
-		return
-	}
-	t.areSumsSaved = true
-	t.batch.Set(t.key(sumsRecord), t.sums.encode(t.view.ClassesStored()))
-}
-
-// outdateSavedSums deletes the leaf sums that were saved on disk. Call it when a tree changes, which makes them stale.
-func (t *Trees) outdateSavedSums() {
-	if t.areSumsSaved {
-		t.batch.Delete(t.key(sumsRecord))
-		t.areSumsSaved = false
-	}
-}
-
-// LoadSums loads the sums that SaveSums has stored, if no tree has changed since. It ignores a record that can't be used.
-func (t *Trees) LoadSums() error {
-	encoded, found, err := t.batch.Lookup(t.key(sumsRecord))
-	if err != nil || !found {
-		return err
-	}
-	t.areSumsSaved = true
-	t.sums = decodeSums(encoded, t.leaves())
-	return nil
-}
-
 // encode returns a checksummed record: the number of leaves, and then for each tree its class number and all its leaf sums.
 func (tr *sums) encode(classes int) []byte {
 	b := binary.BigEndian.AppendUint32([]byte{records.Version}, tr.leaves)

@@ -91,6 +91,8 @@ func TestSparseTreesAnswerLikeDenseOnes(t *testing.T) {
 
 func TestScanCountsWritesBehindIt(t *testing.T) {
 	o := newOwner(t, true, "bcdefg")
+	o.Batch.Delete(storage.AppendPartitionMetaKey(nil, uint32(o.Batch.ID), "trees")) // the checkpoint would spare the scan
+	o.Commit()
 	o.crash()
 	_, err := o.trees.Sums(replica.Sums{Class: class})
 	o.Equal("done after one page", err == nil, false)

@@ -11,12 +11,19 @@ import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode/internal/history"
+	"github.com/ringd/ringd/vnode/internal/keylog"
 	"github.com/ringd/ringd/vnode/internal/records"
 	"github.com/ringd/ringd/vnode/internal/view"
 )
 
 // The names of the records that describe a vnode's trees as a whole.
-const sumsRecord, sparseRecord, rootsRecord = "trees", "sparse", "roots"
+const (
+	sumsRecord       = "trees"
+	sparseRecord     = "sparse"
+	rootsRecord      = "roots"
+	checkpointRecord = "checkpoint"
+	cursorRecord     = "cursor"
+)
 
 // Config has the settings of trees. Its fields are described at vnode.Config.
 type Config struct {
@@ -48,17 +55,22 @@ type Trees struct {
 
 	// sums is nil until a request needs the sum of a leaf.
 	sums *sums
-	// areSumsSaved is set if the disk has a record of the sums. The next change has to delete that record.
+	// areSumsSaved is set if the disk has a record of the sums. A change has to delete that record, unless it is logged.
 	areSumsSaved bool
+	// checkpoint is where the key log ended when the sums were saved. It is 0 without hasCheckpoint.
+	checkpoint    uint64
+	hasCheckpoint bool
+	log           *keylog.Log
+	cursor        replica.ScanCursor
 	// sparse is nil while the trees are dense, that is, while they store an entry for every key.
 	sparse *sparse
 	// denseUntil is the earliest time for the next attempt to drop the trees' per-key entries (to make the trees sparse).
 	denseUntil time.Time
 }
 
-// New returns the trees of the vnode that b and h belong to. Call LoadSums and then LoadRoots before anything else.
+// New returns the trees of the vnode that b and h belong to. Call LoadCursor, LoadSums and then LoadRoots before anything else.
 func (g *Group) New(b *records.Batch, h *history.History) *Trees {
-	return &Trees{group: g, view: g.view, batch: b, history: h}
+	return &Trees{group: g, view: g.view, batch: b, history: h, log: keylog.New(b)}
 }
 
 // Loss is the error for hash trees that contradict the stored records, and have no per-key entries to show which keys are
@@ -102,8 +114,9 @@ func (t *Trees) Drop(class int) {
 
 // Empty resets all trees. The caller has removed all objects and entries of the partition.
 func (t *Trees) Empty() {
-	t.batch.Delete(t.key(sumsRecord))
-	t.sums, t.areSumsSaved = nil, false
+	t.clearLog()
+	t.SaveCursor(replica.ScanCursor{})
+	t.sums = nil
 	if t.sparse != nil {
 		t.removeRoots()
 		*t.sparse, t.sums = sparse{}, t.newSums()
@@ -115,6 +128,12 @@ func (t *Trees) key(record string) []byte { return records.PartitionKey(t.batch.
 // leaves returns the number of leaves in each tree.
 func (t *Trees) leaves() uint32 {
 	return cmp.Or(t.group.config.Leaves, replica.Leaves(t.view.Ring.Partitions()))
+}
+
+// Leaf returns the leaf of a key.
+func (t *Trees) Leaf(k replica.Key) uint32 {
+	leaf, _ := t.leafOf(k)
+	return leaf
 }
 
 // leafOf returns the leaf of a key, and the hash of the key.

@@ -1,0 +1,108 @@
+package handoff
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/ringd/ringd/replica"
+)
+
+// This file has the steps in which an Exchange searches the key logs of both sides, from the newest entry back. A logged key
+// of an unexplained leaf is a *guess*. Both sides list the guesses quickly, and the leaf is explained once its rests are equal.
+// So the search ends at the oldest missed write, and needs no record of how far an owner has come.
+
+const (
+	// keptPerLeaf and keptMax bound the keys in logSearch.kept. A leaf that needs more stays unexplained.
+	keptPerLeaf = 16
+	keptMax     = 1 << 15
+	// loggedKeyBytes is what the throttle is charged for an entry of a key log.
+	loggedKeyBytes = 64
+)
+
+// logSearch is the state of the search for one class.
+type logSearch struct {
+	known  [2]replica.LogRange
+	isDone [2]bool // the oldest entry was read
+	// lastPages counts the pages since both sides are done. These have only what was written during the search.
+	lastPages int
+	// unpaid is the size of the last pages, for the throttle.
+	unpaid int
+
+	// guesses are those of the last pages, by leaf. Queue has the leaves whose guesses were not listed yet.
+	guesses map[uint32][]replica.Key
+	queue   []uint32
+	// kept has keys that still differed after their leaf was listed, such as those that a former owner is not sent. They are
+	// listed with each further guess of the leaf, because the rests could not become equal otherwise.
+	kept      map[uint32][]replica.Key
+	keptCount int
+}
+
+// hasKeyLogs reports whether both sides take the messages of this file, and of exchange_scan.go.
+func (x *Exchange) hasKeyLogs() bool { return x.sides[0].hasKeyLog && x.sides[1].hasKeyLog }
+
+// isOver reports whether further pages are unlikely to explain a leaf.
+func (s *logSearch) isOver() bool {
+	return s.lastPages > looksMax || s.lastPages > 0 && len(s.guesses) == 0
+}
+
+// askLogs reads the next page of both logs.
+func (x *Exchange) askLogs(fx *Effects) {
+	s := &x.search
+	s.guesses = make(map[uint32][]replica.Key)
+	for i := range x.sides {
+		x.askPaced(i, replica.ChangedKeys{Class: x.classes[0], Known: s.known[i]}, s.unpaid, fx, func(m replica.Message) bool {
+			a, ok := m.(replica.ChangedKeysAnswer)
+			x.takeLogPage(i, a)
+			return ok
+		})
+		s.unpaid = 0
+	}
+}
+
+func (x *Exchange) takeLogPage(i int, a replica.ChangedKeysAnswer) {
+	s := &x.search
+	s.known[i] = a.Known
+	s.isDone[i] = a.Done
+	s.unpaid += loggedKeyBytes * len(a.Entries)
+	for _, e := range a.Entries {
+		x.progress.Read += entryBytes(e)
+		if x.unexplained[e.Leaf] {
+			s.guesses[e.Leaf] = append(s.guesses[e.Leaf], e.Key)
+		}
+	}
+	if x.waiting > 0 {
+		return
+	}
+	s.queue = slices.Sorted(maps.Keys(s.guesses))
+	if s.isDone[0] && s.isDone[1] {
+		s.lastPages++
+	}
+}
+
+// nextChunk takes leaves off the queue, and returns the chunk that lists their guesses.
+func (s *logSearch) nextChunk() chunk {
+	c := chunk{isQuick: true, guesses: make(map[uint32][]replica.Key)}
+	for count := 0; len(s.queue) > 0 && len(c.leaves) < leavesAtOnce && count < keysAtOnce; s.queue = s.queue[1:] {
+		leaf := s.queue[0]
+		keys := slices.Concat(s.guesses[leaf], s.kept[leaf])
+		slices.SortFunc(keys, replica.Key.Compare)
+		keys = slices.Compact(keys)
+		c.leaves = append(c.leaves, leaf)
+		c.guesses[leaf] = keys
+		count += len(keys)
+		s.keptCount -= len(s.kept[leaf])
+		delete(s.kept, leaf)
+	}
+	return c
+}
+
+// keep notes a key that still differs, if there is room.
+func (s *logSearch) keep(e replica.Entry) {
+	if s.kept == nil {
+		s.kept = make(map[uint32][]replica.Key)
+	}
+	if len(s.kept[e.Leaf]) < keptPerLeaf && s.keptCount < keptMax {
+		s.kept[e.Leaf] = append(s.kept[e.Leaf], e.Key)
+		s.keptCount++
+	}
+}

@@ -1,0 +1,143 @@
+package handoff
+
+import (
+	"github.com/ringd/ringd/replica"
+)
+
+// This file has the steps in which an Exchange compares many unexplained leaves in the order of their keys. Both disks then read
+// and write in order, and store no tree entries. One side lists a page of versions, the other lists the same range, and what
+// differs is sent before the next page.
+//
+// Such a scan is not checked against the roots. So the comparison of the trees begins anew after it, and nothing depends on
+// what the scan has found, or on where it began.
+
+// leavesPerScan says when a scan in key order pays: if one in so many leaves is unexplained. Fewer leaves are indexed instead.
+const leavesPerScan = 512
+
+// orderedScan is the state of the scan for one class.
+type orderedScan struct {
+	isRunning bool
+	// isWhole says that the scan has begun at the first key. There is no further scan after such a one.
+	isWhole bool
+	// behind is the side with fewer keys. It lists second, and stores the cursor.
+	behind int
+	after  replica.Key // where the last page ended
+	isRead bool        // that page was the last
+	// ahead is the other side's page, until the side that is behind is asked for the same range.
+	ahead *replica.ScanVersionsAnswer
+	// read is the size of the last page. The throttle is charged only for what exceeds the objects that were sent of it,
+	// which are those since Progress.Bytes was sentBefore.
+	read       int
+	sentBefore int64
+}
+
+// isWorthAScan reports whether a scan in key order should find so many differences.
+func (x *Exchange) isWorthAScan(differences int) bool {
+	return x.hasKeyLogs() && !x.scan.isWhole && differences >= max(2, int(x.config.Leaves/leavesPerScan))
+}
+
+// lostKeys estimates how many keys an incomplete side has lost. No key log is likely to have these.
+func (x *Exchange) lostKeys() int {
+	for i := range x.sides {
+		missing := x.sides[1-i].keys - x.sides[i].keys
+		if x.hasKeyLogs() && x.sides[i].incomplete && missing > 0 {
+			return int(missing)
+		}
+	}
+	return 0
+}
+
+// makesEqual reports whether the exchange sends everything that differs. Otherwise the trees still differ after a scan.
+func (x *Exchange) makesEqual() bool { return !x.config.Former && x.config.BucketType == "" }
+
+// beginScan begins a scan, or goes on with one that an earlier exchange has left unfinished.
+func (x *Exchange) beginScan() {
+	s := orderedScan{isRunning: true, sentBefore: x.progress.Bytes}
+	if x.sides[1].keys < x.sides[0].keys {
+		s.behind = 1
+	}
+	for i := range x.sides {
+		if cursor := x.sides[i].cursor; cursor.Class == x.classes[0] && x.makesEqual() {
+			s.behind = i
+			s.after = cursor.After
+			x.sides[i].cursor = replica.ScanCursor{}
+		}
+	}
+	s.isWhole = s.after == replica.Key{}
+	x.scan = s
+	x.hasWithheld = false
+}
+
+// continueScan takes the next step of the scan. All that differed in the earlier pages is durable by now.
+func (x *Exchange) continueScan(fx *Effects) {
+	s := &x.scan
+	switch {
+	case s.ahead != nil:
+		x.askBehind(fx)
+	case !s.isRead:
+		x.askAhead(fx)
+	case x.makesEqual() || x.hasWithheld:
+		s.isRunning = false
+		x.beginDescent()
+	default:
+		x.nextClass() // neither side changes its seen, so the scan is enough
+	}
+}
+
+func (x *Exchange) askAhead(fx *Effects) {
+	s := &x.scan
+	unpaid := s.read - int(x.progress.Bytes-s.sentBefore)
+	s.sentBefore = x.progress.Bytes
+	x.askPaced(1-s.behind, replica.ScanVersions{Class: x.classes[0], After: s.after}, unpaid, fx, func(m replica.Message) bool {
+		a, ok := m.(replica.ScanVersionsAnswer)
+		s.ahead = &a
+		return ok
+	})
+}
+
+func (x *Exchange) askBehind(fx *Effects) {
+	s := &x.scan
+	ask := replica.ScanVersions{Class: x.classes[0], After: s.after, UpTo: s.ahead.UpTo, SavesCursor: x.makesEqual()}
+	x.ask(s.behind, ask, fx, func(m replica.Message) bool {
+		a, ok := m.(replica.ScanVersionsAnswer)
+		s.isRead = a.UpTo == replica.Key{}
+		if !ok || !s.isRead && a.UpTo.Compare(s.after) <= 0 {
+			return false
+		}
+		s.after = a.UpTo
+		s.read = max(s.ahead.Bytes, a.Bytes) // each side has a disk of its own
+		var entries [2][]replica.Entry
+		entries[s.behind] = x.inPage(a.Entries)
+		entries[1-s.behind] = x.inPage(s.ahead.Entries)
+		s.ahead = nil
+		x.comparePage(entries)
+		return true
+	})
+}
+
+// inPage returns the entries of unexplained leaves up to the end of the last page.
+func (x *Exchange) inPage(entries []replica.Entry) []replica.Entry {
+	kept := make([]replica.Entry, 0, len(entries))
+	for _, e := range entries {
+		x.progress.Read += entryBytes(e)
+		if x.unexplained[e.Leaf] && (x.scan.isRead || e.Key.Compare(x.scan.after) <= 0) {
+			kept = append(kept, e)
+		}
+	}
+	return kept
+}
+
+// comparePage makes a chunk of the keys that differ. An incomplete side gets those that it lacks without a look at their heads.
+func (x *Exchange) comparePage(entries [2][]replica.Entry) {
+	c := chunk{unproven: make(map[replica.Key]bool)}
+	for _, d := range differ(entries) {
+		if d.missingAt != neither && x.sides[d.missingAt].incomplete && x.makesEqual() {
+			c.toSend[d.missingAt].add(d.Key, nil)
+			x.progress.Differed++
+			continue
+		}
+		c.keys = append(c.keys, d.Key)
+		c.unproven[d.Key] = true
+	}
+	x.chunk = c
+}

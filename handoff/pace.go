@@ -1,0 +1,64 @@
+package handoff
+
+import (
+	"time"
+
+	"github.com/ringd/ringd/replica"
+)
+
+// scanPageBytes is what the throttle is charged when a vnode answers with replica.AskAgain. The vnode has read at most
+// about that much.
+const scanPageBytes = 256 << 10
+
+// delayedCall is a message that waits until the throttle has allowed some bytes.
+type delayedCall struct {
+	bytes int
+	send  replica.Send
+	then  func(now time.Time, m replica.Message, fx *Effects)
+}
+
+// insist is like send, but repeats the message for as long as the vnode answers with replica.AskAgain. The op has to call
+// sendDelayed in each step.
+func (c *calls) insist(fx *Effects, s replica.Send, then func(now time.Time, m replica.Message, fx *Effects)) {
+	c.send(fx, s, func(now time.Time, m replica.Message, fx *Effects) {
+		if f, ok := m.(replica.Failure); ok && f.Err != nil && f.Err.Kind == replica.KindOverloaded && f.Err.RetryAfter == replica.AskAgain {
+			c.insistPaced(fx, scanPageBytes, s, then)
+			return
+		}
+		then(now, m, fx)
+	})
+}
+
+// insistPaced is like insist, but first charges the throttle for bytes that were read.
+func (c *calls) insistPaced(fx *Effects, bytes int, s replica.Send, then func(now time.Time, m replica.Message, fx *Effects)) {
+	if bytes <= 0 {
+		c.insist(fx, s, then)
+		return
+	}
+	c.delayed = append(c.delayed, delayedCall{bytes, s, then})
+}
+
+// sendDelayed sends the messages that the throttle allows now.
+func (c *calls) sendDelayed(now time.Time, throttle Throttle, fx *Effects) {
+	for len(c.delayed) > 0 && c.pacer.allows(now, throttle, c.delayed[0].bytes, fx) {
+		c.insist(fx, c.delayed[0].send, c.delayed[0].then)
+		c.delayed = c.delayed[1:]
+	}
+}
+
+// pacer asks a throttle no sooner than the throttle has said.
+type pacer struct{ askAt time.Time }
+
+// allows reports whether the throttle allows the bytes now. If not, it makes fx.Tick say when to call again.
+func (p *pacer) allows(now time.Time, throttle Throttle, bytes int, fx *Effects) bool {
+	if !now.Before(p.askAt) {
+		p.askAt = now.Add(throttle.Take(now, bytes))
+	}
+	if !now.Before(p.askAt) {
+		return true
+	}
+	if fx.Tick.IsZero() || p.askAt.Before(fx.Tick) {
+		fx.Tick = p.askAt
+	}
+	return false
+}

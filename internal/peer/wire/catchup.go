@@ -1,0 +1,78 @@
+package wire
+
+import (
+	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/replica"
+)
+
+func checkChangedKeys(m replica.ChangedKeys) error { return checkClass(m.Class) }
+
+func packChangedKeys(m replica.ChangedKeys) (*peerpb.ChangedKeys, error) {
+	return &peerpb.ChangedKeys{Class: uint32(m.Class), KnownFrom: m.Known.From, KnownTo: m.Known.To}, nil
+}
+
+func unpackChangedKeys(m *peerpb.ChangedKeys) (replica.ChangedKeys, error) {
+	known := replica.LogRange{From: m.GetKnownFrom(), To: m.GetKnownTo()}
+	return replica.ChangedKeys{Class: int(m.GetClass()), Known: known}, nil
+}
+
+func checkChangedKeysAnswer(m replica.ChangedKeysAnswer) error { return checkEntryList(m.Entries) }
+
+func sizeOfChangedKeysAnswer(m replica.ChangedKeysAnswer) int {
+	return 2*fieldBytes + entryListBytes(m.Entries)
+}
+
+func packChangedKeysAnswer(m replica.ChangedKeysAnswer) (*peerpb.ChangedKeysAnswer, error) {
+	return &peerpb.ChangedKeysAnswer{Entries: packEntryList(m.Entries), KnownFrom: m.Known.From, KnownTo: m.Known.To, Done: m.Done}, nil
+}
+
+func unpackChangedKeysAnswer(a *peerpb.ChangedKeysAnswer) (replica.ChangedKeysAnswer, error) {
+	entries, err := unpackEntryList(a.GetEntries())
+	known := replica.LogRange{From: a.GetKnownFrom(), To: a.GetKnownTo()}
+	return replica.ChangedKeysAnswer{Entries: entries, Known: known, Done: a.GetDone()}, err
+}
+
+func checkScanVersions(m replica.ScanVersions) error { return checkClass(m.Class) }
+
+func sizeOfScanVersions(m replica.ScanVersions) int { return keysBytes([]replica.Key{m.After, m.UpTo}) }
+
+func packScanVersions(m replica.ScanVersions) (*peerpb.ScanVersions, error) {
+	return &peerpb.ScanVersions{Class: uint32(m.Class), After: packKey(m.After), UpTo: packKey(m.UpTo), SavesCursor: m.SavesCursor}, nil
+}
+
+func unpackScanVersions(m *peerpb.ScanVersions) (replica.ScanVersions, error) {
+	after, afterErr := unpackKey(m.GetAfter())
+	upTo, upToErr := unpackKey(m.GetUpTo())
+	return replica.ScanVersions{Class: int(m.GetClass()), After: after, UpTo: upTo, SavesCursor: m.GetSavesCursor()}, first(afterErr, upToErr)
+}
+
+func checkScanVersionsAnswer(m replica.ScanVersionsAnswer) error {
+	return first(checkEntryList(m.Entries), checkLimit(m.Bytes))
+}
+
+func sizeOfScanVersionsAnswer(m replica.ScanVersionsAnswer) int {
+	return entryListBytes(m.Entries) + keysBytes([]replica.Key{m.UpTo})
+}
+
+func packScanVersionsAnswer(m replica.ScanVersionsAnswer) (*peerpb.ScanVersionsAnswer, error) {
+	return &peerpb.ScanVersionsAnswer{Entries: packEntryList(m.Entries), UpTo: packKey(m.UpTo), ReadBytes: uint32(m.Bytes)}, nil
+}
+
+func unpackScanVersionsAnswer(a *peerpb.ScanVersionsAnswer) (replica.ScanVersionsAnswer, error) {
+	entries, entriesErr := unpackEntryList(a.GetEntries())
+	upTo, upToErr := unpackKey(a.GetUpTo())
+	return replica.ScanVersionsAnswer{Entries: entries, UpTo: upTo, Bytes: int(a.GetReadBytes())}, first(entriesErr, upToErr)
+}
+
+// ForVersion returns m as it is sent to a member that speaks the given version of the protocol. A vnode must not offer
+// its key log to a member that can't ask for it.
+func ForVersion(m replica.Message, version uint32) replica.Message {
+	if version >= keyLogSince {
+		return m
+	}
+	if status, ok := m.(replica.StatusAnswer); ok {
+		status.HasKeyLog = false
+		return status
+	}
+	return m
+}

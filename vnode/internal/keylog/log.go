@@ -1,0 +1,129 @@
+package keylog
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math"
+	"strings"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/internal/records"
+)
+
+// openRecord is the name of the record with the newest segment. The key of an older segment has the segment's number after it.
+const openRecord = "k."
+
+// trimmedAtOnce is how many old segments may go for each new one. It is above 1, so that a log can shrink.
+const trimmedAtOnce = 4
+
+// Log is the key log of one vnode. Its entries are numbered from 0.
+type Log struct {
+	batch *records.Batch
+	key   []byte // of openRecord
+
+	// The following fields describe the newest segment. Invariant: open is the value of key, or empty if that has none.
+	open    []byte
+	header  header
+	entries uint64
+	last    Entry // has the class and the bucket of the last entry
+}
+
+// New returns the log of the vnode that b belongs to. Call Load before anything else.
+func New(b *records.Batch) *Log {
+	return &Log{batch: b, key: records.PartitionKey(b.ID, openRecord)}
+}
+
+// Load reads the newest segment. If that is malformed, the log begins anew.
+func (l *Log) Load() error {
+	record, found, err := l.batch.Lookup(l.key)
+	if err != nil || !found {
+		return err
+	}
+	h, entries, ok := decodeSegment(record)
+	if !ok {
+		l.Clear()
+		return nil
+	}
+	l.open = bytes.Clone(record)
+	l.header = h
+	l.entries = uint64(len(entries))
+	return nil
+}
+
+// Range returns the entries that the log has.
+func (l *Log) Range() replica.LogRange {
+	return replica.LogRange{From: l.header.oldest * segmentEntries, To: l.header.number*segmentEntries + l.entries}
+}
+
+// Append adds an entry. The entries before the number keepFrom may be removed.
+func (l *Log) Append(e Entry, keepFrom uint64) {
+	if l.entries == segmentEntries {
+		l.closeSegment()
+		l.trim(keepFrom)
+	}
+	stored := len(l.open)
+	if stored == 0 {
+		l.open = l.header.appendTo(l.open)
+	}
+	withBucket := stored == 0 || !e.sharesBucket(&l.last)
+	if withBucket {
+		// The names are copied, because they might keep a whole message in memory.
+		l.last = Entry{Class: e.Class, Key: replica.Key{Type: strings.Clone(e.Key.Type), Bucket: strings.Clone(e.Key.Bucket)}}
+	}
+	l.open = e.appendTo(l.open, withBucket)
+	l.entries++
+	if stored == 0 {
+		l.batch.Set(l.key, l.batch.Copy(l.open))
+	} else {
+		l.batch.Extend(l.key, l.open, stored)
+	}
+}
+
+func (l *Log) closeSegment() {
+	l.batch.Set(l.segmentKey(l.header.number), bytes.Clone(l.open))
+	l.header.number++
+	l.open = l.open[:0]
+	l.entries = 0
+}
+
+func (l *Log) trim(keepFrom uint64) {
+	end := min(keepFrom/segmentEntries, l.header.number, l.header.oldest+trimmedAtOnce)
+	for ; l.header.oldest < end; l.header.oldest++ {
+		l.batch.Delete(l.segmentKey(l.header.oldest))
+	}
+}
+
+// Clear removes all entries. The next one has the number 0.
+func (l *Log) Clear() {
+	l.batch.Clear(l.key, l.segmentKey(math.MaxUint64))
+	*l = Log{batch: l.batch, key: l.key}
+}
+
+// Read calls yield for the entries in r, in order. It leaves out those of missing and malformed segments.
+func (l *Log) Read(r replica.LogRange, yield func(Entry)) error {
+	if r.From >= r.To {
+		return nil
+	}
+	readSegment := func(_, record []byte) bool {
+		h, entries, _ := decodeSegment(record)
+		for i, e := range entries {
+			if n := h.number*segmentEntries + uint64(i); r.From <= n && n < r.To {
+				yield(e)
+			}
+		}
+		return true
+	}
+	first := r.From / segmentEntries
+	end := min((r.To-1)/segmentEntries+1, l.header.number)
+	if first < end {
+		if err := l.batch.Scan(l.segmentKey(first), l.segmentKey(end), readSegment); err != nil {
+			return err
+		}
+	}
+	readSegment(l.key, l.open)
+	return nil
+}
+
+func (l *Log) segmentKey(number uint64) []byte {
+	return binary.BigEndian.AppendUint64(bytes.Clone(l.key), number)
+}

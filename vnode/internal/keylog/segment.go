@@ -1,0 +1,121 @@
+package keylog
+
+import (
+	"encoding/binary"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/internal/records"
+)
+
+// A segment is a record with a sealed header and up to segmentEntries entries. An entry is stored as:
+//
+//   - a varint: twice the length of the key, plus 1 if the class or the bucket differs from that of the entry before;
+//   - only then the class as a varint, and the bucket type and the bucket, each after its length;
+//   - the key, and the 8 bytes of Entry.Delta.
+
+// segmentEntries is large enough that a segment adds little to the work of its puts. Each vnode keeps one segment in memory.
+const segmentEntries = 64
+
+// Entry is the change of one key.
+type Entry struct {
+	Class int
+	Key   replica.Key
+	// Delta describes how the key's leaf has changed. The log does not interpret it.
+	Delta uint64
+}
+
+// header says which segments the log had when a segment was begun.
+type header struct {
+	oldest uint64
+	number uint64 // of the segment itself
+}
+
+const headerBytes = 1 + 8 + 8 + 4
+
+// appendTo encodes h into dst, which must be empty.
+func (h header) appendTo(dst []byte) []byte {
+	dst = append(dst, records.Version)
+	dst = binary.BigEndian.AppendUint64(dst, h.oldest)
+	dst = binary.BigEndian.AppendUint64(dst, h.number)
+	return records.Seal(dst)
+}
+
+func (e *Entry) sharesBucket(other *Entry) bool {
+	return e.Class == other.Class && e.Key.Type == other.Key.Type && e.Key.Bucket == other.Key.Bucket
+}
+
+func (e *Entry) appendTo(dst []byte, withBucket bool) []byte {
+	lead := 2 * uint64(len(e.Key.Key))
+	if withBucket {
+		dst = binary.AppendUvarint(dst, lead+1)
+		dst = binary.AppendUvarint(dst, uint64(e.Class))
+		dst = appendName(dst, e.Key.Type)
+		dst = appendName(dst, e.Key.Bucket)
+	} else {
+		dst = binary.AppendUvarint(dst, lead)
+	}
+	dst = append(dst, e.Key.Key...)
+	return binary.BigEndian.AppendUint64(dst, e.Delta)
+}
+
+func appendName(dst []byte, name string) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(name)))
+	return append(dst, name...)
+}
+
+// decodeSegment reports false if the record is malformed. The entries share no memory with it.
+func decodeSegment(record []byte) (h header, entries []Entry, ok bool) {
+	if len(record) < headerBytes {
+		return h, nil, false
+	}
+	body, err := records.Unseal(record[:headerBytes])
+	if err != nil {
+		return h, nil, false
+	}
+	h.oldest = binary.BigEndian.Uint64(body)
+	h.number = binary.BigEndian.Uint64(body[8:])
+	entries = make([]Entry, 0, segmentEntries)
+	d := decoder{rest: record[headerBytes:]}
+	var e Entry
+	for len(d.rest) > 0 {
+		lead := d.number()
+		if lead%2 == 1 {
+			e.Class = int(d.number())
+			e.Key.Type = string(d.take(d.number()))
+			e.Key.Bucket = string(d.take(d.number()))
+		}
+		e.Key.Key = string(d.take(lead / 2))
+		delta := d.take(8)
+		if d.hasFailed || len(entries) == segmentEntries {
+			return h, nil, false
+		}
+		e.Delta = binary.BigEndian.Uint64(delta)
+		entries = append(entries, e)
+	}
+	return h, entries, true
+}
+
+type decoder struct {
+	rest      []byte
+	hasFailed bool
+}
+
+func (d *decoder) number() uint64 {
+	n, size := binary.Uvarint(d.rest)
+	if size <= 0 {
+		d.hasFailed = true
+		return 0
+	}
+	d.rest = d.rest[size:]
+	return n
+}
+
+func (d *decoder) take(n uint64) []byte {
+	if n > uint64(len(d.rest)) {
+		d.hasFailed = true
+		return nil
+	}
+	taken := d.rest[:n]
+	d.rest = d.rest[n:]
+	return taken
+}

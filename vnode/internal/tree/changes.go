@@ -1,0 +1,72 @@
+package tree
+
+import (
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/internal/keylog"
+	"github.com/ringd/ringd/vnode/internal/records"
+)
+
+// Sparse trees write each change into the vnode's key log.
+
+const (
+	// keysPerChange bounds the key log: it keeps one change for so many stored keys. An owner that has missed more changes
+	// is served faster by a scan.
+	keysPerChange = 4
+	// leavesPerChange gives a small vnode a log too. The logs of all partitions then have some 130,000 changes.
+	leavesPerChange = 8
+)
+
+// logChange notes that the sum of k's leaf has changed by delta. The entry depends on the key's hash too, so that a corrupt
+// key can't move the change to another leaf unnoticed.
+func (t *Trees) logChange(class int, k replica.Key, hash, delta uint64) {
+	end := t.log.Range().To
+	kept := max(t.Keys()/keysPerChange, int64(t.leaves()/leavesPerChange))
+	keepFrom := end - min(end, uint64(kept))
+	if t.hasCheckpoint && t.needsCheckpoints() {
+		keepFrom = min(keepFrom, t.checkpoint)
+	}
+	t.log.Append(keylog.Entry{Class: class, Key: k, Delta: delta ^ hash}, keepFrom)
+}
+
+// Keys returns the number of keys in sparse trees, and 0 for dense ones.
+func (t *Trees) Keys() int64 {
+	if t.sparse == nil {
+		return 0
+	}
+	return max(0, t.sparse.roots.total().count)
+}
+
+// Changes returns the number of the key log's next entry.
+func (t *Trees) Changes() uint64 { return t.log.Range().To }
+
+// ChangedKeys returns a page of the key log.
+func (t *Trees) ChangedKeys(m replica.ChangedKeys) (answer replica.ChangedKeysAnswer, _ error) {
+	all := t.log.Range()
+	known := replica.LogRange{From: all.To, To: all.To}
+	if m.Known != (replica.LogRange{}) {
+		known.From = min(max(m.Known.From, all.From), all.To)
+		known.To = min(max(m.Known.To, known.From), all.To)
+	}
+	page := uint64(t.batch.Limit(records.ShortPage))
+	older := replica.LogRange{From: known.From - min(page, known.From-all.From), To: known.From}
+	newer := replica.LogRange{From: known.To, To: min(known.To+page, all.To)}
+	add := func(e keylog.Entry) {
+		if e.Class == m.Class {
+			answer.Entries = append(answer.Entries, replica.Entry{Leaf: t.Leaf(e.Key), Key: e.Key})
+		}
+	}
+	for _, r := range [...]replica.LogRange{older, newer} {
+		if err := t.log.Read(r, add); err != nil {
+			return answer, err
+		}
+	}
+	answer.Known = replica.LogRange{From: older.From, To: newer.To}
+	answer.Done = older.From == all.From
+	return answer, nil
+}
+
+// clearLog empties the key log.
+func (t *Trees) clearLog() {
+	t.log.Clear()
+	t.outdateSavedSums()
+}

@@ -1,0 +1,119 @@
+package tree
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/internal/keylog"
+	"github.com/ringd/ringd/vnode/internal/records"
+)
+
+// The sums are in memory, and computing them takes a scan. So they are saved at a clean stop. Sparse trees also save them while
+// they run, together with the end of the key log. That is a *checkpoint*. After a crash, they apply the log's later entries,
+// and use the result only if it adds up to the stored roots.
+
+// SaveSums stores the sums, so that the next start need not compute them.
+func (t *Trees) SaveSums() {
+	if t.sums == nil {
+		return
+	}
+	t.areSumsSaved = true
+	t.batch.Set(t.key(sumsRecord), t.sums.encode(t.view.ClassesStored()))
+	if t.sparse != nil {
+		t.hasCheckpoint = true
+		t.checkpoint = t.log.Range().To
+		t.batch.Set(t.key(checkpointRecord), records.Seal(records.EncodeNumber(t.checkpoint)))
+	}
+}
+
+// needsCheckpoints reports whether the vnode has so many keys that a scan costs more than a checkpoint.
+func (t *Trees) needsCheckpoints() bool { return t.Keys() >= int64(t.leaves()/leavesPerChange) }
+
+// checkpointIfDue saves the sums after as many changes as a tree has leaves. That adds 8 bytes per tree to each change.
+func (t *Trees) checkpointIfDue() {
+	log := t.log.Range()
+	isRecent := t.hasCheckpoint && log.From <= t.checkpoint && log.To-t.checkpoint < uint64(t.leaves())
+	switch {
+	case isRecent || !t.needsCheckpoints():
+	case t.sums == nil:
+		t.outdateSavedSums() // they would keep the log from being trimmed
+	default:
+		t.SaveSums()
+	}
+}
+
+// outdateSavedSums removes the sums from the disk. Call it when a tree changes without an entry in the key log.
+func (t *Trees) outdateSavedSums() {
+	if t.areSumsSaved {
+		t.batch.Delete(t.key(sumsRecord))
+	}
+	if t.hasCheckpoint {
+		t.batch.Delete(t.key(checkpointRecord))
+	}
+	t.areSumsSaved = false
+	t.hasCheckpoint = false
+	t.checkpoint = 0
+}
+
+// LoadSums loads the key log and the sums that SaveSums has stored. It ignores a record that can't be used.
+func (t *Trees) LoadSums() error {
+	if err := t.log.Load(); err != nil {
+		return err
+	}
+	if err := t.loadCheckpoint(); err != nil {
+		return err
+	}
+	encoded, found, err := t.batch.Lookup(t.key(sumsRecord))
+	if err != nil || !found {
+		return err
+	}
+	t.areSumsSaved = true
+	t.sums = decodeSums(encoded, t.leaves())
+	return nil
+}
+
+func (t *Trees) loadCheckpoint() error {
+	record, _, err := t.batch.Lookup(t.key(checkpointRecord))
+	if body, damage := records.Unseal(record); damage == nil && len(body) == 8 {
+		t.hasCheckpoint = true
+		t.checkpoint = binary.BigEndian.Uint64(body)
+	}
+	return err
+}
+
+// recoverSums brings the loaded sums of sparse trees up to date. If that fails, it leaves the sums to a scan.
+func (t *Trees) recoverSums() error {
+	saved := t.sums
+	t.sums = nil
+	if t.sparse.roots.isDoubted {
+		return nil
+	}
+	if saved == nil {
+		saved = t.newSums() // the log may reach back to when the vnode was empty
+	}
+	want := t.sparse.roots.sums()
+	if !slices.Equal(saved.roots(), want) {
+		if err := t.replayLog(saved); err != nil {
+			return err
+		}
+	}
+	if slices.Equal(saved.roots(), want) {
+		t.sums = saved
+	} else {
+		t.outdateSavedSums()
+	}
+	return nil
+}
+
+// replayLog applies the changes since the checkpoint to tr, if the log has them.
+func (t *Trees) replayLog(tr *sums) error {
+	log := t.log.Range()
+	if t.checkpoint < log.From {
+		return nil
+	}
+	return t.log.Read(replica.LogRange{From: t.checkpoint, To: log.To}, func(e keylog.Entry) {
+		leaf, hash := t.leafOf(e.Key)
+		tr.ofClass(e.Class)[leaf] ^= e.Delta ^ hash
+	})
+}

@@ -1,0 +1,100 @@
+package vnode
+
+import (
+	"bytes"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
+)
+
+// scanVersions returns the versions of a page of keys, in order. It includes keys of unknown bucket types, which may be of any
+// class.
+func (p *partition) scanVersions(m replica.ScanVersions) error {
+	page, err := await(p, func() *versionPage { return p.newVersionPage(m) })
+	if err != nil {
+		return err
+	}
+	if page.err != nil {
+		return page.err
+	}
+	isWanted := func(k replica.Key) bool {
+		t, isKnown := p.view.Types[k.Type]
+		return !isKnown || t.Class == m.Class
+	}
+	answer := replica.ScanVersionsAnswer{UpTo: m.UpTo, Bytes: page.bytes}
+	if page.hasMore {
+		answer.UpTo = page.entries[len(page.entries)-1].Key
+		if !isWanted(answer.UpTo) {
+			answer.UpTo = records.AfterType(answer.UpTo.Type)
+		}
+		if !answer.UpTo.IsBetween(m.After, m.UpTo) {
+			answer.UpTo = m.UpTo
+		}
+	}
+	answer.Entries = page.entries[:0]
+	for _, e := range page.entries {
+		if isWanted(e.Key) {
+			e.Leaf = p.trees.Leaf(e.Key)
+			answer.Entries = append(answer.Entries, e)
+		}
+	}
+	switch {
+	case !m.SavesCursor:
+	case answer.UpTo == replica.Key{}:
+		p.trees.SaveCursor(replica.ScanCursor{})
+	default:
+		p.trees.SaveCursor(replica.ScanCursor{Class: m.Class, After: m.After})
+	}
+	p.answerAfterAll(answer)
+	return nil
+}
+
+// versionPage is the task that reads the records for one ScanVersions.
+type versionPage struct {
+	lower, upper         []byte
+	entriesMax, bytesMax int
+
+	entries []replica.Entry // without their leaves
+	bytes   int
+	hasMore bool
+	err     error
+}
+
+func (p *partition) newVersionPage(m replica.ScanVersions) *versionPage {
+	page := &versionPage{entriesMax: p.batch.Limit(0), bytesMax: p.x.config.AnswerBytes}
+	page.lower, page.upper = p.batch.After(m.After != replica.Key{}, m.After)
+	if m.UpTo != (replica.Key{}) {
+		page.upper = storage.Successor(records.DataKey(p.id, m.UpTo))
+	}
+	return page
+}
+
+func (page *versionPage) run(engine storage.Reader) []storage.Table {
+	if bytes.Compare(page.lower, page.upper) >= 0 {
+		return nil
+	}
+	page.err = records.ScanObjects(engine.Scan, page.lower, page.upper, func(k replica.Key, record []byte) bool {
+		if len(page.entries) == page.entriesMax || page.bytes > page.bytesMax {
+			page.hasMore = true
+			return false
+		}
+		page.bytes += len(k.Key) + len(record)
+		page.entries = append(page.entries, replica.Entry{Key: k, Version: digestOf(record)})
+		return true
+	})
+	return nil
+}
+
+// digestOf returns the causal.Object.Digest of a record, or 0 if the record is corrupt.
+func digestOf(record []byte) uint64 {
+	if summary, ok := causal.Peek(record); ok {
+		return summary.Digest
+	}
+	o, err := causal.DecodeObject(record)
+	if err != nil {
+		return 0
+	}
+	return o.Digest()
+}
