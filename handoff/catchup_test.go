@@ -94,7 +94,7 @@ func TestFullKeyLogCostsAThrottledScan(t *testing.T) {
 	if pages := c.timesAsked("ScanVersions") / 2; pages == 0 || throttle.asked < 2*pages || int64(throttle.let) <= x.Progress().Bytes {
 		t.Errorf("%d pages and %d bytes of objects have cost %+v", pages, x.Progress().Bytes, throttle)
 	}
-	c.wantScans("")
+	c.wantScans("A:1 B:1")
 	c.wantEqualRoots("A", "B")
 }
 
@@ -163,7 +163,7 @@ func TestRebuildStreamsInKeyOrderAndResumes(t *testing.T) {
 	}
 	wantSame(t, "heads, entries", []int{c.timesAsked("Heads"), c.host("A").entries(), c.host("B").entries()}, "[0 0 0]")
 	wantSame(t, "values", c.values("B", "k0799"), c.values("A", "k0799"))
-	c.wantScans("")
+	c.wantScans("C:1")
 }
 
 func TestDropDoesNotWaitForAnExchange(t *testing.T) {

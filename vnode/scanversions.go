@@ -40,6 +40,9 @@ func (p *partition) scanVersions(m replica.ScanVersions) error {
 			answer.Entries = append(answer.Entries, e)
 		}
 	}
+	if answer.UpTo == (replica.Key{}) && len(page.entries) > 0 {
+		p.notice(NoticeScanned, "")
+	}
 	switch {
 	case !m.SavesCursor:
 	case answer.UpTo == replica.Key{}:

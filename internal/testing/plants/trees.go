@@ -37,6 +37,26 @@ var trees = []Plant{
 		Tested:    &Tested{Package: "./handoff", Test: "TestOneScanServesAllLeaves"},
 	},
 	{
+		Name:    "guess-proves-a-deletion",
+		Mistake: "a logged key whose record the disk has lost is taken for deleted, and is deleted at the other owner",
+		Edits: []Edit{{
+			File: "handoff/exchange_objects.go",
+			Old:  "if c.unproven[k] && ",
+			New:  "if false && ",
+		}},
+		Tested: &Tested{Package: "./handoff", Test: "TestLostRecordIsNoDeletion"},
+	},
+	{
+		Name:    "replayed-sums-are-trusted",
+		Mistake: "after a crash, a vnode uses sums from a key log with a gap, and exchanges overlook the writes in the gap",
+		Edits: []Edit{{
+			File: "vnode/internal/tree/checkpoint.go",
+			Old:  "	if slices.Equal(saved.roots(), want) {",
+			New:  "	if true {",
+		}},
+		Tested: &Tested{Package: "./handoff", Test: "TestDamagedKeyLogCostsNoData"},
+	},
+	{
 		Name:    "indexed-leaf-misses-writes",
 		Mistake: "writes leave the entries of an indexed leaf as they are, so the leaf lists outdated versions",
 		Edits: []Edit{{

@@ -105,6 +105,7 @@ func (t *transfer) step(e replica.Event) {
 		idle *= 10 // nothing is lost any more
 	}
 	for _, s := range fx.Sends {
+		t.m.observeSearch(s.Message)
 		t.m.ask(replica.Envelope{
 			ID: uint64(s.Seq), From: t.m.id, To: s.To, Epoch: t.epoch, Partition: t.p, Fallback: s.Fallback,
 			Deadline: t.m.w.now.Add(idle), Message: s.Message,
@@ -229,7 +230,7 @@ func (w *world) checkTrees() {
 			}
 			ask(replica.CheckTree{Limit: 1000})
 			for class := 1; class <= w.replicasMax()+1; class++ {
-				ask(replica.CheckSums{Class: class, Range: replica.LeafRange{To: leaves}})
+				ask(replica.CheckSums{Class: class, Range: replica.LeafRange{To: w.treeLeaves()}})
 			}
 		}
 	}

@@ -56,7 +56,7 @@ var (
 		"batch of elements written", "bucket type changed", "expired value swept", "table listed by a slow reader",
 		"write to a large key handed over", "write with n=1", "write with n=2", "write with n=all",
 		"versions: key known to be new", "versions: stored without a read", "versions: answered with a digest", "versions: table dropped",
-		"trees: scan", "trees: scan of several pages",
+		"trees: scan", "trees: scan of several pages", "trees: keys from a log", "trees: page in key order",
 		"request that waited for a reader", "request that waited behind another for a reader", "message of a move that waited for a reader",
 		"new key written in a bundle", "new key written in a bundle with if_absent", "put left out of a bundle", "loaded key deleted",
 		"write of a single writer: plain", "write of a single writer: newest", "write of a single writer: registers", "write resent",

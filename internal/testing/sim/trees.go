@@ -3,6 +3,7 @@ package sim
 import (
 	"time"
 
+	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/vnode"
 )
 
@@ -16,6 +17,27 @@ func (m *member) hasSparseTrees() bool {
 		return m.dir.Count%2 == 0
 	}
 	return true
+}
+
+// treeLeaves returns the number of leaves in the run's hash trees. Some runs have very few. As in a large store, keys then
+// share their leaves, vnodes make checkpoints, and key logs overflow.
+func (w *world) treeLeaves() uint32 {
+	if w.config.Seed%7 < 3 {
+		return 4
+	}
+	return leaves
+}
+
+// observeSearch notes how an exchange looks for the keys that differ.
+func (m *member) observeSearch(sent replica.Message) {
+	switch sent := sent.(type) {
+	case replica.Entries:
+		if len(sent.Keys) > 0 {
+			m.reach("trees: keys from a log")
+		}
+	case replica.ScanVersions:
+		m.reach("trees: page in key order")
+	}
 }
 
 // indexedFor returns how long the member's leaves stay indexed. That is often less than an exchange takes.

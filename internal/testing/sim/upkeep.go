@@ -22,7 +22,7 @@ const lookEvery = 100 * time.Millisecond
 func (m *member) upkeepConfig() upkeep.Config {
 	c := upkeep.DefaultConfig()
 	c.Self, c.Random, c.Sending = m.id, m.w.rng.Float64, m.w.limits.sending
-	c.Leaves, c.SecondLook = leaves, 20*time.Millisecond
+	c.Leaves, c.SecondLook = m.w.treeLeaves(), 20*time.Millisecond
 	c.Pace = upkeep.Pace{
 		Moves: 300 * time.Millisecond, Former: 200 * time.Millisecond, GiveBack: 500 * time.Millisecond, Losses: 500 * time.Millisecond,
 		Refill: 200 * time.Millisecond, Stuck: time.Second, Restore: 300 * time.Millisecond, Reap: 5 * time.Second, Sweep: 2 * time.Second,
