@@ -1,6 +1,7 @@
 package handoff_test
 
 import (
+	"bytes"
 	"fmt"
 	"math"
 	"slices"
@@ -191,4 +192,47 @@ func TestFormerOwnerUnderLoadNeedsNoScan(t *testing.T) {
 	wantSame(t, "error", c.run(c.host("B"), x), "<nil>")
 	wantSame(t, "agreed, sent, pages in key order", []any{x.Agreed(), x.Progress().Done, c.timesAsked("ScanVersions")}, "[true 1 0]")
 	c.wantScans("")
+}
+
+// An owner of an earlier release gets what it has missed from the other owner's log.
+func TestOneKeyLogIsEnough(t *testing.T) {
+	c := crowdedCluster(t)
+	c.miss(100)
+	c.intercept = func(to *host, m replica.Message) replica.Message {
+		if to.name != "B" {
+			return nil
+		}
+		switch m := m.(type) {
+		case replica.BeginExchange:
+			status := to.ask(c.host("A"), false, m).(replica.StatusAnswer)
+			status.HasKeyLog = false
+			return status
+		case replica.Entries:
+			wantSame(t, "keys that the earlier release is asked to list", len(m.Keys), 0)
+		case replica.ChangedKeys, replica.ScanVersions:
+			t.Fatalf("the earlier release is sent %T", m)
+		}
+		return nil
+	}
+	wantSame(t, "sent", c.agree("A", "B"), 100)
+	c.wantScans("")
+}
+
+// Two changes of one key whose bucket's name is corrupt in the log must not pass for changes of another leaf.
+func TestCorruptNameInAKeyLog(t *testing.T) {
+	c := sparseCluster(t, 0)
+	c.put("A", "k", "first", nil, "C")
+	c.overwrite("k", "second", "C")
+	a := c.host("A")
+	at := a.keyLogRecords()[0]
+	record, err := a.disk.Get(at)
+	wantSame(t, "error", err, nil)
+	b := new(storage.Batch)
+	b.Set(at, bytes.Replace(record, []byte("default"), []byte("defaulu"), 1))
+	_, err = a.disk.Apply(b)
+	wantSame(t, "error", err, nil)
+	a.disk.Sync()
+	a.crash()
+	c.round()
+	c.wantAgreed("k", "second")
 }

@@ -115,7 +115,7 @@ type side struct {
 	incomplete bool   // the vnode lacks data
 	closed     int64  // as in replica.StatusAnswer
 	hasKeyLog  bool
-	keys       int64
+	keys       []uint64 // by class
 	cursor     replica.ScanCursor
 	roots      map[int]uint64
 	sums       []uint64 // the last answer to replica.Sums
@@ -331,6 +331,9 @@ func (x *Exchange) findMore(fx *Effects) {
 		x.leaves = x.leaves[n:]
 	case len(x.search.queue) > 0:
 		x.chunk = x.search.nextChunk()
+		if !x.hasKeyLogs() {
+			x.chunk.sendGuessesFirst()
+		}
 	case x.scan.isRunning:
 		x.continueScan(fx)
 	case len(x.indexed) > 0:
@@ -339,7 +342,7 @@ func (x *Exchange) findMore(fx *Effects) {
 		x.indexed = x.indexed[n:]
 	case len(x.unexplained) == 0:
 		x.nextClass()
-	case x.hasKeyLogs() && !x.search.isOver():
+	case (x.sides[0].hasKeyLog || x.sides[1].hasKeyLog) && !x.search.isOver():
 		x.askLogs(fx)
 	case x.isWorthAScan(len(x.unexplained)):
 		x.beginScan()

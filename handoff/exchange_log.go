@@ -17,6 +17,8 @@ const (
 	keptMax     = 1 << 15
 	// loggedKeyBytes is what the throttle is charged for an entry of a key log.
 	loggedKeyBytes = 64
+	// guessBytes is what it is charged for a leaf with guesses: a block of the store.
+	guessBytes = 4 << 10
 )
 
 // logSearch is the state of the search for one class.
@@ -50,6 +52,10 @@ func (x *Exchange) askLogs(fx *Effects) {
 	s := &x.search
 	s.guesses = make(map[uint32][]replica.Key)
 	for i := range x.sides {
+		if !x.sides[i].hasKeyLog {
+			s.isDone[i] = true
+			continue
+		}
 		x.askPaced(i, replica.ChangedKeys{Class: x.classes[0], Known: s.known[i]}, s.unpaid, fx, func(m replica.Message) bool {
 			a, ok := m.(replica.ChangedKeysAnswer)
 			x.takeLogPage(i, a)
@@ -74,6 +80,7 @@ func (x *Exchange) takeLogPage(i int, a replica.ChangedKeysAnswer) {
 		return
 	}
 	s.queue = slices.Sorted(maps.Keys(s.guesses))
+	s.unpaid += guessBytes * len(s.queue)
 	if s.isDone[0] && s.isDone[1] {
 		s.lastPages++
 	}
@@ -94,6 +101,19 @@ func (s *logSearch) nextChunk() chunk {
 		delete(s.kept, leaf)
 	}
 	return c
+}
+
+// sendGuessesFirst is for a side of an earlier release, which can't list guesses. Their heads are compared instead, and the
+// leaves are listed once the objects have arrived.
+func (c *chunk) sendGuessesFirst() {
+	c.unproven = make(map[replica.Key]bool)
+	for _, leaf := range c.leaves {
+		for _, k := range c.guesses[leaf] {
+			c.keys = append(c.keys, k)
+			c.unproven[k] = true
+		}
+	}
+	c.guesses = nil
 }
 
 // keep notes a key that still differs, if there is room.

@@ -97,16 +97,15 @@ func (f *outbound) add(k replica.Key, dots []causal.Dot) {
 	}
 }
 
-// maySend reports whether there are objects to send to side i, and everything that was sent to it before is
-// durable there.
+// maySend reports whether there are objects to send to side i, and those that were read before are on their way.
 func (x *Exchange) maySend(i int) bool {
-	return len(x.chunk.toSend[i].keys) > 0 && x.sides[i].sender.idle()
+	return len(x.chunk.toSend[i].keys) > 0 && len(x.sides[i].sender.waiting) == 0
 }
 
 // sendNext reads the next objects for side i from the other side, and gives them to the sender.
 func (x *Exchange) sendNext(i int, fx *Effects) {
 	f := &x.chunk.toSend[i]
-	asked := f.keys
+	asked := f.keys[:min(len(f.keys), keysAtOnce)]
 	if f.single {
 		asked = asked[:1]
 	}

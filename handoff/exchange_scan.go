@@ -36,15 +36,30 @@ func (x *Exchange) isWorthAScan(differences int) bool {
 	return x.hasKeyLogs() && !x.scan.isWhole && differences >= max(2, int(x.config.Leaves/leavesPerScan))
 }
 
-// lostKeys estimates how many keys an incomplete side has lost. No key log is likely to have these.
+// keysAt returns how many keys of the current class a side had at the beginning.
+func (x *Exchange) keysAt(i int) int {
+	keys := x.sides[i].keys
+	if !x.hasKeyLogs() || x.classes[0] >= len(keys) {
+		return 0
+	}
+	return int(keys[x.classes[0]])
+}
+
+// lostKeys estimates how many keys of the current class an incomplete side has lost.
 func (x *Exchange) lostKeys() int {
 	for i := range x.sides {
-		missing := x.sides[1-i].keys - x.sides[i].keys
-		if x.hasKeyLogs() && x.sides[i].incomplete && missing > 0 {
-			return int(missing)
+		if missing := x.keysAt(1-i) - x.keysAt(i); x.sides[i].incomplete && missing > 0 {
+			return missing
 		}
 	}
 	return 0
+}
+
+// skipsLogs reports whether the key logs are unlikely to explain the leaves that differ. That is so after a loss of data, and
+// if an earlier exchange has begun a scan.
+func (x *Exchange) skipsLogs() bool {
+	hasCursor := x.sides[0].cursor.Class == x.classes[0] || x.sides[1].cursor.Class == x.classes[0]
+	return !x.scan.isRead && x.isWorthAScan(len(x.leaves)) && (hasCursor || x.isWorthAScan(x.lostKeys()))
 }
 
 // makesEqual reports whether the exchange sends everything that differs. Otherwise the trees still differ after a scan.
@@ -53,7 +68,7 @@ func (x *Exchange) makesEqual() bool { return !x.config.Former && x.config.Bucke
 // beginScan begins a scan, or goes on with one that an earlier exchange has left unfinished.
 func (x *Exchange) beginScan() {
 	s := orderedScan{isRunning: true, sentBefore: x.progress.Bytes}
-	if x.sides[1].keys < x.sides[0].keys {
+	if x.keysAt(1) < x.keysAt(0) {
 		s.behind = 1
 	}
 	for i := range x.sides {

@@ -59,10 +59,11 @@ func (x *Exchange) beginDescent() {
 // endDescent decides what follows once all leaves that differ are known.
 func (x *Exchange) endDescent(now time.Time) {
 	x.stage = comparing
-	x.expected = max(x.lostKeys(), x.progress.Done+len(x.leaves))
+	x.expected = x.progress.Done + len(x.leaves)
 	switch {
 	case len(x.leaves) == 0:
-	case !x.scan.isRead && x.isWorthAScan(min(len(x.leaves), x.lostKeys())):
+	case x.skipsLogs():
+		x.expected = max(x.expected, x.progress.Done+x.lostKeys())
 		for _, leaf := range x.leaves {
 			x.unexplained[leaf] = true
 		}

@@ -37,8 +37,8 @@ type StatusAnswer struct {
 
 	// HasKeyLog says that the vnode takes ChangedKeys, ScanVersions and Entries.Keys. Only then are the fields below set.
 	HasKeyLog bool
-	// Keys is the number of keys in the vnode's hash trees. It may be too low for a store of an early release.
-	Keys int64
+	// Keys has the number of keys in each hash tree, by class. It may be too low for a store of an early release.
+	Keys []uint64
 	// Changes is the number of the next entry in the key log. It grows with each change of a key, and begins anew after a loss.
 	Changes uint64
 	// Cursor is where an interrupted scan in key order goes on.

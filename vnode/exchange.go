@@ -39,7 +39,7 @@ func (p *partition) status() error {
 	p.answerAfterAll(replica.StatusAnswer{
 		Seen: p.history.Seen(), Life: p.ownership.life, Roots: roots, Incomplete: p.ownership.isIncomplete, Closed: max(0, p.history.ClosedUpTo().UnixMilli()),
 		Imported:  p.history.Imported(),
-		HasKeyLog: p.trees.IsSparse(), Keys: p.trees.Keys(), Changes: p.trees.Changes(), Cursor: p.trees.Cursor(),
+		HasKeyLog: p.trees.IsSparse(), Keys: p.trees.KeysByClass(), Changes: p.trees.Changes(), Cursor: p.trees.Cursor(),
 	})
 	return nil
 }
@@ -97,6 +97,7 @@ func (p *partition) addSeen(m replica.AddSeen) error {
 		Seen: m.Seen, Imported: m.Imported, ClosedUpTo: closed, IsComplete: m.Complete,
 		ComparedAt: p.view.Now, Life: p.ownership.life, OwnersChanged: p.view.Ring.OwnersChanged(p.id),
 	})
+	p.trees.SaveCursor(replica.ScanCursor{})
 	p.ownership.noteSource(m.From, m.Complete)
 	p.answerAfterAll(replica.AddSeenAnswer{})
 	return nil

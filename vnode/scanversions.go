@@ -9,8 +9,7 @@ import (
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// scanVersions returns the versions of a page of keys, in order. It includes keys of unknown bucket types, which may be of any
-// class.
+// scanVersions returns the versions of a page of keys, in order.
 func (p *partition) scanVersions(m replica.ScanVersions) error {
 	page, err := await(p, func() *versionPage { return p.newVersionPage(m) })
 	if err != nil {
@@ -19,14 +18,10 @@ func (p *partition) scanVersions(m replica.ScanVersions) error {
 	if page.err != nil {
 		return page.err
 	}
-	isWanted := func(k replica.Key) bool {
-		t, isKnown := p.view.Types[k.Type]
-		return !isKnown || t.Class == m.Class
-	}
 	answer := replica.ScanVersionsAnswer{UpTo: m.UpTo, Bytes: page.bytes}
 	if page.hasMore {
 		answer.UpTo = page.entries[len(page.entries)-1].Key
-		if !isWanted(answer.UpTo) {
+		if t, isKnown := p.view.Types[answer.UpTo.Type]; isKnown && t.Class != m.Class {
 			answer.UpTo = records.AfterType(answer.UpTo.Type)
 		}
 		if !answer.UpTo.IsBetween(m.After, m.UpTo) {
@@ -35,7 +30,11 @@ func (p *partition) scanVersions(m replica.ScanVersions) error {
 	}
 	answer.Entries = page.entries[:0]
 	for _, e := range page.entries {
-		if isWanted(e.Key) {
+		class, err := p.trees.ClassOf(e.Key)
+		if err != nil {
+			return err
+		}
+		if class == m.Class {
 			e.Leaf = p.trees.Leaf(e.Key)
 			answer.Entries = append(answer.Entries, e)
 		}
@@ -78,10 +77,14 @@ func (page *versionPage) run(engine storage.Reader) []storage.Table {
 	if bytes.Compare(page.lower, page.upper) >= 0 {
 		return nil
 	}
-	page.err = records.ScanObjects(engine.Scan, page.lower, page.upper, func(k replica.Key, record []byte) bool {
+	page.err = engine.Scan(page.lower, page.upper, func(key, record []byte) bool {
 		if len(page.entries) == page.entriesMax || page.bytes > page.bytesMax {
 			page.hasMore = true
 			return false
+		}
+		k, err := records.ParseDataKey(key)
+		if err != nil {
+			return true // no request can ask for a malformed key
 		}
 		page.bytes += len(k.Key) + len(record)
 		page.entries = append(page.entries, replica.Entry{Key: k, Version: digestOf(record)})

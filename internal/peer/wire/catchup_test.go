@@ -21,7 +21,7 @@ func genCatchUp(t *rapid.T) replica.Message {
 		replica.ScanVersions{Class: genClass(t), After: genKey(t), UpTo: genKey(t), SavesCursor: flag},
 		replica.ScanVersionsAnswer{Entries: entries, UpTo: genKey(t), Bytes: genLimit(t)},
 		replica.Entries{Quick: true, Keys: genList(t, genKey)},
-		replica.StatusAnswer{HasKeyLog: flag, Keys: rapid.Int64Min(0).Draw(t, "keys"), Changes: genNumber(t), Cursor: cursor},
+		replica.StatusAnswer{HasKeyLog: flag, Keys: genList(t, genNumber), Changes: genNumber(t), Cursor: cursor},
 	}).Draw(t, "catch-up")
 }
 
@@ -34,6 +34,6 @@ func TestGoldenFrameOfCatchingUp(t *testing.T) {
 		replica.ScanVersions{Class: 3, After: k, SavesCursor: true},
 		replica.ScanVersionsAnswer{Entries: entries, UpTo: k, Bytes: 8},
 		replica.Entries{Class: 3, Leaves: []uint32{1}, Quick: true, Keys: []replica.Key{k}},
-		replica.StatusAnswer{HasKeyLog: true, Keys: 9, Changes: 10, Cursor: replica.ScanCursor{Class: 3, After: k}},
+		replica.StatusAnswer{HasKeyLog: true, Keys: []uint64{0, 9}, Changes: 10, Cursor: replica.ScanCursor{Class: 3, After: k}},
 	}, false), "testdata/frame.v9-catch-up.hex")
 }

@@ -34,14 +34,11 @@ func checkStatusAnswer(m replica.StatusAnswer) error {
 		}
 		known[r.Class] = true
 	}
-	if m.Keys < 0 {
-		return fmt.Errorf("%d keys", m.Keys)
-	}
-	return checkClass(m.Cursor.Class)
+	return first(checkClass(m.Cursor.Class), checkParts(len(m.Keys)))
 }
 
 func sizeOfStatusAnswer(m replica.StatusAnswer) int {
-	keyLog := 2*(fieldBytes+sumBytes) + keysBytes([]replica.Key{m.Cursor.After})
+	keyLog := (2+len(m.Keys))*(fieldBytes+sumBytes) + keysBytes([]replica.Key{m.Cursor.After})
 	return entryBytes*len(m.Seen) + (2+sumBytes)*len(m.Roots) + importsBytes(m.Imported) + keyLog
 }
 

@@ -100,7 +100,7 @@ func (l *Log) Clear() {
 }
 
 // Read calls yield for the entries in r, in order. It leaves out those of missing and malformed segments.
-func (l *Log) Read(r replica.LogRange, yield func(Entry)) error {
+func (l *Log) Read(r replica.LogRange, yield func(number uint64, e Entry)) error {
 	if r.From >= r.To {
 		return nil
 	}
@@ -108,7 +108,7 @@ func (l *Log) Read(r replica.LogRange, yield func(Entry)) error {
 		h, entries, _ := decodeSegment(record)
 		for i, e := range entries {
 			if n := h.number*segmentEntries + uint64(i); r.From <= n && n < r.To {
-				yield(e)
+				yield(n, e)
 			}
 		}
 		return true

@@ -16,8 +16,8 @@ const (
 	leavesPerChange = 8
 )
 
-// logChange notes that the sum of k's leaf has changed by delta. The entry depends on the key's hash too, so that a corrupt
-// key can't move the change to another leaf unnoticed.
+// logChange notes that the sum of k's leaf has changed by delta. The entry depends on the key's hash and on its own
+// number too, so that corrupt names can't move changes to another leaf and leave the root right.
 func (t *Trees) logChange(class int, k replica.Key, hash, delta uint64) {
 	end := t.log.Range().To
 	kept := max(t.Keys()/keysPerChange, int64(t.leaves()/leavesPerChange))
@@ -25,7 +25,7 @@ func (t *Trees) logChange(class int, k replica.Key, hash, delta uint64) {
 	if t.hasCheckpoint && t.needsCheckpoints() {
 		keepFrom = min(keepFrom, t.checkpoint)
 	}
-	t.log.Append(keylog.Entry{Class: class, Key: k, Delta: delta ^ hash}, keepFrom)
+	t.log.Append(keylog.Entry{Class: class, Key: k, Delta: delta ^ entryHash(hash, end)}, keepFrom)
 }
 
 // Keys returns the number of keys in sparse trees, and 0 for dense ones.
@@ -34,6 +34,17 @@ func (t *Trees) Keys() int64 {
 		return 0
 	}
 	return max(0, t.sparse.roots.total().count)
+}
+
+// KeysByClass is like Keys, but returns the number for each class.
+func (t *Trees) KeysByClass() (keys []uint64) {
+	if t.sparse == nil {
+		return nil
+	}
+	for _, r := range t.sparse.roots.classes {
+		keys = append(keys, uint64(max(0, r.count)))
+	}
+	return keys
 }
 
 // Changes returns the number of the key log's next entry.
@@ -50,7 +61,7 @@ func (t *Trees) ChangedKeys(m replica.ChangedKeys) (answer replica.ChangedKeysAn
 	page := uint64(t.batch.Limit(records.ShortPage))
 	older := replica.LogRange{From: known.From - min(page, known.From-all.From), To: known.From}
 	newer := replica.LogRange{From: known.To, To: min(known.To+page, all.To)}
-	add := func(e keylog.Entry) {
+	add := func(_ uint64, e keylog.Entry) {
 		if e.Class == m.Class {
 			answer.Entries = append(answer.Entries, replica.Entry{Leaf: t.Leaf(e.Key), Key: e.Key})
 		}

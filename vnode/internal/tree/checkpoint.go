@@ -112,8 +112,8 @@ func (t *Trees) replayLog(tr *sums) error {
 	if t.checkpoint < log.From {
 		return nil
 	}
-	return t.log.Read(replica.LogRange{From: t.checkpoint, To: log.To}, func(e keylog.Entry) {
+	return t.log.Read(replica.LogRange{From: t.checkpoint, To: log.To}, func(number uint64, e keylog.Entry) {
 		leaf, hash := t.leafOf(e.Key)
-		tr.ofClass(e.Class)[leaf] ^= e.Delta ^ hash
+		tr.ofClass(e.Class)[leaf] ^= e.Delta ^ entryHash(hash, number)
 	})
 }

@@ -201,6 +201,19 @@ func (t *Trees) entryOfUnknown(r *scanned) (class int, e Entry, err error) {
 	return 0, Entry{}, nil
 }
 
+// ClassOf returns the class of the tree that a stored key belongs to, even if its bucket type is unknown. It returns 0 for none.
+func (t *Trees) ClassOf(k replica.Key) (int, error) {
+	if bucketType, isKnown := t.view.Types[k.Type]; isKnown {
+		return bucketType.Class, nil
+	}
+	encoded, _, err := t.batch.Lookup(records.DataKey(t.batch.ID, k))
+	if err != nil {
+		return 0, err
+	}
+	class, _, err := t.entryOfUnknown(&scanned{key: k, encoded: encoded})
+	return class, err
+}
+
 // damagedEntry returns the tree entry for a corrupt record. Its digest matches no other owner's, so every exchange finds a
 // difference at that key until the record is restored.
 func damagedEntry(record []byte) Entry { return Live(xxhash.Sum64(record)) }

@@ -1,6 +1,7 @@
 package tree_test
 
 import (
+	"encoding/hex"
 	"errors"
 	"strings"
 	"testing"
@@ -137,4 +138,19 @@ func TestMakeDenseWritesAllEntries(t *testing.T) {
 	o.crash()
 	o.Equal("sparse", o.trees.IsSparse(), false)
 	o.Equal("roots", o.roots(), newOwner(t, false, "abcdefg").roots())
+}
+
+// Stores have these records, so they must never change.
+func TestGoldenRecordsOfTheKeyLog(t *testing.T) {
+	o := newOwner(t, true, "ab")
+	o.trees.SaveCursor(replica.ScanCursor{Class: class, After: parttest.Key("a")})
+	for name, want := range map[string]string{
+		"k.":         "010000000000000000000000000000000085097fb6030301740162618dd92cb631bfbb080262aaa0034b2b1e8ec2",
+		"checkpoint": "010000000000000001bdb03de8",
+		"cursor":     "010364000000017400016200016100016b76e7ee",
+	} {
+		record, err := o.Batch.Get(storage.AppendPartitionMetaKey(nil, uint32(o.Batch.ID), name))
+		o.Must(err)
+		o.Equal(name, hex.EncodeToString(record), want)
+	}
 }
