@@ -145,9 +145,10 @@ manifests: ## render deploy/kubernetes from the chart; needs helm
 
 test: ## unit tests, five simulated runs, and one cluster of real processes; or the tests of PKG
 ifeq ($(PKG),./...)
-	@$(TEST) -short $(PARALLEL) $(UNIT)
-	$(TEST) -run '^TestAllocations' ./internal/member
-	$(TEST) -tags clockshift ./internal/base/clock
+	@failed=0; \
+	$(TEST) -short $(PARALLEL) $(UNIT) || failed=1; \
+	$(TEST) -run '^TestAllocations' ./internal/member || failed=1; \
+	$(TEST) -tags clockshift ./internal/base/clock && exit $$failed
 else
 	$(TEST) -short $(PARALLEL) $(PKG)
 endif
