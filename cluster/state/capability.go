@@ -23,6 +23,9 @@ const capabilityWire7 Capability = "wire-7"
 // capabilityWire8 is like capabilityWire7, for version 8.
 const capabilityWire8 Capability = "wire-8"
 
+// capabilityWire9 is like capabilityWire7, for version 9. A longer name would take room that is promised to services.
+const capabilityWire9 Capability = "w9"
+
 // CapabilitySparseTrees says that a member can compare hash trees that leave out entries (vnode.Installed.SparseTrees).
 const CapabilitySparseTrees = capabilityWire7
 
@@ -57,6 +60,9 @@ func CapabilitiesOf(wireVersion uint32) Capabilities {
 	}
 	if wireVersion >= 8 {
 		all = all.With(capabilityWire8)
+	}
+	if wireVersion >= 9 {
+		all = all.With(capabilityWire9)
 	}
 	return all
 }

@@ -34,6 +34,8 @@ func (s *State) CheckFitsBucketTypes(m Member) error {
 			"bucket type %q has or had a change feed, and member %s runs a release without feeds: upgrade it"),
 		ifCluster(s.Settings.VersionFloor != 0, CapabilityVersionFloor,
 			"the cluster has a version_floor, and member %s runs a release without it: upgrade it"),
+		ifCluster(s.Settings.changesScrub(), CapabilityScrub,
+			"the cluster has set scrub_every, and member %s runs a release without it: upgrade it"),
 		ifCluster(s.Backups != Backups{} || s.Settings.changesBackups(), CapabilityBackups,
 			"the cluster has scheduled backups, or settings for them, and member %s runs a release without them: upgrade it"),
 		ifType(func(t replica.BucketType) bool { return t.Separator != "" }, CapabilityRanges,

@@ -69,6 +69,8 @@ type Settings struct {
 	BackupFullEvery time.Duration `json:"backup_full_every"`
 	// BackupKeep is how far back the backups have to reach. Older ones are removed. With 0, none is removed.
 	BackupKeep time.Duration `json:"backup_keep"`
+	// ScrubEvery is how often each member reads all that it stores, to find corruption. With 0, no scrub is scheduled.
+	ScrubEvery time.Duration `json:"scrub_every"`
 }
 
 // DefaultSettings returns the settings of a new cluster.
@@ -80,6 +82,7 @@ func DefaultSettings() Settings {
 		AntiEntropyEvery: time.Minute, TransferRate: 64 << 20, TransferConcurrency: 8, DiskReserveBytes: 512 << 20,
 		OnceWindow: 2 * time.Hour, OnceIDsMax: 1000, OnceRecordsMax: 1_000_000,
 		BackupEvery: time.Hour, BackupFullEvery: 24 * time.Hour, BackupKeep: 14 * 24 * time.Hour,
+		ScrubEvery: 7 * 24 * time.Hour,
 	}
 }
 
@@ -124,6 +127,8 @@ func (s Settings) Validate() error {
 		return replica.Invalid("disk_reserve_bytes", "is %d: use 0 or more", s.DiskReserveBytes)
 	case s.VersionFloor < 0 || s.VersionFloor > VersionFloorMax:
 		return replica.Invalid("version_floor", "is %d: use 0 to %d", s.VersionFloor, int64(VersionFloorMax))
+	case s.ScrubEvery != 0 && s.ScrubEvery < scrubEveryMin:
+		return replica.Invalid("scrub_every", "is %v: use 0 for never, or %v or more", s.ScrubEvery, scrubEveryMin)
 	case s.OnceWindow < onceWindowMin:
 		return replica.Invalid("once_window", "is %v: use %v or more", s.OnceWindow, onceWindowMin)
 	case s.AntiEntropyEvery != 0 && s.AntiEntropyEvery < antiEntropyEveryMin:
@@ -173,7 +178,7 @@ func (s Settings) CheckSizes(before Settings) error {
 }
 
 // MarshalJSON leaves out the three settings of exactly-once delivery if they all have their defaults, and likewise those of
-// backups. Releases without these settings can then read the rest.
+// backups and of scrubs. Releases without these settings can then read the rest.
 func (s Settings) MarshalJSON() ([]byte, error) {
 	type plain Settings
 	out := struct {
@@ -185,12 +190,16 @@ func (s Settings) MarshalJSON() ([]byte, error) {
 		BackupEvery     *time.Duration `json:"backup_every,omitempty"`
 		BackupFullEvery *time.Duration `json:"backup_full_every,omitempty"`
 		BackupKeep      *time.Duration `json:"backup_keep,omitempty"`
+		ScrubEvery      *time.Duration `json:"scrub_every,omitempty"`
 	}{plain: plain(s)}
 	if d := DefaultSettings(); s.OnceWindow != d.OnceWindow || s.OnceIDsMax != d.OnceIDsMax || s.OnceRecordsMax != d.OnceRecordsMax {
 		out.OnceWindow, out.OnceIDsMax, out.OnceRecordsMax = &s.OnceWindow, &s.OnceIDsMax, &s.OnceRecordsMax
 	}
 	if s.changesBackups() {
 		out.BackupEvery, out.BackupFullEvery, out.BackupKeep = &s.BackupEvery, &s.BackupFullEvery, &s.BackupKeep
+	}
+	if s.changesScrub() {
+		out.ScrubEvery = &s.ScrubEvery
 	}
 	return json.Marshal(out)
 }
@@ -213,7 +222,7 @@ func (s *State) updateSettings(were *Settings, to Settings) error {
 	if err := to.Validate(); err != nil {
 		return err
 	}
-	if err := cmp.Or(s.CheckVersionFloor(to), s.CheckBackupSettings(to)); err != nil {
+	if err := cmp.Or(s.CheckVersionFloor(to), s.CheckBackupSettings(to), s.CheckScrubSetting(to)); err != nil {
 		return err
 	}
 	if were != nil && *were != s.Settings {

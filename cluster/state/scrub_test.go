@@ -1,0 +1,29 @@
+package state
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ringd/ringd/ring"
+)
+
+// A member of an earlier release never meets scrub_every in the log.
+func TestScrubEveryNeedsAllMembers(t *testing.T) {
+	for _, wire := range []uint32{8, 9} {
+		for every, isDefault := range map[time.Duration]bool{0: false, time.Hour: false, 7 * 24 * time.Hour: true} {
+			s, m := firstState(t), Member{Name: "m", Capabilities: CapabilitiesOf(wire)}
+			s.Members = map[ring.MemberID]Member{memberID(1): m}
+			s.Settings.ScrubEvery = every
+			for _, err := range []error{s.updateSettings(nil, s.Settings), s.CheckFitsBucketTypes(m)} {
+				if (err == nil) != (isDefault || wire == 9) {
+					t.Errorf("%v with version %d: %v", every, wire, err)
+				}
+			}
+			if encoded, err := json.Marshal(s.Settings); err != nil || strings.Contains(string(encoded), "scrub") == isDefault {
+				t.Errorf("%s: %v", encoded, err)
+			}
+		}
+	}
+}
