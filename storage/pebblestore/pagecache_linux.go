@@ -1,0 +1,13 @@
+package pebblestore
+
+import (
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"golang.org/x/sys/unix"
+)
+
+// evictFromPageCache makes the next reads of a synced file go to the disk.
+func evictFromPageCache(f vfs.File) {
+	if fd := f.Fd(); fd != vfs.InvalidFd {
+		_ = unix.Fadvise(int(fd), 0, 0, unix.FADV_DONTNEED) // if the file system refuses, the cached pages are checked
+	}
+}

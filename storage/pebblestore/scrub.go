@@ -1,0 +1,199 @@
+package pebblestore
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/sstable"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/ringd/ringd/internal/base/gate"
+	"github.com/ringd/ringd/storage"
+)
+
+// scrubFile has what Scrubber.Save was last called with.
+const scrubFile = "scrub.json"
+
+// Scrubber checks the blocks of a store's tables. It opens their files itself, because Pebble's block cache would hide
+// corruption on the disk.
+type Scrubber struct {
+	db      *pebble.DB
+	gate    *gate.Gate
+	dir     string
+	options *pebble.Options
+}
+
+func newScrubber(s *Store, dir string, o *pebble.Options) *Scrubber {
+	o = o.Clone()
+	o.EnsureDefaults()
+	return &Scrubber{db: s.db, gate: s.gate, dir: dir, options: o}
+}
+
+// Scrubber returns the store's scrubber.
+func (s *Store) Scrubber() *Scrubber { return s.scrubber }
+
+// TableFile is the file of a table. Later files have higher numbers.
+type TableFile struct {
+	Number uint64
+	// Bytes is the size of the parts that are in use.
+	Bytes int64
+	// parts is the whole table, or the virtual tables that are left of it after key ranges were removed.
+	parts []pebble.SSTableInfo
+}
+
+// Files returns the files of all tables, in the order of their numbers.
+func (s *Scrubber) Files() ([]TableFile, error) {
+	if !s.gate.Enter() {
+		return nil, storage.ErrClosed
+	}
+	defer s.gate.Leave()
+	levels, err := s.db.SSTables()
+	if err != nil {
+		return nil, readError("listing tables", err)
+	}
+	files := make(map[uint64]TableFile)
+	for _, level := range levels {
+		for _, t := range level {
+			f := files[uint64(t.BackingSSTNum)]
+			f.Number = uint64(t.BackingSSTNum)
+			f.Bytes += int64(t.Size)
+			f.parts = append(f.parts, t)
+			files[f.Number] = f
+		}
+	}
+	return slices.SortedFunc(maps.Values(files), func(a, b TableFile) int { return cmp.Compare(a.Number, b.Number) }), nil
+}
+
+// Check reads a file from the disk. It calls pace before each read, and ends if that returns an error.
+//
+// If the file is corrupt or missing, Check calls found, and then treats the table as if a read had met the corruption. That
+// may end the process (see Options.Fatal). An error says that the file could not be checked.
+func (s *Scrubber) Check(ctx context.Context, f TableFile, pace func(bytes int) error, found func()) error {
+	if !s.gate.Enter() {
+		return storage.ErrClosed
+	}
+	defer s.gate.Leave()
+	path := s.options.FS.PathJoin(s.dir, fmt.Sprintf("%06d.sst", f.Number))
+	part, failure := s.read(ctx, path, f.parts, pace)
+	if !pebble.IsCorruptionError(failure) && !errors.Is(failure, os.ErrNotExist) {
+		return failure
+	}
+	levels, err := s.db.SSTables()
+	if err != nil {
+		return readError("listing tables", err)
+	}
+	isPart := func(t pebble.SSTableInfo) bool { return t.FileNum == part.FileNum }
+	if !slices.ContainsFunc(slices.Concat(levels...), isPart) {
+		return nil // a compaction has replaced the table
+	}
+	found()
+	keys := keysOf(part)
+	s.options.EventListener.DataCorruption(pebble.DataCorruptionInfo{Path: path, Bounds: keys.UserKeyBounds(), Details: failure})
+	return nil
+}
+
+// read checks the blocks of a file. With an error, it returns the first part that the error affects.
+func (s *Scrubber) read(ctx context.Context, path string, parts []pebble.SSTableInfo, pace func(int) error) (pebble.SSTableInfo, error) {
+	file, err := s.options.FS.Open(path)
+	if err != nil {
+		return parts[0], err
+	}
+	evictFromPageCache(file)
+	readable, err := sstable.NewSimpleReadable(pacedFile{file, pace})
+	if err != nil {
+		return parts[0], errors.Join(err, file.Close())
+	}
+	r, err := sstable.NewReader(ctx, readable, s.options.MakeReaderOptions())
+	if err != nil {
+		_ = file.Close() // it was only read
+		return parts[0], err
+	}
+	defer r.Close()
+	if !parts[0].Virtual {
+		return parts[0], r.ValidateBlockChecksums()
+	}
+	// The file may still have a corrupt block whose key range was removed. So only the blocks in use count.
+	for _, part := range parts {
+		if err := readVirtual(ctx, r, part); err != nil {
+			return part, err
+		}
+	}
+	return parts[0], nil
+}
+
+// readVirtual reads the blocks that a virtual table uses.
+func readVirtual(ctx context.Context, r *sstable.Reader, t pebble.SSTableInfo) error {
+	deletions, err := r.NewRawRangeDelIter(ctx, sstable.NoFragmentTransforms, sstable.NoReadEnv)
+	if err != nil {
+		return err
+	}
+	if deletions != nil {
+		deletions.Close()
+	}
+	keys := keysOf(t)
+	it, err := r.NewIter(sstable.NoTransforms, keys.Start, keys.End, sstable.AssertNoBlobHandles)
+	if err != nil {
+		return err
+	}
+	it.SeekPrefixGE(keys.Start, keys.Start, 0) // reads the Bloom filter
+	if it.Error() == nil {
+		kv := it.SeekGE(keys.Start, 0)
+		for kv != nil && !bytes.Equal(kv.K.UserKey, t.Largest.UserKey) { // a step beyond the last key may read another block
+			kv = it.Next()
+		}
+	}
+	return cmp.Or(it.Error(), it.Close())
+}
+
+func keysOf(t pebble.SSTableInfo) pebble.KeyRange {
+	if t.Largest.IsExclusiveSentinel() {
+		return pebble.KeyRange{Start: t.Smallest.UserKey, End: t.Largest.UserKey}
+	}
+	return pebble.KeyRange{Start: t.Smallest.UserKey, End: storage.Successor(t.Largest.UserKey)}
+}
+
+// pacedFile is a file that calls pace before each read.
+type pacedFile struct {
+	vfs.File
+	pace func(bytes int) error
+}
+
+func (f pacedFile) ReadAt(p []byte, offset int64) (int, error) {
+	if err := f.pace(len(p)); err != nil {
+		return 0, err
+	}
+	return f.File.ReadAt(p, offset)
+}
+
+// Save stores the caller's record of its scrubs beside the tables. After a power failure, Load may return an earlier one.
+func (s *Scrubber) Save(record []byte) error {
+	fs := s.options.FS
+	path := fs.PathJoin(s.dir, scrubFile)
+	f, err := fs.Create(path+".new", vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(record)
+	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	return fs.Rename(path+".new", path)
+}
+
+// Load returns what Save has stored.
+func (s *Scrubber) Load() ([]byte, error) {
+	f, err := s.options.FS.Open(s.options.FS.PathJoin(s.dir, scrubFile))
+	if err != nil {
+		return nil, err
+	}
+	record, err := io.ReadAll(f)
+	return record, errors.Join(err, f.Close())
+}
