@@ -59,7 +59,12 @@ func TestReadmeOnOneMachine(t *testing.T) {
 		t.Fatal(err)
 	}
 	commands := strings.ReplaceAll(readmeExample(t, "Store a value"), "127.0.0.1:7602", first.HTTP)
-	o.expect(0, withAddr(addr, commands), "3 replicas", "milk")
+	// Each command runs by itself, so that the output of one can't pass for that of another.
+	var printed string
+	for command := range strings.Lines(commands) {
+		printed += o.follow(withAddr(addr, command))
+	}
+	mustSay(t, printed, "3 replicas", "milk")
 
 	code := strings.ReplaceAll(readmeExample(t, "Call it from Go"), "127.0.0.1:7600", addr)
 	code = regexp.MustCompile(`err :?= .*`).ReplaceAllString(code, "$0\nif err != nil { panic(err) }")

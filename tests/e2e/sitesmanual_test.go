@@ -73,14 +73,14 @@ func (o *operator) await(script, text string) {
 	})
 }
 
-// follow runs a block of the manual, and checks its comments that say "prints".
-func (o *operator) follow(block string) {
+// follow runs a block of the manual, and checks its comments that say "prints". It returns the output.
+func (o *operator) follow(block string) string {
 	o.Helper()
 	var texts []string
 	for _, comment := range regexp.MustCompile(`# prints: (.*)`).FindAllStringSubmatch(block, -1) {
 		texts = append(texts, comment[1])
 	}
-	o.expect(0, block, texts...)
+	return o.expect(0, block, texts...)
 }
 
 // found starts a secured cluster of one member with a CA of its own, and saves it under a name. NAME.crt gets the CA, and
