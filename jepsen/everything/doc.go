@@ -9,7 +9,8 @@
 //
 // The subtests "upgrade under load" are in no table. They upgrade a cluster of an earlier release while a client reads and
 // writes all the time, and demand that no request fails. The subtests "upgrade of sites" upgrade two linked sites one by one,
-// and demand that writes go on travelling both ways.
+// and demand that writes go on travelling both ways. In "rebuilds during an upgrade", a member of each release gets all its
+// data from members of the other.
 //
 // TestEverything upgrades from the last release. TestOlderReleases, which needs the build tag nightly, does so from the others.
 // The operations with an earlier release build it from the git history, and are skipped in a clone without that history.

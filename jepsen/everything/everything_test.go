@@ -40,6 +40,9 @@ func testUpgrades(t *testing.T, programs programs, from string) {
 	run("upgrade of sites, the dialling one first", func(t *testing.T) { upgradeSites(t, programs, from, true) })
 	run("upgrade of sites, the dialled one first", func(t *testing.T) { upgradeSites(t, programs, from, false) })
 	run("Redis transactions of two releases", func(t *testing.T) { killDuringMultis(t, programs, from) })
+	if !released.Before(from, released.Transactions) {
+		run("rebuilds during an upgrade", func(t *testing.T) { rebuildDuringUpgrade(t, programs, from) })
+	}
 }
 
 // testOperations begins a subtest for each operation, and logs the table of their results at the end.
