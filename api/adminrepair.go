@@ -127,13 +127,19 @@ func (s *Admin) Transfers(context.Context, *ringdv1.TransfersRequest) (*ringdv1.
 	for _, r := range t.Running {
 		out.Transfers = append(out.Transfers, transferTo(agreed, r))
 	}
+	for _, b := range t.Backlogs {
+		out.Backlogs = append(out.Backlogs, &ringdv1.TransfersResponse_Backlog{Member: nameOf(agreed, b.Member), Partition: uint32(b.Partition), Changes: b.Changes})
+	}
+	for _, p := range t.Rebuilding {
+		out.Rebuilding = append(out.Rebuilding, uint32(p))
+	}
 	return out, nil
 }
 
 func transferTo(agreed *state.State, t Transfer) *ringdv1.Transfer {
 	out := &ringdv1.Transfer{
 		Kind: t.Kind, Partition: uint32(t.Partition), Slot: uint32(t.Slot), From: nameOf(agreed, t.From), To: nameOf(agreed, t.To),
-		ItemsDone: uint64(t.Done), ItemsTotal: uint64(t.Total), BytesDone: uint64(t.Bytes), Seconds: t.Elapsed.Seconds(),
+		ItemsDone: uint64(t.Done), ItemsTotal: uint64(t.Total), ItemsLeft: uint64(max(0, t.Left)), BytesDone: uint64(t.Bytes), Seconds: t.Elapsed.Seconds(),
 	}
 	if t.Elapsed > 0 {
 		out.BytesPerSecond = float64(t.Bytes) / t.Elapsed.Seconds()
@@ -249,6 +255,7 @@ func (s *Admin) CheckTrees(r *ringdv1.CheckTreesRequest, stream ringdv1.Admin_Ch
 		last = &ringdv1.CheckTreesProgress{
 			PartitionsTotal: uint64(p.PartitionsTotal), PartitionsDone: uint64(p.PartitionsDone),
 			KeysChecked: uint64(p.KeysChecked), EntriesWrong: uint64(p.EntriesWrong), SumsWrong: uint64(p.SumsWrong), Failed: p.Failed,
+			KeysCorrupt: uint64(p.KeysCorrupt),
 		}
 		for _, k := range p.Wrong[:min(len(p.Wrong), wrongKeysMax-named)] {
 			last.Wrong = append(last.Wrong, keyTo(k))
@@ -258,7 +265,7 @@ func (s *Admin) CheckTrees(r *ringdv1.CheckTreesRequest, stream ringdv1.Admin_Ch
 	})
 	end := &ringdv1.CheckTreesProgress{
 		PartitionsTotal: last.PartitionsTotal, PartitionsDone: last.PartitionsDone, KeysChecked: last.KeysChecked,
-		EntriesWrong: last.EntriesWrong, SumsWrong: last.SumsWrong, Done: true,
+		EntriesWrong: last.EntriesWrong, SumsWrong: last.SumsWrong, KeysCorrupt: last.KeysCorrupt, Done: true,
 	}
 	return out.end(end, err)
 }

@@ -38,6 +38,16 @@ type Transfers struct {
 	Hints       HintTotals
 	AntiEntropy AntiEntropyTotals
 	Reaping     ReapTotals
+	Backlogs    []Backlog
+	// Rebuilding has the partitions of which the member lacks data that it gets from the other owners.
+	Rebuilding []ring.PartitionID
+}
+
+// Backlog says about how many changes of a partition another owner has missed.
+type Backlog struct {
+	Member    ring.MemberID
+	Partition ring.PartitionID
+	Changes   uint64
 }
 
 // Transfer is a transfer or a comparison that is under way.
@@ -51,6 +61,8 @@ type Transfer struct {
 	Done, Total int
 	Bytes       int64
 	Elapsed     time.Duration // since it began
+	// Left estimates how many objects are still to be sent. It is 0 if there is no estimate.
+	Left int
 }
 
 // HintTotals counts the hints that a member took for others. Kept and KeptBytes are how many it has now.
@@ -124,6 +136,8 @@ type TreeProgress struct {
 	Wrong []replica.Key
 	// Failed says which partitions could not be checked, and why.
 	Failed []string
+	// KeysCorrupt counts keys with a corrupt record, or a corrupt or missing large value.
+	KeysCorrupt int
 }
 
 // Disk is the state of the disk with a member's data directory.

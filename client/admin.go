@@ -44,13 +44,18 @@ func (c *Client) Monitor() ringdv1.MonitorClient {
 // Conn returns a connection for any service of package ringdv1. Its calls behave like those of [Client.Admin].
 func (c *Client) Conn() grpc.ClientConnInterface { return failover{c: c} }
 
+// ConnOf is like [Client.Conn], but its calls go to one member, as those of [Client.AdminOf] do.
+func (c *Client) ConnOf(memberID string) grpc.ClientConnInterface {
+	return failover{c: c, only: memberID}
+}
+
 // adminReads are the methods that change nothing.
 var adminReads = []string{
 	ringdv1.Admin_Status_FullMethodName, ringdv1.Admin_Ring_FullMethodName,
 	ringdv1.Admin_Members_FullMethodName, ringdv1.Admin_Plan_FullMethodName,
 	ringdv1.Admin_ListBucketTypes_FullMethodName, ringdv1.Admin_DescribeBucketType_FullMethodName,
 	ringdv1.Admin_Inspect_FullMethodName, ringdv1.Admin_GetSettings_FullMethodName,
-	ringdv1.Admin_Transfers_FullMethodName,
+	ringdv1.Admin_Transfers_FullMethodName, ringdv1.Scrubs_DescribeScrub_FullMethodName,
 	ringdv1.Accounts_WhoAmI_FullMethodName, ringdv1.Accounts_ExportAccounts_FullMethodName,
 	ringdv1.Accounts_ListUsers_FullMethodName, ringdv1.Accounts_DescribeUser_FullMethodName,
 	ringdv1.Accounts_ListRoles_FullMethodName, ringdv1.Accounts_DescribeRole_FullMethodName,

@@ -12,7 +12,7 @@ import (
 // Verify compares the data of all owners of a partition, and of all members that hold copies of it. It reads the head
 // of every object, not the hash trees, and changes nothing. Two vnodes agree on a key if neither has something that the
 // other lacks (see Compare). Keys that differ are compared again after a pause, because a client may just have written
-// them.
+// them. A key with a corrupt record or large value counts as a difference at once.
 type Verify struct {
 	config   VerifyConfig
 	calls    calls
@@ -24,6 +24,7 @@ type Verify struct {
 	heads    []replica.HeadsAnswer // the heads of the keys in again, in the order of owners
 	lookAt   time.Time             // when the keys in again are read
 	waiting  int                   // answers that have not come yet
+	unpaid   int                   // bytes that the members have read, and that were not taken from the throttle yet
 	report   VerifyReport
 	finished bool
 	err      *replica.Error
@@ -44,6 +45,8 @@ type VerifyConfig struct {
 	SecondLook time.Duration
 	// DifferencesMax is how many differences are listed at most. All of them are counted.
 	DifferencesMax int
+	// Throttle, if not nil, is charged with what the members read on average.
+	Throttle Throttle
 }
 
 // VerifyReport is what a Verify has found: how many keys it compared, and how many of them differ.
@@ -117,6 +120,13 @@ func (v *Verify) Step(now time.Time, e replica.Event) Effects {
 // has finished, or waits for answers or for the end of the pause.
 func (v *Verify) advance(now time.Time, fx *Effects) bool {
 	switch {
+	case v.unpaid > 0 && v.config.Throttle != nil:
+		if wait := v.config.Throttle.Take(now, v.unpaid/len(v.owners)); wait > 0 {
+			fx.Tick = now.Add(wait)
+			return false
+		}
+		v.unpaid = 0
+		return true
 	case len(v.again) > 0:
 		if now.Before(v.lookAt) {
 			fx.Tick = v.lookAt
@@ -176,7 +186,12 @@ func (v *Verify) scan(o *scanned, slot int, fx *Effects) {
 			o.started, o.last = true, a.Keys[len(a.Keys)-1]
 		}
 		for i := range a.Keys {
-			v.progress.Read += headBytes(a.Keys[i], a.Heads[i])
+			size := headBytes(a.Keys[i], a.Heads[i])
+			v.progress.Read += size
+			v.unpaid += int(size)
+			for _, s := range a.Heads[i].Object.Siblings {
+				v.unpaid += s.ValueSize
+			}
 		}
 		return true
 	})
@@ -206,7 +221,10 @@ func (v *Verify) mergeNext() {
 	}
 	v.report.Keys++
 	v.progress.Done++
-	if !v.agree(copies[:v.holders(class)], class) {
+	copies = copies[:v.holders(class)]
+	if slices.ContainsFunc(copies, func(c Copy) bool { return c.Bad }) {
+		v.addDifference(least, copies) // a second look would not read the large values
+	} else if !v.agree(copies, class) {
 		v.doubtful = append(v.doubtful, least)
 	}
 }
@@ -266,14 +284,17 @@ func (v *Verify) judge() {
 			head := v.heads[i].Heads[j]
 			copies[i] = Copy{Owner: v.owners[i].id, Side: sideOf(v.heads[i], j), Bad: head.Bad}
 		}
-		if v.agree(copies, class) {
-			continue
-		}
-		v.report.Differ++
-		v.progress.Differed++
-		if len(v.report.Differences) < v.config.DifferencesMax {
-			v.report.Differences = append(v.report.Differences, Difference{Key: k, Copies: copies})
+		if !v.agree(copies, class) {
+			v.addDifference(k, copies)
 		}
 	}
 	v.again, v.heads = nil, nil
+}
+
+func (v *Verify) addDifference(k replica.Key, copies []Copy) {
+	v.report.Differ++
+	v.progress.Differed++
+	if len(v.report.Differences) < v.config.DifferencesMax {
+		v.report.Differences = append(v.report.Differences, Difference{Key: k, Copies: copies})
+	}
 }

@@ -83,3 +83,27 @@ func TestVerifyAcceptsTombstonesThatAllHaveSeen(t *testing.T) {
 	x, err := c.exchange("B", "C")
 	wantSame(t, "the error of an exchange, and the keys that it counts as different", []any{err, x.Progress().Differed}, "[<nil> 0]")
 }
+
+// slowly is a throttle that allows 1,000 bytes a second.
+type slowly struct{ next time.Time }
+
+func (s *slowly) Take(now time.Time, bytes int) time.Duration {
+	if now.Before(s.next) {
+		return s.next.Sub(now)
+	}
+	s.next = now.Add(time.Duration(bytes) * time.Millisecond)
+	return 0
+}
+
+func TestVerifyDrawsFromTheThrottle(t *testing.T) {
+	c := tinyPages(t)
+	for i := range 20 {
+		c.write("A", replica.Write{Key: key(fmt.Sprint(i)), Value: make([]byte, 5000)}, "B", "C")
+	}
+	config, began := c.verifyConfig(), c.now
+	config.Throttle = new(slowly)
+	c.wantVerified(config, 20, 0)
+	if took := c.now.Sub(began); took < time.Minute {
+		t.Errorf("100 kB were read in %v", took)
+	}
+}

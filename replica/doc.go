@@ -103,6 +103,7 @@
 //
 //	Check replicas and indexes
 //	ScanHeads        member that verifies → owners, copies         ScanHeadsAnswer
+//	LastCompared     owner → its own vnode                         LastComparedAnswer
 //	CheckTree        owner → its own vnode                         CheckAnswer
 //	BuildIndexes     any member → its own vnode                    WorkAnswer
 //	CheckSums        owner → its own vnode                         CheckAnswer

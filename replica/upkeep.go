@@ -4,11 +4,12 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/ring"
 )
 
 // ScanHeads asks for the heads of all keys that at least Class slots hold. They come in the order in which they
 // are stored, beginning after a cursor. The vnode reads the data and not its hash trees, so that the answer can be
-// used to check the trees.
+// used to check the trees. A head is also Bad if a large value of its key is corrupt or missing.
 type ScanHeads struct {
 	Class   int
 	Started bool
@@ -26,11 +27,14 @@ type ScanHeadsAnswer struct {
 
 // The messages below go to vnodes of the same member only.
 
-// CheckTree compares the next Limit records after a cursor with the hash trees, and corrects the trees.
+// CheckTree compares the next Limit records after a cursor with the hash trees, and corrects the trees. It also reads their
+// large values, and reports corrupt keys so that they are restored.
 type CheckTree struct {
 	Started bool
 	After   Key
 	Limit   int
+	// SkipsEntries leaves out the entries of trees and indexes, which cost lookups and writes. The roots are still checked.
+	SkipsEntries bool
 }
 
 // CheckSums compares the hashes of a range of leaves with the entries of these leaves, and the entries with the
@@ -38,6 +42,8 @@ type CheckTree struct {
 type CheckSums struct {
 	Class int
 	Range LeafRange
+	// Limit, if above 0, ends the check with the leaf in which it reaches that many entries.
+	Limit int
 }
 
 // CheckAnswer answers CheckTree and CheckSums.
@@ -48,6 +54,21 @@ type CheckAnswer struct {
 	// Last and Done are for CheckTree: the cursor for the next request, and whether there are no more records.
 	Last Key
 	Done bool
+	// Corrupt is for CheckTree: how many keys have a corrupt record, or a corrupt or missing large value.
+	Corrupt int
+	// LeavesLeft is for CheckSums: how many leaves at the end of the range were not checked, because of its Limit.
+	LeavesLeft uint32
+	// Bytes is about how much the vnode has read.
+	Bytes int
+}
+
+// LastCompared asks when the vnode last completed an exchange with another owner, whichever of them began it.
+type LastCompared struct{ With ring.MemberID }
+
+// LastComparedAnswer answers LastCompared.
+type LastComparedAnswer struct {
+	// At is zero if the vnode remembers no exchange.
+	At time.Time
 }
 
 // Restore replaces a corrupt record by what the other owners have of its key. The vnode then empties its seen,
@@ -137,3 +158,6 @@ func (Expired) message()         {}
 func (ExpiredAnswer) message()   {}
 func (Reap) message()            {}
 func (ReapAnswer) message()      {}
+
+func (LastCompared) message()       {}
+func (LastComparedAnswer) message() {}

@@ -125,7 +125,7 @@ func (p *partition) heads(from ring.MemberID, m replica.Heads) error {
 	return nil
 }
 
-// scanHeads returns objects without their values, in the order of their keys.
+// scanHeads returns objects without their values, in the order of their keys. It reads the large values, to check them.
 func (p *partition) scanHeads(m replica.ScanHeads) error {
 	if err := p.ownership.checkComplete(); err != nil {
 		return err
@@ -133,6 +133,7 @@ func (p *partition) scanHeads(m replica.ScanHeads) error {
 	m.Limit = p.batch.Limit(m.Limit)
 	answer := replica.ScanHeadsAnswer{Seen: p.history.Seen(), Done: true}
 	size := 0
+	var readErr error
 	lower, upper := p.batch.After(m.Started, m.After)
 	if err := records.ScanObjects(p.batch.Scan, lower, upper, func(k replica.Key, encoded []byte) bool {
 		if p.view.Classes().Slots(p.view.Types[k.Type].Class) < m.Class {
@@ -143,12 +144,31 @@ func (p *partition) scanHeads(m replica.ScanHeads) error {
 			return false
 		}
 		s, err := p.batch.Decode(k, bytes.Clone(encoded))
+		if err == nil {
+			_, err = p.batch.WithValues(k, s.Object)
+			if err != nil && !records.IsCorrupt(err) {
+				readErr = err
+				return false
+			}
+		}
+		head := replica.Head{Bad: err != nil}
+		if !head.Bad {
+			head.Object = s.Object.Header()
+		}
 		answer.Keys = append(answer.Keys, k)
-		answer.Heads = append(answer.Heads, replica.Head{Object: s.Object.Header(), Bad: err != nil})
+		answer.Heads = append(answer.Heads, head)
 		size += len(encoded)
+		for _, sibling := range s.Object.Siblings {
+			if sibling.Apart {
+				size += sibling.ValueSize
+			}
+		}
 		return true
 	}); err != nil {
 		return err
+	}
+	if readErr != nil {
+		return readErr
 	}
 	p.answerAfterAll(answer)
 	return nil

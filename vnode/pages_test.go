@@ -81,7 +81,7 @@ func TestPagesOfIndexes(t *testing.T) {
 		after, last, done := testKey(fmt.Sprint(i)), testKey(fmt.Sprint(i+2)), i == 7
 		b.answers(replica.Entries{Class: 3, Leaves: leaves[e.Leaf:], Started: true, After: e.Key, Limit: 2}, replica.EntriesAnswer{Entries: all[i+1 : i+3], More: !done})
 		b.answers(replica.Reap{Started: true, After: after, Limit: 2}, replica.ReapAnswer{Kept: 2, Last: last, Done: done})
-		b.answers(replica.CheckTree{Started: true, After: after, Limit: 2}, replica.CheckAnswer{Checked: 2, Last: last, Done: done})
+		b.checks(replica.CheckTree{Started: true, After: after, Limit: 2}, replica.CheckAnswer{Checked: 2, Last: last, Done: done})
 	}
 	b.answers(replica.ScanHeads{Class: 4}, replica.ScanHeadsAnswer{Done: true})
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // CheckTree is an event: the machine checks the hash trees of this member's vnode of a partition against the
-// data, and corrects them.
+// data, and corrects them. The check reads as fast as the throttle allows.
 type CheckTree struct {
 	Partition ring.PartitionID
 	// Then is a callback that receives the report. An error says that not everything could be checked.
@@ -18,6 +18,7 @@ type TreeReport struct {
 	Records int           // records that were checked
 	Wrong   []replica.Key // keys whose entries in the trees were wrong
 	Sums    int           // sums in the trees that were wrong
+	Corrupt int           // keys whose records are corrupt, or whose large values are corrupt or missing
 }
 
 func (m *Machine) checkTree(c CheckTree) {
@@ -34,12 +35,15 @@ func (m *Machine) checkRecords(c CheckTree, question replica.CheckTree, report T
 		report.Records += a.Checked
 		report.Wrong = append(report.Wrong, a.Keys...)
 		report.Sums += a.Sums
-		if !a.Done {
+		report.Corrupt += a.Corrupt
+		m.charge(a.Bytes, func() {
+			if a.Done {
+				m.checkSums(c, 1, 0, report)
+				return
+			}
 			question.Started, question.After = true, a.Last
 			m.checkRecords(c, question, report)
-			return
-		}
-		m.checkSums(c, 1, 0, report)
+		})
 	})
 }
 
@@ -51,18 +55,21 @@ func (m *Machine) checkSums(c CheckTree, class int, from uint32, report TreeRepo
 		return
 	}
 	to := min(m.leaves(), from+uint32(m.config.Pages.Check))
-	askOwn(m, c.Partition, replica.CheckSums{Class: class, Range: replica.LeafRange{From: from, To: to}}, func(a replica.CheckAnswer, ok bool) {
+	question := replica.CheckSums{Class: class, Range: replica.LeafRange{From: from, To: to}, Limit: m.config.Pages.Check}
+	askOwn(m, c.Partition, question, func(a replica.CheckAnswer, ok bool) {
 		if !ok {
 			c.Then(report, errNotChecked(c.Partition))
 			return
 		}
 		report.Wrong = append(report.Wrong, a.Keys...)
 		report.Sums += a.Sums
-		if to < m.leaves() {
-			m.checkSums(c, class, to, report)
-		} else {
-			m.checkSums(c, class+1, 0, report)
-		}
+		m.charge(a.Bytes, func() {
+			if next := to - a.LeavesLeft; next < m.leaves() {
+				m.checkSums(c, class, next, report)
+			} else {
+				m.checkSums(c, class+1, 0, report)
+			}
+		})
 	})
 }
 

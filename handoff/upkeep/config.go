@@ -24,6 +24,8 @@ type Config struct {
 	Leaves uint32
 	Pace   Pace
 	Pages  Pages
+	// Scrub is the record of the last SaveScrub, or else the zero record. If it is nil, the member never scrubs.
+	Scrub *ScrubRecord
 }
 
 // Pace says how often the machine looks for each kind of work, and how soon it tries again.
@@ -44,6 +46,10 @@ type Pace struct {
 	Stuck time.Duration
 	// Restore is the pause before another attempt to restore a corrupt record.
 	Restore time.Duration
+	// Scrub is how often a scrub stores its cursor, and asks whether all owners are complete.
+	Scrub time.Duration
+	// Backlog is how often the changes are counted that an absent owner has missed.
+	Backlog time.Duration
 	// Reap is the longest time in which every partition is searched once for tombstones that can be removed.
 	Reap time.Duration
 	// Sweep is the average pause between two searches for expired values.
@@ -70,6 +76,7 @@ func DefaultConfig() Config {
 	return Config{
 		SecondLook: handoff.SecondLook,
 		Pace: Pace{
+			Scrub: 10 * time.Second, Backlog: 2 * time.Second,
 			Moves: time.Second, Former: time.Second, GiveBack: 30 * time.Second, Losses: 2 * time.Second,
 			Refill: 2 * time.Second, Stuck: 30 * time.Second, Restore: 5 * time.Second, Reap: time.Minute, Sweep: time.Minute,
 		},

@@ -4,6 +4,7 @@
 //   - It moves slots to other members, and rebuilds slots of members that are gone.
 //   - It compares partitions with their other owners, and delivers hints.
 //   - It restores corrupt records, and gets back data that a vnode has lost.
+//   - It scrubs: it reads all that the member stores, to find corruption.
 //   - It removes tombstones that every owner has seen, and deletes expired values.
 //   - It settles what transactions have left at keys that no request meets.
 //   - It drops data that the member no longer owns, and takes a leaving member out of the cluster.

@@ -131,6 +131,10 @@ func (h *harness) end(a Action) []Action {
 		return h.take(Done{ID: a.ID, Answer: h.answer(ask)})
 	}
 	h.did = append(h.did, a.Do)
+	if do, ok := a.Do.(ScrubTables); ok {
+		do.Record.Tables.IsDone = true
+		return h.take(Done{ID: a.ID, Scrub: do.Record})
+	}
 	if transfer, ok := a.Do.(Transfer); ok && h.runOps {
 		return h.take(Done{ID: a.ID, Err: h.run(transfer)})
 	}

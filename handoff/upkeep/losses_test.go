@@ -162,7 +162,7 @@ func TestCheckTreeCoversEverything(t *testing.T) {
 	want := []replica.Message{replica.CheckTree{Limit: 2}, replica.CheckTree{Limit: 2, Started: true, After: keyOf("1")}, replica.CheckTree{Limit: 2, Started: true, After: keyOf("2")}}
 	for class := 1; class <= 4; class++ {
 		for _, r := range []replica.LeafRange{{To: 2}, {From: 2, To: 4}, {From: 4, To: 5}} {
-			want = append(want, replica.CheckSums{Class: class, Range: r})
+			want = append(want, replica.CheckSums{Class: class, Range: r, Limit: 2})
 		}
 	}
 	for failAt := 1; failAt <= len(want)+1; failAt++ {

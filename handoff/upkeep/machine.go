@@ -40,6 +40,9 @@ type Machine struct {
 	clearing clearing
 	emptied  emptied
 	leaving  leaving
+
+	scrubbing scrubbing
+	backlogs  backlogs
 }
 
 // New returns the machine of a member whose process has just started. The first event has to be a Look.
@@ -56,10 +59,14 @@ func New(c Config) *Machine {
 	m.settling.watched = make(map[ring.PartitionID]replica.Key)
 	m.indexing.pending = make(map[ring.PartitionID]bool)
 	m.emptied.buckets = make(map[record]bool)
+	m.backlogs = backlogs{pairs: make(map[handoff.Pair]*backlog), up: make(map[ring.MemberID]bool)}
+	if c.Scrub != nil {
+		m.scrubbing.record = *c.Scrub
+	}
 	return m
 }
 
-// Event is what Step takes: a Look, a Done, a Noticed, a Compare or a CheckTree.
+// Event is what Step takes: a Look, a Done, a Noticed, a Compare, a CheckTree or a StartScrub.
 type Event interface{ event() }
 
 // Look makes the machine search for work that is due. The caller sends one soon after other events, and at least
@@ -83,6 +90,8 @@ type Done struct {
 	Answer replica.Message
 	// Err says why any other action has failed. It is nil if the action succeeded.
 	Err error
+	// Scrub is the result of a ScrubTables.
+	Scrub ScrubRecord
 }
 
 // Noticed passes on a notice of one of the member's vnodes.
@@ -97,7 +106,7 @@ func (CheckTree) event() {}
 // Action is what the caller of Step has to do. When it has ended, the caller sends a Done with the same ID.
 type Action struct {
 	ID uint64
-	// Do is an Ask, Transfer, GiveBack, Reclaim, ReclaimBucket, Delete, Settle, Confirm or Propose.
+	// Do is an Ask, Transfer, GiveBack, Reclaim, ReclaimBucket, Delete, Settle, Confirm, Propose, Pause, ScrubTables or SaveScrub.
 	Do any
 }
 
@@ -141,6 +150,8 @@ func (m *Machine) Step(now time.Time, e Event) []Action {
 		m.compare(e)
 	case CheckTree:
 		m.checkTree(e)
+	case StartScrub:
+		m.askForScrub(e)
 	}
 	return m.actions
 }
@@ -168,6 +179,8 @@ func (m *Machine) lookFor(l Look) {
 	m.startIndexing()
 	m.startClearing()
 	m.startReclaimingBuckets()
+	m.startScrub()
+	m.countBacklogs()
 	m.clearFormer()
 	m.leave()
 }

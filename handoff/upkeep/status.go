@@ -30,6 +30,7 @@ type Status struct {
 	// Corrupt is how many corrupt records are still to be restored. Former is how many partitions may have
 	// data that the member no longer owns.
 	Corrupt, Former int
+	Scrub           ScrubStatus
 }
 
 // Totals counts what has happened since the process started.
@@ -47,6 +48,7 @@ func (m *Machine) Totals() Totals {
 func (m *Machine) Status(now time.Time) Status {
 	s := Status{
 		OldestCompare: m.compares.schedule.Oldest(now), Corrupt: len(m.damage.records), Former: len(m.former.suspects),
+		Scrub: m.scrubStatus(now),
 	}
 	for p, a := range m.hints.counted {
 		before := s.Hints

@@ -195,10 +195,14 @@ func (m *Member) newCoordinator(vnodes *executor.Pool) *coordinator.Coordinator 
 }
 
 func (m *Member) newKeeper(store keeper.Storage) *keeper.Keeper {
-	return keeper.New(keeper.Config{
+	c := keeper.Config{
 		Node: m.node, Coordinator: m.coord, Storage: store, Look: m.newLook, SweepEvery: m.config.SweepEvery, Redis: m.redisKeys.store,
 		Metrics: m.metrics, Logger: m.config.Logger,
-	})
+	}
+	if m.data != nil {
+		c.Scrubber = m.data.Engine().Scrubber()
+	}
+	return keeper.New(c)
 }
 
 // newLook returns what the member knows at present about the cluster, its own load and the time.

@@ -28,6 +28,7 @@ type scenario struct {
 var scenarios = []scenario{
 	{"unwritable_log", unwritableLog, []string{"log_behind"}},
 	{"failing_comparisons", failingComparisons, []string{"repair_behind"}},
+	{"waiting_scrub", waitingScrub, []string{"scrub_failing"}},
 	{"unfinished_upgrade", unfinishedUpgrade, []string{"mixed_versions"}},
 	{"slow_disk", slowDisk, []string{"disk_slow", "requests_slow", "queue_saturated"}},
 	{"unreadable_disk", unreadableDisk, []string{"disk_failing"}},

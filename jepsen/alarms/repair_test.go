@@ -122,3 +122,20 @@ func deadNewOwner(t *trial) {
 		restarts: true,
 	})
 }
+
+func waitingScrub(t *trial) {
+	t.start(3)
+	t.set("scrub_every", "5s")
+	m := t.Members[2]
+	t.show(problem{
+		what:  "scrubs wait for an owner that was killed",
+		cause: func() { m.Kill() },
+		mend:  func() { m.Start() },
+		raises: []alarm{
+			{"scrub_failing", "m0", "it has completed no scrub .* m2 can't be reached"},
+			{"member_unreachable", "m2", "there is no connection"},
+		},
+		mayRaise: []string{"scrub_failing"},
+		restarts: true,
+	})
+}

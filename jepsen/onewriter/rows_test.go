@@ -25,7 +25,7 @@ var withoutRow = map[string][]string{
 	"they neither change nor read keys": {
 		"Accounts", "Backups", "GossipKeys", "Monitor", "Groups", "Feeds/DeleteGroup", "Indexes/IndexProgress",
 		"Admin/Status", "Admin/Ring", "Admin/Members", "Admin/Abort", "Admin/Cancel", "Admin/RemoveMember", "Admin/Transfers",
-		"Admin/ListBucketTypes", "Admin/DescribeBucketType", "Admin/GetSettings", "Admin/CheckTrees", "Admin/Inspect",
+		"Admin/ListBucketTypes", "Admin/DescribeBucketType", "Admin/GetSettings", "Admin/CheckTrees", "Admin/Inspect", "Scrubs",
 		"GET /index-progress", "GET /status", "GET /openapi.json",
 		"GET /types", "GET /types/{type}", "GET /alarms", "GET /whoami",
 		"Polls/LeaveGroup", "POST /groups/{group}/leave", "POST /buckets/{bucket}/groups/{group}/leave",

@@ -28,7 +28,7 @@ const (
 	// NOTHING says that the owner has no record of the key.
 	Difference_Copy_NOTHING Difference_Copy_State = 1
 	Difference_Copy_OBJECT  Difference_Copy_State = 2
-	// CORRUPT says that the record has a wrong checksum.
+	// CORRUPT says that the record has a wrong checksum, or that a large value is corrupt or missing.
 	Difference_Copy_CORRUPT Difference_Copy_State = 3
 )
 
@@ -285,10 +285,13 @@ type TransfersResponse struct {
 	// member_id is the member that was asked. All other fields are about this member.
 	MemberId string `protobuf:"bytes,1,opt,name=member_id,json=memberId,proto3" json:"member_id,omitempty"`
 	// transfers are those that the member has begun and that are under way.
-	Transfers     []*Transfer                    `protobuf:"bytes,2,rep,name=transfers,proto3" json:"transfers,omitempty"`
-	Hints         *TransfersResponse_Hints       `protobuf:"bytes,3,opt,name=hints,proto3" json:"hints,omitempty"`
-	AntiEntropy   *TransfersResponse_AntiEntropy `protobuf:"bytes,4,opt,name=anti_entropy,json=antiEntropy,proto3" json:"anti_entropy,omitempty"`
-	Reaping       *TransfersResponse_Reaping     `protobuf:"bytes,5,opt,name=reaping,proto3" json:"reaping,omitempty"`
+	Transfers   []*Transfer                    `protobuf:"bytes,2,rep,name=transfers,proto3" json:"transfers,omitempty"`
+	Hints       *TransfersResponse_Hints       `protobuf:"bytes,3,opt,name=hints,proto3" json:"hints,omitempty"`
+	AntiEntropy *TransfersResponse_AntiEntropy `protobuf:"bytes,4,opt,name=anti_entropy,json=antiEntropy,proto3" json:"anti_entropy,omitempty"`
+	Reaping     *TransfersResponse_Reaping     `protobuf:"bytes,5,opt,name=reaping,proto3" json:"reaping,omitempty"`
+	Backlogs    []*TransfersResponse_Backlog   `protobuf:"bytes,6,rep,name=backlogs,proto3" json:"backlogs,omitempty"`
+	// rebuilding are the partitions of which the member lacks data that it gets from the other owners.
+	Rebuilding    []uint32 `protobuf:"varint,7,rep,packed,name=rebuilding,proto3" json:"rebuilding,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -358,6 +361,20 @@ func (x *TransfersResponse) GetReaping() *TransfersResponse_Reaping {
 	return nil
 }
 
+func (x *TransfersResponse) GetBacklogs() []*TransfersResponse_Backlog {
+	if x != nil {
+		return x.Backlogs
+	}
+	return nil
+}
+
+func (x *TransfersResponse) GetRebuilding() []uint32 {
+	if x != nil {
+		return x.Rebuilding
+	}
+	return nil
+}
+
 type Transfer struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// kind is "hints", "anti-entropy", "verify", "restore", "move" or "salvage".
@@ -375,7 +392,9 @@ type Transfer struct {
 	// bytes_per_second is the mean since the transfer began.
 	BytesPerSecond float64 `protobuf:"fixed64,9,opt,name=bytes_per_second,json=bytesPerSecond,proto3" json:"bytes_per_second,omitempty"`
 	// seconds is the time since the transfer began.
-	Seconds       float64 `protobuf:"fixed64,10,opt,name=seconds,proto3" json:"seconds,omitempty"`
+	Seconds float64 `protobuf:"fixed64,10,opt,name=seconds,proto3" json:"seconds,omitempty"`
+	// items_left estimates how many objects are still to be sent. It is 0 if there is no estimate.
+	ItemsLeft     uint64 `protobuf:"varint,11,opt,name=items_left,json=itemsLeft,proto3" json:"items_left,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -476,6 +495,13 @@ func (x *Transfer) GetBytesPerSecond() float64 {
 func (x *Transfer) GetSeconds() float64 {
 	if x != nil {
 		return x.Seconds
+	}
+	return 0
+}
+
+func (x *Transfer) GetItemsLeft() uint64 {
+	if x != nil {
+		return x.ItemsLeft
 	}
 	return 0
 }
@@ -762,7 +788,9 @@ type CheckTreesProgress struct {
 	// failed says which partition could not be checked, and why.
 	Failed []string `protobuf:"bytes,7,rep,name=failed,proto3" json:"failed,omitempty"`
 	// done says that this is the last message.
-	Done          bool `protobuf:"varint,8,opt,name=done,proto3" json:"done,omitempty"`
+	Done bool `protobuf:"varint,8,opt,name=done,proto3" json:"done,omitempty"`
+	// keys_corrupt counts keys with a corrupt record, or a corrupt or missing large value. The member restores them.
+	KeysCorrupt   uint64 `protobuf:"varint,9,opt,name=keys_corrupt,json=keysCorrupt,proto3" json:"keys_corrupt,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -851,6 +879,13 @@ func (x *CheckTreesProgress) GetDone() bool {
 		return x.Done
 	}
 	return false
+}
+
+func (x *CheckTreesProgress) GetKeysCorrupt() uint64 {
+	if x != nil {
+		return x.KeysCorrupt
+	}
+	return 0
 }
 
 type RepairIncompleteRequest struct {
@@ -1235,6 +1270,69 @@ func (x *TransfersResponse_Reaping) GetStuck() uint64 {
 	return 0
 }
 
+// Backlog counts the changes of a partition at this member while it could not reach another owner. It is listed until
+// the two have been compared.
+type TransfersResponse_Backlog struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// member is the name of the other owner.
+	Member        string `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
+	Partition     uint32 `protobuf:"varint,2,opt,name=partition,proto3" json:"partition,omitempty"`
+	Changes       uint64 `protobuf:"varint,3,opt,name=changes,proto3" json:"changes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TransfersResponse_Backlog) Reset() {
+	*x = TransfersResponse_Backlog{}
+	mi := &file_ringd_v1_repair_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TransfersResponse_Backlog) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TransfersResponse_Backlog) ProtoMessage() {}
+
+func (x *TransfersResponse_Backlog) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_repair_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TransfersResponse_Backlog.ProtoReflect.Descriptor instead.
+func (*TransfersResponse_Backlog) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_repair_proto_rawDescGZIP(), []int{3, 3}
+}
+
+func (x *TransfersResponse_Backlog) GetMember() string {
+	if x != nil {
+		return x.Member
+	}
+	return ""
+}
+
+func (x *TransfersResponse_Backlog) GetPartition() uint32 {
+	if x != nil {
+		return x.Partition
+	}
+	return 0
+}
+
+func (x *TransfersResponse_Backlog) GetChanges() uint64 {
+	if x != nil {
+		return x.Changes
+	}
+	return 0
+}
+
 type Difference_Dot struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Actor         uint64                 `protobuf:"varint,1,opt,name=actor,proto3" json:"actor,omitempty"`
@@ -1245,7 +1343,7 @@ type Difference_Dot struct {
 
 func (x *Difference_Dot) Reset() {
 	*x = Difference_Dot{}
-	mi := &file_ringd_v1_repair_proto_msgTypes[15]
+	mi := &file_ringd_v1_repair_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1257,7 +1355,7 @@ func (x *Difference_Dot) String() string {
 func (*Difference_Dot) ProtoMessage() {}
 
 func (x *Difference_Dot) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_repair_proto_msgTypes[15]
+	mi := &file_ringd_v1_repair_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1305,7 +1403,7 @@ type Difference_Copy struct {
 
 func (x *Difference_Copy) Reset() {
 	*x = Difference_Copy{}
-	mi := &file_ringd_v1_repair_proto_msgTypes[16]
+	mi := &file_ringd_v1_repair_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1317,7 +1415,7 @@ func (x *Difference_Copy) String() string {
 func (*Difference_Copy) ProtoMessage() {}
 
 func (x *Difference_Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_repair_proto_msgTypes[16]
+	mi := &file_ringd_v1_repair_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1400,13 +1498,17 @@ const file_ringd_v1_repair_proto_rawDesc = "" +
 	"\n" +
 	"last_error\x18\b \x01(\tR\tlastError\x12\x12\n" +
 	"\x04done\x18\t \x01(\bR\x04done\"\x12\n" +
-	"\x10TransfersRequest\"\x9c\x06\n" +
+	"\x10TransfersRequest\"\xd8\a\n" +
 	"\x11TransfersResponse\x12\x1b\n" +
 	"\tmember_id\x18\x01 \x01(\tR\bmemberId\x120\n" +
 	"\ttransfers\x18\x02 \x03(\v2\x12.ringd.v1.TransferR\ttransfers\x127\n" +
 	"\x05hints\x18\x03 \x01(\v2!.ringd.v1.TransfersResponse.HintsR\x05hints\x12J\n" +
 	"\fanti_entropy\x18\x04 \x01(\v2'.ringd.v1.TransfersResponse.AntiEntropyR\vantiEntropy\x12=\n" +
-	"\areaping\x18\x05 \x01(\v2#.ringd.v1.TransfersResponse.ReapingR\areaping\x1a\xa4\x01\n" +
+	"\areaping\x18\x05 \x01(\v2#.ringd.v1.TransfersResponse.ReapingR\areaping\x12?\n" +
+	"\bbacklogs\x18\x06 \x03(\v2#.ringd.v1.TransfersResponse.BacklogR\bbacklogs\x12\x1e\n" +
+	"\n" +
+	"rebuilding\x18\a \x03(\rR\n" +
+	"rebuilding\x1a\xa4\x01\n" +
 	"\x05Hints\x12\x12\n" +
 	"\x04kept\x18\x01 \x01(\x04R\x04kept\x12\x1d\n" +
 	"\n" +
@@ -1428,7 +1530,11 @@ const file_ringd_v1_repair_proto_rawDesc = "" +
 	"\aReaping\x12\x16\n" +
 	"\x06reaped\x18\x01 \x01(\x04R\x06reaped\x12\x12\n" +
 	"\x04kept\x18\x02 \x01(\x04R\x04kept\x12\x14\n" +
-	"\x05stuck\x18\x03 \x01(\x04R\x05stuck\"\x97\x02\n" +
+	"\x05stuck\x18\x03 \x01(\x04R\x05stuck\x1aY\n" +
+	"\aBacklog\x12\x16\n" +
+	"\x06member\x18\x01 \x01(\tR\x06member\x12\x1c\n" +
+	"\tpartition\x18\x02 \x01(\rR\tpartition\x12\x18\n" +
+	"\achanges\x18\x03 \x01(\x04R\achanges\"\xb6\x02\n" +
 	"\bTransfer\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\rR\tpartition\x12\x12\n" +
@@ -1443,7 +1549,9 @@ const file_ringd_v1_repair_proto_rawDesc = "" +
 	"bytes_done\x18\b \x01(\x04R\tbytesDone\x12(\n" +
 	"\x10bytes_per_second\x18\t \x01(\x01R\x0ebytesPerSecond\x12\x18\n" +
 	"\aseconds\x18\n" +
-	" \x01(\x01R\aseconds\"\x8a\x01\n" +
+	" \x01(\x01R\aseconds\x12\x1d\n" +
+	"\n" +
+	"items_left\x18\v \x01(\x04R\titemsLeft\"\x8a\x01\n" +
 	"\rVerifyRequest\x12$\n" +
 	"\vbucket_type\x18\x01 \x01(\tH\x00R\n" +
 	"bucketType\x88\x01\x01\x12!\n" +
@@ -1487,7 +1595,7 @@ const file_ringd_v1_repair_proto_rawDesc = "" +
 	"\x11CheckTreesRequest\x12!\n" +
 	"\tpartition\x18\x01 \x01(\rH\x00R\tpartition\x88\x01\x01B\f\n" +
 	"\n" +
-	"_partition\"\xa0\x02\n" +
+	"_partition\"\xc3\x02\n" +
 	"\x12CheckTreesProgress\x12)\n" +
 	"\x10partitions_total\x18\x01 \x01(\x04R\x0fpartitionsTotal\x12'\n" +
 	"\x0fpartitions_done\x18\x02 \x01(\x04R\x0epartitionsDone\x12!\n" +
@@ -1497,7 +1605,8 @@ const file_ringd_v1_repair_proto_rawDesc = "" +
 	"sums_wrong\x18\x05 \x01(\x04R\tsumsWrong\x12#\n" +
 	"\x05wrong\x18\x06 \x03(\v2\r.ringd.v1.KeyR\x05wrong\x12\x16\n" +
 	"\x06failed\x18\a \x03(\tR\x06failed\x12\x12\n" +
-	"\x04done\x18\b \x01(\bR\x04done\"t\n" +
+	"\x04done\x18\b \x01(\bR\x04done\x12!\n" +
+	"\fkeys_corrupt\x18\t \x01(\x04R\vkeysCorrupt\"t\n" +
 	"\x17RepairIncompleteRequest\x12(\n" +
 	"\x10accept_data_loss\x18\x01 \x01(\bR\x0eacceptDataLoss\x12!\n" +
 	"\tpartition\x18\x02 \x01(\rH\x00R\tpartition\x88\x01\x01B\f\n" +
@@ -1523,7 +1632,7 @@ func file_ringd_v1_repair_proto_rawDescGZIP() []byte {
 }
 
 var file_ringd_v1_repair_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_ringd_v1_repair_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_ringd_v1_repair_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
 var file_ringd_v1_repair_proto_goTypes = []any{
 	(Difference_Copy_State)(0),            // 0: ringd.v1.Difference.Copy.State
 	(*RepairRequest)(nil),                 // 1: ringd.v1.RepairRequest
@@ -1541,26 +1650,28 @@ var file_ringd_v1_repair_proto_goTypes = []any{
 	(*TransfersResponse_Hints)(nil),       // 13: ringd.v1.TransfersResponse.Hints
 	(*TransfersResponse_AntiEntropy)(nil), // 14: ringd.v1.TransfersResponse.AntiEntropy
 	(*TransfersResponse_Reaping)(nil),     // 15: ringd.v1.TransfersResponse.Reaping
-	(*Difference_Dot)(nil),                // 16: ringd.v1.Difference.Dot
-	(*Difference_Copy)(nil),               // 17: ringd.v1.Difference.Copy
-	(*Key)(nil),                           // 18: ringd.v1.Key
+	(*TransfersResponse_Backlog)(nil),     // 16: ringd.v1.TransfersResponse.Backlog
+	(*Difference_Dot)(nil),                // 17: ringd.v1.Difference.Dot
+	(*Difference_Copy)(nil),               // 18: ringd.v1.Difference.Copy
+	(*Key)(nil),                           // 19: ringd.v1.Key
 }
 var file_ringd_v1_repair_proto_depIdxs = []int32{
 	5,  // 0: ringd.v1.TransfersResponse.transfers:type_name -> ringd.v1.Transfer
 	13, // 1: ringd.v1.TransfersResponse.hints:type_name -> ringd.v1.TransfersResponse.Hints
 	14, // 2: ringd.v1.TransfersResponse.anti_entropy:type_name -> ringd.v1.TransfersResponse.AntiEntropy
 	15, // 3: ringd.v1.TransfersResponse.reaping:type_name -> ringd.v1.TransfersResponse.Reaping
-	8,  // 4: ringd.v1.VerifyProgress.differences:type_name -> ringd.v1.Difference
-	18, // 5: ringd.v1.Difference.key:type_name -> ringd.v1.Key
-	17, // 6: ringd.v1.Difference.copies:type_name -> ringd.v1.Difference.Copy
-	18, // 7: ringd.v1.CheckTreesProgress.wrong:type_name -> ringd.v1.Key
-	0,  // 8: ringd.v1.Difference.Copy.state:type_name -> ringd.v1.Difference.Copy.State
-	16, // 9: ringd.v1.Difference.Copy.context:type_name -> ringd.v1.Difference.Dot
-	10, // [10:10] is the sub-list for method output_type
-	10, // [10:10] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	16, // 4: ringd.v1.TransfersResponse.backlogs:type_name -> ringd.v1.TransfersResponse.Backlog
+	8,  // 5: ringd.v1.VerifyProgress.differences:type_name -> ringd.v1.Difference
+	19, // 6: ringd.v1.Difference.key:type_name -> ringd.v1.Key
+	18, // 7: ringd.v1.Difference.copies:type_name -> ringd.v1.Difference.Copy
+	19, // 8: ringd.v1.CheckTreesProgress.wrong:type_name -> ringd.v1.Key
+	0,  // 9: ringd.v1.Difference.Copy.state:type_name -> ringd.v1.Difference.Copy.State
+	17, // 10: ringd.v1.Difference.Copy.context:type_name -> ringd.v1.Difference.Dot
+	11, // [11:11] is the sub-list for method output_type
+	11, // [11:11] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_ringd_v1_repair_proto_init() }
@@ -1579,7 +1690,7 @@ func file_ringd_v1_repair_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_ringd_v1_repair_proto_rawDesc), len(file_ringd_v1_repair_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   17,
+			NumMessages:   18,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -35,6 +35,18 @@ func (k *Keeper) Do(ctx context.Context, a upkeep.Action, done func(upkeep.Done)
 		run(func() error { return k.settle(ctx, do.Keys) })
 	case upkeep.Confirm:
 		run(func() error { return k.confirm(ctx, do.Key) })
+	case upkeep.Pause:
+		run(func() error {
+			clock.Sleep(ctx, do.For)
+			return nil
+		})
+	case upkeep.SaveScrub:
+		run(func() error { return k.saveScrub(do.Record) })
+	case upkeep.ScrubTables:
+		k.running.Go(func() {
+			record, err := k.scrubTables(ctx, do)
+			done(upkeep.Done{ID: a.ID, Scrub: record, Err: err})
+		})
 	case upkeep.Propose:
 		run(func() error { return k.propose(ctx, do) })
 	}

@@ -137,7 +137,7 @@ func (k *Keeper) Verify(ctx context.Context, what api.RepairScope, list bool, re
 		}
 		v := handoff.NewVerify(handoff.VerifyConfig{
 			Partition: p, Owners: agreed.Ring.Owners(p), Copies: copies, Types: upkeep.Holders(agreed, p), BucketType: what.BucketType,
-			Whole: !agreed.Has(state.CapabilityShed), SecondLook: handoff.SecondLook, DifferencesMax: most,
+			Whole: !agreed.Has(state.CapabilityShed), SecondLook: handoff.SecondLook, DifferencesMax: most, Throttle: k.transfers,
 		})
 		rerr := k.transfers.run(ctx, p, v)
 		found := v.Report()
@@ -191,6 +191,7 @@ func (k *Keeper) CheckTrees(ctx context.Context, p *ring.PartitionID, report fun
 		progress.KeysChecked += check.Records
 		progress.EntriesWrong += len(check.Wrong)
 		progress.SumsWrong += check.Sums
+		progress.KeysCorrupt += check.Corrupt
 		progress.Wrong, progress.Failed = check.Wrong, nil
 		if err != nil {
 			progress.Failed = []string{fmt.Sprintf("partition %d: %v", p, err)}

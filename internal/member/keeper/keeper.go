@@ -19,6 +19,7 @@ import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/storage/pebblestore"
 	"github.com/ringd/ringd/vnode"
 )
 
@@ -28,6 +29,8 @@ type Config struct {
 	Coordinator *coordinator.Coordinator
 	// Storage is the member's own store. It is nil at a gateway.
 	Storage Storage
+	// Scrubber checks the tables of that store. If it is nil, the member never scrubs.
+	Scrubber *pebblestore.Scrubber
 	// Look returns what the member knows at present about the cluster, its own load and the time.
 	Look func() upkeep.Look
 	// SweepEvery is the average pause between two searches for expired keys.
@@ -48,6 +51,7 @@ type Keeper struct {
 	coord     *coordinator.Coordinator
 	transfers *transfers
 	store     Storage // nil at a gateway
+	scrubber  *pebblestore.Scrubber
 	metrics   *metrics.Set
 	log       *slog.Logger
 	running   sync.WaitGroup
@@ -97,6 +101,10 @@ func New(c Config) *Keeper {
 	}
 	k.config.Self, k.config.Random, k.config.Sending = k.self, rand.Float64, handoff.Sending{Throttle: k.transfers}
 	k.config.Pace.Sweep = c.SweepEvery
+	if c.Scrubber != nil {
+		k.scrubber = c.Scrubber
+		k.config.Scrub = new(loadScrub(c.Scrubber))
+	}
 	k.machine.Machine = upkeep.New(k.config)
 	k.mu.lastFailure = make(map[handoff.Kind]string)
 	return k

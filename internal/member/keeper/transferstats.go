@@ -81,7 +81,7 @@ func (k *Keeper) Transfers() api.Transfers {
 	for _, t := range k.transfers.snapshot() {
 		out.Running = append(out.Running, api.Transfer{
 			Kind: string(t.Kind), Partition: t.Partition, Slot: t.Slot, From: t.From, To: t.To,
-			Done: t.Done, Total: t.Total, Bytes: t.Bytes, Elapsed: now.Sub(t.began),
+			Done: t.Done, Total: t.Total, Left: t.Left, Bytes: t.Bytes, Elapsed: now.Sub(t.began),
 		})
 	}
 	s, status := k.metrics, k.Status()
@@ -94,5 +94,11 @@ func (k *Keeper) Transfers() api.Transfers {
 		BytesSent: s.BytesSent.Load(), BytesRead: s.BytesCompared.Load(), KeysDiffered: s.KeysDiffered.Load(), Oldest: status.OldestCompare,
 	}
 	out.Reaping.Reaped, out.Reaping.Kept, out.Reaping.Stuck = s.Reaped.Load(), status.Tombstones, status.Stuck
+	out.Rebuilding = status.Mending
+	k.machine.Lock()
+	defer k.machine.Unlock()
+	for _, b := range k.machine.Backlogs() {
+		out.Backlogs = append(out.Backlogs, api.Backlog(b))
+	}
 	return out
 }

@@ -201,3 +201,12 @@ func TestAlarmStaysWhileNobodyCanLook(t *testing.T) {
 		}
 	}
 }
+
+func TestScrubHasToBeRecentAndClean(t *testing.T) {
+	w := watch(t, 1)
+	w.run(100, func(r *reading.Reading) { r.Upkeep.Scrub.Age = 13 * 24 * time.Hour })
+	w.run(100, func(r *reading.Reading) { r.Upkeep.Scrub.Age = 15 * 24 * time.Hour })
+	w.run(100, func(r *reading.Reading) { r.Upkeep.Scrub.LastFindings = 1 })
+	w.run(100, healthy)
+	w.want(t, "160 raised scrub_failing a", "310 cleared scrub_failing a")
+}

@@ -9,7 +9,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// repairRules are about hints, comparisons and moves.
+// repairRules are about hints, comparisons, moves and scrubs.
 var repairRules = []*Rule{
 	{
 		Name: "data_lost", Severity: Critical, check: dataLost,
@@ -65,6 +65,30 @@ var repairRules = []*Rule{
 		},
 		More: "members.md",
 	},
+	{
+		Name: "scrub_failing", Severity: Warning, check: scrubFailing,
+		Meaning:    "The member's data is not known to be intact: its scrub has found corruption, or is overdue. The member repairs what it has found, but its disk may corrupt more.",
+		When:       "a member's latest scrub has found corruption, or it has completed none within twice `scrub_every` (30 seconds at least)",
+		Until:      "its last scrub is recent, and has found nothing",
+		RaiseAfter: time.Minute, ClearAfter: 10 * time.Second,
+		Action: "Check the member's disk, or fix what its scrub waits for. Then scrub again.",
+		Steps: []Step{
+			{"After findings, read `dmesg` and the disk's SMART data on the member's host. Replace a disk that has findings again and again.", "ringd_scrub_findings"},
+			{"`ringctl scrub status` says why a scrub waits. Mostly another member is down or lacks data: fix that first.", "ringd_scrub_age_seconds"},
+			{"If the scrub runs but takes too long, raise `transfer_rate` or `scrub_every` with `ringctl settings set`.", "ringd_scrub_progress_ratio"},
+			{"Run `ringctl scrub start --wait`. A scrub without findings clears the alarm.", "ringd_scrub_findings"},
+		},
+		More: "cluster.md#scrubs",
+	},
+}
+
+func scrubFailing(f facts) []finding {
+	every, s := f.State.Settings.ScrubEvery, f.Upkeep.Scrub
+	if n := s.LastFindings + s.Findings; n > 0 {
+		return f.own(true, "its scrub has found corruption; findings: %d", n)
+	}
+	return f.own(every > 0 && s.Age/2 > max(every, 15*time.Second),
+		"it has completed no scrub for %s, although one is due every %v%s", spoken(s.Age), every, suffix("the scrub waits", s.Obstacle))
 }
 
 func dataLost(f facts) []finding {

@@ -259,7 +259,7 @@ var servingRows = []row{
 			"internal/base/clock", "internal/base/event", "internal/monitor/metrics", "internal/monitor/reading",
 			"internal/txn", "internal/txn/strict", "internal/redis/store", // only to settle transactions
 			"api",                 // only for the types of the reports
-			"storage/pebblestore", // only for the store that is salvaged
+			"storage/pebblestore", // only for scrubs, and for the store that is salvaged
 		},
 		outside: []string{xrate},
 		tests:   []string{"internal/testing/nodetest", "internal/member/data", "internal/base/memory"},

@@ -49,7 +49,7 @@ var regressions = []struct {
 var (
 	wantedSoon = []string{
 		"clean stop", "context refused", "coordinated by a fallback", "crash at a moment",
-		"crash with unsynced batches", "deletion forgotten", "exchange that failed", "exchange that sent objects",
+		"crash with unsynced batches", "deletion forgotten", "exchange that failed", "exchange that sent objects", "scrub completed",
 		"hedged read", "hint stored", "hints delivered", "large read", "message lost", "move cut short",
 		"moves agreed on", "new actor", "proposal agreed on, and its answer lost", "read repair", "retry", "siblings read",
 		"slot handed over", "stale ring refused", "majority read", "topology: join", "topology: leave", "a majority audited",

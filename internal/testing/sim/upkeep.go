@@ -17,6 +17,9 @@ import (
 // lookEvery is about how often a member's upkeep looks for what is due.
 const lookEvery = 100 * time.Millisecond
 
+// looksPerScrub gives each member a scrub about twice a minute. With more, requests would rarely be the first to meet corruption.
+const looksPerScrub = 300
+
 // upkeepConfig returns much shorter intervals than a real member has, so that upkeep overlaps with faults and
 // requests in a run of one minute.
 func (m *member) upkeepConfig() upkeep.Config {
@@ -24,6 +27,7 @@ func (m *member) upkeepConfig() upkeep.Config {
 	c.Self, c.Random, c.Sending = m.id, m.w.rng.Float64, m.w.limits.sending
 	c.Leaves, c.SecondLook = m.w.treeLeaves(), 20*time.Millisecond
 	c.Pace = upkeep.Pace{
+		Scrub: time.Second, Backlog: 5 * time.Second,
 		Moves: 300 * time.Millisecond, Former: 200 * time.Millisecond, GiveBack: 500 * time.Millisecond, Losses: 500 * time.Millisecond,
 		Refill: 200 * time.Millisecond, Stuck: time.Second, Restore: 300 * time.Millisecond, Reap: 5 * time.Second, Sweep: 2 * time.Second,
 	}
@@ -31,6 +35,7 @@ func (m *member) upkeepConfig() upkeep.Config {
 		c.Pace.Reap = 1500 * time.Millisecond // forgetting a strict key takes three turns
 	}
 	c.Pages = m.w.limits.pages
+	c.Scrub = &m.scrub
 	return c
 }
 
@@ -58,6 +63,9 @@ func (m *member) runUpkeep() {
 			State: m.state, Up: m.Up, Overloaded: m.w.chance(10),
 			ExpiredBy: func() (time.Time, bool) { return m.w.now, true },
 		})
+		if m.w.rng.IntN(looksPerScrub) == 0 {
+			m.decide(upkeep.StartScrub{Then: func(int) {}})
+		}
 		m.later(every/2+m.w.upTo(every), look)
 	}
 	m.later(m.w.upTo(lookEvery), look)
@@ -130,6 +138,17 @@ func (m *member) carryOut(a upkeep.Action) {
 		})
 	case upkeep.Reclaim, upkeep.ReclaimBucket:
 		ended(nil)
+	case upkeep.Pause:
+		m.later(do.For, func() { ended(nil) })
+	case upkeep.SaveScrub:
+		if do.Record.Completed > m.scrub.Completed {
+			m.reach("scrub completed")
+		}
+		m.scrub = do.Record
+		ended(nil)
+	case upkeep.ScrubTables:
+		do.Record.Tables.IsDone = true // a simulated disk has no tables
+		m.decide(upkeep.Done{ID: a.ID, Scrub: do.Record})
 	case upkeep.Delete:
 		m.write(do.Write, m.w.now.Add(answerWithin), false, func(r quorum.Result) { failed(r.Err) })
 	case upkeep.Settle:

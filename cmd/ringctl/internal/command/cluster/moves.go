@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -78,12 +80,16 @@ func waitForMoves(ctx context.Context, ctl *cli.Session, c *client.Client, every
 		case ctx.Err() == nil:
 			return err
 		}
-		if ctl.ErrTerminal && err == nil {
-			if all, err := askTransfers(ctx, c); err == nil {
+		isShown := ctl.ErrTerminal || time.Since(said) >= waitLineEvery
+		hasRebuilds := slices.ContainsFunc(s.GetMoves().GetActive(), (*ringdv1.Move).GetRebuild)
+		if ctl.ErrTerminal && err == nil || isShown && hasRebuilds {
+			if all, err := askTransfers(ctx, c); err == nil && ctl.ErrTerminal {
 				head, rows = head+"; "+transfersText(all), transferRows(all)
+			} else if err == nil {
+				head = strings.Join(append([]string{head}, rebuildLines(all)...), "; ")
 			}
 		}
-		if ctx.Err() == nil && (ctl.ErrTerminal || time.Since(said) >= waitLineEvery) {
+		if ctx.Err() == nil && isShown {
 			said = time.Now()
 			board.Show(head, rows)
 		}

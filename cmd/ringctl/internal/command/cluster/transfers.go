@@ -36,6 +36,9 @@ anti-entropy     sessions in which two owners of a partition were compared, and 
 deletions        forgotten because all owners had seen them; kept until they have; stuck
                  because a write that they name is lost with the vnode that made it
 
+It also estimates how many writes a member has missed while it was away, and how long
+a member that lacks data will take to rebuild it.
+
 --watch shows a bar for each transfer until Ctrl-C.`,
 		Example: `  ringctl transfers
   ringctl transfers --watch
@@ -124,6 +127,9 @@ func printTransfers(ctl *cli.Session, all []cli.Answer[*ringdv1.TransfersRespons
 	failed, _ := cli.CountFailed(all)
 	if failed == len(all) {
 		return
+	}
+	for _, line := range append(backlogLines(all), rebuildLines(all)...) {
+		fmt.Fprintln(ctl.Out, line)
 	}
 	var running [][]string
 	for _, t := range all {
@@ -233,6 +239,10 @@ func name(s string) string {
 }
 
 func objects(t *ringdv1.Transfer) string {
+	if hasEstimate(t) {
+		seconds := t.GetSeconds() * float64(t.GetItemsLeft()) / float64(t.GetItemsDone())
+		return fmt.Sprintf("%d of about %d, %s left", t.GetItemsDone(), itemsExpected(t), printing.Span(seconds))
+	}
 	if t.GetItemsTotal() == 0 {
 		return strconv.FormatUint(t.GetItemsDone(), 10)
 	}

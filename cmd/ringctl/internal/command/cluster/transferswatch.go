@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -65,7 +66,7 @@ func transfersText(all []cli.Answer[*ringdv1.TransfersResponse]) string {
 	} else if failed > 0 {
 		s = fmt.Sprintf("%d members don't answer; at the others, %s", failed, s)
 	}
-	return s
+	return strings.Join(slices.Concat(rebuildLines(all), backlogLines(all), []string{s}), "; ")
 }
 
 func transferRows(all []cli.Answer[*ringdv1.TransfersResponse]) []progress.Row {
@@ -76,7 +77,7 @@ func transferRows(all []cli.Answer[*ringdv1.TransfersResponse]) []progress.Row {
 				Key:    fmt.Sprint(t.Member.GetName(), " ", r.GetKind(), r.GetPartition(), ".", r.GetSlot(), " ", r.GetTo()),
 				Before: fmt.Sprintf("%s %d %s", r.GetKind(), r.GetPartition(), direction(r)),
 				After:  fmt.Sprintf("%s, %s, %s", objects(r), progress.Bytes(int64(r.GetBytesDone())), rate(r)),
-				Done:   int64(r.GetItemsDone()), Total: int64(r.GetItemsTotal()),
+				Done:   int64(r.GetItemsDone()), Total: int64(itemsExpected(r)),
 			})
 		}
 	}

@@ -26,7 +26,8 @@ func repairVerifyCommand(ctl *cli.Session) *cobra.Command {
 		Short: "Check the hash trees of all members against their data",
 		Long: `verify has every member compute its hash trees again from its data while it serves,
 and set right what is wrong. Sessions of repair compare the trees, so that an entry
-that is wrong hides a difference or finds one that isn't there.
+that is wrong hides a difference or finds one that isn't there. It also reads all large
+values, no faster than the setting transfer_rate. Corrupt keys are restored.
 
 The exit code is 1 if something was wrong, even though it was corrected. Only a
 fault of the disk or of ringd makes a tree wrong. The keys of wrong entries are
@@ -90,6 +91,7 @@ func (t *treeTotals) sum() *ringdv1.CheckTreesProgress {
 		out.KeysChecked += of.last.GetKeysChecked()
 		out.EntriesWrong += of.last.GetEntriesWrong()
 		out.SumsWrong += of.last.GetSumsWrong()
+		out.KeysCorrupt += of.last.GetKeysCorrupt()
 	}
 	return out
 }
@@ -131,7 +133,7 @@ func reportTrees(ctl *cli.Session, answers []cli.Answer[*treesOf], membersFailed
 	s := totals.sum()
 	out := checkedTrees{
 		Partitions: s.PartitionsDone, Keys: s.KeysChecked, EntriesWrong: s.EntriesWrong, SumsWrong: s.SumsWrong,
-		MembersFailed: membersFailed, Seconds: printing.Seconds(took),
+		KeysCorrupt: s.KeysCorrupt, MembersFailed: membersFailed, Seconds: printing.Seconds(took),
 	}
 	for _, of := range answers {
 		name := of.Member.GetName()
@@ -152,6 +154,8 @@ func reportTrees(ctl *cli.Session, answers []cli.Answer[*treesOf], membersFailed
 		return err
 	}
 	switch {
+	case out.KeysCorrupt > 0:
+		return exit.New(exit.Failed, "the members restore them from the other owners: run it again to check that", "%d copies are corrupt, or lack a large value", out.KeysCorrupt)
 	case out.EntriesWrong+out.SumsWrong > 0:
 		return exit.New(exit.Failed, `"ringctl repair" finds now what was hidden`, "%d entries and %d sums of hash trees were wrong, and were set right", out.EntriesWrong, out.SumsWrong)
 	case out.Failed > 0:
@@ -168,6 +172,7 @@ type checkedTrees struct {
 	Keys          uint64     `json:"keys"`
 	EntriesWrong  uint64     `json:"entries_wrong"`
 	SumsWrong     uint64     `json:"sums_wrong"`
+	KeysCorrupt   uint64     `json:"keys_corrupt"`
 	Wrong         []wrongKey `json:"wrong"`
 	Failed        int        `json:"partitions_failed"`
 	MembersFailed int        `json:"members_failed"`

@@ -28,6 +28,8 @@ func verifyCommand(ctl *cli.Session) *cobra.Command {
 		Long: `verify has one member compare what all owners of all partitions have, key by key and
 from the data, and prints how many keys differ. It changes nothing. A key that
 differs is looked at again before it is counted, for it may just have been written.
+A key also differs if a copy is corrupt, or lacks a large value. The members read no
+faster than the setting transfer_rate.
 
 The exit code is 0 only if no key differs and every owner could be asked. If keys
 differ, "ringctl repair" brings their owners together now; members do it by

@@ -1,0 +1,128 @@
+package upkeep
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/handoff"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// backlogs estimates how far other owners are behind. It counts the changes of this member's vnodes while another owner
+// can't be reached, and keeps that count until the two have been compared. Only operators use the result.
+type backlogs struct {
+	pairs map[handoff.Pair]*backlog
+	// up says which members could be reached at the last Look.
+	up         map[ring.MemberID]bool
+	isCounting bool
+	due        time.Time
+}
+
+// backlog is what one owner has missed of one partition.
+type backlog struct {
+	missed uint64
+	// isAway says that the owner could not be reached at the last count. The vnode's StatusAnswer.Changes was changes then.
+	isAway  bool
+	changes uint64
+	// comparedAt is the last comparison before the missed changes.
+	comparedAt time.Time
+}
+
+// Backlog says about how many changes of a partition another owner has missed.
+type Backlog struct {
+	Member    ring.MemberID
+	Partition ring.PartitionID
+	Changes   uint64
+}
+
+// countBacklogs updates the counts when a member goes or returns, and once in Pace.Backlog while one is behind.
+func (m *Machine) countBacklogs() {
+	b := &m.backlogs
+	if b.isCounting {
+		return
+	}
+	for id := range m.agreed().Members {
+		if up := m.compares.up[id]; up != b.up[id] {
+			b.up[id] = up
+			b.due = m.now
+			if !up {
+				m.addBacklogs(id)
+			}
+		}
+	}
+	if len(b.pairs) == 0 || m.now.Before(b.due) {
+		return
+	}
+	const asksAtOnce = 16
+	b.isCounting = true
+	b.due = m.now.Add(m.config.Pace.Backlog)
+	each(asksAtOnce, b.sortedPairs(), m.countBacklog, func() { b.isCounting = false })
+}
+
+func (m *Machine) addBacklogs(id ring.MemberID) {
+	for _, p := range partitions(m.ring()) {
+		if pair := (handoff.Pair{Partition: p, Peer: id}); m.bothOwn(pair) && m.backlogs.pairs[pair] == nil {
+			m.backlogs.pairs[pair] = new(backlog)
+		}
+	}
+}
+
+func (m *Machine) bothOwn(pair handoff.Pair) bool {
+	_, owns := m.ring().SlotOf(pair.Partition, m.config.Self)
+	_, peerOwns := m.ring().SlotOf(pair.Partition, pair.Peer)
+	return owns && peerOwns
+}
+
+func (m *Machine) countBacklog(pair handoff.Pair, done func()) {
+	if !m.bothOwn(pair) {
+		delete(m.backlogs.pairs, pair)
+		done()
+		return
+	}
+	askOwn(m, pair.Partition, replica.LastCompared{With: pair.Peer}, func(compared replica.LastComparedAnswer, ok bool) {
+		if !ok {
+			done()
+			return
+		}
+		askOwn(m, pair.Partition, replica.Status{}, func(status replica.StatusAnswer, ok bool) {
+			if b := m.backlogs.pairs[pair]; ok {
+				b.update(status.Changes, compared.At, !m.backlogs.up[pair.Peer])
+				if !b.isAway && b.missed == 0 {
+					delete(m.backlogs.pairs, pair)
+				}
+			}
+			done()
+		})
+	})
+}
+
+func (b *backlog) update(changes uint64, comparedAt time.Time, isAway bool) {
+	if !comparedAt.IsZero() && !comparedAt.Equal(b.comparedAt) {
+		b.missed = 0
+	} else if b.isAway && changes > b.changes { // the vnode counts anew after a loss
+		b.missed += changes - b.changes
+	}
+	b.changes = changes
+	b.comparedAt = comparedAt
+	b.isAway = isAway
+}
+
+func (b *backlogs) sortedPairs() []handoff.Pair {
+	return slices.SortedFunc(maps.Keys(b.pairs), func(x, y handoff.Pair) int {
+		return cmp.Or(cmp.Compare(x.Partition, y.Partition), x.Peer.Compare(y.Peer))
+	})
+}
+
+// Backlogs returns what other owners have missed since this member noticed that they were away.
+func (m *Machine) Backlogs() []Backlog {
+	var all []Backlog
+	for _, pair := range m.backlogs.sortedPairs() {
+		if missed := m.backlogs.pairs[pair].missed; missed > 0 {
+			all = append(all, Backlog{Member: pair.Peer, Partition: pair.Partition, Changes: missed})
+		}
+	}
+	return all
+}

@@ -1,0 +1,220 @@
+package upkeep
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/handoff"
+	"github.com/ringd/ringd/replica"
+)
+
+// scrubbing reads all that the member stores, once in the setting scrub_every. A scrub first checks the blocks of the store's
+// tables, which cover all keyspaces. Then it checks the records and large values of each partition. It repairs nothing
+// itself: the store and the vnodes treat corruption as if a request had met it.
+//
+// A scrub works in rounds of Pace.Scrub. Each round begins by storing the cursor and asking whether all owners are complete.
+type scrubbing struct {
+	// saved is the record as it was last stored.
+	record, saved ScrubRecord
+	// share is the part of scrub_every after which the next scrub is due. It is random, so that members scrub at different times.
+	share float64
+	// isBusy says that an action is under way. There is only one at a time.
+	isBusy bool
+	// roundBegan is when the present round began, or when the scrub began to wait.
+	roundBegan time.Time
+	// obstacle says why the scrub waits, or is empty.
+	obstacle string
+}
+
+// StartScrub is an event: the machine begins a scrub, unless one is under way. Config.Scrub must be set.
+type StartScrub struct {
+	// Then is a callback that receives the number of scrubs that were completed before.
+	Then func(completed int)
+}
+
+func (StartScrub) event() {}
+
+// SaveScrub is an action: store the record, for the Config.Scrub of the next process.
+type SaveScrub struct{ Record ScrubRecord }
+
+// ScrubTables is an action: check tables for about the given time, as fast as the throttle allows. Done.Scrub has the record
+// with the new Tables and Findings, even after an error. A corrupt table may end the process, so the record has to be stored first.
+type ScrubTables struct {
+	Record ScrubRecord
+	For    time.Duration
+}
+
+func (m *Machine) askForScrub(e StartScrub) {
+	m.beginScrub()
+	m.scrubbing.record.IsAsked = true
+	m.scrubbing.obstacle = ""
+	e.Then(m.scrubbing.record.Completed)
+}
+
+func (m *Machine) beginScrub() {
+	if r := &m.scrubbing.record; !r.IsRunning {
+		r.IsRunning = true
+		r.Began = m.now
+	}
+}
+
+// startScrub begins a scrub that is due, or resumes one that has waited.
+func (m *Machine) startScrub() {
+	s, r := &m.scrubbing, &m.scrubbing.record
+	if m.config.Scrub == nil || s.isBusy {
+		return
+	}
+	// A time in the future comes from a wrong clock, and must not put off the scrub until then.
+	if r.Ended.IsZero() || r.Ended.After(m.now) || r.Began.After(m.now) {
+		r.Began = m.now
+		if r.Ended.IsZero() || r.Ended.After(m.now) {
+			r.Ended = m.now
+		}
+		m.saveScrub(m.restScrub)
+		return
+	}
+	if s.share == 0 {
+		s.share = 1 - m.config.Random()/10
+	}
+	every := m.agreed().Settings.ScrubEvery
+	if every > 0 && m.now.Sub(r.Began).Seconds() >= s.share*every.Seconds() {
+		m.beginScrub()
+	}
+	if r.IsRunning && (s.obstacle == "" || m.isScrubRoundOver()) {
+		m.beginScrubRound()
+	}
+}
+
+func (m *Machine) isScrubRoundOver() bool {
+	return m.now.Sub(m.scrubbing.roundBegan).Abs() >= m.config.Pace.Scrub
+}
+
+// saveScrub stores the record if it has changed. If that fails, the next process only repeats some work.
+func (m *Machine) saveScrub(then func()) {
+	s := &m.scrubbing
+	s.isBusy = true
+	if s.saved == s.record {
+		then()
+		return
+	}
+	s.saved = s.record
+	m.do(SaveScrub{Record: s.record}, func(Done) { then() })
+}
+
+// restScrub leaves the next step to a later Look.
+func (m *Machine) restScrub() { m.scrubbing.isBusy = false }
+
+// delayScrub makes the scrub wait for one round.
+func (m *Machine) delayScrub(obstacle string) {
+	m.scrubbing.obstacle = obstacle
+	m.scrubbing.roundBegan = m.now
+	m.restScrub()
+}
+
+func (m *Machine) beginScrubRound() {
+	s := &m.scrubbing
+	m.saveScrub(func() {
+		if m.agreed().Settings.ScrubEvery == 0 && !s.record.IsAsked {
+			m.delayScrub("scrub_every is 0")
+			return
+		}
+		m.findScrubObstacle(func(obstacle string) {
+			if obstacle != "" {
+				m.delayScrub(obstacle)
+				return
+			}
+			s.obstacle = ""
+			s.roundBegan = m.now
+			m.scrubNext()
+		})
+	})
+}
+
+// findScrubObstacle names an owner of this member's partitions that is away or incomplete, if there is one. A corrupt table
+// makes this member incomplete too, and the partition might then have no quorum.
+func (m *Machine) findScrubObstacle(then func(obstacle string)) {
+	const asksAtOnce = 8
+	var vnodes []handoff.Pair
+	for _, p := range partitions(m.ring()) {
+		if owners := m.ring().Owners(p); slices.Contains(owners, m.config.Self) {
+			for _, id := range owners {
+				vnodes = append(vnodes, handoff.Pair{Partition: p, Peer: id})
+			}
+		}
+	}
+	obstacle := ""
+	each(asksAtOnce, vnodes, func(v handoff.Pair, done func()) {
+		name := m.agreed().NameOf(v.Peer)
+		if !m.reaches(v.Peer) {
+			obstacle = fmt.Sprintf("member %s can't be reached", name)
+		}
+		if obstacle != "" {
+			done()
+			return
+		}
+		ask(m, v.Peer, v.Partition, replica.Status{}, func(a replica.StatusAnswer, ok bool) {
+			if !ok {
+				obstacle = fmt.Sprintf("member %s does not answer for partition %d", name, v.Partition)
+			} else if a.Incomplete {
+				obstacle = fmt.Sprintf("member %s lacks data of partition %d", name, v.Partition)
+			}
+			done()
+		})
+	}, func() { then(obstacle) })
+}
+
+// scrubNext takes the next step of a round.
+func (m *Machine) scrubNext() {
+	s, r := &m.scrubbing, &m.scrubbing.record
+	switch {
+	case m.isScrubRoundOver():
+		m.restScrub()
+	case !r.Tables.IsDone:
+		m.scrubTables()
+	case int(r.Partition) < m.ring().Partitions():
+		m.scrubRecords()
+	default:
+		*r = ScrubRecord{Completed: r.Completed + 1, LastFindings: r.Findings, Began: r.Began, Ended: m.now}
+		s.share = 0
+		m.saveScrub(m.restScrub)
+	}
+}
+
+func (m *Machine) scrubTables() {
+	r := &m.scrubbing.record
+	m.do(ScrubTables{Record: *r, For: m.config.Pace.Scrub}, func(d Done) {
+		r.Tables = d.Scrub.Tables
+		r.Findings = d.Scrub.Findings
+		if d.Err != nil {
+			m.delayScrub("a table can't be read: " + d.Err.Error())
+			return
+		}
+		m.scrubNext()
+	})
+}
+
+// scrubRecords checks one page of records.
+func (m *Machine) scrubRecords() {
+	r := &m.scrubbing.record
+	_, isOwner := m.ring().SlotOf(r.Partition, m.config.Self)
+	if !isOwner && !slices.Contains(m.compares.holders, m.config.Self) {
+		r.nextPartition()
+		m.scrubNext()
+		return
+	}
+	page := replica.CheckTree{Started: r.After != replica.Key{}, After: r.After, Limit: m.config.Pages.Check, SkipsEntries: true}
+	askOwn(m, r.Partition, page, func(a replica.CheckAnswer, ok bool) {
+		if !ok && isOwner {
+			m.delayScrub(fmt.Sprintf("partition %d can't be read", r.Partition))
+			return
+		}
+		r.RecordBytes += int64(a.Bytes)
+		r.Findings += a.Corrupt + a.Sums
+		r.After = a.Last
+		if a.Done || !ok { // a vnode has no copy while it receives a slot, and refuses
+			r.nextPartition()
+		}
+		m.charge(a.Bytes, m.scrubNext)
+	})
+}
