@@ -116,7 +116,7 @@ EACH := --keep-going --jobs 1
 .DEFAULT_GOAL := help
 .PHONY: test test-long integration race-unit race-clusters e2e nightly nightly-simulated nightly-faults nightly-register plants older-releases
 .PHONY: help run build test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-baseline bench-growth bench-members bench-strict bench-transactions bench-services bench-topics bench-redis sim jepsen one-writer operator sites soak
-.PHONY: backup-test bench-backups
+.PHONY: backup-test bench-backups bench-recovery
 .PHONY: lint lint-root $(addprefix lint-,$(MODULES)) lint-tags lint-python compat
 .PHONY: install dist manifests deploy-test systemd-test kube-test example-test openapi-test page-test redis-test queue-test redis-differential check-dist check-package check-image check-go-install
 
@@ -293,6 +293,9 @@ bench-redis: build ## the Redis port beside Redis and gRPC, a kill, more data th
 
 bench-backups: build ## backups of 200 MB and 2 GB: time, memory, and puts meanwhile; needs SeaweedFS' weed, and 20 GB of disk (ARGS)
 	cd bench && $(GO) run . backups $(ARGS)
+
+bench-recovery: build ## restarts, a rebuild, moves and a scrub with 500 MB and 5 GB on each member; needs 40 GB of disk (ARGS="--data DIR")
+	cd bench && $(GO) run . recovery $(ARGS)
 
 # deploy/ is a module of its own, too. Its tests run the programs in bin/.
 deploy-test: build ## the tests of deploy/: packaging, chart, compose file; those of the chart need helm

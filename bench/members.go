@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"time"
 
@@ -167,9 +166,5 @@ func (t *trial) note(name string, value float64) {
 
 // ringctl runs a command at a member whose zone is never lost.
 func (t *trial) ringctl(ctx context.Context, args ...string) error {
-	cmd := exec.CommandContext(ctx, filepath.Join(filepath.Dir(t.ringd), "ringctl"), append(args, "--addr", t.cluster.Members[1].At.GRPC)...)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("ringctl %s: %w: %s", args[0], err, out)
-	}
-	return nil
+	return t.cluster.Ringctl(ctx, 1, args...)
 }

@@ -14,6 +14,9 @@ const (
 	keyBytes  = 16
 )
 
+// Key returns the key that has the number n.
+func Key(n int) string { return fmt.Sprintf(keyFormat, n) }
+
 // keyNames are the keys that are loaded, one after the other: to name one costs no allocation.
 type keyNames string
 
@@ -41,6 +44,13 @@ const (
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// Value returns a new value for key, for a caller that loads the keys itself.
+func Value(key string, size int) []byte {
+	b := make([]byte, size)
+	fillValue(b, key, rand.NewPCG(rand.Uint64(), rand.Uint64()))
+	return b
+}
 
 // fillValue fills b with a value for key.
 func fillValue(b []byte, key string, random *rand.PCG) {

@@ -19,6 +19,7 @@ import (
 // RingdConfig configures a cluster of ringd.
 type RingdConfig struct {
 	Program    string // path of ringd
+	Host       string // where members without a zone listen; empty is 127.0.0.1
 	Members    int
 	Partitions int    // 0 is ringd's default
 	Zones      int    // over how many zones the members are spread in turn; 0 names none
@@ -94,7 +95,8 @@ func StartRingd(ctx context.Context, dir string, config RingdConfig) (*RingdClus
 	return c, nil
 }
 
-func (c *RingdCluster) start(ctx context.Context, dir string, config RingdConfig) error {
+// configure sets what all members and clients share.
+func (c *RingdCluster) configure(dir string, config RingdConfig) error {
 	c.clientConfig = client.DefaultConfig()
 	c.clientConfig.FirstOwner = config.FirstOwner
 	args := []string{"--log-level", "warn"}
@@ -112,6 +114,13 @@ func (c *RingdCluster) start(ctx context.Context, dir string, config RingdConfig
 		args, c.clientConfig.TLSDir = append(args, "--tls-dir", memberDir), adminDir
 	}
 	c.dir, c.config, c.args = dir, config, args
+	return nil
+}
+
+func (c *RingdCluster) start(ctx context.Context, dir string, config RingdConfig) error {
+	if err := c.configure(dir, config); err != nil {
+		return err
+	}
 	if err := c.Add(ctx, config.Members); err != nil {
 		return err
 	}

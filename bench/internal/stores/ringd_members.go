@@ -1,13 +1,18 @@
 package stores
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/ringd/ringd/internal/testing/process"
 )
@@ -18,9 +23,23 @@ const startsAtOnce = 10
 // Add starts n more members, and waits until they serve. It gives them no slots.
 func (c *RingdCluster) Add(ctx context.Context, n int) error {
 	had := len(c.Members)
+	if err := c.describe(n); err != nil {
+		return err
+	}
+	if had == 0 {
+		if err := startAll(ctx, c.Members[:1], c.bootstrap); err != nil {
+			return err
+		}
+	}
+	return startAll(ctx, c.Members[max(had, 1):], func(m *process.Process) error { return m.Begin("--join", c.Members[0].At.GRPC) })
+}
+
+// describe appends n members to Members, and does not start them.
+func (c *RingdCluster) describe(n int) error {
+	had := len(c.Members)
 	for i := had; i < had+n; i++ {
 		name := fmt.Sprintf("m%d", i)
-		m := &process.Process{Name: name, Dir: filepath.Join(c.dir, name), Program: c.config.Program, Host: "127.0.0.1", Wrap: c.config.Wrap, Args: c.args}
+		m := &process.Process{Name: name, Dir: filepath.Join(c.dir, name), Program: c.config.Program, Host: cmp.Or(c.config.Host, "127.0.0.1"), Wrap: c.config.Wrap, Args: c.args}
 		if c.config.Zones > 0 {
 			m.Args = append(slices.Clone(c.args), "--zone", fmt.Sprintf("z%d", i%c.config.Zones))
 			// Connections come from 127.0.0.1, so none of them can take the port of a member whose zone is down.
@@ -35,12 +54,7 @@ func (c *RingdCluster) Add(ctx context.Context, n int) error {
 		}
 		m.Output, c.logs, c.Members = log, append(c.logs, log), append(c.Members, m)
 	}
-	if had == 0 {
-		if err := startAll(ctx, c.Members[:1], c.bootstrap); err != nil {
-			return err
-		}
-	}
-	return startAll(ctx, c.Members[max(had, 1):], func(m *process.Process) error { return m.Begin("--join", c.Members[0].At.GRPC) })
+	return nil
 }
 
 func (c *RingdCluster) bootstrap(m *process.Process) error {
@@ -49,6 +63,16 @@ func (c *RingdCluster) bootstrap(m *process.Process) error {
 		how = append(how, "--partitions", strconv.Itoa(c.config.Partitions))
 	}
 	return m.Begin(how...)
+}
+
+// Ringctl runs a command at a member, with the ringctl that lies beside the cluster's ringd.
+func (c *RingdCluster) Ringctl(ctx context.Context, member int, args ...string) error {
+	cmd := exec.CommandContext(ctx, filepath.Join(filepath.Dir(c.config.Program), "ringctl"), args...)
+	cmd.Args = append(cmd.Args, "--addr", c.Members[member].At.GRPC)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("ringctl %s: %w: %s", args[0], err, out)
+	}
+	return nil
 }
 
 // Zone returns the members of one of RingdConfig.Zones.
@@ -66,6 +90,18 @@ func Kill(all ...*process.Process) {
 		killing.Go(m.Kill)
 	}
 	killing.Wait()
+}
+
+// stopWithin limits the clean stop of a member.
+const stopWithin = time.Minute
+
+// Stop ends members cleanly, at the same moment.
+func Stop(all ...*process.Process) error {
+	var stopping errgroup.Group
+	for _, m := range all {
+		stopping.Go(func() error { return m.Stop(stopWithin) })
+	}
+	return stopping.Wait()
 }
 
 // StartAgain starts members that have ended on their former addresses, and waits until they serve.

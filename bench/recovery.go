@@ -1,0 +1,167 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringd/ringd/bench/internal/stores"
+	"github.com/ringd/ringd/internal/testing/released"
+)
+
+// The tables that --tables can name. Each runs the jobs anew, because requests would add to the costs.
+const (
+	jobCostsTable   = "costs"
+	jobLatencyTable = "latency"
+)
+
+var (
+	recoveryTables = []string{jobCostsTable, jobLatencyTable}
+	// recoveryBuilds begins with the baseline, so that each row of ringd can be compared as soon as it is measured.
+	recoveryBuilds = []string{baseline, base}
+)
+
+// recoveryConfig configures the measurements of restarts, rebuilds, moves and scrubs.
+type recoveryConfig struct {
+	place
+	cluster   stores.RingdConfig // without the program
+	baseline  string
+	data      string
+	loadOnly  bool
+	megabytes []int
+	jobs      []string
+	only      []string
+	tables    []string
+	rate      float64
+	before    time.Duration
+	within    time.Duration
+	settings  map[string]string
+	progress  io.Writer
+}
+
+func recoveryCommand() *cobra.Command {
+	c := recoveryConfig{cluster: stores.RingdConfig{Members: 3}}
+	cmd := &cobra.Command{
+		Use:   "recovery",
+		Short: "Measure restarts, a rebuild, a join, a leave and a scrub, beside another build",
+		Long: `recovery loads three members once for each size, with the baseline, and runs each job on a
+copy of their directories. The baseline is measured only at the first size. Each ringd needs
+its ringctl beside it. The disk needs room for eight times the largest size.
+
+The table "costs" has what a job uses in an idle cluster. "latency" has the p99 of gets and
+puts before and during the job.`,
+		Example: `  go run . recovery --data /var/tmp/recovery --megabytes 500 --tables costs --jobs restart,crash`,
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			c.progress = cmd.ErrOrStderr()
+			return c.run(cmd.Context())
+		},
+	}
+	f := cmd.Flags()
+	c.flags(f)
+	f.StringVar(&c.baseline, "baseline", released.Transactions, "the ringd that loads the data and is compared with: a path, or a commit to build")
+	f.StringVar(&c.data, "data", "", "directory that keeps the loaded data and the built baseline for later runs; on the file system of --dir")
+	f.BoolVar(&c.loadOnly, "load-only", false, "fill --data, and measure nothing")
+	f.IntSliceVar(&c.megabytes, "megabytes", []int{500, 5000}, "sizes of the data on each member")
+	f.StringSliceVar(&c.jobs, "jobs", recoveryJobNames(), "jobs to measure")
+	f.StringSliceVar(&c.only, "only", recoveryBuilds, "builds to measure")
+	f.StringSliceVar(&c.tables, "tables", recoveryTables, "tables to measure")
+	f.Float64Var(&c.rate, "rate", 500, "latency: requests per second, half gets and half puts")
+	f.DurationVar(&c.before, "time", 5*time.Second, "latency: how long requests are measured before each job")
+	f.DurationVar(&c.within, "within", 30*time.Minute, "time after which a job is given up")
+	f.IntVar(&c.cluster.Partitions, "partitions", 8, "partitions of the cluster; few make each as large as in a much larger store")
+	f.StringVar(&c.cluster.Memory, "memory", "1GiB", "memory of each member")
+	f.StringToStringVar(&c.settings, "settings", nil, "settings of the cluster, such as transfer_rate=16MiB")
+	return cmd
+}
+
+func (c *recoveryConfig) validate() error {
+	switch {
+	case len(c.megabytes) == 0 || slices.Min(c.megabytes) < 1:
+		return fmt.Errorf("--megabytes is %v: use numbers of 1 or more", c.megabytes)
+	case c.rate <= 0 || c.before <= 0 || c.within <= 0:
+		return errors.New("--rate, --time and --within have to be above 0")
+	case c.loadOnly && c.data == "":
+		return errors.New("--load-only needs --data")
+	case c.loadOnly:
+		return nil
+	}
+	err := errors.Join(validateChoice("--jobs", c.jobs, recoveryJobNames()), validateChoice("--only", c.only, recoveryBuilds),
+		validateChoice("--tables", c.tables, recoveryTables))
+	if err != nil || !slices.Contains(c.only, base) {
+		return err
+	}
+	return stores.Ringd(stores.RingdConfig{Program: c.ringd}).Missing()
+}
+
+func (c *recoveryConfig) run(ctx context.Context) (err error) {
+	if err := c.validate(); err != nil {
+		return err
+	}
+	home, remove, err := c.temporary(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { remove(err) }()
+	data, err := filepath.Abs(cmp.Or(c.data, filepath.Join(home, "data")))
+	if err != nil {
+		return err
+	}
+	if c.data == "" {
+		defer os.RemoveAll(data)
+	}
+	programs := map[string]string{base: c.ringd}
+	programs[baseline], err = c.baselineProgram(ctx, data)
+	if err != nil {
+		return fmt.Errorf("--baseline: %w", err)
+	}
+	loaded := make(map[int]string)
+	for _, megabytes := range c.megabytes {
+		loaded[megabytes] = filepath.Join(data, fmt.Sprintf("%dMB-%dpartitions", megabytes, c.cluster.Partitions))
+		if err := c.loadOnce(ctx, programs[baseline], loaded[megabytes], megabytes); err != nil {
+			return fmt.Errorf("loading %d MB: %w", megabytes, err)
+		}
+	}
+	if c.loadOnly {
+		return nil
+	}
+	results := newRecoveryResults(c)
+	for _, t := range c.trials() {
+		if ctx.Err() != nil {
+			break
+		}
+		t.program = programs[t.build]
+		dir := filepath.Join(home, fmt.Sprintf("%s-%dMB-%s-%s", t.table, t.megabytes, t.build, t.jobs[0].name))
+		// A failure does not end the run, because the other jobs have clusters of their own.
+		if failed := t.run(ctx, loaded[t.megabytes], dir, results); failed != nil {
+			failed = fmt.Errorf("%s, %d MB, %s: %w", t.table, t.megabytes, t.build, failed)
+			fmt.Fprintln(c.progress, "FAILED:", failed)
+			err = errors.Join(err, failed)
+		}
+	}
+	return errors.Join(err, context.Cause(ctx), c.write(results.String()))
+}
+
+// trials returns what the flags ask for, in the order in which it is measured.
+func (c *recoveryConfig) trials() (all []*recoveryTrial) {
+	for _, table := range c.tables {
+		for i, megabytes := range c.megabytes {
+			for _, jobs := range neededJobs(c.jobs) {
+				for _, build := range recoveryBuilds {
+					if slices.Contains(c.only, build) && (build == base || i == 0) {
+						all = append(all, &recoveryTrial{config: c, table: table, megabytes: megabytes, build: build, jobs: jobs})
+					}
+				}
+			}
+		}
+	}
+	return all
+}
