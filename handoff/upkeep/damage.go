@@ -54,7 +54,7 @@ func (m *Machine) startRestores() {
 		return
 	}
 	for _, r := range slices.SortedFunc(maps.Keys(m.damage.records), record.compare) {
-		if !m.hasRoom() {
+		if !m.hasRoomFor(handoff.KindRestore) {
 			return
 		}
 		if at := m.damage.records[r]; !at.running && !m.now.Before(at.due) {

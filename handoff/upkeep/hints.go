@@ -66,7 +66,7 @@ func (m *Machine) startDeliveries() {
 			})
 		}, func() { h.counting = false })
 	}
-	for len(h.ready) > 0 && m.hasRoom() {
+	for len(h.ready) > 0 && m.hasRoomFor(handoff.KindHints) {
 		slot := h.ready[0]
 		h.ready = h.ready[1:]
 		delete(h.isReady, slot)

@@ -25,6 +25,8 @@ type Machine struct {
 	last uint64 // the last id that was given
 	// transfers is the number of running transfers that the setting transfer_concurrency limits.
 	transfers int
+	// transfersOf divides that number by kind.
+	transfersOf map[handoff.Kind]int
 
 	arrivals arrivals
 	moves    moves
@@ -48,6 +50,7 @@ type Machine struct {
 // New returns the machine of a member whose process has just started. The first event has to be a Look.
 func New(c Config) *Machine {
 	m := &Machine{config: c, open: make(map[uint64]func(Done))}
+	m.transfersOf = make(map[handoff.Kind]int)
 	m.arrivals.told = make(map[ring.Slot]uint64)
 	m.moves = newMoves()
 	m.former = newFormer()
@@ -251,18 +254,28 @@ func askOwn[A replica.Message](m *Machine, p ring.PartitionID, question replica.
 	ask(m, m.config.Self, p, question, then)
 }
 
-// hasRoom reports whether another transfer may begin. The limit is lower while the member is overloaded.
-// Transfers that have already begun go on, even above the lower limit.
-func (m *Machine) hasRoom() bool {
-	return m.transfers < Share(m.look.Overloaded, m.agreed().Settings.TransferConcurrency)
+// transfersMax returns the limit of transfers. It is lower while the member is overloaded. Transfers that have already
+// begun go on, even above the lower limit.
+func (m *Machine) transfersMax() int {
+	return Share(m.look.Overloaded, m.agreed().Settings.TransferConcurrency)
 }
+
+// hasRoom reports whether another comparison may begin. Comparisons yield to transfers of all kinds.
+func (m *Machine) hasRoom() bool { return m.transfers < m.transfersMax() }
+
+// hasRoomFor reports whether another move, delivery or restore may begin. Each waits only for its own kind, because
+// transfers of another kind may take hours.
+func (m *Machine) hasRoomFor(kind handoff.Kind) bool { return m.transfersOf[kind] < m.transfersMax() }
 
 // transfer begins an op of package handoff, and runs the callback when the op has ended. The caller has checked
 // that there is room for it.
 func (m *Machine) transfer(p ring.PartitionID, op handoff.Op, then func(error)) {
+	kind := op.Progress().Kind
 	m.transfers++
+	m.transfersOf[kind]++
 	m.do(Transfer{Partition: p, Op: op, Epoch: m.ring().Epoch()}, func(d Done) {
 		m.transfers--
+		m.transfersOf[kind]--
 		then(d.Err)
 	})
 }

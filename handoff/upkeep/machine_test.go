@@ -89,6 +89,23 @@ func TestTransfersAreLimited(t *testing.T) {
 	}
 }
 
+func TestNothingWaitsBehindLongComparisons(t *testing.T) {
+	h := newHarness(t, stateOf(t, 1, selfOwns))
+	h.hold = is[Transfer]
+	h.pass(2 * time.Minute)
+	h.want("comparisons", len(taken[Transfer](h)), h.look.State.Settings.TransferConcurrency)
+	h.setMoves(replica.Move{Number: 1, Partition: 1, From: self, To: memberC})
+	h.damage(2, keyOf("k"))
+	h.keepHints(3, 0, 1, 0)
+	h.step(Noticed{vnode.Notice{Kind: vnode.NoticeHintStored, Partition: 3}})
+	h.pass(2 * h.look.State.Settings.HintEvery)
+	var kinds []any
+	for _, transfer := range taken[Transfer](h) {
+		kinds = append(kinds, transfer.Op.Progress().Kind)
+	}
+	h.want("further transfers", kinds, "[move restore hints]")
+}
+
 // The vnodes wait for the slowest of the sites that send a type, and for no other site.
 func TestHeardUpTo(t *testing.T) {
 	h := newQuiet(t, selfOwns)

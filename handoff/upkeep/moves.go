@@ -102,7 +102,7 @@ func (m *Machine) workOnMoves() {
 		case move.Rebuild && move.To == m.config.Self:
 			m.moves.working[move.Number] = true
 			m.rebuild(move)
-		case !move.Rebuild && move.From == m.config.Self && m.reaches(move.To) && m.hasRoom() && !m.delaysAddition(move, rebuilds):
+		case !move.Rebuild && move.From == m.config.Self && m.reaches(move.To) && m.hasRoomFor(handoff.KindMove) && !m.delaysAddition(move, rebuilds):
 			m.moves.working[move.Number] = true
 			m.handOver(move)
 		}
