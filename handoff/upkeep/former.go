@@ -23,9 +23,12 @@ type former struct {
 	// receipts has the receipt of the last move that took a slot of a partition away.
 	receipts map[ring.PartitionID]handoff.Receipt
 	// dropped has the partitions whose data was dropped, and whose disk space is not free yet.
-	dropped  map[ring.PartitionID]bool
-	clearing bool      // a search is under way
-	due      time.Time // when the next search may begin
+	dropped map[ring.PartitionID]bool
+	// queue has the suspected partitions that wait for their turn, and underway those that are being cleared.
+	queue      []ring.PartitionID
+	underway   map[ring.PartitionID]bool
+	due        time.Time // when the queue may be filled again
+	reclaiming bool
 }
 
 // Reclaim is an action: the store frees the disk space of the deleted data of a partition.
@@ -35,6 +38,7 @@ func newFormer() former {
 	return former{
 		suspects: make(map[ring.PartitionID]uint64), returned: make(map[ring.PartitionID]*returned),
 		receipts: make(map[ring.PartitionID]handoff.Receipt), dropped: make(map[ring.PartitionID]bool),
+		underway: make(map[ring.PartitionID]bool),
 	}
 }
 
@@ -58,21 +62,36 @@ func (f *former) followMoves(m *Machine, all bool) {
 // owners have it.
 func (m *Machine) clearFormer() {
 	f := &m.former
-	if f.clearing || m.now.Before(f.due) {
+	if len(f.queue) > 0 || m.now.Before(f.due) {
 		return
 	}
-	f.clearing, f.due = true, m.now.Add(m.config.Pace.Former)
-	each(1, slices.Sorted(maps.Keys(f.suspects)), func(p ring.PartitionID, done func()) {
+	f.due = m.now.Add(m.config.Pace.Former)
+	for _, p := range slices.Sorted(maps.Keys(f.suspects)) {
+		if !f.underway[p] {
+			f.queue = append(f.queue, p)
+		}
+	}
+	m.clearQueued()
+}
+
+// clearQueued clears as many partitions at a time as the member may move. It has to keep up with the moves, even under
+// overload: the longer a partition waits, the more of its keys differ from those of the owners.
+func (m *Machine) clearQueued() {
+	f := &m.former
+	for len(f.queue) > 0 && len(f.underway) < m.agreed().Settings.TransferConcurrency {
+		p := f.queue[0]
+		f.queue = f.queue[1:]
+		f.underway[p] = true
 		since := f.suspects[p]
 		m.clearPartition(p, func(clear bool) {
+			delete(f.underway, p)
 			if clear {
 				f.acquit(p, since)
 			}
-			done()
+			m.clearQueued()
 		})
-	}, func() {
-		m.reclaim(func() { f.clearing = false })
-	})
+	}
+	m.reclaim()
 }
 
 // acquit notes that the member has no leftovers or surplus of partition p. The partition stays
@@ -158,22 +177,23 @@ func (m *Machine) clearSurplus(p ring.PartitionID, slot int, then func(clear boo
 // of several partitions. So reclaim waits until nothing more is to be dropped. A member that is about to leave frees
 // nothing, since its disk is no longer needed. If the process ends before reclaim has freed the space, the store frees
 // it later, when it compacts.
-func (m *Machine) reclaim(then func()) {
-	var dropped []ring.PartitionID
-	if len(m.former.suspects) == 0 && !m.agreed().Members[m.config.Self].Leaving {
-		dropped = slices.Sorted(maps.Keys(m.former.dropped))
+func (m *Machine) reclaim() {
+	f := &m.former
+	if f.reclaiming || len(f.suspects) > 0 || m.agreed().Members[m.config.Self].Leaving {
+		return
 	}
+	f.reclaiming = true
 	failed := false
-	each(1, dropped, func(p ring.PartitionID, done func()) {
+	each(1, slices.Sorted(maps.Keys(f.dropped)), func(p ring.PartitionID, done func()) {
 		if failed {
 			done()
 			return
 		}
 		m.do(Reclaim{Partition: p}, func(d Done) {
 			if failed = d.Err != nil; !failed {
-				delete(m.former.dropped, p)
+				delete(f.dropped, p)
 			}
 			done()
 		})
-	}, then)
+	}, func() { f.reclaiming = false })
 }

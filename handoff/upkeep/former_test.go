@@ -309,3 +309,25 @@ func TestMoveThatNoLookShowed(t *testing.T) {
 	h.pass(3 * time.Second)
 	h.want("searched", askedOf[replica.Leftovers](h), "[0 1 2 3 4 5 6 7]")
 }
+
+// A slow partition holds up no other, not even one whose move ends later. Nor does an owner that is down.
+func TestPartitionsAreGivenBackSideBySide(t *testing.T) {
+	h := newQuiet(t, othersOwn)
+	h.look.State.Settings.TransferConcurrency = 3
+	h.down[memberA] = true
+	for p := range ring.PartitionID(partitionsInTests) {
+		h.leaveBehind(p, 7)
+	}
+	h.setMoves(replica.Move{Number: 8, Partition: 0, From: memberA, To: self})
+	h.hold = is[GiveBack]
+	h.pass(3 * time.Second)
+	h.want("partitions at a time", len(h.held), 3)
+	h.want("the first owner that is asked", h.held[0].Do.(GiveBack).Owner, memberB)
+	slow := h.held[0]
+	h.held = h.held[1:]
+	h.release()
+	h.setMoves()
+	h.pass(2 * time.Second)
+	h.want("partitions left", h.status().Former, 1)
+	h.carryOut([]Action{slow})
+}

@@ -73,6 +73,10 @@ func (m *Machine) giveToOwners(p ring.PartitionID, data formerData, then func(en
 	}
 	each(1, slots, func(slot int, done func()) {
 		owner := m.ownerFor(ring.Slot{Partition: p, Index: slot})
+		if !m.reaches(owner) {
+			done()
+			return
+		}
 		ask(m, owner, p, replica.Status{}, func(a replica.StatusAnswer, ok bool) {
 			if !ok {
 				done()

@@ -25,23 +25,27 @@ func (m *Machine) leave() {
 	m.countHints(func(none bool) {
 		if !none {
 			m.leaving.running = false
+			m.hints.due = m.now // only the hints keep the member, so they don't wait for hint_every
 			return
 		}
 		m.propose(state.Command{RemoveMember: &state.RemoveMember{ID: m.config.Self}}, func(error) { m.leaving.running = false })
 	})
 }
 
+// countsAtOnce is how many vnodes a leaving member asks at a time. Under load, each answer takes many milliseconds.
+const countsAtOnce = 32
+
 // countHints passes true to the callback if this member keeps no hints for others. Every vnode must also report that it
 // knows of the member's leave. Until a vnode knows that, it still takes new hints.
 func (m *Machine) countHints(then func(none bool)) {
 	none := true
-	each(1, partitions(m.ring()), func(p ring.PartitionID, done func()) {
+	each(countsAtOnce, partitions(m.ring()), func(p ring.PartitionID, done func()) {
 		if !none {
 			done()
 			return
 		}
 		m.askHints(p, func(a replica.HintCountAnswer, ok bool) {
-			none = ok && a.Leaving && !slices.ContainsFunc(a.Count, func(n int64) bool { return n > 0 })
+			none = none && ok && a.Leaving && !slices.ContainsFunc(a.Count, func(n int64) bool { return n > 0 })
 			done()
 		})
 	}, func() { then(none) })

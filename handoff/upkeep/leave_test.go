@@ -84,3 +84,12 @@ func TestRemovalIsProposedAgain(t *testing.T) {
 		h.want("reclaimed", taken[Reclaim](h), "[]")
 	}
 }
+
+func TestLeavingMemberHurriesWithItsHints(t *testing.T) {
+	h := newQuiet(t, othersOwn)
+	h.setLeaving(self)
+	h.keepHints(5, 1, 0, 0)
+	h.err = errFailed
+	h.pass(h.look.State.Settings.HintEvery / 2)
+	h.want("a failed delivery is repeated", len(taken[Transfer](h)) > 2, true)
+}
