@@ -27,12 +27,13 @@ type Move struct {
 	isJumbo bool        // the most recent page is part of a jumbo message
 	wasFast bool        // see WasFast
 
-	exchange *Exchange // the comparison under way, or nil
-	rounds   int       // comparisons that were tried
-	again    time.Time // when the next one may be tried
-	busy     int       // comparisons that did not begin, because a vnode was busy
-	compared Receipt   // of the last comparison
-	err      *replica.Error
+	exchange   *Exchange // the comparison under way, or nil
+	rounds     int       // comparisons that were tried
+	again      time.Time // when the next one may be tried
+	busy       int       // comparisons that did not begin, because a vnode was busy
+	overloaded int       // those of them in which the vnode named no other comparison as the reason
+	compared   Receipt   // of the last comparison
+	err        *replica.Error
 }
 
 // MoveConfig says what is moved. Replicas, FirstReplicas, Leaves and Whole are as in ExchangeConfig.
@@ -60,8 +61,9 @@ const (
 	jumboWindow, jumboReadAhead = 1, 0
 	// busyRetry is the pause before a comparison is tried again if a vnode was busy with another comparison.
 	busyRetry = 250 * time.Millisecond
-	// busyMax is how many times a move waits for a busy vnode. After that the move fails, and is tried again later.
-	busyMax = 120
+	// overloadedMax is how many times a move waits for an overloaded vnode. After that the move fails, and is tried again
+	// later. For another comparison, it waits as long as that takes.
+	overloadedMax = 120
 )
 
 // NewMove returns the op that moves a slot from c.From, which runs it, to c.To.
@@ -201,8 +203,9 @@ func (m *Move) beginExchange(now time.Time, fx *Effects) {
 		Rehearsal: m.stage == MoveCatchingUp,
 	})
 	// Each comparison has its own range of message numbers. So a late answer to an earlier comparison is not mistaken
-	// for an answer to this one.
-	m.exchange.calls.seq = uint32(m.rounds) << 20
+	// for an answer to this one. The first range is the move's own.
+	const ranges = 1 << 11
+	m.exchange.calls.seq = uint32(1+m.rounds%ranges) << 20
 	m.stepExchange(now, replica.Begin{}, fx)
 }
 
@@ -226,8 +229,11 @@ func (m *Move) stepExchange(now time.Time, e replica.Event, fx *Effects) {
 	m.progress.Read += p.Read
 	m.progress.Differed += p.Differed
 	switch {
-	case inner.Err != nil && x.Busy() && m.busy < busyMax:
+	case inner.Err != nil && x.Busy() && m.overloaded < overloadedMax:
 		m.busy++
+		if replica.ReasonOf(inner.Err) != replica.ReasonBeingCompared {
+			m.overloaded++
+		}
 		m.again = now.Add(busyRetry)
 		fx.Tick = m.again
 	case inner.Err != nil:

@@ -429,3 +429,27 @@ func TestMoveThatFailsFreesItsVnodes(t *testing.T) {
 		t.Errorf("another owner is refused: %v, busy: %v", err, x.Busy())
 	}
 }
+
+// A move outwaits another comparison of any length, but not a vnode that stays overloaded.
+func TestMoveBehindALongComparison(t *testing.T) {
+	for _, isOverloaded := range []bool{false, true} {
+		c := newCluster(t)
+		c.fill(10)
+		m := c.beginMove(1, "A", "F", false)
+		tries := 0
+		c.intercept = func(to *host, msg replica.Message) replica.Message {
+			if _, ok := msg.(replica.BeginExchange); !ok || to.name != "A" || tries == 500 {
+				return nil
+			}
+			tries++
+			if isOverloaded {
+				return replica.Failure{Err: replica.Errorf(replica.KindOverloaded, "the mailbox is full")}
+			}
+			to.ask(c.host("B"), false, msg)
+			return nil
+		}
+		if err := c.move(m); (err != nil) != isOverloaded {
+			t.Errorf("overloaded: %v, error: %v", isOverloaded, err)
+		}
+	}
+}

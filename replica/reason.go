@@ -23,6 +23,7 @@ const (
 	ReasonDiskFull                      // an owner has no more free space than disk_reserve_bytes
 	ReasonMirror                        // a client has written to the mirror of a strict type, or to a read-only type
 	ReasonKeyLocked                     // a transaction has locked a strict key
+	ReasonBeingCompared                 // a vnode is in another comparison, which ends by itself if it stalls
 )
 
 // reasonForm is the form of the errors that have a reason.
@@ -46,6 +47,7 @@ var reasonForms = [...]reasonForm{
 	ReasonDiskFull:        {KindOverloaded, "disk_full"},
 	ReasonMirror:          {KindInvalid, "mirror"},
 	ReasonKeyLocked:       {KindAborted, "locked"},
+	ReasonBeingCompared:   {KindOverloaded, "being_compared"},
 }
 
 // Errorf returns an error with this reason, and with the kind that belongs to it.

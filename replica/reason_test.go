@@ -22,6 +22,7 @@ func TestReasonsKeepTheirForm(t *testing.T) {
 		ReasonDiskFull:        {Kind: KindOverloaded, Field: "disk_full", Message: "m"},
 		ReasonMirror:          {Kind: KindInvalid, Field: "mirror", Message: "mirror: m"},
 		ReasonKeyLocked:       {Kind: KindAborted, Field: "locked", Message: "m"},
+		ReasonBeingCompared:   {Kind: KindOverloaded, Field: "being_compared", Message: "m"},
 	}
 	for r := range Reason(len(reasonForms)) {
 		want := sent[r]

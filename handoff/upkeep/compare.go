@@ -113,7 +113,7 @@ func (m *Machine) compare(c Compare) {
 		}
 	}
 	if m.compares.underway[pair.Partition] || m.losses.unchecked[pair.Partition] || !m.losses.asked {
-		ended(handoff.Progress{}, false, true, replica.Errorf(replica.KindOverloaded, "partition %d is being compared or checked", pair.Partition))
+		ended(handoff.Progress{}, false, true, replica.ReasonBeingCompared.Errorf("partition %d is being compared or checked", pair.Partition))
 		return
 	}
 	agreed, secondLook := m.agreed(), m.config.SecondLook

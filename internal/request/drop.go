@@ -26,7 +26,9 @@ const (
 	dropParallel = 16
 	// A step of a drop is repeated for dropPatience, which outlasts an exchange whose other member has failed.
 	dropPatience = 20 * time.Second
-	dropPause    = 100 * time.Millisecond
+	// dropAttemptMax is how much of dropPatience one attempt uses up at most. A longer one may have removed many keys.
+	dropAttemptMax = dropPatience / 4
+	dropPause      = 100 * time.Millisecond
 	// clearedWithin is how long the deletion of a bucket type waits for the members.
 	clearedWithin = 3 * time.Second
 	// settledWithin is how long that deletion first waits for transactions. It outlasts the sweep of a dead one.
@@ -70,17 +72,31 @@ func (c *Core) insistOnEach(ctx context.Context, n int, step func(ctx context.Co
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	c.workers.eachUpTo(dropParallel, n, func(i int) {
-		for began := clock.Now(); ctx.Err() == nil; clock.Sleep(ctx, dropPause) {
-			err := step(ctx, i)
-			if err == nil {
-				return
-			}
-			if state.IsRefusal(err) || time.Since(began) > dropPatience {
-				stop(err)
-			}
+		if err := insist(ctx, func() error { return step(ctx, i) }); err != nil {
+			stop(err)
 		}
 	})
 	return context.Cause(ctx)
+}
+
+// insist repeats a step of a drop until it succeeds, or has failed for dropPatience.
+func insist(ctx context.Context, step func() error) error {
+	var failedFor time.Duration
+	for ctx.Err() == nil {
+		began := clock.Now()
+		err := step()
+		if err == nil || state.IsRefusal(err) {
+			return err
+		}
+		if replica.ReasonOf(err) != replica.ReasonBeingCompared {
+			failedFor += min(time.Since(began), dropAttemptMax) + dropPause
+		}
+		if failedFor > dropPatience {
+			return err
+		}
+		clock.Sleep(ctx, dropPause)
+	}
+	return ctx.Err()
 }
 
 // deleteEachKey drops a bucket as a client could, but at majorities of the owners whatever the type's defaults are. It

@@ -17,8 +17,7 @@ import (
 )
 
 const (
-	// compareTries bounds the attempts at a comparison while one of the two vnodes is busy with another
-	// comparison.
+	// compareTries bounds the attempts at a comparison while one of the two vnodes is overloaded.
 	compareTries = 40
 	// comparePause is the average pause between two tries. The actual pause is random, so that two owners that have tried to
 	// compare with each other at the same moment don't collide again.
@@ -95,11 +94,20 @@ func (k *Keeper) Repair(ctx context.Context, what api.RepairScope, report func(a
 	return ended(ctx)
 }
 
-// compareWithRetries is like compare, but tries again while one of the two vnodes is busy with another comparison.
 func (k *Keeper) compareWithRetries(ctx context.Context, pair handoff.Pair, bucketType string) comparison {
-	for try := 1; ; try++ {
-		c := k.compare(ctx, pair, bucketType)
-		if !c.busy || try == compareTries {
+	return retryWhileBusy(ctx, func() comparison { return k.compare(ctx, pair, bucketType) })
+}
+
+// retryWhileBusy repeats a comparison while one of the two vnodes is busy. It waits for another comparison as long as that
+// takes.
+func retryWhileBusy(ctx context.Context, compare func() comparison) comparison {
+	tries := 0
+	for {
+		c := compare()
+		if replica.ReasonOf(c.err) != replica.ReasonBeingCompared {
+			tries++
+		}
+		if !c.busy || tries == compareTries {
 			return c
 		}
 		if !clock.Sleep(ctx, time.Duration((0.5+rand.Float64())*float64(comparePause))) {

@@ -1,0 +1,25 @@
+package keeper
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ringd/ringd/replica"
+)
+
+func TestRepairOutwaitsOnlyComparisons(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		refusedForLong := func(refusal error) error {
+			began := time.Now()
+			return retryWhileBusy(t.Context(), func() comparison {
+				if time.Since(began) > 10*time.Minute {
+					return comparison{}
+				}
+				return comparison{busy: true, err: refusal}
+			}).err
+		}
+		must(t, refusedForLong(replica.ReasonBeingCompared.Errorf("busy")))
+		failsWith(t, "an overloaded vnode", refusedForLong(replica.Errorf(replica.KindOverloaded, "full")), replica.KindOverloaded)
+	})
+}
