@@ -119,12 +119,17 @@ const (
 type Expired struct {
 	By    time.Time // the time of day to compare with; zero for the vnode's clock
 	Limit int
+	From  string // the Next of the previous answer; empty for the first page
 }
 
 // ExpiredAnswer has up to Limit keys, and the contexts to delete them with.
 type ExpiredAnswer struct {
 	Keys     []Key
 	Contexts []causal.Vector
+	// Largest is the size in bytes of the largest of these objects.
+	Largest int
+	// Next is the cursor for the next page, or empty after the last one. A page before the last may have no keys.
+	Next string
 }
 
 // Reap removes tombstones that no owner needs any more, among the next Limit tombstones after a cursor.

@@ -153,15 +153,21 @@ func (p *partition) expired(m replica.Expired) error {
 	}
 	var notes []note
 	lower, upper := storage.ExpiryRange(uint32(p.id), by.UnixMilli()+1)
-	if err := p.batch.Scan(lower, upper, func(key, _ []byte) bool {
+	var answer replica.ExpiredAnswer
+	left := p.batch.Limit(m.Limit)
+	if err := p.batch.Scan(records.Clamp([]byte(m.From), lower, upper), upper, func(key, _ []byte) bool {
+		if left == 0 {
+			answer.Next = string(key)
+			return false
+		}
+		left--
 		if parsed, millis, err := storage.ParseExpiryKey(key); err == nil && p.view.MaySweep(records.KeyOf(parsed).Type, millis) {
 			notes = append(notes, note{records.KeyOf(parsed), millis})
 		}
-		return len(notes) < m.Limit
+		return true
 	}); err != nil {
 		return err
 	}
-	var answer replica.ExpiredAnswer
 	for _, n := range notes {
 		s, err := p.load(n.key)
 		if records.IsCorrupt(err) {
@@ -176,6 +182,7 @@ func (p *partition) expired(m replica.Expired) error {
 		}
 		answer.Keys = append(answer.Keys, n.key)
 		answer.Contexts = append(answer.Contexts, s.Object.Context)
+		answer.Largest = max(answer.Largest, replica.SizeOf(s.Object).Bytes)
 	}
 	p.answerAfterAll(answer)
 	return nil

@@ -62,11 +62,12 @@ type Pages struct {
 	Reap  int // tombstones looked at
 	Check int // records, or leaves, of a hash tree checked
 	Sweep int // expired keys
-	// SweepFailures is how many deletions may fail in one sweep of a partition. After that, the other keys
-	// of the partition wait for the next sweep. Keys that failed are listed again before new ones, so each of
-	// them makes the next answer longer.
+	// SweepFailures is how many deletions may fail in a row. After that, the other keys of the partition wait for the
+	// next sweep.
 	SweepFailures int
-	// SweepDeletes is how many keys one sweep deletes at most.
+	// SweepDeletes has no effect.
+	//
+	// Deprecated: A sweep deletes all keys that had expired when it began.
 	SweepDeletes int
 }
 
@@ -80,6 +81,6 @@ func DefaultConfig() Config {
 			Moves: time.Second, Former: time.Second, GiveBack: 30 * time.Second, Losses: 2 * time.Second,
 			Refill: 2 * time.Second, Stuck: 30 * time.Second, Restore: 5 * time.Second, Reap: time.Minute, Sweep: time.Minute,
 		},
-		Pages: Pages{Reap: 256, Check: 512, Sweep: 256, SweepFailures: 1024, SweepDeletes: 100_000},
+		Pages: Pages{Reap: 256, Check: 512, Sweep: 256, SweepFailures: 1024},
 	}
 }

@@ -51,7 +51,7 @@ func newHarness(t *testing.T, agreed *state.State) *harness {
 	h.hold = func(Action) bool { return false }
 	t.Cleanup(func() {
 		m := h.machine
-		running := []bool{m.arrivals.telling, m.moves.proposing, len(m.former.underway) > 0, m.former.reclaiming, m.losses.asking, m.hints.counting, m.reaping.running, m.sweeping.running, m.leaving.running}
+		running := []bool{m.arrivals.telling, m.moves.proposing, len(m.former.underway) > 0, m.former.reclaiming, m.losses.asking, m.hints.counting, len(m.reaping.running) > 0, m.sweeping.running, m.leaving.running}
 		if len(h.held) == 0 && slices.Contains(running, true) {
 			t.Errorf("all actions have ended, but some work still counts as running: %v", running)
 		}

@@ -58,6 +58,7 @@ func New(c Config) *Machine {
 	m.compares = newCompares(c.Random)
 	m.hints = newHints()
 	m.damage.records = make(map[record]*restore)
+	m.reaping.running = make(map[ring.PartitionID]bool)
 	m.reaping.kept = make(map[ring.PartitionID]replica.ReapAnswer)
 	m.settling.watched = make(map[ring.PartitionID]replica.Key)
 	m.indexing.pending = make(map[ring.PartitionID]bool)

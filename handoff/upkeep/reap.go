@@ -13,11 +13,14 @@ import (
 type reaping struct {
 	next    ring.PartitionID // the next one to be searched
 	due     time.Time        // when it is searched
-	running bool
+	running map[ring.PartitionID]bool
 	reaped  int64 // tombstones removed since the process started
 	// kept has, by partition, how many tombstones the last search did not remove.
 	kept map[ring.PartitionID]replica.ReapAnswer
 }
+
+// deletesPerSearch is the number of deletions under way with which one search keeps up: half a page of tombstones.
+const deletesPerSearch = 128
 
 // startReaping searches one partition after the other, each once in Pace.Reap. Tombstones wait for comparisons, so
 // if these are more frequent, the search is repeated after every second one.
@@ -31,12 +34,14 @@ func (m *Machine) startReaping() {
 	if m.now.Sub(r.due) > pass {
 		r.due = m.now // searches that were missed are not made up for
 	}
-	for !r.running && !m.now.Before(handoff.RoundsOf(pass).Nearest(r.due)) {
+	// Each deletion of a sweep leaves a tombstone at every owner, so the searches have to speed up with the sweeps.
+	atOnce := 1 + m.sweeping.window()/deletesPerSearch
+	for len(r.running) < atOnce && !r.running[r.next%n] && !m.now.Before(handoff.RoundsOf(pass).Nearest(r.due)) {
 		r.due = r.due.Add(every)
 		p := r.next % n
 		r.next = p + 1
 		if m.ring().IsOwner(p, m.ring().Replicas(), m.config.Self) || slices.Contains(m.compares.holders, m.config.Self) {
-			r.running = true
+			r.running[p] = true
 			m.reap(p, replica.Reap{Limit: m.config.Pages.Reap}, replica.ReapAnswer{})
 		} else {
 			delete(r.kept, p)
@@ -48,7 +53,7 @@ func (m *Machine) startReaping() {
 func (m *Machine) reap(p ring.PartitionID, question replica.Reap, total replica.ReapAnswer) {
 	askOwn(m, p, question, func(a replica.ReapAnswer, ok bool) {
 		if !ok {
-			m.reaping.running = false
+			delete(m.reaping.running, p)
 			return
 		}
 		m.reaping.reaped += int64(a.Reaped)
@@ -60,7 +65,7 @@ func (m *Machine) reap(p ring.PartitionID, question replica.Reap, total replica.
 			return
 		}
 		m.reaping.kept[p] = total
-		m.reaping.running = false
+		delete(m.reaping.running, p)
 		m.startReaping()
 	})
 }

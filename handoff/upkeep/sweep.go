@@ -13,23 +13,34 @@ import (
 type sweeping struct {
 	due     time.Time // when the next sweep begins; zero before the first Look
 	running bool
-	// next is the partition at which the next sweep begins. It follows the last one that was swept, because a
-	// sweep may end before it has reached all partitions.
-	next ring.PartitionID
+	// doublings says how often deletesAtOnce is doubled. It rises while sweeps outlast their interval, and falls after
+	// each sweep that is on time.
+	doublings int
+	isLate    bool // the last sweep has outlasted its interval
 }
 
 // Delete is an action: delete a key, as a client would.
 type Delete struct{ Write replica.Write }
 
-// deletesAtOnce is how many deletions are under way at a time. That is little compared with the requests
-// of clients.
-const deletesAtOnce = 16
+const (
+	// deletesAtOnce is how many deletions are under way at a time while the sweeps keep up. That is little compared with
+	// the requests of clients.
+	deletesAtOnce = 16
+	// doublingsMax allows 1,024 deletions at a time. They bypass admission, which then takes fewer requests of clients,
+	// down to an eighth of that number. So puts can't outrun the deletions.
+	doublingsMax = 6
+	// deleteBytesMax bounds the objects of the deletions beyond deletesAtOnce, because a deletion reads its key.
+	deleteBytesMax = 4 << 20
+)
+
+// window returns how many deletions may be under way.
+func (s *sweeping) window() int { return deletesAtOnce << s.doublings }
 
 // startSweep begins a sweep when one is due. The pause between two sweeps is between half and one and a half
 // times Pace.Sweep, so that members which started together don't sweep together.
 func (m *Machine) startSweep() {
 	s := &m.sweeping
-	if s.running || m.now.Before(s.due) {
+	if m.now.Before(s.due) {
 		return
 	}
 	first := s.due.IsZero()
@@ -37,29 +48,31 @@ func (m *Machine) startSweep() {
 	if first {
 		return
 	}
+	if s.running {
+		s.isLate = true
+		s.doublings = min(s.doublings+1, doublingsMax)
+		return
+	}
 	by, known := m.look.ExpiredBy()
 	if !known {
 		return
 	}
 	s.running = true
-	left := m.config.Pages.SweepDeletes
-	n := ring.PartitionID(m.ring().Partitions())
-	each(1, partitions(m.ring()), func(_ ring.PartitionID, done func()) {
-		p := s.next % n
-		if left <= 0 || !m.sweeps(p) {
-			if left > 0 {
-				s.next = p + 1
-			}
+	s.isLate = false
+	each(1, partitions(m.ring()), func(p ring.PartitionID, done func()) {
+		if !m.sweeps(p) {
 			done()
 			return
 		}
-		s.next = p + 1
-		t := &sweep{partition: p, by: by, left: left, tried: make(map[replica.Key]bool)}
-		m.sweepPage(t, func() {
-			left = t.left
-			done()
-		})
-	}, func() { s.running = false })
+		m.advanceSweep(&sweep{partition: p, question: replica.Expired{By: by, Limit: m.config.Pages.Sweep}, then: done})
+	}, func() {
+		s.running = false
+		if s.isLate {
+			s.due = m.now
+		} else {
+			s.doublings = max(s.doublings-1, 0)
+		}
+	})
 }
 
 // sweeps reports whether this member deletes the expired values of p. That is the job of the first owner that can be
@@ -76,42 +89,69 @@ func (m *Machine) sweeps(p ring.PartitionID) bool {
 // sweep is the search for expired keys in one partition.
 type sweep struct {
 	partition ring.PartitionID
-	by        time.Time // values that expired up to then are deleted
-	left      int       // how many more keys may be deleted
-	failed    int       // keys that could not be deleted
-	tried     map[replica.Key]bool
+	question  replica.Expired // asks for the next page
+	then      func()          // is called at the end
+
+	isListing bool // the question is under way
+	isOver    bool // no further page is asked for
+	// waiting has the deletions of the last page that have not begun. Each counts with that page's largest object.
+	waiting []replica.Write
+	largest int
+
+	deleting, bytes int // the deletions under way, and their size
+	failed          int // deletions that have failed since the last success
 }
 
-// sweepPage deletes one page of expired keys after the other.
-func (m *Machine) sweepPage(s *sweep, then func()) {
-	if s.left <= 0 || s.failed >= m.config.Pages.SweepFailures {
-		then()
-		return
+// advanceSweep begins the deletions for which there is room. Once all of a page have begun, it asks for the next page.
+func (m *Machine) advanceSweep(s *sweep) {
+	if s.failed >= m.config.Pages.SweepFailures {
+		s.waiting = nil
+		s.isOver = true
 	}
-	// The answer begins with the keys that could not be deleted, so the limit leaves room for them.
-	question := replica.Expired{By: s.by, Limit: s.failed + m.config.Pages.Sweep}
-	askOwn(m, s.partition, question, func(a replica.ExpiredAnswer, _ bool) {
-		var writes []replica.Write
+	for len(s.waiting) > 0 && s.hasRoom(m.sweeping.window()) {
+		m.deleteNext(s)
+	}
+	switch {
+	case len(s.waiting) > 0 || s.isListing:
+	case !s.isOver:
+		m.listExpired(s)
+	case s.deleting == 0:
+		s.then()
+	}
+}
+
+func (s *sweep) hasRoom(window int) bool {
+	return s.deleting < deletesAtOnce || s.deleting < window && s.bytes < deleteBytesMax
+}
+
+func (m *Machine) listExpired(s *sweep) {
+	s.isListing = true
+	askOwn(m, s.partition, s.question, func(a replica.ExpiredAnswer, _ bool) {
+		s.isListing = false
+		s.isOver = a.Next == ""
+		s.question.From = a.Next
+		s.largest = a.Largest
 		for i, k := range a.Keys {
-			if s.tried[k] {
-				continue
-			}
-			s.tried[k] = true
 			t, _ := m.agreed().BucketType(k.Type)
-			writes = append(writes, t.Sweep(k, a.Contexts[i]))
+			s.waiting = append(s.waiting, t.Sweep(k, a.Contexts[i]))
 		}
-		if len(writes) == 0 {
-			then()
-			return
+		m.advanceSweep(s)
+	})
+}
+
+func (m *Machine) deleteNext(s *sweep) {
+	w, bytes := s.waiting[0], s.largest
+	s.waiting = s.waiting[1:]
+	s.deleting++
+	s.bytes += bytes
+	m.do(Delete{Write: w}, func(d Done) {
+		s.deleting--
+		s.bytes -= bytes
+		if d.Err != nil {
+			s.failed++
+		} else {
+			s.failed = 0
 		}
-		s.left -= len(writes)
-		each(deletesAtOnce, writes, func(w replica.Write, done func()) {
-			m.do(Delete{Write: w}, func(d Done) {
-				if d.Err != nil {
-					s.failed++
-				}
-				done()
-			})
-		}, func() { m.sweepPage(s, then) })
+		m.advanceSweep(s)
 	})
 }

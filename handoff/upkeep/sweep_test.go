@@ -3,6 +3,7 @@ package upkeep
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -67,10 +68,14 @@ func (h *harness) expire(p ring.PartitionID, letters string) {
 	}
 	on(h, p, func(_ ring.MemberID, m replica.Expired) replica.Message {
 		var a replica.ExpiredAnswer
-		for _, letter := range letters {
+		for _, letter := range letters[strings.Index(letters, m.From):] {
+			if len(a.Keys) == m.Limit {
+				a.Next = string(letter)
+				break
+			}
 			k := keyOf(string(letter))
 			tried := slices.ContainsFunc(h.did, func(do any) bool { d, ok := do.(Delete); return ok && d.Write.Key == k })
-			if len(a.Keys) < m.Limit && (stays(k) || !tried) {
+			if stays(k) || !tried {
 				a.Keys, a.Contexts = append(a.Keys, k), append(a.Contexts, causal.Vector{{Actor: 1, Counter: uint64(letter)}})
 			}
 		}
@@ -78,20 +83,19 @@ func (h *harness) expire(p ring.PartitionID, letters string) {
 	})
 }
 
-// A sweep goes on past keys that it can't delete, up to its limits. The next sweep begins where the last one ended.
+// A sweep goes on past keys that it can't delete, unless too many fail in a row. Then it takes the next partition.
 func TestSweepLimits(t *testing.T) {
 	for _, c := range []struct {
-		failures, deletes int
-		sweeps            []string
+		failures int
+		sweeps   []string
 	}{
-		{100, 100, []string{"", "AbCDefguvwxyz", "ACD"}},
-		{3, 100, []string{"", "AbCDuvwxyz", "ACDe"}},
-		{100, 4, []string{"", "AbCD", "uvwx", "ACDe", "yzAC"}},
+		{3, []string{"", "AbCDefguvwxyz", "ACD"}},
+		{2, []string{"", "AbCDuvwxyz", "AC"}},
 	} {
 		h := newQuiet(t, selfOwns)
 		h.arrive(0, 0, memberC, 1) // another member sweeps this partition
 		pages := &h.machine.config.Pages
-		pages.Sweep, pages.SweepFailures, pages.SweepDeletes = 2, c.failures, c.deletes
+		pages.Sweep, pages.SweepFailures = 2, c.failures
 		h.expire(2, "AbCDefg")
 		h.expire(7, "uvwxyz")
 		for i, want := range c.sweeps {
@@ -124,7 +128,7 @@ func TestSweepOfACounter(t *testing.T) {
 	}}})
 }
 
-// Only a few deletions are under way at a time, and the next page waits for all of them.
+// Only a few deletions are under way at a time.
 func TestSweepDeletesFewAtATime(t *testing.T) {
 	h := newQuiet(t, selfOwns)
 	h.expire(0, "abcdefghijklmnopqrstuvwxyz")
@@ -133,5 +137,41 @@ func TestSweepDeletesFewAtATime(t *testing.T) {
 	h.want("deletions under way", len(h.held), deletesAtOnce)
 	h.release()
 	h.want("deletions in all", len(h.did), 26)
-	h.want("pages", askedOf[replica.Expired](h), "[0 0 1 2 3 4 5 6 7]")
+	h.want("pages", askedOf[replica.Expired](h), "[0 1 2 3 4 5 6 7]")
+}
+
+// Keys expire four times as fast as the first window deletes them, and at first there are large ones among them.
+func TestSweepKeepsUp(t *testing.T) {
+	const perTick, interval = 4 * deletesAtOnce, 5 * time.Second
+	h := newQuiet(t, selfOwns)
+	h.machine.config.Pace.Sweep = interval
+	began, listed, largest := h.now, 0, 1<<20
+	backlog := func(by time.Time) int { return perTick*int(by.Sub(began)/tick) - listed }
+	on(h, 3, func(_ ring.MemberID, m replica.Expired) replica.Message {
+		n := min(m.Limit, backlog(m.By))
+		listed += n
+		a := replica.ExpiredAnswer{Keys: make([]replica.Key, n), Contexts: make([]causal.Vector, n), Largest: largest}
+		if n == m.Limit {
+			a.Next = "more"
+		}
+		return a
+	})
+	h.hold = is[Delete]
+	run := func(d time.Duration) (most int) { // each deletion takes one tick
+		for range d / tick {
+			h.pass(tick)
+			held := h.held
+			most = max(most, len(held))
+			h.held, h.did, h.begun = nil, nil, nil
+			for _, a := range held {
+				h.carryOut(h.end(a))
+			}
+		}
+		return most
+	}
+	h.want("deletions of large keys at a time", run(10*interval), deletesAtOnce)
+	largest = 100
+	h.want("deletions at a time while it is behind", run(20*interval), deletesAtOnce<<doublingsMax)
+	h.want("it has slowed down again", run(10*interval) <= 4*perTick, true)
+	h.want("the keys of two intervals ago are gone", backlog(h.now.Add(-2*interval)) <= 0, true)
 }

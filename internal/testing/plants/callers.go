@@ -191,7 +191,7 @@ var callers = []Plant{
 		Edits: []Edit{{
 			File: "handoff/upkeep/reap.go",
 			Old: `		if !ok {
-			m.reaping.running = false
+			delete(m.reaping.running, p)
 			return
 		}`,
 			New: `		if !ok {

@@ -21,7 +21,7 @@ func (w *world) drawLimits() {
 	l := limits{upkeep.DefaultConfig().Pages, handoff.Sending{Throttle: noThrottle{}}, vnode.DefaultConfig(), state.DefaultSettings()}
 	few := func() int { return 1 + w.rng.IntN(3) }
 	if w.chance(75) {
-		l.pages = upkeep.Pages{Reap: few(), Check: leaves / 4, Sweep: few(), SweepFailures: few(), SweepDeletes: 10 * few()}
+		l.pages = upkeep.Pages{Reap: few(), Check: leaves / 4, Sweep: few(), SweepFailures: few()}
 		l.sending.BatchMax = few()
 	}
 	if w.chance(50) {
