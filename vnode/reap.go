@@ -32,8 +32,17 @@ func (p *partition) reap(m replica.Reap) error {
 	lower, upper := storage.GraveRange(uint32(p.id))
 	if m.Started {
 		lower = storage.Successor(records.GraveKey(p.id, m.After))
-	} else if err := p.tendFeeds(); err != nil {
-		return err
+	} else {
+		if err := p.tendFeeds(); err != nil {
+			return err
+		}
+		if p.maySkipReapPass() {
+			p.mergeTerms()
+			p.strict.closeTerms(p.x.config.OnceWindow)
+			p.answerAfterAll(p.reapPass.total)
+			return nil
+		}
+		p.beginReapPass()
 	}
 	answer := replica.ReapAnswer{Done: true}
 	var keys []replica.Key
@@ -56,25 +65,35 @@ func (p *partition) reap(m replica.Reap) error {
 	}); err != nil {
 		return err
 	}
-	if !p.ownership.isIncomplete {
-		p.strict.noteMergedTerms(p.ownership.role(), p.ownership.life)
-	}
+	p.mergeTerms()
 	p.foldedInVain = replica.Key{}
 	for _, k := range keys {
-		before := answer
+		before, waiting := answer, p.reapPass.waiting
 		if err := p.reapKey(k, &answer); err != nil {
 			return err
+		}
+		if answer.Reaped == before.Reaped && p.reapPass.waiting == waiting {
+			p.reapPass.open++
 		}
 		if r := p.feedReaps[k.Type]; r != nil {
 			r.kept += answer.Kept - before.Kept
 			r.stuck += answer.Stuck - before.Stuck
 		}
 	}
+	p.reapPass.total.Kept += answer.Kept
+	p.reapPass.total.Stuck += answer.Stuck
+	p.reapPass.total.Done = answer.Done
 	if answer.Done {
 		p.strict.closeTerms(p.x.config.OnceWindow)
 	}
 	p.answerAfterAll(answer)
 	return nil
+}
+
+func (p *partition) mergeTerms() {
+	if !p.ownership.isIncomplete {
+		p.strict.noteMergedTerms(p.ownership.role(), p.ownership.life)
+	}
 }
 
 func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
@@ -118,6 +137,8 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 		case s.Object.MustBeKept() || p.view.IsRetained(k, s.Object):
 		case s.Object.IsRegister():
 			p.strict.closeLater(s.Object)
+			closed := causal.Ballots{Promised: causal.BallotsOf(s.Object.ToForget(), t.Class).Accepted}
+			p.noteWaiting(t.Class, k, closed.Vector(t.Class))
 		case p.history.IsComparedSince(t.Class, s.Object) && !p.history.SeenByAny(t.Class, k).Dominates(s.Object.Context):
 			answer.Stuck++
 		}
@@ -132,6 +153,8 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 		isNeeded = isNeeded || s.Object.Remembers(p.closedByAll(t.Class)) || !p.history.HaveAllSeen(t.Class, k, s.Object.ToForget())
 	}
 	if isNeeded {
+		needed := s.Object.ToForget()
+		p.noteWaiting(t.Class, k, needed)
 		answer.Kept++
 		return nil
 	}

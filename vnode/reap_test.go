@@ -79,6 +79,35 @@ func TestTombstoneWaitsForEveryOwnerOfItsClass(t *testing.T) {
 	b.shows(next, "[new]")
 }
 
+func TestTombstonesAreNotReadAgainWhileAnOwnerIsAway(t *testing.T) {
+	b := newOwner(t)
+	b.config.CacheBytes = 0
+	b.restart()
+	for _, k := range descending(40) {
+		b.do(set(k, ""))
+	}
+	want := func(what string, isRead bool, kept int) {
+		t.Helper()
+		b.now = b.now.Add(time.Minute)
+		b.exchanged(b.status().Seen, other)
+		reads := &recordReads{Reader: b.disk}
+		b.reader = reads
+		a := b.reap()
+		b.reader = nil
+		b.equal(what+": read, kept", []any{reads.n > 0, a.Kept}, []any{isRead, kept})
+	}
+	want("at first", true, 40)
+	want("without a change", false, 40)
+	b.do(set("x", ""))
+	want("after few deletions", false, 40)
+	b.do(setBoth(set("y", ""), set("z", "")))
+	want("after more", true, 43)
+	b.now = b.now.Add(time.Hour)
+	want("after an hour", true, 43)
+	b.exchanged(b.status().Seen, third)
+	want("when the owner is back", true, 0)
+}
+
 // TestReapKeepsWhatItCannotRead corrupts a tombstone and the second increment of a counter. No sum is made without it.
 func TestReapKeepsWhatItCannotRead(t *testing.T) {
 	b := newBench(t)

@@ -40,15 +40,15 @@ func (h *History) ownersOf(class int) []ring.MemberID { return h.view.OwnersOf(h
 // given causal context.
 func (h *History) HaveAllSeen(class int, k replica.Key, context causal.Vector) bool {
 	for _, id := range h.ownersOf(class) {
-		if id != h.view.Self && !h.knownBy(id, k).Dominates(context) {
+		if id != h.view.Self && !h.KnownBy(id, k).Dominates(context) {
 			return false
 		}
 	}
 	return true
 }
 
-// knownBy returns a vector that covers the writes to k which another owner has merged, according to its last report.
-func (h *History) knownBy(id ring.MemberID, k replica.Key) causal.Vector {
+// KnownBy returns a vector that covers the writes to k which another owner has merged, according to its last report.
+func (h *History) KnownBy(id ring.MemberID, k replica.Key) causal.Vector {
 	return h.withImported(h.peers[id].Seen, h.peers[id].Imported, k)
 }
 
@@ -67,7 +67,7 @@ func (h *History) seenByAll(class int) causal.Vector {
 func (h *History) SeenByAny(class int, k replica.Key) causal.Vector {
 	seen := h.Known(k)
 	for _, id := range h.ownersOf(class) {
-		seen = seen.Join(h.knownBy(id, k))
+		seen = seen.Join(h.KnownBy(id, k))
 	}
 	return seen
 }
