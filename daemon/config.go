@@ -51,7 +51,7 @@ func defineFlags(flags *pflag.FlagSet, c *ringd.Config) {
 	flags.StringSliceVar(&c.Join, "join", nil, "addresses (--listen) of members of the cluster to join, or a DNS name for several; after joining, they only help to find the others")
 	flags.BoolVar(&c.AutoCommit, "auto-commit", false, "take a share of the partitions at once, if the cluster's setting elastic allows it")
 	flags.BoolVar(&c.Drain, "drain", false, "hand over all partitions and leave the cluster before stopping on SIGTERM, if the setting elastic allows it; a gateway needs no setting")
-	flags.DurationVar(&c.DrainWithin, "drain-timeout", c.DrainWithin, "with --drain: stop after this even if partitions are left")
+	flags.DurationVar(&c.DrainWithin, "drain-timeout", c.DrainWithin, "with --drain: stop if the handover makes no progress for this long")
 	flags.BoolVar(&c.Kubernetes, "kubernetes", false, "in a pod of a StatefulSet: join without a plan; on SIGTERM, leave if the StatefulSet has shrunk, or else wait until the others can do without this member")
 	flags.StringVar(&c.ZoneOfNode, "zone-of-node", "", "with --kubernetes: take --zone from the label topology.kubernetes.io/zone of this node")
 	flags.Var((*filePath)(&c.KubernetesAccountDir), "kubernetes-account-dir", "with --kubernetes: directory with the service account's token, ca.crt and namespace (default: where Kubernetes mounts them)")

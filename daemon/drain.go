@@ -4,21 +4,26 @@ import (
 	"context"
 	"os"
 	"os/signal"
+	"sync"
 	"syscall"
+	"time"
 
 	"github.com/ringd/ringd"
 )
 
 // drain makes the member leave the cluster before it stops. The member serves in the meantime. drain returns
-// when the member has left, after config.DrainWithin, or at a second signal. The first signal has ended the
-// context stopped. If the member fails, drain returns its error.
-func drain(stopped context.Context, m *ringd.Member, config ringd.Config) error {
+// when the member has left, when it has stalled for config.DrainWithin, or at a second signal. The first signal has ended
+// the context stopped. If the member fails, drain returns its error.
+func drain(stopped context.Context, m *ringd.Member, config ringd.Config, systemd *notifier) error {
 	again, stop := signal.NotifyContext(context.WithoutCancel(stopped), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	ctx, cancel := context.WithTimeout(again, config.DrainWithin)
+	var extending sync.WaitGroup
+	defer extending.Wait()
+	ctx, cancel := context.WithCancel(again)
 	defer cancel()
+	extending.Go(func() { systemd.extendStop(ctx, config.DrainWithin) })
 	log := config.Logger.With("name", config.Name)
-	log.Info("draining: this member hands over what it has and leaves the cluster; a second signal stops it at once", "within", config.DrainWithin)
+	log.Info("draining: this member hands over what it has and leaves the cluster; a second signal stops it at once", "timeout without progress", config.DrainWithin)
 	done := make(chan error, 1)
 	go func() { done <- m.Drain(ctx) }()
 	select {
@@ -31,6 +36,7 @@ func drain(stopped context.Context, m *ringd.Member, config ringd.Config) error 
 		select {
 		case <-m.Failed():
 		case <-ctx.Done():
+		case <-time.After(config.DrainWithin):
 		}
 	case err := <-m.Failed():
 		cancel()

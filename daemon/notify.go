@@ -12,6 +12,7 @@ import (
 	systemd "github.com/coreos/go-systemd/v22/daemon"
 
 	"github.com/ringd/ringd"
+	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
 )
 
@@ -46,11 +47,24 @@ func newNotifier(ctx context.Context, config *ringd.Config) *notifier {
 	n.starting("starting", false)
 	stopping := systemd.SdNotifyStopping + "\nSTATUS=stopping"
 	if config.Drain {
-		stopping += fmt.Sprintf(", after it has handed over its partitions\nEXTEND_TIMEOUT_USEC=%d",
-			(config.DrainWithin + 2*StopWithin).Microseconds())
+		stopping += ", after it has handed over its partitions\n" + stopExtension(config.DrainWithin)
 	}
 	n.stopWatch = context.AfterFunc(ctx, func() { n.endStart(stopping) })
 	return n
+}
+
+// stopExtension asks for the time that a stalled drain needs to give up and to stop.
+func stopExtension(drainWithin time.Duration) string {
+	return fmt.Sprint("EXTEND_TIMEOUT_USEC=", (drainWithin + 2*StopWithin).Microseconds())
+}
+
+// extendStop keeps systemd from killing a member that drains, until ctx ends.
+func (n *notifier) extendStop(ctx context.Context, drainWithin time.Duration) {
+	for clock.Sleep(ctx, StopWithin/2) {
+		n.mu.Lock()
+		n.sendLocked(stopExtension(drainWithin))
+		n.mu.Unlock()
+	}
 }
 
 // starting says what the start is doing. The status must be one line.

@@ -31,7 +31,7 @@ func serve(ctx context.Context, config ringd.Config, services []ringd.Service) e
 	select {
 	case <-ctx.Done():
 		if config.Drain {
-			err = drain(ctx, m, config)
+			err = drain(ctx, m, config, systemd)
 		} else if config.Kubernetes {
 			err = prepareStop(ctx, m)
 		}

@@ -96,7 +96,7 @@ func checkFitTogether(t *testing.T, all objects, name string) {
 	want(set.Spec.UpdateStrategy.Type == apps.RollingUpdateStatefulSetStrategyType && slices.Contains(c.Args, "--kubernetes"), "Kubernetes updates pods that wait for their turn")
 	want(path.Dir(flagValue(t, c.Args, "data-dir")) == mountPath(t, c, set.Spec.VolumeClaimTemplates[0].Name), "the data is on the claimed volume")
 	want(volumeWith(t, pod.Spec, c, "/tmp").EmptyDir != nil, `"ringctl restore -" has room`)
-	want(*pod.Spec.TerminationGracePeriodSeconds >= 3600, "a pod has time to leave")
+	want(*pod.Spec.TerminationGracePeriodSeconds >= 24*3600, "a pod has time to leave")
 	for _, probe := range []*core.Probe{c.StartupProbe, c.LivenessProbe} {
 		want(*probe.TerminationGracePeriodSeconds > stop && *probe.TerminationGracePeriodSeconds < 60, "a pod that hangs has time to stop, and is soon restarted")
 	}

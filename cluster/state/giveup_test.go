@@ -96,6 +96,34 @@ func TestAPersonAcceptsTheLoss(t *testing.T) {
 	}
 }
 
+// A pod is killed at the end of its grace period, after any number of its moves. The others finish without it, unless it
+// may have the only copy of a key.
+func TestGiveUpALeavingMember(t *testing.T) {
+	finishOne := func(s *State) *State {
+		return mustApply(t, s, Command{FinishMoves: &FinishMoves{Numbers: []uint64{s.Moves[0].Number}}})
+	}
+	s := mustApply(t, currentState(t, 4), change(3, Change{Leave: true, Own: true}))
+	s = mustApply(t, s, commit(t, s))
+	_, err := mustApply(t, s, Command{CreateBucketType: bucketType("lone", 1)}).PlanGiveUp(memberID(3), nil, allUp)
+	mustSay(t, err, "n=1")
+	for ; ; s = finishOne(s) {
+		command, err := s.PlanGiveUp(memberID(3), nil, allUp)
+		if err != nil {
+			t.Fatalf("with %d moves left: %v", len(s.Moves), err)
+		}
+		after := mustApply(t, s, command)
+		for len(after.Moves) > 0 {
+			after = finishOne(after)
+		}
+		if !after.Removed[memberID(3)] || after.Left[memberID(3)] {
+			t.Errorf("with %d moves left, the member stays, or its volume counts as empty", len(s.Moves))
+		}
+		if len(s.Moves) == 0 {
+			return
+		}
+	}
+}
+
 func TestGiveUpAMemberWithoutSlots(t *testing.T) {
 	s := ownedState(t, 4)
 	command, err := s.PlanGiveUp(memberID(4), successorOf(4), allUp)

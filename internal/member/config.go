@@ -123,7 +123,7 @@ type Config struct {
 	// AutoCommit makes a new member stage, plan and commit its own join, if the setting elastic allows that.
 	AutoCommit bool
 	// Drain makes the program ringd leave the cluster before it stops. Other programs call Member.Drain.
-	// DrainWithin bounds the wait for that.
+	// With Drain, the wait for that ends when the leave has made no progress for DrainWithin.
 	Drain       bool
 	DrainWithin time.Duration
 	// Kubernetes says that the member runs in a pod of a StatefulSet, and that Name, or else the host's name, is the pod's.

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/ring"
 )
@@ -157,12 +159,23 @@ func (e *elastic) joinByItself() {
 //
 // If the member may not leave by itself, Drain returns an error at once. Otherwise, it returns an error if
 // ctx ends first, or if a person cancels the leave. The error says how many slots the member still owns. A
-// leave that was committed goes on after the member's next start.
+// leave that was committed goes on after the member's next start. With Config.Drain, it also gives up when the leave
+// has stalled for Config.DrainWithin.
 //
 // A gateway has nothing to hand over: see leaveAsGateway.
 func (m *Member) Drain(ctx context.Context) error {
 	if m.isGateway() {
 		return m.leaveAsGateway(ctx)
+	}
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if m.config.Drain {
+		watching.Go(func() {
+			clock.AwaitStall(ctx, m.config.DrainWithin, m.keeper.Handover)
+			cancel()
+		})
 	}
 	return m.elastic.leave(ctx)
 }

@@ -25,7 +25,7 @@ spec:
       serviceAccountName: {{ $name }}
       automountServiceAccountToken: true
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 3600 # to wait for the turn, or to hand over the data
+      terminationGracePeriodSeconds: 86400 # to wait for the turn, or to hand over the data
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
