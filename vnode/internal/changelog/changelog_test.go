@@ -13,10 +13,15 @@ import (
 
 // open returns the logs of v, and the log of its bucket type. It switches the feed on if necessary.
 func open(v *parttest.Vnode, bytesMax int) (*changelog.Logs, *changelog.Log) {
+	return openAmong(v, bytesMax, 0)
+}
+
+// openAmong is like open, at a vnode with so many keys.
+func openAmong(v *parttest.Vnode, bytesMax int, keys int64) (*changelog.Logs, *changelog.Log) {
 	if !v.View.Types["t"].Feed.IsOn() {
 		v.View.Types["t"] = view.Type{Class: parttest.Class, Feed: replica.Feed{ID: 1, Retention: time.Hour}}
 	}
-	logs := changelog.New(v.View, v.Batch, v.History, bytesMax)
+	logs := changelog.New(v.View, v.Batch, v.History, bytesMax, func() int64 { return keys })
 	l, err := logs.Current("t")
 	if v.Must(err); l == nil {
 		l = logs.Begin("t")
@@ -96,5 +101,17 @@ func TestSiteIsToldThatItsEntriesAreGone(t *testing.T) {
 		answer, err := l.Export(changelog.Export{Told: told, IsWanted: func(replica.Key) bool { return false }})
 		v.Must(err)
 		v.Equal(name+": the log is too short", answer.LogTooShort, name != "nothing")
+	}
+}
+
+// The log tells keys in the order of their changes, and a scan in the order of their names.
+func TestLogGrowsWithTheKeys(t *testing.T) {
+	const changes = "tsrqponmlkjihgfedcba"
+	for keys, want := range map[int64]string{20: "abcdefghijklmnopqrst", 1000: changes} {
+		v := parttest.New(t)
+		_, l := openAmong(v, 512, keys)
+		at := present(v, l)
+		change(v, l, changes)
+		v.Equal("keys", follow(v, l, at), want)
 	}
 }

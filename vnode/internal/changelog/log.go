@@ -66,7 +66,7 @@ func (l *Log) Append(k replica.Key) error {
 			}
 		}
 		dot = h.NextDot(history.Owner, t.Class)
-		l.segments, l.room = append(l.segments, segment{dot, now}), l.logs.bytesMax/segmentsMax
+		l.segments, l.room = append(l.segments, segment{dot, now}), l.logs.segmentBytes()
 		l.saveHeader()
 	}
 	b.Set(b.Copy(storage.AppendChangeKey(l.space[:0], l.key, uint64(dot.Actor), dot.Counter)), entry)

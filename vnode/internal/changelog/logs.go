@@ -15,16 +15,31 @@ type Logs struct {
 	view    *view.View
 	batch   *records.Batch
 	history *history.History
-	// bytesMax bounds the size of each log.
+	// bytesMax bounds the size of each log while the vnode has few keys. The function keys returns their number.
 	bytesMax int
+	keys     func() int64
 	// loaded has the logs that were used so far, by bucket type.
 	loaded map[string]*Log
 }
 
-// New returns the logs of the vnode that b and h belong to. Each log is loaded when it is first used, and keeps at most
-// about bytesMax bytes.
-func New(v *view.View, b *records.Batch, h *history.History, bytesMax int) *Logs {
-	return &Logs{view: v, batch: b, history: h, bytesMax: bytesMax, loaded: make(map[string]*Log)}
+// New returns the logs of the vnode that b and h belong to. Each log is loaded when it is first used. It keeps about
+// bytesMax bytes, or more if the vnode has many keys.
+func New(v *view.View, b *records.Batch, h *history.History, bytesMax int, keys func() int64) *Logs {
+	return &Logs{view: v, batch: b, history: h, bytesMax: bytesMax, keys: keys, loaded: make(map[string]*Log)}
+}
+
+const (
+	// bytesPerKey makes room for one short entry for every eight keys. A reader that is further behind needs a scan, which
+	// then reads about eight objects for each change.
+	bytesPerKey = 8
+	// growthMax bounds a log as a multiple of bytesMax, because one step reads a whole segment to drop it.
+	growthMax = 8
+)
+
+// segmentBytes returns the size of a new segment.
+func (ls *Logs) segmentBytes() int {
+	grown := min(bytesPerKey*ls.keys(), int64(growthMax*ls.bytesMax))
+	return max(ls.bytesMax, int(grown)) / segmentsMax
 }
 
 // Current returns the log of a bucket type, whose change feed must be on, or nil if there is no log. If the log began before the
