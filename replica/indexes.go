@@ -76,7 +76,10 @@ func (t BucketType) validateIndexes() error {
 type BuildIndexes struct{}
 
 // WorkAnswer says whether a vnode has finished the work that its member has it do page by page.
-type WorkAnswer struct{ Done bool }
+type WorkAnswer struct {
+	Done  bool
+	Bytes int // about how much the vnode has read for this page
+}
 
 func (BuildIndexes) message() {}
 func (WorkAnswer) message()   {}

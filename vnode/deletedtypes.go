@@ -105,7 +105,7 @@ func (p *partition) clearType(m replica.ClearType) error {
 	}
 	// Continue where the last page ended, so that the scan need not skip the records that earlier pages have deleted.
 	from := p.clearedUpTo
-	last, err := p.clearObjects(m.Name, from)
+	last, size, err := p.clearObjects(m.Name, from)
 	if last == nil && err == nil {
 		last, err = p.hints.ClearType(m.Name, from)
 	}
@@ -118,17 +118,18 @@ func (p *partition) clearType(m replica.ClearType) error {
 		p.forgetType(m.Name)
 		p.batch.Set(mark, records.Seal(number))
 	}
-	p.answerAfterAll(replica.WorkAnswer{Done: isDone})
+	p.answerAfterAll(replica.WorkAnswer{Done: isDone, Bytes: size})
 	return nil
 }
 
 // clearObjects removes a page of a bucket type's objects. The argument from is the storage key at which to begin. It returns
-// the last storage key that it has removed, or nil if it has found no object.
-func (p *partition) clearObjects(name string, from []byte) (last []byte, _ error) {
+// the last storage key that it has removed, or nil if it has found no object, and the size of the records.
+func (p *partition) clearObjects(name string, from []byte) (last []byte, size int, _ error) {
 	lower, upper := storage.TypeRange(uint32(p.id), []byte(name))
 	page, _, err := p.batch.Collect(records.Clamp(from, lower, upper), upper, p.batch.Limit(records.ShortPage), false)
 	for i := 0; i < len(page) && err == nil; i++ {
 		f := &page[i]
+		size += len(f.Encoded)
 		f.DiskKey = records.DataKey(p.id, f.Key)
 		if last = f.DiskKey; f.Err == nil {
 			err = p.save(f.Stored, causal.Object{}, nil)
@@ -136,7 +137,7 @@ func (p *partition) clearObjects(name string, from []byte) (last []byte, _ error
 			err = p.removeDamaged(f.Key)
 		}
 	}
-	return last, err
+	return last, size, err
 }
 
 // addImported records that the vnode has merged certain writes of other sites. Each entry describes such writes for one

@@ -42,7 +42,8 @@ func TestIndexHeals(t *testing.T) {
 		b.restart()
 		query := replica.Range{Type: k.Type, Bucket: k.Bucket, Index: "city", Limit: 9, BytesMax: 1 << 10}
 		b.refuses(replica.KindUnavailable, query)
-		b.equal(name+": built", b.do(replica.BuildIndexes{}), replica.WorkAnswer{Done: true})
+		built := b.do(replica.BuildIndexes{}).(replica.WorkAnswer)
+		b.equal(name+": built, has read", []bool{built.Done, built.Bytes > 0}, "[true true]")
 		b.equal(name+": entries", b.do(query).(replica.PartsAnswer).Names, []string{"tBern\x00\x01a"})
 	}
 }

@@ -60,11 +60,11 @@ func (x *indexing) follow(agreed *state.State) bool {
 	return !maps.Equal(before, x.indexes)
 }
 
-// work sends a message to this member's vnode of p until that is done, or fails.
+// work sends a message to this member's vnode of p until that is done, or fails. The throttle paces the pages.
 func (m *Machine) work(p ring.PartitionID, page replica.Message, then func(ok bool)) {
 	askOwn(m, p, page, func(a replica.WorkAnswer, ok bool) {
 		if ok && !a.Done {
-			m.work(p, page, then)
+			m.charge(a.Bytes, func() { m.work(p, page, then) })
 		} else {
 			then(ok)
 		}

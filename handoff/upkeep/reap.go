@@ -49,6 +49,10 @@ func (m *Machine) startReaping() {
 	}
 }
 
+// keptBytes is what the throttle is charged for a tombstone that stays: its share of a block of the store. A removal is
+// free, because removals have to keep up with the deletions.
+const keptBytes = 1 << 10
+
 // reap has the vnode of p look at one page of tombstones after the other.
 func (m *Machine) reap(p ring.PartitionID, question replica.Reap, total replica.ReapAnswer) {
 	askOwn(m, p, question, func(a replica.ReapAnswer, ok bool) {
@@ -61,7 +65,8 @@ func (m *Machine) reap(p ring.PartitionID, question replica.Reap, total replica.
 		total.Stuck += a.Stuck
 		if !a.Done {
 			question.Started, question.After = true, a.Last
-			m.reap(p, question, total)
+			read := min(a.Kept, question.Limit) // Kept includes the tombstones that the vnode has skipped
+			m.charge(read*keptBytes, func() { m.reap(p, question, total) })
 			return
 		}
 		m.reaping.kept[p] = total

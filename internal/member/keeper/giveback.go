@@ -8,6 +8,7 @@ import (
 	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode"
 )
 
 // giveBack carries out an upkeep.GiveBack, which hands over the data of a replica slot that this member no longer owns. It reads
@@ -15,7 +16,14 @@ import (
 func (k *Keeper) giveBack(ctx context.Context, g upkeep.GiveBack) error {
 	var sendErr error
 	changed, selection := 0, upkeep.Selection{Of: g}
-	readErr := pages(ctx, k.store, g.Partition, 0, selection.Wants, func(items []replica.Item) bool {
+	wants := func(f vnode.Found) bool {
+		if selection.Wants(f) {
+			return true // it counts toward the rate when it is sent
+		}
+		k.transfers.await(ctx, len(f.Item.Object))
+		return false
+	}
+	readErr := pages(ctx, k.store, g.Partition, 0, wants, func(items []replica.Item) bool {
 		op := handoff.NewSalvage(g.Partition, g.Slot, k.self, g.Owner, items, handoff.Sending{Throttle: k.transfers})
 		if err := k.transfers.run(ctx, g.Partition, op); err != nil {
 			sendErr = err

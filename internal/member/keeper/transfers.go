@@ -79,6 +79,16 @@ func (t *transfers) Take(now time.Time, bytes int) time.Duration {
 	return 0
 }
 
+// await takes bytes from the rate limit. It waits until that is allowed, or until ctx ends.
+func (t *transfers) await(ctx context.Context, bytes int) {
+	for {
+		wait := t.Take(clock.Now(), bytes)
+		if wait == 0 || !clock.Sleep(ctx, wait) {
+			return
+		}
+	}
+}
+
 // run runs an op until it has finished or ctx ends.
 func (t *transfers) run(ctx context.Context, p ring.PartitionID, op handoff.Op) *replica.Error {
 	return t.runAt(ctx, ring.Epoch{}, p, op)

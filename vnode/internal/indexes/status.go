@@ -143,14 +143,16 @@ func (ix *Indexes) Reset() {
 
 // Build adds a page of objects to the indexes that are being built. The answer says whether all indexes are complete.
 func (ix *Indexes) Build() (replica.WorkAnswer, error) {
+	var answer replica.WorkAnswer
 	if i := slices.IndexFunc(ix.statuses, status.isBuilding); i >= 0 {
-		if err := ix.buildPage(ix.statuses[i]); err != nil {
+		if err := ix.buildPage(ix.statuses[i], &answer); err != nil {
 			// Move this index to the end of the list, so that the next call builds another one instead of failing here again.
 			ix.statuses = slices.Concat(ix.statuses[i+1:], ix.statuses[:i+1])
 			return replica.WorkAnswer{}, err
 		}
 	}
-	return replica.WorkAnswer{Done: !slices.ContainsFunc(ix.statuses, status.isBuilding)}, nil
+	answer.Done = !slices.ContainsFunc(ix.statuses, status.isBuilding)
+	return answer, nil
 }
 
 // buildBytes bounds the total size of the values that one step of an index build reads. It is small because a JSON array may
@@ -159,7 +161,7 @@ const buildBytes = 128 << 10
 
 // buildPage adds the page of objects that starts at at.next to every index that needs this page next. A damaged object stops
 // the build until it is restored. Skipping the object could make queries miss it.
-func (ix *Indexes) buildPage(at status) error {
+func (ix *Indexes) buildPage(at status, answer *replica.WorkAnswer) error {
 	if err := ix.view.CheckRoom(false); err != nil {
 		return err
 	}
@@ -180,7 +182,9 @@ func (ix *Indexes) buildPage(at status) error {
 			page, isAll = page[:i], false
 			break
 		}
-		size += replica.SizeOf(f.Object).Bytes
+		valueBytes := replica.SizeOf(f.Object).Bytes
+		size += valueBytes
+		answer.Bytes += max(len(f.Encoded), valueBytes)
 		if f.Err == nil {
 			f.Object, f.Err = ix.batch.WithValues(f.Key, f.Object)
 		}
