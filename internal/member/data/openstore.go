@@ -16,7 +16,9 @@ const compactionShare = 4
 // openEngine waits until there is enough or ctx ends.
 func openEngine(ctx context.Context, c Config) (*pebblestore.Store, error) {
 	o := pebblestore.DefaultOptions()
-	o.Logger, o.OpenFilesMax, o.BlockingSyncs = c.Logger, c.FilesMax, c.BlockingSyncs
+	o.Logger, o.BlockingSyncs = c.Logger, c.BlockingSyncs
+	const memoryPerOpenTable = 64 << 10 // an open table takes 1.3 KB, so all of them take 2% of the memory at most
+	o.OpenFilesMax = min(c.FilesMax, int(c.Memory.Total/memoryPerOpenTable))
 	o.CacheBytes, o.MemtableBytes = c.Memory.Store, uint64(c.Memory.Memtable)
 	o.ReserveBytes = func() int64 { return c.Node.State().Settings.DiskReserveBytes / compactionShare }
 	type result struct {

@@ -52,6 +52,9 @@ func TestFilesAreShared(t *testing.T) {
 			t.Fatalf("with Redis, clients get %d files: %+v", sum, f)
 		}
 	}
+	if f := shareFiles(1<<19, 10_000); f.store < 120_000 || f.clients < 40_000 {
+		t.Errorf("with many files: %+v", f)
+	}
 	if f := shareFiles(unix.RLIM_INFINITY>>1, 500); f.grpc[connlimit.Client] != 500 {
 		t.Errorf("%d clients, and 500 are wanted", f.grpc[connlimit.Client])
 	}

@@ -29,6 +29,8 @@ const (
 	filesBase = 48
 	// filesStoreMin is the lowest limit of open files that Pebble accepts.
 	filesStoreMin = 74
+	// filesStoreUsual is the most that the store gets at the expense of clients.
+	filesStoreUsual = 1000
 	// filesMin is the lowest limit of open files that gives the store and every listener their minimum.
 	filesMin = 256
 )
@@ -37,7 +39,7 @@ const (
 // but no more than the argument most for each protocol. If files are scarce, HTTP gets a quarter of that remainder.
 func shareFiles(limit, most int) files {
 	share := func(part, least, most int) int { return min(max(limit/part, least), most) }
-	f := files{store: share(4, filesStoreMin, 1000), gossip: share(32, 8, 64)}
+	f := files{store: share(4, filesStoreMin, filesStoreUsual), gossip: share(32, 8, 64)}
 	// A member opens about as many connections to others as it accepts from them: up to three for each peer.
 	members := share(8, 32, 2000)
 	f.grpc[connlimit.Member] = members
@@ -45,6 +47,14 @@ func shareFiles(limit, most int) files {
 	// Clients of the HTTP API open a connection for each request under way, often hundreds at once.
 	f.http[connlimit.Unused], f.http[connlimit.Client] = share(32, 8, 512), share(64, 8, 64)
 	rest := limit - filesBase - f.store - f.gossip - 2*members - f.grpc[connlimit.Unused] - f.http[connlimit.Unused] - f.http[connlimit.Client]
+	// A large store has far more tables, and a read that has to open one takes more than twice the CPU time. So the store
+	// also gets half of the files that the clients of all protocols together can't use.
+	const protocols = 4
+	if f.store == filesStoreUsual && rest/protocols > most {
+		spare := (rest - protocols*most) / 2
+		f.store += spare
+		rest -= spare
+	}
 	f.clients = rest
 	f.shareRest(rest, most)
 	return f
