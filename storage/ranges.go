@@ -115,6 +115,30 @@ func UnsettledRange(partition uint32) (lower, upper []byte) {
 // Range is [Lower, Upper).
 type Range struct{ Lower, Upper []byte }
 
+// Contains reports whether key lies in r.
+func (r Range) Contains(key []byte) bool {
+	return bytes.Compare(r.Lower, key) <= 0 && bytes.Compare(key, r.Upper) < 0
+}
+
+// Intersect returns the parts of the other ranges that lie in r.
+func (r Range) Intersect(others []Range) []Range {
+	var parts []Range
+	for _, other := range others {
+		lower := max(string(r.Lower), string(other.Lower))
+		upper := min(string(r.Upper), string(other.Upper))
+		if lower < upper {
+			parts = append(parts, Range{[]byte(lower), []byte(upper)})
+		}
+	}
+	return parts
+}
+
+// Overlaps reports whether r has a key in common with one of the other ranges.
+func (r Range) Overlaps(others []Range) bool { return len(r.Intersect(others)) > 0 }
+
+// ValuesRange returns the range of a partition's values that are kept apart from their objects.
+func ValuesRange(partition uint32) Range { return rangesOf(partition, []byte{spaceValues})[0] }
+
 // partitionSpaces are the keyspaces that are divided by partition.
 var partitionSpaces = []byte{spaceData, spaceExpiry, spaceGraves, spaceHints, spaceTerms, spacePartition, spaceTree, spaceValues}
 

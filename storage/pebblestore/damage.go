@@ -1,8 +1,6 @@
 package pebblestore
 
 import (
-	"bytes"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,33 +9,37 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/ringd/ringd/storage"
 )
 
-// damageFile lists the key ranges of damaged tables. It exists from the discovery of the damage until
-// Store.Forget.
+// damageFile has a list of damageEntry. It exists from the discovery of the damage until Store.Forget.
 const damageFile = "damaged.json"
 
-// damage holds the key ranges of damaged tables. Pebble can neither compact a damaged table nor go on without
-// it. So when the store is opened next, everything in the key range of the table is removed, in all other
-// tables as well. The vnodes get the data back from other members.
-type damage struct {
-	fs   vfs.FS
-	path string
+// damageEntry is a corrupt table with its bounds, or a key range that has lost changes. Earlier releases know no Table, and
+// remove all keys in the range.
+type damageEntry struct {
+	storage.Range
+	// Table is the name of a file that the next Open has to repair.
+	Table string `json:",omitempty"`
+}
 
-	mu     sync.Mutex
-	ranges []storage.Range
-	// gone counts the ranges at the start of the list that have been removed from the store. If damage is reported in
-	// such a range again, another table is damaged.
-	gone int
+func (e damageEntry) isLoss() bool { return e.Table == "" }
+
+// damage is the durable list of corrupt tables and lost ranges. Pebble can neither compact a corrupt table nor go on without
+// it. So the process ends, and the next Open repairs the table (see repair.go).
+type damage struct {
+	fs  vfs.FS
+	dir string
+
+	mu      sync.Mutex // needed once Pebble runs
+	entries []damageEntry
 }
 
 func readDamage(fs vfs.FS, dir string) (*damage, error) {
-	d := &damage{fs: fs, path: fs.PathJoin(dir, damageFile)}
-	f, err := fs.Open(d.path)
+	d := &damage{fs: fs, dir: dir}
+	f, err := fs.Open(d.path(damageFile))
 	if errors.Is(err, os.ErrNotExist) {
 		return d, nil
 	}
@@ -46,75 +48,72 @@ func readDamage(fs vfs.FS, dir string) (*damage, error) {
 	}
 	b, err := io.ReadAll(f)
 	if err = errors.Join(err, f.Close()); err == nil {
-		err = json.Unmarshal(b, &d.ranges)
+		err = json.Unmarshal(b, &d.entries)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", d.path, err)
+		return nil, fmt.Errorf("%s: %w", d.path(damageFile), err)
 	}
 	return d, nil
 }
 
-// note stores the key range of a damaged table for the next Open. It reports whether the range was new.
-func (d *damage) note(r storage.Range) (bool, error) {
+func (d *damage) path(name string) string { return d.fs.PathJoin(d.dir, name) }
+
+// note stores the name and the bounds of a corrupt table for the next Open. It reports whether the table was new.
+func (d *damage) note(table string, bounds storage.Range) (bool, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if slices.ContainsFunc(d.ranges[d.gone:], func(known storage.Range) bool {
-		return bytes.Compare(known.Lower, r.Lower) <= 0 && bytes.Compare(r.Upper, known.Upper) <= 0
-	}) {
+	if slices.ContainsFunc(d.entries, func(e damageEntry) bool { return e.Table == table }) {
 		return false, nil
 	}
-	d.ranges = append(d.ranges, r)
-	b, err := json.Marshal(d.ranges)
-	if err != nil {
-		return true, err
-	}
-	next := d.path + ".new"
-	f, err := d.fs.Create(next, vfs.WriteCategoryUnspecified)
-	if err != nil {
-		return true, err
-	}
-	_, err = f.Write(b)
-	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
-		err = d.fs.Rename(next, d.path)
-	}
-	return true, errors.Join(err, d.syncDir())
+	d.entries = append(d.entries, damageEntry{Range: bounds, Table: table})
+	return true, d.save()
 }
 
-func (d *damage) syncDir() error {
-	dir, err := d.fs.OpenDir(d.fs.PathDir(d.path))
+func (d *damage) save() error {
+	if len(d.entries) == 0 {
+		return errors.Join(d.fs.Remove(d.path(damageFile)), d.syncDir(d.dir))
+	}
+	b, err := json.Marshal(d.entries)
+	if err != nil {
+		return err
+	}
+	return d.replace(damageFile, b)
+}
+
+// replace gives a file new contents, atomically and durably.
+func (d *damage) replace(name string, contents []byte) error {
+	next := d.path(damageFile + ".new")
+	f, err := d.fs.Create(next, vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(contents)
+	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
+		err = d.fs.Rename(next, d.path(name))
+	}
+	return errors.Join(err, d.syncDir(d.dir))
+}
+
+func (d *damage) syncDir(path string) error {
+	dir, err := d.fs.OpenDir(path)
 	if err != nil {
 		return err
 	}
 	return errors.Join(dir.Sync(), dir.Close())
 }
 
-// removeDamaged removes everything in the ranges from the store in dir.
-func (d *damage) removeDamaged(dir string, o *pebble.Options) error {
-	if len(d.ranges) == 0 {
-		return nil
-	}
-	db, err := pebble.Open(dir, o)
-	if err != nil {
-		return err
-	}
-	for _, r := range d.ranges {
-		err = errors.Join(err, db.Excise(context.Background(), pebble.KeyRange{Start: r.Lower, End: r.Upper}))
-	}
-	if err = errors.Join(err, db.Close()); err != nil {
-		return fmt.Errorf("removing the damaged tables of %s: %w", d.path, err)
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.gone = len(d.ranges)
-	return nil
-}
-
-// Damaged returns the key ranges that Open has removed because of damaged tables. They stay in the list, also
-// after the next Open, until Forget is called.
+// Damaged returns the key ranges in which corrupt tables have lost changes. A key in such a range may be missing, have an
+// earlier value, or be back after its deletion. The ranges stay in the list, also after the next Open, until Forget is called.
 func (s *Store) Damaged() []storage.Range {
 	s.damage.mu.Lock()
 	defer s.damage.mu.Unlock()
-	return slices.Clone(s.damage.ranges)
+	var lost []storage.Range
+	for _, e := range s.damage.entries {
+		if e.isLoss() {
+			lost = append(lost, e.Range)
+		}
+	}
+	return lost
 }
 
 // Forget empties the list that Damaged returns. The caller must first have durably recorded the loss.
@@ -122,12 +121,12 @@ func (s *Store) Forget() error {
 	d := s.damage
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if len(d.ranges) == 0 {
+	if !slices.ContainsFunc(d.entries, damageEntry.isLoss) {
 		return nil
 	}
-	if err := errors.Join(d.fs.Remove(d.path), d.syncDir()); err != nil {
+	d.entries = slices.DeleteFunc(d.entries, damageEntry.isLoss)
+	if err := d.save(); err != nil {
 		return fmt.Errorf("storage: %w", err)
 	}
-	d.ranges, d.gone = nil, 0
 	return nil
 }

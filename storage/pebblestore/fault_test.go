@@ -146,8 +146,8 @@ func TestReadErrorIsNotNotFound(t *testing.T) {
 	}
 }
 
-// TestCorruptTable: a damaged table ends the process, once; the next start has nothing of what damaged
-// ones covered, says so, and can do everything else.
+// TestCorruptTable: a damaged table ends the process, once; the next start lacks only the corrupt
+// blocks, says so, and can do everything else.
 func TestCorruptTable(t *testing.T) {
 	disk := vfs.NewMem()
 	fillTable(t, disk)
@@ -201,7 +201,7 @@ func TestCorruptTable(t *testing.T) {
 			covered := slices.ContainsFunc(damaged, func(r storage.Range) bool {
 				return bytes.Compare(r.Lower, key) <= 0 && bytes.Compare(key, r.Upper) < 0
 			})
-			if _, err := s.Get(key); !errors.Is(err, storage.ErrNotFound) || !covered {
+			if _, err := s.Get(key); errors.Is(err, storage.ErrNotFound) != covered || (err == nil) == covered || len(damaged) != tables {
 				t.Errorf("%s: %v; damaged are %q", key, err, damaged)
 			}
 		}

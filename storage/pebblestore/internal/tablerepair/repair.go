@@ -1,0 +1,153 @@
+// Package tablerepair makes a sound Pebble table from the readable blocks of a corrupt one.
+//
+// The new table has the size and the sequence numbers of the old one, so it can replace the old file without a change of
+// Pebble's manifest. The package knows only the table format that the store writes.
+package tablerepair
+
+import (
+	"bytes"
+	"errors"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/objstorage"
+	"github.com/cockroachdb/pebble/v2/sstable"
+	"github.com/cockroachdb/pebble/v2/sstable/block"
+	"github.com/cockroachdb/pebble/v2/sstable/colblk"
+
+	"github.com/ringd/ringd/storage"
+)
+
+const format = sstable.TableFormatPebblev7
+
+var (
+	errTooLarge = errors.New("the repaired table is larger than the corrupt one")
+	errOrder    = errors.New("the blocks of the table are out of order")
+)
+
+// Repair returns the replacement for a table's file, and the key ranges in which writes or deletions may be lost. These
+// ranges may reach beyond the table's bounds. The options must have their defaults set.
+func Repair(file []byte, o *pebble.Options) (repaired []byte, lost []storage.Range, err error) {
+	options := o.MakeWriterOptions(0, format)
+	layout := readLayout(file, o.MakeReaderOptions())
+	repaired, lost, err = rewrite(file, layout, options)
+	if errors.Is(err, errOrder) {
+		// The search after a corrupt block has found a stored value that looks like a block.
+		layout.mayBegin = func(int) bool { return false }
+		repaired, lost, err = rewrite(file, layout, options)
+	}
+	if errors.Is(err, errTooLarge) {
+		options.FilterPolicy = nil
+		options.BlockSize *= 4
+		repaired, lost, err = rewrite(file, layout, options)
+	}
+	return repaired, lost, err
+}
+
+// rewriter copies blocks into a new table.
+type rewriter struct {
+	options sstable.WriterOptions
+	table   sstable.RawWriter
+	// next is the least key above all keys that were copied.
+	next []byte
+	// isInGap says that a data block was lost since the last copied key.
+	isInGap bool
+	lost    []storage.Range
+}
+
+func rewrite(file []byte, l layout, options sstable.WriterOptions) ([]byte, []storage.Range, error) {
+	out := new(objstorage.MemObj)
+	w := rewriter{options: options, table: sstable.NewRawWriter(out, options)}
+	if err := errors.Join(w.copyBlocks(file, l), w.table.Close()); err != nil {
+		return nil, nil, err
+	}
+	table := out.Data()
+	if len(table) > len(file) {
+		return nil, nil, errTooLarge
+	}
+	// Pebble finds the footer from the end of the file, and all blocks from its beginning. So the padding goes between them.
+	blocksEnd := len(table) - format.FooterSize()
+	footer := bytes.Clone(table[blocksEnd:])
+	padded := append(table[:blocksEnd], make([]byte, len(file)-len(table))...)
+	return append(padded, footer...), w.lost, nil
+}
+
+// copyBlocks relies on the order of a table's blocks: data, index, filter, range deletions, properties.
+func (w *rewriter) copyBlocks(file []byte, l layout) error {
+	dataEnd := l.dataEnd
+	expectsDeletions := l.mayHaveRangeDeletions
+	lacksDeletions := false
+	for offset, b := range l.blocks(file) {
+		var err error
+		switch kind := kindOf(b); {
+		case b == nil:
+			w.isInGap = w.isInGap || offset < dataEnd
+			lacksDeletions = lacksDeletions || expectsDeletions
+		case kind == dataBlock && offset < dataEnd:
+			lacksDeletions = false
+			err = w.copyKeys(b)
+		case kind == indexBlock:
+			dataEnd = min(dataEnd, offset)
+		case kind == rangeDeletionBlock && expectsDeletions:
+			expectsDeletions = false
+			lacksDeletions = false
+			err = w.copyRangeDeletions(b)
+		case kind == propertiesBlock:
+			expectsDeletions = false
+		}
+		if err != nil {
+			return err
+		}
+	}
+	w.endGap(storage.AllRange().Upper)
+	if lacksDeletions {
+		w.lost = []storage.Range{storage.AllRange()}
+	}
+	return nil
+}
+
+func (w *rewriter) endGap(upper []byte) {
+	if w.isInGap {
+		w.lost = append(w.lost, storage.Range{Lower: bytes.Clone(w.next), Upper: bytes.Clone(upper)})
+		w.isInGap = false
+	}
+}
+
+// copyKeys copies the newest version of each key in a data block. Only snapshots need the others, and none survives a restart.
+func (w *rewriter) copyKeys(b []byte) error {
+	var decoder colblk.DataBlockDecoder
+	decoder.Init(w.options.KeySchema, b)
+	var it colblk.DataBlockIter
+	it.InitOnce(w.options.KeySchema, w.options.Comparer, nil)
+	if err := it.Init(&decoder, block.IterTransforms{HideObsoletePoints: true}); err != nil {
+		return err
+	}
+	for kv := it.First(); kv != nil; kv = it.Next() {
+		if bytes.Compare(kv.K.UserKey, w.next) < 0 {
+			return errOrder
+		}
+		w.endGap(kv.K.UserKey)
+		if err := w.table.Add(kv.K, kv.InPlaceValue(), false); err != nil {
+			return err
+		}
+		w.next = storage.Successor(kv.K.UserKey)
+	}
+	return it.Close()
+}
+
+func (w *rewriter) copyRangeDeletions(b []byte) error {
+	buffer := block.Alloc(len(b), nil)
+	copy(buffer.BlockData(), b)
+	if err := colblk.InitKeyspanBlockMetadata(buffer.BlockMetadata(), buffer.BlockData()); err != nil {
+		buffer.Release()
+		return err
+	}
+	it := colblk.NewKeyspanIter(bytes.Compare, buffer.MakeHandle(), block.NoFragmentTransforms)
+	defer it.Close()
+	span, err := it.First()
+	for ; span != nil; span, err = it.Next() {
+		if err := w.table.EncodeSpan(*span); err != nil {
+			return err
+		}
+	}
+	return err
+}

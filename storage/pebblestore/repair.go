@@ -1,0 +1,135 @@
+package pebblestore
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"syscall"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/storage/pebblestore/internal/tablerepair"
+)
+
+const (
+	// keptDir is the folder in the store's directory that keeps corrupt tables after they were replaced.
+	keptDir = "damaged"
+	// sectorBytes is how much of a file is given up if the disk can't read a part of it.
+	sectorBytes = 4 << 10
+)
+
+// repairTables replaces each corrupt table by one with its readable blocks. The store must not be open.
+func (d *damage) repairTables(o *pebble.Options) error {
+	corrupt := slices.DeleteFunc(slices.Clone(d.entries), damageEntry.isLoss)
+	if len(corrupt) == 0 {
+		return nil
+	}
+	o.ReadOnly = true
+	o.EnsureDefaults()
+	bounds, err := boundsByFile(d.dir, o)
+	if err != nil {
+		return err
+	}
+	for _, e := range corrupt {
+		if bounds[e.Table] == nil { // an ingested table may only be in the write-ahead log
+			bounds[e.Table] = []storage.Range{e.Range}
+		}
+		if err := d.repairTable(e.Table, bounds[e.Table], o); err != nil {
+			return fmt.Errorf("repairing the table %s: %w", e.Table, err)
+		}
+	}
+	d.entries = slices.DeleteFunc(d.entries, func(e damageEntry) bool { return !e.isLoss() })
+	return d.save()
+}
+
+// boundsByFile returns the key ranges for which the store uses each file. Several virtual tables may share one file.
+func boundsByFile(dir string, o *pebble.Options) (map[string][]storage.Range, error) {
+	db, err := pebble.Open(dir, o)
+	if err != nil {
+		return nil, err
+	}
+	levels, err := db.SSTables()
+	bounds := make(map[string][]storage.Range)
+	for _, t := range slices.Concat(levels...) {
+		r := storage.Range{Lower: t.Smallest.UserKey, Upper: t.Largest.UserKey}
+		if !t.Largest.IsExclusiveSentinel() {
+			r.Upper = storage.Successor(r.Upper)
+		}
+		name := t.BackingSSTNum.String() + ".sst"
+		bounds[name] = append(bounds[name], r)
+	}
+	return bounds, errors.Join(err, db.Close())
+}
+
+// repairTable records the loss durably before it replaces the file. It can be repeated after a crash at any point.
+func (d *damage) repairTable(name string, bounds []storage.Range, o *pebble.Options) error {
+	file, err := readSectors(d.fs, d.path(name))
+	if errors.Is(err, os.ErrNotExist) {
+		return nil // a compaction has done without the corrupt block
+	}
+	if err != nil {
+		return err
+	}
+	repaired, lost, err := tablerepair.Repair(file, o)
+	if err != nil {
+		return err
+	}
+	for _, b := range bounds {
+		for _, r := range b.Intersect(lost) {
+			d.entries = append(d.entries, damageEntry{Range: r})
+		}
+	}
+	if err := d.save(); err != nil {
+		return err
+	}
+	if err := d.keep(name); err != nil {
+		return err
+	}
+	return d.replace(name, repaired)
+}
+
+// readSectors returns a file's contents, with zeros for the sectors that the disk can't read.
+func readSectors(fs vfs.FS, path string) ([]byte, error) {
+	f, err := fs.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	file := make([]byte, info.Size())
+	for at := 0; at < len(file); at += sectorBytes {
+		_, err := f.ReadAt(file[at:min(at+sectorBytes, len(file))], int64(at))
+		if err != nil && !errors.Is(err, syscall.EIO) {
+			return nil, err
+		}
+	}
+	return file, nil
+}
+
+// keep links a table into keptDir, unless an earlier attempt has done so.
+func (d *damage) keep(name string) error {
+	dir := d.path(keptDir)
+	if err := d.fs.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	err := vfs.LinkOrCopy(d.fs, d.path(name), d.fs.PathJoin(dir, name))
+	if err != nil && !errors.Is(err, os.ErrExist) {
+		return err
+	}
+	return errors.Join(d.syncDir(dir), d.syncDir(d.dir))
+}
+
+// KeepsDamagedTables reports whether the store still has the files of corrupt tables that Open has replaced.
+func (s *Store) KeepsDamagedTables() bool {
+	_, err := s.damage.fs.Stat(s.damage.path(keptDir))
+	return err == nil
+}
+
+// RemoveDamagedTables removes the files of corrupt tables that Open has replaced.
+func (s *Store) RemoveDamagedTables() error { return s.damage.fs.RemoveAll(s.damage.path(keptDir)) }
