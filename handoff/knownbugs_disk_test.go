@@ -314,8 +314,8 @@ func TestCorruptRecordIsRestored(t *testing.T) {
 		}
 		wantValues(t, c.values("B", "k"), valuesOf(newer)...)
 		a, err := c.read("B", "k")
-		if err != nil || len(a.Seen) > 0 {
-			t.Fatalf("apart=%v: B lost a record, and has seen %v (%v)", apart, a.Seen, err)
+		if err != nil || (len(a.Seen) > 0) != apart { // only the loss of a record empties seen
+			t.Fatalf("apart=%v: B has seen %v (%v)", apart, a.Seen, err)
 		}
 		c.put("B", "other", "w2", nil)
 		if lastActor(t, b) == actor {

@@ -15,6 +15,8 @@ import (
 //
 // A write that this member coordinates may count on a vote in the record too, while its Accept is still on its way to the
 // other owners. So for a strict key, Restore reads their ballots, has them end the highest term, and then reads again.
+//
+// If only large values are corrupt, one other owner is enough (see restorevalues.go).
 type Restore struct {
 	self     ring.MemberID
 	key      replica.Key
@@ -23,15 +25,17 @@ type Restore struct {
 	sources  []ring.MemberID // the other owners
 	need     int             // how many of them have to answer
 
-	isStrict bool
-	hasEnded bool          // the other owners were asked to end the term
-	got      int           // owners that have answered
-	asked    int           // owners that have not answered yet
-	merged   causal.Object // the merge of their objects; its context also covers their *seen*
-	context  causal.Vector // the contexts of their objects alone
-	restored bool          // the record is being replaced
-	finished bool
-	err      *replica.Error
+	acceptsLoss bool // see AcceptLoss
+	isReading   bool // the other owners were asked for a replacement of the record
+	isStrict    bool
+	hasEnded    bool          // the other owners were asked to end the term
+	got         int           // owners that have answered
+	asked       int           // owners that have not answered yet
+	merged      causal.Object // the merge of their objects; its context also covers their *seen*
+	context     causal.Vector // the contexts of their objects alone
+	restored    bool          // the record is being replaced
+	finished    bool
+	err         *replica.Error
 }
 
 // NewRestore returns the op that restores the record of key at self. Owners are the members that own the key,
@@ -56,6 +60,13 @@ func NewStrictRestore(self ring.MemberID, p ring.PartitionID, key replica.Key, o
 	return r
 }
 
+// AcceptLoss makes the op do without the copies that are corrupt or lost at other owners, on an operator's order. The key's
+// latest write may be in none of the remaining copies. All other owners have to answer. Call it before the first Step.
+func (r *Restore) AcceptLoss() {
+	r.acceptsLoss = true
+	r.need = len(r.sources)
+}
+
 // Key returns the key whose record is restored.
 func (r *Restore) Key() replica.Key { return r.key }
 
@@ -66,16 +77,10 @@ func (r *Restore) Progress() Progress { return r.progress }
 func (r *Restore) Step(now time.Time, e replica.Event) Effects {
 	var fx Effects
 	if _, ok := e.(replica.Begin); ok {
-		if len(r.sources) < r.need {
-			r.err = replica.Errorf(replica.KindCorrupt, "the record of bucket %q, key %q is corrupt, and its bucket type keeps no other copy: write or delete it anew after removing it by hand", r.key.Bucket, r.key.Key)
-		}
-		for _, id := range r.sources {
-			r.asked++
-			r.read(id, &fx)
-		}
+		r.offerValues(nil, r.sources, &fx)
 	}
 	r.calls.take(now, e, &fx)
-	if r.asked == 0 && r.err == nil && !r.restored {
+	if r.isReading && r.asked == 0 && r.err == nil && !r.restored {
 		r.restore(&fx)
 	}
 	if r.finished || r.err != nil {
@@ -87,8 +92,27 @@ func (r *Restore) Step(now time.Time, e replica.Event) Effects {
 	return fx
 }
 
+// readAll asks all other owners for the key.
+func (r *Restore) readAll(fx *Effects) {
+	if len(r.sources) < r.need {
+		r.err = replica.Errorf(replica.KindCorrupt, "the record of bucket %q, key %q is corrupt, and its bucket type keeps no other copy: an operator has to accept the loss", r.key.Bucket, r.key.Key)
+		return
+	}
+	r.isReading = true
+	r.asked = len(r.sources)
+	for _, id := range r.sources {
+		r.read(id, fx)
+	}
+}
+
 func (r *Restore) read(id ring.MemberID, fx *Effects) {
-	r.calls.send(fx, replica.Send{To: id, Message: replica.Read{Key: r.key, Full: true}}, r.take)
+	r.calls.send(fx, replica.Send{To: id, Message: replica.Read{Key: r.key, Full: true}}, func(now time.Time, m replica.Message, fx *Effects) {
+		if _, hasFailed := m.(replica.Failure); hasFailed && r.acceptsLoss {
+			r.fetch(id, fx, r.take)
+			return
+		}
+		r.take(now, m, fx)
+	})
 }
 
 // endTerm has every other owner promise to accept nothing more in the term of b, and then reads that owner again.
@@ -97,7 +121,7 @@ func (r *Restore) endTerm(b causal.Ballot, fx *Effects) {
 	prepare := replica.Prepare{Key: r.key, Ballot: register.TermEnd(b)}
 	for _, id := range r.sources {
 		r.calls.send(fx, replica.Send{To: id, Message: prepare}, func(_ time.Time, m replica.Message, fx *Effects) {
-			if _, hasFailed := m.(replica.Failure); hasFailed {
+			if _, hasFailed := m.(replica.Failure); hasFailed && !r.acceptsLoss {
 				r.err = wrong(m)
 				return
 			}
@@ -110,6 +134,10 @@ func (r *Restore) endTerm(b causal.Ballot, fx *Effects) {
 func (r *Restore) take(_ time.Time, m replica.Message, _ *Effects) {
 	r.asked--
 	a, ok := m.(replica.ReadAnswer)
+	if !ok && r.acceptsLoss && wrong(m).Kind == replica.KindCorrupt {
+		r.got++
+		return
+	}
 	var o causal.Object
 	var err error
 	if ok && len(a.Object) > 0 {
@@ -152,7 +180,12 @@ func (r *Restore) restore(fx *Effects) {
 			r.err = wrong(a)
 			return
 		}
-		r.progress.Done, r.finished = 1, true
-		r.progress.Bytes = int64(len(m.Object))
+		r.finish(m.Object)
 	})
+}
+
+func (r *Restore) finish(object []byte) {
+	r.finished = true
+	r.progress.Done = 1
+	r.progress.Bytes = int64(len(object))
 }

@@ -25,6 +25,9 @@ func restoreBy(t *testing.T, begin newRestore, answers ...replica.Message) (rest
 	}
 	c.intercept = func(to *host, m replica.Message) replica.Message {
 		if r, ok := m.(replica.Restore); ok {
+			if r.KeepsRecord {
+				return replica.RestoreAnswer{Unrestored: &replica.Head{Bad: true}}
+			}
 			restored = r.Object
 			return replica.RestoreAnswer{}
 		}

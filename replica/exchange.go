@@ -128,7 +128,8 @@ type Head struct {
 	Object causal.Object
 	// Bad says that the record is corrupt. Then the answer says nothing about the key.
 	Bad bool
-	// Imported covers the key's writes that the vnode has got from other sites. Only a HeadsAnswer has it.
+	// Imported covers the key's writes that the vnode has got from other sites, or had merged before it lost other
+	// keys. Only a HeadsAnswer has it.
 	Imported causal.Vector
 }
 

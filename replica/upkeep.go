@@ -78,16 +78,24 @@ type Restore struct {
 	// Object is the merged object, in the causal encoding with its values. It is nil if the other owners have
 	// nothing.
 	Object []byte
+	// KeepsRecord says that Object is that of a single owner, or nil. If only large values are corrupt, the vnode takes them
+	// from Object, and merges it. The vnode gives up nothing, and keeps its seen.
+	KeepsRecord bool
 }
 
 // RestoreAnswer says that the change is durable.
 type RestoreAnswer struct {
 	// Whole says that the record was not corrupt, and stayed.
 	Whole bool
+	// Unrestored is set if the key is still corrupt after a request with KeepsRecord.
+	Unrestored *Head
 }
 
 // LossStatus asks an owner what became of data that it lost.
-type LossStatus struct{}
+type LossStatus struct {
+	// HasValues says that a CheckTree has read all large values since the start, and that the missing ones are restored.
+	HasValues bool
+}
 
 // AcceptLoss tells an owner that lost data to answer reads again, on an operator's decision. The owner can't get all
 // of the data back, because too few of the other owners are complete. The message changes nothing unless the loss is
@@ -99,6 +107,8 @@ type LossAnswer struct {
 	// Loss is the state of the loss before the request. If AcceptLoss found LossStuck, the loss is now durably
 	// accepted.
 	Loss Loss
+	// LacksValues says that large values may be missing. Only the reads of their keys fail for that.
+	LacksValues bool
 }
 
 // Loss is what became of the data that an owner lost.

@@ -119,7 +119,7 @@ func (p *partition) heads(from ring.MemberID, m replica.Heads) error {
 		if err != nil {
 			return err
 		}
-		answer.Heads[i] = replica.Head{Object: s.Object.Header(), Imported: p.history.ImportedOf(k)}
+		answer.Heads[i] = replica.Head{Object: s.Object.Header(), Imported: p.ownership.withSeenBeforeLoss(p.history.ImportedOf(k), k)}
 	}
 	p.answerAfterAll(answer)
 	return nil

@@ -1,6 +1,7 @@
 package vnode
 
 import (
+	"errors"
 	"maps"
 	"slices"
 
@@ -17,21 +18,41 @@ import (
 // other owners to have every acknowledged write again.
 
 func (o *ownership) loadIncomplete() error {
-	_, found, err := o.batch.Lookup(records.PartitionKey(o.id, incompleteRecord))
+	record, found, err := o.batch.Lookup(records.PartitionKey(o.id, incompleteRecord))
+	if err != nil {
+		return err
+	}
 	if found {
 		o.isIncomplete, o.sources = true, make(map[ring.MemberID]bool)
+		o.lost = decodeLostRanges(record)
 	}
+	_, o.lacksValues, err = o.batch.Lookup(records.PartitionKey(o.id, lacksValuesRecord))
 	return err
+}
+
+// IsComplete reports whether the store is known to have no mark that a partition lacks records or large values.
+func IsComplete(engine storage.Reader, id ring.PartitionID) bool {
+	for _, name := range []string{incompleteRecord, lacksValuesRecord} {
+		if _, err := engine.Get(records.PartitionKey(id, name)); !errors.Is(err, storage.ErrNotFound) {
+			return false
+		}
+	}
+	return true
+}
+
+func (o *ownership) saveIncomplete() {
+	o.batch.Set(records.PartitionKey(o.id, incompleteRecord), o.lost.encode())
 }
 
 func (o *ownership) becomeIncomplete() {
 	o.isIncomplete, o.sources = true, make(map[ring.MemberID]bool)
-	o.batch.Set(records.PartitionKey(o.id, incompleteRecord), []byte{records.Version})
+	o.saveIncomplete()
 	o.notify(NoticeIncomplete)
 }
 
 func (o *ownership) becomeComplete() {
 	o.isIncomplete = false
+	o.lost = lostRanges{}
 	o.batch.Delete(records.PartitionKey(o.id, incompleteRecord))
 }
 
@@ -47,8 +68,24 @@ func (o *ownership) noteSource(id ring.MemberID, wasComplete bool) {
 func (o *ownership) completeIfPossible() {
 	if o.isIncomplete && o.hasEnoughSources() {
 		o.becomeComplete()
+		o.notifyIfWhole()
+	}
+}
+
+func (o *ownership) notifyIfWhole() {
+	if !o.isIncomplete && !o.lacksValues {
 		o.notify(NoticeWhole)
 	}
+}
+
+// lossStatus says what the vnode still lacks.
+func (o *ownership) lossStatus(m replica.LossStatus) replica.LossAnswer {
+	if m.HasValues && o.lacksValues {
+		o.lacksValues = false
+		o.batch.Delete(records.PartitionKey(o.id, lacksValuesRecord))
+		o.notifyIfWhole()
+	}
+	return replica.LossAnswer{Loss: o.loss(), LacksValues: o.lacksValues}
 }
 
 // checkComplete returns an error if the vnode is incomplete.
@@ -72,6 +109,9 @@ func (o *ownership) checkComplete() error {
 func (o *ownership) hasEnoughSources() bool {
 	if o.slot.isCopy {
 		return slices.Contains(slices.Collect(maps.Values(o.sources)), true)
+	}
+	if o.lost.hasSoleCopies {
+		return false
 	}
 	if m, ok := o.rebuild(); ok {
 		return o.isEnough(o.sources, m.Sources)
@@ -153,11 +193,11 @@ func (o *ownership) loss() replica.Loss {
 // acceptLoss lets the vnode serve reads again on an operator's order, but only if the other owners can't restore its data
 // (LossStuck). It returns what loss returned before. By then the vnode has everything that the other owners still have, so
 // only the writes that no owner has kept are gone.
-func (o *ownership) acceptLoss() replica.Loss {
-	loss := o.loss()
+func (p *partition) acceptLoss() replica.Loss {
+	loss := p.ownership.loss()
 	if loss == replica.LossStuck {
-		o.becomeComplete()
-		o.notify(NoticeLossAccepted)
+		p.notice(NoticeLossAccepted, DescribeKeys(p.id, p.ownership.lost.ranges))
+		p.ownership.becomeComplete()
 	}
 	return loss
 }

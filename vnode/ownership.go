@@ -11,8 +11,8 @@ import (
 	"github.com/ringd/ringd/vnode/internal/view"
 )
 
-// The names of the records that store the slot's status and the mark that the vnode lacks data.
-const slotRecord, incompleteRecord = "standing", "incomplete"
+// The names of the records that store the slot's status, and the marks that the vnode lacks records or large values.
+const slotRecord, incompleteRecord, lacksValuesRecord = "standing", "incomplete", "lacks-values"
 
 // ownership is what a vnode knows about its right to serve its partition: the status of its slot, and whether it has all
 // the slot's data. Other code reads its fields, but only its methods change them.
@@ -36,6 +36,10 @@ type ownership struct {
 	// sources has the owners that have run anti-entropy with this vnode since the vnode lost data. An owner maps to true if its
 	// own data was complete.
 	sources map[ring.MemberID]bool
+	// lost says which objects were lost, if that is known. It is the zero value unless isIncomplete is set.
+	lost lostRanges
+	// lacksValues is set if large values may be missing. It stays until the member has read them all, and restored these.
+	lacksValues bool
 }
 
 // beginLife starts a new period without data loss, with the given random id. Earlier anti-entropy results no longer count.
@@ -46,6 +50,7 @@ func (o *ownership) reset() {
 	o.batch.Delete(records.PartitionKey(o.id, incompleteRecord))
 	o.batch.Delete(records.PartitionKey(o.id, slotRecord))
 	o.slot, o.informed, o.isIncomplete, o.sources = SlotStatus{}, nil, false, nil
+	o.lost = lostRanges{}
 }
 
 // changeSlot adopts and stores the slot status c.Next. If c asks for a reset of the vnode, the caller must do the reset first.

@@ -20,8 +20,9 @@ type damage struct {
 
 // restore says when a corrupt record is to be restored, or that it is being restored now.
 type restore struct {
-	due     time.Time
-	running bool
+	due       time.Time
+	running   bool
+	hasFailed bool // an attempt has failed
 }
 
 // record names the record of a key in this member's vnode of a partition.
@@ -64,15 +65,42 @@ func (m *Machine) startRestores() {
 	}
 }
 
-func (m *Machine) restore(r record, at *restore) {
-	t, newRestore := m.agreed().BucketTypes[r.key.Type], handoff.NewRestore
+// hasDamage reports whether a corrupt record of p is still to be restored.
+func (m *Machine) hasDamage(p ring.PartitionID) bool {
+	for r := range m.damage.records {
+		if r.partition == p {
+			return true
+		}
+	}
+	return false
+}
+
+// FailedRestores returns a new op for each corrupt record of p that the machine has failed to restore. The caller runs them if
+// an operator accepts the loss. The machine's next attempt then finds the records intact.
+func (m *Machine) FailedRestores(p ring.PartitionID) []*handoff.Restore {
+	var ops []*handoff.Restore
+	for _, r := range slices.SortedFunc(maps.Keys(m.damage.records), record.compare) {
+		if r.partition == p && m.damage.records[r].hasFailed {
+			ops = append(ops, m.newRestore(r))
+		}
+	}
+	return ops
+}
+
+func (m *Machine) newRestore(r record) *handoff.Restore {
+	t := m.agreed().BucketTypes[r.key.Type]
 	owners := m.ring().FirstOwners(r.partition, t.N)
 	if t.Linearizable {
-		newRestore, owners = handoff.NewStrictRestore, m.afterArrival(r.partition, owners)
+		return handoff.NewStrictRestore(m.config.Self, r.partition, r.key, m.afterArrival(r.partition, owners))
 	}
-	m.transfer(r.partition, newRestore(m.config.Self, r.partition, r.key, owners), func(err error) {
+	return handoff.NewRestore(m.config.Self, r.partition, r.key, owners)
+}
+
+func (m *Machine) restore(r record, at *restore) {
+	m.transfer(r.partition, m.newRestore(r), func(err error) {
 		if at.running = false; err != nil {
 			at.due = m.now.Add(m.config.Pace.Restore)
+			at.hasFailed = true
 			return
 		}
 		m.damage.restored++

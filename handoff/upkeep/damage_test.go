@@ -51,7 +51,7 @@ func TestRestoreAsksTheOwnersOfTheKey(t *testing.T) {
 		h.pass(time.Second)
 	}
 	h.want("restores, corrupt records, totals", []any{len(h.held), h.status().Corrupt, h.machine.Totals()}, []any{1, 1, Totals{Damaged: 1}})
-	h.want("the reads", taken[*handoff.Restore](h)[0].Step(h.now, replica.Begin{}).Sends, []replica.Send{{Seq: 1, To: memberA, Message: replica.Read{Key: k, Full: true}}})
+	h.want("the reads", readsOf(taken[*handoff.Restore](h)[0]), []replica.Send{{Seq: 2, To: memberA, Message: replica.Read{Key: k, Full: true}}})
 
 	// The data is dropped and comes back, and the record is corrupt again. The first op does not cover that.
 	h.step(Noticed{vnode.Notice{Kind: vnode.NoticeDropped, Partition: 5}})
@@ -73,8 +73,15 @@ func TestNewOwnerRestoresAStrictKeyWithoutTheOldOne(t *testing.T) {
 	h.damage(5, replica.Key{Type: "strict", Bucket: "b", Key: "k"})
 	h.pass(time.Second)
 	var asked []ring.MemberID
-	for _, s := range taken[*handoff.Restore](h)[0].Step(h.now, replica.Begin{}).Sends {
+	for _, s := range readsOf(taken[*handoff.Restore](h)[0]) {
 		asked = append(asked, s.To)
 	}
 	h.want("the owners that are asked", asked, []ring.MemberID{memberA, memberC})
+}
+
+// readsOf returns what r sends once its own vnode has confirmed that the record is corrupt.
+func readsOf(r *handoff.Restore) []replica.Send {
+	first := r.Step(time.Time{}, replica.Begin{}).Sends[0]
+	corrupt := replica.RestoreAnswer{Unrestored: &replica.Head{Bad: true}}
+	return r.Step(time.Time{}, replica.Answer{Seq: first.Seq, Message: corrupt}).Sends
 }

@@ -33,6 +33,8 @@ type losses struct {
 // lack describes a vnode that lacks data.
 type lack struct {
 	loss replica.Loss
+	// lacksValues says that large values may be missing. A check finds them, and isChecked says that one has succeeded.
+	lacksValues, isChecked bool
 	// due says when the next comparison with each other owner may begin.
 	due map[ring.MemberID]time.Time
 }
@@ -52,7 +54,10 @@ func (m *Machine) findLosses() {
 	}, func() {
 		l.asked = true
 		each(1, slices.Sorted(maps.Keys(l.unchecked)), func(p ring.PartitionID, done func()) {
-			m.checkTree(CheckTree{Partition: p, Then: func(TreeReport, error) {
+			m.checkTree(CheckTree{Partition: p, Then: func(_ TreeReport, err error) {
+				if lacks := l.lacking[p]; lacks != nil {
+					lacks.isChecked = err == nil
+				}
 				delete(l.unchecked, p) // even after an error, or the vnode would never get its data
 				done()
 			}})
@@ -67,19 +72,28 @@ func (m *Machine) askLoss(p ring.PartitionID, done func()) {
 		done()
 		return
 	}
-	askOwn(m, p, replica.LossStatus{}, func(a replica.LossAnswer, ok bool) {
-		if !ok || a.Loss != replica.LossNone {
+	var question replica.LossStatus
+	if lacks := m.losses.lacking[p]; lacks != nil {
+		question.HasValues = lacks.lacksValues && lacks.isChecked && !m.hasDamage(p)
+	}
+	askOwn(m, p, question, func(a replica.LossAnswer, ok bool) {
+		isComplete := a.Loss == replica.LossNone && !a.LacksValues
+		if !ok || !isComplete {
 			m.losses.settled = false
 		}
 		switch lacks := m.losses.lacking[p]; {
 		case !ok:
-		case a.Loss == replica.LossNone:
+		case isComplete:
 			delete(m.losses.lacking, p)
 		case lacks == nil:
-			m.losses.lacking[p] = &lack{loss: a.Loss, due: make(map[ring.MemberID]time.Time)}
+			m.losses.lacking[p] = &lack{loss: a.Loss, lacksValues: a.LacksValues, due: make(map[ring.MemberID]time.Time)}
 			m.losses.unchecked[p] = true
 		default:
 			lacks.loss = a.Loss
+			lacks.lacksValues = a.LacksValues
+			if a.Loss == replica.LossNone && !lacks.isChecked {
+				m.losses.unchecked[p] = true
+			}
 		}
 		done()
 	})

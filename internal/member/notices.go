@@ -41,7 +41,7 @@ func (m *Member) recordNotice(n vnode.Notice) (isForKeeper bool) {
 	case vnode.NoticeWhole:
 		event.PartitionComplete.Report(m.config.Logger, "partition", n.Partition)
 	case vnode.NoticeLossAccepted:
-		event.LossAccepted.Report(m.config.Logger, "partition", n.Partition)
+		event.LossAccepted.Report(m.config.Logger, "partition", n.Partition, "corrupt_keys", n.Detail)
 	case vnode.NoticeDropped:
 		m.config.Logger.Debug("data of a partition that other members own now were given up", "partition", n.Partition)
 		return true

@@ -114,6 +114,7 @@ func (d *Store) Run(ctx context.Context) {
 	running.Go(func() { d.disk.watch(ctx, reserve, d.pool.Room) })
 	running.Go(func() { reclaimer.run(ctx) })
 	running.Go(func() { shrinker.run(ctx) })
+	running.Go(func() { d.removeDamagedTables(ctx) })
 	running.Wait()
 }
 

@@ -1,7 +1,6 @@
 package data
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -15,6 +14,7 @@ import (
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/storage/pebblestore"
 	"github.com/ringd/ringd/vnode"
+	"github.com/ringd/ringd/vnode/batch"
 )
 
 // identifyStore finds out whether the store still has all of its data. For that, a new store gets a random name, which is
@@ -23,7 +23,7 @@ import (
 //
 // The vnodes of such a store would answer "not found" for writes that they have acknowledged. So identifyStore marks them
 // as incomplete: they get their data back from the other owners before they answer reads. It also marks the vnodes that
-// lost data when the store discarded damaged tables.
+// lost data with corrupt blocks of the store.
 func identifyStore(store *pebblestore.Store, dir *cluster.Dir, agreed *state.State, log *slog.Logger) error {
 	name, err := dir.Store()
 	if err != nil {
@@ -37,16 +37,17 @@ func identifyStore(store *pebblestore.Store, dir *cluster.Dir, agreed *state.Sta
 		}
 	}
 	b := new(storage.Batch)
+	if journals := storage.JournalsRange(); journals.Overlaps(damaged) {
+		b.DeleteRange(journals.Lower, journals.Upper) // some journal entries were lost, so the remaining ones may be outdated
+	} else if err := batch.Recover(store); err != nil { // markLost reads records that may be in the journals
+		return err
+	}
 	if named {
-		lost := func(p ring.PartitionID) bool { return !whole || overlaps(damaged, storage.PartitionRanges(uint32(p))) }
-		n, err := markLost(b, store, dir, agreed, lost)
+		n, err := markLost(b, store, dir, agreed, whole, damaged)
 		if err != nil {
 			return err
 		}
-		event.StoreIncomplete.Report(log, "partitions", n, "damaged_tables", len(damaged))
-	}
-	if journals := storage.JournalsRange(); overlaps(damaged, []storage.Range{journals}) {
-		b.DeleteRange(journals.Lower, journals.Upper) // some journal entries were lost, so the remaining ones may be outdated
+		event.StoreIncomplete.Report(log, "partitions", n, "corrupt_keys", describeKeys(agreed.Ring, damaged))
 	}
 	if !whole {
 		name = fmt.Sprintf("%016x", randomUint64())
@@ -65,18 +66,24 @@ func identifyStore(store *pebblestore.Store, dir *cluster.Dir, agreed *state.Sta
 	return errors.Join(dir.SetStore(name), store.Forget())
 }
 
-// markLost marks as incomplete each partition for which lost returns true. It adds these changes to b, and returns the
-// number of marked partitions.
-func markLost(b *storage.Batch, left storage.Reader, dir *cluster.Dir, agreed *state.State, lost func(ring.PartitionID) bool) (n int, err error) {
+// markLost marks the partitions that overlap the damaged ranges as incomplete, or all partitions if the store lacks its name. It
+// adds these changes to b, and returns the number of marked partitions.
+func markLost(b *storage.Batch, left storage.Reader, dir *cluster.Dir, agreed *state.State, hasName bool, damaged []storage.Range) (n int, err error) {
 	self := dir.ID()
 	installed := upkeep.ForVnodes(agreed, self)
 	installed.SparseTrees = dir.HasSparseTrees()
-	for i := range agreed.Ring.Partitions() {
-		p := ring.PartitionID(i)
-		if !lost(p) {
+	for i := range uint32(agreed.Ring.Partitions()) {
+		p, lost := ring.PartitionID(i), damaged
+		if !hasName {
+			if err := vnode.Lose(b, left, p, self, installed); err != nil {
+				return n, err
+			}
+			lost = []storage.Range{storage.ValuesRange(i)} // the objects that are left may lack their large values
+		}
+		if !slices.ContainsFunc(storage.PartitionRanges(i), func(r storage.Range) bool { return r.Overlaps(lost) }) {
 			continue
 		}
-		if err := vnode.Lose(b, left, p, self, installed); err != nil {
+		if err := vnode.LoseRanges(b, left, p, self, installed, lost); err != nil {
 			return n, err
 		}
 		n++
@@ -84,19 +91,21 @@ func markLost(b *storage.Batch, left storage.Reader, dir *cluster.Dir, agreed *s
 	return n, nil
 }
 
-func overlaps(a, b []storage.Range) bool {
-	return slices.ContainsFunc(a, func(x storage.Range) bool {
-		return slices.ContainsFunc(b, func(y storage.Range) bool {
-			return bytes.Compare(x.Lower, y.Upper) < 0 && bytes.Compare(y.Lower, x.Upper) < 0
-		})
-	})
+// describeKeys says which keys lie in the damaged ranges.
+func describeKeys(r *ring.Ring, damaged []storage.Range) (described []string) {
+	for p := range r.Partitions() {
+		if keys := vnode.DescribeKeys(ring.PartitionID(p), damaged); keys != "" {
+			described = append(described, fmt.Sprintf("partition %d: %s", p, keys))
+		}
+	}
+	return described
 }
 
 // hasName reports whether the store has the given name in every keyspace. It skips a keyspace if the key that holds the name
 // lies in a damaged range.
 func hasName(store storage.Reader, damaged []storage.Range, name string) (bool, error) {
 	for _, key := range storage.SentinelKeys() {
-		if overlaps(damaged, []storage.Range{{Lower: key, Upper: storage.Successor(key)}}) {
+		if slices.ContainsFunc(damaged, func(r storage.Range) bool { return r.Contains(key) }) {
 			continue
 		}
 		value, err := store.Get(key)

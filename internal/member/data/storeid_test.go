@@ -83,7 +83,7 @@ func TestIdentifyStore(t *testing.T) {
 	damage(data(0), onSentinel)
 	check("a damaged table in another store", all...)
 
-	_, err = markLost(new(storage.Batch), &faultyStore{Engine: store, err: errDisk}, dir, agreed, func(ring.PartitionID) bool { return true })
+	_, err = markLost(new(storage.Batch), &faultyStore{Engine: store, err: errDisk}, dir, agreed, false, nil)
 	says(t, err, errDisk.Error())
 	must(t, store.Close())
 	says(t, identifyStore(store, dir, agreed, discard), "the name of the store")

@@ -9,6 +9,7 @@ import (
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -33,7 +34,7 @@ func (k *Keeper) RepairIncomplete(ctx context.Context, p *ring.PartitionID, repo
 	}
 	var lacking []ring.PartitionID
 	for _, p := range partitions {
-		if loss, ok := k.loss(ctx, agreed, p); !ok || loss != replica.LossNone {
+		if loss, ok := k.loss(ctx, agreed, p); !ok || loss != replica.LossNone || len(k.failedRestores(p)) > 0 {
 			lacking = append(lacking, p)
 		}
 	}
@@ -82,6 +83,13 @@ func (k *Keeper) acceptLoss(ctx context.Context, agreed *state.State, p ring.Par
 			return false, replica.Errorf(replica.KindUnavailable, "partition %d: member %v, another owner, can't be reached, and may have what is lost", p, id)
 		}
 	}
+	hasReplaced, err := k.replaceCorrupt(ctx, p, noteLoss)
+	if err != nil {
+		return false, err
+	}
+	if !slices.Contains(agreed.Ring.Owners(p), k.self) {
+		return hasReplaced, nil
+	}
 	for _, id := range others {
 		if c := k.compareWithRetries(ctx, handoff.Pair{Partition: p, Peer: id}, ""); c.err != nil {
 			return false, c.err
@@ -100,5 +108,29 @@ func (k *Keeper) acceptLoss(ctx context.Context, agreed *state.State, p ring.Par
 	case a.Loss == replica.LossMending:
 		return false, replica.Errorf(replica.KindAborted, "partition %d: the comparison with the other owners is not complete", p)
 	}
-	return a.Loss == replica.LossStuck, nil
+	return hasReplaced || a.Loss == replica.LossStuck, nil
+}
+
+func (k *Keeper) failedRestores(p ring.PartitionID) []*handoff.Restore {
+	k.machine.Lock()
+	defer k.machine.Unlock()
+	return k.machine.FailedRestores(p)
+}
+
+// replaceCorrupt replaces the corrupt records of p that have too few intact copies, by the copies that are left. It reports
+// whether there were any.
+func (k *Keeper) replaceCorrupt(ctx context.Context, p ring.PartitionID, noteLoss func() error) (bool, error) {
+	ops := k.failedRestores(p)
+	for _, op := range ops {
+		if err := noteLoss(); err != nil {
+			return false, err
+		}
+		op.AcceptLoss()
+		if err := k.transfers.run(ctx, p, op); err != nil {
+			return false, err
+		}
+		key := op.Key()
+		event.LossAccepted.Report(k.log, "partition", p, "type", key.Type, "bucket", key.Bucket, "key", key.Key)
+	}
+	return len(ops) > 0, nil
 }

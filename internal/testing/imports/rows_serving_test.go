@@ -245,7 +245,7 @@ var servingRows = []row{
 		folder: "internal/member/data", clock: true,
 		why: "data keeps the store and the vnodes, and knows neither clients nor other members",
 		within: []string{
-			"storage", "storage/pebblestore", "vnode", "vnode/executor", "handoff/upkeep", "cluster", "cluster/state", "internal/datadir", "crdt", "replica", "ring", "sortkey",
+			"storage", "storage/pebblestore", "vnode", "vnode/batch", "vnode/executor", "handoff/upkeep", "cluster", "cluster/state", "internal/datadir", "crdt", "replica", "ring", "sortkey",
 			"internal/base/clock", "internal/base/event", "internal/base/memory", "internal/monitor/metrics", "internal/monitor/reading",
 			"api", // only for the types of the status
 		},

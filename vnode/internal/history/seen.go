@@ -3,6 +3,7 @@ package history
 import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
@@ -75,6 +76,26 @@ func (h *History) LoadSeen(as Side) (isLost bool, err error) {
 		h.batch.ReportUnreadable("seen: " + err.Error())
 	}
 	return err != nil, nil
+}
+
+// StoredSeen returns the Seen of a vnode that is not running. It leaves out records that it can't read, because a lower
+// vector is safe.
+func StoredSeen(scan records.Scanner, id ring.PartitionID) (seen causal.Vector) {
+	vector := seenRecords[Owner]
+	_ = scan(records.PartitionKey(id, vector), records.PartitionKey(id, vector+"\x00"), func(_, record []byte) bool {
+		if body, err := records.Unseal(record); err == nil {
+			seen, _ = causal.DecodeVector(body)
+		}
+		return false
+	})
+	actors := actorRecords[Owner]
+	_ = scan(records.PartitionKey(id, actors), records.PartitionKey(id, actors+"\xff"), func(_, record []byte) bool {
+		if r, err := decodeActorRecord(record); err == nil && r.counter > 0 {
+			seen = seen.With(causal.Dot{Actor: r.actor, Counter: r.counter})
+		}
+		return true
+	})
+	return seen
 }
 
 // The vnode's version vector covers only writes made at its own site. For writes from other sites, History.imported has one

@@ -1,0 +1,34 @@
+package data
+
+import (
+	"context"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/vnode"
+)
+
+// removeDamagedTables waits until the member has all its data again, and then removes the corrupt files that the store has kept.
+func (d *Store) removeDamagedTables(ctx context.Context) {
+	for d.engine.KeepsDamagedTables() && clock.Sleep(ctx, time.Second) {
+		if !d.isComplete() {
+			continue
+		}
+		if err := d.engine.RemoveDamagedTables(); err != nil {
+			event.StoreError.Report(d.config.Logger, "detail", err.Error())
+		}
+	}
+}
+
+func (d *Store) isComplete() bool {
+	r := d.config.Node.State().Ring
+	for i := range r.Partitions() {
+		p := ring.PartitionID(i)
+		if _, isOwner := r.SlotOf(p, d.config.Dir.ID()); isOwner && !vnode.IsComplete(d.engine, p) {
+			return false
+		}
+	}
+	return true
+}

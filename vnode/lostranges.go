@@ -1,0 +1,198 @@
+package vnode
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/history"
+	"github.com/ringd/ringd/vnode/internal/records"
+)
+
+// lostRanges says which objects an incomplete vnode has lost with corrupt blocks of the store. It is stored in the
+// incompleteRecord, whose contents earlier releases ignore. The zero value says nothing.
+type lostRanges struct {
+	// ranges are the ranges of storage keys whose objects may be missing or outdated.
+	ranges []storage.Range
+	// seen is the vnode's version vector from before the loss. It still holds for keys outside the ranges. With it, the vnode
+	// refutes the outdated objects of another owner, even if all owners are incomplete.
+	seen causal.Vector
+	// hasSoleCopies says that the ranges have objects with n=1. No other owner can tell whether these are outdated.
+	hasSoleCopies bool
+}
+
+// LoseRanges is like Lose for a store that has lost changes only in the given ranges of its keys. Records in these ranges may
+// be missing or outdated. If only large values are affected, the vnode goes on serving, because a stored value never changes.
+func LoseRanges(b *storage.Batch, left storage.Reader, id ring.PartitionID, self ring.MemberID, agreed Installed, lost []storage.Range) error {
+	values := storage.ValuesRange(uint32(id))
+	lacksRecords := slices.ContainsFunc(storage.PartitionRanges(uint32(id)), func(r storage.Range) bool {
+		return r.Overlaps(lost) && !values.Contains(r.Lower)
+	})
+	if lacksRecords {
+		if err := Lose(b, left, id, self, agreed); err != nil {
+			return err
+		}
+	}
+	if _, isOwner := agreed.Ring.SlotOf(id, self); lacksRecords && isOwner {
+		l, err := findLostRanges(left, id, self, agreed, lost)
+		if err != nil {
+			return err
+		}
+		b.Set(records.PartitionKey(id, incompleteRecord), l.encode())
+	}
+	hasObjects, err := hasAny(left, objectsOf(id))
+	if hasObjects && (lacksRecords || values.Overlaps(lost)) {
+		b.Set(records.PartitionKey(id, lacksValuesRecord), []byte{records.Version})
+	}
+	return err
+}
+
+// findLostRanges adds a new loss to the one that the vnode has stored, if any.
+func findLostRanges(left storage.Reader, id ring.PartitionID, self ring.MemberID, agreed Installed, lost []storage.Range) (lostRanges, error) {
+	record, err := left.Get(records.PartitionKey(id, incompleteRecord))
+	if err != nil && !errors.Is(err, storage.ErrNotFound) {
+		return lostRanges{}, err
+	}
+	l := decodeLostRanges(record)
+	l.ranges = append(l.ranges, objectsOf(id).Intersect(lost)...)
+	l.seen = l.seen.Join(history.StoredSeen(left.Scan, id))
+	metadata := storage.Range{Lower: records.PartitionKey(id, ""), Upper: records.PartitionKey(id+1, "")}
+	if metadata.Overlaps(lost) || !wasOwner(left, id) {
+		l.seen = nil // an outdated vector may cover writes that the vnode has lost since
+	}
+	for name, t := range agreed.BucketTypes {
+		if !slices.Equal(agreed.Ring.FirstOwners(id, t.N), []ring.MemberID{self}) {
+			continue
+		}
+		lower, upper := storage.TypeRange(uint32(id), []byte(name))
+		found, err := hasAny(left, storage.Range{Lower: lower, Upper: upper}.Intersect(lost)...)
+		if err != nil {
+			return lostRanges{}, err
+		}
+		l.hasSoleCopies = l.hasSoleCopies || found
+	}
+	return l, nil
+}
+
+// wasOwner reports whether the stored version vector is surely not that of a copy for n=all, on which owners never rely.
+func wasOwner(left storage.Reader, id ring.PartitionID) bool {
+	record, err := left.Get(records.PartitionKey(id, slotRecord))
+	if err != nil {
+		return errors.Is(err, storage.ErrNotFound)
+	}
+	slot, err := decodeSlotStatus(record)
+	return err == nil && !slot.isCopy
+}
+
+func objectsOf(id ring.PartitionID) storage.Range {
+	lower, upper := storage.DataRange(uint32(id))
+	return storage.Range{Lower: lower, Upper: upper}
+}
+
+func hasAny(engine storage.Reader, ranges ...storage.Range) (found bool, err error) {
+	for _, r := range ranges {
+		err = errors.Join(err, engine.Scan(r.Lower, r.Upper, func(_, _ []byte) bool {
+			found = true
+			return false
+		}))
+	}
+	return found, err
+}
+
+// withSeenBeforeLoss adds to v the writes of k that the vnode had merged before it lost other keys.
+func (o *ownership) withSeenBeforeLoss(v causal.Vector, k replica.Key) causal.Vector {
+	if len(o.lost.seen) == 0 {
+		return v
+	}
+	key := records.DataKey(o.id, k)
+	if slices.ContainsFunc(o.lost.ranges, func(r storage.Range) bool { return r.Contains(key) }) {
+		return v
+	}
+	return v.Join(o.lost.seen)
+}
+
+// loseMore adds a range to those that the vnode has lost. If seen is nil, the vector from before the loss holds for no key.
+func (o *ownership) loseMore(seen causal.Vector, more ...storage.Range) {
+	if len(o.lost.seen) > 0 || len(seen) > 0 {
+		o.lost.seen = seen
+		o.lost.ranges = append(o.lost.ranges, more...)
+		o.saveIncomplete()
+	}
+}
+
+// encode returns the version, hasSoleCopies, the length-prefixed seen and bounds of the ranges, and a checksum. The zero value
+// has only the version.
+func (l lostRanges) encode() []byte {
+	if len(l.ranges) == 0 && len(l.seen) == 0 {
+		return []byte{records.Version}
+	}
+	b := []byte{records.Version, 0}
+	if l.hasSoleCopies {
+		b[1] = 1
+	}
+	parts := [][]byte{causal.AppendVector(nil, l.seen)}
+	for _, r := range l.ranges {
+		parts = append(parts, r.Lower, r.Upper)
+	}
+	for _, part := range parts {
+		b = append(binary.AppendUvarint(b, uint64(len(part))), part...)
+	}
+	return records.Seal(b)
+}
+
+// decodeLostRanges assumes the worst if the record is corrupt.
+func decodeLostRanges(record []byte) lostRanges {
+	if len(record) <= 1 {
+		return lostRanges{}
+	}
+	worst := lostRanges{ranges: []storage.Range{storage.AllRange()}, hasSoleCopies: true}
+	body, err := records.Unseal(slices.Clone(record))
+	if err != nil || len(body) < 2 {
+		return worst
+	}
+	var parts [][]byte
+	for rest := body[1:]; len(rest) > 0; {
+		size, n := binary.Uvarint(rest)
+		if n <= 0 || size > uint64(len(rest)-n) {
+			return worst
+		}
+		parts = append(parts, rest[n:][:size])
+		rest = rest[n:][size:]
+	}
+	seen, err := causal.DecodeVector(parts[0])
+	if err != nil || len(parts)%2 == 0 {
+		return worst
+	}
+	l := lostRanges{seen: seen, hasSoleCopies: body[0] != 0}
+	for bounds := range slices.Chunk(parts[1:], 2) {
+		l.ranges = append(l.ranges, storage.Range{Lower: bounds[0], Upper: bounds[1]})
+	}
+	return l
+}
+
+// DescribeKeys says which keys of a partition lie in the given ranges of the store, for the log. It returns "" if none do.
+func DescribeKeys(id ring.PartitionID, ranges []storage.Range) string {
+	var parts []string
+	for _, r := range objectsOf(id).Intersect(ranges) {
+		from := describeBound(r.Lower, "from ", "after ", "from the first key")
+		to := describeBound(r.Upper, "before ", "up to ", "up to the last key")
+		parts = append(parts, from+", "+to)
+	}
+	return strings.Join(parts, "; ")
+}
+
+// describeBound names a bound that is the storage key of an object, or the successor of such a key, or neither.
+func describeBound(bound []byte, atKey, afterKey, neither string) string {
+	for cut, word := range []string{atKey, afterKey} {
+		if k, err := records.ParseDataKey(bound[:len(bound)-cut]); err == nil {
+			return fmt.Sprintf("%stype %q bucket %q key %q", word, k.Type, k.Bucket, k.Key)
+		}
+	}
+	return neither
+}
