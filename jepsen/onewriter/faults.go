@@ -38,6 +38,7 @@ var faults = []*fault{
 	{name: "alone", weight: 1, lone: true, theme: loneRemoval, around: alone},
 	{name: "damage-seen", weight: 1, theme: removal, around: damageSeen},
 	{name: "damage-objects", weight: 1, around: damageObjects},
+	{name: "damage-tables", weight: 1, around: damageTables},
 	{name: "wipe", weight: 1, around: wipe},
 	{name: "replace", weight: 1, around: replace},
 	{name: "resize", weight: 1, around: resize},
@@ -184,6 +185,33 @@ func damageObjects(ctx context.Context, e *episode, meanwhile func()) error {
 		n, err := damage.Objects(m.Dir, fork(e.rng))
 		return fmt.Sprint(n, " damaged objects"), err
 	})
+}
+
+// damageTables corrupts a table at three members at once. A corrupt index block costs no key, so each key keeps an intact copy.
+func damageTables(ctx context.Context, e *episode, meanwhile func()) error {
+	meanwhile()
+	if err := e.repair(ctx); err != nil {
+		return err
+	}
+	harmed := append(e.others()[:2], e.victim)
+	e.kill(harmed...)
+	for i, kind := range []damage.Block{damage.IndexBlock, damage.ValueBlock, damage.DataBlock} {
+		found, err := damage.Table(harmed[i].Dir, kind, fork(e.rng))
+		if err != nil {
+			return err
+		}
+		e.note("%v has a corrupt %s: %v", harmed[i], kind, found)
+	}
+	if err := e.restart(ctx, harmed...); err != nil {
+		return err
+	}
+	if err := await(ctx, "the owners to be complete", func(ctx context.Context) error {
+		_, err := e.ringctl(ctx, e.victim, "repair", "incomplete", "--i-accept-data-loss")
+		return err
+	}); err != nil {
+		return err
+	}
+	return e.repair(ctx)
 }
 
 func wipe(ctx context.Context, e *episode, meanwhile func()) error {

@@ -65,6 +65,10 @@ func TestDamagedTable(t *testing.T) {
 	if !m.Running() || !strings.Contains(m.Log(), "part of the store's data is gone") {
 		t.Errorf("the member says\n%s", m.Log())
 	}
+	wait.Until(t, "the corrupt file is removed", func() bool {
+		_, err := os.Stat(filepath.Join(m.Dir, "store", "damaged"))
+		return errors.Is(err, os.ErrNotExist)
+	})
 }
 
 // flipBit damages the largest table of a store.

@@ -70,7 +70,7 @@ var (
 		"own vnode refused, another coordinates", "read that failed", "restored disk refused", "slot rebuilt", "slow sync",
 		"start not agreed on in time", "sync that failed", "wiped disk",
 		"batch that was not applied", "owners asked how large a key is", "recovery that went back to former owners", "slot given back",
-		"journal recovered", "damaged journal", "damaged seen",
+		"journal recovered", "damaged journal", "damaged seen", "blocks lost at several members",
 	}
 )
 

@@ -219,7 +219,7 @@ func (w *world) acceptLosses() {
 		for i := range w.config.Partitions {
 			p := ring.PartitionID(i)
 			m.askVnode(p, false, replica.LossStatus{}, func(a replica.Message) {
-				if a == (replica.LossAnswer{Loss: replica.LossStuck}) {
+				if a, _ := a.(replica.LossAnswer); a.Loss == replica.LossStuck {
 					m.acceptLoss(p)
 				}
 			})

@@ -212,6 +212,7 @@ func Run(config Config) (Report, error) {
 	w.check.final()
 	w.finalCounts()
 	w.finalRows()
+	w.loseBlocks()
 	return Report{
 		History: w.history.Bytes(), Faults: w.faults.kinds, Violations: w.check.violations,
 		Keys:       slices.Sorted(maps.Keys(w.check.keys)),

@@ -1,0 +1,91 @@
+package damage
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/storage/pebblestore"
+)
+
+// Block is a kind of block in a table of the store.
+type Block string
+
+// The kinds of block.
+const (
+	DataBlock  Block = "data block"
+	ValueBlock Block = "block with a large value"
+	IndexBlock Block = "index block"
+)
+
+// Table changes one byte in a table, and reports whether there was a block of the given kind. It then reads the store, so that the
+// member finds the damage noted at its start, and need not end for it.
+func Table(dataDir string, kind Block, rng *rand.Rand) (bool, error) {
+	dir := filepath.Join(dataDir, "store")
+	var checksums [][]byte // of records; compression leaves them as they are
+	if err := scan(dir, func(key, value []byte) {
+		_, notValue := storage.ParseValueKey(key)
+		if kind == ValueBlock && notValue == nil || kind != ValueBlock && storage.IsDataKey(key) {
+			checksums = append(checksums, bytes.Clone(value[len(value)-4:]))
+		}
+	}); err != nil || len(checksums) == 0 {
+		return false, err
+	}
+	checksum := checksums[rng.IntN(len(checksums))]
+	tables, err := filepath.Glob(filepath.Join(dir, "*.sst"))
+	for _, path := range tables {
+		table, err := os.ReadFile(path)
+		if err != nil {
+			return false, err
+		}
+		at := bytes.Index(table, checksum)
+		if at < 0 {
+			continue
+		}
+		if kind == IndexBlock {
+			at = indexOffset(table)
+		}
+		table[at] ^= 1 << rng.IntN(8)
+		if err := os.WriteFile(path, table, 0o600); err != nil {
+			return false, err
+		}
+		if err := scan(dir, func(_, _ []byte) {}); !errors.Is(err, storage.ErrCorrupt) {
+			return false, err
+		}
+		return true, nil
+	}
+	return false, err
+}
+
+// indexOffset returns the third number in a table's footer.
+func indexOffset(table []byte) int {
+	const numbersFromEnd = 60
+	numbers := bytes.NewReader(table[len(table)-numbersFromEnd:])
+	var offset uint64
+	for range 3 {
+		offset, _ = binary.ReadUvarint(numbers)
+	}
+	return int(offset)
+}
+
+// scan reads all of a store. Opening it turns its write-ahead log into a table.
+func scan(dir string, yield func(key, value []byte)) error {
+	o := pebblestore.DefaultOptions()
+	o.Fatal = func(string) {}
+	o.Logger = slog.New(slog.DiscardHandler)
+	store, err := pebblestore.Open(dir, o)
+	if err != nil {
+		return err
+	}
+	all := storage.AllRange()
+	err = store.Scan(all.Lower, all.Upper, func(key, value []byte) bool {
+		yield(key, value)
+		return true
+	})
+	return errors.Join(err, store.Close())
+}
