@@ -71,7 +71,7 @@ func (m *Machine) startScrub() {
 		if r.Ended.IsZero() || r.Ended.After(m.now) {
 			r.Ended = m.now
 		}
-		m.saveScrub(m.restScrub)
+		m.saveScrub(m.yieldScrub)
 		return
 	}
 	if s.share == 0 {
@@ -102,14 +102,14 @@ func (m *Machine) saveScrub(then func()) {
 	m.do(SaveScrub{Record: s.record}, func(Done) { then() })
 }
 
-// restScrub leaves the next step to a later Look.
-func (m *Machine) restScrub() { m.scrubbing.isBusy = false }
+// yieldScrub leaves the next step to a later Look.
+func (m *Machine) yieldScrub() { m.scrubbing.isBusy = false }
 
 // delayScrub makes the scrub wait for one round.
 func (m *Machine) delayScrub(obstacle string) {
 	m.scrubbing.obstacle = obstacle
 	m.scrubbing.roundBegan = m.now
-	m.restScrub()
+	m.yieldScrub()
 }
 
 func (m *Machine) beginScrubRound() {
@@ -169,7 +169,7 @@ func (m *Machine) scrubNext() {
 	s, r := &m.scrubbing, &m.scrubbing.record
 	switch {
 	case m.isScrubRoundOver():
-		m.restScrub()
+		m.yieldScrub()
 	case !r.Tables.IsDone:
 		m.scrubTables()
 	case int(r.Partition) < m.ring().Partitions():
@@ -177,7 +177,7 @@ func (m *Machine) scrubNext() {
 	default:
 		*r = ScrubRecord{Completed: r.Completed + 1, LastFindings: r.Findings, Began: r.Began, Ended: m.now}
 		s.share = 0
-		m.saveScrub(m.restScrub)
+		m.saveScrub(m.yieldScrub)
 	}
 }
 

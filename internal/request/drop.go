@@ -24,7 +24,7 @@ type Dropper interface {
 const (
 	// dropParallel is how many steps of a drop run at a time. Other requests wait behind a page of each.
 	dropParallel = 16
-	// A step of a drop is repeated for dropPatience, which outlasts an exchange whose other member has failed.
+	// A step of a drop is repeated for dropPatience, which outlasts the restart of an owner.
 	dropPatience = 20 * time.Second
 	// dropAttemptMax is how much of dropPatience one attempt uses up at most. A longer one may have removed many keys.
 	dropAttemptMax = dropPatience / 4
@@ -88,9 +88,7 @@ func insist(ctx context.Context, step func() error) error {
 		if err == nil || state.IsRefusal(err) {
 			return err
 		}
-		if replica.ReasonOf(err) != replica.ReasonBeingCompared {
-			failedFor += min(time.Since(began), dropAttemptMax) + dropPause
-		}
+		failedFor += min(time.Since(began), dropAttemptMax) + dropPause
 		if failedFor > dropPatience {
 			return err
 		}

@@ -17,7 +17,6 @@ func TestDropFailsOnlyWhenItStalls(t *testing.T) {
 		succeeds bool
 	}{
 		"long attempts are interrupted": {3, time.Hour, down, true},
-		"a long comparison comes first": {1000, 0, replica.ReasonBeingCompared.Errorf("busy"), true},
 		"the owners are down":           {1000, 0, down, false},
 		"the owners are silent":         {5, 15 * time.Second, down, false},
 	} {

@@ -94,12 +94,9 @@ func (k *Keeper) pacer(ctx context.Context) func(bytes int) error {
 	owed := 0
 	return func(bytes int) error {
 		owed += bytes
-		for owed >= pacedBytes && ctx.Err() == nil {
-			if wait := k.transfers.Take(clock.Now(), owed); wait > 0 {
-				clock.Sleep(ctx, wait)
-			} else {
-				owed = 0
-			}
+		if owed >= pacedBytes {
+			k.transfers.await(ctx, owed)
+			owed = 0
 		}
 		return ctx.Err()
 	}
