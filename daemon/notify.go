@@ -12,7 +12,6 @@ import (
 	systemd "github.com/coreos/go-systemd/v22/daemon"
 
 	"github.com/ringd/ringd"
-	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
 )
 
@@ -60,7 +59,12 @@ func stopExtension(drainWithin time.Duration) string {
 
 // extendStop keeps systemd from killing a member that drains, until ctx ends.
 func (n *notifier) extendStop(ctx context.Context, drainWithin time.Duration) {
-	for clock.Sleep(ctx, StopWithin/2) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(StopWithin / 2):
+		}
 		n.mu.Lock()
 		n.sendLocked(stopExtension(drainWithin))
 		n.mu.Unlock()

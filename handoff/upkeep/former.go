@@ -179,7 +179,8 @@ func (m *Machine) clearSurplus(p ring.PartitionID, slot int, then func(clear boo
 // it later, when it compacts.
 func (m *Machine) reclaim() {
 	f := &m.former
-	if f.reclaiming || len(f.suspects) > 0 || m.agreed().Members[m.config.Self].Leaving {
+	isGoing := m.agreed().Members[m.config.Self].Leaving || m.agreed().Removed[m.config.Self]
+	if f.reclaiming || len(f.suspects) > 0 || isGoing {
 		return
 	}
 	f.reclaiming = true
