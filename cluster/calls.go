@@ -15,7 +15,8 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// The calls that members make to each other. The answer to all but callClaim, callKeys, callQuery and callClock contains the agreed state.
+// The calls that members make to each other. The answer to all but callClaim, callKeys, callQuery, callClock and callRoles
+// contains the agreed state.
 const (
 	callJoin      = "join"      // a new member asks to be added to the cluster
 	callReturn    = "return"    // a member that has restarted asks how often it has started
@@ -26,6 +27,7 @@ const (
 	callKeys      = "keys"      // a member asks for the fingerprints of the gossip keys
 	callQuery     = "query"     // a member asks how another is doing
 	callClock     = "clock"     // a member asks what another's clock shows
+	callRoles     = "roles"     // a member that is out asks who takes part in the log
 )
 
 // question is the body of a call. Most fields belong to one kind of call.
@@ -186,6 +188,9 @@ func (n *Node) answer(ctx context.Context, kind string, body []byte) (answer, er
 			return answer{}, replica.Invalid("state", "%v", err)
 		}
 		s = n.State()
+	}
+	if kind == callRoles {
+		return answer{Roles: n.consensus.roles()}, nil
 	}
 	if err := s.CheckNotOut(q.From); err != nil {
 		return answer{}, err

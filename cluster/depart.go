@@ -47,7 +47,7 @@ func (d *departure) depart() {
 			since = clock.Now()
 			event.Departing.Report(d.log, "left", s.Left[d.id])
 		}
-		if _, in := d.consensus.raft.Load().roles()[d.id]; in {
+		if _, in := d.consensus.raft.Load().roles()[d.id]; in && !d.hasMissedRemoval(s) {
 			if clock.Now().Sub(since) <= departWithin {
 				continue
 			}
@@ -60,6 +60,22 @@ func (d *departure) depart() {
 		}
 		return
 	}
+}
+
+// hasMissedRemoval reports whether another member knows that this one is out of the log. Raft does not send that entry to the
+// member itself if an earlier one is still in flight, as is common under load. Earlier releases refuse the call.
+func (d *departure) hasMissedRemoval(s *state.State) bool {
+	if _, hasLeader := d.consensus.leader(); hasLeader {
+		return false
+	}
+	for _, m := range s.Members { // The order is random, so the next call asks another member.
+		if m.Role == state.RoleStorage {
+			a, err := d.ask(d.ctx, m.GRPC, callRoles, question{})
+			_, hasLeader := leaderIn(a.Roles)
+			return err == nil && hasLeader && a.Roles[d.id] == ""
+		}
+	}
+	return false
 }
 
 // hasTurn reports whether one of so many members may call askAnother in this round. In a large cluster about two may, so that an

@@ -267,19 +267,19 @@ func TestFlagsThatDontCount(t *testing.T) {
 }
 
 // TestLeavesWhileCutOff: a member is removed from the log while the network is cut, so the log does not tell
-// it. It learns of it from the others once it can reach them.
+// it. It learns of it from the others once it can reach them, also if it has got the state in which it has left.
 func TestLeavesWhileCutOff(t *testing.T) {
 	t.Parallel()
-	for _, leaves := range []bool{true, false} {
+	for _, c := range []struct{ leaves, hasState bool }{{true, false}, {false, false}, {true, true}} {
 		f := newFakeNet()
 		hosts := owned(t, f, 4)
 		leader := leaderOf(t, hosts)
 		gone, want := hosts[3], ErrRemoved // it owns nothing
-		if leaves {
+		if c.leaves {
 			gone, want = follower(t, hosts[:3]), ErrLeft
 		}
 		id := gone.node.ID()
-		if leaves {
+		if c.leaves {
 			handOver(t, leader, state.Change{Leave: true}, id, hosts[3].node.ID())
 			gone.await("it knows that it owns nothing", func() bool { return !slices.Contains(gone.node.State().Ring.Members(), id) })
 		}
@@ -291,11 +291,21 @@ func TestLeavesWhileCutOff(t *testing.T) {
 			return !in
 		})
 		leaderless(t, gone)
+		began := clock.Now()
+		if c.hasState {
+			_ = gone.transport.Close() // a late attempt of raft must not bring the removal
+			if err := gone.node.Adopt(must(leader.node.State().Encode())); err != nil {
+				t.Fatal(err)
+			}
+		}
 		f.setCut(gone.addr, false)
 		select {
 		case err := <-gone.node.Failed():
 			if !errors.Is(err, want) {
 				t.Errorf("it ended with %v", err)
+			}
+			if c.hasState && clock.Now().Sub(began) > departWithin {
+				t.Error("it has waited until its time was up")
 			}
 		case <-within(t).Done():
 			t.Fatal("it does not end")
