@@ -90,7 +90,8 @@ func (k *Keeper) acceptLoss(ctx context.Context, agreed *state.State, p ring.Par
 	if !slices.Contains(agreed.Ring.Owners(p), k.self) {
 		return hasReplaced, nil
 	}
-	for _, id := range others {
+	// It takes two rounds: the last owner may send an outdated object that only the first one can refute.
+	for _, id := range slices.Repeat(others, 2) {
 		if c := k.compareWithRetries(ctx, handoff.Pair{Partition: p, Peer: id}, ""); c.err != nil {
 			return false, c.err
 		}

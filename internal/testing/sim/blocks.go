@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringd/ringd/handoff"
+	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode"
@@ -35,12 +37,17 @@ func (w *world) loseBlocks() {
 		m.start()
 	}
 	w.drainUntil(w.now.Add(2 * time.Second))
-	w.await(500*time.Millisecond, func() string {
-		if needsOperator {
-			w.acceptLosses()
+	if needsOperator {
+		w.await(100*time.Millisecond, w.mending)
+		// "ringctl repair incomplete" compares in a second round before it accepts a loss.
+		for _, m := range members {
+			for _, p := range m.upkeep.Status(w.now).Lost {
+				m.compareWithOwners(p)
+			}
 		}
-		return w.unsettled()
-	})
+		w.acceptLosses()
+	}
+	w.await(100*time.Millisecond, w.unsettled)
 	w.settled = true
 	w.drain()
 	w.reach("blocks lost at several members")
@@ -54,6 +61,34 @@ func (w *world) loseBlocks() {
 		if !before[v] {
 			w.check.violate("corrupt blocks have brought back %s", v)
 		}
+	}
+}
+
+// mending names a member that can still get data back without an operator, or returns "".
+func (w *world) mending() string {
+	for _, m := range w.serving() {
+		if s := m.upkeep.Status(w.now); len(s.Mending) > 0 {
+			return fmt.Sprintf("%s has work left: %+v", m.name, s)
+		}
+	}
+	return ""
+}
+
+func (m *member) compareWithOwners(p ring.PartitionID) {
+	for _, id := range m.state.Ring.Owners(p) {
+		isDone, isRunning := id == m.id, false
+		m.w.await(20*time.Millisecond, func() string {
+			if isDone {
+				return ""
+			}
+			if !isRunning {
+				isRunning = true
+				m.decide(upkeep.Compare{Pair: handoff.Pair{Partition: p, Peer: id}, Then: func(_ handoff.Progress, _ bool, err error) {
+					isDone, isRunning = err == nil, false
+				}})
+			}
+			return m.name + " is not compared with the other owners"
+		})
 	}
 }
 
