@@ -26,7 +26,11 @@ func (h *host) loseBlock(r storage.Range, older []byte) {
 	wantSame(h.c.t, "error", vnode.LoseRanges(b, h.disk, part, h.id, h.startedWith, []storage.Range{r}), nil)
 	apply(b)
 	h.start()
+	if storage.IsDataKey(r.Lower) {
+		wantSame(h.c.t, "an exchange before the check", nameOf(h.ask(h, false, replica.BeginExchange{})), nameOf(replica.Failure{}))
+	}
 	h.c.checkTrees(h.name)
+	h.ask(h, false, replica.LossStatus{HasTrees: true})
 }
 
 func blockOf(k replica.Key) storage.Range {

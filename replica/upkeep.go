@@ -93,6 +93,8 @@ type RestoreAnswer struct {
 
 // LossStatus asks an owner what became of data that it lost.
 type LossStatus struct {
+	// HasTrees says that a CheckTree has rebuilt the hash trees since the start, as far as it could.
+	HasTrees bool
 	// HasValues says that a CheckTree has read all large values since the start, and that the missing ones are restored.
 	HasValues bool
 }

@@ -46,6 +46,9 @@ func (p *partition) status() error {
 
 // beginExchange begins a comparison with the sender, and answers like the method status. It fails if another one is under way.
 func (p *partition) beginExchange(from ring.MemberID) error {
+	if err := p.ownership.checkComparable(); err != nil {
+		return err
+	}
 	if s := p.exchange; s.with != from && p.view.Now.Before(s.until) {
 		e := replica.ReasonBeingCompared.Errorf("partition %d is being compared with member %v", p.id, s.with)
 		e.RetryAfter = time.Second

@@ -80,6 +80,7 @@ func (o *ownership) notifyIfWhole() {
 
 // lossStatus says what the vnode still lacks.
 func (o *ownership) lossStatus(m replica.LossStatus) replica.LossAnswer {
+	o.hasTrees = o.hasTrees || m.HasTrees
 	if m.HasValues && o.lacksValues {
 		o.lacksValues = false
 		o.batch.Delete(records.PartitionKey(o.id, lacksValuesRecord))

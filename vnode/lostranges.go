@@ -117,6 +117,14 @@ func (o *ownership) withSeenBeforeLoss(v causal.Vector, k replica.Key) causal.Ve
 	return v.Join(o.lost.seen)
 }
 
+// checkComparable returns an error while the hash trees may lack outdated objects, which an exchange would then overlook.
+func (o *ownership) checkComparable() error {
+	if len(o.lost.ranges) == 0 || o.hasTrees || !o.role().IsOwner {
+		return nil
+	}
+	return replica.Errorf(replica.KindOverloaded, "member %v is still rebuilding its hash trees of partition %d", o.view.Self, o.id)
+}
+
 // loseMore adds a range to those that the vnode has lost. If seen is nil, the vector from before the loss holds for no key.
 func (o *ownership) loseMore(seen causal.Vector, more ...storage.Range) {
 	if len(o.lost.seen) > 0 || len(seen) > 0 {

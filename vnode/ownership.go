@@ -38,6 +38,8 @@ type ownership struct {
 	sources map[ring.MemberID]bool
 	// lost says which objects were lost, if that is known. It is the zero value unless isIncomplete is set.
 	lost lostRanges
+	// hasTrees is set once the member has rebuilt the hash trees after a loss.
+	hasTrees bool
 	// lacksValues is set if large values may be missing. It stays until the member has read them all, and restored these.
 	lacksValues bool
 }

@@ -74,6 +74,7 @@ func (m *Machine) askLoss(p ring.PartitionID, done func()) {
 	}
 	var question replica.LossStatus
 	if lacks := m.losses.lacking[p]; lacks != nil {
+		question.HasTrees = !m.losses.unchecked[p]
 		question.HasValues = lacks.lacksValues && lacks.isChecked && !m.hasDamage(p)
 	}
 	askOwn(m, p, question, func(a replica.LossAnswer, ok bool) {
