@@ -240,6 +240,10 @@ func (x *Exchange) capture(i int, fx *Effects) {
 			x.busy = wrong(m).Kind == replica.KindOverloaded
 			return false
 		}
+		if a.Incomplete && x.isConcurrent {
+			// Only BeginExchange waits until such a vnode has rebuilt its trees.
+			x.fail(replica.Errorf(replica.KindUnavailable, "member %v lacks data", x.sides[i].id), fx)
+		}
 		s := &x.sides[i]
 		s.seen, s.life, s.incomplete, s.closed, s.captured = a.Seen, a.Life, a.Incomplete, a.Closed, true
 		s.imported, s.roots = a.Imported, make(map[int]uint64)

@@ -122,7 +122,7 @@ func (o *ownership) checkComparable() error {
 	if len(o.lost.ranges) == 0 || o.hasTrees || !o.role().IsOwner {
 		return nil
 	}
-	return replica.Errorf(replica.KindOverloaded, "member %v is still rebuilding its hash trees of partition %d", o.view.Self, o.id)
+	return replica.ReasonBeingCompared.Errorf("member %v is still rebuilding its hash trees of partition %d", o.view.Self, o.id)
 }
 
 // loseMore adds a range to those that the vnode has lost. If seen is nil, the vector from before the loss holds for no key.

@@ -62,7 +62,7 @@ var trees = []Plant{
 		Edits: []Edit{{
 			File: "vnode/internal/tree/entries.go",
 			Old:  " || t.keepsEntries(at)",
-			New:  " || t.sparse == nil",
+			New:  " || t.sparse == nil && t.keepsEntries(at)",
 		}},
 		Simulated: &Simulated{Violations: []string{wrongTree}},
 		Tested:    &Tested{Package: "./handoff", Test: "TestOneScanServesAllLeaves"},
