@@ -176,26 +176,3 @@ func (p *partition) scanHeads(m replica.ScanHeads) error {
 	p.answerAfterAll(answer)
 	return nil
 }
-
-// fetch returns whole objects.
-func (p *partition) fetch(from ring.MemberID, m replica.Fetch) error {
-	p.extendExchange(from)
-	var answer replica.FetchAnswer
-	size := 0
-	for _, k := range m.Keys {
-		s, err := p.load(k)
-		if err != nil {
-			return err
-		}
-		_, encoded, err := p.batch.Whole(s)
-		if err != nil {
-			return err
-		}
-		if size += len(encoded); size > p.x.config.AnswerBytes && len(answer.Objects) > 0 {
-			break
-		}
-		answer.Objects = append(answer.Objects, encoded)
-	}
-	p.answerAfterAll(answer)
-	return nil
-}

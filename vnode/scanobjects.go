@@ -49,10 +49,7 @@ func (p *partition) scanObjects(m replica.ScanObjects) error {
 // that and returns nil too.
 func (p *partition) readAgain(k replica.Key) (encoded []byte, err error) {
 	p.x.cache.Forget(records.DataKey(p.id, k)) // a copy in memory would hide the damage
-	s, err := p.load(k)
-	if err == nil {
-		_, encoded, err = p.batch.Whole(s)
-	}
+	encoded, err = p.loadEncoded(k)
 	if records.IsCorrupt(err) {
 		return nil, nil
 	}

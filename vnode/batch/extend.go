@@ -2,6 +2,7 @@ package batch
 
 import (
 	"cmp"
+	"container/list"
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
@@ -15,59 +16,84 @@ import (
 // each entry of the journal has only the *suffixes* that its batch has added. The whole value is written before the entry
 // with its oldest suffix is overwritten.
 //
-// A suffix is stored with the checksum of the value that it extends, and counts for no other value. So whatever overwrites or
-// deletes the key wins over the journal.
+// A suffix is stored with the checksum of the value that it extends, and counts for no other value. So a crash does not undo
+// a later overwrite or deletion of the key.
 
 // suffixMark precedes the key of a suffix in an entry. No key of the engine begins with it, so earlier releases ignore suffixes.
 const suffixMark = 0
 
-// Extend does what Set does, and is cheaper for a value that grows all the time. The key must have value[:from] so far, and
-// must not be passed to SetOften. Extend copies key and value.
-//
-// If the key is set to a value that it had before, a crash can bring back the suffixes of that value.
-//
-// While the journal is open, only this Batcher reads the whole value. If the journal is damaged, the key keeps a shorter one.
-func (b *Writer) Extend(key, value []byte, from int) {
-	j := &b.journal
-	if j.size == 0 {
-		b.Set(b.Copy(key), b.Copy(value))
-		return
-	}
-	r := j.records[string(key)]
-	if r == nil {
-		r = &record{key: string(key), entry: j.next, isExtended: true}
-		r.value = append(make([]byte, 0, cap(value)), value[:from]...)
-		r.checksum = crc32.Checksum(r.value, castagnoli)
-		r.place = j.extended.PushBack(r)
-		j.records[r.key] = r
-	}
-	suffix := value[from:]
-	j.suffixes = appendSuffix(j.suffixes, r, suffix)
-	r.value = append(r.value, suffix...)
-	r.checksum = crc32.Update(r.checksum, castagnoli, suffix)
-	b.openBatch()
-	b.noteSet(r.key, r.value)
+// Growing is a record whose value grows all the time. Its owner changes Value, and then calls Extend or SetGrowing. Reads of
+// the key may return an earlier value while the journal is open, and afterwards if the journal was damaged.
+type Growing struct {
+	Key, Value []byte
+
+	// stored is how much of Value is in a batch, and checksum is the checksum of that part.
+	stored   int
+	checksum uint32
+	// place is in journal.extended, or nil. With a place, entry is the entry that has the oldest suffix.
+	place *list.Element
+	entry uint64
 }
 
-// appendSuffix encodes a suffix of r as a key and a value of an entry.
-func appendSuffix(dst []byte, r *record, suffix []byte) []byte {
-	dst = binary.AppendUvarint(dst, uint64(1+len(r.key)))
+// SetGrowing stores the whole value of g. An empty value deletes the key. If the key gets a value that it had before, a crash
+// can bring back the suffixes of that value.
+func (b *Writer) SetGrowing(g *Growing) {
+	b.journal.forgetExtended(g)
+	g.stored = len(g.Value)
+	g.checksum = crc32.Checksum(g.Value, castagnoli)
+	if len(g.Value) == 0 {
+		b.Delete(g.Key)
+	} else {
+		b.Set(g.Key, b.Copy(g.Value))
+	}
+}
+
+// Extend does what SetGrowing does, but more cheaply. Since g was last stored, its value must only have been appended to.
+func (b *Writer) Extend(g *Growing) {
+	j := &b.journal
+	if j.size == 0 || g.stored == 0 {
+		b.SetGrowing(g)
+		return
+	}
+	if g.place == nil {
+		g.place = j.extended.PushBack(g)
+		g.entry = j.next
+	}
+	suffix := g.Value[g.stored:]
+	j.suffixes = appendSuffix(j.suffixes, g, suffix)
+	g.stored = len(g.Value)
+	g.checksum = crc32.Update(g.checksum, castagnoli, suffix)
+	b.openBatch()
+}
+
+// appendSuffix encodes a suffix of g as a key and a value of an entry.
+func appendSuffix(dst []byte, g *Growing, suffix []byte) []byte {
+	dst = binary.AppendUvarint(dst, uint64(1+len(g.Key)))
 	dst = append(dst, suffixMark)
-	dst = append(dst, r.key...)
+	dst = append(dst, g.Key...)
 	dst = binary.AppendUvarint(dst, uint64(crc32.Size+len(suffix)))
-	dst = binary.BigEndian.AppendUint32(dst, r.checksum)
+	dst = binary.BigEndian.AppendUint32(dst, g.checksum)
 	return append(dst, suffix...)
+}
+
+func (j *journal) oldestExtended() *Growing { return j.extended.Front().Value.(*Growing) }
+
+func (j *journal) forgetExtended(g *Growing) {
+	if g.place != nil {
+		j.extended.Remove(g.place)
+		g.place = nil
+	}
 }
 
 // flushExtended writes the values whose oldest suffix the next entry overwrites.
 func (j *journal) flushExtended(batch *storage.Batch) {
 	for j.extended.Len() > 0 {
-		r := recordAt(j.extended.Front())
-		if j.next-r.entry < uint64(j.size) {
+		g := j.oldestExtended()
+		if j.next-g.entry < uint64(j.size) {
 			return
 		}
-		batch.Set([]byte(r.key), r.value)
-		j.remove(r)
+		batch.Set(g.Key, g.Value)
+		j.forgetExtended(g)
 	}
 }
 

@@ -27,7 +27,7 @@ type journal struct {
 	byAge   list.List
 	encoded []byte // memory for the next entry
 
-	// extended takes the place of byAge for the records of Extend. Suffixes is what the open batch adds to them.
+	// extended has each Growing of which the engine lacks a suffix, oldest first. Suffixes are those of the open batch.
 	extended list.List
 	suffixes []byte
 }
@@ -39,10 +39,6 @@ type record struct {
 	entry uint64 // the last entry with the value; journal.next stands for that of the open batch
 	isNew bool   // the engine has no placeholder for the key yet
 	place *list.Element
-
-	// isExtended says that the record is one of Extend. The field entry then names the entry with its oldest suffix.
-	isExtended bool
-	checksum   uint32 // of an extended value
 }
 
 // OpenJournal makes SetOften use a journal of size entries. It does nothing if a journal is open, or if size is 0.
@@ -58,11 +54,12 @@ func (b *Batcher[Answer]) OpenJournal(id, size int) {
 // CloseJournal sets the keys in the journal to their values, and deletes the journal, both in the open batch.
 func (b *Batcher[Answer]) CloseJournal() {
 	j := &b.journal
-	for _, records := range [...]*list.List{&j.byAge, &j.extended} {
-		for records.Len() > 0 {
-			r := recordAt(records.Front())
-			b.Set([]byte(r.key), r.value)
-		}
+	for j.byAge.Len() > 0 {
+		r := recordAt(j.byAge.Front())
+		b.Set([]byte(r.key), r.value)
+	}
+	for j.extended.Len() > 0 {
+		b.SetGrowing(j.oldestExtended())
 	}
 	j.suffixes = nil
 	for position := range uint32(min(j.next, uint64(j.size))) {
@@ -159,11 +156,7 @@ func (j *journal) forgetRange(lower, upper []byte) {
 
 func (j *journal) remove(r *record) {
 	delete(j.records, r.key)
-	if r.isExtended {
-		j.extended.Remove(r.place)
-	} else {
-		j.byAge.Remove(r.place)
-	}
+	j.byAge.Remove(r.place)
 }
 
 // Get is storage.Reader.Get.

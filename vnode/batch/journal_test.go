@@ -74,18 +74,8 @@ func (m *journalModel) deleteRange(group int, do func(lower, upper []byte)) {
 // change makes one random change in a group, and compares all reads of the group with the map.
 func (m *journalModel) change(b *batch.Batcher[string], group int) {
 	key, value := m.key(group), strings.Repeat(fmt.Sprint(m.rng.Uint32()), m.rng.IntN(3))
-	grows := strings.HasSuffix(key, "0")
-	if grows {
-		value = fmt.Sprint(m.rng.Uint64()) // Extend needs values that don't recur
-	}
-	old, exists := m.want[key]
 	switch n := m.rng.IntN(100); {
-	case n < 85 && grows && exists:
-		m.want[key] = old + value
-		v := []byte(old + value)
-		b.Extend([]byte(key), v, len(old))
-		clear(v)
-	case n < 85 && !grows:
+	case n < 85:
 		m.want[key] = value
 		k, v := []byte(key), []byte(value)
 		b.SetOften(k, v)

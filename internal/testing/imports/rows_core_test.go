@@ -263,7 +263,7 @@ var coreRows = []row{
 	{
 		folder: "vnode/internal/keylog", pure: true, std: pureBans,
 		why:    "the key log only stores entries: the hash trees decide what they mean, and how many are kept",
-		within: []string{"replica", "vnode/internal/records"},
+		within: []string{"replica", "vnode/batch", "vnode/internal/records"},
 	},
 	{
 		folder: "vnode/internal/tree", pure: true, std: pureBans,

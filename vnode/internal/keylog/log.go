@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/batch"
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
@@ -19,10 +20,9 @@ const trimmedAtOnce = 4
 // Log is the key log of one vnode. Its entries are numbered from 0.
 type Log struct {
 	batch *records.Batch
-	key   []byte // of openRecord
 
-	// The following fields describe the newest segment. Invariant: open is the value of key, or empty if that has none.
-	open    []byte
+	// The following fields describe the newest segment.
+	open    batch.Growing
 	header  header
 	entries uint64
 	last    Entry // has the class and the bucket of the last entry
@@ -30,12 +30,12 @@ type Log struct {
 
 // New returns the log of the vnode that b belongs to. Call Load before anything else.
 func New(b *records.Batch) *Log {
-	return &Log{batch: b, key: records.PartitionKey(b.ID, openRecord)}
+	return &Log{batch: b, open: batch.Growing{Key: records.PartitionKey(b.ID, openRecord)}}
 }
 
 // Load reads the newest segment. If that is malformed, the log begins anew.
 func (l *Log) Load() error {
-	record, found, err := l.batch.Lookup(l.key)
+	record, found, err := l.batch.Lookup(l.open.Key)
 	if err != nil || !found {
 		return err
 	}
@@ -44,7 +44,7 @@ func (l *Log) Load() error {
 		l.Clear()
 		return nil
 	}
-	l.open = bytes.Clone(record)
+	l.open.Value = bytes.Clone(record)
 	l.header = h
 	l.entries = uint64(len(entries))
 	return nil
@@ -61,28 +61,28 @@ func (l *Log) Append(e Entry, keepFrom uint64) {
 		l.closeSegment()
 		l.trim(keepFrom)
 	}
-	stored := len(l.open)
-	if stored == 0 {
-		l.open = l.header.appendTo(l.open)
+	isFirst := len(l.open.Value) == 0
+	if isFirst {
+		l.open.Value = l.header.appendTo(l.open.Value)
 	}
-	withBucket := stored == 0 || !e.sharesBucket(&l.last)
+	withBucket := isFirst || !e.sharesBucket(&l.last)
 	if withBucket {
 		// The names are copied, because they might keep a whole message in memory.
 		l.last = Entry{Class: e.Class, Key: replica.Key{Type: strings.Clone(e.Key.Type), Bucket: strings.Clone(e.Key.Bucket)}}
 	}
-	l.open = e.appendTo(l.open, withBucket)
+	l.open.Value = e.appendTo(l.open.Value, withBucket)
 	l.entries++
-	if stored == 0 {
-		l.batch.Set(l.key, l.batch.Copy(l.open))
+	if isFirst {
+		l.batch.SetGrowing(&l.open)
 	} else {
-		l.batch.Extend(l.key, l.open, stored)
+		l.batch.Extend(&l.open)
 	}
 }
 
 func (l *Log) closeSegment() {
-	l.batch.Set(l.segmentKey(l.header.number), bytes.Clone(l.open))
+	l.batch.Set(l.segmentKey(l.header.number), bytes.Clone(l.open.Value))
 	l.header.number++
-	l.open = l.open[:0]
+	l.open.Value = l.open.Value[:0]
 	l.entries = 0
 }
 
@@ -95,8 +95,13 @@ func (l *Log) trim(keepFrom uint64) {
 
 // Clear removes all entries. The next one has the number 0.
 func (l *Log) Clear() {
-	l.batch.Clear(l.key, l.segmentKey(math.MaxUint64))
-	*l = Log{batch: l.batch, key: l.key}
+	if len(l.open.Value) > 0 {
+		l.open.Value = nil
+		l.batch.SetGrowing(&l.open)
+	}
+	l.batch.Clear(l.open.Key, l.segmentKey(math.MaxUint64))
+	l.header = header{}
+	l.entries = 0
 }
 
 // Read calls yield for the entries in r, in order. It leaves out those of missing and malformed segments.
@@ -120,10 +125,10 @@ func (l *Log) Read(r replica.LogRange, yield func(number uint64, e Entry)) error
 			return err
 		}
 	}
-	readSegment(l.key, l.open)
+	readSegment(l.open.Key, l.open.Value)
 	return nil
 }
 
 func (l *Log) segmentKey(number uint64) []byte {
-	return binary.BigEndian.AppendUint64(bytes.Clone(l.key), number)
+	return binary.BigEndian.AppendUint64(bytes.Clone(l.open.Key), number)
 }

@@ -1,0 +1,96 @@
+package vnode
+
+import (
+	"errors"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
+)
+
+// fetch returns whole objects. A task reads them, so that a rebuild neither holds up the clients of its source, nor
+// displaces their records from the cache.
+func (p *partition) fetch(from ring.MemberID, m replica.Fetch) error {
+	p.extendExchange(from)
+	list, err := await(p, func() *objectList { return &objectList{id: p.id, keys: m.Keys, bytesMax: p.x.config.AnswerBytes} })
+	if err != nil {
+		return err
+	}
+	if list.err != nil {
+		return list.err
+	}
+	var answer replica.FetchAnswer
+	size := 0
+	for i, encoded := range list.objects {
+		if encoded == nil {
+			if encoded, err = p.loadEncoded(m.Keys[i]); err != nil {
+				return err
+			}
+		}
+		if size += len(encoded); size > p.x.config.AnswerBytes && len(answer.Objects) > 0 {
+			break
+		}
+		answer.Objects = append(answer.Objects, encoded)
+	}
+	p.answerAfterAll(answer)
+	return nil
+}
+
+// loadEncoded returns the encoding of a whole object, or nil if there is none.
+func (p *partition) loadEncoded(k replica.Key) ([]byte, error) {
+	s, err := p.load(k)
+	if err != nil {
+		return nil, err
+	}
+	_, encoded, err := p.batch.Whole(s)
+	return encoded, err
+}
+
+// objectList is the task that reads the objects for one Fetch.
+type objectList struct {
+	id       ring.PartitionID
+	keys     []replica.Key
+	bytesMax int
+
+	// objects has nil for a key that seems missing or corrupt. Only the executor can tell, because the key may just have
+	// been written.
+	objects [][]byte
+	err     error
+}
+
+func (list *objectList) run(engine storage.Reader) []storage.Table {
+	size := 0
+	for _, k := range list.keys {
+		encoded, err := list.read(engine, k)
+		if err != nil && !errors.Is(err, storage.ErrNotFound) && !records.IsCorrupt(err) {
+			list.err = err
+			break
+		}
+		list.objects = append(list.objects, encoded)
+		size += len(encoded)
+		if size >= list.bytesMax {
+			break
+		}
+	}
+	return nil
+}
+
+func (list *objectList) read(engine storage.Reader, k replica.Key) ([]byte, error) {
+	record, err := engine.Get(records.DataKey(list.id, k))
+	if err != nil {
+		return nil, err
+	}
+	o, err := causal.DecodeObject(record)
+	if err != nil {
+		return nil, err
+	}
+	if !records.HasApart(o) {
+		return record, nil
+	}
+	if o, err = records.ReadValues(engine, list.id, k, o); err != nil {
+		return nil, err
+	}
+	return causal.AppendObject(nil, o), nil
+}
