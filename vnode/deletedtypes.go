@@ -127,6 +127,9 @@ func (p *partition) clearType(m replica.ClearType) error {
 func (p *partition) clearObjects(name string, from []byte) (last []byte, size int, _ error) {
 	lower, upper := storage.TypeRange(uint32(p.id), []byte(name))
 	page, _, err := p.batch.Collect(records.Clamp(from, lower, upper), upper, p.batch.Limit(records.ShortPage), false)
+	if err == nil {
+		err = p.noteDeletedWrites(name, page)
+	}
 	for i := 0; i < len(page) && err == nil; i++ {
 		f := &page[i]
 		size += len(f.Encoded)

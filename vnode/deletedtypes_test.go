@@ -6,6 +6,7 @@ import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode"
 )
 
 // The keys of a new type are safe from late messages of the deleted one, and from an agreed state that goes back.
@@ -40,4 +41,31 @@ func TestNameOfADeletedTypeIsUsedAgain(t *testing.T) {
 	b.corrupt(metaKey("cleared.people"))
 	deleteType()
 	b.equal("objects after a deletion that finds a damaged mark", objects(), 0)
+}
+
+// A lost block uncovers an object of a deleted type, which no seen covers. It goes, and an object of the next type stays.
+func TestLostBlockUncoversADeletedType(t *testing.T) {
+	for isReused, want := range map[bool]int{false: 0, true: 1} {
+		b := newOwner(t).withIndex()
+		lower, upper := storage.DataRange(uint32(partition))
+		old := replicated("people/old", "v", foreign(1))
+		b.do(old)
+		stored, _ := b.records(lower, upper)
+		delete(b.config.BucketTypes, "people")
+		b.config.DeletedTypes = map[string]replica.DeletedType{"people": {Number: 7, Class: 3, ReusedIn: b.config.Ring.Epoch()}}
+		b.restart()
+		for isDone := false; !isDone; {
+			isDone = b.do(replica.ClearType{Name: "people", Number: 7}).(replica.WorkAnswer).Done
+		}
+		if isReused {
+			b.withIndex().do(replicated("people/new", "v", foreign(2)))
+		}
+		b.tamper(func(batch *storage.Batch) { batch.Set(stored[0], old.Object) })
+		b.tamper(func(batch *storage.Batch) {
+			err := vnode.LoseRanges(batch, b.disk, partition, self, b.config.Installed, []storage.Range{{Lower: lower, Upper: upper}})
+			b.equal("error", err, nil)
+		})
+		left, _ := b.records(lower, upper)
+		b.equal("objects", len(left), want)
+	}
 }

@@ -38,6 +38,9 @@ func LoseRanges(b *storage.Batch, left storage.Reader, id ring.PartitionID, self
 		if err := Lose(b, left, id, self, agreed); err != nil {
 			return err
 		}
+		if err := removeDeletedTypes(b, left, id, agreed, lost); err != nil {
+			return err
+		}
 	}
 	if _, isOwner := agreed.Ring.SlotOf(id, self); lacksRecords && isOwner {
 		l, err := findLostRanges(left, id, self, agreed, lost)
