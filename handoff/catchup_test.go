@@ -236,3 +236,16 @@ func TestCorruptNameInAKeyLog(t *testing.T) {
 	c.round()
 	c.wantAgreed("k", "second")
 }
+
+// A corrupt block in the middle of the key log leaves the vnode complete.
+func TestLostBlockOfAKeyLog(t *testing.T) {
+	c := crowdedCluster(t)
+	a := c.host("A")
+	log := a.keyLogRecords()
+	for upper, isLoss := range map[string]bool{string(log[3]): false, "q": true} {
+		b := new(storage.Batch)
+		lost := []storage.Range{{Lower: storage.Successor(log[1]), Upper: []byte(upper)}}
+		wantSame(t, "error", vnode.LoseRanges(b, a.disk, part, a.id, a.startedWith, lost), nil)
+		wantSame(t, "marked as a loss", b.Len() > 0, isLoss)
+	}
+}

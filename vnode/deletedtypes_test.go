@@ -52,7 +52,7 @@ func TestLostBlockUncoversADeletedType(t *testing.T) {
 		b.do(old)
 		stored, _ := b.records(lower, upper)
 		delete(b.config.BucketTypes, "people")
-		b.config.DeletedTypes = map[string]replica.DeletedType{"people": {Number: 7, Class: 3, ReusedIn: b.config.Ring.Epoch()}}
+		b.config.DeletedTypes = map[string]replica.DeletedType{"people": {Number: 7, Class: 3, Holders: []ring.MemberID{self}}}
 		b.restart()
 		for isDone := false; !isDone; {
 			isDone = b.do(replica.ClearType{Name: "people", Number: 7}).(replica.WorkAnswer).Done

@@ -12,6 +12,7 @@ import (
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode/internal/history"
+	"github.com/ringd/ringd/vnode/internal/keylog"
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
@@ -30,6 +31,7 @@ type lostRanges struct {
 // LoseRanges is like Lose for a store that has lost changes only in the given ranges of its keys. Records in these ranges may
 // be missing or outdated. If only large values are affected, the vnode goes on serving, because a stored value never changes.
 func LoseRanges(b *storage.Batch, left storage.Reader, id ring.PartitionID, self ring.MemberID, agreed Installed, lost []storage.Range) error {
+	lost = slices.DeleteFunc(slices.Clone(lost), func(r storage.Range) bool { return keylog.HasOnlyOldSegments(id, r) })
 	values := storage.ValuesRange(uint32(id))
 	lacksRecords := slices.ContainsFunc(storage.PartitionRanges(uint32(id)), func(r storage.Range) bool {
 		return r.Overlaps(lost) && !values.Contains(r.Lower)

@@ -55,11 +55,16 @@ func (m *Machine) findLosses() {
 		l.asked = true
 		each(1, slices.Sorted(maps.Keys(l.unchecked)), func(p ring.PartitionID, done func()) {
 			m.checkTree(CheckTree{Partition: p, Then: func(_ TreeReport, err error) {
-				if lacks := l.lacking[p]; lacks != nil {
+				delete(l.unchecked, p) // even after an error, or the vnode would never get its data
+				lacks := l.lacking[p]
+				if lacks != nil {
 					lacks.isChecked = err == nil
 				}
-				delete(l.unchecked, p) // even after an error, or the vnode would never get its data
-				done()
+				if lacks != nil && lacks.lacksValues && len(l.unchecked) > 0 {
+					m.askLoss(p, done) // the vnode must not wait for the checks of the others
+				} else {
+					done()
+				}
 			}})
 		}, func() { l.asking = false })
 	})

@@ -160,8 +160,7 @@ func DefaultConfig() Config {
 		// Members that are started together find each other within this time, even through DNS. Only the first
 		// start of a cluster may take that long.
 		BootstrapWait: 10 * time.Second,
-		// At the default transfer_rate, a member can move some 40 GiB in this time. Orchestrators wait less
-		// unless they are told to.
+		// That outlasts the restart of a member which is to get the data.
 		DrainWithin: 10 * time.Minute,
 		// This allows for a few elections. Members that start together need one.
 		StartWithin: 5 * time.Second,

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
@@ -74,8 +75,8 @@ func (s *Scrubber) Files() ([]TableFile, error) {
 
 // Check reads a file from the disk. It calls pace before each read, and ends if that returns an error.
 //
-// If the file is corrupt or missing, Check calls found, and then treats the table as if a read had met the corruption. That
-// may end the process (see Options.Fatal). An error says that the file could not be checked.
+// If the file is corrupt, is missing or has a bad sector, Check calls found, and then treats the table as if a read had met
+// corruption. That may end the process (see Options.Fatal). An error says that the file could not be checked.
 func (s *Scrubber) Check(ctx context.Context, f TableFile, pace func(bytes int) error, found func()) error {
 	if !s.gate.Enter() {
 		return storage.ErrClosed
@@ -83,7 +84,8 @@ func (s *Scrubber) Check(ctx context.Context, f TableFile, pace func(bytes int) 
 	defer s.gate.Leave()
 	path := s.options.FS.PathJoin(s.dir, fmt.Sprintf("%06d.sst", f.Number))
 	part, failure := s.read(ctx, path, f.parts, pace)
-	if !pebble.IsCorruptionError(failure) && !errors.Is(failure, os.ErrNotExist) {
+	isDamage := pebble.IsCorruptionError(failure) || errors.Is(failure, os.ErrNotExist) || errors.Is(failure, syscall.EIO)
+	if !isDamage {
 		return failure
 	}
 	levels, err := s.db.SSTables()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -61,6 +62,12 @@ func TestScrubReadsTheDisk(t *testing.T) {
 	}
 	for fromEnd := 1; fromEnd < len(table); fromEnd += 1 + fromEnd/3 {
 		expect(len(table)-fromEnd, 1, 1)
+	}
+
+	isFound := false
+	check(scrubber.Check(t.Context(), files[0], func(int) error { return syscall.EIO }, func() { isFound = true }))
+	if !isFound {
+		t.Error("a bad sector is no finding")
 	}
 
 	check(s.db.Excise(t.Context(), pebble.KeyRange{Start: []byte("k200"), End: []byte("k800")}))

@@ -200,7 +200,7 @@ var coreRows = []row{
 		within: []string{
 			"ring/...", "causal/...", "crdt/...", "replica/...", "register", "storage", "vnode/batch", "vnode/cache",
 			"vnode/internal/view", "vnode/internal/records", "vnode/internal/history", "vnode/internal/indexes", "vnode/internal/changelog",
-			"vnode/internal/hints", "vnode/internal/tree", "vnode/internal/versions", "internal/format/mergepatch", "internal/format/term",
+			"vnode/internal/hints", "vnode/internal/keylog", "vnode/internal/tree", "vnode/internal/versions", "internal/format/mergepatch", "internal/format/term",
 		},
 		outside: []string{xxhash},
 		tests:   []string{"storage/simstore"},
@@ -263,7 +263,7 @@ var coreRows = []row{
 	{
 		folder: "vnode/internal/keylog", pure: true, std: pureBans,
 		why:    "the key log only stores entries: the hash trees decide what they mean, and how many are kept",
-		within: []string{"replica", "vnode/batch", "vnode/internal/records"},
+		within: []string{"ring", "replica", "storage", "vnode/batch", "vnode/internal/records"},
 	},
 	{
 		folder: "vnode/internal/tree", pure: true, std: pureBans,

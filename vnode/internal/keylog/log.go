@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode/batch"
 	"github.com/ringd/ringd/vnode/internal/records"
 )
@@ -131,4 +133,12 @@ func (l *Log) Read(r replica.LogRange, yield func(number uint64, e Entry)) error
 
 func (l *Log) segmentKey(number uint64) []byte {
 	return binary.BigEndian.AppendUint64(bytes.Clone(l.open.Key), number)
+}
+
+// HasOnlyOldSegments reports whether a range of the store has nothing but older segments of a partition's log. Losing such a
+// range only leaves a gap in the log.
+func HasOnlyOldSegments(id ring.PartitionID, r storage.Range) bool {
+	open := records.PartitionKey(id, openRecord)
+	old := storage.Range{Lower: storage.Successor(open), Upper: binary.BigEndian.AppendUint64(open, math.MaxUint64)}
+	return old.Contains(r.Lower) && old.Contains(r.Upper)
 }

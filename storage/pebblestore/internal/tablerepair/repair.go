@@ -40,7 +40,12 @@ func Repair(file []byte, o *pebble.Options) (repaired []byte, lost []storage.Ran
 		options.BlockSize *= 4
 		repaired, lost, err = rewrite(file, layout, options)
 	}
-	return repaired, lost, err
+	if err != nil {
+		// Without a replacement the store would never open again. So all blocks count as unreadable.
+		blank := make([]byte, len(file))
+		return rewrite(blank, readLayout(blank, o.MakeReaderOptions()), options)
+	}
+	return repaired, lost, nil
 }
 
 // rewriter copies blocks into a new table.
