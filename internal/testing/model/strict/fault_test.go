@@ -66,7 +66,9 @@ func (r *run) restore(s *state, who uint8) {
 	op := handoff.NewStrictRestore(idOf[who], part, key, r.agreed[v.view].ring.Owners(part))
 	for sends := op.Step(now, replica.Begin{}).Sends; len(sends) > 0; sends = sends[1:] {
 		var answer replica.Message = replica.RestoreAnswer{}
-		if m, ok := sends[0].Message.(replica.Restore); ok {
+		if m, ok := sends[0].Message.(replica.Restore); ok && m.KeepsRecord {
+			answer = replica.RestoreAnswer{Unrestored: &replica.Head{Bad: true}}
+		} else if ok {
 			v.mem.object, v.mem.seen = 0, r.seens.add(causal.Ballots{Promised: r.seens.at(v.mem.seen).Promised})
 			v.life, v.campaign = v.life+1, 0
 			r.outdatePeers(v)
