@@ -62,7 +62,8 @@ func (t *Trees) ChangedKeys(m replica.ChangedKeys) (answer replica.ChangedKeysAn
 	older := replica.LogRange{From: known.From - min(page, known.From-all.From), To: known.From}
 	newer := replica.LogRange{From: known.To, To: min(known.To+page, all.To)}
 	add := func(_ uint64, e keylog.Entry) {
-		if e.Class == m.Class {
+		// The entry may be from a deleted bucket type, whose name now belongs to another class.
+		if e.Class == m.Class && t.view.Types[e.Key.Type].Class == m.Class {
 			answer.Entries = append(answer.Entries, replica.Entry{Leaf: t.Leaf(e.Key), Key: e.Key})
 		}
 	}
