@@ -25,7 +25,7 @@ type Log struct {
 
 	// The following fields describe the newest segment.
 	open    batch.Growing
-	header  header
+	header  segmentHeader
 	entries uint64
 	last    Entry // has the class and the bucket of the last entry
 }
@@ -102,7 +102,7 @@ func (l *Log) Clear() {
 		l.batch.SetGrowing(&l.open)
 	}
 	l.batch.Clear(l.open.Key, l.segmentKey(math.MaxUint64))
-	l.header = header{}
+	l.header = segmentHeader{}
 	l.entries = 0
 }
 

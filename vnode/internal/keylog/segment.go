@@ -24,8 +24,8 @@ type Entry struct {
 	Delta uint64
 }
 
-// header says which segments the log had when a segment was begun.
-type header struct {
+// segmentHeader says which segments the log had when a segment was begun.
+type segmentHeader struct {
 	oldest uint64
 	number uint64 // of the segment itself
 }
@@ -33,7 +33,7 @@ type header struct {
 const headerBytes = 1 + 8 + 8 + 4
 
 // appendTo encodes h into dst, which must be empty.
-func (h header) appendTo(dst []byte) []byte {
+func (h segmentHeader) appendTo(dst []byte) []byte {
 	dst = append(dst, records.Version)
 	dst = binary.BigEndian.AppendUint64(dst, h.oldest)
 	dst = binary.BigEndian.AppendUint64(dst, h.number)
@@ -64,7 +64,7 @@ func appendName(dst []byte, name string) []byte {
 }
 
 // decodeSegment reports false if the record is malformed. The entries share no memory with it.
-func decodeSegment(record []byte) (h header, entries []Entry, ok bool) {
+func decodeSegment(record []byte) (h segmentHeader, entries []Entry, ok bool) {
 	if len(record) < headerBytes {
 		return h, nil, false
 	}
