@@ -16,8 +16,8 @@ const (
 	// jumboObjects is the number of objects at which a jumbo message is sent, even if it is smaller. The new owner indexes
 	// them in one step, and its clients wait meanwhile.
 	jumboObjects = 8000
-	// jumboBytesMin is the least size that is worth a table. If jumboBytesTotal allows less, a move sends ordinary
-	// messages.
+	// jumboBytesMin is the least size that is worth a table. If jumboBytesTotal or the throttle allows less, a move sends
+	// ordinary messages.
 	jumboBytesMin = 1 << 20
 	// jumboBytesTotal bounds the jumbo messages of all moves of a member together. It is half of what the queue to
 	// another member holds.
@@ -56,11 +56,15 @@ func acknowledged(p *Progress) int64 { return max(p.Bytes, int64(p.Done)*(jumboB
 // add takes the next page, and offers what is ready to s. It reports whether the page is part of a jumbo message.
 func (g *gatherer) add(now time.Time, page []replica.Item, isLast bool, s *Sender) (isJumbo bool) {
 	g.items = append(g.items, page...)
-	isJumbo = len(g.items) > 0 && g.bytes >= jumboBytesMin && g.isFast(now, g.credit+acknowledged(s.progress))
+	bytes := g.bytes
+	if throttle, ok := s.sending.Throttle.(SizingThrottle); ok {
+		bytes = min(bytes, throttle.MessageBytes(now))
+	}
+	isJumbo = len(g.items) > 0 && bytes >= jumboBytesMin && g.isFast(now, g.credit+acknowledged(s.progress))
 	switch {
 	case !isJumbo:
 		s.offer(g.items)
-	case isLast || len(g.items) >= jumboObjects || messageBytes(g.items) >= g.bytes:
+	case isLast || len(g.items) >= jumboObjects || messageBytes(g.items) >= bytes:
 		s.offerWhole(g.items)
 	default:
 		return true

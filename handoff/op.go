@@ -68,6 +68,13 @@ type Throttle interface {
 	Take(now time.Time, bytes int) time.Duration
 }
 
+// SizingThrottle is a Throttle that also bounds the jumbo messages of moves.
+type SizingThrottle interface {
+	Throttle
+	// MessageBytes returns the largest size of a message that suits the present rate.
+	MessageBytes(now time.Time) int
+}
+
 // calls numbers the messages that an op sends. It keeps a callback for each message, and passes the answer to that
 // callback.
 type calls struct {

@@ -121,8 +121,7 @@ func (v *Verify) Step(now time.Time, e replica.Event) Effects {
 func (v *Verify) advance(now time.Time, fx *Effects) bool {
 	switch {
 	case v.unpaid > 0 && v.config.Throttle != nil:
-		if wait := v.config.Throttle.Take(now, v.unpaid/len(v.owners)); wait > 0 {
-			fx.Tick = now.Add(wait)
+		if !v.calls.pacer.allows(now, v.config.Throttle, v.unpaid/len(v.owners), fx) {
 			return false
 		}
 		v.unpaid = 0

@@ -70,7 +70,7 @@ func (s ownSite) Ask(env replica.Envelope, then func(replica.Message)) {
 	to := env.To
 	s.coord.Ask(env, 0, func(e replica.Event, _ replica.Spent) {
 		if answer, ok := e.(replica.Answer); ok {
-			then(answer.Message)
+			s.keeper.ThrottleScan(s.ctx, answer.Message, then)
 		} else {
 			then(replica.Failure{Err: replica.Errorf(replica.KindUnavailable, "member %s has not answered", s.State().Members[to].Name)})
 		}

@@ -197,7 +197,7 @@ func (m *Member) newCoordinator(vnodes *executor.Pool) *coordinator.Coordinator 
 func (m *Member) newKeeper(store keeper.Storage) *keeper.Keeper {
 	c := keeper.Config{
 		Node: m.node, Coordinator: m.coord, Storage: store, Look: m.newLook, SweepEvery: m.config.SweepEvery, Redis: m.redisKeys.store,
-		Metrics: m.metrics, Logger: m.config.Logger,
+		QueueDelay: m.admitter.QueueDelay, Metrics: m.metrics, Logger: m.config.Logger,
 	}
 	if m.data != nil {
 		c.Scrubber = m.data.Engine().Scrubber()

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
@@ -32,16 +31,11 @@ func joinInPart(t *testing.T, c *proctest.Cluster, name string) (held *ringdv1.M
 	return held
 }
 
-// throttledFor is how long a source sends nothing after a message of 4 MiB, at the 64 KiB per second of joinInPart. If such a
-// message goes to a target that was killed, the held move fails, and begins again only after that time.
-const throttledFor = 64 * time.Second
-
 // awaitHeld waits until the held move is the only one that runs.
 func awaitHeld(t *testing.T, c *proctest.Cluster, held *ringdv1.Move) {
 	t.Helper()
 	source := proctest.Admin(t, memberNamed(c, held.From))
-	limits := wait.Limits{Within: throttledFor + wait.Within}
-	limits.For(t, "only the held move to run", func(ctx context.Context) error {
+	wait.For(t, "only the held move to run", func(ctx context.Context) error {
 		s, err := source.Status(ctx, &ringdv1.StatusRequest{})
 		if err != nil {
 			return err

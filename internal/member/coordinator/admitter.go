@@ -61,7 +61,7 @@ func (a *Admitter) load() admission.Load {
 
 // Read returns the admitter's load and its counts of decisions, for the monitor.
 func (a *Admitter) Read() reading.Admission {
-	out := reading.Admission{Load: a.load(), Lag: time.Duration(a.lag.Load())}
+	out := reading.Admission{Load: a.load(), Lag: a.QueueDelay()}
 	for c := range admission.Classes {
 		for v := range admission.Verdicts {
 			out.Verdicts[c][v] = a.verdicts[c][v].Load()
@@ -69,6 +69,9 @@ func (a *Admitter) Read() reading.Admission {
 	}
 	return out
 }
+
+// QueueDelay returns the recent queueing delay in this member, or 0 if the member has no requests.
+func (a *Admitter) QueueDelay() time.Duration { return time.Duration(a.lag.Load()) }
 
 // IsFull reports whether requests had to wait, or were refused, when the load was last measured.
 func (a *Admitter) IsFull() bool { return a.full.Load() }

@@ -145,7 +145,7 @@ func (k *Keeper) Verify(ctx context.Context, what api.RepairScope, list bool, re
 		}
 		v := handoff.NewVerify(handoff.VerifyConfig{
 			Partition: p, Owners: agreed.Ring.Owners(p), Copies: copies, Types: upkeep.Holders(agreed, p), BucketType: what.BucketType,
-			Whole: !agreed.Has(state.CapabilityShed), SecondLook: handoff.SecondLook, DifferencesMax: most, Throttle: k.transfers,
+			Whole: !agreed.Has(state.CapabilityShed), SecondLook: handoff.SecondLook, DifferencesMax: most, Throttle: k.throttle,
 		})
 		rerr := k.transfers.run(ctx, p, v)
 		found := v.Report()

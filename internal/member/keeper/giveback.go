@@ -20,11 +20,11 @@ func (k *Keeper) giveBack(ctx context.Context, g upkeep.GiveBack) error {
 		if selection.Wants(f) {
 			return true // it counts toward the rate when it is sent
 		}
-		k.transfers.await(ctx, len(f.Item.Object))
+		k.throttle.await(ctx, len(f.Item.Object))
 		return false
 	}
 	readErr := pages(ctx, k.store, g.Partition, 0, wants, func(items []replica.Item) bool {
-		op := handoff.NewSalvage(g.Partition, g.Slot, k.self, g.Owner, items, handoff.Sending{Throttle: k.transfers})
+		op := handoff.NewSalvage(g.Partition, g.Slot, k.self, g.Owner, items, handoff.Sending{Throttle: k.throttle})
 		if err := k.transfers.run(ctx, g.Partition, op); err != nil {
 			sendErr = err
 		}

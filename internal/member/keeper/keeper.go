@@ -33,6 +33,8 @@ type Config struct {
 	Scrubber *pebblestore.Scrubber
 	// Look returns what the member knows at present about the cluster, its own load and the time.
 	Look func() upkeep.Look
+	// QueueDelay returns how long the member's requests have lately waited for their turn. It returns 0 if there were none.
+	QueueDelay func() time.Duration
 	// SweepEvery is the average pause between two searches for expired keys.
 	SweepEvery time.Duration
 	// Redis settles the groups of Redis' keys.
@@ -50,6 +52,7 @@ type Keeper struct {
 	newLook   func() upkeep.Look
 	coord     *coordinator.Coordinator
 	transfers *transfers
+	throttle  *throttle
 	store     Storage // nil at a gateway
 	scrubber  *pebblestore.Scrubber
 	metrics   *metrics.Set
@@ -96,10 +99,11 @@ const (
 func New(c Config) *Keeper {
 	k := &Keeper{
 		config: upkeep.DefaultConfig(), self: c.Node.ID(), node: c.Node, newLook: c.Look, coord: c.Coordinator,
-		transfers: newTransfers(c.Coordinator, c.Node, c.Node.State().Settings.TransferRate), store: c.Storage,
-		metrics: c.Metrics, log: c.Logger, redis: c.Redis, wake: make(chan struct{}, 1),
+		transfers: newTransfers(c.Coordinator, c.Node), store: c.Storage,
+		throttle: newThrottle(c.Node.State().Settings.TransferRate, c.QueueDelay),
+		metrics:  c.Metrics, log: c.Logger, redis: c.Redis, wake: make(chan struct{}, 1),
 	}
-	k.config.Self, k.config.Random, k.config.Sending = k.self, rand.Float64, handoff.Sending{Throttle: k.transfers}
+	k.config.Self, k.config.Random, k.config.Sending = k.self, rand.Float64, handoff.Sending{Throttle: k.throttle}
 	k.config.Pace.Sweep = c.SweepEvery
 	if c.Scrubber != nil {
 		k.scrubber = c.Scrubber
@@ -154,7 +158,7 @@ func (k *Keeper) hasMoves() bool {
 // look makes the upkeep state machine search for background work that is due.
 func (k *Keeper) look(ctx context.Context) {
 	look := k.newLook()
-	k.transfers.setRate(upkeep.Share(look.Overloaded, look.State.Settings.TransferRate))
+	k.throttle.setRate(upkeep.Share(look.Overloaded, look.State.Settings.TransferRate))
 	k.step(ctx, look)
 }
 

@@ -32,7 +32,7 @@ func newLoneKeeper(t *testing.T, change func(*upkeep.Look)) *Keeper {
 	k := New(Config{
 		Node: node, Coordinator: coordinator.New(coordinator.Config{Node: node, Vnodes: d.Vnodes(), Metrics: set}), Storage: d.Engine(),
 		SweepEvery: time.Hour, Metrics: set, Logger: discard,
-		Look: func() upkeep.Look {
+		QueueDelay: noRequests, Look: func() upkeep.Look {
 			look := upkeep.Look{
 				State: node.State(), Up: func(ring.MemberID) bool { return false },
 				ExpiredBy: func() (time.Time, bool) { return time.Time{}, false },
@@ -59,7 +59,7 @@ func TestRateFollowsTheSettingAndTheLoad(t *testing.T) {
 	})
 	for _, isFull = range []bool{false, true, false} {
 		k.look(t.Context())
-		equal(t, "rate", int(k.transfers.limiter.Limit()), upkeep.Share(isFull, 8<<20))
+		equal(t, "rate", int(k.throttle.mu.limiter.Limit()), upkeep.Share(isFull, 8<<20))
 	}
 }
 

@@ -200,7 +200,7 @@ func (s *salvage) give(ctx context.Context, p ring.PartitionID, slot int, items 
 		if !s.keeper.coord.Reaches(owner) {
 			break
 		}
-		op := handoff.NewSalvage(p, slot, s.old.ID(), owner, items, handoff.Sending{Throttle: s.keeper.transfers})
+		op := handoff.NewSalvage(p, slot, s.old.ID(), owner, items, handoff.Sending{Throttle: s.keeper.throttle})
 		last = s.keeper.transfers.run(ctx, p, op)
 		if n := op.Changed(); n > 0 {
 			s.count(func(sum *api.SalvageProgress) { sum.CopiesChanged += n })

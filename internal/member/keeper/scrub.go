@@ -95,7 +95,7 @@ func (k *Keeper) pacer(ctx context.Context) func(bytes int) error {
 	return func(bytes int) error {
 		owed += bytes
 		if owed >= pacedBytes {
-			k.transfers.await(ctx, owed)
+			k.throttle.await(ctx, owed)
 			owed = 0
 		}
 		return ctx.Err()

@@ -6,8 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/time/rate"
-
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/internal/base/clock"
@@ -16,11 +14,10 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// transfers runs the ops of package handoff, and limits how many bytes per second they send.
+// transfers runs the ops of package handoff.
 type transfers struct {
-	coord   *coordinator.Coordinator
-	node    *cluster.Node
-	limiter *rate.Limiter // counts bytes; its burst is at least burstMin
+	coord *coordinator.Coordinator
+	node  *cluster.Node
 
 	mu struct {
 		sync.Mutex
@@ -44,49 +41,12 @@ const (
 	answerWithin = 15 * time.Second
 	// eventsMax is the capacity of an op's queue of incoming answers. It never fills: no op has that many messages outstanding.
 	eventsMax = 256
-	// burstMin is the smallest burst that the limiter allows, in bytes. It is enough for the largest message.
-	burstMin = 32 << 20
-	// askAgain is the longest time that a throttled op waits before it asks the rate limiter again. The configured rate may have
-	// changed by then.
-	askAgain = time.Second
 )
 
-func newTransfers(c *coordinator.Coordinator, node *cluster.Node, bytesPerSecond int64) *transfers {
-	t := &transfers{coord: c, node: node, limiter: rate.NewLimiter(0, 0)}
+func newTransfers(c *coordinator.Coordinator, node *cluster.Node) *transfers {
+	t := &transfers{coord: c, node: node}
 	t.mu.running = make(map[*transfer]struct{})
-	t.setRate(bytesPerSecond)
 	return t
-}
-
-func (t *transfers) setRate(bytesPerSecond int64) {
-	if t.limiter.Limit() != rate.Limit(bytesPerSecond) {
-		t.limiter.SetLimit(rate.Limit(bytesPerSecond))
-		t.limiter.SetBurst(max(int(bytesPerSecond), burstMin))
-	}
-}
-
-// Take implements handoff.Throttle. It returns 0 if a message may be sent now, and otherwise how long to wait. A message of any
-// size may be sent as soon as the token bucket is no longer in debt for earlier messages. Take reserves no tokens for an op that
-// has to wait, because the op may end before it sends.
-func (t *transfers) Take(now time.Time, bytes int) time.Duration {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if owed := -t.limiter.TokensAt(now); owed > 0 {
-		wait := time.Duration(owed / float64(t.limiter.Limit()) * float64(time.Second))
-		return min(wait+time.Millisecond, askAgain) // never 0, which would mean "send now"
-	}
-	t.limiter.ReserveN(now, min(bytes, t.limiter.Burst()))
-	return 0
-}
-
-// await takes bytes from the rate limit. It waits until that is allowed, or until ctx ends.
-func (t *transfers) await(ctx context.Context, bytes int) {
-	for {
-		wait := t.Take(clock.Now(), bytes)
-		if wait == 0 || !clock.Sleep(ctx, wait) {
-			return
-		}
-	}
 }
 
 // run runs an op until it has finished or ctx ends.

@@ -1,0 +1,109 @@
+package keeper
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/replica"
+)
+
+const (
+	// burstMin is the smallest burst that the limiter allows, in bytes. It is enough for the largest message.
+	burstMin = 32 << 20
+	// askAgain is the longest time that a throttled op waits before it asks again. The rate may have changed by then.
+	askAgain = time.Second
+	// messagesPerSecond is into how many messages a second's bytes are split, at least.
+	messagesPerSecond = 16
+	// scannedBytesMax is how much a vnode reads at most before it answers with replica.AskAgain.
+	scannedBytesMax = 4 << 20
+)
+
+// throttle is the I/O budget of a member's background work. It keeps to transfer_rate, and goes below it while that work
+// delays clients. It implements handoff.SizingThrottle.
+type throttle struct {
+	mu struct {
+		sync.Mutex
+		limiter  *rate.Limiter // counts bytes; its burst is at least burstMin
+		adaptive adaptiveRate
+	}
+}
+
+// newThrottle returns a throttle. See Config.QueueDelay for its second argument.
+func newThrottle(bytesPerSecond int64, queueDelay func() time.Duration) *throttle {
+	t := new(throttle)
+	t.mu.limiter = rate.NewLimiter(0, 0)
+	t.mu.adaptive.queueDelay = queueDelay
+	t.setRate(bytesPerSecond)
+	return t
+}
+
+func (t *throttle) setRate(bytesPerSecond int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.mu.limiter.Limit() == rate.Limit(bytesPerSecond) {
+		return
+	}
+	t.mu.limiter.SetLimit(rate.Limit(bytesPerSecond))
+	t.mu.limiter.SetBurst(max(int(bytesPerSecond), burstMin))
+	t.mu.adaptive.limit = float64(bytesPerSecond)
+}
+
+// Take allows a message of any size as soon as the earlier ones are paid for. It reserves nothing for an op that has to wait,
+// because the op may end before it sends.
+func (t *throttle) Take(now time.Time, bytes int) time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	limiter := t.mu.limiter
+	if owed := -limiter.TokensAt(now); owed > 0 {
+		wait := timeFor(owed, float64(limiter.Limit()))
+		return min(wait+time.Millisecond, askAgain) // never 0, which would mean "send now"
+	}
+	if wait := t.mu.adaptive.take(now, bytes); wait > 0 {
+		return min(wait, askAgain)
+	}
+	limiter.ReserveN(now, min(bytes, limiter.Burst()))
+	return 0
+}
+
+// MessageBytes returns the size of a message that holds up the next one only briefly.
+func (t *throttle) MessageBytes(now time.Time) int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	bytes := max(t.mu.limiter.TokensAt(now), float64(t.mu.limiter.Limit())/messagesPerSecond)
+	if perSecond, applies := t.mu.adaptive.current(now); applies {
+		bytes = min(bytes, perSecond/messagesPerSecond)
+	}
+	return int(min(bytes, burstMin))
+}
+
+// await takes bytes from the budget. It waits until that is allowed, or until ctx ends.
+func (t *throttle) await(ctx context.Context, bytes int) {
+	for {
+		wait := t.Take(clock.Now(), bytes)
+		if wait == 0 || !clock.Sleep(ctx, wait) {
+			return
+		}
+	}
+}
+
+// ThrottleScan passes a vnode's answer to then, without blocking. An answer with replica.AskAgain drives a scan, and so waits for
+// the budget.
+func (k *Keeper) ThrottleScan(ctx context.Context, answer replica.Message, then func(replica.Message)) {
+	failure, _ := answer.(replica.Failure)
+	drivesScan := failure.Err != nil && failure.Err.RetryAfter == replica.AskAgain
+	if drivesScan && ctx.Err() == nil {
+		if wait := k.throttle.Take(clock.Now(), scannedBytesMax); wait > 0 {
+			time.AfterFunc(wait, func() { k.ThrottleScan(ctx, answer, then) })
+			return
+		}
+	}
+	then(answer)
+}
+
+func timeFor(bytes, bytesPerSecond float64) time.Duration {
+	return time.Duration(bytes / bytesPerSecond * float64(time.Second))
+}
