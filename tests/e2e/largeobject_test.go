@@ -19,8 +19,9 @@ import (
 
 // TestLimitsHoldForTheKey: after many large writes of one key, at once and through all members, the key is not
 // larger than it may be. Each value that was acknowledged can be read.
+//
+// No other test runs beside it. A member that gets no CPU time for seconds can't be told from one behind a network partition.
 func TestLimitsHoldForTheKey(t *testing.T) {
-	t.Parallel()
 	cluster := proctest.Start(t, 3)
 	const writes, objectBytesMax = 60, 16 << 20
 	acknowledged := make([]bool, writes)
