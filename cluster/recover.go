@@ -88,7 +88,7 @@ func (rc *recovery) checkNoLeader(ctx context.Context) error {
 			return errHasLeader(rc.State(), leader)
 		}
 		if !clock.Sleep(ctx, retryEvery) {
-			return replica.Errorf(replica.KindUnavailable, "the caller left before it was sure that there is no leader")
+			return replica.Errorf(replica.KindUnavailable, "the request ended before it was sure that there is no leader: %v", context.Cause(ctx))
 		}
 	}
 	return nil

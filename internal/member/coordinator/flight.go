@@ -3,6 +3,7 @@ package coordinator
 import (
 	"cmp"
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -46,6 +47,15 @@ type waiter struct {
 	// done is called once, from any goroutine, and must not block. If ctx ends before the result is known, the error
 	// says that the outcome is unknown, and the op goes on.
 	done func(quorum.Result, error)
+}
+
+// contextError returns the error of a request whose context has ended before there was a result.
+func (w *waiter) contextError() *replica.Error {
+	message := "the deadline passed before enough owners answered"
+	if !errors.Is(w.ctx.Err(), context.DeadlineExceeded) {
+		message = "the request was cancelled before there was an answer"
+	}
+	return &replica.Error{Kind: replica.KindUnknown, Message: message + ": " + context.Cause(w.ctx).Error(), MaybeApplied: w.kind.IsWrite()}
 }
 
 // leftWithin is how often a flight checks whether its caller has cancelled the context. Nearly all flights end before the first
@@ -174,10 +184,7 @@ func (f *flight) answer(w waiter, r *quorum.Result) {
 	switch {
 	case w.done == nil:
 	case w.ctx.Err() != nil:
-		w.done(quorum.Result{}, &replica.Error{
-			Kind: replica.KindUnknown, Message: "the caller left before there was an answer: " + context.Cause(w.ctx).Error(),
-			MaybeApplied: w.kind.IsWrite(),
-		})
+		w.done(quorum.Result{}, w.contextError())
 	case r.Err != nil:
 		failed := *r
 		failed.Err = f.c.withAdvice(r.Err, f.view)

@@ -121,7 +121,7 @@ func ended(ctx context.Context) error {
 	if ctx.Err() == nil {
 		return nil
 	}
-	return replica.Errorf(replica.KindUnavailable, "the member is stopping, or the caller left")
+	return replica.Errorf(replica.KindUnavailable, "the member is stopping, or the request has timed out or was cancelled")
 }
 
 // Verify compares the replicas of each key, and changes nothing. If list is set, the reports name the keys that differ.

@@ -269,6 +269,6 @@ func (s *salvage) hint(ctx context.Context, p ring.PartitionID, slot int, item r
 	case <-timer.C:
 		return false, replica.Errorf(replica.KindUnknown, "partition %d: no answer within %v", p, answerWithin)
 	case <-ctx.Done():
-		return false, replica.Errorf(replica.KindUnavailable, "the member is stopping, or the caller left")
+		return false, replica.Errorf(replica.KindUnavailable, "the member is stopping, or the request has timed out or was cancelled")
 	}
 }

@@ -108,7 +108,7 @@ func (t *transfers) runAt(ctx context.Context, epoch ring.Epoch, p ring.Partitio
 			}
 			e = replica.Tick{}
 		case <-ctx.Done():
-			return replica.Errorf(replica.KindUnavailable, "partition %d: the member is stopping, or the caller left", p)
+			return replica.Errorf(replica.KindUnavailable, "partition %d: the member is stopping, or the request has timed out or was cancelled", p)
 		}
 	}
 }
