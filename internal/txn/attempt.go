@@ -11,14 +11,8 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-const (
-	// Lease is how long the keys of a transaction stay locked if its member dies.
-	Lease = 1500 * time.Millisecond
-	// RenewEvery is how often an attempt that takes long gives a sign of life.
-	RenewEvery = Lease / 6
-	// retryAfter is the pause before another attempt, in which the request that has aborted the last one can take its locks.
-	retryAfter = time.Millisecond
-)
+// retryAfter is the pause before another attempt, in which the request that has aborted the last one can take its locks.
+const retryAfter = time.Millisecond
 
 // An Attempt is one try to carry out a transaction, at the member that coordinates it.
 type Attempt struct {
@@ -29,26 +23,35 @@ type Attempt struct {
 	// keys are those that may have an intent of the attempt, in the order of their first steps.
 	keys []replica.Key
 	// tickets has an entry for each of the keys. It is 0 until the lock is known to be taken.
-	tickets   map[replica.Key]causal.Ballot
-	renewedAt time.Time
+	tickets map[replica.Key]causal.Ballot
+	// lockedAt is when the step that locked the primary was sent.
+	lockedAt     time.Time
+	stopRenewing func() // nil unless the lease is being renewed
 }
 
 // Run calls try with new attempts, until one ends with something else than ErrAborted. Try has to end with a call of Commit or
 // Confirm, or else with an error. Run then removes the attempt's locks.
 func Run(h Host, try func(*Attempt) error) error {
+	lease := Lease
 	for began := h.TimeReached().UnixMilli(); ; {
-		a := &Attempt{Transaction: replica.Transaction{ID: h.Random(), Began: began, Lease: Lease}, host: h, tickets: make(map[replica.Key]causal.Ballot)}
-		err := try(a)
+		a := &Attempt{Transaction: replica.Transaction{ID: h.Random(), Began: began, Lease: lease}, host: h, tickets: make(map[replica.Key]causal.Ballot)}
+		err := a.run(try)
 		if len(a.keys) > 0 {
 			h.Post(a.stepsAt(a.keys, replica.StepRelease))
 		}
 		if !errors.Is(err, ErrAborted) {
 			return err
 		}
+		lease = a.nextLease(lease)
 		if !h.Pause(retryAfter) {
 			return ErrBusy
 		}
 	}
+}
+
+func (a *Attempt) run(try func(*Attempt) error) error {
+	defer a.endRenewals() // also after a panic, or the keys would stay locked
+	return try(a)
 }
 
 // Ticket returns the ticket of the attempt's lock at k.
@@ -64,7 +67,8 @@ func (a *Attempt) Lock(keys []replica.Key) error {
 		if err := a.lockAll(keys[:1], new(Waiter)); err != nil {
 			return err
 		}
-		keys, a.renewedAt = keys[1:], a.host.Now()
+		a.beginRenewals()
+		keys = keys[1:]
 	}
 	return a.lockAll(keys, &Waiter{holding: &a.Transaction})
 }
@@ -80,7 +84,9 @@ func (a *Attempt) lockAll(keys []replica.Key, w *Waiter) error {
 		var left []Step
 		var obstacles []Obstacle
 		for some := range slices.Chunk(steps, sideBySideMax) {
-			a.KeepAlive()
+			if len(a.keys) == 0 {
+				a.lockedAt = a.host.Now()
+			}
 			var first error
 			for i, answer := range a.host.Take(some) {
 				a.note(some[i], answer)
@@ -111,19 +117,12 @@ func (a *Attempt) note(s Step, answer Answer) {
 	}
 }
 
-// KeepAlive renews the lease if that is due. It does not block. The caller has to call it while it computes for long.
-func (a *Attempt) KeepAlive() {
-	if now := a.host.Now(); len(a.keys) > 0 && !a.renewedAt.IsZero() && now.Sub(a.renewedAt) >= RenewEvery {
-		a.renewedAt = now
-		a.host.Post(a.stepsAt(a.keys[:1], replica.StepExtend))
-	}
-}
-
 // Commit carries out the writes that are staged at the keys in written, and at the primary. It removes all locks.
 //
 // After ErrAborted and ErrRefused, the attempt has had no effect. After ErrUnfinished, it is committed. Any other error says itself
 // whether the attempt may have committed.
 func (a *Attempt) Commit(written []replica.Key) error {
+	a.endRenewals() // a renewal would reach the primary after the commit
 	commit := a.stepsAt(a.keys[:1], replica.StepCommit)[0]
 	for _, k := range written {
 		if k != a.Primary {

@@ -14,6 +14,8 @@ type Host interface {
 	Take([]Step) []Answer
 	// Post is Take for steps whose answers nobody needs. It does not block, and the request's deadline does not apply.
 	Post([]Step)
+	// Repeat posts a step after a pause, and again a pause after each answer, until stop is called.
+	Repeat(s Step, pause time.Duration) (stop func())
 	// Look reads the ledgers of keys side by side. Each read is linearizable.
 	Look([]replica.Key) []Sight
 }

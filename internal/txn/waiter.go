@@ -28,6 +28,8 @@ type Waiter struct {
 	// holding is the request's own transaction, if that has locks already.
 	holding        *replica.Transaction
 	began, askedAt time.Time
+	// lookedAt is when the latest look at primaries began.
+	lookedAt time.Time
 	// pending has what earlier looks have found of undecided transactions.
 	pending map[uint64]signOfLife
 	// failure is the reason why the last try to settle has failed, or nil.
@@ -87,6 +89,7 @@ func (w *Waiter) settle(h Host, obstacles []Obstacle) (left int, first error) {
 		for i, t := range some {
 			primaries[i] = t.Primary
 		}
+		w.lookedAt = h.Now()
 		for i, primary := range h.Look(primaries) {
 			ends, err := w.endsOf(h, some[i], primary, keysOf[some[i].ID])
 			steps, first = append(steps, ends...), cmp.Or(first, err)
@@ -133,5 +136,6 @@ func (w *Waiter) mayAbort(h Host, in *Intent[struct{}]) bool {
 		w.pending[in.ID] = last
 	}
 	silent := max(h.Now().Sub(last.seenAt), h.TimeReached().Sub(time.UnixMilli(in.Renewed)))
+	silent -= h.Now().Sub(w.lookedAt) // a slow look misses the renewals since it began
 	return silent > in.Lease || isKnown && w.holding != nil && w.holding.IsOlderThan(in.Transaction)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/schedule"
 	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/internal/txn/strict"
 	"github.com/ringd/ringd/quorum"
@@ -70,7 +71,7 @@ type strictMember struct {
 	c             *Coordinator
 	caller, steps context.Context
 	deadline      time.Time
-	// slack is added to read_after. A second owner that gets a large write would compete for its key, and slow both down.
+	// slack is added to read_after, because the request's values delay the pings that share a link with them.
 	slack time.Duration
 }
 
@@ -109,9 +110,20 @@ const postWithin = 5 * time.Second
 
 func (m *strictMember) Post(writes []replica.Write) {
 	for _, w := range writes {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(m.caller), postWithin)
-		m.begin(ctx, w, func(quorum.Result, error) { cancel() })
+		m.post(w, func() {})
 	}
+}
+
+func (m *strictMember) Repeat(w replica.Write, pause time.Duration) (stop func()) {
+	return schedule.Repeat(pause, func(done func()) { m.post(w, done) })
+}
+
+func (m *strictMember) post(w replica.Write, done func()) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(m.caller), postWithin)
+	m.begin(ctx, w, func(quorum.Result, error) {
+		cancel()
+		done()
+	})
 }
 
 func (m *strictMember) begin(ctx context.Context, w replica.Write, done func(quorum.Result, error)) {

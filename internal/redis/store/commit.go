@@ -5,7 +5,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
@@ -85,7 +84,6 @@ func (t *transaction) settleWrites() error {
 		return errTooMuchToCopy
 	}
 	t.until = t.until.Add(time.Second * time.Duration((copied+t.draft.Growth())/pagedPerSecond))
-	defer t.keepAlive()()
 	t.usePagesUntil(t.until, nil)
 	for id, writes := range t.writes {
 		g := t.copies[id]
@@ -120,7 +118,6 @@ func strictKeysOf[V any](groups map[group.ID]V) []replica.Key {
 
 // Take adds the names and the writes to the steps of the attempt, and copies the keys that they lock.
 func (t *transaction) Take(steps []txn.Step) []txn.Answer {
-	defer t.keepAlive()()
 	if steps[0].Transaction.ID != t.attempt.ID {
 		return t.host.Take(steps)
 	}
@@ -184,34 +181,4 @@ func (t *transaction) readLocked(id group.ID) (_ []group.Entry, err error) {
 		return nil, err
 	}
 	return g.EntriesOf(t.names[id]), nil
-}
-
-// Look keeps the attempt alive while it asks about other transactions.
-func (t *transaction) Look(keys []replica.Key) []txn.Sight {
-	defer t.keepAlive()()
-	return t.host.Look(keys)
-}
-
-// keepAlive renews the lease from a timer, however long a message, a listing or a script takes. The caller must not use the attempt
-// until it has called stop.
-func (t *transaction) keepAlive() (stop func()) {
-	t.attempt.KeepAlive()
-	var mu sync.Mutex
-	var timer *time.Timer // nil after stop
-	mu.Lock()
-	defer mu.Unlock()
-	timer = time.AfterFunc(txn.RenewEvery, func() {
-		mu.Lock()
-		defer mu.Unlock()
-		if timer != nil && t.Now().Before(t.until) {
-			t.attempt.KeepAlive()
-			timer.Reset(txn.RenewEvery)
-		}
-	})
-	return func() {
-		mu.Lock()
-		defer mu.Unlock()
-		timer.Stop()
-		timer = nil
-	}
 }

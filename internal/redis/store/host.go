@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/schedule"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/replica"
@@ -42,6 +43,17 @@ func (h host) Post(steps []txn.Step) {
 		for some := range slices.Chunk(steps, parallelMax) {
 			h.takeAll(some, stepOf)
 		}
+	})
+}
+
+func (h host) Repeat(s txn.Step, pause time.Duration) (stop func()) {
+	return schedule.Repeat(pause, func(done func()) {
+		if !h.calls.Enter() {
+			return
+		}
+		defer h.calls.Leave()
+		e := &errand{step: stepOf(&s), deadline: clock.Now().Add(callWithin), done: func(group.Result, error) { done() }}
+		h.outgoing.add(group.At(s.Key), e)
 	})
 }
 

@@ -126,7 +126,6 @@ func (t *transaction) Find(key command.Key) *group.Group {
 }
 
 func (t *transaction) execute() (group.Result, error) {
-	defer t.keepAlive()()
 	world, err := t.store.world()
 	if err != nil {
 		return group.Result{}, err

@@ -139,6 +139,18 @@ func (h *transactionHost) Post(writes []replica.Write) {
 	}
 }
 
+func (h *transactionHost) Repeat(w replica.Write, pause time.Duration) (stop func()) {
+	isStopped := false
+	var post func()
+	post = func() {
+		if !isStopped {
+			h.m.write(w, h.Now().Add(postWithin), false, func(quorum.Result) { h.m.later(pause, post) })
+		}
+	}
+	h.m.later(pause, post)
+	return func() { isStopped = true }
+}
+
 func (h *transactionHost) Read(keys []replica.Key, bytesMax int) []quorum.Result {
 	return h.sideBySide(len(keys), func(i int, done func(quorum.Result)) {
 		if bytesMax == 0 {

@@ -1,6 +1,8 @@
 package strict
 
 import (
+	"time"
+
 	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
@@ -13,6 +15,8 @@ type Member interface {
 	Write([]replica.Write) []quorum.Result
 	// Post is Write for writes whose results nobody needs. It does not block, and the request's deadline does not apply.
 	Post([]replica.Write)
+	// Repeat posts a write after a pause, and again a pause after each result, until stop is called.
+	Repeat(w replica.Write, pause time.Duration) (stop func())
 	// Read reads keys side by side, as quorum.NewRead does. It leaves out a value above bytesMax, unless that is 0.
 	Read(keys []replica.Key, bytesMax int) []quorum.Result
 	// Turn waits until the member's earlier requests for locks of these keys have ended, and reports whether that was in time. In
@@ -31,6 +35,10 @@ type host struct{ Member }
 func (h host) Take(steps []txn.Step) []txn.Answer { return h.take(writesOf(steps)) }
 
 func (h host) Post(steps []txn.Step) { h.Member.Post(writesOf(steps)) }
+
+func (h host) Repeat(s txn.Step, pause time.Duration) (stop func()) {
+	return h.Member.Repeat(replica.Write{Key: s.Key, Step: &s.Step}, pause)
+}
 
 func (h host) take(writes []replica.Write) []txn.Answer {
 	answers := make([]txn.Answer, len(writes))

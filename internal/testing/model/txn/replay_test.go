@@ -18,6 +18,8 @@ type member struct {
 	pauses int // that the request has time for
 	now    time.Time
 	drawn  uint64
+	// repeated has the write that is posted in each pause, if there is one.
+	repeated []replica.Write
 }
 
 func (m *member) Now() time.Time         { return m.now }
@@ -32,6 +34,9 @@ func (m *member) Random() uint64 {
 func (m *member) Pause(d time.Duration) bool {
 	if d > 0 {
 		m.pauses, m.now = m.pauses-1, m.now.Add(txn.Lease)
+		if m.pauses >= 0 {
+			m.Post(m.repeated)
+		}
 	}
 	return m.pauses >= 0
 }
@@ -50,6 +55,11 @@ func (m *member) Post(writes []replica.Write) {
 	for _, w := range writes {
 		m.post(call{actor: m.actor, Write: w})
 	}
+}
+
+func (m *member) Repeat(w replica.Write, _ time.Duration) (stop func()) {
+	m.repeated = []replica.Write{w}
+	return func() { m.repeated = nil }
 }
 
 func (m *member) Read(keys []replica.Key, _ int) []quorum.Result {
