@@ -18,6 +18,8 @@ import (
 // that can do no harm. If it has not answered for ReadAfter, the next owner is probed too, and the first that answers gets
 // the write. Only if that owner stops just then is the outcome unknown.
 //
+// The owner of a strict key gets more than ReadAfter while it is only slow: see slowowner.go.
+//
 // If no owner takes a sloppy write, the fallbacks that are up are asked in order. If this member is the next
 // fallback, it coordinates the write itself, and asks nobody else meanwhile. Fallbacks are not asked if an
 // owner was overloaded.
@@ -36,6 +38,8 @@ type Forward struct {
 	done   bool
 	// overloaded is the error of an owner that was overloaded, nil if there was none.
 	overloaded *replica.Error
+	// checkedAt is when the failure detector was last asked about the awaited member.
+	checkedAt time.Time
 
 	own ownPut
 }
@@ -94,7 +98,7 @@ func (f *Forward) Step(now time.Time, e replica.Event) Effects {
 		}
 	}
 	for !f.done && (f.own.put == nil || f.own.refused) && !f.wasTried() {
-		f.fan.expire(now)
+		f.expire(now)
 		i := f.fan.next()
 		if i < 0 {
 			break
@@ -133,7 +137,7 @@ func (f *Forward) Step(now time.Time, e replica.Event) Effects {
 	}
 	fx.Tick = earliest(f.view.Deadline, f.own.tick)
 	if f.own.put == nil || f.own.refused {
-		fx.Tick = earliest(fx.Tick, f.fan.expire(now))
+		fx.Tick = earliest(fx.Tick, f.expire(now))
 	}
 	return fx
 }
@@ -261,7 +265,9 @@ func (f *Forward) failed(i int, err *replica.Error, fx *Effects) {
 	maybe := f.mayBeApplied()
 	f.maybe = f.maybe || err.MaybeApplied
 	// With a strict key, an owner may fail to reach a majority because it alone is cut off. So the next owner is asked.
-	isAlone := f.view.Quorums.Linearizable && err.Kind == replica.KindUnavailable && !err.MaybeApplied
+	// An owner that has been slow to notice this has proposed the write, which then has to be repeatable.
+	mayGoOn := !err.MaybeApplied || f.fan.order[i].isLate && isRepeatable(&f.view, &f.write)
+	isAlone := f.view.Quorums.Linearizable && err.Kind == replica.KindUnavailable && mayGoOn
 	// An overloaded first owner still lets the key grow, so no other owner may do that too. One with a full disk doesn't.
 	staysFirst := f.write.HandedOver && err.Kind == replica.KindOverloaded && replica.ReasonOf(err) != replica.ReasonDiskFull
 	if isAlone || !final(err) && !staysFirst {

@@ -6,7 +6,7 @@
 //
 // # Messages
 //
-// Every message but Forward goes to one vnode, or comes from one as the answer to a request. Forward goes to the
+// Every message but Forward and Ping goes to one vnode, or comes from one as the answer to a request. Those two go to the
 // coordinator of another member. Any request may be answered by Failure instead of the answer in the table. The
 // coordinator is the member that carries out a client's request. "Its own" vnode is the vnode of the same partition
 // at the sending member: such messages never leave the member.
@@ -26,6 +26,7 @@
 //
 //	Put and delete a strict key (package quorum)
 //	Forward          any member → first owner that is up           ForwardAnswer
+//	Ping             member whose Forward is late → owners         PingAnswer
 //	Propose          coordinator → its own vnode                   Campaign or Proposed, then Committed
 //	Prepare          coordinator → other owners, after Campaign    Promise or Outbid
 //	Accept           coordinator → other owners, after Proposed;   Accepted or Outbid

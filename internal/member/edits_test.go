@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -20,8 +19,6 @@ import (
 func TestEditsOfBusyKeys(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
-	// Otherwise a second owner tries a slow write too, and the busy key may forget the outcome.
-	c.set(t, func(s *state.Settings) { s.ReadAfter = time.Minute })
 	c.create(t, replica.NewStrictBucketType("strict", 3))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/liveness"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/redis/group"
@@ -68,6 +69,10 @@ type redisHost struct{ *Member }
 func (h redisHost) ID() ring.MemberID { return h.node.ID() }
 
 func (h redisHost) IsUp(id ring.MemberID) bool { return h.coord.Reaches(id) }
+
+func (h redisHost) KeepsWaiting(now time.Time, w liveness.Wait) bool {
+	return h.coord.KeepsWaiting(now, w)
+}
 
 func (h redisHost) BeginReads(reads []store.Read) {
 	h.coord.BeginGets(h.ctx, len(reads), func(i int) (replica.Get, func(quorum.Result, error)) { return reads[i].Get(), reads[i].Done })

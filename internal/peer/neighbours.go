@@ -73,6 +73,21 @@ func (t *Transport) IsNeighbour(id ring.MemberID) bool {
 	return t.isOther(id) && !t.link(id).distant.Load()
 }
 
+// HeardAt returns when the last frame arrived on the connection that carries clients' requests to a member, or zero if there is no
+// such connection.
+func (t *Transport) HeardAt(id ring.MemberID) time.Time {
+	if !t.isOther(id) {
+		return time.Time{}
+	}
+	ln := t.link(id).clients
+	ln.mu.Lock()
+	defer ln.mu.Unlock()
+	if ln.mu.session == nil {
+		return time.Time{}
+	}
+	return epoch.Add(time.Duration(ln.mu.session.heard.Load()))
+}
+
 func (t *Transport) isOther(id ring.MemberID) bool { return id != t.config.Self && !id.IsZero() }
 
 // reachable is Transport.Reachable. Every request asks, so the usual cases take no lock.

@@ -71,6 +71,9 @@ func (c *Coordinator) AskLocal(env replica.Envelope, reply executor.Reply) {
 		return
 	}
 	switch m := env.Message.(type) {
+	case replica.Ping:
+		reply(c.answerPing(env))
+		return
 	case replica.Ranges:
 		c.gather(env, m, reply)
 		return

@@ -54,6 +54,7 @@ type Coordinator struct {
 	latest     func() *state.State // node.State, bound once so that no request allocates it
 	latency    *latencies
 	silence    silence
+	pings      pings
 	hedges     *allowance
 	largeReads *largeReads
 	schedule   schedule.Schedule

@@ -31,6 +31,8 @@ var descriptors = []Descriptor{
 	{codec: generated(noBytes, packOutbid, unpackOutbid), check: on(checkOutbid)},
 	{codec: generated(sizeOfReads, packReads, unpackReads), answers: oneOf(replica.ReadsAnswer{}), since: version(ReadsSince), check: on(checkReads)},
 	{codec: generated(sizeOfReadsAnswer, packReadsAnswer, unpackReadsAnswer)},
+	{codec: empty[replica.Ping, peerpb.Ping](), answers: oneOf(replica.PingAnswer{}), since: version(pingSince)},
+	{codec: generated(noBytes, packPingAnswer, unpackPingAnswer), check: on(checkPingAnswer)},
 
 	// Change feeds and services.
 	{codec: generated(sizeOfChanges, packChanges, unpackChanges), answers: oneOf(replica.ChangesAnswer{}), since: on(changesSince)},

@@ -7,7 +7,7 @@ package wire
 //   - Version 6 adds the messages of strict keys, change feeds and services.
 //   - Version 7 adds direct connections, which need no gRPC, and the messages of ranges, sites and Redis' keys.
 //   - Version 8 adds replica.Revert and replica.Reads. A forwarded write can be resent or handed on, be a patch, or require that its key has a value.
-//   - Version 9 adds replica.ChangedKeys and replica.ScanVersions.
+//   - Version 9 adds replica.Ping, replica.ChangedKeys and replica.ScanVersions.
 const (
 	VersionMin = 4
 	VersionMax = 9
@@ -30,5 +30,6 @@ const (
 	ReadsSince       = 8 // many strict keys in one read
 	writeFieldsSince = 8 // Write.Patch, Write.IfExists, Write.Since and Write.Step
 	awaitSince       = 7 // AwaitChanges, Digests, and Changes for a collection
+	pingSince        = 9
 	keyLogSince      = 9
 )

@@ -18,6 +18,7 @@ import (
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/format/resp"
+	"github.com/ringd/ringd/internal/liveness"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/internal/txn"
@@ -38,6 +39,8 @@ type cluster struct {
 	commandTakes time.Duration
 	// clocks has what each member knows of the time of day. Set it before the first call.
 	clocks [5]offsets
+	// answersPings is false for members of a release without pings. Set it before the first call.
+	answersPings bool
 	// stuck is a group in which no transaction can end.
 	stuck atomic.Pointer[group.ID]
 
@@ -248,6 +251,18 @@ func (m *member) ID() ring.MemberID                    { return ring.MemberID{by
 func (m *member) State() *state.State                  { return m.agreed.Load() }
 func (m *member) IsUp(ring.MemberID) bool              { return true }
 func (m *member) Observe(context.Context, Observation) {}
+
+func (m *member) KeepsWaiting(now time.Time, w liveness.Wait) bool {
+	var outcome replica.Event = replica.Lost{}
+	if m.answersPings {
+		outcome = replica.Answer{Message: replica.PingAnswer{}}
+	}
+	var d liveness.Detector
+	for _, id := range d.Ping(now, w) {
+		d.Observe(id, outcome, 0)
+	}
+	return d.KeepsWaiting(now, w, time.Time{})
+}
 
 func (m *member) TimeOfDay() clock.Span {
 	now, by := time.Now().Round(0), m.clocks[m.index]

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/liveness"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/replica"
@@ -13,6 +14,7 @@ import (
 )
 
 // A delivery brings one batch to a runner. It asks the owners in turn: the next one when one fails, or is silent for read_after.
+// It waits for an owner that is only slow.
 type delivery struct {
 	*sender
 	errands  []*errand
@@ -22,7 +24,8 @@ type delivery struct {
 
 	// asked has the owners that were asked in this turn, and awaited those whose report is missing.
 	asked, awaited []ring.MemberID
-	failure        error // the one that says most
+	askedAt        time.Time // when the latest attempt began
+	failure        error     // the one that says most
 	alarm          alarm
 	hasEnded       bool
 }
@@ -62,6 +65,14 @@ func (d *delivery) afterReport(r report) {
 }
 
 func (d *delivery) afterSilence() {
+	if d.keepsWaiting() {
+		if d.goesOn() {
+			d.wait(liveness.CheckEvery(d.readAfter()))
+		} else {
+			d.end()
+		}
+		return
+	}
 	isCrowded := d.isOnlySlow()
 	if !isCrowded {
 		for _, owner := range d.awaited {
@@ -98,7 +109,12 @@ func (d *delivery) askNext() time.Duration {
 	if d.batch.IsRepeated = d.attempts.Begin(); d.batch.IsRepeated {
 		d.counters.Repeats.Add(1)
 	}
+	d.askedAt = clock.Now()
 	d.send(owner)
+	return liveness.CheckEvery(d.readAfter())
+}
+
+func (d *delivery) readAfter() time.Duration {
 	return min(d.member.State().Settings.ReadAfter, callWithin/8)
 }
 
@@ -127,8 +143,19 @@ func ownersOf(agreed *state.State, id group.ID) []ring.MemberID {
 	return agreed.Ring.FirstOwners(agreed.Partition(id.Key()), agreed.BucketTypes[state.RedisType].N)
 }
 
+// keepsWaiting reports whether the failure detector advises to wait for the owner that was asked last.
+func (d *delivery) keepsWaiting() bool {
+	if len(d.asked) == 0 {
+		return false
+	}
+	last := d.asked[len(d.asked)-1]
+	return slices.Contains(d.awaited, last) && d.member.KeepsWaiting(clock.Now(), liveness.Wait{
+		For: last, Owners: ownersOf(d.member.State(), d.batch.Group), Since: d.askedAt, Deadline: d.began.Add(callWithin), ReadAfter: d.readAfter(),
+	})
+}
+
 // isOnlySlow reports whether an owner whose report is missing still answers other batches. After half of a call's time, that no
-// longer counts: the owner may be stuck on this group alone.
+// longer counts: the owner may be stuck on this group alone. Unlike the failure detector, this works with releases that have no pings.
 func (d *delivery) isOnlySlow() bool {
 	now, readAfter := clock.Now(), d.member.State().Settings.ReadAfter
 	isAlive := func(owner ring.MemberID) bool { return now.Before(d.hearing.of(owner).aliveUntil(d.began, readAfter)) }

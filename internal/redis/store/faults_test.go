@@ -63,6 +63,17 @@ func TestSlowOwnersGetNoSecondRunner(t *testing.T) {
 	})
 }
 
+func TestAnOwnerThatAnswersPingsGetsHalfOfTheTime(t *testing.T) {
+	for freeze, repeats := range map[time.Duration]int64{callWithin / 3: 0, time.Minute: 1} {
+		inCluster(t, func(c *cluster) {
+			c.answersPings = true
+			c.setFault(freezeOnce(0, beforeWrite, freeze))
+			c.expect("incr k", "1")
+			c.equal("repeated batches", c.repeats.Load(), repeats)
+		})
+	}
+}
+
 // A large transaction sends its steps in bursts. An owner has nothing to answer while a burst waits for the others.
 func TestAnOwnerIsNotSilentWhileNobodyAsksIt(t *testing.T) {
 	inCluster(t, func(c *cluster) {

@@ -13,6 +13,7 @@ import (
 	"github.com/ringd/ringd/internal/base/gate"
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/base/workers"
+	"github.com/ringd/ringd/internal/liveness"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/internal/redis/script"
@@ -30,6 +31,7 @@ type Member interface {
 	BucketType(ctx context.Context, name string) (replica.BucketType, error)
 	TimeOfDay() clock.Span
 	IsUp(ring.MemberID) bool
+	liveness.Watcher
 
 	// The next three methods don't block. They call each done once, from any goroutine, and it must not block either.
 

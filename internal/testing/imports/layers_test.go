@@ -30,7 +30,7 @@ var layers = []layer{
 	{"format", []string{"internal/format/..."}, []string{"values"}},
 	{"storage", []string{"storage/..."}, []string{"base", "values"}},
 	{"cluster", []string{"cluster/...", "internal/datadir"}, []string{"base", "values"}},
-	{"machines", []string{"vnode/...", "quorum", "handoff/..."}, []string{"base", "values", "format", "storage", "cluster/state"}},
+	{"machines", []string{"vnode/...", "quorum", "internal/liveness", "handoff/..."}, []string{"base", "values", "format", "storage", "cluster/state"}},
 	{"access", []string{"internal/access/..."}, []string{"base", "values", "cluster/account"}},
 	{"peer", []string{"internal/peer/..."}, []string{"base", "values", "access"}},
 	{"callers", []string{"client/...", "internal/load/...", "internal/bulk/...", "internal/backup/...", "cmd/ringctl/..."}, []string{"base", "values", "format", "internal/access/certs"}},

@@ -287,9 +287,14 @@ var coreRows = []row{
 	{
 		folder: "quorum", pure: true, std: pureBans,
 		why:     "quorum is the step machines of one request: it takes owners and limits from the agreed state, and reaches vnodes by messages only, local ones too",
-		within:  []string{"ring/...", "causal/...", "crdt/...", "replica/...", "register", "cluster/state"},
+		within:  []string{"ring/...", "causal/...", "crdt/...", "replica/...", "register", "cluster/state", "internal/liveness"},
 		outside: []string{xxhash},
 		tests:   []string{datadriven},
+	},
+	{
+		folder: "internal/liveness", pure: true, std: pureBans,
+		why:    "liveness decides whether an owner is slow or has failed, for members and for the simulation",
+		within: []string{"ring", "replica"},
 	},
 	{
 		folder: "handoff", pure: true, std: pureBans,

@@ -107,7 +107,7 @@ var servingRows = []row{
 		why: "store drives groups over the strict keys of the member that it is given, and knows neither connections nor grants",
 		within: []string{
 			"internal/redis/command", "internal/redis/group", "internal/format/redisdb", "internal/format/resp", "internal/redis/script", "internal/ordered", "internal/txn", "internal/txn/turns",
-			"internal/redis/paged", "causal", "crdt", "replica", "register", "ring", "quorum", "cluster/state",
+			"internal/redis/paged", "causal", "crdt", "replica", "register", "ring", "quorum", "internal/liveness", "cluster/state",
 			"internal/base/clock", "internal/base/memory", "internal/base/gate", "internal/base/workers", "internal/base/schedule", "internal/base/waves",
 		},
 	},
@@ -235,7 +235,7 @@ var servingRows = []row{
 		within: []string{
 			"quorum", "causal", "replica", "ring", "cluster", "cluster/state", "vnode", "vnode/executor", "api", "internal/request", "internal/ordered", "internal/peer", "internal/txn/...",
 			"internal/access/admission", "internal/base/clock", "internal/base/event", "internal/base/memory",
-			"internal/convoy", "internal/base/schedule", "internal/base/waves",
+			"internal/convoy", "internal/liveness", "internal/base/schedule", "internal/base/waves",
 			"internal/monitor/metrics", "internal/monitor/reading", "internal/monitor/tracing",
 		},
 		outside: []string{xsync},

@@ -86,7 +86,7 @@ var testingRows = []row{
 		why: "the simulator steps the machines in one thread, so that a seed gives the same history every time",
 		within: []string{
 			"internal/testing/sim/...", "internal/feed/wake", "internal/site/pass", "ring/...", "causal/...", "crdt/...", "replica/...",
-			"register", "vnode", "vnode/batch", "quorum", "handoff/...", "storage/...", "cluster/state", "internal/ordered", "internal/format/term",
+			"register", "vnode", "vnode/batch", "quorum", "internal/liveness", "handoff/...", "storage/...", "cluster/state", "internal/ordered", "internal/format/term",
 			"internal/site/home", "internal/site/mirror/...", "internal/txn", "internal/txn/strict",
 			"internal/peer/wire",
 		},

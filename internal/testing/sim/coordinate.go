@@ -134,6 +134,10 @@ func (m *member) receive(env replica.Envelope, reply func(replica.Message)) {
 		reply(replica.Failure{Err: replica.Errorf(replica.KindUnavailable, "the member is starting")})
 		return
 	}
+	if _, ok := env.Message.(replica.Ping); ok {
+		reply(m.answerPing())
+		return
+	}
 	if ranges, ok := env.Message.(replica.Ranges); ok {
 		m.gather(env, ranges, reply)
 		return

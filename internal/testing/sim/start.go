@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/liveness"
 	"github.com/ringd/ringd/storage/simstore"
 )
 
@@ -31,6 +32,7 @@ func (m *member) start() {
 	m.life++
 	m.pausedUntil = time.Time{}
 	m.executors = nil
+	m.detector = liveness.Detector{}
 	m.heardStarts = make(map[*member]uint64)
 	m.peerStatuses = make(map[*member]peerStatus)
 	m.w.log("%s starts, %d starts before", m.name, m.dir.Count)

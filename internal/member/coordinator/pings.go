@@ -1,0 +1,48 @@
+package coordinator
+
+import (
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/internal/liveness"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// Package quorum looks for this interface in its Peers.
+var _ liveness.Watcher = (*Coordinator)(nil)
+
+// pings guards the member's failure detector.
+type pings struct {
+	sync.Mutex
+	detector liveness.Detector
+}
+
+// KeepsWaiting implements liveness.Watcher.
+func (c *Coordinator) KeepsWaiting(now time.Time, w liveness.Wait) bool {
+	heardAt := c.peers.HeardAt(w.For)
+	c.pings.Lock()
+	due := c.pings.detector.Ping(now, w)
+	keepsWaiting := c.pings.detector.KeepsWaiting(now, w, heardAt)
+	c.pings.Unlock()
+	for _, id := range due {
+		c.ping(now, id)
+	}
+	return keepsWaiting
+}
+
+func (c *Coordinator) ping(now time.Time, to ring.MemberID) {
+	env := replica.Envelope{From: c.self, To: to, Deadline: now.Add(probeWithin), Message: replica.Ping{}}
+	c.Ask(env, 0, func(outcome replica.Event, _ replica.Spent) {
+		c.pings.Lock()
+		defer c.pings.Unlock()
+		c.pings.detector.Observe(to, outcome, time.Since(now))
+	})
+}
+
+// answerPing returns this member's answer to the replica.Ping in env.
+func (c *Coordinator) answerPing(env replica.Envelope) replica.Envelope {
+	usage := c.pool.Usage()
+	answer := replica.PingAnswer{Unsynced: usage.Unsynced, LastSync: usage.LastSync}
+	return replica.Envelope{ID: env.ID, From: c.self, To: env.From, Message: answer}
+}

@@ -1,0 +1,38 @@
+package quorum
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/internal/liveness"
+)
+
+// expire marks the awaited member as replaced if the next one is to be asked. It returns when it has to be called again, or zero.
+//
+// Two owners of a strict key would outbid each other. So for such a key, the member's failure detector decides. Otherwise a second
+// attempt does the first no harm, and is made after ReadAfter.
+func (f *Forward) expire(now time.Time) time.Time {
+	watcher, canWatch := f.view.peers.(liveness.Watcher)
+	if !canWatch || !f.view.Quorums.Linearizable {
+		return f.fan.expire(now)
+	}
+	i := slices.IndexFunc(f.fan.order, func(a asked) bool { return a.state == outstanding && !a.replaced })
+	if i < 0 || f.fan.idle() < 0 || f.wasTried() {
+		return time.Time{}
+	}
+	awaited, every := &f.fan.order[i], liveness.CheckEvery(f.view.ReadAfter)
+	if f.checkedAt.Before(awaited.since) {
+		f.checkedAt = awaited.since
+	}
+	if due := f.checkedAt.Add(every); now.Before(due) {
+		return due
+	}
+	f.checkedAt = now
+	w := liveness.Wait{For: awaited.id, Since: awaited.since, Deadline: f.view.Deadline, ReadAfter: f.view.ReadAfter}
+	for _, owner := range f.view.Owners {
+		w.Owners = append(w.Owners, owner.ID)
+	}
+	awaited.isLate = true
+	awaited.replaced = !watcher.KeepsWaiting(now, w)
+	return now.Add(every)
+}
