@@ -49,6 +49,10 @@ type keyRead struct {
 
 // NewChanges returns the op that reads a page of a change feed. The view has to be made with [ChangesOptions].
 func NewChanges(v View, ask replica.Changes) Op {
+	return follow(v, ask.Type, func(v View) Op { return newChangesPage(v, ask) })
+}
+
+func newChangesPage(v View, ask replica.Changes) Op {
 	ask.WithObjects = !v.Quorums.Linearizable
 	c := &changesPage{view: v, ask: ask, fan: fanout{need: 1, readAfter: changeOwnerAfter}}
 	for _, owner := range v.Owners {
@@ -143,7 +147,7 @@ func (c *changesPage) readKeys(now time.Time, source ring.MemberID, m replica.Ch
 func (c *changesPage) beginRead(now time.Time, i int, fx *Effects) {
 	view := c.view
 	view.latest = nil // the reads of a page share one epoch
-	c.reads[i] = keyRead{hasBegun: true, op: NewRead(view, c.page.Changes[i].Key)}
+	c.reads[i] = keyRead{hasBegun: true, op: newReadAttempt(view, c.page.Changes[i].Key)}
 	c.stepRead(now, i, replica.Begin{}, fx)
 }
 

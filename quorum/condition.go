@@ -13,12 +13,17 @@ func (p *Put) stepPreRead(now time.Time, e replica.Event, fx *Effects) {
 		p.begin(now, fx)
 		return
 	}
+	if answer, ok := e.(replica.Answer); ok {
+		p.wait.noteAnswer(answer.Message)
+	}
 	*fx = p.preRead.Step(now, e)
 	found := fx.Result
 	fx.Result, fx.Finished = nil, false
 	if found == nil {
 		return
 	}
+	refusal := p.wait.refusal
+	p.wait = ringWait{}
 	w := &p.coordinate.Write
 	if found.Err != nil && p.view.Quorums.Sloppy && !w.HasCondition() && !w.Resent && !w.Context.Empty() {
 		// The read failed, for example because too few members answered. A sloppy write goes on, and the value
@@ -27,9 +32,9 @@ func (p *Put) stepPreRead(now time.Time, e replica.Event, fx *Effects) {
 		return
 	}
 	if found.Err != nil {
-		if p.preRead.wait.isStale && found.Err.Kind == replica.KindUnavailable {
+		if refusal != nil && found.Err.Kind == replica.KindUnavailable {
 			// A member that has forwarded the write then asks the next owner, and looks for the new ring.
-			found.Err.Kind = replica.KindStaleRing
+			found.Err.Kind = refusal.Kind
 		}
 		p.finish(fx, Result{Err: found.Err})
 		fx.Finished = true

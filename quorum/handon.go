@@ -27,12 +27,17 @@ func (w *strictWrite) handOn(now time.Time, failure *replica.Error, fx *Effects)
 	w.stepHeir(now, replica.Begin{}, fx)
 }
 
+// isVerdict reports whether an heir's error settles the write: a majority has accepted a state that includes no attempt of it.
+func isVerdict(err *replica.Error) bool {
+	return !err.MaybeApplied && (err.Kind == replica.KindPrecondition || replica.ReasonOf(err) == replica.ReasonKeyLocked)
+}
+
 func (w *strictWrite) stepHeir(now time.Time, e replica.Event, fx *Effects) {
 	part := w.heir.stepPart(now, e, heirSeqs+seqOffset(w.round)*partSeqs)
 	fx.Sends, fx.Epoch, fx.Tick = append(fx.Sends, part.Sends...), w.view.Epoch, part.Tick
 	switch r := part.Result; {
 	case r == nil:
-	case r.Err == nil:
+	case r.Err == nil, isVerdict(r.Err):
 		w.finish(fx, *r)
 	case r.Err.MaybeApplied:
 		w.finish(fx, Result{Err: w.failure})

@@ -18,6 +18,10 @@ type List struct {
 // owners have the same entry for it. An owner without an entry may have missed a write, or may have dropped it. So the op
 // reads the records behind each unsettled name for which some owner has a value, and judges them as a read does.
 func NewListPage(v View, ask replica.List) *Page {
+	return &Page{*follow(v, ask.Type, func(v View) Op { return newListRead(v, ask) })}
+}
+
+func newListRead(v View, ask replica.List) *pageRead {
 	withUnsettled := ask.WithUnsettled
 	ask.WithUnsettled = false
 	return newPage(v, ask, func(answers []replica.Message) (Result, Op) {

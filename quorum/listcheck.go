@@ -32,7 +32,7 @@ type listCheck struct {
 type checkRead struct {
 	name   string
 	ask    replica.Parts
-	page   *Page // nil once the check has ended
+	page   *pageRead // nil once the check has ended
 	offset seqOffset
 	tick   time.Time // the Tick that page asked for
 }
@@ -83,7 +83,7 @@ func (c *listCheck) firstPage(name string) replica.Parts {
 
 func (c *listCheck) beginPage(now time.Time, r *checkRead, fx *Effects) {
 	c.pages++
-	r.page, r.offset = NewPartsPage(c.view, r.ask), seqOffset(c.pages)*checkSeqs
+	r.page, r.offset = newPartsRead(c.view, r.ask), seqOffset(c.pages)*checkSeqs
 	c.stepRead(now, r, replica.Begin{}, fx)
 }
 

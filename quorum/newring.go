@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -9,48 +10,116 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// This file lets a request go on when the owners of its key change under it, as at the end of each move. Owners refuse
-// the messages of the old ring. Without this file, the request would fail although all members are well.
+// This file lets a request go on while a slot moves. At the end of a move, the old owner is fenced and refuses everything. Then
+// the members learn of the new ring one by one, and refuse the messages of the old one. A request that has too few answers
+// because of such refusals waits in a ringWait, and then goes on in one of two ways:
+//
+//   - If it has had no effect, its [follower] begins it again. That covers all reads.
+//   - A write that may have had an effect must not be applied twice. Its coordinator brings the same write to the new owners.
 
-// An op that was refused for its old ring looks for the new one every ringPoll, for at most ringPatience. The refusal
-// brings the new ring with it, but this member first has to store that.
 const (
-	ringPoll     = 5 * time.Millisecond
+	// ringPoll is how often a waiting op looks for a newer ring. A refusal may bring that ring, but this member first has to
+	// store it.
+	ringPoll = 5 * time.Millisecond
+	// ringRetry is when the op tries again without a newer ring. The refusing member may have had the older one, or the move
+	// may have been cancelled.
+	ringRetry = 200 * time.Millisecond
+	// ringPatience is how long the op keeps trying under one ring, if this member knows of no move.
 	ringPatience = time.Second
 )
 
 // ringWait is an op's wait for a newer ring.
 type ringWait struct {
-	isStale bool      // a member has refused the op for its old ring
-	until   time.Time // zero before the wait begins
+	refusal *replica.Error // of the present try, for which isAboutOwners holds; or nil
+	since   time.Time      // when the first wait under the op's ring began, or zero
+	retryAt time.Time      // zero unless the op waits
 }
 
-func (w *ringWait) note(refusal *replica.Error) {
-	w.isStale = w.isStale || refusal != nil && refusal.Kind == replica.KindStaleRing
+// isAboutOwners reports whether err says that a member does not serve a slot under the sender's ring.
+func isAboutOwners(err *replica.Error) bool {
+	return err != nil && (err.Kind == replica.KindStaleRing || err.Kind == replica.KindNotOwner)
 }
 
-// nextState is for an op that can't succeed with the view v. It returns a state with new owners, or the time to ask again. If
-// it returns neither, the op has to fail. That is also so if the keys are no longer the same, because their type was deleted or the
-// cluster was recovered.
+func (w *ringWait) note(err *replica.Error) {
+	if isAboutOwners(err) && !w.isStale() {
+		w.refusal = err
+	}
+}
+
+func (w *ringWait) noteAnswer(m replica.Message) {
+	switch m := m.(type) {
+	case replica.Failure:
+		w.note(m.Err)
+	case replica.RangesAnswer:
+		for _, answer := range m.Answers {
+			w.noteAnswer(answer)
+		}
+	}
+}
+
+func (w *ringWait) isStale() bool { return w.refusal != nil && w.refusal.Kind == replica.KindStaleRing }
+
+// mayHelp reports whether waiting may help an op that has failed with the view v. A member that is cut off from most owners does
+// not wait for a handover, so that its client can turn to another member.
+func (w *ringWait) mayHelp(v *View) bool {
+	return v.latest != nil && w.refusal != nil && (w.isStale() || v.reachesMajority())
+}
+
+// nextState is for an op that can't succeed with the view v. It returns the state for the next try, or the time to ask again. If
+// it returns neither, the op has to fail.
 func (w *ringWait) nextState(now time.Time, v *View, typeName string) (later *state.State, again time.Time) {
-	if !w.isStale || v.latest == nil {
+	isOverdue := !v.Deadline.IsZero() && !now.Before(v.Deadline)
+	if isOverdue || !w.mayHelp(v) {
 		return nil, time.Time{}
 	}
-	if later = v.latest(); later.Ring.OwnersChanged(v.Partition).Compare(v.Epoch) > 0 {
+	w.since = cmp.Or(w.since, now)
+	w.retryAt = cmp.Or(w.retryAt, now.Add(ringRetry))
+	later = v.latest()
+	switch {
+	case !hasSameKeys(v.agreed, later, typeName):
+		return nil, time.Time{}
+	case later.Ring.Epoch().Compare(v.Epoch) > 0:
 		*w = ringWait{}
-		if _, exists := later.BucketType(typeName); !exists || later.Ring.Epoch().Generation != v.Epoch.Generation ||
-			later.DeletedTypes[typeName].Number != v.agreed.DeletedTypes[typeName].Number {
-			return nil, time.Time{}
-		}
-		return later, time.Time{}
+	case now.Sub(w.since) >= w.patience(v, later):
+		return nil, time.Time{}
+	case now.Before(w.retryAt):
+		return nil, earliest(v.Deadline, now.Add(ringPoll))
+	default:
+		*w = ringWait{since: w.since}
 	}
-	if w.until.IsZero() {
-		w.until = now.Add(ringPatience)
+	return later, time.Time{}
+}
+
+// patience returns how long the op keeps trying under one ring. A handover takes several syncs, so the op gives it most of its
+// time. The rest is for telling the client that nothing was written.
+func (w *ringWait) patience(v *View, latest *state.State) time.Duration {
+	handsOver := func(m replica.Move) bool { return !m.Rebuild }
+	if v.Deadline.IsZero() || !slices.ContainsFunc(latest.Moves, handsOver) {
+		return ringPatience
 	}
-	if now.Before(w.until) {
-		again = now.Add(ringPoll)
-	}
-	return nil, again
+	return v.Deadline.Sub(w.since) / 8 * 7
+}
+
+// hasSameKeys reports false if the bucket type was deleted between two states, or the cluster was recovered.
+func hasSameKeys(before, later *state.State, typeName string) bool {
+	_, exists := later.BucketType(typeName)
+	return exists && later.Ring.Epoch().Generation == before.Ring.Epoch().Generation &&
+		later.DeletedTypes[typeName].Number == before.DeletedTypes[typeName].Number
+}
+
+// renewed returns the view that a request would have got from a later state. It keeps the times and limits that callers set.
+func (v *View) renewed(later *state.State, typeName string) (View, error) {
+	t, _ := later.BucketType(typeName)
+	renewed, err := NewView(ViewConfig{
+		Self: v.Self, Agreed: later, Type: t, Partition: v.Partition, Fallbacks: Fallbacks(later, v.Partition, t.N), Peers: v.peers,
+		Now: v.began, ClockBehind: v.ClockBehind, TimeUnknown: v.TimeUnknown, Latest: v.latest,
+	}, v.options)
+	renewed.Deadline = v.Deadline
+	renewed.ReadAfter = v.ReadAfter
+	renewed.HedgeAfter = v.HedgeAfter
+	renewed.AnswerBytesMax = v.AnswerBytesMax
+	renewed.ReadBytesMax = v.ReadBytesMax
+	return renewed, err
 }
 
 // next is nextState for an op that goes on with its quorums. It returns v with the new owners.
@@ -91,6 +160,7 @@ func (w *strictWrite) fail(now time.Time, err *replica.Error, fx *Effects) {
 	switch later, again := w.wait.next(now, &w.view, w.propose.Write.Key.Type); {
 	case later != nil && later.slotOf(later.Self) >= 0 && !(w.isFenced && w.mayHandOn()):
 		w.view, w.failure, w.retryAt = *later, nil, time.Time{}
+		w.triedAt = now // the wait does not count as a slow attempt
 		w.giveUpRound(now, fx)
 	case later != nil && w.mayHandOn():
 		w.view = *later
@@ -106,11 +176,12 @@ func (w *strictWrite) fail(now time.Time, err *replica.Error, fx *Effects) {
 // has to be called again.
 //
 // Acknowledgements count by their slots, and a slot may have another owner now. So only those under the new ring count, and
-// every new owner is sent the object. If this member has lost its slot, it can't supply values that the object omits (whole.go).
+// every new owner is sent the object.
 func (p *Put) failOrResend(now time.Time, err *replica.Error, fx *Effects) time.Time {
 	later, again := p.wait.next(now, &p.view, p.write.Key.Type)
 	switch {
 	case later != nil:
+		p.followHolder(later)
 		p.view, p.whole.waiting = *later, nil
 		for i := range p.shares {
 			p.shares[i].ack = ackFailed
@@ -122,37 +193,4 @@ func (p *Put) failOrResend(now time.Time, err *replica.Error, fx *Effects) time.
 		p.finish(fx, Result{Err: err})
 	}
 	return again
-}
-
-// failOrAskAgain ends a read that too few members have answered, unless it can begin again with new owners. It returns when
-// it has to be called again.
-func (g *Get) failOrAskAgain(now time.Time, fx *Effects) time.Time {
-	var later *View
-	var again time.Time
-	if g.followsRing {
-		later, again = g.wait.next(now, &g.view, g.key.Type)
-	}
-	switch {
-	case later != nil:
-		g.init(*later, g.key)
-		g.askEnough(now, fx)
-	case again.IsZero():
-		g.finish(fx, Result{Err: unavailable(g.fan.need, g.fan.got(), false, g.fan.lastErr)})
-	}
-	return again
-}
-
-// failOrAskAgain ends a strict read that too few owners have answered, unless it can begin again with new owners. A read for
-// a Source can't, because that member may be no owner any more.
-func (r *strictRead) failOrAskAgain(now time.Time) Effects {
-	if r.view.Source.IsZero() {
-		switch later, again := r.wait.next(now, &r.view, r.key.Type); {
-		case later != nil:
-			*r = strictRead{view: *later, key: r.key, fan: newFanout(*later, later.Quorums.R), seq: r.seq, whole: -1}
-			return r.askMore(now, false)
-		case !again.IsZero():
-			return Effects{Tick: earliest(r.view.Deadline, again)}
-		}
-	}
-	return ended(Result{Err: unavailable(r.view.Quorums.R, len(r.reports), false, r.fan.lastErr)})
 }

@@ -29,7 +29,6 @@ func ownedBy(t *testing.T, names ...string) *state.State {
 	if next.Ring, err = next.Ring.WithSlots(nextEpoch, slices.Repeat([][]ring.MemberID{owners}, next.Ring.Partitions())); err != nil {
 		t.Fatal(err)
 	}
-	next.BucketTypes = map[string]replica.BucketType{testKey.Type: replica.NewBucketType(testKey.Type, 3)}
 	return next
 }
 
@@ -74,6 +73,7 @@ func TestFormerOwnerHandsAStrictWriteOn(t *testing.T) {
 	}{
 		"the heir finishes it": {replica.ForwardAnswer{Result: replica.WriteResult{Context: register.Context(7, 3)}}, func(d *driver) { d.wantVersion(7) }},
 		"the heir is silent":   {nil, func(d *driver) { d.wantError(replica.KindUnavailable, true) }},
+		"its condition fails":  {refused(replica.KindPrecondition), func(d *driver) { d.wantError(replica.KindPrecondition, false) }},
 		"the heir refuses it":  {refused(replica.KindInvalid), func(d *driver) { d.wantError(replica.KindUnavailable, true) }},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -135,9 +135,7 @@ func TestStrictWriteEndsIfItCannotFollowTheRing(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			d, latest := refusedForItsRing(t)
 			*latest = next
-			for d.result == nil {
-				d.tick()
-			}
+			d.serve(refuseAll)
 			d.wantError(replica.KindUnavailable, true)
 			if tick := d.last.Tick; !tick.IsZero() && !tick.After(d.now) {
 				t.Errorf("the write that has ended wants a tick at %v, which has passed", tick)
@@ -246,10 +244,7 @@ func TestSecondAttemptHasFallbacks(t *testing.T) {
 
 func TestWriteEndsIfNoNewRingComes(t *testing.T) {
 	d := drive(t, quorum.NewWrite(viewBefore(t, "a", new(agreedState(t))), replica.Write{Key: testKey}, false))
-	d.refuseOldRing()
-	for d.result == nil {
-		d.tick()
-	}
+	d.serve(refuseAll)
 	d.wantError(replica.KindStaleRing, false)
 }
 
@@ -257,19 +252,18 @@ func TestWaitForTheNewRingEndsAtTheDeadline(t *testing.T) {
 	v := viewBefore(t, "a", new(agreedState(t)))
 	v.Deadline = start.Add(20 * time.Millisecond)
 	d := drive(t, quorum.NewWrite(v, replica.Write{Key: testKey}, false))
-	d.refuseOldRing()
-	for d.result == nil {
-		d.tick()
-	}
+	d.serve(refuseAll)
 	wantSame(t, "the end", d.now, v.Deadline)
 	d.wantError(replica.KindStaleRing, false)
 }
 
 func TestWriteEndsIfTheOwnersKeepChanging(t *testing.T) {
 	latest := agreedState(t)
-	d := drive(t, quorum.NewWrite(viewBefore(t, "a", &latest), replica.Write{Key: testKey}, false))
-	for attempt := range 8 {
+	v := viewBefore(t, "a", &latest)
+	d := drive(t, quorum.NewWrite(v, replica.Write{Key: testKey}, false))
+	for attempt := range 20 {
 		d.wantNoResult()
+		d.now = d.now.Add(v.Deadline.Sub(start) / 20)
 		owners := []ring.MemberID{idOf("a"), idOf("b"), idOf([]string{"d", "c"}[attempt%2])}
 		epoch, next := latest.Ring.Epoch(), ownedBy(t, "a", "b", "c")
 		epoch.Number++
@@ -322,6 +316,7 @@ func TestStrictReadGoesOnWithNewOwners(t *testing.T) {
 	d.answerAt(0, staleRing)
 	d.wantNoResult()
 	latest = ownedBy(t, "a", "b", "d")
+	latest.BucketTypes[testKey.Type] = replica.NewStrictBucketType(testKey.Type, 3)
 	d.tick()
 	wantSame(t, "epoch", d.last.Epoch, nextEpoch)
 	d.answerAt(1, voteOf(registerAt(7)))

@@ -8,7 +8,13 @@ import (
 
 // Page reads a page of a sorted list from R owners of a partition and merges their answers. The list holds either
 // names (NewListPage) or the parts of an object (NewPartsPage).
-type Page struct {
+type Page struct{ follower follower }
+
+// Step implements Op.
+func (p *Page) Step(now time.Time, e replica.Event) Effects { return p.follower.Step(now, e) }
+
+// pageRead reads a page under one ring.
+type pageRead struct {
 	view View
 	ask  replica.Message
 
@@ -16,24 +22,26 @@ type Page struct {
 	answers []replica.Message // in the order of fan.order; nil where no answer came
 	seq     uint32
 	done    bool
-	merge   pageMerge
-	rest    Op // the op that merge returned, or nil
+	// isMoving says that an owner has refused the read because its slot moves.
+	isMoving bool
+	merge    pageMerge
+	rest     Op // the op that merge returned, or nil
 }
 
 // pageMerge computes the result from the owners' answers. If the answers are not enough for that, it returns an op
 // that finds the result.
 type pageMerge func(answers []replica.Message) (Result, Op)
 
-func newPage(v View, ask replica.Message, merge pageMerge) *Page {
+func newPage(v View, ask replica.Message, merge pageMerge) *pageRead {
 	fan := newFanout(v, v.Quorums.R)
 	if _, ok := ask.(replica.Parts); ok {
 		fan.addOwnCopy(v)
 	}
-	return &Page{view: v, ask: ask, fan: fan, answers: make([]replica.Message, len(fan.order)), merge: merge}
+	return &pageRead{view: v, ask: ask, fan: fan, answers: make([]replica.Message, len(fan.order)), merge: merge}
 }
 
 // Step implements Op.
-func (l *Page) Step(now time.Time, e replica.Event) Effects {
+func (l *pageRead) Step(now time.Time, e replica.Event) Effects {
 	if l.rest != nil {
 		return l.rest.Step(now, e)
 	}
@@ -46,6 +54,7 @@ func (l *Page) Step(now time.Time, e replica.Event) Effects {
 				l.fan.order[i].state, l.answers[i] = answered, m
 			case replica.Failure:
 				l.fan.order[i].state, l.fan.lastErr = failed, m.Err
+				l.isMoving = l.isMoving || isAboutOwners(m.Err)
 			default:
 				l.fan.order[i].state = failed
 			}
@@ -85,7 +94,7 @@ func (l *Page) Step(now time.Time, e replica.Event) Effects {
 	return fx
 }
 
-func (l *Page) answered() []replica.Message {
+func (l *pageRead) answered() []replica.Message {
 	var out []replica.Message
 	for i, m := range l.answers {
 		if l.fan.order[i].state == answered {
@@ -95,7 +104,7 @@ func (l *Page) answered() []replica.Message {
 	return out
 }
 
-func (l *Page) finish(fx *Effects, r Result) {
+func (l *pageRead) finish(fx *Effects, r Result) {
 	if l.done {
 		return
 	}

@@ -45,6 +45,10 @@ func (p Parts) Counted() []Part {
 // NewPartsPage returns the op that reads the page of parts that ask describes. It does not ask fallbacks, and
 // repairs nothing: that is left to anti-entropy.
 func NewPartsPage(v View, ask replica.Parts) *Page {
+	return &Page{*follow(v, ask.Key.Type, func(v View) Op { return newPartsRead(v, ask) })}
+}
+
+func newPartsRead(v View, ask replica.Parts) *pageRead {
 	return newPage(v, ask, func(answers []replica.Message) (Result, Op) {
 		var unsettled, removals []Part
 		judge := func(name string, all []causal.Known) Part {

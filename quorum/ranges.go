@@ -10,17 +10,22 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// rangesRead reads the same range of keys in several partitions. Each partition has a Page of its own, which chooses its
+// rangesRead reads the same range of keys in several partitions. Each partition has a pageRead of its own, which chooses its
 // owners and counts their answers. What the pages send to one member in a step travels as one replica.Ranges.
 type rangesRead struct {
 	ask   replica.Range
-	pages []*Page
+	pages []*pageRead
 	ticks []time.Time // that the pages have asked for
 	found []Parts
 	open  int // pages without a result
 	err   *replica.Error
+	// moved has the indexes of the pages that have failed because a slot moves, and movedErr is the error of one of them.
+	moved    []int
+	movedErr *replica.Error
 	// joined has the pages' Sends that each Send of this op stands for, by its Seq less one.
 	joined [][]pageSend
+	// shareOfName is as in mergeParts.
+	shareOfName func(string) int
 }
 
 // pageSend is a Send of the page with the given index.
@@ -34,23 +39,49 @@ type pageSend struct {
 // The views were made of placement and t.
 func NewRangesRead(placement *ring.Ring, t replica.BucketType, views []View, ask replica.Range) Op {
 	r := &rangesRead{ask: ask, ticks: make([]time.Time, len(views)), found: make([]Parts, len(views)), open: len(views)}
-	judge := func(_ string, all []causal.Known) Part { return Part{Object: mergeKnown(all)} }
-	if v := &views[0]; v.Quorums.Linearizable {
-		judge = func(_ string, all []causal.Known) Part { return chosenPart(all, v.class(), v.Quorums.R) }
-	}
-	shareOfName := sharesIn(placement, t, ask.Bucket)
-	if ask.Index != "" {
-		judge, shareOfName = ifOwnersAgree(judge), nil
-	}
-	merge := func(answers []replica.Message) (Result, Op) {
-		parts, err := mergeParts(answers, ask.Reverse, shareOfName, judge)
-		return Result{Parts: parts, Err: err}, nil
+	if ask.Index == "" {
+		r.shareOfName = sharesIn(placement, t, ask.Bucket)
 	}
 	message := replica.Message(ask)
 	for i := range views {
-		r.pages = append(r.pages, newPage(views[i], message, merge))
+		r.pages = append(r.pages, newPage(views[i], message, r.mergeFor(&views[i])))
 	}
+	return &follower{view: views[0], typeName: ask.Type, request: r, attempt: r}
+}
+
+// newAttempt implements request. It reads only those partitions again that have failed. Otherwise a range of many partitions
+// might not end as long as slots move.
+func (r *rangesRead) newAttempt(v View) Op {
+	if r.err != nil {
+		return refusal{r.err}
+	}
+	for _, i := range r.moved {
+		failed := r.pages[i]
+		view, err := failed.view.renewed(v.agreed, r.ask.Type)
+		if err != nil {
+			return refusal{r.movedErr}
+		}
+		r.pages[i] = newPage(view, failed.ask, r.mergeFor(&view))
+	}
+	r.open = len(r.moved)
+	r.moved = nil
+	r.movedErr = nil
 	return r
+}
+
+// mergeFor returns the merge for the partition of v.
+func (r *rangesRead) mergeFor(v *View) pageMerge {
+	return func(answers []replica.Message) (Result, Op) {
+		judge := func(_ string, all []causal.Known) Part { return Part{Object: mergeKnown(all)} }
+		if v.Quorums.Linearizable {
+			judge = func(_ string, all []causal.Known) Part { return chosenPart(all, v.class(), v.Quorums.R) }
+		}
+		if r.ask.Index != "" {
+			judge = ifOwnersAgree(judge)
+		}
+		parts, err := mergeParts(answers, r.ask.Reverse, r.shareOfName, judge)
+		return Result{Parts: parts, Err: err}, nil
+	}
 }
 
 // ifOwnersAgree returns the judge for the entries of an index. An owner without an entry says nothing of its key: it may lack
@@ -97,7 +128,7 @@ func (r *rangesRead) Step(now time.Time, e replica.Event) Effects {
 	case r.err != nil:
 		return ended(Result{Err: r.err})
 	case r.open == 0:
-		return ended(Result{Ranges: r.found})
+		return ended(Result{Ranges: r.found, Err: r.movedErr})
 	}
 	fx := Effects{Sends: r.join(sends)}
 	for _, tick := range r.ticks {
@@ -126,8 +157,11 @@ func (r *rangesRead) stepPage(now time.Time, i int, e replica.Event, sends []pag
 	if fx.Result != nil {
 		r.found[i], r.ticks[i] = fx.Result.Parts, time.Time{}
 		r.open--
-		if r.err == nil {
-			r.err = fx.Result.Err
+		if err := fx.Result.Err; r.pages[i].isMoving && foundNoOwners(err) {
+			r.moved = append(r.moved, i)
+			r.movedErr = err
+		} else if r.err == nil {
+			r.err = err
 		}
 		return sends
 	}

@@ -8,14 +8,14 @@ import "github.com/ringd/ringd/replica"
 // An op that contains another op gives it a range of numbers: see seqOffset. An op with several kinds of Send gives each
 // kind a range. These ops contain others:
 //
-//	clientsWrite an ownersWrite, a Put or a Forward for each attempt
+//	follower     any op for each attempt, which needs no range: see attemptSeqs
 //	ownersWrite  a Put, then a Forward
 //	Put          a Get before the write, one if it is repeated, and those of a catchUp; a Forward if it hands the write over
 //	Forward      a Put or a strictWrite, when this member's turn comes
 //	strictWrite  a Forward for each time that it hands the write on
 //	newKeys      a Put, whose lowest numbers it uses itself
 //	strictRead   a Forward
-//	listCheck    a Page for each read
+//	listCheck    a pageRead for each read
 //	changesPage  a Get or a strictRead for each key
 //
 // Each block below lists the ranges of one op in ascending order, by their first number. The lowest numbers are
@@ -33,12 +33,6 @@ const (
 	catchUpSeqs seqOffset = 1 << 22 // Put.catchUp, which has partSeqs numbers for each part of the write
 	partSeqs    seqOffset = 1 << 8
 	handSeqs    seqOffset = 1 << 24 // Put.handed
-)
-
-// The size of the range of each attempt of a clientsWrite. There is room for attemptsMax of them.
-const (
-	attemptSeqs seqOffset = 1 << 29
-	attemptsMax           = 1 << 3
 )
 
 // The range of ownersWrite.forward. The lower numbers are those of its Put.
@@ -66,7 +60,6 @@ const (
 // These constants check at compile time that each inner op fits into its range. If a range is too small, the difference
 // is negative, and the compiler rejects it as a seqOffset, which is unsigned.
 const (
-	_ = attemptSeqs - 2*forwardSeqs                  // an ownersWrite that forwards
 	_ = forwardSeqs - (handSeqs + ownSeqs + copySeq) // a Put that hands a write over, and then coordinates it itself
 	_ = readSeqs - (confirmSeqs + 2*ownSeqs)         // a strictRead whose member is the key's leader
 )

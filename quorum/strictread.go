@@ -10,19 +10,6 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// NewRead returns the op that reads a key of any bucket type.
-func NewRead(v View, key replica.Key) Op { return new(Workspace).NewRead(v, key) }
-
-// NewRead is [NewRead] with the memory of ws.
-func (ws *Workspace) NewRead(v View, key replica.Key) Op {
-	if v.Quorums.Linearizable {
-		return &strictRead{view: v, key: key, fan: newFanout(v, v.Quorums.R), whole: -1}
-	}
-	g := occupy(&ws.get, &ws.isReading).init(v, key)
-	g.followsRing = v.Source.IsZero()
-	return g
-}
-
 // strictRead reads a strict key. It asks the nearest owner for its register, and the rest of a majority for their
 // ballots. If they show that this register is chosen, it is the answer, and nothing was written. If they differ, the read
 // asks the remaining owners that are up.
@@ -42,19 +29,12 @@ type strictRead struct {
 	register causal.Object // the last register that came
 	// ofSource is the accepted ballot of View.Source, or nil if that owner has not answered.
 	ofSource *causal.Ballot
-	wait     ringWait
 
 	confirm *Forward // nil until the leader is asked
 }
 
 // Step implements Op.
 func (r *strictRead) Step(now time.Time, e replica.Event) Effects {
-	fx := r.step(now, e)
-	fx.Epoch = cmp.Or(fx.Epoch, r.view.Epoch)
-	return fx
-}
-
-func (r *strictRead) step(now time.Time, e replica.Event) Effects {
 	if r.confirm != nil {
 		return r.stepConfirm(now, e)
 	}
@@ -85,7 +65,7 @@ func (r *strictRead) step(now time.Time, e replica.Event) Effects {
 		}
 		return ended(r.result(r.register))
 	case len(r.view.Owners)-r.fan.count(failed) < majority:
-		return r.failOrAskAgain(now)
+		return ended(Result{Err: unavailable(majority, len(r.reports), false, r.fan.lastErr)})
 	}
 	return r.askMore(now, isChosen)
 }
@@ -137,7 +117,6 @@ func (r *strictRead) take(seq uint32, m replica.Message) {
 	switch m := m.(type) {
 	case replica.Failure:
 		r.fan.lastErr = m.Err
-		r.wait.note(m.Err)
 	case replica.ReadAnswer:
 		if len(m.Object) > 0 {
 			o, err := causal.DecodeObject(m.Object)

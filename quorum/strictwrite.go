@@ -162,7 +162,7 @@ func (w *strictWrite) begin(fx *Effects) {
 func (w *strictWrite) nextRound(fx *Effects) {
 	w.round++
 	w.campaign, w.proposed, w.latest = replica.Campaign{}, replica.Proposed{}, causal.Object{}
-	w.retryAt, w.giveUpAt, w.closedBy, w.wait = time.Time{}, time.Time{}, 0, ringWait{}
+	w.retryAt, w.giveUpAt, w.closedBy, w.wait = time.Time{}, time.Time{}, 0, ringWait{since: w.wait.since}
 	clear(w.answers[:])
 	w.send(w.ownSlot(), w.propose, fx)
 }
@@ -265,7 +265,9 @@ func (w *strictWrite) take(now time.Time, slot int, m replica.Message, fx *Effec
 		if slot == w.ownSlot() {
 			w.isFenced, w.hasLostTrack = m.Err.Kind == replica.KindNotOwner, w.hasLostTrack || m.Err.MaybeApplied
 		}
-		w.wait.note(m.Err)
+		if slot != w.ownSlot() || !w.isFenced { // a fenced coordinator leaves the write to another owner at once
+			w.wait.note(m.Err)
+		}
 	default:
 		w.answers[slot], w.lastErr = failed, replica.Errorf(replica.KindInternal, "an owner answered a strict write with %T", m)
 	}

@@ -51,6 +51,8 @@ type View struct {
 	// latest and peers are those of ViewConfig.
 	latest func() *state.State
 	peers  Peers
+	// options are those that Quorums were resolved from.
+	options replica.Options
 	// ReadAfter is how long an owner may take to answer before the next one is asked in its place.
 	ReadAfter time.Duration
 	// SloppyAfter is how long a write waits for an owner before it is sent to a fallback as well.
@@ -96,6 +98,15 @@ func (v *View) isUp(id ring.MemberID) bool {
 	return slices.ContainsFunc(v.Owners, func(c Candidate) bool { return c.ID == id && c.Up })
 }
 
+// reachesMajority reports whether most owners are up.
+func (v *View) reachesMajority() bool {
+	up := 0
+	for _, c := range v.Owners {
+		up += one(c.Up)
+	}
+	return up > len(v.Owners)/2
+}
+
 // ViewConfig is the input of NewView.
 type ViewConfig struct {
 	Self ring.MemberID
@@ -112,7 +123,7 @@ type ViewConfig struct {
 	Deadline    time.Time
 	ClockBehind time.Duration // as in View
 	TimeUnknown bool          // as in View
-	// Latest, if not nil, returns the member's present agreed state, and must not block. With it, a read or a write
+	// Latest, if not nil, returns the member's present agreed state, and must not block. With it, a request
 	// goes on when the key's owners change. The caller then has to heed Effects.Epoch, and the op may use Peers.
 	Latest func() *state.State
 }
@@ -148,7 +159,7 @@ func NewView(c ViewConfig, o replica.Options) (View, error) {
 		Quorums: q, Deadline: earliest(c.Now.Add(q.Timeout), c.Deadline), ClockBehind: c.ClockBehind, TimeUnknown: c.TimeUnknown, began: c.Now,
 		ReadAfter: settings.ReadAfter, SloppyAfter: settings.SloppyAfter,
 		SiblingsMax: settings.SiblingsMax, ObjectBytesMax: settings.ObjectBytesMax, ValueBytesMax: settings.ValueBytesMax,
-		OmitValues: true, agreed: c.Agreed, latest: c.Latest, peers: c.Peers,
+		OmitValues: true, agreed: c.Agreed, latest: c.Latest, peers: c.Peers, options: o,
 	}
 	v.Owners = make([]Candidate, len(owners))
 	for i, id := range owners {

@@ -40,6 +40,7 @@ func agreedState(t *testing.T) *state.State {
 		t.Fatal(err)
 	}
 	agreed := &state.State{Ring: r, Settings: state.DefaultSettings(), Members: make(map[ring.MemberID]state.Member)}
+	agreed.BucketTypes = map[string]replica.BucketType{testKey.Type: replica.NewBucketType(testKey.Type, 3)}
 	for _, name := range []string{"a", "b", "c", "d", "e", "f", "l", "x", "g"} {
 		m := state.Member{ID: idOf(name), Name: name, Role: state.RoleStorage, Leaving: name == "l", Gone: name == "x"}
 		if name == "g" {

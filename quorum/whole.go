@@ -14,7 +14,7 @@ import (
 //
 // Some members need the object with all its values: an owner that missed an earlier write, and a fallback,
 // which keeps the object apart from its own data. For them, the coordinator reads the object from its own vnode
-// once.
+// once. If its slot has moved meanwhile, it reads the object from the slot's new owner.
 
 // whole has the object with all its values, and the shares that wait for it.
 type whole struct {
@@ -36,12 +36,19 @@ func (p *Put) sendWhole(now time.Time, slot int, to ring.MemberID, fallback bool
 	p.shares = append(p.shares, share{slot: slot, fallback: fallback, since: now})
 	if !p.whole.asked {
 		p.whole.asked = true
-		fx.Sends = append(fx.Sends, replica.Send{Seq: wholeSeq, To: p.view.Self, Message: replica.Read{Key: p.write.Key, Full: true}})
+		fx.Sends = append(fx.Sends, replica.Send{Seq: wholeSeq, To: p.holder, Message: replica.Read{Key: p.write.Key, Full: true}})
 	}
 	p.flushWhole(fx)
 }
 
-// takeWhole handles the answer of the coordinator's vnode. It rejects an object that lacks the write, because an
+// followHolder makes the new owner of the holder's slot the holder, if the holder is no owner in a later view.
+func (p *Put) followHolder(later *View) {
+	if slot := p.view.slotOf(p.holder); slot >= 0 && later.slotOf(p.holder) < 0 {
+		p.holder = later.Owners[slot].ID
+	}
+}
+
+// takeWhole handles the answer of the holder's vnode. It rejects an object that lacks the write, because an
 // owner that stored this object would acknowledge a write that it does not have. The write can be missing if the
 // vnode's record was damaged, and was then restored from owners that did not have the write yet.
 func (p *Put) takeWhole(now time.Time, m replica.Message, fx *Effects) {

@@ -6,7 +6,7 @@ package quorum
 // A workspace has one op at a time, and Clear has to come between two.
 type Workspace struct {
 	// Each is nil until it is needed, and zero while it is not in use.
-	get   *Get
+	get   *clientsGet
 	write *clientsWrite
 	// These say which one is in use.
 	isReading, isWriting bool
@@ -16,7 +16,7 @@ type Workspace struct {
 // Effects.Sends, and of the Result, stay valid.
 func (ws *Workspace) Clear() {
 	if ws.isReading {
-		*ws.get = Get{}
+		*ws.get = clientsGet{}
 	}
 	if ws.isWriting {
 		*ws.write = clientsWrite{}

@@ -15,7 +15,7 @@ import (
 //   - If no owner is up and the write is sloppy, the first fallback that is up coordinates it.
 //   - A write to a strict key goes to the first owner that is up ([forwardStrict]).
 //
-// If the owners change before the write has had an effect, the member that got it from the client begins again ([clientsWrite]).
+// If the owners change before the write has had an effect, the member that got it from the client begins again ([follower]).
 //
 // Forwarded says that another member sent the write. If this member can't coordinate such a write, it returns the
 // error, and the sender asks the next member. A forwarded write is forwarded again only if the key would grow beyond
@@ -33,10 +33,19 @@ func (ws *Workspace) NewWrite(v View, w replica.Write, forwarded bool) Op {
 		return newForwardedWrite(v, w)
 	}
 	op := occupy(&ws.write, &ws.isWriting)
-	op.view, op.write = v, w
-	op.attempt = newAttempt(v, w, &op.first)
+	op.write = w
+	op.follower = follower{view: v, typeName: w.Key.Type, request: op, attempt: newAttempt(v, w, &op.first)}
 	return op
 }
+
+// clientsWrite is a write at the member that its client has sent it to.
+type clientsWrite struct {
+	follower
+	write replica.Write
+	first ownersWrite // the memory of the first attempt
+}
+
+func (w *clientsWrite) newAttempt(v View) Op { return newAttempt(v, w.write, new(ownersWrite)) }
 
 // newAttempt returns the op for a client's write under the ring of v. It may use room, which is zero.
 func newAttempt(v View, w replica.Write, room *ownersWrite) Op {
@@ -105,7 +114,7 @@ func (w *ownersWrite) anotherMay(err *replica.Error) bool {
 	case replica.KindStorage, replica.KindCorrupt, replica.KindNotOwner:
 		return true
 	case replica.KindStaleRing:
-		return w.put.view.latest == nil // otherwise clientsWrite looks for the new owners
+		return w.put.view.latest == nil // otherwise the follower looks for the new owners
 	}
 	return false
 }

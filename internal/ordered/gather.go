@@ -13,8 +13,9 @@ type Gather struct {
 	answers  []replica.Message
 	asked    int
 	answered int
-	// stale is a refusal of the sender's ring, or nil. It stands for the whole answer, so that the sender gets the newer ring.
-	stale replica.Message
+	// stale counts the refusals of the sender's ring. If all vnodes refuse it, one refusal stands for the whole answer, so that
+	// the sender gets the newer ring.
+	stale int
 }
 
 // Ask is a request to one of the member's own vnodes.
@@ -34,13 +35,13 @@ func NewGather(request replica.Envelope, m replica.Ranges) (*Gather, []Ask) {
 func (g *Gather) Take(index int, answer replica.Message) (more []Ask, whole replica.Message) {
 	g.answers[index] = answer
 	if f, ok := answer.(replica.Failure); ok && f.Err.Kind == replica.KindStaleRing {
-		g.stale = f
+		g.stale++
 	}
 	switch g.answered++; {
 	case g.answered < len(g.answers):
 		return g.fillWindow(), nil
-	case g.stale != nil:
-		return nil, g.stale
+	case g.stale == len(g.answers):
+		return nil, answer
 	}
 	return nil, replica.RangesAnswer{Answers: g.answers}
 }

@@ -1,0 +1,35 @@
+package quorum
+
+import "github.com/ringd/ringd/replica"
+
+// NewRead returns the op that reads a key of any bucket type.
+func NewRead(v View, key replica.Key) Op { return new(Workspace).NewRead(v, key) }
+
+// NewRead is [NewRead] with the memory of ws.
+func (ws *Workspace) NewRead(v View, key replica.Key) Op {
+	if !v.Source.IsZero() {
+		return newReadAttempt(v, key) // under another ring, the source may be no owner
+	}
+	if v.Quorums.Linearizable {
+		return follow(v, key.Type, func(v View) Op { return newReadAttempt(v, key) })
+	}
+	op := occupy(&ws.get, &ws.isReading)
+	op.follower = follower{view: v, typeName: key.Type, request: op, attempt: op.first.init(v, key)}
+	return op
+}
+
+// newReadAttempt returns the op that reads a key under the ring of v.
+func newReadAttempt(v View, key replica.Key) Op {
+	if v.Quorums.Linearizable {
+		return &strictRead{view: v, key: key, fan: newFanout(v, v.Quorums.R), whole: -1}
+	}
+	return NewGet(v, key)
+}
+
+// clientsGet is the read of a key that is not strict.
+type clientsGet struct {
+	follower
+	first Get // the memory of the first attempt
+}
+
+func (g *clientsGet) newAttempt(v View) Op { return NewGet(v, g.first.key) }

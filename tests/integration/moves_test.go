@@ -1,0 +1,140 @@
+package integration
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/protobuf/encoding/prototext"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
+	"google.golang.org/protobuf/types/dynamicpb"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/internal/testing/clustertest"
+	"github.com/ringd/ringd/internal/testing/wait"
+	"github.com/ringd/ringd/service"
+)
+
+// With n=1 or n=2, a request can't do without the owner that hands its slot over.
+var typesDuringMoves = []string{
+	`name:"plain" indexes:"n"`, `name:"one" n:1 sloppy:false`, `name:"all" everywhere:true`, `name:"counter" data:DATA_KIND_COUNTER`,
+	`name:"set" n:2 data:DATA_KIND_SET`, `name:"strict" strict:true`, `name:"pair" n:2 strict:true`,
+}
+
+// requestsDuringMoves has methods and their requests. A # stands for the number of the round.
+var requestsDuringMoves = [][2]string{
+	{"KV.Put", `key{bucket_type:"plain" bucket:"b" key:"#"} value:'{"n":1}' content_type:"application/json" options{pw{symbol:ALL}}`},
+	{"KV.Get", `key{bucket_type:"plain" bucket:"b" key:"#"} pr{symbol:ALL} repair_blocking:true`},
+	{"KV.ListKeys", `bucket_type:"plain" bucket:"b"`},
+	{"Ranges.ListRange", `bucket_type:"plain" bucket:"b" limit:3 values:true`},
+	{"Indexes.Query", `bucket_type:"plain" bucket:"b" index:"n" equal:"1" limit:3`},
+	{"KV.Put", `key{bucket_type:"one" bucket:"b" key:"#"} value:"v" if_absent:true`},
+	{"Ranges.CountKeys", `bucket_type:"one" bucket:"b"`},
+	{"KV.Delete", `key{bucket_type:"one" bucket:"b" key:"#"}`},
+	{"KV.BatchPut", `requests{key{bucket_type:"all" bucket:"b" key:"#"}} requests{key{bucket_type:"all" bucket:"c" key:"#"}}`},
+	{"KV.Get", `key{bucket_type:"all" bucket:"b" key:"#"}`},
+	{"Counters.Increment", `key{bucket_type:"counter" bucket:"b" key:"#"} by:1`},
+	{"DataTypes.Update", `key{bucket_type:"set" bucket:"b" key:"#"} changes{add:"e"}`},
+	{"DataTypes.Fetch", `key{bucket_type:"set" bucket:"b" key:"#"}`},
+	{"KV.Put", `key{bucket_type:"pair" bucket:"b" key:"#"} value:"{}" content_type:"application/json" if_absent:true`},
+	{"Writes.Patch", `key{bucket_type:"pair" bucket:"b" key:"#"} patch:'{"n":2}'`},
+	{"KV.Get", `key{bucket_type:"pair" bucket:"b" key:"#"}`},
+	{"Transactions.Transact", `operations{put{key{bucket_type:"strict" bucket:"b" key:"#"}}} operations{put{key{bucket_type:"strict" bucket:"c" key:"#"}}}`},
+	{"Locks.Acquire", `key{bucket_type:"strict" bucket:"locks" key:"#"} ttl{seconds:600}`},
+	{"Services.Call", `service:"tally" key:"#" method:"add" body:"1" timeout{seconds:60}`},
+	{"Redis.Execute", `transactions{commands{arguments:["INCR","#"]}}`},
+	{"Topics.Publish", `topic:"t" messages:"#"`},
+	{"Drops.DropBucket", `bucket_type:"plain" bucket:"empty"`},
+}
+
+// sendText sends a request once. The Go client would hide a failure by trying again.
+func sendText(ctx context.Context, conn *grpc.ClientConn, name, text string) error {
+	found, err := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName("ringd.v1." + name))
+	if err != nil {
+		return err
+	}
+	method := found.(protoreflect.MethodDescriptor)
+	request, answer := dynamicpb.NewMessage(method.Input()), dynamicpb.NewMessage(method.Output())
+	if err := prototext.Unmarshal([]byte(text), request); err != nil {
+		return err
+	}
+	stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, fmt.Sprintf("/%s/%s", method.Parent().FullName(), method.Name()))
+	if err != nil {
+		return err
+	}
+	for err = stream.SendMsg(request); err == nil; {
+		err = stream.RecvMsg(answer)
+		if shown := answer.String(); strings.Contains(shown, "error:") { // of one item in a batch
+			return errors.New(shown)
+		}
+	}
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	return err
+}
+
+func TestNoRequestFailsWhileMembersJoinAndLeave(t *testing.T) {
+	tallies, _ := newCounter("tally", service.Options{})
+	cluster := clustertest.Start(t, devcluster.Config{Members: devcluster.Alike(3, tallies), Partitions: 8})
+	var conns []*grpc.ClientConn
+	for _, addr := range cluster.Addresses() {
+		conn := need(grpc.NewClient(addr, grpc.WithTransportCredentials(insecure.NewCredentials())))(t)
+		defer conn.Close()
+		conns = append(conns, conn)
+	}
+	for _, text := range typesDuringMoves {
+		must(t, sendText(t.Context(), conns[0], "Admin.CreateBucketType", "bucket_type{timeout{seconds:60} "+text+"}"))
+	}
+	var rounds atomic.Int64
+	round := func(conn *grpc.ClientConn) {
+		number := strconv.FormatInt(rounds.Add(1), 10)
+		for _, r := range requestsDuringMoves {
+			text := strings.ReplaceAll(r[1], "#", number)
+			if err := sendText(t.Context(), conn, r[0], text); err != nil {
+				t.Errorf("%s %s: %v", r[0], text, err)
+			}
+		}
+	}
+	round(conns[0])
+
+	config := alone(t)
+	config.Name, config.BootstrapExpect, config.Replicas, config.Join = "m4", 0, 3, cluster.Addresses()
+	start(t, config, tallies)
+	admin := cluster.Member("m1").Client().Admin()
+	change := func(action ringdv1.MemberChange_Action) {
+		changes := []*ringdv1.MemberChange{{Member: config.Name, Action: action}}
+		need(admin.StageChange(t.Context(), &ringdv1.StageChangeRequest{Changes: changes}))(t)
+		plan := need(admin.Plan(t.Context(), &ringdv1.PlanRequest{}))(t)
+		var hasMoved atomic.Bool
+		var clients sync.WaitGroup
+		defer clients.Wait()
+		defer hasMoved.Store(true)
+		for i := range 2 * len(conns) {
+			clients.Go(func() {
+				for !hasMoved.Load() && !t.Failed() {
+					round(conns[i%len(conns)])
+				}
+			})
+		}
+		committed := need(admin.Commit(t.Context(), &ringdv1.CommitRequest{Epoch: plan.Epoch}))(t)
+		wait.Limits{Within: 3 * time.Minute}.Until(t, "all slots have moved", func() bool {
+			status, err := admin.Status(t.Context(), &ringdv1.StatusRequest{})
+			return err == nil && status.Epoch.Number > committed.Epoch.Number && len(status.GetMoves().GetActive()) == 0
+		})
+		t.Logf("%v: %d moves, %d rounds so far", action, committed.Moves, rounds.Load())
+	}
+	change(ringdv1.MemberChange_JOIN)
+	change(ringdv1.MemberChange_LEAVE)
+}
