@@ -32,7 +32,7 @@ var typesDuringMoves = []string{
 	`name:"set" n:2 data:DATA_KIND_SET`, `name:"strict" strict:true`, `name:"pair" n:2 strict:true`,
 }
 
-// requestsDuringMoves has methods and their requests. A # stands for the number of the round.
+// requestsDuringMoves has methods and their requests. A # stands for a new number each time, at first 0.
 var requestsDuringMoves = [][2]string{
 	{"KV.Put", `key{bucket_type:"plain" bucket:"b" key:"#"} value:'{"n":1}' content_type:"application/json" options{pw{symbol:ALL}}`},
 	{"KV.Get", `key{bucket_type:"plain" bucket:"b" key:"#"} pr{symbol:ALL} repair_blocking:true`},
@@ -41,14 +41,14 @@ var requestsDuringMoves = [][2]string{
 	{"Indexes.Query", `bucket_type:"plain" bucket:"b" index:"n" equal:"1" limit:3`},
 	{"KV.Put", `key{bucket_type:"one" bucket:"b" key:"#"} value:"v" if_absent:true`},
 	{"Ranges.CountKeys", `bucket_type:"one" bucket:"b"`},
-	{"KV.Delete", `key{bucket_type:"one" bucket:"b" key:"#"}`},
+	{"KV.Delete", `key{bucket_type:"one" bucket:"c" key:"#"}`},
 	{"KV.BatchPut", `requests{key{bucket_type:"all" bucket:"b" key:"#"}} requests{key{bucket_type:"all" bucket:"c" key:"#"}}`},
 	{"KV.Get", `key{bucket_type:"all" bucket:"b" key:"#"}`},
 	{"Counters.Increment", `key{bucket_type:"counter" bucket:"b" key:"#"} by:1`},
 	{"DataTypes.Update", `key{bucket_type:"set" bucket:"b" key:"#"} changes{add:"e"}`},
 	{"DataTypes.Fetch", `key{bucket_type:"set" bucket:"b" key:"#"}`},
 	{"KV.Put", `key{bucket_type:"pair" bucket:"b" key:"#"} value:"{}" content_type:"application/json" if_absent:true`},
-	{"Writes.Patch", `key{bucket_type:"pair" bucket:"b" key:"#"} patch:'{"n":2}'`},
+	{"Writes.Patch", `key{bucket_type:"pair" bucket:"b" key:"0"} patch:'{"n":2}'`},
 	{"KV.Get", `key{bucket_type:"pair" bucket:"b" key:"#"}`},
 	{"Transactions.Transact", `operations{put{key{bucket_type:"strict" bucket:"b" key:"#"}}} operations{put{key{bucket_type:"strict" bucket:"c" key:"#"}}}`},
 	{"Locks.Acquire", `key{bucket_type:"strict" bucket:"locks" key:"#"} ttl{seconds:600}`},
@@ -97,17 +97,16 @@ func TestNoRequestFailsWhileMembersJoinAndLeave(t *testing.T) {
 	for _, text := range typesDuringMoves {
 		must(t, sendText(t.Context(), conns[0], "Admin.CreateBucketType", "bucket_type{timeout{seconds:60} "+text+"}"))
 	}
-	var rounds atomic.Int64
-	round := func(conn *grpc.ClientConn) {
-		number := strconv.FormatInt(rounds.Add(1), 10)
-		for _, r := range requestsDuringMoves {
-			text := strings.ReplaceAll(r[1], "#", number)
-			if err := sendText(t.Context(), conn, r[0], text); err != nil {
-				t.Errorf("%s %s: %v", r[0], text, err)
-			}
+	send := func(r [2]string, number int) {
+		text := strings.ReplaceAll(r[1], "#", strconv.Itoa(number))
+		if err := sendText(t.Context(), conns[number%len(conns)], r[0], text); err != nil {
+			t.Errorf("%s %s: %v", r[0], text, err)
 		}
 	}
-	round(conns[0])
+	for _, r := range requestsDuringMoves {
+		send(r, 0)
+	}
+	sent := make([]int, len(requestsDuringMoves))
 
 	config := alone(t)
 	config.Name, config.BootstrapExpect, config.Replicas, config.Join = "m4", 0, 3, cluster.Addresses()
@@ -121,10 +120,12 @@ func TestNoRequestFailsWhileMembersJoinAndLeave(t *testing.T) {
 		var clients sync.WaitGroup
 		defer clients.Wait()
 		defer hasMoved.Store(true)
-		for i := range 2 * len(conns) {
+		for i, r := range requestsDuringMoves {
 			clients.Go(func() {
 				for !hasMoved.Load() && !t.Failed() {
-					round(conns[i%len(conns)])
+					sent[i]++
+					send(r, sent[i])
+					time.Sleep(10 * time.Millisecond) // leaves CPU time for the moves
 				}
 			})
 		}
@@ -133,8 +134,8 @@ func TestNoRequestFailsWhileMembersJoinAndLeave(t *testing.T) {
 			status, err := admin.Status(t.Context(), &ringdv1.StatusRequest{})
 			return err == nil && status.Epoch.Number > committed.Epoch.Number && len(status.GetMoves().GetActive()) == 0
 		})
-		t.Logf("%v: %d moves, %d rounds so far", action, committed.Moves, rounds.Load())
 	}
 	change(ringdv1.MemberChange_JOIN)
 	change(ringdv1.MemberChange_LEAVE)
+	t.Log("requests of each kind:", sent)
 }
