@@ -41,6 +41,11 @@ func GenerationEnd(generation uint64) causal.Ballot {
 	return generationStart(generation) + 1<<generationShift
 }
 
+// FloorAbove returns the Proposer.Floor with which the leaders of a generation, and of all later ones, campaign above b.
+func FloorAbove(b causal.Ballot, generation uint64) causal.Ballot {
+	return b - min(b, generationStart(generation))
+}
+
 // termStart returns the ballot that was promised for the term of b.
 func termStart(b causal.Ballot) causal.Ballot { return b &^ sequenceMask }
 

@@ -13,7 +13,7 @@ type Proposer struct {
 	Slot int
 	// Generation is that of the ring's epoch. It grows with each recovery.
 	Generation uint64
-	// Floor is added to the ballot at which the generation begins. It is at most 2^62, and never falls.
+	// Floor is added to the ballot at which the generation begins. It is below 2^62 + 2^51, and never falls.
 	Floor causal.Ballot
 	// Life is the life of the vnode. A vnode sends a state before the state is on its disk, so after a crash it can't
 	// know which ballots it has used. It therefore leads a key only in the life in which it won the key.

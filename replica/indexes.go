@@ -79,6 +79,8 @@ type BuildIndexes struct{}
 type WorkAnswer struct {
 	Done  bool
 	Bytes int // about how much the vnode has read for this page
+	// VersionFloor is set in the answers to ClearType. With this floor, new versions are above all that the vnode has removed.
+	VersionFloor uint64
 }
 
 func (BuildIndexes) message() {}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
@@ -100,7 +101,7 @@ func (p *partition) clearType(m replica.ClearType) error {
 	// Skip a deletion that is recorded as finished. Ignore a damaged record: its number could be so high that all later
 	// deletions are skipped. The records of earlier releases have no checksum, and are recognised by their length.
 	if _, err := records.Unseal(cleared); (err == nil || len(cleared) == len(number)) && bytes.Compare(cleared, number) >= 0 {
-		p.answerAfterAll(replica.WorkAnswer{Done: true})
+		p.answerAfterAll(replica.WorkAnswer{Done: true, VersionFloor: p.floorAboveDeleted(m.Name)})
 		return nil
 	}
 	// Continue where the last page ended, so that the scan need not skip the records that earlier pages have deleted.
@@ -118,8 +119,15 @@ func (p *partition) clearType(m replica.ClearType) error {
 		p.forgetType(m.Name)
 		p.batch.Set(mark, records.Seal(number))
 	}
-	p.answerAfterAll(replica.WorkAnswer{Done: isDone, Bytes: size})
+	p.answerAfterAll(replica.WorkAnswer{Done: isDone, Bytes: size, VersionFloor: p.floorAboveDeleted(m.Name)})
 	return nil
+}
+
+// floorAboveDeleted returns replica.WorkAnswer.VersionFloor for a deleted bucket type. The closed terms include the versions of
+// all strict keys that the vnode has removed, with their type or before.
+func (p *partition) floorAboveDeleted(name string) uint64 {
+	closed := causal.BallotsOf(p.history.Seen(), p.x.config.DeletedTypes[name].Class).Promised
+	return uint64(register.FloorAbove(closed, p.view.Ring.Epoch().Generation))
 }
 
 // clearObjects removes a page of a bucket type's objects. The argument from is the storage key at which to begin. It returns
@@ -133,6 +141,9 @@ func (p *partition) clearObjects(name string, from []byte) (last []byte, size in
 	for i := 0; i < len(page) && err == nil; i++ {
 		f := &page[i]
 		size += len(f.Encoded)
+		if ballot := f.Object.Ballots().Accepted; ballot != 0 {
+			p.strict.closeTermsUpTo(register.TermEnd(ballot), p.x.config.DeletedTypes[name].Class)
+		}
 		f.DiskKey = records.DataKey(p.id, f.Key)
 		if last = f.DiskKey; f.Err == nil {
 			err = p.save(f.Stored, causal.Object{}, nil)

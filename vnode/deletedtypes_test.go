@@ -69,3 +69,16 @@ func TestLostBlockUncoversADeletedType(t *testing.T) {
 		b.equal("objects", len(left), want)
 	}
 }
+
+func TestVersionsOfADeletedTypeOutlastACrash(t *testing.T) {
+	b := newStrictOwner(t, self, other, third)
+	version := uint64(b.lead(proposal("v")).Version)
+	delete(b.config.BucketTypes, "strict")
+	b.config.DeletedTypes = map[string]replica.DeletedType{"strict": {Number: 7, Class: 3, Holders: []ring.MemberID{self}}}
+	b.restart()
+	for range 3 { // a page with the key, the last page, and a repeated request
+		answer := b.do(replica.ClearType{Name: "strict", Number: 7}).(replica.WorkAnswer)
+		b.equal("the floor is above the version", answer.VersionFloor > version, true)
+		b.crash()
+	}
+}

@@ -12,8 +12,8 @@ import (
 // A bucket type is deleted in three steps:
 //
 //  1. DeleteBucketType moves it from State.BucketTypes to State.DeletedTypes. A vnode that knows this refuses the type's keys.
-//  2. Each member removes what it stores of the type, and proposes TypeCleared. The name is part of every stored key, so it
-//     is reserved until all have done so.
+//  2. Each member removes what it stores of the type, raises Settings.VersionFloor above the type's versions, and proposes
+//     TypeCleared. The name is part of every stored key, so it is reserved until all have done so.
 //  3. If the name is used again, the ring gets a new epoch. Every message has the epoch at which its request or transfer began,
 //     so a vnode can tell a late message of the deleted type from one of the new type.
 

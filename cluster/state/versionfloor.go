@@ -1,5 +1,10 @@
 package state
 
+import (
+	"crypto/sha256"
+	"encoding/binary"
+)
+
 // CapabilityVersionFloor says that a member knows Settings.VersionFloor. It shares the name of a capability that came with
 // the same release, because every name takes room from those of a member's services.
 const CapabilityVersionFloor = CapabilityGroups
@@ -14,4 +19,42 @@ func (s *State) CheckVersionFloor(to Settings) error {
 		return nil
 	}
 	return s.checkAllHave(CapabilityVersionFloor, "without version_floor")
+}
+
+// siteOffsetMin is the lowest offset of a site's versions, and the highest is twice as much. That leaves half of a
+// generation's ballots above each offset.
+const siteOffsetMin = 1 << 50
+
+// EffectiveVersionFloor returns the floor that the leaders of strict keys use. A cluster that has ever shared a bucket type
+// adds a random offset to Settings.VersionFloor, so that its versions differ from those of the other sites.
+func (s *State) EffectiveVersionFloor() uint64 {
+	floor := uint64(s.Settings.VersionFloor)
+	if !s.hasEverShared() {
+		return floor
+	}
+	hash := sha256.Sum256([]byte(s.ClusterID))
+	return floor + siteOffsetMin + binary.BigEndian.Uint64(hash[:])%siteOffsetMin
+}
+
+func (s *State) hasEverShared() bool {
+	for _, t := range s.BucketTypes {
+		if t.IsShared() {
+			return true
+		}
+	}
+	for _, deleted := range s.DeletedTypes {
+		if len(deleted.SharedAs) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// RaiseVersionFloor returns the command that raises EffectiveVersionFloor to floor, or as far as VersionFloorMax allows. It
+// reports false if the command would change nothing.
+func (s *State) RaiseVersionFloor(floor uint64) (Command, bool) {
+	were, next := s.Settings, s.Settings
+	missing := floor - min(floor, s.EffectiveVersionFloor())
+	next.VersionFloor = int64(min(uint64(were.VersionFloor)+missing, VersionFloorMax))
+	return Command{UpdateSettings: &next, SettingsWere: &were}, next != were
 }

@@ -56,8 +56,10 @@ func (m *Machine) startClearing() {
 // clearType asks the vnodes of all partitions, because any of them may have hints or the objects of a former slot.
 func (m *Machine) clearType(page replica.ClearType, then func()) {
 	isClear := true
+	var floor uint64
 	each(clearsAtOnce, partitions(m.ring()), func(p ring.PartitionID, done func()) {
-		m.work(p, page, func(ok bool) {
+		m.work(p, page, func(last replica.WorkAnswer, ok bool) {
+			floor = max(floor, last.VersionFloor)
 			isClear = isClear && ok
 			done()
 		})
@@ -68,7 +70,33 @@ func (m *Machine) clearType(page replica.ClearType, then func()) {
 		}
 		maps.DeleteFunc(m.damage.records, func(r record, _ *restore) bool { return r.key.Type == page.Name })
 		cleared := state.TypeCleared{Name: page.Name, Number: page.Number, By: m.config.Self}
-		m.propose(state.Command{TypeCleared: &cleared}, func(error) { then() })
+		m.raiseVersionFloor(floor, func(err error) {
+			if err != nil {
+				then()
+				return
+			}
+			m.propose(state.Command{TypeCleared: &cleared}, func(error) { then() })
+		})
+	})
+}
+
+// settingsPause is how long a member waits for the settings that another member has just changed.
+const settingsPause = 100 * time.Millisecond
+
+// raiseVersionFloor keeps a new bucket type from repeating the versions of a deleted one. The vnodes can't do that alone,
+// because the new type may put a key into another partition or class.
+func (m *Machine) raiseVersionFloor(floor uint64, then func(error)) {
+	raise, isNeeded := m.agreed().RaiseVersionFloor(floor)
+	if !isNeeded {
+		then(nil)
+		return
+	}
+	m.propose(raise, func(err error) {
+		if err == nil || replica.KindOf(err) != replica.KindAborted {
+			then(err)
+			return
+		}
+		m.do(Pause{For: settingsPause}, func(Done) { m.raiseVersionFloor(floor, then) })
 	})
 }
 

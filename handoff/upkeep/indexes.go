@@ -36,7 +36,7 @@ func (m *Machine) startIndexing() {
 	x.running = true
 	each(1, slices.Sorted(maps.Keys(x.pending)), func(p ring.PartitionID, done func()) {
 		delete(x.pending, p)
-		m.work(p, replica.BuildIndexes{}, func(ok bool) {
+		m.work(p, replica.BuildIndexes{}, func(_ replica.WorkAnswer, ok bool) {
 			if !ok {
 				x.pending[p], x.due = true, m.now.Add(m.config.Pace.Restore)
 			}
@@ -61,12 +61,12 @@ func (x *indexing) follow(agreed *state.State) bool {
 }
 
 // work sends a message to this member's vnode of p until that is done, or fails. The throttle paces the pages.
-func (m *Machine) work(p ring.PartitionID, page replica.Message, then func(ok bool)) {
+func (m *Machine) work(p ring.PartitionID, page replica.Message, then func(last replica.WorkAnswer, ok bool)) {
 	askOwn(m, p, page, func(a replica.WorkAnswer, ok bool) {
 		if ok && !a.Done {
 			m.charge(a.Bytes, func() { m.work(p, page, then) })
 		} else {
-			then(ok)
+			then(a, ok)
 		}
 	})
 }

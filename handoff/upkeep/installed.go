@@ -17,7 +17,7 @@ func ForVnodes(agreed *state.State, self ring.MemberID) vnode.Installed {
 		Ring: agreed.Ring, Moves: movesByPartition(agreed), Leaving: agreed.Members[self].Leaving,
 		BucketTypes: agreed.BucketTypes, Sheds: agreed.Has(state.CapabilityShed), HintBytesMax: s.HintBytesMax,
 		SparseTrees: agreed.Has(state.CapabilitySparseTrees), DeletedTypes: agreed.DeletedTypes, HeardUpTo: heardUpTo(agreed),
-		OnceWindow: s.OnceWindow, OnceIDsMax: s.OnceIDsMax, OnceRecordsMax: s.OnceRecordsMax, VersionFloor: uint64(s.VersionFloor),
+		OnceWindow: s.OnceWindow, OnceIDsMax: s.OnceIDsMax, OnceRecordsMax: s.OnceRecordsMax, VersionFloor: agreed.EffectiveVersionFloor(),
 	}
 }
 

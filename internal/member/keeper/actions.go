@@ -164,7 +164,7 @@ func (k *Keeper) propose(ctx context.Context, p upkeep.Propose) error {
 	if err != nil && ctx.Err() == nil && replica.KindOf(err) != replica.KindPrecondition {
 		if p.Command.RemoveMember != nil {
 			event.LeaveUnagreed.Report(k.log, "error", err)
-		} else if p.Command.TypeCleared == nil { // no warning for TypeCleared: it is retried, and only delays reusing a bucket type's name
+		} else if p.Command.TypeCleared == nil && p.Command.UpdateSettings == nil { // these two are retried, and only delay reusing a bucket type's name
 			event.MovesUnagreed.Report(k.log, "error", err)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"time"
@@ -19,14 +20,28 @@ import (
 // floor for all versions beyond what the first can have reached. register/DESIGN.md has the layout of a version.
 const (
 	versionFloorSetting = "version_floor"
-	// floorStep is room for 15 recoveries, and for 2^32 changes of a key's leader after the last.
+	// floorStep is room for 15 recoveries, and for at least 2^30 changes of a key's leader after the last.
 	floorStep = 1 << 56
 	// floorPerTick is one change of a key's leader. The floor grows by that for each floorTick of the backup's age, up to
 	// floorAgeMax. So if one backup is restored into one cluster after the other, each has higher versions than the last.
 	floorPerTick = 1 << 20
 	floorTick    = 10 * time.Millisecond
 	floorAgeMax  = 10 * 365 * 24 * time.Hour
+	// floorAgeSpread is the range of the random ages that replace an impossible one.
+	floorAgeSpread = 100 * 24 * time.Hour
 )
+
+// floorStepAt returns how far a restore raises the floor of a backup with the given age. An impossible age comes from a wrong
+// clock. It is replaced at random, so that two restored clusters still have different versions.
+func floorStepAt(age time.Duration) uint64 {
+	switch {
+	case age < 0:
+		age = -rand.N(floorAgeSpread)
+	case age > floorAgeMax:
+		age = floorAgeMax + rand.N(floorAgeSpread)
+	}
+	return uint64(floorStep + int64(age/floorTick)*floorPerTick)
+}
 
 // raiseVersionFloor makes the versions of strict keys higher than all that the cluster of the backup has given out. That
 // cluster itself needs this only for a type that is no longer present.
@@ -39,8 +54,7 @@ func (r *run) raiseVersionFloor(ctx context.Context, admin ringdv1.AdminClient, 
 	if err != nil {
 		return fmt.Errorf("the backup's %s: %w", versionFloorSetting, err)
 	}
-	age := min(max(time.Since(r.backup.Started), 0), floorAgeMax)
-	floor := strconv.FormatUint(saved+floorStep+uint64(age/floorTick)*floorPerTick, 10)
+	floor := strconv.FormatUint(saved+floorStepAt(time.Since(r.backup.Started)), 10)
 	_, err = admin.UpdateSettings(ctx, &ringdv1.UpdateSettingsRequest{Values: map[string]string{versionFloorSetting: floor}})
 	switch {
 	case err == nil:
