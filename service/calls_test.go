@@ -227,6 +227,7 @@ func TestMistakesOfTheCallerAreNamed(t *testing.T) {
 		{service: "accounts", key: "", method: "do", field: "key"},
 		{service: "accounts", key: "k", method: "do", body: `{"Add": "one"}`, field: "body", text: "is no argument for do"},
 		{service: "accounts", key: "k", method: "do", body: `{`, field: "body"},
+		{service: "accounts", key: "k", method: "do", body: `{"Add": 1, "add": 2}`, field: "body", text: "twice"},
 		{service: "accounts", key: "k", method: "do", body: strings.Repeat(" ", 1<<20+1), field: "body", text: "value_bytes_max"},
 		{service: "accounts", key: "k", method: "do", option: client.W(1), field: "options"},
 		{service: "accounts", key: "k", method: "do", option: client.Deliver(9), field: "delivery"},

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/entity"
+	"github.com/ringd/ringd/internal/format/jsonscan"
 )
 
 // Method is a method of entities, with an argument of type A and a result of type R.
@@ -62,6 +63,9 @@ func inJSON[A, R any](body []byte, handler func(A) (R, error)) ([]byte, error) {
 	if len(body) > 0 {
 		if err := json.Unmarshal(body, &arg); err != nil {
 			return nil, entity.NewBadArgument(err)
+		}
+		if err := jsonscan.CheckRepeats(body, &arg); err != nil {
+			return nil, entity.NewBadArgument(fmt.Errorf("it %w", err))
 		}
 	}
 	result, err := handler(arg)

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/ringd/ringd/internal/format/jsonscan"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -23,7 +24,7 @@ const (
 	valueBytes = 256
 )
 
-// decodeBody decodes the JSON in the body. It refuses unknown fields.
+// decodeBody decodes the JSON in the body. It refuses unknown and repeated fields.
 func (x *exchange) decodeBody(into any) error {
 	limits, err := x.session.Limits()
 	if err != nil {
@@ -47,6 +48,9 @@ func (x *exchange) decodeBody(into any) error {
 	}
 	if len(bytes.TrimSpace(x.body[d.InputOffset():])) > 0 {
 		return replica.Invalid("body", "goes on after byte %d: send one JSON object", d.InputOffset())
+	}
+	if err := jsonscan.CheckRepeats(x.body, into); err != nil {
+		return replica.Invalid("body", "%v", err)
 	}
 	x.body = nil
 	return nil

@@ -112,6 +112,10 @@ var coreRows = []row{
 		outside: []string{grpc, protobuf},
 	},
 	{
+		folder: "internal/format/jsonscan",
+		why:    "jsonscan reads the JSON of users, for members and ringctl alike",
+	},
+	{
 		folder: "internal/format/linkstatus",
 		why:    "linkstatus is shared by ringctl and the monitor: it brings nothing of the server with it",
 		within: []string{"api/ringd/v1"},

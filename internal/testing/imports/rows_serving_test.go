@@ -39,7 +39,7 @@ var servingRows = []row{
 	{
 		folder:  "cmd/ringctl/...",
 		why:     "ringctl is a client that prints: it gets all its information from a member",
-		within:  []string{"cmd/ringctl/...", "client/...", "internal/format/redisdb", "internal/format/redisrecord", "internal/format/pageorder", "api/ringd/v1", "internal/base/bytesize", "internal/base/clock", "internal/access/certs", "internal/base/duration", "internal/base/homedir", "internal/load/...", "internal/bulk/...", "internal/backup/...", "internal/format/resp", "internal/format/linkstatus", "internal/base/textfile", "internal/base/version"},
+		within:  []string{"cmd/ringctl/...", "client/...", "internal/format/jsonscan", "internal/format/redisdb", "internal/format/redisrecord", "internal/format/pageorder", "api/ringd/v1", "internal/base/bytesize", "internal/base/clock", "internal/access/certs", "internal/base/duration", "internal/base/homedir", "internal/load/...", "internal/bulk/...", "internal/backup/...", "internal/format/resp", "internal/format/linkstatus", "internal/base/textfile", "internal/base/version"},
 		outside: []string{grpc, protobuf, cobra, pflag, goPretty, mpb, term, xsys, xtext, yaml},
 		tests:   []string{".", "devcluster", "internal/testing/fakecluster", "internal/testing/redistest", "internal/testing/s3test", "service"},
 	},
@@ -144,7 +144,7 @@ var servingRows = []row{
 		folder: "internal/front/...", clock: true,
 		why: "a front end only translates: without quorum, causal and the member, it has no way to the data but a session of request, which checks grants",
 		within: []string{
-			"internal/front/...", "internal/request", "api/ringd/v1", "replica", "internal/access/guard", "internal/access/origin",
+			"internal/front/...", "internal/request", "internal/format/jsonscan", "api/ringd/v1", "replica", "internal/access/guard", "internal/access/origin",
 			"internal/base/bytesize", "internal/base/clock", "internal/base/memory", "internal/base/duration", "internal/base/gate", "internal/format/position",
 			"internal/base/glob", "internal/base/workers", "internal/redis/command", "internal/format/redisdb", "internal/format/resp",
 		},
@@ -292,7 +292,7 @@ var servingRows = []row{
 	{
 		folder: "service",
 		why:    "service gives Go's types to what internal/entity runs",
-		within: []string{"client", "internal/entity"},
+		within: []string{"client", "internal/entity", "internal/format/jsonscan"},
 		tests:  []string{".", "devcluster", "api/ringd/v1", prometheus, grpc, protobuf, otel, otlp},
 	},
 	{

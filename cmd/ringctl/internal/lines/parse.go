@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"unicode/utf8"
+
+	"github.com/ringd/ringd/internal/format/jsonscan"
 )
 
 // Parse reads one line, without its line break. The error is an [*Error]. If
@@ -96,20 +98,20 @@ func eachField(src []byte, take func(name string, raw []byte)) error {
 	if err := syntax(src); err != nil {
 		return err
 	}
-	if src = skipSpace(src); src[0] != '{' {
+	if src = jsonscan.SkipSpace(src); src[0] != '{' {
 		return &Error{Message: "not a JSON object"}
 	}
-	for src = skipSpace(src[1:]); src[0] != '}'; {
+	for src = jsonscan.SkipSpace(src[1:]); src[0] != '}'; {
 		var name, raw []byte
-		name, src = cutValue(src)
-		raw, src = cutValue(skipSpace(skipSpace(src)[1:])) // after the colon
+		name, src = jsonscan.CutValue(src)
+		raw, src = jsonscan.CutValue(jsonscan.SkipSpace(jsonscan.SkipSpace(src)[1:])) // after the colon
 		field, err := text(name)
 		if err != nil {
 			return &Error{Message: err.Error()}
 		}
 		take(field, raw)
-		if src = skipSpace(src); src[0] == ',' {
-			src = skipSpace(src[1:])
+		if src = jsonscan.SkipSpace(src); src[0] == ',' {
+			src = jsonscan.SkipSpace(src[1:])
 		}
 	}
 	return nil
@@ -149,7 +151,7 @@ func value(fields map[string]json.RawMessage, at string, others ...string) (Valu
 	if raw, ok := fields["metadata"]; ok {
 		pairs, err := object(raw)
 		if err != nil {
-			return v, &Error{at + "metadata", "has to be an object of strings"}
+			return v, &Error{at + "metadata", "has to be an object of strings, with each name once"}
 		}
 		v.Metadata = make(map[string]string, len(pairs))
 		for name, raw := range pairs {
@@ -186,7 +188,7 @@ func value(fields map[string]json.RawMessage, at string, others ...string) (Valu
 		}
 		v.Data = []byte(s)
 	default:
-		v.Data = compact(plain)
+		v.Data = jsonscan.Compact(plain)
 		if v.ContentType == "" {
 			v.ContentType = jsonType
 		}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/ringd/ringd/internal/format/jsonscan"
 )
 
 // ParseRow reads any JSON object as a value, whose key is made of the given fields. A name such as "user.id" leads into
@@ -29,7 +31,7 @@ func ParseRow(row []byte, keyFields []string, separator string) (Entry, error) {
 	if err != nil {
 		return Entry{}, err
 	}
-	return Entry{Key: key, Values: []Value{{Data: compact(row), ContentType: jsonType}}}, nil
+	return Entry{Key: key, Values: []Value{{Data: jsonscan.Compact(row), ContentType: jsonType}}}, nil
 }
 
 // keyPart returns the text that a field adds to a key.
@@ -39,7 +41,7 @@ func keyPart(fields map[string]json.RawMessage, name string) (string, error) {
 	case err != nil:
 		return "", fmt.Errorf("%w%s", err, KeyAdvice(name))
 	case string(raw) == `""` || raw[0] != '"' && !isNumber(raw):
-		return "", fmt.Errorf("is %.40s: a key is a whole number, or a string of at least 1 byte", compact(raw))
+		return "", fmt.Errorf("is %.40s: a key is a whole number, or a string of at least 1 byte", jsonscan.Compact(raw))
 	}
 	part, err := bytesOf("key", raw)
 	return string(part), err
@@ -94,7 +96,7 @@ func Fields(src []byte) []Field {
 	seen := make(map[string]bool)
 	err := eachField(src, func(name string, raw []byte) {
 		seen[name] = true
-		fields = append(fields, Field{name, compact(raw)})
+		fields = append(fields, Field{name, jsonscan.Compact(raw)})
 	})
 	if err != nil || len(seen) < len(fields) || !utf8.Valid(src) {
 		return nil

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"testing"
 	"unicode/utf8"
+
+	"github.com/ringd/ringd/internal/format/jsonscan"
 )
 
 // Lines are taken apart as encoding/json would do it.
@@ -21,8 +23,8 @@ func FuzzAgreesWithEncodingJSON(f *testing.F) {
 			return
 		}
 		var compacted bytes.Buffer
-		if err := json.Compact(&compacted, src); err != nil || !bytes.Equal(compact(src), compacted.Bytes()) {
-			t.Errorf("compacted to %s, want %s (%v)", compact(src), &compacted, err)
+		if err := json.Compact(&compacted, src); err != nil || !bytes.Equal(jsonscan.Compact(src), compacted.Bytes()) {
+			t.Errorf("compacted to %s, want %s (%v)", jsonscan.Compact(src), &compacted, err)
 		}
 		got, err := object(src)
 		if e, ok := err.(*Error); ok && e.Message == "stands twice" {

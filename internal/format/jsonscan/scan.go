@@ -1,12 +1,11 @@
-package lines
+// Package jsonscan takes apart JSON that encoding/json has accepted, and finds repeated fields in it. Its functions may panic
+// for any other text. Unlike encoding/json, they don't check each part again at every level, which is slow.
+package jsonscan
 
 import "bytes"
 
-// This file takes apart JSON that json.Valid has accepted. The package encoding/json would check each part again, at
-// every level, and that was most of the time that an import took at the client.
-
-// skipSpace returns src without the white space at its beginning.
-func skipSpace(src []byte) []byte {
+// SkipSpace returns src without the white space at its beginning.
+func SkipSpace(src []byte) []byte {
 	for len(src) > 0 && isSpace(src[0]) {
 		src = src[1:]
 	}
@@ -15,8 +14,8 @@ func skipSpace(src []byte) []byte {
 
 func isSpace(c byte) bool { return c == ' ' || c == '\t' || c == '\r' || c == '\n' }
 
-// cutValue splits src after the value with which it begins.
-func cutValue(src []byte) (value, rest []byte) {
+// CutValue splits src after the value with which it begins.
+func CutValue(src []byte) (value, rest []byte) {
 	depth, i := 0, 0
 	for ; i < len(src); i++ {
 		c := src[i]
@@ -49,15 +48,15 @@ func stringLen(src []byte) int {
 	}
 }
 
-// compact returns a copy of src without the white space outside of strings.
-func compact(src []byte) []byte {
+// Compact returns a copy of src without the white space outside of strings.
+func Compact(src []byte) []byte {
 	out := make([]byte, 0, len(src))
-	for src = skipSpace(src); len(src) > 0; {
+	for src = SkipSpace(src); len(src) > 0; {
 		n := 1
 		if src[0] == '"' {
 			n = stringLen(src)
 		}
-		out, src = append(out, src[:n]...), skipSpace(src[n:])
+		out, src = append(out, src[:n]...), SkipSpace(src[n:])
 	}
 	return out
 }

@@ -1,0 +1,99 @@
+package jsonscan
+
+import (
+	"cmp"
+	"encoding/json"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// layout says where encoding/json puts the parts of a value of some Go type. It is nil if the decoder does not take the value apart.
+type layout struct {
+	isStruct bool
+	// fields has those of a struct. Fields of embedded structs come last, because the others hide them.
+	fields []field
+	// element is for the elements of a slice, an array or a map.
+	element *layout
+}
+
+type field struct {
+	name   string
+	layout *layout
+}
+
+// fieldNamed prefers an exact match to one in another case of letters, as the decoder does.
+func (l *layout) fieldNamed(name []byte) (field, bool) {
+	i := slices.IndexFunc(l.fields, func(f field) bool { return f.name == string(name) })
+	if i < 0 {
+		text := string(name)
+		i = slices.IndexFunc(l.fields, func(f field) bool { return strings.EqualFold(f.name, text) })
+	}
+	if i < 0 {
+		return field{}, false
+	}
+	return l.fields[i], true
+}
+
+// layouts caches the results of layoutOf.
+var layouts sync.Map
+
+func layoutOf(t reflect.Type) *layout {
+	if cached, ok := layouts.Load(t); ok {
+		return cached.(*layout)
+	}
+	l := newLayout(t, make(map[reflect.Type]*layout))
+	layouts.Store(t, l)
+	return l
+}
+
+// newLayout notes in begun the types that it has met, because a type may contain itself.
+func newLayout(t reflect.Type, begun map[reflect.Type]*layout) *layout {
+	t = withoutPointers(t)
+	if reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()) {
+		return nil
+	}
+	if l, ok := begun[t]; ok {
+		return l
+	}
+	l := new(layout)
+	begun[t] = l
+	switch t.Kind() {
+	case reflect.Interface:
+		l.element = l
+	case reflect.Slice, reflect.Array, reflect.Map:
+		l.element = newLayout(t.Elem(), begun)
+	case reflect.Struct:
+		l.isStruct = true
+		l.fields = fieldsOf(t, begun)
+	}
+	return l
+}
+
+func fieldsOf(t reflect.Type, begun map[reflect.Type]*layout) (fields []field) {
+	structs := []reflect.Type{t} // grows by the embedded ones
+	for i := 0; i < len(structs); i++ {
+		for f := range structs[i].Fields() {
+			tag := f.Tag.Get("json")
+			name, _, _ := strings.Cut(tag, ",")
+			inner := withoutPointers(f.Type)
+			isEmbedded := f.Anonymous && inner.Kind() == reflect.Struct
+			switch {
+			case tag == "-", !f.IsExported() && !isEmbedded:
+			case name != "" || !isEmbedded:
+				fields = append(fields, field{cmp.Or(name, f.Name), newLayout(inner, begun)})
+			case !slices.Contains(structs, inner):
+				structs = append(structs, inner)
+			}
+		}
+	}
+	return fields
+}
+
+func withoutPointers(t reflect.Type) reflect.Type {
+	for t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	return t
+}
