@@ -14,5 +14,11 @@ const RedisPagesType = "redis-pages"
 // deletion needs. A nearly full disk takes such a value, and its Redis pages, for as long as it takes deletions.
 const RemainderType = "ringd/remainder"
 
+// IsRemainder reports whether a value of k is marked with [RemainderType]. The mark counts only in the bucket types that
+// members write themselves, where clients can't set it. Elsewhere, it is a content type like any other.
+func IsRemainder(k Key, contentType string) bool {
+	return contentType == RemainderType && (k.Type == RedisType || k.Type == RedisPagesType || k.Type == OwnType)
+}
+
 func (RedisBatch) message()  {}
 func (RedisAnswer) message() {}

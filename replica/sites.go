@@ -1,6 +1,10 @@
 package replica
 
-import "github.com/ringd/ringd/causal"
+import (
+	"strings"
+
+	"github.com/ringd/ringd/causal"
+)
 
 // The messages in this file copy a cell from an owner at one site, the source, to an owner at another site, the reader.
 // internal/site/DESIGN.md explains them.
@@ -110,6 +114,9 @@ func MirrorCountKey(bucketType, mirror string) Key {
 
 // IsMirrorCount reports whether k is a [MirrorCountKey]. Such a key is written even if the disk takes no other write, because
 // a site in that state still has to hand its data over.
-func IsMirrorCount(k Key) bool { return k.Type == OwnType && k.Bucket == mirrorCountsBucket }
+func IsMirrorCount(k Key) bool {
+	const slashesOfGroups = 3 // in the keys of a feed's group, which may have the bucket's name
+	return k.Type == OwnType && k.Bucket == mirrorCountsBucket && strings.Count(k.Key, "/") < slashesOfGroups
+}
 
 const mirrorCountsBucket = "mirror-counts"

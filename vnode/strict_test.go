@@ -107,6 +107,36 @@ func TestStrictKeysOnAFullDisk(t *testing.T) {
 	b.lead(proposal(""))
 }
 
+func TestOnlyTheClustersOwnValuesUseTheReserve(t *testing.T) {
+	b := newStrictOwner(t, self, other, third)
+	for _, name := range []string{replica.OwnType, replica.RedisType} {
+		b.config.BucketTypes[name] = replica.NewStrictBucketType(name, 3)
+	}
+	b.install()
+	count := replica.MirrorCountKey("strict", "west")
+	for _, c := range []struct {
+		key         replica.Key
+		contentType string
+		isTaken     bool
+	}{
+		{strictKey, replica.RemainderType, false},
+		{keyNamed("redis/k"), replica.RemainderType, true},
+		{keyNamed("feed-groups/k"), replica.RemainderType, true},
+		{count, "", true},
+		{replica.Key{Type: count.Type, Bucket: count.Bucket, Key: "strict/feed/tag/readers"}, "", false},
+	} {
+		put := replica.Propose{Write: replica.Write{Key: c.key, Value: []byte("v"), ContentType: c.contentType}}
+		b.step(vnode.Room{Level: vnode.RoomEnough})
+		b.lead(put)
+		b.step(vnode.Room{Level: vnode.RoomReserve})
+		if c.isTaken {
+			b.lead(put)
+		} else {
+			b.refuses(replica.KindOverloaded, put)
+		}
+	}
+}
+
 func TestRebuiltOwnerVotesOnceTheRebuildIsFinished(t *testing.T) {
 	b := newStrictOwner(t, other, third, fourth)
 	votes := []replica.Message{proposal("v"), acceptOf(t, "v"), replica.Prepare{Key: strictKey, Ballot: 1 << 30}}

@@ -107,6 +107,9 @@ func (c *Core) writeFrom(ctx context.Context, r *ringdv1.PutRequest) (replica.Wr
 	if err := c.checkPlain(ctx, key.Type); err != nil {
 		return replica.Write{}, err
 	}
+	if err := c.checkNotReserved(key); err != nil {
+		return replica.Write{}, err
+	}
 	if err := checkValue(r.Value, limits); err != nil {
 		return replica.Write{}, err
 	}
@@ -114,7 +117,7 @@ func (c *Core) writeFrom(ctx context.Context, r *ringdv1.PutRequest) (replica.Wr
 		return replica.Write{}, err
 	}
 	w := replica.Write{
-		Key: key, Value: r.Value, ContentType: r.ContentType,
+		Key: key, Value: r.Value, ContentType: contentTypeFrom(key, r.ContentType),
 		IfAbsent: r.IfAbsent, IfMatch: r.IfMatch, Return: replica.Return(r.Return),
 	}
 	if r.Return < 0 || r.Return > ringdv1.PutRequest_RETURN_BODY {

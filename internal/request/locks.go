@@ -138,7 +138,7 @@ func (c *Core) lockFrom(ctx context.Context, key *ringdv1.Key, timeout *duration
 	if err := lockrecord.CheckName(k.key.Key); err != nil {
 		return lock{}, replica.Invalid("key", "%v", err)
 	}
-	return lock{k}, nil
+	return lock{k}, c.checkNotReserved(k.key)
 }
 
 func leaseTTLFrom(d *durationpb.Duration) (time.Duration, error) {

@@ -111,7 +111,7 @@ func (c *Core) valuesFrom(ctx context.Context, r *ringdv1.Record) (replica.Key, 
 	values := make([]causal.Sibling, len(r.Siblings))
 	for i, from := range r.Siblings {
 		v := &values[i]
-		v.Value, v.ContentType = from.Value, from.ContentType
+		v.Value, v.ContentType = from.Value, contentTypeFrom(key, from.ContentType)
 		if err := checkValue(v.Value, limits); err != nil {
 			return key, nil, err
 		}
@@ -122,7 +122,7 @@ func (c *Core) valuesFrom(ctx context.Context, r *ringdv1.Record) (replica.Key, 
 			return key, nil, err
 		}
 	}
-	return key, values, c.checkPlain(ctx, key.Type)
+	return key, values, cmp.Or(c.checkPlain(ctx, key.Type), c.checkNotReserved(key))
 }
 
 // withoutValues returns the values that are not among others.
