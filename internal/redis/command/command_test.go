@@ -64,6 +64,12 @@ func TestOnlyTheKeyspaceExpiresKeys(t *testing.T) {
 	talk(t, x, "INCR k => :2\nSET k 5 KEEPTTL => +OK\nINCR k => :6\nPTTL k => :0")
 }
 
+func TestRangesOfNamesIgnoreScores(t *testing.T) {
+	talk(t, newExecution(), `ZADD z 0 a 1 b 2 c 3 d 4 e => :5
+		ZRANGEBYLEX z [b (d => *2 $1 b $1 c
+		ZREMRANGEBYLEX z [e + => :1`)
+}
+
 // A picky keyspace lacks the key "far", and has no room in the key "full".
 type picky struct{ Memory }
 

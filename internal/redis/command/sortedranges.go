@@ -67,7 +67,6 @@ func (c *call) scoreBound(text string, side end) bound {
 	}
 }
 
-// nameBound takes all scores for equal. Redis leaves open what a range of names is otherwise.
 func (c *call) nameBound(text string, side end) bound {
 	isName := strings.HasPrefix(text, "(") || strings.HasPrefix(text, "[")
 	c.require(isName || text == "-" || text == "+", "ERR min or max not valid string range item")
@@ -75,12 +74,12 @@ func (c *call) nameBound(text string, side end) bound {
 		switch {
 		case text == "-":
 			return 0
-		case !isName || sorted.Len() == 0:
+		case !isName:
 			return sorted.Len()
 		case isAfter(side, text[0] == '('):
-			return sorted.Rank(value.Member{Name: text[1:], Score: sorted.At(0).Score})
+			return sorted.RankOfName(text[1:])
 		}
-		return sorted.Rank(value.Member{Name: text[1:] + "\x00", Score: sorted.At(0).Score})
+		return sorted.RankOfName(text[1:] + "\x00")
 	}
 }
 

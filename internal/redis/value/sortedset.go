@@ -5,6 +5,7 @@ import (
 	"iter"
 	"math"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/ringd/ringd/internal/redis/paged"
@@ -106,6 +107,18 @@ func (s SortedSet) Rank(m Member) int { return s.byRank.Seek(rankKey(ordered(m.S
 
 // RankAbove returns the rank of the first member whose score is above the given one, or the length.
 func (s SortedSet) RankAbove(score float64) int { return s.byRank.Seek(rankKey(ordered(score)+1, "")) }
+
+// RankOfName returns the rank of the first member whose name is at least the given one, or the length. As in Redis, the result is
+// only defined if the names ascend with the ranks.
+func (s SortedSet) RankOfName(name string) int {
+	if s.Len() == 0 {
+		return 0
+	}
+	if score := s.At(0).Score; score == s.At(s.Len()-1).Score {
+		return s.Rank(Member{name, score}) // which loads fewer pages
+	}
+	return sort.Search(s.Len(), func(rank int) bool { return s.At(rank).Name >= name })
+}
 
 // Score returns the score of a member.
 func (s SortedSet) Score(name string) (score float64, found bool) {

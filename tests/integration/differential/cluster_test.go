@@ -39,6 +39,7 @@ func TestCluster(t *testing.T) {
 		if *commands > 0 {
 			p.compareDeep(random, *commands/100)
 		}
+		p.compareRangesOfNames(random, cmp.Or(*commands/50, 50))
 	})
 }
 

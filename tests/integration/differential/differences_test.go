@@ -101,7 +101,7 @@ func settle(r request) (before, after []request) {
 		return nil, []request{newRequest("PTTL", key), newRequest("PEXPIREAT", key, "4100000000000", "XX")}
 	case r.hasOption("EXAT") || r.hasOption("PXAT"): // Redis counts an expired key until a command looks at it
 		return nil, []request{newRequest("PEXPIRETIME", key)}
-	case strings.Contains(r.subject, "lex") || r.hasOption("BYLEX"): // these ranges are undefined unless all scores are equal
+	case strings.Contains(r.subject, "lex") || r.hasOption("BYLEX"): // undefined for random scores: see compareRangesOfNames
 		if r.is("zrangestore") && len(r.args) > 2 {
 			key = r.args[2]
 		}

@@ -57,6 +57,10 @@ func TestExecution(t *testing.T) {
 	})
 }
 
+func TestRangesOfNames(t *testing.T) {
+	inBothProtocols(t, newExecutor, func(p pair, random *rand.Rand) { p.compareRangesOfNames(random, cmp.Or(*commands, 1000)) })
+}
+
 func TestScripts(t *testing.T) {
 	inBothProtocols(t, newExecutor, func(p pair, _ *rand.Rand) {
 		for _, line := range readLines(p.t, "scripts.lua", "--") {
