@@ -43,6 +43,11 @@ func (r *Round) stage(s *Step) Result {
 	case !r.hasRoomFor(s.Entries):
 		return Result{Outcome: TooLarge}
 	}
+	if s.Kind == StepStage { // the writes of a commit don't stay in the intent
+		if other := r.occupierOfRoomFor(s); other != nil {
+			return r.draft.blockedBy(other)
+		}
+	}
 	hadAdded := r.hasAdded
 	for e := range r.group.loadingEntries(s.Entries) {
 		r.noteWrite(r.group.Entry(e.Name), e)
@@ -69,7 +74,7 @@ func byLedger(kind replica.StepKind) func(*Round, *Step) Result {
 // enter has the ledger take a step.
 func (r *Round) enter(kind replica.StepKind, s *Step) Result {
 	g, step := r.group, replica.Step{Kind: kind, Transaction: s.Transaction, Others: s.Others}
-	outcome, hasChanged := g.Ledger.Take(&step, g.time, func(in *intent) { g.Put(in.Claim.Writes...) })
+	outcome, hasChanged := g.Ledger.Take(&step, g.time, r.carryOut)
 	if r.hasEffect = r.hasEffect || hasChanged; outcome != replica.OutcomeDone {
 		return Result{Outcome: Aborted}
 	}

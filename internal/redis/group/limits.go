@@ -35,15 +35,30 @@ func (w *World) admits(g *Group, bytes int) bool {
 
 // hasRoomFor reports whether the group stays within its limits after the writes, or at least does not grow.
 func (r *Round) hasRoomFor(writes []Entry) bool {
-	staged := SizeOf(writes)
-	for _, in := range r.group.Ledger.Intents {
-		staged += SizeOf(in.Claim.Writes)
-	}
-	if r.draft.HasPages && staged > max(stagedBytesMax, r.draft.BytesMax) {
+	if r.draft.exceedsStaging(SizeOf(writes)) {
 		return false
 	}
 	growth := r.group.growthBy(writes)
 	return growth <= 0 || r.draft.admits(r.group, growth)
+}
+
+func (w *World) exceedsStaging(bytes int) bool {
+	return w.HasPages && bytes > max(stagedBytesMax, w.BytesMax)
+}
+
+// occupierOfRoomFor returns another intent that has to end before a step can stage its writes, or nil.
+func (r *Round) occupierOfRoomFor(s *Step) *intent {
+	staged := SizeOf(s.Entries)
+	for i, in := range r.group.Ledger.Intents {
+		if in.ID == s.Transaction.ID {
+			continue
+		}
+		staged += SizeOf(in.Claim.Writes)
+		if r.draft.exceedsStaging(staged) {
+			return &r.group.Ledger.Intents[i]
+		}
+	}
+	return nil
 }
 
 // isFull reports whether further steps have to wait until the group is settled.

@@ -12,6 +12,8 @@ const (
 	plainBytesMax = 32 << 10
 	// shelvedBytesMax is plainBytesMax for a value in a group with a shelf.
 	shelvedBytesMax = 8 << 10
+	// pagedOutBytesMin is the size from which a value gets pages if its transaction is otherwise too large to stage.
+	pagedOutBytesMin = 1 << 10
 )
 
 // HasPages reports whether the group may need pages.
@@ -75,7 +77,31 @@ func (g *Group) SettleWrites(writes []Entry) (settled []Entry, err error) {
 			e.decoded = value.Settle(e.decoded, g.Pages, plainBytesMax)
 		}
 	}
+	staged := Detached(slices.Clone(settled))
+	if SizeOf(staged) <= stagedBytesMax {
+		return staged, nil
+	}
+	for i := range settled {
+		if e := &settled[i]; e.isFresh() && e.valueBytes() >= pagedOutBytesMin {
+			e.decoded = value.PageOut(e.decoded, g.Pages)
+		}
+	}
 	return Detached(settled), nil
+}
+
+// carryOut puts the writes of a committed intent into the group. Their transaction did not know whether the group has a shelf. So
+// the collections that would get pages there become fresh again, and Settle treats them like the runner's own writes.
+func (r *Round) carryOut(in *intent) {
+	g := r.group
+	for e := range g.loadingEntries(in.Claim.Writes) {
+		mayNeedPages := len(e.encoded) > shelvedBytesMax && !e.IsPaged() && e.Type() != value.TypeString
+		if mayNeedPages && g.shelf.IsPaged() {
+			if v, err := e.valueIn(g.Pages); err == nil { // a command reports the damage
+				e.encoded, e.decoded = nil, v
+			}
+		}
+		g.putOne(e)
+	}
 }
 
 // Detached returns entries that others may use, each with its own access to the pages of their group. It changes the slice.

@@ -37,7 +37,11 @@ func (IntoMemory) Seq(s Seq) Seq {
 func (IntoMemory) Map(m Map) Map { return Map{m.sortedBy(func(key string) string { return key })} }
 
 // Into is a Mover that adds pages to a store until the root is small. It copies the pages that are in another source.
-type Into struct{ Store Store }
+type Into struct {
+	Store Store
+	// LeavesNoItems says that the root only names pages afterwards. Otherwise it may keep some items.
+	LeavesNoItems bool
+}
 
 // Seq implements [Mover].
 func (into Into) Seq(s Seq) Seq {
@@ -45,7 +49,11 @@ func (into Into) Seq(s Seq) Seq {
 	if !s.IsIn(into.Store) {
 		w.copyPages(s, pieces)
 	}
-	return Seq{treeOf(w.fitRoot(pieces)), into.Store}
+	changesMax := rootBytes
+	if into.LeavesNoItems {
+		changesMax = 0
+	}
+	return Seq{treeOf(w.fitRoot(pieces, changesMax)), into.Store}
 }
 
 // Map implements [Mover].

@@ -74,8 +74,8 @@ func sumAndLargest(families []family, measure func(family) int) (sum, largest in
 	return sum, largest
 }
 
-// fitRoot returns pieces with the same items that are few enough for a root.
-func (w writer) fitRoot(pieces []piece) []piece {
+// fitRoot returns pieces with the same items that are few enough for a root, and whose changes take at most bytesMax.
+func (w writer) fitRoot(pieces []piece, bytesMax int) []piece {
 	families := familiesOf(pieces)
 	for len(families) == 1 && families[0].page != nil && families[0].page.level > 0 {
 		families = familiesOf(w.expand(families[0]))
@@ -84,7 +84,7 @@ func (w writer) fitRoot(pieces []piece) []piece {
 	if len(families) > 0 && families[0].page != nil {
 		level = families[0].page.level + 1
 	}
-	for families = w.moveDown(families, level, rootBytes); len(families) > childrenMax; level++ {
+	for families = w.moveDown(families, level, bytesMax); len(families) > childrenMax; level++ {
 		families = familiesOf(w.write(piecesOf(families), level))
 	}
 	return piecesOf(families)

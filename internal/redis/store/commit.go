@@ -76,14 +76,15 @@ var errTooMuchToCopy = replica.Errorf(replica.KindInvalid,
 
 // settleWrites moves large writes into pages. The collector spares these, because they bear the id of a lock in their group.
 func (t *transaction) settleWrites() error {
-	copied := 0
+	copied, written := 0, 0
 	for id, writes := range t.writes {
 		copied += t.copies[id].BytesToCopy(writes)
+		written += group.SizeOf(writes)
 	}
 	if copied > copiedBytesMax {
 		return errTooMuchToCopy
 	}
-	t.until = t.until.Add(time.Second * time.Duration((copied+t.draft.Growth())/pagedPerSecond))
+	t.until = t.until.Add(time.Second * time.Duration((copied+written)/pagedPerSecond))
 	t.usePagesUntil(t.until, nil)
 	for id, writes := range t.writes {
 		g := t.copies[id]

@@ -24,6 +24,11 @@ func Settle(v Value, store paged.Store, bytesMax int) Value {
 	return v
 }
 
+// PageOut returns the same value with all its content in pages of store, whatever its size.
+func PageOut(v Value, store paged.Store) Value {
+	return v.moved(paged.Into{Store: store, LeavesNoItems: true})
+}
+
 // IsPaged reports whether a value may need pages.
 func IsPaged(v Value) (isPaged bool) {
 	if p, ok := v.(plain); ok {
