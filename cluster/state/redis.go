@@ -25,6 +25,9 @@ func (s *State) CheckRedis() error {
 // CapabilityRedisQueues says that a member knows Redis keys in pages, streams, and the commands that came with them.
 const CapabilityRedisQueues = capabilityWire8
 
+// CapabilityRedisGroupLocks says that a member knows the lock of a transaction on all Redis keys of a tag.
+const CapabilityRedisGroupLocks = capabilityWire9
+
 // RedisPagesType is the bucket type that has the pages of large Redis keys. It is created for the first of them.
 const RedisPagesType = replica.RedisPagesType
 

@@ -28,7 +28,9 @@ func IsPagesType(t *ringdv1.BucketType) bool {
 }
 
 // NeedsPages reports whether a stored value of Type may name pages. A backup has no such value.
-func NeedsPages(value []byte) bool { return bytes.HasPrefix(value, []byte("R\x02")) }
+func NeedsPages(value []byte) bool {
+	return bytes.HasPrefix(value, []byte("R\x02")) || bytes.HasPrefix(value, []byte("R\x03"))
+}
 
 // KeyEntry returns the entry of the part that has a Redis key.
 func KeyEntry(order uint32, name string) *ringdv1.Entry {

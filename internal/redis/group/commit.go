@@ -8,26 +8,36 @@ import (
 
 // This file has the steps of a transaction. The group decides what conflicts and what fits, and its ledger decides the rest.
 
+// lock locks keys that the transaction has not locked before. If the group has no room for their names, it locks the whole group.
 func (r *Round) lock(s *Step) Result {
-	g, namesBytes := r.group, sizeOfTexts(s.Names)
-	for _, in := range g.Ledger.Intents {
-		namesBytes += sizeOfTexts(in.Claim.names)
-	}
-	switch own, holder := g.Ledger.IntentOf(s.Transaction.ID), g.holderOf(s.Names...); {
+	g, id := r.group, s.Transaction.ID
+	own, holder := g.Ledger.IntentOf(id), g.holderOf(s.Names...)
+	other := slices.IndexFunc(g.Ledger.Intents, func(in intent) bool { return in.ID != id })
+	escalates := !g.isLockedWhole() && !r.hasRoomForNames(s.Names)
+	switch {
 	case own == nil && s.Kind == StepLockMore:
 		return Result{Outcome: Aborted}
-	case holder != nil:
+	case holder != nil && holder != own:
 		return r.draft.blockedBy(holder)
-	case namesBytes > r.draft.BytesMax:
-		return Result{Outcome: TooLarge}
+	case escalates && (r.draft.HasGroupLocks == nil || !r.draft.HasGroupLocks()):
+		return refusal(TooLarge, r.draft.tooManyNames())
+	case escalates && other >= 0:
+		return r.draft.blockedBy(&g.Ledger.Intents[other])
 	case own == nil:
 		g.Ledger.Intents = append(g.Ledger.Intents, intent{Transaction: s.Transaction, Renewed: g.time})
 	default:
 		r.enter(replica.StepExtend, s)
 	}
+	r.hasEffect = true
+	claim := &g.Ledger.IntentOf(id).Claim
+	isWhole := escalates || claim.isWhole
+	claim.isWhole = false // the transaction has not seen these keys yet, so they may still expire
 	r.expire(s.Names...)
-	claim := &g.Ledger.IntentOf(s.Transaction.ID).Claim
-	claim.names, r.hasEffect = slices.Concat(claim.names, s.Names), true // a clone of the group keeps the old names
+	if isWhole {
+		claim.names, claim.isWhole = nil, true
+		return Result{Outcome: Unread}
+	}
+	claim.names = slices.Concat(claim.names, s.Names) // a clone of the group keeps the old names
 	slices.Sort(claim.names)
 	if entries := g.EntriesOf(s.Names); SizeOf(entries) <= resultBytesMax {
 		return Result{Entries: entries}
@@ -37,11 +47,11 @@ func (r *Round) lock(s *Step) Result {
 
 func (r *Round) stage(s *Step) Result {
 	own := r.group.Ledger.IntentOf(s.Transaction.ID)
-	switch {
-	case own == nil:
+	if own == nil {
 		return Result{Outcome: Aborted}
-	case !r.hasRoomFor(s.Entries):
-		return Result{Outcome: TooLarge}
+	}
+	if err := r.checkRoomFor(s.Entries); err != nil {
+		return refusal(TooLarge, err)
 	}
 	if s.Kind == StepStage { // the writes of a commit don't stay in the intent
 		if other := r.occupierOfRoomFor(s); other != nil {

@@ -21,6 +21,8 @@ type World struct {
 	BytesMax int
 	// HasPages says that all members know pages.
 	HasPages bool
+	// HasGroupLocks reports whether all members know the lock of a whole group. Nil means that they don't.
+	HasGroupLocks func() bool
 	// CheckRecent is that of command.Execution.
 	CheckRecent func() error
 	// Eval runs scripts.
@@ -178,7 +180,7 @@ func (d *Draft) write(changes []command.Change) (growth int, err error) {
 	}
 	for g, bytes := range added {
 		if bytes > 0 && !d.admits(g, 0) {
-			return 0, d.TooLarge()
+			return 0, d.groupTooLarge()
 		}
 	}
 	return growth, nil

@@ -20,8 +20,11 @@ const slowScriptsMax = 3
 // CallBytesMax bounds the keys that commands hold at once, and separately their replies.
 const CallBytesMax = 32 << 20
 
-// ErrTooMuch stops commands whose keys or replies are too large.
-var ErrTooMuch = replica.Errorf(replica.KindInvalid, "the commands read or write more than %d MiB at once: send them in parts", CallBytesMax>>20)
+// ErrTooMuch stops commands whose keys are too large.
+var ErrTooMuch = replica.Errorf(replica.KindInvalid, "the commands hold more than %d MiB of keys at once: send them in parts", CallBytesMax>>20)
+
+// ErrLongReplies stops commands whose replies are too large.
+var ErrLongReplies = replica.Errorf(replica.KindInvalid, "the replies have more than %d MiB: ask for less at a time", CallBytesMax>>20)
 
 // errTooLong stops commands whose time is up.
 var errTooLong = replica.Errorf(replica.KindInvalid, "the commands take too long for one transaction: send them in parts")
@@ -52,7 +55,7 @@ func (d *Draft) Evaluate(s *Step, replyBytesMax int, run func(args []string) (re
 			}
 		}
 		if replyBytesMax -= SizeOfReplies(replies[i : i+1]); replyBytesMax < 0 {
-			return Result{}, ErrTooMuch
+			return Result{}, ErrLongReplies
 		}
 	}
 	return Result{Replies: replies}, nil

@@ -20,13 +20,17 @@ import (
 //
 // A group without pages has version 1, and its end is the number 0. In version 2, the end is KeptUntil as a number, idle of each entry as
 // a number, and as a text the root of the shelf (see package paged). The data of an item there is an entry without its name.
+// Version 3 is like version 2, but has exactly one intent, which locks the whole group.
 const (
-	header      = "R\x01"
-	pagedHeader = "R\x02"
+	header       = "R\x01"
+	pagedHeader  = "R\x02"
+	lockedHeader = "R\x03"
 )
 
 // HasPages is Group.HasPages for a stored group.
-func HasPages(stored []byte) bool { return bytes.HasPrefix(stored, []byte(pagedHeader)) }
+func HasPages(stored []byte) bool {
+	return bytes.HasPrefix(stored, []byte(pagedHeader)) || bytes.HasPrefix(stored, []byte(lockedHeader))
+}
 
 // Encode returns the stored form of the group.
 func (g *Group) Encode() []byte {
@@ -36,7 +40,9 @@ func (g *Group) Encode() []byte {
 		size += overhead + len(r.results)
 	}
 	begin, hasPages := header, g.HasPages()
-	if hasPages {
+	if g.isLockedWhole() {
+		begin = lockedHeader
+	} else if hasPages {
 		begin = pagedHeader
 	}
 	buf := appendNumber(append(make([]byte, 0, size), begin...), g.time)
@@ -68,6 +74,9 @@ func Decode(stored []byte, pages paged.Store) (*Group, error) {
 		root := paged.Reader{Rest: d.text(), Source: pages}
 		g.shelf = root.Map()
 		d.expect(!root.IsDamaged && root.Rest == "")
+	}
+	if bytes.HasPrefix(stored, []byte(lockedHeader)) && d.expect(len(g.Ledger.Intents) == 1) {
+		g.Ledger.Intents[0].Claim.isWhole = true
 	}
 	d.expect(g.HasPages() == HasPages(stored))
 	g.bytes = SizeOf(g.entries)

@@ -58,6 +58,22 @@ func TestGoldenBytes(t *testing.T) {
 	}
 }
 
+func TestGoldenBytesOfAGroupThatIsLockedWhole(t *testing.T) {
+	const golden = "520364000001000000000000000a000000006400000000020000"
+	g, world := new(Group), testWorld
+	world.HasGroupLocks = func() bool { return true }
+	lock := Step{Kind: StepLock, Transaction: replica.Transaction{ID: 0xa}, Names: []string{strings.Repeat("k", world.BytesMax)}}
+	if _, err := NewRound(ID{}, g, world).Execute(&Batch{Steps: []Step{lock}}); err != nil {
+		t.Fatal(err)
+	}
+	g.Receipts = nil
+	for _, encoded := range [][]byte{g.Encode(), encodeAgain(fromHex(t, golden))} {
+		if got := hex.EncodeToString(encoded); got != golden {
+			t.Errorf("got %s, want %s", got, golden)
+		}
+	}
+}
+
 // encodeAgain decodes a group, a batch or an answer, and encodes it. It returns nil for other bytes.
 func encodeAgain(encoded []byte) []byte {
 	if g, err := Decode(encoded, nil); err == nil {

@@ -15,6 +15,9 @@ type Claim struct {
 	// Writes are what the keys become if the transaction commits, sorted by name.
 	Writes []Entry
 	names  []string // sorted
+	// isWhole says that all keys of the group are locked, also the missing ones. The claim then has no names, and the group has no
+	// other intent.
+	isWhole bool
 }
 
 func (c *Claim) changes(name string) bool {
@@ -31,8 +34,15 @@ func (w *World) blockedBy(in *intent) Result {
 	return Result{Outcome: Locked, Holder: in.Transaction}
 }
 
-// holderOf returns an intent that locks one of the keys, or nil.
+func (g *Group) isLockedWhole() bool {
+	return len(g.Ledger.Intents) > 0 && g.Ledger.Intents[0].Claim.isWhole
+}
+
+// holderOf returns an intent that locks one of the keys or the whole group, or nil.
 func (g *Group) holderOf(names ...string) *intent {
+	if g.isLockedWhole() {
+		return &g.Ledger.Intents[0]
+	}
 	for i := range g.Ledger.Intents {
 		in := &g.Ledger.Intents[i]
 		for _, name := range names {

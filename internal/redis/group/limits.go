@@ -13,13 +13,26 @@ const (
 	stagedBytesMax = 8 << 20
 )
 
-// TooLarge returns the refusal of a write for which its group has no room.
-func (w *World) TooLarge() command.OwnRefusal {
+// groupTooLarge returns the refusal of a write for which its group has no room.
+func (w *World) groupTooLarge() command.OwnRefusal {
 	if !w.HasPages {
 		return command.TooLarge(w.BytesMax)
 	}
-	const text = "ERR the keys with the same {tag} would have more than %d GiB, or transactions have more than %d MiB of small keys or %d bytes of names in that tag"
-	return command.OwnRefusal(fmt.Sprintf(text, command.CollectionBytesMax>>30, stagedBytesMax>>20, w.BytesMax))
+	return command.OwnRefusal(fmt.Sprintf("ERR the keys with the same {tag} would have more than %d GiB", command.CollectionBytesMax>>30))
+}
+
+func (w *World) tooManyNames() error {
+	const text = "transactions would lock more than %d bytes of names with the same {tag} (value_bytes_max), which is the limit until all members are upgraded"
+	return fmt.Errorf(text, w.BytesMax)
+}
+
+// hasRoomForNames reports whether the intents may list further names. A renewal brings none, and always has room.
+func (r *Round) hasRoomForNames(names []string) bool {
+	bytes := sizeOfTexts(names)
+	for _, in := range r.group.Ledger.Intents {
+		bytes += sizeOfTexts(in.Claim.names)
+	}
+	return len(names) == 0 || bytes <= r.draft.BytesMax
 }
 
 // admits reports whether a group may have further bytes, even if all its staged writes are carried out.
@@ -33,13 +46,16 @@ func (w *World) admits(g *Group, bytes int) bool {
 	return g.bytes+bytes <= w.BytesMax
 }
 
-// hasRoomFor reports whether the group stays within its limits after the writes, or at least does not grow.
-func (r *Round) hasRoomFor(writes []Entry) bool {
+// checkRoomFor returns an error unless the group stays within its limits after the writes, or at least does not grow.
+func (r *Round) checkRoomFor(writes []Entry) error {
 	if r.draft.exceedsStaging(SizeOf(writes)) {
-		return false
+		const text = "the transaction writes more than %d MiB of names and small values with the same {tag}: send it in parts"
+		return fmt.Errorf(text, max(stagedBytesMax, r.draft.BytesMax)>>20)
 	}
-	growth := r.group.growthBy(writes)
-	return growth <= 0 || r.draft.admits(r.group, growth)
+	if growth := r.group.growthBy(writes); growth > 0 && !r.draft.admits(r.group, growth) {
+		return r.draft.groupTooLarge()
+	}
+	return nil
 }
 
 func (w *World) exceedsStaging(bytes int) bool {

@@ -54,11 +54,9 @@ func (g *Group) From(start Place, now time.Time) iter.Seq2[Place, Entry] {
 	}
 }
 
-// Adopt gives the keys that a transaction has locked the state that they have in its copy of the group.
-func (g *Group) Adopt(transaction uint64, copied *Group) {
-	if in := g.Ledger.IntentOf(transaction); in != nil {
-		for _, name := range in.Claim.names {
-			g.Put(copied.Entry(name))
-		}
+// Adopt gives some keys the state that they have in a transaction's copy of the group.
+func (g *Group) Adopt(names []string, copied *Group) {
+	for _, name := range names {
+		g.Put(copied.Entry(name))
 	}
 }

@@ -16,9 +16,9 @@ const (
 	pagedOutBytesMin = 1 << 10
 )
 
-// HasPages reports whether the group may need pages.
+// HasPages reports whether the group may need pages. A group that is locked whole has the stored form of one that does.
 func (g *Group) HasPages() bool {
-	return g.KeptUntil != 0 || g.shelf.IsPaged() || ArePaged(g.entries) ||
+	return g.KeptUntil != 0 || g.isLockedWhole() || g.shelf.IsPaged() || ArePaged(g.entries) ||
 		slices.ContainsFunc(g.Ledger.Intents, func(in intent) bool { return ArePaged(in.Claim.Writes) })
 }
 

@@ -9,7 +9,7 @@ import (
 
 // A preloader is a paged.Store with a cache.
 type preloader interface {
-	// Preload calls load with 0 to n-1 side by side. These calls may load pages.
+	// Preload calls load with 0 to n-1 side by side, perhaps twice. These calls may load pages.
 	Preload(n int, load func(i int))
 }
 

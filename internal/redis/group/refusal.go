@@ -2,6 +2,7 @@ package group
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/paged"
@@ -45,9 +46,17 @@ func refusal(o Outcome, cause error) Result {
 	return Result{Outcome: o, Replies: []resp.Reply{resp.Bulk(cause.Error())}}
 }
 
-// Err returns the error of a step whose outcome is NoRoom or Unloaded, and otherwise nil. Such a step has had no effect.
+// errUnnamedLimit stands for the outcome TooLarge from a runner of release 14962550 or earlier.
+var errUnnamedLimit = replica.Errorf(replica.KindInvalid,
+	"the keys with the same {tag} exceed value_bytes_max or another limit: their owner has an older release, which does not say which")
+
+// Err returns the error of a step whose outcome is TooLarge, NoRoom or Unloaded, and otherwise nil. Such a step has had no effect.
 func (r Result) Err() error {
 	switch {
+	case r.Outcome == TooLarge && len(r.Replies) == 0:
+		return errUnnamedLimit
+	case r.Outcome == TooLarge:
+		return replica.Errorf(replica.KindInvalid, "%s", strings.TrimPrefix(r.Replies[0].Text, "ERR "))
 	case r.Outcome != NoRoom && r.Outcome != Unloaded:
 		return nil
 	case len(r.Replies) != 1:

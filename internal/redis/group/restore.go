@@ -44,8 +44,8 @@ func (r *Round) restore(s *Step) Result {
 			return Result{Outcome: Kept}
 		}
 	}
-	if !r.hasRoomFor(writes) {
-		return Result{Outcome: TooLarge}
+	if err := r.checkRoomFor(writes); err != nil {
+		return refusal(TooLarge, err)
 	}
 	for _, e := range writes {
 		r.write(e)

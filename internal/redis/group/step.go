@@ -98,7 +98,7 @@ const (
 	Overdue           // a transaction has held a key for longer than its lease: only senders of release 92bc24a0 tell this from Locked
 	Postponed         // the receipt is full, or the time is up: the sender has to put the step into its next batch
 	Returned          // the sender has to execute the commands itself, as a transaction
-	TooLarge          // the group would outgrow its limit
+	TooLarge          // the group would outgrow a limit: see Result.Err
 	Equal             // the group has exactly the entries that it was given
 	Kept              // the group has all keys that were to be added, but differs
 

@@ -1,6 +1,9 @@
 package group
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // watchLife is how long a missing key can be watched, at least. After twice that time, EXEC takes the key for changed.
 const watchLife = 10 * time.Minute
@@ -11,8 +14,11 @@ func (r *Round) watch(s *Step) Result {
 	if holder := g.holderOf(s.Names...); holder != nil {
 		return r.draft.blockedBy(holder)
 	}
-	if bytes := sizeOfTexts(s.Names); bytes > 2*r.draft.BytesMax || !r.draft.HasPages && g.bytes+bytes > 2*r.draft.BytesMax { // a full group can still be watched
-		return Result{Outcome: TooLarge}
+	switch bytes := sizeOfTexts(s.Names); {
+	case bytes > 2*r.draft.BytesMax:
+		return refusal(TooLarge, fmt.Errorf("a name has more than %d bytes (value_bytes_max)", r.draft.BytesMax))
+	case !r.draft.HasPages && g.bytes+bytes > 2*r.draft.BytesMax: // a full group can still be watched
+		return refusal(TooLarge, r.draft.groupTooLarge())
 	}
 	r.expire(s.Names...)
 	stamps, life := make([]Entry, len(s.Names)), watchLife.Milliseconds()

@@ -20,7 +20,8 @@ import (
 // lock locks further keys, and copies them.
 func (t *transaction) lock(keys []command.Key) error {
 	t.names = byGroup(keys)
-	for id := range t.names {
+	for id, names := range t.names {
+		t.lockedIn[id] = append(t.lockedIn[id], names...)
 		if t.copies[id] == nil {
 			t.copies[id] = &group.Group{Pages: &pages{store: t.store, id: id, last: paged.PageID{Writer: t.attempt.ID}}}
 		}
@@ -29,7 +30,13 @@ func (t *transaction) lock(keys []command.Key) error {
 		return errTooManyGroups
 	}
 	for _, key := range keys {
+		if !t.isLocked[key] {
+			t.namesBytes += len(key.Name)
+		}
 		t.isLocked[key] = true
+	}
+	if t.namesBytes > group.CallBytesMax {
+		return errTooManyNames
 	}
 	t.until = t.began.Add(callWithin + timeFor(len(t.isLocked)))
 	if !t.member.State().Has(state.CapabilityTransactions) {

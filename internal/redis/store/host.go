@@ -85,8 +85,6 @@ func (h host) takeAll(steps []txn.Step, translate func(*txn.Step) group.Step) ([
 			a.Outcome, a.Holder = replica.OutcomeBlocked, r.Holder
 		case group.Aborted:
 			a.Outcome = replica.OutcomeAborted
-		case group.TooLarge:
-			a.Err = h.errTooLarge()
 		}
 	}
 	return results, answers

@@ -122,10 +122,22 @@ func (p *pages) fetch(name pageName) (_ *paged.Page, err error) {
 	return own.page, err
 }
 
-// Preload lets a group load pages side by side.
+// Preload lets a group load pages side by side. It tries each load with the cache first, which costs far less than a goroutine.
 func (p *pages) Preload(n int, load func(i int)) {
-	var running sync.WaitGroup
+	if p.isCachedOnly {
+		return
+	}
+	var lacking []int
+	p.isCachedOnly = true
 	for i := range n {
+		load(i)
+		if p.hasMissedCache.Swap(false) {
+			lacking = append(lacking, i)
+		}
+	}
+	p.isCachedOnly = false
+	var running sync.WaitGroup
+	for _, i := range lacking {
 		running.Go(func() { load(i) })
 	}
 	running.Wait()

@@ -34,7 +34,7 @@ func (p *progress) inPieces() (whole resp.Reply, _ error) {
 			break
 		}
 		if whole.Size() > group.CallBytesMax {
-			return whole, group.ErrTooMuch
+			return whole, group.ErrLongReplies
 		}
 	}
 	return whole, nil

@@ -81,8 +81,6 @@ func (s *Store) take(id group.ID, step group.Step, deadline time.Time) (result g
 		result, err = r, e
 		ended.Done()
 	}})
-	if ended.Wait(); result.Outcome == group.TooLarge {
-		return result, s.errTooLarge()
-	}
+	ended.Wait()
 	return result, err
 }

@@ -104,6 +104,8 @@ type Store struct {
 	preparing chan struct{}
 	// upgraded is the last agreed state in which all members were found to know pages.
 	upgraded atomic.Pointer[state.State]
+	// hasGroupLocks is group.World.HasGroupLocks. It is made once, so that no command allocates it.
+	hasGroupLocks func() bool
 
 	loops    loops
 	reads    lanes[*progress]
@@ -140,6 +142,7 @@ func New(m Member, counters Counters, limits memory.Limits) *Store {
 		job()
 	})
 	s.cache.memory, s.pagesListedMax = limits[memory.RedisPages], pagesListedMax
+	s.hasGroupLocks = func() bool { return m.State().Has(state.CapabilityRedisGroupLocks) }
 	s.loops.init(m)
 	s.reads.init(s, startReader)
 	s.outgoing.init(s, startSender)
@@ -176,7 +179,7 @@ func (s *Store) world() (group.World, error) {
 	agreed := s.member.State()
 	w := group.World{
 		Earliest: now.Earliest, Latest: now.Latest, Seed: rand.Uint64(), BytesMax: agreed.Settings.ValueBytesMax, HasPages: s.isUpgraded(agreed),
-		Eval: s.engine.Eval, IsTimeUp: timeLimit(tryFor),
+		Eval: s.engine.Eval, IsTimeUp: timeLimit(tryFor), HasGroupLocks: s.hasGroupLocks,
 	}
 	if !w.HasPages {
 		w.CheckRecent = agreed.CheckRedisQueues

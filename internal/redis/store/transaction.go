@@ -24,6 +24,8 @@ func timeFor(keys int) time.Duration {
 
 var errTooManyGroups = replica.Errorf(replica.KindInvalid, "a transaction or script may use at most %d keys with different {tags}: send it in parts", groupsMax)
 
+var errTooManyNames = replica.Errorf(replica.KindInvalid, "the names of the keys have more than %d MiB together: send the commands in parts", group.CallBytesMax>>20)
+
 // A transaction carries out a call at this member, on keys that it locks. It is the txn.Host of its attempts.
 type transaction struct {
 	*progress
@@ -38,7 +40,10 @@ type transaction struct {
 	// copies has a group for each one in which the attempt may have an intent. It has only the locked keys.
 	copies   map[group.ID]*group.Group
 	isLocked map[command.Key]bool
-	memory   loan
+	// lockedIn has the names of the same keys, which have namesBytes together.
+	lockedIn   map[group.ID][]string
+	namesBytes int
+	memory     loan
 	// names has the keys that are being locked. Writes is nil until all are locked.
 	names  map[group.ID][]string
 	writes map[group.ID][]group.Entry
@@ -68,6 +73,7 @@ func (p *progress) transactOn(keys []command.Key) (result group.Result, err erro
 	err = txn.Run(t, func(a *txn.Attempt) (err error) {
 		began := clock.Now()
 		t.attempt, t.copies, t.isLocked, t.writes = a, make(map[group.ID]*group.Group), make(map[command.Key]bool), nil
+		t.lockedIn, t.namesBytes = make(map[group.ID][]string), 0
 		result, err = t.try(keys)
 		if t.memory.Release(); errors.Is(err, txn.ErrAborted) {
 			keys, t.lastTook = slices.Collect(maps.Keys(t.isLocked)), time.Since(began)
@@ -119,7 +125,7 @@ func (t *transaction) Find(key command.Key) *group.Group {
 	if t.isLocked[key] {
 		return t.copies[group.Of(key)]
 	}
-	if t.missed = append(t.missed, key); len(t.missed) > 2*groupsMax {
+	if t.missed = append(t.missed, key); len(t.missed) > 2*groupsMax+len(t.isLocked) {
 		return nil
 	}
 	return new(group.Group)

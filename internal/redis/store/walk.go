@@ -189,7 +189,7 @@ func (g *listed) decode() (*group.Group, error) {
 		decoded, err = g.walk.store.withCommitted(g.id, decoded)
 	}
 	if t := g.walk.within; err == nil && t != nil && t.copies[g.id] != nil {
-		decoded.Adopt(t.attempt.ID, t.copies[g.id])
+		decoded.Adopt(t.lockedIn[g.id], t.copies[g.id])
 	}
 	return decoded, err
 }
