@@ -13,8 +13,9 @@ import (
 // A page is garbage if it was stored before a StepKeep began, and if a state that was read after the end of that step does not need it.
 // A runner's page can only come into use by the write of its round, whose condition fails after any other write.
 type Census struct {
-	// Expired has some keys whose time is over.
-	Expired []string
+	// Expired has some keys whose time is over, and ExpiredBytes what each of them takes in the group.
+	Expired      []string
+	ExpiredBytes []int
 	// NextExpiry is the earliest expiry of a key, or 0.
 	NextExpiry int64
 
@@ -51,6 +52,7 @@ func (g *Group) Census(now int64, pages []paged.PageID) (c Census, err error) {
 		}
 		if e.hasExpired(now) && len(c.Expired) < expiredMax {
 			c.Expired = append(c.Expired, strings.Clone(e.Name)) // or it would keep a page in memory
+			c.ExpiredBytes = append(c.ExpiredBytes, e.size())
 		}
 	}
 	for _, in := range g.Ledger.Intents {

@@ -29,18 +29,22 @@ const (
 	pagesListedMax = 50_000
 	// deletionsMax is how many pages are deleted at the same time.
 	deletionsMax = 16
+	// reportedFailure is which of the consecutive failures to collect a group is reported. A restart may cause the earlier ones.
+	reportedFailure = 3
 )
 
-// Collect deletes the pages that no group needs any more, until Close. It reports the groups that it can't collect for a lost page.
+// Collect deletes the pages that no group needs any more, until Close. It reports the groups that it can't collect for a lost page,
+// or for which it fails repeatedly.
 func (s *Store) Collect(report func(group.ID, error)) {
 	ctx := s.closing
 	searching := search{store: s, resumeAt: clock.Now().Add(searchAfter)}
+	failures := make(map[group.ID]int)
 	for {
 		ids, goesOn := s.collector.takeDue(ctx)
 		if !goesOn || !s.calls.Enter() {
 			return
 		}
-		s.collectAll(ctx, append(ids, searching.take(ctx, max(searchedMin, len(ids)))...), report)
+		s.collectAll(ctx, append(ids, searching.take(ctx, max(searchedMin, len(ids)))...), failures, report)
 		s.calls.Leave()
 	}
 }
@@ -51,7 +55,8 @@ type listedPage struct {
 	context causal.Context
 }
 
-func (s *Store) collectAll(ctx context.Context, ids []group.ID, report func(group.ID, error)) {
+// collectAll collects some groups. Failures counts the consecutive failures of each group.
+func (s *Store) collectAll(ctx context.Context, ids []group.ID, failures map[group.ID]int, report func(group.ID, error)) {
 	const gatheredMax = 10_000 // pages, unless one listing has more
 	var garbage []listedPage
 	for from := ring.PartitionID(0); len(ids) > 0 && ctx.Err() == nil; {
@@ -62,7 +67,15 @@ func (s *Store) collectAll(ctx context.Context, ids []group.ID, report func(grou
 		}
 		switch garbage = append(garbage, found...); {
 		case err == nil:
+			delete(failures, id)
 		case err != error(errPageMissing):
+			if len(failures) == agendaMax {
+				clear(failures)
+			}
+			failures[id]++
+			if failures[id] == reportedFailure {
+				report(id, err)
+			}
 			s.collector.note(id, clock.Now().Add(collectAfter))
 		case s.isRunnerOf(id): // elsewhere, the runner's collector has most likely been quicker
 			report(id, err)
@@ -104,6 +117,7 @@ func (s *Store) findGarbage(ctx context.Context, id group.ID, from ring.Partitio
 }
 
 // garbageAmong returns those of some listed pages that their group will never need again. See group.Census for the order of its steps.
+// It also removes expired keys. If only that fails, it returns both the pages and an error.
 func (s *Store) garbageAmong(ctx context.Context, id group.ID, listed []listedPage) ([]listedPage, error) {
 	if _, err := s.take(id, group.Step{Kind: group.StepKeep}, clock.Now().Add(callWithin)); err != nil {
 		return nil, err
@@ -138,12 +152,8 @@ func (s *Store) garbageAmong(ctx context.Context, id group.ID, listed []listedPa
 	if slices.ContainsFunc(counted, census.IsUndecided) {
 		noteAt(now)
 	}
-	for names := range slices.Chunk(census.Expired, batchStepsMax) {
-		if _, err := s.take(id, group.Step{Kind: group.StepKeep, Names: names}, clock.Now().Add(callWithin)); err != nil || ctx.Err() != nil {
-			break // NextExpiry brings the collector back
-		}
-	}
-	return slices.DeleteFunc(listed, func(page listedPage) bool { return census.Needs(page.PageID) }), nil
+	garbage := slices.DeleteFunc(listed, func(page listedPage) bool { return census.Needs(page.PageID) })
+	return garbage, s.removeExpired(ctx, id, &census)
 }
 
 // isRunnerOf reports whether this member is the first owner of a group that is up.

@@ -1,0 +1,41 @@
+package store
+
+import (
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/replica"
+)
+
+func TestExpiredKeysGoHoweverSlowTheirPagesAre(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.do(0, repeated("ping", "; setex {t}%d 1 "+strings.Repeat("x", 20_000), 0, 120))
+		c.limitCaches(200 << 10)
+		c.slowReads(50 * time.Millisecond)
+		c.collect()
+		time.Sleep(3 * time.Minute)
+		c.equal("the bytes of pages", c.storedBytes(state.RedisPagesType), 0)
+	})
+}
+
+func TestACollectorReportsRepeatedFailures(t *testing.T) {
+	for failures, want := range map[int64]int64{2: 0, 3: 1} {
+		inCluster(t, func(c *cluster) {
+			c.do(0, fill("mset", "{t}%d %s", 200))
+			var listings, reports atomic.Int64
+			c.members[0].beforeListing = func(replica.Range) error {
+				if listings.Add(1) <= failures {
+					return errDown
+				}
+				return nil
+			}
+			go c.members[0].store.Collect(func(group.ID, error) { reports.Add(1) })
+			time.Sleep(time.Minute)
+			c.equal("the reports", reports.Load(), want)
+		})
+	}
+}
