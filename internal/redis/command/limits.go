@@ -77,8 +77,19 @@ const stepsPerLook = 4096
 
 // goesOn reports whether the call may handle a further element. Each loop that changes or combines collections has to ask.
 func (c *call) goesOn() bool {
-	if c.steps++; c.steps%stepsPerLook == 0 && c.IsTimeUp != nil && c.IsTimeUp() {
-		c.fail(ErrTimeUp)
+	c.steps++
+	if c.steps >= stepsPerLook {
+		c.steps = 0
+		if c.IsTimeUp != nil && c.IsTimeUp() {
+			c.fail(ErrTimeUp)
+		}
 	}
 	return !c.failed()
+}
+
+// goesOnWith is goesOn for a loop that no limit of memory ends. A long element counts as many, because it may have a page to itself.
+func (c *call) goesOnWith(element string) bool {
+	const bytesPerStep = 16
+	c.steps += len(element) / bytesPerStep
+	return c.goesOn()
 }

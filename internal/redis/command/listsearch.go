@@ -12,8 +12,13 @@ import (
 // occurrences returns the positions of an element among the first depth elements from one end of a list. It stops
 // after count of them. A count or a depth of 0 is no limit.
 func (c *call) occurrences(list value.List, element string, from end, count, depth int64) (positions []int) {
+	searched := atMost(cmp.Or(depth, math.MaxInt64), list.Len())
+	first := min(from.position(0, list.Len()), list.Len()-searched)
 	n := 0
-	for found := range c.fromEnd(list, from, atMost(cmp.Or(depth, math.MaxInt64), list.Len())) {
+	for found := range list.Skim(first, first+searched, from == back) {
+		if !c.goesOnWith(found) {
+			break
+		}
 		if found == element {
 			if positions = append(positions, from.position(n, list.Len())); int64(len(positions)) == count {
 				break

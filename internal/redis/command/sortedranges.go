@@ -162,6 +162,6 @@ func zremRange(by measure) function {
 	return func(c *call) resp.Reply {
 		find, old := c.rankRange(2, by, front), c.sortedSet(1)
 		from, to := find(old)
-		return c.resize(1, old, old.Cut(from, to, c.goesOn))
+		return c.resize(1, old, old.Cut(from, to, c.goesOnWith))
 	}
 }

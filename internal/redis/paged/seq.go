@@ -98,6 +98,12 @@ func (s Seq) Backward(from, to int) iter.Seq[Item] {
 	return func(yield func(Item) bool) { s.walk(from, to, true, yield) }
 }
 
+// Skim yields the items of Between or of Backward to a caller that keeps none of them. So no [Meter] counts their pages.
+func (s Seq) Skim(from, to int, isBackward bool) iter.Seq[Item] {
+	s.source = unmetered{s.source}
+	return func(yield func(Item) bool) { s.walk(from, to, isBackward, yield) }
+}
+
 func (s Seq) walk(from, to int, isBackward bool, yield func(Item) bool) bool {
 	return s.root.visit(from, to, isBackward, func(p *piece, from, to int) bool {
 		if p.span == nil {

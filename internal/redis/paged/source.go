@@ -19,6 +19,9 @@ type Meter interface {
 	Count(PageID, *Page) error
 }
 
+// unmetered hides that a source is a Meter.
+type unmetered struct{ Source }
+
 // A Store is a source that takes new pages.
 type Store interface {
 	Source

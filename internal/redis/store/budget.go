@@ -43,7 +43,7 @@ func (l *loan) raise(bytes int) error {
 func (l *loan) raiseForPage(bytes int) error {
 	switch held := l.Add(int64(bytes)); {
 	case l.forPages.Add(int64(bytes)) > l.Of.Most():
-		return command.OwnRefusal("ERR the commands read too much of large keys at once: ask for less, scan the keys, or raise --memory")
+		return command.OwnRefusal("ERR the commands read too much of large keys at once (redis_calls): ask for less, scan the keys, or raise --memory")
 	case !l.Of.Admits(held):
 		return errNoMemory
 	}

@@ -143,11 +143,14 @@ func TestEachCommandMayReadAsMuchOfLargeKeys(t *testing.T) {
 		for _, m := range c.members {
 			m.store.callsMemory = memory.Unpooled(400 << 10)[memory.RedisCalls]
 		}
-		got := c.inOneBatch("llen {t}a", "lpos {t}a x", "lpos {t}b x", "lpos {t}c x")
-		c.equal("the reads", strings.Join(got, ", "), "1000, nil, nil, nil")
-		got = c.inOneBatch("del {t}none", "lrem {t}a 0 x", "lrem {t}b 0 x", "lrem {t}c 0 x")
-		c.equal("the writes", strings.Join(got, ", "), "0, 0, 0, 0")
-		c.expectWords("lrem {t}a 0 x; lrem {t}b 0 x", "read too much of large keys")
+		const count = " return#redis.call('lrange',KEYS[1],0,-1) 1 {t}"
+		const read, write = "eval_ro" + count, "eval" + count
+		c.do(gateway, read+"none") // the member then knows the script
+		got := c.inOneBatch("llen {t}a", read+"a", read+"b", read+"c")
+		c.equal("the reads", strings.Join(got, ", "), "1000, 1000, 1000, 1000")
+		got = c.inOneBatch("del {t}none", write+"a", write+"b", write+"c")
+		c.equal("the writes", strings.Join(got, ", "), "0, 1000, 1000, 1000")
+		c.expectWords(write+"a; "+write+"b", "read too much of large keys")
 	})
 }
 

@@ -140,7 +140,8 @@ func (t *transaction) execute() (group.Result, error) {
 	// The executions together end with the time of the call, so that an endless script does not look like a lack of owners.
 	world.IsTimeUp = timeLimit(min(callWithin, t.until.Sub(t.began)-t.executedFor))
 	defer func(began time.Time) { t.executedFor += time.Since(began) }(clock.Now())
-	t.usePagesUntil(clock.Now().Add(callWithin), &t.memory)
+	// For the same reason, pages may take a little longer than the commands.
+	t.usePagesUntil(clock.Now().Add(callWithin+callWithin/8), &t.memory)
 	t.draft, t.missed, t.publisherOf = group.Draft{World: world, Groups: t}, nil, make(map[int]int)
 	x, index := t.draft.Execution(t.call.DB), 0
 	x.Allowed, x.User = t.caller.Allowed, t.caller.User()

@@ -41,6 +41,11 @@ func (l List) Backward(from, to int) iter.Seq[string] {
 	return each(l.elements.Backward(from, to), dataOf)
 }
 
+// Skim yields the elements as [paged.Seq.Skim] does.
+func (l List) Skim(from, to int, isBackward bool) iter.Seq[string] {
+	return each(l.elements.Skim(from, to, isBackward), dataOf)
+}
+
 // Insert returns the list with a further element, which has position i.
 func (l List) Insert(i int, element string) List {
 	return List{l.elements.Insert(i, paged.Item{Data: element})}

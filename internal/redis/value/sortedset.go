@@ -145,17 +145,29 @@ func (s SortedSet) Without(name string) SortedSet {
 
 // Cut returns the sorted set without the members from one rank up to, but without, another. It takes time for each member that goes,
 // or for each that stays if those are few. It stops early once goesOn returns false.
-func (s SortedSet) Cut(from, to int, goesOn func() bool) SortedSet {
-	if s.Len()-(to-from) <= (to-from)/4 {
+func (s SortedSet) Cut(from, to int, goesOn func(name string) bool) SortedSet {
+	if s.isWorthRebuilding(from, to) {
 		return SortedSetOf(slices.AppendSeq(slices.Collect(s.Between(0, from)), s.Between(to, s.Len())))
 	}
-	for m := range s.Between(from, to) {
-		if !goesOn() {
+	for m := range each(s.byRank.Skim(from, to, false), ranked) {
+		if !goesOn(m.Name) {
 			break
 		}
 		s.byName = s.byName.Without(m.Name)
 	}
 	return SortedSet{s.byName, s.byRank.Cut(from, to)}
+}
+
+// isWorthRebuilding reports whether Cut should build a new set of the members that stay. These have to fit into memory. So if they
+// are large, it does that only if removing the others singly would take seconds.
+func (s SortedSet) isWorthRebuilding(from, to int) bool {
+	const keptBytesMax, removedMax = 4 << 20, 100_000
+	removed := to - from
+	if s.Len()-removed > removed/4 {
+		return false
+	}
+	keptBytes := s.byRank.Bytes() - s.byRank.BytesBefore(to) + s.byRank.BytesBefore(from)
+	return keptBytes <= keptBytesMax || removed > removedMax
 }
 
 func (s SortedSet) isPaged() bool { return s.byName.IsPaged() }
