@@ -18,6 +18,10 @@ const (
 	scanBytesMax = 4 << 20
 )
 
+// scanGrowth is by how much each SCAN of a script raises the least COUNT of the next one. Each costs a round trip, so a loop with a
+// small COUNT would run out of time. A script that scans only once gets about as many keys as it has asked for.
+const scanGrowth = 10
+
 // A scan may stop inside a group with a shelf. Its client then gets innerFlag, a *cell* and a *step*, which are 53 bits together.
 //
 // The cell is the first bits of the group's cursor, and a step is the first bits of a key's hash. A cell seldom has further groups,
@@ -49,6 +53,10 @@ func (w walk) scan(args []string) (resp.Reply, error) {
 	asked, err := command.ParseScan(args)
 	if err != nil {
 		return resp.Reply{}, err
+	}
+	if t := w.within; t != nil {
+		asked.Count = max(asked.Count, min(t.scans*scanGrowth, pageRecordsMax))
+		t.scans++
 	}
 	lastGroup := cursor(w.store.member.State().Ring.Partitions())<<32 - 1
 	s := scan{Scan: asked, began: clock.Now(), cellShift: bits.Len64(uint64(lastGroup)) - cellBits, last: cursor(asked.Cursor), end: steps, left: asked.Count}

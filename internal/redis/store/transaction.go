@@ -56,6 +56,8 @@ type transaction struct {
 	messages []command.Message
 	// publisherOf has the index of the command whose reply counts the receivers, by the index of the message.
 	publisherOf map[int]int
+	// scans counts the calls of SCAN.
+	scans int
 }
 
 // transact carries out any commands. It tries again if another command aborts the transaction.
@@ -143,6 +145,7 @@ func (t *transaction) execute() (group.Result, error) {
 	// For the same reason, pages may take a little longer than the commands.
 	t.usePagesUntil(clock.Now().Add(callWithin+callWithin/8), &t.memory)
 	t.draft, t.missed, t.publisherOf = group.Draft{World: world, Groups: t}, nil, make(map[int]int)
+	t.scans = 0
 	x, index := t.draft.Execution(t.call.DB), 0
 	x.Allowed, x.User = t.caller.Allowed, t.caller.User()
 	x.List = func(args []string) (resp.Reply, error) { return t.list(x.DB, args, t) }
