@@ -126,3 +126,7 @@ func (h redisHost) Observe(ctx context.Context, o store.Observation) {
 	}
 	h.observer.observe(seen, new(quorum.Result), o.Err)
 }
+
+func (h redisHost) ReportContention(id group.ID) {
+	event.RedisContended.Report(h.config.Logger, "database", id.DB, "key", id.Name)
+}

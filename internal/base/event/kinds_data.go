@@ -28,6 +28,7 @@ var (
 	RecordCorrupt         = failure("record_corrupt", "a record is corrupt").perMinute(20)
 	RecordRestored        = info("record_restored", "a corrupt record was restored from the other owners").perMinute(20)
 	RecordUnrestored      = failure("record_unrestored", "a corrupt record could not be restored").perMinute(20)
+	RedisContended        = info("redis_contended", "Redis transactions across tags keep waiting for the same keys: give these keys one {tag}, or use a database from 16 on")
 	SalvageBegun          = warning("salvage_begun", "salvaging what a former member holds")
 	StoreCorrupt          = failure("store_corrupt", "corruption on disk")
 	StoreError            = failure("store_error", "the store reports an error").perMinute(6)

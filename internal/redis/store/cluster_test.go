@@ -35,6 +35,7 @@ type cluster struct {
 	agreed  atomic.Pointer[state.State]
 	writes  atomic.Int64
 	repeats atomic.Int64
+	hints   atomic.Int64 // of contention
 	// commandTakes is how long each command of a transaction takes.
 	commandTakes time.Duration
 	// clocks has what each member knows of the time of day. Set it before the first call.
@@ -251,6 +252,7 @@ func (m *member) ID() ring.MemberID                    { return ring.MemberID{by
 func (m *member) State() *state.State                  { return m.agreed.Load() }
 func (m *member) IsUp(ring.MemberID) bool              { return true }
 func (m *member) Observe(context.Context, Observation) {}
+func (m *member) ReportContention(group.ID)            { m.hints.Add(1) }
 
 func (m *member) KeepsWaiting(now time.Time, w liveness.Wait) bool {
 	var outcome replica.Event = replica.Lost{}

@@ -52,6 +52,8 @@ type Member interface {
 	Forward(to ring.MemberID, m replica.RedisBatch, deadline time.Time, done func(replica.RedisAnswer, error))
 	// Observe counts a client's call that has ended.
 	Observe(ctx context.Context, o Observation)
+	// ReportContention tells the operator that transactions across groups keep waiting for a group. It is called at most once.
+	ReportContention(group.ID)
 }
 
 // A Read is one of several reads that begin together.
@@ -92,6 +94,7 @@ type Store struct {
 	looks    looks
 	survey   survey
 
+	contention   contention
 	largeCommits sightings
 	cache        cache
 	fetches      sync.Map // of *fetch, by pageName

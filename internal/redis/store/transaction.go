@@ -34,6 +34,8 @@ type transaction struct {
 	lastTook time.Duration
 	// executedFor is the time that all executions have taken.
 	executedFor time.Duration
+	// hasWaited says that another transaction was in the way.
+	hasWaited bool
 
 	// These are of the present attempt.
 	attempt *txn.Attempt
@@ -65,6 +67,7 @@ func (p *progress) transact() (group.Result, error) { return p.transactOn(p.call
 
 // transactOn is transact with the keys that are locked first.
 func (p *progress) transactOn(keys []command.Key) (result group.Result, err error) {
+	arrived := clock.Now()
 	// The wait ends before the deadline, because a transaction that has no time left would only hold up the next one.
 	endTurn, isInTime := p.store.turns.Await(keys, p.deadline.Add(-callWithin/8))
 	defer endTurn()
@@ -72,6 +75,7 @@ func (p *progress) transactOn(keys []command.Key) (result group.Result, err erro
 		return group.Result{}, errBusy
 	}
 	t := &transaction{progress: p, host: host{p.store, p.deadline}, memory: loanFrom(p.store.callsMemory)}
+	t.hasWaited = time.Since(arrived) >= turnWaitMin
 	err = txn.Run(t, func(a *txn.Attempt) (err error) {
 		began := clock.Now()
 		t.attempt, t.copies, t.isLocked, t.writes = a, make(map[group.ID]*group.Group), make(map[command.Key]bool), nil
@@ -82,7 +86,16 @@ func (p *progress) transactOn(keys []command.Key) (result group.Result, err erro
 		}
 		return err
 	})
+	if t.hasWaited && len(t.copies) > 1 && t.contention.noteWait(p.id) {
+		t.member.ReportContention(p.id)
+	}
 	return result, err
+}
+
+// Pause notes that the attempt waits for a lock, or was aborted.
+func (t *transaction) Pause(d time.Duration) bool {
+	t.hasWaited = true
+	return t.host.Pause(d)
 }
 
 func (t *transaction) try(keys []command.Key) (group.Result, error) {
