@@ -17,4 +17,6 @@
 //
 // Each run prints a line. Its seconds last from the first job until the backlog is empty, with the pauses after the kills. Jobs that
 // the library finds abandoned may run some seconds later. A library with -16 behind its name uses that database, in which all keys have one tag.
+//
+// BullMQ also runs three cases of a fixed size, without kills: delayed jobs, large jobs, and the clean-up of old jobs.
 package queues
