@@ -58,6 +58,7 @@ func (c *call) attempt() (proto.Message, error) {
 		core: c.core, op: c.op, request: r, key: idempotencyKeyFrom(c.request.(identified).GetRequestId()),
 		target: replica.Key{Type: on.Type, Bucket: string(on.Bucket), Key: string(r.storedKey().GetKey())},
 	}
+	a.key = a.key.at(a.target.Key)
 	if !r.needsReceipt() {
 		return a.runWithoutReceipt(c.ctx)
 	}

@@ -306,6 +306,27 @@ func TestAttemptsOfOneRequest(t *testing.T) {
 	}
 }
 
+func TestAWriteWithTheIdempotencyKeyOfAnInsertIsApplied(t *testing.T) {
+	for _, wire := range []uint32{7, 8, 9} {
+		r := newRetrier(t)
+		r.runRelease(wire)
+		put := keyedPut(dashed(timedKey(r.now, 7)), "paid")
+		put.Key = &ringdv1.Key{Bucket: []byte("b"), Key: drawnKey([]byte("order-"), idempotencyKeyFrom(put.RequestId).id)}
+		has := func(want string) {
+			t.Helper()
+			found := must(r.core.get(t.Context(), &ringdv1.GetRequest{Key: put.Key}))
+			equal(t, fmt.Sprint("the value with version ", wire), string(found.Siblings[0].Value), want)
+		}
+		r.want("ok", &ringdv1.InsertRequest{Bucket: []byte("b"), Prefix: []byte("order-"), Value: []byte("new"), RequestId: put.RequestId, Options: put.Options})
+		has("new")
+		r.want("ok", put)
+		has("paid")
+		r.want("ok", &ringdv1.PutRequest{Key: put.Key, Value: []byte("sent")})
+		r.want("ok", put)
+		has("sent")
+	}
+}
+
 // lagging is a member that learns of the receipts' type only when it asks for it. Another member has just created that type.
 type lagging struct {
 	*retrier

@@ -72,6 +72,15 @@ func idempotencyKeyFrom(requestID []byte) idempotencyKey {
 	return k
 }
 
+// at returns k for a request that names the given stored key. If an insert with the same idempotency key has drawn that name,
+// the stored key knows k.id, and would take the request for a retry of the insert. So the request gets another id of that time.
+func (k idempotencyKey) at(storedKey string) idempotencyKey {
+	if k.id != (causal.RequestID{}) && strings.HasSuffix(storedKey, string(drawnKey(nil, k.id))) {
+		k.id = causal.NewRequestID(k.id.Time(), [10]byte(hashOf(k.text)))
+	}
+	return k
+}
+
 // aheadMax is how far in the future owners accept the time in a request id.
 const aheadMax = time.Minute
 
