@@ -69,12 +69,12 @@ func MergeOutcome(a, b Object) (Object, Outcome) {
 	})
 	outcome := Merged
 	switch {
-	case lostA == 0 && onlyB == 0 && a.Context.Dominates(b.Context) && len(spent) == len(a.Spent):
+	case lostA == 0 && onlyB == 0 && a.Context.Dominates(b.Context) && slices.Equal(spent, a.Spent):
 		if valuesB == 0 {
 			return a, Unchanged
 		}
 		outcome = Unchanged
-	case lostB == 0 && onlyA == 0 && valuesA == 0 && b.Context.Dominates(a.Context) && len(spent) == len(b.Spent):
+	case lostB == 0 && onlyA == 0 && valuesA == 0 && b.Context.Dominates(a.Context) && slices.Equal(spent, b.Spent):
 		return b, Replaced
 	}
 	out := Object{Context: a.Context.Join(b.Context), Spent: spent}

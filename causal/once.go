@@ -128,10 +128,10 @@ func spend(spent []RequestID, s *Sibling) []RequestID {
 	if found {
 		return spent
 	}
-	return slices.Insert(spent, i, s.Request)
+	return withoutSuperseded(slices.Insert(spent, i, s.Request))
 }
 
-// joinSpent returns the ids of a and b.
+// joinSpent returns the ids of a and b, but only the latest of each series.
 func joinSpent(a, b []RequestID) []RequestID {
 	if len(a) == 0 {
 		return b
@@ -141,7 +141,7 @@ func joinSpent(a, b []RequestID) []RequestID {
 	}
 	out := append(slices.Clone(a), b...)
 	slices.SortFunc(out, compareRequests)
-	return slices.Compact(out)
+	return withoutSuperseded(slices.Compact(out))
 }
 
 // withoutVoid returns o without siblings that come from further attempts of spent requests. Such an attempt need not be

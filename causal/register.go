@@ -71,7 +71,8 @@ type State struct {
 	Recent []RecentWrite
 	// Forgotten is an upper bound on the versions of the writes that are in neither list.
 	Forgotten Ballot
-	// Once has the exactly-once writes of which an attempt may still arrive, oldest first.
+	// Once has the exactly-once writes of which an attempt may still arrive, oldest first. The latest id of a series stands
+	// for all earlier ones.
 	Once []OnceWrite
 	// Ledger has the lock of a transaction, and the commits that the key has decided, in the encoding of package internal/txn.
 	// It is nil if there are none.
@@ -87,7 +88,7 @@ type RecentWrite struct {
 	Version Ballot
 }
 
-// OnceWrite is an exactly-once write that led to a state.
+// OnceWrite is an exactly-once write that led to a state. Its Version is 0 if the key has refused it for good.
 type OnceWrite struct {
 	Request RequestID
 	Version Ballot

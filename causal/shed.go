@@ -79,7 +79,7 @@ func chooseContext(have, incoming, merged Object, seen Vector, outcome Outcome) 
 	switch {
 	case keep:
 		merged.Context = have.Context
-		if len(have.Spent) == len(merged.Spent) {
+		if slices.Equal(have.Spent, merged.Spent) {
 			return merged, Unchanged
 		}
 		return merged, Merged

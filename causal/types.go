@@ -60,6 +60,7 @@ type Object struct {
 	// Spent has the ids of exactly-once requests whose siblings were replaced. Another attempt of such a
 	// request may have left a sibling on the other side of a cut network: that sibling is dropped, too. An id is
 	// removed once this object has merged every attempt of the request, and no further attempt can be applied.
+	// A later id of the same series proves that: see series.go.
 	//
 	// Invariant: ids are sorted, none comes twice, and none is that of a sibling. If Context covers the write
 	// that replaced a request's sibling, then Spent has the request's id. The id may be missing only if Context also

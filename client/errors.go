@@ -123,8 +123,8 @@ type Error struct {
 	inParts bool
 	// unimplemented says that the member does not know the method. A member of a later release may.
 	unimplemented bool
-	// refusal is the response to a transaction whose conditions have failed. isForGood says that one of them is about a version,
-	// and so will never hold again.
+	// refusal is the response to a transaction whose conditions have failed. isForGood says that a repeated attempt can
+	// make it final: a failed condition is about a version, or the transaction is exactly-once.
 	refusal   *ringdv1.TransactResponse
 	isForGood bool
 }

@@ -122,13 +122,17 @@ type Committed struct {
 
 // ConditionsError names the conditions for which a transaction was refused. An [Error] with [ErrPrecondition] wraps it.
 type ConditionsError struct {
-	// Failed has the positions of these conditions in [Transaction.If], in order.
+	// Failed has the positions of these conditions in [Transaction.If], in order. It is empty if the answer that named them was
+	// lost, and they all hold by now.
 	Failed []int
 	all    []Condition
 }
 
 // Error says which conditions do not hold.
 func (e *ConditionsError) Error() string {
+	if len(e.Failed) == 0 {
+		return "a condition did not hold at an earlier attempt"
+	}
 	var required []string
 	for _, i := range e.Failed {
 		if i < len(e.all) {
@@ -150,9 +154,9 @@ func (c *Client) Transact(ctx context.Context, t Transaction, opts ...WriteOptio
 	r, err := c.do(ctx, op)
 	if e, ok := errors.AsType[*Error](err); ok {
 		e.Bucket, e.Key = "", "" // they only say where the attempts went
-		if e.Code == CodePrecondition && e.refusal != nil {
+		if e.Code == CodePrecondition && (e.refusal != nil || e.Field == "conditions") {
 			failed := &ConditionsError{all: t.If}
-			for _, i := range e.refusal.FailedConditions {
+			for _, i := range e.refusal.GetFailedConditions() {
 				failed.Failed = append(failed.Failed, int(i))
 			}
 			e.Message, e.cause = "", failed
@@ -265,8 +269,9 @@ func refusalIn(r reply) *Error {
 		return nil
 	}
 	conditions := r.attempt.request.GetTransact().GetConditions()
+	isOnce := r.attempt.request.GetTransact().GetOptions().GetDelivery() == ringdv1.Delivery_DELIVERY_EXACTLY_ONCE
 	return &Error{
 		Code: CodePrecondition, Message: "a condition does not hold", Address: r.attempt.endpoint.address, told: true, refusal: answer,
-		isForGood: slices.ContainsFunc(answer.FailedConditions, func(i uint32) bool { return int(i) < len(conditions) && conditions[i].GetVersion() != 0 }),
+		isForGood: isOnce || slices.ContainsFunc(answer.FailedConditions, func(i uint32) bool { return int(i) < len(conditions) && conditions[i].GetVersion() != 0 }),
 	}
 }

@@ -160,10 +160,10 @@ func (f *Forward) wasTried() bool { return !isRepeatable(&f.view, &f.write) && f
 
 // isDecisive reports whether one attempt of the write can tell the outcome of all attempts. That holds for a write that
 // requires a version of a strict key, because the key never returns to a version. It also holds for a commit, which
-// requires an intent.
+// requires an intent, and for a write whose refusal the key stores.
 func (f *Forward) isDecisive() bool {
 	w := &f.write
-	return f.view.Quorums.Linearizable && (w.IfMatch || w.Step != nil && w.Step.Kind == replica.StepCommit)
+	return f.view.Quorums.Linearizable && (w.IfMatch || w.KeepsRefusal || w.Step != nil && w.Step.Kind == replica.StepCommit)
 }
 
 // probe asks member i for a sign of life. Members of all releases answer a read, most often from memory.
@@ -273,11 +273,14 @@ func (f *Forward) failed(i int, err *replica.Error, fx *Effects) {
 	if isAlone || !final(err) && !staysFirst {
 		return
 	}
+	isUnmet := f.isDecisive() && !f.write.KeepsRefusal && err.Kind == replica.KindPrecondition
 	switch {
-	case !maybe || err.MaybeApplied:
-	case f.isDecisive() && err.Kind == replica.KindPrecondition && f.fan.order[i].repeated:
+	case !maybe || err.MaybeApplied || err.Final:
+	case f.write.KeepsRefusal && !f.fan.order[i].repeated && f.awaitsAttempt():
+		return // the answer to the repeated attempt will tell
+	case isUnmet && f.fan.order[i].repeated:
 		// The owner has checked that no attempt was applied, and none can be any more.
-	case f.isDecisive() && err.Kind == replica.KindPrecondition && f.awaitsAttempt():
+	case isUnmet && f.awaitsAttempt():
 		return // this attempt may have lost against a later one, whose answer will tell
 	default:
 		// Another member may have applied the write before this one refused it.

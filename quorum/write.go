@@ -29,6 +29,10 @@ func NewWrite(v View, w replica.Write, forwarded bool) Op {
 
 // NewWrite is [NewWrite] with the memory of ws.
 func (ws *Workspace) NewWrite(v View, w replica.Write, forwarded bool) Op {
+	if w.Once && !v.Quorums.Linearizable && w.Request.IsInSeries() {
+		// The key will soon forget this id, and could then not recognise a second copy of the write.
+		w.AtMostOnce = true
+	}
 	if forwarded {
 		return newForwardedWrite(v, w)
 	}

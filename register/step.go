@@ -39,19 +39,22 @@ func (p Proposer) takeStep(d *Decision, s *causal.Sibling, ledger *txn.Ledger, m
 func (p Proposer) lock(d *Decision, s *causal.Sibling, ledger *txn.Ledger, w *replica.Write, ballot causal.Ballot) (hasLocked bool) {
 	step := w.Step
 	own := ledger.IntentOf(step.Transaction.ID)
+	isPrimary := w.Key == step.Transaction.Primary
 	switch {
 	case own != nil:
 		d.Step.Ticket, d.Version = own.Ticket, own.Ticket
 		return false
-	case w.Key == step.Transaction.Primary && versionOf(s.State, w.Request) != 0:
+	case isPrimary && versionOf(s.State, w.Request) != 0:
 		d.Step.Outcome = replica.OutcomeApplied
 		return false
 	case len(ledger.Intents) > 0:
 		d.Step = &replica.StepAnswer{Outcome: replica.OutcomeBlocked, Holder: ledger.Intents[0].Transaction}
 		return false
-	case step.Since != 0 && mayHaveForgotten(s.State, w, step.Since):
+	case step.Since != 0 && mayHaveForgotten(s.State, w, step.Since), isPrimary && isSuperseded(s.State, w.Request):
 		d.Step.Outcome = replica.OutcomeForgotten
 		return false
+	case isPrimary && wasRefused(s.State, w.Request):
+		d.Step.Outcome = replica.OutcomeRefused
 	}
 	for i, c := range step.Conditions {
 		if !c.Holds(s) {
@@ -81,7 +84,7 @@ func judgeCommit(d *Decision, s *causal.State, m *replica.Propose) {
 	switch ticket := w.Step.Ticket; {
 	case d.Step.Outcome == replica.OutcomeDone || versionOf(s, w.Request) == ticket:
 		d.Step.Outcome, d.Version = replica.OutcomeDone, ticket
-	case (w.Repeated || m.Since != 0) && mayHaveForgotten(s, w, ticket):
+	case (w.Repeated || m.Since != 0) && mayHaveForgotten(s, w, ticket), isSuperseded(s, w.Request):
 		d.Refusal = errForgotten()
 	default:
 		d.Refusal = replica.Errorf(replica.KindPrecondition, "the transaction has lost its lock")

@@ -57,6 +57,14 @@ type Error struct {
 	RetryAfter   time.Duration // KindOverloaded
 	// Lasting says that a retry can't succeed until an operator has done what Message says.
 	Lasting bool
+	// Final says that a strict key has refused all exactly-once attempts of the request, earlier and later ones too.
+	Final bool
+}
+
+// IsFinal reports whether err is a refusal that holds for all attempts of its request.
+func IsFinal(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.Final && !e.MaybeApplied
 }
 
 // Error implements error.

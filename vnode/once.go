@@ -1,6 +1,7 @@
 package vnode
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ringd/ringd/causal"
@@ -60,7 +61,7 @@ func (p *partition) mayBeVoid(w *replica.Write) bool {
 
 // checkRequestsKept returns an error if w is an exactly-once request, and the key has no room for another id.
 func (p *partition) checkRequestsKept(w replica.Write, before causal.Object) error {
-	if !w.Once {
+	if !w.Once || slices.ContainsFunc(before.Spent, w.Request.Supersedes) {
 		return nil
 	}
 	what, kept, limit := "the key remembers", len(before.Spent), p.x.config.OnceIDsMax

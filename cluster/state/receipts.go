@@ -12,3 +12,6 @@ func (s *State) CheckKeepsReceipts() error {
 	}
 	return s.checkAllHave(CapabilityReceipts, "that does not remember idempotency keys")
 }
+
+// KeepsOutcomes reports whether all members know series of request ids, and the refusals that strict keys store.
+func (s *State) KeepsOutcomes() bool { return s.membersWhere(capabilityWire9, false) == "" }

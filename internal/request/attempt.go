@@ -1,6 +1,7 @@
 package request
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -32,6 +33,13 @@ type attempt struct {
 	// target is what the request names. Its Key is empty if the request names no stored key.
 	target replica.Key
 	end    deadline
+	// takenID is the id that the attempt has taken from the member's series for the key takenFor, or zero.
+	takenID  causal.RequestID
+	takenFor replica.Key
+	// isIDRefused says that the stored key can't remember the id, and that the request can do without that.
+	isIDRefused bool
+	// needsRetry says that another attempt would have a better answer at once.
+	needsRetry bool
 }
 
 const (
@@ -72,7 +80,13 @@ func (c *call) attempt() (proto.Message, error) {
 		return nil, err
 	}
 	// A caller that has left will try again, and then needs the outcome.
-	return a.runWithReceipt(context.WithoutCancel(c.ctx))
+	ctx := context.WithoutCancel(c.ctx)
+	answer, err := a.runWithReceipt(ctx)
+	if a.needsRetry && a.hasTime() {
+		a.takenID = causal.RequestID{} // if it was not released, the receipt still needs it
+		return a.runWithReceipt(ctx)
+	}
+	return answer, err
 }
 
 // runWithoutReceipt uses the key as the request id if it has that form, as members of earlier releases do.
@@ -104,6 +118,8 @@ func (a *attempt) deadline(ctx context.Context) (deadline, error) {
 	return deadline(callersEnd), err
 }
 
+func (a *attempt) hasTime() bool { return !clock.Now().After(time.Time(a.end)) }
+
 // stepEnd returns the deadline of a step that begins now.
 func (a *attempt) stepEnd() deadline {
 	return deadline(clock.Now().Add(max(a.end.left(), stepTimeMin)))
@@ -117,7 +133,7 @@ func (a *attempt) runWithReceipt(ctx context.Context) (proto.Message, error) {
 	if begun.hasOutcome() {
 		return a.outcomeIn(begun)
 	}
-	if clock.Now().After(time.Time(a.end)) {
+	if !a.hasTime() {
 		return a.settle(ctx, k, begun, nil, errTooLate)
 	}
 	r, end := a.request.copyWithID(begun.ID), a.end
@@ -128,9 +144,12 @@ func (a *attempt) runWithReceipt(ctx context.Context) (proto.Message, error) {
 	if deletion, ok := r.Message.(*ringdv1.DeleteRequest); ok && begun.Context != nil {
 		deletion.Context = begun.Context
 	}
-	if a.requiresVersion() {
+	switch o := r.options(); {
+	case begun.IsStrictOnce:
+		o.Delivery = ringdv1.Delivery_DELIVERY_EXACTLY_ONCE
+		o.Repeated = begun.Open > 1
+	case a.requiresVersion():
 		// The condition lets one attempt through at most, so the key need not remember the id for once_window.
-		o := r.options()
 		o.Delivery, o.Repeated = ringdv1.Delivery_DELIVERY_AT_LEAST_ONCE, begun.Open > 1
 	}
 	answer, err := a.run(ctx, r)
@@ -174,25 +193,30 @@ func (a *attempt) begin(ctx context.Context) (*receiptKey, receipt, error) {
 			if tooOld != nil {
 				return r, tooOld
 			}
-			return a.firstReceipt(ctx, fingerprint, now, window)
+			return a.firstReceipt(ctx, r, fingerprint, now)
 		})
 	})
 	if err != nil {
+		if !mayHaveHadEffect(err) {
+			a.releaseID()
+		}
 		return nil, begun, noReceipt(err)
+	}
+	if begun.hasOutcome() || !bytes.Equal(begun.ID, a.takenID[:]) {
+		a.releaseID() // nothing will run under it
 	}
 	return k, begun, nil
 }
 
 // firstReceipt returns the receipt of a request that no earlier attempt with a receipt can have applied.
-func (a *attempt) firstReceipt(ctx context.Context, fingerprint []byte, now time.Time, window time.Duration) (r receipt, err error) {
-	id := a.key.id // an attempt from before the upgrade has used this one
-	// A put with the same idempotency key has a receipt of its own. With its id, a transaction would count as its retry.
-	if _, isTransaction := a.request.Message.(*ringdv1.TransactRequest); isTransaction || !a.key.isCurrent(now, window) {
-		random := newRequestID()
-		id = causal.NewRequestID(now, [10]byte(random[6:]))
+func (a *attempt) firstReceipt(ctx context.Context, earlier receipt, fingerprint []byte, now time.Time) (r receipt, err error) {
+	r = receipt{Fingerprint: fingerprint, Open: 1}
+	a.chooseID(ctx, &r, earlier, now)
+	life := a.core.member.State().Settings.OnceWindow
+	if a.key.isCurrent(now, life) {
+		life += max(a.key.id.Time().Sub(now), 0) // until the key is refused as too old
 	}
-	r = receipt{Fingerprint: fingerprint, ID: id[:], Open: 1}
-	if r.Expiry, err = a.core.expiryAfter(window); err != nil {
+	if r.Expiry, err = a.core.expiryAfter(life); err != nil {
 		return r, err
 	}
 	d, isDeletion := a.request.Message.(*ringdv1.DeleteRequest)
@@ -208,8 +232,12 @@ func (a *attempt) firstReceipt(ctx context.Context, fingerprint []byte, now time
 // settle returns the outcome of an attempt whose operation has returned answer and err.
 func (a *attempt) settle(ctx context.Context, k *receiptKey, begun receipt, answer proto.Message, err error) (proto.Message, error) {
 	step := a.ending(begun, answer, err)
-	if step == nil {
-		return answer, err // the attempt stays open
+	if step == nil { // the attempt stays open
+		// A key forgets a request when another attempt has stored the outcome.
+		if err != nil && a.hasTime() && k.load(ctx) == nil && k.stored.continues(begun) && k.stored.hasOutcome() {
+			return a.outcomeIn(k.stored)
+		}
+		return answer, err
 	}
 	k.deadline = a.stepEnd()
 	after, failure := k.change(ctx, true, func(r receipt) (receipt, error) {
@@ -218,12 +246,20 @@ func (a *attempt) settle(ctx context.Context, k *receiptKey, begun receipt, answ
 		}
 		return step(r), nil
 	})
+	if failure == nil && after.freesID() {
+		a.releaseID()
+	}
+	if failure == nil && begun.IsStrictOnce && !after.hasOutcome() {
+		a.isIDRefused = after.isVoid() && refusesID(err) && (a.requiresVersion() || !a.request.isOnce())
+		isOvertaken := begun.Open == 1 && !after.isVoid() // only a repeated attempt can speak for those that have begun since
+		a.needsRetry = a.isIDRefused || isOvertaken
+	}
 	switch transacted, _ := answer.(*ringdv1.TransactResponse); {
 	case len(transacted.GetResults()) > 0: // the receipt may lack them
 		return answer, nil
 	case failure == nil && after.hasOutcome():
 		return a.outcomeIn(after)
-	case err == nil && !isRefusal(answer), failure == nil && after.isVoid():
+	case err == nil && !isRefusal(answer), failure == nil && after.isVoid(), begun.IsStrictOnce && replica.IsFinal(err):
 		return answer, err
 	}
 	return nil, failedAfterWrite("another attempt with this idempotency key may have had an effect. This one was refused", cmp.Or(err, errUnmet))
@@ -231,8 +267,9 @@ func (a *attempt) settle(ctx context.Context, k *receiptKey, begun receipt, answ
 
 // ending returns the step that enters the end of this attempt into the receipt, or nil if the attempt has to stay open.
 func (a *attempt) ending(begun receipt, answer proto.Message, err error) func(receipt) receipt {
-	// Only a repeated compare-and-set makes the key's leader rule out the other attempts.
-	speaksForAll := begun.Open > 1 && a.requiresVersion()
+	// The key's leader rules out the other attempts when it refuses a repeated compare-and-set or transaction, or stores a refusal.
+	isFinal := begun.IsStrictOnce && replica.IsFinal(err)
+	speaksForAll := isFinal || begun.Open > 1 && (a.requiresVersion() || begun.IsStrictOnce && isRefusal(answer))
 	if err == nil {
 		if _, ok := answer.(*ringdv1.TransactResponse); ok && proto.Size(answer) > storedAnswerBytesMax {
 			answer = &ringdv1.TransactResponse{Committed: true, Replayed: true}
@@ -246,15 +283,21 @@ func (a *attempt) ending(begun receipt, answer proto.Message, err error) func(re
 		}
 		return func(r receipt) receipt { return r.applied(encoded) }
 	}
-	d := Detail(err)
-	if !errors.Is(err, errTooLate) && (d.MaybeApplied || d.Code == CodeUnknownOutcome || d.Code == CodeInternal) {
+	if !errors.Is(err, errTooLate) && mayHaveHadEffect(err) {
 		return nil
 	}
+	d := Detail(err)
 	var unmet string
 	if _, hasCondition := a.request.condition(); hasCondition && d.Code == CodePrecondition {
 		unmet = d.Message
 	}
 	return func(r receipt) receipt { return r.refused(unmet, speaksForAll) }
+}
+
+// mayHaveHadEffect reports whether a write that has ended with err may have been applied, or may yet be.
+func mayHaveHadEffect(err error) bool {
+	d := Detail(err)
+	return d.MaybeApplied || d.Code == CodeUnknownOutcome || d.Code == CodeInternal
 }
 
 // outcomeIn returns the outcome that a receipt has.

@@ -70,6 +70,7 @@ type shared struct {
 
 	workers *workerPool
 	looks   lookBudget
+	series  seriesPool
 	inParts chan struct{} // has an element for each key that is being read in parts
 	// inPartsWaiting counts the reads that wait for room in inParts.
 	inPartsWaiting atomic.Int32

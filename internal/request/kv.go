@@ -235,7 +235,9 @@ func (c *Core) completeWrite(w *replica.Write, sealed []byte, o *ringdv1.WriteOp
 	if o.GetResent() && !c.isStrict(w.Key.Type) {
 		w.Once, w.Resent, w.Options.Sloppy = true, true, replica.Off // a fallback knows nothing of the first attempt
 	}
-	return setDelivery(w, o.GetDelivery())
+	err = setDelivery(w, o.GetDelivery())
+	w.KeepsRefusal = w.Once && c.isStrict(w.Key.Type) && c.member.State().KeepsOutcomes()
+	return err
 }
 
 // isStrict reports whether a bucket type is strict. The caller has called checkPlain, which fetches an unknown type.

@@ -88,24 +88,24 @@ func (*owners) Latency(time.Time, ring.MemberID) (mean, p95 time.Duration) { ret
 func (m *owners) TimeOfDay() clock.Span { return clock.Exactly(m.now) }
 
 func (m *owners) Get(_ context.Context, g replica.Get) (quorum.Result, error) {
-	return m.run(g.Options, func(v quorum.View) quorum.Op { return quorum.NewRead(v, g.Key) })
+	return m.run(g.Key.Type, g.Options, func(v quorum.View) quorum.Op { return quorum.NewRead(v, g.Key) })
 }
 
 func (m *owners) Write(_ context.Context, w replica.Write) (quorum.Result, error) {
-	return m.run(w.Options, func(v quorum.View) quorum.Op { return quorum.NewWrite(v, w, false) })
+	return m.run(w.Key.Type, w.Options, func(v quorum.View) quorum.Op { return quorum.NewWrite(v, w, false) })
 }
 
 func (m *owners) Parts(_ context.Context, ask replica.Parts, o replica.Options) (quorum.Parts, error) {
-	r, err := m.run(o, func(v quorum.View) quorum.Op { return quorum.NewPartsPage(v, ask) })
+	r, err := m.run(replica.DefaultBucketType, o, func(v quorum.View) quorum.Op { return quorum.NewPartsPage(v, ask) })
 	return r.Parts, err
 }
 
 // run steps an op to its end. All keys are in partition 0. Time passes only while the op waits for an owner that is away.
-func (m *owners) run(o replica.Options, newOp func(quorum.View) quorum.Op) (result quorum.Result, err error) {
+func (m *owners) run(bucketType string, o replica.Options, newOp func(quorum.View) quorum.Op) (result quorum.Result, err error) {
 	m.busy <- struct{}{}
 	defer func() { <-m.busy }()
 	m.now = m.now.Add(time.Millisecond)
-	v, err := quorum.NewView(quorum.ViewConfig{Self: ownerIDs[m.at], Agreed: m.state, Type: m.bucketType(), Peers: m, Now: m.now}, o)
+	v, err := quorum.NewView(quorum.ViewConfig{Self: ownerIDs[m.at], Agreed: m.state, Type: m.state.BucketTypes[bucketType], Peers: m, Now: m.now}, o)
 	if err != nil {
 		return result, err
 	}

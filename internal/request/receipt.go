@@ -18,6 +18,9 @@ type receipt struct {
 	Expiry int64 `json:"expiry"`
 	// ID is the request id of all attempts.
 	ID []byte `json:"id"`
+	// IsStrictOnce says that all attempts are exactly-once writes of a strict key, whatever delivery they ask for. So that key knows
+	// the outcome. A member of an earlier release drops the field when it begins an attempt.
+	IsStrictOnce bool `json:"strict_once,omitempty"`
 	// Context is what all attempts delete, if the request is a deletion that names no context and needs one.
 	Context []byte `json:"context,omitempty"`
 	// Open counts the attempts that have begun, and are not known to have ended without an effect.
@@ -54,6 +57,12 @@ func (r receipt) hasOutcome() bool { return r.IsApplied || r.Unmet != "" }
 
 // isVoid reports whether the request has had no effect, and can have none unless another attempt begins.
 func (r receipt) isVoid() bool { return !r.IsApplied && (r.Open == 0 || r.Unmet != "") }
+
+// freesID reports whether the stored key may forget r.ID: no further attempt will run under it, and no earlier one can do harm. A
+// strict key refuses a late attempt by itself. Any other key does not, so the applied attempt has to be the only one.
+func (r receipt) freesID() bool {
+	return r.Open == 0 || r.hasOutcome() && (r.IsStrictOnce || r.Open == 1)
+}
 
 // continues reports whether r is a later state of the receipt earlier.
 func (r receipt) continues(earlier receipt) bool {

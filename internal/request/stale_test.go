@@ -102,7 +102,7 @@ func (w *writer) wantEverywhere(want string, story ...string) {
 		if got := w.via((away+1)%3, away).read(replica.Quorum); got != want {
 			w.t.Fatalf("without owner %d, a read shows %q, want %q\n%s", away, got, want, strings.Join(story, "\n"))
 		}
-		listed := must(w.run(replica.Options{}, func(v quorum.View) quorum.Op {
+		listed := must(w.run(replica.DefaultBucketType, replica.Options{}, func(v quorum.View) quorum.Op {
 			return quorum.NewListPage(v, replica.List{Type: replica.DefaultBucketType, Bucket: "b", Wholes: true, Limit: 10})
 		})).List.Names
 		if (len(listed) == 0) != (want == "") {

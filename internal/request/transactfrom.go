@@ -50,7 +50,9 @@ func (c *Core) transactionFrom(ctx context.Context, r *ringdv1.TransactRequest) 
 	if t.ID, err = requestIDFrom(r.RequestId); err != nil {
 		return nil, err
 	}
-	return t, setTransactionOptions(t, r)
+	err = setTransactionOptions(t, r)
+	t.KeepsRefusal = t.Once && agreed.KeepsOutcomes()
+	return t, err
 }
 
 func checkItemCounts(r *ringdv1.TransactRequest) error {

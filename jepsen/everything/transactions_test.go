@@ -78,19 +78,26 @@ func (x transactions) checkTransfer(ctx context.Context) error {
 	return errors.Join(unpaid, lost)
 }
 
-// checkConditions requires a version that no value has had yet. After a lost answer, the key then knows that no attempt was applied.
+// checkConditions requires a value that the key lacks. The client has to learn the refusal even after a lost answer.
 func (x transactions) checkConditions(ctx context.Context) error {
 	b := x.bucket()
+	conditions := []client.Condition{b.Exists(payer), b.HasValue(kept, []byte("closed"))}
+	failing := []int{1}
+	if x.w.beganAt != "" {
+		// An earlier release stores no refusal. It can only tell the outcome by a version, here one that no value has had yet.
+		conditions = append(conditions, b.HasVersion(kept, math.MaxInt64))
+		failing = append(failing, 2)
+	}
 	_, err := x.w.app.Transact(ctx, client.Transaction{
-		If:   []client.Condition{b.Exists(payer), b.HasVersion(kept, math.MaxInt64)},
+		If:   conditions,
 		Then: []client.Operation{b.DeleteOp(kept), b.DeleteOp(payer)},
-	})
+	}, client.Deliver(client.ExactlyOnce))
 	refusal, ok := errors.AsType[*client.ConditionsError](err)
 	if !ok {
 		return refused(err, client.ErrPrecondition)
 	}
 	_, lost := x.has(ctx, kept, "open")
-	return errors.Join(same("the failed conditions", refusal.Failed, []int{1}), lost)
+	return errors.Join(same("the failed conditions", refusal.Failed, failing), lost)
 }
 
 // checkRetry sends a transaction again after one of its keys has changed.

@@ -27,8 +27,6 @@ const buyers, ordersEach = 4, 9
 // stock is the value for which the buyers compete.
 type stock struct {
 	Left int
-	// Last has the latest order of each buyer. A buyer looks at it only where the manual says to read the key.
-	Last [buyers]int
 }
 
 // buyer changes the stock over HTTP, and asks another member each time.
@@ -81,12 +79,12 @@ func (b *buyer) rewrite(ctx context.Context) {
 
 // try takes one item by one compare-and-set, and reports whether that was applied. Of three orders, one loses its answer, and
 // one hangs up as soon as it is sent.
-func (b *buyer) try(ctx context.Context, who, order int) (isApplied bool, err error) {
+func (b *buyer) try(ctx context.Context, order int) (isApplied bool, err error) {
 	s, etag, err := b.read(ctx)
 	if err != nil {
 		return false, err
 	}
-	s.Left, s.Last[who] = s.Left-1, order
+	s.Left--
 	body, _ := json.Marshal(s)
 	header := http.Header{"If-Match": {etag}, "Idempotency-Key": {rand.Text()}}
 	switch order % 3 {
@@ -103,10 +101,6 @@ func (b *buyer) try(ctx context.Context, who, order int) (isApplied bool, err er
 		switch status, _, answer := b.send(ctx, http.MethodPut, body, header); {
 		case status == http.StatusNoContent, status == http.StatusPreconditionFailed:
 			isApplied = status == http.StatusNoContent
-		case status == http.StatusGatewayTimeout && bytes.Contains(answer, []byte("no longer known")):
-			b.t.Logf("order %d of buyer %d: %s", order, who, answer)
-			s, _, err = b.read(ctx)
-			isApplied = s.Last[who] == order
 		default:
 			err = fmt.Errorf("a write got %d %s", status, answer)
 		}
@@ -137,11 +131,11 @@ func TestStockIsExactAlthoughAnswersAreLostAndAMemberIsKilled(t *testing.T) {
 	defer cancel()
 	var sold atomic.Int32
 	var all sync.WaitGroup
-	for who := range buyers {
+	for range buyers {
 		b := shop
 		all.Go(func() {
 			for order := 1; order <= ordersEach; {
-				isApplied, err := b.try(ctx, who, order)
+				isApplied, err := b.try(ctx, order)
 				if err != nil {
 					t.Error(err)
 					return

@@ -82,6 +82,7 @@ func genWrite(t *rapid.T) replica.Write {
 	w := genPart(t)
 	w.HandedOver = rapid.Bool().Draw(t, "handed over")
 	w.Confirm, w.Repeated = rapid.Bool().Draw(t, "confirm"), rapid.Bool().Draw(t, "repeated")
+	w.KeepsRefusal = rapid.Bool().Draw(t, "keeps refusal")
 	w.Resent = rapid.Bool().Draw(t, "resent")
 	w.IfExists, w.Since = rapid.Bool().Draw(t, "if exists"), causal.Ballot(rapid.Uint64().Draw(t, "since"))
 	if rapid.Bool().Draw(t, "patch") {
@@ -195,6 +196,7 @@ func genMessage(t *rapid.T) replica.Message {
 			Kind: replica.Kind(rapid.IntRange(0, int(replica.KindCorrupt)).Draw(t, "kind")), Field: genText(t, "field"), Message: genText(t, "text"),
 			Needed: rapid.IntRange(0, 9).Draw(t, "needed"), Got: rapid.IntRange(0, 9).Draw(t, "got"),
 			MaybeApplied: rapid.Bool().Draw(t, "maybe"), RetryAfter: time.Duration(rapid.Int64().Draw(t, "retry")), Lasting: rapid.Bool().Draw(t, "lasting"),
+			Final: rapid.Bool().Draw(t, "final"),
 		},
 		State: genBytes(t, "state"),
 	}
@@ -363,6 +365,11 @@ func TestGoldenFrames(t *testing.T) {
 	t.Run("v8 resent", func(t *testing.T) {
 		w := replica.Write{Key: replica.Key{Type: "t", Bucket: "b", Key: "k"}, Request: causal.RequestID{1}, Once: true, Resent: true}
 		checkGolden(t, frameOf(t, []replica.Message{replica.Forward{Write: w}}, false), "testdata/frame.v8-resent.hex")
+	})
+	t.Run("v9 refusals", func(t *testing.T) {
+		w := replica.Write{Key: replica.Key{Type: "t", Bucket: "b", Key: "k"}, Request: causal.RequestID{1}, Once: true, KeepsRefusal: true}
+		refusal := replica.Failure{Err: &replica.Error{Kind: replica.KindPrecondition, Final: true}}
+		checkGolden(t, frameOf(t, []replica.Message{replica.Forward{Write: w}, refusal}, false), "testdata/frame.v9-refusals.hex")
 	})
 	t.Run("v8 patch", func(t *testing.T) {
 		patch := &replica.Patch{KeepsContentType: true, KeepsMeta: true, KeepsExpiry: true, ValueBytesMax: 2, MetadataBytesMax: 3}

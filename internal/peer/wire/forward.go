@@ -12,6 +12,9 @@ import (
 )
 
 func forwardSince(m replica.Forward) uint32 {
+	if m.Write.KeepsRefusal {
+		return refusalsSince
+	}
 	if m.Write.Patch != nil || m.Write.IfExists || m.Write.Step != nil || m.Write.Since != 0 {
 		return writeFieldsSince
 	}
@@ -37,6 +40,9 @@ func writtenBytes(w *replica.Write) int {
 	n := writeBytes + keyBytes(w.Key) + len(w.Value) + len(w.ContentType) + entryBytes*(len(w.Context.Seen)+len(w.Context.Own)) + stepBytes(w.Step)
 	if w.Mirrored != nil {
 		n += fieldBytes + 2*entryBytes
+	}
+	if w.KeepsRefusal {
+		n += fieldBytes
 	}
 	if w.Since != 0 {
 		n += 2 * fieldBytes
@@ -67,7 +73,7 @@ func packWrite(w *replica.Write) (*peerpb.Forward, error) {
 			TimeoutNs: int64(w.Options.Timeout),
 		},
 		Change: uint32(w.Change), Once: w.Once, Handed: w.HandedOver, Confirm: w.Confirm, Repeated: w.Repeated, Resent: w.Resent,
-		Step: packStep(w.Step), Since: uint64(w.Since),
+		Step: packStep(w.Step), Since: uint64(w.Since), KeepsRefusal: w.KeepsRefusal,
 	}
 	for i := range w.Also {
 		part, err := packWrite(&w.Also[i])
@@ -132,6 +138,7 @@ func unpackWrite(f *peerpb.Forward) (replica.Write, error) {
 	}
 	w.Change, w.Once, w.HandedOver = crdt.Change(f.GetChange()), f.GetOnce(), f.GetHanded()
 	w.Confirm, w.Repeated, w.Resent, w.Since = f.GetConfirm(), f.GetRepeated(), f.GetResent(), causal.Ballot(f.GetSince())
+	w.KeepsRefusal = f.GetKeepsRefusal()
 	if m := f.GetMirrored(); m != nil {
 		w.Mirrored = &replica.Mirrored{UnchangedSince: causal.Ballot(m.UnchangedSince), Time: causal.HLC(m.Time)}
 	}

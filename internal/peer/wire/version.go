@@ -31,5 +31,6 @@ const (
 	writeFieldsSince = 8 // Write.Patch, Write.IfExists, Write.Since and Write.Step
 	awaitSince       = 7 // AwaitChanges, Digests, and Changes for a collection
 	pingSince        = 9
+	refusalsSince    = 9 // Write.KeepsRefusal
 	keyLogSince      = 9
 )

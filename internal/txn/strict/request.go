@@ -27,6 +27,8 @@ type Request struct {
 	// Repeated says that an earlier attempt may have been applied, or may yet be. Conditions are then only reported as failed if
 	// no attempt was or will be.
 	Repeated bool
+	// KeepsRefusal is only set with Once. It lets the primary store the refusal of a repeated request: see replica.Write.
+	KeepsRefusal bool
 	// Timeout is 0 for that of the first key's bucket type.
 	Timeout time.Duration
 }

@@ -2,16 +2,10 @@ package strict
 
 import (
 	"errors"
-	"slices"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/replica"
-)
-
-var (
-	errForgotten = errors.New("a key was written so often since an earlier attempt that its outcome is no longer known")
-	errUndecided = errors.New("a condition fails now, but an earlier attempt may still be under way, and find that it holds")
 )
 
 // A transaction is a request that is under way. It is the txn.Host of its attempts.
@@ -120,45 +114,6 @@ func (t *transaction) complete(w *replica.Write) {
 	if isPrimary && r.Repeated && r.isDecisive(w.Key) {
 		step.Since = r.versionOf(w.Key) + 1
 	}
-}
-
-// refusal returns the outcome of a transaction that a key has refused.
-func (t *transaction) refusal() (Result, error) {
-	r := t.request
-	switch t.verdicts[t.keys[0]].Outcome {
-	case replica.OutcomeApplied:
-		return Result{IsReplay: true}, txn.WithOutcome(txn.Complete(t.host, t.keys[0]), true)
-	case replica.OutcomeForgotten:
-		return Result{}, txn.WithOutcome(errForgotten, true)
-	}
-	var failed []int
-	var unasked []replica.Key
-	for _, k := range t.keys {
-		verdict, isKnown := t.verdicts[k]
-		positions := r.conditionsOf(k)
-		for at, i := range positions {
-			if slices.Contains(verdict.Failed, at) {
-				failed = append(failed, i)
-			}
-		}
-		if !isKnown && len(positions) > 0 {
-			unasked = append(unasked, k)
-		}
-	}
-	if len(failed) == 0 {
-		return Result{}, replica.Errorf(replica.KindInternal, "an owner has refused a transaction without a reason")
-	}
-	isForGood := func(i int) bool { return r.Conditions[i].Kind == replica.IfVersion }
-	if r.Repeated && r.isWritten(t.keys[0]) && !slices.ContainsFunc(failed, isForGood) {
-		return Result{}, txn.WithOutcome(errUndecided, true)
-	}
-	found, err := t.readForConditions(unasked)
-	if err != nil {
-		return Result{}, err
-	}
-	failed = append(failed, t.failedIn(found)...)
-	slices.Sort(failed)
-	return Result{Failed: failed}, nil
 }
 
 func keep(keys []replica.Key, isKept func(replica.Key) bool) (kept []replica.Key) {

@@ -54,6 +54,7 @@ func transaction(name string, pauses int) actor {
 
 func (a actor) once() actor {
 	a.request.Once = true
+	a.request.KeepsRefusal = true
 	return a
 }
 

@@ -127,7 +127,7 @@ func (m *model) judge(s *state, actor int, result strict.Result, err error) erro
 			}
 		}
 		for i, other := range m.actors {
-			if i == actor || err == nil && r.Repeated && other.request.ID == r.ID { // the refusal of a retry speaks for all attempts
+			if i == actor || (err == nil && r.Repeated || replica.IsFinal(err)) && other.request.ID == r.ID { // the refusal of a retry speaks for all attempts
 				if s.actors[i].isDenied = true; isCommitted && committed.actor == i {
 					return fmt.Errorf("%s has taken effect, but its client is told otherwise (%v)", other.name, err)
 				}

@@ -187,7 +187,7 @@ func (m *model) effectOf(callID, keyID id) effect {
 	return m.effects.cached([2]id{keyID, callID}, func() effect {
 		c, before := m.calls.at(callID), m.keys.at(keyID)
 		after, r := m.bug.take(before, c)
-		commits := !c.isRead && c.Step == nil && r.Err == nil
+		commits := !c.isRead && c.Step == nil && r.Err == nil && !c.KeepsRefusal // such a write only finds an earlier commit
 		if was, is := before.ledger(), after.ledger(); c.is(replica.StepCommit) {
 			commits = was.IntentOf(c.Step.Transaction.ID) != nil && is.IntentOf(c.Step.Transaction.ID) == nil
 		}

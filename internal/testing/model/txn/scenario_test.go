@@ -80,6 +80,10 @@ var scenarios = []scenario{
 		actors: []actor{claim, transaction(claim.name, 2).once().retry()},
 	},
 	{
+		name:   "a refused retry whose condition holds later",
+		actors: []actor{claim, transaction(claim.name, 1).once().retry(), plain("delete b", 0)},
+	},
+	{
 		name: "three keys", faults: 1,
 		actors: []actor{transaction("exists c, put a, put b", 0), plain("delete c", 2)},
 		bugs:   []bug{conditionNotHeld},

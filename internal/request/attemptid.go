@@ -1,0 +1,116 @@
+package request
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/replica"
+)
+
+// This file chooses the request id of a new receipt.
+
+// busyKeyIDs is the number of remembered ids from which a key counts as busy.
+const busyKeyIDs = 32
+
+// chooseID sets the id of the new receipt r. It replaces the receipt earlier, which is void or zero.
+func (a *attempt) chooseID(ctx context.Context, r *receipt, earlier receipt, now time.Time) {
+	// An attempt from before the cluster kept receipts has used the id that the key spells. But two requests must not share an id:
+	// a put has another receipt than a transaction, and the stored key may have kept the refusal of the earlier request.
+	_, isTransaction := a.request.Message.(*ringdv1.TransactRequest)
+	isFree := earlier.ID == nil || bytes.Equal(earlier.ID, a.key.id[:]) && bytes.Equal(earlier.Fingerprint, r.Fingerprint)
+	mayUseSpelled := isFree && !isTransaction && a.key.isCurrent(now, a.core.member.State().Settings.OnceWindow)
+
+	written, takesSeries := a.seriesKey(ctx)
+	r.IsStrictOnce = takesSeries && a.core.isStrict(written.Type)
+	id := a.key.id
+	switch {
+	case mayUseSpelled && (!takesSeries || a.needsSpelledID(ctx, now)):
+	case takesSeries:
+		a.releaseID() // of a receipt that another attempt has kept from being stored
+		id = a.core.series.take(written, now)
+		a.takenID = id
+		a.takenFor = written
+	default:
+		random := newRequestID()
+		id = causal.NewRequestID(now, [10]byte(random[6:]))
+	}
+	r.ID = id[:]
+}
+
+// releaseID returns the id that the attempt has taken from the member's series, if there is one.
+func (a *attempt) releaseID() {
+	if a.takenID != (causal.RequestID{}) {
+		a.core.series.release(a.takenFor, a.takenID)
+		a.takenID = causal.RequestID{}
+	}
+}
+
+// refusesID reports whether err may say that a key has no room for an exactly-once id, or does not accept the time in it.
+func refusesID(err error) bool {
+	e, ok := errors.AsType[*replica.Error](err)
+	return ok && (replica.ReasonOf(e) == replica.ReasonKeyFull || e.Field == "request_id" || e.Kind == replica.KindNotOwner)
+}
+
+// seriesKey returns the key that will remember the request's id. It reports false if the id should not belong to a series.
+func (a *attempt) seriesKey(ctx context.Context) (replica.Key, bool) {
+	agreed := a.core.member.State()
+	if a.isIDRefused || !agreed.KeepsOutcomes() {
+		return replica.Key{}, false
+	}
+	if r, ok := a.request.Message.(*ringdv1.TransactRequest); ok {
+		t, err := a.core.transactionFrom(ctx, &ringdv1.TransactRequest{Conditions: r.Conditions, Operations: r.Operations})
+		if err != nil {
+			return replica.Key{}, false // the operation reports it
+		}
+		return t.Keys()[0], true
+	}
+	// An insert and an increment each write a key of their own, and an entity has its own way to forget calls.
+	t, _ := agreed.BucketType(a.target.Type)
+	sharesKey := a.target.Key != "" && t.Data.Kind != crdt.Counter
+	return a.target, sharesKey && (t.Linearizable || a.request.isOnce())
+}
+
+// needsSpelledID reports whether the request should run under the id that its key spells, although the stored key then has to keep
+// that id for the whole window. That is so if it may be older than the cluster's receipts, unless a busy key has not seen it.
+func (a *attempt) needsSpelledID(ctx context.Context, now time.Time) bool {
+	c := a.core
+	if a.key.id.Time().After(c.series.usedSince(now).Add(aheadMax)) {
+		return false
+	}
+	writes := []replica.Write{{Key: a.target}}
+	if r, ok := a.request.Message.(*ringdv1.UpdateRequest); ok {
+		u, _ := c.updateFrom(ctx, &ringdv1.UpdateRequest{Key: r.Key, Changes: r.Changes}) // the operation reports an error
+		writes = u.writes
+	}
+	busyFrom := min(busyKeyIDs, c.member.State().Settings.OnceIDsMax/2)
+	isBusy := make([]bool, len(writes))
+	mayKnow := make([]bool, len(writes))
+	c.workers.each(len(writes), func(i int) {
+		options := replica.Options{R: replica.Quorum, Sloppy: replica.Off, Timeout: a.end.left()}
+		found, err := c.member.Get(ctx, replica.Get{Key: writes[i].Key, Options: options})
+		ids := rememberedIDs(found.Object)
+		isBusy[i] = len(ids) >= busyFrom
+		mayKnow[i] = err != nil || slices.Contains(ids, a.key.id)
+	})
+	return slices.Contains(mayKnow, true) || !slices.Contains(isBusy, true)
+}
+
+// rememberedIDs returns the ids of the requests that o would recognise.
+func rememberedIDs(o causal.Object) []causal.RequestID {
+	ids := slices.Clone(o.Spent)
+	for i := range o.Siblings {
+		ids = append(ids, o.Siblings[i].Request)
+	}
+	if s := o.State(); s != nil {
+		for _, w := range s.State.Once {
+			ids = append(ids, w.Request)
+		}
+	}
+	return ids
+}

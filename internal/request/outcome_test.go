@@ -1,0 +1,284 @@
+package request
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/internal/txn/strict"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+)
+
+var busyWrites = flag.Int("busy.writes", 100, "how many writes with idempotency keys TestABusyKeyStaysSmall sends to each key")
+
+// upgraded is a retrier whose members all keep outcomes. It carries out transactions too, each inside one call of around.
+type upgraded struct {
+	*retrier
+	// written is the last key of the default type that was written. committed says how the last transaction has ended.
+	written   replica.Key
+	committed bool
+}
+
+func newUpgraded(t *testing.T, bucketType replica.BucketType) *upgraded {
+	r := &upgraded{retrier: &retrier{owners: newOwners(t, replica.DataType{}, bucketType, replica.NewStrictBucketType(state.FeedGroupsType, 3))}}
+	r.runRelease(9)
+	r.core = New(r, nil)
+	t.Cleanup(r.core.Close)
+	return r
+}
+
+func strictType() replica.BucketType {
+	return replica.NewStrictBucketType(replica.DefaultBucketType, 3)
+}
+
+func ordinaryType(data replica.DataType) replica.BucketType {
+	t := replica.NewBucketType(replica.DefaultBucketType, 3)
+	t.Data = data
+	return t
+}
+
+func (r *upgraded) Write(ctx context.Context, w replica.Write) (quorum.Result, error) {
+	if w.Key.Type == replica.DefaultBucketType {
+		r.written = w.Key
+	}
+	return r.retrier.Write(ctx, w)
+}
+
+func (r *upgraded) Transact(_ context.Context, t *strict.Request) (result strict.Result, err error) {
+	transact := func() (err error) {
+		result, err = strict.Transact(stepTaker{r.owners}, t)
+		r.committed = err == nil && len(result.Failed) == 0
+		return err
+	}
+	if around := r.around; around != nil {
+		r.around = nil
+		err = around(transact)
+	} else {
+		err = transact()
+	}
+	return result, err
+}
+
+// stepTaker is the strict.Member of owners.
+type stepTaker struct{ m *owners }
+
+func (s stepTaker) Now() time.Time                  { return s.m.now }
+func (s stepTaker) TimeReached() time.Time          { return s.m.now }
+func (stepTaker) Pause(time.Duration) bool          { return false }
+func (stepTaker) Random() uint64                    { return rand.Uint64() }
+func (stepTaker) Turn([]replica.Key) (func(), bool) { return func() {}, true }
+func (s stepTaker) Post(writes []replica.Write)     { s.Write(writes) }
+
+func (s stepTaker) Write(writes []replica.Write) (results []quorum.Result) {
+	for _, w := range writes {
+		result, _ := s.m.Write(s.m.t.Context(), w) // the result has the error
+		results = append(results, result)
+	}
+	return results
+}
+
+func (s stepTaker) Read(keys []replica.Key, _ int) (results []quorum.Result) {
+	for _, k := range keys {
+		results = append(results, must(s.m.Get(s.m.t.Context(), replica.Get{Key: k})))
+	}
+	return results
+}
+
+// holdBack sends a request whose write stays under way, and returns the function that lets it arrive.
+func (r *upgraded) holdBack(request proto.Message) (arrive func() error) {
+	r.t.Helper()
+	r.around = func(write func() error) error { arrive = write; return errLost }
+	r.want("unknown", request)
+	return arrive
+}
+
+// othersWriteWithKeys continues the member's series, and writes more often than the key lists recent writes.
+func (r *upgraded) othersWriteWithKeys(value string) {
+	for range tooMany {
+		r.want("ok", keyedOverwrite(fmt.Sprint(rand.Int()), value))
+		r.want("ok", &ringdv1.OverwriteRequest{Key: writersKey, Value: []byte(value)})
+	}
+}
+
+func keyedOverwrite(key, value string) *ringdv1.OverwriteRequest {
+	put := keyedPut(key, value)
+	return &ringdv1.OverwriteRequest{Key: put.Key, Value: put.Value, RequestId: put.RequestId, Options: put.Options}
+}
+
+func keyedPatch(key string) *ringdv1.PatchRequest {
+	put := keyedPut(key, "")
+	return &ringdv1.PatchRequest{Key: put.Key, Patch: []byte(`{"n":1}`), RequestId: put.RequestId, Options: put.Options}
+}
+
+// keyedTransaction puts a value if the key has the value "{}".
+func keyedTransaction(key, value string) *ringdv1.TransactRequest {
+	put := keyedPut(key, value)
+	return &ringdv1.TransactRequest{
+		Conditions: []*ringdv1.TransactRequest_Condition{{Key: put.Key, Requires: &ringdv1.TransactRequest_Condition_Value{Value: []byte("{}")}}},
+		Operations: []*ringdv1.TransactRequest_Operation{{Kind: &ringdv1.TransactRequest_Operation_Put{Put: &ringdv1.TransactRequest_Put{Key: put.Key, Value: put.Value}}}},
+		RequestId:  put.RequestId, Options: put.Options,
+	}
+}
+
+func TestARetryLearnsTheOutcome(t *testing.T) {
+	deletion := &ringdv1.DeleteRequest{Key: writersKey}
+	empty := &ringdv1.PutRequest{Key: writersKey, Value: []byte("{}")}
+	claim := func(*upgraded) proto.Message {
+		put := keyedPut("key", "mine")
+		put.IfAbsent = true
+		return put
+	}
+	for name, c := range map[string]struct {
+		request func(*upgraded) proto.Message
+		// enabling is a write after which the request can be applied.
+		enabling proto.Message
+		// refusal is what send returns if the key has the value "other".
+		refusal string
+	}{
+		"a claim":           {claim, deletion, unmet},
+		"a compare-and-set": {func(r *upgraded) proto.Message { return r.swap("key", "mine") }, empty, unmet},
+		"a patch":           {func(*upgraded) proto.Message { return keyedPatch("key") }, empty, "invalid"},
+		"a transaction":     {func(*upgraded) proto.Message { return keyedTransaction("key", "mine") }, empty, "ok"},
+		"a transfer":        {func(r *upgraded) proto.Message { return keyedDeletion(r.read().Siblings[0].Version) }, empty, "ok"},
+	} {
+		staysOut := func(r *upgraded, arrive func() error) {
+			r.want("ok", c.enabling)
+			before := r.read()
+			_ = arrive()
+			equal(r.t, "the late attempt has left the key unchanged", proto.Equal(r.read(), before), true)
+		}
+		for story, tell := range map[string]func(*upgraded, proto.Message){
+			"applied long ago": func(r *upgraded, request proto.Message) {
+				equal(r.t, "the first attempt", r.holdBack(request)(), nil)
+				r.othersWriteWithKeys("other")
+				r.want("ok", request)
+				_, isTransaction := request.(*ringdv1.TransactRequest)
+				equal(r.t, "committed", r.committed, isTransaction)
+				r.has("other")
+			},
+			"refused while an attempt is under way": func(r *upgraded, request proto.Message) {
+				arrive := r.holdBack(request)
+				r.othersWriteWithKeys("other")
+				r.want(c.refusal, request)
+				equal(r.t, "committed", r.committed, false)
+				r.othersWriteWithKeys("other")
+				staysOut(r, arrive)
+			},
+			"refused while a later attempt is under way": func(r *upgraded, request proto.Message) {
+				var arrive func() error
+				r.othersWrite(1)
+				r.around = func(write func() error) error { arrive = r.holdBack(request); return write() }
+				r.want(c.refusal, request)
+				staysOut(r, arrive)
+			},
+			"forgotten before a copy arrives": func(r *upgraded, request proto.Message) {
+				var arrive func() error
+				r.around = func(write func() error) error { arrive = write; return write() }
+				r.want("ok", request)
+				r.othersWriteWithKeys("other")
+				staysOut(r, arrive)
+			},
+		} {
+			t.Run(name+" "+story, func(t *testing.T) {
+				r := newUpgraded(t, strictType())
+				r.want("ok", c.enabling)
+				tell(r, c.request(r))
+			})
+		}
+	}
+}
+
+func TestAnOrdinaryKeyRemembersARequestWithAnOpenAttempt(t *testing.T) {
+	r := newUpgraded(t, ordinaryType(replica.DataType{}))
+	put := keyedPut("key", "mine")
+	var arrive func() error
+	r.around = func(write func() error) error { arrive = r.holdBack(put); return write() }
+	r.want("ok", put)
+	r.othersWriteWithKeys("other")
+	_ = arrive()
+	equal(t, "the values", len(r.read().Siblings), 1)
+	r.has("other")
+}
+
+func TestAttemptsAroundAnUpgradeCountOnceAtABusyKey(t *testing.T) {
+	for _, bucketType := range []replica.BucketType{strictType(), ordinaryType(replica.DataType{})} {
+		for _, wire := range []uint32{7, 8} {
+			r := newUpgraded(t, bucketType)
+			r.runRelease(wire)
+			put := keyedOverwrite(timedKey(r.now.Add(aheadMax/2), 7), "mine")
+			equal(t, "the first attempt", r.holdBack(put)(), nil)
+			r.runRelease(9)
+			for range busyKeyIDs + 1 {
+				r.want("ok", keyedOverwrite(timedKey(r.now, 7), "other"))
+			}
+			r.want("ok", put)
+			r.has("other")
+		}
+	}
+}
+
+func TestAFullKeyTakesACompareAndSet(t *testing.T) {
+	r := newUpgraded(t, strictType())
+	unkeyed := keyedPut("", "other")
+	unkeyed.RequestId = nil
+	for range r.state.Settings.OnceIDsMax {
+		r.want("ok", unkeyed)
+	}
+	r.want("overloaded", keyedPut("put", "mine"))
+	r.want("ok", r.swap("swap", "mine"))
+	r.has("mine")
+}
+
+func TestABusyKeyStaysSmall(t *testing.T) {
+	overwrite := func(key string) proto.Message { return keyedOverwrite(key, "{}") }
+	update := func(change *ringdv1.Change) func(string) proto.Message {
+		return func(key string) proto.Message {
+			put := keyedPut(key, "")
+			return &ringdv1.UpdateRequest{Key: put.Key, Changes: []*ringdv1.Change{change}, RequestId: put.RequestId, Options: put.Options}
+		}
+	}
+	for name, c := range map[string]struct {
+		bucketType replica.BucketType
+		request    func(key string) proto.Message
+	}{
+		"strict":      {strictType(), overwrite},
+		"patch":       {strictType(), func(key string) proto.Message { return keyedPatch(key) }},
+		"transaction": {strictType(), func(key string) proto.Message { return keyedTransaction(key, "{}") }},
+		"ordinary":    {ordinaryType(replica.DataType{}), overwrite},
+		"register":    {ordinaryType(replica.DataType{Kind: crdt.Register}), update(&ringdv1.Change{Change: &ringdv1.Change_Assign{Assign: []byte("v")}})},
+		"hyperloglog": {ordinaryType(replica.DataType{Kind: crdt.HyperLogLog, Precision: 10}), update(&ringdv1.Change{Change: &ringdv1.Change_Observe{Observe: []byte("v")}})},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newUpgraded(t, c.bucketType)
+			if c.bucketType.Linearizable {
+				r.want("ok", overwrite("first"))
+			}
+			// bytesAfter writes under both kinds of idempotency key, and returns what the three owners store of the key.
+			bytesAfter := func(writes int) (bytes int) {
+				for range writes / 2 {
+					r.want("ok", c.request(timedKey(r.now, 7)))
+					r.want("ok", c.request(fmt.Sprint(rand.Int())))
+				}
+				for i := range ownerIDs {
+					stored := r.ask(i, replica.Read{Key: r.written, Full: true})[0].(replica.ReadAnswer).Object
+					bytes += causal.SizeBound(must(causal.DecodeObject(stored)))
+				}
+				return bytes
+			}
+			first := bytesAfter(2*busyKeyIDs + 8)
+			if last := bytesAfter(*busyWrites); last > first {
+				t.Errorf("the key has grown from %d to %d bytes", first, last)
+			}
+		})
+	}
+}

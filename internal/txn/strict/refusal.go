@@ -1,0 +1,94 @@
+package strict
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/ringd/ringd/internal/txn"
+	"github.com/ringd/ringd/replica"
+)
+
+var (
+	errForgotten = errors.New("a key was written so often since an earlier attempt that its outcome is no longer known")
+	errUndecided = errors.New("a condition fails now, but an earlier attempt may still be under way, and find that it holds")
+	// errRefusedEarlier is for a request whose conditions all hold by now. The primary does not store which of them have failed.
+	errRefusedEarlier = &replica.Error{Kind: replica.KindPrecondition, Field: "conditions", Final: true, Message: "a condition did not hold at an earlier attempt"}
+)
+
+// refusal returns the outcome of a transaction that a key has refused.
+func (t *transaction) refusal() (Result, error) {
+	r := t.request
+	primary := t.verdicts[t.keys[0]]
+	switch primary.Outcome {
+	case replica.OutcomeApplied:
+		return t.replay()
+	case replica.OutcomeForgotten:
+		return Result{}, txn.WithOutcome(errForgotten, true)
+	}
+	failed, unasked := t.failedInVerdicts()
+	isForGood := func(i int) bool { return r.Conditions[i].Kind == replica.IfVersion }
+	switch {
+	case len(failed) == 0 && primary.Outcome == replica.OutcomeRefused: // the primary has stored an earlier refusal
+	case len(failed) == 0:
+		return Result{}, replica.Errorf(replica.KindInternal, "an owner has refused a transaction without a reason")
+	case r.Repeated && r.isWritten(t.keys[0]) && !slices.ContainsFunc(failed, isForGood):
+		isCommitted, err := t.storeRefusal()
+		if err != nil {
+			return Result{}, txn.WithOutcome(err, true)
+		}
+		if isCommitted {
+			return t.replay()
+		}
+	}
+	found, err := t.readForConditions(unasked)
+	if err != nil {
+		return Result{}, err
+	}
+	failed = append(failed, t.failedIn(found)...)
+	if len(failed) == 0 {
+		return Result{}, errRefusedEarlier
+	}
+	slices.Sort(failed)
+	return Result{Failed: failed}, nil
+}
+
+// replay returns the outcome of a request that another attempt has committed.
+func (t *transaction) replay() (Result, error) {
+	return Result{IsReplay: true}, txn.WithOutcome(txn.Complete(t.host, t.keys[0]), true)
+}
+
+// failedInVerdicts returns the positions of the conditions that keys have found to fail, and the keys whose conditions are unchecked.
+func (t *transaction) failedInVerdicts() (failed []int, unasked []replica.Key) {
+	for _, k := range t.keys {
+		verdict, isKnown := t.verdicts[k]
+		positions := t.request.conditionsOf(k)
+		for at, i := range positions {
+			if slices.Contains(verdict.Failed, at) {
+				failed = append(failed, i)
+			}
+		}
+		if !isKnown && len(positions) > 0 {
+			unasked = append(unasked, k)
+		}
+	}
+	return failed, unasked
+}
+
+// storeRefusal has the primary refuse all further attempts, unless one has committed meanwhile. It sends a write with the request's
+// id whose conditions can't both hold. So the write succeeds only if the primary takes it for a retry.
+func (t *transaction) storeRefusal() (isCommitted bool, _ error) {
+	r := t.request
+	if !r.KeepsRefusal {
+		return false, errUndecided
+	}
+	_, err := WriteBehindLock(t.Member, replica.Write{
+		Key: t.keys[0], Delete: true, IfAbsent: true, IfExists: true, Request: r.ID, Once: true, Repeated: true, KeepsRefusal: true,
+	})
+	switch {
+	case replica.IsFinal(err):
+		return false, nil
+	case replica.KindOf(err) == replica.KindPrecondition: // the primary has no room for the refusal
+		return false, errUndecided
+	}
+	return err == nil, err
+}

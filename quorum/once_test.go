@@ -1,0 +1,29 @@
+package quorum_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+)
+
+func TestOnlyAFinalRefusalSpeaksForASilentOwner(t *testing.T) {
+	for isFinal, kind := range map[bool]replica.Kind{true: replica.KindPrecondition, false: replica.KindUnknown} {
+		claim := replica.Write{Key: testKey, Request: causal.RequestID{1}, IfAbsent: true, Once: true, KeepsRefusal: true}
+		d := drive(t, quorum.NewWrite(strictView("d", ""), claim, false))
+		d.tick()
+		wantSame(t, "the second copy is repeated", d.sent("b").(replica.Forward).Write.Repeated, true)
+		d.answer("b", replica.Failure{Err: &replica.Error{Kind: replica.KindPrecondition, Final: isFinal}})
+		d.wantError(kind, !isFinal)
+	}
+}
+
+func TestAWriteOfASeriesGoesToOneOwnerOfAnOrdinaryKey(t *testing.T) {
+	put := replica.Write{Key: testKey, Request: causal.NewSeries(time.UnixMilli(1), [6]byte{1}), Once: true}
+	d := drive(t, quorum.NewWrite(viewAt("d", ""), put, false))
+	d.passProbe("a")
+	d.tick()
+	wantSame(t, "messages to further owners", len(d.last.Sends), 0)
+}

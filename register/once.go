@@ -1,0 +1,71 @@
+package register
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+)
+
+// This file has what a key remembers of exactly-once requests.
+
+// isSuperseded reports whether s has a later id of the request's series. The request has then ended, and s may have forgotten how.
+func isSuperseded(s *causal.State, request causal.RequestID) bool {
+	return slices.ContainsFunc(s.Once, func(w causal.OnceWrite) bool { return w.Request.Supersedes(request) })
+}
+
+// wasRefused reports whether s has stored a refusal of the request.
+func wasRefused(s *causal.State, request causal.RequestID) bool {
+	return slices.Contains(s.Once, causal.OnceWrite{Request: request})
+}
+
+// checkRoom returns an error if w is an exactly-once write, and s can't remember another one.
+func (p Proposer) checkRoom(s *causal.State, w *replica.Write) *replica.Error {
+	if !w.Once || len(s.Once) < p.OnceMax || len(p.stillNeeded(s.Once, w.Request)) < p.OnceMax || wasRefused(s, w.Request) {
+		return nil
+	}
+	e := replica.ReasonKeyFull.Errorf("the key remembers %d exactly-once requests, and no more (once_ids_max): they are forgotten after once_window. A write that requires the version of a read has no such limit if it has an idempotency key, or at-least-once delivery", p.OnceMax)
+	e.RetryAfter = time.Minute
+	return e
+}
+
+// stillNeeded returns, in a new slice, the writes that a key still has to list once it lists the request next, which may be zero.
+func (p Proposer) stillNeeded(writes []causal.OnceWrite, next causal.RequestID) []causal.OnceWrite {
+	return slices.DeleteFunc(slices.Clone(writes), func(w causal.OnceWrite) bool {
+		return !w.Request.Time().After(p.OnceClosed) || next.Supersedes(w.Request)
+	})
+}
+
+// rememberOnce notes in s that a request has made the given version, or was refused if that is 0.
+func (p Proposer) rememberOnce(s *causal.State, request causal.RequestID, version causal.Ballot) {
+	s.Once = append(p.stillNeeded(s.Once, request), causal.OnceWrite{Request: request, Version: version})
+}
+
+// keepRefusal makes the refusal of a repeated write hold for all its attempts, whatever value the key gets later. It completes d,
+// which has found no applied attempt of w, and reports whether it has changed s.
+func (p Proposer) keepRefusal(d *Decision, s *causal.State, w *replica.Write) (hasChanged bool) {
+	switch {
+	case d.Refusal != nil && !isDueToValue(d.Refusal):
+		return false
+	case wasRefused(s, w.Request):
+		if d.Refusal == nil {
+			d.Refusal = replica.Errorf(replica.KindPrecondition, "the request was refused because of what the key had at an earlier attempt")
+		}
+	case d.Refusal == nil, !w.Once, !w.KeepsRefusal, !w.Repeated:
+		return false
+	case w.IfMatch && d.Refusal.Kind == replica.KindPrecondition: // a version never comes back, so nothing has to be stored
+	case p.checkRoom(s, w) != nil:
+		return false
+	default:
+		p.rememberOnce(s, w.Request, 0)
+		hasChanged = true
+	}
+	d.Refusal.Final = true
+	return hasChanged
+}
+
+// isDueToValue reports whether a refusal comes from a condition or a patch, and not from a lock or from what the key can remember.
+func isDueToValue(refusal *replica.Error) bool {
+	return refusal.Kind == replica.KindPrecondition || refusal.Kind == replica.KindNotFound || refusal.Kind == replica.KindInvalid
+}
