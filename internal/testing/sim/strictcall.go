@@ -55,9 +55,9 @@ func (c *call) take(r quorum.Result) {
 		}
 	case c.isGet:
 		c.outcome = failed
-	case r.Err.Kind == replica.KindPrecondition && !r.Err.MaybeApplied && (!c.maybe || c.write.IfMatch):
+	case r.Err.Kind == replica.KindPrecondition && !r.Err.MaybeApplied && (!c.maybe || c.write.IfMatch || r.Err.Final):
 		// After an attempt with an unknown outcome, only if_match is refused for good: a version never returns. A key
-		// can become absent again while that attempt is still under way.
+		// can become absent again while that attempt is still under way, unless it has stored the refusal.
 		c.outcome = refused
 	case c.maybe || r.Err.MaybeApplied:
 		c.outcome, c.maybe = unknown, true

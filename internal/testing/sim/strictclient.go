@@ -124,7 +124,8 @@ func (c *strictClient) attempt(k *strictKey, op *call, attempt int, done func())
 	if w.chance(25) {
 		timeout = patientTimeout
 	}
-	write.Repeated = write.IfMatch && op.maybe
+	write.KeepsRefusal = write.Once
+	write.Repeated = (write.IfMatch || write.Once) && op.maybe
 	op.deadline = latest(op.deadline, w.now.Add(timeout+time.Millisecond))
 	w.requestWithin(timeout, k.key.Type, func(m *member, deadline time.Time, answer func(quorum.Result)) {
 		op.deadline = latest(op.deadline, deadline) // a paused member begins late

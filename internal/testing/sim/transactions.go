@@ -127,6 +127,7 @@ func (c *strictClient) attemptTransaction(t *transaction, attempt int, done func
 	w, request := c.w, t.request
 	timeout := opTimeout + w.upTo(patientTimeout)
 	request.Repeated = t.maybe
+	request.KeepsRefusal = request.Once
 	extend := func(deadline time.Time) {
 		for _, p := range t.parts {
 			p.deadline = latest(p.deadline, deadline)
