@@ -196,10 +196,14 @@ func (m *Move) beginExchange(now time.Time, fx *Effects) {
 		return
 	}
 	m.rounds++
+	sending := m.config.Sending
+	if m.stage == MoveClosing {
+		sending.Throttle = unthrottled{} // the slot is fenced, and requests may be waiting for it
+	}
 	m.exchange = NewExchange(ExchangeConfig{
 		Partition: m.config.Partition, Self: m.config.From, Peer: m.config.To,
 		SelfSlot: m.config.Slot, PeerSlot: m.config.Slot,
-		Replicas: m.config.Replicas, FirstReplicas: m.config.FirstReplicas, Leaves: m.config.Leaves, Whole: m.config.Whole, Sending: m.config.Sending,
+		Replicas: m.config.Replicas, FirstReplicas: m.config.FirstReplicas, Leaves: m.config.Leaves, Whole: m.config.Whole, Sending: sending,
 		Rehearsal: m.stage == MoveCatchingUp,
 	})
 	// Each comparison has its own range of message numbers. So a late answer to an earlier comparison is not mistaken

@@ -62,3 +62,8 @@ func (p *pacer) allows(now time.Time, throttle Throttle, bytes int, fx *Effects)
 	}
 	return false
 }
+
+// unthrottled is a Throttle that allows everything.
+type unthrottled struct{}
+
+func (unthrottled) Take(time.Time, int) time.Duration { return 0 }

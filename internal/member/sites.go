@@ -68,9 +68,10 @@ func (s ownSite) Query(ctx context.Context, to ring.MemberID, query []byte) ([]b
 
 func (s ownSite) Ask(env replica.Envelope, then func(replica.Message)) {
 	to := env.To
+	deadline := env.Deadline
 	s.coord.Ask(env, 0, func(e replica.Event, _ replica.Spent) {
 		if answer, ok := e.(replica.Answer); ok {
-			s.keeper.ThrottleScan(s.ctx, answer.Message, then)
+			s.keeper.ThrottleScan(deadline, answer.Message, then)
 		} else {
 			then(replica.Failure{Err: replica.Errorf(replica.KindUnavailable, "member %s has not answered", s.State().Members[to].Name)})
 		}

@@ -91,13 +91,13 @@ func (t *throttle) await(ctx context.Context, bytes int) {
 }
 
 // ThrottleScan passes a vnode's answer to then, without blocking. An answer with replica.AskAgain drives a scan, and so waits for
-// the budget.
-func (k *Keeper) ThrottleScan(ctx context.Context, answer replica.Message, then func(replica.Message)) {
+// the budget. It is passed on before its request's deadline in any case, or the vnode would count as failed.
+func (k *Keeper) ThrottleScan(deadline time.Time, answer replica.Message, then func(replica.Message)) {
 	failure, _ := answer.(replica.Failure)
 	drivesScan := failure.Err != nil && failure.Err.RetryAfter == replica.AskAgain
-	if drivesScan && ctx.Err() == nil {
+	if drivesScan && time.Until(deadline) > 2*askAgain {
 		if wait := k.throttle.Take(clock.Now(), scannedBytesMax); wait > 0 {
-			time.AfterFunc(wait, func() { k.ThrottleScan(ctx, answer, then) })
+			time.AfterFunc(wait, func() { k.ThrottleScan(deadline, answer, then) })
 			return
 		}
 	}

@@ -87,7 +87,7 @@ func TestOnlyAnswersThatDriveAScanAreThrottled(t *testing.T) {
 		timeOf := func(answer replica.Message) time.Duration {
 			began := time.Now()
 			passed := make(chan replica.Message, 1)
-			k.ThrottleScan(t.Context(), answer, func(m replica.Message) { passed <- m })
+			k.ThrottleScan(began.Add(10*time.Second), answer, func(m replica.Message) { passed <- m })
 			<-passed
 			return time.Since(began).Round(time.Second)
 		}
@@ -95,5 +95,7 @@ func TestOnlyAnswersThatDriveAScanAreThrottled(t *testing.T) {
 		equal(t, "the first page", timeOf(again), 0)
 		equal(t, "another answer", timeOf(replica.ExportAnswer{}), 0)
 		equal(t, "the second page", timeOf(again), time.Second)
+		k.throttle.setRate(64 << 10)
+		equal(t, "a page that would miss its deadline", timeOf(again), 8*time.Second)
 	})
 }
