@@ -82,16 +82,23 @@ func (d *damage) save() error {
 
 // replace gives a file new contents, atomically and durably.
 func (d *damage) replace(name string, contents []byte) error {
-	next := d.path(damageFile + ".new")
-	f, err := d.fs.Create(next, vfs.WriteCategoryUnspecified)
+	if err := replaceFile(d.fs, d.path(name), d.path(damageFile+".new"), contents); err != nil {
+		return err
+	}
+	return d.syncDir(d.dir)
+}
+
+// replaceFile gives a file new contents atomically, through a temporary file. It does not sync the directory.
+func replaceFile(fs vfs.FS, path, temporary string, contents []byte) error {
+	f, err := fs.Create(temporary, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
 	}
 	_, err = f.Write(contents)
-	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
-		err = d.fs.Rename(next, d.path(name))
+	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return err
 	}
-	return errors.Join(err, d.syncDir(d.dir))
+	return fs.Rename(temporary, path)
 }
 
 func (d *damage) syncDir(path string) error {

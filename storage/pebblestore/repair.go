@@ -54,12 +54,8 @@ func boundsByFile(dir string, o *pebble.Options) (map[string][]storage.Range, er
 	levels, err := db.SSTables()
 	bounds := make(map[string][]storage.Range)
 	for _, t := range slices.Concat(levels...) {
-		r := storage.Range{Lower: t.Smallest.UserKey, Upper: t.Largest.UserKey}
-		if !t.Largest.IsExclusiveSentinel() {
-			r.Upper = storage.Successor(r.Upper)
-		}
 		name := t.BackingSSTNum.String() + ".sst"
-		bounds[name] = append(bounds[name], r)
+		bounds[name] = append(bounds[name], keysOf(t))
 	}
 	return bounds, errors.Join(err, db.Close())
 }

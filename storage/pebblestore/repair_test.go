@@ -151,6 +151,21 @@ func TestRepairGivesUpOnlyCorruptBlocks(t *testing.T) {
 	l.check(l.disk, 5)
 }
 
+// The disk has written a block to the wrong place. Its checksum is right, but its keys are out of order.
+func TestTableThatCantBeRewrittenIsEmptied(t *testing.T) {
+	l := newTwoLevels(t, 400, false, false)
+	l.corrupt("")
+	file, second := l.file(), l.layout.Data[1].Offset
+	copy(file[second:], file[:second])
+	l.must((&damage{fs: l.disk, dir: testDir}).replace(l.upper, file))
+	l.check(l.disk, 400)
+	s := openOn(t, l.disk)
+	defer s.Close()
+	if value, err := s.Get([]byte("k000")); string(value) != l.old["k000"] {
+		t.Fatalf("the table has kept its first key (%v)", err)
+	}
+}
+
 func TestCrashDuringRepair(t *testing.T) {
 	l := newTwoLevels(t, 100, true, false)
 	l.corrupt("middle")

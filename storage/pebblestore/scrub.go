@@ -98,7 +98,8 @@ func (s *Scrubber) Check(ctx context.Context, f TableFile, pace func(bytes int) 
 	}
 	found()
 	keys := keysOf(part)
-	s.options.EventListener.DataCorruption(pebble.DataCorruptionInfo{Path: path, Bounds: keys.UserKeyBounds(), Details: failure})
+	bounds := pebble.KeyRange{Start: keys.Lower, End: keys.Upper}
+	s.options.EventListener.DataCorruption(pebble.DataCorruptionInfo{Path: path, Bounds: bounds.UserKeyBounds(), Details: failure})
 	return nil
 }
 
@@ -141,13 +142,13 @@ func readVirtual(ctx context.Context, r *sstable.Reader, t pebble.SSTableInfo) e
 		deletions.Close()
 	}
 	keys := keysOf(t)
-	it, err := r.NewIter(sstable.NoTransforms, keys.Start, keys.End, sstable.AssertNoBlobHandles)
+	it, err := r.NewIter(sstable.NoTransforms, keys.Lower, keys.Upper, sstable.AssertNoBlobHandles)
 	if err != nil {
 		return err
 	}
-	it.SeekPrefixGE(keys.Start, keys.Start, 0) // reads the Bloom filter
+	it.SeekPrefixGE(keys.Lower, keys.Lower, 0) // reads the Bloom filter
 	if it.Error() == nil {
-		kv := it.SeekGE(keys.Start, 0)
+		kv := it.SeekGE(keys.Lower, 0)
 		for kv != nil && !bytes.Equal(kv.K.UserKey, t.Largest.UserKey) { // a step beyond the last key may read another block
 			kv = it.Next()
 		}
@@ -155,11 +156,11 @@ func readVirtual(ctx context.Context, r *sstable.Reader, t pebble.SSTableInfo) e
 	return cmp.Or(it.Error(), it.Close())
 }
 
-func keysOf(t pebble.SSTableInfo) pebble.KeyRange {
+func keysOf(t pebble.SSTableInfo) storage.Range {
 	if t.Largest.IsExclusiveSentinel() {
-		return pebble.KeyRange{Start: t.Smallest.UserKey, End: t.Largest.UserKey}
+		return storage.Range{Lower: t.Smallest.UserKey, Upper: t.Largest.UserKey}
 	}
-	return pebble.KeyRange{Start: t.Smallest.UserKey, End: storage.Successor(t.Largest.UserKey)}
+	return storage.Range{Lower: t.Smallest.UserKey, Upper: storage.Successor(t.Largest.UserKey)}
 }
 
 // pacedFile is a file that calls pace before each read.
@@ -177,17 +178,8 @@ func (f pacedFile) ReadAt(p []byte, offset int64) (int, error) {
 
 // Save stores the caller's record of its scrubs beside the tables. After a power failure, Load may return an earlier one.
 func (s *Scrubber) Save(record []byte) error {
-	fs := s.options.FS
-	path := fs.PathJoin(s.dir, scrubFile)
-	f, err := fs.Create(path+".new", vfs.WriteCategoryUnspecified)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(record)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return fs.Rename(path+".new", path)
+	path := s.options.FS.PathJoin(s.dir, scrubFile)
+	return replaceFile(s.options.FS, path, path+".new", record)
 }
 
 // Load returns what Save has stored.

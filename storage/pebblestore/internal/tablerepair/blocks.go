@@ -12,8 +12,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable/block"
 )
 
-// layout is what the readable metadata of a table says about its blocks.
-type layout struct {
+// tableLayout is what the readable metadata of a table says about its blocks.
+type tableLayout struct {
 	// dataEnd is an offset from which on there are no data blocks.
 	dataEnd               int
 	mayHaveRangeDeletions bool
@@ -21,8 +21,8 @@ type layout struct {
 	mayBegin func(offset int) bool
 }
 
-func readLayout(file []byte, o sstable.ReaderOptions) layout {
-	l := layout{
+func readLayout(file []byte, o sstable.ReaderOptions) tableLayout {
+	l := tableLayout{
 		dataEnd:               len(file),
 		mayHaveRangeDeletions: mayHaveRangeDeletions(file),
 		mayBegin:              func(offset int) bool { return looksLikeBlock(file[offset:]) },
@@ -55,7 +55,7 @@ func mayHaveRangeDeletions(file []byte) bool {
 }
 
 // blocks yields the offset and the contents of each readable block, and nil for each unreadable part of the file.
-func (l layout) blocks(file []byte) iter.Seq2[int, []byte] {
+func (l tableLayout) blocks(file []byte) iter.Seq2[int, []byte] {
 	return func(yield func(int, []byte) bool) {
 		end := len(file) - format.FooterSize()
 		for offset := 0; offset < end; {

@@ -59,7 +59,7 @@ type rewriter struct {
 	lost    []storage.Range
 }
 
-func rewrite(file []byte, l layout, options sstable.WriterOptions) ([]byte, []storage.Range, error) {
+func rewrite(file []byte, l tableLayout, options sstable.WriterOptions) ([]byte, []storage.Range, error) {
 	out := new(objstorage.MemObj)
 	w := rewriter{options: options, table: sstable.NewRawWriter(out, options)}
 	if err := errors.Join(w.copyBlocks(file, l), w.table.Close()); err != nil {
@@ -77,7 +77,7 @@ func rewrite(file []byte, l layout, options sstable.WriterOptions) ([]byte, []st
 }
 
 // copyBlocks relies on the order of a table's blocks: data, index, filter, range deletions, properties.
-func (w *rewriter) copyBlocks(file []byte, l layout) error {
+func (w *rewriter) copyBlocks(file []byte, l tableLayout) error {
 	dataEnd := l.dataEnd
 	expectsDeletions := l.mayHaveRangeDeletions
 	lacksDeletions := false
