@@ -1,17 +1,19 @@
 package handoff_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode"
 )
 
-// loseBlock restarts h without the records in r. If older is not nil, it appears under the first key of r.
-func (h *host) loseBlock(r storage.Range, older []byte) {
+// startWithout restarts h without the records in r. If older is not nil, it appears under the first key of r.
+func (h *host) startWithout(r storage.Range, older []byte) {
 	apply := func(b *storage.Batch) {
 		_, err := h.disk.Apply(b)
 		wantSame(h.c.t, "errors", []error{err, h.disk.Sync()}, []error{nil, nil})
@@ -26,11 +28,26 @@ func (h *host) loseBlock(r storage.Range, older []byte) {
 	wantSame(h.c.t, "error", vnode.LoseRanges(b, h.disk, part, h.id, h.startedWith, []storage.Range{r}), nil)
 	apply(b)
 	h.start()
+}
+
+// loseBlock is startWithout, followed by the checks that upkeep runs.
+func (h *host) loseBlock(r storage.Range, older []byte) {
+	h.startWithout(r, older)
 	if storage.IsDataKey(r.Lower) {
 		wantSame(h.c.t, "an exchange before the check", nameOf(h.ask(h, false, replica.BeginExchange{})), nameOf(replica.Failure{}))
 	}
-	h.c.checkTrees(h.name)
+	wantSame(h.c.t, "error", h.checkAfterLoss(), nil)
+}
+
+func (h *host) checkAfterLoss() *replica.Error {
+	c := h.c
+	err := c.run(h, handoff.NewSuspectCheck(handoff.SuspectConfig{
+		Partition: part, Self: h.id, Ring: c.ring, BucketTypes: c.bucketTypes(), Throttle: free{},
+		Reachable: slices.DeleteFunc(slices.Clone(c.ring.Owners(part)), func(id ring.MemberID) bool { return id == h.id }),
+	}))
+	c.checkTrees(h.name)
 	h.ask(h, false, replica.LossStatus{HasTrees: true})
+	return err
 }
 
 func blockOf(k replica.Key) storage.Range {
@@ -52,9 +69,9 @@ func TestOlderVersionIsRefutedByIncompleteOwners(t *testing.T) {
 		}
 	}
 	wantSame(t, "B has a tombstone", c.hasRecord("B", "deleted"), false)
-	c.host("A").loseBlock(blockOf(key("deleted")), older)
 	c.host("B").loseBlock(blockOf(key("kept")), nil)
 	c.host("C").loseBlock(blockOf(key("kept")), nil)
+	c.host("A").loseBlock(blockOf(key("deleted")), older)
 	c.round()
 	for _, name := range owners {
 		wantSame(t, "loss", c.loss(name, true), replica.LossStuck)

@@ -92,6 +92,7 @@
 //	Recover from lost data (package handoff/upkeep; AcceptLoss: internal/member)
 //	Status           owner → its own vnode                         StatusAnswer
 //	LossStatus       owner → its own vnode                         LossAnswer
+//	Suspects         owner → its own vnode                         SuspectsAnswer
 //	AcceptLoss       owner → its own vnode                         LossAnswer
 //
 //	Copy a cell to another site (internal/site)

@@ -111,6 +111,8 @@ type LossAnswer struct {
 	Loss Loss
 	// LacksValues says that large values may be missing. Only the reads of their keys fail for that.
 	LacksValues bool
+	// HasSuspects says that objects wait for a verdict (see Suspects).
+	HasSuspects bool
 }
 
 // Loss is what became of the data that an owner lost.

@@ -3,6 +3,7 @@ package vnode_test
 import (
 	"testing"
 
+	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
@@ -81,4 +82,34 @@ func TestVersionsOfADeletedTypeOutlastACrash(t *testing.T) {
 		b.equal("the floor is above the version", answer.VersionFloor > version, true)
 		b.crash()
 	}
+}
+
+// The strict keys of the next type have the same ballots as the uncovered one.
+func TestLostBlockUncoversADeletedStrictType(t *testing.T) {
+	b := newStrictOwner(t, self)
+	old := b.lead(proposal("old")).Object
+	strict := b.config.BucketTypes["strict"]
+	delete(b.config.BucketTypes, "strict")
+	b.config.DeletedTypes = map[string]replica.DeletedType{"strict": {Number: 7, Class: 1, Holders: []ring.MemberID{self}}}
+	b.restart()
+	for isDone := false; !isDone; {
+		isDone = b.do(replica.ClearType{Name: "strict", Number: 7}).(replica.WorkAnswer).Done
+	}
+	b.config.BucketTypes["strict"] = strict
+	b.restart()
+	next, err := causal.DecodeObject(old)
+	b.equal("error", err, nil)
+	next.State().Time++
+	nextKey := diskKey(keyNamed("strict/next"))
+	b.tamper(func(batch *storage.Batch) {
+		batch.Set(diskKey(strictKey), old)
+		batch.Set(nextKey, causal.AppendObject(nil, next))
+	})
+	lower, upper := storage.DataRange(uint32(partition))
+	b.tamper(func(batch *storage.Batch) {
+		err := vnode.LoseRanges(batch, b.disk, partition, self, b.config.Installed, []storage.Range{{Lower: lower, Upper: upper}})
+		b.equal("error", err, nil)
+	})
+	left, _ := b.records(lower, upper)
+	b.equal("objects", left, [][]byte{nextKey})
 }

@@ -1,6 +1,7 @@
 package vnode
 
 import (
+	"encoding/binary"
 	"errors"
 	"maps"
 	"slices"
@@ -8,16 +9,30 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
-	"github.com/ringd/ringd/vnode/internal/history"
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// A lost block can uncover objects of a deleted bucket type. The other owners may be unable to refute them, because the
-// deletion has left no tombstones, and has not waited for their *seen*. So the vnode removes such objects itself.
+// A lost block can uncover objects of a deleted bucket type. If too few other owners are complete to judge them, they would
+// replace the keys of a later type with that name. So the vnode removes such objects itself.
 
-// deletedWritesRecord, followed by the name of a deleted bucket type, has a vector that covers the objects which the vnode
-// has removed. It covers no write of a later type with that name, because the counters of actors only rise.
+// deletedWritesRecord, followed by the name of a deleted bucket type, has its deletedWrites.
 const deletedWritesRecord = "deleted."
+
+// deletedWrites describes the objects of a deleted type that the vnode has removed.
+type deletedWrites struct {
+	// contexts joins their contexts. It covers no dot of a later type with that name, because the counters of actors only rise.
+	contexts causal.Vector
+	// latest is the time of the latest strict state. A later type may use the same ballots again.
+	latest causal.HLC
+}
+
+// covers reports whether o has only writes of the deleted type.
+func (d deletedWrites) covers(o causal.Object) bool {
+	if state := o.State(); state != nil && state.Time > d.latest {
+		return false
+	}
+	return d.contexts.Dominates(o.Context)
+}
 
 // noteDeletedWrites adds a page of objects to the deletedWritesRecord of their type.
 func (p *partition) noteDeletedWrites(name string, page []records.Collected) error {
@@ -29,25 +44,28 @@ func (p *partition) noteDeletedWrites(name string, page []records.Collected) err
 		return err
 	}
 	for _, f := range page {
-		deleted = deleted.Join(f.Object.Context)
+		deleted.contexts = deleted.contexts.Join(f.Object.Context)
+		if state := f.Object.State(); state != nil {
+			deleted.latest = max(deleted.latest, state.Time)
+		}
 	}
-	deleted = slices.DeleteFunc(slices.Clone(deleted), history.IsReserved)
-	p.batch.Set(records.PartitionKey(p.id, deletedWritesRecord+name), encodeDeletedWrites(deleted))
+	p.batch.Set(records.PartitionKey(p.id, deletedWritesRecord+name), deleted.encode())
 	return nil
 }
 
-func encodeDeletedWrites(deleted causal.Vector) []byte {
-	return records.Seal(causal.AppendVector([]byte{records.Version}, deleted))
+func (d deletedWrites) encode() []byte {
+	return records.Seal(causal.AppendVector(records.EncodeNumber(uint64(d.latest)), d.contexts))
 }
 
-// loadDeletedWrites returns nil if the record is missing or corrupt.
-func loadDeletedWrites(engine storage.Reader, id ring.PartitionID, name string) (deleted causal.Vector, _ error) {
+// loadDeletedWrites returns the zero value if the record is missing or corrupt.
+func loadDeletedWrites(engine storage.Reader, id ring.PartitionID, name string) (deleted deletedWrites, _ error) {
 	record, err := engine.Get(records.PartitionKey(id, deletedWritesRecord+name))
 	if err != nil && !errors.Is(err, storage.ErrNotFound) {
-		return nil, err
+		return deleted, err
 	}
-	if body, damage := records.Unseal(record); damage == nil {
-		deleted, _ = causal.DecodeVector(body)
+	if body, damage := records.Unseal(record); damage == nil && len(body) >= 8 {
+		deleted.latest = causal.HLC(binary.BigEndian.Uint64(body))
+		deleted.contexts, _ = causal.DecodeVector(body[8:])
 	}
 	return deleted, nil
 }
@@ -59,8 +77,8 @@ func removeDeletedTypes(b *storage.Batch, left storage.Reader, id ring.Partition
 		if err != nil {
 			return err
 		}
-		if len(deleted) > 0 {
-			b.Set(records.PartitionKey(id, deletedWritesRecord+name), encodeDeletedWrites(deleted)) // Lose has removed it
+		if len(deleted.contexts) > 0 {
+			b.Set(records.PartitionKey(id, deletedWritesRecord+name), deleted.encode()) // Lose has removed it
 		}
 		_, isReused := agreed.BucketTypes[name]
 		lower, upper := storage.TypeRange(uint32(id), []byte(name))
@@ -75,10 +93,10 @@ func removeDeletedTypes(b *storage.Batch, left storage.Reader, id ring.Partition
 	return nil
 }
 
-// removeCovered adds to b the removal of the objects in r that have only writes which the vector covers.
-func removeCovered(b *storage.Batch, left storage.Reader, r storage.Range, deleted causal.Vector) error {
+// removeCovered adds to b the removal of the objects in r that belong to the deleted type.
+func removeCovered(b *storage.Batch, left storage.Reader, r storage.Range, deleted deletedWrites) error {
 	return left.Scan(r.Lower, r.Upper, func(key, record []byte) bool {
-		if o, err := causal.DecodeObject(record); err == nil && deleted.Dominates(o.Context) {
+		if o, err := causal.DecodeObject(record); err == nil && deleted.covers(o) {
 			b.Delete(key)
 		}
 		return true

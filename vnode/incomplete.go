@@ -86,7 +86,7 @@ func (o *ownership) lossStatus(m replica.LossStatus) replica.LossAnswer {
 		o.batch.Delete(records.PartitionKey(o.id, lacksValuesRecord))
 		o.notifyIfWhole()
 	}
-	return replica.LossAnswer{Loss: o.loss(), LacksValues: o.lacksValues}
+	return replica.LossAnswer{Loss: o.loss(), LacksValues: o.lacksValues, HasSuspects: o.lost.hasSuspects}
 }
 
 // checkComplete returns an error if the vnode is incomplete.
@@ -111,7 +111,7 @@ func (o *ownership) hasEnoughSources() bool {
 	if o.slot.isCopy {
 		return slices.Contains(slices.Collect(maps.Values(o.sources)), true)
 	}
-	if o.lost.hasSoleCopies {
+	if o.lost.hasSuspects || o.lost.needsOperator {
 		return false
 	}
 	if m, ok := o.rebuild(); ok {
@@ -180,7 +180,7 @@ func (o *ownership) loss() replica.Loss {
 	if !o.isIncomplete {
 		return replica.LossNone
 	}
-	if o.slot.isCopy || !o.hasAllVoters() {
+	if o.slot.isCopy || o.lost.hasSuspects || !o.hasAllVoters() {
 		return replica.LossMending
 	}
 	for _, id := range o.view.Ring.Owners(o.id) {

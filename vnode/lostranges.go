@@ -11,6 +11,7 @@ import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/hints"
 	"github.com/ringd/ringd/vnode/internal/history"
 	"github.com/ringd/ringd/vnode/internal/keylog"
 	"github.com/ringd/ringd/vnode/internal/records"
@@ -24,8 +25,12 @@ type lostRanges struct {
 	// seen is the vnode's version vector from before the loss. It still holds for keys outside the ranges. With it, the vnode
 	// refutes the outdated objects of another owner, even if all owners are incomplete.
 	seen causal.Vector
-	// hasSoleCopies says that the ranges have objects with n=1. No other owner can tell whether these are outdated.
-	hasSoleCopies bool
+	// hasSuspects says that the ranges have objects without a verdict (see suspects.go). They begin at the storage key
+	// nextSuspect, which is not stored.
+	hasSuspects bool
+	nextSuspect []byte
+	// needsOperator says that the other owners could not tell whether some object is outdated.
+	needsOperator bool
 }
 
 // LoseRanges is like Lose for a store that has lost changes only in the given ranges of its keys. Records in these ranges may
@@ -37,29 +42,41 @@ func LoseRanges(b *storage.Batch, left storage.Reader, id ring.PartitionID, self
 		return r.Overlaps(lost) && !values.Contains(r.Lower)
 	})
 	if lacksRecords {
-		if err := Lose(b, left, id, self, agreed); err != nil {
-			return err
-		}
-		if err := removeDeletedTypes(b, left, id, agreed, lost); err != nil {
+		if err := loseRecordsIn(b, left, id, self, agreed, lost); err != nil {
 			return err
 		}
 	}
-	if _, isOwner := agreed.Ring.SlotOf(id, self); lacksRecords && isOwner {
-		l, err := findLostRanges(left, id, self, agreed, lost)
-		if err != nil {
-			return err
-		}
-		b.Set(records.PartitionKey(id, incompleteRecord), l.encode())
-	}
-	hasObjects, err := hasAny(left, objectsOf(id))
+	objects := objectsOf(id)
+	hasObjects, err := records.HasAny(left.Scan, objects.Lower, objects.Upper)
 	if hasObjects && (lacksRecords || values.Overlaps(lost)) {
 		b.Set(records.PartitionKey(id, lacksValuesRecord), []byte{records.Version})
 	}
 	return err
 }
 
+// loseRecordsIn makes an owner's objects in the lost ranges suspects. Nobody would judge hints, or the objects of a vnode without a
+// slot, so those in the ranges are given up.
+func loseRecordsIn(b *storage.Batch, left storage.Reader, id ring.PartitionID, self ring.MemberID, agreed Installed, lost []storage.Range) error {
+	l, err := findLostRanges(left, id, lost)
+	if err != nil {
+		return err
+	}
+	if err := Lose(b, left, id, self, agreed); err != nil {
+		return err
+	}
+	hints.GiveUpRanges(b, id, agreed.Ring, lost)
+	if _, isOwner := agreed.Ring.SlotOf(id, self); isOwner {
+		b.Set(records.PartitionKey(id, incompleteRecord), l.encode())
+	} else if l.hasSuspects {
+		for _, r := range objectsOf(id).Intersect(l.ranges) {
+			b.DeleteRange(r.Lower, r.Upper)
+		}
+	}
+	return removeDeletedTypes(b, left, id, agreed, lost)
+}
+
 // findLostRanges adds a new loss to the one that the vnode has stored, if any.
-func findLostRanges(left storage.Reader, id ring.PartitionID, self ring.MemberID, agreed Installed, lost []storage.Range) (lostRanges, error) {
+func findLostRanges(left storage.Reader, id ring.PartitionID, lost []storage.Range) (lostRanges, error) {
 	record, err := left.Get(records.PartitionKey(id, incompleteRecord))
 	if err != nil && !errors.Is(err, storage.ErrNotFound) {
 		return lostRanges{}, err
@@ -71,16 +88,12 @@ func findLostRanges(left storage.Reader, id ring.PartitionID, self ring.MemberID
 	if metadata.Overlaps(lost) || !wasOwner(left, id) {
 		l.seen = nil // an outdated vector may cover writes that the vnode has lost since
 	}
-	for name, t := range agreed.BucketTypes {
-		if !slices.Equal(agreed.Ring.FirstOwners(id, t.N), []ring.MemberID{self}) {
-			continue
-		}
-		lower, upper := storage.TypeRange(uint32(id), []byte(name))
-		found, err := hasAny(left, storage.Range{Lower: lower, Upper: upper}.Intersect(lost)...)
+	for _, r := range objectsOf(id).Intersect(lost) {
+		found, err := records.HasAny(left.Scan, r.Lower, r.Upper)
 		if err != nil {
 			return lostRanges{}, err
 		}
-		l.hasSoleCopies = l.hasSoleCopies || found
+		l.hasSuspects = l.hasSuspects || found
 	}
 	return l, nil
 }
@@ -100,23 +113,13 @@ func objectsOf(id ring.PartitionID) storage.Range {
 	return storage.Range{Lower: lower, Upper: upper}
 }
 
-func hasAny(engine storage.Reader, ranges ...storage.Range) (found bool, err error) {
-	for _, r := range ranges {
-		err = errors.Join(err, engine.Scan(r.Lower, r.Upper, func(_, _ []byte) bool {
-			found = true
-			return false
-		}))
-	}
-	return found, err
+func (l lostRanges) contains(key []byte) bool {
+	return slices.ContainsFunc(l.ranges, func(r storage.Range) bool { return r.Contains(key) })
 }
 
 // withSeenBeforeLoss adds to v the writes of k that the vnode had merged before it lost other keys.
 func (o *ownership) withSeenBeforeLoss(v causal.Vector, k replica.Key) causal.Vector {
-	if len(o.lost.seen) == 0 {
-		return v
-	}
-	key := records.DataKey(o.id, k)
-	if slices.ContainsFunc(o.lost.ranges, func(r storage.Range) bool { return r.Contains(key) }) {
+	if len(o.lost.seen) == 0 || o.lost.contains(records.DataKey(o.id, k)) {
 		return v
 	}
 	return v.Join(o.lost.seen)
@@ -139,15 +142,24 @@ func (o *ownership) loseMore(seen causal.Vector, more ...storage.Range) {
 	}
 }
 
-// encode returns the version, hasSoleCopies, the length-prefixed seen and bounds of the ranges, and a checksum. The zero value
+// The flags in the stored form of lostRanges.
+const (
+	needsOperatorFlag = 1 << iota
+	hasSuspectsFlag
+)
+
+// encode returns the version, the flags, the length-prefixed seen and bounds of the ranges, and a checksum. The zero value
 // has only the version.
 func (l lostRanges) encode() []byte {
 	if len(l.ranges) == 0 && len(l.seen) == 0 {
 		return []byte{records.Version}
 	}
 	b := []byte{records.Version, 0}
-	if l.hasSoleCopies {
-		b[1] = 1
+	if l.needsOperator {
+		b[1] |= needsOperatorFlag
+	}
+	if l.hasSuspects {
+		b[1] |= hasSuspectsFlag
 	}
 	parts := [][]byte{causal.AppendVector(nil, l.seen)}
 	for _, r := range l.ranges {
@@ -164,7 +176,7 @@ func decodeLostRanges(record []byte) lostRanges {
 	if len(record) <= 1 {
 		return lostRanges{}
 	}
-	worst := lostRanges{ranges: []storage.Range{storage.AllRange()}, hasSoleCopies: true}
+	worst := lostRanges{ranges: []storage.Range{storage.AllRange()}, needsOperator: true}
 	body, err := records.Unseal(slices.Clone(record))
 	if err != nil || len(body) < 2 {
 		return worst
@@ -182,7 +194,7 @@ func decodeLostRanges(record []byte) lostRanges {
 	if err != nil || len(parts)%2 == 0 {
 		return worst
 	}
-	l := lostRanges{seen: seen, hasSoleCopies: body[0] != 0}
+	l := lostRanges{seen: seen, needsOperator: body[0]&needsOperatorFlag != 0, hasSuspects: body[0]&hasSuspectsFlag != 0}
 	for bounds := range slices.Chunk(parts[1:], 2) {
 		l.ranges = append(l.ranges, storage.Range{Lower: bounds[0], Upper: bounds[1]})
 	}

@@ -34,6 +34,9 @@ func (o *ownership) notUnderWay(move uint64) error {
 // beginArrival prepares the vnode to receive a slot's data, and answers with the last key that the move has delivered so far.
 func (p *partition) beginArrival(change SlotChange, move uint64) error {
 	if change.KeepsObjects {
+		if err := p.giveUpSuspects(); err != nil {
+			return err
+		}
 		switch hasObjects, err := p.batch.HasObjects(); {
 		case err != nil:
 			return err
@@ -108,6 +111,9 @@ func (p *partition) leftovers() error {
 		// The move may have been cancelled without this vnode knowing yet. So return an error, which makes the sender ask again.
 		// The answer "no leftovers" would make the sender stop asking.
 		return replica.Errorf(replica.KindAborted, "member %v owns a slot of partition %d, or is to get one", role.Self, p.id)
+	}
+	if err := p.giveUpSuspects(); err != nil {
+		return err
 	}
 	answer, err := p.ownership.findLeftovers()
 	if err != nil {

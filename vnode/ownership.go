@@ -108,6 +108,9 @@ func (o *ownership) admit(env *replica.Envelope) error {
 	case RefusedNoData:
 		return replica.Errorf(replica.KindNotOwner, "member %v was given a slot of partition %d, but does not have its data yet", role.Self, o.id)
 	case RefusedFenced:
+		if _, isStatus := env.Message.(replica.Status); isStatus && o.isIncomplete {
+			return nil // the move waits for the other owners, whose suspects wait for this answer
+		}
 		return replica.Errorf(replica.KindNotOwner, "member %v is handing its slot of partition %d over", role.Self, o.id)
 	case RefusedRebuilding:
 		return replica.Errorf(replica.KindNotOwner, "member %v is still rebuilding its slot of partition %d", role.Self, o.id)
@@ -116,7 +119,7 @@ func (o *ownership) admit(env *replica.Envelope) error {
 			return replica.Errorf(replica.KindNotOwner, "member %v was given a slot of partition %d, and waits for the other owners to know", role.Self, o.id)
 		}
 	}
-	return nil
+	return o.checkNoSuspects(env.Message)
 }
 
 func (o *ownership) saveSlot() {

@@ -99,7 +99,7 @@ func compares(m replica.Message) bool {
 	switch m.(type) {
 	case replica.Status, replica.BeginExchange, replica.EndExchange, replica.AddSeen, replica.Sums, replica.Entries, replica.Heads, replica.Fetch,
 		replica.Transfer, replica.CompleteMove, replica.ScanObjects, replica.Fence, replica.Restore, replica.CheckTree, replica.CheckSums,
-		replica.ChangedKeys, replica.ScanVersions, replica.FenceStatus, replica.LossStatus, replica.AcceptLoss:
+		replica.ChangedKeys, replica.ScanVersions, replica.FenceStatus, replica.LossStatus, replica.Suspects, replica.AcceptLoss:
 		return true
 	}
 	return false

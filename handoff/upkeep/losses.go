@@ -35,6 +35,9 @@ type lack struct {
 	loss replica.Loss
 	// lacksValues says that large values may be missing. A check finds them, and isChecked says that one has succeeded.
 	lacksValues, isChecked bool
+	// hasSuspects says that objects wait for a handoff.SuspectCheck. The next one may begin at suspectsDue, unless one is running.
+	hasSuspects, isCheckingSuspects bool
+	suspectsDue                     time.Time
 	// due says when the next comparison with each other owner may begin.
 	due map[ring.MemberID]time.Time
 }
@@ -92,17 +95,44 @@ func (m *Machine) askLoss(p ring.PartitionID, done func()) {
 		case isComplete:
 			delete(m.losses.lacking, p)
 		case lacks == nil:
-			m.losses.lacking[p] = &lack{loss: a.Loss, lacksValues: a.LacksValues, due: make(map[ring.MemberID]time.Time)}
+			m.losses.lacking[p] = &lack{loss: a.Loss, lacksValues: a.LacksValues, hasSuspects: a.HasSuspects, due: make(map[ring.MemberID]time.Time)}
 			m.losses.unchecked[p] = true
 		default:
 			lacks.loss = a.Loss
 			lacks.lacksValues = a.LacksValues
+			lacks.hasSuspects = a.HasSuspects
 			if a.Loss == replica.LossNone && !lacks.isChecked {
 				m.losses.unchecked[p] = true
 			}
 		}
 		done()
 	})
+}
+
+// startSuspectChecks has the other owners judge the objects that lost blocks may have uncovered.
+func (m *Machine) startSuspectChecks() {
+	for _, p := range m.lackingPartitions() {
+		lacks := m.losses.lacking[p]
+		isDue := lacks.hasSuspects && !lacks.isCheckingSuspects && !m.now.Before(lacks.suspectsDue)
+		if !isDue || !m.hasRoomFor(handoff.KindRestore) {
+			continue
+		}
+		check := handoff.NewSuspectCheck(handoff.SuspectConfig{
+			Partition:    p,
+			Self:         m.config.Self,
+			Reachable:    slices.DeleteFunc(m.otherOwners(p), func(id ring.MemberID) bool { return !m.reaches(id) }),
+			Ring:         m.ring(),
+			BucketTypes:  m.agreed().BucketTypes,
+			DeletedTypes: m.agreed().DeletedTypes,
+			Throttle:     m.config.Sending.Throttle,
+		})
+		lacks.isCheckingSuspects = true
+		m.transfer(p, check, func(err error) {
+			lacks.isCheckingSuspects = false
+			lacks.hasSuspects = err != nil
+			lacks.suspectsDue = m.now.Add(m.config.Pace.Refill)
+		})
+	}
 }
 
 // lackingPartitions returns the partitions whose vnodes lack data, in order.
@@ -119,7 +149,7 @@ func (m *Machine) lackingPartitions() []ring.PartitionID {
 func (m *Machine) nextRefill() (handoff.Pair, bool) {
 	for _, p := range m.lackingPartitions() {
 		lacks := m.losses.lacking[p]
-		if m.losses.unchecked[p] || m.compares.underway[p] || !m.ring().IsOwner(p, m.ring().Replicas(), m.config.Self) {
+		if m.losses.unchecked[p] || lacks.hasSuspects || m.compares.underway[p] || !m.ring().IsOwner(p, m.ring().Replicas(), m.config.Self) {
 			continue
 		}
 		for _, id := range m.otherOwners(p) {

@@ -176,6 +176,7 @@ func (m *Machine) lookFor(l Look) {
 	m.followOwners()
 	m.startCompares()
 	m.startDeliveries()
+	m.startSuspectChecks()
 	m.startRestores()
 	m.startReaping()
 	m.startSweep()

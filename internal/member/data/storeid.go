@@ -75,10 +75,8 @@ func markLost(b *storage.Batch, left storage.Reader, dir *cluster.Dir, agreed *s
 	for i := range uint32(agreed.Ring.Partitions()) {
 		p, lost := ring.PartitionID(i), damaged
 		if !hasName {
-			if err := vnode.Lose(b, left, p, self, installed); err != nil {
-				return n, err
-			}
-			lost = []storage.Range{storage.ValuesRange(i)} // the objects that are left may lack their large values
+			// Anything may be missing, but only the damaged ranges can have older versions.
+			lost = slices.Concat(damaged, storage.DerivedRanges(i))
 		}
 		if !slices.ContainsFunc(storage.PartitionRanges(i), func(r storage.Range) bool { return r.Overlaps(lost) }) {
 			continue

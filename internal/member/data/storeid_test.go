@@ -80,8 +80,13 @@ func TestIdentifyStore(t *testing.T) {
 	damage(data(0), onSentinel)
 	check("a damaged table with the name", 0)
 	setRecord(t, store, sentinels[len(sentinels)-1], []byte("another"))
+	object := func(p uint32) []byte { return storage.AppendDataKey(nil, p, []byte("t"), []byte("b"), []byte("k")) }
+	setRecord(t, store, object(0), []byte("uncovered"))
+	setRecord(t, store, object(1), []byte("intact"))
 	damage(data(0), onSentinel)
 	check("a damaged table in another store", all...)
+	says(t, errOf(store.Get(object(0))), storage.ErrNotFound.Error()) // the member owns no slot
+	must(t, errOf(store.Get(object(1))))
 
 	_, err = markLost(new(storage.Batch), &faultyStore{Engine: store, err: errDisk}, dir, agreed, false, nil)
 	says(t, err, errDisk.Error())

@@ -35,6 +35,8 @@ func TestUnsendableExchange(t *testing.T) {
 		replica.LossStatus{},
 		replica.AcceptLoss{},
 		replica.LossAnswer{},
+		replica.Suspects{},
+		replica.SuspectsAnswer{},
 		replica.ScanObjects{},
 		replica.ScanObjectsAnswer{},
 		replica.Fence{Move: 1},

@@ -59,6 +59,17 @@ func Recount(b *storage.Batch, engine storage.Reader, id ring.PartitionID, r *ri
 	return err
 }
 
+// GiveUpRanges adds to b the removal of a partition's hints in the given ranges. Call it after Recount.
+func GiveUpRanges(b *storage.Batch, id ring.PartitionID, r *ring.Ring, ranges []storage.Range) {
+	var all storage.Range
+	all.Lower, _ = storage.HintRange(uint32(id), 0)
+	_, all.Upper = storage.HintRange(uint32(id), uint8(view.SlotsStored(r)-1))
+	for _, part := range all.Intersect(ranges) {
+		b.DeleteRange(part.Lower, part.Upper)
+		b.Delete(records.PartitionKey(id, checksumRecord)) // so the vnode counts its hints again
+	}
+}
+
 // Totals returns the number and size of the hints, which the caller must neither change nor keep. The first call loads them from
 // disk. If the checksum does not match, as after damage or a write by an earlier release, Totals counts the hints anew.
 func (hs *Hints) Totals() (*Totals, error) {

@@ -76,8 +76,11 @@ func (b *Batch) DiskKey(k replica.Key) []byte {
 }
 
 // HasAny reports whether anything is stored in a range of the engine's keys.
-func (b *Batch) HasAny(lower, upper []byte) (found bool, err error) {
-	err = b.Scan(lower, upper, func(_, _ []byte) bool {
+func (b *Batch) HasAny(lower, upper []byte) (bool, error) { return HasAny(b.Scan, lower, upper) }
+
+// HasAny reports whether scan finds anything in a range of the engine's keys.
+func HasAny(scan Scanner, lower, upper []byte) (found bool, err error) {
+	err = scan(lower, upper, func(_, _ []byte) bool {
 		found = true
 		return false
 	})

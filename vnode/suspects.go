@@ -1,0 +1,133 @@
+package vnode
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
+)
+
+// An object in the range of a lost block is a *suspect*: it may be an older version. No suspect leaves the vnode before
+// handoff.SuspectCheck has compared all of them with the other owners.
+
+// checkNoSuspects refuses a request that could pass a suspect on.
+func (o *ownership) checkNoSuspects(m replica.Message) error {
+	if !o.lost.hasSuspects {
+		return nil
+	}
+	const reason = "member %v has lost blocks of partition %d, and has not yet asked the other owners about the keys in their range"
+	switch m := m.(type) {
+	case replica.BeginExchange, replica.Fetch, replica.ScanObjects, replica.Surplus:
+		return replica.ReasonBeingCompared.Errorf(reason, o.view.Self, o.id)
+	case replica.Coordinate:
+		for _, w := range slices.Concat([]replica.Write{m.Write}, m.Write.Also, m.NewKeys) {
+			if o.lost.contains(records.DataKey(o.id, w.Key)) {
+				return replica.Errorf(replica.KindStorage, reason, o.view.Self, o.id)
+			}
+		}
+	}
+	return nil
+}
+
+// suspects applies the verdicts on one page of suspects, and answers with the next page.
+func (p *partition) suspects(m replica.Suspects) error {
+	for i, k := range m.Keys {
+		if err := p.applyVerdict(k, m.Verdicts[i]); err != nil {
+			return err
+		}
+	}
+	page, err := p.nextSuspects()
+	var answer replica.SuspectsAnswer
+	for _, f := range page {
+		answer.Keys = append(answer.Keys, f.Key)
+		answer.Heads = append(answer.Heads, replica.Head{Object: f.Object.Header(), Bad: f.Err != nil})
+		answer.Bytes += len(f.Encoded)
+	}
+	return p.respond(answer, err)
+}
+
+// nextSuspects returns a page of the suspects without a verdict. If there are none, it notes that durably.
+func (p *partition) nextSuspects() ([]records.Collected, error) {
+	lost := p.ownership.lost
+	if !lost.hasSuspects {
+		return nil, nil
+	}
+	byLower := func(a, b storage.Range) int { return bytes.Compare(a.Lower, b.Lower) }
+	unjudged := objectsOf(p.id)
+	unjudged.Lower = records.Clamp(lost.nextSuspect, unjudged.Lower, unjudged.Upper)
+	for _, r := range slices.SortedFunc(slices.Values(unjudged.Intersect(lost.ranges)), byLower) {
+		page, _, err := p.batch.Collect(r.Lower, r.Upper, p.batch.Limit(records.ShortPage), false)
+		if len(page) > 0 || err != nil {
+			return page, err
+		}
+	}
+	p.ownership.noteAllJudged()
+	return nil, nil
+}
+
+func (p *partition) applyVerdict(k replica.Key, v replica.Verdict) error {
+	key := records.DataKey(p.id, k)
+	if lost := &p.ownership.lost; !lost.hasSuspects || bytes.Compare(key, lost.nextSuspect) < 0 {
+		return nil // the verdict is that of an earlier attempt
+	}
+	if v == replica.VerdictOutdated || v == replica.VerdictLost {
+		if err := p.removeSuspect(k, key); err != nil {
+			return err
+		}
+	}
+	if v == replica.VerdictLost {
+		p.batch.Report(records.Event{Kind: records.Damaged, Key: k, Detail: "a write in the range of a lost block is given up: no other owner confirms it"})
+	}
+	p.ownership.noteVerdict(key, v)
+	return nil
+}
+
+// removeSuspect removes an object as if the lost block had held it, so that the other owners can send it again.
+func (p *partition) removeSuspect(k replica.Key, key []byte) error {
+	s, err := p.batch.Load(k, key)
+	if err != nil || len(s.Object.Context) == 0 {
+		return err
+	}
+	if _, err := p.checkObject(k, s.Object, nil); err != nil { // the hash tree may still lack the object
+		return err
+	}
+	if err := p.save(s, causal.Object{}, nil); err != nil {
+		return err
+	}
+	p.loseSuspect(s)
+	return nil
+}
+
+// giveUpSuspects removes the suspects of a vnode that has lost its slot before they were judged. Like reindex, it returns an
+// error if there are too many for one request.
+func (p *partition) giveUpSuspects() error {
+	for range reindexPages {
+		page, err := p.nextSuspects()
+		if len(page) == 0 || err != nil {
+			return err
+		}
+		for _, f := range page {
+			verdict := replica.VerdictOutdated
+			if f.Err != nil {
+				verdict = replica.VerdictKeep // a corrupt record is never passed on
+			}
+			if err := p.applyVerdict(f.Key, verdict); err != nil {
+				return err
+			}
+		}
+	}
+	return replica.Errorf(replica.KindOverloaded, "member %v is still removing what lost blocks have left of partition %d", p.view.Self, p.id)
+}
+
+func (o *ownership) noteVerdict(key []byte, v replica.Verdict) {
+	o.lost.nextSuspect = storage.Successor(key)
+	o.lost.needsOperator = o.lost.needsOperator || v == replica.VerdictUnknown
+}
+
+func (o *ownership) noteAllJudged() {
+	o.lost.hasSuspects = false
+	o.saveIncomplete()
+}
