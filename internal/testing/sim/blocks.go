@@ -8,30 +8,117 @@ import (
 
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/handoff/upkeep"
+	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/storage/simstore"
 	"github.com/ringd/ringd/vnode"
 )
 
 // blocksEvery says which seeds end with corrupt blocks.
 const blocksEvery = 3
 
-// loseBlocks ends a run. Several members lose blocks of their stores at once, each in other keys, and older records appear in
-// their place. Each key keeps an intact copy, so every owner has to get back exactly the values that it had.
+// lostBlocks has the ranges of its store that each member loses.
+type lostBlocks map[*member][]storage.Range
+
+// mayLoseBlocks reports whether the run may have FaultBlocks. It draws nothing, so the other seeds keep their histories.
+func (w *world) mayLoseBlocks() bool {
+	isChosen := slices.Contains([]uint64{9, 10, 11, 12}, w.config.Seed%19)
+	return isChosen && !slices.Contains([]Workloads{WithoutStrict, WithSites, ManyMembers}, w.config.Workloads)
+}
+
+// strikeBlocks injects FaultBlocks. Each partition loses blocks at one member, whatever its role, so the cluster has to heal by
+// itself. The members restart some seconds before, and the lost blocks uncover the records of that time.
+func (w *world) strikeBlocks(up []*member) {
+	w.rng.Shuffle(len(up), func(i, j int) { up[i], up[j] = up[j], up[i] })
+	victims := up[:min(3, len(up))]
+	for _, m := range victims {
+		m.bounce(w.upTo(time.Second))
+	}
+	w.after(time.Second+w.upTo(perWindow), func() {
+		if w.healed {
+			return
+		}
+		lost := make(lostBlocks)
+		for p := range ring.PartitionID(w.config.Partitions) {
+			m := victims[w.rng.IntN(len(victims))]
+			lost[m] = append(lost[m], m.drawBlock(p)...)
+		}
+		for _, m := range victims {
+			if m.up {
+				older := m.older
+				m.crash()
+				m.loseRanges(lost[m], older)
+				w.restart(m)
+				w.reach("blocks lost while clients write")
+			}
+		}
+	})
+}
+
+// drawBlock returns the ranges of p that m loses with one block.
+func (m *member) drawBlock(p ring.PartitionID) []storage.Range {
+	lower, upper := storage.DataRange(uint32(p))
+	switch m.w.rng.IntN(4) {
+	case 0: // the worst that a block other than a data block can cost
+		m.w.reach("range of a whole table lost")
+		return storage.PartitionRanges(uint32(p))
+	case 1:
+		return []storage.Range{m.drawPart(storage.ValuesRange(uint32(p)))}
+	case 2:
+		return []storage.Range{m.drawPart(storage.Range{Lower: lower, Upper: upper})}
+	}
+	return []storage.Range{{Lower: lower, Upper: upper}}
+}
+
+// drawPart returns a part of r that begins and ends at stored keys, or where r does.
+func (m *member) drawPart(r storage.Range) storage.Range {
+	bounds := [][]byte{r.Lower}
+	_ = m.disk.Scan(r.Lower, r.Upper, func(key, _ []byte) bool { // a disk that fails has fewer bounds
+		bounds = append(bounds, slices.Clone(key))
+		return true
+	})
+	bounds = append(bounds, r.Upper)
+	first := m.w.rng.IntN(len(bounds) - 1)
+	last := first + 1 + m.w.rng.IntN(len(bounds)-1-first)
+	return storage.Range{Lower: bounds[first], Upper: bounds[last]}
+}
+
+// loseBlocks ends a run. Several members lose blocks at once, and older records appear in their place. Each key keeps an intact
+// copy, so every owner has to get back exactly the values that it had.
 func (w *world) loseBlocks() {
-	if w.config.Seed%blocksEvery != 0 || w.config.Workloads == ManyMembers || w.loses() || w.recovered {
+	if w.config.Seed%blocksEvery != 0 || w.config.Workloads == ManyMembers {
 		return
 	}
+	older := make(map[*member]*simstore.Store)
+	for _, m := range w.members {
+		older[m] = m.older
+	}
+	draw := w.drawAtOneOwner
+	switch w.config.Seed / blocksEvery % 5 {
+	case 0, 2, 4:
+		draw = w.drawAtSeveralOwners
+	case 3:
+		w.loseAndHeal(w.drawAllSeen, nil)
+		w.reach("blocks lost after all owners lost their seen")
+	}
+	w.loseAndHeal(draw, older)
+}
+
+// loseAndHeal has the members lose what draw adds for each partition. An operator only steps in if draw asks for one.
+func (w *world) loseAndHeal(draw func(ring.PartitionID, lostBlocks) (needsOperator bool), older map[*member]*simstore.Store) {
 	before := w.storedValues()
-	lost := make(map[*member][]storage.Range)
+	lost := make(lostBlocks)
 	needsOperator := false
 	for p := range ring.PartitionID(w.config.Partitions) {
-		needsOperator = w.drawBlocks(p, lost) || needsOperator
+		needsOperator = draw(p, lost) || needsOperator
 	}
+	w.recovered = false // or await would accept losses
 	w.settled = false
 	members := w.serving()
 	for _, m := range members {
-		m.loseRanges(lost[m])
+		m.stop()
+		m.loseRanges(lost[m], older[m])
 	}
 	for _, m := range members {
 		m.start()
@@ -92,8 +179,28 @@ func (m *member) compareWithOwners(p ring.PartitionID) {
 	}
 }
 
-// drawBlocks adds ranges of p to those that its owners lose. It reports whether several owners lose records.
-func (w *world) drawBlocks(p ring.PartitionID, lost map[*member][]storage.Range) bool {
+// drawAllSeen has all members lose what their vnodes keep about themselves. Nothing refutes a deleted value after that.
+func (w *world) drawAllSeen(p ring.PartitionID, lost lostBlocks) bool {
+	for _, m := range w.serving() {
+		lost[m] = append(lost[m], storage.DerivedRanges(uint32(p))...)
+	}
+	return true
+}
+
+// drawAtOneOwner has one owner lose a block, and all members without a slot. The first owner has the only copy of keys with n=1.
+func (w *world) drawAtOneOwner(p ring.PartitionID, lost lostBlocks) bool {
+	owners := w.agreed.state.Ring.Owners(p)
+	victim := owners[1+w.rng.IntN(len(owners)-1)]
+	for _, m := range w.serving() {
+		if m.id == victim || !slices.Contains(owners, m.id) {
+			lost[m] = append(lost[m], m.drawBlock(p)...)
+		}
+	}
+	return false
+}
+
+// drawAtSeveralOwners leaves each bucket type intact at one of its owners. It reports whether several owners lose records.
+func (w *world) drawAtSeveralOwners(p ring.PartitionID, lost lostBlocks) bool {
 	s := w.agreed.state
 	lackRecords := make(map[*member]bool)
 	for _, name := range slices.Sorted(maps.Keys(s.BucketTypes)) {
@@ -117,10 +224,20 @@ func (w *world) drawBlocks(p ring.PartitionID, lost map[*member][]storage.Range)
 	return len(lackRecords) > 1
 }
 
-// loseRanges stops m, and puts the ranges back to what they were at the end of its previous process.
-func (m *member) loseRanges(lost []storage.Range) {
-	older := m.former.disk
-	m.stop()
+func (m *member) observeVerdicts(sent replica.Message) {
+	suspects, _ := sent.(replica.Suspects)
+	for i, v := range suspects.Verdicts {
+		if v != replica.VerdictKeep {
+			what := [...]string{replica.VerdictOutdated: "outdated", replica.VerdictLost: "given up", replica.VerdictUnknown: "left to an operator"}[v]
+			m.w.reach("suspect " + what)
+			m.w.log("%s: the suspect %q is %s", m.name, suspects.Keys[i], what)
+		}
+	}
+}
+
+// loseRanges puts ranges of a member that is down back to what they were on an older disk, which may be nil. It records the loss
+// as the member's next start would.
+func (m *member) loseRanges(lost []storage.Range, older *simstore.Store) {
 	b := new(storage.Batch)
 	for _, r := range lost {
 		b.DeleteRange(r.Lower, r.Upper)
@@ -135,6 +252,7 @@ func (m *member) loseRanges(lost []storage.Range) {
 		}
 	}
 	m.apply(b)
+	m.recoverJournals()
 	b = new(storage.Batch)
 	for p := range ring.PartitionID(m.w.config.Partitions) {
 		if err := vnode.LoseRanges(b, m.disk, p, m.id, m.installed(), lost); err != nil {
@@ -142,6 +260,7 @@ func (m *member) loseRanges(lost []storage.Range) {
 		}
 	}
 	m.apply(b)
+	m.older = nil
 	m.w.faults.readsFail[m] = true
 	m.w.log("%s has lost the ranges %q", m.name, lost)
 }

@@ -44,6 +44,7 @@ func (m *member) damage() {
 	m.damageVnodes(b)
 	m.damageJournals(b)
 	m.apply(b)
+	m.older = nil
 	m.w.faults.readsFail[m] = true
 	m.w.log("%s has damaged records: %d", m.name, b.Len())
 	m.unverified = true

@@ -6,6 +6,7 @@
 //
 //   - disks that are slow, fail, and forget what was not synced, and a network that loses, delays, doubles and
 //     reorders messages (faults.go, net.go). Messages travel as the bytes of the real codec (wire.go);
+//   - blocks that several members lose at once, below which older records appear (blocks.go);
 //   - a stand-in for raft: commands take effect in order, members hear of them late, and a proposer may never learn
 //     the outcome (agreed.go);
 //   - an operator who adds, removes and replaces members, recovers a lost log (topology.go), and raises the number of
@@ -34,7 +35,7 @@
 //   - reads and writes with fallbacks, or with fewer owners than a majority, are only judged in the end;
 //   - a write with fallbacks may miss the value of an own dot;
 //   - a listing may show or omit a key that changes meanwhile;
-//   - a run destroys the data of at most one member, and then only what two members had must survive. Of a single member, it puts
+//   - while clients write, a run destroys at most one copy of a key, and then only what two members had must survive. Of a single member, it puts
 //     back only copies that another can detect, and it has a damaged disk read once;
 //   - after a recovery that went back, only the final state is judged, and no bucket is dropped;
 //   - a site with one replica may lose the writes that it has not passed on, and so may a site that is put back;

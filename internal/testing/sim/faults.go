@@ -11,7 +11,7 @@ import (
 // Fault is a kind of failure that a run can inject.
 type Fault string
 
-// The kinds of fault, and how often they occur. The kinds in losesDisk destroy one member's data. A run draws at
+// The kinds of fault, and how often they occur. The kinds in losesDisk destroy one copy of some keys. A run draws at
 // most one of them, because three replicas are not promised to survive more.
 const (
 	FaultLoss       Fault = "loss"        // messages are lost
@@ -42,6 +42,7 @@ const (
 	FaultWiped      Fault = "wiped"       // a directory is wiped: a new member takes its place
 	FaultRestored   Fault = "restored"    // a directory is an older copy
 	FaultRemoved    Fault = "removed"     // a member is removed that still runs
+	FaultBlocks     Fault = "blocks"      // several members lose blocks of their stores at once, in different partitions
 	FaultDuel       Fault = "duel"        // two owners of a busy strict key can't reach each other, so both try to lead it
 	FaultVoter      Fault = "voter"       // during a duel, owners lose power just after a promise or a proposal, and are back at once
 	FaultStray      Fault = "stray"       // an owner of a ledger takes writes while it can't reach the other owners, and new readers begin
@@ -63,7 +64,8 @@ var (
 		FaultLoss, FaultDuplicate, FaultReorder, FaultDelay, FaultOneWay, FaultPartition, FaultOwners, FaultDeaf, FaultFlapping, FaultCrash,
 		FaultBlackout, FaultStop, FaultPause, FaultSlowDisk, FaultReadError, FaultSyncError, FaultApplyError, FaultFullDisk, FaultNoLeader, FaultLag,
 	}
-	losesDisk = []Fault{FaultEmptied, FaultDamaged, FaultWiped, FaultRestored, FaultRemoved}
+	losesOneDisk = []Fault{FaultEmptied, FaultDamaged, FaultWiped, FaultRestored, FaultRemoved}
+	losesDisk    = append(slices.Clone(losesOneDisk), FaultBlocks)
 )
 
 // faults is the state of fault injection in a run.
@@ -97,11 +99,14 @@ func (w *world) drawFaults() {
 		w.faults.kinds = append(w.faults.kinds, FaultMoment)
 	}
 	if w.rng.IntN(100) < losesDiskChance {
-		kind := losesDisk[w.rng.IntN(len(losesDisk))]
+		kind := losesOneDisk[w.rng.IntN(len(losesOneDisk))]
 		if w.hasIndexes() && w.chance(50) {
 			kind = FaultDamaged // for the drops of these runs
 		}
 		w.faults.kinds = append(w.faults.kinds, kind)
+	}
+	if w.mayLoseBlocks() && !w.loses() {
+		w.faults.kinds = append(w.faults.kinds, FaultBlocks)
 	}
 	// A recovery may go back to a single replica, which does not survive a lost disk.
 	if w.rng.IntN(100) < recoveryChance && (w.config.Replicas > 1 || !w.loses()) {
@@ -212,6 +217,8 @@ func (w *world) strike(f Fault) {
 		w.feeds.ledgers[w.rng.IntN(3)/2].stray() // mostly the ledger that is not strict
 	case FaultRecovery:
 		w.loseLeaders(m)
+	case FaultBlocks:
+		w.strikeBlocks(up)
 	case FaultEmptied, FaultDamaged, FaultWiped, FaultRestored, FaultRemoved:
 		if f == FaultDamaged && len(w.scratches) > 0 && w.chance(70) {
 			w.scratches[0].toDamage = m
@@ -254,7 +261,7 @@ func (w *world) strikeDisk(f Fault, m *member) {
 	}
 }
 
-// loseData injects f, which is one of losesDisk, at m.
+// loseData injects f, which is one of losesOneDisk, at m.
 func (w *world) loseData(f Fault, m *member) {
 	switch f {
 	case FaultEmptied:

@@ -106,6 +106,7 @@ func (t *transfer) step(e replica.Event) {
 	}
 	for _, s := range fx.Sends {
 		t.m.observeSearch(s.Message)
+		t.m.observeVerdicts(s.Message)
 		t.m.ask(replica.Envelope{
 			ID: uint64(s.Seq), From: t.m.id, To: s.To, Epoch: t.epoch, Partition: t.p, Fallback: s.Fallback,
 			Deadline: t.m.w.now.Add(idle), Message: s.Message,

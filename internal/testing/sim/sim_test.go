@@ -72,6 +72,7 @@ var (
 		"start not agreed on in time", "sync that failed", "wiped disk",
 		"batch that was not applied", "owners asked how large a key is", "recovery that went back to former owners", "slot given back",
 		"journal recovered", "damaged journal", "damaged seen", "blocks lost at several members",
+		"blocks lost after all owners lost their seen", "range of a whole table lost", "suspect outdated", "suspect given up", "suspect left to an operator",
 	}
 )
 
@@ -86,7 +87,7 @@ var (
 	}
 	strictWanted = []string{
 		"strict: rebuilt", "strict: restored after corruption", "strict: write with n=1", "strict: offer refused", "strict: crash after an offer",
-		"strict: write went on with new owners",
+		"strict: write went on with new owners", "blocks lost while clients write",
 	}
 )
 

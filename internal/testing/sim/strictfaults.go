@@ -31,7 +31,7 @@ func (w *world) drawStrictFaults() {
 		}
 	}
 	if w.config.hasOnlyStrict() && !w.loses() && w.chance(50) {
-		w.faults.kinds = append(w.faults.kinds, losesDisk[w.rng.IntN(len(losesDisk))])
+		w.faults.kinds = append(w.faults.kinds, losesOneDisk[w.rng.IntN(len(losesOneDisk))])
 	}
 }
 
@@ -72,7 +72,7 @@ func (k *strictKey) duel(length time.Duration, isSplit bool) {
 	k.rush(length)
 }
 
-// loseLeader injects f, which is one of losesDisk, at the first owner of a strict key during a duel. If that owner is removed
+// loseLeader injects f, which is one of losesOneDisk, at the first owner of a strict key during a duel. If that owner is removed
 // and still runs, it does not hear of its removal for a while, and goes on leading the key.
 func (w *world) loseLeader(f Fault) {
 	k := w.awakeKey()
