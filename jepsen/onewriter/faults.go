@@ -188,6 +188,7 @@ func damageObjects(ctx context.Context, e *episode, meanwhile func()) error {
 }
 
 // damageTables corrupts a table at three members at once. A corrupt index block costs no key, so each key keeps an intact copy.
+// The cluster has to heal by itself, except where the block with the large value has held records of the same partition too.
 func damageTables(ctx context.Context, e *episode, meanwhile func()) error {
 	meanwhile()
 	if err := e.repair(ctx); err != nil {
@@ -202,16 +203,45 @@ func damageTables(ctx context.Context, e *episode, meanwhile func()) error {
 		}
 		e.note("%v has a corrupt %s: %v", harmed[i], kind, found)
 	}
+	stuck, err := lostAtBoth(harmed[1], harmed[2])
+	if err != nil {
+		return err
+	}
 	if err := e.restart(ctx, harmed...); err != nil {
 		return err
 	}
+	for _, p := range stuck {
+		e.note("two members have lost records of partition %d", p)
+		if err := await(ctx, "the loss to be accepted", func(ctx context.Context) error {
+			_, err := e.ringctl(ctx, e.victim, "repair", "incomplete", "--i-accept-data-loss", "--partition", strconv.Itoa(p))
+			return err
+		}); err != nil {
+			return err
+		}
+	}
+	// Verify fails while an owner is incomplete, and repairs nothing.
 	if err := await(ctx, "the owners to be complete", func(ctx context.Context) error {
-		_, err := e.ringctl(ctx, e.victim, "repair", "incomplete", "--i-accept-data-loss")
+		_, err := e.cluster.Verify(ctx)
 		return err
 	}); err != nil {
 		return err
 	}
 	return e.repair(ctx)
+}
+
+// lostAtBoth returns the partitions of which two stopped members have both lost records.
+func lostAtBoth(a, b *member) (both []int, _ error) {
+	atA, errA := damage.LacksRecords(a.Dir, partitions)
+	atB, errB := damage.LacksRecords(b.Dir, partitions)
+	if err := errors.Join(errA, errB); err != nil {
+		return nil, err
+	}
+	for p := range partitions {
+		if atA[p] && atB[p] {
+			both = append(both, p)
+		}
+	}
+	return both, nil
 }
 
 func wipe(ctx context.Context, e *episode, meanwhile func()) error {

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/storage/pebblestore"
@@ -73,12 +74,38 @@ func indexOffset(table []byte) int {
 	return int(offset)
 }
 
-// scan reads all of a store. Opening it turns its write-ahead log into a table.
-func scan(dir string, yield func(key, value []byte)) error {
+// LacksRecords reports for each partition whether the corrupt blocks of a store may have cost it more than large values. It
+// looks at a copy, so the member still has to repair its store.
+func LacksRecords(dataDir string, partitions int) ([]bool, error) {
+	dir := filepath.Join(dataDir, "store.copy")
+	defer os.RemoveAll(dir)
+	if err := os.CopyFS(dir, os.DirFS(filepath.Join(dataDir, "store"))); err != nil {
+		return nil, err
+	}
+	store, err := openDamaged(dir)
+	if err != nil {
+		return nil, err
+	}
+	lacks := make([]bool, partitions)
+	for p := range uint32(partitions) {
+		ranges := append(storage.PartitionRanges(p), storage.JournalsRange())
+		lacks[p] = slices.ContainsFunc(ranges, func(r storage.Range) bool {
+			return r.Overlaps(store.Damaged()) && !storage.ValuesRange(p).Contains(r.Lower)
+		})
+	}
+	return lacks, store.Close()
+}
+
+func openDamaged(dir string) (*pebblestore.Store, error) {
 	o := pebblestore.DefaultOptions()
 	o.Fatal = func(string) {}
 	o.Logger = slog.New(slog.DiscardHandler)
-	store, err := pebblestore.Open(dir, o)
+	return pebblestore.Open(dir, o)
+}
+
+// scan reads all of a store. Opening it turns its write-ahead log into a table.
+func scan(dir string, yield func(key, value []byte)) error {
+	store, err := openDamaged(dir)
 	if err != nil {
 		return err
 	}
