@@ -16,6 +16,8 @@ const (
 	lowestRate  = 8 << 20
 	// forgetAfter is the pause in background work after which it begins at the lowest rate again.
 	forgetAfter = 5 * time.Second
+	// idleAfter is the pause between requests after which the rate no longer applies.
+	idleAfter = 2 * time.Second
 	// timerSlack is how late an op may come back without losing a part of the rate.
 	timerSlack = 2 * time.Millisecond
 )
@@ -28,6 +30,8 @@ type adaptiveRate struct {
 
 	bytesPerSecond float64
 	adjustedAt     time.Time
+	// servedAt is when the member was last seen to have requests.
+	servedAt time.Time
 	// paidAt is when the rate has made up for all bytes that were taken.
 	paidAt time.Time
 }
@@ -35,7 +39,10 @@ type adaptiveRate struct {
 // current returns the rate, and whether it applies.
 func (a *adaptiveRate) current(now time.Time) (bytesPerSecond float64, applies bool) {
 	delay := a.queueDelay()
-	if delay == 0 {
+	if delay > 0 {
+		a.servedAt = now
+	}
+	if now.Sub(a.servedAt) > idleAfter {
 		return 0, false
 	}
 	if now.Sub(a.adjustedAt) >= adjustEvery {

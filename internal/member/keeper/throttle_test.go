@@ -69,6 +69,8 @@ func TestThrottleYieldsToClients(t *testing.T) {
 			{"that job after a while", time.Millisecond, 0, time.Minute, 128, true},
 			{"requests that wait", 5 * time.Millisecond, 0, time.Second / 4, 16, false},
 			{"requests that always wait", time.Second, 0, time.Minute, 16, false},
+			{"a short pause between requests", 0, 0, 0, 17, false},
+			{"a long pause", 0, 0, 5 * time.Second, 128, true},
 		} {
 			delay = phase.delay
 			time.Sleep(phase.pause)
