@@ -110,12 +110,24 @@ func (a *Admitter) AdmitWithoutRate(c admission.Class, r request.Applicant) {
 	verdict := a.mu.gate.Arrive(clock.Now(), c, r)
 	retryAfter := a.mu.gate.RetryAfter()
 	a.mu.Unlock()
+	a.noteArrival()
+	if verdict != admission.Waits {
+		a.announce(r, c, verdict, 0, retryAfter)
+	}
+}
+
+// NoteMessage takes a message that another member has sent to a vnode. It needs no admission. But if it belongs to a client's
+// request, the queueing delay has to be measured, also at a member that no client talks to.
+func (a *Admitter) NoteMessage(m replica.Message) {
+	if isRequest(m) {
+		a.noteArrival()
+	}
+}
+
+func (a *Admitter) noteArrival() {
 	select {
 	case a.arrived <- struct{}{}:
 	default:
-	}
-	if verdict != admission.Waits {
-		a.announce(r, c, verdict, 0, retryAfter)
 	}
 }
 

@@ -217,3 +217,19 @@ func TestIdleAdmitterSleeps(t *testing.T) {
 		}
 	})
 }
+
+func TestQueueDelayIsMeasuredForOtherMembersClients(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := NewAdmitter(admission.DefaultConfig(), metrics.NewSet())
+		go a.Run(t.Context(), func(done func()) { time.AfterFunc(time.Millisecond, done) })
+		delayDuring := func(m replica.Message) time.Duration {
+			for range 100 {
+				a.NoteMessage(m)
+				time.Sleep(10 * time.Millisecond)
+			}
+			return a.QueueDelay()
+		}
+		equal(t, "during writes", delayDuring(replica.Store{}), time.Millisecond)
+		equal(t, "during a repair", delayDuring(replica.Transfer{}), 0)
+	})
+}
