@@ -80,7 +80,22 @@ func (p *Put) judge(now time.Time, o causal.Object) *replica.Error {
 			return err
 		}
 	}
-	shown := p.view.shown(o, now)
+	hasExpired := o.WithoutTombstones().HasExpired(p.view.timeReached(now)) && !w.IsSweep() && p.view.marksAbsent()
+	if err := CheckCondition(w, o, p.view.shown(o, now), hasExpired); err != nil {
+		return err
+	}
+	if w.IfAbsent {
+		w.Context.Seen = w.Context.Seen.Join(o.Context)
+	}
+	if w.HasCondition() {
+		p.coordinate.Conditional, p.coordinate.Expect = true, o.Context
+	}
+	return nil
+}
+
+// CheckCondition returns an error if the condition of w does not hold for o, the object of a key that is not strict. Shown is
+// what a read shows of o, and hasExpired says that the values of o count as expired.
+func CheckCondition(w *replica.Write, o, shown causal.Object, hasExpired bool) *replica.Error {
 	if w.IfAbsent && shown.Live() {
 		return replica.Errorf(replica.KindPrecondition, "if_absent: the key already has a value")
 	}
@@ -96,15 +111,9 @@ func (p *Put) judge(now time.Time, o causal.Object) *replica.Error {
 				return replica.Errorf(replica.KindPrecondition, "if_match: the key was written since the context was read")
 			}
 		}
-		if !shown.Live() && o.WithoutTombstones().HasExpired(p.view.timeReached(now)) && !w.IsSweep() && p.view.marksAbsent() {
+		if !shown.Live() && hasExpired {
 			return replica.Errorf(replica.KindPrecondition, "if_match: the values that the context covers have expired")
 		}
-	}
-	if w.IfAbsent {
-		w.Context.Seen = w.Context.Seen.Join(o.Context)
-	}
-	if w.HasCondition() {
-		p.coordinate.Conditional, p.coordinate.Expect = true, o.Context
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ type Proposer struct {
 	Time causal.HLC
 	// OnceClosed is the time up to which all owners refuse the ids of exactly-once requests, so that the key may forget
 	// them. It is normally a little more than OnceWindow in the past, and does not advance while an owner is away.
-	// OnceMax limits how many newer ids the key remembers.
+	// OnceMax limits how many newer ids the key remembers. Repeated writes may take as many places again.
 	OnceClosed time.Time
 	OnceWindow time.Duration
 	OnceMax    int

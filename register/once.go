@@ -22,7 +22,11 @@ func wasRefused(s *causal.State, request causal.RequestID) bool {
 
 // checkRoom returns an error if w is an exactly-once write, and s can't remember another one.
 func (p Proposer) checkRoom(s *causal.State, w *replica.Write) *replica.Error {
-	if !w.Once || len(s.Once) < p.OnceMax || len(p.stillNeeded(s.Once, w.Request)) < p.OnceMax || wasRefused(s, w.Request) {
+	limit := p.OnceMax
+	if w.Repeated {
+		limit *= 2 // a refusal for lack of room would leave the outcome of the earlier attempt unknown
+	}
+	if !w.Once || len(s.Once) < limit || len(p.stillNeeded(s.Once, w.Request)) < limit || wasRefused(s, w.Request) {
 		return nil
 	}
 	e := replica.ReasonKeyFull.Errorf("the key remembers %d exactly-once requests, and no more (once_ids_max): they are forgotten after once_window. A write that requires the version of a read has no such limit if it has an idempotency key, or at-least-once delivery", p.OnceMax)

@@ -33,11 +33,15 @@ type attempt struct {
 	// target is what the request names. Its Key is empty if the request names no stored key.
 	target replica.Key
 	end    deadline
+	// write is the translated request, if that is a well-formed write of one plain value. It has a made-up request id.
+	write replica.Write
 	// takenID is the id that the attempt has taken from the member's series for the key takenFor, or zero.
 	takenID  causal.RequestID
 	takenFor replica.Key
 	// isIDRefused says that the stored key can't remember the id, and that the request can do without that.
 	isIDRefused bool
+	// skipsCondition says that the condition has held before the first attempt, and has failed while another one was open.
+	skipsCondition bool
 	// needsRetry says that another attempt would have a better answer at once.
 	needsRetry bool
 }
@@ -141,8 +145,11 @@ func (a *attempt) runWithReceipt(ctx context.Context) (proto.Message, error) {
 		end = a.stepEnd()
 	}
 	r.setTimeout(durationpb.New(end.left()))
-	if deletion, ok := r.Message.(*ringdv1.DeleteRequest); ok && begun.Context != nil {
+	if deletion, ok := r.Message.(*ringdv1.DeleteRequest); ok && !deletion.IfMatch && begun.Context != nil {
 		deletion.Context = begun.Context
+	}
+	if a.skipsCondition && begun.HasHeld && begun.Open > 1 && a.keepsLaterValues(ctx) {
+		r.removeCondition(begun.Context)
 	}
 	switch o := r.options(); {
 	case begun.IsStrictOnce:
@@ -181,17 +188,17 @@ func (a *attempt) begin(ctx context.Context) (*receiptKey, receipt, error) {
 	if err != nil {
 		return nil, receipt{}, err
 	}
-	// Most keys are new, so the first step assumes that, and saves a read. A key that is too old has to be looked up.
+	// Most keys are new, so the first step assumes that, and saves a read. A request that can't begin has to be looked up.
 	now, window := c.member.TimeOfDay().Earliest, agreed.Settings.OnceWindow
-	var tooOld error
+	refusal := a.checkForm(ctx)
 	if a.request.isOnce() {
-		tooOld = a.key.checkAge(now, window)
+		refusal = cmp.Or(a.key.checkAge(now, window), refusal)
 	}
-	k.isKnown = tooOld == nil
+	k.isKnown = refusal == nil
 	begun, err := k.change(ctx, a.request.onlyRemoves(), func(r receipt) (receipt, error) {
 		return r.begin(fingerprint, func() (receipt, error) {
-			if tooOld != nil {
-				return r, tooOld
+			if refusal != nil {
+				return r, refusal
 			}
 			return a.firstReceipt(ctx, r, fingerprint, now)
 		})
@@ -218,6 +225,9 @@ func (a *attempt) firstReceipt(ctx context.Context, earlier receipt, fingerprint
 	}
 	if r.Expiry, err = a.core.expiryAfter(life); err != nil {
 		return r, err
+	}
+	if a.checksConditionFirst() {
+		return a.withConditionChecked(ctx, r)
 	}
 	d, isDeletion := a.request.Message.(*ringdv1.DeleteRequest)
 	if !isDeletion || d.IfMatch || len(d.Context) > 0 || a.core.isStrict(a.target.Type) {
@@ -254,6 +264,10 @@ func (a *attempt) settle(ctx context.Context, k *receiptKey, begun receipt, answ
 		isOvertaken := begun.Open == 1 && !after.isVoid() // only a repeated attempt can speak for those that have begun since
 		a.needsRetry = a.isIDRefused || isOvertaken
 	}
+	if failure == nil && after.HasHeld && !after.hasOutcome() && !after.isVoid() && isDueToCondition(err) {
+		a.skipsCondition = true
+		a.needsRetry = true
+	}
 	switch transacted, _ := answer.(*ringdv1.TransactResponse); {
 	case len(transacted.GetResults()) > 0: // the receipt may lack them
 		return answer, nil
@@ -267,9 +281,11 @@ func (a *attempt) settle(ctx context.Context, k *receiptKey, begun receipt, answ
 
 // ending returns the step that enters the end of this attempt into the receipt, or nil if the attempt has to stay open.
 func (a *attempt) ending(begun receipt, answer proto.Message, err error) func(receipt) receipt {
-	// The key's leader rules out the other attempts when it refuses a repeated compare-and-set or transaction, or stores a refusal.
-	isFinal := begun.IsStrictOnce && replica.IsFinal(err)
-	speaksForAll := isFinal || begun.Open > 1 && (a.requiresVersion() || begun.IsStrictOnce && isRefusal(answer))
+	if begun.IsStrictOnce && replica.IsFinal(err) {
+		return func(r receipt) receipt { return r.refusedForGood(err) }
+	}
+	// The key's leader rules out the other attempts when it refuses a repeated compare-and-set or transaction.
+	speaksForAll := a.neverWrites() || begun.Open > 1 && (a.requiresVersion() || begun.IsStrictOnce && isRefusal(answer))
 	if err == nil {
 		if _, ok := answer.(*ringdv1.TransactResponse); ok && proto.Size(answer) > storedAnswerBytesMax {
 			answer = &ringdv1.TransactResponse{Committed: true, Replayed: true}
@@ -303,7 +319,7 @@ func mayHaveHadEffect(err error) bool {
 // outcomeIn returns the outcome that a receipt has.
 func (a *attempt) outcomeIn(r receipt) (proto.Message, error) {
 	if !r.IsApplied && r.Answer == nil {
-		return nil, replica.Errorf(replica.KindPrecondition, "%s", r.Unmet)
+		return nil, r.refusal()
 	}
 	answer := reflect.New(a.op.answerType.Elem()).Interface().(proto.Message)
 	if err := proto.Unmarshal(r.Answer, answer); err != nil {

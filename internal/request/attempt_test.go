@@ -364,8 +364,8 @@ func TestGoldenReceipt(t *testing.T) {
 	equal(t, "the name", k.key.Key, "666efd4a527c09656a1ae80971ecf3f6.0")
 	equal(t, "the partition", r.state.Partition(k.key), r.state.Partition(a.target))
 
-	const golden = `{"ringd_receipt":1,"fingerprint":"6BNotTH1m5UP/U/j303oqQ==","expiry":2,"id":"Aw==","strict_once":true,"context":"BA==","open":5,"applied":true,"answer":"Bg==","unmet":"7"}`
-	all := receipt{Format: 1, Fingerprint: begun.Fingerprint, Expiry: 2, ID: []byte{3}, IsStrictOnce: true, Context: []byte{4}, Open: 5, IsApplied: true, Answer: []byte{6}, Unmet: "7"}
+	const golden = `{"ringd_receipt":1,"fingerprint":"6BNotTH1m5UP/U/j303oqQ==","expiry":2,"id":"Aw==","strict_once":true,"held":true,"context":"BA==","open":5,"applied":true,"answer":"Bg==","unmet":"7","unmet_code":8,"unmet_field":"9"}`
+	all := receipt{Format: 1, Fingerprint: begun.Fingerprint, Expiry: 2, ID: []byte{3}, IsStrictOnce: true, HasHeld: true, Context: []byte{4}, Open: 5, IsApplied: true, Answer: []byte{6}, Unmet: "7", UnmetCode: 8, UnmetField: "9"}
 	equal(t, "encoded", string(all.encode()), golden)
 	equal(t, "decoded", must(decodeReceipt([]byte(golden))), all)
 }

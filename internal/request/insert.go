@@ -28,11 +28,7 @@ func (c *Core) insert(ctx context.Context, r *ringdv1.InsertRequest) (*ringdv1.I
 		return nil, err
 	}
 	key := drawnKey(r.Prefix, checked)
-	put, err := c.put(ctx, &ringdv1.PutRequest{
-		Key:   &ringdv1.Key{BucketType: r.BucketType, Bucket: r.Bucket, Key: key},
-		Value: r.Value, ContentType: r.ContentType, Metadata: r.Metadata, Ttl: r.Ttl, ExpiryUnixMs: r.ExpiryUnixMs,
-		Options: r.Options, RequestId: id, IfAbsent: true,
-	})
+	put, err := c.put(ctx, insertAsPut(r, key, id))
 	if e, ok := errors.AsType[*replica.Error](err); ok && (e.MaybeApplied || e.Kind == replica.KindPrecondition || e.Kind == replica.KindAborted) {
 		// If the key has a value, that goes back to an earlier attempt. Nobody else could have known the key.
 		unknown := *e
@@ -44,6 +40,15 @@ func (c *Core) insert(ctx context.Context, r *ringdv1.InsertRequest) (*ringdv1.I
 		return nil, err
 	}
 	return &ringdv1.InsertResponse{Key: key, Context: put.Context, Version: put.Version}, nil
+}
+
+// insertAsPut returns the put that carries out r, with the given key and request id.
+func insertAsPut(r *ringdv1.InsertRequest, key, id []byte) *ringdv1.PutRequest {
+	return &ringdv1.PutRequest{
+		Key:   &ringdv1.Key{BucketType: r.BucketType, Bucket: r.Bucket, Key: key},
+		Value: r.Value, ContentType: r.ContentType, Metadata: r.Metadata, Ttl: r.Ttl, ExpiryUnixMs: r.ExpiryUnixMs,
+		Options: r.Options, RequestId: id, IfAbsent: true,
+	}
 }
 
 // orderedRequestID returns a new id that goes on with the fraction of its millisecond. So the keys that a member draws one after

@@ -99,6 +99,20 @@ func (r keyedRequest) condition() (context []byte, exists bool) {
 	return nil, ok && put.IfAbsent
 }
 
+// removeCondition makes a put or a deletion replace what context covers, whatever else the key has. It is only for the result of
+// copyWithID.
+func (r keyedRequest) removeCondition(context []byte) {
+	switch m := r.Message.(type) {
+	case *ringdv1.PutRequest:
+		m.IfAbsent = false
+		m.IfMatch = false
+		m.Context = context
+	case *ringdv1.DeleteRequest:
+		m.IfMatch = false
+		m.Context = context
+	}
+}
+
 // onlyRemoves reports whether a nearly full disk would take the request.
 func (r keyedRequest) onlyRemoves() bool {
 	if u, ok := r.Message.(*ringdv1.UpdateRequest); ok {

@@ -5,6 +5,8 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -24,9 +26,11 @@ var busyWrites = flag.Int("busy.writes", 100, "how many writes with idempotency 
 // upgraded is a retrier whose members all keep outcomes. It carries out transactions too, each inside one call of around.
 type upgraded struct {
 	*retrier
-	// written is the last key of the default type that was written. committed says how the last transaction has ended.
-	written   replica.Key
+	// written is the last write of the default type. committed says how the last transaction has ended.
+	written   replica.Write
 	committed bool
+	// losesReceipt says that the next write of a receipt is applied, and its answer is lost.
+	losesReceipt bool
 }
 
 func newUpgraded(t *testing.T, bucketType replica.BucketType) *upgraded {
@@ -49,9 +53,33 @@ func ordinaryType(data replica.DataType) replica.BucketType {
 
 func (r *upgraded) Write(ctx context.Context, w replica.Write) (quorum.Result, error) {
 	if w.Key.Type == replica.DefaultBucketType {
-		r.written = w.Key
+		r.written = w
 	}
-	return r.retrier.Write(ctx, w)
+	result, err := r.retrier.Write(ctx, w)
+	if w.Key.Type == state.FeedGroupsType && r.losesReceipt {
+		r.losesReceipt = false
+		return result, errLost
+	}
+	return result, err
+}
+
+// interrupt sends an attempt that ends once it has stored its receipt.
+func (r *upgraded) interrupt(request proto.Message) {
+	r.losesReceipt = true
+	r.send(request)
+	r.losesReceipt = false
+}
+
+// values returns the values of the key, in order and with blanks between them.
+func (r *upgraded) values() string {
+	var values []string
+	for _, s := range r.read().Siblings {
+		if !s.Tombstone {
+			values = append(values, string(s.Value))
+		}
+	}
+	slices.Sort(values)
+	return strings.Join(values, " ")
 }
 
 func (r *upgraded) Transact(_ context.Context, t *strict.Request) (result strict.Result, err error) {
@@ -78,6 +106,8 @@ func (stepTaker) Pause(time.Duration) bool          { return false }
 func (stepTaker) Random() uint64                    { return rand.Uint64() }
 func (stepTaker) Turn([]replica.Key) (func(), bool) { return func() {}, true }
 func (s stepTaker) Post(writes []replica.Write)     { s.Write(writes) }
+
+func (stepTaker) Repeat(replica.Write, time.Duration) (stop func()) { return func() {} }
 
 func (s stepTaker) Write(writes []replica.Write) (results []quorum.Result) {
 	for _, w := range writes {
@@ -173,6 +203,7 @@ func TestARetryLearnsTheOutcome(t *testing.T) {
 				equal(r.t, "committed", r.committed, false)
 				r.othersWriteWithKeys("other")
 				staysOut(r, arrive)
+				r.want(c.refusal, request)
 			},
 			"refused while a later attempt is under way": func(r *upgraded, request proto.Message) {
 				var arrive func() error
@@ -195,6 +226,134 @@ func TestARetryLearnsTheOutcome(t *testing.T) {
 				tell(r, c.request(r))
 			})
 		}
+	}
+}
+
+func TestARetryOfAHopelessRequestIsRefused(t *testing.T) {
+	put := keyedPut("key", "mine")
+	id, options := put.RequestId, put.Options
+	unnamed := map[string]string{"": "v"}
+	for _, c := range []struct {
+		refusal string
+		request proto.Message
+	}{
+		{unmet, &ringdv1.PutRequest{Key: writersKey, IfAbsent: true, RequestId: id, Options: options}},
+		{unmet, &ringdv1.DeleteRequest{Key: writersKey, IfMatch: true, RequestId: id, Options: options}},
+		{"invalid", &ringdv1.DeleteRequest{Key: writersKey, Context: []byte("wrong"), RequestId: id, Options: options}},
+		{"invalid", &ringdv1.PutRequest{Key: writersKey, Metadata: unnamed, RequestId: id, Options: options}},
+		{"invalid", &ringdv1.OverwriteRequest{Key: writersKey, Metadata: unnamed, RequestId: id, Options: options}},
+		{"invalid", &ringdv1.InsertRequest{Bucket: writersKey.Bucket, Metadata: unnamed, RequestId: id, Options: options}},
+		{"invalid", &ringdv1.PatchRequest{Key: writersKey, Patch: []byte("{"), RequestId: id, Options: options}},
+		{"invalid", &ringdv1.UpdateRequest{Key: writersKey, RequestId: id, Options: options}},
+	} {
+		for _, bucketType := range []replica.BucketType{strictType(), ordinaryType(replica.DataType{})} {
+			t.Run(fmt.Sprintf("%s %T, strict %v", c.refusal, c.request, bucketType.Linearizable), func(t *testing.T) {
+				r := newUpgraded(t, bucketType)
+				r.othersWrite(1)
+				r.interrupt(c.request)
+				r.want(c.refusal, c.request)
+				equal(t, "the values", r.values(), "other")
+				r.want("ok", put)
+			})
+		}
+	}
+}
+
+func TestALowerLimitDoesNotRefuseAnEarlierAttempt(t *testing.T) {
+	r := newUpgraded(t, strictType())
+	applied, open := keyedPut("applied", "mine"), keyedPut("open", "mine")
+	r.want("ok", applied)
+	r.holdBack(open)
+	r.state.Settings.ValueBytesMax = 1
+	r.want("ok", applied)
+	r.want("unknown", open)
+}
+
+func TestTheRefusalOfAPatchIsItsOutcome(t *testing.T) {
+	r := newUpgraded(t, strictType())
+	patch := keyedPatch("key")
+	arrive := r.holdBack(patch)
+	r.want("not found", patch)
+	r.want("ok", keyedPut("other", "{}"))
+	r.want("not found", patch)
+	r.want("ok", keyedPut("key", `{"n":2}`))
+	_ = arrive()
+	r.has(`{"n":2}`)
+}
+
+func TestARetryLearnsTheOutcomeAtAnOrdinaryKey(t *testing.T) {
+	for name, c := range map[string]struct {
+		request func(*upgraded) proto.Message
+		want    string
+	}{
+		"a claim": {func(r *upgraded) proto.Message { return r.swap("key", "mine") }, "mine other"},
+		"a compare-and-set": {func(r *upgraded) proto.Message {
+			r.want("ok", keyedPut("old", "old"))
+			return r.swap("key", "mine")
+		}, "mine other"},
+		"a deletion": {func(r *upgraded) proto.Message {
+			r.want("ok", keyedPut("old", "old"))
+			put := r.swap("key", "")
+			return &ringdv1.DeleteRequest{Key: put.Key, Context: put.Context, IfMatch: true, RequestId: put.RequestId, Options: put.Options}
+		}, "other"},
+	} {
+		// The majority can't tell these two stories apart.
+		for _, isAtMinority := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, ", applied by one owner: ", isAtMinority), func(t *testing.T) {
+				r := newUpgraded(t, ordinaryType(replica.DataType{}))
+				request := c.request(r)
+				arrive := r.holdBack(request)
+				if isAtMinority {
+					r.ask(2, replica.Coordinate{Write: r.written, Slots: len(ownerIDs)})
+				}
+				r.away = 2
+				r.othersWrite(1)
+				r.want("ok", request)
+				equal(t, "the values", r.values(), c.want)
+
+				r.othersWriteWithKeys("last")
+				r.away = nobody
+				_ = arrive()
+				r.compare()
+				r.want("ok", request)
+				equal(t, "the values in the end", r.values(), "last")
+			})
+		}
+	}
+}
+
+func TestAnOnlyAttemptKeepsItsCondition(t *testing.T) {
+	r := newUpgraded(t, ordinaryType(replica.DataType{}))
+	r.around = func(write func() error) error { r.othersWrite(1); return write() }
+	r.want(unmet, r.swap("key", "mine"))
+	equal(t, "the values", r.values(), "other")
+}
+
+func TestARetryReplacesNoLaterValueIfTheLastWriteWins(t *testing.T) {
+	bucketType := ordinaryType(replica.DataType{})
+	bucketType.LastWriteWins = true
+	r := newUpgraded(t, bucketType)
+	claim := r.swap("key", "mine")
+	r.holdBack(claim)
+	r.othersWrite(1)
+	r.want("unknown", claim)
+	r.has("other")
+}
+
+func TestAllOwnersForgetExpiredIDs(t *testing.T) {
+	r := newUpgraded(t, ordinaryType(replica.DataType{}))
+	overwrite := &ringdv1.OverwriteRequest{Key: writersKey}
+	r.want("ok", keyedPut("key", "mine"))
+	r.want("ok", overwrite)
+	r.now = r.now.Add(2 * r.state.Settings.OnceWindow)
+	for i := range 2 * len(ownerIDs) {
+		r.at = i % len(ownerIDs)
+		r.compare()
+	}
+	r.want("ok", overwrite)
+	for i := range ownerIDs {
+		stored := r.ask(i, replica.Read{Key: r.written.Key, Full: true})[0].(replica.ReadAnswer).Object
+		equal(t, fmt.Sprint("the ids at owner ", i), len(must(causal.DecodeObject(stored)).Spent), 0)
 	}
 }
 
@@ -237,6 +396,17 @@ func TestAFullKeyTakesACompareAndSet(t *testing.T) {
 	r.want("overloaded", keyedPut("put", "mine"))
 	r.want("ok", r.swap("swap", "mine"))
 	r.has("mine")
+
+	// Retries find room, for an effect as for a refusal.
+	claim := keyedPut("claim", "mine")
+	claim.IfAbsent = true
+	r.holdBack(claim)
+	r.want(unmet, claim)
+	for _, request := range []proto.Message{r.swap("interrupted", "{}"), keyedTransaction("transaction", "last")} {
+		r.holdBack(request)
+		r.want("ok", request)
+	}
+	r.has("last")
 }
 
 func TestABusyKeyStaysSmall(t *testing.T) {
@@ -270,7 +440,7 @@ func TestABusyKeyStaysSmall(t *testing.T) {
 					r.want("ok", c.request(fmt.Sprint(rand.Int())))
 				}
 				for i := range ownerIDs {
-					stored := r.ask(i, replica.Read{Key: r.written, Full: true})[0].(replica.ReadAnswer).Object
+					stored := r.ask(i, replica.Read{Key: r.written.Key, Full: true})[0].(replica.ReadAnswer).Object
 					bytes += causal.SizeBound(must(causal.DecodeObject(stored)))
 				}
 				return bytes

@@ -10,10 +10,7 @@ import (
 
 // overwrite is a put with the context of a read that it makes first.
 func (c *Core) overwrite(ctx context.Context, r *ringdv1.OverwriteRequest) (*ringdv1.PutResponse, error) {
-	w, err := c.writeFrom(ctx, &ringdv1.PutRequest{
-		Key: r.Key, Value: r.Value, ContentType: r.ContentType, Metadata: r.Metadata, Options: r.Options,
-		Return: r.Return, RequestId: r.RequestId, Ttl: r.Ttl, ExpiryUnixMs: r.ExpiryUnixMs,
-	})
+	w, err := c.overwriteFrom(ctx, r)
 	if err != nil {
 		return nil, err
 	}
@@ -25,6 +22,14 @@ func (c *Core) overwrite(ctx context.Context, r *ringdv1.OverwriteRequest) (*rin
 		return nil, err
 	}
 	return c.putResponse(ctx, w.Key, w.Return, result), nil
+}
+
+// overwriteFrom checks a request and translates it. The write has no context yet.
+func (c *Core) overwriteFrom(ctx context.Context, r *ringdv1.OverwriteRequest) (replica.Write, error) {
+	return c.writeFrom(ctx, &ringdv1.PutRequest{
+		Key: r.Key, Value: r.Value, ContentType: r.ContentType, Metadata: r.Metadata, Options: r.Options,
+		Return: r.Return, RequestId: r.RequestId, Ttl: r.Ttl, ExpiryUnixMs: r.ExpiryUnixMs,
+	})
 }
 
 // replaceAll gives w the context of all that its key has.

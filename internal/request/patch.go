@@ -10,34 +10,43 @@ import (
 
 // patch checks a merge patch, and sends it to the key's leader, which applies it: see vnode/patch.go.
 func (c *Core) patch(ctx context.Context, r *ringdv1.PatchRequest) (*ringdv1.PutResponse, error) {
-	w, err := c.writeFrom(ctx, &ringdv1.PutRequest{
-		Key: r.Key, ContentType: r.GetContentType(), Metadata: r.Metadata, Ttl: r.Ttl, ExpiryUnixMs: r.ExpiryUnixMs,
-		Context: r.IfMatch, IfMatch: r.IfMatch != nil, Options: r.Options, Return: r.Return, RequestId: r.RequestId,
-	})
+	w, err := c.patchFrom(ctx, r)
 	if err != nil {
 		return nil, err
-	}
-	agreed := c.member.State()
-	limits := &agreed.Settings
-	if !c.isStrict(w.Key.Type) {
-		return nil, replica.Invalid("bucket_type", "%q is not strict, so two patches at the same time could lose fields: use a strict bucket type, or read the value and write it back", w.Key.Type)
-	}
-	if len(r.Patch) > limits.ValueBytesMax {
-		return nil, replica.Invalid("patch", "has %d bytes, above the limit of %d (value_bytes_max)", len(r.Patch), limits.ValueBytesMax)
-	}
-	if err := mergepatch.Check(r.Patch); err != nil {
-		return nil, replica.Invalid("patch", "%v", err)
-	}
-	if err := agreed.CheckPatches(); err != nil {
-		return nil, err
-	}
-	w.Value, w.Patch = r.Patch, &replica.Patch{
-		KeepsContentType: r.ContentType == nil, KeepsMeta: len(r.Metadata) == 0 && !r.ClearMetadata, KeepsExpiry: r.Ttl == nil && r.ExpiryUnixMs == nil,
-		ValueBytesMax: limits.ValueBytesMax, MetadataBytesMax: limits.MetadataBytesMax,
 	}
 	result, err := c.write(ctx, w, r.GetOptions().GetDelivery())
 	if err != nil {
 		return nil, err
 	}
 	return c.putResponse(ctx, w.Key, w.Return, result), nil
+}
+
+// patchFrom checks a request and translates it.
+func (c *Core) patchFrom(ctx context.Context, r *ringdv1.PatchRequest) (replica.Write, error) {
+	w, err := c.writeFrom(ctx, &ringdv1.PutRequest{
+		Key: r.Key, ContentType: r.GetContentType(), Metadata: r.Metadata, Ttl: r.Ttl, ExpiryUnixMs: r.ExpiryUnixMs,
+		Context: r.IfMatch, IfMatch: r.IfMatch != nil, Options: r.Options, Return: r.Return, RequestId: r.RequestId,
+	})
+	if err != nil {
+		return w, err
+	}
+	agreed := c.member.State()
+	limits := &agreed.Settings
+	if !c.isStrict(w.Key.Type) {
+		return w, replica.Invalid("bucket_type", "%q is not strict, so two patches at the same time could lose fields: use a strict bucket type, or read the value and write it back", w.Key.Type)
+	}
+	if len(r.Patch) > limits.ValueBytesMax {
+		return w, replica.Invalid("patch", "has %d bytes, above the limit of %d (value_bytes_max)", len(r.Patch), limits.ValueBytesMax)
+	}
+	if err := mergepatch.Check(r.Patch); err != nil {
+		return w, replica.Invalid("patch", "%v", err)
+	}
+	if err := agreed.CheckPatches(); err != nil {
+		return w, err
+	}
+	w.Value, w.Patch = r.Patch, &replica.Patch{
+		KeepsContentType: r.ContentType == nil, KeepsMeta: len(r.Metadata) == 0 && !r.ClearMetadata, KeepsExpiry: r.Ttl == nil && r.ExpiryUnixMs == nil,
+		ValueBytesMax: limits.ValueBytesMax, MetadataBytesMax: limits.MetadataBytesMax,
+	}
+	return w, nil
 }

@@ -21,7 +21,10 @@ type receipt struct {
 	// IsStrictOnce says that all attempts are exactly-once writes of a strict key, whatever delivery they ask for. So that key knows
 	// the outcome. A member of an earlier release drops the field when it begins an attempt.
 	IsStrictOnce bool `json:"strict_once,omitempty"`
-	// Context is what all attempts delete, if the request is a deletion that names no context and needs one.
+	// HasHeld says that the request's condition has held before the first attempt. It is only set for a key that is not strict.
+	HasHeld bool `json:"held,omitempty"`
+	// Context is what an attempt without a condition replaces. It is set for a deletion that names no context and needs one, and
+	// with HasHeld.
 	Context []byte `json:"context,omitempty"`
 	// Open counts the attempts that have begun, and are not known to have ended without an effect.
 	//
@@ -33,6 +36,9 @@ type receipt struct {
 	Answer    []byte `json:"answer,omitempty"`
 	// Unmet is the message of a failed condition. Once it is set, no attempt was or will be applied.
 	Unmet string `json:"unmet,omitempty"`
+	// UnmetCode and UnmetField are those of the ErrorDetail, if Unmet is about a value that is missing or can't be patched.
+	UnmetCode  int32  `json:"unmet_code,omitempty"`
+	UnmetField string `json:"unmet_field,omitempty"`
 }
 
 const receiptFormat = 1
@@ -102,6 +108,28 @@ func (r receipt) refused(unmet string, speaksForAll bool) receipt {
 		r.Unmet = unmet
 	}
 	return r
+}
+
+// refusedForGood returns the receipt after the stored key has refused all attempts with err.
+func (r receipt) refusedForGood(err error) receipt {
+	d := Detail(err)
+	if !r.hasOutcome() && d.Code != CodePrecondition {
+		r.UnmetCode = d.Code
+		r.UnmetField = d.Field
+	}
+	return r.refused(d.Message, true)
+}
+
+// refusal returns the error that r.Unmet stands for.
+func (r receipt) refusal() error {
+	kind := replica.KindPrecondition
+	switch r.UnmetCode {
+	case CodeNotFound:
+		kind = replica.KindNotFound
+	case CodeInvalid:
+		kind = replica.KindInvalid
+	}
+	return &replica.Error{Kind: kind, Field: r.UnmetField, Message: r.Unmet}
 }
 
 // errUnmet stands for the answer to a transaction whose conditions have failed.

@@ -111,6 +111,7 @@ func (t *transaction) complete(w *replica.Write) {
 	if step.Stages = own != nil; step.Stages {
 		w.Delete, w.Value, w.ContentType, w.Meta, w.Expiry = own.Delete, own.Value, own.ContentType, own.Meta, own.Expiry
 	}
+	w.Repeated = w.Once && r.Repeated // a full key has room for a retry
 	if isPrimary && r.Repeated && r.isDecisive(w.Key) {
 		step.Since = r.versionOf(w.Key) + 1
 	}

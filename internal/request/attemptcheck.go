@@ -1,0 +1,92 @@
+package request
+
+import (
+	"context"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+)
+
+// This file checks a request before it gets a receipt. No attempt is open then, so a refusal needs nothing to rule others out.
+
+// checkForm returns an error if the request is malformed. It leaves all other errors to the operation, and sets a.write.
+func (a *attempt) checkForm(ctx context.Context) error {
+	c, id := a.core, newRequestID()
+	var w replica.Write
+	var err error
+	switch r := a.request.copyWithID(id[:]).Message.(type) {
+	case *ringdv1.PutRequest:
+		w, err = c.writeFrom(ctx, r)
+	case *ringdv1.DeleteRequest:
+		if r.IfMatch || len(r.Context) > 0 { // any other deletion gets its context from the receipt
+			w, err = c.deletionFrom(ctx, r)
+		}
+	case *ringdv1.OverwriteRequest:
+		w, err = c.overwriteFrom(ctx, r)
+	case *ringdv1.PatchRequest:
+		w, err = c.patchFrom(ctx, r)
+	case *ringdv1.InsertRequest:
+		_, err = c.writeFrom(ctx, insertAsPut(r, drawnKey(r.Prefix, id), id[:]))
+	case *ringdv1.UpdateRequest:
+		_, err = c.updateFrom(ctx, r)
+	case *ringdv1.TransactRequest:
+		_, err = c.transactionFrom(ctx, r)
+	}
+	if t, ok := c.member.State().BucketType(w.Key.Type); ok && err == nil {
+		a.write = w
+		_, err = replica.Resolve(t, w.Options)
+	}
+	if err != nil && replica.KindOf(err) == replica.KindInvalid {
+		return err
+	}
+	return nil
+}
+
+// neverWrites reports whether no attempt can have an effect: see deleteIfAbsent.
+func (a *attempt) neverWrites() bool { return a.write.Delete && a.write.IfAbsent }
+
+// checksConditionFirst reports whether the receipt has to say if the condition has held. A key that is not strict can't tell later.
+func (a *attempt) checksConditionFirst() bool {
+	isConditionalOnce := a.request.isOnce() && a.write.HasCondition() && !a.neverWrites()
+	return isConditionalOnce && !a.core.isStrict(a.target.Type) && a.core.member.State().KeepsOutcomes()
+}
+
+// withConditionChecked returns the new receipt r, which then says whether the request's condition holds.
+func (a *attempt) withConditionChecked(ctx context.Context, r receipt) (receipt, error) {
+	c := a.core
+	found, err := a.readTarget(ctx)
+	if err != nil || knowsOf(found.Object, causal.RequestID(r.ID)) { // an attempt may be older than the cluster's receipts
+		return r, err
+	}
+	hasExpired := found.Object.WithoutTombstones().HasExpired(c.expiredBy())
+	if unmet := quorum.CheckCondition(&a.write, found.Object, c.visible(a.target, found.Object), hasExpired); unmet != nil {
+		return r.refused(unmet.Error(), true), nil
+	}
+	replaced := a.write.Context
+	replaced.Seen = replaced.Seen.Join(found.Context.Seen)
+	r.HasHeld = true
+	r.Context = c.seal(a.target, replaced)
+	return r, nil
+}
+
+// keepsLaterValues reports whether the request, without its condition, would leave the values that were written since it began.
+func (a *attempt) keepsLaterValues(ctx context.Context) bool {
+	if t, _ := a.core.member.State().BucketType(a.target.Type); !t.LastWriteWins {
+		return true
+	}
+	found, err := a.readTarget(ctx)
+	return err == nil && !a.core.visible(a.target, found.Object).Live()
+}
+
+func (a *attempt) readTarget(ctx context.Context) (quorum.Result, error) {
+	options := replica.Options{R: replica.Quorum, Sloppy: replica.Off, Timeout: a.stepEnd().left()}
+	return a.core.member.Get(ctx, replica.Get{Key: a.target, Options: options})
+}
+
+// isDueToCondition reports whether a write was refused because its condition has failed, or has lost a race.
+func isDueToCondition(err error) bool {
+	kind := replica.KindOf(err)
+	return kind == replica.KindPrecondition || kind == replica.KindAborted
+}
