@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -28,9 +27,7 @@ type services struct {
 	lastPlacement atomic.Pointer[entity.Placement]
 	// forwarding counts the calls that wait for other members.
 	forwarding atomic.Int32
-	// stopped has the ids of the members that were starting or stopping when they were last sent a call.
-	stopped  sync.Map
-	restores entity.Restores
+	restores   entity.Restores
 }
 
 // forwardingMax bounds the service calls that this member has forwarded and that await an answer. Such calls may take long. They
@@ -189,31 +186,7 @@ func (s *services) runHere(ctx context.Context, p ring.PartitionID, call replica
 }
 
 // forward has another member carry out a call. An error of KindNotOwner says that the next member may be tried.
-//
-// A member that stops refuses calls, and then closes its connections. The outcome of a call in flight would be unknown. So after
-// such a refusal, the member first has to pass a probe, which is a call that names no service.
-func (s *services) forward(ctx context.Context, to ring.MemberID, p ring.PartitionID, call replica.Call, traceparent string) (replica.CallAnswer, error) {
-	if _, wasStopped := s.stopped.Load(to); wasStopped {
-		_, err := s.send(ctx, to, p, replica.Call{}, "")
-		if isNotRunning(err) || replica.KindOf(err) == replica.KindUnknown {
-			return replica.CallAnswer{}, entity.ErrNotRunning
-		}
-		s.stopped.Delete(to)
-	}
-	answer, err := s.send(ctx, to, p, call, traceparent)
-	if isNotRunning(err) {
-		s.stopped.Store(to, true)
-	}
-	return answer, err
-}
-
-// isNotRunning reports whether err is another member's entity.ErrNotRunning.
-func isNotRunning(err error) bool {
-	return err != nil && *replica.AsError(err) == *entity.ErrNotRunning
-}
-
-// send sends a call to another member, and waits for the answer.
-func (s *services) send(ctx context.Context, to ring.MemberID, p ring.PartitionID, call replica.Call, traceparent string) (none replica.CallAnswer, err error) {
+func (s *services) forward(ctx context.Context, to ring.MemberID, p ring.PartitionID, call replica.Call, traceparent string) (none replica.CallAnswer, err error) {
 	defer s.forwarding.Add(-1)
 	if s.forwarding.Add(1) > forwardingMax {
 		return none, errForwardingFull

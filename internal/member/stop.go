@@ -40,6 +40,7 @@ func (m *Member) Close() error {
 		errs = append(errs, m.node.Close())
 	}
 	if m.peers != nil {
+		m.peers.Drain()
 		errs = append(errs, m.peers.Close())
 	}
 	if m.servers != nil {

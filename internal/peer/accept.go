@@ -45,7 +45,7 @@ func (t *Transport) serve(caller context.Context, st stream) (err error) {
 	s.stream, s.accepted = st, true
 	_, s.direct = st.(*directStream)
 	defer func() { s.close(err) }()
-	if t.handler.Load() == nil {
+	if t.handler.Load() == nil || t.draining.Err() != nil {
 		return errNotServing
 	}
 	first, err := s.awaitHello()

@@ -8,7 +8,7 @@ import (
 
 // The reasons why a request has no answer. A further one is wire.ErrUnsendable.
 var (
-	// ErrUnreachable means that there is no connection to the member. The request was certainly not sent.
+	// ErrUnreachable means that there is no connection to the member. The request has certainly not reached its Handler.
 	ErrUnreachable = errors.New("the member is not connected")
 	// ErrQueueFull means that too many requests wait to be sent to the member, or wait for its answers. The request was
 	// certainly not sent.

@@ -25,6 +25,8 @@ type pump struct {
 	// heartbeat asks for a frame even if no message waits.
 	heartbeat atomic.Bool
 	stalls    watchdog
+	// goAway, unless it is 0, is sent as the last frame once no message waits.
+	goAway atomic.Uint64
 
 	// began is when the last frame was handed to the stream, in nanoseconds since epoch. writing says that the stream
 	// has not taken it yet, and bytes is its size.
@@ -57,11 +59,14 @@ func (p *pump) run() error {
 			// sixteen messages costs hardly more than a frame with one.
 			runtime.Gosched()
 		}
+		goAway := p.goAway.Load() // before take, which then finds all earlier answers
 		p.items = p.s.take(p.items[:0], len(p.large) == 0)
 		var err error
 		switch {
 		case len(p.items) > 0 || len(p.large) > 0:
 			err = p.write()
+		case goAway != 0:
+			return p.sendGoAway(goAway)
 		case p.heartbeat.Swap(false):
 			err = p.send(p.frame[:headerBytes], clock.Now())
 		default:
@@ -75,6 +80,15 @@ func (p *pump) run() error {
 		}
 	}
 	return nil
+}
+
+// sendGoAway sends the last frame, and waits for the end of the session.
+func (p *pump) sendGoAway(firstIgnored uint64) error {
+	err := p.send(wire.AppendGoAway(p.frame[:headerBytes], firstIgnored), clock.Now())
+	if err == nil {
+		<-p.s.ctx.Done()
+	}
+	return err
 }
 
 // write sends the small items in one frame, and then a piece of a large message. If nothing may come between pieces, it

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/x509"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/ringd/ringd/internal/access/certs"
@@ -93,8 +92,8 @@ func (ln *lane) retire(s *session, isSound bool) {
 	if !s.accepted {
 		s.end(errReplaced)
 	}
-	for _, f := range ln.abandon(s) {
-		f.onAnswer(replica.Envelope{}, fmt.Errorf("%w: %w", ErrBroken, context.Cause(ctx)))
+	for id, f := range ln.abandon(s) {
+		f.onAnswer(replica.Envelope{}, s.errLost(id, context.Cause(ctx)))
 	}
 }
 
@@ -111,12 +110,13 @@ func (ln *lane) owes(s *session) bool {
 }
 
 // abandon removes the requests that are in flight on s, and returns them. It leaves them if the lane has returned to s.
-func (ln *lane) abandon(s *session) (lost []flying) {
+func (ln *lane) abandon(s *session) map[uint64]flying {
+	lost := make(map[uint64]flying)
 	ln.mu.Lock()
 	defer ln.mu.Unlock()
 	for id, f := range ln.mu.flight {
 		if f.on == s && ln.mu.session != s {
-			lost = append(lost, f)
+			lost[id] = f
 			delete(ln.mu.flight, id)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -33,6 +34,14 @@ type session struct {
 	pump    pump
 	answers answers
 	heard   atomic.Int64 // when the last frame arrived, in nanoseconds since epoch
+
+	// handled is locked while the Handler gets a request, so that an immediate answer precedes the go-away.
+	handled struct {
+		sync.Mutex
+		highestID uint64
+	}
+	// ignoredFrom is the id in the peer's go-away, or 0.
+	ignoredFrom atomic.Uint64
 
 	// Only the goroutine of the lane uses these fields.
 	proof       *proof    // nil without TLS
@@ -79,6 +88,9 @@ func (s *session) close(err error) {
 
 // run reads, writes and watches the stream until the session ends. The caller closes the session afterwards.
 func (s *session) run() error {
+	if s.needsGoAway() && s.t.serving.Enter() {
+		defer s.t.serving.Leave()
+	}
 	now := int64(clock.Now().Sub(epoch))
 	s.heard.Store(now)
 	s.pump.began.Store(now)
@@ -102,10 +114,17 @@ func (s *session) watch() {
 	if !s.direct {
 		keepalive.Stop() // gRPC has its own pings
 	}
+	var draining <-chan struct{}
+	if s.needsGoAway() {
+		draining = s.t.draining.Done()
+	}
 	for {
 		select {
 		case <-s.ctx.Done():
 			return
+		case <-draining:
+			draining = nil
+			s.drain()
 		case <-s.pump.stalls.timer.C:
 			if s.pump.stalled(clock.Now(), after) {
 				s.link.counters.stalls.Add(1)
@@ -191,6 +210,10 @@ func (s *session) receive() error {
 		if err := cmp.Or(s.dispatch(items, now), err); err != nil {
 			return err
 		}
+		if p.GoAway != 0 {
+			s.ignoredFrom.Store(p.GoAway)
+			return errGoneAway
+		}
 		clear(items)
 	}
 	return nil
@@ -205,7 +228,7 @@ func (s *session) dispatch(items []wire.Item, now time.Time) error {
 		it.Env.From, it.Env.To = s.link.id, s.t.config.Self
 		switch isRequest := it.IsRequest(); {
 		case isRequest && (s.accepted || s.shared):
-			(*s.t.handler.Load()).Receive(it.Env, s)
+			s.handle(it)
 		case !isRequest && s.lane != nil:
 			answers = append(answers, *it)
 		default:

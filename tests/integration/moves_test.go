@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -58,6 +60,10 @@ var requestsDuringMoves = [][2]string{
 	{"Drops.DropBucket", `bucket_type:"plain" bucket:"empty"`},
 }
 
+func needsAllOwners(request [2]string) bool {
+	return regexp.MustCompile(`symbol:ALL|bucket_type:"(one|set|pair)"`).MatchString(request[1])
+}
+
 // sendText sends a request once. The Go client would hide a failure by trying again.
 func sendText(ctx context.Context, conn *grpc.ClientConn, name, text string) error {
 	found, err := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName("ringd.v1." + name))
@@ -85,7 +91,7 @@ func sendText(ctx context.Context, conn *grpc.ClientConn, name, text string) err
 	return err
 }
 
-func TestNoRequestFailsWhileMembersJoinAndLeave(t *testing.T) {
+func TestNoRequestFailsWhileMembersJoinLeaveAndRestart(t *testing.T) {
 	tallies, _ := newCounter("tally", service.Options{})
 	cluster := clustertest.Start(t, devcluster.Config{Members: devcluster.Alike(3, tallies), Partitions: 8})
 	var conns []*grpc.ClientConn
@@ -106,36 +112,50 @@ func TestNoRequestFailsWhileMembersJoinAndLeave(t *testing.T) {
 	for _, r := range requestsDuringMoves {
 		send(r, 0)
 	}
-	sent := make([]int, len(requestsDuringMoves))
+	var sent atomic.Int64
 
 	config := alone(t)
 	config.Name, config.BootstrapExpect, config.Replicas, config.Join = "m4", 0, 3, cluster.Addresses()
 	start(t, config, tallies)
 	admin := cluster.Member("m1").Client().Admin()
-	change := func(action ringdv1.MemberChange_Action) {
-		changes := []*ringdv1.MemberChange{{Member: config.Name, Action: action}}
-		need(admin.StageChange(t.Context(), &ringdv1.StageChangeRequest{Changes: changes}))(t)
-		plan := need(admin.Plan(t.Context(), &ringdv1.PlanRequest{}))(t)
-		var hasMoved atomic.Bool
+	underLoad := func(requests [][2]string, operate func()) {
+		var isOver atomic.Bool
 		var clients sync.WaitGroup
 		defer clients.Wait()
-		defer hasMoved.Store(true)
-		for i, r := range requestsDuringMoves {
+		defer isOver.Store(true)
+		for _, r := range requests {
 			clients.Go(func() {
-				for !hasMoved.Load() && !t.Failed() {
-					sent[i]++
-					send(r, sent[i])
+				for !isOver.Load() && !t.Failed() {
+					send(r, int(sent.Add(1)))
 					time.Sleep(10 * time.Millisecond) // leaves CPU time for the moves
 				}
 			})
 		}
+		operate()
+	}
+	change := func(action ringdv1.MemberChange_Action) {
+		changes := []*ringdv1.MemberChange{{Member: config.Name, Action: action}}
+		need(admin.StageChange(t.Context(), &ringdv1.StageChangeRequest{Changes: changes}))(t)
+		plan := need(admin.Plan(t.Context(), &ringdv1.PlanRequest{}))(t)
 		committed := need(admin.Commit(t.Context(), &ringdv1.CommitRequest{Epoch: plan.Epoch}))(t)
 		wait.Limits{Within: 3 * time.Minute}.Until(t, "all slots have moved", func() bool {
 			status, err := admin.Status(t.Context(), &ringdv1.StatusRequest{})
 			return err == nil && status.Epoch.Number > committed.Epoch.Number && len(status.GetMoves().GetActive()) == 0
 		})
 	}
-	change(ringdv1.MemberChange_JOIN)
-	change(ringdv1.MemberChange_LEAVE)
-	t.Log("requests of each kind:", sent)
+	underLoad(requestsDuringMoves, func() {
+		change(ringdv1.MemberChange_JOIN)
+		change(ringdv1.MemberChange_LEAVE)
+	})
+
+	conns = conns[:2]
+	underLoad(slices.DeleteFunc(slices.Clone(requestsDuringMoves), needsAllOwners), func() {
+		for range 2 {
+			before := sent.Load()
+			wait.Until(t, "requests are under way", func() bool { return sent.Load() > before+100 || t.Failed() })
+			must(t, cluster.Stop("m3"))
+			must(t, cluster.Restart(t.Context(), "m3"))
+		}
+	})
+	t.Log("requests:", sent.Load())
 }

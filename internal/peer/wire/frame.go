@@ -10,6 +10,7 @@ const (
 	frameHello    = 1<<3 | delimited
 	frameEnvelope = 2<<3 | delimited
 	framePiece    = 3<<3 | delimited
+	frameGoAway   = 4<<3 | varint
 
 	pieceData = 1<<3 | delimited
 	pieceRest = 2<<3 | varint
@@ -35,13 +36,19 @@ func AppendPiece(frame, data []byte, rest int) []byte {
 	return field.end(appendUint(appendBytes(b, pieceData, data), pieceRest, uint64(rest)))
 }
 
+// AppendGoAway appends to an empty frame the id from which the sender ignores requests.
+func AppendGoAway(frame []byte, firstIgnored uint64) []byte {
+	return appendUint(frame, frameGoAway, firstIgnored)
+}
+
 // BeginsPiece reports whether a frame with the given first byte holds a piece.
 func BeginsPiece(firstByte byte) bool { return firstByte == byte(framePiece) }
 
 // Parser decodes the frames that follow the opening handshake (hello) of one stream.
 type Parser struct {
-	BytesMax    int  // the largest envelope that may come in pieces
-	Interleaved bool // other frames may come between the pieces of an envelope
+	BytesMax    int    // the largest envelope that may come in pieces
+	Interleaved bool   // other frames may come between the pieces of an envelope
+	GoAway      uint64 // set by Parse: the argument of the peer's AppendGoAway, or 0
 	pieces      assembly
 }
 
@@ -60,6 +67,8 @@ func (p *Parser) Parse(items []Item, frame []byte, now time.Time) (_ []Item, err
 		case framePiece:
 			piece = f.bytes
 			pieces++
+		case frameGoAway:
+			p.GoAway = f.n
 		}
 	}
 	switch err = first(f.err, err); {

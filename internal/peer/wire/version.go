@@ -7,7 +7,7 @@ package wire
 //   - Version 6 adds the messages of strict keys, change feeds and services.
 //   - Version 7 adds direct connections, which need no gRPC, and the messages of ranges, sites and Redis' keys.
 //   - Version 8 adds replica.Revert and replica.Reads. A forwarded write can be resent or handed on, be a patch, or require that its key has a value.
-//   - Version 9 adds replica.Ping, replica.ChangedKeys and replica.ScanVersions.
+//   - Version 9 adds replica.Ping, replica.ChangedKeys and replica.ScanVersions. A member that stops sends a go-away.
 const (
 	VersionMin = 4
 	VersionMax = 9
@@ -32,5 +32,6 @@ const (
 	awaitSince       = 7 // AwaitChanges, Digests, and Changes for a collection
 	pingSince        = 9
 	refusalsSince    = 9 // Write.KeepsRefusal
+	GoAwaySince      = 9
 	keyLogSince      = 9
 )

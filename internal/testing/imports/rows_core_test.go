@@ -357,7 +357,7 @@ var coreRows = []row{
 	{
 		folder: "internal/peer/...", clock: true,
 		why:     "peer carries messages between members and does not look into what they do to data",
-		within:  []string{"internal/peer/...", "internal/access/certs", "ring/...", "causal/...", "crdt/...", "replica/...", "internal/base/clock", "internal/base/rawsock", "internal/base/event"},
+		within:  []string{"internal/peer/...", "internal/access/certs", "ring/...", "causal/...", "crdt/...", "replica/...", "internal/base/clock", "internal/base/gate", "internal/base/rawsock", "internal/base/event"},
 		outside: []string{grpc, protobuf},
 	},
 	{
