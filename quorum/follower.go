@@ -61,6 +61,9 @@ func (f *follower) stepAttempt(now time.Time, e replica.Event) Effects {
 	fx := f.attempt.Step(now, e)
 	f.seqs.renumber(fx.Sends)
 	fx.Epoch = cmp.Or(fx.Epoch, f.view.Epoch)
+	if r, ok := f.attempt.(*rangesRead); ok && len(r.moved) > 0 {
+		f.view = r.pages[r.moved[0]].view // the wait depends on the owners and the moves of a partition that has failed
+	}
 	if fx.Result != nil && foundNoOwners(fx.Result.Err) && f.wait.mayHelp(&f.view) {
 		f.failure = fx.Result.Err
 	}

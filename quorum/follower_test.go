@@ -118,6 +118,29 @@ func TestMemberThatIsCutOffWaitsForNoHandover(t *testing.T) {
 	d.wantError(replica.KindUnavailable, false)
 }
 
+func TestOnlyAHandoverOfTheRefusedPartitionLengthensTheWait(t *testing.T) {
+	const refusing = 6
+	for _, moving := range []ring.PartitionID{5, refusing} {
+		latest := agreedState(t)
+		latest.Moves = []replica.Move{{Partition: moving, Slot: 1, From: idOf("b"), To: idOf("d")}}
+		views := []quorum.View{viewBefore(t, "a", &latest), viewBefore(t, "a", &latest)}
+		views[1].Partition = refusing
+		d := drive(t, quorum.NewRangesRead(latest.Ring, latest.BucketTypes[testKey.Type], views, replica.Range{Type: testKey.Type}))
+		d.serve(func(s replica.Send) replica.Message {
+			var all replica.RangesAnswer
+			for _, p := range s.Message.(replica.Ranges).Partitions {
+				if p == refusing {
+					all.Answers = append(all.Answers, refused(replica.KindNotOwner))
+				} else {
+					all.Answers = append(all.Answers, replica.PartsAnswer{Done: true})
+				}
+			}
+			return all
+		})
+		wantSame(t, "the wait is long", d.now.Sub(start) > 2*time.Second, moving == refusing)
+	}
+}
+
 func TestRangeReadsOnlyTheMovedPartitionAgain(t *testing.T) {
 	agreed, views := agreedState(t), []quorum.View{viewBeforeAMove(t), viewBeforeAMove(t)}
 	views[1].Partition = 6

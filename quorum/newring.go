@@ -24,7 +24,7 @@ const (
 	// ringRetry is when the op tries again without a newer ring. The refusing member may have had the older one, or the move
 	// may have been cancelled.
 	ringRetry = 200 * time.Millisecond
-	// ringPatience is how long the op keeps trying under one ring, if this member knows of no move.
+	// ringPatience is how long the op keeps trying under one ring, if this member knows of no move in its partition.
 	ringPatience = time.Second
 )
 
@@ -93,7 +93,7 @@ func (w *ringWait) nextState(now time.Time, v *View, typeName string) (later *st
 // patience returns how long the op keeps trying under one ring. A handover takes several syncs, so the op gives it most of its
 // time. The rest is for telling the client that nothing was written.
 func (w *ringWait) patience(v *View, latest *state.State) time.Duration {
-	handsOver := func(m replica.Move) bool { return !m.Rebuild }
+	handsOver := func(m replica.Move) bool { return !m.Rebuild && m.Partition == v.Partition }
 	if v.Deadline.IsZero() || !slices.ContainsFunc(latest.Moves, handsOver) {
 		return ringPatience
 	}
