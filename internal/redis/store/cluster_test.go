@@ -343,7 +343,9 @@ func (m *member) Write(_ context.Context, w replica.Write) (quorum.Result, error
 }
 
 func (m *member) WriteUncounted(ctx context.Context, w replica.Write) (quorum.Result, error) {
-	if err := m.pass(beforePageWrite); err != nil {
+	ctx, cancel := context.WithTimeout(ctx, w.Options.Timeout)
+	defer cancel()
+	if err := cmp.Or(m.pass(beforePageWrite), ctx.Err()); err != nil {
 		return quorum.Result{}, err
 	}
 	return m.Write(ctx, w)

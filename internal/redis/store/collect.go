@@ -91,6 +91,7 @@ func (s *Store) collectAll(ctx context.Context, ids []group.ID, failures map[gro
 }
 
 // findGarbage returns pages that a group will never need again. It begins at a partition, and returns the one at which to go on, or 0.
+// After the last partition, it removes expired keys. If only that fails, it returns both the pages and an error.
 func (s *Store) findGarbage(ctx context.Context, id group.ID, from ring.PartitionID) (garbage []listedPage, next ring.PartitionID, err error) {
 	if !s.isPrepared() {
 		return nil, 0, nil
@@ -107,28 +108,31 @@ func (s *Store) findGarbage(ctx context.Context, id group.ID, from ring.Partitio
 		}
 		return len(listed) >= s.pagesListedMax
 	})
-	if err == nil {
-		garbage, err = s.garbageAmong(ctx, id, listed)
+	if err != nil {
+		return nil, 0, err
 	}
-	if err == nil && len(left) > 0 {
-		next = left[0]
+	garbage, census, err := s.garbageAmong(id, listed)
+	if err != nil {
+		return nil, 0, err
 	}
-	return garbage, next, err
+	if len(left) > 0 {
+		return garbage, left[0], nil
+	}
+	return garbage, 0, s.removeExpired(ctx, id, &census)
 }
 
 // garbageAmong returns those of some listed pages that their group will never need again. See group.Census for the order of its steps.
-// It also removes expired keys. If only that fails, it returns both the pages and an error.
-func (s *Store) garbageAmong(ctx context.Context, id group.ID, listed []listedPage) ([]listedPage, error) {
+func (s *Store) garbageAmong(id group.ID, listed []listedPage) (_ []listedPage, none group.Census, _ error) {
 	if _, err := s.take(id, group.Step{Kind: group.StepKeep}, clock.Now().Add(callWithin)); err != nil {
-		return nil, err
+		return nil, none, err
 	}
 	found, err := s.read(id.Key(), clock.Now().Add(callWithin))
 	if err != nil {
-		return nil, err
+		return nil, none, err
 	}
 	g, err := found.decode(id, &pages{store: s, id: id, isSweeping: true})
 	if err != nil {
-		return nil, err
+		return nil, none, err
 	}
 	began, now := clock.Now(), s.member.TimeOfDay().Earliest.UnixMilli()
 	noteAt := func(at int64) {
@@ -136,7 +140,7 @@ func (s *Store) garbageAmong(ctx context.Context, id group.ID, listed []listedPa
 	}
 	if g.KeptUntil != 0 {
 		noteAt(g.KeptUntil)
-		return nil, nil
+		return nil, none, nil
 	}
 	counted := make([]paged.PageID, len(listed))
 	for i := range listed {
@@ -144,7 +148,7 @@ func (s *Store) garbageAmong(ctx context.Context, id group.ID, listed []listedPa
 	}
 	census, err := g.Census(now, counted)
 	if err != nil {
-		return nil, err
+		return nil, none, err
 	}
 	if census.NextExpiry != 0 && len(listed) > 0 && s.isRunnerOf(id) {
 		noteAt(max(census.NextExpiry, now+expiryRest*time.Since(began).Milliseconds()))
@@ -153,7 +157,7 @@ func (s *Store) garbageAmong(ctx context.Context, id group.ID, listed []listedPa
 		noteAt(now)
 	}
 	garbage := slices.DeleteFunc(listed, func(page listedPage) bool { return census.Needs(page.PageID) })
-	return garbage, s.removeExpired(ctx, id, &census)
+	return garbage, census, nil
 }
 
 // isRunnerOf reports whether this member is the first owner of a group that is up.

@@ -216,7 +216,7 @@ func (d *delivery) goesOn() (anyWaits bool) {
 	isDue := func(e *errand) bool { return !now.Before(e.deadline) }
 	// While nothing is in doubt, the errands end together: an errand that left a batch which goes on would have an unknown outcome.
 	isOver := d.ctx.Err() != nil || now.Sub(d.began) > callWithin || !hasNext && len(d.awaited) == 0 && isLasting(d.failure) ||
-		!isInDoubt && (now.Sub(d.began) > refusedFor || slices.ContainsFunc(d.errands, isDue))
+		!isInDoubt && (now.Sub(d.began) > refusedFor && !d.isHandedOver() || slices.ContainsFunc(d.errands, isDue))
 	for _, e := range d.errands {
 		if isOver || isDue(e) {
 			e.end(group.Result{}, txn.WithOutcome(d.failure, isInDoubt))
@@ -224,4 +224,11 @@ func (d *delivery) goesOn() (anyWaits bool) {
 		anyWaits = anyWaits || e.done != nil
 	}
 	return anyWaits
+}
+
+// isHandedOver reports whether a slot of the group's partition moves to another member. Its owners may refuse for several syncs then.
+func (d *delivery) isHandedOver() bool {
+	agreed := d.member.State()
+	p := agreed.Partition(d.batch.Group.Key())
+	return slices.ContainsFunc(agreed.Moves, func(m replica.Move) bool { return m.Partition == p && !m.Rebuild })
 }

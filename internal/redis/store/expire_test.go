@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/replica"
 )
@@ -38,4 +39,24 @@ func TestACollectorReportsRepeatedFailures(t *testing.T) {
 			c.equal("the reports", reports.Load(), want)
 		})
 	}
+}
+
+func TestExpiredKeysThatStayHoldUpNoGarbage(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.do(0, fill("mset", "{t}%d %s", 200))
+		c.do(0, fill("rpush {t}gone", "%d%s", 4000))
+		c.do(0, repeated("del {t}gone", "; expire {t}%d 1", 0, 200))
+		time.Sleep(time.Minute)
+		var writes atomic.Int64
+		c.setFault(func(_ int, at point) error {
+			if at == beforeWrite && writes.Add(1) > 1 { // the first one precedes the census
+				return errDown
+			}
+			return nil
+		})
+		s := c.members[0].store
+		s.pagesListedMax = 1
+		_, next, _ := s.findGarbage(c.Context(), group.Of(command.Key{Name: "{t}"}), 0)
+		c.equal("the collector goes on to later partitions", next > 0, true)
+	})
 }

@@ -277,3 +277,36 @@ func TestALockedKeyDoesNotExpireAndReturn(t *testing.T) {
 		c.equal("PERSIST", c.do(gateway, "persist k; publish news hello"), "1 1")
 	})
 }
+
+func TestASlowPageIsSentAgainOnlyIfAnOwnerIsSilent(t *testing.T) {
+	for answersPings, tries := range map[bool]int{true: 1, false: 2} {
+		inCluster(t, func(c *cluster) {
+			c.answersPings = answersPings
+			c.setFault(func(_ int, at point) error {
+				if at == beforePageWrite {
+					time.Sleep(time.Second)
+				}
+				return nil
+			})
+			began := time.Now()
+			c.expect(fill("rpush k", "%d%s", 400), "400")
+			c.equal("the seconds", int(time.Since(began).Seconds()), tries)
+		})
+	}
+}
+
+func TestACommandOutlastsASlowHandover(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.change(func(s *state.State) {
+			s.Moves = []replica.Move{{Partition: s.Partition(group.Of(command.Key{Name: "k"}).Key())}}
+		})
+		began := time.Now()
+		c.setFault(func(_ int, at point) error {
+			if at == beforeWrite && time.Since(began) < 3*time.Second {
+				return replica.Errorf(replica.KindNotOwner, "fenced")
+			}
+			return nil
+		})
+		c.expect("incr k", "1")
+	})
+}

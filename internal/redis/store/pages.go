@@ -227,10 +227,16 @@ func (s *Store) readPageObject(name pageName, deadline time.Time) (*paged.Page, 
 func (s *Store) writePageObject(w replica.Write, deadline time.Time) error {
 	w.Options = replica.Options{W: replica.Quorum, PW: replica.Quorum, DW: replica.Quorum}
 	// Only an exactly-once write passes a frozen owner, but it costs more. So it is kept for the second try.
-	for patience := callWithin / 8; ; patience, w.Once = callWithin, true {
-		w.Request, w.Options.Timeout = newRequestID(), min(patience, until(deadline).Timeout)
-		if _, err := s.member.WriteUncounted(s.ctx, w); err == nil || isLasting(err) || !s.pause(retryPause, deadline) {
+	ctx, end := s.firstTry(s.ctx, w.Key, deadline)
+	defer end()
+	for {
+		w.Request = newRequestID()
+		w.Options.Timeout = min(callWithin, until(deadline).Timeout)
+		_, err := s.member.WriteUncounted(ctx, w)
+		if err == nil || isLasting(err) || !s.pause(retryPause, deadline) {
 			return txn.WithOutcome(err, false)
 		}
+		ctx = s.ctx
+		w.Once = true
 	}
 }

@@ -91,8 +91,10 @@ func (p *progress) storeScript(source string, isForEver bool) error {
 		w.IfAbsent, w.Expiry = true, p.store.member.TimeOfDay().Latest.Add(evalLife).UnixMilli()
 	}
 	// Only an exactly-once write passes a frozen owner, and a key takes few of these. So they are kept for the second try.
-	w.Request, w.Options.Timeout = newRequestID(), callWithin/8
-	_, err := p.store.member.Write(p.ctx, w)
+	w.Request, w.Options.Timeout = newRequestID(), callWithin/2
+	ctx, end := p.store.firstTry(p.ctx, w.Key, p.deadline)
+	defer end()
+	_, err := p.store.member.Write(ctx, w)
 	if err != nil && !isLasting(err) {
 		w.Request, w.Once, w.Options.Timeout = newRequestID(), true, callWithin/2
 		_, err = p.store.member.Write(p.ctx, w)

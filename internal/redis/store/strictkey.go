@@ -59,7 +59,8 @@ func (s stored) decode(id group.ID, pages paged.Store) (*group.Group, error) {
 const (
 	// retryPause is the time between two tries of all owners.
 	retryPause = 50 * time.Millisecond
-	// refusedFor is how long owners are tried that all refuse. It outlasts the end of a move.
+	// refusedFor is how long owners are tried that all refuse. A handover gets longer: see isHandedOver. Reads wait for it in
+	// package quorum.
 	refusedFor = 2 * time.Second
 )
 
