@@ -56,7 +56,7 @@ func (s *Store) Save(id group.ID, value []byte) (Saved, error) {
 	if err := s.keepPages(id); err != nil {
 		return Saved{}, err
 	}
-	if g, err = s.readGroup(id, clock.Now().Add(callWithin)); err != nil {
+	if g, err = s.readGroup(id, clock.Now().Add(s.callTime())); err != nil {
 		return Saved{}, err
 	}
 	saved, err = s.saveState(id, g)
@@ -90,7 +90,7 @@ func explainMissing(id group.ID, err error) error {
 }
 
 func (s *Store) keepPages(id group.ID) error {
-	_, err := s.take(id, group.Step{Kind: group.StepKeep, KeepFor: keepFor}, clock.Now().Add(callWithin))
+	_, err := s.take(id, group.Step{Kind: group.StepKeep, KeepFor: keepFor}, clock.Now().Add(s.callTime()))
 	return txn.WithOutcome(err, false)
 }
 

@@ -123,10 +123,10 @@ func (s *Store) findGarbage(ctx context.Context, id group.ID, from ring.Partitio
 
 // garbageAmong returns those of some listed pages that their group will never need again. See group.Census for the order of its steps.
 func (s *Store) garbageAmong(id group.ID, listed []listedPage) (_ []listedPage, none group.Census, _ error) {
-	if _, err := s.take(id, group.Step{Kind: group.StepKeep}, clock.Now().Add(callWithin)); err != nil {
+	if _, err := s.take(id, group.Step{Kind: group.StepKeep}, clock.Now().Add(s.callTime())); err != nil {
 		return nil, none, err
 	}
-	found, err := s.read(id.Key(), clock.Now().Add(callWithin))
+	found, err := s.read(id.Key(), clock.Now().Add(s.callTime()))
 	if err != nil {
 		return nil, none, err
 	}
@@ -204,7 +204,7 @@ func (s *Store) deletePages(ctx context.Context, garbage []listedPage) {
 		}
 		_ = s.each(len(some), func(i int) error {
 			s.cache.drop(some[i].pageName)
-			if s.writePageObject(replica.Write{Key: some[i].key(), Delete: true, Context: some[i].context}, clock.Now().Add(callWithin)) != nil {
+			if s.writePageObject(replica.Write{Key: some[i].key(), Delete: true, Context: some[i].context}, clock.Now().Add(s.callTime())) != nil {
 				s.collector.note(some[i].group, clock.Now())
 			}
 			return nil

@@ -38,7 +38,7 @@ func (t *transaction) lock(keys []command.Key) error {
 	if t.namesBytes > group.CallBytesMax {
 		return errTooManyNames
 	}
-	t.until = t.began.Add(callWithin + timeFor(len(t.isLocked)))
+	t.until = t.began.Add(t.callTime() + timeFor(len(t.isLocked)))
 	if !t.member.State().Has(state.CapabilityTransactions) {
 		// Older members know no renewals, so the lease has to last for the whole attempt.
 		t.attempt.Lease = time.Second + t.lastTook + timeFor(len(t.isLocked))

@@ -150,7 +150,7 @@ func (d *delivery) keepsWaiting() bool {
 	}
 	last := d.asked[len(d.asked)-1]
 	return slices.Contains(d.awaited, last) && d.member.KeepsWaiting(clock.Now(), liveness.Wait{
-		For: last, Owners: ownersOf(d.member.State(), d.batch.Group), Since: d.askedAt, Deadline: d.began.Add(callWithin), ReadAfter: d.readAfter(),
+		For: last, Owners: ownersOf(d.member.State(), d.batch.Group), Since: d.askedAt, Deadline: d.began.Add(d.callTime()), ReadAfter: d.readAfter(),
 	})
 }
 
@@ -159,7 +159,7 @@ func (d *delivery) keepsWaiting() bool {
 func (d *delivery) isOnlySlow() bool {
 	now, readAfter := clock.Now(), d.member.State().Settings.ReadAfter
 	isAlive := func(owner ring.MemberID) bool { return now.Before(d.hearing.of(owner).aliveUntil(d.began, readAfter)) }
-	return now.Sub(d.began) < callWithin/2 && slices.ContainsFunc(d.awaited, isAlive)
+	return now.Sub(d.began) < d.callTime()/2 && slices.ContainsFunc(d.awaited, isAlive)
 }
 
 // send begins one attempt.
@@ -176,7 +176,7 @@ func (d *delivery) send(to ring.MemberID) {
 		return
 	}
 	steps := len(b.Steps)
-	s.member.Forward(to, replica.RedisBatch{Body: b.Encode()}, clock.Now().Add(callWithin), func(m replica.RedisAnswer, err error) {
+	s.member.Forward(to, replica.RedisBatch{Body: b.Encode()}, clock.Now().Add(d.callTime()), func(m replica.RedisAnswer, err error) {
 		answer, damage := group.DecodeAnswer(m.Body)
 		if err == nil && (damage != nil || len(answer.Results) != steps) {
 			err = txn.WithOutcome(group.ErrFormat, true)
@@ -215,7 +215,7 @@ func (d *delivery) goesOn() (anyWaits bool) {
 	_, hasNext := d.nextOwner()
 	isDue := func(e *errand) bool { return !now.Before(e.deadline) }
 	// While nothing is in doubt, the errands end together: an errand that left a batch which goes on would have an unknown outcome.
-	isOver := d.ctx.Err() != nil || now.Sub(d.began) > callWithin || !hasNext && len(d.awaited) == 0 && isLasting(d.failure) ||
+	isOver := d.ctx.Err() != nil || now.Sub(d.began) > d.callTime() || !hasNext && len(d.awaited) == 0 && isLasting(d.failure) ||
 		!isInDoubt && (now.Sub(d.began) > refusedFor && !d.isHandedOver() || slices.ContainsFunc(d.errands, isDue))
 	for _, e := range d.errands {
 		if isOver || isDue(e) {

@@ -23,7 +23,7 @@ func (s *Store) removeExpired(ctx context.Context, id group.ID, census *group.Ce
 		for bytes := 0; n < min(len(names), keysMax) && bytes < expiredBytesMax; n++ {
 			bytes += sizes[n]
 		}
-		_, err := s.take(id, group.Step{Kind: group.StepKeep, Names: names[:n]}, clock.Now().Add(callWithin))
+		_, err := s.take(id, group.Step{Kind: group.StepKeep, Names: names[:n]}, clock.Now().Add(s.callTime()))
 		switch {
 		case err == nil:
 			names, sizes = names[n:], sizes[n:]

@@ -46,7 +46,7 @@ func (w walk) emptyGroups() error {
 	var ids []group.ID
 	empty := func() error {
 		return w.store.each(len(ids), func(i int) error {
-			_, err := w.store.insist(ids[i], group.Step{Kind: group.StepReplace}, clock.Now().Add(callWithin))
+			_, err := w.store.insist(ids[i], group.Step{Kind: group.StepReplace}, clock.Now().Add(w.store.callTime()))
 			return err
 		})
 	}

@@ -38,7 +38,7 @@ func (h host) Take(steps []txn.Step) []txn.Answer {
 }
 
 func (h host) Post(steps []txn.Step) {
-	h.until = clock.Now().Add(callWithin + timeFor(len(steps)))
+	h.until = clock.Now().Add(h.callTime() + timeFor(len(steps)))
 	h.spawn(func() {
 		for some := range slices.Chunk(steps, parallelMax) {
 			h.takeAll(some, stepOf)
@@ -52,7 +52,7 @@ func (h host) Repeat(s txn.Step, pause time.Duration) (stop func()) {
 			return
 		}
 		defer h.calls.Leave()
-		e := &errand{step: stepOf(&s), deadline: clock.Now().Add(callWithin), done: func(group.Result, error) { done() }}
+		e := &errand{step: stepOf(&s), deadline: clock.Now().Add(h.callTime()), done: func(group.Result, error) { done() }}
 		h.outgoing.add(group.At(s.Key), e)
 	})
 }

@@ -77,7 +77,7 @@ type pageWrites struct {
 	failure atomic.Pointer[error]
 }
 
-func (p *pages) deadline() time.Time { return cmp.Or(p.until, clock.Now().Add(callWithin)) }
+func (p *pages) deadline() time.Time { return cmp.Or(p.until, clock.Now().Add(p.store.callTime())) }
 
 // Load implements paged.Source.
 func (p *pages) Load(id paged.PageID) (page *paged.Page, err error) {
@@ -231,7 +231,7 @@ func (s *Store) writePageObject(w replica.Write, deadline time.Time) error {
 	defer end()
 	for {
 		w.Request = newRequestID()
-		w.Options.Timeout = min(callWithin, until(deadline).Timeout)
+		w.Options.Timeout = min(s.callTime(), until(deadline).Timeout)
 		_, err := s.member.WriteUncounted(ctx, w)
 		if err == nil || isLasting(err) || !s.pause(retryPause, deadline) {
 			return txn.WithOutcome(err, false)

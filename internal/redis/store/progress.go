@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
@@ -12,8 +13,20 @@ import (
 	"github.com/ringd/ringd/internal/txn"
 )
 
-// callWithin is how long a call on a few keys may take. go-redis gives up after five seconds, and sends its command again.
-const callWithin = 4 * time.Second
+const (
+	// callWithin is how long a call on a few keys may take by default, and how long commands may execute in any case. go-redis gives
+	// up after five seconds, and sends its command again.
+	callWithin = 4 * time.Second
+	// callTimeMax leaves a part of group.BatchLife for clocks that differ.
+	callTimeMax = 12 * time.Second
+)
+
+// callTime returns how long a call on a few keys may take: a second less than the timeout of the bucket type. It does not adapt to
+// slow hardware by itself, because only the operator knows when the clients send a command again.
+func (s *Store) callTime() time.Duration {
+	timeout := s.member.State().BucketTypes[state.RedisType].Time
+	return min(max(timeout-time.Second, callWithin), callTimeMax)
+}
 
 // progress is a call that is under way.
 type progress struct {
@@ -57,7 +70,7 @@ func (s *Store) Begin(ctx context.Context, c *Call, caller Caller, ended func(er
 func (s *Store) newProgress(ctx context.Context, c *Call, caller Caller) *progress {
 	c.Needs()
 	p := &progress{store: s, ctx: ctx, call: c, caller: caller, began: clock.Now(), id: group.ID{DB: c.DB}}
-	p.step, p.deadline = c.step(), p.began.Add(callWithin+timeFor(len(c.plan.keys)))
+	p.step, p.deadline = c.step(), p.began.Add(s.callTime()+timeFor(len(c.plan.keys)))
 	if len(c.plan.keys) > 0 {
 		p.id = group.Of(c.plan.keys[0])
 	}

@@ -57,19 +57,19 @@ func (s *Store) restore(id group.ID, entries []group.Entry, names []string, over
 	if slices.ContainsFunc(entries, func(e group.Entry) bool { return !id.FitsInSomeDatabase(e.Name) }) {
 		return 0, replica.Invalid("value", "has a Redis key that belongs to another record")
 	}
-	if err := cmp.Or(s.checkDatabase(id.DB), s.prepare(clock.Now().Add(callWithin))); err != nil {
+	if err := cmp.Or(s.checkDatabase(id.DB), s.prepare(clock.Now().Add(s.callTime()))); err != nil {
 		return 0, err
 	}
 	steps := restoringSteps(id.DB, entries, names, overwrite)
 	if len(steps) == 0 && overwrite {
-		return s.keep(id, clock.Now().Add(callWithin))
+		return s.keep(id, clock.Now().Add(s.callTime()))
 	} else if len(steps) == 0 {
 		return group.Equal, nil
 	}
 	ids := slices.Collect(maps.Keys(steps))
 	outcomes := make([]group.Outcome, len(ids))
 	err := s.each(len(ids), func(i int) error {
-		result, err := s.insist(ids[i], *steps[ids[i]], clock.Now().Add(callWithin))
+		result, err := s.insist(ids[i], *steps[ids[i]], clock.Now().Add(s.callTime()))
 		outcomes[i] = result.Outcome
 		return err
 	})

@@ -91,12 +91,12 @@ func (p *progress) storeScript(source string, isForEver bool) error {
 		w.IfAbsent, w.Expiry = true, p.store.member.TimeOfDay().Latest.Add(evalLife).UnixMilli()
 	}
 	// Only an exactly-once write passes a frozen owner, and a key takes few of these. So they are kept for the second try.
-	w.Request, w.Options.Timeout = newRequestID(), callWithin/2
+	w.Request, w.Options.Timeout = newRequestID(), p.store.callTime()/2
 	ctx, end := p.store.firstTry(p.ctx, w.Key, p.deadline)
 	defer end()
 	_, err := p.store.member.Write(ctx, w)
 	if err != nil && !isLasting(err) {
-		w.Request, w.Once, w.Options.Timeout = newRequestID(), true, callWithin/2
+		w.Request, w.Once, w.Options.Timeout = newRequestID(), true, p.store.callTime()/2
 		_, err = p.store.member.Write(p.ctx, w)
 	}
 	if err == nil {

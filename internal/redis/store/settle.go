@@ -35,7 +35,7 @@ func (s *Store) insistUnless(isAbandoned func() bool, id group.ID, step group.St
 // withCommitted returns a group with the writes of its committed transactions, for listings and backups. It neither waits nor writes.
 func (s *Store) withCommitted(id group.ID, g *group.Group) (_ *group.Group, err error) {
 	defer paged.Catch(&err)
-	deadline := clock.Now().Add(callWithin)
+	deadline := clock.Now().Add(s.callTime())
 	var committed []uint64
 	hasStaged := false
 	for _, in := range g.Ledger.Intents {

@@ -40,7 +40,7 @@ func (s *Store) decode(id group.ID, found stored, memory *loan) (*group.Group, e
 	}
 	p := &pages{store: s, id: id, memory: memory}
 	if memory != nil {
-		p.until = clock.Now().Add(callWithin)
+		p.until = clock.Now().Add(s.callTime())
 	}
 	return found.decode(id, p)
 }

@@ -38,7 +38,7 @@ func (s *Store) sweep(ctx context.Context) (last error) {
 	var w txn.Waiter
 	var held []replica.Key
 	tidy := func(keys []replica.Key) {
-		isTidy, err := s.Tidy(&w, keys, clock.Now().Add(callWithin+timeFor(groupsMax)))
+		isTidy, err := s.Tidy(&w, keys, clock.Now().Add(s.callTime()+timeFor(groupsMax)))
 		if last = cmp.Or(err, last); !isTidy && err == nil {
 			held = append(held, keys...)
 		}

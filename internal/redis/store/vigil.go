@@ -123,7 +123,7 @@ func (s *Store) lookAt(queues []*queue) {
 	for i, q := range queues {
 		wants[i] = q.want
 	}
-	sights := s.see(wants, clock.Now().Add(callWithin))
+	sights := s.see(wants, clock.Now().Add(s.callTime()))
 	s.waiters.mu.Lock()
 	defer s.waiters.mu.Unlock()
 	for i, q := range queues {

@@ -86,9 +86,10 @@ func (w walk) from(start cursor, records int, visit visitor) error {
 }
 
 func (w walk) read(window []ring.PartitionID, ask replica.Range) ([]quorum.Parts, error) {
-	for deadline := clock.Now().Add(callWithin); w.store.ctx.Err() == nil; {
+	began := clock.Now()
+	for deadline := began.Add(w.store.callTime()); w.store.ctx.Err() == nil; {
 		pages, err := w.store.member.ReadRanges(w.ctx, window, ask, until(deadline))
-		if err == nil || w.ctx.Err() != nil || !w.store.pause(retryPause, deadline.Add(refusedFor-callWithin)) {
+		if err == nil || w.ctx.Err() != nil || !w.store.pause(retryPause, began.Add(refusedFor)) {
 			return pages, err
 		}
 	}
@@ -140,7 +141,7 @@ type listed struct {
 
 func (g *listed) readAgain() (err error) {
 	g.group = nil
-	g.found, err = g.walk.store.read(g.id.Key(), clock.Now().Add(callWithin))
+	g.found, err = g.walk.store.read(g.id.Key(), clock.Now().Add(g.walk.store.callTime()))
 	return err
 }
 
