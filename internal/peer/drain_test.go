@@ -3,8 +3,8 @@ package peer
 import (
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ringd/ringd/internal/peer/wire"
@@ -19,47 +19,35 @@ func TestADrainLeavesOnlyUnansweredRequestsInDoubt(t *testing.T) {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {
 			inMemory(t, func(t *testing.T, n *network) {
 				const neverAnswered = 1 // a partition
-				var handled, answered atomic.Int64
-				underLoad := make(chan struct{})
 				share := func(c *Config) { c.Share = true }
 				sender := startMember(t, n, c.from, echo{}, share)
 				stopping := startMember(t, n, c.to, echo{answer: func(env replica.Envelope) replica.Message {
 					if env.Partition == neverAnswered {
 						return nil
 					}
-					if handled.Add(1) == 200 {
-						close(underLoad)
-					}
 					return replica.StoreAnswer{}
 				}}, share)
 				stopping.onlyGRPC.Store(c.onlyGRPC)
 				get(t, stopping.ask(c.from, 0, store(1), time.Time{}))
+				get(t, sender.ask(c.to, 0, store(1), time.Time{}))
+				synctest.Wait()
 				unanswered := sender.ask(c.to, neverAnswered, store(1), time.Time{})
-				var clients sync.WaitGroup
-				for range 16 {
-					clients.Go(func() {
-						for {
-							o := <-sender.ask(c.to, 0, store(1), time.Time{})
-							if MayHaveArrived(o.err) {
-								t.Error(o.err)
-							}
-							if o.err != nil {
-								return
-							}
-							answered.Add(1)
-						}
-					})
-				}
-				<-underLoad
-				began := time.Now()
-				stopping.Drain()
-				if time.Since(began) >= drainWithin {
-					t.Error("the drain has timed out")
-				}
+				// The sender reads nothing for a while, so its last request crosses the go-away.
+				sender.Send(replica.Envelope{To: id(c.to), Message: store(1)}, func(replica.Envelope, error) { time.Sleep(drainWithin / 2) })
+				synctest.Wait()
+				answered := sender.ask(c.to, 0, store(1), time.Time{})
+				synctest.Wait()
+				var draining sync.WaitGroup
+				draining.Go(stopping.Drain)
+				synctest.Wait()
+				ignored := sender.ask(c.to, 0, store(1), time.Time{})
+				draining.Wait()
 				stopping.stop()
-				clients.Wait()
-				if handled.Load() != answered.Load() {
-					t.Errorf("%d requests were handled, and %d answered", handled.Load(), answered.Load())
+				if err := get(t, answered).err; err != nil {
+					t.Errorf("a request that was answered ends with: %v", err)
+				}
+				if err := get(t, ignored).err; err == nil || MayHaveArrived(err) {
+					t.Errorf("a request after the go-away ends with: %v", err)
 				}
 				if err := get(t, unanswered).err; !MayHaveArrived(err) {
 					t.Errorf("a request that has arrived ends with: %v", err)
