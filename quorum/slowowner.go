@@ -9,11 +9,10 @@ import (
 
 // expire marks the awaited member as replaced if the next one is to be asked. It returns when it has to be called again, or zero.
 //
-// Two owners of a strict key would outbid each other. So for such a key, the member's failure detector decides. Otherwise a second
-// attempt does the first no harm, and is made after ReadAfter.
+// If a second attempt would do harm, the member's failure detector decides. Otherwise that attempt is made after ReadAfter.
 func (f *Forward) expire(now time.Time) time.Time {
 	watcher, canWatch := f.view.peers.(liveness.Watcher)
-	if !canWatch || !f.view.Quorums.Linearizable {
+	if !canWatch || !f.attemptsCompete() {
 		return f.fan.expire(now)
 	}
 	i := slices.IndexFunc(f.fan.order, func(a asked) bool { return a.state == outstanding && !a.replaced })
@@ -35,4 +34,10 @@ func (f *Forward) expire(now time.Time) time.Time {
 	awaited.isLate = true
 	awaited.replaced = !watcher.KeepsWaiting(now, w)
 	return now.Add(every)
+}
+
+// attemptsCompete reports whether two attempts are worse than a slow one. Two owners of a strict key outbid each other. At any
+// other key, a failed condition proves nothing while another attempt is in flight.
+func (f *Forward) attemptsCompete() bool {
+	return f.view.Quorums.Linearizable || f.write.Once && f.write.HasCondition() && !f.write.HandedOver
 }

@@ -118,3 +118,13 @@ func TestWriteGoesOnAfterALateOwnerFindsItselfCutOff(t *testing.T) {
 	d.answer("a", replica.Failure{Err: &replica.Error{Kind: replica.KindUnavailable, Needed: 2, Got: 1, MaybeApplied: true}})
 	wantSame(t, "repeated", d.sent("b").(replica.Forward).Write.Repeated, true)
 }
+
+func TestASlowOwnersRefusalOfAConditionIsDefinite(t *testing.T) {
+	v := viewFrom(t, "d", peers{}, func(c *quorum.ViewConfig) { c.Peers = new(watcher) }, replica.Options{Timeout: watchedTimeout})
+	d := drive(t, quorum.NewWrite(v, replica.Write{Once: true, IfAbsent: true}, false))
+	for d.now.Sub(start) < time.Second && len(d.open) == 1 {
+		d.tick()
+	}
+	d.answer("a", replica.Failure{Err: replica.Errorf(replica.KindPrecondition, "the key already has a value")})
+	wantSame(t, "outcome", d.result.Err.Kind, replica.KindPrecondition)
+}
