@@ -97,7 +97,8 @@ func settled(t testing.TB, first *proctest.Process, others ...*proctest.Process)
 // agree waits until a comparison of all owners finds nothing.
 func agree(t *testing.T, p *proctest.Process) {
 	t.Helper()
-	wait.For(t, "all owners to agree", func(ctx context.Context) error {
+	limits := wait.Limits{Attempt: wait.Within} // a comparison reads slowly while clients write
+	limits.For(t, "all owners to agree", func(ctx context.Context) error {
 		s, err := proctest.Admin(t, p).Verify(ctx, &ringdv1.VerifyRequest{})
 		if err != nil {
 			return err
