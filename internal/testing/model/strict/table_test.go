@@ -63,6 +63,8 @@ func appendValue(b []byte, v reflect.Value) []byte {
 		return append(b, 0)
 	case reflect.String:
 		return append(binary.AppendUvarint(b, uint64(v.Len())), v.String()...)
+	case reflect.Func: // the one of a read captures only the key, which never changes
+		return binary.AppendUvarint(b, uint64(v.Pointer()))
 	case reflect.Pointer, reflect.Interface:
 		if v.IsNil() {
 			return append(b, 0)
