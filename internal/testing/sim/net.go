@@ -37,7 +37,7 @@ func (n *network) connected(a, b *member) bool {
 func (n *network) cut(from, to *member) func() {
 	l := n.link(from, to)
 	l.cuts++
-	return func() { l.cuts-- }
+	return func() { l.cuts = max(l.cuts-1, 0) } // heal may have ended the cut already
 }
 
 // carry transports a message: it calls deliver after a delay, or never, or twice. A crash of the sender loses its

@@ -156,8 +156,8 @@ func (w *world) deliverAll() {
 			if w.config.Workloads == ManyMembers && !m.hasHints(ring.PartitionID(p)) {
 				continue // empty deliveries would take most of the run's time
 			}
-			for slot := range w.replicasMax() {
-				d := handoff.NewDelivery(m.id, ring.PartitionID(p), slot, m.state.Ring.Owners(ring.PartitionID(p))[slot], w.limits.sending)
+			for slot, owner := range m.state.Ring.Owners(ring.PartitionID(p)) {
+				d := handoff.NewDelivery(m.id, ring.PartitionID(p), slot, owner, w.limits.sending)
 				m.transfer(ring.PartitionID(p), d, func(err *replica.Error) {
 					if err != nil {
 						w.check.violate("%s: hints are not delivered: %v", m.name, err)
