@@ -30,6 +30,8 @@ type bucket struct {
 	follower   follower
 	// hadGroup says that a group has read the bucket.
 	hadGroup bool
+	// open is the transaction that waits for its retry, if there is one.
+	open *openWrite
 }
 
 // key is a key, its model and its story.
@@ -56,6 +58,8 @@ type key struct {
 	isUndrawn bool
 	// atMostOnce says that the key's write in doubt was sent at most once.
 	atMostOnce bool
+	// open is the write that waits for its retry, if there is one.
+	open *openWrite
 }
 
 // readContext is the context of a read, as the member has sent it and as the model knows it.

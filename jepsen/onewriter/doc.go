@@ -11,7 +11,7 @@
 //   - operations.go and reads.go have a row for each operation and each way to read. A row has a column for each door: HTTP, gRPC, the
 //     Go client, ringctl and the Redis port.
 //     The files draw*.go have what rows draw, and each door has a file. The doors of transactions are in transactdoors.go.
-//   - write.go and judge.go send requests, and pass their answers to package model.
+//   - write.go and judge.go send requests, and pass their answers to package model. retry.go resolves unknown outcomes.
 //   - report.go counts, and tells the story of a key that has failed.
 //
 // [RunSites] starts linked sites instead, and has an operator work on them. Package ledger is its judge.

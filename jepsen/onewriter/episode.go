@@ -47,6 +47,7 @@ func (e *episode) play(ctx context.Context, earlier []*bucket) error {
 		return err
 	}
 	e.act(ctx, e.buckets, 0, scene{rounds: 1})
+	e.resolve(ctx)
 	first := e.now()
 	// The contexts of these reads are old when writes carry them.
 	each(those(e.buckets, func(b *bucket) bool { return slices.Contains(valueKinds, b.typ.kind) }), func(b *bucket) {
@@ -72,16 +73,20 @@ func (e *episode) play(ctx context.Context, earlier []*bucket) error {
 		}
 		second = e.now()
 	})
-	if err == nil && e.theme.pace != renewing {
-		err = e.interlude(ctx)
-	}
 	if err != nil {
 		return err
+	}
+	e.resolve(ctx)
+	if e.theme.pace != renewing {
+		if err := e.interlude(ctx); err != nil {
+			return err
+		}
 	}
 	if e.theme.pace == expiring {
 		sleep(ctx, second+expiredAfter-e.now())
 	}
 	e.act(ctx, e.buckets, 2, scene{rounds: 1, favourite: e.victim})
+	e.resolve(ctx)
 	e.lastWrites = e.now()
 	return e.conclude(ctx, earlier)
 }

@@ -25,7 +25,7 @@ func (k *key) write(ctx context.Context, a aim, s scene) {
 	if aimed := those(fitting, func(o *operation) bool { return o.aim == a }); len(aimed) > 0 || s.lone {
 		fitting = aimed
 	}
-	if len(fitting) == 0 || k.Retired() {
+	if len(fitting) == 0 || k.Retired() || k.open != nil {
 		return
 	}
 	o, q := drawOperation(k.rng, fitting), b.request(k.rng, s.favourite)
@@ -51,6 +51,7 @@ func (k *key) write(ctx context.Context, a aim, s scene) {
 	began := b.now()
 	err := q.deliver(ctx, o)
 	q.enter(o, k, effect, model.Span{Began: began, Ended: b.now()}, err)
+	k.open = q.leftOpen(o, began, err, func(*key) model.Effect { return effect })
 	b.report.count(o.name, q.door, outcomeOfWrite(err))
 }
 
@@ -83,7 +84,7 @@ func (q *request) deliver(ctx context.Context, o *operation) error {
 	if q.delivery != exactlyOnce || q.door == viaRingctl {
 		return err
 	}
-	hasReceipt := q.door == viaHTTP || q.idempotencyKey != ""
+	hasReceipt := q.hasReceipt()
 	if err == nil && hasReceipt && chance(q.rng, 40) {
 		// The answer counts as lost, so the model judges that of the retry.
 		lost := q.answer
@@ -132,6 +133,9 @@ func (q *request) enter(o *operation, k *key, effect model.Effect, at model.Span
 
 // write sends an operation on the whole bucket, and enters its outcome into the models of the keys.
 func (b *bucket) write(ctx context.Context, o *operation, s scene) {
+	if b.open != nil {
+		return
+	}
 	q := b.request(b.rng, s.favourite)
 	if chance(b.rng, 15) {
 		q.door = viaRingctl
@@ -164,6 +168,7 @@ func (b *bucket) write(ctx context.Context, o *operation, s scene) {
 	at := model.Span{Began: began, Ended: b.now()}
 	outcome := outcomeOfWrite(err)
 	q.isAnswered = err == nil
+	b.open = q.leftOpen(o, began, err, effectOn)
 	for _, k := range b.keys {
 		effect := effectOn(k)
 		if effect.IsZero() {

@@ -128,9 +128,13 @@ var testingRows = []row{
 		within: []string{"service", "daemon"},
 	},
 	{
+		folder: "jepsen/internal/liveness",
+		why:    "the rules of liveness know the manual, and nothing of the code that they judge",
+	},
+	{
 		folder:  "jepsen/onewriter",
 		why:     "onewriter uses ringd through its public interfaces only, and judges it from outside",
-		within:  []string{"jepsen/onewriter/...", "jepsen/internal/cluster", "jepsen/internal/hosts", "client", "api/ringd/v1"},
+		within:  []string{"jepsen/onewriter/...", "jepsen/internal/cluster", "jepsen/internal/hosts", "jepsen/internal/liveness", "client", "api/ringd/v1"},
 		outside: []string{grpc, protobuf},
 		tests:   []string{"devcluster"},
 	},

@@ -40,7 +40,7 @@ func All() []Workload {
 		&ranges{byIndex: true}, &topics{}, &redisKeys{},
 		redisBank{},
 		&redisQueue{},
-		&newest{}, &transfers{}, &appends{},
+		&newest{}, &transfers{}, &appends{}, &keyed{},
 	}
 }
 

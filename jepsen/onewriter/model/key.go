@@ -157,6 +157,7 @@ type Key struct {
 // doubt is about a write whose outcome is unknown, or which only a minority has. The key's states are those after it.
 type doubt struct {
 	before  []state
+	began   time.Duration
 	removes bool
 	seen    bool
 }
@@ -230,8 +231,18 @@ func (k *Key) Doubt(e Effect, at Span) {
 		return
 	}
 	k.serial++
-	k.doubt = &doubt{before: k.current(), removes: e.removes}
+	k.doubt = &doubt{before: k.current(), began: at.Began, removes: e.removes}
 	k.states = slices.Concat(slices.Collect(maps.Values(k.after(k.current(), e, at)))...)
+}
+
+// Withdraw takes back the write in doubt if it began at that time, so that the answer to its retry can be applied in its place.
+func (k *Key) Withdraw(began time.Duration) {
+	if k.doubt == nil || k.doubt.began != began {
+		return
+	}
+	k.states = k.doubt.before
+	k.doubt = nil
+	k.serial--
 }
 
 // Takes reports whether the model can tell what the effect does to the key. A write in doubt may come before or after any later

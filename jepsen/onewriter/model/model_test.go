@@ -105,3 +105,23 @@ func TestADropEndsTheDoubtAboutADeletion(t *testing.T) {
 		t.Error("the value may outlive the drop")
 	}
 }
+
+func TestTheAnswerToARetryEndsTheDoubt(t *testing.T) {
+	var k Key
+	claim := IfAbsent(Overwrite("a", Never))
+	k.Doubt(claim, second(1))
+	k.Withdraw(second(2).Began)
+	if !k.InDoubt() {
+		t.Error("the retry of another write ends the doubt")
+	}
+	k.Withdraw(second(1).Began)
+	if k.Apply(claim, second(1), Unmet) == nil {
+		t.Error("a retry may be refused because of its own first attempt")
+	}
+	if err := k.Apply(claim, second(1), Done); err != nil {
+		t.Fatal(err)
+	}
+	if got := shows(&k, second(3)); got != "[a]" {
+		t.Errorf("a read may show %s", got)
+	}
+}
