@@ -19,6 +19,9 @@ import (
 // mixMax is how many nemeses a random mix has, at most.
 const mixMax = 3
 
+// harmlessEvery: one in so many mixes breaks nothing. In the others, some fault excuses nearly every failed request.
+const harmlessEvery = 4
+
 func soakCommand() *cobra.Command {
 	var o options
 	var hours float64
@@ -111,8 +114,9 @@ func (b *bench) soak(cmd *cobra.Command, o options, workloads []string, until ti
 // mix returns a random mix of the nemeses that work on this machine.
 func (b *bench) mix(rng *rand.Rand) string {
 	var names []string
+	isHarmless := rng.IntN(harmlessEvery) == 0
 	for _, n := range nemesis.All() {
-		if n.Missing(b.loopback) == "" && !n.Unfair {
+		if n.Missing(b.loopback) == "" && !n.Unfair && n.Harmless == isHarmless {
 			names = append(names, n.Name)
 		}
 	}

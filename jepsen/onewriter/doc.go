@@ -12,6 +12,7 @@
 //     Go client, ringctl and the Redis port.
 //     The files draw*.go have what rows draw, and each door has a file. The doors of transactions are in transactdoors.go.
 //   - write.go and judge.go send requests, and pass their answers to package model. retry.go resolves unknown outcomes.
+//   - answers.go reports the requests that fail without a fault.
 //   - report.go counts, and tells the story of a key that has failed.
 //
 // [RunSites] starts linked sites instead, and has an operator work on them. Package ledger is its judge.

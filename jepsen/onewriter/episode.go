@@ -42,6 +42,9 @@ func (r *run) drawEpisode(f *fault) *episode {
 
 // play plays the episode. Earlier are the buckets of the episode before, whose values have had time to expire.
 func (e *episode) play(ctx context.Context, earlier []*bucket) error {
+	if e.fault.harmless {
+		e.awaitRecovery(ctx)
+	}
 	e.note("an episode begins, with the fault %q and the theme %q", e.fault.name, e.theme.name)
 	if err := e.changeTypes(ctx, e.theme.before); err != nil {
 		return err
@@ -65,7 +68,7 @@ func (e *episode) play(ctx context.Context, earlier []*bucket) error {
 		middle.lone, middle.favourite = true, e.victim
 	}
 	var second time.Duration
-	err := e.fault.around(ctx, e, func() {
+	err := e.underFault(ctx, func() {
 		if e.theme.pace == renewing {
 			e.actAndRenew(ctx, middle, first+expiredAfter)
 		} else {
@@ -89,6 +92,15 @@ func (e *episode) play(ctx context.Context, earlier []*bucket) error {
 	e.resolve(ctx)
 	e.lastWrites = e.now()
 	return e.conclude(ctx, earlier)
+}
+
+// underFault calls meanwhile while the episode's fault lasts.
+func (e *episode) underFault(ctx context.Context, meanwhile func()) error {
+	if !e.fault.harmless {
+		end := e.beginOutage()
+		defer end()
+	}
+	return e.fault.around(ctx, e, meanwhile)
 }
 
 // actAndRenew plays the middle act. The data types with the short TTL are written again and again instead, at least until the
@@ -134,11 +146,15 @@ func (e *episode) conclude(ctx context.Context, earlier []*bucket) error {
 	var err error
 	switch {
 	case e.fault.lone:
+		end := e.beginOutage()
 		e.kill(e.victim)
 		read()
 		err = e.restart(ctx, e.victim)
+		end()
 	case chance(e.rng, 20):
+		end := e.beginOutage()
 		err = e.whilePaused(ctx, pick(e.rng, e.storage()...), read)
+		end()
 	default:
 		read()
 	}

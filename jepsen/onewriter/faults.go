@@ -21,6 +21,8 @@ type fault struct {
 	silent bool
 	// lone says that all storage members but the victim are away.
 	lone bool
+	// harmless says that nothing is broken, so that no request may fail.
+	harmless bool
 	// needsHosts says that the fault is impossible on loopback.
 	needsHosts bool
 	// theme is the theme of episodes with the fault, or of most of them if it is silent. It may be nil.
@@ -33,7 +35,7 @@ var faults = []*fault{
 	{name: "pause", weight: 3, silent: true, theme: twoInARow, around: pause},
 	{name: "kill", weight: 5, around: kill},
 	{name: "crash", weight: 1, silent: true, theme: twoInARow, around: crash},
-	{name: "stop", weight: 1, around: stop},
+	{name: "stop", weight: 1, harmless: true, around: stop},
 	{name: "cut", weight: 2, silent: true, theme: twoInARow, needsHosts: true, around: cut},
 	{name: "alone", weight: 1, lone: true, theme: loneRemoval, around: alone},
 	{name: "damage-seen", weight: 1, theme: removal, around: damageSeen},
@@ -41,9 +43,9 @@ var faults = []*fault{
 	{name: "damage-tables", weight: 1, around: damageTables},
 	{name: "wipe", weight: 1, around: wipe},
 	{name: "replace", weight: 1, around: replace},
-	{name: "resize", weight: 1, around: resize},
+	{name: "resize", weight: 1, harmless: true, around: resize},
 	{name: "raise", weight: 1, around: raise},
-	{name: "none", weight: 1, around: func(_ context.Context, _ *episode, meanwhile func()) error { meanwhile(); return nil }},
+	{name: "none", weight: 1, harmless: true, around: func(_ context.Context, _ *episode, meanwhile func()) error { meanwhile(); return nil }},
 }
 
 // FaultNames returns the names of all faults.
@@ -131,13 +133,22 @@ func crash(ctx context.Context, e *episode, meanwhile func()) error {
 	return e.restart(ctx, e.victim)
 }
 
-func stop(ctx context.Context, e *episode, meanwhile func()) error {
+// stop stops the victim cleanly, before the writes or in their midst.
+func stop(ctx context.Context, e *episode, meanwhile func()) (err error) {
 	e.victim.away = true
-	if err := e.victim.Stop(); err != nil {
+	stopVictim := func() {
+		err = e.victim.Stop()
+		e.note("%v is stopped", e.victim)
+	}
+	if chance(e.rng, 50) {
+		together(stopVictim, meanwhile)
+	} else {
+		stopVictim()
+		meanwhile()
+	}
+	if err != nil {
 		return err
 	}
-	e.note("%v is stopped", e.victim)
-	meanwhile()
 	return e.restart(ctx, e.victim)
 }
 
@@ -277,10 +288,25 @@ func (e *episode) harm(ctx context.Context, meanwhile func(), do func(*member) (
 	return e.repair(ctx)
 }
 
-// whileChanging calls meanwhile while a change of the members is staged, committed and carried out.
+// whileChanging calls meanwhile while a change of the members is staged, committed and carried out. If the change is
+// harmless, reads follow until its end. They leave out half of the buckets, because they could repair what a move has lost.
 func (e *episode) whileChanging(ctx context.Context, meanwhile func(), words ...string) (err error) {
 	rng := fork(e.rng)
-	together(meanwhile, func() { err = e.change(ctx, rng, words...) })
+	read := those(e.buckets, func(*bucket) bool { return e.fault.harmless && chance(rng, 50) })
+	changing, done := context.WithCancel(ctx)
+	defer done()
+	together(func() {
+		meanwhile()
+		each(read, func(b *bucket) {
+			for changing.Err() == nil {
+				b.read(ctx, reading{gets: true, listings: 2})
+				sleep(changing, 100*time.Millisecond)
+			}
+		})
+	}, func() {
+		err = e.change(ctx, rng, words...)
+		done()
+	})
 	return err
 }
 

@@ -57,6 +57,7 @@ func (k *key) get(ctx context.Context, how reading) {
 // read sends a read, and judges it. It reports whether the read was answered.
 func (q *request) read(ctx context.Context, w *way, how reading) bool {
 	q.door = w.doors.draw(q.rng, q.door)
+	q.isQuery = w.isQuery
 	if w.draw != nil {
 		w.draw(q)
 	}
@@ -71,7 +72,7 @@ func (q *request) read(ctx context.Context, w *way, how reading) bool {
 	attempt := func(ctx context.Context) error {
 		clear(q.views)
 		q.count, q.context, at.Began = 0, nil, q.now()
-		err = q.send(ctx, w.doors)
+		err = q.attempt(ctx, w.name, w.doors)
 		at.Ended = q.now()
 		q.report.count(w.name, q.door, outcomeOfRead(err))
 		if errors.Is(err, errInvalid) {

@@ -35,6 +35,8 @@ type way struct {
 	hasQuorum, hasContext bool
 	// lags says that the manual lets the way lack a write until the owners are repaired.
 	lags bool
+	// isQuery says that the way asks an index.
+	isQuery bool
 
 	doors doors
 }
@@ -76,15 +78,15 @@ var reads = []*way{
 		doors: doors{http: httpCount, grpc: grpcCount, client: clientCount, ringctl: ringctlCount},
 	},
 	{
-		name: "query", kinds: valueKinds, needs: hasIndex, hasQuorum: true, draw: drawRange,
+		name: "query", kinds: valueKinds, needs: hasIndex, isQuery: true, hasQuorum: true, draw: drawRange,
 		doors: doors{http: httpQuery, grpc: grpcQuery, client: clientQuery, ringctl: ringctlQuery},
 	},
 	{
-		name: "query for terms", kinds: valueKinds, needs: hasIndex, hasQuorum: true, draw: drawQuery, blur: matching,
+		name: "query for terms", kinds: valueKinds, needs: hasIndex, isQuery: true, hasQuorum: true, draw: drawQuery, blur: matching,
 		doors: doors{http: httpQuery, grpc: grpcFind, client: clientQuery, ringctl: ringctlQuery},
 	},
 	{
-		name: "count of matches", kinds: valueKinds, needs: hasIndex, scope: matchesCounted, hasQuorum: true, draw: drawQuery,
+		name: "count of matches", kinds: valueKinds, needs: hasIndex, isQuery: true, scope: matchesCounted, hasQuorum: true, draw: drawQuery,
 		doors: doors{http: httpCountMatches, grpc: grpcCountMatches, client: clientCountMatches, ringctl: ringctlCountMatches},
 	},
 	{name: "scan", kinds: storedKinds, doors: doors{grpc: grpcScan}},

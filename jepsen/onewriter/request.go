@@ -112,6 +112,7 @@ type request struct {
 	prefix, after string
 	reverse       bool
 	terms         terms
+	isQuery       bool
 
 	// asJSON says that values travel as JSON in HTTP's documents, and not as strings.
 	asJSON bool

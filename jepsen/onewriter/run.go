@@ -17,6 +17,7 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/jepsen/internal/cluster"
 	"github.com/ringd/ringd/jepsen/internal/hosts"
+	"github.com/ringd/ringd/jepsen/internal/liveness"
 )
 
 // Config describes a run.
@@ -116,6 +117,8 @@ type run struct {
 	lastWrites time.Duration
 	// faultName is the name of the present episode's fault.
 	faultName string
+	// outages are the times of the faults. Single members need none, because only those that serve are asked.
+	outages liveness.Outages
 	// events are the faults and the changes of the cluster.
 	events struct {
 		sync.Mutex

@@ -79,6 +79,8 @@ type bucketType struct {
 
 	ttl         time.Duration
 	feed, index bool
+	// definedAt is when the type got its present settings.
+	definedAt time.Duration
 }
 
 func (t *bucketType) settings() []string {
@@ -156,6 +158,7 @@ func (r *run) create(ctx context.Context, t *bucketType) error {
 
 // define gives the type its settings, with a command of ringctl or with the same request over HTTP.
 func (r *run) define(ctx context.Context, t *bucketType, command []string) error {
+	defer func() { t.definedAt = r.now() }()
 	args, byRingctl := slices.Concat(command, t.settings()), r.next()/len(r.members)%2 == 0
 	return await(ctx, "the type "+t.name, func(ctx context.Context) error {
 		m := r.members[r.next()%len(r.members)]

@@ -79,7 +79,7 @@ func (q *request) drawDelivery(o *operation, s scene) {
 
 // deliver sends a write once. Only an exactly-once write is sent again: if its outcome is unknown, and at times for no reason.
 func (q *request) deliver(ctx context.Context, o *operation) error {
-	err := q.send(ctx, o.doors)
+	err := q.attempt(ctx, o.name, o.doors)
 	// Each call of ringctl draws an id of its own.
 	if q.delivery != exactlyOnce || q.door == viaRingctl {
 		return err
@@ -90,7 +90,7 @@ func (q *request) deliver(ctx context.Context, o *operation) error {
 		lost := q.answer
 		q.at, q.answer = q.anyMember(q.rng), model.Done
 		q.text += fmt.Sprintf(" (sent again after the answer %s)", outcomeText(lost, nil))
-		if again := q.send(ctx, o.doors); again == nil || errors.Is(again, errInvalid) {
+		if again := q.attempt(ctx, o.name, o.doors); again == nil || errors.Is(again, errInvalid) {
 			return again
 		}
 		q.answer = lost
@@ -98,13 +98,13 @@ func (q *request) deliver(ctx context.Context, o *operation) error {
 	if err == nil && q.answer == model.Done && q.condition == always && chance(q.rng, 20) {
 		again := *q
 		again.at = q.anyMember(q.rng)
-		q.text += fmt.Sprintf(" (and again at %v: %s)", again.at, outcomeText(model.Done, again.send(ctx, o.doors)))
+		q.text += fmt.Sprintf(" (and again at %v: %s)", again.at, outcomeText(model.Done, again.attempt(ctx, o.name, o.doors)))
 	}
 	for n := 1; n < attemptsMax && outcomeOfWrite(err) == unknown; n++ {
 		q.at, q.answer = q.anyMember(q.rng), model.Done
 		q.text += " (sent again)"
 		// Without a receipt, a refusal says nothing about the earlier attempt.
-		if q.send(ctx, o.doors) == nil && (hasReceipt || q.answer != model.Unmet && q.answer != model.NotFound) {
+		if q.attempt(ctx, o.name, o.doors) == nil && (hasReceipt || q.answer != model.Unmet && q.answer != model.NotFound) {
 			return nil
 		}
 	}
@@ -163,7 +163,7 @@ func (b *bucket) write(ctx context.Context, o *operation, s scene) {
 		}
 		sleep(ctx, time.Second)
 		q.text += " (run again)"
-		err = q.send(ctx, o.doors)
+		err = q.attempt(ctx, o.name, o.doors)
 	}
 	at := model.Span{Began: began, Ended: b.now()}
 	outcome := outcomeOfWrite(err)

@@ -77,6 +77,9 @@ func New(config Config) *Cluster {
 // Network returns the network of the members' hosts, or nil on loopback.
 func (c *Cluster) Network() *hosts.Network { return c.config.Network }
 
+// Since returns the time since the run began.
+func (c *Cluster) Since() time.Duration { return c.config.Since() }
+
 // Data returns a directory for copies that faults make of other directories.
 func (c *Cluster) Data() string { return c.config.Data }
 

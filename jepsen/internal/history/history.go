@@ -4,7 +4,11 @@
 // ended. So if a run is killed, only the end of its history is missing.
 package history
 
-import "time"
+import (
+	"time"
+
+	"github.com/ringd/ringd/jepsen/internal/liveness"
+)
 
 // Outcome is what a client knows about its operation at the end.
 type Outcome string
@@ -56,6 +60,9 @@ type Op struct {
 	Outcome  Outcome `json:"outcome"`
 	Attempts int     `json:"attempts,omitempty"` // 0 is 1
 	Error    string  `json:"error,omitempty"`
+	// Failure is the error of the first attempt that has failed, even if a later one has succeeded. A condition that does not
+	// hold is no failure.
+	Failure string `json:"failure,omitempty"`
 }
 
 // Access is what an operation has done with one key.
@@ -97,4 +104,6 @@ type Anomaly struct {
 type History struct {
 	Ops    []Op // by ID
 	Faults []Fault
+	// Outages are the times in which requests may fail.
+	Outages liveness.Outages
 }

@@ -11,16 +11,19 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/ringd/ringd/jepsen/internal/liveness"
 )
 
 // The files of a history in its directory.
 const (
-	opsFile    = "history.jsonl"
-	faultsFile = "faults.jsonl"
+	opsFile     = "history.jsonl"
+	faultsFile  = "faults.jsonl"
+	outagesFile = "outages.jsonl"
 )
 
 // Files are the names of a history's files.
-func Files() []string { return []string{opsFile, faultsFile} }
+func Files() []string { return []string{opsFile, faultsFile, outagesFile} }
 
 // Recorder writes the operations and faults of a run to its directory as they end. Several clients may
 // use it at the same time.
@@ -30,14 +33,15 @@ type Recorder struct {
 
 	mu struct {
 		sync.Mutex
-		next   time.Duration // when the next operation may begin
-		ops    int
-		done   []Op
-		faults []Fault
-		err    error // of writing
+		next    time.Duration // when the next operation may begin
+		ops     int
+		done    []Op
+		faults  []Fault
+		outages liveness.Outages
+		err     error // of writing
 		// files and what encodes into them
-		opsTo, faultsTo   *os.File
-		encOps, encFaults *json.Encoder
+		opsTo, faultsTo, outagesTo *os.File
+		encOps, encFaults          *json.Encoder
 	}
 }
 
@@ -48,10 +52,11 @@ func Record(dir string, perSecond int, since func() time.Duration) (*Recorder, e
 	if perSecond > 0 {
 		r.every = time.Second / time.Duration(perSecond)
 	}
-	var err, err2 error
+	var err, err2, err3 error
 	r.mu.opsTo, err = create(dir, opsFile)
 	r.mu.faultsTo, err2 = create(dir, faultsFile)
-	if err := errors.Join(err, err2); err != nil {
+	r.mu.outagesTo, err3 = create(dir, outagesFile)
+	if err := errors.Join(err, err2, err3); err != nil {
 		return nil, err
 	}
 	r.mu.encOps, r.mu.encFaults = json.NewEncoder(r.mu.opsTo), json.NewEncoder(r.mu.faultsTo)
@@ -113,24 +118,32 @@ func (r *Recorder) Fault(f Fault) {
 	r.mu.err = errors.Join(r.mu.err, r.mu.encFaults.Encode(f))
 }
 
+// Outage records a time in which requests may fail.
+func (r *Recorder) Outage(o liveness.Outage) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.mu.outages = append(r.mu.outages, o)
+	r.mu.err = errors.Join(r.mu.err, json.NewEncoder(r.mu.outagesTo).Encode(o))
+}
+
 // History returns what was recorded so far.
 func (r *Recorder) History() History {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return inOrder(slices.Clone(r.mu.done), slices.Clone(r.mu.faults))
+	return inOrder(slices.Clone(r.mu.done), slices.Clone(r.mu.faults), slices.Clone(r.mu.outages))
 }
 
 // Close closes the files. It returns an error if something could not be written.
 func (r *Recorder) Close() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return errors.Join(r.mu.err, r.mu.opsTo.Close(), r.mu.faultsTo.Close())
+	return errors.Join(r.mu.err, r.mu.opsTo.Close(), r.mu.faultsTo.Close(), r.mu.outagesTo.Close())
 }
 
-func inOrder(ops []Op, faults []Fault) History {
+func inOrder(ops []Op, faults []Fault, outages liveness.Outages) History {
 	slices.SortFunc(ops, func(a, b Op) int { return a.ID - b.ID })
 	slices.SortFunc(faults, func(a, b Fault) int { return int(a.Begin - b.Begin) })
-	return History{Ops: ops, Faults: faults}
+	return History{Ops: ops, Faults: faults, Outages: outages}
 }
 
 // Read returns the history in a directory.
@@ -143,7 +156,12 @@ func Read(dir string) (History, error) {
 	if err != nil {
 		return History{}, err
 	}
-	return inOrder(ops, faults), nil
+	// A history without this file marks no failures either.
+	outages, err := readLines[liveness.Outage](filepath.Join(dir, outagesFile))
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return History{}, err
+	}
+	return inOrder(ops, faults, outages), nil
 }
 
 // readLines skips an incomplete last line, which a killed run leaves.

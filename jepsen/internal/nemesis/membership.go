@@ -10,6 +10,7 @@ import (
 	"github.com/ringd/ringd/jepsen/internal/cluster"
 	"github.com/ringd/ringd/jepsen/internal/history"
 	"github.com/ringd/ringd/jepsen/internal/hosts"
+	"github.com/ringd/ringd/jepsen/internal/liveness"
 )
 
 // The number of members stays within these limits.
@@ -71,6 +72,7 @@ func passOne(ctx context.Context, c *cluster.Cluster, rng *rand.Rand) (*Active, 
 	a := &Active{Fault: history.Fault{Members: []string{m.Name}, Detail: "comes, gets no slots, and goes"}}
 	a.Heal = func(ctx context.Context) error {
 		m.Leaving()
+		a.Outages = liveness.Outages{{Member: m.Name, Begin: c.Since(), End: liveness.Forever}}
 		if err := c.RemoveAtOnce(ctx, rng, m); err != nil {
 			return err
 		}
@@ -175,6 +177,7 @@ func removeRunning(ctx context.Context, c *cluster.Cluster, rng *rand.Rand) (*Ac
 		a.Members, a.Detail = append(a.Members, by.Name), a.Detail+", replaced"
 		changes = append(changes, join(by))
 	}
+	a.Outages = liveness.Outages{{Member: m.Name, Begin: c.Since(), End: liveness.Forever}}
 	m.Gone() // only now: it is not removed if no other member could be added
 	committed := c.Commit(ctx, rng, changes...)
 	if committed != nil {

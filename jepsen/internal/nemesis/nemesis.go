@@ -12,6 +12,7 @@ import (
 	"github.com/ringd/ringd/jepsen/internal/cluster"
 	"github.com/ringd/ringd/jepsen/internal/history"
 	"github.com/ringd/ringd/jepsen/internal/hosts"
+	"github.com/ringd/ringd/jepsen/internal/liveness"
 )
 
 // Need is something that a nemesis requires of the machine.
@@ -54,6 +55,8 @@ type Nemesis struct {
 	Replicas int
 	// Reshapes is set if the fault changes the ring, or destroys a member's data.
 	Reshapes bool
+	// Harmless is set if the nemesis breaks nothing, so that members which serve have to answer all requests.
+	Harmless bool
 	// Once is set if the fault can only happen once in a run.
 	Once bool
 	// Start breaks something and returns once that has taken effect. If it returns an error, it has
@@ -65,13 +68,15 @@ type Nemesis struct {
 type Active struct {
 	// Fault has Members and Detail set. Heal may add to Detail.
 	history.Fault
+	// Outages are those of single members. Heal may add to them.
+	Outages liveness.Outages
 	// Heal ends the fault. It returns an error if that is not possible, or a [Breach].
 	Heal func(ctx context.Context) error
 }
 
 // All returns new values of all nemeses. A value keeps the state of one run.
 func All() []*Nemesis {
-	return slices.Concat(partitions(), processes(), directories(), memberships(), raises(), plugged())
+	return slices.Concat(partitions(), processes(), directories(), memberships(), planned(), raises(), plugged())
 }
 
 // Parse returns the nemeses of a mix such as "a,b,c". "none" stands for no nemesis.
@@ -97,6 +102,11 @@ func Parse(mix string) ([]*Nemesis, error) {
 		list = append(list, all[i])
 	}
 	return list, nil
+}
+
+// AreHarmless reports whether no nemesis of a mix breaks anything.
+func AreHarmless(mix []*Nemesis) bool {
+	return !slices.ContainsFunc(mix, func(n *Nemesis) bool { return !n.Harmless })
 }
 
 // Missing returns what the nemesis needs and this machine does not have, or "".

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringd/ringd/jepsen/internal/cluster"
 	"github.com/ringd/ringd/jepsen/internal/history"
+	"github.com/ringd/ringd/jepsen/internal/liveness"
 )
 
 const (
@@ -27,6 +28,8 @@ type Log interface {
 	Healed(f history.Fault)
 	// Skipped gets a fault that could not begin.
 	Skipped(name string, why error)
+	// Outage records a time in which requests may fail.
+	Outage(o liveness.Outage)
 }
 
 // Run breaks the cluster by the nemeses' schedules until ctx ends. It returns when all faults are
@@ -59,6 +62,10 @@ func (n *Nemesis) once(ctx context.Context, c *cluster.Cluster, s Step, since fu
 	starting, cancel := context.WithTimeout(ctx, startWithin)
 	a, err := n.Start(starting, c, rng)
 	cancel()
+	// A start that has failed half way is a fault too.
+	if !errors.Is(err, ErrNobody) && (err != nil || !n.Harmless) {
+		defer func() { log.Outage(liveness.Outage{Begin: began, End: since()}) }()
+	}
 	if breach := (*Breach)(nil); errors.As(err, &breach) {
 		return fmt.Errorf("%s: %w", n.Name, err)
 	}
@@ -79,6 +86,9 @@ func (n *Nemesis) once(ctx context.Context, c *cluster.Cluster, s Step, since fu
 	}
 	a.End = since()
 	log.Healed(a.Fault)
+	for _, o := range a.Outages {
+		log.Outage(o)
+	}
 	return err
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringd/ringd/jepsen/internal/cluster"
 	"github.com/ringd/ringd/jepsen/internal/history"
+	"github.com/ringd/ringd/jepsen/internal/liveness"
 )
 
 // told is a Log that records its calls.
@@ -21,6 +22,13 @@ type told struct {
 	sync.Mutex
 	begun, healed []history.Fault
 	skipped       []string
+	outages       liveness.Outages
+}
+
+func (l *told) Outage(o liveness.Outage) {
+	l.Lock()
+	defer l.Unlock()
+	l.outages = append(l.outages, o)
 }
 
 func (l *told) Begun(f history.Fault) {
@@ -146,5 +154,20 @@ func TestFaultsThatGoWrong(t *testing.T) {
 	}
 	if strings.Contains(err.Error(), "nobody") || len(log.skipped) == 0 || !strings.HasPrefix(log.skipped[0], "nobody") {
 		t.Errorf("skipped: %q; errors:\n%v", log.skipped, err)
+	}
+}
+
+func TestOnlyFaultsAreOutages(t *testing.T) {
+	harmless := fake("harmless", 0, 0, nil, nil)
+	harmless.Harmless = true
+	log, _, err := runFor(t, time.Minute, time.Minute, harmless, fake("fault", time.Second, time.Second, nil, nil), fake("nobody", 0, 0, ErrNobody, nil))
+	var want liveness.Outages
+	for _, f := range log.healed {
+		if f.Name == "fault" {
+			want = append(want, liveness.Outage{Begin: f.Begin, End: f.End})
+		}
+	}
+	if err != nil || !slices.Equal(log.outages, want) {
+		t.Errorf("%v, outages %v, want %v", err, log.outages, want)
 	}
 }

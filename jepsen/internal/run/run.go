@@ -16,6 +16,7 @@ import (
 	"github.com/ringd/ringd/jepsen/internal/cluster"
 	"github.com/ringd/ringd/jepsen/internal/history"
 	"github.com/ringd/ringd/jepsen/internal/hosts"
+	"github.com/ringd/ringd/jepsen/internal/liveness"
 	"github.com/ringd/ringd/jepsen/internal/nemesis"
 	"github.com/ringd/ringd/jepsen/internal/workload"
 )
@@ -162,7 +163,7 @@ func (h *harness) run(ctx context.Context) (v Verdict, err error) {
 	kept := h.record.History()
 	if ctx.Err() == nil {
 		h.say("checking")
-		seen = append(h.workload.Check(kept), seen...)
+		seen = append(h.config.check(h.workload, h.nemeses, kept), seen...)
 	}
 	property := v.Property
 	v = judge(kept, seen, len(h.nemeses) > 0)
@@ -170,6 +171,12 @@ func (h *harness) run(ctx context.Context) (v Verdict, err error) {
 	v.Repeated, v.Merged = repeats[0], repeats[1]
 	v.Summary = summary(h.workload, kept)
 	return v, nil
+}
+
+// check judges a history by the workload's property, and by the rules of liveness.
+func (c Config) check(w workload.Workload, nemeses []*nemesis.Nemesis, h history.History) []history.Anomaly {
+	conditions := workload.Conditions{Time: c.Time, IsPatient: nemesis.AreHarmless(nemeses)}
+	return append(w.Check(h), workload.CheckLiveness(h, conditions)...)
 }
 
 // summary returns the workload's figures, if it has any.
@@ -182,7 +189,7 @@ func summary(w workload.Workload, h history.History) []string {
 
 // session returns the session of a client. -1 stands for the harness itself.
 func (h *harness) session(client int) *workload.Session {
-	return &workload.Session{
+	s := &workload.Session{
 		Client: client, Rand: rand.New(rand.NewPCG(h.config.Seed, uint64(client))),
 		Members: h.cluster.Clients, Record: h.record, History: h.record.History, Timeout: opTimeout,
 		Processes: workload.Processes{
@@ -190,6 +197,10 @@ func (h *harness) session(client int) *workload.Session {
 			Began: time.Unix(0, h.began.Load()), Add: h.record.Add,
 		},
 	}
+	if nemesis.AreHarmless(h.nemeses) {
+		return s.Patient()
+	}
+	return s
 }
 
 // load has clients work and nemeses break things for the run's time.
@@ -300,6 +311,9 @@ func (h *harness) Healed(f history.Fault) {
 	h.say("%s is over: %v %s", f.Name, f.Members, f.Detail)
 }
 
+// Outage implements nemesis.Log.
+func (h *harness) Outage(o liveness.Outage) { h.record.Outage(o) }
+
 // Skipped implements nemesis.Log.
 func (h *harness) Skipped(name string, why error) {
 	h.skipped.Add(1)
@@ -317,7 +331,11 @@ func Check(dir string, page Page) (Result, error) {
 	if err != nil {
 		return r, err
 	}
-	anomalies := w.Check(r.History)
+	nemeses, err := nemesis.Parse(r.Config.Nemesis)
+	if err != nil {
+		return r, err
+	}
+	anomalies := r.Config.check(w, nemeses, r.History)
 	for _, a := range r.Verdict.Anomalies {
 		if a.Cluster {
 			anomalies = append(anomalies, a)

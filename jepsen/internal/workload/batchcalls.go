@@ -12,7 +12,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/jepsen/internal/history"
@@ -61,10 +60,10 @@ func checkResults(results, requests int) error {
 }
 
 // quorumGets makes ops reads without fallbacks of the given kind, and returns their requests.
-func quorumGets(kind string, ops []history.Op) (gets []*ringdv1.GetRequest) {
+func (s *Session) quorumGets(kind string, ops []history.Op) (gets []*ringdv1.GetRequest) {
 	for i := range ops {
 		ops[i].Kind, ops[i].Level = kind, quorumRead
-		gets = append(gets, &ringdv1.GetRequest{Key: at(ops[i].Key), R: majority(), Sloppy: off(), Timeout: durationpb.New(answerWithin)})
+		gets = append(gets, &ringdv1.GetRequest{Key: at(ops[i].Key), R: majority(), Sloppy: off(), Timeout: s.answerWithin()})
 	}
 	return gets
 }
@@ -80,7 +79,7 @@ func batchTexts(key string, r *ringdv1.GetResponse) (texts []string) {
 
 // batchGet reads the keys of ops without fallbacks, in one batch. It updates ops, and returns their contexts.
 func (s *Session) batchGet(ctx context.Context, ops []history.Op) (seen [][]byte) {
-	m, ask := s.any(), &ringdv1.BatchGetRequest{Requests: quorumGets("batch-read", ops)}
+	m, ask := s.any(), &ringdv1.BatchGetRequest{Requests: s.quorumGets("batch-read", ops)}
 	seen = make([][]byte, len(ops))
 	s.doAll(ctx, m, ops, func(ctx context.Context, errs []error) error {
 		r, err := m.KV.BatchGet(ctx, ask, largeAnswers)
@@ -134,7 +133,7 @@ const slowPauses = 2
 func (s *Session) getSlowly(ctx context.Context, ops []history.Op, pause time.Duration) {
 	m, ask := s.any(), &ringdv1.PipelineRequests{}
 	waiting := make(map[uint64]bool)
-	for i, get := range quorumGets("slow-read", ops) {
+	for i, get := range s.quorumGets("slow-read", ops) {
 		ask.Requests = append(ask.Requests, &ringdv1.PipelineRequest{Id: uint64(i), Request: &ringdv1.PipelineRequest_Get{Get: get}})
 		waiting[uint64(i)] = true
 	}

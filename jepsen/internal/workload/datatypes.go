@@ -8,7 +8,6 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
@@ -75,7 +74,7 @@ func createType(ctx context.Context, s *Session, t *ringdv1.BucketType) error {
 		if ctx.Err() != nil {
 			return fmt.Errorf("making bucket type %s: %w", t.Name, err)
 		}
-		wait(ctx, s.Timeout/10)
+		wait(ctx, untilPause)
 	}
 }
 
@@ -105,7 +104,7 @@ func (s *Session) update(ctx context.Context, op history.Op, ask *ringdv1.Update
 func (s *Session) fetch(ctx context.Context, op history.Op, ask *ringdv1.FetchRequest, value func(*ringdv1.Entry) string) history.Op {
 	m := s.any()
 	op.Level = quorumRead
-	ask.R, ask.Sloppy, ask.Timeout = majority(), off(), durationpb.New(answerWithin)
+	ask.R, ask.Sloppy, ask.Timeout = majority(), off(), s.answerWithin()
 	return s.Do(ctx, m, op, func(ctx context.Context, op *history.Op) error {
 		for {
 			r, err := m.DataTypes.Fetch(ctx, ask)

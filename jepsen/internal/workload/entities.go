@@ -207,6 +207,7 @@ func (w *entities) call(ctx context.Context, s *Session, op history.Op, method s
 		one, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.Timeout)
 		result, err := w.service().Call(one, op.Key, method, body, options...)
 		cancel()
+		s.noteFailure(&op, err)
 		if err == nil {
 			return s.end(op, take(&op, result))
 		}

@@ -105,7 +105,7 @@ func (w *feed) publish(ctx context.Context, s *Session, bucketType string) {
 	value := fmt.Sprint(w.values.Add(1))
 	op := history.Op{Kind: kindPublish, Key: bucketType + "/event-" + value, Value: value}
 	ask := &ringdv1.PutRequest{
-		Key: atFeed(op.Key), Value: []byte(value), RequestId: s.requestID(), Options: &ringdv1.WriteOptions{Timeout: durationpb.New(answerWithin)},
+		Key: atFeed(op.Key), Value: []byte(value), RequestId: s.requestID(), Options: &ringdv1.WriteOptions{Timeout: s.answerWithin()},
 	}
 	s.write(ctx, op, func(ctx context.Context, m Member) error {
 		_, err := m.KV.Put(ctx, ask)
@@ -120,7 +120,7 @@ func (w *feed) change(ctx context.Context, s *Session, key string) {
 		return
 	}
 	op, id, isStrict := history.Op{Kind: kindDelete, Key: key, Replaces: read.Values}, s.requestID(), isStrictFeed(key)
-	options := &ringdv1.WriteOptions{Timeout: durationpb.New(answerWithin)}
+	options := &ringdv1.WriteOptions{Timeout: s.answerWithin()}
 	if !isStrict {
 		options, op.Level = s.quorumOptions()
 	}
@@ -142,7 +142,7 @@ func (s *Session) getOfFeed(ctx context.Context, op history.Op) (_ history.Op, s
 	m := s.any()
 	op.Kind = kindRead
 	op = s.Do(ctx, m, op, func(ctx context.Context, op *history.Op) error {
-		r, err := m.KV.Get(ctx, &ringdv1.GetRequest{Key: atFeed(op.Key), Sloppy: off(), Timeout: durationpb.New(answerWithin)})
+		r, err := m.KV.Get(ctx, &ringdv1.GetRequest{Key: atFeed(op.Key), Sloppy: off(), Timeout: s.answerWithin()})
 		for _, sibling := range r.GetSiblings() {
 			if !sibling.Tombstone {
 				op.Values = append(op.Values, textOf(sibling.Value))

@@ -113,7 +113,7 @@ func (w *keyed) Final(ctx context.Context, s *Session) error {
 		open[write.name] = write
 	}
 	ended := time.Now()
-	_ = s.forEach(slices.Sorted(maps.Keys(open)), func(s *Session, name string) error {
+	_ = s.Patient().forEach(slices.Sorted(maps.Keys(open)), func(s *Session, name string) error {
 		// Check reports the writes that stay open.
 		_ = liveness.Resolve(ctx, ended, func() error {
 			if op := open[name].attempt(ctx, s, history.Op{Final: true}); !isDefinite(op) {

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"google.golang.org/protobuf/types/known/durationpb"
-
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/jepsen/internal/history"
 )
@@ -25,7 +23,7 @@ func (s *Session) readList(ctx context.Context, key string, isFinal bool) (keyed
 	m := s.any()
 	list := keyedList{key: key}
 	op := s.Do(ctx, m, history.Op{Kind: kindRead, Key: key, Final: isFinal}, func(ctx context.Context, op *history.Op) error {
-		r, err := m.KV.Get(ctx, &ringdv1.GetRequest{Key: atStrict(key), Timeout: durationpb.New(answerWithin)})
+		r, err := m.KV.Get(ctx, &ringdv1.GetRequest{Key: atStrict(key), Timeout: s.answerWithin()})
 		for _, sibling := range r.GetSiblings() {
 			if !sibling.Tombstone {
 				list.txnState = txnState{string(sibling.Value), sibling.Version, r.Context}
@@ -98,7 +96,7 @@ func (w keyedWrite) attempt(ctx context.Context, s *Session, op history.Op) hist
 		op.Accesses = append(op.Accesses, puts(list.key, w.name))
 	}
 	m := s.any()
-	options := &ringdv1.WriteOptions{Delivery: ringdv1.Delivery_DELIVERY_EXACTLY_ONCE, Timeout: durationpb.New(answerWithin)}
+	options := &ringdv1.WriteOptions{Delivery: ringdv1.Delivery_DELIVERY_EXACTLY_ONCE, Timeout: s.answerWithin()}
 	return s.Do(ctx, m, op, func(ctx context.Context, op *history.Op) error {
 		err := w.send(ctx, m, options)
 		if errors.Is(err, errMissed) {

@@ -6,11 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
@@ -42,9 +40,6 @@ const (
 	// so that a value which comes back can't be the effect of a retry.
 	retriedEvery = 3
 	attemptsMax  = 3
-	// answerWithin is the time limit of a request without fallbacks. With a longer one, clients would do little
-	// else than wait for members that are cut off.
-	answerWithin = time.Second
 )
 
 // at returns a key of the bucket that all workloads write to. If the name begins with newestType, the key is of that type.
@@ -65,7 +60,7 @@ func off() *bool { return new(bool) }
 // quorumOptions returns the options of a write without fallbacks, and its level. One in four writes asks for all
 // owners. After that, every owner has to hold the write, even if the owners change.
 func (s *Session) quorumOptions() (*ringdv1.WriteOptions, string) {
-	o := &ringdv1.WriteOptions{W: majority(), Sloppy: off(), Timeout: durationpb.New(answerWithin)}
+	o := &ringdv1.WriteOptions{W: majority(), Sloppy: off(), Timeout: s.answerWithin()}
 	switch s.Rand.IntN(4) {
 	case 0:
 		o.W = &ringdv1.Count{Count: &ringdv1.Count_Symbol_{Symbol: ringdv1.Count_ALL}}
@@ -103,7 +98,7 @@ func (s *Session) get(ctx context.Context, op history.Op) (_ history.Op, seen []
 	op = s.Do(ctx, m, op, func(ctx context.Context, op *history.Op) error {
 		ask := &ringdv1.GetRequest{Key: at(op.Key)}
 		if op.Level != "" {
-			ask.R, ask.Sloppy, ask.RepairBlocking, ask.Timeout = majority(), off(), &blocking, durationpb.New(answerWithin)
+			ask.R, ask.Sloppy, ask.RepairBlocking, ask.Timeout = majority(), off(), &blocking, s.answerWithin()
 		}
 		if owners {
 			ask.Pr = majority()
@@ -182,6 +177,7 @@ func (s *Session) write(ctx context.Context, op history.Op, attempt func(context
 			one, cancel := context.WithTimeout(ctx, s.Timeout/2)
 			err := attempt(one, m)
 			cancel()
+			s.noteFailure(op, err)
 			if unsettled != nil && !HasNoEffect(unsettled) && !HasNoEffect(err) {
 				op.Repeats++
 			}

@@ -105,6 +105,7 @@ func (h *holder) turn(ctx context.Context, lock *coord.Lock) error {
 	op.End = h.now()
 	if err != nil {
 		op.Outcome, op.Error = history.Failed, err.Error()
+		op.Failure = op.Error
 		return errors.Join(err, h.resource.Encode(op))
 	}
 	defer func() {
@@ -126,6 +127,7 @@ func (h *holder) turn(ctx context.Context, lock *coord.Lock) error {
 		now := h.now()
 		if err := lease.Err(); err != nil {
 			op.Values, op.Error = []string{leaseEnded}, err.Error()
+			op.Failure = op.Error
 			break
 		}
 		if op.End = now; now >= until || ctx.Err() != nil {

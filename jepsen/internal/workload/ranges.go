@@ -7,8 +7,6 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"google.golang.org/protobuf/types/known/durationpb"
-
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/jepsen/internal/history"
@@ -99,10 +97,11 @@ func (w *ranges) listPrefix(ctx context.Context, s *Session, op history.Op) hist
 	op.Kind, op.Level = listRange, quorumRead
 	ask := &ringdv1.ListRangeRequest{
 		BucketType: rangesType, Bucket: at("").Bucket, Prefix: []byte(op.Key), Reverse: s.Rand.IntN(2) == 0, Limit: 5 + s.Rand.Uint32N(shelfKeys),
-		R: majority(), Timeout: durationpb.New(answerWithin),
+		R: majority(), Timeout: s.answerWithin(),
 	}
 	return s.Do(ctx, m, op, func(ctx context.Context, op *history.Op) error {
 		for more := true; more; m = s.any() {
+			op.Member = m.Name
 			keys, cursor, err := w.page(ctx, m, ask)
 			if err != nil {
 				return err

@@ -40,7 +40,7 @@ type redisClient struct {
 
 func newRedisClient(s *Session) *redisClient {
 	s = s.fork()
-	s.Timeout = redisTimeout
+	s.Timeout = max(s.Timeout, redisTimeout)
 	return &redisClient{Session: s, conns: make(map[string]*redisConn)}
 }
 

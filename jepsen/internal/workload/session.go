@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/protobuf/types/known/durationpb"
+
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/jepsen/internal/history"
 )
@@ -48,6 +50,32 @@ type Session struct {
 	Timeout time.Duration
 	// Processes is only needed by workloads whose clients are processes.
 	Processes Processes
+
+	isPatient bool
+}
+
+const (
+	// hastyAnswerWithin is the time limit of a request under faults. With a longer one, clients would do little else than wait
+	// for members that are cut off.
+	hastyAnswerWithin = time.Second
+	// patientAnswerWithin is twice the default of members, so that a busy machine does not explain a timeout.
+	patientAnswerWithin = 10 * time.Second
+)
+
+// Patient returns a session with time limits for a cluster without faults.
+func (s *Session) Patient() *Session {
+	patient := *s
+	patient.isPatient = true
+	patient.Timeout = attemptsMax * patientAnswerWithin
+	return &patient
+}
+
+// answerWithin returns the time limit that a request names.
+func (s *Session) answerWithin() *durationpb.Duration {
+	if s.isPatient {
+		return durationpb.New(patientAnswerWithin)
+	}
+	return durationpb.New(hastyAnswerWithin)
 }
 
 // Processes is what a workload needs to run its clients as processes.
@@ -105,6 +133,7 @@ func (s *Session) forEach(keys []string, do func(s *Session, key string) error) 
 // end records an operation with the outcome that its error stands for.
 func (s *Session) end(op history.Op, err error) history.Op {
 	op.Outcome = outcome(op, err)
+	s.noteFailure(&op, err)
 	if err != nil {
 		op.Error = err.Error()
 	}

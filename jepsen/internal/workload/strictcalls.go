@@ -7,7 +7,6 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
@@ -99,7 +98,7 @@ func (c *strictClient) read(ctx context.Context, op history.Op) history.Op {
 // get sets the values and the version of op, and returns the context.
 func (c *strictClient) get(ctx context.Context, m Member, op *history.Op) ([]byte, error) {
 	if m.Name != goClient.Name {
-		r, err := m.KV.Get(ctx, &ringdv1.GetRequest{Key: atStrict(op.Key), Timeout: durationpb.New(answerWithin)})
+		r, err := m.KV.Get(ctx, &ringdv1.GetRequest{Key: atStrict(op.Key), Timeout: c.answerWithin()})
 		for _, s := range r.GetSiblings() {
 			if !s.Tombstone {
 				op.Values, op.Version = append(op.Values, textOf(s.Value)), s.Version
@@ -172,7 +171,7 @@ func (c *strictClient) resend(ctx context.Context) {
 	m := c.any()
 	op := history.Op{Kind: kindResend, Write: true, Key: w.key, Value: w.value, Level: once + w.condition, Request: w.id.String()}
 	c.Do(ctx, m, op, func(ctx context.Context, op *history.Op) error {
-		_, err := w.attempt(ctx, m, true, op)
+		_, err := c.attempt(ctx, m, w, true, op)
 		return noteRefusal(op, err)
 	})
 }
@@ -213,8 +212,9 @@ func (c *strictClient) sendToMembers(ctx context.Context, m Member, w strictWrit
 	for op.Attempts = 1; ; op.Attempts++ {
 		op.Member = m.Name
 		one, cancel := context.WithTimeout(ctx, c.Timeout/2)
-		seen, err := w.attempt(one, m, unsettled != nil, op)
+		seen, err := c.attempt(one, m, w, unsettled != nil, op)
 		cancel()
+		c.noteFailure(op, err)
 		if err == nil || namesVersion && isRefusal(err) {
 			return seen, err
 		}
@@ -228,8 +228,8 @@ func (c *strictClient) sendToMembers(ctx context.Context, m Member, w strictWrit
 }
 
 // attempt sends the write to a member once. It sets the version of op, and returns the new context.
-func (w strictWrite) attempt(ctx context.Context, m Member, repeated bool, op *history.Op) ([]byte, error) {
-	o := &ringdv1.WriteOptions{Timeout: durationpb.New(answerWithin), Repeated: repeated}
+func (c *strictClient) attempt(ctx context.Context, m Member, w strictWrite, repeated bool, op *history.Op) ([]byte, error) {
+	o := &ringdv1.WriteOptions{Timeout: c.answerWithin(), Repeated: repeated}
 	if w.isOnce {
 		o.Delivery = ringdv1.Delivery_DELIVERY_EXACTLY_ONCE
 	}

@@ -9,8 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"google.golang.org/protobuf/types/known/durationpb"
-
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/jepsen/internal/history"
@@ -94,7 +92,7 @@ func puts(key, value string) history.Access {
 func (c *txnClient) get(ctx context.Context, key string, isFinal bool) history.Op {
 	m := c.any()
 	return c.Do(ctx, m, history.Op{Kind: kindRead, Key: key, Final: isFinal}, func(ctx context.Context, op *history.Op) error {
-		r, err := m.KV.Get(ctx, &ringdv1.GetRequest{Key: atTxn(key), Timeout: durationpb.New(answerWithin)})
+		r, err := m.KV.Get(ctx, &ringdv1.GetRequest{Key: atTxn(key), Timeout: c.answerWithin()})
 		if err != nil {
 			return err
 		}
@@ -136,7 +134,7 @@ func (c *txnClient) refresh(ctx context.Context, keys []string) bool {
 // requestFor returns the request for accesses, of which the conditions come first. Some conditions name the version, and some
 // the value.
 func (c *txnClient) requestFor(list []history.Access) *ringdv1.TransactRequest {
-	ask := &ringdv1.TransactRequest{Options: &ringdv1.WriteOptions{Timeout: durationpb.New(answerWithin)}}
+	ask := &ringdv1.TransactRequest{Options: &ringdv1.WriteOptions{Timeout: c.answerWithin()}}
 	for _, a := range list {
 		key := atTxn(a.Key)
 		switch a.Verb {
@@ -230,6 +228,7 @@ func (c *txnClient) untilKnown(ctx context.Context, m Member, op *history.Op, at
 		one, cancel := context.WithTimeout(ctx, c.Timeout/2)
 		err := attempt(one, m, unsettled != nil)
 		cancel()
+		c.noteFailure(op, err)
 		if err == nil || errors.Is(err, errMissed) {
 			return err
 		}
@@ -296,7 +295,7 @@ func (c *txnClient) compareAndSet(ctx context.Context, name string, put history.
 		attempt := func(ctx context.Context, m Member, isRepeated bool) error {
 			r, err := m.KV.Put(ctx, &ringdv1.PutRequest{
 				Key: atTxn(put.Key), Value: document(put.Key, put.Value), IfMatch: true, Context: old.context, RequestId: id[:],
-				Options: &ringdv1.WriteOptions{Timeout: durationpb.New(answerWithin), Repeated: isRepeated},
+				Options: &ringdv1.WriteOptions{Timeout: c.answerWithin(), Repeated: isRepeated},
 			})
 			if op.Accesses[1].Version = r.GetVersion(); isRefusal(err) && HasNoEffect(err) {
 				op.Accesses[0].Verb = verbMisses
@@ -317,7 +316,7 @@ func (c *txnClient) mayQuery(ctx context.Context, write history.Op) {
 		return
 	}
 	m := c.any()
-	ask := &ringdv1.QueryRequest{BucketType: txnType, Bucket: at("").Bucket, Index: writerField, Equal: []byte(write.Value), Timeout: durationpb.New(answerWithin)}
+	ask := &ringdv1.QueryRequest{BucketType: txnType, Bucket: at("").Bucket, Index: writerField, Equal: []byte(write.Value), Timeout: c.answerWithin()}
 	c.Do(ctx, m, history.Op{Kind: kindQuery, Key: write.Key, Value: write.Value}, func(ctx context.Context, op *history.Op) error {
 		for {
 			page, err := m.Indexes.Query(ctx, ask)

@@ -1,0 +1,78 @@
+package workload
+
+import (
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/ringd/ringd/jepsen/internal/history"
+	"github.com/ringd/ringd/jepsen/internal/liveness"
+)
+
+// neverFails is a property of all workloads.
+const neverFails = "without a fault, no request fails"
+
+// noteFailure records the error of an attempt in op, if it is the first that a healthy cluster would not return.
+func (s *Session) noteFailure(op *history.Op, err error) {
+	if op.Failure != "" || isAnswer(err) {
+		return
+	}
+	// These are meant to fail, or have very little time.
+	if op.Kind == foreign || op.Kind == kindRecords || op.Level == hungUp || op.Level == racing {
+		return
+	}
+	// Faults and their repair may overload a small machine.
+	isOverload := status.Code(err) == codes.ResourceExhausted || strings.HasPrefix(err.Error(), statusPrefix(http.StatusTooManyRequests))
+	if s.isPatient || !isOverload {
+		op.Failure = err.Error()
+	}
+}
+
+// isAnswer reports whether a request has succeeded, or was refused because of what it asks or what is stored.
+func isAnswer(err error) bool {
+	return err == nil || final(err) || errors.Is(err, errMissed) || errors.Is(err, errNullArray)
+}
+
+// Conditions say under which conditions the clients of a run have worked.
+type Conditions struct {
+	// Time is when the clients were stopped, in the midst of their requests.
+	Time time.Duration
+	// IsPatient says that their sessions were [Session.Patient].
+	IsPatient bool
+}
+
+// hasRunOutOfTime reports whether an operation may have failed only because its client did not wait long enough. A member may
+// give up a little before the time limit.
+func (c Conditions) hasRunOutOfTime(op history.Op) bool {
+	if !op.Final && op.End > c.Time-time.Second {
+		return true
+	}
+	took := op.End - op.Begin
+	return !c.IsPatient && took > hastyAnswerWithin*9/10
+}
+
+// CheckLiveness returns the requests of any workload that have failed without a reason.
+func CheckLiveness(h history.History, c Conditions) (found []history.Anomaly) {
+	// The start counts as a fault: members have just met, and learn of new bucket types late.
+	outages := append(liveness.Outages{{}}, h.Outages...)
+	for _, op := range h.Ops {
+		if op.Failure == "" || c.hasRunOutOfTime(op) {
+			continue
+		}
+		if !outages.Excuse(liveness.Request{Member: op.Member, NeedsAll: needsAll(op), Begin: op.Begin, End: op.End}) {
+			found = append(found, breach(neverFails, op, "%s at %s, after %v: %s", op.Kind, op.Member, (op.End-op.Begin).Round(time.Millisecond), op.Failure))
+		}
+	}
+	return found
+}
+
+// needsAll reports whether an operation asks all owners, or has gone to members that the history does not name.
+func needsAll(op history.Op) bool {
+	asksAll := slices.Contains([]string{kindInspect, kindLocks, kindVerify, kindRepair}, op.Kind)
+	return asksAll || op.Attempts > 1 || strings.HasSuffix(op.Level, allWrite)
+}
