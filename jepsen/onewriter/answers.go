@@ -16,9 +16,13 @@ func (r *run) beginOutage() (end func()) {
 	return func() { r.outages[i].End = r.now() }
 }
 
-// awaitRecovery waits until no earlier fault excuses a failure.
+// isRecovered reports whether no fault excuses a failure now.
+func (r *run) isRecovered() bool {
+	return !r.outages.Excuse(liveness.Request{Begin: r.now(), End: r.now()})
+}
+
 func (r *run) awaitRecovery(ctx context.Context) {
-	for ctx.Err() == nil && r.outages.Excuse(liveness.Request{Begin: r.now(), End: r.now()}) {
+	for ctx.Err() == nil && !r.isRecovered() {
 		sleep(ctx, 100*time.Millisecond)
 	}
 }

@@ -6,7 +6,7 @@
 //
 //   - episode.go draws an episode: writes, a fault, more writes, writes at the member that was away, and reads. themes.go has
 //     the outlines.
-//   - faults.go has the faults, and members.go the cluster that they break.
+//   - faults.go has the faults, and members.go the cluster that they break. slow.go has slow disks and links.
 //   - types.go has the bucket types, and changes their settings.
 //   - operations.go and reads.go have a row for each operation and each way to read. A row has a column for each door: HTTP, gRPC, the
 //     Go client, ringctl and the Redis port.

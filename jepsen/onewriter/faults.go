@@ -25,6 +25,8 @@ type fault struct {
 	harmless bool
 	// needsHosts says that the fault is impossible on loopback.
 	needsHosts bool
+	// needsDisks says that the fault needs the file systems of mountDisk.
+	needsDisks bool
 	// theme is the theme of episodes with the fault, or of most of them if it is silent. It may be nil.
 	theme *theme
 	// around calls meanwhile while the fault lasts.
@@ -45,6 +47,8 @@ var faults = []*fault{
 	{name: "replace", weight: 1, around: replace},
 	{name: "resize", weight: 1, harmless: true, around: resize},
 	{name: "raise", weight: 1, around: raise},
+	{name: "slow-disks", weight: 2, harmless: true, needsDisks: true, around: slowDisks},
+	{name: "narrow-links", weight: 1, harmless: true, needsHosts: true, around: narrowLinks},
 	{name: "none", weight: 1, harmless: true, around: func(_ context.Context, _ *episode, meanwhile func()) error { meanwhile(); return nil }},
 }
 
@@ -61,7 +65,8 @@ func FaultNames() []string {
 func (r *run) shuffledFaults(hasHosts bool) []*fault {
 	var first, rest []*fault
 	for i, f := range faults {
-		if f.needsHosts && !hasHosts || len(r.Faults) > 0 && !slices.Contains(r.Faults, f.name) {
+		isImpossible := f.needsHosts && !hasHosts || f.needsDisks && !r.hasDisks()
+		if isImpossible || len(r.Faults) > 0 && !slices.Contains(r.Faults, f.name) {
 			continue
 		}
 		if rest = append(rest, slices.Repeat([]*fault{f}, f.weight)...); i < 2 {

@@ -72,9 +72,13 @@ func (q *request) protoQuorum() *ringdv1.Count {
 }
 
 func (q *request) protoOptions() *ringdv1.WriteOptions {
-	return &ringdv1.WriteOptions{W: q.protoQuorum(), Delivery: map[delivery]ringdv1.Delivery{
+	options := &ringdv1.WriteOptions{W: q.protoQuorum(), Delivery: map[delivery]ringdv1.Delivery{
 		atMostOnce: ringdv1.Delivery_DELIVERY_AT_MOST_ONCE, exactlyOnce: ringdv1.Delivery_DELIVERY_EXACTLY_ONCE,
 	}[q.delivery]}
+	if q.timeout != 0 {
+		options.Timeout = durationpb.New(q.timeout)
+	}
+	return options
 }
 
 func (q *request) protoID() []byte {

@@ -109,7 +109,7 @@ func (q *request) httpJSON(ctx context.Context, method, path string, header http
 // httpWrite sends a write with the request's delivery, quorum, TTL, context and condition.
 func (q *request) httpWrite(ctx context.Context, method, route string, body any, parameters ...string) (item, error) {
 	header := http.Header{}
-	parameters = append(parameters, "w", q.quorum)
+	parameters = append(parameters, "w", q.quorum, "timeout", q.timeoutText())
 	if q.delivery != atLeastOnce {
 		parameters = append(parameters, "delivery", string(q.delivery))
 	}
@@ -204,7 +204,7 @@ func httpUpdate(ctx context.Context, q *request) error {
 }
 
 func httpIncrement(ctx context.Context, q *request) error {
-	path := q.path("counters/"+q.key.name, "by", q.changes[0].Operand, "delivery", string(q.delivery))
+	path := q.path("counters/"+q.key.name, "by", q.changes[0].Operand, "delivery", string(q.delivery), "timeout", q.timeoutText())
 	for _, name := range fieldsOf(q.changes[0].Path) {
 		path += fmt.Sprintf("&field=%s:%s", fieldKinds[name], name)
 	}

@@ -50,7 +50,7 @@ func (r *run) form(ctx context.Context, network *hosts.Network) error {
 	r.cluster = cluster.New(cluster.Config{
 		Program: r.Ringd, Data: filepath.Join(r.dir, "data"), Logs: r.dir, Network: network, Since: r.now,
 		Members: storage, Replicas: r.replicas, Partitions: partitions,
-		Hooks: []cluster.Hook{func(_ context.Context, m *cluster.Member) (func() error, error) {
+		Hooks: []cluster.Hook{r.mountDisk, func(_ context.Context, m *cluster.Member) (func() error, error) {
 			m.Args = append(m.Args, "--http-api", "open", "--redis", m.RedisAddr(), "--memory", "512MiB")
 			if r.started++; r.started == storage+1 {
 				m.Args = append(m.Args, "--role", "gateway")

@@ -92,6 +92,8 @@ type request struct {
 	idempotencyKey string
 	// quorum is the w of a write, or the r of a read. It is empty for the type's default.
 	quorum string
+	// timeout is 0 for the default.
+	timeout time.Duration
 
 	value string
 	// ttl is 0 for the type's default.
@@ -134,6 +136,9 @@ func (b *bucket) request(rng *rand.Rand, favourite *member) *request {
 	q := &request{
 		bucket: b, rng: rng, door: drawDoor(rng), at: b.anyMember(rng), delivery: atLeastOnce,
 		failed: map[string]error{}, views: map[string]model.View{}, asJSON: chance(rng, 50),
+	}
+	if b.isRecovered() {
+		q.timeout = patientTimeout
 	}
 	if favourite != nil && chance(rng, 80) {
 		q.at = favourite

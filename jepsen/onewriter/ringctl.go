@@ -53,6 +53,9 @@ func (r *run) ringctl(ctx context.Context, at *member, args ...string) ([]byte, 
 // ctl runs a command about the request's bucket type, with its quorum and its delivery.
 func (q *request) ctl(ctx context.Context, args ...string) ([]byte, error) {
 	args = append(args, "--bucket-type", q.typ.name)
+	if q.timeout != 0 {
+		args = append(args, "--timeout", q.timeoutText())
+	}
 	if q.quorum != "" {
 		args = append(args, "--r", q.quorum)
 	}

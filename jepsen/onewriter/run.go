@@ -16,6 +16,7 @@ import (
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/jepsen/internal/cluster"
+	"github.com/ringd/ringd/jepsen/internal/faultfs"
 	"github.com/ringd/ringd/jepsen/internal/hosts"
 	"github.com/ringd/ringd/jepsen/internal/liveness"
 )
@@ -92,6 +93,8 @@ type run struct {
 	members  []*member
 	started  int // members, also those that have gone
 	replicas int
+	// disks are the file systems of all members, if hasDisks says so.
+	disks []*faultfs.FS
 	// antiEntropy is how often owners are compared by themselves.
 	antiEntropy string
 	// client is the Go client, which lives as long as the cluster.

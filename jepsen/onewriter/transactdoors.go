@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -151,12 +152,15 @@ func httpTransact(ctx context.Context, q *request) (verdict, error) {
 		operations = append(operations, object{s.verb: fields})
 	}
 	body, _ := json.Marshal(object{"type": q.typ.name, "bucket": q.name, "conditions": conditions, "operations": operations}) // strings and booleans
-	path, header := "/v1/transactions", http.Header{}
+	query, header := url.Values{}, http.Header{}
+	if q.timeout != 0 {
+		query.Set("timeout", q.timeoutText())
+	}
 	if q.delivery == exactlyOnce {
-		path += "?delivery=" + string(exactlyOnce)
+		query.Set("delivery", string(exactlyOnce))
 		header.Set("Idempotency-Key", cmp.Or(q.idempotencyKey, hex.EncodeToString(q.id[:])))
 	}
-	answer, err := q.at.call(ctx, http.MethodPost, path, header, body)
+	answer, err := q.at.call(ctx, http.MethodPost, "/v1/transactions?"+query.Encode(), header, body)
 	return verdictIn(answer.body, err)
 }
 

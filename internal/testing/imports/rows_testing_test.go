@@ -134,7 +134,7 @@ var testingRows = []row{
 	{
 		folder:  "jepsen/onewriter",
 		why:     "onewriter uses ringd through its public interfaces only, and judges it from outside",
-		within:  []string{"jepsen/onewriter/...", "jepsen/internal/cluster", "jepsen/internal/hosts", "jepsen/internal/liveness", "client", "api/ringd/v1"},
+		within:  []string{"jepsen/onewriter/...", "jepsen/internal/cluster", "jepsen/internal/faultfs", "jepsen/internal/hosts", "jepsen/internal/liveness", "jepsen/internal/slowlink", "client", "api/ringd/v1"},
 		outside: []string{grpc, protobuf},
 		tests:   []string{"devcluster"},
 	},

@@ -12,6 +12,7 @@ import (
 	"github.com/ringd/ringd/jepsen/internal/cluster"
 	"github.com/ringd/ringd/jepsen/internal/faultfs"
 	"github.com/ringd/ringd/jepsen/internal/history"
+	"github.com/ringd/ringd/jepsen/internal/liveness"
 )
 
 // diskOf holds the file systems below the members' data directories. Each member has one, which all
@@ -33,6 +34,10 @@ func disks() []*Nemesis {
 			Start: d.fail,
 		},
 		{Name: "disk-slow", Does: "writes and fsyncs of some members take long", Start: d.slow},
+		{
+			Name: "slow-disks", Does: "every fsync of every member takes 300 ms, for the whole run: clients have to make progress",
+			Start: d.slowAll, Harmless: true, Slow: true,
+		},
 		{
 			Name: "disk-full", Does: "a member's disk is full, or nearly; it may end, and is started again",
 			Start: d.full,
@@ -174,6 +179,16 @@ func (d *diskOf) slow(_ context.Context, c *cluster.Cluster, rng *rand.Rand) (*A
 		f.Ops |= faultfs.Write
 		detail = "writes and fsyncs"
 	}
+	return d.delay(members, f, fmt.Sprintf("%s take %v and up to %v more", detail, f.Delay, f.Jitter))
+}
+
+// slowAll makes all disks equally slow.
+func (d *diskOf) slowAll(_ context.Context, c *cluster.Cluster, _ *rand.Rand) (*Active, error) {
+	return d.delay(c.Members(), faultfs.Fault{Ops: faultfs.Sync, Delay: liveness.SlowSync}, fmt.Sprint("fsyncs take ", liveness.SlowSync))
+}
+
+// delay injects a delay into the disks of members.
+func (d *diskOf) delay(members []*cluster.Member, f faultfs.Fault, detail string) (*Active, error) {
 	var heals []func()
 	for _, m := range members {
 		heal, err := d.of(m).Inject(f)
@@ -183,7 +198,7 @@ func (d *diskOf) slow(_ context.Context, c *cluster.Cluster, rng *rand.Rand) (*A
 		heals = append(heals, heal)
 	}
 	return &Active{
-		Fault: history.Fault{Members: names(members), Detail: fmt.Sprintf("%s take %v and up to %v more", detail, f.Delay, f.Jitter)},
+		Fault: history.Fault{Members: names(members), Detail: detail},
 		Heal: func(context.Context) error {
 			for _, heal := range heals {
 				heal()

@@ -9,6 +9,7 @@ import (
 	"github.com/ringd/ringd/jepsen/internal/cluster"
 	"github.com/ringd/ringd/jepsen/internal/history"
 	"github.com/ringd/ringd/jepsen/internal/hosts"
+	"github.com/ringd/ringd/jepsen/internal/liveness"
 	"github.com/ringd/ringd/jepsen/internal/slowlink"
 )
 
@@ -16,7 +17,21 @@ func links() []*Nemesis {
 	return []*Nemesis{
 		shaped("link-slow", "what some members send is slow, delayed or limited, one way or both", slowShape),
 		shaped("link-lossy", "packets are lost, come twice and overtake each other", lossyShape),
+		{
+			Name: "narrow-links", Does: "all links between members have 10 Mbit/s, for the whole run: clients have to make progress",
+			Needs: []Need{Network}, Start: narrowAll, Harmless: true, Slow: true,
+		},
 	}
+}
+
+func narrowAll(_ context.Context, c *cluster.Cluster, rng *rand.Rand) (*Active, error) {
+	members := c.Members()
+	all := hostsOf(rng.Perm(len(members)), members)
+	f, err := c.Network().Slow(hosts.OneWay(all, all), slowlink.Shape{BytesPerSecond: liveness.NarrowBytesPerSecond})
+	if err != nil {
+		return nil, err
+	}
+	return &Active{Fault: history.Fault{Members: names(members)}, Heal: func(context.Context) error { return f.Heal() }}, nil
 }
 
 // slowShape returns a delay of up to what members on two continents have, or a narrow link.

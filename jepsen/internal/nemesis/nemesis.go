@@ -57,6 +57,8 @@ type Nemesis struct {
 	Reshapes bool
 	// Harmless is set if the nemesis breaks nothing, so that members which serve have to answer all requests.
 	Harmless bool
+	// Slow is set if the nemesis is slow hardware. It lasts for the whole run, and has no schedule.
+	Slow bool
 	// Once is set if the fault can only happen once in a run.
 	Once bool
 	// Start breaks something and returns once that has taken effect. If it returns an error, it has
@@ -101,12 +103,20 @@ func Parse(mix string) ([]*Nemesis, error) {
 		}
 		list = append(list, all[i])
 	}
+	if AreSlow(list) && !AreHarmless(list) {
+		return nil, errors.New("slow-disks and narrow-links can't be mixed with faults, whose clients don't wait: use disk-slow or link-slow")
+	}
 	return list, nil
 }
 
 // AreHarmless reports whether no nemesis of a mix breaks anything.
 func AreHarmless(mix []*Nemesis) bool {
 	return !slices.ContainsFunc(mix, func(n *Nemesis) bool { return !n.Harmless })
+}
+
+// AreSlow reports whether a mix has slow hardware.
+func AreSlow(mix []*Nemesis) bool {
+	return slices.ContainsFunc(mix, func(n *Nemesis) bool { return n.Slow })
 }
 
 // Missing returns what the nemesis needs and this machine does not have, or "".

@@ -39,6 +39,10 @@ func Run(ctx context.Context, c *cluster.Cluster, list []*Nemesis, seed uint64, 
 	var running sync.WaitGroup
 	for i, n := range list {
 		running.Go(func() {
+			if n.Slow {
+				errs[i] = n.once(ctx, c, Step{For: total}, since, log)
+				return
+			}
 			for _, s := range Schedule(seed, n.Name, total) {
 				// The fault before this one may have taken long to heal.
 				if !sleep(ctx, max(s.At-since(), calmMin)) || since() > total-tail {

@@ -175,7 +175,7 @@ func (h *harness) run(ctx context.Context) (v Verdict, err error) {
 
 // check judges a history by the workload's property, and by the rules of liveness.
 func (c Config) check(w workload.Workload, nemeses []*nemesis.Nemesis, h history.History) []history.Anomaly {
-	conditions := workload.Conditions{Time: c.Time, IsPatient: nemesis.AreHarmless(nemeses)}
+	conditions := workload.Conditions{Time: c.Time, IsPatient: nemesis.AreHarmless(nemeses), IsCongested: nemesis.AreSlow(nemeses) && c.Clients > 1}
 	return append(w.Check(h), workload.CheckLiveness(h, conditions)...)
 }
 

@@ -2,6 +2,7 @@ package workload
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -14,8 +15,18 @@ import (
 	"github.com/ringd/ringd/jepsen/internal/liveness"
 )
 
-// neverFails is a property of all workloads.
-const neverFails = "without a fault, no request fails"
+// The properties of all workloads.
+const (
+	neverFails    = "without a fault, no request fails"
+	makesProgress = "without a fault, writes make progress"
+)
+
+const (
+	// progressWithin is how long all clients together may go without an acknowledged write.
+	progressWithin = 2 * patientAnswerWithin
+	// defaultTimeoutMin is a little below the shortest default timeout, the "about four seconds" of the Redis port.
+	defaultTimeoutMin = 3500 * time.Millisecond
+)
 
 // noteFailure records the error of an attempt in op, if it is the first that a healthy cluster would not return.
 func (s *Session) noteFailure(op *history.Op, err error) {
@@ -44,6 +55,8 @@ type Conditions struct {
 	Time time.Duration
 	// IsPatient says that their sessions were [Session.Patient].
 	IsPatient bool
+	// IsCongested says that several clients have shared slow hardware. A request may then time out while it waits for its turn.
+	IsCongested bool
 }
 
 // hasRunOutOfTime reports whether an operation may have failed only because its client did not wait long enough. A member may
@@ -53,10 +66,13 @@ func (c Conditions) hasRunOutOfTime(op history.Op) bool {
 		return true
 	}
 	took := op.End - op.Begin
+	if c.IsCongested {
+		return took > defaultTimeoutMin
+	}
 	return !c.IsPatient && took > hastyAnswerWithin*9/10
 }
 
-// CheckLiveness returns the requests of any workload that have failed without a reason.
+// CheckLiveness returns the requests of any workload that have failed without a reason, and the first stall of its writes.
 func CheckLiveness(h history.History, c Conditions) (found []history.Anomaly) {
 	// The start counts as a fault: members have just met, and learn of new bucket types late.
 	outages := append(liveness.Outages{{}}, h.Outages...)
@@ -68,7 +84,27 @@ func CheckLiveness(h history.History, c Conditions) (found []history.Anomaly) {
 			found = append(found, breach(neverFails, op, "%s at %s, after %v: %s", op.Kind, op.Member, (op.End-op.Begin).Round(time.Millisecond), op.Failure))
 		}
 	}
-	return found
+	return append(found, judgeProgress(h.Ops, outages, c.Time)...)
+}
+
+// judgeProgress looks for a time without a fault in which no write was acknowledged.
+func judgeProgress(ops []history.Op, outages liveness.Outages, total time.Duration) []history.Anomaly {
+	var acknowledged []time.Duration
+	for _, op := range ops {
+		if op.Write && op.Outcome == history.OK {
+			acknowledged = append(acknowledged, op.End)
+		}
+	}
+	slices.Sort(acknowledged)
+	for end := progressWithin; end <= total; end += time.Second {
+		begin := end - progressWithin
+		next, _ := slices.BinarySearch(acknowledged, begin)
+		isStalled := next == len(acknowledged) || acknowledged[next] > end
+		if isStalled && !outages.Excuse(liveness.Request{Begin: begin, End: end}) {
+			return []history.Anomaly{{Property: makesProgress, Text: fmt.Sprintf("no write was acknowledged from %v to %v", begin, end)}}
+		}
+	}
+	return nil
 }
 
 // needsAll reports whether an operation asks all owners, or has gone to members that the history does not name.

@@ -57,3 +57,28 @@ func TestOnlyOutagesExcuseFailures(t *testing.T) {
 func acknowledgedAt(second int) history.Op {
 	return history.Op{Write: true, Outcome: history.OK, End: time.Duration(second) * time.Second}
 }
+
+func TestSlowHardwareMakesProgress(t *testing.T) {
+	failedAfter := func(took time.Duration) history.Op {
+		return history.Op{Write: true, Outcome: history.Unknown, Failure: "no answer", Begin: 30 * time.Second, End: 30*time.Second + took}
+	}
+	for name, c := range map[string]struct {
+		ops     []history.Op
+		outages liveness.Outages
+		want    string
+	}{
+		"one waits in vain for its turn": {ops: []history.Op{acknowledgedAt(25), failedAfter(10 * time.Second), acknowledgedAt(42)}},
+		"one is given up early":          {ops: []history.Op{acknowledgedAt(25), failedAfter(2 * time.Second), acknowledgedAt(42)}, want: neverFails},
+		"a stall":                        {ops: []history.Op{acknowledgedAt(25), failedAfter(10 * time.Second), acknowledgedAt(50)}, want: makesProgress},
+		"a stall until the end":          {ops: []history.Op{acknowledgedAt(25)}, want: makesProgress},
+		"a fault explains it":            {ops: []history.Op{acknowledgedAt(25)}, outages: liveness.Outages{{Begin: 30 * time.Second, End: 35 * time.Second}}},
+	} {
+		got := ""
+		for _, a := range CheckLiveness(history.History{Ops: c.ops, Outages: c.outages}, Conditions{Time: time.Minute, IsPatient: true, IsCongested: true}) {
+			got += a.Property
+		}
+		if got != c.want {
+			t.Errorf("%s: found %q, want %q", name, got, c.want)
+		}
+	}
+}
