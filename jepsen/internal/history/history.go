@@ -52,6 +52,8 @@ type Op struct {
 	// Repeats counts the attempts that may have had an effect, beyond the first such. Only a write that its client has
 	// repeated in this way may take effect more than once.
 	Repeats int `json:"repeats,omitempty"`
+	// IsRetried says that the write is sent again until it has a definite answer, and that the checker demands one.
+	IsRetried bool `json:"retried,omitempty"`
 	// Owners is how many owners a look at their copies has asked, whether they have answered or not.
 	Owners int `json:"owners,omitempty"`
 	// Final is set for operations after all faults were healed.

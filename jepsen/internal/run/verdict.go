@@ -41,7 +41,7 @@ type Verdict struct {
 	Failed  int `json:"failed"`
 	Unknown int `json:"unknown"`
 	// Writes is the number of writes, and UnknownPercent the share of them whose outcome is unknown.
-	// Reads always have a known outcome.
+	// Reads always have a known outcome, and so has an attempt whose retry must learn it.
 	Writes         int     `json:"writes"`
 	UnknownPercent float64 `json:"unknown_percent"`
 
@@ -65,7 +65,7 @@ type Verdict struct {
 // judge decides the outcome of a run. broken is set if the run was to have faults.
 func judge(h history.History, anomalies []history.Anomaly, broken bool) Verdict {
 	v := Verdict{Anomalies: anomalies, Faults: len(h.Faults), Outcome: Pass}
-	read, wrote := 0, 0
+	read, wrote, unresolved := 0, 0, 0
 	for _, op := range h.Ops {
 		v.Ops++
 		if op.Write {
@@ -74,6 +74,9 @@ func judge(h history.History, anomalies []history.Anomaly, broken bool) Verdict 
 		switch {
 		case op.Outcome == history.Unknown:
 			v.Unknown++
+			if !op.IsRetried {
+				unresolved++
+			}
 		case op.Outcome == history.Failed:
 			v.Failed++
 		case op.Write:
@@ -85,7 +88,7 @@ func judge(h history.History, anomalies []history.Anomaly, broken bool) Verdict 
 		}
 	}
 	if v.Writes > 0 {
-		v.UnknownPercent = 100 * float64(v.Unknown) / float64(v.Writes)
+		v.UnknownPercent = 100 * float64(unresolved) / float64(v.Writes)
 	}
 	breaches := slices.DeleteFunc(slices.Clone(anomalies), func(a history.Anomaly) bool { return a.Undecided })
 	switch {
@@ -125,7 +128,7 @@ func (r Result) Text() string {
 		fmt.Fprintf(&b, "  %s\n", v.Why)
 	}
 	fmt.Fprintf(&b, "  property: %s\n", v.Property)
-	fmt.Fprintf(&b, "  %d operations: %d ok, %d failed, %d unknown (%.1f%% of %d writes)\n", v.Ops, v.OK, v.Failed, v.Unknown, v.UnknownPercent, v.Writes)
+	fmt.Fprintf(&b, "  %d operations: %d ok, %d failed, %d unknown (%.1f%% of %d writes stay so)\n", v.Ops, v.OK, v.Failed, v.Unknown, v.UnknownPercent, v.Writes)
 	fmt.Fprintf(&b, "  %d faults; %d could not begin\n", v.Faults, v.Skipped)
 	if v.Repeated+v.Merged > 0 {
 		fmt.Fprintf(&b, "  attempts recognised as repeats: at least %d at once, and %d by merging what two members had done\n", v.Repeated, v.Merged)

@@ -24,6 +24,10 @@ func ops(ok, failed, unknown, reads int) history.History {
 func TestJudge(t *testing.T) {
 	anomaly := []history.Anomaly{{Property: "set", Text: "lost"}}
 	undecided := []history.Anomaly{{Property: "set", Text: "out of time", Undecided: true}}
+	retried := ops(50, 0, 50, 100)
+	for i := range retried.Ops {
+		retried.Ops[i].IsRetried = true
+	}
 	for name, c := range map[string]struct {
 		h         history.History
 		anomalies []history.Anomaly
@@ -32,6 +36,7 @@ func TestJudge(t *testing.T) {
 	}{
 		"all well":                         {ops(80, 0, 20, 100), nil, Pass, ""},
 		"too many unknown":                 {ops(79, 0, 21, 10000), nil, Inconclusive, "21.0%"},
+		"unknown until the retry":          {retried, nil, Pass, ""},
 		"an anomaly":                       {ops(100, 0, 0, 100), anomaly, Fail, "lost"},
 		"an anomaly, and too many unknown": {ops(1, 0, 99, 100), anomaly, Fail, "lost"},
 		"the checker gave up":              {ops(100, 0, 0, 100), undecided, Inconclusive, "out of time"},

@@ -90,6 +90,7 @@ func keyedTransaction(name string, isByValue bool, lists ...keyedList) keyedWrit
 func (w keyedWrite) attempt(ctx context.Context, s *Session, op history.Op) history.Op {
 	op.Kind = w.kind
 	op.Write = true
+	op.IsRetried = true
 	op.Key = w.lists[0].key
 	op.Value = w.name
 	for _, list := range w.lists {
