@@ -19,6 +19,8 @@ type Outage struct {
 	Member string        `json:"member,omitempty"`
 	Begin  time.Duration `json:"begin"`
 	End    time.Duration `json:"end"`
+	// HasLeft says that Member never serves again. After End, the other members no longer need it.
+	HasLeft bool `json:"has_left,omitempty"`
 }
 
 // Request is a request, as far as outages concern it.
@@ -41,6 +43,9 @@ func (all Outages) Excuse(r Request) bool {
 		}
 		if o.Member == "" {
 			return r.Begin-RecoveredWithin < o.End
+		}
+		if o.HasLeft && r.Member == o.Member {
+			return true
 		}
 		isNeeded := r.NeedsAll || r.Member == o.Member
 		return isNeeded && r.Begin-reconnectedWithin < o.End

@@ -53,7 +53,7 @@ func plannedLeave(ctx context.Context, c *cluster.Cluster, rng *rand.Rand) (*Act
 	awaitLeft := a.Heal
 	a.Heal = func(ctx context.Context) error {
 		err := awaitLeft(ctx)
-		a.Outages = append(a.Outages, liveness.Outage{Member: a.Members[0], Begin: began, End: c.Since()})
+		a.Outages = append(a.Outages, liveness.Outage{Member: a.Members[0], Begin: began, End: c.Since(), HasLeft: true})
 		return err
 	}
 	return a, nil
