@@ -135,7 +135,7 @@ func (p *partition) floorAboveDeleted(name string) uint64 {
 func (p *partition) clearObjects(name string, from []byte) (last []byte, size int, _ error) {
 	lower, upper := storage.TypeRange(uint32(p.id), []byte(name))
 	page, _, err := p.batch.Collect(records.Clamp(from, lower, upper), upper, p.batch.Limit(records.ShortPage), false)
-	if err == nil {
+	if err == nil && (len(page) > 0 || from == nil) {
 		err = p.noteDeletedWrites(name, page)
 	}
 	for i := 0; i < len(page) && err == nil; i++ {

@@ -9,6 +9,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/history"
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
@@ -20,7 +21,8 @@ const deletedWritesRecord = "deleted."
 
 // deletedWrites describes the objects of a deleted type that the vnode has removed.
 type deletedWrites struct {
-	// contexts joins their contexts. It covers no dot of a later type with that name, because the counters of actors only rise.
+	// contexts joins their contexts with the vnode's seen, which alone may cover the values that were replaced or deleted before.
+	// It covers no dot of a later type with that name, because the counters of actors only rise.
 	contexts causal.Vector
 	// latest is the time of the latest strict state. A later type may use the same ballots again.
 	latest causal.HLC
@@ -36,13 +38,15 @@ func (d deletedWrites) covers(o causal.Object) bool {
 
 // noteDeletedWrites adds a page of objects to the deletedWritesRecord of their type.
 func (p *partition) noteDeletedWrites(name string, page []records.Collected) error {
-	if len(page) == 0 {
+	merged := slices.DeleteFunc(p.history.Seen().Clone(), history.IsReserved)
+	if len(page) == 0 && len(merged) == 0 {
 		return nil
 	}
 	deleted, err := loadDeletedWrites(p.batch, p.id, name)
 	if err != nil {
 		return err
 	}
+	deleted.contexts = deleted.contexts.Join(merged)
 	for _, f := range page {
 		deleted.contexts = deleted.contexts.Join(f.Object.Context)
 		if state := f.Object.State(); state != nil {
