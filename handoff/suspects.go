@@ -16,7 +16,7 @@ type SuspectCheck struct {
 	config   SuspectConfig
 	calls    calls
 	progress Progress
-	sources  map[ring.MemberID]*source
+	sources  map[ring.MemberID]*suspectSource
 	page     replica.SuspectsAnswer
 	waiting  int // answers that have not come yet
 	finished bool
@@ -35,8 +35,8 @@ type SuspectConfig struct {
 	Throttle     Throttle
 }
 
-// source is another owner that has answered all questions so far.
-type source struct {
+// suspectSource is another owner that has answered all questions so far.
+type suspectSource struct {
 	life       uint64
 	isComplete bool
 	heads      replica.HeadsAnswer // of the current page, if isComplete is set
@@ -47,7 +47,7 @@ func NewSuspectCheck(c SuspectConfig) *SuspectCheck {
 	return &SuspectCheck{
 		config:   c,
 		progress: Progress{Kind: KindRestore, Partition: c.Partition, From: c.Self, To: c.Self},
-		sources:  make(map[ring.MemberID]*source),
+		sources:  make(map[ring.MemberID]*suspectSource),
 	}
 }
 
@@ -88,7 +88,7 @@ func (c *SuspectCheck) findSources(fx *Effects) {
 	for _, id := range c.config.Reachable {
 		c.ask(id, replica.Status{}, 0, fx, func(m replica.Message, _ *Effects) {
 			if a, ok := m.(replica.StatusAnswer); ok {
-				c.sources[id] = &source{life: a.Life, isComplete: !a.Incomplete}
+				c.sources[id] = &suspectSource{life: a.Life, isComplete: !a.Incomplete}
 			}
 		})
 	}
@@ -123,7 +123,7 @@ func (c *SuspectCheck) judgePage(fx *Effects) {
 }
 
 // askHeads reads a source's heads of the page, and then makes sure that the source has lost no data meanwhile.
-func (c *SuspectCheck) askHeads(id ring.MemberID, s *source, fx *Effects) {
+func (c *SuspectCheck) askHeads(id ring.MemberID, s *suspectSource, fx *Effects) {
 	c.ask(id, replica.Heads{Keys: c.page.Keys}, 0, fx, func(m replica.Message, fx *Effects) {
 		s.heads, _ = m.(replica.HeadsAnswer)
 		c.ask(id, replica.Status{}, 0, fx, func(m replica.Message, _ *Effects) {
@@ -142,8 +142,10 @@ func (c *SuspectCheck) judge(i int) (_ replica.Verdict, ok bool) {
 	t, exists := c.config.BucketTypes[name]
 	_, wasDeleted := c.config.DeletedTypes[name]
 	switch {
+	case suspect.Bad && t.N == 1:
+		return replica.VerdictKeep, true // reads of the only copy fail until an operator accepts its loss
 	case suspect.Bad:
-		return replica.VerdictKeep, true // a Restore replaces it
+		return replica.VerdictLost, true // a Restore would wait for complete owners, who may be waiting for this one
 	case !exists && wasDeleted:
 		return replica.VerdictOutdated, true
 	case !exists:

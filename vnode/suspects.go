@@ -88,6 +88,13 @@ func (p *partition) applyVerdict(k replica.Key, v replica.Verdict) error {
 // removeSuspect removes an object as if the lost block had held it, so that the other owners can send it again.
 func (p *partition) removeSuspect(k replica.Key, key []byte) error {
 	s, err := p.batch.Load(k, key)
+	if records.IsCorrupt(err) {
+		if err := p.removeDamaged(k); err != nil {
+			return err
+		}
+		p.loseDamaged(k)
+		return nil
+	}
 	if err != nil || len(s.Object.Context) == 0 {
 		return err
 	}
