@@ -30,8 +30,8 @@ func soakCommand() *cobra.Command {
 		Short: "Make runs with fresh seeds, until one does not pass",
 		Long: `soak makes runs of the workloads in turn, each with a seed and a mix of nemeses of
 its own, until the time is over or a run does not pass. Its exit code is that of the
-last run (see "jepsen help"). --seed decides the seeds and mixes of all runs. If a
-run passes, only its verdict is kept, unless --keep is set.`,
+last run (see "jepsen help"). --seed decides the order, seeds and mixes of all runs.
+If a run passes, only its verdict is kept, unless --keep is set.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if hours <= 0 {
@@ -82,6 +82,8 @@ func workloadsNamed(list string) ([]string, error) {
 func (b *bench) soak(cmd *cobra.Command, o options, workloads []string, until time.Time) error {
 	rng := rand.New(rand.NewPCG(o.Seed, 0))
 	fmt.Fprintf(b.out, "soaking until %s, seed %d\n", until.Format(time.DateTime), o.Seed)
+	// Otherwise a short soak would never get to the later workloads.
+	rng.Shuffle(len(workloads), func(i, j int) { workloads[i], workloads[j] = workloads[j], workloads[i] })
 	passed := 0
 	for ; time.Now().Before(until); passed++ {
 		c := o.Config
