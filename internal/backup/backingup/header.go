@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -74,6 +75,12 @@ func readConfiguration(ctx context.Context, admin ringdv1.AdminClient, h *backup
 			t.FeedRetention = nil // a ringctl of a release without feeds refuses a header with this field
 		}
 	}
+	ring, err := admin.Ring(ctx, &ringdv1.RingRequest{Partition: new(uint32)})
+	if err != nil {
+		return err
+	}
+	h.TypeSeeds = make(map[string]uint64)
+	maps.Copy(h.TypeSeeds, ring.TypeSeeds)
 	settings, err := admin.GetSettings(ctx, &ringdv1.GetSettingsRequest{})
 	for _, s := range settings.GetSettings() {
 		if s.Value != s.DefaultValue {

@@ -2,6 +2,7 @@ package backingup
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"sync/atomic"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/backup/backupfile"
 	"github.com/ringd/ringd/internal/testing/fakecluster"
 )
 
@@ -45,6 +47,54 @@ func TestAHeaderIsCompleteOrFails(t *testing.T) {
 		failing.Store(fmt.Sprintf("%T", request))
 		if _, err := NewHeader(t.Context(), c); err == nil {
 			t.Errorf("the failure of a %T is ignored", request)
+		}
+	}
+}
+
+func TestWhateverMovesKeysBeginsANewChain(t *testing.T) {
+	type placement struct {
+		separator        string
+		shared           bool
+		seeds            map[string]uint64
+		ofEarlierRelease bool
+	}
+	stored := func(p placement) (read backupfile.Header) {
+		c := fakecluster.DialScripted(t, func(_ context.Context, request any) (any, error) {
+			switch request.(type) {
+			case *ringdv1.ExportAccountsRequest:
+				return new(ringdv1.ExportAccountsResponse), nil
+			case *ringdv1.ListBucketTypesRequest:
+				return &ringdv1.ListBucketTypesResponse{BucketTypes: []*ringdv1.BucketType{{Name: "t", Separator: p.separator, Shared: p.shared}}}, nil
+			}
+			if r, ok := request.(*ringdv1.RingRequest); ok && r.Partition != nil {
+				return &ringdv1.RingResponse{TypeSeeds: p.seeds}, nil
+			}
+			return nil, nil
+		})
+		h, err := NewHeader(t.Context(), c)
+		check(t, err)
+		if p.ofEarlierRelease {
+			h.TypeSeeds = nil
+		}
+		encoded, err := json.Marshal(h)
+		check(t, err)
+		check(t, json.Unmarshal(encoded, &read))
+		return read
+	}
+	foreign := placement{shared: true, seeds: map[string]uint64{"t": 7}}
+	for _, row := range []struct {
+		before, after placement
+		isFull        bool
+	}{
+		{placement{ofEarlierRelease: true}, placement{shared: true}, false},
+		{foreign, foreign, false},
+		{placement{}, placement{separator: "/"}, true},
+		{placement{shared: true}, foreign, true},
+		{placement{shared: true, ofEarlierRelease: true}, placement{}, true},
+	} {
+		chain := backupfile.Chain{{Header: stored(row.before)}}
+		if why := chain.WhyNoBase(stored(row.after)); (why != "") != row.isFull {
+			t.Errorf("%+v: the reason for a full backup is %q", row, why)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package backupfile
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -51,15 +52,12 @@ type Chain []*Backup
 // Last returns the newest backup of the chain.
 func (c Chain) Last() *Backup { return c[len(c)-1] }
 
-// WhyNoBase says why the next backup, which has the given bucket types, can't build on the chain. It is empty if it can.
-func (c Chain) WhyNoBase(types BucketTypes) string {
+// WhyNoBase says why the next backup can't build on the chain. It is empty if it can.
+func (c Chain) WhyNoBase(next Header) string {
 	if len(c) >= ChainMax {
 		return fmt.Sprintf("%d backups build on each other, the limit", len(c))
 	}
-	present := make(map[string]*ringdv1.BucketType)
-	for _, t := range types {
-		present[t.Name] = t
-	}
+	present := next.BucketTypes.byName()
 	for _, b := range c {
 		for _, former := range b.BucketTypes {
 			// A backup of changes would have the deletions of the former records, which the type would refuse in a restore.
@@ -68,7 +66,29 @@ func (c Chain) WhyNoBase(types BucketTypes) string {
 			}
 		}
 	}
+	if moved := c.MovedTypes(next); len(moved) > 0 {
+		return fmt.Sprintf("bucket type %s may have another separator or hash seed than in earlier backups", moved[0])
+	}
 	return ""
+}
+
+// MovedTypes returns the sorted names of the bucket types whose keys may be in other partitions in next than in the chain.
+func (c Chain) MovedTypes(next Header) []string {
+	present := next.BucketTypes.byName()
+	moved := make(map[string]bool)
+	for _, b := range c {
+		for _, former := range b.BucketTypes {
+			t := present[former.Name]
+			if t == nil {
+				continue
+			}
+			isSeedUnknown := former.Shared && b.TypeSeeds == nil || t.Shared && next.TypeSeeds == nil
+			if isSeedUnknown || b.TypeSeeds[t.Name] != next.TypeSeeds[t.Name] || former.Separator != t.Separator {
+				moved[t.Name] = true
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(moved))
 }
 
 // IsStreamed reports whether the chain can be read only once.

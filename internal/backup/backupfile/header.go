@@ -23,6 +23,9 @@ type Header struct {
 	Cluster     string      `json:"cluster"`
 	Partitions  uint32      `json:"partitions"`
 	BucketTypes BucketTypes `json:"bucket_types"`
+	// TypeSeeds has the hash seeds of the shared bucket types that don't use the cluster's. It is nil in a backup of an
+	// earlier release, and only there.
+	TypeSeeds map[string]uint64 `json:"type_seeds,omitzero"`
 	// Skipped names the bucket types that the backup leaves out, sorted.
 	Skipped []string `json:"skipped,omitempty"`
 	// Groups names the groups that read the change feed of each bucket type. The list is empty if there were none. It is
@@ -51,6 +54,14 @@ func (h Header) Kind() string {
 
 // BucketTypes are bucket types that are encoded in the JSON form of protobuf.
 type BucketTypes []*ringdv1.BucketType
+
+func (types BucketTypes) byName() map[string]*ringdv1.BucketType {
+	named := make(map[string]*ringdv1.BucketType)
+	for _, t := range types {
+		named[t.Name] = t
+	}
+	return named
+}
 
 // MarshalJSON implements json.Marshaler.
 func (types BucketTypes) MarshalJSON() (_ []byte, err error) {

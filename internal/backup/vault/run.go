@@ -199,7 +199,7 @@ func (r *run) chooseBase(ctx context.Context, s *Series) error {
 	} else if err != nil {
 		return err
 	}
-	if why := chain.WhyNoBase(r.header.BucketTypes); why != "" {
+	if why := chain.WhyNoBase(r.header); why != "" {
 		r.Note(why + ": this one is a full backup")
 		return nil
 	}

@@ -198,7 +198,7 @@ func (r *backupRun) buildOn(ctx context.Context, paths ...string) error {
 		return fmt.Errorf("%s is a backup of another cluster (%s, not %s)", last.Name, printing.Name(last.Cluster), r.header.Cluster)
 	}
 	r.header.Number = last.Number + 1
-	if why := chain.WhyNoBase(r.header.BucketTypes); why != "" {
+	if why := chain.WhyNoBase(r.header); why != "" {
 		r.ctl.Note(why + ": this one is a full backup")
 		return nil
 	}
