@@ -50,6 +50,7 @@ func newBatcher(chain backupfile.Chain, choice Choice, types map[string]*ringdv1
 	for _, name := range choice.Buckets {
 		b.found[name] = false
 	}
+	b.from.moved = movedKeys{chain: chain, choice: choice, unchecked: uncheckedTypes(chain)}
 	if b.from.chain, err = chain.Merge(); err != nil {
 		return nil, err
 	}
@@ -88,7 +89,7 @@ func (b *batcher) choose(r *ringdv1.Record) bool {
 		b.read++
 	}
 	_, isNamed := b.found[string(r.Key.Bucket)]
-	if b.types[r.Key.BucketType] == nil || len(b.found) > 0 && !isNamed {
+	if b.types[r.Key.BucketType] == nil || !b.choice.hasBucketOf(r.Key) {
 		return false
 	}
 	if isNamed && !r.Deleted {

@@ -68,6 +68,8 @@ type backup struct {
 	backupfile.Header
 	records  []*ringdv1.Record
 	isStream bool
+	// base, if not nil, comes before this backup in its chain. All of its records have to be replaced.
+	base *backup
 }
 
 func (b backup) chain(t *testing.T) backupfile.Chain {
@@ -84,6 +86,9 @@ func (b backup) chain(t *testing.T) backupfile.Chain {
 	sources := &backupfile.Sources{Stdin: &file, Stream: b.isStream}
 	t.Cleanup(sources.Close)
 	check(t, sources.Open(t.Context(), "-"))
+	if b.base != nil {
+		return append(b.base.chain(t), sources.Backups...)
+	}
 	return sources.Backups
 }
 
@@ -163,6 +168,17 @@ func (c *target) sent() (all []string) {
 		}
 	}
 	return all
+}
+
+// sentRecords describes the records of all requests.
+func (c *target) sentRecords() string {
+	var all []string
+	for _, r := range c.requests {
+		for _, record := range r.Records {
+			all = append(all, textOf(record))
+		}
+	}
+	return strings.Join(all, " ")
 }
 
 func (c *target) noted(words string) bool {
@@ -317,7 +333,7 @@ func TestOnlyTheSameRestoreIsResumed(t *testing.T) {
 		"into":         func(c *target, _ *backup) { c.Into = "other" },
 		"overwrite":    func(c *target, _ *backup) { c.Overwrite = true },
 		"the cluster":  func(c *target, _ *backup) { rewrite(t, c.Journal, fakecluster.ClusterID, "other") },
-		"a new format": func(c *target, _ *backup) { rewrite(t, c.Journal, `"version":1`, `"version":99`) },
+		"a new format": func(c *target, _ *backup) { rewrite(t, c.Journal, `"version":2`, `"version":99`) },
 	} {
 		c, b := interrupted(t, Choice{BucketType: "t", Buckets: []string{"b"}})
 		change(c, &b)

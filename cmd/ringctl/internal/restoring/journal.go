@@ -10,7 +10,8 @@ import (
 )
 
 const (
-	journalVersion = 1
+	// journalVersion changes whenever a restore counts other records.
+	journalVersion = 2
 	// saveEvery is how much work a restore repeats after it was killed.
 	saveEvery = time.Second
 )

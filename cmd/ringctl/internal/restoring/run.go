@@ -23,18 +23,6 @@ const DefaultWorkers = 12
 // namedMax is how many failed records, and how many kept ones, are named in notes.
 const namedMax = 10
 
-// Choice says what is restored, and how.
-type Choice struct {
-	// BucketType is the only type that is restored. If it is empty, everything is, with settings and users.
-	BucketType string
-	// Buckets, if there are any, are the only buckets of BucketType that are restored.
-	Buckets []string
-	// Into, if not empty, is the bucket that takes the records of the one bucket in Buckets.
-	Into string
-	// Overwrite has the backup replace what was written since.
-	Overwrite bool
-}
-
 // Config configures a restore.
 type Config struct {
 	Choice
@@ -108,6 +96,11 @@ func (r *run) prepare(ctx context.Context, chain backupfile.Chain) (err error) {
 	if r.isWhole() && len(r.backup.Skipped) > 0 {
 		r.notef("this backup was made without the bucket types %q: restore them from another one, with --number and --bucket-type", r.backup.Skipped)
 	}
+	for _, name := range uncheckedTypes(chain) {
+		if r.Overwrite && r.types[name] != nil {
+			r.notef("no key of bucket type %s is deleted, because its keys may have changed partitions between the backups: restore without --stream to delete those that the backup has as deleted", name)
+		}
+	}
 	if r.status, err = r.Cluster.Client.Admin().Status(ctx, &ringdv1.StatusRequest{}); err != nil {
 		return err
 	}
@@ -122,14 +115,14 @@ func (r *run) checkBuckets(chain backupfile.Chain) error {
 	if len(r.Buckets) == 0 || chain.IsStreamed() {
 		return nil
 	}
-	b, err := newBatcher(chain, r.Choice, r.types)
+	values := r.Choice
+	values.Overwrite = false
+	b, err := newBatcher(chain, values, r.types)
 	if err != nil {
 		return err
 	}
 	return b.findBuckets()
 }
-
-func (c Choice) isWhole() bool { return c.BucketType == "" }
 
 func (r *run) isOtherCluster() bool { return r.status.ClusterId != r.backup.Cluster }
 
