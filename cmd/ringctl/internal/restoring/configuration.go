@@ -158,7 +158,7 @@ func (r *run) isDefaultTypeEmpty(ctx context.Context) (bool, error) {
 	return true, nil
 }
 
-// fitted returns the saved bucket type with an n that the cluster allows, and with no quorum above that n. If only
+// fitted returns the saved bucket type with an n that suits the cluster, and with no quorum above that n. If only
 // the present type has a feed, the result has it too, because switching it off would end the positions of its readers.
 func (r *run) fitted(saved, present *ringdv1.BucketType) *ringdv1.BucketType {
 	t := proto.CloneOf(saved)
@@ -171,6 +171,8 @@ func (r *run) fitted(saved, present *ringdv1.BucketType) *ringdv1.BucketType {
 		t.Indexes = slices.Compact(slices.Sorted(slices.Values(append(t.Indexes, present.Indexes...)))) // a restore removes none
 	} else if t.Everywhere || t.N > r.status.Replicas {
 		t.N = r.status.Replicas
+	} else if t.N < r.status.Replicas && t.N == r.savedReplicas() {
+		widen(t, r.status.Replicas)
 	}
 	if holders(t) != holders(saved) {
 		r.notef("bucket type %s has n=%s in this cluster; the backup has n=%s", t.Name, holders(t), holders(saved))
