@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -75,45 +74,11 @@ func exists(ctx context.Context, admin ringdv1.AdminClient, name string) bool {
 	return slices.ContainsFunc(list.GetBucketTypes(), func(t *ringdv1.BucketType) bool { return t.Name == name })
 }
 
-// restoreSettings sets the settings of the backup. Without Overwrite, a setting that somebody chose stays. In the
-// backup's own cluster, that is every setting which differs. The settings of scheduled backups always stay, so that a
-// restore never ends the backups, or has old ones removed.
-func (r *run) restoreSettings(ctx context.Context, admin ringdv1.AdminClient) error {
-	present, err := admin.GetSettings(ctx, &ringdv1.GetSettingsRequest{})
-	if err != nil {
-		return err
-	}
-	changes, unknown := make(map[string]string), maps.Clone(r.backup.Settings)
-	for _, s := range present.Settings {
-		delete(unknown, s.Name)
-		saved, ok := r.backup.Settings[s.Name]
-		if !ok {
-			saved = s.DefaultValue
-		}
-		switch {
-		case saved == s.Value, s.Name == versionFloorSetting:
-		case !strings.HasPrefix(s.Name, "backup_") && (r.Overwrite || r.isOtherCluster() && s.Value == s.DefaultValue):
-			changes[s.Name] = saved
-			r.notef("setting %s changes from %s to %s, as in the backup", s.Name, s.Value, saved)
-		default:
-			r.notef("setting %s stays %s; the backup has %s", s.Name, s.Value, saved)
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(unknown)) {
-		r.notef("setting %q is left out: the cluster does not know it", name)
-	}
-	if len(changes) > 0 {
-		_, err = admin.UpdateSettings(ctx, &ringdv1.UpdateSettingsRequest{Values: changes})
-	}
-	return err
-}
-
 // restoreType creates a bucket type if present is nil. Otherwise it decides whose options count.
 func (r *run) restoreType(ctx context.Context, admin ringdv1.AdminClient, saved, present *ringdv1.BucketType) error {
 	wanted := r.fitted(saved, present)
 	if present == nil {
-		_, err := buckettypes.Create(ctx, admin, &ringdv1.CreateBucketTypeRequest{BucketType: wanted, Restored: true})
-		return err
+		return r.storeType(ctx, admin, wanted, nil)
 	}
 	if present.Shared {
 		r.notef("bucket type %s is shared: its links carry the restored keys to other sites", saved.Name)
@@ -125,6 +90,9 @@ func (r *run) restoreType(ctx context.Context, admin ringdv1.AdminClient, saved,
 	if present.Strict && !saved.Strict {
 		r.notef("bucket type %s is strict in this cluster, so it keeps its options, and only the newest sibling of each key is restored", saved.Name)
 		return nil
+	}
+	if slices.Contains(r.journal.state.PostponedRates, saved.Name) {
+		wanted.RequestRate = present.RequestRate
 	}
 	differing := differences(wanted, present)
 	if len(differing) == 0 {
@@ -141,8 +109,7 @@ func (r *run) restoreType(ctx context.Context, admin ringdv1.AdminClient, saved,
 	}
 	if takes {
 		r.notef("bucket type %s gets these options from the backup: %v", saved.Name, differing)
-		_, err := buckettypes.Update(ctx, admin, wanted)
-		return err
+		return r.storeType(ctx, admin, wanted, present)
 	}
 	r.notef("bucket type %s keeps options that differ from the backup: %v", saved.Name, differing)
 	if present.GetLastWriteWins() && !saved.GetLastWriteWins() {

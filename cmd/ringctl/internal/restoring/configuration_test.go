@@ -193,7 +193,7 @@ func TestUsers(t *testing.T) {
 // No step fails unnoticed. Records are written only after the bucket types and settings are in place.
 func TestEachStepFails(t *testing.T) {
 	b := backup{records: recordsOf("t/b/k")}
-	b.Accounts, b.Settings = []byte("users"), map[string]string{"siblings_max": "7"}
+	b.Accounts, b.Settings = []byte("users"), map[string]string{"siblings_max": "700"}
 	b.BucketTypes = backupfile.BucketTypes{{Name: "default", N: 3, RequestRate: new(uint32(9))}, {Name: "t", N: 3}}
 	for step, batches := range map[string]int{
 		"Status": 0, "ListBucketTypes": 0, "GetSettings": 0, "UpdateSettings": 0, "CreateBucketType": 0, "UpdateBucketType": 0, "Restore": 1, "ImportAccounts": 1,

@@ -31,6 +31,9 @@ type journalState struct {
 	Restore string `json:"restore"`
 	// Done is how many of the chosen records are done, counted from the first.
 	Done int64 `json:"done"`
+	// PostponedRates names the bucket types that still lack the request rate of the backup. Without it, a later run would take
+	// their present rate for the user's choice.
+	PostponedRates []string `json:"postponed_rates,omitempty"`
 }
 
 func openJournal(c Config, backup, cluster string) *journal {
@@ -46,6 +49,7 @@ func openJournal(c Config, backup, cluster string) *journal {
 	case fits && c.Resume:
 		j.state = found
 	case fits:
+		j.state.PostponedRates = found.PostponedRates
 		j.note("starting over (--resume would have continued the unfinished restore)")
 	case c.Resume:
 		j.note("there is no record of an unfinished restore like this one: beginning anew, which does no harm")
@@ -59,6 +63,12 @@ func (j *journal) advance(n int) {
 	if time.Since(j.saved) >= saveEvery {
 		j.save()
 	}
+}
+
+// postponeRate records that a bucket type has yet to get its request rate.
+func (j *journal) postponeRate(bucketType string) {
+	j.state.PostponedRates = append(j.state.PostponedRates, bucketType)
+	j.save()
 }
 
 // end removes the journal of a complete restore, and saves that of any other.

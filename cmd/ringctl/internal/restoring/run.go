@@ -62,6 +62,9 @@ type run struct {
 	runs int
 	// named counts the kept records that notes have named.
 	named int
+	// lowerLimits and higherReserve are the settings that wait for restoreLimits. Each may be empty.
+	lowerLimits   map[string]string
+	higherReserve string
 }
 
 // Run restores the last backup of a chain. Records that the cluster refuses are counted, and are no error.
@@ -71,6 +74,9 @@ func Run(ctx context.Context, chain backupfile.Chain, config Config) (Report, er
 		return r.report, err
 	}
 	err := r.restoreRecords(ctx, chain)
+	if err == nil && r.report.Failed == 0 {
+		err = r.Cluster.Retry(ctx, r.restoreLimits)
+	}
 	if err == nil {
 		// Users come last, because a replaced role may take rights from the user who restores.
 		err = r.Cluster.Retry(ctx, r.restoreAccounts)

@@ -1,0 +1,73 @@
+package restoring
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/base/bytesize"
+)
+
+const diskReserveSetting = "disk_reserve_bytes"
+
+// restoreSettings sets the settings of the backup. Without Overwrite, a setting that somebody chose stays. In the
+// backup's own cluster, that is every setting which differs. The settings of scheduled backups always stay, so that a
+// restore never ends the backups, or has old ones removed. Stricter limits are left to restoreLimits.
+func (r *run) restoreSettings(ctx context.Context, admin ringdv1.AdminClient) error {
+	present, err := admin.GetSettings(ctx, &ringdv1.GetSettingsRequest{})
+	if err != nil {
+		return err
+	}
+	changes, unknown := make(map[string]string), maps.Clone(r.backup.Settings)
+	r.lowerLimits = make(map[string]string)
+	for _, s := range present.Settings {
+		delete(unknown, s.Name)
+		saved, ok := r.backup.Settings[s.Name]
+		if !ok {
+			saved = s.DefaultValue
+		}
+		takes := !strings.HasPrefix(s.Name, "backup_") && (r.Overwrite || r.isOtherCluster() && s.Value == s.DefaultValue)
+		isAmount := s.Kind == ringdv1.Setting_BYTES || s.Kind == ringdv1.Setting_COUNT
+		switch {
+		case saved == s.Value, s.Name == versionFloorSetting:
+		case !takes:
+			r.notef("setting %s stays %s; the backup has %s", s.Name, s.Value, saved)
+		case s.Name == diskReserveSetting && amountOf(saved) > amountOf(s.Value):
+			r.higherReserve = saved
+		case s.Name != diskReserveSetting && isAmount && amountOf(saved) < amountOf(s.Value):
+			r.lowerLimits[s.Name] = saved
+			r.notef("setting %s changes from %s to %s, as in the backup, once all records are restored", s.Name, s.Value, saved)
+		default:
+			changes[s.Name] = saved
+			r.notef("setting %s changes from %s to %s, as in the backup", s.Name, s.Value, saved)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(unknown)) {
+		r.notef("setting %q is left out: the cluster does not know it", name)
+	}
+	err = r.updateSettings(ctx, changes)
+	if errors.Is(err, client.ErrInvalid) && len(r.lowerLimits) > 0 {
+		// Some sizes have a common bound, so one may rise only if another falls.
+		maps.Copy(changes, r.lowerLimits)
+		return r.updateSettings(ctx, changes)
+	}
+	return err
+}
+
+func (r *run) updateSettings(ctx context.Context, values map[string]string) error {
+	if len(values) == 0 {
+		return nil
+	}
+	_, err := r.Cluster.Client.Admin().UpdateSettings(ctx, &ringdv1.UpdateSettingsRequest{Values: values})
+	return err
+}
+
+// amountOf returns the value of a setting that is a size or a count. It returns 0 for a text that the cluster would refuse.
+func amountOf(text string) int64 {
+	n, _ := bytesize.Parse(text)
+	return n
+}
