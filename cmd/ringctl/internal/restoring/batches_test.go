@@ -236,6 +236,21 @@ func TestChoice(t *testing.T) {
 	}
 }
 
+func TestARestoreThatFindsNothingPointsToEarlierBackups(t *testing.T) {
+	c := newTarget(t)
+	for text, want := range map[string]bool{"": true, "t/b/equal": true, "t/b/missing": false} {
+		_, err := c.restore(backup{records: recordsOf(text)}, func(request any) (any, error) {
+			if _, ok := request.(*ringdv1.RestoreRequest); ok && text == "t/b/equal" {
+				return &ringdv1.RestoreResponse{Results: []*ringdv1.RestoreResponse_Result{{Outcome: ringdv1.RestoreResponse_EQUAL}}}, nil
+			}
+			return nil, nil
+		})
+		if err != nil || c.noted("earlier backup with --before") != want {
+			t.Errorf("%q: %v, and the notes %q", text, err, c.notes)
+		}
+	}
+}
+
 func TestBatchesAndTheirPrunedRanges(t *testing.T) {
 	large := numbered("t/b/", 4)
 	for i, size := range []int{batchBytes / 3, batchBytes / 3, 2 * batchBytes, 1} {

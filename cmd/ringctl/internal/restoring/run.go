@@ -81,6 +81,9 @@ func Run(ctx context.Context, chain backupfile.Chain, config Config) (Report, er
 		// Users come last, because a replaced role may take rights from the user who restores.
 		err = r.Cluster.Retry(ctx, r.restoreAccounts)
 	}
+	if err == nil && r.report.Written+r.report.Deleted+r.report.Resumed+r.report.Failed == 0 {
+		r.notef(`no record was restored: backup %d has none that the cluster lacks. For data that was deleted before it, choose an earlier backup with --before or --number ("ringctl backup list" shows them)`, r.backup.Number)
+	}
 	r.journal.end(err == nil && r.report.Failed == 0)
 	return r.report, err
 }
@@ -186,7 +189,7 @@ func (r *run) restoreRecords(ctx context.Context, chain backupfile.Chain) error 
 		}
 	}
 	if batches.deletions > 0 {
-		r.notef("%d records were deleted before this backup, and are not restored: --number chooses an earlier backup", batches.deletions)
+		r.notef("%d records were deleted before this backup, and are not restored: --before or --number chooses an earlier backup", batches.deletions)
 	}
 	return batches.findBuckets()
 }
