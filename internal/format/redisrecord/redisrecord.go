@@ -11,6 +11,7 @@ package redisrecord
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -19,6 +20,9 @@ import (
 
 // Type is the bucket type of Redis' keys, and PagesType that of the pages of large ones.
 const Type, PagesType = "redis", "redis-pages"
+
+// smallGroupHeader begins the value of a small group.
+const smallGroupHeader = "R\x01"
 
 const orderBytes, keyElement = 4, "\xff"
 
@@ -57,9 +61,35 @@ func IsRun(r *ringdv1.Record) bool { return IsPart(r) && string(r.Entry.GetEleme
 // Name returns the name of the Redis key of a part.
 func Name(part *ringdv1.Record) string { return string(part.Entry.Fields[0].Name[orderBytes:]) }
 
-// Names returns the names of the Redis keys in the value of a small group. Package group describes that form, which never changes.
-func Names(value []byte) (names []string) {
-	rest, isGroup := bytes.CutPrefix(value, []byte("R\x01"))
+// Names returns the names of the Redis keys in the value of a small group.
+func Names(value []byte) []string { return parseGroup(value).names }
+
+// Filter returns the value of a small group with only the Redis keys that keep accepts. It returns nil if there are none.
+func Filter(value []byte, keep func(name string) bool) []byte {
+	g := parseGroup(value)
+	var kept [][]byte
+	for i, name := range g.names {
+		if keep(name) {
+			kept = append(kept, g.entries[i])
+		}
+	}
+	if len(kept) == 0 {
+		return nil
+	}
+	count := protowire.AppendVarint(nil, uint64(len(kept)))
+	return slices.Concat([]byte(smallGroupHeader), g.time, count, slices.Concat(kept...), g.tail)
+}
+
+// smallGroup is the value of a small group, cut into its encoded pieces. Package group describes that form, which never changes.
+type smallGroup struct {
+	time, tail []byte
+	names      []string
+	entries    [][]byte // one for each name
+}
+
+// parseGroup returns a group without keys if the value is no small group.
+func parseGroup(value []byte) (g smallGroup) {
+	rest, isGroup := bytes.CutPrefix(value, []byte(smallGroupHeader))
 	next := func(t protowire.Type) (field []byte) {
 		if n := protowire.ConsumeFieldValue(0, t, rest); n >= 0 {
 			field, rest = rest[:n], rest[n:]
@@ -68,16 +98,19 @@ func Names(value []byte) (names []string) {
 		}
 		return field
 	}
-	next(protowire.VarintType) // the time
+	g.time = next(protowire.VarintType)
 	for count, _ := protowire.ConsumeVarint(next(protowire.VarintType)); count > 0 && isGroup; count-- {
+		entry := rest
 		name, _ := protowire.ConsumeString(next(protowire.BytesType))
-		names = append(names, name)
+		g.names = append(g.names, name)
 		for _, t := range [...]protowire.Type{protowire.Fixed64Type, protowire.VarintType, protowire.BytesType} { // stamp, expiry, value
 			next(t)
 		}
+		g.entries = append(g.entries, entry[:len(entry)-len(rest)])
 	}
 	if !isGroup {
-		return nil
+		return smallGroup{}
 	}
-	return names
+	g.tail = rest
+	return g
 }

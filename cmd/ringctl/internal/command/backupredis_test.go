@@ -100,6 +100,25 @@ func TestBackupOfLargeRedisKeys(t *testing.T) {
 	c.Talk("GETDEL {grows}unknown => mine")
 	sameReplies(t, c, copied, whole)
 
+	t.Run("one key or a prefix", func(t *testing.T) {
+		c := redistest.Dial(t, cluster.Member("m1").Endpoints().Redis)
+		dir := t.TempDir()
+		c.Talk("SELECT 2 => OK\nMSET {t}a old {t}a1 old {t}a2 old {t}b old {t}c old x{u} old y{u} old x old => OK")
+		s.ok("backup", dir)
+		c.Talk("DEL {t}a2 {t}c x{u} => 3")
+		s.ok("backup", dir)
+		c.Talk("MSET {t}a new {t}a1 new {t}a2 new {t}b new {t}c new x{u} new y{u} new x new => OK")
+		const restore = "restore --overwrite --bucket-type redis --bucket "
+		s.ok(words(restore+"2 --key {t}a", dir)...)
+		c.Talk("MGET {t}a {t}a1 {t}a2 {t}b {t}c x => [old new new new new new]")
+		s.ok(words(restore+"2 --prefix {t}a", dir)...)
+		s.ok(words(restore+"2 --prefix x", dir)...)
+		c.Talk("MGET {t}a1 {t}b {t}c y{u} x => [old new new new old]\nEXISTS {t}a2 x{u} => 0")
+		s.ok(words(restore+"0 --into 3 --key hash", dir)...)
+		s.ok(words(restore+"0 --into 3 --key {grows}9", dir)...)
+		c.Talk("SELECT 3 => OK\nDBSIZE => 2\nHLEN hash => 500")
+	})
+
 	t.Run("other ways refuse", func(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "export")
 		for _, line := range []string{"export --all", "export --bucket-type redis --bucket 0", "export --bucket-type redis-pages --bucket 0"} {

@@ -242,7 +242,10 @@ func (e embedded) testResumedBackups() {
 // An empty name, as from an unset variable of a script, must not widen a restore.
 func TestRestoreRefusesFlagsThatWouldWidenIt(t *testing.T) {
 	s := start(t)
-	for _, flags := range []string{"--bucket=", "--bucket-type=", "--bucket b --into=", "--into c", "--bucket a --bucket b --into c", "--number 0"} {
+	for _, flags := range []string{
+		"--bucket=", "--bucket-type=", "--bucket b --into=", "--into c", "--bucket a --bucket b --into c", "--number 0",
+		"--bucket b --key=", "--bucket b --prefix=", "--key k", "--prefix p", "--bucket b --key k --prefix p", "--bucket b --key k --key l",
+	} {
 		s.fails(exit.Usage, "--", append(strings.Fields("restore "+flags), t.TempDir())...)
 	}
 }

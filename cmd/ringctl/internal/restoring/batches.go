@@ -17,7 +17,7 @@ const (
 	batchBytes   = 1 << 20
 )
 
-// ErrNotInBackup says that a chosen bucket or bucket type has no values in the backup.
+// ErrNotInBackup says that a chosen key, prefix, bucket or bucket type has no values in the backup.
 var ErrNotInBackup = errors.New("not in the backup")
 
 type batch struct {
@@ -66,7 +66,8 @@ func (b *batcher) advance() (err error) {
 		if b.next, err = b.from.next(); b.next == nil {
 			return err
 		}
-		if b.choose(b.next) {
+		b.next = b.choose(b.next)
+		if b.next != nil {
 			break
 		}
 	}
@@ -83,23 +84,27 @@ func (b *batcher) advance() (err error) {
 	return nil
 }
 
-// choose counts a record of the backup, and reports whether it is restored.
-func (b *batcher) choose(r *ringdv1.Record) bool {
+// choose counts a record of the backup, and returns what is restored of it, or nil.
+func (b *batcher) choose(r *ringdv1.Record) *ringdv1.Record {
 	if !r.Deleted {
 		b.read++
 	}
-	_, isNamed := b.found[string(r.Key.Bucket)]
-	if b.types[r.Key.BucketType] == nil || !b.choice.hasBucketOf(r.Key) {
-		return false
+	t := b.types[r.Key.BucketType]
+	if t == nil || !b.choice.hasBucketOf(r.Key) {
+		return nil
 	}
-	if isNamed && !r.Deleted {
+	r = b.choice.narrow(r, t)
+	if r == nil {
+		return nil
+	}
+	if len(b.found) > 0 && !r.Deleted {
 		b.found[string(r.Key.Bucket)] = true
 	}
 	if r.Deleted && !b.choice.Overwrite {
 		b.deletions++
-		return false
+		return nil
 	}
-	return true
+	return r
 }
 
 // skip leaves out up to n records, and returns how many these were.
@@ -147,7 +152,7 @@ func (b *batcher) findBuckets() error {
 			}
 		}
 		if !b.found[name] {
-			return fmt.Errorf("bucket %q of type %s is %w", name, b.choice.BucketType, ErrNotInBackup)
+			return fmt.Errorf("%s is %w", b.choice.describe(name), ErrNotInBackup)
 		}
 	}
 	return nil

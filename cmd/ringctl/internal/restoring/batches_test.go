@@ -208,6 +208,8 @@ func TestChoice(t *testing.T) {
 		{Choice{BucketType: "u", Buckets: []string{"a"}, Overwrite: true}, "u/a/1"},
 		{Choice{BucketType: "t", Buckets: []string{"b", "a"}}, "t/a/1 t/b/1"},
 		{Choice{BucketType: "t", Buckets: []string{"a"}, Into: "b", Overwrite: true}, "t/b/1 -t/b/2"},
+		{Choice{BucketType: "t", Buckets: []string{"a"}, Key: "2", Overwrite: true}, ""},
+		{Choice{BucketType: "t", Buckets: []string{"a"}, Prefix: "3"}, ""},
 		{Choice{BucketType: "v"}, ""},
 		{Choice{BucketType: "t", Buckets: []string{"a", "only"}}, ""},
 		{Choice{BucketType: "t", Buckets: []string{"gone"}, Overwrite: true}, ""},
@@ -247,6 +249,24 @@ func TestARestoreThatFindsNothingPointsToEarlierBackups(t *testing.T) {
 		})
 		if err != nil || c.noted("earlier backup with --before") != want {
 			t.Errorf("%q: %v, and the notes %q", text, err, c.notes)
+		}
+	}
+}
+
+func TestOneKeyOrAPrefix(t *testing.T) {
+	b := backup{records: recordsOf("t/a/k -t/b/j t/b/k/x -t/b/k/y t/b/k1 -t/b/k2 t/b/l u/b/k")}
+	c := newTarget(t)
+	for want, choice := range map[string]Choice{
+		"t/b/k/x -t/b/k/y":                {Key: "k", Overwrite: true},
+		"t/b/k/x -t/b/k/y t/b/k1 -t/b/k2": {Prefix: "k", Overwrite: true},
+		"t/c/k/x t/c/k1":                  {Prefix: "k", Into: "c"},
+	} {
+		c.Choice = choice
+		c.BucketType = "t"
+		c.Buckets = []string{"b"}
+		_, err := c.restore(b, nil)
+		if got := c.sentRecords(); got != want || err != nil {
+			t.Errorf("%+v: got %s, %v", choice, got, err)
 		}
 	}
 }
@@ -345,6 +365,8 @@ func TestOnlyTheSameRestoreIsResumed(t *testing.T) {
 		"the backup":   func(_ *target, b *backup) { b.ID = "B" },
 		"the type":     func(c *target, b *backup) { c.BucketType, b.records = "u", numbered("u/b/", 600) },
 		"the buckets":  func(c *target, _ *backup) { c.Buckets = []string{"b", "c"} },
+		"the prefix":   func(c *target, b *backup) { c.Prefix, b.records = "0", numbered("t/b/", 600) },
+		"the key":      func(c *target, b *backup) { c.Key, b.records = "0001", numbered("t/b/", 600) },
 		"into":         func(c *target, _ *backup) { c.Into = "other" },
 		"overwrite":    func(c *target, _ *backup) { c.Overwrite = true },
 		"the cluster":  func(c *target, _ *backup) { rewrite(t, c.Journal, fakecluster.ClusterID, "other") },

@@ -1,9 +1,15 @@
 package restoring
 
 import (
+	"fmt"
 	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/format/redisdb"
+	"github.com/ringd/ringd/internal/format/redisrecord"
 )
 
 // Choice says what is restored, and how.
@@ -12,6 +18,9 @@ type Choice struct {
 	BucketType string
 	// Buckets, if there are any, are the only buckets of BucketType that are restored.
 	Buckets []string
+	// Key, if not empty, is the only key of Buckets that is restored. Otherwise those are that begin with Prefix. In a Redis
+	// database, both are about the names of Redis' keys.
+	Key, Prefix string
 	// Into, if not empty, is the bucket that takes the records of the one bucket in Buckets.
 	Into string
 	// Overwrite has the backup replace what was written since.
@@ -24,4 +33,63 @@ func (c Choice) isWhole() bool { return c.BucketType == "" }
 func (c Choice) hasBucketOf(k *ringdv1.Key) bool {
 	hasBucket := len(c.Buckets) == 0 || slices.Contains(c.Buckets, string(k.Bucket))
 	return c.isWhole() || k.BucketType == c.BucketType && hasBucket
+}
+
+func (c Choice) hasKey(name string) bool {
+	if c.Key != "" {
+		return name == c.Key
+	}
+	return strings.HasPrefix(name, c.Prefix)
+}
+
+// narrow returns what a record of the type t has of the chosen keys, or nil.
+func (c Choice) narrow(r *ringdv1.Record, t *ringdv1.BucketType) *ringdv1.Record {
+	if c.Key == "" && c.Prefix == "" {
+		return r
+	}
+	name := string(r.Key.Key)
+	_, isDatabase := redisdb.Of(string(r.Key.Bucket))
+	if redisrecord.IsPart(r) {
+		name = redisrecord.Name(r)
+	} else if t.Name == redisrecord.Type && t.Strict && isDatabase {
+		return c.narrowGroup(r)
+	}
+	if !c.hasKey(name) {
+		return nil
+	}
+	return r
+}
+
+// narrowGroup is narrow for a small group of Redis keys. A member deletes only the keys that the record's earlier values name.
+func (c Choice) narrowGroup(r *ringdv1.Record) *ringdv1.Record {
+	narrowed := &ringdv1.Record{Key: r.Key, Partition: r.Partition}
+	for _, sibling := range r.Siblings {
+		if value := redisrecord.Filter(sibling.Value, c.hasKey); value != nil {
+			sibling = proto.CloneOf(sibling)
+			sibling.Value = value
+			narrowed.Siblings = append(narrowed.Siblings, sibling)
+		}
+	}
+	for _, earlier := range r.Earlier {
+		if value := redisrecord.Filter(earlier, c.hasKey); value != nil {
+			narrowed.Earlier = append(narrowed.Earlier, value)
+		}
+	}
+	narrowed.Deleted = len(narrowed.Siblings) == 0
+	if narrowed.Deleted && len(narrowed.Earlier) == 0 {
+		return nil
+	}
+	return narrowed
+}
+
+// describe names what is chosen of a bucket.
+func (c Choice) describe(bucket string) string {
+	text := fmt.Sprintf("bucket %q of type %s", bucket, c.BucketType)
+	switch {
+	case c.Key != "":
+		return fmt.Sprintf("key %q in %s", c.Key, text)
+	case c.Prefix != "":
+		return fmt.Sprintf("prefix %q in %s", c.Prefix, text)
+	}
+	return text
 }

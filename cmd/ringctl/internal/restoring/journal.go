@@ -37,7 +37,8 @@ type journalState struct {
 }
 
 func openJournal(c Config, backup, cluster string) *journal {
-	restore := fmt.Sprintf("backup %s, cluster %s, type %q, buckets %q, into %q, overwrite %t", backup, cluster, c.BucketType, c.Buckets, c.Into, c.Overwrite)
+	restore := fmt.Sprintf("backup %s, cluster %s, type %q, buckets %q, key %q, prefix %q, into %q, overwrite %t",
+		backup, cluster, c.BucketType, c.Buckets, c.Key, c.Prefix, c.Into, c.Overwrite)
 	j := &journal{path: c.Journal, note: c.Note, state: journalState{Version: journalVersion, Restore: restore}}
 	var found journalState
 	src, err := os.ReadFile(j.path)

@@ -100,12 +100,29 @@ func (s *source) endGroup() {
 // partsCapability is the capability of members that restore parts.
 const partsCapability = "wire-8"
 
+// olderMember returns a member that lacks partsCapability, or nil.
+func (r *run) olderMember() *ringdv1.Member {
+	for _, m := range r.status.Members {
+		if m.State != "gone" && !slices.Contains(m.Capabilities, partsCapability) {
+			return m
+		}
+	}
+	return nil
+}
+
 // checkMembers returns an error if some member would refuse records for a reason that it can't explain.
 func (r *run) checkMembers(records []*ringdv1.Record) error {
-	for _, m := range r.status.Members {
-		if m.State != "gone" && !slices.Contains(m.Capabilities, partsCapability) && slices.ContainsFunc(records, redisrecord.IsPart) {
-			return exit.New(exit.Precondition, "first upgrade all members", "the backup has large Redis keys or streams, and member %s runs a release without them", m.Name)
-		}
+	if m := r.olderMember(); m != nil && slices.ContainsFunc(records, redisrecord.IsPart) {
+		return exit.New(exit.Precondition, "first upgrade all members", "the backup has large Redis keys or streams, and member %s runs a release without them", m.Name)
+	}
+	return nil
+}
+
+// checkCanNarrow returns an error if only some Redis keys are to be overwritten, and a member may replace their whole groups.
+func (r *run) checkCanNarrow() error {
+	overwritesSome := r.Overwrite && r.BucketType == redisrecord.Type && (r.Key != "" || r.Prefix != "")
+	if m := r.olderMember(); m != nil && overwritesSome {
+		return exit.New(exit.Precondition, "first upgrade all members", "member %s runs a release that may also overwrite the other Redis keys of a tag", m.Name)
 	}
 	return nil
 }

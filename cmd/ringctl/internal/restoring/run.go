@@ -113,6 +113,9 @@ func (r *run) prepare(ctx context.Context, chain backupfile.Chain) (err error) {
 	if r.status, err = r.Cluster.Client.Admin().Status(ctx, &ringdv1.StatusRequest{}); err != nil {
 		return err
 	}
+	if err := r.checkCanNarrow(); err != nil {
+		return err
+	}
 	r.journal = openJournal(r.Config, r.backup.ID, r.status.ClusterId)
 	r.warnIfOpen(ctx)
 	return r.Cluster.Retry(ctx, r.configure)

@@ -25,11 +25,13 @@ import (
 // restoreFlags are the flags of "ringctl restore".
 type restoreFlags struct {
 	copyFlags
-	choice    restoring.Choice
-	wanted    wanted
-	before    string
-	skipUsers bool
-	state     string
+	choice restoring.Choice
+	wanted wanted
+	before string
+	// keys and prefixes are lists only so that a repeated flag can be refused.
+	keys, prefixes []string
+	skipUsers      bool
+	state          string
 }
 
 // restoreJournal is the name of a restore's journal in a directory, and its suffix beside a file.
@@ -39,7 +41,7 @@ func restoreCommand(ctl *cli.Session) *cobra.Command {
 	var f restoreFlags
 	cmd := &cobra.Command{
 		Use:   "restore [URL | DIR | FILE... | -]",
-		Short: "Bring back everything, or some buckets, from a backup",
+		Short: "Bring back everything, some buckets or some keys from a backup",
 		Long: `restore writes the newest backup, or the one that --number or --before chooses, into
 the running cluster. The cluster may have other members and partitions than the one
 that was backed up. The backup is read and verified before anything is written. If it
@@ -58,6 +60,9 @@ Keys, elements and fields that have no value get that of the backup, so what was
 deleted comes back. Those that have a value keep it. With --overwrite, each key that
 the backup knows gets the state that it had then. Other keys always stay.
 
+--key and --prefix choose keys of a --bucket, also of a Redis database. No other key
+is changed then, even with --overwrite.
+
 Missing bucket types are created. Settings and users are restored too, unless
 --bucket or --bucket-type is given. A restore never switches a change feed off.
 In another cluster, the readers of a feed have to begin anew.
@@ -75,6 +80,7 @@ equal, kept, expired, deleted, derived, failed, resumed, seconds, complete.`,
 		Example: `  ringctl restore s3://acme/ringd --key-file backup.key
   ringctl restore /var/backups/ringd --bucket carts --before '2030-01-31 15:05'
   ringctl restore /var/backups/ringd --bucket carts --number 7
+  ringctl restore /var/backups/ringd --bucket carts --key alice --overwrite
   ringctl restore /var/backups/ringd --bucket-type counters --bucket views --into old-views
   cat monday.ringbackup tuesday.ringbackup | ringctl restore -`,
 		Args: cobra.ArbitraryArgs,
@@ -93,6 +99,8 @@ equal, kept, expired, deleted, derived, failed, resumed, seconds, complete.`,
 	flags := cmd.Flags()
 	flags.StringVar(&f.choice.BucketType, "bucket-type", "", `restore only this bucket type (default: all, or "default" with --bucket)`)
 	flags.StringArrayVar(&f.choice.Buckets, "bucket", nil, "restore only this bucket; may be repeated")
+	flags.StringArrayVar(&f.keys, "key", nil, "restore only this `KEY` of the --bucket")
+	flags.StringArrayVar(&f.prefixes, "prefix", nil, "restore only the keys of the --bucket that begin with `PREFIX`")
 	flags.StringVar(&f.choice.Into, "into", "", "write the --bucket under this name")
 	flags.BoolVar(&f.choice.Overwrite, "overwrite", false, "replace what was written since the backup")
 	flags.IntVar(&f.wanted.number, "number", 0, `the backup to restore, as "backup list" shows them (default: the newest)`)
@@ -105,10 +113,18 @@ equal, kept, expired, deleted, derived, failed, resumed, seconds, complete.`,
 
 // check checks the flags. An empty name, as from an unset variable of a script, must not widen the restore.
 func (f *restoreFlags) check(ctl *cli.Session, cmd *cobra.Command) (err error) {
+	f.choice.Key = cmp.Or(f.keys...)
+	f.choice.Prefix = cmp.Or(f.prefixes...)
 	c, given := f.choice, cmd.Flags().Changed
 	switch {
 	case slices.Contains(c.Buckets, ""), given("bucket-type") && c.BucketType == "", given("into") && c.Into == "":
 		return exit.Usagef("--bucket, --bucket-type and --into can't be empty")
+	case given("key") && c.Key == "", given("prefix") && c.Prefix == "":
+		return exit.Usagef("--key and --prefix can't be empty")
+	case len(f.keys)+len(f.prefixes) > 1:
+		return exit.Usagef("a restore takes only one --key or --prefix")
+	case (given("key") || given("prefix")) && len(c.Buckets) == 0:
+		return exit.Usagef("--key and --prefix need --bucket (the key of encrypted backups is --key-file)")
 	case c.Into != "" && len(c.Buckets) != 1:
 		return exit.Usagef("--into needs exactly one --bucket")
 	case c.Into != "" && c.BucketType == redisrecord.Type && isDatabase(c.Buckets[0]) && !isDatabase(c.Into):
