@@ -40,7 +40,13 @@ func helm(t *testing.T, args ...string) (string, error) {
 // render returns the objects of a release in the namespace shop.
 func render(t *testing.T, name string, args ...string) objects {
 	t.Helper()
-	out, err := helm(t, append([]string{"template", name, chart, "-n", "shop"}, args...)...)
+	return renderChart(t, name, chart, args...)
+}
+
+// renderChart is render for the chart in a directory.
+func renderChart(t *testing.T, name, dir string, args ...string) objects {
+	t.Helper()
+	out, err := helm(t, append([]string{"template", name, dir, "-n", "shop"}, args...)...)
 	must(t, err)
 	return decodeAll(t, out)
 }
@@ -155,6 +161,8 @@ func TestChartNamesMistakes(t *testing.T) {
 		"backup.too=s3://b":                            "too",
 		"resources.requests.memory=1GB":                "memory",
 		"resources.limits.memory=512Mi":                "1Gi or more",
+		"enabled=false":                                "condition: ringd.enabled",
+		"admin.password=long-enough,admin.secret=a":    "only one",
 		"replicas=2":                                   "3 pods or more",
 		"admin.password=short":                         "8 or more",
 		"tls.certManager=true,tls.secret=a":            "only one",

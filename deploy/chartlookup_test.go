@@ -65,7 +65,7 @@ func running(pods, ready int, flag string) existing {
 	const secret = `{"metadata": {"annotations": {"meta.helm.sh/release-name": "ringd"}}, "data": {"kept": "eWVz"}}`
 	return existing{
 		"secrets/ringd-admin": secret, "secrets/ringd-ca": secret, "persistentvolumeclaims/data-ringd-0": "{}",
-		"statefulsets/ringd": fmt.Sprintf(`{"spec": {"replicas": %d, "template": {"spec": {"containers": [{"args": [%q]}]}}}, "status": {"readyReplicas": %d}}`, pods, flag, ready),
+		"statefulsets/ringd": fmt.Sprintf(`{"spec": {"replicas": %d, "template": {"spec": {"containers": [{"name": "ringd", "args": [%q]}]}}}, "status": {"readyReplicas": %d}}`, pods, flag, ready),
 	}
 }
 

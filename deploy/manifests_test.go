@@ -100,8 +100,9 @@ func TestManifestsAreThoseOfTheChart(t *testing.T) {
 	}
 }
 
-// Kubernetes refuses to change these fields, and the secrets have the CA and the password of a running cluster.
-func TestManifestsApplyOverThoseOfEarlierReleases(t *testing.T) {
+// checkImmutableFields checks that the StatefulSet ringd is that of earlier releases in all that Kubernetes refuses to change.
+func checkImmutableFields(t *testing.T, all objects) {
+	t.Helper()
 	earlier, err := decode(t, `
 apiVersion: apps/v1
 kind: StatefulSet
@@ -113,8 +114,7 @@ spec:
     - metadata: {name: data}
       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 10Gi}}}`)
 	must(t, err)
-	all := manifests(t)
-	set, c := statefulSet(t, all, "ringd")
+	set, _ := statefulSet(t, all, "ringd")
 	fixed := apps.StatefulSetSpec{
 		ServiceName: set.Spec.ServiceName, PodManagementPolicy: set.Spec.PodManagementPolicy,
 		Selector: set.Spec.Selector, VolumeClaimTemplates: set.Spec.VolumeClaimTemplates,
@@ -122,6 +122,13 @@ spec:
 	if want := earlier.(*apps.StatefulSet).Spec; !reflect.DeepEqual(fixed, want) {
 		t.Errorf("got %v, want %v", &fixed, &want)
 	}
+}
+
+// The secrets have the CA and the password of a running cluster.
+func TestManifestsApplyOverThoseOfEarlierReleases(t *testing.T) {
+	all := manifests(t)
+	checkImmutableFields(t, all)
+	set, c := statefulSet(t, all, "ringd")
 	if dir := flagValue(t, c.Args, "data-dir"); dir != "/data/ringd" {
 		t.Errorf("the data is now in %s", dir)
 	}

@@ -38,12 +38,13 @@ spec:
       enableServiceLinks: false
       terminationGracePeriodSeconds: 86400 # to wait for the turn, or to hand over the data
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
       # A strict rule could keep a restarted pod away from the only node or zone that has its volume.
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname

@@ -1,4 +1,11 @@
-# docs/kubernetes.md is the manual of this chart. NAME stands for the name of the release.
+# docs/kubernetes.md is the manual of this chart.
+
+# The name of the objects, called NAME below. It can't be changed later. The default is the name of the release,
+# with "-ringd" after it if it contains the name of a parent chart.
+fullnameOverride: ""
+
+# For "condition: ringd.enabled" in a parent chart.
+enabled: true
 
 # The name under which you pushed the image. Give each build a tag of its own.
 image: localhost/ringd
@@ -32,7 +39,7 @@ tls:
   issuerRef: {}
   # Your own secret with ca.crt, tls.crt and tls.key. The certificate names ringd://member/NAME-*, NAME and localhost.
   secret: ""
-  # Further DNS names that clients dial.
+  # Further DNS names and IP addresses that clients dial.
   hosts: []
 
 clusterDomain: cluster.local
@@ -41,6 +48,8 @@ clusterDomain: cluster.local
 admin:
   # Sets the secret. A cluster takes the password from there only when it is new.
   password: ""
+  # In place of NAME-admin: your own secret with the entry password.
+  secret: ""
 
 backup:
   # s3://BUCKET/PREFIX, or /backups with a claim. "none" ends the backups of a cluster that has them.
@@ -48,9 +57,10 @@ backup:
   # The text of the key file, and of a credentials file in AWS's format. Give them with --set-file.
   key: ""
   credentials: ""
-  # In place of these two: your own secret with the entries key and credentials.
+  # In place of these two: your own secret with the entries key and credentials. Only key is read if
+  # extraEnv has AWS_ACCESS_KEY_ID, or with metadataCredentials.
   secret: ""
-  # In place of credentials: asks the cloud's metadata service.
+  # In place of credentials: takes the AWS role of the pod (IRSA, EKS Pod Identity) or of its node.
   metadataCredentials: false
   # A ReadWriteMany claim that the pods mount at /backups.
   claim: ""
@@ -59,6 +69,8 @@ backup:
 prometheus:
   # Scrapes as the user prometheus, whose password the chart makes up in the secret NAME-prometheus, unless that exists.
   serviceMonitor: false
+  # In place of NAME-prometheus: your own secret with the entries username, which is prometheus, and password.
+  secret: ""
   rules: false
   # The labels by which your Prometheus selects both.
   labels: {}
@@ -68,8 +80,19 @@ service:
   type: ClusterIP
   annotations: {}
 
+# Fields of the pods' securityContext. "" leaves one out. OpenShift assigns ids itself, so set all three to "" there.
+podSecurityContext:
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+
+# How long a stopping pod may wait for its turn, or hand over its data, before Kubernetes kills it.
+terminationGracePeriodSeconds: 86400
+
 extraArgs: [] # further flags of ringd, such as --log-level=debug
 extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
 podAnnotations: {}
 podLabels: {}
 serviceAccountAnnotations: {}

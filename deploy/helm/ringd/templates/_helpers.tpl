@@ -1,22 +1,74 @@
+{{/*
+ringd.name names the objects, and so the pods and their volumes. It must never change for a cluster that exists.
+It is the release's name, unless a parent chart takes that: by Helm's convention, one whose name the release's contains.
+*/}}
+{{- define "ringd.name" }}
+{{- $top := splitList "/" .Template.BasePath | first }}
+{{- $isTaken := and (ne $top .Chart.Name) (contains $top .Release.Name) }}
+{{- $longer := printf "%s-%s" .Release.Name .Chart.Name }}
+{{- if .Values.fullnameOverride }}
+  {{- .Values.fullnameOverride }}
+{{- else if not $isTaken }}
+  {{- .Release.Name }}
+{{- else if lookup "apps/v1" "StatefulSet" .Release.Namespace $longer }}
+  {{- $longer }}
+{{- else if include "ringd.existsUnderReleaseName" . }}
+  {{- .Release.Name }}
+{{- else if .Values.admin.password }}
+  {{- /* Tools that render without "lookup" needed this value with earlier charts, so a cluster may exist unseen. */}}
+  {{- fail (printf "set fullnameOverride: to %s if the StatefulSet of ringd has that name already, and otherwise to %s" .Release.Name $longer) }}
+{{- else }}
+  {{- $longer }}
+{{- end }}
+{{- end }}
+
+{{/* ringd.existsUnderReleaseName is not empty if a cluster has the release's name, or has left its volumes under it. */}}
+{{- define "ringd.existsUnderReleaseName" }}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+  {{- if eq (first .spec.template.spec.containers).name "ringd" }}true{{ end }}
+{{- else }}
+  {{- $claim := lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" .Release.Name) }}
+  {{- if and $claim (lookup "v1" "Secret" .Release.Namespace (print .Release.Name "-admin")) }}true{{ end }}
+{{- end }}
+{{- end }}
+
 {{/* ringd.selector selects the pods of this release. It has one label, because a StatefulSet's selector can never change. */}}
 {{- define "ringd.selector" -}}
-{app.kubernetes.io/name: {{ .Release.Name }}}
+{app.kubernetes.io/name: {{ include "ringd.name" . }}}
 {{- end }}
 
 {{/* ringd.globalName is the name of objects outside the namespace. Neither part can contain a dot, so it is unique. */}}
 {{- define "ringd.globalName" -}}
-ringd.{{ .Release.Namespace }}.{{ .Release.Name }}
+ringd.{{ .Release.Namespace }}.{{ include "ringd.name" . }}
 {{- end }}
 
 {{/* ringd.hosts is a JSON list of the names that clients dial. */}}
 {{- define "ringd.hosts" }}
-{{- $local := print .Release.Name "." .Release.Namespace }}
-{{- concat (list .Release.Name $local (print $local ".svc") (print $local ".svc." .Values.clusterDomain)) .Values.tls.hosts | toJson }}
+{{- $name := include "ringd.name" . }}
+{{- $local := print $name "." .Release.Namespace }}
+{{- concat (list $name $local (print $local ".svc") (print $local ".svc." .Values.clusterDomain)) .Values.tls.hosts | toJson }}
 {{- end }}
 
 {{/* ringd.certificateSecret names the secret with the members' certificate. It is empty if each pod issues its own. */}}
 {{- define "ringd.certificateSecret" }}
-{{- if .Values.tls.certManager }}{{ .Release.Name }}-members{{ else }}{{ .Values.tls.secret }}{{ end }}
+{{- if .Values.tls.certManager }}{{ include "ringd.name" . }}-members{{ else }}{{ .Values.tls.secret }}{{ end }}
+{{- end }}
+
+{{/* ringd.adminSecret and ringd.prometheusSecret name the secrets with the passwords of these users. */}}
+{{- define "ringd.adminSecret" }}
+{{- .Values.admin.secret | default (print (include "ringd.name" .) "-admin") }}
+{{- end }}
+
+{{- define "ringd.prometheusSecret" }}
+{{- .Values.prometheus.secret | default (print (include "ringd.name" .) "-prometheus") }}
+{{- end }}
+
+{{/* ringd.hasOtherLogin is not empty if the pods can log in to the store without a credentials file. */}}
+{{- define "ringd.hasOtherLogin" }}
+{{- if .Values.backup.metadataCredentials }}true{{ end }}
+{{- range .Values.extraEnv }}
+  {{- if eq .name "AWS_ACCESS_KEY_ID" }}true{{ end }}
+{{- end }}
 {{- end }}
 
 {{/* ringd.backupTo is the place of the backups, or empty. */}}
@@ -29,7 +81,8 @@ ringd.replicas is the number of pods. After an uninstall, each volume that is le
 any of them may hold a member's data.
 */}}
 {{- define "ringd.replicas" }}
-{{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+{{- $name := include "ringd.name" . }}
+{{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- if not (kindIs "invalid" .Values.replicas) }}
   {{- int .Values.replicas }}
 {{- else if $live }}
@@ -37,7 +90,7 @@ any of them may hold a member's data.
 {{- else }}
   {{- $pods := 3 }}
   {{- range (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "").items }}
-    {{- if regexMatch (printf "^data-%s-[0-9]+$" $.Release.Name) .metadata.name }}
+    {{- if regexMatch (printf "^data-%s-[0-9]+$" $name) .metadata.name }}
       {{- $pods = splitList "-" .metadata.name | last | atoi | add1 | max $pods }}
     {{- end }}
   {{- end }}
@@ -82,6 +135,23 @@ immutable: true
 {{- end }}
 data: {{ coalesce .given $live.data .new | toJson }}
 {{- end }}
+{{- end }}
+
+{{/* ringd.podSecurity is the pods' securityContext. After "helm upgrade --reuse-values" from an earlier chart, its value is missing. */}}
+{{- define "ringd.podSecurity" }}
+{{- $context := dict "runAsNonRoot" true "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") }}
+{{- $given := .Values.podSecurityContext }}
+{{- if not (hasKey .Values "podSecurityContext") }}
+  {{- $given = dict "runAsUser" 65532 "runAsGroup" 65532 "fsGroup" 65532 }}
+{{- end }}
+{{- range $field, $value := $given }}
+  {{- if has $value (list nil "") }}
+    {{- $_ := unset $context $field }}
+  {{- else }}
+    {{- $_ := set $context $field $value }}
+  {{- end }}
+{{- end }}
+{{- toYaml $context }}
 {{- end }}
 
 {{- define "ringd.containerSecurity" -}}

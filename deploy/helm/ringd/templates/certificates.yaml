@@ -1,5 +1,5 @@
 {{- if .Values.tls.certManager }}
-{{- $name := .Release.Name -}}
+{{- $name := include "ringd.name" . -}}
 # cert-manager makes a CA for this cluster, and one certificate that all members share. It renews the
 # files in place, and members use the new ones without a restart.
 apiVersion: cert-manager.io/v1
@@ -46,7 +46,19 @@ spec:
   # The names of the members, which are those of the pods.
   uris: ["ringd://member/{{ $name }}-*"]
   # The names that clients dial. Some include the namespace.
-  dnsNames: {{ append (include "ringd.hosts" . | fromJsonArray) "localhost" | toJson }}
+  {{- $names := list }}
+  {{- $addresses := list }}
+  {{- range include "ringd.hosts" . | fromJsonArray }}
+    {{- if regexMatch "^[0-9.]+$|:" . }}
+      {{- $addresses = append $addresses . }}
+    {{- else }}
+      {{- $names = append $names . }}
+    {{- end }}
+  {{- end }}
+  dnsNames: {{ append $names "localhost" | toJson }}
+  {{- with $addresses }}
+  ipAddresses: {{ toJson . }}
+  {{- end }}
   usages: [digital signature, server auth, client auth]
   privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Always}
   issuerRef: {kind: Issuer, name: {{ $name }}-ca}

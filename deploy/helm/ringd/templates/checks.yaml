@@ -1,10 +1,16 @@
 {{- /* This file renders nothing. It refuses values that contradict each other, or that would harm the running cluster. */}}
-{{- $name := .Release.Name }}
+{{- $name := include "ringd.name" . }}
 {{- $tls := .Values.tls }}
 {{- $backup := .Values.backup }}
 
 {{- if not (regexMatch "^[a-z]([a-z0-9-]{0,50}[a-z0-9])?$" $name) }}
-  {{- fail "the release's name is also that of its service: begin with a letter, and use at most 52 letters, digits and hyphens" }}
+  {{- fail (printf "%s can't name a service: give the release or fullnameOverride a name that begins with a letter, and has at most 52 letters, digits and hyphens" $name) }}
+{{- end }}
+{{- if and (hasKey .Values "enabled") (not .Values.enabled) }}
+  {{- fail (printf "enabled=false needs \"condition: %s.enabled\" among the dependencies of the parent chart" .Chart.Name) }}
+{{- end }}
+{{- if and .Values.admin.password .Values.admin.secret }}
+  {{- fail "set only one of admin.password and admin.secret" }}
 {{- end }}
 {{- if has (include "ringd.replicas" .) (list "1" "2") }}
   {{- fail "replicas: three members hold each key, so ringd needs 3 pods or more; 0 stops the cluster" }}
@@ -56,10 +62,19 @@
   {{- if and (not (has "--kubernetes" $args)) (lt (int .status.readyReplicas) (int .spec.replicas)) }}
     {{- fail "the present pods don't wait for each other when they stop: try again when all of them are ready" }}
   {{- end }}
+{{- else }}
+  {{- /* The release of a parent chart may gain a second cluster. */}}
+  {{- if and .Release.IsUpgrade .Chart.IsRoot }}
+    {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+      {{- if eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" .) $.Release.Name }}
+        {{- fail (printf "this would replace the cluster by an empty one with the name %s: set fullnameOverride=%s" $name .metadata.name) }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
 {{- end }}
 
-{{- if and (lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name)) (not .Values.admin.password) }}
+{{- if and (lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name)) (not .Values.admin.password) (not .Values.admin.secret) }}
   {{- if not (lookup "v1" "Secret" .Release.Namespace (print $name "-admin")) }}
-    {{- fail (printf "the volumes of a cluster are here, but its secret %s-admin is not: give its password as admin.password" $name) }}
+    {{- fail (printf "the volumes of a cluster are here, but its secret %s-admin is not: give its password as admin.password or admin.secret" $name) }}
   {{- end }}
 {{- end }}

@@ -1,4 +1,4 @@
-{{- $name := .Release.Name }}
+{{- $name := include "ringd.name" . }}
 {{- $job := include "ringd.globalName" . }}
 {{- if .Values.prometheus.serviceMonitor -}}
 apiVersion: monitoring.coreos.com/v1
@@ -22,8 +22,8 @@ spec:
           secret: {name: {{ $name }}-ca, key: tls.crt}
           {{- end }}
       basicAuth:
-        username: {name: {{ $name }}-prometheus, key: username}
-        password: {name: {{ $name }}-prometheus, key: password}
+        username: {name: {{ include "ringd.prometheusSecret" . }}, key: username}
+        password: {name: {{ include "ringd.prometheusSecret" . }}, key: password}
       relabelings:
         - {action: replace, targetLabel: job, replacement: {{ $job }}}
         # A pod keeps its name when it gets another address.

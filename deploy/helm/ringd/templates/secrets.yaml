@@ -1,10 +1,12 @@
-{{- $name := .Release.Name }}
+{{- $name := include "ringd.name" . }}
 
 {{- $admin := dict "release" .Release "name" (print $name "-admin") "new" (dict "password" (randAlphaNum 24 | b64enc)) }}
 {{- with .Values.admin.password }}
   {{- $_ := set $admin "given" (dict "password" (b64enc .)) }}
 {{- end }}
-{{- include "ringd.keptSecret" $admin }}
+{{- if not .Values.admin.secret }}
+  {{- include "ringd.keptSecret" $admin }}
+{{- end }}
 
 {{- /* The CA is immutable, so that a tool that renders without "lookup" can't replace it under running members. */}}
 {{- if not (include "ringd.certificateSecret" .) }}
@@ -13,7 +15,7 @@
   {{- include "ringd.keptSecret" (dict "release" .Release "name" (print $name "-ca") "new" $data "immutable" true) }}
 {{- end }}
 
-{{- if .Values.prometheus.serviceMonitor }}
+{{- if and .Values.prometheus.serviceMonitor (not .Values.prometheus.secret) }}
   {{- $data := dict "username" (b64enc "prometheus") "password" (randAlphaNum 24 | b64enc) }}
   {{- include "ringd.keptSecret" (dict "release" .Release "name" (print $name "-prometheus") "new" $data) }}
 {{- end }}

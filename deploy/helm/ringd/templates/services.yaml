@@ -2,7 +2,7 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "ringd.name" . }}
   {{- with .Values.service.annotations }}
   annotations: {{ toJson . }}
   {{- end }}
@@ -18,8 +18,8 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}-members
-  labels: {app.kubernetes.io/name: {{ .Release.Name }}, app.kubernetes.io/component: members}
+  name: {{ include "ringd.name" . }}-members
+  labels: {app.kubernetes.io/name: {{ include "ringd.name" . }}, app.kubernetes.io/component: members}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true

@@ -1,8 +1,8 @@
-{{- $name := .Release.Name }}
+{{- $name := include "ringd.name" . }}
 {{- $certificate := include "ringd.certificateSecret" . }}
 {{- $backup := .Values.backup }}
 {{- $backupTo := include "ringd.backupTo" . }}
-{{- $credentials := or $backup.credentials (and $backup.secret (hasPrefix "s3:" $backupTo) (not $backup.metadataCredentials)) -}}
+{{- $credentials := or $backup.credentials (and $backup.secret (hasPrefix "s3:" $backupTo) (not (include "ringd.hasOtherLogin" .))) -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -25,14 +25,8 @@ spec:
       serviceAccountName: {{ $name }}
       automountServiceAccountToken: true
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 86400 # to wait for the turn, or to hand over the data
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds | default 86400 | int }} # to wait for the turn, or to hand over the data
+      securityContext: {{- include "ringd.podSecurity" . | nindent 8 }}
       {{- range $field, $value := pick .Values "nodeSelector" "tolerations" "affinity" "priorityClassName" }}
       {{- if $value }}
       {{ $field }}: {{ toJson $value }}
@@ -161,6 +155,9 @@ spec:
             {{- if .Values.prometheus.serviceMonitor }}
             - {name: prometheus, mountPath: /prometheus, readOnly: true}
             {{- end }}
+            {{- range .Values.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
       volumes:
         - name: tmp
           emptyDir: {}
@@ -177,7 +174,7 @@ spec:
             items: [{key: tls.crt, path: ca.crt}, {key: tls.key, path: ca.key}]
         {{- end }}
         - name: admin
-          secret: {secretName: {{ $name }}-admin, defaultMode: 0440}
+          secret: {secretName: {{ include "ringd.adminSecret" . }}, defaultMode: 0440}
         {{- if $backupTo }}
         - name: backup
           secret: {secretName: {{ $backup.secret | default (print $name "-backup") }}, defaultMode: 0440}
@@ -188,7 +185,10 @@ spec:
         {{- end }}
         {{- if .Values.prometheus.serviceMonitor }}
         - name: prometheus
-          secret: {secretName: {{ $name }}-prometheus, defaultMode: 0440}
+          secret: {secretName: {{ include "ringd.prometheusSecret" . }}, defaultMode: 0440}
+        {{- end }}
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
         {{- end }}
   volumeClaimTemplates:
     - metadata:
