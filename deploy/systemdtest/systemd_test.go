@@ -213,7 +213,7 @@ func drain(h host) {
 // backups shows that the unit's sandbox lets a member back up to a directory, and to S3.
 func backups(h host) {
 	h.run("dpkg --install /new.deb; install -d -o ringd /mnt/backups")
-	h.edit("ReadWritePaths=/mnt/backups")
+	h.edit("ReadWritePaths=-/mnt/backups")
 	for _, place := range []struct{ to, credentials string }{{"/mnt/backups", ""}, {h.serveS3(), "/etc/ringd/credentials"}} {
 		ringctl := fmt.Sprintf("runuser -u ringd -- env RINGCTL_BACKUP_TO='%s' RINGCTL_BACKUP_CREDENTIALS_FILE=%s ringctl ",
 			place.to, place.credentials)
