@@ -33,13 +33,25 @@ func fromFile(path string) (*credentials.Credentials, error) {
 		return nil, errors.New("name the file that has the credentials, not its text")
 	}
 	profile := cmp.Or(os.Getenv("AWS_PROFILE"), "default")
-	provider := credentials.NewFileAWSCredentials(path, profile)
-	found, err := provider.GetWithContext(nil)
-	if _, unreadable := errors.AsType[*fs.PathError](err); unreadable {
-		return nil, fmt.Errorf("reading the credentials: %w", err)
+	provider := credentials.New(&credentialsFile{credentials.FileAWSCredentials{Filename: path, Profile: profile}})
+	_, err := provider.GetWithContext(nil)
+	return provider, err
+}
+
+// credentialsFile is a provider whose errors never quote the file. The library reads the file again for each request.
+type credentialsFile struct{ credentials.FileAWSCredentials }
+
+func (f *credentialsFile) Retrieve() (credentials.Value, error) {
+	return f.RetrieveWithCredContext(nil)
+}
+
+func (f *credentialsFile) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
+	found, err := f.FileAWSCredentials.RetrieveWithCredContext(cc)
+	if unreadable, ok := errors.AsType[*fs.PathError](err); ok {
+		return found, fmt.Errorf("reading the credentials: %w", unreadable)
 	}
 	if err != nil || found.AccessKeyID == "" { // the parser's errors quote lines, which are secret
-		return nil, fmt.Errorf("%s must have the line [%s], and below it aws_access_key_id = ... and aws_secret_access_key = ..., in UTF-8 with these names in lower case", path, profile)
+		return found, fmt.Errorf("%s must have the line [%s], and below it aws_access_key_id = ... and aws_secret_access_key = ..., in UTF-8 with these names in lower case", f.Filename, f.Profile)
 	}
-	return provider, nil
+	return found, nil
 }

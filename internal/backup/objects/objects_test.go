@@ -159,3 +159,14 @@ func TestFailuresDontLookLikeAnswers(t *testing.T) {
 		t.Errorf("an interrupted listing returns %v", entries)
 	}
 }
+
+func TestCredentialsThatBreakLaterAreNotQuoted(t *testing.T) {
+	server := s3test.Start(t)
+	s := open(t, server.URL(s3test.Bucket, "x"), Credentials{File: server.CredentialsFile})
+	check(t, s.Put(t.Context(), "a", []byte("a")))
+	check(t, os.WriteFile(server.CredentialsFile, []byte("[default]\naws_secret_access_key HUSH\n"), 0o600))
+	text := fmt.Sprint(s.Put(t.Context(), "b", []byte("b")))
+	if strings.Contains(text, "HUSH") || !strings.Contains(text, "must have the line") {
+		t.Errorf("got %s", text)
+	}
+}
