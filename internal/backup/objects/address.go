@@ -7,8 +7,10 @@ import (
 	"io/fs"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 
+	"github.com/minio/minio-go/v7/pkg/encrypt"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 )
 
@@ -17,7 +19,11 @@ type address struct {
 	bucket, prefix string // the prefix has no slash at its ends
 	endpoint       *url.URL
 	region         string // if it is empty, the store is asked
+	// encryption is the server-side encryption that uploads ask for, or nil.
+	encryption encrypt.ServerSide
 }
+
+var optionNames = []string{"endpoint", "region", "sse", "sse-kms-key-id"}
 
 var errEndpoint = errors.New("needs an endpoint like https://HOST or http://HOST:PORT, without a path")
 
@@ -48,9 +54,12 @@ func parseAddress(location string) (a address, _ error) {
 		return a, errEndpoint
 	}
 	for name := range options {
-		if name != "endpoint" && name != "region" {
-			return a, fmt.Errorf("has the option %q, and only endpoint and region exist", name)
+		if !slices.Contains(optionNames, name) {
+			return a, fmt.Errorf("has the option %q, and only these exist: %s", name, strings.Join(optionNames, ", "))
 		}
+	}
+	if a.encryption, err = parseEncryption(options); err != nil {
+		return a, err
 	}
 	a.region = cmp.Or(options.Get("region"), os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"))
 	a.endpoint, err = url.Parse(cmp.Or(options.Get("endpoint"), os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"), "https://s3.amazonaws.com"))
@@ -58,6 +67,20 @@ func parseAddress(location string) (a address, _ error) {
 		return a, errEndpoint
 	}
 	return a, nil
+}
+
+func parseEncryption(options url.Values) (encrypt.ServerSide, error) {
+	switch {
+	case options.Get("sse") == "aws:kms":
+		return encrypt.NewSSEKMS(options.Get("sse-kms-key-id"), nil)
+	case options.Has("sse-kms-key-id"):
+		return nil, errors.New("has sse-kms-key-id, which needs sse=aws:kms")
+	case options.Get("sse") == "AES256":
+		return encrypt.NewSSE(), nil
+	case options.Has("sse"):
+		return nil, errors.New("must have sse=AES256 or sse=aws:kms for server-side encryption")
+	}
+	return nil, nil
 }
 
 func (a address) String() string {

@@ -81,6 +81,8 @@ func TestWrongURLsAreRefusedWithoutTheirSecrets(t *testing.T) {
 		"s3://host:9000/bucket":                "begin with the bucket",
 		"s3://id:SECRET@bucket/x":              "can't have credentials",
 		"s3://id:SEC/SECRET@bucket/x":          "can't have credentials",
+		"s3://bucket/x?sse=yes":                "sse=AES256 or",
+		"s3://bucket/x?sse-kms-key-id=k":       "needs sse=aws:kms",
 		"s3://b/x":                             `the bucket "b"`,
 		"s3://bucket/a/../b":                   "the prefix",
 		"s3://bucket/x?secret_key=SECRET":      `option "secret_key"`,
@@ -168,5 +170,28 @@ func TestCredentialsThatBreakLaterAreNotQuoted(t *testing.T) {
 	text := fmt.Sprint(s.Put(t.Context(), "b", []byte("b")))
 	if strings.Contains(text, "HUSH") || !strings.Contains(text, "must have the line") {
 		t.Errorf("got %s", text)
+	}
+}
+
+func TestRequiredServerSideEncryption(t *testing.T) {
+	server := s3test.Start(t)
+	for _, c := range []struct{ options, required, want string }{
+		{"", "AES256 ", "add sse=AES256"},
+		{"&sse=AES256", "AES256 ", "<nil>"},
+		{"&sse=aws:kms", "aws:kms ", "<nil>"},
+		{"&sse=aws:kms&sse-kms-key-id=arn:aws:kms:r:1:key/k", "aws:kms arn:aws:kms:r:1:key/k", "<nil>"},
+	} {
+		server.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+			asked := r.Header.Get("X-Amz-Server-Side-Encryption") + " " + r.Header.Get("X-Amz-Server-Side-Encryption-Aws-Kms-Key-Id")
+			isRefused := r.Method == http.MethodPut && asked != c.required
+			if isRefused {
+				s3test.Refuse(w, http.StatusForbidden, "AccessDenied")
+			}
+			return isRefused
+		})
+		s := open(t, server.URL(s3test.Bucket, "x")+c.options, Credentials{File: server.CredentialsFile})
+		if err := s.Put(t.Context(), "a", []byte("a")); !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%+v: %v", c, err)
+		}
 	}
 }

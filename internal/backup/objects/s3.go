@@ -55,7 +55,11 @@ func (s *s3) Put(ctx context.Context, name string, content []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, callWithin)
 	defer cancel()
 	// Buckets with an object lock require the MD5 sum.
-	_, err := s.client.PutObject(ctx, s.bucket, s.key(name), bytes.NewReader(content), int64(len(content)), minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true})
+	options := minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true, ServerSideEncryption: s.encryption}
+	_, err := s.client.PutObject(ctx, s.bucket, s.key(name), bytes.NewReader(content), int64(len(content)), options)
+	if minio.ToErrorResponse(err).Code == minio.AccessDenied && s.encryption == nil {
+		return fmt.Errorf("%w; if the bucket requires server-side encryption, add sse=AES256 or sse=aws:kms to the URL", s.explain("writing", name, err))
+	}
 	return s.explain("writing", name, err)
 }
 

@@ -31,7 +31,9 @@ needs --new-key.
 Keep a copy of the key file away from the cluster. Without it, all backups are lost.
 
 URL is s3://BUCKET/PREFIX. For another store than Amazon's, add ?endpoint=URL and, if
-the store needs it, &region=NAME. Without an argument, the place is ` + placeVariable + `.
+the store needs it, &region=NAME. If the bucket requires server-side encryption, add
+the option sse=AES256, or sse=aws:kms and perhaps sse-kms-key-id=ID.
+Without an argument, the place is ` + placeVariable + `.
 
 With "-o json" the outcome is an object: place, key_file, new_key, other_keys.`,
 		Example: `  ringctl backup init s3://acme/ringd --key-file backup.key
