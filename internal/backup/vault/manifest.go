@@ -21,7 +21,7 @@ import (
 const (
 	// backupsFolder has a manifest for each backup.
 	backupsFolder = "backups"
-	// draftsFolder has a draft for each run that has not ended: its manifest so far.
+	// draftsFolder has the drafts of the runs that have not ended. A draft is a run's manifest so far.
 	draftsFolder = "unfinished"
 	partsFolder  = "parts"
 )
@@ -85,6 +85,12 @@ func (m *Manifest) Size() (n int64) {
 // runName matches the name of a run, with which the names of all its objects begin.
 var runName = regexp.MustCompile(`^(\d{6,9})-[A-Z2-7]{10}`)
 
+// draftName matches the name of a draft. A run's first draft has the name of the run, and the later ones are numbered.
+var draftName = regexp.MustCompile(runName.String() + `(-\d{6})?`)
+
+// runOf returns the name of the run to which an object belongs, or "".
+func runOf(name string) string { return runName.FindString(name) }
+
 func newRunName(number int) string { return fmt.Sprintf("%06d-%s", number, rand.Text()[:10]) }
 
 // numberOf returns the number of the run to which an object belongs, or 0.
@@ -96,7 +102,7 @@ func numberOf(name string) (number int) {
 }
 
 // putManifest stores m as a line of JSON, and a line with the MAC of that JSON.
-func (v *Vault) putManifest(ctx context.Context, folder string, m *Manifest) error {
+func (v *Vault) putManifest(ctx context.Context, folder, name string, m *Manifest) error {
 	text, err := json.Marshal(m)
 	if err != nil {
 		return err
@@ -105,7 +111,7 @@ func (v *Vault) putManifest(ctx context.Context, folder string, m *Manifest) err
 	if len(text) > manifestBytesMax {
 		return fmt.Errorf("the backup has %d parts, which is more than a manifest can name", len(m.Parts))
 	}
-	return v.put(ctx, path.Join(m.Cluster, folder, m.Name), text)
+	return v.put(ctx, path.Join(m.Cluster, folder, name), text)
 }
 
 // readManifest reads and authenticates a manifest or a draft. With ErrWrongKey it also returns what the manifest claims.
@@ -123,7 +129,7 @@ func (v *Vault) readManifest(ctx context.Context, cluster, folder string, e obje
 	switch {
 	case m.Format > manifestFormat:
 		return nil, fmt.Errorf("%s/%s has format %d: %w", v, name, m.Format, errNewerFormat)
-	case err != nil || m.Cluster != cluster || m.Name != e.Name || folder == backupsFolder && m.Ended.IsZero():
+	case err != nil || m.Cluster != cluster || m.Name != runOf(e.Name) || folder == backupsFolder && m.Ended.IsZero():
 		return nil, fmt.Errorf("%w: %s/%s is no manifest, or belongs under another name", backupfile.ErrDamaged, v, name)
 	case !hasKey:
 		return m, fmt.Errorf("%w: %s lacks the key with the id %.16q", ErrWrongKey, v.keyFile, m.KeyID)

@@ -22,6 +22,9 @@ type partWriter struct {
 	pace  Pace
 	// hasReadBack says that a part of this writer could be read.
 	hasReadBack bool
+	// drafts counts the drafts that were stored, and lastDraft is the name of the last.
+	drafts    int
+	lastDraft string
 
 	// The open part: used bytes have gone through plain into sealed, since the time opened. plain is nil without one.
 	plain  io.WriteCloser
@@ -65,7 +68,30 @@ func (w *partWriter) flush() error {
 		}
 		w.draft.Parts, w.plain = append(w.draft.Parts, p), nil
 	}
-	return w.vault.putManifest(w.ctx, draftsFolder, w.draft)
+	return w.putDraft()
+}
+
+// putDraft stores the draft under a new name, because a bucket may forbid overwriting. The first draft stays until the run ends:
+// it holds the run's number, also for releases that know no later drafts.
+func (w *partWriter) putDraft() error {
+	name := w.draft.Name
+	if w.drafts > 0 {
+		name = fmt.Sprintf("%s-%06d", name, w.drafts)
+	}
+	if err := w.vault.putManifest(w.ctx, draftsFolder, name, w.draft); err != nil {
+		return err
+	}
+	if w.drafts > 1 {
+		w.deleteDraft(w.lastDraft)
+	}
+	w.drafts++
+	w.lastDraft = name
+	return nil
+}
+
+// deleteDraft tries to delete a draft. If the store refuses, Prune deletes it together with the run's parts.
+func (w *partWriter) deleteDraft(name string) {
+	_ = w.vault.store.Delete(w.ctx, path.Join(w.draft.Cluster, draftsFolder, name))
 }
 
 // put stores the open part, and reads the first one back. Otherwise each retry would add a whole backup to a store whose parts can't be read.

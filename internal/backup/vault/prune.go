@@ -1,6 +1,7 @@
 package vault
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,7 +44,8 @@ func (v *Vault) Prune(ctx context.Context, newest *Manifest, keep time.Duration)
 	if own == nil {
 		return 0, fmt.Errorf("%s does not list the new backup", v)
 	}
-	if err := s.read(ctx, draftsFolder, drafts...); err != nil {
+	unfinished := slices.DeleteFunc(slices.Clone(drafts), func(d *listed) bool { return find(s.listed, runOf(d.Name)) != nil })
+	if err := s.read(ctx, draftsFolder, unfinished...); err != nil {
 		return 0, err
 	}
 	whole, _, err := s.List(ctx)
@@ -122,11 +124,11 @@ func expired(all []*listed, whole []*Manifest, newest *Manifest, keep time.Durat
 }
 
 // leftovers returns the drafts and parts that nothing needs once the old backups are removed, as paths below the cluster's
-// id. Now is by the store's clock.
+// id. The oldest come first, because a bucket may refuse to delete young objects. Now is by the store's clock.
 func leftovers(all, old, drafts []*listed, parts []objects.Entry, now time.Time) (names []string) {
 	needed := make(map[string]bool) // parts, and runs whose parts all stay
 	need := func(l *listed) {
-		needed[l.Name] = true
+		needed[runOf(l.Name)] = true
 		if l.manifest != nil {
 			for _, p := range l.manifest.Parts {
 				needed[p.Name] = true
@@ -140,17 +142,21 @@ func leftovers(all, old, drafts []*listed, parts []objects.Entry, now time.Time)
 		}
 	}
 	for _, d := range drafts {
-		if ended[d.Name] || now.Sub(d.Stored) > abandonedAfter {
-			names = append(names, path.Join(draftsFolder, d.Name))
-		} else {
+		if !ended[runOf(d.Name)] && now.Sub(d.Stored) <= abandonedAfter {
 			need(d)
 		}
 	}
+	for _, d := range drafts {
+		if !needed[runOf(d.Name)] {
+			names = append(names, path.Join(draftsFolder, d.Name))
+		}
+	}
 	for _, p := range parts {
-		run := runName.FindString(p.Name)
+		run := runOf(p.Name)
 		if run != "" && !needed[run] && !needed[p.Name] && (ended[run] || now.Sub(p.Stored) > abandonedAfter) {
 			names = append(names, path.Join(partsFolder, p.Name))
 		}
 	}
+	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(numberOf(path.Base(a)), numberOf(path.Base(b))) })
 	return names
 }

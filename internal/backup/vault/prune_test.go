@@ -131,7 +131,7 @@ func TestRetentionKeepsThePartsThatAResumedBackupNames(t *testing.T) {
 		if _, err := w.try(); !refused() || err == nil {
 			t.Fatalf("got %v", err)
 		}
-		if w.prune(w.backUp("full"), day); len(w.s3.Keys("/000001-")) != 3 {
+		if w.prune(w.backUp("full"), day); len(w.s3.Keys("/000001-")) != 2+2 { // parts and drafts
 			t.Errorf("a run that may still be at work has only %v", w.s3.Keys("/000001-"))
 		}
 		w.pass(2 * day)

@@ -105,6 +105,11 @@ func (r *run) make(ctx context.Context) (_ *Manifest, err error) {
 	if err := r.vault.readBack(ctx, r.draft, r.Pace); err != nil {
 		return nil, err
 	}
+	if r.base == nil {
+		if err := r.vault.renewMark(ctx); err != nil {
+			return nil, err
+		}
+	}
 	return r.draft, r.commit(ctx)
 }
 
@@ -152,7 +157,7 @@ func (r *run) begin(ctx context.Context) (w *backupfile.Writer, err error) {
 // stored, so the later of two sees the other. Drafts come first, because a run stores its manifest before it deletes its draft.
 func (r *run) checkNumber(ctx context.Context) error {
 	own := r.draft
-	isRival := func(l *listed) bool { return l.Name != own.Name && numberOf(l.Name) == own.Number() }
+	isRival := func(l *listed) bool { return runOf(l.Name) != own.Name && numberOf(l.Name) == own.Number() }
 	for _, folder := range []string{draftsFolder, backupsFolder} {
 		all, err := r.vault.list(ctx, own.Cluster, folder)
 		if err != nil {
@@ -252,7 +257,7 @@ func (r *run) flush(ctx context.Context) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, err
 	}
-	own := find(drafts, r.draft.Name)
+	own := find(drafts, r.parts.lastDraft)
 	if own == nil {
 		return time.Time{}, fmt.Errorf("%s does not list what was just written to it", r.vault)
 	}
@@ -267,7 +272,7 @@ func (r *run) flush(ctx context.Context) (time.Time, error) {
 // meanwhile. It then takes the manifest back.
 func (r *run) commit(ctx context.Context) error {
 	v, m := r.vault, r.draft
-	if err := v.putManifest(ctx, backupsFolder, m); err != nil {
+	if err := v.putManifest(ctx, backupsFolder, m.Name, m); err != nil {
 		return err
 	}
 	s, err := v.series(ctx, m.Cluster)
@@ -286,6 +291,7 @@ func (r *run) commit(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
-	_ = v.store.Delete(ctx, path.Join(m.Cluster, draftsFolder, m.Name)) // Prune tries again, and reports a refusal
+	r.parts.deleteDraft(r.parts.lastDraft)
+	r.parts.deleteDraft(m.Name)
 	return nil
 }

@@ -247,6 +247,10 @@ func TestAFailingStoreIsNotTakenForDamage(t *testing.T) {
 		if _, err := w.try(); !refused() || err == nil || IsFault(err) || w.notes != "" {
 			t.Fatalf("request %d: %v, and the notes %q", n, err, w.notes)
 		}
+		// Each draft that stays lengthens the listings, so the next request would never be reached.
+		for _, draft := range w.s3.Keys(draftsFolder) {
+			w.s3.Change(draft, func([]byte) []byte { return nil })
+		}
 	}
 }
 

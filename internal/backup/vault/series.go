@@ -54,9 +54,6 @@ func (v *Vault) AllSeries(ctx context.Context) (all []*Series, _ error) {
 	if err != nil {
 		return nil, err
 	}
-	if !slices.ContainsFunc(entries, func(e objects.Entry) bool { return e.Name == marksFolder }) {
-		return nil, fmt.Errorf("%s is no place for backups: check the name, to its last letter", v)
-	}
 	for _, e := range entries {
 		if e.IsFolder && uuid.Validate(e.Name) == nil {
 			s, err := v.series(ctx, e.Name)
@@ -67,6 +64,10 @@ func (v *Vault) AllSeries(ctx context.Context) (all []*Series, _ error) {
 				all = append(all, s)
 			}
 		}
+	}
+	hasMarks := slices.ContainsFunc(entries, func(e objects.Entry) bool { return e.Name == marksFolder })
+	if len(all) == 0 && !hasMarks {
+		return nil, fmt.Errorf("%s is no place for backups: check the name, to its last letter", v)
 	}
 	return all, nil
 }
@@ -79,9 +80,13 @@ func (v *Vault) series(ctx context.Context, cluster string) (s *Series, err erro
 
 // list returns the manifests or drafts of a cluster, oldest first.
 func (v *Vault) list(ctx context.Context, cluster, folder string) (all []*listed, _ error) {
+	names := runName
+	if folder == draftsFolder {
+		names = draftName
+	}
 	entries, err := v.store.List(ctx, path.Join(cluster, folder))
 	for _, e := range entries {
-		if !e.IsFolder && runName.FindString(e.Name) == e.Name {
+		if !e.IsFolder && names.FindString(e.Name) == e.Name {
 			all = append(all, &listed{Entry: e})
 		}
 	}

@@ -2,21 +2,16 @@ package vault
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/ringd/ringd/internal/backup/objects"
 )
-
-// marksFolder has an object for each key that may write backups. Its name is the key's id.
-const marksFolder = "ringd-keys"
-
-// ErrNotMarked says that a place was not prepared for the key, so it may be a wrong place or a wrong key.
-var ErrNotMarked = errors.New(`"ringctl backup init" prepares a place for a key`)
 
 // Config says where a vault is, and how to get in.
 type Config struct {
@@ -57,54 +52,20 @@ func (v *Vault) Close() { v.store.Close() }
 // String returns the location, without its options.
 func (v *Vault) String() string { return v.store.String() }
 
-// IsAt reports whether location is a URL, or a directory that was marked. Other directories have plain backup files.
+// IsAt reports whether location is a URL, or a directory with marks or encrypted backups. Other directories have plain backup files.
 func IsAt(location string) bool {
-	if objects.IsURL(location) {
+	if objects.IsURL(location) || exists(filepath.Join(location, marksFolder)) {
 		return true
 	}
-	_, err := os.Stat(filepath.Join(location, marksFolder))
+	entries, _ := os.ReadDir(location) // a file or a pipe has none
+	return slices.ContainsFunc(entries, func(e os.DirEntry) bool {
+		return uuid.Validate(e.Name()) == nil && exists(filepath.Join(location, e.Name(), backupsFolder))
+	})
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
 	return err == nil
-}
-
-// IsMarked reports whether a store is prepared for any key.
-func IsMarked(ctx context.Context, store objects.Store) (bool, error) {
-	marks, err := store.List(ctx, marksFolder)
-	return len(marks) > 0, err
-}
-
-// Mark allows backups with the first key. It may be repeated. It returns for how many keys the place is marked that the
-// key file lacks.
-func (v *Vault) Mark(ctx context.Context) (unknown int, _ error) {
-	marks, err := v.store.List(ctx, marksFolder)
-	if err != nil {
-		return 0, err
-	}
-	for _, m := range marks {
-		if _, ok := v.keyOf(m.Name); !ok {
-			unknown++
-		}
-	}
-	name, text := marksFolder+"/"+v.keys[0].id, []byte("ringd may write backups here with the key that has this id.\n")
-	if err := v.store.Put(ctx, name, text); err != nil {
-		return 0, err
-	}
-	_, err = v.store.Read(ctx, name, 0, text) // a run has to read, too
-	return unknown, err
-}
-
-// CheckMark returns ErrNotMarked unless the place is marked for the first key. So a member can't fill its own disk below
-// an unmounted directory, nor write backups with a key that its operator does not have.
-func (v *Vault) CheckMark(ctx context.Context) error {
-	marks, err := v.store.List(ctx, marksFolder)
-	switch {
-	case err != nil:
-		return err
-	case len(marks) == 0:
-		return fmt.Errorf("%s is no place for backups, or is not mounted: %w", v, ErrNotMarked)
-	case !slices.ContainsFunc(marks, func(m objects.Entry) bool { return m.Name == v.keys[0].id }):
-		return fmt.Errorf("%s is prepared for another key than the first in %s: if the key was changed, use the new key file. Otherwise, %w", v, v.keyFile, ErrNotMarked)
-	}
-	return nil
 }
 
 // put stores an object of a backup. It looks for the mark each time, because a directory may be unmounted during a run.

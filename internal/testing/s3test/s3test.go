@@ -38,6 +38,7 @@ type Server struct {
 		sync.Mutex
 		objects   map[string]object
 		ahead     time.Duration
+		retention time.Duration
 		intercept func(http.ResponseWriter, *http.Request) bool
 	}
 }
@@ -79,6 +80,29 @@ func (s *Server) Advance(by time.Duration) {
 	s.mu.ahead += by
 }
 
+// Retain has the server refuse to overwrite or delete objects below an age, as a retention policy does.
+func (s *Server) Retain(age time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.retention = age
+}
+
+func (s *Server) isRetained(key string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	o, ok := s.mu.objects[key]
+	return ok && s.mu.retention > 0 && s.ageLocked(o) < s.mu.retention
+}
+
+// Expire deletes the objects above an age, as a lifecycle rule does.
+func (s *Server) Expire(age time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.DeleteFunc(s.mu.objects, func(_ string, o object) bool { return s.ageLocked(o) > age })
+}
+
+func (s *Server) ageLocked(o object) time.Duration { return time.Since(o.stored) + s.mu.ahead }
+
 // Keys returns the sorted keys that contain a text.
 func (s *Server) Keys(containing string) []string {
 	s.mu.Lock()
@@ -119,6 +143,8 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, "<LocationConstraint/>")
 	case key == "":
 		s.list(w, r.URL.Query().Get("prefix"), r.URL.Query().Get("continuation-token"))
+	case r.Method != http.MethodGet && s.isRetained(key):
+		Refuse(w, http.StatusForbidden, "RetentionPolicyNotMet")
 	case r.Method == http.MethodPut:
 		s.put(w, r, key)
 	case r.Method == http.MethodDelete:

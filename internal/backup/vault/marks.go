@@ -1,0 +1,99 @@
+package vault
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/ringd/ringd/internal/backup/objects"
+)
+
+// marksFolder has a mark for each key that may write backups. A mark's name is the key's id. The name of a renewed mark goes on
+// with a hyphen and random letters.
+const marksFolder = "ringd-keys"
+
+// ErrNotMarked says that a place was not prepared for the key, so it may be a wrong place or a wrong key.
+var ErrNotMarked = errors.New(`"ringctl backup init" prepares a place for a key`)
+
+func keyIDOf(mark objects.Entry) string {
+	id, _, _ := strings.Cut(mark.Name, "-")
+	return id
+}
+
+func (v *Vault) isOwnMark(mark objects.Entry) bool { return keyIDOf(mark) == v.keys[0].id }
+
+// IsMarked reports whether a store is prepared for any key.
+func IsMarked(ctx context.Context, store objects.Store) (bool, error) {
+	marks, err := store.List(ctx, marksFolder)
+	return len(marks) > 0, err
+}
+
+// Mark allows backups with the first key. It may be repeated. It returns for how many keys the place is marked that the
+// key file lacks.
+func (v *Vault) Mark(ctx context.Context) (int, error) {
+	marks, err := v.store.List(ctx, marksFolder)
+	if err != nil {
+		return 0, err
+	}
+	unknown := make(map[string]bool)
+	for _, m := range marks {
+		if _, ok := v.keyOf(keyIDOf(m)); !ok {
+			unknown[keyIDOf(m)] = true
+		}
+	}
+	name, text := v.newMark(marks)
+	if err := v.store.Put(ctx, name, text); err != nil {
+		return 0, err
+	}
+	_, err = v.store.Read(ctx, name, 0, text) // a run has to read, too
+	return len(unknown), err
+}
+
+// newMark returns a mark for the first key that overwrites none of the present ones.
+func (v *Vault) newMark(present []objects.Entry) (name string, text []byte) {
+	name = v.keys[0].id
+	if slices.ContainsFunc(present, func(m objects.Entry) bool { return m.Name == name }) {
+		name += "-" + rand.Text()[:10]
+	}
+	return path.Join(marksFolder, name), []byte("ringd may write backups here with the key that has this id.\n")
+}
+
+// renewMark stores a new mark for the first key, and deletes the earlier renewals. Each full backup calls it, so a lifecycle rule
+// that spares the newest chain also spares a mark.
+func (v *Vault) renewMark(ctx context.Context) error {
+	marks, err := v.store.List(ctx, marksFolder)
+	if err != nil {
+		return err
+	}
+	name, text := v.newMark(marks)
+	if err := v.put(ctx, name, text); err != nil {
+		return err
+	}
+	renewals := slices.DeleteFunc(marks, func(m objects.Entry) bool { return !strings.HasPrefix(m.Name, v.keys[0].id+"-") })
+	slices.SortFunc(renewals, func(a, b objects.Entry) int { return a.Stored.Compare(b.Stored) })
+	for _, m := range renewals {
+		if err := v.store.Delete(ctx, path.Join(marksFolder, m.Name)); err != nil {
+			break // the bucket may lock young objects, and the next renewal tries again
+		}
+	}
+	return nil
+}
+
+// CheckMark returns ErrNotMarked unless the place is marked for the first key. So a member can't fill its own disk below
+// an unmounted directory, nor write backups with a key that its operator does not have.
+func (v *Vault) CheckMark(ctx context.Context) error {
+	marks, err := v.store.List(ctx, marksFolder)
+	switch {
+	case err != nil:
+		return err
+	case len(marks) == 0:
+		return fmt.Errorf("%s is no place for backups, or is not mounted: %w", v, ErrNotMarked)
+	case !slices.ContainsFunc(marks, v.isOwnMark):
+		return fmt.Errorf("%s is prepared for another key than the first in %s: if the key was changed, use the new key file. Otherwise, %w", v, v.keyFile, ErrNotMarked)
+	}
+	return nil
+}
