@@ -17,6 +17,9 @@ var ErrNotFound = errors.New("it does not exist")
 // ErrUnreadable says that the store has answered, and can't or won't give out one object. Others may still be readable.
 var ErrUnreadable = errors.New("it can't be read")
 
+// ErrBusy says that the store throttles requests, or is unavailable for a while. It says nothing about any object.
+var ErrBusy = errors.New("the store is busy")
+
 // Store is a directory, or a prefix in an S3 bucket.
 type Store interface {
 	// Put durably stores an object, in place of any other with that name.

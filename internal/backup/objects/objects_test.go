@@ -195,3 +195,21 @@ func TestRequiredServerSideEncryption(t *testing.T) {
 		}
 	}
 }
+
+func TestACallThatEndsWhileItIsThrottledSaysSo(t *testing.T) {
+	server := s3test.Start(t)
+	s := open(t, server.URL(s3test.Bucket, "x")+"&region=r", Credentials{File: server.CredentialsFile})
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var attempts atomic.Int32
+	server.Intercept(func(w http.ResponseWriter, _ *http.Request) bool {
+		if attempts.Add(1) == 2 {
+			cancel()
+		}
+		s3test.Refuse(w, http.StatusServiceUnavailable, "SlowDown")
+		return true
+	})
+	if _, err := s.Read(ctx, "a", 0, make([]byte, 1)); !errors.Is(err, ErrBusy) {
+		t.Errorf("got %v", err)
+	}
+}

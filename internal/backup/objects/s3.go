@@ -40,7 +40,7 @@ func openS3(a address, c Credentials) (Store, error) {
 	if s.transport, err = minio.DefaultTransport(secure); err != nil {
 		return nil, err
 	}
-	s.client, err = minio.New(a.endpoint.Host, &minio.Options{Creds: provider, Secure: secure, Region: a.region, Transport: s.transport, MaxRetries: attemptsMax})
+	s.client, err = minio.New(a.endpoint.Host, &minio.Options{Creds: provider, Secure: secure, Region: a.region, Transport: throttleRecorder{s.transport}, MaxRetries: attemptsMax})
 	if err != nil {
 		return nil, fmt.Errorf("the endpoint of %s: %w", a, err)
 	}
@@ -52,32 +52,32 @@ func (s *s3) Close() { s.transport.CloseIdleConnections() }
 func (s *s3) key(name string) string { return path.Join(s.prefix, name) }
 
 func (s *s3) Put(ctx context.Context, name string, content []byte) error {
-	ctx, cancel := context.WithTimeout(ctx, callWithin)
+	ctx, cancel := beginCall(ctx)
 	defer cancel()
 	// Buckets with an object lock require the MD5 sum.
 	options := minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true, ServerSideEncryption: s.encryption}
 	_, err := s.client.PutObject(ctx, s.bucket, s.key(name), bytes.NewReader(content), int64(len(content)), options)
 	if minio.ToErrorResponse(err).Code == minio.AccessDenied && s.encryption == nil {
-		return fmt.Errorf("%w; if the bucket requires server-side encryption, add sse=AES256 or sse=aws:kms to the URL", s.explain("writing", name, err))
+		return fmt.Errorf("%w; if the bucket requires server-side encryption, add sse=AES256 or sse=aws:kms to the URL", s.explain(ctx, "writing", name, err))
 	}
-	return s.explain("writing", name, err)
+	return s.explain(ctx, "writing", name, err)
 }
 
 // errBrokenOff says that an answer has ended early. The library repeats requests only until their answers begin.
 var errBrokenOff = errors.New("the download has broken off")
 
 func (s *s3) Read(ctx context.Context, name string, offset int64, p []byte) (n int, err error) {
-	ctx, cancel := context.WithTimeout(ctx, callWithin)
+	ctx, cancel := beginCall(ctx)
 	defer cancel()
 	for range attemptsMax {
 		if n, err = s.readRange(ctx, name, offset, p); !errors.Is(err, errBrokenOff) {
 			break
 		}
 	}
-	if minio.ToErrorResponse(err).StatusCode == http.StatusForbidden { // also of an object that was moved to an archive
-		return 0, fmt.Errorf("%w: %v", ErrUnreadable, s.explain("reading", name, err))
+	if minio.ToErrorResponse(err).Code == "InvalidObjectState" { // the object was moved to an archive
+		return 0, fmt.Errorf("%w: %v", ErrUnreadable, s.explain(ctx, "reading", name, err))
 	}
-	return n, s.explain("reading", name, err)
+	return n, s.explain(ctx, "reading", name, err)
 }
 
 func (s *s3) readRange(ctx context.Context, name string, offset int64, p []byte) (int, error) {
@@ -103,28 +103,28 @@ func (s *s3) readRange(ctx context.Context, name string, offset int64, p []byte)
 }
 
 func (s *s3) List(ctx context.Context, folder string) (entries []Entry, _ error) {
-	ctx, cancel := context.WithTimeout(ctx, callWithin)
+	ctx, cancel := beginCall(ctx)
 	defer cancel()
 	prefix := strings.TrimPrefix(s.key(folder)+"/", "/")
 	for o := range s.client.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: prefix}) {
 		if o.Err != nil {
-			return nil, s.explain("listing", folder, o.Err)
+			return nil, s.explain(ctx, "listing", folder, o.Err)
 		}
 		if name, isFolder := strings.CutSuffix(strings.TrimPrefix(o.Key, prefix), "/"); name != "" {
 			entries = append(entries, Entry{Name: name, IsFolder: isFolder, Size: o.Size, Stored: o.LastModified})
 		}
 	}
 	if err := ctx.Err(); err != nil { // the iterator ends early then, without an error
-		return nil, s.explain("listing", folder, err)
+		return nil, s.explain(ctx, "listing", folder, err)
 	}
 	slices.SortFunc(entries, func(a, b Entry) int { return cmp.Compare(a.Name, b.Name) })
 	return entries, nil
 }
 
 func (s *s3) Delete(ctx context.Context, name string) error {
-	ctx, cancel := context.WithTimeout(ctx, callWithin)
+	ctx, cancel := beginCall(ctx)
 	defer cancel()
-	err := s.explain("deleting", name, s.client.RemoveObject(ctx, s.bucket, s.key(name), minio.RemoveObjectOptions{}))
+	err := s.explain(ctx, "deleting", name, s.client.RemoveObject(ctx, s.bucket, s.key(name), minio.RemoveObjectOptions{}))
 	if errors.Is(err, ErrNotFound) {
 		return nil
 	}
@@ -140,14 +140,16 @@ var causes = map[string]string{
 	"RequestTimeTooSkewed":  "the clocks of this host and of the store differ too much",
 }
 
-// explain returns err with the operation and the object, and nil for nil. It wraps only ErrNotFound.
-func (s *s3) explain(doing, name string, err error) error {
+// explain returns err with the operation and the object, and nil for nil. It wraps only ErrNotFound and ErrBusy.
+func (s *s3) explain(ctx context.Context, doing, name string, err error) error {
 	what := strings.TrimSuffix(fmt.Sprintf("%s %s/%s", doing, s.address, name), "/")
 	switch answer := minio.ToErrorResponse(err); {
 	case err == nil:
 		return nil
 	case answer.Code == minio.NoSuchKey:
 		return fmt.Errorf("%s: %w", what, ErrNotFound)
+	case isBusy(ctx, answer):
+		return fmt.Errorf("%s at %s: %w: %.200q", what, s.endpoint.Host, ErrBusy, err)
 	case causes[answer.Code] != "":
 		return fmt.Errorf("%s at %s: %s (%s)", what, s.endpoint.Host, causes[answer.Code], answer.Code)
 	case answer.StatusCode != 0:

@@ -172,7 +172,7 @@ func TestOneHangingObjectIsUnreadableAlthoughAMarkFailsToo(t *testing.T) {
 		}
 		return true
 	})
-	w.readWithin = 100 * time.Millisecond
+	w.store.readWithin = 100 * time.Millisecond
 	wait.Until(t, "the marks are read in time", func() bool { return errors.Is(w.readBack(t.Context(), m, nil), objects.ErrUnreadable) })
 }
 

@@ -2,10 +2,16 @@ package vault
 
 import (
 	"errors"
+	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/ringd/ringd/internal/backup/objects"
+	"github.com/ringd/ringd/internal/testing/s3test"
 )
 
 func TestABucketWithARetentionPolicy(t *testing.T) {
@@ -43,5 +49,41 @@ func TestOnlyWritingNeedsAMark(t *testing.T) {
 	}
 	if _, err := w.try(); !errors.Is(err, ErrNotMarked) {
 		t.Errorf("a further backup: %v", err)
+	}
+}
+
+// The library does not repeat requests after this code, so the test has no long pauses.
+func TestThrottlingIsWaitedForAndIsNoDamage(t *testing.T) {
+	w := newWorld(t)
+	w.backUp("full")
+	var refusals atomic.Int32
+	w.s3.Intercept(func(out http.ResponseWriter, r *http.Request) bool {
+		isRefused := strings.Contains(r.URL.Path, "/parts/") && refusals.Add(-1) >= 0
+		if isRefused {
+			s3test.Refuse(out, http.StatusBadRequest, "KMS.ThrottlingException")
+		}
+		return isRefused
+	})
+	refusals.Store(3)
+	if _, faults, err := w.ownSeries().Verify(t.Context(), nil); !errors.Is(err, objects.ErrBusy) {
+		t.Errorf("without retries: %v, %v", faults, err)
+	}
+	w.config.RetryFor = time.Hour
+	w.open()
+	w.expect("1")
+	refusals.Store(2)
+	w.job.Full = true
+	w.backUp("full")
+}
+
+func TestARefusedLoginIsNoDamage(t *testing.T) {
+	w := newWorld(t)
+	m := w.backUp("full")
+	w.s3.Intercept(func(out http.ResponseWriter, _ *http.Request) bool {
+		s3test.Refuse(out, http.StatusForbidden, "InvalidAccessKeyId")
+		return true
+	})
+	if err := w.readBack(t.Context(), m, nil); err == nil || IsFault(err) {
+		t.Errorf("got %v", err)
 	}
 }

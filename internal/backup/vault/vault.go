@@ -2,6 +2,7 @@ package vault
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -20,17 +21,17 @@ type Config struct {
 	// KeyFile has age keys, one on each line. The first encrypts new backups.
 	KeyFile     string
 	Credentials objects.Credentials
+	// RetryFor is how long a request is repeated while the store is busy.
+	RetryFor time.Duration
 }
 
 // Vault is a place for the backups of any number of clusters.
 type Vault struct {
-	store   objects.Store
+	store   *retryingStore
 	keys    []key
 	keyFile string
 	// partBytes is the size into which backups are cut. A run holds one part in memory.
 	partBytes int64
-	// readWithin bounds a read, besides the time for its bytes. Two of them must not look like a run that has stalled.
-	readWithin time.Duration
 }
 
 // Open reads the keys and the credentials. It does not contact the store. The caller closes the vault.
@@ -43,7 +44,8 @@ func Open(c Config) (*Vault, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Vault{store: store, keys: keys, keyFile: c.KeyFile, partBytes: 16 << 20, readWithin: time.Minute}, nil
+	retrying := &retryingStore{Store: store, retryFor: c.RetryFor, readWithin: time.Minute}
+	return &Vault{store: retrying, keys: keys, keyFile: c.KeyFile, partBytes: 16 << 20}, nil
 }
 
 // Close frees the connections to the store.
@@ -79,27 +81,26 @@ func (v *Vault) put(ctx context.Context, name string, content []byte) error {
 // read is like Store.Read. But an object that fails twice, while the store gives out a mark after each time, is unreadable. Otherwise one
 // object on a lost disk of the store would stop all backups and all restores.
 func (v *Vault) read(ctx context.Context, name string, offset int64, p []byte) (int, error) {
-	n, err := v.readOnce(ctx, name, offset, p)
-	if err == nil || IsFault(err) || !v.givesOutAMark(ctx) {
+	n, err := v.store.Read(ctx, name, offset, p)
+	if !v.failsAlone(ctx, err) {
 		return n, err
 	}
-	if n, err = v.readOnce(ctx, name, offset, p); err != nil && !IsFault(err) && v.givesOutAMark(ctx) {
+	n, err = v.store.Read(ctx, name, offset, p)
+	if v.failsAlone(ctx, err) {
 		err = fmt.Errorf("%w: %v", objects.ErrUnreadable, err)
 	}
 	return n, err
 }
 
-func (v *Vault) readOnce(ctx context.Context, name string, offset int64, p []byte) (int, error) {
-	const bytesPerWithin = 4 << 20
-	ctx, cancel := context.WithTimeout(ctx, v.readWithin+v.readWithin*time.Duration(len(p))/bytesPerWithin)
-	defer cancel()
-	return v.store.Read(ctx, name, offset, p)
-}
-
-func (v *Vault) givesOutAMark(ctx context.Context) bool {
+// failsAlone reports whether a read has failed for an unknown reason, while a mark can be read. Throttling never counts, because
+// S3 limits each prefix apart.
+func (v *Vault) failsAlone(ctx context.Context, err error) bool {
+	if err == nil || IsFault(err) || errors.Is(err, objects.ErrBusy) {
+		return false
+	}
 	marks, err := v.store.List(ctx, marksFolder)
 	return err == nil && slices.ContainsFunc(marks, func(m objects.Entry) bool {
-		_, err := v.readOnce(ctx, marksFolder+"/"+m.Name, 0, make([]byte, 1))
+		_, err := v.store.Read(ctx, marksFolder+"/"+m.Name, 0, make([]byte, 1))
 		return err == nil
 	})
 }

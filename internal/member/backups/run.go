@@ -60,7 +60,9 @@ func (s *Service) start(ctx context.Context, c *client.Client, claimed state.Bac
 
 // backUp makes a backup, and then removes old ones. It opens the vault anew, so that changed keys and credentials count.
 func (r *run) backUp(ctx context.Context, c *client.Client, claimed state.Backups) error {
-	v, err := vault.Open(r.config.Vault)
+	place := r.config.Vault
+	place.RetryFor = patience.DefaultRetryFor
+	v, err := vault.Open(place)
 	if err != nil {
 		return err
 	}

@@ -25,7 +25,7 @@ var servingRows = []row{
 	{
 		folder:  "internal/backup/...",
 		why:     "ringctl and members make backups with the same code, which knows a cluster only as a client does",
-		within:  []string{"internal/backup/...", "internal/bulk/...", "client", "api/ringd/v1", "internal/base/durable", "internal/base/textfile", "internal/format/redisrecord"},
+		within:  []string{"internal/backup/...", "internal/bulk/...", "client", "api/ringd/v1", "internal/base/clock", "internal/base/durable", "internal/base/textfile", "internal/format/redisrecord"},
 		outside: []string{protobuf, age, flate, uuid, xsync},
 		tests:   []string{"internal/testing/fakecluster", "internal/testing/s3test", grpc},
 	},

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"sync/atomic"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -13,7 +12,6 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
-	"github.com/ringd/ringd/internal/bulk/patience"
 	"github.com/ringd/ringd/internal/bulk/records"
 )
 
@@ -32,16 +30,15 @@ func (f *sourceFlags) define(cmd *cobra.Command) {
 // copyFlags are the flags that backup and restore have in common.
 type copyFlags struct {
 	sourceFlags
-	resume   bool
-	workers  int
-	retryFor time.Duration
+	resume  bool
+	workers int
 }
 
 func (f *copyFlags) define(cmd *cobra.Command, workers int) {
 	f.sourceFlags.define(cmd)
 	cmd.Flags().BoolVar(&f.resume, "resume", false, "go on with a "+cmd.Name()+" that was interrupted")
 	cmd.Flags().IntVar(&f.workers, "workers", workers, "batches on their way at once; fewer leave more room for other clients")
-	cmd.Flags().DurationVar(&f.retryFor, "retry-for", patience.DefaultRetryFor, "how long to try while members are away")
+	cmd.Flags().Lookup("retry-for").Usage += ", or members are away"
 }
 
 // recordMeter shows the progress of a backup or a restore. Its owner has to call Close.

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -18,6 +19,7 @@ import (
 	"github.com/ringd/ringd/internal/backup/backupfile"
 	"github.com/ringd/ringd/internal/backup/objects"
 	"github.com/ringd/ringd/internal/backup/vault"
+	"github.com/ringd/ringd/internal/bulk/patience"
 )
 
 // The environment variables that stand in for the argument and for vaultFlags.
@@ -45,6 +47,7 @@ type place struct {
 type vaultFlags struct {
 	keyFile     string
 	credentials objects.Credentials
+	retryFor    time.Duration
 }
 
 func (f *vaultFlags) define(cmd *cobra.Command) {
@@ -52,6 +55,7 @@ func (f *vaultFlags) define(cmd *cobra.Command) {
 	flags.StringVar(&f.keyFile, "key-file", "", "file with the keys of encrypted backups (environment: "+keyFileVariable+")")
 	flags.StringVar(&f.credentials.File, "credentials-file", "", "file with credentials for S3, like ~/.aws/credentials (environment: "+credentialsVariable+"; default: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY)")
 	flags.BoolVar(&f.credentials.Metadata, "metadata-credentials", false, "ask the cloud's metadata service for credentials if there are no others (environment: "+metadataVariable+")")
+	flags.DurationVar(&f.retryFor, "retry-for", patience.DefaultRetryFor, "how long to try while the store is busy")
 }
 
 // locate returns the place that a command line names. Creates says that the command would create a missing directory.
@@ -96,7 +100,7 @@ func isUnusedDirectory(path string, creates bool) bool {
 // config returns the vault that the arguments, the flags and the environment name.
 func (f vaultFlags) config(ctl *cli.Session, cmd *cobra.Command, args []string) (c vault.Config, err error) {
 	given := cmd.Flags().Changed
-	c = vault.Config{Location: ctl.Getenv(placeVariable), KeyFile: f.keyFile, Credentials: f.credentials}
+	c = vault.Config{Location: ctl.Getenv(placeVariable), KeyFile: f.keyFile, Credentials: f.credentials, RetryFor: f.retryFor}
 	if len(args) > 0 {
 		c.Location = args[0]
 	}
@@ -144,10 +148,13 @@ func askStore(ctx context.Context, ctl *cli.Session, v fmt.Stringer, ask func(co
 	limited, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	err := ask(limited)
-	if err != nil && limited.Err() != nil && ctx.Err() == nil {
-		return exit.New(exit.Failed, "", "the store of %s has not answered within %v (a higher --timeout waits longer): %v", v, within, err)
+	switch {
+	case err == nil || limited.Err() == nil || ctx.Err() != nil:
+		return err
+	case errors.Is(err, objects.ErrBusy): // the store is up, so --retry-for counts
+		return ask(ctx)
 	}
-	return err
+	return exit.New(exit.Failed, "", "the store of %s has not answered within %v (a higher --timeout waits longer): %v", v, within, err)
 }
 
 // noteIgnored tells the user of the files in a place that a command does not read.

@@ -1,0 +1,45 @@
+package objects
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"sync/atomic"
+
+	"github.com/minio/minio-go/v7"
+)
+
+// busyCodes are the codes with which stores throttle, whatever the status.
+var busyCodes = []string{"SlowDown", "Throttling", "ThrottlingException", "KMS.ThrottlingException", "RequestLimitExceeded", "RequestThrottled"}
+
+func isBusyStatus(status int) bool {
+	return status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable
+}
+
+// throttledKey is the context key of an *atomic.Bool, which says that the store has throttled an attempt of the call.
+type throttledKey struct{}
+
+// beginCall returns the context for one call with all its attempts.
+func beginCall(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithValue(ctx, throttledKey{}, new(atomic.Bool)), callWithin)
+}
+
+// throttleRecorder notes throttling in the context of a call. The library forgets the store's answers if the call runs out of time.
+type throttleRecorder struct{ http.RoundTripper }
+
+func (t throttleRecorder) RoundTrip(r *http.Request) (*http.Response, error) {
+	answer, err := t.RoundTripper.RoundTrip(r)
+	throttled, ok := r.Context().Value(throttledKey{}).(*atomic.Bool)
+	if ok && err == nil && isBusyStatus(answer.StatusCode) {
+		throttled.Store(true)
+	}
+	return answer, err
+}
+
+// isBusy reports whether a call has failed because of throttling. Its context is from beginCall.
+func isBusy(ctx context.Context, answer minio.ErrorResponse) bool {
+	if answer.StatusCode == 0 {
+		return ctx.Value(throttledKey{}).(*atomic.Bool).Load()
+	}
+	return isBusyStatus(answer.StatusCode) || slices.Contains(busyCodes, answer.Code)
+}
