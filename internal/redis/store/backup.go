@@ -86,11 +86,15 @@ func explainMissing(id group.ID, err error) error {
 		return err
 	}
 	return replica.Errorf(replica.KindPrecondition,
-		"a page of %q in Redis database %d is missing: unless the backup has paused for %v, restore that key or {tag}, or delete it", id.Name, id.DB, keepFor)
+		"a page of %q in Redis database %d is missing: unless the backup has paused for %v or the disks were full, restore that key or {tag}, or delete it", id.Name, id.DB, keepFor)
 }
 
+// keepPages holds off the collector. If full disks refuse that write, the backup reads on: pages never change, and a missing one is an error.
 func (s *Store) keepPages(id group.ID) error {
 	_, err := s.take(id, group.Step{Kind: group.StepKeep, KeepFor: keepFor}, clock.Now().Add(s.callTime()))
+	if replica.ReasonOf(err) == replica.ReasonDiskFull {
+		return nil
+	}
 	return txn.WithOutcome(err, false)
 }
 

@@ -63,6 +63,21 @@ func TestLargeKeyIsSavedAsOfOneMoment(t *testing.T) {
 	})
 }
 
+func TestLargeKeyIsSavedFromFullDisks(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		id := group.Of(command.Key{Name: "list"})
+		c.expect(repeated("rpush list", "%01000d", 0, 1500), "1500")
+		c.setFault(func(_ int, at point) error {
+			if at != beforeWrite {
+				return nil
+			}
+			return replica.ReasonDiskFull.Errorf("the disk is full")
+		})
+		parts := c.save(id, func() {})
+		c.equal("saved items", parts[len(parts)-1].From, 1500)
+	})
+}
+
 func TestLargeKeyIsRestoredWholeOrNotAtAll(t *testing.T) {
 	inCluster(t, func(c *cluster) {
 		c.collect()
