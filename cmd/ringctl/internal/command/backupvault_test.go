@@ -82,6 +82,15 @@ func (e embedded) testEncryptedBackups(empty embedded, store *s3test.Server, key
 	for line, want := range map[string]string{"backup": "another key", "backup list": "the key is wrong", "restore": "the key is wrong"} {
 		e.fails(exit.Failed, want, words(line, place[0], "--key-file", otherKey, "--credentials-file", store.CredentialsFile)...)
 	}
+
+	// Two clusters share a place, each with a key of its own.
+	shared := e.t.TempDir()
+	empty.runAll("backup init; backup", shared, "--key-file", otherKey)
+	e.runAll("backup init", shared, "--key-file", key)
+	own := e.outcomeOf("cluster", "backup", shared, "--key-file", key)
+	e.fails(exit.Failed, "--from-cluster", words("backup verify", shared, "--key-file", key)...)
+	e.fails(exit.NotFound, "no backup of cluster", words("backup verify --from-cluster x", shared, "--key-file", key)...)
+	e.runAll("backup list; backup verify", shared, "--key-file", key, "--from-cluster", own[:8])
 	return place
 }
 

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,10 +13,21 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
+	"github.com/ringd/ringd/internal/backup/vault"
 )
 
+// listFlags are the flags of "ringctl backup list" and "ringctl backup verify".
+type listFlags struct {
+	sourceFlags
+	cluster string
+}
+
+func (f *listFlags) defineCluster(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.cluster, "from-cluster", "", "only the encrypted backups of the cluster whose `ID` begins like this")
+}
+
 func backupListCommand(ctl *cli.Session) *cobra.Command {
-	var f sourceFlags
+	var f listFlags
 	cmd := &cobra.Command{
 		Use:   "list [URL | DIR | FILE... | -]",
 		Short: "List backups with their starts, ends and sizes",
@@ -34,11 +46,12 @@ With "-o json" the outcome is an object with the lists "backups" and "faults".`,
 	}
 	f.vaultFlags.define(cmd)
 	f.quiet = true
+	f.defineCluster(cmd)
 	return cmd
 }
 
 func backupVerifyCommand(ctl *cli.Session) *cobra.Command {
-	var f sourceFlags
+	var f listFlags
 	cmd := &cobra.Command{
 		Use:   "verify [URL | DIR | FILE... | -]",
 		Short: "Check backups, and list them",
@@ -57,15 +70,19 @@ With "-o json" the outcome is an object with the lists "backups" and "faults".`,
 		RunE: func(cmd *cobra.Command, args []string) error { return runList(ctl, cmd, f, args, forVerify) },
 	}
 	f.define(cmd)
+	f.defineCluster(cmd)
 	return cmd
 }
 
-func runList(ctl *cli.Session, cmd *cobra.Command, f sourceFlags, args []string, why purpose) error {
+func runList(ctl *cli.Session, cmd *cobra.Command, f listFlags, args []string, why purpose) error {
 	p, err := f.locate(ctl, cmd, args, false)
 	if err != nil {
 		return err
 	}
-	c := new(catalog)
+	if f.cluster != "" && p.vault == nil {
+		return exit.Usagef("--from-cluster is for encrypted backups: plain ones are one series")
+	}
+	c := &catalog{only: f.cluster}
 	defer c.close()
 	stop := showReading(ctl, f.quiet, c.bytesRead())
 	err = c.open(cmd.Context(), ctl, p, f.stream, why)
@@ -78,6 +95,8 @@ func runList(ctl *cli.Session, cmd *cobra.Command, f sourceFlags, args []string,
 		return c.wrongKey()
 	case len(c.entries) == 1 && c.entries[0].fault != nil:
 		return c.entries[0].fault
+	case len(c.entries) == 0 && f.cluster != "":
+		return exit.New(exit.NotFound, `"ringctl backup list" shows all clusters`, "%s has no backup of cluster %s", c.vault, printing.Short(f.cluster))
 	case len(c.entries) == 0 && why == forVerify:
 		return fmt.Errorf("%s has no backup yet", c.vault)
 	case len(c.entries) == 0:
@@ -110,7 +129,10 @@ func (c *catalog) report(ctl *cli.Session, why purpose) (err error) {
 	}
 	fmt.Fprintln(ctl.Err, strings.Join(faults, "\n"))
 	hint := ""
-	if len(good) > 0 {
+	lacksKey := slices.ContainsFunc(c.entries, func(e entry) bool { return errors.Is(e.fault, vault.ErrWrongKey) })
+	if lacksKey && len(byCluster(c.entries)) > 1 {
+		hint = "if another cluster has a key of its own, name yours with --from-cluster ID"
+	} else if len(good) > 0 {
 		hint = `"ringctl restore --number N" restores one of those that are listed`
 	}
 	return exit.New(exit.Failed, hint, "%d of %d backups can't be restored", len(faults), len(c.entries))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -19,6 +20,9 @@ type catalog struct {
 	// entries is sorted by number, oldest first. A vault numbers the backups of each cluster apart, so it is sorted by
 	// cluster first.
 	entries []entry
+
+	// only is the beginning of the ids of the clusters whose encrypted backups open reads.
+	only string
 
 	vault   *vault.Vault // nil for plain backups
 	sources backupfile.Sources
@@ -74,6 +78,9 @@ func (c *catalog) open(ctx context.Context, ctl *cli.Session, p place, stream bo
 		return err
 	})
 	for _, s := range all {
+		if !strings.HasPrefix(s.Cluster, strings.ToLower(c.only)) {
+			continue
+		}
 		if err := c.addSeries(ctx, s, why); err != nil {
 			return err
 		}
