@@ -12,8 +12,11 @@ import (
 // CapabilityBackups says that a member knows State.Backups, its commands, and the settings of backups.
 const CapabilityBackups = capabilityWire8
 
+// CapabilityBackupChecks says that a member knows Backups.Token, Problem and Accepted, and the name and place of a Backup.
+const CapabilityBackupChecks = capabilityWire9
+
 const (
-	// BackupErrorBytesMax bounds the errors in Backups.
+	// BackupErrorBytesMax bounds the errors and other texts in Backups.
 	BackupErrorBytesMax = 600
 	// backupEveryMin is the lowest Settings.BackupEvery. Members check once a second whether a backup is due.
 	backupEveryMin = time.Second
@@ -39,6 +42,26 @@ type Backups struct {
 	// Failures counts the runs that have failed since Last, and Error says why the latest of them did.
 	Failures int    `json:"failures,omitempty"`
 	Error    string `json:"error,omitempty"`
+	// Token is a random text that the first run after Last has drawn. All runs until the next backup put it into their manifests,
+	// which tells them from those of a copy of the cluster. A run without a token checks nothing.
+	Token string `json:"token,omitempty"`
+	// Problem is the latest thing that a run has found wrong with the stored backups. While it is set, none is removed.
+	Problem string `json:"problem,omitempty"`
+	// Accepted is the number of the run that takes the place as it is. Only the backup of that run clears Problem.
+	Accepted uint64 `json:"accepted,omitempty"`
+}
+
+// usesChecks reports whether only members with CapabilityBackupChecks can read b.
+func (b Backups) usesChecks() bool {
+	return b.Token != "" || b.Problem != "" || b.Accepted != 0 || b.Last.Name != "" || b.Last.Place != ""
+}
+
+// checkBackupsReadable returns an error if some member could not read s.Backups.
+func (s *State) checkBackupsReadable() error {
+	if !s.Backups.usesChecks() {
+		return nil
+	}
+	return s.checkAllHave(CapabilityBackupChecks, "that does not check its backups")
 }
 
 // Backup is a backup that was read back. Its times are by the runner's clock.
@@ -50,6 +73,9 @@ type Backup struct {
 	Started time.Time `json:"started"`
 	Ended   time.Time `json:"ended"`
 	Bytes   int64     `json:"bytes"`
+	// Name is that of the manifest, and Place is where the runner has stored it. Both are empty if the run had no token.
+	Name  string `json:"name,omitempty"`
+	Place string `json:"place,omitempty"`
 }
 
 // IsRunBy reports whether a member holds the claim on a run.
@@ -95,6 +121,8 @@ type ClaimBackup struct {
 	// Run and Reports are those of the state in which the member has decided. If they have changed, the claim is refused.
 	Run     uint64 `json:"run"`
 	Reports uint64 `json:"reports"`
+	// Token becomes Backups.Token, unless that is set.
+	Token string `json:"token,omitempty"`
 }
 
 func (s *State) claimBackup(c ClaimBackup) error {
@@ -118,7 +146,8 @@ func (s *State) claimBackup(c ClaimBackup) error {
 	if b.Failures == 0 || b.Run == b.Asked {
 		b.Begun = c.At
 	}
-	return nil
+	b.Token = cmp.Or(b.Token, c.Token)
+	return s.checkBackupsReadable()
 }
 
 // ReportBackup tells how far a run is. It is refused unless the member holds the claim.
@@ -127,6 +156,8 @@ type ReportBackup struct {
 	Run uint64        `json:"run"`
 	// Made is set once the backup is read back. The run then goes on to remove old backups.
 	Made Backup `json:"made,omitzero"`
+	// Problem is what the run has found wrong with the stored backups, if anything.
+	Problem string `json:"problem,omitempty"`
 	// HasEnded gives up the claim. Error then says what has failed, if anything.
 	HasEnded bool   `json:"has_ended,omitempty"`
 	Error    string `json:"error,omitempty"`
@@ -139,15 +170,22 @@ func (s *State) reportBackup(c ReportBackup) error {
 		return replica.Errorf(replica.KindPrecondition, "member %s has no claim on run %d of the backups", s.NameOf(c.ID), c.Run)
 	case len(c.Error) > BackupErrorBytesMax:
 		return replica.Invalid("error", "has %d bytes: use at most %d", len(c.Error), BackupErrorBytesMax)
+	case len(c.Problem) > BackupErrorBytesMax:
+		return replica.Invalid("problem", "has %d bytes: use at most %d", len(c.Problem), BackupErrorBytesMax)
 	}
 	b.Reports++
 	if c.Made.Run == c.Run {
 		b.Last, b.Failures, b.Error = c.Made, 0, ""
+		b.Token = ""
+		if b.Accepted == c.Run {
+			b.Problem = ""
+		}
 	}
+	b.Problem = cmp.Or(c.Problem, b.Problem)
 	if c.HasEnded {
 		b.end(c.Error)
 	}
-	return nil
+	return s.checkBackupsReadable()
 }
 
 // end ends the latest run. The run has failed unless it has made a backup.
@@ -163,6 +201,8 @@ func (b *Backups) end(problem string) {
 // AskBackup asks for a run, whatever the schedule says. It is refused unless Run is the next one.
 type AskBackup struct {
 	Run uint64 `json:"run"`
+	// Accept makes Run the one in Backups.Accepted.
+	Accept bool `json:"accept,omitempty"`
 }
 
 func (s *State) askBackup(c AskBackup) error {
@@ -170,5 +210,8 @@ func (s *State) askBackup(c AskBackup) error {
 		return replica.Errorf(replica.KindAborted, "another run has begun meanwhile")
 	}
 	s.Backups.Asked = c.Run
-	return s.CheckBackups()
+	if c.Accept {
+		s.Backups.Accepted = c.Run
+	}
+	return cmp.Or(s.CheckBackups(), s.checkBackupsReadable())
 }

@@ -85,3 +85,42 @@ func TestBackupsAndOlderMembers(t *testing.T) {
 		}
 	}
 }
+
+func TestBackupTokensAndProblems(t *testing.T) {
+	s := withBackups(t)
+	claim := func(token string) Command {
+		c := claimBy(1, s)
+		c.ClaimBackup.Token = token
+		return c
+	}
+	older := s.Members[memberID(1)]
+	mustRefuse(t, s, claim("a"), "first upgrade")
+	mustRefuse(t, s, Command{AskBackup: &AskBackup{Run: 1, Accept: true}}, "first upgrade")
+	for id, m := range s.Members {
+		m.Capabilities = CapabilitiesOf(9)
+		s.Members[id] = m
+	}
+	for _, step := range []struct {
+		drawn, found      string
+		accepts, succeeds bool
+		token, problem    string
+	}{
+		{drawn: "a", found: "gone", token: "a", problem: "gone"},
+		{drawn: "b", accepts: true, token: "a", problem: "gone"},
+		{drawn: "c", succeeds: true, token: "a", problem: "gone"},
+		{drawn: "d", accepts: true, succeeds: true, token: "d"},
+	} {
+		run := s.Backups.Run + 1
+		s = mustApply(t, s, Command{AskBackup: &AskBackup{Run: run, Accept: step.accepts}}, claim(step.drawn))
+		token := s.Backups.Token
+		report := ReportBackup{Problem: step.found, HasEnded: true}
+		if step.succeeds {
+			report.Made = Backup{Run: run, Name: "n"}
+		}
+		s = mustApply(t, s, reportBy(1, run, report))
+		if token != step.token || s.Backups.Problem != step.problem {
+			t.Errorf("%+v: the token was %q, and the problem is %q", step, token, s.Backups.Problem)
+		}
+		mustSay(t, s.CheckFitsBucketTypes(older), "checks its scheduled backups")
+	}
+}

@@ -38,6 +38,8 @@ func (s *State) CheckFitsBucketTypes(m Member) error {
 			"the cluster has set scrub_every, and member %s runs a release without it: upgrade it"),
 		ifCluster(s.Backups != Backups{} || s.Settings.changesBackups(), CapabilityBackups,
 			"the cluster has scheduled backups, or settings for them, and member %s runs a release without them: upgrade it"),
+		ifCluster(s.Backups.usesChecks(), CapabilityBackupChecks,
+			"the cluster checks its scheduled backups, and member %s runs a release that can't do that: upgrade it"),
 		ifType(func(t replica.BucketType) bool { return t.Separator != "" }, CapabilityRanges,
 			"the bucket type %q has a separator, and member %s runs a release without collections: upgrade it"),
 		ifType(func(t replica.BucketType) bool { return t.Indexes != "" }, CapabilityIndexes,

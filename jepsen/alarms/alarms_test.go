@@ -36,7 +36,7 @@ var scenarios = []scenario{
 	{"old_volume", oldVolume, []string{"data_set_aside"}},
 	{"missing_pod", missingPod, []string{"pods_differ"}},
 	{"stalled_group", stalledGroup, []string{"group_behind"}},
-	{"unmounted_backups", unmountedBackups, []string{"backup_stale"}},
+	{"unmounted_backups", unmountedBackups, []string{"backup_check_failed", "backup_stale"}},
 	{"troubled_site", troubledSite, []string{"site_behind", "site_differs", "site_unreachable"}},
 	{"blind_writes", blindWrites, []string{"siblings_growing"}},
 	{"growing_collection", growingCollection, []string{"collection_large"}},

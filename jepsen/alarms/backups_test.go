@@ -17,10 +17,26 @@ func unmountedBackups(t *trial) {
 	dir := t.TempDir()
 	place, away, key := filepath.Join(dir, "backups"), filepath.Join(dir, "away"), filepath.Join(dir, "key")
 	must(os.Mkdir(place, 0o700))
-	if out, err := exec.Command(proctest.Binary(t.T, "ringctl"), "backup", "init", place, "--key-file", key).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+	ctl := func(args ...string) {
+		if out, err := exec.Command(proctest.Binary(t.T, "ringctl"), args...).CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
 	}
+	ctl("backup", "init", place, "--key-file", key)
 	t.start(3, proctest.Args("--backup-to", place, "--backup-key-file", key))
+	addr := t.Members[0].At.GRPC
+	ctl("--addr", addr, "backup", "now")
+	t.show(problem{
+		what: "the backups were deleted",
+		cause: func() {
+			folders, err := filepath.Glob(filepath.Join(place, "*", "backups"))
+			must(err)
+			must(os.RemoveAll(folders[0]))
+			ctl("--addr", addr, "backup", "now")
+		},
+		mend:   func() { ctl("--addr", addr, "backup", "now", "--accept") },
+		raises: []alarm{{"backup_check_failed", "", "is missing from"}},
+	})
 	marks := filepath.Join(place, "ringd-keys")
 	t.show(problem{
 		what: "the directory of the backups is no longer mounted",

@@ -74,6 +74,7 @@ func TestBackups(t *testing.T) {
 			w.awaitBackup()
 			s.run(w)
 			w.awaitRecovery("at the end")
+			w.checkProblem()
 			w.checkNewCluster(nil)
 		})
 	}

@@ -226,3 +226,13 @@ func (w *world) awaitHealth(within time.Duration, what string, isWanted func(*ri
 	}
 	return nil
 }
+
+// checkProblem demands that the cluster has found a problem with its backups if the test has damaged some, and only then.
+func (w *world) checkProblem() {
+	w.t.Helper()
+	health, err := ringdv1.NewMonitorClient(proctest.Conn(w.t, w.Members[0])).Health(w.t.Context(), new(ringdv1.HealthRequest))
+	w.must(err)
+	if problem := health.GetBackups().GetProblem(); (problem != "") != (len(w.spoiled) > 0) {
+		w.t.Errorf("%d backups are damaged, and the cluster reports the problem %q", len(w.spoiled), problem)
+	}
+}

@@ -24,7 +24,9 @@ const (
 )
 
 type AskForBackupRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// accept has the run take the place as it is, and make a full backup. If it succeeds, that clears BackupStatus.problem.
+	Accept        bool `protobuf:"varint,1,opt,name=accept,proto3" json:"accept,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -57,6 +59,13 @@ func (x *AskForBackupRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use AskForBackupRequest.ProtoReflect.Descriptor instead.
 func (*AskForBackupRequest) Descriptor() ([]byte, []int) {
 	return file_ringd_v1_backups_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *AskForBackupRequest) GetAccept() bool {
+	if x != nil {
+		return x.Accept
+	}
+	return false
 }
 
 type AskForBackupResponse struct {
@@ -114,7 +123,9 @@ type VerifiedBackup struct {
 	Ended     *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=ended,proto3" json:"ended,omitempty"`
 	SizeBytes uint64                 `protobuf:"varint,5,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
 	// run is the number of the run that has completed the backup. A run is one attempt, and they are counted from 1.
-	Run           uint64 `protobuf:"varint,6,opt,name=run,proto3" json:"run,omitempty"`
+	Run uint64 `protobuf:"varint,6,opt,name=run,proto3" json:"run,omitempty"`
+	// place is the runner's --backup-to, without its options. It is empty until all members are upgraded.
+	Place         string `protobuf:"bytes,7,opt,name=place,proto3" json:"place,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -191,6 +202,13 @@ func (x *VerifiedBackup) GetRun() uint64 {
 	return 0
 }
 
+func (x *VerifiedBackup) GetPlace() string {
+	if x != nil {
+		return x.Place
+	}
+	return ""
+}
+
 type BackupStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// last is missing until a backup has succeeded.
@@ -207,7 +225,10 @@ type BackupStatus struct {
 	// error says why the last run has failed, or why none can begin. It is empty after a success.
 	Error string `protobuf:"bytes,7,opt,name=error,proto3" json:"error,omitempty"`
 	// prune_error says why old backups could not be removed after last.
-	PruneError    string `protobuf:"bytes,8,opt,name=prune_error,json=pruneError,proto3" json:"prune_error,omitempty"`
+	PruneError string `protobuf:"bytes,8,opt,name=prune_error,json=pruneError,proto3" json:"prune_error,omitempty"`
+	// problem says that a run has found backups missing or damaged, or those of a copy of the cluster. While it is set, no
+	// backup is removed. See AskForBackupRequest.accept.
+	Problem       string `protobuf:"bytes,9,opt,name=problem,proto3" json:"problem,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -298,14 +319,22 @@ func (x *BackupStatus) GetPruneError() string {
 	return ""
 }
 
+func (x *BackupStatus) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
+}
+
 var File_ringd_v1_backups_proto protoreflect.FileDescriptor
 
 const file_ringd_v1_backups_proto_rawDesc = "" +
 	"\n" +
-	"\x16ringd/v1/backups.proto\x12\bringd.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x13ringd/v1/rule.proto\"\x15\n" +
-	"\x13AskForBackupRequest\"(\n" +
+	"\x16ringd/v1/backups.proto\x12\bringd.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x13ringd/v1/rule.proto\"-\n" +
+	"\x13AskForBackupRequest\x12\x16\n" +
+	"\x06accept\x18\x01 \x01(\bR\x06accept\"(\n" +
 	"\x14AskForBackupResponse\x12\x10\n" +
-	"\x03run\x18\x01 \x01(\x04R\x03run\"\xd5\x01\n" +
+	"\x03run\x18\x01 \x01(\x04R\x03run\"\xeb\x01\n" +
 	"\x0eVerifiedBackup\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\rR\x06number\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x124\n" +
@@ -313,7 +342,8 @@ const file_ringd_v1_backups_proto_rawDesc = "" +
 	"\x05ended\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x05ended\x12\x1d\n" +
 	"\n" +
 	"size_bytes\x18\x05 \x01(\x04R\tsizeBytes\x12\x10\n" +
-	"\x03run\x18\x06 \x01(\x04R\x03run\"\x8d\x02\n" +
+	"\x03run\x18\x06 \x01(\x04R\x03run\x12\x14\n" +
+	"\x05place\x18\a \x01(\tR\x05place\"\xa7\x02\n" +
 	"\fBackupStatus\x12,\n" +
 	"\x04last\x18\x01 \x01(\v2\x18.ringd.v1.VerifiedBackupR\x04last\x12\x1f\n" +
 	"\vage_seconds\x18\x02 \x01(\x01R\n" +
@@ -324,7 +354,8 @@ const file_ringd_v1_backups_proto_rawDesc = "" +
 	"\bfailures\x18\x06 \x01(\rR\bfailures\x12\x14\n" +
 	"\x05error\x18\a \x01(\tR\x05error\x12\x1f\n" +
 	"\vprune_error\x18\b \x01(\tR\n" +
-	"pruneError2d\n" +
+	"pruneError\x12\x18\n" +
+	"\aproblem\x18\t \x01(\tR\aproblem2d\n" +
 	"\aBackups\x12Y\n" +
 	"\fAskForBackup\x12\x1d.ringd.v1.AskForBackupRequest\x1a\x1e.ringd.v1.AskForBackupResponse\"\n" +
 	"\x82\x90\x1c\x06\b\x04\x10\x01(\x01B-Z+github.com/ringd/ringd/api/ringd/v1;ringdv1b\x06proto3"

@@ -48,6 +48,8 @@ type Manifest struct {
 	Base string `json:"base,omitempty"`
 	// Damaged is the Name of the backup on which this one would have built, if that had been usable.
 	Damaged string `json:"damaged,omitempty"`
+	// Token is Job.Token. Only scheduled backups have one.
+	Token string `json:"token,omitempty"`
 	// ID is the one in the backup's header.
 	ID    string `json:"id"`
 	KeyID string `json:"key_id"`

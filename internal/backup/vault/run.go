@@ -35,6 +35,15 @@ type Job struct {
 	// ResumeWithin is up to which age an unfinished backup is completed. With 0, the run begins anew.
 	ResumeWithin time.Duration
 
+	// Token is stored in the manifest, for Check. It is empty in a manual backup.
+	Token string
+	// NumberAbove is a number that the backup's has to exceed, even if the place has lost backups.
+	NumberAbove int
+	// Confirm is called once the run has its number. Its error ends the run. It may be nil.
+	Confirm func(context.Context) error
+	// FoundDamage is told why the newest chain can't be restored. It may be nil.
+	FoundDamage func(error)
+
 	// Pace is told the bytes that are read from the cluster and from the store.
 	Pace Pace
 	// Progress is called after each page, with how many of all sections are complete. It may be nil.
@@ -53,6 +62,7 @@ func (v *Vault) Make(ctx context.Context, job Job) (*Manifest, error) {
 	m, err := r.make(ctx)
 	if r.base != nil && IsFault(err) {
 		job.Note(fmt.Sprintf("making a full backup, because the backup of changes can't be used: %v", err))
+		r.reportDamage(ctx, err)
 		job.Full = true
 		return (&run{Job: job, vault: v, damaged: r.draft.Base}).make(ctx)
 	}
@@ -131,8 +141,8 @@ func (r *run) begin(ctx context.Context) (w *backupfile.Writer, err error) {
 	if err != nil {
 		return nil, err
 	}
-	r.header.Number, r.header.Started = max(lastNumber(s.listed), lastNumber(drafts))+1, started.UTC()
-	r.draft = &Manifest{Format: manifestFormat, Cluster: cluster, Name: newRunName(r.header.Number), ID: r.header.ID, KeyID: r.vault.keys[0].id, Started: r.header.Started, Damaged: r.damaged}
+	r.header.Number, r.header.Started = max(lastNumber(s.listed), lastNumber(drafts), r.NumberAbove)+1, started.UTC()
+	r.draft = &Manifest{Format: manifestFormat, Cluster: cluster, Name: newRunName(r.header.Number), ID: r.header.ID, KeyID: r.vault.keys[0].id, Started: r.header.Started, Damaged: r.damaged, Token: r.Token}
 	r.parts = &partWriter{ctx: ctx, vault: r.vault, draft: r.draft, pace: r.Pace}
 	if err := r.chooseBase(ctx, s); err != nil {
 		return nil, err
@@ -143,6 +153,9 @@ func (r *run) begin(ctx context.Context) (w *backupfile.Writer, err error) {
 	stored, err := r.flush(ctx)
 	if err == nil {
 		err = r.checkNumber(ctx)
+	}
+	if err == nil && r.Confirm != nil {
+		err = r.Confirm(ctx)
 	}
 	if err != nil || w != nil {
 		return w, err
@@ -199,6 +212,7 @@ func (r *run) chooseBase(ctx context.Context, s *Series) error {
 	}
 	if IsFault(err) {
 		r.Note(fmt.Sprintf("making a full backup, because the last one can't be used: %v", err))
+		r.reportDamage(ctx, err)
 		r.draft.Damaged = s.listed[len(s.listed)-1].Name
 		return nil
 	} else if err != nil {
@@ -212,6 +226,13 @@ func (r *run) chooseBase(ctx context.Context, s *Series) error {
 	return nil
 }
 
+// reportDamage calls FoundDamage, unless the chain only needs another key or release, or its directory was unmounted.
+func (r *run) reportDamage(ctx context.Context, err error) {
+	if r.FoundDamage != nil && IsDamage(err) && r.vault.CheckMark(ctx) == nil {
+		r.FoundDamage(err)
+	}
+}
+
 // resume takes over the parts of the newest unfinished backup, up to its last checkpoint. It returns nil if there is
 // none, if it is damaged, or if it is not the one that this run would make.
 func (r *run) resume(ctx context.Context, s *Series, drafts []*listed) (*backupfile.Writer, error) {
@@ -223,6 +244,9 @@ func (r *run) resume(ctx context.Context, s *Series, drafts []*listed) (*backupf
 		return nil, err
 	}
 	old := last.manifest
+	if old.Token != "" && r.Token != "" && old.Token != r.Token {
+		return nil, nil // it may have the records of a copy of the cluster
+	}
 	if old.Base != "" && old.Base != r.draft.Base || old.KeyID != r.draft.KeyID || r.Now().Sub(old.Started).Abs() > r.ResumeWithin {
 		return nil, nil
 	}

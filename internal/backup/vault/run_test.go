@@ -113,7 +113,12 @@ func TestDamageIsFoundAndEndsTheChain(t *testing.T) {
 			w.backUp("full")
 			w.backUp("changes")
 			w.s3.Change(w.s3.Keys(c.object)[0], c.change)
+			var damage error
+			w.job.FoundDamage = func(err error) { damage = err }
 			number := w.backUp("full").Number()
+			if damage == nil {
+				t.Error("the damage was not reported")
+			}
 			w.expect(fmt.Sprintf("1! 2! %d", number))
 			if !strings.Contains(w.notes, "can't be used") {
 				t.Errorf("the notes are %q", w.notes)

@@ -30,7 +30,7 @@ const (
 // run is one attempt of this member at a backup.
 type run struct {
 	config  Config
-	number  uint64
+	claimed state.Backups // as of the claim
 	limiter *rate.Limiter
 	cancel  context.CancelFunc
 	// returned is closed when the run's goroutine has ended, with err.
@@ -43,23 +43,24 @@ type run struct {
 		sync.Mutex
 		progressed time.Time
 		made       state.Backup
+		problem    string
 	}
 }
 
 // start begins the run that the member has just claimed.
 func (s *Service) start(ctx context.Context, c *client.Client, claimed state.Backups) *run {
-	r := &run{config: s.config, number: claimed.Run, limiter: rate.NewLimiter(0, burstBytes), returned: make(chan struct{})}
+	r := &run{config: s.config, claimed: claimed, limiter: rate.NewLimiter(0, burstBytes), returned: make(chan struct{})}
 	r.progress()
 	ctx, r.cancel = context.WithCancel(ctx)
 	go func() {
 		defer close(r.returned)
-		r.err = r.backUp(ctx, c, claimed)
+		r.err = r.backUp(ctx, c)
 	}()
 	return r
 }
 
-// backUp makes a backup, and then removes old ones. It opens the vault anew, so that changed keys and credentials count.
-func (r *run) backUp(ctx context.Context, c *client.Client, claimed state.Backups) error {
+// backUp checks the place, makes a backup, and then removes old ones. It opens the vault anew, so that changed keys and credentials count.
+func (r *run) backUp(ctx context.Context, c *client.Client) error {
 	place := r.config.Vault
 	place.RetryFor = patience.DefaultRetryFor
 	v, err := vault.Open(place)
@@ -67,11 +68,15 @@ func (r *run) backUp(ctx context.Context, c *client.Client, claimed state.Backup
 		return err
 	}
 	defer v.Close()
+	if err := r.check(ctx, v); err != nil {
+		return err
+	}
 	// With one worker, nothing is read while the run rests.
 	source := records.Cluster{Client: c, Patience: patience.Patience{RetryFor: patience.DefaultRetryFor}, Workers: 1}
 	m, err := v.Make(ctx, vault.Job{
 		Cluster: source, Now: clock.Wall, Pace: r.pace,
-		FullEvery: r.settings().BackupFullEvery, ResumeWithin: resumeWithin(claimed, clock.Wall()),
+		Token: r.claimed.Token, NumberAbove: r.claimed.Last.Number, Confirm: r.confirm, FoundDamage: r.noteDamage,
+		Full: r.accepts(), FullEvery: r.settings().BackupFullEvery, ResumeWithin: resumeWithin(r.claimed, clock.Wall()),
 		Header: func(ctx context.Context) (h backupfile.Header, _ error) {
 			err := source.Retry(ctx, func(ctx context.Context) (err error) {
 				h, err = backingup.NewHeader(ctx, c)
@@ -87,12 +92,19 @@ func (r *run) backUp(ctx context.Context, c *client.Client, claimed state.Backup
 	if err != nil {
 		return err
 	}
-	made := backupOf(m, claimed, clock.Wall())
+	made := backupOf(m, r.claimed, clock.Wall())
+	if r.hasToken() {
+		made.Name = m.Name
+		made.Place = shorten(v.String())
+	}
 	r.mu.Lock()
 	r.mu.made, r.mu.progressed = made, clock.Now()
 	r.mu.Unlock()
 	event.BackupMade.Report(r.config.Logger, "to", v.String(), "number", made.Number, "kind", made.Kind, "bytes", made.Bytes, "took", made.Ended.Sub(made.Started).Round(time.Millisecond))
 
+	if err := r.checkMayPrune(ctx); err != nil {
+		return err
+	}
 	removed, err := v.Prune(ctx, m, r.settings().BackupKeep)
 	if removed > 0 {
 		event.BackupsRemoved.Report(r.config.Logger, "from", v.String(), "backups", removed)
@@ -147,7 +159,7 @@ func (r *run) stalledFor() time.Duration {
 func (r *run) report() state.ReportBackup {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return state.ReportBackup{ID: r.config.Self, Run: r.number, Made: r.mu.made}
+	return state.ReportBackup{ID: r.config.Self, Run: r.claimed.Run, Made: r.mu.made, Problem: r.mu.problem}
 }
 
 func (r *run) hasReturned() bool {

@@ -2,6 +2,7 @@ package backups
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"strings"
@@ -66,6 +67,9 @@ func (s *Service) claim(ctx context.Context) (_ state.Backups, ok bool) {
 			return state.Command{}, nil
 		}
 		claim := state.ClaimBackup{ID: s.config.Self, At: now.now.wall.UTC(), Run: b.Run, Reports: b.Reports}
+		if now.agreed.Has(state.CapabilityBackupChecks) {
+			claim.Token = rand.Text()
+		}
 		return state.Command{ClaimBackup: &claim}, now.agreed.CheckBackups()
 	}
 	command, err := due(nil)
@@ -91,14 +95,14 @@ func (s *Service) supervise(ctx context.Context, r *run) {
 		return
 	}
 	r.final = r.report()
-	r.final.HasEnded, r.final.Error = true, s.describe(err)
+	r.final.HasEnded, r.final.Error = true, s.config.describe(err)
 	switch {
 	case r.final.Made.Run == 0:
 		event.BackupFailed.Report(s.config.Logger, "error", err)
 	case err != nil:
 		event.BackupsNotRemoved.Report(s.config.Logger, "error", err)
 	}
-	s.release(ctx, r.number, r)
+	s.release(ctx, r.claimed.Run, r)
 }
 
 // follow returns the error with which a run has ended, or the reason for which it must not go on.
@@ -113,12 +117,12 @@ func (s *Service) follow(ctx context.Context, r *run) error {
 		case <-time.After(stepEvery):
 		}
 		switch report := r.report(); {
-		case !s.config.Node.State().Backups.IsRunBy(r.number, s.config.Self):
+		case !s.config.Node.State().Backups.IsRunBy(r.claimed.Run, s.config.Self):
 			return errClaimLost
 		case r.stalledFor() > stalledMax:
 			return errStalled
 		case report.Made.Run != sent.Made.Run || time.Since(sentAt) >= reportEvery:
-			if err := s.send(ctx, report); err == nil {
+			if err := s.config.send(ctx, report); err == nil {
 				sent, sentAt = report, clock.Now()
 			} else if state.IsRefusal(err) {
 				return errClaimLost
@@ -132,8 +136,8 @@ func (s *Service) follow(ctx context.Context, r *run) error {
 // release gives up the member's claim on a run that is not going on. That is the run last, unless the member has restarted
 // since, or has never learned that its claim was granted. If the report fails, the next step sends it again.
 func (s *Service) release(ctx context.Context, number uint64, last *run) {
-	report := state.ReportBackup{ID: s.config.Self, Run: number, HasEnded: true, Error: s.describe(errRestarted)}
-	if last != nil && last.number == number {
+	report := state.ReportBackup{ID: s.config.Self, Run: number, HasEnded: true, Error: s.config.describe(errRestarted)}
+	if last != nil && last.claimed.Run == number {
 		report = last.final
 	}
 	s.mu.Lock()
@@ -141,20 +145,24 @@ func (s *Service) release(ctx context.Context, number uint64, last *run) {
 		s.mu.schedule.failedRun = number
 	}
 	s.mu.Unlock()
-	_ = s.send(ctx, report)
+	_ = s.config.send(ctx, report)
 }
 
-func (s *Service) send(ctx context.Context, report state.ReportBackup) error {
+func (c Config) send(ctx context.Context, report state.ReportBackup) error {
 	ctx, cancel := context.WithTimeout(ctx, changeWithin)
 	defer cancel()
-	return s.config.Node.Apply(ctx, state.Command{ReportBackup: &report})
+	return c.Node.Apply(ctx, state.Command{ReportBackup: &report})
 }
 
 // describe returns an error of this member as the agreed state takes it.
-func (s *Service) describe(err error) string {
+func (c Config) describe(err error) string {
 	if err == nil {
 		return ""
 	}
-	text := fmt.Sprintf("member %s: %v", s.config.Node.State().NameOf(s.config.Self), err)
+	return shorten(fmt.Sprintf("member %s: %v", c.Node.State().NameOf(c.Self), err))
+}
+
+// shorten cuts a text to the length that the agreed state takes.
+func shorten(text string) string {
 	return strings.ToValidUTF8(text[:min(len(text), state.BackupErrorBytesMax)], "?")
 }

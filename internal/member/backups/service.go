@@ -72,7 +72,7 @@ func (s *Service) Status() *ringdv1.BackupStatus {
 	defer s.mu.Unlock()
 	out := &ringdv1.BackupStatus{
 		Last: backupTo(b.Last), AgeSeconds: now.age().Seconds(), Every: durationpb.New(now.agreed.Settings.BackupEvery),
-		Runs: b.Run, Failures: uint32(b.Failures), Error: cmp.Or(s.mu.claimError, b.Error), PruneError: b.PruneError,
+		Runs: b.Run, Failures: uint32(b.Failures), Error: cmp.Or(s.mu.claimError, b.Error), PruneError: b.PruneError, Problem: b.Problem,
 	}
 	if !b.Runner.IsZero() {
 		out.Runner = now.agreed.NameOf(b.Runner)
@@ -86,11 +86,12 @@ func backupTo(b state.Backup) *ringdv1.VerifiedBackup {
 	}
 	return &ringdv1.VerifiedBackup{
 		Run: b.Run, Number: uint32(b.Number), Kind: b.Kind, Started: timestamppb.New(b.Started), Ended: timestamppb.New(b.Ended), SizeBytes: uint64(b.Bytes),
+		Place: b.Place,
 	}
 }
 
 // AskForBackup implements ringdv1.BackupsServer.
-func (s *Service) AskForBackup(ctx context.Context, _ *ringdv1.AskForBackupRequest) (*ringdv1.AskForBackupResponse, error) {
+func (s *Service) AskForBackup(ctx context.Context, r *ringdv1.AskForBackupRequest) (*ringdv1.AskForBackupResponse, error) {
 	if err := s.config.Serves(); err != nil {
 		return nil, api.StatusOf(err)
 	}
@@ -102,7 +103,9 @@ func (s *Service) AskForBackup(ctx context.Context, _ *ringdv1.AskForBackupReque
 			return state.Command{}, replica.Errorf(replica.KindPrecondition, "the cluster has no place for backups: start its members with --backup-to")
 		}
 		out.Run = agreed.Backups.Run + 1
-		return state.Command{AskBackup: &state.AskBackup{Run: out.Run}}, cmp.Or(agreed.CheckOwners(), agreed.CheckBackups())
+		// With older members nothing is checked, so there is nothing to accept.
+		ask := state.AskBackup{Run: out.Run, Accept: r.GetAccept() && agreed.Has(state.CapabilityBackupChecks)}
+		return state.Command{AskBackup: &ask}, cmp.Or(agreed.CheckOwners(), agreed.CheckBackups())
 	})
 	if err != nil {
 		return nil, api.StatusOf(err)

@@ -20,6 +20,27 @@ var backupRules = []*Rule{
 		},
 		More: "backup.md",
 	},
+	{
+		Name: "backup_check_failed", Severity: Warning, check: backupCheckFailed,
+		Meaning: "Backups are missing or damaged, or a copy of this cluster writes to their place. No old backup is removed. After a backup of a copy, no new one is made either.",
+		When:    "a run has found such a problem, nobody has accepted it, and `backup_every` is not 0", RaiseAfter: 2 * time.Second, ClearAfter: 2 * time.Second,
+		Action: "Remove the cause, and then run `ringctl backup now --accept`.",
+		Steps: []Step{
+			{"If a backup is missing, check that `--backup-to` leads all members to the same bucket or shared directory, and that no lifecycle rule or script deletes young objects.", "ringd_backup_age_seconds"},
+			{"If a chain is damaged, the cluster begins a new one. Check the store. `ringctl backup verify` lists what can still be restored.", "ringd_backup_size_bytes"},
+			{"If two clusters were started from the same disks, give the copy another `--backup-to`, or set its `backup_every` to 0. Either of the two may have this alarm. So may a cluster that was set back to an earlier state.", "ringd_backup_failures"},
+			{"`ringctl backup now --accept` makes a full backup, and ends the alarm. Never run it in a copy that still has the original's place.", "ringd_backup_running"},
+		},
+		More: "backup.md",
+	},
+}
+
+func backupCheckFailed(f facts) []finding {
+	b := f.Backups
+	if b.GetProblem() == "" || b.GetEvery().AsDuration() == 0 {
+		return nil
+	}
+	return []finding{{detail: b.Problem}}
 }
 
 func backupStale(f facts) []finding {

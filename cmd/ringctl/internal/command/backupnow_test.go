@@ -2,6 +2,7 @@ package command
 
 import (
 	"log/slog"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/internal/backup/vault"
 	"github.com/ringd/ringd/internal/member"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // A newcomer has started a member before "backup init".
@@ -43,6 +45,38 @@ func TestBackupNow(t *testing.T) {
 	e.ok("backup", "init", c.BackupTo, "--key-file", c.BackupKeyFile)
 	says("settings set backup_keep 30d", "720h")
 	says("backup now", "was read back")
-	says("status", "backup      number ", "one every 60 min")
+	says("status", "backup      number ", "one every 60 min", c.BackupTo)
 	says("status -o json", `"age_seconds"`)
+
+	// The last backup vanishes. With these settings, pruning leaves two backups.
+	says("settings set backup_every 0 backup_full_every 1ms backup_keep 1ms")
+	folder := filepath.Join(c.BackupTo, m.State().ClusterID, "backups")
+	stored := func() int {
+		wait.Until(t, "the run has ended", func() bool { return m.State().Backups.Runner.IsZero() })
+		manifests, err := os.ReadDir(folder)
+		must(err)
+		return len(manifests)
+	}
+	says("backup now")
+	left := stored() - 1
+	last := m.State().Backups.Last
+	must(os.Remove(filepath.Join(folder, last.Name)))
+	for range 2 {
+		if _, _, notes := e.run("backup", "now"); !strings.Contains(notes, "is missing from") {
+			t.Errorf("the notes are %q", notes)
+		}
+	}
+	if n := stored(); n != left+2 || m.State().Backups.Last.Number != last.Number+2 {
+		t.Errorf("%d backups are stored, want %d: %+v", n, left+2, m.State().Backups)
+	}
+
+	// A copy of the cluster adds a backup, with a key of its own.
+	const name = "000100-AAAAAAAAAA"
+	foreign := `{"cluster":"` + m.State().ClusterID + `","name":"` + name + `","token":"other","ended":"2030-01-01T00:00:00Z"}`
+	must(os.WriteFile(filepath.Join(folder, name), []byte(foreign), 0o600))
+	e.fails(exit.Failed, "a copy of this cluster", "backup", "now")
+	says("backup now --accept", "Backup 101 ")
+	if n := stored(); n != 2+1 || m.State().Backups.Problem != "" {
+		t.Errorf("%d backups are stored after --accept: %+v", n, m.State().Backups)
+	}
 }

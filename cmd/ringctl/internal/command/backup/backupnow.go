@@ -25,20 +25,26 @@ const (
 )
 
 func backupNowCommand(ctl *cli.Session) *cobra.Command {
-	return &cobra.Command{
+	var accept bool
+	cmd := &cobra.Command{
 		Use:   "now",
 		Short: "Have the cluster back itself up at once",
 		Long: `now has a member make a backup at the place that "ringd --backup-to" names, and waits
 until it is read back. The backup has all that was written before the command. If
 another one is under way, that ends first. The backup goes on if now is interrupted.
 
-With "-o json" the outcome is an object: number, kind, started, ended, size_bytes, run.`,
+--accept ends the alarm backup_check_failed. The cluster takes the place as it is, makes
+a full backup, and removes old ones again. Never use it in a copy of a cluster that
+still has the original's place.
+
+With "-o json" the outcome is an object: number, kind, started, ended, size_bytes, run,
+place.`,
 		Example:           `  ringctl backup now`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return ctl.WithMonitor(cmd, func(ctx context.Context, c *client.Client) error {
-				asked, err := ringdv1.NewBackupsClient(c.Conn()).AskForBackup(ctx, new(ringdv1.AskForBackupRequest))
+				asked, err := ringdv1.NewBackupsClient(c.Conn()).AskForBackup(ctx, &ringdv1.AskForBackupRequest{Accept: accept})
 				if err != nil {
 					return err
 				}
@@ -54,6 +60,8 @@ With "-o json" the outcome is an object: number, kind, started, ended, size_byte
 			})
 		},
 	}
+	cmd.Flags().BoolVar(&accept, "accept", false, "accept that earlier backups are missing, damaged, or of a copy of the cluster")
+	return cmd
 }
 
 // awaitRun returns the backup of a run or of a later one, or the error with which the run has failed.
@@ -70,6 +78,9 @@ func awaitRun(ctx context.Context, ctl *cli.Session, c *client.Client, run uint6
 		switch b := health.GetBackups(); {
 		case b.GetLast().GetRun() >= run:
 			made = b.Last
+			if b.Problem != "" {
+				ctl.Note(`old backups stay until "ringctl backup now --accept", because a check has failed: ` + printing.OneLine(b.Problem))
+			}
 			stop()
 		case b.GetRuns() > run, b.GetRuns() == run && b.GetRunner() == "":
 			return exit.New(exit.Failed, "unless backup_every is 0, the cluster tries again by itself", "the backup has failed: %s", printing.OneLine(b.Error))

@@ -30,6 +30,9 @@ func printBackups(ctl *cli.Session, b *ringdv1.BackupStatus) {
 	line := "none yet"
 	if last := b.Last; last != nil {
 		line = fmt.Sprintf("number %d (%s, %s) began %s ago", last.Number, printing.OneLine(last.Kind), progress.Bytes(int64(last.SizeBytes)), printing.Span(b.AgeSeconds))
+		if last.Place != "" {
+			line += ", to " + printing.OneLine(last.Place)
+		}
 	}
 	if every := b.Every.AsDuration(); every == 0 {
 		line += "; backup_every is 0, so none is scheduled"

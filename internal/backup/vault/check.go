@@ -1,0 +1,90 @@
+package vault
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// The findings of Check, besides damage.
+var (
+	// ErrMissing says that the place lacks the cluster's last backup.
+	ErrMissing = errors.New("the last backup is missing")
+	// ErrForeign says that a cluster with the same id has made a scheduled backup since the last one.
+	ErrForeign = errors.New("a copy of this cluster writes to the same place")
+)
+
+// Expected is what a cluster remembers of its scheduled backups.
+type Expected struct {
+	Cluster string
+	// LastNumber and LastName are those of its last backup. The name is empty if it is unknown.
+	LastNumber int
+	LastName   string
+	// Token is the Job.Token of all its runs since.
+	Token string
+}
+
+// Check compares the place with what a cluster expects. It reads manifests and the list of parts. It returns ErrForeign,
+// ErrMissing, or an error of which IsDamage is true. Any other error says that it could not check.
+func (v *Vault) Check(ctx context.Context, e Expected) error {
+	s, err := v.series(ctx, e.Cluster)
+	if err != nil {
+		return err
+	}
+	if err := s.checkNoForeign(ctx, e); err != nil || e.LastName == "" {
+		return err
+	}
+	if find(s.listed, e.LastName) == nil {
+		err = ErrMissing
+	} else {
+		err = s.checkChain(ctx, e.LastName)
+	}
+	if err == nil || needsOtherReader(err) {
+		return nil
+	}
+	return cmp.Or(v.CheckMark(ctx), err) // a directory that is not mounted has lost nothing
+}
+
+func (s *Series) checkNoForeign(ctx context.Context, e Expected) error {
+	for _, l := range slices.Backward(s.listed) {
+		if numberOf(l.Name) <= e.LastNumber {
+			break
+		}
+		if err := s.read(ctx, backupsFolder, l); err != nil {
+			return err
+		}
+		// A manifest of another key counts too, although it can't be authenticated.
+		if m := l.manifest; m != nil && m.Token != "" && m.Token != e.Token {
+			return fmt.Errorf("%w: %s has backup %d of %s, which this cluster has not begun", ErrForeign, s.vault, m.Number(), m.Started.Format(time.RFC3339))
+		}
+	}
+	return nil
+}
+
+// checkChain returns an error unless all manifests and parts are there that the named backup needs.
+func (s *Series) checkChain(ctx context.Context, name string) error {
+	manifests, err := s.lineage(ctx, name)
+	if err != nil {
+		return err
+	}
+	sizes, err := s.vault.partSizes(ctx, s.Cluster)
+	if err != nil {
+		return err
+	}
+	for _, m := range manifests {
+		if err := s.vault.checkSizes(m, sizes); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// IsDamage reports whether err says that a backup can't be restored, whatever the key file and the release.
+func IsDamage(err error) bool { return IsFault(err) && !needsOtherReader(err) }
+
+func needsOtherReader(err error) bool {
+	return errors.Is(err, ErrWrongKey) || errors.Is(err, errNewerFormat)
+}
