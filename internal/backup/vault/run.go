@@ -62,7 +62,9 @@ func (v *Vault) Make(ctx context.Context, job Job) (*Manifest, error) {
 	m, err := r.make(ctx)
 	if r.base != nil && IsFault(err) {
 		job.Note(fmt.Sprintf("making a full backup, because the backup of changes can't be used: %v", err))
-		r.reportDamage(ctx, err)
+		if r.isInBase(err) {
+			r.reportDamage(ctx, err)
+		}
 		job.Full = true
 		return (&run{Job: job, vault: v, damaged: r.draft.Base}).make(ctx)
 	}
@@ -224,6 +226,12 @@ func (r *run) chooseBase(ctx context.Context, s *Series) error {
 	}
 	r.base, r.header.Base, r.draft.Base = chain, chain.Last().ID, manifests[len(manifests)-1].Name
 	return nil
+}
+
+// isInBase reports whether err is about an earlier backup, and not about what the run itself has stored.
+func (r *run) isInBase(err error) bool {
+	damage, ok := errors.AsType[*backupfile.ReadError](err)
+	return ok && slices.Contains(r.base, damage.Backup)
 }
 
 // reportDamage calls FoundDamage, unless the chain only needs another key or release, or its directory was unmounted.
