@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/statefile"
@@ -68,6 +69,9 @@ func (j *journal) advance(n int) {
 
 // postponeRate records that a bucket type has yet to get its request rate.
 func (j *journal) postponeRate(bucketType string) {
+	if slices.Contains(j.state.PostponedRates, bucketType) {
+		return
+	}
 	j.state.PostponedRates = append(j.state.PostponedRates, bucketType)
 	j.save()
 }

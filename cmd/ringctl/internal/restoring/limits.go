@@ -27,15 +27,13 @@ func (r *run) storeType(ctx context.Context, admin ringdv1.AdminClient, wanted, 
 	if isStricter {
 		wanted = proto.CloneOf(wanted)
 		wanted.RequestRate = nil
+		r.notef("bucket type %s gets its request_rate of %d once all records are restored", wanted.Name, rate)
+		r.journal.postponeRate(wanted.Name) // before the change, whose answer may get lost
 	}
 	if present == nil {
 		_, err = buckettypes.Create(ctx, admin, &ringdv1.CreateBucketTypeRequest{BucketType: wanted, Restored: true})
 	} else {
 		_, err = buckettypes.Update(ctx, admin, wanted)
-	}
-	if err == nil && isStricter {
-		r.notef("bucket type %s gets its request_rate of %d once all records are restored", wanted.Name, rate)
-		r.journal.postponeRate(wanted.Name)
 	}
 	return err
 }
