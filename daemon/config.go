@@ -59,7 +59,7 @@ func defineFlags(flags *pflag.FlagSet, c *ringd.Config) {
 	flags.Var((*filePath)(&c.BackupTo), "backup-to", "s3://BUCKET/PREFIX, or a directory that all members share: the cluster backs itself up there; prepare it with \"ringctl backup init\"")
 	flags.Var((*filePath)(&c.BackupKeyFile), "backup-key-file", "with --backup-to: file with the keys of the backups; the first encrypts; a changed file is used without a restart")
 	flags.Var((*filePath)(&c.BackupCredentialsFile), "backup-credentials-file", "with --backup-to: credentials for S3, in the format of ~/.aws/credentials (default: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY)")
-	flags.BoolVar(&c.BackupMetadataCredentials, "backup-metadata-credentials", false, "with --backup-to: without other credentials, ask the cloud's metadata service for those of the machine or pod")
+	flags.BoolVar(&c.BackupMetadataCredentials, "backup-metadata-credentials", false, "with --backup-to: without other credentials, ask Amazon's metadata service or IRSA for those of the machine or pod")
 	flags.StringSliceVar(&c.BackupSkipBucketTypes, "backup-skip-bucket-type", nil, "with --backup-to: leave out this bucket type, such as a cache; may be repeated")
 	flags.Var((*filePath)(&c.AuditLog), "audit-log", "file for administrative acts and refusals; - is the standard output (default: audit.log in --data-dir)")
 	flags.BoolVar(&c.Insecure, "insecure", false, "allow addresses that others can reach even without TLS or accounts")

@@ -35,7 +35,7 @@ another one is under way, that ends first. The backup goes on if now is interrup
 
 --accept ends the alarm backup_check_failed. The cluster takes the place as it is, makes
 a full backup, and removes old ones again. Never use it in a copy of a cluster that
-still has the original's place.
+still has the original's place. If the backup fails, repeat the command.
 
 With "-o json" the outcome is an object: number, kind, started, ended, size_bytes, run,
 place.`,

@@ -54,7 +54,7 @@ func (f *vaultFlags) define(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.keyFile, "key-file", "", "file with the keys of encrypted backups (environment: "+keyFileVariable+")")
 	flags.StringVar(&f.credentials.File, "credentials-file", "", "file with credentials for S3, like ~/.aws/credentials (environment: "+credentialsVariable+"; default: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY)")
-	flags.BoolVar(&f.credentials.Metadata, "metadata-credentials", false, "ask the cloud's metadata service for credentials if there are no others (environment: "+metadataVariable+")")
+	flags.BoolVar(&f.credentials.Metadata, "metadata-credentials", false, "ask Amazon's metadata service or IRSA for credentials if there are no others (environment: "+metadataVariable+")")
 	flags.DurationVar(&f.retryFor, "retry-for", patience.DefaultRetryFor, "how long to try while the store is busy")
 }
 
