@@ -40,22 +40,23 @@ type Watcher interface {
 }
 
 // A Detector has what one member has learned from its pings. The zero value is ready for use. It is not safe for concurrent use.
-type Detector struct{ members map[ring.MemberID]pinged }
+type Detector struct{ members map[ring.MemberID]pingState }
 
-// pinged is the state of the pings to one member.
-type pinged struct {
+// pingState is the state of the pings to one member.
+type pingState struct {
 	sentAt time.Time // of the latest ping
 	// owedSince is when the first ping after the latest outcome was sent, or zero if there was none.
 	owedSince time.Time
 
 	// These describe the latest outcome. A ping is lost if the member is down, does not serve, or is of a release without pings.
 	isLost, isAnswered bool
+	askedAt            time.Time // sentAt, when the outcome came
 	roundTrip          time.Duration
 	answer             replica.PingAnswer
 }
 
 // owedFor returns how long the member has left a ping unanswered.
-func (p pinged) owedFor(now time.Time) time.Duration {
+func (p pingState) owedFor(now time.Time) time.Duration {
 	if p.owedSince.IsZero() {
 		return 0
 	}
@@ -65,7 +66,7 @@ func (p pinged) owedFor(now time.Time) time.Duration {
 // Ping returns the owners that the caller has to send a replica.Ping now. They may include the caller's own member.
 func (d *Detector) Ping(now time.Time, w Wait) (due []ring.MemberID) {
 	if d.members == nil {
-		d.members = make(map[ring.MemberID]pinged)
+		d.members = make(map[ring.MemberID]pingState)
 	}
 	for _, id := range w.Owners {
 		p, pause := d.members[id], resendAfter
@@ -84,7 +85,8 @@ func (d *Detector) Ping(now time.Time, w Wait) (due []ring.MemberID) {
 
 // Observe takes the outcome of a ping: a replica.Answer or a replica.Lost.
 func (d *Detector) Observe(from ring.MemberID, outcome replica.Event, took time.Duration) {
-	p := pinged{sentAt: d.members[from].sentAt}
+	p := pingState{sentAt: d.members[from].sentAt}
+	p.askedAt = p.sentAt
 	answer, _ := outcome.(replica.Answer)
 	p.answer, p.isAnswered = answer.Message.(replica.PingAnswer)
 	if p.isAnswered {

@@ -11,5 +11,7 @@
 // A slow network, slow disks everywhere, and a pause of the waiting member delay all owners alike, and so replace none. A write
 // that is answered in time causes no ping, and late writes share their pings.
 //
+// The same pings tell the [Health] of all owners of a key, and so whether a late request is worth more time.
+//
 // The package does no I/O. Its caller sends the pings, and reports their outcomes.
 package liveness

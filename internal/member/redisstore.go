@@ -74,6 +74,10 @@ func (h redisHost) KeepsWaiting(now time.Time, w liveness.Wait) bool {
 	return h.coord.KeepsWaiting(now, w)
 }
 
+func (h redisHost) OwnersHealth(now time.Time, owners []ring.MemberID) liveness.Health {
+	return h.coord.OwnersHealth(now, owners)
+}
+
 func (h redisHost) BeginReads(reads []store.Read) {
 	h.coord.BeginGets(h.ctx, len(reads), func(i int) (replica.Get, func(quorum.Result, error)) { return reads[i].Get(), reads[i].Done })
 }

@@ -144,19 +144,11 @@ func (r *run) createTypes(ctx context.Context) error {
 		return err
 	}
 	r.types = append(r.types, &bucketType{name: string(redis), kind: redis, ttl: model.Never})
-	err := await(ctx, "the Redis port", func(ctx context.Context) error {
+	return await(ctx, "the Redis port", func(ctx context.Context) error {
 		return eachOrError(r.members, func(m *member) error {
 			_, err := m.redis(ctx, "0", [][]string{{"GET", "k"}})
 			return err
 		})
-	})
-	if err != nil || !r.hasDisks() {
-		return err
-	}
-	// Redis' commands have no timeout of their own.
-	return await(ctx, "the timeout of Redis", func(ctx context.Context) error {
-		_, err := r.ringctl(ctx, r.members[0], "bucket-type", "update", string(redis), "--request-timeout", patientTimeout.String())
-		return err
 	})
 }
 

@@ -31,6 +31,22 @@ func (c *Coordinator) KeepsWaiting(now time.Time, w liveness.Wait) bool {
 	return keepsWaiting
 }
 
+// OwnersHealth sends the pings that are due, and returns the result of [liveness.Detector.Health]. It does not block.
+func (c *Coordinator) OwnersHealth(now time.Time, owners []ring.MemberID) liveness.Health {
+	heardAt := make([]time.Time, len(owners))
+	for i, id := range owners {
+		heardAt[i] = c.peers.HeardAt(id)
+	}
+	c.pings.Lock()
+	due := c.pings.detector.Ping(now, liveness.Wait{Owners: owners, ReadAfter: liveness.AnswerWithin})
+	health := c.pings.detector.Health(now, owners, heardAt)
+	c.pings.Unlock()
+	for _, id := range due {
+		c.ping(now, id)
+	}
+	return health
+}
+
 func (c *Coordinator) ping(now time.Time, to ring.MemberID) {
 	env := replica.Envelope{From: c.self, To: to, Deadline: now.Add(probeWithin), Message: replica.Ping{}}
 	c.Ask(env, 0, func(outcome replica.Event, _ replica.Spent) {

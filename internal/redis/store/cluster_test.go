@@ -42,6 +42,8 @@ type cluster struct {
 	clocks [5]offsets
 	// answersPings is false for members of a release without pings. Set it before the first call.
 	answersPings bool
+	// disks is the answer to all pings. Set it before the first call.
+	disks replica.PingAnswer
 	// stuck is a group in which no transaction can end.
 	stuck atomic.Pointer[group.ID]
 
@@ -255,15 +257,24 @@ func (m *member) Observe(context.Context, Observation) {}
 func (m *member) ReportContention(group.ID)            { m.hints.Add(1) }
 
 func (m *member) KeepsWaiting(now time.Time, w liveness.Wait) bool {
+	return m.ping(now, w).KeepsWaiting(now, w, time.Time{})
+}
+
+func (m *member) OwnersHealth(now time.Time, owners []ring.MemberID) liveness.Health {
+	return m.ping(now, liveness.Wait{Owners: owners}).Health(now, owners, make([]time.Time, len(owners)))
+}
+
+// ping returns a detector that has just pinged the owners.
+func (m *member) ping(now time.Time, w liveness.Wait) *liveness.Detector {
 	var outcome replica.Event = replica.Lost{}
 	if m.answersPings {
-		outcome = replica.Answer{Message: replica.PingAnswer{}}
+		outcome = replica.Answer{Message: m.disks}
 	}
 	var d liveness.Detector
 	for _, id := range d.Ping(now, w) {
 		d.Observe(id, outcome, 0)
 	}
-	return d.KeepsWaiting(now, w, time.Time{})
+	return &d
 }
 
 func (m *member) TimeOfDay() clock.Span {
@@ -298,7 +309,11 @@ func (m *member) BeginLead(w replica.Write, deadline time.Time, done func(quorum
 }
 
 func (m *member) Read(g replica.Get) (quorum.Result, error) {
+	began := time.Now()
 	err := m.pass(beforeRead)
+	if time.Since(began) > g.Options.Timeout {
+		return quorum.Result{}, errSilent
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return quorum.Result{Object: m.objectLocked(g.Key)}, err

@@ -92,7 +92,7 @@ func (t *transaction) settleWrites() error {
 		return errTooMuchToCopy
 	}
 	t.until = t.until.Add(time.Second * time.Duration((copied+written)/pagedPerSecond))
-	t.usePagesUntil(t.until, nil)
+	t.usePagesUntil(t.renewed(t.until), nil)
 	for id, writes := range t.writes {
 		g := t.copies[id]
 		p := g.Pages.(*pages)

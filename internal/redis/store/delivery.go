@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -25,6 +26,7 @@ type delivery struct {
 	// asked has the owners that were asked in this turn, and awaited those whose report is missing.
 	asked, awaited []ring.MemberID
 	askedAt        time.Time // when the latest attempt began
+	refusedAt      time.Time // when the first refusal came, or zero
 	failure        error     // the one that says most
 	alarm          alarm
 	hasEnded       bool
@@ -65,6 +67,7 @@ func (d *delivery) afterReport(r report) {
 }
 
 func (d *delivery) afterSilence() {
+	d.checkOwners(d.id.Key())
 	if d.keepsWaiting() {
 		if d.goesOn() {
 			d.wait(liveness.CheckEvery(d.readAfter()))
@@ -118,6 +121,8 @@ func (d *delivery) readAfter() time.Duration {
 	return min(d.member.State().Settings.ReadAfter, callWithin/8)
 }
 
+func (d *delivery) deadline() time.Time { return d.began.Add(d.callTime()) }
+
 func (d *delivery) endTurn() time.Duration {
 	d.asked = d.asked[:0]
 	return retryPause
@@ -140,7 +145,7 @@ func (d *delivery) nextOwner() (next ring.MemberID, ok bool) {
 
 // ownersOf returns the members that may run a group, the preferred one first.
 func ownersOf(agreed *state.State, id group.ID) []ring.MemberID {
-	return agreed.Ring.FirstOwners(agreed.Partition(id.Key()), agreed.BucketTypes[state.RedisType].N)
+	return ownersOfKey(agreed, id.Key())
 }
 
 // keepsWaiting reports whether the failure detector advises to wait for the owner that was asked last.
@@ -149,8 +154,9 @@ func (d *delivery) keepsWaiting() bool {
 		return false
 	}
 	last := d.asked[len(d.asked)-1]
+	timeForAll := min(d.extendedIfSlow(d.deadline()).Sub(d.began), batchTimeMax)
 	return slices.Contains(d.awaited, last) && d.member.KeepsWaiting(clock.Now(), liveness.Wait{
-		For: last, Owners: ownersOf(d.member.State(), d.batch.Group), Since: d.askedAt, Deadline: d.began.Add(d.callTime()), ReadAfter: d.readAfter(),
+		For: last, Owners: ownersOf(d.member.State(), d.batch.Group), Since: d.askedAt, Deadline: d.began.Add(timeForAll), ReadAfter: d.readAfter(),
 	})
 }
 
@@ -176,7 +182,7 @@ func (d *delivery) send(to ring.MemberID) {
 		return
 	}
 	steps := len(b.Steps)
-	s.member.Forward(to, replica.RedisBatch{Body: b.Encode()}, clock.Now().Add(d.callTime()), func(m replica.RedisAnswer, err error) {
+	s.member.Forward(to, replica.RedisBatch{Body: b.Encode()}, clock.Now().Add(batchTimeMax), func(m replica.RedisAnswer, err error) {
 		answer, damage := group.DecodeAnswer(m.Body)
 		if err == nil && (damage != nil || len(answer.Results) != steps) {
 			err = txn.WithOutcome(group.ErrFormat, true)
@@ -191,6 +197,7 @@ func (d *delivery) hear(r report) bool {
 	if r.err != nil {
 		if !txn.MayBeApplied(r.err) {
 			d.attempts.Refused()
+			d.refusedAt = cmp.Or(d.refusedAt, clock.Now())
 		}
 		if !isLasting(d.failure) && (d.failure == error(errSilent) || replica.KindOf(r.err) != replica.KindNotOwner) {
 			d.failure = r.err
@@ -200,6 +207,9 @@ func (d *delivery) hear(r report) bool {
 	if !d.attempts.Answered(r.answer) {
 		d.endTurn() // the same owner can store a receipt
 		return false
+	}
+	if !d.batch.IsRepeated && time.Since(d.askedAt) > d.readAfter() {
+		d.noteSlow()
 	}
 	for i, result := range r.answer.Results {
 		if result.Outcome != group.Postponed {
@@ -213,12 +223,15 @@ func (d *delivery) hear(r report) bool {
 func (d *delivery) goesOn() (anyWaits bool) {
 	now, isInDoubt := clock.Now(), d.attempts.MayBeApplied()
 	_, hasNext := d.nextOwner()
-	isDue := func(e *errand) bool { return !now.Before(e.deadline) }
+	key := d.id.Key()
+	isDue := func(e *errand) bool { return d.isOverdue(now, key, e.deadline) }
+	isLate := now.Sub(d.began) > batchTimeMax || d.isOverdue(now, key, d.deadline())
+	isHopeless := !hasNext && len(d.awaited) == 0 && isLasting(d.failure)
+	isRefused := !d.refusedAt.IsZero() && now.Sub(d.refusedAt) > refusedFor && !d.isHandedOver()
 	// While nothing is in doubt, the errands end together: an errand that left a batch which goes on would have an unknown outcome.
-	isOver := d.ctx.Err() != nil || now.Sub(d.began) > d.callTime() || !hasNext && len(d.awaited) == 0 && isLasting(d.failure) ||
-		!isInDoubt && (now.Sub(d.began) > refusedFor && !d.isHandedOver() || slices.ContainsFunc(d.errands, isDue))
+	isOver := d.ctx.Err() != nil || isLate || isHopeless || !isInDoubt && (isRefused || slices.ContainsFunc(d.errands, isDue))
 	for _, e := range d.errands {
-		if isOver || isDue(e) {
+		if e.done != nil && (isOver || isInDoubt && isDue(e)) {
 			e.end(group.Result{}, txn.WithOutcome(d.failure, isInDoubt))
 		}
 		anyWaits = anyWaits || e.done != nil

@@ -310,23 +310,3 @@ func TestACommandOutlastsASlowHandover(t *testing.T) {
 		c.expect("incr k", "1")
 	})
 }
-
-func TestTheTimeoutOfTheTypeGivesSlowOwnersMoreTime(t *testing.T) {
-	for timeout, succeeds := range map[time.Duration]bool{replica.DefaultTimeout: false, time.Minute: true} {
-		inCluster(t, func(c *cluster) {
-			c.answersPings = true
-			c.change(func(s *state.State) {
-				redis := s.BucketTypes[state.RedisType]
-				redis.Time = timeout
-				s.BucketTypes[state.RedisType] = redis
-			})
-			c.setFault(func(_ int, at point) error {
-				if at == beforeWrite {
-					time.Sleep(1500 * time.Millisecond)
-				}
-				return nil
-			})
-			c.equal("the transaction succeeds", c.do(gateway, "mset a 1 b 2") == "OK", succeeds)
-		})
-	}
-}

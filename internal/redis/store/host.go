@@ -25,7 +25,7 @@ func (h host) TimeReached() time.Time { return h.member.TimeOfDay().Earliest }
 
 func (h host) Random() uint64 { return rand.Uint64() }
 
-func (h host) Pause(d time.Duration) bool { return h.pause(d, h.until) }
+func (h host) Pause(d time.Duration) bool { return h.pause(d, h.extendedIfSlow(h.until)) }
 
 func (h host) Take(steps []txn.Step) []txn.Answer {
 	_, answers := h.takeAll(steps, stepOf)

@@ -226,17 +226,11 @@ func (s *Store) readPageObject(name pageName, deadline time.Time) (*paged.Page, 
 // writePageObject stores or deletes a page. A write that fails has changed no key, whatever has become of the page.
 func (s *Store) writePageObject(w replica.Write, deadline time.Time) error {
 	w.Options = replica.Options{W: replica.Quorum, PW: replica.Quorum, DW: replica.Quorum}
-	// Only an exactly-once write passes a frozen owner, but it costs more. So it is kept for the second try.
-	ctx, end := s.firstTry(s.ctx, w.Key, deadline)
-	defer end()
 	for {
-		w.Request = newRequestID()
-		w.Options.Timeout = min(s.callTime(), until(deadline).Timeout)
-		_, err := s.member.WriteUncounted(ctx, w)
-		if err == nil || isLasting(err) || !s.pause(retryPause, deadline) {
+		err := s.tryWrite(s.ctx, s.member.WriteUncounted, w, deadline)
+		if err == nil || isLasting(err) || !s.pause(retryPause, s.extendedIfSlow(deadline)) || s.isOverdue(clock.Now(), w.Key, deadline) {
 			return txn.WithOutcome(err, false)
 		}
-		ctx = s.ctx
 		w.Once = true
 	}
 }

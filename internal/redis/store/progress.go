@@ -5,28 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/internal/txn"
 )
-
-const (
-	// callWithin is how long a call on a few keys may take by default, and how long commands may execute in any case. go-redis gives
-	// up after five seconds, and sends its command again.
-	callWithin = 4 * time.Second
-	// callTimeMax leaves a part of group.BatchLife for clocks that differ.
-	callTimeMax = 12 * time.Second
-)
-
-// callTime returns how long a call on a few keys may take: a second less than the timeout of the bucket type. It does not adapt to
-// slow hardware by itself, because only the operator knows when the clients send a command again.
-func (s *Store) callTime() time.Duration {
-	timeout := s.member.State().BucketTypes[state.RedisType].Time
-	return min(max(timeout-time.Second, callWithin), callTimeMax)
-}
 
 // progress is a call that is under way.
 type progress struct {

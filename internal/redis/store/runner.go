@@ -208,7 +208,19 @@ func (r *runner) settle(round *group.Round) {
 		r.failRound(err)
 		return
 	}
+	r.renewDeadline()
 	r.member.BeginLead(r.writeOf(round), r.deadline, r.afterWrite)
+}
+
+// renewDeadline gives the write of a round its whole time after slow pages. That is safe while all batches could still enter a new
+// round, which would get the same deadline.
+func (r *runner) renewDeadline() {
+	renewed := clock.Now().Add(group.WriteWithin)
+	now := r.member.TimeOfDay()
+	isOld := func(a *arrival) bool { return now.Latest.Sub(time.UnixMilli(a.batch.SentAt)) > batchTimeMax }
+	if now.Known() && !slices.ContainsFunc(r.arrivals, isOld) {
+		r.deadline = renewed
+	}
 }
 
 // mayStayUnsettled reports whether changes go on without the pages that have failed. On a full disk, that is the way to make room.

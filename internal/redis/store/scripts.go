@@ -90,14 +90,10 @@ func (p *progress) storeScript(source string, isForEver bool) error {
 	if !isForEver {
 		w.IfAbsent, w.Expiry = true, p.store.member.TimeOfDay().Latest.Add(evalLife).UnixMilli()
 	}
-	// Only an exactly-once write passes a frozen owner, and a key takes few of these. So they are kept for the second try.
-	w.Request, w.Options.Timeout = newRequestID(), p.store.callTime()/2
-	ctx, end := p.store.firstTry(p.ctx, w.Key, p.deadline)
-	defer end()
-	_, err := p.store.member.Write(ctx, w)
+	err := p.store.tryWrite(p.ctx, p.store.member.Write, w, p.deadline)
 	if err != nil && !isLasting(err) {
-		w.Request, w.Once, w.Options.Timeout = newRequestID(), true, p.store.callTime()/2
-		_, err = p.store.member.Write(p.ctx, w)
+		w.Once = true
+		err = p.store.tryWrite(p.ctx, p.store.member.Write, w, p.deadline)
 	}
 	if err == nil {
 		p.store.scripts.remember(w.Key.Key, source)

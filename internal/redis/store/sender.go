@@ -51,14 +51,14 @@ func (s *sender) next() {
 }
 
 // stillWaiting ends the errands whose time is over, and removes all that have ended.
-func (s *Store) stillWaiting(errands []*errand) []*errand {
+func (s *sender) stillWaiting(errands []*errand) []*errand {
 	now := clock.Now()
 	return slices.DeleteFunc(errands, func(e *errand) bool {
 		switch {
 		case e.done == nil: // its call may go on as a transaction, which changes the deadline
 		case s.ctx.Err() != nil:
 			e.end(group.Result{}, errStopping)
-		case !now.Before(e.deadline):
+		case !now.Before(e.deadline) && s.isOverdue(now, s.id.Key(), e.deadline):
 			e.end(group.Result{}, errSilent)
 		}
 		return e.done == nil

@@ -32,6 +32,8 @@ type Member interface {
 	TimeOfDay() clock.Span
 	IsUp(ring.MemberID) bool
 	liveness.Watcher
+	// OwnersHealth pings the owners of a key, and returns what is known of them so far. It does not block.
+	OwnersHealth(now time.Time, owners []ring.MemberID) liveness.Health
 
 	// The next three methods don't block. They call each done once, from any goroutine, and it must not block either.
 
@@ -119,6 +121,8 @@ type Store struct {
 	hearing  hearing
 	waiters  waiters
 	demands  demands
+	// slowAt is when owners were last found to be slow, or nil.
+	slowAt atomic.Pointer[time.Time]
 	// Runners have memory of their own, because a call frees its memory only with their help.
 	runnersMemory, callsMemory *memory.Limit
 

@@ -66,15 +66,20 @@ const (
 
 // read reads a strict key from a majority.
 func (s *Store) read(k replica.Key, deadline time.Time) (stored, error) {
-	found, err := s.readOnce(k, deadline)
+	found, err := s.readOnce(k, s.readDeadline(k, deadline))
 	return s.readAgain(k, deadline, found, err)
 }
 
 // readAgain takes the outcome of a first read. If that has failed, it tries again for as long as there is hope.
 func (s *Store) readAgain(k replica.Key, deadline time.Time, found stored, err error) (stored, error) {
-	for began := clock.Now(); err != nil; found, err = s.readOnce(k, deadline) {
-		if isLasting(err) || time.Since(began) > refusedFor || !s.pause(retryPause, deadline) {
+	for refusedSince := clock.Now(); err != nil; {
+		next := s.readDeadline(k, deadline)
+		if isLasting(err) || time.Since(refusedSince) > refusedFor || !s.pause(retryPause, next) {
 			return stored{}, txn.WithOutcome(err, false)
+		}
+		found, err = s.readOnce(k, next)
+		if now := clock.Now(); !now.Before(next) { // a timeout is no refusal
+			refusedSince = now
 		}
 	}
 	return found, nil

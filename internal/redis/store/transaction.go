@@ -69,13 +69,15 @@ func (p *progress) transact() (group.Result, error) { return p.transactOn(p.call
 func (p *progress) transactOn(keys []command.Key) (result group.Result, err error) {
 	arrived := clock.Now()
 	// The wait ends before the deadline, because a transaction that has no time left would only hold up the next one.
-	endTurn, isInTime := p.store.turns.Await(keys, p.deadline.Add(-callWithin/8))
+	startBy := p.deadline.Add(-callWithin / 8)
+	endTurn, isInTime := p.store.turns.Await(keys, startBy.Add(p.store.grace()))
 	defer endTurn()
-	if !isInTime {
+	hasWaited := time.Since(arrived) >= turnWaitMin
+	if !isInTime || hasWaited && clock.Now().After(p.store.extendedIfSlow(startBy)) {
 		return group.Result{}, errBusy
 	}
 	t := &transaction{progress: p, host: host{p.store, p.deadline}, memory: loanFrom(p.store.callsMemory)}
-	t.hasWaited = time.Since(arrived) >= turnWaitMin
+	t.hasWaited = hasWaited
 	err = txn.Run(t, func(a *txn.Attempt) (err error) {
 		began := clock.Now()
 		t.attempt, t.copies, t.isLocked, t.writes = a, make(map[group.ID]*group.Group), make(map[command.Key]bool), nil

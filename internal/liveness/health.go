@@ -1,0 +1,58 @@
+package liveness
+
+import (
+	"time"
+
+	"github.com/ringd/ringd/ring"
+)
+
+// Health is the state of a key's owners as a whole.
+type Health int
+
+const (
+	// Healthy means that a majority works, as far as is known.
+	Healthy Health = iota
+	// Slow means that a majority works, but only with an owner whose disk or link is slow.
+	Slow
+	// Failed means that no majority works. An owner of a release without pings counts as failed.
+	Failed
+)
+
+const (
+	// AnswerWithin is how long an owner gets for a ping, if nothing else has come from it for failedAfter.
+	AnswerWithin = 500 * time.Millisecond
+	// failedAfter is how long an owner may be silent, and how long its disk may take.
+	failedAfter = 3 * time.Second
+	// slowFrom is the time from which a sync or a round trip is slow.
+	slowFrom = 100 * time.Millisecond
+)
+
+// Health judges the owners of a key. For each of them, heardAt has the time when anything last arrived from it, or zero.
+func (d *Detector) Health(now time.Time, owners []ring.MemberID, heardAt []time.Time) Health {
+	var count [Failed + 1]int
+	for i, id := range owners {
+		count[d.members[id].health(now, heardAt[i])]++
+	}
+	switch majority := len(owners)/2 + 1; {
+	case count[Healthy] >= majority:
+		return Healthy
+	case count[Healthy]+count[Slow] >= majority:
+		return Slow
+	}
+	return Failed
+}
+
+func (p pingState) health(now, heardAt time.Time) Health {
+	isOutdated := now.Sub(p.askedAt) >= failedAfter
+	switch {
+	case isOutdated && p.owedFor(now) >= AnswerWithin && now.Sub(heardAt) >= failedAfter:
+		return Failed
+	case isOutdated:
+		return Healthy
+	case p.isLost, p.answer.Unsynced >= failedAfter:
+		return Failed
+	case max(p.roundTrip, p.answer.LastSync) >= slowFrom:
+		return Slow
+	}
+	return Healthy
+}

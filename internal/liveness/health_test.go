@@ -1,0 +1,47 @@
+package liveness
+
+import (
+	"testing"
+	"time"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+func TestHealthIsThatOfTheBestMajority(t *testing.T) {
+	well := replica.Answer{Message: replica.PingAnswer{}}
+	slow := replica.Answer{Message: replica.PingAnswer{LastSync: time.Second}}
+	hung := replica.Answer{Message: replica.PingAnswer{Unsynced: time.Minute}}
+	for name, c := range map[string]struct {
+		outcomes    [3]replica.Event
+		after       time.Duration
+		sendsFrames bool
+		want        Health
+	}{
+		"one is paused":       {[3]replica.Event{well, well}, time.Second, false, Healthy},
+		"two are paused":      {[3]replica.Event{well}, AnswerWithin, false, Failed},
+		"two were just asked": {[3]replica.Event{well}, 0, false, Healthy},
+		"two have busy links": {[3]replica.Event{well}, time.Minute, true, Healthy},
+		"one is slow":         {[3]replica.Event{well, well, slow}, 0, true, Healthy},
+		"slow and down":       {[3]replica.Event{well, slow, replica.Lost{}}, 0, true, Slow},
+		"hung and down":       {[3]replica.Event{well, hung, replica.Lost{}}, 0, true, Failed},
+		"that was long ago":   {[3]replica.Event{well, hung, replica.Lost{}}, time.Minute, false, Healthy},
+	} {
+		var d Detector
+		now := time.Now()
+		owners := d.Ping(now, Wait{Owners: []ring.MemberID{{1}, {2}, {3}}})
+		for i, outcome := range c.outcomes {
+			if outcome != nil {
+				d.Observe(owners[i], outcome, 0)
+			}
+		}
+		now = now.Add(c.after)
+		var heardAt time.Time
+		if c.sendsFrames {
+			heardAt = now
+		}
+		if got := d.Health(now, owners, []time.Time{heardAt, heardAt, heardAt}); got != c.want {
+			t.Errorf("%s: the health is %d, want %d", name, got, c.want)
+		}
+	}
+}

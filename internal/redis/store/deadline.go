@@ -1,0 +1,91 @@
+package store
+
+import (
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/liveness"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// This file says how long a call may take. A grace period follows its deadline. In that period, the call still waits for owners
+// of which a majority works. It waits for other calls only if the cluster is slow.
+
+const (
+	// callWithin is the default time of a call on a few keys, and how long commands may execute in any case. go-redis gives up after
+	// five seconds, and sends its command again.
+	callWithin = 4 * time.Second
+	// defaultGrace is enough for several transactions in a row if a sync takes 300 ms.
+	defaultGrace = 16 * time.Second
+	// batchTimeMax bounds the delivery of one batch. It leaves a part of group.BatchLife for clocks that differ.
+	batchTimeMax = 12 * time.Second
+	// slowFor is how long the cluster counts as slow after the last sign of that.
+	slowFor = 10 * time.Second
+)
+
+func (s *Store) typeTimeout() time.Duration {
+	return s.member.State().BucketTypes[state.RedisType].Time
+}
+
+// callTime returns the time up to the deadline of a call on a few keys: a second less than the timeout of the bucket type.
+func (s *Store) callTime() time.Duration { return max(s.typeTimeout()-time.Second, callWithin) }
+
+// grace returns the length of the grace period. A timeout that the operator has chosen has none.
+func (s *Store) grace() time.Duration {
+	if s.typeTimeout() != replica.DefaultTimeout {
+		return 0
+	}
+	return defaultGrace
+}
+
+// isOverdue reports whether a wait for the owners of k has to end. Shortly before the deadline, it begins to ping them.
+func (s *Store) isOverdue(now time.Time, k replica.Key, deadline time.Time) bool {
+	late := now.Sub(deadline)
+	if late < -liveness.AnswerWithin {
+		return false
+	}
+	hasFailed := s.checkOwners(k) == liveness.Failed
+	return late >= s.grace() || late >= 0 && hasFailed
+}
+
+// readDeadline returns the deadline for the next read of k. The first read in the grace period is short, because the pings that
+// are sent with it may find that the owners have failed.
+func (s *Store) readDeadline(k replica.Key, deadline time.Time) time.Time {
+	late := clock.Now().Sub(deadline)
+	if late < -retryPause || s.checkOwners(k) == liveness.Failed {
+		return deadline
+	}
+	next := min(max(2*late, liveness.AnswerWithin), callWithin)
+	return deadline.Add(min(late+next, s.grace()))
+}
+
+// renewed returns the deadline for a further stage of a call. That gets callWithin, as far as the grace period allows.
+func (s *Store) renewed(deadline time.Time) time.Time {
+	lacking := max(callWithin-time.Until(deadline), 0)
+	return deadline.Add(min(lacking, s.grace()))
+}
+
+// extendedIfSlow returns the end of the grace period if the cluster is slow, and otherwise the deadline.
+func (s *Store) extendedIfSlow(deadline time.Time) time.Time {
+	if at := s.slowAt.Load(); at != nil && time.Since(*at) < slowFor {
+		return deadline.Add(s.grace())
+	}
+	return deadline
+}
+
+func (s *Store) noteSlow() { s.slowAt.Store(new(clock.Now())) }
+
+// checkOwners asks the failure detector about the owners of k, and notes if they are slow.
+func (s *Store) checkOwners(k replica.Key) liveness.Health {
+	health := s.member.OwnersHealth(clock.Now(), ownersOfKey(s.member.State(), k))
+	if health == liveness.Slow {
+		s.noteSlow()
+	}
+	return health
+}
+
+func ownersOfKey(agreed *state.State, k replica.Key) []ring.MemberID {
+	return agreed.Ring.FirstOwners(agreed.Partition(k), agreed.BucketTypes[k.Type].N)
+}

@@ -1,0 +1,88 @@
+package store
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/replica"
+)
+
+// slowAt makes all members take a time at a point.
+func slowAt(slow point, d time.Duration) fault {
+	return func(_ int, at point) error {
+		if at == slow {
+			time.Sleep(d)
+		}
+		return nil
+	}
+}
+
+func TestSlowOwnersOnlyDelayACommand(t *testing.T) {
+	for _, slow := range []struct {
+		at         point
+		takes      time.Duration
+		line, want string
+	}{
+		{beforeWrite, 2500 * time.Millisecond, "mset a 1 b 2", "OK"},
+		{beforeForward, 5 * time.Second, "incr k", "1"},
+		{beforeRead, 3 * time.Second, "mget a b", "nil nil"},
+		{beforePageWrite, 5 * time.Second, fill("rpush k", "%d%s", 400), "400"},
+		{beforePageWrite, 5 * time.Second, fill("incr a; rpush k", "%d%s", 400), "1 400"},
+	} {
+		inCluster(t, func(c *cluster) {
+			c.answersPings = true
+			c.disks.LastSync = time.Second
+			c.setFault(slowAt(slow.at, slow.takes))
+			c.expect(slow.line, slow.want)
+			c.equal("repeated batches", c.repeats.Load(), int64(0))
+		})
+	}
+}
+
+func TestTransactionsQueueBeyondTheDeadlineOnlyIfOwnersAreSlow(t *testing.T) {
+	for write, clients := range map[time.Duration]int{400 * time.Millisecond: 4, 30 * time.Millisecond: 50} {
+		inCluster(t, func(c *cluster) {
+			c.answersPings = true
+			c.setFault(slowAt(beforeWrite, write))
+			began := time.Now()
+			var running sync.WaitGroup
+			for i := range clients {
+				running.Go(func() { c.do(gateway+i%2, "incr a; incr b") })
+			}
+			running.Wait()
+			if write > c.agreed.Load().Settings.ReadAfter {
+				c.expect("get b", fmt.Sprint(clients))
+			} else {
+				c.equal("all are answered before clients give up", time.Since(began) < 5*time.Second, true)
+			}
+		})
+	}
+}
+
+func TestWhenACommandWithoutAnAnswerFails(t *testing.T) {
+	for name, stuck := range map[string]struct{ timeout, unsynced, failsAfter time.Duration }{
+		"the disks hang":       {replica.DefaultTimeout, time.Minute, callWithin},
+		"the owners seem well": {replica.DefaultTimeout, 0, batchTimeMax},
+		"the timeout is set":   {7 * time.Second, 0, 6 * time.Second},
+	} {
+		inCluster(t, func(c *cluster) {
+			c.answersPings = true
+			c.disks.Unsynced = stuck.unsynced
+			c.change(func(s *state.State) {
+				redis := s.BucketTypes[state.RedisType]
+				redis.Time = stuck.timeout
+				s.BucketTypes[state.RedisType] = redis
+			})
+			c.setFault(slowAt(beforeWrite, time.Minute))
+			for _, line := range []string{"set k 1", "mset a 1 b 2"} {
+				began := time.Now()
+				c.equal("success", strings.HasPrefix(c.do(gateway, line), "OK"), false)
+				c.equal(name, time.Since(began).Round(time.Second/2), stuck.failsAfter)
+			}
+		})
+	}
+}

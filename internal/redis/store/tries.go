@@ -1,0 +1,54 @@
+package store
+
+import (
+	"context"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/schedule"
+	"github.com/ringd/ringd/internal/liveness"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+)
+
+// firstTryMin is the least time for the first try to write a page or a script.
+const firstTryMin = callWithin / 8
+
+// A writeFunc is Member.Write or Member.WriteUncounted.
+type writeFunc func(context.Context, replica.Write) (quorum.Result, error)
+
+// tryWrite makes one try to write a page or a script. Only an exactly-once write passes a frozen owner, but it costs more, and
+// callers keep it for the second try. So any other write ends when the failure detector gives up on one of the key's owners.
+func (s *Store) tryWrite(ctx context.Context, write writeFunc, w replica.Write, deadline time.Time) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	began := clock.Now()
+	stop := schedule.Repeat(liveness.CheckEvery(firstTryMin), func(done func()) {
+		if s.isOverdue(clock.Now(), w.Key, deadline) || !w.Once && !s.waitsForAll(w.Key, began, deadline) {
+			cancel()
+			return
+		}
+		done()
+	})
+	defer stop()
+	w.Request = newRequestID()
+	w.Options.Timeout = until(deadline.Add(s.grace())).Timeout
+	_, err := write(ctx, w)
+	if err != nil && ctx.Err() != nil {
+		return errSilent
+	}
+	return err
+}
+
+// waitsForAll reports whether the failure detector advises to wait for each owner of k.
+func (s *Store) waitsForAll(k replica.Key, since, deadline time.Time) bool {
+	s.checkOwners(k)
+	w := liveness.Wait{Owners: ownersOfKey(s.member.State(), k), Since: since, Deadline: s.extendedIfSlow(deadline), ReadAfter: firstTryMin}
+	for _, owner := range w.Owners {
+		w.For = owner
+		if !s.member.KeepsWaiting(clock.Now(), w) {
+			return false
+		}
+	}
+	return true
+}
