@@ -84,7 +84,7 @@ func TestOnlyAFailedOwnerOfAStrictKeyIsReplaced(t *testing.T) {
 		"paused":                   {health{roundTrip: never}, health{}, 250 * ms},
 		"paused, among slow disks": {health{roundTrip: never}, health{sync: 3000 * ms}, 250 * ms},
 		"of an older release":      {health{isOld: true}, health{}, 250 * ms},
-		"its disk hangs":           {health{sync: never}, health{}, 1000 * ms},
+		"its disk hangs":           {health{sync: never}, health{}, 500 * ms},
 		"its disk is slow":         {health{sync: 300 * ms}, health{}, atHalfTime},
 		"all disks are slow":       {health{sync: 5000 * ms}, health{sync: 3000 * ms}, atHalfTime},
 		"all links are slow":       {health{roundTrip: 900 * ms}, health{roundTrip: 400 * ms}, atHalfTime},
@@ -100,6 +100,23 @@ func TestOnlyAFailedOwnerOfAStrictKeyIsReplaced(t *testing.T) {
 				wantSame(t, "replaced after", d.now.Sub(start), c.replacedAfter)
 			}
 		})
+	}
+}
+
+func TestLaterWritesPassAFailedOwnerSooner(t *testing.T) {
+	for _, failed := range []health{{roundTrip: time.Hour}, {sync: time.Hour}} {
+		d, w := watchedWrite(t, replica.Write{IfMatch: true}, failed, health{})
+		for len(d.open) == 1 {
+			d.tick()
+		}
+		owners := []ring.MemberID{idOf("a"), idOf("b"), idOf("c")}
+		next := liveness.Wait{For: owners[0], Owners: owners, Since: d.now, Deadline: d.now.Add(watchedTimeout), ReadAfter: 250 * time.Millisecond}
+		check := liveness.CheckEvery(next.ReadAfter)
+		wantSame(t, "waits after its first check", w.KeepsWaiting(next.Since.Add(check), next), false)
+
+		w.owners[next.For] = health{}
+		next.Since = d.now.Add(time.Second)
+		wantSame(t, "waits for the recovered owner", w.KeepsWaiting(next.Since.Add(check), next), true)
 	}
 }
 

@@ -12,8 +12,9 @@ const (
 	// slowerBy is how many times as long as the others an owner has to take before it counts as failed. Owners that are alike
 	// differ by two, because a write may have to wait for the sync before its own.
 	slowerBy = 4
-	// hangsAfter is how long a disk may take in any case, as a multiple of Wait.ReadAfter.
-	hangsAfter = 4
+	// hangsAfterMin and hangsAfterMax bound how long a disk may take, as multiples of Wait.ReadAfter. Between them, its own
+	// last sync decides.
+	hangsAfterMin, hangsAfterMax = 2, 4
 	// resendAfter is when a ping without an outcome is sent again.
 	resendAfter = time.Second
 )
@@ -25,7 +26,7 @@ type Wait struct {
 	Owners []ring.MemberID
 	// Since is when the owner was asked, and Deadline is when the request ends.
 	Since, Deadline time.Time
-	// ReadAfter is the least time that the owner gets.
+	// ReadAfter is the least time that the owner gets, unless earlier waits have shown that it has failed.
 	ReadAfter time.Duration
 }
 
@@ -102,11 +103,21 @@ func (d *Detector) Observe(from ring.MemberID, outcome replica.Event, took time.
 func (d *Detector) KeepsWaiting(now time.Time, w Wait, heardAt time.Time) bool {
 	switch waited := now.Sub(w.Since); {
 	case waited < w.ReadAfter:
-		return true
+		return !d.hasFailedEarlier(now, w, heardAt)
 	case waited >= w.Deadline.Sub(now), d.members[w.For].isLost:
 		return false
 	}
 	return !d.isSilent(now, w, heardAt) && !d.diskHangs(w)
+}
+
+// hasFailedEarlier reports whether the pings of earlier waits still show a failure. So only the first step of a transaction
+// takes the time to detect it.
+func (d *Detector) hasFailedEarlier(now time.Time, w Wait, heardAt time.Time) bool {
+	p := d.members[w.For]
+	if p.owedFor(now) >= w.ReadAfter {
+		return d.isSilent(now, w, heardAt)
+	}
+	return now.Sub(p.askedAt) < w.ReadAfter && d.diskHangs(w)
 }
 
 func (d *Detector) isSilent(now time.Time, w Wait, heardAt time.Time) bool {
@@ -131,7 +142,8 @@ func (d *Detector) majorityRoundTrip(now time.Time, w Wait) time.Duration {
 
 func (d *Detector) diskHangs(w Wait) bool {
 	unsynced := d.members[w.For].answer.Unsynced
-	return unsynced >= hangsAfter*w.ReadAfter && slices.ContainsFunc(w.Owners, func(id ring.MemberID) bool {
+	hangsAfter := min(max(slowerBy*d.members[w.For].answer.LastSync, hangsAfterMin*w.ReadAfter), hangsAfterMax*w.ReadAfter)
+	return unsynced >= hangsAfter && slices.ContainsFunc(w.Owners, func(id ring.MemberID) bool {
 		other := d.members[id]
 		return other.isAnswered && unsynced/slowerBy > max(other.answer.Unsynced, other.answer.LastSync)
 	})

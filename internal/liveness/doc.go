@@ -9,7 +9,8 @@
 //   - It has had half of the write's time. That covers what pings don't show, such as an owner that is cut off from the others.
 //
 // A slow network, slow disks everywhere, and a pause of the waiting member delay all owners alike, and so replace none. A write
-// that is answered in time causes no ping, and late writes share their pings.
+// that is answered in time causes no ping, and late writes share their pings. Once these have shown a failure, further writes
+// pass that owner at their first check.
 //
 // The same pings tell the [Health] of all owners of a key, and so whether a late request is worth more time.
 //
