@@ -84,6 +84,7 @@ func TestOnlyAFailedOwnerOfAStrictKeyIsReplaced(t *testing.T) {
 		"paused":                   {health{roundTrip: never}, health{}, 250 * ms},
 		"paused, among slow disks": {health{roundTrip: never}, health{sync: 3000 * ms}, 250 * ms},
 		"of an older release":      {health{isOld: true}, health{}, 250 * ms},
+		"older, and busy":          {health{isOld: true, sendsFrames: true}, health{}, atHalfTime},
 		"its disk hangs":           {health{sync: never}, health{}, 500 * ms},
 		"its disk is slow":         {health{sync: 300 * ms}, health{}, atHalfTime},
 		"all disks are slow":       {health{sync: 5000 * ms}, health{sync: 3000 * ms}, atHalfTime},

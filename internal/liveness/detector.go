@@ -104,8 +104,10 @@ func (d *Detector) KeepsWaiting(now time.Time, w Wait, heardAt time.Time) bool {
 	switch waited := now.Sub(w.Since); {
 	case waited < w.ReadAfter:
 		return !d.hasFailedEarlier(now, w, heardAt)
-	case waited >= w.Deadline.Sub(now), d.members[w.For].isLost:
+	case waited >= w.Deadline.Sub(now):
 		return false
+	case d.members[w.For].isLost: // a release without pings shows by its other answers that it works
+		return now.Sub(heardAt) < w.ReadAfter
 	}
 	return !d.isSilent(now, w, heardAt) && !d.diskHangs(w)
 }

@@ -76,13 +76,10 @@ func (d *delivery) afterSilence() {
 		}
 		return
 	}
-	isCrowded := d.isOnlySlow()
-	if !isCrowded {
-		for _, owner := range d.awaited {
-			d.hearing.missed(owner)
-		}
+	for _, owner := range d.awaited {
+		d.silent.add(owner)
 	}
-	d.tryAgain(isCrowded)
+	d.tryAgain(false)
 }
 
 func (d *delivery) tryAgain(isCrowded bool) {
@@ -134,7 +131,7 @@ func (d *delivery) nextOwner() (next ring.MemberID, ok bool) {
 	for _, owner := range ownersOf(agreed, d.batch.Group) {
 		switch {
 		case slices.Contains(d.asked, owner), slices.Contains(d.awaited, owner), len(d.awaited) >= agreed.Ring.Replicas():
-		case d.member.IsUp(owner) && !d.hearing.isSilent(owner):
+		case d.member.IsUp(owner) && !d.silent.has(owner):
 			return owner, true
 		case !ok:
 			next, ok = owner, true
@@ -160,20 +157,12 @@ func (d *delivery) keepsWaiting() bool {
 	})
 }
 
-// isOnlySlow reports whether an owner whose report is missing still answers other batches. After half of a call's time, that no
-// longer counts: the owner may be stuck on this group alone. Unlike the failure detector, this works with releases that have no pings.
-func (d *delivery) isOnlySlow() bool {
-	now, readAfter := clock.Now(), d.member.State().Settings.ReadAfter
-	isAlive := func(owner ring.MemberID) bool { return now.Before(d.hearing.of(owner).aliveUntil(d.began, readAfter)) }
-	return now.Sub(d.began) < d.callTime()/2 && slices.ContainsFunc(d.awaited, isAlive)
-}
-
 // send begins one attempt.
 func (d *delivery) send(to ring.MemberID) {
-	s, b, sent := d.Store, &d.batch, clock.Now()
+	s, b := d.Store, &d.batch
 	done := func(answer group.Answer, err error) {
 		if err == nil {
-			s.hearing.answered(to, time.Since(sent))
+			s.silent.remove(to)
 		}
 		d.loop.do(func() { d.afterReport(report{to, answer, err}) })
 	}

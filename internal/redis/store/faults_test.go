@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
@@ -46,6 +47,7 @@ func TestACommandTakesEffectOnceWhereverItIsHeldUp(t *testing.T) {
 
 func TestSlowOwnersGetNoSecondRunner(t *testing.T) {
 	inCluster(t, func(c *cluster) {
+		c.answersPings = true
 		c.setFault(func(_ int, at point) error {
 			if at == beforeWrite {
 				time.Sleep(time.Second)
@@ -77,6 +79,7 @@ func TestAnOwnerThatAnswersPingsGetsHalfOfTheTime(t *testing.T) {
 // A large transaction sends its steps in bursts. An owner has nothing to answer while a burst waits for the others.
 func TestAnOwnerIsNotSilentWhileNobodyAsksIt(t *testing.T) {
 	inCluster(t, func(c *cluster) {
+		c.answersPings = true
 		c.setFault(func(_ int, at point) error {
 			if at == beforeWrite {
 				time.Sleep(400 * time.Millisecond)
@@ -92,6 +95,8 @@ func TestAnOwnerIsNotSilentWhileNobodyAsksIt(t *testing.T) {
 		c.equal("repeated batches", c.repeats.Load(), int64(0))
 
 		time.Sleep(time.Minute)
+		synctest.Wait()
+		c.answersPings = false
 		c.setFault(freezeOnce(0, beforeWrite, time.Minute))
 		began := time.Now()
 		c.expect("incr last", "1")

@@ -118,7 +118,7 @@ type Store struct {
 	incoming lanes[*arrival]
 	senderID uint64
 	serial   atomic.Int64
-	hearing  hearing
+	silent   silentOwners
 	waiters  waiters
 	demands  demands
 	// slowAt is when owners were last found to be slow, or nil.

@@ -1,0 +1,26 @@
+package store
+
+import (
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/ring"
+)
+
+// silentFor is how long an owner that does not answer is asked last. Its connection stays open for much longer.
+const silentFor = 2 * time.Second
+
+// silentOwners has the owners on which the failure detector has lately given up. It is safe for concurrent use.
+type silentOwners struct {
+	until sync.Map // of time.Time, by ring.MemberID
+}
+
+func (s *silentOwners) add(owner ring.MemberID) { s.until.Store(owner, clock.Now().Add(silentFor)) }
+
+func (s *silentOwners) remove(owner ring.MemberID) { s.until.Delete(owner) }
+
+func (s *silentOwners) has(owner ring.MemberID) bool {
+	until, ok := s.until.Load(owner)
+	return ok && clock.Now().Before(until.(time.Time))
+}
