@@ -14,7 +14,7 @@ import (
 // the members learn of the new ring one by one, and refuse the messages of the old one. A request that has too few answers
 // because of such refusals waits in a ringWait, and then goes on in one of two ways:
 //
-//   - If it has had no effect, its [follower] begins it again. That covers all reads.
+//   - If it has had no effect, its [ringFollower] begins it again. That covers all reads.
 //   - A write that may have had an effect must not be applied twice. Its coordinator brings the same write to the new owners.
 
 const (
@@ -93,8 +93,7 @@ func (w *ringWait) nextState(now time.Time, v *View, typeName string) (later *st
 // patience returns how long the op keeps trying under one ring. A handover takes several syncs, so the op gives it most of its
 // time. The rest is for telling the client that nothing was written.
 func (w *ringWait) patience(v *View, latest *state.State) time.Duration {
-	handsOver := func(m replica.Move) bool { return !m.Rebuild && m.Partition == v.Partition }
-	if v.Deadline.IsZero() || !slices.ContainsFunc(latest.Moves, handsOver) {
+	if v.Deadline.IsZero() || !latest.IsHandingOver(v.Partition) {
 		return ringPatience
 	}
 	return v.Deadline.Sub(w.since) / 8 * 7

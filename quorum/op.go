@@ -55,6 +55,8 @@ type Effects struct {
 	// Overdue is a member that has left a probe unanswered for ReadAfter, or zero. The caller should report a high latency
 	// for it, so that the next ops ask it last.
 	Overdue ring.MemberID
+	// failedView is set if an op on several partitions ends because a slot moves. It is the view of that slot's partition.
+	failedView *View
 	// Repairs is how many owners this step began to repair after a read.
 	Repairs int
 }

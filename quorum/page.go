@@ -8,10 +8,10 @@ import (
 
 // Page reads a page of a sorted list from R owners of a partition and merges their answers. The list holds either
 // names (NewListPage) or the parts of an object (NewPartsPage).
-type Page struct{ follower follower }
+type Page struct{ ringFollower ringFollower }
 
 // Step implements Op.
-func (p *Page) Step(now time.Time, e replica.Event) Effects { return p.follower.Step(now, e) }
+func (p *Page) Step(now time.Time, e replica.Event) Effects { return p.ringFollower.Step(now, e) }
 
 // pageRead reads a page under one ring.
 type pageRead struct {

@@ -46,10 +46,10 @@ func NewRangesRead(placement *ring.Ring, t replica.BucketType, views []View, ask
 	for i := range views {
 		r.pages = append(r.pages, newPage(views[i], message, r.mergeFor(&views[i])))
 	}
-	return &follower{view: views[0], typeName: ask.Type, request: r, attempt: r}
+	return &ringFollower{view: views[0], typeName: ask.Type, factory: r, attempt: r}
 }
 
-// newAttempt implements request. It reads only those partitions again that have failed. Otherwise a range of many partitions
+// newAttempt implements attemptFactory. It reads only those partitions again that have failed. Otherwise a range of many partitions
 // might not end as long as slots move.
 func (r *rangesRead) newAttempt(v View) Op {
 	if r.err != nil {
@@ -128,7 +128,11 @@ func (r *rangesRead) Step(now time.Time, e replica.Event) Effects {
 	case r.err != nil:
 		return ended(Result{Err: r.err})
 	case r.open == 0:
-		return ended(Result{Ranges: r.found, Err: r.movedErr})
+		fx := ended(Result{Ranges: r.found, Err: r.movedErr})
+		if len(r.moved) > 0 {
+			fx.failedView = &r.pages[r.moved[0]].view
+		}
+		return fx
 	}
 	fx := Effects{Sends: r.join(sends)}
 	for _, tick := range r.ticks {

@@ -14,7 +14,7 @@ func (ws *Workspace) NewRead(v View, key replica.Key) Op {
 		return follow(v, key.Type, func(v View) Op { return newReadAttempt(v, key) })
 	}
 	op := occupy(&ws.get, &ws.isReading)
-	op.follower = follower{view: v, typeName: key.Type, request: op, attempt: op.first.init(v, key)}
+	op.ringFollower = ringFollower{view: v, typeName: key.Type, factory: op, attempt: op.first.init(v, key)}
 	return op
 }
 
@@ -28,7 +28,7 @@ func newReadAttempt(v View, key replica.Key) Op {
 
 // clientsGet is the read of a key that is not strict.
 type clientsGet struct {
-	follower
+	ringFollower
 	first Get // the memory of the first attempt
 }
 

@@ -8,7 +8,7 @@ import "github.com/ringd/ringd/replica"
 // An op that contains another op gives it a range of numbers: see seqOffset. An op with several kinds of Send gives each
 // kind a range. These ops contain others:
 //
-//	follower     any op for each attempt, which needs no range: see attemptSeqs
+//	ringFollower any op for each attempt, which needs no range: see attemptSeqs
 //	ownersWrite  a Put, then a Forward
 //	Put          a Get before the write, one if it is repeated, and those of a catchUp; a Forward if it hands the write over
 //	Forward      a Put or a strictWrite, when this member's turn comes

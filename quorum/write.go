@@ -15,7 +15,7 @@ import (
 //   - If no owner is up and the write is sloppy, the first fallback that is up coordinates it.
 //   - A write to a strict key goes to the first owner that is up ([forwardStrict]).
 //
-// If the owners change before the write has had an effect, the member that got it from the client begins again ([follower]).
+// If the owners change before the write has had an effect, the member that got it from the client begins again ([ringFollower]).
 //
 // Forwarded says that another member sent the write. If this member can't coordinate such a write, it returns the
 // error, and the sender asks the next member. A forwarded write is forwarded again only if the key would grow beyond
@@ -38,13 +38,13 @@ func (ws *Workspace) NewWrite(v View, w replica.Write, forwarded bool) Op {
 	}
 	op := occupy(&ws.write, &ws.isWriting)
 	op.write = w
-	op.follower = follower{view: v, typeName: w.Key.Type, request: op, attempt: newAttempt(v, w, &op.first)}
+	op.ringFollower = ringFollower{view: v, typeName: w.Key.Type, factory: op, attempt: newAttempt(v, w, &op.first)}
 	return op
 }
 
 // clientsWrite is a write at the member that its client has sent it to.
 type clientsWrite struct {
-	follower
+	ringFollower
 	write replica.Write
 	first ownersWrite // the memory of the first attempt
 }
@@ -118,7 +118,7 @@ func (w *ownersWrite) anotherMay(err *replica.Error) bool {
 	case replica.KindStorage, replica.KindCorrupt, replica.KindNotOwner:
 		return true
 	case replica.KindStaleRing:
-		return w.put.view.latest == nil // otherwise the follower looks for the new owners
+		return w.put.view.latest == nil // otherwise the ringFollower looks for the new owners
 	}
 	return false
 }

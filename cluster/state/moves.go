@@ -233,3 +233,8 @@ func (s *State) checkMoves() error {
 	}
 	return nil
 }
+
+// IsHandingOver reports whether a slot of p moves to another member. Its owners may refuse requests for several syncs then.
+func (s *State) IsHandingOver(p ring.PartitionID) bool {
+	return slices.ContainsFunc(s.Moves, func(m replica.Move) bool { return m.Partition == p && !m.Rebuild })
+}

@@ -213,10 +213,11 @@ func (d *delivery) goesOn() (anyWaits bool) {
 	now, isInDoubt := clock.Now(), d.attempts.MayBeApplied()
 	_, hasNext := d.nextOwner()
 	key := d.id.Key()
+	agreed := d.member.State()
 	isDue := func(e *errand) bool { return d.isOverdue(now, key, e.deadline) }
 	isLate := now.Sub(d.began) > batchTimeMax || d.isOverdue(now, key, d.deadline())
 	isHopeless := !hasNext && len(d.awaited) == 0 && isLasting(d.failure)
-	isRefused := !d.refusedAt.IsZero() && now.Sub(d.refusedAt) > refusedFor && !d.isHandedOver()
+	isRefused := !d.refusedAt.IsZero() && now.Sub(d.refusedAt) > refusedFor && !agreed.IsHandingOver(agreed.Partition(key))
 	// While nothing is in doubt, the errands end together: an errand that left a batch which goes on would have an unknown outcome.
 	isOver := d.ctx.Err() != nil || isLate || isHopeless || !isInDoubt && (isRefused || slices.ContainsFunc(d.errands, isDue))
 	for _, e := range d.errands {
@@ -226,11 +227,4 @@ func (d *delivery) goesOn() (anyWaits bool) {
 		anyWaits = anyWaits || e.done != nil
 	}
 	return anyWaits
-}
-
-// isHandedOver reports whether a slot of the group's partition moves to another member. Its owners may refuse for several syncs then.
-func (d *delivery) isHandedOver() bool {
-	agreed := d.member.State()
-	p := agreed.Partition(d.batch.Group.Key())
-	return slices.ContainsFunc(agreed.Moves, func(m replica.Move) bool { return m.Partition == p && !m.Rebuild })
 }

@@ -59,8 +59,8 @@ func (s stored) decode(id group.ID, pages paged.Store) (*group.Group, error) {
 const (
 	// retryPause is the time between two tries of all owners.
 	retryPause = 50 * time.Millisecond
-	// refusedFor is how long owners are tried that all refuse. A handover gets longer: see isHandedOver. Reads wait for it in
-	// package quorum.
+	// refusedFor is how long owners are tried that all refuse. During a handover, batches are tried for longer, and reads wait
+	// in package quorum.
 	refusedFor = 2 * time.Second
 )
 

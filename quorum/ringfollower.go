@@ -7,37 +7,37 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// follower makes a request follow the ring. It makes an attempt with the present owners. If that fails without any effect
+// ringFollower makes a request follow the ring. It makes an attempt with the present owners. If that fails without any effect
 // because a slot moves, it waits as newring.go says, and makes another. Answers to earlier attempts never count.
-type follower struct {
+type ringFollower struct {
 	view     View // of the attempt
 	typeName string
-	request  request
+	factory  attemptFactory
 
 	attempt Op
 	seqs    attemptSeqs
 	tick    time.Time // when the op wants its next Tick
 	wait    ringWait
-	// failure is the error of the attempt while the follower waits, and nil at other times.
+	// failure is the error of the attempt while the ringFollower waits, and nil at other times.
 	failure *replica.Error
 }
 
-// request makes the attempts of a follower.
-type request interface {
+// attemptFactory makes the attempts of a ringFollower.
+type attemptFactory interface {
 	newAttempt(v View) Op
 }
 
-type requestFunc func(v View) Op
+type attemptFunc func(v View) Op
 
-func (f requestFunc) newAttempt(v View) Op { return f(v) }
+func (f attemptFunc) newAttempt(v View) Op { return f(v) }
 
-// follow returns the follower of a request for keys of the named bucket type.
-func follow(v View, typeName string, newAttempt requestFunc) *follower {
-	return &follower{view: v, typeName: typeName, request: newAttempt, attempt: newAttempt(v)}
+// follow returns the ringFollower of a request for keys of the named bucket type.
+func follow(v View, typeName string, newAttempt attemptFunc) *ringFollower {
+	return &ringFollower{view: v, typeName: typeName, factory: newAttempt, attempt: newAttempt(v)}
 }
 
 // Step implements Op.
-func (f *follower) Step(now time.Time, e replica.Event) Effects {
+func (f *ringFollower) Step(now time.Time, e replica.Event) Effects {
 	e, isCurrent := f.seqs.toAttempt(e)
 	if !isCurrent {
 		return Effects{Tick: f.tick}
@@ -54,15 +54,15 @@ func (f *follower) Step(now time.Time, e replica.Event) Effects {
 }
 
 // stepAttempt steps the attempt. It sets f.failure if the attempt has ended in a way that a newer ring may mend.
-func (f *follower) stepAttempt(now time.Time, e replica.Event) Effects {
+func (f *ringFollower) stepAttempt(now time.Time, e replica.Event) Effects {
 	if answer, ok := e.(replica.Answer); ok {
 		f.wait.noteAnswer(answer.Message)
 	}
 	fx := f.attempt.Step(now, e)
 	f.seqs.renumber(fx.Sends)
 	fx.Epoch = cmp.Or(fx.Epoch, f.view.Epoch)
-	if r, ok := f.attempt.(*rangesRead); ok && len(r.moved) > 0 {
-		f.view = r.pages[r.moved[0]].view // the wait depends on the owners and the moves of a partition that has failed
+	if fx.failedView != nil {
+		f.view = *fx.failedView
 	}
 	if fx.Result != nil && foundNoOwners(fx.Result.Err) && f.wait.mayHelp(&f.view) {
 		f.failure = fx.Result.Err
@@ -70,7 +70,7 @@ func (f *follower) stepAttempt(now time.Time, e replica.Event) Effects {
 	return fx
 }
 
-func (f *follower) failOrBeginAgain(now time.Time) Effects {
+func (f *ringFollower) failOrBeginAgain(now time.Time) Effects {
 	later, again := f.wait.nextState(now, &f.view, f.typeName)
 	if !again.IsZero() {
 		return Effects{Tick: again}
@@ -84,7 +84,7 @@ func (f *follower) failOrBeginAgain(now time.Time) Effects {
 	}
 	f.view = view
 	f.failure = nil
-	f.attempt = f.request.newAttempt(view)
+	f.attempt = f.factory.newAttempt(view)
 	f.seqs.nextAttempt()
 	return f.stepAttempt(now, replica.Begin{})
 }
@@ -94,7 +94,7 @@ func foundNoOwners(err *replica.Error) bool {
 	return err != nil && !err.MaybeApplied && (err.Kind == replica.KindUnavailable || isAboutOwners(err))
 }
 
-// attemptSeqs keeps the sequence numbers of a follower's attempts apart. The first attempt keeps its own numbers, so that the
+// attemptSeqs keeps the sequence numbers of a ringFollower's attempts apart. The first attempt keeps its own numbers, so that the
 // usual request allocates nothing. The Sends of later attempts are numbered consecutively, above all earlier ones.
 type attemptSeqs struct {
 	highest uint32   // of all Sends so far
