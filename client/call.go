@@ -79,7 +79,7 @@ func (s *Service) call(key, method string, body []byte, opts []WriteOption) *cal
 	op := &callOp{opHead: opHead{
 		name: "call", write: true, slow: true, id: settings.requestID(), size: len(s.name) + len(key) + len(method) + len(body),
 		key:  objectKey{bucketType: s.c.topology.current.Load().services[s.name], bucket: s.name, key: key},
-		kind: s.c.serviceState(s.name), resend: resendOnce, wrong: checkTexts(textField{"service", s.name}, textField{"method", method}),
+		kind: s.c.serviceState(s.name), resend: resendUnchanged, wrong: checkTexts(textField{"service", s.name}, textField{"method", method}),
 	}}
 	if settings.delivery == AtMostOnce {
 		op.resend = resendNever

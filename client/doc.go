@@ -81,9 +81,9 @@
 // applied, the next step depends on the write:
 //
 //   - A write with IfMatch and the context of a value is sent again. Success means that it was applied once, and
-//     [ErrPrecondition] means that it never will be. The error is [ErrUnknown] only if time runs out, or if the key was
-//     written more than 16 times in the meantime.
-//   - A write with [ExactlyOnce] is sent again.
+//     [ErrPrecondition] means that it never will be. The error is [ErrUnknown] only if time runs out, or if an answer is
+//     lost and the key was written more than 16 times since it was read.
+//   - A write with [ExactlyOnce] is sent again. ErrPrecondition means that it never will be applied.
 //   - Any other write ends with ErrUnknown, because a second attempt might overwrite a later value.
 //
 // A program need not tell the client which types are strict. Before the client first sends a write of some type again, it

@@ -114,6 +114,8 @@ type Error struct {
 	rejection error
 	// told says that a member returned the error, as opposed to gRPC or the client.
 	told bool
+	// refusesAll and hadNoEffect are the fields final and had_no_effect of the ErrorDetail.
+	refusesAll, hadNoEffect bool
 	// room says that the request was not sent because too many bytes are in flight.
 	room bool
 	// size says that a message exceeded gRPC's size limit: either the request, which the member then never saw, or
@@ -238,6 +240,8 @@ func fromDetail(d *ringdv1.ErrorDetail) *Error {
 		rejection:    rejectionOf(codes.Code(d.GetCode())),
 		told:         true,
 		inParts:      d.GetTooLarge(),
+		refusesAll:   d.GetFinal(),
+		hadNoEffect:  d.GetHadNoEffect(),
 	}
 	if d.GetRetryAfter() != nil {
 		e.RetryAfter = max(0, d.GetRetryAfter().AsDuration())

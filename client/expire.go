@@ -55,7 +55,7 @@ func (b *Bucket) expireOp(key string, expiry PutOption, opts []WriteOption) *exp
 	// A late attempt would change the expiry of a later value, or write back the value that it has read.
 	e.resend, e.repeat = resendNever, repeatNever
 	if s.ifMatch && !s.needsAnyValue() {
-		e.resend = resendOnce
+		e.resend = resendUnchanged
 	}
 	return e
 }

@@ -21,6 +21,11 @@ var retryBackoff = clock.Backoff{Min: 10 * time.Millisecond, Max: 500 * time.Mil
 // timeout error, which has more details, reach the client in time.
 const answerSlack = 20 * time.Millisecond
 
+// memberTimeout returns the timeout that a member gets if the client has the given time left.
+func memberTimeout(left time.Duration) time.Duration {
+	return max(left-max(left/20, answerSlack), time.Millisecond)
+}
+
 // operation is a request that can be sent several times.
 type operation interface {
 	head() *opHead
@@ -155,7 +160,7 @@ func (c *Client) deadline(ctx context.Context) time.Duration {
 }
 
 func (h *opHead) tally() tally {
-	return tally{write: h.write, doubt: h.doubt, atMostOnce: h.atMostOnce, body: h.body}
+	return tally{write: h.write, doubt: h.doubt, atMostOnce: h.atMostOnce, body: h.body, mayRepeatCall: h.repeated}
 }
 
 // blame adds to err which operation and key it is about.
@@ -295,8 +300,7 @@ func (f *flight) launch(ctx context.Context) {
 		if f.waitsForRoom() {
 			f.postpone(now) // waiting for room does not count against the timeout
 		}
-		left := f.deadline - now
-		timeout := max(left-max(left/20, answerSlack), time.Millisecond)
+		timeout := memberTimeout(f.deadline - now)
 		a := &f.first
 		if f.attempts > 0 {
 			a = new(attempt)

@@ -27,14 +27,14 @@ func (c *Client) progressed(err error) {
 }
 
 // patient returns the context for a batch call of the given size. The context ends when the call has made no
-// progress on the link for the duration patience.
-func (e *endpoint) patient(ctx context.Context, bytes int, patience time.Duration) (context.Context, context.CancelFunc) {
+// progress on the link for the duration patience, unless keepsWaiting returns true.
+func (e *endpoint) patient(ctx context.Context, bytes int, patience time.Duration, keepsWaiting func() bool) (context.Context, context.CancelFunc) {
 	e.batched.Add(int64(bytes))
 	e.mu.Lock()
 	j := e.traffic.begin(e.inFlightLocked())
 	e.mu.Unlock()
 	bound, cancel := withExtendableTimeout(ctx, patience, func() time.Duration {
-		if e.moves(&j) {
+		if e.moves(&j) || keepsWaiting() {
 			return patience
 		}
 		return 0

@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/status"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -26,8 +27,8 @@ const (
 // pipelineStream is the stream that an endpoint's attempts share.
 type pipelineStream struct {
 	grpc.BidiStreamingClient[ringdv1.PipelineRequests, ringdv1.PipelineResponses]
-	// secrets are those with which the stream logged in.
-	secrets secrets
+	// cc is the stream's connection. It has the secrets with which the stream logged in.
+	cc *connection
 	// rejected says that the member no longer accepts that login.
 	rejected atomic.Bool
 }
@@ -87,7 +88,7 @@ func (e *endpoint) stream(ctx context.Context) (*pipelineStream, *Error) {
 	if failure != nil {
 		return nil, e.refused(e.connectError(failure))
 	}
-	return &pipelineStream{BidiStreamingClient: stream, secrets: cc.secrets}, nil
+	return &pipelineStream{BidiStreamingClient: stream, cc: cc}, nil
 }
 
 // serve sends queued attempts and delivers their answers until the stream ends. It returns the reason, or nil if
@@ -100,7 +101,9 @@ func (e *endpoint) serve(ctx context.Context, cancel context.CancelFunc, stream 
 	for failure == nil {
 		// Let other goroutines queue their requests first, so that these share the frame.
 		runtime.Gosched()
-		if stream.rejected.Load() || stream.secrets != e.c.secrets() {
+		// A stopping member sends GOAWAY. If it then cut off a write that it has not read, the outcome would be unknown.
+		isGoingAway := stream.cc.GetState() != connectivity.Ready
+		if isGoingAway || stream.rejected.Load() || stream.cc.secrets != e.c.secrets() {
 			if failure = e.finish(cancel, stream, ended); failure == nil {
 				e.wakeWriter()
 				return nil
@@ -124,7 +127,7 @@ func (e *endpoint) serve(ctx context.Context, cancel context.CancelFunc, stream 
 	return e.streamEnded(failure)
 }
 
-// finish ends a stream so that another can log in. It waits up to Config.Timeout for the answers to the attempts that
+// finish ends a stream that takes no more attempts. It waits up to Config.Timeout for the answers to the attempts that
 // were sent, and returns nil if all have come.
 func (e *endpoint) finish(cancel context.CancelFunc, stream *pipelineStream, ended <-chan error) error {
 	defer time.AfterFunc(e.c.config.Timeout, cancel).Stop()

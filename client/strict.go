@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -13,10 +14,12 @@ type resendRule uint8
 const (
 	// resendAlways is for requests that can't change a strict key: reads, and changes of data types.
 	resendAlways resendRule = iota
+	// resendUnchanged is for requests without the option repeated: calls, and a change of the expiry that requires a version, of
+	// which at most one attempt is applied.
+	resendUnchanged
 	// resendNever is for unconditional writes, and for those that require that the key has no value.
 	resendNever
-	// resendOnce is for the exactly-once ones among these. The key remembers all their ids. It is also for a change of the
-	// expiry that requires a version, of which at most one attempt is applied.
+	// resendOnce is for the exactly-once ones among these. The key remembers all their ids, and the refusal of a repeated attempt.
 	resendOnce
 	// resendMatch is for writes that require a version. A key never returns to a version, so at most one attempt is applied.
 	resendMatch
@@ -52,17 +55,26 @@ func (f *flight) mayLaunch() bool {
 	f.head.resent = false
 	switch {
 	case !f.mayBeApplied():
+		f.head.repeated = f.tally.mayRepeatCall
 		return true
 	case f.isPlain():
 		f.head.resent = f.head.repeat == repeatResent
 		return f.mayRepeat()
 	case f.kind.isStrict():
-		f.head.repeated = f.head.repeated || f.head.resend == resendMatch || f.head.resend == resendTransaction && (f.tally.doubt || f.tally.needsRepeated)
+		f.head.repeated = f.head.repeated || f.tally.needsRepeated(f.head.resend)
 		return f.head.resend != resendNever
 	case f.lookup == nil:
 		f.lookup = f.c.lookUp(f.kind).done
 	}
 	return false
+}
+
+// needsRepeated reports whether the next attempt needs the option repeated, given that another one may be applied.
+func (t *tally) needsRepeated(rule resendRule) bool {
+	if rule == resendOnce || rule == resendTransaction {
+		return t.doubt || t.unconfirmed != nil
+	}
+	return rule == resendMatch
 }
 
 // isPlain reports whether the key of a write is known not to be strict.
@@ -138,28 +150,62 @@ const unknownsMax = 3
 // endedStrict does what ended does, for a request about a strict key. Repeated says that the attempt had the option
 // of that name.
 func (t *tally) endedStrict(err *Error, rule resendRule, repeated bool) step {
+	hasOthers := t.doubt || t.inFlight > 1
 	switch {
 	case err.Code == CodeNotFound && err.Field != "key" && !t.atMostOnce:
 		// The type exists, but it is so new that this member has not heard of it.
 		err.Code = CodeUnavailable
+	case rule == resendOnce && err.refusesAll:
+		return t.endedSettled(err)
+	case rule == resendOnce && (err.Code == CodePrecondition || err.Code == CodeNotFound) && hasOthers && !repeated:
+		return t.endedUnconfirmed(err)
 	case rule != resendMatch && rule != resendTransaction:
 	case rule == resendTransaction && err.isKeyFull():
 		t.final = err // RunTransaction has another way
 	case err.Code == CodePrecondition && !err.MaybeApplied && repeated:
-		t.inFlight--
-		t.final, t.settled = err, true
-		return stepEnd
-	case err.Code == CodePrecondition && (t.doubt || t.inFlight > 1) && (rule == resendMatch || err.isForGood):
-		// The first attempt may have lost against a later one. Only a repeated attempt can tell.
-		t.inFlight--
-		t.failed, t.needsRepeated = err, true
-		return stepRetry
+		return t.endedSettled(err)
+	case err.Code == CodePrecondition && hasOthers && (rule == resendMatch || err.isForGood):
+		return t.endedUnconfirmed(err)
+	case err.hadNoEffect && repeated && !t.doubt && !t.mayRepeatCall:
+		return t.endedWithoutEffect(err)
 	case err.Code == CodeUnknown && err.told && err.Needed == 0 && repeated:
 		if t.unknowns++; t.unknowns >= unknownsMax {
 			t.final = err
 		}
 	}
 	return t.ended(err)
+}
+
+// endedSettled notes a refusal that holds for all attempts.
+func (t *tally) endedSettled(err *Error) step {
+	t.inFlight--
+	t.final = err
+	t.settled = true
+	return stepEnd
+}
+
+// endedUnconfirmed notes the refusal of an attempt that may have lost against another one.
+func (t *tally) endedUnconfirmed(err *Error) step {
+	t.inFlight--
+	t.doubt = t.doubt || err.MaybeApplied
+	t.failed = err
+	t.unconfirmed = err
+	return stepRetry
+}
+
+// endedWithoutEffect notes that a repeated attempt was not applied, and that the key can't speak for the other attempts. No
+// answer has been lost, so their own answers tell the outcome.
+func (t *tally) endedWithoutEffect(err *Error) step {
+	t.inFlight--
+	t.failed = cmp.Or(t.failed, err)
+	t.final = cmp.Or(t.final, t.unconfirmed)
+	switch {
+	case t.inFlight > 0:
+		return stepWait
+	case t.final != nil:
+		return stepEnd
+	}
+	return stepRetry
 }
 
 // pickFor does what pick does, for a request about the bucket type kind. A write, or a request about a strict key, is never

@@ -15,8 +15,10 @@ import (
 )
 
 const (
-	lostAnswer   = `error{code:14 maybe_applied:true}`
-	precondition = `error{code:9}`
+	lostAnswer     = `error{code:14 maybe_applied:true}`
+	precondition   = `error{code:9}`
+	refusedForGood = `error{code:9 final:true}`
+	forgotten      = `error{code:4 maybe_applied:true had_no_effect:true}`
 )
 
 // withStrict runs body with the bucket "b" of the strict type "t". The client has not learnt that the type is strict.
@@ -57,6 +59,16 @@ func TestStrictWritesAfterALostAnswer(t *testing.T) {
 		"if match, no doubt":      {put(ifMatch), []string{first, unavailable, first, precondition}, client.ErrPrecondition},
 		"if match, forgotten":     {put(ifMatch), []string{first, lostAnswer, again, timedOut, again, timedOut, again, timedOut}, client.ErrUnknown},
 		"if match, caller's id":   {put(ifMatch, client.WithRequestID(client.NewRequestID())), []string{again, "put{}"}, nil},
+		"exactly once, refused for good": {
+			put(once, client.IfAbsent()),
+			[]string{"*", lostAnswer, `put{if_absent:true options{delivery:DELIVERY_EXACTLY_ONCE repeated:true}}`, refusedForGood},
+			client.ErrPrecondition,
+		},
+		"if match, caller's id, forgotten": {
+			put(ifMatch, client.WithRequestID(client.NewRequestID())),
+			slices.Repeat([]string{again, forgotten}, 4),
+			client.ErrUnknown,
+		},
 		"delete if match": {
 			remove(ifMatch),
 			[]string{`delete{` + match + ` options{}}`, lostAnswer, `delete{` + match + ` options{repeated:true}}`, precondition},

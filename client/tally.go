@@ -23,8 +23,10 @@ type tally struct {
 	rejections int
 	// settled says that final holds for all attempts: none was applied, and none will be. Only a strict key can tell.
 	settled bool
-	// needsRepeated says that a key has refused a transaction for good, but that another attempt may be the reason.
-	needsRepeated bool
+	// unconfirmed is a strict key's refusal for which another attempt may be the reason. A repeated attempt can confirm it.
+	unconfirmed *Error
+	// mayRepeatCall says that an earlier call may have made attempts, of which the tally knows nothing.
+	mayRepeatCall bool
 	// unknowns counts the repeated attempts whose outcome a strict key could not tell.
 	unknowns int
 	// isResendRefused says that a member has refused the option resent, and that the others would do the same.

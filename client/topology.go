@@ -187,7 +187,7 @@ func malformed(r *ringdv1.RingResponse) string {
 }
 
 // rebuild makes a new view from the newest ring and the ids of the members that answered at each address. It closes
-// the endpoints that the new view does not use, except those with calls under way at an address of the ring.
+// the endpoints that the new view does not use, except those on which requests are still under way.
 func (t *topology) rebuild() {
 	t.mu.Lock()
 	if t.mu.closed {
@@ -226,7 +226,10 @@ func (t *topology) rebuild() {
 	}
 	var unused []*endpoint
 	for id, e := range t.mu.advertised {
-		if kept[id] != e {
+		switch {
+		case kept[id] == nil && e.awaitsAnswers():
+			kept[id] = e // a member that has left still answers, and a later rebuild closes its endpoint
+		case kept[id] != e:
 			unused = append(unused, e)
 		}
 	}

@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -41,7 +42,11 @@ type Forward struct {
 	// checkedAt is when the failure detector was last asked about the awaited member.
 	checkedAt time.Time
 
-	own ownPut
+	// hasSetRepeated says that write.Repeated comes from this op, and not from the write's sender.
+	hasSetRepeated bool
+
+	refusal attemptRefusal
+	own     ownPut
 }
 
 // ownPut is the write that this member coordinates when its own turn has come. The member then acts as a
@@ -96,6 +101,13 @@ func (f *Forward) Step(now time.Time, e replica.Event) Effects {
 		if !f.view.Deadline.IsZero() && !now.Before(f.view.Deadline) {
 			f.finish(&fx, Result{Err: unknown(1, 0, f.mayBeApplied())})
 		}
+	}
+	if !f.done && f.refusal.isPending {
+		if giveUpAt := f.refusal.deadline(now, f.view.Deadline); f.awaitsAttempt() && now.Before(giveUpAt) {
+			fx.Tick = earliest(giveUpAt, f.own.tick)
+			return fx
+		}
+		f.finish(&fx, Result{Err: f.errorAfterRefusal()})
 	}
 	for !f.done && (f.own.put == nil || f.own.refused) && !f.wasTried() {
 		f.expire(now)
@@ -195,7 +207,8 @@ func (f *Forward) probed(now time.Time, i int, m replica.Message, fx *Effects) {
 
 // ask gives the write to member i.
 func (f *Forward) ask(now time.Time, i int, fx *Effects) {
-	if f.isDecisive() && f.mayBeApplied() {
+	if f.isDecisive() && f.mayBeApplied() && !f.write.Repeated {
+		f.hasSetRepeated = true
 		f.write.Repeated = true
 	}
 	a := &f.fan.order[i]
@@ -254,7 +267,7 @@ func (f *Forward) answer(now time.Time, e replica.Answer, fx *Effects) {
 	}
 }
 
-// failed notes that member i refused the write. If the other members would refuse the write too, failed ends the op.
+// failed notes that member i refused the write. If the other members would refuse the write too, none of them is asked any more.
 func (f *Forward) failed(i int, err *replica.Error, fx *Effects) {
 	f.fan.order[i].state = failed
 	f.fan.lastErr = err
@@ -263,7 +276,7 @@ func (f *Forward) failed(i int, err *replica.Error, fx *Effects) {
 	}
 	// A slow member that was asked earlier, and has not answered yet, may still apply the write.
 	maybe := f.mayBeApplied()
-	f.maybe = f.maybe || err.MaybeApplied
+	f.maybe = f.maybe || err.MaybeApplied && !err.HadNoEffect
 	// With a strict key, an owner may fail to reach a majority because it alone is cut off. So the next owner is asked.
 	// An owner that has been slow to notice this has proposed the write, which then has to be repeatable.
 	mayGoOn := !err.MaybeApplied || f.fan.order[i].isLate && isRepeatable(&f.view, &f.write)
@@ -274,21 +287,22 @@ func (f *Forward) failed(i int, err *replica.Error, fx *Effects) {
 		return
 	}
 	isUnmet := f.isDecisive() && !f.write.KeepsRefusal && err.Kind == replica.KindPrecondition
+	isRepeated := f.fan.order[i].repeated
 	switch {
+	case err.HadNoEffect:
+		f.refusal.err = cmp.Or(f.refusal.err, err)
+		f.refusal.isPending = true
 	case !maybe || err.MaybeApplied || err.Final:
-	case f.write.KeepsRefusal && !f.fan.order[i].repeated && f.awaitsAttempt():
-		return // the answer to the repeated attempt will tell
-	case isUnmet && f.fan.order[i].repeated:
+		f.finish(fx, Result{Err: err})
+	case isUnmet && isRepeated:
 		// The owner has checked that no attempt was applied, and none can be any more.
-	case isUnmet && f.awaitsAttempt():
-		return // this attempt may have lost against a later one, whose answer will tell
+		f.finish(fx, Result{Err: err})
+	case (isUnmet || f.write.KeepsRefusal) && !isRepeated && f.awaitsAttempt():
+		f.refusal.err = err // this attempt may have lost against a repeated one, whose answer will tell
 	default:
-		// Another member may have applied the write before this one refused it.
-		e := *err
-		e.Kind, e.MaybeApplied = replica.KindUnknown, true
-		err = &e
+		f.refusal.err = err
+		f.refusal.isPending = true
 	}
-	f.finish(fx, Result{Err: err})
 }
 
 // final reports whether another owner would answer with the same error. KindUnavailable is final if the owner could

@@ -16,6 +16,9 @@ func TestOnlyAFinalRefusalSpeaksForASilentOwner(t *testing.T) {
 		d.tick()
 		wantSame(t, "the second copy is repeated", d.sent("b").(replica.Forward).Write.Repeated, true)
 		d.answer("b", replica.Failure{Err: &replica.Error{Kind: replica.KindPrecondition, Final: isFinal}})
+		if !isFinal {
+			d.tick()
+		}
 		d.wantError(kind, !isFinal)
 	}
 }

@@ -338,9 +338,18 @@ func (w *strictWrite) ownFailure() *replica.Error {
 	return w.lastErr
 }
 
+// refusal returns the error with which the key has refused the write.
+func (w *strictWrite) refusal() *replica.Error {
+	e, write := *w.proposed.Refusal, &w.propose.Write
+	wasProposed := w.maybe || w.propose.Since != 0
+	// A key forgets an exactly-once write only after the request has ended, so no other attempt is left to wait for.
+	e.HadNoEffect = e.MaybeApplied && write.Repeated && !write.Once && !wasProposed
+	return &e
+}
+
 func (w *strictWrite) result() Result {
 	if w.proposed.Refusal != nil {
-		return Result{Err: w.proposed.Refusal}
+		return Result{Err: w.refusal()}
 	}
 	if w.proposed.Step != nil {
 		return Result{Step: w.proposed.Step}

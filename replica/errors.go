@@ -59,6 +59,9 @@ type Error struct {
 	Lasting bool
 	// Final says that a strict key has refused all exactly-once attempts of the request, earlier and later ones too.
 	Final bool
+	// HadNoEffect says that MaybeApplied is set only because of the other attempts of a repeated write. This attempt was not
+	// applied, and will not be.
+	HadNoEffect bool
 }
 
 // IsFinal reports whether err is a refusal that holds for all attempts of its request.

@@ -313,6 +313,9 @@ func (a *attempt) ending(begun receipt, answer proto.Message, err error) func(re
 // mayHaveHadEffect reports whether a write that has ended with err may have been applied, or may yet be.
 func mayHaveHadEffect(err error) bool {
 	d := Detail(err)
+	if d.HadNoEffect {
+		return false
+	}
 	return d.MaybeApplied || d.Code == CodeUnknownOutcome || d.Code == CodeInternal
 }
 

@@ -71,7 +71,7 @@ func Detail(err error) *ringdv1.ErrorDetail {
 	d := &ringdv1.ErrorDetail{
 		Code: codeOf(e.Kind), Message: Text(plain.Error()), Field: Text(e.Field),
 		Needed: uint32(e.Needed), Got: uint32(e.Got), MaybeApplied: e.MaybeApplied, Lasting: e.Lasting,
-		TooLarge: replica.ReasonOf(e) == replica.ReasonTooLarge,
+		TooLarge: replica.ReasonOf(e) == replica.ReasonTooLarge, Final: replica.IsFinal(e), HadNoEffect: e.HadNoEffect,
 	}
 	if e.RetryAfter > 0 {
 		d.RetryAfter = durationpb.New(e.RetryAfter)

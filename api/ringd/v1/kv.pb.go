@@ -2485,7 +2485,13 @@ type ErrorDetail struct {
 	// too_large says that the key has more than one response can carry. GetInParts can read it.
 	TooLarge bool `protobuf:"varint,8,opt,name=too_large,json=tooLarge,proto3" json:"too_large,omitempty"`
 	// lasting says that trying again is of no use until somebody has done what message says.
-	Lasting       bool `protobuf:"varint,9,opt,name=lasting,proto3" json:"lasting,omitempty"`
+	Lasting bool `protobuf:"varint,9,opt,name=lasting,proto3" json:"lasting,omitempty"`
+	// final says that a strict key has refused all attempts of an exactly-once write: none was or will be applied. To get such
+	// a refusal, a retry sets the option repeated.
+	Final bool `protobuf:"varint,10,opt,name=final,proto3" json:"final,omitempty"`
+	// had_no_effect says that maybe_applied is set only because of the other attempts of a write with the option repeated.
+	// This attempt was not applied, and will not be. So the answers to the other attempts tell the outcome.
+	HadNoEffect   bool `protobuf:"varint,11,opt,name=had_no_effect,json=hadNoEffect,proto3" json:"had_no_effect,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2579,6 +2585,20 @@ func (x *ErrorDetail) GetTooLarge() bool {
 func (x *ErrorDetail) GetLasting() bool {
 	if x != nil {
 		return x.Lasting
+	}
+	return false
+}
+
+func (x *ErrorDetail) GetFinal() bool {
+	if x != nil {
+		return x.Final
+	}
+	return false
+}
+
+func (x *ErrorDetail) GetHadNoEffect() bool {
+	if x != nil {
+		return x.HadNoEffect
 	}
 	return false
 }
@@ -3311,7 +3331,7 @@ const file_ringd_v1_kv_proto_rawDesc = "" +
 	"\n" +
 	"\bresponse\"M\n" +
 	"\x11PipelineResponses\x128\n" +
-	"\tresponses\x18\x01 \x03(\v2\x1a.ringd.v1.PipelineResponseR\tresponses\"\x93\x02\n" +
+	"\tresponses\x18\x01 \x03(\v2\x1a.ringd.v1.PipelineResponseR\tresponses\"\xcd\x02\n" +
 	"\vErrorDetail\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\x05R\x04code\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x14\n" +
@@ -3322,7 +3342,10 @@ const file_ringd_v1_kv_proto_rawDesc = "" +
 	"\vretry_after\x18\a \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"retryAfter\x12\x1b\n" +
 	"\ttoo_large\x18\b \x01(\bR\btooLarge\x12\x18\n" +
-	"\alasting\x18\t \x01(\bR\alasting2\x9c\x05\n" +
+	"\alasting\x18\t \x01(\bR\alasting\x12\x14\n" +
+	"\x05final\x18\n" +
+	" \x01(\bR\x05final\x12\"\n" +
+	"\rhad_no_effect\x18\v \x01(\bR\vhadNoEffect2\x9c\x05\n" +
 	"\x02KV\x12<\n" +
 	"\x03Get\x12\x14.ringd.v1.GetRequest\x1a\x15.ringd.v1.GetResponse\"\b\x82\x90\x1c\x04\b\x01\x10\x02\x12E\n" +
 	"\n" +

@@ -293,10 +293,10 @@ type WriteOptions struct {
 	Sloppy   *bool                  `protobuf:"varint,4,opt,name=sloppy,proto3,oneof" json:"sloppy,omitempty"`
 	Timeout  *durationpb.Duration   `protobuf:"bytes,5,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	Delivery Delivery               `protobuf:"varint,6,opt,name=delivery,proto3,enum=ringd.v1.Delivery" json:"delivery,omitempty"`
-	// repeated says that an earlier attempt of this write, with the same request id, may have been applied. It matters only
+	// repeated says that an earlier attempt of this write, with the same request id, may have been applied. It matters
 	// for a write to a strict key with if_match and the context of a value. Success then means that one attempt was
 	// applied, and FAILED_PRECONDITION means that no attempt was or will be. If the key no longer remembers, the error says
-	// that the write may have been applied.
+	// that the write may have been applied. For any other exactly-once write to a strict key, see ErrorDetail.final.
 	Repeated bool `protobuf:"varint,7,opt,name=repeated,proto3" json:"repeated,omitempty"`
 	// resent says that an earlier at-least-once attempt of this write, with the same request id, may have been applied or may
 	// still be. Once this attempt has succeeded, the earlier one can't undo or outlast any later write. The member refuses

@@ -55,8 +55,8 @@ func isDone(done <-chan struct{}) bool {
 }
 
 // openStreams tracks the connections on which a client sends its requests over a gRPC stream, as the Go client does. GOAWAY does
-// not end such a stream, so a stopping member does not wait for these connections to close. The client learns of the stop when
-// its next requests are refused.
+// not end such a stream, so a stopping member does not wait for these connections to close. The Go client ends the stream
+// before its next request. Other clients learn of the stop when their requests are refused.
 type openStreams struct {
 	mu struct {
 		sync.Mutex

@@ -196,7 +196,7 @@ func genMessage(t *rapid.T) replica.Message {
 			Kind: replica.Kind(rapid.IntRange(0, int(replica.KindCorrupt)).Draw(t, "kind")), Field: genText(t, "field"), Message: genText(t, "text"),
 			Needed: rapid.IntRange(0, 9).Draw(t, "needed"), Got: rapid.IntRange(0, 9).Draw(t, "got"),
 			MaybeApplied: rapid.Bool().Draw(t, "maybe"), RetryAfter: time.Duration(rapid.Int64().Draw(t, "retry")), Lasting: rapid.Bool().Draw(t, "lasting"),
-			Final: rapid.Bool().Draw(t, "final"),
+			Final: rapid.Bool().Draw(t, "final"), HadNoEffect: rapid.Bool().Draw(t, "had no effect"),
 		},
 		State: genBytes(t, "state"),
 	}

@@ -35,7 +35,7 @@ func PackError(e *replica.Error) *peerpb.Error {
 	return &peerpb.Error{
 		Kind: peerpb.Kind(e.Kind), Field: []byte(e.Field), Text: []byte(e.Message),
 		Needed: uint32(e.Needed), Got: uint32(e.Got), MaybeApplied: e.MaybeApplied, RetryAfterNs: int64(e.RetryAfter), Lasting: e.Lasting,
-		Final: e.Final,
+		Final: e.Final, HadNoEffect: e.HadNoEffect,
 	}
 }
 
@@ -49,6 +49,6 @@ func UnpackError(e *peerpb.Error) *replica.Error {
 	return &replica.Error{
 		Kind: replica.Kind(kind), Field: string(e.GetField()), Message: string(e.GetText()),
 		Needed: int(e.GetNeeded()), Got: int(e.GetGot()), MaybeApplied: e.GetMaybeApplied(),
-		RetryAfter: time.Duration(e.GetRetryAfterNs()), Lasting: e.GetLasting(), Final: e.GetFinal(),
+		RetryAfter: time.Duration(e.GetRetryAfterNs()), Lasting: e.GetLasting(), Final: e.GetFinal(), HadNoEffect: e.GetHadNoEffect(),
 	}
 }

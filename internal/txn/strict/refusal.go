@@ -1,7 +1,6 @@
 package strict
 
 import (
-	"errors"
 	"slices"
 
 	"github.com/ringd/ringd/internal/txn"
@@ -9,11 +8,16 @@ import (
 )
 
 var (
-	errForgotten = errors.New("a key was written so often since an earlier attempt that its outcome is no longer known")
-	errUndecided = errors.New("a condition fails now, but an earlier attempt may still be under way, and find that it holds")
+	errForgotten = unknownForOthers("a key was written so often since an earlier attempt that its outcome is no longer known")
+	errUndecided = unknownForOthers("a condition fails now, but an earlier attempt may still be under way, and find that it holds")
 	// errRefusedEarlier is for a request whose conditions all hold by now. The primary does not store which of them have failed.
 	errRefusedEarlier = &replica.Error{Kind: replica.KindPrecondition, Field: "conditions", Final: true, Message: "a condition did not hold at an earlier attempt"}
 )
+
+// unknownForOthers returns the error of an attempt that has had no effect, and can't tell the outcome of the other attempts.
+func unknownForOthers(message string) error {
+	return &replica.Error{Kind: replica.KindUnknown, MaybeApplied: true, HadNoEffect: true, Message: message}
+}
 
 // refusal returns the outcome of a transaction that a key has refused.
 func (t *transaction) refusal() (Result, error) {
@@ -23,7 +27,7 @@ func (t *transaction) refusal() (Result, error) {
 	case replica.OutcomeApplied:
 		return t.replay()
 	case replica.OutcomeForgotten:
-		return Result{}, txn.WithOutcome(errForgotten, true)
+		return Result{}, errForgotten
 	}
 	failed, unasked := t.failedInVerdicts()
 	isForGood := func(i int) bool { return r.Conditions[i].Kind == replica.IfVersion }
