@@ -35,6 +35,8 @@ type attempt struct {
 	end    deadline
 	// write is the translated request, if that is a well-formed write of one plain value. It has a made-up request id.
 	write replica.Write
+	// primary is the key that decides a transaction. It is zero for any other request, and for one that can't be translated.
+	primary replica.Key
 	// takenID is the id that the attempt has taken from the member's series for the key takenFor, or zero.
 	takenID  causal.RequestID
 	takenFor replica.Key

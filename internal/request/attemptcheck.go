@@ -5,13 +5,15 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/txn/strict"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )
 
 // This file checks a request before it gets a receipt. No attempt is open then, so a refusal needs nothing to rule others out.
 
-// checkForm returns an error if the request is malformed. It leaves all other errors to the operation, and sets a.write.
+// checkForm returns an error if the request is malformed. It leaves all other errors to the operation, and sets a.write
+// or a.primary.
 func (a *attempt) checkForm(ctx context.Context) error {
 	c, id := a.core, newRequestID()
 	var w replica.Write
@@ -32,7 +34,10 @@ func (a *attempt) checkForm(ctx context.Context) error {
 	case *ringdv1.UpdateRequest:
 		_, err = c.updateFrom(ctx, r)
 	case *ringdv1.TransactRequest:
-		_, err = c.transactionFrom(ctx, r)
+		var t *strict.Request
+		if t, err = c.transactionFrom(ctx, r); err == nil {
+			a.primary = t.Keys()[0]
+		}
 	}
 	if t, ok := c.member.State().BucketType(w.Key.Type); ok && err == nil {
 		a.write = w

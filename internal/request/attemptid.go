@@ -26,7 +26,7 @@ func (a *attempt) chooseID(ctx context.Context, r *receipt, earlier receipt, now
 	isFree := earlier.ID == nil || bytes.Equal(earlier.ID, a.key.id[:]) && bytes.Equal(earlier.Fingerprint, r.Fingerprint)
 	mayUseSpelled := isFree && !isTransaction && a.key.isCurrent(now, a.core.member.State().Settings.OnceWindow)
 
-	written, takesSeries := a.seriesKey(ctx)
+	written, takesSeries := a.seriesKey()
 	r.IsStrictOnce = takesSeries && a.core.isStrict(written.Type)
 	id := a.key.id
 	switch {
@@ -58,17 +58,13 @@ func refusesID(err error) bool {
 }
 
 // seriesKey returns the key that will remember the request's id. It reports false if the id should not belong to a series.
-func (a *attempt) seriesKey(ctx context.Context) (replica.Key, bool) {
+func (a *attempt) seriesKey() (replica.Key, bool) {
 	agreed := a.core.member.State()
 	if a.isIDRefused || !agreed.KeepsOutcomes() {
 		return replica.Key{}, false
 	}
-	if r, ok := a.request.Message.(*ringdv1.TransactRequest); ok {
-		t, err := a.core.transactionFrom(ctx, &ringdv1.TransactRequest{Conditions: r.Conditions, Operations: r.Operations})
-		if err != nil {
-			return replica.Key{}, false // the operation reports it
-		}
-		return t.Keys()[0], true
+	if a.primary != (replica.Key{}) {
+		return a.primary, true
 	}
 	// An insert and an increment each write a key of their own, and an entity has its own way to forget calls.
 	t, _ := agreed.BucketType(a.target.Type)

@@ -9,22 +9,22 @@ import (
 	"sync"
 )
 
-// layout says where encoding/json puts the parts of a value of some Go type. It is nil if the decoder does not take the value apart.
-type layout struct {
+// typeLayout says where encoding/json puts the parts of a value of some Go type. It is nil if the decoder does not take the value apart.
+type typeLayout struct {
 	isStruct bool
 	// fields has those of a struct. Fields of embedded structs come last, because the others hide them.
 	fields []field
 	// element is for the elements of a slice, an array or a map.
-	element *layout
+	element *typeLayout
 }
 
 type field struct {
 	name   string
-	layout *layout
+	layout *typeLayout
 }
 
 // fieldNamed prefers an exact match to one in another case of letters, as the decoder does.
-func (l *layout) fieldNamed(name []byte) (field, bool) {
+func (l *typeLayout) fieldNamed(name []byte) (field, bool) {
 	i := slices.IndexFunc(l.fields, func(f field) bool { return f.name == string(name) })
 	if i < 0 {
 		text := string(name)
@@ -39,17 +39,17 @@ func (l *layout) fieldNamed(name []byte) (field, bool) {
 // layouts caches the results of layoutOf.
 var layouts sync.Map
 
-func layoutOf(t reflect.Type) *layout {
+func layoutOf(t reflect.Type) *typeLayout {
 	if cached, ok := layouts.Load(t); ok {
-		return cached.(*layout)
+		return cached.(*typeLayout)
 	}
-	l := newLayout(t, make(map[reflect.Type]*layout))
+	l := newLayout(t, make(map[reflect.Type]*typeLayout))
 	layouts.Store(t, l)
 	return l
 }
 
 // newLayout notes in begun the types that it has met, because a type may contain itself.
-func newLayout(t reflect.Type, begun map[reflect.Type]*layout) *layout {
+func newLayout(t reflect.Type, begun map[reflect.Type]*typeLayout) *typeLayout {
 	t = withoutPointers(t)
 	if reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()) {
 		return nil
@@ -57,7 +57,7 @@ func newLayout(t reflect.Type, begun map[reflect.Type]*layout) *layout {
 	if l, ok := begun[t]; ok {
 		return l
 	}
-	l := new(layout)
+	l := new(typeLayout)
 	begun[t] = l
 	switch t.Kind() {
 	case reflect.Interface:
@@ -71,7 +71,7 @@ func newLayout(t reflect.Type, begun map[reflect.Type]*layout) *layout {
 	return l
 }
 
-func fieldsOf(t reflect.Type, begun map[reflect.Type]*layout) (fields []field) {
+func fieldsOf(t reflect.Type, begun map[reflect.Type]*typeLayout) (fields []field) {
 	structs := []reflect.Type{t} // grows by the embedded ones
 	for i := 0; i < len(structs); i++ {
 		for f := range structs[i].Fields() {

@@ -12,14 +12,14 @@ import (
 // map twice. The decoder has then dropped the first value, or mixed the two. As in the decoder, the case of letters counts
 // only for the keys of maps. Values that decode themselves, such as a json.RawMessage, are not checked.
 func CheckRepeats(text []byte, target any) error {
-	c := checker{rest: text}
+	c := repeatChecker{rest: text}
 	return c.value(layoutOf(reflect.TypeOf(target)))
 }
 
-// checker reads a text once from its beginning to its end.
-type checker struct{ rest []byte }
+// repeatChecker reads a text once from its beginning to its end.
+type repeatChecker struct{ rest []byte }
 
-func (c *checker) value(l *layout) error {
+func (c *repeatChecker) value(l *typeLayout) error {
 	c.rest = SkipSpace(c.rest)
 	switch first := c.rest[0]; {
 	case l == nil || first != '[' && first != '{':
@@ -33,7 +33,7 @@ func (c *checker) value(l *layout) error {
 	return c.mapKeys(l.element)
 }
 
-func (c *checker) array(element *layout) error {
+func (c *repeatChecker) array(element *typeLayout) error {
 	for c.next() {
 		if err := c.value(element); err != nil {
 			return err
@@ -42,7 +42,7 @@ func (c *checker) array(element *layout) error {
 	return nil
 }
 
-func (c *checker) structFields(l *layout) error {
+func (c *repeatChecker) structFields(l *typeLayout) error {
 	seen := make([]string, 0, 16)
 	for c.next() {
 		f, isKnown := l.fieldNamed(c.name())
@@ -59,7 +59,7 @@ func (c *checker) structFields(l *layout) error {
 	return nil
 }
 
-func (c *checker) mapKeys(element *layout) error {
+func (c *repeatChecker) mapKeys(element *typeLayout) error {
 	seen := make(map[string]bool)
 	for c.next() {
 		key := string(c.name())
@@ -76,7 +76,7 @@ func (c *checker) mapKeys(element *layout) error {
 
 // next moves past the bracket or comma before an array's next element, or before an object's next field. If there is none, it
 // moves past the closing bracket and reports false.
-func (c *checker) next() bool {
+func (c *repeatChecker) next() bool {
 	c.rest = SkipSpace(c.rest)
 	if !isClosing(c.rest[0]) {
 		c.rest = SkipSpace(c.rest[1:])
@@ -91,7 +91,7 @@ func (c *checker) next() bool {
 func isClosing(c byte) bool { return c == ']' || c == '}' }
 
 // name moves past the name of a field and its colon. It returns the name without quotes and escapes.
-func (c *checker) name() []byte {
+func (c *repeatChecker) name() []byte {
 	quoted, rest := CutValue(c.rest)
 	c.rest = SkipSpace(rest)[1:]
 	if bytes.IndexByte(quoted, '\\') < 0 {
