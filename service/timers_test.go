@@ -72,11 +72,20 @@ func TestATimerThatFailsIsPostponedAndLetsOthersFire(t *testing.T) {
 // The restore goes through a member that does not run the service, and brings entities of every partition.
 func TestRestoredTimersFireAtAllMembers(t *testing.T) {
 	t.Parallel()
+	const record = `{"ringd_entity":1,"state":{"N":5},"timers":{"t":2000},"wake":{"due":2000,"nonce":6}}`
+	// In any other bucket, which has other grants, the same value is no entity.
+	strayKey := newKey()
+	strays := []*client.Bucket{remote.BucketType("services").Bucket("no-service"), remote.Bucket("accounts")}
+	for _, b := range strays {
+		if _, err := b.Put(patient(t), strayKey, []byte(record), client.Deliver(client.ExactlyOnce)); err != nil {
+			t.Fatal(err)
+		}
+	}
 	request := &ringdv1.RestoreRequest{BucketType: "services"}
 	for range 5 * partitions {
 		request.Records = append(request.Records, &ringdv1.Record{
 			Key:      &ringdv1.Key{BucketType: "services", Bucket: []byte("accounts"), Key: []byte(newKey())},
-			Siblings: []*ringdv1.Sibling{{Value: []byte(`{"ringd_entity":1,"state":{"N":5},"timers":{"t":2000},"wake":{"due":2000,"nonce":6}}`)}},
+			Siblings: []*ringdv1.Sibling{{Value: []byte(record)}},
 		})
 	}
 	patiently.Until(t, "the entities are restored", func() bool {
@@ -85,6 +94,12 @@ func TestRestoredTimersFireAtAllMembers(t *testing.T) {
 	})
 	for _, r := range request.Records {
 		wantN(t, awaitFired(t, string(r.Key.Key), "t"), 5)
+	}
+	wantN(t, accounts.read(t, remote, strayKey), 0)
+	for _, b := range strays {
+		if o, err := b.Get(patient(t), strayKey); err != nil || string(o.Siblings[0].Value) != record {
+			t.Errorf("the value outside the service's bucket is now %+v: %v", o, err)
+		}
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/access/audit"
+	"github.com/ringd/ringd/internal/format/lockrecord"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
@@ -22,6 +23,7 @@ func TestGrants(t *testing.T) {
 	t.Run("items are refused alone", s.testItems)
 	t.Run("a writer learns no value", s.testWriteOnly)
 	t.Run("an overflow quotes no counter to a writer", s.testOverflow)
+	t.Run("a hand-written lock reaches no further than the grant", s.testHandWrittenLock)
 	t.Run("a listing hides other buckets", s.testListing)
 	t.Run("a grant can't widen itself", s.testDelegation)
 	t.Run("a pipeline follows roles", s.testOpenPipeline)
@@ -78,6 +80,29 @@ func (s secured) testOverflow(t *testing.T) {
 		return err != nil && strings.Contains(err.Error(), "the counter is at")
 	})
 	says(t, increment(s.newUser(t, "counter", &ringdv1.Range{BucketType: "counters"}, toWrite)), "Only a user who may read")
+}
+
+func (s secured) testHandWrittenLock(t *testing.T) {
+	ctx, strict := t.Context(), &ringdv1.BucketType{Name: "locks", Strict: true}
+	must(t, errOf(ringdv1.NewAdminClient(s.admin).CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: strict})))
+	own := &ringdv1.Key{BucketType: "locks", Bucket: []byte("own"), Key: []byte("k")}
+	other := &ringdv1.Key{BucketType: "locks", Bucket: []byte("other"), Key: []byte("k")}
+	conn := s.newUser(t, "lock-writer", &ringdv1.Range{BucketType: "locks", Bucket: own.Bucket}, toWrite)
+	kv, lease := ringdv1.NewKVClient(conn), lockrecord.Lease{ID: "a hand-written lease", Token: 1 << 60}
+	put := func(k *ringdv1.Key) error {
+		return errOf(kv.Put(ctx, &ringdv1.PutRequest{Key: k, ContentType: lockrecord.ContentType, Metadata: lease.Metadata()}))
+	}
+	must(t, put(own))
+	refusedWith(t, put(other), codes.PermissionDenied, "grant")
+	renewal := &ringdv1.RenewLockRequest{Key: own, LeaseId: lease.ID, Token: lease.Token}
+	refusedWith(t, errOf(ringdv1.NewLocksClient(conn).Renew(ctx, renewal)), codes.PermissionDenied, "grant")
+
+	must(t, errOf(kv.Delete(ctx, &ringdv1.DeleteRequest{Key: own})))
+	for _, k := range []*ringdv1.Key{own, other} {
+		next, err := ringdv1.NewLocksClient(s.admin).Acquire(ctx, &ringdv1.AcquireLockRequest{Key: k})
+		must(t, err)
+		equal(t, "the made-up token has raised later ones", next.Token >= lease.Token, false)
+	}
 }
 
 func (s secured) testListing(t *testing.T) {
