@@ -102,10 +102,12 @@ func TestMemberThatHasLeftStillAnswers(t *testing.T) {
 
 func TestStoppingMemberGetsNoFurtherWrite(t *testing.T) {
 	withStrict(t, func(t *testing.T, f *cluster, b *client.Bucket) {
+		same(t, results(b.Strict(t.Context())), true, nil)
+		time.Sleep(time.Second) // an answer at the time 0 is no sign of life
 		stopping := firstOwner(t, f, b)
 		stopping.setHook(after(0, lostAnswer))
 		go stopping.mu.server.GracefulStop()
-		time.Sleep(time.Millisecond) // of the fake clock, so the GOAWAY has arrived
+		time.Sleep(time.Microsecond) // of the fake clock: the GOAWAY has arrived, and the client needs no probe yet
 		is(t, errOf(b.Put(t.Context(), "k", nil)), nil)
 	})
 }
