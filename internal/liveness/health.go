@@ -51,7 +51,7 @@ func (p pingState) health(now, heardAt time.Time) Health {
 		return Healthy
 	case p.isLost, p.answer.Unsynced >= failedAfter:
 		return Failed
-	case max(p.roundTrip, p.answer.LastSync) >= slowFrom:
+	case max(p.roundTrip, p.answer.LastSync, p.answer.Unsynced) >= slowFrom:
 		return Slow
 	}
 	return Healthy

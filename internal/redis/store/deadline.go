@@ -69,10 +69,15 @@ func (s *Store) renewed(deadline time.Time) time.Time {
 
 // extendedIfSlow returns the end of the grace period if the cluster is slow, and otherwise the deadline.
 func (s *Store) extendedIfSlow(deadline time.Time) time.Time {
-	if at := s.slowAt.Load(); at != nil && time.Since(*at) < slowFor {
+	if s.isSlow() {
 		return deadline.Add(s.grace())
 	}
 	return deadline
+}
+
+func (s *Store) isSlow() bool {
+	at := s.slowAt.Load()
+	return at != nil && time.Since(*at) < slowFor
 }
 
 func (s *Store) noteSlow() { s.slowAt.Store(new(clock.Now())) }

@@ -43,6 +43,26 @@ func TestSlowOwnersOnlyDelayACommand(t *testing.T) {
 	}
 }
 
+func TestSlowOwnersKeepOneRunnerAfterATimeout(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.answersPings = true
+		c.disks.LastSync = time.Second
+		began := time.Now()
+		c.setFault(func(member int, at point) error {
+			if at != beforeWrite {
+				return nil
+			}
+			c.equal("the runner", member, 0)
+			if time.Since(began) > callWithin {
+				return nil
+			}
+			time.Sleep(callWithin)
+			return errLost
+		})
+		c.expect("incr k", "1")
+	})
+}
+
 func TestTransactionsQueueBeyondTheDeadlineOnlyIfOwnersAreSlow(t *testing.T) {
 	for write, clients := range map[time.Duration]int{400 * time.Millisecond: 4, 30 * time.Millisecond: 50} {
 		inCluster(t, func(c *cluster) {

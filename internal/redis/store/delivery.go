@@ -14,6 +14,14 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
+// In a slow cluster, two runners of a group outbid each other for seconds. So senders are more patient with the first one.
+const (
+	// slowReadAfter replaces read_after while pings show that the owners are slow.
+	slowReadAfter = time.Second
+	// slowAttemptWithin lets a batch wait for one whole run, and take another.
+	slowAttemptWithin = 2*group.WriteWithin + time.Second
+)
+
 // A delivery brings one batch to a runner. It asks the owners in turn: the next one when one fails, or is silent for read_after.
 // It waits for an owner that is only slow.
 type delivery struct {
@@ -62,12 +70,18 @@ func (d *delivery) afterReport(r report) {
 	case d.hear(r):
 		d.end()
 	default:
-		d.tryAgain(replica.KindOf(r.err) == replica.KindOverloaded && !isLasting(r.err))
+		d.tryAgain(d.isCrowded(r.err))
 	}
 }
 
+// isCrowded reports whether a runner has failed only because of its load.
+func (d *delivery) isCrowded(err error) bool {
+	kind := replica.KindOf(err)
+	isTimeout := kind == replica.KindUnknown
+	return kind == replica.KindOverloaded && !isLasting(err) || isTimeout && d.isSlow()
+}
+
 func (d *delivery) afterSilence() {
-	d.checkOwners(d.id.Key())
 	if d.keepsWaiting() {
 		if d.goesOn() {
 			d.wait(liveness.CheckEvery(d.readAfter()))
@@ -118,20 +132,19 @@ func (d *delivery) readAfter() time.Duration {
 	return min(d.member.State().Settings.ReadAfter, callWithin/8)
 }
 
-func (d *delivery) deadline() time.Time { return d.began.Add(d.callTime()) }
-
 func (d *delivery) endTurn() time.Duration {
 	d.asked = d.asked[:0]
 	return retryPause
 }
 
-// nextOwner returns the first owner that is left in this turn. Those that are down or silent come last.
+// nextOwner returns the first owner that is left in this turn. Those that are down come last. So do silent ones, except in a
+// slow cluster, where it matters more that all senders choose the same runner.
 func (d *delivery) nextOwner() (next ring.MemberID, ok bool) {
 	agreed := d.member.State()
 	for _, owner := range ownersOf(agreed, d.batch.Group) {
 		switch {
 		case slices.Contains(d.asked, owner), slices.Contains(d.awaited, owner), len(d.awaited) >= agreed.Ring.Replicas():
-		case d.member.IsUp(owner) && !d.silent.has(owner):
+		case d.member.IsUp(owner) && (!d.silent.has(owner) || d.isSlow()):
 			return owner, true
 		case !ok:
 			next, ok = owner, true
@@ -145,15 +158,22 @@ func ownersOf(agreed *state.State, id group.ID) []ring.MemberID {
 	return ownersOfKey(agreed, id.Key())
 }
 
-// keepsWaiting reports whether the failure detector advises to wait for the owner that was asked last.
+// keepsWaiting reports whether the failure detector advises to wait for the owner that was asked last. In a slow cluster, any
+// owner that has the batch counts.
 func (d *delivery) keepsWaiting() bool {
-	if len(d.asked) == 0 {
-		return false
+	timeForAll := min(d.callTime(), batchTimeMax)
+	w := liveness.Wait{Owners: ownersOf(d.member.State(), d.id), Since: d.askedAt, Deadline: d.began.Add(timeForAll), ReadAfter: d.readAfter()}
+	if d.checkOwners(d.id.Key()) == liveness.Slow {
+		w.ReadAfter = slowReadAfter
 	}
-	last := d.asked[len(d.asked)-1]
-	timeForAll := min(d.extendedIfSlow(d.deadline()).Sub(d.began), batchTimeMax)
-	return slices.Contains(d.awaited, last) && d.member.KeepsWaiting(clock.Now(), liveness.Wait{
-		For: last, Owners: ownersOf(d.member.State(), d.batch.Group), Since: d.askedAt, Deadline: d.began.Add(timeForAll), ReadAfter: d.readAfter(),
+	isSlow := d.isSlow()
+	if isSlow {
+		w.Deadline = d.askedAt.Add(2 * slowAttemptWithin) // an owner gets half of the time
+	}
+	return slices.ContainsFunc(d.awaited, func(owner ring.MemberID) bool {
+		isLast := len(d.asked) > 0 && owner == d.asked[len(d.asked)-1]
+		w.For = owner
+		return (isLast || isSlow) && d.member.KeepsWaiting(clock.Now(), w)
 	})
 }
 
@@ -215,7 +235,7 @@ func (d *delivery) goesOn() (anyWaits bool) {
 	key := d.id.Key()
 	agreed := d.member.State()
 	isDue := func(e *errand) bool { return d.isOverdue(now, key, e.deadline) }
-	isLate := now.Sub(d.began) > batchTimeMax || d.isOverdue(now, key, d.deadline())
+	isLate := now.Sub(d.began) > batchTimeMax || d.isOverdue(now, key, d.began.Add(d.callTime()))
 	isHopeless := !hasNext && len(d.awaited) == 0 && isLasting(d.failure)
 	isRefused := !d.refusedAt.IsZero() && now.Sub(d.refusedAt) > refusedFor && !agreed.IsHandingOver(agreed.Partition(key))
 	// While nothing is in doubt, the errands end together: an errand that left a batch which goes on would have an unknown outcome.
