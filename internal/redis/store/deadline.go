@@ -10,8 +10,8 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// This file says how long a call may take. A grace period follows its deadline. In that period, the call still waits for owners
-// of which a majority works. It waits for other calls only if the cluster is slow.
+// This file says how long a call may take. In a slow cluster, a grace period follows its deadline. In that period, the call still
+// waits for other calls, and for owners of which a majority works.
 
 const (
 	// callWithin is the default time of a call on a few keys, and how long commands may execute in any case. go-redis gives up after
@@ -47,7 +47,7 @@ func (s *Store) isOverdue(now time.Time, k replica.Key, deadline time.Time) bool
 		return false
 	}
 	hasFailed := s.checkOwners(k) == liveness.Failed
-	return late >= s.grace() || late >= 0 && hasFailed
+	return !now.Before(s.extendedIfSlow(deadline)) || late >= 0 && hasFailed
 }
 
 // readDeadline returns the deadline for the next read of k. The first read in the grace period is short, because the pings that

@@ -84,13 +84,15 @@ func TestTransactionsQueueBeyondTheDeadlineOnlyIfOwnersAreSlow(t *testing.T) {
 }
 
 func TestWhenACommandWithoutAnAnswerFails(t *testing.T) {
-	for name, stuck := range map[string]struct{ timeout, unsynced, failsAfter time.Duration }{
-		"the disks hang":       {replica.DefaultTimeout, time.Minute, callWithin},
-		"the owners seem well": {replica.DefaultTimeout, 0, batchTimeMax},
-		"the timeout is set":   {7 * time.Second, 0, 6 * time.Second},
+	for name, stuck := range map[string]struct{ timeout, lastSync, unsynced, failsAfter time.Duration }{
+		"the disks hang":       {replica.DefaultTimeout, 0, time.Minute, callWithin},
+		"the owners seem well": {replica.DefaultTimeout, 0, 0, callWithin},
+		"the disks are slow":   {replica.DefaultTimeout, time.Second, 0, batchTimeMax},
+		"the timeout is set":   {7 * time.Second, time.Second, 0, 6 * time.Second},
 	} {
 		inCluster(t, func(c *cluster) {
 			c.answersPings = true
+			c.disks.LastSync = stuck.lastSync
 			c.disks.Unsynced = stuck.unsynced
 			c.change(func(s *state.State) {
 				redis := s.BucketTypes[state.RedisType]

@@ -70,14 +70,13 @@ func (p *progress) transactOn(keys []command.Key) (result group.Result, err erro
 	arrived := clock.Now()
 	// The wait ends before the deadline, because a transaction that has no time left would only hold up the next one.
 	startBy := p.deadline.Add(-callWithin / 8)
-	endTurn, isInTime := p.store.turns.Await(keys, startBy.Add(p.store.grace()))
+	endTurn, isInTime := p.store.turns.AwaitExtendable(keys, func() time.Time { return p.store.extendedIfSlow(startBy) })
 	defer endTurn()
-	hasWaited := time.Since(arrived) >= turnWaitMin
-	if !isInTime || hasWaited && clock.Now().After(p.store.extendedIfSlow(startBy)) {
+	if !isInTime {
 		return group.Result{}, errBusy
 	}
 	t := &transaction{progress: p, host: host{p.store, p.deadline}, memory: loanFrom(p.store.callsMemory)}
-	t.hasWaited = hasWaited
+	t.hasWaited = time.Since(arrived) >= turnWaitMin
 	err = txn.Run(t, func(a *txn.Attempt) (err error) {
 		began := clock.Now()
 		t.attempt, t.copies, t.isLocked, t.writes = a, make(map[group.ID]*group.Group), make(map[command.Key]bool), nil

@@ -19,19 +19,22 @@ type Queues[K comparable] struct {
 // Await waits until all earlier turns at the keys have ended, and reports whether that was in time. In either case the caller has to
 // call end.
 func (q *Queues[K]) Await(keys []K, deadline time.Time) (end func(), isInTime bool) {
+	return q.AwaitExtendable(keys, func() time.Time { return deadline })
+}
+
+// AwaitExtendable is like Await. When the deadline is reached, it asks for it again, because it may be later by then.
+func (q *Queues[K]) AwaitExtendable(keys []K, deadline func() time.Time) (end func(), isInTime bool) {
 	own := make(chan struct{})
 	end = func() { q.leave(keys, own) }
 	earlier := q.join(keys, own)
-	if len(earlier) == 0 {
-		return end, true
-	}
-	late := time.NewTimer(time.Until(deadline))
-	defer late.Stop()
-	for _, turn := range earlier {
+	for len(earlier) > 0 {
 		select {
-		case <-turn:
-		case <-late.C:
-			return end, false
+		case <-earlier[0]:
+			earlier = earlier[1:]
+		case <-time.After(time.Until(deadline())):
+			if time.Until(deadline()) <= 0 {
+				return end, false
+			}
 		}
 	}
 	return end, true
