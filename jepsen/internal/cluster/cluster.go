@@ -32,6 +32,8 @@ type Config struct {
 	FirstAddress int
 	// Members is how many members the cluster begins with. Replicas is how many owners a partition has.
 	Members, Replicas, Partitions int
+	// IsSlow says that disks or links will be slow.
+	IsSlow bool
 	// Hooks prepare each member before its first start, one after the other.
 	Hooks []Hook
 	// Since returns the time since the run began.

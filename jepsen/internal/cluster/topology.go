@@ -14,6 +14,8 @@ import (
 const (
 	// askWithin limits one request to a member. A member that is cut off answers nothing.
 	askWithin = 3 * time.Second
+	// slowCommitWithin limits one attempt to stage and commit on slow hardware, where each takes several syncs.
+	slowCommitWithin = 20 * time.Second
 	// askEvery is the time between two requests.
 	askEvery = 100 * time.Millisecond
 )
@@ -33,9 +35,14 @@ func pause(ctx context.Context) error {
 // Wait calls ask until it returns no error. When ctx ends, it returns the last error that was not
 // caused by that.
 func Wait(ctx context.Context, what string, ask func(context.Context) error) error {
+	return waitWithin(ctx, askWithin, what, ask)
+}
+
+// waitWithin is Wait with another time limit for each call of ask.
+func waitWithin(ctx context.Context, limit time.Duration, what string, ask func(context.Context) error) error {
 	last := errors.New("nobody has answered yet")
 	for {
-		try, stop := context.WithTimeout(ctx, askWithin)
+		try, stop := context.WithTimeout(ctx, limit)
 		err := ask(try)
 		stop()
 		if err == nil {
@@ -77,8 +84,12 @@ func Change(m *Member, action ringdv1.MemberChange_Action) *ringdv1.MemberChange
 func (c *Cluster) Commit(ctx context.Context, rng *rand.Rand, changes ...*ringdv1.MemberChange) error {
 	c.changes.Lock()
 	defer c.changes.Unlock()
+	limit := askWithin
+	if c.config.IsSlow {
+		limit = slowCommitWithin
+	}
 	// Staged changes are part of the agreed state, so staging them again does no harm.
-	return Wait(ctx, fmt.Sprintf("%v to be committed", changes), func(ctx context.Context) error {
+	return waitWithin(ctx, limit, fmt.Sprintf("%v to be committed", changes), func(ctx context.Context) error {
 		m, err := c.anyone(rng)
 		if err != nil {
 			return err

@@ -122,6 +122,7 @@ func (h *harness) run(ctx context.Context) (v Verdict, err error) {
 			c.Hooks = append(c.Hooks, n.Prepare)
 		}
 	}
+	c.IsSlow = nemesis.AreSlow(h.nemeses)
 	c.Hooks = append(c.Hooks, func(_ context.Context, m *cluster.Member) (undo func() error, err error) {
 		m.Args = append(m.Args, workload.Args(h.workload, m.RedisAddr())...)
 		return nil, nil
