@@ -54,8 +54,10 @@ const (
 
 func typeName(n int64) string { return fmt.Sprintf("type-%d", n/creators) }
 
-func (w *topology) Run(ctx context.Context, s *Session) {
-	for ctx.Err() == nil {
+func (w *topology) Run(running context.Context, s *Session) {
+	// The last requests may finish. On slow disks they are a large share of all.
+	ctx := context.WithoutCancel(running)
+	for running.Err() == nil {
 		m, n := s.any(), w.next.Add(1)
 		switch s.Rand.IntN(4) {
 		case 0:
@@ -67,7 +69,7 @@ func (w *topology) Run(ctx context.Context, s *Session) {
 		default:
 			lookAtSetting(ctx, s, m, false)
 		}
-		wait(ctx, topologyEvery)
+		wait(running, topologyEvery)
 	}
 }
 
