@@ -201,6 +201,9 @@ func (w *strictKeys) Final(ctx context.Context, s *Session) error {
 	return nil
 }
 
+// writesInFinal holds because a read has the leader confirm a state that owners have only copied, as in a move.
+func (*strictKeys) writesInFinal() {}
+
 func (*strictKeys) Check(h history.History) []history.Anomaly {
 	return judgeStrict(h.Ops, strictWithin)
 }
