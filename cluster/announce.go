@@ -53,7 +53,7 @@ func (cs *consensus) confirmLead(ctx context.Context) error {
 	if leader, ok := cs.leader(); !ok || leader != cs.id {
 		return errNoLeader
 	}
-	ctx, cancel := context.WithTimeout(ctx, askWithin)
+	ctx, cancel := context.WithTimeout(ctx, commitWithin)
 	defer cancel()
 	outcome := make(chan error, 1)
 	select {

@@ -104,14 +104,16 @@ type answerError struct {
 }
 
 // ask sends a call to the member at addr. If there is no answer, the error is of KindUnavailable, or for
-// callApply of KindUnknown, because the command may have been applied.
+// callApply of KindUnknown, because the command may have been applied. The caller limits the time of a call that waits
+// for the raft log.
 func (b *nodeBase) ask(ctx context.Context, addr, kind string, q question) (answer, error) {
 	q.Cluster, q.From = b.config.Dir.ClusterID(), b.id
 	body, err := json.Marshal(q)
 	if err != nil {
 		return answer{}, err
 	}
-	if kind != callApply {
+	waitsForLog := kind == callApply || kind == callJoin || q.Confirmed
+	if !waitsForLog {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, askWithin)
 		defer cancel()

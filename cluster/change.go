@@ -20,8 +20,9 @@ var errNoLeader = replica.Errorf(replica.KindUnavailable, "the members have no l
 // Change calls change again with the newer state. If change returns an error or an empty command, nothing is applied.
 // Other errors are those of Apply.
 func (n *Node) Change(ctx context.Context, change func(*state.State) (state.Command, error)) error {
+	var wait commitWait
 	for {
-		err := n.refreshConfirmed(ctx)
+		err := wait.try(ctx, n.refreshConfirmed)
 		if err != nil && replica.KindOf(err) == replica.KindUnavailable && n.ctx.Err() == nil && mayRetry(ctx) {
 			continue
 		}

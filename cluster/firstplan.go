@@ -66,7 +66,7 @@ func missingForFirstPlan(s *state.State, roles map[ring.MemberID]string, expect 
 
 // commitFirstPlan assigns the partitions of s.
 func (n *Node) commitFirstPlan(ctx context.Context, s *state.State) error {
-	ctx, cancel := context.WithTimeout(ctx, askWithin)
+	ctx, cancel := context.WithTimeout(ctx, commitWithin)
 	defer cancel()
 	if _, err := n.Commit(ctx, s.Ring.Epoch(), s.Revision, false); err != nil {
 		return err

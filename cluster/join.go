@@ -35,10 +35,14 @@ func (f *founding) join(ctx context.Context) error {
 	defer giveUp.Stop()
 	last := errors.New("--join names no other member than this one")
 	began, warned := clock.Now(), false
+	waits := make(map[string]*commitWait)
 	for {
 		var nameTaken error
 		for _, addr := range f.searchAddrs(ctx) {
-			answer, err := f.ask(ctx, addr, callJoin, question{Member: new(f.member()), Succeeds: f.config.Succeeds})
+			if waits[addr] == nil {
+				waits[addr] = new(commitWait)
+			}
+			answer, err := f.askToJoin(ctx, addr, waits[addr])
 			if err == nil {
 				s, err := state.Decode(answer.State)
 				if err != nil {
@@ -76,6 +80,14 @@ func (f *founding) join(ctx context.Context) error {
 			return fmt.Errorf("%w within %v: %w", errNotAdmitted, waited.Round(time.Second), last)
 		}
 	}
+}
+
+func (f *founding) askToJoin(ctx context.Context, addr string, wait *commitWait) (a answer, err error) {
+	err = wait.try(ctx, func(ctx context.Context) error {
+		a, err = f.ask(ctx, addr, callJoin, question{Member: new(f.member()), Succeeds: f.config.Succeeds})
+		return err
+	})
+	return a, err
 }
 
 // isElecting reports whether err is the answer of a cluster that has no leader, or has just lost it.

@@ -3,8 +3,12 @@ package cluster
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/replica"
 )
 
 func TestJoinOutlastsElections(t *testing.T) {
@@ -22,5 +26,20 @@ func TestJoinOutlastsElections(t *testing.T) {
 		err := h.node.founding.enterCluster(t.Context())
 		wantEqual(t, "is not admitted", errors.Is(err, errNotAdmitted), true)
 		wantEqual(t, "time until it gives up", time.Since(began).Round(time.Second), elections+joinWithin)
+	})
+}
+
+func TestJoinWaitsForASlowLog(t *testing.T) {
+	virtually(t, "each answer takes longer than a first attempt", func(t *testing.T) {
+		h := newHost(t, newFakeNet(), "new")
+		h.net.play("a:1", func(ctx context.Context, _ string, _ question) (answer, error) {
+			if !clock.Sleep(ctx, 3*askWithin) {
+				return answer{}, ctx.Err()
+			}
+			return answer{Err: &answerError{Kind: replica.KindPrecondition, Message: "the log's verdict"}}, nil
+		})
+		check(t, h.prepare(joining("a:1")))
+		err := h.node.founding.enterCluster(t.Context())
+		wantEqual(t, "the outcome", fmt.Sprint(err), "joining at a:1: the log's verdict")
 	})
 }

@@ -1,0 +1,28 @@
+package cluster
+
+import (
+	"context"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+)
+
+// commitWithin is the longest wait for an entry of the raft log. An entry takes several syncs in a row, and may have to wait for
+// those of the entry before it.
+const commitWithin = 8 * askWithin
+
+// commitWait limits the attempts of a call that waits for the raft log. The first gets askWithin, so that a member which hangs
+// costs little. Each timeout doubles the limit, so that the call succeeds on slow disks. The zero value is ready for use.
+type commitWait struct{ limit time.Duration }
+
+func (w *commitWait) try(ctx context.Context, attempt func(context.Context) error) error {
+	w.limit = max(w.limit, askWithin)
+	deadline := clock.Now().Add(w.limit)
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	err := attempt(ctx)
+	if time.Until(deadline) < retryEvery { // the other member may notice the deadline first
+		w.limit = min(2*w.limit, commitWithin)
+	}
+	return err
+}
