@@ -38,6 +38,9 @@ func Run(ctx context.Context, c *cluster.Cluster, list []*Nemesis, seed uint64, 
 	errs := make([]error, len(list))
 	var running sync.WaitGroup
 	for i, n := range list {
+		if AreHarmless(list) {
+			n = n.thatMustStart(ctx)
+		}
 		running.Go(func() {
 			if n.Slow {
 				errs[i] = n.once(ctx, c, Step{For: total}, since, log)
@@ -57,6 +60,24 @@ func Run(ctx context.Context, c *cluster.Cluster, list []*Nemesis, seed uint64, 
 	}
 	running.Wait()
 	return errors.Join(errs...)
+}
+
+// plannedWithin is how long a planned operation may have been starting when the run ends.
+const plannedWithin = 45 * time.Second
+
+// thatMustStart returns n for a run without faults, where nothing but the run's end excuses an operation that fails.
+func (n *Nemesis) thatMustStart(run context.Context) *Nemesis {
+	strict := *n
+	strict.Start = func(ctx context.Context, c *cluster.Cluster, rng *rand.Rand) (*Active, error) {
+		began := time.Now()
+		a, err := n.Start(ctx, c, rng)
+		isCutShort := run.Err() != nil && time.Since(began) < plannedWithin
+		if err == nil || errors.Is(err, ErrNobody) || isCutShort {
+			return a, err
+		}
+		return nil, &Breach{Text: fmt.Sprintf("it has failed without a fault: %v", err)}
+	}
+	return &strict
 }
 
 // once makes one fault and heals it.

@@ -171,3 +171,12 @@ func TestOnlyFaultsAreOutages(t *testing.T) {
 		t.Errorf("%v, outages %v, want %v", err, log.outages, want)
 	}
 }
+
+func TestAPlannedOperationMustNotFail(t *testing.T) {
+	join := fake("join", 0, 0, errors.New("not admitted"), nil)
+	join.Harmless = true
+	_, _, err := runFor(t, time.Minute, time.Minute, join)
+	if err == nil || !strings.Contains(err.Error(), "without a fault: not admitted") {
+		t.Errorf("the run ended with %v", err)
+	}
+}
