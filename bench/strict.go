@@ -18,6 +18,7 @@ import (
 // strictConfig configures a comparison of strict keys with etcd.
 type strictConfig struct {
 	place
+	baseline    string
 	tables      []string
 	rounds      int
 	time        time.Duration
@@ -59,6 +60,7 @@ The command fails if a key does not hold the number of its successful increments
 	}
 	f := cmd.Flags()
 	c.flags(f)
+	f.StringVar(&c.baseline, "baseline", "", "another build of ringd, to measure beside the others")
 	f.StringSliceVar(&c.tables, "tables", strictTables, "tables to measure")
 	f.IntVar(&c.rounds, "rounds", defaultRounds, "how many turns each store has in each row")
 	f.DurationVar(&c.time, "time", defaultTurn, "how long each turn is")
@@ -99,35 +101,43 @@ func (c *strictConfig) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { remove(err) }()
-	ringdDir, etcdDir := filepath.Join(dir, base), filepath.Join(dir, etcdName)
-	if err := errors.Join(os.Mkdir(ringdDir, 0o755), os.Mkdir(etcdDir, 0o755)); err != nil {
-		return err
-	}
 	fmt.Fprintln(c.progress, "starting ringd and etcd")
-	ringd, err := stores.StartRingd(ctx, ringdDir, stores.RingdConfig{Program: c.ringd, Members: 3})
-	if err != nil {
-		return err
+	clusters := make(map[string]stores.StrictCluster)
+	var all []*strictStore
+	programs := map[string]string{base: c.ringd, baseline: c.baseline}
+	for _, name := range c.withBaseline(base) {
+		ringd, err := startStrictRingd(ctx, filepath.Join(dir, name), programs[name])
+		if err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		defer ringd.Close()
+		clusters[name] = ringd
+		all = append(all, &strictStore{name: name, prefix: "r", pids: ringd.Pids(), connect: ringd.Connect})
 	}
-	defer ringd.Close()
-	if err := ringd.CreateStrictType(ctx); err != nil {
-		return fmt.Errorf("ringd: %w", err)
+	etcdDir := filepath.Join(dir, etcdName)
+	if err := os.Mkdir(etcdDir, 0o755); err != nil {
+		return err
 	}
 	etcd, err := stores.StartEtcd(ctx, etcdDir)
 	if err != nil {
 		return fmt.Errorf("etcd: %w", err)
 	}
 	defer etcd.Close()
+	clusters[etcdName] = etcd
+	all = append(all,
+		&strictStore{name: etcdName, prefix: "e", pids: etcd.Pids(), connect: etcd.Connect},
+		&strictStore{name: etcdLeaderName, prefix: "l", pids: etcd.Pids(), connect: etcd.ConnectToLeader})
 
 	// After an error, the complete rows are still reported, because they took minutes to measure.
 	results := strictHeading()
 	if slices.Contains(c.tables, ratesTable) {
 		var table string
-		table, err = c.rates(ctx, ringd, etcd)
+		table, err = c.compareRates(ctx, all)
 		results += table
 	}
 	if err == nil && slices.Contains(c.tables, faultsTable) {
 		var measured []outages
-		measured, err = c.faults(ctx, map[string]stores.StrictCluster{base: ringd, etcdName: etcd})
+		measured, err = c.faults(ctx, clusters)
 		results += c.faultsResults(measured)
 	}
 	return errors.Join(err, c.write(results))
@@ -139,17 +149,36 @@ const (
 	etcdLeaderName = "etcd, leader only"
 )
 
-// rates measures the table "rates".
-func (c *strictConfig) rates(ctx context.Context, ringd *stores.RingdCluster, etcd *stores.EtcdCluster) (string, error) {
-	// Roles returns when every member of ringd knows the new bucket type.
-	if _, _, err := ringd.Roles(ctx, "0"); err != nil {
-		return "", fmt.Errorf("ringd: %w", err)
+// withBaseline returns the given columns, and that of the other build if there is one.
+func (c *strictConfig) withBaseline(names ...string) []string {
+	if c.baseline == "" {
+		return names
 	}
-	return c.compareRates(ctx, []*strictStore{
-		{name: base, prefix: "r", pids: ringd.Pids(), connect: ringd.Connect},
-		{name: etcdName, prefix: "e", pids: etcd.Pids(), connect: etcd.Connect},
-		{name: etcdLeaderName, prefix: "l", pids: etcd.Pids(), connect: etcd.ConnectToLeader},
-	})
+	return append(names, baseline)
+}
+
+// startStrictRingd starts three members with a strict bucket type, in a new directory.
+func startStrictRingd(ctx context.Context, dir, program string) (*stores.RingdCluster, error) {
+	if err := os.Mkdir(dir, 0o755); err != nil {
+		return nil, err
+	}
+	ringd, err := stores.StartRingd(ctx, dir, stores.RingdConfig{Program: program, Members: 3})
+	if err != nil {
+		return nil, err
+	}
+	if err := addStrictType(ctx, ringd); err != nil {
+		return nil, errors.Join(err, ringd.Close())
+	}
+	return ringd, nil
+}
+
+// addStrictType creates the strict bucket type, and waits until every member knows it.
+func addStrictType(ctx context.Context, ringd *stores.RingdCluster) error {
+	if err := ringd.CreateStrictType(ctx); err != nil {
+		return err
+	}
+	_, _, err := ringd.Roles(ctx, "0")
+	return err
 }
 
 // compareRates measures all rows. It returns the complete ones, also if there is an error.

@@ -54,7 +54,7 @@ func (c *strictConfig) faults(ctx context.Context, clusters map[string]stores.St
 		for j, f := range allFaults {
 			one[f] = make(map[string]time.Duration)
 			signal, member := f.names()
-			for _, name := range orderOfRound(i, []string{base, etcdName}) {
+			for _, name := range orderOfRound(i, c.withBaseline(base, etcdName)) {
 				longest, err := outage(ctx, clusters[name], fmt.Sprintf("fault-%d-%d", i, j), f, c.faultTime)
 				if err != nil {
 					return all, fmt.Errorf("%s, %s to %s: %w", name, signal, member, err)

@@ -20,7 +20,7 @@ func (c *strictConfig) ratesResults(t *turns[strictRow]) string {
 	if len(t.rows) == 0 {
 		return ""
 	}
-	rivals := []string{etcdName, etcdLeaderName}
+	rivals := c.withBaseline(etcdName, etcdLeaderName)
 	absolute := figures.Table{Head: append([]string{"operation", "callers", base}, rivals...)}
 	relative := figures.Table{Head: []string{"operation", "callers"}}
 	for _, name := range rivals {
@@ -47,7 +47,7 @@ func (c *strictConfig) ratesResults(t *turns[strictRow]) string {
 - With Else(Get), etcd's refused transaction returns the key, which saves the next read. ringd does the same work in both rows.
 `, t.method(c.time), etcdLeaderName, c.keys, strictValueBytes)
 	fmt.Fprintf(&b, "\nOperations per second, µs of the servers' processor time for each, and latency (p99):\n\n%s", absolute.String())
-	fmt.Fprintf(&b, "\nOperations of ringd as a multiple of etcd's in the same round, per second and per second of the servers' processor time:\n\n%s", relative.String())
+	fmt.Fprintf(&b, "\nOperations of ringd as a multiple of each other's in the same round, per second and per second of the servers' processor time:\n\n%s", relative.String())
 	return b.String() + t.remarks()
 }
 
@@ -56,11 +56,11 @@ func (c *strictConfig) faultsResults(all []outages) string {
 	if len(all) == 0 {
 		return ""
 	}
-	t := figures.Table{Head: []string{"signal", "sent to", base, etcdName}}
+	t := figures.Table{Head: c.withBaseline("signal", "sent to", base, etcdName)}
 	for _, f := range allFaults {
 		signal, member := f.names()
 		row := []string{signal, member}
-		for _, name := range []string{base, etcdName} {
+		for _, name := range c.withBaseline(base, etcdName) {
 			var longest []float64
 			for _, one := range all {
 				longest = append(longest, milliseconds(one[f][name]))

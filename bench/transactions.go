@@ -52,7 +52,7 @@ Puts of two keys also run as a MULTI through the Redis port, and through that of
 	}
 	f := cmd.Flags()
 	c.flags(f)
-	f.StringVar(&c.baseline, "baseline", "", "another build of ringd, for MULTI")
+	f.StringVar(&c.baseline, "baseline", "", "another build of ringd with transactions, to measure beside the others")
 	f.StringSliceVar(&c.shapes, "shapes", transactionShapes, "shapes of transactions to measure")
 	f.IntSliceVar(&c.keys, "keys", []int{2, 10}, "how many keys a transaction has")
 	f.IntSliceVar(&c.workers, "workers", []int{8, 256}, "how many transactions are in flight")
@@ -86,12 +86,13 @@ func (c *transactionsConfig) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer ports.close()
-	ringd := ports[0].Cluster.(*stores.RingdCluster)
-	if err = ringd.CreateStrictType(ctx); err == nil {
-		_, _, err = ringd.Roles(ctx, "0") // returns when every member knows the type
-	}
-	if err != nil {
-		return fmt.Errorf("ringd: %w", err)
+	var measured []*strictStore
+	for _, port := range ports {
+		ringd := port.Cluster.(*stores.RingdCluster)
+		if err := addStrictType(ctx, ringd); err != nil {
+			return fmt.Errorf("%s: %w", port.Name, err)
+		}
+		measured = append(measured, &strictStore{name: port.Name, pids: ringd.Pids(), connect: ringd.Connect})
 	}
 	etcdDir, err := os.MkdirTemp(dir, etcdName)
 	if err != nil {
@@ -102,13 +103,12 @@ func (c *transactionsConfig) run(ctx context.Context) (err error) {
 		return fmt.Errorf("etcd: %w", err)
 	}
 	defer etcd.Close()
+	measured = append(measured,
+		&strictStore{name: etcdName, pids: etcd.Pids(), connect: etcd.Connect},
+		&strictStore{name: etcdLeaderName, pids: etcd.Pids(), connect: etcd.ConnectToLeader})
 
 	var all []*transactionStore
-	for _, s := range []*strictStore{
-		{name: base, pids: ringd.Pids(), connect: ringd.Connect},
-		{name: etcdName, pids: etcd.Pids(), connect: etcd.Connect},
-		{name: etcdLeaderName, pids: etcd.Pids(), connect: etcd.ConnectToLeader},
-	} {
+	for _, s := range measured {
 		client, err := s.connect(ctx)
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
