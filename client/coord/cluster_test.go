@@ -146,8 +146,9 @@ func (s site) settle(write func() error) {
 func (s site) dial() (*client.Bucket, *link) {
 	l, config := new(link), client.DefaultConfig()
 	config.DialOptions = []grpc.DialOption{
-		grpc.WithStreamInterceptor(func(context.Context, *grpc.StreamDesc, *grpc.ClientConn, string, grpc.Streamer, ...grpc.CallOption) (grpc.ClientStream, error) {
-			return noPipeline{}, nil
+		// The member answers as one that has no Pipeline.
+		grpc.WithStreamInterceptor(func(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string, next grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+			return next(ctx, desc, cc, method+"Unknown", opts...)
 		}),
 		grpc.WithUnaryInterceptor(func(ctx context.Context, method string, request, reply any, cc *grpc.ClientConn, next grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 			if f := l.fault.Load(); f != nil && strings.HasPrefix(method, "/ringd.v1.KV/") {
@@ -160,12 +161,6 @@ func (s site) dial() (*client.Bucket, *link) {
 	s.Cleanup(func() { _ = c.Close() })
 	return c.BucketType("locks").Bucket(s.bucket), l
 }
-
-// noPipeline is the stream of a member that has no Pipeline.
-type noPipeline struct{ grpc.ClientStream }
-
-func (noPipeline) SendMsg(any) error { return nil }
-func (noPipeline) RecvMsg(any) error { return status.Error(codes.Unimplemented, "no pipeline") }
 
 // get returns a function that returns v, or ends the test if err is set.
 func get[T any](v T, err error) func(testing.TB) T {
