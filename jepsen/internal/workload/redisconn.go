@@ -26,6 +26,8 @@ const unexpectedReply = "unexpected reply: "
 const (
 	// redisTimeout is longer than a member retries, so that the member's verdict on a command is checked.
 	redisTimeout = 6 * time.Second
+	// redisIdleMax is how long a connection may be unused. After that, its member may have restarted unnoticed.
+	redisIdleMax = time.Second
 	// visitOps is how many operations a visit has, unless one fails.
 	visitOps = 30
 )
@@ -62,6 +64,13 @@ func (c *redisClient) close() {
 	}
 }
 
+func (c *redisClient) closeIfIdle(addr string) {
+	if conn := c.conns[addr]; conn != nil && time.Since(conn.usedAt) > redisIdleMax {
+		_ = conn.Close()
+		delete(c.conns, addr)
+	}
+}
+
 // do makes and records one operation. After an error, the next operation at that member gets a new connection.
 func (c *redisClient) do(ctx context.Context, op history.Op, call func(*redisConn, *history.Op) error) history.Op {
 	m := c.any()
@@ -69,18 +78,20 @@ func (c *redisClient) do(ctx context.Context, op history.Op, call func(*redisCon
 		m = *c.visited
 	}
 	return c.Do(ctx, m, op, func(ctx context.Context, op *history.Op) error {
+		c.closeIfIdle(m.RedisAddr)
 		conn := c.conns[m.RedisAddr]
 		if conn == nil {
 			raw, err := new(net.Dialer).DialContext(ctx, "tcp", m.RedisAddr)
 			if err != nil {
 				return fmt.Errorf("%w: %w", errNoEffect, err)
 			}
-			conn = &redisConn{raw, bufio.NewReader(raw)}
+			conn = &redisConn{Conn: raw, in: bufio.NewReader(raw)}
 			c.conns[m.RedisAddr] = conn
 		}
 		deadline, _ := ctx.Deadline()
 		_ = conn.SetDeadline(deadline)
 		err := call(conn, op)
+		conn.usedAt = time.Now()
 		if err != nil {
 			_ = conn.Close()
 			delete(c.conns, m.RedisAddr)
@@ -104,7 +115,8 @@ func untilAnswered(ctx context.Context, attempt func() history.Op) error {
 // redisConn speaks RESP2.
 type redisConn struct {
 	net.Conn
-	in *bufio.Reader
+	in     *bufio.Reader
+	usedAt time.Time
 }
 
 // send sends commands, one on each line, and returns the strings and numbers in the last reply. A null string is empty.
