@@ -24,6 +24,7 @@ type attempt struct {
 	id     uint64
 	index  int                // position in the endpoint's queue, or -1
 	cancel context.CancelFunc // cancels the unary call; nil if the attempt uses the stream
+	stream *pipelineStream    // the stream on which the attempt was sent, or nil
 }
 
 // reply is the result of an attempt: a response or an error. Sending a reply never blocks, because the channel has
@@ -139,12 +140,10 @@ func (e *endpoint) unqueueLocked(a *attempt) {
 	a.index = -1
 }
 
-// failAll fails the attempts on the stream with err. An attempt that is still queued was certainly not applied. An
-// attempt that was sent may have been, unless the member refused to open the stream.
-func (e *endpoint) failAll(err *Error) {
-	refused := err.told && err.Code == CodeDenied && !err.MaybeApplied
+// failQueued fails the attempts that wait for a stream. They were certainly not applied.
+func (e *endpoint) failQueued(err *Error) {
 	e.mu.Lock()
-	ended := make([]reply, 0, len(e.mu.queue)+len(e.mu.sent))
+	ended := make([]reply, 0, len(e.mu.queue))
 	for _, a := range e.mu.queue {
 		a.index = -1
 		unsent := *err
@@ -157,9 +156,19 @@ func (e *endpoint) failAll(err *Error) {
 	}
 	clear(e.mu.queue)
 	e.mu.queue = e.mu.queue[:0]
+	e.mu.Unlock()
+	deliver(ended)
+}
+
+// failSent fails the attempts that were sent on a stream. They may have been applied, unless the member refused to
+// open the stream.
+func (e *endpoint) failSent(stream *pipelineStream, err *Error) {
+	refused := err.told && err.Code == CodeDenied && !err.MaybeApplied
+	var ended []reply
+	e.mu.Lock()
 	for id, a := range e.mu.sent {
-		if a.cancel != nil {
-			continue // a unary call ends by itself
+		if a.stream != stream {
+			continue
 		}
 		broken := *err
 		broken.MaybeApplied, broken.Address = !refused, e.address
@@ -168,7 +177,11 @@ func (e *endpoint) failAll(err *Error) {
 		e.mu.bytes -= a.size
 	}
 	e.mu.Unlock()
-	for _, r := range ended {
+	deliver(ended)
+}
+
+func deliver(replies []reply) {
+	for _, r := range replies {
 		r.attempt.replies <- r
 	}
 }
@@ -179,6 +192,7 @@ func (e *endpoint) failAll(err *Error) {
 func (e *endpoint) startUnaryLocked(a *attempt) {
 	ctx, cancel := context.WithCancel(e.ctx)
 	a.cancel = cancel
+	a.stream = nil
 	e.mu.sent[a.id] = a
 	e.wg.Add(1)
 	e.c.workers.Do(func() {

@@ -48,11 +48,12 @@ func (e *endpoint) pipeline() {
 		ctx, cancel := context.WithCancel(e.ctx)
 		stream, err := e.open(ctx, cancel)
 		if err == nil {
-			err = e.serve(ctx, cancel, stream)
+			err = e.serve(cancel, stream)
+		} else {
+			cancel()
 		}
-		cancel()
 		if err != nil && e.ctx.Err() == nil {
-			e.failAll(err)
+			e.failQueued(err)
 		}
 	}
 }
@@ -91,9 +92,9 @@ func (e *endpoint) stream(ctx context.Context) (*pipelineStream, *Error) {
 	return &pipelineStream{BidiStreamingClient: stream, cc: cc}, nil
 }
 
-// serve sends queued attempts and delivers their answers until the stream ends. It returns the reason, or nil if
-// no attempt has to fail.
-func (e *endpoint) serve(ctx context.Context, cancel context.CancelFunc, stream *pipelineStream) *Error {
+// serve sends queued attempts until the stream takes no more. It returns the reason, or nil if no queued attempt has to
+// fail. The function cancel is called once the stream has ended.
+func (e *endpoint) serve(cancel context.CancelFunc, stream *pipelineStream) *Error {
 	ended := make(chan error, 1)
 	e.wg.Go(func() { ended <- e.receive(stream) })
 	var frame ringdv1.PipelineRequests
@@ -104,13 +105,11 @@ func (e *endpoint) serve(ctx context.Context, cancel context.CancelFunc, stream 
 		// A stopping member sends GOAWAY. If it then cut off a write that it has not read, the outcome would be unknown.
 		isGoingAway := stream.cc.GetState() != connectivity.Ready
 		if isGoingAway || stream.rejected.Load() || stream.cc.secrets != e.c.secrets() {
-			if failure = e.finish(cancel, stream, ended); failure == nil {
-				e.wakeWriter()
-				return nil
-			}
-			break
+			e.wg.Go(func() { e.drain(cancel, stream, ended) })
+			e.wakeWriter()
+			return nil
 		}
-		frame.Requests = e.take(frame.Requests[:0])
+		frame.Requests = e.take(stream, frame.Requests[:0])
 		if len(frame.Requests) == 0 {
 			select {
 			case <-e.wake:
@@ -124,32 +123,57 @@ func (e *endpoint) serve(ctx context.Context, cancel context.CancelFunc, stream 
 		}
 		clear(frame.Requests)
 	}
-	return e.streamEnded(failure)
+	cancel()
+	return e.streamEnded(stream, failure)
 }
 
-// finish ends a stream that takes no more attempts. It waits up to Config.Timeout for the answers to the attempts that
-// were sent, and returns nil if all have come.
-func (e *endpoint) finish(cancel context.CancelFunc, stream *pipelineStream, ended <-chan error) error {
-	defer time.AfterFunc(e.c.config.Timeout, cancel).Stop()
+// drain ends a stream that takes no more attempts, once none of its attempts waits for an answer.
+func (e *endpoint) drain(cancel context.CancelFunc, stream *pipelineStream, ended <-chan error) {
+	defer cancel()
 	_ = stream.CloseSend() // receive reports what is wrong with the stream
-	failure := <-ended
+	for {
+		select {
+		case failure := <-ended:
+			if e.hasSentOn(stream) {
+				_ = e.streamEnded(stream, failure) // the queued attempts get another stream
+			}
+			return
+		case <-time.After(e.c.config.Timeout):
+			if !e.hasSentOn(stream) {
+				return
+			}
+		}
+	}
+}
+
+// hasSentOn reports whether an attempt waits for an answer on the stream.
+func (e *endpoint) hasSentOn(stream *pipelineStream) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, a := range e.mu.sent {
-		if a.cancel == nil {
-			return failure
+		if a.stream == stream {
+			return true
 		}
 	}
-	return nil
+	return false
 }
 
-// streamEnded returns the error for the attempts of a stream that has ended with failure. It returns nil if the
-// member does not implement Pipeline.
-func (e *endpoint) streamEnded(failure error) *Error {
-	if status.Code(failure) == codes.Unimplemented {
-		e.toUnary()
+// streamEnded fails the attempts of a stream that has ended with failure, and returns their error. If the member does
+// not implement Pipeline, it restarts them instead, and returns nil.
+func (e *endpoint) streamEnded(stream *pipelineStream, failure error) *Error {
+	if status.Code(failure) == codes.Unimplemented && e.toUnary(stream) {
 		return nil
 	}
+	err := connectionClosed()
+	if e.ctx.Err() == nil {
+		err = e.streamError(failure)
+	}
+	e.failSent(stream, err)
+	return err
+}
+
+// streamError records that a stream has broken, and translates the failure.
+func (e *endpoint) streamError(failure error) *Error {
 	err := fromStatus(failure)
 	e.c.noteRefusal(err)
 	if err.Code != CodeDenied {
@@ -164,7 +188,7 @@ func (e *endpoint) streamEnded(failure error) *Error {
 }
 
 // take appends as many queued requests to frame as fit, and marks their attempts as sent.
-func (e *endpoint) take(frame []*ringdv1.PipelineRequest) []*ringdv1.PipelineRequest {
+func (e *endpoint) take(stream *pipelineStream, frame []*ringdv1.PipelineRequest) []*ringdv1.PipelineRequest {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	bytes, n := 0, 0
@@ -175,6 +199,7 @@ func (e *endpoint) take(frame []*ringdv1.PipelineRequest) []*ringdv1.PipelineReq
 		n++
 		bytes += a.size
 		a.index = -1
+		a.stream = stream
 		e.mu.sent[a.id] = a
 		frame = append(frame, a.request)
 	}
@@ -258,16 +283,16 @@ func answers(r *ringdv1.PipelineResponse, to *ringdv1.PipelineRequest) bool {
 }
 
 // toUnary switches the endpoint to unary calls, because the member does not implement Pipeline. It restarts the
-// attempts that are queued or were sent on the refused stream.
-func (e *endpoint) toUnary() {
+// attempts that are queued or were sent on the refused stream. It returns false if the endpoint is closed.
+func (e *endpoint) toUnary(refused *pipelineStream) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.mu.unary = true
 	if e.mu.closed {
-		return
+		return false
 	}
 	for _, a := range e.mu.sent {
-		if a.cancel == nil {
+		if a.stream == refused {
 			e.startUnaryLocked(a)
 		}
 	}
@@ -277,6 +302,7 @@ func (e *endpoint) toUnary() {
 	}
 	clear(e.mu.queue)
 	e.mu.queue = e.mu.queue[:0]
+	return true
 }
 
 func hasDetail(err error) bool {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -109,5 +110,26 @@ func TestStoppingMemberGetsNoFurtherWrite(t *testing.T) {
 		go stopping.mu.server.GracefulStop()
 		time.Sleep(time.Microsecond) // of the fake clock: the GOAWAY has arrived, and the client needs no probe yet
 		is(t, errOf(b.Put(t.Context(), "k", nil)), nil)
+	})
+}
+
+func TestGoAwayCutsOffNoLongWrite(t *testing.T) {
+	withStrict(t, func(t *testing.T, f *cluster, b *client.Bucket) {
+		same(t, results(b.Strict(t.Context())), true, nil)
+		time.Sleep(time.Second) // an answer at the time 0 is no sign of life
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		owner := firstOwner(t, f, b)
+		f.setHook(byAttempt(after(20*time.Second, "put{}"), after(time.Hour, timedOut), after(0, "put{}")))
+		long := make(chan error)
+		go func() { long <- errOf(b.Put(ctx, "k", nil)) }()
+		synctest.Wait()
+
+		// As at the reload of a proxy, a new server takes the address while the old one finishes its calls.
+		go owner.mu.server.GracefulStop()
+		synctest.Wait()
+		owner.start(false)
+		is(t, errOf(b.Put(t.Context(), "k", nil)), nil)
+		is(t, <-long, nil)
 	})
 }
