@@ -50,19 +50,26 @@ func (s *Store) isOverdue(now time.Time, k replica.Key, deadline time.Time) bool
 	return !now.Before(s.extendedIfSlow(deadline)) || late >= 0 && hasFailed
 }
 
-// readDeadline returns the deadline for the next read of k. The first read in the grace period is short, because the pings that
-// are sent with it may find that the owners have failed.
+// readDeadline returns the deadline for the next read of k. The first late read is short, and is allowed in any cluster, because
+// only the pings that are sent with it tell whether the owners are slow.
 func (s *Store) readDeadline(k replica.Key, deadline time.Time) time.Time {
 	late := clock.Now().Sub(deadline)
 	if late < -retryPause || s.checkOwners(k) == liveness.Failed {
 		return deadline
 	}
 	next := min(max(2*late, liveness.AnswerWithin), callWithin)
+	if !s.isSlow() {
+		next = liveness.AnswerWithin - late
+	}
 	return deadline.Add(min(late+next, s.grace()))
 }
 
-// renewed returns the deadline for a further stage of a call. That gets callWithin, as far as the grace period allows.
+// renewed returns the deadline for a further stage of a call. In a slow cluster, that gets callWithin, as far as the grace
+// period allows.
 func (s *Store) renewed(deadline time.Time) time.Time {
+	if !s.isSlow() {
+		return deadline
+	}
 	lacking := max(callWithin-time.Until(deadline), 0)
 	return deadline.Add(min(lacking, s.grace()))
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/liveness"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -107,4 +108,20 @@ func TestWhenACommandWithoutAnAnswerFails(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAHealthyClusterEndsAReadBeforeClientsGiveUp(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.answersPings = true
+		began := time.Now()
+		c.setFault(func(_ int, at point) error {
+			if at != beforeRead {
+				return nil
+			}
+			time.Sleep(max(callWithin-time.Since(began), liveness.AnswerWithin))
+			return errSilent
+		})
+		c.equal("success", c.do(gateway, "mget a b") == "nil nil", false)
+		c.equal("it ends in time", time.Since(began) < 5*time.Second, true)
+	})
 }
