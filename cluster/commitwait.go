@@ -13,16 +13,16 @@ const commitWithin = 8 * askWithin
 
 // commitWait limits the attempts of a call that waits for the raft log. The first gets askWithin, so that a member which hangs
 // costs little. Each timeout doubles the limit, so that the call succeeds on slow disks. The zero value is ready for use.
-type commitWait struct{ limit time.Duration }
+type commitWait struct{ timeouts int }
 
 func (w *commitWait) try(ctx context.Context, attempt func(context.Context) error) error {
-	w.limit = max(w.limit, askWithin)
-	deadline := clock.Now().Add(w.limit)
+	limits := clock.Backoff{Min: askWithin, Max: commitWithin}
+	deadline := clock.Now().Add(limits.Doubled(w.timeouts))
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	err := attempt(ctx)
 	if time.Until(deadline) < retryEvery { // the other member may notice the deadline first
-		w.limit = min(2*w.limit, commitWithin)
+		w.timeouts++
 	}
 	return err
 }
