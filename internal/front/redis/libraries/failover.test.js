@@ -1,4 +1,4 @@
-// Stops the master cleanly, and then kills the next one. Each time, all clients have to find the same other member.
+// Ends the master with the signal in SIGNAL. All clients have to find the same other member.
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
@@ -51,11 +51,9 @@ test('clients find another member through Sentinel', { timeout: 240_000 }, async
   ];
   await nodeRedis.connect();
 
-  let master = await masterOf(t, clients);
-  for (const signal of ['SIGTERM', 'SIGKILL']) {
-    const began = Date.now();
-    process.kill(master, signal);
-    master = await masterOf(t, clients, master);
-    t.diagnostic(`all clients write again ${Date.now() - began} ms after ${signal}`);
-  }
+  const master = await masterOf(t, clients);
+  const began = Date.now();
+  process.kill(master, process.env.SIGNAL);
+  await masterOf(t, clients, master);
+  t.diagnostic(`all clients write again ${Date.now() - began} ms after ${process.env.SIGNAL}`);
 });
