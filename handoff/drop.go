@@ -95,8 +95,7 @@ func (d *Drop) advance(now time.Time, fx *Effects) {
 		c := d.config.Exchange
 		c.SelfSlot, c.PeerSlot, d.peers = d.slots[0], d.peers[0], d.peers[1:]
 		c.Self, c.Peer = d.config.Owners[c.SelfSlot], d.config.Owners[c.PeerSlot]
-		d.exchange = NewExchange(c)
-		d.exchange.isConcurrent = true
+		d.exchange = NewConcurrentExchange(c)
 		d.stepExchange(now, d.exchange, replica.Begin{}, fx)
 	default:
 		d.stage, d.waiting = dropRemoving, len(d.slots)

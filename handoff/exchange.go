@@ -172,6 +172,13 @@ func NewExchange(c ExchangeConfig) *Exchange {
 	return x
 }
 
+// NewConcurrentExchange is like NewExchange, but does not wait for other exchanges of the vnodes. It fails if one is incomplete.
+func NewConcurrentExchange(c ExchangeConfig) *Exchange {
+	x := NewExchange(c)
+	x.isConcurrent = true
+	return x
+}
+
 // Progress implements Op.
 func (x *Exchange) Progress() Progress {
 	p := x.progress

@@ -60,6 +60,8 @@
 //
 //	Move a slot (package handoff: Move)
 //	BeginMove        old owner → new owner                         BeginMoveAnswer
+//	ReadObjects      owner → its own vnode                         ScanObjectsAnswer
+//	ReadKeyLog       owner → its own vnode                         ReadKeyLogAnswer
 //	ScanObjects      old owner → its own vnode                     ScanObjectsAnswer
 //	Transfer         old owner → new owner                         TransferAnswer
 //	(all messages of a comparison, several times)

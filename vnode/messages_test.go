@@ -56,6 +56,8 @@ var readsOfData = []replica.Message{
 	replica.Fetch{Keys: []replica.Key{testKey("k")}},
 	replica.ScanHeads{},
 	replica.ScanObjects{},
+	replica.ReadObjects{Before: testKey("z")},
+	replica.ReadKeyLog{Range: replica.LogRange{To: 9}},
 	replica.Reap{Limit: 9},
 	replica.Expired{Limit: 9},
 	replica.Unsettled{Limit: 9},

@@ -20,7 +20,7 @@ func (o *ownership) checkNoSuspects(m replica.Message) error {
 	}
 	const reason = "member %v has lost blocks of partition %d, and has not yet asked the other owners about the keys in their range"
 	switch m := m.(type) {
-	case replica.BeginExchange, replica.Fetch, replica.ScanObjects, replica.Surplus:
+	case replica.BeginExchange, replica.Fetch, replica.ScanObjects, replica.ReadObjects, replica.Surplus:
 		return replica.ReasonBeingCompared.Errorf(reason, o.view.Self, o.id)
 	case replica.Coordinate:
 		for _, w := range slices.Concat([]replica.Write{m.Write}, m.Write.Also, m.NewKeys) {

@@ -90,6 +90,14 @@ func (t *throttle) await(ctx context.Context, bytes int) {
 	}
 }
 
+// AwaitBudget takes bytes from the budget of background work. It waits until that is allowed, or until ctx ends.
+func (k *Keeper) AwaitBudget(ctx context.Context, bytes int) {
+	if k.store == nil {
+		k.throttle.setRate(k.node.State().Settings.TransferRate) // a gateway does not call Run
+	}
+	k.throttle.await(ctx, bytes)
+}
+
 // ThrottleScan passes a vnode's answer to then, without blocking. An answer with replica.AskAgain drives a scan, and so waits for
 // the budget. It is passed on before its request's deadline in any case, or the vnode would count as failed.
 func (k *Keeper) ThrottleScan(deadline time.Time, answer replica.Message, then func(replica.Message)) {

@@ -108,6 +108,16 @@ func (l *Log) Clear() {
 
 // Read calls yield for the entries in r, in order. It leaves out those of missing and malformed segments.
 func (l *Log) Read(r replica.LogRange, yield func(number uint64, e Entry)) error {
+	return l.read(l.batch.Scan, r, yield)
+}
+
+// Reader returns a function like Read for the log as it is now. Any goroutine may call it once the open batch is applied.
+func (l *Log) Reader() func(records.Scanner, replica.LogRange, func(number uint64, e Entry)) error {
+	frozen := &Log{open: batch.Growing{Key: l.open.Key, Value: bytes.Clone(l.open.Value)}, header: l.header}
+	return frozen.read
+}
+
+func (l *Log) read(scan records.Scanner, r replica.LogRange, yield func(number uint64, e Entry)) error {
 	if r.From >= r.To {
 		return nil
 	}
@@ -123,7 +133,7 @@ func (l *Log) Read(r replica.LogRange, yield func(number uint64, e Entry)) error
 	first := r.From / segmentEntries
 	end := min((r.To-1)/segmentEntries+1, l.header.number)
 	if first < end {
-		if err := l.batch.Scan(l.segmentKey(first), l.segmentKey(end), readSegment); err != nil {
+		if err := scan(l.segmentKey(first), l.segmentKey(end), readSegment); err != nil {
 			return err
 		}
 	}

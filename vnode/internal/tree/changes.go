@@ -77,6 +77,24 @@ func (t *Trees) ChangedKeys(m replica.ChangedKeys) (answer replica.ChangedKeysAn
 	return answer, nil
 }
 
+// LogReader reads a page of the key log. It needs nothing of the executor.
+type LogReader func(records.Scanner) (replica.ReadKeyLogAnswer, error)
+
+// LogReader returns the reader of the first page of r.
+func (t *Trees) LogReader(r replica.LogRange) LogReader {
+	r.To = min(r.To, r.From+uint64(t.batch.Limit(0)))
+	read := t.log.Reader()
+	return func(scan records.Scanner) (answer replica.ReadKeyLogAnswer, _ error) {
+		err := read(scan, r, func(number uint64, e keylog.Entry) {
+			if number == r.From+uint64(len(answer.Keys)) {
+				answer.Keys = append(answer.Keys, e.Key)
+				answer.Sum ^= e.Delta ^ entryHash(keyHash(e.Key), number)
+			}
+		})
+		return answer, err
+	}
+}
+
 // clearLog empties the key log.
 func (t *Trees) clearLog() {
 	t.log.Clear()

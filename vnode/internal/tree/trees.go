@@ -138,9 +138,13 @@ func (t *Trees) Leaf(k replica.Key) uint32 {
 
 // leafOf returns the leaf of a key, and the hash of the key.
 func (t *Trees) leafOf(k replica.Key) (leaf uint32, hash uint64) {
-	var space [128]byte // no allocation for most keys
-	hash = xxhash.Sum64(records.AppendDataKey(space[:0], 0, k))
+	hash = keyHash(k)
 	return uint32(hash % uint64(t.leaves())), hash
+}
+
+func keyHash(k replica.Key) uint64 {
+	var space [128]byte // no allocation for most keys
+	return xxhash.Sum64(records.AppendDataKey(space[:0], 0, k))
 }
 
 // checkRange returns an error if r is empty, or reaches beyond the last leaf. The error names the given request field.

@@ -1,0 +1,122 @@
+package keeper
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/handoff"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+const (
+	// catchUpSecondLook is short, because a backup compares one partition after the other.
+	catchUpSecondLook = 20 * time.Millisecond
+	// overloadedPause is the pause before an overloaded vnode is asked again.
+	overloadedPause = 100 * time.Millisecond
+)
+
+// CatchUp gives this member's vnode of p each write to the bucket types that a majority has acknowledged. It compares the vnode
+// with all owners that are up, and fails unless the complete ones are a majority for each type. The result holds only in the life
+// of the vnode that CatchUp returns.
+func (k *Keeper) CatchUp(ctx context.Context, p ring.PartitionID, bucketTypes []string) (life uint64, _ error) {
+	agreed := k.node.State()
+	own, err := k.completeStatus(ctx, agreed, p, k.self)
+	if err != nil {
+		return 0, err
+	}
+	failures := make(map[ring.MemberID]error)
+	for _, peer := range agreed.Ring.Owners(p) {
+		if peer != k.self {
+			failures[peer] = k.catchUpWith(ctx, agreed, p, peer, own)
+		}
+	}
+	for _, name := range bucketTypes {
+		owners := agreed.Ring.FirstOwners(p, agreed.BucketTypes[name].N)
+		if !slices.Contains(owners, k.self) {
+			return 0, fmt.Errorf("the member has no replica of bucket type %s", name)
+		}
+		failed := slices.DeleteFunc(slices.Clone(owners), func(id ring.MemberID) bool { return failures[id] == nil })
+		if 2*len(failed) >= len(owners) {
+			return 0, fmt.Errorf("no majority of the owners of bucket type %s can be compared: %w", name, failures[failed[0]])
+		}
+	}
+	return own.Life, nil
+}
+
+func (k *Keeper) catchUpWith(ctx context.Context, agreed *state.State, p ring.PartitionID, peer ring.MemberID, own replica.StatusAnswer) error {
+	if !k.coord.Reaches(peer) {
+		return fmt.Errorf("member %s is down", agreed.NameOf(peer))
+	}
+	other, err := k.completeStatus(ctx, agreed, p, peer)
+	if err != nil || slices.Equal(own.Roots, other.Roots) {
+		return err
+	}
+	r := agreed.Ring
+	ownSlot, isOwner := r.SlotOf(p, k.self)
+	if !isOwner {
+		return fmt.Errorf("the member does not own partition %d", p)
+	}
+	peerSlot, _ := r.SlotOf(p, peer)
+	x := handoff.NewConcurrentExchange(handoff.ExchangeConfig{
+		Partition: p, Self: k.self, Peer: peer, SelfSlot: ownSlot, PeerSlot: peerSlot,
+		Replicas: r.Replicas(), FirstReplicas: r.FirstReplicas(), Leaves: replica.Leaves(r.Partitions()),
+		Whole: !agreed.Has(state.CapabilityShed), SecondLook: catchUpSecondLook, Sending: k.config.Sending,
+	})
+	if err := k.transfers.runAt(ctx, r.Epoch(), p, x); err != nil {
+		return err
+	}
+	if !x.Agreed() {
+		return fmt.Errorf("the comparison with member %s has met a corrupt record", agreed.NameOf(peer))
+	}
+	return nil
+}
+
+func (k *Keeper) completeStatus(ctx context.Context, agreed *state.State, p ring.PartitionID, of ring.MemberID) (replica.StatusAnswer, error) {
+	answer, err := k.askPatiently(ctx, replica.Envelope{To: of, Epoch: agreed.Ring.Epoch(), Partition: p, Message: replica.Status{}})
+	if err != nil {
+		return replica.StatusAnswer{}, err
+	}
+	status, ok := answer.(replica.StatusAnswer)
+	if !ok || status.Incomplete {
+		return status, fmt.Errorf("member %s lacks data", agreed.NameOf(of))
+	}
+	return status, nil
+}
+
+// AskOwn sends a message to this member's vnode of p, and returns the answer.
+func (k *Keeper) AskOwn(ctx context.Context, p ring.PartitionID, m replica.Message) (replica.Message, error) {
+	return k.askPatiently(ctx, replica.Envelope{To: k.self, Epoch: k.node.State().Ring.Epoch(), Partition: p, Message: m})
+}
+
+// askPatiently repeats a message while the vnode is overloaded, for at most answerWithin.
+func (k *Keeper) askPatiently(ctx context.Context, env replica.Envelope) (replica.Message, error) {
+	env.From = k.self
+	env.Deadline = clock.Now().Add(answerWithin)
+	ctx, cancel := context.WithDeadline(ctx, env.Deadline)
+	defer cancel()
+	for {
+		outcomes := make(chan replica.Event, 1)
+		k.coord.Ask(env, 0, func(e replica.Event, _ replica.Spent) { outcomes <- e })
+		var outcome replica.Event
+		select {
+		case outcome = <-outcomes:
+		case <-ctx.Done():
+		}
+		answer, isAnswered := outcome.(replica.Answer)
+		if !isAnswered {
+			return nil, fmt.Errorf("member %s has not answered", k.node.NameOf(env.To))
+		}
+		failure, hasFailed := answer.Message.(replica.Failure)
+		if !hasFailed {
+			return answer.Message, nil
+		}
+		if failure.Err.Kind != replica.KindOverloaded || !clock.Sleep(ctx, overloadedPause) {
+			return nil, failure.Err
+		}
+	}
+}

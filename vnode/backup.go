@@ -1,0 +1,64 @@
+package vnode
+
+import (
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
+	"github.com/ringd/ringd/vnode/internal/tree"
+)
+
+// readObjects returns a page of whole objects, and leaves none out.
+func (p *partition) readObjects(m replica.ReadObjects) error {
+	if err := p.ownership.checkComplete(); err != nil {
+		return err
+	}
+	if m.From.Compare(m.Before) >= 0 {
+		p.answerNow(replica.ScanObjectsAnswer{Done: true})
+		return nil
+	}
+	page, err := await(p, func() *objectPage {
+		page := &objectPage{id: p.id, entriesMax: p.batch.Limit(0), bytesMax: p.x.config.AnswerBytes}
+		page.lower = records.DataKey(p.id, m.From)
+		page.upper = records.DataKey(p.id, m.Before)
+		return page
+	})
+	if err != nil {
+		return err
+	}
+	if page.err != nil {
+		return page.err
+	}
+	answer := replica.ScanObjectsAnswer{Done: page.isLast}
+	for _, item := range page.items {
+		answer.Last = item.Key
+		if item.Object == nil {
+			if item.Object, err = p.loadEncoded(item.Key); err != nil {
+				return err
+			}
+		}
+		answer.Items = append(answer.Items, item) // without an object if it was removed just now
+	}
+	p.answerAfterAll(answer)
+	return nil
+}
+
+// readKeyLog returns a page of the key log.
+func (p *partition) readKeyLog(m replica.ReadKeyLog) error {
+	page, err := await(p, func() *keyLogPage { return &keyLogPage{read: p.trees.LogReader(m.Range)} })
+	if err != nil {
+		return err
+	}
+	return p.respond(page.answer, page.err)
+}
+
+// keyLogPage is the task that reads the entries for one ReadKeyLog.
+type keyLogPage struct {
+	read   tree.LogReader
+	answer replica.ReadKeyLogAnswer
+	err    error
+}
+
+func (page *keyLogPage) run(engine storage.Reader) []storage.Table {
+	page.answer, page.err = page.read(engine.Scan)
+	return nil
+}
