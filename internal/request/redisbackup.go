@@ -62,6 +62,7 @@ func (p *scanPage) goOnInGroup(bucket, bookmark string) (after string, isGroup b
 }
 
 func (p *scanPage) addSaved(k replica.Key, saved store.Saved) (after string) {
+	p.groupDigest = saved.Digest
 	if saved.Whole != nil {
 		p.add(k.Bucket, k.Key, valuesRecord([]causal.Sibling{{Value: saved.Whole, Expiry: saved.ExpiresAt}}))
 	}

@@ -23,6 +23,8 @@ const (
 	// ownScanMax is how many objects a member asks for at once when it scans for itself, as for a backup. Each owner's vnode reads
 	// them in one step, during which clients' requests wait.
 	ownScanMax = 64
+	// afterAllParts sorts after the names of all parts within an object.
+	afterAllParts = "\xff"
 )
 
 func (c *Core) scan(ctx context.Context, r *ringdv1.ScanRequest) (*ringdv1.ScanResponse, error) {
@@ -60,6 +62,8 @@ type scanPage struct {
 
 	records []*ringdv1.Record
 	bytes   int
+	// groupDigest is the store.Saved.Digest of the last group.
+	groupDigest uint64
 }
 
 // newScanPage checks a request.
@@ -137,7 +141,7 @@ func (p *scanPage) readBucket(ctx context.Context, bucket, after string) (*ringd
 		return nil, err
 	}
 	p.now = p.core.expiredByAfterRead(p.now)
-	found.Parts = slices.DeleteFunc(found.Parts, func(part quorum.Part) bool { return !p.bucketType.Shown(part.Object, p.now).Live() })
+	found.Parts = slices.DeleteFunc(found.Parts, func(part quorum.Part) bool { return !p.isShown(part) })
 	switch p.bucketType.Data.Kind {
 	case crdt.None:
 		if through, err := p.addValues(bucket, found.Parts); through != "" || err != nil {
@@ -152,6 +156,10 @@ func (p *scanPage) readBucket(ctx context.Context, bucket, after string) (*ringd
 		found.Through = ""
 	}
 	return &ringdv1.ScanCursor{Bucket: []byte(bucket), After: []byte(found.Through)}, err
+}
+
+func (p *scanPage) isShown(part quorum.Part) bool {
+	return p.bucketType.Shown(part.Object, p.now).Live()
 }
 
 // addValues adds the records of plain objects. If it stops early, it returns the name after which the scan goes on.
@@ -215,7 +223,6 @@ func (p *scanPage) addCounters(ctx context.Context, bucket string, found quorum.
 	if err != nil {
 		return "", err
 	}
-	const afterAllParts = "\xff"
 	return counter.part(crdt.Part{}).Key + afterAllParts, p.addCounter(bucket, last, read)
 }
 

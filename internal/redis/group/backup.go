@@ -3,7 +3,10 @@ package group
 import (
 	"cmp"
 	"math"
+	"slices"
 	"time"
+
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringd/ringd/internal/redis/paged"
 	"github.com/ringd/ringd/internal/redis/value"
@@ -22,6 +25,21 @@ func (g *Group) Saved(now time.Time) (_ *Group, isWhole bool) {
 		}
 	}
 	return &Group{entries: live, bytes: SizeOf(live)}, true
+}
+
+// Digest returns a hash of the group's keys. It covers their pages, because a page never changes.
+func (g *Group) Digest() uint64 {
+	keys := Group{entries: slices.Clone(g.entries), shelf: g.shelf, bytes: g.bytes}
+	for i := range keys.entries {
+		keys.entries[i].idle = 0
+	}
+	return xxhash.Sum64(keys.Encode())
+}
+
+// HasDigest reports whether a stored group has the given digest, and no intent that might change its keys.
+func HasDigest(stored []byte, digest uint64) bool {
+	g, err := Decode(stored, nil)
+	return err == nil && len(g.Ledger.Intents) == 0 && g.Digest() == digest
 }
 
 // A Part is what a backup keeps of one key, or of one run of its items (see value.Partial). The runs come before their key.

@@ -29,6 +29,8 @@ type Saved struct {
 	Parts     []group.Part
 	// Bookmark is not nil if there are further parts, which SaveMore returns.
 	Bookmark []byte
+	// Digest is the group.Group.Digest of the state that is saved. It comes only with a Bookmark.
+	Digest uint64
 }
 
 const (
@@ -119,6 +121,7 @@ func (s *Store) saveParts(b *group.Bookmark) (saved Saved, err error) {
 	var isLast bool
 	if saved.Parts, isLast, err = b.Read(savedBytes, s.member.TimeOfDay().Earliest); err == nil && !isLast {
 		saved.Bookmark = b.Encode()
+		saved.Digest = b.Group.Digest()
 	}
 	return saved, err
 }
