@@ -1,6 +1,7 @@
 package member
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/ringd/ringd/internal/backup/vault"
 	"github.com/ringd/ringd/internal/member/backups"
 	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/ring"
 )
 
 func (c *Config) vault() vault.Config {
@@ -42,7 +44,20 @@ func (c *Config) checkBackups() error {
 func (m *Member) newBackups() *backups.Service {
 	return backups.New(backups.Config{
 		Vault: m.config.vault(), Skipped: m.config.BackupSkipBucketTypes, Self: m.dir.ID(), Node: m.node, Serves: ownSite{m}.Serves, Logger: m.config.Logger,
+		Vnodes: func() backups.Vnodes { return m.keeper }, Core: m.core, Call: m.callMember,
 	})
+}
+
+// callMember calls handler.Control at a member, which may be this one.
+func (m *Member) callMember(ctx context.Context, to ring.MemberID, kind string, body []byte) ([]byte, error) {
+	if to == m.dir.ID() {
+		return m.handler.Control(ctx, kind, body)
+	}
+	addr, isKnown := m.node.Resolve(to)
+	if !isKnown {
+		return nil, fmt.Errorf("the address of member %s is unknown", m.nameOf(to))
+	}
+	return m.peers.Call(ctx, addr, kind, body)
 }
 
 func (m *Member) makeBackups() { m.backups.Run(request.OwnWork(m.ctx), m.client) }

@@ -122,6 +122,7 @@ type administrator struct {
 func (m *Member) registerServices(admin administrator, servers []grpc.ServiceRegistrar) {
 	gossipKeys := api.NewGossipKeys(m, m.node)
 	m.backups = m.newBackups()
+	m.handler.backups = m.backups
 	for _, s := range servers {
 		api.Register(s, m.core)
 		ringdv1.RegisterAdminServer(s, admin.Admin)

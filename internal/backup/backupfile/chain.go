@@ -28,6 +28,8 @@ type Backup struct {
 	// Totals and Size, in bytes, are zero for a streamed backup until it has been read. So is Ended.
 	Totals Totals
 	Size   int64
+	// Layers is nil unless the sections are stored apart. Totals.Records may then be an estimate.
+	Layers []Layer
 
 	open       func() (*reader, error)
 	isStreamed bool
@@ -123,55 +125,69 @@ func (s *Sources) Chain(number int) (Chain, error) {
 
 // Merged reads the backups of a chain side by side. For each key and entry, the newest backup that has it counts.
 type Merged struct {
-	chain   Chain
-	readers []*reader
-	values  int64 // records that Next returned and that are not deletions
+	chain  Chain
+	inputs []*input
+	values int64 // records that Next returned and that are not deletions
 	// replaced has the records that the last result of Next replaces.
 	replaced []*ringdv1.Record
 }
 
 // Merge begins to read the chain. An empty chain has no records. A chain with streamed backups can be read only once.
 func (c Chain) Merge() (*Merged, error) {
-	m := &Merged{chain: c}
-	for _, b := range c {
-		r, err := b.open()
-		if err == nil {
-			err = r.advance()
+	m := &Merged{chain: c, inputs: c.inputs()}
+	for _, in := range m.inputs {
+		if err := in.advance(); err != nil {
+			return nil, err
 		}
-		if err != nil {
-			return nil, &ReadError{b, err}
-		}
-		m.readers = append(m.readers, r)
 	}
 	return m, nil
 }
 
 // Next returns the next record, which may be a deletion. It returns nil after the last one.
 func (m *Merged) Next() (*ringdv1.Record, error) {
-	var next *ringdv1.Record
-	for _, r := range m.readers {
-		if r.record != nil && (next == nil || records.Compare(r.record, next) <= 0) {
-			next = r.record
+	for {
+		var next *ringdv1.Record
+		newest := 0
+		for i, in := range m.inputs {
+			if in.record != nil && (next == nil || records.Compare(in.record, next) <= 0) {
+				next = in.record
+				newest = i
+			}
+		}
+		if next == nil {
+			return nil, m.checkEnd()
+		}
+		if slices.ContainsFunc(m.inputs[newest+1:], func(in *input) bool { return in.replacesGroupOf(next) }) {
+			next = records.Deletion(next)
+		}
+		if err := m.advancePast(next); err != nil {
+			return nil, err
+		}
+		if !next.Deleted {
+			m.values++
+			return next, nil
+		}
+		hadValue := slices.ContainsFunc(m.replaced, func(r *ringdv1.Record) bool { return !r.Deleted })
+		if hadValue || !m.inputs[newest].isLayer() {
+			return next, nil
 		}
 	}
-	if next == nil {
-		return nil, m.checkEnd()
-	}
+}
+
+// advancePast advances the inputs that have the key and entry of r, and notes the records that r replaces.
+func (m *Merged) advancePast(r *ringdv1.Record) error {
 	m.replaced = m.replaced[:0]
-	for i, r := range m.readers {
-		if r.record == next || r.record != nil && records.Compare(r.record, next) == 0 {
-			if r.record != next {
-				m.replaced = append(m.replaced, r.record)
+	for _, in := range m.inputs {
+		if in.record == r || in.record != nil && records.Compare(in.record, r) == 0 {
+			if in.record != r {
+				m.replaced = append(m.replaced, in.record)
 			}
-			if err := r.advance(); err != nil {
-				return nil, &ReadError{m.chain[i], err}
+			if err := in.advance(); err != nil {
+				return err
 			}
 		}
 	}
-	if !next.Deleted {
-		m.values++
-	}
-	return next, nil
+	return nil
 }
 
 // EarlierValues returns the plain values that the key of the last result of Next has in the earlier backups.
@@ -186,15 +202,18 @@ func (m *Merged) EarlierValues() (values [][]byte) {
 
 // checkEnd checks that no input has further bytes, and that the chain had as many records as the cluster had.
 func (m *Merged) checkEnd() error {
-	for i, r := range m.readers {
-		if n, _ := r.in.Read(make([]byte, 1)); n > 0 {
-			return fmt.Errorf("%s has more after its first backup, which was not read: %w", m.chain[i].Name, ErrSeveralInStream)
+	for _, in := range m.inputs {
+		if in.isLayer() {
+			continue
 		}
-		if m.chain[i].isStreamed {
-			m.chain[i].setEnd(r)
+		if n, _ := in.reader.in.Read(make([]byte, 1)); n > 0 {
+			return fmt.Errorf("%s has more after its first backup, which was not read: %w", in.backup.Name, ErrSeveralInStream)
+		}
+		if in.backup.isStreamed {
+			in.backup.setEnd(in.reader)
 		}
 	}
-	if len(m.chain) > 0 && m.values != m.chain.Last().Totals.Records {
+	if !m.chain.HasSections() && m.values != m.chain.Last().Totals.Records {
 		last := m.chain.Last()
 		return fmt.Errorf("%s: %w: it leads to %d records instead of %d", last.Name, ErrDamaged, m.values, last.Totals.Records)
 	}

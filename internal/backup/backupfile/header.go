@@ -2,6 +2,9 @@ package backupfile
 
 import (
 	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/encoding/protojson"
@@ -52,8 +55,30 @@ func (h Header) Kind() string {
 	return "changes"
 }
 
+// CheckTypesKept returns an error unless next has each bucket type of h, with keys in the same partitions, and with the same
+// records for the same stored objects.
+func (h Header) CheckTypesKept(next Header) error {
+	present := next.BucketTypes.byName()
+	for _, was := range h.BucketTypes {
+		is := present[was.Name]
+		if is == nil {
+			return fmt.Errorf("bucket type %s was deleted or is left out", was.Name)
+		}
+		isPlacedAlike := is.Separator == was.Separator && next.TypeSeeds[is.Name] == h.TypeSeeds[is.Name]
+		isStoredAlike := is.Data == was.Data && is.Precision == was.Precision && is.Strict == was.Strict
+		isShownAlike := is.GetLastWriteWins() == was.GetLastWriteWins() && is.GetDisableWins() == was.GetDisableWins()
+		if !isPlacedAlike || !isStoredAlike || !isShownAlike {
+			return fmt.Errorf("bucket type %s has changed how it places, stores or shows values", was.Name)
+		}
+	}
+	return nil
+}
+
 // BucketTypes are bucket types that are encoded in the JSON form of protobuf.
 type BucketTypes []*ringdv1.BucketType
+
+// Names returns the names, sorted.
+func (types BucketTypes) Names() []string { return slices.Sorted(maps.Keys(types.byName())) }
 
 func (types BucketTypes) byName() map[string]*ringdv1.BucketType {
 	named := make(map[string]*ringdv1.BucketType)

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	"github.com/klauspost/compress/flate"
@@ -23,6 +24,12 @@ const (
 	checkpointEvery = time.Second
 )
 
+// compressors are shared, because one takes more memory than most sections of changes have.
+var compressors = sync.Pool{New: func() any {
+	zip, _ := flate.NewWriter(nil, flate.BestSpeed) // the level is valid
+	return zip
+}}
+
 // Writer writes one backup. It can't be used after an error.
 type Writer struct {
 	out    io.Writer
@@ -32,7 +39,6 @@ type Writer struct {
 	ended  time.Time
 	last   *ringdv1.Record
 	block  []byte // records that are not written yet
-	zip    *flate.Writer
 	// hasParts says that block needs a partsFrame.
 	hasParts bool
 
@@ -128,20 +134,18 @@ func (w *Writer) writeJSON(kind byte, v any) error {
 	return w.at.writeFrame(w.out, kind, payload)
 }
 
-func (w *Writer) flush() (err error) {
+func (w *Writer) flush() error {
 	if len(w.block) == 0 {
 		return nil
 	}
 	var packed bytes.Buffer
-	if w.zip != nil {
-		w.zip.Reset(&packed)
-	} else if w.zip, err = flate.NewWriter(&packed, flate.BestSpeed); err != nil {
+	zip := compressors.Get().(*flate.Writer)
+	defer compressors.Put(zip)
+	zip.Reset(&packed)
+	if _, err := zip.Write(w.block); err != nil {
 		return err
 	}
-	if _, err := w.zip.Write(w.block); err != nil {
-		return err
-	}
-	if err := w.zip.Close(); err != nil {
+	if err := zip.Close(); err != nil {
 		return err
 	}
 	kind := byte(recordsFrame)

@@ -27,7 +27,9 @@ const (
 )
 
 const (
-	manifestFormat = 1
+	// In streamFormat, the parts are one stream of all records. In piecesFormat, an index says what they have.
+	streamFormat = 1
+	piecesFormat = 2
 	// manifestBytesMax bounds a manifest. It has room for the parts of 6 TB.
 	manifestBytesMax = 64 << 20
 )
@@ -58,12 +60,16 @@ type Manifest struct {
 	Ended   time.Time         `json:"ended,omitzero"`
 	Totals  backupfile.Totals `json:"totals"`
 	Parts   []part            `json:"parts"`
+	// Index has the extents of the index, in piecesFormat.
+	Index []part `json:"index,omitempty"`
 }
 
-// part is an object with a piece of a backup.
+// part is an object with some bytes of a backup. It also describes an extent: a range of such an object that is encrypted by itself.
 type part struct {
 	Name string `json:"name"`
-	// Size and SHA256 are those of the encrypted object.
+	// Offset is where an extent begins.
+	Offset int64 `json:"offset,omitempty"`
+	// Size and SHA256 are those of the encrypted bytes.
 	Size   int64  `json:"size"`
 	SHA256 string `json:"sha256"`
 	// Used is how many of the decrypted bytes belong to the backup. Resuming at a checkpoint drops the rest.
@@ -77,8 +83,10 @@ func (m *Manifest) Number() int { return numberOf(m.Name) }
 func (m *Manifest) Kind() string { return backupfile.Header{Base: m.Base}.Kind() }
 
 // Size returns how many bytes the backup takes in the store.
-func (m *Manifest) Size() (n int64) {
-	for _, p := range m.Parts {
+func (m *Manifest) Size() int64 { return sizeOf(m.Parts) }
+
+func sizeOf(parts []part) (n int64) {
+	for _, p := range parts {
 		n += p.Size
 	}
 	return n
@@ -89,6 +97,9 @@ var runName = regexp.MustCompile(`^(\d{6,9})-[A-Z2-7]{10}`)
 
 // draftName matches the name of a draft. A run's first draft has the name of the run, and the later ones are numbered.
 var draftName = regexp.MustCompile(runName.String() + `(-\d{6})?`)
+
+// partName matches the name of a part.
+var partName = regexp.MustCompile(runName.String() + `(-[A-Z2-7]{10})?-\d+\.age$`)
 
 // runOf returns the name of the run to which an object belongs, or "".
 func runOf(name string) string { return runName.FindString(name) }
@@ -129,7 +140,7 @@ func (v *Vault) readManifest(ctx context.Context, cluster, folder string, e obje
 	err = json.Unmarshal(text, m)
 	k, hasKey := v.keyOf(m.KeyID)
 	switch {
-	case m.Format > manifestFormat:
+	case m.Format > piecesFormat:
 		return nil, fmt.Errorf("%s/%s has format %d: %w", v, name, m.Format, errNewerFormat)
 	case err != nil || m.Cluster != cluster || m.Name != runOf(e.Name) || folder == backupsFolder && m.Ended.IsZero():
 		return nil, fmt.Errorf("%w: %s/%s is no manifest, or belongs under another name", backupfile.ErrDamaged, v, name)

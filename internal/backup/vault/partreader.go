@@ -1,6 +1,7 @@
 package vault
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -44,11 +45,13 @@ type partReader struct {
 
 // newPartReader returns a reader of m, which is one of so many that are read side by side.
 func (v *Vault) newPartReader(ctx context.Context, m *Manifest, readers int, pace Pace) io.Reader {
+	return v.newExtentReader(ctx, m, m.Parts, readers, pace)
+}
+
+// newExtentReader is like newPartReader, for one of the streams in m.
+func (v *Vault) newExtentReader(ctx context.Context, m *Manifest, extents []part, readers int, pace Pace) *partReader {
 	k, _ := v.keyOf(m.KeyID) // readManifest has found it
-	return &partReader{key: k, rest: m.Parts, source: download{
-		ctx: ctx, vault: v, folder: path.Join(m.Cluster, partsFolder), pace: pace, hash: sha256.New(),
-		chunkBytesMax: max(chunkBytesMin, chunksBytesMax/int64(readers)),
-	}}
+	return &partReader{key: k, rest: extents, source: v.newDownload(ctx, m.Cluster, readers, pace)}
 }
 
 // readBack reads all parts of a new backup.
@@ -74,8 +77,8 @@ func (r *partReader) Read(p []byte) (n int, err error) {
 		return 0, r.source.explain("can't be decrypted")
 	}
 	if r.left -= int64(n); r.left == 0 {
-		if _, err := io.Copy(io.Discard, &r.source); err != nil || hex.EncodeToString(r.source.hash.Sum(nil)) != r.source.part.SHA256 {
-			return 0, r.source.explain("does not match its checksum")
+		if err := r.source.finish(); err != nil {
+			return 0, err
 		}
 	}
 	return n, nil
@@ -88,6 +91,7 @@ type download struct {
 	folder        string
 	pace          Pace
 	chunkBytesMax int64
+	cache         partCache // may be nil
 
 	part   part
 	offset int64     // of the next chunk
@@ -95,6 +99,21 @@ type download struct {
 	chunk  []byte
 	unread []byte // the end of chunk
 	err    error  // why the part can't be downloaded
+}
+
+func (v *Vault) newDownload(ctx context.Context, cluster string, readers int, pace Pace) download {
+	return download{
+		ctx: ctx, vault: v, folder: path.Join(cluster, partsFolder), pace: pace, hash: sha256.New(),
+		chunkBytesMax: max(chunkBytesMin, chunksBytesMax/int64(readers)),
+	}
+}
+
+// finish reads the rest of the part, and checks its hash.
+func (d *download) finish() error {
+	if _, err := io.Copy(io.Discard, d); err != nil || hex.EncodeToString(d.hash.Sum(nil)) != d.part.SHA256 {
+		return d.explain("does not match its checksum")
+	}
+	return nil
 }
 
 func (d *download) begin(p part) {
@@ -122,7 +141,7 @@ func (d *download) fetch() error {
 	if size > int64(len(d.chunk)) {
 		d.chunk = make([]byte, size)
 	}
-	n, err := d.vault.read(d.ctx, path.Join(d.folder, d.part.Name), d.offset, d.chunk[:size])
+	n, err := d.readAt(d.chunk[:size], d.part.Offset+d.offset)
 	if err != nil {
 		return err
 	}
@@ -132,6 +151,15 @@ func (d *download) fetch() error {
 	d.unread, d.offset = d.chunk[:n], d.offset+size
 	d.hash.Write(d.unread)
 	return d.pace.after(d.ctx, n)
+}
+
+func (d *download) readAt(p []byte, offset int64) (int, error) {
+	cached := d.cache[d.part.Name]
+	if cached == nil {
+		return d.vault.read(d.ctx, path.Join(d.folder, d.part.Name), offset, p)
+	}
+	content, err := cached()
+	return copy(p, content[min(offset, int64(len(content))):]), cmp.Or(err, d.ctx.Err())
 }
 
 // explain returns why the download has failed. If it has not, the part's bytes are wrong in the given way.

@@ -3,8 +3,6 @@ package vault
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"io"
 	"path"
@@ -61,8 +59,7 @@ func (w *partWriter) flush() error {
 		if err := w.plain.Close(); err != nil {
 			return err
 		}
-		sum := sha256.Sum256(w.sealed.Bytes())
-		p := part{Name: fmt.Sprintf("%s-%06d.age", w.draft.Name, len(w.draft.Parts)+1), Size: int64(w.sealed.Len()), SHA256: hex.EncodeToString(sum[:]), Used: w.used}
+		p := part{Name: fmt.Sprintf("%s-%06d.age", w.draft.Name, len(w.draft.Parts)+1), Size: int64(w.sealed.Len()), SHA256: checksum(w.sealed.Bytes()), Used: w.used}
 		if err := w.put(p); err != nil {
 			return err
 		}

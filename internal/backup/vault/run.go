@@ -12,14 +12,9 @@ import (
 	"github.com/google/uuid"
 	"google.golang.org/protobuf/proto"
 
-	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/backup/backingup"
 	"github.com/ringd/ringd/internal/backup/backupfile"
 	"github.com/ringd/ringd/internal/bulk/records"
 )
-
-// partAgeMax is after how long a part is stored although it is not full. It bounds the work that a resumed run repeats.
-const partAgeMax = time.Minute
 
 // Job says what to back up, and how.
 type Job struct {
@@ -28,6 +23,11 @@ type Job struct {
 	Header func(context.Context) (backupfile.Header, error)
 	// Now is the runner's clock.
 	Now func() time.Time
+	// Members returns the members that write a backup's pieces with a key. If it is nil or returns nil, the run reads all records
+	// through Cluster.
+	Members func(ctx context.Context, h backupfile.Header, keyID string) Members
+	// Finish is called when each partition has its piece. It may be nil.
+	Finish func(context.Context, *Pieces) error
 
 	// Full asks for a full backup. So does a newest full backup that is FullEvery old, unless that is 0.
 	Full      bool
@@ -46,9 +46,9 @@ type Job struct {
 
 	// Pace is told the bytes that are read from the cluster and from the store.
 	Pace Pace
-	// Progress is called after each page, with how many of all sections are complete. It may be nil.
+	// Progress is called after each page that is read through Cluster, with how many of all sections are complete. It may be nil.
 	Progress func(p records.Page, complete, sections int)
-	// Note is told when the run resumes, and why it makes a full backup that was not due.
+	// Note is told when the run resumes or repeats pieces, and why it makes a full backup that was not due.
 	Note func(string)
 }
 
@@ -60,9 +60,9 @@ func (v *Vault) Make(ctx context.Context, job Job) (*Manifest, error) {
 	}
 	r := &run{Job: job, vault: v}
 	m, err := r.make(ctx)
-	if r.base != nil && IsFault(err) {
+	if r.draft != nil && r.draft.Base != "" && IsFault(err) {
 		job.Note(fmt.Sprintf("making a full backup, because the backup of changes can't be used: %v", err))
-		if r.isInBase(err) {
+		if r.content.isInBase(err) {
 			r.reportDamage(ctx, err)
 		}
 		job.Full = true
@@ -74,35 +74,58 @@ func (v *Vault) Make(ctx context.Context, job Job) (*Manifest, error) {
 // run is one attempt at a backup.
 type run struct {
 	Job
-	vault  *Vault
-	header backupfile.Header
-	base   backupfile.Chain // nil for a full backup
-	draft  *Manifest
-	parts  *partWriter
+	vault   *Vault
+	header  backupfile.Header
+	content content
+	draft   *Manifest
+	parts   *partWriter
 	// damaged is the backup on which an earlier attempt has failed to build, if any.
 	damaged string
 }
 
-func (r *run) make(ctx context.Context) (_ *Manifest, err error) {
-	w, err := r.begin(ctx)
-	if err != nil {
+// content writes the records of a run, in one of the formats.
+type content interface {
+	// buildOn chooses the base among the manifests of the newest chain, or says why none will do.
+	buildOn(ctx context.Context, s *Series, chain []*Manifest) (base *Manifest, whyNot string, _ error)
+	// resume takes over the work in a draft, unless that is damaged or has other bucket types.
+	resume(ctx context.Context, old *Manifest) (isResumed bool, _ error)
+	// write writes the records that are missing, and sets the totals.
+	write(ctx context.Context) error
+	// readBack checks what the draft names.
+	readBack(ctx context.Context) error
+	// isInBase reports whether err is about an earlier backup, and not about what the run itself has stored.
+	isInBase(err error) bool
+}
+
+func (r *run) chooseFormat(ctx context.Context) {
+	r.content = &stream{run: r}
+	r.draft.Format = streamFormat
+	if r.Members == nil {
+		return
+	}
+	if members := r.Members(ctx, r.header, r.draft.KeyID); members != nil {
+		r.content = &Pieces{run: r, members: members}
+		r.draft.Format = piecesFormat
+	}
+}
+
+// afterPage reports a page that the runner has read as a client.
+func (r *run) afterPage(ctx context.Context, p records.Page, completeSections int) error {
+	if r.Progress != nil {
+		r.Progress(p, completeSections, len(r.header.BucketTypes)*int(r.header.Partitions))
+	}
+	size := 0
+	for _, record := range p.Records {
+		size += proto.Size(record)
+	}
+	return r.Pace.after(ctx, size)
+}
+
+func (r *run) make(ctx context.Context) (*Manifest, error) {
+	if err := r.begin(ctx); err != nil {
 		return nil, err
 	}
-	sections := len(r.header.BucketTypes) * int(r.header.Partitions)
-	err = backingup.Run(ctx, r.Cluster, r.base, w, func(p records.Page) error {
-		if r.Progress != nil {
-			r.Progress(p, w.Totals().Sections, sections)
-		}
-		size := 0
-		for _, record := range p.Records {
-			size += proto.Size(record)
-		}
-		if err := r.Pace.after(ctx, size); err != nil || !p.Last {
-			return err
-		}
-		return r.parts.flushIfOlder(partAgeMax)
-	})
-	if err != nil {
+	if err := r.content.write(ctx); err != nil {
 		return nil, err
 	}
 	ended := r.Now()
@@ -113,11 +136,11 @@ func (r *run) make(ctx context.Context) (_ *Manifest, err error) {
 	if r.Now().Before(stored) && stored.Nanosecond() == 0 {
 		stored = stored.Add(time.Second) // the runner's clock is behind, and the store's may be rounded down
 	}
-	r.draft.Totals, r.draft.Ended = w.Totals(), slices.MaxFunc([]time.Time{ended, stored}, time.Time.Compare).UTC()
-	if err := r.vault.readBack(ctx, r.draft, r.Pace); err != nil {
+	r.draft.Ended = slices.MaxFunc([]time.Time{ended, stored}, time.Time.Compare).UTC()
+	if err := r.content.readBack(ctx); err != nil {
 		return nil, err
 	}
-	if r.base == nil {
+	if r.draft.Base == "" {
 		if err := r.vault.renewMark(ctx); err != nil {
 			return nil, err
 		}
@@ -125,32 +148,34 @@ func (r *run) make(ctx context.Context) (_ *Manifest, err error) {
 	return r.draft, r.commit(ctx)
 }
 
-// begin chooses the base, takes a number by storing the draft, and returns the writer of a new or resumed backup.
-func (r *run) begin(ctx context.Context) (w *backupfile.Writer, err error) {
+// begin chooses the format and the base, resumes if it can, and takes a number by storing the draft.
+func (r *run) begin(ctx context.Context) (err error) {
 	began, started := time.Now(), r.Now()
 	if r.header, err = r.Header(ctx); err != nil {
-		return nil, err
+		return err
 	}
 	cluster := r.header.Cluster
 	if uuid.Validate(cluster) != nil {
-		return nil, fmt.Errorf("the cluster's id %.40q can't name a folder", cluster)
+		return fmt.Errorf("the cluster's id %.40q can't name a folder", cluster)
 	}
 	s, err := r.vault.series(ctx, cluster)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	drafts, err := r.vault.list(ctx, cluster, draftsFolder)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	r.header.Number, r.header.Started = max(lastNumber(s.listed), lastNumber(drafts), r.NumberAbove)+1, started.UTC()
-	r.draft = &Manifest{Format: manifestFormat, Cluster: cluster, Name: newRunName(r.header.Number), ID: r.header.ID, KeyID: r.vault.keys[0].id, Started: r.header.Started, Damaged: r.damaged, Token: r.Token}
+	r.draft = &Manifest{Cluster: cluster, Name: newRunName(r.header.Number), ID: r.header.ID, KeyID: r.vault.keys[0].id, Started: r.header.Started, Damaged: r.damaged, Token: r.Token}
 	r.parts = &partWriter{ctx: ctx, vault: r.vault, draft: r.draft, pace: r.Pace}
+	r.chooseFormat(ctx)
 	if err := r.chooseBase(ctx, s); err != nil {
-		return nil, err
+		return err
 	}
-	if w, err = r.resume(ctx, s, drafts); err != nil {
-		return nil, err
+	isResumed, err := r.resumeNewest(ctx, s, drafts)
+	if err != nil {
+		return err
 	}
 	stored, err := r.flush(ctx)
 	if err == nil {
@@ -159,13 +184,13 @@ func (r *run) begin(ctx context.Context) (w *backupfile.Writer, err error) {
 	if err == nil && r.Confirm != nil {
 		err = r.Confirm(ctx)
 	}
-	if err != nil || w != nil {
-		return w, err
+	if err != nil || isResumed {
+		return err
 	}
 	if byStore := stored.Add(-time.Since(began)); started.Sub(byStore) > clocksAgreeWithin {
 		r.draft.Started = byStore.UTC()
 	}
-	return backupfile.NewWriter(r.parts, r.header)
+	return nil
 }
 
 // checkNumber fails if another run has taken the same number before this one had stored its draft. Each run looks after it has
@@ -200,7 +225,8 @@ func (r *run) chooseBase(ctx context.Context, s *Series) error {
 	if r.Full || len(s.listed) == 0 {
 		return nil
 	}
-	var chain backupfile.Chain
+	var base *Manifest
+	var whyNot string
 	manifests, err := s.lineage(ctx, s.listed[len(s.listed)-1].Name)
 	if err == nil {
 		if r.FullEvery > 0 && r.Now().Sub(manifests[0].Started).Abs() >= r.FullEvery {
@@ -210,7 +236,7 @@ func (r *run) chooseBase(ctx context.Context, s *Series) error {
 			r.Note("making a full backup, because the key is new")
 			return nil
 		}
-		chain, err = s.Chain(ctx, manifests[len(manifests)-1], r.Pace)
+		base, whyNot, err = r.content.buildOn(ctx, s, manifests)
 	}
 	if IsFault(err) {
 		r.Note(fmt.Sprintf("making a full backup, because the last one can't be used: %v", err))
@@ -220,18 +246,13 @@ func (r *run) chooseBase(ctx context.Context, s *Series) error {
 	} else if err != nil {
 		return err
 	}
-	if why := chain.WhyNoBase(r.header); why != "" {
-		r.Note(why + ": this one is a full backup")
+	if base == nil {
+		r.Note(whyNot + ": this one is a full backup")
 		return nil
 	}
-	r.base, r.header.Base, r.draft.Base = chain, chain.Last().ID, manifests[len(manifests)-1].Name
+	r.header.Base = base.ID
+	r.draft.Base = base.Name
 	return nil
-}
-
-// isInBase reports whether err is about an earlier backup, and not about what the run itself has stored.
-func (r *run) isInBase(err error) bool {
-	damage, ok := errors.AsType[*backupfile.ReadError](err)
-	return ok && slices.Contains(r.base, damage.Backup)
 }
 
 // reportDamage calls FoundDamage, unless the chain only needs another key or release, or its directory was unmounted.
@@ -241,43 +262,31 @@ func (r *run) reportDamage(ctx context.Context, err error) {
 	}
 }
 
-// resume takes over the parts of the newest unfinished backup, up to its last checkpoint. It returns nil if there is
-// none, if it is damaged, or if it is not the one that this run would make.
-func (r *run) resume(ctx context.Context, s *Series, drafts []*listed) (*backupfile.Writer, error) {
+// resumeNewest goes on with the newest unfinished backup, if it is the one that this run would make.
+func (r *run) resumeNewest(ctx context.Context, s *Series, drafts []*listed) (isResumed bool, _ error) {
 	if r.ResumeWithin == 0 || lastNumber(drafts) <= lastNumber(s.listed) {
-		return nil, nil
+		return false, nil
 	}
 	last := drafts[len(drafts)-1]
 	if err := s.read(ctx, draftsFolder, last); err != nil || last.fault != nil {
-		return nil, err
+		return false, err
 	}
 	old := last.manifest
 	if old.Token != "" && r.Token != "" && old.Token != r.Token {
-		return nil, nil // it may have the records of a copy of the cluster
+		return false, nil // it may have the records of a copy of the cluster
 	}
-	if old.Base != "" && old.Base != r.draft.Base || old.KeyID != r.draft.KeyID || r.Now().Sub(old.Started).Abs() > r.ResumeWithin {
-		return nil, nil
+	isAlike := (old.Base == "" || old.Base == r.draft.Base) && old.KeyID == r.draft.KeyID && old.Format == r.draft.Format
+	if !isAlike || r.Now().Sub(old.Started).Abs() > r.ResumeWithin {
+		return false, nil
 	}
-	w, err := backupfile.Resume(r.vault.newPartReader(ctx, old, 1, r.Pace), r.parts)
-	if err != nil && !IsFault(err) {
-		return nil, err
+	if isResumed, err := r.content.resume(ctx, old); !isResumed {
+		return false, err
 	}
-	// A checkpoint may be intact in a damaged part, which would then fail the reading back.
-	isDamaged := err != nil && !errors.Is(err, backupfile.ErrCutOff)
-	if w == nil || isDamaged || !slices.EqualFunc(w.Header().BucketTypes, r.header.BucketTypes, func(a, b *ringdv1.BucketType) bool { return proto.Equal(a, b) }) {
-		return nil, nil
-	}
-	if old.Base == "" {
-		r.base = nil
-	}
-	r.draft.ID, r.draft.Base, r.draft.Started, r.draft.Damaged = old.ID, old.Base, old.Started, cmp.Or(r.draft.Damaged, old.Damaged)
-	for left, i := w.Size(), 0; left > 0; i++ {
-		p := old.Parts[i]
-		p.Used = min(p.Used, left)
-		r.draft.Parts, left = append(r.draft.Parts, p), left-p.Used
-	}
-	r.Note(fmt.Sprintf("going on with the backup of %s after %d records", old.Started.Format(time.RFC3339), w.Totals().Records))
-	return w, nil
+	r.draft.ID = old.ID
+	r.draft.Base = old.Base
+	r.draft.Started = old.Started
+	r.draft.Damaged = cmp.Or(r.draft.Damaged, old.Damaged)
+	return true, nil
 }
 
 // flush stores the open part and the draft, and returns the time of that by the store's clock.

@@ -177,6 +177,15 @@ func (v *Vault) partSizes(ctx context.Context, cluster string) (map[string]int64
 	return sizes, err
 }
 
+// checkListed lists the parts, and calls checkSizes.
+func (v *Vault) checkListed(ctx context.Context, m *Manifest) error {
+	sizes, err := v.partSizes(ctx, m.Cluster)
+	if err != nil {
+		return err
+	}
+	return v.checkSizes(m, sizes)
+}
+
 // checkSizes returns an error unless all parts of m are there, with their sizes.
 func (v *Vault) checkSizes(m *Manifest, sizes map[string]int64) error {
 	for _, p := range m.Parts {
@@ -196,7 +205,7 @@ func (s *Series) Chain(ctx context.Context, m *Manifest, pace Pace) (chain backu
 		return nil, err
 	}
 	for _, m := range manifests {
-		b, err := backupfile.Remote(nameOf(m), func() io.Reader { return s.vault.newPartReader(ctx, m, len(manifests), pace) })
+		b, err := s.vault.openBackup(ctx, m, len(manifests), pace)
 		if err != nil {
 			return nil, err
 		}
@@ -207,6 +216,13 @@ func (s *Series) Chain(ctx context.Context, m *Manifest, pace Pace) (chain backu
 		chain = append(chain, b)
 	}
 	return chain, nil
+}
+
+func (v *Vault) openBackup(ctx context.Context, m *Manifest, readers int, pace Pace) (*backupfile.Backup, error) {
+	if m.Format == piecesFormat {
+		return v.openPieces(ctx, m, readers, pace)
+	}
+	return backupfile.Remote(nameOf(m), func() io.Reader { return v.newPartReader(ctx, m, readers, pace) })
 }
 
 // Verify is like List, but reads all records of all backups.
@@ -234,6 +250,9 @@ func (s *Series) Verify(ctx context.Context, pace Pace) (backups []*Manifest, fa
 func (s *Series) readAll(ctx context.Context, m *Manifest, pace Pace) error {
 	chain, err := s.Chain(ctx, m, pace)
 	if err != nil {
+		return err
+	}
+	if err := chain.ReadLayers(); err != nil || chain.HasSections() {
 		return err
 	}
 	return chain.ReadAll()

@@ -32,6 +32,8 @@ type Vault struct {
 	keyFile string
 	// partBytes is the size into which backups are cut. A run holds one part in memory.
 	partBytes int64
+	// passPause is the pause before pieces that have failed are repeated.
+	passPause time.Duration
 }
 
 // Open reads the keys and the credentials. It does not contact the store. The caller closes the vault.
@@ -45,7 +47,7 @@ func Open(c Config) (*Vault, error) {
 		return nil, err
 	}
 	retrying := &retryingStore{Store: store, retryFor: c.RetryFor, readWithin: time.Minute}
-	return &Vault{store: retrying, keys: keys, keyFile: c.KeyFile, partBytes: 16 << 20}, nil
+	return &Vault{store: retrying, keys: keys, keyFile: c.KeyFile, partBytes: 16 << 20, passPause: time.Second}, nil
 }
 
 // Close frees the connections to the store.

@@ -4,9 +4,8 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
-
-	"golang.org/x/time/rate"
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cluster/state"
@@ -20,18 +19,18 @@ import (
 )
 
 const (
-	// burstBytes is how much a run may read at once, beyond transfer_rate.
-	burstBytes = 256 << 10
-	// After each step, a run rests as long as the step took, and at most restMax. So it leaves time to clients also where the
-	// processors can't reach transfer_rate, and it slows down when the members are busy.
+	// pacedBytes is how much is taken from the budget at once. Small steps would get almost nothing beside transfers.
+	pacedBytes = 256 << 10
+	// After a page that it has read as a client, a run rests as long as that took, and at most restMax. Such reads hold up the
+	// executors of other members, which the budget of this one does not notice.
 	restMax = 250 * time.Millisecond
 )
 
 // run is one attempt of this member at a backup.
 type run struct {
+	*watchdog
 	config  Config
 	claimed state.Backups // as of the claim
-	limiter *rate.Limiter
 	cancel  context.CancelFunc
 	// returned is closed when the run's goroutine has ended, with err.
 	returned chan struct{}
@@ -41,16 +40,14 @@ type run struct {
 
 	mu struct {
 		sync.Mutex
-		progressed time.Time
-		made       state.Backup
-		problem    string
+		made    state.Backup
+		problem string
 	}
 }
 
 // start begins the run that the member has just claimed.
 func (s *Service) start(ctx context.Context, c *client.Client, claimed state.Backups) *run {
-	r := &run{config: s.config, claimed: claimed, limiter: rate.NewLimiter(0, burstBytes), returned: make(chan struct{})}
-	r.progress()
+	r := &run{config: s.config, claimed: claimed, watchdog: newWatchdog(), returned: make(chan struct{})}
 	ctx, r.cancel = context.WithCancel(ctx)
 	go func() {
 		defer close(r.returned)
@@ -59,11 +56,9 @@ func (s *Service) start(ctx context.Context, c *client.Client, claimed state.Bac
 	return r
 }
 
-// backUp checks the place, makes a backup, and then removes old ones. It opens the vault anew, so that changed keys and credentials count.
+// backUp checks the place, makes a backup, and then removes old ones.
 func (r *run) backUp(ctx context.Context, c *client.Client) error {
-	place := r.config.Vault
-	place.RetryFor = patience.DefaultRetryFor
-	v, err := vault.Open(place)
+	v, err := r.config.openVault()
 	if err != nil {
 		return err
 	}
@@ -74,8 +69,9 @@ func (r *run) backUp(ctx context.Context, c *client.Client) error {
 	// With one worker, nothing is read while the run rests.
 	source := records.Cluster{Client: c, Patience: patience.Patience{RetryFor: patience.DefaultRetryFor}, Workers: 1}
 	m, err := v.Make(ctx, vault.Job{
-		Cluster: source, Now: clock.Wall, Pace: r.pace,
-		Token: r.claimed.Token, NumberAbove: r.claimed.Last.Number, Confirm: r.confirm, FoundDamage: r.noteDamage,
+		Cluster: source, Now: clock.Wall, Pace: r.config.newPace(r.watchdog), Members: r.findMembers,
+		Progress: func(records.Page, int, int) { clock.Sleep(ctx, min(r.stalledFor(), restMax)) },
+		Token:    r.claimed.Token, NumberAbove: r.claimed.Last.Number, Confirm: r.confirm, FoundDamage: r.noteDamage,
 		Full: r.accepts(), FullEvery: r.settings().BackupFullEvery, ResumeWithin: resumeWithin(r.claimed, clock.Wall()),
 		Header: func(ctx context.Context) (h backupfile.Header, _ error) {
 			err := source.Retry(ctx, func(ctx context.Context) (err error) {
@@ -87,7 +83,7 @@ func (r *run) backUp(ctx context.Context, c *client.Client) error {
 			}
 			return h, err
 		},
-		Note: func(note string) { event.BackupAdjusted.Report(r.config.Logger, "how", note) },
+		Note: r.note,
 	})
 	if err != nil {
 		return err
@@ -97,8 +93,9 @@ func (r *run) backUp(ctx context.Context, c *client.Client) error {
 		made.Name = m.Name
 		made.Place = shorten(v.String())
 	}
+	r.progress()
 	r.mu.Lock()
-	r.mu.made, r.mu.progressed = made, clock.Now()
+	r.mu.made = made
 	r.mu.Unlock()
 	event.BackupMade.Report(r.config.Logger, "to", v.String(), "number", made.Number, "kind", made.Kind, "bytes", made.Bytes, "took", made.Ended.Sub(made.Started).Round(time.Millisecond))
 
@@ -129,31 +126,26 @@ func backupOf(m *vault.Manifest, claimed state.Backups, now time.Time) state.Bac
 
 func (r *run) settings() state.Settings { return r.config.Node.State().Settings }
 
-// pace implements vault.Pace: it rests, and holds the run to transfer_rate.
-func (r *run) pace(ctx context.Context, bytes int) error {
-	if !clock.Sleep(ctx, min(r.stalledFor(), restMax)) {
+func (r *run) note(how string) { event.BackupAdjusted.Report(r.config.Logger, "how", how) }
+
+// openVault opens the vault anew, so that changed keys and credentials count.
+func (c Config) openVault() (*vault.Vault, error) {
+	place := c.Vault
+	place.RetryFor = patience.DefaultRetryFor
+	return vault.Open(place)
+}
+
+// newPace returns a function that notes progress, and waits for the member's budget of background work.
+func (c Config) newPace(w *watchdog) vault.Pace {
+	var owed atomic.Int64
+	return func(ctx context.Context, bytes int) error {
+		resume := w.suspend()
+		defer resume()
+		if owed.Add(int64(bytes)) >= pacedBytes {
+			c.Vnodes().AwaitBudget(ctx, int(owed.Swap(0)))
+		}
 		return ctx.Err()
 	}
-	for r.progress(); bytes > 0; bytes -= burstBytes {
-		r.limiter.SetLimit(rate.Limit(r.settings().TransferRate))
-		if err := r.limiter.WaitN(ctx, min(bytes, burstBytes)); err != nil {
-			return err
-		}
-		r.progress()
-	}
-	return nil
-}
-
-func (r *run) progress() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.mu.progressed = clock.Now()
-}
-
-func (r *run) stalledFor() time.Duration {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return time.Since(r.mu.progressed)
 }
 
 func (r *run) report() state.ReportBackup {

@@ -21,7 +21,7 @@ const (
 	changeWithin = 5 * time.Second
 	// unheardMax is how long a runner goes on without a report that has arrived. It stops before its claim lapses.
 	unheardMax = lapseAfter - 2*changeWithin
-	// stalledMax is how long a run may read nothing. It has room for a large page at the lowest transfer_rate.
+	// stalledMax is how long a run or a task may read nothing. Waiting for the budget does not count.
 	stalledMax = 5 * time.Minute
 	// stopWithin is how long a member that stops waits for its cancelled run.
 	stopWithin = 500 * time.Millisecond

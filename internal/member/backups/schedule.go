@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"math"
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
@@ -15,8 +16,8 @@ const (
 	lapseAfterIfDown = reportEvery + 2*time.Second
 	// yieldStep is by how much one member lets another go first. It is more than the time between two decisions.
 	yieldStep = 2 * stepEvery
-	// resumeWithinMax is up to which age an unfinished backup is worth completing.
-	resumeWithinMax = 6 * time.Hour
+	// resumeWithinMax is no limit: a large backup may take days, and the next one adds what has changed meanwhile.
+	resumeWithinMax time.Duration = math.MaxInt64
 )
 
 // moment is a time by a member's two clocks.
@@ -112,7 +113,7 @@ func resumeWithin(b state.Backups, now time.Time) time.Duration {
 	case b.Failures == 0:
 		return 0
 	case b.Asked > b.Last.Run: // whoever has asked expects a backup that began after that
-		return min(max(0, now.Sub(b.Begun)), resumeWithinMax)
+		return max(0, now.Sub(b.Begun))
 	}
 	return resumeWithinMax
 }

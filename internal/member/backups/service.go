@@ -16,6 +16,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/backup/vault"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -30,7 +31,20 @@ type Config struct {
 	Node    *cluster.Node
 	// Serves returns an error unless the member takes requests.
 	Serves func() error
+	// Vnodes is only called while the member serves.
+	Vnodes func() Vnodes
+	// Core turns stored objects into records.
+	Core *request.Core
+	// Call calls Service.HandleCall at a member, which may be this one.
+	Call   func(ctx context.Context, to ring.MemberID, kind string, body []byte) ([]byte, error)
 	Logger *slog.Logger
+}
+
+// Vnodes is the part of keeper.Keeper that backups use.
+type Vnodes interface {
+	CatchUp(ctx context.Context, p ring.PartitionID, bucketTypes []string) (life uint64, _ error)
+	AskOwn(ctx context.Context, p ring.PartitionID, m replica.Message) (replica.Message, error)
+	AwaitBudget(ctx context.Context, bytes int)
 }
 
 // Service is one member's part in the backups of its cluster. It serves ringd.v1.Backups, and is safe for concurrent use.
@@ -38,6 +52,8 @@ type Service struct {
 	ringdv1.UnimplementedBackupsServer
 	config Config
 	began  time.Time
+	// working has an element while the member carries out a task.
+	working chan struct{}
 
 	mu struct {
 		sync.Mutex
@@ -48,7 +64,9 @@ type Service struct {
 }
 
 // New returns a service. It makes no backups until Run is called.
-func New(config Config) *Service { return &Service{config: config, began: clock.Now()} }
+func New(config Config) *Service {
+	return &Service{config: config, began: clock.Now(), working: make(chan struct{}, 1)}
+}
 
 func (s *Service) hasVault() bool { return s.config.Vault.Location != "" }
 

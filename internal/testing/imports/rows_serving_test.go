@@ -222,12 +222,12 @@ var servingRows = []row{
 	},
 	{
 		folder: "internal/member/backups", clock: true,
-		why: "backups decides when a member makes a backup, and reads the cluster only as a client does",
+		why: "backups decides when a member makes a backup, and reaches its own vnodes only through the keeper",
 		within: []string{
 			"internal/backup/...", "internal/bulk/...", "client", "cluster", "cluster/state", "replica", "ring", "api", "api/ringd/v1",
-			"internal/base/clock", "internal/base/event",
+			"internal/base/clock", "internal/base/event", "internal/request", "internal/format/redisrecord",
 		},
-		outside: []string{protobuf, xrate},
+		outside: []string{protobuf},
 	},
 	{
 		folder: "internal/member/coordinator", clock: true, std: driverBans,

@@ -1,0 +1,144 @@
+package backupfile
+
+import (
+	"bytes"
+	"io"
+	"slices"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/bulk/records"
+	"github.com/ringd/ringd/internal/format/redisrecord"
+)
+
+// Layer is one pass over the cluster, in a backup whose sections are stored apart. Its writers have not read the earlier
+// backups. So it may delete keys that those lack, and its records of a Redis group replace all earlier ones.
+type Layer struct {
+	// Full has the partitions for which the layer replaces all earlier ones.
+	Full []uint32
+	// Sections has those with records, in order.
+	Sections []StoredSection
+	// IsOverlay says that the layers of later backups don't build on this one.
+	IsOverlay bool
+}
+
+// StoredSection is a section that is stored like a backup with an empty header.
+type StoredSection struct {
+	records.Section
+	Open func() io.Reader
+}
+
+// HasSections reports whether each section of the chain can be read without the others.
+func (c Chain) HasSections() bool {
+	return !slices.ContainsFunc(c, func(b *Backup) bool { return b.Layers == nil })
+}
+
+// Only returns a chain with the sections that keep accepts. It needs HasSections. Such chains may be merged concurrently.
+func (c Chain) Only(keep func(records.Section) bool) (narrow Chain) {
+	for _, b := range c {
+		copied := *b
+		copied.Layers = nil
+		for _, l := range b.Layers {
+			l.Sections = l.only(keep)
+			copied.Layers = append(copied.Layers, l)
+		}
+		narrow = append(narrow, &copied)
+	}
+	return narrow
+}
+
+func (l Layer) only(keep func(records.Section) bool) (kept []StoredSection) {
+	for _, s := range l.Sections {
+		if keep(s.Section) {
+			kept = append(kept, s)
+		}
+	}
+	return kept
+}
+
+// ReadLayers checks the records of all layers, including those that later layers replace.
+func (c Chain) ReadLayers() error {
+	for _, b := range c {
+		for _, l := range b.Layers {
+			in := &input{backup: b, unread: l.Sections}
+			for isFirst := true; isFirst || in.record != nil; isFirst = false {
+				if err := in.advance(); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// inputs returns what a merge has to read, oldest first.
+func (c Chain) inputs() (all []*input) {
+	isReplaced := make(map[uint32]bool)
+	isNeeded := func(s records.Section) bool { return !isReplaced[s.Partition] }
+	hasLaterLayer := false
+	for _, b := range slices.Backward(c) {
+		if b.Layers == nil {
+			all = append(all, &input{backup: b})
+		}
+		for _, l := range slices.Backward(b.Layers) {
+			if l.IsOverlay && hasLaterLayer {
+				continue
+			}
+			hasLaterLayer = true
+			all = append(all, &input{backup: b, unread: l.only(isNeeded)})
+			for _, p := range l.Full {
+				isReplaced[p] = true
+			}
+		}
+	}
+	slices.Reverse(all)
+	return all
+}
+
+// input reads one layer, or a backup without layers.
+type input struct {
+	backup *Backup
+	unread []StoredSection
+	reader *reader
+	// record is nil before the first and after the last. previous is the key of the record before it.
+	record   *ringdv1.Record
+	previous *ringdv1.Key
+}
+
+func (in *input) isLayer() bool { return in.backup.Layers != nil }
+
+func (in *input) advance() (err error) {
+	in.previous = in.record.GetKey()
+	if in.record, err = in.next(); err != nil {
+		return &ReadError{in.backup, err}
+	}
+	return nil
+}
+
+func (in *input) next() (_ *ringdv1.Record, err error) {
+	if in.reader == nil && !in.isLayer() {
+		in.reader, err = in.backup.open()
+	}
+	for err == nil {
+		if in.reader != nil {
+			if err := in.reader.advance(); err != nil || in.reader.record != nil {
+				return in.reader.record, err
+			}
+		}
+		if len(in.unread) == 0 {
+			break
+		}
+		in.reader, err = newReader(in.unread[0].Open())
+		in.unread = in.unread[1:]
+	}
+	return nil, err
+}
+
+// replacesGroupOf reports whether r belongs to a Redis group of which the input has a newer state. The merge has come up to r.
+func (in *input) replacesGroupOf(r *ringdv1.Record) bool {
+	isInGroup := r.Key.BucketType == redisrecord.Type && (r.Entry == nil || redisrecord.IsPart(r))
+	return isInGroup && in.isLayer() && (isSameKey(in.record.GetKey(), r.Key) || isSameKey(in.previous, r.Key))
+}
+
+func isSameKey(a, b *ringdv1.Key) bool {
+	return bytes.Equal(a.GetKey(), b.GetKey()) && bytes.Equal(a.GetBucket(), b.GetBucket()) && a.GetBucketType() == b.GetBucketType()
+}

@@ -1,0 +1,226 @@
+package vault
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/bulk/records"
+)
+
+const (
+	// attemptsMax is how often an owner is asked for a piece before the next one is. Another owner has to write a full piece.
+	attemptsMax = 2
+	// noOwner stands for the runner, which reads a partition as a client if all its owners have failed.
+	noOwner = ""
+)
+
+// dispatch has the members write the pieces of one round. It works in passes, each of which assigns all missing pieces.
+type dispatch struct {
+	*Pieces
+	before, pieces  round
+	types, newTypes []string
+	failures        map[assignment]int
+	// hasUnsaved says that pieces were written since the last checkpoint.
+	hasUnsaved bool
+}
+
+type assignment struct {
+	member    string
+	partition uint32
+}
+
+// outcome is the end of a task.
+type outcome struct {
+	member string
+	task   *Task
+	result Result
+	err    error
+}
+
+// newDispatch returns a dispatch that completes pieces. They build on the last round of base, which may be nil.
+func (p *Pieces) newDispatch(base *index, pieces round) *dispatch {
+	d := &dispatch{Pieces: p, pieces: pieces, types: p.index.Header.BucketTypes.Names(), failures: make(map[assignment]int)}
+	if base != nil {
+		d.before = base.lastRound()
+		known := base.Header.BucketTypes.Names()
+		d.newTypes = slices.DeleteFunc(slices.Clone(d.types), func(name string) bool { return slices.Contains(known, name) })
+	}
+	return d
+}
+
+func (d *dispatch) complete(ctx context.Context) error {
+	for {
+		if err := d.pass(ctx); err != nil {
+			if d.hasUnsaved {
+				_ = d.checkpoint(ctx) // it only saves the next run some work
+			}
+			return err
+		}
+		if len(d.pieces) == int(d.index.Header.Partitions) {
+			return nil
+		}
+		if !clock.Sleep(ctx, d.run.vault.passPause) {
+			return ctx.Err()
+		}
+	}
+}
+
+// assign gives each missing piece to the owner that wrote the one before, or else to the owner with the fewest pieces.
+func (d *dispatch) assign() map[string][]PieceRequest {
+	plan := make(map[string][]PieceRequest)
+	for partition := range d.index.Header.Partitions {
+		if _, isDone := d.pieces[partition]; isDone {
+			continue
+		}
+		owners := slices.DeleteFunc(d.members.Owners(partition), func(m string) bool { return d.failures[assignment{m, partition}] >= attemptsMax })
+		member := noOwner
+		request := PieceRequest{Partition: partition}
+		if before := d.before[partition]; slices.Contains(owners, before.Owner) {
+			member = before.Owner
+			request.Since = before.Position
+		} else if len(owners) > 0 {
+			member = slices.MinFunc(owners, func(a, b string) int { return len(plan[a]) - len(plan[b]) })
+		}
+		plan[member] = append(plan[member], request)
+	}
+	return plan
+}
+
+func (d *dispatch) taskFor(requests []PieceRequest) *Task {
+	t := d.newTask()
+	t.Pieces = requests
+	t.BucketTypes = d.types
+	t.NewTypes = d.newTypes
+	return t
+}
+
+// pass gives each member one task after the other, until it has tried all its pieces or a whole task has failed.
+func (d *dispatch) pass(ctx context.Context) error {
+	plan := d.assign()
+	if len(plan) == 1 && plan[noOwner] != nil {
+		return d.readAsClient(ctx, plan[noOwner])
+	}
+	delete(plan, noOwner)
+	var tasks sync.WaitGroup
+	defer tasks.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	outcomes := make(chan outcome, len(plan))
+	running := 0
+	start := func(member string, requests []PieceRequest) {
+		o := outcome{member: member, task: d.taskFor(requests)}
+		running++
+		tasks.Go(func() {
+			o.result, o.err = d.members.Do(ctx, member, o.task)
+			outcomes <- o
+		})
+	}
+	for member, requests := range plan {
+		start(member, requests)
+	}
+	for ; running > 0; running-- {
+		o := <-outcomes
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if untried := d.take(o); len(untried) > 0 {
+			start(o.member, untried)
+		}
+		if err := d.saveIfLarge(ctx, o.result); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// take records the outcome of a task, and returns the requests for the member's next one.
+func (d *dispatch) take(o outcome) (untried []PieceRequest) {
+	if o.err == nil && len(o.result.Pieces)+len(o.result.Failed) == 0 {
+		o.err = errors.New("it has written nothing")
+	}
+	if o.err != nil {
+		d.run.Note(fmt.Sprintf("the pieces of member %s have to be repeated: %v", o.member, o.err))
+		for _, request := range o.task.Pieces {
+			d.failures[assignment{o.member, request.Partition}]++
+		}
+		return nil
+	}
+	if failed := slices.Sorted(maps.Keys(o.result.Failed)); len(failed) > 0 && o.member != noOwner {
+		d.run.Note(fmt.Sprintf("%d pieces of member %s have to be repeated: partition %d: %s", len(failed), o.member, failed[0], o.result.Failed[failed[0]]))
+	}
+	d.run.draft.Parts = append(d.run.draft.Parts, o.result.Parts...)
+	for _, request := range o.task.Pieces {
+		if p, isWritten := o.result.Pieces[request.Partition]; isWritten {
+			p.Owner = o.member
+			p.Records = p.estimateRecords(d.before[request.Partition])
+			d.pieces[request.Partition] = p
+			d.hasUnsaved = true
+		} else if _, hasFailed := o.result.Failed[request.Partition]; hasFailed {
+			d.failures[assignment{o.member, request.Partition}]++
+		} else {
+			untried = append(untried, request)
+		}
+	}
+	return untried
+}
+
+func (d *dispatch) saveIfLarge(ctx context.Context, r Result) error {
+	if len(r.Parts) < taskParts {
+		return nil
+	}
+	d.hasUnsaved = false
+	return d.checkpoint(ctx)
+}
+
+// readAsClient writes full pieces from quorum reads. That is slow, so the owners are asked again after one task.
+func (d *dispatch) readAsClient(ctx context.Context, requests []PieceRequest) error {
+	d.run.Note(fmt.Sprintf("no owner can write the pieces of %d partitions: reading them as a client", len(requests)))
+	var readErr error
+	source := func(ctx context.Context, _ *Task, r PieceRequest, add func(*ringdv1.Record) error) (Origin, error) {
+		if readErr == nil {
+			readErr = d.scan(ctx, r.Partition, add)
+		}
+		return Origin{IsFull: true}, readErr
+	}
+	task := d.taskFor(requests)
+	result, err := d.run.vault.Do(ctx, task, source, d.run.Pace)
+	if err != nil {
+		return err
+	}
+	if result.IsElsewhere {
+		return fmt.Errorf("%s has lost the draft of this run", d.run.vault)
+	}
+	d.take(outcome{member: noOwner, task: task, result: result})
+	clear(d.failures)
+	if readErr != nil {
+		return readErr
+	}
+	return d.saveIfLarge(ctx, result)
+}
+
+func (d *dispatch) scan(ctx context.Context, partition uint32, add func(*ringdv1.Record) error) error {
+	var sections []records.Section
+	for _, name := range d.types {
+		sections = append(sections, records.Section{BucketType: name, Partition: partition})
+	}
+	for page, err := range d.run.Cluster.Scan(ctx, sections, "") {
+		if err != nil {
+			return err
+		}
+		for _, r := range page.Records {
+			if err := add(r); err != nil {
+				return err
+			}
+		}
+		if err := d.run.afterPage(ctx, page, len(d.pieces)*len(d.types)); err != nil {
+			return err
+		}
+	}
+	return nil
+}

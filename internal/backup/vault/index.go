@@ -1,0 +1,172 @@
+package vault
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"sync"
+
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/bulk/records"
+)
+
+// index describes a backup in piecesFormat. It is stored as compressed JSON, and encrypted.
+type index struct {
+	Header backupfile.Header `json:"header"`
+	// Rounds has at least one round, and each builds on the one before. Only in a draft may a round lack pieces.
+	Rounds []round `json:"rounds"`
+	// Overlay has the records of Pieces.SetOverlay.
+	Overlay []section `json:"overlay,omitempty"`
+	// NextToVerify is the number of the chain's part at which the next run goes on verifying.
+	NextToVerify int `json:"next_to_verify,omitempty"`
+}
+
+// round has a piece for each partition.
+type round map[uint32]piece
+
+// piece is the records of one partition, or their changes since the piece before.
+type piece struct {
+	Origin
+	// Owner has written the piece. It is empty if the runner has read the partition as a client.
+	Owner    string    `json:"owner,omitempty"`
+	Sections []section `json:"sections,omitempty"`
+	// Records is how many records the partition had. Only in a full piece is it more than an estimate.
+	Records int64 `json:"records,omitempty"`
+}
+
+// section says where the records of one bucket type and partition are.
+type section struct {
+	BucketType string `json:"bucket_type"`
+	Partition  uint32 `json:"partition"`
+	Changed    int64  `json:"changed,omitempty"`
+	Deleted    int64  `json:"deleted,omitempty"`
+	Extents    []part `json:"extents"`
+}
+
+func (p piece) counts() (changed, deleted int64) {
+	for _, s := range p.Sections {
+		changed += s.Changed
+		deleted += s.Deleted
+	}
+	return changed, deleted
+}
+
+// estimateRecords returns piece.Records. Origin.Keys also counts tombstones, so their removal must not lower the estimate.
+func (p piece) estimateRecords(before piece) int64 {
+	changed, deleted := p.counts()
+	if p.IsFull {
+		return changed
+	}
+	added := min(max(0, p.Keys-before.Keys), changed)
+	return max(min(before.Records+added, p.Keys), before.Records-deleted, changed)
+}
+
+func (x *index) lastRound() round { return x.Rounds[len(x.Rounds)-1] }
+
+func (x *index) totals() backupfile.Totals {
+	t := backupfile.Totals{Sections: len(x.Header.BucketTypes) * int(x.Header.Partitions)}
+	for _, pieces := range x.Rounds {
+		t.Records = 0
+		for _, p := range pieces {
+			changed, deleted := p.counts()
+			t.Records += p.Records
+			t.Changed += changed
+			t.Deleted += deleted
+		}
+	}
+	return t
+}
+
+func (x *index) encode(w io.Writer) error {
+	zip := gzip.NewWriter(w)
+	if err := json.NewEncoder(zip).Encode(x); err != nil {
+		return err
+	}
+	return zip.Close()
+}
+
+func (v *Vault) readIndex(ctx context.Context, m *Manifest, pace Pace) (*index, error) {
+	packed, err := io.ReadAll(v.newExtentReader(ctx, m, m.Index, 1, pace))
+	if err != nil {
+		return nil, err
+	}
+	x := new(index)
+	zip, err := gzip.NewReader(bytes.NewReader(packed))
+	if err == nil {
+		err = json.NewDecoder(zip).Decode(x)
+	}
+	if err != nil || len(x.Rounds) == 0 {
+		// The checksum was right, so the index is as it was written.
+		return nil, fmt.Errorf("the index of %s can't be read: %w", nameOf(m), errNewerFormat)
+	}
+	return x, nil
+}
+
+// openPieces opens a backup in piecesFormat, which is one of so many that are read side by side.
+func (v *Vault) openPieces(ctx context.Context, m *Manifest, readers int, pace Pace) (*backupfile.Backup, error) {
+	b := &backupfile.Backup{Name: nameOf(m)}
+	x, err := v.readIndex(ctx, m, pace)
+	if err != nil {
+		return nil, &backupfile.ReadError{Backup: b, Err: err}
+	}
+	b.Header = x.Header
+	cache := v.newPartCache(ctx, m, cacheBytesMax/int64(readers))
+	addLayer := func(l backupfile.Layer, sections []section) {
+		for _, s := range sections {
+			open := func() io.Reader {
+				r := v.newExtentReader(ctx, m, s.Extents, readers, pace)
+				r.source.cache = cache
+				return r
+			}
+			l.Sections = append(l.Sections, backupfile.StoredSection{Section: records.Section{BucketType: s.BucketType, Partition: s.Partition}, Open: open})
+		}
+		slices.SortFunc(l.Sections, func(a, b backupfile.StoredSection) int { return a.Compare(b.Section) })
+		b.Layers = append(b.Layers, l)
+	}
+	for _, pieces := range x.Rounds {
+		var l backupfile.Layer
+		var sections []section
+		for partition, p := range pieces {
+			sections = append(sections, p.Sections...)
+			if p.IsFull {
+				l.Full = append(l.Full, partition)
+			}
+		}
+		addLayer(l, sections)
+	}
+	if len(x.Overlay) > 0 {
+		addLayer(backupfile.Layer{IsOverlay: true}, x.Overlay)
+	}
+	return b, nil
+}
+
+const (
+	// cachedPartBytesMax is the size up to which a part is downloaded once, instead of once for each of its sections.
+	cachedPartBytesMax = 2 << 20
+	// cacheBytesMax bounds those parts of one chain together.
+	cacheBytesMax = 32 << 20
+)
+
+// partCache has, for the names of small parts, functions that return their content. It is safe for concurrent use.
+type partCache map[string]func() ([]byte, error)
+
+func (v *Vault) newPartCache(ctx context.Context, m *Manifest, roomBytes int64) partCache {
+	cache := make(partCache)
+	for _, p := range m.Parts {
+		if p.Size > min(cachedPartBytesMax, roomBytes) {
+			continue
+		}
+		roomBytes -= p.Size
+		cache[p.Name] = sync.OnceValues(func() ([]byte, error) {
+			content := make([]byte, p.Size)
+			n, err := v.read(ctx, path.Join(m.Cluster, partsFolder, p.Name), 0, content)
+			return content[:n], err
+		})
+	}
+	return cache
+}

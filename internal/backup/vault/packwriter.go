@@ -1,0 +1,122 @@
+package vault
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"path"
+
+	"filippo.io/age"
+)
+
+// packWriter packs any number of streams into parts. It encrypts each stream by itself, so that each can be read without the
+// others. It reads each part back.
+type packWriter struct {
+	ctx     context.Context
+	vault   *Vault
+	cluster string
+	// prefix begins the names of the parts. It is random, so that work which is repeated overwrites nothing.
+	prefix string
+	pace   Pace
+
+	parts  []part       // those that are stored
+	sealed bytes.Buffer // the open part
+	// extents are those of the open stream. The last is being written through plain, unless that is nil.
+	extents []part
+	plain   io.WriteCloser
+	// err is the first error. The writer does nothing after it.
+	err error
+}
+
+func (v *Vault) newPackWriter(ctx context.Context, cluster, run string, pace Pace) *packWriter {
+	return &packWriter{ctx: ctx, vault: v, cluster: cluster, prefix: run + "-" + rand.Text()[:10], pace: pace}
+}
+
+func (w *packWriter) openName() string { return fmt.Sprintf("%s-%06d.age", w.prefix, len(w.parts)+1) }
+
+// Write adds to the open stream.
+func (w *packWriter) Write(p []byte) (written int, _ error) {
+	for len(p) > 0 && w.err == nil {
+		if w.plain == nil {
+			w.beginExtent()
+			continue
+		}
+		extent := &w.extents[len(w.extents)-1]
+		room := w.vault.partBytes - extent.Offset - extent.Used
+		n := int(min(int64(len(p)), room))
+		w.reserve()
+		_, w.err = w.plain.Write(p[:n])
+		extent.Used += int64(n)
+		written += n
+		p = p[n:]
+		if int64(n) == room {
+			w.endExtent()
+		}
+	}
+	return written, w.err
+}
+
+// reserve gives a part that is no longer small all its memory, with what age adds. The buffer would otherwise double at the end.
+func (w *packWriter) reserve() {
+	full := int(w.vault.partBytes + w.vault.partBytes/1024 + 1024)
+	if n := w.sealed.Len(); n > full/16 && n < full {
+		w.sealed.Grow(full - n)
+	}
+}
+
+func (w *packWriter) beginExtent() {
+	if int64(w.sealed.Len()) >= w.vault.partBytes && w.flush() != nil {
+		return
+	}
+	w.extents = append(w.extents, part{Name: w.openName(), Offset: int64(w.sealed.Len())})
+	w.plain, w.err = age.Encrypt(&w.sealed, w.vault.keys[0].Recipient())
+}
+
+func (w *packWriter) endExtent() {
+	if w.plain == nil || w.err != nil {
+		return
+	}
+	w.err = w.plain.Close()
+	w.plain = nil
+	extent := &w.extents[len(w.extents)-1]
+	content := w.sealed.Bytes()[extent.Offset:]
+	extent.Size = int64(len(content))
+	extent.SHA256 = checksum(content)
+}
+
+// endStream returns the extents of the open stream. They are valid once flush has succeeded.
+func (w *packWriter) endStream() []part {
+	w.endExtent()
+	extents := w.extents
+	w.extents = nil
+	return extents
+}
+
+// flush stores the open part. No extent may be open.
+func (w *packWriter) flush() error {
+	if w.sealed.Len() == 0 || w.err != nil {
+		return w.err
+	}
+	p := part{Name: w.openName(), Size: int64(w.sealed.Len()), SHA256: checksum(w.sealed.Bytes())}
+	name := path.Join(w.cluster, partsFolder, p.Name)
+	if w.err = w.vault.put(w.ctx, name, w.sealed.Bytes()); w.err != nil {
+		return w.err
+	}
+	if err := w.vault.verifyParts(w.ctx, w.cluster, []part{p}, w.pace); err != nil {
+		_ = w.vault.store.Delete(w.ctx, name) // or else Prune does
+		w.err = fmt.Errorf("reading the new backup back: %w", err)
+		return w.err
+	}
+	w.parts = append(w.parts, p)
+	w.sealed.Reset()
+	return nil
+}
+
+func checksum(content []byte) string {
+	sum := sha256.Sum256(content)
+	return hex.EncodeToString(sum[:])
+}

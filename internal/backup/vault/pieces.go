@@ -1,0 +1,210 @@
+package vault
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/bulk/records"
+)
+
+// Members are those that write the pieces of a run. The methods are called concurrently.
+type Members interface {
+	// Owners names the members that are up, and can write the piece of a partition.
+	Owners(partition uint32) []string
+	// Do has a member call Vault.Do. It fails if the member stalls, or with Result.IsElsewhere.
+	Do(ctx context.Context, member string, t *Task) (Result, error)
+}
+
+// Pieces is the content of a run in piecesFormat.
+type Pieces struct {
+	run     *run
+	members Members
+	index   *index
+	// chain has the manifests of the backups that the run builds on, and base is the index of the last.
+	chain     []*Manifest
+	base      *index
+	isResumed bool
+}
+
+// Header returns the header of the backup.
+func (p *Pieces) Header() backupfile.Header { return p.index.Header }
+
+// Manifest returns the manifest so far.
+func (p *Pieces) Manifest() *Manifest { return p.run.draft }
+
+// IsResumed reports whether an earlier run has written some of the pieces.
+func (p *Pieces) IsResumed() bool { return p.isResumed }
+
+// buildOn implements content. It passes over the backups in streamFormat at the chain's end, which have no positions.
+func (p *Pieces) buildOn(ctx context.Context, s *Series, chain []*Manifest) (base *Manifest, whyNot string, _ error) {
+	chain = slices.DeleteFunc(chain, func(m *Manifest) bool { return m.Format != piecesFormat })
+	switch {
+	case len(chain) == 0:
+		return nil, "the owners have not written the last full backup", nil
+	case len(chain) >= backupfile.ChainMax:
+		return nil, fmt.Sprintf("%d backups build on each other, the limit", len(chain)), nil
+	}
+	base = chain[len(chain)-1]
+	if err := s.checkChain(ctx, base.Name); err != nil {
+		return nil, "", err
+	}
+	x, err := s.vault.readIndex(ctx, base, p.run.Pace)
+	if err != nil {
+		return nil, "", err
+	}
+	if err := x.Header.CheckTypesKept(p.run.header); err != nil {
+		return nil, err.Error(), nil
+	}
+	p.chain = chain
+	p.base = x
+	return base, "", nil
+}
+
+// resume implements content. It takes over the pieces of the first round.
+func (p *Pieces) resume(ctx context.Context, old *Manifest) (isResumed bool, _ error) {
+	r := p.run
+	if len(old.Index) == 0 {
+		return false, nil
+	}
+	x, err := r.vault.readIndex(ctx, old, r.Pace)
+	if err == nil {
+		err = r.vault.checkListed(ctx, old)
+	}
+	if IsFault(err) {
+		return false, nil
+	}
+	if err != nil || x.Header.CheckTypesKept(r.header) != nil || !slices.Equal(x.Header.Skipped, r.header.Skipped) {
+		return false, err
+	}
+	if old.Base == "" {
+		p.chain = nil
+		p.base = nil
+	}
+	p.index = &index{Header: x.Header, Rounds: x.Rounds[:1]}
+	p.isResumed = true
+	r.draft.Parts = old.Parts
+	r.draft.Index = old.Index
+	r.Note(fmt.Sprintf("going on with the backup of %s after %d partitions", old.Started.Format(time.RFC3339), len(x.Rounds[0])))
+	return true, nil
+}
+
+// write implements content.
+func (p *Pieces) write(ctx context.Context) error {
+	r := p.run
+	if !p.isResumed {
+		p.index = &index{Header: r.header, Rounds: []round{{}}}
+	}
+	if err := p.verifyChain(ctx); err != nil {
+		return err
+	}
+	if err := p.newDispatch(p.base, p.index.Rounds[0]).complete(ctx); err != nil {
+		return err
+	}
+	if r.Finish != nil {
+		if err := r.Finish(ctx, p); err != nil {
+			return err
+		}
+	}
+	present, err := r.Header(ctx)
+	if err != nil {
+		return err
+	}
+	if err := p.index.Header.CheckTypesKept(present); err != nil {
+		return fmt.Errorf("during the backup, %w", err)
+	}
+	r.draft.Totals = p.index.totals()
+	return p.putIndex(ctx)
+}
+
+// readBack implements content. The writers have read their parts back, but perhaps from another place.
+func (p *Pieces) readBack(ctx context.Context) error {
+	if err := p.run.vault.checkListed(ctx, p.run.draft); err != nil {
+		return fmt.Errorf("reading the new backup back: %w", err)
+	}
+	return nil
+}
+
+// isInBase implements content.
+func (p *Pieces) isInBase(err error) bool { return errors.Is(err, errVerifying) }
+
+// Again adds a round with the changes since the last. After an error, the backup is as it was.
+func (p *Pieces) Again(ctx context.Context) error {
+	pieces := make(round)
+	if err := p.newDispatch(p.index, pieces).complete(ctx); err != nil {
+		return err
+	}
+	p.index.Rounds = append(p.index.Rounds, pieces)
+	return nil
+}
+
+// SetOverlay sorts and stores records that replace those of the pieces. They count only in this backup: later pieces go on from
+// the owners' positions.
+func (p *Pieces) SetOverlay(ctx context.Context, all []*ringdv1.Record) error {
+	slices.SortFunc(all, records.Compare)
+	w := &sectionWriter{pack: p.newPackWriter(ctx)}
+	for _, r := range all {
+		if err := w.add(r); err != nil {
+			return err
+		}
+	}
+	if err := w.endSection(); err != nil {
+		return err
+	}
+	if err := w.pack.flush(); err != nil {
+		return err
+	}
+	p.index.Overlay = w.sections
+	p.run.draft.Parts = append(p.run.draft.Parts, w.pack.parts...)
+	return nil
+}
+
+func (p *Pieces) newPackWriter(ctx context.Context) *packWriter {
+	return p.run.vault.newPackWriter(ctx, p.run.draft.Cluster, p.run.draft.Name, p.run.Pace)
+}
+
+func (p *Pieces) newTask() *Task {
+	return &Task{Cluster: p.run.draft.Cluster, Run: p.run.draft.Name, KeyID: p.run.draft.KeyID}
+}
+
+// putIndex stores the index, and names it in the manifest in place of the earlier one.
+func (p *Pieces) putIndex(ctx context.Context) error {
+	pack := p.newPackWriter(ctx)
+	if err := p.index.encode(pack); err != nil {
+		return err
+	}
+	extents := pack.endStream()
+	if err := pack.flush(); err != nil {
+		return err
+	}
+	draft := p.run.draft
+	for _, earlier := range draft.Index {
+		draft.Parts = slices.DeleteFunc(draft.Parts, func(stored part) bool { return stored.Name == earlier.Name })
+	}
+	draft.Parts = append(draft.Parts, pack.parts...)
+	draft.Index = extents
+	return nil
+}
+
+// checkpoint stores a draft from which another run can resume.
+func (p *Pieces) checkpoint(ctx context.Context) error {
+	draft := p.run.draft
+	earlier := draft.Index
+	if err := p.putIndex(ctx); err != nil {
+		return err
+	}
+	if err := p.run.parts.putDraft(); err != nil {
+		return err
+	}
+	for _, e := range earlier {
+		if runOf(e.Name) == draft.Name {
+			_ = p.run.vault.store.Delete(ctx, path.Join(draft.Cluster, partsFolder, e.Name)) // or else Prune does, with the backup
+		}
+	}
+	return nil
+}

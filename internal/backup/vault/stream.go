@@ -1,0 +1,87 @@
+package vault
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/backup/backingup"
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/bulk/records"
+)
+
+// partAgeMax is after how long a part is stored although it is not full. It bounds the work that a resumed run repeats.
+const partAgeMax = time.Minute
+
+// stream is the content of a run in streamFormat. The runner reads all records as a client, and compares them with the base.
+type stream struct {
+	*run
+	base backupfile.Chain // nil for a full backup
+	out  *backupfile.Writer
+}
+
+func (s *stream) buildOn(ctx context.Context, series *Series, manifests []*Manifest) (base *Manifest, whyNot string, _ error) {
+	base = manifests[len(manifests)-1]
+	chain, err := series.Chain(ctx, base, s.Pace)
+	if err != nil {
+		return nil, "", err
+	}
+	if why := chain.WhyNoBase(s.header); why != "" {
+		return nil, why, nil
+	}
+	s.base = chain
+	return base, "", nil
+}
+
+// resume takes over the parts up to the last checkpoint.
+func (s *stream) resume(ctx context.Context, old *Manifest) (isResumed bool, _ error) {
+	w, err := backupfile.Resume(s.vault.newPartReader(ctx, old, 1, s.Pace), s.parts)
+	if err != nil && !IsFault(err) {
+		return false, err
+	}
+	// A checkpoint may be intact in a damaged part, which would then fail the reading back.
+	isDamaged := err != nil && !errors.Is(err, backupfile.ErrCutOff)
+	if w == nil || isDamaged || !slices.EqualFunc(w.Header().BucketTypes, s.header.BucketTypes, func(a, b *ringdv1.BucketType) bool { return proto.Equal(a, b) }) {
+		return false, nil
+	}
+	if old.Base == "" {
+		s.base = nil
+	}
+	for left, i := w.Size(), 0; left > 0; i++ {
+		p := old.Parts[i]
+		p.Used = min(p.Used, left)
+		s.draft.Parts = append(s.draft.Parts, p)
+		left -= p.Used
+	}
+	s.out = w
+	s.Note(fmt.Sprintf("going on with the backup of %s after %d records", old.Started.Format(time.RFC3339), w.Totals().Records))
+	return true, nil
+}
+
+func (s *stream) write(ctx context.Context) (err error) {
+	if s.out == nil {
+		if s.out, err = backupfile.NewWriter(s.parts, s.header); err != nil {
+			return err
+		}
+	}
+	err = backingup.Run(ctx, s.Cluster, s.base, s.out, func(p records.Page) error {
+		if err := s.afterPage(ctx, p, s.out.Totals().Sections); err != nil || !p.Last {
+			return err
+		}
+		return s.parts.flushIfOlder(partAgeMax)
+	})
+	s.draft.Totals = s.out.Totals()
+	return err
+}
+
+func (s *stream) readBack(ctx context.Context) error { return s.vault.readBack(ctx, s.draft, s.Pace) }
+
+func (s *stream) isInBase(err error) bool {
+	damage, ok := errors.AsType[*backupfile.ReadError](err)
+	return ok && slices.Contains(s.base, damage.Backup)
+}

@@ -1,0 +1,153 @@
+package vault
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path"
+	"time"
+
+	"github.com/google/uuid"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/backup/objects"
+	"github.com/ringd/ringd/internal/bulk/records"
+)
+
+// taskParts is after how many parts a task begins no further piece. It bounds the work that is lost with a member.
+const taskParts = 4
+
+// Task is work that a runner hands to a member, as JSON.
+type Task struct {
+	Cluster string `json:"cluster"`
+	Run     string `json:"run"`
+	KeyID   string `json:"key_id"`
+	// Verify has parts of earlier backups that the member checks.
+	Verify []part `json:"verify,omitempty"`
+	// Pieces are written in order, but perhaps only the first ones.
+	Pieces []PieceRequest `json:"pieces,omitempty"`
+	// BucketTypes is sorted. NewTypes has those of them that the earlier pieces lack.
+	BucketTypes []string `json:"bucket_types,omitempty"`
+	NewTypes    []string `json:"new_types,omitempty"`
+}
+
+// PieceRequest asks for the piece of a partition.
+type PieceRequest struct {
+	Partition uint32 `json:"partition"`
+	// Since is the Origin.Position of the piece before, if the same member has written that. Without it, the piece is a full one.
+	Since json.RawMessage `json:"since,omitempty"`
+}
+
+// Source passes the records of a piece to add, in the order of records.Compare.
+type Source func(ctx context.Context, t *Task, r PieceRequest, add func(*ringdv1.Record) error) (Origin, error)
+
+// Origin is what a Source tells about a piece.
+type Origin struct {
+	IsFull bool `json:"full,omitempty"`
+	// Position is what the source needs to find the changes since this piece.
+	Position json.RawMessage `json:"position,omitempty"`
+	// Keys is how many keys the owner stores in the partition.
+	Keys int64 `json:"keys,omitempty"`
+}
+
+// Result is the outcome of a Task.
+type Result struct {
+	// IsElsewhere says that nothing was done, because the member's place lacks the run's draft.
+	IsElsewhere bool   `json:"elsewhere,omitempty"`
+	Parts       []part `json:"parts,omitempty"`
+	Pieces      round  `json:"pieces,omitempty"`
+	// Failed says why partitions could not be read.
+	Failed map[uint32]string `json:"failed,omitempty"`
+}
+
+// KeyID names the key that encrypts new backups.
+func (v *Vault) KeyID() string { return v.keys[0].id }
+
+// Do carries out a task of a run. It holds one part in memory.
+func (v *Vault) Do(ctx context.Context, t *Task, source Source, pace Pace) (Result, error) {
+	if err := v.checkTask(t); err != nil {
+		return Result{}, err
+	}
+	_, err := v.store.Read(ctx, path.Join(t.Cluster, draftsFolder, t.Run), 0, make([]byte, 1))
+	if errors.Is(err, objects.ErrNotFound) {
+		return Result{IsElsewhere: true}, v.CheckMark(ctx) // a directory that is not mounted is no other place
+	}
+	if err == nil {
+		err = v.verifyParts(ctx, t.Cluster, t.Verify, pace)
+	}
+	if err != nil {
+		return Result{}, err
+	}
+	result := Result{Pieces: make(round), Failed: make(map[uint32]string)}
+	pack := v.newPackWriter(ctx, t.Cluster, t.Run, pace)
+	for _, request := range t.Pieces {
+		w := &sectionWriter{pack: pack}
+		origin, readErr := source(ctx, t, request, w.add)
+		if err := cmp.Or(w.endSection(), pack.err, ctx.Err()); err != nil {
+			return Result{}, err
+		}
+		if readErr == nil {
+			result.Pieces[request.Partition] = piece{Origin: origin, Sections: w.sections}
+		} else {
+			result.Failed[request.Partition] = readErr.Error()
+		}
+		if len(pack.parts) >= taskParts {
+			break
+		}
+	}
+	err = pack.flush()
+	result.Parts = pack.parts
+	return result, err
+}
+
+func (v *Vault) checkTask(t *Task) error {
+	isValid := uuid.Validate(t.Cluster) == nil && t.Run != "" && runOf(t.Run) == t.Run
+	for _, p := range t.Verify {
+		isValid = isValid && p.Size > 0 && partName.MatchString(p.Name)
+	}
+	if !isValid {
+		return errors.New("the task names an object that belongs to no backup")
+	}
+	if t.KeyID != v.KeyID() {
+		return fmt.Errorf("the first key in %s is not that of the run", v.keyFile)
+	}
+	return nil
+}
+
+// sectionWriter writes a stream for each section that gets records.
+type sectionWriter struct {
+	pack     *packWriter
+	sections []section
+	// out writes the section named open. It is nil between sections.
+	out  *backupfile.Writer
+	open records.Section
+}
+
+func (w *sectionWriter) add(r *ringdv1.Record) (err error) {
+	if s := records.SectionOf(r); w.out == nil || s != w.open {
+		if err := w.endSection(); err != nil {
+			return err
+		}
+		w.open = s
+		if w.out, err = backupfile.NewWriter(w.pack, backupfile.Header{}); err != nil {
+			return err
+		}
+	}
+	return w.out.Add(r)
+}
+
+func (w *sectionWriter) endSection() error {
+	if w.out == nil {
+		return nil
+	}
+	err := w.out.End(time.Time{})
+	totals := w.out.Totals()
+	w.out = nil
+	w.sections = append(w.sections, section{
+		BucketType: w.open.BucketType, Partition: w.open.Partition, Changed: totals.Changed, Deleted: totals.Deleted, Extents: w.pack.endStream(),
+	})
+	return err
+}

@@ -1,0 +1,116 @@
+package backups
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/ringd/ringd/internal/backup/vault"
+	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/ring"
+)
+
+// The kinds of calls from a runner to a member. Requests and answers are JSON.
+const (
+	callPrefix = "backup-"
+	// callKey asks for the id of the member's key. The answer is empty if the member can't write backups.
+	callKey = callPrefix + "key"
+	// callTask has a vault.Task, and lasts until its vault.Result is there.
+	callTask = callPrefix + "task"
+)
+
+// earlierTaskWithin is how long a task waits for the end of a cancelled one.
+const earlierTaskWithin = 5 * time.Second
+
+// IsCall reports whether a call between members is for HandleCall.
+func IsCall(kind string) bool { return strings.HasPrefix(kind, callPrefix) }
+
+// HandleCall answers a call of a runner. The member has to be serving.
+func (s *Service) HandleCall(ctx context.Context, kind string, body []byte) ([]byte, error) {
+	switch kind {
+	case callKey:
+		return json.Marshal(s.keyID())
+	case callTask:
+		task := new(vault.Task)
+		if err := json.Unmarshal(body, task); err != nil {
+			return nil, err
+		}
+		result, err := s.superviseTask(request.OwnWork(ctx), task)
+		if err != nil {
+			return nil, err
+		}
+		return json.Marshal(result)
+	}
+	return nil, fmt.Errorf("the call %.40q is unknown", kind)
+}
+
+// call calls HandleCall at a member, which may be this one.
+func (c Config) call(ctx context.Context, to ring.MemberID, kind string, in, out any) error {
+	body, err := json.Marshal(in)
+	if err != nil {
+		return err
+	}
+	if body, err = c.Call(ctx, to, kind, body); err != nil {
+		return err
+	}
+	return json.Unmarshal(body, out)
+}
+
+func (s *Service) keyID() string {
+	v, err := s.config.openVault()
+	if err != nil {
+		return ""
+	}
+	defer v.Close()
+	return v.KeyID()
+}
+
+// superviseTask carries out a task, and fails if it stalls. A call into a hung file system can't be cancelled, so the member
+// refuses further tasks until that call has returned.
+func (s *Service) superviseTask(ctx context.Context, task *vault.Task) (vault.Result, error) {
+	select {
+	case s.working <- struct{}{}:
+	case <-ctx.Done():
+		return vault.Result{}, ctx.Err()
+	case <-time.After(earlierTaskWithin):
+		return vault.Result{}, errors.New("it is still busy with an earlier task")
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var result vault.Result
+	returned := make(chan error, 1)
+	watch := newWatchdog()
+	go func() {
+		var err error
+		result, err = s.config.doTask(ctx, task, watch)
+		<-s.working
+		returned <- err
+	}()
+	for {
+		cancelled := ctx.Err()
+		select {
+		case err := <-returned:
+			return result, err
+		case <-time.After(stopWithin):
+		}
+		if cancelled != nil {
+			return vault.Result{}, cancelled
+		}
+		if watch.stalledFor() > stalledMax {
+			return vault.Result{}, errStalled
+		}
+	}
+}
+
+func (c Config) doTask(ctx context.Context, task *vault.Task, watch *watchdog) (vault.Result, error) {
+	v, err := c.openVault()
+	if err != nil {
+		return vault.Result{}, err
+	}
+	defer v.Close()
+	from := &source{config: c, watchdog: watch, pace: c.newPace(watch)}
+	return v.Do(ctx, task, from.readPiece, from.pace)
+}

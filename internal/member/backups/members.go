@@ -1,0 +1,104 @@
+package backups
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/backup/vault"
+	"github.com/ringd/ringd/ring"
+)
+
+// keyWithin bounds the wait for the id of a member's key.
+const keyWithin = 2 * time.Second
+
+// members implements vault.Members for one run. It knows members by their names.
+type members struct {
+	run         *run
+	bucketTypes []string
+	// unable has the members that lack the place or the run's key.
+	unable map[ring.MemberID]bool
+}
+
+// findMembers returns nil unless the owners can write the backup. An owner that does not answer counts as able, so that a short
+// outage does not make the runner read all data.
+func (r *run) findMembers(ctx context.Context, h backupfile.Header, keyID string) vault.Members {
+	agreed := r.config.Node.State()
+	if !agreed.Has(state.CapabilityBackupPieces) {
+		return nil
+	}
+	m := &members{run: r, bucketTypes: h.BucketTypes.Names(), unable: r.config.findUnable(ctx, keyID)}
+	for p := range h.Partitions {
+		if len(m.ableOwners(agreed, p)) == 0 {
+			r.note(fmt.Sprintf("reading all data through this member, because no owner with all of partition %d has --backup-to and this key", p))
+			return nil
+		}
+	}
+	return m
+}
+
+func (c Config) findUnable(ctx context.Context, keyID string) map[ring.MemberID]bool {
+	ctx, cancel := context.WithTimeout(ctx, keyWithin)
+	defer cancel()
+	unable := make(map[ring.MemberID]bool)
+	var mu sync.Mutex
+	var calls sync.WaitGroup
+	for id, isAlive := range c.Node.Alive() {
+		if !isAlive {
+			continue
+		}
+		calls.Go(func() {
+			var theirs string
+			err := c.call(ctx, id, callKey, nil, &theirs)
+			mu.Lock()
+			defer mu.Unlock()
+			unable[id] = err == nil && theirs != keyID
+		})
+	}
+	calls.Wait()
+	return unable
+}
+
+// ableOwners returns the able owners that have a replica of each bucket type.
+func (m *members) ableOwners(agreed *state.State, partition uint32) []ring.MemberID {
+	n := agreed.Ring.Replicas()
+	for _, name := range m.bucketTypes {
+		if t, exists := agreed.BucketTypes[name]; exists {
+			n = min(n, t.N)
+		}
+	}
+	owners := slices.Clone(agreed.Ring.FirstOwners(ring.PartitionID(partition), n))
+	return slices.DeleteFunc(owners, func(id ring.MemberID) bool { return m.unable[id] })
+}
+
+// Owners implements vault.Members.
+func (m *members) Owners(partition uint32) (names []string) {
+	agreed := m.run.config.Node.State()
+	alive := m.run.config.Node.Alive()
+	for _, id := range m.ableOwners(agreed, partition) {
+		if alive[id] {
+			names = append(names, agreed.NameOf(id))
+		}
+	}
+	return names
+}
+
+// Do implements vault.Members.
+func (m *members) Do(ctx context.Context, name string, t *vault.Task) (result vault.Result, _ error) {
+	resume := m.run.suspend()
+	defer resume()
+	member, exists := m.run.config.Node.State().MemberNamed(name)
+	if !exists {
+		return result, fmt.Errorf("member %s has left", name)
+	}
+	err := m.run.config.call(ctx, member.ID, callTask, t, &result)
+	if err == nil && result.IsElsewhere {
+		err = fmt.Errorf("what it has just stored is missing from the place of member %s: the members see different places", name)
+		m.run.noteProblem(err)
+	}
+	return result, err
+}

@@ -1,0 +1,176 @@
+package backups
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/backup/vault"
+	"github.com/ringd/ringd/internal/bulk/records"
+	"github.com/ringd/ringd/internal/format/redisrecord"
+	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// fetchedAtOnce is how many changed keys are read with one message.
+const fetchedAtOnce = 128
+
+// source reads the pieces of one task from this member's vnodes.
+type source struct {
+	*watchdog
+	config Config
+	pace   vault.Pace
+}
+
+// position is the vault.Origin.Position of a piece.
+type position struct {
+	// Begin and End enclose the reading. The piece has each key as of some moment between them.
+	Begin logMark `json:"begin"`
+	End   logMark `json:"end"`
+	// LargeGroups is described at request.Recording.
+	LargeGroups map[uint64]uint64 `json:"large_groups,omitempty"`
+}
+
+// readPiece implements vault.Source.
+func (s *source) readPiece(ctx context.Context, t *vault.Task, wanted vault.PieceRequest, add func(*ringdv1.Record) error) (origin vault.Origin, _ error) {
+	if int64(wanted.Partition) >= int64(s.config.Node.State().Ring.Partitions()) {
+		return origin, fmt.Errorf("there is no partition %d", wanted.Partition)
+	}
+	own := ownReplica{vnodes: s.config.Vnodes(), partition: ring.PartitionID(wanted.Partition), pace: s.pace}
+	resume := s.suspend()
+	life, err := own.vnodes.CatchUp(ctx, own.partition, t.BucketTypes)
+	resume()
+	if err != nil {
+		return origin, err
+	}
+	begin, err := own.status(ctx, life)
+	if err != nil {
+		return origin, err
+	}
+	next := position{Begin: markOf(begin), LargeGroups: make(map[uint64]uint64)}
+	changed, err := own.changesSince(ctx, t.BucketTypes, wanted.Since, &next)
+	origin.IsFull = errors.Is(err, errLogInDoubt)
+	if err != nil && !origin.IsFull {
+		return origin, err
+	}
+	for _, name := range t.BucketTypes {
+		n := 0
+		for n < len(changed) && changed[n].Type == name {
+			n++
+		}
+		isChanges := !origin.IsFull && !slices.Contains(t.NewTypes, name)
+		recording := request.Recording{Partition: own.partition, BucketType: name, WithDeletions: isChanges, LargeGroups: next.LargeGroups, Emit: s.pacingPages(ctx, add)}
+		if err := s.readSection(ctx, own, recording, changed[:n]); err != nil {
+			return origin, fmt.Errorf("bucket type %s: %w", name, err)
+		}
+		changed = changed[n:]
+	}
+	end, err := own.status(ctx, life)
+	if err != nil {
+		return origin, err
+	}
+	next.End = markOf(end)
+	for _, n := range end.Keys {
+		origin.Keys += int64(n)
+	}
+	if begin.HasKeyLog && end.HasKeyLog {
+		origin.Position, err = json.Marshal(next)
+	}
+	return origin, err
+}
+
+// changesSince returns the keys that have changed from an encoded position up to next.Begin, and gives next the large groups of
+// that position.
+func (r ownReplica) changesSince(ctx context.Context, bucketTypes []string, encoded []byte, next *position) ([]replica.Key, error) {
+	var last position
+	if json.Unmarshal(encoded, &last) != nil {
+		return nil, errLogInDoubt
+	}
+	changed, err := r.changedKeys(ctx, bucketTypes, last.Begin, last.End, next.Begin)
+	if err == nil {
+		maps.Copy(next.LargeGroups, last.LargeGroups)
+	}
+	return changed, err
+}
+
+// pacingPages wraps add, so that what the recorder reads of large Redis keys counts toward the budget.
+func (s *source) pacingPages(ctx context.Context, add func(*ringdv1.Record) error) func(*ringdv1.Record) error {
+	return func(r *ringdv1.Record) error {
+		if err := add(r); err != nil || !redisrecord.IsPart(r) {
+			return err
+		}
+		return s.pace(ctx, int(records.ValueBytes(r)))
+	}
+}
+
+// readSection records the changed keys if the recording has deletions, and otherwise all keys of its bucket type.
+func (s *source) readSection(ctx context.Context, own ownReplica, recording request.Recording, changed []replica.Key) error {
+	if recording.WithDeletions && len(changed) == 0 {
+		return nil
+	}
+	to, err := s.config.Core.NewRecorder(ctx, recording)
+	if err != nil {
+		return err
+	}
+	if !recording.WithDeletions {
+		return own.recordType(ctx, to, recording.BucketType)
+	}
+	for len(changed) > 0 {
+		page, n, err := own.readFirst(ctx, to, changed)
+		if err != nil {
+			return err
+		}
+		if _, err := own.record(ctx, to, page); err != nil {
+			return err
+		}
+		changed = changed[n:]
+	}
+	return nil
+}
+
+func (r ownReplica) recordType(ctx context.Context, to *request.Recorder, bucketType string) error {
+	rest := replica.ReadObjects{From: replica.Key{Type: bucketType}, Before: replica.Key{Type: bucketType + "\x00"}}
+	for {
+		page, err := ask[replica.ScanObjectsAnswer](ctx, r, rest)
+		if err != nil {
+			return err
+		}
+		if rest.From, err = r.record(ctx, to, page); err != nil || page.Done {
+			return err
+		}
+	}
+}
+
+// readFirst reads the objects for the records of the first n keys.
+func (r ownReplica) readFirst(ctx context.Context, to *request.Recorder, keys []replica.Key) (page replica.ScanObjectsAnswer, n int, err error) {
+	if parts, isCounter := to.CounterRange(keys[0]); isCounter {
+		page, err = ask[replica.ScanObjectsAnswer](ctx, r, parts)
+		if len(page.Items) == 0 {
+			page.Items = []replica.Item{{Key: parts.From}}
+		}
+		n, _ = slices.BinarySearchFunc(keys, parts.Before, replica.Key.Compare)
+		return page, max(n, 1), err
+	}
+	fetched, err := ask[replica.FetchAnswer](ctx, r, replica.Fetch{Keys: keys[:min(len(keys), fetchedAtOnce)]})
+	for i, object := range fetched.Objects {
+		page.Items = append(page.Items, replica.Item{Key: keys[i], Object: object})
+	}
+	return page, len(page.Items), err
+}
+
+// record is like Recorder.Add, but first waits for the budget.
+func (r ownReplica) record(ctx context.Context, to *request.Recorder, page replica.ScanObjectsAnswer) (next replica.Key, _ error) {
+	bytes := 0
+	for _, item := range page.Items {
+		bytes += len(item.Key.Key) + len(item.Object)
+	}
+	if err := r.pace(ctx, bytes); err != nil {
+		return next, err
+	}
+	return to.Add(ctx, page)
+}
