@@ -82,7 +82,7 @@ func TestDamagedRecord(t *testing.T) {
 		b.checks(replica.CheckTree{Limit: 9}, replica.CheckAnswer{Corrupt: 1, Checked: 2, Last: k, Done: true})
 		b.equal("bad head", b.do(replica.Heads{Keys: []replica.Key{k}}).(replica.HeadsAnswer).Heads[0].Bad, !isValue)
 		b.equal("bad scanned head", b.do(replica.ScanHeads{}).(replica.ScanHeadsAnswer).Heads[1].Bad, true)
-		b.refuses(replica.KindCorrupt, get("k"), set("k", "v"), replica.Parts{Key: k}, replica.Fetch{Keys: []replica.Key{k}})
+		b.refuses(replica.KindCorrupt, get("k"), set("k", "v"), replica.Parts{Key: k}, replica.Fetch{Keys: []replica.Key{k}}, replica.ReadObjects{Before: testKey("z")})
 		b.shows(get("j"), "[v]")
 		b.answers(restore, replica.RestoreAnswer{})
 		b.refuses(replica.KindAborted, replica.AddSeen{Life: life})

@@ -127,6 +127,15 @@ func TestScheduledBackups(t *testing.T) {
 	must(t, err)
 	must(t, os.WriteFile(a.config.BackupKeyFile, key, 0o600))
 	set("transfer_rate", "64KiB")
+	// Other work takes the whole budget, which allows a burst.
+	busy, endBusy := context.WithCancel(t.Context())
+	defer endBusy()
+	budget := a.keeper
+	go func() {
+		for busy.Err() == nil {
+			budget.AwaitBudget(busy, 32<<20)
+		}
+	}()
 	for i := range 4 {
 		put(fmt.Sprint(i), 1<<20)
 	}
@@ -139,6 +148,7 @@ func TestScheduledBackups(t *testing.T) {
 	}
 	set("backup_every", "1h")
 	stop(t, runner)
+	endBusy()
 	config.Listen, config.Gossip, config.Logger = runner.Endpoints().GRPC, runner.Endpoints().Gossip, discard
 	if restarted := startConfig(t, config); runner == a {
 		a = restarted
@@ -154,5 +164,5 @@ func TestScheduledBackups(t *testing.T) {
 	last := made[len(made)-1]
 	equal(t, "the number", last.Number(), a.State().Backups.Last.Number)
 	equal(t, "the records", last.Totals.Records, 5)
-	equal(t, "the changed records", last.Totals.Changed, 4)
+	equal(t, "the kind of the first backup that the owner writes", last.Kind(), "full")
 }

@@ -333,7 +333,6 @@ func TestARunThatWakesLateLeavesNoBrokenBackup(t *testing.T) {
 	}
 }
 
-// testdata/v1 has a full backup and one of changes, in the first layout.
 func TestNoTwoBackupsHaveOneNumber(t *testing.T) {
 	w := newWorld(t)
 	w.backUp("full")
@@ -350,8 +349,15 @@ func TestNoTwoBackupsHaveOneNumber(t *testing.T) {
 	w.expect("1 2")
 }
 
-func TestFirstLayoutStaysReadable(t *testing.T) {
-	v, err := Open(Config{Location: "testdata/v1", KeyFile: "testdata/v1.key"})
+// Each of the vaults has a full backup and one of changes.
+func TestAllFormatsStayReadable(t *testing.T) {
+	checkStoredVault(t, "testdata/v1")
+	checkStoredVault(t, "testdata/v2")
+}
+
+func checkStoredVault(t *testing.T, location string) {
+	t.Helper()
+	v, err := Open(Config{Location: location, KeyFile: "testdata/v1.key"})
 	check(t, err)
 	all, err := v.AllSeries(t.Context())
 	check(t, err)

@@ -1,0 +1,184 @@
+package vault
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/bulk/records"
+)
+
+// owners are two members that own all partitions of a world. A position is the checksum of the partition's value.
+type owners struct {
+	*world
+	// fails says whether a member fails after it has read a partition. It may be nil.
+	fails func(member string, partition uint32) bool
+	reads atomic.Int32
+}
+
+func newOwners(t *testing.T) *owners {
+	o := &owners{world: newWorld(t)}
+	o.passPause = time.Millisecond
+	o.job.Members = func(context.Context, backupfile.Header, string) Members { return o }
+	return o
+}
+
+func (o *owners) Owners(uint32) []string { return []string{"a", "b"} }
+
+func (o *owners) Do(ctx context.Context, member string, t *Task) (Result, error) {
+	return o.Vault.Do(ctx, t, func(_ context.Context, _ *Task, r PieceRequest, add func(*ringdv1.Record) error) (Origin, error) {
+		o.reads.Add(1)
+		o.mu.Lock()
+		value := o.mu.values[r.Partition]
+		o.mu.Unlock()
+		position, err := json.Marshal(checksum([]byte(value)))
+		if value != "" && !bytes.Equal(position, r.Since) {
+			err = add(recordOf(r.Partition, value))
+		}
+		if o.fails != nil && o.fails(member, r.Partition) {
+			err = errors.New("the disk has failed")
+		}
+		return Origin{IsFull: r.Since == nil || value == "", Position: position, Keys: 1}, err
+	}, nil)
+}
+
+func recordOf(partition uint32, value string) *ringdv1.Record {
+	return &ringdv1.Record{Key: &ringdv1.Key{BucketType: "default", Key: []byte("HUSH")}, Partition: partition, Siblings: []*ringdv1.Sibling{{Value: []byte(value)}}}
+}
+
+func TestPiecesShareParts(t *testing.T) {
+	o := newOwners(t)
+	o.partBytes = 1 << 20
+	if full, idle := o.backUp("full"), o.backUp("changes"); len(full.Parts) != 3 || len(idle.Parts) != 1 || idle.Totals.Records != partitions {
+		t.Errorf("the manifests are %+v and %+v", full, idle)
+	}
+	delete(o.mu.values, 2) // its full piece has no deletion
+	last := o.backUp("changes")
+	o.expect("1 2 3")
+
+	chain, err := o.ownSeries().Chain(t.Context(), last, nil)
+	check(t, err)
+	merged, err := chain.Only(func(s records.Section) bool { return s.Partition == 3 }).Merge()
+	check(t, err)
+	if r, err := merged.Next(); r.GetPartition() != 3 {
+		t.Errorf("one section has %v, %v", r, err)
+	}
+}
+
+func TestAFailureRepeatsOnePiece(t *testing.T) {
+	for failing, reads := range map[string]int32{"a": partitions + 2, "ab": partitions + 3} {
+		o := newOwners(t)
+		o.backUp("full")
+		o.write(0, 1)
+		o.reads.Store(0)
+		o.fails = func(member string, p uint32) bool { return p == 0 && strings.Contains(failing, member) }
+		if m := o.backUp("changes"); o.reads.Load() != reads || m.Totals.Changed != 2 {
+			t.Errorf("%s: %d pieces were read for %+v", failing, o.reads.Load(), m.Totals)
+		}
+		o.expect("1 2")
+	}
+}
+
+func TestTheNextRunKeepsThePieces(t *testing.T) {
+	o := newOwners(t)
+	o.partBytes = 300 // each piece is a task
+	o.job.ResumeWithin = time.Hour
+	o.job.Finish = func(context.Context, *Pieces) error { return errors.New("the runner has died") }
+	if _, err := o.try(); err == nil {
+		t.Fatal("the run has succeeded")
+	}
+	o.job.Finish = nil
+	o.pass(time.Minute)
+	o.backUp("full")
+	if n := o.reads.Load(); n != partitions {
+		t.Errorf("%d pieces were read", n)
+	}
+	o.pass(2 * day)
+	o.prune(o.backUp("changes"), day)
+	o.expect("2 3")
+}
+
+func TestBothFormatsShareAChain(t *testing.T) {
+	o := newOwners(t)
+	members := o.job.Members
+	for i, kind := range []string{"full", "full", "changes", "changes", "changes"} {
+		o.job.Members = nil
+		if i%2 == 1 {
+			o.job.Members = members
+		}
+		o.write(uint32(i % partitions))
+		o.backUp(kind)
+	}
+	o.expect("1 2 3 4 5")
+}
+
+func TestAnOverlayCountsOnlyInItsBackup(t *testing.T) {
+	o := newOwners(t)
+	o.job.Finish = func(ctx context.Context, p *Pieces) error {
+		o.write(0)
+		return errors.Join(p.Again(ctx), p.SetOverlay(ctx, []*ringdv1.Record{recordOf(1, "overlay")}))
+	}
+	o.had[o.backUp("full").Name][1] = "overlay"
+	o.job.Finish = nil
+	o.backUp("changes")
+	o.expect("1 2")
+}
+
+func TestRunsVerifyTheirChainWithinADay(t *testing.T) {
+	o := newOwners(t)
+	full := o.backUp("full")
+	o.s3.Change(o.s3.Keys(full.Parts[len(full.Parts)-2].Name)[0], func(b []byte) []byte { b[len(b)-3] ^= 1; return b })
+	var damage error
+	o.job.FoundDamage = func(err error) { damage = err }
+	o.backUp("changes")
+	o.pass(day)
+	o.backUp("full")
+	if !IsDamage(damage) {
+		t.Errorf("the damage is %v", damage)
+	}
+	o.expect("1! 2! 4")
+}
+
+func TestNoManifestNamesAPieceThatTheRunnerLacks(t *testing.T) {
+	o := newOwners(t)
+	o.job.Finish = func(context.Context, *Pieces) error {
+		o.s3.Change(o.s3.Keys(".age")[0], func([]byte) []byte { return nil })
+		return nil
+	}
+	wasWritten := o.refuseFrom(1, func(r *http.Request) bool {
+		return r.Method == http.MethodPut && strings.Contains(r.URL.Path, "/backups/0")
+	})
+	if _, err := o.try(); err == nil || wasWritten() {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestPiecesNeedTheirBucketTypesUnchanged(t *testing.T) {
+	o := newOwners(t)
+	types := []*ringdv1.BucketType{{Name: "default"}}
+	header := o.job.Header
+	o.job.Header = func(ctx context.Context) (backupfile.Header, error) {
+		h, err := header(ctx)
+		h.BucketTypes = slices.Clone(types)
+		return h, err
+	}
+	o.backUp("full")
+	o.job.Finish = func(context.Context, *Pieces) error {
+		types[0] = &ringdv1.BucketType{Name: "default", LastWriteWins: new(true)}
+		return nil
+	}
+	if _, err := o.try(); !strings.Contains(fmt.Sprint(err), "during the backup") {
+		t.Errorf("got %v", err)
+	}
+	o.backUp("full")
+}
