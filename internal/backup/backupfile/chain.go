@@ -157,7 +157,7 @@ func (m *Merged) Next() (*ringdv1.Record, error) {
 		if next == nil {
 			return nil, m.checkEnd()
 		}
-		if slices.ContainsFunc(m.inputs[newest+1:], func(in *input) bool { return in.replacesGroupOf(next) }) {
+		if slices.ContainsFunc(m.inputs[newest+1:], func(in *input) bool { return in.replaces(next) }) {
 			next = records.Deletion(next)
 		}
 		if err := m.advancePast(next); err != nil {

@@ -13,7 +13,7 @@ import (
 // Layer is one pass over the cluster, in a backup whose sections are stored apart. Its writers have not read the earlier
 // backups. So it may delete keys that those lack, and its records of a Redis group replace all earlier ones.
 type Layer struct {
-	// Full has the partitions for which the layer replaces all earlier ones.
+	// Full has the partitions for which the layer replaces all earlier ones, sorted.
 	Full []uint32
 	// Sections has those with records, in order.
 	Sections []StoredSection
@@ -32,9 +32,14 @@ func (c Chain) HasSections() bool {
 	return !slices.ContainsFunc(c, func(b *Backup) bool { return b.Layers == nil })
 }
 
-// Only returns a chain with the sections that keep accepts. It needs HasSections. Such chains may be merged concurrently.
+// Only returns a chain with the sections that keep accepts. Leaving any out needs HasSections, and such chains may be merged
+// concurrently.
 func (c Chain) Only(keep func(records.Section) bool) (narrow Chain) {
 	for _, b := range c {
+		if b.Layers == nil {
+			narrow = append(narrow, b)
+			continue
+		}
 		copied := *b
 		copied.Layers = nil
 		for _, l := range b.Layers {
@@ -55,7 +60,7 @@ func (l Layer) only(keep func(records.Section) bool) (kept []StoredSection) {
 	return kept
 }
 
-// ReadLayers checks the records of all layers, including those that later layers replace.
+// ReadLayers checks the records of all layers, including the overlays that a merge passes over.
 func (c Chain) ReadLayers() error {
 	for _, b := range c {
 		for _, l := range b.Layers {
@@ -70,24 +75,34 @@ func (c Chain) ReadLayers() error {
 	return nil
 }
 
+// WithoutReplaced returns a chain without the sections that a later layer replaces as a whole. It has the same values, and may be
+// much less to read. But it lacks some deletions and earlier values.
+func (c Chain) WithoutReplaced() Chain {
+	isReplaced := make(map[uint32]bool)
+	short := c.Only(func(records.Section) bool { return true })
+	for _, b := range slices.Backward(short) {
+		for i, l := range slices.Backward(b.Layers) {
+			b.Layers[i].Sections = l.only(func(s records.Section) bool { return !isReplaced[s.Partition] })
+			for _, p := range l.Full {
+				isReplaced[p] = true
+			}
+		}
+	}
+	return short
+}
+
 // inputs returns what a merge has to read, oldest first.
 func (c Chain) inputs() (all []*input) {
-	isReplaced := make(map[uint32]bool)
-	isNeeded := func(s records.Section) bool { return !isReplaced[s.Partition] }
 	hasLaterLayer := false
 	for _, b := range slices.Backward(c) {
 		if b.Layers == nil {
 			all = append(all, &input{backup: b})
 		}
 		for _, l := range slices.Backward(b.Layers) {
-			if l.IsOverlay && hasLaterLayer {
-				continue
+			if !l.IsOverlay || !hasLaterLayer {
+				all = append(all, &input{backup: b, unread: l.Sections, full: l.Full})
 			}
 			hasLaterLayer = true
-			all = append(all, &input{backup: b, unread: l.only(isNeeded)})
-			for _, p := range l.Full {
-				isReplaced[p] = true
-			}
 		}
 	}
 	slices.Reverse(all)
@@ -98,6 +113,7 @@ func (c Chain) inputs() (all []*input) {
 type input struct {
 	backup *Backup
 	unread []StoredSection
+	full   []uint32 // Layer.Full
 	reader *reader
 	// record is nil before the first and after the last. previous is the key of the record before it.
 	record   *ringdv1.Record
@@ -133,8 +149,11 @@ func (in *input) next() (_ *ringdv1.Record, err error) {
 	return nil, err
 }
 
-// replacesGroupOf reports whether r belongs to a Redis group of which the input has a newer state. The merge has come up to r.
-func (in *input) replacesGroupOf(r *ringdv1.Record) bool {
+// replaces reports whether the input has a newer state of r's whole partition or Redis group. The merge has come up to r.
+func (in *input) replaces(r *ringdv1.Record) bool {
+	if _, isFull := slices.BinarySearch(in.full, r.Partition); isFull {
+		return true
+	}
 	isInGroup := r.Key.BucketType == redisrecord.Type && (r.Entry == nil || redisrecord.IsPart(r))
 	return isInGroup && in.isLayer() && (isSameKey(in.record.GetKey(), r.Key) || isSameKey(in.previous, r.Key))
 }

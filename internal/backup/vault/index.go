@@ -137,6 +137,7 @@ func (v *Vault) openPieces(ctx context.Context, m *Manifest, readers int, pace P
 				l.Full = append(l.Full, partition)
 			}
 		}
+		slices.Sort(l.Full)
 		addLayer(l, sections)
 	}
 	if len(x.Overlay) > 0 {

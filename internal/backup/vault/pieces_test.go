@@ -62,16 +62,16 @@ func TestPiecesShareParts(t *testing.T) {
 	if full, idle := o.backUp("full"), o.backUp("changes"); len(full.Parts) != 3 || len(idle.Parts) != 1 || idle.Totals.Records != partitions {
 		t.Errorf("the manifests are %+v and %+v", full, idle)
 	}
-	delete(o.mu.values, 2) // its full piece has no deletion
+	delete(o.mu.values, 2) // its full piece stores no deletion
 	last := o.backUp("changes")
 	o.expect("1 2 3")
 
 	chain, err := o.ownSeries().Chain(t.Context(), last, nil)
 	check(t, err)
-	merged, err := chain.Only(func(s records.Section) bool { return s.Partition == 3 }).Merge()
+	merged, err := chain.Only(func(s records.Section) bool { return s.Partition == 2 }).Merge()
 	check(t, err)
-	if r, err := merged.Next(); r.GetPartition() != 3 {
-		t.Errorf("one section has %v, %v", r, err)
+	if r, err := merged.Next(); !r.GetDeleted() {
+		t.Errorf("the emptied section has %v, %v", r, err)
 	}
 }
 

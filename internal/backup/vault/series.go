@@ -255,7 +255,7 @@ func (s *Series) readAll(ctx context.Context, m *Manifest, pace Pace) error {
 	if err := chain.ReadLayers(); err != nil || chain.HasSections() {
 		return err
 	}
-	return chain.ReadAll()
+	return chain.WithoutReplaced().ReadAll()
 }
 
 func nameOf(m *Manifest) string { return fmt.Sprintf("backup %d", m.Number()) }

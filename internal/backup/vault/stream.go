@@ -34,7 +34,7 @@ func (s *stream) buildOn(ctx context.Context, series *Series, manifests []*Manif
 	if why := chain.WhyNoBase(s.header); why != "" {
 		return nil, why, nil
 	}
-	s.base = chain
+	s.base = chain.WithoutReplaced()
 	return base, "", nil
 }
 

@@ -172,7 +172,7 @@ func valuesOf(t *testing.T, s *Series, m *Manifest) map[uint32]string {
 	t.Helper()
 	chain, err := s.Chain(t.Context(), m, nil)
 	check(t, err)
-	merged, err := chain.Merge()
+	merged, err := chain.WithoutReplaced().Merge()
 	check(t, err)
 	values := make(map[uint32]string)
 	for {
