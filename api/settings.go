@@ -57,6 +57,7 @@ var settingsTable = []setting{
 	{"backup_every", kindDuration, "how often members with --backup-to back the cluster up; 0 is never", func(s *state.Settings) any { return &s.BackupEvery }},
 	{"backup_full_every", kindDuration, "how often such a backup is a full one; 0 is only when needed", func(s *state.Settings) any { return &s.BackupFullEvery }},
 	{"backup_keep", kindDuration, "how far back these backups reach; 0 deletes none", func(s *state.Settings) any { return &s.BackupKeep }},
+	{"backup_whole_transactions", kindFlag, "a backup may delay transactions by a second, to have each wholly or not at all", func(s *state.Settings) any { return &s.BackupWholeTransactions }},
 	{"scrub_every", kindDuration, "how often a member reads all its data to find corruption; 0 is never", func(s *state.Settings) any { return &s.ScrubEvery }},
 }
 
@@ -81,7 +82,8 @@ func (s *Admin) UpdateSettings(ctx context.Context, r *ringdv1.UpdateSettingsReq
 			return state.Command{}, err
 		}
 		were := agreed.Settings
-		return state.Command{UpdateSettings: &next, SettingsWere: &were}, cmp.Or(agreed.CheckVersionFloor(next), agreed.CheckBackupSettings(next), agreed.CheckScrubSetting(next))
+		err = cmp.Or(agreed.CheckVersionFloor(next), agreed.CheckBackupSettings(next), agreed.CheckScrubSetting(next), agreed.CheckWholeTransactionsSetting(next))
+		return state.Command{UpdateSettings: &next, SettingsWere: &were}, err
 	})
 	if err != nil {
 		return nil, statusOf(err)

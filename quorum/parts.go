@@ -29,7 +29,7 @@ type Parts struct {
 	// First is the first name that an owner has sent, even if that part is deleted.
 	First string
 	// Unsettled are the deleted parts, up to Through, whose deletion some of the answering owners lack. Other owners may still
-	// show a value. Only [NewPartsPage] sets it.
+	// show a value. Of strict keys, they are those without a value that a transaction uses. Only [NewPartsPage] sets it.
 	Unsettled []Part
 	// Removals are the deleted parts of counters, up to Through, for which crdt.HasRemoval holds. Only [NewPartsPage] sets it.
 	Removals []Part
@@ -53,7 +53,11 @@ func newPartsRead(v View, ask replica.Parts) *pageRead {
 		var unsettled, removals []Part
 		judge := func(name string, all []causal.Known) Part {
 			if v.Quorums.Linearizable {
-				return Part{Object: causal.LatestRegister(v.class(), all...)}
+				o := causal.LatestRegister(v.class(), all...)
+				if !o.Live() && o.IsUnsettled() {
+					unsettled = append(unsettled, Part{Name: name, Object: o})
+				}
+				return Part{Object: o}
 			}
 			o := mergeKnown(all)
 			lacks := func(k causal.Known) bool {

@@ -1,6 +1,8 @@
 package register
 
 import (
+	"slices"
+
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/replica"
@@ -89,4 +91,14 @@ func judgeCommit(d *Decision, s *causal.State, m *replica.Propose) {
 	default:
 		d.Refusal = replica.Errorf(replica.KindPrecondition, "the transaction has lost its lock")
 	}
+}
+
+// SpansKeys reports whether o, the object of k, may have a part of a transaction over several keys. The lock of a primary is
+// none, because it does not show whether further keys will follow.
+func SpansKeys(k replica.Key, o causal.Object) bool {
+	if !replica.IsUnsettled(k, o) {
+		return false
+	}
+	ledger, damage := txn.LedgerIn(o.State())
+	return damage != nil || ledger.SpansKeys(k) || slices.Equal(o.State().Meta, replica.UnsettledGroup)
 }

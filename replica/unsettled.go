@@ -13,10 +13,16 @@ const RedisType = "redis"
 // UnsettledGroup is the metadata of a key of RedisType whose value has the intents or the commits of transactions.
 var UnsettledGroup = []causal.Meta{{Key: "redis", Value: "unsettled"}}
 
+// LockedGroup takes the place of UnsettledGroup if the key has only intents of which it is the primary.
+var LockedGroup = []causal.Meta{{Key: "redis", Value: "locked"}}
+
 // IsUnsettled reports whether o, the object of k, has the intent of a transaction or the note of a commit.
 func IsUnsettled(k Key, o causal.Object) bool {
 	s := o.State()
-	return s != nil && (s.State.Ledger != nil || k.Type == RedisType && slices.Equal(s.Meta, UnsettledGroup))
+	if s == nil {
+		return false
+	}
+	return s.State.Ledger != nil || k.Type == RedisType && (slices.Equal(s.Meta, UnsettledGroup) || slices.Equal(s.Meta, LockedGroup))
 }
 
 // Unsettled asks a vnode of the same member for the keys after a cursor that have been unsettled for some time. Keys of which

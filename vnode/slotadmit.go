@@ -51,7 +51,7 @@ func (s *SlotStatus) Admit(r *Role, from ring.MemberID, m replica.Message) Admis
 		return Admitted // the vnode may have objects in any role
 	case replica.Store, replica.Coordinate:
 		isWrite = true
-	case replica.Propose, replica.Prepare, replica.Accept:
+	case replica.Propose, replica.Prepare, replica.Accept, replica.WatchTransactions:
 		isVote = true
 	}
 	switch {

@@ -34,6 +34,8 @@ func (s *State) CheckFitsBucketTypes(m Member) error {
 			"bucket type %q has or had a change feed, and member %s runs a release without feeds: upgrade it"),
 		ifCluster(s.Settings.VersionFloor != 0, CapabilityVersionFloor,
 			"the cluster has a version_floor, and member %s runs a release without it: upgrade it"),
+		ifCluster(!s.Settings.BackupWholeTransactions, CapabilityWholeTransactions,
+			"the cluster has set backup_whole_transactions, and member %s runs a release without it: upgrade it"),
 		ifCluster(s.Settings.changesScrub(), CapabilityScrub,
 			"the cluster has set scrub_every, and member %s runs a release without it: upgrade it"),
 		ifCluster(s.Backups != Backups{} || s.Settings.changesBackups(), CapabilityBackups,

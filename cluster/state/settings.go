@@ -69,6 +69,8 @@ type Settings struct {
 	BackupFullEvery time.Duration `json:"backup_full_every"`
 	// BackupKeep is how far back the backups have to reach. Older ones are removed. With 0, none is removed.
 	BackupKeep time.Duration `json:"backup_keep"`
+	// BackupWholeTransactions lets a backup delay transactions, so that it has each wholly or not at all.
+	BackupWholeTransactions bool `json:"backup_whole_transactions"`
 	// ScrubEvery is how often each member reads all that it stores, to find corruption. With 0, no scrub is scheduled.
 	ScrubEvery time.Duration `json:"scrub_every"`
 }
@@ -82,7 +84,7 @@ func DefaultSettings() Settings {
 		AntiEntropyEvery: time.Minute, TransferRate: 64 << 20, TransferConcurrency: 8, DiskReserveBytes: 512 << 20,
 		OnceWindow: 2 * time.Hour, OnceIDsMax: 1000, OnceRecordsMax: 1_000_000,
 		BackupEvery: time.Hour, BackupFullEvery: 24 * time.Hour, BackupKeep: 14 * 24 * time.Hour,
-		ScrubEvery: 7 * 24 * time.Hour,
+		BackupWholeTransactions: true, ScrubEvery: 7 * 24 * time.Hour,
 	}
 }
 
@@ -191,12 +193,17 @@ func (s Settings) MarshalJSON() ([]byte, error) {
 		BackupFullEvery *time.Duration `json:"backup_full_every,omitempty"`
 		BackupKeep      *time.Duration `json:"backup_keep,omitempty"`
 		ScrubEvery      *time.Duration `json:"scrub_every,omitempty"`
+
+		BackupWholeTransactions *bool `json:"backup_whole_transactions,omitempty"`
 	}{plain: plain(s)}
 	if d := DefaultSettings(); s.OnceWindow != d.OnceWindow || s.OnceIDsMax != d.OnceIDsMax || s.OnceRecordsMax != d.OnceRecordsMax {
 		out.OnceWindow, out.OnceIDsMax, out.OnceRecordsMax = &s.OnceWindow, &s.OnceIDsMax, &s.OnceRecordsMax
 	}
 	if s.changesBackups() {
 		out.BackupEvery, out.BackupFullEvery, out.BackupKeep = &s.BackupEvery, &s.BackupFullEvery, &s.BackupKeep
+	}
+	if !s.BackupWholeTransactions {
+		out.BackupWholeTransactions = new(false)
 	}
 	if s.changesScrub() {
 		out.ScrubEvery = &s.ScrubEvery
@@ -222,7 +229,7 @@ func (s *State) updateSettings(were *Settings, to Settings) error {
 	if err := to.Validate(); err != nil {
 		return err
 	}
-	if err := cmp.Or(s.CheckVersionFloor(to), s.CheckBackupSettings(to), s.CheckScrubSetting(to)); err != nil {
+	if err := cmp.Or(s.CheckVersionFloor(to), s.CheckBackupSettings(to), s.CheckScrubSetting(to), s.CheckWholeTransactionsSetting(to)); err != nil {
 		return err
 	}
 	if were != nil && *were != s.Settings {

@@ -129,6 +129,7 @@ func (m *Member) registerServices(admin administrator, servers []grpc.ServiceReg
 		ringdv1.RegisterAccountsServer(s, admin.Accounts)
 		ringdv1.RegisterGossipKeysServer(s, gossipKeys)
 		ringdv1.RegisterBackupsServer(s, m.backups)
+		ringdv1.RegisterCutsServer(s, m.newCuts())
 		ringdv1.RegisterScrubsServer(s, scrubs{member: m})
 		ringdv1.RegisterSitesServer(s, m.sites)
 		ringdv1.RegisterSiteLinesServer(s, m.sites)

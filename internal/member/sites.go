@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/internal/base/memory"
+	"github.com/ringd/ringd/internal/member/cuts"
 	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/internal/site"
 	"github.com/ringd/ringd/quorum"
@@ -21,6 +22,9 @@ func (m *Member) newSites() *site.Service {
 func (m *Member) answerQuery(query []byte) ([]byte, error) {
 	if string(query) == turnQuery {
 		return json.Marshal(m.turnReport())
+	}
+	if cuts.IsQuery(query) {
+		return m.newCuts().Answer(query)
 	}
 	if site.IsQuery(query) {
 		return m.sites.Answer(query)

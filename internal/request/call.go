@@ -16,7 +16,7 @@ import (
 // call is one request on its way through the core. Every request of every route takes these stages, in this order:
 //
 //	accept   the login, the grant, the limit of administrative acts, the budget of bytes
-//	admit    the wait for admission
+//	admit    the wait for a backup's hold, and for admission
 //	prepare  the deadline
 //	         the operation
 //	finish   the size of the answer, the release of the place and the bytes, the audit log
@@ -146,6 +146,12 @@ func (c *call) admit() {
 		c.goOn()
 		return
 	}
+	if !c.waitsForBackup() {
+		c.askAdmission()
+	}
+}
+
+func (c *call) askAdmission() {
 	if c.came.IsZero() {
 		c.came = clock.Now()
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/redis/store"
 	"github.com/ringd/ringd/internal/topic"
+	"github.com/ringd/ringd/internal/txn/hold"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -71,6 +72,7 @@ type shared struct {
 	workers *workerPool
 	looks   lookBudget
 	series  seriesPool
+	hold    hold.Gate
 	inParts chan struct{} // has an element for each key that is being read in parts
 	// inPartsWaiting counts the reads that wait for room in inParts.
 	inPartsWaiting atomic.Int32

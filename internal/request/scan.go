@@ -32,6 +32,9 @@ func (c *Core) scan(ctx context.Context, r *ringdv1.ScanRequest) (*ringdv1.ScanR
 	if err != nil {
 		return nil, err
 	}
+	if len(r.Keys) > 0 {
+		return page.readKeys(ctx, r)
+	}
 	var cursor *ringdv1.ScanCursor
 	switch after := r.Cursor.GetAfter(); {
 	case hasPagesInUse(c.member.State(), page.bucketType.Name): // they come with their keys
@@ -138,6 +141,9 @@ func (p *scanPage) readBucket(ctx context.Context, bucket, after string) (*ringd
 	}
 	found, err := askOwners(p, func(o replica.Options) (quorum.Parts, error) { return p.core.member.Scan(ctx, p.partition, ask, o) })
 	if err != nil {
+		return nil, err
+	}
+	if found.Parts, err = p.confirmUnsettled(ctx, bucket, found); err != nil {
 		return nil, err
 	}
 	p.now = p.core.expiredByAfterRead(p.now)

@@ -78,21 +78,23 @@ func onlyReads(r *ringdv1.TransactRequest) bool {
 	})
 }
 
+// namedKey returns the key that k names. It checks nothing.
+func namedKey(k *ringdv1.Key) replica.Key {
+	on := namedBucket(k)
+	return replica.Key{Type: on.Type, Bucket: string(on.Bucket), Key: string(k.GetKey())}
+}
+
 // isDecisive is strict.Request.IsDecisive for a request that has not been checked yet.
 func isDecisive(r *ringdv1.TransactRequest) bool {
-	named := func(k *ringdv1.Key) replica.Key {
-		on := namedBucket(k)
-		return replica.Key{Type: on.Type, Bucket: string(on.Bucket), Key: string(k.GetKey())}
-	}
 	versioned := make(map[replica.Key]bool)
 	for _, condition := range r.Conditions {
 		if condition.GetVersion() != 0 {
-			versioned[named(condition.Key)] = true
+			versioned[namedKey(condition.Key)] = true
 		}
 	}
 	return slices.ContainsFunc(r.Operations, func(op *ringdv1.TransactRequest_Operation) bool {
 		k, action := keyOfOperation(op)
-		return action == account.Write && versioned[named(k)]
+		return action == account.Write && versioned[namedKey(k)]
 	})
 }
 

@@ -44,6 +44,11 @@ func (c *Commit) TicketOf(k replica.Key) causal.Ballot {
 // IsEmpty reports whether no transaction has left anything in the ledger.
 func (l *LedgerOf[C]) IsEmpty() bool { return len(l.Intents) == 0 && len(l.Commits) == 0 }
 
+// SpansKeys reports whether the ledger of k names another key: as the primary of an intent, or in a commit.
+func (l *LedgerOf[C]) SpansKeys(k replica.Key) bool {
+	return len(l.Commits) > 0 || slices.ContainsFunc(l.Intents, func(in Intent[C]) bool { return in.Primary != k })
+}
+
 // IntentOf returns the intent of a transaction, or nil.
 func (l *LedgerOf[C]) IntentOf(id uint64) *Intent[C] {
 	if i := slices.IndexFunc(l.Intents, func(in Intent[C]) bool { return in.ID == id }); i >= 0 {

@@ -101,7 +101,7 @@ type Record struct {
 	Sketch []byte `protobuf:"bytes,4,opt,name=sketch,proto3" json:"sketch,omitempty"`
 	// expiry_unix_ms is when the entry expires. 0 is never. If it is not set, the bucket type's default counts.
 	ExpiryUnixMs *int64 `protobuf:"varint,5,opt,name=expiry_unix_ms,json=expiryUnixMs,proto3,oneof" json:"expiry_unix_ms,omitempty"`
-	// deleted says that the key or the entry has no value. Scan returns no such records.
+	// deleted says that the key or the entry has no value. A scan of a partition returns no such records.
 	Deleted bool `protobuf:"varint,6,opt,name=deleted,proto3" json:"deleted,omitempty"`
 	// partition is that of the key in the cluster that was scanned. Restore ignores it.
 	Partition uint32 `protobuf:"varint,7,opt,name=partition,proto3" json:"partition,omitempty"`
@@ -219,7 +219,12 @@ type ScanRequest struct {
 	Cursor *ScanCursor `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// redis_parts says that the caller restores the records of one key in their order. Large Redis keys and streams take
 	// several records, so without it the scan fails when it meets one. The bucket type of their pages has no records.
-	RedisParts    bool `protobuf:"varint,5,opt,name=redis_parts,json=redisParts,proto3" json:"redis_parts,omitempty"`
+	RedisParts bool `protobuf:"varint,5,opt,name=redis_parts,json=redisParts,proto3" json:"redis_parts,omitempty"`
+	// keys are up to 16 keys of a strict bucket_type, which are read in place of a partition, each linearizably. bucket
+	// has to be empty. The records are in the order of the keys, and a key without a value has a deleted one. If the
+	// response has a cursor, it lacks the keys after its last record. Requests without keys then return the remaining
+	// records of that last key, until the cursor's after is that key.
+	Keys          []*Key `protobuf:"bytes,6,rep,name=keys,proto3" json:"keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -287,6 +292,13 @@ func (x *ScanRequest) GetRedisParts() bool {
 		return x.RedisParts
 	}
 	return false
+}
+
+func (x *ScanRequest) GetKeys() []*Key {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
 }
 
 // ScanCursor is the place at which a scan of a partition goes on.
@@ -655,7 +667,7 @@ const file_ringd_v1_records_proto_rawDesc = "" +
 	"\tpartition\x18\a \x01(\rR\tpartition\x12\x19\n" +
 	"\bpiece_of\x18\b \x01(\fR\apieceOf\x12\x18\n" +
 	"\aearlier\x18\t \x03(\fR\aearlierB\x11\n" +
-	"\x0f_expiry_unix_ms\"\xb3\x01\n" +
+	"\x0f_expiry_unix_ms\"\xd6\x01\n" +
 	"\vScanRequest\x12\x1f\n" +
 	"\vbucket_type\x18\x01 \x01(\tR\n" +
 	"bucketType\x12\x16\n" +
@@ -663,7 +675,8 @@ const file_ringd_v1_records_proto_rawDesc = "" +
 	"\tpartition\x18\x03 \x01(\rR\tpartition\x12,\n" +
 	"\x06cursor\x18\x04 \x01(\v2\x14.ringd.v1.ScanCursorR\x06cursor\x12\x1f\n" +
 	"\vredis_parts\x18\x05 \x01(\bR\n" +
-	"redisParts\":\n" +
+	"redisParts\x12!\n" +
+	"\x04keys\x18\x06 \x03(\v2\r.ringd.v1.KeyR\x04keys\":\n" +
 	"\n" +
 	"ScanCursor\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\fR\x06bucket\x12\x14\n" +
@@ -733,23 +746,24 @@ var file_ringd_v1_records_proto_depIdxs = []int32{
 	10, // 1: ringd.v1.Record.siblings:type_name -> ringd.v1.Sibling
 	11, // 2: ringd.v1.Record.entry:type_name -> ringd.v1.Entry
 	3,  // 3: ringd.v1.ScanRequest.cursor:type_name -> ringd.v1.ScanCursor
-	1,  // 4: ringd.v1.ScanResponse.records:type_name -> ringd.v1.Record
-	3,  // 5: ringd.v1.ScanResponse.cursor:type_name -> ringd.v1.ScanCursor
-	1,  // 6: ringd.v1.RestoreRequest.records:type_name -> ringd.v1.Record
-	6,  // 7: ringd.v1.RestoreRequest.prune:type_name -> ringd.v1.Prune
-	11, // 8: ringd.v1.Prune.after:type_name -> ringd.v1.Entry
-	8,  // 9: ringd.v1.RestoreResponse.results:type_name -> ringd.v1.RestoreResponse.Result
-	0,  // 10: ringd.v1.RestoreResponse.Result.outcome:type_name -> ringd.v1.RestoreResponse.Outcome
-	12, // 11: ringd.v1.RestoreResponse.Result.error:type_name -> ringd.v1.ErrorDetail
-	2,  // 12: ringd.v1.Records.Scan:input_type -> ringd.v1.ScanRequest
-	5,  // 13: ringd.v1.Records.Restore:input_type -> ringd.v1.RestoreRequest
-	4,  // 14: ringd.v1.Records.Scan:output_type -> ringd.v1.ScanResponse
-	7,  // 15: ringd.v1.Records.Restore:output_type -> ringd.v1.RestoreResponse
-	14, // [14:16] is the sub-list for method output_type
-	12, // [12:14] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	9,  // 4: ringd.v1.ScanRequest.keys:type_name -> ringd.v1.Key
+	1,  // 5: ringd.v1.ScanResponse.records:type_name -> ringd.v1.Record
+	3,  // 6: ringd.v1.ScanResponse.cursor:type_name -> ringd.v1.ScanCursor
+	1,  // 7: ringd.v1.RestoreRequest.records:type_name -> ringd.v1.Record
+	6,  // 8: ringd.v1.RestoreRequest.prune:type_name -> ringd.v1.Prune
+	11, // 9: ringd.v1.Prune.after:type_name -> ringd.v1.Entry
+	8,  // 10: ringd.v1.RestoreResponse.results:type_name -> ringd.v1.RestoreResponse.Result
+	0,  // 11: ringd.v1.RestoreResponse.Result.outcome:type_name -> ringd.v1.RestoreResponse.Outcome
+	12, // 12: ringd.v1.RestoreResponse.Result.error:type_name -> ringd.v1.ErrorDetail
+	2,  // 13: ringd.v1.Records.Scan:input_type -> ringd.v1.ScanRequest
+	5,  // 14: ringd.v1.Records.Restore:input_type -> ringd.v1.RestoreRequest
+	4,  // 15: ringd.v1.Records.Scan:output_type -> ringd.v1.ScanResponse
+	7,  // 16: ringd.v1.Records.Restore:output_type -> ringd.v1.RestoreResponse
+	15, // [15:17] is the sub-list for method output_type
+	13, // [13:15] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_ringd_v1_records_proto_init() }

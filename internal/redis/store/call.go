@@ -5,6 +5,7 @@ import (
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/txn/hold"
 )
 
 // A Call has commands that take effect together. It is used once.
@@ -20,6 +21,8 @@ type Call struct {
 	// IsAbandoned may be nil. It is called after each wait for a lock and before a transaction's commit, by one goroutine at a time.
 	// If it reports true, the call fails without effect.
 	IsAbandoned func() bool
+	// Hold may be nil. The call waits there if it turns out to write across groups.
+	Hold *hold.Gate
 
 	// Replies has a reply to each command once the call has succeeded, unless it IsAborted.
 	Replies   []resp.Reply

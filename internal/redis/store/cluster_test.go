@@ -333,7 +333,7 @@ func (m *member) Lead(w replica.Write, deadline time.Time) (quorum.Result, error
 	if err := m.pass(beforeWrite); err != nil || time.Now().After(deadline) {
 		return quorum.Result{}, cmp.Or(err, errLost)
 	}
-	if id := m.stuck.Load(); id != nil && w.Key == id.Key() && !slices.Equal(w.Meta, replica.UnsettledGroup) {
+	if id := m.stuck.Load(); id != nil && w.Key == id.Key() && !slices.Equal(w.Meta, replica.UnsettledGroup) && !slices.Equal(w.Meta, replica.LockedGroup) {
 		return quorum.Result{}, errDown
 	}
 	result, err := m.Write(m.Context(), w)

@@ -29,6 +29,9 @@ func (t *transaction) lock(keys []command.Key) error {
 	if len(t.copies) > groupsMax {
 		return errTooManyGroups
 	}
+	if t.isHeld() {
+		return errHeld
+	}
 	for _, key := range keys {
 		if !t.isLocked[key] {
 			t.namesBytes += len(key.Name)

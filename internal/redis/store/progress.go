@@ -26,6 +26,8 @@ type progress struct {
 	errand
 	// known has the replies to SCRIPT, by the indexes of the commands.
 	known map[int]resp.Reply
+	// wasHeld says that the call has waited for a backup, which it does only once.
+	wasHeld bool
 }
 
 // Begin begins a call, and does not block. It calls ended once, from any goroutine, and ended must not block either.

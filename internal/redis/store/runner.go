@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/internal/redis/paged"
@@ -317,6 +318,9 @@ func (r *runner) writeOf(round *group.Round) replica.Write {
 	}
 	if !r.group.IsSettled() {
 		w.Meta = replica.UnsettledGroup
+		if !r.group.Ledger.SpansKeys(w.Key) && r.member.State().Has(state.CapabilityWholeTransactions) {
+			w.Meta = replica.LockedGroup
+		}
 	}
 	r.counters.Writes.Add(1)
 	hadPages := r.hasPages

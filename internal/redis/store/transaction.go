@@ -66,7 +66,16 @@ type transaction struct {
 func (p *progress) transact() (group.Result, error) { return p.transactOn(p.call.plan.keys) }
 
 // transactOn is transact with the keys that are locked first.
-func (p *progress) transactOn(keys []command.Key) (result group.Result, err error) {
+func (p *progress) transactOn(keys []command.Key) (group.Result, error) {
+	result, err := p.transactInTurn(keys)
+	if !errors.Is(err, errHeld) {
+		return result, err
+	}
+	p.awaitHold()
+	return p.transactInTurn(keys)
+}
+
+func (p *progress) transactInTurn(keys []command.Key) (result group.Result, err error) {
 	arrived := clock.Now()
 	// The wait ends before the deadline, because a transaction that has no time left would only hold up the next one.
 	startBy := p.deadline.Add(-callWithin / 8)

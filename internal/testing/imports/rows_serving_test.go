@@ -59,6 +59,10 @@ var servingRows = []row{
 		within: []string{"causal", "replica", "register", "quorum", "internal/txn"},
 	},
 	{
+		folder: "internal/txn/hold", clock: true,
+		why: "hold only delays requests",
+	},
+	{
 		folder: "internal/txn/turns", clock: true,
 		why: "turns only orders goroutines",
 	},
@@ -106,7 +110,7 @@ var servingRows = []row{
 		folder: "internal/redis/store", std: driverBans, clock: true,
 		why: "store drives groups over the strict keys of the member that it is given, and knows neither connections nor grants",
 		within: []string{
-			"internal/redis/command", "internal/redis/group", "internal/format/redisdb", "internal/format/resp", "internal/redis/script", "internal/ordered", "internal/txn", "internal/txn/turns",
+			"internal/redis/command", "internal/redis/group", "internal/format/redisdb", "internal/format/resp", "internal/redis/script", "internal/ordered", "internal/txn", "internal/txn/hold", "internal/txn/turns",
 			"internal/redis/paged", "causal", "crdt", "replica", "register", "ring", "quorum", "internal/liveness", "cluster/state",
 			"internal/base/clock", "internal/base/memory", "internal/base/gate", "internal/base/workers", "internal/base/schedule", "internal/base/waves",
 		},
@@ -122,7 +126,7 @@ var servingRows = []row{
 		within: []string{
 			"api/ringd/v1", "ring", "causal", "crdt", "replica", "register", "quorum", "cluster/state", "cluster/account",
 			"internal/access/admission", "internal/access/audit", "internal/access/guard", "internal/feed", "internal/format/lockrecord", "internal/format/mergepatch", "internal/ordered", "internal/format/term", "internal/topic",
-			"internal/redis/command", "internal/redis/group", "internal/format/redisdb", "internal/format/resp", "internal/redis/store", "internal/txn/strict", "internal/format/redisrecord",
+			"internal/redis/command", "internal/redis/group", "internal/format/redisdb", "internal/format/resp", "internal/redis/store", "internal/txn/hold", "internal/txn/strict", "internal/format/redisrecord",
 			"internal/base/clock", "internal/base/memory", "internal/base/gate", "internal/base/workers",
 		},
 		outside: []string{protobuf, xxhash, lru, xrate},
@@ -219,6 +223,11 @@ var servingRows = []row{
 		why:     "member wires one member, for ringd and for tests",
 		within:  []string{all},
 		outside: []string{all},
+	},
+	{
+		folder: "internal/member/cuts", clock: true,
+		why:    "cuts asks the vnodes which keys transactions have used, and knows nothing about backups' formats",
+		within: []string{"cluster", "cluster/state", "replica", "ring", "api", "api/ringd/v1", "internal/base/clock", "internal/txn/hold"},
 	},
 	{
 		folder: "internal/member/backups", clock: true,

@@ -1,0 +1,152 @@
+// Package cut keeps transactions whole in a backup. The caller calls [Begin] before it reads a record, and [Cut.Finish] after
+// the last. It then stores [Cut.Overlay], whose records replace those that it has read of the same keys. DESIGN.md has the reasons.
+package cut
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/bulk/records"
+)
+
+const (
+	// holdFor is how long members delay transactions.
+	holdFor = time.Second
+	// holdsMax bounds the holds of one cut. With betweenHolds, they outlast the locks of a member that has died.
+	holdsMax     = 4
+	betweenHolds = 2 * time.Second
+	// betweenRounds leaves the processors to the transactions that a hold waits for.
+	betweenRounds = 5 * time.Millisecond
+	// endWithin bounds the call that ends a watch.
+	endWithin = time.Second
+)
+
+// ErrBusy says that no hold was long enough.
+var ErrBusy = fmt.Errorf("transactions were still under way after each of %d holds of a second", holdsMax)
+
+// A Cut is one attempt to keep transactions whole. It is not safe for concurrent use.
+type Cut struct {
+	cluster records.Cluster
+	skipped []string
+	// isStrict has the strict bucket types of the backup.
+	isStrict map[string]bool
+	// cursor is nil unless the cluster watches. Refusal says why it has not begun to.
+	cursor  []byte
+	refusal error
+	overlay overlay
+}
+
+// Begin has the cluster watch its transactions. If that fails, Finish says why. The caller has to call End.
+func Begin(ctx context.Context, cluster records.Cluster, h backupfile.Header) *Cut {
+	c := &Cut{cluster: cluster, skipped: h.Skipped, isStrict: make(map[string]bool)}
+	for _, t := range h.BucketTypes {
+		if t.GetStrict() {
+			c.isStrict[t.Name] = true
+		}
+	}
+	if len(c.isStrict) > 0 {
+		_, c.refusal = c.watch(ctx, false)
+	}
+	return c
+}
+
+// Refusal returns the reason why the watch has not begun, or nil.
+func (c *Cut) Refusal() error { return c.refusal }
+
+// End ends the watch. It may be called again.
+func (c *Cut) End(ctx context.Context) {
+	if c.cursor == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), endWithin)
+	defer cancel()
+	// If this fails, the hold ends by itself, and later watches displace this one.
+	_, _ = ringdv1.NewCutsClient(c.cluster.Client.Conn()).WatchTransactions(ctx, &ringdv1.WatchTransactionsRequest{Cursor: c.cursor, End: true})
+	c.cursor = nil
+}
+
+// Finish reads the keys of transactions again, until the cluster names no further one. An error says why the backup may have
+// transactions in part. Call it once, and before End.
+func (c *Cut) Finish(ctx context.Context) error {
+	if len(c.isStrict) == 0 || c.refusal != nil {
+		return c.refusal
+	}
+	defer c.End(ctx)
+	for i := range holdsMax {
+		if i > 0 && !clock.Sleep(ctx, betweenHolds) {
+			return ctx.Err()
+		}
+		if isWhole, err := c.catchUp(ctx); isWhole || err != nil {
+			return err
+		}
+		if isWhole, err := c.hold(ctx); isWhole || err != nil {
+			return err
+		}
+	}
+	return ErrBusy
+}
+
+// catchUp carries out rounds for as long as they get clearly smaller.
+func (c *Cut) catchUp(ctx context.Context) (isWhole bool, _ error) {
+	for before := math.MaxInt; ; {
+		keys, err := c.round(ctx, false)
+		if err != nil {
+			return false, err
+		}
+		if keys == 0 || keys >= before-before/4 {
+			return keys == 0, nil
+		}
+		before = keys
+	}
+}
+
+// hold carries out rounds while the members delay new transactions.
+func (c *Cut) hold(ctx context.Context) (isWhole bool, _ error) {
+	began := clock.Now()
+	keys, err := c.round(ctx, true)
+	for err == nil && keys > 0 && time.Since(began) < holdFor && clock.Sleep(ctx, betweenRounds) {
+		keys, err = c.round(ctx, false)
+	}
+	return err == nil && keys == 0, err
+}
+
+// round reads the keys that transactions have used since the round before, and returns their number.
+func (c *Cut) round(ctx context.Context, holds bool) (int, error) {
+	keys, err := c.watch(ctx, holds)
+	if err != nil {
+		return 0, err
+	}
+	for _, k := range keys {
+		if !c.isStrict[k.BucketType] {
+			return 0, fmt.Errorf("a transaction has used the bucket type %s, which is newer than the backup", k.BucketType)
+		}
+	}
+	return len(keys), c.readAgain(ctx, keys)
+}
+
+func (c *Cut) watch(ctx context.Context, holds bool) ([]*ringdv1.Key, error) {
+	request := &ringdv1.WatchTransactionsRequest{Cursor: c.cursor, SkippedBucketTypes: c.skipped, Hold: holds}
+	var got *ringdv1.WatchTransactionsResponse
+	err := c.cluster.Retry(ctx, func(ctx context.Context) (err error) {
+		got, err = ringdv1.NewCutsClient(c.cluster.Client.Conn()).WatchTransactions(ctx, request)
+		return err
+	})
+	if errors.Is(err, client.ErrInvalid) { // the member does not know the call
+		return nil, errors.New("a member runs an earlier release")
+	}
+	if refusal, ok := errors.AsType[*client.Error](err); ok {
+		return nil, errors.New(refusal.Message)
+	}
+	if err != nil {
+		return nil, err
+	}
+	c.cursor = got.Cursor
+	return got.Keys, nil
+}

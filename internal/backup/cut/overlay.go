@@ -1,0 +1,172 @@
+package cut
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+	"google.golang.org/protobuf/proto"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/bulk/records"
+)
+
+const (
+	// keysPerRead is the most that a scan takes. Readers is how many such scans are under way at once.
+	keysPerRead = 16
+	readers     = 4
+	// overlayBytesMax bounds the memory for the records that were read again. Of a large Redis key, only the first page counts.
+	overlayBytesMax = 64 << 20
+	// recordBytes is about what a record takes in memory besides its encoded size.
+	recordBytes = 512
+)
+
+var errTooLarge = fmt.Errorf("the keys that transactions have used meanwhile take more than %d MiB", overlayBytesMax>>20)
+
+type keyName struct{ bucketType, bucket, key string }
+
+func nameOf(k *ringdv1.Key) keyName {
+	return keyName{k.GetBucketType(), string(k.GetBucket()), string(k.GetKey())}
+}
+
+// A reading is one state of a key. It has at least one record, and may have a cursor for the others.
+type reading struct {
+	records []*ringdv1.Record
+	cursor  *ringdv1.ScanCursor
+}
+
+func (r reading) bytes() int {
+	n := len(r.cursor.GetAfter())
+	for _, record := range r.records {
+		n += recordBytes + proto.Size(record)
+	}
+	return n
+}
+
+// overlay has the last reading of each key that was read again.
+type overlay struct {
+	mu struct {
+		sync.Mutex
+		readings map[keyName]reading
+		bytes    int
+	}
+}
+
+func (o *overlay) put(name keyName, r reading) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.mu.readings == nil {
+		o.mu.readings = make(map[keyName]reading)
+	}
+	o.mu.bytes += r.bytes() - o.mu.readings[name].bytes()
+	o.mu.readings[name] = r
+	if o.mu.bytes > overlayBytesMax {
+		return errTooLarge
+	}
+	return nil
+}
+
+func (o *overlay) sorted() []reading {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return slices.SortedFunc(maps.Values(o.mu.readings), func(a, b reading) int { return records.Compare(a.records[0], b.records[0]) })
+}
+
+func (c *Cut) readAgain(ctx context.Context, keys []*ringdv1.Key) error {
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(readers)
+	for some := range slices.Chunk(keys, keysPerRead) {
+		group.Go(func() (err error) {
+			for len(some) > 0 && err == nil {
+				some, err = c.readFirst(ctx, some)
+			}
+			return err
+		})
+	}
+	return group.Wait()
+}
+
+// readFirst reads at least one of the keys, and returns the others.
+func (c *Cut) readFirst(ctx context.Context, keys []*ringdv1.Key) (left []*ringdv1.Key, _ error) {
+	bucketType := keys[0].BucketType
+	ofType := prefixOf(keys, func(k *ringdv1.Key) bool { return k.BucketType == bucketType })
+	page, err := c.scan(ctx, &ringdv1.ScanRequest{BucketType: bucketType, Keys: ofType})
+	if err != nil {
+		return nil, err
+	}
+	rest := page.Records
+	for i, k := range ofType {
+		name := nameOf(k)
+		r := reading{records: slices.Clone(prefixOf(rest, func(r *ringdv1.Record) bool { return nameOf(r.Key) == name }))}
+		if len(r.records) == 0 {
+			break
+		}
+		rest = rest[len(r.records):]
+		if len(rest) == 0 {
+			r.cursor = page.Cursor
+		}
+		if err := c.overlay.put(name, r); err != nil || len(rest) == 0 {
+			return keys[i+1:], err
+		}
+	}
+	return nil, errors.New("a member has answered with other keys than it was asked for")
+}
+
+// prefixOf returns the elements before the first one that does not match.
+func prefixOf[E any](all []E, matches func(E) bool) []E {
+	n := 0
+	for n < len(all) && matches(all[n]) {
+		n++
+	}
+	return all[:n]
+}
+
+func (c *Cut) scan(ctx context.Context, r *ringdv1.ScanRequest) (page *ringdv1.ScanResponse, _ error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	r.RedisParts = true
+	err := c.cluster.Retry(ctx, func(ctx context.Context) (err error) {
+		page, err = c.cluster.Client.Scan(ctx, r)
+		return err
+	})
+	return page, err
+}
+
+// Overlay yields the records that Finish has read, in the order of records.Compare. A key without a value has a deletion. The
+// further pages of large Redis keys are read only now. After an error, the whole overlay is void.
+func (c *Cut) Overlay(ctx context.Context) iter.Seq2[*ringdv1.Record, error] {
+	return func(yield func(*ringdv1.Record, error) bool) {
+		for _, r := range c.overlay.sorted() {
+			if !c.yieldKey(ctx, r, yield) {
+				return
+			}
+		}
+	}
+}
+
+func (c *Cut) yieldKey(ctx context.Context, r reading, yield func(*ringdv1.Record, error) bool) bool {
+	k, partition := r.records[0].Key, r.records[0].Partition
+	for {
+		for _, record := range r.records {
+			if !yield(record, nil) {
+				return false
+			}
+		}
+		if r.cursor == nil || bytes.Equal(r.cursor.After, k.Key) {
+			return true
+		}
+		page, err := c.scan(ctx, &ringdv1.ScanRequest{BucketType: k.BucketType, Partition: partition, Cursor: r.cursor})
+		if err != nil {
+			yield(nil, err)
+			return false
+		}
+		r = reading{page.Records, page.Cursor}
+	}
+}

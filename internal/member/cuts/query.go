@@ -1,0 +1,117 @@
+package cuts
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+const (
+	// queryPrefix begins a query, and has its version. JSON follows.
+	queryPrefix = "cut1 "
+	// vnodesWithin bounds the wait for a member's vnodes. The member that has sent the query waits no longer.
+	vnodesWithin = 2 * time.Second
+)
+
+// A query is what one member asks of another: either to begin a hold, or to pass Watch to the vnodes of the partitions.
+type query struct {
+	Holds      bool
+	Watch      replica.WatchTransactions
+	Epoch      ring.Epoch
+	Partitions []ring.PartitionID
+}
+
+// A reply has the partitions whose vnodes have answered, and their keys. Failure says why another one has not.
+type reply struct {
+	Partitions []ring.PartitionID
+	Keys       []key
+	Failure    string
+}
+
+// key is a replica.Key for JSON, whose texts can't have all bytes.
+type key struct {
+	Type        string
+	Bucket, Key []byte
+}
+
+// IsQuery reports whether the query of another member is one for [Service.Answer].
+func IsQuery(encoded []byte) bool { return bytes.HasPrefix(encoded, []byte(queryPrefix)) }
+
+// Answer answers the query of another member.
+func (s *Service) Answer(encoded []byte) ([]byte, error) {
+	if err := s.config.Serves(); err != nil {
+		return nil, err
+	}
+	var q query
+	if err := json.Unmarshal(encoded[len(queryPrefix):], &q); err != nil {
+		return nil, replica.Invalid("query", "%v", err)
+	}
+	return json.Marshal(s.answer(q))
+}
+
+func (s *Service) ask(ctx context.Context, id ring.MemberID, q query) (r reply) {
+	if id == s.config.Node.ID() {
+		return s.answer(q)
+	}
+	encoded, err := json.Marshal(q)
+	if err == nil {
+		encoded, err = s.config.Node.Query(ctx, id, append([]byte(queryPrefix), encoded...))
+	}
+	if err == nil {
+		err = json.Unmarshal(encoded, &r)
+	}
+	if err != nil {
+		return reply{Failure: err.Error()}
+	}
+	return r
+}
+
+func (s *Service) answer(q query) reply {
+	switch {
+	case q.Holds:
+		s.config.Hold.Begin()
+	case q.Watch.Ends:
+		s.config.Hold.End()
+		present := s.config.Node.State().Ring
+		q.Epoch = present.Epoch()
+		q.Partitions = partitionsOf(present, s.config.Node.ID())
+	}
+	return s.askVnodes(q)
+}
+
+func (s *Service) askVnodes(q query) (r reply) {
+	self := s.config.Node.ID()
+	env := replica.Envelope{From: self, To: self, Epoch: q.Epoch, Deadline: clock.Now().Add(vnodesWithin), Message: q.Watch}
+	answers := make(chan replica.Envelope, len(q.Partitions))
+	for _, p := range q.Partitions {
+		env.Partition = p
+		s.config.AskVnode(env, func(answer replica.Envelope) { answers <- answer })
+	}
+	timeout := time.After(vnodesWithin)
+	for range q.Partitions {
+		select {
+		case answer := <-answers:
+			r.add(answer)
+		case <-timeout:
+			return reply{Failure: "its vnodes have not answered in time"}
+		}
+	}
+	return r
+}
+
+func (r *reply) add(answer replica.Envelope) {
+	switch m := answer.Message.(type) {
+	case replica.Failure:
+		r.Failure = m.Err.Message
+	case replica.WatchTransactionsAnswer:
+		r.Partitions = append(r.Partitions, answer.Partition)
+		for _, k := range m.Keys {
+			r.Keys = append(r.Keys, key{k.Type, []byte(k.Bucket), []byte(k.Key)})
+		}
+	}
+}

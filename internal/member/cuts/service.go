@@ -1,0 +1,125 @@
+package cuts
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/ringd/ringd/api"
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/internal/txn/hold"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// Config is what a Service needs of its member.
+type Config struct {
+	Node *cluster.Node
+	Hold *hold.Gate
+	// Serves returns an error unless the member takes requests.
+	Serves func() error
+	// AskVnode passes a message to the member's own vnode. It is only called after Serves has returned nil.
+	AskVnode func(replica.Envelope, func(replica.Envelope))
+	// Go runs a function in the background, unless the member stops.
+	Go func(func(context.Context))
+}
+
+// Service serves ringd.v1.Cuts. It is safe for concurrent use.
+type Service struct {
+	ringdv1.UnimplementedCutsServer
+	config Config
+}
+
+// New returns a service.
+func New(config Config) *Service { return &Service{config: config} }
+
+// WatchTransactions implements ringdv1.CutsServer.
+func (s *Service) WatchTransactions(ctx context.Context, r *ringdv1.WatchTransactionsRequest) (*ringdv1.WatchTransactionsResponse, error) {
+	out, err := s.watch(ctx, r)
+	if err != nil {
+		return nil, api.StatusOf(err)
+	}
+	return out, nil
+}
+
+func (s *Service) watch(ctx context.Context, r *ringdv1.WatchTransactionsRequest) (_ *ringdv1.WatchTransactionsResponse, err error) {
+	if err := s.config.Serves(); err != nil {
+		return nil, err
+	}
+	agreed := s.config.Node.State()
+	var c cursor
+	if len(r.Cursor) == 0 {
+		c = newCursor(agreed, r.SkippedBucketTypes, s.config.Node.Alive())
+	} else if json.Unmarshal(r.Cursor, &c) != nil {
+		return nil, replica.Invalid("cursor", "is damaged")
+	}
+	out := new(ringdv1.WatchTransactionsResponse)
+	if r.End {
+		s.end(c)
+		return out, nil
+	}
+	if err := cmp.Or(agreed.CheckOwners(), c.checkState(agreed, r.SkippedBucketTypes)); err != nil {
+		return nil, err
+	}
+	if r.Hold {
+		s.tellAll(query{Holds: true})
+	}
+	keys, failures := s.askWatchers(ctx, &c)
+	if err := c.checkMajorities(agreed, r.SkippedBucketTypes, failures); err != nil {
+		s.end(c)
+		return nil, err
+	}
+	for _, k := range keys {
+		if !slices.Contains(r.SkippedBucketTypes, k.Type) {
+			out.Keys = append(out.Keys, &ringdv1.Key{BucketType: k.Type, Bucket: []byte(k.Bucket), Key: []byte(k.Key)})
+		}
+	}
+	out.Cursor, err = json.Marshal(c)
+	return out, err
+}
+
+func (s *Service) end(c cursor) {
+	s.tellAll(query{Watch: replica.WatchTransactions{ID: c.ID, Ends: true}})
+}
+
+// tellAll sends a query to all members that are up, gateways too. It waits for none, because safety needs no answer.
+func (s *Service) tellAll(q query) {
+	for id, isAlive := range s.config.Node.Alive() {
+		if isAlive {
+			s.config.Go(func(ctx context.Context) { s.ask(ctx, id, q) })
+		}
+	}
+}
+
+// askWatchers carries out a round, and advances the cursor. It returns the sorted keys, and why watchers have dropped out.
+func (s *Service) askWatchers(ctx context.Context, c *cursor) (keys []replica.Key, failures map[ring.MemberID]error) {
+	ids := slices.Collect(maps.Keys(c.Watchers))
+	replies := make([]reply, len(ids))
+	var asking sync.WaitGroup
+	for i, id := range ids {
+		q := query{Watch: replica.WatchTransactions{ID: c.ID, Round: c.Round}, Epoch: c.Epoch, Partitions: c.Watchers[id]}
+		asking.Go(func() { replies[i] = s.ask(ctx, id, q) })
+	}
+	asking.Wait()
+	c.Round++
+	c.Watchers = make(map[ring.MemberID][]ring.PartitionID)
+	failures = make(map[ring.MemberID]error)
+	for i, r := range replies {
+		for _, k := range r.Keys {
+			keys = append(keys, replica.Key{Type: k.Type, Bucket: string(k.Bucket), Key: string(k.Key)})
+		}
+		if len(r.Partitions) > 0 {
+			c.Watchers[ids[i]] = r.Partitions
+		}
+		if r.Failure != "" {
+			failures[ids[i]] = errors.New(r.Failure)
+		}
+	}
+	slices.SortFunc(keys, replica.Key.Compare)
+	return slices.Compact(keys), failures
+}

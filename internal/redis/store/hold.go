@@ -1,0 +1,37 @@
+package store
+
+import (
+	"errors"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/txn/hold"
+)
+
+// errHeld ends an attempt that would lock a second group while a backup delays such transactions.
+var errHeld = errors.New("a backup delays the transaction")
+
+// WritesAcrossGroups reports whether the call declares what makes it a writing transaction over several groups.
+func (c *Call) WritesAcrossGroups() bool {
+	if !c.MayWrite() || !c.plan.isSpread {
+		return false
+	}
+	return c.plan.only == nil || !c.plan.only.Blocks() // a blocking command mostly needs only its first key
+}
+
+func (t *transaction) isHeld() bool {
+	return len(t.copies) > 1 && !t.wasHeld && t.call.MayWrite() && t.call.Hold.IsHeld()
+}
+
+// awaitHold waits for the end of the hold. The call has neither locks nor turns meanwhile, and gets the time back.
+func (p *progress) awaitHold() {
+	p.wasHeld = true
+	began := clock.Now()
+	ended := make(chan struct{})
+	if p.call.Hold.Delay(p.call.Bytes(), hold.For, func() { close(ended) }) {
+		<-ended
+	}
+	waited := time.Since(began)
+	p.began = p.began.Add(waited)
+	p.deadline = p.deadline.Add(waited)
+}

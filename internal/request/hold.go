@@ -1,0 +1,56 @@
+package request
+
+import (
+	"slices"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/txn/hold"
+)
+
+// heldShare says that a request with a deadline spends at most a quarter of its time in a hold.
+const heldShare = 4
+
+// Hold returns the gate at which a backup delays transactions.
+func (c *Core) Hold() *hold.Gate { return &c.hold }
+
+// waitsForBackup reports whether the call is a transaction that a backup delays. If so, the call asks for admission later.
+// It has no place there meanwhile, and its timeout begins anew.
+func (c *call) waitsForBackup() bool {
+	atMost := hold.For
+	switch r := c.request.(type) {
+	case *ringdv1.TransactRequest:
+		if !c.core.hold.IsHeld() || onlyReads(r) || !hasSeveralKeys(r) {
+			return false
+		}
+		if timeout := c.op.timeout(r).AsDuration(); timeout > 0 {
+			atMost = timeout / heldShare // the client may not wait much longer than that timeout
+		}
+	case *RedisCall:
+		if !r.WritesAcrossGroups() {
+			r.Hold = &c.core.hold
+			return false
+		}
+	default:
+		return false
+	}
+	if deadline, ok := c.ctx.Deadline(); ok {
+		atMost = min(atMost, time.Until(deadline)/heldShare)
+	}
+	return c.core.hold.Delay(c.reserved, atMost, func() {
+		c.came = time.Time{}
+		c.askAdmission()
+	})
+}
+
+func hasSeveralKeys(r *ringdv1.TransactRequest) bool {
+	var keys []*ringdv1.Key
+	for _, condition := range r.Conditions {
+		keys = append(keys, condition.GetKey())
+	}
+	for _, op := range r.Operations {
+		k, _ := keyOfOperation(op)
+		keys = append(keys, k)
+	}
+	return slices.ContainsFunc(keys, func(k *ringdv1.Key) bool { return namedKey(k) != namedKey(keys[0]) })
+}

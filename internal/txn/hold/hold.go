@@ -1,0 +1,81 @@
+// Package hold lets a backup delay a member's new transactions over several keys, so that it finds a moment without any. A
+// transaction waits before it has a lock, and so holds up no other request. Safety does not depend on a hold.
+package hold
+
+import (
+	"sync"
+	"time"
+)
+
+const (
+	// For is how long a hold lasts, unless it is ended earlier.
+	For = time.Second
+	// waitingMax and waitingBytesMax bound the transactions that wait. Further ones go ahead. They are half of the queue at
+	// admission, and a small part of the budget of writes, so that a hold gets no request refused.
+	waitingMax      = 512
+	waitingBytesMax = 4 << 20
+)
+
+// A Gate is where the transactions of one member wait. The zero value is open, and ready for use.
+type Gate struct {
+	mu struct {
+		sync.Mutex
+		hold *hold // nil while the gate is open
+	}
+}
+
+type hold struct {
+	expiry *time.Timer
+	// waiting has a timer for each transaction, which resumes it.
+	waiting []*time.Timer
+	bytes   int
+}
+
+// Begin begins a hold. It does not prolong one that is under way.
+func (g *Gate) Begin() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.mu.hold == nil {
+		g.mu.hold = &hold{expiry: time.AfterFunc(For, g.End)}
+	}
+}
+
+// End ends the hold, if there is one.
+func (g *Gate) End() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.mu.hold == nil {
+		return
+	}
+	g.mu.hold.expiry.Stop()
+	for _, timer := range g.mu.hold.waiting {
+		if timer.Stop() {
+			timer.Reset(0)
+		}
+	}
+	g.mu.hold = nil
+}
+
+// IsHeld reports whether a hold is under way. The gate may be nil.
+func (g *Gate) IsHeld() bool {
+	if g == nil {
+		return false
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.mu.hold != nil
+}
+
+// Delay reports whether a transaction of the given size has to wait. If so, another goroutine calls resume at the end of the
+// hold, or after atMost.
+func (g *Gate) Delay(bytes int, atMost time.Duration, resume func()) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	h := g.mu.hold
+	if h == nil || len(h.waiting) >= waitingMax || h.bytes >= waitingBytesMax {
+		return false
+	}
+	h.bytes += bytes
+	h.waiting = append(h.waiting, time.AfterFunc(atMost, resume))
+	return true
+}

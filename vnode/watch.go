@@ -1,0 +1,150 @@
+package vnode
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/register"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// This file tells backups which keys are part of transactions over several keys. internal/backup/cut/DESIGN.md has the protocol.
+
+const (
+	// watchesMax bounds the watches of an executor. A further one ends the oldest, whose backup has probably died.
+	watchesMax = 4
+	// watchBytesMax bounds the keys of one watch in an executor. Beyond it, the watch forgets them, and refuses to answer.
+	watchBytesMax = 4 << 20
+	// watchedKeyBytes is what a key takes besides its names.
+	watchedKeyBytes = 64
+)
+
+var (
+	errNoWatch   = replica.Errorf(replica.KindPrecondition, "it has restarted, lost data or missed a request")
+	errWatchFull = replica.Errorf(replica.KindPrecondition, "transactions have used more keys than it can remember")
+)
+
+// A watch is what the vnodes of an executor remember for one backup.
+type watch struct {
+	id     uint64
+	bytes  int
+	vnodes map[ring.PartitionID]*watched
+}
+
+// watched is one vnode's part of a watch.
+type watched struct {
+	life      uint64
+	nextRound int
+	// keys are those to report. The value says that the key is still part of a transaction.
+	keys map[replica.Key]bool
+}
+
+func watchedBytesOf(k replica.Key) int {
+	return watchedKeyBytes + len(k.Type) + len(k.Bucket) + len(k.Key)
+}
+
+func (w *watch) isFull() bool { return w.bytes > watchBytesMax }
+
+// note follows a key that gets the object o.
+func (w *watch) note(id ring.PartitionID, k replica.Key, o causal.Object) {
+	v := w.vnodes[id]
+	if v == nil {
+		return
+	}
+	spans := register.SpansKeys(k, o)
+	if _, isKnown := v.keys[k]; !isKnown {
+		if !spans {
+			return
+		}
+		w.bytes += watchedBytesOf(k)
+	}
+	v.keys[k] = spans
+	if w.isFull() {
+		clear(w.vnodes)
+	}
+}
+
+func (p *partition) noteInWatches(k replica.Key, o causal.Object) {
+	for _, w := range p.x.watches {
+		w.note(p.id, k, o)
+	}
+}
+
+func (x *Executor) findWatch(id uint64) *watch {
+	if i := slices.IndexFunc(x.watches, func(w *watch) bool { return w.id == id }); i >= 0 {
+		return x.watches[i]
+	}
+	return nil
+}
+
+func (p *partition) watchTransactions(m replica.WatchTransactions) (answer replica.WatchTransactionsAnswer, err error) {
+	if m.Ends {
+		p.x.watches = slices.DeleteFunc(p.x.watches, func(w *watch) bool { return w.id == m.ID })
+		return answer, nil
+	}
+	if err := p.ownership.checkComplete(); err != nil {
+		return answer, err
+	}
+	if m.Round == 0 {
+		return answer, p.beginWatch(m.ID)
+	}
+	answer.Keys, err = p.takeWatched(m)
+	return answer, err
+}
+
+// beginWatch begins with the keys that are part of a transaction already.
+func (p *partition) beginWatch(id uint64) error {
+	var unsettled []replica.Key
+	err := p.scanUnsettled(replica.Key{}, func(k replica.Key) bool {
+		unsettled = append(unsettled, k)
+		return true
+	})
+	if err != nil {
+		return err
+	}
+	w := p.x.findWatch(id)
+	if w == nil {
+		if len(p.x.watches) == watchesMax {
+			p.x.watches = slices.Delete(p.x.watches, 0, 1)
+		}
+		w = &watch{id: id, vnodes: make(map[ring.PartitionID]*watched)}
+		p.x.watches = append(p.x.watches, w)
+	}
+	v := &watched{life: p.ownership.life, keys: make(map[replica.Key]bool)}
+	w.vnodes[p.id] = v
+	for _, k := range unsettled {
+		s, err := p.load(k)
+		if err != nil {
+			return err
+		}
+		w.note(p.id, k, s.Object)
+	}
+	v.nextRound = 1
+	return nil
+}
+
+// takeWatched returns the keys to report, and forgets those that are no longer part of a transaction.
+func (p *partition) takeWatched(m replica.WatchTransactions) ([]replica.Key, error) {
+	w := p.x.findWatch(m.ID)
+	if w == nil {
+		return nil, errNoWatch
+	}
+	if w.isFull() {
+		return nil, errWatchFull
+	}
+	v := w.vnodes[p.id]
+	if v == nil || v.life != p.ownership.life || v.nextRound != m.Round {
+		return nil, errNoWatch
+	}
+	v.nextRound++
+	keys := slices.SortedFunc(maps.Keys(v.keys), replica.Key.Compare)
+	for _, k := range keys {
+		if !v.keys[k] {
+			delete(v.keys, k)
+			w.bytes -= watchedBytesOf(k)
+		}
+	}
+	return keys, nil
+}
