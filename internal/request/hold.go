@@ -52,5 +52,5 @@ func hasSeveralKeys(r *ringdv1.TransactRequest) bool {
 		k, _ := keyOfOperation(op)
 		keys = append(keys, k)
 	}
-	return slices.ContainsFunc(keys, func(k *ringdv1.Key) bool { return namedKey(k) != namedKey(keys[0]) })
+	return slices.ContainsFunc(keys, func(k *ringdv1.Key) bool { return uncheckedKey(k) != uncheckedKey(keys[0]) })
 }

@@ -23,7 +23,7 @@ func (p *scanPage) readKeys(ctx context.Context, r *ringdv1.ScanRequest) (*ringd
 	}
 	keys := make([]replica.Key, len(r.Keys))
 	for i, k := range r.Keys {
-		keys[i] = namedKey(k)
+		keys[i] = uncheckedKey(k)
 		if keys[i].Type != p.bucketType.Name || keys[i].Bucket == "" || keys[i].Key == "" {
 			return nil, replica.Invalid("keys", "need the bucket type of the request, a bucket and a key")
 		}

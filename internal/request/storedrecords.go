@@ -11,6 +11,7 @@ import (
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -28,6 +29,8 @@ type Recording struct {
 	// leaves out those that are unchanged, and updates the map. Saving such a group writes its strict key, so each backup would
 	// otherwise save it again.
 	LargeGroups map[uint64]uint64
+	// Unsettled takes the keys whose records are from a linearizable read, because a transaction uses them.
+	Unsettled func(replica.Key)
 	// Emit takes the records.
 	Emit func(*ringdv1.Record) error
 }
@@ -105,10 +108,18 @@ func (r *Recorder) addCounter(ctx context.Context, items []replica.Item, isCompl
 	return r.emitOrDelete(k)
 }
 
-func (r *Recorder) addObject(_ context.Context, item replica.Item) error {
+func (r *Recorder) addObject(ctx context.Context, item replica.Item) error {
 	part, err := storedPart(item)
 	if err != nil {
 		return err
+	}
+	if register.SpansKeys(item.Key, part.Object) { // see confirmUnsettled
+		found, err := r.page.core.member.Get(ctx, replica.Get{Key: item.Key})
+		if err != nil {
+			return err
+		}
+		part.Object = found.Object
+		r.config.Unsettled(item.Key)
 	}
 	if r.page.bucketType.Data.Kind == crdt.None {
 		return r.addValues(item.Key, part)

@@ -78,8 +78,8 @@ func onlyReads(r *ringdv1.TransactRequest) bool {
 	})
 }
 
-// namedKey returns the key that k names. It checks nothing.
-func namedKey(k *ringdv1.Key) replica.Key {
+// uncheckedKey returns the key that k names. It checks nothing.
+func uncheckedKey(k *ringdv1.Key) replica.Key {
 	on := namedBucket(k)
 	return replica.Key{Type: on.Type, Bucket: string(on.Bucket), Key: string(k.GetKey())}
 }
@@ -89,12 +89,12 @@ func isDecisive(r *ringdv1.TransactRequest) bool {
 	versioned := make(map[replica.Key]bool)
 	for _, condition := range r.Conditions {
 		if condition.GetVersion() != 0 {
-			versioned[namedKey(condition.Key)] = true
+			versioned[uncheckedKey(condition.Key)] = true
 		}
 	}
 	return slices.ContainsFunc(r.Operations, func(op *ringdv1.TransactRequest_Operation) bool {
 		k, action := keyOfOperation(op)
-		return action == account.Write && versioned[namedKey(k)]
+		return action == account.Write && versioned[uncheckedKey(k)]
 	})
 }
 

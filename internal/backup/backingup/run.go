@@ -8,13 +8,14 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/backup/cut"
 	"github.com/ringd/ringd/internal/bulk/records"
 )
 
 // Run writes the sections that w lacks, and ends the backup. The base is empty for a full backup. Run calls done after
 // each page, and ends if that fails.
 func Run(ctx context.Context, c records.Cluster, base backupfile.Chain, w *backupfile.Writer, done func(records.Page) error) error {
-	merged, err := base.Merge()
+	merged, err := base.MergeAsBase()
 	if err != nil {
 		return err
 	}
@@ -29,6 +30,8 @@ func Run(ctx context.Context, c records.Cluster, base backupfile.Chain, w *backu
 			return err
 		}
 	}
+	watch := cut.Begin(ctx, c, w.Header())
+	defer watch.End(ctx)
 	for page, err := range c.Scan(ctx, sections[complete:], "") {
 		if err == nil {
 			err = d.addAll(page.Records)
@@ -42,6 +45,9 @@ func Run(ctx context.Context, c records.Cluster, base backupfile.Chain, w *backu
 		if err != nil {
 			return err
 		}
+	}
+	if err := finishCut(ctx, watch, w, sections[:complete]); err != nil {
+		return err
 	}
 	return w.End(time.Now())
 }

@@ -25,8 +25,9 @@ type Backup struct {
 	Header
 	// Ended is when the reading of the cluster had ended. It is zero in a backup of an earlier release.
 	Ended time.Time
-	// Totals and Size, in bytes, are zero for a streamed backup until it has been read. So is Ended.
+	// Totals, Cut and Size, in bytes, are zero for a streamed backup until it has been read. So is Ended.
 	Totals Totals
+	Cut    Cut
 	Size   int64
 	// Layers is nil unless the sections are stored apart. Totals.Records may then be an estimate.
 	Layers []Layer
@@ -37,6 +38,7 @@ type Backup struct {
 
 func (b *Backup) setEnd(r *reader) {
 	b.Ended, b.Totals, b.Size = r.ending.Ended, r.ending.Totals, r.at.offset
+	b.Cut = r.ending.Cut
 }
 
 // ReadError says which backup of a chain could not be read.
@@ -127,14 +129,25 @@ func (s *Sources) Chain(number int) (Chain, error) {
 type Merged struct {
 	chain  Chain
 	inputs []*input
-	values int64 // records that Next returned and that are not deletions
+	values int64 // records so far that are not deletions, as if there were no overlay frames
 	// replaced has the records that the last result of Next replaces.
 	replaced []*ringdv1.Record
 }
 
 // Merge begins to read the chain. An empty chain has no records. A chain with streamed backups can be read only once.
 func (c Chain) Merge() (*Merged, error) {
-	m := &Merged{chain: c, inputs: c.inputs()}
+	inputs := c.inputs()
+	if len(c) > 0 && c.Last().Cut.HasOverlay && !c.Last().isStreamed {
+		inputs = append(inputs, &input{backup: c.Last(), readsOverlay: true})
+	}
+	return c.merge(inputs)
+}
+
+// MergeAsBase is like Merge, for a backup that builds on the chain. Overlay frames count only in their own backup.
+func (c Chain) MergeAsBase() (*Merged, error) { return c.merge(c.inputs()) }
+
+func (c Chain) merge(inputs []*input) (*Merged, error) {
+	m := &Merged{chain: c, inputs: inputs}
 	for _, in := range m.inputs {
 		if err := in.advance(); err != nil {
 			return nil, err
@@ -146,25 +159,17 @@ func (c Chain) Merge() (*Merged, error) {
 // Next returns the next record, which may be a deletion. It returns nil after the last one.
 func (m *Merged) Next() (*ringdv1.Record, error) {
 	for {
-		var next *ringdv1.Record
-		newest := 0
-		for i, in := range m.inputs {
-			if in.record != nil && (next == nil || records.Compare(in.record, next) <= 0) {
-				next = in.record
-				newest = i
-			}
-		}
+		next, newest := firstOf(m.inputs)
 		if next == nil {
 			return nil, m.checkEnd()
 		}
-		if slices.ContainsFunc(m.inputs[newest+1:], func(in *input) bool { return in.replaces(next) }) {
-			next = records.Deletion(next)
+		if m.isCounted(next) {
+			m.values++
 		}
 		if err := m.advancePast(next); err != nil {
 			return nil, err
 		}
 		if !next.Deleted {
-			m.values++
 			return next, nil
 		}
 		hadValue := slices.ContainsFunc(m.replaced, func(r *ringdv1.Record) bool { return !r.Deleted })
@@ -172,6 +177,30 @@ func (m *Merged) Next() (*ringdv1.Record, error) {
 			return next, nil
 		}
 	}
+}
+
+// firstOf returns the next record of a merge of the inputs, or nil, and the newest input that has its key and entry.
+func firstOf(inputs []*input) (next *ringdv1.Record, newest int) {
+	for i, in := range inputs {
+		if in.record != nil && (next == nil || records.Compare(in.record, next) <= 0) {
+			next = in.record
+			newest = i
+		}
+	}
+	if next != nil && slices.ContainsFunc(inputs[newest+1:], func(in *input) bool { return in.replaces(next) }) {
+		next = records.Deletion(next)
+	}
+	return next, newest
+}
+
+// isCounted reports whether Totals.Records counts the key and entry of the next record.
+func (m *Merged) isCounted(next *ringdv1.Record) bool {
+	last := len(m.inputs) - 1
+	if !m.inputs[last].readsOverlay {
+		return !next.Deleted
+	}
+	scanned, _ := firstOf(m.inputs[:last])
+	return scanned != nil && !scanned.Deleted && records.Compare(scanned, next) == 0
 }
 
 // advancePast advances the inputs that have the key and entry of r, and notes the records that r replaces.

@@ -23,6 +23,7 @@ const (
 	headerFrame     = 'H'
 	recordsFrame    = 'R'
 	partsFrame      = 'P' // is a recordsFrame with parts of Redis' keys, which an earlier release must refuse
+	overlayFrame    = 'O' // is a recordsFrame of the overlay
 	checkpointFrame = 'C'
 	endFrame        = 'E'
 )

@@ -132,4 +132,5 @@ type ending struct {
 	Ended time.Time `json:"ended,omitzero"`
 	// Offset is where this frame begins. It shows whether a file has other backups before this one.
 	Offset int64 `json:"offset,omitempty"`
+	Cut    Cut   `json:"cut,omitzero"`
 }

@@ -112,15 +112,17 @@ func (c Chain) inputs() (all []*input) {
 // input reads one layer, or a backup without layers.
 type input struct {
 	backup *Backup
-	unread []StoredSection
-	full   []uint32 // Layer.Full
-	reader *reader
+	// readsOverlay says that the input is the overlay frames of a backup without layers.
+	readsOverlay bool
+	unread       []StoredSection
+	full         []uint32 // Layer.Full
+	reader       *reader
 	// record is nil before the first and after the last. previous is the key of the record before it.
 	record   *ringdv1.Record
 	previous *ringdv1.Key
 }
 
-func (in *input) isLayer() bool { return in.backup.Layers != nil }
+func (in *input) isLayer() bool { return in.backup.Layers != nil || in.readsOverlay }
 
 func (in *input) advance() (err error) {
 	in.previous = in.record.GetKey()
@@ -131,8 +133,10 @@ func (in *input) advance() (err error) {
 }
 
 func (in *input) next() (_ *ringdv1.Record, err error) {
-	if in.reader == nil && !in.isLayer() {
-		in.reader, err = in.backup.open()
+	if in.reader == nil && in.backup.Layers == nil {
+		if in.reader, err = in.backup.open(); err == nil {
+			in.reader.readsOverlay = in.readsOverlay
+		}
 	}
 	for err == nil {
 		if in.reader != nil {

@@ -24,6 +24,8 @@ type reader struct {
 	// record is the one that advance read last. It is nil before the first and after the last.
 	record *ringdv1.Record
 	ended  bool
+	// readsOverlay has advance read the overlay in place of the other records.
+	readsOverlay bool
 
 	// ending is that of the backup, or has the totals of the last checkpoint. A writer can go on at resumeAt.
 	ending   ending
@@ -55,8 +57,13 @@ func (r *reader) nextFrame() (packed []byte, err error) {
 	before := r.at
 	kind, payload, err := r.at.readFrame(r.in)
 	switch {
-	case err != nil || kind == recordsFrame || kind == partsFrame:
-		return payload, err
+	case err != nil:
+		return nil, err
+	case kind == recordsFrame || kind == partsFrame || kind == overlayFrame:
+		if r.readsOverlay != (kind == overlayFrame) {
+			return nil, nil
+		}
+		return payload, nil
 	case kind != checkpointFrame && kind != endFrame:
 		return nil, r.damaged("a frame is of an unknown kind")
 	}
@@ -82,7 +89,7 @@ func (r *reader) skipToEnd() error {
 }
 
 // tailBytes has room for an end frame and the checksum before it.
-const tailBytes = 512
+const tailBytes = 1024
 
 // jumpToEnd reads only the end frame of a file that has one backup, and reports whether that has worked. The end frames of
 // earlier releases don't show whether the file has several backups, so they count only if isAlone says that it has one.

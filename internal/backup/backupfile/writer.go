@@ -41,6 +41,9 @@ type Writer struct {
 	block  []byte // records that are not written yet
 	// hasParts says that block needs a partsFrame.
 	hasParts bool
+	// isInOverlay says that the overlay has begun.
+	isInOverlay bool
+	cut         Cut
 
 	// checkpoint is the offset after the last checkpoint, and checkpointed its time.
 	checkpoint   int64
@@ -81,17 +84,21 @@ func (w *Writer) Size() int64 { return w.at.offset }
 func (w *Writer) Unchanged() { w.totals.Records++ }
 
 // Add adds a record. Records must come in the order of records.Compare.
-func (w *Writer) Add(r *ringdv1.Record) (err error) {
-	if w.last != nil && records.Compare(w.last, r) >= 0 {
-		return fmt.Errorf("key %.80q in bucket %.80q of type %q came out of order", r.Key.GetKey(), r.Key.GetBucket(), r.Key.GetBucketType())
-	}
-	w.last, w.hasParts = r, w.hasParts || redisrecord.IsPart(r)
+func (w *Writer) Add(r *ringdv1.Record) error {
 	if r.Deleted {
 		w.totals.Deleted++
 	} else {
 		w.totals.Changed++
 		w.totals.Records++
 	}
+	return w.append(r)
+}
+
+func (w *Writer) append(r *ringdv1.Record) (err error) {
+	if w.last != nil && records.Compare(w.last, r) >= 0 {
+		return fmt.Errorf("key %.80q in bucket %.80q of type %q came out of order", r.Key.GetKey(), r.Key.GetBucket(), r.Key.GetBucketType())
+	}
+	w.last, w.hasParts = r, w.hasParts || redisrecord.IsPart(r)
 	w.block = binary.AppendUvarint(w.block, uint64(proto.Size(r)))
 	if w.block, err = (proto.MarshalOptions{Deterministic: true}).MarshalAppend(w.block, r); err != nil || len(w.block) < blockBytes {
 		return err
@@ -116,7 +123,7 @@ func (w *Writer) End(now time.Time) error {
 		return err
 	}
 	w.ended = now.UTC()
-	return w.writeJSON(endFrame, ending{w.totals, w.ended, w.at.offset})
+	return w.writeJSON(endFrame, ending{w.totals, w.ended, w.at.offset, w.cut})
 }
 
 // Ended returns the time that was given to End.
@@ -149,7 +156,9 @@ func (w *Writer) flush() error {
 		return err
 	}
 	kind := byte(recordsFrame)
-	if w.hasParts {
+	if w.isInOverlay {
+		kind = overlayFrame
+	} else if w.hasParts {
 		kind = partsFrame
 	}
 	w.block, w.hasParts = w.block[:0], false

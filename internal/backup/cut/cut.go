@@ -1,5 +1,5 @@
 // Package cut keeps transactions whole in a backup. The caller calls [Begin] before it reads a record, and [Cut.Finish] after
-// the last. It then stores [Cut.Overlay], whose records replace those that it has read of the same keys. DESIGN.md has the reasons.
+// the last. That yields the overlay, whose records replace the earlier ones of the same keys. DESIGN.md has the reasons.
 package cut
 
 import (
@@ -51,11 +51,14 @@ func Begin(ctx context.Context, cluster records.Cluster, h backupfile.Header) *C
 			c.isStrict[t.Name] = true
 		}
 	}
-	if len(c.isStrict) > 0 {
+	if c.IsNeeded() {
 		_, c.refusal = c.watch(ctx, false)
 	}
 	return c
 }
+
+// IsNeeded reports whether the backup has a bucket type that transactions can use.
+func (c *Cut) IsNeeded() bool { return len(c.isStrict) > 0 }
 
 // Refusal returns the reason why the watch has not begun, or nil.
 func (c *Cut) Refusal() error { return c.refusal }
@@ -72,10 +75,25 @@ func (c *Cut) End(ctx context.Context) {
 	c.cursor = nil
 }
 
-// Finish reads the keys of transactions again, until the cluster names no further one. An error says why the backup may have
-// transactions in part. Call it once, and before End.
-func (c *Cut) Finish(ctx context.Context) error {
-	if len(c.isStrict) == 0 || c.refusal != nil {
+// Finish passes the overlay to add, in the order of records.Compare. A key without a value has a deletion. Call it once, before End.
+//
+// A failure says why the backup may have transactions in part. The overlay is then void, but the backup is good otherwise. The
+// second result is the error of add or of ctx.
+func (c *Cut) Finish(ctx context.Context, add func(*ringdv1.Record) error) (failure, _ error) {
+	if failure := c.find(ctx); failure != nil {
+		return failure, ctx.Err()
+	}
+	for _, r := range c.overlay.sorted() {
+		if failure, err := c.addKey(ctx, r, add); failure != nil || err != nil {
+			return failure, err
+		}
+	}
+	return nil, nil
+}
+
+// find reads the keys of transactions again, until the cluster names no further one.
+func (c *Cut) find(ctx context.Context) error {
+	if !c.IsNeeded() || c.refusal != nil {
 		return c.refusal
 	}
 	defer c.End(ctx)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"maps"
 	"slices"
 	"sync"
@@ -139,33 +138,22 @@ func (c *Cut) scan(ctx context.Context, r *ringdv1.ScanRequest) (page *ringdv1.S
 	return page, err
 }
 
-// Overlay yields the records that Finish has read, in the order of records.Compare. A key without a value has a deletion. The
-// further pages of large Redis keys are read only now. After an error, the whole overlay is void.
-func (c *Cut) Overlay(ctx context.Context) iter.Seq2[*ringdv1.Record, error] {
-	return func(yield func(*ringdv1.Record, error) bool) {
-		for _, r := range c.overlay.sorted() {
-			if !c.yieldKey(ctx, r, yield) {
-				return
-			}
-		}
-	}
-}
-
-func (c *Cut) yieldKey(ctx context.Context, r reading, yield func(*ringdv1.Record, error) bool) bool {
-	k, partition := r.records[0].Key, r.records[0].Partition
+// addKey passes the records of a reading to add. So the further pages of a large Redis key are read after the hold. Its results
+// are those of Finish.
+func (c *Cut) addKey(ctx context.Context, r reading, add func(*ringdv1.Record) error) (failure, _ error) {
+	first := r.records[0]
 	for {
 		for _, record := range r.records {
-			if !yield(record, nil) {
-				return false
+			if err := add(record); err != nil {
+				return nil, err
 			}
 		}
-		if r.cursor == nil || bytes.Equal(r.cursor.After, k.Key) {
-			return true
+		if r.cursor == nil || bytes.Equal(r.cursor.After, first.Key.Key) {
+			return nil, nil
 		}
-		page, err := c.scan(ctx, &ringdv1.ScanRequest{BucketType: k.BucketType, Partition: partition, Cursor: r.cursor})
-		if err != nil {
-			yield(nil, err)
-			return false
+		page, failure := c.scan(ctx, &ringdv1.ScanRequest{BucketType: first.Key.BucketType, Partition: first.Partition, Cursor: r.cursor})
+		if failure != nil {
+			return failure, ctx.Err()
 		}
 		r = reading{page.Records, page.Cursor}
 	}

@@ -20,7 +20,7 @@ type index struct {
 	Header backupfile.Header `json:"header"`
 	// Rounds has at least one round, and each builds on the one before. Only in a draft may a round lack pieces.
 	Rounds []round `json:"rounds"`
-	// Overlay has the records of Pieces.SetOverlay.
+	// Overlay has the records that keep transactions whole. They count only in this backup.
 	Overlay []section `json:"overlay,omitempty"`
 	// NextToVerify is the number of the chain's part at which the next run goes on verifying.
 	NextToVerify int `json:"next_to_verify,omitempty"`

@@ -59,6 +59,7 @@ type Manifest struct {
 	Started time.Time         `json:"started"`
 	Ended   time.Time         `json:"ended,omitzero"`
 	Totals  backupfile.Totals `json:"totals"`
+	Cut     backupfile.Cut    `json:"cut,omitzero"`
 	Parts   []part            `json:"parts"`
 	// Index has the extents of the index, in piecesFormat.
 	Index []part `json:"index,omitempty"`

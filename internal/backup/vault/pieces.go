@@ -8,9 +8,7 @@ import (
 	"slices"
 	"time"
 
-	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/backup/backupfile"
-	"github.com/ringd/ringd/internal/bulk/records"
 )
 
 // Members are those that write the pieces of a run. The methods are called concurrently.
@@ -31,15 +29,6 @@ type Pieces struct {
 	base      *index
 	isResumed bool
 }
-
-// Header returns the header of the backup.
-func (p *Pieces) Header() backupfile.Header { return p.index.Header }
-
-// Manifest returns the manifest so far.
-func (p *Pieces) Manifest() *Manifest { return p.run.draft }
-
-// IsResumed reports whether an earlier run has written some of the pieces.
-func (p *Pieces) IsResumed() bool { return p.isResumed }
 
 // buildOn implements content. It passes over the backups in streamFormat at the chain's end, which have no positions.
 func (p *Pieces) buildOn(ctx context.Context, s *Series, chain []*Manifest) (base *Manifest, whyNot string, _ error) {
@@ -103,13 +92,8 @@ func (p *Pieces) write(ctx context.Context) error {
 	if err := p.verifyChain(ctx); err != nil {
 		return err
 	}
-	if err := p.newDispatch(p.base, p.index.Rounds[0]).complete(ctx); err != nil {
+	if err := p.writeWhole(ctx); err != nil {
 		return err
-	}
-	if r.Finish != nil {
-		if err := r.Finish(ctx, p); err != nil {
-			return err
-		}
 	}
 	present, err := r.Header(ctx)
 	if err != nil {
@@ -132,37 +116,6 @@ func (p *Pieces) readBack(ctx context.Context) error {
 
 // isInBase implements content.
 func (p *Pieces) isInBase(err error) bool { return errors.Is(err, errVerifying) }
-
-// Again adds a round with the changes since the last. After an error, the backup is as it was.
-func (p *Pieces) Again(ctx context.Context) error {
-	pieces := make(round)
-	if err := p.newDispatch(p.index, pieces).complete(ctx); err != nil {
-		return err
-	}
-	p.index.Rounds = append(p.index.Rounds, pieces)
-	return nil
-}
-
-// SetOverlay sorts and stores records that replace those of the pieces. They count only in this backup: later pieces go on from
-// the owners' positions.
-func (p *Pieces) SetOverlay(ctx context.Context, all []*ringdv1.Record) error {
-	slices.SortFunc(all, records.Compare)
-	w := &sectionWriter{pack: p.newPackWriter(ctx)}
-	for _, r := range all {
-		if err := w.add(r); err != nil {
-			return err
-		}
-	}
-	if err := w.endSection(); err != nil {
-		return err
-	}
-	if err := w.pack.flush(); err != nil {
-		return err
-	}
-	p.index.Overlay = w.sections
-	p.run.draft.Parts = append(p.run.draft.Parts, w.pack.parts...)
-	return nil
-}
 
 func (p *Pieces) newPackWriter(ctx context.Context) *packWriter {
 	return p.run.vault.newPackWriter(ctx, p.run.draft.Cluster, p.run.draft.Name, p.run.Pace)

@@ -26,8 +26,6 @@ type Job struct {
 	// Members returns the members that write a backup's pieces with a key. If it is nil or returns nil, the run reads all records
 	// through Cluster.
 	Members func(ctx context.Context, h backupfile.Header, keyID string) Members
-	// Finish is called when each partition has its piece. It may be nil.
-	Finish func(context.Context, *Pieces) error
 
 	// Full asks for a full backup. So does a newest full backup that is FullEvery old, unless that is 0.
 	Full      bool

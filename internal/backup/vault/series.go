@@ -213,6 +213,7 @@ func (s *Series) Chain(ctx context.Context, m *Manifest, pace Pace) (chain backu
 			return nil, fmt.Errorf("%s: %w: its first part belongs to another backup", b.Name, backupfile.ErrDamaged)
 		}
 		b.Number, b.Started, b.Ended, b.Totals, b.Size = m.Number(), m.Started, m.Ended, m.Totals, m.Size()
+		b.Cut = m.Cut
 		chain = append(chain, b)
 	}
 	return chain, nil

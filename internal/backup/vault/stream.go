@@ -76,6 +76,7 @@ func (s *stream) write(ctx context.Context) (err error) {
 		return s.parts.flushIfOlder(partAgeMax)
 	})
 	s.draft.Totals = s.out.Totals()
+	s.draft.Cut = s.out.Cut()
 	return err
 }
 

@@ -34,6 +34,13 @@ type position struct {
 	End   logMark `json:"end"`
 	// LargeGroups is described at request.Recording.
 	LargeGroups map[uint64]uint64 `json:"large_groups,omitempty"`
+	// Unsettled has the type, bucket and name of each key that a transaction was using. Its value can change without a write
+	// at this owner, so the next piece reads it again.
+	Unsettled [][3][]byte `json:"unsettled,omitempty"`
+}
+
+func (p *position) addUnsettled(k replica.Key) {
+	p.Unsettled = append(p.Unsettled, [3][]byte{[]byte(k.Type), []byte(k.Bucket), []byte(k.Key)})
 }
 
 // readPiece implements vault.Source.
@@ -65,6 +72,7 @@ func (s *source) readPiece(ctx context.Context, t *vault.Task, wanted vault.Piec
 		}
 		isChanges := !origin.IsFull && !slices.Contains(t.NewTypes, name)
 		recording := request.Recording{Partition: own.partition, BucketType: name, WithDeletions: isChanges, LargeGroups: next.LargeGroups, Emit: s.pacingPages(ctx, add)}
+		recording.Unsettled = next.addUnsettled
 		if err := s.readSection(ctx, own, recording, changed[:n]); err != nil {
 			return origin, fmt.Errorf("bucket type %s: %w", name, err)
 		}
@@ -92,10 +100,15 @@ func (r ownReplica) changesSince(ctx context.Context, bucketTypes []string, enco
 		return nil, errLogInDoubt
 	}
 	changed, err := r.changedKeys(ctx, bucketTypes, last.Begin, last.End, next.Begin)
-	if err == nil {
-		maps.Copy(next.LargeGroups, last.LargeGroups)
+	if err != nil {
+		return nil, err
 	}
-	return changed, err
+	maps.Copy(next.LargeGroups, last.LargeGroups)
+	for _, k := range last.Unsettled {
+		changed = append(changed, replica.Key{Type: string(k[0]), Bucket: string(k[1]), Key: string(k[2])})
+	}
+	slices.SortFunc(changed, replica.Key.Compare)
+	return slices.Compact(changed), nil
 }
 
 // pacingPages wraps add, so that what the recorder reads of large Redis keys counts toward the budget.

@@ -169,6 +169,7 @@ func (c *catalog) printTables(ctl *cli.Session, entries []entry, why purpose) {
 			))
 		}
 		printing.Table(ctl.Out, shown(header...), rows)
+		noteNotWhole(ctl, group...)
 	}
 }
 
@@ -184,11 +185,15 @@ type backupSummary struct {
 	Deleted int64  `json:"deleted"`
 	Bytes   int64  `json:"bytes"`
 	File    string `json:"file"`
+
+	WholeTransactions bool   `json:"whole_transactions"`
+	NotWholeBecause   string `json:"not_whole_because,omitempty"`
 }
 
 func (e entry) summary() backupSummary {
 	return backupSummary{
 		Cluster: e.cluster, Number: e.number, Kind: e.kind, Started: formatStart(e.started), Ended: formatEnd(e.ended),
 		Records: e.totals.Records, Changed: e.totals.Changed, Deleted: e.totals.Deleted, Bytes: e.bytes, File: e.file,
+		WholeTransactions: e.whyNotWhole == "", NotWholeBecause: e.whyNotWhole,
 	}
 }

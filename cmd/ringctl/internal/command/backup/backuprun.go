@@ -217,7 +217,7 @@ func (r *backupRun) write(ctx context.Context, w *backupfile.Writer) error {
 }
 
 func writtenEntry(w *backupfile.Writer, file string) entry {
-	return fileEntry(&backupfile.Backup{Name: file, Header: w.Header(), Ended: w.Ended(), Totals: w.Totals(), Size: w.Size()})
+	return fileEntry(&backupfile.Backup{Name: file, Header: w.Header(), Ended: w.Ended(), Totals: w.Totals(), Cut: w.Cut(), Size: w.Size()})
 }
 
 func (r *backupRun) print(to io.Writer, e entry) error {
@@ -225,6 +225,7 @@ func (r *backupRun) print(to io.Writer, e entry) error {
 	if r.ctl.JSON() {
 		return printing.JSON(to, s)
 	}
+	noteNotWhole(r.ctl, e)
 	content := fmt.Sprintf("all %d records", s.Records)
 	if s.Kind != "full" {
 		content = fmt.Sprintf("%d of %d records are new or changed, %d were deleted", s.Changed, s.Records, s.Deleted)

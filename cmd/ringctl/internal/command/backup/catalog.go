@@ -39,6 +39,8 @@ type entry struct {
 	bytes          int64
 	// file is the name of the file or pipe, or of the vault.
 	file string
+	// whyNotWhole is empty if the backup has each transaction wholly or not at all.
+	whyNotWhole string
 
 	// fault says why the backup can't be restored, as far as that is known. Without a fault, chain opens the backup.
 	fault error
@@ -46,11 +48,17 @@ type entry struct {
 }
 
 func fileEntry(b *backupfile.Backup) entry {
-	return entry{cluster: b.Cluster, number: b.Number, kind: b.Kind(), started: b.Started, ended: b.Ended, totals: b.Totals, bytes: b.Size, file: b.Name}
+	return entry{
+		cluster: b.Cluster, number: b.Number, kind: b.Kind(), started: b.Started, ended: b.Ended, totals: b.Totals, bytes: b.Size, file: b.Name,
+		whyNotWhole: b.WhyNotWhole(),
+	}
 }
 
 func manifestEntry(v *vault.Vault, m *vault.Manifest) entry {
-	return entry{cluster: m.Cluster, number: m.Number(), kind: m.Kind(), started: m.Started, ended: m.Ended, totals: m.Totals, bytes: m.Size(), file: v.String()}
+	return entry{
+		cluster: m.Cluster, number: m.Number(), kind: m.Kind(), started: m.Started, ended: m.Ended, totals: m.Totals, bytes: m.Size(), file: v.String(),
+		whyNotWhole: m.Cut.WhyNotWhole(),
+	}
 }
 
 // purpose says how closely a catalog looks for faults.

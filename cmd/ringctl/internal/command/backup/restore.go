@@ -166,6 +166,9 @@ func runRestore(ctx context.Context, ctl *cli.Session, f restoreFlags, p place) 
 		return withAdvice(ctx, err, "nothing was restored")
 	}
 	noteIgnored(ctl, p)
+	if !chain.Last().IsStreamed() {
+		noteNotWhole(ctl, restoredEntry(chain.Last()))
+	}
 	if b := chain.Last(); p.vault != nil || !f.wanted.before.IsZero() {
 		ctl.Note(fmt.Sprintf("restoring backup %d of cluster %s, made from %s", b.Number, printing.Name(b.Cluster), formatSpan(b.Started, b.Ended)))
 	}
@@ -175,6 +178,9 @@ func runRestore(ctx context.Context, ctl *cli.Session, f restoreFlags, p place) 
 		Journal: cmp.Or(f.state, restoreJournalOf(p, chain.Last())), Resume: f.resume, Note: ctl.Note, Progress: meter.add,
 	})
 	meter.Close()
+	if err == nil && chain.Last().IsStreamed() {
+		noteNotWhole(ctl, restoredEntry(chain.Last()))
+	}
 	advice, resume := "", resumeFlags(p, f.wanted, chain.Last())
 	if err == nil || report != (restoring.Report{}) {
 		advice = "the restore is unfinished, and " + resume + " goes on with it"

@@ -1,0 +1,36 @@
+package backup
+
+import (
+	"fmt"
+
+	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
+	"github.com/ringd/ringd/internal/backup/backupfile"
+)
+
+// noteNotWhole names the backups that may have transactions in part. Neighbours with the same reason share a note.
+func noteNotWhole(ctl *cli.Session, entries ...entry) {
+	for len(entries) > 0 {
+		first := entries[0]
+		n := 1
+		for n < len(entries) && entries[n].whyNotWhole == first.whyNotWhole {
+			n++
+		}
+		which := fmt.Sprint("backup ", first.number)
+		if n > 1 {
+			which = fmt.Sprintf("each backup from %d to %d", first.number, entries[n-1].number)
+		}
+		if first.whyNotWhole != "" {
+			ctl.Note(which + " may have transactions in part: " + first.whyNotWhole)
+		}
+		entries = entries[n:]
+	}
+}
+
+// restoredEntry returns b as a restore reads it. Of a streamed backup, that is known only afterwards.
+func restoredEntry(b *backupfile.Backup) entry {
+	e := fileEntry(b)
+	if b.IsStreamed() && b.Cut.HasOverlay {
+		e.whyNotWhole = "--stream leaves out the records at its end that make them whole. Restore it again without --stream, and with --overwrite"
+	}
+	return e
+}

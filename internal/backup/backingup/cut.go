@@ -1,0 +1,28 @@
+package backingup
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/backup/cut"
+	"github.com/ringd/ringd/internal/bulk/records"
+)
+
+var errResumed = errors.New("it was interrupted and resumed")
+
+// finishCut adds the overlay to w, or marks the backup. The unwatched sections were read before c began.
+func finishCut(ctx context.Context, c *cut.Cut, w *backupfile.Writer, unwatched []records.Section) error {
+	isUnwatched := func(t *ringdv1.BucketType) bool {
+		return t.GetStrict() && slices.Contains(unwatched, records.Section{BucketType: t.Name})
+	}
+	if slices.ContainsFunc(w.Header().BucketTypes, isUnwatched) {
+		w.SetCut(backupfile.CutAfter(errResumed))
+		return nil
+	}
+	failure, err := c.Finish(ctx, w.AddToOverlay)
+	w.SetCut(backupfile.CutAfter(failure))
+	return err
+}

@@ -1,0 +1,64 @@
+package vault
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/backup/cut"
+)
+
+var errResumed = errors.New("an earlier run has written some pieces")
+
+// writeWhole writes the missing pieces, and keeps transactions whole if it can. A watch that has failed during the first round
+// gets a second chance during a round of changes, which is much shorter.
+func (p *Pieces) writeWhole(ctx context.Context) (err error) {
+	first := cut.Begin(ctx, p.run.Cluster, p.index.Header)
+	defer first.End(ctx)
+	if err := p.newDispatch(p.base, p.index.Rounds[0]).complete(ctx); err != nil {
+		return err
+	}
+	failure := errResumed
+	if !p.isResumed || !first.IsNeeded() {
+		failure, err = p.finishCut(ctx, first)
+	}
+	if err == nil && failure != nil && !errors.Is(failure, cut.ErrBusy) {
+		first.End(ctx)
+		failure, err = p.cutAgain(ctx, failure)
+	}
+	p.run.draft.Cut = backupfile.CutAfter(failure)
+	return err
+}
+
+func (p *Pieces) cutAgain(ctx context.Context, why error) (failure, _ error) {
+	c := cut.Begin(ctx, p.run.Cluster, p.index.Header)
+	defer c.End(ctx)
+	if refusal := c.Refusal(); refusal != nil {
+		return refusal, ctx.Err()
+	}
+	p.run.Note(fmt.Sprintf("adding the latest changes to keep transactions whole, because %v", why))
+	pieces := make(round)
+	if failure := p.newDispatch(p.index, pieces).complete(ctx); failure != nil {
+		return failure, ctx.Err()
+	}
+	p.index.Rounds = append(p.index.Rounds, pieces)
+	return p.finishCut(ctx, c)
+}
+
+// finishCut stores the overlay. Its results are those of cut.Cut.Finish.
+func (p *Pieces) finishCut(ctx context.Context, c *cut.Cut) (failure, err error) {
+	w := &sectionWriter{pack: p.newPackWriter(ctx)}
+	if failure, err = c.Finish(ctx, w.add); failure != nil || err != nil {
+		return failure, err
+	}
+	if err := w.endSection(); err != nil {
+		return nil, err
+	}
+	if err := w.pack.flush(); err != nil {
+		return nil, err
+	}
+	p.index.Overlay = w.sections
+	p.run.draft.Parts = append(p.run.draft.Parts, w.pack.parts...)
+	return nil, nil
+}
