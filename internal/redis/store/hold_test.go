@@ -1,0 +1,29 @@
+package store
+
+import (
+	"testing"
+	"time"
+
+	"github.com/ringd/ringd/internal/txn/hold"
+)
+
+func TestAScriptThatReachesASecondGroupWaitsWithoutLocks(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.expect("set a 1", "OK")
+		gate := new(hold.Gate)
+		gate.Begin()
+		began := time.Now()
+		do := func(lines string) string {
+			call := callOf(lines)
+			call.Hold = gate
+			return c.carryOut(gateway, call)
+		}
+		reply := make(chan string)
+		go func() { reply <- do("eval return(redis.call('incrby','b',redis.call('incr',KEYS[1]))) 1 a") }()
+		time.Sleep(hold.For / 2)
+		do("incr a; publish news x") // is a transaction in one group
+		c.equal("the keys during the hold", do("mget a b"), "2 nil")
+		c.equal("other calls have waited", time.Since(began) >= hold.For, false)
+		c.equal("the script", <-reply, "3")
+	})
+}
