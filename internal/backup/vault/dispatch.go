@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/base/clock"
@@ -18,6 +19,11 @@ const (
 	attemptsMax = 2
 	// noOwner stands for the runner, which reads a partition as a client if all its owners have failed.
 	noOwner = ""
+	// clientReadsFor is after how long the runner asks those owners again.
+	clientReadsFor = 5 * time.Minute
+	// A checkpoint names all parts. It waits until they have grown by 1/checkpointShare, so that all checkpoints together take
+	// space in proportion to the backup.
+	checkpointShare = 32
 )
 
 // dispatch has the members write the pieces of one round. It works in passes, each of which assigns all missing pieces.
@@ -28,6 +34,10 @@ type dispatch struct {
 	failures        map[assignment]int
 	// hasUnsaved says that pieces were written since the last checkpoint.
 	hasUnsaved bool
+	// savedParts is how many parts the last checkpoint names.
+	savedParts int
+	// clientTime is how long the runner has read as a client since the owners were last asked.
+	clientTime time.Duration
 }
 
 type assignment struct {
@@ -171,14 +181,16 @@ func (d *dispatch) take(o outcome) (untried []PieceRequest) {
 }
 
 func (d *dispatch) saveIfLarge(ctx context.Context, r Result) error {
-	if len(r.Parts) < taskParts {
+	parts := len(d.run.draft.Parts)
+	if len(r.Parts) < taskParts || parts-d.savedParts < d.savedParts/checkpointShare {
 		return nil
 	}
+	d.savedParts = parts
 	d.hasUnsaved = false
 	return d.checkpoint(ctx)
 }
 
-// readAsClient writes full pieces from quorum reads. That is slow, so the owners are asked again after one task.
+// readAsClient writes full pieces from quorum reads. That is slow, so the owners are asked again now and then.
 func (d *dispatch) readAsClient(ctx context.Context, requests []PieceRequest) error {
 	d.run.Note(fmt.Sprintf("no owner can write the pieces of %d partitions: reading them as a client", len(requests)))
 	var readErr error
@@ -189,6 +201,7 @@ func (d *dispatch) readAsClient(ctx context.Context, requests []PieceRequest) er
 		return Origin{IsFull: true}, readErr
 	}
 	task := d.taskFor(requests)
+	began := clock.Now()
 	result, err := d.run.vault.Do(ctx, task, source, d.run.Pace)
 	if err != nil {
 		return err
@@ -197,7 +210,11 @@ func (d *dispatch) readAsClient(ctx context.Context, requests []PieceRequest) er
 		return fmt.Errorf("%s has lost the draft of this run", d.run.vault)
 	}
 	d.take(outcome{member: noOwner, task: task, result: result})
-	clear(d.failures)
+	d.clientTime += time.Since(began)
+	if d.clientTime >= clientReadsFor {
+		d.clientTime = 0
+		clear(d.failures)
+	}
 	if readErr != nil {
 		return readErr
 	}

@@ -182,3 +182,21 @@ func TestPiecesNeedTheirBucketTypesUnchanged(t *testing.T) {
 	}
 	o.backUp("full")
 }
+
+func TestFailedPiecesLeaveNoParts(t *testing.T) {
+	o := newOwners(t)
+	o.partBytes = 300 // each piece is a task
+	o.fails = func(string, uint32) bool { return true }
+	m := o.backUp("full")
+	if got, want := o.reads.Load(), int32(2*attemptsMax*partitions); got != want {
+		t.Errorf("the owners have read %d pieces, want %d", got, want)
+	}
+	o.expect("1")
+
+	healthy := newOwners(t)
+	healthy.partBytes = o.partBytes
+	limit := len(healthy.backUp("full").Parts) * 3 / 2
+	if stored := len(o.s3.Keys(".age")); len(m.Parts) > limit || stored > limit {
+		t.Errorf("%d parts are named and %d are stored, want at most %d", len(m.Parts), stored, limit)
+	}
+}

@@ -99,8 +99,28 @@ func (v *Vault) Do(ctx context.Context, t *Task, source Source, pace Pace) (Resu
 		}
 	}
 	err = pack.flush()
-	result.Parts = pack.parts
+	result.Parts = v.dropUnused(ctx, t.Cluster, pack.parts, result.Pieces)
 	return result, err
+}
+
+// dropUnused deletes the parts that only failed pieces have filled, and returns the others.
+func (v *Vault) dropUnused(ctx context.Context, cluster string, parts []part, written round) (used []part) {
+	isUsed := make(map[string]bool)
+	for _, p := range written {
+		for _, s := range p.Sections {
+			for _, extent := range s.Extents {
+				isUsed[extent.Name] = true
+			}
+		}
+	}
+	for _, p := range parts {
+		if isUsed[p.Name] {
+			used = append(used, p)
+		} else {
+			_ = v.store.Delete(ctx, path.Join(cluster, partsFolder, p.Name)) // or else Prune does, with the run
+		}
+	}
+	return used
 }
 
 func (v *Vault) checkTask(t *Task) error {

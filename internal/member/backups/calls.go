@@ -38,6 +38,9 @@ func (s *Service) HandleCall(ctx context.Context, kind string, body []byte) ([]b
 		if err := json.Unmarshal(body, task); err != nil {
 			return nil, err
 		}
+		if task.Cluster != s.config.Node.State().ClusterID {
+			return nil, errors.New("the task is for another cluster")
+		}
 		result, err := s.superviseTask(request.OwnWork(ctx), task)
 		if err != nil {
 			return nil, err
