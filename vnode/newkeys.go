@@ -5,6 +5,21 @@ import "github.com/ringd/ringd/replica"
 // errNoNewKey answers a Coordinate of whose NewKeys the vnode takes none.
 var errNoNewKey = replica.Errorf(replica.KindAborted, "none of the keys is known to be new")
 
+// probedMin is the least number of keys that is worth a probe, for which all vnodes of the executor wait.
+const probedMin = 16
+
+// probe has the engine say which of the n keys of a bundle are new, if the table of versions can't.
+func (p *partition) probe(n int, key func(int) replica.Key) {
+	if n < probedMin || p.x.versions.IsComplete(uint32(p.id)) {
+		return
+	}
+	diskKeys := make([][]byte, n)
+	for i := range diskKeys {
+		diskKeys[i] = p.batch.DiskKey(key(i))
+	}
+	p.x.versions.Probe(diskKeys)
+}
+
 // isNew reports whether the vnode can tell without a read that it has no record of a key.
 func (p *partition) isNew(k replica.Key) bool {
 	diskKey := p.batch.DiskKey(k)
@@ -16,6 +31,7 @@ func (p *partition) findNew(m replica.FindNew) error {
 	if err := p.ownership.checkComplete(); err != nil {
 		return err
 	}
+	p.probe(len(m.Keys), func(i int) replica.Key { return m.Keys[i] })
 	answer := replica.FindNewAnswer{IsNew: make([]bool, len(m.Keys))}
 	for i, k := range m.Keys {
 		answer.IsNew[i] = p.isNew(k)
@@ -32,6 +48,9 @@ func (p *partition) coordinateNew(m replica.Coordinate) error {
 	}
 	if err := p.view.CheckRoom(false); err != nil {
 		return err
+	}
+	if m.NewKeys[0].IfAbsent { // a majority has just found these keys new
+		p.probe(len(m.NewKeys), func(i int) replica.Key { return m.NewKeys[i].Key })
 	}
 	var answer replica.Prepared
 	for i := range m.NewKeys {

@@ -1,6 +1,8 @@
 package vnode_test
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/ringd/ringd/replica"
@@ -56,4 +58,43 @@ func TestNewKeysAreRefused(t *testing.T) {
 	withoutTable := newOwner(t)
 	withoutTable.refuses(replica.KindAborted, setNew("x", "y"))
 	withoutTable.answers(findNew("x"), replica.FindNewAnswer{IsNew: []bool{false}})
+}
+
+func TestARestoreFindsNewKeysWithoutATable(t *testing.T) {
+	const n = 20
+	keys := func(suffix string) (all []string) {
+		for i := range n {
+			all = append(all, fmt.Sprintf("%02d%s", i, suffix))
+		}
+		return all
+	}
+	newUpTo := func(i int) replica.FindNewAnswer {
+		return replica.FindNewAnswer{IsNew: append(slices.Repeat([]bool{true}, i), make([]bool, n-i)...)}
+	}
+	b, another := newOwner(t), newCoordinator(t, 1)
+	restore := func(keys []string) {
+		b.answers(findNew(keys...), newUpTo(n))
+		m := setNew(keys...)
+		for i := range m.NewKeys {
+			m.NewKeys[i].IfAbsent = true
+		}
+		p := b.do(m).(replica.Prepared)
+		another.do(replica.Store{Key: keyNamed(keys[0]), Object: p.Object, Also: p.Also})
+	}
+	reads, otherReads := &recordReads{Reader: b.disk}, &recordReads{Reader: another.disk}
+	b.reader = reads
+	another.reader = otherReads
+	restore(keys("a"))
+	b.equal("reads in an empty range", reads.n+otherReads.n, 0)
+	b.shows(get("19a"), "[19a]")
+	b.answers(findNew(keys("a")...), newUpTo(0))
+
+	another.do(set("07b", "other"))
+	restore(keys("b"))
+	another.shows(get("07b"), "[07b other]")
+	another.shows(get("19b"), "[19b]")
+
+	last := newOwner(t)
+	last.do(set("19", "v"))
+	last.answers(findNew(keys("")...), newUpTo(n-1))
 }

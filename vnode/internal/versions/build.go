@@ -40,6 +40,7 @@ func (ts *Tables) missed(partition uint32) {
 // have all batches that were reported to Applied.
 func (ts *Tables) Begin(now time.Time, engine storage.Reader) {
 	ts.now, ts.Reader = now, engine
+	ts.probed = nil
 	for ts.credit > 0 && len(ts.building) > 0 {
 		ts.credit -= pageRecords
 		ts.scanPage(ts.building[0])
