@@ -66,6 +66,9 @@ func (c *Core) restore(ctx context.Context, r *ringdv1.RestoreRequest) (*ringdv1
 // bucketsWithTimers returns the buckets of a strict type to which a request brings timers, or the bucket that a request
 // without records names. A record counts whatever becomes of it: an interrupted restore may have written it already.
 func (c *Core) bucketsWithTimers(ctx context.Context, r *ringdv1.RestoreRequest) (buckets []string, _ error) {
+	if t, ok := c.member.State().BucketType(r.BucketType); ok && !t.Linearizable {
+		return nil, nil // without parsing each value
+	}
 	if len(r.Records) == 0 && len(r.Bucket) > 0 {
 		buckets = append(buckets, string(r.Bucket))
 	}
