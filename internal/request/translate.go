@@ -12,6 +12,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/format/counts"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -69,48 +70,10 @@ func typeFrom(name string) (string, error) {
 }
 
 // CountFrom translates a number of replicas. An error names the given field.
-func CountFrom(field string, c *ringdv1.Count) (replica.Count, error) {
-	switch c := c.GetCount().(type) {
-	case nil:
-		return replica.Unset, nil
-	case *ringdv1.Count_Number:
-		if c.Number == 0 {
-			return replica.None, nil
-		}
-		if c.Number > 1<<16 {
-			return 0, replica.Invalid(field, "is %d: no bucket type has that many replicas", c.Number)
-		}
-		return replica.Count(c.Number), nil
-	case *ringdv1.Count_Symbol_:
-		switch c.Symbol {
-		case ringdv1.Count_QUORUM:
-			return replica.Quorum, nil
-		case ringdv1.Count_ALL:
-			return replica.All, nil
-		case ringdv1.Count_NONE:
-			return replica.None, nil
-		}
-	}
-	return 0, replica.Invalid(field, "is not a known count: use a number, QUORUM, ALL or NONE")
-}
+func CountFrom(field string, c *ringdv1.Count) (replica.Count, error) { return counts.From(field, c) }
 
 // CountTo is the reverse of CountFrom.
-func CountTo(c replica.Count) *ringdv1.Count {
-	symbol := func(s ringdv1.Count_Symbol) *ringdv1.Count {
-		return &ringdv1.Count{Count: &ringdv1.Count_Symbol_{Symbol: s}}
-	}
-	switch c {
-	case replica.Unset:
-		return nil
-	case replica.Quorum:
-		return symbol(ringdv1.Count_QUORUM)
-	case replica.All:
-		return symbol(ringdv1.Count_ALL)
-	case replica.None:
-		return symbol(ringdv1.Count_NONE)
-	}
-	return &ringdv1.Count{Count: &ringdv1.Count_Number{Number: uint32(c)}}
-}
+func CountTo(c replica.Count) *ringdv1.Count { return counts.To(c) }
 
 func triFrom(b *bool) replica.Tri {
 	switch {

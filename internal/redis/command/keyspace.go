@@ -3,11 +3,12 @@ package command
 import (
 	"time"
 
+	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/redis/value"
 )
 
 // FirstWithOneTag is the first of the databases whose keys all count as having the same tag. Release 92bc24a0 has only those before it.
-const FirstWithOneTag = 16
+const FirstWithOneTag = redisdb.FirstWithOneTag
 
 // A Key is a name in a database.
 type Key struct {

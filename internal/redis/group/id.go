@@ -2,13 +2,8 @@ package group
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/binary"
-	"encoding/hex"
 	"strconv"
 	"strings"
-
-	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/format/redisdb"
@@ -24,23 +19,10 @@ type ID struct {
 	Name string
 }
 
-const (
-	hashDigits  = 8
-	tagBytesMax = 200
-)
+const hashDigits = 8
 
-// TagOf returns the text that Redis Cluster would hash: what stands between the first braces, or else the whole key.
-// From the database command.FirstWithOneTag on, all tags are empty.
-func TagOf(key command.Key) string {
-	if key.DB >= command.FirstWithOneTag {
-		return ""
-	}
-	_, rest, _ := strings.Cut(key.Name, "{")
-	if tag, _, isClosed := strings.Cut(rest, "}"); isClosed && tag != "" {
-		return tag
-	}
-	return key.Name
-}
+// TagOf returns the tag of a key: see redisdb.Tag.
+func TagOf(key command.Key) string { return redisdb.Tag(key.DB, key.Name) }
 
 // Of returns the group of a key.
 func Of(key command.Key) ID { return ID{key.DB, string(appendName(make([]byte, 0, 128), key))} }
@@ -71,22 +53,10 @@ func (id ID) Compare(other ID) int {
 	return cmp.Or(cmp.Compare(id.DB, other.DB), strings.Compare(id.Name, other.Name))
 }
 
-func appendName(buf []byte, key command.Key) []byte {
-	tag := TagOf(key)
-	buf = appendHash(buf, uint32(xxhash.Sum64String(tag)))
-	if len(tag) <= tagBytesMax {
-		return append(append(buf, ':'), tag...)
-	}
-	digest := sha256.Sum256([]byte(tag))
-	return hex.AppendEncode(append(buf, '#'), digest[:])
-}
-
-func appendHash(buf []byte, hash uint32) []byte {
-	return hex.AppendEncode(buf, binary.BigEndian.AppendUint32(make([]byte, 0, 4), hash))
-}
+func appendName(buf []byte, key command.Key) []byte { return redisdb.AppendGroup(buf, TagOf(key)) }
 
 // NamesFrom returns the lower bound of the names with the given hash.
-func NamesFrom(hash uint32) string { return string(appendHash(nil, hash)) }
+func NamesFrom(hash uint32) string { return string(redisdb.AppendHash(nil, hash)) }
 
 // HashIn returns the hash with which a name begins. It reports false if no group can have that name.
 func HashIn(name string) (uint32, bool) {

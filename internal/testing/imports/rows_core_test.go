@@ -131,7 +131,13 @@ var coreRows = []row{
 	},
 	{
 		folder: "internal/format/redisdb", pure: true, std: pureBans,
-		why: "redisdb names Redis' databases, for members and ringctl alike",
+		why:     "redisdb names Redis' databases and groups, for members and ringctl alike",
+		outside: []string{xxhash},
+	},
+	{
+		folder: "internal/format/counts", pure: true, std: pureBans,
+		why:    "counts translates quorums, for members and ringctl alike",
+		within: []string{"api/ringd/v1", "replica"},
 	},
 	{
 		folder: "internal/format/pageorder", pure: true, std: pureBans,

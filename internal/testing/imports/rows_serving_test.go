@@ -18,7 +18,7 @@ var servingRows = []row{
 	{
 		folder:  "internal/bulk/...",
 		why:     "bulk reads and stores all records through a client, for ringctl and for members alike",
-		within:  []string{"internal/bulk/...", "client", "api/ringd/v1", "internal/base/clock", "internal/format/redisrecord"},
+		within:  []string{"internal/bulk/...", "client", "ring", "api/ringd/v1", "internal/base/clock", "internal/format/redisrecord"},
 		outside: []string{protobuf},
 		tests:   []string{"internal/testing/fakecluster", grpc},
 	},
@@ -39,7 +39,7 @@ var servingRows = []row{
 	{
 		folder:  "cmd/ringctl/...",
 		why:     "ringctl is a client that prints: it gets all its information from a member",
-		within:  []string{"cmd/ringctl/...", "client/...", "internal/format/jsonscan", "internal/format/redisdb", "internal/format/redisrecord", "internal/format/pageorder", "api/ringd/v1", "internal/base/bytesize", "internal/base/clock", "internal/access/certs", "internal/base/duration", "internal/base/homedir", "internal/load/...", "internal/bulk/...", "internal/backup/...", "internal/format/resp", "internal/format/linkstatus", "internal/base/textfile", "internal/base/version"},
+		within:  []string{"cmd/ringctl/...", "client/...", "internal/format/counts", "internal/format/jsonscan", "internal/format/redisdb", "internal/format/redisrecord", "internal/format/pageorder", "api/ringd/v1", "internal/base/bytesize", "internal/base/clock", "internal/access/certs", "internal/base/duration", "internal/base/homedir", "internal/load/...", "internal/bulk/...", "internal/backup/...", "internal/format/resp", "internal/format/linkstatus", "internal/base/textfile", "internal/base/version"},
 		outside: []string{grpc, protobuf, cobra, pflag, goPretty, mpb, term, xsys, xtext, yaml},
 		tests:   []string{".", "devcluster", "internal/testing/fakecluster", "internal/testing/redistest", "internal/testing/s3test", "service"},
 	},
@@ -125,7 +125,7 @@ var servingRows = []row{
 		why: "request carries out the requests of every front end, and so knows neither gRPC nor the member's wiring",
 		within: []string{
 			"api/ringd/v1", "ring", "causal", "crdt", "replica", "register", "quorum", "cluster/state", "cluster/account",
-			"internal/access/admission", "internal/access/audit", "internal/access/guard", "internal/feed", "internal/format/lockrecord", "internal/format/mergepatch", "internal/ordered", "internal/format/term", "internal/topic",
+			"internal/access/admission", "internal/access/audit", "internal/access/guard", "internal/feed", "internal/format/counts", "internal/format/lockrecord", "internal/format/mergepatch", "internal/ordered", "internal/format/term", "internal/topic",
 			"internal/redis/command", "internal/redis/group", "internal/format/redisdb", "internal/format/resp", "internal/redis/store", "internal/txn/hold", "internal/txn/strict", "internal/format/redisrecord",
 			"internal/base/clock", "internal/base/memory", "internal/base/gate", "internal/base/workers",
 		},

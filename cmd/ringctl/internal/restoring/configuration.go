@@ -11,6 +11,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cmd/ringctl/internal/buckettypes"
 	"github.com/ringd/ringd/internal/bulk/records"
+	"github.com/ringd/ringd/internal/format/counts"
 )
 
 // configure restores what the header of the backup has. If a bucket type can't take its data, it changes nothing.
@@ -139,17 +140,17 @@ func (r *run) fitted(saved, present *ringdv1.BucketType) *ringdv1.BucketType {
 	} else if t.Everywhere || t.N > r.status.Replicas {
 		t.N = r.status.Replicas
 	} else if t.N < r.status.Replicas && t.N == r.savedReplicas() {
-		widen(t, r.status.Replicas)
+		counts.Widen(t, r.status.Replicas)
 	}
 	if holders(t) != holders(saved) {
 		r.notef("bucket type %s has n=%s in this cluster; the backup has n=%s", t.Name, holders(t), holders(saved))
 	}
-	counts := []*ringdv1.Count{t.R, t.W, t.Pr, t.Pw, t.Dw}
-	if present.GetN() > saved.N && slices.ContainsFunc(counts, func(c *ringdv1.Count) bool { return c.GetNumber() > 0 }) {
+	quorums := []*ringdv1.Count{t.R, t.W, t.Pr, t.Pw, t.Dw}
+	if present.GetN() > saved.N && slices.ContainsFunc(quorums, func(c *ringdv1.Count) bool { return c.GetNumber() > 0 }) {
 		r.notef("bucket type %s keeps its quorums: the numbers in the backup are meant for fewer replicas", t.Name)
 		t.R, t.W, t.Pr, t.Pw, t.Dw = present.R, present.W, present.Pr, present.Pw, present.Dw
 	}
-	for _, count := range counts {
+	for _, count := range quorums {
 		if count.GetNumber() > t.N {
 			count.Count = &ringdv1.Count_Number{Number: t.N}
 		}
