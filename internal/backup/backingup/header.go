@@ -79,6 +79,7 @@ func readConfiguration(ctx context.Context, admin ringdv1.AdminClient, h *backup
 	if err != nil {
 		return err
 	}
+	h.Seed = ring.Seed
 	h.TypeSeeds = make(map[string]uint64)
 	maps.Copy(h.TypeSeeds, ring.TypeSeeds)
 	settings, err := admin.GetSettings(ctx, &ringdv1.GetSettingsRequest{})

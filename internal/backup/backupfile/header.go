@@ -26,6 +26,8 @@ type Header struct {
 	Cluster     string      `json:"cluster"`
 	Partitions  uint32      `json:"partitions"`
 	BucketTypes BucketTypes `json:"bucket_types"`
+	// Seed is the cluster's hash seed, or 0 if that is not known.
+	Seed uint64 `json:"seed,omitempty"`
 	// TypeSeeds has the hash seeds of the shared bucket types that don't use the cluster's. It is nil in a backup of an
 	// earlier release, and only there.
 	TypeSeeds map[string]uint64 `json:"type_seeds,omitzero"`
