@@ -2,12 +2,12 @@ package backupfile
 
 import (
 	"bytes"
-	"compress/flate"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"io"
 
+	"github.com/klauspost/compress/flate"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 

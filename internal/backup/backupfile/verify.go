@@ -71,3 +71,19 @@ func (s *Sources) Verify(ctx context.Context) error {
 	s.DropWithoutBase()
 	return nil
 }
+
+// CheckSections verifies the checksums of all sections that a merge reads. It unpacks no record, and needs HasSections.
+func (c Chain) CheckSections() error {
+	for _, in := range c.inputs() {
+		for _, s := range in.unread {
+			r, err := newReader(s.Open())
+			if err == nil {
+				err = r.skipToEnd()
+			}
+			if err != nil {
+				return &ReadError{in.backup, err}
+			}
+		}
+	}
+	return nil
+}

@@ -370,7 +370,7 @@ func TestOnlyTheSameRestoreIsResumed(t *testing.T) {
 		"into":         func(c *target, _ *backup) { c.Into = "other" },
 		"overwrite":    func(c *target, _ *backup) { c.Overwrite = true },
 		"the cluster":  func(c *target, _ *backup) { rewrite(t, c.Journal, fakecluster.ClusterID, "other") },
-		"a new format": func(c *target, _ *backup) { rewrite(t, c.Journal, `"version":2`, `"version":99`) },
+		"a new format": func(c *target, _ *backup) { rewrite(t, c.Journal, `"version":3`, `"version":99`) },
 	} {
 		c, b := interrupted(t, Choice{BucketType: "t", Buckets: []string{"b"}})
 		change(c, &b)

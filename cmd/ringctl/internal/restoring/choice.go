@@ -1,6 +1,7 @@
 package restoring
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,6 +9,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/bulk/records"
 	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/format/redisrecord"
 )
@@ -40,6 +43,32 @@ func (c Choice) hasKey(name string) bool {
 		return name == c.Key
 	}
 	return strings.HasPrefix(name, c.Prefix)
+}
+
+// partitions returns the partitions in which a backup has the chosen keys of a type. It returns nil if they may be in any.
+func (c Choice) partitions(h backupfile.Header, t *ringdv1.BucketType) (partitions []uint32) {
+	seed, ok := h.TypeSeeds[t.Name]
+	if !ok {
+		seed = h.Seed
+	}
+	if seed == 0 {
+		return nil
+	}
+	placement := records.Placement{BucketType: t.Name, Separator: t.Separator, Seed: seed, Partitions: h.Partitions}
+	for _, bucket := range c.Buckets {
+		key := cmp.Or(c.Key, c.Prefix)
+		isInOnePartition := t.Separator != "" && strings.Contains(key, t.Separator)
+		if db, isDatabase := redisdb.Of(bucket); t.Name == redisrecord.Type && t.Strict && isDatabase {
+			tag := redisdb.Tag(db, key)
+			isInOnePartition = tag != key
+			key = string(redisdb.AppendGroup(nil, tag))
+		}
+		if c.Key == "" && !isInOnePartition {
+			return nil
+		}
+		partitions = append(partitions, placement.Partition(bucket, key))
+	}
+	return partitions
 }
 
 // narrow returns what a record of the type t has of the chosen keys, or nil.

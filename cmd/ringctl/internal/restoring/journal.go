@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// journalVersion changes whenever a restore counts other records.
-	journalVersion = 2
+	// journalVersion changes whenever a restore counts other records, or in another order.
+	journalVersion = 3
 	// saveEvery is how much work a restore repeats after it was killed.
 	saveEvery = time.Second
 )
@@ -31,7 +31,8 @@ type journalState struct {
 	// Restore names the backup, the cluster and the choice. Any other restore ignores the journal.
 	Restore string `json:"restore"`
 	// Done is how many of the chosen records are done, counted from the first.
-	Done int64 `json:"done"`
+	Done  int64 `json:"done"`
+	Order order `json:"order"`
 	// PostponedRates names the bucket types that still lack the request rate of the backup. Without it, a later run would take
 	// their present rate for the user's choice.
 	PostponedRates []string `json:"postponed_rates,omitempty"`

@@ -3,31 +3,46 @@ package restoring
 import (
 	"crypto/sha256"
 	"encoding/binary"
-	"slices"
+
+	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cmd/ringctl/internal/extsort"
 	"github.com/ringd/ringd/internal/backup/backupfile"
-	"github.com/ringd/ringd/internal/bulk/records"
+	"github.com/ringd/ringd/internal/format/redisrecord"
 )
 
-// windowKeysMax is how many deleted keys are looked up together. They take about 25 MB. Only tests change it.
-var windowKeysMax = 800_000
-
-// movedKeys finds the deletions that only say that a key has moved to another partition, as when its bucket type was created
-// again with a separator. The chain may have the key's value before or after such a deletion.
+// movedKeys leaves out the deletions that only say that a key has moved to another partition, as when its bucket type was created
+// again with a separator. The chain may have the key's value before or after such a deletion, and its headers don't show each move.
 //
-// The headers don't show each move, so movedKeys looks at the records. It reads the chain twice for each window of deleted keys.
+// So deletions wait for the end of their bucket type. They are sorted by the hashes of their keys, together with a mark for each
+// key that has a value.
 type movedKeys struct {
-	chain  backupfile.Chain
-	choice Choice
-	// unchecked is the result of uncheckedTypes.
-	unchecked []string
-	// window has, for some deleted keys, the one partition whose records count: that of the key's value, or else the first.
-	window map[keyHash]uint32
+	to     sink
+	sorter extsort.Sorter
+	// marked is where the last value was.
+	marked location
 }
 
-// noPartition stands in the window until a record of the key has been seen.
-const noPartition = ^uint32(0)
+// mayHaveMovedKeys reports whether a chain needs movedKeys. A backup with sections fails if keys move while it is made, so
+// its header can be trusted.
+func mayHaveMovedKeys(chain backupfile.Chain) bool {
+	if chain.HasSections() {
+		return len(chain.MovedTypes(chain.Last().Header)) > 0
+	}
+	return len(chain) > 1
+}
+
+type location struct {
+	key       keyHash
+	partition uint32
+}
+
+// In the sorter, a key's hash is followed by one of these bytes. So its marks come before its deletions.
+const (
+	markSuffix = iota
+	deletionSuffix
+)
 
 type keyHash [16]byte
 
@@ -41,67 +56,50 @@ func hashOf(k *ringdv1.Key) keyHash {
 	return keyHash(sum[:])
 }
 
-// uncheckedTypes returns the bucket types whose keys may have moved in a chain that can be read only once. None of their
-// deletions is restored.
-func uncheckedTypes(chain backupfile.Chain) []string {
-	if !chain.IsStreamed() {
-		return nil
-	}
-	return chain[:len(chain)-1].MovedTypes(chain.Last().Header)
-}
-
-// leavesOut reports whether r is a deletion that must not be restored. The caller passes records in the order of the chain.
-func (m *movedKeys) leavesOut(r *ringdv1.Record) (bool, error) {
-	if !m.wouldDelete(r) {
-		return false, nil
-	}
-	if m.chain.IsStreamed() {
-		return slices.Contains(m.unchecked, r.Key.BucketType), nil
-	}
-	key := hashOf(r.Key)
-	if _, ok := m.window[key]; !ok {
-		if err := m.fillWindow(r); err != nil {
-			return false, err
-		}
-	}
-	return m.window[key] != r.Partition, nil
-}
-
-func (m *movedKeys) wouldDelete(r *ringdv1.Record) bool {
-	return r.Deleted && m.choice.Overwrite && m.choice.hasBucketOf(r.Key)
-}
-
-// fillWindow replaces the window by the one that begins with a deletion.
-func (m *movedKeys) fillWindow(first *ringdv1.Record) error {
-	m.window = make(map[keyHash]uint32)
-	err := m.readWhile(func(r *ringdv1.Record) bool {
-		if m.wouldDelete(r) && records.Compare(r, first) >= 0 {
-			m.window[hashOf(r.Key)] = noPartition
-		}
-		return len(m.window) < windowKeysMax
-	})
-	if err != nil {
-		return err
-	}
-	return m.readWhile(func(r *ringdv1.Record) bool {
-		key := hashOf(r.Key)
-		if partition, ok := m.window[key]; ok && (partition == noPartition || !r.Deleted) {
-			m.window[key] = r.Partition
-		}
-		return true
-	})
-}
-
-// readWhile passes the records of the chain to visit, until that returns false.
-func (m *movedKeys) readWhile(visit func(*ringdv1.Record) bool) error {
-	merged, err := m.chain.Merge()
-	if err != nil {
-		return err
-	}
-	for {
-		r, err := merged.Next()
-		if r == nil || !visit(r) {
+func (m *movedKeys) add(r *ringdv1.Record) error {
+	at := location{hashOf(r.Key), r.Partition}
+	switch {
+	case r.Deleted && (at != m.marked || redisrecord.IsPart(r)):
+		return m.keep(at.key, deletionSuffix, r)
+	case at != m.marked:
+		m.marked = at
+		if err := m.keep(at.key, markSuffix, &ringdv1.Record{Partition: r.Partition}); err != nil {
 			return err
 		}
 	}
+	return m.to(r)
+}
+
+func (m *movedKeys) keep(key keyHash, suffix byte, r *ringdv1.Record) error {
+	encoded, err := proto.Marshal(r)
+	if err != nil {
+		return err
+	}
+	return m.sorter.Add(append(key[:], suffix), encoded)
+}
+
+// flush passes on the deletions that count. For each key, they are those of one partition: that of its value, or else the first.
+func (m *movedKeys) flush() error {
+	var first location
+	var marks int
+	return m.sorter.Drain(func(key, encoded []byte) error {
+		r := new(ringdv1.Record)
+		if err := proto.Unmarshal(encoded, r); err != nil {
+			return err
+		}
+		if keyHash(key) != first.key {
+			first = location{keyHash(key), r.Partition}
+			marks = 0
+		}
+		switch {
+		case !r.Deleted:
+			marks++
+			return nil
+		case r.Partition != first.partition || marks > 1:
+			return nil
+		case marks == 1 && !redisrecord.IsPart(r):
+			return nil // the values of a set or map have pruned its other entries
+		}
+		return m.to(r)
+	})
 }

@@ -1,10 +1,13 @@
 package restoring
 
 import (
+	"slices"
 	"testing"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/format/redisrecord"
+	"github.com/ringd/ringd/internal/testing/fakecluster"
 )
 
 // inPartitions returns the records of each text in a partition of its own.
@@ -18,35 +21,46 @@ func inPartitions(texts ...string) (all []*ringdv1.Record) {
 	return all
 }
 
+// The headers show no move, as when a type is created again during a backup. A stream can be read only once.
 func TestOverwriteDeletesNoKeyThatHasMoved(t *testing.T) {
-	b := backup{records: inPartitions(
-		"t/b/down -t/b/gone -t/b/set/x -t/b/set/y -t/b/twice/x -t/b/up",
-		"-t/b/down t/b/set/x -t/b/set/z -t/b/twice/x t/b/up t/c/gone",
+	b := backup{base: new(backup), records: inPartitions(
+		"t/b/down -t/b/gone -t/b/set/x -t/b/set/y -t/b/twice/x -t/b/twice/y -t/b/up",
+		"-t/b/down -t/b/set/pruned t/b/set/x -t/b/set/z -t/b/twice/x t/b/up t/c/gone",
 		"-u/b/up",
 	)}
-	const want = "t/b/down -t/b/gone -t/b/twice/x t/b/set/x -t/b/set/z t/b/up t/c/gone -u/b/up"
+	const want = "t/b/down t/b/set/x -t/b/set/z t/b/up t/c/gone -t/b/twice/x -t/b/twice/y -t/b/gone -u/b/up"
 	c := newTarget(t)
 	c.Overwrite = true
-	usual := windowKeysMax
-	defer func() { windowKeysMax = usual }()
-	for _, windowKeysMax = range []int{1, 2, usual} {
+	for _, b.isStream = range []bool{false, true} {
 		_, err := c.restore(b, nil)
 		if got := c.sentRecords(); got != want || err != nil {
-			t.Errorf("with windows of %d keys: got %s, %v", windowKeysMax, got, err)
+			t.Errorf("as a stream %t: got %s, %v", b.isStream, got, err)
 		}
 	}
 }
 
-func TestAStreamDeletesNoKeyOfATypeThatMayHaveMoved(t *testing.T) {
+func TestOverwriteDeletesNoRedisKeyThatHasMoved(t *testing.T) {
+	b := backup{base: new(backup), records: inPartitions("-redis/0/g/b", "-redis/0/g/a redis/0/g/b -redis/0/g/c", "-redis/0/g/b")}
+	b.BucketTypes = backupfile.BucketTypes{{Name: redisrecord.Type, N: 3}}
+	for _, r := range b.records {
+		r.Entry = redisrecord.KeyEntry(0, string(r.Entry.GetElement()))
+	}
 	c := newTarget(t)
 	c.Overwrite = true
-	for _, former := range []string{`n:3 separator:"/"`, "n:3 shared:true"} {
-		b := backup{isStream: true, records: inPartitions("t/b/k", "-t/b/k -u/b/k")}
-		b.base = &backup{records: inPartitions("", "t/b/k u/b/k")}
-		b.base.BucketTypes = backupfile.BucketTypes{typeOf(t, former), {Name: "u", N: 3}}
-		_, err := c.restore(b, nil)
-		if got := c.sentRecords(); got != "t/b/k -u/b/k" || err != nil || !c.noted("no key of bucket type t is deleted") {
-			t.Errorf("%s: got %s, %v, and the notes %q", former, got, err, c.notes)
+	_, err := c.restore(b, func(request any) (any, error) {
+		if _, ok := request.(*ringdv1.StatusRequest); ok {
+			return &ringdv1.StatusResponse{ClusterId: fakecluster.ClusterID}, nil // without older members
 		}
+		return nil, nil
+	})
+	check(t, err)
+	var deleted []string
+	for _, r := range c.requests[0].Records {
+		if r.Deleted {
+			deleted = append(deleted, redisrecord.Name(r))
+		}
+	}
+	if !slices.Equal(deleted, []string{"a", "c"}) {
+		t.Errorf("%q were deleted", deleted)
 	}
 }

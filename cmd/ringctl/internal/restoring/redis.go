@@ -16,7 +16,6 @@ import (
 // one record in some backups and parts in others (see package redisrecord), so the deletion of a record need not be that of its keys.
 type source struct {
 	chain *backupfile.Merged
-	moved movedKeys
 	ready []*ringdv1.Record
 	// whole is the record of the present group, with its earlier values, or nil. If it is a deletion, it waits for the group's end.
 	whole *ringdv1.Record
@@ -27,7 +26,7 @@ type source struct {
 // next returns the next record, or nil after the last.
 func (s *source) next() (*ringdv1.Record, error) {
 	for len(s.ready) == 0 {
-		r, err := s.read()
+		r, err := s.chain.Next()
 		if err != nil {
 			return nil, err
 		}
@@ -49,20 +48,6 @@ func (s *source) next() (*ringdv1.Record, error) {
 	r := s.ready[0]
 	s.ready = s.ready[1:]
 	return r, nil
-}
-
-// read returns the next record of the chain that is not the deletion of a moved key, or nil after the last.
-func (s *source) read() (*ringdv1.Record, error) {
-	for {
-		r, err := s.chain.Next()
-		if r == nil {
-			return nil, err
-		}
-		isLeftOut, err := s.moved.leavesOut(r)
-		if !isLeftOut {
-			return r, err
-		}
-	}
 }
 
 func (s *source) addPart(r *ringdv1.Record) {
@@ -91,7 +76,7 @@ func (s *source) endGroup() {
 		s.ready = append(s.ready, s.whole)
 	} else if s.whole.Deleted {
 		for _, name := range slices.Sorted(maps.Keys(s.names)) {
-			s.ready = append(s.ready, &ringdv1.Record{Key: s.whole.Key, Entry: redisrecord.KeyEntry(0, name), Deleted: true})
+			s.ready = append(s.ready, &ringdv1.Record{Key: s.whole.Key, Partition: s.whole.Partition, Entry: redisrecord.KeyEntry(0, name), Deleted: true})
 		}
 	}
 	s.whole, s.names = nil, nil

@@ -3,6 +3,7 @@ package restoring
 import (
 	"context"
 	"fmt"
+	"iter"
 	"sync"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -28,6 +29,8 @@ type Config struct {
 	Choice
 	Cluster   records.Cluster
 	SkipUsers bool
+	// SortBytes bounds the temporary space in which plain values are sorted. With 0, they are not sorted.
+	SortBytes int64
 	// Journal is the path of the file that records the progress, or empty. Resume goes on where it says.
 	Journal string
 	Resume  bool
@@ -58,6 +61,8 @@ type run struct {
 	status  *ringdv1.StatusResponse
 	journal *journal
 	report  Report
+	// placements says where the cluster stores the keys of the types with plain values.
+	placements map[string]records.Placement
 	// runs counts the last records if they are runs of a Redis key. A later restore has to repeat them unless the key is complete.
 	runs int
 	// named counts the kept records that notes have named.
@@ -105,11 +110,6 @@ func (r *run) prepare(ctx context.Context, chain backupfile.Chain) (err error) {
 	if r.isWhole() && len(r.backup.Skipped) > 0 {
 		r.notef("this backup was made without the bucket types %q: restore them from another one, with --number and --bucket-type", r.backup.Skipped)
 	}
-	for _, name := range uncheckedTypes(chain) {
-		if r.Overwrite && r.types[name] != nil {
-			r.notef("no key of bucket type %s is deleted, because its keys may have changed partitions between the backups: restore without --stream to delete those that the backup has as deleted", name)
-		}
-	}
 	if r.status, err = r.Cluster.Client.Admin().Status(ctx, &ringdv1.StatusRequest{}); err != nil {
 		return err
 	}
@@ -118,7 +118,10 @@ func (r *run) prepare(ctx context.Context, chain backupfile.Chain) (err error) {
 	}
 	r.journal = openJournal(r.Config, r.backup.ID, r.status.ClusterId)
 	r.warnIfOpen(ctx)
-	return r.Cluster.Retry(ctx, r.configure)
+	if err := r.Cluster.Retry(ctx, r.configure); err != nil {
+		return err
+	}
+	return r.Cluster.Retry(ctx, r.chooseOrder)
 }
 
 // checkBuckets returns an error if a chosen bucket has no value in the backup. With Overwrite, restoring such a bucket
@@ -127,13 +130,7 @@ func (r *run) checkBuckets(chain backupfile.Chain) error {
 	if len(r.Buckets) == 0 || chain.IsStreamed() {
 		return nil
 	}
-	values := r.Choice
-	values.Overwrite = false
-	b, err := newBatcher(chain, values, r.types)
-	if err != nil {
-		return err
-	}
-	return b.findBuckets()
+	return r.newPipeline(chain).findBuckets()
 }
 
 func (r *run) isOtherCluster() bool { return r.status.ClusterId != r.backup.Cluster }
@@ -155,7 +152,12 @@ func (r *run) restoreRecords(ctx context.Context, chain backupfile.Chain) error 
 	defer senders.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	batches, err := newBatcher(chain, r.Choice, r.types)
+	from := r.newPipeline(chain)
+	from.window = window{order: r.journal.state.Order, placements: r.placements}
+	pull, stop := iter.Pull2(from.all)
+	defer stop()
+	batches := &batcher{pipeline: from, pull: pull}
+	err := batches.advance()
 	if err != nil {
 		return err
 	}
@@ -194,7 +196,7 @@ func (r *run) restoreRecords(ctx context.Context, chain backupfile.Chain) error 
 	if batches.deletions > 0 {
 		r.notef("%d records were deleted before this backup, and are not restored: --before or --number chooses an earlier backup", batches.deletions)
 	}
-	return batches.findBuckets()
+	return batches.checkFound()
 }
 
 // await waits for the outcome of a batch, and records it.

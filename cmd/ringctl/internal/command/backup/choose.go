@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+	"github.com/ringd/ringd/cmd/ringctl/internal/restoring"
 	"github.com/ringd/ringd/internal/backup/backupfile"
 	"github.com/ringd/ringd/internal/backup/vault"
 )
@@ -21,9 +22,11 @@ type wanted struct {
 	number  int
 	// before is the time by which the backup has to have ended.
 	before time.Time
+	// choice says which of its records are needed.
+	choice restoring.Choice
 }
 
-// choose returns the wanted backup with those that it builds on. It has read all their records, unless they are streamed.
+// choose returns the wanted backup with those that it builds on. It has verified the chosen records, unless they are streamed.
 // It never returns another backup in place of one that can't be restored.
 func (c *catalog) choose(ctx context.Context, w wanted) (backupfile.Chain, error) {
 	if len(c.entries) == 0 {
@@ -39,7 +42,7 @@ func (c *catalog) choose(ctx context.Context, w wanted) (backupfile.Chain, error
 	if err != nil {
 		return nil, err
 	}
-	chain, err := entries[len(entries)-1].read()
+	chain, err := entries[len(entries)-1].read(w.choice)
 	if err == nil {
 		return chain, nil
 	}
@@ -133,7 +136,7 @@ func (w wanted) upToTime(entries []entry) ([]entry, error) {
 }
 
 // read opens the chain of e, and reads it unless it is streamed. It returns a chain that it could open also with an error.
-func (e entry) read() (backupfile.Chain, error) {
+func (e entry) read(choice restoring.Choice) (backupfile.Chain, error) {
 	if e.fault != nil {
 		return nil, e.fault
 	}
@@ -141,7 +144,7 @@ func (e entry) read() (backupfile.Chain, error) {
 	if err != nil || chain.IsStreamed() {
 		return chain, err
 	}
-	return chain, chain.ReadAll()
+	return chain, restoring.Verify(chain, choice)
 }
 
 // newestIntact returns the newest of the entries that is within w.before and can be restored, after a later chain has failed
@@ -158,7 +161,7 @@ func (c *catalog) newestIntact(ctx context.Context, w wanted, entries []entry, f
 		if e.fault != nil || needsDamaged || isLate {
 			continue
 		}
-		if failed, err = e.read(); err == nil {
+		if failed, err = e.read(w.choice); err == nil {
 			return e, true
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/cmd/ringctl/internal/restoring"
 	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/base/bytesize"
 	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/format/redisrecord"
 )
@@ -32,6 +33,8 @@ type restoreFlags struct {
 	keys, prefixes []string
 	skipUsers      bool
 	state          string
+	sortSpace      string
+	sortBytes      int64
 }
 
 // restoreJournal is the name of a restore's journal in a directory, and its suffix beside a file.
@@ -107,6 +110,7 @@ equal, kept, expired, deleted, derived, failed, resumed, seconds, complete.`,
 	flags.StringVar(&f.before, "before", "", "restore the newest backup that had ended by this `TIME`")
 	flags.StringVar(&f.wanted.cluster, "from-cluster", "", "restore a backup of the cluster whose `ID` begins like this")
 	flags.BoolVar(&f.skipUsers, "skip-users", false, "leave users and roles as they are")
+	flags.StringVar(&f.sortSpace, "sort-space", bytesize.Format(restoring.DefaultSortBytes), "sort values in up to this `SIZE` of TMPDIR, which saves the members work; 0, the default with --stream, sorts nothing")
 	flags.StringVar(&f.state, "state", "", "file that records the progress (default: DIR/"+restoreJournal+" or FILE"+restoreJournal+"; in TMPDIR for encrypted backups; none for pipes)")
 	return cmd
 }
@@ -142,6 +146,11 @@ func (f *restoreFlags) check(ctl *cli.Session, cmd *cobra.Command) (err error) {
 			return err
 		}
 	}
+	if !f.stream || given("sort-space") {
+		if f.sortBytes, err = bytesize.Parse(f.sortSpace); err != nil || f.sortBytes < 0 {
+			return exit.Usagef("--sort-space %s: use %s", printing.Short(f.sortSpace), bytesize.Form)
+		}
+	}
 	return cli.CheckWorkers(f.workers, f.retryFor)
 }
 
@@ -150,6 +159,7 @@ func runRestore(ctx context.Context, ctl *cli.Session, f restoreFlags, p place) 
 	if len(f.choice.Buckets) > 0 {
 		f.choice.BucketType = cmp.Or(f.choice.BucketType, restoring.DefaultBucketType)
 	}
+	f.wanted.choice = f.choice
 	c, err := ctl.Connect(ctx)
 	if err != nil {
 		return err
@@ -174,7 +184,7 @@ func runRestore(ctx context.Context, ctl *cli.Session, f restoreFlags, p place) 
 	}
 	meter := newRecordMeter(ctl, f.quiet, "restored", chain.Last().Totals.Records)
 	report, err := restoring.Run(ctx, chain, restoring.Config{
-		Choice: f.choice, Cluster: ctl.RecordsOf(c, f.workers, f.retryFor), SkipUsers: f.skipUsers,
+		Choice: f.choice, Cluster: ctl.RecordsOf(c, f.workers, f.retryFor), SkipUsers: f.skipUsers, SortBytes: f.sortBytes,
 		Journal: cmp.Or(f.state, restoreJournalOf(p, chain.Last())), Resume: f.resume, Note: ctl.Note, Progress: meter.add,
 	})
 	meter.Close()

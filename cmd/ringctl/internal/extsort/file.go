@@ -1,0 +1,79 @@
+package extsort
+
+import (
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/rand"
+	"os"
+	"slices"
+)
+
+// file is a temporary file of blocks. They are encrypted and authenticated with a key that is only in memory, so the records
+// of an encrypted backup never reach a disk in the clear, and corruption is noticed.
+type file struct {
+	disk    *os.File
+	hasName bool
+	size    int64
+	aead    cipher.AEAD
+	sealed  []byte // a buffer
+}
+
+// extent is the place of a block in the file.
+type extent struct {
+	offset int64
+	length int
+}
+
+func createFile() (*file, error) {
+	var key [32]byte
+	_, _ = rand.Read(key[:]) // this never returns an error
+	block, err := aes.NewCipher(key[:])
+	if err != nil {
+		return nil, err
+	}
+	aead, err := cipher.NewGCMWithRandomNonce(block)
+	if err != nil {
+		return nil, err
+	}
+	disk, err := os.CreateTemp("", "ringctl-sort-")
+	if err != nil {
+		return nil, err
+	}
+	// A file without a name is gone even if ringctl is killed. Windows does not remove open files.
+	err = os.Remove(disk.Name())
+	return &file{disk: disk, hasName: err != nil, aead: aead}, nil
+}
+
+func (f *file) write(block []byte) (extent, error) {
+	f.sealed = f.aead.Seal(f.sealed[:0], nil, block, nil)
+	at := extent{f.size, len(f.sealed)}
+	f.size += int64(at.length)
+	_, err := f.disk.Write(f.sealed)
+	return at, err
+}
+
+// read returns a block, for which it reuses buffer.
+func (f *file) read(at extent, buffer []byte) ([]byte, error) {
+	f.sealed = slices.Grow(f.sealed[:0], at.length)[:at.length]
+	if _, err := f.disk.ReadAt(f.sealed, at.offset); err != nil {
+		return nil, err
+	}
+	return f.aead.Open(buffer[:0], nil, f.sealed, nil)
+}
+
+func (f *file) remove() {
+	_ = f.disk.Close() // nothing in it must last
+	if f.hasName {
+		_ = os.Remove(f.disk.Name())
+	}
+}
+
+// FreeBytes returns the free space for temporary files. It is 0 if none can be made, or if they would be kept in memory.
+func FreeBytes() int64 {
+	f, err := createFile()
+	if err != nil {
+		return 0
+	}
+	f.remove()
+	return freeBytes(os.TempDir())
+}

@@ -1,0 +1,71 @@
+package extsort
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+)
+
+// blockBytes is the size at which a block takes no further entry. A merge has one block of each run in memory.
+const blockBytes = 32 << 10
+
+// run is a sorted sequence of entries in the file.
+type run struct {
+	file   *file
+	number int
+	blocks []extent // those that are not read yet
+
+	block  []byte
+	unread []byte // the end of block
+	// key and value are the entry that advance read last.
+	key, value []byte
+}
+
+// advance reads the next entry, and reports whether there is one.
+func (r *run) advance() (ok bool, err error) {
+	if len(r.unread) == 0 {
+		if len(r.blocks) == 0 {
+			return false, nil
+		}
+		if r.block, err = r.file.read(r.blocks[0], r.block); err != nil {
+			return false, fileError(err)
+		}
+		r.blocks = r.blocks[1:]
+		r.unread = r.block
+	}
+	var length int
+	r.key, r.value, length = cutEntry(r.unread)
+	r.unread = r.unread[length:]
+	return true, nil
+}
+
+// merge passes the entries of all runs to visit, in order.
+func merge(runs []*run, visit func(key, value []byte) error) error {
+	var queue []*run // sorted, with the least entry last
+	enqueue := func(r *run) error {
+		if ok, err := r.advance(); !ok {
+			return err
+		}
+		at, _ := slices.BinarySearchFunc(queue, r, func(a, b *run) int {
+			return cmp.Or(bytes.Compare(b.key, a.key), b.number-a.number)
+		})
+		queue = slices.Insert(queue, at, r)
+		return nil
+	}
+	for _, r := range runs {
+		if err := enqueue(r); err != nil {
+			return err
+		}
+	}
+	for len(queue) > 0 {
+		least := queue[len(queue)-1]
+		queue = queue[:len(queue)-1]
+		if err := visit(least.key, least.value); err != nil {
+			return err
+		}
+		if err := enqueue(least); err != nil {
+			return err
+		}
+	}
+	return nil
+}

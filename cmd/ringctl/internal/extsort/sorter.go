@@ -1,0 +1,121 @@
+// Package extsort sorts more entries than fit into memory. It is an external merge sort, whose temporary file is encrypted.
+package extsort
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+
+	"google.golang.org/protobuf/encoding/protowire"
+)
+
+// RunBytes is how much a Sorter sorts in memory. It needs no file unless it gets an entry after its Size has reached that.
+const RunBytes = 16 << 20
+
+// offsetBytes is the size of an element of Sorter.offsets.
+const offsetBytes = 8
+
+// Sorter sorts entries by their keys. Those with equal keys keep their order. The zero value is ready, and its owner has to
+// call Reset in the end.
+type Sorter struct {
+	// entries has the entries that are not in the file, and offsets says where each begins.
+	entries []byte
+	offsets []int
+
+	file    *file // nil if there are no runs
+	runs    []*run
+	spilled int64
+}
+
+// cutEntry returns the first entry of src, and its encoded length.
+func cutEntry(src []byte) (key, value []byte, length int) {
+	key, k := protowire.ConsumeBytes(src)
+	value, v := protowire.ConsumeBytes(src[k:])
+	return key, value, k + v
+}
+
+// Size returns about how many bytes the entries take.
+func (s *Sorter) Size() int64 { return s.spilled + int64(len(s.entries)+offsetBytes*len(s.offsets)) }
+
+// Add adds a copy of an entry.
+func (s *Sorter) Add(key, value []byte) error {
+	if s.Size()-s.spilled >= RunBytes {
+		if err := s.spill(); err != nil {
+			return fileError(err)
+		}
+	}
+	s.offsets = append(s.offsets, len(s.entries))
+	s.entries = protowire.AppendBytes(s.entries, key)
+	s.entries = protowire.AppendBytes(s.entries, value)
+	return nil
+}
+
+// Drain passes the entries to visit in order, and resets the Sorter. The slices are valid only during the call of visit.
+func (s *Sorter) Drain(visit func(key, value []byte) error) error {
+	defer s.Reset()
+	if s.file != nil {
+		if err := s.spill(); err != nil {
+			return fileError(err)
+		}
+		return merge(s.runs, visit)
+	}
+	s.sort()
+	for _, offset := range s.offsets {
+		key, value, _ := cutEntry(s.entries[offset:])
+		if err := visit(key, value); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Reset removes all entries, and the file.
+func (s *Sorter) Reset() {
+	if s.file != nil {
+		s.file.remove()
+	}
+	*s = Sorter{entries: s.entries[:0], offsets: s.offsets[:0]}
+}
+
+func (s *Sorter) sort() {
+	slices.SortFunc(s.offsets, func(i, j int) int {
+		a, _ := protowire.ConsumeBytes(s.entries[i:])
+		b, _ := protowire.ConsumeBytes(s.entries[j:])
+		return cmp.Or(bytes.Compare(a, b), i-j)
+	})
+}
+
+// spill moves the entries from memory to the file, as one run.
+func (s *Sorter) spill() (err error) {
+	if s.file == nil {
+		if s.file, err = createFile(); err != nil {
+			return err
+		}
+	}
+	s.sort()
+	r := &run{file: s.file, number: len(s.runs)}
+	var block []byte
+	for i, offset := range s.offsets {
+		_, _, length := cutEntry(s.entries[offset:])
+		block = append(block, s.entries[offset:offset+length]...)
+		if len(block) < blockBytes && i < len(s.offsets)-1 {
+			continue
+		}
+		at, err := s.file.write(block)
+		if err != nil {
+			return err
+		}
+		r.blocks = append(r.blocks, at)
+		block = block[:0]
+	}
+	s.runs = append(s.runs, r)
+	s.spilled = s.Size()
+	s.entries = s.entries[:0]
+	s.offsets = s.offsets[:0]
+	return nil
+}
+
+func fileError(err error) error {
+	return fmt.Errorf("sorting in a temporary file (TMPDIR says where): %w", err)
+}

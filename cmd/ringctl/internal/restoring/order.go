@@ -1,0 +1,126 @@
+package restoring
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"os"
+
+	"google.golang.org/protobuf/proto"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cmd/ringctl/internal/extsort"
+	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
+	"github.com/ringd/ringd/internal/bulk/records"
+)
+
+const (
+	// DefaultSortBytes is the default of Config.SortBytes. Merging that much takes about 20 MB of memory.
+	DefaultSortBytes = 8 << 30
+	// sortedBytesMax bounds a record that is sorted, because a merge has hundreds of records in memory.
+	sortedBytesMax = 64 << 10
+	// freeShare is the part of the free space that sorting may take. A member may use the same disk.
+	freeShare = 4
+)
+
+// order has all that decides in which order the chosen records are sent. The journal's count holds only for its order.
+type order struct {
+	// WindowBytes is how much is sorted together. With 0, nothing is.
+	WindowBytes int64 `json:"window_bytes"`
+	// Width is how many partitions are written side by side.
+	Width uint32 `json:"width"`
+	// Placements is a hash of the cluster's placements.
+	Placements string `json:"placements"`
+}
+
+// chooseOrder sets the placements, and the order of the journal. It keeps that of an interrupted restore if it can.
+func (r *run) chooseOrder(ctx context.Context) error {
+	ring, err := r.Cluster.Client.Admin().Ring(ctx, &ringdv1.RingRequest{Partition: new(uint32)})
+	if err != nil {
+		return err
+	}
+	r.placements = make(map[string]records.Placement)
+	for name, t := range r.types {
+		if !t.Strict && t.Data == ringdv1.DataKind_DATA_KIND_NONE {
+			seed := cmp.Or(ring.TypeSeeds[name], ring.Seed)
+			r.placements[name] = records.Placement{BucketType: name, Separator: ring.Separators[name], Seed: seed, Partitions: ring.Partitions}
+		}
+	}
+	hash := fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, r.placements)))
+	state := &r.journal.state
+	if state.Done > 0 {
+		if state.Order.Placements == hash && state.Order.WindowBytes <= r.SortBytes {
+			return nil
+		}
+		r.notef("--sort-space is lower than before, or a bucket type was created again: beginning anew, which does no harm")
+		state.Done = 0
+	}
+	// Fewer partitions at a time cause fewer compactions, but all members should have work.
+	width := 1 + max(0, len(ring.Members)-int(ring.Replicas))
+	state.Order = order{WindowBytes: r.windowBytes(), Width: uint32(width), Placements: hash}
+	return nil
+}
+
+// windowBytes returns as much of SortBytes as there is room for.
+func (r *run) windowBytes() int64 {
+	const recordsWorthNote = 1_000_000
+	room := max(extsort.RunBytes, extsort.FreeBytes()/freeShare)
+	if room < r.SortBytes && r.backup.Totals.Records >= recordsWorthNote {
+		r.notef("%s has room on disk to sort only %s at a time: a large restore is faster if TMPDIR names a place with more", os.TempDir(), progress.Bytes(room))
+	}
+	return min(room, r.SortBytes)
+}
+
+// window sorts plain values of one bucket type into the order in which the cluster stores them. Other records pass at once.
+type window struct {
+	order
+	// placements has the bucket types that are sorted.
+	placements map[string]records.Placement
+	to         sink
+
+	sorter extsort.Sorter
+	// values counts the records in the sorter that are no deletions.
+	values       int64
+	key, encoded []byte // buffers
+}
+
+func (w *window) add(r *ringdv1.Record) (err error) {
+	placement, isSorted := w.placements[r.Key.BucketType]
+	if !isSorted || w.WindowBytes == 0 || r.Entry != nil || proto.Size(r) > sortedBytesMax {
+		return w.to(r)
+	}
+	partition := placement.Partition(string(r.Key.Bucket), string(r.Key.Key))
+	w.key = binary.BigEndian.AppendUint32(w.key[:0], partition/max(1, w.Width))
+	w.key = append(w.key, r.Key.Bucket...)
+	w.key = append(w.key, 0)
+	w.key = append(w.key, r.Key.Key...)
+	if w.encoded, err = (proto.MarshalOptions{}).MarshalAppend(w.encoded[:0], r); err != nil {
+		return err
+	}
+	if err := w.sorter.Add(w.key, w.encoded); err != nil {
+		return err
+	}
+	if !r.Deleted {
+		w.values++
+	}
+	if w.sorter.Size() < w.WindowBytes {
+		return nil
+	}
+	return w.flush()
+}
+
+// flush passes on all records of the window.
+func (w *window) flush() error {
+	return w.sorter.Drain(func(_, encoded []byte) error {
+		r := new(ringdv1.Record)
+		if err := proto.Unmarshal(encoded, r); err != nil {
+			return err
+		}
+		if !r.Deleted {
+			w.values--
+		}
+		return w.to(r)
+	})
+}

@@ -1,0 +1,163 @@
+package restoring
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"sync"
+
+	"google.golang.org/protobuf/proto"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/bulk/records"
+)
+
+// readers is how many partitions are downloaded and unpacked at once. Each has buffers for every backup of the chain.
+const readers = 4
+
+// sink takes records. Its error ends the reading.
+type sink func(*ringdv1.Record) error
+
+// Verify checks all that a restore will read of a chain.
+func Verify(chain backupfile.Chain, choice Choice) error {
+	if !chain.HasSections() {
+		return chain.ReadAll()
+	}
+	for _, shares := range split(chain, choice) {
+		var running sync.WaitGroup
+		errs := make([]error, len(shares))
+		for i, share := range shares {
+			running.Go(func() { errs[i] = share.CheckSections() })
+		}
+		running.Wait()
+		if err := cmp.Or(errs...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// read passes at least the chosen records to a sink, always in the same order. The records of a bucket type stay together, and
+// so do those of a key.
+func read(chain backupfile.Chain, choice Choice, to sink) error {
+	if !chain.HasSections() {
+		return readInOrder(chain, to)
+	}
+	for _, shares := range split(chain, choice) {
+		if err := readInParallel(shares, to); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// split returns the sections that a restore needs: for each chosen bucket type, the share of each reader.
+func split(chain backupfile.Chain, choice Choice) (all [][]backupfile.Chain) {
+	if !choice.Overwrite {
+		chain = chain.WithoutReplaced()
+	}
+	header := chain.Last().Header
+	types := slices.Clone(header.BucketTypes)
+	slices.SortFunc(types, func(a, b *ringdv1.BucketType) int { return strings.Compare(a.Name, b.Name) })
+	for _, t := range types {
+		if !choice.isWhole() && t.Name != choice.BucketType {
+			continue
+		}
+		only := choice.partitions(header, t)
+		shares := make([]backupfile.Chain, readers)
+		for i := range shares {
+			shares[i] = chain.Only(func(s records.Section) bool {
+				isChosen := s.BucketType == t.Name && (only == nil || slices.Contains(only, s.Partition))
+				return isChosen && int(s.Partition%readers) == i
+			})
+		}
+		all = append(all, shares)
+	}
+	return all
+}
+
+func readInOrder(chain backupfile.Chain, to sink) error {
+	merged, err := chain.Merge()
+	if err != nil {
+		return err
+	}
+	from := source{chain: merged}
+	for {
+		r, err := from.next()
+		if r == nil {
+			return err
+		}
+		if err := to(r); err != nil {
+			return err
+		}
+	}
+}
+
+// chunk is some consecutive records of one reader.
+type chunk struct {
+	records []*ringdv1.Record
+	bytes   int
+	// endsInsideKey says that the reader's next chunk goes on with the last key of this one.
+	endsInsideKey bool
+	isLast        bool
+	err           error
+}
+
+// readInParallel reads chains that have no key in common. It takes their chunks in turn, so timing does not change the order.
+func readInParallel(chains []backupfile.Chain, to sink) error {
+	var running sync.WaitGroup
+	defer running.Wait()
+	stop := make(chan struct{})
+	defer close(stop)
+	var queue []chan chunk
+	for _, chain := range chains {
+		chunks := make(chan chunk, 1)
+		queue = append(queue, chunks)
+		running.Go(func() { readChunks(chain, chunks, stop) })
+	}
+	for len(queue) > 0 {
+		c := <-queue[0]
+		if c.err != nil {
+			return c.err
+		}
+		for _, r := range c.records {
+			if err := to(r); err != nil {
+				return err
+			}
+		}
+		if c.isLast {
+			queue = queue[1:]
+		} else if !c.endsInsideKey {
+			queue = append(queue[1:], queue[0])
+		}
+	}
+	return nil
+}
+
+// readChunks sends the records of a chain, until stop is closed.
+func readChunks(chain backupfile.Chain, chunks chan<- chunk, stop <-chan struct{}) {
+	var c chunk
+	send := func() error {
+		select {
+		case chunks <- c:
+			c = chunk{}
+			return nil
+		case <-stop:
+			return errStopped
+		}
+	}
+	c.err = readInOrder(chain, func(r *ringdv1.Record) error {
+		if n := len(c.records); n == batchRecords || c.bytes >= batchBytes {
+			c.endsInsideKey = proto.Equal(c.records[n-1].Key, r.Key)
+			if err := send(); err != nil {
+				return err
+			}
+		}
+		c.records = append(c.records, r)
+		c.bytes += proto.Size(r)
+		return nil
+	})
+	c.isLast = true
+	_ = send() // it fails only if nobody waits for it
+}
