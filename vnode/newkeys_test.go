@@ -3,6 +3,7 @@ package vnode_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/ringd/ringd/replica"
@@ -97,4 +98,14 @@ func TestARestoreFindsNewKeysWithoutATable(t *testing.T) {
 	last := newOwner(t)
 	last.do(set("19", "v"))
 	last.answers(findNew(keys("")...), newUpTo(n-1))
+}
+
+func TestABundleCompletesTheTableOfAnEmptyVnode(t *testing.T) {
+	keys := strings.Split("abcdefghijklmnopqrst", "")
+	p := withVersions(t, 0).do(setNew(keys...)).(replica.Prepared)
+	b := newCoordinator(t, 1)
+	b.config.VersionBytes = 1 << 20
+	b.crash()
+	b.do(replica.Store{Key: keyNamed(keys[0]), Object: p.Object, Also: p.Also})
+	b.answers(findNew("a", "new", "t"), replica.FindNewAnswer{IsNew: []bool{false, true, false}})
 }

@@ -20,7 +20,14 @@ func (ts *Tables) IsComplete(partition uint32) bool {
 // One search is enough if the range of the keys is empty. Otherwise Probe looks them up, which Bloom filters make cheap for
 // missing keys. It gives up at the first key that has a record or can't be read.
 func (ts *Tables) Probe(keys [][]byte) {
-	ts.missed(storage.PartitionOf(keys[0]))
+	partition := storage.PartitionOf(keys[0])
+	ts.missed(partition)
+	if t := ts.tables[partition]; t != nil && ts.isEmpty(storage.DataRange(partition)) {
+		// Complete the table now. Its scan would otherwise read all that the bundles are about to write.
+		t.next = nil
+		ts.building = slices.DeleteFunc(ts.building, (*table).isComplete)
+		return
+	}
 	slices.SortFunc(keys, bytes.Compare)
 	ts.probed = keys
 	if ts.isEmpty(keys[0], storage.Successor(keys[len(keys)-1])) {
