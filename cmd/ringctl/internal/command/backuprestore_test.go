@@ -123,7 +123,7 @@ func (e embedded) testRestoreOfALostCluster(dir string) {
 	// configuration says which of the backup's rate of the type default, its setting and its user the cluster has.
 	configuration := func() string {
 		return fmt.Sprint(strings.Contains(e.answerTo("bucket-type describe default"), "90000"),
-			strings.Contains(e.answerTo("settings"), "777"), strings.Contains(e.answerTo("user list"), "saved"))
+			slices.Contains(strings.Fields(e.answerTo("settings")), "777"), strings.Contains(e.answerTo("user list"), "saved"))
 	}
 	for _, step := range []struct{ before, flags, want string }{
 		{"", "--bucket-type set", "false false false"},
