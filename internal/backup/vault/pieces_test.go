@@ -52,6 +52,21 @@ func (o *owners) Do(ctx context.Context, member string, t *Task) (Result, error)
 	}, nil)
 }
 
+// afterPieces calls do when the next run has written its pieces, and reads the header a second time.
+func (o *owners) afterPieces(do func() error) {
+	header := o.job.Header
+	calls := 0
+	o.job.Header = func(ctx context.Context) (backupfile.Header, error) {
+		calls++
+		if calls == 2 {
+			if err := do(); err != nil {
+				return backupfile.Header{}, err
+			}
+		}
+		return header(ctx)
+	}
+}
+
 func recordOf(partition uint32, value string) *ringdv1.Record {
 	return &ringdv1.Record{Key: &ringdv1.Key{BucketType: "default", Key: []byte("HUSH")}, Partition: partition, Siblings: []*ringdv1.Sibling{{Value: []byte(value)}}}
 }
@@ -93,11 +108,10 @@ func TestTheNextRunKeepsThePieces(t *testing.T) {
 	o := newOwners(t)
 	o.partBytes = 300 // each piece is a task
 	o.job.ResumeWithin = time.Hour
-	o.job.Finish = func(context.Context, *Pieces) error { return errors.New("the runner has died") }
+	o.afterPieces(func() error { return errors.New("the runner has died") })
 	if _, err := o.try(); err == nil {
 		t.Fatal("the run has succeeded")
 	}
-	o.job.Finish = nil
 	o.pass(time.Minute)
 	o.backUp("full")
 	if n := o.reads.Load(); n != partitions {
@@ -122,18 +136,6 @@ func TestBothFormatsShareAChain(t *testing.T) {
 	o.expect("1 2 3 4 5")
 }
 
-func TestAnOverlayCountsOnlyInItsBackup(t *testing.T) {
-	o := newOwners(t)
-	o.job.Finish = func(ctx context.Context, p *Pieces) error {
-		o.write(0)
-		return errors.Join(p.Again(ctx), p.SetOverlay(ctx, []*ringdv1.Record{recordOf(1, "overlay")}))
-	}
-	o.had[o.backUp("full").Name][1] = "overlay"
-	o.job.Finish = nil
-	o.backUp("changes")
-	o.expect("1 2")
-}
-
 func TestRunsVerifyTheirChainWithinADay(t *testing.T) {
 	o := newOwners(t)
 	full := o.backUp("full")
@@ -151,10 +153,10 @@ func TestRunsVerifyTheirChainWithinADay(t *testing.T) {
 
 func TestNoManifestNamesAPieceThatTheRunnerLacks(t *testing.T) {
 	o := newOwners(t)
-	o.job.Finish = func(context.Context, *Pieces) error {
+	o.afterPieces(func() error {
 		o.s3.Change(o.s3.Keys(".age")[0], func([]byte) []byte { return nil })
 		return nil
-	}
+	})
 	wasWritten := o.refuseFrom(1, func(r *http.Request) bool {
 		return r.Method == http.MethodPut && strings.Contains(r.URL.Path, "/backups/0")
 	})
@@ -173,10 +175,10 @@ func TestPiecesNeedTheirBucketTypesUnchanged(t *testing.T) {
 		return h, err
 	}
 	o.backUp("full")
-	o.job.Finish = func(context.Context, *Pieces) error {
+	o.afterPieces(func() error {
 		types[0] = &ringdv1.BucketType{Name: "default", LastWriteWins: new(true)}
 		return nil
-	}
+	})
 	if _, err := o.try(); !strings.Contains(fmt.Sprint(err), "during the backup") {
 		t.Errorf("got %v", err)
 	}

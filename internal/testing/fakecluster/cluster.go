@@ -83,6 +83,7 @@ func NewMonitored(t testing.TB, members int, monitor ringdv1.MonitorServer, opti
 		ringdv1.RegisterAdminServer(s, &admin{c: c, self: i})
 		ringdv1.RegisterAccountsServer(s, &accounts{c: c})
 		ringdv1.RegisterRecordsServer(s, ringdv1.UnimplementedRecordsServer{}) // only a Script answers
+		ringdv1.RegisterCutsServer(s, ringdv1.UnimplementedCutsServer{})       // likewise
 		if monitor != nil {
 			ringdv1.RegisterMonitorServer(s, monitor)
 		}

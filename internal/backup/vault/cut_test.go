@@ -1,0 +1,88 @@
+package vault
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/testing/fakecluster"
+)
+
+// newStrictOwners returns owners of a strict type. Their first rounds of watches are "lost" or report a "key", and later ones are
+// empty. Partition 0 changes during a lost watch. The key is in partition 1.
+func newStrictOwners(t *testing.T, rounds ...string) *owners {
+	o := newOwners(t)
+	header := o.job.Header
+	o.job.Header = func(ctx context.Context) (backupfile.Header, error) {
+		h, err := header(ctx)
+		h.BucketTypes[0].Strict = true
+		return h, err
+	}
+	script := make(chan string, len(rounds))
+	for _, r := range rounds {
+		script <- r
+	}
+	close(script)
+	reread := recordOf(1, "overlay")
+	o.job.Cluster.Client = fakecluster.DialScripted(t, func(_ context.Context, request any) (any, error) {
+		switch r := request.(type) {
+		case *ringdv1.ScanRequest:
+			return &ringdv1.ScanResponse{Records: []*ringdv1.Record{reread}}, nil
+		case *ringdv1.WatchTransactionsRequest:
+			out := &ringdv1.WatchTransactionsResponse{Cursor: []byte("cursor")}
+			if len(r.Cursor) == 0 || r.End {
+				return out, nil
+			}
+			switch <-script {
+			case "lost":
+				o.write(0)
+				return nil, status.Error(codes.FailedPrecondition, "the watch is lost")
+			case "key":
+				out.Keys = []*ringdv1.Key{reread.Key}
+			}
+			return out, nil
+		}
+		return nil, nil
+	})
+	return o
+}
+
+func TestAnOverlayCountsOnlyInItsBackup(t *testing.T) {
+	o := newStrictOwners(t, "lost", "key")
+	m := o.backUp("full")
+	if !m.Cut.IsWhole {
+		t.Errorf("the second watch gives %+v", m.Cut)
+	}
+	o.had[m.Name][1] = "overlay"
+	o.backUp("changes")
+	o.expect("1 2")
+}
+
+func TestABackupThatLosesBothWatchesIsMarked(t *testing.T) {
+	m := newStrictOwners(t, "lost", "key", "lost").backUp("full")
+	if !strings.Contains(m.Cut.WhyNotWhole(), "the watch is lost") {
+		t.Errorf("got %+v", m.Cut)
+	}
+}
+
+func TestAResumedRunAddsWhatNobodyHasWatched(t *testing.T) {
+	o := newStrictOwners(t)
+	o.partBytes = 300 // each piece is a task
+	o.job.ResumeWithin = time.Hour
+	o.afterPieces(func() error { return errors.New("the runner has died") })
+	if _, err := o.try(); err == nil {
+		t.Fatal("the run has succeeded")
+	}
+	o.write(2)
+	if m := o.backUp("full"); !m.Cut.IsWhole || !strings.Contains(o.notes, "going on") {
+		t.Errorf("got %+v after %q", m.Cut, o.notes)
+	}
+	o.expect("2")
+}
