@@ -68,12 +68,20 @@ func (f *file) remove() {
 	}
 }
 
-// FreeBytes returns the free space for temporary files. It is 0 if none can be made, or if they would be kept in memory.
-func FreeBytes() int64 {
+// CheckTempDir returns an error if no temporary file can be made.
+func CheckTempDir() error {
 	f, err := createFile()
 	if err != nil {
-		return 0
+		return fileError(err)
 	}
 	f.remove()
+	return nil
+}
+
+// FreeBytes returns the free space for temporary files. It is 0 if none can be made, or if they would be kept in memory.
+func FreeBytes() int64 {
+	if CheckTempDir() != nil {
+		return 0
+	}
 	return freeBytes(os.TempDir())
 }

@@ -33,6 +33,19 @@ func mayHaveMovedKeys(chain backupfile.Chain) bool {
 	return len(chain) > 1
 }
 
+// markBytes is about what the sorter takes for a key that has a value.
+const markBytes = 32
+
+// checkRoomForMarks returns an error if movedKeys may need a temporary file, and none can be made. The restore would otherwise
+// fail after it has begun to write.
+func (r *run) checkRoomForMarks(chain backupfile.Chain) error {
+	needsFile := r.backup.Totals.Records*markBytes > extsort.RunBytes && r.Key == ""
+	if r.Overwrite && mayHaveMovedKeys(chain) && needsFile {
+		return extsort.CheckTempDir()
+	}
+	return nil
+}
+
 type location struct {
 	key       keyHash
 	partition uint32

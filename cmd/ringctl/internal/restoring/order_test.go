@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/backup/backupfile"
 )
 
 // scattered returns a backup whose keys are spread over its partitions.
@@ -74,5 +75,15 @@ func TestASortedRestoreResumesOnlyInItsOrder(t *testing.T) {
 		if n := len(slices.Compact(written)); n != keys || err != nil || (second.Resumed > 0) != row.resumes {
 			t.Errorf("%s: %d keys were written; %+v, %v", name, n, second, err)
 		}
+	}
+}
+
+func TestALargeOverwriteNeedsATemporaryFileBeforeItWrites(t *testing.T) {
+	t.Setenv("TMPDIR", filepath.Join(t.TempDir(), "missing"))
+	last := &backupfile.Backup{Totals: backupfile.Totals{Records: 1_000_000}}
+	last.BucketTypes = backupfile.BucketTypes{{Name: "t"}}
+	_, err := Run(t.Context(), backupfile.Chain{{}, last}, Config{Choice: Choice{Overwrite: true}})
+	if !strings.Contains(fmt.Sprint(err), "TMPDIR") {
+		t.Errorf("got %v", err)
 	}
 }

@@ -107,6 +107,9 @@ func (r *run) prepare(ctx context.Context, chain backupfile.Chain) (err error) {
 	if err := r.checkBuckets(chain); err != nil {
 		return err
 	}
+	if err := r.checkRoomForMarks(chain); err != nil {
+		return err
+	}
 	if r.isWhole() && len(r.backup.Skipped) > 0 {
 		r.notef("this backup was made without the bucket types %q: restore them from another one, with --number and --bucket-type", r.backup.Skipped)
 	}
