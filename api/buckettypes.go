@@ -12,6 +12,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/internal/format/counts"
 	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/replica"
 )
@@ -166,7 +167,7 @@ func updateType(t replica.BucketType, r *ringdv1.BucketType) (replica.BucketType
 		if f.from == nil {
 			continue
 		}
-		count, err := request.CountFrom(f.name, f.from)
+		count, err := counts.From(f.name, f.from)
 		if err != nil {
 			return t, err
 		}
@@ -232,7 +233,7 @@ func withoutIndexes(t replica.BucketType, names []string) (_ replica.BucketType,
 func typeTo(t replica.BucketType) *ringdv1.BucketType {
 	sloppy, rate := t.Sloppy(), uint32(t.RequestRate)
 	return &ringdv1.BucketType{
-		Name: t.Name, N: uint32(t.N), R: request.CountTo(t.R), W: request.CountTo(t.W), Pr: request.CountTo(t.PR), Pw: request.CountTo(t.PW), Dw: request.CountTo(t.DW),
+		Name: t.Name, N: uint32(t.N), R: counts.To(t.R), W: counts.To(t.W), Pr: counts.To(t.PR), Pw: counts.To(t.PW), Dw: counts.To(t.DW),
 		Sloppy: &sloppy, Timeout: durationpb.New(t.Time), RepairBlocking: &t.RepairBlocking, LastWriteWins: &t.LastWriteWins,
 		DefaultTtl: durationpb.New(t.DefaultTTL), Everywhere: t.Everywhere, Strict: t.Linearizable,
 		Data: ringdv1.DataKind(t.Data.Kind), Precision: uint32(t.Data.Precision), DisableWins: &t.Data.DisableWins, RequestRate: &rate,

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/format/counts"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/internal/testing/wait"
@@ -58,7 +59,7 @@ func (b testBucket) key(name string) *ringdv1.Key {
 }
 
 func owners(n int) *ringdv1.WriteOptions {
-	return &ringdv1.WriteOptions{W: request.CountTo(replica.Count(n)), Sloppy: new(false)}
+	return &ringdv1.WriteOptions{W: counts.To(replica.Count(n)), Sloppy: new(false)}
 }
 
 // write gives a key a value, or adds the value to its set.

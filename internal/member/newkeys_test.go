@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/internal/format/counts"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -35,7 +35,7 @@ func TestNewKeysAreWrittenTogether(t *testing.T) {
 		for _, k := range keys {
 			batch.Requests = append(batch.Requests, &ringdv1.PutRequest{
 				Key: protoKey(k), Value: []byte(k.Key), ContentType: k.Key, Ttl: durationpb.New(time.Hour),
-				Options: &ringdv1.WriteOptions{W: request.CountTo(replica.All), Timeout: durationpb.New(time.Minute)},
+				Options: &ringdv1.WriteOptions{W: counts.To(replica.All), Timeout: durationpb.New(time.Minute)},
 			})
 		}
 		return batch

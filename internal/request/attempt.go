@@ -14,6 +14,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/format/counts"
 	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
 )
@@ -236,7 +237,7 @@ func (a *attempt) firstReceipt(ctx context.Context, earlier receipt, fingerprint
 		return r, nil
 	}
 	// If each attempt read for itself, a retry could delete a later value.
-	found, err := a.core.get(ctx, &ringdv1.GetRequest{Key: d.Key, Head: true, R: CountTo(replica.Quorum), Sloppy: new(false), Timeout: durationpb.New(a.end.left())})
+	found, err := a.core.get(ctx, &ringdv1.GetRequest{Key: d.Key, Head: true, R: counts.To(replica.Quorum), Sloppy: new(false), Timeout: durationpb.New(a.end.left())})
 	r.Context, r.IsApplied = found.GetContext(), len(found.GetContext()) == 0
 	return r, err
 }

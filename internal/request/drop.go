@@ -11,6 +11,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/format/counts"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -100,8 +101,8 @@ func insist(ctx context.Context, step func() error) error {
 // deleteEachKey drops a bucket as a client could, but at majorities of the owners whatever the type's defaults are. It
 // deletes a key again if the deletion has not reached all answering owners, because another majority could still show it.
 func (c *Core) deleteEachKey(ctx context.Context, t replica.BucketType, bucket []byte) error {
-	list := &ringdv1.ListKeysRequest{BucketType: t.Name, Bucket: bucket, R: CountTo(replica.Quorum), WithUnsettled: true}
-	options := &ringdv1.WriteOptions{W: CountTo(replica.Quorum), Sloppy: new(false)}
+	list := &ringdv1.ListKeysRequest{BucketType: t.Name, Bucket: bucket, R: counts.To(replica.Quorum), WithUnsettled: true}
+	options := &ringdv1.WriteOptions{W: counts.To(replica.Quorum), Sloppy: new(false)}
 	return c.listKeys(ctx, list, func(ctx context.Context, page *ringdv1.ListKeysResponse) error {
 		return c.insistOnEach(ctx, len(page.Keys), func(ctx context.Context, i int) error {
 			key := &ringdv1.Key{BucketType: t.Name, Bucket: bucket, Key: page.Keys[i]}
@@ -180,7 +181,7 @@ func (c *Core) deleteBucketType(ctx context.Context, r *ringdv1.DeleteBucketType
 }
 
 func (c *Core) checkNoKeys(ctx context.Context, bucketType string) error {
-	list := &ringdv1.ListBucketsRequest{BucketType: bucketType, R: CountTo(replica.Quorum)}
+	list := &ringdv1.ListBucketsRequest{BucketType: bucketType, R: counts.To(replica.Quorum)}
 	return c.listBuckets(ctx, list, func(_ context.Context, page *ringdv1.ListBucketsResponse) error {
 		if len(page.Buckets) == 0 {
 			return nil

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/format/counts"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -32,7 +33,7 @@ func (c *Core) increment(ctx context.Context, r *ringdv1.IncrementRequest) (*rin
 		return nil, err
 	}
 	o := readOptions(&w)
-	read := &ringdv1.FetchRequest{Key: r.Key, Fields: r.Fields, R: CountTo(o.R), Timeout: durationpb.New(end.left()), WideCounters: true}
+	read := &ringdv1.FetchRequest{Key: r.Key, Fields: r.Fields, R: counts.To(o.R), Timeout: durationpb.New(end.left()), WideCounters: true}
 	if o.Sloppy != replica.Default {
 		read.Sloppy = new(o.Sloppy == replica.On)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/format/counts"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )
@@ -204,7 +205,7 @@ func (e *entryRestore) remove(ctx context.Context) error {
 	}
 	_, err := e.core.update(ctx, &ringdv1.UpdateRequest{
 		Key: e.wanted.Key, Changes: []*ringdv1.Change{{Change: &ringdv1.Change_Clear{Clear: true}}},
-		Options: &ringdv1.WriteOptions{W: CountTo(replica.Quorum), Sloppy: new(false)},
+		Options: &ringdv1.WriteOptions{W: counts.To(replica.Quorum), Sloppy: new(false)},
 	})
 	return err
 }

@@ -13,6 +13,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/internal/format/counts"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )
@@ -69,7 +70,7 @@ func (w *writer) updateAs(id []byte, changes ...*ringdv1.Change) {
 // read returns the entries that a read of r owners shows, as "name=value" in the order of their names.
 func (w *writer) read(r replica.Count) string {
 	w.t.Helper()
-	found, err := w.core.fetch(w.t.Context(), &ringdv1.FetchRequest{Key: writersKey, R: CountTo(r)})
+	found, err := w.core.fetch(w.t.Context(), &ringdv1.FetchRequest{Key: writersKey, R: counts.To(r)})
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -135,7 +136,7 @@ func inField(kind crdt.Kind, name string, c *ringdv1.Change) *ringdv1.Change {
 }
 
 var (
-	oneOwner    = &ringdv1.WriteOptions{W: CountTo(1)}
+	oneOwner    = &ringdv1.WriteOptions{W: counts.To(1)}
 	exactlyOnce = &ringdv1.WriteOptions{Delivery: ringdv1.Delivery_DELIVERY_EXACTLY_ONCE}
 )
 

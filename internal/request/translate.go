@@ -69,12 +69,6 @@ func typeFrom(name string) (string, error) {
 	return name, nil
 }
 
-// CountFrom translates a number of replicas. An error names the given field.
-func CountFrom(field string, c *ringdv1.Count) (replica.Count, error) { return counts.From(field, c) }
-
-// CountTo is the reverse of CountFrom.
-func CountTo(c replica.Count) *ringdv1.Count { return counts.To(c) }
-
 func triFrom(b *bool) replica.Tri {
 	switch {
 	case b == nil:
@@ -115,7 +109,7 @@ func countFields(fields ...countField) error {
 			continue
 		}
 		// If an error could refer to f.name itself, the compiler would move what f.to points to to the heap.
-		c, err := CountFrom(strings.Clone(f.name), f.from)
+		c, err := counts.From(strings.Clone(f.name), f.from)
 		if err != nil {
 			return err
 		}

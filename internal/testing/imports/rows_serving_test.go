@@ -137,7 +137,7 @@ var servingRows = []row{
 		why: "the services in api translate between the wire and the packages below, and nothing more",
 		within: []string{
 			"api/...", "ring/...", "causal/...", "crdt/...", "replica/...", "register", "storage/...",
-			"vnode/...", "cluster/...", "quorum/...", "handoff/...", "internal/access/admission", "internal/base/clock", "internal/base/memory", "internal/base/version",
+			"vnode/...", "cluster/...", "quorum/...", "handoff/...", "internal/access/admission", "internal/format/counts", "internal/base/clock", "internal/base/memory", "internal/base/version",
 			"internal/access/audit", "internal/access/guard", "internal/access/password", "internal/base/bytesize", "internal/base/duration", "internal/feed", "internal/request",
 			"internal/format/pipewire",
 		},
