@@ -117,6 +117,6 @@
 //	ClearType        any member → its own vnode                    WorkAnswer
 //	Expired          owner → its own vnode                         ExpiredAnswer
 //	Unsettled        any member → its own vnode                    UnsettledAnswer
-//	WatchTransactions any member → its own vnode                   WatchTransactionsAnswer
+//	WatchTransactions  any member → its own vnode                 WatchTransactionsAnswer
 //	Reap             owner → its own vnode                         ReapAnswer
 package replica
