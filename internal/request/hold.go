@@ -29,18 +29,24 @@ func (c *call) waitsForBackup() bool {
 	case *RedisCall:
 		if !r.WritesAcrossGroups() {
 			r.Hold = &c.core.hold
+			r.HeldFor = c.heldFor()
 			return false
 		}
 	default:
 		return false
 	}
-	if deadline, ok := c.ctx.Deadline(); ok {
-		atMost = min(atMost, time.Until(deadline)/heldShare)
-	}
-	return c.core.hold.Delay(c.reserved, atMost, func() {
+	return c.core.hold.Delay(c.reserved, min(atMost, c.heldFor()), func() {
 		c.came = time.Time{}
 		c.askAdmission()
 	})
+}
+
+// heldFor returns how long the caller's deadline lets the call wait in a hold.
+func (c *call) heldFor() time.Duration {
+	if deadline, ok := c.ctx.Deadline(); ok {
+		return time.Until(deadline) / heldShare
+	}
+	return hold.For
 }
 
 func hasSeveralKeys(r *ringdv1.TransactRequest) bool {

@@ -1,6 +1,8 @@
 package store
 
 import (
+	"time"
+
 	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
@@ -21,8 +23,9 @@ type Call struct {
 	// IsAbandoned may be nil. It is called after each wait for a lock and before a transaction's commit, by one goroutine at a time.
 	// If it reports true, the call fails without effect.
 	IsAbandoned func() bool
-	// Hold may be nil. The call waits there if it turns out to write across groups.
-	Hold *hold.Gate
+	// Hold may be nil. The call waits there if it turns out to write across groups, for at most HeldFor.
+	Hold    *hold.Gate
+	HeldFor time.Duration
 
 	// Replies has a reply to each command once the call has succeeded, unless it IsAborted.
 	Replies   []resp.Reply

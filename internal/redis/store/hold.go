@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/txn/hold"
 )
 
 // errHeld ends an attempt that would lock a second group while a backup delays such transactions.
@@ -28,7 +27,7 @@ func (p *progress) awaitHold() {
 	p.wasHeld = true
 	began := clock.Now()
 	ended := make(chan struct{})
-	if p.call.Hold.Delay(p.call.Bytes(), hold.For, func() { close(ended) }) {
+	if p.call.Hold.DelayAdmitted(p.call.Bytes(), p.call.HeldFor, func() { close(ended) }) {
 		<-ended
 	}
 	waited := time.Since(began)

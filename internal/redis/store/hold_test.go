@@ -16,6 +16,7 @@ func TestAScriptThatReachesASecondGroupWaitsWithoutLocks(t *testing.T) {
 		do := func(lines string) string {
 			call := callOf(lines)
 			call.Hold = gate
+			call.HeldFor = hold.For
 			return c.carryOut(gateway, call)
 		}
 		reply := make(chan string)

@@ -14,6 +14,8 @@ const (
 	// admission, and a small part of the budget of writes, so that a hold gets no request refused.
 	waitingMax      = 512
 	waitingBytesMax = 4 << 20
+	// admittedMax bounds those that wait with a place at admission, of which a loaded member has few.
+	admittedMax = 32
 )
 
 // A Gate is where the transactions of one member wait. The zero value is open, and ready for use.
@@ -29,6 +31,8 @@ type hold struct {
 	// waiting has a timer for each transaction, which resumes it.
 	waiting []*time.Timer
 	bytes   int
+	// admitted counts the calls of DelayAdmitted.
+	admitted int
 }
 
 // Begin begins a hold. It does not prolong one that is under way.
@@ -71,7 +75,22 @@ func (g *Gate) IsHeld() bool {
 func (g *Gate) Delay(bytes int, atMost time.Duration, resume func()) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	return g.mu.hold.delay(bytes, atMost, resume)
+}
+
+// DelayAdmitted is like Delay, for a transaction that has passed admission.
+func (g *Gate) DelayAdmitted(bytes int, atMost time.Duration, resume func()) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	h := g.mu.hold
+	if h == nil || h.admitted == admittedMax {
+		return false
+	}
+	h.admitted++
+	return h.delay(bytes, atMost, resume)
+}
+
+func (h *hold) delay(bytes int, atMost time.Duration, resume func()) bool {
 	if h == nil || len(h.waiting) >= waitingMax || h.bytes >= waitingBytesMax {
 		return false
 	}
