@@ -27,10 +27,7 @@ var hourly = regexp.MustCompile(`backup_every\W+1h\b`)
 // backUpAndRestore follows the manual from an empty Kubernetes to a cluster with backups, loses that cluster, and follows
 // the manual to a new one.
 func backUpAndRestore(t *testing.T, c *cluster) {
-	c.node.startS3(t)
-	credentials := fmt.Sprintf("[default]\naws_access_key_id = %s\naws_secret_access_key = %s\n", accessKey, secretKey)
-	c.node.WriteFile(t, c.home()+"/credentials", []byte(credentials), 0o600)
-
+	c.prepareBackups(t)
 	c.follow(t, "Installing", 5)
 	w := c.write(t, c.access(t).allRoutes(t))
 	c.check(t, 3)
@@ -50,6 +47,13 @@ func backUpAndRestore(t *testing.T, c *cluster) {
 	c.follow(t, "Restoring into a new cluster", 3)
 	c.settle(t, 3)
 	w.expectValues(t, c.access(t).allRoutes(t))
+}
+
+// prepareBackups gives the operator an empty bucket, and the file credentials.
+func (c *cluster) prepareBackups(t *testing.T) {
+	c.node.startS3(t)
+	credentials := fmt.Sprintf("[default]\naws_access_key_id = %s\naws_secret_access_key = %s\n", accessKey, secretKey)
+	c.node.WriteFile(t, c.home()+"/credentials", []byte(credentials), 0o600)
 }
 
 // awaitBackup waits until a backup is listed that began after a time.
@@ -78,7 +82,10 @@ func (n *node) startS3(t *testing.T) {
 	n.Run(t, "mkdir", dir)
 	n.serve(t, "weed", "server", "-dir="+dir, "-ip=127.0.0.1", "-master.telemetry=false", "-master.volumeSizeLimitMB=64", "-volume.max=20",
 		"-s3", "-s3.ip.bind="+box.Address, "-s3.config="+n.configure(t, "s3.json", "ACCESS_KEY", accessKey, "SECRET_KEY", secretKey))
-	t.Cleanup(func() { n.Run(t, "systemctl", "stop", "--no-block", "node-weed") })
+	t.Cleanup(func() {
+		// A unit that has failed to stop cleanly would keep its name from the next scenario.
+		n.Run(t, "sh", "-ec", "systemctl stop node-weed; systemctl reset-failed; rm -r "+dir)
+	})
 	n.await(t, "curl", "--fail", "--silent", "--show-error", "--request", "PUT", "--user", accessKey+":"+secretKey,
 		"--aws-sigv4", "aws:amz:us-east-1:s3", "--header", "x-amz-content-sha256: UNSIGNED-PAYLOAD", s3Endpoint+"/backups")
 }

@@ -3,17 +3,57 @@
 package kubetest
 
 import (
+	"encoding/json"
 	"errors"
+	"fmt"
+	"path"
 	"strings"
 	"testing"
 
 	"github.com/ringd/ringd/internal/testing/released"
 )
 
-const (
-	releaseImage = "localhost/ringd-released"
-	moveToChart  = "Moving from the manifests to the chart"
-)
+const moveToChart = "Moving from the manifests to the chart"
+
+// chartToChart installs the chart and the image of the last release, with backups, and follows the manual to the present
+// ones. The backups from before and after that have to restore.
+func chartToChart(t *testing.T, c *cluster) {
+	const ringctl = "kubectl exec ringd-0 -- ringctl "
+	source, releaseImage := c.addRelease(t, released.Last)
+	c.node.Copy(t, source+"/"+chart, c.home()+"/released")
+	c.prepareBackups(t)
+	c.run(t, path.Join(imageContext(releaseImage), architecture, "bin/ringctl")+
+		" backup init '"+backupPlace+"' --key-file backup.key --credentials-file credentials")
+	c.run(t, "helm install ringd ./released --create-namespace --wait --set image="+releaseImage+
+		" --set backup.to='"+backupPlace+"' --set-file backup.key=backup.key,backup.credentials=credentials")
+	c.write(t, c.access(t).allRoutes(t))
+	c.check(t, 3)
+	c.expectImage(t, releaseImage)
+	numbers := make(map[string]int) // of the backups, by the value that they have
+	backUp := func(value string) {
+		c.run(t, ringctl+"put carts "+value+" "+value)
+		var made struct{ Number int }
+		must(t, json.Unmarshal([]byte(c.run(t, ringctl+"backup now --output=json 2>warnings || { cat warnings; false; }")), &made))
+		numbers[value] = made.Number
+	}
+	backUp("milk")
+	volume := c.volumeOf(t, "ringd-0")
+
+	c.follow(t, "Updating", 2)
+	c.check(t, 3)
+	c.expectImage(t, image)
+	if now := c.volumeOf(t, "ringd-0"); now != volume {
+		t.Errorf("ringd-0 had %s, and now has %s", volume, now)
+	}
+	backUp("tea")
+	for value, number := range numbers {
+		c.run(t, fmt.Sprintf("%s restore --number %d --bucket carts --into %s", ringctl, number, value))
+		if got := c.run(t, ringctl+"get "+value+" "+value+" 2>warnings"); got != value {
+			t.Errorf("backup %d restores %q, not %q", number, got, value)
+		}
+	}
+	c.check(t, 3)
+}
 
 func releaseToManifestsToChart(t *testing.T, c *cluster) {
 	c.installRelease(t)
@@ -32,10 +72,10 @@ func releaseToChart(t *testing.T, c *cluster) {
 	c.check(t, 4)
 }
 
-// installRelease installs the last release that had no chart from its manifests, and begins to write.
-// Its Service has only gRPC.
-func (c *cluster) installRelease(t *testing.T) {
-	source, err := released.Source(repository, released.Sites)
+// addRelease gives the node the image of a release. It returns the release's source tree, and the name of the image.
+func (c *cluster) addRelease(t *testing.T, commit string) (source, releaseImage string) {
+	releaseImage = image + "-" + commit
+	source, err := released.Source(repository, commit)
 	if errors.Is(err, released.ErrNoHistory) {
 		t.Skip(err)
 	}
@@ -43,6 +83,13 @@ func (c *cluster) installRelease(t *testing.T) {
 	if !strings.Contains(c.run(t, "ctr --namespace=k8s.io images list --quiet"), releaseImage) {
 		c.node.addImage(t, releaseImage, source)
 	}
+	return source, releaseImage
+}
+
+// installRelease installs the last release that had no chart from its manifests, and begins to write.
+// Its Service has only gRPC.
+func (c *cluster) installRelease(t *testing.T) {
+	source, releaseImage := c.addRelease(t, released.Sites)
 	c.node.Copy(t, source+"/deploy/kubernetes", c.home()+"/released")
 	c.run(t, "kubectl create namespace ringd")
 	c.standInForCertManager(t)

@@ -19,6 +19,7 @@ type scenario struct {
 // fromManual are the scenarios that type the commands of the manual. These name the namespace ringd, so the scenarios take turns.
 var fromManual = []scenario{
 	{name: "backups", run: backUpAndRestore},
+	{name: "chart-to-chart", run: chartToChart},
 	{name: "release-to-manifests", run: releaseToManifestsToChart},
 	{name: "release-to-chart", run: releaseToChart},
 }

@@ -16,12 +16,13 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/deploy/box"
+	"github.com/ringd/ringd/internal/testing/released"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 var (
 	newFlag = flag.String("new", "HEAD", "commit to package and test, or a .deb file")
-	oldFlag = flag.String("old", "92bc24a", "commit to upgrade from, or a .deb file")
+	oldFlag = flag.String("old", released.Sites+","+released.Last, "commits to upgrade from, or .deb files, with commas between them")
 )
 
 // within bounds every command and every wait.
@@ -46,13 +47,13 @@ func debianPackage(t *testing.T, commitOrFile string) string {
 	return files[0]
 }
 
-// A host is a box with the packages /new.deb and /old.deb.
+// A host is a box with the package /new.deb, and for an upgrade with /old.deb.
 type host struct {
 	*testing.T
 	box *box.Box
 }
 
-func newHost(t *testing.T, packages []box.Bind) host {
+func newHost(t *testing.T, packages ...box.Bind) host {
 	h := host{t, box.Start(t, packages...)}
 	t.Cleanup(func() {
 		if t.Failed() {

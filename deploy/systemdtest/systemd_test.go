@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"net/url"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -20,9 +21,13 @@ const alone = "bootstrap-expect: 1\nreplicas: 1"
 
 func TestPackage(t *testing.T) {
 	box.Require(t)
-	packages := []box.Bind{
-		{From: debianPackage(t, *newFlag), To: "/new.deb"},
-		{From: debianPackage(t, *oldFlag), To: "/old.deb"},
+	newPackage := box.Bind{From: debianPackage(t, *newFlag), To: "/new.deb"}
+	for old := range strings.SplitSeq(*oldFlag, ",") {
+		oldPackage := box.Bind{From: debianPackage(t, old), To: "/old.deb"}
+		t.Run("Upgrade-"+filepath.Base(old), func(t *testing.T) {
+			t.Parallel()
+			upgrade(newHost(t, newPackage, oldPackage))
+		})
 	}
 	for name, scenario := range map[string]func(host){
 		"FromInstallToPurge":  fromInstallToPurge,
@@ -33,11 +38,10 @@ func TestPackage(t *testing.T) {
 		"Cluster":             cluster,
 		"Drain":               drain,
 		"Backups":             backups,
-		"Upgrade":             upgrade,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			scenario(newHost(t, packages))
+			scenario(newHost(t, newPackage))
 		})
 	}
 }
