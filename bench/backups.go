@@ -1,10 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,39 +12,55 @@ import (
 
 	"github.com/spf13/cobra"
 
-	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/bench/internal/figures"
 	"github.com/ringd/ringd/bench/internal/stores"
-	"github.com/ringd/ringd/internal/backup/objects"
-	"github.com/ringd/ringd/internal/backup/vault"
 	"github.com/ringd/ringd/internal/testing/seaweed"
 )
 
-// backupValueBytes is the size of the values that are backed up. They are random, so they can't be compressed.
-const backupValueBytes = 1000
+// The jobs that --jobs can name. The first two are also the kinds of backups.
+const (
+	fullJob    = "full"
+	changesJob = "changes"
+	idleJob    = "idle"
+	latencyJob = "latency"
+	restoreJob = "restore"
+	hourlyJob  = "hourly"
+)
 
-// backupsConfig configures the measurements of scheduled backups.
+var backupJobs = []string{fullJob, changesJob, idleJob, latencyJob, restoreJob, hourlyJob}
+
+// backupsConfig configures the measurements of backups and restores.
 type backupsConfig struct {
 	place
-	megabytes []int
-	rate      float64
-	rounds    int
-	before    time.Duration
-	fullOnly  bool
-	memory    string
-	settings  map[string]string
-	progress  io.Writer
+	dataset
+	storeDir string
+	jobs     []string
+	only     []string
+	rate     float64
+	rounds   int
+	before   time.Duration
+	settings map[string]string
 }
 
 func backupsCommand() *cobra.Command {
 	var c backupsConfig
 	cmd := &cobra.Command{
 		Use:   "backups",
-		Short: "Measure a backup to SeaweedFS: its time, its memory, and puts meanwhile",
-		Long: `backups starts three members of ringd for each size, and SeaweedFS, whose program weed has
-to be in PATH. Only the first member makes backups. The disk needs room for ten times the
-largest size.`,
-		Args: cobra.NoArgs,
+		Short: "Measure backups to SeaweedFS and a restore, beside another build",
+		Long: `backups measures on the loaded clusters of the command recovery. The baseline runs only the
+jobs full, changes and restore, and only at the first size. Each ringd needs its ringctl
+beside it, and SeaweedFS' program weed has to be in PATH.
+
+  full      a full backup, which the next four jobs need too
+  changes   a backup after 5,000 keys have changed
+  idle      a backup after no key has changed
+  latency   the p99 of puts before and during a further full backup
+  restore   the first backup, into three new members
+  hourly    the CPU time of puts in two small clusters, with hourly backups and without any
+
+--dir needs room for five times the largest size, or eight with --data. --store-dir needs
+room for twice that size.`,
+		Example: `  go run . backups --data /var/tmp/recovery --dir /var/tmp --megabytes 500 --jobs full,changes`,
+		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c.progress = cmd.ErrOrStderr()
 			return c.run(cmd.Context())
@@ -52,21 +68,27 @@ largest size.`,
 	}
 	f := cmd.Flags()
 	c.flags(f)
-	f.IntSliceVar(&c.megabytes, "megabytes", []int{200, 2000}, "sizes of the data")
-	f.Float64Var(&c.rate, "rate", 1000, "puts per second")
-	f.IntVar(&c.rounds, "rounds", 3, "how often each row is measured; the table has the medians")
-	f.DurationVar(&c.before, "time", 70*time.Second, "how long puts are measured without a backup; anti-entropy comes once a minute")
-	f.BoolVar(&c.fullOnly, "full-only", false, "leave out the backups of changes")
-	f.StringVar(&c.memory, "memory", "1GiB", "memory of each member")
-	f.StringToStringVar(&c.settings, "settings", nil, "settings of the cluster, such as transfer_rate=16MiB")
+	c.datasetFlags(f)
+	f.StringVar(&c.storeDir, "store-dir", "", "directory for the data of SeaweedFS (default: --dir)")
+	f.StringSliceVar(&c.jobs, "jobs", backupJobs, "jobs to measure; changes, idle and latency may be repeated")
+	f.StringSliceVar(&c.only, "only", comparedBuilds, "builds to measure")
+	f.Float64Var(&c.rate, "rate", 500, "latency: puts per second")
+	f.DurationVar(&c.before, "time", 20*time.Second, "latency: how long puts are measured before the backup")
+	f.IntVar(&c.rounds, "rounds", 20, "hourly: how many turns each cluster has")
+	f.StringToStringVar(&c.settings, "settings", nil, "settings of the clusters, such as transfer_rate=16MiB")
 	return cmd
 }
 
-func (c *backupsConfig) run(ctx context.Context) (err error) {
-	if c.rounds < 1 || c.rate <= 0 || c.before <= 0 || slices.ContainsFunc(c.megabytes, func(n int) bool { return n < 1 }) {
+func (c *backupsConfig) validate() error {
+	if c.rounds < 1 || c.rate <= 0 || c.before <= 0 || len(c.megabytes) == 0 || slices.Min(c.megabytes) < 1 {
 		return errors.New("--megabytes, --rate, --rounds and --time have to be above 0")
 	}
-	if err := errors.Join(seaweed.Missing(), stores.Ringd(stores.RingdConfig{Program: c.ringd}).Missing()); err != nil {
+	return errors.Join(validateChoice("--jobs", c.jobs, backupJobs), validateChoice("--only", c.only, comparedBuilds),
+		seaweed.Missing(), stores.Ringd(stores.RingdConfig{Program: c.ringd}).Missing())
+}
+
+func (c *backupsConfig) run(ctx context.Context) (err error) {
+	if err := c.validate(); err != nil {
 		return err
 	}
 	home, remove, err := c.temporary(ctx)
@@ -74,105 +96,65 @@ func (c *backupsConfig) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { remove(err) }()
-	table := figures.Table{Head: backupsHead}
-	for _, megabytes := range c.megabytes {
-		if err = c.measureSize(ctx, filepath.Join(home, fmt.Sprint(megabytes)), megabytes, &table); err != nil {
-			break
-		}
-	}
-	return errors.Join(err, c.write(fmt.Sprintf("%sThree members with --memory %s, values of %d random bytes, and %s puts a second. Medians of %d rounds.\n\n%s",
-		heading("Scheduled backups"), c.memory, backupValueBytes, figures.Number(c.rate), c.rounds, table.String())))
-}
-
-// measureSize adds the rows of one size. Of what it writes to dir, only the logs stay.
-func (c *backupsConfig) measureSize(ctx context.Context, dir string, megabytes int, table *figures.Table) error {
-	storeDir := filepath.Join(dir, "seaweed")
-	if err := os.MkdirAll(storeDir, 0o700); err != nil {
+	storeDir, err := os.MkdirTemp(cmp.Or(c.storeDir, home), "seaweed-")
+	if err != nil {
 		return err
 	}
-	defer removeFolders(dir)
+	defer os.RemoveAll(storeDir)
 	store, err := seaweed.New(storeDir)
-	if err == nil {
-		err = store.Start(ctx)
-	}
 	if err != nil {
+		return err
+	}
+	if err := store.Start(ctx); err != nil {
 		return err
 	}
 	defer store.Kill()
-	to := vault.Config{Location: seaweed.URL(store.Addr, "bench"), KeyFile: filepath.Join(storeDir, "key"), Credentials: objects.Credentials{File: store.CredentialsFile}}
-	if err := initBackups(ctx, to); err != nil {
-		return err
+
+	r := &backupsRun{backupsConfig: c, home: home, store: store, results: newBackupResults(c)}
+	if slices.ContainsFunc(c.jobs, func(job string) bool { return job != hourlyJob }) {
+		err = r.measureSizes(ctx)
 	}
-	ringd, err := stores.StartRingd(ctx, dir, stores.RingdConfig{Program: c.ringd, Members: 3, Memory: c.memory, FirstArgs: []string{
-		"--backup-to", to.Location, "--backup-key-file", to.KeyFile, "--backup-credentials-file", to.Credentials.File,
-	}})
+	if slices.Contains(c.jobs, hourlyJob) && slices.Contains(c.only, base) {
+		err = errors.Join(err, r.measureHourly(ctx))
+	}
+	return errors.Join(err, c.write(r.results.String()))
+}
+
+// backupsRun is what the trials of one run share.
+type backupsRun struct {
+	*backupsConfig
+	home    string
+	store   *seaweed.Server
+	results *backupResults
+}
+
+func (r *backupsRun) measureSizes(ctx context.Context) error {
+	data, err := filepath.Abs(cmp.Or(r.data, filepath.Join(r.home, "data")))
 	if err != nil {
 		return err
 	}
-	defer ringd.Close()
-	if err := errors.Join(changeSettings(ctx, ringd, map[string]string{"backup_every": "0"}), changeSettings(ctx, ringd, c.settings)); err != nil {
-		return err
+	if r.data == "" {
+		defer os.RemoveAll(data)
 	}
-	fmt.Fprintf(c.progress, "writing %d MB\n", megabytes)
-	generator, err := fill(ctx, ringd, megabytes*1e6/backupValueBytes, backupValueBytes)
-	if err == nil {
-		err = scanAll(ctx, ringd)
-	}
-	if err == nil {
-		err = settle(ctx, ringd.Pids())
-	}
+	programs := map[string]string{base: r.ringd}
+	programs[baseline], err = r.baselineProgram(ctx, data)
 	if err != nil {
-		return err
+		return fmt.Errorf("--baseline: %w", err)
 	}
-	return c.measureRounds(ctx, ringd, generator, fmt.Sprint(megabytes, " MB"), table)
-}
-
-// removeFolders removes the data of the servers.
-func removeFolders(dir string) {
-	entries, _ := os.ReadDir(dir)
-	for _, e := range entries {
-		if e.IsDir() {
-			_ = os.RemoveAll(filepath.Join(dir, e.Name()))
-		}
-	}
-}
-
-// initBackups does what "ringctl backup init" does.
-func initBackups(ctx context.Context, to vault.Config) error {
-	if err := vault.AddKey(to.KeyFile); err != nil {
-		return err
-	}
-	v, err := vault.Open(to)
-	if err != nil {
-		return err
-	}
-	defer v.Close()
-	_, err = v.Mark(ctx)
-	return err
-}
-
-func changeSettings(ctx context.Context, ringd *stores.RingdCluster, values map[string]string) error {
-	if len(values) == 0 {
-		return nil
-	}
-	_, err := ringd.Client.Admin().UpdateSettings(ctx, &ringdv1.UpdateSettingsRequest{Values: values})
-	return err
-}
-
-// scanAll reads all records as a backup does. That fills the members' caches, so their growth is not taken for a backup's.
-func scanAll(ctx context.Context, ringd *stores.RingdCluster) error {
-	ring, err := ringd.Client.Admin().Ring(ctx, new(ringdv1.RingRequest))
-	if err != nil {
-		return err
-	}
-	for _, partition := range ring.Rows {
-		ask := &ringdv1.ScanRequest{BucketType: ringd.Bucket("").Type(), Partition: partition.Id}
-		for more := true; more; more = ask.Cursor != nil {
-			page, err := ringd.Client.Scan(ctx, ask)
-			if err != nil {
-				return err
+	for i, megabytes := range r.megabytes {
+		loaded := r.loadedDir(data, megabytes)
+		for _, build := range comparedBuilds {
+			if !slices.Contains(r.only, build) || build == baseline && i > 0 {
+				continue
 			}
-			ask.Cursor = page.Cursor
+			if err := r.loadOnce(ctx, programs[baseline], loaded, megabytes); err != nil {
+				return fmt.Errorf("loading %d MB: %w", megabytes, err)
+			}
+			t := r.newTrial(fmt.Sprintf("%dMB-%s", megabytes, build), programs[build])
+			t.row = jobRow{megabytes: megabytes, build: build}
+			if err := t.measureJobs(ctx, loaded); err != nil {
+				return fmt.Errorf("%s: %w", t.name, err)
+			}
 		}
 	}
 	return nil

@@ -104,3 +104,13 @@ func field(raw []byte, name, otherwise string) string {
 	}
 	return otherwise
 }
+
+// removeFolders removes the data of the servers.
+func removeFolders(dir string) {
+	entries, _ := os.ReadDir(dir)
+	for _, e := range entries {
+		if e.IsDir() {
+			_ = os.RemoveAll(filepath.Join(dir, e.Name()))
+		}
+	}
+}

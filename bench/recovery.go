@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringd/ringd/bench/internal/stores"
-	"github.com/ringd/ringd/internal/testing/released"
 )
 
 // The tables that --tables can name. Each runs the jobs anew, because requests would add to the costs.
@@ -25,30 +23,26 @@ const (
 
 var (
 	recoveryTables = []string{jobCostsTable, jobLatencyTable}
-	// recoveryBuilds begins with the baseline, so that each row of ringd can be compared as soon as it is measured.
-	recoveryBuilds = []string{baseline, base}
+	// comparedBuilds begins with the baseline, so that each row of ringd can be compared as soon as it is measured.
+	comparedBuilds = []string{baseline, base}
 )
 
 // recoveryConfig configures the measurements of restarts, rebuilds, moves and scrubs.
 type recoveryConfig struct {
 	place
-	cluster   stores.RingdConfig // without the program
-	baseline  string
-	data      string
-	loadOnly  bool
-	megabytes []int
-	jobs      []string
-	only      []string
-	tables    []string
-	rate      float64
-	before    time.Duration
-	within    time.Duration
-	settings  map[string]string
-	progress  io.Writer
+	dataset
+	loadOnly bool
+	jobs     []string
+	only     []string
+	tables   []string
+	rate     float64
+	before   time.Duration
+	within   time.Duration
+	settings map[string]string
 }
 
 func recoveryCommand() *cobra.Command {
-	c := recoveryConfig{cluster: stores.RingdConfig{Members: 3}}
+	var c recoveryConfig
 	cmd := &cobra.Command{
 		Use:   "recovery",
 		Short: "Measure restarts, a rebuild, a join, a leave and a scrub, beside another build",
@@ -67,18 +61,14 @@ puts before and during the job.`,
 	}
 	f := cmd.Flags()
 	c.flags(f)
-	f.StringVar(&c.baseline, "baseline", released.Transactions, "the ringd that loads the data and is compared with: a path, or a commit to build")
-	f.StringVar(&c.data, "data", "", "directory that keeps the loaded data and the built baseline for later runs; on the file system of --dir")
+	c.datasetFlags(f)
 	f.BoolVar(&c.loadOnly, "load-only", false, "fill --data, and measure nothing")
-	f.IntSliceVar(&c.megabytes, "megabytes", []int{500, 5000}, "sizes of the data on each member")
 	f.StringSliceVar(&c.jobs, "jobs", recoveryJobNames(), "jobs to measure")
-	f.StringSliceVar(&c.only, "only", recoveryBuilds, "builds to measure")
+	f.StringSliceVar(&c.only, "only", comparedBuilds, "builds to measure")
 	f.StringSliceVar(&c.tables, "tables", recoveryTables, "tables to measure")
 	f.Float64Var(&c.rate, "rate", 500, "latency: requests per second, half gets and half puts")
 	f.DurationVar(&c.before, "time", 5*time.Second, "latency: how long requests are measured before each job")
 	f.DurationVar(&c.within, "within", 30*time.Minute, "time after which a job is given up")
-	f.IntVar(&c.cluster.Partitions, "partitions", 8, "partitions of the cluster; few make each as large as in a much larger store")
-	f.StringVar(&c.cluster.Memory, "memory", "1GiB", "memory of each member")
 	f.StringToStringVar(&c.settings, "settings", nil, "settings of the cluster, such as transfer_rate=16MiB")
 	return cmd
 }
@@ -94,7 +84,7 @@ func (c *recoveryConfig) validate() error {
 	case c.loadOnly:
 		return nil
 	}
-	err := errors.Join(validateChoice("--jobs", c.jobs, recoveryJobNames()), validateChoice("--only", c.only, recoveryBuilds),
+	err := errors.Join(validateChoice("--jobs", c.jobs, recoveryJobNames()), validateChoice("--only", c.only, comparedBuilds),
 		validateChoice("--tables", c.tables, recoveryTables))
 	if err != nil || !slices.Contains(c.only, base) {
 		return err
@@ -125,7 +115,7 @@ func (c *recoveryConfig) run(ctx context.Context) (err error) {
 	}
 	loaded := make(map[int]string)
 	for _, megabytes := range c.megabytes {
-		loaded[megabytes] = filepath.Join(data, fmt.Sprintf("%dMB-%dpartitions", megabytes, c.cluster.Partitions))
+		loaded[megabytes] = c.loadedDir(data, megabytes)
 		if err := c.loadOnce(ctx, programs[baseline], loaded[megabytes], megabytes); err != nil {
 			return fmt.Errorf("loading %d MB: %w", megabytes, err)
 		}
@@ -155,7 +145,7 @@ func (c *recoveryConfig) trials() (all []*recoveryTrial) {
 	for _, table := range c.tables {
 		for i, megabytes := range c.megabytes {
 			for _, jobs := range neededJobs(c.jobs) {
-				for _, build := range recoveryBuilds {
+				for _, build := range comparedBuilds {
 					if slices.Contains(c.only, build) && (build == base || i == 0) {
 						all = append(all, &recoveryTrial{config: c, table: table, megabytes: megabytes, build: build, jobs: jobs})
 					}

@@ -12,7 +12,6 @@ import (
 	"github.com/ringd/ringd/bench/internal/stores"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/load"
 )
 
 // recoveryJob is one row of the results. Only run is measured.
@@ -72,19 +71,11 @@ const (
 	inspectedKeys = 200
 )
 
-// spreadKeys returns n of the loaded keys, evenly spread, with a suffix.
-func (t *recoveryTrial) spreadKeys(n int, suffix string) (keys []string) {
-	for i := range n {
-		keys = append(keys, load.Key(i*t.megabytes*keysPerMegabyte/n)+suffix)
-	}
-	return keys
-}
-
 // writeNew writes n new keys. No request reads them, so no read repairs them.
 func (t *recoveryTrial) writeNew(ctx context.Context, n int, suffix string, options ...client.PutOption) error {
-	keys := t.spreadKeys(n, suffix)
+	keys := spreadKeys(t.megabytes, n, suffix)
 	t.written = append(t.written, keys...)
-	return retry(ctx, func() error { return putRandom(ctx, t.ringd.Bucket(recoveryBucket), keys, options...) })
+	return retry(ctx, func() error { return putRandom(ctx, t.ringd.Bucket(loadedBucket), keys, options...) })
 }
 
 func (t *recoveryTrial) stop(ctx context.Context) error {
@@ -177,15 +168,15 @@ func (t *recoveryTrial) check(ctx context.Context, job recoveryJob, used []membe
 		return fmt.Errorf("the members have read only %s", figures.Bytes(read))
 	}
 	var owners []string
-	for _, key := range slices.Concat(t.spreadKeys(inspectedKeys, ""), t.written) {
+	for _, key := range slices.Concat(spreadKeys(t.megabytes, inspectedKeys, ""), t.written) {
 		found, err := t.ringd.Client.Admin().Inspect(ctx, &ringdv1.InspectRequest{
-			Key: &ringdv1.Key{BucketType: t.ringd.Bucket(recoveryBucket).Type(), Bucket: []byte(recoveryBucket), Key: []byte(key)},
+			Key: &ringdv1.Key{BucketType: t.ringd.Bucket(loadedBucket).Type(), Bucket: []byte(loadedBucket), Key: []byte(key)},
 		})
 		if err != nil {
 			return err
 		}
 		for _, c := range found.Copies {
-			if len(c.Siblings) == 0 || c.Siblings[0].ValueSize != recoveryValueBytes {
+			if len(c.Siblings) == 0 || c.Siblings[0].ValueSize != loadedValueBytes {
 				return fmt.Errorf("%s lacks the value of %s: %s", c.Member.GetName(), key, c.Error)
 			}
 			owners = append(owners, c.Member.GetName())

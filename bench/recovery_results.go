@@ -89,7 +89,7 @@ func ratioCell(a, b float64) string { return figures.Ratios([]float64{a}, []floa
 func (r *recoveryResults) String() string {
 	c := r.config
 	text := heading("Recovery") + fmt.Sprintf("Three members with --memory %s, %d partitions, and values of %d random bytes. The baseline is %s. Each row is a single run.\n",
-		c.cluster.Memory, c.cluster.Partitions, recoveryValueBytes, c.baseline)
+		c.cluster.Memory, c.cluster.Partitions, loadedValueBytes, c.baseline)
 	if table := r.tables[jobCostsTable]; len(table.Rows) > 0 {
 		text += "\nWithout requests:\n\n" + table.String()
 	}

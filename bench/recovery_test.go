@@ -10,7 +10,7 @@ import (
 )
 
 func TestRecoveryTrials(t *testing.T) {
-	c := recoveryConfig{tables: []string{jobCostsTable}, megabytes: []int{5, 50}, only: recoveryBuilds, jobs: []string{"leave"}}
+	c := recoveryConfig{tables: []string{jobCostsTable}, dataset: dataset{megabytes: []int{5, 50}}, only: comparedBuilds, jobs: []string{"leave"}}
 	var got []string
 	for _, trial := range c.trials() {
 		for _, job := range trial.jobs {
@@ -24,7 +24,7 @@ func TestRecoveryTrials(t *testing.T) {
 }
 
 func TestRecoveryResults(t *testing.T) {
-	results := newRecoveryResults(&recoveryConfig{megabytes: []int{5, 50}, progress: io.Discard})
+	results := newRecoveryResults(&recoveryConfig{dataset: dataset{megabytes: []int{5, 50}, progress: io.Discard}})
 	add := func(row jobRow, each time.Duration) {
 		used := []memberCost{{cpu: each, read: 1, written: 3, peak: 7}, {cpu: each, read: 1, written: 3, scans: 8, peak: 5}}
 		results.add(jobCostsTable, row, jobSample{took: time.Second, used: used})

@@ -89,8 +89,7 @@ func (t *recoveryTrial) warmUp(ctx context.Context) (err error) {
 	if t.table != jobLatencyTable {
 		return nil
 	}
-	data := load.Data{Keys: t.megabytes * keysPerMegabyte, ValueMin: recoveryValueBytes, ValueMax: recoveryValueBytes}
-	t.requests, err = load.New(stores.Bucket{Bucket: t.ringd.Bucket(recoveryBucket)}, data)
+	t.requests, err = loadedRequests(t.ringd, t.megabytes)
 	if err != nil {
 		return err
 	}

@@ -29,8 +29,7 @@ type RingdConfig struct {
 	Clients    int    // how many clients share the calls of a store that Open returns; 0 is one
 	FirstOwner bool   // whether clients send each call to the first owner of its key, and prefer no member
 
-	Wrap      []string // a command that gets Program as its last argument
-	FirstArgs []string // further arguments of the first member
+	Wrap []string // a command that gets Program as its last argument
 }
 
 // setup describes the cluster and its clients to readers of the results.

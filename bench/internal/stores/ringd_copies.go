@@ -80,6 +80,15 @@ func (c *RingdCluster) startSaved(ctx context.Context, dir string, config RingdC
 	for i, m := range c.Members {
 		m.At = all[i]
 	}
+	if err := c.startAgreed(ctx); err != nil {
+		return err
+	}
+	c.Client, err = c.dial(ctx)
+	return err
+}
+
+// startAgreed starts all members again, and waits until the cluster has recorded that.
+func (c *RingdCluster) startAgreed(ctx context.Context) error {
 	if err := StartAgain(ctx, c.Members...); err != nil {
 		return err
 	}
@@ -88,8 +97,7 @@ func (c *RingdCluster) startSaved(ctx context.Context, dir string, config RingdC
 			return fmt.Errorf("%s: %w", m.Name, err)
 		}
 	}
-	c.Client, err = c.dial(ctx)
-	return err
+	return nil
 }
 
 // awaitAgreedStart waits until the cluster has recorded a member's start, and with it what the member's build can do.

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -45,9 +46,6 @@ func (c *RingdCluster) describe(n int) error {
 			// Connections come from 127.0.0.1, so none of them can take the port of a member whose zone is down.
 			m.Host = fmt.Sprintf("127.0.%d.%d", 1+i/250, 1+i%250)
 		}
-		if i == 0 {
-			m.Args = slices.Concat(m.Args, c.config.FirstArgs)
-		}
 		log, err := os.Create(m.Dir + ".log")
 		if err != nil {
 			return err
@@ -67,12 +65,32 @@ func (c *RingdCluster) bootstrap(m *process.Process) error {
 
 // Ringctl runs a command at a member, with the ringctl that lies beside the cluster's ringd.
 func (c *RingdCluster) Ringctl(ctx context.Context, member int, args ...string) error {
+	_, _, err := c.MeasureRingctl(ctx, member, args...)
+	return err
+}
+
+// MeasureRingctl does what Ringctl does, and returns the command's output and its CPU time.
+func (c *RingdCluster) MeasureRingctl(ctx context.Context, member int, args ...string) ([]byte, time.Duration, error) {
 	cmd := exec.CommandContext(ctx, filepath.Join(filepath.Dir(c.config.Program), "ringctl"), args...)
 	cmd.Args = append(cmd.Args, "--addr", c.Members[member].At.GRPC)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("ringctl %s: %w: %s", args[0], err, out)
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, 0, fmt.Errorf("ringctl %s: %w: %s%s", args[0], err, out, &stderr)
 	}
-	return nil
+	return out, cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), nil
+}
+
+// RestartWith stops all members, and starts them with further arguments.
+func (c *RingdCluster) RestartWith(ctx context.Context, args ...string) error {
+	if err := Stop(c.Members...); err != nil {
+		return err
+	}
+	for _, m := range c.Members {
+		m.Args = slices.Concat(m.Args, args)
+	}
+	return c.startAgreed(ctx)
 }
 
 // Zone returns the members of one of RingdConfig.Zones.

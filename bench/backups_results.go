@@ -1,0 +1,78 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/ringd/ringd/bench/internal/figures"
+)
+
+// backupResults has the tables of the command backups.
+type backupResults struct {
+	config                 *backupsConfig
+	costs, latency, hourly figures.Table
+	cpu                    map[jobRow]time.Duration // of the table of costs
+}
+
+func newBackupResults(c *backupsConfig) *backupResults {
+	r := &backupResults{config: c, cpu: make(map[jobRow]time.Duration)}
+	r.costs.Head = []string{
+		"data", "job", "build", "time", "CPU time", "to the baseline", "to the first size", "shares of the members", "of ringctl",
+		"peak memory", "stored", "new objects",
+	}
+	r.latency.Head = []string{"data", "time of a full backup", "peak memory", "p99 of puts before", "during", "ratio", "failed"}
+	r.hourly.Head = []string{"CPU time of a put without backups", "between hourly backups", "ratio"}
+	return r
+}
+
+// add adds a row to a table, and prints it at once.
+func (r *backupResults) add(table *figures.Table, cells ...string) {
+	fmt.Fprintln(r.config.progress, strings.Join(cells, " | "))
+	table.Add(cells...)
+}
+
+func (r *backupResults) addCosts(row jobRow, job string, s backupSample) {
+	members := totalCost(s.used)
+	total := members.cpu + s.ringctl
+	share := func(d time.Duration) string { return fmt.Sprintf("%.0f%%", 100*d.Seconds()/total.Seconds()) }
+	var shares []string
+	for _, member := range s.used {
+		shares = append(shares, share(member.cpu))
+	}
+	row.job = job
+	r.cpu[row] = total
+	ofBaseline := r.cpu[jobRow{row.megabytes, job, baseline}]
+	ofFirstSize := r.cpu[jobRow{r.config.megabytes[0], job, row.build}]
+	r.add(&r.costs, fmt.Sprint(row.megabytes, " MB"), job, row.build, seconds(s.took), seconds(total),
+		ratioCell(total.Seconds(), ofBaseline.Seconds()), ratioCell(total.Seconds(), ofFirstSize.Seconds()),
+		strings.Join(shares, ", "), share(s.ringctl), figures.Bytes(members.peak), figures.Bytes(s.printed.Bytes), fmt.Sprint(s.objects))
+}
+
+func (r *backupResults) addLatency(row jobRow, s backupSample, before, during sample) {
+	r.add(&r.latency, fmt.Sprint(row.megabytes, " MB"), seconds(s.took), figures.Bytes(totalCost(s.used).peak),
+		figures.Number(before.p99)+" ms", figures.Number(during.p99)+" ms", ratioCell(during.p99, before.p99),
+		strings.TrimSpace(fmt.Sprint(before.failed+during.failed, " ", before.why, " ", during.why)))
+}
+
+// addHourly takes the microseconds of a put in each turn.
+func (r *backupResults) addHourly(off, on []float64) {
+	r.add(&r.hourly, figures.Number(figures.Of(off).Median)+" µs", figures.Number(figures.Of(on).Median)+" µs", figures.Ratios(on, off).String())
+}
+
+// String returns the tables that have rows, in Markdown.
+func (r *backupResults) String() string {
+	c := r.config
+	text := heading("Backups") + fmt.Sprintf("Three members with --memory %s, %d partitions, and values of %d random bytes. The baseline is %s.\n",
+		c.cluster.Memory, c.cluster.Partitions, loadedValueBytes, c.baseline)
+	if len(r.costs.Rows) > 0 {
+		text += "\nSingle runs without requests. CPU time is that of all members and ringctl:\n\n" + r.costs.String()
+	}
+	if len(r.latency.Rows) > 0 {
+		text += fmt.Sprintf("\nWith %s puts a second:\n\n%s", figures.Number(c.rate), &r.latency)
+	}
+	if len(r.hourly.Rows) > 0 {
+		text += fmt.Sprintf("\nMedians of %d turns, with values of %d bytes:\n\n%s", c.rounds, smallValue, &r.hourly)
+	}
+	return text
+}
