@@ -33,7 +33,7 @@ ARGS ?=
 # The ringd that "make bench-baseline" compares with.
 BASELINE ?=
 
-# The seed that decides what "make sim", "make jepsen", "make one-writer" and "make operator" run; 0 draws one.
+# The seed that decides what "make sim", "make jepsen", "make one-writer", "make operator" and "make backup-test" run; 0 draws one.
 SEED ?= 0
 
 # The workload, faults and duration of "make jepsen" (see "go run ./jepsen list").
@@ -102,6 +102,7 @@ CONCURRENT = $(call tested-except,$(INTEGRATION) $(E2E) $(MODELS) $(SEQUENTIAL) 
 PARALLEL := -parallel 8
 # On two slow cores, a package can come near Go's limit of ten minutes. "make lint" runs go vet, so the tests leave it out.
 TEST := $(GO) test -timeout 20m -vet=off
+BACKUP_TEST := $(TEST) -tags nightly ./jepsen/backups -count=1 -v
 # The race detector needs cgo. The tag keeps Pebble from compiling a C library then, which ringd does not use.
 RACE := -race -tags pebblegozstd
 # By default, the detector sleeps for a second before each exit. It also maps its shadow memory anew for each large
@@ -116,7 +117,7 @@ EACH := --keep-going --jobs 1
 .DEFAULT_GOAL := help
 .PHONY: test test-long integration race-unit race-clusters e2e nightly nightly-simulated nightly-faults nightly-register plants older-releases
 .PHONY: help run build test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-baseline bench-growth bench-members bench-strict bench-transactions bench-services bench-topics bench-redis sim jepsen one-writer operator sites soak
-.PHONY: backup-test bench-backups bench-recovery
+.PHONY: backup-test backup-faults backup-contents bench-backups bench-recovery
 .PHONY: lint lint-root $(addprefix lint-,$(MODULES)) lint-tags lint-python compat
 .PHONY: install dist manifests deploy-test systemd-test kube-test example-test openapi-test page-test redis-test queue-test redis-differential check-dist check-package check-image check-go-install
 
@@ -179,6 +180,7 @@ e2e: ## clusters of real processes; some tests need root, to cut networks and to
 nightly: ## fresh seeds, planted bugs, older releases, other stores, the browser and job queues; needs root and .ci/install
 	failed=0; \
 	$(MAKE) $(EACH) older-releases bench-test page-test queue-test JOBS=300 QUEUES=bullmq-16,sidekiq STORES=ringd || failed=1; \
+	$(MAKE) backup-contents ARGS="-backups.rounds 4 -backups.count 6" || failed=1; \
 	$(MAKE) --keep-going --jobs 2 nightly-faults nightly-simulated && exit $$failed
 
 nightly-faults:
@@ -231,8 +233,6 @@ $(addprefix lint-,$(MODULES)): lint-%:
 lint-tags:
 	$(GO) vet -tags clockshift ./internal/base/clock
 	$(LINT) staticcheck -tags clockshift ./internal/base/clock
-	$(GO) vet -tags seaweed ./jepsen/backups
-	$(LINT) staticcheck -tags seaweed ./jepsen/backups
 	CGO_ENABLED=1 $(GO) vet ./internal/base/memory
 	staticcheck=$$($(LINT) -n staticcheck) && CGO_ENABLED=1 "$$staticcheck" -tests=false ./internal/base/memory
 	staticcheck=$$($(LINT) -n staticcheck) && cd deploy && $(GO) vet -tags box ./... && "$$staticcheck" -tags box ./...
@@ -291,7 +291,7 @@ bench-topics: build ## topics beside NATS, and subscribers that stop reading; ta
 bench-redis: build ## the Redis port beside Redis and gRPC, a kill, more data than memory, large keys; needs redis-server (ARGS)
 	cd bench && $(GO) run . redis $(ARGS)
 
-bench-backups: build ## backups of 200 MB and 2 GB: time, memory, and puts meanwhile; needs SeaweedFS' weed, and 20 GB of disk (ARGS)
+bench-backups: build ## backups and restores of 500 MB and 5 GB, beside an earlier release; needs SeaweedFS' weed, and 35 GB of disk (ARGS)
 	cd bench && $(GO) run . backups $(ARGS)
 
 bench-recovery: build ## restarts, a rebuild, moves and a scrub with 500 MB and 5 GB on each member; needs 40 GB of disk (ARGS="--data DIR")
@@ -352,8 +352,14 @@ one-writer: ## every operation and way to read against a model, under faults (TI
 operator: ## linked sites under an operator's random commands, against a ledger of writes (TIME, SEED)
 	$(GO) run ./jepsen one-writer --sites --time $(TIME) --seed $(SEED)
 
-backup-test: ## scheduled backups while members, the store and clocks fail (RUN=regexp of scenarios); needs SeaweedFS' weed
-	$(TEST) -tags seaweed ./jepsen/backups -count=1 -v -parallel 4 -run 'TestBackups/($(value RUN))'
+backup-test: ## backups under faults, against a model, and during transfers (RUN=regexp of scenarios, SEED, ARGS); needs SeaweedFS' weed
+	$(MAKE) $(EACH) backup-faults $(if $(filter .,$(value RUN)),backup-contents)
+
+backup-faults:
+	$(BACKUP_TEST) -parallel 4 -run 'TestBackups/($(value RUN))' $(ARGS)
+
+backup-contents: ## only the model and the transfers, which need no SeaweedFS (SEED, ARGS="-backups.rounds 6 -backups.count 10")
+	$(BACKUP_TEST) -parallel 2 -run 'TestModel|TestBank' -backups.seed $(SEED) $(ARGS)
 
 sites: ## linked clusters, 80 ms apart: two runs under faults, and three measurements; needs root, takes twenty minutes
 	for scenario in faults islands delay cost copy; do $(GO) run ./jepsen sites $$scenario || exit 1; done

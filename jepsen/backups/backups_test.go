@@ -1,9 +1,8 @@
-//go:build seaweed
+//go:build nightly
 
 package backups
 
 import (
-	"flag"
 	"testing"
 	"time"
 
@@ -11,8 +10,6 @@ import (
 	"github.com/ringd/ringd/internal/testing/seaweed"
 	"github.com/ringd/ringd/jepsen/internal/clockshift"
 )
-
-var built = flag.String("backups.programs", "", "a directory with the ringd and ringctl to test, built with the tag clockshift (default: build them)")
 
 func TestMain(m *testing.M) { proctest.Main(m) }
 
@@ -54,10 +51,7 @@ func TestBackups(t *testing.T) {
 	if err := seaweed.Missing(); err != nil {
 		t.Skip(err)
 	}
-	programs := *built
-	if programs == "" {
-		programs = proctest.Build(t, clockshift.Tag, "./cmd/ringd", "./cmd/ringctl")
-	}
+	programs := programsToTest(t, clockshift.Tag)
 	shared := startStore(t)
 	for _, s := range scenarios {
 		t.Run(s.name, func(t *testing.T) {

@@ -1,11 +1,10 @@
-//go:build seaweed
+//go:build nightly
 
 package backups
 
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -22,6 +21,8 @@ type backup struct {
 	Number         int
 	Kind           string
 	Started, Ended time.Time
+	// NotWholeBecause is the mark of a backup that may have transactions in part.
+	NotWholeBecause string `json:"not_whole_because"`
 
 	// listed is when the checker first saw the backup. It had ended by then, whatever the members' clocks said.
 	listed time.Time
@@ -49,18 +50,6 @@ type checker struct {
 	// spoiled has the numbers of the backups that the test has damaged, and of those that build on them.
 	spoiled  map[int]bool
 	restores int
-}
-
-// list runs "ringctl backup list" or "ringctl backup verify".
-func (w *world) list(command string) (l listing, _ error) {
-	out, err := w.ctl(slices.Concat([]string{"backup", command, "-o", "json"}, w.place)...)
-	if json.Unmarshal(out, &l) != nil || err != nil && len(l.Faults) == 0 {
-		return l, errors.Join(err, fmt.Errorf("ringctl has printed %q", out))
-	}
-	if command == "verify" && err == nil && len(l.Faults) > 0 {
-		return l, fmt.Errorf("verify has succeeded despite %s", l.Faults)
-	}
-	return l, nil
 }
 
 // awaitBackup waits until a further backup is listed, and returns it.
@@ -139,13 +128,6 @@ func (w *world) judge(when string, b *backup) {
 		w.t.Errorf("%s: %v: %v", when, b, err)
 	} else {
 		w.report(when+": "+b.String(), w.ledger.judge(restored, b.Started, b.Ended))
-	}
-}
-
-func (w *world) report(what string, wrongs []string) {
-	w.t.Helper()
-	if len(wrongs) > 0 {
-		w.t.Errorf("%s: %d keys are wrong, among them:\n%s", what, len(wrongs), strings.Join(wrongs[:min(5, len(wrongs))], "\n"))
 	}
 }
 

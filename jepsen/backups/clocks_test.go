@@ -1,4 +1,4 @@
-//go:build seaweed
+//go:build nightly
 
 package backups
 

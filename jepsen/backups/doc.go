@@ -1,5 +1,22 @@
-// Package backups has only a test, which "make backup-test" runs. It breaks scheduled backups, and judges them as a user
-// would. It needs SeaweedFS' program weed, and the build tag seaweed.
+// Package backups has only tests, which judge backups as a user would. They need the build tag nightly, and "make backup-test"
+// runs them. The flag -backups.programs names the ringd and ringctl of another build.
+//
+// # TestModel
+//
+// One client writes keys of every kind, and keeps a model of them. Each round has an operator's change, such as a drop or a
+// link, then a fault with further writes, and then a backup. Six rounds have each change and each fault once.
+//
+// The backup has to restore exactly the model into an empty cluster of another size. After further writes, it is restored
+// into the live cluster with --overwrite, which has to follow the table in docs/backup.md. The seed decides all but the timing.
+//
+// # TestBank
+//
+// Clients transfer money over HTTP, by MULTI and by scripts, while the members make backups. Each backup has to restore the
+// exact total. Only if members are killed may it instead be marked, by both "backup list" and "restore".
+//
+// # TestBackups
+//
+// This test breaks scheduled backups, and needs SeaweedFS' program weed.
 //
 // Each scenario has three real members that make a backup every few seconds, while clients put, replace and delete keys. A
 // proxy for each member stands before SeaweedFS. It tells the steps of a run apart, and injects faults at them.

@@ -1,4 +1,4 @@
-//go:build seaweed
+//go:build nightly
 
 package backups
 
@@ -23,7 +23,7 @@ func kill(w *world, r request) func() {
 	r.forward()
 	w.Members[r.member].Kill()
 	w.check(fmt.Sprint("killed at ", r.step))
-	return func() { w.restart(w.Members[r.member]) }
+	return func() { restartKilled(w.Cluster) }
 }
 
 // freeze stops the member while its request is on the way. The request arrives when the member thaws, after others have

@@ -1,4 +1,4 @@
-//go:build seaweed
+//go:build nightly
 
 package backups
 
@@ -34,8 +34,7 @@ type schedule struct{ every, fullEvery, keep time.Duration }
 
 // world is a cluster under writes that backs itself up, and another one into which the backups are restored.
 type world struct {
-	t        *testing.T
-	programs string // the directory of ringd and ringctl
+	*harness
 	*proctest.Cluster
 	clocks   []*clockshift.Clock // of the members
 	schedule schedule
@@ -45,15 +44,13 @@ type world struct {
 	store  *seaweed.Server
 	prefix string
 	proxy  *proxy
-	// place is the arguments with which ringctl reaches the backups. They bypass the proxy.
-	place []string
 
 	checker
 }
 
 // newWorld starts the clusters and the writers. Backups begin with the first call of setSchedule.
 func newWorld(t *testing.T, programs string, store *seaweed.Server) *world {
-	w := &world{t: t, programs: programs, store: store, prefix: filepath.Base(filepath.Dir(t.TempDir())), ledger: newLedger()}
+	w := &world{harness: &harness{t: t, programs: programs}, store: store, prefix: filepath.Base(filepath.Dir(t.TempDir())), ledger: newLedger()}
 	dir := t.TempDir()
 	keyFile, location := filepath.Join(dir, "key"), filepath.Join(dir, "backups")
 	w.place, w.proxy = []string{location, "--key-file", keyFile}, newProxy(t, "")
@@ -90,12 +87,6 @@ func newWorld(t *testing.T, programs string, store *seaweed.Server) *world {
 	return w
 }
 
-func (w *world) ringd() proctest.Option {
-	return func(p *proctest.Process) {
-		p.Program, p.Args = filepath.Join(w.programs, "ringd"), append(p.Args, "--memory", "512MiB")
-	}
-}
-
 // target is a cluster of one member, into which backups are restored.
 type target struct {
 	addr   string
@@ -130,30 +121,6 @@ func (t target) read(ctx context.Context, bucket string) (map[string][]string, e
 	return values, nil
 }
 
-func (w *world) must(err error) {
-	w.t.Helper()
-	if err != nil {
-		w.t.Fatal(err)
-	}
-}
-
-// ctl runs ringctl, and returns its output. An error has what it has written to stderr.
-func (w *world) ctl(args ...string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(w.t.Context(), patiently.Within)
-	defer cancel()
-	r := proctest.Ctl{Program: filepath.Join(w.programs, "ringctl")}.Run(ctx, args...)
-	if r.Err != nil {
-		return []byte(r.Stdout), fmt.Errorf("ringctl %s: %w", strings.Join(args, " "), r.Err)
-	}
-	return []byte(r.Stdout), nil
-}
-
-func (w *world) mustCtl(args ...string) {
-	w.t.Helper()
-	_, err := w.ctl(args...)
-	w.must(err)
-}
-
 func (w *world) setSchedule(s schedule) {
 	w.t.Helper()
 	w.schedule = s
@@ -164,12 +131,6 @@ func (w *world) setSchedule(s schedule) {
 		}})
 		return err
 	})
-}
-
-// restart starts a killed member on its former ports.
-func (w *world) restart(m *proctest.Process) {
-	m.Start("--listen", m.At.GRPC, "--gossip", m.At.Gossip, "--http", m.At.HTTP)
-	w.WaitServing()
 }
 
 // awaitAlarm waits until every member has raised backup_stale, with a text that has the given cause.

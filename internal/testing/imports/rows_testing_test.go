@@ -115,7 +115,7 @@ var testingRows = []row{
 	{
 		folder: "jepsen/backups",
 		why:    "backups judges by what ringctl lists and restores, and shares no code with the backups",
-		tests:  []string{"jepsen/internal/clockshift", "internal/testing/seaweed", "client", "api/ringd/v1"},
+		tests:  []string{"jepsen/internal/clockshift", "internal/testing/seaweed", "internal/format/resp", "client", "api/ringd/v1"},
 	},
 	{
 		folder: "jepsen/everything",
