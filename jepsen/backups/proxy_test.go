@@ -24,8 +24,9 @@ type step string
 
 const (
 	firstDraft     step = "the first draft"
-	firstPart      step = "a part"
-	laterPart      step = "a later part"
+	firstPart      step = "a part of the runner"
+	laterPart      step = "a part of the runner after a checkpoint"
+	ownerPart      step = "a part of another owner"
 	readBack       step = "the read-back"
 	manifest       step = "the manifest"
 	deleteManifest step = "deleting a manifest"
@@ -71,10 +72,8 @@ type proxy struct {
 
 // run is what the proxy has seen of a run.
 type run struct {
-	member int
-	parts  int
-	// isInPart says that no draft has followed the last part. A run reads its first part then, long before the read-back.
-	isInPart    bool
+	runner      int
+	drafts      map[string]bool // by name
 	hasManifest bool
 }
 
@@ -156,21 +155,23 @@ func (p *proxy) note(member int, method string, u *url.URL) (request, fault) {
 	r.number, _ = strconv.Atoi(name[3])
 	seen := p.mu.runs[name[2]]
 	if seen == nil {
-		seen = &run{member: member}
+		seen = &run{runner: member, drafts: make(map[string]bool)}
 		p.mu.runs[name[2]], r.step = seen, firstDraft
 	}
 	switch method + " " + name[1] {
 	case "PUT parts":
-		seen.isInPart = true
-		if seen.parts++; seen.parts == 1 {
-			r.step = firstPart
-		} else {
+		switch {
+		case member != seen.runner:
+			r.step = ownerPart
+		case len(seen.drafts) > 1:
 			r.step = laterPart
+		default:
+			r.step = firstPart
 		}
 	case "PUT unfinished":
-		seen.isInPart = false
+		seen.drafts[name[0]] = true
 	case "GET parts":
-		if seen.member == member && !seen.hasManifest && !seen.isInPart {
+		if seen.runner == member && !seen.hasManifest {
 			r.step = readBack
 		}
 	case "PUT backups":

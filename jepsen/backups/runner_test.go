@@ -64,10 +64,10 @@ func (w *world) catch(s step, causes ...func()) (r request, release func()) {
 	return r, release
 }
 
-// atEachStep interrupts a run at each step. Another member has to make the next backup.
+// atEachStep interrupts a run at each step. The other members have to make the next backup.
 func atEachStep(interrupt interruption) func(*world) {
 	return func(w *world) {
-		for _, s := range []step{firstDraft, firstPart, readBack, manifest, deleteManifest, deletePart} {
+		for _, s := range []step{firstDraft, firstPart, ownerPart, readBack, manifest, deleteManifest, deletePart} {
 			r, release := w.catch(s)
 			undo := interrupt(w, r)
 			w.awaitBackup()
@@ -80,8 +80,8 @@ func atEachStep(interrupt interruption) func(*world) {
 
 const (
 	ballastBucket = "ballast"
-	// The ballast fills two and a half parts.
-	ballastKeys, ballastValueBytes = 160, 256 << 10
+	// The ballast fills three and a half parts. It is in one partition, because a checkpoint follows four parts of one owner.
+	ballastKeys, ballastValueBytes = 224, 256 << 10
 )
 
 // resumeLargeBackups interrupts backups of several parts. Another member has to complete each, and not begin anew.
@@ -95,8 +95,12 @@ func resumeLargeBackups(w *world) {
 		w.t.Cleanup(begin)
 		release()
 		ballast := make(map[string]string)
-		for i := range ballastKeys {
-			key, value := fmt.Sprint(i), make([]byte, ballastValueBytes)
+		for i := 0; len(ballast) < ballastKeys; i++ {
+			key := fmt.Sprint(i)
+			if b.Partition(key) != b.Partition("0") {
+				continue
+			}
+			value := make([]byte, ballastValueBytes)
 			_, _ = rand.Read(value)
 			patiently.For(w.t, "a put of ballast", func(ctx context.Context) error {
 				_, err := b.Put(ctx, key, value, client.Overwrite())

@@ -21,7 +21,7 @@ func failStore(w *world) {
 
 	// Drafts are small, and still fit.
 	w.proxy.inject(func(r request) *refusal {
-		if r.step == firstPart || r.step == laterPart {
+		if r.step == firstPart || r.step == laterPart || r.step == ownerPart {
 			return &refusal{http.StatusInsufficientStorage, "StorageFull"}
 		}
 		return nil
