@@ -1,17 +1,16 @@
 package pebblestore
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -25,8 +24,6 @@ const (
 	// ingestBytesMin is the least size of the ranges that are ingested together. Each table costs a sync, and stays
 	// a file of its own until a compaction happens to include it. So smaller ranges are stored as usual.
 	ingestBytesMin = 512 << 10
-	// tableWriteBytes is how much of a table is written with one system call. Pebble's own buffer holds only one block.
-	tableWriteBytes = 256 << 10
 )
 
 // ingester stores the filled ranges of a batch (see storage.Batch.Fill) as finished tables. Their keys then
@@ -146,10 +143,7 @@ func (in *ingester) writeTable(path string, ops []storage.Op) error {
 	if err != nil {
 		return err
 	}
-	buffer := tableBuffers.Get().(*bufio.Writer)
-	defer tableBuffers.Put(buffer)
-	buffer.Reset(f)
-	w := sstable.NewWriter(tableFile{f, buffer}, in.options)
+	w := sstable.NewWriter(objstorageprovider.NewFileWritable(f), in.options)
 	for _, op := range ops {
 		if err := w.Set(op.Key, op.Value); err != nil {
 			return errors.Join(err, w.Close())
@@ -157,26 +151,3 @@ func (in *ingester) writeTable(path string, ops []storage.Op) error {
 	}
 	return w.Close()
 }
-
-var tableBuffers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, tableWriteBytes) }}
-
-// tableFile is an objstorage.Writable with a large buffer.
-type tableFile struct {
-	file   vfs.File
-	buffer *bufio.Writer
-}
-
-func (t tableFile) Write(p []byte) error {
-	_, err := t.buffer.Write(p)
-	return err
-}
-
-func (t tableFile) Finish() error {
-	err := t.buffer.Flush()
-	if err == nil {
-		err = t.file.Sync()
-	}
-	return errors.Join(err, t.file.Close())
-}
-
-func (t tableFile) Abort() { _ = t.file.Close() }

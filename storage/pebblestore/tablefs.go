@@ -19,7 +19,7 @@ const (
 	fullPause = time.Second
 )
 
-// tableFS is a file system that watches the free space of the disk when tables are written.
+// tableFS is a file system that buffers the writes to tables, and watches the free space of the disk meanwhile.
 //
 // A compaction fails before it takes the last of the free space. The compaction can be repeated later, whereas a full
 // disk ends the process, because the write-ahead log can't be written.
@@ -69,7 +69,8 @@ func (t *tableFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File,
 	if err != nil {
 		return nil, t.late(err)
 	}
-	return &table{File: f, fs: t, name: name, compacted: category == compactionWrites, unseen: roomLookBytes}, nil
+	watched := &table{File: f, fs: t, name: name, compacted: category == compactionWrites, unseen: roomLookBytes}
+	return newBufferedFile(watched), nil
 }
 
 // late returns err, after a pause if it says that the disk is full.
