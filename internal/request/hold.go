@@ -5,6 +5,7 @@ import (
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/txn/hold"
 )
 
@@ -15,7 +16,7 @@ const heldShare = 4
 func (c *Core) Hold() *hold.Gate { return &c.hold }
 
 // waitsForBackup reports whether the call is a transaction that a backup delays. If so, the call asks for admission later.
-// It has no place there meanwhile, and its timeout begins anew.
+// It has no place there meanwhile. Its timeout begins anew, unless it is a Redis call.
 func (c *call) waitsForBackup() bool {
 	atMost := hold.For
 	switch r := c.request.(type) {
@@ -35,7 +36,11 @@ func (c *call) waitsForBackup() bool {
 	default:
 		return false
 	}
+	began := clock.Now()
 	return c.core.hold.Delay(c.reserved, min(atMost, c.heldFor()), func() {
+		if r, ok := c.request.(*RedisCall); ok {
+			r.Delayed = time.Since(began)
+		}
 		c.came = time.Time{}
 		c.askAdmission()
 	})

@@ -50,7 +50,9 @@ func TestAHoldDelaysOnlyWritesOverSeveralKeys(t *testing.T) {
 			time.AfterFunc(cmp.Or(c.endsAfter, time.Hour), core.Hold().End)
 			var err error
 			if c.redis != nil {
-				err = core.Open(Program).DoRedis(ctx, &RedisCall{Commands: [][]string{c.redis}})
+				call := &RedisCall{Commands: [][]string{c.redis}}
+				err = core.Open(Program).DoRedis(ctx, call)
+				equal(t, name, call.Delayed, c.want)
 			} else {
 				_, err = core.Open(Program).Do(ctx, &ringdv1.TransactRequest{Operations: c.operations})
 			}

@@ -26,6 +26,9 @@ type Call struct {
 	// Hold may be nil. The call waits there if it turns out to write across groups, for at most HeldFor.
 	Hold    *hold.Gate
 	HeldFor time.Duration
+	// Delayed is how long a hold has delayed the call so far, also before Begin. That counts toward the deadline, because
+	// the client's timeout is no longer during a backup.
+	Delayed time.Duration
 
 	// Replies has a reply to each command once the call has succeeded, unless it IsAborted.
 	Replies   []resp.Reply

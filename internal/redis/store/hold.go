@@ -22,7 +22,7 @@ func (t *transaction) isHeld() bool {
 	return len(t.copies) > 1 && !t.wasHeld && t.call.MayWrite() && t.call.Hold.IsHeld()
 }
 
-// awaitHold waits for the end of the hold. The call has neither locks nor turns meanwhile, and gets the time back.
+// awaitHold waits for the end of the hold. The call has neither locks nor turns meanwhile.
 func (p *progress) awaitHold() {
 	p.wasHeld = true
 	began := clock.Now()
@@ -30,7 +30,5 @@ func (p *progress) awaitHold() {
 	if p.call.Hold.DelayAdmitted(p.call.Bytes(), p.call.HeldFor, func() { close(ended) }) {
 		<-ended
 	}
-	waited := time.Since(began)
-	p.began = p.began.Add(waited)
-	p.deadline = p.deadline.Add(waited)
+	p.call.Delayed += time.Since(began)
 }

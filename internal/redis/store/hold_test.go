@@ -28,3 +28,24 @@ func TestAScriptThatReachesASecondGroupWaitsWithoutLocks(t *testing.T) {
 		c.equal("the script", <-reply, "3")
 	})
 }
+
+func TestAHoldCountsTowardTheDeadline(t *testing.T) {
+	for line, delayed := range map[string]time.Duration{
+		"mset a 1 b 2": hold.For,
+		"eval return(redis.call('incrby','b',redis.call('incr',KEYS[1]))) 1 a": 0,
+	} {
+		inCluster(t, func(c *cluster) {
+			c.answersPings = true
+			call := callOf(line)
+			call.Delayed = delayed
+			call.Hold = new(hold.Gate)
+			call.HeldFor = hold.For
+			call.Hold.Begin()
+			sent := time.Now()
+			time.AfterFunc(hold.For/2, func() { c.setFault(slowAt(beforeWrite, time.Minute)) })
+			time.Sleep(delayed)
+			reply := c.carryOut(gateway, call)
+			c.equal(line+": "+reply, time.Since(sent).Round(time.Second/2), callWithin)
+		})
+	}
+}

@@ -55,7 +55,7 @@ func (s *Store) Begin(ctx context.Context, c *Call, caller Caller, ended func(er
 
 func (s *Store) newProgress(ctx context.Context, c *Call, caller Caller) *progress {
 	c.Needs()
-	p := &progress{store: s, ctx: ctx, call: c, caller: caller, began: clock.Now(), id: group.ID{DB: c.DB}}
+	p := &progress{store: s, ctx: ctx, call: c, caller: caller, began: clock.Now().Add(-c.Delayed), id: group.ID{DB: c.DB}}
 	p.step, p.deadline = c.step(), p.began.Add(s.callTime()+timeFor(len(c.plan.keys)))
 	if len(c.plan.keys) > 0 {
 		p.id = group.Of(c.plan.keys[0])

@@ -163,7 +163,8 @@ func (t *transaction) execute() (group.Result, error) {
 	}
 	world.Earliest = time.Time{} // a key does not expire while it is locked
 	// The executions together end with the time of the call, so that an endless script does not look like a lack of owners.
-	world.IsTimeUp = timeLimit(min(callWithin, t.until.Sub(t.began)-t.executedFor))
+	timeLeft := t.until.Sub(t.began) - t.call.Delayed - t.executedFor
+	world.IsTimeUp = timeLimit(min(callWithin, timeLeft))
 	defer func(began time.Time) { t.executedFor += time.Since(began) }(clock.Now())
 	// For the same reason, pages may take a little longer than the commands.
 	t.usePagesUntil(clock.Now().Add(callWithin+callWithin/8), &t.memory)
