@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/ringd/ringd/internal/backup/backupfile"
 	"github.com/ringd/ringd/internal/backup/cut"
@@ -44,6 +45,21 @@ func (p *Pieces) cutAgain(ctx context.Context, why error) (failure, _ error) {
 	}
 	p.index.Rounds = append(p.index.Rounds, pieces)
 	return p.finishCut(ctx, c)
+}
+
+// checkNoUnwatchedType fails if the backup has needed a second watch, and lacks a strict bucket type that exists now. A transaction
+// may have used that type before the watch began.
+func (p *Pieces) checkNoUnwatchedType(present backupfile.Header) error {
+	if len(p.index.Rounds) == 1 {
+		return nil
+	}
+	known := p.index.Header.BucketTypes.Names()
+	for _, t := range present.BucketTypes {
+		if t.Strict && !slices.Contains(known, t.Name) {
+			return fmt.Errorf("a transaction may have used the bucket type %s, which is newer than the backup", t.Name)
+		}
+	}
+	return nil
 }
 
 // finishCut stores the overlay. Its results are those of cut.Cut.Finish.

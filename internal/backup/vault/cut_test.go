@@ -86,3 +86,23 @@ func TestAResumedRunAddsWhatNobodyHasWatched(t *testing.T) {
 	}
 	o.expect("2")
 }
+
+func TestASecondWatchDoesNotCoverANewBucketType(t *testing.T) {
+	for firstWatch, isWhole := range map[string]bool{"lost": false, "key": true} {
+		o := newStrictOwners(t, firstWatch)
+		var created []*ringdv1.BucketType
+		header := o.job.Header
+		o.job.Header = func(ctx context.Context) (backupfile.Header, error) {
+			h, err := header(ctx)
+			h.BucketTypes = append(h.BucketTypes, created...)
+			return h, err
+		}
+		o.afterPieces(func() error {
+			created = append(created, &ringdv1.BucketType{Name: "savings", Strict: true})
+			return nil
+		})
+		if m := o.backUp("full"); m.Cut.IsWhole != isWhole {
+			t.Errorf("%s: got %+v", firstWatch, m.Cut)
+		}
+	}
+}

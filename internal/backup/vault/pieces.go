@@ -102,6 +102,9 @@ func (p *Pieces) write(ctx context.Context) error {
 	if err := p.index.Header.CheckTypesKept(present); err != nil {
 		return fmt.Errorf("during the backup, %w", err)
 	}
+	if failure := p.checkNoUnwatchedType(present); failure != nil {
+		r.draft.Cut = backupfile.CutAfter(failure)
+	}
 	r.draft.Totals = p.index.totals()
 	return p.putIndex(ctx)
 }
