@@ -64,6 +64,23 @@ func (s *Series) checkNoForeign(ctx context.Context, e Expected) error {
 	return nil
 }
 
+// checkNotOvertaken returns ErrForeign if a copy of the cluster has finished a scheduled backup during this one. A later Check
+// would miss that backup if it has the lower number.
+func (r *run) checkNotOvertaken(ctx context.Context) error {
+	if !r.RefusesForeign {
+		return nil
+	}
+	s, err := r.vault.series(ctx, r.draft.Cluster)
+	if err != nil {
+		return err
+	}
+	err = s.checkNoForeign(ctx, Expected{LastNumber: r.NumberAbove, Token: r.Token})
+	if err != nil && r.Confirm != nil {
+		return cmp.Or(r.Confirm(ctx), err) // a runner that has lost its claim sees the backups of its successors
+	}
+	return err
+}
+
 // checkChain returns an error unless all manifests and parts are there that the named backup needs.
 func (s *Series) checkChain(ctx context.Context, name string) error {
 	manifests, err := s.lineage(ctx, name)

@@ -73,3 +73,22 @@ func TestTheRunOfACopyIsNotResumed(t *testing.T) {
 		}
 	}
 }
+
+func TestARunThatACopyOvertakesMakesNoBackup(t *testing.T) {
+	for token, want := range map[string]error{"": nil, "own": nil, "other": ErrForeign} {
+		o := newOwners(t)
+		other := o.job
+		other.Token = token
+		o.job.Token = "own"
+		o.job.RefusesForeign = true
+		o.afterPieces(func() error {
+			_, err := o.Make(t.Context(), other)
+			return err
+		})
+		_, err := o.try()
+		isStored := len(o.s3.Keys("/backups/000001-")) > 0
+		if !errors.Is(err, want) || isStored != (want == nil) {
+			t.Errorf("beside a run of %q: got %v, and the backup is stored: %t", token, err, isStored)
+		}
+	}
+}

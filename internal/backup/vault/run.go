@@ -37,7 +37,9 @@ type Job struct {
 	Token string
 	// NumberAbove is a number that the backup's has to exceed, even if the place has lost backups.
 	NumberAbove int
-	// Confirm is called once the run has its number. Its error ends the run. It may be nil.
+	// RefusesForeign has the run end with ErrForeign if, at its end, a backup above NumberAbove has another token.
+	RefusesForeign bool
+	// Confirm fails unless the runner still has its claim. It is first called once the run has its number. It may be nil.
 	Confirm func(context.Context) error
 	// FoundDamage is told why the newest chain can't be restored. It may be nil.
 	FoundDamage func(error)
@@ -142,6 +144,9 @@ func (r *run) make(ctx context.Context) (*Manifest, error) {
 		if err := r.vault.renewMark(ctx); err != nil {
 			return nil, err
 		}
+	}
+	if err := r.checkNotOvertaken(ctx); err != nil {
+		return nil, err
 	}
 	return r.draft, r.commit(ctx)
 }

@@ -16,9 +16,11 @@ func (r *run) accepts() bool { return r.claimed.Accepted == r.claimed.Run }
 // hasToken reports whether all members can read what a check finds, and the name of a backup.
 func (r *run) hasToken() bool { return r.claimed.Token != "" }
 
+func (r *run) checksPlace() bool { return r.hasToken() && !r.accepts() }
+
 // check compares the place with the agreed state, and notes what is wrong. It returns an error if the run must not write there.
 func (r *run) check(ctx context.Context, v *vault.Vault) error {
-	if !r.hasToken() || r.accepts() {
+	if !r.checksPlace() {
 		return nil
 	}
 	last := r.claimed.Last

@@ -83,8 +83,11 @@ func (r *run) backUp(ctx context.Context, c *client.Client) error {
 			}
 			return h, err
 		},
-		Note: r.note,
+		Note: r.note, RefusesForeign: r.checksPlace(),
 	})
+	if errors.Is(err, vault.ErrForeign) {
+		r.noteProblem(err)
+	}
 	if err != nil {
 		return err
 	}
