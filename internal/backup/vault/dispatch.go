@@ -139,6 +139,12 @@ func (d *dispatch) pass(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
+		if o.err != nil {
+			// An outage of the store is no reason to go on to other owners, which would write full pieces.
+			if err := d.run.vault.CheckMark(ctx); err != nil {
+				return err
+			}
+		}
 		if untried := d.take(o); len(untried) > 0 {
 			start(o.member, untried)
 		}

@@ -16,6 +16,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/backup/backupfile"
 	"github.com/ringd/ringd/internal/bulk/records"
+	"github.com/ringd/ringd/internal/testing/s3test"
 )
 
 // owners are two members that own all partitions of a world. A position is the checksum of the partition's value.
@@ -101,6 +102,31 @@ func TestAFailureRepeatsOnePiece(t *testing.T) {
 			t.Errorf("%s: %d pieces were read for %+v", failing, o.reads.Load(), m.Totals)
 		}
 		o.expect("1 2")
+	}
+}
+
+func TestAnOutageOfTheStoreCausesNoFullPieces(t *testing.T) {
+	o := newOwners(t)
+	o.partBytes = 1 << 20
+	o.backUp("full")
+	o.write(0)
+	// The outage begins with the first part, and outlasts the attempts of its owner.
+	var refusals atomic.Int32
+	o.s3.Intercept(func(out http.ResponseWriter, r *http.Request) bool {
+		hasBegun := storesAPart(r) || refusals.Load() > 0
+		if !hasBegun || refusals.Add(1) > attemptsMax+1 {
+			return false
+		}
+		s3test.Refuse(out, http.StatusConflict, "OperationAborted")
+		return true
+	})
+	m, err := o.try()
+	if err != nil {
+		o.s3.Intercept(nil)
+		m = o.backUp("changes")
+	}
+	if m.Totals.Changed != 1 {
+		t.Errorf("the backup has %+v", m.Totals)
 	}
 }
 
