@@ -116,6 +116,9 @@ func (v *Vault) openPieces(ctx context.Context, m *Manifest, readers int, pace P
 	}
 	b.Header = x.Header
 	cache := v.newPartCache(ctx, m, cacheBytesMax/int64(readers))
+	if m.Base == "" {
+		readers = 1 // the full backup has most of the chain's bytes, so it gets the largest chunks
+	}
 	addLayer := func(l backupfile.Layer, sections []section) {
 		for _, s := range sections {
 			open := func() io.Reader {

@@ -19,7 +19,8 @@ import (
 // because some callers only want the header.
 const (
 	chunkBytesMin = 128 << 10
-	// chunksBytesMax bounds the chunks of all readers of one chain together, unless they have chunkBytesMin.
+	// chunksBytesMax bounds the chunks of all readers of one chain together, unless they have chunkBytesMin. A full backup in
+	// piecesFormat gets as much again.
 	chunksBytesMax = 1 << 20
 )
 
