@@ -63,19 +63,6 @@ func (k *Keeper) ask(a upkeep.Ask, then func(replica.Message)) {
 	})
 }
 
-// askSelf sends a message to this member's own vnode of p, and waits for the answer. It returns nil if there is
-// none.
-func (k *Keeper) askSelf(ctx context.Context, p ring.PartitionID, m replica.Message) replica.Message {
-	done := make(chan replica.Message, 1)
-	k.ask(upkeep.Ask{To: k.self, Partition: p, Message: m}, func(answer replica.Message) { done <- answer })
-	select {
-	case answer := <-done:
-		return answer
-	case <-ctx.Done():
-		return nil
-	}
-}
-
 // transfer carries out an upkeep.Transfer, and logs how it ended.
 func (k *Keeper) transfer(ctx context.Context, t upkeep.Transfer) error {
 	failure := k.transfers.runAt(ctx, t.Epoch, t.Partition, t.Op)

@@ -20,8 +20,15 @@ func (k *Keeper) loss(ctx context.Context, agreed *state.State, p ring.Partition
 	if !agreed.Ring.IsOwner(p, agreed.Ring.Replicas(), k.self) {
 		return replica.LossNone, true
 	}
-	a, ok := k.askSelf(ctx, p, replica.LossStatus{}).(replica.LossAnswer)
+	a, ok := k.askAboutLoss(ctx, p, replica.LossStatus{})
 	return a.Loss, ok
+}
+
+// askAboutLoss sends a message to this member's vnode of p, and reports whether the vnode has answered it.
+func (k *Keeper) askAboutLoss(ctx context.Context, p ring.PartitionID, m replica.Message) (replica.LossAnswer, bool) {
+	answer, _ := k.AskOwn(ctx, p, m)
+	loss, ok := answer.(replica.LossAnswer)
+	return loss, ok
 }
 
 // RepairIncomplete makes this member's vnode of p answer reads again after a loss of data, even if the other owners can't
@@ -96,12 +103,12 @@ func (k *Keeper) acceptLoss(ctx context.Context, agreed *state.State, p ring.Par
 			return false, c.err
 		}
 	}
-	a, ok := k.askSelf(ctx, p, replica.LossStatus{}).(replica.LossAnswer)
+	a, ok := k.askAboutLoss(ctx, p, replica.LossStatus{})
 	if a.Loss == replica.LossStuck {
 		if err := noteLoss(); err != nil {
 			return false, err
 		}
-		a, ok = k.askSelf(ctx, p, replica.AcceptLoss{}).(replica.LossAnswer)
+		a, ok = k.askAboutLoss(ctx, p, replica.AcceptLoss{})
 	}
 	switch {
 	case !ok:
