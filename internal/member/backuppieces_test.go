@@ -175,6 +175,23 @@ func TestOwnersBackUpChangesOfEveryKind(t *testing.T) {
 	c.backUp()
 }
 
+func TestAScheduledBackupWorksWithAFullDisk(t *testing.T) {
+	t.Parallel()
+	c := startBackedUp(t, t.TempDir())
+	m := c.members[0]
+	if m.Disk().FreeBytes <= 0 {
+		t.Skip("the file system does not report its size")
+	}
+	awaitRedisType(t, m)
+	put(t, m, key("k"), "v")
+	for range 14 {
+		c.redis("rpush large" + strings.Repeat(" "+strings.Repeat("v", 10_000), 10))
+	}
+	c.set(t, func(s *state.Settings) { s.DiskReserveBytes = 1 << 60 })
+	wait.Until(t, "the disk is full", func() bool { return m.Disk().Full })
+	c.backUp()
+}
+
 func TestPiecesHaveWhatTheirOwnersHaveMissed(t *testing.T) {
 	t.Parallel()
 	c := startBackedUp(t, slices.Repeat([]string{t.TempDir()}, 3)...)
