@@ -138,7 +138,7 @@ func (t *backupTrial) restart(ctx context.Context, args ...string) error {
 	if err := repairAll(ctx, t.running); err != nil {
 		return err
 	}
-	return settle(ctx, t.running.Pids())
+	return settleFully(ctx, t.running.Pids())
 }
 
 // runRingctl runs a command, and notes its times and its output in s.
@@ -182,7 +182,7 @@ func (t *backupTrial) measureChanges(ctx context.Context, job string, changed in
 			return err
 		}
 	}
-	if err := settle(ctx, t.running.Pids()); err != nil {
+	if err := settleFully(ctx, t.running.Pids()); err != nil {
 		return err
 	}
 	s, err := t.backUp(ctx, changesJob)
@@ -205,7 +205,7 @@ func (t *backupTrial) measureRestore(ctx context.Context, number int) (err error
 		if err := t.runRingctl(ctx, &s, args...); err != nil {
 			return err
 		}
-		return settle(ctx, t.running.Pids())
+		return settleFully(ctx, t.running.Pids())
 	})
 	if err != nil {
 		return err

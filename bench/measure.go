@@ -118,12 +118,31 @@ const (
 
 // settle waits until servers are idle. After writes, a store reorganises its files for a while.
 func settle(ctx context.Context, pids []int) error {
-	for began := time.Now(); time.Since(began) < settleWithin; {
-		if share, err := idleShare(ctx, pids, time.Second); err != nil || share < min(settledShare*float64(len(pids)), settledCores) {
-			return err
+	_, err := awaitIdle(ctx, pids, settleWithin)
+	return err
+}
+
+// settleFully is like settle, for a job whose costs have to include all the compactions that it causes.
+func settleFully(ctx context.Context, pids []int) error {
+	const within = time.Hour
+	isIdle, err := awaitIdle(ctx, pids, within)
+	if err == nil && !isIdle {
+		return fmt.Errorf("the servers are still busy after %v", within)
+	}
+	return err
+}
+
+func awaitIdle(ctx context.Context, pids []int, within time.Duration) (isIdle bool, _ error) {
+	for began := time.Now(); time.Since(began) < within; {
+		share, err := idleShare(ctx, pids, time.Second)
+		if err != nil {
+			return false, err
+		}
+		if share < min(settledShare*float64(len(pids)), settledCores) {
+			return true, nil
 		}
 	}
-	return nil
+	return false, nil
 }
 
 // idleShare returns which share of a core the servers use without any requests.
