@@ -2,8 +2,14 @@ package executor
 
 import "github.com/ringd/ringd/vnode"
 
-// largeReaders is how many goroutines of an executor fetch large values. They are a lane of their own, so that no small
-// record waits behind large values. Two keep a disk busy, because each read is long.
+// Each kind of fetch has a lane with readers of its own, so that no short read waits behind long ones: small is for records,
+// and medium and large are for the values that are stored apart.
+
+// mediumBytesMax is the size up to which a read mostly waits for the disk's latency. It takes many such reads at a time to keep
+// a disk busy, so their lane has as many readers as that of records.
+const mediumBytesMax = 256 << 10
+
+// largeReaders is how many goroutines of an executor fetch larger values. Each read is long, and takes much memory.
 const largeReaders = 2
 
 // backgroundReaders is how many goroutines of an executor work for moves. One computes while the other waits for the disk.
@@ -20,6 +26,7 @@ func (r *runner) startReaders() {
 	}
 	for range r.config.Readers {
 		r.running.Go(func() { r.read(r.small) })
+		r.running.Go(func() { r.read(r.medium) })
 	}
 	for range largeReaders {
 		r.running.Go(func() { r.read(r.large) })
@@ -34,8 +41,10 @@ func (r *runner) fetch(f *vnode.Fetch) {
 	switch {
 	case f.IsBackground:
 		r.background <- f
-	case f.IsLarge:
+	case f.ValueBytes > mediumBytesMax:
 		r.large <- f
+	case f.IsLarge:
+		r.medium <- f
 	default:
 		r.small <- f
 	}

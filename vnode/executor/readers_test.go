@@ -2,13 +2,16 @@ package executor_test
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/storage/simstore"
 	"github.com/ringd/ringd/vnode/executor"
 )
@@ -54,17 +57,19 @@ func (d *slowDisk) release() {
 	synctest.Wait()
 }
 
-// readBench is one executor with one reader and no cache, in a synctest bubble.
+// readBench is one executor without a cache, in a synctest bubble.
 type readBench struct {
 	*executor.Pool
 	t    *testing.T
 	disk *slowDisk
 }
 
-func withSlowDisk(t *testing.T, test func(readBench)) {
+func withSlowDisk(t *testing.T, test func(readBench)) { withReaders(t, 1, test) }
+
+func withReaders(t *testing.T, readers int, test func(readBench)) {
 	synctest.Test(t, func(t *testing.T) {
 		c, disk := config(t, 1), &slowDisk{Store: simstore.New()}
-		c.Executors, c.Readers, c.CacheBytes = 1, 1, 0
+		c.Executors, c.Readers, c.CacheBytes = 1, readers, 0
 		pool, err := executor.Open(c, disk)
 		if err != nil {
 			t.Fatal(err)
@@ -160,6 +165,30 @@ func TestLargeValuesHaveTheirOwnLane(t *testing.T) {
 		b.disk.release()
 		b.wantValues(read, large)
 	})
+}
+
+// Many values are read at the same time, unless they are large. Smaller ones don't wait for them.
+func TestQueueDepthOfValues(t *testing.T) {
+	const readers = 8
+	for _, c := range []struct{ bytes, depth, smallerBytes int }{{10 << 10, readers, 1}, {300 << 10, 2, 10 << 10}} {
+		withReaders(t, readers, func(b readBench) {
+			smaller := strings.Repeat("s", c.smallerBytes)
+			b.put("smaller", smaller)
+			for i := range 2 * readers {
+				b.put(fmt.Sprint("slow", i), strings.Repeat("v", c.bytes))
+			}
+			b.disk.hold(0)
+			b.disk.holds = func(key []byte) bool { return !storage.IsDataKey(key) }
+			for i := range 2 * readers {
+				b.get(fmt.Sprint("slow", i))
+			}
+			const recordReads = 2 * readers
+			if depth := b.disk.reads - recordReads; depth != c.depth {
+				t.Errorf("%d values of %d bytes are being read, want %d", depth, c.bytes, c.depth)
+			}
+			b.wantValues(b.get("smaller"), smaller)
+		})
+	}
 }
 
 // While many requests are parked, further ones stay in the mailbox. Close answers them all.
