@@ -76,12 +76,12 @@ func TestMix(t *testing.T) {
 	if err != nil || m != (Mix{Get: 95, Put: 5}) || m.String() != "get=95,put=5" {
 		t.Errorf("%v, %v", m, err)
 	}
-	for _, bad := range []string{"", "get", "get=", "get=-1", "get=0", "scan=5", "get=1,", "get=1;put=1"} {
+	for _, bad := range []string{"", "get", "get=", "get=-1", "get=0", "swap=5", "get=1,", "get=1;put=1"} {
 		if m, err := ParseMix(bad); err == nil {
 			t.Errorf("%q gives %v", bad, m)
 		}
 	}
-	for _, letter := range []string{"e", "g", ""} {
+	for _, letter := range []string{"g", ""} {
 		if _, _, err := YCSB(letter); err == nil {
 			t.Errorf("there is a workload %q", letter)
 		}

@@ -1,7 +1,7 @@
 // Package load puts a key-value store under load and measures it. "ringctl bench" uses it for ringd, and bench/
 // for other stores, so that the same code measures all of them.
 //
-// To measure a store, implement [Store], and [BatchStore] if the store has calls for many keys at once. Then:
+// To measure a store, implement [Store], and [BatchStore] and [ScanStore] if the store has such calls. Then:
 //
 //	g, err := load.New(store, load.Data{Keys: 100_000, ValueMin: 1024, ValueMax: 1024})
 //	err = g.Load(ctx, 64)                   // writes all keys

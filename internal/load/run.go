@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Run describes one measurement. An operation concerns one key.
+// Run describes one measurement. An operation concerns one key, or is one scan.
 type Run struct {
 	Mix    Mix
 	Choice Choice
@@ -25,7 +25,7 @@ type Run struct {
 	// the rates. Without it, a short run loses the operations that are in flight at its end, and gains none at its start.
 	LeadIn time.Duration
 	// Batch is how many keys one call has. If it is above 1, the store has to be a BatchStore, and Mix must not
-	// have Update. Latencies are those of calls.
+	// have Update or Scan. Latencies are those of calls.
 	Batch int
 }
 
@@ -34,6 +34,7 @@ func (g *Generator) Validate(r Run) error { return r.validate(g) }
 
 func (r *Run) validate(g *Generator) error {
 	_, many := g.store.(BatchStore)
+	_, hasScans := g.store.(ScanStore)
 	r.Batch = max(r.Batch, 1)
 	switch {
 	case r.Mix.sum() == 0:
@@ -54,6 +55,12 @@ func (r *Run) validate(g *Generator) error {
 		return fmt.Errorf("batches of %d: use 1 to %d", r.Batch, BatchMax)
 	case r.Batch > 1 && r.Mix[Update] > 0:
 		return fmt.Errorf("batches: an update is a read and a write of one key, and can't be in one")
+	case r.Mix[Scan] > 0 && !hasScans:
+		return fmt.Errorf("scans: the store has none")
+	case r.Mix[Scan] > 0 && r.Batch > 1:
+		return fmt.Errorf("batches: a scan can't be in one")
+	case r.Mix[Scan] > 0 && r.Workers*scanKeysMax > bufferBytesMax/g.data.ValueMax:
+		return fmt.Errorf("%d workers that scan %d values of up to %d bytes: together they have more than %d bytes", r.Workers, scanKeysMax, g.data.ValueMax, bufferBytesMax)
 	case r.Workers*r.Batch > bufferBytesMax/g.data.ValueMax:
 		return fmt.Errorf("%d workers with %d values of up to %d bytes: together they have more than %d bytes", r.Workers, r.Batch, g.data.ValueMax, bufferBytesMax)
 	}

@@ -116,7 +116,7 @@ func (w *worker) call(kind Kind) int {
 		}
 		key := names.at(number)
 		w.numbers, w.keys = append(w.numbers, number), append(w.keys, key)
-		if kind != Get {
+		if kind != Get && kind != Scan {
 			w.values = append(w.values, w.value(i, key))
 		}
 	}
@@ -130,6 +130,8 @@ func (w *worker) call(kind Kind) int {
 		read, err = store.Get(w.ctx, w.keys[0])
 	case Update:
 		read, err = store.Update(w.ctx, w.keys[0], w.values[0])
+	case Scan:
+		err = w.scan(w.numbers[0])
 	default:
 		err = store.Put(w.ctx, w.keys[0], w.values[0])
 	}

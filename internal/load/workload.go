@@ -15,10 +15,11 @@ const (
 	Put                // write an existing key
 	Update             // read a key, then write it
 	Insert             // write a new key
+	Scan               // read a range of keys, with their values
 	kinds
 )
 
-var kindNames = [kinds]string{Get: "get", Put: "put", Update: "update", Insert: "insert"}
+var kindNames = [kinds]string{Get: "get", Put: "put", Update: "update", Insert: "insert", Scan: "scan"}
 
 // String returns the name of the kind in a mix.
 func (k Kind) String() string { return kindNames[k] }
@@ -37,7 +38,7 @@ func ParseMix(s string) (Mix, error) {
 			kind++
 		}
 		if !ok || err != nil || n < 0 || n > 1_000_000 || kind == kinds {
-			return Mix{}, fmt.Errorf("%q: give shares of get, put, update and insert, such as get=95,put=5", part)
+			return Mix{}, fmt.Errorf("%q: give shares of get, put, update, insert and scan, such as get=95,put=5", part)
 		}
 		m[kind] += n
 	}
@@ -67,7 +68,7 @@ func (m Mix) sum() int {
 }
 
 // YCSB returns a core workload by its letter (Cooper et al., "Benchmarking Cloud Serving Systems with YCSB",
-// table 2). Workload e is missing, because it scans ranges of keys, which ringd does not offer.
+// table 2).
 func YCSB(letter string) (Mix, Choice, error) {
 	switch strings.ToLower(letter) {
 	case "a":
@@ -79,9 +80,9 @@ func YCSB(letter string) (Mix, Choice, error) {
 	case "d":
 		return Mix{Get: 95, Insert: 5}, Latest, nil
 	case "e":
-		return Mix{}, "", fmt.Errorf("workload e scans ranges of keys in order, which ringd can't do: its keys are hashed, and listed partition by partition")
+		return Mix{Scan: 95, Insert: 5}, Zipfian, nil
 	case "f":
 		return Mix{Get: 50, Update: 50}, Zipfian, nil
 	}
-	return Mix{}, "", fmt.Errorf("workload %q: use a, b, c, d or f", letter)
+	return Mix{}, "", fmt.Errorf("workload %q: use a, b, c, d, e or f", letter)
 }

@@ -17,17 +17,21 @@ import (
 type Store struct {
 	bucket  *client.Bucket
 	gets    []client.GetOption
+	scans   []client.ListOption
 	puts    []client.PutOption
 	deletes []client.DeleteOption
 	known   sync.Map // from keys to client.Context
 }
 
-var _ load.BatchStore = (*Store)(nil)
+var (
+	_ load.BatchStore = (*Store)(nil)
+	_ load.ScanStore  = (*Store)(nil)
+)
 
 // NewStore returns a store for bucket, which uses the options for each request.
-func NewStore(bucket *client.Bucket, gets []client.GetOption, puts []client.PutOption, deletes []client.DeleteOption) *Store {
+func NewStore(bucket *client.Bucket, gets []client.GetOption, scans []client.ListOption, puts []client.PutOption, deletes []client.DeleteOption) *Store {
 	// With the head, the context of a put covers siblings of others, too.
-	return &Store{bucket: bucket, gets: gets, puts: append(puts[:len(puts):len(puts)], client.ReturnHead()), deletes: deletes}
+	return &Store{bucket: bucket, gets: gets, scans: scans, puts: append(puts[:len(puts):len(puts)], client.ReturnHead()), deletes: deletes}
 }
 
 // Get implements load.Store.
@@ -54,6 +58,19 @@ func value(key string, found client.Object, err error) ([]byte, error) {
 		}
 	}
 	return values[0].Value, nil
+}
+
+// Scan implements load.ScanStore.
+func (s *Store) Scan(ctx context.Context, start string, limit int) ([]load.Item, error) {
+	items := make([]load.Item, 0, limit)
+	for item, err := range s.bucket.Range(ctx, client.Range{Start: start, Limit: limit, Values: true}, s.scans...) {
+		read, err := value(item.Key, item.Object, err)
+		if err != nil {
+			return nil, err
+		}
+		items = append(items, load.Item{Key: item.Key, Value: read})
+	}
+	return items, nil
 }
 
 // Put implements load.Store.

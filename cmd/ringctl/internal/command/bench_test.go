@@ -27,6 +27,7 @@ func TestBench(t *testing.T) {
 	for _, args := range [][]string{
 		{},
 		{"--workload", "d", "--r", "one", "--w", "all", "--no-sloppy"},
+		{"--workload", "e", "--r", "all"},
 		{"--workload", "f", "--value-size", "30-3000"},
 		{"--mix", "put=3,get=1,insert=1", "--batch", "10", "--distribution", "uniform"},
 		{"--mix", "get=1", "--rate", "10000"},
@@ -139,8 +140,8 @@ func TestBenchRefusals(t *testing.T) {
 	s := startReal(t)
 	s.ok("bucket-type", "create", "counters", "--data", "counter")
 	for args, says := range map[string]string{
-		"--workload e":                "scans ranges",
-		"--mix scan=1":                "--mix",
+		"--workload e --batch 2":      "batches",
+		"--mix swap=1":                "--mix",
 		"--value-size 5":              "at least 20",
 		"--value-size big":            "--value-size",
 		"--keys 0":                    "keys",

@@ -50,11 +50,10 @@ where your clients are. On a member's machine it competes with the member for co
 --workload is one of YCSB's core workloads:
 
   a  50 % get, 50 % put              d  95 % get of the newest keys, 5 % insert
-  b  95 % get, 5 % put               f  50 % get, 50 % update (read and write back)
-  c  get only
+  b  95 % get, 5 % put               e  95 % scan of 1 to 100 keys, 5 % insert
+  c  get only                        f  50 % get, 50 % update (read and write back)
 
-Workload e, which scans ranges of keys, is not offered. --mix gives shares of get,
-put, update and insert instead.
+--mix gives shares of get, put, update, insert and scan instead.
 
 Without --rate each worker begins its next operation when the last has ended. With
 it, operations are due at fixed times, and each latency counts from then. That is
@@ -76,8 +75,8 @@ to read the numbers.`,
 		RunE:              func(cmd *cobra.Command, _ []string) error { return runBench(ctl, cmd, f) },
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.workload, "workload", "a", "a, b, c, d or f of YCSB")
-	flags.StringVar(&f.mix, "mix", "", "shares of get, put, update and insert, such as get=95,put=5")
+	flags.StringVar(&f.workload, "workload", "a", "a, b, c, d, e or f of YCSB")
+	flags.StringVar(&f.mix, "mix", "", "shares of get, put, update, insert and scan, such as get=95,put=5")
 	flags.StringVar(&f.distribution, "distribution", "", "which keys: uniform, zipfian or latest (default: as the workload has it, zipfian with --mix)")
 	flags.IntVar(&f.data.Keys, "keys", 10_000, "keys to load before: more than the members' caches hold, to measure disks")
 	flags.StringVar(&f.valueSize, "value-size", "1000", "bytes of a value, or a range such as 100-10000")
@@ -97,7 +96,7 @@ to read the numbers.`,
 	flags.BoolVarP(&f.quiet, "quiet", "q", false, "no progress on stderr")
 	cmd.MarkFlagsMutuallyExclusive("workload", "mix")
 	cmd.MarkFlagsMutuallyExclusive("duration", "count")
-	cli.Must(cmd.RegisterFlagCompletionFunc("workload", cobra.FixedCompletions([]string{"a", "b", "c", "d", "f"}, cobra.ShellCompDirectiveNoFileComp)))
+	cli.Must(cmd.RegisterFlagCompletionFunc("workload", cobra.FixedCompletions([]string{"a", "b", "c", "d", "e", "f"}, cobra.ShellCompDirectiveNoFileComp)))
 	cli.Must(cmd.RegisterFlagCompletionFunc("distribution", cobra.FixedCompletions([]string{"uniform", "zipfian", "latest"}, cobra.ShellCompDirectiveNoFileComp)))
 	return cmd
 }
@@ -142,9 +141,11 @@ func (f *benchFlags) complete(cmd *cobra.Command) error {
 // store returns the bucket with the options that the flags give.
 func (f *benchFlags) store(cmd *cobra.Command, bucket *client.Bucket) *benching.Store {
 	var gets []client.GetOption
+	var scans []client.ListOption
 	var writes []cli.WriteOption
 	if f.r.Given {
 		gets = append(gets, client.R(f.r.Value))
+		scans = append(scans, client.R(f.r.Value))
 	}
 	if f.w.Given {
 		writes = append(writes, client.W(f.w.Value))
@@ -152,7 +153,7 @@ func (f *benchFlags) store(cmd *cobra.Command, bucket *client.Bucket) *benching.
 	if s := f.sloppy.Option(cmd); s != nil {
 		gets, writes = append(gets, *s), append(writes, *s)
 	}
-	return benching.NewStore(bucket, gets, cli.AsPut(writes), cli.AsDelete(writes))
+	return benching.NewStore(bucket, gets, scans, cli.AsPut(writes), cli.AsDelete(writes))
 }
 
 func runBench(ctl *cli.Session, cmd *cobra.Command, f benchFlags) error {
