@@ -24,7 +24,13 @@ func (t *backupTrial) measureLatency(ctx context.Context) error {
 		report, err := requests.Run(ctx, load.Run{Mix: load.Mix{load.Put: 1}, Choice: load.Uniform, Workers: 256, Rate: t.rate, Duration: d})
 		return summary(report, 0), err
 	}
-	if _, err := put(ctx, t.before/4); err != nil { // cold caches would raise the p99 before the backup
+	// After a start, each put has the members scan a few dozen records for their version tables. That would raise the p99
+	// before the backup.
+	warmUp := load.Run{Mix: load.Mix{load.Put: 1}, Choice: load.Uniform, Workers: 8, Count: int64(t.row.megabytes * keysPerMegabyte / 12)}
+	if _, err := requests.Run(ctx, warmUp); err != nil {
+		return err
+	}
+	if err := settleFully(ctx, t.running.Pids()); err != nil {
 		return err
 	}
 	before, err := put(ctx, t.before)
