@@ -27,7 +27,7 @@ type Call struct {
 	Hold    *hold.Gate
 	HeldFor time.Duration
 	// Delayed is how long a hold has delayed the call so far, also before Begin. That counts toward the deadline, because
-	// the client's timeout is no longer during a backup.
+	// the client's own timeout runs meanwhile.
 	Delayed time.Duration
 
 	// Replies has a reply to each command once the call has succeeded, unless it IsAborted.
