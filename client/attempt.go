@@ -8,9 +8,9 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
-// attempt is one try of a request at one member. After endpoint.start has accepted an attempt, the
+// requestAttempt is one try of a request at one member. After endpoint.start has accepted an attempt, the
 // endpoint owns it until it sends the reply, or until the attempt is abandoned.
-type attempt struct {
+type requestAttempt struct {
 	request  *ringdv1.PipelineRequest
 	size     int // bytes of the fields that may be large
 	replies  chan<- attemptResult
@@ -31,7 +31,7 @@ type attempt struct {
 // attemptResult is the result of an attempt: a response or an error. Sending a reply never blocks,
 // because the channel has room for one reply from each attempt.
 type attemptResult struct {
-	attempt  *attempt
+	attempt  *requestAttempt
 	response *ringdv1.PipelineResponse
 	err      *Error
 }
@@ -42,7 +42,7 @@ type attemptResult struct {
 const pipelinedBytesMax = 256 << 10
 
 // start queues or sends the attempt a. It returns an error if the endpoint is closed or has too much in flight.
-func (e *endpoint) start(a *attempt) *Error {
+func (e *endpoint) start(a *requestAttempt) *Error {
 	a.endpoint = e
 	a.index = -1
 	e.mu.Lock()
@@ -115,7 +115,7 @@ func (e *endpoint) isProgressing(j *sendProgress) bool {
 
 // abandon withdraws the attempt a, and reports whether it may have reached the member. A reply may
 // still arrive on the attempt's channel.
-func (e *endpoint) abandon(a *attempt) (sent bool) {
+func (e *endpoint) abandon(a *requestAttempt) (sent bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if a.index >= 0 {
@@ -135,7 +135,7 @@ func (e *endpoint) abandon(a *attempt) (sent bool) {
 
 // withdraw removes the attempt a from the send queue, and reports whether it was still there. A
 // withdrawn attempt gets no reply.
-func (e *endpoint) withdraw(a *attempt) bool {
+func (e *endpoint) withdraw(a *requestAttempt) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if a.index < 0 {
@@ -146,7 +146,7 @@ func (e *endpoint) withdraw(a *attempt) bool {
 	return true
 }
 
-func (e *endpoint) unqueueLocked(a *attempt) {
+func (e *endpoint) unqueueLocked(a *requestAttempt) {
 	q := e.mu.queue
 	last := len(q) - 1
 	q[a.index] = q[last]
@@ -207,7 +207,7 @@ func deliver(replies []attemptResult) {
 // startUnaryLocked sends the attempt a in a unary call. The call has no gRPC deadline, because the
 // requestDriver may extend its own deadline on a slow link. Abandoning the attempt cancels the
 // call. The member takes its timeout from a field of the request.
-func (e *endpoint) startUnaryLocked(a *attempt) {
+func (e *endpoint) startUnaryLocked(a *requestAttempt) {
 	ctx, cancel := context.WithCancel(e.ctx)
 	a.cancel = cancel
 	a.stream = nil
@@ -230,7 +230,7 @@ func (e *endpoint) startUnaryLocked(a *attempt) {
 	})
 }
 
-func (e *endpoint) unary(ctx context.Context, a *attempt) (*ringdv1.PipelineResponse, *Error) {
+func (e *endpoint) unary(ctx context.Context, a *requestAttempt) (*ringdv1.PipelineResponse, *Error) {
 	if err := e.ensureIdentified(ctx); err != nil {
 		return nil, err
 	}

@@ -221,7 +221,7 @@ func (e *endpoint) take(stream *pipelineStream, frame []*ringdv1.PipelineRequest
 
 // receive delivers answers until the stream ends.
 func (e *endpoint) receive(stream *pipelineStream) error {
-	var waited []*attempt
+	var waited []*requestAttempt
 	for {
 		frame, err := stream.Recv()
 		if err != nil {
@@ -252,7 +252,7 @@ func (e *endpoint) receive(stream *pipelineStream) error {
 }
 
 // resultOf translates a member's response to the reply for the attempt a.
-func resultOf(a *attempt, r *ringdv1.PipelineResponse) attemptResult {
+func resultOf(a *requestAttempt, r *ringdv1.PipelineResponse) attemptResult {
 	switch {
 	case r.GetError() != nil:
 		err := fromDetail(r.GetError())

@@ -57,7 +57,7 @@ func (d *requestDriver) mayRepeat() bool {
 
 // openResent returns the index in d.open of the attempt that set WriteOptions.Resent, or -1.
 func (d *requestDriver) openResent() int {
-	return slices.IndexFunc(d.open, func(a *attempt) bool { return a.resent })
+	return slices.IndexFunc(d.open, func(a *requestAttempt) bool { return a.resent })
 }
 
 // awaitResent is called with the response of a successful attempt. It reports whether the response

@@ -85,9 +85,9 @@ type requestDriver struct {
 	// replies has room for one reply from each attempt in flight.
 	replies  chan attemptResult
 	timer    *time.Timer
-	first    attempt     // storage for the first attempt, which saves an allocation
-	open     []*attempt  // the attempts in flight
-	tried    []*endpoint // members asked in this round; a new round begins when all were asked
+	first    requestAttempt    // storage for the first attempt, which saves an allocation
+	open     []*requestAttempt // the attempts in flight
+	tried    []*endpoint       // members asked in this round; a new round begins when all were asked
 	attempts int
 	retries  int
 	reroute  rerouteState
@@ -325,9 +325,9 @@ func (d *requestDriver) launch(ctx context.Context) {
 		timeout := memberTimeout(d.deadline - now)
 		a := &d.first
 		if d.attempts > 0 {
-			a = new(attempt)
+			a = new(requestAttempt)
 		}
-		*a = attempt{
+		*a = requestAttempt{
 			request:  d.op.message(timeout),
 			size:     d.head.size,
 			replies:  d.replies,

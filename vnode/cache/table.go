@@ -98,7 +98,7 @@ func (t *table) clear() {
 }
 
 // find returns the entry with the given hash, or nil.
-func (t *table) find(hash uint32) entry {
+func (t *table) find(hash uint32) encodedEntry {
 	at, ok := t.index[hash]
 	if !ok {
 		return nil
@@ -113,7 +113,7 @@ func (t *table) positionOf(offset int) position {
 }
 
 // add reserves space for an entry in the chunk that is being filled, and puts it into the index.
-func (t *table) add(hash uint32, size int) entry {
+func (t *table) add(hash uint32, size int) encodedEntry {
 	chunk := t.chunks[t.filling]
 	t.index[hash] = t.positionOf(len(chunk))
 	t.liveBytes += size
@@ -151,9 +151,9 @@ func (t *table) nextChunk() {
 	}
 }
 
-// entry is a header, a key, a value and padding. The header has the lengths of the key and the
+// encodedEntry is a header, a key, a value and padding. The header has the lengths of the key and the
 // value in two bytes each, and one byte that says whether the entry was read.
-type entry []byte
+type encodedEntry []byte
 
 const headerBytes = 5
 
@@ -162,22 +162,22 @@ func entryBytes(keyBytes, valueBytes int) int {
 }
 
 // firstEntry returns the entry at the start of b.
-func firstEntry(b entry) entry { return b[:entryBytes(b.keyBytes(), b.valueBytes())] }
+func firstEntry(b encodedEntry) encodedEntry { return b[:entryBytes(b.keyBytes(), b.valueBytes())] }
 
-func (e entry) keyBytes() int   { return int(binary.LittleEndian.Uint16(e)) }
-func (e entry) valueBytes() int { return int(binary.LittleEndian.Uint16(e[2:])) }
-func (e entry) wasRead() bool   { return e[4] != 0 }
-func (e entry) key() []byte     { return e[headerBytes:][:e.keyBytes()] }
-func (e entry) value() []byte   { return e[headerBytes+e.keyBytes():][:e.valueBytes()] }
+func (e encodedEntry) keyBytes() int   { return int(binary.LittleEndian.Uint16(e)) }
+func (e encodedEntry) valueBytes() int { return int(binary.LittleEndian.Uint16(e[2:])) }
+func (e encodedEntry) wasRead() bool   { return e[4] != 0 }
+func (e encodedEntry) key() []byte     { return e[headerBytes:][:e.keyBytes()] }
+func (e encodedEntry) value() []byte   { return e[headerBytes+e.keyBytes():][:e.valueBytes()] }
 
-func (e entry) setRead(read bool) {
+func (e encodedEntry) setRead(read bool) {
 	e[4] = 0
 	if read {
 		e[4] = 1
 	}
 }
 
-func (e entry) fill(key, value []byte) {
+func (e encodedEntry) fill(key, value []byte) {
 	binary.LittleEndian.PutUint16(e, uint16(len(key)))
 	binary.LittleEndian.PutUint16(e[2:], uint16(len(value)))
 	copy(e[headerBytes:], key)

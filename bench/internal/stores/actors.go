@@ -29,7 +29,7 @@ var grainKinds = []string{inMemoryGrain, singleGrain, replicatedGrain}
 // ActorCluster is a cluster of proto.actor with three members, and the Redis servers in which its
 // grains keep their state.
 type ActorCluster struct {
-	servers
+	serverProcesses
 	single, replicated *redisCluster
 	client             *cluster.Cluster
 }
@@ -89,7 +89,7 @@ func (c *ActorCluster) startAll(ctx context.Context, dir string) (err error) {
 func (c *ActorCluster) Counters() []Counters {
 	of := func(kind, name, durability string, store *redisCluster) Counters {
 		counters := Counters{
-			Name: name, Durability: durability, Pids: c.servers.Pids(), MayRepeat: true,
+			Name: name, Durability: durability, Pids: c.serverProcesses.Pids(), MayRepeat: true,
 			Call:  func(_ context.Context, key string) error { _, err := c.add(kind, key, 1); return err },
 			Count: func(_ context.Context, key string) (int64, error) { return c.add(kind, key, 0) },
 		}

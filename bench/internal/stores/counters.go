@@ -51,7 +51,7 @@ func ActorsMissing() error { return redisReplicated().Missing() }
 
 // CounterServer is one process that keeps counters in a map, and serves them by unary gRPC calls.
 type CounterServer struct {
-	servers
+	serverProcesses
 	conn *grpc.ClientConn
 }
 

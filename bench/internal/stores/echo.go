@@ -81,7 +81,7 @@ func streams() Kind {
 }
 
 type echoCluster struct {
-	servers
+	serverProcesses
 	conn *grpc.ClientConn
 	open func(*grpc.ClientConn) (load.Store, error)
 }

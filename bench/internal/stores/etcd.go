@@ -48,7 +48,7 @@ func StartEtcd(ctx context.Context, dir string) (*EtcdCluster, error) {
 
 // EtcdCluster is a running cluster of etcd.
 type EtcdCluster struct {
-	servers
+	serverProcesses
 	endpoints []string
 	clients   []*clientv3.Client
 }

@@ -59,7 +59,7 @@ func mongoVersion(program string) string {
 }
 
 type mongoCluster struct {
-	servers
+	serverProcesses
 	clients []*mongo.Client // one for each member; the first member is the primary
 }
 

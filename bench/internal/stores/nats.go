@@ -25,7 +25,7 @@ func natsKV() Kind {
 }
 
 type natsCluster struct {
-	servers
+	serverProcesses
 	conns []*nats.Conn
 }
 

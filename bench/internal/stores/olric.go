@@ -25,7 +25,7 @@ func olricMaps() Kind {
 }
 
 type olricCluster struct {
-	servers
+	serverProcesses
 	client *olric.ClusterClient
 }
 

@@ -40,7 +40,7 @@ func redisVersion() string {
 }
 
 type redisCluster struct {
-	servers
+	serverProcesses
 	port   int // of the primary
 	client *redis.Client
 }

@@ -18,8 +18,8 @@ import (
 // startWithin limits the start of a cluster.
 const startWithin = 60 * time.Second
 
-// servers are the processes of one cluster. They end with this process.
-type servers struct{ all []*childProcess }
+// serverProcesses are the processes of one cluster. They end with this process.
+type serverProcesses struct{ all []*childProcess }
 
 type childProcess struct {
 	cmd  *exec.Cmd
@@ -28,7 +28,7 @@ type childProcess struct {
 }
 
 // start starts one more server, whose output goes to a file in dir.
-func (s *servers) start(dir, name, program string, args ...string) error {
+func (s *serverProcesses) start(dir, name, program string, args ...string) error {
 	one, err := startChild(filepath.Join(dir, name+".log"), program, args)
 	if err != nil {
 		return fmt.Errorf("starting %s: %w", name, err)
@@ -65,12 +65,12 @@ func (c *childProcess) kill() {
 }
 
 // Signal implements StrictCluster.
-func (s *servers) Signal(member int, signal syscall.Signal) error {
+func (s *serverProcesses) Signal(member int, signal syscall.Signal) error {
 	return s.all[member].cmd.Process.Signal(signal)
 }
 
 // Revive implements StrictCluster.
-func (s *servers) Revive(_ context.Context, member int) error {
+func (s *serverProcesses) Revive(_ context.Context, member int) error {
 	old := s.all[member]
 	old.kill()
 	one, err := startChild(old.log, old.cmd.Path, old.cmd.Args[1:])
@@ -81,7 +81,7 @@ func (s *servers) Revive(_ context.Context, member int) error {
 }
 
 // serve starts a server that is part of this program.
-func (s *servers) serve(dir, kind string, self int, ports []int) error {
+func (s *serverProcesses) serve(dir, kind string, self int, ports []int) error {
 	program, err := os.Executable()
 	if err != nil {
 		return err
@@ -94,7 +94,7 @@ func (s *servers) serve(dir, kind string, self int, ports []int) error {
 }
 
 // Pids implements Cluster.
-func (s *servers) Pids() []int {
+func (s *serverProcesses) Pids() []int {
 	var pids []int
 	for _, one := range s.all {
 		pids = append(pids, one.cmd.Process.Pid)
@@ -103,14 +103,14 @@ func (s *servers) Pids() []int {
 }
 
 // kill kills all servers. Their data is not needed any more.
-func (s *servers) kill() {
+func (s *serverProcesses) kill() {
 	for _, one := range s.all {
 		one.kill()
 	}
 }
 
 // ready calls ask until it returns no error. It gives up when a server ends.
-func (s *servers) ready(ctx context.Context, ask func(context.Context) error) error {
+func (s *serverProcesses) ready(ctx context.Context, ask func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, startWithin)
 	defer cancel()
 	return Wait(ctx, func(ctx context.Context) error {

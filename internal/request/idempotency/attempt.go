@@ -21,7 +21,7 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// attempt is one execution of a request that has an idempotency key. All attempts of a request
+// keyedAttempt is one execution of a request that has an idempotency key. All attempts of a request
 // share a receipt, a stored record of their progress and outcome. An attempt has three steps:
 //
 //	begin   registers the attempt in the receipt, or finds an earlier outcome there
@@ -30,7 +30,7 @@ import (
 //
 // The operation gets a copy of the request with an ordinary request id, so it needs no knowledge of
 // idempotency keys.
-type attempt struct {
+type keyedAttempt struct {
 	service *Service
 	op      Operation
 	request idempotentRequest
@@ -80,17 +80,17 @@ var errTooLate = &replica.Error{
 
 // runWithoutReceipt runs the request without recording its idempotency key. If that key is itself a
 // valid request id, it is used as the id, as members of earlier releases do.
-func (a *attempt) runWithoutReceipt(ctx context.Context) (proto.Message, error) {
+func (a *keyedAttempt) runWithoutReceipt(ctx context.Context) (proto.Message, error) {
 	id := cmp.Or(a.key.id, checks.NewRequestID())
 	return a.run(ctx, a.request.copyWithID(id[:]))
 }
 
-func (a *attempt) run(ctx context.Context, r idempotentRequest) (proto.Message, error) {
+func (a *keyedAttempt) run(ctx context.Context, r idempotentRequest) (proto.Message, error) {
 	return a.op.Run(ctx, r.Message)
 }
 
 // deadline returns the deadline that the request would have without an idempotency key.
-func (a *attempt) deadline(ctx context.Context) (keyio.Deadline, error) {
+func (a *keyedAttempt) deadline(ctx context.Context) (keyio.Deadline, error) {
 	timeout, err := checks.TimeoutFrom(a.request.timeout())
 	if err != nil {
 		return keyio.Deadline{}, err
@@ -108,14 +108,14 @@ func (a *attempt) deadline(ctx context.Context) (keyio.Deadline, error) {
 	return keyio.Deadline(callersEnd), err
 }
 
-func (a *attempt) hasTime() bool { return !clock.Now().After(time.Time(a.end)) }
+func (a *keyedAttempt) hasTime() bool { return !clock.Now().After(time.Time(a.end)) }
 
 // stepEnd returns the deadline of a step that begins now.
-func (a *attempt) stepEnd() keyio.Deadline {
+func (a *keyedAttempt) stepEnd() keyio.Deadline {
 	return keyio.Deadline(clock.Now().Add(max(a.end.Left(), stepTimeMin)))
 }
 
-func (a *attempt) runWithReceipt(ctx context.Context) (proto.Message, error) {
+func (a *keyedAttempt) runWithReceipt(ctx context.Context) (proto.Message, error) {
 	k, begun, err := a.begin(ctx)
 	if err != nil {
 		return nil, err
@@ -152,7 +152,7 @@ func (a *attempt) runWithReceipt(ctx context.Context) (proto.Message, error) {
 }
 
 // requiresVersion reports whether the request is a compare-and-set of a strict key, or a transaction that contains one.
-func (a *attempt) requiresVersion() bool {
+func (a *keyedAttempt) requiresVersion() bool {
 	if r, ok := a.request.Message.(*ringdv1.TransactRequest); ok {
 		return isDecisive(r)
 	}
@@ -163,7 +163,7 @@ func (a *attempt) requiresVersion() bool {
 
 // begin registers this attempt in the request's receipt (the record stored for its idempotency
 // key), and returns the receipt. If the receipt already has an outcome, it is returned unchanged.
-func (a *attempt) begin(ctx context.Context) (*receiptKey, requestReceipt, error) {
+func (a *keyedAttempt) begin(ctx context.Context) (*receiptKey, requestReceipt, error) {
 	s := a.service
 	k, err := s.receiptKeyNamed(ctx,
 		hashOf(s.check.SealedName(a.target.Type), a.target.Bucket, a.request.subject(), a.key.text), a.stepEnd())
@@ -211,7 +211,7 @@ func (a *attempt) begin(ctx context.Context) (*receiptKey, requestReceipt, error
 
 // firstReceipt returns the idempotency receipt for a request's first attempt. It replaces the given
 // receipt, which is zero or records only attempts that had no effect.
-func (a *attempt) firstReceipt(
+func (a *keyedAttempt) firstReceipt(
 	ctx context.Context, earlier requestReceipt, fingerprint []byte, now time.Time,
 ) (r requestReceipt, err error) {
 	r = requestReceipt{Fingerprint: fingerprint, Open: 1}
@@ -248,7 +248,7 @@ func (a *attempt) firstReceipt(
 
 // settle records the operation's result (answer, err) in the idempotency receipt, and returns the
 // outcome to report to the client.
-func (a *attempt) settle(
+func (a *keyedAttempt) settle(
 	ctx context.Context, k *receiptKey, begun requestReceipt, answer proto.Message, err error,
 ) (proto.Message, error) {
 	step := a.receiptUpdate(begun, answer, err)
@@ -294,7 +294,7 @@ func (a *attempt) settle(
 
 // receiptUpdate returns the function that records this attempt's result in the idempotency receipt.
 // It returns nil if the result is unknown or can't be stored.
-func (a *attempt) receiptUpdate(
+func (a *keyedAttempt) receiptUpdate(
 	begun requestReceipt, answer proto.Message, err error,
 ) func(requestReceipt) requestReceipt {
 	if begun.IsStrictOnce && replica.IsFinal(err) {
@@ -339,7 +339,7 @@ func mayHaveHadEffect(err error) bool {
 }
 
 // outcomeIn returns the answer or error stored in r.
-func (a *attempt) outcomeIn(r requestReceipt) (proto.Message, error) {
+func (a *keyedAttempt) outcomeIn(r requestReceipt) (proto.Message, error) {
 	if !r.IsApplied && r.Answer == nil {
 		return nil, r.refusal()
 	}

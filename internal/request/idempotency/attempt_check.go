@@ -15,7 +15,7 @@ import (
 
 // checkForm returns an error if the request is malformed. It leaves all other errors to the
 // operation, and sets a.write or a.primary.
-func (a *attempt) checkForm(ctx context.Context) error {
+func (a *keyedAttempt) checkForm(ctx context.Context) error {
 	s := a.service
 	id := checks.NewRequestID()
 	w, primary, err := s.translator.Translate(ctx, a.request.copyWithID(id[:]).Message, id)
@@ -32,19 +32,19 @@ func (a *attempt) checkForm(ctx context.Context) error {
 
 // neverWrites reports whether the request is a deletion that requires the key to have no value. No
 // attempt of such a request has an effect.
-func (a *attempt) neverWrites() bool { return a.write.Delete && a.write.IfAbsent }
+func (a *keyedAttempt) neverWrites() bool { return a.write.Delete && a.write.IfAbsent }
 
 // checksConditionFirst reports whether a write's condition must be evaluated before the first
 // attempt and recorded in the idempotency receipt. Unless the key is strict (linearizable), there
 // is no way to tell afterwards whether the condition held.
-func (a *attempt) checksConditionFirst() bool {
+func (a *keyedAttempt) checksConditionFirst() bool {
 	isConditionalOnce := a.request.isOnce() && a.write.HasCondition() && !a.neverWrites()
 	return isConditionalOnce && !a.service.check.IsStrict(a.target.Type) && a.service.member.State().KeepsOutcomes()
 }
 
 // withConditionChecked evaluates the request's condition against the stored value. It returns r, a
 // new idempotency receipt, with the result recorded in it.
-func (a *attempt) withConditionChecked(ctx context.Context, r requestReceipt) (requestReceipt, error) {
+func (a *keyedAttempt) withConditionChecked(ctx context.Context, r requestReceipt) (requestReceipt, error) {
 	s := a.service
 	found, err := a.readTarget(ctx)
 	if err != nil || keyio.RemembersRequest(found.Object, causal.RequestID(r.ID)) {
@@ -66,7 +66,7 @@ func (a *attempt) withConditionChecked(ctx context.Context, r requestReceipt) (r
 
 // keepsLaterValues reports whether retrying the write without its condition would preserve any
 // values that others have written since the first attempt.
-func (a *attempt) keepsLaterValues(ctx context.Context) bool {
+func (a *keyedAttempt) keepsLaterValues(ctx context.Context) bool {
 	if t, _ := a.service.member.State().BucketType(a.target.Type); !t.LastWriteWins {
 		return true
 	}
@@ -74,7 +74,7 @@ func (a *attempt) keepsLaterValues(ctx context.Context) bool {
 	return err == nil && !a.service.check.Visible(a.target, found.Object).Live()
 }
 
-func (a *attempt) readTarget(ctx context.Context) (quorum.Result, error) {
+func (a *keyedAttempt) readTarget(ctx context.Context) (quorum.Result, error) {
 	options := replica.Options{R: replica.Quorum, Sloppy: replica.Off, Timeout: a.stepEnd().Left()}
 	return a.service.member.Get(ctx, replica.Get{Key: a.target, Options: options})
 }

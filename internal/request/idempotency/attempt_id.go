@@ -21,7 +21,7 @@ const BusyKeyIDs = 32
 
 // chooseID sets r.ID, the request id for all attempts under the new receipt r. The parameter
 // earlier is the receipt that r replaces: it is zero, or records only attempts that had no effect.
-func (a *attempt) chooseID(ctx context.Context, r *requestReceipt, earlier requestReceipt, now time.Time) {
+func (a *keyedAttempt) chooseID(ctx context.Context, r *requestReceipt, earlier requestReceipt, now time.Time) {
 	// Prefer the request id that is encoded in the idempotency key, because an attempt made before
 	// the cluster supported receipts would have used it. But two different requests must not share
 	// an id. So don't use the encoded id for a transaction: a put with the same idempotency key has
@@ -50,7 +50,7 @@ func (a *attempt) chooseID(ctx context.Context, r *requestReceipt, earlier reque
 }
 
 // releaseID returns the request id that this attempt reserved, if any, to the requestIDPool.
-func (a *attempt) releaseID() {
+func (a *keyedAttempt) releaseID() {
 	if a.takenID != (causal.RequestID{}) {
 		a.service.series.release(a.takenFor, a.takenID)
 		a.takenID = causal.RequestID{}
@@ -67,7 +67,7 @@ func refusesID(err error) bool {
 
 // seriesKey returns the stored key that will remember the request's id for deduplication. It
 // returns false if the id should not come from the requestIDPool.
-func (a *attempt) seriesKey() (replica.Key, bool) {
+func (a *keyedAttempt) seriesKey() (replica.Key, bool) {
 	clusterState := a.service.member.State()
 	if a.isIDRefused || !clusterState.KeepsOutcomes() {
 		return replica.Key{}, false
@@ -86,7 +86,7 @@ func (a *attempt) seriesKey() (replica.Key, bool) {
 // which the stored key must then remember for the whole once_window. The id is needed if an attempt
 // may have run before the cluster kept receipts. The exception is a busy key that has not seen the
 // id.
-func (a *attempt) needsEncodedID(ctx context.Context, now time.Time) bool {
+func (a *keyedAttempt) needsEncodedID(ctx context.Context, now time.Time) bool {
 	s := a.service
 	if a.key.id.Time().After(s.series.usedSince(now).Add(ClockSkewMax)) {
 		return false

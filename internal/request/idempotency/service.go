@@ -73,7 +73,7 @@ func (s *Service) Do(
 		return nil, err
 	}
 	r := idempotentRequest{request}
-	a := &attempt{
+	a := &keyedAttempt{
 		service: s, op: op, request: r, key: idempotencyKeyFrom(request.(requestWithID).GetRequestId()),
 		target: replica.Key{Type: on.Type, Bucket: string(on.Bucket), Key: string(r.storedKey().GetKey())},
 	}

@@ -49,14 +49,14 @@ type Process struct {
 	last atomic.Pointer[execution]
 }
 
-// execution is one run of the process, from its start to its end.
-type execution struct {
+// processRun is one run of the process, from its start to its end.
+type processRun struct {
 	cmd  *exec.Cmd
 	done chan struct{}
 	err  error // of Wait, once done is closed
 }
 
-func (r *execution) ended() bool {
+func (r *processRun) ended() bool {
 	select {
 	case <-r.done:
 		return true
@@ -86,7 +86,7 @@ func (p *Process) Begin(args ...string) error {
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("starting %s: %w", p.Name, err)
 	}
-	r := &execution{cmd: cmd, done: make(chan struct{})}
+	r := &processRun{cmd: cmd, done: make(chan struct{})}
 	p.last.Store(r)
 	go func() {
 		r.err = cmd.Wait()

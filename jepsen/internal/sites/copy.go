@@ -17,7 +17,7 @@ import (
 // settleFor is how long a link takes to fall idle after a copy: the sites still tell each other how far they have got.
 const settleFor = 90 * time.Second
 
-func runCopy(ctx context.Context, w *environment) error {
+func runCopy(ctx context.Context, w *linkedSites) error {
 	sites, err := w.createSites(ctx, defaultSiteConfig("near"), defaultSiteConfig("far"))
 	if err != nil {
 		return err

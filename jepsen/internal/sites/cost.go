@@ -20,7 +20,7 @@ type putCost struct {
 	latency float64
 }
 
-func runCost(ctx context.Context, w *environment) error {
+func runCost(ctx context.Context, w *linkedSites) error {
 	// The other site applies every write too. If the sites shared CPUs, that would slow down only the
 	// measurements with a link.
 	const even, odd = "0-255:2", "1-255:2"
@@ -64,7 +64,7 @@ func runCost(ctx context.Context, w *environment) error {
 
 // measurePuts measures puts at the writer. It waits until the reader has the keys, to include the cost
 // of replication.
-func (w *environment) measurePuts(ctx context.Context, l loadConfig, writer, reader *site) (putCost, error) {
+func (w *linkedSites) measurePuts(ctx context.Context, l loadConfig, writer, reader *site) (putCost, error) {
 	var puts struct {
 		sync.Mutex
 		latencies []time.Duration

@@ -15,7 +15,7 @@ const (
 	warmUp = 2 * time.Second
 )
 
-func runDelay(ctx context.Context, w *environment) error {
+func runDelay(ctx context.Context, w *linkedSites) error {
 	near, far, err := w.foundPair(ctx)
 	if err != nil {
 		return err

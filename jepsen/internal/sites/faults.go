@@ -25,7 +25,7 @@ const (
 
 // faultScenario is the scenario in which three sites, each linked with the two others, take writes under faults.
 type faultScenario struct {
-	*environment
+	*linkedSites
 	// East stays, west is cut off, and south is wiped.
 	east, west, south *site
 	random            *rand.Rand
@@ -38,14 +38,14 @@ type faultScenario struct {
 	running sync.WaitGroup
 }
 
-func runFaults(ctx context.Context, w *environment) error {
+func runFaults(ctx context.Context, w *linkedSites) error {
 	sites, err := w.createSites(ctx, siteConfig{"east", 3, 3, 32}, siteConfig{"west", 3, 2, 64},
 		siteConfig{"south", 2, 1, 8})
 	if err != nil {
 		return err
 	}
 	f := &faultScenario{
-		environment: w, east: sites[0], west: sites[1], south: sites[2],
+		linkedSites: w, east: sites[0], west: sites[1], south: sites[2],
 		random: rand.New(rand.NewPCG(w.Seed, 0)), doomed: numbered("doomed", doomedKeys), writers: writers{w: w},
 	}
 	f.working, f.stop = context.WithCancel(ctx)

@@ -26,7 +26,7 @@ const (
 // islandScenario is the scenario in which keys are written and deleted while one of a hub's edge sites
 // (islands) is disconnected.
 type islandScenario struct {
-	*environment
+	*linkedSites
 	hub, absent *site
 	present     []*site // the hub, and the other islands
 	// wanted is what all sites have to hold in the end.
@@ -37,7 +37,7 @@ type islandScenario struct {
 	before, largest diskUse
 }
 
-func runIslands(ctx context.Context, w *environment) error {
+func runIslands(ctx context.Context, w *linkedSites) error {
 	shapes := []siteConfig{{"hub", 3, 3, 64}}
 	for i := range islandCount {
 		shapes = append(shapes, siteConfig{fmt.Sprint("island", i+1), 1, 1, 8})
@@ -47,7 +47,7 @@ func runIslands(ctx context.Context, w *environment) error {
 		return err
 	}
 	s := &islandScenario{
-		environment: w, hub: sites[0], present: sites[:islandCount], absent: sites[islandCount],
+		linkedSites: w, hub: sites[0], present: sites[:islandCount], absent: sites[islandCount],
 		doomed: numbered("doomed", doomedKeys), passing: numbered("passing", w.Keys),
 	}
 	return inOrder(ctx, s.linkAll, s.fill, s.writeWithoutIsland, s.deleteAll, s.awaitShrinking, s.reunite)

@@ -16,7 +16,7 @@ import (
 func defaultSiteConfig(name string) siteConfig { return siteConfig{name, 3, 3, 256} }
 
 // foundPair starts two usual sites. They share a type in which the last write wins, so that a put needs no read.
-func (w *environment) foundPair(ctx context.Context) (near, far *site, _ error) {
+func (w *linkedSites) foundPair(ctx context.Context) (near, far *site, _ error) {
 	sites, err := w.createSites(ctx, defaultSiteConfig("near"), defaultSiteConfig("far"))
 	if err != nil {
 		return nil, nil, err

@@ -32,7 +32,7 @@ type Scenario struct {
 	Time   time.Duration
 	TimeIs string
 
-	run func(context.Context, *environment) error
+	run func(context.Context, *linkedSites) error
 }
 
 // Scenarios lists all scenarios.
@@ -73,7 +73,7 @@ const waitWithin = 10 * time.Minute
 // Run runs the scenario, and reports its progress to out. An error says that there is no verdict.
 // The members' data is removed if the run has passed.
 func (s Scenario) Run(ctx context.Context, c Config, out io.Writer) (passed bool, err error) {
-	w := &environment{Config: c, network: hosts.Join(c.Network), out: out, began: time.Now()}
+	w := &linkedSites{Config: c, network: hosts.Join(c.Network), out: out, began: time.Now()}
 	w.say("%s with seed %d, in %s", s.Name, c.Seed, c.Dir)
 	err = s.run(ctx, w)
 	if err := errors.Join(err, w.close()); err != nil {

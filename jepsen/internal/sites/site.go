@@ -35,7 +35,7 @@ type site struct {
 }
 
 // createSites starts a site for each configuration.
-func (w *environment) createSites(ctx context.Context, shapes ...siteConfig) ([]*site, error) {
+func (w *linkedSites) createSites(ctx context.Context, shapes ...siteConfig) ([]*site, error) {
 	ctx, cancel := context.WithTimeout(ctx, waitWithin)
 	defer cancel()
 	var founded []*site

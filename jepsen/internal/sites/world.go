@@ -13,8 +13,8 @@ import (
 	"github.com/ringd/ringd/jepsen/internal/slowlink"
 )
 
-// environment has the sites of a run, and the connections between them. Only the scenario's goroutine changes it.
-type environment struct {
+// linkedSites has the sites of a run, and the connections between them. Only the scenario's goroutine changes it.
+type linkedSites struct {
 	Config
 	network   *hosts.Network
 	out       io.Writer
@@ -30,20 +30,20 @@ type environment struct {
 	cuts     []*hosts.Fault
 }
 
-func (w *environment) since() time.Duration { return time.Since(w.began) }
+func (w *linkedSites) since() time.Duration { return time.Since(w.began) }
 
-func (w *environment) say(format string, args ...any) {
+func (w *linkedSites) say(format string, args ...any) {
 	fmt.Fprintf(w.out, "%6.1f s  %s\n", w.since().Seconds(), fmt.Sprintf(format, args...))
 }
 
 // fail reports a broken promise. The run goes on.
-func (w *environment) fail(format string, args ...any) {
+func (w *linkedSites) fail(format string, args ...any) {
 	w.hasFailed.Store(true)
 	w.say("WRONG: "+format, args...)
 }
 
 // place puts a new host at a site: far from the other sites, and on its side of the network partition.
-func (w *environment) place(s *site, h *hosts.Host) error {
+func (w *linkedSites) place(s *site, h *hosts.Host) error {
 	s.hosts = append(s.hosts, h)
 	for _, other := range w.sites {
 		if other == s {
@@ -63,7 +63,7 @@ func (w *environment) place(s *site, h *hosts.Host) error {
 }
 
 // cutOff drops all packets between s and the other sites, until heal.
-func (w *environment) cutOff(s *site) error {
+func (w *linkedSites) cutOff(s *site) error {
 	w.say("%s is cut off", s.name)
 	w.isolated = s
 	var pairs []hosts.Pair
@@ -75,7 +75,7 @@ func (w *environment) cutOff(s *site) error {
 	return w.cut(pairs)
 }
 
-func (w *environment) cut(pairs []hosts.Pair) error {
+func (w *linkedSites) cut(pairs []hosts.Pair) error {
 	fault, err := w.network.Cut(pairs)
 	if err == nil {
 		w.cuts = append(w.cuts, fault)
@@ -83,7 +83,7 @@ func (w *environment) cut(pairs []hosts.Pair) error {
 	return err
 }
 
-func (w *environment) heal() (err error) {
+func (w *linkedSites) heal() (err error) {
 	w.say("%s is back", w.isolated.name)
 	for _, fault := range w.cuts {
 		err = errors.Join(err, fault.Heal())
@@ -93,7 +93,7 @@ func (w *environment) heal() (err error) {
 	return err
 }
 
-func (w *environment) close() (err error) {
+func (w *linkedSites) close() (err error) {
 	for _, s := range w.sites {
 		for _, death := range s.Died() {
 			w.fail("at %s, %s", s.name, death)

@@ -24,7 +24,7 @@ const (
 
 // writers write at all sites, and keep the ledger.
 type writers struct {
-	w      *environment
+	w      *linkedSites
 	values atomic.Int64
 	mu     struct {
 		sync.Mutex

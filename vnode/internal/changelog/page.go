@@ -100,13 +100,13 @@ func (c *pageBuilder) readLog() (isDone bool, err error) {
 	return true, nil
 }
 
-// entry is a decoded entry of a log.
-type entry struct {
+// logEntry is a decoded entry of a log.
+type logEntry struct {
 	key     replica.Key
 	counter uint64
 }
 
-func (c *pageBuilder) prefetchRecords(entries []entry) {
+func (c *pageBuilder) prefetchRecords(entries []logEntry) {
 	for _, e := range entries {
 		if c.isWanted(e.key) {
 			c.batch.PrefetchRecord(e.key)
@@ -117,7 +117,7 @@ func (c *pageBuilder) prefetchRecords(entries []entry) {
 // readEntries collects the keys of the entries in [from, end). It reports false if the page fills
 // up before all are collected.
 func (c *pageBuilder) readEntries(from, end causal.Dot) (isDone bool, err error) {
-	var entries []entry
+	var entries []logEntry
 	var corruption error
 	wanted, isDone := 0, true
 	if err := c.log.scan(from, end, func(counter uint64, value []byte) bool {
@@ -126,7 +126,7 @@ func (c *pageBuilder) readEntries(from, end causal.Dot) (isDone bool, err error)
 		}
 		var k replica.Key
 		k, corruption = decodeEntry(c.request.Type, value)
-		entries = append(entries, entry{k, counter})
+		entries = append(entries, logEntry{k, counter})
 		if c.isWanted(k) {
 			wanted++
 		}

@@ -41,7 +41,7 @@ type Attempt struct {
 	missedBytes int
 	hasEnded    bool
 	expected    ScanLimit
-	pinned      map[string]entry
+	pinned      map[string]fetchedKey
 }
 
 // MayFetch reports whether a read may return ErrFetching.
@@ -104,9 +104,9 @@ func (a *Attempt) Prefetch(key []byte, valueBytes int) {
 // cache, which may be evicted at any time.
 func (a *Attempt) Pin(key, value []byte, err error) {
 	if a.pinned == nil {
-		a.pinned = make(map[string]entry)
+		a.pinned = make(map[string]fetchedKey)
 	}
-	a.pinned[string(key)] = entry{value: value, err: err}
+	a.pinned[string(key)] = fetchedKey{value: value, err: err}
 }
 
 // Misses returns the keys and ranges that must be fetched from disk, sorted and without duplicates.

@@ -30,7 +30,7 @@ type ScanLimit struct{ Entries, Bytes int }
 type RecordingReader struct {
 	Engine storage.Reader
 
-	entries  []entry
+	entries  []fetchedKey
 	scanned  []storage.Range
 	failures []scanFailure
 	bytes    int
@@ -57,14 +57,14 @@ func (r *RecordingReader) Get(key []byte) ([]byte, error) {
 	return e.value, e.err
 }
 
-func (r *RecordingReader) get(key []byte) entry {
-	e := entry{key: key}
+func (r *RecordingReader) get(key []byte) fetchedKey {
+	e := fetchedKey{key: key}
 	e.value, e.err = r.Engine.Get(key)
 	r.add(e)
 	return e
 }
 
-func (r *RecordingReader) add(e entry) {
+func (r *RecordingReader) add(e fetchedKey) {
 	r.entries = append(r.entries, e)
 	r.bytes += e.size()
 }
@@ -84,7 +84,7 @@ func (r *RecordingReader) scan(s scanRange, yield func(key, value []byte) bool) 
 		}
 		both := bytes.Join([][]byte{key, value}, nil)
 		last = both[:len(key):len(key)]
-		r.add(entry{key: last, value: both[len(key):]})
+		r.add(fetchedKey{key: last, value: both[len(key):]})
 		isWhole = yield(key, value)
 		return isWhole
 	})

@@ -22,10 +22,10 @@ const roundsWatched = 2
 // Invariant: each entry that is not being fetched equals the engine's value for its key. Within the
 // ranges in s.complete, the set holds all of the engine's keys.
 type Set struct {
-	entries []entry // sorted by key
+	entries []fetchedKey // sorted by key
 	// written buffers the new keys from Apply, because inserting each into the sorted entries would
 	// move all the others.
-	written  map[string]*entry
+	written  map[string]*fetchedKey
 	complete rangeSet
 	// watched holds the key ranges in which Apply records every write. They include all ranges that
 	// have been fetched or are being fetched.
@@ -38,13 +38,13 @@ type Set struct {
 	hasOverflowed bool
 }
 
-// entry is a key, and what Get returns for it. Its err is ErrFetching while the key is being fetched.
-type entry struct {
+// fetchedKey is a key, and what Get returns for it. Its err is ErrFetching while the key is being fetched.
+type fetchedKey struct {
 	key, value []byte
 	err        error
 }
 
-func (e *entry) size() int {
+func (e *fetchedKey) size() int {
 	const overhead = 64
 	return overhead + len(e.key) + len(e.value)
 }
@@ -58,10 +58,10 @@ type scanFailure struct {
 func (s *Set) isFull() bool { return s.hasOverflowed || s.bytes >= BytesMax }
 
 func (s *Set) search(key []byte) (i int, found bool) {
-	return slices.BinarySearchFunc(s.entries, key, func(e entry, key []byte) int { return bytes.Compare(e.key, key) })
+	return slices.BinarySearchFunc(s.entries, key, func(e fetchedKey, key []byte) int { return bytes.Compare(e.key, key) })
 }
 
-func (s *Set) entriesIn(r storage.Range) []entry {
+func (s *Set) entriesIn(r storage.Range) []fetchedKey {
 	s.mergeWritten()
 	from, _ := s.search(r.Lower)
 	to, _ := s.search(r.Upper)
@@ -70,12 +70,12 @@ func (s *Set) entriesIn(r storage.Range) []entry {
 
 // get returns the entry for key. It reports false if the set does not know what the engine stores
 // under key.
-func (s *Set) get(key []byte) (_ entry, isKnown bool) {
+func (s *Set) get(key []byte) (_ fetchedKey, isKnown bool) {
 	s.mergeWritten()
 	if i, found := s.search(key); found {
 		return s.entries[i], true
 	}
-	return entry{err: storage.ErrNotFound}, s.complete.contains(key)
+	return fetchedKey{err: storage.ErrNotFound}, s.complete.contains(key)
 }
 
 // cutComplete splits a scan into the part that the set can answer, and the rest.
@@ -109,12 +109,12 @@ func (s *Set) Watch(misses []Miss) {
 	if s.rounds > roundsWatched {
 		s.watched = rangeSet{storage.AllRange()}
 	}
-	var fetching []entry
+	var fetching []fetchedKey
 	for i := range misses {
 		if m := &misses[i]; m.IsScan() {
 			s.watched = s.watched.with(m.scan.Range)
 		} else {
-			fetching = append(fetching, entry{key: m.key, err: ErrFetching})
+			fetching = append(fetching, fetchedKey{key: m.key, err: ErrFetching})
 		}
 	}
 	s.merge(fetching)
@@ -122,9 +122,9 @@ func (s *Set) Watch(misses []Miss) {
 
 // merge inserts the given entries, whose keys must not be in the set yet. It takes ownership of the
 // slice.
-func (s *Set) merge(added []entry) {
-	slices.SortFunc(added, func(a, b entry) int { return bytes.Compare(a.key, b.key) })
-	added = slices.CompactFunc(added, func(a, b entry) bool { return bytes.Equal(a.key, b.key) })
+func (s *Set) merge(added []fetchedKey) {
+	slices.SortFunc(added, func(a, b fetchedKey) int { return bytes.Compare(a.key, b.key) })
+	added = slices.CompactFunc(added, func(a, b fetchedKey) bool { return bytes.Equal(a.key, b.key) })
 	if len(s.entries) == 0 {
 		s.entries = added
 		return
@@ -143,7 +143,7 @@ func (s *Set) mergeWritten() {
 	if len(s.written) == 0 {
 		return
 	}
-	added := make([]entry, 0, len(s.written))
+	added := make([]fetchedKey, 0, len(s.written))
 	for _, e := range s.written {
 		added = append(added, *e)
 	}
@@ -153,7 +153,7 @@ func (s *Set) mergeWritten() {
 
 // entryToWrite returns the entry to update for a write of key, or nil if the set does not track
 // that key.
-func (s *Set) entryToWrite(key []byte) *entry {
+func (s *Set) entryToWrite(key []byte) *fetchedKey {
 	if i, found := s.search(key); found {
 		return &s.entries[i]
 	}
@@ -162,9 +162,9 @@ func (s *Set) entryToWrite(key []byte) *entry {
 		return e
 	}
 	if s.written == nil {
-		s.written = make(map[string]*entry)
+		s.written = make(map[string]*fetchedKey)
 	}
-	e = &entry{key: bytes.Clone(key)}
+	e = &fetchedKey{key: bytes.Clone(key)}
 	s.written[string(key)] = e
 	s.bytes += e.size()
 	return e
@@ -190,7 +190,7 @@ func (s *Set) Apply(op *storage.Op) {
 	}
 }
 
-func (s *Set) replace(e *entry, value []byte, err error) {
+func (s *Set) replace(e *fetchedKey, value []byte, err error) {
 	s.bytes += len(value) - len(e.value)
 	e.value = value
 	e.err = err

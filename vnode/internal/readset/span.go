@@ -47,9 +47,9 @@ func (s scanRange) scan(engine storage.Reader, yield func(key, value []byte) boo
 	if engine, ok := engine.(storage.ReverseScanner); ok {
 		return engine.ScanReverse(s.Lower, s.Upper, yield)
 	}
-	var entries []entry
+	var entries []fetchedKey
 	err := engine.Scan(s.Lower, s.Upper, func(key, value []byte) bool {
-		entries = append(entries, entry{key: bytes.Clone(key), value: bytes.Clone(value)})
+		entries = append(entries, fetchedKey{key: bytes.Clone(key), value: bytes.Clone(value)})
 		return true
 	})
 	if err != nil {

@@ -80,10 +80,10 @@ const (
 // only prevents the job from starting; once it runs, its processes decide how to react to signals.
 func Run(ctx context.Context, c Config) (Result, error) { return run(ctx, c, start) }
 
-// A starter starts a command, with killAt as the initial deadline for killing it.
-type starter func(command *exec.Cmd, killAt time.Time) (processController, error)
+// processStarter starts a command, with killAt as the initial deadline for killing it.
+type processStarter func(command *exec.Cmd, killAt time.Time) (processController, error)
 
-func run(ctx context.Context, c Config, start starter) (Result, error) {
+func run(ctx context.Context, c Config, start processStarter) (Result, error) {
 	signals := make(chan os.Signal, len(passedSignals))
 	catchSignals(signals)
 	defer signal.Stop(signals)

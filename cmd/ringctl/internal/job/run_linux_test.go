@@ -34,12 +34,12 @@ type running struct {
 	err    error
 }
 
-func runScript(t *testing.T, start starter, script string) *running {
+func runScript(t *testing.T, start processStarter, script string) *running {
 	t.Helper()
 	return runScriptWithGrace(t, start, script, 50*time.Millisecond)
 }
 
-func runScriptWithGrace(t *testing.T, start starter, script string, grace time.Duration) *running {
+func runScriptWithGrace(t *testing.T, start processStarter, script string, grace time.Duration) *running {
 	t.Helper()
 	in, input, _ := os.Pipe()
 	output, out, _ := os.Pipe()
