@@ -164,7 +164,7 @@ func (s *Admin) DescribeBucketType(
 func bucketTypeOf(clusterState *state.State, name string) (replica.BucketType, error) {
 	t, ok := clusterState.BucketType(name)
 	if !ok {
-		return t, replica.ReasonNoBucketType.Errorf("there is no bucket type %q", name)
+		return t, replica.NoBucketType(name)
 	}
 	return t, nil
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"time"
 
@@ -131,11 +130,4 @@ func (n *Node) freeName(successor state.Member) error {
 		return replica.ReasonNameTaken.Errorf("the name %q belongs to member %v: %v", m.Name, m.ID, err)
 	}
 	return nil
-}
-
-// isNameTaken reports whether a join was refused because another member has the name. It matches
-// the error text, because earlier releases send no reason code.
-func isNameTaken(err error) bool {
-	e, ok := errors.AsType[*replica.Error](err)
-	return ok && e.Kind == replica.KindPrecondition && strings.HasPrefix(e.Message, "the name ")
 }

@@ -57,7 +57,7 @@ func (f *bootstrapper) join(ctx context.Context) error {
 				return f.config.Dir.setCluster(s.ClusterID, false)
 			}
 			last = fmt.Errorf("joining at %s: %w", addr, err)
-			if f.config.Succeeds && isNameTaken(err) {
+			if f.config.Succeeds && replica.ReasonOf(err) == replica.ReasonNameTaken {
 				nameTaken = err
 			} else if state.IsRefusal(err) {
 				return last

@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"slices"
+	"strings"
 )
 
 // Reason is a cause of failure that code acts on, where the [Kind] is not precise enough.
@@ -71,6 +72,11 @@ func (r Reason) Errorf(format string, args ...any) *Error {
 	return e
 }
 
+// NoBucketType returns the error for a bucket type that does not exist.
+func NoBucketType(name string) *Error {
+	return ReasonNoBucketType.Errorf("there is no bucket type %.80q", name)
+}
+
 // AsError returns the Error that err wraps, or else one of KindInternal with the text of err.
 func AsError(err error) *Error {
 	if e, ok := errors.AsType[*Error](err); ok {
@@ -85,8 +91,29 @@ func ReasonOf(err error) Reason {
 	if e == nil {
 		return ReasonNone
 	}
+	if e.Field == "" {
+		return legacyReasonOf(e)
+	}
 	if i := slices.IndexFunc(reasonEncodings[:], func(f reasonEncoding) bool { return f.field == e.Field }); i >= 0 {
 		return Reason(i)
+	}
+	return ReasonNone
+}
+
+// legacyPrefixes has the beginnings of the errors that releases up to 0.4 send without a reason.
+var legacyPrefixes = map[Reason]string{
+	ReasonStarting:     "the member is starting",
+	ReasonNameTaken:    "the name ",
+	ReasonNoBucketType: "there is no bucket type ",
+	ReasonNoUser:       "there is no user ",
+}
+
+// legacyReasonOf infers the reason of an earlier release's error from its kind and text.
+func legacyReasonOf(e *Error) Reason {
+	for reason, prefix := range legacyPrefixes {
+		if e.Kind == reasonEncodings[reason].kind && strings.HasPrefix(e.Message, prefix) {
+			return reason
+		}
 	}
 	return ReasonNone
 }

@@ -40,7 +40,7 @@ func (s *State) addBucketType(t replica.BucketType) error {
 func (s *State) updateBucketType(was *replica.BucketType, t replica.BucketType) error {
 	old, ok := s.BucketTypes[t.Name]
 	if !ok {
-		return replica.ReasonNoBucketType.Errorf("there is no bucket type %q", t.Name)
+		return replica.NoBucketType(t.Name)
 	}
 	if t.Data.Kind != old.Data.Kind || t.Data.Precision != old.Data.Precision {
 		return replica.Invalid("data", "the data type of bucket type %q is fixed: make another type", t.Name)

@@ -40,7 +40,7 @@ func (s *State) CheckAllCanDrop() error {
 func (s *State) deleteBucketType(name string) error {
 	t, ok := s.BucketTypes[name]
 	if !ok {
-		return replica.ReasonNoBucketType.Errorf("there is no bucket type %q", name)
+		return replica.NoBucketType(name)
 	}
 	if err := s.CheckAllCanDrop(); err != nil {
 		return err

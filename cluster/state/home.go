@@ -24,7 +24,7 @@ func (s *State) moveHome(c MoveHome) error {
 	was := t.Sharing
 	switch tooOld := s.checkAllHave(CapabilityTerms, "that can't track moves of a bucket type's home site"); {
 	case !ok:
-		return replica.ReasonNoBucketType.Errorf("there is no bucket type %q", c.Name)
+		return replica.NoBucketType(c.Name)
 	case !t.IsShared() || !t.NeedsHome():
 		return replica.Errorf(replica.KindPrecondition,
 			"bucket type %q has no home site: only shared types of strict keys or counters do", c.Name)

@@ -49,7 +49,7 @@ func (s *State) setReadOnly(c SetReadOnly) error {
 		case err != nil:
 			return err
 		case !ok:
-			return replica.ReasonNoBucketType.Errorf("there is no bucket type %.80q", name)
+			return replica.NoBucketType(name)
 		case t.IsMirror() && !c.ReadOnly:
 			return t.CheckNoMirror()
 		case t.IsMirror():

@@ -62,7 +62,7 @@ func (s *Service) stoppedEnd(ctx context.Context, clusterState *state.State, buc
 	})
 	switch {
 	case !exists:
-		return linkEnd{}, replica.ReasonNoBucketType.Errorf("there is no bucket type %.80q", bucketType)
+		return linkEnd{}, replica.NoBucketType(bucketType)
 	case !t.IsMirror() || source < 0:
 		return linkEnd{}, refusal("this site does not mirror bucket type %q from another one: run the command at the mirror", bucketType)
 	}

@@ -104,7 +104,7 @@ func (x *requestState) problemOfDetail(d *ringdv1.ErrorDetail) *problem {
 	}
 	p.status, p.Code = statusOf(code)
 	name := x.names.bucketType
-	if code == request.CodeNotFound && strings.HasSuffix(p.Message, fmt.Sprintf("there is no bucket type %q", name)) {
+	if code == request.CodeNotFound && strings.HasSuffix(p.Message, replica.NoBucketType(name).Message) {
 		p.Message += fmt.Sprintf(": PUT /v1/types/%s creates it, and GET /v1/types lists those that exist",
 			url.PathEscape(name))
 	}

@@ -329,11 +329,7 @@ func (c *Coordinator) BucketType(ctx context.Context, name string) (replica.Buck
 	if t, ok := clusterState.BucketType(name); ok {
 		return t, clusterState, nil
 	}
-	return replica.BucketType{}, nil, errNoType(name)
-}
-
-func errNoType(name string) error {
-	return replica.ReasonNoBucketType.Errorf("there is no bucket type %q", name)
+	return replica.BucketType{}, nil, replica.NoBucketType(name)
 }
 
 // newerState is a cluster state that another member has sent when it refused a request.

@@ -133,7 +133,7 @@ func (c *Coordinator) currentView(k replica.Key, o replica.Options) (quorum.View
 	clusterState := c.node.State()
 	t, ok := clusterState.BucketType(k.Type)
 	if !ok {
-		return quorum.View{}, errNoType(k.Type)
+		return quorum.View{}, replica.NoBucketType(k.Type)
 	}
 	return c.viewIn(c.configOf(clusterState, t), clusterState.Partition(k), o)
 }

@@ -32,7 +32,7 @@ const (
 func inScope(clusterState *state.State, what api.RepairScope) ([]ring.PartitionID, error) {
 	if what.BucketType != "" {
 		if _, ok := clusterState.BucketType(what.BucketType); !ok {
-			return nil, replica.ReasonNoBucketType.Errorf("there is no bucket type %q", what.BucketType)
+			return nil, replica.NoBucketType(what.BucketType)
 		}
 	}
 	if err := clusterState.CheckOwners(); err != nil {
