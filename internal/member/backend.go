@@ -12,6 +12,7 @@ import (
 	"github.com/ringd/ringd/internal/member/observe"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/internal/request/listing"
 	"github.com/ringd/ringd/internal/txn/strict"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
@@ -22,7 +23,7 @@ var (
 	_ api.Backend           = (*Member)(nil)
 	_ request.Member        = (*Member)(nil)
 	_ request.NewKeysWriter = (*Member)(nil)
-	_ request.RangeReader   = (*Member)(nil)
+	_ listing.RangeReader   = (*Member)(nil)
 	_ request.Transactor    = (*Member)(nil)
 	_ request.Dropper       = (*Member)(nil)
 )
@@ -174,7 +175,7 @@ func (m *Member) PutNewKeys(ctx context.Context, writes []replica.Write) ([]repl
 	return r.Written, err
 }
 
-// ReadRanges implements request.RangeReader.
+// ReadRanges implements listing.RangeReader.
 func (m *Member) ReadRanges(
 	ctx context.Context, partitions []ring.PartitionID, ask replica.Range, o replica.Options,
 ) ([]quorum.Parts, error) {

@@ -7,8 +7,6 @@ import (
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/internal/request/feeds"
 	"github.com/ringd/ringd/internal/request/idempotency"
-	"github.com/ringd/ringd/internal/request/listing"
-	"github.com/ringd/ringd/internal/request/records"
 )
 
 // This file re-exports the names that front ends need from subpackages. Front ends may import only
@@ -19,12 +17,6 @@ type (
 	Caller = checks.Caller
 	// PositionShortener compacts a change stream's per-partition positions into a single short one.
 	PositionShortener = feeds.PositionShortener
-	// RangeReader is a Member that reads ranges of keys.
-	RangeReader = listing.RangeReader
-	// Recorder turns stored objects into the records of a backup.
-	Recorder = records.Recorder
-	// RecorderConfig configures a Recorder.
-	RecorderConfig = records.RecorderConfig
 )
 
 // AnswerBytesMax bounds the size of one answer.

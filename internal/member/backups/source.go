@@ -12,7 +12,7 @@ import (
 	"github.com/ringd/ringd/internal/backup/vault"
 	"github.com/ringd/ringd/internal/bulk/records"
 	"github.com/ringd/ringd/internal/format/redisrecord"
-	"github.com/ringd/ringd/internal/request"
+	requestrecords "github.com/ringd/ringd/internal/request/records"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -36,7 +36,7 @@ type partitionCheckpoint struct {
 	Begin keyLogCheckpoint `json:"begin"`
 	End   keyLogCheckpoint `json:"end"`
 	// LargeGroups holds the digests of large groups of Redis keys, so that the next backup can skip the
-	// unchanged groups. See request.RecorderConfig.
+	// unchanged groups. See requestrecords.RecorderConfig.
 	LargeGroups map[uint64]uint64 `json:"large_groups,omitempty"`
 	// Unsettled lists the keys (bucket type, bucket and name) that a transaction had locked during the
 	// backup. The value of such a key can change without a write to this replica, so the next backup
@@ -78,7 +78,7 @@ func (s *partitionReader) readPiece(
 			n++
 		}
 		isChanges := !origin.IsFull && !slices.Contains(t.NewTypes, name)
-		recording := request.RecorderConfig{
+		recording := requestrecords.RecorderConfig{
 			Partition:     own.partition,
 			BucketType:    name,
 			WithDeletions: isChanges,
@@ -143,7 +143,7 @@ func (s *partitionReader) pacingPages(
 // readSection backs up one bucket type: only the changed keys if the recording is incremental
 // (WithDeletions), and otherwise all keys.
 func (s *partitionReader) readSection(
-	ctx context.Context, own ownReplica, recording request.RecorderConfig, changed []replica.Key,
+	ctx context.Context, own ownReplica, recording requestrecords.RecorderConfig, changed []replica.Key,
 ) error {
 	if recording.WithDeletions && len(changed) == 0 {
 		return nil
@@ -168,7 +168,7 @@ func (s *partitionReader) readSection(
 	return nil
 }
 
-func (r ownReplica) recordType(ctx context.Context, to *request.Recorder, bucketType string) error {
+func (r ownReplica) recordType(ctx context.Context, to *requestrecords.Recorder, bucketType string) error {
 	rest := replica.ReadObjects{From: replica.Key{Type: bucketType}, Before: replica.Key{Type: bucketType + "\x00"}}
 	for {
 		page, err := ask[replica.ScanObjectsAnswer](ctx, r, rest)
@@ -185,7 +185,7 @@ func (r ownReplica) recordType(ctx context.Context, to *request.Recorder, bucket
 // readFirst reads the objects of keys[:n], where n is as many keys as one request to the vnode
 // covers.
 func (r ownReplica) readFirst(
-	ctx context.Context, to *request.Recorder, keys []replica.Key,
+	ctx context.Context, to *requestrecords.Recorder, keys []replica.Key,
 ) (page replica.ScanObjectsAnswer, n int, err error) {
 	if parts, isCounter := to.CounterRange(keys[0]); isCounter {
 		page, err = ask[replica.ScanObjectsAnswer](ctx, r, parts)
@@ -204,7 +204,7 @@ func (r ownReplica) readFirst(
 
 // record is like Recorder.Add, but first waits for the I/O budget.
 func (r ownReplica) record(
-	ctx context.Context, to *request.Recorder, page replica.ScanObjectsAnswer,
+	ctx context.Context, to *requestrecords.Recorder, page replica.ScanObjectsAnswer,
 ) (next replica.Key, _ error) {
 	bytes := 0
 	for _, item := range page.Items {

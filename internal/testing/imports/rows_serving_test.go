@@ -306,7 +306,7 @@ var servingRows = []row{
 		why: "backups decides when a member makes a backup, and reaches its own vnodes only through the keeper",
 		within: []string{
 			"internal/backup/...", "internal/bulk/...", "client", "cluster", "cluster/state", "replica", "ring", "api", "api/ringd/v1",
-			"internal/base/clock", "internal/base/event", "internal/request", "internal/format/redisrecord",
+			"internal/base/clock", "internal/base/event", "internal/request", "internal/request/records", "internal/format/redisrecord",
 		},
 		outside: []string{protobuf},
 	},
