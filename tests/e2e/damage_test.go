@@ -18,13 +18,13 @@ import (
 // the others at its next start. Meanwhile nobody is told anything else than was written.
 func TestDamagedTable(t *testing.T) {
 	t.Parallel()
-	testDamagedFile(t, 2000, 100, func(store string) string { return filepath.Join(store, "*.sst") })
+	testDamagedFile(t, smallValues, func(store string) string { return filepath.Join(store, "*.sst") })
 }
 
 // TestDamagedTableOfLargeValues is TestDamagedTable with a table that refers to a blob file.
 func TestDamagedTableOfLargeValues(t *testing.T) {
 	t.Parallel()
-	testDamagedFile(t, 50, 3000, func(store string) string {
+	testDamagedFile(t, largeValues, func(store string) string {
 		blobs, _ := filepath.Glob(filepath.Join(store, "*.blob"))
 		tables, _ := filepath.Glob(filepath.Join(store, "*.sst"))
 		if len(blobs) == 0 {
@@ -37,7 +37,7 @@ func TestDamagedTableOfLargeValues(t *testing.T) {
 // TestDamagedBlobFile is TestDamagedTable with large values. Then the member prepares a downgrade.
 func TestDamagedBlobFile(t *testing.T) {
 	t.Parallel()
-	m := testDamagedFile(t, 50, 3000, func(store string) string { return filepath.Join(store, "*.blob") })
+	m := testDamagedFile(t, largeValues, func(store string) string { return filepath.Join(store, "*.blob") })
 	m.Stop()
 	m.Start("--wire-max", "8")
 	m.Stop()
@@ -46,8 +46,22 @@ func TestDamagedBlobFile(t *testing.T) {
 	}
 }
 
-// testDamagedFile returns the member whose file it has damaged. Each value repeats its key.
-func testDamagedFile(t *testing.T, keys, repeats int, pattern func(store string) string) *proctest.Process {
+// damagedValues describes the values that testDamagedFile stores. Each value repeats its key.
+type damagedValues struct {
+	keys, repeats int
+	// needsScrub is set if gets may never read the corrupt copy: only one owner reads a large value,
+	// and the others send digests.
+	needsScrub bool
+}
+
+var (
+	smallValues = damagedValues{keys: 2000, repeats: 100}
+	largeValues = damagedValues{keys: 50, repeats: 3000, needsScrub: true}
+)
+
+// testDamagedFile returns the member whose file it has damaged.
+func testDamagedFile(t *testing.T, values damagedValues, pattern func(store string) string) *proctest.Process {
+	keys, repeats := values.keys, values.repeats
 	c := proctest.Start(t, 3)
 	bucket := c.Client().Bucket("b")
 	key := func(i int) string { return fmt.Sprint("k", i) }
@@ -79,8 +93,7 @@ func testDamagedFile(t *testing.T, keys, repeats int, pattern func(store string)
 				return fmt.Errorf("the member runs after %d reads: %w", next, err)
 			}
 			next++
-			if isLarge := repeats > 1000; isLarge && next%keys == 0 {
-				// Only one owner reads a large value, and the others send digests.
+			if values.needsScrub && next%keys == 0 {
 				scrub := c.Ctl().Run(ctx, "scrub", "start")
 				t.Log(scrub.Output())
 			}

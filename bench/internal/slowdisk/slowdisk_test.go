@@ -9,6 +9,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
+
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 var testDelay = flag.Duration("slowdisk.delay", time.Second, "delay of each read; the default is far above the pauses of a busy machine")
@@ -36,10 +38,7 @@ func TestReadsOfOneFileWaitInParallel(t *testing.T) {
 	must(t, unix.Fadvise(int(file.Fd()), 0, 0, unix.FADV_RANDOM))
 	disk.SetDelay(*testDelay)
 	// Reads are only delayed again after their pages were evicted.
-	for limit := time.Now().Add(time.Minute); disk.Reads() < 3*reads; time.Sleep(evictEvery / 3) {
-		if time.Now().After(limit) {
-			t.Fatalf("only %d reads were delayed", disk.Reads())
-		}
+	wait.Until(t, "three rounds of reads were delayed", func() bool {
 		before := disk.Reads()
 		began := time.Now()
 		var reading errgroup.Group
@@ -56,5 +55,6 @@ func TestReadsOfOneFileWaitInParallel(t *testing.T) {
 		if delayed > 0 && (took < *testDelay || took > *testDelay*4) {
 			t.Errorf("want about %v", *testDelay)
 		}
-	}
+		return disk.Reads() >= 3*reads
+	})
 }
