@@ -6,9 +6,9 @@ import (
 	"github.com/ringd/ringd/causal"
 )
 
-// When a counter expires, neither a write nor the expiry sweep records its counts as removed. The
-// coordinator just omits them. So if other owners have extended the counter's TTL in the meantime,
-// the counts survive in their sibling.
+// Expiry is not a removal. When a counter's sibling expires, writes and the expiry sweep leave out
+// its increments, but don't mark them as removed. So if another owner has extended the counter's
+// TTL in the meantime, the increments survive in that owner's sibling.
 
 // Count returns the state of the counter o at the given time, in Unix milliseconds.
 func Count(o causal.Object, now int64) (Sum, error) {
@@ -32,8 +32,8 @@ func Added(o causal.Object, now int64, d causal.Dot, increment []byte) ([]byte, 
 	if err != nil {
 		return nil, err
 	}
-	// Join the removals only after adding the increment. They contain old states of the per-actor
-	// tallies, which the increment must not build on.
+	// Add the increment before merging the removals recorded in expired siblings. A removal carries an
+	// actor's old running total (Tally), and the increment must not be added to that stale total.
 	if s, err = s.Add(d, delta).withRemovals(o, current); err != nil {
 		return nil, err
 	}
@@ -71,10 +71,10 @@ func (s Sum) removals() (out Sum) {
 	return out
 }
 
-// A HyperLogLog does not record its removals, so copying a stale sketch into a new sibling could
-// undo one. A coordinator therefore builds on a sketch only after a majority of the owners has
-// confirmed it. Otherwise it leaves the sketch alone, and collects new elements in a separate
-// sibling.
+// A HyperLogLog keeps no record of being deleted, so copying a stale sketch into a new sibling
+// could bring deleted elements back. A coordinator therefore adds to the stored sketch only after
+// reading it from a majority of the owners. If that read fails, the coordinator leaves the sketch
+// alone, and collects new elements in a separate sibling.
 
 // unconfirmedMeta marks a HyperLogLog sibling that collects the elements added while no majority
 // could be read. Its metadata key sorts before the one that causal.Object.Since uses.

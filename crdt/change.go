@@ -12,7 +12,7 @@ type Change uint8
 // The values of Change. All except Put replace every sibling that the coordinator stores, even
 // those that the client has not read.
 const (
-	// Put replaces what the context of the write covers. The value is stored as it is.
+	// Put stores the value as it is, replacing the siblings that the write's causal context covers.
 	Put Change = iota
 	// Assign is for elements, registers and flags. The value is stored as it is.
 	Assign
@@ -32,9 +32,9 @@ func (c Change) Blind() bool { return c != Put }
 // Accumulates reports whether the change builds on the stored value.
 func (c Change) Accumulates() bool { return c == Increment || c == Observe }
 
-// Value returns the value to store for a write with the given value, given the part's present siblings. For
-// an increment, see [Added]. The error is causal.ErrMalformed, or ErrPrecision if two sketches have
-// different precisions.
+// Value returns the bytes to store for a write. For Observe, it merges value with the sketches in
+// the stored siblings, before. Otherwise it returns value unchanged; for an increment, use [Added].
+// The error is causal.ErrMalformed, or ErrPrecision if two sketches have different precisions.
 func (c Change) Value(before []causal.Sibling, value []byte) ([]byte, error) {
 	if c == Observe {
 		return joinSketches(before, value)

@@ -73,8 +73,9 @@ func compareTallies(a, b Tally) int {
 	return cmp.Or(cmp.Compare(a.Actor, b.Actor), cmp.Compare(a.From, b.From))
 }
 
-// Add returns s after an increment by delta with the dot d. The vnode of that actor must have merged s. The
-// increment goes into the actor's last tally, or into a new one if that is full.
+// Add returns s after an increment by delta with the dot d. The vnode that issued d must already
+// have merged s. The increment goes into the last [Tally] of d.Actor, or into a new Tally if the
+// sum would exceed tallySumMax.
 func (s Sum) Add(d causal.Dot, delta int64) Sum {
 	out := slices.Clone(s)
 	i, _ := slices.BinarySearchFunc(out, Tally{Actor: d.Actor, From: d.Counter}, compareTallies)
@@ -202,6 +203,6 @@ func CanCount(total *big.Int, delta int64) error {
 	if after.IsInt64() || after.Sign() != big.NewInt(delta).Sign() {
 		return nil
 	}
-	return fmt.Errorf("the counter is at %v and would be at %v: counters go from %d to %d",
+	return fmt.Errorf("the counter is at %v and would be at %v: a counter must stay in the range from %d to %d",
 		total, after, math.MinInt64, math.MaxInt64)
 }

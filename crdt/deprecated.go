@@ -2,8 +2,8 @@ package crdt
 
 import "github.com/ringd/ringd/causal"
 
-// Incremented returns the state of a counter after an increment with the dot d, given its present siblings.
-// The argument live says that these have a value that has not expired; otherwise the counter begins at 0.
+// Incremented returns the state of a counter after an increment with the dot d, given its present
+// siblings. Set live if a sibling has an unexpired value; otherwise the counter restarts at 0.
 //
 // Deprecated: Use [Added]. If the argument live is false, Incremented removes counts whose TTL
 // other owners may have extended.

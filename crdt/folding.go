@@ -19,12 +19,12 @@ type Folding struct {
 	stored     []causal.Sibling
 	storedUpTo int64
 
-	// The field read is the total of the previous sum and the records added so far. The field last is
-	// the request time of the latest of those records.
+	// The field read totals the previously compacted sum and the increments passed to Add so far. The
+	// field last is the request time of the latest of those increments.
 	read Records
 	last int64
-	// The field next holds the new per-actor totals while they are being built. They are complete only
-	// once all records up to their latest request time have been added.
+	// The field next holds the new per-actor totals while they are being built. They claim to include
+	// all increments up to some request time, so they are valid only once Add has seen all of those.
 	next actorShares
 	// removals holds, by actor, the increments that were removed but are still included in f.next.
 	removals map[causal.Actor]incrementTotal
@@ -36,10 +36,12 @@ type Folding struct {
 	isEmpty bool
 }
 
-// NewFolding starts compacting a counter's records into the folded sum stored in the given
-// siblings. The limit on the number of records is approximate. A record is folded only if its
-// request began at or before the given time, and the given vector covers its dot. The caller must
-// have merged all writes that this vector covers.
+// NewFolding starts compacting a counter's exactly-once increments. Its arguments are:
+//   - sum: the siblings that hold the previously compacted total.
+//   - known: only increments whose dots it covers are compacted. The caller must have merged all
+//     writes that it covers.
+//   - closed: only increments whose requests began at or before this time are compacted.
+//   - limit: roughly the most increments to compact.
 func NewFolding(sum []causal.Sibling, known causal.Vector, closed time.Time, limit int) (*Folding, error) {
 	before, err := sharesOf(sum)
 	return &Folding{
@@ -79,13 +81,15 @@ func (f *Folding) Add(part string, siblings []causal.Sibling) (goesOn bool, _ er
 	return true, nil
 }
 
-// fold adds the increment r to the per-actor totals in f.next. If several actors applied attempts
-// of r, all their watermarks advance, but only the first actor's total includes the amount.
+// fold adds the increment r to the per-actor totals in f.next. A retried request may have been
+// applied by several actors. Each of them then marks r as compacted, but only the first adds the
+// amount, so that r counts once.
 func (f *Folding) fold(r incrementRecord) (first causal.Actor, isAdded bool) {
 	for _, d := range r.attempts {
-		// Skip the attempt unless f.known covers it, because the actor's earlier writes may be
-		// missing. Also skip it if another site has folded this actor's increments beyond f.known
-		// or f.closed.
+		// Each d is one actor's write of this increment. Don't compact it if:
+		//   - f.known does not cover d, so the actor's earlier writes may be missing here; or
+		//   - another site has already compacted this actor's increments beyond this run's bounds (f.known
+		//     for dots, f.closed for request times).
 		if m := f.next.of(d.Actor).added; f.known.Get(d.Actor) < max(d.Counter, m.at) || m.upTo > f.closed {
 			continue
 		}
@@ -107,8 +111,8 @@ func (f *Folding) fold(r incrementRecord) (first causal.Actor, isAdded bool) {
 	return first, isAdded
 }
 
-// checkpoint saves f.next as the result so far, if the sum fits into an int64. Call it only when f.next
-// includes all increments that it covers.
+// checkpoint saves the per-actor totals in f.next as the result so far, if their sum fits into an
+// int64. Call it only after Add has seen every increment up to the latest request time in f.next.
 func (f *Folding) checkpoint() {
 	for i := range f.next {
 		s := &f.next[i]

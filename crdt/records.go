@@ -124,9 +124,9 @@ func IsFolded(sum []causal.Sibling, part string, siblings []causal.Sibling) (boo
 
 var foldedName = string(Folded().Append(nil))
 
-// FoldedUp is the value stored in a counter's [Folded] part: the sum of the exactly-once
-// increments, known to one owner, whose requests began at or before the field UpTo. The part's
-// metadata, which [Records] also reads, identifies these increments exactly.
+// FoldedUp is the value stored in a counter's [Folded] part: the sum of the exactly-once increments
+// whose requests began at or before UpTo. It includes only increments that the compacting owner
+// knew of. The part's metadata, which [Records] also reads, says exactly which.
 type FoldedUp struct {
 	UpTo time.Time
 	Sum  int64

@@ -26,8 +26,8 @@ func (s Sum) Restored(total *big.Int, now time.Time) (Sum, error) {
 		return nil, fmt.Errorf("restoring counter: the count has %d bits, above the limit of %d",
 			total.BitLen(), restoredBitsMax)
 	}
-	// The lower bound keeps the dot counter above every Tally.From assigned below, even if the clock is
-	// wrong.
+	// The time serves as the dot counter, which must exceed each Tally.From below (1, 2, ...). The
+	// minimum of one second ensures that even if the clock is wrong.
 	at := uint64(max(now.UnixNano(), int64(time.Second)))
 	for _, t := range s {
 		if t.Actor == restoreActor {
@@ -41,7 +41,8 @@ func (s Sum) Restored(total *big.Int, now time.Time) (Sum, error) {
 			share = rest.Int64()
 		}
 		rest.Sub(rest, big.NewInt(share))
-		// RemovedAt overrides the removal of an earlier restore, which some owner may still remember.
+		// All restores reuse the same tallies, and some owner may still hold an earlier one that is marked
+		// as removed. A newer RemovedAt, with Removed at 0, keeps a merge from subtracting that old amount.
 		tallies = append(tallies, Tally{
 			Actor:     restoreActor,
 			From:      uint64(len(tallies) + 1),

@@ -44,8 +44,9 @@ func (m foldWatermark) covers(requestTime int64, d causal.Dot) bool {
 	return requestTime <= m.upTo && d.Counter <= m.at
 }
 
-// isAfter reports whether m supersedes the other watermark. If both are at the same position, the
-// one with fewer increments wins, because its site has detected a duplicate.
+// isAfter reports whether m supersedes the other watermark. If both have the same time and dot
+// counter, the one with fewer increments wins: the site that computed it has recognized an
+// increment as a duplicate, and left it out.
 func (m foldWatermark) isAfter(other foldWatermark) bool {
 	return cmp.Or(cmp.Compare(m.upTo, other.upTo), cmp.Compare(m.at, other.at), cmp.Compare(other.count, m.count)) > 0
 }
@@ -104,8 +105,9 @@ func (all actorShares) covering(r incrementRecord) (_ causal.Actor, isAdded, isR
 	return 0, false, false
 }
 
-// join merges two lists of per-actor totals. If they build on different sums written by an older
-// release, they may overlap. In that case join returns the more advanced list unchanged.
+// join merges two lists of per-actor totals. A list may include a sum from an older release, which
+// is not split by actor (anyActor). If the lists include different such sums, merging could count
+// increments twice, so join returns the list with the latest request time unchanged.
 func (all actorShares) join(other actorShares) actorShares {
 	if all.of(anyActor).added.upTo != other.of(anyActor).added.upTo {
 		if other.upTo() > all.upTo() {
@@ -127,8 +129,8 @@ func (all actorShares) join(other actorShares) actorShares {
 			out[i].removed = s.removed
 		}
 		if added, removed := out[i].added, &out[i].removed; added.upTo == removed.upTo && added.at == removed.at {
-			// Both watermarks cover the same increments, so make their totals equal. They can differ if one
-			// site counted a duplicate here that the other site attributed to another actor.
+			// All of this actor's increments are removed, so the added and removed totals must cancel out. They
+			// can differ if two sites counted a retried increment under different actors.
 			*removed = added
 		}
 	}

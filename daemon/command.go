@@ -53,7 +53,7 @@ over the file.`,
 		case *checkOnly != onCommandLine:
 			// If check-config were set in the file or the environment, every start would exit successfully
 			// without serving.
-			return permanentError{errors.New("check-config is not a setting: give it on the command line only")}
+			return permanentError{errors.New("check-config is not a setting for the configuration file or the environment: give it on the command line only")}
 		case *checkOnly:
 			if err := ringd.Check(cmd.Context(), config, services...); err != nil {
 				return err

@@ -23,7 +23,8 @@ func sideOf(a replica.HeadsAnswer, i int) Side {
 // although one may still have a tombstone that the other has removed.
 func Compare(a, b Side) (toA, toB bool) { return compareBy(causal.Receive, a, b) }
 
-// compare is like Compare. If whole is set, it assumes that the owners merge with causal.ReceiveWhole.
+// compare is like Compare. If whole is set, it assumes that the owners merge without pruning causal
+// contexts (causal.ReceiveWhole).
 func compare(a, b Side, whole bool) (toA, toB bool) {
 	if whole {
 		return compareBy(causal.ReceiveWhole, a, b)
@@ -48,8 +49,8 @@ func lacks(receive mergeFunc, to, from Side) bool {
 	to.Object.Spent, from.Object.Spent = nil, nil
 	sent := from.Object.Vouch(from.Seen, to.Object)
 	_, outcome := receive(to.Object, to.Seen, sent)
-	// Never send an empty object. At most it would shorten a causal context left behind by a bucket
-	// drop, and such a context is garbage-collected anyway.
+	// An object with an empty causal context is not worth sending. At most, merging it would prune a
+	// context that a bucket drop left at the receiver, which is garbage-collected anyway.
 	return outcome != causal.Unchanged && len(sent.Context) > 0
 }
 

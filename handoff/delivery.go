@@ -19,7 +19,7 @@ type Delivery struct {
 	sender      Sender
 	progress    Progress
 
-	incarnation uint64 // the owner's replica.StatusAnswer.Life
+	incarnation uint64 // changes if the owner restarts or loses data (replica.StatusAnswer.Life)
 	// The field own covers writes that this member coordinated as a fallback before the first hint was
 	// read. Once all hints are delivered, the owner has merged all of them.
 	own      causal.Vector
@@ -153,8 +153,9 @@ func (d *Delivery) drop(_ time.Time, items []replica.Item, fx *Effects) {
 	})
 }
 
-// adopt tells the owner that it now has every write that d.own covers, so that the owner adds them
-// to its seen vector. Otherwise the tombstones among these writes could never be removed.
+// adopt tells the owner that it now has the writes that this member coordinated as a fallback
+// (d.own). The owner adds them to its seen vector, the version vector of all writes it has merged.
+// Otherwise the tombstones among these writes could never be removed.
 func (d *Delivery) adopt(fx *Effects) {
 	d.adopting = true
 	if len(d.own) == 0 || d.owner == d.self {

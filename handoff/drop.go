@@ -34,7 +34,7 @@ type Drop struct {
 
 	stage    bucketDropStage
 	waiting  int       // owners that have not finished the stage
-	peers    []int     // the slots that are still to be compared with the first one
+	peers    []int     // the replica slots still to run anti-entropy with the owner of d.slots[0]
 	exchange *Exchange // in progress, or nil
 	tick     time.Time // when the anti-entropy session needs its next Tick event
 	err      *replica.Error
@@ -125,8 +125,8 @@ type bucketDropCursor struct {
 	slot int
 	from string
 	cut  causal.Vector
-	// again is the end of the current page while that page is requested a second time, and nil
-	// otherwise.
+	// A page is requested a second time if the first request left values in it. During that repeat,
+	// again points to the key at which the page ended. Otherwise it is nil.
 	again *string
 }
 
@@ -135,8 +135,8 @@ func (d *Drop) nextPage(p bucketDropCursor) replica.Send {
 	return replica.Send{To: d.config.Owners[p.slot], Message: replica.DropBucket{From: from, Cut: p.cut}}
 }
 
-// askOwners fetches each owner's seen vector, by sending a DropBucket with an empty Cut, which
-// removes nothing.
+// askOwners fetches the version vector of the writes that each owner has merged. It does so with a
+// DropBucket request that selects no writes to remove (its Cut is empty).
 func (d *Drop) askOwners(fx *Effects) {
 	for slot, id := range d.config.Owners {
 		if !d.config.Up(id) {
@@ -199,7 +199,7 @@ func (d *Drop) remove(p bucketDropCursor, fx *Effects) {
 		case p.again == nil:
 			p.from = a.Next
 		case a.Next != "" && (*p.again == "" || a.Next < *p.again):
-			p.from = a.Next // new keys have made the page longer
+			p.from = a.Next // keys were added, so the repeated request stopped short of the page's original end
 		default:
 			p.from, p.again = *p.again, nil
 		}

@@ -63,7 +63,8 @@ type Exchange struct {
 	// isConcurrent is true if the session neither waits for nor blocks other sessions of its vnodes.
 	// That is safe, but may send an object twice.
 	isConcurrent bool
-	// hasSkipped is true if a leaf was skipped because of ExchangeConfig.Rehearsal.
+	// hasSkipped is true if a Merkle tree leaf that kept changing was left for a later session (see
+	// ExchangeConfig.Rehearsal).
 	hasSkipped bool
 	// hasDescended is true if Merkle tree hashes were read since the last check that neither side has
 	// restarted or lost data.
@@ -73,7 +74,7 @@ type Exchange struct {
 	// clean is true as long as everything that differed was compared and sent.
 	clean    bool
 	waiting  int  // answers that have not come yet
-	busy     bool // see Busy
+	busy     bool // the session could not begin: a vnode was in another session, or overloaded
 	finished bool
 	err      *replica.Error
 }
@@ -129,7 +130,7 @@ type antiEntropySide struct {
 	imported    replica.Imports
 	incarnation uint64 // the vnode's replica.StatusAnswer.Life when the session began
 	incomplete  bool   // the vnode lacks data
-	closed      int64  // as in replica.StatusAnswer
+	closed      int64  // the vnode's cutoff time for exactly-once requests (replica.StatusAnswer.Closed)
 	hasKeyLog   bool
 	keys        []uint64 // the number of keys in each Merkle tree, by class
 	cursor      replica.ScanCursor
@@ -161,7 +162,7 @@ const (
 // leafChunk is the batch of differing leaves that is being compared.
 type leafChunk struct {
 	leaves   []uint32
-	isQuick  bool                     // see replica.Entries
+	isQuick  bool                     // the vnodes may list only the keys that they can find without a scan
 	listings int                      // how many times the keys of these leaves have been listed
 	guesses  map[uint32][]replica.Key // the recently changed keys of each leaf, sent as replica.Entries.Keys
 	entries  [2][]replica.Entry
@@ -169,10 +170,10 @@ type leafChunk struct {
 	// tree leaf. If a vnode lacks a value of such a key, its disk may have lost the record, so the
 	// value must not be treated as deleted.
 	unproven map[replica.Key]bool
-	// rests holds, by leaf, each side's hash of the keys that it did not list. lastRests holds the same
-	// for the previous listing.
+	// A side may list only some keys of a Merkle tree leaf, and return one hash for all the others.
+	// rests holds these hashes by leaf and side. lastRests holds those of the previous listing.
 	rests, lastRests map[uint32][2]uint64
-	keys             []replica.Key // keys that differ, and whose heads were not compared yet
+	keys             []replica.Key // differing keys whose metadata has not been compared yet
 	heads            [2]replica.HeadsAnswer
 	toSend           [2]sendQueue // what is to be sent to each side
 }
@@ -418,8 +419,9 @@ func (x *Exchange) confirm(fx *Effects) {
 // vector to its own.
 func (x *Exchange) mayAdopt() bool { return x.Agreed() && !x.config.Former && !x.hasSkipped }
 
-// adopt tells each side to add the other's initial seen vector to its own. The vector is limited to
-// the classes (keys with the same n) that both replica slots store, because only those were compared.
+// adopt tells each side that it now has all writes that the other had merged when the session
+// began, so that it adds them to its seen vector. This applies only to keys with a replication
+// factor that both sides store, because only those were compared.
 func (x *Exchange) adopt(fx *Effects) {
 	x.stage = adopting
 	if !x.mayAdopt() {

@@ -14,8 +14,8 @@ import (
 // write, and needs no record of an owner's progress.
 
 const (
-	// keptPerLeaf and keptMax limit the keys in keyLogSearch.kept, per leaf and in total. The log search
-	// can't resolve a leaf that exceeds them.
+	// keptPerLeaf and keptMax limit how many still-differing keys a keyLogSearch remembers, per Merkle
+	// tree leaf and in total. A leaf that exceeds them can't be resolved from the logs of changed keys.
 	keptPerLeaf = 16
 	keptMax     = 1 << 15
 	// loggedKeyBytes is the throttle's charge for reading one entry of a vnode's log of changed keys.
@@ -35,17 +35,18 @@ type keyLogSearch struct {
 	lastPages int
 	// unchargedBytes is the number of bytes that were read but not yet charged to the throttle.
 	unchargedBytes int
-	// isFutile is true if one side has a dense tree. That side lists whole leaves, and returns no hash
-	// of unlisted keys that the other side's could match. Each log page would only repeat that listing.
+	// isFutile is true if searching the logs can't help. The search relies on each side listing a few
+	// keys of a leaf and hashing the others. A side whose Merkle tree stores an entry for every key (a
+	// dense tree) lists the whole leaf instead, and would do so again for each log page.
 	isFutile bool
 
-	// guesses holds, by leaf, the keys of the latest log pages that may explain a difference. queue
-	// holds the leaves whose guesses were not listed yet.
+	// guesses holds the keys from the latest log pages that fall in a differing Merkle tree leaf, by
+	// leaf. queue holds the leaves for which the two sides have not yet been asked about these keys.
 	guesses map[uint32][]replica.Key
 	queue   []uint32
-	// kept holds keys that still differed after their leaf was listed, such as keys that are not sent
-	// to a former owner. They are included in each later listing of the leaf. Otherwise the hashes of
-	// the unlisted keys could never match.
+	// kept holds, by Merkle tree leaf, keys that are known to still differ, for example because a
+	// former owner receives no repairs. Every later request for the leaf names these keys. That keeps
+	// them out of the hash of the leaf's remaining keys, which could otherwise never match.
 	kept      map[uint32][]replica.Key
 	keptCount int
 }
@@ -122,9 +123,9 @@ func (s *keyLogSearch) nextChunk() leafChunk {
 	return c
 }
 
-// sendGuessesFirst adapts c for a peer on an older release, which does not support
-// replica.Entries.Keys. The keys in c.guesses are compared and repaired first, and the leaves are
-// listed afterwards.
+// sendGuessesFirst adapts c for a peer on an older release, which can't be asked to list specific
+// keys of a Merkle tree leaf (replica.Entries.Keys). The recently changed keys (c.guesses) are
+// compared and repaired first, and the leaves are listed afterwards.
 func (c *leafChunk) sendGuessesFirst() {
 	c.unproven = make(map[replica.Key]bool)
 	for _, leaf := range c.leaves {

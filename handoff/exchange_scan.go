@@ -12,8 +12,9 @@ import (
 // A scan's results are not verified against the Merkle tree roots. So the trees are compared again
 // afterwards, and correctness does not depend on what the scan found or where it began.
 
-// leavesPerScan sets the threshold for a scan in key order: at least 1/leavesPerScan of the Merkle
-// tree leaves must differ in unknown keys. Below that, the vnodes index only the differing leaves.
+// leavesPerScan sets the threshold for a scan in key order: at least one in this many Merkle tree
+// leaves must have a difference that is not yet traced to its keys. Below that, the vnodes index
+// only the differing leaves.
 const leavesPerScan = 512
 
 // orderedScan is the state of a comparison of both sides' keys in key order, for one Merkle tree.
@@ -30,8 +31,7 @@ type orderedScan struct {
 	// side.
 	ahead *replica.ScanVersionsAnswer
 	// The field read is the size of the last page, and sentBefore is Progress.Bytes before that page.
-	// Sent bytes are charged to the throttle separately, so they are subtracted from the charge for the
-	// page.
+	// The throttle is charged for the page minus the bytes sent since, which it has already counted.
 	read       int
 	sentBefore int64
 }
@@ -105,7 +105,7 @@ func (x *Exchange) continueScan(fx *Effects) {
 		s.isRunning = false
 		x.beginDescent()
 	default:
-		x.nextClass() // neither side changes its seen vector, so the scan is enough
+		x.nextClass() // skip rechecking the trees: this partial session updates no seen vector
 	}
 }
 
@@ -133,7 +133,7 @@ func (x *Exchange) askBehind(fx *Effects) {
 			return false
 		}
 		s.after = a.UpTo
-		s.read = max(s.ahead.Bytes, a.Bytes) // each side has a disk of its own
+		s.read = max(s.ahead.Bytes, a.Bytes) // not the sum: the two sides read from separate disks
 		var entries [2][]replica.Entry
 		entries[s.behind] = x.inPage(a.Entries)
 		entries[1-s.behind] = x.inPage(s.ahead.Entries)

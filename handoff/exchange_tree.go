@@ -25,9 +25,9 @@ const (
 	indexedLeavesMax = 1 << 14
 )
 
-// beginClasses lists the classes (groups of keys with the same n) that both sides store and whose
-// Merkle trees differ. A former owner counts as storing every class of which it has keys, because
-// it may have kept them from an earlier replica slot.
+// beginClasses lists the Merkle trees to compare: those that both sides store, and that differ.
+// There is one tree per class, the keys with the same replication factor. For a former owner, every
+// non-empty tree counts, because it may still have keys from a replica slot that it owned earlier.
 func (x *Exchange) beginClasses() {
 	if x.hasGivenAll() {
 		return
@@ -216,8 +216,9 @@ func (x *Exchange) askEntriesOf(i int, ask replica.Entries, fx *Effects) {
 	})
 }
 
-// compareRests handles the leaves whose unlisted keys have different hashes at the two sides. While
-// these hashes keep changing, a leaf is listed again after its listed keys have been sent.
+// compareRests compares the two sides' hashes of the keys that they did not list, for each Merkle
+// tree leaf. A mismatch may be due to concurrent writes. So if the hashes have changed since the
+// last listing, the leaf is queued to be listed again, up to listingsMax times in all.
 func (x *Exchange) compareRests() {
 	c := &x.chunk
 	for _, leaf := range slices.Sorted(maps.Keys(c.rests)) {

@@ -53,9 +53,9 @@ func newJumboBatcher(now time.Time, c MoveConfig) jumboBatcher {
 	return b
 }
 
-// acknowledged returns how many bytes of a move the new owner has acknowledged. Each object counts
-// as at least jumboBytesMax/jumboObjects on average, because messages of small objects are limited
-// by count and not by size.
+// acknowledged returns the bytes that the new owner has acknowledged, for judging a move's speed.
+// Messages of small objects fill up by count rather than by size. So the result is scaled up if
+// necessary: a full message of jumboObjects objects counts as at least jumboBytesMax.
 func acknowledged(p *Progress) int64 { return max(p.Bytes, int64(p.Done)*(jumboBytesMax/jumboObjects)) }
 
 // add buffers the next page of objects, and passes any completed message to s. It reports whether

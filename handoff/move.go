@@ -26,13 +26,13 @@ type Move struct {
 	reading bool        // a page was asked for
 	read    bool        // the last page was read
 	isJumbo bool        // the most recent page is part of a jumbo message
-	wasFast bool        // see WasFast
+	wasFast bool        // all objects were sent at a rate above jumboRateMin
 
 	exchange   *Exchange // the anti-entropy session in progress, or nil
 	rounds     int       // anti-entropy sessions that were tried
 	again      time.Time // when the next anti-entropy session may start
 	busy       int       // anti-entropy sessions that did not begin, because a vnode was busy
-	overloaded int       // busy sessions whose cause was overload rather than another session
+	overloaded int       // how many of the sessions counted in m.busy were refused due to overload
 	compared   Receipt   // the Receipt from the last anti-entropy session
 	err        *replica.Error
 }
@@ -205,7 +205,7 @@ func (m *Move) beginExchange(now time.Time, fx *Effects) {
 	m.rounds++
 	sending := m.config.Sending
 	if m.stage == MoveClosing {
-		sending.Throttle = unthrottled{} // the slot is fenced, and requests may be waiting for it
+		sending.Throttle = unthrottled{} // the old owner has stopped serving the slot, so requests may be waiting
 	}
 	m.exchange = NewExchange(ExchangeConfig{
 		Partition:     m.config.Partition,

@@ -27,10 +27,10 @@ type Restore struct {
 	sources  []ring.MemberID // the other owners
 	need     int             // how many of the other owners must answer
 
-	acceptsLoss bool // see AcceptLoss
+	acceptsLoss bool // an operator allows ignoring other owners' corrupt or lost copies
 	isReading   bool // the other owners were asked for a replacement of the record
 	isStrict    bool
-	hasEnded    bool          // true once endTerm was called
+	hasEnded    bool          // the other owners were asked to reject Paxos writes in flight (see endTerm)
 	got         int           // owners that have answered
 	asked       int           // owners that have not answered yet
 	merged      causal.Object // the merge of the other owners' objects, with their seen vectors joined into its context
@@ -121,8 +121,9 @@ func (r *Restore) read(id ring.MemberID, fx *Effects) {
 		})
 }
 
-// endTerm makes every other owner promise to reject all further ballots in the same term as b, and
-// then rereads the key from that owner.
+// endTerm stops Paxos writes in flight that may rely on a vote in the corrupt record. It makes
+// every other owner promise to reject the rest of b's term (range of ballots), and then rereads the
+// key from that owner.
 func (r *Restore) endTerm(b causal.Ballot, fx *Effects) {
 	r.hasEnded = true
 	r.got = 0

@@ -191,8 +191,9 @@ func (s *Schedule) Done(now time.Time, pair Pair, agreed bool) {
 }
 
 // Busy reschedules an anti-entropy session that could not begin because one of its vnodes was in
-// another session. A routine session is postponed to the next round (see [Rounds]), but only once,
-// because a partition may have more sessions than an interval has rounds.
+// another session. The retry comes after about busyAfter, except that a routine session first waits
+// for the next common start time (see [Rounds]). It waits like that only once, because an interval
+// may have too few start times for all of a partition's sessions.
 func (s *Schedule) Busy(now time.Time, pair Pair) {
 	d, ok := s.pairs[pair]
 	if !ok {

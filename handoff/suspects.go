@@ -9,11 +9,13 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// SuspectCheck verifies a vnode's *suspects* against the other owners. These are the objects in key
-// ranges where corrupt disk blocks were lost, so that an older version may have resurfaced (see
-// replica.Suspects). Anti-entropy would mistake such a version for a missed write, unless a seen
-// vector still covers it. This op relies instead on the owners that have lost no data, which
-// together hold every write that a majority has acknowledged.
+// SuspectCheck finds outdated objects in a vnode that has lost corrupt disk blocks. In the affected
+// key ranges, an older version of an object may have resurfaced, so these objects are *suspects*
+// (see replica.Suspects).
+//
+// Anti-entropy would mistake such a version for a missed write, unless an owner's seen vector still
+// records it as merged. SuspectCheck instead asks the owners that have lost no data, which together
+// hold every write that a majority has acknowledged.
 type SuspectCheck struct {
 	config   SuspectConfig
 	calls    callTable
@@ -110,7 +112,7 @@ func (c *SuspectCheck) judgePage(fx *Effects) {
 	for i := range c.page.Keys {
 		verdict, ok := c.judge(i)
 		if !ok {
-			c.fail(replica.Errorf(replica.KindUnavailable, "too few of the other owners have answered"))
+			c.fail(replica.Errorf(replica.KindUnavailable, "can't check for stale objects after disk corruption: too few of the other owners have answered"))
 			return
 		}
 		request.Verdicts = append(request.Verdicts, verdict)
@@ -157,7 +159,8 @@ func (c *SuspectCheck) judge(i int) (_ replica.Verdict, ok bool) {
 	case suspect.Bad && t.N == 1:
 		return replica.VerdictKeep, true // reads of the only copy fail until an operator accepts its loss
 	case suspect.Bad:
-		// A Restore could deadlock: it needs owners with complete data, and they may be waiting for this one.
+		// Treat the corrupt record as lost. Restoring it could deadlock: a Restore needs other owners with
+		// complete data, and they may be waiting for this vnode to recover first.
 		return replica.VerdictLost, true
 	case !exists && wasDeleted:
 		return replica.VerdictOutdated, true
@@ -194,7 +197,7 @@ func (c *SuspectCheck) judge(i int) (_ replica.Verdict, ok bool) {
 // if o may belong to a deleted bucket type with the same name.
 func verdictOn(o causal.Object, owners []Side, isNameReused bool) replica.Verdict {
 	if o.IsRegister() && len(o.Siblings) == 0 {
-		return replica.VerdictUnknown // the ballot may represent a deletion
+		return replica.VerdictUnknown // a strict key with a ballot but no value may record a deletion
 	}
 	hasReplaced, hasMissed := false, false
 	for _, s := range o.Siblings {
@@ -205,10 +208,9 @@ func verdictOn(o causal.Object, owners []Side, isNameReused bool) replica.Verdic
 		case o.IsRegister() || isNameReused:
 			return replica.VerdictUnknown
 		case slices.ContainsFunc(owners, func(owner Side) bool { return owner.Seen.Get(s.Dot.Actor) > 0 }):
-			// An owner has seen earlier writes of this actor, but not this one, so the write was
-			// missed and not deleted. A tombstone is removed only once every owner's seen vector
-			// covers the deleted write, and from then on each vector either covers it or lacks the
-			// actor entirely.
+			// An owner has seen earlier writes of this actor, but not this one, so it has missed the write. The
+			// write can't have been deleted and its tombstone removed: after that, every owner's seen vector
+			// would either cover the write or have no entry for the actor.
 			hasMissed = true
 		default:
 			return replica.VerdictUnknown

@@ -36,8 +36,8 @@ type VerifyConfig struct {
 	Partition ring.PartitionID
 	Owners    []ring.MemberID // by slot
 	Copies    []ring.MemberID // the non-owners that hold copies of the keys with n=all
-	// Types maps each bucket type to the number of Owners that hold it. len(Owners)+1 means n=all. Keys
-	// of other bucket types are skipped.
+	// Types maps each bucket type to the number of Owners that hold it. The special value len(Owners)+1
+	// means that the members in Copies hold it too (n=all). Keys of unlisted types are skipped.
 	Types map[string]int
 	// BucketType, if set, limits the comparison to one bucket type.
 	BucketType string

@@ -98,9 +98,9 @@ func (c *devConfig) validate() error {
 	case c.nodes < 1 || c.nodes > devNodesMax:
 		return fmt.Errorf("--nodes is %d: use 1 to %d", c.nodes, devNodesMax)
 	case c.sites < 1 || c.sites > devNodesMax/c.nodes:
-		return fmt.Errorf("--sites is %d: use 1 to %d with %d members each", c.sites, devNodesMax/c.nodes, c.nodes)
+		return fmt.Errorf("--sites is %d: use 1 to %d when --nodes is %d", c.sites, devNodesMax/c.nodes, c.nodes)
 	case c.basePort < 0 || c.basePort > 65535-portsPerMember*c.members():
-		return fmt.Errorf("--base-port is %d: use 0, or 1 to %d for %d members",
+		return fmt.Errorf("--base-port is %d: use 0 to pick free ports, or 1 to %d to leave enough ports for %d members",
 			c.basePort, 65535-portsPerMember*c.members(), c.members())
 	}
 	var err error
@@ -196,9 +196,9 @@ func startSites(ctx context.Context, c devConfig, launch func(*memberProcess)) (
 func (s *devSite) startMembers(ctx context.Context, launch func(*memberProcess)) (err error) {
 	children := make([]*memberProcess, s.nodes)
 	first := s.address(0, 0)
-	// The other members join through the first member, so wait for it in two cases. With --base-port 0,
-	// its address is unknown until it serves. For a new cluster, another cluster might take the fixed
-	// port first, and the members must not join that one.
+	// The other members join through the first member. Wait until it serves in two cases:
+	//   - With --base-port 0, its address is unknown until then.
+	//   - In a new cluster, the others could join an unrelated cluster that took the port first.
 	awaitsFirst := s.basePort == 0 || s.isNew()
 	for i := range children {
 		children[i] = s.newChild(i)

@@ -42,7 +42,7 @@ func (s *devSite) prepareMembers() error {
 	// Reject more replicas than members up front. Such a cluster would never become ready, and the bad
 	// replica count would be saved in its data directory.
 	if s.isNew() && s.replicas > s.nodes {
-		return fmt.Errorf("--replicas is %d: use at most %d, or more --nodes", s.replicas, s.nodes)
+		return fmt.Errorf("--replicas is %d: use at most %d, the number of members, or raise --nodes", s.replicas, s.nodes)
 	}
 	for i := range s.nodes {
 		if err := removeStaleEndpoints(filepath.Join(s.dir, s.memberPath(i))); err != nil {

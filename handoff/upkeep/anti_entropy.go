@@ -51,8 +51,8 @@ func (m *Machine) followOwners() {
 		}
 		c.up[id], c.starts[id] = up, starts
 	}
-	// Reachability affects the schedule only if there are n=all copies, because the first reachable
-	// owner runs the sessions with them.
+	// Reachability matters only if non-owners hold copies of keys (bucket types with n=all).
+	// Anti-entropy with those members is the job of the partition's first reachable owner.
 	changed = changed && len(holders) > 0
 	ringChanged := c.epoch != clusterState.Ring.Epoch()
 	intervalChanged := c.every != clusterState.Settings.AntiEntropyEvery

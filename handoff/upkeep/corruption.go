@@ -76,9 +76,9 @@ func (m *Machine) hasCorruption(p ring.PartitionID) bool {
 	return false
 }
 
-// FailedRestores returns a new op for each corrupt record of p that the machine has failed to
-// restore. The caller runs them if an operator accepts the loss. The machine's next attempt then
-// finds the records intact.
+// FailedRestores returns a new op for each corrupt record of p that could not be restored from the
+// other owners. The caller runs these ops if an operator accepts that writes may be lost. It need
+// not report back: the machine's next retry finds the records intact.
 func (m *Machine) FailedRestores(p ring.PartitionID) []*handoff.Restore {
 	var ops []*handoff.Restore
 	for _, r := range slices.SortedFunc(maps.Keys(m.corruption.records), recordKey.compare) {

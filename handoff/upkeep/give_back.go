@@ -10,15 +10,15 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// unownedDataID identifies the data of a partition that this member has to give to the owners. As
-// long as its fields stay the same, the member has acknowledged no further writes to that data.
+// unownedDataID identifies a version of the data that this member stores for a partition but no
+// longer owns. If two IDs are equal, the member acknowledged no writes to that data in between.
 type unownedDataID struct {
 	ownersChanged ring.Epoch // when the partition's owners last changed
 	// fence is the number of the move in which this member gave up its replica slot. After disaster
 	// recovery, the number may be 0 or unknown to the ring. It is also 0 if the member still owns
 	// another slot of the partition.
 	fence uint64
-	upToN int // as in GiveBack
+	upToN int // if not 0, only bucket types with at most this many replicas are included
 }
 
 // giveBackProgress records which owners have merged all the data of this member's former replica

@@ -30,12 +30,12 @@ func ForVnodes(clusterState *state.State, self ring.MemberID) vnode.Installed {
 	}
 }
 
-// heardUpTo computes vnode.Installed.HeardUpTo: for each bucket type received from other sites, the
-// time through which all its relevant links have caught up.
+// heardUpTo returns, for each bucket type that receives writes from other sites, the time up to
+// which cross-site replication has caught up. See vnode.Installed.HeardUpTo.
 func heardUpTo(clusterState *state.State) (heard map[string]time.Time) {
 	awaited := make(map[string][]time.Time)
-	// Include a type's send-only links to other sites if it also has a receive-only link, because
-	// together they may form a replication cycle.
+	// Send-only links normally don't count. They do if the type also has a receive-only link, because
+	// the sites may then form a cycle, such as A -> B -> C -> A.
 	sentOneWay, isReceivedOneWay := make(map[string][]time.Time), make(map[string]bool)
 	for _, link := range clusterState.Links {
 		for name, t := range link.Types {
@@ -73,8 +73,9 @@ func Classes(clusterState *state.State) map[string]int {
 	return classes
 }
 
-// Holders maps each bucket type to the number of p's owners that hold it, plus one if the type has
-// n=all. This is the form that handoff.VerifyConfig.Types requires.
+// Holders maps each bucket type to the number of p's owners that hold it, for
+// handoff.VerifyConfig.Types. A type with n=all gets one more than there are owners, which signals
+// that non-owners hold copies too.
 func Holders(clusterState *state.State, p ring.PartitionID) map[string]int {
 	holders := make(map[string]int, len(clusterState.BucketTypes))
 	for name, t := range clusterState.BucketTypes {

@@ -64,7 +64,7 @@ func (m *Machine) findLosses() {
 		l.asked = true
 		each(1, slices.Sorted(maps.Keys(l.unchecked)), func(p ring.PartitionID, done func()) {
 			m.checkTree(CheckTree{Partition: p, Then: func(_ TreeReport, err error) {
-				delete(l.unchecked, p) // even after an error, or the vnode would never get its data
+				delete(l.unchecked, p) // even after an error, since p gets no anti-entropy session while unchecked
 				lacks := l.lacking[p]
 				if lacks != nil {
 					lacks.isChecked = err == nil

@@ -170,7 +170,7 @@ func (m *Machine) lookFor(l Look) {
 	m.look = l
 	m.followMoves()
 	if !l.State.Ring.HasOwners() {
-		clear(m.former.suspects) // no partition ever had an owner
+		clear(m.former.suspects) // no partition ever had an owner, so there is no leftover data to look for
 		m.leave()
 		return
 	}

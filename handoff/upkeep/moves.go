@@ -47,8 +47,9 @@ func (m *Machine) followMoves() {
 	// Start from scratch after a restart or a disaster recovery. A recovery may give replica slots back
 	// to earlier owners, and any partition may then hold data that this member no longer owns.
 	anew := v.clusterState == nil || !v.clusterState.SharesLog(clusterState)
-	// A bucket type that a recovery dropped may be created again. Only then does the member know
-	// which replica slots hold the type's keys, so it searches all partitions again.
+	// Search all partitions again if a bucket type appears after a disaster recovery. The recovery may
+	// have lost the type's definition but left its keys on disk, and without the definition the member
+	// could not tell which owners those keys belong to.
 	typeMayBeBack := !anew && clusterState.Recovery != nil && hasNewType(v.clusterState, clusterState)
 	m.former.followMoves(m, anew || typeMayBeBack || missesMoves(v.clusterState, clusterState))
 	v.clusterState = clusterState

@@ -19,8 +19,9 @@ type tombstoneGCState struct {
 	kept map[ring.PartitionID]replica.ReapAnswer
 }
 
-// deletesPerSearch is how many concurrent deletions of expired keys one tombstone GC search can
-// keep up with. It is half the default of Pages.Reap.
+// deletesPerSearch scales tombstone GC with the expiry sweep: one more partition is searched
+// concurrently for every deletesPerSearch deletions that the sweep may have in flight. It is half
+// the default of Pages.Reap.
 const deletesPerSearch = 128
 
 // startReaping searches the partitions in turn for removable tombstones, each once per Pace.Reap.
@@ -70,7 +71,7 @@ func (m *Machine) reap(p ring.PartitionID, question replica.Reap, total replica.
 		total.Stuck += a.Stuck
 		if !a.Done {
 			question.Started, question.After = true, a.Last
-			read := min(a.Kept, question.Limit) // Kept includes the tombstones that the vnode has skipped
+			read := min(a.Kept, question.Limit) // Kept also counts tombstones that were skipped unread, so cap it at one page
 			m.charge(read*keptBytes, func() { m.reap(p, question, total) })
 			return
 		}

@@ -24,7 +24,7 @@ func (s *Selection) Wants(f vnode.Found) bool {
 	}
 	t, known := s.Of.Types[f.Item.Key.Type]
 	if !known {
-		s.Err = fmt.Errorf("there is no bucket type %q any more: create it again with its n, data type, strictness and separator, unless it was deleted", f.Item.Key.Type)
+		s.Err = fmt.Errorf("there is no bucket type %q any more, so its keys can't be sent to their owners: unless it was deleted on purpose, create it again with the same n, data type, strictness and separator", f.Item.Key.Type)
 		return false
 	}
 	return t.N > s.Of.Slot && (s.Of.UpToN == 0 || t.N <= s.Of.UpToN)

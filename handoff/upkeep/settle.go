@@ -70,7 +70,7 @@ func (m *Machine) settlePage(p ring.PartitionID, limit int, then func()) {
 		After: watched[p],
 		Limit: limit,
 	}
-	delete(watched, p) // delete before asking, because a later notice may overtake the answer
+	delete(watched, p) // not after the answer, which could erase a newer report from the vnode
 	askOwn(m, p, question, func(a replica.UnsettledAnswer, _ bool) {
 		if !a.IsClear {
 			watched[p] = a.Next

@@ -21,8 +21,8 @@ type Status struct {
 	// gone without a successful anti-entropy session.
 	OldestCompare time.Duration
 	// Tombstones is how many tombstones are still needed, because some owner may not have seen the
-	// deletion. Stuck is how many of them name a write that no owner has seen, and may stay for
-	// ever (see replica.ReapAnswer).
+	// deletion. Stuck counts those that may stay forever, because their causal context includes a write
+	// that no owner has recorded as merged (see replica.ReapAnswer).
 	Tombstones, Stuck int
 	// Mending lists the partitions whose vnodes are recovering lost data from other owners. Lost lists
 	// those that can't recover, because too few other owners have complete data (see

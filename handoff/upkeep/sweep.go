@@ -26,9 +26,9 @@ const (
 	// deletesAtOnce is the number of expired keys that are deleted concurrently as long as the sweeps
 	// finish on time. It is small compared with the client load.
 	deletesAtOnce = 16
-	// doublingsMax limits the expiry sweep to 1,024 concurrent deletions. They bypass admission
-	// control, which reacts by admitting fewer client requests, down to 128. So clients can't write
-	// keys faster than the sweep deletes them.
+	// doublingsMax limits the expiry sweep to 1,024 concurrent deletions (deletesAtOnce << 6). That is
+	// enough to outpace clients' writes: the deletions bypass admission control, and their load makes
+	// it admit as few as 128 client requests at a time.
 	doublingsMax = 6
 	// deleteBytesMax bounds the total object size of concurrent deletions once there are more than
 	// deletesAtOnce, because each deletion reads its object.

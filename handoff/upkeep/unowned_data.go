@@ -14,8 +14,9 @@ import (
 // it. Package vnode calls such data leftovers if the member owns no replica slot of the partition, and
 // surplus if it owns another slot.
 type unownedDataCleanup struct {
-	// suspects holds the partitions in which the member may store data that it does not own. Each maps
-	// to the number of cluster states seen (f.states) when the partition was last added.
+	// suspects holds the partitions in which the member may store data that it does not own. Each value
+	// is f.states at the time the partition was last added, so that a cleanup can tell whether the
+	// partition was added again while it ran.
 	suspects map[ring.PartitionID]uint64
 	states   uint64 // the number of cluster states seen so far
 	// returned records, for each partition, which owners have already received this member's unowned
@@ -163,7 +164,7 @@ func (m *Machine) clearLeftovers(p ring.PartitionID, then func(clear bool)) {
 // clearSurplus implements clearPartition for a member that owns a replica slot of p.
 func (m *Machine) clearSurplus(p ring.PartitionID, slot int, then func(clear bool)) {
 	if slot == 0 {
-		then(true) // this slot holds all keys
+		then(true) // slot 0 holds keys of every replication factor, so nothing is unowned
 		return
 	}
 	ownersChanged := m.ring().OwnersChanged(p)

@@ -24,10 +24,11 @@ type Config struct {
 	// it is answered. The period begins when a queue overflows, or when a request has waited for
 	// WaitMoving. During a longer flood, the queues therefore fill up once per period.
 	FloodFor time.Duration
-	// WaitMax is how long a request may wait during a flood (see FloodFor), or when the gate is
-	// stuck: no request has begun or ended within the last WaitMax. If, in addition, every request
-	// of the class has had to queue within that time, the shorter WaitBusy applies instead. This
-	// keeps lasting overload from making all requests late.
+	// WaitMax and WaitBusy replace WaitMoving as the limit on a request's wait during a flood (see
+	// FloodFor), or when no request has begun or ended for WaitMax:
+	//   - WaitMax applies if a request of the same class began without queuing within the last WaitMax.
+	//   - Otherwise the shorter WaitBusy applies, so that lasting overload does not make all requests
+	//     late.
 	WaitMax, WaitBusy time.Duration
 	// RetryMin and RetryMax bound how long a refused client is told to wait before it retries.
 	RetryMin, RetryMax time.Duration

@@ -49,9 +49,9 @@ type Event struct {
 }
 
 const (
-	// In each period, the log writes at most linesMax of the events that may be dropped, and at most
-	// similarMax with the same host, user and action. So one misconfigured program does not hide the
-	// refusals of all other callers.
+	// These rate limits apply to all events except those with the outcome OK or Unknown. In each
+	// period, the log writes at most linesMax events, and at most similarMax with the same host, user
+	// and action. So one misconfigured program does not hide the refusals of all other callers.
 	period     = time.Minute
 	linesMax   = 600
 	similarMax = 20
@@ -121,7 +121,7 @@ func shorten(text string, runes int) string {
 func (l *Log) allow(e Event) bool {
 	key := rateLimitKey{e.Address.Addr(), e.User, e.Action}
 	if e.Outcome == Unauthenticated {
-		key.user = "" // A caller can claim any number of names.
+		key.user = "" // Otherwise a caller could evade the limit by claiming different names.
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

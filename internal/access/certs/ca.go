@@ -59,7 +59,7 @@ func (ca *CA) Member(names, hosts []string, lifetime time.Duration) (Pair, error
 	}
 	for _, name := range names {
 		if name == "" || strings.Contains(strings.TrimSuffix(name, "*"), "*") {
-			return Pair{}, fmt.Errorf("%q names no member: use a member's --name, or the beginning of several names and then *", name)
+			return Pair{}, fmt.Errorf("%q names no member: use a member's --name, or a prefix followed by *, such as ringd-*", name)
 		}
 		template.URIs = append(template.URIs, memberURI(name))
 	}

@@ -59,7 +59,7 @@ func (id Identity) IsMember() bool { return len(id.Members) > 0 }
 // CheckMember returns an error unless id names the member with the given name. If name is empty, any member will do.
 func (id Identity) CheckMember(name string) error {
 	if !id.IsMember() {
-		return fmt.Errorf("the certificate names %v, and no member: a member needs one from \"ringctl cert member\", or with the URI %v", id, memberURI("NAME"))
+		return fmt.Errorf("the certificate names %v, and no member: a member's certificate must come from \"ringctl cert member\", or contain the URI %v", id, memberURI("NAME"))
 	}
 	matches := func(pattern string) bool {
 		prefix, wild := strings.CutSuffix(pattern, "*")

@@ -25,7 +25,7 @@ func issuerOf(own *x509.Certificate, cas []*x509.Certificate) (i issuer) {
 	// One CA may have several certificates, for example while it is renewed.
 	line := signersOf(own, cas)
 	if len(line) == 0 || slices.ContainsFunc(line, func(ca *x509.Certificate) bool { return signs(ca, ca) }) {
-		return i // A root has nothing above it, even if an earlier root has signed it too.
+		return i // The issuer is unknown or self-signed. A root needs no restriction, even if cross-signed.
 	}
 	i.cert = line[0]
 	for n := 0; n < len(line); n++ {
@@ -55,7 +55,7 @@ func (i issuer) admitted(paths [][]*x509.Certificate) ([][]*x509.Certificate, er
 	})
 	if len(kept) == 0 {
 		cert, top := paths[0][0], paths[0][len(paths[0])-1]
-		return nil, fmt.Errorf("the certificate of %v is from the CA %q, which is not this cluster's: below %q, this member trusts only the CA of its own certificate, %q, and those that %s lists",
+		return nil, fmt.Errorf("the certificate of %v is from the CA %q, which is not this cluster's: of the CAs under %q, this member trusts only the CA of its own certificate, %q, and those that %s lists",
 			NamedBy(cert), cert.Issuer.CommonName, top.Subject.CommonName, i.cert.Subject.CommonName, CAFile)
 	}
 	return kept, nil

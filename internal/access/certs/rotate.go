@@ -67,7 +67,7 @@ func (s *Store) Retire() error {
 	}
 	for _, issued := range all {
 		if issued.Cert.CheckSignatureFrom(s.CA.Cert) != nil {
-			return fmt.Errorf("the certificate in %s is still from the CA %q: run \"ringctl cert renew\" and hand out the files first",
+			return fmt.Errorf("the certificate in %s is still from the CA %q: run \"ringctl cert renew\" and distribute the new certificates before retiring that CA",
 				issued.Dir, issued.Cert.Issuer.CommonName)
 		}
 	}

@@ -76,7 +76,7 @@ func (s *Store) Save(p Pair, dir string) (string, error) {
 			name = strings.ReplaceAll(strings.Join(id.Members, ","), "*", "all")
 		}
 		if name == "." || !filepath.IsLocal(name) || filepath.Base(name) != name {
-			return "", fmt.Errorf("%q can't be the name of a directory: name one with --out", name)
+			return "", fmt.Errorf("%q can't be the name of a directory: choose the certificate's directory with --out", name)
 		}
 		dir = filepath.Join(s.Dir, kind, name)
 	}

@@ -143,8 +143,8 @@ func (l *Limiter) evictionCandidateLocked() (spare *conn) {
 }
 
 // Use sets the kind of the connection with the given remote address. It returns false if that kind
-// has reached a limit. A connection that is in use can only become Unused: for any other kind, Use
-// returns true and changes nothing.
+// has reached a limit. Only changes from or to Unused take effect. Use ignores any other change,
+// such as from Client to Member, and returns true.
 func (l *Limiter) Use(from netip.AddrPort, kind Kind) bool {
 	l.mu.Lock()
 	c := l.mu.conns[from]

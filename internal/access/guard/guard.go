@@ -74,8 +74,9 @@ type Request struct {
 	Need    account.Need
 	AnyUser bool
 	Owner   string
-	// Reveals names a part of the request whose outcome would reveal something about the stored value.
-	// If it is not empty, the caller also needs read permission.
+	// Reveals, if not empty, makes the request need read permission too, because its outcome would
+	// reveal something about the stored value. The text names the responsible part of the request, for
+	// the error message.
 	Reveals string
 }
 

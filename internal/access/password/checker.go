@@ -110,8 +110,8 @@ func (c *Checker) Check(ctx context.Context, l Login, valid account.Passwords) (
 	if last, ok := c.connections.Get(l.From); ok && last.of == d && valid.Has(last.matched) {
 		return last.matched, nil
 	}
-	// Forget the cached login. Otherwise a caller that shares the connection could guess that password
-	// without a rate limit.
+	// Forget the connection's cached login. The check above has no rate limit, so another caller on the
+	// same connection could otherwise use it to keep guessing the cached password.
 	c.connections.Remove(l.From)
 
 	from := c.address(l.From.Addr())
@@ -128,7 +128,8 @@ func (c *Checker) Check(ctx context.Context, l Login, valid account.Passwords) (
 	if !known {
 		err := c.hasher.withPermit(func() { r = c.compare(d, l.Password, valid) })
 		if r.matched == "" {
-			// errBusy counts as a failure too, because it reveals that the password is not a cached one.
+			// Count a failure even if the hasher was too busy to check (errBusy). A cached correct password
+			// would have succeeded, so that error also tells the caller something about its guess.
 			from.failures.AllowN(clock.Now(), 1)
 		}
 		if err != nil {

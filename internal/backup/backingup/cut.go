@@ -11,7 +11,7 @@ import (
 	"github.com/ringd/ringd/internal/bulk/records"
 )
 
-var errResumed = errors.New("the backup was interrupted and resumed")
+var errResumed = errors.New("the backup was interrupted and resumed, so transactions were not tracked throughout")
 
 // finishCut makes the strict keys in w a consistent snapshot, by appending the keys that
 // transactions used during the backup. If that fails, it records the reason in w. The parameter

@@ -76,9 +76,9 @@ func (d *diffWriter) advance() (err error) {
 	}
 }
 
-// hasOldUpTo reports whether d.old, the next record of the earlier backups, belongs to
-// sections[:n]. Records of bucket types that this backup omits count as part of the preceding
-// section.
+// hasOldUpTo reports whether d.old, the next record of the earlier backups, exists and sorts before
+// sections[n]. If n is len(sections), any record does. The record may be of a bucket type that this
+// backup omits.
 func (d *diffWriter) hasOldUpTo(sections []records.Section, n int) bool {
 	return d.old != nil && (n == len(sections) || records.SectionOf(d.old).Compare(sections[n]) < 0)
 }

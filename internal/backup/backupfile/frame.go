@@ -115,7 +115,7 @@ func readMagic(r io.Reader) error {
 		return fmt.Errorf("%w after %d bytes", ErrTruncated, len(found))
 	case found == strings.Replace(magic, "\n", "\r", 1), strings.HasPrefix(found, "\xff\xfer\x00"),
 		strings.HasPrefix(found, "\ufeffringd"):
-		return fmt.Errorf("%w: it was converted like a text file, but must be copied byte for byte", ErrCorrupt)
+		return fmt.Errorf("%w: it was converted like a text file (line endings or encoding), but must be copied byte for byte", ErrCorrupt)
 	case strings.HasPrefix(found, magicPrefix):
 		return fmt.Errorf("the backup has format %q, which needs a newer ringctl",
 			strings.TrimSpace(found[len(magicPrefix):]))

@@ -29,8 +29,8 @@ type Header struct {
 	BucketTypes BucketTypes `json:"bucket_types"`
 	// Seed is the cluster's hash seed, or 0 if that is not known.
 	Seed uint64 `json:"seed,omitempty"`
-	// TypeSeeds has the hash seeds of the shared bucket types that don't use the cluster's. It is
-	// nil if and only if an earlier release wrote the backup.
+	// TypeSeeds has the hash seed of each bucket type that is shared with another site and does not use
+	// the cluster's seed. It is nil if and only if an earlier release wrote the backup.
 	TypeSeeds map[string]uint64 `json:"type_seeds,omitzero"`
 	// Skipped names the bucket types that the backup leaves out, sorted.
 	Skipped []string `json:"skipped,omitempty"`
@@ -72,7 +72,7 @@ func (h Header) CheckTypesKept(next Header) error {
 		isStoredAlike := is.Data == was.Data && is.Precision == was.Precision && is.Strict == was.Strict
 		isShownAlike := is.GetLastWriteWins() == was.GetLastWriteWins() && is.GetDisableWins() == was.GetDisableWins()
 		if !isPlacedAlike || !isStoredAlike || !isShownAlike {
-			return fmt.Errorf("bucket type %s has changed how it places, stores or shows values", was.Name)
+			return fmt.Errorf("bucket type %s has changed in a setting that affects how its keys are partitioned or backed up", was.Name)
 		}
 	}
 	return nil
@@ -135,7 +135,8 @@ type Totals struct {
 type trailer struct {
 	Totals
 	Ended time.Time `json:"ended,omitzero"`
-	// Offset is where this frame begins. It shows whether a file has other backups before this one.
+	// Offset is where this frame begins, counted from the start of its backup. If the frame lies
+	// further into a file than that, other backups precede this one in the file.
 	Offset int64          `json:"offset,omitempty"`
 	Cut    TxnConsistency `json:"cut,omitzero"`
 }

@@ -81,9 +81,9 @@ func (c Chain) ReadLayers() error {
 	return nil
 }
 
-// WithoutReplaced returns a chain without the sections that a later layer replaces as a whole. It
-// has the same values, and may be much less to read. But it lacks some deletions and earlier
-// values.
+// WithoutReplaced returns a chain that omits a partition's data wherever a later layer has a full
+// copy of that partition. Merging it yields the same current values, and may read much less. But
+// the deletions and older values in the omitted data are not reported.
 func (c Chain) WithoutReplaced() Chain {
 	isReplaced := make(map[uint32]bool)
 	short := c.Only(func(records.Section) bool { return true })

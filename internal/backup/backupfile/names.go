@@ -50,7 +50,7 @@ func backupsIn(dir string, all bool) ([]namedFile, error) {
 	if len(files) == 0 && HasUnfinished(dir) {
 		return nil, fmt.Errorf(`%s has only an unfinished backup: "ringctl backup --resume" completes it`, dir)
 	} else if len(files) == 0 {
-		return nil, fmt.Errorf("%s has no backup with a name like %s: if the files have other names, name each of them",
+		return nil, fmt.Errorf("%s has no backup with a name like %s: if the files have other names, give the path of each file instead of the directory",
 			dir, fileName(Header{Number: 1}))
 	}
 	for i, f := range slices.Backward(files) {

@@ -79,7 +79,8 @@ func (c *Cut) End(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), endWithin)
 	defer cancel()
-	// Ignore errors: paused transactions resume after a timeout, and later watches evict this one.
+	// Ignore errors. Paused transactions resume after a timeout anyway, and members discard an
+	// abandoned watch to make room for newer ones.
 	_, _ = ringdv1.NewCutsClient(c.cluster.Client.Conn()).WatchTransactions(ctx,
 		&ringdv1.WatchTransactionsRequest{Cursor: c.cursor, End: true})
 	c.cursor = nil
@@ -124,8 +125,8 @@ func (c *Cut) find(ctx context.Context) error {
 	return ErrBusy
 }
 
-// catchUp rereads changed keys in rounds, as long as each round is more than a quarter smaller than
-// the last.
+// catchUp repeatedly rereads the keys that transactions have used since its previous round. It
+// stops when there are none (isWhole), or when their number has shrunk by a quarter or less.
 func (c *Cut) catchUp(ctx context.Context) (isWhole bool, _ error) {
 	for before := math.MaxInt; ; {
 		keys, err := c.round(ctx, false)
@@ -158,7 +159,7 @@ func (c *Cut) round(ctx context.Context, holds bool) (int, error) {
 	}
 	for _, k := range keys {
 		if !c.isStrict[k.BucketType] {
-			return 0, fmt.Errorf("a transaction has used the bucket type %s, which is newer than the backup",
+			return 0, fmt.Errorf("a transaction has used the bucket type %s, which was created after the backup began",
 				k.BucketType)
 		}
 	}
@@ -173,7 +174,7 @@ func (c *Cut) watch(ctx context.Context, holds bool) ([]*ringdv1.Key, error) {
 		return err
 	})
 	if errors.Is(err, client.ErrInvalid) { // the member does not implement this RPC
-		return nil, errors.New("a member runs an earlier release")
+		return nil, errors.New("a member runs an earlier release, which can't track transactions during a backup")
 	}
 	if refusal, ok := errors.AsType[*client.Error](err); ok {
 		return nil, errors.New(refusal.Message)

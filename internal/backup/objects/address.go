@@ -52,7 +52,7 @@ func parseAddress(location string) (a s3Location, _ error) {
 		return a, errors.New("must have its options as ?endpoint=URL&region=NAME")
 	}
 	if options.Has("endpoint") && options.Get("endpoint") == "" {
-		// Probably an unset shell variable; don't default to Amazon.
+		// An empty endpoint probably comes from an unset shell variable, so don't default to Amazon.
 		return a, errEndpoint
 	}
 	for name := range options {

@@ -76,7 +76,7 @@ func CheckLocation(location string) error {
 func Open(location string, c Credentials) (Store, error) {
 	switch {
 	case location == "":
-		return nil, errors.New("name a directory, or s3://BUCKET/PREFIX")
+		return nil, errors.New("the backup location is missing: name a directory, or s3://BUCKET/PREFIX")
 	case !IsURL(location):
 		return dirStore(location), nil
 	}

@@ -25,8 +25,8 @@ type ExpectedBackups struct {
 	// LastNumber and LastName identify the cluster's last backup. LastName is empty if unknown.
 	LastNumber int
 	LastName   string
-	// Token identifies the manifests that this cluster, rather than a clone, has written since its last
-	// backup. It is the Job.Token of all backup attempts in that time.
+	// Token is the Job.Token of all backup attempts that this cluster has made since its last backup. A
+	// newer manifest with a different, non-empty token was written by a clone of the cluster.
 	Token string
 }
 
@@ -62,7 +62,7 @@ func (s *BackupSeries) checkNoForeign(ctx context.Context, e ExpectedBackups) er
 		}
 		// Check the token even if the manifest is signed with another key and can't be authenticated.
 		if m := l.manifest; m != nil && m.Token != "" && m.Token != e.Token {
-			return fmt.Errorf("%w: %s has backup %d of %s, which this cluster did not make",
+			return fmt.Errorf("%w: %s has backup %d, started at %s, which this cluster did not make",
 				ErrForeign, s.vault, m.Number(), m.Started.Format(time.RFC3339))
 		}
 	}
@@ -81,8 +81,8 @@ func (r *backupAttempt) checkNotOvertaken(ctx context.Context) error {
 	}
 	err = s.checkNoForeign(ctx, ExpectedBackups{LastNumber: r.NumberAbove, Token: r.Token})
 	if err != nil && r.Confirm != nil {
-		// If another member has taken over the backup schedule, the other backup is that member's, not a
-		// foreign one. Confirm fails in that case.
+		// The unexpected backup may instead come from a member of this cluster that has taken over the
+		// backup schedule. Confirm then fails, and its error is returned in place of ErrForeign.
 		return cmp.Or(r.Confirm(ctx), err)
 	}
 	return err

@@ -10,7 +10,7 @@ import (
 	"github.com/ringd/ringd/internal/backup/cut"
 )
 
-var errResumed = errors.New("the backup was resumed after an interruption")
+var errResumed = errors.New("the backup was resumed after an interruption, during which transactions were not tracked")
 
 // writeWhole backs up the remaining partitions, and tries to make the backup transactionally
 // consistent. If watching transactions fails during that pass, it tries again during an extra
@@ -58,7 +58,7 @@ func (p *PiecesBackup) checkNoUnwatchedType(present backupfile.Header) error {
 	known := p.index.Header.BucketTypes.Names()
 	for _, t := range present.BucketTypes {
 		if t.Strict && !slices.Contains(known, t.Name) {
-			return fmt.Errorf("a transaction may have used the bucket type %s, which is newer than the backup", t.Name)
+			return fmt.Errorf("a transaction may have used the bucket type %s, which was created after the backup began", t.Name)
 		}
 	}
 	return nil

@@ -25,9 +25,9 @@ const (
 	// clientReadsFor is how long a backup falls back on client reads before it retries the owners that
 	// have failed.
 	clientReadsFor = 5 * time.Minute
-	// checkpointShare spaces the checkpoints. Each lists all parts (data objects), so the next is
-	// only written once their number has grown by 1/checkpointShare. The total size of all
-	// checkpoints is then proportional to the backup.
+	// checkpointShare limits how often checkpoints are written: the number of data objects must have
+	// grown by 1/checkpointShare since the last one. Every checkpoint lists all data objects, so this
+	// keeps the total size of the checkpoints proportional to the size of the backup.
 	checkpointShare = 32
 )
 
@@ -82,7 +82,7 @@ func (d *pieceDispatcher) complete(ctx context.Context) error {
 	for {
 		if err := d.pass(ctx); err != nil {
 			if d.hasUnsaved {
-				_ = d.checkpoint(ctx) // it only saves the next run some work
+				_ = d.checkpoint(ctx) // best effort: a checkpoint only saves the next attempt some work
 			}
 			return err
 		}

@@ -62,8 +62,9 @@ func (p partitionPiece) counts() (changed, deleted int64) {
 	return changed, deleted
 }
 
-// estimateRecords computes p.Records, given the partition's previous piece. PieceInfo.Keys also
-// counts tombstones, so their removal must not lower the estimate.
+// estimateRecords estimates how many records the partition has, given its previous backup. A drop
+// in the key count (PieceInfo.Keys) may only mean that tombstones were removed. So the estimate
+// falls by no more than the number of deletions in p.
 func (p partitionPiece) estimateRecords(before partitionPiece) int64 {
 	changed, deleted := p.counts()
 	if p.IsFull {

@@ -154,7 +154,7 @@ func (v *Vault) readManifest(ctx context.Context, cluster, folder string, e obje
 	case m.Format > piecesFormat:
 		return nil, fmt.Errorf("%s/%s has format %d: %w", v, name, m.Format, errNewerFormat)
 	case err != nil, m.Cluster != cluster, m.Name != runOf(e.Name), folder == backupsFolder && m.Ended.IsZero():
-		return nil, fmt.Errorf("%w: %s/%s is not a manifest, or belongs under another name",
+		return nil, fmt.Errorf("%w: %s/%s is not a manifest, or its contents don't match its path",
 			backupfile.ErrCorrupt, v, name)
 	case !hasKey:
 		return m, fmt.Errorf("%w: %s lacks the key with the id %.16q", ErrWrongKey, v.keyFile, m.KeyID)

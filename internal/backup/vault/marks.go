@@ -12,13 +12,14 @@ import (
 	"github.com/ringd/ringd/internal/backup/objects"
 )
 
-// marksFolder holds a marker object, a mark, for each key that may write backups. A mark is named
-// by the key's id. A renewed mark adds a hyphen and random letters.
+// marksFolder holds a marker object, a mark, for each encryption key with which backups may be
+// written here. A mark's name is the key's id, followed by a hyphen and random letters if the mark
+// was renewed.
 const marksFolder = "ringd-keys"
 
 // ErrNotMarked means that a backup location was not initialized for the encryption key in use.
 // Either the location or the key may be wrong.
-var ErrNotMarked = errors.New(`"ringctl backup init" prepares a place for a key`)
+var ErrNotMarked = errors.New(`"ringctl backup init" must first prepare the location for this encryption key`)
 
 func keyIDOf(mark objects.Entry) string {
 	id, _, _ := strings.Cut(mark.Name, "-")
@@ -65,9 +66,10 @@ func (v *Vault) newMark(present []objects.Entry) (name string, text []byte) {
 	return path.Join(marksFolder, name), []byte("ringd may write backups here with the key that has this id.\n")
 }
 
-// renewMark stores a new marker object for the current encryption key, and deletes the markers of
-// earlier calls. Each full backup calls it, so an S3 lifecycle rule that keeps the newest backups
-// also keeps a marker.
+// renewMark stores a fresh copy of the marker object that allows backups with the current
+// encryption key, and deletes the copies from earlier calls. Each full backup calls it, so that an
+// S3 lifecycle rule that expires old objects leaves a marker as long as it leaves the newest
+// backups.
 func (v *Vault) renewMark(ctx context.Context) error {
 	marks, err := v.store.List(ctx, marksFolder)
 	if err != nil {

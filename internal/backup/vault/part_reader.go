@@ -19,9 +19,9 @@ import (
 // waits. A reader begins with small chunks, because some callers only want the header.
 const (
 	chunkBytesMin = 128 << 10
-	// chunksBytesMax is the total buffer size shared by the readers of one backup chain, although each
-	// reader gets at least chunkBytesMin. A full backup in piecesFormat has a separate budget of this
-	// size.
+	// chunksBytesMax is the total size of the download buffers for reading one chain of backups. It is
+	// divided among the backups, but each gets at least chunkBytesMin. A full backup in piecesFormat
+	// does not share: it gets this much for itself.
 	chunksBytesMax = 1 << 20
 )
 

@@ -34,8 +34,8 @@ type PiecesBackup struct {
 	isResumed bool
 }
 
-// buildOn implements formatWriter. It skips backups in streamFormat at the chain's end, because
-// they record no positions from which to find changes.
+// buildOn implements formatWriter. It skips backups in streamFormat at the chain's end. They lack
+// the per-partition markers (PieceInfo.Position) that owners need to find what has changed since.
 func (p *PiecesBackup) buildOn(
 	ctx context.Context, s *BackupSeries, chain []*Manifest,
 ) (base *Manifest, whyNot string, _ error) {

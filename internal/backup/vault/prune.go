@@ -45,7 +45,7 @@ func (v *Vault) Prune(ctx context.Context, newest *Manifest, keep time.Duration)
 	}
 	own := find(s.listed, newest.Name)
 	if own == nil {
-		return 0, fmt.Errorf("removing old backups: %s does not list the new backup", v)
+		return 0, fmt.Errorf("not removing old backups: %s does not list the new backup that was just written", v)
 	}
 	unfinished := slices.DeleteFunc(slices.Clone(drafts), func(d *manifestEntry) bool {
 		return find(s.listed, runOf(d.Name)) != nil

@@ -32,7 +32,7 @@ func (s *retryingStore) retry(ctx context.Context, attempt func() error) error {
 		busy := err
 		err = attempt()
 		if err != nil && ctx.Err() != nil {
-			return busy // report the throttling that has used up the caller's time
+			return busy // ctx ended during the retries, so report the cause: the store was busy
 		}
 	}
 	return err

@@ -304,7 +304,7 @@ func (r *backupAttempt) resumeNewest(
 	}
 	old := last.manifest
 	if old.Token != "" && r.Token != "" && old.Token != r.Token {
-		return false, nil // it may have been started by a clone of this cluster
+		return false, nil // another token: a clone of this cluster may have started that backup
 	}
 	isAlike := (old.Base == "" || old.Base == r.draft.Base) && old.KeyID == r.draft.KeyID &&
 		old.Format == r.draft.Format

@@ -69,7 +69,7 @@ func (v *Vault) AllSeries(ctx context.Context) (all []*BackupSeries, _ error) {
 	}
 	hasMarks := slices.ContainsFunc(entries, func(e objects.Entry) bool { return e.Name == marksFolder })
 	if len(all) == 0 && !hasMarks {
-		return nil, fmt.Errorf("%s is no place for backups: check the exact spelling of the name", v)
+		return nil, fmt.Errorf("%s is no place for backups: it has none and is not initialized for them; check the exact spelling of the name", v)
 	}
 	return all, nil
 }
@@ -221,7 +221,7 @@ func (s *BackupSeries) Chain(ctx context.Context, m *Manifest, pace ThrottleFunc
 			return nil, err
 		}
 		if b.ID != m.ID {
-			return nil, fmt.Errorf("%s: %w: its first part belongs to another backup", b.Name, backupfile.ErrCorrupt)
+			return nil, fmt.Errorf("%s: %w: its data and its manifest have different backup ids", b.Name, backupfile.ErrCorrupt)
 		}
 		b.Number = m.Number()
 		b.Started = m.Started

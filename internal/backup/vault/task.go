@@ -78,7 +78,8 @@ func (v *Vault) Do(ctx context.Context, t *Task, source RecordSource, pace Throt
 	}
 	_, err := v.store.Read(ctx, path.Join(t.Cluster, draftsFolder, t.Run), 0, make([]byte, 1))
 	if errors.Is(err, objects.ErrNotFound) {
-		// An unmounted directory is an error, not a different location.
+		// The draft manifest is missing, so this member seems to use another backup location. CheckMark
+		// returns an error if the real cause is an unmounted directory.
 		return TaskResult{IsElsewhere: true}, v.CheckMark(ctx)
 	}
 	if err == nil {

@@ -84,9 +84,9 @@ func (v *Vault) put(ctx context.Context, name string, content []byte) error {
 	return v.store.Put(ctx, name, content)
 }
 
-// read is like Store.Read, but returns ErrUnreadable if the object fails twice while an object in
-// marksFolder stays readable, which shows that the store works. Otherwise one object on a lost disk
-// of the store would stop all backups and all restores.
+// read is like Store.Read, but tells a bad object from a failing store, so that one object on a
+// lost disk can't stop all backups and restores. It returns ErrUnreadable if reading the object
+// fails twice while another object (in marksFolder) stays readable.
 func (v *Vault) read(ctx context.Context, name string, offset int64, p []byte) (int, error) {
 	n, err := v.store.Read(ctx, name, offset, p)
 	if !v.failsAlone(ctx, err) {

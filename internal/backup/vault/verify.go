@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// verifyEvery is the period over which incremental backups, taken together, verify all data of the
-// backups that they build on. Each backup verifies at least Vault.partBytes.
+// verifyEvery is the period in which all data of the earlier backups in a chain is verified once.
+// Each incremental backup verifies a share of that data, at least Vault.partBytes.
 const verifyEvery = 24 * time.Hour
 
 var errVerifying = errors.New("verifying the earlier backups")

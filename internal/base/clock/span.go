@@ -53,7 +53,7 @@ const readingError = 500 * time.Millisecond
 // Estimate estimates the true time of day at the given moment, which must come from [Now]. The
 // first of these rules that applies decides:
 //
-//  1. If more than half of the clocks agree, and at least two, it is their time.
+//  1. If a majority of the clocks (at least two) agree, the estimate is their time.
 //  2. The time that was last agreed on, plus the time that has elapsed since, counts as one more
 //     clock. If more than half agree now, it is their time. So a member keeps the time while it is
 //     isolated, or while the only other clock is wrong.
@@ -95,9 +95,8 @@ func agreedSpan(own time.Time, times []time.Time) Span {
 	return spanAround(own, []time.Time{own, v.Median, times[len(times)/2]})
 }
 
-// spanAround returns the span from the earliest to the latest of times. If they differ by at most
-// readingError, it returns exactly the first argument: this member's time, which the slice must
-// include.
+// spanAround returns the span from the earliest to the latest of times, which must include own,
+// this member's time. If the times differ by at most readingError, it returns Exactly(own).
 func spanAround(own time.Time, times []time.Time) Span {
 	s := Span{slices.MinFunc(times, time.Time.Compare), slices.MaxFunc(times, time.Time.Compare)}
 	if s.Latest.Sub(s.Earliest) <= readingError {

@@ -169,10 +169,9 @@ func (b *Bus) keepAndQueue(e Event, l logRecord) (isClosed bool) {
 	return b.mu.closed
 }
 
-// Since returns the events after the given number, the oldest first, and the number of the latest
-// event. If number is 0 or lies in the future, Since returns the last KeptMax events. The result
-// missed is true if the caller may have missed events, because number is too old or lies in the
-// future.
+// Since returns the events after the given sequence number, oldest first, and the number of the
+// latest event. If number is 0, too old, or higher than the latest, Since returns the last KeptMax
+// events. In the latter two cases, missed is true: the caller may have missed events.
 func (b *Bus) Since(number uint64) (events []Event, last uint64, missed bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

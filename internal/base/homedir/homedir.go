@@ -34,7 +34,7 @@ func Expand(path, home string) (string, error) {
 			return "", fmt.Errorf("%q begins with the home directory, and HOME is not set: write the whole path", path)
 		}
 	case first[0] == '$':
-		return "", fmt.Errorf("%q begins with a variable, and only $HOME is replaced: write the whole path, or put ./ before this one", path)
+		return "", fmt.Errorf("%q begins with a variable, and only $HOME is replaced: write the whole path, or prefix it with ./ if the $ is part of the name", path)
 	default:
 		u, err := user.Lookup(first[1:])
 		if err != nil || u.HomeDir == "" {

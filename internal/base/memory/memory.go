@@ -71,9 +71,8 @@ func Divide(total int64) Budget {
 	return b
 }
 
-// ForBlocks returns how much the block cache may grow while the given number of bytes of
-// Budget.Records is unused. A tenth is left for Go's allocator, which rounds the sizes of blocks
-// up.
+// ForBlocks returns how many bytes the block cache may borrow, given the spare bytes of the record
+// cache (Budget.Records). It holds back a tenth, because Go's allocator rounds block sizes up.
 //
 // With cgo, the block cache gets nothing: the C allocator might keep the memory when the records need it back.
 func ForBlocks(spare int64) int64 {

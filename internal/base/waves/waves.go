@@ -11,8 +11,8 @@ const (
 	// inFlightMin is the number of requests in flight at which batching starts. Below it, the member
 	// has spare capacity, and requests start immediately.
 	inFlightMin = 8
-	// A wave (a batch of held requests) starts once its size reaches 1/share of the requests in flight,
-	// or SizeMax. So several waves overlap.
+	// A batch of delayed requests starts once its size reaches SizeMax, or the number of requests in
+	// flight divided by share. It does not wait for earlier batches to finish.
 	share   = 2
 	SizeMax = 256
 	// Within is the maximum time for which a request is delayed.

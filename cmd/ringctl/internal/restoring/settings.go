@@ -14,10 +14,12 @@ import (
 
 const diskReserveSetting = "disk_reserve_bytes"
 
-// restoreSettings applies the settings of the backup. Without Overwrite, it keeps settings that an
-// operator has changed; when restoring into the cluster that was backed up, every differing setting
-// counts as changed. It never changes the settings of scheduled backups, so that a restore can't
-// stop backups or cause old ones to be pruned. Stricter limits are left to restoreLimits.
+// restoreSettings applies the settings of the backup, with these exceptions:
+//   - Without Overwrite, it changes only settings that are at their defaults, and none at all in
+//     the cluster that was backed up.
+//   - It never changes the settings of scheduled backups, so that a restore can't stop backups or
+//     cause old ones to be pruned.
+//   - It postpones stricter limits. restoreLimits applies them after the records are restored.
 func (r *restorer) restoreSettings(ctx context.Context, admin ringdv1.AdminClient) error {
 	present, err := admin.GetSettings(ctx, &ringdv1.GetSettingsRequest{})
 	if err != nil {

@@ -22,13 +22,14 @@ import (
 // version.
 const (
 	versionFloorSetting = "version_floor"
-	// floorStep is the base amount by which a restore raises the version_floor setting. It exceeds the
-	// version growth that the old cluster could see from 15 disaster recoveries, followed by 2^30
-	// changes of a key's Paxos leader.
+	// floorStep is the base amount by which a restore raises the version_floor setting, so that new
+	// versions exceed those that the old cluster issued after the backup. Versions jump at each
+	// disaster recovery and each change of a key's Paxos leader. floorStep allows for 15 recoveries,
+	// followed by 2^30 leader changes.
 	floorStep = 1 << 56
-	// floorPerTick is added to the version_floor setting for each floorTick of the backup's age, up to
-	// floorAgeMax, so that successive restores of one backup yield increasing versions. It equals the
-	// increase in a key's version when its Paxos leader changes.
+	// floorPerTick makes a later restore of the same backup yield higher versions: version_floor rises
+	// by this much for each floorTick of the backup's age, up to floorAgeMax. A key's version rises by
+	// the same amount when its Paxos leader changes.
 	floorPerTick = 1 << 20
 	floorTick    = 10 * time.Millisecond
 	floorAgeMax  = 10 * 365 * 24 * time.Hour

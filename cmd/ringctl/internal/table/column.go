@@ -126,7 +126,8 @@ func (c *column) decode(cell string) ([]byte, error) {
 // encode returns the cell for a JSON value. It is the reverse of decode.
 func (c *column) encode(value []byte) string {
 	text, ok := plainText(value)
-	// The key "$key" keeps its quotes, or its row might pass for a repeated header.
+	// If a key is literally named "$key", quote it. Otherwise an import might mistake its row for a
+	// repeated header.
 	looksLikeHeader := c.ofLine && text == keyColumn
 	if !ok || c.content(text) != text || c.readsAsJSON(text) || looksLikeHeader {
 		return string(value)

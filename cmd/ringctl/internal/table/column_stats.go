@@ -14,8 +14,8 @@ type columnStats struct {
 	cells, numbers, booleans, amounts int64
 	// other is the first cell that is not a number.
 	other exampleCell
-	// The first number that contains a point or a comma, and the first in which that mark could
-	// separate either decimals or thousands, as in 1.234.
+	// The field marked is the first number that contains a point or a comma. The field doubtful is the
+	// first in which that character could separate either decimals or thousands, as in 1.234.
 	marked, doubtful exampleCell
 	// point and comma are the first cells that imply a decimal point and a decimal comma.
 	point, comma exampleCell

@@ -46,8 +46,8 @@ func (t *Table) noteOddRows() {
 	if o.guarded > 0 {
 		t.notef("line %d: a ' before =, +, - or @ is removed, as in an exported table", o.guarded)
 	}
-	// With the header "id,stock,note", the row "7,1,200," is accepted because its extra cell is empty,
-	// although 1,200 may be one number.
+	// Extra empty cells in only some rows may come from an unquoted delimiter. Under the header
+	// "id,stock,note", the row "7,1,200," is read as stock 1 and note 200, but may mean stock 1,200.
 	if o.cellsMax > max(o.cellsMin, len(t.header.cells)) {
 		t.notef("line %d has more cells than the header and other rows: if a %q in it belongs to a cell, the cells after it are in the wrong columns",
 			o.widest, t.header.delimiter)

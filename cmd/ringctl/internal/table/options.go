@@ -42,7 +42,7 @@ func (o Options) Validate() error {
 		}
 	}
 	if o.KeySeparator != "" && (len(o.Keys) < 2 || !utf8.ValidString(o.KeySeparator)) {
-		return errors.New("--key-separator must be UTF-8, and needs a key of several parts: give --key for each part")
+		return errors.New("--key-separator must be UTF-8, and applies only to a key of several parts: give --key at least twice")
 	}
 	if o.Quoting != "" && o.Quoting != "csv" && o.Quoting != "none" {
 		return fmt.Errorf("--quoting %q is not valid: give csv or none", o.Quoting)

@@ -13,10 +13,10 @@ const plainAdvice = "if quotes are plain text in this table, give --quoting none
 type quoteStats struct {
 	// needed is true if some row matches the header only when parsed with CSV quoting.
 	needed bool
-	// allRows and someRows record the first rows whose quoted cells span several lines, and may have
-	// absorbed other rows by accident. In allRows, every line would be a complete row if quotes were
-	// ignored; in someRows, at least one continuation line would be. Each is zero if there is no such
-	// row.
+	// A stray quote can merge several lines into one row. These fields hold the first multi-line row
+	// that looks like such an accident, or zero if there is none. If quotes were ignored:
+	//   - every line of allRows would be a complete row;
+	//   - at least one continuation line of someRows would be a complete row.
 	allRows, someRows rawRowStats
 	// removed is the line of the first row from which CSV parsing stripped quotes.
 	removed int64

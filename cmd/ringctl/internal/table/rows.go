@@ -53,7 +53,7 @@ func (t *Table) check(row Row) error {
 	if n := len(t.columns); len(row.cells) < n || filled(row.cells[n:]) > 0 {
 		err := fmt.Errorf("the row has %d cells, but the header in line %d names %d", len(row.cells), t.header.line, n)
 		if row.written.quotes > 0 {
-			return fmt.Errorf("%w; it has quotes, and ends in line %d: %s", err, row.written.lastLine, plainAdvice)
+			return fmt.Errorf("%w; the row contains quotes, and ends in line %d: %s", err, row.written.lastLine, plainAdvice)
 		}
 		return err
 	}
@@ -134,7 +134,7 @@ func withValue(line, fields []lines.Field) ([]byte, error) {
 	}
 	value := lines.Object(fields)
 	if has("content_type") {
-		value = lines.Quote(string(value)) // inline JSON would turn an empty content type into application/json
+		value = lines.Quote(string(value)) // as a string, since inline JSON with an empty content type is imported as application/json
 	}
 	return lines.Object(append(line, lines.Field{Name: "value", JSON: value})), nil
 }
