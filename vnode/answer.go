@@ -19,9 +19,10 @@ var (
 	// errRepeated means that a write is a retry of one that is already stored. The vnode answers with
 	// replica.Repeated.
 	errRepeated = errors.New("an earlier attempt of this write is already stored")
-	// errUnconfirmed means that a write needs a majority read of its key first. The vnode answers with
-	// replica.AskPresent.
-	errUnconfirmed = errors.New("a majority of the owners has to confirm the stored value")
+	// errUnconfirmed means that a write builds on the key's stored value, which may be stale here.
+	// The vnode answers with replica.AskPresent, to have the key read from a majority of its owners
+	// first.
+	errUnconfirmed = errors.New("the write builds on a stored value that no majority of the owners has confirmed yet")
 )
 
 // diskRetryAfter is how long a vnode refuses requests after its disk returned an error. The next

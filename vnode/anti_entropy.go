@@ -108,10 +108,10 @@ func (p *partition) addSeen(m replica.AddSeen) error {
 	}
 	closed := time.UnixMilli(m.Closed)
 	if p.ownership.isIncomplete || (p.ownership.slot.arrival != 0 && !p.ownership.slot.hasArrived) {
-		// The owners may have forgotten the ids of old exactly-once requests, so this vnode must
-		// refuse those requests (see once.go). Its own cutoff time may be too early, because the
-		// vnode is new in this replica slot or has lost its data. So it adopts the sender's cutoff. That is
-		// late enough: an id is forgotten only once it is older than the cutoff of every owner.
+		// This vnode is a new owner or has lost its data, so its cutoff time for exactly-once
+		// requests may be too early (see once.go). It could then accept a retry whose id the owners
+		// have forgotten. Adopt the sender's cutoff. That is late enough: an id is forgotten only
+		// once it is older than the cutoff of every owner.
 		p.history.CloseUpTo(closed)
 	}
 	p.history.RecordPeer(m.From, history.PeerReport{

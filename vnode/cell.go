@@ -40,7 +40,7 @@ func (p *partition) openCell(id replica.Cell, incarnation uint64) (replicationCe
 	self := p.view.Self
 	switch role := p.ownership.role(); {
 	case !id.IsValid() || id.Count < partitions || id.Partition(p.view.Ring) != p.id:
-		return replicationCell{}, replica.Invalid("cell", "%d of %d is not a replication cell of partition %d of %d",
+		return replicationCell{}, replica.Invalid("cell", "replication cell %d (of %d) is not in partition %d (of %d)",
 			id.Index, id.Count, p.id, partitions)
 	case !t.IsShared || t.IsStrict:
 		return replicationCell{}, replica.Errorf(replica.KindUnavailable,

@@ -109,8 +109,8 @@ func (p *partition) importObject(
 		return false, err
 	}
 	if isStaleHere {
-		// The merge removes a value without leaving a tombstone, so record that in the same way as a bucket
-		// drop.
+		// The merge removes a value without leaving a tombstone, as the drop of a bucket does.
+		// Record that only the version vector can now show other owners that the value is deleted.
 		p.history.MarkDrop(p.view.Types[item.Key.Type].Class)
 	}
 	if isOverruled {
@@ -131,14 +131,15 @@ func (x *Executor) isOverruledLate(k replica.Key, o causal.Object) bool {
 		return false
 	}
 	winner := causal.Fold(o, causal.FoldOptions{LastWriteWins: true}).Siblings[0]
-	// A feed's retention is below the minimum only in simulations.
+	// Assume the shortest feed retention that a site may have. Only simulations configure less than
+	// FeedRetentionMin.
 	shortest := min(replica.FeedRetentionMin, x.view.Types[k.Type].Feed.Retention)
 	return winner.Tombstone && x.view.TimeReached.Sub(winner.Time.Time()) > shortest
 }
 
-// refutes reports whether a vnode has deleted one of the values in other without keeping a
-// tombstone. That is so if the vnode's version vector (known) covers the value, but the causal
-// context of its own object for the key (o) does not.
+// refutes reports whether a vnode has deleted a value without keeping a tombstone, while another
+// replica's object (other) still has the value. The value's dot is then covered by the vnode's
+// version vector (known), but not by the causal context of the vnode's own object (o).
 func refutes(known causal.Vector, o, other causal.Object) bool {
 	return slices.ContainsFunc(other.Siblings, func(s causal.Sibling) bool {
 		return !s.Tombstone && known.Covers(s.Dot) && !o.Context.Covers(s.Dot)
@@ -157,7 +158,8 @@ func (c replicationCell) decodeItem(item replica.Item) (o causal.Object, err err
 	}
 	o, err = decodeSent(item.Object)
 	if err == nil && (records.HasApart(o) || slices.ContainsFunc(o.Context, history.IsReserved)) {
-		err = replica.Invalid("items", "the other site has sent a strict key, or an object without its values")
+		err = replica.Invalid("items",
+			"can't import an object from the other site: it lacks its values, or belongs to a strict key")
 	}
 	return o, err
 }
@@ -167,7 +169,7 @@ func (c replicationCell) decodeItem(item replica.Item) (o causal.Object, err err
 func (c replicationCell) checkVectors(vectors replica.CellVectors) error {
 	hasReserved := func(v causal.Vector) bool { return slices.ContainsFunc(v, history.IsReserved) }
 	if !vectors.FitsInto(c.Count) || slices.ContainsFunc(vectors, hasReserved) {
-		return replica.Invalid("known", "the other site has sent version vectors that don't fit cell %d of %d",
+		return replica.Invalid("known", "the other site has sent invalid version vectors for replication cell %d of %d",
 			c.Index, c.Count)
 	}
 	return nil

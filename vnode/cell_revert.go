@@ -28,7 +28,7 @@ func (p *partition) revert(m replica.Revert) error {
 		// This site is the counters' home: it compacts the source site's increments into totals, and then
 		// removes the increments. Reverting the totals would lose those increments.
 		return replica.Errorf(replica.KindPrecondition,
-			"the receiving site is the home of the counters of bucket type %q: link the type both ways instead", c.Type)
+			"reverting would lose increments, because the receiving site computes the totals of the counters of bucket type %q: link the type both ways instead", c.Type)
 	}
 	listed := make(map[replica.Entry]bool, len(m.Listed))
 	for _, e := range m.Listed {
@@ -67,9 +67,10 @@ func (p *partition) revert(m replica.Revert) error {
 	return nil
 }
 
-// divergence reports whether the local object s has writes that would change the source site's
-// object (theirs) in a merge. It ignores expired values, and writes that are still in flight from
-// the source. The flag wasListed is true if this site had s before the source read its object.
+// divergence reports whether a revert has anything to undo in the local object s: that is, whether
+// merging s would change the source site's object (theirs). It ignores expired values, and writes
+// that may have come from the source after the source read its object. The flag wasListed is true
+// if this site had s before that read.
 func (p *partition) divergence(
 	s records.StoredObject, theirs causal.Object, sourceKnown, held causal.Vector, wasListed bool,
 ) (_ replica.Divergence, diverges bool) {
@@ -82,16 +83,16 @@ func (p *partition) divergence(
 	// causal context.
 	undone := s.Object.Context
 	if refutes(p.history.Known(s.Key), s.Object, theirs) {
-		undone = undone.Join(imported) // the deletion has left no record, so any imported write may be that deletion
+		undone = undone.Join(imported) // a deletion left no tombstone here, and may be any write from another site
 	}
 	for _, last := range undone {
 		switch dot := causal.Dot(last); {
 		case sourceKnown.Covers(dot) || theirs.Context.Covers(dot):
 		case !held.Covers(dot) && wasListed && !p.history.Seen().Covers(dot):
-			d.IsForeign = true // don't wait for the source site to confirm the write: it never will if it has lost it
+			d.IsForeign = true // the write came from another site, and the source lacks it, perhaps for good
 		case !held.Covers(dot):
 			return d, false
-		case imported.Covers(dot) && !p.history.Seen().Covers(dot): // imported vectors also echo this site's own writes
+		case imported.Covers(dot) && !p.history.Seen().Covers(dot): // imported may cover local writes too
 			d.IsForeign = true
 		}
 	}
@@ -99,7 +100,7 @@ func (p *partition) divergence(
 	t, now := p.view.BucketTypes[s.Key.Type], p.view.TimeOfDay.UnixMilli()
 	switch was, is := t.Shown(theirs, now).Live(), t.Shown(merged, now).Live(); {
 	case t.LastWriteWins && !was && !is:
-		return d, false // a site may drop values that a deletion has overruled by last-write-wins
+		return d, false // the key reads as deleted either way, so the losing values don't matter
 	case !is:
 		d.Effect = replica.EffectDeletes
 	case !was:

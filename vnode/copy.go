@@ -50,16 +50,16 @@ func (o *ownership) hasCopies() bool {
 	return false
 }
 
-// becomeCopy turns a vnode without a replica slot into a copy of the n=all bucket types, when it
-// gets its first write or anti-entropy session. An error says why the vnode can't handle the
-// request.
+// becomeCopy makes a vnode that is not an owner start storing the bucket types that every member
+// stores (n=all). It does so at the vnode's first replicated write or anti-entropy session. An
+// error says why the vnode can't handle the request.
 func (p *partition) becomeCopy(env *replica.Envelope) error {
 	self := p.view.Self
 	switch env.Message.(type) {
 	case replica.Store:
 	case replica.BeginExchange:
 		if env.From == self {
-			return nil // a former owner gives its data to the owners before it drops the data
+			return nil // this session only hands a former owner's data to the current owners
 		}
 	default:
 		return nil

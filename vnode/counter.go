@@ -212,7 +212,7 @@ func (p *partition) checkCount(before causal.Object, w replica.Write) error {
 	}
 	if after := new(big.Int).Add(increments, big.NewInt(delta)); isOnce && !isWithin(after, incrementsMax) {
 		return replica.Invalid("changes",
-			"the sum of this counter's increments that count exactly once would be %v, and its limit is %d, positive or negative",
+			"this counter's exactly-once increments would add up to %v, beyond the limit of plus or minus %d",
 			after, int64(incrementsMax))
 	}
 	if err := crdt.CanCount(sum.Add(sum, increments), delta); err != nil {

@@ -41,7 +41,7 @@ func (x *Executor) checkExists(name string, sent ring.Epoch) error {
 	switch _, isReused := x.view.BucketTypes[name]; {
 	case !isReused && sent.Generation > 1:
 		return replica.Errorf(replica.KindUnavailable,
-			"bucket type %q was deleted: if a recovery has lost a newer type of that name, create it again", name)
+			"bucket type %q was deleted: if it was re-created, and a cluster recovery has undone that, create it again", name)
 	case !isReused || sent.Compare(deleted.ReusedIn) < 0:
 		return replica.Errorf(replica.KindUnavailable, "bucket type %q was deleted", name)
 	}
@@ -132,10 +132,10 @@ func (p *partition) clearType(m replica.ClearType) error {
 	return nil
 }
 
-// floorAboveDeleted returns a version above those of all strict (linearizable) keys removed with
-// the named bucket type; see replica.WorkAnswer.VersionFloor. It derives the result from the Paxos
-// promise for the type's whole replication class, which covers every strict key of the class that
-// the vnode has ever removed.
+// floorAboveDeleted returns a version higher than that of any strict (linearizable) key of the
+// named, deleted bucket type; see replica.WorkAnswer.VersionFloor. The keys are gone, so it uses
+// the Paxos ballot that the vnode has promised for all keys with the type's n. That promise covers
+// every such key that the vnode has ever removed.
 func (p *partition) floorAboveDeleted(name string) uint64 {
 	closed := causal.BallotsOf(p.history.Seen(), p.x.config.DeletedTypes[name].Class).Promised
 	return uint64(register.FloorAbove(closed, p.view.Ring.Epoch().Generation))

@@ -91,7 +91,7 @@ func removeDeletedTypes(
 			return err
 		}
 		if len(deleted.contexts) > 0 {
-			// Rewrite the record, which the function Lose has deleted.
+			// Lose has removed this record of the deleted type's writes, so store it again.
 			b.Set(records.PartitionKey(id, deletedWritesRecord+name), deleted.encode())
 		}
 		_, isReused := clusterState.BucketTypes[name]

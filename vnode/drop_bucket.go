@@ -67,7 +67,7 @@ func (p *partition) checkMayDrop(bucketType string) error {
 	case !ok:
 		return view.ErrOutdated
 	case t.NeedsTombstones():
-		return replica.Errorf(replica.KindAborted, "the keys of bucket type %q have to be deleted one by one",
+		return replica.Errorf(replica.KindAborted, "can't drop the bucket in bulk: type %q needs a tombstone for each key",
 			bucketType)
 	}
 	if err := p.ownership.checkComplete(); err != nil {

@@ -67,11 +67,11 @@ func (p *partition) fill(m replica.Transfer) (bool, error) {
 	return true, nil
 }
 
-// mayFill reports whether the vnode may bulk-load a range that begins with k. All of the following must hold:
-//   - The vnode had no objects when the move began, and k follows the last key received.
-//     indexFilled repairs only that range.
-//   - The vnode's version vector is empty, as it is until the move's first anti-entropy session. A
-//     bulk load ignores the vector, so it could otherwise bring back deleted values.
+// mayFill reports whether the vnode may bulk-load a range that begins with k. That requires:
+//   - The vnode had no objects when the handoff began, and k follows the last key received. A crash
+//     may leave bulk-loaded objects unindexed, and indexFilled looks for them only after that key.
+//   - The vnode's version vector is empty, as it is until the handoff's first anti-entropy session.
+//     A bulk load ignores the vector, so it could otherwise bring back deleted values.
 func (p *partition) mayFill(k replica.Key) bool {
 	slot := &p.ownership.slot
 	if !slot.isFilling() || !p.ownership.isAfterCursor(k) {

@@ -110,11 +110,13 @@ func (p *partition) removeIfSeen(class int, s records.StoredObject) (isRemoved b
 	return true, nil
 }
 
-// awaitsOtherSites reports whether k's counter must keep its increments as separate records,
-// because the other sites have not been heard from since this member started. The member may have
-// been restored from old disks, and another site may then hold a retry of one of the increments.
-// Only the increment's own record can identify that duplicate. A large counter does not wait, so
-// that a site which is down can't make the counter slow or full.
+// awaitsOtherSites reports whether compacting the increments of k's counter into one sum has to
+// wait until this member has heard from the other sites since its start. The member may have been
+// restored from old disks, and another site may then hold a retry of an increment. Once the
+// increment is compacted, that retry can't be recognized as a duplicate.
+//
+// A counter with many increments does not wait, so that a site which is down can't make the counter
+// slow or full.
 func (p *partition) awaitsOtherSites(k replica.Key) (bool, error) {
 	if heard, isLinked := p.view.HeardUpTo[k.Type]; !isLinked || heard.After(p.view.Started) {
 		return false, nil

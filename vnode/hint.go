@@ -121,9 +121,9 @@ func (p *partition) prefetchHint(m *replica.Store, k replica.Key) {
 	}
 }
 
-// withReplaced extends o's context to cover the hinted values of k that the coordinator knows to be
-// replaced, so that merging o removes them. The last argument is the coordinator's version vector.
-// It is needed because o's context may no longer cover a value that was replaced long ago (see
+// withReplaced extends o's context, so that merging o into the hints of k removes the values that
+// were already overwritten. It finds these values with the coordinator's version vector (seen). The
+// context of o is not enough, because its old entries may have been pruned (see
 // history.History.ShortenContext).
 func (p *partition) withReplaced(k replica.Key, o causal.Object, seen causal.Vector) (causal.Object, error) {
 	if len(seen) == 0 {

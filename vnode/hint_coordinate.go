@@ -11,7 +11,7 @@ import (
 // write's dot, and stores a hint for every owner.
 func (p *partition) coordinateHint(m replica.Coordinate) error {
 	if m.Slots < 1 || m.Slots > p.view.Ring.Replicas() {
-		return replica.Invalid("slots", "can't store hints for %d slots: partition %d has %d",
+		return replica.Invalid("slots", "can't store hints for %d replicas: partition %d has %d replicas",
 			m.Slots, p.id, p.view.Ring.Replicas())
 	}
 	if m.Write.Once {

@@ -19,12 +19,13 @@ func (x *Executor) checkWriter(w *replica.Write) error {
 	case isMirror:
 		return x.view.BucketTypes[w.Key.Type].CheckNoMirror()
 	}
-	return replica.Errorf(replica.KindAborted, "bucket type %q is no longer a mirror at this site", w.Key.Type)
+	return replica.Errorf(replica.KindAborted,
+		"write from another site refused: this site is now the home of bucket type %q, no longer a mirror", w.Key.Type)
 }
 
 // checkKnowsHome returns an error if the sender of the current message is unaware that the bucket
-// type's home (the site that accepts its writes) has changed. So once a majority has answered an
-// up-to-date member, an outdated Paxos leader can no longer commit.
+// type's home (the site that accepts its writes) has changed. This fences off outdated Paxos
+// leaders: they can't commit once a majority of the owners knows of the change.
 func (x *Executor) checkKnowsHome(bucketType string) error {
 	if x.view.Types[bucketType].IsShared &&
 		x.current.Envelope.Epoch.Compare(x.view.BucketTypes[bucketType].Sharing.HomeMovedIn) < 0 {

@@ -142,11 +142,11 @@ func (o *ownership) isSoleOwnerOfAny() bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(o.view.Types)), o.isSoleOwner)
 }
 
-// hasAllVoters reports whether the vnode has finished anti-entropy with every other owner of its
-// strict (linearizable) keys. Any of these owners may still rely on a Paxos promise or vote that
-// this vnode has lost. That owner stores the same promise or state, so the anti-entropy session
-// brings it back. A rebuilt replica slot needs no such check, because the owners refuse messages
-// that were sent with a ring from before the rebuild.
+// hasAllVoters reports whether the vnode has got back the Paxos promises and votes that it may have
+// lost. That takes an anti-entropy session with every other owner of its strict (linearizable)
+// keys: any of them may rely on a lost promise or vote, and then stores the same promise or state.
+// A member that rebuilds a replica slot needs no such check, because the owners refuse messages
+// sent with a ring from before the rebuild.
 //
 // Anti-entropy sessions from before the last change of owners don't count. An owner that has since
 // been removed may rely on a vote that this vnode has lost, and may have collected further votes
@@ -166,9 +166,9 @@ func (o *ownership) hasAllVoters() bool {
 // owners of these keys.
 //
 // The argument limit is normally replica.AllSources. After an operator has declared some owners
-// lost, limit is the number of other owners that are left. It does not say which owners were lost.
-// So isEnough assumes the worst case for each replica count, and never requires more owners than
-// would be left in that case.
+// lost, limit is the number of other owners that are left, which may lower the requirement.
+// isEnough can't tell which owners were lost. So for each n, it assumes that all lost owners were
+// among the first n, and requires at most the remaining ones.
 func (o *ownership) isEnough(members map[ring.MemberID]bool, limit int) bool {
 	owners := o.view.Ring.Owners(o.id)
 	for n := 1; n <= len(owners); n++ {

@@ -143,7 +143,8 @@ func (l *listTask) isLive(o causal.Object) bool {
 	}).Live()
 }
 
-// expiryClock has the times by which expiry is judged, in Unix milliseconds. See view.View.TimeReached and TimeOfDay.
+// expiryClock decides whether values have expired. The fields reached and timeOfDay are a lower and
+// an upper bound on the true time, in Unix milliseconds (see view.View.TimeReached and TimeOfDay).
 type expiryClock struct {
 	reached, timeOfDay int64
 	isUnknown          bool

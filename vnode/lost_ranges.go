@@ -245,9 +245,10 @@ func DescribeKeys(id ring.PartitionID, ranges []storage.Range) string {
 	return strings.Join(parts, "; ")
 }
 
-// describeBound formats a range bound for the log. If bound is an object's storage key, the text
-// starts with atKey; if it is the successor of one, with afterKey. Otherwise describeBound returns
-// its last argument.
+// describeBound formats a range bound for the log. It returns:
+//   - atKey and an object's name, if bound is that object's storage key;
+//   - afterKey and an object's name, if bound directly follows that object's storage key;
+//   - the last argument otherwise.
 func describeBound(bound []byte, atKey, afterKey, neither string) string {
 	for cut, word := range []string{atKey, afterKey} {
 		if k, err := records.ParseDataKey(bound[:len(bound)-cut]); err == nil {

@@ -85,7 +85,8 @@ func (p *partition) completeMove(m replica.CompleteMove) error {
 	change, ok := p.ownership.slot.CompleteMove(p.ownership.incarnation, m)
 	if !ok {
 		return replica.Errorf(replica.KindAborted,
-			"partition %d lost data or restarted since the anti-entropy session of move %d", p.id, m.Move)
+			"can't finish the handoff: partition %d lost data or restarted since the anti-entropy session of move %d",
+			p.id, m.Move)
 	}
 	p.changeSlot(change)
 	p.answerAfterAll(replica.CompleteMoveAnswer{})
@@ -161,7 +162,7 @@ func (p *partition) dropLeftovers(m replica.DropLeftovers) error {
 	if !ok {
 		if role.ownsNothing() {
 			return replica.Errorf(replica.KindAborted,
-				"can't drop leftover data: member %v has owned a slot of partition %d in the meantime, until move %d",
+				"can't drop leftover data: member %v owned partition %d again after the data was checked (until move %d)",
 				role.Self, p.id, p.ownership.slot.fence)
 		}
 		return replica.Errorf(replica.KindAborted,

@@ -12,7 +12,8 @@ import (
 )
 
 // errNoNewKey is the answer to a Coordinate if none of its NewKeys is known to be new.
-var errNoNewKey = replica.Errorf(replica.KindAborted, "bulk write skipped: none of the keys is known to be new")
+var errNoNewKey = replica.Errorf(replica.KindAborted,
+	"bulk write skipped: it only creates new keys, and each of these keys may already exist")
 
 // probedMin is the smallest bulk write, in keys, for which partition.probe checks on disk which
 // keys are new.

@@ -7,10 +7,12 @@ import (
 	"github.com/ringd/ringd/vnode/internal/history"
 )
 
-// observeOnce is like p.write, for an exactly-once addition to a HyperLogLog. A merge drops the new
-// sibling if another attempt of the request was already applied and replaced. So the sibling must
-// hold only this write's elements, and must not replace any value. To limit the number of siblings,
-// a separate write first combines the earlier ones, if a majority has confirmed them.
+// observeOnce is like p.write, for an exactly-once addition to a HyperLogLog. The addition becomes
+// a sibling that holds only its own elements, and replaces no value. So nothing else is lost if a
+// merge later drops the sibling as the duplicate of another attempt.
+//
+// To limit the number of siblings, observeOnce first combines the existing ones in a separate
+// write, if a majority of the owners has confirmed them.
 func (p *partition) observeOnce(
 	as history.VnodeRole, class int, before causal.Object, m replica.Coordinate,
 ) (after causal.Object, dot causal.Dot, err error) {

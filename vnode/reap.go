@@ -173,9 +173,9 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 	}
 	seen := p.history.Known(k)
 	if !p.view.IsForgettable(k, s.Object, seen) {
-		// The deletion is still needed in the Merkle tree, so checkObject restores its entry if
-		// that is missing. This happens if the vnode removed the entry, and a loss of data then
-		// cleared the version vector that had made the removal safe.
+		// The tombstone must stay in the Merkle tree, so restore its tree entry if that is missing.
+		// The vnode may have removed the entry while its version vector covered the deletion, and
+		// then cleared the vector after a loss of data.
 		if _, err := p.checkObject(k, s.Object, seen); err != nil {
 			return err
 		}

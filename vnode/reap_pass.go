@@ -77,8 +77,9 @@ func (p *partition) maySkipReapPass() bool {
 	return isStillAbsent && isValid && hasLittleWork && p.view.Now.Sub(r.began) < skipReapFor
 }
 
-// countWaiting counts the tombstone of k as blocked by the owner that has been out of contact
-// longest, unless that owner is known to have merged the writes in the given version vector.
+// countWaiting adds k's tombstone to the count of tombstones that wait for p.reapPass.absent, the
+// owner that has been out of contact longest. It does nothing if that owner is known to have merged
+// the writes that the tombstone's removal depends on (needed).
 func (p *partition) countWaiting(class int, k replica.Key, needed causal.Vector) {
 	r := &p.reapPass
 	isAsked := !p.ownership.slot.isCopy && slices.Contains(p.view.OwnersOf(p.id, class), r.absent)

@@ -49,7 +49,7 @@ func (s *SlotStatus) Admit(r *Role, from ring.MemberID, m replica.Message) Admis
 	isWrite, isVote := false, false
 	switch m.(type) {
 	case replica.BeginMove, replica.TakeSlot, replica.Leftovers, replica.DropLeftovers:
-		return Admitted // the SlotStatus methods of the same names do their own checks
+		return Admitted // checked later, by SlotStatus.BeginMove, SlotStatus.TakeSlot and so on
 	case replica.BuildIndexes, replica.ClearType, replica.Unsettled:
 		return Admitted // these work on stored objects, which even a non-owner may have
 	case replica.Store, replica.Coordinate:

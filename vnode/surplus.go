@@ -30,7 +30,7 @@ func (o *ownership) checkNoSurplus(items []replica.Item) error {
 	for _, item := range items {
 		if slices.Contains(surplus, item.Key.Type) {
 			return replica.Errorf(replica.KindNotOwner,
-				"transfer refused: member %v's replica of partition %d holds no keys of bucket type %q",
+				"transfer refused: member %v's replica of partition %d is not meant to store bucket type %q",
 				o.view.Self, o.id, item.Key.Type)
 		}
 	}
@@ -56,7 +56,8 @@ func (p *partition) surplus() error {
 func (p *partition) dropSurplus(m replica.DropSurplus) error {
 	if changed := p.view.Ring.OwnersChanged(p.id); changed != m.OwnersChanged {
 		return replica.Errorf(replica.KindAborted,
-			"can't drop surplus keys: the owners of partition %d changed in ring %v", p.id, changed)
+			"outdated request to drop keys that belong to other owners: the owners of partition %d changed in ring %v",
+			p.id, changed)
 	}
 	for _, name := range p.ownership.surplusTypes() {
 		for _, r := range storage.TypeRanges(uint32(p.id), []byte(name)) {

@@ -170,7 +170,8 @@ func (p *partition) giveUpSuspects() error {
 		p.batch.Reads.Release()
 	}
 	return replica.Errorf(replica.KindOverloaded,
-		"member %v is still removing the unverified objects in the lost blocks of partition %d", p.view.Self, p.id)
+		"member %v is still removing objects of partition %d that may be outdated after disk corruption",
+		p.view.Self, p.id)
 }
 
 func (o *ownership) recordVerdict(key []byte, v replica.Verdict) {

@@ -26,7 +26,7 @@ const (
 
 var (
 	errNoWatch = replica.Errorf(replica.KindPrecondition,
-		"tracking transactions for a backup: the member has restarted, lost data or missed a request")
+		"the member lost track of the transactions during the backup: it has restarted, lost data or missed a request")
 	errWatchFull = replica.Errorf(replica.KindPrecondition,
 		"tracking keys for a backup: transactions have used more keys than the member can remember")
 )

@@ -31,9 +31,9 @@ func newBlobFS(tables *tableFS, events *pebble.EventListener, fatal func(string)
 	return b
 }
 
-// noKeys is a range that contains no stored key. It is recorded as the key range of a corrupt blob
-// file. The real range would be unsafe, because after a downgrade, the older release would delete
-// all keys in it.
+// noKeys is a range that contains no stored key. It stands in for the key range of a corrupt blob
+// file in the list of corrupt files. After a downgrade, an older release would delete all keys in a
+// listed range, so the real range must not be listed.
 var noKeys = storage.Range{Lower: []byte{0xfe}, Upper: []byte{0xff}}
 
 // corrupt reports a corrupt blob file. It returns an error that Pebble does not recognize as corruption.

@@ -15,9 +15,11 @@ import (
 	"github.com/ringd/ringd/storage/pebblestore/internal/tablerepair"
 )
 
-// repairBlobs repairs the blob files among the named files. The named tables must already have been
-// repaired. It also compacts each repaired table that refers to blob files: such a table's list of
-// live values is incomplete, so a rewrite of a blob file would lose values.
+// repairBlobs repairs the blob files in names, a list of corrupt tables and blob files. The caller
+// must have repaired the tables first.
+//
+// repairBlobs also compacts each repaired table that refers to blob files. Such a table's list of
+// live values is incomplete, so Pebble would lose values when it rewrites a blob file.
 func (d *corruptionList) repairBlobs(names []string, newOptions func() *pebble.Options) error {
 	o := newOptions()
 	err := d.withDB(o, func(db *pebble.DB) error {

@@ -47,7 +47,8 @@ func setValueSeparation(o *pebble.Options, isEnabled func() bool, r *blobRewrite
 			Enabled:               isEnabled(),
 			MinimumSize:           blobValueBytesMin,
 			MaxBlobReferenceDepth: blobDepthMax,
-			// No minimum; 0 would not do, because file ages are negative after the clock is set back.
+			// Let Pebble rewrite blob files of any age. A minimum of 0 would exclude some, because
+			// file ages are negative after the clock is set back.
 			RewriteMinimumAge:  -math.MaxInt64,
 			TargetGarbageRatio: r.garbageAllowed(),
 		}

@@ -43,7 +43,8 @@ func (g *adaptiveGetter) get(r pebble.Reader, key []byte) (value []byte, err err
 		var loaded int64
 		value, loaded, err = getFiltered(r, key)
 		if err == nil {
-			// Don't charge for one index block and one data block, which getFirst would have loaded too.
+			// Take tokens only for the extra cost of getFiltered. An ordinary lookup (getFirst)
+			// would have loaded one index block and one data block too.
 			loaded = max(loaded-2*blockBytes, foundTokens)
 		}
 		tokens.Add(-loaded)

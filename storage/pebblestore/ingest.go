@@ -96,7 +96,8 @@ func (in *ingester) ingest(runs [][]storage.Op, offered []storage.Table) error {
 		return err
 	}
 	defer in.remove(tables)
-	// The tables become durable without the write-ahead log, and must not overtake the batches in it.
+	// Sync the write-ahead log first. Ingested tables bypass the log, so a crash could otherwise
+	// keep the tables but lose earlier batches.
 	if err := in.db.LogData(nil, pebble.Sync); err != nil {
 		return err
 	}

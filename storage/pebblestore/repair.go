@@ -72,7 +72,7 @@ func boundsOf(e corruptionEntry, tables []pebble.SSTableInfo) (bounds []storage.
 			bounds = append(bounds, keysOf(t))
 		}
 	}
-	if bounds == nil { // an ingested table may only be in the write-ahead log
+	if bounds == nil { // Pebble may know an ingested table only from its write-ahead log
 		return []storage.Range{e.Range}
 	}
 	return bounds
@@ -126,7 +126,7 @@ func readSectors(fs vfs.FS, path string) ([]byte, error) {
 		isReadable = isReadable || err == nil
 	}
 	if !isReadable && isBlob(path) {
-		return nil, fmt.Errorf("%w in every sector: repair the disk, or remove the file to give up its values",
+		return nil, fmt.Errorf("%w in every sector of the file: repair the disk, or remove the file and lose its values",
 			syscall.EIO)
 	}
 	return file, nil

@@ -39,8 +39,10 @@ type Growing struct {
 	entry uint64
 }
 
-// SetGrowing stores the whole value of g. An empty value deletes the key. If the key is reset to an
-// earlier value, crash recovery may append the bytes that Extend once added to that value.
+// SetGrowing stores the whole value of g. An empty value deletes the key.
+//
+// A return to an earlier value may not survive a crash. If Extend has turned "a" into "ab", and
+// SetGrowing then stores "a", recovery may append the "b" again.
 func (b *Writer) SetGrowing(g *Growing) {
 	b.journal.forgetExtended(g)
 	g.stored = len(g.Value)

@@ -124,7 +124,7 @@ func (j *journal) write(batch *storage.Batch) {
 		return
 	}
 	if !hasSuffixes && last.isNew && !j.isInNext(recordAt(last.place.Prev())) {
-		batch.Set([]byte(last.key), last.value) // one record instead of a placeholder and an entry
+		batch.Set([]byte(last.key), last.value) // a lone new key is cheaper to store directly than in the journal
 		j.remove(last)
 		return
 	}

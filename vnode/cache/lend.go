@@ -8,9 +8,10 @@ func (c *Cache) Has(key []byte) bool {
 	return e != nil && bytes.Equal(e.key(), key)
 }
 
-// Lend sets aside n bytes of the cache's memory limit for use outside the cache, and evicts records as
-// needed. Each call replaces the previous amount. The cache always keeps its index and one chunk of
-// records: together at most three eighths of a tiny cache, and a sixth of a large one.
+// Lend sets aside n bytes of the cache's memory limit for use outside the cache, and evicts records
+// as needed. Each call replaces the previous amount. However large n is, the cache keeps its index
+// and one chunk of records. These take about a sixth of a large limit, and up to three eighths of a
+// tiny one.
 func (c *Cache) Lend(n int) { c.records.lend(n) }
 
 // spareBytes returns the size of the chunks that the table may still allocate.

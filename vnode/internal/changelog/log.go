@@ -34,8 +34,9 @@ type Log struct {
 
 // header is the stored description of a log.
 type header struct {
-	// The fields feed and generation are the replica.Feed.ID and the ring generation under which the
-	// log was created. If there is no log, feed is 0.
+	// The fields feed and generation show whether the log is outdated. They are the replica.Feed.ID
+	// and the ring's generation (which a recovery of the cluster raises) from when the log was
+	// created. If there is no log, feed is 0.
 	feed, generation uint64
 	floor            causal.Dot
 	// segments are the parts of the log, oldest first. The log shrinks by whole segments.
@@ -64,8 +65,8 @@ func (l *Log) Append(k replica.Key) {
 	var dot causal.Dot
 	if l.segmentBytesLeft >= size && l.last().first.Actor == h.Actor(t.Class) &&
 		now-l.last().began <= t.Feed.Retention.Milliseconds() {
-		// Storing the actor's counter would double the cost of an entry. After a crash,
-		// recoverLastDot reads it from the log instead.
+		// Issue the entry's dot without saving the actor's counter, which would double the cost of
+		// an entry. After a crash, recoverLastDot reads the counter from the log instead.
 		dot = h.NextUnsavedDot(t.Class)
 	} else {
 		if len(l.segments) == segmentsMax {
@@ -118,7 +119,7 @@ func (l *Log) last() segment { return l.segments[len(l.segments)-1] }
 
 func (l *Log) keyOf(d causal.Dot) []byte { return storage.ChangeKey(l.key, uint64(d.Actor), d.Counter) }
 
-// endOf returns the exclusive upper bound for the counters of segment i.
+// endOf returns the exclusive upper bound for the dot counters of the entries in segment i.
 func (l *Log) endOf(i int) uint64 {
 	if i+1 < len(l.segments) && l.segments[i+1].first.Actor == l.segments[i].first.Actor {
 		return l.segments[i+1].first.Counter

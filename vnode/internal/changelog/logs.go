@@ -30,8 +30,9 @@ func New(v *view.View, b *records.Batch, h *history.History, bytesMax int, keys 
 }
 
 const (
-	// bytesPerKey lets the log hold one short entry for every eight keys. A reader that is further
-	// behind needs a scan, which then reads about eight objects for each change.
+	// bytesPerKey is how many bytes a log may use for each key of the vnode: about one short entry
+	// for every eight keys. A reader that has missed more changes needs a scan, which then reads
+	// about eight objects for each change.
 	bytesPerKey = 8
 	// growthMax bounds a log as a multiple of bytesMax.
 	growthMax = 8

@@ -228,9 +228,10 @@ func (l *Log) ReadFeed(m replica.Changes, incarnation uint64) (replica.ChangesAn
 	return replica.ChangesAnswer{Keys: c.keys, Next: c.position, Objects: objects}, err
 }
 
-// beginPass sets the reader's goal: the version vector that the reader catches up to next. If a
-// scan of the objects began at another vnode, or before a restart or data loss, beginPass instead
-// lowers the existing goal to the writes that this vnode has merged.
+// beginPass sets the reader's goal: the version vector of the writes that the reader will have once
+// it has caught up. A reader in the middle of a scan of the objects keeps its goal. But if that
+// scan began at another vnode, or before a restart or data loss, the goal is reduced to the writes
+// that this vnode has merged.
 func (c *pageBuilder) beginPass(t view.BucketType, incarnation uint64) {
 	at := &c.position
 	seen := slices.DeleteFunc(c.log.logs.history.Seen().Clone(), func(e causal.Entry) bool {
@@ -289,7 +290,8 @@ func (c *pageBuilder) scanObjects() (isDone bool, err error) {
 		if s, corruption = c.batch.Decode(k, bytes.Clone(encoded)); corruption != nil {
 			return false
 		}
-		// Skip a strict key that has only a Paxos promise.
+		// Skip a strict (linearizable) key whose record holds a Paxos promise, but no accepted
+		// write.
 		if c.isWanted(k) && (!s.Object.IsRegister() || versionOf(s.Object) != 0) {
 			c.add(s)
 		}

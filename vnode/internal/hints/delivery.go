@@ -82,8 +82,9 @@ func (hs *Hints) List(m replica.Hints) (replica.HintsAnswer, error) {
 }
 
 // mergedAtOwner returns the writes that a replica slot's owner may add to its version vector once
-// it has stored all present hints. It returns only writes that this vnode coordinated. The owner's
-// incarnation changes when it restarts or loses data.
+// it has stored all present hints. It returns only writes that this vnode coordinated, and omits
+// those that the owner may have received and then lost. To detect that, it compares the owner's
+// incarnation (an id that changes at a restart or data loss) with that of earlier deliveries.
 func (hs *Hints) mergedAtOwner(slot int, incarnation uint64) causal.Vector {
 	if slot >= hs.view.Ring.FirstReplicas() {
 		return nil // this replica was added by raising the replica count, so earlier writes have left no hints for it
@@ -127,9 +128,9 @@ func (hs *Hints) Drop(m replica.DropHints) (answer replica.DropHintsAnswer, _ er
 		if h.size == 0 || h.Object.Digest() != m.Versions[i] {
 			continue
 		}
-		// An actor's next write to a key must build on its previous one, which may be removed with
-		// this hint. So if the hint has a write that this vnode coordinated as a fallback, switch
-		// to new actors.
+		// If the hint has a write that this vnode coordinated for unreachable owners, use new actor
+		// IDs for further such writes. An actor's next write to a key must build on its previous
+		// write, and this hint may be the vnode's last copy of that write.
 		hs.history.RetireFallbackIfIn(h.Object.Context)
 		hs.recordDelivery(m.Slot, m.Life, h.Object.Context)
 		if err := hs.remove(m.Slot, h.diskKey, h.size); err != nil {
@@ -141,9 +142,11 @@ func (hs *Hints) Drop(m replica.DropHints) (answer replica.DropHintsAnswer, _ er
 }
 
 // recordDelivery records in hs.deliveredIn that a replica slot's owner has received a hint with the
-// given context. The first time that a write of an actor is delivered, it also erases the vnode's
-// fallback actors from the disk. Otherwise a restart, which empties deliveredIn, would load these
-// actors again, and the vnode would assume that none of their writes was delivered yet.
+// given context.
+//
+// That map is lost at a restart, and an actor that is then loaded from disk would seem to have had
+// no write delivered. So at an actor's first delivery, recordDelivery also erases from the disk the
+// actor IDs under which the vnode writes for unreachable owners.
 func (hs *Hints) recordDelivery(slot int, incarnation uint64, context causal.Vector) {
 	isFirst := false
 	for _, d := range context {

@@ -258,7 +258,8 @@ func (h *History) markRecent(as VnodeRole, a causal.Actor) {
 	s.recent[a] = true
 }
 
-// RetireFallbackIfIn retires all actors that the vnode uses as a fallback, if the given context names one of them.
+// RetireFallbackIfIn checks whether context names one of the actor IDs under which the vnode
+// coordinates writes for unreachable owners. If so, all further such writes get new actor IDs.
 func (h *History) RetireFallbackIfIn(context causal.Vector) {
 	s := &h.sides[Fallback]
 	if slices.ContainsFunc(s.actors, func(a actor) bool { return a.id != 0 && context.Get(a.id) > 0 }) {
@@ -266,8 +267,9 @@ func (h *History) RetireFallbackIfIn(context causal.Vector) {
 	}
 }
 
-// EraseFallbackActors retires the actors that the vnode uses as a fallback, and erases their ids
-// from the disk. After the next start, IsRecentFallback is false for them.
+// EraseFallbackActors stops using the actor IDs under which the vnode coordinates writes for
+// unreachable owners, and erases them from the disk. After the next start, IsRecentFallback is
+// false for them.
 func (h *History) EraseFallbackActors() {
 	h.sides[Fallback].retire()
 	h.saveSeen()

@@ -36,7 +36,7 @@ func (s buildStatus) isBuilding() bool { return len(s.next) > 0 }
 type Catalog struct {
 	view   *view.View
 	wanted []indexID
-	// changes counts the changes to g.wanted.
+	// changes counts how often the list of indexes (wanted) has changed.
 	changes int
 }
 

@@ -29,7 +29,7 @@ type Log struct {
 	open    batch.Growing
 	header  segmentHeader
 	entries uint64
-	last    Entry // has the class and the bucket of the last entry
+	last    Entry // the class and bucket of the last entry, which the next entry omits if they are the same
 }
 
 // New returns the log of the vnode that b belongs to. Call Load before anything else.

@@ -10,17 +10,19 @@ import (
 // recently changed keys (package keylog).
 
 const (
-	// keysPerChange bounds the log of recently changed keys to the vnode's key count divided by this
-	// number. For an owner that has missed more changes, a scan is faster.
+	// keysPerChange sizes the log of recently changed keys: it keeps one change for every
+	// keysPerChange keys of the vnode. If an owner has missed more changes than that, a scan of the
+	// objects finds them faster.
 	keysPerChange = 4
 	// leavesPerChange sets the minimum length of the log of recently changed keys: the number of leaves
 	// divided by this number. At that length, the logs of all partitions hold about 130,000 changes.
 	leavesPerChange = 8
 )
 
-// logChange appends to the key log that the hash of k's leaf was XORed with delta. It mixes the
-// key's hash and the log position into the stored delta. Otherwise, replaying an entry with a
-// corrupt key could update the wrong leaf and still yield the right root hash.
+// logChange records in the log of recently changed keys that the hash of k's leaf was XORed with
+// delta. The stored delta is masked with a hash of k and of the log position, so that replaying an
+// entry with a corrupt key yields a wrong root hash. Without the mask, such an entry could update
+// the wrong leaf unnoticed.
 func (t *Trees) logChange(class int, k replica.Key, hash, delta uint64) {
 	end := t.log.Range().To
 	kept := max(t.Keys()/keysPerChange, int64(t.leaves()/leavesPerChange))

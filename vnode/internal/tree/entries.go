@@ -70,8 +70,8 @@ func (t *Trees) Change(class int, k replica.Key, before, after Entry) {
 	case before.IsLive && !after.Counts && t.sparse != nil && t.sparse.unlisted == bucketOf(k):
 		// There is no entry to delete: PrepareDrop has found that this bucket has none.
 	case !after.Counts || (before.Counts && !before.IsLive):
-		// Always delete the entry. A leftover one would make the tree include the key whenever its
-		// object is a deletion.
+		// Delete any stored tree entry. The tree includes a deleted key exactly if the key has an
+		// entry, so a leftover one would wrongly put the key into the tree once it is deleted.
 		t.batch.Delete(t.entryKey(class, leaf, k))
 	}
 	old, next := before.share(hash), after.share(hash)

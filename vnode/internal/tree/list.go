@@ -137,9 +137,9 @@ func (t *Trees) checkLeaf(class int, leaf uint32) error {
 	return err
 }
 
-// examinedPerListed limits listQuickly to examining this many entries per entry that its answer may
-// hold. Each examined entry costs a disk lookup, to find out whether the key is a deletion or an
-// increment. Only such entries are used, because those of other keys may be outdated.
+// examinedPerListed is how many tree entries listQuickly may examine for each entry that its answer
+// may hold. Examining one costs a disk lookup, to check that its key is deleted or is an
+// exactly-once increment. The tree entries of all other keys may be outdated, and are skipped.
 const examinedPerListed = 4
 
 // listQuickly lists those keys in m.Leaves that can be found without scanning the objects:

@@ -137,10 +137,13 @@ func (t *Trees) RepairSums(m replica.CheckSums, answer *replica.CheckAnswer) err
 	return nil
 }
 
-// ScanAlong checks the stored root hashes against the objects, if the trees leave entries out (are
-// sparse). Call it for each page of a replica.CheckTree. The first call begins a scan, and each
-// call scans up to the key answer.Last. ScanAlong keeps answer.Done false until the scan ends, and
-// then adds 1 to answer.Sums on a mismatch. The answer is valid even if the error is a *DataLossError.
+// ScanAlong verifies the root hashes of sparse trees, which have no entry for most keys, by
+// scanning the objects in step with a replica.CheckTree. Call it for each page of that check:
+//   - The first call begins the scan, and each call advances it up to the key answer.Last.
+//   - Until the scan has ended, answer.Done is set to false.
+//   - At the end, a mismatch adds 1 to answer.Sums, the count of wrong hashes.
+//
+// The answer is valid even if the error is a *DataLossError.
 func (t *Trees) ScanAlong(m replica.CheckTree, answer *replica.CheckAnswer) (err error) {
 	sp := t.sparse
 	if sp == nil {
@@ -148,7 +151,8 @@ func (t *Trees) ScanAlong(m replica.CheckTree, answer *replica.CheckAnswer) (err
 	}
 	if !m.Started {
 		// Restart any running scan, because a record that it has already read may have been lost
-		// since. The new scan writes the entries of the same leaves.
+		// since. If the old scan was writing tree entries for some leaves, the new one takes that
+		// over.
 		var leaves leafSet
 		if sp.scan != nil {
 			leaves = sp.scan.leaves
@@ -172,8 +176,9 @@ func (t *Trees) ScanAlong(m replica.CheckTree, answer *replica.CheckAnswer) (err
 	return err
 }
 
-// limitAlong returns how much one call of ScanAlong may read. The amount is bounded, so if a
-// concurrent check has restarted the scan, it needs several calls to reach answer.Last again.
+// limitAlong returns how much one call of ScanAlong may read: up to the key answer.Last, but only a
+// bounded number of records. So a scan that a concurrent check has restarted needs several calls to
+// catch up.
 func (t *Trees) limitAlong(answer *replica.CheckAnswer) pageLimit {
 	limit := t.pages(answer.Checked/t.batch.Limit(records.ShortPage) + t.batch.BytesMax/scanBytes + 2)
 	if !answer.Done {

@@ -127,8 +127,8 @@ func (t *Trees) removeRoots() {
 // LoadRoots finds out whether the trees leave entries out (are sparse), and if so loads their root
 // hashes. It may return a DataLossError.
 //
-// The trees are sparse if either sparseRecord or rootsRecord exists. With only one such record,
-// losing it would make the vnode wrongly assume that every key has an entry.
+// The trees are sparse if either sparseRecord or rootsRecord exists. The redundancy is deliberate:
+// if a single record marked them, its loss would make the vnode assume that every key has an entry.
 func (t *Trees) LoadRoots() error {
 	_, isMarked, err := t.batch.Lookup(t.key(sparseRecord))
 	if err != nil {
@@ -141,7 +141,7 @@ func (t *Trees) LoadRoots() error {
 	sp := &sparseState{isMarked: isMarked}
 	t.sparse = sp
 	if !isMarked || !hasRoots {
-		// Other records may be missing too.
+		// The disk has lost one of the two records, so it may have lost Paxos votes too.
 		return &DataLossError{Detail: "a record of the hash trees is missing", MayLackVotes: true}
 	}
 	sp.roots, err = decodeRoots(encoded)

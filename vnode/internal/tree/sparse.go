@@ -42,7 +42,8 @@ type sparseState struct {
 	needed   leafSet
 	reviewAt time.Time
 
-	// unlisted, if not zero, is a bucket in which no live object has an entry, not even an outdated one.
+	// unlisted, if not zero, names a bucket whose live objects have no tree entries, not even
+	// outdated ones. Dropping these objects then needs no deletions of entries (see PrepareDrop).
 	unlisted replica.Key
 
 	// scan is the scan in progress, or nil.

@@ -55,9 +55,9 @@ func (v *View) IsForgettable(k replica.Key, o causal.Object, seen causal.Vector)
 // site, or for the sum of a counter.
 func (v *View) IsRetained(k replica.Key, o causal.Object) bool {
 	t := v.Types[k.Type]
-	// A counter's tombstone records the amount that was removed. If other sites share the type, it
-	// is kept forever, because a site that was disconnected may send the removed amount again, as a
-	// part of a concurrent increment.
+	// A counter's tombstone records the count that was deleted. If other sites share the type, keep
+	// the tombstone forever: a site that was disconnected may send a concurrent increment whose
+	// total still includes the deleted count.
 	if t.IsShared &&
 		slices.ContainsFunc(o.Siblings, func(s causal.Sibling) bool { return s.Tombstone && s.ValueSize > 0 }) {
 		return true

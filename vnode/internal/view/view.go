@@ -88,8 +88,8 @@ func SlotsStored(r *ring.Ring) int {
 	return r.Replicas()
 }
 
-// ClassesStored returns the highest class number that a vnode's records may contain (see Classes).
-// The numbers begin at 1.
+// ClassesStored returns the highest class number that a vnode's records may contain. Classes group
+// keys by replica count, and are numbered from 1: there is one for each n, and one for n=all.
 func (v *View) ClassesStored() int { return SlotsStored(v.Ring) + 1 }
 
 // Hash returns the hash that places a stored key on the ring (see replica.BucketType.Hash).

@@ -53,7 +53,7 @@ const (
 )
 
 // errNotSubmitted means that io_submit rejected a write, so the write never started.
-var errNotSubmitted = errors.New("io_submit")
+var errNotSubmitted = errors.New("io_submit rejected the write")
 
 func newAIOQueue() (*aioQueue, error) {
 	fd, err := unix.Eventfd(0, unix.EFD_NONBLOCK|unix.EFD_CLOEXEC)

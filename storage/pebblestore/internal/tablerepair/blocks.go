@@ -116,7 +116,7 @@ const (
 	dataBlock
 	indexBlock
 	rangeDeletionBlock
-	propertiesBlock // or the metaindex, which follows it
+	propertiesBlock // the properties block, or the metaindex block after it
 )
 
 // kindOf identifies the block b by its header: a version byte (1), a 2-byte column count, and a

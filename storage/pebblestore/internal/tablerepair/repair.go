@@ -23,7 +23,7 @@ import (
 const format = sstable.TableFormatPebblev7
 
 var (
-	errTooLarge = errors.New("the repaired table is larger than the corrupt one")
+	errTooLarge = errors.New("the repaired table is larger than the corrupt one, whose size it must match")
 	errOrder    = errors.New("the blocks of the table are out of order")
 )
 
@@ -162,10 +162,11 @@ func (w *rewriter) add(key sstable.InternalKey, value []byte, handle *blob.Inlin
 
 // addHandle adds a key whose value is in a blob file.
 //
-// Pebble asserts that a table first refers to its blob files in order, which fails if an earlier
-// reference was in a lost block. By then Pebble has added the key, and only left it out of the list
-// of values in use (see Repair). So addHandle ignores that assertion. It is an error in a release,
-// and a panic in a build with the race detector.
+// Pebble asserts that a table mentions its blob files in order: file 0 before file 1, and so on.
+// The assertion fails if a lost block held the first mention of a file. addHandle ignores the
+// failure, because Pebble has added the key by then. Only the table's list of values in use is left
+// incomplete (see Repair). Pebble reports the failure as an error, or as a panic in a build with
+// the race detector.
 func (w *rewriter) addHandle(key sstable.InternalKey, handle blob.InlineHandle) error {
 	defer func() {
 		if cause := recover(); cause != nil && !isSkippedReference(cause) {
