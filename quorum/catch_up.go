@@ -111,7 +111,7 @@ func (c *crdtPreRead) stepRead(now time.Time, r *partRead, e replica.Event, fx *
 	}
 }
 
-// seen returns the join of the seen vectors of all vnodes that have answered.
+// seen returns a version vector of all writes that any of the answering vnodes has merged.
 func (g *Get) seen() (all causal.Vector) {
 	for i := range g.replies {
 		if g.fan.order[i].state == answered {

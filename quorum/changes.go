@@ -159,7 +159,7 @@ func (c *changesPageRead) readKeys(now time.Time, source ring.MemberID, m replic
 
 func (c *changesPageRead) beginRead(now time.Time, i int, fx *Effects) {
 	view := c.view
-	view.latest = nil // the reads of a page share one epoch
+	view.latest = nil // don't follow ring changes: all reads of a page must use the same ring
 	c.reads[i] = keyRead{hasBegun: true, op: newReadAttempt(view, c.page.Changes[i].Key)}
 	c.stepRead(now, i, replica.Begin{}, fx)
 }

@@ -59,9 +59,9 @@ func (p *Put) stepPreRead(now time.Time, e replica.Event, fx *Effects) {
 		return
 	}
 	if len(w.Context.Own) > 0 {
-		// Pass the object that was read to the vnode, which can replace the client's earlier writes
-		// (Context.Own) only if it holds them. Their dots can't simply be added to the stored version
-		// vector, which would then also cover all earlier writes of the same actor.
+		// The write must replace the client's own earlier writes (Context.Own), and the vnode can
+		// replace only writes that it holds. So pass it the object that was read. Adding their dots to
+		// the version vector instead would wrongly cover all earlier writes of the same actor too.
 		p.coordinate.Known = causal.AppendObject(nil, found.Object)
 	}
 	p.begin(now, fx)
@@ -73,9 +73,9 @@ func (p *Put) stepPreRead(now time.Time, e replica.Event, fx *Effects) {
 func (p *Put) checkCondition(now time.Time, o causal.Object) *replica.Error {
 	w := &p.coordinate.Write
 	if w.Delete && w.Context.Empty() && !w.IfExists {
-		// Handle this case before checking for an earlier attempt of the delete. Even if such an attempt
-		// was applied, some owners may still have the values, so the delete needs a context that covers
-		// them.
+		// A delete without a context deletes everything that was read. That applies even if an earlier
+		// attempt of the delete was applied (checked below), because some owners may still have the
+		// values.
 		w.Context.Seen = o.Context
 		return nil
 	}
@@ -111,7 +111,7 @@ func CheckCondition(w *replica.Write, o, shown causal.Object, hasExpired bool) *
 	}
 	if w.IfExists && !shown.Live() {
 		return replica.Errorf(replica.KindPrecondition,
-			"the key has no value, and the write is only for a key that has one")
+			"the key has no value, but the write's condition requires an existing value")
 	}
 	if w.IfMatch {
 		if len(o.Siblings) == 0 {
@@ -131,9 +131,10 @@ func CheckCondition(w *replica.Write, o, shown causal.Object, hasExpired bool) *
 	return nil
 }
 
-// marksAbsent reports whether all members set causal.Context.Absent when a read finds no value. If
-// they don't, if_match must accept the context of an expired value, because it may come from such a
-// read. Otherwise the client would reread and retry forever.
+// marksAbsent reports whether all members run a release that flags the context of a "not found"
+// read (causal.Context.Absent). Only then may if_match reject the context of an expired value.
+// Without the flag, a read after the expiry returns the same context, so the client would reread
+// and retry forever.
 func (v *View) marksAbsent() bool {
 	return v.clusterState == nil || v.clusterState.Has(state.CapabilityAbsentContexts)
 }

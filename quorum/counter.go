@@ -24,8 +24,9 @@ type CounterRead struct {
 // CounterStep is what the caller of a CounterRead does next.
 type CounterStep uint8
 
-// The steps. After ReadFirstPage or ReadNextPage, the caller passes the page to AddPage. After
-// ReadFolded, it passes the part crdt.Folded to AddFolded.
+// The values of CounterStep. For ReadFirstPage or ReadNextPage, the caller reads that page and
+// passes it to AddPage. For ReadFolded, it reads the record that sums up the old increments
+// (crdt.Folded), and passes it to AddFolded.
 const (
 	ReadFirstPage CounterStep = iota
 	ReadNextPage

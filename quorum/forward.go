@@ -47,8 +47,8 @@ type Forward struct {
 	// waiting for.
 	checkedAt time.Time
 
-	// hasSetRepeated is true if this op set write.Repeated itself, and false if the write arrived with
-	// the flag or lacks it.
+	// hasSetRepeated is true if this op, rather than the write's sender, marked the write as a retry
+	// (write.Repeated).
 	hasSetRepeated bool
 
 	refusal attemptRefusal
@@ -187,10 +187,11 @@ func (f *Forward) mayBeApplied() bool { return f.maybe || f.awaitsAttempt() }
 // so, the write must not be sent to another member.
 func (f *Forward) wasTried() bool { return !isRepeatable(&f.view, &f.write) && f.mayBeApplied() }
 
-// isDecisive reports whether the result of one attempt of the write also determines the outcome of
-// all other attempts. That holds for three kinds of write to a strict key: one that requires a
-// version, because versions never recur; a commit, which requires its transaction's intent (lock);
-// and one whose rejection is recorded in the key (KeepsRefusal).
+// isDecisive reports whether the result of one attempt of the write also settles all other
+// attempts. That holds for these writes to a strict key:
+//   - a compare-and-set, because the version that it requires never recurs
+//   - a transaction's commit, because it succeeds only while the transaction holds its lock
+//   - a write with KeepsRefusal, because the key records its rejection
 func (f *Forward) isDecisive() bool {
 	w := &f.write
 	isCommit := w.Step != nil && w.Step.Kind == replica.StepCommit
@@ -320,8 +321,9 @@ func (f *Forward) failed(i int, err *replica.Error, fx *Effects) {
 	mayRepeatLate := f.fan.order[i].isLate && isRepeatable(&f.view, &f.write)
 	mayGoOn := !err.MaybeApplied || mayRepeatLate
 	isAlone := f.view.Quorums.Linearizable && err.Kind == replica.KindUnavailable && mayGoOn
-	// An overloaded first owner still lets the key grow, so no other owner may take over that role.
-	// A first owner with a full disk takes deletions at most, so it can be skipped.
+	// To enforce the size limits, only one owner at a time may grow a large key (see large.go). If
+	// that owner is overloaded, it still accepts some writes, so don't try another. If its disk is
+	// full, it accepts only deletions, so another may take over.
 	staysFirst := f.write.HandedOver && err.Kind == replica.KindOverloaded &&
 		replica.ReasonOf(err) != replica.ReasonDiskFull
 	anotherMaySucceed := !final(err) && !staysFirst

@@ -26,9 +26,9 @@ import (
 
 const (
 	// countsMax is how many times the coordinator asks the other owners for the size of a nearly full
-	// key before it refuses the write. Asking again can help: once earlier writes have reached an
-	// owner, they use up part of that owner's share of the limits, so less capacity has to be reserved
-	// for it.
+	// key before it refuses the write. The coordinator reserves room for the writes that each other
+	// owner could still accept by itself. That room shrinks as earlier writes reach the owner, so the
+	// write may fit on a later try.
 	countsMax = 6
 	// countPause is the initial backoff between two rounds of a keySizeQuery. It doubles with each round.
 	countPause = 10 * time.Millisecond
@@ -48,8 +48,8 @@ type keySizeReply struct {
 	heads []replica.Head // nil if the owner did not answer
 }
 
-// allowance is how large an owner may let a key grow without handing the write to the first owner.
-// A single value always fits into it.
+// allowance returns this owner's share of a key's size limits. Only the first owner that is up may
+// coordinate a write that grows the key beyond that share. A single value always fits.
 func (p *Put) allowance() replica.Size {
 	parts := 2 * len(p.view.Owners)
 	return replica.Size{

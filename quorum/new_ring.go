@@ -160,7 +160,7 @@ func (v *View) movedTo(later *state.State, typeName string) *View {
 	moved.Fallbacks = nil
 	moved.Copies = nil
 	for _, id := range later.Ring.FirstOwners(v.Partition, t.N) {
-		owner := Candidate{ID: id, Up: true} // a new owner has just received its slot
+		owner := Candidate{ID: id, Up: true} // assume that a new owner is up: it has just received its slot
 		if slot := v.slotOf(id); slot >= 0 {
 			owner = v.Owners[slot]
 		}

@@ -25,7 +25,7 @@ func (p *Put) ifRepeated() replica.IfRepeated {
 		return replica.SkipRepeated
 	}
 	if _, isOwner := p.ownSlot(); !isOwner {
-		return replica.WriteRepeated // a fallback coordinates only if no owner can be asked
+		return replica.WriteRepeated // skip the majority read: a fallback coordinates only if no owner is available
 	}
 	return replica.ReportRepeated
 }

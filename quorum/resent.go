@@ -13,9 +13,10 @@ import (
 // client's first attempt would seem to precede it.
 const resentLeadMax = 50 * time.Millisecond
 
-// checkResent returns an error if the first attempt of the resent write w may have been applied and
-// then overwritten. The object o was read from a majority of the owners, and contains no trace of
-// w. The time now is in Unix milliseconds.
+// checkResent guards a write that the client retries after an unknown outcome
+// (replica.Write.Resent). It returns an error if the first attempt may have been applied and then
+// overwritten. o is the key's object, read from a majority of the owners, and has no trace of w.
+// now is in Unix milliseconds.
 func checkResent(w *replica.Write, o causal.Object, now int64) *replica.Error {
 	drawn := w.Request.Time()
 	if lead := drawn.Sub(time.UnixMilli(now)); lead > resentLeadMax {

@@ -53,8 +53,9 @@ func (r *strictRead) Step(now time.Time, e replica.Event) Effects {
 	ballot, isChosen := register.Chosen(r.reports, majority)
 	switch s := r.register.State(); {
 	case isChosen && !r.view.Source.IsZero() && (r.ofSource == nil || *r.ofSource > ballot):
-		// The result must include the state at View.Source, which may be newer. Once the leader has
-		// confirmed the key, that state is either chosen or can never be.
+		// The result must not be older than the replica of the owner View.Source, which may have
+		// accepted a newer proposal. Have the leader run a Paxos round: afterwards, that proposal is
+		// either chosen or can never be.
 		return r.askLeader(now)
 	case isChosen && ballot == 0:
 		return ended(Result{

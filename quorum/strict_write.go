@@ -33,9 +33,9 @@ type strictWrite struct {
 	proposed replica.Proposed // set if the vnode has proposed a state in this round
 	answers  [ring.ReplicasMax]requestState
 	latest   causal.Object // the latest state among the promises of this round
-	closedBy int           // how many of these promises had HasClosed
+	closedBy int           // how many promises also ruled out earlier terms for all keys (Promise.HasClosed)
 	lastErr  *replica.Error
-	giveUpAt time.Time // the deadline of this round; set for an offer, or once an owner has answered replica.Outbid
+	giveUpAt time.Time // this round's deadline; set if it skips Paxos phase 1, or once an owner has rejected its ballot
 
 	// offer is the first state of a new key, which skips Paxos phase 1 and is sent to a single other
 	// owner. The field is set in the round that sends the state and, if that owner accepts, in the next
@@ -73,8 +73,8 @@ const (
 const slowPauseMax = time.Second
 
 // outbidWait is how long a Paxos round waits for the remaining owners after one owner has rejected
-// its ballot. They often still form a majority, for example if only that owner has closed the
-// ballot's term. The wait is bounded because they may never answer.
+// its ballot. The others often still form a majority, for example if only that owner has stopped
+// accepting ballots of this leader's term. The wait is bounded because they may never answer.
 const outbidWait = 50 * time.Millisecond
 
 // offerTimeout is how long the first write of a key waits for the single owner to which it has
@@ -221,9 +221,10 @@ func (w *strictWrite) sendOffer(now time.Time, fx *Effects) {
 	w.send(w.offeredTo, replica.Accept{Key: w.propose.Write.Key, Object: w.offer.Object, IsOffer: true}, fx)
 }
 
-// decideOffer begins the next round once the other owner has accepted or refused the offered state,
-// or has timed out. It need not wait for the local vnode's promise to be durable, because the vnode
-// never reuses the offer's term after a restart.
+// decideOffer ends the round in which a new key's first state was sent to one other owner without
+// Paxos phase 1. The next round begins once that owner has answered or timed out. The local vnode's
+// promise need not be durable yet, because the vnode never reuses that ballot's term after a
+// restart.
 func (w *strictWrite) decideOffer(now time.Time, fx *Effects) {
 	answer := w.answers[w.offeredTo]
 	if answer == outstanding && now.Before(w.giveUpAt) {
@@ -304,7 +305,7 @@ func (w *strictWrite) take(now time.Time, slot int, m replica.Message, fx *Effec
 			w.isFenced = m.Err.Kind == replica.KindNotOwner
 			w.hasLostTrack = w.hasLostTrack || m.Err.MaybeApplied
 		}
-		if slot != w.ownSlot() || !w.isFenced { // a fenced coordinator leaves the write to another owner immediately
+		if slot != w.ownSlot() || !w.isFenced { // if the local vnode is no longer an owner, hand the write on instead of waiting for a new ring
 			w.wait.recordRefusal(m.Err)
 		}
 	default:
@@ -391,9 +392,10 @@ func (w *strictWrite) ownFailure() *replica.Error {
 func (w *strictWrite) refusal() *replica.Error {
 	e, write := *w.proposed.Refusal, &w.propose.Write
 	wasProposed := w.maybe || w.propose.Since != 0
-	// HadNoEffect tells the sender that only its other attempts may have been applied, so the sender
-	// waits for them. Don't set it for an exactly-once write. Waiting would be pointless, because a key
-	// forgets such a write only after the request has ended.
+	// If the key can't tell whether an earlier attempt was applied, HadNoEffect tells the forwarding
+	// member that this attempt was not. That member then waits for the answers to its other attempts.
+	// For an exactly-once write, waiting is pointless: the key forgets its outcome only after the
+	// request has ended.
 	e.HadNoEffect = e.MaybeApplied && write.Repeated && !write.Once && !wasProposed
 	return &e
 }

@@ -47,7 +47,7 @@ type View struct {
 	// TimeUnknown says that no other member's clock has confirmed this member's. ClockBehind is then
 	// set so that no value counts as expired.
 	TimeUnknown bool
-	// began is when ClockBehind was measured, or zero.
+	// began is when the clock offset in ClockBehind was measured, or zero.
 	began time.Time
 	// clusterState is the state that the view was made from, or nil.
 	clusterState *state.State
@@ -203,9 +203,9 @@ func NewView(c ViewConfig, o replica.Options) (View, error) {
 	}
 	if len(owners) < c.Type.N && replica.Quorum.Resolve(len(owners)) == len(owners) &&
 		!slices.ContainsFunc(v.Owners, isDown) {
-		// Replicas are being added, so an owner is about to be fenced (to refuse requests) briefly. Disable
-		// the sloppy quorum: if a fallback stood in for that owner, reads could miss writes in a healthy
-		// cluster.
+		// Replicas are being added, and so far a quorum needs every owner. One owner will briefly
+		// refuse requests during the transfer. Disable the sloppy quorum: if a fallback stood in for
+		// that owner, reads could miss writes in a healthy cluster.
 		v.Quorums.Sloppy = false
 	}
 	v.Fallbacks = c.firstFallbacks(len(owners) + spareFallbacks)

@@ -7,8 +7,8 @@ type Owner struct {
 	// Known holds the key's stored Paxos state, and the vnode's seen vector (a version vector of all
 	// writes that it has merged).
 	causal.Known
-	// Class is the key's replication class (see replica.Classes). It may differ from the bucket
-	// type's n once the cluster's number of replicas has been raised.
+	// Class is the key's replication class: the number of the group of keys with the same n (see
+	// replica.Classes). It may differ from n once the cluster's number of replicas has been raised.
 	Class int
 	// Owners is the number of the key's owners. If it is zero, Class is used as that number.
 	Owners int

@@ -15,8 +15,9 @@ const (
 
 	sequenceMask = 1<<sequenceBits - 1
 
-	// sharedSlot is the replica slot number reserved for the ballots of a [SharedTerm]. No owner has
-	// this number, so an election for a single key never produces such a term.
+	// sharedSlot takes the place of the leader's slot number in the ballots of a [SharedTerm], the
+	// term in which a partition's new keys are created. No owner has this number, so these ballots
+	// never collide with those of an election for a single key.
 	sharedSlot = 1<<slotBits - 1
 )
 
@@ -24,9 +25,9 @@ const (
 // slotBits.
 const _ = uint(sharedSlot - ring.ReplicasMax)
 
-// Each disaster recovery starts a new generation of the cluster state, whose ballots begin 2^32
-// elections above those of the previous generation. To keep versions below 2^63, all generations
-// from generationMax on begin at the same ballot.
+// Each disaster recovery starts a new generation of the cluster state, and raises the minimum
+// ballot by 2^32 elections, so that old ballots are not reused. The minimum stops rising at
+// generationMax, because ballots serve as key versions, which must stay below 2^63.
 const (
 	generationShift = 32 + slotBits + sequenceBits
 	generationMax   = 1 << 10
@@ -59,8 +60,9 @@ func FloorAbove(b causal.Ballot, generation uint64) causal.Ballot {
 func termStart(b causal.Ballot) causal.Ballot { return b &^ sequenceMask }
 
 // firstAfterCampaign returns the ballot for a new leader's first proposal, given the ballot with
-// which it was elected. In a [SharedTerm] it skips sequence number 1, which is reserved for the
-// first state of a new key (Decision.Offer).
+// which it was elected. Proposals are normally numbered from 1. In a [SharedTerm] they are numbered
+// from 2, because 1 is reserved for a write that creates a key without an election
+// (Decision.Offer).
 func firstAfterCampaign(campaign causal.Ballot) causal.Ballot {
 	if IsShared(campaign) {
 		return campaign + 2

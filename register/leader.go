@@ -14,8 +14,8 @@ type Proposer struct {
 	Slot int
 	// Generation is the generation of the ring's epoch. It grows with each disaster recovery.
 	Generation uint64
-	// Floor is an offset that raises the minimum ballot of every generation. It never decreases, and is
-	// less than 2^62 + 2^51.
+	// Floor is added to the minimum ballot of new leaders, to keep new key versions above those
+	// issued earlier (see FloorAbove). It never decreases, and is less than 2^62 + 2^51.
 	Floor causal.Ballot
 	// Life identifies the vnode's incarnation: a period without a restart or data loss. A vnode sends a
 	// proposal before it is on disk, so after a crash it can't know which ballots it has used. It

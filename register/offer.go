@@ -26,9 +26,9 @@ type SharedTerm struct {
 // IsShared reports whether b belongs to a [SharedTerm], rather than to a term for a single key.
 func IsShared(b causal.Ballot) bool { return b>>sequenceBits&(1<<slotBits-1) == sharedSlot }
 
-// ClosedBy returns b-1 if b is the first ballot of a [SharedTerm], and 0 otherwise. An owner that
-// promises b for one key must reject ballots up to the result for all keys of the partition with
-// the same replication factor.
+// ClosedBy returns the highest ballot that an owner must reject for other keys too, once it has
+// promised b for one key. If b begins a [SharedTerm], that is b-1, and it applies to all keys of
+// the partition with the same replication factor. For any other b, ClosedBy returns 0.
 func ClosedBy(b causal.Ballot) causal.Ballot {
 	if !IsShared(b) || b != termStart(b) {
 		return 0

@@ -9,8 +9,8 @@ type Report struct {
 	// Voted is set if the owner accepted its state as a Paxos acceptor, rather than just receiving a
 	// copy.
 	Voted bool
-	// Merged is the ballot up to which the vnode has merged every chosen state, for all its keys with
-	// this key's replication factor.
+	// Merged is the ballot up to which the vnode is known to be up to date: it has merged every state
+	// that Paxos chose at or below this ballot, for all its keys with this key's replication factor.
 	Merged causal.Ballot
 }
 

@@ -79,9 +79,10 @@ func (p Proposer) lock(
 	if d.Refusal != nil {
 		return false
 	}
-	// The lock's ticket becomes the version of the staged write, so it must be new. If the value has
-	// just expired, that deletion already uses this ballot as its version. The next ballot is then
-	// safe, because no other write can use it while the key is locked.
+	// The ticket identifies the lock and becomes the staged write's version, so it must be an unused
+	// version. Normally that is this ballot. But if this proposal also deletes an expired value, the
+	// deletion has taken it. Then use the next ballot, which no other write can take while the key is
+	// locked.
 	ticket := max(ballot, s.State.Version+1)
 	ledger.Intents = []txn.Intent[struct{}]{{
 		Transaction: step.Transaction,

@@ -114,10 +114,10 @@ const AskAgain = time.Microsecond
 type EntriesAnswer struct {
 	Entries []Entry
 	More    bool // there are further entries
-	// Rests, if not empty, holds for each requested leaf the combined hash of the keys that the answer
-	// omits. If that hash is equal at two vnodes, they can differ only in the listed keys. Older
-	// releases may also list keys that they suspect to differ, with Version 0; those keys are still
-	// included in the hash.
+	// Rests, if not empty, holds one hash for each requested leaf, over the keys whose versions the
+	// answer omits. If two vnodes return the same hash, they can differ only in the listed keys. An
+	// entry with Version 0 counts as omitted: older releases list a key that way if they merely
+	// suspect that it differs.
 	Rests []uint64
 }
 
@@ -125,7 +125,7 @@ type EntriesAnswer struct {
 type Entry struct {
 	Leaf    uint32
 	Key     Key
-	Version uint64 // causal.Object.Digest
+	Version uint64 // the hash of the key's object (causal.Object.Digest)
 }
 
 // Heads asks for the vnode's objects of the given keys, without the values.
@@ -142,9 +142,11 @@ type Head struct {
 	Object causal.Object
 	// Bad says that the record is corrupt. Then the answer says nothing about the key.
 	Bad bool
-	// Imported covers writes of this key that the vnode has merged but that its seen vector may not
-	// cover: those from other sites, and those merged before it lost other keys. It is set only in a
-	// HeadsAnswer.
+	// Imported covers further writes of this key that the vnode has merged, beyond HeadsAnswer.Seen:
+	//   - writes replicated from other sites
+	//   - writes that Seen stopped covering when the vnode lost the data of other keys
+	//
+	// It is set only in a HeadsAnswer.
 	Imported causal.Vector
 }
 

@@ -243,7 +243,7 @@ func (t BucketType) Validate(replicas int) error {
 		return Invalid("default_ttl", "%v is out of range: use 0 (no expiry) to %v", t.DefaultTTL, TTLMax)
 	}
 	if t.RequestRate < 0 || t.RequestRate > RequestRateMax {
-		return Invalid("request_rate", "%d is out of range: use 0, which is no limit, to %d",
+		return Invalid("request_rate", "%d is out of range: use 0, which is no limit, or a rate of up to %d requests per second",
 			t.RequestRate, RequestRateMax)
 	}
 	if len(t.Separator) > separatorBytesMax || !utf8.ValidString(t.Separator) {

@@ -30,15 +30,15 @@ func (c Cell) Partition(r *ring.Ring) ring.PartitionID {
 	return ring.PartitionID(c.Index % r.Partitions())
 }
 
-// CellVectors splits the keys of a partition or a [Cell] by hash into equal subsets, called shares,
-// and holds a version vector for each. A vector is valid only for the keys in its share. With Q
-// partitions or cells, a key with hash h is in share h/Q modulo the number of shares.
+// CellVectors holds version vectors for the keys of one partition or [Cell]. The keys are split by
+// hash into equal subsets, called shares, and each vector is valid only for its own share. If there
+// are Q partitions or cells, the vector for a key with hash h is v[h/Q%len(v)].
 //
 // The length is a power of two, or 0 if nothing is covered. No method changes its receiver.
 type CellVectors []causal.Vector
 
-// FitsInto reports whether len(v) is a valid number of subdivisions for one [Cell], if the keys are
-// split into the given number of cells.
+// FitsInto reports whether v has a valid length for one of count cells (subsets of the keys):
+// either v is empty, or len(v)*count is a valid number of partitions.
 func (v CellVectors) FitsInto(count int) bool { return len(v) == 0 || isDivision(len(v)*count) }
 
 // At returns the version vector for the given share (subset of the keys), or nil if v is empty. The
@@ -102,9 +102,10 @@ type Imported struct {
 	// Writes holds a version vector for each subset of the keys. The vnode has merged every write that
 	// is covered by the vector for its key.
 	Writes CellVectors
-	// Compared records when full comparisons with other sites ended. Each actor stands for a site, and
-	// its counter is a Unix time in seconds. The package "pass" stores more data about these comparisons
-	// under further actors.
+	// Compared records when the last full comparison of keys with each other site ended. It uses
+	// version vectors as maps: the actor stands for a site, and the counter is a Unix time in
+	// seconds. Package internal/site/pass adds entries of its own, such as the number of differing
+	// keys.
 	Compared CellVectors
 }
 

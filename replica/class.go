@@ -19,8 +19,9 @@ func NewActor(random uint64, class int) causal.Actor {
 	return causal.Actor(random<<8 | uint64(uint8(class)))
 }
 
-// CopyClass returns the replication class of keys with n=all in a cluster that began with the given
-// number of replicas.
+// CopyClass returns the number of the replication class (group of keys with the same n) for n=all,
+// in a cluster that began with the given number of replicas. It is replicas+1 because the numbers 1
+// to replicas belong to the numeric values of n.
 func CopyClass(replicas int) int { return replicas + 1 }
 
 // ClassOf returns the replication class of the keys that the given actor writes.
@@ -42,7 +43,8 @@ type Classes struct {
 // ClassesOf returns the replication classes of a cluster with the ring r.
 func ClassesOf(r *ring.Ring) Classes { return Classes{r.FirstReplicas(), r.Replicas()} }
 
-// Count returns the number of replication classes, which is also the highest class number.
+// Count returns the number of replication classes: one for each n from 1 to c.Replicas, and one for
+// n=all. That is also the highest class number.
 func (c Classes) Count() int { return c.Replicas + 1 }
 
 // Copies returns the replication class of the bucket types with n=all.
@@ -61,9 +63,9 @@ func (c Classes) Of(t BucketType) int {
 	return t.N + 2
 }
 
-// Slots returns how many replica slots, counted from the first, store keys of the given replication
-// class, or 0 if there is no such class. With n=all, the members that are not owners count as one
-// extra slot.
+// Slots returns how many of a partition's replica slots store the keys of the given class: the n of
+// their bucket types, or 0 if there is no such class. For n=all it returns c.Replicas+1, where the
+// extra slot stands for the copies at all non-owners.
 func (c Classes) Slots(class int) int {
 	switch {
 	case class < c.First:

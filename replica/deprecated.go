@@ -49,7 +49,8 @@ func SeenFrom(seen causal.Vector, class int) causal.Vector {
 	return out
 }
 
-// Class returns the replication class of the type's keys: N, or CopyClass with n=all.
+// Class returns the number of the type's replication class (group of keys with the same n). That is
+// N, or CopyClass(N) for n=all, which is a class of its own.
 //
 // Deprecated: Use [Classes.Of], which is also right after the number of replicas was raised.
 func (t BucketType) Class() int {

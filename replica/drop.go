@@ -52,7 +52,7 @@ type DeletedType struct {
 // The answer is a WorkAnswer.
 type ClearType struct {
 	Name   string
-	Number uint64 // DeletedType.Number
+	Number uint64 // the deletion's sequence number (DeletedType.Number)
 }
 
 func (DropBucket) message()       {}

@@ -24,9 +24,9 @@ func (t BucketType) Sweep(k Key, seen causal.Vector) Write {
 		// nothing is enough.
 		return Write{Key: k, Confirm: true}
 	}
-	// Delete only if a majority of the owners confirms that the key has no other siblings. Removing the
-	// expired siblings could expose such a sibling, or change a CRDT value that they form together.
-	// With last_write_wins, the deletion could also replace a newer value.
+	// Delete only if a majority of the owners confirms that the key has no siblings besides the
+	// expired ones. Otherwise the deletion could change what clients see: it could reveal a hidden
+	// sibling, alter a CRDT's merged value, or, with last_write_wins, replace a newer value.
 	return Write{
 		Key: k, Delete: true, Change: t.Data.Removal(k), Context: causal.Context{Seen: seen}, Expiry: sweptExpiry,
 		IfMatch: true, Options: Options{PR: Quorum},

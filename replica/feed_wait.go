@@ -20,8 +20,9 @@ type FeedMark struct {
 // AnyPartition is the partition of a FeedMark that stands for all partitions.
 const AnyPartition ring.PartitionID = math.MaxUint32
 
-// FeedStamp is a position in one member's sequence of FeedMarks. Life is a random number that
-// identifies the member's process, and Serial counts its marks.
+// FeedStamp is a position in the sequence of change notifications (FeedMark) that one member
+// produces. Life is a random id of the member's process, and Serial counts that process's
+// notifications.
 type FeedStamp struct{ Life, Serial uint64 }
 
 // Bounds of an AwaitChanges and its answer.

@@ -29,7 +29,7 @@ type HintsAnswer struct {
 // Hint is an object that a fallback keeps for the owner of a replica slot.
 type Hint struct {
 	Item    Item
-	Version uint64 // causal.Object.Digest
+	Version uint64 // the object's hash (causal.Object.Digest)
 }
 
 // DropHints removes hints that the owner of the replica slot has durably stored. The field Life is

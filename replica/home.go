@@ -25,8 +25,9 @@ type Handover struct {
 	// Successor is the cluster id of the site that will be the next home (primary site), or that became
 	// the home without starting a new HomeTerm.
 	Successor string `json:"successor,omitempty"`
-	// Declined is the Sharing.DemotedAt of another site that has cancelled its handover. This site
-	// ignores any permission to take over that stems from that handover.
+	// Declined identifies a handover that another site has cancelled, by the time at which that site
+	// stepped down as primary (its Sharing.DemotedAt). If a permission to take over still arrives
+	// from that handover, this site ignores it.
 	Declined int64 `json:"declined,omitempty"`
 }
 

@@ -38,7 +38,7 @@ func NewIndexes(names ...string) (Indexes, error) {
 		case strings.HasPrefix(name, ".") || strings.HasPrefix(name, "$.") ||
 			strings.Contains(name, "[]") || name != strings.TrimSpace(name):
 			return "", Invalid("indexes",
-				"%q is not a field path: write only the names of the fields, such as address.zip, also for arrays",
+				"%q is not a field path: write only the names of the fields, such as address.zip, without a leading $. or dot, [] for arrays, or surrounding spaces",
 				name)
 		}
 	}

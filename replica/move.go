@@ -17,10 +17,12 @@ type Move struct {
 	// the data. An operator sets it to the number of owners that are left, and thereby accepts that
 	// these owners may not have every acknowledged write. AllSources is no limit.
 	Sources int `json:"sources,omitempty"`
-	// Adds is true if the replica slot is new, because the replication factor was raised. The field
-	// From then names the owner of the preceding slot, which sends its data as in any move but keeps
-	// its own slot. If Rebuild is also set, this is the second step for the new slot: both From and To
-	// name its owner, which fetches any writes that it still lacks from the other owners.
+	// Adds is true if the replica slot is new, because the replication factor was raised. Such a slot
+	// is filled by two moves:
+	//   - In the first, From is the owner of the preceding slot. It sends its data, but keeps its
+	//     slot.
+	//   - In the second, Rebuild is set, and both From and To are the new owner. It fetches any
+	//     writes that it still lacks from the other owners.
 	Adds bool `json:"adds,omitempty"`
 }
 
@@ -97,8 +99,8 @@ type FenceStatus struct{}
 // FenceStatusAnswer answers FenceStatus.
 type FenceStatusAnswer struct{ IsFenced bool }
 
-// OldRingRefused tells a vnode that is being rebuilt that another owner, By, now refuses messages
-// whose ring is older than the rebuild.
+// OldRingRefused tells a vnode that is replacing a lost owner that another owner, By, has learned
+// of the replacement. By now refuses all messages that were sent under a ring from before it.
 type OldRingRefused struct{ By ring.MemberID }
 
 // OldRingRefusedAnswer says that the vnode has recorded the OldRingRefused.

@@ -98,7 +98,7 @@ func Resolve(t BucketType, o Options) (Quorums, error) {
 		}
 		*f.to = got
 	}
-	// If the request sets w but not dw, the default of dw must not raise w.
+	// w is raised to dw below. So cap a default dw, or it would override the request's explicit w.
 	if o.DW == Unset && o.W != Unset && q.DW > q.W {
 		q.DW = q.W
 	}

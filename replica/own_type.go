@@ -5,6 +5,6 @@ package replica
 const OwnType = "feed-groups"
 
 // ExpiringBucket is the bucket of OwnType for short-lived records: the results of requests with
-// idempotency keys, and the change feed positions that clients refer to by a short form. Its name
-// is not valid UTF-8, so it can't collide with a consumer group.
+// idempotency keys, and change feed positions for which clients hold only a compact token. Its name
+// is not valid UTF-8, so it can't collide with the bucket of a consumer group.
 const ExpiringBucket = "\xffexpiring"

@@ -8,10 +8,12 @@ type Revert struct {
 	// The fields Items and Known are copied from a single ExportAnswer of the source site.
 	Items []Item
 	Known CellVectors
-	// The fields Held and Listed describe the receiving site's data before the source site read the
-	// items. A key that was written later is skipped, because that write may have come from the source.
-	// Held covers the writes that the owners had merged. Listed is one owner's answer to ListCell,
-	// which also shows the writes replicated since the last AdoptGoal.
+	// Held and Listed protect newly replicated writes from being undone. They record what the
+	// receiving site had before the source site read Items. A key with a later write is skipped,
+	// because that write may have come from the source.
+	//   - Held covers the writes that the owners had merged.
+	//   - Listed is one owner's list of keys and versions. It also shows the writes replicated since
+	//     the last progress checkpoint (AdoptGoal).
 	Held   CellVectors
 	Listed []Entry
 	// DryRun reports the affected keys without changing them.
@@ -34,10 +36,11 @@ type Divergence struct {
 	IsForeign bool
 }
 
-// Effect is what the writes of a Divergence would do at the source, if they were sent there.
+// Effect says how a write that exists only at the receiving site makes its key differ from the
+// source site: it adds, changes or deletes the key.
 type Effect uint8
 
-// The effects.
+// The values of Effect.
 const (
 	EffectAdds Effect = iota
 	EffectChanges

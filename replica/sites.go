@@ -124,7 +124,8 @@ func (AdoptGoal) message()       {}
 func (AdoptGoalAnswer) message() {}
 
 // MirrorCountKey returns the strict key in which this site counts its answers to the given mirror,
-// a site that holds a read-only copy of bucketType.
+// a site that holds a read-only copy of bucketType. The mirror is sent the count too. If its count
+// is ever higher than the stored one, this site has lost writes.
 func MirrorCountKey(bucketType, mirror string) Key {
 	return Key{Type: OwnType, Bucket: mirrorCountsBucket, Key: bucketType + "/" + mirror}
 }
@@ -132,7 +133,8 @@ func MirrorCountKey(bucketType, mirror string) Key {
 // IsMirrorCount reports whether k is a [MirrorCountKey]. Such a key is written even if the disk is
 // too full for other writes, because a site in that state still has to hand its data over.
 func IsMirrorCount(k Key) bool {
-	// A consumer group may have the same name as this bucket, but a group's keys have three slashes.
+	// A consumer group named "mirror-counts" would store its keys in the same bucket. They can be
+	// told apart because they have three slashes.
 	const slashesOfGroups = 3
 	return k.Type == OwnType && k.Bucket == mirrorCountsBucket && strings.Count(k.Key, "/") < slashesOfGroups
 }

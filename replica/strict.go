@@ -18,11 +18,11 @@ type Propose struct {
 	Won Campaign
 	// Latest is the most recent state of the key among the promises for the campaign in the field Won.
 	Latest causal.Object
-	// MajorityHasClosed is true if every owner in the campaign's majority has durably closed all
-	// earlier terms (ranges of ballots). See Promise.HasClosed.
+	// MajorityHasClosed is true if a majority of the owners has durably promised to reject the
+	// ballots of all earlier leadership terms, for other keys too. See Promise.HasClosed.
 	MajorityHasClosed bool
-	// Closed is set if an owner has rejected this write's offer, an Accept that skipped the Prepare
-	// phase. It is the ballot up to which that owner has closed its terms (see Outbid.Closed).
+	// Closed is set if this write tried to skip the Prepare phase, and an owner rejected it. That
+	// owner rejects all ballots up to Closed, for other keys too (see Outbid.Closed).
 	Closed causal.Ballot
 }
 
@@ -43,9 +43,9 @@ type Proposed struct {
 	Version causal.Ballot
 	// Refusal says why this attempt was not applied. If MaybeApplied is set, an earlier attempt may have been.
 	Refusal *Error
-	// Offer, if not zero, means that the key is new, and that the vnode has promised this campaign's
-	// ballot without storing the state. The coordinator may send the state to one other owner. If that
-	// owner accepts it, the campaign is won.
+	// Offer, if not zero, lets the first write of a new key skip the Prepare phase. The vnode has
+	// promised Offer.Ballot, but has not stored the state. The coordinator may send the state to one
+	// other owner. If that owner accepts it, the ballot counts as promised by a majority.
 	Offer Campaign
 	// Step is the outcome of the transaction step in Write.Step, if any.
 	Step *StepAnswer
@@ -59,11 +59,13 @@ type Prepare struct {
 
 // Promise is the positive answer to Prepare. It is sent once the promise is durable.
 type Promise struct {
-	// Object is the owner's register, in the causal encoding with its value. Its ballots include
-	// those of the vnode's seen vector (see causal.LatestRegister).
+	// Object is the owner's Paxos state of the key, in the causal encoding with its value. Its
+	// ballots are merged with those that the vnode records for all its keys (see
+	// causal.LatestRegister).
 	Object []byte
-	// HasClosed is true if the ballot belongs to a term that many keys share, and the owner has durably
-	// closed all earlier terms. Package register explains terms.
+	// HasClosed is true if the promise extends to all keys of the partition with the same replication
+	// factor: the owner durably rejects lower ballots for all of them. Only a ballot that begins a
+	// register.SharedTerm gets such a promise.
 	HasClosed bool
 }
 
@@ -83,9 +85,8 @@ type Accepted struct{}
 // refuses an Accept with IsOffer set if the owner already has a record of the key.
 type Outbid struct {
 	Promised causal.Ballot
-	// Closed is the highest ballot in the terms (ranges of ballots; see package register) that the
-	// owner has closed for keys with this key's replication factor. It is set only in the answer to an
-	// Accept with IsOffer set.
+	// Closed is the ballot up to which the owner rejects proposals for all keys of the partition with
+	// this key's replication factor. It is set only in the answer to an Accept with IsOffer set.
 	Closed causal.Ballot
 }
 

@@ -2,9 +2,9 @@ package replica
 
 // Widened returns a copy of t with its replication factor raised to n, which must exceed t.N.
 //
-// If the default read and write quorums of t overlap, they still do with n owners and with every
-// number in between. A count that would be too low is raised to Quorum or All. The exception is r=1
-// with n=all, which exists so that any member can answer reads locally.
+// If the default quorums of t overlap (r+w > t.N), Widened keeps them overlapping for any number of
+// owners up to n, by raising them to Quorum or All where needed. It does not do so for a type with
+// n=all and r=1, whose purpose is that any member can answer reads locally.
 func (t BucketType) Widened(n int) BucketType {
 	from := t.quorumsWith(t.N)
 	majority := Quorum.Resolve(t.N)
@@ -29,7 +29,9 @@ func (t BucketType) quorumsWith(n int) Quorums {
 	return q
 }
 
-// overlapping returns counts for reads and writes that overlap with any number of owners.
+// overlapping returns read and write counts for which r+w > n holds at any n. If either side waits
+// for only a minority, it keeps its count, and the other side becomes All. Otherwise both become
+// Quorum.
 func overlapping(read, write Count, readsMinority, writesMinority bool) (Count, Count) {
 	switch {
 	case readsMinority:

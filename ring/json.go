@@ -123,7 +123,7 @@ func (r *Ring) UnmarshalJSON(src []byte) error {
 		return errors.New("ring: decoding JSON: the table of members is not the sorted list of owners")
 	}
 	if !slices.Equal(in.Epochs, want.Epochs) {
-		return errors.New("ring: decoding JSON: the table of epochs does not list the partitions' epochs in order")
+		return errors.New("ring: decoding JSON: the table of epochs does not list each epoch once, in the order in which the partitions refer to them")
 	}
 	if !slices.Equal(in.Arrivals, want.Arrivals) || in.Version != want.Version {
 		return errors.New("ring: decoding JSON: the table of recorded moves (arrivals) is unsorted, or does not match the format version")

@@ -140,18 +140,18 @@ func (pr *placementProblem) placement(r *Ring, slots [][]int) Placement {
 func (pr *placementProblem) check(a *assignment, out Placement) error {
 	for p, owners := range a.owners {
 		if len(owners) != pr.replicas || pr.crowded(owners) > pr.spare {
-			return fmt.Errorf("ring: invalid plan: partition %d has %d owners in %d zones",
+			return fmt.Errorf("ring: invalid plan: partition %d has %d owners in %d zones: either the number of owners is wrong, or they cover too few zones",
 				p, len(owners), pr.cover(owners))
 		}
 	}
 	for m, s := range pr.shares {
 		if lo, hi := s.bounds(pr.partitions); a.load[m] < lo || a.load[m] > hi {
-			return fmt.Errorf("ring: planned %d slots for member %v, instead of %d to %d",
+			return fmt.Errorf("ring: planned %d slots for member %v, but its fair share is %d to %d",
 				a.load[m], pr.members[m].ID, lo, hi)
 		}
 	}
 	if len(out.Moves) != out.Least {
-		return fmt.Errorf("ring: planned %d moves, where %d are enough", len(out.Moves), out.Least)
+		return fmt.Errorf("ring: invalid plan: it has %d moves, but the computed minimum is %d", len(out.Moves), out.Least)
 	}
 	return nil
 }

@@ -151,9 +151,9 @@ func (s *placementOptimizer) repair() error {
 	return nil
 }
 
-// bestFirstOwner chooses which of the given owners gets replica slot 0 of partition p, excluding
-// the member in the last argument. It prefers the slot's current owner, and then the new owner that
-// is furthest below its share of such slots.
+// bestFirstOwner chooses which of owners, except the member other, gets replica slot 0 of partition
+// p. It prefers the slot's current owner. Otherwise it takes the new owner that is furthest below
+// its fair share of all partitions' first slots.
 func (s *placementOptimizer) bestFirstOwner(p int, owners []int, other int) int {
 	best := -1
 	for _, m := range owners {

@@ -15,7 +15,7 @@ func (n *flowNetwork) augment(p int) bool {
 		switch from {
 		case start:
 			steps = append(steps, step{p, start, at})
-		case len(n.load): // the pool: this member cedes a spare slot to the previous member on the path
+		case len(n.load): // the pool node: the right to a slot above the minimum passes to the previous member on the path
 			from = n.via[from]
 		default:
 			steps = append(steps, step{n.choose(from, at), from, at})

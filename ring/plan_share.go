@@ -44,8 +44,9 @@ func (pr *placementProblem) split() {
 	if pr.setTargets() {
 		return
 	}
-	// Once a zone is pinned to one slot of every partition, it never needs to be revisited: later
-	// rounds push the remaining shares only further in the same direction.
+	// Give each zone that violates its limit exactly one slot of every partition, and divide the rest
+	// among the other zones again. Repeat until no zone violates its limit. The remaining shares only
+	// ever grow, or only ever shrink, so a zone that was fixed needs no second look.
 	for again := true; again; {
 		again = false
 		for z, s := range pr.zoneShares(free) {

@@ -35,7 +35,7 @@ type slotBalancer struct {
 	holder []int   // by partition: the member that has the slot being balanced
 	open   [][]int // by partition: the members that may get the slot; nil if its owner stays
 	held   [][]int // by member: the partitions in which it holds the slot and may lose it
-	over   []int   // by member: N times the slots that it holds, minus its goal
+	over   []int   // by member: its surplus over an even share, scaled by the replication factor N (N*held - goal)
 }
 
 func newSlotBalancer(s *placementOptimizer, out [][]int, slot int) *slotBalancer {
@@ -187,7 +187,7 @@ func (pr *placementProblem) orderFrom(
 		}
 		finished = false
 		if slot >= width && slices.Contains(now[:slot], -1) {
-			continue // a new slot gets its data from the slots before it
+			continue // an added slot copies its data from the lower slots, so they need owners first
 		}
 		before := now[slot]
 		now[slot] = next[slot]

@@ -27,7 +27,7 @@ const (
 // a sum of squares.
 func (s *placementOptimizer) improve() {
 	if s.replicas == 1 || len(s.goal) == s.replicas {
-		return // members share either no partition or all of them
+		return // swaps can't help: any two members share either no partition or all of them
 	}
 	fresh := 0
 	for p, owners := range s.owners {

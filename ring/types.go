@@ -65,11 +65,13 @@ func ParseMemberID(s string) (MemberID, error) {
 // PartitionID is the number of a partition, from 0 to Q-1, where Q is the number of partitions.
 type PartitionID uint32
 
-// Epoch orders the rings of one cluster. Every change of the ring increments Number. A recovery
-// of the cluster state begins a new generation. The zero Epoch is that of a cluster without owners.
+// Epoch is the version of a cluster's ring. Epochs are ordered by Generation, which each disaster
+// recovery raises, and then by Number, which each change of the ring increments. The zero Epoch is
+// that of a cluster without owners.
 //
-// The upper bits of Number are a branch, which tells apart two recoveries that begin the same
-// generation. In the first generation of a cluster, the branch is 0.
+// Two members may run a recovery independently, and reach the same Generation. To keep their epochs
+// distinct, the upper bits of Number, called the branch, come from the recovering member's id. They
+// are 0 until the first recovery.
 type Epoch struct {
 	Generation uint64 `json:"generation"`
 	Number     uint64 `json:"number"`
@@ -91,16 +93,17 @@ const (
 	branchShift = 32
 )
 
-// NextGeneration returns the first epoch of the generation after e, as begun by the given member.
-// The branch consists of the first 20 bits of the member's id. So if two members begin the same
-// generation, all rings of the member with the higher id are later than all rings of the other
-// member. Ids with the same first 20 bits are not told apart.
+// NextGeneration returns the epoch that follows e when the given member runs a disaster recovery.
+// The upper bits of its Number are the first 20 bits of the member's id. So if two members recover
+// from e independently, all epochs of the one with the higher id sort after those of the other. Ids
+// with the same first 20 bits are not told apart.
 func (e Epoch) NextGeneration(by MemberID) Epoch {
 	branch := binary.BigEndian.Uint64(by[:8]) >> (64 - branchBits)
 	return Epoch{Generation: max(1, e.Generation) + 1, Number: branch<<branchShift | 1}
 }
 
-// String returns "generation.number", followed by a slash and the branch in hex if the branch is not 0.
+// String returns "generation.number". After a disaster recovery, it appends a slash and the first
+// bits of the recovering member's id in hex, unless they are 0.
 func (e Epoch) String() string {
 	if branch := e.Number >> branchShift; branch > 0 {
 		return fmt.Sprintf("%d.%d/%05x", e.Generation, e.Number&(1<<branchShift-1), branch)

@@ -49,7 +49,7 @@ func (e *Entity[S]) Timer(name string) (at time.Time, isSet bool) { return e.han
 // CancelTimer removes a timer, if it is set.
 func (e *Entity[S]) CancelTimer(name string) { e.handle.CancelTimer(name) }
 
-// Delete removes the state and the timers when the handler returns, whatever else it changes. The
-// next call finds the zero state. The key of a Strict entity stays for about twice
-// Options.OnceWindow, without a state.
+// Delete removes the state and the timers when the handler returns, even if the handler also
+// changes them. The next call finds the zero state. To recognise retried calls, a Strict entity
+// keeps its key, without a state, for about twice Options.OnceWindow.
 func (e *Entity[S]) Delete() { e.handle.Delete() }

@@ -55,7 +55,7 @@ func Strict[S any](name string, o Options) *Service[S] {
 	o.BucketType = cmp.Or(o.BucketType, entity.StrictType)
 	s := define[S](name, entity.Strict, o)
 	if t := reflect.TypeFor[S](); hidesAllFields(t) {
-		s.def.Mistake = fmt.Errorf("its state %v has no exported field, so nothing would be stored", t)
+		s.def.Mistake = fmt.Errorf("the service's state type %v has no exported field, so nothing would be stored", t)
 	}
 	return s
 }

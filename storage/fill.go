@@ -31,12 +31,12 @@ func (b *Batch) IsFilled(key []byte) bool {
 	})
 }
 
-// Split separates the ops in bulk-loaded ranges (see Fill) from the rest of the batch. The first
-// result has one non-empty slice per range, sorted by key. If the ops in all ranges of one Fill
-// call total fewer than bytesMin bytes, they stay in the second result.
+// Split separates the ops that can be bulk-loaded (see Fill) from the rest of the batch. filled has
+// one non-empty slice per range, sorted by key. The ops of one Fill call stay in rest if they total
+// fewer than bytesMin bytes.
 //
-// Applying the two results of Split in order must have the same effect as applying b.Ops(). So
-// Split separates nothing if ranges overlap, or if a key in a range is deleted or set twice.
+// Applying filled and then rest must have the same effect as applying b.Ops(). So all ops stay in
+// rest if ranges overlap, or if a key in a range is deleted or set twice.
 func (b *Batch) Split(bytesMin int) (filled [][]Op, rest []Op) {
 	if len(b.fills) == 0 || b.Size() < bytesMin {
 		return nil, b.ops

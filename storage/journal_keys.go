@@ -2,7 +2,8 @@ package storage
 
 import "encoding/binary"
 
-// AppendJournalKey appends the key of an entry in one of the journals of package vnode/batch.
+// AppendJournalKey appends the key of a journal entry: a record into which package vnode/batch
+// packs the frequently overwritten values of one batch.
 func AppendJournalKey(dst []byte, journal, position uint32) []byte {
 	return binary.BigEndian.AppendUint32(appendHead(dst, spaceJournal, journal), position)
 }

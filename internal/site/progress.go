@@ -8,10 +8,10 @@ import (
 	"github.com/ringd/ringd/internal/base/clock"
 )
 
-// While a link is down, its lag is measured from its last progress, which is passed to all members
-// whenever the status of the links is collected. The progress is also recorded in the cluster
-// state, in case all members restart. The lag is then overstated by at most recordProgressEvery,
-// and never understated.
+// The lag of a link that is down is the time since it last caught up. All members learn that time
+// whenever the links' status is collected. To survive a restart of all members, the time is also
+// saved in the cluster state. After such a restart, the lag is overstated by at most
+// recordProgressEvery, and never understated.
 const (
 	recordProgressEvery = 5 * time.Minute
 	// stuckAfter is the lag above which progress is recorded without waiting for the usual interval.

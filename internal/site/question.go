@@ -51,8 +51,8 @@ type homeAnswer struct {
 	ID      uint64
 	Sharing replica.Sharing
 	Behind  []home.Site
-	// Lineage is the answering site's mirror.Lineage, if it mirrors the asking site. From it, the
-	// asking site can tell whether it has lost writes.
+	// Lineage is set if the answering site is a read-only mirror of the asking site. The asking site
+	// passes it to mirror.WasRolledBack, to find out whether it has itself lost writes.
 	Lineage json.RawMessage `json:",omitempty"`
 }
 
@@ -90,7 +90,7 @@ func (s *Service) askSites(
 			newest := newestOf(entries[e.subject()])
 			site := home.Site{Name: name, ClusterID: e.link.ClusterID, KeepsTerms: !newest.AskAt.IsZero()}
 			answer, err := s.askSite(ctx, newest.AskAt, homeQuestion{To: e.subject(), Asked: asked, Within: within})
-			if err == nil && answer.Lineage != nil { // a newly connected mirror may not have detected a rollback yet
+			if err == nil && answer.Lineage != nil { // check for a rollback of this site, which a newly connected mirror may not have noticed
 				site.HasDiverged, err = mirror.WasRolledBack(ctx, s.config.Member, e.bucketType, answer.Lineage)
 			}
 			site.Sharing = answer.Sharing
@@ -127,7 +127,8 @@ func newestOf(entries []statusEntry) (newest connectionStatus) {
 	return newest
 }
 
-// sharingOf reconstructs another site's Sharing from its role (home or demoted), as far as possible.
+// sharingOf approximates the replication settings of t at a site that did not answer. It uses the
+// role that the site last reported: home (the primary site for t) or demoted.
 func sharingOf(t replica.BucketType, role homeRole) replica.Sharing {
 	switch role {
 	case roleHome:

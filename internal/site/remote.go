@@ -80,7 +80,7 @@ func loginOptions(login state.LinkLogin) ([]grpc.DialOption, error) {
 	if login.CA != "" {
 		config.RootCAs = x509.NewCertPool()
 		if !config.RootCAs.AppendCertsFromPEM([]byte(login.CA)) {
-			return nil, replica.Invalid("ca", "has no certificate in PEM: give the other site's ca.crt")
+			return nil, replica.Invalid("ca", "has no certificate in PEM format: pass the contents of the other site's ca.crt")
 		}
 	}
 	if login.Certificate != "" || login.Key != "" {

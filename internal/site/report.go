@@ -26,7 +26,8 @@ type connectionStatus struct {
 // the keys), as in ringdv1.LinkFlow.
 type flowStatus struct {
 	Uncopied, Behind, Comparing, Failing int
-	// Unproven counts the cells in Uncopied whose connections have not yet delivered any key.
+	// Unproven counts the cells (subsets of the keys) that are not yet copied, and whose connection
+	// has not delivered a single key. After a failure, they still count as failing.
 	Unproven      int `json:",omitempty"`
 	KeysUnderWay  uint64
 	KeysDiffering uint64 `json:",omitempty"`
@@ -198,8 +199,8 @@ func (r *reporter) sendIfDue(now time.Time) error {
 		r.last.ComparedSecondsAgo = report.ComparedSecondsAgo // a growing age alone does not trigger a report
 	}
 	if r.last != nil {
-		// Nor does the relay lag, because the receiver measures it back from the time of the
-		// report that carried it.
+		// A change of the relay lag (how far this site is behind its own source sites) alone does not
+		// trigger a report. The receiver applies that lag to the time of the report that carried it.
 		r.last.RelayLagMs = report.RelayLagMs
 	}
 	if proto.Equal(report, r.last) && now.Sub(r.lastAt) < reportEvery {

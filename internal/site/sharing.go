@@ -18,9 +18,9 @@ import (
 // site that is down for longer catches up by comparing all keys.
 const defaultRetention = 24 * time.Hour
 
-// firstSharing returns the Sharing for the named bucket type if this site is the first to share it.
-// The result is deterministic, so that this site still recognises its own type when it retries a
-// link that only the other site has recorded.
+// firstSharing returns the id and the hash seed that the named bucket type gets if this site is the
+// first to replicate it to another site. They are deterministic because linking may fail after only
+// the other site has stored them. On a retry, this site must recognise the id as its own.
 func firstSharing(clusterState *state.State, name string) replica.Sharing {
 	origin := fmt.Sprintln(clusterState.ClusterID, name, clusterState.DeletedTypes[name].Number)
 	return replica.Sharing{ID: xxhash.Sum64String(origin) | 1, Seed: clusterState.Ring.Seed()}
@@ -37,7 +37,7 @@ func offerOf(clusterState *state.State, name string, callers state.Direction) *r
 	if t, ok := clusterState.BucketType(name); ok {
 		offer.Definition, _ = json.Marshal(t) // the same encoding as in the cluster state
 		offer.KeepsN = t.N < clusterState.Ring.Replicas()
-		if !t.Linearizable { // origins guard against reused dots (write ids), which strict keys don't have
+		if !t.Linearizable { // Origins reveals a restored site that may reuse dots; strict keys have no dots to reuse
 			offer.Origins = clusterState.Histories[name].Origins
 		}
 	}
@@ -77,11 +77,12 @@ func modelOf(
 		offer.Name)
 }
 
-// adaptToSite adapts a bucket type's definition to this site, for state.ShareType. keepsN is true
-// if the type's n is below the other site's replication factor. Otherwise the type uses all
-// replicas here too, as when a site raises its replication factor. An older release never sets
-// keepsN, so its types get all replicas: n can't be changed later, and too many replicas do less
-// harm than too few.
+// adaptToSite adapts a bucket type's definition to this site, for state.ShareType.
+//
+// The type's n becomes this site's replication factor. A lower n is kept only if keepsN is set,
+// which means that the type does not use all replicas at the other site either. Older releases
+// never set keepsN. That errs on the safe side: n can't be changed later, and too many replicas do
+// less harm than too few.
 func adaptToSite(clusterState *state.State, t replica.BucketType, keepsN bool) replica.BucketType {
 	switch replicas := clusterState.Ring.Replicas(); {
 	case t.N > replicas || t.Everywhere:
@@ -93,8 +94,9 @@ func adaptToSite(clusterState *state.State, t replica.BucketType, keepsN bool) r
 		*count = min(*count, replica.Count(t.N))
 	}
 	t.Feed = replica.Feed{ID: rand.Uint64() | 1, Retention: cmp.Or(t.Feed.Retention, defaultRetention)}
-	// A site that lacks a type which it was the first to share has been rolled back to before the type
-	// existed. Such a site has none of the type's keys, so it must not become the home (primary site).
+	// The site that first shared the type becomes its home (primary site), but only if it still has
+	// the type. Otherwise the site was rolled back to before the type existed, and has none of its
+	// keys.
 	_, isHere := clusterState.BucketType(t.Name)
 	isOrigin := isHere && t.Sharing.ID == firstSharing(clusterState, t.Name).ID
 	t.Sharing = replica.Sharing{ID: t.Sharing.ID, Seed: t.Sharing.Seed, HomeElsewhere: t.NeedsHome() && !isOrigin}

@@ -36,7 +36,7 @@ func readOnlyTypes(clusterState *state.State, link state.Link, r *ringdv1.LinkSi
 	})
 	if len(types) == 0 || len(types) < len(slices.Compact(slices.Sorted(slices.Values(r.BucketTypes)))) {
 		return nil, replica.Invalid("read_only",
-			"is for bucket types that this site only pulls: give that direction, or make them read-only at the site that receives them")
+			"requires bucket types that this site only pulls: link them in the pull direction, or make them read-only at the site that receives them")
 	}
 	return types, clusterState.CheckStandbys()
 }

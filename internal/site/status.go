@@ -31,7 +31,7 @@ func fillStatus(out *ringdv1.LinkedType, linked state.LinkedType, entries []stat
 	}
 	all.Faults.Outgoing.showIn(&outgoing)
 	all.Faults.Incoming.showIn(&incoming)
-	outgoing.Progress.RelayLag = 0 // only the receiver needs it
+	outgoing.Progress.RelayLag = 0 // only the receiving site needs the sender's lag behind third sites
 	p := joinProgress(all.Progress, state.LinkProgress{Outgoing: outgoing.Progress, Incoming: incoming.Progress})
 	if linked.Direction.Sends {
 		out.Outgoing = flowTo(outgoing, p.Outgoing, linked.Since, cells)

@@ -133,9 +133,9 @@ func (h *Hub) applyLocked(o *deliveryLink, change *peerpb.Interest) error {
 		if h.mu.index.bytes+key.bytes() > h.limits.interestBytes {
 			return errTooManyInterests
 		}
-		// A new queue subscriber may receive messages that were already on their way to another subscriber
-		// of that queue at the same member. So if messages may have been routed to the other subscriber
-		// (wasChosen), assume the same of the new one.
+		// Inherit wasChosen ("may have been sent messages") from the queue group's other subscribers at
+		// the same member. That member picks the recipient itself, so it may give the new subscriber
+		// messages that are already in flight.
 		isInUse := slices.ContainsFunc(h.mu.index.byQueue[key.queue], func(other *interest) bool {
 			return other.link == o && other.wasChosen
 		})

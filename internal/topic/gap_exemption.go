@@ -54,16 +54,18 @@ func (h *Hub) reviewExemptionsLocked() {
 	}
 }
 
-// revokeExemptionLocked removes the member's gapExemption. If there was one, it marks the member as
-// unresponsive, which tells subscribers that they may miss messages.
+// revokeExemptionLocked stops assuming that the member publishes nothing (see gapExemption). If
+// that was assumed, it marks the member as unresponsive, which tells subscribers that they may miss
+// messages.
 func (src *sourceMember) revokeExemptionLocked() {
 	if src.hub.dropExemptionLocked(src.id) != nil {
 		src.loseLocked()
 	}
 }
 
-// checkExemptionLocked revokes the member's gapExemption unless unusedStart, which the member
-// reported, proves that it has published nothing since the exemption began.
+// checkExemptionLocked warns subscribers of missed messages if a member that was assumed to be
+// stopped may have published in the meantime. unusedStart is the member's report: the number of its
+// current start if it has published nothing since that start, and otherwise 0.
 func (src *sourceMember) checkExemptionLocked(unusedStart uint64) {
 	if e := src.hub.mu.exemptions[src.id]; e != nil && (unusedStart == 0 || unusedStart > e.nextStart) {
 		src.revokeExemptionLocked()

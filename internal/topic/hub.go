@@ -22,8 +22,9 @@ type Config struct {
 	// Starts returns how many starts of this member the cluster had recorded before this process began,
 	// and the number of the current start. The latter is 0 until the cluster has recorded it.
 	Starts func() (earlier, present uint64)
-	// Lossy is a list of globs. If the pattern of a Listener's subscription matches one of them, an
-	// unreachable member causes no Gap (notice of missed messages) for that subscription.
+	// Lossy lists globs that select the subscriptions which tolerate lost messages. If a Listener
+	// subscribes to a pattern that matches one of the globs, it gets no Gap (notice of missed
+	// messages) for that pattern when a member is unreachable.
 	Lossy  []string
 	Logger *slog.Logger
 }

@@ -56,10 +56,12 @@ type limits struct {
 	// subscriber or member.
 	waiting      *memory.Limit
 	mailboxBytes int
-	// interests tracks the memory for the subscribed patterns of all members, up to interestBytes. New
-	// local patterns are refused at half of that, because other members admit subscriptions
-	// concurrently, and may have more memory. Only local patterns must also fit in the member's memory
-	// pool, because refusing a remote one would break the link to its member.
+	// interests tracks the memory for the subscribed patterns of all members:
+	//   - Another member's pattern is accepted up to a total of interestBytes, even if this member's
+	//     memory pool is full. Refusing it would break the link to that member.
+	//   - A local pattern must fit in the pool, and is accepted only up to half of that total. This
+	//     leaves room for other members, which accept subscriptions concurrently and may have more
+	//     memory.
 	interests     *memory.Limit
 	interestBytes int
 	subscriptions int

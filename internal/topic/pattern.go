@@ -41,7 +41,7 @@ func ParsePattern(text string) (Pattern, error) {
 			part = append(part, text[i])
 		case c == '\\' || c == '?' || c == '[':
 			return Pattern{}, replica.Invalid("pattern",
-				`has %c, and the only wildcard is *: write \%[1]c for the character itself`, c)
+				`has an unescaped %c, but the only wildcard is *: write \%[1]c for the character itself`, c)
 		default:
 			part = append(part, c)
 		}

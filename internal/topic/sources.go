@@ -35,9 +35,10 @@ type sourceMember struct {
 	// number of the last subscription that did not wait.
 	isSilent    bool
 	mustConfirm uint64
-	// isMissing is true if a subscription may be missing messages from this member. It is set when the
-	// member becomes unresponsive without a gapExemption, and cleared once it has confirmed all
-	// subscriptions up to mustConfirm. Each change sends a Gap to all subscribers.
+	// isMissing is true while local subscribers may be missing messages from the member. It is set
+	// when the member becomes unresponsive, unless it is known to publish nothing (see gapExemption).
+	// It is cleared once the member has confirmed all subscriptions up to mustConfirm. Both changes
+	// send the subscribers a Gap (notice of missed messages).
 	isMissing bool
 }
 

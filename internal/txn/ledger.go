@@ -87,10 +87,12 @@ func (l *LedgerOf[C]) WithoutClaims() Ledger {
 // write must take effect, Take calls carryOut with that lock. It does not handle replica.StepLock,
 // because only the caller knows which locks conflict.
 //
-// A duplicate or delayed step never changes the key's value. If its transaction no longer holds the
-// lock, the outcome is replica.OutcomeAborted. The exceptions are replica.StepForget, and
-// replica.StepCommit if the ledger holds the commit record. The outcome of replica.StepDecide is
-// replica.OutcomeAborted unless that record exists, even if the lock was still held.
+// A duplicate or delayed step never changes the key's value. A step returns OutcomeDone if it finds
+// what it needs, and otherwise OutcomeAborted:
+//   - StepExtend, StepFinish and StepRelease need the transaction's lock.
+//   - StepCommit needs the lock or the commit record.
+//   - StepDecide needs the commit record.
+//   - StepForget needs nothing.
 func (l *LedgerOf[C]) Take(s *replica.Step, now int64, carryOut func(*Intent[C])) (_ replica.Outcome, hasChanged bool) {
 	id := s.Transaction.ID
 	own := l.IntentOf(id)

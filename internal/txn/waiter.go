@@ -82,8 +82,9 @@ func (w *Waiter) Wait(h Host, obstacles ...BlockingLock) error {
 // settle clears the given locks if their transactions have ended or may be aborted. It returns the
 // number of locks that remain.
 //
-// The locks must have been observed before settle is called. Only then does a primary key with no
-// record of a transaction prove that the transaction has ended.
+// The caller must have seen the locks before the call. A transaction locks its primary (deciding)
+// key first. So if settle then finds no trace of it at that key, the transaction has ended, rather
+// than not yet begun.
 func (w *Waiter) settle(h Host, obstacles []BlockingLock) (left int, first error) {
 	var holders []replica.Transaction
 	keysOf := make(map[uint64][]replica.Key)

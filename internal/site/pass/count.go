@@ -9,9 +9,9 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// linkVectorEntries names two made-up entries in a version vector that the receiver stores
-// (replica.Imported.Compared). A site uses their counters to keep two numbers about a link across
-// reconnects and restarts.
+// linkVectorEntries holds the keys under which a site stores two numbers about a link, so that the
+// numbers survive reconnects and restarts. Each key is a made-up actor in a version vector that the
+// receiving site persists (replica.Imported.Compared). The number is that actor's counter.
 type linkVectorEntries struct {
 	// answered is the vector entry that records which operator request the last comparison has
 	// fulfilled: the value of Config.CompareAsked when that comparison began.
@@ -46,9 +46,10 @@ func (s *Session) withAnswer(compared causal.Vector) causal.Vector {
 // divergenceCount is the receiver's count of the keys in a cell (a subset of the keys) that still
 // differed between the sites after the last comparison.
 type divergenceCount struct {
-	// mark is the stored form of the count, or 0 before the first comparison. Its high bits are a
-	// serial number. Its low countBits bits are the count plus one, or 0 if a comparison has ended and
-	// the keys are not yet counted.
+	// mark is the count as it is stored, or 0 before the first comparison. It packs two numbers:
+	//   - The high bits are a serial number, so that a newer mark is always larger.
+	//   - The low countBits bits are the count plus one, because 0 means "compared, but not yet
+	//     counted".
 	mark uint64
 	// differing is the number of differing keys found by the last completed count.
 	differing int
@@ -64,9 +65,10 @@ const (
 	countMask = 1<<countBits - 1
 )
 
-// nextMark returns the vector entry for a new divergenceCount.mark with the given low bits. The
-// serial number is based on the time, which orders the marks of independent sessions. It uses
-// milliseconds, because an operator's next request can start a new session within the same second.
+// nextMark returns the version vector entry that stores a count of differing keys: a new serial
+// number, followed by the bits in low (see divergenceCount.mark). The serial number is based on the
+// time, so that a later session's count wins. It uses milliseconds, because an operator's next
+// request can start a new session within the same second.
 func (c *cell) nextMark(low int) causal.Dot {
 	serial := max(c.divergence.mark>>countBits+1, uint64(max(0, c.s.now.UnixMilli())))
 	return causal.Dot{Actor: c.s.marks.counted, Counter: serial<<countBits | uint64(min(low, countMask))}
@@ -102,8 +104,8 @@ func (c *cell) adopt(m replica.AdoptGoal, reply func(replica.Message)) {
 			t.record(a.Compared.Get(s.marks.counted))
 		}
 		if s.isAsked(a.Compared) {
-			// An operator has requested a comparison. Pretend that this subset of the keys was
-			// never compared, so that a sender of any release compares it.
+			// An operator has requested a comparison. Tell the sending site that these keys were never
+			// compared. That makes it compare them, even if it runs an older release.
 			a.Compared, t.isAwaited = nil, true
 		} else if t.mark != 0 && t.mark&countMask == 0 && !t.isCounting {
 			c.count(retryMin)

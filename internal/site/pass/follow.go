@@ -16,10 +16,10 @@ type cellSender struct {
 	// answered f.probe.
 	incarnation uint64
 
-	// Invariant, as version vectors: f.told >= f.reached >= f.known.
-	//
-	// f.known covers the writes that the receiver has recorded in its own version vectors. f.reached
-	// adds the pages that it has acknowledged, and f.told also adds the pages in flight.
+	// These version vectors track the writes sent to the receiver. Each includes the one before:
+	//   - known covers the writes that the receiver has recorded in its own version vectors.
+	//   - reached adds the pages of changes that the receiver has acknowledged.
+	//   - told adds the pages in flight.
 	known, reached, told replica.CellVectors
 	// last is the most recently read entry of the change log.
 	last causal.Dot
@@ -71,9 +71,9 @@ func (f *cellSender) probe() {
 		if seconds := a.Compared.Get(s.site); seconds != 0 && seconds <= uint64(s.now.Add(time.Minute).Unix()) {
 			f.comparedAt = time.Unix(int64(seconds), 0)
 		}
-		// If the last comparison is older than the feed's retention, leave compareAt zero, to compare
-		// immediately. In that time, this site may have removed the tombstone of a deletion that never
-		// appeared in its change log.
+		// If the last full comparison is older than the change log's retention, leave compareAt zero,
+		// which means "compare now". The log alone could miss a deletion: this site may have removed
+		// its tombstone by now, without ever having logged it.
 		if s.now.Sub(f.comparedAt) < s.config.Retention {
 			f.compareAt = f.comparedAt.Add(s.config.CompareEvery)
 		}

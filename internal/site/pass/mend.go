@@ -45,7 +45,7 @@ func (c *cell) revert(m replica.Revert, reply func(replica.Message)) {
 		// A third site may already have a write that would be discarded here. That copy would later
 		// supersede the restored older value at all sites.
 		reply(replica.Failure{Err: replica.Errorf(replica.KindPrecondition,
-			"the receiving site has sent the type to a third site, so its writes can't be discarded: link the type both ways, and write the right values")})
+			"can't discard the receiving site's own writes: it has sent the type to a third site, from which they could come back. Link the bucket type both ways instead, and overwrite the wrong values")})
 	case !m.DryRun && len(up) < len(owners):
 		reply(replica.Failure{Err: replica.Errorf(replica.KindUnavailable,
 			"%d of the %d owners of partition %d can be reached, but discarding the receiver's own writes needs all of them",

@@ -98,7 +98,7 @@ func (c *cell) store(page replica.Import, reply func(replica.Message)) {
 	for _, id := range up {
 		m, isAnchor := page, id == c.p.anchor
 		if !isAnchor {
-			m.Life = 0 // only c.p.anchor records progress, so only its incarnation matters
+			m.Life = 0 // skip the restart check, which only the owner that records progress needs
 		}
 		c.p.ask(id, m, expect(refused, func(replica.TransferAnswer) {
 			needed--

@@ -15,8 +15,9 @@ import (
 // safe for concurrent use.
 type Session struct {
 	config Config
-	// site is the actor under which replica.Imported.Compared records when a full comparison with this
-	// site ended. s.marks holds the actors of this site's other entries in that vector.
+	// site is this site's key in replica.Imported.Compared, the vector in which a receiver stores
+	// when it last finished a full comparison with each site. s.marks holds the keys of this site's
+	// other numbers in that vector.
 	site       causal.Actor
 	marks      linkVectorEntries
 	cells      []*cell

@@ -34,9 +34,10 @@ type Difference struct {
 
 const (
 	examplesMax = 100
-	// suspectsMax bounds the differences that a verification remembers between its two passes, over
-	// all cells (subsets of the keys). If a cell exceeds its share, every key that differs in the
-	// second pass counts as differing.
+	// suspectsMax limits how many differing keys a verification remembers from its first pass, to
+	// recheck them in the second. It is divided evenly among the cells (subsets of the keys). A cell
+	// over its limit can't tell which keys were merely written between the passes, so it counts those
+	// as differing too.
 	suspectsMax = 1 << 20
 	// attemptsMax is the maximum number of attempts of a verifyPass.
 	attemptsMax = 5

@@ -31,8 +31,8 @@ type Request struct {
 	// Repeated marks a retry whose earlier attempt may have been applied, or may still be. Failed
 	// conditions are then reported only once it is certain that no attempt was or will be applied.
 	Repeated bool
-	// KeepsRefusal allows the failure of a retried request to be stored, so that all its attempts fail
-	// alike. It requires the field Once. See replica.Write.
+	// KeepsRefusal lets the primary key record that a retry of this request was rejected, so that a
+	// delayed attempt can't commit afterwards. It requires the field Once. See replica.Write.
 	KeepsRefusal bool
 	// Timeout is the request's timeout. 0 means the timeout of the first key's bucket type.
 	Timeout time.Duration

@@ -122,7 +122,7 @@ func (t *transaction) complete(w *replica.Write) {
 		w.Meta = own.Meta
 		w.Expiry = own.Expiry
 	}
-	w.Repeated = w.Once && r.Repeated // a key whose list of request ids is full still accepts a retry
+	w.Repeated = w.Once && r.Repeated // a retry may exceed the key's usual limit of remembered request ids
 	if isPrimary && r.Repeated && r.isDecisive(w.Key) {
 		step.Since = r.versionOf(w.Key) + 1
 	}
