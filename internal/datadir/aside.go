@@ -39,7 +39,7 @@ func SetAside(dir string, member ring.MemberID) (kept string, err error) {
 		kept = aside
 	}
 	if kept != "" && len(FormerDirs(dir)) >= formerMax {
-		return "", fmt.Errorf("can't set aside the data of this member, which is out of the cluster: %s already has the data of %d former members: salvage and delete those directories, or delete the volume",
+		return "", fmt.Errorf("can't set aside the old data of this member, which is out of the cluster (it left or was removed): %s already has the data of %d former members: recover any data you need from those directories and delete them, or delete the volume",
 			filepath.Dir(aside), formerMax)
 	}
 	if err := os.MkdirAll(aside, 0o700); err != nil {
@@ -76,8 +76,8 @@ func FinishAside(dir string, member ring.MemberID) (hasMoved bool, err error) {
 	return hasMoved, nil
 }
 
-// moveMember moves the member's files from dir to the second directory. Other files, such as the
-// audit log, stay in dir.
+// moveMember moves the member's files from dir into the directory named by aside. Other files, such
+// as the audit log, stay in dir.
 func moveMember(dir, aside string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {

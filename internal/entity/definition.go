@@ -40,8 +40,8 @@ type Definition struct {
 	// New returns the value that is passed to an entity's handlers, and a pointer to the empty state
 	// within it.
 	New func(*Handle) (entity, state any)
-	// SetMap loads the stored value v into the state of a Merging entity. TakeChanges returns and
-	// clears the changes made to the state since then.
+	// SetMap and TakeChanges are for Merging entities, whose state is a CRDT map. SetMap loads the
+	// stored map v into the state. TakeChanges returns and clears the changes made since then.
 	SetMap      func(state any, v *client.MapValue)
 	TakeChanges func(state any) []client.Change
 
@@ -91,7 +91,7 @@ func (d *Definition) validate() error {
 	case len(d.Methods)+len(d.PartitionMethods) == 0:
 		return fmt.Errorf("the service has no methods: add them with service.Handle before the member starts")
 	case d.OnTimer != nil && d.Kind != Strict:
-		return fmt.Errorf("timers need a strict state: define the service with service.Strict")
+		return fmt.Errorf("timers need a strict state, but this service has a timer handler and is not strict: define the service with service.Strict")
 	case l.Timeout < 0 || l.IdleAfter < 0 || l.QueueMax < 0 || l.CallsMax < 0 || l.EntitiesMax < 0:
 		return fmt.Errorf("an option is negative: %+v", l)
 	case l.OnceWindow < clockSkewMax:
@@ -114,7 +114,8 @@ type Handle struct {
 // Client returns the client of the member that runs the entity.
 func (h *Handle) Client() *client.Client { return h.runner.host.client }
 
-// Now returns the upper bound of the cluster's time, so a timer computed from it never fires early.
+// Now returns the latest time that it may be now, allowing for the uncertainty of the members'
+// clocks. So a timer computed from it never fires early.
 func (h *Handle) Now() time.Time { return h.runner.host.time().Latest }
 
 // SetTimer sets a timer. It panics if the service has no handler for timers.

@@ -91,8 +91,9 @@ func (o dedupLog) find(request causal.RequestID, now int64, window time.Duration
 		return replica.CallAnswer{}, false, replica.Invalid("request_id",
 			"has a time in the future: correct the caller's clock, and begin each id with the time, as a UUID of version 7 does")
 	case idTime <= max(o.Forgotten, now-window.Milliseconds()):
-		// o.Forgotten alone is not enough: the record of a deleted entity eventually expires, log included.
-		// So ids older than the window are rejected too.
+		// The call is too old to tell whether it has run. Comparing with o.Forgotten is not enough,
+		// because that field is lost when the record of a deleted entity expires. So any id older than
+		// the window is rejected too.
 		return replica.CallAnswer{}, false, &replica.Error{
 			Kind: replica.KindUnknown, MaybeApplied: true, Lasting: true,
 			Message: "the entity no longer remembers calls as old as this one, so it can't tell whether it has carried it out; if the call is new, the caller's clock is behind",

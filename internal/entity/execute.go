@@ -32,7 +32,7 @@ type storedState struct {
 
 // errNotBegun is the error of a call that was given up before it began.
 var errNotBegun = replica.Errorf(replica.KindUnavailable,
-	"the call has not begun: it has waited too long, or the member is stopping")
+	"the call has not begun: it waited in the queue too long, or the member is stopping")
 
 // runCall runs the call t by invoking the function do with t's deadline. If the deadline has
 // already passed, it returns errNotBegun.
@@ -214,6 +214,7 @@ func (r *serviceRunner) reportPanic(name string, value any) error {
 // timers fire and when exactly-once calls are forgotten.
 func (h *Host) earliest() int64 { return h.time().Earliest.UnixMilli() }
 
-// latest returns the upper bound of the cluster's time, in Unix milliseconds. This bound is used to
-// reject an exactly-once call as too old as soon as the record with its answer may have expired.
+// latest returns the upper bound of the cluster's time, in Unix milliseconds. The age of an
+// exactly-once call is measured against this bound, so that a retry is rejected as soon as its
+// stored answer may have expired.
 func (h *Host) latest() int64 { return h.time().Latest.UnixMilli() }

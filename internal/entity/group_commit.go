@@ -70,7 +70,7 @@ func (e *entity) executeShared() {
 			return r.answer, err
 		})
 		if !wait() {
-			e.forget() // the handler has seen changes that may not be stored
+			e.forget() // the earlier calls failed to commit, and this handler built on their changes
 			return
 		}
 		if len(w.calls) == 0 {
@@ -102,10 +102,12 @@ func (e *entity) beginShared() *queuedCall {
 	return e.queue[e.begun-1]
 }
 
-// settleIfSlow commits the finished calls in the background if a handler is still running
-// groupCommitDelay after the first of them finished. The returned function cancels that commit or
-// waits for it, and returns false if it failed. In that case the returned context is canceled too:
-// the running handler's result is useless, and the earlier calls are waiting to be repeated.
+// settleIfSlow keeps a slow handler from delaying the calls that finished before it. It commits
+// those calls in the background, groupCommitDelay after the first of them finished.
+//
+// Call wait when the handler returns. It cancels the commit if that has not begun, and otherwise
+// waits for it. If the commit fails, wait returns false. The returned context is then canceled too,
+// because the handler's result is useless and the earlier calls are waiting to be repeated.
 func (w *groupCommit) settleIfSlow(ctx context.Context) (_ context.Context, wait func() bool) {
 	ctx, discard := context.WithCancel(ctx)
 	settled := make(chan bool, 1)

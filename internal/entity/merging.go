@@ -45,9 +45,9 @@ func (e *entity) executeMerging(ctx context.Context, t *queuedCall) (none replic
 	return answer, errorOf(err, "the entity's changes can't be stored", true)
 }
 
-// readMap reads the state with the bucket type's read quorum. If the member can't reach a majority
-// of the owners, or loses that majority during the read, readMap settles for one owner, because fallbacks
-// don't serve reads of a whole map.
+// readMap reads the entity's state, a CRDT map, with the bucket type's read quorum. If a majority
+// of the owners is or becomes unreachable, it reads with R=1 instead. A sloppy quorum would not
+// help, because fallback vnodes don't serve reads of a whole map.
 func (e *entity) readMap(ctx context.Context, stored *client.Map) (*client.MapValue, error) {
 	r, p := e.runner, e.partition
 	if r.host.router.ReachesMajority(r.def.BucketType, p) {

@@ -164,7 +164,7 @@ func neededWake(value []byte) wakeUpEntry {
 	case r.isArmed():
 		return r.Wake
 	}
-	// The record has timers but no valid wake-up, which entities never write. Waking the entity makes
-	// it fix that.
+	// The record has timers, but r.Wake is missing or too late for them. Entities never write such a
+	// record. Wake the entity at its first timer, so that it corrects the record.
 	return wakeUpEntry{Due: max(r.firstTime(), 1)}
 }

@@ -26,8 +26,9 @@ const (
 	// restoreGapMax is the longest time between two requests that count as one restore. It is as
 	// long as ringctl waits for members that are down.
 	restoreGapMax = time.Minute
-	// markedMax limits the services to which a member announces one user's restore at a time. Further
-	// services rely on the periodic repair of their timer index.
+	// markedMax limits, for each user, how many services a member notifies at a time that their
+	// timers are being restored. Other services find their restored timers at the next periodic
+	// repair of the timer index.
 	markedMax = 256
 )
 
@@ -51,9 +52,8 @@ type Restores struct {
 
 	mu struct {
 		sync.Mutex
-		// marked maps each user to the services whose timers that user is restoring, and to when each
-		// service's restore marker was last written. If a marker is still to be written, the time is that
-		// of the last restore request minus markEvery.
+		// marked records when each restore marker (see markOf) was last written, by restoring user and
+		// service. To make a marker due at once, dueForMark backdates its entry to markEvery ago.
 		marked map[string]map[serviceBucket]time.Time
 	}
 }
@@ -69,10 +69,9 @@ func (*Restores) IsDerived(t replica.BucketType) bool {
 	return t.Name == timersType && t.Data.Kind == crdt.Set
 }
 
-// Revived returns the value to store when a backup restores an entity that has since been deleted.
-// The arguments are the entity's current record and the one in the backup. Revived reports false
-// unless the current record has no state and no timers. The result keeps the exactly-once logs of
-// both records.
+// Revived returns the record to store when a restore brings back a deleted entity: the backup's
+// record (saved), plus the exactly-once calls logged in the current record (present). It reports
+// false if the current record still has a state or timers, or if the backup's has neither.
 func (*Restores) Revived(present, saved []byte) (value []byte, ok bool) {
 	vacant, err := decodeRecord(present)
 	if err != nil || !vacant.isEmpty() {

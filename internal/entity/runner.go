@@ -158,7 +158,7 @@ func (r *serviceRunner) check(call replica.Call) error {
 			d.Name, call.Method, namesOf(d.PartitionMethods))
 	case call.Once && call.Target == replica.TargetPartition:
 		return replica.Invalid("delivery",
-			"can't be exactly once for a call of a partition, which has no state that could remember the call")
+			"can't be exactly once for a call of a partition: only a single entity has a record in which to detect a retry")
 	case call.Once && d.Kind == Merging:
 		return replica.Invalid("delivery",
 			"can't be exactly once for service %q: its state merges, so both sides of a network partition may carry out the call", d.Name)
@@ -238,7 +238,7 @@ func (r *serviceRunner) appendLocked(e *entity, t *queuedCall) error {
 }
 
 // withdraw takes t out of its entity's queue if it still waits there, and reports whether it did.
-// Otherwise the calls behind a handler that hangs would use up CallsMax.
+// This keeps abandoned calls from piling up behind a hung handler until they reach CallsMax.
 func (r *serviceRunner) withdraw(p ring.PartitionID, t *queuedCall) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

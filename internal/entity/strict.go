@@ -77,15 +77,15 @@ func isFinal(err error) bool {
 }
 
 // runStrict runs the method on the state in memory, and stores the record if that is needed.
-// IsSettled says that a write has decided the outcome, in this attempt of the call or an earlier
-// one.
+// isSettled is true if the outcome comes from that write, or from the stored answer to an earlier
+// attempt. Otherwise the caller still has to check that the state in memory was current.
 func (e *entity) runStrict(ctx context.Context, t *queuedCall) (answer replica.CallAnswer, isSettled bool, err error) {
 	r, err := e.runOn(ctx, t, e.record)
 	if err != nil || !r.needsWrite {
 		return r.answer, r.isRemembered, err
 	}
 	err = e.store(ctx, r.next)
-	// A write that was rejected as invalid does not decide the call's outcome.
+	// A write that was rejected as invalid does not show whether the state in memory was current.
 	return r.answer, err == nil || replica.KindOf(err) != replica.KindInvalid, err
 }
 
@@ -170,7 +170,7 @@ func (e *entity) restore(from entityRecord) error {
 
 func (r *serviceRunner) decodeState(encoded []byte, state any) error {
 	if err := r.recovering("decoding a state", func() error { return json.Unmarshal(encoded, state) }); err != nil {
-		return permanentErrorf("the stored state does not fit the state of service %q: %v", r.def.Name, err)
+		return permanentErrorf("the stored state does not fit the Go type for the state of service %q: %v", r.def.Name, err)
 	}
 	return nil
 }

@@ -70,8 +70,8 @@ func (r *serviceRunner) ensureType(ctx context.Context, needed *ringdv1.BucketTy
 	if errors.Is(err, client.ErrNotFound) {
 		_, refusal := admin.CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: needed})
 		if found, err = admin.DescribeBucketType(ctx, name); err != nil && refusal != nil {
-			// The type still does not exist, so report why creating it failed. If it did exist,
-			// another member would just have been faster.
+			// The type still does not exist, so report why creating it failed. That error is ignored if
+			// the type exists now, because another member has then created it first.
 			err = refusal
 		}
 	}
@@ -88,7 +88,7 @@ func (r *serviceRunner) ensureType(ctx context.Context, needed *ringdv1.BucketTy
 			ringdv1.DataKind_DATA_KIND_MAP:  "--data map",
 			ringdv1.DataKind_DATA_KIND_SET:  "--data set",
 		}
-		return permanentErrorf("service %q can't use bucket type %q, because that was not created with %s: name another one in Options.BucketType",
+		return permanentErrorf("service %q can't use bucket type %q, because the type was not created with %s: name another bucket type in Options.BucketType",
 			r.def.Name, t.Name, what[needed.Data])
 	}
 	return nil

@@ -23,7 +23,8 @@ type wakeUpEntry struct {
 
 const wakeBytes = 8 + 4
 
-// recheckNonce is the nonce of the wake-ups that entity.dismiss adds. No record relies on such a wake-up.
+// recheckNonce marks the timer index entries that entity.dismiss adds in order to check an entity
+// again later. No entity record refers to such an entry.
 const recheckNonce = math.MaxUint32 - 1
 
 // element encodes w and the entity's key as an element of the timer index. Elements sort by due

@@ -18,8 +18,9 @@ type positionBase struct {
 	baseID
 	// expiry is when the stored copy of this positionBase expires, in Unix milliseconds.
 	expiry int64
-	// byPartition holds the version vector of each partition, with recently active actors first. The
-	// deltas in a short position then end in zeros, which are omitted.
+	// byPartition holds the version vector of each partition, with recently active actors first. A
+	// reader's position is encoded as deltas from these counters. With idle actors last, the deltas
+	// end in zeros, which need not be encoded.
 	byPartition [][]causal.Entry
 }
 
@@ -44,10 +45,11 @@ func (b *positionBase) entries(p ring.PartitionID) []causal.Entry {
 	return b.byPartition[p]
 }
 
-// nextEntries returns the version vector of partition p for the positionBase that succeeds b. It is
-// built from the seen vector of the owner being read (the argument present). An actor of b that
-// this owner lacks is kept if the reader's position has it, because an owner may die before the
-// others learn of its actor.
+// nextEntries returns the version vector of partition p for the snapshot that replaces b. It
+// consists of:
+//   - the entries of present, the current vector of the owner that is being read;
+//   - the entries of b that this owner lacks, if the reader's position has their actors. Such an
+//     actor may belong to an owner that died before the others learned of it.
 func (b *positionBase) nextEntries(p ring.PartitionID, present causal.Vector, reader replica.Position) []causal.Entry {
 	var idle []causal.Entry
 	active := present.Clone()

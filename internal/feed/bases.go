@@ -18,8 +18,8 @@ const (
 	// periodsPerRetention, and at least periodMin.
 	periodsPerRetention = 512
 	periodMin           = 30 * time.Second
-	// periodsBack is the number of recent periods for which a new positionBase may still be created.
-	// Each period holds one base, so this allows a burst of that many bases.
+	// periodsBack limits a burst of new snapshots (see positionBase). Each time period has room for
+	// one snapshot, and a new one may be stored under any of the last periodsBack periods.
 	periodsBack = 16
 	// periodsInUse is the number of periods during which new feed positions may be delta-encoded
 	// against a positionBase. After that, the base is kept for the feed's retention time.
@@ -85,10 +85,13 @@ func (b *PositionBaseStore) find(ctx context.Context, s Source, id baseID) (*pos
 	return noBase, nil
 }
 
-// offer looks for a positionBase that suits a reader. It passes the newest cached base to the
-// callback try, and then the bases of later periods. At the first period without a base, it stores
-// a new one, passes that, and stops. The callback returns the minimum age of the next base, in
-// periods, and whether it wants another base at all.
+// offer passes ever newer snapshots (see positionBase) to try, so that the caller can pick the one
+// that best encodes a reader's position. It starts with the cached snapshot, and continues with
+// those stored for later time periods. If a period has none, offer creates one, passes it, and
+// stops.
+//
+// It stops earlier if try returns false for wantsMore, or if the next period began fewer than
+// periodsOld periods ago.
 func (b *PositionBaseStore) offer(
 	ctx context.Context,
 	m *ShortPositionCodec,

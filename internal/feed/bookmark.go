@@ -7,8 +7,9 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// ShortPassesMax is the value of Source.PassesMax for a reader that uses short positions. Those
-// have room for only a few unfinished passes (multi-page reads of a partition).
+// ShortPassesMax is the value of Source.PassesMax for a reader whose feed position must fit into an
+// HTTP header (see ShortPositionCodec). That leaves room for the cursors of only a few partly read
+// partitions.
 const ShortPassesMax = 8
 
 // ShortPositionCodec converts between a stream's positions in all partitions and a short position: a single
@@ -16,8 +17,8 @@ const ShortPassesMax = 8
 type ShortPositionCodec struct {
 	bases  *PositionBaseStore
 	source Source
-	// These fields are the most recently encoded short position, and the snapshot that it is relative
-	// to.
+	// last is the most recently encoded or decoded token, and base is the snapshot against which
+	// that token is delta-encoded.
 	base *positionBase
 	last []byte
 }
@@ -27,8 +28,8 @@ func (b *PositionBaseStore) NewBookmark(s Source) *ShortPositionCodec {
 	return &ShortPositionCodec{bases: b, source: s, base: noBase}
 }
 
-// Expand decodes a short position into one position per partition. If the positionBase that it
-// refers to has expired, most partitions fall back to the start of the feed.
+// Expand decodes a token from Shorten into one feed position per partition. If the snapshot against
+// which the token was encoded has expired, most partitions fall back to the start of the feed.
 func (m *ShortPositionCodec) Expand(ctx context.Context, encoded []byte) ([]replica.Position, error) {
 	m.last = encoded
 	return expand(encoded, m.bases.Cluster.State().Ring, func(id baseID) (_ *positionBase, err error) {
@@ -52,10 +53,10 @@ func (m *ShortPositionCodec) Shorten(ctx context.Context, at []replica.Position)
 				}
 			}
 			if best.encoded != nil && best.actorsLost == 0 {
-				// The position has only lost some precision, so a new positionBase is not urgent:
-				// store it under an old time period. Each period holds only one base. The recent
-				// periods are kept free for crashes, after which vnodes write under new actor ids
-				// and a new base is needed immediately.
+				// The position fits with rounded counters, so a new snapshot is not urgent. Snapshots are
+				// limited to one per time period, so use only the older half of the available periods. The
+				// rest is reserved for crashes, after which vnodes write under new actor ids and a new
+				// snapshot is needed immediately.
 				periodsOld = periodsBack / 2
 			}
 			return periodsOld, !isExact()

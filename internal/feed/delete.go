@@ -18,8 +18,9 @@ func (g GroupManager) Delete(ctx context.Context, id GroupID, by User) (found bo
 		return false, err
 	}
 	// Legacy keys are named after a weak hash of the bucket (see hashedTag), so they may belong to
-	// another bucket's group. Keep them, unless the user may delete that group too, or members of an
-	// earlier release would resume from them.
+	// another bucket's group. They are therefore deleted in only two cases:
+	//   - The user may read all buckets of the type, and so could delete that other group too.
+	//   - Some members run an earlier release, and would resume from these keys.
 	toDelete := maps.Clone(sets)
 	if !by.ReadsType && g.areAllUpgraded() {
 		maps.DeleteFunc(toDelete, func(set groupKeySet, _ []string) bool { return set.isHashed() })

@@ -66,9 +66,9 @@ func (r *reader) awaitDue(ctx context.Context) (due []ring.PartitionID) {
 		r.makeDue(slices.Collect(maps.Keys(r.cursors)))
 	}
 	r.waits.atHub(func() { due = r.follower.Take() })
-	// Skip the partitions that are backing off after a failure. A read can fail because the owner
-	// refuses a repair, and that refusal itself wakes the reader, which would otherwise retry
-	// immediately.
+	// Skip the partitions that are backing off after a failed read, even if they were reported as
+	// changed. The failure itself can cause that report, when an owner refuses a read repair. The
+	// reader would then retry without a pause.
 	return slices.DeleteFunc(due, func(p ring.PartitionID) bool { return slices.Contains(r.retries, p) })
 }
 

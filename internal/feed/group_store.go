@@ -53,7 +53,7 @@ func (k strictKey) write(ctx context.Context, w replica.Write) error {
 
 // errUnchanged is returned by the callback of strictKey.change to skip the write. It is not a
 // failure.
-var errUnchanged = errors.New("updating group key: the value is unchanged")
+var errUnchanged = errors.New("the consumer group's key needs no update, so the write is skipped")
 
 // change updates the key in a compare-and-swap loop. It passes the current value to the callback,
 // and stores the result as JSON. After a conflict it starts over. The conflicting write may have
@@ -104,7 +104,7 @@ func (g groupStore) changeRoster(ctx context.Context, change func(groupRoster) (
 func (g groupStore) removeLease(ctx context.Context, id string) error {
 	return g.changeRoster(ctx, func(r groupRoster) (groupRoster, error) {
 		if r.indexOf(id) < 0 {
-			return r, errUnchanged // the group may have been deleted
+			return r, errUnchanged // skip the write, which could re-create the roster of a deleted group
 		}
 		return r.without(id), nil
 	})

@@ -83,8 +83,9 @@ func (r *groupRegistry) check(j Join, entryID string) error {
 	return nil
 }
 
-// enroll returns a group's registry entry. It creates a missing entry, unless the group may have
-// had earlier positions from which it can't resume.
+// enroll returns a consumer group's registry entry, and registers the group if it is new. It
+// refuses a group that may have read the feed before but has no usable positions, because that
+// group may have missed changes.
 func (g GroupManager) enroll(ctx context.Context, j Join) (e *registryEntry, _ error) {
 	isEnrolled := func(r *groupRegistry) bool {
 		e = r.find(j.id())
@@ -126,7 +127,7 @@ func (r *groupRegistry) whyNoEntry(j Join, sets map[groupKeySet][]string) (why s
 		switch {
 		case r.hasDeleted(set):
 		case !set.isHashed():
-			return whyCorrupt // the registry was lost
+			return whyCorrupt // only a registered group writes such keys, so the registry was lost
 		case set.feed != j.Feed.ID:
 			why = whySwitchedOff
 		}
@@ -168,9 +169,9 @@ func (g groupStore) begin(ctx context.Context, s Source, inherited map[ring.Part
 				return err
 			}
 			if !s.FromNow {
-				// Even the start position has to expire. A reader may handle a key and die before
-				// it stores a position, and the feed keeps that key's later deletion only for a
-				// limited time.
+				// Start at the beginning of the feed, but keep the position's expiry. A reader may handle a
+				// key and die before it stores a newer position. If the group could resume here at any
+				// time, it might miss that key's deletion, which the feed keeps only for a limited time.
 				at = replica.Position{At: at.At, Until: at.Until}
 			}
 		}

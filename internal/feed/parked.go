@@ -25,10 +25,12 @@ type leaseID struct {
 	reader string
 }
 
-// parkedFollower is a wake.Follower that stays registered between two polls, to record which
-// partitions change. Invariant: a partition that is not due for reading had no change beyond a
-// stored feed position when it was last read. A parkedFollower holds no positions, because polls at
-// other members advance them.
+// parkedFollower records which partitions change between two polls of a reader, so that the next
+// poll can skip the others. It holds no feed positions, because polls at other members may advance
+// them.
+//
+// Invariant: a partition is skipped only if its last read found no change after a position that the
+// group has stored.
 type parkedFollower struct {
 	follower   *wake.Follower
 	woken      wakeSignal

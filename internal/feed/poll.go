@@ -17,9 +17,9 @@ import (
 const (
 	// LeaseMin and LeaseMax bound PollRequest.Lease.
 	LeaseMin, LeaseMax = leaseTTL, time.Hour
-	// settleWithin is the minimum time that a poll waits if it has found no changes and its reader
-	// has not caught up. That is enough for the other readers to hand over partitions, and it keeps
-	// a new reader from polling in a tight loop meanwhile.
+	// settleWithin is how long a poll without changes waits, at least, while its reader has not
+	// caught up. The wait gives the group's other readers time to hand over partitions, and keeps a
+	// new reader from polling in a tight loop.
 	settleWithin = 3 * heartbeatEvery
 	// gatherFor is how long the next poll lets changes accumulate after a reader has caught up.
 	// Otherwise a trickle of writes would cost one poll per write.
@@ -53,7 +53,7 @@ type PollResult struct {
 }
 
 var (
-	errBatchFull     = errors.New("polling changes: the batch is full")
+	errBatchFull     = errors.New("the poll stops reading changes, because its batch is full")
 	errPollLeaseLost = replica.Errorf(replica.KindUnavailable,
 		"the reader has lost its place in the group: another request uses the same name for its reader, or this member could not renew the reader's lease")
 )
@@ -226,10 +226,11 @@ func (p *poller) read(ctx context.Context, wait time.Duration) error {
 	}
 }
 
-// take implements reader.takePage. After a page without changes, the feed position is stored
-// without waiting for the client's acknowledgement. This can't skip a change, because the poll has
-// collected no changes from that partition: a poll ends with the first round that has changes, and
-// a round reads each partition once.
+// take implements reader.takePage: it adds a page of changes to the poll's batch.
+//
+// The position after an empty page is stored without the client's acknowledgement. That is safe,
+// because the batch can't hold earlier changes of the same partition: each round reads a partition
+// once, and the poll ends with the first round that finds changes.
 func (p *poller) take(_ context.Context, next pageResult, isNews bool) error {
 	changes := next.Changes.Changes
 	if len(changes) == 0 {

@@ -144,9 +144,9 @@ type reader struct {
 	// passesLeft maps each partition in which the reader has not caught up to the number of passes
 	// (complete reads of its pending changes) that are still needed.
 	passesLeft map[ring.PartitionID]int
-	// share returns how many partitions the reader should have, and whether that number is settled. The
-	// reader is not caught up while it has fewer, or while the number is unsettled. If it has more, it
-	// ends its round early, so that it can give them up.
+	// share returns how many of its consumer group's partitions the reader should have, and whether
+	// that number is final. The reader counts as caught up only once the number is final and it has
+	// that many. A reader with too many ends its round of reads early, to hand over the surplus.
 	share func() (partitions int, isSure bool)
 
 	// inPass is the set of partitions in the middle of a multi-page read. The slice deferred lists, in
@@ -157,8 +157,8 @@ type reader struct {
 	shuffles bool
 	// load returns the position of a partition that was added with addStored.
 	load func(context.Context, ring.PartitionID) (replica.Position, error)
-	// takePage is called with each page that was read. isNews says whether the page is worth
-	// passing on. The default is addToBatch.
+	// takePage is called with each page that was read. isNews is true if the page has changes, ends a
+	// multi-page read, or is due to refresh the client's position. The default is addToBatch.
 	takePage func(_ context.Context, _ pageResult, isNews bool) error
 
 	batch      Batch // the changes that have not been sent yet

@@ -29,8 +29,9 @@ const registryVersion = 1
 // (linearizable) key, and updated by compare-and-set.
 type groupRegistry struct {
 	Version int `json:"version"`
-	// ID is random, and is the prefix of all entry IDs. It distinguishes the keys of a deleted group
-	// from the keys of a lost registry.
+	// ID is random, and is the prefix of all entry IDs, which appear in the names of the groups'
+	// keys. If a key has no entry, this prefix shows whether its group was deleted from this
+	// registry, or belonged to an earlier registry that was lost.
 	ID     string          `json:"id"`
 	Groups []registryEntry `json:"groups"`
 	// RefusesNew is true if unregistered groups may not read. It is set by restoring a backup that
@@ -73,8 +74,9 @@ const (
 	// stageDeleting means that the group is being deleted. Readers are refused, because some positions
 	// may be gone.
 	stageDeleting groupStage = "deleting"
-	// stageDeleted means that the next reader creates the group afresh. The entry is kept as a
-	// tombstone: without it, that reader would be refused or would resume from legacy keys.
+	// stageDeleted marks the tombstone of a deleted group, and tells the next reader to create the
+	// group afresh. Without it, that reader would be refused (see groupRegistry.RefusesNew), or would
+	// resume from positions that an earlier release has stored.
 	stageDeleted groupStage = "deleted"
 )
 
@@ -165,8 +167,9 @@ func (r *groupRegistry) add(id GroupID, by User, sets map[groupKeySet][]string) 
 			ofUser++
 		}
 	}
-	// At a limit, evict the entry of the user's oldest deleted group. At worst, that group is refused
-	// once more before it can start over.
+	// If a limit on the number of groups is reached, make room by dropping the user's oldest
+	// tombstone of a deleted group. At worst, that group's next reader is refused, and the group has
+	// to be deleted again.
 	spare := slices.IndexFunc(r.Groups, func(e registryEntry) bool {
 		return e.User == by.Name && e.Stage == stageDeleted && !e.IgnoresHashed
 	})

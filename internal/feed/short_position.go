@@ -16,14 +16,18 @@ import (
 )
 
 // A short position encodes a reader's positions in all partitions, as differences from the counters
-// of a stored snapshot (see positionBase). If the exact positions don't fit, it rounds them down,
-// so the reader may get changes twice but misses none.
+// of a stored snapshot, the base (see positionBase). If the exact positions don't fit, it rounds
+// them down, so the reader may get changes twice but misses none.
 //
-//	shortVersion (1 byte), the base's period and sum, the shift, the lowest At, the lowest Until; and then, deflated:
-//	extras   their number; for each, a partition and a position with its actors that the base lacks, its Last and its scan
-//	owners   for each partition, 0 or 1 + the index of Position.Owner among its owners
-//	lengths  for each partition's Told, and for the Goal of its scan: 0 if it is empty, or 1 + the number of its differences
-//	differences from the base's counters, in the base's order, divided by 2^shift and rounded down. Final zeros are left out
+// The header has shortVersion (1 byte), the baseID, the shift (how many bits are rounded off), and
+// the lowest Position.At and Position.Until. Four deflated columns follow:
+//   - extras: a count, and that many partitions, each with the data that is not delta-encoded: the
+//     actors that the base lacks, Position.Last, and the cursor of an unfinished scan.
+//   - owners: for each partition, 1 + the index of Position.Owner among its owners, or 0.
+//   - lengths: for each version vector, 1 + the number of its differences, or 0 if it is empty. A
+//     partition has the vector Position.Told, and also Pass.Goal during a scan.
+//   - differences: each counter minus the base's, in the base's order, divided by 2^shift and
+//     rounded down. A vector's trailing zeros are left out.
 
 const (
 	// shortVersion is the first byte of a short position. A single partition's position, as encoded by
@@ -35,8 +39,9 @@ const (
 	// passBytesMax is the space in a short position for the cursors of unfinished multi-page reads. It
 	// fits one cursor whose key has the default maximum length, key_bytes_max.
 	passBytesMax = 1500
-	// actorsMax limits the version vector entries that are encoded in full, because the snapshot
-	// (positionBase) lacks their actors. The limit halves with each bit of precision that is dropped.
+	// actorsMax limits how many actors that are missing from the snapshot (positionBase) an encoded
+	// position may spell out in full. When shorten drops n bits of each counter to save space, the
+	// limit is actorsMax>>n.
 	actorsMax = 192
 )
 
@@ -214,11 +219,11 @@ func expand(encoded []byte, r *ring.Ring, find func(baseID) (*positionBase, erro
 		at[p] = extra
 	}
 	for p := range at {
-		// Even a position at the start of the feed must expire, because the reader may already have
-		// received some of the partition's keys.
+		// Give every position an expiry, even one at the start of the feed. The reader may already have
+		// some of the partition's keys, and the feed keeps their deletions only for a limited time.
 		at[p].At, at[p].Until = oldest.At, oldest.Until
 		if owners, i := r.Owners(ring.PartitionID(p)), d.count(math.MaxInt32); 0 < i && i <= len(owners) {
-			at[p].Owner = owners[i-1] // if the slot has moved, this is a different owner, which works just as well
+			at[p].Owner = owners[i-1] // may be another member after a ring change; any owner will do
 		}
 	}
 	type listed struct {

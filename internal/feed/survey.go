@@ -134,7 +134,7 @@ func (t *surveyBuilder) survey(clusterState *state.State, now time.Time) (out Gr
 	for bucketType, encoded := range t.registries {
 		feed := clusterState.BucketTypes[bucketType].Feed
 		r, err := decodeRegistry(bucketType, encoded)
-		if err != nil { // report one nameless group in place of all the type's groups
+		if err != nil { // the type's groups can't be listed, so report the error as one nameless group
 			out.Groups = append(out.Groups, GroupStatus{
 				GroupID:         GroupID{Type: bucketType},
 				IsBucketUnknown: true,

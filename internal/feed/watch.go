@@ -52,8 +52,8 @@ func (w *GroupMonitor) Run(ctx context.Context, g GroupManager, isInCharge func(
 		}
 		survey, err := g.Survey(ctx)
 		if err != nil {
-			// The usual cause is a partition without a majority. No progress can be seen then, so count all
-			// groups as falling behind.
+			// The scan has failed, usually because a partition lacks a majority of its owners. The
+			// groups' progress is unknown, so assume that they have made none since the last scan.
 			survey.Groups = afterStall(w.Groups(), clock.Now().Sub(stored))
 		}
 		w.last.Store(&survey.Groups)

@@ -13,8 +13,8 @@ const (
 	// fast owners can differ by a factor of two, because a write may have to wait for the previous
 	// fsync.
 	slowerBy = 4
-	// A disk counts as hung after slowerBy times the duration of its last fsync. hangsAfterMin and
-	// hangsAfterMax clamp that time, in multiples of OwnerWait.ReadAfter.
+	// An owner's disk counts as hung once an fsync takes slowerBy times as long as the previous one.
+	// That threshold is kept between hangsAfterMin and hangsAfterMax times OwnerWait.ReadAfter.
 	hangsAfterMin, hangsAfterMax = 2, 4
 	// resendAfter is how long a ping may be outstanding before it is sent again.
 	resendAfter = time.Second

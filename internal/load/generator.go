@@ -60,10 +60,10 @@ func New(store Store, data Dataset) (*Generator, error) {
 // DefaultLoadBatch is a batch size that works for any BatchStore.
 const DefaultLoadBatch = 100
 
-// A BatchStore is loaded in calls of Dataset.LoadBatch keys, or fewer if their values exceed
-// loadBytes. At most loadCalls run concurrently, so that the store can finish all of them within
-// one call's timeout. For the same reason, batches above DefaultLoadBatch use fewer concurrent
-// calls, but at least two.
+// These limits let a BatchStore finish all concurrent calls of Load within one call's timeout:
+//   - A call carries Dataset.LoadBatch keys, or fewer if their values would exceed loadBytes.
+//   - At most loadCalls calls run at once. For batches larger than DefaultLoadBatch, that limit
+//     shrinks in proportion, but not below two.
 const (
 	loadBytes = 1 << 20
 	loadCalls = 8

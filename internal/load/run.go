@@ -51,7 +51,7 @@ func (r *Run) validate(g *Generator) error {
 	case r.Duration < 0, r.Count < 0, r.Duration == 0 && r.Count == 0:
 		return fmt.Errorf("the run has no end: give a duration or a count above 0")
 	case r.LeadIn < 0, r.LeadIn > 0 && (r.Rate > 0 || r.Count > 0):
-		return fmt.Errorf("can't use a lead-in of %v: it has to be above 0, in a run without a rate or a count",
+		return fmt.Errorf("can't use a lead-in of %v: LeadIn must not be negative, and can't be combined with Rate or Count",
 			r.LeadIn)
 	case r.Batch > 1 && !many:
 		return fmt.Errorf("can't run batches: the store does not support them")

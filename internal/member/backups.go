@@ -25,12 +25,13 @@ func (c *Config) checkBackups() error {
 	case c.vault() == vault.Config{} && len(c.BackupSkipBucketTypes) == 0:
 		return nil
 	case c.BackupTo == "":
-		return errors.New("--backup-to is missing, which the other --backup flags need: name s3://BUCKET/PREFIX, or a directory")
+		return errors.New("--backup-to is missing, although other --backup flags are set: set it to s3://BUCKET/PREFIX or a directory")
 	case c.BackupKeyFile == "":
 		return errors.New(`--backup-to without --backup-key-file: backups are encrypted, and "ringctl backup init" makes the key`)
 	case c.Kubernetes && objects.CheckLocation(c.BackupTo) == nil:
-		// The files come from a Kubernetes secret, which can change without a rollout. A mistake in it must
-		// not prevent all pods from restarting. Each backup run reads the files, and reports any error.
+		// Don't check the key and credential files at startup. They come from a Kubernetes secret,
+		// which can change without a rollout, and a mistake there must not keep all pods from
+		// restarting. Each backup run reads the files, and reports any error.
 		return nil
 	}
 	v, err := vault.Open(c.vault())

@@ -72,7 +72,7 @@ func (m *Member) hubForClients() (*topic.Hub, error) {
 	switch {
 	case !m.topics.IsSupported():
 		return nil, replica.Errorf(replica.KindUnavailable,
-			"the member speaks an older version of the protocol between members, which has no topics")
+			"publish/subscribe is unavailable: the member speaks an older version of the protocol between members, which has no topics")
 	case !m.serving.Load() || m.broken.Load():
 		return nil, errNotServing
 	}

@@ -46,8 +46,9 @@ type Config struct {
 	// HTTP is the address for the HTTP API, the web page, health checks and metrics. By default,
 	// its port is two above that of Listen.
 	HTTP string
-	// HTTPAPI is "on", "open" or "off". While accounts are off, "on" serves stored data only to
-	// callers on this host, and "open" to all. Empty is "on".
+	// HTTPAPI is "on" (also if empty), "open" or "off". The first two differ only while
+	// authentication (accounts) is disabled: "on" then serves stored data only to callers on this
+	// host, and "open" serves it to anyone.
 	HTTPAPI string
 	// HTTPHosts are the names, besides localhost, by which callers may address the HTTP port while accounts are off.
 	HTTPHosts []string
@@ -151,8 +152,9 @@ type Config struct {
 	giveUpAfter, podsEvery time.Duration
 	// goAwayWithin replaces ports.GoAwayWithin in tests.
 	goAwayWithin time.Duration
-	// StartWithin is how long a starting member waits for the cluster state to record its start. After
-	// that time it serves anyway, and its vnodes generate new actor IDs.
+	// StartWithin is how long a starting member waits for the cluster state to record its start,
+	// which proves that its data directory is not an outdated copy. After that time it serves without
+	// this proof, so its vnodes generate new actor IDs.
 	StartWithin time.Duration
 	// SweepEvery is the average pause between two searches for expired keys, which are then deleted.
 	SweepEvery time.Duration
@@ -222,7 +224,7 @@ func (c *Config) Validate() error {
 	case c.TLSTransition && c.TLS.IsZero():
 		return errors.New("--tls-transition without certificates: name them with --tls-dir")
 	case c.AdminPasswordFile != "" && !c.RequiresTLS():
-		return errors.New("--admin-password-file switches accounts on, and they need TLS: use --tls-dir, without --tls-transition")
+		return errors.New("--admin-password-file switches user accounts on, and accounts need TLS: use --tls-dir, without --tls-transition")
 	case c.RedisSentinel != "" && c.Redis == "":
 		return errors.New("--redis-sentinel without --redis: Sentinel directs clients to the --redis address, so set both")
 	case c.Weight < 1:
@@ -240,7 +242,7 @@ func (c *Config) Validate() error {
 	case c.Role == state.RoleGateway && c.Bootstrap:
 		return errors.New("--role gateway with --bootstrap: a cluster begins with a member that stores data; start that member first, and the gateway with --join")
 	case c.Role == state.RoleGateway && c.AutoCommit:
-		return errors.New("--role gateway with --auto-commit: a gateway owns no slots, and joins without a plan; leave it out")
+		return errors.New("--role gateway with --auto-commit: a gateway owns no slots (it stores no data), so its join needs no commit; leave out --auto-commit")
 	case c.BootstrapWait < 0:
 		return fmt.Errorf("--bootstrap-wait is %v: use 0 or more", c.BootstrapWait)
 	case c.Drain && c.DrainWithin <= 0:

@@ -148,8 +148,8 @@ func (c BulkClient) readPage(
 	return got, nil
 }
 
-// renewEvery is how often a scan that is paused inside a large Redis key renews the scan state that
-// the cluster keeps for that key. It is a quarter of that state's lifetime.
+// renewEvery is the interval between the keep-alive requests of keepPlace. It is a quarter of the
+// time for which the cluster remembers an idle scan of a large Redis key.
 const renewEvery = 30 * time.Second
 
 // keepPlace handles a page that ends in the middle of a large Redis key. The cluster keeps its scan
@@ -163,7 +163,7 @@ func (c BulkClient) keepPlace(ctx context.Context, page Page, bucket string) (st
 	var renewing sync.WaitGroup
 	renewing.Go(func() {
 		for clock.Sleep(ctx, renewEvery) {
-			_, _ = c.readPage(ctx, page.Section, bucket, page.next) // the real read will report a persistent error
+			_, _ = c.readPage(ctx, page.Section, bucket, page.next) // only a keep-alive: the scan reads this page again, and reports errors then
 		}
 	})
 	return func() {

@@ -126,7 +126,7 @@ func (c BulkClient) storePieces(ctx context.Context, r *ringdv1.Record, overwrit
 		if got == ringdv1.RestoreResponse_DELETED || outcome == ringdv1.RestoreResponse_DELETED {
 			outcome = ringdv1.RestoreResponse_DELETED
 		} else {
-			outcome = min(outcome, got) // the enum's order gives the precedence: WRITTEN, EQUAL, EXPIRED
+			outcome = min(outcome, got) // the lowest outcome wins: WRITTEN < EQUAL < EXPIRED
 		}
 	}
 	return StoreResult{Results: []client.RestoreResult{{Outcome: outcome}}}, nil

@@ -29,9 +29,8 @@ type followedPartition struct {
 }
 
 // checkOwners wakes the readers of partitions whose owners have changed or gone down, and returns
-// the time of the next check. Those readers might otherwise wait forever: a member that no longer
-// owns the partition, or is isolated together with this member, gets no writes and so reports no
-// changes.
+// the time of the next check. Those readers might otherwise wait forever at a member that gets no
+// more writes: a former owner, or an owner on this member's side of a network partition.
 func (h *Hub) checkOwners(now time.Time) time.Time {
 	if len(h.followed) == 0 {
 		return time.Time{}

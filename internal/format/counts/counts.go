@@ -53,8 +53,9 @@ func To(c replica.Count) *ringdv1.Count {
 	return &ringdv1.Count{Count: &ringdv1.Count_Number{Number: uint32(c)}}
 }
 
-// Widen raises the replica count of t to n, by the rules of replica.BucketType.Widened. An unset or
-// invalid quorum counts as its minimum.
+// Widen raises the replica count of t to n. If the default read and write quorums overlapped, it
+// raises them as needed to keep that so (see replica.BucketType.Widened for the exception). An
+// unset or invalid R or W is treated as 1, and such a PR, PW or DW as none.
 func Widen(t *ringdv1.BucketType, n uint32) {
 	from := func(c *ringdv1.Count, least replica.Count) replica.Count {
 		count, _ := From("", c)

@@ -96,8 +96,8 @@ func (f Flow) Differences() string {
 // since connecting to the other site.
 func (f Flow) Copied() float64 { return float64(f.CellsCopied) / float64(max(f.Type.Cells, 1)) }
 
-// SinceCompared returns the time within which every key has been compared with the other site. It
-// returns false if part of the keys has never been compared.
+// SinceCompared returns how long ago the least recently compared keys were compared with the other
+// site. It returns false if some keys have never been compared.
 func (f Flow) SinceCompared(now time.Time) (time.Duration, bool) {
 	return max(now.Sub(f.ComparedAt.AsTime()), 0), f.ComparedAt != nil
 }

@@ -29,8 +29,8 @@ const smallGroupHeader = "R\x01"
 
 const orderBytes, keyElement = 4, "\xff"
 
-// IsPagesType reports whether t stores the pages of Redis keys. Pages are useless without a
-// snapshot, from the same moment, of the keys that refer to them.
+// IsPagesType reports whether t stores the pages into which large Redis values are split. A copy of
+// these pages is useless unless the keys that refer to them were copied at the same moment.
 func IsPagesType(t *ringdv1.BucketType) bool {
 	return t.GetName() == PagesType && !t.Strict && t.Data == ringdv1.DataKind_DATA_KIND_NONE
 }

@@ -8,8 +8,9 @@ type Condition struct {
 	// Only one of these ranges applies. A numeric condition matches the encoded numbers in c.numbers.
 	// Any other condition matches the strings in c.texts.
 	numbers, texts replica.KeyRange
-	// spelling, if not empty, restricts a numeric comparison: an indexed string matches only if it
-	// equals c.spelling. An indexed number still matches by value, however it is written.
+	// spelling is the query's text in an equality test for a number, and otherwise empty. Indexed
+	// strings must equal it exactly. So a query for 34 matches the numbers 34 and 34.0 and the string
+	// "34", but not the string "34.0".
 	spelling string
 }
 

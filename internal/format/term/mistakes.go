@@ -109,8 +109,8 @@ func endAlike(a, b string) bool {
 	return last(a) == last(b)
 }
 
-// differByTypo reports whether two names differ in only one place, by at most two bytes, and share
-// at least as many bytes as differ.
+// differByTypo reports whether two names are nearly equal, like "email" and "emial". Without their
+// common prefix and suffix, each may have at most two bytes left, and no more than were removed.
 func differByTypo(a, b string) bool {
 	common := 0
 	for ; a != "" && b != "" && a[0] == b[0]; common++ {

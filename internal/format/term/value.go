@@ -86,8 +86,8 @@ func Codes(terms []Term) (codes []SortCode) {
 }
 
 // appendField appends the terms that v has at the given path. It searches each element of an array.
-// A dot in the path either leads into a nested object or is part of a field's name, and both
-// readings count.
+// A dot in the path may also be part of a field's name: a.b matches both {"a":{"b":1}} and
+// {"a.b":1}.
 func appendField(terms []Term, v gjson.Result, path string) []Term {
 	switch {
 	case v.IsArray():

@@ -52,7 +52,7 @@ func (o *requestOptions) setCondition(context *string, ifMatch, ifExists bool) (
 	switch {
 	case ifExists && (context != nil || ifMatch):
 		return replica.Invalid("if_exists",
-			"can't be combined with context or if_match, because it replaces any existing value")
+			"can't be combined with context or if_match, because if_exists matches whatever value the key has")
 	case ifExists:
 		o.ifMatch = []byte(ringdv1.AnyValue)
 	case context != nil:
@@ -64,7 +64,7 @@ func (o *requestOptions) setCondition(context *string, ifMatch, ifExists bool) (
 			o.ifMatch = o.context
 		}
 	case ifMatch:
-		return replica.Invalid("if_match", "needs the context of a read")
+		return replica.Invalid("if_match", "needs the context of a read, but the field context is missing")
 	}
 	return nil
 }

@@ -148,7 +148,7 @@ func (c *change) translate() (*ringdv1.Change, error) {
 	}
 	if given != 1 {
 		return nil, replica.Invalid("changes",
-			"a change has %d of increment, add, remove, assign, enable, observe and clear: give exactly one", given)
+			"a change sets %d of the fields increment, add, remove, assign, enable, observe and clear: give exactly one", given)
 	}
 	for _, f := range c.Fields {
 		kind, ok := kindNamed(f.Kind)

@@ -76,7 +76,7 @@ var paramCollection = &param{
 	set: func(o *requestOptions, v string) error {
 		o.collection = []byte(v)
 		if v == "" {
-			return errors.New("use the part of the keys before the separator")
+			return errors.New("name a collection: the prefix that its keys have before the separator")
 		}
 		return nil
 	},
@@ -148,7 +148,7 @@ func follow(x *requestState) error {
 		defer close(batches)
 		ended = x.session.ChangesWith(ctx, &f.short, changes, func(b *ringdv1.ChangesResponse) error {
 			batches <- b
-			select { // Don't read ahead: the next batch would not count against any memory limit.
+			select { // Wait until b is sent. A batch that was read ahead would escape the memory limits.
 			case <-sent:
 			case <-ctx.Done():
 			}
@@ -192,8 +192,8 @@ type feedStreamer struct {
 	// has not received it yet.
 	position          []*ringdv1.FeedPosition
 	hasUnsentPosition bool
-	// short compresses f.position so that it fits into an event id. It is ready once the first batch
-	// has arrived.
+	// short compresses f.position so that it fits into the id of a server-sent event. It may be used
+	// only after the first batch of changes has arrived.
 	short request.PositionShortener
 	// caughtUp is true if the reader has caught up at least once.
 	caughtUp   bool

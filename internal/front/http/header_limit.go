@@ -74,9 +74,9 @@ func (x *requestState) addOmittedHeader(name string) {
 // proxyHeaders are the headers by which a proxy makes itself known.
 var proxyHeaders = []string{"Forwarded", "Via", "X-Forwarded-For", "X-Real-Ip"}
 
-// headerBytesMax estimates how many bytes of response headers the sender of r accepts. An nginx that
-// adds no proxy header is recognized by HTTP/1.0 or "Connection: close". Python's urllib is exempt,
-// because it always sends the latter.
+// headerBytesMax estimates how many bytes of response headers the sender of r accepts. Proxies get
+// a lower limit than clients. Even without a proxy header, HTTP/1.0 or "Connection: close" is taken
+// as a sign of nginx. Python's urllib always sends "Connection: close", but counts as a client.
 func headerBytesMax(r *http.Request) int {
 	closesLikeProxy := r.Close && !strings.HasPrefix(r.UserAgent(), "Python-urllib/")
 	isNginx := !r.ProtoAtLeast(1, 1) || closesLikeProxy

@@ -80,7 +80,7 @@ func removeIndex(x *requestState) error {
 		BucketType:    &ringdv1.BucketType{Name: x.typeName()},
 		RemoveIndexes: []string{x.names.key},
 	})
-	if err != nil && request.Detail(err).Field == "index" { // see replica.BucketType.CheckIndex
+	if err != nil && request.Detail(err).Field == "index" { // the bucket type has no such index
 		return replica.Errorf(replica.KindNotFound, "%v", err)
 	}
 	return err

@@ -367,7 +367,7 @@ func expireKey(x *requestState) error {
 	o := &x.options
 	if o.requestID != nil {
 		return replica.Invalid(paramIdempotencyKey.name,
-			"is not supported for a change of the expiry alone: leave it out, and send the request again after a lost answer")
+			"is not supported when only the expiry changes: leave it out, and simply retry if you get no response")
 	}
 	write, err := o.writeOptions()
 	if err != nil {

@@ -249,7 +249,7 @@ var (
 		set: func(o *requestOptions, v string) error {
 			o.fromNow = v == "now"
 			if !o.fromNow && v != "start" {
-				return errors.New("use now or start, and send a position as the header Last-Event-ID")
+				return errors.New("use now or start; to resume from a saved position, send it in the header Last-Event-ID")
 			}
 			return nil
 		},

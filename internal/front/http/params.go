@@ -46,9 +46,9 @@ func (x *requestState) parseParams() error {
 	return nil
 }
 
-// mustUnderstand reports whether a header would change the meaning of the request. Browsers and
-// caches add conditions to reads automatically. It is safe to ignore those, and to send the whole
-// answer.
+// mustUnderstand reports whether a header changes the meaning of the request, so that the route
+// must support it or refuse the request. On reads, conditions such as If-Modified-Since don't
+// count: browsers and caches add them automatically, and a full response is always correct.
 func (x *requestState) mustUnderstand(header string) bool {
 	if x.route.writes &&
 		(strings.HasPrefix(header, "If-") || header == "Content-Range" || header == paramIdempotencyKey.name) {

@@ -51,9 +51,9 @@ func (n *pathParams) of(variable string) *string {
 // findRoute matches the request's path, and sets x.route and x.names. It does not use http.ServeMux, which
 // redirects a path with "//" or ".." to that of another key.
 func (x *requestState) findRoute() error {
-	// RawPath is the path as it was sent. It is empty only if Path has the same segments.
-	// EscapedPath is of no use: for a path with a byte that should have been encoded, it encodes
-	// Path anew, which turns "%2F" into a separator.
+	// Use RawPath, the path as it was sent, so that "%2F" is not taken for a separator. If RawPath is
+	// empty, Path has the same segments. URL.EscapedPath would not do: if the client left a special
+	// byte unescaped, it re-encodes the decoded Path, in which "%2F" has become "/".
 	path, encoded := x.r.URL.RawPath, true
 	if path == "" {
 		path, encoded = x.r.URL.Path, false

@@ -71,8 +71,8 @@ func (x *requestState) decodeType() (given bucketType, _ error) {
 	return given, nil
 }
 
-// message converts the options to their protobuf form. It leaves two things to the caller:
-// RemoveIndexes, and a feed that is switched on without a retention.
+// message converts the options to their protobuf form. The caller has to handle RemoveIndexes, and
+// to choose a retention if the request enables the change feed without giving one.
 func (t *bucketType) message(name string) (*ringdv1.BucketType, error) {
 	var err error
 	m := &ringdv1.BucketType{
@@ -101,7 +101,7 @@ func (t *bucketType) message(name string) (*ringdv1.BucketType, error) {
 	if t.Feed != nil && !*t.Feed {
 		if t.FeedRetention != nil {
 			return nil, replica.Invalid("feed_retention",
-				"switches the feed on, and feed is false: leave one of them out")
+				"can't be combined with feed=false, because a retention switches the feed on: leave one of them out")
 		}
 		m.FeedRetention = new(durationpb.Duration)
 	}

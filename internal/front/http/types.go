@@ -120,7 +120,8 @@ func createBucketType(x *requestState) error {
 	}
 	wanted := optionsOf(asked)
 	if orZero(given.Feed) && asked.FeedRetention == nil {
-		// If the type already exists, any retention matches this request.
+		// The request enables the feed without giving a retention. A new type gets the default, and an
+		// existing type counts as matching whatever its retention is.
 		wanted.Feed = given.Feed
 		asked.FeedRetention = durationpb.New(request.FeedRetentionDefault)
 	}

@@ -124,7 +124,8 @@ func (b *blockedCommand) carryOut(wait command.BlockingRequest) (_ resp.Reply, e
 	}
 }
 
-// pin looks up the last stream ids, and substitutes them for each $ in the command.
+// pin replaces each "$" (only new entries) in a blocking stream read by the stream's current last
+// id, so that all later attempts wait for entries after that same id.
 func (b *blockedCommand) pin(wait command.BlockingRequest) (command.BlockingRequest, error) {
 	replies, err := b.runWithRetries(wait.Questions...)
 	if err != nil {
@@ -176,7 +177,7 @@ func (b *blockedCommand) runWithRetries(commands ...[]string) ([]resp.Reply, err
 				return nil, one.err
 			}
 		}
-		b.leave() // pass the wake-up on: a waiter at another member may succeed
+		b.leave() // leave the wait queues, so that a client blocked at another member can try
 		b.blockState.isWoken.Store(false)
 		if err := b.sleep(next); err != nil {
 			return nil, err

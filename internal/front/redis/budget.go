@@ -35,9 +35,9 @@ func (s *memoryShare) take(bytes int) bool {
 	return true
 }
 
-// takeUrgent is like take, for memory that the connection needs in order to make progress. It
-// succeeds even if other subsystems have exhausted the member's memory pool, unless other
-// connections have used up the budget's remaining capacity.
+// takeUrgent is like take, for memory that the connection needs in order to make progress. It may
+// overdraw the budget (see mayOverdraw), so it can succeed even if other subsystems have exhausted
+// the member's memory pool.
 func (s *memoryShare) takeUrgent(bytes int) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -48,8 +48,9 @@ func (s *memoryShare) takeUrgent(bytes int) bool {
 	return true
 }
 
-// mayOverdraw reports whether bytes fit under the budget's maximum, and other connections have not
-// used up its current capacity.
+// mayOverdraw reports whether the connection may take more bytes than the budget has free right
+// now. The total must stay within the budget's fixed maximum, and the other connections alone must
+// not have exhausted the budget.
 func (s *memoryShare) mayOverdraw(bytes int) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

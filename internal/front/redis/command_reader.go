@@ -100,7 +100,7 @@ func (in *commandReader) reserve(bytes int) error {
 	if !c.share.take(bytes) {
 		c.flushBatch()
 		c.out.drain()
-		if in.taken+bytes <= ownBytes/2 { // EXEC and DISCARD must get through when MULTI has taken all the memory
+		if in.taken+bytes <= ownBytes/2 { // always admit tiny commands, so that EXEC or DISCARD can free a MULTI's memory
 			c.share.force(bytes)
 		} else if !c.share.takeUrgent(bytes) {
 			c.share.release(in.keep()) // release the memory now, because skipping the rest of the command may take long
@@ -125,7 +125,7 @@ func (in *commandReader) Read(p []byte) (int, error) {
 	c.flushBatch()
 	c.out.flush()
 	if !in.reader.IsInCommand() {
-		c.batch.doubted = nil // the pipeline has ended
+		c.batch.doubted = nil // the pipeline has ended, so forget its writes with unknown outcomes
 		return in.readUntil(p, time.Time{})
 	}
 	began := clock.Now()

@@ -10,8 +10,9 @@ import (
 // A commandHandler implements a command that the connection executes itself. Exactly one of its two
 // function fields is set.
 type commandHandler struct {
-	// answer returns the command's reply. It is called once all earlier commands have finished. Inside
-	// MULTI, it is called after the commands that access keys.
+	// answer returns the command's reply. It is called once all earlier commands have finished. If
+	// the command is queued in MULTI, EXEC first runs all commands that access keys, and then calls
+	// answer.
 	answer func(c *conn, args []string) resp.Reply
 	// act is called immediately, and sends its own reply. Inside MULTI, the command is refused unless
 	// controlsMulti is set.

@@ -65,7 +65,7 @@ func (m *masterTracker) refresh() (isReady bool) {
 	if m.config.Ready() != nil {
 		return false
 	}
-	if len(candidates) == 0 { // this member is about to become a candidate
+	if len(candidates) == 0 { // this member is ready but not listed yet, so it names itself
 		self := m.config.Describe()
 		candidates = []MasterCandidate{{self.ID, self.Address}}
 	}

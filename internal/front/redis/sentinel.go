@@ -122,10 +122,10 @@ func instance(name, address, id, flags string) []string {
 // announce sends a +switch-master event to the subscriber whenever the master changes, starting
 // from the given view.
 //
-// A subscriber that has queried the master on this connection is notified whenever the candidates
-// change, even if the master stays the same. Jedis needs this: it queries only once before
-// subscribing, and another Sentinel may since have redirected it to a member that this one never
-// reported.
+// If the subscriber has asked for the master on this connection (askedFor), it also gets the event
+// when only the other candidates change. This is for Jedis, which asks once and then relies on
+// events. Another Sentinel may have sent it to a different master meanwhile, and the extra event
+// corrects that.
 func (s *subscriptions) announce(known *candidateView, askedFor string) {
 	masters := &s.conn.server.masters
 	for {

@@ -25,10 +25,10 @@ type backupWorkers struct {
 	unable map[ring.MemberID]bool
 }
 
-// findMembers returns the members that will write the backup. It returns nil if some member's
-// release is too old for that, or if some partition has no owner that can write backups. All data
-// is then read through this member. To avoid that during a short outage, an owner that does not
-// answer is assumed to be capable.
+// findMembers returns the members that will each back up their own partitions. It returns nil if
+// all data has to be read through this member instead: some member's release is too old, or some
+// partition has no owner that can write backups. An owner that does not answer is assumed to be
+// able to write them, so that a short outage does not cause this fallback.
 func (r *backupRun) findMembers(ctx context.Context, h backupfile.Header, keyID string) vault.PieceWriters {
 	clusterState := r.config.Node.State()
 	if !clusterState.Has(state.CapabilityBackupPieces) {

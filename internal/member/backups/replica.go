@@ -70,10 +70,10 @@ func (r ownReplica) status(ctx context.Context, incarnation uint64) (replica.Sta
 	return s, err
 }
 
-// changedKeys reads the vnode's log of changed keys from the first of the marks to the last, and
-// returns the keys of bucketTypes in sorted order. It returns errLogIncomplete if log entries are
-// missing, or if the entries between two marks don't account for the difference between their
-// checksums.
+// changedKeys returns the sorted keys of bucketTypes that changed between the first and the last of
+// the given checkpoints, according to the vnode's log of changed keys. It returns errLogIncomplete
+// if log entries are missing, if replaying them does not yield each checkpoint's checksum, or if
+// the keys exceed changedBytesMax.
 func (r ownReplica) changedKeys(
 	ctx context.Context, bucketTypes []string, marks ...keyLogCheckpoint,
 ) ([]replica.Key, error) {

@@ -145,10 +145,11 @@ func (s *Service) follow(ctx context.Context, r *backupRun) error {
 	}
 }
 
-// release gives up the member's claim on the backup run with the given number, which must not be in
-// progress. If that is the member's most recent run (the parameter last), release sends its final
-// report. Otherwise the member has restarted or never learned that its claim was granted, and the
-// run is reported as interrupted. If the release fails, Run retries it.
+// release gives up the member's claim on the numbered backup run, which must not be in progress. If
+// it fails, Run retries it.
+//
+// Normally, last is that run, and release sends its final report. If the member has restarted, or
+// never learned that its claim was granted, release reports the run as interrupted instead.
 func (s *Service) release(ctx context.Context, number uint64, last *backupRun) {
 	report := state.ReportBackup{ID: s.config.Self, Run: number, HasEnded: true, Error: s.config.describe(errRestarted)}
 	if last != nil && last.claimed.Run == number {

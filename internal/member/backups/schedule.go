@@ -39,8 +39,9 @@ type schedule struct {
 
 	// changedAt is the uptime at which the member saw the latest change of clusterState.Backups.
 	changedAt time.Duration
-	// learnedAt is the uptime at which the member learned of the latest backup or, if none has
-	// succeeded, of the first attempt. isInherited is true if that was at startup.
+	// learnedAt is the uptime at which the member learned of the latest successful backup, or of the
+	// first attempt if none has succeeded. isInherited is true if the member found that backup or
+	// attempt already in the cluster state when it started.
 	learnedAt   time.Duration
 	isInherited bool
 	// failedRun is the number of this member's latest run if that run failed, and 0 otherwise.
@@ -131,7 +132,7 @@ func resumeWithin(b state.Backups, now time.Time) time.Duration {
 	switch {
 	case b.Failures == 0:
 		return 0
-	case b.Asked > b.Last.Run: // the operator expects a backup that began after the request
+	case b.Asked > b.Last.Run: // an operator asked for this backup, so don't resume one from before the request
 		return max(0, now.Sub(b.Begun))
 	}
 	return resumeWithinMax

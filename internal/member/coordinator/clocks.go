@@ -58,10 +58,10 @@ func (t *TimeOfDay) ForVnodes() vnode.Clock {
 	}
 }
 
-// checked returns the outcome of a read unchanged, with one exception. It fails the read if the
-// cluster's time is unknown and a value has expired by this member's own clock. That clock may be
-// wrong, so neither answer is safe: the read might return an expired value, or hide a live one,
-// which the client would then overwrite.
+// checked fails a read if it can't tell whether a value has expired, and otherwise returns r and
+// err unchanged. The doubt arises when the value has expired by this member's clock, which may be
+// wrong, and the cluster's time is unknown. A guess could return an expired value, or hide a live
+// one that the client would then overwrite.
 func (t *TimeOfDay) checked(r quorum.Result, err error) (quorum.Result, error) {
 	if err != nil || t.estimate.Load().Known() {
 		return r, err

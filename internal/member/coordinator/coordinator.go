@@ -132,8 +132,9 @@ func (c *Coordinator) Get(ctx context.Context, g replica.Get) (quorum.Result, er
 // attempt, endGet reads it again first.
 func (c *Coordinator) endGet(w waiter, v *quorum.View, r *quorum.Result) {
 	if bytes := r.Unread; bytes > 0 && v.ReadBytesMax == largeReadBytes {
-		// Only reads with the default size limit are repeated: a caller that sets its own limit does not
-		// want larger values. The request stays in flight until w.done is called.
+		// The values exceeded the default size limit, so read the key again as a large read. This is
+		// not done if the caller set its own limit, since that caller wants no larger values. The
+		// request stays in flight until w.done is called.
 		go func() { w.done(c.getLarge(w.ctx, *v, w.key, bytes)) }()
 		return
 	}

@@ -80,8 +80,9 @@ type transactionHost struct {
 	c             *Coordinator
 	caller, steps context.Context
 	deadline      time.Time
-	// slack extends the time after which an owner counts as slow (the read_after setting). Large values
-	// in the request delay the liveness pings that share their network link.
+	// slack is added to the time after which an owner counts as slow (the read_after setting). It
+	// allows for large values in the request, which delay the liveness pings on the same network
+	// link.
 	slack time.Duration
 }
 
@@ -95,8 +96,9 @@ func (m *transactionHost) Pause(d time.Duration) bool {
 	return time.Until(m.deadline) > d && m.caller.Err() == nil && (d == 0 || clock.Sleep(m.caller, d))
 }
 
-// Turn waits behind this member's earlier requests to lock the given keys. It gives up before the
-// deadline, because a request with no time left would only delay the next request.
+// Turn waits until this member's earlier requests to lock the given keys have ended. It gives up
+// with an eighth of its time left: a request that got its turn too late to finish would only delay
+// those behind it.
 func (m *transactionHost) Turn(keys []replica.Key) (end func(), isInTime bool) {
 	end, isInTime = m.c.lockQueues.Await(keys, m.deadline.Add(-time.Until(m.deadline)/8))
 	return end, isInTime && m.caller.Err() == nil

@@ -72,7 +72,7 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !c.knowsBlobFiles() { // --wire-max prepares a downgrade
+	if !c.knowsBlobFiles() { // --wire-max asks for a downgrade to a release that can't read blob files
 		if err := engine.InlineValues(ctx); err != nil {
 			return nil, errors.Join(err, engine.Close())
 		}
@@ -145,8 +145,8 @@ func (d *Store) Run(ctx context.Context) {
 // disk hangs, the saved metrics just stay as they are.
 func (d *Store) readMetrics() { d.storeMetrics.Store(new(d.engine.Metrics())) }
 
-// resizeBlockCache gives the block cache the memory that the record cache and the version tables
-// are not using.
+// resizeBlockCache gives the storage engine's block cache the memory that the vnodes' own caches
+// (of records and of key versions) are not using.
 func (d *Store) resizeBlockCache() {
 	spare := d.pool.Usage().Cache.SpareBytes
 	d.engine.SetExtraCache(memory.ForBlocks(int64(spare)))

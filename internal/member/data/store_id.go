@@ -41,9 +41,10 @@ func identifyStore(store *pebblestore.Store, dir *cluster.Dir, clusterState *sta
 	}
 	b := new(storage.Batch)
 	if journals := storage.JournalsRange(); journals.Overlaps(corrupt) {
-		// Some journal entries were lost, so the remaining ones may be outdated.
+		// Discard all journals. Some of their entries are corrupt, so replaying the others could write
+		// outdated records.
 		b.DeleteRange(journals.Lower, journals.Upper)
-	} else if err := batch.Recover(store); err != nil { // markLost reads records that may be in the journals
+	} else if err := batch.Recover(store); err != nil { // replay the journals, so that markLost reads current records
 		return err
 	}
 	if named {
@@ -88,8 +89,9 @@ func markLost(
 	for i := range uint32(clusterState.Ring.Partitions()) {
 		p, lost := ring.PartitionID(i), corrupt
 		if !hasName {
-			// Any record may be missing, but only records in the corrupt ranges can have reverted to older
-			// versions.
+			// The store was emptied or replaced, so any record may be missing. Add only the partition's
+			// derived data to the lost ranges: outside the corrupt ranges, a record that still exists
+			// can't have reverted to an older version.
 			lost = slices.Concat(corrupt, storage.DerivedRanges(i))
 		}
 		if !slices.ContainsFunc(storage.PartitionRanges(i), func(r storage.Range) bool { return r.Overlaps(lost) }) {
