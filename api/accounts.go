@@ -53,8 +53,9 @@ func (s *Accounts) apply(ctx context.Context, c account.Change) error {
 		return err
 	}
 	err := s.changes.change(ctx, func(clusterState *state.State) (state.Command, error) {
-		// Try the command locally first. Members of earlier releases exit on a command in the log that they
-		// can't decode, even a refused one.
+		// Try the command locally first, to keep an invalid one out of the raft log. A member of an
+		// earlier release exits on any log entry that it can't decode, even one that the others
+		// reject.
 		command := state.Command{ChangeAccounts: &c}
 		next, err := clusterState.Apply(command)
 		if err != nil {

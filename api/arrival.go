@@ -12,7 +12,8 @@ import (
 // Arrival holds a request's arrival time and trace context. The gRPC services pass it to the
 // Backend in the request's context.
 type Arrival struct {
-	// Time is when the request came. It is zero if the request did not have to wait, or is a part of a long call.
+	// Time is when the request arrived. It may be zero if the request did not wait for admission,
+	// and is zero for the steps of a long-running call, such as the pages of a listing.
 	Time time.Time
 	// Traceparent is the W3C trace context that the client has sent, unchecked. It may be empty.
 	Traceparent string

@@ -61,9 +61,10 @@ type Backend interface {
 	// Plan returns the current cluster state, and the placement of replica slots that committing the
 	// staged changes would produce.
 	Plan() (*state.State, ring.Placement, error)
-	// Commit carries out the plan, unless the ring or the revision of the state have changed since
-	// the plan was made. It reports whether there was anything to change. AcceptDataLoss allows
-	// rebuilds that may miss acknowledged writes.
+	// Commit starts the rebalancing that Plan has shown. The ring epoch and the state revision
+	// identify that plan, and Commit fails if they show it to be out of date. It reports whether
+	// there was anything to change. AcceptDataLoss allows rebuilds that may miss acknowledged
+	// writes.
 	Commit(ctx context.Context, epoch ring.Epoch, revision uint64, acceptDataLoss bool) (bool, error)
 	// Apply adds a command to the raft log and waits until it is applied.
 	Apply(ctx context.Context, c state.Command) error
@@ -104,8 +105,8 @@ type Backend interface {
 	Recover(ctx context.Context, acceptDataLoss bool) (cluster.Recovered, error)
 	// Salvage reads the data directory of a removed member, which must be on this host, and gives
 	// everything in it to the present owners. What could not be merged is reported, but Salvage
-	// continues and returns no error. It changes no strict key, and only counts those that the
-	// cluster has no value for.
+	// continues and returns no error. It writes no keys of strict (linearizable) bucket types: it
+	// only counts those that have a value in the directory but none in the cluster.
 	Salvage(ctx context.Context, directory string, report func(SalvageProgress)) error
 	// SalvageWithStrictKeys is Salvage, but also writes the strict keys that the cluster has no value for.
 	SalvageWithStrictKeys(ctx context.Context, directory string, report func(SalvageProgress)) error
@@ -117,8 +118,8 @@ type backendAsMember struct{ Backend }
 // Waiting implements request.Member.
 func (b backendAsMember) Waiting() string { return b.Self().Waiting }
 
-// TimeOfDay implements request.Member. Unless the Backend has this method too, this machine's clock
-// is taken to be right.
+// TimeOfDay implements request.Member. It calls the Backend's optional TimeOfDay method. Without
+// one, it returns this machine's time with no margin of error.
 func (b backendAsMember) TimeOfDay() clock.Span {
 	if keeper, ok := b.Backend.(interface{ TimeOfDay() clock.Span }); ok {
 		return keeper.TimeOfDay()
@@ -126,7 +127,8 @@ func (b backendAsMember) TimeOfDay() clock.Span {
 	return clock.Exactly(clock.Now())
 }
 
-// SendThen implements request.Member. Unless the Backend has this method too, a write counts as ended once it is sent.
+// SendThen implements request.Member. It calls the Backend's optional SendThen method. Without one,
+// it calls Send and, if that succeeds, calls ended() without waiting for the write's outcome.
 func (b backendAsMember) SendThen(ctx context.Context, w replica.Write, ended func()) error {
 	if sender, ok := b.Backend.(interface {
 		SendThen(context.Context, replica.Write, func()) error
@@ -157,7 +159,8 @@ type Copy struct {
 type Self struct {
 	ID     ring.MemberID
 	Uptime time.Duration
-	// StartCommitted means that the cluster state has recorded this start of the member.
+	// StartCommitted means that the member's latest process start has been committed to the raft
+	// log, which counts the starts of each member.
 	StartCommitted bool
 	// LogLost means that the member lost its raft log and has not got all of it back yet.
 	LogLost bool

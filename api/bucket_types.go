@@ -33,7 +33,7 @@ func (s *Admin) CreateBucketType(
 	if r.GetBucketType().GetName() == CallsType && !r.Restored {
 		// A restore is exempt, because the backup may come from a release that did not reserve this name.
 		return nil, statusOf(replica.Invalid("name",
-			"%q is reserved, because grants for that type allow calls of services: choose another name", CallsType))
+			"%q is reserved, because grants use that type name for the permission to call services: choose another name", CallsType))
 	}
 	n := int(r.GetBucketType().GetN())
 	if n == 0 {
@@ -66,8 +66,8 @@ func (s *Admin) CreateBucketType(
 		})
 	}
 	if replica.KindOf(err) == replica.KindPrecondition {
-		// Another caller may have just created the type. Propagate it, because this caller may use it
-		// immediately.
+		// The type may exist because another client has just created it. Send the newest cluster
+		// state to the other members, because this client may use the type immediately.
 		if _, err := freshState(ctx, s.backend); err == nil {
 			propagateState(s.backend)
 		}

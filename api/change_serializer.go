@@ -7,9 +7,10 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// changeSerializer serializes changes of the cluster state whose limits are checked by the proposer.
-// Checking them when the raft log is applied would make members diverge from those of earlier
-// releases. Concurrent changes at different members can still exceed a limit, by one per member.
+// changeSerializer runs this member's changes of the cluster state one at a time, so that each can
+// be checked against limits, such as bucketTypesMax, before it is proposed to raft. The check can't
+// run when the log is applied: earlier releases lack it, so the members would diverge. Concurrent
+// changes at different members can still exceed a limit, by one per member.
 type changeSerializer struct {
 	backend Backend
 	permit  chan struct{} // semaphore of capacity 1

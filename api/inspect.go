@@ -29,7 +29,7 @@ func (s *Admin) Inspect(ctx context.Context, r *ringdv1.InspectRequest) (*ringdv
 	case crdt.None:
 	case crdt.Set, crdt.GrowSet, crdt.Map:
 		return nil, statusOf(replica.Invalid("key",
-			"each element and field of a %v is stored by itself, and inspect shows one object", t.Data.Kind))
+			"can't be inspected: a %v is stored as one object per element or field, and inspect shows one object", t.Data.Kind))
 	default:
 		k.Key = crdt.Part{}.Name(k.Key)
 	}

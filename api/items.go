@@ -13,8 +13,8 @@ import (
 // may take two hundred in memory. So the size of a message alone does not bound the memory for
 // decoding it.
 const (
-	// itemsMax limits the nested messages and list elements in one request message. It allows about 500
-	// per request in a full batch, with the default batch_max.
+	// itemsMax limits the nested messages and list elements in one request message. If a batch has
+	// as many requests as the default batch_max allows, that leaves about 500 for each request.
 	itemsMax     = 1 << 19
 	itemBytesMin = 2
 )

@@ -25,8 +25,9 @@ func (s *KV) Close() { s.core.Close() }
 // LimitWriteBytes bounds the bytes of all clients' writes that s carries out at the same time.
 // Further writes are refused as overloaded. Call it before s serves.
 //
-// The arguments of service calls have their own limit of the same size. A call waits for its
-// service to write its state, so with a shared limit the calls could starve those writes.
+// The arguments of service calls have their own limit of the same size. A call is not finished
+// until the service has written its state. With a shared limit, calls could use it up and block the
+// very writes that they wait for.
 func (s *KV) LimitWriteBytes(most int64) { s.core.LimitBytes(memory.Unpooled(most)) }
 
 // Load describes the limits that a KV applies besides admission.

@@ -100,7 +100,7 @@ func changeFrom(c *ringdv1.MemberChange) (state.Change, error) {
 		return out, replica.Invalid("action", "is %d, which this release of ringd does not support", c.GetAction())
 	}
 	if c.Weight != nil {
-		// In the cluster state, 0 means that no weight was given.
+		// Reject an explicit weight of 0, because the cluster state uses 0 for "no weight given".
 		out.Weight = int(c.GetWeight())
 		if out.Weight == 0 {
 			return out, replica.Invalid("weight", "is 0: use 1 or more, or let the member leave")

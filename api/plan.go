@@ -175,7 +175,7 @@ func (s *Admin) Commit(ctx context.Context, r *ringdv1.CommitRequest) (*ringdv1.
 		return nil, err
 	}
 	revision := clusterState.Revision
-	if r.Revision != nil { // older clients send only the epoch
+	if r.Revision != nil { // older clients identify the plan by its ring epoch alone
 		revision = r.GetRevision()
 	}
 	epoch := ring.Epoch{Generation: r.GetEpoch().GetGeneration(), Number: r.GetEpoch().GetNumber()}

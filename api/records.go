@@ -23,8 +23,9 @@ type RestoreRules interface {
 	// IsDerived reports whether a bucket type's contents are computed from other data. A restore skips
 	// such a type.
 	IsDerived(replica.BucketType) bool
-	// Revived reports whether a strict key's current value is only a placeholder that counts as absent.
-	// If so, it returns the value to write in order to restore the saved one.
+	// Revived reports whether present, the current value of a strict key, is only a placeholder
+	// that a restore may treat as absent. If so, it returns the value to write in order to restore
+	// saved, the value from the backup.
 	Revived(present, saved []byte) (value []byte, ok bool)
 	// HasTimers reports whether value is an entity's state with pending timers. Those must not fire
 	// until the restore has ended.

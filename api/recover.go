@@ -24,10 +24,11 @@ type SalvageProgress struct {
 	// that could not be read or written.
 	ObjectsHinted, ObjectsLeft int
 	RecordsDamaged             int
-	// The next three fields count strict keys that have an unexpired value in the salvaged directory.
-	// StrictKeysMissing counts those that have no value in the cluster, and were not restored.
-	// StrictKeysWritten counts those that had none, and were restored. StrictKeysDiffering counts those
-	// for which the cluster has, and keeps, a different value.
+	// The next three fields count the strict (linearizable) keys that have an unexpired value in
+	// the salvaged directory:
+	//   - StrictKeysMissing: the cluster has no value, and the key was not restored.
+	//   - StrictKeysWritten: the cluster had no value, and the key was restored.
+	//   - StrictKeysDiffering: the cluster has a different value, and keeps it.
 	StrictKeysMissing, StrictKeysWritten, StrictKeysDiffering int
 	// PartitionsLeft lists the partitions that still have unsalvaged objects, or that could not be read
 	// completely.

@@ -162,7 +162,7 @@ func (s *Admin) UpdateSettings(
 func updateSettings(now state.Settings, r *ringdv1.UpdateSettingsRequest) (state.Settings, error) {
 	were := now
 	if len(r.Values) == 0 && len(r.ToDefault) == 0 {
-		return now, replica.Invalid("values", "name a setting to be changed")
+		return now, replica.Invalid("values", "is empty: name at least one setting to change or reset")
 	}
 	byName := make(map[string]setting)
 	for _, s := range settingsTable {
@@ -194,8 +194,8 @@ func updateSettings(now state.Settings, r *ringdv1.UpdateSettingsRequest) (state
 	if err := now.Validate(); err != nil {
 		return now, err
 	}
-	// Ignore an attempt to lower version_floor instead of failing. When an older ringctl restores a
-	// backup, it resets every setting that the backup lacks.
+	// The setting version_floor can only rise. Ignore a lower value instead of failing, because an
+	// older ringctl, when it restores a backup, resets every setting that the backup lacks.
 	now.VersionFloor = max(now.VersionFloor, were.VersionFloor)
 	return now, now.CheckSizes(were)
 }

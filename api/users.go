@@ -37,9 +37,9 @@ func (s *Accounts) SetPassword(
 	change := account.SetPassword{User: r.Name}
 	switch keep := r.KeepOld.AsDuration(); {
 	case (r.Password == "") != r.NoPassword:
-		return nil, statusOf(replica.Invalid("password", "give either a password or no_password"))
+		return nil, statusOf(replica.Invalid("password", "the request sets both or neither of password and no_password: set exactly one"))
 	case keep < 0 || keep > keepOldMax:
-		return nil, statusOf(replica.Invalid("keep_old", "is %v: use 0 to %v", keep, keepOldMax))
+		return nil, statusOf(replica.Invalid("keep_old", "is %v: use a duration between 0 and %v", keep, keepOldMax))
 	case keep > 0:
 		change.OldUntil = clock.Wall().Add(keep).UTC()
 	}

@@ -27,8 +27,9 @@ func fromWall(wall time.Time) HLC {
 // counter overflows, it carries into the milliseconds.
 func (h HLC) Next(wall time.Time) HLC { return max(h+1, fromWall(wall)) }
 
-// Observe returns the later of h and remote, so that Next of the result is after both. If remote is
-// more than maxSkew ahead of the time of day, Observe returns h and an error.
+// Observe returns the later of h and remote, so that calling Next on it gives a timestamp later
+// than both. If remote is more than maxSkew ahead of the time of day, Observe returns h and an
+// error.
 func (h HLC) Observe(remote HLC, wall time.Time, maxSkew time.Duration) (HLC, error) {
 	if remote > fromWall(wall.Add(maxSkew))|(1<<logicalBits-1) {
 		return h, fmt.Errorf("clock skew: timestamp %v is more than %v ahead of the local time %v",

@@ -36,20 +36,21 @@ func NewContextKey(clusterSecret []byte) ContextKey {
 // Context is the causal context that a client carries: the writes of a key that the client has read
 // or made. It differs from Object.Context, which is the version vector of a stored object.
 type Context struct {
-	// Seen covers the writes that the client has read. It is unrelated to a vnode's seen vector.
+	// Seen is the version vector of this key's writes that the client has read. Don't confuse it
+	// with a vnode's "seen vector", which covers all writes that the vnode has merged.
 	Seen Vector
-	// Own lists the dots of the client's own writes that the field Seen can't cover. A version vector
-	// that covered them might also cover an unread sibling with the same actor and a smaller counter.
-	// So each entry stands for exactly one dot. Additional dots of the same actor are stored under
-	// alias actors: see own.go.
+	// Own lists the client's own writes that can't be added to Seen. For example, if the client
+	// wrote the dot A:5 without reading the sibling A:4, then A:5 in Seen would cover A:4 too. So
+	// an entry of Own stands for exactly one dot. For several dots of the same actor, see own.go.
 	Own Vector
 	// Absent says that the client's read found no value: the values that Seen covers were deleted, or had expired.
 	Absent bool
 }
 
-// OwnMax is the maximum length of Context.Own. The list grows by one for each coordinator that had
-// not merged the client's last write, and for each consecutive write that no majority has
-// acknowledged. If the list is full, one dot is dropped, and that write may remain as a sibling.
+// OwnMax limits Context.Own, the list of a client's own writes that its next write must replace. A
+// write lengthens the list if its coordinator had not merged the client's previous write, or if no
+// majority acknowledged it. If the list is full, one dot is dropped, and that write may remain as a
+// sibling.
 const OwnMax = 8
 
 // Empty reports whether c covers nothing.
@@ -70,9 +71,9 @@ func (c Context) Dots() Vector {
 // Wrote returns the context that a client gets for a write. The client sent the write with the
 // context c. The write has the given dot and request id, and resulted in the object o.
 //
-// If the client has seen all other values of o, the result covers all of o. Otherwise it covers c,
-// the write itself, and the siblings that other attempts of the same request left. A sibling with
-// the same content as the write counts as known to the client.
+// The returned context must not cover a value that is unknown to the client. If o has no such
+// value, it covers all of o. Otherwise it covers c and the client's own siblings: the write itself,
+// other attempts of the same request, and siblings with the same content.
 func (c Context) Wrote(o Object, dot Dot, request RequestID) Context {
 	written := slices.IndexFunc(o.Siblings, func(s Sibling) bool { return s.Dot == dot })
 	mine := func(s Sibling) bool {
@@ -99,8 +100,9 @@ func (c Context) Wrote(o Object, dot Dot, request RequestID) Context {
 	return out
 }
 
-// Read returns the context of a client that knew c and has now read o. It keeps the client's own
-// writes that o lacks, so that the next write replaces them wherever they appear.
+// Read returns the context for a client that had the context c and has now read o. It still lists
+// the client's own writes that o has not merged, so that the client's next write replaces them on
+// the replicas that do have them.
 func (c Context) Read(o Object) Context { return Context{Seen: o.Context}.WithOwnOf(c) }
 
 // Format versions of sealed contexts. Version 1 is used if Context.Own is empty and Context.Absent

@@ -20,8 +20,10 @@ var (
 )
 
 // Format versions of an encoded object. Each object uses the lowest version that can represent it.
-// Version 2 adds exactly-once requests and tombstones with a value, version 3 the state of a strict
-// key, and version 4 its transaction ledger.
+// Later versions add:
+//   - 2: exactly-once requests, and tombstones with a value;
+//   - 3: the Paxos state of a strict key;
+//   - 4: a strict key's transaction lock and commit records (State.Ledger).
 const (
 	objectVersion       = 1
 	objectVersionOnce   = 2

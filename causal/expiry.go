@@ -30,10 +30,11 @@ func (o Object) HasExpired(now int64) bool {
 	return slices.ContainsFunc(o.Siblings, func(s Sibling) bool { return s.Expired(now) })
 }
 
-// Current returns the CRDT part o with only the siblings that contribute to its value at the given
-// time, plus the tombstones written by clients. A sibling contributes even after its own expiry if
-// a newer write extended the TTL before it ran out. If a sibling no longer contributes, neither
-// does any older one.
+// Current applies expiry to o, one stored part of a CRDT, such as an element of a set. It keeps the
+// siblings that contribute to the value at the given time, and the tombstones written by clients.
+//
+// An expired sibling still contributes if a newer write extended the TTL before it ran out. If a
+// sibling no longer contributes, neither does any older one.
 func (o Object) Current(now int64) Object {
 	if !o.HasExpired(now) {
 		return o
@@ -97,8 +98,9 @@ func (s *Sibling) written() int64 { return min(s.Time.Time().UnixMilli(), s.end(
 // metadata, because CRDTs don't allow any.
 const sinceKey = "t"
 
-// Since returns the metadata for a sibling that builds on the values of o, as an increment does. It
-// records when the first of the writes behind these values was made. It is nil if o has no value.
+// Since returns the metadata for a new sibling whose value is computed from o, such as an
+// incremented counter. The metadata holds the time of the earliest write that contributed to the
+// value, which Current needs to apply expiry. It is nil if o has no value.
 func (o Object) Since() []Meta {
 	var first *Sibling
 	for i := range o.Siblings {

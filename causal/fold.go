@@ -97,8 +97,8 @@ func withoutEqual(siblings []Sibling) []Sibling {
 
 // Equals reports whether s and other look the same to a client: two deletions, or two values with
 // the same bytes, content type and metadata. They may expire at different times: the key has the
-// value until the last of them expires. Siblings whose values are kept apart are never equal, as
-// their values are not known here.
+// value until the last of them expires. Siblings whose values are stored separately (Sibling.Apart)
+// are never equal, as their values are not known here.
 func (s *Sibling) Equals(other *Sibling) bool {
 	return !s.Apart && !other.Apart && s.Tombstone == other.Tombstone && s.ContentType == other.ContentType &&
 		slices.Equal(s.Meta, other.Meta) && bytes.Equal(s.Value, other.Value)
@@ -116,9 +116,9 @@ func newest(siblings []Sibling) []Sibling {
 	})}
 }
 
-// rank returns the timestamp by which last-write-wins orders s. A tombstone written by the expiry
-// sweep is ranked by the timestamp of the value that it replaced, or lowest of all if it did not
-// record that timestamp.
+// rank returns the timestamp by which last-write-wins orders s. The expiry sweep replaces expired
+// values with tombstones. Such a tombstone ranks by the expired value's timestamp (see SweepMeta),
+// or lowest of all if it does not record one.
 func (s *Sibling) rank() int64 {
 	if !s.Tombstone || s.Expiry == 0 {
 		return int64(s.Time)

@@ -3,7 +3,8 @@ package causal
 import "slices"
 
 // Outcome says which side of a merge had writes that the other lacked. That depends on dots and
-// contexts, and not on whether values are kept apart (Sibling.Apart).
+// contexts, and not on whether the siblings' values are inline or stored separately
+// (Sibling.Apart).
 type Outcome uint8
 
 // The outcomes of MergeOutcome(a, b).
@@ -41,8 +42,9 @@ func MergeOutcome(a, b Object) (Object, Outcome) {
 	var both int             // survivors that both sides have
 	var valuesA, valuesB int // survivors on both sides whose value only a, or only b, has
 	spent := joinSpent(a.Spent, b.Spent)
-	// Record the request id of each replaced exactly-once sibling. The replica that replaced it may
-	// never have stored it, and so may lack the id in Object.Spent.
+	// Remember the request id of each exactly-once sibling that this merge drops, so that retries
+	// of its write are dropped too. The other side's Object.Spent may lack the id, because a
+	// replica can overwrite a sibling without ever having stored it.
 	replaced := func(s *Sibling) {
 		if s.Once {
 			spent = spend(slices.Clone(spent), s)

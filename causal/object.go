@@ -128,7 +128,7 @@ func (o Object) Check() error {
 			return err
 		}
 		if o.Siblings[i].Once && o.IsSpent(o.Siblings[i].Request) {
-			return fmt.Errorf("object: sibling %v belongs to a request whose write was already replaced",
+			return fmt.Errorf("object: sibling %v should have been dropped: it duplicates an exactly-once write that was already replaced",
 				o.Siblings[i].Dot)
 		}
 	}

@@ -44,8 +44,8 @@ func (o Object) Repeats(incoming Object) bool {
 	})
 }
 
-// MayHaveVoid reports whether o may contain a void sibling that o.Spent does not reveal. A sibling
-// is void if it duplicates an exactly-once write that has since been replaced.
+// MayHaveVoid reports whether o may hold an undetected void sibling: a duplicate of an exactly-once
+// write that has since been overwritten. Undetected means that o.Spent lacks its request id.
 //
 // Assume that X and Y are attempts of one request, and that write Z replaced Y. If o has X and Z
 // but never had Y, it can't tell that X is void. Merging o with an older object that has Y drops X.
@@ -70,8 +70,10 @@ func (o Object) ForgetSpent(upTo time.Time) Object {
 
 // WithoutOlder returns o without the siblings that an exactly-once write may replace even though
 // its client has not read them. It drops all siblings written before requestTime. It groups the
-// later ones by the result of the function kind, and keeps two from each group: the newest, and the
-// one whose request began last. It also keeps the other attempts of those two requests.
+// others by kind(), and keeps from each group only:
+//   - the newest sibling;
+//   - the sibling whose request began last;
+//   - other attempts of the requests of these two siblings.
 //
 // Some later siblings must survive, because the write may turn out to be void: if another attempt
 // of its request was replaced elsewhere, merging drops the write. Two are enough. Let L be the
@@ -141,8 +143,8 @@ func spend(spent []RequestID, s *Sibling) []RequestID {
 	return withoutSuperseded(slices.Insert(spent, i, s.Request))
 }
 
-// joinSpent returns the sorted union of the request ids in a and b. It keeps only the latest id of
-// each series (see series.go).
+// joinSpent returns the sorted union of the request ids in a and b. Of the ids in one series (a
+// client session; see series.go), it keeps only the latest.
 func joinSpent(a, b []RequestID) []RequestID {
 	if len(a) == 0 {
 		return b

@@ -9,7 +9,9 @@ import "slices"
 // Invariant: Context.Own lists an alias only if it also has an entry for the real actor. That is
 // how aliases are recognised.
 
-// alias returns d with a made-up actor that depends on the counter. The alias of an alias is d.
+// alias returns d with a made-up actor, derived from its real actor and its counter. This lets
+// Context.Own, which has one entry per actor, hold several dots of the same actor. The function is
+// its own inverse: alias(alias(d)) == d.
 func alias(d Dot) Dot {
 	const odd = 0x9e3779b97f4a7c15
 	return Dot{Actor: d.Actor ^ Actor(d.Counter*odd), Counter: d.Counter}
@@ -34,7 +36,8 @@ func (c Context) ownDots() (dots []Dot) {
 	return dots
 }
 
-// WithOwnOf returns c with the dots from earlier.Own added to c.Own, up to a total of OwnMax.
+// WithOwnOf returns c extended by the client's own writes that an earlier context lists
+// (Context.Own), up to a total of OwnMax.
 //
 // Call WithOwnOf on the result of [Context.Wrote] if fewer than a majority of the owners have
 // stored the write. The client's next write may reach none of these owners, and must then replace

@@ -27,8 +27,9 @@ func Receive(have Object, seen Vector, incoming Object) (Object, Outcome) {
 	return chooseContext(have, incoming, out, seen, outcome)
 }
 
-// ReceiveWhole is like Receive, but the context of its result has all entries of both contexts.
-// "Whole" refers to the context, not to the values.
+// ReceiveWhole is like Receive, but always returns the union of the two objects' version vectors,
+// including the entries that Shed has pruned from one of them. "Whole" refers to the version
+// vector, not to the values.
 func ReceiveWhole(have Object, seen Vector, incoming Object) (Object, Outcome) {
 	if areRegisters(have, incoming) {
 		return receiveRegister(have, seen, incoming)
@@ -66,11 +67,11 @@ func ReceiveWhole(have Object, seen Vector, incoming Object) (Object, Outcome) {
 // but its stored object has no sibling with that dot.
 func isGone(have Object, seen Vector, d Dot) bool { return seen.Covers(d) && !have.HasDot(d) }
 
-// Vouch prepares o for sending to another vnode, given the sender's seen vector and the receiver's
-// object. If the sender has seen one of the receiver's siblings but o lacks it, that sibling was
-// overwritten or deleted. Vouch extends the context of o to cover such siblings, so that the
-// receiver drops them. If neither side has a value, o is returned unchanged, since both will remove
-// their tombstones.
+// Vouch extends the context of o so that the vnode to which o is sent drops its obsolete siblings.
+// The argument seen covers the writes that the sender has merged, and other is the receiver's
+// object. A sibling of other is obsolete if seen covers it but o lacks it: it was overwritten or
+// deleted. If neither side has a value, o is returned unchanged, since both will remove their
+// tombstones.
 //
 // Vouch also returns o unchanged if o belongs to a strict key and [Object.MustBeKept] is true.
 // Paxos ballots alone decide which of two such objects wins.

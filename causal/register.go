@@ -15,8 +15,8 @@ import (
 type Ballot uint64
 
 // These actor ids are reserved for storing Paxos ballots in a version vector. As in every actor id,
-// the lowest byte holds the key's replication class. A random id is no more likely to collide with
-// them than with another vnode's id.
+// the lowest byte holds the replication class, which all keys with the same n share. A vnode's
+// random actor id is no more likely to collide with these ids than with another vnode's.
 const (
 	acceptedActor Actor = 0xffff_ffff_ffff_f000
 	promisedActor Actor = 0xffff_ffff_ffff_f100
@@ -26,9 +26,9 @@ const (
 // context of a strict key, they apply to that key. In a vnode's seen vector, they apply to all
 // strict keys of one replication class.
 type Ballots struct {
-	// Accepted is the ballot of the register's state. In a seen vector, it says that the vnode has
-	// merged every state up to this ballot that a majority accepted, and that no further one can be
-	// accepted.
+	// Accepted is, for one key, the ballot of its stored Paxos state. In a vnode's seen vector, it
+	// is a watermark: up to this ballot, the vnode has merged every state that a majority accepted,
+	// and no further state can be accepted.
 	Accepted Ballot
 	// Promised is the Paxos promise: the owner rejects any state with a lower ballot.
 	Promised Ballot
@@ -74,14 +74,15 @@ type State struct {
 	Voted bool
 	// Recent lists the latest writes, oldest first, except for those in the field Once.
 	Recent []RecentWrite
-	// Forgotten is an upper bound on the versions of the writes that are listed in neither State.Recent
-	// nor State.Once.
+	// Forgotten says how far back the key's history of writes is complete: every write with a
+	// higher version is listed in State.Recent or State.Once.
 	Forgotten Ballot
 	// The field Once lists the exactly-once writes for which a retry may still arrive, oldest first.
 	// For a series of request ids (see series.go), only the latest is kept.
 	Once []OnceWrite
 	// Ledger holds the key's transaction state, encoded by internal/txn: its lock, and the commit
-	// records of the transactions that it has decided. It is nil if there is none.
+	// records of the transactions whose outcome is recorded at this key. It is nil if there is
+	// none.
 	Ledger []byte
 	// Staged is the write to apply if the transaction that holds the lock commits. It has no Dot and no
 	// State, and its value is always inline. It is nil if no write is staged, and in the result of
@@ -130,8 +131,9 @@ func (o Object) State() *Sibling {
 	return &o.Siblings[0]
 }
 
-// MustBeKept reports whether o holds more than the record of a deletion: a value, or a strict key's
-// exactly-once history or transaction ledger. A vnode's seen vector can't stand in for such data.
+// MustBeKept reports whether o holds a value, or a strict key's exactly-once history or transaction
+// state. Any other object only records a deletion, so a vnode may remove it once the vnode's seen
+// vector covers it (see Forgettable).
 func (o Object) MustBeKept() bool {
 	s := o.State()
 	if o.Live() {
@@ -147,7 +149,8 @@ func (o Object) IsUnsettled() bool {
 	return s != nil && s.State.Ledger != nil
 }
 
-// HasVote reports whether o is a register whose owner voted for the ballot Ballots.Accepted.
+// HasVote reports whether o holds a Paxos state that this owner accepted itself, as opposed to one
+// that it copied from another owner.
 func (o Object) HasVote() bool {
 	s := o.State()
 	return s != nil && s.State.Voted && Ballot(s.Dot.Counter) == o.Ballots().Accepted
@@ -185,8 +188,9 @@ func mergeRegisters(a, b Object) (Object, Outcome) {
 	return out, Merged
 }
 
-// compareStates orders registers by their ballots. Two different states share a ballot only if
-// Vouch or LatestRegister has raised a deletion's ballot. The deletion then counts as later.
+// compareStates orders two Paxos registers by their accepted ballots. In a tie, a deletion counts
+// as later. Different states can tie only because a deleted key may take on the ballot of a vnode's
+// seen vector: see Vouch and LatestRegister.
 func compareStates(a, b Object) int {
 	rank := func(o Object) (isDeleted int, dot uint64) {
 		if len(o.Siblings) == 0 {
@@ -203,9 +207,9 @@ func compareStates(a, b Object) int {
 		cmp.Compare(deletedA, deletedB), cmp.Compare(dotA, dotB))
 }
 
-// receiveRegister implements Receive for strict keys. If the stored object holds nothing that must
-// be kept, the key counts as deleted as of the seen vector's accepted ballot, and incoming states
-// up to that ballot are ignored.
+// receiveRegister implements Receive for strict keys. It keeps a deleted value from coming back: if
+// the stored object is absent or only records a deletion, it ignores incoming states up to the
+// accepted ballot in the vnode's seen vector.
 func receiveRegister(have Object, seen Vector, incoming Object) (Object, Outcome) {
 	if !incoming.IsRegister() {
 		return have, Unchanged
@@ -220,14 +224,15 @@ func receiveRegister(have Object, seen Vector, incoming Object) (Object, Outcome
 	out, outcome := mergeRegisters(have, incoming)
 	closed := BallotsOf(seen, class).Promised
 	if have.MustBeKept() && !out.MustBeKept() && out.State() != nil && ballots.Accepted <= closed {
-		// This deletion belongs to a term (a range of ballots) that the vnode has already closed. The
-		// sender may have lost it since, so the other owners may have synced that term without it. Raise
-		// the promise above the term, which keeps the tombstone until anti-entropy has compared all owners
-		// again.
+		// This deletion arrives late: the vnode has already closed the range of ballots that it
+		// belongs to. The other owners may have synced that range without the deletion, if its
+		// sender has lost it since. Raise the key's promised ballot above the range, which keeps
+		// the tombstone until anti-entropy has compared all owners again.
 		out.Context = out.Context.Join(Ballots{Promised: closed + 1}.Vector(class))
 	}
 	if outcome != Unchanged {
-		// Clear the vote even if only the promise rose. The member may have voted while it owned another replica slot.
+		// Clear State.Voted after any change, even one that only raised the promised ballot. The
+		// member may have cast that vote as the owner of a different replica slot.
 		out = out.WithVote(false)
 	}
 	return out, outcome

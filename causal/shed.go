@@ -59,9 +59,9 @@ func Shed(past Past, before, after Object, known Vector) Object {
 	return after
 }
 
-// chooseContext replaces the context of a merged object with that of the stored or the incoming
-// object, if one of them is sufficient. This makes all owners converge on the same pruned context.
-// It returns the merge's outcome, adjusted for that choice.
+// chooseContext keeps a merge from bringing back the context entries that Shed has pruned, so that
+// all owners converge on the same pruned context. It gives the merged object the context of the
+// stored or the incoming object, if either is sufficient, and adjusts the outcome to match.
 //
 // One side's context is sufficient if that side has all siblings of the merged object, and the seen
 // vector covers the entries that Shed has pruned from it. If both are sufficient, compareContexts

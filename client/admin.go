@@ -14,11 +14,11 @@ import (
 )
 
 // Admin returns the cluster's Admin service. A call goes to the first address given to [Dial] whose
-// member can be reached, or else to any other member. If the member is lost during the call, a call
-// that only reads is tried at the next member. A call that changes something returns [ErrUnknown].
-// A call that only reads also goes to the next member if the first one's release is too old for it.
-// If no member accepts a call and one of them is starting, the call waits for up to the client's
-// Timeout. Only Status fails immediately.
+// member can be reached, or else to any other member. If that member can't serve the call:
+//   - A read-only call goes to the next member if the first is lost, or its release is too old.
+//   - A call that changes something returns [ErrUnknown] if the member is lost during the call.
+//   - If no member accepts a call and one of them is starting, the call waits for up to the
+//     client's Timeout. Status does not wait.
 //
 // Errors are [*Error]. A context without a deadline gets the client's Timeout. Streams have no
 // timeout. They end with [ErrUnavailable] if their member is lost.
@@ -75,7 +75,7 @@ var adminReads = []string{
 type failoverConn struct {
 	c    *Client
 	only string // if not empty, the id of the only member that may be asked
-	skip int    // rotates the list of members by this many places
+	skip int    // how many members to move from the front of the list to its end
 	// first, if not nil, is the member to try first, unless the client suspects it of being down.
 	first *endpoint
 }

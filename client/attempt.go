@@ -18,8 +18,9 @@ type requestAttempt struct {
 	began    time.Duration // since the client's start
 	progress sendProgress
 	probed   time.Duration // when the client probed the member, or 0
-	// repeated and resent are copies of the request's write options Repeated and Resent, which mark it
-	// as a retry.
+	// repeated and resent are true if the attempt tells the member that an earlier attempt may have
+	// been applied. They mirror WriteOptions.Repeated (for strict keys) and WriteOptions.Resent
+	// (for other keys).
 	repeated, resent bool
 
 	id     uint64

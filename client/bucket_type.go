@@ -265,7 +265,7 @@ func (c *Client) describeAt(ctx context.Context, e *endpoint, s *bucketTypeState
 			return err
 		}
 	}
-	s.routing.Store(routingOf(got.GetBucketType())) // before learn, which unblocks hedged requests
+	s.routing.Store(routingOf(got.GetBucketType())) // store first: s.learn unblocks hedges, which read s.routing
 	s.learn(got.GetBucketType().GetStrict())
 	return nil
 }

@@ -40,8 +40,8 @@ func (e *CallError) Is(target error) bool {
 	return ok && e.Code != "" && e.Code == other.Code
 }
 
-// Call calls a method of the entity with the given key, and returns the result. The error is a
-// [*CallError] or an [*Error].
+// Call calls a method of the entity (the stateful instance of the service) with the given key, and
+// returns the result. The error is a [*CallError] or an [*Error].
 //
 // The options are [Deliver] and [WithRequestID]. A call is [AtLeastOnce] by default. An
 // [AtMostOnce] call also waits for its result, but is never retried if it may already have run.

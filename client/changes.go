@@ -41,8 +41,8 @@ type Events struct {
 	Events []Event
 	// Position is where the reader resumes once it has handled the events. It is zero for a reader in a group.
 	Position Position
-	// CaughtUp is true once the reader has received the whole backlog: all changes that its source
-	// replicas held when it started.
+	// CaughtUp is true once the reader has received the whole backlog: all changes that were
+	// already on the replicas that it reads from when it started.
 	CaughtUp bool
 }
 
@@ -62,10 +62,10 @@ func From(p Position) ChangesOption { return func(o *changesOp) { o.at = p } }
 // iteration that ends with break are delivered again.
 func InGroup(name string) ChangesOption { return func(o *changesOp) { o.group = &name } }
 
-// OfCollection limits the reader to one collection of the bucket, whose type must have a separator.
-// The name is the part of the keys before the separator, and may end with it. Such a reader follows
-// one partition, so it costs far less than one of the whole bucket, and has a short position. It
-// can't be in a group.
+// OfCollection limits the reader to one collection: the keys that have the given name before the
+// bucket type's key separator. For example, "alice" or "alice/" selects "alice/1" and "alice/2".
+// The type must have a separator. Such a reader follows only one partition, so it costs far less
+// than a reader of the whole bucket, and its [Position] is smaller. It can't be in a group.
 func OfCollection(name string) ChangesOption {
 	return func(o *changesOp) { o.collection = []byte(name) }
 }

@@ -18,7 +18,8 @@ import (
 // With Replaces, a nil context is the same as omitting the option. The empty context that Get
 // returns for a key that was never written deletes nothing, in any bucket type.
 //
-// Apart from that, a strict key is deleted whatever its value is, unless the delete has the option IfMatch.
+// For a strict key, Replaces with a non-empty context deletes the current value, even if that is
+// newer than the context. Use IfMatch to delete only the value that was read.
 func (b *Bucket) Delete(ctx context.Context, key string, opts ...DeleteOption) (Written, error) {
 	d := b.delete(key, opts)
 	if b.needsContextRead(d) {

@@ -296,8 +296,9 @@ func isUnknownToMember(err error) bool {
 	if !ok || e.Code != CodeInvalid {
 		return false
 	}
-	// checkMessage also returns errors with the Field "request", so check that this error came from the
-	// member.
+	// On the Pipeline stream, a member reports an unknown kind of request as an invalid field
+	// "request". The client's own checkMessage uses that field too, so check where the error came
+	// from.
 	isUnknownOnStream := e.fromMember && e.Field == "request"
 	return e.unimplemented || isUnknownOnStream
 }

@@ -11,8 +11,8 @@ import (
 // replaces a value. The key is prefix followed by 32 hex digits, so keys with the same prefix sort by the
 // time at which they were generated. Prefix may be empty, or name a collection, as "alice/" does.
 //
-// An insert is sent only once, unless it is [ExactlyOnce]. The key, including its timestamp, is
-// then derived from the request id.
+// An insert is sent only once, unless it is [ExactlyOnce]. With ExactlyOnce, the key, including its
+// timestamp, is derived from the request id, so all attempts get the same key.
 //
 // Insert accepts the options of [Bucket.Put], except for contexts, conditions and options that
 // return siblings.

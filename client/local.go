@@ -25,8 +25,8 @@ const localAddress = "the local member"
 // never unreachable.
 func DialLocal(ctx context.Context, member Local) (*Client, error) {
 	config := DefaultConfig()
-	// Leave admission control to the member. With a limit in the client, calls that wait for entities
-	// could use up the capacity that those entities need for their own reads and writes.
+	// Leave admission control to the member. With a limit in the client, pending service calls
+	// could use up the capacity that their handlers need for their own reads and writes.
 	config.InFlightMax, config.InFlightBytesMax = math.MaxInt32, math.MaxInt32
 	config.FirstOwner = true // there is no other member to prefer
 	config.DialOptions = []grpc.DialOption{

@@ -21,7 +21,7 @@ type Count int32
 const (
 	Quorum Count = -1
 	All    Count = -2
-	None   Count = -3 // for PR, PW and DW
+	None   Count = -3 // wait for no owner; valid for the options PR, PW and DW
 )
 
 // ParseCount parses a number, or one of the words one, quorum, all and none. The error is [ErrInvalid].
@@ -201,7 +201,8 @@ func IfMatch(c Context) WriteOption {
 // write is sent again only if it is [ExactlyOnce].
 func IfExists() WriteOption { return func(s *writeSettings) { s.ifMatch, s.ifExists = true, true } }
 
-// setAnyValue encodes the option IfExists as the special context ringdv1.AnyValue.
+// setAnyValue encodes the option IfExists as an IfMatch with the wildcard context ringdv1.AnyValue,
+// like "If-Match: *" in HTTP.
 func (h *opHeader) setAnyValue(s *writeSettings) {
 	if !s.ifExists {
 		return

@@ -24,10 +24,10 @@ const (
 	// a key. A larger request gains nothing from being batched with others, and its coordinator has to
 	// forward it to every other owner.
 	preferBytesMax = 16 << 10
-	// Every sampleEvery-th request is a sample: it goes to another owner, to compare latencies. After
-	// samplesMin samples, the preferred owner counts as slow if its mean latency exceeds slowFactor
-	// times theirs plus slowMargin. The bound is generous because a sample doesn't queue behind the
-	// client's other requests.
+	// Every sampleEvery-th request is a sample: it goes to another owner, to compare latencies.
+	// After samplesMin samples, the preferred owner counts as slow if its mean latency exceeds
+	// slowFactor times the mean latency of the samples, plus slowMargin. The bound is generous
+	// because a sample doesn't queue behind the client's other requests.
 	sampleEvery = 256
 	samplesMin  = 8
 	slowFactor  = 3
@@ -44,17 +44,19 @@ type typeRouting struct {
 	// owners is the number of a partition's owners among which the client may choose: the type's n, or
 	// 0 if requests must go to the first owner.
 	owners int
-	// byClock is true if the type uses last-write-wins. Its writes are never diverted to another owner
-	// to sample latency, because consecutive writes are most likely to keep their order if the same
-	// member timestamps both.
+	// byClock is true if the type uses last-write-wins. The client then sends no writes to a second
+	// owner just to compare latencies: consecutive writes are most likely to keep their order if
+	// one member's clock timestamps them all.
 	byClock bool
 }
 
 func routingOf(t *ringdv1.BucketType) *typeRouting {
 	n := int(t.GetN())
-	// Always use the first owner if r+w <= n: a read then sees the latest write only because both
-	// go to the first owner. The same goes for a type with a rate limit: each member enforces the
-	// rate separately, so using one member would lower the throughput.
+	// Send requests to each key's first owner, instead of to one preferred member, in these cases
+	// too:
+	//   - r+w <= n. A read then sees the latest write only because both go to the same owner.
+	//   - The type has a rate limit. Each member enforces it separately, so preferring one member
+	//     would lower the throughput.
 	overlap := ownersIn(t.GetR(), n)+ownersIn(t.GetW(), n) > n
 	if t.GetStrict() || t.GetData() != ringdv1.DataKind_DATA_KIND_NONE || t.GetRequestRate() > 0 || !overlap {
 		n = 0

@@ -140,7 +140,8 @@ func (b *Bucket) CountKeys(ctx context.Context, prefix string, opts ...ReadOptio
 }
 
 // EstimateKeys is a quicker [Bucket.CountKeys]. The members count whole partitions until they have
-// 10,000 keys, and extrapolate. A type with a separator is always counted exactly.
+// 10,000 keys, and extrapolate. If the bucket type has a key separator, which groups keys into
+// collections, the count is always exact.
 func (b *Bucket) EstimateKeys(ctx context.Context, prefix string, opts ...ReadOption) (KeyCount, error) {
 	return b.countKeys(ctx, prefix, true, opts)
 }
@@ -174,9 +175,9 @@ func (b *Bucket) countKeys(ctx context.Context, prefix string, estimate bool, op
 	}
 }
 
-// invokeRangeCall makes a range, query or count call, and retries it for up to Config.Timeout. It first
-// asks an owner of the range's lowest key: if the range lies within a collection, that
-// owner holds all of it.
+// invokeRangeCall makes a range, query or count call, and retries it for up to Config.Timeout. It
+// first asks an owner of the range's lowest key: if the range lies within one collection (keys that
+// share a prefix and a partition), that owner holds all of it.
 func (b *Bucket) invokeRangeCall(ctx context.Context, lowest, method string, request, answer any) error {
 	ctx, cancel := context.WithTimeout(ctx, b.c.config.Timeout)
 	defer cancel()

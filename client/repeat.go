@@ -15,7 +15,7 @@ import (
 type plainRetryRule uint8
 
 const (
-	// repeatFreely is for reads and exactly-once writes.
+	// repeatFreely allows any number of retries. It is for reads and exactly-once writes.
 	repeatFreely plainRetryRule = iota
 	// repeatResent allows one retry, which sets WriteOptions.Resent so that members keep the first
 	// attempt from taking effect as well.
@@ -29,14 +29,14 @@ const (
 func repeatOf(d Delivery, changes ...*ringdv1.Change) plainRetryRule {
 	rule := repeatResent
 	if len(changes) > 1 {
-		rule = repeatNever // members honor WriteOptions.Resent only for a single change
+		rule = repeatNever // members can deduplicate an at-least-once retry only if it has one change
 	}
 	for _, c := range changes {
 		switch c.GetChange().(type) {
 		case *ringdv1.Change_Add, *ringdv1.Change_Remove, *ringdv1.Change_Assign:
 		case *ringdv1.Change_Increment, *ringdv1.Change_Enable, *ringdv1.Change_Observe:
 			rule = repeatNever
-		default: // a Clear records no request id, even if it is exactly-once
+		default: // a Clear stores no request id, so a retry can't be recognized, even with ExactlyOnce
 			return repeatNever
 		}
 	}
@@ -55,7 +55,8 @@ func (d *requestDriver) mayRepeat() bool {
 	return d.head.repeat == repeatFreely
 }
 
-// openResent returns the index in d.open of the attempt that set WriteOptions.Resent, or -1.
+// openResent returns the index in d.open of the in-flight attempt that is marked as a retry
+// (WriteOptions.Resent), or -1 if there is none.
 func (d *requestDriver) openResent() int {
 	return slices.IndexFunc(d.open, func(a *requestAttempt) bool { return a.resent })
 }

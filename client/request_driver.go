@@ -97,8 +97,8 @@ type requestDriver struct {
 	// overloadState.hold). heldAt is when the wait began.
 	isHeld bool
 	heldAt time.Duration
-	// acknowledged holds the first attempt's successful response while the driver waits for the outcome
-	// of a resent attempt.
+	// acknowledged holds back the first attempt's successful response until a retry that is still
+	// in flight has ended. Otherwise that retry could be applied after the caller's next write.
 	acknowledged *ringdv1.PipelineResponse
 	// traceparent is the trace context that each attempt carries. It is empty if the caller has none.
 	traceparent string
@@ -413,9 +413,9 @@ func (d *requestDriver) handleReply(
 	return nil, nil, false
 }
 
-// hold is called when a member returned the overload error err and the retry throttle is exhausted.
-// It reports whether the request may still wait and then be retried. That requires err.RetryAfter
-// to be set: otherwise the retry would come too soon.
+// hold reports whether a request that got the overload error err may wait and be retried, although
+// the client's budget for retries (retryThrottle) is used up. The member must have set
+// err.RetryAfter: without that delay, the retry would come too soon.
 func (d *requestDriver) hold(err *Error) bool {
 	d.heldAt = d.c.now()
 	if !d.isHeld && err.RetryAfter > 0 {

@@ -26,19 +26,19 @@ type retryState struct {
 	// settled is true if the error t.final applies to all attempts: none was applied, and none will
 	// be. Only a strict key can guarantee that.
 	settled bool
-	// unconfirmed is an error, such as a failed precondition on a strict key, that another attempt of
-	// the same write may have caused by being applied. A retry with WriteOptions.Repeated can find out
-	// whether the write really failed.
+	// unconfirmed is an error that does not prove that the write failed. For example, a
+	// precondition on a strict key may fail just because another attempt of the same write was
+	// applied. A retry with WriteOptions.Repeated asks the member for the real outcome.
 	unconfirmed *Error
-	// mayRepeatCall is true if the caller supplied the request id of a write that requires a
-	// version and is not exactly-once. An earlier call may then have made attempts that are not
-	// tracked here.
+	// mayRepeatCall is true if the application may itself be retrying this write, so that there may
+	// be earlier attempts that are not tracked here. It is set if the caller supplied the request
+	// id of a write that is conditional on a version and is not exactly-once.
 	mayRepeatCall bool
 	// unknowns counts the retries of a write to a strict key that a member answered with "outcome
 	// unknown".
 	unknowns int
-	// isResendRefused is true if a member rejected a retry because of WriteOptions.Resent. Other
-	// members would reject it too.
+	// isResendRefused is true if a member refused to treat an attempt as the retry of an earlier
+	// one (WriteOptions.Resent). Other members would refuse too, so no further such retry is sent.
 	isResendRefused bool
 	// final is an error that a retry would not change, or nil.
 	final *Error
@@ -89,9 +89,9 @@ func (t *retryState) ended(err *Error) retryAction {
 	return actionEnd
 }
 
-// endedResent is like retryState.ended, for a retry that set WriteOptions.Resent. If that retry may
-// have been applied, the outcome stays unknown. If the member only rejected the option, the write
-// may still succeed without it.
+// endedResent is like retryState.ended, for an attempt that was marked as a retry
+// (WriteOptions.Resent). If that attempt may have been applied, the request ends with an unknown
+// outcome. If the member only rejected the mark, an unmarked attempt may still succeed.
 func (t *retryState) endedResent(err *Error) retryAction {
 	if !err.MaybeApplied && (err.Field == "resent" || err.Field == "request_id") {
 		t.inFlight--

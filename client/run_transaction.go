@@ -189,8 +189,9 @@ func (tx *Tx) commit() error {
 	}
 	t := tx.onCondition(tx.writes)
 	if !isDecisive() {
-		// A key that is often created and deleted may have reached its limit of exactly-once ids. The
-		// transaction is then sent without retries.
+		// None of the written keys is known to have a version, so use exactly-once delivery to make
+		// retries safe. A key that is often created and deleted may have no room for another
+		// request id. The transaction is then sent again below, without retries.
 		_, err := tx.c.Transact(tx.ctx, t, Deliver(ExactlyOnce))
 		if e, ok := errors.AsType[*Error](err); !ok || !e.isKeyFull() {
 			return err

@@ -15,20 +15,23 @@ type strictRetryRule uint8
 const (
 	// resendAlways is for requests that can't change a strict key: reads, and changes of data types.
 	resendAlways strictRetryRule = iota
-	// resendUnchanged retries without setting WriteOptions.Repeated. It is for service calls, and
-	// for expiry changes that require a version. At most one attempt of such a change is applied.
+	// resendUnchanged allows retries, and does not mark them as such (WriteOptions.Repeated). It is
+	// for service calls, and for expiry changes that are conditional on the key's version. At most
+	// one attempt of such a change is applied.
 	resendUnchanged
-	// resendNever is for unconditional writes, and for those that require that the key has no value.
+	// resendNever forbids a retry, because the write could be applied twice. It is for
+	// unconditional writes, and for those that only require that the key has a value, or has none.
 	resendNever
-	// resendOnce is for exactly-once writes that would otherwise be resendNever. They can be
-	// retried because the key records their request ids, and whether a retry was refused.
+	// resendOnce allows retries of exactly-once writes that have no version condition. That is safe
+	// because the key records their request ids, and whether a retry was refused.
 	resendOnce
 	// resendMatch is for writes that are conditional on a version. A key's versions never repeat, so at
 	// most one attempt is applied.
 	resendMatch
-	// resendTransaction is for transactions that are exactly-once, or conditional on the version of a
-	// key that they write. Their hedged attempts don't set WriteOptions.Repeated. With that option a
-	// refusal must be final, which a member can't promise if the failed condition may become true
+	// resendTransaction allows retries of transactions that are exactly-once, or conditional on the
+	// version of a key that they write. A hedged attempt is not marked as a retry
+	// (WriteOptions.Repeated). The mark would ask the member to guarantee that a refused
+	// transaction is never applied, which it can't do if the failed condition may become true
 	// again.
 	resendTransaction
 )
@@ -180,7 +183,7 @@ func (t *retryState) endedStrict(err *Error, rule strictRetryRule, repeated bool
 		return t.endedUnconfirmed(err)
 	case rule != resendMatch && rule != resendTransaction:
 	case rule == resendTransaction && err.isKeyFull():
-		t.final = err // RunTransaction falls back to a write without retries
+		t.final = err // the key has no room for the request id; RunTransaction resends without ExactlyOnce
 	case err.Code == CodePrecondition && !err.MaybeApplied && repeated:
 		return t.endedSettled(err)
 	case err.Code == CodePrecondition && hasOthers && (rule == resendMatch || err.mayBeFinal):
@@ -214,8 +217,9 @@ func (t *retryState) endedUnconfirmed(err *Error) retryAction {
 	return actionRetry
 }
 
-// endedWithoutEffect records that a retry was not applied. That proves nothing about the write's
-// other attempts. None of their responses has been lost, so those responses decide the outcome.
+// endedWithoutEffect records that a retry was not applied, which says nothing about the write's
+// other attempts. It is called only if no attempt has ended with an unknown outcome, so the
+// responses to the other attempts decide whether the write succeeded.
 func (t *retryState) endedWithoutEffect(err *Error) retryAction {
 	t.inFlight--
 	t.failed = cmp.Or(t.failed, err)

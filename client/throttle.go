@@ -23,8 +23,8 @@ type overloadState struct {
 }
 
 const (
-	// heldMax limits the refused requests that may wait for a retry. Programs that wait for their
-	// answers have fewer requests in flight than this.
+	// heldMax limits the refused requests that may wait for a retry. A program that waits for
+	// responses before it sends more is expected to stay below the limit.
 	heldMax = 2048
 	// floodFor is how long refused requests fail instead of waiting for a retry, once heldMax of them
 	// have piled up.
@@ -41,9 +41,9 @@ func (o *overloadState) answered(now time.Duration) {
 	o.reroutes.answered()
 }
 
-// hold is called for a request that was refused as overloaded while the retry throttle is
-// exhausted. It reports whether the request may wait instead of failing. If so, the caller must
-// call o.release after the wait, and may retry only if Client.isServed returns true.
+// hold reports whether a request that was refused as overloaded may wait for a retry, although the
+// budget for retries (retryThrottle) is used up. If so, the caller must call o.release after the
+// wait, and may retry only if the cluster still serves other requests (Client.isServed).
 //
 // The wait applies backpressure to programs that wait for their responses. If a program keeps
 // sending regardless, waiting requests pile up, and further ones fail immediately.
@@ -61,8 +61,10 @@ func (o *overloadState) hold(now time.Duration) bool {
 
 func (o *overloadState) release(requests int) { o.held.Add(-int64(requests)) }
 
-// isServed reports whether the cluster serves this client at all: it has answered a request to the
-// bucket type after the given time or within the last stallMax, or it is working on a request now.
+// isServed reports whether an overloaded cluster still serves some of this client's requests. That
+// is the case if:
+//   - a request to the bucket type succeeded after the given time, or within the last stallMax; or
+//   - any request is in flight.
 func (c *Client) isServed(kind *bucketTypeState, since time.Duration) bool {
 	if time.Duration(kind.overload.lastAnswer.Load()) > min(since, c.now()-stallMax) {
 		return true
@@ -98,7 +100,7 @@ func (t *retryThrottle) answered() {
 	}
 }
 
-// helped records that a refused request succeeded at the next member.
+// helped refunds one token, because a request that one member refused has succeeded at the next.
 func (t *retryThrottle) helped() { t.add(1000) }
 
 // refused records a refusal, and reports whether the request may be retried.

@@ -54,7 +54,7 @@ func (t *topologyWatcher) run(ctx context.Context) {
 		// The time is random, so that many clients don't ask at the same moment.
 		every := t.c.config.RingRefresh
 		if len(t.current.Load().owners) == 0 {
-			every = min(every, refreshMin) // poll often while the cluster forms: no error would trigger a refresh
+			every = min(every, refreshMin) // poll often until partitions have owners, as no error prompts a refresh
 		}
 		timer.Reset(every*4/5 + rand.N(every*2/5+1))
 		select {

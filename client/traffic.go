@@ -24,8 +24,8 @@ const (
 	// bulkBytes is the threshold above which the data in flight to a member takes noticeable time to
 	// transfer.
 	bulkBytes = 64 << 10
-	// partBytes is how many bytes have to be read after the last complete answer to show that a
-	// large answer is coming in. Small answers are read whole.
+	// partBytes is the threshold for detecting that a large response is still arriving: this many
+	// bytes were read since the last complete response. Small responses arrive in one piece.
 	partBytes = 16 << 10
 	// answersBytes is roughly how many bytes of other answers may arrive ahead of the answer to a request.
 	answersBytes = 64 << 20
@@ -69,8 +69,9 @@ func (t *trafficCounter) begin(inFlight int) sendProgress {
 func (t *trafficCounter) isProgressing(j *sendProgress, inFlight int) bool {
 	arrived, read := t.arrived(), t.read.Load()
 	j.ahead = max(j.ahead, int64(inFlight))
-	// This uses j.arrived, the count at the last call. So a request that has only just arrived still counts
-	// as moving, and the member gets time to answer.
+	// Decide whether the request is still in transit from j.arrived, the bytes delivered as of the
+	// previous call. A request that was fully delivered only since then still counts as
+	// progressing, which gives the member time to answer.
 	out := j.ahead >= bulkBytes && arrived > j.arrived && j.arrived-j.begin < j.ahead
 	in := read > j.read && read-t.answered.Load() >= partBytes && read-j.beginRead < answersBytes
 	j.arrived, j.read = arrived, read

@@ -230,7 +230,8 @@ func newTransactOp(t Transaction, opts []WriteOption) *transactOp {
 	op.key = primary
 	op.size = proto.Size(&op.request)
 	op.write = role <= roleWritten
-	// Empty if there are no keys, which the member rejects.
+	// A transaction without keys has no bucket type. Route it by the default type, and let the
+	// member reject it.
 	op.key.bucketType = cmp.Or(op.key.bucketType, defaultBucketType)
 	if op.write {
 		op.id = s.requestID()
@@ -257,9 +258,10 @@ const (
 	roleNone
 )
 
-// primary returns the transaction's primary key, which records whether it commits. That is the
-// smallest key among those with the lowest keyRole. The client sends the transaction to that key's
-// leader, which saves messages.
+// primary returns the transaction's primary key: the key that records whether it commits. Written
+// keys with a version condition are preferred, then other written keys, then keys that are only
+// read. The smallest key breaks a tie. The client sends the transaction to that key's Paxos leader,
+// which saves messages.
 func (t Transaction) primary() (primary objectKey, lowest keyRole) {
 	lowest = roleNone
 	consider := func(k objectKey, role keyRole) {

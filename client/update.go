@@ -73,10 +73,10 @@ func (b *Bucket) clear(ctx context.Context, u *updateOp) error {
 	}
 }
 
-// pin reads the context of each element that u removes, and adds it to the change. So all attempts
-// remove the same thing, and a late attempt can't remove what was added since. A removal of an
-// element that the set never had is dropped. Changes of flags get a context only if they are
-// exactly-once.
+// pin reads the causal context of each set element that u removes, and attaches it to the removal.
+// All attempts then remove the same additions, and a late attempt can't remove a newer one. If the
+// set never had the element, pin drops the removal. If u is exactly-once, pin also attaches a
+// context to each change of a flag.
 func (b *Bucket) pin(ctx context.Context, key string, u *updateOp) error {
 	u.changes = withoutUndoneAdds(u.changes)
 	errs := make([]error, len(u.changes))
@@ -121,8 +121,9 @@ func (b *Bucket) pin(ctx context.Context, key string, u *updateOp) error {
 	return nil
 }
 
-// withoutUndoneAdds drops each addition of an element that a later change removes. The member can't
-// do that, because Bucket.pin may drop the removal before it is sent.
+// withoutUndoneAdds drops each addition of an element that a later change removes. This can't be
+// left to the member: Bucket.pin drops the removal of an element that the set never had, so the
+// member might see only the addition.
 func withoutUndoneAdds(changes []*ringdv1.Change) []*ringdv1.Change {
 	removals := make(map[string][]*ringdv1.Change) // by element
 	sameField := func(a, b *ringdv1.Field) bool { return proto.Equal(a, b) }

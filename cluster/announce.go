@@ -7,9 +7,9 @@ import (
 )
 
 // announceCommits runs until the node stops. After this member has committed a command as the
-// leader, it adds an empty entry to the log. Followers learn that an entry is committed only with
-// the next entry, or after raftCommit. So with the empty entry they apply the command immediately,
-// and raftCommit can be long.
+// leader, it adds an empty entry to the log. Followers learn of a commit only with the next entry,
+// or when an idle leader resends its commit index (every raftCommit). The empty entry makes them
+// apply the command immediately, even if that interval is long.
 //
 // It also adds an empty entry for the callers of confirmLead. All callers that are waiting at that
 // moment share one entry.

@@ -24,7 +24,7 @@ type nodeBase struct {
 	served atomic.Pointer[state.State] // the newest known state, which State returns
 	// serving is held by the method serve while it saves and publishes a newer cluster state.
 	serving  sync.Mutex
-	otherLog chan struct{} // capacity 1; signals that the served state comes from a different raft log
+	otherLog chan struct{} // capacity 1; signals that a disaster recovery has replaced the raft log
 	wake     chan struct{} // capacity 1; signaled by the method notify
 	watchers struct {
 		sync.Mutex

@@ -19,7 +19,7 @@ import (
 // callClock and callRoles contains the cluster state.
 const (
 	callJoin      = "join"      // a new member asks to be added to the cluster
-	callReturn    = "return"    // a restarted member asks for its start count
+	callReturn    = "return"    // a restarted member asks how many of its starts are recorded
 	callState     = "state"     // a member asks for the cluster state
 	callApply     = "apply"     // a member sends a command to the leader
 	callClaim     = "found"     // a new member asks for permission to create the cluster
@@ -40,13 +40,14 @@ type callRequest struct {
 	// Succeeds is true if the joining member wants to replace a lost member of the same name
 	// (Config.Succeeds). Earlier releases ignore the field, and reject a name that is in use.
 	Succeeds bool `json:"succeeds,omitempty"`
-	// GRPC is the current address of a member that has restarted. Starts is the start count that it has
-	// saved.
+	// GRPC is the current address of a member that has restarted. Starts is how many times that
+	// member has started, according to its data directory.
 	GRPC   string `json:"grpc,omitempty"`
 	Starts uint64 `json:"starts,omitempty"`
-	// Founder is the caller's latest claim to the right to create the cluster (see founder.go). It is
-	// set if the caller may create a cluster, or is still alone in a cluster that it created. The field
-	// Claims is true if the caller asks for agreement to the claim, and false if it only polls.
+	// Founder is the caller's latest request for permission to create the cluster (see founder.go).
+	// It is set if the caller may create a cluster, or is still alone in a cluster that it created.
+	// The field Claims is true if the receiver's consent is to be binding, and false if the caller
+	// only asks whether the receiver would consent.
 	Founder *founderClaim `json:"founder,omitempty"`
 	Claims  bool          `json:"claims,omitempty"`
 	// State is the caller's state.
@@ -96,7 +97,8 @@ type callResponse struct {
 	Roles map[ring.MemberID]string `json:"roles,omitempty"`
 	// Gossip lists the gossip addresses of the members that the answering member sees.
 	Gossip []string `json:"gossip,omitempty"`
-	// Starts is the caller's start count as the answering member knows it. Nonce identifies the last start.
+	// Starts is how many times the caller has started, as far as the answering member knows. Nonce
+	// is the random id that the caller chose for the last of these starts.
 	Starts uint64 `json:"starts,omitempty"`
 	Nonce  string `json:"nonce,omitempty"`
 }
@@ -231,7 +233,7 @@ func (n *Node) answer(ctx context.Context, kind string, body []byte) (callRespon
 		}
 		err := n.consensus.apply(ctx, state.Command{AddMember: &state.AddMember{Member: *q.Member}})
 		if reason := replica.ReasonOf(err); reason == replica.ReasonLeft || reason == replica.ReasonRemoved {
-			err = errNoLeader // The error may be about this member, so don't let the caller think that it was removed.
+			err = errNoLeader // The error may mean that this member was removed; the caller would apply it to itself.
 		}
 		if err != nil {
 			return callResponse{}, err
@@ -248,8 +250,9 @@ func (n *Node) answer(ctx context.Context, kind string, body []byte) (callRespon
 			return callResponse{}, err
 		}
 	case callReturn:
-		// Gossip accepts a member's new address only after it has declared the member dead at the
-		// old one. If the caller's start count is up to date, its address is accepted immediately.
+		// Record the restarted caller's address now: gossip would accept a new address only after
+		// declaring the member dead at the old one. Do so only if the caller's count of its starts
+		// matches the cluster state.
 		if m, ok := s.Members[q.From]; ok && q.GRPC != "" && q.Starts == m.Starts {
 			if g := n.peers.gossip.Load(); g != nil {
 				g.setAddress(q.From, q.GRPC, q.Starts)
@@ -277,14 +280,16 @@ func (n *Node) answer(ctx context.Context, kind string, body []byte) (callRespon
 // report answers q with this member's cluster state, raft roles and gossip addresses, and the
 // caller's start count.
 func (n *Node) report(q callRequest) (callResponse, error) {
-	// Read the start count from the transport before reading the cluster state. If the transport got
-	// the count from a cluster state, the state read below then contains the matching nonce.
+	// Keep the order of these two reads. The transport may have learned how often the caller has
+	// started from a new cluster state. Reading the state second ensures that it is at least as
+	// new, and so has the nonce (the random id) of the caller's last start.
 	heard := n.transport.LastStart(q.From)
 	s := n.State()
 	a := callResponse{Roles: n.consensus.roles(), Starts: s.Members[q.From].Starts, Nonce: s.Members[q.From].Nonce}
 	if heard > a.Starts {
-		// The caller has sent messages with a start count that this member's log does not have yet.
-		// The caller saved that count before it sent them, so it does not need the nonce.
+		// The caller's messages show a start that this member's raft log has not recorded yet. Omit
+		// the nonce, by which the caller would recognize that start: the caller had already saved
+		// the new count when it sent those messages.
 		a.Starts = heard
 		a.Nonce = ""
 	}

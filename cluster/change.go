@@ -144,8 +144,8 @@ func (n *Node) Plan() (*state.State, ring.Placement, error) {
 
 // Commit commits the rebalancing plan that an operator has reviewed at the given ring epoch and
 // state revision. It reports whether there was anything to do. It returns an error of KindAborted
-// if the revision or the epoch's generation has changed since. The epoch's number may differ,
-// because a finished move increments it without changing the plan.
+// if the plan is out of date: the revision or epoch.Generation is no longer current. It ignores
+// epoch.Number, which grows with each finished move of a replica although the plan stays the same.
 func (n *Node) Commit(ctx context.Context, epoch ring.Epoch, revision uint64, acceptDataLoss bool) (bool, error) {
 	for {
 		s, p, err := n.Plan()
@@ -154,7 +154,7 @@ func (n *Node) Commit(ctx context.Context, epoch ring.Epoch, revision uint64, ac
 		}
 		if now := s.Ring.Epoch(); now.Generation != epoch.Generation || s.Revision != revision {
 			return false, replica.Errorf(replica.KindAborted,
-				"the ring is at epoch %v and revision %d, but the plan was made at %v and %d: look at the plan again",
+				"the ring is at epoch %v and revision %d, but the plan was made at epoch %v and revision %d, so it is out of date: look at the plan again",
 				now, s.Revision, epoch, revision)
 		}
 		if len(p.Moves) == 0 && !s.HasStaged() {
@@ -165,8 +165,9 @@ func (n *Node) Commit(ctx context.Context, epoch ring.Epoch, revision uint64, ac
 		if replica.KindOf(err) != replica.KindAborted {
 			return err == nil, err
 		}
-		// If only moves have finished in the meantime, the next round commits the same plan at the
-		// new epoch. After any other change, the next round returns KindAborted.
+		// The cluster state changed concurrently, so fetch it and retry. If the only change is that
+		// replica moves have finished, the retry commits the same plan. Otherwise it returns
+		// KindAborted.
 		if refreshErr := n.Refresh(ctx); refreshErr != nil || ctx.Err() != nil {
 			return false, err
 		}

@@ -42,7 +42,7 @@ func (n *Node) Check() error {
 func (n *Node) checkFits() error {
 	s := n.State()
 	if s == nil {
-		return fmt.Errorf("the data directory %s belongs to cluster %s but has no state of it: start with an empty one, under another name",
+		return fmt.Errorf("the data directory %s belongs to cluster %s but has no state saved for that cluster: start with an empty directory, under another name",
 			n.config.Dir.path, n.config.Dir.ClusterID())
 	}
 	return cmp.Or(n.checkRole(), s.CheckFitsAccounts(n.member()), s.CheckFitsBucketTypes(n.member()))

@@ -26,13 +26,15 @@ type founderClaim struct {
 
 func (c founderClaim) isNone() bool { return c == founderClaim{} }
 
-// answerClaim handles callClaim from another member without a cluster, and reports whether this
-// member lets the caller create the cluster. c is the caller's latest claim. The parameter claims
-// is true if the caller asks for agreement to c, and false if it only polls. The parameter
-// candidate is true if this member could create the cluster too.
+// answerClaim reports whether this member lets another member, the caller of callClaim, create the
+// cluster. The arguments are:
+//   - c: the caller's latest request to create it;
+//   - claims: true if a yes is recorded and binds this member, false if the caller only polls;
+//   - candidate: true if this member could create the cluster too. The lower id then wins.
 func (i *memberIdentity) answerClaim(c founderClaim, claims, candidate bool) bool {
 	withdrawn := i.Founder.ID == c.ID && i.Founder.Number <= c.Number
-	// A claimant that has lost its data directory comes back with its name and a new id.
+	// The same name with a new id means that the member that was allowed to create the cluster has
+	// lost its data directory. Forget the permission given to its old id.
 	lost := c.Name != "" && i.Founder.Name == c.Name && i.Founder.ID != c.ID
 	if withdrawn || lost {
 		i.Founder = founderClaim{}

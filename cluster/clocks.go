@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	// clocksAsked is how many members AskClocks asks. Four outvote a wrong clock even if two of them are down.
+	// clocksAsked is how many members AskClocks asks. Even if two of the four are down, the other
+	// two outvote this member's clock if it is wrong.
 	clocksAsked = 4
 	// clocksWithin limits how long AskClocks waits. A slower answer says little about the time.
 	clocksWithin = time.Second
@@ -53,7 +54,8 @@ func (b *nodeBase) countsClockOf(member string) bool {
 	return err == nil && s != nil && countsClock(s, b.id, id)
 }
 
-// reportsTime reports whether m reports its time, as members do since release 0.2.
+// reportsTime reports whether m tells other members the time on its clock. Members do so since
+// release 0.2, which is recognized here by CapabilityShed.
 func reportsTime(m state.Member) bool { return m.Capabilities.Has(state.CapabilityShed) }
 
 // AskClocks reads the clocks of a few other members concurrently. Gossip reads only one clock a

@@ -22,7 +22,7 @@ func (w *commitTimeoutBackoff) try(ctx context.Context, attempt func(context.Con
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	err := attempt(ctx)
-	if time.Until(deadline) < retryEvery { // the other member may notice the deadline first
+	if time.Until(deadline) < retryEvery { // counts as a timeout: the other member may give up slightly early
 		w.timeouts++
 	}
 	return err

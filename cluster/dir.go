@@ -38,14 +38,16 @@ type memberIdentity struct {
 	Name   string        `json:"name"`
 	// ClusterID is empty until the member belongs to a cluster.
 	ClusterID string `json:"cluster_id"`
-	// Begins is true if the member created the cluster and has not yet written the first entry of the log.
+	// Begins is true if this member created the cluster and has yet to write the first entry of the
+	// cluster's raft log.
 	Begins bool `json:"begins,omitempty"`
 	// BeginsLog is the name of a raft log that this member created in a disaster recovery, and whose
 	// first entry it has yet to write. The field is ignored unless the saved state belongs to that log.
 	BeginsLog string `json:"founds,omitempty"`
-	// Founder is the claim to create the cluster that this member agreed to while it had no cluster. If
-	// the member has since learned of an existing cluster, Founder holds an address of that cluster and
-	// no ID. The field Claims counts the claims that this member has made itself.
+	// Founder records which member this one has allowed to create the cluster, so that it allows no
+	// other, even after a restart. If this member has since learned of an existing cluster, Founder
+	// holds an address in that cluster and no ID. The field Claims counts this member's own
+	// requests to create the cluster.
 	Founder founderClaim `json:"founder,omitzero"`
 	Claims  uint64       `json:"claims,omitempty"`
 }
@@ -127,7 +129,7 @@ func (d *Dir) load(name string, save func(file string, v any) error) error {
 	}
 	if name != "" && have.Name != name {
 		if have.ClusterID != "" {
-			return fmt.Errorf("the data directory %s belongs to member %q, not %q: a member keeps its name, so leave it out, or start with an empty directory", d.path, have.Name, name)
+			return fmt.Errorf("the data directory %s belongs to member %q, not %q: a member keeps its name, so omit --name, or start with an empty directory", d.path, have.Name, name)
 		}
 		have.Name = name
 		if err := save(datadir.IdentityFile, have); err != nil {

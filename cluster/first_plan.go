@@ -75,9 +75,9 @@ func (n *Node) commitFirstPlan(ctx context.Context, s *state.State) error {
 		return err
 	}
 	event.FirstPlanCommitted.Report(n.log, "members", len(n.State().Ring.Members()))
-	// If a member joined after the plan was computed, the commit above accepted it but gave it no
-	// partitions. A second commit does that. It is a no-op if there is no such member, and is refused
-	// if an operator has staged a change.
+	// Commit again, for any member that joined between the planning and the commit above, and so
+	// got no partitions. This is a no-op if there is no such member, and is refused if an operator
+	// has staged a change.
 	_, err := n.Commit(ctx, s.Ring.Epoch(), s.Revision+1, false)
 	return err
 }

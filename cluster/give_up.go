@@ -77,7 +77,7 @@ func (n *Node) giveUp(m state.Member, successor *state.Member) error {
 	away := n.absent.record(m, isDown && leads, clock.Now())
 	switch {
 	case !isDown:
-		return errors.New("the member still seems to run")
+		return errors.New("the member can't be removed, because it still seems to run")
 	case !hasLeader:
 		return errors.New("the members have no leader: start a majority of them with their data, or see ringctl recover")
 	}
@@ -85,12 +85,12 @@ func (n *Node) giveUp(m state.Member, successor *state.Member) error {
 	if err != nil {
 		return err
 	}
-	onlyStages := c.GiveUp != nil && c.GiveUp.Plan == nil // An operator has declared the member lost, and will commit.
+	onlyStages := c.GiveUp != nil && c.GiveUp.Plan == nil // An operator has declared m lost, and will commit the plan.
 	if wait := cmp.Or(n.config.GiveUpAfter, giveUpAfter); !leads || (away < wait && !onlyStages) {
-		return fmt.Errorf("the leader removes the member once it has been down for %v", wait)
+		return fmt.Errorf("not removed yet: the leader removes the member once it has been down for %v", wait)
 	}
 	if c.GiveUp != nil {
-		c.GiveUp.Starts = m.Starts // m may have restarted since it was found to be down.
+		c.GiveUp.Starts = m.Starts // Lets the command detect that m has restarted since it was found down.
 	}
 	if err := n.consensus.propose(c); err != nil {
 		return err

@@ -24,8 +24,8 @@ type Peer struct {
 	ID     ring.MemberID `json:"id"`
 	GRPC   string        `json:"grpc"`
 	Gossip string        `json:"gossip"`
-	// Starts is the member's start count when it was seen at these addresses. If two sources disagree
-	// on an address, the higher count wins.
+	// Starts is how many times the member had been started when it was seen at these addresses. If
+	// two sources disagree on an address, the higher count wins.
 	Starts uint64 `json:"starts"`
 	// Sentinel is the address at which the member serves the Redis Sentinel protocol, if any.
 	Sentinel string `json:"sentinel,omitempty"`
@@ -73,7 +73,8 @@ type gossip struct {
 		versions map[ring.MemberID]uint64
 		// releases holds the version of the program that each other member has last gossiped.
 		releases map[ring.MemberID]string
-		// offers holds the latest sentinelAdvertisement of each member, including this one.
+		// offers holds what each member, including this one, last gossiped about its availability
+		// as a server for Redis Sentinel clients.
 		offers map[ring.MemberID]sentinelAdvertisement
 		// strangers holds the nodes that were admitted to gossip although they are not in the cluster
 		// state.

@@ -19,7 +19,8 @@ type gossipMeta struct {
 	HTTP   string `json:"h"`
 	Starts uint64 `json:"s"`
 	// Version is the version of the cluster state that the member's raft log has reached. Members
-	// of release 0.1, and gateways, omit it. For raft non-voters, see logLagMonitor.watchLogs.
+	// of release 0.1, and gateways, omit it. A raft non-voter sends it only while its log is stuck:
+	// see logLagMonitor.watchLogs.
 	Version *uint64 `json:"v,omitempty"`
 	// Release is the version of the member's program. Earlier releases omit it.
 	Release string `json:"r,omitempty"`

@@ -9,8 +9,9 @@ import (
 	"github.com/ringd/ringd/internal/base/clock"
 )
 
-// ticksPerHeartbeatTimeout aligns heartbeats with the member's other periodic loops: with
-// raftHeartbeat, a tick is 250 ms.
+// ticksPerHeartbeatTimeout divides raft's heartbeat timeout into the ticks at which heartbeats may
+// be sent. The default timeout of 1.5 s gives ticks of 250 ms, which coincide with those of the
+// member's other periodic loops.
 const ticksPerHeartbeatTimeout = 6
 
 // alignedHeartbeatTransport delays each raft heartbeat until the next tick of the member's periodic

@@ -19,8 +19,9 @@ const (
 	// joinQuiet is how long a member tries to join before it logs a warning. A new cluster has no
 	// leader for a few seconds.
 	joinQuiet = 5 * time.Second
-	// succeedEvery is how often a member retries a join while its name is taken. Each attempt makes the
-	// receiver compute a plan.
+	// succeedEvery is how often a member that replaces a lost member of the same name retries its
+	// join while the name is still taken. Each attempt makes the receiver compute a rebalancing
+	// plan.
 	succeedEvery = 2 * time.Second
 )
 

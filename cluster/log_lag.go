@@ -42,10 +42,10 @@ type logStall struct {
 	since   time.Time
 }
 
-// next returns the members that lag at the time now. versions maps each member to the version that
-// its log has reached, and the parameter served is the version of this member's cluster state. If a
-// member's version differs from that in s, the member has made progress, and its stall is timed
-// from now.
+// next returns the members whose raft logs lag at the time now, given s, the result of the previous
+// check. The map versions has the cluster state version that each member's log has reached, and
+// served is the version that this member uses. If a lagging member has advanced since the previous
+// check, its stall is timed anew.
 func (s logStalls) next(now time.Time, served uint64, versions map[ring.MemberID]uint64) logStalls {
 	newest := served
 	for _, version := range versions {

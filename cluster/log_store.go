@@ -87,7 +87,7 @@ func (e *raftLogStore) StoreLogs(logs []*raft.Log) error {
 	err := e.LogStore.StoreLogs(logs)
 	e.writing.Store(nil)
 	if err != nil && e.shortened.Load() {
-		e.failed(fmt.Errorf("the disk could not be written: the log's tail could not be replaced: %w", err))
+		e.failed(fmt.Errorf("the disk could not be written: the log's last entries could not be replaced with those of the new raft leader: %w", err))
 		runtime.Goexit()
 	}
 	if before := e.refused.Swap(err != nil); err != nil && !before {

@@ -31,7 +31,7 @@ func checkLog(store raft.LogStore, s snapshotStore, had bool) error {
 	var entry raft.Log
 	for i := from + 1; i <= last; i++ {
 		if err := store.GetLog(i, &entry); err != nil {
-			return fmt.Errorf("reading entry %d of the log, which goes from %d to %d: %w", i, from+1, last, err)
+			return fmt.Errorf("reading entry %d of the raft log, which should have entries %d to %d: %w", i, from+1, last, err)
 		}
 	}
 	all, err := s.finished()
@@ -57,8 +57,8 @@ func checkLog(store raft.LogStore, s snapshotStore, had bool) error {
 
 // dropIfDamaged drops the log if it is corrupt or lacks entries.
 func (l *raftLog) dropIfDamaged(cs *consensus, s snapshotStore) error {
-	// If a start of this member was ever recorded, it went through the cluster's original raft log
-	// (whose name is ""), so that log must not be empty.
+	// Each start of a member is recorded through raft. So if this member has a recorded start, the
+	// cluster's original raft log (whose name is "") must not be empty.
 	err := checkLog(l.store, s, l.name == "" && cs.config.Dir.starts().Count > 0)
 	if err == nil {
 		return nil

@@ -47,7 +47,8 @@ type counterValue struct {
 	Last uint64 `json:"last"`
 	// Takers lists the last number that each Counter took, in ascending order.
 	Takers []takenNumber `json:"takers"`
-	// Forgotten is the highest number that was dropped from Takers to make room.
+	// Forgotten is the highest number whose entry was evicted from Takers to keep the list within
+	// takersMax. Up to this number, the key no longer records who took which.
 	Forgotten uint64 `json:"forgotten"`
 }
 

@@ -65,7 +65,7 @@ func (k strictKey) read(ctx context.Context) (keyState, error) {
 	case err != nil:
 		return keyState{}, err
 	case o.Version == 0:
-		return keyState{}, fmt.Errorf("%w: %q is no longer strict", ErrNotStrict, k.bucket.Type())
+		return keyState{}, fmt.Errorf("%w: bucket type %q is no longer strict", ErrNotStrict, k.bucket.Type())
 	}
 	s := o.Siblings[0]
 	if s.ContentType != k.kind {
@@ -86,7 +86,7 @@ func (k strictKey) replace(
 		return keyState{}, err
 	}
 	if w.Version == 0 {
-		return keyState{}, fmt.Errorf("%w: %q is no longer strict", ErrNotStrict, k.bucket.Type())
+		return keyState{}, fmt.Errorf("%w: bucket type %q is no longer strict", ErrNotStrict, k.bucket.Type())
 	}
 	return keyState{value: value, metadata: metadata, version: w.Version, context: w.Context}, nil
 }

@@ -90,8 +90,8 @@ func (l *Lease) Context() context.Context { return l.ctx }
 // Done returns a channel that is closed when [Lease.Context] ends.
 func (l *Lease) Done() <-chan struct{} { return l.ctx.Done() }
 
-// Until returns the time at which the lease will end, unless it is renewed or released first. The
-// lock can expire a fifth of the TTL later.
+// Until returns the time at which the lease will end, unless it is renewed or released first. As a
+// safety margin, that is a fifth of the TTL before the members can let the lock expire.
 func (l *Lease) Until() time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -21,7 +21,7 @@ var (
 
 	// errTooSlow means that the answer to the write that acquired the lock came so late that most
 	// of the lease was over.
-	errTooSlow = errors.New("acquiring lock: the cluster answers too slowly for this TTL")
+	errTooSlow = errors.New("acquiring lock: the cluster took more than half of the lock's TTL to answer")
 )
 
 const (
@@ -125,7 +125,7 @@ func holderOf(s keyState) Holder { return Holder{Value: string(s.value), Token: 
 
 // processName describes this process to people who wonder who holds a lock.
 func processName() string {
-	host, _ := os.Hostname() // the process id alone still helps
+	host, _ := os.Hostname() // on an error, the name has only the process id
 	return fmt.Sprintf("process %d on %s", os.Getpid(), host)
 }
 

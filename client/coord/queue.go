@@ -27,9 +27,9 @@ const (
 	skipAfter   = time.Second
 	skipStagger = 20 * time.Millisecond
 
-	// A waiter polls more often the nearer to the front it is, and the more recently the queue has
-	// moved. Far from the front it may pause for longer than pollMax, but not for so long that it
-	// would be skipped.
+	// pollMin and pollMax set the pause between a waiter's polls. The pause is shorter near the
+	// front of the queue, and if the queue has moved recently. Far from the front it may exceed
+	// pollMax, but not skipAfter, after which other waiters would take the waiter for dead.
 	pollMin = 4 * time.Millisecond
 	pollMax = 250 * time.Millisecond
 	// enterPauseMax is the longest pause of a waiter that repeatedly fails to enter the queue.
@@ -104,7 +104,8 @@ func (p *queuePosition) recordEntry(isListed bool) {
 }
 
 // pause returns the delay before the next poll: about half the time that the candidate will need to
-// reach second place. So a long queue causes few more polls per holder than a short one.
+// reach second place. Waiters far back thus poll rarely, so the number of polls per handover of the
+// lock grows little with the length of the queue.
 func (p *queuePosition) pause(now time.Time) time.Duration {
 	ahead := time.Duration(p.ahead)
 	pause := (ahead+1)*pollMin + max(now.Sub(p.moved)/4, (ahead-1)*p.pace/2)
@@ -159,7 +160,8 @@ func (c *lockCandidate) poll(ctx context.Context) (*Lease, error) {
 		return nil, err
 	}
 	queue := strings.Fields(string(waiters.value))
-	// While the queue advances, only its first waiter needs to read the lock's own key.
+	// Save a read of the lock's key if another waiter has just reached the head of the queue: it is
+	// that waiter's turn, and too early to skip it.
 	var s keyState
 	isFree := false
 	if len(queue) == 0 || queue[0] == c.id || queue[0] == c.position.first || c.mayHold {
@@ -205,7 +207,7 @@ func (c *lockCandidate) leaveQueue(ctx context.Context, hasAcquired bool) {
 			queue = queue[i+1:]
 		case i >= 0:
 			queue = slices.Delete(queue, i, i+1)
-		case hasSkipped && len(queue) > 0 && queue[0] == c.position.first: // the queue was too full to enter
+		case hasSkipped && len(queue) > 0 && queue[0] == c.position.first: // the candidate never got into the full queue
 			queue = queue[min(c.position.ahead, len(queue)):]
 		default:
 			return nil

@@ -115,7 +115,7 @@ func (c SetPassword) set(u *User) error {
 		u.OldPassword = u.Password
 		u.OldUntil = c.OldUntil
 		u.Password = c.Password
-	} else if c.OldUntil.Before(u.OldUntil) { // A later time could bring an expired password back.
+	} else if c.OldUntil.Before(u.OldUntil) { // Never extend OldUntil: that could revive an expired password.
 		u.OldUntil = c.OldUntil
 	}
 	if u.OldUntil.IsZero() || u.OldPassword == "" {
@@ -183,7 +183,7 @@ func (c Grants) revoke(held *[]Grant) error {
 	left := without(*held, c.Grants...)
 	if len(left) == len(*held) {
 		return replica.Errorf(replica.KindNotFound,
-			"%q has no such grant of its own: revoke a grant with the action and the range that it was given with, from the user or role that got it", c.User+c.Role)
+			"%q has no such grant of its own: give exactly the action and range that were granted; if the grant comes from a role, revoke it from that role", c.User+c.Role)
 	}
 	*held = left
 	return nil
@@ -193,7 +193,7 @@ func (c Grants) revoke(held *[]Grant) error {
 func (s *Set) editGrants(c Grants, edit func(*[]Grant) error) error {
 	switch {
 	case (c.User == "") == (c.Role == ""):
-		return replica.Invalid("user", "name either a user or a role")
+		return replica.Invalid("user", "name either a user or a role: the request has both or neither")
 	case c.User != "":
 		return s.editUser(c.User, func(u *User) error { return edit(&u.Grants) })
 	case IsBuiltIn(c.Role):

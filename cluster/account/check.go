@@ -33,7 +33,7 @@ func (s Set) Check() error {
 	}
 	if s.Enabled && !s.hasAdministrator() {
 		return replica.Errorf(replica.KindPrecondition,
-			"accounts would be on without an administrator: first give the role %s to a user who stays", Admin)
+			"the change would leave accounts enabled without an administrator: first give the role %s to a user who will keep it", Admin)
 	}
 	encoded, err := json.Marshal(s)
 	if err != nil {

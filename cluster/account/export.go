@@ -38,7 +38,7 @@ func ReadExport(document []byte) (Set, error) {
 			err.Error())
 	}
 	if e.Format != exportFormat {
-		return Set{}, replica.Invalid("accounts", "have format %d, and this ringd reads %d", e.Format, exportFormat)
+		return Set{}, replica.Invalid("accounts", "were exported in format version %d, but this ringd reads only version %d", e.Format, exportFormat)
 	}
 	s := Set{Users: e.Users, Roles: e.Roles}
 	return s, s.Check()

@@ -9,8 +9,8 @@ import (
 
 // Size limits on the grants made by a user who administers only part of the buckets.
 const (
-	// shareBytesMax limits the encoded size of the grants on the buckets of one restricted
-	// administrator. It is enough for about 1,500 grants.
+	// shareBytesMax is the quota of a user who administers only some buckets: it limits the encoded
+	// size of all grants on those buckets. It is enough for about 1,500 grants.
 	shareBytesMax = bytesMax / 8
 	// reservedBytes is the part of bytesMax that restricted administrators can't fill with grants. It
 	// is kept for users, roles and passwords.
@@ -37,11 +37,11 @@ func (s Set) CheckShare(before Set, by User) error {
 	})
 	if share := s.bytesWithin(administered); share > shareBytesMax {
 		return replica.Errorf(replica.KindPrecondition,
-			"the grants within the ranges that you administer would have %d bytes, above the limit of %d: revoke some, share them through roles and prefixes, or ask an administrator of everything", share, shareBytesMax)
+			"the grants within the ranges that you administer would have %d bytes, above the limit of %d: revoke some, share them through roles and prefixes, or ask an administrator of the whole cluster", share, shareBytesMax)
 	}
 	if total > bytesMax-reservedBytes {
 		return replica.Errorf(replica.KindPrecondition,
-			"users, roles and grants would have %d bytes, and the space above %d is reserved: ask an administrator of everything",
+			"users, roles and grants would have %d bytes, and the space above %d bytes is reserved for administrators of the whole cluster: ask one of them to make this grant",
 			total, bytesMax-reservedBytes)
 	}
 	return nil

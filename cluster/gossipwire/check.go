@@ -112,7 +112,7 @@ func checkMembers(body io.Reader) error {
 	}
 	members, state := header["Nodes"].number, header["UserStateLen"].number
 	if members > membersMax || state > 0 {
-		return fmt.Errorf("gossip message announces %d members and %d further bytes, and the limits are %d and 0",
+		return fmt.Errorf("gossip message announces %d members and %d further bytes of user state, but at most %d members and no user state are allowed",
 			members, state, membersMax)
 	}
 	for range members {
