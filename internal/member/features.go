@@ -35,7 +35,7 @@ func (m *Member) features() []lifecycleHooks {
 		{run: func() { m.coord.AdoptStates(m.ctx) }},
 		{run: func() { m.admitter.Run(m.ctx, m.coord.ProbeQueues) }},
 
-		{start: m.beginToServe}, // the features below can make requests
+		{start: m.beginToServe}, // from here on the member serves, so the features below can send it requests
 
 		{start: m.openLocalClient},
 		{start: m.observer.RegisterMetrics, stop: m.observer.UnregisterMetrics},

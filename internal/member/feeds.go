@@ -20,7 +20,7 @@ func (m *Member) FeedType(ctx context.Context, name string) (replica.BucketType,
 	}
 	if err := m.node.Refresh(ctx); err != nil {
 		return t, replica.Errorf(replica.KindUnavailable,
-			"bucket type %q keeps no change feed in this member's cluster state, and the leader could not be asked: %v",
+			"bucket type %q keeps no change feed according to this member, and the leader could not be asked for a newer cluster state: %v",
 			name, err)
 	}
 	return m.BucketType(ctx, name)
@@ -39,8 +39,8 @@ func (m *Member) Changes(ctx context.Context, p ring.PartitionID, ask replica.Ch
 // FeedWaits implements feed.WaitingBackend.
 func (m *Member) FeedWaits() *feed.ChangeWaiter { return m.waits }
 
-// awaitChanges handles another member's long poll for changes. The poll bypasses admission, and
-// needs no goroutine.
+// awaitChanges handles another member's long poll for new entries of change feeds. The poll bypasses
+// admission control, and is answered by a callback, so no goroutine waits for it.
 func (h *peerHandler) awaitChanges(env replica.Envelope, wait replica.AwaitChanges, reply func(replica.Envelope)) {
 	h.waits.Await(env.From, wait, func(answer replica.Message) { reply(answerTo(env, answer)) })
 }
@@ -72,8 +72,8 @@ func (f feedPeers) Send(r wake.Request, done func(replica.Message)) {
 // member stops.
 func (m *Member) watchGroups() {
 	m.groups.Run(request.OwnWork(m.ctx), feed.GroupManager{Backend: m, Cluster: m}, func() bool {
-		// The consumer groups are monitored by the live member with the lowest ID that supports them. This
-		// choice works without a raft leader.
+		// Only one member monitors the consumer groups: of the live members that support groups, the
+		// one with the lowest ID. This choice works without a raft leader.
 		members := m.node.State().Members
 		for id, isUp := range m.node.Alive() {
 			other := members[id]

@@ -9,8 +9,8 @@ import (
 	"github.com/ringd/ringd/vnode"
 )
 
-// follow passes a new cluster state to the vnodes, the admitter and the maintenance runner, and
-// connects the transport to the members in it.
+// follow passes a new cluster state to the vnodes, admission control and background maintenance. It
+// also gives the transport the new list of members.
 func (m *Member) follow() {
 	clusterState := m.node.State()
 	m.admitter.Follow(clusterState)

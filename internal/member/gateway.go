@@ -24,12 +24,12 @@ func (m *Member) leaveAsGateway(ctx context.Context) error {
 	for {
 		err := m.node.Apply(ctx, state.Command{RemoveMember: &state.RemoveMember{ID: m.dir.ID()}})
 		switch {
-		case err == nil, replica.ReasonOf(err) == replica.ReasonRemoved: // an earlier attempt has taken effect
+		case err == nil, replica.ReasonOf(err) == replica.ReasonRemoved: // ReasonRemoved: an earlier try succeeded
 			m.gatewayLeft.Store(true)
 			m.fail(cluster.ErrLeft)
 			return nil
 		case replica.KindOf(err) != replica.KindUnknown || !clock.Sleep(ctx, elastic.RetryEvery):
-			return fmt.Errorf("this gateway has not left; \"ringctl remove %s\" takes it out: %w", m.config.Name, err)
+			return fmt.Errorf("this gateway has not left the cluster; remove it with \"ringctl remove %s\": %w", m.config.Name, err)
 		}
 	}
 }

@@ -9,13 +9,13 @@ import (
 )
 
 // ready returns the answer of /readyz: a text if the member can answer requests, and an error if it
-// can't. Load balancers send no clients to a member that is not ready, and Kubernetes evicts no
-// other member meanwhile.
+// can't. While a member is not ready, load balancers send it no clients, and Kubernetes evicts no
+// other member.
 //
-// A member that owns no partitions is ready, too, because it forwards requests to the owners. A
-// member is ready even if no partition has an owner yet: the other members of a new cluster may be
-// started only after this one is ready. A member with --bootstrap-expect, however, waits for the
-// owners.
+// A member need not own partitions to be ready, because it forwards requests to the owners.
+//
+// In a new cluster, a member is ready even before the partitions are assigned, because the start of
+// the other members may wait for that. Only with --bootstrap-expect does it wait for the assignment.
 func (m *Member) ready() (string, error) {
 	switch waiting := m.node.Waiting(); {
 	case waiting != "":

@@ -66,7 +66,7 @@ func (m *Member) salvage(
 	ctx context.Context, directory string, writesStrictKeys bool, report func(api.SalvageProgress),
 ) error {
 	if m.isGateway() {
-		return replica.Errorf(replica.KindPrecondition, "member %s is a gateway: salvage at a storage member",
+		return replica.Errorf(replica.KindPrecondition, "member %s is a gateway, and stores no data: run the salvage at a storage member",
 			m.config.Name)
 	}
 	return m.withMaintenance(ctx, func(ctx context.Context) error {

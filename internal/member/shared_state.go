@@ -40,7 +40,7 @@ type sharedState struct {
 	cancel   context.CancelFunc
 	running  *gate.Gate // the goroutines of all parts, for which Member.Close waits
 	inFlight *gate.Gate // the clients' requests and forwarded writes in flight
-	leave    func()     // inFlight.Leave, bound once for all requests
+	leave    func()     // inFlight.Leave, stored so that requests need not allocate a method value
 	failed   chan error // buffered, with capacity 1
 
 	// fetching is the set of members from which catchUp is currently fetching the cluster state.

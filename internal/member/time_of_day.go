@@ -12,11 +12,10 @@ import (
 const askClocksEvery = 100 * time.Millisecond
 
 // learnTime makes the first estimate of the cluster's time, from the other members' clocks.
-// isRecorded is true if this start of the member was recorded in the cluster state.
 //
-// A gateway whose start was recorded in the cluster state must have just reached a storage member.
-// If no clock reading arrives in time, that member is probably slow rather than down. So the
-// gateway retries for Config.StartWithin, instead of refusing its first writes with a TTL.
+// A gateway without an estimate refuses writes with a TTL, so it retries for Config.StartWithin if
+// isRecorded is true. isRecorded says that the cluster state has recorded this start. The gateway
+// has then just reached a storage member, which is probably slow rather than down.
 func (m *Member) learnTime(ctx context.Context, isRecorded bool) {
 	m.time.Learn(ctx)
 	if !isRecorded || m.config.Role != state.RoleGateway {

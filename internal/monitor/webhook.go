@@ -104,8 +104,8 @@ func (w *webhook) update(ctx context.Context) {
 // isDue reports whether it is this member's turn to post an alarm.
 func (w *webhook) isDue(a alarm.Alarm) bool {
 	if checked, ok := w.elsewhere[a.ID()]; ok {
-		// Another member has posted this alarm. Don't take over while it is clearing: that member may just
-		// have posted its end.
+		// Another member has posted this alarm. If its condition no longer holds, don't post it
+		// again: that member may just have posted it as cleared.
 		return !a.Clearing && time.Since(checked) >= askAgainAfter
 	}
 	now, turns := w.m.latest(), 0

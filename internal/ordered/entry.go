@@ -17,7 +17,8 @@ type Entry struct {
 	// Object is the merge of the owners' replicas of the key, or of one of its CRDT parts. It may omit
 	// the values unless Query.Values is set.
 	Object causal.Object
-	// MustRead is true if the caller has to read the key separately, and to pass the result to [Query.Confirm].
+	// MustRead is true if the listed record is not enough, for example because it lacks the value or
+	// may be outdated. The caller must then read the key, and pass its object to [Query.Confirm].
 	MustRead bool
 
 	name string // Key, or the name of the entry in the index
@@ -34,7 +35,8 @@ func (q *Query) entryOf(part quorum.Part, now int64) (Entry, bool) {
 	}
 	shown := t.Shown(part.Object, now)
 	if part.Unconfirmed || !shown.Live() {
-		// The owners of a strict key also have to agree that its value has expired.
+		// A strict key that looks expired is not simply skipped. It must be read, because its owners
+		// have to agree on the expiry.
 		e.MustRead = part.Unconfirmed || t.Linearizable
 		return e, e.MustRead
 	}

@@ -29,14 +29,14 @@ const (
 type Listing struct {
 	query   Query
 	sources []partitionBuffer
-	// The field rest is the unlisted remainder of the current span, a contiguous range of record names.
-	// An index query for several values has one span for each, and the field later holds those still to
-	// come. Names between spans are never read.
+	// The field rest is what remains to be listed of the current range of record names, and the
+	// field later holds the ranges that follow. An index query has one range for each value that it
+	// asks for. Names between the ranges are never read.
 	rest  replica.KeyRange
 	later []replica.KeyRange
-	// The field ready holds the sorted records up to l.frontier, the name through which all partitions
-	// have been read. That is the earliest page end among the partitions with more records, or "" if
-	// there are none.
+	// The field frontier is the name up to which every partition has been read, or "" if all were
+	// read to their ends. The field ready holds the sorted records up to that name. They are safe to
+	// return, because no unread record can sort before them.
 	ready    []quorum.Part
 	frontier string
 
@@ -50,9 +50,9 @@ type partitionBuffer struct {
 	page      quorum.Parts
 }
 
-// needsRead reports whether the partition of s must be read in the next round. A partition is
-// skipped if its last page held only deleted keys beyond l.frontier, because the read would return
-// that page again.
+// needsRead reports whether the partition of s must be read in the next round, because its buffer is
+// empty and it has more records. The exception is a page that held only deleted keys, and that the
+// listing has not reached yet (l.frontier): another read would return the same page.
 func (l *Listing) needsRead(s *partitionBuffer) bool {
 	return len(s.page.Parts) == 0 && !s.page.Done && l.compare(s.page.First, l.frontier) <= 0
 }

@@ -115,7 +115,7 @@ func (s *session) admit(caller context.Context, first *peerpb.Hello) error {
 	t := s.t
 	h, err := t.parseHello(first)
 	if err == nil && s.direct && h.wire < wire.DirectSince {
-		err = fmt.Errorf("%w: wire version %d has no direct connections", wire.ErrMalformed, h.wire)
+		err = fmt.Errorf("%w: the peer connected without gRPC, which wire version %d does not support", wire.ErrMalformed, h.wire)
 	}
 	if err == nil {
 		err = t.checkIncoming(caller, h)

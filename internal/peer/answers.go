@@ -51,7 +51,7 @@ func (s *session) Answer(env replica.Envelope) {
 	waiting := a.mu.backlog.len()
 	if bytes := a.mu.backlog.bytes(); s.isTooMuch(&it, bytes, a.mu.backlog.queueFor(&it).bytes) {
 		// The peer asks for large objects faster than it reads the answers.
-		e := replica.Errorf(replica.KindOverloaded, "member %v has %d bytes of answers that wait to be sent",
+		e := replica.Errorf(replica.KindOverloaded, "member %v dropped the answer, because %d bytes of earlier answers still wait to be sent",
 			c.Self, bytes)
 		e.RetryAfter = time.Second
 		it.Fail(e)

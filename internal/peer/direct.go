@@ -88,7 +88,7 @@ func (s *directStream) receive() ([]byte, error) {
 	}
 	size, most := binary.BigEndian.Uint32(header), uint32(frameBytesMax)
 	if !s.begun {
-		most = socketBytes // before its hello, a peer can't make this member allocate memory
+		most = socketBytes // until its hello arrives, a peer's frames must fit into the existing buffer
 	}
 	if size > most {
 		return nil, fmt.Errorf("%w: the frame has %d bytes, and the limit is %d", wire.ErrMalformed, size, most)

@@ -33,16 +33,17 @@ type frameWriter struct {
 	// size, and whether it is still in progress.
 	began, bytes atomic.Int64
 	writing      atomic.Bool
-	// The size of the previous message, which the peer may still be processing.
+	// The field before is the size of the messages sent just before the current frame. The peer may
+	// still be processing them, so the stall check allows time for them too.
 	before int
-	// The field unheard counts the bytes sent on a direct connection since a frame was last received
-	// from the peer. inWindow is the start time of the last write at which that count was at most
-	// windowBytes.
+	// These fields detect a frozen peer on a direct connection. The field unheard counts the bytes
+	// sent since the peer's last frame arrived. Once it exceeds windowBytes, the stall timeout
+	// counts from inWindow: the start time of the last write that began within that limit.
 	unheard, inWindow atomic.Int64
 
 	items []queuedMessage
 	frame []byte         // reused; the first headerBytes are reserved for the length prefix
-	large []largeMessage // at most a request and an answer; the first is being sent
+	large []largeMessage // up to one request and one answer; large[0] is being sent
 }
 
 // largeMessage is an encoded envelope that is sent in pieces.
@@ -196,9 +197,11 @@ func (p *frameWriter) beat() {
 	p.wake.notify()
 }
 
-// stalled reports whether the peer has failed to read a frame in time. The kernel of a frozen peer
-// keeps accepting many megabytes, so a peer that stays silent after windowBytes counts as stalled
-// too: see ackEveryBytes. Call it when the timer of p.stalls fires.
+// stalled reports whether the peer has stopped reading. Call it when the timer of p.stalls fires.
+// Either of these is a stall if it lasts too long:
+//   - A write is blocked.
+//   - More than windowBytes remain unacknowledged (see ackEveryBytes). Writes may still
+//     succeed then, because the kernel of a frozen peer accepts many megabytes.
 func (p *frameWriter) stalled(now time.Time, after time.Duration) bool {
 	p.stalls.disarm()
 	isPastWindow := p.unheard.Load() > windowBytes

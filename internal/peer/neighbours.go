@@ -14,9 +14,9 @@ import (
 const (
 	// NeighboursMax is the maximum number of peers to which a member stays connected without requests.
 	NeighboursMax = 12
-	// doubtFor is how long a member waits before dialing a distant peer (one that is not a neighbour)
-	// if nothing suggests that the peer is up. Gossip needs a few seconds to announce a new member, and
-	// the others must not all dial that member meanwhile.
+	// doubtFor is how long a member waits before it dials an on-demand peer that shows no sign of
+	// being up. Without the wait, all members would dial a new member during the few seconds that
+	// gossip needs to announce it.
 	doubtFor = 15 * time.Second
 )
 
@@ -106,7 +106,7 @@ func (l *peerLink) reachable() bool {
 		}
 		return true
 	}
-	if l.distant.Load() && l.counters.incoming.Load() == 0 { // a peer that has dialed this member is worth a try
+	if l.distant.Load() && l.counters.incoming.Load() == 0 { // delay dialing, unless the peer has dialed this member
 		now := int64(clock.Now().Sub(timeOrigin))
 		l.doubted.CompareAndSwap(0, now)
 		if since := l.doubted.Load(); state != laneIdle || since == 0 || time.Duration(now-since) < doubtFor {

@@ -9,10 +9,9 @@ const queuesPerPeer = 5
 // sendQueueQuota counts the bytes that wait to be sent to one peer, and keeps those of all peers
 // within Config.QueueBytesTotal.
 //
-// A quarter of Config.QueueBytesTotal is divided evenly among all queues, so that small messages
-// get through however many peers are stuck. The rest is a shared pool, of which a peer may hold
-// twice as much as remains free: one stuck peer gets two thirds of the pool, and the next gets two
-// thirds of the remainder.
+// A quarter of that total is reserved, and divided evenly among all queues, so that small messages
+// get through however many peers are stuck. The rest is a shared pool. Each peer may take two thirds
+// of what the others have left: of 90 MiB, one stuck peer gets 60, and the next gets 20.
 type sendQueueQuota struct {
 	t     *Transport
 	bytes atomic.Int64

@@ -95,7 +95,7 @@ func (t *Transport) DialRaftTo(ctx context.Context, to ring.MemberID, addr, log 
 	target := raftTarget{to, addr, log}
 	c, err := t.dialRaft(ctx, target, t.config.WireMax >= wire.DirectSince)
 	if errors.Is(err, errNoDirectRaft) {
-		// A proxy between the members may forward only HTTP/2.
+		// Fall back to gRPC: a proxy between the members may forward only HTTP/2.
 		t.config.Logger.Debug("raft goes over gRPC", "addr", addr, "error", err)
 		c, err = t.dialRaft(ctx, target, false)
 	}

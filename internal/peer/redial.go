@@ -42,9 +42,9 @@ func (ln *requestLane) backoff(failures int, hasWorked bool) time.Duration {
 	switch {
 	case !ln.link.distant.Load():
 		return halfRandom(clock.Backoff{Min: t.config.BackoffMin, Max: t.config.BackoffMax}.Doubled(failures))
-	case ln.isBulk(): // after the backoff, it reconnects only on demand
+	case ln.isBulk(): // after this pause, a lane for background traffic stays idle until its next request
 		return t.config.BackoffMax
-	case hasWorked: // the peer may be healthy, so don't queue it behind dead peers
+	case hasWorked: // the peer may be healthy, so skip the rate limit that redials of dead peers share
 		return halfRandom(t.config.BackoffMax)
 	case !ln.link.seen.Load():
 		return halfRandom(unseenBackoff)

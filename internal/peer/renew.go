@@ -78,10 +78,12 @@ func (ln *requestLane) retryDirect(s *session, addr string, now time.Time) *sess
 	return next
 }
 
-// retire releases a session that ln no longer uses, once its requests have completed. It waits at
-// most certs.Grace, unless isSound says that the session is healthy and was only replaced by a
-// better one. Only the dialer closes the session. If the peer may have requests on it too, the
-// dialer waits the full certs.Grace.
+// retire releases a session that ln has replaced. It waits for ln's requests in flight on s, and
+// fails those that remain after certs.Grace. If isSound is true (s is healthy), there is no such
+// timeout.
+//
+// Only the member that dialed s closes it. If s is shared, that member first waits the full
+// certs.Grace, because the peer may have requests on s too.
 func (ln *requestLane) retire(s *session, isSound bool) {
 	ctx, cancel := context.WithTimeoutCause(s.ctx, certs.Grace, errReplaced)
 	defer cancel()

@@ -35,8 +35,8 @@ type session struct {
 	answers answerQueue
 	heard   atomic.Int64 // when the last frame arrived, in nanoseconds since timeOrigin
 
-	// handled tracks the highest request id passed to the Handler. It is locked during that call, so
-	// that an immediate answer is sent before the go-away frame that announces a shutdown.
+	// handled tracks the highest request id passed to the Handler. Its lock is held during
+	// Handler.Receive, so that an answer given there is sent before any shutdown notice (go-away).
 	handled struct {
 		sync.Mutex
 		highestID uint64

@@ -30,9 +30,9 @@ func (ln *requestLane) withdraw(s *session) {
 	}
 }
 
-// borrow returns the latest shared session that the peer has dialed, or nil if it can't replace the
-// given current session. Both must lead to the same process, so that requests reach only the
-// process that this member found at the peer's address.
+// borrow returns a shared session that the peer has dialed, for use instead of the session own, or
+// nil if there is no usable one. The two sessions must lead to the same peer process, so that
+// requests reach only the process that this member found at the peer's address.
 func (ln *requestLane) borrow(own *session) *session {
 	ln.mu.Lock()
 	s := ln.mu.offered

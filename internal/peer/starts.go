@@ -38,7 +38,7 @@ func (s *peerRestartTracker) checkLocked(id ring.MemberID, count, agreed uint64)
 	if count < agreed {
 		// This is not an ErrRefused, because it may be temporary: a member can be the last to learn that
 		// its own start was recorded.
-		return fmt.Errorf("member %v reports start %d, but start %d is agreed on: it has not heard of that yet, or its data directory is an older copy", id, count, agreed)
+		return fmt.Errorf("member %v has an outdated count of its process starts: it reports start %d, but start %d is agreed on in raft: it has not learned the new count yet, or its data directory is an older copy", id, count, agreed)
 	}
 	return nil
 }
@@ -73,11 +73,12 @@ func (s *peerRestartTracker) leave(id ring.MemberID, stream openStream) {
 	}
 }
 
-// sawLocked records a member's start count, and returns the streams of its earlier processes.
+// sawLocked records how many times a member has started, and returns the streams of its earlier
+// processes, which the caller must close.
 //
-// A process accepts connections before its start is recorded in raft, so its own earlier streams
-// may carry a lower start count. They stay open, because requests are in flight on them. Members
-// before wire version 7 send no process id.
+// A lower count alone does not prove an earlier process, because a process accepts connections
+// before raft records its start. So streams with h's process id stay open, with their requests in
+// flight. Before wire version 7 there is no process id, and the count alone decides.
 func (s *peerRestartTracker) sawLocked(h hello) []openStream {
 	if h.start <= s.mu.last[h.member] {
 		return nil

@@ -7,11 +7,12 @@ import (
 	"github.com/ringd/ringd/internal/base/clock"
 )
 
-// watchdog is a timer that runs only while there is something to watch. A goroutine that starts
-// some work first makes the work visible, and then calls arm. The watching goroutine receives from
-// timer.C, calls disarm, checks the work, and calls arm again if some is left. So a busy member
-// sets the timer once per interval, and an idle member never does. The watchdogs of all peers fire
-// together, and so wake the member only once.
+// watchdog is a timer that runs only while there is work to watch, such as a request that may time
+// out. A busy member sets the timer once per interval, and an idle member never does. The watchdogs
+// of all peers fire together, and so wake the member only once.
+//
+// A goroutine that starts work records it where the watcher will look, and then calls arm. The
+// watcher receives from timer.C, calls disarm, checks the work, and calls arm if some is left.
 type watchdog struct {
 	every time.Duration
 	timer *time.Timer

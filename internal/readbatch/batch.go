@@ -140,14 +140,15 @@ func (c *Batch) member(id ring.MemberID) int {
 
 func (c *Batch) requestTo(m *candidateOwner) *Request {
 	if m.request < 0 {
-		// Use at least sentBytesMax, even if Config.BytesMax is lower. The limit drops whole objects, so a
-		// lower one would also withhold the version from a read that wants no value.
+		// Use at least sentBytesMax, even if the caller wants no value and set Config.BytesMax
+		// lower. An owner omits an object above the limit entirely, and the caller still needs its
+		// version.
 		request := Request{To: m.id, Message: replica.Reads{Class: c.class, BytesMax: sentBytesMax}}
 		if m.id == c.config.Self {
 			request.Message.BytesMax = max(c.config.BytesMax, sentBytesMax)
 		}
 		m.request = len(c.Requests)
-		if m.request < c.config.Majority { // preallocate: in a small cluster, these requests get all keys
+		if m.request < c.config.Majority { // in a small cluster, the first Majority members are asked for every key
 			request.Message.Keys = make([]replica.KeyRead, 0, cap(c.keys))
 			request.keys = make([]int, 0, cap(c.keys))
 		}

@@ -25,7 +25,8 @@ type Config struct {
 	Self ring.MemberID
 	Name string
 	Node *cluster.Node
-	// AutoCommit makes the member commit its own join, if the cluster setting "elastic" is on.
+	// AutoCommit makes the member commit its own join instead of waiting for an operator. It applies
+	// only if the cluster setting "elastic" is on.
 	AutoCommit bool
 	// Kubernetes is true if the member runs in a pod. It then joins and leaves automatically, even if
 	// the cluster setting "elastic" is off.
@@ -91,8 +92,8 @@ func verb(want state.Change) string {
 	return "join"
 }
 
-// checkPlannable returns an error if a change can't be planned. The member checks this before it
-// stages the change, because a staged change that can't be planned would block every commit.
+// checkPlannable returns an error if no rebalancing plan can be computed with the change. The member
+// checks this first, because such a change, once staged, would block every commit.
 func checkPlannable(s *state.State, change state.Stage) error {
 	next, err := s.Apply(state.Command{Stage: &change})
 	if err == nil {

@@ -157,8 +157,9 @@ func (mr *Runner) propose(ctx context.Context, p upkeep.Propose) error {
 		if p.Command.RemoveMember != nil {
 			event.LeaveUnagreed.Report(mr.log, "error", err)
 		} else if p.Command.TypeCleared == nil && p.Command.UpdateSettings == nil {
-			// Don't report failures of TypeCleared and UpdateSettings. They are retried, and only delay the
-			// reuse of a deleted bucket type's name.
+			// Only failures to record rebalancing are reported here. The commands TypeCleared and
+			// UpdateSettings are retried, and their failure only delays the reuse of a deleted
+			// bucket type's name.
 			event.MovesUnagreed.Report(mr.log, "error", err)
 		}
 	}

@@ -22,9 +22,11 @@ const (
 )
 
 // CatchUp ensures that this member's vnode of p has every write to the given bucket types that a
-// majority has acknowledged. It runs an anti-entropy session with each owner that is up, and fails
-// unless, for each type, a majority of the owners took part with complete data. The guarantee holds
-// only while the vnode keeps the returned incarnation, an ID that changes on every restart or data loss.
+// majority has acknowledged. It runs an anti-entropy session with each owner that is up. It fails
+// unless, for each type, a majority of the owners took part with complete data.
+//
+// It returns the vnode's incarnation, an ID that changes on every restart or data loss. Once that ID
+// changes, the vnode may lack such writes again.
 func (mr *Runner) CatchUp(ctx context.Context, p ring.PartitionID, bucketTypes []string) (incarnation uint64, _ error) {
 	clusterState := mr.node.State()
 	own, err := mr.completeStatus(ctx, clusterState, p, mr.self)
@@ -95,7 +97,7 @@ func (mr *Runner) completeStatus(
 	}
 	status, ok := answer.(replica.StatusAnswer)
 	if !ok || status.Incomplete {
-		return status, fmt.Errorf("catching up: the replica at member %s lacks data", clusterState.NameOf(of))
+		return status, fmt.Errorf("catching up: the replica at member %s lacks data, so it can't count towards a majority", clusterState.NameOf(of))
 	}
 	return status, nil
 }

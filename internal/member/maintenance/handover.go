@@ -11,9 +11,9 @@ import (
 type DecommissionProgress struct {
 	moves, former int   // counts of pending slot moves, and of formerly owned partitions still to hand over
 	bytes         int64 // the size of the objects and hints delivered so far
-	// running is the total age of the long-running transfers. Its growth counts as progress, because a
-	// healthy transfer may compare replicas for a long time without sending anything. A transfer that
-	// gets no answers times out.
+	// running is the sum of the times for which the long transfers have been running. It makes a
+	// transfer count as progress even while it only compares replicas and sends nothing. This can't
+	// hide a stall, because a transfer that gets no answers times out.
 	running time.Duration
 }
 

@@ -110,8 +110,8 @@ func (mr *Runner) acceptLoss(
 	if !slices.Contains(clusterState.Ring.Owners(p), mr.self) {
 		return hasReplaced, nil
 	}
-	// Run anti-entropy with each owner twice: the last owner may send an object that only the first
-	// owner knows to be outdated.
+	// Make two passes of anti-entropy over the owners. The last owner may send an object that only
+	// the first owner knows to be outdated, and the second pass corrects that.
 	for _, id := range slices.Repeat(others, 2) {
 		if c := mr.compareWithRetries(ctx, handoff.Pair{Partition: p, Peer: id}, ""); c.err != nil {
 			return false, c.err
@@ -129,7 +129,7 @@ func (mr *Runner) acceptLoss(
 		return false, replica.Errorf(replica.KindUnavailable, "partition %d: the vnode did not answer", p)
 	case a.Loss == replica.LossMending:
 		return false, replica.Errorf(replica.KindAborted,
-			"partition %d: anti-entropy with the other owners is not complete", p)
+			"partition %d: the data loss can't be accepted yet: anti-entropy with the other owners is not complete", p)
 	}
 	return hasReplaced || a.Loss == replica.LossStuck, nil
 }

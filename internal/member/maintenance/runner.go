@@ -60,7 +60,7 @@ type Runner struct {
 	log       *slog.Logger
 	running   sync.WaitGroup
 	redis     *store.Store
-	waiter    txn.Waiter // used to resolve unfinished transactions, by one upkeep.Settle at a time
+	waiter    txn.Waiter // for resolving unfinished transactions; never used concurrently
 	// wake wakes the goroutine of Run when there are new events, or a new cluster state.
 	wake chan struct{} // buffered, with capacity 1
 

@@ -211,7 +211,7 @@ func (s *salvageJob) give(ctx context.Context, p ring.PartitionID, slot int, ite
 	var last *replica.Error
 	for range salvageTries {
 		owners := s.runner.node.State().Ring.FirstOwners(p, slot+1)
-		owner := owners[len(owners)-1] // the slot's owner, unless a recovery has just removed the slot
+		owner := owners[len(owners)-1] // the slot's owner, or the last owner if a disaster recovery removed the slot
 		if !s.runner.coord.Reaches(owner) {
 			break
 		}

@@ -43,8 +43,8 @@ func (mr *Runner) settle(ctx context.Context, keys []replica.Key) error {
 	return nil
 }
 
-// confirm makes the local vnode the leader of a strict key, and has a majority accept the key's
-// current state. See upkeep.Confirm.
+// confirm makes the local vnode the Paxos leader of a strict (linearizable) key. The vnode then
+// proposes the key's current state unchanged, so that a majority of the owners accepts it.
 func (mr *Runner) confirm(ctx context.Context, key replica.Key) error {
 	_, err := mr.coord.Lead(ctx,
 		replica.Write{Key: key, Confirm: true, Return: replica.ReturnNothing}, clock.Now().Add(answerWithin))

@@ -17,7 +17,8 @@ const (
 	// askAgain is the longest that a throttled transfer waits before it checks the throttle again. The
 	// rate may have changed by then.
 	askAgain = time.Second
-	// messagesPerSecond is the minimum number of messages over which one second's budget is spread.
+	// messagesPerSecond sets the size of throttled messages: each gets this fraction (1/16) of the
+	// bytes allowed per second, so that it delays the next message only briefly.
 	messagesPerSecond = 16
 	// scannedBytesMax is the most that a vnode scans for one request. The vnode then answers with
 	// replica.AskAgain, and the caller must ask it to continue.
@@ -55,9 +56,10 @@ func (t *throttle) setRate(bytesPerSecond int64) {
 	t.mu.adaptive.limit = float64(bytesPerSecond)
 }
 
-// Take returns how long the caller must wait before it asks again, or 0 if it may send now. A
-// message of any size is allowed once the budget has covered all earlier messages. Nothing is
-// reserved for a caller that must wait, because its op may end before it sends.
+// Take asks for permission to send the given number of bytes. It returns 0 if the caller may send
+// now, and otherwise how long to wait before asking again. A message may overdraw the budget, and
+// later messages then wait until the debt is paid. A caller that must wait is not charged, because
+// its transfer may end before it sends.
 func (t *throttle) Take(now time.Time, bytes int) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -100,15 +102,16 @@ func (t *throttle) await(ctx context.Context, bytes int) {
 // until the budget allows that, or until ctx ends.
 func (mr *Runner) AwaitBudget(ctx context.Context, bytes int) {
 	if mr.store == nil {
-		// Normally Run does this, but gateways never call Run.
+		// Apply the current transfer_rate here. Run normally does, but gateways never call Run.
 		mr.throttle.setRate(mr.node.State().Settings.TransferRate)
 	}
 	mr.throttle.await(ctx, bytes)
 }
 
-// ThrottleScan passes a vnode's answer to then(), and does not block. An answer with
-// replica.AskAgain makes the caller continue a scan, so it is delayed until the I/O budget allows
-// that. The delay ends before the deadline, because the vnode would otherwise count as failed.
+// ThrottleScan slows a scan down by delaying the vnode's answer, which it passes to then(). It does
+// not block. Only an answer that tells the requester to continue (replica.AskAgain) is delayed,
+// until the I/O budget allows more. The delay ends before the request's deadline, because the vnode
+// would otherwise count as failed.
 func (mr *Runner) ThrottleScan(deadline time.Time, answer replica.Message, then func(replica.Message)) {
 	failure, _ := answer.(replica.Failure)
 	drivesScan := failure.Err != nil && failure.Err.RetryAfter == replica.AskAgain

@@ -22,7 +22,7 @@ type Request struct {
 	Context context.Context
 	Op      metrics.Op
 	Key     replica.Key
-	Bytes   int // size of the written values, or of read values that the quorum.Result omits
+	Bytes   int // bytes written; for a read, any bytes read besides the values in its result
 	Began   time.Time
 }
 
@@ -128,7 +128,8 @@ func bytesOf(r *quorum.Result) (bytes int) {
 	return bytes
 }
 
-// recordSiblings records that a request has found n siblings. It returns how many of them a client has to merge.
+// recordSiblings records that a request has found n siblings, and returns n. For last-write-wins and
+// CRDT bucket types, whose clients see only one value, it records nothing and returns 1.
 func (ob *Observer) recordSiblings(o Request, n int) int {
 	clusterState := ob.config.State()
 	if t := clusterState.BucketTypes[o.Key.Type]; t.LastWriteWins || t.Data.Kind != crdt.None {

@@ -12,7 +12,8 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// ReportQuery asks a member with state.CapabilityTurns for its stoppolicy.MemberStatus, in JSON.
+// ReportQuery names the query with which a terminating member asks another for its status. The
+// answer is a stoppolicy.MemberStatus in JSON. Only members with state.CapabilityTurns support it.
 const ReportQuery = "turn"
 
 // survey queries all members concurrently. It returns the reports that arrive, and this member's

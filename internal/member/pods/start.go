@@ -70,9 +70,9 @@ func SetAside(dataDir, name string, log *slog.Logger) error {
 	return nil
 }
 
-// DeleteIfSalvaged deletes a former member's directory that was set aside, if a salvage has
-// recovered all of its data. It keeps the directory if a strict key has a different value in the
-// cluster, because after a loss of data the directory may have the newer value.
+// DeleteIfSalvaged deletes the data directory that a former member left on the pod's volume, once a
+// salvage has copied all of its data into the cluster. It keeps the directory if a strict key has a
+// different value in the cluster: after a loss of data, the directory may have the newer value.
 func DeleteIfSalvaged(dataDir, directory string, p api.SalvageProgress) error {
 	unrecovered := len(p.PartitionsLeft) + p.ObjectsLeft + p.RecordsDamaged + p.StrictKeysMissing +
 		p.StrictKeysDiffering

@@ -91,8 +91,8 @@ func (t *Terminator) awaitStop(ctx context.Context) (stoppolicy.Decision, bool) 
 			return stoppolicy.Decision{}, false
 		}
 		now := clock.Now()
-		// One iteration of this loop can take seconds if a member does not answer. So measure f.Unready
-		// from the first iteration that finds this member unready.
+		// Count the unready time from the first check that fails, not from the last that passed.
+		// Seconds can lie between two checks if another member does not answer.
 		f.Waited = now.Sub(began)
 		f.Unready = 0
 		if _, err := t.config.Ready(); err == nil {
@@ -161,7 +161,8 @@ func (t *Terminator) carryOut(ctx context.Context, d stoppolicy.Decision, cluste
 	return nil
 }
 
-// beginLeave commits the member's leave. If some members run an older release, it has to stage the leave first.
+// beginLeave starts decommissioning this member, with a single raft command. If some members are too
+// old to know that command, it uses two steps instead: it stages the leave, and commits it.
 func (t *Terminator) beginLeave(ctx context.Context) error {
 	if !t.config.Node.State().Has(state.CapabilityTurns) {
 		if why := t.config.Elastic.JoinOrLeave(ctx, state.Change{Leave: true}); why != "" {

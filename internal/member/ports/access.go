@@ -90,9 +90,9 @@ func (a *AccessControl) enforcedAccounts() (account.Set, error) {
 	switch clusterState := a.config.State(); {
 	case clusterState != nil:
 		accounts := clusterState.AccountSet()
-		// An exposed member (one that other hosts can reach) requires logins even if accounts are
-		// off in the cluster state. That can happen, because the other members may switch accounts
-		// off until they learn that this member has started as exposed.
+		// A member that other hosts can reach (Exposed) always requires logins. It can't rely on the
+		// cluster state for that: until the other members learn that it is exposed, they still allow
+		// accounts to be switched off.
 		accounts.Enabled = accounts.Enabled || a.config.Exposed
 		return accounts, nil
 	case a.requiresTLS():
@@ -102,7 +102,7 @@ func (a *AccessControl) enforcedAccounts() (account.Set, error) {
 		}
 		return account.Set{}, errAccountsUnknown
 	}
-	return account.Set{}, nil // No logins are checked yet. If accounts turn out to be on, this member fails to start.
+	return account.Set{}, nil // Without required TLS, assume that accounts are off. If they are on, the start fails.
 }
 
 // Read returns the counts of refused callers, and when the member's certificate expires, for the monitor.

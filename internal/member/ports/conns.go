@@ -27,10 +27,9 @@ const (
 	// handshakeWithin bounds the handshakes of TLS and HTTP/2 on a new connection. It allows a few
 	// round trips to the other side of the world.
 	handshakeWithin = 10 * time.Second
-	// streamsMax is how many calls of one connection may be in flight. Further calls wait at the
-	// client. The Go client needs at most 257: one stream for all small requests, and one call for
-	// each large request. It has at most 256 large requests, because each has 256 KiB or more and
-	// their total is limited to 64 MiB.
+	// streamsMax is how many gRPC calls of one connection may be in flight. Further calls wait at
+	// the client. The Go client needs at most 257: one stream for all small requests, and up to 256
+	// calls for large ones (64 MiB in flight, at 256 KiB or more each).
 	streamsMax = 512
 	// headerBytesMax bounds the headers of a gRPC call or an HTTP request. It allows for the headers that proxies add.
 	headerBytesMax = 32 << 10

@@ -90,12 +90,12 @@ func (h *limitedHealthServer) Watch(r *healthpb.HealthCheckRequest, stream healt
 	from := addressOfCaller(stream.Context())
 	defer h.addWatches(from, -1)
 	if h.addWatches(from, 1) > healthWatchesMax {
-		return status.Errorf(codes.ResourceExhausted, "a connection may have at most %d health watches",
+		return status.Errorf(codes.ResourceExhausted, "too many health watches: a connection may have at most %d",
 			healthWatchesMax)
 	}
-	// Replace the request by a small one, because it may be large and would stay in memory during
-	// the watch. A member has a status only for the empty service name, so "unknown" gets the same
-	// answer as any other name.
+	// Keep only a small stand-in for the request, which may be large and would stay in memory during
+	// the watch. All nonempty service names get the same answer, so "unknown" can stand for any of
+	// them.
 	var small healthpb.HealthCheckRequest
 	if r.Service != "" {
 		small.Service = "unknown"

@@ -40,8 +40,8 @@ func (a *AccessControl) checkOrigin(r *http.Request) error {
 	return a.config.Origin.Check(r)
 }
 
-// ready returns the answer of /readyz. With the query parameter "api", it also fails if the HTTP API
-// would refuse the caller's address or Host header. That check is optional, because gRPC load
+// ready returns the answer of /readyz. A request for /readyz?api also fails if the HTTP API would
+// refuse the caller's address or Host header. Plain /readyz skips this check, because gRPC load
 // balancers and container probes don't need the HTTP API.
 func (s *Servers) ready(r *http.Request) (string, error) {
 	text, err := s.config.Ready()

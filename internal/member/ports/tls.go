@@ -92,14 +92,13 @@ func (s *Servers) CheckMember(ctx context.Context, name string) error {
 	return err
 }
 
-// checkPlainMember refuses an unencrypted call from another member while accounts are on. This
-// matters only at startup. A member whose flags allow unencrypted calls fails to start if accounts
-// are on, but it is already listening before it finds that out. During that time it must not hand
-// out its cluster state, which contains secrets.
+// checkPlainMember refuses an unencrypted call from another member while accounts are on, so that
+// the secrets in the cluster state don't leak. This matters only during startup: a member that
+// allows unencrypted calls exits when it learns that accounts are on, but it listens before then.
 func (s *Servers) checkPlainMember(ctx context.Context) error {
 	clusterState := s.config.Node.State()
 	if clusterState != nil && clusterState.AccountSet().Enabled && !s.access.grpcCaller(ctx).Encrypted() {
-		return errors.New("accounts are on, so members have to use TLS")
+		return errors.New("the call is not encrypted: accounts are on, so members have to use TLS")
 	}
 	return nil
 }

@@ -149,7 +149,8 @@ func (r *Router) PartitionsHere(service string) (here []ring.PartitionID) {
 	return here
 }
 
-// isFirstFor reports whether this member comes first among the members that are up and could run the call.
+// isFirstFor reports whether the call should run on this member: whether it is the first live member
+// in the call's preference list.
 func (r *Router) isFirstFor(call replica.Call) bool {
 	if !r.config.Node.State().Ring.HasOwners() {
 		return false
@@ -194,7 +195,7 @@ func (r *Router) Call(ctx context.Context, call replica.Call) (none replica.Call
 	if !r.placement().Has(call.Service) { // a member that runs the service may have just started
 		if err := r.config.Node.Refresh(ctx); err != nil {
 			return none, replica.Errorf(replica.KindUnavailable,
-				"no member runs a service %.64q according to this member's cluster state, and the leader could not be asked: %v", call.Service, err)
+				"no member runs a service %.64q according to this member, and the leader could not be asked for a newer cluster state: %v", call.Service, err)
 		}
 	}
 	p, members, err := r.placement().Members(call, r.isUp)
@@ -280,7 +281,7 @@ func (r *Router) RunForwarded(ctx context.Context, env replica.Envelope, call re
 	if n := r.config.Node.State().Ring.Partitions(); env.Deadline.IsZero() || int(env.Partition) >= n {
 		return replica.Failure{
 			Err: replica.Errorf(replica.KindInvalid,
-				"invalid forwarded call: a call needs a deadline, and a partition below %d", n),
+				"invalid forwarded call: it has no deadline, or its partition is not one of the ring's %d", n),
 		}
 	}
 	ctx, cancel := context.WithDeadline(ctx, env.Deadline)

@@ -24,8 +24,8 @@ func (f DecisionInput) members() []state.Member {
 	return slices.DeleteFunc(all, func(m state.Member) bool { return m.Gone })
 }
 
-// coOwners returns the other owners of this member's partitions, and the member that last held the
-// cluster-wide permit to stop (state.Turn).
+// coOwners returns the members that must be serving before this one stops: the other owners of its
+// partitions, and the member that last held the cluster-wide permit to stop (state.Turn).
 func (f DecisionInput) coOwners() []state.Member {
 	is := map[ring.MemberID]bool{f.State.Turn.Member: true}
 	for p := range ring.PartitionID(f.State.Ring.Partitions()) {

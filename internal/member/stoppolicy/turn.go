@@ -138,8 +138,9 @@ func Decide(f DecisionInput) Decision {
 func (f DecisionInput) decideTurn() Decision {
 	own := f.Reports[f.Self]
 	if own.DiskFull {
-		// Don't wait for the other members to go first: they won't stop while this member's disk is full.
-		// Don't acquire the permit to stop either, because persisting it may fail on a full disk.
+		// A member with a full disk stops before the others, because they won't stop while its disk
+		// is full. It does so without the cluster-wide permit to stop, which it might fail to
+		// persist.
 		if why := cmp.Or(f.downReason(), f.orderReason()); why != "" {
 			return Decision{Wait, why}
 		}
@@ -153,7 +154,7 @@ func (f DecisionInput) decideTurn() Decision {
 		return Decision{Wait, why}
 	}
 	switch {
-	case !own.Serves: // Recording the member's start would release its permit to stop, so wait for that first.
+	case !own.Serves: // A permit to stop that is taken now would be released when raft records this member's start.
 		return Decision{Wait, "it is not ready, or its own start is not agreed on yet"}
 	case held:
 		return Decision{Stop, "it has the turn, and its fellow owners serve and have caught up"}
@@ -168,9 +169,9 @@ func (f DecisionInput) decideTurn() Decision {
 	}
 }
 
-// orderReason serializes members that stop without the cluster-wide permit. It returns a reason to
-// wait if a member whose name sorts earlier is also terminating. A member with a full disk waits
-// only for other members with full disks.
+// orderReason makes members stop one at a time, in the order of their names, when they can't use the
+// cluster-wide permit to stop (full disk, or rolling upgrade). It returns a reason to wait if an
+// earlier member is also terminating. A member with a full disk waits only for other such members.
 func (f DecisionInput) orderReason() string {
 	for _, m := range f.members() {
 		r := f.Reports[m.ID]

@@ -59,8 +59,8 @@ func (c *Connector) starts() (earlier, present uint64) {
 // Hub returns the member's hub.
 func (c *Connector) Hub() *topic.Hub { return c.hub }
 
-// IsSupported reports whether this member supports publish/subscribe topics. A low --wire-max
-// disables them.
+// IsSupported reports whether this member supports publish/subscribe topics. It does not if
+// --wire-max limits it to a version of the peer protocol that predates them.
 func (c *Connector) IsSupported() bool { return c.config.Capabilities.Has(state.CapabilityTopics) }
 
 // others returns the other members that support topics. The rest are left out, because no messages

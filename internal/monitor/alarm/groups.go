@@ -48,8 +48,8 @@ func groupBehind(f ruleInput) []finding {
 		case g.Refused != "":
 			refused = append(refused, name+" is refused")
 		case g.Lag > g.Retention/4 || g.ExpiresIn < g.Lag:
-			// ExpiresIn is checked too, because a position stored before the retention was raised
-			// still expires by the old retention.
+			// A small lag does not prove that the group is safe, so ExpiresIn is checked too: a feed
+			// position that was stored before the retention was raised still expires by the old one.
 			behind = append(behind, fmt.Sprintf("%s is %s behind and expires in %s",
 				name, formatDuration(g.Lag), formatDuration(g.ExpiresIn)))
 		}

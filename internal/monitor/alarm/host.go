@@ -89,8 +89,8 @@ func clockSkew(f ruleInput) []finding {
 	return f.own(v.Differs(), "its clock is %s %s those of the others", formatDuration(v.Ahead.Abs()), direction)
 }
 
-// clocksUnseen reports whether gossip sees no majority of the members. The few remaining clocks may
-// then agree although the skew persists.
+// clocksUnseen reports whether too few clocks are visible to judge clock skew, because gossip sees
+// no majority of the members. The visible clocks may agree while the others are still off.
 func clocksUnseen(f ruleInput, _ string) bool { return 2*f.deadInGossip() > len(f.Peers) }
 
 func certificateExpiring(f ruleInput) []finding {

@@ -313,8 +313,8 @@ func siblingsGrowing(f ruleInput) []finding {
 
 func connectionsRefused(f ruleInput) []finding {
 	for i, c := range f.Connections {
-		// Ignore unused connections, and connections for the web page and the metrics: anybody can open
-		// them.
+		// Count only refusals of clients and members. Anybody can open connections that make no
+		// call, or that fetch the web page or the metrics, so those must not raise the alarm.
 		n := c.Refused - f.before.Connections[i].Refused
 		isClientOrMember := (c.Listener == "grpc" && c.Kind != "unused") || c.Kind == "api"
 		if n > 0 && isClientOrMember {

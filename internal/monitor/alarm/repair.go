@@ -152,8 +152,8 @@ func hintsNearLimit(f ruleInput) []finding {
 
 func repairBehind(f ruleInput) []finding {
 	every, oldest := f.State.Settings.AntiEntropyEvery, f.Upkeep.OldestCompare
-	// While a member is down, anti-entropy with it fails, and member_unreachable covers that. An alarm
-	// that is already raised stays raised.
+	// Don't raise this alarm while a member is down: anti-entropy with it is bound to fail, and the
+	// alarm member_unreachable reports the cause. But keep this alarm if it is already raised.
 	return f.own(every > 0 && oldest > max(5*every, 30*time.Second) && (f.raised || len(f.Unreachable()) == 0),
 		"a comparison has not succeeded for %s, although one is due every %v%s", formatDuration(oldest), every,
 		suffix("last error", f.Transfers.LastFailure[handoff.KindAntiEntropy]))

@@ -33,8 +33,8 @@ type Rule struct {
 	Severity Severity
 	// Meaning says what is wrong, and what follows from it.
 	Meaning string
-	// When describes the condition that raises the alarm. Until describes the condition that clears it,
-	// unless that is simply the opposite.
+	// The field When describes the condition that raises the alarm, and Until the one that clears
+	// it. Until is empty if the alarm clears when the first condition no longer holds.
 	When, Until string
 	// RaiseAfter is how long the condition must hold before the alarm is raised. Time during which
 	// it does not hold is subtracted, so a condition that comes and goes raises the alarm if it

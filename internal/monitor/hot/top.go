@@ -87,7 +87,7 @@ func Merge(all []*ringdv1.TopResponse, by ringdv1.TopRequest_Order, limit int) *
 	return out
 }
 
-// rowsByID has rows by their ids.
+// rowsByID holds the rows of one ranking, such as the busiest keys, by their ids.
 type rowsByID map[uint64]*row
 
 // add adds a sample's figures to the row with the given id. If there is no such row yet, it creates

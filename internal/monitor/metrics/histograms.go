@@ -115,7 +115,7 @@ func (h *histograms) ObserveRequest(ctx context.Context, op Op, took time.Durati
 	case replica.KindInternal, replica.KindUnavailable, replica.KindUnknown, replica.KindStaleRing,
 		replica.KindNotOwner,
 		replica.KindStorage, replica.KindCorrupt:
-		if !errors.Is(ctx.Err(), context.Canceled) { // a client cancels an attempt when another one has succeeded
+		if !errors.Is(ctx.Err(), context.Canceled) { // not a failure: a client cancels its redundant attempts
 			h.failed.Add(1)
 		}
 	}
@@ -126,7 +126,7 @@ func (h *histograms) ObserveWait(c admission.Class, waited time.Duration) {
 	h.byClass[c].Observe(waited.Seconds())
 }
 
-// ObserveCommit counts a batch that has become durable.
+// ObserveCommit records how long a batch of writes has waited to become durable on disk.
 func (h *histograms) ObserveCommit(waited time.Duration) { h.commits.Observe(waited.Seconds()) }
 
 // ObserveSiblings records that a request found n siblings, where n > 1.

@@ -116,7 +116,8 @@ func (s *Service) ObserveCall(took time.Duration, failed bool, err error) {
 	}
 }
 
-// ObserveTimer counts a timer that was due.
+// ObserveTimer counts one firing of a service's timer, as a success if ok and otherwise as a
+// failure.
 func (s *Service) ObserveTimer(ok bool) {
 	if ok {
 		s.timersOK.Inc()

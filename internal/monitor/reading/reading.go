@@ -78,7 +78,8 @@ type Reading struct {
 	// Groups is the status of the change feeds' consumer groups. It is set only at the member that
 	// monitors the groups.
 	Groups []feed.GroupStatus
-	// Sites has the links to other sites, if this member is the one that watches them.
+	// Sites is the status of the replication links to other sites. One member collects it for the
+	// whole cluster, and it is empty at all others.
 	Sites       []*ringdv1.SiteLink
 	SiteTraffic []SiteTraffic
 	// Backups is nil if the member knows of no scheduled backups.
@@ -94,16 +95,16 @@ type SiteTraffic struct {
 // Requests counts the requests of clients that the member has coordinated.
 type Requests struct {
 	Reads, Writes Histogram
-	// Failed counts the requests that ended with a failure of the cluster. Overloaded counts those
-	// that the owners refused. Both are in Reads or Writes, too. Requests cancelled by their client
-	// don't count as failed.
+	// Failed counts the requests that failed through the cluster's fault, unless their client had
+	// cancelled them. Overloaded counts those that the owners refused because of overload. The
+	// histograms Reads and Writes include both kinds.
 	Failed, Overloaded uint64
 }
 
 // SiblingStats describes the keys with many siblings that requests have found, and that are not known to be resolved.
 type SiblingStats struct {
-	// Keys is the number of such keys. Siblings is the sibling count of the oldest such key at its last
-	// read.
+	// Keys is the number of keys with too many siblings. Siblings is how many siblings the oldest of
+	// these keys had when it was last read.
 	Keys, Siblings int
 }
 

@@ -111,7 +111,7 @@ func New(
 		attribute.String("service.version", version.String()),
 	), resource.WithFromEnv()) // a malformed attribute is skipped, and WithResource logs it
 	t.provider = sdktrace.NewTracerProvider(
-		sdktrace.WithSampler(sdktrace.AlwaysSample()), // parentOf has decided already, and more cheaply
+		sdktrace.WithSampler(sdktrace.AlwaysSample()), // Tracer.parentOf does the sampling, more cheaply
 		sdktrace.WithBatcher(errorReportingExporter{exporter, log},
 			sdktrace.WithMaxQueueSize(variableOr("OTEL_BSP_MAX_QUEUE_SIZE", spansQueuedMax)),
 			sdktrace.WithBatchTimeout(time.Duration(variableOr("OTEL_BSP_SCHEDULE_DELAY",
@@ -122,8 +122,8 @@ func New(
 	return t, nil
 }
 
-// variableOr returns the number in the named environment variable if it is above 0, and otherwise n. The
-// SDK ignores a variable once it is given an option for the same thing.
+// variableOr returns the number in the named environment variable if it is above 0, and otherwise n.
+// The OpenTelemetry SDK would ignore the variable, because New passes the setting as an option.
 func variableOr(name string, n int) int {
 	if set, err := strconv.Atoi(os.Getenv(name)); err == nil && set > 0 {
 		return set

@@ -18,7 +18,7 @@ import (
 type dataExposure bool
 
 const (
-	onlyFigures dataExposure = false // no more than /metrics and the names and addresses of the members
+	onlyFigures dataExposure = false // reveals only metrics, and the names and addresses of the members
 	storedData  dataExposure = true  // names of keys, or values
 )
 

@@ -87,8 +87,8 @@ func unpackScanVersionsAnswer(a *peerpb.ScanVersionsAnswer) (replica.ScanVersion
 	}, firstError(entriesErr, upToErr)
 }
 
-// ForVersion adapts m for a receiver that speaks the given protocol version. If that version can't
-// request the log of recently changed keys, a StatusAnswer must not advertise it.
+// ForVersion adapts m for a receiver that speaks the given protocol version. It only clears
+// StatusAnswer.HasKeyLog, if the receiver is too old to request the log of recently changed keys.
 func ForVersion(m replica.Message, version uint32) replica.Message {
 	if version >= keyLogSince {
 		return m

@@ -22,8 +22,8 @@ type Descriptor struct {
 	// bulk marks a request for anti-entropy or rebalancing. The transport sends such requests on a separate
 	// connection, so that they don't delay clients.
 	bulk bool
-	// held marks a request whose receiver delays the answer on purpose. The transport leaves such
-	// requests out when it measures round trips.
+	// held marks a request whose receiver delays the answer on purpose, as in a long poll. The
+	// transport leaves such requests out when it measures round trips.
 	held bool
 	// applied marks an answer whose request has taken effect and is unsafe to repeat, such as a
 	// forwarded write. See Item.Fail.
@@ -69,7 +69,8 @@ func (d *Descriptor) IsRequest() bool { return d != nil && len(d.answers) > 0 }
 // for such a request.
 func (d *Descriptor) IsBulk() bool { return d.bulk }
 
-// IsHeld reports whether the receiver of the request delays its answer on purpose.
+// IsHeld reports whether the receiver of the request delays its answer on purpose, as in a long
+// poll.
 func (d *Descriptor) IsHeld() bool { return d.held }
 
 // AnsweredBy reports whether m is a valid answer to the request.
@@ -93,7 +94,7 @@ func (d *Descriptor) CheckVersion(m replica.Message, version uint32) error {
 		return nil
 	}
 	if needed := d.since(m); version < needed {
-		return fmt.Errorf("%w: the member speaks version %d of the protocol between members, and version %d is the first that has such a request: upgrade the member",
+		return fmt.Errorf("%w: the member speaks version %d of the protocol between members, but this request needs version %d: upgrade the member",
 			ErrUnsendable, version, needed)
 	}
 	return nil

@@ -152,7 +152,7 @@ func unpackWrite(f *peerpb.Forward) (replica.Write, error) {
 	}
 	if f.GetReturn() < 0 || f.GetReturn() > peerpb.Return_BODY || !known(o.GetSloppy()) ||
 		!known(o.GetRepairBlocking()) {
-		return w, fmt.Errorf("%w: decoding write: unknown value of return, sloppy or repair_blocking", ErrMalformed)
+		return w, fmt.Errorf("%w: decoding write: one of the options return, sloppy and repair_blocking has an unknown value", ErrMalformed)
 	}
 	if f.GetExpiryMs() > math.MaxInt64 {
 		return w, fmt.Errorf("%w: decoding write: expiry %d is out of range", ErrMalformed, f.GetExpiryMs())
@@ -186,7 +186,7 @@ func unpackWrite(f *peerpb.Forward) (replica.Write, error) {
 	}
 	for _, part := range f.GetAlso() {
 		if len(part.GetAlso()) > 0 {
-			return w, fmt.Errorf("%w: decoding write: its parts must not have parts themselves", ErrMalformed)
+			return w, fmt.Errorf("%w: decoding write: a nested write (field also) contains further nested writes", ErrMalformed)
 		}
 		also, err := unpackWrite(part)
 		if err != nil {

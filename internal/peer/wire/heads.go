@@ -61,7 +61,7 @@ func packHeadImports(heads []replica.Head) (out [][]byte, err error) {
 
 func unpackHeadImports(into []replica.Head, from [][]byte) (err error) {
 	if len(from) > 0 && len(from) != len(into) {
-		return fmt.Errorf("%w: decoding object metadata: got %d vectors of imported writes for %d objects",
+		return fmt.Errorf("%w: decoding object metadata: got %d version vectors of writes from other sites, want one for each of %d objects",
 			ErrMalformed, len(from), len(into))
 	}
 	for i := 0; i < len(from) && err == nil; i++ {
@@ -166,7 +166,7 @@ func unpackHeadList(from [][]byte, bad []uint32) ([]replica.Head, error) {
 	}
 	for i, at := range bad {
 		if int64(at) >= int64(len(out)) || (i > 0 && bad[i-1] >= at) {
-			return nil, fmt.Errorf("%w: decoding object metadata: index %d of a corrupt object is out of order, or not below %d",
+			return nil, fmt.Errorf("%w: decoding object metadata: in the list of corrupt objects, index %d is out of order, or out of range for %d objects",
 				ErrMalformed, at, len(out))
 		}
 		out[at].Bad = true

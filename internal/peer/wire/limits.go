@@ -69,7 +69,7 @@ func checkParts(n int) error {
 
 func checkPairs(a, b int) error {
 	if a != b {
-		return fmt.Errorf("the message has %d keys, but metadata for %d", a, b)
+		return fmt.Errorf("the message's lists differ in length: %d keys, but %d metadata entries", a, b)
 	}
 	return checkParts(a)
 }

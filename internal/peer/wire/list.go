@@ -39,7 +39,8 @@ func unpackList(m *peerpb.List) (replica.List, error) {
 
 func sizeOfListAnswer(m replica.ListAnswer) (n int) {
 	for i := range m.Entries {
-		// Count at least one vector entry, to allow for a digest that is sent instead of the context.
+		// An empty version vector still counts as one entry, because a digest may be sent in its
+		// place.
 		n += nameBytes + len(m.Entries[i].Name) + entryBytes*max(1, len(m.Entries[i].Context))
 	}
 	return n

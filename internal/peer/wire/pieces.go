@@ -42,7 +42,7 @@ func (a *pieceAssembler) take(piece []byte, most int) ([]byte, error) {
 	case rest > uint64(most) || len(a.data)+len(data)+int(rest) > most:
 		return nil, fmt.Errorf("%w: reassembling message: its pieces exceed the limit of %d bytes", ErrMalformed, most)
 	case len(data) == 0, a.rest > 0 && uint64(len(data))+rest != a.rest:
-		return nil, fmt.Errorf("%w: reassembling message: a piece has %d bytes and announces %d more, but %d were missing",
+		return nil, fmt.Errorf("%w: reassembling message: a piece is empty or has the wrong size: it has %d bytes and announces %d more, while %d in total were expected",
 			ErrMalformed, len(data), rest, a.rest)
 	}
 	if come := len(a.data) + len(data); come > cap(a.data) {

@@ -11,7 +11,7 @@ import (
 
 func checkReads(m replica.Reads) error {
 	if n := len(m.Keys); n == 0 || n > replica.ReadsKeysMax || m.BytesMax == 0 {
-		return fmt.Errorf("invalid batch read: %d keys with a limit of %d bytes", n, m.BytesMax)
+		return fmt.Errorf("invalid batch read: the number of keys (%d) is 0 or too high, or the byte limit (%d) is 0", n, m.BytesMax)
 	}
 	return firstError(checkClass(m.Class), checkLimit(m.BytesMax))
 }

@@ -34,8 +34,8 @@ func unpackRevert(m *peerpb.Revert) (replica.Revert, error) {
 	}, firstError(badItems, badKnown, badHeld, badListed)
 }
 
-// effectsOf converts m.Keys to entries, so that packVersions can encode them. The field Version
-// carries each key's Effect.
+// effectsOf lets a RevertAnswer reuse packVersions, the encoder for (key, version) pairs. It returns
+// one pair for each of m.Keys, with the key's Effect in place of a version.
 func effectsOf(m replica.RevertAnswer) (entries []replica.Entry) {
 	for _, d := range m.Keys {
 		entries = append(entries, replica.Entry{Key: d.Key, Version: uint64(d.Effect)})

@@ -46,7 +46,7 @@ func unpackFetchAnswer(m *peerpb.FetchAnswer) (replica.FetchAnswer, error) {
 
 func checkTransfer(m replica.Transfer) error {
 	if m.Move != 0 && len(m.Items) == 0 {
-		return errors.New("invalid Transfer message: it belongs to a move but has no items")
+		return errors.New("invalid Transfer message: it is part of a partition move, but has no items to store")
 	}
 	for i := range m.Items {
 		if len(m.Items[i].Object) == 0 {
@@ -141,7 +141,7 @@ func unpackCompleteMove(m *peerpb.CompleteMove) (replica.CompleteMove, error) {
 
 func checkMove(number uint64) error {
 	if number == 0 {
-		return errors.New("the message lacks the number of its partition move")
+		return errors.New("the message does not say which partition move it belongs to: the move number is 0")
 	}
 	return nil
 }

@@ -62,7 +62,7 @@ func unpackSumsAnswer(m *peerpb.SumsAnswer) (replica.SumsAnswer, error) {
 
 func checkEntries(m replica.Entries) error {
 	if m.Started && len(m.Leaves) == 0 {
-		return errors.New("invalid Entries message: it has a cursor but no leaves")
+		return errors.New("invalid Entries message: it has a cursor to resume a scan, but names no Merkle tree leaves to scan")
 	}
 	return firstError(checkClass(m.Class), checkLimit(m.Limit), checkLeaves(m.Leaves), checkParts(len(m.Keys)))
 }

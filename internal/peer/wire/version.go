@@ -26,23 +26,23 @@ const (
 	// Release 0.3.
 	DirectSince   = 7 // direct connections, without gRPC
 	TopicsSince   = 7 // streams for pub/sub topics
-	offersSince   = 7 // Accept.IsOffer, which an older member would mistake for an unconditional Accept
-	findNewSince  = 7 // FindNew
-	dropSince     = 7 // DropBucket
-	rangesSince   = 7 // Ranges
-	redisSince    = 7 // RedisBatch
+	offersSince   = 7 // conditional Paxos accepts (Accept.IsOffer); an older member would ignore the condition
+	findNewSince  = 7 // asking an owner which keys it has no record of
+	dropSince     = 7 // requests to remove all keys of a bucket
+	rangesSince   = 7 // reads of key ranges in several partitions
+	redisSince    = 7 // forwarded batches of Redis commands
 	sitesSince    = 7 // replication between sites
 	mirroredSince = 7 // Write.Mirrored, which copies a strict key from another site
-	awaitSince    = 7 // AwaitChanges, Digests, and Changes for a collection
+	awaitSince    = 7 // long polls of change feeds, feeds of one collection, and replica.Digests
 
 	// Release 0.4.
-	revertSince      = 8 // Revert
+	revertSince      = 8 // undoing local writes at a site that should only receive
 	ReadsSince       = 8 // many strict keys in one read
-	writeFieldsSince = 8 // Write.Patch, Write.IfExists, Write.Since and Write.Step
+	writeFieldsSince = 8 // forwarded writes with the fields Patch, IfExists, Since or Step
 
 	// Release 0.5.
-	pingSince     = 9 // Ping
-	refusalsSince = 9 // Write.KeepsRefusal
+	pingSince     = 9 // checking that a member is responsive
+	refusalsSince = 9 // a strict key can record that it refused a retried write (Write.KeepsRefusal)
 	GoAwaySince   = 9 // a member that stops sends a go-away frame
-	keyLogSince   = 9 // ChangedKeys and ScanVersions
+	keyLogSince   = 9 // listing a vnode's recently changed keys, and scanning key versions
 )

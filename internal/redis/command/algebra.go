@@ -82,7 +82,7 @@ func (c *call) combine(op setOperation, operands []setOperand, merge scoreAggreg
 	work := 0
 	for _, o := range operands {
 		if op != union {
-			o = operands[0] // the work per operand is one lookup for each member of the first set
+			o = operands[0] // intersections and differences look up each member of the first set in o
 		}
 		work += o.Len()
 		if work > combinedMembersMax {

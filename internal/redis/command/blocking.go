@@ -28,8 +28,8 @@ type BlockingRequest struct {
 	open []int // for each of Questions, the index of its $ argument
 }
 
-// A WaitCondition describes what a blocked client needs from one key. An element that satisfies one
-// waiter satisfies any other waiter with an equal condition.
+// A WaitCondition describes what a blocked client needs from one key. Clients with equal conditions
+// are interchangeable: a new element could serve any of them.
 type WaitCondition struct {
 	Key
 	Type value.Type

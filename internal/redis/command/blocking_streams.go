@@ -40,7 +40,7 @@ func waitForEntries(c *call) BlockingRequest {
 func (w *BlockingRequest) Pin(args []string, replies []resp.Reply) []string {
 	args = slices.Clone(args)
 	for i, at := range w.open {
-		args[at] = "0" // the default for a missing key; for a wrong type, the request itself fails
+		args[at] = "0" // used if XINFO failed: the key is missing, or has a type that XREAD rejects anyway
 		for property := range slices.Chunk(replies[i].Elements, 2) {
 			if property[0].Text == "last-generated-id" {
 				args[at] = property[1].Text

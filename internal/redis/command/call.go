@@ -35,8 +35,8 @@ func (c *call) run(f commandFunc) (_ resp.Reply, err error) {
 		return resp.Reply{}, c.err
 	}
 	reply := f(c)
-	// Scripts are exempt from the reply size check, because their changes are already committed. They
-	// are subject to a smaller limit while they run.
+	// Don't fail a script for the size of its reply: its commands have already applied their
+	// changes. Scripts have a smaller limit of their own, which is checked while they run.
 	if !c.row.Is(Scripted) && c.repliesBytes+reply.Size() > repliesBytesMax {
 		c.fail(errReplySize)
 	}

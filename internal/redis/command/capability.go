@@ -11,8 +11,8 @@ import (
 type Capabilities uint8
 
 const (
-	// CapabilityQueues stands for state.CapabilityRedisQueues. It covers streams, bit commands,
-	// blocking commands, MEMORY, and the databases from FirstWithOneTag on.
+	// CapabilityQueues is required for streams, bit commands, blocking commands, MEMORY, and
+	// databases numbered FirstWithOneTag or higher. It corresponds to state.CapabilityRedisQueues.
 	CapabilityQueues Capabilities = 1 << iota
 )
 

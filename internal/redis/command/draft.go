@@ -8,7 +8,7 @@ type BufferedKeyspace struct {
 	Base Keyspace
 
 	changes   []Change
-	positions map[Key]int // indexes into changes, omitting index 0, so that a command that changes one key needs no map
+	positions map[Key]int // each key's index in changes; omits the first key, so that one key needs no map
 	bytes     int
 }
 

@@ -34,16 +34,17 @@ type Execution struct {
 	Allowed func(db int, need Rights, channel string) bool
 	// User is the caller's name, for errors.
 	User string
-	// Eval runs a script. Its errors are handled like those of a Keyspace. If Eval is nil, scripts are
-	// refused.
+	// Eval runs a script. If it returns a [Refusal], that is the reply; any other error aborts the
+	// execution. If Eval is nil, scripts are refused.
 	Eval func(x *Execution, script EvalArgs) (resp.Reply, error)
 	// Patience, unless it is zero, is the time after which a script aborts the execution with ErrSlow.
 	Patience time.Duration
 	// IsTimeUp, if not nil, is polled during commands with many elements. If it returns true, the
 	// execution aborts with ErrTimeUp.
 	IsTimeUp func() bool
-	// List serves the commands whose Place is Listing, such as KEYS. Its errors are handled like those
-	// of a Keyspace. If List is nil, these commands are refused.
+	// List serves the commands that work on all keys of a database, such as KEYS. If it returns a
+	// [Refusal], that is the reply; any other error aborts the execution. If List is nil, these
+	// commands are refused.
 	List func(args []string) (resp.Reply, error)
 	// BytesMax lets commands refuse an oversized value before building it. The Keyspace enforces the
 	// exact limit. Zero means 64 MiB.
@@ -87,8 +88,9 @@ func (x *Execution) Run(args []string) (resp.Reply, error) {
 	return reply, err
 }
 
-// RunRow is like Run for a command that was already looked up with [Find]. It does not add the
-// reply to the execution's total reply size, so the caller must not retain it. Scripts use RunRow.
+// RunRow is like Run for a command that was already looked up with [Find]. Scripts use it. Its reply
+// is not added to the total that limits the memory of replies, so the caller must not retain the
+// reply.
 func (x *Execution) RunRow(row *Spec, args []string) (resp.Reply, error) {
 	f := row.function
 	if row.Place == Listing && x.List != nil {

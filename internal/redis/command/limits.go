@@ -96,8 +96,9 @@ func (c *call) mayContinue() bool {
 	return !c.failed()
 }
 
-// mayContinueWith is like mayContinue, but checks the time sooner after a long element, because
-// reading one may have required loading a page. It is for loops that no memory limit bounds.
+// mayContinueWith is like mayContinue, but counts a long element as several, because reading it may
+// have loaded a page from storage. The time limit is thus checked sooner. Use it in loops that no
+// memory limit would stop.
 func (c *call) mayContinueWith(element string) bool {
 	const bytesPerStep = 16
 	c.steps += len(element) / bytesPerStep

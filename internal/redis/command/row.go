@@ -55,9 +55,9 @@ type ExecutorKind uint8
 
 // The components that execute commands.
 const (
-	Data       ExecutorKind = iota // an Execution, on the keys that the command names
-	Listing                        // the store, on all keys of a database
-	Connection                     // the front end
+	Data       ExecutorKind = iota // run by an Execution, on the keys that the command names
+	Listing                        // run by package store, on all keys of a database, like KEYS
+	Connection                     // run by the front end, which holds the client's connection
 )
 
 // Flags are properties of a command.
@@ -67,7 +67,7 @@ type Flags uint8
 const (
 	Write           Flags = 1 << iota // the command may modify keys
 	Splittable                        // the command handles each key independently, like MGET
-	Ordered                           // the command signals other clients, so it must not overtake earlier writes
+	Ordered                           // other clients react to it (LPUSH, PUBLISH), so it must not overtake earlier writes
 	Scripted                          // the command runs a script
 	BeforeLogin                       // the command is allowed before authentication
 	WhileSubscribed                   // the command is allowed on a RESP2 connection that has subscriptions

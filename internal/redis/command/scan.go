@@ -14,7 +14,8 @@ import (
 	"github.com/ringd/ringd/internal/redis/value"
 )
 
-// ScanArgs holds the parsed arguments of SCAN. Other commands use it just to match a glob pattern.
+// ScanArgs holds the parsed arguments of SCAN. With only Pattern set, it also serves other commands
+// as a glob matcher.
 type ScanArgs struct {
 	Cursor  uint64
 	Count   int    // the client's hint of how many keys to examine

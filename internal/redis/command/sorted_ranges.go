@@ -55,8 +55,8 @@ func (c *call) rankRange(i int, by rangeKind, start collectionEnd) rankRange {
 	}
 }
 
-// isAfter reports whether a member equal to a bound sorts after the boundary. That is so for an
-// inclusive lower bound and for an exclusive upper bound.
+// isAfter reports whether a range's bound cuts the sorted set just before the members that equal the
+// bound. That is so for an inclusive minimum (score >= 5) and an exclusive maximum (score < 5).
 func isAfter(side collectionEnd, exclusive bool) bool { return exclusive == (side == back) }
 
 func (c *call) scoreBound(text string, side collectionEnd) rangeBound {

@@ -125,8 +125,8 @@ func xread(c *call) resp.Reply {
 // read of a large backlog would be refused as too large.
 const readBytesMax = 4 << 20
 
-// gatherPart is like gather, but ends once one stream has used up its share of readBytesMax. It
-// always takes the first item.
+// gatherPart builds the array reply for one stream of XREAD or XREADGROUP. It stops once that reply
+// reaches readBytesMax divided by the number of streams, but always includes the first item.
 func gatherPart[T any](c *call, r streamReadArgs, items iter.Seq[T], reply func(T) resp.Reply) resp.Reply {
 	limit := c.replyBytes + readBytesMax/r.keys
 	return gather(c, func(yield func(T) bool) {

@@ -52,7 +52,7 @@ func HasDigest(stored []byte, digest uint64) bool {
 // value precede the record of its key.
 type BackupPart struct {
 	Place
-	// From is the number of the key's items in earlier parts.
+	// From is the index of this part's first item within the key's whole value.
 	From      int
 	IsRun     bool
 	ExpiresAt int64

@@ -80,9 +80,9 @@ func (a *BatchAttempts) Begin() (isRepeated bool) {
 // Refused records that an attempt has certainly had no effect.
 func (a *BatchAttempts) Refused() { a.unsettled-- }
 
-// Answered records the answer to an attempt, and reports whether the answer is final. If its
-// results were not stored (HasReceipt is false), it is final only if no other attempt is
-// outstanding, because that attempt could still execute with different results.
+// Answered records the answer to an attempt, and reports whether the sender may rely on it. An
+// answer whose results were stored (HasReceipt) is always final. Any other answer is final only if
+// no other attempt may still take effect, because such an attempt could have different results.
 func (a *BatchAttempts) Answered(answer BatchResult) (isFinal bool) {
 	a.unsettled--
 	return answer.HasReceipt || a.unsettled == 0

@@ -34,7 +34,7 @@ func (r *Round) lock(s *Step) Result {
 	r.hasEffect = true
 	claim := &g.Ledger.IntentOf(id).Claim
 	isWhole := escalates || claim.isWhole
-	claim.isWhole = false // the transaction has not seen these keys yet, so they may still expire
+	claim.isWhole = false // lift the group lock briefly, so that keys that the transaction has not seen can expire
 	r.expire(s.Names...)
 	if isWhole {
 		claim.names, claim.isWhole = nil, true

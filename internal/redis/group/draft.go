@@ -72,7 +72,7 @@ type Draft struct {
 
 	blocker     *intent // the transaction lock that blocked the last access
 	slowScripts int     // the number of scripts that timed out in Try
-	round       *Round  // the round that owns the draft, or nil
+	round       *Round  // the Round (execution of batches) that uses this draft, or nil
 }
 
 // undoRecord is an entry as it was before a write.

@@ -15,8 +15,9 @@ import (
 // tie up all owners.
 const scriptTimeLimit = 50 * time.Millisecond
 
-// slowScriptsMax is the number of script timeouts after which Draft.Try stops running scripts, and
-// leaves them to the members that sent them. Each earlier timeout divides the time limit by four.
+// slowScriptsMax is the number of script timeouts after which Draft.Try runs no more scripts. The
+// members that forwarded the scripts must then run them. Until then, each timeout cuts the time
+// limit for the next script to a quarter.
 const slowScriptsMax = 3
 
 // CallBytesMax limits the total size of the keys that one command, MULTI or script holds in memory.
@@ -74,9 +75,9 @@ func (d *Draft) Evaluate(
 	return Result{Replies: replies}, nil
 }
 
-// Answer converts an error that aborted a command of a StepRun. If the step has a single command, a
-// command.OwnRefusal becomes that command's reply, since nothing has changed. Otherwise the error
-// fails the whole step.
+// Answer decides what the client gets when err has aborted one of the step's commands. If that is
+// the only command and err is a command.OwnRefusal, err becomes an ordinary error reply, since
+// nothing has changed. Otherwise the whole step fails.
 func (s *Step) Answer(err error) (resp.Reply, error) {
 	switch own, isOwn := errors.AsType[command.OwnRefusal](err); {
 	case isOwn && len(s.Commands) == 1:
@@ -99,10 +100,11 @@ func SizeOfReplies(replies []resp.Reply) (size int) {
 	return size
 }
 
-// Try is like Evaluate, for use where the client's grants are unknown. It assumes only the read,
-// write and script rights that the sender has checked for database db. It hands the step back to
-// the sender (outcome Returned) if the commands need other rights, a key outside the groups, too
-// much time or memory, or larger replies.
+// Try is like Evaluate, for use where the client's permissions are unknown. It undoes its changes,
+// and tells the sending member to run the commands itself (outcome Returned), if they need:
+//   - rights beyond those that the sender has checked: read, write and script in database db,
+//   - a key outside the draft's groups,
+//   - too much time or memory, or more than replyBytesMax for their replies.
 func (d *Draft) Try(db int, s *Step, replyBytesMax int) Result {
 	const checked = command.ReadRight | command.WriteRight | command.ScriptRight
 	x := d.Execution(db)

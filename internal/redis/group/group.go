@@ -32,8 +32,8 @@ type Group struct {
 	time    int64     // when the last Round began, in Unix milliseconds
 	// isEdited is set if entries were written or removed since the last Round of commands began.
 	isEdited bool
-	// edited lists the keys written or removed by the last Round. If isFlushed is set, that Round also
-	// dropped all keys in g.shelf, which are not listed.
+	// edited lists the keys that the last Round of commands wrote or removed. isFlushed says that
+	// the Round also removed every key stored in pages (g.shelf). Those keys are not in edited.
 	edited    []string
 	isFlushed bool
 }

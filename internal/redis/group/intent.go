@@ -7,8 +7,8 @@ import (
 	"github.com/ringd/ringd/internal/txn"
 )
 
-// An intent is a transaction's lock on keys of one group. Its Ticket field is always 0: it is not
-// needed to detect duplicate steps, because batches are already deduplicated.
+// An intent is a transaction's lock on keys of one group. Its field Ticket, with which package txn
+// detects duplicate steps, is always 0 here, because a batch of steps takes effect at most once.
 type intent = txn.Intent[LockedKeys]
 
 // LockedKeys lists the keys that a transaction has locked in a group, and its pending writes. Other

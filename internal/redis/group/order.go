@@ -57,7 +57,8 @@ func (g *Group) From(start Place, now time.Time) iter.Seq2[Place, Entry] {
 	}
 }
 
-// Adopt copies the named keys into g from a transaction's copy of the group.
+// Adopt overwrites the named keys of g with their entries in a transaction's working copy of the
+// group. A listing inside the transaction thus sees the transaction's own writes.
 func (g *Group) Adopt(names []string, copied *Group) {
 	for _, name := range names {
 		g.Put(copied.Entry(name))

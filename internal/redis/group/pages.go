@@ -11,11 +11,11 @@ const (
 	// plainBytesMax is the size above which a value, or a group of several keys, is split into
 	// separately stored pages.
 	plainBytesMax = 32 << 10
-	// shelvedBytesMax is the size above which a value is split into pages if its group has so many keys
-	// that they are stored in pages too. Smaller groups use plainBytesMax.
+	// shelvedBytesMax replaces plainBytesMax in a group whose many keys are themselves stored in
+	// pages. In such a group, a value above this size gets pages of its own.
 	shelvedBytesMax = 8 << 10
-	// pagedOutBytesMin is the minimum size of the values that are moved into pages to shrink a
-	// transaction whose writes exceed stagedBytesMax.
+	// pagedOutBytesMin applies when a transaction's writes exceed stagedBytesMax. To shrink them,
+	// each newly written value of at least this size is moved into pages.
 	pagedOutBytesMin = 1 << 10
 )
 
@@ -97,10 +97,11 @@ func (g *Group) SettleWrites(writes []Entry) (settled []Entry, err error) {
 	return Detached(settled), nil
 }
 
-// carryOut applies the writes of a committed transaction to the group. In a group with many keys,
-// values are split into pages at the lower threshold shelvedBytesMax, which the transaction did not
-// apply. So carryOut decodes collections above that size, which makes Settle treat them as newly
-// written and split them.
+// carryOut applies the writes of a committed transaction to the group.
+//
+// The transaction has split values above plainBytesMax into pages, but a group with many keys uses
+// the lower limit shelvedBytesMax. carryOut decodes the collections that exceed the lower limit,
+// because Settle splits only values that are not encoded yet.
 func (r *Round) carryOut(in *intent) {
 	g := r.group
 	for e := range g.loadingEntries(in.Claim.Writes) {

@@ -12,8 +12,9 @@ import (
 // take executes a step. If the step fails for a missing page or a full disk, take rolls the group
 // back, so that the other steps can proceed.
 func (r *Round) take(s *Step) Result {
-	// Skip the rollback below if the cluster has older members, which don't know the outcomes DiskFull
-	// and Unloaded, or if the step undoes its own changes on failure.
+	// Run the step without a snapshot for rollback in two cases:
+	//   - The cluster has older members, which don't know the outcomes DiskFull and Unloaded.
+	//   - The step undoes its own changes when it fails.
 	undoesItself := s.Kind == StepRun && r.NoRoom == nil
 	if !r.draft.HasPages || undoesItself {
 		return stepHandlers[s.Kind](r, s)

@@ -149,7 +149,7 @@ func (r *Round) restorePaged(part Entry, overwrite bool) Outcome {
 		return Aborted
 	}
 	r.write(Entry{Name: part.Name, ExpiresAt: part.ExpiresAt, decoded: whole})
-	gathered.Stamp = g.Entry(part.Name).Stamp // this placeholder lets a retried part recognize the restored key
+	gathered.Stamp = g.Entry(part.Name).Stamp // equal stamps tell a retried part that the key is already restored
 	g.Put(gathered)
 	return Done
 }

@@ -87,8 +87,8 @@ func (r *Round) removeIfExpired(e Entry) bool {
 // caller must confirm with a majority read that its copy of the group is current.
 func (r *Round) HasChanged() bool { return r.hasChanged }
 
-// OnlyRemoves reports whether every write of the round shrank its key, ignoring commands that take
-// jobs from a queue. Such a round is accepted even if the disk is nearly full.
+// OnlyRemoves reports whether the round may be stored even if the disk is nearly full. That is so if
+// each of its writes either shrank its key, or took jobs from a queue (see [OnlyTakeJobs]).
 func (r *Round) OnlyRemoves() bool { return !r.hasAdded }
 
 // Execute executes the steps of b. If b is a retry of a batch whose results are stored in the

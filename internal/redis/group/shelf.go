@@ -12,9 +12,9 @@ import (
 // and loaded on demand. Writing a key moves it from the shelf back to Group.entries.
 
 const (
-	// An entry of at least bulkyBytes is moved into pages only after it has been unchanged for idleMax
-	// writes of its group. Otherwise every update of a hot key would cost a page write. bulkyBytesMax
-	// limits the total size of the entries held back in this way.
+	// These limits spare a hot key a page write on every update. An entry of at least bulkyBytes is
+	// not moved into pages until its group has been written idleMax times without changing it.
+	// bulkyBytesMax limits the total size of the entries held back in this way.
 	bulkyBytes    = 1 << 10
 	bulkyBytesMax = 64 << 10
 	idleMax       = 4
@@ -68,7 +68,7 @@ func (g *Group) settleShelf() {
 // shelveIdle moves small and idle entries from g.entries into pages. It leaves g.entries unsorted.
 func (g *Group) shelveIdle() {
 	rank := func(e Entry) int {
-		if e.IsPaged() { // prefer to keep large values inline: a job queue must not be displaced by its jobs' keys
+		if e.IsPaged() { // move large values out last, so that a job queue is not displaced by its jobs' keys
 			return e.idle - idleMax
 		}
 		return e.idle

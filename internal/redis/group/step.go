@@ -46,7 +46,7 @@ const (
 	StepLock     // locks Names, and returns their entries
 	StepLockMore // like StepLock, but the transaction must already hold a lock here; renews its lease
 	StepStage    // stores Step.Entries with the lock, as uncommitted writes
-	StepCommit   // commits at the primary group: writes Step.Entries, and records Step.Others as unfinished
+	StepCommit   // at the primary group: commits, writes Entries, and records that the groups in Others must finish
 	StepDecide   // at the primary group: returns Done if the transaction committed, and otherwise aborts it
 	StepFinish   // applies the transaction's staged writes, and releases its locks
 	StepRelease  // releases the transaction's locks without writing
@@ -100,8 +100,8 @@ const (
 	Unread          // the locks were acquired, but the entries are too large to return: the sender must read them
 	Aborted         // a watched key has changed, or the transaction has lost its locks
 	Locked          // a key is locked by another transaction
-	// Overdue is like Locked, but the lock's lease has expired. Only release 0.3 treats the two
-	// differently.
+	// Overdue means that a key is locked by a transaction whose lease has expired. All releases but
+	// 0.3 handle it like Locked.
 	Overdue
 	Postponed // the batch hit its size or time limit: the sender must resend the step in its next batch
 	Returned  // the sender has to execute the commands itself, as a transaction

@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// watchTTL is the minimum time for which a WATCH on a nonexistent key stays valid. After twice that
-// time, EXEC treats the key as changed.
+// watchTTL limits how long a WATCH on a nonexistent key stays valid. The placeholder that tracks the
+// key expires between watchTTL and 2*watchTTL after the last WATCH, and EXEC then treats the key as
+// changed.
 const watchTTL = 10 * time.Minute
 
 // watch executes a StepWatch. It stores a placeholder entry for each missing key, so that EXEC can

@@ -102,8 +102,8 @@ func (s Seq) Backward(from, to int) iter.Seq[Item] {
 	return func(yield func(Item) bool) { s.walk(from, to, true, yield) }
 }
 
-// Skim is like Between or Backward, but the pages are not counted by a [MeteredSource]. The caller must not
-// retain the items.
+// Skim is like Between or Backward, for a caller that retains none of the items. The pages that it
+// reads are therefore exempt from the memory accounting of a [MeteredSource].
 func (s Seq) Skim(from, to int, isBackward bool) iter.Seq[Item] {
 	s.source = unmeteredSource{s.source}
 	return func(yield func(Item) bool) { s.walk(from, to, isBackward, yield) }
@@ -160,9 +160,10 @@ func (s *keySearch) below(t *node) int {
 	return min(from+s.inPage-t.span.from, to)
 }
 
-// mayBeginBelow reports whether the first key of the given span may be less than s.key. For the
-// most recently opened page the answer is exact, which saves the search from visiting all spans of
-// that page. A large command can split a page into thousands of spans.
+// mayBeginBelow reports whether the first key of a span (a range of a page's items) may be less than
+// s.key. It usually judges by the first key of the whole page. For the page opened last, it uses the
+// cached position of s.key, so that the search need not visit each of that page's spans. A large
+// command can leave thousands of them.
 func (s *keySearch) mayBeginBelow(of *pageSpan) bool {
 	if of.page == s.page {
 		return of.from < s.inPage

@@ -13,8 +13,8 @@ type Source interface {
 	Load(PageID) (*Page, error)
 }
 
-// MeteredSource is a Source that accounts for the pages that callers may pin in memory by retaining their
-// items.
+// MeteredSource is a Source that accounts for the memory of the pages that iterators read. A caller
+// that retains an item keeps the item's whole page in memory.
 type MeteredSource interface {
 	// Count is called before an iterator yields the items of a page. It is not called for lookups of
 	// single items, which return copies.

@@ -14,8 +14,8 @@ const (
 	// childrenMax bounds the children of a root or a page. With fewer children, each page write absorbs
 	// more buffered changes.
 	childrenMax = 24
-	// wasteBytesMax bounds the dead space in the children of one root or page: the bytes by which
-	// removed items exceed live items.
+	// wasteBytesMax bounds the total waste in the children of one root or page. A child's waste is
+	// the size of its removed items minus that of its live items, or 0 if at least half is live.
 	wasteBytesMax = 4 * pageBytes
 )
 
