@@ -29,8 +29,8 @@ type peerDirectory struct {
 	}
 }
 
-// open starts gossip. The argument is the recorded number of times that this member has started,
-// which gossip advertises.
+// open starts gossip. Gossip advertises the argument, the number of times that this member is
+// recorded to have started.
 func (ps *peerDirectory) open(starts uint64) error {
 	known, err := ps.config.Dir.peers()
 	if err != nil {
@@ -187,9 +187,9 @@ func (ps *peerDirectory) joinAddrs(ctx context.Context) []string {
 	return out
 }
 
-// findMembers asks the members at the addresses of --join for gossip addresses, until gossip sees
-// another member. A member that is alone in its cluster also announces that cluster to those
-// addresses, because the cluster may have been created only because they were unreachable.
+// findMembers asks the members at the --join addresses for gossip addresses, until gossip sees
+// another member. If this member is alone in its cluster, it also tells those members about the
+// cluster: it may have created a separate cluster only because it could not reach them.
 func (ps *peerDirectory) findMembers() {
 	warned := false
 	for len(ps.config.Join) > 0 && ps.ctx.Err() == nil {

@@ -25,7 +25,7 @@ type founderPollResult struct {
 	silent  map[string]error         // addresses that did not answer, and why
 	empty   map[string]ring.MemberID // members without a cluster, by their addresses
 	storage map[string]bool          // names of the storage members without a cluster, including this one
-	lacking string                   // if a host of Config.Hosts has not answered, a description of the wait
+	lacking string                   // describes a host of Config.Hosts that is still awaited, if any
 }
 
 // poll asks the addresses of --join, and all discovered addresses, whether this member may create
@@ -80,7 +80,7 @@ func (p *founderPollResult) add(r addressedResponse) {
 	case state.IsRefusal(r.err):
 		p.refused = r.err
 	case isFailedTLS(r.err):
-		p.refused = fmt.Errorf("this member won't create a cluster, because the member at %s may have one: %w",
+		p.refused = fmt.Errorf("this member won't create a cluster, because the member at %s may have one, and TLS with it failed: %w",
 			r.addr, r.err)
 	case r.err != nil:
 		p.silent[r.addr] = r.err
@@ -149,9 +149,8 @@ func ipVersion(addr string) int {
 	return 6
 }
 
-// describeWait describes what this member is waiting for before it can create or join a cluster. If
-// it has agreed to let a member create the cluster, the argument is that member's claim
-// (memberIdentity.Founder).
+// describeWait describes what this member is waiting for before it can create or join a cluster.
+// The argument identifies the member that this one has allowed to create the cluster, if any.
 func (p founderPollResult) describeWait(bound founderClaim) string {
 	switch {
 	case !bound.isNone():

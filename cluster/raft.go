@@ -47,8 +47,8 @@ type raftLog struct {
 	streams *raftStreamLayer
 	closing sync.Once
 	closed  error // the result of the first call of close
-	// asking is read-locked while raftLog.ask waits for a raft future, so that shutdown can wait for
-	// all futures.
+	// asking is read-locked while raftLog.ask waits for a raft future. Shutdown takes the write lock,
+	// and so waits until all futures are resolved.
 	asking sync.RWMutex
 }
 

@@ -52,7 +52,7 @@ func (rc *quorumRecovery) run(ctx context.Context, acceptDataLoss bool) (Recover
 	defer rc.mu.Unlock()
 	if !acceptDataLoss {
 		return Recovered{}, replica.Invalid("accept_data_loss",
-			"is not set: changes of members, slots and settings that only lost members knew of are gone afterwards")
+			"is not set: set it to accept that recovery discards the membership, ring and settings changes that only lost members knew of")
 	}
 	if rc.isGateway() || rc.consensus.raft.Load() == nil {
 		return Recovered{}, replica.Errorf(replica.KindPrecondition,
@@ -70,8 +70,8 @@ func (rc *quorumRecovery) run(ctx context.Context, acceptDataLoss bool) (Recover
 	if err != nil {
 		return Recovered{}, err
 	}
-	// The name of the new log is saved before the state. After a crash between the two writes, the name
-	// is ignored.
+	// Record that this member must bootstrap the new raft log, before saving the state that refers to
+	// that log. If the member crashes in between, the record is ignored.
 	if err := rc.config.Dir.setMustBegin(next.Log()); err != nil {
 		return Recovered{}, err
 	}
@@ -148,7 +148,7 @@ func (rc *quorumRecovery) adoptNewest(ctx context.Context) ([]ring.MemberID, err
 	slices.SortFunc(reached, ring.MemberID.Compare)
 	if s := rc.State(); !s.SharesLog(before) {
 		return nil, replica.Errorf(replica.KindPrecondition,
-			"%s began recovery generation %d already, and this member takes part in it from now on: see whether it gets a leader before you try again",
+			"%s began recovery generation %d already, and this member has now joined that recovery: see whether the cluster gets a leader before you try again",
 			s.NameOf(s.Recovery.By), s.Ring.Epoch().Generation)
 	}
 	return reached, nil

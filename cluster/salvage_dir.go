@@ -85,7 +85,7 @@ func (d *SalvageDir) Check(s *state.State) error {
 	switch {
 	case d.identity.ClusterID != s.ClusterID:
 		return replica.Errorf(replica.KindPrecondition,
-			"the data directory %s belongs to cluster %q, and this one is %s: its keys mean nothing here",
+			"the data directory %s belongs to cluster %q, and this one is %s: data can only be salvaged into its own cluster",
 			d.path, d.identity.ClusterID, s.ClusterID)
 	case in && !m.Gone:
 		return replica.Errorf(replica.KindPrecondition,

@@ -28,7 +28,7 @@ func (b *nodeBase) loadState() error {
 			return err
 		}
 		if s.ClusterID != cluster {
-			return fmt.Errorf("the data directory %s belongs to cluster %s, but has the state of cluster %s: restore the one that fits, or start with an empty directory, under another name",
+			return fmt.Errorf("the data directory %s belongs to cluster %s, but has the state of cluster %s: restore the state file of the directory's own cluster, or start with an empty directory, under another name",
 				b.config.Dir.path, cluster, s.ClusterID)
 		}
 		b.served.Store(s)
@@ -120,9 +120,10 @@ func (n *Node) fetch(ctx context.Context, id ring.MemberID, q callRequest) error
 	return n.adoptFrom(a)
 }
 
-// Refresh adopts the leader's state. Afterwards, this member knows every change made before the
-// call, unless the leader has just changed; [Node.Change] covers that case too. Refresh writes
-// nothing to the log, so it is cheap enough for data requests to trigger.
+// Refresh fetches and adopts the raft leader's cluster state. Afterwards, this member knows every
+// change made before the call, unless the leader has just changed. ([Node.Change] gives that
+// guarantee even then.) Refresh writes nothing to the raft log, so it is cheap enough for data
+// requests to trigger.
 func (n *Node) Refresh(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()

@@ -76,11 +76,10 @@ func (t *raftStableStore) SetUint64(key []byte, value uint64) error {
 	return nil
 }
 
-// Set implements raft.StableStore. Raft writes the term of a vote first and then its candidate.
-// After a crash between the two, the new term would stand beside the candidate of an earlier vote,
-// and raft would vote for that candidate again without checking its log. So the term is written
-// last here. Until then, the vote on disk is that of an earlier term, in which nobody is elected
-// any more.
+// Set implements raft.StableStore. It stores a vote's candidate before the vote's term, although
+// raft passes the term first. In raft's order, a crash between the writes would pair the new term
+// with an earlier candidate, and raft would vote for that candidate without checking its log. In
+// this order, a crash leaves a vote in a past term, which can't elect anybody.
 func (t *raftStableStore) Set(key, value []byte) error {
 	err := t.StableStore.Set(key, value)
 	if err == nil && bytes.Equal(key, keyVoteCandidate) {

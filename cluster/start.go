@@ -18,8 +18,8 @@ import (
 // This file records each start of the member in the raft log. state.StartRecord describes the
 // protocol and makes its decisions.
 
-// countWithin is the timeout of one attempt to record a start. After a failure, the member asks
-// other members for its start count again.
+// countWithin is the timeout of one attempt to record this member's start in the raft log. After a
+// failed attempt, the member asks its peers again how many of its starts are recorded.
 const countWithin = 2 * time.Second
 
 // startRecorder is the part of a Node that records this start of the member in the raft log.
@@ -145,9 +145,10 @@ func (sc *startRecorder) learn(replies []addressedResponse) error {
 	return nil
 }
 
-// checkStarts compares the start count in the data directory with the given count from another
-// source. nonce identifies the last start known to that source. A higher count that is accepted is
-// saved immediately, because other members refuse messages that carry a lower one.
+// checkStarts returns an error if the data directory is an old copy, judging by how many starts of
+// this member another source has counted. nonce identifies the last of those starts. If that is the
+// directory's pending start, the new count is saved immediately, because other members refuse
+// messages with a lower one.
 func (sc *startRecorder) checkStarts(count uint64, nonce string) error {
 	record, err := sc.config.Dir.starts().Learn(count, nonce)
 	if err != nil {

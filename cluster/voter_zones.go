@@ -48,7 +48,8 @@ func (l *raftLog) spreadVotes(
 		}
 		return true, nil
 	}
-	// The candidates are in random map order, so if this one is down, a later call may pick another.
+	// Pick a non-voter to promote. The list is in random order, so if the chosen member is down, a
+	// later call may pick another.
 	i := slices.IndexFunc(others, func(id ring.MemberID) bool { return votesAround(id)+1 < votesAround(giver) })
 	if i < 0 || isDown(others[i]) || slices.ContainsFunc(voters, isDown) {
 		return false, nil

@@ -66,9 +66,9 @@ func (s *State) CheckFitsAccounts(m Member) error {
 	return nil
 }
 
-// admitToAccounts is CheckFitsAccounts for the commands that add or start a member. It refuses
-// nothing if the cluster has never had accounts. Members of earlier releases may then apply the
-// same log, and all members must reach the same state.
+// admitToAccounts applies CheckFitsAccounts to a member that joins or starts. It skips the check if
+// the cluster has never had accounts. Such a cluster may include older releases without the check,
+// and all members must get the same result from the raft log.
 func (s *State) admitToAccounts(m Member) error {
 	if s.Accounts == nil {
 		return nil

@@ -46,13 +46,13 @@ func (s *State) updateBucketType(was *replica.BucketType, t replica.BucketType) 
 		return replica.Invalid("data", "the data type of bucket type %q is fixed: make another type", t.Name)
 	}
 	if t.Linearizable != old.Linearizable {
-		return replica.Invalid("strict", "whether bucket type %q is strict is fixed: make another type", t.Name)
+		return replica.Invalid("strict", "the strict option of bucket type %q is fixed at creation: make another type", t.Name)
 	}
 	if t.Separator != old.Separator {
 		return replica.Invalid("separator", "the separator of bucket type %q is fixed: make another type", t.Name)
 	}
 	if t.N != old.N || t.Everywhere != old.Everywhere {
-		return replica.Invalid("n", "n of bucket type %q is %s and fixed: make another type", t.Name, old.Holders())
+		return replica.Invalid("n", "n of bucket type %q is %s and fixed at creation: make another type", t.Name, old.Holders())
 	}
 	if err := s.checkUnlinked(t.Name, "it needs its feed"); err != nil && !t.Feed.IsOn() {
 		return err
@@ -64,7 +64,7 @@ func (s *State) updateBucketType(was *replica.BucketType, t replica.BucketType) 
 		return err
 	}
 	if was != nil && *was != old {
-		return replica.Errorf(replica.KindAborted, "bucket type %q has been changed since: look at it and try again",
+		return replica.Errorf(replica.KindAborted, "bucket type %q has been changed since it was read: review it and try again",
 			t.Name)
 	}
 	if err := cmp.Or(s.checkCanIndex(t), s.prepareFeed(t)); err != nil {

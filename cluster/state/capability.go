@@ -67,8 +67,8 @@ const (
 	CapabilityRedis = capabilityWire7
 	// CapabilitySites means that a member can hold bucket types that are shared with other sites.
 	CapabilitySites = capabilityWire7
-	// CapabilitySparseTrees means that a member can compare Merkle trees that leave out entries
-	// (vnode.Installed.SparseTrees).
+	// CapabilitySparseTrees means that a member's anti-entropy can compare Merkle trees that omit
+	// per-key entries (see vnode.Installed.SparseTrees).
 	CapabilitySparseTrees = capabilityWire7
 	// CapabilityTopics means that a member takes part in publish and subscribe.
 	CapabilityTopics = capabilityWire7
@@ -76,7 +76,8 @@ const (
 
 // Capabilities added in release 0.4 (wire version 8).
 const (
-	// CapabilityAbsentContexts means that a member sets causal.Context.Absent when a read finds no value.
+	// CapabilityAbsentContexts means that when a read finds no value, a member records that in the
+	// causal context that it returns (causal.Context.Absent).
 	CapabilityAbsentContexts = capabilityWire8
 	// CapabilityBackups means that a member supports State.Backups, its commands, and the settings of
 	// backups.
@@ -103,13 +104,16 @@ const (
 	CapabilityRedisQueues = capabilityWire8
 	// CapabilityRelayLag means that a member can read FlowProgress.RelayLag.
 	CapabilityRelayLag = capabilityWire8
-	// CapabilityShortPositions means that a member can resume a feed from a position in the short form.
+	// CapabilityShortPositions means that a member can resume a change feed from a position that was
+	// compressed to fit into the id of a server-sent event.
 	CapabilityShortPositions = capabilityWire8
-	// CapabilityStandbys means that a member supports standby sites: read-only bucket types, full
-	// comparisons with another site on request, and replica.Revert.
+	// CapabilityStandbys means that a member supports standby sites, which only receive writes from
+	// another site. That includes read-only bucket types, full comparisons on request, and undoing
+	// local writes (replica.Revert).
 	CapabilityStandbys = capabilityWire8
-	// CapabilityTerms means that a member supports the fields Term and Handover of replica.Sharing,
-	// which track which site is the home of a shared bucket type.
+	// CapabilityTerms means that a member supports the fields Term and Handover of replica.Sharing.
+	// They track a shared bucket type's home: the only site that accepts its strict writes and
+	// exactly-once increments.
 	CapabilityTerms = capabilityWire8
 	// CapabilityTransactions means that a member understands the locks of transactions at strict
 	// keys, and renews their leases.
@@ -146,9 +150,9 @@ const (
 	capabilityOutcomes = capabilityWire9
 )
 
-// From wire version 7 on, the capabilities of a version share one short name. Space is tight: older
-// releases limit a member's capability list to capabilitiesBytesMax bytes, and 900 of those are
-// reserved for the services that it runs.
+// From wire version 7 on, all capabilities added in one version share one short name, to save
+// space. Older releases limit a member's capability list to capabilitiesBytesMax bytes, of which
+// 900 are reserved for the names of the member's services.
 const (
 	capabilityWire7 Capability = "wire-7"
 	capabilityWire8 Capability = "wire-8"
@@ -224,7 +228,7 @@ func (c Capabilities) Validate() error {
 	names := c.Names()
 	for i, name := range names {
 		if name == "" || (i > 0 && names[i-1] >= name) {
-			return replica.Invalid("capabilities", "are %q: use names in order, with commas between them", c)
+			return replica.Invalid("capabilities", "are %q: use a sorted, comma-separated list of names", c)
 		}
 	}
 	return nil

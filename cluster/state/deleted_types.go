@@ -48,7 +48,7 @@ func (s *State) deleteBucketType(name string) error {
 	if err := s.checkUnneeded(name); err != nil {
 		return err
 	}
-	const versionBits = 40 // the generation goes above these bits, because a recovery may reuse state versions
+	const versionBits = 40 // Number holds the recovery generation above s.Version, which a recovery may reuse
 	deleted := replica.DeletedType{
 		Number: uint64(s.Ring.Epoch().Generation)<<versionBits + s.Version,
 		Class:  replica.ClassesOf(s.Ring).Of(t),
@@ -76,7 +76,7 @@ func (s *State) checkUnneeded(name string) error {
 	isOwnType := name == FeedGroupsType && s.BucketTypes[name].Linearizable
 	if name == replica.DefaultBucketType || isOwnType {
 		return replica.Errorf(replica.KindPrecondition,
-			"bucket type %q is the cluster's own, and can't be deleted: drop its buckets instead", name)
+			"bucket type %q is the cluster's own (built in), and can't be deleted: drop its buckets instead", name)
 	}
 	for _, id := range slices.SortedFunc(maps.Keys(s.Members), ring.MemberID.Compare) {
 		m := s.Members[id]
@@ -95,7 +95,7 @@ func (s *State) typeCleared(c TypeCleared) error {
 	deleted := s.DeletedTypes[c.Name]
 	i := slices.Index(deleted.Holders, c.By)
 	if i < 0 || deleted.Number != c.Number {
-		return replica.Errorf(replica.KindPrecondition, "the deletion of bucket type %q is not waiting for member %v",
+		return replica.Errorf(replica.KindPrecondition, "the deletion of bucket type %q is not waiting for member %v to remove its keys",
 			c.Name, c.By)
 	}
 	deleted.Holders = slices.Concat(deleted.Holders[:i], deleted.Holders[i+1:])
@@ -115,8 +115,9 @@ func (s *State) HoldersOfDeleted(name string) (names []string) {
 	return names
 }
 
-// claimTypeName handles the reuse of a deleted bucket type's name. It fails while members still
-// hold the old keys, and otherwise raises the ring's epoch.
+// claimTypeName prepares to reuse a deleted bucket type's name. It fails while members still hold
+// the old keys. Otherwise it raises the ring's epoch, so that vnodes can recognize late messages
+// about the old type.
 func (s *State) claimTypeName(name string) (err error) {
 	deleted, ok := s.DeletedTypes[name]
 	if !ok || !s.Ring.HasOwners() {

@@ -74,7 +74,7 @@ func (s *State) CheckFitsBucketTypes(m Member) error {
 }
 
 // checkAllHave returns an error of KindPrecondition that names the members without the capability
-// c. The second argument completes the sentence "some members run a release".
+// c. The error reads "some members run a release <lacking>: first upgrade <names>".
 func (s *State) checkAllHave(c Capability, lacking string) error {
 	if old := s.membersWhere(c, false); old != "" {
 		return replica.Errorf(replica.KindPrecondition, "some members run a release %s: first upgrade %s", lacking, old)

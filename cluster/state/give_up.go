@@ -64,7 +64,7 @@ func (s *State) PlanGiveUp(id ring.MemberID, successor *Member, isUp func(ring.M
 	}
 	placement, err := ring.Plan(from.Ring, from.Candidates())
 	if err != nil {
-		return Command{}, replica.Errorf(replica.KindPrecondition, "without the member, %v", err)
+		return Command{}, replica.Errorf(replica.KindPrecondition, "can't place the partitions without the member: %v", err)
 	}
 	c.Plan = new(next.CommitOf(placement, false))
 	if err := next.commitPlan(next.CommitOf(placement, true)); err != nil {
@@ -104,7 +104,7 @@ func (s *State) giveUp(c GiveUp) error {
 	if c.Plan == nil {
 		return s.stageGiveUp(c)
 	}
-	s.Staged = nil // No operator's change is lost: one staged after planning makes commitPlan fail.
+	s.Staged = nil // If an operator has staged a change since planning, commitPlan fails and the change is kept.
 	if err := s.stageGiveUp(c); err != nil {
 		return err
 	}
@@ -124,7 +124,7 @@ func (s *State) stageGiveUp(c GiveUp) error {
 	if c.Successor != nil {
 		m.Name += m.formerSuffix()
 		if _, isTaken := s.MemberNamed(m.Name); isTaken || m.Validate() != nil {
-			return replica.Errorf(replica.KindPrecondition, "member %s can't be renamed to %q", m.OwnName(), m.Name)
+			return replica.Errorf(replica.KindPrecondition, "member %s can't be renamed to %q to free its name for its replacement: the new name is taken or invalid", m.OwnName(), m.Name)
 		}
 		s.Members[c.ID] = m
 		if err := s.addMember(*c.Successor); err != nil {

@@ -72,7 +72,7 @@ func (k GossipKeys) check() error {
 		oldBytes = GossipKeyBytes
 	}
 	if (k.Rotation > 0) != (k.Rotating() || k.Stage == KeyAlone) || len(k.Key) != keyBytes || len(k.Old) != oldBytes {
-		return replica.Invalid("gossip_keys", "have %d and %d bytes, which does not fit stage %d of rotation %d",
+		return replica.Invalid("gossip_keys", "the new key has %d bytes and the old key %d, which does not fit stage %d of rotation %d",
 			len(k.Key), len(k.Old), k.Stage, k.Rotation)
 	}
 	return nil

@@ -16,10 +16,10 @@ type History struct {
 	// LostIn is the epoch in which this site last lost, or may have lost, writes to the bucket type. It
 	// is zero if that never happened.
 	LostIn ring.Epoch `json:"lost_in,omitzero"`
-	// Origins maps cluster ids to origin numbers, for this site and each site whose writes may have
-	// reached it. A cluster generates its number when it first shares a type, so it gets a
-	// different number if it is restored to a time before that. Clusters that began sharing under
-	// an older release have no number.
+	// Origins maps cluster ids to random numbers that reveal a restored cluster. A cluster generates
+	// its number when it first shares a bucket type, so a copy restored from before then generates
+	// another. The map covers this site and each site whose writes may have reached it, except clusters
+	// that began sharing under an older release.
 	Origins map[string]uint64 `json:"origins,omitempty"`
 	// SentTo lists the ids of clusters to which the bucket type has been replicated, as of the last
 	// change to a link. Two ids are enough, because [State.HasSentBeyond] only looks for one that
@@ -80,8 +80,9 @@ func (s *State) noteLoss(types []string) error {
 	return nil
 }
 
-// noteLossIfAble is like noteLoss, but does nothing while any member lacks CapabilityHistories. It
-// is used in commands that such members also apply.
+// noteLossIfAble records a possible data loss like noteLoss, but does nothing while any member
+// lacks CapabilityHistories. It is for raft commands that older releases apply too, which must have
+// the same result on every member.
 func (s *State) noteLossIfAble(types []string) error {
 	if len(types) == 0 || !s.Has(CapabilityHistories) {
 		return nil
@@ -106,7 +107,8 @@ func (s *State) beginHistory(bucketType string) {
 	}
 }
 
-// ownOrigin returns the cluster's entry of History.Origins, which all its shared types have in common.
+// ownOrigin returns this cluster's origin number (see History.Origins). The number is the same for
+// all bucket types that the cluster shares with other sites.
 func (s *State) ownOrigin() (origin uint64, isSharing bool) {
 	if types := s.SharedTypes(); len(types) > 0 {
 		return s.Histories[types[0]].Origins[s.ClusterID], true

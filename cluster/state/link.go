@@ -77,8 +77,8 @@ type FlowProgress struct {
 	// which every key has been compared between the sites.
 	CaughtUp time.Time `json:"caught_up,omitzero"`
 	Compared time.Time `json:"compared,omitzero"`
-	// RelayLag is how far the sending site lagged behind its own source sites, as of the time CaughtUp.
-	// It requires CapabilityRelayLag.
+	// RelayLag applies to a chain of sites A -> B -> C. For the flow from B to C, it is how far B
+	// lagged behind A at the time CaughtUp. It requires CapabilityRelayLag.
 	RelayLag time.Duration `json:"relay_lag,omitempty"`
 }
 

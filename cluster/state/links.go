@@ -118,7 +118,7 @@ func (s *State) checkOnlySource(l Link) error {
 			bothReceive := l.Types[name].Direction.Receives && s.Links[site].Types[name].Direction.Receives
 			if site != l.Site && s.BucketTypes[name].Linearizable && bothReceive {
 				return replica.Errorf(replica.KindPrecondition,
-					"a mirror has one source, and bucket type %q comes from site %q: first unlink the type from that site", name, site)
+					"a mirror has one source, and strict bucket type %q already comes from site %q: first unlink the type from that site", name, site)
 			}
 		}
 	}
@@ -130,7 +130,7 @@ func (s *State) checkOnlySource(l Link) error {
 func (s *State) checkOtherSite(l Link) error {
 	switch own := s.Ring.Partitions(); {
 	case !siteName.MatchString(l.ClusterID) || !(replica.Cell{Count: l.Partitions}).IsValid():
-		return replica.Invalid("from", "is not the id and the number of partitions of a cluster")
+		return replica.Invalid("from", "the other site's cluster id or partition count is invalid")
 	case l.ClusterID == s.ClusterID:
 		return replica.Errorf(replica.KindPrecondition,
 			"both ends have the cluster id %s, so they are one cluster, or copies of its data directories: link a cluster that was created separately", s.ClusterID)
@@ -149,7 +149,7 @@ func (s *State) checkReplaces(l Link) error {
 	switch {
 	case isLinked && same.Dials() != l.Dials():
 		return replica.Errorf(replica.KindPrecondition,
-			"the sites have a link already (%q), which can carry both directions: change it at the site that dials, or unlink it first", same.Site)
+			"the sites have a link already (%q), which can carry both directions: change it at the site that dials the other, or unlink it first", same.Site)
 	case isLinked && l.Dials() && same.Site != l.Site:
 		return replica.Errorf(replica.KindPrecondition, "that cluster is linked already, as site %q: use this name",
 			same.Site)
@@ -158,7 +158,7 @@ func (s *State) checkReplaces(l Link) error {
 			"another cluster is linked as site %q: unlink it first, or choose another name", l.Site)
 	case !isLinked && !isTaken && len(s.Links) >= linksMax:
 		return replica.Errorf(replica.KindPrecondition,
-			"the cluster has %d links, which is the limit: link further sites to one of its neighbours", linksMax)
+			"the cluster has %d links, which is the limit: link further sites to one of the sites that are already linked", linksMax)
 	}
 	return nil
 }

@@ -100,9 +100,9 @@ func arrival(m replica.Move) ring.Arrived {
 	return ring.Arrived{Slot: ring.Slot{Partition: m.Partition, Index: m.Slot}, Owner: m.To, Number: m.Number}
 }
 
-// changeOwners applies the given changes of owner to the ring. It also changes the owner for each
-// rebuild that has just become active, because a rebuilt replica slot changes its owner when the rebuild
-// begins.
+// changeOwners applies the given changes of owner to the ring. It also assigns each lost replica
+// slot whose rebuild is about to begin: unlike in an ordinary move, the new owner gets the slot
+// before it has the data.
 func (s *State) changeOwners(arrived []ring.Arrived) error {
 	for _, m := range s.Active() {
 		if m.Rebuild && !s.rebuilding(m) {

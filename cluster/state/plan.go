@@ -142,7 +142,7 @@ func (s *State) addMoves(moves []PlannedMove) error {
 		}
 		if to, ok := s.Members[move.To]; !ok || !to.takesSlots() || slices.Contains(target[p], move.To) {
 			return replica.Errorf(replica.KindInvalid,
-				"the plan moves slot %d of partition %d to %v, which can't take it", move.Slot, move.Partition, move.To)
+				"the plan moves slot %d of partition %d to %v, which can't take it: the member is not eligible for slots, or already owns that partition", move.Slot, move.Partition, move.To)
 		}
 		m := replica.Move{Partition: move.Partition, Slot: move.Slot, From: move.From, To: move.To}
 		if s.Members[move.From].Gone {

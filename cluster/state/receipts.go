@@ -7,7 +7,7 @@ import "github.com/ringd/ringd/replica"
 func (s *State) CheckKeepsReceipts() error {
 	if t, exists := s.BucketTypes[FeedGroupsType]; exists && !t.Linearizable {
 		return replica.Errorf(replica.KindPrecondition,
-			"the bucket type %q is not strict: delete it, so that the cluster can create its own", t.Name)
+			"can't store idempotency keys, because the bucket type %q is not strict: delete it, so that the cluster can create its own", t.Name)
 	}
 	return s.checkAllHave(CapabilityReceipts, "that does not remember idempotency keys")
 }

@@ -34,10 +34,10 @@ func (s *State) Log() string {
 // SharesLog reports whether both states come from the same raft log.
 func (s *State) SharesLog(other *State) bool { return s.Log() == other.Log() }
 
-// compareLogs returns a positive number if the log of s replaces that of other, a negative one if
-// it is the other way round, and 0 if they are the same. A later generation replaces earlier ones.
-// If two members began the same generation by mistake, the higher member id decides, as it does for
-// epochs of the ring (ring.Epoch.NextGeneration).
+// compareLogs decides which of two states' raft logs wins after a disaster recovery. The result is
+// positive if the log of s wins, negative if that of other wins, and 0 if they are the same log.
+// The later generation (recovery) wins. If two members began the same generation by mistake, the
+// higher member id wins, as in ring.Epoch.NextGeneration.
 func (s *State) compareLogs(other *State) int {
 	by := func(s *State) (id ring.MemberID) {
 		if s.Recovery != nil {
@@ -92,7 +92,7 @@ func (s *State) CheckKept(id ring.MemberID) error {
 		return nil
 	}
 	return replica.Errorf(replica.KindPrecondition,
-		"a recovery began a new generation of this cluster, and no surviving member knew of member %v: start with an empty data directory, under another name; ringctl salvage brings in what this one holds", id)
+		"a recovery began a new generation of this cluster, and no surviving member knew of member %v: start with an empty data directory, under another name; ringctl salvage brings in the old directory's data", id)
 }
 
 // checkRecovery returns an error if s.Recovery is incomplete, or inconsistent with the ring's generation.

@@ -15,7 +15,7 @@ func (s *State) CheckRedis() error {
 		return replica.Errorf(replica.KindPrecondition,
 			"Redis' commands need the name %q for a strict bucket type without a separator, and the cluster has another type of that name: move its keys, and delete it", RedisType)
 	}
-	if s.BucketTypes[RedisType].IsMirror() { // even a read may have to remove an expired key, or a lock
+	if s.BucketTypes[RedisType].IsMirror() { // a mirror is read-only, but even reads may remove expired keys or locks
 		return replica.Errorf(replica.KindPrecondition,
 			"the bucket type %q is a mirror here: send Redis' commands to its home site", RedisType)
 	}

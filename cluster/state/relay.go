@@ -10,8 +10,8 @@ import (
 const RelayLagMax = 100 * 365 * 24 * time.Hour
 
 // RelayLag returns how far this site lags behind the sites from which it receives bucketType,
-// ignoring the cluster with the given id. The lag is reported to that cluster, which then keeps its
-// tombstones until this site has relayed the other sites' older writes. The result is 0 for types
+// ignoring the cluster with the given id. In a chain of sites A -> B -> C, B reports this lag to C,
+// so that C keeps its tombstones until B has relayed A's older writes. The result is 0 for types
 // that resolve conflicts without tombstones.
 func (s *State) RelayLag(bucketType, to string, now time.Time) (lag time.Duration) {
 	if t := s.BucketTypes[bucketType]; !t.LastWriteWins && t.Data.Kind == crdt.None {

@@ -69,7 +69,8 @@ func (s *State) addSlot(p ring.PartitionID, owners []ring.MemberID, to ring.Memb
 	n := len(owners)
 	s.appendMove(replica.Move{Partition: p, Slot: n, From: owners[n-1], To: to, Adds: true})
 	if replica.Quorum.Resolve(n) < n {
-		// The source owner may have missed quorum writes, so also rebuild from the others.
+		// The move above copies from one owner, which may have missed quorum writes. So the new replica is
+		// also rebuilt from the other owners.
 		s.appendMove(replica.Move{
 			Partition: p,
 			Slot:      n,

@@ -167,9 +167,9 @@ const (
 )
 
 // CheckSizes returns an error of KindInvalid if s would let clients store more than a message can
-// carry. The first release accepted any sizes, so a cluster may already have larger ones.
-// CheckSizes therefore returns nil if no size differs from the previous settings, which are its
-// argument, and it is not part of Validate.
+// carry. It skips the check if all size limits are the same as before, because the first release
+// accepted any sizes, and a cluster may still have them. For the same reason, Validate does not
+// include this check.
 func (s Settings) CheckSizes(before Settings) error {
 	sizes := func(s Settings) [6]int {
 		return [...]int{
@@ -181,7 +181,7 @@ func (s Settings) CheckSizes(before Settings) error {
 		return nil
 	case s.ValueBytesMax > answerBytesMax-s.MetadataBytesMax-2*s.KeyBytesMax:
 		return replica.Invalid("value_bytes_max",
-			"is %d: with metadata_bytes_max and twice key_bytes_max, use at most %d, which is what one message carries",
+			"is %d: value_bytes_max + metadata_bytes_max + 2*key_bytes_max must be at most %d, which is what one message carries",
 			s.ValueBytesMax, answerBytesMax)
 	case s.BatchBytesMax > answerBytesMax:
 		return replica.Invalid("batch_bytes_max", "is %d: use at most %d, which is what one message carries",
@@ -259,7 +259,7 @@ func (s *State) updateSettings(were *Settings, to Settings) error {
 		return err
 	}
 	if were != nil && *were != s.Settings {
-		return replica.Errorf(replica.KindAborted, "the settings have been changed since: look at them and try again")
+		return replica.Errorf(replica.KindAborted, "the settings have been changed since they were read: review them and try again")
 	}
 	s.Settings = to
 	return nil

@@ -19,7 +19,7 @@ func (s *State) shareType(wanted replica.BucketType) error {
 	if err := s.checkMayShare(wanted); err != nil {
 		return err
 	}
-	// Drop the remaining fields of Sharing, which describe the other site.
+	// Keep only these three fields of Sharing. The others describe the remote site, not this one.
 	wanted.Sharing = replica.Sharing{
 		ID:            wanted.Sharing.ID,
 		Seed:          wanted.Sharing.Seed,
@@ -121,7 +121,7 @@ func keepSharing(old replica.BucketType, t *replica.BucketType) error {
 	t.Sharing = old.Sharing
 	if old.IsShared() && (t.LastWriteWins != old.LastWriteWins || t.Data != old.Data) {
 		return replica.Errorf(replica.KindPrecondition,
-			"bucket type %q is shared with other sites, so how it resolves concurrent writes is fixed", t.Name)
+			"bucket type %q is shared with other sites, so its conflict resolution is fixed: it must be the same at all sites", t.Name)
 	}
 	return nil
 }

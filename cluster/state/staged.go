@@ -80,7 +80,7 @@ func (c Change) with(m Member, more Change) (Change, error) {
 	}
 	switch {
 	case more == Change{}:
-		return c, replica.Invalid("changes", "the change of member %s says nothing", m.Name)
+		return c, replica.Invalid("changes", "the change of member %s says nothing: set an action, a weight or a zone", m.Name)
 	case m.Role != RoleStorage:
 		return refuse("is a gateway: it owns no slots, and comes and goes without a plan")
 	case m.Gone:

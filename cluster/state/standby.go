@@ -56,7 +56,7 @@ func (s *State) setReadOnly(c SetReadOnly) error {
 			continue
 		case c.ReadOnly && (t.Linearizable || !s.follows(name)):
 			return replica.Errorf(replica.KindPrecondition,
-				"bucket type %q can't be read-only here: that needs a link which brings it to this site, and sends nothing back", name)
+				"bucket type %q can't be read-only here: that needs a link which only receives the type from another site", name)
 		}
 		t.Sharing.ReadOnly = c.ReadOnly
 		s.BucketTypes[name] = t
@@ -114,7 +114,7 @@ func (s *State) askComparison(c AskComparison) error {
 	t := l.Types[c.Type]
 	if s.BucketTypes[c.Type].Linearizable && !t.Direction.Receives {
 		return replica.Errorf(replica.KindPrecondition,
-			"the mirror compares the strict keys of bucket type %q: ask at site %q", c.Type, c.Site)
+			"only the receiving site (the mirror) compares the strict keys of bucket type %q: ask at site %q", c.Type, c.Site)
 	}
 	t.CompareAsked = max(t.CompareAsked+1, c.At)
 	l.Types = maps.Clone(l.Types)

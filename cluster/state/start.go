@@ -26,9 +26,9 @@ func (r StartRecord) Pending() bool { return r.Nonce != "" }
 
 func (r StartRecord) counted() StartRecord { return StartRecord{Count: r.Count + 1} }
 
-// Learn compares the record with another source, such as another member. The arguments are the
-// source's start count and the nonce of the last start that it knows. If that last start is the
-// pending one, Learn returns a record that counts it. If the record lacks that start, the directory
+// Learn checks the record against the start count that another source, such as a peer, has for this
+// member. nonce identifies the last start in that count. If that is the record's pending start,
+// Learn returns a record that counts it. If the record does not know that start, the data directory
 // is an old copy, and Learn returns an error of KindPrecondition.
 func (r StartRecord) Learn(count uint64, nonce string) (StartRecord, error) {
 	switch {

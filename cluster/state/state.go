@@ -159,7 +159,7 @@ func (s *State) checkMembers() error {
 	names := make(map[string]bool)
 	for id, m := range s.Members {
 		if id != m.ID || s.Removed[id] || names[m.Name] {
-			return fmt.Errorf("cluster: the state has member %v under another id, under the name of another member, or also as removed", id)
+			return fmt.Errorf("cluster: the state has an invalid member %v: its record has a different id, its name is not unique, or it is also listed as removed", id)
 		}
 		if err := m.Validate(); err != nil {
 			return fmt.Errorf("cluster: the state's member %v: %w", id, err)
@@ -194,7 +194,7 @@ func (s *State) BucketType(name string) (replica.BucketType, bool) {
 // the partition of the whole object.
 func (s *State) Partition(k replica.Key) ring.PartitionID {
 	t := s.BucketTypes[k.Type]
-	t.Name = k.Type // the type may be unknown
+	t.Name = k.Type // t is zero if there is no such bucket type
 	return t.Partition(s.Ring, k.Bucket, t.Object(k))
 }
 

@@ -11,8 +11,8 @@ import (
 // Turn records which member was last allowed to stop, so that members that are told to stop do so
 // one after the other. See DESIGN.md of package internal/member/stoppolicy.
 type Turn struct {
-	// Number counts the TakeTurn and Leave commands. Each of them invalidates the safety checks that
-	// other members made before it.
+	// Number counts the TakeTurn and Leave commands. If it changes after a member has checked that
+	// stopping is safe, that member must check again.
 	Number uint64 `json:"number"`
 	// Member is the last member that was allowed to stop, and Starts is its start count at that time.
 	Member ring.MemberID `json:"member,omitzero"`
@@ -26,9 +26,9 @@ func (s *State) TurnHolder() (Member, bool) {
 	return m, ok && !m.Gone && m.Starts == s.Turn.Starts
 }
 
-// TakeTurn gives a member the exclusive permission to stop. The state does not know which members
-// are up, so the member must first check that the others can do without it, and that Turn.Member
-// has caught up.
+// TakeTurn gives a member the exclusive permission to stop. The cluster state does not know which
+// members are up. So the member must first check that the cluster can do without it, and that the
+// member that stopped last (Turn.Member) has caught up.
 type TakeTurn struct {
 	ID ring.MemberID `json:"id"`
 	// After is the Turn.Number that the member saw before it checked that stopping is safe. The command
@@ -41,7 +41,7 @@ func (s *State) takeTurn(c TakeTurn) error {
 		return err
 	}
 	if holder, held := s.TurnHolder(); held {
-		return replica.Errorf(replica.KindPrecondition, "member %s has the turn to stop", holder.Name)
+		return replica.Errorf(replica.KindPrecondition, "member %s has the turn to stop, and members stop one at a time", holder.Name)
 	}
 	if c.After != s.Turn.Number {
 		return replica.Errorf(replica.KindAborted, "another member has stopped or begun to leave meanwhile")

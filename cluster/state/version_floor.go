@@ -5,7 +5,8 @@ import (
 	"encoding/binary"
 )
 
-// VersionFloorMax is the highest Settings.VersionFloor. The versions above it are left for recoveries.
+// VersionFloorMax is the highest Settings.VersionFloor. It leaves room for disaster recoveries,
+// each of which raises the versions of strict keys further.
 const VersionFloorMax = 1 << 62
 
 // CheckVersionFloor returns an error of KindPrecondition if the given settings have a VersionFloor,
@@ -18,9 +19,9 @@ func (s *State) CheckVersionFloor(to Settings) error {
 	return s.checkAllHave(CapabilityVersionFloor, "without version_floor")
 }
 
-// siteOffsetMin is the lower bound of the random offset that a site adds to the versions of strict
-// keys. The upper bound is twice as large, which leaves at least half of a ring generation's Paxos
-// ballots above any offset.
+// siteOffsetMin is the lowest random offset that a site adds to the versions (Paxos ballots) of
+// strict keys. Offsets are below 2*siteOffsetMin, so they use up at most half of the ballots
+// available between two disaster recoveries.
 const siteOffsetMin = 1 << 50
 
 // EffectiveVersionFloor returns the lower bound for new versions of strict keys. A cluster that has

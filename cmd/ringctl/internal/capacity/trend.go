@@ -11,8 +11,8 @@ type sample struct{ time, value, weight float64 }
 const standardErrors = 3
 
 // growth returns by how much the values grow per second, or 0 if the trend can't be told from
-// noise. It fits lines by weighted least squares. All runs share one slope, but each has its own
-// level, so a jump between runs is not growth.
+// noise. It fits a line to each run (unbroken series of samples) by weighted least squares. The
+// lines share one slope but have separate intercepts, so a jump between runs is not growth.
 func growth(runs [][]sample) float64 {
 	var centered []sample
 	for _, run := range runs {

@@ -63,7 +63,7 @@ func unreachableError(addrs []string, err error) error {
 	}
 	why := c.Message
 	if strings.HasPrefix(why, "the member is starting") {
-		return exit.New(exit.Unavailable, "its log says more", "%s: %s", c.Address, why)
+		return exit.New(exit.Unavailable, "the member's log says more", "%s: %s", c.Address, why)
 	}
 	// Strip the text that gRPC wraps around the network error: it does not help the user.
 	if _, plain, ok := strings.Cut(why, "Error while dialing: "); ok {

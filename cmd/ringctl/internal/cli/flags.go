@@ -36,7 +36,7 @@ func (k *KeyFlags) Name(what, arg string) (string, error) {
 	if k.Base64 {
 		b, err := base64.StdEncoding.DecodeString(arg)
 		if err != nil {
-			return "", exit.Usagef("%s %q is not base64, as --base64 says it is", what, arg)
+			return "", exit.Usagef("%s %q is not base64, but --base64 was given", what, arg)
 		}
 		arg = string(b)
 	}

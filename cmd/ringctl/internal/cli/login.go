@@ -80,9 +80,9 @@ func (s *Session) ChosenCluster() (clusters.Cluster, error) {
 	return chosen, checkCluster(chosen)
 }
 
-// savedCluster looks up name in the configuration file. If name is empty, it returns the file's
-// current cluster, provided that this cluster includes all the given addresses, and the default
-// settings if not.
+// savedCluster returns the settings of the named cluster from the configuration file. An empty name
+// selects the file's current cluster. If there is none, or it lacks one of the given addresses, the
+// default settings are returned.
 func (s *Session) savedCluster(name string, given clusters.Addresses) (clusters.Cluster, error) {
 	file, err := clusters.Load(s.Getenv)
 	if err != nil {

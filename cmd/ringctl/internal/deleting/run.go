@@ -112,7 +112,8 @@ func (d *bucketDeleter) delete(key string) (bytes int64, err error) {
 	}
 	var found client.Object
 	err = d.config.RetryPolicy.Do(d.ctx, func(ctx context.Context) (err error) {
-		// If too few owners have a tombstone, the blocking read repair writes it to a majority.
+		// The key may be deleted already, with its tombstone on too few owners. Blocking read repair then
+		// writes the tombstone to a majority.
 		found, err = d.config.Bucket.Get(ctx, key, client.Head(), client.R(client.Quorum),
 			client.Sloppy(false), client.RepairBlocking(true))
 		return err

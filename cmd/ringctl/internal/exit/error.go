@@ -126,7 +126,7 @@ func hint(e *client.Error) string {
 		return `"ringctl status" shows who is up`
 	case client.CodeUnknown:
 		switch {
-		case e.Needed > 0 && e.MaybeApplied && aboutKey: // the member's message says whether more time would help
+		case e.Needed > 0 && e.MaybeApplied && aboutKey: // don't suggest --timeout: the message says if it would help
 			return `read the key to find out; "ringctl status" shows who is up`
 		case e.Needed > 0:
 			return `"ringctl status" shows who is up`

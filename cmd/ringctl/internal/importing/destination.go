@@ -14,7 +14,7 @@ import (
 	"github.com/ringd/ringd/internal/format/redisrecord"
 )
 
-var errOtherValue = errors.New("the key has another value already: --overwrite replaces that")
+var errOtherValue = errors.New("the key has another value already: --overwrite replaces that value")
 
 // destination is the bucket in which an input line is stored.
 type destination struct {
@@ -68,8 +68,8 @@ func (im *importer) store(ctx context.Context, e lines.Entry, unsure client.Requ
 	return bytes, err
 }
 
-// supersede is called after e was stored. If writes to d overwrite values, it keeps a resumed
-// import from retrying earlier failed lines with the same key.
+// supersede is called after e was stored. If this import overwrites values, supersede forgets
+// earlier failed lines with e's key. Otherwise a resumed import would retry them, and overwrite e.
 func (d destination) supersede(e lines.Entry) {
 	if d.replacesValues() {
 		d.tracker.replace(e.ID())

@@ -15,9 +15,10 @@ type itemTracker struct {
 		// through is a watermark: all items up to this number are done. Invariant: mu.ahead does not
 		// contain the next number.
 		through int64
-		// ahead holds the items that are done but beyond the watermark mu.through, and mu.failed holds the
-		// items that failed. Both map item numbers to checksums. An item that failed in an earlier run has
-		// checksum 0 until it is retried. mu.sum is the total of the checksums up to the watermark.
+		// These fields track items by number, with their checksums:
+		//   - ahead holds the items above mu.through, which were done out of order.
+		//   - failed holds the failed items. One from an earlier run has checksum 0 until it is retried.
+		//   - sum is the total of the checksums up to mu.through.
 		ahead, failed map[int64]uint64
 		sum           uint64
 		// failedOf maps each key to the numbers of its items that failed in this run. It is used only if

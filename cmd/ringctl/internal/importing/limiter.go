@@ -63,7 +63,7 @@ func (l *inFlightLimiter) release(n int, took time.Duration) {
 	defer l.mu.Unlock()
 	l.mu.inFlight -= n
 	l.mu.limit = max(min(l.mu.limit+step, l.most), windowMin)
-	for range 2 * n { // n permits were released, and the limit rose by at most n
+	for range 2 * n { // wake up to 2n waiters: n permits were released, and the limit rose by at most n
 		l.hasCapacity.Signal()
 	}
 }

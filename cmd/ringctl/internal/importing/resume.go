@@ -25,8 +25,8 @@ func checksumOf(item Item) uint64 {
 type resumeVerifier struct {
 	// through is the number of the last item to check, or 0 if nothing is left to check.
 	through int64
-	// missing is the checksum total saved in the journal, minus the checksums of the already stored
-	// items read so far. It reaches 0 if the input matches.
+	// missing starts as the sum of checksums saved in the journal. Each item that the earlier run
+	// stored is subtracted when it is read again, so missing reaches 0 if the input is the same.
 	missing uint64
 }
 

@@ -15,10 +15,9 @@ import (
 )
 
 // requestID derives a deterministic request id for writing v to the given key, so that members
-// recognize a repeated import and don't apply it twice. One line may list identical siblings, which
-// must stay separate, so the id includes `same`, the number of identical values before v. It also
-// includes the causal context that the write replaces, so that a rewrite differs from the original
-// write.
+// don't apply a repeated import twice. Two arguments tell writes of equal values apart:
+//   - same counts the identical values before v in its line, which must stay separate siblings.
+//   - replaces is the write's causal context, so that a rewrite differs from the original write.
 func requestID(b *client.Bucket, key string, v lines.Value, same int, replaces client.Context) client.RequestID {
 	h := sha256.New()
 	part := func(p []byte) {
@@ -35,8 +34,8 @@ func requestID(b *client.Bucket, key string, v lines.Value, same int, replaces c
 		part([]byte(name))
 		part([]byte(v.Metadata[name]))
 	}
-	// An expiry adds one part to the hash, and each entry of the metadata adds two. So neither can
-	// be mistaken for the other.
+	// The expiry is hashed as one field, and metadata as pairs of fields. So an expiry can't produce
+	// the same hash input as a metadata entry.
 	if v.Expiry != 0 {
 		part([]byte("expiry " + v.Expiry.String()))
 	}
@@ -179,10 +178,10 @@ func (d destination) find(
 	return found, err
 }
 
-// renew makes a repeated import restart the default TTL, which resending the same request id would
-// not do. It reads the key, and returns the values to write and the causal context for replacing
-// the stored ones. If the key also has values from other writers, ours can't be replaced
-// separately, so renew returns only the values not yet stored.
+// renew prepares a repeated import of a key so that the default TTL restarts; members would ignore
+// an identical write as a duplicate. It returns the values to write, and the causal context that
+// replaces the stored ones. If the key also has siblings from other writers, that context would
+// replace them too, so renew returns no context and only the values not yet stored.
 func (d destination) renew(
 	ctx context.Context, key string, values []lines.Value,
 ) ([]lines.Value, client.Context, error) {

@@ -57,7 +57,7 @@ func startWithKeeper(command *exec.Cmd, killAt time.Time) (processController, er
 		Args: append([]string{keeperName, strconv.Itoa(ends[1]), strconv.Itoa(k.foreground), command.Path},
 			command.Args...),
 		Env: command.Env, Dir: command.Dir, Stdin: command.Stdin, Stdout: command.Stdout, Stderr: command.Stderr,
-		SysProcAttr: &syscall.SysProcAttr{Setpgid: true}, // so that it survives a signal to this process's group
+		SysProcAttr: &syscall.SysProcAttr{Setpgid: true}, // so that the keeper survives signals to ringctl's group
 	}
 	// The keeper (the supervising process) inherits its end of the socket under the same descriptor
 	// number. ExtraFiles would overwrite descriptor 3, which the user may have opened for the

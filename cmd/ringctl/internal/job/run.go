@@ -91,7 +91,7 @@ func run(ctx context.Context, c Config, start processStarter) (Result, error) {
 		return Result{}, errors.New("interrupted before the command was started")
 	}
 
-	runtime.LockOSThread() // see dieWithParent
+	runtime.LockOSThread() // on Linux, a child may be killed when its starting thread exits; see dieWithParent
 	defer runtime.UnlockOSThread()
 	all, err := start(c.Command, c.Lease.Until().Add(c.Grace))
 	if err != nil {

@@ -56,7 +56,7 @@ func keyPart(fields map[string]json.RawMessage, name string) (string, error) {
 func JoinKey(names, parts []string, separator string) (string, error) {
 	for i, part := range parts[:len(parts)-1] {
 		if strings.Index(part+separator, separator) < len(part) {
-			// Also catches overlaps, such as the part "a:" with the separator "::".
+			// The part contains the separator, or overlaps it: "a:" followed by "::" would split after "a".
 			return "", &Error{
 				names[i], fmt.Sprintf("%.40q can't be told from the %q that follows it in the key: choose another --key-separator", part, separator),
 			}

@@ -7,8 +7,9 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
-// Epoch formats a ring epoch (version) as "generation.number", followed by "/branch" if it has a
-// branch id. See ring.Epoch.
+// Epoch formats a ring version as "generation.number". Each disaster recovery starts a generation,
+// and each ring change increments the number. A suffix "/branch", if present, tells apart two
+// recoveries that started the same generation.
 func Epoch(e *ringdv1.Epoch) string {
 	number, branch := e.GetNumber()&0xffffffff, e.GetNumber()>>32
 	if branch > 0 {

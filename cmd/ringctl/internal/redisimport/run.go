@@ -117,8 +117,8 @@ func firstBatch(keys []*keyCopy, lengthMax int) []*keyCopy {
 }
 
 func (im *importer) copyBatch(ctx context.Context, db int, keys []*keyCopy) error {
-	// Redis may use twice a string's length in memory. A string that uses more than twice the limit is
-	// rejected without being read.
+	// Reject oversized strings without reading them. Only their memory usage is known here, which may
+	// be twice their length, so compare it with twice the limit.
 	limit := max(im.valueBytesMax, stringBytesMax)
 	refuseUnfit(db, keys, limit, 2*limit+unknownBytes)
 	short := slices.DeleteFunc(stillPending(keys), (*keyCopy).isLong)

@@ -77,7 +77,7 @@ func (c idleTimeoutConn) Write(p []byte) (int, error) {
 func (c idleTimeoutConn) extend() { _ = c.SetDeadline(time.Now().Add(c.timeout)) }
 
 // Close ends the connection.
-func (s *Source) Close() { _ = s.conn.Close() } // nothing was written that could be lost
+func (s *Source) Close() { _ = s.conn.Close() } // ignore the error: the import only reads from Redis
 
 // Position returns how many keys have been looked at, and how many there were at the start.
 func (s *Source) Position() (now, total int64) { return min(s.scanned.Load(), s.total), s.total }

@@ -26,16 +26,16 @@ func (r *restorer) configure(ctx context.Context) error {
 	for _, t := range list.BucketTypes {
 		present[t.Name] = t
 		if saved := r.types[t.Name]; saved != nil && (saved.Data != t.Data || saved.Precision != t.Precision) {
-			return fmt.Errorf("bucket type %s has another data type or precision than in the backup, and that can't be changed: restore the others with --bucket-type, or use another cluster", t.Name)
+			return fmt.Errorf("bucket type %s has another data type or precision than in the backup, and that can't be changed: restore the other types with --bucket-type, or use another cluster", t.Name)
 		}
 		if saved := r.types[t.Name]; saved.GetStrict() && !t.Strict {
-			return fmt.Errorf("bucket type %s is strict in the backup but not in this cluster, and that can't be changed: restore the others with --bucket-type, or use another cluster", t.Name)
+			return fmt.Errorf("bucket type %s is strict in the backup but not in this cluster, and that can't be changed: restore the other types with --bucket-type, or use another cluster", t.Name)
 		}
 		if r.types[t.Name] != nil && t.Strict && t.HomeElsewhere {
-			return fmt.Errorf("bucket type %s is a mirror in this cluster, so its keys can't be changed: restore the others with --bucket-type, and this one at its home site", t.Name)
+			return fmt.Errorf("bucket type %s is a mirror in this cluster, so its keys can't be changed: restore the other types with --bucket-type, and this one at its home site", t.Name)
 		}
 		if r.types[t.Name] != nil && t.ReadOnly {
-			return fmt.Errorf("bucket type %s is read-only in this cluster, which is a standby: restore the others with --bucket-type, and this one at the main site", t.Name)
+			return fmt.Errorf("bucket type %s is read-only in this cluster, which is a standby: restore the other types with --bucket-type, and this one at the main site", t.Name)
 		}
 	}
 	names := slices.Sorted(maps.Keys(r.types))

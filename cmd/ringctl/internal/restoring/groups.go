@@ -10,9 +10,9 @@ import (
 	"github.com/ringd/ringd/internal/bulk/records"
 )
 
-// refuseGroups blocks the consumer groups that read the given bucket type's change feed in the
-// backed-up cluster, because their feed positions are not restored. It must be called before the
-// feed is enabled, or a waiting reader would silently start over.
+// refuseGroups makes the target cluster reject the consumer groups that read this bucket type's
+// change feed in the backed-up cluster. Their feed positions are not restored, so their readers
+// would silently start over. Call it before enabling the feed, because a reader may be waiting.
 func (r *restorer) refuseGroups(ctx context.Context, saved *ringdv1.BucketType) error {
 	groups, hadGroups := r.backup.Groups[saved.Name]
 	hadNoFeed := !hadGroups && !records.HasFeed(saved)

@@ -27,8 +27,8 @@ type movedKeyFilter struct {
 }
 
 // mayHaveMovedKeys reports whether keys may have changed partitions between the backups in chain.
-// Backups stored in per-partition sections fail if keys move while they are written, so their
-// headers answer this reliably. Any other chain of several backups may be affected.
+// If the backups are stored by partition, their headers give a reliable answer, because such a
+// backup fails if keys move while it runs. Otherwise it assumes so for any chain of two or more.
 func mayHaveMovedKeys(chain backupfile.Chain) bool {
 	if chain.HasSections() {
 		return len(chain.MovedTypes(chain.Last().Header)) > 0
@@ -95,9 +95,9 @@ func (m *movedKeyFilter) keep(key keyHash, suffix byte, r *ringdv1.Record) error
 	return m.sorter.Add(append(key[:], suffix), encoded)
 }
 
-// flush forwards the buffered deletions, except those caused by a key moving between partitions.
-// For each key, it considers only deletions in the partition that holds the key's value or, if
-// there is no value, in the partition of its first deletion.
+// flush forwards the buffered deletions, except those that only reflect a key's move to another
+// partition. It drops a deletion if the key has a value in another partition. If the key has no
+// value, only the deletions from one partition (the first seen) are forwarded.
 func (m *movedKeyFilter) flush() error {
 	var first keyLocation
 	var marks int
@@ -117,7 +117,7 @@ func (m *movedKeyFilter) flush() error {
 		case r.Partition != first.partition || marks > 1:
 			return nil
 		case marks == 1 && !redisrecord.IsPart(r):
-			return nil // restoring the set or map has already removed its other entries
+			return nil // redundant: restoring a set or map already removes the entries that it no longer has
 		}
 		return m.to(r)
 	})

@@ -19,13 +19,13 @@ import (
 type recordReader struct {
 	chain *backupfile.MergeIterator
 	ready []*ringdv1.Record
-	// whole is the record that holds the entire current group (the Redis keys that share a hash tag),
-	// including its values in earlier backups. It is nil if there is no such record. A deletion record
-	// is withheld until all of the group's records are read.
+	// whole is the record, if any, that holds all Redis keys of the current hash tag, with its values
+	// from earlier backups. If it is a deletion, it is held back until the tag's other records are
+	// read, because the keys may still exist in those.
 	whole *ringdv1.Record
-	// names is the set of Redis keys in rr.whole. It is nil until a record for an individual key of the
-	// same group is read. If rr.whole is a deletion, the set holds the keys that it used to contain,
-	// minus those that have appeared in individual records.
+	// names is the set of Redis keys in rr.whole. If rr.whole is a deletion, these are the keys to
+	// delete: its former keys, minus those since found in records of their own. The set is nil until
+	// the first single-key record of the hash tag is read.
 	names map[string]bool
 }
 
@@ -125,7 +125,7 @@ func (r *restorer) checkCanNarrow() error {
 	overwritesSome := r.Overwrite && r.BucketType == redisrecord.Type && (r.Key != "" || r.Prefix != "")
 	if m := r.olderMember(); m != nil && overwritesSome {
 		return exit.New(exit.Precondition, "first upgrade all members",
-			"member %s runs a release that may also overwrite the other Redis keys of a tag", m.Name)
+			"member %s runs a release that may also overwrite the other Redis keys of a tag (a {hash tag}), not just those selected", m.Name)
 	}
 	return nil
 }

@@ -46,7 +46,7 @@ func (b *batcher) takeRound() (batch, error) {
 		round.Records = append(round.Records, next.Records...)
 		round.read = next.read
 		round.bytes += next.bytes
-		round.Prune = nil // only data types such as sets have stale entries to remove
+		round.Prune = nil // only plain values are combined, and they have no stale set or map entries to prune
 	}
 	b.taken += len(round.Records)
 	return round, nil

@@ -17,9 +17,9 @@ import (
 // DefaultBucketType is the bucket type that every cluster has.
 const DefaultBucketType = "default"
 
-// DefaultWorkers is the default number of batches in flight. A member processes only part of a
-// batch at a time, so each of three owners needs several batches to fill its network frames and
-// fsyncs.
+// DefaultWorkers is the default number of batches in flight. It allows several for each of a
+// partition's three owners. A member processes only part of a batch at a time, so it needs several
+// batches to make full use of each network frame and fsync.
 const DefaultWorkers = 12
 
 // namedMax limits how many failed records are reported individually. The same limit applies to

@@ -147,12 +147,12 @@ func (f *grantFlags) read(args []string) (g rangeGrants, err error) {
 	hasRange := f.everything || cmp.Or(f.bucketType, f.bucket, f.prefix, f.topic) != ""
 	switch {
 	case len(args) > 0:
-		return g, exit.Usagef("%q is neither list nor show: use flags, such as --action read --bucket carts --%s alice",
+		return g, exit.Usagef("the argument %q is neither list nor show, the only subcommands: use flags, such as --action read --bucket carts --%s alice",
 			args[0], f.preposition)
 	case (f.user == "") == (f.ofRole == ""):
 		return g, exit.Usagef("give either --%s USER or --%[1]s-role ROLE", f.preposition)
 	case f.role != "" && (f.ofRole != "" || len(f.actions) > 0 || hasRange):
-		return g, exit.Usagef("--role takes only --%s USER: a role has its own actions and ranges", f.preposition)
+		return g, exit.Usagef("--role takes only --%s USER: the role itself defines the actions, and the buckets or topics", f.preposition)
 	case f.role != "":
 		return g, nil
 	case len(f.actions) == 0:

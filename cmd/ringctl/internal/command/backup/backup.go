@@ -92,7 +92,7 @@ func checkBackup(ctl *cli.Session, f backupFlags, args []string) error {
 	case toStdout && f.resume:
 		return exit.Usagef("--resume needs DIR: a backup to stdout has to start over")
 	case !toStdout && len(f.since) > 0:
-		return exit.Usagef("--since is for backups to stdout (-): a backup in a directory builds on those that are there")
+		return exit.Usagef("--since is for backups to stdout (-): a backup in a directory automatically builds on the earlier backups in it")
 	case slices.ContainsFunc(f.since, vault.IsAt):
 		return exit.Usagef("--since takes plain backups: a backup to stdout can't build on encrypted ones")
 	case f.full && len(f.since) > 0:

@@ -118,7 +118,7 @@ func checkFirstKey(ctx context.Context, ctl *cli.Session, store objects.Store, k
 			"name the file with the present key, or leave out --new-key", "%s does not exist", keyFile)
 	}
 	return exit.New(exit.NotFound,
-		"name the file with its key, of which members have a copy. For another cluster, or if no copy is left, --new-key makes a new file",
+		"name the existing key file (members have a copy). For another cluster, or if no copy is left, --new-key makes a new file",
 		"%s does not exist, and %s is prepared for a key already", keyFile, store)
 }
 

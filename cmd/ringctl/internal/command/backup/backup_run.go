@@ -179,7 +179,7 @@ func (r *backupRun) writerIn(ctx context.Context, dir *backupfile.Dir, path stri
 		(w.Header().Cluster != r.header.Cluster || w.Header().Base != r.header.Base ||
 			!slices.Equal(w.Header().Skipped, r.header.Skipped)):
 		return nil, exit.New(exit.Failed, "repeat its flags, or leave out --resume to start over",
-			"the unfinished backup is of another cluster, or was begun with other flags or on another base")
+			"the unfinished backup is of another cluster, or was begun with other flags or on another base backup")
 	case w != nil:
 		r.ctl.Note(fmt.Sprintf("going on with the backup of %s after %d records",
 			w.Header().Started.Format(time.RFC3339), w.Totals().Records))

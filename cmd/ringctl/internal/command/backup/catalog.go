@@ -84,8 +84,8 @@ func manifestEntry(v *vault.Vault, m *vault.Manifest) catalogEntry {
 type catalogMode int
 
 const (
-	// forRestore does not reject unencrypted incremental backups whose base backup is missing, because
-	// catalog.choose needs their timestamps.
+	// forRestore keeps an unencrypted incremental backup even if its base backup is missing, because
+	// choosing the backup to restore needs its timestamps.
 	forRestore catalogMode = iota
 	// forList detects backups that are truncated, or whose encryption key, data parts or base backup
 	// are missing.

@@ -54,10 +54,10 @@ func (c *catalog) choose(ctx context.Context, w backupSelector) (backupfile.Chai
 	return nil, err
 }
 
-// ofCluster returns the backups of the cluster whose id begins with prefix. If prefix is empty and
-// the backups are encrypted, it picks the only cluster whose backups may contain records, and fails
-// if there are several. If prefix is empty and they are unencrypted, it returns them all, because
-// they form one series even across clusters.
+// ofCluster returns the backups of the cluster whose id begins with prefix. If prefix is empty:
+//   - Unencrypted backups are all returned, because they form one series even across clusters.
+//   - For encrypted backups, it picks the one cluster whose backups may contain records, and fails
+//     if there are several.
 func (c *catalog) ofCluster(prefix string) ([]catalogEntry, error) {
 	if prefix == "" && c.vault == nil {
 		return c.entries, nil
@@ -72,18 +72,18 @@ func (c *catalog) ofCluster(prefix string) ([]catalogEntry, error) {
 		return !strings.HasPrefix(g[0].cluster, strings.ToLower(prefix))
 	})
 	switch {
-	case len(fitting) == 1: // a corrupt file may be of any cluster
+	case len(fitting) == 1: // also keep corrupt backups whose cluster is unknown: they may belong to this one
 		return slices.DeleteFunc(slices.Clone(c.entries), func(e catalogEntry) bool {
 			return e.cluster != "" && e.cluster != fitting[0][0].cluster
 		}), nil
 	case c.wrongKey() != nil:
 		return nil, c.wrongKey()
 	case len(fitting) > 1:
-		return nil, exit.Usagef(`several clusters have backups here, so choose one with --from-cluster ID ("ringctl status" shows the id of the running cluster, which is not that of a lost one): %s`,
+		return nil, exit.Usagef(`several clusters have backups here, so choose one with --from-cluster ID ("ringctl status" shows the id of the running cluster, which differs from the id of a lost cluster): %s`,
 			describeClusters(fitting))
 	case prefix == "":
 		return nil, exit.New(exit.NotFound, "",
-			"no backup in %s has any records, so check the place, or insist with --from-cluster ID: %s",
+			"no backup in %s has any records, so check the location, or restore an empty backup with --from-cluster ID: %s",
 			c.vault, describeClusters(all))
 	}
 	return nil, exit.New(exit.NotFound, "", "--from-cluster %s: only these clusters have backups here: %s",

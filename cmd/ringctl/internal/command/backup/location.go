@@ -92,8 +92,9 @@ func (f vaultFlags) locate(ctl *cli.Session, cmd *cobra.Command, args []string, 
 	return location{paths: args}, nil
 }
 
-// notPrepared returns the error for a directory that was probably meant to have encrypted backups.
-// The second argument completes the hint "plain backups ...".
+// notPrepared returns the error for a directory that was probably meant for encrypted backups, but
+// is not initialized for them. rule says how to get unencrypted backups instead, as in "need no
+// --key-file".
 func notPrepared(path, rule string) error {
 	return exit.New(exit.Failed, `check the name. "ringctl backup init" prepares a directory, and plain backups `+rule,
 		"%s is not initialized for encrypted backups, or is not mounted", printing.Name(path))
@@ -140,7 +141,7 @@ func (f vaultFlags) config(ctl *cli.Session, cmd *cobra.Command, args []string) 
 	case c.Location == "" || c.Location == "-":
 		return c, exit.Usagef(`use "%s DIR" or "%[1]s s3://BUCKET/PREFIX", or set %s`, cmd.CommandPath(), placeVariable)
 	case c.KeyFile == "":
-		return c, exit.Usagef(`encrypted backups need --key-file FILE or %s: name the file that "ringctl backup init" has made, or run that for a new place`, keyFileVariable)
+		return c, exit.Usagef(`encrypted backups need --key-file FILE or %s: name the file that "ringctl backup init" has made, or run that command for a new location`, keyFileVariable)
 	case objects.IsURL(c.Location):
 		return c, nil
 	}

@@ -27,8 +27,9 @@ func warnPartialTransactions(ctl *cli.Session, entries ...catalogEntry) {
 	}
 }
 
-// restoredEntry returns the catalog entry for the part of b that a restore reads. For a streamed
-// backup, it is valid only after the restore.
+// restoredEntry returns the catalog entry for b as it is restored. --stream skips the final records
+// that complete partial transactions, and the entry notes that. For a streamed backup, call
+// restoredEntry only after the restore.
 func restoredEntry(b *backupfile.Backup) catalogEntry {
 	e := fileEntry(b)
 	if b.IsStreamed() && b.Cut.HasOverlay {

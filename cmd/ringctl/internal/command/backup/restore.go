@@ -149,7 +149,7 @@ func (f *restoreFlags) check(ctl *cli.Session, cmd *cobra.Command) (err error) {
 	case given("before") && given("number"):
 		return exit.Usagef("--before and --number exclude each other")
 	case given("before") && f.stream:
-		return exit.Usagef("--before and --stream exclude each other: a backup has the time of its end in its last bytes")
+		return exit.Usagef("--before and --stream exclude each other: a streamed backup's end time is known only after all of it is read")
 	case given("before"):
 		f.wanted.before, err = readBefore(ctl, f.before)
 		if err != nil {

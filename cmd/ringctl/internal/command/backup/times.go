@@ -74,7 +74,7 @@ func parseTime(text string, now time.Time) (t time.Time, isLocal bool) {
 	}
 	if digits, ok := strings.CutPrefix(text, "@"); ok {
 		if seconds, err := strconv.ParseUint(digits, 10, 33); err == nil {
-			// 33 bits, so that a time in milliseconds is rejected.
+			// The limit of 33 bits admits Unix times in seconds, and rejects those in milliseconds.
 			return time.Unix(int64(seconds), 0), false
 		}
 	}

@@ -190,7 +190,7 @@ func runBench(ctl *cli.Session, cmd *cobra.Command, f benchFlags) error {
 		if err != nil {
 			return err
 		}
-		return exit.New(exit.Precondition, "name one that is empty, or none",
+		return exit.New(exit.Precondition, "name an empty bucket, or leave out --bucket",
 			"bench needs an empty bucket, but bucket %s has keys",
 			printing.Name(f.bucket))
 	}

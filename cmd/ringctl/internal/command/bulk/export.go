@@ -249,7 +249,7 @@ func reportExport(ctl *cli.Session, w io.Writer, bucket, unit string, r exportin
 	case r.Stopped != nil:
 		return exit.Stopped("the export", r.Stopped, again)
 	case r.Failed > 0:
-		return exit.New(exit.Failed, "the export is without them", "%d keys could not be read: %s",
+		return exit.New(exit.Failed, "these keys are missing from the export", "%d keys could not be read: %s",
 			r.Failed, missing(r))
 	}
 	return nil

@@ -123,9 +123,9 @@ var endsWithPort = regexp.MustCompile(`:\d+(/\d*)?$`)
 func suggestRedis(path string, err error) error {
 	switch missing := errors.Is(err, os.ErrNotExist); {
 	case missing && endsWithPort.MatchString(path): // the error omits path, which may contain a password
-		return exit.New(exit.NotFound, "a Redis is named as redis://HOST:PORT", "there is no such file")
+		return exit.New(exit.NotFound, "to import from a Redis server, use redis://HOST:PORT", "there is no such file")
 	case !missing && slices.Contains([]string{".rdb", ".aof"}, filepath.Ext(path)):
-		return exit.New(exit.Failed, "start a redis-server with it, and import redis://HOST:PORT",
+		return exit.New(exit.Failed, "start a redis-server with this file, and import redis://HOST:PORT",
 			"import can't read %s", path)
 	}
 	return err

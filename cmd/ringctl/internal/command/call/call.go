@@ -122,7 +122,7 @@ func callEntity(ctl *cli.Session, cmd *cobra.Command, f callFlags, args []string
 	}
 	if cmd.Flags().Changed("request-id") && delivery != client.ExactlyOnce {
 		return exit.New(exit.Usage,
-			"an entity remembers only exactly-once calls, so any other call would have its effect again",
+			"only exactly-once calls are deduplicated, so any other call would have its effect again",
 			"--request-id needs --delivery exactly-once")
 	}
 	body, err := argument(ctl, args[3:])
@@ -160,7 +160,7 @@ func callFailure(err error) *exit.Error {
 	}
 	e := exit.Of(err)
 	switch {
-	case e.Code == exit.Unknown && e.Needed > 0: // the member's message says whether more time would help
+	case e.Code == exit.Unknown && e.Needed > 0: // don't suggest --timeout: the message says if it would help
 		e.Hint = `"ringctl status" shows who is up`
 	case e.Code == exit.Unknown:
 		e.Hint = "--timeout allows more time"

@@ -68,7 +68,7 @@ func removeNow(ctx context.Context, ctl *cli.Session, c *client.Client, m *ringd
 		}
 		if n := t.GetHints().GetKept(); n > 0 {
 			return exit.New(exit.Precondition,
-				fmt.Sprintf(`"ringctl leave %s" has it hand them over first`, printing.Name(m.GetName())),
+				fmt.Sprintf(`"ringctl leave %s" makes the member deliver these writes first`, printing.Name(m.GetName())),
 				"can't remove it yet: member %s keeps %d writes for others (hinted handoff is pending)",
 				printing.Name(m.GetName()), n)
 		}

@@ -120,7 +120,7 @@ func (f *changesFlags) check(cmd *cobra.Command) error {
 	case given("group") && f.group == "", given("position-file") && f.positionFile == "":
 		return exit.Usagef("--group and --position-file can't be empty")
 	case given("collection") && (f.collection == "" || cmd.Flags().NArg() == 0):
-		return exit.Usagef("--collection needs a BUCKET, and the part of the keys before the separator")
+		return exit.Usagef("--collection needs a BUCKET and a non-empty name (the part of the keys before the separator)")
 	case f.collection != "" && f.group != "":
 		return exit.New(exit.Usage, "keep the position with --position-file",
 			"--group can't be used with --collection: a group shares partitions among readers, and a collection is in a single partition")

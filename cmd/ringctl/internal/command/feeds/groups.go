@@ -137,7 +137,7 @@ func deleteUnknownGroupCommand(ctl *cli.Session) *cobra.Command {
 				}
 				if !r.Found {
 					return exit.New(exit.NotFound, `"ringctl groups" lists the groups`,
-						"there is no group %s with an unknown bucket", printing.Name(args[1]))
+						"there is no group %s with an unknown bucket, which is the only kind that delete-unknown deletes", printing.Name(args[1]))
 				}
 				return printDeletedGroup(ctl, args[1])
 			})

@@ -12,9 +12,9 @@ import (
 )
 
 // checkStrict rejects --context without --if-match if b's bucket type is strict (linearizable).
-// Strict keys ignore the context, so the write could replace a newer value. This includes an empty
-// context, which "ringctl get" prints for a missing key. If the bucket type can't be looked up, the
-// write is allowed. The default type needs no lookup.
+// Strict keys ignore a context alone, so the write could replace a newer value. Even the empty
+// context that "ringctl get" prints for a missing key is rejected. If looking up the bucket type
+// fails, the write is allowed; the default type needs no lookup.
 func (f *contextFlags) checkStrict(ctx context.Context, cmd *cobra.Command, b *client.Bucket) error {
 	if !cmd.Flags().Changed("context") || f.ifMatch {
 		return nil
@@ -23,7 +23,7 @@ func (f *contextFlags) checkStrict(ctx context.Context, cmd *cobra.Command, b *c
 		return nil
 	}
 	return exit.New(exit.Usage, "add --if-match, or leave out --context",
-		"bucket type %q is strict, so --context alone does not protect a newer value", b.Type())
+		"bucket type %q is strict, so --context alone does not protect a newer value from being overwritten", b.Type())
 }
 
 // Hints shown when a write to a strict (linearizable) key may or may not have been applied.
@@ -33,9 +33,9 @@ const (
 	unknownDeleteAdvice = "read the key and see whether the old value is gone: repeating the delete could remove a newer value"
 )
 
-// withStrictAdvice attaches the given advice to err if the write to b may have been applied. The
-// default hint suggests a retry, which could overwrite a newer value of a strict (linearizable)
-// key, so it is kept only if b's bucket type is known not to be strict.
+// withStrictAdvice replaces err's hint with advice, if the write may have been applied and b's
+// bucket type is or may be strict (linearizable). The default hint suggests a retry, which could
+// overwrite a newer value of a strict key.
 func withStrictAdvice(ctx context.Context, b *client.Bucket, err error, advice string) error {
 	if e, ok := errors.AsType[*client.Error](err); !ok || !e.MaybeApplied {
 		return err

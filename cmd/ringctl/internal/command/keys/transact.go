@@ -63,7 +63,7 @@ the failed conditions, from 0, in "failed_conditions".`,
 				return err
 			}
 			if d == client.AtMostOnce {
-				return exit.Usagef("--delivery is at-least-once or exactly-once for a transaction, because its sender has to learn the outcome")
+				return exit.Usagef("--delivery must be at-least-once or exactly-once for a transaction, because the client has to learn the outcome")
 			}
 			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
 				t, operations := transactionOf(c, steps, options)

@@ -27,8 +27,8 @@ func runLocked(
 
 	result, runErr := job.Run(ctx, job.Config{
 		Command: child, Lease: lease,
-		// If renewals fail, the lease counts as lost ttl/5 before the lock can expire. Allow the child half
-		// of that margin to exit.
+		// If renewals fail, the client gives up the lease while ttl/5 is still left before the lock can
+		// expire. The child gets half of that time to exit.
 		Grace: ttl / 10,
 		Say:   func(line string) { fmt.Fprintf(ctl.Err, "ringctl: lock %q: %s\n", name, line) },
 	})

@@ -49,7 +49,7 @@ func acquire(
 	}
 
 	why := err.Error()
-	if errors.Is(err, coord.ErrLocked) && !f.noWait { // only the error of TryLock names the holder
+	if errors.Is(err, coord.ErrLocked) && !f.noWait { // look up the holder: only the error of --no-wait names it
 		why = whyWaiting(context.WithoutCancel(ctx), lock)
 		if ctx.Err() == nil {
 			return nil, exit.New(exit.Precondition, notHeld, "lock %q: gave up after %v: %s", name, limit, why)

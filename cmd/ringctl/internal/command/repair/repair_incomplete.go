@@ -39,7 +39,7 @@ Partitions that have enough complete owners lose nothing: they get all back.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !accept {
-				return exit.Usagef("a write will be gone if every owner that had it has lost its data: confirm with --i-accept-data-loss")
+				return exit.Usagef("this repair gives up the writes that existed only on owners that lost their data: confirm with --i-accept-data-loss")
 			}
 			_, partition := scope.read(cmd)
 			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {

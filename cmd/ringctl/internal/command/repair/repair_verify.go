@@ -163,10 +163,10 @@ func reportTrees(
 	}
 	switch {
 	case out.KeysCorrupt > 0:
-		return exit.New(exit.Failed, "the members restore them from the other owners: run it again to check that",
+		return exit.New(exit.Failed, "the members restore them from the other owners: run this command again to confirm the repair",
 			"%d copies are corrupt, or lack a large value", out.KeysCorrupt)
 	case out.EntriesWrong+out.SumsWrong > 0:
-		return exit.New(exit.Failed, `"ringctl repair" can now find the differences that they hid`,
+		return exit.New(exit.Failed, `"ringctl repair" can now find the differences between replicas that these errors hid`,
 			"%d entries and %d sums of Merkle trees were wrong, and were corrected", out.EntriesWrong, out.SumsWrong)
 	case out.Failed > 0:
 		return exit.New(exit.Failed, "", "%d partitions could not be checked", out.Failed)

@@ -269,7 +269,7 @@ positions of all its readers, even if it is switched on again.`,
 			}
 			if cmd.Flags().Changed("strict") {
 				return exit.New(exit.Usage, "make another bucket type",
-					"--strict: whether a bucket type is strict is fixed when it is made")
+					"--strict: this option is fixed when a bucket type is made")
 			}
 			t, err := flags.bucketType(cmd, args[0])
 			if err != nil {

@@ -66,7 +66,7 @@ func changeWithClient(ctl *cli.Session, cmd *cobra.Command, do func(context.Cont
 // confirm asks whether to continue.
 func confirm(ctx context.Context, ctl *cli.Session) error {
 	if !ctl.InTerminal {
-		return exit.New(exit.Usage, "give --yes to accept that",
+		return exit.New(exit.Usage, "give --yes to confirm the change",
 			"nothing was changed: stdin is not a terminal, so ringctl can't ask for confirmation")
 	}
 	if ok, err := ctl.Ask(ctx, "Go on?"); ok || err != nil {

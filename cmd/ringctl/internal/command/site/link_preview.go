@@ -16,8 +16,9 @@ import (
 )
 
 // countTimeout limits the time spent counting the writes that a replication link would send. It
-// applies with --yes, when no confirmation depends on the count, and during the link's initial
-// copy, when counting would read all data not yet copied.
+// applies in two cases, and never to a dry run:
+//   - With --yes, because no confirmation depends on the count.
+//   - During the link's initial copy, because counting would read all data not yet copied.
 const countTimeout = 10 * time.Second
 
 // linkPreview shows the user which data a new or changed replication link will send. It omits

@@ -87,7 +87,7 @@ func (m *mendRun) run(ctx context.Context, links []*ringdv1.SiteLink, areNamed b
 		}
 	}
 	if foreign > 0 && !m.dryRun {
-		return exit.New(exit.Failed, "a link that goes both ways would send them",
+		return exit.New(exit.Failed, "a link that goes both ways would send them to the source site",
 			"%d keys still differ: mend discards only local writes, and these were replicated from another site",
 			foreign)
 	}
