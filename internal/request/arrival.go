@@ -8,7 +8,8 @@ import (
 // Arrival holds a request's arrival time and trace context. It is passed to the Member in the
 // request's context.
 type Arrival struct {
-	// Time is when the request came. It is zero if the request did not have to wait, or is a part of a long call.
+	// Time is when the request arrived. It may be zero if the request did not wait for admission.
+	// It is zero for the reads and writes of a long-running call, such as a stream or a long poll.
 	Time time.Time
 	// Traceparent is the W3C trace context that the client has sent, unchecked. It may be empty.
 	Traceparent string

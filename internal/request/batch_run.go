@@ -37,7 +37,7 @@ var (
 	// errBatchFull is the answer for a key that does not fit into the batch's response any more.
 	errBatchFull = replica.Errorf(replica.KindOverloaded,
 		"the response to the batch is full (batch_bytes_max): ask for this key again")
-	errNoItem = replica.Invalid("requests", "a batch can only have reads and writes of single keys")
+	errNoItem = replica.Invalid("requests", "this request can't be part of a batch: only reads and writes of single keys can")
 )
 
 // runBatch executes a batch of requests whose encoding is size bytes long, and returns their

@@ -57,7 +57,7 @@ func (c *Core) clear(
 		return nil, replica.Invalid("cursor", "belongs to another object or field")
 	}
 	folded := u.Part(crdt.Folded())
-	var last []replica.Write // removal of a counter's folded sum, deferred until its increments are removed
+	var last []replica.Write // removes the sum of a counter's older increments, after all its other parts
 	reading := replica.Options{R: replica.Quorum, Timeout: u.options.Options.Timeout}
 	read := func(ask replica.Parts) (quorum.Parts, error) { return c.member.Parts(ctx, ask, reading) }
 	isFirstPage := first.After == ""
@@ -97,10 +97,11 @@ func (c *Core) clear(
 	return &ringdv1.UpdateResponse{}, nil
 }
 
-// removalFor returns the write that removes the given part of a CRDT during a clear. For a
-// counter's exactly-once increments and their folded sum, the tombstone's metadata records what was
-// removed. Bucket types with n=all omit that metadata, because non-owners could never purge such
-// tombstones from their copies.
+// removalFor returns the write that removes the given part of a CRDT during a clear.
+//
+// A counter stores exactly-once increments as separate parts, and later compacts them into a sum.
+// The tombstone of either kind of part records what was removed, except in bucket types with n=all.
+// There, non-owners hold copies too, and could never purge such a tombstone.
 func (c *Core) removalFor(of checks.DataObject, part quorum.Part) (replica.Write, error) {
 	w, err := of.Removal(part)
 	t := of.BucketType

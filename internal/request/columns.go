@@ -33,7 +33,8 @@ func timeoutInOptions[Q interface{ GetOptions() *ringdv1.WriteOptions }](r Q) *d
 
 func encodedSize[Q proto.Message](r Q) int { return proto.Size(r) }
 
-// Values for operationSpec.reveals. Each completes the error text "which a request with ... needs".
+// These name the features of a request that reveal stored values, and so need the read grant (see
+// operationSpec.reveals). They appear in the error for a caller who lacks that grant.
 const (
 	returnedValues = "returned values"
 	aCondition     = "a condition"

@@ -38,7 +38,7 @@ func (c *Core) expire(ctx context.Context, r *ringdv1.ExpireRequest) (*ringdv1.E
 	}
 	if expiry == 0 && r.ExpiryUnixMs == nil {
 		return nil, replica.Invalid("ttl",
-			"is missing or 0, and bucket type %q has no default: give a ttl above 0, or an expiry. To remove it, give expiry=never over HTTP, or expiry_unix_ms 0", k.Key.Type)
+			"is missing or 0, and bucket type %q has no default: give a ttl above 0, or an expiry. To remove the key's expiry, give expiry=never over HTTP, or expiry_unix_ms 0", k.Key.Type)
 	}
 	return keyio.RetryOnConflict(ctx, k, func() (*ringdv1.ExpireResponse, error) {
 		found, values, err := k.Read(ctx)
@@ -52,7 +52,7 @@ func (c *Core) expire(ctx context.Context, r *ringdv1.ExpireRequest) (*ringdv1.E
 			return &ringdv1.ExpireResponse{}, nil
 		case len(values) > 1:
 			return nil, replica.Errorf(replica.KindPrecondition,
-				"the key has %d values: merge them first, by a write with the context of a read", len(values))
+				"the key has %d values: merge them first (read the key, and write one value with the context of that read), and then change the expiry", len(values))
 		}
 		v := values[0]
 		if err := c.reserveWrite(len(v.Value)); err != nil {

@@ -15,7 +15,8 @@ import (
 type (
 	// Caller is the sender of requests.
 	Caller = checks.Caller
-	// PositionShortener compacts a change stream's per-partition positions into a single short one.
+	// PositionShortener compacts a change stream's resume positions, one per partition, into a
+	// single token.
 	PositionShortener = feeds.PositionShortener
 )
 

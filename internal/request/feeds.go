@@ -32,8 +32,8 @@ func (c *Core) pollGroup(ctx context.Context, r *ringdv1.PollGroupRequest) (*rin
 	return c.feeds.PollGroup(ctx, r)
 }
 
-// ChangesWith is like Changes, for a reader that needs compact positions. It initializes the given
-// Shortener before the first call of send().
+// ChangesWith is like Changes, for a reader that wants one compact resume token instead of a
+// position per partition. It initializes the PositionShortener before the first call of send().
 func (s Session) ChangesWith(
 	ctx context.Context, short *PositionShortener, r *ringdv1.ChangesRequest, send func(*ringdv1.ChangesResponse) error,
 ) error {

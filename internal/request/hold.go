@@ -16,9 +16,9 @@ const heldShare = 4
 // Hold returns the gate at which a backup delays transactions.
 func (c *Core) Hold() *hold.Gate { return &c.hold }
 
-// waitsForBackup reports whether the call is a transaction that a running backup has delayed. If so,
-// the call asks for admission after the delay, and holds no admission permit until then. Its
-// timeout restarts after the delay, unless it is a Redis call.
+// waitsForBackup delays the call if it is a transaction that a running backup has paused, and
+// reports whether it did. It does not block: the call asks for admission when the delay ends. The
+// delay counts toward the timeout only for a Redis call.
 func (c *call) waitsForBackup() bool {
 	atMost := hold.For
 	switch r := c.request.(type) {

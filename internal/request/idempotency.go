@@ -36,7 +36,8 @@ func (rt requestTranslator) Translate(
 		w, err = c.writeFrom(ctx, r)
 	case *ringdv1.DeleteRequest:
 		if r.IfMatch || len(r.Context) > 0 {
-			// Other deletes get their causal context later, from the idempotency receipt.
+			// A delete without a causal context can't be translated yet. It gets its context later,
+			// from the record stored for its idempotency key.
 			w, err = c.deletionFrom(ctx, r)
 		}
 	case *ringdv1.OverwriteRequest:

@@ -29,8 +29,9 @@ func (c *Core) insert(ctx context.Context, r *ringdv1.InsertRequest) (*ringdv1.I
 	put, err := c.put(ctx, insertAsPut(r, key, id))
 	e, ok := errors.AsType[*replica.Error](err)
 	if ok && (e.MaybeApplied || e.Kind == replica.KindPrecondition || e.Kind == replica.KindAborted) {
-		// If the key has a value, an earlier attempt created the key, because nobody else could
-		// have known its name before. The value may have been replaced since.
+		// Report an unknown outcome, even if if_absent failed. The key is derived from the request
+		// id, so only an earlier attempt of this insert can have created it. Its value may have
+		// been replaced since.
 		unknown := *e
 		unknown.Kind = replica.KindUnknown
 		unknown.MaybeApplied = true

@@ -22,8 +22,9 @@ type operationSpec[Q any, A proto.Message] struct {
 	// for, and says whether the request is written to the audit log. It is empty for an operation that
 	// only Core.subrequest runs.
 	method string
-	// ruledBy names another RPC whose access rule applies instead. It is set if the RPC's own rule
-	// checks each item separately (each_item) but this request has no items.
+	// ruledBy, if set, names the RPC whose access rule applies instead of method's. For example,
+	// the rule of GroupChanges (each_item) does not check the request as a whole, so joining a
+	// group uses the rule of Changes.
 	ruledBy string
 	// on returns the buckets that a request accesses. The caller's grant must cover them, and their
 	// bucket type's rate limit applies. If this field is nil, the request needs a grant for all

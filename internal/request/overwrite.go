@@ -73,8 +73,9 @@ func (c *Core) replacedBy(ctx context.Context, w *replica.Write, end keyio.Deadl
 	}
 	older, hasNewer := writtenBefore(found.Object, w.Request)
 	if w.Once && hasNewer && !keyio.RemembersRequest(found.Object, w.Request) {
-		// An earlier attempt may be known only to the owners outside the read quorum, and the newer values
-		// may have replaced it. So read from all owners. If that fails, keep the newer values as siblings.
+		// Some values are newer than this request. They may have replaced an earlier attempt that
+		// only owners outside the read quorum know of, so read from all owners to find out. If that
+		// read fails, replace only the older values, and keep the newer ones as siblings.
 		all := replica.Get{
 			Key:     w.Key,
 			Options: replica.Options{R: replica.All, Sloppy: replica.Off, Timeout: max(end.Left()/4, 1)},

@@ -142,7 +142,7 @@ func (c *Core) transactionKeyFrom(ctx context.Context, k *ringdv1.Key, limits st
 			key.Type)
 	case state.FeedGroupsType, state.TimersType:
 		return key, replica.Invalid("bucket_type",
-			"%q has the cluster's own records, which can't be used in transactions", key.Type)
+			"%q is reserved for the cluster's own records, and can't be used in transactions", key.Type)
 	}
 	t, err := c.member.BucketType(ctx, key.Type)
 	if err != nil {
@@ -196,16 +196,16 @@ func setTransactionOptions(t *strict.Request, r *ringdv1.TransactRequest) (err e
 	switch {
 	case o.GetW() != nil, o.GetPw() != nil, o.GetDw() != nil, o.GetSloppy(), o.GetResent():
 		return replica.Invalid("options",
-			"a transaction waits for a majority of each key's owners, so it takes neither w, pw, dw, sloppy nor resent")
+			"neither w, pw, dw, sloppy nor resent can be set for a transaction, which always waits for a majority of each key's owners")
 	case checks.IsAtMostOnce(o):
 		return replica.Invalid("delivery",
 			"can't be at most once for a transaction, because its sender has to learn the outcome")
 	case !t.Repeated || checks.OnlyReads(r):
 	case len(r.RequestId) == 0:
-		return replica.Invalid("repeated", "needs the request_id of the earlier attempt")
+		return replica.Invalid("repeated", "marks the transaction as a retry, so it needs the request_id of the earlier attempt")
 	case !t.Once && !t.IsDecisive():
 		return replica.Invalid("repeated",
-			"is only safe for a transaction that has exactly-once delivery, or requires a version of a key that it writes")
+			"marks a retry, which is only safe for a transaction that can't be applied twice: use exactly-once delivery, or add a version condition on a key that it writes")
 	}
 	t.Timeout, err = checks.TimeoutFrom(o.GetTimeout())
 	return err

@@ -50,12 +50,12 @@ func (c *Core) updateFrom(ctx context.Context, r *ringdv1.UpdateRequest) (crdtUp
 	}
 	u.delivery = r.GetOptions().GetDelivery()
 	if of.BucketType.Data.Kind == crdt.HyperLogLog && !c.member.State().Has(state.CapabilityHyperLogLogOnce) {
-		u.options.Once = false // adding an element again changes nothing, unless the HyperLogLog was cleared in between
+		u.options.Once = false // older members can't deduplicate; a repeated add is harmless unless a clear came between
 	}
 	if u.options.Resent && (len(r.Changes) > 1 || cantBeResent(r.Changes[0])) {
 		// The coordinator can detect a duplicate only if the update changes a single element.
 		return u, replica.Invalid("resent",
-			"is only for a single add, remove or assign: use exactly-once delivery for other updates")
+			"marks a retry, which is safe only for a single add, remove or assign: use exactly-once delivery to retry other updates")
 	}
 	for _, change := range r.Changes {
 		if change.GetClear() {
@@ -79,9 +79,10 @@ func (c *Core) updateFrom(ctx context.Context, r *ringdv1.UpdateRequest) (crdtUp
 	return u, err
 }
 
-// cantBeResent reports whether resending a change is unsafe despite its request id. An attempt may
-// already be merged into a counter's total or a HyperLogLog, or it may run so late that the causal
-// context it reads covers later writes.
+// cantBeResent reports whether c must not be retried with WriteOptions.Resent. Only add, remove and
+// assign may be. For other changes, the request id does not make a retry safe:
+//   - The earlier attempt may already be merged into a counter's total or a HyperLogLog.
+//   - A delayed attempt may read a causal context that covers later writes, and so replace them.
 func cantBeResent(c *ringdv1.Change) bool {
 	switch c.Change.(type) {
 	case *ringdv1.Change_Add, *ringdv1.Change_Remove, *ringdv1.Change_Assign:
@@ -262,9 +263,9 @@ func (u *crdtUpdate) asOneWrite() (replica.Write, bool) {
 	return first, true
 }
 
-// withoutContext returns the writes whose contexts have to be read, because the client did not send
-// them. Two kinds of changes need a context: a removal, and a write of the flag value that loses
-// conflicts.
+// withoutContext returns the writes that need a causal context but got none from the client. These
+// are removals, and writes that disable an enable-wins flag or enable a disable-wins flag. Without
+// a context, they would lose against the stored value.
 func (u *crdtUpdate) withoutContext() (lacking []*replica.Write) {
 	loses := crdt.Disabled // the flag value that loses against a concurrent write of the other value
 	if u.BucketType.Data.DisableWins {

@@ -50,7 +50,7 @@ func (s *Service) accept(stream ringdv1.SiteLines_LineServer, hello *ringdv1.Lin
 	}
 	if !s.connections.TryAcquire(1) {
 		return replica.Errorf(replica.KindOverloaded,
-			"the member has %d connections from other sites, which is the limit: give the links the addresses of more members", connectionsMax)
+			"the member has %d connections from other sites, which is the limit: to spread the connections, add more of this site's member addresses to the links", connectionsMax)
 	}
 	defer s.connections.Release(1)
 	s.learnOrigins(stream.Context(), e, hello)

@@ -71,8 +71,8 @@ type connection struct {
 	// otherRole is whether the other site is the type's home site, a demoted home, or neither. The
 	// connection closes when that changes.
 	otherRole homeRole
-	// canAsk is true if a homeQuestion can be sent over the connection. That requires both sites to
-	// support terms, which order the promotions of home sites.
+	// canAsk is true if this connection can carry the queries with which a site is promoted to a
+	// bucket type's home (see homeQuestion). Both sites must support them: see linkEnd.keepsTerms.
 	canAsk    bool
 	questions pendingQuestions
 

@@ -73,9 +73,11 @@ func (c *connection) failureReason() string {
 	return printable("the connection ended: " + status.Convert(err).Message())
 }
 
-// showIn adds f to flow, the merged status of one direction of a link, or marks f as over. The
-// affected cells (subsets of the keys) count as failing only until keys get through again:
-// catching up may take a day, and must not raise an alarm.
+// showIn adds the past failure f to flow, the status of one direction of a link. Once the link has
+// caught up, it marks f as over instead.
+//
+// As soon as keys get through again, the status keeps the error text but counts nothing as failing,
+// because catching up may take a day and must not raise an alarm.
 func (f *flowFailure) showIn(flow *flowStatus) {
 	switch {
 	case !f.isOpen() || flow.Failing > 0:

@@ -58,7 +58,7 @@ func (r grantChecker) checkShares(clusterState *state.State, bucketType string) 
 	}
 	if err := r.check(account.Administer, on); err != nil {
 		return replica.Errorf(replica.KindOf(err),
-			"bucket type %.80q has to %s, and %v: that grant is needed only while linking", bucketType, act, err)
+			"bucket type %.80q has to %s, but the permission check failed (%v): the administer grant is needed only while linking", bucketType, act, err)
 	}
 	return nil
 }

@@ -43,8 +43,10 @@ type promotionPlan struct {
 }
 
 // awaitHandover waits until promoting this site would lose as few writes as possible. Unless r is a
-// dry run, it also gets the former home site to grant the handover. It returns an error if the
-// operator could reduce the loss, or has not accepted it.
+// dry run, it also gets the former home site to grant the handover.
+//
+// It returns an error if the operator must act or wait first, for example to demote the current
+// home, or if the promotion may lose more than r.Accepts allows.
 func (s *Service) awaitHandover(ctx context.Context, r *ringdv1.PromoteSiteRequest) (promotionPlan, error) {
 	deadline, hasDeadline := ctx.Deadline()
 	for began := clock.Now(); ; {
@@ -84,7 +86,8 @@ func (s *Service) awaitHandover(ctx context.Context, r *ringdv1.PromoteSiteReque
 	}
 }
 
-// maxWait returns how long a promotion waits for a better plan than this one.
+// maxWait returns how long a promotion with this plan waits for other sites to answer, step down or
+// deliver their last writes, before it proceeds or fails.
 func (h promotionPlan) maxWait() time.Duration {
 	// A site is late if it is connected but has not answered: it is slow, or its connection is about to
 	// close.

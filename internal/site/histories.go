@@ -97,9 +97,10 @@ func checkOrigins(clusterState *state.State, offer *ringdv1.OfferedType) error {
 	return nil
 }
 
-// learnOrigins records the sites' origin numbers (see state.History.Origins) listed in a hello,
-// before their writes arrive. If that fails, for example without a leader, replication proceeds
-// anyway, and the next connection retries.
+// learnOrigins records the origin numbers from the other site's hello message, before its writes
+// arrive. These numbers reveal a site that was restored to a time before it was linked (see
+// state.History.Origins). If recording fails, for example without a raft leader, replication
+// proceeds anyway, and the next connection retries.
 func (s *Service) learnOrigins(ctx context.Context, e linkEnd, theirs *ringdv1.LineHello) {
 	command := e.clusterState.NewOrigins(e.bucketType.Name, theirs.GetType().GetOrigins())
 	if e.direction.Receives && command != (state.Command{}) {

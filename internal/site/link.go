@@ -53,7 +53,7 @@ func (s *Service) link(ctx context.Context, r *ringdv1.LinkSiteRequest) (*ringdv
 	})
 	if err != nil {
 		return nil, replica.Errorf(replica.KindOf(err),
-			"site %q has recorded the link, and this site may not have: link them again: %v", link.Site, err)
+			"site %q has recorded the link, but recording it at this site may have failed: link them again: %v", link.Site, err)
 	}
 	after := s.config.Cluster.State()
 	out := &ringdv1.LinkSiteResponse{
@@ -85,9 +85,9 @@ func editedLink(clusterState *state.State, r *ringdv1.LinkSiteRequest) (state.Li
 	case notFound == nil && !link.Dials():
 		return link, refusal("site %q dials this one: change the link there, or unlink it first", r.Site)
 	case notFound != nil && len(r.Addresses) == 0:
-		return link, replica.Invalid("addresses", "are missing, and %v", notFound)
+		return link, replica.Invalid("addresses", "are missing, but a new link needs them: %v", notFound)
 	case directionTo(directionFrom(r.Direction)) != r.Direction:
-		return link, replica.Invalid("direction", "%v is no direction", r.Direction)
+		return link, replica.Invalid("direction", "%v is no direction that this member knows", r.Direction)
 	}
 	link.Site = r.Site
 	link.OwnName = cmp.Or(r.OwnName, link.OwnName, fmt.Sprintf("site-%.8s", clusterState.ClusterID))

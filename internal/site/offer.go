@@ -49,7 +49,7 @@ func (s *Service) takeOffer(ctx context.Context, r *ringdv1.OfferLinkRequest) (*
 // commandFor returns the command that records an offered link, if the caller has the grants.
 func commandFor(clusterState *state.State, caller grantChecker, r *ringdv1.OfferLinkRequest) (state.Command, error) {
 	if len(r.Types) > state.LinkedTypesMax {
-		return state.Command{}, replica.Invalid("types", "are %d, and the limit is %d",
+		return state.Command{}, replica.Invalid("types", "the link has %d bucket types, and the limit is %d",
 			len(r.Types), state.LinkedTypesMax)
 	}
 	set := newSetLink(state.Link{
@@ -85,7 +85,7 @@ func directionOf(
 	theirs, err := definitionOf(offer)
 	switch {
 	case asked == state.Direction{}:
-		return asked, replica.Invalid("direction", "%v is no direction", offer.Direction)
+		return asked, replica.Invalid("direction", "%v is no direction that this member knows", offer.Direction)
 	case err != nil, !ours.Linearizable && !theirs.Linearizable:
 		return asked, err
 	}
@@ -94,8 +94,10 @@ func directionOf(
 }
 
 // checkReplaces returns an error if link would replace a recorded link that the caller may not
-// replace. A site may switch to any user that has the grants for its types. A recreated cluster may
-// take its former site name.
+// replace:
+//   - A linked cluster may switch to another user if that user has the grants for the linked types.
+//   - A different cluster, such as a recreated one, may take over a site name if the old link is
+//     disconnected, and the caller created that link or is an administrator.
 func (s *Service) checkReplaces(clusterState *state.State, caller grantChecker, link state.Link) error {
 	if old, ok := clusterState.LinkWith(link.ClusterID); ok && old.Login.User != link.Login.User {
 		for name, t := range old.Types {

@@ -19,7 +19,8 @@ type memoryBudget struct {
 	shared  *memory.Limit // shared by all running scripts; each is charged for its usage above smallBytes
 	measure func() int    // returns the memory of the script's values
 
-	// kept is the memory that the script holds outside Lua values: changes, messages and the reply.
+	// kept is the memory that the script holds outside Lua values: its buffered writes, the pub/sub
+	// messages that it will publish, and its reply.
 	kept int
 	// The field used estimates current usage: the last measurement, plus b.kept, plus all later
 	// allocations. When it exceeds measureAt, memory is measured again.

@@ -42,9 +42,9 @@ func (in *interpreter) execute(c sandbox.Call) resp.Reply {
 
 // runCommand executes a command, and counts the memory of its effects.
 //
-// A command may wait for pages or for a listing, so its duration counts against the execution's
-// deadline, not the script's time limit. It does count against Execution.Patience, which bounds how
-// long other clients are delayed.
+// A command may wait for other members, so the script's time limit is paused while it runs. The
+// execution's deadline still applies. The limit is not paused if Execution.Patience is set, because
+// that field bounds how long the script may delay other clients.
 func (r *scriptState) runCommand(row *command.Spec, args []string) (resp.Reply, error) {
 	x := r.execution
 	if x.Patience == 0 {
@@ -79,7 +79,7 @@ func commandArguments(c sandbox.Call) ([]string, command.Refusal) {
 		case lua.LString:
 			args[i] = string(v)
 		case lua.LNumber:
-			args[i] = "0" // also for -0, which is no integer to a command
+			args[i] = "0" // write -0 as "0" too, because commands reject "-0" as an integer
 			if v != 0 {
 				args[i] = resp.FormatDouble(float64(v))
 			}

@@ -16,7 +16,8 @@ type Limits struct {
 	// SourceBytes is the maximum length of a script's source. The default of 256 KiB is several times
 	// the size of the longest scripts in common client libraries.
 	SourceBytes int
-	// MemoryBytes is the memory that a script may hold, with its changes and messages. The default is 128 MiB.
+	// MemoryBytes is the memory that a script may hold, including its buffered writes and pub/sub
+	// messages. The default is 128 MiB.
 	MemoryBytes int
 }
 

@@ -27,7 +27,8 @@ type activeCall struct {
 	// known holds the replies to the call's SCRIPT commands, which are executed in advance, by command
 	// index.
 	known map[int]resp.Reply
-	// wasHeld is set if the call has waited for a backup, which it does only once.
+	// wasHeld is set if a running backup has already paused the call. A call is paused at most
+	// once.
 	wasHeld bool
 }
 

@@ -19,9 +19,9 @@ var errNoMemory = &replica.Error{
 // concurrent use.
 type memoryReservation struct {
 	memory.Reservation
-	// forBatches is the memory that a groupRunner's current batches hold under the same limit. It is
-	// treated as part of this reservation. Otherwise the batches could use up the memory needed to
-	// execute them.
+	// forBatches is the memory taken up by the command batches that a groupRunner is executing. The
+	// limit refuses a request only if other requests have filled it, so grow counts these bytes as
+	// the runner's own. Otherwise the batches could use up the memory needed to execute them.
 	forBatches int64
 	// forPages is the part of the reservation that is used for loaded pages of large values.
 	forPages atomic.Int64

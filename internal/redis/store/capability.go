@@ -67,10 +67,11 @@ func (s *Store) checkDatabase(db int) error {
 	return nil
 }
 
-// mustRunHere reports whether the call must be executed on this member, because it may need a
-// capability that some member lacks. An owner on an older release would fail only the unknown
-// command, and so apply part of a MULTI or script. This member instead refuses the whole call, or
-// runs it if it needs only the newer Lua libraries.
+// mustRunHere reports whether the call must not be forwarded to an owner, because it may need a
+// feature that members on older releases lack. Such an owner would fail only the unknown command,
+// and so apply part of a MULTI or script.
+//
+// Executed locally, the call is refused as a whole, unless it needs only the newer Lua libraries.
 func (p *activeCall) mustRunHere() bool {
 	needed := p.call.plan.capabilities
 	if needed == 0 && !p.call.plan.hasScripts {

@@ -26,9 +26,9 @@ const (
 	// expirySleepFactor throttles garbage collection of a group that is not being written but whose
 	// keys keep expiring. The next scan waits this many times as long as the last one took.
 	expirySleepFactor = 100
-	// searchedMin is the minimum number of groups that each garbage collection pass requests from the
-	// periodic pagedGroupSearch. If more groups than that are due in the gcQueue, the pass requests as
-	// many as are due.
+	// searchedMin is the minimum number of groups that each garbage collection pass requests from
+	// the background search (pagedGroupSearch). These come on top of the groups that are due in the
+	// gcQueue: with n groups due, the pass requests max(searchedMin, n).
 	searchedMin = 16
 	// pagesListedMax is roughly how many of a group's pages the garbage collector checks at a time.
 	// Each costs about 200 bytes of memory.
@@ -106,10 +106,12 @@ func (s *Store) collectAll(
 	}
 }
 
-// findGarbage returns pages that the given group will never need again. It starts listing at the
-// given partition, and returns the partition at which to continue, or 0 when it is done. When done,
-// it also removes the group's expired keys. If only that removal fails, it returns both the pages
-// and an error.
+// findGarbage returns pages that the given group will never need again. A group's pages are spread
+// over partitions, so it may take several calls: pass 0 as from, and then the returned next, until
+// next is 0.
+//
+// The last call also removes the group's expired keys. If that fails, it returns the garbage
+// together with the error.
 func (s *Store) findGarbage(
 	ctx context.Context, id group.ID, from ring.PartitionID,
 ) (garbage []listedPage, next ring.PartitionID, err error) {
@@ -141,8 +143,9 @@ func (s *Store) findGarbage(
 	return garbage, 0, s.removeExpired(ctx, id, &usage)
 }
 
-// garbageAmong returns the listed pages that the group will never need again. group.PageUsage
-// explains why the group must be written before it is read.
+// garbageAmong returns the listed pages that the group will never need again. It first forces a
+// write of the group, so that any conditional write in flight that would reference one of those
+// pages fails. See group.PageUsage.
 func (s *Store) garbageAmong(id group.ID, listed []listedPage) (_ []listedPage, none group.PageUsage, _ error) {
 	if _, err := s.take(id, group.Step{Kind: group.StepKeep}, clock.Now().Add(s.callTime())); err != nil {
 		return nil, none, err

@@ -52,9 +52,9 @@ func (t *transaction) lock(keys []command.Key) error {
 	return t.attempt.Lock(strictKeysOf(t.names))
 }
 
-// commit applies the transaction's buffered writes, and releases its locks. It commits even if
-// there are no writes, to verify that the locks were not lost. txn.Attempt.Confirm can't verify
-// that if an owner runs an older release.
+// commit applies the transaction's buffered writes, and releases its locks. A read-only transaction
+// commits too, to verify that it still holds its locks. It can't use txn.Attempt.Confirm for that
+// check, which does not work with owners on older releases.
 func (t *transaction) commit() error {
 	if len(t.copies) == 0 {
 		return nil
@@ -67,7 +67,7 @@ func (t *transaction) commit() error {
 	}
 	others := slices.DeleteFunc(strictKeysOf(t.writes), func(k replica.Key) bool { return k == t.attempt.Primary })
 	if err := t.attempt.Lock(others); err != nil {
-		// Staging failed: once t.writes is set, Lock also stages the writes of the groups that it locks.
+		// Staging the writes failed. (Once t.writes is set, Lock also sends each group its writes.)
 		return err
 	}
 	switch err := t.attempt.Commit(others); {
@@ -92,12 +92,12 @@ const (
 )
 
 var errTooMuchToCopy = replica.Errorf(replica.KindInvalid,
-	"at most %d MiB can be renamed, moved or copied to keys with another {tag}: give both keys the same tag",
+	"too much data: at most %d MiB can be renamed, moved or copied to keys with another {tag}: give both keys the same tag",
 	copiedBytesMax>>20)
 
-// settleWrites stores the transaction's large values in pages. Although nothing references these
-// pages yet, the garbage collector keeps them, because their ids name a transaction that holds a
-// lock in their group.
+// settleWrites stores the transaction's large values in pages. Nothing references these pages yet,
+// but their ids identify the transaction, and the garbage collector keeps them while that
+// transaction holds a lock in their group.
 func (t *transaction) settleWrites() error {
 	copied, written := 0, 0
 	for id, writes := range t.writes {
@@ -144,8 +144,8 @@ func strictKeysOf[V any](groups map[group.ID]V) []replica.Key {
 	return keys
 }
 
-// Take implements txn.Host. It adds key names and writes to the attempt's steps, executes them, and
-// copies the keys that they lock.
+// Take implements txn.Host. It sends steps of the commit protocol to the owners, after filling in
+// the Redis keys to lock or write. It stores the values of newly locked keys in t.copies.
 func (t *transaction) Take(steps []txn.Step) []txn.StepResult {
 	if steps[0].Transaction.ID != t.attempt.ID {
 		return t.txnHost.Take(steps)

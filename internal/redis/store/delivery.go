@@ -197,7 +197,8 @@ func (d *batchDelivery) keepsWaiting() bool {
 	}
 	isSlow := d.isSlow()
 	if isSlow {
-		// Double the timeout, because the failure detector gives up on an owner halfway to the deadline.
+		// The failure detector gives up on an owner halfway to w.Deadline. To wait for
+		// slowAttemptWithin, pass twice that time.
 		w.Deadline = d.askedAt.Add(2 * slowAttemptWithin)
 	}
 	return slices.ContainsFunc(d.awaited, func(owner ring.MemberID) bool {
@@ -247,7 +248,7 @@ func (d *batchDelivery) handleResult(r attemptResult) bool {
 		return false
 	}
 	if !d.attempts.Answered(r.answer) {
-		d.endPass() // the answer is not final: resend, so that the owner stores its results this time
+		d.endPass() // another attempt could still give other results: resend, so that the owner stores them
 		return false
 	}
 	if !d.batch.IsRepeated && time.Since(d.askedAt) > d.readAfter() {
@@ -274,8 +275,9 @@ func (d *batchDelivery) failOverdueSteps() (anyWaits bool) {
 	isHopeless := !hasNext && len(d.awaited) == 0 && isPermanent(d.failure)
 	isRefused := !d.refusedAt.IsZero() && now.Sub(d.refusedAt) > refusedFor &&
 		!clusterState.IsHandingOver(clusterState.Partition(key))
-	// If no attempt can have taken effect, fail all steps as soon as one is overdue. Failing only that
-	// step would leave its outcome unknown, because the batch that contains it would still be retried.
+	// Failing one step while its batch is still being retried leaves that step's outcome unknown.
+	// So if the batch has certainly not been applied, give up on all of it as soon as one step is
+	// overdue. Every step then gets a definite failure.
 	isOver := d.ctx.Err() != nil || isLate || isHopeless
 	if !isOver && !isInDoubt {
 		isOver = isRefused || slices.ContainsFunc(d.steps, isDue)

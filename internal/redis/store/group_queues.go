@@ -46,8 +46,9 @@ func (qs *groupQueues[T]) add(id group.ID, item T) {
 	}
 }
 
-// addInWave is like add, but briefly delays the worker of an idle group, so that it starts together
-// with others. The client argument is passed to waves.Batcher.Add.
+// addInWave is like add, but if the group has no worker yet, it delays starting one briefly, so
+// that the workers of several groups start together (a wave). The client argument identifies the
+// caller's connection: see waves.Batcher.Add.
 func (qs *groupQueues[T]) addInWave(id group.ID, item T, client any) {
 	if qs.join(id, item) {
 		qs.waves.Add(id, client)
@@ -72,9 +73,9 @@ type queueConsumer[T any] struct {
 	id   group.ID
 	loop *eventLoop
 	of   *groupQueues[T]
-	// isInWave is true if the worker was started together with others (see addInWave), and has yet
-	// to call waves.Batcher.Done. The worker makes that call in its second takeWaiting, when its
-	// first items are finished. hasTaken is set by the first takeWaiting.
+	// isInWave is true while a worker started by addInWave has yet to report to waves.Batcher that
+	// its first items are finished. It reports that in its second call of takeWaiting. hasTaken
+	// records that the first call has happened.
 	isInWave, hasTaken bool
 }
 

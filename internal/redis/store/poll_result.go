@@ -99,14 +99,16 @@ func (e emptyInterval) after(seen pollResult) emptyInterval {
 	case !seen.isEmpty():
 		return emptyInterval{}
 	case seen.version != e.version || seen.ended.Sub(e.until) > group.BatchLife:
-		// In a long gap, the group could have been created and deleted unnoticed.
+		// Start a new interval. After a long gap between polls, even an equal version proves
+		// nothing: the group could have been created and deleted in between.
 		return emptyInterval{seen.version, seen.ended, seen.began}
 	}
 	return emptyInterval{e.version, e.from, seen.began}
 }
 
 // wereEmptyTogether reports whether all keys were empty at one common moment after the given time.
-// For a single key, one poll proves that. Several keys need two polls each.
+// For a single key, one poll proves that. Several keys are read at different moments, so each needs
+// two polls, and the intervals between those polls must overlap.
 func wereEmptyTogether(keys []emptyInterval, after time.Time) bool {
 	until := slices.MinFunc(keys, func(a, b emptyInterval) int { return a.until.Compare(b.until) }).until
 	beginsTooLate := func(e emptyInterval) bool { return e.from.After(until) }

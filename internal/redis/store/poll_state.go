@@ -84,9 +84,9 @@ func (s *Store) maintainWaitQueues() {
 	}
 }
 
-// beginRenewal registers the first list of wait queues with their keys' owners, and then polls the
-// keys of the second list. In this order no new element is missed: either the owner sends a wake-up
-// for it, or the poll sees it.
+// beginRenewal registers the wait queues in due with their keys' owners, and then polls the keys of
+// the queues in unseen. Registering first ensures that no new element is missed: either the owner
+// sends a wake-up for it, or the poll sees it.
 func (s *Store) beginRenewal(due, unseen []*waitQueue) {
 	if !s.calls.Enter() {
 		return
@@ -115,7 +115,8 @@ func (s *Store) announce(queues []*waitQueue) {
 	unsent, bytes := make(map[ring.MemberID][]group.BlockedClients), 0
 	for i, in := range interests {
 		if len(in.Arrivals) == 0 {
-			// An empty list would unregister the queue, but a woken client may still return to it.
+			// Report a placeholder client to keep the queue registered with the owners. The queue
+			// is empty now, but a woken client may find nothing and block again.
 			in.Arrivals = []int64{in.Serial}
 		}
 		for _, owner := range ownersOf(clusterState, group.Of(in.Want.Key)) {
@@ -171,7 +172,7 @@ func (q *waitQueue) recordPollLocked(seen pollResult) {
 		// Wake a waiter even after an error: its retry resolves the transaction that holds the key, or
 		// reports the error to the client.
 		q.wakeLocked(max(seen.supply, 1), nil)
-		q.needsPoll = true // poll again: the key's owner did not send these wake-ups, so it won't pass on unused ones
+		q.needsPoll = true // a woken client may leave its element, and no owner would then wake the next client
 	}
 }
 

@@ -51,9 +51,9 @@ func (s *Store) Restore(
 	return s.restore(id, entries, names, overwrite)
 }
 
-// restore writes the entries whose keys are missing. If overwrite is set, it instead replaces or
-// deletes every key in names. The backup may come from a database that groups keys differently, so
-// each key's group is recomputed.
+// restore writes entries from a backup. Without overwrite, it only creates missing keys. With
+// overwrite, it sets each key in names to its entry, or deletes the key if it has no entry. The
+// backup may come from a database that groups keys differently, so each key's group is recomputed.
 func (s *Store) restore(id group.ID, entries []group.Entry, names []string, overwrite bool) (group.Outcome, error) {
 	if !s.calls.Enter() {
 		return 0, errStopping

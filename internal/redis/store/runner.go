@@ -228,9 +228,9 @@ func (r *groupRunner) failRound(err error) {
 	}
 }
 
-// speaksForMajority reports whether the owners after this member in the preference list are too few
-// to form a majority. Otherwise a disk-full error here is not final: those owners may still have
-// space, so the sender should try them.
+// speaksForMajority reports whether a disk-full error at this member is final. Senders try the
+// owners in preference order. The error is final if the owners after this member, which may still
+// have space, are too few to form a majority.
 func (r *groupRunner) speaksForMajority() bool {
 	owners := ownersOf(r.member.State(), r.id)
 	return slices.Index(owners, r.member.ID()) >= (len(owners)-1)/2
@@ -250,8 +250,9 @@ func (r *groupRunner) settle(round *group.Round) {
 	r.member.BeginLead(r.writeOf(round), r.deadline, r.afterWrite)
 }
 
-// renewDeadline restarts the write timeout after slow page writes. It does so only if all batches
-// are still recent enough to be executed from scratch, which would give them the same deadline.
+// renewDeadline restarts the write timeout after slow page writes, unless a batch was sent more
+// than batchTimeMax ago. That is safe, because a younger batch would also be accepted, and get a
+// full timeout, if it arrived only now.
 func (r *groupRunner) renewDeadline() {
 	renewed := clock.Now().Add(group.WriteWithin)
 	now := r.member.TimeOfDay()
@@ -320,9 +321,9 @@ func (r *groupRunner) afterWrite(written quorum.Result, err error) {
 	}
 }
 
-// readLatest reads the group from a majority, and executes the batches again on the result. If the
-// previous execution changed nothing (isUnchanged) and used the same version, it answers the
-// batches instead.
+// readLatest reads the group from a majority, and executes the batches again on that copy. If the
+// previous execution changed nothing (isUnchanged), and the read confirms that it ran on the latest
+// version, its results are returned without executing again.
 func (r *groupRunner) readLatest(isUnchanged bool) {
 	r.loop.readSoon(ReadRequest{Key: r.id.Key(), Deadline: r.deadline, Done: func(found quorum.Result, err error) {
 		latest := storedIn(found.Object)

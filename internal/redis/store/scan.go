@@ -43,8 +43,9 @@ type keyScan struct {
 	// cellShift is the right shift that reduces a scanCursor to its cell (its top cellBits bits).
 	cellShift int
 
-	// last is the cursor of the most recently visited group. From the groups in the same cell (cursor
-	// prefix), the scan returns the keys whose hash prefix is in [begin, end).
+	// last is the cursor of the most recently visited group. The fields begin and end let a SCAN
+	// resume and stop inside a large group: it returns only keys whose hash prefix is in [begin,
+	// end). They apply to all groups whose cursor has the same top cellBits as last.
 	last       scanCursor
 	begin, end uint32
 	// names holds the keys to return. The last len(stepsInCell) of them are from the current cell
@@ -91,7 +92,8 @@ func (s *keyScan) visit(at scanCursor, g *listedGroup) bool {
 	case s.end < steps && !isInCell:
 		return false
 	case s.end < steps:
-		// Reset the count, or a second large group with this cursor prefix would advance one key per SCAN.
+		// The scan will stop inside an earlier group, but g shares that group's cursor prefix and
+		// must advance with it. Give g a fresh COUNT, or a large g would hold each SCAN to one key.
 		s.left = s.Count
 	case !isInCell:
 		s.begin, s.stepsInCell = 0, s.stepsInCell[:0]

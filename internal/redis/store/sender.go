@@ -58,7 +58,7 @@ func (s *batchSender) stillWaiting(pending []*pendingStep) []*pendingStep {
 	now := clock.Now()
 	return slices.DeleteFunc(pending, func(e *pendingStep) bool {
 		switch {
-		case e.done == nil: // already ended: don't read the deadline, which its call may be changing
+		case e.done == nil: // the step has ended; reading e.deadline now could race with its caller
 		case s.ctx.Err() != nil:
 			e.end(group.Result{}, errStopping)
 		case !now.Before(e.deadline) && s.isOverdue(now, s.id.Key(), e.deadline):

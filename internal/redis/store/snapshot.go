@@ -62,8 +62,8 @@ func (p *activeCall) snap(ids []group.ID, now time.Time, memory *memoryReservati
 		hasChanged[hot] = false
 	}
 	if err != nil || slices.Contains(hasChanged, true) || time.Since(p.began) > group.BatchLife {
-		// The time limit is needed because, between reads that are far apart, a group could be created and
-		// deleted unnoticed. See group.Group.ExpiresAt.
+		// Equal versions prove nothing after group.BatchLife: a group could have been created and
+		// deleted between two reads that far apart. See group.Group.ExpiresAt.
 		return nil, err
 	}
 	all := make(snapshot, len(ids))

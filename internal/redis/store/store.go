@@ -114,8 +114,8 @@ type Store struct {
 	pagesListedMax int
 	collector      gcQueue
 
-	// The field fitting caches the latest cluster state in which the Redis bucket type was found
-	// usable. The preparing semaphore is held while a bucket type is being created.
+	// The field fitting caches the latest cluster state in which the Redis bucket type existed and
+	// was usable. The field preparing is a semaphore, held while a bucket type is being created.
 	fitting   atomic.Pointer[state.State]
 	preparing chan struct{}
 	// upgraded is the last cluster state in which all members were found to support pages.

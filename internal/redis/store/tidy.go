@@ -20,9 +20,9 @@ func (s *Store) Tidy(w *txn.Waiter, keys []replica.Key, deadline time.Time) (isT
 	return w.Tidy(cleanupHost{txnHost{s, deadline}}, keys)
 }
 
-// A cleanupHost is the txn.Host that Tidy uses. It skips a large commit while the transaction's own
-// member may still be finishing it. Finishing takes seconds, during which every owner would
-// otherwise repeat the same steps.
+// A cleanupHost is the txn.Host that Tidy uses. For a while, it skips a committed transaction over
+// many groups, because the coordinator may still be applying its writes. That takes seconds, during
+// which the cleanup at every owner would otherwise duplicate the work.
 type cleanupHost struct{ txnHost }
 
 // leftAloneMax is the longest time for which Tidy leaves a large committed transaction to its

@@ -24,7 +24,7 @@ func timeFor(keys int) time.Duration {
 }
 
 var errTooManyGroups = replica.Errorf(replica.KindInvalid,
-	"a transaction or script may use at most %d keys with different {tags}: send it in parts", groupsMax)
+	"too many keys: a transaction or script may use at most %d keys with different {tags}: send it in parts", groupsMax)
 
 var errTooManyNames = replica.Errorf(replica.KindInvalid,
 	"locking keys: their names total more than %d MiB: send the commands in parts", group.CallBytesMax>>20)

@@ -43,8 +43,8 @@ type localWaiters struct {
 }
 
 // A waitQueue holds this member's clients that are blocked on one condition. The member registers
-// the queue with the key's owners. It deletes the queue after telling an owner that it is empty, or
-// if it is empty when the registration is due for renewal. localWaiters.mu guards the queue.
+// the queue with the key's owners. An empty queue is kept until the member answers a wake-up for
+// it, or its registration is due for renewal. localWaiters.mu guards the queue.
 type waitQueue struct {
 	condition command.WaitCondition
 	sleepers  []*Waiter // in the order of their arrival
@@ -83,9 +83,9 @@ func (s *Store) NewWaiter(conditions []command.WaitCondition, onWake func()) *Wa
 	return &Waiter{store: s, conditions: conditions, onWake: onWake, began: clock.Now()}
 }
 
-// MaySleepAtOnce reports whether the command can skip its first execution, because its keys were
-// recently empty and their owners will report new elements. The member then polls the keys a little
-// later, once for all such waiters.
+// MaySleepAtOnce reports whether the client can block without first executing its command. It can
+// if the last poll found its keys empty, and this member is already registered with their owners
+// for wake-ups. A later poll, shared by all such clients, rechecks the keys.
 func (w *Waiter) MaySleepAtOnce() bool {
 	ws := &w.store.waiters
 	ws.mu.Lock()

@@ -17,9 +17,9 @@ const firstTryMin = callWithin / 8
 // A writeFunc is Member.Write or Member.WriteUncounted.
 type writeFunc func(context.Context, replica.Write) (quorum.Result, error)
 
-// tryWrite makes one attempt to write a page or a script. Only an exactly-once write (w.Once) can
-// bypass a frozen owner, but it costs more, so callers use it only for retries. Any other write is
-// canceled as soon as the failure detector gives up on one of the key's owners.
+// tryWrite makes one attempt to write a page or a script. An ordinary write can't bypass a hung
+// owner, so it is canceled as soon as the failure detector gives up on any owner of the key. The
+// caller can then retry with an exactly-once write (w.Once), which costs more but can bypass it.
 func (s *Store) tryWrite(ctx context.Context, write writeFunc, w replica.Write, deadline time.Time) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -6,17 +6,18 @@ import (
 	"github.com/ringd/ringd/internal/redis/paged"
 )
 
-// A BackupChunk holds consecutive items of a large value of any type. Items are numbered across all
-// paged sequences of the value. A backup stores such a value as a series of small chunks, called
-// runs, followed by the value's own encoding, which references pages. A restore joins the runs, and
-// substitutes their items for those pages.
+// A BackupChunk holds consecutive items of a large value of any type. The encoding of such a value
+// only references its pages, so a backup stores the items first, in small chunks (called runs), and
+// then that encoding. A restore joins the chunks, and uses them in place of the pages.
+//
+// Items are numbered consecutively across all paged sequences of the value.
 type BackupChunk struct {
 	// Of identifies the value that the items belong to.
 	Of string
 	// From is the index of the first item within the whole value.
 	From int
-	// seqs holds the items. seqs[0] continues the sequence that contains item From-1, and each later
-	// element begins a new sequence.
+	// seqs holds the items, split by the value's internal sequence that they belong to (a sorted
+	// set has two). seqs[0] continues the sequence in which the previous chunk ended.
 	seqs []paged.Seq
 }
 
@@ -63,9 +64,9 @@ func (p BackupChunk) Join(run BackupChunk) BackupChunk {
 	return p
 }
 
-// Complete finishes the restore of a large value. It decodes the stored value, and replaces the
-// contents of its original pages by the items of p, whose pages are in source. It reports false if
-// p does not hold all the items.
+// Complete finishes the restore of a large value, once all its chunks are joined in p. It decodes
+// stored, the value's encoding from the backup, and replaces the old page references with the items
+// of p. The pages of p must be in source. It reports false if p does not hold all the items.
 func (p BackupChunk) Complete(stored []byte, source paged.Source) (_ Value, isWhole bool) {
 	v, err := Decode(stored, source)
 	if err != nil {

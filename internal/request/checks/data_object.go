@@ -66,7 +66,7 @@ func (w DataObject) FieldsFrom(fields []*ringdv1.Field) ([]crdt.Field, crdt.Kind
 		kind = crdt.Kind(f.GetKind())
 		if ringdv1.DataKind(kind) != f.GetKind() || !kind.InMaps() {
 			return nil, kind, replica.Invalid("fields",
-				"a field of a map is a counter, set, map, register or flag, and not a %v", kind)
+				"a field of a map can't be a %v: use a counter, set, map, register or flag", kind)
 		}
 		if n := len(f.GetName()); n == 0 || n > w.NameMax {
 			return nil, kind, replica.Invalid("fields", "a field's name has %d bytes: use 1 to %d", n, w.NameMax)

@@ -23,7 +23,7 @@ func (c *Checker) Expiry(ctx context.Context, r *ringdv1.PutRequest, bucketType 
 			return 0, replica.Invalid("expiry_unix_ms", "can't be given together with ttl")
 		case at < 0 || at > expiryMax:
 			return 0, replica.Invalid("expiry_unix_ms",
-				"is %d: use 0, which is never, or Unix milliseconds up to the year 9999", at)
+				"is %d: use Unix milliseconds up to the year 9999, or 0 for no expiry", at)
 		}
 		return at, nil
 	}
@@ -48,10 +48,12 @@ func (c *Checker) Expiry(ctx context.Context, r *ringdv1.PutRequest, bucketType 
 // before it has certainly expired.
 func (c *Checker) ExpiredBy() int64 { return c.member.TimeOfDay().Earliest.UnixMilli() }
 
-// ExpiredByAfterRead returns the expiry cutoff for the result of a read, given the value of
-// ExpiredBy before the read. If the time was still unknown then, it returns the current cutoff: the
-// member may have learned the time during the read, and so returned expired values instead of
-// failing.
+// ExpiredByAfterRead returns the cutoff for hiding expired values in the result of a read. Normally
+// that is the argument: the value of ExpiredBy before the read.
+//
+// If the member did not know the time yet, that value is unusable, and the current cutoff is
+// returned. The member may have learned the time during the read, which then returns expired values
+// instead of failing.
 func (c *Checker) ExpiredByAfterRead(before int64) int64 {
 	if clock.Exactly(time.UnixMilli(before)).Known() {
 		return before

@@ -21,9 +21,9 @@ func (c *Checker) CheckNotReserved(k replica.Key) error {
 	return nil
 }
 
-// ContentTypeFrom returns the content type to store for a client's value. One internal content type
-// lets a write use the reserved disk space, so it is replaced by "". Rejecting it instead would
-// break the restore of backups that contain it.
+// ContentTypeFrom returns the content type to store for a client's value. It replaces the internal
+// marker "ringd/remainder" with "" where the marker would let the write use reserved disk space. It
+// does not reject the marker, because backups that contain it must remain restorable.
 func ContentTypeFrom(k replica.Key, given string) string {
 	if replica.IsRemainder(k, given) {
 		return ""

@@ -15,10 +15,12 @@ func (c *Checker) Seal(k replica.Key, seen causal.Context) []byte {
 	return causal.Seal(c.member.ContextKey(), c.SealedName(k.Type), k.Bucket, k.Key, seen)
 }
 
-// SealRead is like Seal, for the result of a read. o is the stored object, and the last argument is
-// the part of it that the client sees. The sealed context also records whether the key had no
-// value, so that if_match can tell an absent key from a value that has since expired. Tombstones
-// can't serve that purpose: dropping a bucket leaves none, and owners purge them.
+// SealRead is like Seal, for the result of a read. o is the stored object, and visible is the part
+// of it that the client sees.
+//
+// The context also records whether the read found no value. If a later if_match finds none, it can
+// then tell whether the key is unchanged or has lost its value. It can't rely on tombstones for
+// that: dropping a bucket leaves none, and owners purge them.
 func (c *Checker) SealRead(k replica.Key, seen causal.Context, o, visible causal.Object) []byte {
 	seen.Absent = !visible.Live() && !o.IsRegister()
 	return c.Seal(k, seen)

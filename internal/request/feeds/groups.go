@@ -95,7 +95,9 @@ func (s *Service) groupsRestoreFrom(r *ringdv1.RefuseRestoredGroupsRequest) (out
 			return out, err
 		}
 		if len(g.Bucket) > clusterState.Settings.KeyBytesMax {
-			// The bucket name is too long to store now, but key_bytes_max may be raised later.
+			// The bucket name is too long to store, so this group can't be blocked by name. It
+			// could become usable if key_bytes_max is raised, so mark the list of names as
+			// incomplete.
 			out.AreNamesUnknown = true
 			continue
 		}

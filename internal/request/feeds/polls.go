@@ -89,7 +89,7 @@ func (s *Service) LeaveGroup(ctx context.Context, r *ringdv1.LeaveGroupRequest) 
 
 func checkReader(group, reader string) error {
 	if reader == "" || len(reader) > readerNameBytesMax {
-		return replica.Invalid("reader", "has %d bytes: give each reader of the group a name of its own, with 1 to %d",
+		return replica.Invalid("reader", "has %d bytes: give each reader of the group a unique name of 1 to %d bytes",
 			len(reader), readerNameBytesMax)
 	}
 	return checkGroup(group)

@@ -9,24 +9,25 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// A short position is a compact encoding of the positions of all partitions. It is sent as the
-// position of partition 0, so any client can store it, and the first response of a resumed stream
-// overwrites it.
+// A short position is a single compact token that encodes a change feed reader's positions in all
+// partitions. It is sent as if it were the position of partition 0, so any client can store it.
+// When the client resumes from it, the first response replaces it with ordinary positions.
 
 // PositionShortener compacts a change stream's per-partition positions into a single short one. It
 // is not safe for concurrent use.
 type PositionShortener struct {
 	source   feed.Source
-	bookmark *feed.ShortPositionCodec // nil while the stream has no short positions
+	bookmark *feed.ShortPositionCodec // nil if positions are passed through unchanged
 	// For each partition, s.given is the last position passed to Shorten, and s.decoded is its decoded
 	// form.
 	given   []*ringdv1.FeedPosition
 	decoded []replica.Position
 }
 
-// prepareShortener initializes the given PositionShortener, if it is not nil, and returns the source that
-// the stream must read. The PositionShortener stays inactive if the stream follows a collection, which lies
-// in one partition, or if some member's release would refuse short positions.
+// prepareShortener initializes the given PositionShortener, if it is not nil, and returns the
+// source that the stream must read. Positions are left uncompacted in two cases:
+//   - The stream follows a collection, which lies in a single partition.
+//   - Some member runs a release that would refuse a compacted position.
 func (s *Service) prepareShortener(
 	short *PositionShortener, source feed.Source, bookmark *feed.ShortPositionCodec,
 ) feed.Source {

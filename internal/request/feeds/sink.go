@@ -32,8 +32,8 @@ type feedSink struct {
 	source     feed.Source
 	bucketType replica.BucketType
 	send       func(context.Context, *ringdv1.ChangesResponse) error
-	// expanded has the per-partition positions decoded from the reader's short position. They are sent
-	// with the first response, and then cleared.
+	// expanded holds the per-partition positions if the reader resumed from a single compact token
+	// (see PositionShortener). They are sent with the first response, and then cleared.
 	expanded map[ring.PartitionID]replica.Position
 }
 
@@ -190,8 +190,10 @@ func (s *feedSink) changeTo(c replica.Change) *ringdv1.KeyChange {
 }
 
 // hasExpired reports whether o, which has no live value, expired rather than being deleted by a
-// client. For an ordinary key, the tombstone of an expired value keeps an expiry time. For a strict
-// key, that tombstone has no request ID, and a non-zero version shows that there once was a value.
+// client. The tombstones show which:
+//   - An ordinary key has expired if all its tombstones have an expiry time.
+//   - A strict key has expired if no request wrote its tombstone (the request id is zero), and it
+//     once had a value (the version is not zero).
 func hasExpired(o causal.Object) bool {
 	if s := o.State(); s != nil {
 		return s.Request == causal.RequestID{} && s.State.Version != 0
@@ -243,7 +245,8 @@ func positionsFrom(s feed.Source, given []*ringdv1.FeedPosition) (map[ring.Parti
 	return positions, nil
 }
 
-// resume decodes the positions that a reader sent, and expands a short position.
+// resume decodes the positions that a reader sent. It expands a compact token (see
+// PositionShortener) into one position per partition.
 func (s *feedSink) resume(
 	ctx context.Context, m *feed.ShortPositionCodec, given []*ringdv1.FeedPosition,
 ) (map[ring.PartitionID]replica.Position, error) {

@@ -52,8 +52,9 @@ type keyedAttempt struct {
 	// isIDRefused is set if the stored key has rejected the exactly-once id, and the request is safe to
 	// retry without exactly-once delivery.
 	isIDRefused bool
-	// skipsCondition is set if the write's condition held before the first attempt, but then failed
-	// while another attempt's outcome was unknown. The retry then writes unconditionally.
+	// skipsCondition lets the retry drop the write's condition, such as if_match. It is set if the
+	// condition held before the first attempt but fails now, possibly because another attempt of
+	// this same request, whose outcome is unknown, was applied.
 	skipsCondition bool
 	// needsRetry is set if an immediate retry would give a more definite answer.
 	needsRetry bool
@@ -142,8 +143,8 @@ func (a *keyedAttempt) runWithReceipt(ctx context.Context) (proto.Message, error
 		o.Delivery = ringdv1.Delivery_DELIVERY_EXACTLY_ONCE
 		o.Repeated = begun.Open > 1
 	case a.requiresVersion():
-		// At most one attempt can pass the version check, so the stored key need not remember the request
-		// id for once_window.
+		// Exactly-once delivery is not needed, because at most one attempt can pass the version
+		// check. That spares the stored key from remembering the request id for once_window.
 		o.Delivery = ringdv1.Delivery_DELIVERY_AT_LEAST_ONCE
 		o.Repeated = begun.Open > 1
 	}
@@ -253,8 +254,9 @@ func (a *keyedAttempt) settle(
 ) (proto.Message, error) {
 	step := a.receiptUpdate(begun, answer, err)
 	if step == nil { // the result is not definite, so there is nothing to record
-		// Another attempt may have recorded the outcome meanwhile, after which the target key may forget
-		// the request id and refuse this attempt. So reread the receipt.
+		// Reread the receipt, in case a concurrent attempt has recorded the outcome. That may even
+		// be why this attempt failed: once the outcome is recorded, the target key may refuse the
+		// id.
 		if err != nil && a.hasTime() && k.load(ctx) == nil && k.stored.continues(begun) && k.stored.hasOutcome() {
 			return a.outcomeIn(k.stored)
 		}
@@ -272,8 +274,9 @@ func (a *keyedAttempt) settle(
 	}
 	if failure == nil && begun.IsStrictOnce && !after.hasOutcome() {
 		a.isIDRefused = after.isVoid() && refusesID(err) && (a.requiresVersion() || !a.request.isOnce())
-		// If other attempts have begun meanwhile, one of them may have been applied. Only a retry with the
-		// Repeated option can find out.
+		// This attempt began alone and was refused, but an attempt that began later may have been
+		// applied. To find out, retry with WriteOptions.Repeated: the key's leader then refuses
+		// only if no attempt was or can be applied.
 		isOvertaken := begun.Open == 1 && !after.isVoid()
 		a.needsRetry = a.isIDRefused || isOvertaken
 	}

@@ -48,8 +48,9 @@ func (a *keyedAttempt) withConditionChecked(ctx context.Context, r requestReceip
 	s := a.service
 	found, err := a.readTarget(ctx)
 	if err != nil || keyio.RemembersRequest(found.Object, causal.RequestID(r.ID)) {
-		// If the key remembers the request id, an attempt was applied before the cluster supported
-		// receipts, so don't evaluate the condition.
+		// The receipt is new, so if the key already knows the request id, an attempt was applied
+		// before the cluster was upgraded to keep receipts. Skip the condition, which that very
+		// attempt may have made false.
 		return r, err
 	}
 	hasExpired := found.Object.WithoutTombstones().HasExpired(s.check.ExpiredBy())

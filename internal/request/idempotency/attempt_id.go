@@ -16,17 +16,20 @@ import (
 
 // This file chooses the request id that all attempts with one idempotency key share.
 
-// BusyKeyIDs is how many request ids a key must remember for deduplication to count as busy.
+// BusyKeyIDs is the threshold for a busy key: one that stores at least this many request ids to
+// detect duplicates. See needsEncodedID.
 const BusyKeyIDs = 32
 
 // chooseID sets r.ID, the request id for all attempts under the new receipt r. The parameter
 // earlier is the receipt that r replaces: it is zero, or records only attempts that had no effect.
 func (a *keyedAttempt) chooseID(ctx context.Context, r *requestReceipt, earlier requestReceipt, now time.Time) {
 	// Prefer the request id that is encoded in the idempotency key, because an attempt made before
-	// the cluster supported receipts would have used it. But two different requests must not share
-	// an id. So don't use the encoded id for a transaction: a put with the same idempotency key has
-	// a separate receipt. Nor use it after a different request, because the stored key may remember
-	// refusing that request.
+	// the cluster supported receipts would have used it. Two different requests must not share an
+	// id, though, so there are two exceptions:
+	//   - This is a transaction. A put with the same idempotency key would go unnoticed, because it
+	//     has a separate receipt.
+	//   - A different request has used the idempotency key. The stored key may remember refusing
+	//     it.
 	_, isTransaction := a.request.Message.(*ringdv1.TransactRequest)
 	isSameRequest := bytes.Equal(earlier.ID, a.key.id[:]) && bytes.Equal(earlier.Fingerprint, r.Fingerprint)
 	isFree := earlier.ID == nil || isSameRequest
@@ -75,17 +78,20 @@ func (a *keyedAttempt) seriesKey() (replica.Key, bool) {
 	if a.primary != (replica.Key{}) {
 		return a.primary, true
 	}
-	// Some requests need no id from the requestIDPool. Inserts and increments each write a new key,
-	// so ids don't pile up there, and entities expire the ids of their calls themselves.
+	// The requestIDPool keeps ids from piling up in a key that is written repeatedly. Inserts and
+	// counter increments don't need it, because each writes a new key. Nor do service calls, whose
+	// entities expire the ids themselves.
 	t, _ := clusterState.BucketType(a.target.Type)
 	sharesKey := a.target.Key != "" && t.Data.Kind != crdt.Counter
 	return a.target, sharesKey && (t.Linearizable || a.request.isOnce())
 }
 
 // needsEncodedID reports whether the request should use the id encoded in its idempotency key,
-// which the stored key must then remember for the whole once_window. The id is needed if an attempt
-// may have run before the cluster kept receipts. The exception is a busy key that has not seen the
-// id.
+// rather than one from the requestIDPool. It should if an attempt may have run under that id before
+// the cluster was upgraded to keep receipts.
+//
+// The stored key must then remember the id for the whole once_window. So if that key already holds
+// many ids, and a quorum read shows that this id is not among them, the result is false.
 func (a *keyedAttempt) needsEncodedID(ctx context.Context, now time.Time) bool {
 	s := a.service
 	if a.key.id.Time().After(s.series.usedSince(now).Add(ClockSkewMax)) {

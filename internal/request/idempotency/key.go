@@ -41,9 +41,10 @@ type idempotencyKey struct {
 	ageMax time.Duration
 }
 
-// These are the values of idempotencyKey.ageMax for keys that consist of 32 hex digits. About two
-// in a million random keys happen to start with what looks like a timestamp this recent. A version
-// 4 UUID is never mistaken for a timestamped key.
+// An idempotency key of 32 hex digits without dashes may start with a timestamp, or be entirely
+// random. Its start counts as a timestamp only up to these ages; the longer one is for keys shaped
+// like a version 7 UUID. About two in a million random keys are mistaken for timestamped ones, but
+// a version 4 UUID never is.
 const (
 	hexAgeMax      = 7 * 24 * time.Hour
 	version7AgeMax = 365 * 24 * time.Hour
@@ -72,10 +73,9 @@ func idempotencyKeyFrom(requestID []byte) idempotencyKey {
 	return k
 }
 
-// at returns the idempotency key to use for a request to storedKey. If an insert with the same
-// idempotency key generated the name storedKey, its object already remembers k.id, and would
-// mistake this request for a retry of the insert. In that case the result has a different id with
-// the same timestamp.
+// at returns the idempotency key to use for a request to storedKey. That is k, unless storedKey was
+// created by an insert with the same idempotency key. The stored object would then mistake this
+// request for a retry of the insert, so the returned key has another id with the same timestamp.
 func (k idempotencyKey) at(storedKey string) idempotencyKey {
 	if k.id != (causal.RequestID{}) && strings.HasSuffix(storedKey, string(checks.InsertKey(nil, k.id))) {
 		k.id = causal.NewRequestID(k.id.Time(), [10]byte(hashOf(k.text)))

@@ -159,7 +159,7 @@ func (r idempotentRequest) fingerprint(method, user string) ([]byte, error) {
 		o.Reset()
 	}
 	if k := bare.storedKey(); k != nil {
-		k.Reset() // the receipt's name already covers the key, and the default bucket type has two spellings
+		k.Reset() // skip the key: the receipt is named after it, and a retry may spell the default type differently
 	}
 	encoded, err := proto.MarshalOptions{Deterministic: true}.Marshal(bare.Message)
 	if err != nil {

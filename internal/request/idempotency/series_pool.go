@@ -12,9 +12,10 @@ import (
 )
 
 const (
-	// seriesStripes is the number of stripes of the requestIDPool. Keys are hashed to stripes, and each
-	// stripe has its own series of request ids. With too few stripes, a key would end up remembering
-	// one id for each request that the member runs concurrently.
+	// seriesStripes is the number of independent sub-pools in the requestIDPool. A key's hash
+	// selects its sub-pool. A key stores one id for each series (sequence of request ids) that has
+	// written it. With a single pool, that could be as many ids as the member has concurrent
+	// requests.
 	seriesStripes = 4096
 	// idleSeriesMax limits the idle request id series in one stripe of the requestIDPool. With
 	// default settings, a key can't remember more ids than this.

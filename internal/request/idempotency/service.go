@@ -85,7 +85,7 @@ func (s *Service) Do(
 		window := clusterState.Settings.OnceWindow
 		if r.isOnce() && !a.key.isCurrent(s.member.TimeOfDay().Latest, window) {
 			return nil, replica.Invalid("request_id",
-				"for now, an idempotency key has to begin with a time of the last %v. Use a new UUID of version 7, or 12 hex digits of the time in Unix milliseconds followed by 20 random ones. Other keys are refused because %v", window, obstacle)
+				"the idempotency key does not begin with a timestamp from the last %v. Use a new UUID of version 7, or 12 hex digits of the time in Unix milliseconds followed by 20 random ones. Other keys are refused because %v", window, obstacle)
 		}
 		return a.runWithoutReceipt(ctx)
 	}
@@ -97,7 +97,7 @@ func (s *Service) Do(
 	ctx = context.WithoutCancel(ctx)
 	answer, err := a.runWithReceipt(ctx)
 	if a.needsRetry && a.hasTime() {
-		a.takenID = causal.RequestID{} // forget the first try's id without releasing it: the receipt may still use it
+		a.takenID = causal.RequestID{} // don't return the first try's id to the pool: the receipt may still use it
 		return a.runWithReceipt(ctx)
 	}
 	return answer, err

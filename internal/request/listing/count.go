@@ -68,7 +68,7 @@ func (n *keyCounter) resume(encoded []byte) (err error) {
 		encoded = encoded[sums:]
 	}
 	operation := "count"
-	if n.withBytes { // invalidate the cursor if the caller's read grant changes, since the byte total would be wrong
+	if n.withBytes { // a count that began without byte totals must not resume with them, or vice versa
 		operation = "count with bytes"
 	}
 	n.at, err = n.cursor(operation, encoded)

@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// Each combination of user, bucket and index gets a burst of subjectBurst diagnoses of empty
-	// results, and then one per subjectInterval. That is enough for a person who tries out queries,
-	// and keeps the cost of a polling program negligible.
+	// A diagnosis makes extra reads to explain why a result is empty. Each combination of user,
+	// bucket and index gets a burst of subjectBurst diagnoses, and then one per subjectInterval.
+	// That is enough for a person who tries out queries, and keeps a polling program cheap.
 	subjectBurst, subjectInterval = 10, time.Minute
 	// memberBurst and memberInterval rate-limit the diagnoses of empty results across the whole member.
 	memberBurst, memberInterval = 100, time.Second

@@ -29,9 +29,9 @@ const (
 	// searchStepsMax bounds the rounds of one search, which could otherwise spend long skipping deleted
 	// keys.
 	searchStepsMax = 3
-	// diagnosisReadsMax limits the partition reads spent looking for an empty bucket's name in other
-	// bucket types. With many types, the search may therefore miss a small bucket. diagnosisParallel is
-	// how many types are searched concurrently.
+	// When a bucket is empty, the member checks whether another bucket type has keys in a bucket of
+	// that name. diagnosisReadsMax limits the partition reads of that search, so with many types it
+	// may miss a small bucket. diagnosisParallel is how many types are searched concurrently.
 	diagnosisReadsMax, diagnosisParallel = 4096, 8
 	// sampleValues and sampleBytes bound the sample of values that is searched for field names when an index is empty.
 	sampleValues, sampleBytes = 16, 256 << 10

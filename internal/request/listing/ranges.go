@@ -43,7 +43,7 @@ func pageOf[Item proto.Message](
 	ctx context.Context, scan *rangeScan, limit uint32, after []byte, itemOf func(*foundKey) Item,
 ) (items []Item, next []byte, _ error) {
 	if limit > checks.PageEntriesMax {
-		return nil, nil, replica.Invalid("limit", "is %d: use at most %d, and the cursor for more",
+		return nil, nil, replica.Invalid("limit", "is %d: use at most %d, and pass the returned cursor to get the next page",
 			limit, checks.PageEntriesMax)
 	}
 	at, err := scan.cursor("list", after)

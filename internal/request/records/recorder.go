@@ -17,8 +17,8 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// largeGroupsMax limits the entries in RecorderConfig.LargeGroups. A large Redis key group that doesn't
-// fit is backed up again after every write to its strict key.
+// largeGroupsMax limits the entries in RecorderConfig.LargeGroups. A large group of Redis keys
+// without an entry can't be recognized as unchanged, so later backups save it again.
 const largeGroupsMax = 1024
 
 // RecorderConfig configures a Recorder.

@@ -25,8 +25,9 @@ type RestoreRules interface {
 	// IsDerived reports whether a bucket type's contents are computed from other data. A restore skips
 	// such a type.
 	IsDerived(replica.BucketType) bool
-	// Revived reports whether a strict key's current value is only the remnant of a deleted entity, and
-	// so counts as absent. If so, it returns the value to write in order to restore the saved one.
+	// Revived reports whether present, a key's current value, is only the remnant of a deleted
+	// entity, so that the key counts as absent. If so, it also returns the value to write in place
+	// of saved, the value from the backup.
 	Revived(present, saved []byte) (value []byte, ok bool)
 	// HasTimers reports whether value is an entity's state with pending timers. Those must not fire
 	// until the restore has ended.
@@ -63,9 +64,9 @@ func (s *Service) Restore(ctx context.Context, r *ringdv1.RestoreRequest) (*ring
 	return out, s.rules.Hold(context.WithoutCancel(ctx), checks.UserOf(ctx), r.BucketType, buckets)
 }
 
-// bucketsWithTimers returns the buckets of a strict type whose records in r have timers, or
-// r.Bucket if r has no records. Every record counts regardless of its outcome, because an
-// interrupted restore may have written it already.
+// bucketsWithTimers returns the buckets whose timers must be suspended while r is restored: those
+// in which a record has timers, or r.Bucket if r has no records. Only strict types have timers.
+// Even a record that needs no write counts, because an interrupted restore may have written it.
 func (s *Service) bucketsWithTimers(ctx context.Context, r *ringdv1.RestoreRequest) (buckets []string, _ error) {
 	if t, ok := s.member.State().BucketType(r.BucketType); ok && !t.Linearizable {
 		return nil, nil // only strict types have timers, so skip parsing the values

@@ -56,8 +56,9 @@ func (s *Service) restoreEntry(ctx context.Context, r *ringdv1.Record, overwrite
 	case r.Deleted:
 		return ringdv1.RestoreResponse_DELETED, e.remove(ctx)
 	}
-	// A concurrent client write of a register or flag could lose against the restored value, and any
-	// concurrently written entry could inherit the restored expiry. Write conditionally in those cases.
+	// Without overwrite, the restore must not alter what a client writes concurrently. So write
+	// conditionally if the restored value could win against the client's (a register or flag), or
+	// if the client's entry could inherit the restored expiry.
 	addsExpiry := e.write.Expiry != 0 && e.present == nil
 	if !overwrite && (e.kind == crdt.Register || e.kind == crdt.Flag || addsExpiry) {
 		e.write.IfAbsent = e.present == nil
@@ -69,8 +70,8 @@ func (s *Service) restoreEntry(ctx context.Context, r *ringdv1.Record, overwrite
 	return ringdv1.RestoreResponse_WRITTEN, s.writeRestored(ctx, e.write)
 }
 
-// takesDefaultTTL reports whether the record has no expiry of its own, like most lines of an
-// import. The entry then gets the expiry of a new write, even if it has the record's value already.
+// takesDefaultTTL reports whether the record specifies no expiry, as is usual in an import. The
+// entry then gets the bucket type's default TTL, counted from now, even if its value is unchanged.
 func (e *entryRestore) takesDefaultTTL() bool { return e.wanted.ExpiryUnixMs == nil }
 
 // newEntryRestore checks and translates a record.

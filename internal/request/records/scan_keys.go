@@ -23,13 +23,13 @@ const scanKeysMax = 16
 func (p *scanPage) readKeys(ctx context.Context, r *ringdv1.ScanRequest) (*ringdv1.ScanResponse, error) {
 	if !p.bucketType.Linearizable || len(r.Bucket) > 0 || len(r.Keys) > scanKeysMax {
 		return nil, replica.Invalid("keys",
-			"a scan can name at most %d keys, and only for a strict bucket type and without a bucket", scanKeysMax)
+			"can't be scanned: name at most %d keys, use a strict bucket type, and leave the request's bucket empty", scanKeysMax)
 	}
 	keys := make([]replica.Key, len(r.Keys))
 	for i, k := range r.Keys {
 		keys[i] = checks.UncheckedKey(k)
 		if keys[i].Type != p.bucketType.Name || keys[i].Bucket == "" || keys[i].Key == "" {
-			return nil, replica.Invalid("keys", "each must have the request's bucket type, a bucket and a key")
+			return nil, replica.Invalid("keys", "an entry has an empty bucket or key, or a bucket type other than the request's")
 		}
 	}
 	found := make([]quorum.Result, len(keys))

@@ -100,8 +100,9 @@ func Hear(self string, t replica.BucketType, other Site) replica.Sharing {
 	switch {
 	case !t.NeedsHome():
 	case isInMove(own) && isHome(theirs) && (!other.KeepsTerms || isUnordered(theirs)):
-		// The new home site runs an old release that does not number promotions with terms. Once upgraded,
-		// it is assigned a term by the next case of this switch.
+		// The handover is complete, but an old release promoted the new home and gave it no term
+		// (promotion number). Record that site as the successor. Once it is upgraded, it sees this
+		// record and assigns itself a term, in the next case of this switch.
 		own.DemotedAt = 0
 		own.Handover = replica.Handover{Successor: other.ClusterID}
 	case isLater && isHome(own) && own.Term == replica.HomeTerm{} &&
@@ -124,9 +125,9 @@ func Hear(self string, t replica.BucketType, other Site) replica.Sharing {
 // CheckLine returns an error if the roles of the two sites (home or not) forbid replicating t in
 // direction d, as seen from this site.
 func CheckLine(t replica.BucketType, other Site, d state.Direction) error {
-	// A home site that was deposed by a forced promotion must keep its keys, so it must not receive
-	// any. isKept also matches if the site only sends to the new home. A later check would refuse that
-	// too, but the operator should first learn that the site was deposed.
+	// isKept reports whether the site with s must stay disconnected because a forced promotion
+	// deposed it. It may have writes that the new home lacks, so it must not receive keys. Sending
+	// to the new home is refused here too, so that the error names the real cause.
 	isKept := func(s, other replica.Sharing, receives bool) bool {
 		return s.Handover.Stage == replica.HandoverDeposed && (receives || isHome(other))
 	}

@@ -48,7 +48,7 @@ func (f *follower) raiseCeiling(ctx context.Context) error {
 		return strconv.AppendUint(nil, max(decodeNumber(stored), source.VersionCeiling), 10)
 	})
 	if err != nil {
-		return fmt.Errorf("storing the source's version ceiling at the mirror: %w", err)
+		return fmt.Errorf("storing the source site's upper bound on key versions at the mirror: %w", err)
 	}
 	return nil
 }

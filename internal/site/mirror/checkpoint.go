@@ -92,7 +92,7 @@ func (j *Job) resumeAt(stored checkpoint, source *mirrorpb.Description) (checkpo
 		return stored, nil
 	case stored.Origin != beforeLoss && !source.IsHome && !isEmpty:
 		return checkpoint{}, replica.Errorf(replica.KindPrecondition,
-			"site %q is not the home of bucket type %q, and may lack writes that its mirror has: promote one of the two, or link the mirror with the home",
+			"site %q is not the home of bucket type %q, and may lack writes that its mirror has: promote that site or the mirror, or link the mirror with the home site",
 			j.Link.Site, j.Type.Name)
 	}
 	return checkpoint{Origin: present, DemotedAt: source.DemotedAt, replaces: stored.replaces}, nil

@@ -137,14 +137,16 @@ func (c *copier) attempt(ctx context.Context, keys []*keyCopy, isThrottled bool)
 // written.
 func (c *copier) readBase(ctx context.Context, listed stampedKey) (causal.Ballot, error) {
 	found, err := c.Member.Get(ctx, replica.Get{Key: listed.key})
-	// A state without a value may be the placeholder (see below) of a slow copier, whose conditional
-	// write is still to come. So overwrite that state even if the key is deleted at the source.
+	// Skip a key that is equal at both sites, unless the mirror stores a state without a value.
+	// That may be a placeholder (see below) which a slow copier is about to replace with a value
+	// since deleted at the source. Overwriting the placeholder makes that conditional write fail.
 	isEqual := stampOf(found.Object) == listed.stamp && (listed.stamp != 0 || found.Object.State() == nil)
 	if err != nil || isEqual {
 		return 0, err
 	}
 	if !found.Object.Live() {
-		// Write a placeholder. Confirm gives the key a state that has a ballot but is invisible to clients.
+		// The conditional write needs a ballot to compare with, so store a placeholder. Confirm
+		// gives the key a state that has a ballot but is invisible to clients.
 		found, err = c.Member.Write(ctx, replica.Write{Key: listed.key, Confirm: true, Return: replica.ReturnHead})
 		if err != nil {
 			return 0, err

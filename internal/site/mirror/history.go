@@ -119,8 +119,9 @@ func (j *Job) editLineage(ctx context.Context, edit func(sourceHistory) sourceHi
 	return l, nil
 }
 
-// readUnbroken reads the states of the first one or more keys from the source. It returns an error
-// if the source has lost data or was rolled back. If keys is empty, it performs only that check.
+// readUnbroken reads the states of keys from the source, which may answer for only a prefix of the
+// list (at least one key). It returns an error if the source has lost data or was rolled back. If
+// keys is empty, it performs only that check.
 func (c *copier) readUnbroken(ctx context.Context, keys []*mirrorpb.Key) ([]causal.Sibling, error) {
 	known, err := c.readLineage(ctx)
 	if err != nil {
@@ -141,7 +142,7 @@ func (c *copier) readUnbroken(ctx context.Context, keys []*mirrorpb.Key) ([]caus
 
 func (c *copier) recordHistory(ctx context.Context, known sourceHistory, h *mirrorpb.History) (sourceHistory, error) {
 	hasKeys := known.Source != "" || known.HomeMovedIn != ring.Epoch{} || c.origin(0).LostIn != ring.Epoch{}
-	if !hasKeys && h.HasLostInRole { // the mirror may have copied with an older release
+	if !hasKeys && h.HasLostInRole { // an older release may have copied keys without recording their source
 		first, err := c.readCheckpoint(ctx, 0)
 		if err != nil {
 			return known, err

@@ -72,9 +72,9 @@ func (j *Job) sections() (all []sectionID) {
 	return all
 }
 
-// inCells converts the fraction sections/of to a number of the job's cells, rounding up. Mirrors
-// work in sections (see sectionID), but report their status in cells (see replica.Cell), which may
-// be smaller subsets of the keys.
+// inCells converts a share of the job's work, such as 3 of 4 sections, to the same share of
+// j.Cells, rounded up. Both are subsets of the keys: a mirror works in sections (see sectionID),
+// but a link's status counts cells (see replica.Cell), which may be smaller.
 func (j *Job) inCells(sections, of int) int {
 	if of == 0 {
 		return 0

@@ -10,10 +10,11 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// countsMax is the maximum number of answer counters (see answerCount) that a source keeps for one
-// mirror. A mirror that is resumed after a rollback of the source switches to the next counter. The
-// old counter thus stays below the counts that the mirror has passed on to other mirrors, so they
-// still detect the rollback.
+// countsMax is the maximum number of answer counters that a source keeps for one mirror. A counter
+// that has gone backwards reveals a rollback of the source (see answerCount).
+//
+// When an operator resumes the mirror after a rollback, it switches to the next counter. If the old
+// counter kept rising, it would hide the rollback from mirrors further down the chain.
 const countsMax = 16
 
 // history returns the data from which a mirror detects that this site has lost writes, including an
@@ -72,7 +73,7 @@ func (s *sourceServer) newMarks(ctx context.Context, own *mirrorpb.Mark) ([]*mir
 	})
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("updating the answer counter for the mirror: %w", err)
+		return nil, fmt.Errorf("updating the counter by which the mirror detects a rollback of its source: %w", err)
 	case !s.Type.IsMirror():
 		return []*mirrorpb.Mark{own}, nil
 	}

@@ -11,9 +11,10 @@ import (
 
 const (
 	examplesMax = 100
-	// suspectsMax bounds the differences that a verification remembers between its two passes. If a
-	// section (a subset of the keys) exceeds its share of this limit, every key that differs in
-	// the second pass counts as differing.
+	// suspectsMax bounds the differences that a verification remembers from its first pass. The
+	// second pass uses them to tell lasting differences from keys that are merely being written. If
+	// a section (a subset of the keys) exceeds its share of this limit, all its differences count
+	// as lasting.
 	suspectsMax = 1 << 20
 )
 

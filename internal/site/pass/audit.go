@@ -50,8 +50,9 @@ func (f *Findings) keys() int {
 type divergenceAudit struct {
 	comparison
 	isDryRun bool
-	// held covers the writes that the receiver's owners had merged before the sender's objects were
-	// read (see replica.Revert.Held). It is nil until a page of keys differs between the sites.
+	// held holds version vectors of the writes that the receiver had before the sender's objects
+	// were read. Later writes may have come from the sender, so the audit skips their keys (see
+	// replica.Revert.Held). It is nil until a page of keys differs between the sites.
 	held  replica.CellVectors
 	found *Findings
 }
@@ -130,7 +131,7 @@ func (a *divergenceAudit) askSender(m replica.ExportRange, then func(replica.Exp
 }
 
 var errOldSender = replica.Errorf(replica.KindPrecondition,
-	"the sending site runs a release that can't tell which writes it lacks: upgrade it")
+	"can't find the writes that only the receiving site has, because the sending site runs too old a release: upgrade it")
 
 func (a *divergenceAudit) askReceiver(m replica.Revert, then func(replica.RevertAnswer)) {
 	if a.s.config.Role == Receiver {

@@ -34,11 +34,12 @@ type Config struct {
 	// Role is whether this end is the sender or the receiver of a one-way link. It is also set on
 	// connections that only verify.
 	Role Role
-	// Mend, if set together with Verifies, makes the session find or discard the receiver's own writes
-	// instead of verifying.
+	// Mend applies to a one-way link, and requires Verifies. Instead of verifying, the session then
+	// finds or discards the writes that were made at the receiving site.
 	Mend MendMode
-	// HasSentOn is true if this site has replicated the bucket type to a third site. It then refuses to
-	// discard its own writes.
+	// HasSentOn is true if this site has replicated the bucket type to a third site. It then
+	// refuses to discard its own writes (see Mend), because the third site's copies would bring
+	// them back.
 	HasSentOn bool
 	// Counts makes this end count the keys that still differ after a comparison. Keys with writes from
 	// a third site are counted only if CountsForeign is also set, because such differences are expected

@@ -66,9 +66,10 @@ func (f *cellSender) copyRange(c *comparison, from replica.Key, theirs replica.L
 // adoptCompared completes a full comparison by telling the receiver that it now has all writes
 // covered by goal.
 //
-// If the comparison was needed because the change log was too short, a second one follows. The
-// reason is that, until the receiver has recorded goal, a third site can send it a deleted value
-// whose tombstone this site has already removed. The first comparison may be past that key by then.
+// If the comparison was needed because the change log was too short, a second one follows, to catch
+// resurrected values. Until the receiver has recorded goal, it may accept from a third site a value
+// that this site has deleted and whose tombstone it has purged. The first comparison misses such a
+// value if it has already passed that key.
 func (f *cellSender) adoptCompared(goal replica.CellVectors) {
 	s, isLast := f.s, !f.lacksLog
 	ask := replica.AdoptGoal{Cell: f.id, Life: f.incarnation, Goal: goal}

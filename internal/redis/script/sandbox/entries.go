@@ -74,10 +74,11 @@ func arrayLength(table *lua.LTable) int {
 	return reflect.ValueOf(table).Elem().FieldByName("array").Len()
 }
 
-// trim shortens the table's array part if index, which was just set to nil, is its last slot.
-// table.Len scans all trailing nils, so a loop of t[#t] = nil would otherwise take quadratic time.
-// The slot is kept if the map part has entries, because an iteration with Next could not continue
-// to them from a removed slot.
+// trim removes the slot at index, which was just set to nil, if it ends the table's array part.
+// Otherwise a loop of t[#t] = nil would take quadratic time, as table.Len scans trailing nils.
+//
+// trim does nothing if the table's map part has entries. An iteration may currently be at index,
+// and table.Next can't advance from a removed slot to the map part.
 func trim(table *lua.LTable, index int) {
 	if table.RawGetInt(index+1) == lua.LNil && index == arrayLength(table) {
 		if next, _ := table.Next(lua.LNumber(index)); next == lua.LNil {

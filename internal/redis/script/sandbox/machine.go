@@ -192,7 +192,7 @@ func (m *Machine) takeStack() (stack *lua.LState) {
 		stack, m.idle = m.idle[last], m.idle[:last]
 		return stack
 	}
-	stack, _ = m.root.NewThread() // there is nothing to cancel, because the root has no context
+	stack, _ = m.root.NewThread() // no cancel function is needed, because m.root has no context
 	stack.Panic = func(s *lua.LState) { panic(s.Get(-1)) }
 	return stack
 }

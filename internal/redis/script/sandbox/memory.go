@@ -36,9 +36,10 @@ func (c Call) checkTime() {
 	}
 }
 
-// part converts a substring (its second argument) of a string (its first) to a Lua string. It
-// copies the substring unless both lengths have the same bit length. So a substring never pins more
-// than twice its size, yet a script that shortens a string byte by byte rarely causes a copy.
+// part converts a substring of whole to a Lua string. A substring keeps all of whole in memory, so
+// it is copied if its length has fallen below a power of two: 600 of 1000 bytes are shared, but 500
+// are copied. So it never pins more than twice its size, yet a script that shortens a string byte
+// by byte rarely causes a copy.
 func (c Call) part(whole, part string) lua.LString {
 	if bits.Len(uint(len(part))) == bits.Len(uint(len(whole))) {
 		return lua.LString(part)

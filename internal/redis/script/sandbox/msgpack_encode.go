@@ -46,7 +46,8 @@ func (p *msgpackEncoder) head(code byte, n uint64, size int) {
 	p.add(string([]byte{code}) + structField{size: size, bigEndian: true}.encode(n))
 }
 
-// unsigned writes n in the fewest bytes that hold it. code is the type code for the minimum size.
+// unsigned writes a type code and n. It starts from the given code and size in bytes, and moves on
+// to wider variants of the type until n fits.
 func (p *msgpackEncoder) unsigned(code byte, n uint64, size int) {
 	for ; size < wordBytes && n>>(8*size) != 0; size *= 2 {
 		code++

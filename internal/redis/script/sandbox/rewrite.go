@@ -93,9 +93,9 @@ func (r *rewriter) statement(statement ast.Stmt) []ast.Stmt {
 }
 
 func (r *rewriter) local(s *ast.LocalAssignStmt) []ast.Stmt {
-	// Wrapping "local function f" in a hook call would keep f from referring to itself, so call the
-	// hook in a separate statement. In the syntax tree, only a non-zero LastLine distinguishes this
-	// form from "local f = function".
+	// A new closure is normally wrapped in a hook call that counts its memory. That would keep
+	// "local function f" from referring to itself, so call the hook in a separate statement. In the
+	// syntax tree, only a non-zero LastLine distinguishes this form from "local f = function".
 	if len(s.Exprs) == 1 && s.LastLine() != 0 {
 		if function, ok := s.Exprs[0].(*ast.FunctionExpr); ok {
 			r.function(function)
