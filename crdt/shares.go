@@ -129,8 +129,8 @@ func (all actorShares) join(other actorShares) actorShares {
 			out[i].removed = s.removed
 		}
 		if added, removed := out[i].added, &out[i].removed; added.upTo == removed.upTo && added.at == removed.at {
-			// All of this actor's increments are removed, so the added and removed totals must cancel out. They
-			// can differ if two sites counted a retried increment under different actors.
+			// All of this actor's compacted increments are removed, so the two totals must cancel out.
+			// They can differ if two sites counted a retried increment under different actors.
 			*removed = added
 		}
 	}

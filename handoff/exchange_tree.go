@@ -218,7 +218,8 @@ func (x *Exchange) askEntriesOf(i int, ask replica.Entries, fx *Effects) {
 
 // compareRests compares the two sides' hashes of the keys that they did not list, for each Merkle
 // tree leaf. A mismatch may be due to concurrent writes. So if the hashes have changed since the
-// last listing, the leaf is queued to be listed again, up to listingsMax times in all.
+// last listing, the leaf is listed again after its listed keys have been sent, up to listingsMax
+// times in all.
 func (x *Exchange) compareRests() {
 	c := &x.chunk
 	for _, leaf := range slices.Sorted(maps.Keys(c.rests)) {

@@ -28,7 +28,7 @@ func (p *partition) revert(m replica.Revert) error {
 		// This site is the counters' home: it compacts the source site's increments into totals, and then
 		// removes the increments. Reverting the totals would lose those increments.
 		return replica.Errorf(replica.KindPrecondition,
-			"reverting would lose increments, because the receiving site computes the totals of the counters of bucket type %q: link the type both ways instead", c.Type)
+			"reverting would lose increments, because the receiving site is the home of the counters of bucket type %q: link the type both ways instead", c.Type)
 	}
 	listed := make(map[replica.Entry]bool, len(m.Listed))
 	for _, e := range m.Listed {
@@ -89,7 +89,9 @@ func (p *partition) divergence(
 		switch dot := causal.Dot(last); {
 		case sourceKnown.Covers(dot) || theirs.Context.Covers(dot):
 		case !held.Covers(dot) && wasListed && !p.history.Seen().Covers(dot):
-			d.IsForeign = true // the write came from another site, and the source lacks it, perhaps for good
+			// The write came from another site. Don't wait for the source to confirm it: a source
+			// that has lost the write never will.
+			d.IsForeign = true
 		case !held.Covers(dot):
 			return d, false
 		case imported.Covers(dot) && !p.history.Seen().Covers(dot): // imported may cover local writes too
@@ -100,7 +102,7 @@ func (p *partition) divergence(
 	t, now := p.view.BucketTypes[s.Key.Type], p.view.TimeOfDay.UnixMilli()
 	switch was, is := t.Shown(theirs, now).Live(), t.Shown(merged, now).Live(); {
 	case t.LastWriteWins && !was && !is:
-		return d, false // the key reads as deleted either way, so the losing values don't matter
+		return d, false // the key reads as deleted either way, and a site may drop the losing values
 	case !is:
 		d.Effect = replica.EffectDeletes
 	case !was:

@@ -135,7 +135,7 @@ func (p *partition) clearType(m replica.ClearType) error {
 // floorAboveDeleted returns a version higher than that of any strict (linearizable) key of the
 // named, deleted bucket type; see replica.WorkAnswer.VersionFloor. The keys are gone, so it uses
 // the Paxos ballot that the vnode has promised for all keys with the type's n. That promise covers
-// every such key that the vnode has ever removed.
+// every strict key with that n that the vnode has ever removed.
 func (p *partition) floorAboveDeleted(name string) uint64 {
 	closed := causal.BallotsOf(p.history.Seen(), p.x.config.DeletedTypes[name].Class).Promised
 	return uint64(register.FloorAbove(closed, p.view.Ring.Epoch().Generation))

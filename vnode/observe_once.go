@@ -9,7 +9,7 @@ import (
 
 // observeOnce is like p.write, for an exactly-once addition to a HyperLogLog. The addition becomes
 // a sibling that holds only its own elements, and replaces no value. So nothing else is lost if a
-// merge later drops the sibling as the duplicate of another attempt.
+// merge later drops the sibling because another attempt was already applied and replaced.
 //
 // To limit the number of siblings, observeOnce first combines the existing ones in a separate
 // write, if a majority of the owners has confirmed them.

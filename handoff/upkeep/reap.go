@@ -19,9 +19,9 @@ type tombstoneGCState struct {
 	kept map[ring.PartitionID]replica.ReapAnswer
 }
 
-// deletesPerSearch scales tombstone GC with the expiry sweep: one more partition is searched
-// concurrently for every deletesPerSearch deletions that the sweep may have in flight. It is half
-// the default of Pages.Reap.
+// deletesPerSearch is how many concurrent deletions of expired keys one tombstone GC search can
+// keep up with. One more partition is searched concurrently for every deletesPerSearch deletions
+// that the expiry sweep may have in flight. It is half the default of Pages.Reap.
 const deletesPerSearch = 128
 
 // startReaping searches the partitions in turn for removable tombstones, each once per Pace.Reap.

@@ -228,7 +228,7 @@ func (m *Machine) scrubRecords() {
 		r.RecordBytes += int64(a.Bytes)
 		r.Findings += a.Corrupt + a.Sums
 		r.After = a.Last
-		if a.Done || !ok { // skip a non-owner that refuses: it is becoming an owner, and has no copy to check
+		if a.Done || !ok { // skip a non-owner that refuses: it is becoming an owner, and has no n=all copy to check
 			r.nextPartition()
 		}
 		m.charge(a.Bytes, m.scrubNext)

@@ -107,9 +107,9 @@ func (c *Checker) Hash(ctx context.Context, password string, present account.Has
 		}
 		a := newArgon2()
 		if present != "" {
-			// Derive the salt from the current hash, so that a retried password change produces the same new
-			// hash. With a random salt, the retry would look like a second change. That would invalidate the
-			// previous password, which the first attempt had kept valid alongside the new one.
+			// Derive the salt from the current hash, so that a retry that still sees that hash produces the
+			// same new hash. With a random salt, the retry would look like a second change. That would
+			// invalidate the previous password, which the first attempt had kept valid alongside the new one.
 			sum := sha256.Sum256([]byte(present))
 			copy(a.Salt, sum[:])
 		}

@@ -15,8 +15,8 @@ import (
 const groupsWithin = time.Minute
 
 // readGroups lists the consumer groups of the given bucket types' change feeds, for Header.Groups.
-// A restore blocks these groups, because their feed positions are not restored. If listing fails,
-// the backup can safely go on: a restore then blocks all groups.
+// A restore into another cluster refuses these groups, because their feed positions are not
+// restored. If listing fails, the backup can safely go on: such a restore then refuses all groups.
 func readGroups(ctx context.Context, c *client.Client, types []*ringdv1.BucketType) map[string][]backupfile.ConsumerGroup {
 	if !slices.ContainsFunc(types, records.IsFeedGroups) {
 		return nil

@@ -138,7 +138,7 @@ func (s *Sources) Chain(number int) (Chain, error) {
 type MergeIterator struct {
 	chain  Chain
 	inputs []*mergeInput
-	values int64 // records merged so far, except deletions and keys reread for transactional consistency
+	values int64 // records merged so far, without deletions, counted as if there were no overlay frames
 	// replaced holds the older records that were superseded by the record that Next last returned.
 	replaced []*ringdv1.Record
 }

@@ -83,7 +83,7 @@ func (c Chain) ReadLayers() error {
 
 // WithoutReplaced returns a chain that omits a partition's data wherever a later layer has a full
 // copy of that partition. Merging it yields the same current values, and may read much less. But
-// the deletions and older values in the omitted data are not reported.
+// it lacks the older values in the omitted data, and some deletions.
 func (c Chain) WithoutReplaced() Chain {
 	isReplaced := make(map[uint32]bool)
 	short := c.Only(func(records.Section) bool { return true })

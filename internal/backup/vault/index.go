@@ -63,8 +63,8 @@ func (p partitionPiece) counts() (changed, deleted int64) {
 }
 
 // estimateRecords estimates how many records the partition has, given its previous backup. A drop
-// in the key count (PieceInfo.Keys) may only mean that tombstones were removed. So the estimate
-// falls by no more than the number of deletions in p.
+// in the key count (PieceInfo.Keys) may only mean that tombstones were removed. So unless p is a
+// full copy, the estimate falls by no more than the number of deletions in p.
 func (p partitionPiece) estimateRecords(before partitionPiece) int64 {
 	changed, deleted := p.counts()
 	if p.IsFull {

@@ -141,7 +141,7 @@ func (t *Trees) LoadRoots() error {
 	sp := &sparseState{isMarked: isMarked}
 	t.sparse = sp
 	if !isMarked || !hasRoots {
-		// The disk has lost one of the two records, so it may have lost Paxos votes too.
+		// The disk has lost one of the two records, so it may have lost others too, such as Paxos votes.
 		return &DataLossError{Detail: "a record of the hash trees is missing", MayLackVotes: true}
 	}
 	sp.roots, err = decodeRoots(encoded)

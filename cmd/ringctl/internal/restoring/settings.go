@@ -20,6 +20,7 @@ const diskReserveSetting = "disk_reserve_bytes"
 //   - It never changes the settings of scheduled backups, so that a restore can't stop backups or
 //     cause old ones to be pruned.
 //   - It postpones stricter limits. restoreLimits applies them after the records are restored.
+//   - It skips version_floor (see version_floor.go).
 func (r *restorer) restoreSettings(ctx context.Context, admin ringdv1.AdminClient) error {
 	present, err := admin.GetSettings(ctx, &ringdv1.GetSettingsRequest{})
 	if err != nil {
