@@ -96,8 +96,8 @@ type ReapTotals struct {
 	Reaped int64
 	// Kept counts tombstones that have to stay, because some owner may not have seen the deletion.
 	Kept int
-	// Stuck counts the kept tombstones that can never be removed. The version vector of each
-	// includes a write that was lost when its coordinator crashed.
+	// Stuck counts the kept tombstones that may stay forever. The version vector of each includes a
+	// write that no owner has recorded as merged, such as one that its coordinator lost in a crash.
 	Stuck int
 }
 

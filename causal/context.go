@@ -47,10 +47,10 @@ type Context struct {
 	Absent bool
 }
 
-// OwnMax limits Context.Own, the list of a client's own writes that its next write must replace. A
-// write lengthens the list if its coordinator had not merged the client's previous write, or if no
-// majority acknowledged it. If the list is full, one dot is dropped, and that write may remain as a
-// sibling.
+// OwnMax limits Context.Own, the list of a client's own writes that its next write must replace.
+// The list grows by one for each coordinator that had not merged the client's previous write, and
+// for each consecutive write that no majority acknowledged. If the list is full, one dot is
+// dropped, and that write may remain as a sibling.
 const OwnMax = 8
 
 // Empty reports whether c covers nothing.

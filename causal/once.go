@@ -143,8 +143,8 @@ func spend(spent []RequestID, s *Sibling) []RequestID {
 	return withoutSuperseded(slices.Insert(spent, i, s.Request))
 }
 
-// joinSpent returns the sorted union of the request ids in a and b. Of the ids in one series (a
-// client session; see series.go), it keeps only the latest.
+// joinSpent returns the sorted union of the request ids in a and b. Of the ids in one series (see
+// series.go), it keeps only the latest.
 func joinSpent(a, b []RequestID) []RequestID {
 	if len(a) == 0 {
 		return b

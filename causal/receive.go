@@ -27,7 +27,7 @@ func Receive(have Object, seen Vector, incoming Object) (Object, Outcome) {
 	return chooseContext(have, incoming, out, seen, outcome)
 }
 
-// ReceiveWhole is like Receive, but always returns the union of the two objects' version vectors,
+// ReceiveWhole is like Receive, but gives a merged object the union of the two version vectors,
 // including the entries that Shed has pruned from one of them. "Whole" refers to the version
 // vector, not to the values.
 func ReceiveWhole(have Object, seen Vector, incoming Object) (Object, Outcome) {

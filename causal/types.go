@@ -61,8 +61,8 @@ type Object struct {
 	// Spent lists the ids of exactly-once writes that have been overwritten, so that their
 	// duplicates are dropped too. For example, a retry may have left a sibling on the other side of
 	// a network partition. An id is removed once this object has merged every attempt of the
-	// request, and no further attempt can be applied. A later id from the same client session
-	// proves both: see series.go.
+	// request, and no further attempt can be applied. A later id of the same series of requests proves
+	// both: see series.go.
 	//
 	// Invariant: the ids are sorted and unique, and none belongs to a current sibling. If Context
 	// covers the write that replaced an exactly-once sibling, the list contains that sibling's request

@@ -56,8 +56,8 @@ func (b *Bucket) expireOp(key string, expiry PutOption, opts []WriteOption) *exp
 	e.write = true
 	e.protoKey = protoKey(e.key)
 	e.size += len(s.context)
-	// Don't retry, whether or not the key is strict: a delayed attempt could change the expiry of a
-	// newer value, or write back a stale value.
+	// Don't retry: a delayed attempt could change the expiry of a newer value, or write back a stale
+	// value. The exception is a change that is conditional on a strict key's version.
 	e.resend, e.repeat = resendNever, repeatNever
 	if s.ifMatch && !s.needsAnyValue() {
 		e.resend = resendUnchanged

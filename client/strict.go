@@ -19,8 +19,9 @@ const (
 	// for service calls, and for expiry changes that are conditional on the key's version. At most
 	// one attempt of such a change is applied.
 	resendUnchanged
-	// resendNever forbids a retry, because the write could be applied twice. It is for
-	// unconditional writes, and for those that only require that the key has a value, or has none.
+	// resendNever forbids a retry once an attempt may have been applied. It is for at-most-once
+	// service calls, for unconditional writes, and for writes that only require that the key has a
+	// value, or has none.
 	resendNever
 	// resendOnce allows retries of exactly-once writes that have no version condition. That is safe
 	// because the key records their request ids, and whether a retry was refused.

@@ -25,7 +25,7 @@ type founderPollResult struct {
 	silent  map[string]error         // addresses that did not answer, and why
 	empty   map[string]ring.MemberID // members without a cluster, by their addresses
 	storage map[string]bool          // names of the storage members without a cluster, including this one
-	lacking string                   // describes a host of Config.Hosts that is still awaited, if any
+	lacking string                   // describes the wait, if any, for Config.Hosts or one of its hosts
 }
 
 // poll asks the addresses of --join, and all discovered addresses, whether this member may create
@@ -150,7 +150,8 @@ func ipVersion(addr string) int {
 }
 
 // describeWait describes what this member is waiting for before it can create or join a cluster.
-// The argument identifies the member that this one has allowed to create the cluster, if any.
+// The argument identifies the member that this one has allowed to create the cluster, or a member
+// of an existing cluster that this one has heard of (memberIdentity.Founder). It may be zero.
 func (p founderPollResult) describeWait(bound founderClaim) string {
 	switch {
 	case !bound.isNone():

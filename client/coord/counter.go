@@ -48,7 +48,7 @@ type counterValue struct {
 	// Takers lists the last number that each Counter took, in ascending order.
 	Takers []takenNumber `json:"takers"`
 	// Forgotten is the highest number whose entry was evicted from Takers to keep the list within
-	// takersMax. Up to this number, the key no longer records who took which.
+	// takersMax. A Counter whose last number is at most Forgotten is no longer listed.
 	Forgotten uint64 `json:"forgotten"`
 }
 

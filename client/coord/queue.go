@@ -29,7 +29,8 @@ const (
 
 	// pollMin and pollMax set the pause between a waiter's polls. The pause is shorter near the
 	// front of the queue, and if the queue has moved recently. Far from the front it may exceed
-	// pollMax, but not skipAfter, after which other waiters would take the waiter for dead.
+	// pollMax, but for a waiter in the queue it never exceeds skipAfter, so that the waiter is not
+	// skipped.
 	pollMin = 4 * time.Millisecond
 	pollMax = 250 * time.Millisecond
 	// enterPauseMax is the longest pause of a waiter that repeatedly fails to enter the queue.

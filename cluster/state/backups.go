@@ -50,7 +50,8 @@ type Backups struct {
 	// backup is removed.
 	Problem string `json:"problem,omitempty"`
 	// Accepted is the number of the run that an operator requested with --accept, to acknowledge
-	// missing or corrupt backups. The field Problem is cleared only when that run completes a backup.
+	// backups that are missing, corrupt, or written by a clone. The field Problem is cleared only when
+	// that run completes a backup.
 	Accepted uint64 `json:"accepted,omitempty"`
 }
 
@@ -221,7 +222,7 @@ func (b *Backups) end(problem string) {
 // number of the next backup run.
 type AskBackup struct {
 	Run uint64 `json:"run"`
-	// Accept acknowledges any missing or corrupt backups at the destination; see Backups.Accepted.
+	// Accept tells the requested run to accept the backup destination as it is; see Backups.Accepted.
 	Accept bool `json:"accept,omitempty"`
 }
 

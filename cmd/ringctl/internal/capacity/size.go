@@ -187,7 +187,7 @@ func costOf(totals []loadTotal, peak float64, storing int) *RequestCost {
 		slices.Sort(idle)
 		idleCores = idle[(len(idle)-1)/2] // the median ignores spikes from startup and from compactions
 	}
-	if idleCores*busy.seconds >= busy.cores { // idle use can't exceed use under load, so discard the estimate
+	if idleCores*busy.seconds >= busy.cores { // other work has inflated the idle figure, so discard it
 		idleCores = 0
 	}
 	return &RequestCost{

@@ -81,8 +81,8 @@ func (s *Session) ChosenCluster() (clusters.Cluster, error) {
 }
 
 // savedCluster returns the settings of the named cluster from the configuration file. An empty name
-// selects the file's current cluster. If there is none, or it lacks one of the given addresses, the
-// default settings are returned.
+// selects the file's current cluster. If the name is empty and there is no current cluster, or that
+// cluster lacks one of the given addresses, the default settings are returned.
 func (s *Session) savedCluster(name string, given clusters.Addresses) (clusters.Cluster, error) {
 	file, err := clusters.Load(s.Getenv)
 	if err != nil {

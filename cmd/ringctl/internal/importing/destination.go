@@ -68,8 +68,9 @@ func (im *importer) store(ctx context.Context, e lines.Entry, unsure client.Requ
 	return bytes, err
 }
 
-// supersede is called after e was stored. If this import overwrites values, supersede forgets
-// earlier failed lines with e's key. Otherwise a resumed import would retry them, and overwrite e.
+// supersede is called after e was stored. If writes to d overwrite values (with --overwrite or
+// last-write-wins), supersede forgets earlier failed lines with e's key, so that a resumed import
+// does not retry them and overwrite e.
 func (d destination) supersede(e lines.Entry) {
 	if d.replacesValues() {
 		d.tracker.replace(e.ID())

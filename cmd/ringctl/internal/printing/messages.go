@@ -9,7 +9,7 @@ import (
 
 // Epoch formats a ring version as "generation.number". Each disaster recovery starts a generation,
 // and each ring change increments the number. A suffix "/branch", if present, tells apart two
-// recoveries that started the same generation.
+// recoveries that started the same generation. See ring.Epoch.
 func Epoch(e *ringdv1.Epoch) string {
 	number, branch := e.GetNumber()&0xffffffff, e.GetNumber()>>32
 	if branch > 0 {

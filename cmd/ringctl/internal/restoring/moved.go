@@ -28,7 +28,8 @@ type movedKeyFilter struct {
 
 // mayHaveMovedKeys reports whether keys may have changed partitions between the backups in chain.
 // If the backups are stored by partition, their headers give a reliable answer, because such a
-// backup fails if keys move while it runs. Otherwise it assumes so for any chain of two or more.
+// backup fails if keys move while it runs. For other backups, it returns true for any chain of two
+// or more.
 func mayHaveMovedKeys(chain backupfile.Chain) bool {
 	if chain.HasSections() {
 		return len(chain.MovedTypes(chain.Last().Header)) > 0
