@@ -34,7 +34,7 @@ func (m *Member) warnOfIgnoredSettings() {
 }
 
 // requestsOtherRing reports whether c requests a different number of partitions or replicas than the
-// cluster has. A setting that was left at its default is not compared, unless the member is
+// cluster has. A default value is compared only if it was set explicitly, or if the member is
 // configured to create a cluster.
 func (c *Config) requestsOtherRing(has ring.Config) bool {
 	defaults := DefaultConfig()

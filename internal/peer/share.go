@@ -30,8 +30,8 @@ func (ln *requestLane) withdraw(s *session) {
 	}
 }
 
-// borrow returns a shared session that the peer has dialed, for use instead of the session own, or
-// nil if there is no usable one. The two sessions must lead to the same peer process, so that
+// borrow returns the latest shared session that the peer has dialed, to replace the session own, or
+// nil if it is missing or unusable. The two sessions must lead to the same peer process, so that
 // requests reach only the process that this member found at the peer's address.
 func (ln *requestLane) borrow(own *session) *session {
 	ln.mu.Lock()

@@ -148,7 +148,7 @@ func (c *Batch) requestTo(m *candidateOwner) *Request {
 			request.Message.BytesMax = max(c.config.BytesMax, sentBytesMax)
 		}
 		m.request = len(c.Requests)
-		if m.request < c.config.Majority { // in a small cluster, the first Majority members are asked for every key
+		if m.request < c.config.Majority { // preallocate: in a small cluster, these members are asked for every key
 			request.Message.Keys = make([]replica.KeyRead, 0, cap(c.keys))
 			request.keys = make([]int, 0, cap(c.keys))
 		}

@@ -17,8 +17,8 @@ const heldShare = 4
 func (c *Core) Hold() *hold.Gate { return &c.hold }
 
 // waitsForBackup delays the call if it is a transaction that a running backup has paused, and
-// reports whether it did. It does not block: the call asks for admission when the delay ends. The
-// delay counts toward the timeout only for a Redis call.
+// reports whether it did. It does not block: the call asks for admission when the delay ends, and
+// holds no permit until then. The delay counts toward the timeout only for a Redis call.
 func (c *call) waitsForBackup() bool {
 	atMost := hold.For
 	switch r := c.request.(type) {

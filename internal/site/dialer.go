@@ -50,8 +50,8 @@ func (s *Service) newDialer(e linkEnd) *dialer {
 
 func (d *dialer) run(ctx context.Context) {
 	link := d.end.link
-	// Spread the connections over the other site's addresses. The member's index makes each member
-	// start at a different address. The feed id serves as a random offset, so that sites with a
+	// Spread the connections over the other site's addresses. The member's index varies the first
+	// address within this site. The feed id serves as a random offset, so that sites with a
 	// single member don't all pick the same address.
 	turn := slices.Index(d.end.clusterState.Ring.Members(), d.s.config.Cluster.Self()) + 1 +
 		int(d.end.bucketType.Feed.ID>>48)

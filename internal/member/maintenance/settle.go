@@ -44,7 +44,8 @@ func (mr *Runner) settle(ctx context.Context, keys []replica.Key) error {
 }
 
 // confirm makes the local vnode the Paxos leader of a strict (linearizable) key. The vnode then
-// proposes the key's current state unchanged, so that a majority of the owners accepts it.
+// proposes the key's current state unchanged, so that a majority of the owners accepts it. See
+// upkeep.Confirm.
 func (mr *Runner) confirm(ctx context.Context, key replica.Key) error {
 	_, err := mr.coord.Lead(ctx,
 		replica.Write{Key: key, Confirm: true, Return: replica.ReturnNothing}, clock.Now().Add(answerWithin))

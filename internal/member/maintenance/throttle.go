@@ -17,8 +17,9 @@ const (
 	// askAgain is the longest that a throttled transfer waits before it checks the throttle again. The
 	// rate may have changed by then.
 	askAgain = time.Second
-	// messagesPerSecond sets the size of throttled messages: each gets this fraction (1/16) of the
-	// bytes allowed per second, so that it delays the next message only briefly.
+	// messagesPerSecond sets the size of throttled messages: each gets 1/messagesPerSecond of the
+	// bytes allowed per second, so that it delays the next message only briefly. A message may be
+	// larger if unused budget has accumulated: see MessageBytes.
 	messagesPerSecond = 16
 	// scannedBytesMax is the most that a vnode scans for one request. The vnode then answers with
 	// replica.AskAgain, and the caller must ask it to continue.

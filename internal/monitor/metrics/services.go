@@ -116,8 +116,8 @@ func (s *Service) ObserveCall(took time.Duration, failed bool, err error) {
 	}
 }
 
-// ObserveTimer counts one firing of a service's timer, as a success if ok and otherwise as a
-// failure.
+// ObserveTimer counts a service's timer that was due. ok is false if the timer failed, or if its
+// entity could not be woken up.
 func (s *Service) ObserveTimer(ok bool) {
 	if ok {
 		s.timersOK.Inc()

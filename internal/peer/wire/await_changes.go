@@ -15,12 +15,12 @@ const stampFields = 40
 
 func checkAwaitChanges(m replica.AwaitChanges) error {
 	if len(m.Subjects) > replica.FeedSubjectsMax {
-		return fmt.Errorf("a long poll waits for too many change feeds: %d, and the limit is %d",
+		return fmt.Errorf("a long poll waits for too many bucket types, buckets or collections: %d, and the limit is %d",
 			len(m.Subjects), replica.FeedSubjectsMax)
 	}
 	for i := 1; i < len(m.Subjects); i++ {
 		if m.Subjects[i-1] >= m.Subjects[i] {
-			return fmt.Errorf("a long poll's list of change feeds is unsorted, or has a duplicate, at index %d", i)
+			return fmt.Errorf("a long poll's list of bucket types, buckets and collections is unsorted, or has a duplicate, at index %d", i)
 		}
 	}
 	return nil

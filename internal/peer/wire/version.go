@@ -27,22 +27,22 @@ const (
 	DirectSince   = 7 // direct connections, without gRPC
 	TopicsSince   = 7 // streams for pub/sub topics
 	offersSince   = 7 // conditional Paxos accepts (Accept.IsOffer); an older member would ignore the condition
-	findNewSince  = 7 // asking an owner which keys it has no record of
-	dropSince     = 7 // requests to remove all keys of a bucket
-	rangesSince   = 7 // reads of key ranges in several partitions
-	redisSince    = 7 // forwarded batches of Redis commands
+	findNewSince  = 7 // asking an owner which keys it has no record of (FindNew)
+	dropSince     = 7 // requests to remove the keys of a bucket (DropBucket)
+	rangesSince   = 7 // reads of key ranges in several partitions (Ranges)
+	redisSince    = 7 // forwarded batches of Redis commands (RedisBatch)
 	sitesSince    = 7 // replication between sites
 	mirroredSince = 7 // Write.Mirrored, which copies a strict key from another site
-	awaitSince    = 7 // long polls of change feeds, feeds of one collection, and replica.Digests
+	awaitSince    = 7 // long polls of change feeds (AwaitChanges), feeds of one collection, and replica.Digests
 
 	// Release 0.4.
-	revertSince      = 8 // undoing local writes at a site that should only receive
+	revertSince      = 8 // undoing local writes at a site that should only receive (Revert)
 	ReadsSince       = 8 // many strict keys in one read
 	writeFieldsSince = 8 // forwarded writes with the fields Patch, IfExists, Since or Step
 
 	// Release 0.5.
-	pingSince     = 9 // checking that a member is responsive
+	pingSince     = 9 // checking that a member is responsive (Ping)
 	refusalsSince = 9 // a strict key can record that it refused a retried write (Write.KeepsRefusal)
 	GoAwaySince   = 9 // a member that stops sends a go-away frame
-	keyLogSince   = 9 // listing a vnode's recently changed keys, and scanning key versions
+	keyLogSince   = 9 // listing a vnode's recently changed keys (ChangedKeys) or key versions (ScanVersions)
 )

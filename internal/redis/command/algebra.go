@@ -82,7 +82,7 @@ func (c *call) combine(op setOperation, operands []setOperand, merge scoreAggreg
 	work := 0
 	for _, o := range operands {
 		if op != union {
-			o = operands[0] // intersections and differences look up each member of the first set in o
+			o = operands[0] // each operand costs one lookup for each member of the first set
 		}
 		work += o.Len()
 		if work > combinedMembersMax {

@@ -42,7 +42,7 @@ func (in *interpreter) execute(c sandbox.Call) resp.Reply {
 
 // runCommand executes a command, and counts the memory of its effects.
 //
-// A command may wait for other members, so the script's time limit is paused while it runs. The
+// A command may wait for pages or a listing, so the script's time limit is paused while it runs. The
 // execution's deadline still applies. The limit is not paused if Execution.Patience is set, because
 // that field bounds how long the script may delay other clients.
 func (r *scriptState) runCommand(row *command.Spec, args []string) (resp.Reply, error) {

@@ -84,8 +84,9 @@ func (s *Store) NewWaiter(conditions []command.WaitCondition, onWake func()) *Wa
 }
 
 // MaySleepAtOnce reports whether the client can block without first executing its command. It can
-// if the last poll found its keys empty, and this member is already registered with their owners
-// for wake-ups. A later poll, shared by all such clients, rechecks the keys.
+// if the last poll found its keys empty, no wake-up has come since, and this member is registered
+// with their owners for wake-ups. A later poll, shared by all such clients, rechecks the keys.
+// XREADGROUP is always executed first.
 func (w *Waiter) MaySleepAtOnce() bool {
 	ws := &w.store.waiters
 	ws.mu.Lock()

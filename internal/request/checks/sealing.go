@@ -18,9 +18,9 @@ func (c *Checker) Seal(k replica.Key, seen causal.Context) []byte {
 // SealRead is like Seal, for the result of a read. o is the stored object, and visible is the part
 // of it that the client sees.
 //
-// The context also records whether the read found no value. If a later if_match finds none, it can
-// then tell whether the key is unchanged or has lost its value. It can't rely on tombstones for
-// that: dropping a bucket leaves none, and owners purge them.
+// Unless o is the state of a strict key, the context also records whether the read found no value.
+// A later if_match can then tell a key that was absent from a value that has since expired. It can't
+// rely on tombstones for that: dropping a bucket leaves none, and owners purge them.
 func (c *Checker) SealRead(k replica.Key, seen causal.Context, o, visible causal.Object) []byte {
 	seen.Absent = !visible.Live() && !o.IsRegister()
 	return c.Seal(k, seen)

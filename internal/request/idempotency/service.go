@@ -85,7 +85,7 @@ func (s *Service) Do(
 		window := clusterState.Settings.OnceWindow
 		if r.isOnce() && !a.key.isCurrent(s.member.TimeOfDay().Latest, window) {
 			return nil, replica.Invalid("request_id",
-				"the idempotency key does not begin with a timestamp from the last %v. Use a new UUID of version 7, or 12 hex digits of the time in Unix milliseconds followed by 20 random ones. Other keys are refused because %v", window, obstacle)
+				"the idempotency key does not begin with a timestamp from the last %v. Use a new UUID of version 7, or 12 hex digits of the time in Unix milliseconds followed by 20 random ones. Other keys are refused for now, because %v", window, obstacle)
 		}
 		return a.runWithoutReceipt(ctx)
 	}
