@@ -323,7 +323,7 @@ func (f *Forward) failed(i int, err *replica.Error, fx *Effects) {
 	isAlone := f.view.Quorums.Linearizable && err.Kind == replica.KindUnavailable && mayGoOn
 	// To enforce the size limits, only one owner at a time may grow a large key (see large.go). If
 	// that owner is overloaded, it still accepts some writes, so don't try another. If its disk is
-	// full, it accepts only deletions, so another may take over.
+	// full, it accepts deletions at most, so another may take over.
 	staysFirst := f.write.HandedOver && err.Kind == replica.KindOverloaded &&
 		replica.ReasonOf(err) != replica.ReasonDiskFull
 	anotherMaySucceed := !final(err) && !staysFirst

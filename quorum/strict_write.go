@@ -33,7 +33,7 @@ type strictWrite struct {
 	proposed replica.Proposed // set if the vnode has proposed a state in this round
 	answers  [ring.ReplicasMax]requestState
 	latest   causal.Object // the latest state among the promises of this round
-	closedBy int           // how many promises also ruled out earlier terms for all keys (Promise.HasClosed)
+	closedBy int           // how many promises also ruled out earlier terms for other keys (Promise.HasClosed)
 	lastErr  *replica.Error
 	giveUpAt time.Time // this round's deadline; set if it skips Paxos phase 1, or once an owner has rejected its ballot
 
@@ -305,7 +305,7 @@ func (w *strictWrite) take(now time.Time, slot int, m replica.Message, fx *Effec
 			w.isFenced = m.Err.Kind == replica.KindNotOwner
 			w.hasLostTrack = w.hasLostTrack || m.Err.MaybeApplied
 		}
-		if slot != w.ownSlot() || !w.isFenced { // if the local vnode is no longer an owner, hand the write on instead of waiting for a new ring
+		if slot != w.ownSlot() || !w.isFenced { // if the local vnode refuses to act as an owner, hand the write on instead of waiting for a new ring
 			w.wait.recordRefusal(m.Err)
 		}
 	default:

@@ -10,8 +10,9 @@ import (
 
 // This file implements the request ids that a key stores to deduplicate exactly-once writes.
 
-// isSuperseded reports whether s holds the id of a later request from the same client session (see
-// causal.NewSeries). If so, the given request has finished, and s may no longer record its outcome.
+// isSuperseded reports whether s holds the id of a later request from the same series of requests
+// (see causal.NewSeries). If so, the given request has finished, and s may no longer record its
+// outcome.
 func isSuperseded(s *causal.State, request causal.RequestID) bool {
 	return slices.ContainsFunc(s.Once, func(w causal.OnceWrite) bool { return w.Request.Supersedes(request) })
 }
@@ -39,7 +40,7 @@ func (p Proposer) checkOnceCapacity(s *causal.State, w *replica.Write) *replica.
 // stillNeeded returns a copy of writes, a key's remembered exactly-once requests, without those
 // that are safe to forget:
 //   - requests that all owners now reject as too old (Proposer.OnceClosed); age alone is not enough
-//   - requests that precede next in the same client session; next may be zero
+//   - requests that precede next in the same series; next may be zero
 func (p Proposer) stillNeeded(writes []causal.OnceWrite, next causal.RequestID) []causal.OnceWrite {
 	return slices.DeleteFunc(slices.Clone(writes), func(w causal.OnceWrite) bool {
 		return !w.Request.Time().After(p.OnceClosed) || next.Supersedes(w.Request)

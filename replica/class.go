@@ -63,9 +63,9 @@ func (c Classes) Of(t BucketType) int {
 	return t.N + 2
 }
 
-// Slots returns how many of a partition's replica slots store the keys of the given class: the n of
-// their bucket types, or 0 if there is no such class. For n=all it returns c.Replicas+1, where the
-// extra slot stands for the copies at all non-owners.
+// Slots returns how many of a partition's replica slots, counted from the first, store the keys of
+// the given class: the n of their bucket types, or 0 if there is no such class. For n=all it
+// returns c.Replicas+1, where the extra slot stands for the copies at all non-owners.
 func (c Classes) Slots(class int) int {
 	switch {
 	case class < c.First:

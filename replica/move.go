@@ -100,7 +100,7 @@ type FenceStatus struct{}
 type FenceStatusAnswer struct{ IsFenced bool }
 
 // OldRingRefused tells a vnode that is replacing a lost owner that another owner, By, has learned
-// of the replacement. By now refuses all messages that were sent under a ring from before it.
+// of the replacement. That owner now refuses messages whose ring is older than the rebuild.
 type OldRingRefused struct{ By ring.MemberID }
 
 // OldRingRefusedAnswer says that the vnode has recorded the OldRingRefused.

@@ -10,9 +10,9 @@ type RedisAnswer struct{ Body []byte }
 // RedisPagesType is the bucket type of the pages of large Redis keys.
 const RedisPagesType = "redis-pages"
 
-// RemainderType is a content type that lets a write to a strict key, or to a page of a large Redis
-// key, use the disk space reserved for deletions. It marks what is left of a value after data was
-// removed from it, or a value that must be written in order to delete data.
+// RemainderType is a content type that lets a write use the disk space reserved for deletions. It
+// works only for Redis keys, their pages and the keys of OwnType. It marks what is left of a value
+// after data was removed from it, or a value that must be written in order to delete data.
 const RemainderType = "ringd/remainder"
 
 // IsRemainder reports whether a value of k is marked with [RemainderType]. The mark counts only in

@@ -2,9 +2,10 @@ package replica
 
 // Widened returns a copy of t with its replication factor raised to n, which must exceed t.N.
 //
-// If the default quorums of t overlap (r+w > t.N), Widened keeps them overlapping for any number of
-// owners up to n, by raising them to Quorum or All where needed. It does not do so for a type with
-// n=all and r=1, whose purpose is that any member can answer reads locally.
+// If the default quorums of t overlap (r+w > t.N, or pr+pw > t.N), Widened keeps them overlapping
+// for any number of owners up to n, by raising them to Quorum or All where needed. It does not
+// raise r or w for a type with n=all and r=1, whose purpose is that any member can answer reads
+// locally.
 func (t BucketType) Widened(n int) BucketType {
 	from := t.quorumsWith(t.N)
 	majority := Quorum.Resolve(t.N)

@@ -39,7 +39,7 @@ func SetAside(dir string, member ring.MemberID) (kept string, err error) {
 		kept = aside
 	}
 	if kept != "" && len(FormerDirs(dir)) >= formerMax {
-		return "", fmt.Errorf("can't set aside the old data of this member, which is out of the cluster (it left or was removed): %s already has the data of %d former members: recover any data you need from those directories and delete them, or delete the volume",
+		return "", fmt.Errorf("can't set aside the old data of this member, which is out of the cluster (it left or was removed): %s already has the data of %d former members: run ringctl salvage on those directories and delete them, or delete the volume",
 			filepath.Dir(aside), formerMax)
 	}
 	if err := os.MkdirAll(aside, 0o700); err != nil {

@@ -70,7 +70,7 @@ func (e *entity) executeShared() {
 			return r.answer, err
 		})
 		if !wait() {
-			e.forget() // the earlier calls failed to commit, and this handler built on their changes
+			e.forget() // this handler built on the earlier calls' changes, which may not be stored
 			return
 		}
 		if len(w.calls) == 0 {

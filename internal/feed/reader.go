@@ -145,8 +145,9 @@ type reader struct {
 	// (complete reads of its pending changes) that are still needed.
 	passesLeft map[ring.PartitionID]int
 	// share returns how many of its consumer group's partitions the reader should have, and whether
-	// that number is final. The reader counts as caught up only once the number is final and it has
-	// that many. A reader with too many ends its round of reads early, to hand over the surplus.
+	// that number is settled. The reader counts as caught up only while the number is settled and it
+	// has at least that many. A reader with too many ends its round of reads early, to hand over the
+	// surplus.
 	share func() (partitions int, isSure bool)
 
 	// inPass is the set of partitions in the middle of a multi-page read. The slice deferred lists, in

@@ -24,9 +24,10 @@ type RestoreInfo struct {
 // backup was taken, since their positions are not valid here. It returns the number of newly
 // blocked groups, and whether all unregistered groups are blocked too.
 //
-// The first restore from a cluster blocks such groups even if they already exist here: their
-// readers may have switched to this cluster without noticing that they started over. Later restores
-// from that cluster leave existing groups alone, because those were restarted deliberately.
+// The first restore from a cluster blocks such groups even if they already exist here, unless
+// SparesExisting is set. Their readers may have switched to this cluster without noticing that they
+// started over. Later restores from that cluster leave existing groups alone, because those were
+// restarted deliberately.
 func (g GroupManager) RefuseRestored(ctx context.Context, of RestoreInfo) (refused int, refusesNew bool, err error) {
 	err = g.changeRegistry(ctx, of.Type, func(r *groupRegistry) error {
 		refused = 0

@@ -15,6 +15,7 @@ const (
 	slowerBy = 4
 	// An owner's disk counts as hung once an fsync takes slowerBy times as long as the previous one.
 	// That threshold is kept between hangsAfterMin and hangsAfterMax times OwnerWait.ReadAfter.
+	// Another owner's disk must also be more than slowerBy times faster.
 	hangsAfterMin, hangsAfterMax = 2, 4
 	// resendAfter is how long a ping may be outstanding before it is sent again.
 	resendAfter = time.Second

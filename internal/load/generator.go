@@ -60,7 +60,7 @@ func New(store Store, data Dataset) (*Generator, error) {
 // DefaultLoadBatch is a batch size that works for any BatchStore.
 const DefaultLoadBatch = 100
 
-// These limits let a BatchStore finish all concurrent calls of Load within one call's timeout:
+// Load limits its concurrent calls to a BatchStore, so that all finish within one call's timeout:
 //   - A call carries Dataset.LoadBatch keys, or fewer if their values would exceed loadBytes.
 //   - At most loadCalls calls run at once. For batches larger than DefaultLoadBatch, that limit
 //     shrinks in proportion, but not below two.

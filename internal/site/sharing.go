@@ -94,9 +94,9 @@ func adaptToSite(clusterState *state.State, t replica.BucketType, keepsN bool) r
 		*count = min(*count, replica.Count(t.N))
 	}
 	t.Feed = replica.Feed{ID: rand.Uint64() | 1, Retention: cmp.Or(t.Feed.Retention, defaultRetention)}
-	// The site that first shared the type becomes its home (primary site), but only if it still has
-	// the type. Otherwise the site was rolled back to before the type existed, and has none of its
-	// keys.
+	// If the type needs a home (primary site), that is the site that first shared it, but only if it
+	// still has the type. Otherwise the site was rolled back to before the type existed, and has none
+	// of its keys.
 	_, isHere := clusterState.BucketType(t.Name)
 	isOrigin := isHere && t.Sharing.ID == firstSharing(clusterState, t.Name).ID
 	t.Sharing = replica.Sharing{ID: t.Sharing.ID, Seed: t.Sharing.Seed, HomeElsewhere: t.NeedsHome() && !isOrigin}

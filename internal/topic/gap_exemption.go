@@ -63,9 +63,10 @@ func (src *sourceMember) revokeExemptionLocked() {
 	}
 }
 
-// checkExemptionLocked warns subscribers of missed messages if a member that was assumed to be
-// stopped may have published in the meantime. unusedStart is the member's report: the number of its
-// current start if it has published nothing since that start, and otherwise 0.
+// checkExemptionLocked warns subscribers of missed messages if a member that was assumed to publish
+// nothing (see gapExemption) may have published in the meantime. unusedStart is the member's
+// report: the number of its current start if it has published nothing since that start, and
+// otherwise 0.
 func (src *sourceMember) checkExemptionLocked(unusedStart uint64) {
 	if e := src.hub.mu.exemptions[src.id]; e != nil && (unusedStart == 0 || unusedStart > e.nextStart) {
 		src.revokeExemptionLocked()

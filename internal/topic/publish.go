@@ -95,8 +95,8 @@ func chooseMembers(queues map[string][]*interest) map[*deliveryLink][]string {
 // subscriber of each given group.
 //
 // confirmed is the number of the latest subscription that the publishing member had confirmed.
-// Later subscriptions are skipped to avoid duplicates and reordering: their clients may already
-// have received r, or later messages, through an earlier subscription.
+// Outside queue groups, later subscriptions are skipped to avoid duplicates and reordering: their
+// clients may already have received r, or later messages, through an earlier subscription.
 func (h *Hub) deliverLocked(r *messageChunk, queues []string, confirmed uint64) {
 	matches := h.mu.index.appendMatches(make([]*interest, 0, 8), &r.Batch)
 	matches = slices.DeleteFunc(matches, func(in *interest) bool { return in.link != nil })

@@ -54,8 +54,8 @@ func To(c replica.Count) *ringdv1.Count {
 }
 
 // Widen raises the replica count of t to n. If the default read and write quorums overlapped, it
-// raises them as needed to keep that so (see replica.BucketType.Widened for the exception). An
-// unset or invalid R or W is treated as 1, and such a PR, PW or DW as none.
+// raises them as needed to keep that so (see replica.BucketType.Widened). An unset or invalid R or
+// W is treated as 1, and such a PR, PW or DW as none.
 func Widen(t *ringdv1.BucketType, n uint32) {
 	from := func(c *ringdv1.Count, least replica.Count) replica.Count {
 		count, _ := From("", c)
