@@ -228,7 +228,7 @@ func (s *State) removeMember(id ring.MemberID) error {
 		return replica.Errorf(replica.KindNotFound, "member %v is not in this cluster", id)
 	}
 	if s.inRingOrMoves(id) {
-		return replica.Errorf(replica.KindPrecondition, "member %s owns slots, or is to get some: let it leave first",
+		return replica.Errorf(replica.KindPrecondition, "member %s owns slots, or is about to receive some: let it leave first",
 			m.Name)
 	}
 	if m.Role == RoleStorage && len(s.placed()) == 0 && len(s.Members) == 1 {

@@ -55,7 +55,7 @@ func (c *Core) updateFrom(ctx context.Context, r *ringdv1.UpdateRequest) (crdtUp
 	if u.options.Resent && (len(r.Changes) > 1 || cantBeResent(r.Changes[0])) {
 		// The coordinator can detect a duplicate only if the update changes a single element.
 		return u, replica.Invalid("resent",
-			"marks a retry, which is safe only for a single add, remove or assign: use exactly-once delivery to retry other updates")
+			"marks a retry, which is safe only for a single add, remove or assign: other updates need exactly-once delivery, if they support it")
 	}
 	for _, change := range r.Changes {
 		if change.GetClear() {

@@ -100,7 +100,7 @@ func (v *Vault) CheckMark(ctx context.Context) error {
 	case err != nil:
 		return err
 	case len(marks) == 0:
-		return fmt.Errorf("%s is no place for backups, or is not mounted: %w", v, ErrNotMarked)
+		return fmt.Errorf("%s is not a backup location, or is not mounted: %w", v, ErrNotMarked)
 	case !slices.ContainsFunc(marks, v.isOwnMark):
 		return fmt.Errorf("%s is prepared for another key than the first in %s: if the key was changed, use the new key file. Otherwise, %w",
 			v, v.keyFile, ErrNotMarked)

@@ -69,7 +69,7 @@ func (v *Vault) AllSeries(ctx context.Context) (all []*BackupSeries, _ error) {
 	}
 	hasMarks := slices.ContainsFunc(entries, func(e objects.Entry) bool { return e.Name == marksFolder })
 	if len(all) == 0 && !hasMarks {
-		return nil, fmt.Errorf("%s is no place for backups: it has none and is not initialized for them; check the exact spelling of the name", v)
+		return nil, fmt.Errorf("%s is not a backup location: it has no backups and is not initialized for them; check the exact spelling of the name", v)
 	}
 	return all, nil
 }

@@ -98,7 +98,7 @@ func (r *route) unknownParam(name string, isHeader bool) error {
 	if len(known) == 0 {
 		known = append(known, "none")
 	}
-	e := replica.Errorf(replica.KindInvalid, "the %s %.100q is not one of this route, which takes %s",
+	e := replica.Errorf(replica.KindInvalid, "the %s %.100q is not supported by this route, which takes %s",
 		kind, name, strings.Join(known, ", "))
 	if slices.Contains(r.instead.params, name) {
 		e.Message += ". For that, use the route " + r.instead.path

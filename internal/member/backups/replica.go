@@ -22,7 +22,7 @@ const (
 )
 
 // errLogIncomplete means that changes may be missing from the vnode's log of changed keys.
-var errLogIncomplete = errors.New("can't back up incrementally: changes may be missing from the key log")
+var errLogIncomplete = errors.New("can't back up incrementally: the key log may be incomplete, or has too many changes")
 
 // ownReplica reads this member's vnode of a partition.
 type ownReplica struct {

@@ -24,7 +24,7 @@ func CreateGroupsType(ctx context.Context, m StateChanger) error {
 			return create, err
 		case !t.Linearizable:
 			return state.Command{}, replica.Errorf(replica.KindPrecondition,
-				"change feeds need the name %q for a strict bucket type, and the cluster has another type of that name",
+				"change feeds and idempotency keys need the name %q for a strict bucket type, and the cluster has another type of that name",
 				t.Name)
 		}
 		return state.Command{}, nil

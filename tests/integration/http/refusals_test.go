@@ -33,7 +33,7 @@ func TestBadInputIsNamed(t *testing.T) {
 		{"PUT " + key + "%", "v", "", 400, "%25"},
 		{"PUT " + key + " k", "v", "", 400, "%20"},
 		{"PUT " + key, "v", "X-Long: " + strings.Repeat("x", 40<<10), 431, "too large"},
-		{"PUT " + key + "?tll=1h", "v", "", 400, `parameter \"tll\" is not one of this route, which takes w, pw, dw, sloppy, timeout, delivery, ttl, expiry`},
+		{"PUT " + key + "?tll=1h", "v", "", 400, `parameter \"tll\" is not supported by this route, which takes w, pw, dw, sloppy, timeout, delivery, ttl, expiry`},
 		{"PUT " + key + "?ttl=1h&ttl=2h", "v", "", 400, "ttl: is given 2 times"},
 		{"PUT " + key + "?ttl=1h;w=1", "v", "", 400, "semicolon"},
 		{"PUT " + key + "?ttl=60", "v", "", 400, `ttl: is \"60\"`},

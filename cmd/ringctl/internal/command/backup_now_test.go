@@ -39,7 +39,7 @@ func TestBackupNow(t *testing.T) {
 		}
 	}
 	e.ok(words("status --wait 1m")...)
-	e.fails(exit.Failed, "is no place for backups", words("backup now")...)
+	e.fails(exit.Failed, "is not a backup location", words("backup now")...)
 	says("status", "no alarm, but", "backup      none yet", "the last backup has failed: member a:")
 
 	e.ok("backup", "init", c.BackupTo, "--key-file", c.BackupKeyFile)

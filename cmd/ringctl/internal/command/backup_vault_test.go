@@ -132,7 +132,7 @@ func TestBackupInit(t *testing.T) {
 	if both := contentOf(key); len(both) != 2*len(first) || !bytes.HasSuffix(both, first) {
 		t.Error("the new key is not before the old one")
 	}
-	s.fails(exit.NotFound, "is prepared for a key already", "backup", "init", dir, "--key-file", key+"2")
+	s.fails(exit.NotFound, "is already initialized with an encryption key", "backup", "init", dir, "--key-file", key+"2")
 	if _, _, errOut := s.run("backup", "init", dir, "--key-file", key+"2", "--new-key"); !strings.Contains(errOut, "also marked for 2 keys") {
 		t.Errorf("with another key file: %s", errOut)
 	}

@@ -87,8 +87,11 @@ func run(ctx context.Context, c Config, start processStarter) (Result, error) {
 	signals := make(chan os.Signal, len(passedSignals))
 	catchSignals(signals)
 	defer signal.Stop(signals)
-	if ctx.Err() != nil || !time.Now().Before(c.Lease.Until()) {
+	if ctx.Err() != nil {
 		return Result{}, errors.New("interrupted before the command was started")
+	}
+	if !time.Now().Before(c.Lease.Until()) {
+		return Result{}, errors.New("the lease expired before the command was started")
 	}
 
 	runtime.LockOSThread() // on Linux, a child may be killed when its starting thread exits; see dieWithParent

@@ -119,7 +119,7 @@ func checkFirstKey(ctx context.Context, ctl *cli.Session, store objects.Store, k
 	}
 	return exit.New(exit.NotFound,
 		"name the existing key file (members have a copy). For another cluster, or if no copy is left, --new-key makes a new file",
-		"%s does not exist, and %s is prepared for a key already", keyFile, store)
+		"%s does not exist, and %s is already initialized with an encryption key", keyFile, store)
 }
 
 func mark(ctx context.Context, ctl *cli.Session, c vault.Config) (otherKeys int, _ error) {

@@ -32,7 +32,7 @@ A key also differs if a copy is corrupt, or lacks a large value. The members rea
 faster than the setting transfer_rate.
 
 The exit code is 0 only if no key differs and every owner could be asked. If keys
-differ, "ringctl repair" brings their owners together now; members do it by
+differ, "ringctl repair" synchronizes their replicas now; members do it by
 themselves, too (see "ringctl settings", anti_entropy_every).
 
 --list prints which keys differ, and for each owner how many values and deletions it
@@ -210,7 +210,7 @@ func reportVerified(ctl *cli.Session, v *verifyResults, took time.Duration) erro
 	}
 	switch {
 	case p.GetKeysDiffer() > 0:
-		return exit.New(exit.Failed, `"ringctl repair" brings their owners together`,
+		return exit.New(exit.Failed, `"ringctl repair" synchronizes their replicas`,
 			"the owners of %d keys don't agree on them%s", p.GetKeysDiffer(), missing)
 	case unreachable > 0:
 		return exit.New(exit.Failed, `"ringctl status" shows who is up`, "no key is known to differ, but %s",
