@@ -42,7 +42,7 @@ var drops = []Plant{
 			Old:  "p.again == nil && len(a.Kept) > 0",
 			New:  "false",
 		}},
-		Simulated: &Simulated{Indexes: true, Seed: 6, Violations: backAfterDrop},
+		Simulated: &Simulated{Indexes: true, Seed: 7, Violations: backAfterDrop},
 	},
 	{
 		Name:    "deleted-type-keeps-its-hints",
@@ -52,7 +52,7 @@ var drops = []Plant{
 			Old:  "slot < view.SlotsStored(hs.view.Ring)",
 			New:  "false",
 		}},
-		Simulated: &Simulated{Indexes: true, Seed: 9, Violations: append([]string{"has work left"}, backAfterDrop...)},
+		Simulated: &Simulated{Indexes: true, Seed: 18, Violations: append([]string{"has work left"}, backAfterDrop...)},
 	},
 	{
 		Name:    "damaged-mark-spares-a-deleted-type",

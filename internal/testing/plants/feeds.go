@@ -36,7 +36,7 @@ var feeds = []Plant{
 			Old:  "v.Source = source\n\tv.HedgeAfter = 0",
 			New:  "v.HedgeAfter = 0",
 		}},
-		Simulated: &Simulated{Feeds: true, Seed: 2, Violations: missed},
+		Simulated: &Simulated{Feeds: true, Seed: 8, Violations: missed},
 	},
 	{
 		Name:    "feed-scan-keeps-its-goal",
@@ -46,7 +46,7 @@ var feeds = []Plant{
 			Old:  "at.Pass.Goal.Meet(seen)",
 			New:  "at.Pass.Goal",
 		}},
-		Simulated: &Simulated{Feeds: true, Seed: 8, Violations: missed},
+		Simulated: &Simulated{Feeds: true, Seed: 15, Violations: missed},
 	},
 	{
 		Name:    "feed-tells-what-one-owner-has",
@@ -59,7 +59,7 @@ var feeds = []Plant{
 	}
 	c.page = Changes{`,
 		}},
-		Simulated: &Simulated{Feeds: true, Seed: 1, Violations: []string{"is told an older state"}},
+		Simulated: &Simulated{Feeds: true, Seed: 2, Violations: []string{"is told an older state"}},
 	},
 	{
 		Name:    "feed-sleeps-after-a-long-pass",
@@ -69,7 +69,7 @@ var feeds = []Plant{
 			Old:  "wasInPass := g.isInPass",
 			New:  "wasInPass := false",
 		}},
-		Simulated: &Simulated{Feeds: true, Seed: 1, Violations: asleep},
+		Simulated: &Simulated{Feeds: true, Seed: 2, Violations: asleep},
 	},
 	{
 		Name:    "feed-wakes-only-for-later-changes",
@@ -89,6 +89,6 @@ var feeds = []Plant{
 			Old:  " || digests[j] != c.page.Changes[i].Object.Digest()",
 			New:  " || j < 0",
 		}},
-		Simulated: &Simulated{Feeds: true, Seed: 1, Violations: []string{"is told an older state"}},
+		Simulated: &Simulated{Feeds: true, Seed: 3, Violations: []string{"is told an older state"}},
 	},
 }

@@ -42,7 +42,7 @@ var indexes = []Plant{
 			Old:  "if ix.statuses[i].isBuilding() {",
 			New:  "if false {",
 		}},
-		Simulated: &Simulated{Indexes: true, Seed: 3, Violations: wrongQuery},
+		Simulated: &Simulated{Indexes: true, Seed: 6, Violations: wrongQuery},
 	},
 	{
 		Name:    "index-misses-unread-stores",
@@ -72,6 +72,6 @@ var indexes = []Plant{
 			Old:  "bytes.Clone(parts[2])",
 			New:  "nil",
 		}},
-		Simulated: &Simulated{Indexes: true, Seed: 2, Violations: wrongIndex},
+		Simulated: &Simulated{Indexes: true, Seed: 5, Violations: wrongIndex},
 	},
 }

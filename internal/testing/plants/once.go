@@ -103,7 +103,7 @@ var once = []Plant{
 			Old:  "return o.IsSpent(s.Request) }",
 			New:  "return s.Once && o.IsSpent(s.Request) }",
 		}},
-		Simulated: &Simulated{Seed: 2, Violations: []string{stale, "lost its last write"}},
+		Simulated: &Simulated{Seed: 8, Violations: []string{stale, "lost its last write"}},
 	},
 	{
 		Name:    "wire-leaves-out-exactly-once",

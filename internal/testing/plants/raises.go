@@ -22,7 +22,7 @@ var raises = []Plant{
 			Old:  "return r.Gives && s.fence",
 			New:  "return r.Gives && !r.Move.Adds && s.fence",
 		}},
-		Simulated: &Simulated{Raise: true, Seed: 9, Violations: raised},
+		Simulated: &Simulated{Raise: true, Seed: 12, Violations: raised},
 	},
 	{
 		Name:    "quorums-stay-small-during-a-raise",

@@ -42,6 +42,6 @@ var ranges = []Plant{
 			Old:  "all...), Unconfirmed: true",
 			New:  "all...)",
 		}},
-		Simulated: &Simulated{Ranges: true, Seed: 32, Violations: unordered},
+		Simulated: &Simulated{Ranges: true, Seed: 34, Violations: unordered},
 	},
 }

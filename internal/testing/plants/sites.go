@@ -26,7 +26,7 @@ var sites = []Plant{
 			Old:  "if c.sourceIncarnation == 0 {",
 			New:  "if true {",
 		}},
-		Simulated: &Simulated{Sites: true, Seed: 2, Violations: lostAtSite},
+		Simulated: &Simulated{Sites: true, Seed: 3, Violations: lostAtSite},
 	},
 	{
 		Name:    "site-goal-counts-for-all-cells",
@@ -60,7 +60,7 @@ var sites = []Plant{
 			Old:  "k, s.Object.ToForget())",
 			New:  "k, own)",
 		}},
-		Simulated: &Simulated{Sites: true, Seed: 19, Violations: backAtSite},
+		Simulated: &Simulated{Sites: true, Seed: 27, Violations: backAtSite},
 	},
 	{
 		Name:    "site-page-vouches-for-nothing",
@@ -70,7 +70,7 @@ var sites = []Plant{
 			Old:  "Known: a.Known, ",
 			New:  "",
 		}},
-		Simulated: &Simulated{Sites: true, Violations: backAtSite},
+		Simulated: &Simulated{Sites: true, Seed: 2, Violations: backAtSite},
 	},
 	{
 		Name:    "site-page-has-a-later-vector",
@@ -183,7 +183,7 @@ var sites = []Plant{
 			Old:  "!h.view.HasShared()",
 			New:  "true",
 		}},
-		Simulated: &Simulated{Sites: true, Seed: 7, Violations: append([]string{"names two writes"}, lostAtSite...)},
+		Simulated: &Simulated{Sites: true, Seed: 13, Violations: append([]string{"names two writes"}, lostAtSite...)},
 	},
 	{
 		Name:    "site-mirror-follows-a-source-that-went-back",
@@ -204,7 +204,7 @@ var sites = []Plant{
 			Old:  "!s.IsCopied",
 			New:  "false",
 		}},
-		Simulated: &Simulated{Sites: true, Seed: 105, Violations: lostAtSite},
+		Simulated: &Simulated{Sites: true, Seed: 117, Violations: lostAtSite},
 	},
 	{
 		Name:    "site-old-home-stays",
@@ -214,7 +214,7 @@ var sites = []Plant{
 			Old:  "case isLater && !isUnordered(own):",
 			New:  "case isLater && !isHome(own):",
 		}},
-		Simulated: &Simulated{Sites: true, Seed: 114, Violations: append([]string{"does not have one home"}, lostAtSite...)},
+		Simulated: &Simulated{Sites: true, Seed: 120, Violations: append([]string{"does not have one home"}, lostAtSite...)},
 	},
 	{
 		Name:    "site-call-off-trusts-old-disks",

@@ -16,7 +16,7 @@ var transactions = []Plant{
 			Old:  "state.Staged != nil && k != in.Primary",
 			New:  "state.Staged != nil && false",
 		}},
-		Simulated: &Simulated{Transactions: true, Seed: 4, Violations: unserializable},
+		Simulated: &Simulated{Transactions: true, Seed: 25, Violations: unserializable},
 	},
 	{
 		Name:    "write-ignores-locks",
@@ -36,7 +36,7 @@ var transactions = []Plant{
 			Old:  "if len(s.Others) > 0 {",
 			New:  "if false {",
 		}},
-		Simulated: &Simulated{Transactions: true, Seed: 1, Violations: unserializable},
+		Simulated: &Simulated{Transactions: true, Seed: 2, Violations: unserializable},
 	},
 	{
 		Name:    "settler-does-not-abort",
@@ -46,7 +46,7 @@ var transactions = []Plant{
 			Old:  "stepAt(t.Primary, replica.StepDecide, t)",
 			New:  "stepAt(t.Primary, replica.StepExtend, t)",
 		}},
-		Simulated: &Simulated{Transactions: true, Seed: 4, Violations: unserializable},
+		Simulated: &Simulated{Transactions: true, Seed: 9, Violations: unserializable},
 	},
 	{
 		Name:    "key-that-is-read-is-not-held",
@@ -66,7 +66,7 @@ var transactions = []Plant{
 			Old:  "if len(t.keys) > 1 {",
 			New:  "if false {",
 		}},
-		Simulated: &Simulated{Transactions: true, Seed: 3, Violations: unserializable},
+		Simulated: &Simulated{Transactions: true, Seed: 6, Violations: unserializable},
 	},
 	{
 		Name:    "step-ignores-the-ticket",
