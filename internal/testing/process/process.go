@@ -46,7 +46,7 @@ type Process struct {
 	// At is where the process serves. Serving sets it.
 	At Endpoints
 
-	last atomic.Pointer[execution]
+	last atomic.Pointer[processRun]
 }
 
 // processRun is one run of the process, from its start to its end.
