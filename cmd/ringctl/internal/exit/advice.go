@@ -24,6 +24,7 @@ var allAdvice = []errorHint{
 	{says: `there is no role "`, text: "ringctl role list names those that exist"},
 	{says: `there is no member "`, text: "ringctl members lists all members"},
 	{says: "there is no such setting", text: "ringctl settings lists them"},
+	{says: "(value_bytes_max)", text: "ringctl settings set value_bytes_max SIZE raises it"},
 
 	{says: "use the operations for data types", text: "these are ringctl counter, set, map, register, flag and hll"},
 	{says: "and inspect shows one object", text: "ringctl verify tells which differ"},

@@ -15,6 +15,7 @@ func TestRefusalsGetAdvice(t *testing.T) {
 		"member m6 has not joined, so its own --weight and --zone apply: stage its join first":    "; ringctl join m6 stages it",
 		"/d is that of member m2, which was not removed: it brings in what it holds by itself":    "; ringctl remove m2 and ringctl commit do that",
 		`there is no bucket type "t": ringctl bucket-type list names those that exist`:            "",
+		"value: has 2000000 bytes, above the limit of 1048576 (value_bytes_max)":                  "; ringctl settings set value_bytes_max SIZE raises it",
 		"there is no member to ask": "",
 	} {
 		if got := Of(errors.New(message)).Error(); got != message+added {

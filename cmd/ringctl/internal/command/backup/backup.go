@@ -24,7 +24,7 @@ type backupFlags struct {
 func backupCommand(ctl *cli.Session) *cobra.Command {
 	var f backupFlags
 	cmd := &cobra.Command{
-		Use:   "backup [URL | DIR | -]",
+		Use: "backup [URL | DIR | -]", SuggestFor: []string{"snapshot"},
 		Short: "Back up all data, bucket types, settings and users",
 		Long: `backup adds a backup of the running cluster to s3://BUCKET/PREFIX or to DIR, or
 writes one to stdout (-). The first backup in a place is a full one. Each later one

@@ -144,7 +144,7 @@ func (s backupSelector) upToTime(entries []catalogEntry) ([]catalogEntry, error)
 			formatStart(s.before), formatSpan(entries[0].started, entries[0].ended))
 	}
 	if e := entries[at]; e.fault == nil && e.ended.IsZero() {
-		return nil, fmt.Errorf("%s began at %s, but an earlier release made it and recorded no end, so it may have writes from after %s: choose a backup with --number",
+		return nil, fmt.Errorf("%s began at %s, but is from an earlier release that recorded no end time, so it may have writes from after %s: choose a backup with --number",
 			e.file, formatStart(e.started), formatStart(s.before))
 	}
 	return entries[:at+1], nil

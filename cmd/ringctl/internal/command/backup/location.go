@@ -141,7 +141,7 @@ func (f vaultFlags) config(ctl *cli.Session, cmd *cobra.Command, args []string) 
 	case c.Location == "" || c.Location == "-":
 		return c, exit.Usagef(`use "%s DIR" or "%[1]s s3://BUCKET/PREFIX", or set %s`, cmd.CommandPath(), placeVariable)
 	case c.KeyFile == "":
-		return c, exit.Usagef(`encrypted backups need --key-file FILE or %s: name the file that "ringctl backup init" has made, or run that command for a new location`, keyFileVariable)
+		return c, exit.Usagef(`encrypted backups need --key-file FILE or %s: name the key file that you saved, or for "ringctl backup init" the file to create`, keyFileVariable)
 	case objects.IsURL(c.Location):
 		return c, nil
 	}

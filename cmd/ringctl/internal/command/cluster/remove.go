@@ -15,7 +15,7 @@ import (
 
 func removeCommand(ctl *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:   "remove NAME",
+		Use: "remove NAME", SuggestFor: []string{"removenode", "force-remove"},
 		Short: "Remove a dead member that is permanently lost",
 		Long: `remove is for a member that can't come back, for example because its disk is lost.
 The next "ringctl commit" removes it, and other members rebuild its slots from the

@@ -43,7 +43,7 @@ the first commit it is not needed: that gives slots to all members.`,
 
 func leaveCommand(ctl *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:   "leave NAME...",
+		Use: "leave NAME...", SuggestFor: []string{"decommission"},
 		Short: "Stage the decommissioning of members",
 		Long: `leave stages the decommissioning of a member. After "ringctl commit", the member hands
 over all its data and leaves the cluster: its ringd exits with code 0. Until then it

@@ -37,6 +37,7 @@ and cuts long lists short. --all and -o json show everything.
 
 The lines "syncs", "sockets" and "transport" say in which ways the members use their
 disks and the network. A member that can't use the fastest way says why.
+Asynchronous syncs are as durable as blocking ones: a write waits for them too.
 
 Slots are a share of partitions times replicas, first slots a share of
 partitions. Members without slots take requests and pass them on. States are "new"

@@ -21,7 +21,7 @@ import (
 
 func bucketTypeCommand(ctl *cli.Session) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "bucket-type",
+		Use: "bucket-type", SuggestFor: []string{"keyspace"},
 		Short: "Make, show, change and delete bucket types",
 		Long: `Every key is in a bucket, and every bucket has a bucket type. The type says how many
 owners keep each key, and holds the defaults for requests. The type "default" always
