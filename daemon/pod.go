@@ -22,7 +22,7 @@ func prepareStop(stopped context.Context, m *ringd.Member) error {
 		defer close(prepared)
 		m.PrepareStop(ctx)
 		if m.Left() {
-			<-ctx.Done() // wait for removal from the raft configuration, upon which the member fails with ErrLeft
+			<-ctx.Done() // the member stops with ErrLeft once it is removed from the raft configuration
 		}
 	}()
 	select {

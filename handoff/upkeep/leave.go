@@ -41,8 +41,8 @@ func (m *Machine) leave() {
 // Under load, each answer takes many milliseconds.
 const countsAtOnce = 32
 
-// countHints passes true to the callback if this member keeps no hints for others. Every vnode must
-// also confirm that the member is leaving, because a vnode accepts new hints until it learns of that.
+// countHints passes true to the callback if this member keeps no hints for others, and every vnode
+// knows that the member is leaving. Until a vnode knows that, it accepts new hints.
 func (m *Machine) countHints(then func(none bool)) {
 	none := true
 	each(countsAtOnce, partitions(m.ring()), func(p ring.PartitionID, done func()) {

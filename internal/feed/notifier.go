@@ -14,7 +14,7 @@ type Notifier struct {
 }
 
 // NewNotifier returns a notifier for all keys of a bucket type. It calls notify when Take has
-// something to return. That function must not block, nor use the notifier. The caller has to call
+// something to return. notify must not block, nor use the notifier. The caller has to call
 // Close.
 func (w *ChangeWaiter) NewNotifier(bucketType string, notify func()) *Notifier {
 	n := &Notifier{waits: w}

@@ -24,7 +24,7 @@ const handOverWithin = 2 * time.Second
 var (
 	errStartNotRecorded = replica.Errorf(replica.KindUnavailable,
 		"the member can't publish messages until a majority of the cluster has recorded its start")
-	errUnknownInviter = errors.New("can't subscribe to the topics of the member that asked for it: it is not yet in this member's list of cluster members")
+	errUnknownInviter = errors.New("can't subscribe to the sender's topics: the sender is not yet known as a member of the cluster")
 )
 
 // AnnounceStart invites the given members to connect to this one, and waits until those with
