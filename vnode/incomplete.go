@@ -94,6 +94,16 @@ func (o *ownership) lossStatus(m replica.LossStatus) replica.LossAnswer {
 	return replica.LossAnswer{Loss: o.loss(), LacksValues: o.lacksValues, HasSuspects: o.lost.hasSuspects}
 }
 
+// mayLackIndexes reports whether a data loss may have left objects without their entries in the
+// Merkle trees and the other indexes. [Lose] marks an owner as incomplete. At any other vnode, the
+// only sign of the loss is that the slot status is gone.
+func (o *ownership) mayLackIndexes() bool {
+	role := o.role()
+	holdsSlot := role.IsOwner && o.slot.Holds(&role)
+	mayHaveLostStatus := !holdsSlot && o.slot == SlotStatus{}
+	return o.isIncomplete || mayHaveLostStatus
+}
+
 // checkComplete returns an error if the vnode may lack data, and so must not serve reads.
 func (o *ownership) checkComplete() error {
 	self := o.view.Self

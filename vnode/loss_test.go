@@ -133,3 +133,40 @@ func TestCorruptIndexesFailTheirRequests(t *testing.T) {
 	b.crash()
 	b.refuses(replica.KindCorrupt, replica.Status{}, replica.Entries{Class: 3, Leaves: []uint32{0, 1, 2, 3}})
 }
+
+func (b *bench) countTreeEntries() int {
+	entries, _ := b.records(storage.TreeRange(uint32(partition), 3, 0, 4))
+	return len(entries)
+}
+
+// TestFormerOwnerLosesItsIndexes checks that no later step relies on the tree entries that a loss has removed.
+func TestFormerOwnerLosesItsIndexes(t *testing.T) {
+	// The move ends before the member has rebuilt its trees.
+	loseDuringMove := func(t *testing.T) *bench {
+		b := newOwner(t)
+		b.do(set("k", "v"))
+		b.plan(replica.Move{Number: 5, From: self, To: fourth})
+		b.do(replica.Fence{Move: 5})
+		b.lose()
+		b.assign(0, fourth, 5)
+		return b
+	}
+	t.Run("it gives its data to the owners", func(t *testing.T) {
+		b := loseDuringMove(t)
+		b.answers(replica.Leftovers{}, replica.LeftoversAnswer{Any: true, Owned: true, Fence: 5})
+		b.equal("tree entries", b.countTreeEntries(), 1)
+	})
+	t.Run("it gets a slot again", func(t *testing.T) {
+		b := loseDuringMove(t)
+		b.plan(replica.Move{Number: 6, From: fourth, To: self})
+		b.do(sentBy{fourth, replica.BeginMove{Move: 6}})
+		b.equal("tree entries", b.countTreeEntries(), 1)
+	})
+	t.Run("the cluster allows sparse trees", func(t *testing.T) {
+		b := newFormerOwner(t, "k")
+		b.lose()
+		b.withSparseTrees()
+		b.answers(replica.Leftovers{}, replica.LeftoversAnswer{Any: true, Owned: true})
+		b.equal("trees", b.machine.CheckTrees(b.disk), nil)
+	})
+}

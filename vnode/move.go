@@ -46,9 +46,7 @@ func (p *partition) beginArrival(change SlotChange, move uint64) error {
 			return err
 		case !hasObjects:
 			change.NothingToKeep()
-		case p.ownership.slot == SlotStatus{}:
-			// The vnode has objects but no stored SlotStatus. A data loss may have removed the
-			// status and the indexes together (see [Lose]), so rebuild the indexes.
+		case p.ownership.mayLackIndexes():
 			if err := p.reindex(); err != nil {
 				return err
 			}
@@ -136,6 +134,16 @@ func (p *partition) leftovers() error {
 	answer, err := p.ownership.findLeftovers()
 	if err != nil {
 		return err
+	}
+	// After a handoff, the leftovers reach the owners by anti-entropy, which would overlook an object
+	// without a tree entry. Sparse trees find such objects by themselves.
+	needsEntries := answer.Fence != 0 && !p.trees.IsSparse()
+	if needsEntries && p.ownership.mayLackIndexes() {
+		if err := p.reindex(); err != nil {
+			return err
+		}
+		p.answerAfterAll(answer)
+		return nil
 	}
 	p.answerNow(answer)
 	return nil

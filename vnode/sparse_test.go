@@ -22,8 +22,7 @@ func TestRecordsOfSparseTrees(t *testing.T) {
 	b.do(replicated("k", "v", foreign(1)))
 	b.do(replicated("gone", "", foreign(2)))
 	b.restart()
-	entries, _ := b.records(storage.TreeRange(uint32(partition), 3, 0, 4))
-	b.equal("entries", len(entries), 1)
+	b.equal("entries", b.countTreeEntries(), 1)
 	for name, want := range map[string]string{"sparse": "01", "roots": "010003c4e3549ac2fd46f50000000000000002d2e4bf3e"} {
 		got, _ := b.disk.Get(metaKey(name))
 		b.equal(name, fmt.Sprintf("%x", got), want)

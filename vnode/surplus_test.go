@@ -6,16 +6,7 @@ import (
 
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
-	"github.com/ringd/ringd/vnode"
 )
-
-// loseIndexes removes the vnode's status and indexes, as a start with a damaged store does.
-func (b *bench) loseIndexes() {
-	b.tamper(func(changes *storage.Batch) {
-		b.equal("Lose", vnode.Lose(changes, b.disk, partition, self, b.config.Installed), nil)
-	})
-	b.crash()
-}
 
 // TestFormerOwnerGetsASlotAgain checks that it keeps its objects, however it lost one slot and gets the next.
 func TestFormerOwnerGetsASlotAgain(t *testing.T) {
@@ -31,7 +22,7 @@ func TestFormerOwnerGetsASlotAgain(t *testing.T) {
 		},
 		"damage": func(t *testing.T) *bench {
 			b := newFormerOwner(t, "pair/k")
-			b.loseIndexes()
+			b.lose()
 			return b
 		},
 	} {
@@ -71,7 +62,7 @@ func TestKeptObjectsAreIndexedInSteps(t *testing.T) {
 		b.assign(0, fourth, 5)
 		b.config.FetchesMax = fetchesMax
 		b.config.AnswerBytes = 1 // a page has one object
-		b.loseIndexes()
+		b.lose()
 		b.assign(0, self, 6)
 		if fetchesMax == 0 { // a request then has only one step
 			b.refuses(replica.KindOverloaded, replica.TakeSlot{Move: 6})

@@ -80,16 +80,16 @@ func (t *Trees) MayBecomeSparse() bool {
 }
 
 // BecomeSparse stops storing an entry for every key, but deletes no entries. If it can't do so yet,
-// it has to be called again later. The argument isIncomplete says whether the vnode lacks data. The
-// only error is readset.ErrFetching.
-func (t *Trees) BecomeSparse(isIncomplete bool) error {
+// it has to be called again later. The argument mayLackEntries says whether a data loss may have
+// removed entries. The only error is readset.ErrFetching.
+func (t *Trees) BecomeSparse(mayLackEntries bool) error {
 	if t.group.reading == t {
 		t.group.reading = nil
 	}
 	if !t.MayBecomeSparse() {
 		return nil
 	}
-	switch err := t.becomeSparse(isIncomplete); {
+	switch err := t.becomeSparse(mayLackEntries); {
 	case records.IsFetching(err):
 		return err
 	case err != nil:
@@ -101,11 +101,11 @@ func (t *Trees) BecomeSparse(isIncomplete bool) error {
 	return nil
 }
 
-func (t *Trees) becomeSparse(isIncomplete bool) error {
+func (t *Trees) becomeSparse(mayLackEntries bool) error {
 	now := t.view.Now
 	hasObjects, err := t.batch.HasObjects()
-	if err != nil || (hasObjects && isIncomplete) {
-		// Try later: the root hashes are computed from the entries, which may be incomplete after a loss of data.
+	if err != nil || (hasObjects && mayLackEntries) {
+		// Try later: the root hashes are computed from the entries.
 		return err
 	}
 	if hasObjects && t.sums == nil {
