@@ -100,20 +100,11 @@ func ReasonOf(err error) Reason {
 	return ReasonNone
 }
 
-// legacyPrefixes has the beginnings of the errors that releases up to 0.4 send without a reason.
-var legacyPrefixes = map[Reason]string{
-	ReasonStarting:     "the member is starting",
-	ReasonNameTaken:    "the name ",
-	ReasonNoBucketType: "there is no bucket type ",
-	ReasonNoUser:       "there is no user ",
-}
-
-// legacyReasonOf infers the reason of an earlier release's error from its kind and text.
+// legacyReasonOf infers the reason of an earlier release's error from its kind and text. It knows
+// only the reason that a member has to recognise in such an error.
 func legacyReasonOf(e *Error) Reason {
-	for reason, prefix := range legacyPrefixes {
-		if e.Kind == reasonEncodings[reason].kind && strings.HasPrefix(e.Message, prefix) {
-			return reason
-		}
+	if e.Kind == KindPrecondition && strings.HasPrefix(e.Message, "the name ") {
+		return ReasonNameTaken
 	}
 	return ReasonNone
 }

@@ -46,11 +46,8 @@ func TestReasonsKeepTheirForm(t *testing.T) {
 
 func TestReasonOfErrorFromEarlierRelease(t *testing.T) {
 	sent := map[Reason]*Error{
-		ReasonStarting:     Errorf(KindUnavailable, "the member is starting, or stopping"),
-		ReasonNameTaken:    Errorf(KindPrecondition, `the name "a" belongs to member 1`),
-		ReasonNoBucketType: Errorf(KindNotFound, `there is no bucket type "t"`),
-		ReasonNoUser:       Errorf(KindNotFound, `there is no user "u"`),
-		ReasonNone:         Errorf(KindInternal, "the name of the store is wrong"),
+		ReasonNameTaken: Errorf(KindPrecondition, `the name "a" belongs to member 1`),
+		ReasonNone:      Errorf(KindInternal, "the name of the store is wrong"),
 	}
 	for want, err := range sent {
 		if got := ReasonOf(err); got != want {
