@@ -155,6 +155,13 @@ func TestCommandThatCannotStart(t *testing.T) {
 	}
 }
 
+func TestExpiredLeaseStartsNoCommand(t *testing.T) {
+	result, err := Run(t.Context(), Config{Command: exec.Command("true"), Lease: lease{until: time.Now()}})
+	if result.Started || err == nil || !strings.Contains(err.Error(), "the lease expired") {
+		t.Errorf("got %+v, %v", result, err)
+	}
+}
+
 func TestKilledKeeperIsReported(t *testing.T) {
 	r := runScript(t, start, `cat <&3 & echo $PPID; wait`)
 	keeper, err := strconv.Atoi(r.line(t))
