@@ -49,23 +49,31 @@ func flagError(ctl *cli.Session, cmd *cobra.Command, err error) error {
 	if cmd.Name() == "lock" { // the flag may be meant for the program to run, which must follow "--"
 		return fmt.Errorf("%w; %s", err, lock.Usage)
 	}
-	return fmt.Errorf("%w; if %s is a value, put -- before it, after all flags%s",
-		err, typed, withDashes(ctl, cmd, typed))
+	line, ok := withDashes(ctl, cmd, typed)
+	if !ok {
+		return err
+	}
+	return fmt.Errorf("%w; if %s is a value, put -- before it, after all flags%s", err, typed, line)
 }
 
 // withDashes returns a corrected command line to suggest, in which all flags come first, and "--"
-// precedes the argument that was mistaken for a flag.
-func withDashes(ctl *cli.Session, cmd *cobra.Command, typed string) string {
+// precedes the argument that was mistaken for a flag. It reports false if cmd would refuse the
+// arguments of that line.
+func withDashes(ctl *cli.Session, cmd *cobra.Command, typed string) (line string, ok bool) {
 	at := slices.IndexFunc(ctl.Args, func(arg string) bool { return strings.HasPrefix(arg, typed) })
 	if at < 0 {
-		return ""
+		return "", true
 	}
 	flags, values := splitFlags(cmd.Flags(), ctl.Args[at+1:])
-	line := ": ringctl"
+	arguments := slices.Concat(cmd.Flags().Args(), []string{ctl.Args[at]}, values)
+	if cmd.ValidateArgs(arguments) != nil {
+		return "", false
+	}
+	line = ": ringctl"
 	for _, arg := range slices.Concat(ctl.Args[:at], flags, []string{"--", ctl.Args[at]}, values) {
 		line += " " + printing.ShellWord(arg)
 	}
-	return line
+	return line, true
 }
 
 // splitFlags separates the flags in args, with their values, from the other arguments.
