@@ -95,13 +95,15 @@ func (o *ownership) lossStatus(m replica.LossStatus) replica.LossAnswer {
 }
 
 // mayLackIndexes reports whether a data loss may have left objects without their entries in the
-// Merkle trees and the other indexes. [Lose] marks an owner as incomplete. At any other vnode, the
-// only sign of the loss is that the slot status is gone.
+// Merkle trees and the other indexes (see [Lose]).
 func (o *ownership) mayLackIndexes() bool {
+	if o.isIncomplete || o.slot == unknownStatus {
+		return true
+	}
+	// Releases up to 0.4 store no status after such a loss, unless the vnode is an owner.
 	role := o.role()
 	holdsSlot := role.IsOwner && o.slot.Holds(&role)
-	mayHaveLostStatus := !holdsSlot && o.slot == SlotStatus{}
-	return o.isIncomplete || mayHaveLostStatus
+	return !holdsSlot && o.slot == SlotStatus{}
 }
 
 // checkComplete returns an error if the vnode may lack data, and so must not serve reads.
@@ -243,10 +245,11 @@ func Lose(
 	for _, derived := range storage.DerivedRanges(uint32(id)) {
 		b.DeleteRange(derived.Lower, derived.Upper)
 	}
-	if slot, isOwner := lostSlot(id, self, clusterState.Ring, clusterState.Moves[id]); isOwner {
+	slot, isOwner := lostSlot(id, self, clusterState.Ring, clusterState.Moves[id])
+	if isOwner {
 		b.Set(records.PartitionKey(id, incompleteRecord), []byte{records.Version})
-		b.Set(records.PartitionKey(id, slotRecord), slot.encode())
 	}
+	b.Set(records.PartitionKey(id, slotRecord), slot.encode())
 	if clusterState.SparseTrees {
 		tree.MarkDoubted(b, id)
 	}

@@ -170,3 +170,18 @@ func TestFormerOwnerLosesItsIndexes(t *testing.T) {
 		b.equal("trees", b.machine.CheckTrees(b.disk), nil)
 	})
 }
+
+// TestRecoveryReturnsASlotAfterALoss checks that a former owner does not answer "not found" for the keys that it has lost.
+func TestRecoveryReturnsASlotAfterALoss(t *testing.T) {
+	b := newFormerOwner(t, "k")
+	b.tamper(func(changes *storage.Batch) { changes.Delete(diskKey(keyNamed("k"))) })
+	b.lose()
+	b.answers(replica.Leftovers{}, replica.LeftoversAnswer{})
+	b.config.Ring = newOwner(t).config.Ring
+	b.crash()
+	b.servesNoClient()
+	b.do(replica.TakeSlot{})
+	b.refuses(replica.KindUnavailable, get("k"))
+	b.exchanged(nil, other, third)
+	b.noticed(vnode.NoticeWhole, 1)
+}

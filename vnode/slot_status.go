@@ -65,12 +65,18 @@ func (c *SlotChange) NothingToKeep() {
 	c.Next.keptObjects = false
 }
 
+// unknownStatus is the status of a vnode that lost its stored status while it was no owner. It may
+// have objects from an earlier ownership, or may have dropped or lost them. The zero value would
+// say that the vnode has all data of its slot in the cluster's first ring, which a disaster recovery
+// can restore.
+var unknownStatus = SlotStatus{keptObjects: true}
+
 // LostSlotStatus returns the status to assume for a vnode whose stored status was lost. An owner
 // that is handing off its replica slot counts as fenced (no longer serving). It may have been
 // fenced before it lost its status, and in that case the slot may go to the new owner at any time.
 func LostSlotStatus(r *Role) SlotStatus {
 	if !r.IsOwner {
-		return SlotStatus{}
+		return unknownStatus
 	}
 	s := SlotStatus{arrival: r.Arrival, hasArrived: true}
 	if r.HandsOver() {
@@ -83,6 +89,9 @@ func LostSlotStatus(r *Role) SlotStatus {
 // it. If so, the vnode either has the data, or knows that data is missing and is fetching it from
 // the other owners.
 func (s *SlotStatus) Holds(r *Role) bool {
+	if *s == unknownStatus {
+		return false
+	}
 	if r.Arrival == 0 {
 		return !s.wasDropped && !s.isCopy && (s.arrival == 0 || s.hasArrived)
 	}
@@ -189,7 +198,7 @@ func (c *SlotChange) arrive() {
 // Leftovers reports whether a vnode that is not an owner has state left from an earlier ownership
 // or an unfinished handoff. The argument hasObjects says whether it stores any object.
 func (s *SlotStatus) Leftovers(r *Role, hasObjects bool) replica.LeftoversAnswer {
-	hasStatus := *s != SlotStatus{} && *s != SlotStatus{wasDropped: true}
+	hasStatus := *s != SlotStatus{} && *s != SlotStatus{wasDropped: true} && *s != unknownStatus
 	hasAny := s.mayHaveLeftovers(r) && (hasStatus || hasObjects)
 	return replica.LeftoversAnswer{Any: hasAny, Owned: hasAny && s.mayHaveOwned(), Fence: s.fence}
 }
