@@ -66,7 +66,11 @@ func withDashes(ctl *cli.Session, cmd *cobra.Command, typed string) (line string
 	}
 	flags, values := splitFlags(cmd.Flags(), ctl.Args[at+1:])
 	arguments := slices.Concat(cmd.Flags().Args(), []string{ctl.Args[at]}, values)
-	if cmd.ValidateArgs(arguments) != nil {
+	// Some commands take other arguments depending on a flag.
+	if err := cmd.Flags().Parse(flags); err != nil {
+		return "", false
+	}
+	if err := cmd.ValidateArgs(arguments); err != nil {
 		return "", false
 	}
 	line = ": ringctl"
