@@ -127,7 +127,7 @@ func planWarnings(clusterState, planned *state.State, placement ring.Placement, 
 			out = append(out, fmt.Sprintf("member %s is to get slots, and is not seen: its moves wait for it", m.Name))
 		case gives[m.ID]:
 			out = append(out,
-				fmt.Sprintf("member %s is to hand over slots, and is not seen: its moves wait for it; if it is gone for good, ringctl remove %s", m.Name, m.Name))
+				fmt.Sprintf("member %s is to hand over slots, and is not seen: its moves wait for it; if it is permanently lost, ringctl remove %s", m.Name, m.Name))
 		}
 	}
 	if n := fewOwnersUp(clusterState.Ring, up); n > 0 {

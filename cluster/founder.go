@@ -108,7 +108,7 @@ func (f *bootstrapper) becomeFounder(ctx context.Context) (bool, error) {
 		}
 		took := clock.Now().Sub(began)
 		if f.config.Expect == 0 && took > f.config.BootstrapWait+joinWithin {
-			return false, fmt.Errorf("the member at %s began a cluster, or was chosen to begin one, and can't be joined within %v: check that it is running and can be reached from here; if it is gone for good, start one member with --bootstrap and without --join",
+			return false, fmt.Errorf("the member at %s began a cluster, or was chosen to begin one, and can't be joined within %v: check that it is running and can be reached from here; if it is permanently lost, start one member with --bootstrap and without --join",
 				p.rival, took.Round(time.Second))
 		}
 		f.waitFor(p.describeWait(f.config.Dir.identity().Founder), p.describeSilent())

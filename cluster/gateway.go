@@ -75,7 +75,7 @@ func (f *gatewayFollower) askForState() error {
 			return fmt.Errorf("asking %s for the cluster state: %w", addr, err)
 		}
 		if err != nil {
-			f.log.Debug("asking for the agreed state failed", "at", addr, "error", err)
+			f.log.Debug("asking for the cluster state failed", "at", addr, "error", err)
 			continue
 		}
 		roles = a.Roles

@@ -155,7 +155,7 @@ func ipVersion(addr string) int {
 func (p founderPollResult) describeWait(bound founderClaim) string {
 	switch {
 	case !bound.isNone():
-		return fmt.Sprintf("the cluster of the member that was last seen at %s (if that cluster is gone for good, delete this member's data directory, which holds no data yet)", bound.GRPC)
+		return fmt.Sprintf("the cluster of the member that was last seen at %s (if that cluster is permanently lost, delete this member's data directory, which holds no data yet)", bound.GRPC)
 	case p.tooFew():
 		return fmt.Sprintf("%d storage members to form a cluster: found %d %q",
 			p.expect, len(p.storage), slices.Sorted(maps.Keys(p.storage)))

@@ -57,7 +57,7 @@ var (
 		"the raft log can't be written: this member follows it again once it can")
 	RaftLogWritable  = info("raft_log_writable", "the raft log can be written again")
 	RecoveryFollowed = warning("recovery_followed",
-		"a recovery began a new generation of the agreed state: changes that the recovery did not include are dropped")
+		"a recovery began a new generation of the cluster state: changes that the recovery did not include are dropped")
 	RingFlagsIgnored = warning("ring_flags_ignored",
 		"--partitions and --replicas are ignored: the cluster was created with other values")
 	RingRefused   = warning("ring_refused", "a newer ring was not taken over").perMinute(6)
@@ -65,7 +65,7 @@ var (
 		"another member has a newer ring that could not be fetched").perMinute(2)
 	StateRefused = warning("state_refused", "a state was not taken over")
 	StateUnsaved = failure("state_unsaved",
-		"the agreed state can't be saved: this member will follow the log again once its disk has room")
+		"the cluster state can't be saved: this member will follow the log again once its disk has room")
 	VoteNotRegained = warning("vote_not_regained", "this member has its log again, and does not vote yet")
 	VoteRegained    = info("vote_regained", "this member has its log again, and votes")
 )

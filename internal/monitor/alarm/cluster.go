@@ -21,7 +21,7 @@ var clusterRules = []*Rule{
 		When:       "a member has no connection to another, or gets no answer from it",
 		RaiseAfter: 30 * time.Second,
 		ClearAfter: 10 * time.Second,
-		Action:     "Start the member again, or mend the network. If it is gone for good, replace it.",
+		Action:     "Start the member again, or fix the network. If it is permanently lost, replace it.",
 		Steps: []Step{
 			{
 				"Look at who has raised the alarm. If only some members have, the network between them and the member is at fault.", "ringd_peer_up",
@@ -65,7 +65,7 @@ var clusterRules = []*Rule{
 		Name: "no_leader", Severity: Warning, check: noLeader,
 		Meaning: "The members can't agree on changes of members, bucket types, settings or accounts, and moves can't end. Reads and writes don't need a leader, only enough owners.",
 		When:    "a member knows no raft leader", RaiseAfter: 30 * time.Second, ClearAfter: 10 * time.Second,
-		Action: "Bring back a majority of the voters. If they are gone for good, recover the cluster.",
+		Action: "Bring back a majority of the voters. If they are permanently lost, recover the cluster.",
 		Steps: []Step{
 			{
 				"`ringctl status` shows the voters in the column `raft`. More than half of them must run and reach each other.", "ringd_raft_voters",
@@ -123,7 +123,7 @@ var clusterRules = []*Rule{
 		When:          "a member has not applied a change that others applied more than a minute ago",
 		RaiseAfter:    10 * time.Second,
 		ClearAfter:    10 * time.Second,
-		Action:        "Mend the member's disk. If the disk is well, restart the leader.",
+		Action:        "Fix the member's disk. If the disk is healthy, restart the leader.",
 		Steps: []Step{
 			{
 				"Look for the member's events `raft_log_unwritable`, `state_unsaved` and `raft_error` in `ringctl events`. If there are any, free some space on its disk, or fix the disk. It then follows by itself.", "ringd_events_total",
@@ -141,7 +141,7 @@ var clusterRules = []*Rule{
 		When:          "the members run different versions of ringd, or of the protocol between members",
 		RaiseAfter:    30 * time.Minute,
 		ClearAfter:    10 * time.Second,
-		Action:        "Upgrade the remaining members, or go back to the earlier version.",
+		Action:        "Upgrade the remaining members, or downgrade the others.",
 		Steps: []Step{
 			{
 				"The alarm's detail says which member runs which version. Restart the members with the old version one at a time, with the new program.", "ringd_build_info",

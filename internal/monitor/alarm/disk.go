@@ -38,7 +38,7 @@ var diskRules = []*Rule{
 		When:       "less than `disk_reserve_bytes` is free",
 		Until:      "the member takes writes",
 		ClearAfter: 10 * time.Second,
-		Action:     "Make room on the member's disk now.",
+		Action:     "Free space on the member's disk now.",
 		Steps: []Step{
 			{
 				"Compare the store's size with the disk's. If the store is small, other files fill the disk: remove those. Never remove files from the data directory.", "ringd_store_bytes",

@@ -11,7 +11,7 @@ var podRules = []*Rule{
 		Name:       "pods_differ",
 		Severity:   Warning,
 		check:      podsDiffer,
-		Meaning:    "The cluster does not have the members that its StatefulSet asks for, and has not mended that by itself.",
+		Meaning:    "The cluster does not have the members that its StatefulSet asks for, and has not corrected that by itself.",
 		When:       "a pod of the StatefulSet has not joined, a member without a pod is down, or the StatefulSet can't be read",
 		RaiseAfter: 2 * time.Minute,
 		ClearAfter: 10 * time.Second,

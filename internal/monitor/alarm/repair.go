@@ -62,7 +62,7 @@ var repairRules = []*Rule{
 		When:       "all members can be reached, but an anti-entropy session has not succeeded within five times `anti_entropy_every` (30 seconds at least)",
 		Until:      "each session has succeeded within that time",
 		RaiseAfter: 5 * time.Minute, ClearAfter: 30 * time.Second,
-		Action: "Mend what makes comparisons fail, or give them more bandwidth.",
+		Action: "Fix what makes anti-entropy fail, or give it more bandwidth.",
 		Steps: []Step{
 			{
 				"If sessions fail, the alarm's detail has the last error. Mostly the other owner's disk is full or failing: fix that first.",
@@ -88,7 +88,7 @@ var repairRules = []*Rule{
 		RaiseAfter: 2 * time.Minute,
 		Unbroken:   true,
 		ClearAfter: 10 * time.Second,
-		Action:     "Mend the member that the move waits for, or cancel the moves.",
+		Action:     "Fix the member that the move waits for, or cancel the moves.",
 		Steps: []Step{
 			{
 				"Check that the old and the new owner both run. The alarm's detail names them, and has the last error.",

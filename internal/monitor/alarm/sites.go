@@ -28,7 +28,7 @@ var siteRules = []*Rule{
 		When:       "a bucket type of a link has no connection for some of its keys",
 		RaiseAfter: time.Minute,
 		ClearAfter: 10 * time.Second,
-		Action:     "Mend the line or the other site, or unlink a site that is gone for good.",
+		Action:     "Fix the network or the other site, or unlink a site that is permanently lost.",
 		Steps: []Step{
 			{
 				"Find the site that dials with `ringctl site list`. Run `ringctl site status` there: only that site knows why the connection fails.", "ringd_site_up",
