@@ -185,3 +185,17 @@ func TestRecoveryReturnsASlotAfterALoss(t *testing.T) {
 	b.exchanged(nil, other, third)
 	b.noticed(vnode.NoticeWhole, 1)
 }
+
+// TestLossBeforeTheFirstRing checks that a member serves its first slots, though its empty store was replaced earlier.
+func TestLossBeforeTheFirstRing(t *testing.T) {
+	b := newOwner(t)
+	first := b.config.Ring
+	withoutOwners, err := ring.New(ring.Config{Seed: 1, Partitions: 8, Replicas: 3})
+	b.equal("error", err, nil)
+	b.config.Ring = withoutOwners
+	b.lose()
+	b.config.Ring = first
+	b.install()
+	b.do(set("k", "v"))
+	b.shows(get("k"), "[v]")
+}

@@ -178,6 +178,9 @@ func (o *ownership) replaceCorruptStatus() {
 // lostSlot returns the replica slot status to use when the stored one is lost, and whether the given member
 // is an owner of partition id.
 func lostSlot(id ring.PartitionID, self ring.MemberID, r *ring.Ring, move replica.Move) (SlotStatus, bool) {
+	if !r.HasOwners() {
+		return SlotStatus{}, false // the cluster has no data yet, so the vnode can be one of its first owners
+	}
 	role := RoleOf(id, self, r, move)
 	return LostSlotStatus(&role), role.IsOwner
 }
