@@ -3,6 +3,7 @@ package pebblestore
 import (
 	"context"
 	"errors"
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -11,11 +12,17 @@ import (
 
 const (
 	// garbageMax is the fraction of blob file space that deleted values may occupy before Pebble
-	// rewrites the files with the most garbage. Under random overwrites, a limit of 0.2 costs 1.7
+	// rewrites the files with the most garbage. Under random overwrites, a limit of 0.18 costs 2
 	// copies of each value, and 0.1 would cost 4.
-	garbageMax = 0.2
+	garbageMax = 0.18
 	// urgentGarbageMax replaces garbageMax at the end of a Reclaim on a disk that is short of space.
 	urgentGarbageMax = 0.01
+	// extraDepthPerPercent is added to blobDepthMax for each percentage point of garbage above
+	// garbageMax, up to extraDepthMax.
+	extraDepthPerPercent = blobDepthMax / 2
+	extraDepthMax        = blobDepthMax
+	// extraCompactionsMax bounds blobRewriteController.extraCompactions.
+	extraCompactionsMax = 4
 	// rewritePause is the backoff after a failed rewrite. Without it, Pebble would retry immediately.
 	rewritePause = 10 * time.Second
 	// garbageCheckEvery is how often Reclaim checks whether the rewrites are done.
@@ -31,12 +38,13 @@ type blobRewriteController struct {
 	// urgent counts the running calls of Store.Reclaim that found the disk short of space. The field
 	// waiting counts those that are blocked in blobRewriteController.await.
 	urgent, waiting atomic.Int64
+	// garbageBits is the share of garbage after the last compaction or rewrite, as math.Float64bits.
+	garbageBits atomic.Uint64
 	// input is the number of the blob file that is being rewritten, and output is the file that will
 	// replace it.
 	input        atomic.Uint64
 	output       atomic.Pointer[rewrittenBlob]
 	lastFailure  atomic.Pointer[rewriteFailure]
-	lastBegin    atomic.Pointer[time.Time]
 	writtenBytes atomic.Uint64
 }
 
@@ -57,14 +65,47 @@ func (r *blobRewriteController) garbageAllowed() float64 {
 	return garbageMax
 }
 
-// areFrequent reports whether a rewrite has begun within the last minute.
-func (r *blobRewriteController) areFrequent() bool {
-	last := r.lastBegin.Load()
-	return last != nil && time.Since(*last) < time.Minute
+// depthAllowed returns how many overlapping blob files a table may refer to before a compaction
+// copies its values.
+//
+// Each copied value becomes garbage in its old file. Under uniform writes, all tables reach a fixed
+// limit at about the same time, and make garbage faster than rewrites can remove it. So the limit
+// rises while the rewrites are behind.
+func (r *blobRewriteController) depthAllowed() int {
+	if r.urgent.Load() > 0 {
+		return math.MaxInt32 // too little free space to copy values
+	}
+	return blobDepthMax + int(min(r.percentAbove(garbageMax)*extraDepthPerPercent, extraDepthMax))
+}
+
+// extraCompactions returns how many compactions may run beyond Pebble's limit: one for each
+// percentage point of excess garbage. Pebble starts a rewrite only if it can start no compaction of
+// tables, so within its limit, steady writes can starve the rewrites.
+func (r *blobRewriteController) extraCompactions() int64 {
+	excess := r.percentAbove(r.garbageAllowed())
+	extra := int64(math.Ceil(excess))
+	if r.urgent.Load() > 0 {
+		return min(extra, 1) // each compaction needs free space
+	}
+	return min(extra, extraCompactionsMax)
+}
+
+// percentAbove returns by how many percentage points the share of garbage exceeds limit, or 0.
+func (r *blobRewriteController) percentAbove(limit float64) float64 {
+	share := math.Float64frombits(r.garbageBits.Load())
+	return 100 * max(share-limit, 0)
+}
+
+// measureGarbage records the share of garbage. The caller must not hold Pebble's lock.
+func (r *blobRewriteController) measureGarbage(db *pebble.DB) {
+	if !r.isAllowed.Load() {
+		return // db is still being opened
+	}
+	share := garbageShare(db.Metrics())
+	r.garbageBits.Store(math.Float64bits(share))
 }
 
 func (r *blobRewriteController) begin(i pebble.BlobFileRewriteInfo) {
-	r.lastBegin.Store(new(time.Now()))
 	r.input.Store(uint64(i.Input.DiskFileNum))
 }
 
@@ -114,7 +155,13 @@ func (r *blobRewriteController) await(ctx context.Context, db *pebble.DB) error 
 	}
 }
 
-func hasGarbage(m *pebble.Metrics) bool {
+func hasGarbage(m *pebble.Metrics) bool { return garbageShare(m) > urgentGarbageMax }
+
+// garbageShare returns the fraction of the bytes in blob files that no table refers to.
+func garbageShare(m *pebble.Metrics) float64 {
+	if m.BlobFiles.ValueSize == 0 {
+		return 0
+	}
 	garbage := m.BlobFiles.ValueSize - m.BlobFiles.ReferencedValueSize
-	return garbage > 0 && float64(garbage)/float64(m.BlobFiles.ValueSize) > urgentGarbageMax
+	return float64(garbage) / float64(m.BlobFiles.ValueSize)
 }

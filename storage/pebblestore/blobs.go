@@ -20,11 +20,11 @@ const (
 	blobValueBytesMin = blockBytes + 1
 	// blobDepthMax is how many overlapping blob files a table may refer to. Beyond that, a
 	// compaction copies the values to new files. That bounds the number of files and the size of
-	// the manifest.
+	// the manifest. See also blobRewriteController.depthAllowed.
 	blobDepthMax = 500
 	// flushedTableBytes is the target size of a flushed sstable together with its blob file. Pebble's
-	// default of 2 MiB would create four times as many files.
-	flushedTableBytes = 8 << 20
+	// default of 2 MiB would create more files than it can rewrite, because each rewrite waits for syncs.
+	flushedTableBytes = 16 << 20
 	// baseTableBytes is Pebble's default for the base level's table size and for FlushSplitBytes. It is
 	// set explicitly, because Pebble would otherwise scale both with flushedTableBytes.
 	baseTableBytes = 4 << 20
@@ -43,19 +43,15 @@ func refersToBlobs(t pebble.SSTableInfo) bool { return len(t.GetBlobReferenceFil
 // setValueSeparation makes Pebble keep large values in blob files while isEnabled returns true.
 func setValueSeparation(o *pebble.Options, isEnabled func() bool, r *blobRewriteController) {
 	o.Experimental.ValueSeparationPolicy = func() pebble.ValueSeparationPolicy {
-		policy := pebble.ValueSeparationPolicy{
+		return pebble.ValueSeparationPolicy{
 			Enabled:               isEnabled(),
 			MinimumSize:           blobValueBytesMin,
-			MaxBlobReferenceDepth: blobDepthMax,
+			MaxBlobReferenceDepth: r.depthAllowed(),
 			// Let Pebble rewrite blob files of any age. A minimum of 0 would exclude some, because
 			// file ages are negative after the clock is set back.
 			RewriteMinimumAge:  -math.MaxInt64,
 			TargetGarbageRatio: r.garbageAllowed(),
 		}
-		if r.urgent.Load() > 0 {
-			policy.MaxBlobReferenceDepth = math.MaxInt32 // too little free space to copy values
-		}
-		return policy
 	}
 	inTables := pebble.SpanPolicy{ValueStoragePolicy: pebble.ValueStorageLowReadLatency}
 	o.Experimental.SpanPolicyFunc = pebble.MakeStaticSpanPolicyFunc(bytes.Compare,
@@ -63,17 +59,13 @@ func setValueSeparation(o *pebble.Options, isEnabled func() bool, r *blobRewrite
 	o.TargetFileSizes[0] = flushedTableBytes
 	o.TargetFileSizes[1] = baseTableBytes
 	o.FlushSplitBytes = baseTableBytes
-	usualRange := o.CompactionConcurrencyRange
-	o.CompactionConcurrencyRange = func() (normally, most int) {
-		normally, most = usualRange()
-		if r.areFrequent() {
-			// Allow one more compaction, because blob rewrites have the lowest priority and would fall behind.
-			return normally + 1, most + 1
-		}
-		return normally, most
-	}
 	o.EventListener.BlobFileRewriteBegin = r.begin
 	o.EventListener.BlobFileRewriteEnd = r.end
+	scheduler := o.Experimental.CompactionScheduler.(*compactionScheduler)
+	scheduler.afterEach = func(db *pebble.DB) {
+		r.measureGarbage(db)
+		scheduler.extra.Store(r.extraCompactions())
+	}
 }
 
 // blobFile is a blob file that is in use. Tables refer to its id. A rewrite keeps the id, and makes

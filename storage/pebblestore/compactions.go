@@ -8,7 +8,8 @@ import (
 
 const (
 	// compactionsMax bounds the compactions that run concurrently, however many cores there are:
-	// they share one disk, and each takes space for what it writes.
+	// they share one disk, and each takes space for what it writes. Only a backlog of blob rewrites
+	// adds more (see extraCompactionsMax).
 	compactionsMax = 8
 	// sublevelsPerCompaction is how many sublevels of level 0 make Pebble add a compaction. Pebble
 	// begins to compact level 0 at about the same number of sublevels. Pebble's default of 10 would

@@ -13,18 +13,22 @@ import (
 // poll, because Pebble does not announce every increase of its concurrency limit.
 const regrantEvery = 100 * time.Millisecond
 
-// compactionScheduler lets as many compactions run as Pebble's limit allows. Pebble's own scheduler
-// decides the same, but wakes up ten times a second forever. This one has a timer only while a
-// compaction waits.
+// compactionScheduler limits how many compactions run at once. Pebble's own scheduler wakes up ten
+// times a second forever. This one has a timer only while a compaction waits.
 //
 // A compactionScheduler serves one database, and also acts as the pebble.CompactionGrantHandle of
 // every compaction.
 type compactionScheduler struct {
 	db pebble.DBForCompaction
+	// afterEach, if set, is called after each compaction or blob rewrite that s has started. Unlike
+	// Pebble's event listeners, it may call the database.
+	afterEach func(*pebble.DB)
 	// timer calls s.grant. It is armed when a compaction is refused, and rearmed until no compaction is
 	// waiting.
 	timer   *time.Timer
 	running atomic.Int64
+	// extra is added to Pebble's concurrency limit.
+	extra atomic.Int64
 	// isPaused keeps all compactions from starting.
 	isPaused atomic.Bool
 
@@ -66,7 +70,8 @@ func (s *compactionScheduler) TrySchedule() (bool, pebble.CompactionGrantHandle)
 func (s *compactionScheduler) UpdateGetAllowedWithoutPermission() { s.timer.Reset(0) }
 
 func (s *compactionScheduler) isBelowLimit() bool {
-	return !s.isPaused.Load() && s.running.Load() < int64(s.db.GetAllowedWithoutPermission())
+	limit := int64(s.db.GetAllowedWithoutPermission()) + s.extra.Load()
+	return !s.isPaused.Load() && s.running.Load() < limit
 }
 
 // grant starts waiting compactions up to the concurrency limit. Pebble does not call TrySchedule
@@ -88,8 +93,17 @@ func (s *compactionScheduler) grant() {
 
 // Done implements pebble.CompactionGrantHandle.
 func (s *compactionScheduler) Done() {
+	s.callAfterEach()
 	s.running.Add(-1)
 	s.grant()
+}
+
+func (s *compactionScheduler) callAfterEach() {
+	s.granting.Lock() // keeps the database open
+	defer s.granting.Unlock()
+	if s.afterEach != nil && !s.unregistered.Load() {
+		s.afterEach(s.db.(*pebble.DB))
+	}
 }
 
 // Started implements pebble.CompactionGrantHandle.

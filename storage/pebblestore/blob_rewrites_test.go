@@ -1,0 +1,87 @@
+package pebblestore
+
+import (
+	"sync"
+	"testing"
+	"testing/synctest"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/ringd/ringd/internal/testing/bubble"
+)
+
+// stalledRewritesFS blocks the rewrites of blob files until resume is closed.
+type stalledRewritesFS struct {
+	vfs.FS
+	resume chan struct{}
+}
+
+func (fs stalledRewritesFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	if category == blobRewriteWrites {
+		<-fs.resume
+	}
+	return fs.FS.Create(name, category)
+}
+
+func TestCompactionsCopyValuesOnlyAfterRewritesCatchUp(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		const files = blobDepthMax + 20
+		fs := stalledRewritesFS{FS: vfs.NewMem(), resume: make(chan struct{})}
+		s := newBlobStore(t, fs)
+		s.options.MemtableBytes = 64 << 10
+		s.reopen()
+		// Each flush adds one key and overwrites key 0, so half of each blob file becomes garbage.
+		for key := 1; key <= files; key++ {
+			s.write(0, key+1, key, blobValueBytes)
+			s.flush()
+		}
+		if n := s.db.Metrics().BlobFiles.LiveCount; n != files {
+			t.Errorf("while rewrites were stalled, compactions merged %d blob files into %d", files, n)
+		}
+		close(fs.resume)
+		synctest.Wait()
+		for range 10 {
+			s.write(0, 1, 1, blobValueBytes)
+			s.flush()
+		}
+		if n := s.db.Metrics().BlobFiles.LiveCount; n > 10 {
+			t.Errorf("%d blob files are left after the rewrites have caught up", n)
+		}
+		s.check()
+	})
+}
+
+func TestBusyCompactionsDoNotStarveRewrites(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		must := func(err error) {
+			t.Helper()
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		var rewrites blobRewriteController
+		scheduler := new(compactionScheduler)
+		o := &pebble.Options{FS: vfs.NewMem(), FormatMajorVersion: format, EventListener: new(pebble.EventListener)}
+		o.Experimental.CompactionScheduler = scheduler
+		setValueSeparation(o, func() bool { return true }, &rewrites)
+		// After the first compaction, Pebble's only slot stays taken, as under a steady backlog.
+		takeSlot := sync.OnceFunc(func() { scheduler.running.Add(1) })
+		o.EventListener.CompactionEnd = func(pebble.CompactionInfo) { takeSlot() }
+		db, err := pebble.Open(testDir, o)
+		must(err)
+		defer func() { must(db.Close()) }()
+		rewrites.isAllowed.Store(true)
+
+		for _, keys := range []int{10, 5} {
+			for key := range keys {
+				must(db.Set(blobKey(key), make([]byte, blobValueBytes), nil))
+			}
+			must(db.Flush())
+		}
+		synctest.Wait()
+		if stored := db.Metrics().BlobFiles.ValueSize / blobValueBytes; stored != 10 {
+			t.Errorf("blob files hold %d values for 10 keys", stored)
+		}
+	})
+}
