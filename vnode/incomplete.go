@@ -100,7 +100,7 @@ func (o *ownership) mayLackIndexes() bool {
 	if o.isIncomplete || o.slot == unknownStatus {
 		return true
 	}
-	// Releases up to 0.4 store no status after such a loss, unless the vnode is an owner.
+	// Releases up to 0.4 leave no record of such a loss, unless the vnode is an owner.
 	role := o.role()
 	holdsSlot := role.IsOwner && o.slot.Holds(&role)
 	return !holdsSlot && o.slot == SlotStatus{}
@@ -248,8 +248,10 @@ func Lose(
 	slot, isOwner := lostSlot(id, self, clusterState.Ring, clusterState.Moves[id])
 	if isOwner {
 		b.Set(records.PartitionKey(id, incompleteRecord), []byte{records.Version})
+		b.Set(records.PartitionKey(id, slotRecord), slot.encode())
+	} else if slot == unknownStatus {
+		b.Set(records.PartitionKey(id, slotLostRecord), []byte{records.Version})
 	}
-	b.Set(records.PartitionKey(id, slotRecord), slot.encode())
 	if clusterState.SparseTrees {
 		tree.MarkDoubted(b, id)
 	}

@@ -162,6 +162,25 @@ func TestFormerOwnerLosesItsIndexes(t *testing.T) {
 		b.do(sentBy{fourth, replica.BeginMove{Move: 6}})
 		b.equal("tree entries", b.countTreeEntries(), 1)
 	})
+	t.Run("it gets a slot again, with only the records that release 0.4 knows", func(t *testing.T) {
+		b := newFormerOwner(t, "k")
+		b.lose()
+		_, err := b.disk.Get(metaKey("standing"))
+		b.equal("reading the slot status", err, storage.ErrNotFound)
+		b.tamper(func(changes *storage.Batch) { changes.Delete(metaKey("slot-lost")) })
+		b.crash()
+		b.plan(replica.Move{Number: 6, From: fourth, To: self})
+		b.do(sentBy{fourth, replica.BeginMove{Move: 6}})
+		b.equal("tree entries", b.countTreeEntries(), 1)
+	})
+	t.Run("a disaster recovery returns its first slot", func(t *testing.T) {
+		b := newFormerOwner(t, "k")
+		b.lose()
+		b.config.Ring = newOwner(t).config.Ring
+		b.crash()
+		b.do(replica.TakeSlot{})
+		b.equal("tree entries", b.countTreeEntries(), 1)
+	})
 	t.Run("the cluster allows sparse trees", func(t *testing.T) {
 		b := newFormerOwner(t, "k")
 		b.lose()

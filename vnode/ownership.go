@@ -15,6 +15,11 @@ import (
 // for lost large values.
 const slotRecord, incompleteRecord, lacksValuesRecord = "standing", "incomplete", "lacks-values"
 
+// slotLostRecord is a marker that stands for unknownStatus while there is no slotRecord. Lose can't
+// store that status as a slotRecord: after a downgrade, release 0.4 rebuilds a former owner's lost
+// indexes only if there is none.
+const slotLostRecord = "slot-lost"
+
 // ownership is what a vnode knows about its right to serve its partition: the status of its replica slot,
 // and whether it has all the slot's data. Other code reads its fields, but only its methods change
 // them.
@@ -58,6 +63,7 @@ func (o *ownership) beginIncarnation(incarnation uint64) { o.incarnation = incar
 func (o *ownership) reset() {
 	o.batch.Delete(records.PartitionKey(o.id, incompleteRecord))
 	o.batch.Delete(records.PartitionKey(o.id, slotRecord))
+	o.batch.Delete(records.PartitionKey(o.id, slotLostRecord))
 	o.slot = SlotStatus{}
 	o.informed = nil
 	o.isIncomplete = false
@@ -152,7 +158,14 @@ func (o *ownership) saveSlot() {
 
 func (o *ownership) loadSlot() error {
 	encoded, found, err := o.batch.Lookup(records.PartitionKey(o.id, slotRecord))
-	if err != nil || !found {
+	if err != nil {
+		return err
+	}
+	if !found {
+		_, wasLost, err := o.batch.Lookup(records.PartitionKey(o.id, slotLostRecord))
+		if wasLost {
+			o.slot = unknownStatus
+		}
 		return err
 	}
 	o.slot, err = decodeSlotStatus(encoded)

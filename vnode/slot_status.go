@@ -16,7 +16,8 @@ import (
 // Invariant: assume that an owner got its replica slot through move (handoff) M. The owner has all
 // acknowledged writes of the slot if and only if the field arrival equals M, hasArrived is set, and
 // ownership.isIncomplete is false. If the slot has had the same owner since the cluster's first
-// ring, that owner has everything unless wasDropped is set or the vnode is incomplete.
+// ring, that owner has everything unless wasDropped is set, the status is unknownStatus, or the
+// vnode is incomplete.
 type SlotStatus struct {
 	// arrival is the number of the move (handoff) that brought or is bringing the replica slot to
 	// this vnode, or 0.
@@ -115,7 +116,7 @@ func (s *SlotStatus) BeginMove(r *Role, from ring.MemberID, m replica.BeginMove)
 // beginArrival prepares the vnode to receive the data of a replica slot, unless it is already
 // prepared for the same move (handoff).
 func (s *SlotStatus) beginArrival(move uint64) SlotChange {
-	if s.arrival == move && !s.wasDropped && !s.isCopy {
+	if s.arrival == move && !s.wasDropped && !s.isCopy && *s != unknownStatus {
 		return SlotChange{Next: *s}
 	}
 	// Keep s.fence, which records an earlier outgoing handoff, until the incoming one is complete. The
