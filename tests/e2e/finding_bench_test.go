@@ -16,6 +16,7 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // document returns a JSON object of 100 B with five fields. Ten consecutive numbers i give the field a the same term.
@@ -97,11 +98,11 @@ func BenchmarkDrop(b *testing.B) {
 	b.ReportMetric(time.Since(began).Seconds(), "drop-s")
 	away.Start()
 	began = time.Now()
-	for tick := time.Tick(time.Second); time.Since(began) < 2*time.Minute; <-tick {
-		if !slices.ContainsFunc(cluster.Members, func(m *proctest.Process) bool { return tableMegabytes(m) > before/10 }) {
-			break
-		}
-	}
+	isLarge := func(m *proctest.Process) bool { return tableMegabytes(m) > before/10 }
+	limits := wait.Limits{Within: 7 * time.Minute, Every: time.Second}
+	limits.Until(b, "nine tenths of the space are free", func() bool {
+		return !slices.ContainsFunc(cluster.Members, isLarge)
+	})
 	b.ReportMetric(time.Since(began).Seconds(), "freed-s")
 	b.ReportMetric(before, "MB-before")
 	for _, m := range cluster.Members {
