@@ -94,10 +94,17 @@ func (h *homeOperator) demote(w *world) {
 	h.change(w, t, home.Demote(t.Sharing, w.now), "is demoted")
 }
 
+// needsPromotion reports whether the type has no home. A former home without links does not count:
+// nothing can tell it of its successor, and no mirror can follow it.
+func (h *homeOperator) needsPromotion() bool {
+	counts := func(w *world) bool { return w == h.latest() || h.f.mirrors == nil || h.f.mirrors.hasLink(w) }
+	return !slices.ContainsFunc(h.claimants(), counts)
+}
+
 func (h *homeOperator) maintain() {
 	switch {
 	case h.isAttempting:
-	case h.goal == nil && len(h.claimants()) == 0, h.attempts > promoteAttemptsMax:
+	case h.goal == nil && h.needsPromotion(), h.attempts > promoteAttemptsMax:
 		h.aimAt(h.f.anySite())
 	case h.goal != nil:
 		h.attempts++

@@ -82,6 +82,12 @@ func (ms *mirrorDriver) maintainConns() {
 	}
 }
 
+// hasLink reports whether w has a source, or is the source of another site.
+func (ms *mirrorDriver) hasLink(w *world) bool {
+	follows := func(mirror *world) bool { return ms.sources[mirror] == w }
+	return ms.sources[w] != nil || slices.ContainsFunc(ms.f.sites, follows)
+}
+
 func (ms *mirrorDriver) connOf(w *world) *mirrorConn {
 	for _, ln := range ms.conns {
 		if ln.copier.m.w == w && !ln.hasEnded() {
