@@ -81,7 +81,7 @@ func CheckLiveness(h history.History, c Conditions) (found []history.Anomaly) {
 	// The start counts as a fault: members have just met, and learn of new bucket types late.
 	outages := append(liveness.Outages{{}}, h.Outages...)
 	for _, op := range h.Ops {
-		if op.Failure == "" || c.hasRunOutOfTime(op) {
+		if op.Failure == "" || c.hasRunOutOfTime(op) || isResentTooLate(h.Ops, op) {
 			continue
 		}
 		if !outages.Excuse(liveness.Request{Member: op.Member, NeedsAll: needsAll(op), Begin: op.Begin, End: op.End}) {
