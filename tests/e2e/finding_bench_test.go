@@ -98,13 +98,10 @@ func BenchmarkDrop(b *testing.B) {
 	b.ReportMetric(time.Since(began).Seconds(), "drop-s")
 	away.Start()
 	began = time.Now()
+	isLarge := func(m *proctest.Process) bool { return tableMegabytes(m) > before/10 }
 	limits := wait.Limits{Within: 7 * time.Minute, Every: time.Second}
-	limits.Until(b, "the returning member has freed nine tenths of what the others have", func() bool {
-		// Each member keeps its journal, key logs and checkpoints of trees.
-		kept := max(tableMegabytes(cluster.Members[0]), tableMegabytes(cluster.Members[1]))
-		freedByOthers := before - kept
-		freed := before - tableMegabytes(away)
-		return freedByOthers > before/2 && freed >= 0.9*freedByOthers
+	limits.Until(b, "nine tenths of the space are free", func() bool {
+		return !slices.ContainsFunc(cluster.Members, isLarge)
 	})
 	b.ReportMetric(time.Since(began).Seconds(), "freed-s")
 	b.ReportMetric(before, "MB-before")
