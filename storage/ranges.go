@@ -143,6 +143,14 @@ func (r Range) Overlaps(others []Range) bool { return len(r.Intersect(others)) >
 // their objects.
 func ValuesRange(partition uint32) Range { return rangesOf(partition, []byte{spaceValues})[0] }
 
+// PartitionMetaRanges returns the ranges of a vnode's metadata (see AppendPartitionMetaKey), without
+// its change logs.
+func PartitionMetaRanges(partition uint32) []Range {
+	head := appendHead(nil, spacePartition, partition)
+	logsLower, logsUpper := ChangeLogsRange(partition)
+	return []Range{{head, logsLower}, {logsUpper, prefixEnd(head)}}
+}
+
 // partitionSpaces are the keyspaces that are divided by partition.
 var partitionSpaces = []byte{
 	spaceData, spaceExpiry, spaceGraves, spaceHints, spaceTerms, spacePartition, spaceTree, spaceValues,

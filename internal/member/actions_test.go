@@ -34,6 +34,8 @@ func (s *faultyStore) Reclaim(_ context.Context, lower, upper []byte) error {
 	return s.err
 }
 
+func (s *faultyStore) EstimateBytes(_, _ []byte) (int64, error) { return 0, s.err }
+
 // sendOp is a handoff.Op that sends one message, and ends with the error in the answer.
 type sendOp struct {
 	send     replica.Send

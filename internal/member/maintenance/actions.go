@@ -9,8 +9,6 @@ import (
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/replica"
-	"github.com/ringd/ringd/ring"
-	"github.com/ringd/ringd/storage"
 )
 
 // Do starts an action that the upkeep state machine has requested, and returns immediately. It
@@ -100,38 +98,6 @@ func (mr *Runner) warn(kind *event.Kind, failure *replica.Error, fields ...any) 
 	default:
 		kind.Report(mr.log, fields...)
 	}
-}
-
-// reclaim frees the disk space of the deleted data of partition p. It carries out an upkeep.Reclaim.
-func (mr *Runner) reclaim(ctx context.Context, p ring.PartitionID) error {
-	for _, r := range storage.HeldRanges(uint32(p)) {
-		if err := mr.store.Reclaim(ctx, r.Lower, r.Upper); err != nil {
-			if ctx.Err() == nil {
-				event.PartitionSpaceKept.Report(mr.log, "partition", p, "error", err)
-			}
-			return err
-		}
-	}
-	event.PartitionSpaceFreed.Report(mr.log, "partition", p)
-	return nil
-}
-
-// reclaimBucket frees the disk space that a dropped bucket or a deleted bucket type used in one
-// partition.
-func (mr *Runner) reclaimBucket(ctx context.Context, do upkeep.ReclaimBucket) error {
-	ranges := storage.TypeRanges(uint32(do.Partition), []byte(do.Bucket.Type))
-	if t, exists := mr.node.State().BucketType(do.Bucket.Type); exists {
-		ranges = storage.BucketRanges(uint32(do.Partition), t.Name, do.Bucket.Bucket, t.Indexes.Names())
-	}
-	for _, r := range ranges {
-		if err := mr.store.Reclaim(ctx, r.Lower, r.Upper); err != nil {
-			if ctx.Err() == nil {
-				event.ReclaimFailed.Report(mr.log, "partition", do.Partition, "error", err)
-			}
-			return err
-		}
-	}
-	return nil
 }
 
 // deleteExpired executes w, the deletion of an expired key.

@@ -83,6 +83,8 @@ type Storage interface {
 	storage.Reader
 	// Reclaim frees the disk space of a range that was deleted.
 	Reclaim(ctx context.Context, lower, upper []byte) error
+	// EstimateBytes returns about how much disk space a range takes.
+	EstimateBytes(lower, upper []byte) (int64, error)
 }
 
 const (

@@ -35,7 +35,10 @@ func (t *Trees) needsCheckpoints() bool { return t.Keys() >= int64(t.leaves()/le
 // number of leaves. Amortized, that writes 8 bytes per tree for each change.
 func (t *Trees) checkpointIfDue() {
 	log := t.log.Range()
-	isRecent := t.hasCheckpoint && log.From <= t.checkpoint && log.To-t.checkpoint < uint64(t.leaves())
+	if t.hasCheckpoint && t.checkpoint < log.From {
+		t.outdateSavedSums() // the log no longer has the changes since, so the checkpoint only takes space
+	}
+	isRecent := t.hasCheckpoint && log.To-t.checkpoint < uint64(t.leaves())
 	switch {
 	case isRecent || !t.needsCheckpoints():
 	case t.sums == nil:

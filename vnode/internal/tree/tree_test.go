@@ -3,6 +3,7 @@ package tree_test
 import (
 	"encoding/hex"
 	"errors"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -17,16 +18,17 @@ const class = parttest.Class
 
 var allLeaves = replica.LeafRange{To: 2}
 
-// owner is a vnode with Merkle trees of two leaves.
+// owner is a vnode with Merkle trees.
 type owner struct {
 	*parttest.Vnode
-	group *tree.ExecutorState
-	trees *tree.Trees
+	leaves uint32
+	group  *tree.ExecutorState
+	trees  *tree.Trees
 }
 
-// newOwner returns an owner that has one key for each letter of names.
+// newOwner returns an owner with trees of two leaves, and one key for each letter of names.
 func newOwner(t *testing.T, isSparse bool, names string) *owner {
-	o := &owner{Vnode: parttest.New(t)}
+	o := &owner{Vnode: parttest.New(t), leaves: allLeaves.To}
 	o.View.SparseTrees = isSparse
 	o.load()
 	for _, name := range strings.Split(names, "") {
@@ -36,7 +38,7 @@ func newOwner(t *testing.T, isSparse bool, names string) *owner {
 }
 
 func (o *owner) load() {
-	o.group = tree.NewExecutorState(o.View, tree.Config{Leaves: allLeaves.To, IndexedFor: time.Hour})
+	o.group = tree.NewExecutorState(o.View, tree.Config{Leaves: o.leaves, IndexedFor: time.Hour})
 	o.trees = o.group.New(o.Batch, o.History)
 	o.Must(errors.Join(o.trees.LoadSums(), o.trees.LoadRoots()))
 	o.Must(o.trees.BecomeSparse(false))
@@ -102,6 +104,29 @@ func TestScanCountsWritesBehindIt(t *testing.T) {
 	o.Must(err)
 	o.Commit()
 	o.Must(o.trees.Check(o.Disk))
+}
+
+func TestEmptiedVnodeDeletesItsCheckpoint(t *testing.T) {
+	const keys = 900
+	o := &owner{Vnode: parttest.New(t), leaves: 1024}
+	o.View.SparseTrees = true
+	o.load()
+	changeAll := func(before, after tree.Entry) {
+		for i := range keys {
+			o.trees.Change(class, parttest.Key(strconv.Itoa(i)), before, after)
+			o.group.SaveRoots()
+			o.Commit()
+		}
+	}
+	hasCheckpoint := func() bool {
+		_, found, err := o.Batch.Lookup(storage.AppendPartitionMetaKey(nil, uint32(o.Batch.ID), "trees"))
+		o.Must(err)
+		return found
+	}
+	changeAll(tree.Entry{}, tree.Live(1))
+	o.Equal("a checkpoint while there are keys", hasCheckpoint(), true)
+	changeAll(tree.Live(1), tree.Entry{})
+	o.Equal("a checkpoint without keys", hasCheckpoint(), false)
 }
 
 func TestScanReturnsALostRecord(t *testing.T) {
