@@ -53,6 +53,24 @@ func TestCompactionsCopyValuesOnlyAfterRewritesCatchUp(t *testing.T) {
 }
 
 func TestBusyCompactionsDoNotStarveRewrites(t *testing.T) {
+	for _, c := range []struct {
+		running, urgent int64
+		want            uint64
+	}{
+		{running: 1, want: 10},
+		{running: 2, want: 10},
+		{running: 1, urgent: 1, want: 10},
+		{running: 2, urgent: 1, want: 15}, // a nearly full disk gets only one extra compaction
+	} {
+		if stored := valuesAfterOverwrites(t, c.running, c.urgent); stored != c.want {
+			t.Errorf("%+v: blob files hold %d values", c, stored)
+		}
+	}
+}
+
+// valuesAfterOverwrites writes 10 keys, overwrites 5, and returns how many values the blob files
+// keep. The given numbers of compactions and of urgent calls of Reclaim never end.
+func valuesAfterOverwrites(t *testing.T, running, urgent int64) (stored uint64) {
 	bubble.Test(t, func(t *testing.T) {
 		must := func(err error) {
 			t.Helper()
@@ -61,12 +79,13 @@ func TestBusyCompactionsDoNotStarveRewrites(t *testing.T) {
 			}
 		}
 		var rewrites blobRewriteController
+		rewrites.urgent.Store(urgent)
 		scheduler := new(compactionScheduler)
 		o := &pebble.Options{FS: vfs.NewMem(), FormatMajorVersion: format, EventListener: new(pebble.EventListener)}
 		o.Experimental.CompactionScheduler = scheduler
 		setValueSeparation(o, func() bool { return true }, &rewrites)
 		// After the first compaction, Pebble's only slot stays taken, as under a steady backlog.
-		takeSlot := sync.OnceFunc(func() { scheduler.running.Add(1) })
+		takeSlot := sync.OnceFunc(func() { scheduler.running.Add(running) })
 		o.EventListener.CompactionEnd = func(pebble.CompactionInfo) { takeSlot() }
 		db, err := pebble.Open(testDir, o)
 		must(err)
@@ -80,8 +99,7 @@ func TestBusyCompactionsDoNotStarveRewrites(t *testing.T) {
 			must(db.Flush())
 		}
 		synctest.Wait()
-		if stored := db.Metrics().BlobFiles.ValueSize / blobValueBytes; stored != 10 {
-			t.Errorf("blob files hold %d values for 10 keys", stored)
-		}
+		stored = db.Metrics().BlobFiles.ValueSize / blobValueBytes
 	})
+	return stored
 }

@@ -62,10 +62,8 @@ func setValueSeparation(o *pebble.Options, isEnabled func() bool, r *blobRewrite
 	o.EventListener.BlobFileRewriteBegin = r.begin
 	o.EventListener.BlobFileRewriteEnd = r.end
 	scheduler := o.Experimental.CompactionScheduler.(*compactionScheduler)
-	scheduler.afterEach = func(db *pebble.DB) {
-		r.measureGarbage(db)
-		scheduler.extra.Store(r.extraCompactions())
-	}
+	scheduler.afterEach = r.measureGarbage
+	scheduler.extra = r.extraCompactions
 }
 
 // blobFile is a blob file that is in use. Tables refer to its id. A rewrite keeps the id, and makes

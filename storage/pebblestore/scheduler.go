@@ -27,8 +27,9 @@ type compactionScheduler struct {
 	// waiting.
 	timer   *time.Timer
 	running atomic.Int64
-	// extra is added to Pebble's concurrency limit.
-	extra atomic.Int64
+	// extra, if set, returns how many compactions may run beyond Pebble's concurrency limit. It is
+	// called under Pebble's lock.
+	extra func() int64
 	// isPaused keeps all compactions from starting.
 	isPaused atomic.Bool
 
@@ -70,7 +71,10 @@ func (s *compactionScheduler) TrySchedule() (bool, pebble.CompactionGrantHandle)
 func (s *compactionScheduler) UpdateGetAllowedWithoutPermission() { s.timer.Reset(0) }
 
 func (s *compactionScheduler) isBelowLimit() bool {
-	limit := int64(s.db.GetAllowedWithoutPermission()) + s.extra.Load()
+	limit := int64(s.db.GetAllowedWithoutPermission())
+	if s.extra != nil {
+		limit += s.extra()
+	}
 	return !s.isPaused.Load() && s.running.Load() < limit
 }
 
