@@ -33,6 +33,13 @@ func isResentTooLate(ops []history.Op, op history.Op) bool {
 		}
 	}
 	return slices.ContainsFunc(accesses(original, verbPuts), func(put history.Access) bool {
-		return laterWrites[put.Key] >= writesRemembered
+		return requiresVersion(original, put.Key) && laterWrites[put.Key] >= writesRemembered
+	})
+}
+
+// requiresVersion reports whether op has a condition on key, at a version other than 0.
+func requiresVersion(op history.Op, key string) bool {
+	return slices.ContainsFunc(accesses(op, verbRequires), func(a history.Access) bool {
+		return a.Key == key && a.Version != 0
 	})
 }
