@@ -104,6 +104,23 @@ func TestSiteIsToldThatItsEntriesAreGone(t *testing.T) {
 	}
 }
 
+func TestSiteCatchesUpWithALogThatWasEmptiedBeforeACrash(t *testing.T) {
+	v := parttest.New(t)
+	logs, l := open(v, 1<<20)
+	for _, name := range []string{"a", "b"} { // writes that other vnodes have coordinated
+		l.Append(parttest.Key(name))
+		v.Commit()
+	}
+	v.View.TimeReached = v.View.TimeReached.Add(3 * time.Hour)
+	v.Must(logs.Trim("t"))
+	v.Commit()
+	v.Restart()
+	_, l = open(v, 1<<20)
+	answer, err := l.Export(changelog.ExportRequest{Told: v.History.Seen()})
+	v.Must(err)
+	v.Equal("the log is too short for a site that has all writes", answer.LogTooShort, false)
+}
+
 // The log tells keys in the order of their changes, and a scan in the order of their names.
 func TestLogGrowsWithTheKeys(t *testing.T) {
 	const changes = "tsrqponmlkjihgfedcba"

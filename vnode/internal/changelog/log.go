@@ -134,6 +134,11 @@ func (l *Log) dropSegment() {
 	l.logs.batch.DeleteRange(l.keyOf(first), l.keyOf(causal.Dot{Actor: first.Actor, Counter: end}))
 	l.floor = last
 	l.segments = l.segments[1:]
+	if len(l.segments) == 0 {
+		// No entry is left for recoverLastDot, so store the dot. If a crash left the version vector
+		// behind the floor, no reader could ever pass the floor.
+		l.logs.history.AddSeen(causal.Vector(nil).With(last))
+	}
 }
 
 // drop removes the header and all entries, if there is a log.
