@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/vnode/internal/changelog"
+	"github.com/ringd/ringd/vnode/internal/history"
 	"github.com/ringd/ringd/vnode/internal/parttest"
 	"github.com/ringd/ringd/vnode/internal/view"
 )
@@ -104,7 +105,7 @@ func TestSiteIsToldThatItsEntriesAreGone(t *testing.T) {
 	}
 }
 
-func TestSiteCatchesUpWithALogThatWasEmptiedBeforeACrash(t *testing.T) {
+func TestReadersCatchUpWithALogThatWasEmptiedBeforeACrash(t *testing.T) {
 	v := parttest.New(t)
 	logs, l := open(v, 1<<20)
 	for _, name := range []string{"a", "b"} { // writes that other vnodes have coordinated
@@ -119,6 +120,26 @@ func TestSiteCatchesUpWithALogThatWasEmptiedBeforeACrash(t *testing.T) {
 	answer, err := l.Export(changelog.ExportRequest{Told: v.History.Seen()})
 	v.Must(err)
 	v.Equal("the log is too short for a site that has all writes", answer.LogTooShort, false)
+	at := present(v, l)
+	change(v, l, "dc")
+	v.Equal("a feed's keys, which a scan would have sorted", follow(v, l, at), "dc")
+}
+
+// A recovery can return to a cluster state from before the feed. The vnode then does not know of
+// its log, and keeps it through a loss of data.
+func TestOutdatedLogDoesNotCoverLostWrites(t *testing.T) {
+	v := parttest.New(t)
+	logs, l := open(v, 1<<20)
+	change(v, l, "a")
+	lost := v.History.Seen()
+	v.View.Types["t"] = view.BucketType{Class: parttest.Class}
+	logs.DropAll()
+	v.History.Forget(history.Owner)
+	v.Commit()
+	v.Restart()
+	v.View.Types["t"] = view.BucketType{Class: parttest.Class, Feed: replica.Feed{ID: 2, Retention: time.Hour}}
+	open(v, 1<<20)
+	v.Equal("the lost write counts as merged", v.History.Seen().Dominates(lost), false)
 }
 
 // The log tells keys in the order of their changes, and a scan in the order of their names.

@@ -85,15 +85,20 @@ func (l *Log) Append(k replica.Key) {
 
 // recoverLastDot adds the dot of the log's last entry to the vnode's version vector, after the log
 // was loaded. A crash may have left the vector behind the log, because Append stores the actor's
-// counter only at the start of a segment.
+// counter only at the start of a segment. If all entries were trimmed, the floor has that dot.
 func (l *Log) recoverLastDot() {
-	if len(l.segments) == 0 {
-		return
+	last := l.floor
+	if len(l.segments) > 0 {
+		last = l.last().last
 	}
-	h, last := l.logs.history, l.last().last
-	if !h.Seen().Covers(last) {
-		h.AddSeen(causal.Vector(nil).With(last))
-	}
+	l.logs.history.RaiseSeen(causal.Vector(nil).With(last))
+}
+
+// isCurrent reports whether the log exists, and began after the feed was last turned on and after
+// the last recovery of the cluster.
+func (l *Log) isCurrent() bool {
+	v := l.logs.view
+	return l.feed != 0 && l.feed == v.Types[l.bucketType].Feed.ID && l.generation == v.Ring.Epoch().Generation
 }
 
 // loadLastDots finds the last entry of each segment, so that Append never has to read.
@@ -134,11 +139,6 @@ func (l *Log) dropSegment() {
 	l.logs.batch.DeleteRange(l.keyOf(first), l.keyOf(causal.Dot{Actor: first.Actor, Counter: end}))
 	l.floor = last
 	l.segments = l.segments[1:]
-	if len(l.segments) == 0 {
-		// No entry is left for recoverLastDot, so store the dot. If a crash left the version vector
-		// behind the floor, no reader could ever pass the floor.
-		l.logs.history.AddSeen(causal.Vector(nil).With(last))
-	}
 }
 
 // drop removes the header and all entries, if there is a log.

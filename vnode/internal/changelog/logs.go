@@ -52,7 +52,7 @@ func (ls *Logs) Current(bucketType string) (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	if l.feed == ls.view.Types[bucketType].Feed.ID && l.generation == ls.view.Ring.Epoch().Generation {
+	if l.isCurrent() {
 		return l, nil
 	}
 	l.drop()
@@ -96,7 +96,10 @@ func (ls *Logs) load(bucketType string) (*Log, error) {
 	if err := l.loadLastDots(); err != nil {
 		return nil, err
 	}
-	l.recoverLastDot()
+	// The dots of an outdated log may cover writes that the vnode has lost since.
+	if l.isCurrent() {
+		l.recoverLastDot()
+	}
 	ls.loaded[bucketType] = l
 	return l, nil
 }
