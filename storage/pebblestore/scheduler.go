@@ -27,8 +27,8 @@ type compactionScheduler struct {
 	// waiting.
 	timer   *time.Timer
 	running atomic.Int64
-	// extra, if set, returns how many compactions may run beyond Pebble's concurrency limit. It is
-	// called under Pebble's lock.
+	// extra, if set, returns how many compactions may run beyond Pebble's concurrency limit. It may
+	// be called under Pebble's lock.
 	extra func() int64
 	// isPaused keeps all compactions from starting.
 	isPaused atomic.Bool

@@ -11,13 +11,11 @@ import (
 
 // reclaim frees the disk space of the deleted data of partition p. It carries out an upkeep.Reclaim.
 func (mr *Runner) reclaim(ctx context.Context, p ring.PartitionID) error {
-	for _, r := range storage.HeldRanges(uint32(p)) {
-		if err := mr.store.Reclaim(ctx, r.Lower, r.Upper); err != nil {
-			if ctx.Err() == nil {
-				event.PartitionSpaceKept.Report(mr.log, "partition", p, "error", err)
-			}
-			return err
+	if err := reclaimDropped(ctx, mr.store, p, storage.HeldRanges(uint32(p))); err != nil {
+		if ctx.Err() == nil {
+			event.PartitionSpaceKept.Report(mr.log, "partition", p, "error", err)
 		}
+		return err
 	}
 	event.PartitionSpaceFreed.Report(mr.log, "partition", p)
 	return nil
