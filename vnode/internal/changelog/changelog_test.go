@@ -125,9 +125,8 @@ func TestReadersCatchUpWithALogThatWasEmptiedBeforeACrash(t *testing.T) {
 	v.Equal("a feed's keys, which a scan would have sorted", follow(v, l, at), "dc")
 }
 
-// A recovery can return to a cluster state from before the feed. The vnode then does not know of
-// its log, and keeps it through a loss of data.
-func TestOutdatedLogDoesNotCoverLostWrites(t *testing.T) {
+// A member can run on a cluster state from before the feed, as after a recovery.
+func TestLogOfAnUnknownFeedDoesNotCoverLostWrites(t *testing.T) {
 	v := parttest.New(t)
 	logs, l := open(v, 1<<20)
 	change(v, l, "a")
@@ -137,7 +136,6 @@ func TestOutdatedLogDoesNotCoverLostWrites(t *testing.T) {
 	v.History.Forget(history.Owner)
 	v.Commit()
 	v.Restart()
-	v.View.Types["t"] = view.BucketType{Class: parttest.Class, Feed: replica.Feed{ID: 2, Retention: time.Hour}}
 	open(v, 1<<20)
 	v.Equal("the lost write counts as merged", v.History.Seen().Dominates(lost), false)
 }

@@ -94,13 +94,6 @@ func (l *Log) recoverLastDot() {
 	l.logs.history.RaiseSeen(causal.Vector(nil).With(last))
 }
 
-// isCurrent reports whether the log exists, and began after the feed was last turned on and after
-// the last recovery of the cluster.
-func (l *Log) isCurrent() bool {
-	v := l.logs.view
-	return l.feed != 0 && l.feed == v.Types[l.bucketType].Feed.ID && l.generation == v.Ring.Epoch().Generation
-}
-
 // loadLastDots finds the last entry of each segment, so that Append never has to read.
 func (l *Log) loadLastDots() error {
 	b := l.logs.batch

@@ -52,7 +52,7 @@ func (ls *Logs) Current(bucketType string) (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	if l.isCurrent() {
+	if l.feed == ls.view.Types[bucketType].Feed.ID && l.generation == ls.view.Ring.Epoch().Generation {
 		return l, nil
 	}
 	l.drop()
@@ -96,8 +96,7 @@ func (ls *Logs) load(bucketType string) (*Log, error) {
 	if err := l.loadLastDots(); err != nil {
 		return nil, err
 	}
-	// The dots of an outdated log may cover writes that the vnode has lost since.
-	if l.isCurrent() {
+	if l.feed != 0 {
 		l.recoverLastDot()
 	}
 	ls.loaded[bucketType] = l
@@ -133,12 +132,10 @@ func (ls *Logs) Drop(bucketType string) {
 	delete(ls.loaded, bucketType)
 }
 
-// DropAll removes all logs.
+// DropAll removes all logs, including those of feeds that the member's cluster state lacks.
 func (ls *Logs) DropAll() {
-	if len(ls.view.WithFeeds()) > 0 {
-		ls.batch.DeleteRange(storage.ChangeLogsRange(uint32(ls.batch.ID)))
-		clear(ls.loaded)
-	}
+	ls.batch.DeleteRange(storage.ChangeLogsRange(uint32(ls.batch.ID)))
+	clear(ls.loaded)
 }
 
 // IsVisibleChange reports whether a feed's reader could tell a key's old and new object apart. If
