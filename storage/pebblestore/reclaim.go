@@ -37,6 +37,8 @@ func (s *Store) Reclaim(ctx context.Context, lower, upper []byte) error {
 	if isUrgent {
 		rewrites.urgent.Add(1)
 		defer rewrites.urgent.Add(-1)
+		restoreReserve := s.tables.lowerReserve(s.wal.dir)
+		defer restoreReserve()
 	}
 	tables, err := s.db.SSTables(pebble.WithKeyRangeFilter(lower, upper))
 	if err != nil {

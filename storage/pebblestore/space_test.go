@@ -76,6 +76,33 @@ func TestDeletionsMakeRoom(t *testing.T) {
 	}
 }
 
+func TestReclaimWorksBelowTheReserve(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := newSmallDisk(t, 64<<20)
+		o := roomOptions(t, disk)
+		o.ReserveBytes = func() int64 { return 128 << 20 }
+		s, err := Open(testDir, o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		putAll(t, s)
+		for i := range tableKeys {
+			mustPut(t, s, string(tableKey(i)), "small")
+		}
+		synctest.Wait()
+		all := storage.AllRange()
+		if err := s.Reclaim(t.Context(), all.Lower, all.Upper); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		s.db.TestOnlyWaitForCleaning()
+		if left := tableBytes(t, disk); left > tableValueBytes {
+			t.Errorf("tables still take %d bytes", left)
+		}
+	})
+}
+
 // TestCompactionsLeaveRoom: a compaction fails before it takes the room that the log needs, and is done
 // once there is room.
 func TestCompactionsLeaveRoom(t *testing.T) {

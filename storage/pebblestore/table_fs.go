@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -18,6 +19,8 @@ const (
 	// fullPause is how long a table write sleeps before it returns a disk-full error, to slow down
 	// Pebble's retries.
 	fullPause = time.Second
+	// loweredReserveMin is the least that lowerReserve leaves for the write-ahead log.
+	loweredReserveMin = 16 << 20
 )
 
 // tableFS is a file system that buffers the writes to tables and blob files, and watches the free
@@ -32,6 +35,8 @@ type tableFS struct {
 	vfs.FS
 	reserve func() int64  // Options.ReserveBytes
 	closing chan struct{} // closed with the store, to interrupt the pauses
+	// reserveMax, unless it is 0, limits the reserve. See lowerReserve.
+	reserveMax atomic.Int64
 
 	mu struct {
 		sync.Mutex
@@ -112,6 +117,24 @@ func (t *tableFS) delayIfFull(err error) error {
 	return err
 }
 
+// lowerReserve lets compactions use half of the space that is now free in dir, until restore is
+// called. Otherwise a disk with less than the reserve free could never get space back. If calls
+// overlap, the first restore ends them all.
+func (t *tableFS) lowerReserve(dir string) (restore func()) {
+	if usage, err := t.GetDiskUsage(dir); err == nil {
+		t.reserveMax.Store(max(int64(usage.AvailBytes/2), loweredReserveMin))
+	}
+	return func() { t.reserveMax.Store(0) }
+}
+
+// reserveBytes returns how much space compactions must leave free at present.
+func (t *tableFS) reserveBytes() int64 {
+	if limit := t.reserveMax.Load(); limit != 0 {
+		return min(t.reserve(), limit)
+	}
+	return t.reserve()
+}
+
 // checkSpace returns an error if less than the reserve is free.
 func (t *tableFS) checkSpace(name string, reserve int64) error {
 	usage, err := t.GetDiskUsage(t.PathDir(name))
@@ -146,7 +169,7 @@ func (t *tableOutputFile) Write(p []byte) (int, error) {
 	t.uncheckedBytes += len(p)
 	if t.category == compactionWrites && t.uncheckedBytes >= spaceCheckBytes {
 		t.uncheckedBytes = 0
-		if err := t.fs.checkSpace(t.name, t.fs.reserve()); err != nil {
+		if err := t.fs.checkSpace(t.name, t.fs.reserveBytes()); err != nil {
 			t.fs.notifyNoSpace()
 			return 0, t.fs.delayIfFull(err)
 		}
