@@ -40,6 +40,12 @@ type timedPoint struct {
 // add appends a reading to the history. It returns the reading from about alarm.Window earlier, or
 // the oldest one if the history is shorter than that.
 func (h *history) add(now *reading.Reading) (before *reading.Reading) {
+	if len(h.window) == 0 {
+		// Count the events of the member's start in the first window, so that they raise alarms.
+		start := *now
+		start.Events = nil
+		h.window = append(h.window, &start)
+	}
 	h.window = append(h.window, now)
 	for len(h.window) > 2 && now.Time.Sub(h.window[1].Time) >= alarm.Window-readEvery/2 {
 		h.window = slices.Delete(h.window, 0, 1)

@@ -112,6 +112,13 @@ func testDamagedFile(t *testing.T, values damagedValues, pattern func(store stri
 	if !m.Running() || !strings.Contains(m.Log(), "part of the store's data is gone") {
 		t.Errorf("the member says\n%s", m.Log())
 	}
+	wait.For(t, "an alarm about the disk", func(ctx context.Context) error {
+		alarms := c.Ctl().Run(ctx, "alarms").Output()
+		if !strings.Contains(alarms, "disk_failing (m0)") {
+			return errors.New(alarms)
+		}
+		return nil
+	})
 	wait.Until(t, "the corrupt file is removed", func() bool {
 		_, err := os.Stat(filepath.Join(m.Dir, "store", "damaged"))
 		return errors.Is(err, os.ErrNotExist)

@@ -39,6 +39,10 @@ func identifyStore(store *pebblestore.Store, dir *cluster.Dir, clusterState *sta
 			return err
 		}
 	}
+	if len(corrupt) > 0 {
+		// The process that found the corruption has exited, so this one raises the alarm.
+		event.StoreCorrupt.Report(log, "detail", "this start has discarded the unreadable blocks")
+	}
 	b := new(storage.Batch)
 	if journals := storage.JournalsRange(); journals.Overlaps(corrupt) {
 		// Discard all journals. Some of their entries are corrupt, so replaying the others could write

@@ -118,8 +118,10 @@ func diskLow(f ruleInput) []finding {
 	}
 	d := f.Storage.Disk
 	needed := float64(max(d.ReserveBytes, d.StoreBytes/4)) * f.limit(1, 1.25)
-	// A full disk has an alarm of its own.
-	return f.own(!d.Full && float64(d.FreeBytes-d.ReserveBytes) < needed,
+	if d.Full && !f.raised {
+		return nil // a full disk has an alarm of its own
+	}
+	return f.own(float64(d.FreeBytes-d.ReserveBytes) < needed,
 		"%s are free, and writes are refused below %s; the store takes %s",
 		formatBytes(d.FreeBytes), formatBytes(d.ReserveBytes), formatBytes(d.StoreBytes))
 }

@@ -184,6 +184,7 @@ func TestAlarmStaysWhileNobodyCanLook(t *testing.T) {
 		"disk_failing": {
 			func(r *reading.Reading) { r.Storage.Disk.FailedVnodes = 1 }, func(r *reading.Reading) { r.Upkeep.Corrupt = 1 },
 		},
+		"disk_low":  {free(150), func(r *reading.Reading) { free(50)(r); r.Storage.Disk.Full = true }},
 		"disk_slow": {func(r *reading.Reading) { r.Storage.Executors.Unsynced = time.Minute }, healthy},
 	} {
 		w := alarmState(t, 0.01)
