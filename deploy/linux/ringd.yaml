@@ -41,7 +41,7 @@ data-dir: /var/lib/ringd
 # The key that encrypts the backups. "ringctl backup init" makes it, and prepares the place.
 #backup-key-file: /etc/ringd/backup.key
 
-# For S3, add one of these: a file like ~/.aws/credentials, or permission to ask Amazon's metadata service.
+# For S3, add one of these: a file like ~/.aws/credentials, or permission to ask the cloud's metadata service.
 #   backup-credentials-file: /etc/ringd/credentials
 #   backup-metadata-credentials: true
 
