@@ -37,8 +37,8 @@ func (s *Store) Reclaim(ctx context.Context, lower, upper []byte) error {
 	if isUrgent {
 		rewrites.urgent.Add(1)
 		defer rewrites.urgent.Add(-1)
-		restoreReserve := s.tables.lowerReserve(s.wal.dir)
-		defer restoreReserve()
+		s.tables.lowerReserve(s.reclaimReserve())
+		defer s.tables.restoreReserve()
 	}
 	tables, err := s.db.SSTables(pebble.WithKeyRangeFilter(lower, upper))
 	if err != nil {
@@ -56,6 +56,19 @@ func (s *Store) Reclaim(ctx context.Context, lower, upper []byte) error {
 		return fmt.Errorf("storage: reclaim: %w", err)
 	}
 	return nil
+}
+
+// reclaimReserve returns how much space an urgent Reclaim must leave free: half of what is free now,
+// but at least enough for the write-ahead log and the next flush. With the whole reserve, a disk
+// that is already below it could never get space back.
+func (s *Store) reclaimReserve() int64 {
+	const logBytes = 16 << 20
+	usage, err := s.wal.GetDiskUsage(s.wal.dir)
+	if err != nil {
+		return s.wal.reserve()
+	}
+	unflushedBytes := s.db.Metrics().WAL.Size
+	return int64(max(usage.AvailBytes/2, logBytes+unflushedBytes))
 }
 
 // errNoSpace says that a compaction was given up because it would have taken space that is kept for

@@ -103,6 +103,29 @@ func TestReclaimWorksBelowTheReserve(t *testing.T) {
 	})
 }
 
+func TestReclaimLeavesRoomForTheNextFlush(t *testing.T) {
+	o := testOptions(t, newSmallDisk(t, 24<<20))
+	o.MemtableBytes = 16 << 20
+	o.ReserveBytes = func() int64 { return 128 << 20 }
+	s, err := Open(testDir, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	putAll(t, s)
+	want := s.reclaimReserve()
+	if want < 16<<20+tableKeys*tableValueBytes {
+		t.Errorf("only %d bytes stay free", want)
+	}
+	s.tables.lowerReserve(want)
+	if err := s.Reclaim(t.Context(), []byte{0}, []byte{1}); err != nil {
+		t.Fatal(err)
+	}
+	if got := s.tables.reserveBytes(); got != want {
+		t.Errorf("an overlapping Reclaim has changed the reserve from %d to %d", want, got)
+	}
+}
+
 // TestCompactionsLeaveRoom: a compaction fails before it takes the room that the log needs, and is done
 // once there is room.
 func TestCompactionsLeaveRoom(t *testing.T) {

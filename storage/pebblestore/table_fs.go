@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -19,8 +18,6 @@ const (
 	// fullPause is how long a table write sleeps before it returns a disk-full error, to slow down
 	// Pebble's retries.
 	fullPause = time.Second
-	// loweredReserveMin is the least that lowerReserve leaves for the write-ahead log.
-	loweredReserveMin = 16 << 20
 )
 
 // tableFS is a file system that buffers the writes to tables and blob files, and watches the free
@@ -35,14 +32,16 @@ type tableFS struct {
 	vfs.FS
 	reserve func() int64  // Options.ReserveBytes
 	closing chan struct{} // closed with the store, to interrupt the pauses
-	// reserveMax, unless it is 0, limits the reserve. See lowerReserve.
-	reserveMax atomic.Int64
 
 	mu struct {
 		sync.Mutex
 		noSpace chan struct{} // closed when the next compaction finds no space
 		// blobFailures holds the last blob file write error for each write category (flush or compaction).
 		blobFailures map[vfs.DiskWriteCategory]*error
+		// reclaims counts the calls of lowerReserve that are in effect. While there is one, reserveMax
+		// limits the reserve.
+		reclaims   int
+		reserveMax int64
 	}
 }
 
@@ -117,22 +116,32 @@ func (t *tableFS) delayIfFull(err error) error {
 	return err
 }
 
-// lowerReserve lets compactions use half of the space that is now free in dir, until restore is
-// called. Otherwise a disk with less than the reserve free could never get space back. If calls
-// overlap, the first restore ends them all.
-func (t *tableFS) lowerReserve(dir string) (restore func()) {
-	if usage, err := t.GetDiskUsage(dir); err == nil {
-		t.reserveMax.Store(max(int64(usage.AvailBytes/2), loweredReserveMin))
+// lowerReserve limits the reserve until restoreReserve is called. If calls overlap, the first limit
+// holds until the last call has ended.
+func (t *tableFS) lowerReserve(bytesMax int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.mu.reclaims == 0 {
+		t.mu.reserveMax = bytesMax
 	}
-	return func() { t.reserveMax.Store(0) }
+	t.mu.reclaims++
+}
+
+func (t *tableFS) restoreReserve() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.mu.reclaims--
 }
 
 // reserveBytes returns how much space compactions must leave free at present.
 func (t *tableFS) reserveBytes() int64 {
-	if limit := t.reserveMax.Load(); limit != 0 {
-		return min(t.reserve(), limit)
+	reserve := t.reserve()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.mu.reclaims > 0 {
+		return min(reserve, t.mu.reserveMax)
 	}
-	return t.reserve()
+	return reserve
 }
 
 // checkSpace returns an error if less than the reserve is free.

@@ -9,7 +9,7 @@ import (
 	"github.com/ringd/ringd/storage/pebblestore"
 )
 
-// compactionShare sets the disk space that compactions must leave free: a quarter of
+// compactionShare sets the disk space that compactions normally leave free: a quarter of
 // disk_reserve_bytes. The member refuses all writes, even deletions, once less than half of the
 // reserve is free. Compactions can then still run, and free the space of deleted data.
 const compactionShare = 4
