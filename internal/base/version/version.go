@@ -11,7 +11,7 @@ import (
 )
 
 // Base is the release number used for a commit that no git tag precedes.
-const Base = "0.4.0"
+const Base = "0.5.0"
 
 // Unknown is the version of a program that was built outside a git clone, or with -buildvcs=false.
 const Unknown = Base + "+dev"

@@ -9,9 +9,10 @@ package wire
 //   - Version 8 adds replica.Revert and replica.Reads. A forwarded write can be resent or handed
 //     on, be a patch, or require that its key has a value.
 //   - Version 9 adds replica.Ping, replica.ChangedKeys and replica.ScanVersions. A member that stops sends a go-away.
+//   - Version 10 is that of release 0.6.
 const (
 	VersionMin = 4
-	VersionMax = 9
+	VersionMax = 10
 )
 
 // Each constant is the first version of the protocol that has a feature. A member of an older

@@ -16,13 +16,14 @@ const (
 	StrictKeys   = "d95d358"  // release 0.2
 	Sites        = "92bc24a0" // release 0.3
 	Transactions = "14962550" // release 0.4
+	BlobFiles    = "82a48cda" // release 0.5
 
 	// Last is the newest release.
-	Last = Transactions
+	Last = BlobFiles
 )
 
 // All has these commits, from the oldest to the newest.
-var All = []string{StrictKeys, Sites, Transactions}
+var All = []string{StrictKeys, Sites, Transactions, BlobFiles}
 
 // Before reports whether the release a is older than the release b.
 func Before(a, b string) bool { return slices.Index(All, a) < slices.Index(All, b) }
