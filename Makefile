@@ -80,10 +80,9 @@ PROTO_ROOTS := $(wildcard api internal/peer internal/site/mirror)
 # Some tests of clusters can't move to tests/, because they use unexported names or are examples. The slowest come first.
 INTEGRATION := ./internal/member ./cmd/ringctl/internal/command ./tests/integration/... ./cluster ./client/coord ./service \
 	./jepsen/internal/faultfs ./devcluster ./examples/...
-# Each package of E2E_BUSY fills two cores. Those of E2E_IDLE mostly wait for timeouts.
-E2E_BUSY := ./tests/e2e ./jepsen/everything
+# The packages of E2E_IDLE mostly wait for timeouts. Each of the others fills two cores.
 E2E_IDLE := ./jepsen ./jepsen/alarms ./jepsen/internal/clockshift ./jepsen/onewriter
-E2E := $(E2E_BUSY) $(E2E_IDLE)
+E2E := ./tests/e2e ./jepsen/everything $(E2E_IDLE)
 MODELS := ./internal/testing/model/...
 
 # The race detector would find nothing in these unit tests, because they start no goroutines.
@@ -115,7 +114,7 @@ RACE_SKIP := -skip 'TestCrashAtEverySync/seed_[1-9]'
 EACH := --keep-going --jobs 1
 
 .DEFAULT_GOAL := help
-.PHONY: test test-long integration race-unit race-clusters e2e nightly nightly-simulated nightly-faults nightly-register plants older-releases
+.PHONY: test test-long integration race-unit race-clusters e2e e2e-clusters e2e-jepsen nightly nightly-simulated nightly-faults nightly-register plants older-releases
 .PHONY: help run build test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-ycsb bench-baseline bench-growth bench-members bench-strict bench-transactions bench-services bench-topics bench-redis sim jepsen one-writer operator sites soak
 .PHONY: backup-test backup-faults backup-contents bench-backups bench-recovery
 .PHONY: lint lint-root $(addprefix lint-,$(MODULES)) lint-tags lint-python compat
@@ -160,7 +159,7 @@ test-long: ## the exhaustive models, all fixed seeds of the simulation, and all 
 
 integration: race-unit race-clusters ## under the race detector: clusters in one process, and unit tests with goroutines
 
-race-unit: race-build
+race-unit:
 	@$(RACE_ENV) $(TEST) $(RACE) $(RACE_SKIP) $(CONCURRENT)
 
 # Clusters miss their deadlines if they compete for the cores with a compiler, or with too many other clusters.
@@ -168,19 +167,24 @@ race-unit: race-build
 race-clusters: race-build
 	$(RACE_ENV) $(TEST) $(RACE) -p 2 -parallel 3 $(INTEGRATION)
 
-# race-build compiles the tests of "integration" on all cores, and neither links nor runs them.
+# race-build compiles the tests of "race-clusters" on all cores, and neither links nor runs them.
 race-build:
-	@$(RACE_ENV) $(GO) list $(RACE) -test -export $(CONCURRENT) $(INTEGRATION) >/dev/null
+	@$(RACE_ENV) $(GO) list $(RACE) -test -export $(INTEGRATION) >/dev/null
 
-e2e: ## clusters of real processes; some tests need root, to cut networks and to mount file systems
+e2e: e2e-clusters e2e-jepsen ## clusters of real processes; some tests need root, to cut networks and to mount file systems
+
+e2e-clusters:
+	$(TEST) $(PARALLEL) ./tests/e2e
+
+e2e-jepsen:
 	failed=0; \
-	$(TEST) -p 1 $(PARALLEL) $(E2E_BUSY) || failed=1; \
+	$(TEST) $(PARALLEL) ./jepsen/everything || failed=1; \
 	$(TEST) -p 2 $(PARALLEL) $(E2E_IDLE) && exit $$failed
 
 # The simulation has no deadlines, so it takes the CPU time that the runs under faults leave.
-nightly: ## fresh seeds, planted bugs, older releases, other stores, the browser and job queues; needs root and .ci/install
+nightly: ## fresh seeds, planted bugs, unit tests under the race detector, upgrades, other stores, the browser and job queues; needs root and .ci/install
 	failed=0; \
-	$(MAKE) $(EACH) older-releases bench-test page-test queue-test JOBS=300 QUEUES=bullmq-16,sidekiq STORES=ringd || failed=1; \
+	$(MAKE) $(EACH) race-unit e2e-jepsen older-releases bench-test page-test queue-test JOBS=300 QUEUES=bullmq-16,sidekiq STORES=ringd || failed=1; \
 	$(MAKE) backup-contents ARGS="-backups.rounds 4 -backups.count 6" || failed=1; \
 	$(MAKE) --keep-going --jobs 2 nightly-faults nightly-simulated && exit $$failed
 
