@@ -72,7 +72,7 @@ func TestSetAsideKeepsWhatWasNotHandedOver(t *testing.T) {
 
 	s := firstState(t)
 	s.Removed, s.Left = map[ring.MemberID]bool{d.ID(): true}, map[ring.MemberID]bool{d.ID(): true}
-	check(t, d.write(datadir.StateFile, s))
+	check(t, replaceFile(d.Path(datadir.StateFile), datadir.WithChecksumLine(must(s.Encode()))))
 	kept, err := setAside(t, path)
 	check(t, err)
 	wantEqual(t, "kept of a member that has left", kept, "")

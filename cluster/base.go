@@ -21,6 +21,11 @@ type nodeBase struct {
 	log       *slog.Logger
 	transport Transport
 
+	progress *progressFile
+	// stateLost says why the member had no usable cluster state when the Node was created, although it
+	// belongs to a cluster.
+	stateLost error
+
 	served atomic.Pointer[state.State] // the newest known state, which State returns
 	// serving is held by the method serve while it saves and publishes a newer cluster state.
 	serving  sync.Mutex
@@ -39,7 +44,7 @@ type nodeBase struct {
 
 func newNodeBase(config Config, transport Transport) *nodeBase {
 	b := &nodeBase{
-		config: config, id: config.Dir.ID(), log: config.Logger, transport: transport,
+		config: config, id: config.Dir.ID(), log: config.Logger, transport: transport, progress: loadProgress(config.Dir),
 		failed: make(chan error, 1), wake: make(chan struct{}, 1), otherLog: make(chan struct{}, 1),
 	}
 	b.ctx, b.cancel = context.WithCancel(context.Background())

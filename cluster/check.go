@@ -3,9 +3,9 @@ package cluster
 import (
 	"cmp"
 	"errors"
-	"fmt"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/event"
 )
 
 // This file has the startup checks that need no other member.
@@ -23,6 +23,9 @@ func ReadDir(path, name string) (*Dir, error) {
 // and data directory alone. It logs the settings that Start would ignore, and changes nothing.
 func (n *Node) Check() error {
 	switch {
+	case n.stateLost != nil: // Start regains the state.
+		event.FileDamaged.Report(n.log, "error", n.stateLost)
+		return nil
 	case n.config.Dir.ClusterID() != "":
 		if err := n.checkFits(); err != nil {
 			return err
@@ -41,9 +44,5 @@ func (n *Node) Check() error {
 // checkFits returns an error if the member must not run in the cluster to which its directory belongs.
 func (n *Node) checkFits() error {
 	s := n.State()
-	if s == nil {
-		return fmt.Errorf("the data directory %s belongs to cluster %s but has no state saved for that cluster: start with an empty directory, under another name",
-			n.config.Dir.path, n.config.Dir.ClusterID())
-	}
 	return cmp.Or(n.checkRole(), s.CheckFitsAccounts(n.member()), s.CheckFitsBucketTypes(n.member()))
 }

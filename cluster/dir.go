@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -21,6 +20,8 @@ import (
 type Dir struct {
 	path string
 	lock *os.File
+	// startsDamage is set if the count of starts was taken from the cluster state, and says why.
+	startsDamage error
 
 	// writing serializes the updates of the identity file in Dir.change.
 	writing sync.Mutex
@@ -65,6 +66,9 @@ const (
 	sparseFormat = 2
 )
 
+// replaceAdvice tells the operator what to do with a member that can't use its data directory any more.
+const replaceAdvice = `start a member with an empty data directory, under another name, and run "ringctl replace OLD NEW --gone" and "ringctl commit"`
+
 // OpenDir locks and opens a data directory, and creates it if it does not exist. If name is empty,
 // an existing member keeps its name, and a new member is named after the host.
 //
@@ -98,6 +102,15 @@ func (d *Dir) open(name string) error {
 	if err := d.load(name, d.write); err != nil {
 		return err
 	}
+	// Earlier releases wrote no checksums. The other files get theirs when this start rewrites them.
+	for _, file := range []string{datadir.IdentityFile, datadir.StoreFile} {
+		if _, err := d.read(file, new(struct{})); err != nil {
+			continue // The file's reader reports that.
+		}
+		if err := addChecksum(d.Path(file), datadir.WithChecksumField); err != nil {
+			return err
+		}
+	}
 	if hasMoved, err := datadir.FinishAside(d.path, d.ID()); err != nil || !hasMoved {
 		return err
 	}
@@ -107,8 +120,7 @@ func (d *Dir) open(name string) error {
 // load reads the member's identity and start count. If the directory has no identity yet, load
 // generates one and writes it with the function save.
 func (d *Dir) load(name string, save func(file string, v any) error) error {
-	var have memberIdentity
-	found, err := d.read(datadir.IdentityFile, &have)
+	have, found, err := d.readIdentity()
 	if err != nil {
 		return err
 	}
@@ -127,6 +139,11 @@ func (d *Dir) load(name string, save func(file string, v any) error) error {
 	if err := d.checkFormat(datadir.IdentityFile, have.Format); err != nil {
 		return err
 	}
+	if have.ClusterID == "" && !isMissing(d.Path(datadir.StartsFile)) {
+		// Without this check, the member could create a new cluster over its data.
+		return fmt.Errorf("%s names no cluster, although this member has run in one: restore the current version of that file, or %s",
+			d.Path(datadir.IdentityFile), replaceAdvice)
+	}
 	if name != "" && have.Name != name {
 		if have.ClusterID != "" {
 			return fmt.Errorf("the data directory %s belongs to member %q, not %q: a member keeps its name, so omit --name, or start with an empty directory", d.path, have.Name, name)
@@ -137,31 +154,51 @@ func (d *Dir) load(name string, save func(file string, v any) error) error {
 		}
 	}
 	if have.ID.IsZero() {
-		return fmt.Errorf("data directory: %s has no member id", d.Path(datadir.IdentityFile))
+		return fmt.Errorf("data directory: %s has no member id: restore that file, or %s", d.Path(datadir.IdentityFile), replaceAdvice)
 	}
-	var counted startsOnDisk
-	if found, err = d.read(datadir.StartsFile, &counted); err != nil {
+	starts, err := d.readStarts(have.ID)
+	if err != nil {
 		return err
-	}
-	if found {
-		if err := d.checkFormat(datadir.StartsFile, counted.Format); err != nil {
-			return err
-		}
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.mu.identity = have
-	d.mu.starts = counted.StartRecord
+	d.mu.starts = starts
 	return nil
+}
+
+func (d *Dir) readIdentity() (have memberIdentity, found bool, err error) {
+	found, err = d.read(datadir.IdentityFile, &have)
+	if err != nil && !errors.Is(err, fs.ErrPermission) {
+		err = fmt.Errorf("%w; if that lasts, restore the file, or %s", err, replaceAdvice)
+	}
+	return have, found, err
+}
+
+// readStarts returns the record of the member's starts. If its file is corrupt, the count in the
+// saved cluster state stands in. The other members check that count like any other.
+func (d *Dir) readStarts(id ring.MemberID) (state.StartRecord, error) {
+	counted := startsOnDisk{Format: dirFormat}
+	_, err := d.read(datadir.StartsFile, &counted)
+	if errors.Is(err, datadir.ErrCorrupt) {
+		if s, stateErr := d.savedState(); stateErr == nil {
+			d.startsDamage = err
+			return state.StartRecord{Count: s.Members[id].Starts}, nil
+		}
+	}
+	if err != nil {
+		return state.StartRecord{}, fmt.Errorf("%w; if that lasts, %s", err, replaceAdvice)
+	}
+	return counted.StartRecord, d.checkFormat(datadir.StartsFile, counted.Format)
 }
 
 // refuseLeftovers returns an error if a directory without identity has data of a member. Otherwise
 // a new member would take over that data.
 func (d *Dir) refuseLeftovers() error {
-	for _, name := range []string{datadir.StartsFile, datadir.StateFile, datadir.RaftDir} {
+	for _, name := range []string{datadir.StartsFile, datadir.StateFile, datadir.StoreFile, datadir.RaftDir} {
 		if _, err := os.Lstat(d.Path(name)); err == nil {
-			return fmt.Errorf("the data directory %s has a member's %s but no %s: restore that file, or start with an empty directory, under another name",
-				d.path, name, datadir.IdentityFile)
+			return fmt.Errorf("the data directory %s has a member's %s but no %s: restore that file, or %s",
+				d.path, name, datadir.IdentityFile, replaceAdvice)
 		} else if !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("checking the data directory: %w", err)
 		}
@@ -288,8 +325,11 @@ type storeID struct {
 // empty if the directory never had a store.
 func (d *Dir) Store() (string, error) {
 	var id storeID
-	_, err := d.read(datadir.StoreFile, &id)
-	return id.Store, err
+	if _, err := d.read(datadir.StoreFile, &id); err != nil {
+		return "", fmt.Errorf("%w; if that lasts, remove %s and start again; but if the store was emptied or replaced as well, %s",
+			err, d.Path(datadir.StoreFile), replaceAdvice)
+	}
+	return id.Store, nil
 }
 
 // SetStore sets the name of the store, durably.
@@ -327,60 +367,3 @@ func (d *Dir) Path(name string) string { return filepath.Join(d.path, name) }
 
 // Close lets other processes open the directory.
 func (d *Dir) Close() error { return d.lock.Close() }
-
-// readBytes returns the content of the named file, or nil if there is no such file.
-func (d *Dir) readBytes(name string) ([]byte, error) {
-	raw, err := os.ReadFile(d.Path(name))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, fmt.Errorf("reading the data directory: %w", err)
-	}
-	return raw, nil
-}
-
-// read decodes the named JSON file. It returns false if there is no such file.
-func (d *Dir) read(name string, into any) (bool, error) {
-	raw, err := d.readBytes(name)
-	if raw == nil || err != nil {
-		return false, err
-	}
-	if err := json.Unmarshal(raw, into); err != nil {
-		return false, fmt.Errorf("data directory: %s: %w", d.Path(name), err)
-	}
-	return true, nil
-}
-
-// write durably replaces the named file with the JSON encoding of v.
-func (d *Dir) write(name string, v any) error {
-	raw, err := json.MarshalIndent(v, "", " ")
-	if err != nil {
-		return err
-	}
-	return d.writeBytes(name, raw)
-}
-
-// writeBytes replaces the named file durably and atomically: after a crash, the file holds either
-// the old or the new content.
-func (d *Dir) writeBytes(name string, raw []byte) error {
-	final := d.Path(name)
-	f, err := os.OpenFile(final+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return fmt.Errorf("writing to the data directory: %w", err)
-	}
-	_, err = f.Write(raw)
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(final+".new", final)
-	}
-	if err == nil {
-		err = durable.SyncDir(d.path)
-	}
-	if err != nil {
-		return fmt.Errorf("writing to the data directory: %w", err)
-	}
-	return nil
-}

@@ -29,7 +29,9 @@ func TestDirectoryFormat(t *testing.T) {
 		"store.json":    `{"store":"s"}`,
 	} {
 		got := strings.NewReplacer(" ", "", "\n", "", d.ID().String(), "ID").Replace(string(must(os.ReadFile(d.Path(name)))))
-		wantEqual(t, name, got, want)
+		fields, _, hasChecksum := strings.Cut(got, `,"checksum":`)
+		wantEqual(t, name, fields+"}", want)
+		wantEqual(t, name+" has a checksum", hasChecksum, true)
 		wantEqual(t, "mode of "+name, must(os.Stat(d.Path(name))).Mode().Perm(), 0o600)
 	}
 	d = must(OpenDir(d.path, ""))
@@ -47,34 +49,31 @@ func TestDirectoryFormat(t *testing.T) {
 	mustSay(t, err, datadir.StoreFile)
 }
 
-// TestDamagedDirectory checks that a member does not start with a damaged file, and unlocks the directory again.
+// TestDamagedDirectory checks that a member does not start with a damaged file that it can't replace, or with
+// a file of a later release, and unlocks the directory again.
 func TestDamagedDirectory(t *testing.T) {
 	h := idleHost(t, gateway)
-	check(t, errors.Join(h.dir.setStarts(state.StartRecord{}), h.dir.setPeers(nil)))
+	check(t, h.dir.setStarts(state.StartRecord{}))
 	h.stop()
-	refused := func(what string) {
-		if err := h.try(gateway); err == nil || strings.Contains(err.Error(), "in use") {
-			t.Fatalf("%s: %v", what, err)
-		}
-	}
-	for _, name := range []string{datadir.IdentityFile, datadir.StartsFile, datadir.PeersFile, datadir.StateFile} {
+	for _, name := range []string{datadir.IdentityFile, datadir.StateFile, datadir.StartsFile} {
 		path := h.dir.Path(name)
 		good := string(must(os.ReadFile(path)))
-		laterFormat := strings.NewReplacer(`"format": 1`, `"format": 3`, `"format":3`, `"format":4`).Replace(good)
-		for _, bad := range []string{"", good[:len(good)/2], laterFormat, strings.Replace(good, "c0ffee", "decade", 1), strings.Replace(good, `"id"`, `"x"`, 1)} {
-			if bad != good {
-				check(t, os.WriteFile(path, []byte(bad), 0o600))
-				refused(name + " with " + bad)
-			}
+		contents := []string{string(datadir.WithChecksumField([]byte(`{"format":4}`)))}
+		if name != datadir.StartsFile {
+			contents = append(contents, "", good[:len(good)/2], strings.Replace(good, "c0ffee", "decade", 1), strings.Replace(good, `"id"`, `"x"`, 1))
+		}
+		for _, bad := range contents {
+			check(t, os.WriteFile(path, []byte(bad), 0o600))
+			mustSay(t, h.try(gateway), path)
 		}
 		check(t, errors.Join(os.Remove(path), os.Mkdir(path, 0o700)))
-		refused("unreadable " + name)
+		mustSay(t, h.try(gateway), path)
 		check(t, errors.Join(os.Remove(path), os.WriteFile(path, []byte(good), 0o600)))
 	}
 	mustSay(t, h.try(gateway, func(c *Config) { c.Weight = 0 }), "weight")
 	check(t, os.Remove(h.dir.Path(datadir.StateFile)))
-	mustSay(t, h.try(gateway), "has no state")
-	for _, leftover := range []string{datadir.StartsFile, datadir.StateFile, datadir.RaftDir} {
+	mustSay(t, h.try(gateway), "has no state", "--join")
+	for _, leftover := range []string{datadir.StartsFile, datadir.StateFile, datadir.StoreFile, datadir.RaftDir} {
 		path := t.TempDir()
 		check(t, os.WriteFile(filepath.Join(path, leftover), nil, 0o600))
 		_, err := OpenDir(path, "m")

@@ -116,7 +116,7 @@ func damage(t *testing.T, h *host) {
 // snapshot then lacks the entries that follow it.
 func shorten(t *testing.T, h *host) {
 	t.Helper()
-	store, err := openStore(filepath.Join(h.path, datadir.RaftDir, "log.db"))
+	store, err := openLogFile(filepath.Join(h.path, datadir.RaftDir, logFileName), false)
 	if err != nil {
 		t.Fatal(err)
 	}

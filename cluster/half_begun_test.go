@@ -1,11 +1,9 @@
 package cluster
 
 import (
-	"path/filepath"
 	"testing"
 
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 )
 
 // TestForgetHalfBegun: a log that has a term and no entry can be begun again. A log with an entry stays as it is.
@@ -14,10 +12,7 @@ func TestForgetHalfBegun(t *testing.T) {
 		"nothing": {0, 0, 0}, "the term alone": {1, 0, 0}, "an entry": {1, 1, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			store, err := raftboltdb.NewBoltStore(filepath.Join(t.TempDir(), "log.db"))
-			if err != nil {
-				t.Fatal(err)
-			}
+			store := newLogFile(t)
 			defer store.Close()
 			if c.term > 0 {
 				if err := store.SetUint64([]byte("CurrentTerm"), c.term); err != nil {

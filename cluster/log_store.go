@@ -3,56 +3,16 @@ package cluster
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
-	"os"
 	"runtime"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
 )
-
-// openStore opens the Bolt file of a raft log. Bolt panics on some corrupt files; openStore returns
-// an error instead.
-func openStore(path string) (store *raftboltdb.BoltStore, err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("%v", p)
-		}
-		if err != nil {
-			err = fmt.Errorf("the log's file %s can't be opened: %w; if it is damaged, start this member with an empty data directory, under another name, and have it take the place of this one (ringctl replace)", path, err)
-		}
-	}()
-	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
-		if err := createStore(path); err != nil {
-			return nil, err
-		}
-	}
-	return raftboltdb.NewBoltStore(path)
-}
-
-// createStore creates an empty Bolt file for a raft log. If the power fails while Bolt writes a new
-// file's first pages, the file can never be opened. So it is created under a temporary name, and
-// renamed once it is synced.
-func createStore(path string) error {
-	unfinished := path + ".new"
-	if err := os.Remove(unfinished); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	store, err := raftboltdb.NewBoltStore(unfinished)
-	if err != nil {
-		return err
-	}
-	if err := store.Close(); err != nil {
-		return err
-	}
-	return os.Rename(unfinished, path)
-}
 
 // raftLogStore keeps the entries of raft's log on disk.
 type raftLogStore struct {
@@ -106,7 +66,7 @@ func (e *raftLogStore) StoreLogs(logs []*raft.Log) error {
 func (e *raftLogStore) GetLog(index uint64, into *raft.Log) error {
 	err := e.LogStore.GetLog(index, into)
 	if err != nil && !errors.Is(err, raft.ErrLogNotFound) && e.running.Load() {
-		e.failed(fmt.Errorf("entry %d of the log can't be read: %w", index, err))
+		e.failed(fmt.Errorf("entry %d of the log can't be read: %w: start the member again, and it checks the log", index, err))
 		runtime.Goexit()
 	}
 	return err

@@ -77,7 +77,10 @@ func (cs *consensus) writeFirstEntry(name string) bool {
 		if s.Log() != name {
 			return true // Another recovery has replaced this log.
 		}
-		err := cs.propose(state.Command{Bootstrap: s})
+		var err error
+		if cs.logged.Load() == nil { // Otherwise the log has its first entry, and another member may lead it.
+			err = cs.propose(state.Command{Bootstrap: s})
+		}
 		switch kind := replica.KindOf(err); {
 		case err == nil || kind == replica.KindPrecondition: // KindPrecondition: an earlier attempt succeeded.
 			if err := cs.config.Dir.setBegun(name); err != nil {

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -124,17 +123,16 @@ func TestSwitchingLogs(t *testing.T) {
 // TestLogThatCannotBeOpened checks that the member ends with advice, at its start or after a recovery.
 func TestLogThatCannotBeOpened(t *testing.T) {
 	spoil := func(h *host, log string) {
-		dir := h.dir.Path(logDir(log))
-		check(h.t, errors.Join(os.Mkdir(dir, 0o700), os.WriteFile(filepath.Join(dir, "log.db"), make([]byte, 1<<14), 0o600)))
+		check(h.t, os.MkdirAll(filepath.Join(h.dir.Path(logDir(log)), logFileName), 0o700)) // reads of it fail
 	}
 	h := idleHost(t)
 	spoil(h, "")
-	mustSay(t, h.node.Start(within(t)), "ringctl replace")
+	mustSay(t, h.node.Start(within(t)), "remove", logFileName)
 	synctest.Test(t, func(t *testing.T) {
 		h := survivor(t)
 		s := recoveredBy(h.node.State(), 1)
 		spoil(h, s.Log())
 		h.adopt(s)
-		mustSay(t, h.awaitFailure(), "ringctl replace")
+		mustSay(t, h.awaitFailure(), "remove", logFileName)
 	})
 }

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/datadir"
 )
 
 // newSnapshots returns a store with snapshots of term 1 at some indexes.
@@ -66,15 +68,24 @@ func TestWhichLogsAreComplete(t *testing.T) {
 	mustSay(t, checkLog(damagedLog{read: io.EOF}, newSnapshots(t, 8), true), "entry 9")
 }
 
-// TestDroppedLogMeansNoVote checks that a member durably gives up its vote before it drops its log.
-func TestDroppedLogMeansNoVote(t *testing.T) {
-	store, s := newLogStore(t, 4, 5), newSnapshots(t, 1, 2)
-	left := func() []int { return []int{int(must(store.LastIndex())), len(must(s.finished()))} }
-	mustSay(t, dropLog(store, &raftStableStore{StableStore: broken{}}, s), "input/output")
-	wantEqual(t, "last entry and snapshots", left(), []int{5, 2})
+// TestDiscardedLogMeansNoVote checks that a member which discards its log durably gives up its vote,
+// and keeps its term and the old files, even if it is interrupted.
+func TestDiscardedLogMeansNoVote(t *testing.T) {
+	h := idleHost(t)
+	s := must(newLogStorage(h.node.nodeBase, "2.x"))
+	store := must(s.open())
+	check(t, errors.Join(store.SetUint64(keyTerm, 7), store.StoreLog(&raft.Log{Index: 1, Term: 7}), store.Close()))
+	check(t, fsmSnapshot("state").Persist(must(s.snapshots.Create(1, 1, 7, raft.Configuration{}, 0, nil))))
+	old := must(os.ReadFile(s.filePath()))
+	mend := h.breakFile(datadir.ProgressFile)
+	mustSay(t, s.discard(), datadir.ProgressFile)
+	mend()
+	store = must(s.open())
+	defer store.Close()
+	wantEqual(t, "last entry and snapshots", []int{int(must(store.LastIndex())), len(must(s.snapshots.finished()))}, []int{0, 0})
+	wantEqual(t, "term", must(store.GetUint64(keyTerm)), 7)
+	wantEqual(t, "the old file is kept", bytes.Equal(must(os.ReadFile(filepath.Join(s.dir, damagedDir, logFileName))), old), true)
 	running := must(openStableStore(store, nil))
-	check(t, dropLog(store, running, s))
-	wantEqual(t, "last entry and snapshots", left(), []int{0, 0})
 	for _, want := range []error{errAbstains, nil} {
 		for _, terms := range []*raftStableStore{running, must(openStableStore(store, nil))} {
 			wantEqual(t, "vote", terms.SetUint64([]byte("LastVoteTerm"), 2), want)

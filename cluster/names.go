@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -15,8 +14,7 @@ func NameFor(path, name string) (string, error) {
 	if name != "" {
 		return name, nil
 	}
-	var have memberIdentity
-	if found, err := (&Dir{path: path}).read(datadir.IdentityFile, &have); found || err != nil {
+	if have, found, err := (&Dir{path: path}).readIdentity(); found || err != nil {
 		return have.Name, err
 	}
 	name, err := os.Hostname()

@@ -34,7 +34,8 @@ type peerDirectory struct {
 func (ps *peerDirectory) open(starts uint64) error {
 	known, err := ps.config.Dir.peers()
 	if err != nil {
-		return err
+		// The cluster state and --join have addresses too, and gossip fills the file again.
+		event.FileDamaged.Report(ps.log, "error", err)
 	}
 	g, err := startGossip(gossipConfig{
 		self:        ps.id,

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"sync"
 	"time"
 
@@ -13,7 +11,6 @@ import (
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
-	"github.com/ringd/ringd/internal/base/durable"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -40,7 +37,8 @@ type raftLog struct {
 	name    string // the name of the raft log; see state.State.Log
 	self    ring.MemberID
 	raft    *raft.Raft
-	store   *raftboltdb.BoltStore
+	storage *logStorage
+	store   *logFile
 	terms   *raftStableStore
 	entries *raftLogStore
 	trans   *raft.NetworkTransport
@@ -55,33 +53,25 @@ type raftLog struct {
 // startRaft opens the named raft log. If the parameter begin is true, it bootstraps the log with
 // this member as the only voter.
 func startRaft(cs *consensus, name string, begin bool) (_ *raftLog, err error) {
-	dir := cs.config.Dir.Path(logDir(name))
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("raft: creating the log directory: %w", err)
-	}
-	store, err := openStore(filepath.Join(dir, "log.db"))
+	storage, err := newLogStorage(cs.nodeBase, name)
 	if err != nil {
 		return nil, fmt.Errorf("raft: %w", err)
 	}
-	// The log store syncs its file, but not the directory that contains the file.
-	if err := errors.Join(durable.SyncDir(dir), durable.SyncDir(cs.config.Dir.path)); err != nil {
-		return nil, errors.Join(fmt.Errorf("raft: syncing the log directory: %w", err), store.Close())
+	store, err := storage.open()
+	if err != nil {
+		return nil, fmt.Errorf("raft: %w", err)
 	}
-	l := &raftLog{name: name, self: cs.id, store: store, streams: newRaftStreamLayer(cs, name)}
+	l := &raftLog{name: name, self: cs.id, storage: storage, store: store, streams: newRaftStreamLayer(cs, name)}
 	defer func() {
 		if p := recover(); p != nil { // The library panics if it can't write to the disk.
-			err = fmt.Errorf("the log in %s can't be opened: %v", dir, p)
+			err = fmt.Errorf("the log in %s can't be opened: %v", storage.dir, p)
 		}
 		if err != nil {
 			err = errors.Join(fmt.Errorf("raft: %w", err), l.close())
 		}
 	}()
 	logger := newHclog(cs.log)
-	files, err := raft.NewFileSnapshotStoreWithLogger(dir, snapshotsKept, logger)
-	if err != nil {
-		return nil, err
-	}
-	snapshots := snapshotStore{files, filepath.Join(dir, snapshotsDir)}
+	snapshots := storage.snapshots
 	l.terms, err = openStableStore(store, cs.fail)
 	if err != nil {
 		return nil, err
@@ -93,13 +83,10 @@ func startRaft(cs *consensus, name string, begin bool) (_ *raftLog, err error) {
 		// The follower would then get no more entries, although it still hears heartbeats.
 		MaxRPCsInFlight: 1,
 	})
-	if begin {
-		err = beginLog(c, store, snapshots, l.trans)
-	} else {
-		err = l.dropIfDamaged(cs, snapshots)
-	}
-	if err != nil {
-		return nil, err
+	if begin && l.terms.mayVote() { // A log that was lost must not begin again: other members may have it.
+		if err := beginLog(c, store, snapshots, l.trans); err != nil {
+			return nil, err
+		}
 	}
 	var logs raft.LogStore = store
 	if cs.config.wrapLogs != nil {
@@ -164,7 +151,7 @@ func raftConfig(cs *consensus, logger hclog.Logger) *raft.Config {
 
 // beginLog bootstraps a new raft log with this member as its only voter. It does nothing if the log
 // is already bootstrapped.
-func beginLog(c *raft.Config, store *raftboltdb.BoltStore, snapshots raft.SnapshotStore, trans raft.Transport) error {
+func beginLog(c *raft.Config, store *logFile, snapshots raft.SnapshotStore, trans raft.Transport) error {
 	if err := forgetHalfBegun(store, snapshots); err != nil {
 		return err
 	}
@@ -180,7 +167,7 @@ func beginLog(c *raft.Config, store *raftboltdb.BoltStore, snapshots raft.Snapsh
 // entries. Raft stores the term before the first entry, and refuses to bootstrap a log that has a
 // term. So a member killed between the two writes could neither bootstrap nor become leader. The
 // reset is safe, because nobody has voted in such a log.
-func forgetHalfBegun(store *raftboltdb.BoltStore, snapshots raft.SnapshotStore) error {
+func forgetHalfBegun(store *logFile, snapshots raft.SnapshotStore) error {
 	last, err := store.LastIndex()
 	if err != nil || last > 0 {
 		return err
@@ -188,14 +175,13 @@ func forgetHalfBegun(store *raftboltdb.BoltStore, snapshots raft.SnapshotStore) 
 	if list, err := snapshots.List(); err != nil || len(list) > 0 {
 		return err
 	}
-	term := []byte("CurrentTerm") // the raft library's key for the term
-	if n, err := store.GetUint64(term); err != nil || n == 0 {
+	if n, err := store.GetUint64(keyTerm); err != nil || n == 0 {
 		if errors.Is(err, raftboltdb.ErrKeyNotFound) {
 			return nil
 		}
 		return err
 	}
-	return store.SetUint64(term, 0)
+	return store.SetUint64(keyTerm, 0)
 }
 
 // close shuts raft down and closes its storage. Further calls return the same result.

@@ -336,7 +336,7 @@ func TestRecoverCutShort(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := h.dir.writeBytes(datadir.StateFile, b); err != nil {
+	if err := replaceFile(h.dir.Path(datadir.StateFile), b); err != nil {
 		t.Fatal(err)
 	}
 	h.stop()

@@ -34,7 +34,7 @@ func OpenSalvageDir(path string) (*SalvageDir, error) {
 			"%q is not an absolute path: give one on the host of the member that receives the request", path)
 	}
 	d := &SalvageDir{path: filepath.Clean(path)}
-	d.state, d.stateErr = d.readState()
+	d.state, d.stateErr = (&Dir{path: d.path}).savedState()
 	raw, err := os.ReadFile(d.Path(datadir.IdentityFile))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -68,14 +68,6 @@ func OpenSalvageDir(path string) (*SalvageDir, error) {
 			path, strings.TrimSpace(string(pid)))
 	}
 	return nil, replica.Errorf(replica.KindPrecondition, "locking the data directory %s: %v", path, err)
-}
-
-func (d *SalvageDir) readState() (*state.State, error) {
-	encoded, err := os.ReadFile(d.Path(datadir.StateFile))
-	if err != nil {
-		return nil, err
-	}
-	return state.Decode(encoded)
 }
 
 // Check returns an error if the objects in the directory must not be salvaged into the cluster

@@ -2,7 +2,9 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/event"
@@ -14,41 +16,52 @@ import (
 // State returns the newest cluster state that this member knows. It is nil until the member belongs to a cluster.
 func (b *nodeBase) State() *state.State { return b.served.Load() }
 
-// loadState loads the cluster state saved in the data directory, if there is one.
+// loadState loads the cluster state saved in the data directory. If that is unusable, it sets
+// stateLost, and Node.Start regains the state.
 func (b *nodeBase) loadState() error {
-	raw, err := b.config.Dir.readBytes(datadir.StateFile)
-	if err != nil {
-		return err
+	cluster, path := b.config.Dir.ClusterID(), b.config.Dir.Path(datadir.StateFile)
+	if cluster == "" {
+		return nil // If there is a saved state, the member crashed while joining or creating a cluster.
 	}
-	// Ignore a saved state if the directory has no cluster id: the member crashed while joining or
-	// creating a cluster.
-	if cluster := b.config.Dir.ClusterID(); raw != nil && cluster != "" {
-		s, err := state.Decode(raw)
-		if err != nil {
-			return err
-		}
-		if s.ClusterID != cluster {
-			return fmt.Errorf("the data directory %s belongs to cluster %s, but has the state of cluster %s: restore the state file of the directory's own cluster, or start with an empty directory, under another name",
-				b.config.Dir.path, cluster, s.ClusterID)
-		}
+	s, err := b.config.Dir.savedState()
+	switch {
+	case errors.Is(err, errLaterState), errors.Is(err, fs.ErrPermission):
+		return err
+	case err != nil:
+		b.stateLost = err
+	case s.ClusterID != cluster:
+		return fmt.Errorf("the data directory %s belongs to cluster %s, but has the state of cluster %s: remove %s if that is the wrong one; otherwise %s",
+			b.config.Dir.path, cluster, s.ClusterID, path, replaceAdvice)
+	case b.isOutdated(s):
+		b.stateLost = fmt.Errorf("%s is older than the state that this member saved last", path)
+	default:
 		b.served.Store(s)
 	}
 	return nil
+}
+
+// isOutdated reports whether this member has served a newer state than s in its cluster. It must not
+// go back: by an earlier ring, it would answer for partitions that it has given away.
+func (b *nodeBase) isOutdated(s *state.State) bool {
+	return stateIDOf(s).isBefore(b.progress.get().State.clusterStateID)
 }
 
 // serve saves s and makes it the state that State returns. It does nothing unless s is newer than that state.
 func (b *nodeBase) serve(s *state.State) error {
 	b.serving.Lock()
 	defer b.serving.Unlock()
-	if !s.NewerThan(b.State()) {
+	if !s.NewerThan(b.State()) || b.isOutdated(s) {
 		return nil
 	}
 	encoded, err := s.Encode()
 	if err != nil {
 		return err
 	}
-	if err := b.config.Dir.writeBytes(datadir.StateFile, encoded); err != nil {
+	if err := replaceFile(b.config.Dir.Path(datadir.StateFile), datadir.WithChecksumLine(encoded)); err != nil {
 		return err
+	}
+	if !b.isGateway() && b.config.Dir.ClusterID() != "" {
+		b.progress.advance(func(p *progress) { p.State = stateFingerprint{stateIDOf(s), hashOf(encoded)} })
 	}
 	before := b.served.Swap(s)
 	if before != nil && !s.SharesLog(before) {

@@ -11,8 +11,9 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 )
 
-// Keys of the stable store. The first two are defined by the raft library.
+// Keys of the stable store. The first three are defined by the raft library.
 var (
+	keyTerm          = []byte("CurrentTerm")
 	keyVoteTerm      = []byte("LastVoteTerm")
 	keyVoteCandidate = []byte("LastVoteCand")
 	keyAbstains      = []byte("RingdAbstains")

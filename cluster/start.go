@@ -13,6 +13,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/datadir"
 )
 
 // This file records each start of the member in the raft log. state.StartRecord describes the
@@ -51,35 +52,45 @@ type addressedResponse struct {
 // returnToCluster checks with other members that this directory is not an old copy, and that the member
 // has not been removed.
 func (sc *startRecorder) returnToCluster(ctx context.Context) error {
-	if s := sc.State(); s != nil {
-		// If starts.json was restored from an old copy, the saved cluster state may have a higher start
-		// count.
-		if err := sc.checkStarts(s.Members[sc.id].Starts, s.Members[sc.id].Nonce); err != nil {
+	if damage := sc.config.Dir.startsDamage; damage != nil {
+		event.FileDamaged.Report(sc.log, "error", damage)
+	}
+	if sc.State() == nil {
+		if err := sc.regainState(ctx); err != nil {
 			return err
 		}
 	}
+	// If starts.json was restored from an old copy, the saved cluster state may have a higher start
+	// count.
+	own := sc.State().Members[sc.id]
+	if err := sc.checkStarts(own.Starts, own.Nonce); err != nil {
+		return err
+	}
+	_, err := sc.rejoin(ctx)
+	return err
+}
+
+// rejoin asks the other members once, and learns from their replies. It returns how many addresses it has asked.
+func (sc *startRecorder) rejoin(ctx context.Context) (asked int, _ error) {
 	replies, err := sc.askOthers(ctx, true)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	for _, r := range replies {
 		// A remembered address may belong to another cluster by now, which is harmless. An address
 		// of --join that leads to another cluster is the operator's mistake.
 		if r.err != nil && state.IsRefusal(r.err) && (r.named || !isOtherCluster(r.err)) {
-			return fmt.Errorf("rejoining the cluster at %s: %w", r.addr, r.err)
+			return 0, fmt.Errorf("rejoining the cluster at %s: %w", r.addr, r.err)
 		}
 	}
-	return sc.learn(replies)
+	return len(replies), sc.learn(replies)
 }
 
 // askOthers sends a rejoin request (callReturn) to at most askedMax known addresses of other
 // members, and returns the replies. If the parameter insist is true, it asks all addresses when
 // that sample does not answer, or when this member's address has changed.
 func (sc *startRecorder) askOthers(ctx context.Context, insist bool) ([]addressedResponse, error) {
-	known, err := sc.config.Dir.peers()
-	if err != nil {
-		return nil, err
-	}
+	known, _ := sc.config.Dir.peers() // peerDirectory.open reports a damaged file.
 	named := sc.peers.joinAddrs(ctx)
 	addrs := slices.Clone(named)
 	for _, p := range known {
@@ -152,7 +163,8 @@ func (sc *startRecorder) learn(replies []addressedResponse) error {
 func (sc *startRecorder) checkStarts(count uint64, nonce string) error {
 	record, err := sc.config.Dir.starts().Learn(count, nonce)
 	if err != nil {
-		return err
+		return fmt.Errorf(`%s: %w, and run "ringctl replace OLD NEW --gone" and "ringctl commit"`,
+			sc.config.Dir.Path(datadir.StartsFile), err)
 	}
 	return sc.saveStarts(record)
 }

@@ -53,7 +53,7 @@ func hasLeft(dir string, member ring.MemberID) bool {
 	// If the state is unreadable, assume that the data was not handed over.
 	raw, _ := os.ReadFile(filepath.Join(dir, StateFile))
 	s, err := state.Decode(raw)
-	return err == nil && s.Left[member]
+	return err == nil && Verify(raw) == nil && s.Left[member]
 }
 
 // FinishAside completes a SetAside that has begun, if there is one. It reports whether it moved the
@@ -86,7 +86,7 @@ func moveMember(dir, aside string) error {
 	var data []string
 	for _, e := range entries {
 		name := e.Name()
-		if slices.Contains([]string{StoreDir, StoreFile, StartsFile, StateFile, PeersFile, RaftDir}, name) ||
+		if slices.Contains([]string{StoreDir, StoreFile, StartsFile, StateFile, PeersFile, ProgressFile, RaftDir}, name) ||
 			strings.HasPrefix(name, RaftDir+".") {
 			data = append(data, name)
 		}

@@ -37,12 +37,9 @@ func Lock(dir string) (*os.File, error) {
 		}
 		return nil, &InUseError{Dir: dir, PID: strings.TrimSpace(string(pid))}
 	}
-	err = f.Truncate(0)
-	if err == nil {
-		_, err = fmt.Fprintln(f, os.Getpid())
-	}
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("locking the data directory: %w", err), f.Close())
+	// The process id only serves error messages, so a bad sector in this file need not stop the member.
+	if f.Truncate(0) == nil {
+		_, _ = fmt.Fprintln(f, os.Getpid())
 	}
 	return f, nil
 }

@@ -17,6 +17,8 @@ var (
 		"the pod's former member has handed over its data and left: its files are deleted, and the pod joins as a new member")
 	DirectorySetAside = warning("directory_set_aside",
 		"the pod's former member was removed: its files are kept in this directory until ringctl salvage has brought them in, and the pod joins as a new member")
+	FileDamaged = failure("file_damaged",
+		"a file of the data directory is corrupt, missing or outdated: the member takes its content from its other files, or from the other members")
 	MemberGivenUp = warning("member_given_up",
 		"a member is removed without a person, because its pod has lost its volume, or has no place in the StatefulSet")
 	ElasticJoined = info("elastic_joined",
@@ -63,6 +65,10 @@ var (
 	RingRefused   = warning("ring_refused", "a newer ring was not taken over").perMinute(6)
 	RingUnfetched = warning("ring_unfetched",
 		"another member has a newer ring that could not be fetched").perMinute(2)
+	StateDiffers = failure("state_differs",
+		"the cluster states differ, and no majority of the voters shows which is right: start all voters; if that does not help, stop the member whose state is wrong, remove its state.json and raft/log.db, and start it again").perMinute(2)
+	StateDiscarded = failure("state_discarded",
+		"this member's cluster state differs from that of the majority: it discards its own, and starts again with theirs")
 	StateRefused = warning("state_refused", "a state was not taken over")
 	StateUnsaved = failure("state_unsaved",
 		"the cluster state can't be saved: this member will follow the log again once its disk has room")

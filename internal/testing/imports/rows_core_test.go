@@ -182,8 +182,12 @@ var coreRows = []row{
 	{
 		folder: "cluster", clock: true,
 		why:     "cluster agrees on members, ring and bucket types; it knows neither the data nor the client's protocol, and its transport is handed to it",
-		within:  []string{"cluster/gossipwire", "cluster/state", "cluster/account", "ring/...", "replica", "internal/datadir", "internal/base/clock", "internal/base/durable", "internal/base/event"},
-		outside: []string{memberlist, raft, raftBolt, hclog, uuid},
+		within:  []string{"cluster/gossipwire", "cluster/internal/boltfile", "cluster/state", "cluster/account", "ring/...", "replica", "internal/datadir", "internal/base/clock", "internal/base/durable", "internal/base/event"},
+		outside: []string{memberlist, raft, raftBolt, bbolt, hclog, uuid},
+	},
+	{
+		folder: "cluster/internal/boltfile",
+		why:    "boltfile checks bytes that bbolt can't be trusted with, so it does without bbolt",
 	},
 	{
 		folder: "internal/datadir",

@@ -59,6 +59,7 @@ const (
 	porcupine   = "github.com/anishathalye/porcupine"
 	protobuf    = "google.golang.org/protobuf"
 	raft        = "github.com/hashicorp/raft"
+	bbolt       = "go.etcd.io/bbolt"
 	raftBolt    = "github.com/hashicorp/raft-boltdb/v2"
 	sockaddr    = "github.com/hashicorp/go-sockaddr"
 	term        = "golang.org/x/term"

@@ -59,6 +59,7 @@ func openDir(t *testing.T) *cluster.Dir {
 	var identity map[string]any
 	must(t, json.Unmarshal(raw, &identity))
 	identity["cluster_id"] = clusterID
+	delete(identity, "checksum")
 	raw, err = json.Marshal(identity)
 	must(t, err)
 	must(t, os.WriteFile(file, raw, 0o600))

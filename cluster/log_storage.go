@@ -1,0 +1,163 @@
+package cluster
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/ringd/ringd/internal/base/durable"
+	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/datadir"
+)
+
+// damagedDir, in the directory of a raft log, keeps the files that were discarded last.
+const damagedDir = "damaged"
+
+// logStorage is the directory of one raft log, with its logFile and its snapshots.
+type logStorage struct {
+	*nodeBase
+	name      string // see state.State.Log
+	dir       string
+	snapshots snapshotStore
+}
+
+// newLogStorage creates the directory of the named log, unless it exists.
+func newLogStorage(b *nodeBase, name string) (*logStorage, error) {
+	dir := b.config.Dir.Path(logDir(name))
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, fmt.Errorf("creating the log directory: %w", err)
+	}
+	files, err := raft.NewFileSnapshotStoreWithLogger(dir, snapshotsKept, newHclog(b.log))
+	if err != nil {
+		return nil, err
+	}
+	return &logStorage{b, name, dir, snapshotStore{files, filepath.Join(dir, snapshotsDir)}}, nil
+}
+
+func (s *logStorage) filePath() string { return filepath.Join(s.dir, logFileName) }
+
+// noted returns the summary of this log in the member's progress. It is zero if there is none.
+func (s *logStorage) noted() logSummary {
+	if noted := s.progress.get().Log; noted.Name == s.name {
+		return noted
+	}
+	return logSummary{}
+}
+
+// open opens the log's file for raft. It first replaces a damaged log by an empty one.
+func (s *logStorage) open() (*logFile, error) {
+	damage, err := s.findDamage()
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("the log's file can't be opened: %w; if that lasts, remove %s and start again: the member then copies the log from the others",
+			err, s.filePath())
+	case damage != nil:
+		event.RaftLogDamaged.Report(s.log, "log", s.dir, "error", damage)
+		err = s.discard()
+	case isMissing(s.filePath()):
+		err = createLogFile(s.filePath(), nil)
+	}
+	// Bbolt syncs its file, but not the directory that contains the file.
+	if err := errors.Join(err, durable.SyncDir(s.dir), durable.SyncDir(s.config.Dir.path)); err != nil {
+		return nil, err
+	}
+	f, err := openLogFile(s.filePath(), false)
+	if err != nil {
+		return nil, err
+	}
+	f.crashed = func(err error) { s.fail(fmt.Errorf("%w: start the member again, and it checks the file", err)) }
+	f.written = func(summary logSummary) {
+		summary.Name = s.name
+		s.progress.advance(func(p *progress) { p.Log = summary })
+	}
+	if err := errors.Join(f.addChecksums(), s.snapshots.addChecksums(s.log)); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+// findDamage says why raft must not use the log, or returns nil if the log is intact or new. It
+// changes no file. err is set if the log's file can't be read, which may be temporary.
+func (s *logStorage) findDamage() (damage, err error) {
+	// Each start of a member is recorded through raft. So if this member has a recorded start, the
+	// cluster's original raft log (whose name is "") must not be empty.
+	hadEntries := s.name == "" && s.config.Dir.starts().Count > 0
+	f, err := openLogFile(s.filePath(), true)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		isNew := !hadEntries && s.noted().Transaction == 0 && isMissing(filepath.Join(s.dir, damagedDir))
+		if isNew {
+			return nil, nil
+		}
+		return err, nil
+	case errors.Is(err, datadir.ErrCorrupt):
+		return err, nil
+	case err != nil:
+		return nil, err
+	}
+	defer f.Close()
+	damage = f.checkProgress(s.noted())
+	if damage == nil {
+		// A log that was discarded before stays empty until there is a leader.
+		abstains, _ := f.GetUint64(keyAbstains)
+		damage = checkLog(f, s.snapshots, hadEntries && abstains == 0)
+	}
+	if damage == nil {
+		damage = f.checkEntries()
+	}
+	if damage != nil {
+		return fmt.Errorf("checking %s: %w", f.path, damage), nil
+	}
+	return nil, nil
+}
+
+// discard moves the log's files into damagedDir, and creates an empty log. The leader then sends
+// the whole log, as it does to a new member. Two things keep raft safe:
+//   - The member abstains until it has regained every entry that it may have acknowledged.
+//     Otherwise it could help to elect a leader that lacks such an entry.
+//   - It keeps its term. Otherwise it could help a deposed leader to commit.
+//
+// The log's file goes first and comes back last, so that after a crash the next start repeats the job.
+func (s *logStorage) discard() error {
+	aside := filepath.Join(s.dir, damagedDir)
+	if err := durable.MakeDir(aside); err != nil {
+		return err
+	}
+	for _, path := range []string{s.filePath(), s.snapshots.dir} {
+		if err := moveInto(aside, path); err != nil {
+			return err
+		}
+	}
+	if err := durable.MakeDir(s.snapshots.dir); err != nil {
+		return err
+	}
+	term := s.noted().Term
+	if err := s.progress.takeBack(func(p *progress) { p.Log = logSummary{Name: s.name, Term: term} }); err != nil {
+		return err
+	}
+	return createLogFile(s.filePath(), map[string]uint64{string(keyTerm): term, string(keyAbstains): 1})
+}
+
+// moveInto durably moves a file or a directory into dir, if it exists. It replaces one of the same name.
+func moveInto(dir, path string) error {
+	if isMissing(path) {
+		return nil
+	}
+	target := filepath.Join(dir, filepath.Base(path))
+	if err := os.RemoveAll(target); err != nil {
+		return err
+	}
+	if err := os.Rename(path, target); err != nil {
+		return err
+	}
+	return errors.Join(durable.SyncDir(dir), durable.SyncDir(filepath.Dir(path)))
+}
+
+func isMissing(path string) bool {
+	_, err := os.Lstat(path)
+	return errors.Is(err, fs.ErrNotExist)
+}

@@ -1,0 +1,126 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/datadir"
+)
+
+// regainState replaces a saved cluster state that is missing, corrupt or outdated. It takes the
+// state from the member's own raft log, or else from the other members, for which it waits.
+func (sc *startRecorder) regainState(ctx context.Context) error {
+	event.FileDamaged.Report(sc.log, "error", sc.stateLost)
+	if s, err := sc.consensus.replayLog(); err != nil {
+		sc.log.Debug("the raft log does not yield the cluster state", "error", err)
+	} else if err := sc.serve(s); err != nil {
+		return err
+	}
+	for began := clock.Now(); sc.State() == nil; {
+		asked, err := sc.rejoin(ctx)
+		if err != nil || sc.State() != nil {
+			return err
+		}
+		if asked == 0 || clock.Now().Sub(began) > joinWithin || !clock.Sleep(ctx, retryEvery) {
+			return fmt.Errorf("%w; this member has no state of its cluster, and no other member has sent one: start the others, and then this one with --join and their addresses",
+				sc.stateLost)
+		}
+	}
+	return nil
+}
+
+// replayLog computes the state that this member saved last from its raft log, while raft is not
+// running. The log may end with entries that were never committed. So a state only counts if it has
+// the fingerprint in the member's progress, or if there is no other member.
+func (cs *consensus) replayLog() (*state.State, error) {
+	if cs.isGateway() {
+		return nil, errors.New("a gateway has no log")
+	}
+	noted := cs.progress.get()
+	storage, err := newLogStorage(cs.nodeBase, noted.Log.Name)
+	if err != nil {
+		return nil, err
+	}
+	if damage, err := storage.findDamage(); damage != nil || err != nil {
+		return nil, cmp.Or(damage, err)
+	}
+	f, err := openLogFile(storage.filePath(), true)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	s, index, err := storage.snapshots.newestState()
+	if err != nil {
+		return nil, err
+	}
+	isCurrent := f.transaction == noted.Log.Transaction // not so after a downgrade
+	isFound := func() bool {
+		return isCurrent && s != nil && s.Version == noted.State.Version && fingerprintOf(s) == noted.State
+	}
+	err = f.eachEntry(index+1, func(e *raft.Log) error {
+		if e.Type != raft.LogCommand || isFound() {
+			return nil
+		}
+		c, err := state.DecodeCommand(e.Data)
+		if err == nil {
+			s, _ = s.Apply(c) // A refused command leaves the state as it is.
+		}
+		return err
+	})
+	isAlone := s != nil && len(s.Members) == 1 && s.Members[cs.id].ID == cs.id
+	if err == nil && !isFound() && !isAlone {
+		err = errors.New("no entry leads to the state that was saved last")
+	}
+	return s, err
+}
+
+// newestState returns the state in the newest intact snapshot, and the index of its last entry. The
+// state is nil if there is no such snapshot.
+func (s snapshotStore) newestState() (*state.State, uint64, error) {
+	all, err := s.List()
+	if err != nil || len(all) == 0 {
+		return nil, 0, err
+	}
+	_, content, err := s.Open(all[0].ID)
+	if err != nil {
+		return nil, 0, err
+	}
+	defer content.Close()
+	encoded, err := io.ReadAll(content)
+	if err != nil {
+		return nil, 0, err
+	}
+	newest, err := state.Decode(encoded)
+	return newest, all[0].Index, err
+}
+
+// errLaterState is returned for a saved state that is intact, but can't be decoded.
+var errLaterState = errors.New("a later release of ringd has written it: start that release")
+
+// savedState reads the cluster state in the directory.
+func (d *Dir) savedState() (*state.State, error) {
+	path := d.Path(datadir.StateFile)
+	raw, err := d.readBytes(datadir.StateFile)
+	if err != nil {
+		return nil, err
+	}
+	if raw == nil {
+		return nil, fmt.Errorf("%s is missing", path)
+	}
+	s, err := state.Decode(raw)
+	switch {
+	case err == nil:
+		return s, nil
+	case datadir.HasChecksum(raw):
+		return nil, fmt.Errorf("%s: %w: %w", path, err, errLaterState)
+	}
+	return nil, fmt.Errorf("%s: %w: %w", path, datadir.ErrCorrupt, err)
+}
