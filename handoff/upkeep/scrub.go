@@ -143,6 +143,9 @@ func (m *Machine) beginScrubRound() {
 // findScrubObstacle passes the callback a reason to postpone the scrub, or "" if there is none. The
 // scrub waits while any owner of this member's partitions is down or missing data. Finding a
 // corrupt table would make this member lose data too, and could leave a partition without a quorum.
+//
+// A vnode with disk errors counts as down, unless this member has such a vnode itself. Then the
+// scrub may be what repairs it, and two such members must not wait for each other.
 func (m *Machine) findScrubObstacle(then func(obstacle string)) {
 	const asksAtOnce = 8
 	var vnodes []handoff.Pair
@@ -153,7 +156,8 @@ func (m *Machine) findScrubObstacle(then func(obstacle string)) {
 			}
 		}
 	}
-	obstacle := ""
+	var obstacle, diskObstacle string
+	hasDiskErrors := false
 	each(asksAtOnce, vnodes, func(v handoff.Pair, done func()) {
 		name := m.clusterState().NameOf(v.Peer)
 		if !m.reaches(v.Peer) {
@@ -163,15 +167,30 @@ func (m *Machine) findScrubObstacle(then func(obstacle string)) {
 			done()
 			return
 		}
-		ask(m, v.Peer, v.Partition, replica.Status{}, func(a replica.StatusAnswer, ok bool) {
-			if !ok {
+		ask(m, v.Peer, v.Partition, replica.Status{}, func(answer replica.Message, _ bool) {
+			status, ok := answer.(replica.StatusAnswer)
+			switch {
+			case isDiskError(answer):
+				diskObstacle = fmt.Sprintf("member %s has disk errors in partition %d", name, v.Partition)
+				hasDiskErrors = hasDiskErrors || v.Peer == m.config.Self
+			case !ok:
 				obstacle = fmt.Sprintf("member %s does not answer for partition %d", name, v.Partition)
-			} else if a.Incomplete {
+			case status.Incomplete:
 				obstacle = fmt.Sprintf("member %s lacks data of partition %d", name, v.Partition)
 			}
 			done()
 		})
-	}, func() { then(obstacle) })
+	}, func() {
+		if obstacle == "" && !hasDiskErrors {
+			obstacle = diskObstacle
+		}
+		then(obstacle)
+	})
+}
+
+func isDiskError(answer replica.Message) bool {
+	failure, ok := answer.(replica.Failure)
+	return ok && failure.Err.Kind == replica.KindStorage
 }
 
 // scrubNext performs the next step of the scrub, or yields if the current round has lasted

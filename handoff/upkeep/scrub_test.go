@@ -68,6 +68,20 @@ func TestScrubWaitsForOtherOwners(t *testing.T) {
 	h.wantScrubsAfter(time.Minute, 1)
 }
 
+func TestOwnDiskErrorsDontBlockTheScrub(t *testing.T) {
+	h := newScrubbing(t)
+	failing := map[ring.MemberID]bool{memberB: true}
+	on(h, 6, func(to ring.MemberID, _ replica.Status) replica.Message {
+		if failing[to] {
+			return replica.Failure{Err: replica.Errorf(replica.KindStorage, "input/output error")}
+		}
+		return replica.StatusAnswer{}
+	})
+	h.wantScrubsAfter(7*day, 0)
+	failing[h.machine.config.Self] = true
+	h.wantScrubsAfter(time.Minute, 1)
+}
+
 func TestScrubResumes(t *testing.T) {
 	h := newScrubbing(t)
 	on(h, 6, func(_ ring.MemberID, m replica.CheckTree) replica.Message {
