@@ -3,9 +3,7 @@ package pebblestore
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
-	"slices"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -43,27 +41,6 @@ func (b *blobFS) corrupt(path, cause string) error {
 	return err
 }
 
-// missingBlobs returns the names of the blob files that are in use, but don't exist. Pebble checks
-// that only for tables.
-func missingBlobs(db *pebble.DB, fs vfs.FS, dir string) (names []string, err error) {
-	existing, err := fs.List(dir)
-	if err != nil {
-		return nil, err
-	}
-	slices.Sort(existing)
-	err = visitBlobFiles(db, func(f blobFile) {
-		name := blobName(f.number)
-		if _, exists := slices.BinarySearch(existing, name); exists {
-			return
-		}
-		// Check again: a flush may have just created the file.
-		if _, err := fs.Stat(fs.PathJoin(dir, name)); errors.Is(err, os.ErrNotExist) {
-			names = append(names, name)
-		}
-	})
-	return names, err
-}
-
 // Open implements vfs.FS.
 func (b *blobFS) Open(path string, options ...vfs.OpenOption) (vfs.File, error) {
 	f, err := b.tableFS.Open(path, options...)
@@ -72,6 +49,8 @@ func (b *blobFS) Open(path string, options ...vfs.OpenOption) (vfs.File, error) 
 		return f, err
 	case errors.Is(err, os.ErrNotExist):
 		return nil, b.corrupt(path, "the file is missing")
+	case pebble.IsCorruptionError(err):
+		return nil, b.corrupt(path, err.Error())
 	case err != nil:
 		return nil, err
 	}
@@ -82,14 +61,15 @@ func (b *blobFS) Open(path string, options ...vfs.OpenOption) (vfs.File, error) 
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	return &checkedBlob{File: f, fs: b, path: path}, nil
+	return &checkedBlob{File: f, fs: b, path: path, number: blobNumber(b.PathBase(path))}, nil
 }
 
 // checkedBlob is a blob file that checks what is read from it. Each of Pebble's reads is one block, or the footer.
 type checkedBlob struct {
 	vfs.File
-	fs   *blobFS
-	path string
+	fs     *blobFS
+	path   string
+	number uint64
 	// readEnd and prefetchEnd are the offsets at which the last read and the last read-ahead have ended.
 	readEnd, prefetchEnd atomic.Int64
 }
@@ -112,13 +92,13 @@ func (f *checkedBlob) ReadAt(p []byte, offset int64) (int, error) {
 	f.readAhead(offset, int64(len(p)))
 	n, err := f.File.ReadAt(p, offset)
 	switch {
-	case err == nil && !tablerepair.IsBlock(p) && !tablerepair.IsBlobFooter(p):
-		return 0, f.fs.corrupt(f.path, fmt.Sprintf("the block at byte %d has a wrong checksum", offset))
-	case errors.Is(err, io.EOF):
-		return 0, f.fs.corrupt(f.path, "the file is truncated")
-	case err != nil && f.fs.PathBase(f.path) == blobName(f.fs.rewrites.input.Load()):
-		// Pebble panics if a read fails while it rewrites a blob file, and with a bad sector it would do so
-		// after every restart. Report the file as corrupt, so that it gets repaired.
+	case err == nil && !tablerepair.IsBlock(p) && !tablerepair.IsBlobFooter(p, f.number):
+		return 0, f.fs.corrupt(f.path, fmt.Sprintf("the block at byte %d is corrupt", offset))
+	case pebble.IsCorruptionError(err):
+		return 0, f.fs.corrupt(f.path, err.Error())
+	case err != nil && f.number == f.fs.rewrites.input.Load():
+		// Pebble panics if a read fails while it rewrites a blob file, so end the process first. If the
+		// file is intact, its repair loses nothing.
 		return 0, f.fs.corrupt(f.path, err.Error())
 	}
 	return n, err

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"os"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -23,12 +22,7 @@ import (
 func (d *corruptionList) repairBlobs(names []string, newOptions func() *pebble.Options) error {
 	o := newOptions()
 	err := d.withDB(o, func(db *pebble.DB) error {
-		// Missing files are replaced too, because a compaction panics on a missing file.
-		missing, err := missingBlobs(db, d.fs, d.dir)
-		if err != nil {
-			return err
-		}
-		for _, name := range slices.Concat(names, missing) {
+		for _, name := range names {
 			if err := d.repairBlob(db, name, o); err != nil {
 				return fmt.Errorf("repairing the blob file %s: %w", name, err)
 			}
@@ -51,6 +45,7 @@ func (d *corruptionList) repairBlobs(names []string, newOptions func() *pebble.O
 // closes it.
 func (d *corruptionList) withDB(o *pebble.Options, use func(*pebble.DB) error) error {
 	o.DisableAutomaticCompactions = true
+	o.DisableTableStats = true // they open every table, so another corrupt one would interrupt the repair
 	o.L0StopWritesThreshold = math.MaxInt32
 	o.EnsureDefaults()
 	db, err := pebble.Open(d.dir, o)
@@ -76,10 +71,10 @@ func (d *corruptionList) repairBlob(db *pebble.DB, name string, o *pebble.Option
 	if err == nil {
 		err = d.keep(name)
 	}
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
+	if err != nil {
 		return err
 	}
-	repaired, lost, err := tablerepair.RepairBlob(file, blob.number != blob.id, references)
+	repaired, lost, err := tablerepair.RepairBlob(file, blob.number, blob.number != blob.id, references)
 	if err != nil {
 		return err
 	}

@@ -97,8 +97,6 @@ func TestCorruptBlobFile(t *testing.T) {
 		"index":     {flip(-50), [2]int{0, keys}},
 		"footer":    {flip(-30), [2]int{0, 0}},
 		"truncated": {func(b []byte) []byte { return b[:len(b)-1000] }, [2]int{1, keys}},
-		"empty":     {func(b []byte) []byte { return b[:0] }, [2]int{keys, keys}},
-		"missing":   {func([]byte) []byte { return nil }, [2]int{keys, keys}},
 	} {
 		for finder, find := range finders {
 			for rewrites, lost := range c.lost {

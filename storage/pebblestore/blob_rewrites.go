@@ -33,7 +33,7 @@ const (
 type blobRewriteController struct {
 	// report is called with the error of a failed rewrite.
 	report func(error)
-	// isAllowed is false until Open has checked the blob files.
+	// isAllowed is false until Open has repaired the corrupt files.
 	isAllowed atomic.Bool
 	// urgent counts the running calls of Store.Reclaim that found the disk short of space. The field
 	// waiting counts those that are blocked in blobRewriteController.await.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -37,6 +38,12 @@ var blobKeyRange = storage.Range{Lower: storage.ValuesRange(0).Lower[:1], Upper:
 func isBlob(name string) bool { return strings.HasSuffix(name, ".blob") }
 
 func blobName(number uint64) string { return fmt.Sprintf("%06d.blob", number) }
+
+// blobNumber is the inverse of blobName.
+func blobNumber(name string) uint64 {
+	number, _ := strconv.ParseUint(strings.TrimSuffix(name, ".blob"), 10, 64) // Pebble makes no other names
+	return number
+}
 
 func refersToBlobs(t pebble.SSTableInfo) bool { return len(t.GetBlobReferenceFiles()) > 0 }
 

@@ -40,7 +40,7 @@ func (m *meteredFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 
 func (f meteredFile) ReadAt(p []byte, offset int64) (int, error) {
 	if f.fs.reads.Add(1) == f.fs.failingRead.Load() {
-		return 0, syscall.EIO
+		return 0, syscall.ETIMEDOUT
 	}
 	f.fs.bytes.Add(int64(len(p)))
 	return f.File.ReadAt(p, offset)
@@ -158,7 +158,7 @@ func TestGetReportsEachFailedRead(t *testing.T) {
 			s.getRandom(10, i/50*100)
 			s.disk.failingRead.Store(s.disk.reads.Load() + 1 + int64(i%7))
 			_, err := s.Get(key)
-			if hasFailed := s.disk.reads.Load() >= s.disk.failingRead.Load(); hasFailed != errors.Is(err, syscall.EIO) {
+			if hasFailed := s.disk.reads.Load() >= s.disk.failingRead.Load(); hasFailed != errors.Is(err, syscall.ETIMEDOUT) {
 				t.Fatalf("get %d returns %v, and a read has failed: %v", i, err, hasFailed)
 			}
 		}

@@ -155,8 +155,12 @@ func TestRepairGivesUpOnlyCorruptBlocks(t *testing.T) {
 func TestTableThatCantBeRewrittenIsEmptied(t *testing.T) {
 	l := newTwoLevels(t, 400, false, false)
 	l.corrupt("")
-	file, second := l.file(), l.layout.Data[1].Offset
-	copy(file[second:], file[:second])
+	file, data := l.file(), l.layout.Data
+	fits := 1
+	for data[fits].Length < data[0].Length {
+		fits++
+	}
+	copy(file[data[fits].Offset:], file[:data[1].Offset])
 	l.must((&corruptionList{fs: l.disk, dir: testDir}).replace(l.upper, file))
 	l.check(l.disk, 400)
 	s := openOn(t, l.disk)

@@ -30,8 +30,6 @@ type compactionScheduler struct {
 	// extra, if set, returns how many compactions may run beyond Pebble's concurrency limit. It may
 	// be called under Pebble's lock.
 	extra func() int64
-	// isPaused keeps all compactions from starting.
-	isPaused atomic.Bool
 
 	// granting serializes s.grant, which acquires Pebble's lock while holding it. To avoid deadlock,
 	// methods that Pebble calls under its own lock must not acquire this mutex.
@@ -75,7 +73,7 @@ func (s *compactionScheduler) isBelowLimit() bool {
 	if s.extra != nil {
 		limit += s.extra()
 	}
-	return !s.isPaused.Load() && s.running.Load() < limit
+	return s.running.Load() < limit
 }
 
 // grant starts waiting compactions up to the concurrency limit. Pebble does not call TrySchedule

@@ -146,7 +146,7 @@ func (s *Scrubber) readBlob(path string, pace func(int) error) error {
 	if err != nil {
 		return err
 	}
-	return tablerepair.CheckBlob(pacedFile{file, pace}, info.Size())
+	return tablerepair.CheckBlob(pacedFile{file, pace}, info.Size(), blobNumber(s.blobs.PathBase(path)))
 }
 
 // read verifies the blocks of the sstable at path. On error, it also returns the first affected
@@ -159,16 +159,15 @@ func (s *Scrubber) read(
 		return parts[0], err
 	}
 	evictFromPageCache(file)
-	readable, err := sstable.NewSimpleReadable(pacedFile{file, pace})
+	r, err := newTableReader(ctx, pacedFile{file, pace}, s.options.MakeReaderOptions())
 	if err != nil {
-		return parts[0], errors.Join(err, file.Close())
-	}
-	r, err := sstable.NewReader(ctx, readable, s.options.MakeReaderOptions())
-	if err != nil {
-		_ = file.Close() // the file was only read
 		return parts[0], err
 	}
 	defer r.Close()
+	// Other errors are met again below, if the first block is still in use.
+	if err := identityOf(parts[0]).Check(r); errors.Is(err, tablerepair.ErrOtherTable) {
+		return parts[0], err
+	}
 	if !parts[0].Virtual {
 		return parts[0], r.ValidateBlockChecksums()
 	}

@@ -79,8 +79,6 @@ func (d *smallDisk) Create(name string, c vfs.DiskWriteCategory) (vfs.File, erro
 	return &smallDiskFile{f, d}, nil
 }
 
-func isTable(name string) bool { return len(name) > 4 && name[len(name)-4:] == ".sst" }
-
 type smallDiskFile struct {
 	vfs.File
 	disk *smallDisk

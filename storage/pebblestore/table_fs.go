@@ -2,11 +2,11 @@ package pebblestore
 
 import (
 	"fmt"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
@@ -21,7 +21,7 @@ const (
 )
 
 // tableFS is a file system that buffers the writes to tables and blob files, and watches the free
-// space of the disk meanwhile.
+// space of the disk meanwhile. For reads, see table_read.go.
 //
 // A compaction fails before it takes the last of the free space. The compaction can be repeated
 // later, whereas a full disk ends the process, because the write-ahead log can't be written.
@@ -32,6 +32,11 @@ type tableFS struct {
 	vfs.FS
 	reserve func() int64  // Options.ReserveBytes
 	closing chan struct{} // closed with the store, to interrupt the pauses
+
+	// unverified maps the path of each table that existed at the start to its tablerepair.Identity,
+	// until the table is first opened. Checking all tables in advance would delay the start.
+	unverified    sync.Map
+	readerOptions sstable.ReaderOptions
 
 	mu struct {
 		sync.Mutex
@@ -86,7 +91,7 @@ func (t *tableFS) Unwrap() vfs.FS { return t.FS }
 // Create implements vfs.FS.
 func (t *tableFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	f, err := t.FS.Create(name, category)
-	if !strings.HasSuffix(name, ".sst") && !isBlob(name) {
+	if !isTable(name) && !isBlob(name) {
 		return f, err
 	}
 	if err != nil {

@@ -50,6 +50,7 @@ var (
 	StoreFailed     = failure("store_failed", "the store can't go on: ending").final()
 	StoreIncomplete = failure("store_incomplete",
 		"part of the store's data is gone, and is got back from the other owners before reads are answered")
+	StoreRepairing = warning("store_repairing", "a corrupt file of the store is being rebuilt from its readable blocks")
 	TransferFailed = warning("transfer_failed", "a transfer failed and will be tried again").perMinute(2)
 	VnodeFailed    = failure("vnode_failed",
 		"a vnode refuses requests for a while: its disk returned an error").perMinute(6)

@@ -125,10 +125,11 @@ func (d *Store) Run(ctx context.Context) {
 	reserve := func() int64 { return d.config.Node.State().Settings.DiskReserveBytes }
 	reclaimer := &reclaimer{disk: d.disk, reclaim: d.reclaimAll, log: d.config.Logger}
 	shrinker := &shrinker{
-		reaped:  d.config.Metrics.Reaped.Load,
-		metrics: d.engine.Metrics,
-		shrink:  d.engine.Shrink,
-		log:     d.config.Logger,
+		reaped:        d.config.Metrics.Reaped.Load,
+		metrics:       d.engine.Metrics,
+		shrink:        d.engine.Shrink,
+		reclaimValues: d.engine.ReclaimValues,
+		log:           d.config.Logger,
 	}
 	var running sync.WaitGroup
 	running.Go(func() { clock.Every(ctx, time.Second, d.readMetrics) })

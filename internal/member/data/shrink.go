@@ -23,7 +23,7 @@ const (
 	shrinkBytesPerKey = 16 << 10
 )
 
-// shrinker frees disk space when many keys were deleted and the store then gets few writes. Without
+// shrinker frees disk space when keys were deleted and the store then gets few writes. Without
 // it, the deleted values would stay on disk, because only writes trigger the store's own
 // compactions.
 type shrinker struct {
@@ -31,7 +31,10 @@ type shrinker struct {
 	reaped  func() int64
 	metrics func() pebblestore.Metrics
 	shrink  func(context.Context) error
-	log     *slog.Logger
+	// reclaimValues frees the space of deleted large values. These can fill the store, and still be
+	// too few to make it shrink.
+	reclaimValues func(context.Context) error
+	log           *slog.Logger
 }
 
 // run periodically checks whether the store is worth shrinking, and shrinks it, until ctx ends.
@@ -42,11 +45,15 @@ func (s *shrinker) run(ctx context.Context) {
 		reaped, store := s.reaped(), s.metrics()
 		isQuiet := store.WALBytes-loggedBefore <= quietBytes
 		loggedBefore = store.WALBytes
-		if !isQuiet || reaped-reapedBefore < max(shrinkKeysMin, int64(store.DataBytes/shrinkBytesPerKey)) {
+		if !isQuiet {
 			continue
 		}
-		reapedBefore = reaped
-		if err := s.shrink(ctx); err != nil && ctx.Err() == nil {
+		free := s.reclaimValues
+		if reaped-reapedBefore >= max(shrinkKeysMin, int64(store.DataBytes/shrinkBytesPerKey)) {
+			reapedBefore = reaped
+			free = s.shrink
+		}
+		if err := free(ctx); err != nil && ctx.Err() == nil {
 			event.ReclaimFailed.Report(s.log, "error", err)
 		}
 	}

@@ -32,14 +32,25 @@ func IsBlock(b []byte) bool {
 	return end > 0 && isChecksum(b[end:], crc32.Checksum(b[:end], castagnoli))
 }
 
-// IsBlobFooter reports whether b is the footer of a blob file, with the right checksum.
-func IsBlobFooter(b []byte) bool {
+// IsBlobFooter reports whether b is the intact footer of the blob file with the given number.
+func IsBlobFooter(b []byte, number uint64) bool {
+	if !isAnyBlobFooter(b) {
+		return false
+	}
+	const numberAt = 22
+	stored := binary.LittleEndian.Uint64(b[numberAt:])
+	return stored == number || stored == 0 // a file that release 0.5 has repaired has the number 0
+}
+
+func isAnyBlobFooter(b []byte) bool {
 	return len(b) == BlobFooterBytes && isChecksum(b, crc32.Checksum(b[checksumBytes:], castagnoli))
 }
 
-// CheckBlob reads all of a blob file. If a byte is wrong, the error is storage.ErrCorrupt.
-func CheckBlob(file io.ReaderAt, size int64) error {
-	index, err := readBlobIndex(file, size)
+var errOtherBlob = fmt.Errorf("%w: the file has the contents of another blob file", storage.ErrCorrupt)
+
+// CheckBlob reads all of the blob file with the given number. If a byte is wrong, the error is storage.ErrCorrupt.
+func CheckBlob(file io.ReaderAt, size int64, number uint64) error {
+	index, err := readBlobIndex(file, size, number)
 	for i := 1; err == nil && i < len(index.offsets); i++ {
 		_, err = readChecked(file, index.offsets[i-1], index.offsets[i], IsBlock)
 	}
@@ -68,10 +79,13 @@ type blobIndex struct {
 	positions []int64
 }
 
-func readBlobIndex(file io.ReaderAt, size int64) (*blobIndex, error) {
-	footer, err := readChecked(file, size-BlobFooterBytes, size, IsBlobFooter)
+func readBlobIndex(file io.ReaderAt, size int64, number uint64) (*blobIndex, error) {
+	footer, err := readChecked(file, size-BlobFooterBytes, size, isAnyBlobFooter)
 	if err != nil {
 		return nil, err
+	}
+	if !IsBlobFooter(footer, number) {
+		return nil, errOtherBlob
 	}
 	begin := int64(binary.LittleEndian.Uint64(footer[checksumBytes:]))
 	stored, err := readChecked(file, begin, size-BlobFooterBytes, IsBlock)

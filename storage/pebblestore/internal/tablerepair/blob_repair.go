@@ -2,6 +2,7 @@ package tablerepair
 
 import (
 	"bytes"
+	"errors"
 
 	"github.com/cockroachdb/pebble/v2/objstorage"
 	"github.com/cockroachdb/pebble/v2/sstable/blob"
@@ -11,10 +12,12 @@ import (
 // replacement has zeros for those values, because compactions may still fetch them. So the caller
 // has to delete the keys.
 func RepairBlob(
-	file []byte, wasRewritten bool, references []BlobReference,
+	file []byte, number uint64, wasRewritten bool, references []BlobReference,
 ) (repaired []byte, lost [][]byte, err error) {
-	index, err := readBlobIndex(bytes.NewReader(file), int64(len(file)))
-	if err != nil {
+	index, err := readBlobIndex(bytes.NewReader(file), int64(len(file)), number)
+	if errors.Is(err, errOtherBlob) {
+		index = new(blobIndex)
+	} else if err != nil {
 		index = searchBlobIndex(file, wasRewritten)
 	}
 	values := make(map[int][]byte)
@@ -29,13 +32,20 @@ func RepairBlob(
 		last = max(last, r.block)
 	}
 	out := new(objstorage.MemObj)
-	w := blob.NewFileWriter(0, out, blob.FileWriterOptions{})
+	w := newBlobWriter(blob.NewFileWriter, number, out)
 	for id := range last + 1 {
 		w.AddValue(values[id])
 		w.FlushForTesting() // ends the block, even if it is empty
 	}
 	_, err = w.Close()
 	return out.Data(), lost, err
+}
+
+// newBlobWriter calls blob.NewFileWriter. N is an internal type of Pebble, which other modules can't name.
+func newBlobWriter[N ~uint64](
+	create func(N, objstorage.Writable, blob.FileWriterOptions) *blob.FileWriter, number uint64, out objstorage.Writable,
+) *blob.FileWriter {
+	return create(N(number), out, blob.FileWriterOptions{})
 }
 
 // searchBlobIndex recovers the index of a blob file whose footer or index is corrupt. It walks the

@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"iter"
 	"math/bits"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/sstable/block"
@@ -17,32 +18,47 @@ type tableLayout struct {
 	// dataEnd is an upper bound for the offsets of data blocks.
 	dataEnd               int
 	mayHaveRangeDeletions bool
-	// mayBegin reports whether a block with keys or range deletions may begin at an offset.
-	mayBegin func(offset int) bool
+	// begins has the offsets at which a block with keys or range deletions may begin, in order.
+	begins []int
+	// hasIndex is true if begins comes from the table's index. Otherwise it has all offsets that
+	// look like the beginning of a block, and some of them lie within blocks.
+	hasIndex bool
 }
 
 func readLayout(file []byte, o sstable.ReaderOptions) tableLayout {
-	l := tableLayout{
-		dataEnd:               len(file),
-		mayHaveRangeDeletions: mayHaveRangeDeletions(file),
-		mayBegin:              func(offset int) bool { return looksLikeBlock(file[offset:]) },
+	l := tableLayout{dataEnd: len(file), mayHaveRangeDeletions: mayHaveRangeDeletions(file)}
+	l.readMetadata(file, o)
+	if l.hasIndex {
+		return l
 	}
+	for offset := range len(file) - format.FooterSize() {
+		if looksLikeBlock(file[offset:]) {
+			l.begins = append(l.begins, offset)
+		}
+	}
+	return l
+}
+
+// readMetadata adds what the properties and the index say, as far as they are intact.
+func (l *tableLayout) readMetadata(file []byte, o sstable.ReaderOptions) {
 	r, err := sstable.NewMemReader(file, o)
 	if err != nil {
-		return l
+		return
 	}
 	defer r.Close()
 	if properties, err := r.ReadPropertiesBlock(context.Background(), nil); err == nil {
 		l.dataEnd = int(properties.DataSize)
 	}
-	if index, err := r.Layout(); err == nil {
-		begins := map[uint64]bool{index.RangeDel.Offset: true}
-		for _, b := range index.Data {
-			begins[b.Offset] = true
-		}
-		l.mayBegin = func(offset int) bool { return begins[uint64(offset)] }
+	index, err := r.Layout()
+	if err != nil {
+		return
 	}
-	return l
+	l.hasIndex = true
+	l.begins = []int{int(index.RangeDel.Offset)}
+	for _, b := range index.Data {
+		l.begins = append(l.begins, int(b.Offset))
+	}
+	slices.Sort(l.begins)
 }
 
 // mayHaveRangeDeletions returns false if the table's footer is intact, and says that there are none.
@@ -54,18 +70,43 @@ func mayHaveRangeDeletions(file []byte) bool {
 	return !isChecksum(footer[checksumAt:], crc) || attributes.Has(sstable.AttributeRangeDels)
 }
 
+// The search for the end of a corrupt block finds nothing. These limits keep the time of all
+// searches linear in the size of a table that has lost its index.
+const (
+	// fullSearchesMax is how many searches may fail at the end of the file.
+	fullSearchesMax = 4
+	// falseBeginsMax is how many offsets of tableLayout.begins each later search may pass.
+	falseBeginsMax = 16
+)
+
 // blocks yields the offset and the contents of each readable block, and nil for each unreadable part of the file.
-func (l tableLayout) blocks(file []byte) iter.Seq2[int, []byte] {
+func (l *tableLayout) blocks(file []byte) iter.Seq2[int, []byte] {
+	end := len(file) - format.FooterSize()
+	beginAfter := func(offset, skipped int) int {
+		i, _ := slices.BinarySearch(l.begins, offset+1)
+		if i+skipped >= len(l.begins) {
+			return end
+		}
+		return min(l.begins[i+skipped], end)
+	}
 	return func(yield func(int, []byte) bool) {
-		end := len(file) - format.FooterSize()
+		failures := 0
 		for offset := 0; offset < end; {
-			b, size := readBlock(file[offset:end])
+			limit := end
+			if l.hasIndex {
+				limit = beginAfter(offset, 0)
+			} else if failures >= fullSearchesMax {
+				limit = beginAfter(offset, falseBeginsMax)
+			}
+			b, size := readBlock(file[offset:limit])
 			if !yield(offset, b) {
 				return
 			}
-			offset += max(size, 1)
-			for b == nil && offset < end && !l.mayBegin(offset) {
-				offset++
+			if b == nil {
+				failures++
+				offset = beginAfter(offset, 0)
+			} else {
+				offset += size
 			}
 		}
 	}

@@ -28,37 +28,57 @@ var (
 )
 
 // Repair returns the replacement for a table's file, and the key ranges in which writes or
-// deletions may be lost. These ranges may reach beyond the table's bounds. The options must have
-// their defaults set.
+// deletions may be lost. These ranges may reach beyond the table's bounds. The size and the identity
+// are those in Pebble's manifest. The options must have their defaults set.
 //
 // If the table refers to blob files, the replacement's list of the values in use may be incomplete.
 // The caller has to compact the table before Pebble rewrites a blob file.
-func Repair(file []byte, o *pebble.Options) (repaired []byte, lost []storage.Range, err error) {
+func Repair(file []byte, size int, id Identity, o *pebble.Options) (repaired []byte, lost []storage.Range, err error) {
 	options := o.MakeWriterOptions(0, format)
+	if len(file) != size {
+		resized := make([]byte, size)
+		if !isIntact(file, o) { // an intact table of another size is another table
+			copy(resized, file)
+		}
+		file = resized
+	}
 	layout := readLayout(file, o.MakeReaderOptions())
-	repaired, lost, err = rewrite(file, layout, options)
-	if errors.Is(err, errOrder) {
-		// While searching for the next block after a corrupt one, the repair mistook a stored value for a
-		// block. Retry without searching.
-		layout.mayBegin = func(int) bool { return false }
-		repaired, lost, err = rewrite(file, layout, options)
+	repaired, lost, err = rewrite(file, layout, id, options)
+	if errors.Is(err, errOrder) || errors.Is(err, ErrOtherTable) {
+		// While searching for the next block after a corrupt one, the repair may have mistaken a stored
+		// value for a block. Retry without searching.
+		layout.begins = nil
+		repaired, lost, err = rewrite(file, layout, id, options)
 	}
 	if errors.Is(err, errTooLarge) {
+		if isIntact(file, o) {
+			return file, nil, nil // the file was only unreadable for a while
+		}
 		options.FilterPolicy = nil
 		options.BlockSize *= 4
-		repaired, lost, err = rewrite(file, layout, options)
+		repaired, lost, err = rewrite(file, layout, id, options)
 	}
 	if err != nil {
 		// The store can't open without a replacement. As a last resort, treat all blocks as unreadable, and
 		// write an empty table.
-		blank := make([]byte, len(file))
-		return rewrite(blank, readLayout(blank, o.MakeReaderOptions()), options)
+		return rewrite(make([]byte, size), tableLayout{dataEnd: size}, id, options)
 	}
 	return repaired, lost, nil
 }
 
+// isIntact reports whether file is a table with right checksums.
+func isIntact(file []byte, o *pebble.Options) bool {
+	r, err := sstable.NewMemReader(file, o.MakeReaderOptions())
+	if err != nil {
+		return false
+	}
+	defer r.Close()
+	return r.ValidateBlockChecksums() == nil
+}
+
 // rewriter copies blocks into a new table.
 type rewriter struct {
+	id      Identity
 	options sstable.WriterOptions
 	table   sstable.RawWriter
 	// next is the least key above all keys that were copied.
@@ -68,9 +88,9 @@ type rewriter struct {
 	lost    []storage.Range
 }
 
-func rewrite(file []byte, l tableLayout, options sstable.WriterOptions) ([]byte, []storage.Range, error) {
+func rewrite(file []byte, l tableLayout, id Identity, options sstable.WriterOptions) ([]byte, []storage.Range, error) {
 	out := new(objstorage.MemObj)
-	w := rewriter{options: options, table: sstable.NewRawWriter(out, options)}
+	w := rewriter{id: id, options: options, table: sstable.NewRawWriter(out, options)}
 	if err := errors.Join(w.copyBlocks(file, l), w.table.Close()); err != nil {
 		return nil, nil, err
 	}
@@ -143,6 +163,9 @@ func (w *rewriter) copyKeys(b []byte) error {
 		if bytes.Compare(kv.K.UserKey, w.next) < 0 {
 			return errOrder
 		}
+		if !w.id.allows(kv.K) {
+			return ErrOtherTable
+		}
 		w.endGap(kv.K.UserKey)
 		if err := w.add(kv.K, kv.InPlaceValue(), handles.take()); err != nil {
 			return err
@@ -196,6 +219,9 @@ func (w *rewriter) copyRangeDeletions(b []byte) error {
 	defer it.Close()
 	span, err := it.First()
 	for ; span != nil; span, err = it.Next() {
+		if !w.id.allows(span.SmallestKey()) {
+			return ErrOtherTable
+		}
 		if err := w.table.EncodeSpan(*span); err != nil {
 			return err
 		}
