@@ -122,7 +122,6 @@ func crashAtEverySync(t *testing.T, seed uint64) {
 	const batches = 80
 	rng, unsynced := rand.New(rand.NewPCG(seed, 1)), rand.New(rand.NewPCG(seed, 2))
 	var acked atomic.Int64
-	var opened atomic.Bool
 	var mu sync.Mutex
 	var crashes []crash
 	disk := vfs.NewCrashableMem()
@@ -136,11 +135,6 @@ func crashAtEverySync(t *testing.T, seed uint64) {
 		mu.Lock()
 		defer mu.Unlock()
 		for _, percent := range []int{0, 50} {
-			// Of a directory being made, Pebble's pointer to the manifest may survive
-			// without the manifest. Nothing was acknowledged; it doesn't open.
-			if percent > 0 && !opened.Load() {
-				continue
-			}
 			before := int(acked.Load())
 			cfg := vfs.CrashCloneCfg{UnsyncedDataPercent: percent, RNG: unsynced}
 			crashes = append(crashes, crash{disk.CrashClone(cfg), before, percent})
@@ -150,7 +144,6 @@ func crashAtEverySync(t *testing.T, seed uint64) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	opened.Store(true)
 
 	model := map[string]string{}
 	sums := []uint32{digestOf(model)} // by number of batches
@@ -190,11 +183,8 @@ func crashAtEverySync(t *testing.T, seed uint64) {
 
 	partial := 0
 	for i, c := range crashes {
-		again := openOn(t, c.disk)
+		again := openAfterPowerLoss(t, c.disk, c.acked)
 		last, sum := found(t, again)
-		if last < c.acked {
-			t.Errorf("crash %d (%d%%): batch %d was acknowledged, only %d are there", i, c.percent, c.acked, last)
-		}
 		if last >= len(sums) || sum != sums[last] {
 			t.Errorf("crash %d (%d%%): what is there is not what the first %d batches make", i, c.percent, last)
 		}

@@ -62,17 +62,43 @@ func (s *Store) ShrinkLogs(ctx context.Context) error {
 		if !s.wal.logs.anyLarge() || !s.wal.isShort() {
 			return nil
 		}
-		flushed, err := s.db.AsyncFlush()
-		if err != nil {
-			return fmt.Errorf("storage: flush: %w", err)
-		}
-		select {
-		case <-flushed:
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := s.flush(ctx); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// EmptyLogs flushes what is in memory to tables, so that no write depends on a write-ahead log. It
+// is for a store that is about to be closed. It does nothing if the flush would have to wait for
+// disk space or for compactions, and returns early if ctx ends.
+func (s *Store) EmptyLogs(ctx context.Context) error {
+	if !s.gate.Enter() {
+		return storage.ErrClosed
+	}
+	defer s.gate.Leave()
+	m := s.db.Metrics()
+	mayStall := m.MemTable.Count >= memtablesMax-1 || m.Levels[0].Sublevels >= sublevelsMax-memtablesMax
+	usage, err := s.wal.GetDiskUsage(s.wal.dir)
+	lacksSpace := err == nil && usage.AvailBytes < m.MemTable.Size+uint64(s.wal.reserve())
+	if mayStall || lacksSpace {
+		return nil
+	}
+	return s.flush(ctx)
+}
+
+// flush begins a new log, and waits until the earlier ones are flushed or ctx ends.
+func (s *Store) flush(ctx context.Context) error {
+	flushed, err := s.db.AsyncFlush()
+	if err != nil {
+		return fmt.Errorf("storage: flush: %w", err)
+	}
+	select {
+	case <-flushed:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // Shrink gives back all space that the store does not need, however much space the disk has. It is

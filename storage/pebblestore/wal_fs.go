@@ -1,6 +1,8 @@
 package pebblestore
 
 import (
+	"errors"
+	"os"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -43,6 +45,10 @@ func (c *walFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, e
 
 // ReuseForWrite implements vfs.FS. Pebble writes new logs over old ones.
 func (c *walFS) ReuseForWrite(oldname, newname string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	if _, err := c.Stat(oldname); errors.Is(err, os.ErrNotExist) { // as after a job that removes old *.log files
+		c.logs.remove(oldname)
+		return c.Create(newname, category)
+	}
 	if c.isShort() {
 		if err := c.Remove(oldname); err != nil {
 			return nil, c.check(err)

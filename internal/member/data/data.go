@@ -198,9 +198,17 @@ func (d *Store) Syncs() api.Way {
 	return api.Way{Name: "asynchronous"}
 }
 
+// stopFlushTimeout is how long a stop waits for a flush that keeps failing. A flush takes about a second.
+const stopFlushTimeout = 5 * time.Second
+
 // Close closes the store. The caller first has to close the vnodes, and to wait for Run and for all
 // readers of the engine.
-func (d *Store) Close() error { return d.engine.Close() }
+func (d *Store) Close() error {
+	ctx, cancel := context.WithTimeout(context.Background(), stopFlushTimeout)
+	defer cancel()
+	_ = d.engine.EmptyLogs(ctx) // if this fails, the next start replays the logs
+	return d.engine.Close()
+}
 
 func randomUint64() uint64 {
 	var b [8]byte

@@ -87,6 +87,10 @@ func (mr *Runner) Salvage(
 		p.Member = old.ID()
 		p.Name = old.Name()
 		p.PartitionsTotal = len(partitions)
+		if len(store.Damaged()) > 0 {
+			p.RecordsDamaged++
+			p.LastError = errors.New("the store has lost an unknown number of writes with a corrupt or missing file")
+		}
 	})
 	forEachConcurrently(ctx, clusterState.Settings.TransferConcurrency, partitions, func(p ring.PartitionID) {
 		s.partition(ctx, p)
