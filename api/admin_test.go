@@ -75,7 +75,7 @@ func TestStatusWarnings(t *testing.T) {
 		"1 vnodes":       func(a *plannedMember) { a.disk.FailedVnodes = 1 },
 		"clocks differ":  func(a *plannedMember) { a.self.ClockWarning = "clocks differ" },
 		"a lost its log": func(a *plannedMember) { a.self.LogLost = true },
-		"not agreed on":  func(a *plannedMember) { a.self.StartCommitted = false },
+		"yet recorded":   func(a *plannedMember) { a.self.StartCommitted = false },
 		"a lost data":    func(a *plannedMember) { a.incomplete.Stuck = []ring.PartitionID{1} },
 		"upgrade":        func(a *plannedMember) { a.setMember("b", func(m *state.Member) { m.WireVersion++ }) },
 		"owners": func(a *plannedMember) {
@@ -193,7 +193,7 @@ func TestSuccessivePlans(t *testing.T) {
 	wantMessage(t, must(s.Status(ctx, nil)).Moves.Active[2], `number:11 partition:2 slot:1 from:"b" to:"d" rebuild:true`)
 	p = must(s.Plan(ctx, nil))
 	equal(t, "rebuilds of the next plan", p.Rebuilds, 0)
-	wantWarnings(t, p.Warnings[:1], "8 moves are under way")
+	wantWarnings(t, p.Warnings[:1], "8 moves are in progress")
 }
 
 // A plan says so if its commit would be refused. It lists the staged changes by name.

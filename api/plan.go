@@ -108,7 +108,7 @@ func planWarnings(clusterState, planned *state.State, placement ring.Placement, 
 	up := func(id ring.MemberID) bool { return alive[id] }
 	if n := len(clusterState.Moves); n > 0 {
 		out = append(out,
-			fmt.Sprintf("%d moves are under way: this plan starts from the ring that they will produce", n))
+			fmt.Sprintf("%d moves are in progress: this plan starts from the ring that they will produce", n))
 	}
 	gets := make(map[ring.MemberID]bool)
 	gives := make(map[ring.MemberID]bool)

@@ -2,8 +2,10 @@ package client
 
 import (
 	"slices"
+	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/causal"
 )
 
 // This file decides whether a write is sent again after an attempt that may have been applied, or
@@ -50,9 +52,16 @@ func repeatOf(d Delivery, changes ...*ringdv1.Change) plainRetryRule {
 // may have been applied.
 func (d *requestDriver) mayRepeat() bool {
 	if d.head.repeat == repeatResent {
-		return !d.retryState.isResendRefused && d.openResent() < 0
+		return !d.retryState.isResendRefused && d.openResent() < 0 && isTimestamped(d.head.id)
 	}
 	return d.head.repeat == repeatFreely
+}
+
+// isTimestamped reports whether id may begin with the time at which it was generated. Members refuse
+// a resent write with any other id, such as the hash that an import uses, and blame the client's clock.
+func isTimestamped(id RequestID) bool {
+	const year = 365 * 24 * time.Hour
+	return time.Since(causal.RequestID(id).Time()).Abs() < year
 }
 
 // openResent returns the index in d.open of the in-flight attempt that is marked as a retry

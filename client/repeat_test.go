@@ -47,6 +47,20 @@ func TestPutIsNotResentAfterItsAcknowledgement(t *testing.T) {
 	})
 }
 
+// An import derives its request ids from hashes. A member would read a time far in the future from such an id.
+func TestPutWhoseIDHasNoTimeIsNotResent(t *testing.T) {
+	with(t, 3, func(t *testing.T, f *cluster) {
+		c := f.client(t, nil)
+		defer c.Close()
+		f.connect(t, c)
+		f.setHook(after(time.Second, `put{}`))
+		before := len(f.log())
+		hash := client.RequestID{0x9f, 0x86, 0xd0, 0x81}
+		is(t, errOf(c.Bucket("b").Put(t.Context(), "k", nil, client.WithRequestID(hash))), nil)
+		same(t, results(len(f.log())-before), 1)
+	})
+}
+
 // The first attempt of a put is slow, so the client resends it. The put succeeds only if neither attempt can do harm any more.
 func TestOutcomeOfAResentPut(t *testing.T) {
 	type answer struct {

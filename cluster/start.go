@@ -241,7 +241,7 @@ func (sc *startRecorder) proposeStart(record state.StartRecord) error {
 	if !record.Pending() {
 		return sc.saveStarts(record)
 	}
-	sc.log.Debug("this start is not agreed on yet", "error", result)
+	sc.log.Debug("start not yet recorded in the cluster state", "error", result)
 	// Ask again: members that have come up in the meantime may know a higher start count than the data
 	// directory.
 	replies, err := sc.askOthers(sc.ctx, false)

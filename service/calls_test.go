@@ -251,7 +251,7 @@ func TestTypesThatDontFit(t *testing.T) {
 	_, err := service.NewMethod[chan int, report]("accounts", "do").Call(patient(t), remote, newKey(), nil)
 	wantError(t, err, client.ErrInvalid, "can't be encoded")
 	_, err = service.NewMethod[script, int]("accounts", "do").Call(patient(t), remote, newKey(), script{})
-	if err == nil || !strings.Contains(err.Error(), "was carried out, but its result is not a valid int") {
+	if err == nil || !strings.Contains(err.Error(), "was executed, but its result is not a valid int") {
 		t.Errorf("the error is %v", err)
 	}
 }

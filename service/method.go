@@ -101,7 +101,7 @@ func encodeArgument(method string, arg any) ([]byte, error) {
 
 func decodeResult[R any](method string, body []byte) (result R, err error) {
 	if err := json.Unmarshal(body, &result); err != nil {
-		return result, fmt.Errorf("%s was carried out, but its result is not a valid %T: %w", method, result, err)
+		return result, fmt.Errorf("%s was executed, but its result is not a valid %T: %w", method, result, err)
 	}
 	return result, nil
 }

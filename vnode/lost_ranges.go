@@ -155,7 +155,7 @@ func (o *ownership) checkComparable() error {
 	if len(o.lost.ranges) == 0 || o.hasTrees || !o.role().IsOwner {
 		return nil
 	}
-	return replica.ReasonBeingCompared.Errorf("member %v is still rebuilding its hash trees of partition %d",
+	return replica.ReasonBeingCompared.Errorf("member %v is still rebuilding its Merkle trees of partition %d",
 		o.view.Self, o.id)
 }
 

@@ -138,7 +138,7 @@ func (s *State) cancelMoves() error {
 	before := s.Moves
 	s.Moves = s.movesWithoutCancelled()
 	if len(s.Moves) == len(before) {
-		return replica.Errorf(replica.KindPrecondition, "no move is under way that can be cancelled")
+		return replica.Errorf(replica.KindPrecondition, "no move in progress can be cancelled")
 	}
 	s.Revision++
 	s.MovesTotal -= len(before) - len(s.Moves)

@@ -96,7 +96,7 @@ func (o dedupLog) find(request causal.RequestID, now int64, window time.Duration
 		// the window is rejected too.
 		return replica.CallAnswer{}, false, &replica.Error{
 			Kind: replica.KindUnknown, MaybeApplied: true, Lasting: true,
-			Message: "the entity no longer remembers calls as old as this one, so it can't tell whether it has carried it out; if the call is new, the caller's clock is behind",
+			Message: "the entity no longer remembers calls as old as this one, so it can't tell whether it has executed it; if the call is new, the caller's clock is behind",
 		}
 	}
 	return replica.CallAnswer{}, false, nil

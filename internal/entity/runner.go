@@ -161,7 +161,7 @@ func (r *serviceRunner) check(call replica.Call) error {
 			"can't be exactly once for a call of a partition: only a single entity has a record in which to detect a retry")
 	case call.Once && d.Kind == Merging:
 		return replica.Invalid("delivery",
-			"can't be exactly once for service %q: its state merges, so both sides of a network partition may carry out the call", d.Name)
+			"can't be exactly once for service %q: its state merges, so both sides of a network partition may execute the call", d.Name)
 	}
 	return nil
 }

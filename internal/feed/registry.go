@@ -94,7 +94,7 @@ const (
 // refuse returns the error for a group that may have missed changes.
 func refuse(group, why string) error {
 	return replica.ReasonPositionRefused.Errorf(
-		"group %q may have missed changes, because %s: drop what its readers have built, and delete the group to begin anew", group, why)
+		"group %q may have missed changes, because %s: drop what its readers have built, and delete the group to start over", group, why)
 }
 
 // whyRefused says why the group can't read a feed. It returns "" if it can.

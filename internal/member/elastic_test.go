@@ -34,7 +34,7 @@ func TestJoinAndDrain(t *testing.T) {
 	drained := async(drain)
 	agree(t, func() error { return b.Apply(t.Context(), state.Command{Unstage: &state.Unstage{}}) })
 	h := receive(t, "a move", held)
-	says(t, b.Drain(cancelled()), "slots are still its own; it goes on leaving")
+	says(t, b.Drain(cancelled()), "slots are still its own; it continues to leave")
 	equal(t, "left", b.Left(), false)
 	equal(t, "the leave shows as progress", b.maintenance.Handover() != a.maintenance.Handover(), true)
 	agree(t, func() error { return b.Apply(t.Context(), state.Command{CancelMoves: &state.CancelMoves{}}) })

@@ -56,7 +56,7 @@ func TestRefusals(t *testing.T) {
 			if n := a.log.count("no connection to peer"); n != 1 {
 				t.Errorf("logged %d times by the dialer", n)
 			}
-			if n := b.log.count("turned a peer away"); n != 1 {
+			if n := b.log.count("refused a peer's connection"); n != 1 {
 				t.Errorf("logged %d times by the dialed", n)
 			}
 		})
@@ -103,7 +103,7 @@ func TestNoStreamsBelowTheAgreedStart(t *testing.T) {
 		"raft dialed":   dialed,
 		"raft accepted": accepted,
 	} {
-		if !errors.Is(err, ErrUnreachable) || errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "start 2 is agreed on") {
+		if !errors.Is(err, ErrUnreachable) || errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "start 2 is recorded") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -38,7 +38,7 @@ func (s *peerRestartTracker) checkLocked(id ring.MemberID, count, agreed uint64)
 	if count < agreed {
 		// This is not an ErrRefused, because it may be temporary: a member can be the last to learn that
 		// its own start was recorded.
-		return fmt.Errorf("member %v has an outdated count of its process starts: it reports start %d, but start %d is agreed on in raft: it has not learned the new count yet, or its data directory is an older copy", id, count, agreed)
+		return fmt.Errorf("member %v has an outdated count of its process starts: it reports start %d, but start %d is recorded in the cluster state: it has not learned the new count yet, or its data directory is an older copy", id, count, agreed)
 	}
 	return nil
 }

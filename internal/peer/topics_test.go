@@ -26,8 +26,8 @@ func TestTopicsCheckTheirPeer(t *testing.T) {
 	}{
 		"another cluster":       {b: func(c *Config) { c.ClusterID = func() string { return "c2" } }, want: "is of cluster c1"},
 		"moved":                 {b: func(c *Config) { c.Self = id(3) }, want: "the address has moved"},
-		"an old dialer":         {b: laterStart, want: "start 2 is agreed on"},
-		"an old member":         {a: laterStart, want: "start 2 is agreed on"},
+		"an old dialer":         {b: laterStart, want: "start 2 is recorded"},
+		"an old member":         {a: laterStart, want: "start 2 is recorded"},
 		"the dialer's identity": {aCert: 3, bCert: 2, want: "not member"},
 		"the member's identity": {aCert: 1, bCert: 3, want: "not member"},
 	} {

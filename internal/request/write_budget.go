@@ -33,7 +33,7 @@ func (c *Core) LimitBytes(limits memory.Limits) {
 	c.errWriteBytes = &replica.Error{
 		Kind:       replica.KindOverloaded,
 		RetryAfter: max(time.Second/10, time.Duration(most*int64(time.Second)/writeBytesPerSecond)),
-		Message:    fmt.Sprintf("the member has reached its limit of %d MiB of writes under way", most>>20),
+		Message:    fmt.Sprintf("the member has reached its limit of %d MiB of writes in flight", most>>20),
 	}
 }
 

@@ -49,7 +49,7 @@ func (h promotionPlan) losses() []string {
 	if h.Verdict == home.Forced {
 		return []string{
 			"This promotion is forced: no site has granted a handover.", h.forcedLoss(),
-			fmt.Sprintf("If another site is still the home, it goes on taking %s until it hears of this promotion, and those may be lost too: keep clients away from it, and demote it.", writes),
+			fmt.Sprintf("If another site is still the home, it keeps taking %s until it hears of this promotion, and those may be lost too: keep clients away from it, and demote it.", writes),
 		}
 	}
 	has := fmt.Sprintf("site has the %s that site %q took until it was demoted", writes, h.With.Name)

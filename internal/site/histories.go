@@ -77,7 +77,7 @@ func (s *Service) stoppedEnd(ctx context.Context, clusterState *state.State, buc
 // withChoices adds recovery instructions to err if it wraps mirror.ErrStopped.
 func withChoices(err error, bucketType string) error {
 	if errors.Is(err, mirror.ErrStopped) {
-		return refusal(`%s: %v. To go on with the mirror's keys, run "ringctl site demote %[3]s" at the home and "ringctl site promote %[3]s" at the mirror. To replace them with the source's, run "ringctl site follow %[3]s" at the mirror`,
+		return refusal(`%s: %v. To keep the mirror's keys, run "ringctl site demote %[3]s" at the home and "ringctl site promote %[3]s" at the mirror. To replace them with the source's, run "ringctl site follow %[3]s" at the mirror`,
 			linkstatus.Diverged, err, bucketType)
 	}
 	return err

@@ -157,7 +157,7 @@ func TestKilledBackupAndRestoreResume(t *testing.T) {
 		from.killOnceWritten(filepath.Join(dir, "unfinished.part"), 100_000, "backup", dir)
 		from.agree("bucket-type update set --request-rate 0")
 		said, err := from.command("backup", dir, "--resume").CombinedOutput()
-		if t.Logf("%s", said); err != nil || !strings.Contains(string(said), "going on") {
+		if t.Logf("%s", said); err != nil || !strings.Contains(string(said), "resuming") {
 			t.Fatalf("the backup was not resumed: %v", err)
 		}
 	}

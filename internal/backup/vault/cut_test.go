@@ -81,7 +81,7 @@ func TestAResumedRunAddsWhatNobodyHasWatched(t *testing.T) {
 		t.Fatal("the run has succeeded")
 	}
 	o.write(2)
-	if m := o.backUp("full"); !m.Cut.IsWhole || !strings.Contains(o.notes, "going on") {
+	if m := o.backUp("full"); !m.Cut.IsWhole || !strings.Contains(o.notes, "resuming") {
 		t.Errorf("got %+v after %q", m.Cut, o.notes)
 	}
 	o.expect("2")

@@ -86,7 +86,7 @@ func (p *PiecesBackup) resume(ctx context.Context, old *Manifest) (isResumed boo
 	p.isResumed = true
 	r.draft.Parts = old.Parts
 	r.draft.Index = old.Index
-	r.Note(fmt.Sprintf("going on with the backup of %s after %d partitions",
+	r.Note(fmt.Sprintf("resuming the backup of %s after %d partitions",
 		old.Started.Format(time.RFC3339), len(x.Rounds[0])))
 	return true, nil
 }

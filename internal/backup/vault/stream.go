@@ -66,7 +66,7 @@ func (s *streamFormatWriter) resume(ctx context.Context, old *Manifest) (isResum
 		left -= p.Used
 	}
 	s.out = w
-	s.Note(fmt.Sprintf("going on with the backup of %s after %d records",
+	s.Note(fmt.Sprintf("resuming the backup of %s after %d records",
 		old.Started.Format(time.RFC3339), w.Totals().Records))
 	return true, nil
 }

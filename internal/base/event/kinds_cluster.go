@@ -2,7 +2,7 @@ package event
 
 // Events about members, the cluster state, raft and gossip.
 var (
-	AddressesUnsaved = failure("addresses_unsaved", "remembering where the other members are")
+	AddressesUnsaved = failure("addresses_unsaved", "the addresses of the other members could not be saved")
 	AnswerUnsendable = failure("answer_unsendable", "an answer to a peer can't be sent").perMinute(6)
 	BucketTypeLost   = warning("bucket_type_lost",
 		"the recovery did not include this bucket type: to get its keys back, create it again with these properties")
@@ -10,17 +10,17 @@ var (
 		"this member begins a cluster: the others of --join are empty, and join it")
 	ClusterBegunAlone = warning("cluster_begun_alone",
 		"this member begins a cluster, as --join has led to none in time: if there is one that could not be reached, stop this member, delete its data directory and start it again")
-	Departing            = info("departing", "this member is out of the cluster: it ends once it is out of the log")
+	Departing            = info("departing", "this member has left the cluster: it exits once it is removed from the raft configuration")
 	DepartureUnconfirmed = warning("departure_unconfirmed",
-		"this member ends although nobody has taken it out of the log: the next leader does")
+		"this member exits while it is still in the raft configuration: the next leader removes it")
 	DirectoryRenewed = info("directory_renewed",
 		"the pod's former member has handed over its data and left: its files are deleted, and the pod joins as a new member")
 	DirectorySetAside = warning("directory_set_aside",
-		"the pod's former member was removed: its files are kept in this directory until ringctl salvage has brought them in, and the pod joins as a new member")
+		"the pod's former member was removed: its files are kept in this directory until ringctl salvage has imported them, and the pod joins as a new member")
 	FileDamaged = failure("file_damaged",
 		"a file of the data directory is corrupt, missing or outdated: the member takes its content from its other files, or from the other members")
 	MemberGivenUp = warning("member_given_up",
-		"a member is removed without a person, because its pod has lost its volume, or has no place in the StatefulSet")
+		"a member is removed automatically, because its pod has lost its volume, or has no place in the StatefulSet")
 	ElasticJoined = info("elastic_joined",
 		"this member has joined: it has its slots, or they are moving to it")
 	ElasticJoinWaits   = info("elastic_join_waits", "this member can't join by itself yet: it waits")
@@ -36,22 +36,22 @@ var (
 	JoinPending   = warning("join_pending", "no member of --join has admitted this member yet: still trying")
 	LeaderElected = info("leader_elected", "this member is now the leader")
 	LeaveUnagreed = warning("leave_unagreed",
-		"this member holds nothing any more, and could not leave yet").perMinute(2)
+		"this member has handed over all its data, but could not leave yet").perMinute(2)
 	MemberAdded       = info("member_added", "a member was added to the cluster")
 	MemberBack        = info("member_back", "a member can be reached again")
 	MemberLost        = warning("member_lost", "a member can't be reached")
 	MemberRemoved     = info("member_removed", "a member was removed from the cluster")
-	MovesBegun        = info("moves_begun", "slots begin to move")
-	MovesEnded        = info("moves_ended", "no slots move any more")
-	MovesUnagreed     = warning("moves_unagreed", "moves that are done could not be agreed on yet").perMinute(2)
-	OldLogUnclosed    = warning("old_log_unclosed", "leaving the log of an earlier recovery generation")
+	MovesBegun        = info("moves_begun", "rebalancing has started")
+	MovesEnded        = info("moves_ended", "rebalancing has ended")
+	MovesUnagreed     = warning("moves_unagreed", "finished moves are not yet recorded in the cluster state").perMinute(2)
+	OldLogUnclosed    = warning("old_log_unclosed", "the raft log of an earlier recovery generation could not be closed")
 	OldLogsKept       = warning("old_logs_kept", "logs of earlier recovery generations could not be removed")
 	OtherClusterFound = failure("other_cluster_found",
 		"this member is alone in its cluster, and --join leads to another one: if it should be in that, stop it, delete its data directory and start it again")
 	PeerRefused           = warning("peer_refused", "no connection to peer")
-	PeerTurnedAway        = warning("peer_turned_away", "turned a peer away")
+	PeerTurnedAway        = warning("peer_turned_away", "refused a peer's connection")
 	PlacementFlagsIgnored = warning("placement_flags_ignored",
-		"--zone and --weight differ from what is agreed on, which counts: ringctl set-zone and ringctl set-weight change it")
+		"--zone and --weight are ignored, because the cluster state has other values: change those with ringctl set-zone and ringctl set-weight")
 	RaftError      = failure("raft_error", "raft reports an error").perMinute(6)
 	RaftLogDamaged = failure("raft_log_damaged",
 		"the raft log is damaged: this member takes it over from the others, and does not vote until it has it; if the members get no leader, ringctl recover begins another with what this member knows")
@@ -62,14 +62,14 @@ var (
 		"a recovery began a new generation of the cluster state: changes that the recovery did not include are dropped")
 	RingFlagsIgnored = warning("ring_flags_ignored",
 		"--partitions and --replicas are ignored: the cluster was created with other values")
-	RingRefused   = warning("ring_refused", "a newer ring was not taken over").perMinute(6)
+	RingRefused   = warning("ring_refused", "a newer ring was rejected").perMinute(6)
 	RingUnfetched = warning("ring_unfetched",
 		"another member has a newer ring that could not be fetched").perMinute(2)
 	StateDiffers = failure("state_differs",
 		"the cluster states differ, and no majority of the voters shows which is right: start all voters; if that does not help, stop the member whose state is wrong, remove its state.json and raft/log.db, and start it again").perMinute(2)
 	StateDiscarded = failure("state_discarded",
 		"this member's cluster state differs from that of the majority: it discards its own, and starts again with theirs")
-	StateRefused = warning("state_refused", "a state was not taken over")
+	StateRefused = warning("state_refused", "a cluster state was rejected")
 	StateUnsaved = failure("state_unsaved",
 		"the cluster state can't be saved: this member will follow the log again once its disk has room")
 	VoteNotRegained = warning("vote_not_regained", "this member has its log again, and does not vote yet")

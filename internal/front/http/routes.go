@@ -80,7 +80,7 @@ var (
 
 	accepted = responseSpec{
 		status: http.StatusAccepted,
-		doc:    "The write is at most once, and may or may not be carried out.",
+		doc:    "The write is at most once, and may or may not be applied.",
 	}
 )
 

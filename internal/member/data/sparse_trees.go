@@ -27,7 +27,7 @@ func (d *Store) forVnodes(clusterState *state.State) vnode.Installed {
 	e.SparseTrees = e.SparseTrees && d.knowsSparseTrees()
 	if e.SparseTrees {
 		if err := d.config.Dir.SetSparseTrees(true); err != nil {
-			d.config.Logger.Debug("the hash trees stay dense until the cluster state changes again", "error", err)
+			d.config.Logger.Debug("the Merkle trees stay dense until the cluster state changes again", "error", err)
 			e.SparseTrees = false
 		}
 	}

@@ -191,7 +191,7 @@ func (m *Membership) Leave(ctx context.Context) error {
 	text := fmt.Sprintf("this member has not left: %d slots are still its own", slots)
 	switch c, staged := clusterState.Staged[m.config.Self]; {
 	case clusterState.Members[m.config.Self].Leaving:
-		text += "; it goes on leaving when it is started again (ringctl cancel keeps it)"
+		text += "; it continues to leave when it is started again (ringctl cancel keeps it)"
 	case staged && c.Leave:
 		text += "; the leave stays staged (ringctl abort drops it)"
 	}

@@ -155,7 +155,7 @@ func (f DecisionInput) decideTurn() Decision {
 	}
 	switch {
 	case !own.Serves: // A permit to stop that is taken now would be released when raft records this member's start.
-		return Decision{Wait, "it is not ready, or its own start is not agreed on yet"}
+		return Decision{Wait, "it is not ready, or its own start is not yet recorded in the cluster state"}
 	case held:
 		return Decision{Stop, "it has the turn, and its fellow owners serve and have caught up"}
 	case f.State.Has(state.CapabilityTurns):

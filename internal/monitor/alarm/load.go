@@ -248,7 +248,7 @@ func refusals(r *reading.Reading) [6]refusalCount {
 			count(admission.RefusedFull) + count(admission.RefusedWait),
 		},
 		{"the request_rate of a bucket type is used up", count(admission.RefusedRate)},
-		{"too many bytes of writes are under way", r.Limits.RefusedWriteBytes},
+		{"too many bytes of writes are in flight", r.Limits.RefusedWriteBytes},
 		{"a client has too many requests on one stream", r.Limits.RefusedStreamFull},
 		{"a client does not read its answers", r.Limits.RefusedSlowReader},
 		{"owners refuse them: they are overloaded, or their disks are full", r.Requests.Overloaded},

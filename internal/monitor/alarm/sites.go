@@ -24,7 +24,7 @@ var siteRules = []*Rule{
 		Name:       "site_unreachable",
 		Severity:   Warning,
 		check:      siteUnreachable,
-		Meaning:    "The link to another site is down. Both sites go on, and catch up when it is back. Until then, each lacks the other's new writes, and losing a site would lose them.",
+		Meaning:    "The link to another site is down. Both sites keep serving, and catch up when it is back. Until then, each lacks the other's new writes, and losing a site would lose them.",
 		When:       "a bucket type of a link has no connection for some of its keys",
 		RaiseAfter: time.Minute,
 		ClearAfter: 10 * time.Second,

@@ -23,7 +23,7 @@ func requestFamilies() []*Family {
 					emit(float64(s.Limits.RefusedStreamFull), "stream_full")
 					emit(float64(s.Limits.RefusedSlowReader), "slow_reader")
 				}),
-			plain("writes_under_way_bytes", "Size of the clients' writes that are being carried out.",
+			plain("writes_under_way_bytes", "Size of the client writes in flight.",
 				func(s *scrape) int64 { return s.Limits.WriteBytes }),
 			plain("writes_under_way_limit_bytes", "Size of the writes in flight above which further ones are refused.",
 				func(s *scrape) int64 { return s.Limits.WriteBytesMax }),
@@ -47,7 +47,7 @@ func requestFamilies() []*Family {
 				}),
 			plain("admission_limit", "How many clients' requests may be in flight now.",
 				func(s *scrape) int { return s.Admission.Limit }),
-			labelled("admission_under_way", "class", "Clients' requests that are being carried out.",
+			labelled("admission_under_way", "class", "Client requests in flight.",
 				func(s *scrape, emit emitFunc) {
 					for c := range admission.Classes {
 						emit(float64(s.Admission.UnderWay[c]), c.String())
@@ -82,7 +82,7 @@ func requestFamilies() []*Family {
 				func(s *Set) *Counter { return &s.MessagesLost }),
 			counted("once_repeated_total", "Retries of exactly-once writes that were recognised, and not applied again.",
 				func(s *Set) *Counter { return &s.OnceRepeated }),
-			counted("once_merged_total", "Exactly-once writes that two members had carried out, and that were merged into one.",
+			counted("once_merged_total", "Exactly-once writes that two members had applied, and that were merged into one.",
 				func(s *Set) *Counter { return &s.OnceMerged }),
 			counted("strict_campaigns_total",
 				"Times that a write to a strict key needed a further round trip, because this member did not lead the key.",

@@ -103,7 +103,7 @@ func (a *adminServer) moves() *ringdv1.Moves {
 func (a *adminServer) Cancel(context.Context, *ringdv1.CancelRequest) (*ringdv1.CancelResponse, error) {
 	now := a.moves()
 	if now == nil {
-		return nil, statusOf(Refuse(codes.FailedPrecondition, "no move is under way that can be turned back"))
+		return nil, statusOf(Refuse(codes.FailedPrecondition, "no move in progress can be cancelled"))
 	}
 	out := new(ringdv1.CancelResponse)
 	for _, m := range now.Active {

@@ -35,7 +35,7 @@ func (t *Trees) Entries(m replica.Entries) (answer replica.EntriesAnswer, _ erro
 	if records.IsCorrupt(err) {
 		// An entry is corrupt, or a leaf's entries don't match its hash. A scan will rebuild the
 		// tree before the next anti-entropy session.
-		err = &DataLossError{Detail: "hash tree: " + err.Error(), MayLackVotes: true, Refusal: t.errDoubted()}
+		err = &DataLossError{Detail: "Merkle tree: " + err.Error(), MayLackVotes: true, Refusal: t.errDoubted()}
 	}
 	return answer, err
 }

@@ -142,11 +142,11 @@ func (t *Trees) LoadRoots() error {
 	t.sparse = sp
 	if !isMarked || !hasRoots {
 		// The disk has lost one of the two records, so it may have lost others too, such as Paxos votes.
-		return &DataLossError{Detail: "a record of the hash trees is missing", MayLackVotes: true}
+		return &DataLossError{Detail: "a record of the Merkle trees is missing", MayLackVotes: true}
 	}
 	sp.roots, err = decodeRoots(encoded)
 	if err != nil {
-		return &DataLossError{Detail: "roots of the hash trees: " + err.Error()}
+		return &DataLossError{Detail: "roots of the Merkle trees: " + err.Error()}
 	}
 	return t.recoverSums()
 }

@@ -87,7 +87,7 @@ func (t *Trees) scanForSession(isReady func() bool, leaves leafSet) error {
 }
 
 func (t *Trees) errScanning() error {
-	e := replica.Errorf(replica.KindOverloaded, "member %v is still reading partition %d to build its hash trees",
+	e := replica.Errorf(replica.KindOverloaded, "member %v is still reading partition %d to build its Merkle trees",
 		t.view.Self, t.batch.ID)
 	e.RetryAfter = replica.AskAgain
 	return e
@@ -95,7 +95,7 @@ func (t *Trees) errScanning() error {
 
 func (t *Trees) errDoubted() error {
 	return replica.Errorf(replica.KindAborted,
-		"request aborted: member %v must rebuild its hash trees of partition %d, which may not match its data",
+		"request aborted: member %v must rebuild its Merkle trees of partition %d, which may not match its data",
 		t.view.Self, t.batch.ID)
 }
 
@@ -293,7 +293,7 @@ func (t *Trees) endScan(s *objectScan) error {
 	case !sp.roots.isDoubted && want.sum != found.sum:
 		s.isRefuted = true
 		return &DataLossError{
-			Detail:       "the records are not those that the hash tree sums up",
+			Detail:       "the records don't match the Merkle tree",
 			MayLackVotes: sp.roots.isUncounted,
 		}
 	}

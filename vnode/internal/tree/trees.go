@@ -108,7 +108,7 @@ func (t *Trees) abortOnLoss(err error) error {
 
 // MissingRecords returns the DataLossError.Detail for n records that are gone.
 func MissingRecords(n int64) string {
-	return fmt.Sprintf("%d records are in the hash tree, but missing from the store", n)
+	return fmt.Sprintf("%d records are in the Merkle tree, but missing from the store", n)
 }
 
 // Drop removes the Merkle tree for the given class (all keys with the same n). The caller must have

@@ -122,7 +122,7 @@ func TestBucketDeleteFailures(t *testing.T) {
 	if code != exit.Failed || doc["deleted"] != 27.0 || doc["failed"] != 2.0 || doc["gone"] != 1.0 || doc["complete"] != true || len(doc["failures"].([]any)) != 2 {
 		t.Errorf("exit code %d, %v", code, doc)
 	}
-	for _, says := range []string{"key k0003: ", "key k0004: ", "2 keys were not deleted; the same command goes on"} {
+	for _, says := range []string{"key k0003: ", "key k0004: ", "2 keys were not deleted; the same command continues"} {
 		if !strings.Contains(errOut, says) {
 			t.Errorf("stderr doesn't say %q:\n%s", says, errOut)
 		}
@@ -154,7 +154,7 @@ func TestBucketDeleteGoesOn(t *testing.T) {
 			})
 			code, out, errOut := s.runContext(ctx, "bucket", "delete", "b", "--yes", "--workers", "4", "--retry-for", "0s")
 			left := s.member.keys("b")
-			if code != exit.Failed || left == 0 || left == 100 || !strings.Contains(lastLine(errOut), "the same command goes on with the keys that are left") {
+			if code != exit.Failed || left == 0 || left == 100 || !strings.Contains(lastLine(errOut), "the same command continues with the remaining keys") {
 				t.Errorf("exit code %d, %d keys are left\n%s%s", code, left, out, errOut)
 			}
 			if !strings.HasPrefix(out, fmt.Sprintf("%d keys of b deleted, ", 100-left)) {

@@ -16,9 +16,9 @@ const swallowing = "id\tpart\tsize\n1\t\"big pipe\t3\n2\tcap\t4\n\n3\those 2\"\t
 func TestImportRefusesDoubtfulTables(t *testing.T) {
 	s := startReal(t)
 	for _, c := range []struct{ text, flags, says string }{
-		{swallowing, "", "stdin:2: a quoted cell goes on to line 5"},
-		{strings.ReplaceAll(swallowing, "\t", ","), "", "stdin:2: a quoted cell goes on to line 5"},
-		{"id\tv\n1\t\"\t\n2\t\"\t\n", "", "stdin:2: a quoted cell goes on to line 3"},
+		{swallowing, "", "stdin:2: a quoted cell continues to line 5"},
+		{strings.ReplaceAll(swallowing, "\t", ","), "", "stdin:2: a quoted cell continues to line 5"},
+		{"id\tv\n1\t\"\t\n2\t\"\t\n", "", "stdin:2: a quoted cell continues to line 3"},
 		{"id\tv\n1\t\"so\" far\n", "", "give --quoting none"},
 		{"id\tn\tv\n1\t4.000\t1\n2\t5\t2,75 €\n", "", `stdin:2: "4.000" in column "n" may have decimals or thousands, because line 3 has "2,75 €"`},
 		{"id,n,v\n1,4.000,1\n2,5,1.000.000\n", "", `because line 3 has "1.000.000"`},
@@ -42,8 +42,8 @@ func TestImportSaysWhatItDoubts(t *testing.T) {
 	for i, c := range []struct{ text, flags, key, want, note string }{
 		{swallowing, "--quoting none", "3", `{"id":3,"part":"hose 2\"","size":5}`, ""},
 		{swallowing, "--quoting csv", "1", `{"id":1,"part":"big pipe\t3\n2\tcap\t4\n\n3\those 2","size":5}`, ""},
-		{swallowing + "5\t\"a\tb\"\t7\n", "", "5", `{"id":5,"part":"a\tb","size":7}`, "line 2: a quoted cell goes on to line 5"},
-		{strings.Replace(swallowing, "cap\t4", "cap", 1), "", "4", `{"id":4,"part":"tap","size":6}`, "line 2: a quoted cell goes on to line 5"},
+		{swallowing + "5\t\"a\tb\"\t7\n", "", "5", `{"id":5,"part":"a\tb","size":7}`, "line 2: a quoted cell continues to line 5"},
+		{strings.Replace(swallowing, "cap\t4", "cap", 1), "", "4", `{"id":4,"part":"tap","size":6}`, "line 2: a quoted cell continues to line 5"},
 		{"id\tv\n1\t\"a\nb\"\n", "", "1", `{"id":1,"v":"a\nb"}`, ""},
 		{"id\tv\n1\t\"a\"\n", "", "1", `{"id":1,"v":"a"}`, "line 2: the quotes around cells are removed"},
 		{"id\tv\n1\t'@a'\n", "", "1", `{"id":1,"v":"@a'"}`, "line 2: a ' before"},

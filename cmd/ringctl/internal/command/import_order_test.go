@@ -90,7 +90,7 @@ func TestImportStopsBeforeLaterLinesOfAKey(t *testing.T) {
 		}
 		return nil
 	})
-	s.fails(exit.Failed, "the same command goes on", "import", file, "--overwrite", "--retry-for", "0s")
+	s.fails(exit.Failed, "the same command continues", "import", file, "--overwrite", "--retry-for", "0s")
 	if n := s.member.writes("default", "b"); n != 0 {
 		t.Errorf("%d lines were stored behind the one that was not", n)
 	}

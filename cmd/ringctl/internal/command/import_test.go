@@ -238,7 +238,7 @@ func TestImportGoesOnAfterFailure(t *testing.T) {
 	})
 	args := []string{"import", file, "--workers", "4", "--retry-for", "0s"}
 	code, out, errOut := s.run(args...)
-	if code != exit.Failed || !strings.Contains(errOut, "b.jsonl:301: key k0300") || !strings.Contains(errOut, "the same command goes on") {
+	if code != exit.Failed || !strings.Contains(errOut, "b.jsonl:301: key k0300") || !strings.Contains(errOut, "the same command continues") {
 		t.Fatalf("exit code %d\n%s%s", code, out, errOut)
 	}
 	if _, err := os.Stat(file + journalSuffix); err != nil {
@@ -307,7 +307,7 @@ func TestImportJournalOfSomethingElse(t *testing.T) {
 	s.fails(exit.Failed, "1 of 6 lines", "import", file)
 	write(t, file, numbered(7))
 	_, out, errOut := s.run("import", file)
-	if !strings.Contains(errOut, "beginning anew") || !strings.Contains(out, "7 stored, 0 failed;") {
+	if !strings.Contains(errOut, "starting over") || !strings.Contains(out, "7 stored, 0 failed;") {
 		t.Errorf("of a changed file:\n%s%s", out, errOut)
 	}
 	write(t, file+journalSuffix, "garbage")

@@ -138,7 +138,7 @@ func TestWait(t *testing.T) {
 	s.cluster.SetMembership(fakecluster.Membership{Plan: replacing(), Moves: some})
 	s.ok("replace", "node0", "node1")
 	code, out, errOut := s.run("commit", "--yes", "--wait", "--every", "1ms")
-	if code != exit.OK || !strings.Contains(out, "No move is under way any more.") || !strings.Contains(errOut, "moves: 0 of 9 done, 1 under way\n") {
+	if code != exit.OK || !strings.Contains(out, "No rebalancing is in progress.") || !strings.Contains(errOut, "moves: 0 of 9 done, 1 in progress\n") {
 		t.Errorf("exit code %d\n%s%s", code, out, errOut)
 	}
 	s.fails(exit.Usage, "above 0", "commit", "--wait", "--every", "0s")
@@ -156,7 +156,7 @@ func TestWait(t *testing.T) {
 	s.cluster.SetRepairs(fakecluster.Repairs{Transfers: moving})
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	shown := newAnnouncer("moves: 0 of 9 done, 1 under way; 9 transfers")
+	shown := newAnnouncer("moves: 0 of 9 done, 1 in progress; 9 transfers")
 	s.errTerminal, s.errOut = true, shown
 	go func() {
 		<-shown.seen
@@ -175,17 +175,17 @@ func TestStatusOfMoves(t *testing.T) {
 	}
 	s.cluster.SetMembership(fakecluster.Membership{Moves: []*ringdv1.Moves{moves}, Change: func(all []*ringdv1.Member) { all[0].State = "leaving" }})
 	out := s.ok("status")
-	for _, has := range []string{"leaving", "moves       25 of 40 done, 12 under way", "rebuild", "node0 > node1", "and 2 more under way"} {
+	for _, has := range []string{"leaving", "moves       25 of 40 done, 12 in progress", "rebuild", "node0 > node1", "and 2 more in progress"} {
 		if !strings.Contains(out, has) {
 			t.Errorf("no %q in\n%s", has, out)
 		}
 	}
-	if out := s.ok("cancel"); !strings.Contains(out, "11 moves were turned back; 1, rebuilds and what they need, go on.") {
+	if out := s.ok("cancel"); !strings.Contains(out, "11 moves were cancelled; 1 continue, because they are rebuilds or a rebuild needs them.") {
 		t.Errorf("cancel:\n%s", out)
 	}
 	if doc := parse(t, s.ok("cancel", "-o", "json")); doc["cancelled"] != 11.0 {
 		t.Errorf("as JSON: %v", doc)
 	}
 	s.cluster.SetMembership(fakecluster.Membership{})
-	s.fails(exit.Precondition, "no move is under way", "cancel")
+	s.fails(exit.Precondition, "no move in progress", "cancel")
 }

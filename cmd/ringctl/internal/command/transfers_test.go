@@ -27,7 +27,7 @@ var moving = &ringdv1.TransfersResponse{
 
 func TestTransfers(t *testing.T) {
 	s := start(t)
-	if out := s.ok("transfers"); !strings.HasPrefix(out, "no transfer is under way\n") {
+	if out := s.ok("transfers"); !strings.HasPrefix(out, "no transfer is in progress\n") {
 		t.Errorf("it printed\n%s", out)
 	}
 	s.cluster.SetRepairs(fakecluster.Repairs{Transfers: moving})
@@ -110,7 +110,7 @@ func TestNoAnswerIsNotNothing(t *testing.T) {
 	}
 	s.cluster.SetRepairs(fakecluster.Repairs{})
 	s.cluster.Stop(0)
-	if _, out, _ := s.run("transfers"); !strings.HasPrefix(out, "no transfer is under way at the members that answered\n") || !strings.Contains(out, "2 of 3") {
+	if _, out, _ := s.run("transfers"); !strings.HasPrefix(out, "no transfer is in progress at the members that answered\n") || !strings.Contains(out, "2 of 3") {
 		t.Errorf("with a member gone:\n%s", out)
 	}
 	if _, out, _ := startMonitored(t).run("top"); !strings.Contains(out, "requests/s at the members that answered") {

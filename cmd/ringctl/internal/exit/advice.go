@@ -53,7 +53,7 @@ var allAdvice = []errorHint{
 
 	{
 		says: "commit the first plan",
-		text: `see with "ringctl plan" who would own what, and carry it out with "ringctl commit"`,
+		text: `see with "ringctl plan" who would own what, and apply it with "ringctl commit"`,
 	},
 	{
 		says: "stage its join first",

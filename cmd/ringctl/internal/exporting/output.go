@@ -86,12 +86,12 @@ func File(path string, t Target, resume bool) (o *Output, note string, err error
 	}
 	switch {
 	case resume && !there:
-		note = "there is no unfinished export to go on with: beginning anew"
+		note = "there is no unfinished export to resume: starting over"
 	case resume && string(found.Target) != string(target):
-		note = "the unfinished export is of something else: beginning anew"
+		note = "the unfinished export is of something else: starting over"
 		there = false
 	case !resume && there:
-		note = "an unfinished export was there, and is begun anew (--resume would have gone on with it)"
+		note = "an unfinished export was there: starting over (--resume would have continued it)"
 	}
 	if there && resume {
 		o.state = found

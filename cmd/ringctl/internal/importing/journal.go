@@ -66,9 +66,9 @@ func OpenJournal(path string, s *Source, t Target, fresh bool) (j *Journal, note
 	var found journalState
 	switch {
 	case json.Unmarshal(src, &found) != nil || found.Version != journalVersion:
-		return j, path + " is no journal that this ringctl can read: beginning anew", nil
+		return j, path + " is no journal that this ringctl can read: starting over", nil
 	case found.Source != s.Identity || string(found.Target) != string(target):
-		return j, path + " is of another import, or the source has changed: beginning anew", nil
+		return j, path + " is of another import, or the source has changed: starting over", nil
 	}
 	j.state = found
 	return j, "", nil

@@ -275,7 +275,7 @@ func (im *importer) save() bool {
 	if err := im.config.Journal.save(im.tracker.snapshot()); err != nil {
 		im.mu.Lock()
 		defer im.mu.Unlock()
-		im.mu.report.Note = fmt.Sprintf("how far the import came can't be recorded (%v): if it is interrupted, a later one begins anew", err)
+		im.mu.report.Note = fmt.Sprintf("the import's progress can't be recorded (%v): if it is interrupted, a later one starts over", err)
 		return false
 	}
 	return true

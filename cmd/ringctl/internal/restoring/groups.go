@@ -37,9 +37,9 @@ func (r *restorer) refuseGroups(ctx context.Context, saved *ringdv1.BucketType) 
 	case err != nil:
 		return err
 	case done.RefusingNew:
-		r.notef(`the backup does not say which groups read bucket type %s, so each group is refused once. To begin one anew, %s. When all old ones have, run "ringctl groups admit-new %[1]s"`, saved.Name, anew)
+		r.notef(`the backup does not say which groups read bucket type %s, so each group is refused once. To restart one, %s. When all old ones have, run "ringctl groups admit-new %[1]s"`, saved.Name, anew)
 	case done.Refused > 0:
-		r.notef(`%d groups of bucket type %s have lost their positions, and are refused ("ringctl groups" lists them). To begin one anew, %s`,
+		r.notef(`%d groups of bucket type %s have lost their positions, and are refused ("ringctl groups" lists them). To restart one, %s`,
 			done.Refused, saved.Name, anew)
 	}
 	return nil

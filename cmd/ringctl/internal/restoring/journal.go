@@ -58,7 +58,7 @@ func openJournal(c Config, backup, cluster string) *journal {
 		j.state.PostponedRates = found.PostponedRates
 		j.note("starting over (--resume would have continued the unfinished restore)")
 	case c.Resume:
-		j.note("there is no record of an unfinished restore like this one: beginning anew, which does no harm")
+		j.note("there is no record of an unfinished restore like this one: starting over, which does no harm")
 	}
 	return j
 }

@@ -64,7 +64,7 @@ func (r *restorer) chooseOrder(ctx context.Context) error {
 		if state.Order.Placements == hash && state.Order.WindowBytes <= r.SortBytes {
 			return nil
 		}
-		r.notef("--sort-space is lower than before, or a bucket type was created again: beginning anew, which does no harm")
+		r.notef("--sort-space is lower than before, or a bucket type was created again: starting over, which does no harm")
 		state.Done = 0
 	}
 	// Write to few partitions at a time, which reduces compactions, but to enough of them to keep all

@@ -46,7 +46,7 @@ func (q *quoteStats) add(row Row, columns int) {
 // checkQuotes returns an error if the table is valid both with and without CSV quoting, and quoting
 // would merge rows. In less ambiguous cases, it adds a note.
 func (t *Table) checkQuotes() error {
-	const spans = "a quoted cell goes on to line %d, and contains what looks like separate rows"
+	const spans = "a quoted cell continues to line %d, and contains what looks like separate rows"
 	switch q := &t.quotes; {
 	case t.options.Quoting != "" || t.header.isExported():
 	case q.allRows.line > 0 && !q.needed:

@@ -131,7 +131,7 @@ func (r *backupRun) toVault(ctx context.Context, config vault.Config) error {
 	m, err := v.Make(ctx, job)
 	meter.Close()
 	if err != nil {
-		return withAdvice(ctx, err, "the backup is unfinished, and --resume goes on with it")
+		return withAdvice(ctx, err, "the backup is unfinished, and --resume continues it")
 	}
 	return r.print(r.ctl.Out, manifestEntry(v, m))
 }
@@ -149,7 +149,7 @@ func (r *backupRun) toDir(ctx context.Context, path string) error {
 	if err := r.write(ctx, w); errors.Is(err, backupfile.ErrCorrupt) {
 		return withAdvice(ctx, err, "--full writes a backup that needs no earlier one")
 	} else if err != nil {
-		return withAdvice(ctx, err, "the backup is unfinished, and --resume goes on with it")
+		return withAdvice(ctx, err, "the backup is unfinished, and --resume continues it")
 	}
 	file, err := dir.Commit(w.Header())
 	if err != nil {
@@ -181,11 +181,11 @@ func (r *backupRun) writerIn(ctx context.Context, dir *backupfile.Dir, path stri
 		return nil, exit.New(exit.Failed, "repeat its flags, or leave out --resume to start over",
 			"the unfinished backup is of another cluster, or was begun with other flags or on another base backup")
 	case w != nil:
-		r.ctl.Note(fmt.Sprintf("going on with the backup of %s after %d records",
+		r.ctl.Note(fmt.Sprintf("resuming the backup of %s after %d records",
 			w.Header().Started.Format(time.RFC3339), w.Totals().Records))
 		return w, nil
 	case r.flags.resume:
-		r.ctl.Note("there is no unfinished backup to go on with: beginning a new one")
+		r.ctl.Note("there is no unfinished backup to resume: starting a new one")
 	case backupfile.HasUnfinished(path):
 		r.ctl.Note("starting over (--resume would have continued the unfinished backup)")
 	}

@@ -212,7 +212,7 @@ func runRestore(ctx context.Context, ctl *cli.Session, f restoreFlags, p locatio
 	}
 	advice, resume := "", resumeFlags(p, f.wanted, chain.Last())
 	if err == nil || report != (restoring.Report{}) {
-		advice = "the restore is unfinished, and " + resume + " goes on with it"
+		advice = "the restore is unfinished, and " + resume + " continues it"
 		err = errors.Join(err,
 			printRestore(ctl, chain.Last(), report, time.Since(began), err == nil && report.Failed == 0))
 	}
@@ -282,7 +282,7 @@ func printRestore(ctl *cli.Session, b *backupfile.Backup, r restoring.Report, to
 	add(r.Kept, "keep their present values (--overwrite replaces them)")
 	add(r.Deleted, "deleted")
 	add(r.Expired, "expired")
-	add(r.Derived, "left out of the index of timers (members build it anew)")
+	add(r.Derived, "left out of the index of timers (members rebuild it)")
 	add(r.Resumed, "done before")
 	_, err := fmt.Fprintf(ctl.Out, "%s, %d failed; %.1f s\n", text, r.Failed, took.Seconds())
 	return err

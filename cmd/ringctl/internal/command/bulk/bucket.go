@@ -135,7 +135,7 @@ func reportDeleted(ctl *cli.Session, bucket string, r deleting.Report) error {
 	if err := printDeleted(ctl, bucket, r); err != nil {
 		return err
 	}
-	const again = "the same command goes on with the keys that are left"
+	const again = "the same command continues with the remaining keys"
 	switch {
 	case r.Stopped != nil:
 		return exit.Stopped("the deletion", r.Stopped, again)

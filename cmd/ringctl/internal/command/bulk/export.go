@@ -241,7 +241,7 @@ func reportExport(ctl *cli.Session, w io.Writer, bucket, unit string, r exportin
 	}
 	again := "export again"
 	if resumable {
-		again = "--resume goes on with it"
+		again = "--resume continues it"
 	} else if errors.Is(r.Stopped, client.ErrDenied) {
 		again = "" // the error already names the missing grant
 	}

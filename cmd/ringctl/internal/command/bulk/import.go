@@ -355,7 +355,7 @@ func openJournal(
 	}
 	if n := j.Through(); n > 0 {
 		fmt.Fprintf(ctl.Err,
-			"note: going on after line, row, object or file %d, as %s says (--from-start begins anew)\n", n, at)
+			"note: resuming after line, row, object or file %d, as %s says (--from-start starts over)\n", n, at)
 	}
 	return j, nil
 }
@@ -382,7 +382,7 @@ func reportImport(ctl *cli.Session, bucket string, r importing.Report) error {
 	}
 	again := "run it again once that is fixed: what is stored already does no harm"
 	if r.Resumable {
-		again = "the same command goes on where it was"
+		again = "the same command continues where it stopped"
 	}
 	switch {
 	case errors.Is(r.Stopped, importing.ErrOtherInput):

@@ -19,7 +19,7 @@ func commitCommand(ctl *cli.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "commit",
 		Short: "Apply the staged changes, and rebalance as plan shows",
-		Long: `commit shows the plan, asks whether to continue, and carries it out. The first commit
+		Long: `commit shows the plan, asks whether to continue, and applies it. The first commit
 assigns the partitions to the members, and later ones move slots. If the members or
 the staged changes have changed since the plan was shown, the commit is refused
 (exit code 6).
@@ -113,7 +113,7 @@ func afterCommit(
 	if ctl.JSON() {
 		return printCommitted(ctl, r)
 	}
-	_, err := fmt.Fprintln(ctl.Out, "No move is under way any more.")
+	_, err := fmt.Fprintln(ctl.Out, "No rebalancing is in progress.")
 	return err
 }
 

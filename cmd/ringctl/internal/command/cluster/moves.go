@@ -29,7 +29,7 @@ func movesText(m *ringdv1.Moves) string {
 	if m.GetTotal() == 0 {
 		return "none"
 	}
-	return fmt.Sprintf("%d of %d done, %d under way", m.GetDone(), m.GetTotal(), len(m.GetActive()))
+	return fmt.Sprintf("%d of %d done, %d in progress", m.GetDone(), m.GetTotal(), len(m.GetActive()))
 }
 
 func printMoves(ctl *cli.Session, m *ringdv1.Moves) {
@@ -54,7 +54,7 @@ func printMoves(ctl *cli.Session, m *ringdv1.Moves) {
 	}
 	printing.Table(ctl.Out, []string{"move>", "kind", "partition>", "slot>", "from > to"}, rows)
 	if n := len(m.GetActive()) - movesShown; n > 0 {
-		fmt.Fprintf(ctl.Out, "and %d more under way\n", n)
+		fmt.Fprintf(ctl.Out, "and %d more in progress\n", n)
 	}
 }
 

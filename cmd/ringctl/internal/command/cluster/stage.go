@@ -220,9 +220,9 @@ If replicas were being added, the next commit adds the rest.`,
 				&ringdv1.CancelRequest{}, func(r *ringdv1.CancelResponse) error {
 					left := ""
 					if r.GetLeft() > 0 {
-						left = fmt.Sprintf("; %d, rebuilds and what they need, go on", r.GetLeft())
+						left = fmt.Sprintf("; %d continue, because they are rebuilds or a rebuild needs them", r.GetLeft())
 					}
-					_, err := fmt.Fprintf(ctl.Out, "%d moves were turned back%s.\n", r.GetCancelled(), left)
+					_, err := fmt.Fprintf(ctl.Out, "%d moves were cancelled%s.\n", r.GetCancelled(), left)
 					return err
 				})
 		},

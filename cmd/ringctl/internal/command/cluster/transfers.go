@@ -147,7 +147,7 @@ func printTransfers(ctl *cli.Session, all []cli.MemberResponse[*ringdv1.Transfer
 		}
 	}
 	if len(running) == 0 {
-		fmt.Fprintln(ctl.Out, "no transfer is under way"+cli.OfAnswering(failed))
+		fmt.Fprintln(ctl.Out, "no transfer is in progress"+cli.OfAnswering(failed))
 	} else {
 		printing.Table(ctl.Out,
 			[]string{"begun by", "kind", "partition>", "from > to", "objects>", "bytes>", "rate>", "for>"}, running)

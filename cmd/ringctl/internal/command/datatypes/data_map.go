@@ -22,7 +22,7 @@ func mapCommand(ctl *cli.Session) *cobra.Command {
 		"map changes and reads maps of counters, sets, registers, flags and maps.\n\n"+fmt.Sprintf(typesLong, "map"),
 		dataTypeCommand{
 			use: "update BUCKET KEY CHANGE...", short: "Change fields, all together or none", least: 1, most: -1,
-			long: `update carries out changes of fields. A CHANGE is FIELD:WHAT=VALUE, where "/" in FIELD
+			long: `update changes fields. A CHANGE is FIELD:WHAT=VALUE, where "/" in FIELD
 leads into maps, and WHAT is one of
   increment    a counter, by a whole number
   add, remove  an element of a set

@@ -25,7 +25,7 @@ func transactCommand(ctl *cli.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "transact STEP...", SuggestFor: []string{"txn", "transaction", "multi"},
 		Short: "Read and change several strict keys in one atomic transaction",
-		Long: `transact carries out all its operations if all its conditions hold, and otherwise
+		Long: `transact applies all its operations if all its conditions hold, and otherwise
 none. It takes up to 100 keys of strict bucket types, and writes each at most once.
 Each step is a word and its arguments:
 

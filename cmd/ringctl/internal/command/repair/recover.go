@@ -72,7 +72,7 @@ func printRecovered(ctl *cli.Session, r *ringdv1.RecoverResponse) error {
 		with = "reached: " + strings.Join(names, ", ")
 	}
 	if n := r.GetMovesCancelled(); n > 0 {
-		with += fmt.Sprintf("; %d moves were turned back", n)
+		with += fmt.Sprintf("; %d moves were cancelled", n)
 	}
 	_, err := fmt.Fprintf(ctl.Out,
 		"Recovery generation %d has begun at %s (%s).\n\"ringctl status\" shows who follows, \"ringctl remove\" and \"ringctl commit\" take out those that are gone.\n",

@@ -69,7 +69,7 @@ func confirm(ctx context.Context, ctl *cli.Session) error {
 		return exit.New(exit.Usage, "give --yes to confirm the change",
 			"nothing was changed: stdin is not a terminal, so ringctl can't ask for confirmation")
 	}
-	if ok, err := ctl.Ask(ctx, "Go on?"); ok || err != nil {
+	if ok, err := ctl.Ask(ctx, "Continue?"); ok || err != nil {
 		return err
 	}
 	return exit.New(exit.Failed, "", "nothing was changed: confirmation was declined")

@@ -130,7 +130,7 @@ func printCompared(ctl *cli.Session, list *ringdv1.ListSitesResponse, hasEnded b
 	case hasEnded:
 		printStatus(ctl, list)
 	default:
-		ctl.Note(`that goes on in the background: "ringctl site status" shows the result`)
+		ctl.Note(`that continues in the background: "ringctl site status" shows the result`)
 	}
 	if err == nil && hasEnded &&
 		slices.ContainsFunc(linkstatus.Flows(list.Links), func(f linkstatus.Flow) bool { return f.KeysDiffering > 0 }) {
