@@ -40,13 +40,6 @@ func (g *Group) Digest() uint64 {
 	return xxhash.Sum64(keys.Encode())
 }
 
-// HasDigest reports whether the encoded group has the given digest and is not locked by any
-// transaction, which might still change its keys.
-func HasDigest(stored []byte, digest uint64) bool {
-	g, err := Decode(stored, nil)
-	return err == nil && len(g.Ledger.Intents) == 0 && g.Digest() == digest
-}
-
 // A BackupPart is one record in the backup of a large group of Redis keys. It holds either a key,
 // or a run (a chunk of consecutive items) of a large value; see value.BackupChunk. The runs of a
 // value precede the record of its key.

@@ -31,8 +31,8 @@ type GroupBackup struct {
 	Parts     []group.BackupPart
 	// Bookmark, if not nil, must be passed to SaveMore to get the remaining parts.
 	Bookmark []byte
-	// Digest is a hash of the snapshot being backed up (see group.Group.Digest). It is set only if
-	// Bookmark is.
+	// Digest is a hash of the snapshot being backed up (see group.Group.Digest). It is 0 unless
+	// the group has pages or needs a Bookmark.
 	Digest uint64
 }
 
@@ -69,6 +69,13 @@ func (s *Store) Save(id group.ID, value []byte) (GroupBackup, error) {
 	}
 	saved, err = s.saveState(id, g)
 	return saved, explainMissing(id, err)
+}
+
+// HasDigest reports whether a group's stored value has the given GroupBackup.Digest, and is not
+// locked by any transaction, which might still change its keys.
+func HasDigest(value []byte, digest uint64) bool {
+	g, err := group.Decode(value, new(groupPages)) // a digest loads no page
+	return err == nil && len(g.Ledger.Intents) == 0 && g.Digest() == digest
 }
 
 // SaveMore continues the backup of a large group from a bookmark returned by Save or SaveMore.
@@ -131,6 +138,8 @@ func (s *Store) saveParts(b *group.BackupCursor) (saved GroupBackup, err error) 
 	saved.Parts, isLast, err = b.Read(savedBytes, s.member.TimeOfDay().Earliest)
 	if err == nil && !isLast {
 		saved.Bookmark = b.Encode()
+	}
+	if saved.Bookmark != nil || b.Group.HasPages() {
 		saved.Digest = b.Group.Digest()
 	}
 	return saved, err

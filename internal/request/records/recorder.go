@@ -9,7 +9,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/crdt"
-	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/redis/store"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/register"
@@ -17,9 +17,15 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// largeGroupsMax limits the entries in RecorderConfig.LargeGroups. A large group of Redis keys
+// These constants limit the entries in RecorderConfig.LargeGroups. A large group of Redis keys
 // without an entry can't be recognized as unchanged, so later backups save it again.
-const largeGroupsMax = 1024
+const (
+	// largeGroupsMax is divided among all partitions.
+	largeGroupsMax = 1 << 18
+	// largestGroupsMax is the number of further entries in each partition, for the groups that take
+	// more than one page of a scan.
+	largestGroupsMax = 1024
+)
 
 // RecorderConfig configures a Recorder.
 type RecorderConfig struct {
@@ -28,8 +34,8 @@ type RecorderConfig struct {
 	// WithDeletions makes the Recorder emit a deletion record for each object without a value.
 	WithDeletions bool
 	// LargeGroups maps the key hashes of large Redis key groups to their digests in earlier backups.
-	// The Recorder skips unchanged groups and updates the map. Backing up a large group rewrites the
-	// strict key that stores it, so without the map the group would look changed to every backup.
+	// The Recorder skips unchanged groups and updates the map. Backups and the hourly garbage collection
+	// rewrite the strict key of such a group, so without the map it would look changed to every backup.
 	LargeGroups map[uint64]uint64
 	// Unsettled is called for each key that had to be read linearizably because a transaction uses it.
 	Unsettled func(replica.Key)
@@ -144,16 +150,21 @@ func (r *Recorder) addValues(k replica.Key, part quorum.Part) error {
 	hash := xxhash.Sum64String(k.Type + "/" + k.Bucket + "/" + k.Key)
 	if digest, isLarge := large[hash]; isLarge {
 		values := shownValues(p.bucketType, part.Object, p.now)
-		if len(values) > 0 && group.HasDigest(values[0].Value, digest) {
+		if len(values) > 0 && store.HasDigest(values[0].Value, digest) {
 			return nil
 		}
 		delete(large, hash)
 	}
+	p.groupDigest = 0
 	after, err := p.addValues(k.Bucket, []quorum.Part{part})
 	if err != nil {
 		return err
 	}
-	if strings.HasPrefix(after, checks.BookmarkPrefix) && len(large) < largeGroupsMax {
+	limit := largeGroupsMax / p.service.member.State().Ring.Partitions()
+	if strings.HasPrefix(after, checks.BookmarkPrefix) {
+		limit += largestGroupsMax
+	}
+	if p.groupDigest != 0 && len(large) < limit {
 		large[hash] = p.groupDigest
 	}
 	if err := r.emitOrDelete(k); err != nil {
