@@ -18,6 +18,21 @@ type ReadKeyLogAnswer struct {
 	Sum uint64
 }
 
-func (ReadObjects) message()      {}
-func (ReadKeyLog) message()       {}
-func (ReadKeyLogAnswer) message() {}
+// RetainKeyLog asks a vnode to keep its key log from the entry From on, until the log has grown by
+// BytesMax, or the vnode restarts. It replaces the previous such request.
+type RetainKeyLog struct {
+	From     uint64
+	BytesMax int64
+}
+
+// RetainKeyLogAnswer answers RetainKeyLog.
+type RetainKeyLogAnswer struct {
+	// Done is false if the vnode has more old entries to trim. The sender should then repeat its request.
+	Done bool
+}
+
+func (RetainKeyLog) message()       {}
+func (RetainKeyLogAnswer) message() {}
+func (ReadObjects) message()        {}
+func (ReadKeyLog) message()         {}
+func (ReadKeyLogAnswer) message()   {}

@@ -63,6 +63,7 @@
 //	BeginMove        old owner → new owner                         BeginMoveAnswer
 //	ReadObjects      owner → its own vnode                         ScanObjectsAnswer
 //	ReadKeyLog       owner → its own vnode                         ReadKeyLogAnswer
+//	RetainKeyLog     owner → its own vnode                         RetainKeyLogAnswer
 //	ScanObjects      old owner → its own vnode                     ScanObjectsAnswer
 //	Transfer         old owner → new owner                         TransferAnswer
 //	(all anti-entropy messages, several times)

@@ -53,6 +53,8 @@ func (m *Member) newBackups() *backups.Service {
 		Vnodes:  func() backups.Vnodes { return m.maintenance },
 		Core:    m.core,
 		Call:    m.callMember,
+
+		StoreBytes: func() int64 { return m.Disk().StoreBytes },
 	})
 }
 

@@ -170,8 +170,12 @@ func (in *mergeInput) replaces(r *ringdv1.Record) bool {
 	if _, isFull := slices.BinarySearch(in.full, r.Partition); isFull {
 		return true
 	}
-	isInGroup := r.Key.BucketType == redisrecord.Type && (r.Entry == nil || redisrecord.IsPart(r))
-	return isInGroup && in.isLayer() && (isSameKey(in.record.GetKey(), r.Key) || isSameKey(in.previous, r.Key))
+	return isInGroup(r) && in.isLayer() && (isSameKey(in.record.GetKey(), r.Key) || isSameKey(in.previous, r.Key))
+}
+
+// isInGroup reports whether r holds or deletes a group of Redis keys, or a part of one.
+func isInGroup(r *ringdv1.Record) bool {
+	return r.Key.BucketType == redisrecord.Type && (r.Entry == nil || redisrecord.IsPart(r))
 }
 
 func isSameKey(a, b *ringdv1.Key) bool {

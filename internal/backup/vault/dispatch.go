@@ -16,7 +16,7 @@ import (
 
 const (
 	// attemptsMax is how many times one owner is asked to back up a partition before the next owner is
-	// tried. Switching is costly, because the next owner must write the whole partition rather than its
+	// tried. Switching is costly, because the next owner must read the whole partition rather than its
 	// changes.
 	attemptsMax = 2
 	// noOwner is the assignee of a partition whose owners have all failed. The process that runs the
@@ -38,6 +38,8 @@ type pieceDispatcher struct {
 	before, pieces  piecesByPartition
 	types, newTypes []string
 	failures        map[assignment]int
+	// isSecondRound is true if the pieces in d.before belong to the running backup.
+	isSecondRound bool
 	// hasUnsaved is true if any partition was backed up since the last checkpoint.
 	hasUnsaved bool
 	// savedParts is the number of parts (data objects) listed in the last checkpoint.
@@ -70,6 +72,7 @@ func (p *PiecesBackup) newDispatcher(base *backupIndex, pieces piecesByPartition
 	}
 	if base != nil {
 		d.before = base.lastRound()
+		d.isSecondRound = base == p.index
 		known := base.Header.BucketTypes.Names()
 		d.newTypes = slices.DeleteFunc(slices.Clone(d.types), func(name string) bool {
 			return slices.Contains(known, name)
@@ -108,7 +111,11 @@ func (d *pieceDispatcher) assign() map[string][]PieceRequest {
 		})
 		member := noOwner
 		request := PieceRequest{Partition: partition}
-		if before := d.before[partition]; slices.Contains(owners, before.Owner) {
+		before := d.before[partition]
+		if d.isSecondRound {
+			request.FirstRound = &partitionPiece{PieceInfo: PieceInfo{IsFull: before.IsFull}, Sections: before.Sections}
+		}
+		if slices.Contains(owners, before.Owner) {
 			member = before.Owner
 			request.Since = before.Position
 		} else if len(owners) > 0 {
@@ -121,6 +128,7 @@ func (d *pieceDispatcher) assign() map[string][]PieceRequest {
 
 func (d *pieceDispatcher) taskFor(requests []PieceRequest) *Task {
 	t := d.newTask()
+	t.Base = d.run.draft.Base
 	t.Pieces = requests
 	t.BucketTypes = d.types
 	t.NewTypes = d.newTypes
@@ -159,10 +167,13 @@ func (d *pieceDispatcher) pass(ctx context.Context) error {
 		}
 		if o.err != nil {
 			// If the object store is down, stop here. Switching to other owners would not help, and
-			// they would have to write whole partitions rather than changes.
+			// they would have to read whole partitions rather than changes.
 			if err := d.run.vault.CheckMark(ctx); err != nil {
 				return err
 			}
+		}
+		if err := d.verifyUnread(ctx, o.task, o.result); err != nil {
+			return err
 		}
 		if untried := d.take(o); len(untried) > 0 {
 			start(o.member, untried)
@@ -203,6 +214,7 @@ func (d *pieceDispatcher) take(o taskOutcome) (untried []PieceRequest) {
 			untried = append(untried, request)
 		}
 	}
+	d.noteCostlyPieces(o)
 	return untried
 }
 
@@ -216,16 +228,20 @@ func (d *pieceDispatcher) saveIfLarge(ctx context.Context, r TaskResult) error {
 	return d.checkpoint(ctx)
 }
 
-// readAsClient backs up the requested partitions in full, using quorum reads. That is slow, so it
+// readAsClient reads the requested partitions whole, using quorum reads. That is slow, so it
 // lets the failed owners be retried after clientReadsFor.
 func (d *pieceDispatcher) readAsClient(ctx context.Context, requests []PieceRequest) error {
 	d.run.Note(fmt.Sprintf("no owner can write the pieces of %d partitions: reading them as a client", len(requests)))
 	var readErr error
 	source := func(ctx context.Context, _ *Task, r PieceRequest, add func(*ringdv1.Record) error) (PieceInfo, error) {
-		if readErr == nil {
-			readErr = d.scan(ctx, r.Partition, add)
+		if readErr != nil {
+			return PieceInfo{}, readErr
 		}
-		return PieceInfo{IsFull: true}, readErr
+		err := d.scan(ctx, r.Partition, add)
+		if !isBaseError(err) {
+			readErr = err
+		}
+		return PieceInfo{IsFull: true}, err
 	}
 	task := d.taskFor(requests)
 	began := clock.Now()
@@ -236,6 +252,9 @@ func (d *pieceDispatcher) readAsClient(ctx context.Context, requests []PieceRequ
 	if result.IsElsewhere {
 		return fmt.Errorf("%s no longer has the draft manifest of the running backup", d.run.vault)
 	}
+	if err := d.verifyUnread(ctx, task, result); err != nil {
+		return err
+	}
 	d.take(taskOutcome{member: noOwner, task: task, result: result})
 	d.clientTime += time.Since(began)
 	if d.clientTime >= clientReadsFor {
@@ -244,6 +263,9 @@ func (d *pieceDispatcher) readAsClient(ctx context.Context, requests []PieceRequ
 	}
 	if readErr != nil {
 		return readErr
+	}
+	for partition, cause := range result.Failed {
+		return fmt.Errorf("backing up partition %d: %s", partition, cause)
 	}
 	return d.saveIfLarge(ctx, result)
 }

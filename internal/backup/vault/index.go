@@ -40,9 +40,15 @@ type partitionPiece struct {
 	// the client API instead.
 	Owner    string            `json:"owner,omitempty"`
 	Sections []sectionLocation `json:"sections,omitempty"`
-	// Records is how many records the partition had. It is exact if IsFull is set, and an estimate
-	// otherwise.
+	// Records is how many records the partition had. It is exact if IsFull or IsCompared is set, and an
+	// estimate otherwise.
 	Records int64 `json:"records,omitempty"`
+	// IsCompared is true if the changes were found by a comparison with the earlier backups. WhyCompared
+	// is the UnknownChangesError that caused it, if any.
+	IsCompared  bool   `json:"compared,omitempty"`
+	WhyCompared string `json:"why_compared,omitempty"`
+	// BaseError is set if the piece is a full one because the earlier backups could not be read.
+	BaseError string `json:"base_error,omitempty"`
 }
 
 // sectionLocation says where the records of one bucket type and partition are.
@@ -52,6 +58,13 @@ type sectionLocation struct {
 	Changed    int64     `json:"changed,omitempty"`
 	Deleted    int64     `json:"deleted,omitempty"`
 	Extents    []partRef `json:"extents"`
+}
+
+func (p partitionPiece) extents() (all []partRef) {
+	for _, s := range p.Sections {
+		all = append(all, s.Extents...)
+	}
+	return all
 }
 
 func (p partitionPiece) counts() (changed, deleted int64) {
@@ -69,6 +82,9 @@ func (p partitionPiece) estimateRecords(before partitionPiece) int64 {
 	changed, deleted := p.counts()
 	if p.IsFull {
 		return changed
+	}
+	if p.IsCompared {
+		return p.Records
 	}
 	added := min(max(0, p.Keys-before.Keys), changed)
 	return max(min(before.Records+added, p.Keys), before.Records-deleted, changed)

@@ -25,6 +25,8 @@ type owners struct {
 	// fails says whether a member fails after it has read a partition. It may be nil.
 	fails func(member string, partition uint32) bool
 	reads atomic.Int32
+	// hasNoLog keeps the members from listing changes. isOld makes them act like release 0.5.
+	hasNoLog, isOld bool
 }
 
 func newOwners(t *testing.T) *owners {
@@ -37,7 +39,13 @@ func newOwners(t *testing.T) *owners {
 func (o *owners) Owners(uint32) []string { return []string{"a", "b"} }
 
 func (o *owners) Do(ctx context.Context, member string, t *Task) (TaskResult, error) {
+	if o.isOld {
+		t.Base = ""
+	}
 	return o.Vault.Do(ctx, t, func(_ context.Context, _ *Task, r PieceRequest, add func(*ringdv1.Record) error) (PieceInfo, error) {
+		if o.hasNoLog && r.Since != nil {
+			return PieceInfo{}, UnknownChangesError("the log is gone")
+		}
 		o.reads.Add(1)
 		o.mu.Lock()
 		value := o.mu.values[r.Partition]

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -27,6 +28,9 @@ type Task struct {
 	Cluster string `json:"cluster"`
 	Run     string `json:"run"`
 	KeyID   string `json:"key_id"`
+	// Base is the running backup's Manifest.Base. Release 0.5 neither sets nor reads it, and so stores
+	// a partition whole instead of comparing it.
+	Base string `json:"base,omitempty"`
 	// Verify lists objects of earlier backups whose checksums the member must check.
 	Verify []partRef `json:"verify,omitempty"`
 	// Pieces lists the partitions to back up, in order. The member may stop before the end (see taskParts).
@@ -41,11 +45,14 @@ type Task struct {
 type PieceRequest struct {
 	Partition uint32 `json:"partition"`
 	// Since is the PieceInfo.Position from the partition's previous backup, if the same member wrote
-	// it. Only later changes are backed up. If Since is empty, the whole partition is.
+	// it. Only later changes are read. If Since is empty, the whole partition is.
 	Since json.RawMessage `json:"since,omitempty"`
+	// FirstRound is the partition's earlier piece in the running backup, if it has one.
+	FirstRound *partitionPiece `json:"first_round,omitempty"`
 }
 
-// RecordSource calls add(record) for each record requested by r, in the order of records.Compare.
+// RecordSource calls add(record) for each record requested by r, in the order of records.Compare. It
+// returns an UnknownChangesError if it can only read the whole partition, but r.Since is set.
 type RecordSource func(ctx context.Context, t *Task, r PieceRequest, add func(*ringdv1.Record) error) (PieceInfo, error)
 
 // PieceInfo is the metadata that a RecordSource returns after reading a partition.
@@ -90,14 +97,14 @@ func (v *Vault) Do(ctx context.Context, t *Task, source RecordSource, pace Throt
 	}
 	result := TaskResult{Pieces: make(piecesByPartition), Failed: make(map[uint32]string)}
 	pack := v.newPackWriter(ctx, t.Cluster, t.Run, pace)
+	w := &pieceWriter{task: t, source: source, pack: pack, base: &taskBase{vault: v, task: t, pace: pace}}
 	for _, request := range t.Pieces {
-		w := &sectionWriter{pack: pack}
-		origin, readErr := source(ctx, t, request, w.add)
-		if err := cmp.Or(w.endSection(), pack.err, ctx.Err()); err != nil {
+		piece, readErr := w.write(ctx, request)
+		if err := cmp.Or(pack.err, ctx.Err()); err != nil {
 			return TaskResult{}, err
 		}
 		if readErr == nil {
-			result.Pieces[request.Partition] = partitionPiece{PieceInfo: origin, Sections: w.sections}
+			result.Pieces[request.Partition] = piece
 		} else {
 			result.Failed[request.Partition] = readErr.Error()
 		}
@@ -117,10 +124,8 @@ func (v *Vault) dropUnused(
 ) (used []partRef) {
 	isUsed := make(map[string]bool)
 	for _, p := range written {
-		for _, s := range p.Sections {
-			for _, extent := range s.Extents {
-				isUsed[extent.Name] = true
-			}
+		for _, extent := range p.extents() {
+			isUsed[extent.Name] = true
 		}
 	}
 	for _, p := range parts {
@@ -136,7 +141,13 @@ func (v *Vault) dropUnused(
 
 func (v *Vault) checkTask(t *Task) error {
 	isValid := uuid.Validate(t.Cluster) == nil && t.Run != "" && runOf(t.Run) == t.Run
-	for _, p := range t.Verify {
+	named := slices.Clone(t.Verify)
+	for _, r := range t.Pieces {
+		if r.FirstRound != nil {
+			named = append(named, r.FirstRound.extents()...)
+		}
+	}
+	for _, p := range named {
 		isValid = isValid && p.Size > 0 && partName.MatchString(p.Name)
 	}
 	if !isValid {

@@ -39,6 +39,25 @@ func (p *PiecesBackup) verifyChain(ctx context.Context) error {
 	return nil
 }
 
+// verifyUnread reads the earlier backups of each partition for which a task could not read them. It
+// fails if they are corrupt.
+func (p *PiecesBackup) verifyUnread(ctx context.Context, t *Task, result TaskResult) error {
+	base := &taskBase{vault: p.run.vault, task: t, pace: p.run.Pace}
+	for _, r := range t.Pieces {
+		if result.Pieces[r.Partition].BaseError == "" {
+			continue
+		}
+		chain, err := base.of(ctx, r)
+		if err == nil {
+			err = chain.ReadLayers()
+		}
+		if IsFault(err) {
+			return fmt.Errorf("%w: %w", errVerifying, err)
+		}
+	}
+	return nil
+}
+
 // takeDueParts returns the objects of earlier backups that are next to be verified. Their total
 // size is proportional to the time since the last backup.
 func (p *PiecesBackup) takeDueParts() (due []partRef) {

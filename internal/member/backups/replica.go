@@ -14,15 +14,20 @@ import (
 
 const (
 	// changedBytesMax limits the memory for the changed keys of one partition. Above it, the partition
-	// is backed up in full.
+	// is read whole.
 	changedBytesMax = 32 << 20
 	// keyOverheadBytes is the approximate memory that a changed key uses in addition to its bucket and
 	// key names.
 	keyOverheadBytes = 150
 )
 
-// errLogIncomplete means that changes may be missing from the vnode's log of changed keys.
-var errLogIncomplete = errors.New("can't back up incrementally: the key log may be incomplete, or has too many changes")
+// These are the reasons why a vnode's log of changed keys can't list the changes since a backup.
+const (
+	errLogTooShort  vault.UnknownChangesError = "the key log does not reach back to the last backup"
+	errLogMismatch  vault.UnknownChangesError = "the key log does not match the data, as after a move or a loss of data"
+	errTooManyKeys  vault.UnknownChangesError = "too many keys have changed to list them in memory"
+	errPositionForm vault.UnknownChangesError = "the last backup's position in the key log can't be decoded"
+)
 
 // ownReplica reads this member's vnode of a partition.
 type ownReplica struct {
@@ -71,7 +76,7 @@ func (r ownReplica) status(ctx context.Context, incarnation uint64) (replica.Sta
 }
 
 // changedKeys returns the sorted keys of bucketTypes that changed between the first and the last of
-// the given checkpoints, according to the vnode's log of changed keys. It returns errLogIncomplete
+// the given checkpoints, according to the vnode's log of changed keys. It fails
 // if log entries are missing, if replaying them does not yield each checkpoint's checksum, or if
 // the keys exceed changedBytesMax.
 func (r ownReplica) changedKeys(
@@ -94,8 +99,11 @@ func (r ownReplica) changedKeys(
 					bytes += keyOverheadBytes + len(k.Bucket) + len(k.Key)
 				}
 			}
-			if len(page.Keys) == 0 || bytes > changedBytesMax {
-				return nil, errLogIncomplete
+			if len(page.Keys) == 0 {
+				return nil, errLogTooShort
+			}
+			if bytes > changedBytesMax {
+				return nil, errTooManyKeys
 			}
 			at.Next += uint64(len(page.Keys))
 			at.Sum ^= page.Sum
@@ -104,7 +112,7 @@ func (r ownReplica) changedKeys(
 			}
 		}
 		if at != goal {
-			return nil, errLogIncomplete
+			return nil, errLogMismatch
 		}
 	}
 	return slices.SortedFunc(maps.Keys(changed), replica.Key.Compare), nil

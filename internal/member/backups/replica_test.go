@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/ringd/ringd/internal/backup/vault"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -45,7 +46,7 @@ func TestTheKeyLogCountsOnlyIfItExplainsTheRoots(t *testing.T) {
 		for _, k := range keys {
 			got += k.Key
 		}
-		if errors.Is(err, errLogIncomplete) {
+		if _, ok := errors.AsType[vault.UnknownChangesError](err); ok {
 			got = "doubt"
 		}
 		if got != c.want {

@@ -33,6 +33,8 @@ type Config struct {
 	Serves func() error
 	// Vnodes returns access to the member's vnodes. It is called only while the member serves.
 	Vnodes func() Vnodes
+	// StoreBytes returns the size of the member's store on disk.
+	StoreBytes func() int64
 	// Core turns stored objects into records.
 	Core *request.Core
 	// Call calls Service.HandleCall at a member, which may be this one.

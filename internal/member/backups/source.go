@@ -3,7 +3,6 @@ package backups
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -67,9 +66,15 @@ func (s *partitionReader) readPiece(
 		return origin, err
 	}
 	next := partitionCheckpoint{Begin: markOf(begin), LargeGroups: make(map[uint64]uint64)}
-	changed, err := own.changesSince(ctx, t.BucketTypes, wanted.Since, &next)
-	origin.IsFull = errors.Is(err, errLogIncomplete)
-	if err != nil && !origin.IsFull {
+	origin.IsFull = len(wanted.Since) == 0
+	var changed []replica.Key
+	if !origin.IsFull {
+		changed, err = own.changesSince(ctx, t.BucketTypes, wanted.Since, &next)
+		if err != nil {
+			return origin, err
+		}
+	}
+	if err := own.retainKeyLog(ctx, next.Begin, s.config.keyLogBytesMax()); err != nil {
 		return origin, err
 	}
 	for _, name := range t.BucketTypes {
@@ -113,7 +118,7 @@ func (r ownReplica) changesSince(
 ) ([]replica.Key, error) {
 	var last partitionCheckpoint
 	if json.Unmarshal(encoded, &last) != nil {
-		return nil, errLogIncomplete
+		return nil, errPositionForm
 	}
 	changed, err := r.changedKeys(ctx, bucketTypes, last.Begin, last.End, next.Begin)
 	if err != nil {

@@ -23,7 +23,8 @@ const trimmedAtOnce = 4
 
 // Log lists the recently changed keys of one vnode. Its entries are numbered from 0.
 type Log struct {
-	batch *records.Batch
+	batch     *records.Batch
+	retention retention
 
 	// The following fields describe the newest segment.
 	open    batch.Growing
@@ -63,7 +64,7 @@ func (l *Log) Range() replica.LogRange {
 func (l *Log) Append(e Entry, keepFrom uint64) {
 	if l.entries == segmentEntries {
 		l.closeSegment()
-		l.trim(keepFrom)
+		l.Trim(keepFrom, trimmedAtOnce)
 	}
 	isFirst := len(l.open.Value) == 0
 	if isFirst {
@@ -88,16 +89,10 @@ func (l *Log) Append(e Entry, keepFrom uint64) {
 
 func (l *Log) closeSegment() {
 	l.batch.Set(l.segmentKey(l.header.number), bytes.Clone(l.open.Value))
+	l.retention.bytesLeft -= int64(len(l.open.Value))
 	l.header.number++
 	l.open.Value = l.open.Value[:0]
 	l.entries = 0
-}
-
-func (l *Log) trim(keepFrom uint64) {
-	end := min(keepFrom/segmentEntries, l.header.number, l.header.oldest+trimmedAtOnce)
-	for ; l.header.oldest < end; l.header.oldest++ {
-		l.batch.Delete(l.segmentKey(l.header.oldest))
-	}
 }
 
 // Clear removes all entries. The next one has the number 0.
@@ -107,6 +102,7 @@ func (l *Log) Clear() {
 		l.batch.SetGrowing(&l.open)
 	}
 	l.batch.Clear(l.open.Key, l.segmentKey(math.MaxUint64))
+	l.retention = retention{}
 	l.header = segmentHeader{}
 	l.entries = 0
 }

@@ -25,12 +25,26 @@ const (
 // the wrong leaf unnoticed.
 func (t *Trees) logChange(class int, k replica.Key, hash, delta uint64) {
 	end := t.log.Range().To
+	t.log.Append(keylog.Entry{Class: class, Key: k, Delta: delta ^ entryHash(hash, end)}, t.oldestNeeded())
+}
+
+// oldestNeeded returns the number of the oldest log entry that is of use to anti-entropy or after a
+// crash. A backup may retain older ones.
+func (t *Trees) oldestNeeded() uint64 {
+	end := t.log.Range().To
 	kept := max(t.Keys()/keysPerChange, int64(t.leaves()/leavesPerChange))
 	keepFrom := end - min(end, uint64(kept))
 	if t.hasCheckpoint && t.needsCheckpoints() {
 		keepFrom = min(keepFrom, t.checkpoint)
 	}
-	t.log.Append(keylog.Entry{Class: class, Key: k, Delta: delta ^ entryHash(hash, end)}, keepFrom)
+	return keepFrom
+}
+
+// RetainLog keeps the key log for the next backup, and trims a page of what is no longer needed.
+func (t *Trees) RetainLog(m replica.RetainKeyLog) replica.RetainKeyLogAnswer {
+	t.log.Retain(m.From, m.BytesMax)
+	isDone := t.log.Trim(t.oldestNeeded(), uint64(t.batch.Limit(records.ShortPage)))
+	return replica.RetainKeyLogAnswer{Done: isDone}
 }
 
 // Keys returns the number of keys in the trees. Only sparse trees (see IsSparse) count their keys;
@@ -60,6 +74,9 @@ func (t *Trees) Changes() uint64 { return t.log.Range().To }
 // ChangedKeys returns a page of the log of recently changed keys.
 func (t *Trees) ChangedKeys(m replica.ChangedKeys) (answer replica.ChangedKeysAnswer, _ error) {
 	all := t.log.Range()
+	if t.log.IsRetained() {
+		all.From = max(all.From, t.oldestNeeded()) // a scan is faster than a search through older entries
+	}
 	known := replica.LogRange{From: all.To, To: all.To}
 	if m.Known != (replica.LogRange{}) {
 		known.From = min(max(m.Known.From, all.From), all.To)

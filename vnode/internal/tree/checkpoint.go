@@ -113,10 +113,15 @@ func (t *Trees) recoverSums() error {
 	return nil
 }
 
+// replaySlack is how many entries a start replays beyond the usual distance between checkpoints. A
+// vnode with few keys makes no checkpoints, and scans faster than it could replay a log that a
+// backup has retained.
+const replaySlack = 1 << 14
+
 // replayLog applies the changes since the checkpoint to tr, if the log has them.
 func (t *Trees) replayLog(tr *leafHashes) error {
 	log := t.log.Range()
-	if t.checkpoint < log.From {
+	if t.checkpoint < log.From || log.To > t.checkpoint+uint64(t.leaves())+replaySlack {
 		return nil
 	}
 	return t.log.Read(replica.LogRange{From: t.checkpoint, To: log.To}, func(number uint64, e keylog.Entry) {

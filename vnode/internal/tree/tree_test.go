@@ -129,6 +129,37 @@ func TestEmptiedVnodeDeletesItsCheckpoint(t *testing.T) {
 	o.Equal("a checkpoint without keys", hasCheckpoint(), false)
 }
 
+func TestKeyLogIsRetainedWithinItsLimit(t *testing.T) {
+	o := newOwner(t, true, "a")
+	write := func(times uint64) {
+		for version := range times {
+			o.trees.Change(class, parttest.Key("a"), tree.Live(version), tree.Live(version+1))
+			o.group.SaveRoots()
+			o.Commit()
+		}
+	}
+	hasEntry := func(number uint64) bool {
+		page, err := o.trees.LogReader(replica.LogRange{From: number, To: number + 1})(o.Disk.Scan)
+		o.Must(err)
+		return len(page.Keys) == 1
+	}
+	o.trees.RetainLog(replica.RetainKeyLog{From: 1, BytesMax: 15_000})
+	write(1000) // about 10 bytes each
+	o.Equal("the first retained entry", hasEntry(1), true)
+	search, err := o.trees.ChangedKeys(replica.ChangedKeys{Class: class})
+	o.Must(err)
+	o.Equal("anti-entropy stops after one page", search.Done, true)
+
+	for isDone := false; !isDone; o.Commit() {
+		isDone = o.trees.RetainLog(replica.RetainKeyLog{From: 900, BytesMax: 15_000}).Done
+	}
+	o.Equal("an entry that only the previous backup needed", hasEntry(800), false)
+	write(1000)
+	o.Equal("a retained entry within the limit", hasEntry(900), true)
+	write(1000)
+	o.Equal("a retained entry beyond the limit", hasEntry(900), false)
+}
+
 func TestScanReturnsALostRecord(t *testing.T) {
 	o := newOwner(t, true, "abcdefg")
 	o.Batch.Delete(o.Batch.DiskKey(parttest.Key("g")))
