@@ -3,6 +3,7 @@ package member
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -68,6 +69,15 @@ func TestSalvage(t *testing.T) {
 		store := fill(t, keyIn(a, "absent", 3), keyIn(a, "absent", 3), keyIn(a, "default", 4), newKey())
 		setRecord(t, store, dataKey(3, newKey()), []byte("damaged"))
 		run(t, store, api.SalvageProgress{ObjectsRead: 3, CopiesChanged: 2, ObjectsLeft: 2, RecordsDamaged: 2, PartitionsLeft: []ring.PartitionID{3}})
+	})
+	t.Run("a lost log", func(t *testing.T) {
+		store := fill(t, newKey())
+		must(t, store.EmptyLogs(t.Context()))
+		setRecord(t, store, dataKey(3, newKey()), object(1))
+		logs, err := filepath.Glob(old.dir.Path("store/*.log"))
+		must(t, err)
+		must(t, os.Remove(logs[len(logs)-1]))
+		run(t, store, api.SalvageProgress{ObjectsRead: 1, CopiesChanged: 2, RecordsDamaged: 1})
 	})
 	t.Run("a deleted type", func(t *testing.T) {
 		create := func() error {

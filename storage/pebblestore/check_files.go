@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -56,6 +57,21 @@ func (o Options) checkFiles(d *corruptionList) error {
 	return nil
 }
 
+// adviseRebuild adds what an operator has to do, if err says that a file is corrupt or unreadable.
+func (o Options) adviseRebuild(err error, dir string) error {
+	advice := fmt.Sprintf("move the directory %s aside, and start again: the member then fetches its keys "+
+		"from the other replicas. Keep the old directory if it has the only copy of a key, as with n=1", dir)
+	switch {
+	case o.ReadOnly:
+		return err
+	case errors.Is(err, syscall.EIO):
+		return fmt.Errorf("%w. Check the disk. If the file stays unreadable, %s", err, advice)
+	case errors.Is(err, storage.ErrCorrupt), pebble.IsCorruptionError(err):
+		return fmt.Errorf("%w. To go on, %s", err, advice)
+	}
+	return err
+}
+
 // repairLog replaces a log by its records from before the loss. The lost records may have changed
 // any key. That is durably recorded first, so the repair can be repeated after a crash at any point.
 func (d *corruptionList) repairLog(loss logcheck.Loss) error {
@@ -75,6 +91,18 @@ func (d *corruptionList) repairLog(loss logcheck.Loss) error {
 		return err
 	}
 	return d.replace(loss.Name, remainder)
+}
+
+// keepUnlistedTables keeps the tables that the manifest does not list, and that Pebble may therefore
+// delete. An ingested table is at first listed only in a write-ahead log, which may be lost.
+func (d *corruptionList) keepUnlistedTables(listed liveFiles) error {
+	names, err := d.fs.List(d.dir)
+	for _, name := range names {
+		if _, isListed := listed[name]; isTable(name) && !isListed {
+			err = errors.Join(err, d.keep(name))
+		}
+	}
+	return err
 }
 
 // checkOptionsFile returns the error with which Pebble would refuse an OPTIONS file.

@@ -154,8 +154,9 @@ func startFrom(t *testing.T, files storeFiles, name string, faults ...errorfs.In
 	s, err := Open(testDir, o)
 	if err != nil {
 		isExplained := errors.Is(err, storage.ErrCorrupt) || errors.Is(err, syscall.EIO)
-		if !isExplained || !strings.Contains(err.Error(), name) {
-			t.Errorf("the refusal does not blame %s: %v", name, err)
+		hasAdvice := strings.Contains(err.Error(), "move the directory "+testDir+" aside")
+		if !isExplained || !hasAdvice || !strings.Contains(err.Error(), name) {
+			t.Errorf("the refusal does not blame %s, or lacks advice: %v", name, err)
 		}
 		left, listErr := disk.List(testDir)
 		if listErr != nil || len(left) != len(files) || !maps.EqualFunc(filesOf(t, disk), files, bytes.Equal) {
@@ -260,6 +261,7 @@ func TestFaultsWithoutWatermarks(t *testing.T) {
 		keys  int
 	}{
 		"none":                    {files, "", unharmed, historyKeys},
+		"a cut list of losses":    {files.with(corruptionFile, []byte("[{")), corruptionFile, refused, 0},
 		"no marker":               {files.without("marker.manifest.*"), "marker.manifest", refused, 0},
 		"no log":                  {files.without("*.log"), "*.log", lossNoticed, 60},
 		"the log's first block":   {files.withFlip(log, inLog(70)), log, lossNoticed, 70},
@@ -299,6 +301,15 @@ func TestEarlierReleaseInBetween(t *testing.T) {
 			t.Errorf("the outcome is %q", got)
 		}
 	}
+}
+
+func TestLostLogKeepsUnlistedTables(t *testing.T) {
+	const ingested = "000999.sst"
+	files := newStoreHistory(t).killed
+	disk := files.without("*.log").with(ingested, files[files.newest("*.sst")]).disk(t)
+	noErrors(t, openOn(t, disk).Close())
+	_, err := disk.Stat(path.Join(testDir, keptDir, ingested))
+	noErrors(t, err)
 }
 
 func TestReadOnlyStoreReportsLostLog(t *testing.T) {

@@ -49,11 +49,11 @@ func readCorruptionList(fs vfs.FS, dir string) (*corruptionList, error) {
 		return nil, err
 	}
 	b, err := io.ReadAll(f)
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = json.Unmarshal(b, &d.entries)
-	}
-	if err != nil {
+	if err := errors.Join(err, f.Close()); err != nil {
 		return nil, fmt.Errorf("reading %s: %w", d.path(corruptionFile), err)
+	}
+	if err := json.Unmarshal(b, &d.entries); err != nil {
+		return nil, fmt.Errorf("%w: %s: %w", storage.ErrCorrupt, corruptionFile, err)
 	}
 	return d, nil
 }

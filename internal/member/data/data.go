@@ -199,7 +199,7 @@ func (d *Store) Syncs() api.Way {
 }
 
 // stopFlushTimeout is how long a stop waits for a flush that keeps failing. A flush takes about a second.
-const stopFlushTimeout = 5 * time.Second
+const stopFlushTimeout = 3 * time.Second
 
 // Close closes the store. The caller first has to close the vnodes, and to wait for Run and for all
 // readers of the engine.

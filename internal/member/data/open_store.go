@@ -2,14 +2,10 @@ package data
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"syscall"
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/datadir"
-	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/storage/pebblestore"
 )
 
@@ -42,9 +38,8 @@ func openEngine(ctx context.Context, c Config) (*pebblestore.Store, error) {
 	}
 	opened := make(chan result, 1)
 	go func() {
-		dir := c.Dir.Path(datadir.StoreDir)
-		store, err := pebblestore.Open(dir, o)
-		opened <- result{store, withAdvice(err, dir)}
+		store, err := pebblestore.Open(c.Dir.Path(datadir.StoreDir), o)
+		opened <- result{store, err}
 	}()
 	select {
 	case r := <-opened:
@@ -57,18 +52,4 @@ func openEngine(ctx context.Context, c Config) (*pebblestore.Store, error) {
 		}()
 		return nil, ctx.Err()
 	}
-}
-
-// withAdvice adds what an operator has to do, if err says that a file of the store in dir is corrupt
-// or unreadable.
-func withAdvice(err error, dir string) error {
-	advice := fmt.Sprintf("move the directory %s aside, and start the member again: it then gets its data "+
-		"from the other owners. Keep the old directory if it has the only copy of a key, as with n=1", dir)
-	switch {
-	case errors.Is(err, syscall.EIO):
-		return fmt.Errorf("%w: check the disk. If the file stays unreadable, %s", err, advice)
-	case errors.Is(err, storage.ErrCorrupt):
-		return fmt.Errorf("%w: %s", err, advice)
-	}
-	return err
 }

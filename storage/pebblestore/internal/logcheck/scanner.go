@@ -6,9 +6,9 @@ import (
 	"iter"
 )
 
-// lookAheadBytes is how far a scanner searches behind a bad chunk. Most logs end with many megabytes
-// of zeros or of an earlier log.
-const lookAheadBytes = 4 << 20
+// searchBytes is how far behind a bad chunk a scanner tries each offset. Further on, it tries only the
+// beginnings of blocks, because most logs end with many megabytes of zeros or of an earlier log.
+const searchBytes = 4 * blockBytes
 
 // scanner reads a MANIFEST or a log. It accepts nothing that Pebble would reject or skip.
 type scanner struct {
@@ -84,19 +84,21 @@ func (s *scanner) skipPadding(headerBytes int) bool {
 	return true
 }
 
-// laterChunks yields the intact chunks behind the place at which readRecords has stopped. It tries
-// each offset, because the length of a bad chunk is unknown.
+// laterChunks yields the intact chunks behind the place at which readRecords has stopped.
 func (s *scanner) laterChunks() iter.Seq[chunk] {
 	return func(yield func(chunk) bool) {
-		for s.offset() < s.intactBytes+lookAheadBytes && s.hasMore() {
+		for s.hasMore() {
 			c, ok := parseChunk(s.rest, s.log)
-			if !ok {
-				s.rest = s.rest[1:]
-				continue
-			}
-			s.rest = s.rest[c.size():]
-			if !yield(c) {
-				return
+			switch {
+			case ok:
+				s.rest = s.rest[c.size():]
+				if !yield(c) {
+					return
+				}
+			case s.offset() < s.intactBytes+searchBytes:
+				s.rest = s.rest[1:] // the length of a bad chunk is unknown
+			default:
+				s.rest = nil
 			}
 		}
 	}

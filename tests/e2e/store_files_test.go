@@ -1,0 +1,90 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
+)
+
+// One member loses its write-ahead logs after a clean stop, then after a crash, and then its marker.
+func TestLostFilesOfTheStore(t *testing.T) {
+	t.Parallel()
+	const keys, deleted = 60, 20
+	c := proctest.StartPartitioned(t, 3, 8)
+	m, bucket := c.Members[0], c.Client().Bucket("b")
+	store := filepath.Join(m.Dir, "store")
+	write := func(from, to int, value string) {
+		every(t, from, to, func(ctx context.Context, key string) error {
+			_, err := bucket.Put(ctx, key, []byte(value), client.W(client.All), client.Overwrite())
+			return err
+		})
+	}
+	remove := func(pattern string) {
+		paths, err := filepath.Glob(filepath.Join(store, pattern))
+		for _, path := range paths {
+			err = errors.Join(err, os.Remove(path))
+		}
+		if err != nil || len(paths) == 0 {
+			t.Fatalf("removing %q: %v", paths, err)
+		}
+	}
+	awaitAllOwners := func() {
+		for i := range keys {
+			key := fmt.Sprint("k", i)
+			wait.For(t, "all owners to answer for "+key, func(ctx context.Context) error {
+				o, err := bucket.Get(ctx, key, client.R(client.All), client.Sloppy(false))
+				if err != nil && !errors.Is(err, client.ErrNotFound) {
+					return err
+				}
+				isNew := err == nil && len(o.Siblings) == 1 && string(o.Siblings[0].Value) == "new"
+				if i < deleted && err == nil || i >= deleted && !isNew {
+					t.Fatalf("%s: %+v, %v", key, o, err)
+				}
+				return nil
+			})
+		}
+	}
+
+	write(0, 2*deleted, "old")
+	m.Stop()
+	remove("*.log")
+	m.Start()
+	c.WaitServing()
+	if strings.Contains(m.Log(), "store_incomplete") {
+		t.Fatal("a clean stop has left writes in the logs")
+	}
+
+	write(deleted, keys, "new")
+	every(t, 0, deleted, func(ctx context.Context, key string) error {
+		_, err := bucket.Delete(ctx, key, client.W(client.All))
+		return err
+	})
+	m.Kill()
+	remove("*.log")
+	m.Start()
+	awaitAllOwners()
+	mustSay(t, m.Log(), ".log is missing", "store_incomplete")
+	wait.For(t, "an alarm about the disk", func(ctx context.Context) error {
+		if alarms := c.Ctl().Run(ctx, "alarms").Output(); !strings.Contains(alarms, "disk_failing (m0)") {
+			return errors.New(alarms)
+		}
+		return nil
+	})
+
+	m.Kill()
+	remove("marker.manifest.*")
+	mustSay(t, m.StartRefused(), "marker.manifest.* is missing", "move the directory "+store+" aside")
+	if err := os.Rename(store, store+".old"); err != nil {
+		t.Fatal(err)
+	}
+	m.Start()
+	awaitAllOwners()
+}
