@@ -36,6 +36,13 @@ type nodeBase struct {
 		all []func() // the callbacks registered with OnChange
 	}
 
+	// These fields serve the comparison of states; see state_doubt.go.
+	history    stateHistory
+	lastHashed atomic.Pointer[hashedState] // caches the result of hashedServed
+	confirmed  atomic.Pointer[state.State] // the last served state that a majority has confirmed
+	doubts     atomic.Uint64               // counts the doubts that stateComparer has yet to settle
+	doubted    chan struct{}               // capacity 1; signaled by the method doubt
+
 	ctx     context.Context // canceled by Node.Close
 	cancel  context.CancelFunc
 	running sync.WaitGroup // counts the Node's background goroutines
@@ -46,6 +53,7 @@ func newNodeBase(config Config, transport Transport) *nodeBase {
 	b := &nodeBase{
 		config: config, id: config.Dir.ID(), log: config.Logger, transport: transport, progress: loadProgress(config.Dir),
 		failed: make(chan error, 1), wake: make(chan struct{}, 1), otherLog: make(chan struct{}, 1),
+		doubted: make(chan struct{}, 1),
 	}
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	return b

@@ -55,10 +55,20 @@ type callRequest struct {
 	// Known identifies the cluster state that the caller already has. If the receiver has the same
 	// state, it omits the state from its response.
 	Known *clusterStateID `json:"known,omitempty"`
+	// Served has the contentHash of the caller's state. If the receiver has another state of that version,
+	// it refuses the call. Releases up to 0.5 ignore it.
+	Served *stateFingerprint `json:"served,omitempty"`
+	// VoteOn makes callState return a vote on that state, and nothing else. Releases up to 0.5 ignore it.
+	VoteOn *clusterStateID `json:"vote_on,omitempty"`
 	// Confirmed makes callState fail unless the member confirms that it is the leader. Earlier releases ignore it.
 	Confirmed bool `json:"confirmed,omitempty"`
 	// Query is the opaque request that Node.Query sends to the receiver's Config.AnswerQuery.
 	Query []byte `json:"query,omitempty"`
+}
+
+// carriesState reports whether a call of the given kind, or its answer, may contain a cluster state.
+func (q callRequest) carriesState(kind string) bool {
+	return q.VoteOn == nil && slices.Contains([]string{callJoin, callReturn, callState, callApply, callRecovered}, kind)
 }
 
 // clusterStateID identifies a state. No two states of a cluster have the same clusterStateID.
@@ -91,6 +101,8 @@ type callResponse struct {
 	Reply []byte `json:"reply,omitempty"`
 	// Time is the response to callClock. The field From is set too.
 	Time time.Time `json:"time,omitzero"`
+	// Vote is the response to callRequest.VoteOn. The field From is set too.
+	Vote stateVote `json:"vote,omitzero"`
 	// State is the state of the member that answers.
 	State json.RawMessage `json:"state,omitempty"`
 	// Roles holds each member's role in raft, as the answering member sees it (see Node.Roles).
@@ -117,6 +129,10 @@ type callError struct {
 func (b *nodeBase) ask(ctx context.Context, addr, kind string, q callRequest) (callResponse, error) {
 	q.Cluster = b.config.Dir.ClusterID()
 	q.From = b.id
+	if q.carriesState(kind) && b.State() != nil {
+		served := b.hashedServed()
+		q.Served = &stateFingerprint{served.id, served.hash()}
+	}
 	body, err := json.Marshal(q)
 	if err != nil {
 		return callResponse{}, err
@@ -145,6 +161,9 @@ func (b *nodeBase) ask(ctx context.Context, addr, kind string, q callRequest) (c
 		return callResponse{}, fmt.Errorf("cluster: decoding the answer of %s: %w", addr, err)
 	}
 	if a.Err != nil {
+		if a.Err.Field == fieldStateHash {
+			b.noteDifference()
+		}
 		return callResponse{}, &replica.Error{
 			Kind:         a.Err.Kind,
 			Field:        a.Err.Field,
@@ -201,6 +220,11 @@ func (n *Node) answer(ctx context.Context, kind string, body []byte) (callRespon
 		return callResponse{}, replica.ReasonOtherCluster.Errorf(
 			"the member here belongs to cluster %s, the caller belongs to cluster %s: a data directory stays with its cluster; use the address of a member of its own, or an empty directory", s.ClusterID, q.Cluster)
 	}
+	if q.carriesState(kind) {
+		if err := n.checkExchange(q); err != nil {
+			return callResponse{}, err
+		}
+	}
 	if kind == callRecovered {
 		// Adopt the caller's state before checking whether the caller was removed: a disaster recovery may
 		// have undone the removal.
@@ -246,7 +270,12 @@ func (n *Node) answer(ctx context.Context, kind string, body []byte) (callRespon
 		if leader, ok := n.consensus.leader(); !ok || leader != n.id {
 			return callResponse{}, errNoLeader
 		}
-		if err := n.consensus.propose(c); err != nil {
+		err = n.consensus.propose(c)
+		// Check again: a new leader may have replayed its log only now.
+		if differs := n.checkExchange(q); differs != nil && (err == nil || state.IsRefusal(err)) {
+			err = notFollowed(differs)
+		}
+		if err != nil {
 			return callResponse{}, err
 		}
 	case callReturn:
@@ -265,6 +294,9 @@ func (n *Node) answer(ctx context.Context, kind string, body []byte) (callRespon
 	case callClock:
 		return callResponse{From: n.id, Time: clock.Now().UTC()}, nil
 	case callState:
+		if q.VoteOn != nil {
+			return callResponse{From: n.id, Vote: n.voteOn(*q.VoteOn)}, nil
+		}
 		if q.Confirmed {
 			if err := n.consensus.confirmLead(ctx); err != nil {
 				return callResponse{}, err

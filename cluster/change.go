@@ -74,7 +74,10 @@ func (cs *consensus) propose(c state.Command) error {
 	if err != nil {
 		return err
 	}
-	log := cs.raft.Load()
+	if cs.DoubtsState() {
+		return errStateInDoubt
+	}
+	log, before := cs.raft.Load(), cs.State()
 	var f raft.ApplyFuture
 	err = log.ask(func() raft.Future {
 		f = log.raft.Apply(b, callTimeout)
@@ -92,6 +95,14 @@ func (cs *consensus) propose(c state.Command) error {
 		}
 	}
 	cs.notifyCommit()
+	// A leader whose state is wrong may refuse a command that the others accept, or the reverse.
+	if s := cs.logged.Load(); s != nil && s.SharesLog(before) && s.Version < before.Version {
+		cs.giveUpLead()
+		return notFollowed(errors.New("its raft log lacks an earlier change"))
+	}
+	if err := cs.checkAgainstLog(); err != nil {
+		return notFollowed(err)
+	}
 	return f.Response().(applyResult).err
 }
 

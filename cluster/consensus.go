@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/ring"
 )
@@ -57,8 +59,7 @@ func (cs *consensus) start() error {
 	return nil
 }
 
-// stop closes the raft log. The node's context must already be canceled, so that no other log is
-// opened afterwards.
+// stop closes the raft log. Unless the node's context is canceled, a recovery may open another log afterwards.
 func (cs *consensus) stop() error {
 	cs.switching.Lock()
 	defer cs.switching.Unlock()
@@ -66,4 +67,13 @@ func (cs *consensus) stop() error {
 		return l.close()
 	}
 	return nil
+}
+
+// giveUpLead asks another voter to take over, if this member is the leader.
+func (cs *consensus) giveUpLead() {
+	if l := cs.raft.Load(); l != nil && l.raft.State() == raft.Leader {
+		if err := l.ask(l.raft.LeadershipTransfer); err != nil {
+			cs.log.Debug("no other member has taken the lead", "error", err)
+		}
+	}
 }

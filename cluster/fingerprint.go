@@ -7,15 +7,16 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 )
 
-// stateFingerprint identifies a cluster state and its content. If two states have the same
-// clusterStateID and different hashes, one of them is wrong.
+// stateFingerprint identifies a cluster state and its content.
 type stateFingerprint struct {
 	clusterStateID
 	Hash string `json:"hash"`
 }
 
-func fingerprintOf(s *state.State) stateFingerprint {
-	encoded, _ := s.Encode() // A state that can't be encoded ends the member when it is saved.
+// savedFingerprint returns the fingerprint that the member's progress has after s was saved. It
+// hashes the encoded state as it is, which is cheaper than contentHash.
+func savedFingerprint(s *state.State) stateFingerprint {
+	encoded, _ := s.Encode() // A state that can't be encoded was never saved.
 	return stateFingerprint{stateIDOf(s), hashOf(encoded)}
 }
 

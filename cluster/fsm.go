@@ -61,6 +61,7 @@ func (cs *consensus) applyEntry(entry *raft.Log) error {
 	}
 	next, err := cs.logged.Load().Apply(c)
 	if err == nil {
+		cs.history.add(next, cs.State())
 		cs.logged.Store(next)
 	}
 	return err
@@ -68,6 +69,9 @@ func (cs *consensus) applyEntry(entry *raft.Log) error {
 
 // serveLogged saves the state that the raft log has reached, and publishes it through Node.State.
 func (cs *consensus) serveLogged() error {
+	if err := cs.checkAgainstLog(); err != nil {
+		return notFollowed(err)
+	}
 	next := cs.logged.Load()
 	if err := cs.serveRetryingFullDisk(next); err != nil {
 		if !cs.closesLog() {
@@ -113,6 +117,9 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	if cs.cannotFollow != nil {
 		return nil, cs.cannotFollow
 	}
+	if cs.DoubtsState() {
+		return nil, errStateInDoubt
+	}
 	s := cs.logged.Load()
 	if s == nil {
 		return nil, errors.New("cluster: can't take a snapshot: no state yet")
@@ -135,8 +142,11 @@ func (f *fsm) Restore(from io.ReadCloser) error {
 		cs.stopFollowing(fmt.Errorf("this ringd can't follow the cluster any more, start a later release: %w", err))
 		return err
 	}
-	if err := cs.serve(s); err != nil {
-		return err
+	cs.history.add(s, cs.State())
+	if cs.checkAgainstLog() == nil {
+		if err := cs.serve(s); err != nil {
+			return err
+		}
 	}
 	cs.logged.Store(s) // Must come last: if cs.serve fails, raft continues from the previous state.
 	return nil

@@ -1,10 +1,7 @@
 package cluster
 
 import (
-	"cmp"
 	"fmt"
-	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
@@ -17,8 +14,6 @@ const (
 	// and the leader may be this old. It learns of a new ring sooner, because an owner sends its own
 	// ring in reply to an outdated request.
 	followEvery = time.Second
-	// followAsksMax is how many members a gateway asks in one round, one after the other, to find the leader.
-	followAsksMax = votersMax
 )
 
 func (b *nodeBase) isGateway() bool { return b.config.Role == state.RoleGateway }
@@ -62,7 +57,7 @@ func (f *gatewayFollower) follow() {
 // error only if the gateway is refused permanently.
 func (f *gatewayFollower) askForState() error {
 	var roles map[ring.MemberID]string
-	for _, id := range f.storageMembers() {
+	for _, id := range f.peers.storageMembers() {
 		addr, ok := f.peers.resolve(id)
 		if !ok {
 			continue
@@ -95,25 +90,4 @@ func (cs *consensus) setRolesHeard(roles map[ring.MemberID]string) {
 	if cs.isGateway() {
 		cs.rolesHeard.Store(&roles)
 	}
-}
-
-// storageMembers returns up to followAsksMax members that run raft, in random order.
-// Those that are up come first.
-func (f *gatewayFollower) storageMembers() []ring.MemberID {
-	var ids []ring.MemberID
-	for id, m := range f.State().Members {
-		if m.Role == state.RoleStorage && !m.Gone {
-			ids = append(ids, id)
-		}
-	}
-	rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
-	alive := f.peers.alive()
-	down := func(id ring.MemberID) int {
-		if alive[id] {
-			return 0
-		}
-		return 1
-	}
-	slices.SortStableFunc(ids, func(a, b ring.MemberID) int { return cmp.Compare(down(a), down(b)) })
-	return ids[:min(len(ids), followAsksMax)]
 }

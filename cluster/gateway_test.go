@@ -141,7 +141,7 @@ func TestGatewayLooksForTheLeader(t *testing.T) {
 	h.adopt(after(h.node.State(), addMember(5), addMember(6), addMember(7), addMember(8)))
 	meet(t, h.withGossip(), 7)
 	for range 30 {
-		if ids := h.node.follower.storageMembers(); len(ids) != 5 || ids[0] != memberID(7) {
+		if ids := h.node.peers.storageMembers(); len(ids) != 5 || ids[0] != memberID(7) {
 			t.Fatalf("it asks %v, want five members, the live one first", ids)
 		}
 	}

@@ -102,9 +102,9 @@ func (s *logStorage) findDamage() (damage, err error) {
 	defer f.Close()
 	damage = f.checkProgress(s.noted())
 	if damage == nil {
-		// A log that was discarded before stays empty until there is a leader.
-		abstains, _ := f.GetUint64(keyAbstains)
-		damage = checkLog(f, s.snapshots, hadEntries && abstains == 0)
+		// The log may well be empty if this member has noted that: the leader had not reached it yet.
+		isKnownEmpty := s.noted().Transaction > 0 && s.noted().LastIndex == 0
+		damage = checkLog(f, s.snapshots, hadEntries && !isKnownEmpty)
 	}
 	if damage == nil {
 		damage = f.checkEntries()
@@ -123,14 +123,8 @@ func (s *logStorage) findDamage() (damage, err error) {
 //
 // The log's file goes first and comes back last, so that after a crash the next start repeats the job.
 func (s *logStorage) discard() error {
-	aside := filepath.Join(s.dir, damagedDir)
-	if err := durable.MakeDir(aside); err != nil {
+	if err := s.setAside(); err != nil {
 		return err
-	}
-	for _, path := range []string{s.filePath(), s.snapshots.dir} {
-		if err := moveInto(aside, path); err != nil {
-			return err
-		}
 	}
 	if err := durable.MakeDir(s.snapshots.dir); err != nil {
 		return err
@@ -140,6 +134,21 @@ func (s *logStorage) discard() error {
 		return err
 	}
 	return createLogFile(s.filePath(), map[string]uint64{string(keyTerm): term, string(keyAbstains): 1})
+}
+
+// setAside moves the log's files into damagedDir. The log then counts as damaged.
+func (s *logStorage) setAside() error {
+	aside := filepath.Join(s.dir, damagedDir)
+	if err := durable.MakeDir(aside); err != nil {
+		return err
+	}
+	if err := moveInto(aside, s.filePath()); err != nil {
+		return err
+	}
+	if all, err := s.snapshots.finished(); err == nil && len(all) == 0 {
+		return nil // An earlier call may have moved them.
+	}
+	return moveInto(aside, s.snapshots.dir)
 }
 
 // moveInto durably moves a file or a directory into dir, if it exists. It replaces one of the same name.

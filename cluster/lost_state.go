@@ -63,7 +63,7 @@ func (cs *consensus) replayLog() (*state.State, error) {
 	}
 	isCurrent := f.transaction == noted.Log.Transaction // not so after a downgrade
 	isFound := func() bool {
-		return isCurrent && s != nil && s.Version == noted.State.Version && fingerprintOf(s) == noted.State
+		return isCurrent && s != nil && s.Version == noted.State.Version && savedFingerprint(s) == noted.State
 	}
 	err = f.eachEntry(index+1, func(e *raft.Log) error {
 		if e.Type != raft.LogCommand || isFound() {

@@ -128,6 +128,7 @@ type Node struct {
 	departure    *removalWatcher
 	keys         *keyRotation
 	lag          *logLagMonitor
+	comparer     *stateComparer
 	recovery     *quorumRecovery
 	absent       *downtimeTracker
 
@@ -154,6 +155,7 @@ func New(config Config, transport Transport) (*Node, error) {
 	n.departure = &removalWatcher{b, n.consensus}
 	n.keys = &keyRotation{b, n.peers, n.consensus}
 	n.lag = &logLagMonitor{nodeBase: b, peers: n.peers, consensus: n.consensus}
+	n.comparer = &stateComparer{b, n.peers, n.consensus}
 	n.recovery = &quorumRecovery{nodeBase: b, peers: n.peers, consensus: n.consensus}
 	return n, nil
 }
@@ -191,6 +193,7 @@ func (n *Node) Start(ctx context.Context) error {
 	}
 	n.peers.start()
 	n.lag.start()
+	n.comparer.start()
 	n.starts.start()
 	return nil
 }

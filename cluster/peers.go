@@ -1,12 +1,15 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/ring"
@@ -241,4 +244,25 @@ func (ps *peerDirectory) seeds() []string {
 		}
 	}
 	return out
+}
+
+// storageMembers returns up to votersMax members that run raft, in random order.
+// Those that are up come first.
+func (ps *peerDirectory) storageMembers() []ring.MemberID {
+	var ids []ring.MemberID
+	for id, m := range ps.State().Members {
+		if m.Role == state.RoleStorage && !m.Gone {
+			ids = append(ids, id)
+		}
+	}
+	rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
+	alive := ps.alive()
+	down := func(id ring.MemberID) int {
+		if alive[id] {
+			return 0
+		}
+		return 1
+	}
+	slices.SortStableFunc(ids, func(a, b ring.MemberID) int { return cmp.Compare(down(a), down(b)) })
+	return ids[:min(len(ids), votersMax)]
 }

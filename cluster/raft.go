@@ -100,7 +100,7 @@ func startRaft(cs *consensus, name string, begin bool) (_ *raftLog, err error) {
 		running:   &l.terms.running,
 	}
 	heartbeats := alignedHeartbeatTransport{l.trans, l.streams.ctx, c.HeartbeatTimeout / ticksPerHeartbeatTimeout}
-	trans := pacedAppendTransport{heartbeats, cs.servers, c.MaxAppendEntries}
+	trans := doubtingTransport{pacedAppendTransport{heartbeats, cs.servers, c.MaxAppendEntries}, cs.DoubtsState}
 	l.raft, err = raft.NewRaft(c, (*fsm)(cs), l.entries, l.terms, snapshots, trans)
 	if err != nil {
 		return nil, err

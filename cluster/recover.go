@@ -65,6 +65,9 @@ func (rc *quorumRecovery) run(ctx context.Context, acceptDataLoss bool) (Recover
 	if err != nil {
 		return Recovered{}, err
 	}
+	if rc.DoubtsState() {
+		return Recovered{}, errStateInDoubt
+	}
 	s := rc.State()
 	next, err := s.Recover(rc.id, clock.Now())
 	if err != nil {

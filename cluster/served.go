@@ -92,7 +92,7 @@ func (b *nodeBase) reportLostTypes(before, recovered *state.State) {
 }
 
 // Adopt replaces this member's cluster state with one sent by another member, if that one is newer.
-// It returns an error if the state belongs to another cluster.
+// It returns an error if the state belongs to another cluster, or contradicts this member's.
 func (b *nodeBase) Adopt(encoded []byte) error {
 	s, err := state.Decode(encoded)
 	if err != nil {
@@ -100,6 +100,12 @@ func (b *nodeBase) Adopt(encoded []byte) error {
 	}
 	if s.ClusterID != b.config.Dir.ClusterID() {
 		return fmt.Errorf("adopting state: it belongs to cluster %s, not %s", s.ClusterID, b.config.Dir.ClusterID())
+	}
+	if b.State() != nil {
+		if own := b.voteOn(stateIDOf(s)); own.Hash != "" && own.Hash != contentHash(s) {
+			b.noteDifference()
+			return fmt.Errorf("adopting state: it differs from this member's state of version %d", s.Version)
+		}
 	}
 	return b.serve(s)
 }
@@ -162,6 +168,9 @@ func (n *Node) refreshConfirmed(ctx context.Context) error {
 // both have the newer one. If the other member answers that this one was removed from the cluster,
 // this member shuts down.
 func (b *nodeBase) exchangeStates(addr string) {
+	if b.DoubtsState() {
+		return
+	}
 	s := b.State()
 	encoded, err := s.Encode()
 	if err != nil {

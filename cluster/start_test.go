@@ -44,7 +44,7 @@ func TestReturnLearns(t *testing.T) {
 	h.net.play("m2:1", leads(h.node.State()))
 	h.net.play("m3:1", func(_ context.Context, kind string, q callRequest) (callResponse, error) {
 		wantEqual(t, "call", kind, callReturn)
-		wantEqual(t, "question", q, callRequest{Cluster: h.dir.ClusterID(), From: h.node.ID(), GRPC: h.addr, Starts: 4, Known: new(stateIDOf(h.node.State()))})
+		wantEqual(t, "question", q, callRequest{Cluster: h.dir.ClusterID(), From: h.node.ID(), GRPC: h.addr, Starts: 4, Known: new(stateIDOf(h.node.State())), Served: q.Served})
 		return callResponse{Starts: 5, Nonce: "n", Gossip: []string{"seed"}, State: must(after(h.node.State(), create("b")).Encode())}, nil
 	})
 	mend := h.breakFile(datadir.StartsFile)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringd/ringd"
 	"github.com/ringd/ringd/internal/base/memory"
+	"github.com/ringd/ringd/internal/member"
 )
 
 // StopWithin is the time limit for a graceful shutdown, so that SIGTERM never needs to be followed
@@ -41,7 +42,8 @@ func serve(ctx context.Context, config ringd.Config, services []ringd.Service) e
 			return err
 		}
 	case err := <-m.Failed():
-		if config.Kubernetes && ringd.IsOut(err) { // restart, so that the pod joins as a new member
+		joinsAnew := config.Kubernetes && ringd.IsOut(err)
+		if joinsAnew || member.NeedsRestart(err) {
 			if err := stop(m); err != nil {
 				return err
 			}

@@ -24,18 +24,24 @@ import (
 
 // Start starts a member that runs the given services, and returns when it serves. If the member
 // must not take part in the cluster, the error says what to do. In a pod, a member that has left or
-// was removed sets its data aside instead, and joins as a new member.
+// was removed sets its data aside instead, and joins as a new member. A member that finds its cluster
+// state wrong starts once more, with that of the majority.
 func Start(ctx context.Context, config Config, own ...*entity.Definition) (*Member, error) {
 	if err := cmp.Or(config.Validate(), services.Validate(own)); err != nil {
 		return nil, err
 	}
-	for {
+	for mayRetry := true; ; {
 		m := newMember(config, own)
 		err := m.start(ctx)
 		if err == nil {
 			return m, nil
 		}
-		if closing := m.Close(); closing != nil || !config.Kubernetes || !IsOut(err) {
+		closing := m.Close()
+		if closing == nil && mayRetry && errors.Is(err, cluster.ErrStateDiscarded) {
+			mayRetry = false
+			continue
+		}
+		if closing != nil || !config.Kubernetes || !IsOut(err) {
 			return nil, errors.Join(err, closing)
 		}
 		if err := pods.SetAside(config.DataDir, config.Name, config.Logger); err != nil {
@@ -157,6 +163,7 @@ func (m *Member) enterCluster(ctx context.Context) (isRecorded bool, _ error) {
 	waitCtx, cancel := context.WithTimeout(ctx, m.config.StartWithin)
 	isRecorded = m.node.WaitStarted(waitCtx)
 	cancel()
+	m.node.AwaitTrustedState(ctx)
 	select {
 	case err := <-m.node.Failed():
 		return false, err

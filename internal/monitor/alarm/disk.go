@@ -94,7 +94,7 @@ var diskRules = []*Rule{
 		Severity:   Critical,
 		check:      diskFailing,
 		Meaning:    "The member's disk has returned errors or corrupt data. The other owners answer for the affected keys, and corrupt records are restored from them.",
-		When:       "the store can't read or write, or finds a record or a table corrupt",
+		When:       "the store can't read or write, or finds a record or a table corrupt, or the member's cluster state is damaged or differs",
 		Until:      "the store reports no error, and all corrupt records are restored. A record that has no other copy counts until the member restarts",
 		ClearAfter: 5 * time.Minute,
 		Action:     "Check the member's disk, and replace it unless you find another cause.",
@@ -155,6 +155,12 @@ func diskUnused(f ruleInput, _ string) bool {
 }
 
 func diskFailing(f ruleInput) []finding {
+	if f.happened(event.StateDiffers) > 0 {
+		return f.own(true, "its cluster state differs from another copy, and no majority shows which is right (event state_differs)")
+	}
+	if f.happened(event.FileDamaged, event.RaftLogDamaged) > 0 {
+		return f.own(true, "its cluster state was damaged, or differed from the majority's (events file_damaged and raft_log_damaged)")
+	}
 	if f.Storage == nil {
 		return nil
 	}

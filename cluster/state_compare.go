@@ -1,0 +1,163 @@
+package cluster
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/datadir"
+	"github.com/ringd/ringd/ring"
+)
+
+const (
+	// compareEvery is how often a member without doubts compares its cluster state with others. It
+	// can be rare, because each start and each forwarded command compares states too.
+	compareEvery = time.Minute
+	// disputeRoundsMax is how many comparisons in a row may stay undecided before the member reports
+	// that, and gives up the lead. They take about five seconds, enough for the others' logs to catch up.
+	disputeRoundsMax = 25
+)
+
+// ErrStateDiscarded is delivered by Node.Failed after the member has discarded a cluster state that
+// differed from the majority's. Its next start takes the state from the others.
+var ErrStateDiscarded = errors.New("this member's cluster state differed from that of the majority: start the member again, and it takes theirs")
+
+// stateComparer is the part of a Node that finds out whether the member's cluster state is that of
+// the majority, and discards it if not.
+type stateComparer struct {
+	*nodeBase
+	peers     *peerDirectory
+	consensus *consensus
+}
+
+func (c *stateComparer) start() { c.running.Go(c.run) }
+
+func (c *stateComparer) run() {
+	for {
+		if err := c.settle(); err != nil {
+			c.fail(err)
+			return
+		}
+		select {
+		case <-c.ctx.Done():
+			return
+		case <-c.doubted:
+		case <-time.After(clock.UntilTick(compareEvery)):
+		}
+	}
+}
+
+// settle compares states until no doubt is left, or the node stops. It returns an error if the member must end.
+func (c *stateComparer) settle() error {
+	for round := 1; ; round++ {
+		doubts := c.doubts.Load()
+		isSettled, err := c.compare()
+		if err != nil || c.ctx.Err() != nil {
+			return err
+		}
+		if isSettled && c.doubts.CompareAndSwap(doubts, 0) {
+			return nil
+		}
+		c.doubts.Add(1)
+		if round%disputeRoundsMax == 0 {
+			served := c.hashedServed()
+			event.StateDiffers.Report(c.log, "file", c.config.Dir.Path(datadir.StateFile),
+				"version", served.Version, "hash", served.hash(), "contradicts_own_log", c.contradictsLog())
+			c.consensus.giveUpLead()
+		}
+		clock.Sleep(c.ctx, retryEvery)
+	}
+}
+
+// compare holds one vote on the served state, and one on the state that the member's log has reached.
+func (c *stateComparer) compare() (isSettled bool, _ error) {
+	isContradictory := c.contradictsLog()
+	served := c.hashedServed()
+	ofServed := c.judge(served, isContradictory)
+	ofLog := stateUnopposed
+	if s := c.consensus.logged.Load(); s == served.State {
+		ofLog = ofServed
+	} else if s != nil {
+		ofLog = c.judge(newHashedState(s), isContradictory)
+	}
+	// If the two contradict each other, the one that is not right is wrong.
+	isOneRight := ofServed == stateRight || ofLog == stateRight
+	if ofServed == stateWrong || ofLog == stateWrong || (isContradictory && isOneRight) {
+		c.doubt()
+		keepsState := ofServed == stateRight && c.State() == served.State
+		keepsLog := ofLog == stateRight && ofServed != stateRight
+		return false, c.discard(keepsState, keepsLog)
+	}
+	if ofServed == stateRight {
+		c.confirmed.Store(served.State)
+	}
+	return !isContradictory && ofServed != stateDisputed && ofLog != stateDisputed, nil
+}
+
+// judge asks some storage members, which may include this one, for their votes on s.
+func (c *stateComparer) judge(s *hashedState, isContradictory bool) stateVerdict {
+	asked := c.peers.storageMembers()
+	votes := make([]stateVote, len(asked))
+	var all sync.WaitGroup
+	for i, member := range asked {
+		all.Go(func() { votes[i] = c.askForVote(member, s.id, isContradictory) })
+	}
+	all.Wait()
+	return countVotes(s.hash(), votes)
+}
+
+func (c *stateComparer) askForVote(member ring.MemberID, id clusterStateID, isContradictory bool) stateVote {
+	if member == c.id {
+		return c.voteOn(id)
+	}
+	addr, ok := c.peers.resolve(member)
+	if !ok {
+		return stateVote{}
+	}
+	a, err := c.ask(c.ctx, addr, callState, callRequest{VoteOn: &id})
+	if err == nil && a.From == member {
+		return a.Vote
+	}
+	// Releases up to 0.5 answer with the state that they serve, which may be a copy. It counts in
+	// full only if this member is known to have a fault.
+	s, err := state.Decode(a.State)
+	if err != nil || stateIDOf(s) != id {
+		return stateVote{}
+	}
+	return stateVote{Hash: contentHash(s), IsLogged: isContradictory}
+}
+
+// discard stops raft, and removes the files that are not proven right. It returns the error with
+// which the member ends: vnodes and requests in flight can't follow a state that is replaced
+// without a new version.
+func (c *stateComparer) discard(keepsState, keepsLog bool) error {
+	event.StateDiscarded.Report(c.log, "version", c.State().Version, "keeps_state_file", keepsState, "keeps_log", keepsLog)
+	err := c.consensus.stop()
+	if l := c.consensus.raft.Load(); err == nil && l != nil && !keepsLog {
+		err = l.storage.setAside()
+	}
+	if err == nil && !keepsState {
+		err = c.removeStateFile()
+	}
+	if err != nil {
+		return fmt.Errorf("discarding a cluster state that differs from that of the majority: %w", err)
+	}
+	return ErrStateDiscarded
+}
+
+func (c *stateComparer) removeStateFile() error {
+	c.serving.Lock()
+	defer c.serving.Unlock()
+	if !c.isGateway() {
+		// Even the version of a wrong state may be wrong.
+		if err := c.progress.takeBack(func(p *progress) { p.State = stateFingerprint{} }); err != nil {
+			return err
+		}
+	}
+	return os.Remove(c.config.Dir.Path(datadir.StateFile))
+}

@@ -1,0 +1,172 @@
+package cluster
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/datadir"
+	"github.com/ringd/ringd/replica"
+)
+
+// asEarlierRelease rewrites the saved state and the log of a stopped member without checksums, and passes
+// their contents through two functions.
+func (h *host) asEarlierRelease(changeState, changeEntry func([]byte) []byte) {
+	check(h.t, os.WriteFile(h.dir.Path(datadir.StateFile), changeState(must(must(h.dir.savedState()).Encode())), 0o600))
+	f := must(openLogFile(filepath.Join(h.path, datadir.RaftDir, logFileName), false))
+	var entries []*raft.Log
+	check(h.t, f.eachEntry(0, func(e *raft.Log) error {
+		e.Extensions = nil
+		e.Data = changeEntry(e.Data)
+		entries = append(entries, e)
+		return nil
+	}))
+	check(h.t, errors.Join(f.bolt.StoreLogs(entries), f.Close()))
+}
+
+// leadsFirst makes a member win the next election against members with waitsLong.
+func leadsFirst(c *Config) { c.heartbeat = 500 * time.Millisecond }
+
+func waitsLong(c *Config) { c.heartbeat = 2 * time.Second }
+
+// TestWrongStateIsReplaced gives one member of three a wrong state that no checksum covers. It must discard
+// that state, and no other member may take it.
+func TestWrongStateIsReplaced(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ state, entry func([]byte) []byte }{
+		"log":  {bytes.Clone, flipSeed},
+		"file": {flipSeed, bytes.Clone},
+		"both": {flipSeed, flipSeed},
+	} {
+		for _, role := range []string{"follower", "leader"} {
+			t.Run(name+"-"+role, func(t *testing.T) {
+				t.Parallel()
+				hosts := newCluster(t, newFakeNet(), 3, func(c *Config) { c.HashSeed = 42 })
+				converge(t, hosts, "first")
+				h, others := hosts[2], hosts[:2]
+				h.stop()
+				h.asEarlierRelease(c.state, c.entry)
+				if role == "leader" {
+					for _, other := range others {
+						other.stop()
+					}
+				}
+				h.start(leadsFirst)
+				for _, other := range others {
+					if other.node == nil {
+						other.start(waitsLong)
+					}
+				}
+				wantEqual(t, "end of the wrong member", h.awaitFailure(), ErrStateDiscarded)
+				h.stop()
+				var log eventLog
+				h.start(log.attach)
+				wantEqual(t, "damage is reported", log.has("_damaged"), true)
+				converge(t, hosts, "second")
+				for _, h := range hosts {
+					check(t, h.failure())
+					wantEqual(t, "the seed is right", bytes.Contains(must(h.node.State().Encode()), []byte(`"seed":42`)), true)
+				}
+			})
+		}
+	}
+}
+
+// TestUpgradeAddsChecksums checks that the files of an earlier release raise no alarm, and are protected afterwards.
+func TestUpgradeAddsChecksums(t *testing.T) {
+	t.Parallel()
+	hosts := newCluster(t, newFakeNet(), 3)
+	converge(t, hosts, "first")
+	h := hosts[2]
+	h.stop()
+	h.asEarlierRelease(bytes.Clone, bytes.Clone)
+	var log eventLog
+	h.start(log.attach)
+	converge(t, hosts, "second")
+	wantEqual(t, "alarm", log.has("_damaged") || log.has("state_di"), false)
+	h.stop()
+	rewrite(t, filepath.Join(h.path, datadir.RaftDir, logFileName), flipSeed)
+	h.start(log.attach)
+	wantEqual(t, "a flipped bit is found", log.has("checksum is wrong"), true)
+}
+
+func withWrongSeed(s *state.State) *state.State {
+	return must(state.Decode(flipSeed(must(s.Encode()))))
+}
+
+func votesFor(n byte, s *state.State) script {
+	return answers(callResponse{From: memberID(n), Vote: stateVote{Hash: contentHash(s), IsLogged: true}})
+}
+
+// TestDisputedState checks that a member neither discards nor passes on its state while no majority decides.
+func TestDisputedState(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log eventLog
+		h := idleHost(t, log.attach)
+		s := h.node.State()
+		check(t, h.restore(s))
+		h.net.play("m1:1", votesFor(1, withWrongSeed(s)))
+		h.node.comparer.start()
+		clock.Sleep(t.Context(), time.Minute)
+		wantEqual(t, "the dispute is reported", log.has("state_differs"), true)
+		for _, kind := range []string{callJoin, callReturn, callState, callApply, callRecovered} {
+			wantEqual(t, kind, h.handle(kind, callRequest{}).Err, &callError{Kind: replica.KindUnavailable, Message: errStateInDoubt.Message})
+		}
+		_, snapshotErr := (*fsm)(h.node.consensus).Snapshot()
+		leader := doubtingTransport{doubts: h.node.DoubtsState}
+		for _, err := range []error{
+			snapshotErr,
+			h.node.consensus.propose(create("b")),
+			leader.InstallSnapshot("", "", nil, nil, nil),
+			leader.AppendEntries("", "", &raft.AppendEntriesRequest{Entries: []*raft.Log{{Index: 1}}}, nil),
+		} {
+			mustSay(t, err, errStateInDoubt.Message)
+		}
+		pushes := h.net.play("other:1", leads(s))
+		h.node.exchangeStates("other:1")
+		wantEqual(t, "states sent", pushes.Load(), 0)
+
+		h.net.play("m2:1", votesFor(2, s))
+		h.net.play("m3:1", votesFor(3, s))
+		h.node.AwaitTrustedState(within(t))
+		wrongCaller := callRequest{Served: &stateFingerprint{stateIDOf(s), "wrong"}}
+		wantEqual(t, "refusal of a wrong caller", h.handle(callState, wrongCaller).Err.Field, fieldStateHash)
+		wantEqual(t, "doubt after a majority has agreed", h.node.DoubtsState(), false)
+		check(t, h.failure())
+	})
+}
+
+// TestVotesOfEarlierReleases checks that states which may be copies overrule a member only if its own log
+// contradicts the state that it serves.
+func TestVotesOfEarlierReleases(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := idleHost(t)
+		theirs := withWrongSeed(h.node.State())
+		for _, addr := range []string{"m1:1", "m2:1", "m3:1"} {
+			h.net.play(addr, leads(theirs))
+		}
+		h.node.comparer.start()
+		clock.Sleep(t.Context(), time.Second)
+		wantEqual(t, "doubt", h.node.DoubtsState(), true)
+		check(t, h.failure())
+		check(t, h.restore(theirs))
+		wantEqual(t, "end", h.awaitFailure(), ErrStateDiscarded)
+	})
+}
+
+// TestContentHash pins the hash, which all releases must agree on, and checks that empty fields don't count.
+func TestContentHash(t *testing.T) {
+	s := must(state.Decode(must(os.ReadFile("state/testdata/state-moving.v3.json"))))
+	wantEqual(t, "hash", contentHash(s), "674d8192d3e02127a7b960ba575d9b59")
+	s.Accounts = new(account.Set)
+	wantEqual(t, "hash with an empty field", contentHash(s), "674d8192d3e02127a7b960ba575d9b59")
+}

@@ -1,0 +1,133 @@
+package cluster
+
+import (
+	"context"
+	"io"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/replica"
+)
+
+// A member doubts its cluster state from the moment that it sees another state of the same version,
+// until stateComparer has asked the others. Meanwhile it passes its state on to nobody. This file
+// has the checks that raise the doubt, and those that honor it.
+
+// fieldStateHash is the field of the error for a caller whose state differs.
+const fieldStateHash = "state_hash"
+
+var errStateInDoubt = replica.Errorf(replica.KindUnavailable,
+	"the member has seen a cluster state that differs from its own, and asks the others which is right")
+
+// DoubtsState reports whether the result of State may be wrong, and so must not be sent to other members.
+func (b *nodeBase) DoubtsState() bool { return b.doubts.Load() > 0 }
+
+// AwaitTrustedState waits until the member does not doubt its state, the node has failed, or ctx ends.
+func (n *Node) AwaitTrustedState(ctx context.Context) {
+	for n.DoubtsState() && len(n.failed) == 0 {
+		if !clock.Sleep(ctx, retryEvery) {
+			return
+		}
+	}
+}
+
+// doubt makes the member doubt its state, and wakes stateComparer.
+func (b *nodeBase) doubt() {
+	b.doubts.Add(1)
+	select {
+	case b.doubted <- struct{}{}:
+	default:
+	}
+}
+
+// noteDifference records that another member has a different state. That is no reason for doubt if
+// a majority has confirmed the served state. Otherwise one wrong member could hold up the leader.
+func (b *nodeBase) noteDifference() {
+	if b.confirmed.Load() != b.State() {
+		b.doubt()
+	}
+}
+
+// hashedServed returns the served state, which must not be nil, with its hash.
+func (b *nodeBase) hashedServed() *hashedState {
+	s, cached := b.State(), b.lastHashed.Load()
+	if cached == nil || cached.State != s {
+		cached = b.history.find(stateIDOf(s))
+		if cached == nil || cached.State != s {
+			cached = newHashedState(s)
+		}
+		b.lastHashed.Store(cached)
+	}
+	return cached
+}
+
+// contradictsLog reports whether the served state differs from what the member's own log gives for
+// that version. The served state may come from the disk, or from another member.
+func (b *nodeBase) contradictsLog() bool {
+	if b.State() == nil {
+		return false
+	}
+	served := b.hashedServed()
+	logged := b.history.find(served.id)
+	return logged != nil && logged.State != served.State && logged.hash() != served.hash()
+}
+
+// checkAgainstLog raises a doubt, and returns an error, if the served state contradicts the log.
+func (b *nodeBase) checkAgainstLog() error {
+	if !b.contradictsLog() {
+		return nil
+	}
+	b.doubt()
+	return errStateInDoubt
+}
+
+// checkExchange returns an error unless this member may take a state from the caller of q, or give it one.
+func (b *nodeBase) checkExchange(q callRequest) error {
+	if q.Served != nil {
+		if own := b.voteOn(q.Served.clusterStateID); own.Hash != "" && own.Hash != q.Served.Hash {
+			b.noteDifference()
+			return &replica.Error{
+				Kind:    replica.KindUnavailable,
+				Field:   fieldStateHash,
+				Message: "the caller's cluster state differs from that of member " + b.config.Name,
+			}
+		}
+	}
+	if b.DoubtsState() {
+		return errStateInDoubt
+	}
+	return nil
+}
+
+// doubtingTransport is a raft transport that copies no state to a follower while the leader doubts
+// its own: neither a snapshot, nor the log from its beginning. Later entries must pass, because
+// followers compute their votes in the comparison only once they learn of a commit.
+type doubtingTransport struct {
+	pacedAppendTransport
+	doubts func() bool
+}
+
+// AppendEntries implements raft.Transport.
+func (t doubtingTransport) AppendEntries(
+	id raft.ServerID, target raft.ServerAddress, request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse,
+) error {
+	if request.PrevLogEntry == 0 && len(request.Entries) > 0 && t.doubts() {
+		return errStateInDoubt
+	}
+	return t.pacedAppendTransport.AppendEntries(id, target, request, response)
+}
+
+// InstallSnapshot implements raft.Transport.
+func (t doubtingTransport) InstallSnapshot(
+	id raft.ServerID,
+	target raft.ServerAddress,
+	request *raft.InstallSnapshotRequest,
+	response *raft.InstallSnapshotResponse,
+	content io.Reader,
+) error {
+	if t.doubts() {
+		return errStateInDoubt
+	}
+	return t.pacedAppendTransport.InstallSnapshot(id, target, request, response, content)
+}
