@@ -25,6 +25,8 @@ type nodeBase struct {
 	// stateLost says why the member had no usable cluster state when the Node was created, although it
 	// belongs to a cluster.
 	stateLost error
+	// unchecked is the state that was loaded from the disk, if its file had no checksum.
+	unchecked *state.State
 
 	served atomic.Pointer[state.State] // the newest known state, which State returns
 	// serving is held by the method serve while it saves and publishes a newer cluster state.
@@ -37,11 +39,12 @@ type nodeBase struct {
 	}
 
 	// These fields serve the comparison of states; see state_doubt.go.
-	history    stateHistory
-	lastHashed atomic.Pointer[hashedState] // caches the result of hashedServed
-	confirmed  atomic.Pointer[state.State] // the last served state that a majority has confirmed
-	doubts     atomic.Uint64               // counts the doubts that stateComparer has yet to settle
-	doubted    chan struct{}               // capacity 1; signaled by the method doubt
+	history     stateHistory
+	lastHashed  atomic.Pointer[hashedState] // caches the result of hashedServed
+	confirmed   atomic.Pointer[state.State] // the last served state that a majority has confirmed
+	doubts      atomic.Uint64               // counts the doubts that stateComparer has yet to settle
+	isDiscarded atomic.Bool                 // the state is known to be wrong, and the member is about to end
+	doubted     chan struct{}               // capacity 1; signaled by the method doubt
 
 	ctx     context.Context // canceled by Node.Close
 	cancel  context.CancelFunc

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/datadir"
 )
 
@@ -72,6 +73,10 @@ func (l *eventLog) has(words string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return bytes.Contains(l.text, []byte(words))
+}
+
+func (l *eventLog) hasDamage() bool {
+	return l.has(event.FileDamaged.Text) || l.has(event.RaftLogDamaged.Text)
 }
 
 func (l *eventLog) attach(c *Config) { c.Logger = slog.New(slog.NewTextHandler(l, nil)) }
@@ -139,7 +144,7 @@ func TestFaultInEachFile(t *testing.T) {
 					check(t, errors.Join(os.RemoveAll(path), os.WriteFile(path, good, 0o600)))
 				}
 				h.start(begin, log.attach)
-				wantEqual(t, fault+": damage is reported", log.has("_damaged"), !strings.Contains(c.refused+c.harmless, fault))
+				wantEqual(t, fault+": damage is reported", log.hasDamage(), !strings.Contains(c.refused+c.harmless, fault))
 				converge(t, hosts, fault)
 				if pattern == datadir.ProgressFile && fault == "unreadable" {
 					check(t, errors.Join(os.Remove(path), os.WriteFile(path, good, 0o600)))

@@ -17,6 +17,8 @@ func (f *logFile) checkProgress(noted logSummary) error {
 	switch {
 	case err != nil:
 		return err
+	case has.Discards < noted.Discards:
+		return errors.New("it is a copy of a file that this member has discarded")
 	case has.Transaction < noted.Transaction:
 		return fmt.Errorf("it ends with transaction %d, but this member has written %d", has.Transaction, noted.Transaction)
 	case has.Transaction == noted.Transaction && has != noted:

@@ -38,7 +38,9 @@ type logFile struct {
 
 // logSummary holds all that a logFile had after one transaction, and that no entry's checksum covers.
 type logSummary struct {
-	Name        string `json:"name"` // see state.State.Log
+	Name string `json:"name"` // see state.State.Log
+	// Discards counts the files of this log that the member has discarded. Each file numbers its transactions anew.
+	Discards    uint64 `json:"discards"`
 	Transaction uint64 `json:"transaction"`
 	LastIndex   uint64 `json:"last_index"`
 	Term        uint64 `json:"term"`
@@ -122,6 +124,10 @@ func (f *logFile) write(commit func() error) error {
 func (f *logFile) summary() (s logSummary, err error) {
 	s.Transaction = f.transaction
 	s.Term, err = f.GetUint64(keyTerm)
+	if err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound) {
+		return s, err
+	}
+	s.Discards, err = f.GetUint64(keyDiscards)
 	if err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound) {
 		return s, err
 	}

@@ -129,11 +129,15 @@ func (s *logStorage) discard() error {
 	if err := durable.MakeDir(s.snapshots.dir); err != nil {
 		return err
 	}
-	term := s.noted().Term
-	if err := s.progress.takeBack(func(p *progress) { p.Log = logSummary{Name: s.name, Term: term} }); err != nil {
+	next := logSummary{Name: s.name, Discards: s.noted().Discards + 1, Term: s.noted().Term}
+	if err := s.progress.takeBack(func(p *progress) { p.Log = next }); err != nil {
 		return err
 	}
-	return createLogFile(s.filePath(), map[string]uint64{string(keyTerm): term, string(keyAbstains): 1})
+	return createLogFile(s.filePath(), map[string]uint64{
+		string(keyTerm):     next.Term,
+		string(keyDiscards): next.Discards,
+		string(keyAbstains): 1,
+	})
 }
 
 // setAside moves the log's files into damagedDir. The log then counts as damaged.

@@ -36,6 +36,9 @@ func (b *nodeBase) loadState() error {
 		b.stateLost = fmt.Errorf("%s is older than the state that this member saved last", path)
 	default:
 		b.served.Store(s)
+		if raw, _ := b.config.Dir.readBytes(datadir.StateFile); !datadir.HasChecksum(raw) {
+			b.unchecked = s
+		}
 	}
 	return nil
 }

@@ -209,6 +209,11 @@ func (sc *startRecorder) commitStart() {
 			return
 		}
 	}
+	if sc.State() == sc.unchecked {
+		// The state that records this start has not replaced the saved one, whose version is thus too high.
+		sc.fail(sc.consensus.discardState(false, true))
+		return
+	}
 	sc.warnOfFlags()
 	close(sc.committed)
 	sc.notify()

@@ -88,10 +88,9 @@ func (c *stateComparer) compare() (isSettled bool, _ error) {
 	// If the two contradict each other, the one that is not right is wrong.
 	isOneRight := ofServed == stateRight || ofLog == stateRight
 	if ofServed == stateWrong || ofLog == stateWrong || (isContradictory && isOneRight) {
-		c.doubt()
 		keepsState := ofServed == stateRight && c.State() == served.State
 		keepsLog := ofLog == stateRight && ofServed != stateRight
-		return false, c.discard(keepsState, keepsLog)
+		return false, c.consensus.discardState(keepsState, keepsLog)
 	}
 	if ofServed == stateRight {
 		c.confirmed.Store(served.State)
@@ -132,17 +131,18 @@ func (c *stateComparer) askForVote(member ring.MemberID, id clusterStateID, isCo
 	return stateVote{Hash: contentHash(s), IsLogged: isContradictory}
 }
 
-// discard stops raft, and removes the files that are not proven right. It returns the error with
+// discardState stops raft, and removes the files that are not proven right. It returns the error with
 // which the member ends: vnodes and requests in flight can't follow a state that is replaced
 // without a new version.
-func (c *stateComparer) discard(keepsState, keepsLog bool) error {
-	event.StateDiscarded.Report(c.log, "version", c.State().Version, "keeps_state_file", keepsState, "keeps_log", keepsLog)
-	err := c.consensus.stop()
-	if l := c.consensus.raft.Load(); err == nil && l != nil && !keepsLog {
+func (cs *consensus) discardState(keepsState, keepsLog bool) error {
+	cs.isDiscarded.Store(true)
+	event.StateDiscarded.Report(cs.log, "version", cs.State().Version, "keeps_state_file", keepsState, "keeps_log", keepsLog)
+	err := cs.stop()
+	if l := cs.raft.Load(); err == nil && l != nil && !keepsLog {
 		err = l.storage.setAside()
 	}
 	if err == nil && !keepsState {
-		err = c.removeStateFile()
+		err = cs.removeStateFile()
 	}
 	if err != nil {
 		return fmt.Errorf("discarding a cluster state that differs from that of the majority: %w", err)
@@ -150,14 +150,14 @@ func (c *stateComparer) discard(keepsState, keepsLog bool) error {
 	return ErrStateDiscarded
 }
 
-func (c *stateComparer) removeStateFile() error {
-	c.serving.Lock()
-	defer c.serving.Unlock()
-	if !c.isGateway() {
+func (cs *consensus) removeStateFile() error {
+	cs.serving.Lock()
+	defer cs.serving.Unlock()
+	if !cs.isGateway() {
 		// Even the version of a wrong state may be wrong.
-		if err := c.progress.takeBack(func(p *progress) { p.State = stateFingerprint{} }); err != nil {
+		if err := cs.progress.takeBack(func(p *progress) { p.State = stateFingerprint{} }); err != nil {
 			return err
 		}
 	}
-	return os.Remove(c.config.Dir.Path(datadir.StateFile))
+	return os.RemoveAll(cs.config.Dir.Path(datadir.StateFile))
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/replica"
 )
@@ -70,7 +71,7 @@ func TestWrongStateIsReplaced(t *testing.T) {
 				h.stop()
 				var log eventLog
 				h.start(log.attach)
-				wantEqual(t, "damage is reported", log.has("_damaged"), true)
+				wantEqual(t, "damage is reported", log.hasDamage(), true)
 				converge(t, hosts, "second")
 				for _, h := range hosts {
 					check(t, h.failure())
@@ -79,6 +80,24 @@ func TestWrongStateIsReplaced(t *testing.T) {
 			})
 		}
 	}
+}
+
+// TestVersionFromTheFuture checks that a member discards a saved state whose version is too high. No
+// other member has that version to compare it with.
+func TestVersionFromTheFuture(t *testing.T) {
+	t.Parallel()
+	h := idleHost(t, gateway)
+	s := *h.node.State()
+	h.net.play("m1:1", leads(h.node.State()))
+	h.stop()
+	s.Version += 80
+	check(t, os.WriteFile(h.dir.Path(datadir.StateFile), must(s.Encode()), 0o600))
+	h.start(gateway)
+	wantEqual(t, "end", h.awaitFailure(), ErrStateDiscarded)
+	h.stop()
+	h.start(gateway, joining("m1:1"))
+	h.started()
+	wantEqual(t, "the version is lower", h.node.State().Version < s.Version, true)
 }
 
 // TestUpgradeAddsChecksums checks that the files of an earlier release raise no alarm, and are protected afterwards.
@@ -92,7 +111,7 @@ func TestUpgradeAddsChecksums(t *testing.T) {
 	var log eventLog
 	h.start(log.attach)
 	converge(t, hosts, "second")
-	wantEqual(t, "alarm", log.has("_damaged") || log.has("state_di"), false)
+	wantEqual(t, "alarm", log.hasDamage() || log.has(event.StateDiffers.Text), false)
 	h.stop()
 	rewrite(t, filepath.Join(h.path, datadir.RaftDir, logFileName), flipSeed)
 	h.start(log.attach)
@@ -117,7 +136,7 @@ func TestDisputedState(t *testing.T) {
 		h.net.play("m1:1", votesFor(1, withWrongSeed(s)))
 		h.node.comparer.start()
 		clock.Sleep(t.Context(), time.Minute)
-		wantEqual(t, "the dispute is reported", log.has("state_differs"), true)
+		wantEqual(t, "the dispute is reported", log.has(event.StateDiffers.Text), true)
 		for _, kind := range []string{callJoin, callReturn, callState, callApply, callRecovered} {
 			wantEqual(t, kind, h.handle(kind, callRequest{}).Err, &callError{Kind: replica.KindUnavailable, Message: errStateInDoubt.Message})
 		}

@@ -21,7 +21,7 @@ var errStateInDoubt = replica.Errorf(replica.KindUnavailable,
 	"the member has seen a cluster state that differs from its own, and asks the others which is right")
 
 // DoubtsState reports whether the result of State may be wrong, and so must not be sent to other members.
-func (b *nodeBase) DoubtsState() bool { return b.doubts.Load() > 0 }
+func (b *nodeBase) DoubtsState() bool { return b.doubts.Load() > 0 || b.isDiscarded.Load() }
 
 // AwaitTrustedState waits until the member does not doubt its state, the node has failed, or ctx ends.
 func (n *Node) AwaitTrustedState(ctx context.Context) {

@@ -66,7 +66,7 @@ var (
 	RingUnfetched = warning("ring_unfetched",
 		"another member has a newer ring that could not be fetched").perMinute(2)
 	StateDiffers = failure("state_differs",
-		"the cluster states differ, and no majority of the voters shows which is right: start all voters; if that does not help, stop the member whose state is wrong, remove its state.json and raft/log.db, and start it again").perMinute(2)
+		"the cluster states differ, and no majority shows which is right: start all members; if that does not help, stop the member whose state is wrong, move its state.json and raft/log.db away (only one of them, if it is the only member), and start it again").perMinute(2)
 	StateDiscarded = failure("state_discarded",
 		"this member's cluster state differs from that of the majority: it discards its own, and starts again with theirs")
 	StateRefused = warning("state_refused", "a cluster state was rejected")
