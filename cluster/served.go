@@ -53,7 +53,7 @@ func (b *nodeBase) isOutdated(s *state.State) bool {
 func (b *nodeBase) serve(s *state.State) error {
 	b.serving.Lock()
 	defer b.serving.Unlock()
-	if !s.NewerThan(b.State()) || b.isOutdated(s) {
+	if !s.NewerThan(b.State()) || b.isOutdated(s) || b.isDiscarded.Load() {
 		return nil
 	}
 	encoded, err := s.Encode()

@@ -179,6 +179,8 @@ func TestVotesOfEarlierReleases(t *testing.T) {
 		check(t, h.failure())
 		check(t, h.restore(theirs))
 		wantEqual(t, "end", h.awaitFailure(), ErrStateDiscarded)
+		h.adopt(after(theirs, create("late")))
+		wantEqual(t, "the next start finds the state missing", isMissing(h.dir.Path(datadir.StateFile)), true)
 	})
 }
 
