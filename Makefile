@@ -33,7 +33,7 @@ ARGS ?=
 # The ringd that "make bench-baseline" compares with.
 BASELINE ?=
 
-# The seed that decides what "make sim", "make jepsen", "make one-writer", "make operator" and "make backup-test" run; 0 draws one.
+# The seed that decides what "make sim", "make jepsen", "make one-writer", "make operator", "make disk-faults" and "make backup-test" run; 0 draws one.
 SEED ?= 0
 
 # The workload, faults and duration of "make jepsen" (see "go run ./jepsen list").
@@ -43,6 +43,9 @@ NEMESIS ?= partition-halves,kill
 TIME ?= 60s
 HOURS ?= 1
 WORKLOADS ?=
+
+# How many trials "make disk-faults" makes; 0 makes each once. RUN selects trials by their names.
+TRIALS ?= 0
 
 # How many runs "make sim" simulates. Their seeds are SEED, SEED+1, and so on.
 RUNS ?= 1000
@@ -115,7 +118,7 @@ EACH := --keep-going --jobs 1
 
 .DEFAULT_GOAL := help
 .PHONY: test test-long integration race-unit race-clusters e2e e2e-clusters e2e-jepsen nightly nightly-simulated nightly-faults nightly-register plants older-releases
-.PHONY: help run build test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-ycsb bench-baseline bench-growth bench-members bench-strict bench-transactions bench-services bench-topics bench-redis sim jepsen one-writer operator sites soak
+.PHONY: help run build test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-ycsb bench-baseline bench-growth bench-members bench-strict bench-transactions bench-services bench-topics bench-redis sim jepsen one-writer operator disk-faults sites soak
 .PHONY: backup-test backup-faults backup-contents bench-backups bench-recovery
 .PHONY: lint lint-root $(addprefix lint-,$(MODULES)) lint-tags lint-python compat
 .PHONY: bench-large bench-churn
@@ -189,7 +192,7 @@ nightly: ## fresh seeds, planted bugs, unit tests under the race detector, upgra
 	$(MAKE) --keep-going --jobs 2 nightly-faults nightly-simulated && exit $$failed
 
 nightly-faults:
-	$(MAKE) $(EACH) soak HOURS=0.17 one-writer TIME=10m nightly-register
+	$(MAKE) $(EACH) soak HOURS=0.17 one-writer TIME=10m nightly-register disk-faults TRIALS=24
 
 nightly-register:
 	$(MAKE) jepsen WORKLOAD=register TIME=30s
@@ -364,6 +367,9 @@ one-writer: ## every operation and way to read against a model, under faults (TI
 
 operator: ## linked sites under an operator's random commands, against a ledger of writes (TIME, SEED)
 	$(GO) run ./jepsen one-writer --sites --time $(TIME) --seed $(SEED)
+
+disk-faults: ## one fault in one file of one member, for every kind of file (TRIALS, SEED, RUN=regexp, ARGS="--ringd PATH"); needs root
+	$(GO) run ./jepsen disk-faults --trials $(TRIALS) --seed $(SEED) --only '$(value RUN)' $(ARGS)
 
 backup-test: ## backups under faults, against a model, and during transfers (RUN=regexp of scenarios, SEED, ARGS); needs SeaweedFS' weed
 	$(MAKE) $(EACH) backup-faults $(if $(filter .,$(value RUN)),backup-contents)

@@ -106,12 +106,13 @@ Exit codes ("go run" turns all but 0 into 1):
   jepsen plants
   jepsen sites faults
   jepsen one-writer --time 10m
+  jepsen disk-faults --trials 20
   jepsen check jepsen-runs/DIR`,
 		Args:          cobra.NoArgs,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
-	cmd.AddCommand(runCommand(), soakCommand(), plantsCommand(), sitesCommand(),
+	cmd.AddCommand(runCommand(), soakCommand(), plantsCommand(), sitesCommand(), diskFaultsCommand(),
 		oneWriterCommand(), listCommand(), checkCommand(), insideCommand(), holderCommand(), readerCommand())
 	return cmd
 }

@@ -128,6 +128,11 @@ var testingRows = []row{
 		tests:  []string{"jepsen/internal/clockshift", "internal/testing/seaweed", "internal/format/resp", "client", "api/ringd/v1"},
 	},
 	{
+		folder:  "jepsen/diskfaults/layout",
+		why:     "layout finds the records in a member's files, and judges nothing",
+		outside: []string{pebble},
+	},
+	{
 		folder: "jepsen/everything",
 		why:    "everything uses ringd as programs do, and judges it from outside",
 		tests:  []string{"jepsen/internal/clockshift", "internal/testing/process", "internal/testing/released", "client", "client/coord", "service", "api/ringd/v1", grpc, protobuf},

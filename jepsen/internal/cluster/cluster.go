@@ -89,7 +89,7 @@ func (c *Cluster) Data() string { return c.config.Data }
 // Start starts the members and assigns the partitions to them.
 func (c *Cluster) Start(ctx context.Context) error {
 	for i := range c.config.Members {
-		m, err := c.add(ctx)
+		m, err := c.AddStopped(ctx)
 		if err != nil {
 			return err
 		}
@@ -112,7 +112,7 @@ func (c *Cluster) Start(ctx context.Context) error {
 
 // Add starts one more member. It joins and owns nothing yet.
 func (c *Cluster) Add(ctx context.Context) (*Member, error) {
-	m, err := c.add(ctx)
+	m, err := c.AddStopped(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +121,7 @@ func (c *Cluster) Add(ctx context.Context) (*Member, error) {
 
 // AddClaimed is Add for a member that is claimed from its start, so that no other fault touches it.
 func (c *Cluster) AddClaimed(ctx context.Context) (*Member, error) {
-	m, err := c.add(ctx)
+	m, err := c.AddStopped(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -131,8 +131,8 @@ func (c *Cluster) AddClaimed(ctx context.Context) (*Member, error) {
 	return m, m.Start(ctx, c.JoinArgs(m)...)
 }
 
-// add prepares one more member, which is not started yet.
-func (c *Cluster) add(ctx context.Context) (*Member, error) {
+// AddStopped prepares one more member, which is not started yet.
+func (c *Cluster) AddStopped(ctx context.Context) (*Member, error) {
 	c.growing.Lock()
 	defer c.growing.Unlock()
 	n := len(c.all())

@@ -229,10 +229,13 @@ func (m *Member) Gone() {
 }
 
 // Admin returns the client of the member's Admin service. The member must have served once.
-func (m *Member) Admin() ringdv1.AdminClient {
+func (m *Member) Admin() ringdv1.AdminClient { return ringdv1.NewAdminClient(m.Conn()) }
+
+// Conn returns the connection to the member, which must have served once.
+func (m *Member) Conn() *grpc.ClientConn {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return ringdv1.NewAdminClient(m.mu.conn)
+	return m.mu.conn
 }
 
 // client returns the member as clients reach it, or false if it never served.
@@ -256,6 +259,12 @@ func (m *Member) client() (workload.Member, bool) {
 		Transactions: ringdv1.NewTransactionsClient(m.mu.conn),
 	}, true
 }
+
+// Log returns the output of all of the member's processes.
+func (m *Member) Log() ([]byte, error) { return os.ReadFile(m.log.Name()) }
+
+// Addr returns the address of the member's gRPC port.
+func (m *Member) Addr() string { return net.JoinHostPort(m.addr, strconv.Itoa(port)) }
 
 // httpAddr returns the address of the member's HTTP port.
 func (m *Member) httpAddr() string { return net.JoinHostPort(m.addr, strconv.Itoa(port+2)) }

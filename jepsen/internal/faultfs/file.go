@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"os"
 	"sync"
 	"syscall"
@@ -13,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// file is a file that is open for writing or has unsynced changes. It is held open, so that no other
-// file gets its inode number.
+// file is a file that is open for writing, or has unsynced changes or bad sectors. It is held open, so
+// that no other file gets its inode number.
 type file struct {
 	inode uint64
 	f     *os.File // the store's file, open for reading and writing
@@ -24,6 +25,7 @@ type file struct {
 	mu struct {
 		sync.Mutex
 		undo undoLog
+		bad  badSectors
 	}
 }
 
@@ -65,14 +67,14 @@ func (f *FS) release(x *file) {
 	f.forgetLocked(x)
 }
 
-// forgetLocked drops a file that nobody has open, if it is synced or its last name was removed for
-// good. The caller holds FS.files.
+// forgetLocked drops a file that nobody has open, if it is synced and has no bad sector, or if its
+// last name was removed for good. The caller holds FS.files.
 func (f *FS) forgetLocked(x *file) {
 	if x.handles > 0 {
 		return
 	}
 	x.mu.Lock()
-	clean := x.mu.undo.clean()
+	clean := x.mu.undo.clean() && len(x.mu.bad) == 0
 	x.mu.Unlock()
 	if !clean {
 		var st unix.Stat_t
@@ -117,6 +119,7 @@ func (x *file) write(r *spaceQuota, data []byte, off int64) (uint32, syscall.Err
 	}
 	n, err := x.f.WriteAt(data, off)
 	if n > 0 {
+		x.mu.bad.remap(off, off+int64(n))
 		return uint32(n), 0
 	}
 	return 0, fs.ToErrno(err)
@@ -138,6 +141,7 @@ func (x *file) truncate(r *spaceQuota, to int64) syscall.Errno {
 	if err := x.mu.undo.changes(x.f, size, to, size); err != nil {
 		return fs.ToErrno(err)
 	}
+	x.mu.bad.remap(to, math.MaxInt64)
 	return fs.ToErrno(x.f.Truncate(to))
 }
 
@@ -194,6 +198,9 @@ func (h *handle) Read(_ context.Context, buf []byte, off int64) (fuse.ReadResult
 	if h.stale() {
 		return nil, syscall.EIO
 	}
+	if errno := h.checkSectors(off, off+int64(len(buf))); errno != 0 {
+		return nil, errno
+	}
 	n, err := h.reader.ReadAt(buf, off)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, fs.ToErrno(err)
@@ -218,7 +225,7 @@ func (h *handle) Write(_ context.Context, data []byte, off int64) (uint32, sysca
 func (h *handle) Fsync(context.Context, uint32) syscall.Errno {
 	h.fs.syncs.Add(1)
 	lie := h.fs.lie(h.node.name)
-	x, err := h.syncs()
+	x, err := h.knownFile()
 	if err != nil {
 		return fs.ToErrno(err)
 	}
@@ -243,9 +250,9 @@ func (h *handle) Fsync(context.Context, uint32) syscall.Errno {
 	return 0
 }
 
-// syncs returns the file that an fsync of the handle syncs, even if the handle is only for reading. It
-// returns nil if the file has no unsynced changes.
-func (h *handle) syncs() (*file, error) {
+// knownFile returns the handle's file, even if the handle is only for reading. It may return nil if
+// the file has neither unsynced changes nor bad sectors.
+func (h *handle) knownFile() (*file, error) {
 	if h.file != nil {
 		return h.file, nil
 	}

@@ -57,11 +57,14 @@ type FS struct {
 	}
 }
 
+// ContentDir returns the directory in which a store keeps the content of its file system.
+func ContentDir(store string) string { return filepath.Join(store, "live") }
+
 // Mount mounts a file system on dir, whose content is kept in store. Both directories are created if
 // they don't exist. store has to be on another file system. What it contains already counts as synced.
 func Mount(dir, store string) (*FS, error) {
 	f := &FS{
-		Dir: dir, live: filepath.Join(store, "live"), trash: filepath.Join(store, "removed"),
+		Dir: dir, live: ContentDir(store), trash: filepath.Join(store, "removed"),
 		closing: make(chan struct{}),
 	}
 	if err := errors.Join(os.MkdirAll(dir, 0o755), os.RemoveAll(f.trash),
@@ -89,6 +92,7 @@ func Mount(dir, store string) (*FS, error) {
 		MountOptions: fuse.MountOptions{
 			DirectMountStrict: true, AllowOther: true, MaxWrite: maxWrite,
 			FsName: mountName(), Name: kind, DisableXAttrs: true, ExplicitDataCacheControl: true,
+			DisableSplice: true, // a read of maxWrite bytes does not fit into a pipe
 		},
 	})
 	if err != nil {
