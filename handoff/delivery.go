@@ -81,7 +81,6 @@ func (d *Delivery) fail(err *replica.Error, _ *Effects) {
 
 func (d *Delivery) advance(now time.Time, fx *Effects) {
 	if d.err == nil {
-		d.calls.sendDelayed(now, d.sender.sending.Throttle, fx)
 		d.sender.advance(now, fx)
 		if d.sender.idle() && !d.reading && d.incarnation != 0 {
 			switch {

@@ -170,6 +170,8 @@ type leafChunk struct {
 	// tree leaf. If a vnode lacks a value of such a key, its disk may have lost the record, so the
 	// value must not be treated as deleted.
 	unproven map[replica.Key]bool
+	// unlisted holds the keys that only one side has named in a quick listing.
+	unlisted map[replica.Key]differingEntry
 	// A side may list only some keys of a Merkle tree leaf, and return one hash for all the others.
 	// rests holds these hashes by leaf and side. lastRests holds those of the previous listing.
 	rests, lastRests map[uint32][2]uint64

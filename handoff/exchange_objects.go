@@ -77,6 +77,12 @@ func (x *Exchange) compareHeads(keys []replica.Key) {
 			x.hasWithheld = true
 			continue
 		}
+		if d, ok := c.unlisted[k]; ok && len(vouched(sides[d.missingAt], sides[1-d.missingAt])) > 0 {
+			// The rests are equal, and one of them includes this value. So the other side's tree
+			// includes it too, although that side lacks the value.
+			x.unexplained[d.Leaf] = true
+			continue
+		}
 		toA, toB := compare(sides[0], sides[1], x.config.Whole || x.classes[0] == x.config.classes().Copies())
 		toA = toA && !x.config.Former
 		if (toA || toB) && !awaitRemoval(sides[0], sides[1]) {

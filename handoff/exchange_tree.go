@@ -249,14 +249,15 @@ func (x *Exchange) keepsChanging(areRestsChanging bool) bool {
 func (x *Exchange) compareEntries() {
 	c := &x.chunk
 	c.unproven = make(map[replica.Key]bool)
+	c.unlisted = make(map[replica.Key]differingEntry)
 	for _, d := range differ(c.entries) {
 		c.keys = append(c.keys, d.Key)
-		if c.guesses == nil {
-			continue
+		if c.isQuick && d.missingAt != neither {
+			c.unlisted[d.Key] = d
 		}
 		rests := c.rests[d.Leaf]
 		c.unproven[d.Key] = rests[0] != rests[1]
-		if x.unexplained[d.Leaf] {
+		if c.guesses != nil && x.unexplained[d.Leaf] {
 			x.search.keep(d.Entry)
 		}
 	}

@@ -89,6 +89,7 @@ func (s *Sender) idle() bool { return len(s.waiting) == 0 && s.inFlight == 0 }
 // advance sends the messages that may be sent now. If the throttle delays one, fx.Tick says when to call
 // again.
 func (s *Sender) advance(now time.Time, fx *Effects) {
+	s.calls.sendDelayed(now, s.sending.Throttle, fx)
 	for len(s.waiting) > 0 && s.inFlight < cmp.Or(s.window, windowMax) {
 		items := s.waiting[0]
 		if !s.pacer.allows(now, s.sending.Throttle, objectBytes(items), fx) {
@@ -96,7 +97,7 @@ func (s *Sender) advance(now time.Time, fx *Effects) {
 		}
 		s.waiting = s.waiting[1:]
 		s.inFlight++
-		s.calls.send(fx, replica.Send{To: s.to, Message: replica.Transfer{Items: items, Move: s.move}},
+		s.calls.sendRetrying(fx, replica.Send{To: s.to, Message: replica.Transfer{Items: items, Move: s.move}},
 			func(now time.Time, m replica.Message, fx *Effects) {
 				s.inFlight--
 				a, ok := m.(replica.TransferAnswer)

@@ -374,3 +374,16 @@ func TestTreesBecomeSparseAndDense(t *testing.T) {
 	c.wantAgreed("k0003", "missed by C")
 	wantSame(t, "log pages read", logPages, 0)
 }
+
+// B has lost a value unnoticed, and then stores a concurrent deletion, which it can list without a scan.
+func TestTombstoneOverALostRecordDeletesNoCopy(t *testing.T) {
+	c := sparseCluster(t, 5)
+	want := c.values("A", "k0001")
+	c.host("B").vanish(storage.AppendDataKey(nil, uint32(part), []byte("default"), []byte("b"), []byte("k0001")))
+	c.host("B").crash()
+	c.delete("B", "k0001", causal.Vector{{Actor: 999, Counter: 1}})
+	if _, err := c.exchange("A", "B"); err == nil {
+		t.Error("the session has not found the loss")
+	}
+	wantValues(t, c.values("A", "k0001"), want...)
+}

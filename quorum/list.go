@@ -3,6 +3,7 @@ package quorum
 import (
 	"slices"
 
+	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -26,7 +27,7 @@ func NewListPage(v View, ask replica.List) *Page {
 func newListRead(v View, ask replica.List) *pageRead {
 	withUnsettled := ask.WithUnsettled
 	ask.WithUnsettled = false
-	return newPage(v, ask, func(answers []replica.Message) (Result, Op) {
+	return newPage(v, ask, func(answers []replica.Message, _ func([]causal.Known)) (Result, Op) {
 		list, doubtful := mergeNames(answers, withUnsettled)
 		if len(doubtful) > 0 {
 			return Result{}, newListCheck(v, ask, list, doubtful)

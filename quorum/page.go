@@ -3,6 +3,7 @@ package quorum
 import (
 	"time"
 
+	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -29,8 +30,9 @@ type pageRead struct {
 }
 
 // pageMerge computes the result from the owners' answers. If the answers are not enough for that,
-// it returns an op that finds the result.
-type pageMerge func(answers []replica.Message) (Result, Op)
+// it returns an op that finds the result. Before it merges the replicas of a name by their seen
+// vectors, it passes them to findDisputes.
+type pageMerge func(answers []replica.Message, findDisputes func([]causal.Known)) (Result, Op)
 
 func newPage(v View, ask replica.Message, merge pageMerge) *pageRead {
 	fan := newFanout(v, v.Quorums.R)
@@ -54,6 +56,10 @@ func (l *pageRead) Step(now time.Time, e replica.Event) Effects {
 				l.fan.order[i].state = answered
 				l.answers[i] = m
 			case replica.Failure:
+				if !l.done && l.fan.isStillVerifying(now, i, m.Err) {
+					l.send(i, e.Seq, true, &fx)
+					break
+				}
 				l.fan.order[i].state = failed
 				l.fan.lastErr = m.Err
 				l.isMoving = l.isMoving || isAboutOwners(m.Err)
@@ -76,27 +82,73 @@ func (l *pageRead) Step(now time.Time, e replica.Event) Effects {
 	}
 	l.fan.expire(now)
 	for i := l.fan.next(); i >= 0; i = l.fan.next() {
-		l.seq++
-		a := &l.fan.order[i]
-		a.state = outstanding
-		a.since = now
-		a.seq = l.seq
-		fx.Sends = append(fx.Sends, replica.Send{Seq: l.seq, To: a.id, Message: l.ask})
+		l.askMember(now, i, &fx)
 	}
 	switch {
 	case l.fan.count(answered) >= l.fan.need:
-		var merged Result
-		merged, l.rest = l.merge(l.answered())
+		l.tryComplete(now, &fx)
 		if l.rest != nil {
 			return l.rest.Step(now, replica.Begin{})
 		}
-		l.finish(&fx, merged)
 	case l.fan.cannotSucceed():
 		l.finish(&fx, Result{Err: unavailable(l.fan.need, l.fan.count(answered), false, l.fan.lastErr)})
 	}
 	fx.Finished = l.done
 	fx.Tick = earliest(l.view.Deadline, l.fan.expire(now))
 	return fx
+}
+
+func (l *pageRead) askMember(now time.Time, i int, fx *Effects) {
+	l.seq++
+	a := &l.fan.order[i]
+	a.state = outstanding
+	a.since = now
+	a.replaced = false
+	a.seq = l.seq
+	l.send(i, l.seq, a.isVerified, fx)
+}
+
+func (l *pageRead) send(i int, seq uint32, isVerified bool, fx *Effects) {
+	ask := l.ask
+	if isVerified {
+		ask = asVerified(ask)
+	}
+	fx.Sends = append(fx.Sends, replica.Send{Seq: seq, To: l.fan.order[i].id, Message: ask})
+}
+
+// asVerified returns a request for the same page that asks for a verified answer.
+func asVerified(ask replica.Message) replica.Message {
+	switch m := ask.(type) {
+	case replica.Parts:
+		m.Verified = true
+		return m
+	case replica.Range:
+		m.Verified = true
+		return m
+	}
+	return ask
+}
+
+// tryComplete merges the answers. It finishes the read or sets l.rest, unless an answer is disputed
+// (see dispute.go).
+func (l *pageRead) tryComplete(now time.Time, fx *Effects) {
+	var disputed disputes
+	var merged Result
+	merged, l.rest = l.merge(l.answered(), func(all []causal.Known) { disputed.judge(&l.view, &l.fan, all) })
+	if l.rest != nil {
+		return
+	}
+	if len(disputed.open) > 0 {
+		for _, i := range l.fan.askAboutDispute(now, &l.view, disputed.open[0]) {
+			l.askMember(now, i, fx)
+		}
+		return
+	}
+	for _, i := range disputed.outvoted {
+		l.seq++
+		l.send(i, l.seq, true, fx)
+	}
+	l.finish(fx, merged)
 }
 
 func (l *pageRead) answered() []replica.Message {

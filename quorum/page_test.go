@@ -159,6 +159,7 @@ func TestPartsAreJudgedBySeen(t *testing.T) {
 		d := drive(t, quorum.NewPartsPage(viewAt("a", ""), replica.Parts{}))
 		d.answer(owners[:1], stale)
 		d.answer(owners[1:], reaped)
+		d.answer("c", reaped)
 		wantSame(t, "parts", d.result.Parts.Parts, []quorum.Part{{Name: "kept", Object: causal.Merge(written(1, 3), written(2, 1))}})
 	}
 }

@@ -52,9 +52,10 @@ func NewPartsPage(v View, ask replica.Parts) *Page {
 }
 
 func newPartsRead(v View, ask replica.Parts) *pageRead {
-	return newPage(v, ask, func(answers []replica.Message) (Result, Op) {
+	return newPage(v, ask, func(answers []replica.Message, findDisputes func([]causal.Known)) (Result, Op) {
 		var unsettled, removals []Part
 		judge := func(name string, all []causal.Known) Part {
+			findDisputes(all)
 			if v.Quorums.Linearizable {
 				o := causal.LatestRegister(v.class(), all...)
 				if !o.Live() && o.IsUnsettled() {

@@ -75,8 +75,11 @@ func (r *rangesRead) newAttempt(v View) Op {
 
 // mergeFor returns the function that merges the owners' pages for the partition of v.
 func (r *rangesRead) mergeFor(v *View) pageMerge {
-	return func(answers []replica.Message) (Result, Op) {
-		judge := func(_ string, all []causal.Known) Part { return Part{Object: mergeKnown(all)} }
+	return func(answers []replica.Message, findDisputes func([]causal.Known)) (Result, Op) {
+		judge := func(_ string, all []causal.Known) Part {
+			findDisputes(all)
+			return Part{Object: mergeKnown(all)}
+		}
 		if v.Quorums.Linearizable {
 			judge = func(_ string, all []causal.Known) Part { return chosenPart(all, v.class(), v.Quorums.R) }
 		}
@@ -135,6 +138,7 @@ func (r *rangesRead) Step(now time.Time, e replica.Event) Effects {
 		return ended(Result{Err: r.err})
 	case r.open == 0:
 		fx := ended(Result{Ranges: r.found, Err: r.movedErr})
+		fx.Sends = r.join(sends)
 		if len(r.moved) > 0 {
 			fx.failedView = &r.pages[r.moved[0]].view
 		}
@@ -164,6 +168,9 @@ func eventForPage(e replica.Event, i int, asked []pageSend) replica.Event {
 // stepPage passes e to the page read r.pages[i], and appends the resulting requests to sends.
 func (r *rangesRead) stepPage(now time.Time, i int, e replica.Event, sends []pageSend) []pageSend {
 	fx := r.pages[i].Step(now, e)
+	for _, s := range fx.Sends {
+		sends = append(sends, pageSend{i, s})
+	}
 	if fx.Result != nil {
 		r.found[i] = fx.Result.Parts
 		r.ticks[i] = time.Time{}
@@ -177,20 +184,18 @@ func (r *rangesRead) stepPage(now time.Time, i int, e replica.Event, sends []pag
 		return sends
 	}
 	r.ticks[i] = fx.Tick
-	for _, s := range fx.Sends {
-		sends = append(sends, pageSend{i, s})
-	}
 	return sends
 }
 
-// join batches the given sends into one replica.Ranges message per recipient.
+// join batches the given sends into one replica.Ranges message per recipient. Requests for
+// verified answers get messages of their own.
 func (r *rangesRead) join(sends []pageSend) (out []replica.Send) {
 	slices.SortStableFunc(sends, func(a, b pageSend) int { return a.To.Compare(b.To) })
 	for len(sends) > 0 {
 		to := sends[0].To
-		m := replica.Ranges{Range: r.ask}
+		m := replica.Ranges{Range: sends[0].Message.(replica.Range)}
 		n := 0
-		for ; n < len(sends) && sends[n].To == to; n++ {
+		for ; n < len(sends) && sends[n].To == to && sends[n].Message == sends[0].Message; n++ {
 			m.Partitions = append(m.Partitions, r.pages[sends[n].page].view.Partition)
 		}
 		r.joined = append(r.joined, sends[:n])

@@ -62,7 +62,7 @@ func TestRangesJudgeEachKeyByItsCell(t *testing.T) {
 	owners := []quorum.Candidate{{ID: ring.MemberID{1}, Up: true}, {ID: ring.MemberID{2}, Up: true}}
 	op := quorum.NewRangesRead(placement, shared, []quorum.View{{Owners: owners, Quorums: replica.Quorums{N: 2, R: 2}}}, replica.Range{Bucket: "b"})
 	fx := op.Step(time.Unix(1, 0), replica.Begin{})
-	for i, a := range []replica.Message{stale, current} {
+	for i, a := range []replica.Message{stale, current, current} { // the last answer is the verified one
 		fx = op.Step(time.Unix(1, 0), replica.Answer{Seq: uint32(i + 1), Message: replica.RangesAnswer{Answers: []replica.Message{a}}})
 	}
 	for _, part := range fx.Result.Ranges[0].Parts {

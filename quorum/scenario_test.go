@@ -375,6 +375,9 @@ func (s *scenario) step(e replica.Event) string {
 func messageText(send replica.Send) string {
 	switch m := send.Message.(type) {
 	case replica.Read:
+		if m.Full && m.Verified {
+			return "read whole, verified"
+		}
 		if m.Full {
 			return "read whole"
 		}

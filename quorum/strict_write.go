@@ -258,7 +258,9 @@ func (w *strictWrite) take(now time.Time, slot int, m replica.Message, fx *Effec
 			w.giveUpRound(now, fx)
 			return
 		}
-		w.sendOthers(replica.Prepare{Key: key, Ballot: m.Ballot}, fx)
+		w.sendOthers(replica.Prepare{Key: key, Ballot: m.Ballot, Verified: w.propose.Verified}, fx)
+	case replica.Disputed:
+		w.campaignVerified(now, fx)
 	case replica.Proposed:
 		w.proposed = m
 		w.maybe = w.maybe || m.Version != 0
@@ -283,6 +285,11 @@ func (w *strictWrite) take(now time.Time, slot int, m replica.Message, fx *Effec
 		if err != nil {
 			w.answers[slot] = failed
 			w.lastErr = replica.Errorf(replica.KindCorrupt, "decoding an owner's answer: %v", err)
+			return
+		}
+		isDisputed := register.Refutes(o, w.latest) || register.Refutes(w.latest, o)
+		if isDisputed && !w.propose.Verified {
+			w.campaignVerified(now, fx)
 			return
 		}
 		w.answers[slot] = answered
@@ -313,6 +320,14 @@ func (w *strictWrite) take(now time.Time, slot int, m replica.Message, fx *Effec
 		w.lastErr = replica.Errorf(replica.KindInternal,
 			"replicating a strict write: an owner answered with unexpected message type %T", m)
 	}
+}
+
+// campaignVerified repeats a campaign in which one owner had a value that another seems to have
+// deleted and forgotten. This time, an owner without a value first makes sure that its disk has
+// lost no record.
+func (w *strictWrite) campaignVerified(now time.Time, fx *Effects) {
+	w.propose.Verified = true
+	w.giveUpRound(now, fx)
 }
 
 // giveUpRound abandons a round that lost to a higher ballot. After the first such loss, the next

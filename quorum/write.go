@@ -127,6 +127,8 @@ func (w *ownerWrite) anotherMay(err *replica.Error) bool {
 	switch err.Kind {
 	case replica.KindStorage, replica.KindCorrupt, replica.KindNotOwner:
 		return true
+	case replica.KindOverloaded:
+		return err.RetryAfter == replica.AskAgain // the vnode has to verify its records first
 	case replica.KindStaleRing:
 		return w.put.view.latest == nil // otherwise the ringFollower looks for the new owners
 	}

@@ -58,3 +58,15 @@ func (o Owner) register() causal.Object {
 	}
 	return o.Object
 }
+
+// Refutes reports whether merging two results of causal.LatestRegister would discard the value in
+// other, although o has no later state: only a ballot from a seen vector makes o the later one.
+// Either the key was deleted and forgotten, or a disk has lost its record.
+func Refutes(o, other causal.Object) bool {
+	ballot := other.Ballots().Accepted
+	if !other.MustBeKept() || o.Ballots().Accepted < ballot {
+		return false
+	}
+	s := o.State()
+	return s == nil || causal.Ballot(s.Dot.Counter) < ballot
+}

@@ -18,14 +18,15 @@ type Report struct {
 // not exist. It reports false if the reports are inconclusive. The read must then query more
 // owners, or go through the leader.
 //
-// A state is chosen if a majority voted for it. The key does not exist if some owner has no state
-// for it, and a majority has accepted nothing above that owner's Report.Merged. This case needs no
-// votes, because a key's record is removed only after all owners have agreed on its deletion.
+// A state is chosen if a majority voted for it. The key does not exist if a majority has no state
+// for it. This case needs no votes, because a key's record is removed only after all owners have
+// agreed on its deletion. One owner's Report.Merged does not overrule another's state, because the
+// first owner's disk may have lost the record.
 func Chosen(reports []Report, majority int) (causal.Ballot, bool) {
 	for _, r := range reports {
 		agreeing := 0
 		for _, other := range reports {
-			confirmsAbsence := r.Accepted == 0 && other.Accepted <= r.Merged
+			confirmsAbsence := r.Accepted == 0 && other.Accepted == 0
 			votedForState := other.Accepted == r.Accepted && other.Voted
 			if confirmsAbsence || votedForState {
 				agreeing++

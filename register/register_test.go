@@ -296,7 +296,8 @@ func TestChosen(t *testing.T) {
 		"never written":                    {[]register.Report{{}, {}}, 0},
 		"one owner without a state":        {[]register.Report{{}}, undecided},
 		"a first write under way":          {[]register.Report{{}, voted(5)}, undecided},
-		"forgotten, and a stale owner":     {[]register.Report{voted(5), {Merged: 5}}, 0},
+		"forgotten, or lost by one owner":  {[]register.Report{voted(5), {Merged: 5}}, undecided},
+		"forgotten, and a stale owner":     {[]register.Report{voted(5), {Merged: 5}, {Merged: 5}}, 0},
 		"forgotten, and written again":     {[]register.Report{voted(6), {Merged: 5}}, undecided},
 	} {
 		got, ok := register.Chosen(c.reports, 2)

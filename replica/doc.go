@@ -28,7 +28,7 @@
 //	Put and delete a strict key (package quorum)
 //	Forward          any member → first owner that is up           ForwardAnswer
 //	Ping             member whose Forward is late → owners         PingAnswer
-//	Propose          coordinator → its own vnode                   Campaign or Proposed, then Committed
+//	Propose          coordinator → its own vnode                   Campaign or Proposed, then Committed; or Disputed
 //	Prepare          coordinator → other owners, after Campaign    Promise or Outbid
 //	Accept           coordinator → other owners, after Proposed;   Accepted or Outbid
 //	                 an offer → one other owner
@@ -110,6 +110,7 @@
 //	Check replicas and indexes
 //	ScanHeads        member that verifies → owners, copies         ScanHeadsAnswer
 //	LastCompared     owner → its own vnode                         LastComparedAnswer
+//	VerifyRecords    owner → its own vnode                         CheckAnswer
 //	CheckTree        owner → its own vnode                         CheckAnswer
 //	BuildIndexes     any member → its own vnode                    WorkAnswer
 //	CheckSums        owner → its own vnode                         CheckAnswer

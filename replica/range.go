@@ -46,6 +46,8 @@ type Range struct {
 	BytesMax int
 	// Heads leaves out all values.
 	Heads bool
+	// Verified is as in [Read].
+	Verified bool
 }
 
 // Ranges asks a member to pass a Range to its vnodes of several partitions.

@@ -24,7 +24,13 @@ type Propose struct {
 	// Closed is set if this write tried to skip the Prepare phase, and an owner rejected it. That
 	// owner rejects all ballots up to Closed, for other keys too (see Outbid.Closed).
 	Closed causal.Ballot
+	// Verified is true if the promises for Won were asked for with Prepare.Verified.
+	Verified bool
 }
+
+// Disputed refuses a Propose that would delete the vnode's value only because another owner has no
+// record of it. The coordinator has to campaign again, with Prepare.Verified.
+type Disputed struct{}
 
 // Campaign says that the vnode does not lead the key, and has promised Ballot to itself. The
 // coordinator has to get the same promise from a majority, and to propose again.
@@ -55,6 +61,8 @@ type Proposed struct {
 type Prepare struct {
 	Key    Key
 	Ballot causal.Ballot
+	// Verified is as in [Read].
+	Verified bool
 }
 
 // Promise is the positive answer to Prepare. It is sent once the promise is durable.
@@ -93,6 +101,7 @@ type Outbid struct {
 func (Propose) message()  {}
 func (Campaign) message() {}
 func (Proposed) message() {}
+func (Disputed) message() {}
 func (Prepare) message()  {}
 func (Promise) message()  {}
 func (Accept) message()   {}

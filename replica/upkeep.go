@@ -66,6 +66,14 @@ type CheckAnswer struct {
 	Bytes int
 }
 
+// VerifyRecords asks a vnode to compare further records with the roots of its Merkle trees, unless it
+// has compared all of them since it started. The vnode answers with [AskAgain] until it is done, and then
+// with a CheckAnswer.
+type VerifyRecords struct{}
+
+// VerifiedBytes is about how much a vnode reads for one VerifyRecords.
+const VerifiedBytes = 2 << 20
+
 // LastCompared asks when the vnode last completed an anti-entropy session with another owner,
 // whichever of them began it.
 type LastCompared struct{ With ring.MemberID }
@@ -176,6 +184,7 @@ type ReapAnswer struct {
 
 func (ScanHeads) message()       {}
 func (ScanHeadsAnswer) message() {}
+func (VerifyRecords) message()   {}
 func (CheckTree) message()       {}
 func (CheckSums) message()       {}
 func (CheckAnswer) message()     {}

@@ -23,6 +23,9 @@ var (
 	// The vnode answers with replica.AskPresent, to have the key read from a majority of its owners
 	// first.
 	errUnconfirmed = errors.New("the write builds on a stored value that no majority of the owners has confirmed yet")
+	// errDisputed means that another owner seems to have forgotten a strict key whose value this vnode
+	// has. The vnode answers with replica.Disputed.
+	errDisputed = errors.New("another owner has no record of the key's value")
 )
 
 // diskRetryAfter is how long a vnode refuses requests after its disk returned an error. The next
@@ -91,6 +94,8 @@ func (x *Executor) refuse(err error) {
 		x.batch.Answer(x.answerTo(r, replica.Repeated{}))
 	case errors.Is(err, errUnconfirmed):
 		x.batch.Answer(x.answerTo(r, replica.AskPresent{}))
+	case errors.Is(err, errDisputed):
+		x.batch.Answer(x.answerTo(r, replica.Disputed{}))
 	default:
 		x.fail(r, x.readFailed(err))
 	}

@@ -67,6 +67,8 @@ func messagesForOwner(b *bench) []replica.Message {
 		replica.AddSeen{Life: everyLife},
 		replica.ChangedKeys{Class: 3},
 		replica.ScanVersions{Class: 3},
+		replica.VerifyRecords{},
+		replica.RetainKeyLog{},
 		replica.ClearType{Name: "old", Number: 1},
 		replica.DropSurplus{OwnersChanged: b.config.Ring.OwnersChanged(partition)},
 		replica.WatchTransactions{ID: 1},

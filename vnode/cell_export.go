@@ -74,6 +74,12 @@ func (p *partition) exportRange(m replica.ExportRange) error {
 			differing = append(differing, records.StoredObject{Key: e.Key})
 		}
 	}
+	if len(differing) > 0 && len(m.Theirs) > 0 {
+		// If a loss has uncovered an older record, the other site would drop the newer value.
+		if err := p.verify(); err != nil {
+			return err
+		}
+	}
 	return c.export(differing, replica.ExportAnswer{Done: next == m.To, Next: next})
 }
 

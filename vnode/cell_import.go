@@ -137,15 +137,6 @@ func (x *Executor) isOverruledLate(k replica.Key, o causal.Object) bool {
 	return winner.Tombstone && x.view.TimeReached.Sub(winner.Time.Time()) > shortest
 }
 
-// refutes reports whether a vnode has deleted a value without keeping a tombstone, while another
-// replica's object (other) still has the value. The value's dot is then covered by the vnode's
-// version vector (known), but not by the causal context of the vnode's own object (o).
-func refutes(known causal.Vector, o, other causal.Object) bool {
-	return slices.ContainsFunc(other.Siblings, func(s causal.Sibling) bool {
-		return !s.Tombstone && known.Covers(s.Dot) && !o.Context.Covers(s.Dot)
-	})
-}
-
 // decodeItem decodes an object that another site has sent. It returns an error if the object is
 // invalid, or if its key is not in the cell c.
 func (c replicationCell) decodeItem(item replica.Item) (o causal.Object, err error) {

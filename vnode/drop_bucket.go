@@ -34,6 +34,7 @@ func (p *partition) dropBucket(m replica.DropBucket) error {
 	}
 	if len(m.Cut) > 0 {
 		p.history.MarkDrop(p.view.Types[m.From.Type].Class)
+		p.rememberDrop(m.From)
 	}
 	answer := replica.DropBucketAnswer{Seen: p.history.Seen()}
 	for _, f := range page {

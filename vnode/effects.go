@@ -105,6 +105,9 @@ const (
 	// NoticeUnsettled says that a transaction has left state at a key that must be cleaned up. The
 	// notice is repeated only after the vnode has answered replica.Unsettled with IsClear.
 	NoticeUnsettled
+	// NoticeUnverified says that requests wait for the vnode to compare its records with its Merkle
+	// trees, which replica.VerifyRecords requests must finish.
+	NoticeUnverified
 )
 
 // noticeKinds maps the events reported by a vnode's internal packages to their NoticeKind.

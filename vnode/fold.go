@@ -121,6 +121,21 @@ func (p *partition) awaitsOtherSites(k replica.Key) (bool, error) {
 	if heard, isLinked := p.view.HeardUpTo[k.Type]; !isLinked || heard.After(p.view.Started) {
 		return false, nil
 	}
+	return p.mayPostponeFold(k)
+}
+
+// awaitsVerification reports whether folding has to wait until the vnode has verified its records
+// (see verify.go). The sum would otherwise replace increments that this vnode has silently lost.
+func (p *partition) awaitsVerification(k replica.Key) (bool, error) {
+	if p.trees.IsVerified() {
+		return false, nil
+	}
+	p.notice(NoticeUnverified, "")
+	return p.mayPostponeFold(k)
+}
+
+// mayPostponeFold reports whether k's counter is far from its limit of increments.
+func (p *partition) mayPostponeFold(k replica.Key) (bool, error) {
 	c, err := p.counters.summary(k)
 	return c.increments < p.x.config.OnceRecordsMax/10, err
 }
@@ -135,6 +150,9 @@ func (p *partition) fold(class int, k replica.Key) error {
 		return nil
 	}
 	if waits, err := p.awaitsOtherSites(k); waits || err != nil {
+		return err
+	}
+	if waits, err := p.awaitsVerification(k); waits || err != nil {
 		return err
 	}
 	before, err := p.load(foldedKey(k))

@@ -151,6 +151,12 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 	if err != nil {
 		return err
 	}
+	if len(s.Encoded) == 0 {
+		// To take a lost record out of the Merkle tree would make its loss look like a deletion.
+		if err := p.trees.CheckAbsent(t.Class, k); err != nil {
+			return err
+		}
+	}
 	if p.awaitsFolding(k, s.Object) {
 		switch isRemoved, err := p.reapFolded(t.Class, s); {
 		case records.IsCorrupt(err):

@@ -106,7 +106,7 @@ func isRepairOrMove(m replica.Message) bool {
 	case replica.Status, replica.BeginExchange, replica.EndExchange, replica.AddSeen, replica.Sums,
 		replica.Entries, replica.Heads, replica.Fetch,
 		replica.Transfer, replica.CompleteMove, replica.ScanObjects, replica.Fence,
-		replica.Restore, replica.CheckTree, replica.CheckSums,
+		replica.Restore, replica.CheckTree, replica.CheckSums, replica.VerifyRecords,
 		replica.ChangedKeys, replica.ScanVersions, replica.FenceStatus, replica.LossStatus,
 		replica.Suspects, replica.AcceptLoss:
 		return true

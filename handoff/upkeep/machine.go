@@ -46,6 +46,8 @@ type Machine struct {
 
 	scrubbing scrubState
 	backlogs  backlogTracker
+	// unverified is the queue of the vnodes that verify their records. The first one is scanning.
+	unverified []ring.PartitionID
 }
 
 // New returns the maintenance state machine for a member whose process has just started. The first
@@ -206,6 +208,8 @@ func (m *Machine) notice(n vnode.Notice) {
 		m.indexing.pending[n.Partition] = true
 	case vnode.NoticeUnsettled:
 		m.settling.watched[n.Partition] = replica.Key{}
+	case vnode.NoticeUnverified:
+		m.queueVerification(n.Partition)
 	case vnode.NoticeEmptied:
 		m.recordEmptied(n.Partition, n.Key)
 	case vnode.NoticeDropped:

@@ -56,7 +56,7 @@ func (m *Member) recordNotice(n vnode.Notice) (isForMaintenance bool) {
 	case vnode.NoticeTwin:
 		m.metrics.OnceMerged.Inc()
 	case vnode.NoticeIncomplete, vnode.NoticeUnindexed, vnode.NoticeEmptied, vnode.NoticeUnsettled,
-		vnode.NoticeHintStored, vnode.NoticeHintRefused, vnode.NoticeHintDropped:
+		vnode.NoticeHintStored, vnode.NoticeHintRefused, vnode.NoticeHintDropped, vnode.NoticeUnverified:
 		return true
 	}
 	return false

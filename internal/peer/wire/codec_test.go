@@ -146,7 +146,8 @@ func genMessage(t *rapid.T) replica.Message {
 		return genStrict(t)
 	case 0:
 		return replica.Read{
-			Key: genKey(t), Full: rapid.Bool().Draw(t, "full"), BytesMax: rapid.IntMin(0).Draw(t, "bytes max"),
+			Verified: rapid.Bool().Draw(t, "verified"),
+			Key:      genKey(t), Full: rapid.Bool().Draw(t, "full"), BytesMax: rapid.IntMin(0).Draw(t, "bytes max"),
 			MayOmitContext: rapid.Bool().Draw(t, "may omit context"),
 		}
 	case 1:
@@ -178,7 +179,7 @@ func genMessage(t *rapid.T) replica.Message {
 		}
 		return a
 	case 8:
-		return replica.Parts{Key: genKey(t), After: genText(t, "after"), Limit: rapid.IntRange(0, maxUint32).Draw(t, "limit"), Heads: rapid.Bool().Draw(t, "heads")}
+		return replica.Parts{Key: genKey(t), After: genText(t, "after"), Limit: rapid.IntRange(0, maxUint32).Draw(t, "limit"), Heads: rapid.Bool().Draw(t, "heads"), Verified: rapid.Bool().Draw(t, "verified")}
 	case 9:
 		a := replica.PartsAnswer{Seen: genVector(t), Done: rapid.Bool().Draw(t, "done")}
 		names := rapid.SliceOfNDistinct(rapid.String(), 0, 3, rapid.ID[string]).Draw(t, "names")

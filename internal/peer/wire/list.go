@@ -83,12 +83,24 @@ func checkPartsLimit(m replica.Parts) error { return checkLimit(m.Limit) }
 func sizeOfParts(m replica.Parts) int { return nameBytes + keyBytes(m.Key) + len(m.After) }
 
 func packParts(m replica.Parts) (*peerpb.Parts, error) {
-	return &peerpb.Parts{Key: packKey(m.Key), After: []byte(m.After), Limit: uint32(m.Limit), Heads: m.Heads}, nil
+	return &peerpb.Parts{
+		Key:      packKey(m.Key),
+		After:    []byte(m.After),
+		Limit:    uint32(m.Limit),
+		Heads:    m.Heads,
+		Verified: m.Verified,
+	}, nil
 }
 
 func unpackParts(m *peerpb.Parts) (replica.Parts, error) {
 	key, err := unpackKey(m.GetKey())
-	return replica.Parts{Key: key, After: string(m.GetAfter()), Limit: int(m.GetLimit()), Heads: m.GetHeads()}, err
+	return replica.Parts{
+		Key:      key,
+		After:    string(m.GetAfter()),
+		Limit:    int(m.GetLimit()),
+		Heads:    m.GetHeads(),
+		Verified: m.GetVerified(),
+	}, err
 }
 
 func sizeOfPartsAnswer(m replica.PartsAnswer) int {

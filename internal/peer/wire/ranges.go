@@ -34,6 +34,7 @@ func packKeyRanges(m replica.Ranges) (*peerpb.Ranges, error) {
 		BytesMax:   uint32(r.BytesMax),
 		Heads:      r.Heads,
 		Index:      []byte(r.Index),
+		Verified:   r.Verified,
 	}
 	for _, p := range m.Partitions {
 		out.Partitions = append(out.Partitions, uint32(p))
@@ -51,6 +52,7 @@ func unpackKeyRanges(m *peerpb.Ranges) (replica.Ranges, error) {
 		BytesMax: int(m.GetBytesMax()),
 		Heads:    m.GetHeads(),
 		Index:    string(m.GetIndex()),
+		Verified: m.GetVerified(),
 	}}
 	for _, p := range m.GetPartitions() {
 		out.Partitions = append(out.Partitions, ring.PartitionID(p))

@@ -21,7 +21,8 @@ func genRanges(t *rapid.T) replica.Message {
 	}
 	return replica.Ranges{
 		Range: replica.Range{
-			Type: genText(t, "type"), Bucket: genText(t, "bucket"), Keys: replica.KeyRange{From: genText(t, "from"), To: genText(t, "to")},
+			Verified: rapid.Bool().Draw(t, "verified"),
+			Type:     genText(t, "type"), Bucket: genText(t, "bucket"), Keys: replica.KeyRange{From: genText(t, "from"), To: genText(t, "to")},
 			Reverse: rapid.Bool().Draw(t, "reverse"), Limit: rapid.IntRange(0, maxUint32).Draw(t, "limit"), Heads: rapid.Bool().Draw(t, "heads"),
 			BytesMax: rapid.IntRange(0, maxUint32).Draw(t, "bytes"), Index: genText(t, "index"),
 		},

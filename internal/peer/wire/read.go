@@ -12,6 +12,7 @@ const (
 	readFull           = 2<<3 | varint
 	readBytesMax       = 3<<3 | varint
 	readMayOmitContext = 4<<3 | varint
+	readVerified       = 5<<3 | varint
 
 	readAnswerObject       = 1<<3 | delimited
 	readAnswerContext      = 2<<3 | delimited
@@ -27,7 +28,8 @@ func appendRead(b []byte, m replica.Read) ([]byte, error) {
 	b = appendKeyField(b, readKey, m.Key)
 	b = appendBool(b, readFull, m.Full)
 	b = appendUint(b, readBytesMax, uint64(m.BytesMax))
-	return appendBool(b, readMayOmitContext, m.MayOmitContext), nil
+	b = appendBool(b, readMayOmitContext, m.MayOmitContext)
+	return appendBool(b, readVerified, m.Verified), nil
 }
 
 func parseRead(b []byte) (_ replica.Message, err error) {
@@ -44,6 +46,8 @@ func parseRead(b []byte) (_ replica.Message, err error) {
 			m.BytesMax = int(min(f.n, math.MaxInt))
 		case readMayOmitContext:
 			m.MayOmitContext = f.n != 0
+		case readVerified:
+			m.Verified = f.n != 0
 		}
 	}
 	m.Key, err = unpackKey(key)

@@ -13,12 +13,12 @@ func checkPrepare(m replica.Prepare) error { return checkBallot(m.Ballot) }
 func sizeOfPrepare(m replica.Prepare) int { return keyBytes(m.Key) }
 
 func packPrepare(m replica.Prepare) (*peerpb.Prepare, error) {
-	return &peerpb.Prepare{Key: packKey(m.Key), Ballot: uint64(m.Ballot)}, nil
+	return &peerpb.Prepare{Key: packKey(m.Key), Ballot: uint64(m.Ballot), Verified: m.Verified}, nil
 }
 
 func unpackPrepare(m *peerpb.Prepare) (replica.Prepare, error) {
 	key, err := unpackKey(m.GetKey())
-	return replica.Prepare{Key: key, Ballot: causal.Ballot(m.GetBallot())}, err
+	return replica.Prepare{Key: key, Ballot: causal.Ballot(m.GetBallot()), Verified: m.GetVerified()}, err
 }
 
 func checkPromise(m replica.Promise) error { return checkRegister(m.Object) }

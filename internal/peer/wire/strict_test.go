@@ -29,7 +29,7 @@ func genStrict(t *rapid.T) replica.Message {
 	ballot := causal.Ballot(rapid.Uint64Range(1, math.MaxInt64).Draw(t, "ballot"))
 	register := registerWith(ballot, rapid.IntRange(0, 100).Draw(t, "writes"))
 	return rapid.SampledFrom([]replica.Message{
-		replica.Prepare{Key: genKey(t), Ballot: ballot},
+		replica.Prepare{Key: genKey(t), Ballot: ballot, Verified: rapid.Bool().Draw(t, "verified")},
 		replica.Promise{Object: causal.AppendObject(nil, register), HasClosed: rapid.Bool().Draw(t, "has closed")},
 		replica.Accept{Key: genKey(t), Object: causal.AppendObject(nil, register), IsOffer: rapid.Bool().Draw(t, "is offer")},
 		replica.Accepted{},

@@ -9,7 +9,7 @@ package wire
 //   - Version 8 adds replica.Revert and replica.Reads. A forwarded write can be resent or handed
 //     on, be a patch, or require that its key has a value.
 //   - Version 9 adds replica.Ping, replica.ChangedKeys and replica.ScanVersions. A member that stops sends a go-away.
-//   - Version 10 is that of release 0.6.
+//   - Version 10 lets reads and campaigns ask for a verified answer (replica.Read.Verified).
 const (
 	VersionMin = 4
 	VersionMax = 10

@@ -84,12 +84,26 @@ var durability = []Plant{
 		Simulated: &Simulated{Soon: true, Seed: 3125, Violations: []string{stale, "which was acknowledged or read", counted}},
 	},
 	{
+		Name:    "absent-at-one-owner-is-deleted",
+		Mistake: "a read takes a record that one owner has silently lost for deleted, and read repair deletes the other copies",
+		Edits: []Edit{{
+			File: "quorum/dispute.go",
+			Old:  "refuters := soleRefuters(all)",
+			New:  "refuters := soleRefuters(nil)",
+		}},
+		Simulated: &Simulated{Soon: true, Violations: []string{"silent loss at"}},
+		Tested:    &Tested{Package: "./quorum", Test: "TestDisputes"},
+	},
+	{
 		Name:    "incomplete-owner-answers-reads",
 		Mistake: "an owner whose data were lost, or that is still to get them, answers reads with what it has",
 		Source:  "Cassandra with auto_bootstrap: false on a node that is new or was emptied",
 		Edits: []Edit{{
 			File: "vnode/read.go",
 			Old: `	if err := p.ownership.checkComplete(); err != nil {
+		return err
+	}
+	if err := p.verifyIf(m.Verified, m.Key); err != nil {
 		return err
 	}
 	if p.readUnread(&m) {

@@ -18,6 +18,8 @@ import (
 // Runs whose seed is a multiple of blocksEvery end with corrupt blocks.
 const blocksEvery = 3
 
+func (w *world) endsWithLostBlocks() bool { return w.config.Seed%blocksEvery == 0 }
+
 // lostBlocks has the ranges of its store that each member loses.
 type lostBlocks map[*member][]storage.Range
 
@@ -90,7 +92,7 @@ func (m *member) pickPart(r storage.Range) storage.Range {
 // place. Each key keeps an intact copy, so every owner has to get back exactly the values that it
 // had.
 func (w *world) loseBlocks() {
-	if w.config.Seed%blocksEvery != 0 || w.config.Workloads == ManyMembers {
+	if !w.endsWithLostBlocks() || w.config.Workloads == ManyMembers {
 		return
 	}
 	older := make(map[*member]*simstore.Store)
@@ -251,9 +253,9 @@ func (m *member) observeVerdicts(sent replica.Message) {
 	}
 }
 
-// loseRanges puts ranges of a member that is down back to what they were on an older disk, which
-// may be nil. It records the loss as the member's next start would.
-func (m *member) loseRanges(lost []storage.Range, older *simstore.Store) {
+// replaceRanges puts ranges of a member that is down back to what they were on an older disk, which
+// may be nil.
+func (m *member) replaceRanges(lost []storage.Range, older *simstore.Store) {
 	b := new(storage.Batch)
 	for _, r := range lost {
 		b.DeleteRange(r.Lower, r.Upper)
@@ -268,16 +270,21 @@ func (m *member) loseRanges(lost []storage.Range, older *simstore.Store) {
 		}
 	}
 	m.apply(b)
+	m.older = nil
+	m.w.faults.readsFail[m] = true
+}
+
+// loseRanges is like replaceRanges, but records the loss as the member's next start would.
+func (m *member) loseRanges(lost []storage.Range, older *simstore.Store) {
+	m.replaceRanges(lost, older)
 	m.recoverJournals()
-	b = new(storage.Batch)
+	b := new(storage.Batch)
 	for p := range ring.PartitionID(m.w.config.Partitions) {
 		if err := vnode.LoseRanges(b, m.disk, p, m.id, m.installed(), lost); err != nil {
 			panic(err)
 		}
 	}
 	m.apply(b)
-	m.older = nil
-	m.w.faults.readsFail[m] = true
 	m.w.log("%s has lost the ranges %q", m.name, lost)
 }
 

@@ -8,7 +8,8 @@
 //   - disks that are slow, fail, and forget what was not synced, and a network that loses, delays,
 //     doubles and reorders messages (faults.go, net.go). Messages travel as the bytes of the real
 //     codec (wire.go);
-//   - blocks that several members lose at once, below which older records appear (blocks.go);
+//   - blocks that several members lose at once, below which older records appear (blocks.go), and
+//     ranges that one member loses without noticing (silent_loss.go);
 //   - a fake raft log: commands take effect in order, members hear of them late, and a proposer may
 //     never learn the outcome (raft_log.go);
 //   - an operator who adds, removes and replaces members, recovers a lost log (topology.go), and

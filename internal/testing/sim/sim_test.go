@@ -72,6 +72,7 @@ var (
 		"start not agreed on in time", "sync that failed", "wiped disk",
 		"batch that was not applied", "owners asked how large a key is", "recovery that went back to former owners", "slot given back",
 		"journal recovered", "damaged journal", "damaged seen", "blocks lost at several members",
+		"silently lost key read", "silent loss while a member is down",
 		"blocks lost after all owners lost their seen", "range of a whole table lost", "suspect outdated", "suspect given up", "suspect left to an operator",
 	}
 )

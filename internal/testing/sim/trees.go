@@ -20,6 +20,9 @@ func (m *member) hasSparseTrees() bool {
 	return true
 }
 
+// mayHaveDenseTrees reports whether hasSparseTrees is ever false in this run.
+func (w *world) mayHaveDenseTrees() bool { return w.config.Seed/2%6 >= 4 }
+
 // treeLeaves returns the number of leaves in the run's Merkle trees. Some runs have very few. As in
 // a large store, keys then share their leaves, vnodes make checkpoints, and key logs overflow.
 func (w *world) treeLeaves() uint32 {
@@ -54,6 +57,9 @@ const treeCheckEvery = 13
 // checkSparseTrees compares an executor's Merkle trees with the disk after a step. The step's
 // batch, if it has one, is applied.
 func (m *member) checkSparseTrees(x *executor, fx vnode.Effects) {
+	if m.hasLostSilently {
+		return // the trees rightly contradict the disk
+	}
 	changed, isAll := changedPartitions(fx.Batch)
 	if m.w.config.Seed%treeCheckEvery != 0 && fx.ID%treeCheckEvery != 0 {
 		changed = nil

@@ -220,6 +220,7 @@ func Run(config Config) (Report, error) {
 	w.finalCounts()
 	w.finalRows()
 	w.loseBlocks()
+	w.loseSilently()
 	return Report{
 		History: w.history.Bytes(), Faults: w.faults.kinds, Violations: w.check.violations,
 		Keys:       slices.Sorted(maps.Keys(w.check.keys)),

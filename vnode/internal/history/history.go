@@ -47,6 +47,9 @@ var VnodeRoles = [...]VnodeRole{Owner, Fallback}
 
 // History records which writes one vnode has merged, and issues its dots and timestamps.
 type History struct {
+	// OnSave is called whenever the open batch stores a version vector.
+	OnSave func()
+
 	group *ExecutorState
 	view  *view.View
 	batch *records.Batch
@@ -86,7 +89,7 @@ type roleHistory struct {
 // New returns the empty history of the vnode that b belongs to. To continue a stored history, call
 // LoadSeen, LoadImported, LoadClosed and LoadActor, in this order.
 func (g *ExecutorState) New(b *records.Batch) *History {
-	return &History{group: g, view: g.view, batch: b, peers: make(map[ring.MemberID]PeerReport)}
+	return &History{OnSave: func() {}, group: g, view: g.view, batch: b, peers: make(map[ring.MemberID]PeerReport)}
 }
 
 // The names under which a history is stored. Each array has one name for the owner's role and one for the fallback's.

@@ -57,6 +57,7 @@ func (h *History) Forget(as VnodeRole) {
 
 // saveSeen stores the vnode's two version vectors: of the writes merged as an owner, and of those merged as a fallback.
 func (h *History) saveSeen() {
+	h.OnSave()
 	for _, as := range VnodeRoles {
 		if key, seen := h.key(seenRecords[as]), h.sides[as].seen; len(seen) == 0 {
 			h.batch.Delete(key)
@@ -154,6 +155,7 @@ func (h *History) ForgetImported(drops func(replica.Imported) bool) {
 }
 
 func (h *History) saveImported() {
+	h.OnSave()
 	if key := h.key(importedRecord); len(h.imported) == 0 {
 		h.batch.Delete(key)
 	} else {

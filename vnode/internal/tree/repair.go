@@ -216,6 +216,24 @@ func (t *Trees) CheckNoneLost() error {
 	return t.abortOnLoss(t.scanUntil(isProven, nil, t.pages(scanPagesAtOnce)))
 }
 
+// IsVerified reports whether a scan has compared the records with the roots since the vnode
+// started. Dense trees store no roots, and always count as verified.
+func (t *Trees) IsVerified() bool { return t.sparse == nil || !t.sparse.confirmedAt.IsZero() }
+
+// Verify scans a few pages unless IsVerified is true, and returns a retryable error if more remain.
+func (t *Trees) Verify() error {
+	return t.retryOnLoss(t.scanUntil(t.IsVerified, nil, t.pages(scanPagesAtOnce)))
+}
+
+// CheckAbsent returns a DataLossError if a sparse tree has an entry for k, which has no record.
+func (t *Trees) CheckAbsent(class int, k replica.Key) error {
+	_, hasEntry, err := t.entry(class, k)
+	if err != nil || !hasEntry || t.sparse == nil {
+		return err
+	}
+	return &DataLossError{Detail: MissingRecords(1), MayLackVotes: true}
+}
+
 // Check is for tests. It returns an error if the trees' hashes or entries contradict the stored
 // objects. It checks nothing if the trees store every entry (are dense), or if a record can't be
 // read. All batches must have been applied.

@@ -2,7 +2,6 @@ package tree
 
 import (
 	"encoding/binary"
-	"errors"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
@@ -73,11 +72,7 @@ func (t *Trees) Roots() ([]replica.Root, error) {
 		return tr.roots(), nil
 	}
 	if err := t.scanUntil(func() bool { return !sp.roots.isDoubted }, nil, t.pages(1)); err != nil {
-		if loss, ok := errors.AsType[*DataLossError](err); ok {
-			// No anti-entropy session has begun, so none has to be aborted: tell the requester to ask again.
-			loss.Refusal = t.errScanning()
-		}
-		return nil, err
+		return nil, t.retryOnLoss(err) // no anti-entropy session has begun, so none has to be aborted
 	}
 	return sp.roots.sums(), nil
 }
@@ -87,6 +82,16 @@ func (t *Trees) TouchRoots() {
 	if !t.sparse.isUnsaved {
 		t.sparse.isUnsaved = true
 		t.group.unsaved = append(t.group.unsaved, t)
+	}
+}
+
+// StoreRootsWithSeen makes the open batch store the roots, because it stores a version vector.
+// Otherwise a disk could lose some batches with their objects and roots, and keep a later vector
+// that covers these objects. No scan could tell that from their deletion.
+func (t *Trees) StoreRootsWithSeen() {
+	t.isSeenSaved = true
+	if t.sparse != nil && t.sparse.isMarked {
+		t.TouchRoots()
 	}
 }
 
@@ -103,7 +108,13 @@ func (g *ExecutorState) SaveRoots() {
 		sp.isMarked = true
 		sp.isUnsaved = false
 		g.encoded = sp.roots.append(g.encoded[:0])
-		t.batch.SetOften(t.key(rootsRecord), g.encoded)
+		if t.isSeenSaved {
+			// Not in the journal, whose entries count only with a placeholder from an earlier batch.
+			t.batch.Set(t.key(rootsRecord), t.batch.Copy(g.encoded))
+		} else {
+			t.batch.SetOften(t.key(rootsRecord), g.encoded)
+		}
+		t.isSeenSaved = false
 		t.checkpointIfDue()
 	}
 	g.unsaved = g.unsaved[:0]
@@ -147,6 +158,9 @@ func (t *Trees) LoadRoots() error {
 	sp.roots, err = decodeRoots(encoded)
 	if err != nil {
 		return &DataLossError{Detail: "roots of the Merkle trees: " + err.Error()}
+	}
+	if t.isSeenSaved {
+		t.TouchRoots()
 	}
 	return t.recoverSums()
 }

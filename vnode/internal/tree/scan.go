@@ -32,6 +32,8 @@ type objectScan struct {
 	indexesAll bool
 	// isRefuted is set at the end of the scan, if its result contradicts the stored root hashes or key counts.
 	isRefuted bool
+	// hasCorrupt says that the scan has met a corrupt record, which explains a wrong root hash.
+	hasCorrupt bool
 }
 
 // scanBytes bounds the size of the records in a page of a scan.
@@ -106,6 +108,8 @@ type scannedRecord struct {
 	key     replica.Key
 	digest  uint64
 	encoded []byte
+	// isCorrupt is set by entryOf.
+	isCorrupt bool
 }
 
 // pageLimit says where a page of a scan ends.
@@ -183,6 +187,7 @@ func (t *Trees) countRecord(s *objectScan, r *scannedRecord) error {
 	}
 	leaf, hash := t.leafOf(r.key)
 	s.add(class, leaf, e.share(hash))
+	s.hasCorrupt = s.hasCorrupt || r.isCorrupt
 	if e.IsLive && s.indexes(t.leafID(class, leaf)) {
 		t.setEntry(class, leaf, r.key, e)
 	}
@@ -218,6 +223,7 @@ func (t *Trees) entryOf(r *scannedRecord) (class int, e Entry, err error) {
 	}
 	s, err := t.batch.Decode(r.key, r.encoded)
 	if err != nil {
+		r.isCorrupt = true
 		return class, corruptEntry(r.encoded), nil //nolint:nilerr // Decode has reported the corruption
 	}
 	if s.Object.Live() {
@@ -294,7 +300,7 @@ func (t *Trees) endScan(s *objectScan) error {
 		s.isRefuted = true
 		return &DataLossError{
 			Detail:       "the records don't match the Merkle tree",
-			MayLackVotes: sp.roots.isUncounted,
+			MayLackVotes: sp.roots.isUncounted || !s.hasCorrupt, // older records may have appeared
 		}
 	}
 	isChanged := !bytes.Equal(sp.roots.append(nil), s.roots.append(nil))

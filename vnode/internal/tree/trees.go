@@ -70,6 +70,8 @@ type Trees struct {
 	hasCheckpoint bool
 	log           *keylog.Log
 	cursor        replica.ScanCursor
+	// isSeenSaved is true if a version vector was stored after the roots (see StoreRootsWithSeen).
+	isSeenSaved bool
 	// sparse is nil while the trees are dense, that is, while they store an entry for every key.
 	sparse *sparseState
 	// denseUntil is the earliest time for the next attempt to stop writing an entry for every key
@@ -102,6 +104,14 @@ func (l *DataLossError) Error() string { return l.Detail }
 func (t *Trees) abortOnLoss(err error) error {
 	if loss, ok := errors.AsType[*DataLossError](err); ok {
 		loss.Refusal = t.errDoubted()
+	}
+	return err
+}
+
+// retryOnLoss is like abortOnLoss, but tells the requester to ask again.
+func (t *Trees) retryOnLoss(err error) error {
+	if loss, ok := errors.AsType[*DataLossError](err); ok {
+		loss.Refusal = t.errScanning()
 	}
 	return err
 }

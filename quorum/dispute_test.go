@@ -1,0 +1,166 @@
+package quorum_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+)
+
+// ownerState is what an owner knows of one value.
+type ownerState string
+
+const (
+	hasValue     ownerState = "value"
+	missedValue  ownerState = "missed"
+	lostValue    ownerState = "lost"
+	rolledBack   ownerState = "rolled back" // has the value that the lost one replaced
+	hasTombstone ownerState = "tombstone"
+	forgotValue  ownerState = "forgotten"
+)
+
+// disputeModel is a read of one key from three owners.
+type disputeModel struct {
+	owners [3]ownerState
+	// away is an owner that never answers, or "". isKnownDown says whether the coordinator knows that.
+	away        string
+	isKnownDown bool
+	r           int
+	asPage      bool
+}
+
+// TestDisputes tries all states of three owners in which a majority has acknowledged a write or its
+// deletion, with every absent owner and every order of answers. One owner may have lost the value.
+func TestDisputes(t *testing.T) {
+	states := []ownerState{hasValue, missedValue, lostValue, rolledBack, hasTombstone, forgotValue}
+	for n := range 6 * 6 * 6 * 4 * 2 * 2 * 2 {
+		digit := func(base int) int {
+			d := n % base
+			n /= base
+			return d
+		}
+		m := disputeModel{
+			owners:      [3]ownerState{states[digit(6)], states[digit(6)], states[digit(6)]},
+			away:        []string{"", "a", "b", "c"}[digit(4)],
+			isKnownDown: digit(2) == 0,
+			r:           2 + digit(2),
+			asPage:      digit(2) == 0,
+		}
+		isLive := m.count(hasValue) >= 2 && m.count(hasTombstone, forgotValue) == 0
+		isDeleted := m.count(hasTombstone, forgotValue) >= 2
+		if (isLive || isDeleted) && (m.r == 2 || m.away == "") {
+			m.explore(t, isLive, nil)
+		}
+	}
+}
+
+func (m disputeModel) count(states ...ownerState) (n int) {
+	for _, s := range m.owners {
+		if slices.Contains(states, s) {
+			n++
+		}
+	}
+	return n
+}
+
+// explore answers the open requests with the given indexes, and then tries each further answer.
+func (m disputeModel) explore(t *testing.T, isLive bool, order []int) {
+	d := m.begin(t)
+	scanned := make(map[string]bool)
+	for _, i := range order {
+		d.answerAt(i, m.answer(d.open[i], scanned))
+		m.skipAway(d)
+	}
+	if d.result == nil {
+		for i := range d.open {
+			m.explore(t, isLive, append(slices.Clone(order), i))
+		}
+		return
+	}
+	what := fmt.Sprintf("%+v, answers %v", m, order)
+	found := d.result.Object
+	if parts := d.result.Parts.Parts; len(parts) > 0 {
+		found = parts[0].Object
+	}
+	value := written(1, 2).Siblings[0].Dot
+	wantSame(t, what, []any{d.result.Err, found.Live(), found.HasDot(value)}, []any{nil, isLive, isLive})
+	for _, s := range d.open {
+		if repair, ok := s.Message.(replica.Store); ok {
+			o, _ := causal.DecodeObject(repair.Object)
+			wantSame(t, what+": the repair has the value", o.HasDot(value), isLive)
+		}
+	}
+	if m.away == "" && len(scanned) > 0 {
+		t.Fatalf("%s: the read has waited for a scan, although all owners answer", what)
+	}
+}
+
+func (m disputeModel) begin(t *testing.T) *driver {
+	v := viewAt("d", "")
+	if m.isKnownDown {
+		v = viewAt("d", m.away)
+	}
+	v.Quorums.R = m.r
+	op := quorum.NewRead(v, testKey)
+	if m.asPage {
+		op = quorum.NewPartsPage(v, replica.Parts{})
+	}
+	d := drive(t, op)
+	m.skipAway(d)
+	return d
+}
+
+// skipAway drops the requests to the absent owner, and lets time pass while no others are open.
+func (m disputeModel) skipAway(d *driver) {
+	for d.result == nil {
+		d.open = slices.DeleteFunc(d.open, func(s replica.Send) bool { return string(s.To[15:]) == m.away })
+		if len(d.open) > 0 {
+			return
+		}
+		d.tick()
+	}
+}
+
+// answer answers as a vnode does whose scan takes two requests.
+func (m disputeModel) answer(s replica.Send, scanned map[string]bool) replica.Message {
+	read, _ := s.Message.(replica.Read)
+	page, _ := s.Message.(replica.Parts)
+	name := string(s.To[15:])
+	if (read.Verified || page.Verified) && !scanned[name] {
+		scanned[name] = true
+		return replica.Failure{Err: &replica.Error{Kind: replica.KindOverloaded, RetryAfter: replica.AskAgain}}
+	}
+	state := m.owners[name[0]-'a']
+	o := map[ownerState]causal.Object{hasValue: written(1, 2), rolledBack: written(1, 1), hasTombstone: deleted(1, 3)}[state]
+	seen := written(1, 2).Context
+	hasFoundLoss := scanned[name] && (state == lostValue || state == rolledBack)
+	if state == missedValue || hasFoundLoss {
+		seen = nil
+	}
+	a := readOf(o)
+	a.Seen = seen
+	switch {
+	case m.asPage && a.Object == nil:
+		return replica.PartsAnswer{Seen: seen, Done: true}
+	case m.asPage:
+		return replica.PartsAnswer{Names: []string{"k"}, Objects: [][]byte{a.Object}, Seen: seen, Done: true}
+	case !read.Full:
+		a.Object = nil
+	}
+	return a
+}
+
+// An owner that is outvoted about one part still confirms the deletion of another, and is told to verify its records.
+func TestOutvotedOwnerConfirmsOtherDeletions(t *testing.T) {
+	gone, kept := readOf(written(1, 1)).Object, readOf(written(1, 2)).Object
+	seen := written(1, 2).Context
+	d := drive(t, quorum.NewPartsPage(viewAt("a", ""), replica.Parts{}))
+	d.answer("a", replica.PartsAnswer{Names: []string{"gone", "kept"}, Objects: [][]byte{gone, kept}, Done: true})
+	d.answer("b", replica.PartsAnswer{Seen: seen, Done: true})
+	d.answer("c", replica.PartsAnswer{Names: []string{"kept"}, Objects: [][]byte{kept}, Seen: seen, Done: true})
+	wantSame(t, "parts", d.result.Parts.Parts, []quorum.Part{{Name: "kept", Object: written(1, 2)}})
+	wantSame(t, "request", d.sent("b"), replica.Parts{Verified: true})
+}
