@@ -64,6 +64,9 @@ TARGETS ?=
 MAINTAINER ?=
 RELEASE = -commit "$(COMMIT)" $(if $(TARGETS),-targets "$(TARGETS)") $(if $(MAINTAINER),-maintainer "$(MAINTAINER)")
 
+# Where "make site" writes. MkDocs empties that directory first.
+SITE := site
+
 # Where "make manifests" writes.
 MANIFESTS ?= deploy/kubernetes
 
@@ -122,7 +125,7 @@ EACH := --keep-going --jobs 1
 .PHONY: backup-test backup-faults backup-contents bench-backups bench-recovery
 .PHONY: lint lint-root $(addprefix lint-,$(MODULES)) lint-tags lint-python compat
 .PHONY: bench-large bench-churn
-.PHONY: install dist manifests deploy-test systemd-test kube-test example-test openapi-test page-test redis-test queue-test redis-differential check-dist check-package check-image check-go-install
+.PHONY: install dist site manifests deploy-test systemd-test kube-test example-test openapi-test page-test redis-test queue-test redis-differential check-dist check-package check-image check-go-install
 
 help: ## show this text
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -139,6 +142,10 @@ install: ## ringd and ringctl, into ~/go/bin (GOBIN)
 dist: ## archives, packages and the image's contents in dist/, from a commit (COMMIT, TARGETS, MAINTAINER)
 	rm -rf dist
 	$(GO) run -C deploy ./release $(RELEASE)
+
+site: ## the manual as HTML with a search, in site/; fails if a link is broken; needs mkdocs
+	@command -v mkdocs >/dev/null || { echo "apt-get install mkdocs"; exit 1; }
+	PYTHONDONTWRITEBYTECODE=1 mkdocs build --site-dir "$(SITE)"
 
 manifests: ## render deploy/kubernetes from the chart; needs helm
 	for name in access certificates policy services statefulset; do \

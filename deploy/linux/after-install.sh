@@ -21,3 +21,4 @@ if [ -d /run/systemd/system ]; then
 	fi
 fi
 echo 'ringd: to start a member, edit /etc/ringd/ringd.yaml and run "systemctl enable --now ringd".'
+echo 'ringd: the manual is in /usr/share/doc/ringd. Begin with docs/install.md, or open html/index.html.'

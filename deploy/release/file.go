@@ -32,6 +32,20 @@ func under(dir string, files []file) []file {
 	return moved
 }
 
+// readFiles returns all files below root, in lexical order.
+func readFiles(root fs.FS) ([]file, error) {
+	var files []file
+	err := fs.WalkDir(root, ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		data, err := fs.ReadFile(root, name)
+		files = append(files, file{name, readable, data})
+		return err
+	})
+	return files, err
+}
+
 // writeFiles writes files below dir. Their modes don't depend on the umask.
 func writeFiles(dir string, files ...file) error {
 	for _, f := range files {

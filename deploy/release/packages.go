@@ -3,7 +3,10 @@ package main
 import (
 	"bytes"
 	"os"
+	"path"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/goreleaser/nfpm/v2"
 	"github.com/goreleaser/nfpm/v2/deb"
@@ -13,7 +16,11 @@ import (
 
 const description = `replicated key-value store
 ringd keeps data writable while machines and networks fail. This package has
-the server ringd, its systemd unit, and the command-line client ringctl.`
+the server ringd, its systemd unit, the command-line client ringctl, and the
+manual, in /usr/share/doc/ringd.`
+
+// docDir is where packages install the manual and the licenses.
+const docDir = "usr/share/doc/ringd"
 
 // packageFormat is a kind of package, and what is special about the systems that use it.
 type packageFormat struct {
@@ -39,6 +46,9 @@ func (r *release) writePackages(t target, contents []file) error {
 	}
 	for _, f := range formats {
 		info := r.describe(t, f)
+		for _, dir := range docDirs(contents) {
+			info.Contents = append(info.Contents, content(files.TypeDir, "", "/"+dir, executable))
+		}
 		for _, c := range contents {
 			info.Contents = append(info.Contents,
 				content(files.TypeFile, filepath.Join(staged, c.name), f.destination(c), c.mode))
@@ -52,6 +62,18 @@ func (r *release) writePackages(t target, contents []file) error {
 		}
 	}
 	return nil
+}
+
+// docDirs returns docDir and the directories below it. RPM removes only the directories that a package lists.
+func docDirs(contents []file) []string {
+	var dirs []string
+	for _, c := range contents {
+		for dir := path.Dir(c.name); strings.HasPrefix(dir, docDir); dir = path.Dir(dir) {
+			dirs = append(dirs, dir)
+		}
+	}
+	slices.Sort(dirs)
+	return slices.Compact(dirs)
 }
 
 // destination returns the path at which c is installed.
@@ -77,7 +99,6 @@ func (r *release) describe(t target, f packageFormat) *nfpm.Info {
 			Depends: []string{f.useradd},
 			Contents: files.Contents{
 				content(files.TypeDir, "", "/etc/ringd", executable),
-				content(files.TypeDir, "", "/usr/share/doc/ringd", executable),
 				content(files.TypeConfigNoReplace, linux("ringd.yaml"), "/etc/ringd/ringd.yaml", readable),
 				content(files.TypeFile, linux("ringd.service"), "/usr/lib/systemd/system/ringd.service", readable),
 			},

@@ -14,12 +14,17 @@ type release struct {
 	options
 	source  source
 	version string
-	manuals []file // manual pages and completion scripts, named as below /usr/share
+	help    []file // man pages and completion scripts, named as below /usr/share
+	manual  []file
 }
 
-// newRelease takes the version and the manuals from programs that run on this machine.
+// newRelease takes the version and the man pages from programs that run on this machine.
 func newRelease(o options, src source, native build) (*release, error) {
-	r := &release{options: o, source: src, version: version.Of(native.programs[0].info)}
+	manual, err := src.manual()
+	if err != nil {
+		return nil, err
+	}
+	r := &release{options: o, source: src, version: version.Of(native.programs[0].info), manual: manual}
 	for _, p := range native.programs {
 		root := command{program: filepath.Join(native.dir, p.name), summary: summaries[p.name]}
 		pages, err := r.manPages(root)
@@ -30,7 +35,7 @@ func newRelease(o options, src source, native build) (*release, error) {
 		if err != nil {
 			return nil, err
 		}
-		r.manuals = slices.Concat(r.manuals, pages, scripts)
+		r.help = slices.Concat(r.help, pages, scripts)
 	}
 	return r, nil
 }
@@ -42,7 +47,8 @@ func (r *release) write(b build) error {
 	if err != nil {
 		return err
 	}
-	archive, err := r.archive(name, b.target, slices.Concat(b.files(), licenses))
+	documents := slices.Concat(licenses, r.manual)
+	archive, err := r.archive(name, b.target, slices.Concat(b.files(), documents))
 	if err != nil {
 		return err
 	}
@@ -60,7 +66,7 @@ func (r *release) write(b build) error {
 		return err
 	}
 	return r.writePackages(b.target, slices.Concat(
-		under("usr/bin", b.files()), under("usr/share", r.manuals), under("usr/share/doc/ringd", licenses)))
+		under("usr/bin", b.files()), under("usr/share", r.help), under(docDir, documents)))
 }
 
 // writeImage writes the context for deploy/Dockerfile. An image without a shell can't create

@@ -54,6 +54,7 @@ func TestRelease(t *testing.T) {
 	}{
 		{"sha256sum --check SHA256SUMS", []string{".deb: OK", ".rpm: OK", ".tar.gz: OK", ".zip: OK", ".cdx.json: OK"}},
 		{"tar --utc -tvf *.tar.gz", []string{"-rwxr-xr-x", "2026-01-31 12:00 ringd_1.2.0~rc.1_" + host.String() + "/ringd\n"}},
+		{"tar -tf *.tar.gz", []string{"/docs/runbook.md\n", "/deploy/monitoring/alerts.yml\n"}},
 		{"tar -xOf *.tar.gz", []string{"==== github.com/hashicorp/raft@", "Mozilla Public License"}},
 		{"cat ringd_*.cdx.json", []string{`"purl": "pkg:golang/github.com/hashicorp/raft@v`, `"purl": "pkg:golang/stdlib@1.`}},
 		{"dpkg-deb --info *.deb control conffiles postinst", []string{"Version: 1.2.0~rc.1\n", "\n/etc/ringd/ringd.yaml\n", "useradd"}},
@@ -61,7 +62,7 @@ func TestRelease(t *testing.T) {
 		{unpack + "zcat man/man1/ringctl-set-add.1.gz", []string{".SH SYNOPSIS\n.nf\nringctl set add", ".TP\n" + `\fB\-\-addr strings\fR`}},
 		{unpack + "zcat man/man1/ringctl-exit-codes.1.gz", []string{".TH RINGCTL-EXIT-CODES 1 2026-01-31"}},
 		{"helm show chart *.tgz && helm template ringd *.tgz", []string{"version: 1.2.0-rc.1\n", "kind: StatefulSet"}},
-		{"rpm -qp --info --list *.rpm", []string{": 1.2.0~rc.1\n", "/usr/bin/ringd", "/zsh/site-functions/_ringctl"}},
+		{"rpm -qp --info --list *.rpm", []string{": 1.2.0~rc.1\n", "/usr/bin/ringd", "/zsh/site-functions/_ringctl", "/doc/ringd/docs\n"}},
 	} {
 		tool, _, _ := strings.Cut(c.command, " ")
 		t.Run(tool, func(t *testing.T) {
@@ -76,6 +77,7 @@ func TestRelease(t *testing.T) {
 			}
 		})
 	}
+	t.Run("the manual", func(t *testing.T) { checkManual(t, dir) })
 	t.Run("zip", func(t *testing.T) {
 		const name = "ringctl_1.2.0~rc.1_windows_amd64"
 		archive, err := zip.OpenReader(filepath.Join(dir, name+".zip"))

@@ -29,7 +29,7 @@ func isSkipped(name string) bool {
 	if strings.HasPrefix(base, ".") {
 		return name != "." && name != ".ci"
 	}
-	return base == "node_modules" || slices.Contains([]string{"bin", "dist", "jepsen-runs", "internal/testing/links/links_test.go"}, name)
+	return base == "node_modules" || slices.Contains([]string{"bin", "dist", "site", "jepsen-runs", "internal/testing/links/links_test.go"}, name)
 }
 
 func readTree(files fs.FS) (tree, error) {
