@@ -25,6 +25,7 @@ nav:
       - Installing: docs/install.md
       - Languages: docs/languages.md
   - Concepts:
+      - Overview: docs/concepts.md
       - Modelling data: docs/modelling.md
       - Guarantees: docs/promises.md
       - Glossary: docs/glossary.md
@@ -44,6 +45,7 @@ nav:
       - Redis job queues: docs/redis-queues.md
       - Migrating from Redis: docs/redis-import.md
   - Operate:
+      - Checklist for production: docs/production.md
       - Sizing: docs/sizing.md
       - Running a cluster: docs/cluster.md
       - Members: docs/members.md
