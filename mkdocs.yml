@@ -72,6 +72,9 @@ nav:
       - Metrics: docs/metrics.md
       - Events: docs/events.md
       - Memory: docs/memory.md
+      - Rules of retries: docs/retries-reference.md
+      - Rules of membership: docs/members-reference.md
+      - Rules of sites: docs/sites-reference.md
   - Internals:
       - Design: docs/design.md
       - Go packages: docs/packages.md

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,7 +21,7 @@ import (
 type operator struct {
 	*testing.T
 	home string
-	// addresses has the address of each saved cluster's only member.
+	// addresses has the address of each saved cluster's only member, and the real one for each loopback address of the manual.
 	addresses map[string]string
 }
 
@@ -28,13 +29,25 @@ func newOperator(t *testing.T) *operator {
 	return &operator{T: t, home: t.TempDir(), addresses: make(map[string]string)}
 }
 
-// manualHost matches an address in the manual, such as east1:7600.
-var manualHost = regexp.MustCompile(`([a-z]+)\d:7600`)
+// manualHost matches an address in the manual, such as east1:7600 or 127.0.0.1:7612.
+var manualHost = regexp.MustCompile(`([a-z]+)\d:7600|127\.0\.0\.1:76\d\d\b`)
+
+// withRealAddresses replaces the manual's addresses with those of the test's members.
+func (o *operator) withRealAddresses(script string) string {
+	return manualHost.ReplaceAllStringFunc(script, func(host string) string {
+		cluster := manualHost.FindStringSubmatch(host)[1]
+		address, ok := o.addresses[cmp.Or(cluster, host)]
+		if !ok {
+			o.Fatalf("the test has no member for %s", host)
+		}
+		return address
+	})
+}
 
 // try runs a script, and returns all that it has printed.
 func (o *operator) try(script string) (out string, code int) {
 	o.Helper()
-	script = manualHost.ReplaceAllStringFunc(script, func(host string) string { return o.addresses[manualHost.FindStringSubmatch(host)[1]] })
+	script = o.withRealAddresses(script)
 	ringctl := fmt.Sprintf("ringctl() { %q --timeout %v \"$@\"; }\n", proctest.Binary(o.T, "ringctl"), proctest.Within)
 	ctx, cancel := context.WithTimeout(o.Context(), 2*proctest.Within)
 	defer cancel()
@@ -98,16 +111,9 @@ func (o *operator) found(name string, flags ...string) *proctest.Process {
 
 // manualBlocks returns the shell blocks of docs/sites.md, by the heading that they stand under.
 func manualBlocks(t *testing.T) map[string][]string {
-	page, err := os.ReadFile("../../docs/sites.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	blocks := make(map[string][]string)
-	for _, section := range regexp.MustCompile("\n##+ ").Split(string(page), -1) {
-		heading, _, _ := strings.Cut(section, "\n")
-		for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1) {
-			blocks[heading] = append(blocks[heading], block[1])
-		}
+	for _, section := range manualSections(t, "sites.md") {
+		blocks[section.heading] = section.blocks
 	}
 	return blocks
 }
@@ -118,14 +124,15 @@ func TestManualOfSites(t *testing.T) {
 	east := o.found("east", "--partitions=16")
 	o.found("west", "--partitions=32")
 	o.found("ship7", "--partitions=8")
-	ten := blocks["Two regions in ten commands"][0]
-	if n := len(regexp.MustCompile(`(?m)^[^#\s]`).FindAllString(ten, -1)); n != 10 {
+	ten := strings.Join(blocks["Two regions in ten commands"], "")
+	if n := len(commandAndOutput.FindAllString(ten, -1)); n != 10 {
 		t.Errorf("the page has %d commands", n)
 	}
 	o.expect(2, "ringctl --cluster west site link east east1:7600 --bucket-type default", "--site-tls-ca")
-	o.follow(ten)
-	o.follow(blocks["A standby"][0])
-	o.follow(blocks["Islands"][0])
+	o.replay(ten)
+	o.replay(blocks["A standby"]...)
+	o.replay(blocks["Islands"]...)
+	o.replay(blocks["Watching links"]...)
 
 	o.expect(0, "ringctl --cluster west bucket-type describe names", "mirror")
 	o.expect(2, "ringctl --cluster west put users bob early --bucket-type names", "ringctl site promote names")
@@ -134,9 +141,9 @@ func TestManualOfSites(t *testing.T) {
 	o.expect(0, "ringctl --cluster east bucket-type describe names", "home")
 
 	east.Kill()
-	o.follow(blocks["Losing a site"][0])
+	o.replay(blocks["Losing a site"]...)
 	o.found("east", "--partitions=8")
-	o.follow(blocks["Empty"][0])
+	o.replay(blocks["Empty"]...)
 	o.expect(0, "ringctl --cluster east get carts alice --bucket-type shop", "milk")
 }
 
@@ -146,8 +153,8 @@ func TestBadDaysOfSites(t *testing.T) {
 	o, blocks := newOperator(t), manualBlocks(t)
 	east := o.found("east", "--partitions=8")
 	west := o.found("west", "--partitions=8")
-	o.follow(blocks["Two regions in ten commands"][0])
-	o.follow(blocks["A standby"][0])
+	o.replay(blocks["Two regions in ten commands"]...)
+	o.replay(blocks["A standby"]...)
 	start := func(m *proctest.Process) {
 		m.Start("--listen", m.At.GRPC)
 		proctest.Of(t, m).WaitServing()
@@ -165,7 +172,7 @@ func TestBadDaysOfSites(t *testing.T) {
 
 	// The move is called off.
 	o.expect(0, "ringctl --cluster east site demote names --yes")
-	o.follow(blocks["Calling a move off"][0])
+	o.replay(blocks["Calling a move off"]...)
 
 	// East is back from old disks, twice.
 	put("a", "shop", "names")
@@ -183,7 +190,7 @@ func TestBadDaysOfSites(t *testing.T) {
 	awaitKeys("shop", "a b", "west")
 	awaitKeys("names", "a b", "west")
 	putBack()
-	o.follow(blocks["From old disks"][1])
+	o.replay(blocks["From old disks"][1])
 	o.expect(0, "cat newer-names.jsonl", `"b"`)
 	awaitKeys("names", "a", "east", "west")
 
@@ -192,7 +199,7 @@ func TestBadDaysOfSites(t *testing.T) {
 	awaitKeys("orders", "c", "west")
 	awaitKeys("names", "a c", "west")
 	putBack()
-	o.follow(blocks["From old disks"][0])
+	o.replay(blocks["From old disks"][0])
 	awaitKeys("shop", "a b c", "east", "west")
 	awaitKeys("names", "a c", "east", "west")
 
@@ -206,9 +213,9 @@ func TestBadDaysOfSites(t *testing.T) {
 	put("d", "shop", "orders", "names")
 	east.Kill()
 	start(west)
-	o.follow(blocks["Losing a site"][0])
+	o.replay(blocks["Losing a site"]...)
 	start(east)
-	o.follow(blocks["With its data"][0])
+	o.replay(blocks["With its data"]...)
 	o.expect(0, "cat names.jsonl", `"d"`)
 	awaitKeys("shop", "a b c d", "east", "west")
 	awaitKeys("orders", "c d", "east", "west")
@@ -241,16 +248,16 @@ func TestChangingPartitions(t *testing.T) {
 	}
 	write("old", 1)
 	o.found("new", strings.Fields(o.expect(0, `ringd() { echo "$@"; }; `+recipe[0]))...)
-	o.follow(recipe[1])
+	o.replay(recipe[1])
 	write("old", 2)
-	o.follow(recipe[2])
+	o.replay(recipe[2])
 	count("new", 2)
 	write("new", 3)
-	o.follow(blocks["The way back"][0])
+	o.replay(blocks["The way back"]...)
 	count("old", 3)
 	write("old", 4)
-	o.follow(recipe[2])
-	o.follow(blocks["Retiring a site"][0])
+	o.replay(recipe[2])
+	o.replay(blocks["Retiring a site"]...)
 	old.Kill()
 	write("new", 5)
 	count("new", 5)

@@ -17,7 +17,7 @@ func TestWritesAtAStandby(t *testing.T) {
 		ringctl --cluster east grant --action list,read,write,administer --bucket-type shop --to link`)
 	o.expect(0, `ringctl --cluster west site link east east1:7600 --as west --bucket-type shop \
 		--site-tls-ca east.crt --site-user link --site-password-file link.password`)
-	o.follow(blocks["A standby"][0])
+	o.replay(blocks["A standby"]...)
 	west := func(code int, args string, texts ...string) {
 		t.Helper()
 		o.expect(code, fmt.Sprintf("ringctl --cluster west %s --bucket-type orders", args), texts...)
@@ -27,7 +27,7 @@ func TestWritesAtAStandby(t *testing.T) {
 	west(1, "import keys.jsonl --bucket open", "read-only")
 	west(1, "restore saved", "read-only")
 	o.expect(0, "ringctl --cluster west site list", "orders (pull, read-only)")
-	o.follow(blocks["Writes at a standby"][0])
+	o.replay(blocks["Writes at a standby"]...)
 
 	o.expect(0, `ringctl --cluster east grant --action write --bucket-type orders --to link; ringctl --cluster west site open orders`)
 	west(0, "put open 18 tea")

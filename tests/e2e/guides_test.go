@@ -1,0 +1,101 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/ringd/ringd/internal/testing/proctest"
+)
+
+// practiceCluster starts members with the names of "ringd dev", and lets the manual's addresses lead to them.
+func (o *operator) practiceCluster(size int, options ...proctest.Option) *proctest.Cluster {
+	c := proctest.Of(o.T)
+	// The guides show a cluster without alarms, which a busy machine must not raise.
+	options = append(options, proctest.Host(proctest.RandomHost()), proctest.Args("--alarm-patience=10"))
+	for i := range size {
+		c.Members = append(c.Members, proctest.New(o.T, fmt.Sprint("n", i), o.TempDir(), options...))
+	}
+	c.Bootstrap(32)
+	for i, m := range c.Members {
+		o.addresses[fmt.Sprintf("127.0.0.1:76%d0", i)] = m.At.GRPC
+		o.addresses[fmt.Sprintf("127.0.0.1:76%d2", i)] = m.At.HTTP
+	}
+	return c
+}
+
+// startMember runs a command that starts a member in the background, but with a free port and a temporary directory.
+func (o *operator) startMember(command string) {
+	o.Helper()
+	parts := regexp.MustCompile(`^ringd --data-dir \S+ --name (\S+) --listen \S+ (.*) 2>\S+ &$`).FindStringSubmatch(command)
+	if parts == nil {
+		o.Fatalf("%q starts no member", command)
+	}
+	proctest.New(o.T, parts[1], o.TempDir()).Start(strings.Fields(o.withRealAddresses(parts[2]))...)
+}
+
+// followGuide replays all sessions of a page in order. Each section has to set its own variables.
+// The map has, by heading, what the page tells the reader to do in words.
+func (o *operator) followGuide(page string, before map[string]func()) {
+	o.Helper()
+	sessions := 0
+	for _, section := range manualSections(o.T, page) {
+		if prepare, ok := before[section.heading]; ok {
+			prepare()
+			delete(before, section.heading)
+		}
+		variables := "RINGCTL_ADDR=" + o.addresses["127.0.0.1:7600"]
+		if err := os.WriteFile(filepath.Join(o.home, "variables"), []byte(variables), 0o600); err != nil {
+			o.Fatal(err)
+		}
+		for _, block := range section.blocks {
+			if isSession(block) {
+				o.replay(block)
+				sessions++
+			}
+		}
+	}
+	if sessions == 0 || len(before) > 0 {
+		o.Fatalf("%s has %d sessions, and lacks the headings %v", page, sessions, before)
+	}
+}
+
+func TestGuidesForBeginners(t *testing.T) {
+	t.Parallel()
+	o := newOperator(t)
+	o.practiceCluster(3)
+	o.followGuide("production.md", nil)
+	o.followGuide("concepts.md", nil)
+	if _, err := exec.LookPath("curl"); err != nil {
+		t.Skip("the guide to retries needs curl")
+	}
+	o.followGuide("retries.md", nil)
+}
+
+func TestGuideToMembers(t *testing.T) {
+	t.Parallel()
+	o := newOperator(t)
+	c := o.practiceCluster(3)
+	o.expect(0, "ringctl --addr 127.0.0.1:7600 put carts alice milk --w all")
+	o.followGuide("members.md", map[string]func(){
+		"A member that is gone for good": func() { c.Members[2].Kill() },
+		"Raising the replication factor": func() {
+			o.expect(0, "ringctl --addr 127.0.0.1:7600 get carts alice --r all", "milk")
+			o.practiceCluster(1)
+		},
+	})
+}
+
+// The other sessions of this page are replayed in sites_manual_test.go.
+func TestGuideToSitesOnOneMachine(t *testing.T) {
+	t.Parallel()
+	o := newOperator(t)
+	dev := startDev(t, t.TempDir(), "--sites=2", "--nodes=1")
+	o.addresses["127.0.0.1:7600"] = dev.addrs[0]
+	o.addresses["127.0.0.1:7630"] = dev.addrs[len(dev.addrs)-1]
+	o.replay(manualSections(t, "sites.md")[0].blocks...)
+}
