@@ -14,10 +14,14 @@ import (
 func Count(o causal.Object, now int64) (Sum, error) {
 	current := o.Current(now)
 	s, err := SumOf(current.Siblings)
+	if err != nil || len(current.Siblings) == len(o.Siblings) {
+		return s, err
+	}
+	all, err := SumOf(o.Siblings)
 	if err != nil {
 		return nil, err
 	}
-	return s.withRemovals(o, current)
+	return all.afterExpiry(s), nil
 }
 
 // Added returns the encoded state of the counter o after applying the increment with dot d at the
@@ -27,17 +31,11 @@ func Added(o causal.Object, now int64, d causal.Dot, increment []byte) ([]byte, 
 	if err != nil {
 		return nil, err
 	}
-	current := o.Current(now)
-	s, err := SumOf(current.Siblings)
+	s, err := Count(o, now)
 	if err != nil {
 		return nil, err
 	}
-	// Add the increment before merging the removals recorded in expired siblings. A removal carries an
-	// actor's old running total (Tally), and the increment must not be added to that stale total.
-	if s, err = s.Add(d, delta).withRemovals(o, current); err != nil {
-		return nil, err
-	}
-	return s.Append(nil), nil
+	return s.Add(d, delta).Append(nil), nil
 }
 
 // Swept returns the value of the tombstone with which the expiry sweep replaces the expired siblings of a counter.
@@ -46,17 +44,25 @@ func Swept(replaced []causal.Sibling) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.removals().Append(nil), nil
+	return s.afterExpiry(nil).Append(nil), nil
 }
 
-// withRemovals returns s, the sum of the unexpired siblings of o, joined with the removals recorded
-// in the expired siblings.
-func (s Sum) withRemovals(o, current causal.Object) (Sum, error) {
-	if len(current.Siblings) == len(o.Siblings) {
-		return s, nil
+// afterExpiry returns what is left of s, the sum of all siblings: its removals, and the sum of the
+// unexpired siblings.
+//
+// That may set a tally back to an earlier state, while another owner still has the later one. Such
+// a tally gets an end marker. If its actor continued it, a removal of the later state would
+// subtract increments that the tally no longer contains.
+func (s Sum) afterExpiry(unexpired Sum) Sum {
+	left := unexpired.Join(s.removals())
+	var markers Sum
+	for _, t := range s {
+		i, isLeft := slices.BinarySearchFunc(left, t, compareTallies)
+		if isLeft && left[i].At < t.At && t.Actor != restoreActor {
+			markers = append(markers, t.endMarker())
+		}
 	}
-	all, err := SumOf(o.Siblings)
-	return s.Join(all.removals()), err
+	return left.Join(markers)
 }
 
 // removals returns only the part of s that has been removed.

@@ -12,7 +12,7 @@ import (
 )
 
 // Tally is one actor's contribution to a counter. The actor starts a new Tally if its vnode has
-// discarded its record of the counter since the last increment.
+// discarded its record of the counter since the last increment, or if that increment has expired.
 type Tally struct {
 	Actor causal.Actor
 	// From is the Dot.Counter of the first increment in this tally.
@@ -74,8 +74,8 @@ func compareTallies(a, b Tally) int {
 }
 
 // Add returns s after an increment by delta with the dot d. The vnode that issued d must already
-// have merged s. The increment goes into the last [Tally] of d.Actor, or into a new Tally if the
-// sum would exceed tallySumMax.
+// have merged s. The increment goes into the last [Tally] of d.Actor, or into a new Tally if that
+// one has ended or its sum would exceed tallySumMax.
 func (s Sum) Add(d causal.Dot, delta int64) Sum {
 	out := slices.Clone(s)
 	i, _ := slices.BinarySearchFunc(out, Tally{Actor: d.Actor, From: d.Counter}, compareTallies)
@@ -92,10 +92,16 @@ func (s Sum) Add(d causal.Dot, delta int64) Sum {
 // Tally.Removed always fits in an int64.
 const tallySumMax = math.MaxInt64 >> 1
 
-// takes reports whether delta can be added to t without exceeding tallySumMax.
+// endMarker returns an empty, removed tally that sorts after t. It takes no increments, so the
+// actor's next one starts a new tally.
+func (t Tally) endMarker() Tally {
+	return Tally{Actor: t.Actor, From: t.At, At: t.At, RemovedAt: t.At}
+}
+
+// takes reports whether delta can be added to t: t is no end marker, and stays within tallySumMax.
 func (t Tally) takes(delta int64) bool {
 	fits := func(n int64) bool { return -tallySumMax <= n && n <= tallySumMax }
-	return fits(t.Sum) && fits(delta) && fits(t.Sum+delta)
+	return t != t.endMarker() && fits(t.Sum) && fits(delta) && fits(t.Sum+delta)
 }
 
 // Remove returns s with all its increments marked as removed.

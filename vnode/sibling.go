@@ -1,6 +1,7 @@
 package vnode
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/ringd/ringd/causal"
@@ -37,12 +38,13 @@ func needsMajority(before causal.Object, w *replica.Write) bool {
 }
 
 // setValue computes the value of s, the sibling that a write adds to the old object (before). Some
-// writes build on the old siblings' values, but may use only those that a majority of owners has
-// confirmed. The unconfirmed siblings are returned, and the caller must keep them beside s. The
+// writes build on the old siblings' values, and read them from a majority of owners first. If
+// that read has failed, setValue returns the siblings that the caller must keep beside s. The
 // argument now is in Unix milliseconds.
 func setValue(
 	s *causal.Sibling, before causal.Object, ctx causal.Context, m *replica.Coordinate, now int64,
 ) (kept []causal.Sibling, err error) {
+	isUnconfirmed := m.Present != nil && m.Present[0] == nil
 	switch w := &m.Write; {
 	case w.Change == crdt.Increment && w.IsSweep():
 		s.Value, err = crdt.Swept(replaced(before, ctx))
@@ -52,12 +54,16 @@ func setValue(
 		s.Meta = causal.SweepMeta(replaced(before, ctx))
 	case w.Delete:
 	case w.Change == crdt.Increment:
-		s.Meta = before.Current(now).Since()
+		current := before.Current(now)
+		s.Meta = current.Since()
+		if isUnconfirmed {
+			kept = expiredCounts(before, current)
+		}
 		s.Value, err = crdt.Added(before, now, s.Dot, w.Value)
 	case w.Change == crdt.Observe:
 		current := before.Current(now)
 		s.Meta = current.Since()
-		if m.Present != nil && m.Present[0] == nil {
+		if isUnconfirmed {
 			current.Siblings, kept, s.Meta = crdt.Unconfirmed(current)
 		}
 		s.Value, err = w.Change.Value(current.Siblings, w.Value)
@@ -65,6 +71,22 @@ func setValue(
 		s.Value = w.Value
 	}
 	return kept, err
+}
+
+// expiredCountsMax bounds the expired siblings of a counter. An isolated owner would otherwise add
+// one with each expiry.
+const expiredCountsMax = 8
+
+// expiredCounts returns the newest values of the counter o that are not current, in the order of
+// their dots. They still count if an increment that this vnode has missed has prolonged them.
+func expiredCounts(o, current causal.Object) []causal.Sibling {
+	expired := slices.DeleteFunc(slices.Clone(o.Siblings), func(s causal.Sibling) bool {
+		return s.Tombstone || current.HasDot(s.Dot)
+	})
+	slices.SortFunc(expired, func(a, b causal.Sibling) int { return cmp.Compare(b.Time, a.Time) })
+	expired = expired[:min(len(expired), expiredCountsMax)]
+	slices.SortFunc(expired, func(a, b causal.Sibling) int { return a.Dot.Compare(b.Dot) })
+	return expired
 }
 
 // replaced returns the siblings that a write replaces: those in the old object (before) that the

@@ -28,6 +28,8 @@ type owners struct {
 	away int
 	// isUnnoticed says that the members take each other for up, in spite of the cut.
 	isUnnoticed bool
+	// losesReads says that the reads of single keys don't reach other owners, although writes do.
+	losesReads bool
 	// reads counts the reads that owners were sent.
 	reads int
 	busy  chan struct{} // has an element while an op runs
@@ -129,7 +131,10 @@ func (m *owners) drive(step func(replica.Event) (sends []replica.Send, tick time
 		sends, tick, isDone := step(events[0])
 		events = events[1:]
 		for _, s := range sends {
+			_, isRead := s.Message.(replica.Read)
 			switch to := int(s.To[0]) - 1; {
+			case isRead && m.losesReads && to != m.at:
+				events = append(events, replica.Lost{Seq: s.Seq})
 			case m.reaches(to):
 				for _, answer := range m.ask(to, s.Message) {
 					events = append(events, replica.Answer{Seq: s.Seq, Message: answer})

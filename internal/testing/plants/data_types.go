@@ -21,8 +21,8 @@ var dataTypes = []Plant{
 		Mistake: "an increment builds on one sibling of the counter but replaces all of them, so concurrent increments are lost",
 		Edits: []Edit{{
 			File: "crdt/apply.go",
-			Old:  "\tif s, err = s.Add(d, delta)",
-			New:  "\ts, _ = SumOf(current.Siblings[:min(len(current.Siblings), 1)])\n\tif s, err = s.Add(d, delta)",
+			Old:  "\treturn s.Add(d, delta)",
+			New:  "\ts, _ = SumOf(o.Siblings[:min(len(o.Siblings), 1)])\n\treturn s.Add(d, delta)",
 		}},
 		Tested: &Tested{Package: "./crdt", Test: "TestCounter"},
 	},
