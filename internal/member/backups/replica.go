@@ -65,6 +65,17 @@ func ask[A replica.Message](ctx context.Context, r ownReplica, m replica.Message
 	return answer, nil
 }
 
+// catchUp gets the writes that the vnode lacks from the other owners, and returns its incarnation.
+// Before a read of the whole partition, that includes records which the disk has lost unnoticed.
+func (r ownReplica) catchUp(ctx context.Context, bucketTypes []string, readsAll bool) (incarnation uint64, _ error) {
+	if readsAll {
+		if err := r.vnodes.VerifyRecords(ctx, r.partition); err != nil {
+			return 0, err
+		}
+	}
+	return r.vnodes.CatchUp(ctx, r.partition, bucketTypes)
+}
+
 // status returns the vnode's status. It fails if the vnode is missing data, or if its incarnation
 // (an ID that changes on every restart or data loss) differs from the given one.
 func (r ownReplica) status(ctx context.Context, incarnation uint64) (replica.StatusAnswer, error) {

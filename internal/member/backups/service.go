@@ -45,6 +45,7 @@ type Config struct {
 // Vnodes is the part of maintenance.Runner that backups use.
 type Vnodes interface {
 	CatchUp(ctx context.Context, p ring.PartitionID, bucketTypes []string) (incarnation uint64, _ error)
+	VerifyRecords(ctx context.Context, p ring.PartitionID) error
 	AskOwn(ctx context.Context, p ring.PartitionID, m replica.Message) (replica.Message, error)
 	AwaitBudget(ctx context.Context, bytes int)
 }

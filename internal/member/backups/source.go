@@ -55,8 +55,9 @@ func (s *partitionReader) readPiece(
 		return origin, fmt.Errorf("invalid backup task: there is no partition %d", wanted.Partition)
 	}
 	own := ownReplica{vnodes: s.config.Vnodes(), partition: ring.PartitionID(wanted.Partition), pace: s.pace}
+	origin.IsFull = len(wanted.Since) == 0
 	resume := s.suspend()
-	incarnation, err := own.vnodes.CatchUp(ctx, own.partition, t.BucketTypes)
+	incarnation, err := own.catchUp(ctx, t.BucketTypes, origin.IsFull)
 	resume()
 	if err != nil {
 		return origin, err
@@ -66,7 +67,6 @@ func (s *partitionReader) readPiece(
 		return origin, err
 	}
 	next := partitionCheckpoint{Begin: markOf(begin), LargeGroups: make(map[uint64]uint64)}
-	origin.IsFull = len(wanted.Since) == 0
 	var changed []replica.Key
 	if !origin.IsFull {
 		changed, err = own.changesSince(ctx, t.BucketTypes, wanted.Since, &next)

@@ -2,6 +2,7 @@ package maintenance
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -112,31 +113,61 @@ func (mr *Runner) AskOwn(ctx context.Context, p ring.PartitionID, m replica.Mess
 	})
 }
 
+// VerifyRecords returns once this member's vnode of p has compared its records with its Merkle
+// trees, which it does once after each start. If records were lost, the vnode then knows of it.
+func (mr *Runner) VerifyRecords(ctx context.Context, p ring.PartitionID) error {
+	for {
+		_, err := mr.askOnce(ctx, replica.Envelope{
+			To:        mr.self,
+			Epoch:     mr.node.State().Ring.Epoch(),
+			Partition: p,
+			Deadline:  clock.Now().Add(answerWithin),
+			Message:   replica.VerifyRecords{},
+		})
+		if !isOverloaded(err) || ctx.Err() != nil {
+			return err
+		}
+		mr.AwaitBudget(ctx, replica.VerifiedBytes)
+	}
+}
+
 // askWithRetries sends a message to a vnode, and returns the answer. It retries while the vnode is
 // overloaded, for at most answerWithin.
 func (mr *Runner) askWithRetries(ctx context.Context, env replica.Envelope) (replica.Message, error) {
-	env.From = mr.self
 	env.Deadline = clock.Now().Add(answerWithin)
 	ctx, cancel := context.WithDeadline(ctx, env.Deadline)
 	defer cancel()
 	for {
-		outcomes := make(chan replica.Event, 1)
-		mr.coord.Ask(env, 0, func(e replica.Event, _ replica.Spent) { outcomes <- e })
-		var outcome replica.Event
-		select {
-		case outcome = <-outcomes:
-		case <-ctx.Done():
-		}
-		answer, isAnswered := outcome.(replica.Answer)
-		if !isAnswered {
-			return nil, fmt.Errorf("member %s has not answered", mr.node.NameOf(env.To))
-		}
-		failure, hasFailed := answer.Message.(replica.Failure)
-		if !hasFailed {
-			return answer.Message, nil
-		}
-		if failure.Err.Kind != replica.KindOverloaded || !clock.Sleep(ctx, overloadedPause) {
-			return nil, failure.Err
+		answer, err := mr.askOnce(ctx, env)
+		if !isOverloaded(err) || !clock.Sleep(ctx, overloadedPause) {
+			return answer, err
 		}
 	}
+}
+
+func isOverloaded(err error) bool {
+	refusal, ok := errors.AsType[*replica.Error](err)
+	return ok && refusal.Kind == replica.KindOverloaded
+}
+
+// askOnce sends a message to a vnode, and waits for the answer until env.Deadline.
+func (mr *Runner) askOnce(ctx context.Context, env replica.Envelope) (replica.Message, error) {
+	env.From = mr.self
+	ctx, cancel := context.WithDeadline(ctx, env.Deadline)
+	defer cancel()
+	outcomes := make(chan replica.Event, 1)
+	mr.coord.Ask(env, 0, func(e replica.Event, _ replica.Spent) { outcomes <- e })
+	var outcome replica.Event
+	select {
+	case outcome = <-outcomes:
+	case <-ctx.Done():
+	}
+	answer, isAnswered := outcome.(replica.Answer)
+	if !isAnswered {
+		return nil, fmt.Errorf("member %s has not answered", mr.node.NameOf(env.To))
+	}
+	if failure, hasFailed := answer.Message.(replica.Failure); hasFailed {
+		return nil, failure.Err
+	}
+	return answer.Message, nil
 }
