@@ -26,6 +26,9 @@ func (e *InUseError) Error() string {
 // not wait: if the directory is locked already, it returns an *InUseError.
 func Lock(dir string) (*os.File, error) {
 	f, err := os.OpenFile(filepath.Join(dir, LockFile), os.O_RDWR|os.O_CREATE, 0o600)
+	if errors.Is(err, syscall.EIO) {
+		return nil, fmt.Errorf("locking the data directory: %w; if that lasts and no ringd uses the directory, remove the file", err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("locking the data directory: %w", err)
 	}

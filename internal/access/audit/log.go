@@ -3,11 +3,13 @@ package audit
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/netip"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 	"unicode"
 	"unicode/utf16"
@@ -86,7 +88,11 @@ func Open(path string, logger *slog.Logger) (*Log, error) {
 	l := &Log{file: rotatingFile{path: path, bytesMax: fileBytesMax}, logger: logger}
 	l.file.acts = &rotatingFile{path: path + ".acts", bytesMax: fileBytesMax}
 	l.mu.similar = make(map[rateLimitKey]int)
-	return l, l.file.append(nil, false)
+	err := l.file.append(nil, false)
+	if errors.Is(err, syscall.EIO) {
+		err = fmt.Errorf("%w; if that lasts, move the file away", err)
+	}
+	return l, err
 }
 
 // Record writes an event. If it is an action that may have had an effect, it is on the disk when
