@@ -71,7 +71,7 @@ func TestLostFilesOfTheStore(t *testing.T) {
 	remove("*.log")
 	m.Start()
 	awaitAllOwners()
-	mustSay(t, m.Log(), ".log is missing", "store_incomplete")
+	mustSay(t, m.Log(), ".log is missing", "store_incomplete", "corrupt_keys=[all]")
 	wait.For(t, "an alarm about the disk", func(ctx context.Context) error {
 		if alarms := c.Ctl().Run(ctx, "alarms").Output(); !strings.Contains(alarms, "disk_failing (m0)") {
 			return errors.New(alarms)

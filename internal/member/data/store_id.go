@@ -111,12 +111,20 @@ func markLost(
 
 // describeKeys says which keys lie in the corrupt ranges.
 func describeKeys(r *ring.Ring, corrupt []storage.Range) (described []string) {
+	if slices.ContainsFunc(corrupt, hasAllKeys) { // as after the loss of a write-ahead log
+		return []string{"all"}
+	}
 	for p := range r.Partitions() {
 		if keys := vnode.DescribeKeys(ring.PartitionID(p), corrupt); keys != "" {
 			described = append(described, fmt.Sprintf("partition %d: %s", p, keys))
 		}
 	}
 	return described
+}
+
+func hasAllKeys(r storage.Range) bool {
+	all := storage.AllRange()
+	return slices.Equal(r.Lower, all.Lower) && slices.Equal(r.Upper, all.Upper)
 }
 
 // hasName reports whether the store has the given name in every keyspace. It skips a keyspace if
