@@ -110,12 +110,15 @@ func repairTo(clusterState *state.State, p RepairProgress) *ringdv1.RepairProgre
 }
 
 // Transfers implements ringdv1.AdminServer.
-func (s *Admin) Transfers(context.Context, *ringdv1.TransfersRequest) (*ringdv1.TransfersResponse, error) {
+func (s *Admin) Transfers(ctx context.Context, r *ringdv1.TransfersRequest) (*ringdv1.TransfersResponse, error) {
 	clusterState, err := s.state()
 	if err != nil {
 		return nil, err
 	}
-	t := s.backend.Transfers()
+	t, err := s.transfers(ctx, r.GetAwaitHints())
+	if err != nil {
+		return nil, statusOf(err)
+	}
 	h, a := t.Hints, t.AntiEntropy
 	out := &ringdv1.TransfersResponse{
 		MemberId: s.backend.Self().ID.String(),
@@ -150,6 +153,20 @@ func (s *Admin) Transfers(context.Context, *ringdv1.TransfersRequest) (*ringdv1.
 		out.Rebuilding = append(out.Rebuilding, uint32(p))
 	}
 	return out, nil
+}
+
+// transfers returns the member's transfers. If awaitsHints is set, it first waits for hinted handoff.
+func (s *Admin) transfers(ctx context.Context, awaitsHints bool) (Transfers, error) {
+	waiter, canWait := s.backend.(interface {
+		AwaitHints(context.Context) (left int64, _ error)
+	})
+	if !awaitsHints || !canWait {
+		return s.backend.Transfers(), nil
+	}
+	left, err := waiter.AwaitHints(ctx)
+	t := s.backend.Transfers()
+	t.Hints.Kept = int(left)
+	return t, err
 }
 
 func transferTo(clusterState *state.State, t Transfer) *ringdv1.Transfer {

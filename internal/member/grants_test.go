@@ -24,6 +24,7 @@ func TestGrants(t *testing.T) {
 	t.Run("a writer learns no value", s.testWriteOnly)
 	t.Run("an overflow quotes no counter to a writer", s.testOverflow)
 	t.Run("a hand-written lock reaches no further than the grant", s.testHandWrittenLock)
+	t.Run("only an administrator restores beyond the limits", s.testRestoreBeyondLimits)
 	t.Run("a listing hides other buckets", s.testListing)
 	t.Run("a grant can't widen itself", s.testDelegation)
 	t.Run("a pipeline follows roles", s.testOpenPipeline)
@@ -43,6 +44,21 @@ func (s securedMember) testItems(t *testing.T) {
 	equal(t, "the refused value is stored", read.Found, false)
 	equal(t, "the audited object", s.audited(t, "batcher", "KV.Put", audit.Denied).Object, `bucket "their\ns" of type "default"`)
 	equal(t, "the audit log has the value", strings.Contains(s.auditText(t), "a stored value"), false)
+}
+
+func (s securedMember) testRestoreBeyondLimits(t *testing.T) {
+	restore := func(conn *grpc.ClientConn, ignoresLimits bool) error {
+		record := &ringdv1.Record{Key: keyInBucket("restored"), Siblings: []*ringdv1.Sibling{{Value: make([]byte, 1<<20+1)}}}
+		got, err := ringdv1.NewRecordsClient(conn).Restore(t.Context(), &ringdv1.RestoreRequest{
+			BucketType: record.Key.BucketType, Bucket: record.Key.Bucket, Records: []*ringdv1.Record{record}, IgnoreSizeLimits: ignoresLimits,
+		})
+		must(t, err)
+		return errorOf(got.Results[0].Error)
+	}
+	owner := s.newUser(t, "restorer", oneBucket("restored"), ringdv1.Action_ACTION_ADMINISTER)
+	says(t, restore(owner, true), "value_bytes_max")
+	says(t, restore(s.admin, false), "value_bytes_max")
+	must(t, restore(s.admin, true))
 }
 
 func (s securedMember) testWriteOnly(t *testing.T) {

@@ -90,6 +90,14 @@ func (m *Member) Transfers() api.Transfers {
 	return m.maintenance.Transfers()
 }
 
+// AwaitHints waits briefly for hinted handoff, and returns how many hints the member still keeps.
+func (m *Member) AwaitHints(ctx context.Context) (left int64, _ error) {
+	if !m.serving.Load() {
+		return 0, errNotServing
+	}
+	return m.maintenance.AwaitHints(ctx)
+}
+
 // Incomplete implements api.Backend.
 func (m *Member) Incomplete() api.Incomplete {
 	if !m.serving.Load() {

@@ -420,10 +420,13 @@ type RestoreRequest struct {
 	// together, in the order of Scan.
 	Prune *Prune `protobuf:"bytes,3,opt,name=prune,proto3" json:"prune,omitempty"`
 	// bucket_type is that of all records, and so is bucket unless it is empty. The caller's grant has to cover them.
-	BucketType    string `protobuf:"bytes,4,opt,name=bucket_type,json=bucketType,proto3" json:"bucket_type,omitempty"`
-	Bucket        []byte `protobuf:"bytes,5,opt,name=bucket,proto3" json:"bucket,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	BucketType string `protobuf:"bytes,4,opt,name=bucket_type,json=bucketType,proto3" json:"bucket_type,omitempty"`
+	Bucket     []byte `protobuf:"bytes,5,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	// ignore_size_limits exempts the records from the settings that limit keys, values, metadata and siblings. A backup may
+	// have data from a time of higher limits. It has no effect unless the caller may change these settings.
+	IgnoreSizeLimits bool `protobuf:"varint,6,opt,name=ignore_size_limits,json=ignoreSizeLimits,proto3" json:"ignore_size_limits,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *RestoreRequest) Reset() {
@@ -489,6 +492,13 @@ func (x *RestoreRequest) GetBucket() []byte {
 		return x.Bucket
 	}
 	return nil
+}
+
+func (x *RestoreRequest) GetIgnoreSizeLimits() bool {
+	if x != nil {
+		return x.IgnoreSizeLimits
+	}
+	return false
 }
 
 // Prune says where an object is split between requests. Each request prunes only its own range of the object.
@@ -683,14 +693,15 @@ const file_ringd_v1_records_proto_rawDesc = "" +
 	"\x05after\x18\x02 \x01(\fR\x05after\"h\n" +
 	"\fScanResponse\x12*\n" +
 	"\arecords\x18\x01 \x03(\v2\x10.ringd.v1.RecordR\arecords\x12,\n" +
-	"\x06cursor\x18\x02 \x01(\v2\x14.ringd.v1.ScanCursorR\x06cursor\"\xba\x01\n" +
+	"\x06cursor\x18\x02 \x01(\v2\x14.ringd.v1.ScanCursorR\x06cursor\"\xe8\x01\n" +
 	"\x0eRestoreRequest\x12*\n" +
 	"\arecords\x18\x01 \x03(\v2\x10.ringd.v1.RecordR\arecords\x12\x1c\n" +
 	"\toverwrite\x18\x02 \x01(\bR\toverwrite\x12%\n" +
 	"\x05prune\x18\x03 \x01(\v2\x0f.ringd.v1.PruneR\x05prune\x12\x1f\n" +
 	"\vbucket_type\x18\x04 \x01(\tR\n" +
 	"bucketType\x12\x16\n" +
-	"\x06bucket\x18\x05 \x01(\fR\x06bucket\"B\n" +
+	"\x06bucket\x18\x05 \x01(\fR\x06bucket\x12,\n" +
+	"\x12ignore_size_limits\x18\x06 \x01(\bR\x10ignoreSizeLimits\"B\n" +
 	"\x05Prune\x12%\n" +
 	"\x05after\x18\x01 \x01(\v2\x0f.ringd.v1.EntryR\x05after\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\"\xc6\x02\n" +

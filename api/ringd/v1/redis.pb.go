@@ -7,12 +7,11 @@
 package ringdv1
 
 import (
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
-
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -297,18 +296,15 @@ func file_ringd_v1_redis_proto_rawDescGZIP() []byte {
 	return file_ringd_v1_redis_proto_rawDescData
 }
 
-var (
-	file_ringd_v1_redis_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
-	file_ringd_v1_redis_proto_goTypes  = []any{
-		(*RedisRequest)(nil),         // 0: ringd.v1.RedisRequest
-		(*RedisTransaction)(nil),     // 1: ringd.v1.RedisTransaction
-		(*RedisCommand)(nil),         // 2: ringd.v1.RedisCommand
-		(*RedisResponse)(nil),        // 3: ringd.v1.RedisResponse
-		(*RedisResponse_Result)(nil), // 4: ringd.v1.RedisResponse.Result
-		(*ErrorDetail)(nil),          // 5: ringd.v1.ErrorDetail
-	}
-)
-
+var file_ringd_v1_redis_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_ringd_v1_redis_proto_goTypes = []any{
+	(*RedisRequest)(nil),         // 0: ringd.v1.RedisRequest
+	(*RedisTransaction)(nil),     // 1: ringd.v1.RedisTransaction
+	(*RedisCommand)(nil),         // 2: ringd.v1.RedisCommand
+	(*RedisResponse)(nil),        // 3: ringd.v1.RedisResponse
+	(*RedisResponse_Result)(nil), // 4: ringd.v1.RedisResponse.Result
+	(*ErrorDetail)(nil),          // 5: ringd.v1.ErrorDetail
+}
 var file_ringd_v1_redis_proto_depIdxs = []int32{
 	1, // 0: ringd.v1.RedisRequest.transactions:type_name -> ringd.v1.RedisTransaction
 	2, // 1: ringd.v1.RedisTransaction.commands:type_name -> ringd.v1.RedisCommand

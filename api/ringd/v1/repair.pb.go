@@ -245,7 +245,10 @@ func (x *RepairProgress) GetDone() bool {
 }
 
 type TransfersRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// await_hints delays the answer, by up to 15 seconds, until the member has delivered its hints to the owners that are up.
+	// hints.kept is then counted anew. Otherwise it may be as old as the setting hint_every.
+	AwaitHints    bool `protobuf:"varint,1,opt,name=await_hints,json=awaitHints,proto3" json:"await_hints,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -278,6 +281,13 @@ func (x *TransfersRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use TransfersRequest.ProtoReflect.Descriptor instead.
 func (*TransfersRequest) Descriptor() ([]byte, []int) {
 	return file_ringd_v1_repair_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *TransfersRequest) GetAwaitHints() bool {
+	if x != nil {
+		return x.AwaitHints
+	}
+	return false
 }
 
 type TransfersResponse struct {
@@ -1497,8 +1507,10 @@ const file_ringd_v1_repair_proto_rawDesc = "" +
 	"bytes_read\x18\a \x01(\x04R\tbytesRead\x12\x1d\n" +
 	"\n" +
 	"last_error\x18\b \x01(\tR\tlastError\x12\x12\n" +
-	"\x04done\x18\t \x01(\bR\x04done\"\x12\n" +
-	"\x10TransfersRequest\"\xd8\a\n" +
+	"\x04done\x18\t \x01(\bR\x04done\"3\n" +
+	"\x10TransfersRequest\x12\x1f\n" +
+	"\vawait_hints\x18\x01 \x01(\bR\n" +
+	"awaitHints\"\xd8\a\n" +
 	"\x11TransfersResponse\x12\x1b\n" +
 	"\tmember_id\x18\x01 \x01(\tR\bmemberId\x120\n" +
 	"\ttransfers\x18\x02 \x03(\v2\x12.ringd.v1.TransferR\ttransfers\x127\n" +

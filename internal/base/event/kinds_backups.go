@@ -8,4 +8,5 @@ var (
 	BackupFailed      = warning("backup_failed", "a backup has failed")
 	BackupsRemoved    = info("backups_removed", "backups that backup_keep no longer needs were removed")
 	BackupsNotRemoved = warning("backups_not_removed", "the new backup is good, but old ones could not be removed")
+	BackupHintsLeft   = info("backup_hints_left", "a backup may lack writes that only hints or unreachable members have")
 )

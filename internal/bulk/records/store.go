@@ -17,11 +17,12 @@ import (
 const wholeBytesMax = 24 << 20
 
 // Batch holds records of one bucket type that are stored together. A record of more than a few MiB
-// must be alone in its batch. Overwrite and Prune are as in ringdv1.RestoreRequest.
+// must be alone in its batch. The other fields are as in ringdv1.RestoreRequest.
 type Batch struct {
-	Records   []*ringdv1.Record
-	Overwrite bool
-	Prune     *ringdv1.Prune
+	Records          []*ringdv1.Record
+	Overwrite        bool
+	Prune            *ringdv1.Prune
+	IgnoreSizeLimits bool
 }
 
 // StoreResult is the result of storing a Batch.
@@ -36,7 +37,7 @@ type StoreResult struct {
 func (c BulkClient) Store(ctx context.Context, b Batch) (StoreResult, error) {
 	r := b.Records[0]
 	if len(b.Records) == 1 && (len(r.Siblings) > 1 || len(r.Earlier) > 1) && proto.Size(r) > wholeBytesMax {
-		return c.storePieces(ctx, r, b.Overwrite)
+		return c.storePieces(ctx, b)
 	}
 	stored := StoreResult{Results: make([]client.RestoreResult, len(b.Records))}
 	open := make([]int, len(b.Records)) // indexes of the records without a result
@@ -71,10 +72,11 @@ func (c BulkClient) Store(ctx context.Context, b Batch) (StoreResult, error) {
 func (b Batch) request(indexes []int) *ringdv1.RestoreRequest {
 	first := b.Records[0].Key
 	r := &ringdv1.RestoreRequest{
-		BucketType: first.GetBucketType(),
-		Bucket:     first.GetBucket(),
-		Overwrite:  b.Overwrite,
-		Prune:      b.Prune,
+		BucketType:       first.GetBucketType(),
+		Bucket:           first.GetBucket(),
+		Overwrite:        b.Overwrite,
+		Prune:            b.Prune,
+		IgnoreSizeLimits: b.IgnoreSizeLimits,
 	}
 	for _, i := range indexes {
 		r.Records = append(r.Records, b.Records[i])
@@ -110,15 +112,17 @@ func piecesOf(r *ringdv1.Record) (pieces []*ringdv1.Record, _ error) {
 	return pieces, nil
 }
 
-// storePieces splits the oversized record r, and stores each piece in a separate request.
-func (c BulkClient) storePieces(ctx context.Context, r *ringdv1.Record, overwrite bool) (StoreResult, error) {
-	pieces, err := piecesOf(r)
+// storePieces splits the single, oversized record of b, and stores each piece in a separate request.
+func (c BulkClient) storePieces(ctx context.Context, b Batch) (StoreResult, error) {
+	pieces, err := piecesOf(b.Records[0])
 	if err != nil {
 		return StoreResult{}, err
 	}
+	b.Prune = nil
 	outcome := ringdv1.RestoreResponse_EXPIRED
 	for _, piece := range pieces {
-		stored, err := c.Store(ctx, Batch{Records: []*ringdv1.Record{piece}, Overwrite: overwrite})
+		b.Records = []*ringdv1.Record{piece}
+		stored, err := c.Store(ctx, b)
 		if err != nil || stored.Results[0].Err != nil || stored.Results[0].Outcome == ringdv1.RestoreResponse_KEPT {
 			return stored, err
 		}

@@ -20,6 +20,8 @@ const (
 	// callKey asks for the ID of the member's backup encryption key. The answer is empty if the member
 	// can't write backups.
 	callKey = callPrefix + "key"
+	// callHints waits for the member's hinted handoff. The answer is the number of hints that are left.
+	callHints = callPrefix + "hints"
 	// callTask sends a vault.Task. The call returns a vault.TaskResult when the task is done.
 	callTask = callPrefix + "task"
 )
@@ -35,6 +37,12 @@ func (s *Service) HandleCall(ctx context.Context, kind string, body []byte) ([]b
 	switch kind {
 	case callKey:
 		return json.Marshal(s.keyID())
+	case callHints:
+		left, err := s.config.Vnodes().AwaitHints(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return json.Marshal(left)
 	case callTask:
 		task := new(vault.Task)
 		if err := json.Unmarshal(body, task); err != nil {

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/backup/backupfile"
 	"github.com/ringd/ringd/internal/backup/vault"
@@ -64,6 +65,16 @@ func (c Config) findUnable(ctx context.Context, keyID string) map[ring.MemberID]
 	}
 	calls.Wait()
 	return unable
+}
+
+// awaitHintsAt implements backingup.HintWaiter.
+func (c Config) awaitHintsAt(ctx context.Context, m *ringdv1.Member) (left uint64, _ error) {
+	member, exists := c.Node.State().MemberNamed(m.Name)
+	if !exists {
+		return 0, fmt.Errorf("member %s has left the cluster", m.Name)
+	}
+	err := c.call(ctx, member.ID, callHints, nil, &left)
+	return left, err
 }
 
 // ableOwners returns the owners of the partition that can write backups and that store every bucket

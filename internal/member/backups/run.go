@@ -71,6 +71,9 @@ func (r *backupRun) backUp(ctx context.Context, c *client.Client) error {
 	if err := r.check(ctx, v); err != nil {
 		return err
 	}
+	for _, warning := range backingup.AwaitHints(ctx, c, r.config.awaitHintsAt) {
+		event.BackupHintsLeft.Report(r.config.Logger, "detail", warning)
+	}
 	// Use a single worker, so that nothing is read during the pause after each page.
 	source := records.BulkClient{Client: c, RetryPolicy: retry.Policy{RetryFor: retry.DefaultRetryFor}, Workers: 1}
 	m, err := v.Make(ctx, vault.Job{

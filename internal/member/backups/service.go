@@ -47,6 +47,7 @@ type Vnodes interface {
 	CatchUp(ctx context.Context, p ring.PartitionID, bucketTypes []string) (incarnation uint64, _ error)
 	VerifyRecords(ctx context.Context, p ring.PartitionID) error
 	AskOwn(ctx context.Context, p ring.PartitionID, m replica.Message) (replica.Message, error)
+	AwaitHints(ctx context.Context) (left int64, _ error)
 	AwaitBudget(ctx context.Context, bytes int)
 }
 

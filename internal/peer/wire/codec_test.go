@@ -81,6 +81,7 @@ func genContext(t *rapid.T) causal.Context {
 func genWrite(t *rapid.T) replica.Write {
 	w := genPart(t)
 	w.HandedOver = rapid.Bool().Draw(t, "handed over")
+	w.IgnoresLimits = rapid.Bool().Draw(t, "ignores limits")
 	w.Confirm, w.Repeated = rapid.Bool().Draw(t, "confirm"), rapid.Bool().Draw(t, "repeated")
 	w.KeepsRefusal = rapid.Bool().Draw(t, "keeps refusal")
 	w.Resent = rapid.Bool().Draw(t, "resent")

@@ -87,15 +87,16 @@ func packWrite(w *replica.Write) (*peerpb.Forward, error) {
 			RepairBlocking: peerpb.Choice(w.Options.RepairBlocking),
 			TimeoutNs:      int64(w.Options.Timeout),
 		},
-		Change:       uint32(w.Change),
-		Once:         w.Once,
-		Handed:       w.HandedOver,
-		Confirm:      w.Confirm,
-		Repeated:     w.Repeated,
-		Resent:       w.Resent,
-		Step:         packStep(w.Step),
-		Since:        uint64(w.Since),
-		KeepsRefusal: w.KeepsRefusal,
+		Change:        uint32(w.Change),
+		Once:          w.Once,
+		Handed:        w.HandedOver,
+		Confirm:       w.Confirm,
+		Repeated:      w.Repeated,
+		Resent:        w.Resent,
+		Step:          packStep(w.Step),
+		Since:         uint64(w.Since),
+		KeepsRefusal:  w.KeepsRefusal,
+		IgnoresLimits: w.IgnoresLimits,
 	}
 	for i := range w.Also {
 		part, err := packWrite(&w.Also[i])
@@ -167,6 +168,7 @@ func unpackWrite(f *peerpb.Forward) (replica.Write, error) {
 	w.Change = crdt.Change(f.GetChange())
 	w.Once = f.GetOnce()
 	w.HandedOver = f.GetHanded()
+	w.IgnoresLimits = f.GetIgnoresLimits()
 	w.Confirm = f.GetConfirm()
 	w.Repeated = f.GetRepeated()
 	w.Resent = f.GetResent()

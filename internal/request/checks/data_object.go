@@ -26,7 +26,8 @@ func (c *Checker) DataObjectFrom(ctx context.Context, k *ringdv1.Key) (DataObjec
 	if err != nil {
 		return DataObject{}, err
 	}
-	key, err := KeyFrom(k, state.Settings)
+	limits := LimitsFor(ctx, state.Settings)
+	key, err := KeyFrom(k, limits)
 	if err != nil {
 		return DataObject{}, err
 	}
@@ -38,7 +39,7 @@ func (c *Checker) DataObjectFrom(ctx context.Context, k *ringdv1.Key) (DataObjec
 		return DataObject{}, replica.Invalid("key",
 			"the objects of bucket type %q are plain values: put, get and delete them, or name a bucket type that was created with a data type", key.Type)
 	}
-	return DataObject{Key: key, BucketType: t, NameMax: state.Settings.KeyBytesMax}, nil
+	return DataObject{Key: key, BucketType: t, NameMax: limits.KeyBytesMax}, nil
 }
 
 // Bounded returns a context that ends after the request's timeout. A request that calls the member several

@@ -46,6 +46,9 @@ func (s *Service) Restore(ctx context.Context, r *ringdv1.RestoreRequest) (*ring
 	if err := checkRestore(r); err != nil {
 		return nil, err
 	}
+	if r.IgnoreSizeLimits {
+		ctx = checks.ExemptAdministrator(ctx)
+	}
 	if s.rules == nil {
 		return s.restoreRecords(ctx, r)
 	}
@@ -196,6 +199,7 @@ func (s *Service) readRestored(ctx context.Context, k replica.Key) (causal.Objec
 // the error asks the client to try again, so that the key is read again.
 func (s *Service) writeRestored(ctx context.Context, w replica.Write) (err error) {
 	w.Options = ownersMajority
+	w.IgnoresLimits = checks.IsExempt(ctx)
 	if w.Request == (causal.RequestID{}) {
 		w.Request, err = checks.RequestIDFrom(nil)
 		if err != nil {

@@ -95,7 +95,7 @@ func (s *Service) newEntryRestore(ctx context.Context, r *ringdv1.Record) (*entr
 	if err != nil || r.Deleted {
 		return e, err
 	}
-	e.write.Value, err = e.value()
+	e.write.Value, err = e.value(ctx)
 	return e, err
 }
 
@@ -105,7 +105,7 @@ const countDigitsMax = 32
 
 // value validates the record's value and returns its stored form. It returns nil for a counter,
 // whose value setCount computes.
-func (e *entryRestore) value() (value []byte, err error) {
+func (e *entryRestore) value(ctx context.Context) (value []byte, err error) {
 	fits := false
 	switch v := e.wanted.Entry.Value.(type) {
 	case *ringdv1.Entry_Element:
@@ -119,7 +119,7 @@ func (e *entryRestore) value() (value []byte, err error) {
 	case *ringdv1.Entry_Register:
 		fits = e.kind == crdt.Register
 		value = v.Register
-		err = checks.Value(v.Register, e.service.member.State().Settings)
+		err = checks.Value(v.Register, checks.LimitsFor(ctx, e.service.member.State().Settings))
 	case *ringdv1.Entry_Flag:
 		fits, value = e.kind == crdt.Flag, crdt.Disabled
 		if v.Flag {

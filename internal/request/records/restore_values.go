@@ -112,7 +112,7 @@ func (s *Service) restoreStrict(
 
 // valuesFrom checks and translates a record of plain values.
 func (s *Service) valuesFrom(ctx context.Context, r *ringdv1.Record) (replica.Key, []causal.Sibling, error) {
-	limits := s.member.State().Settings
+	limits := checks.LimitsFor(ctx, s.member.State().Settings)
 	key, err := checks.KeyFrom(r.Key, limits)
 	if err != nil {
 		return key, nil, err

@@ -73,9 +73,10 @@ func (r *restorer) store(ctx context.Context, round records.Batch, calls chan st
 	var pruned atomic.Uint64
 	for _, indexes := range r.cut(round.Records) {
 		call := records.Batch{
-			Overwrite: round.Overwrite,
-			Prune:     round.Prune,
-			Records:   make([]*ringdv1.Record, len(indexes)),
+			Overwrite:        round.Overwrite,
+			Prune:            round.Prune,
+			Records:          make([]*ringdv1.Record, len(indexes)),
+			IgnoreSizeLimits: true,
 		}
 		for i, j := range indexes {
 			call.Records[i] = round.Records[j]

@@ -30,8 +30,12 @@ func backupNowCommand(ctl *cli.Session) *cobra.Command {
 		Use:   "now",
 		Short: "Have the cluster back itself up immediately",
 		Long: `now has a member make a backup at the place that "ringd --backup-to" names, and waits
-until it is read back. The backup has all that was written before the command. If
-another one is in progress, that ends first. The backup continues if now is interrupted.
+until it is read back. If another one is in progress, that ends first. A backup that has
+begun continues if now is interrupted.
+
+The backup has all that was written before the command, except writes that only hints
+or unreachable members have. So now first waits up to 15 seconds for hints whose owners
+are up, and reports the other hints and the unreachable members on stderr.
 
 --accept ends the alarm backup_check_failed. The cluster takes the place as it is, makes
 a full backup, and removes old ones again. Never use it in a copy of a cluster that
@@ -44,6 +48,7 @@ place.`,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return ctl.WithMonitor(cmd, func(ctx context.Context, c *client.Client) error {
+				awaitHints(ctx, ctl, c)
 				asked, err := ringdv1.NewBackupsClient(c.Conn()).AskForBackup(ctx,
 					&ringdv1.AskForBackupRequest{Accept: accept})
 				if err != nil {

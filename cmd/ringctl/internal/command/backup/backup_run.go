@@ -10,6 +10,7 @@ import (
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
@@ -42,7 +43,7 @@ func runBackup(ctx context.Context, ctl *cli.Session, f backupFlags, p location)
 	if err := r.cluster.Retry(ctx, r.readHeader); err != nil {
 		return err
 	}
-	r.noteHints(ctx)
+	awaitHints(ctx, ctl, c)
 	switch {
 	case p.vault != nil:
 		return r.toVault(ctx, *p.vault)
@@ -69,22 +70,14 @@ func (r *backupRun) readHeader(ctx context.Context) (err error) {
 	return nil
 }
 
-// noteHints warns the user if hinted handoff is pending. The backup reads only from owners, so it
-// misses writes that exist only as hints.
-func (r *backupRun) noteHints(ctx context.Context) {
-	answers, _ := cli.AskAll(ctx, r.cluster.Client, func(_ *ringdv1.Member, admin ringdv1.AdminClient) (uint64, error) {
-		transfers, err := admin.Transfers(ctx, &ringdv1.TransfersRequest{})
+// awaitHints waits briefly for hinted handoff, and warns of the hints that a backup would still miss.
+func awaitHints(ctx context.Context, ctl *cli.Session, c *client.Client) {
+	warnings := backingup.AwaitHints(ctx, c, func(ctx context.Context, m *ringdv1.Member) (uint64, error) {
+		transfers, err := c.AdminOf(m.Id).Transfers(ctx, &ringdv1.TransfersRequest{AwaitHints: true})
 		return transfers.GetHints().GetKept(), err
-	}) // members that don't answer are no reason to stop
-	var hints uint64
-	for _, of := range answers {
-		hints += of.Said
-	}
-	if failed, _ := cli.CountFailed(answers); failed > 0 {
-		r.ctl.Note(fmt.Sprintf("%d of %d members could not be asked for their hints: a write that only they have is left to the next backup", failed, len(answers)))
-	}
-	if hints > 0 {
-		r.ctl.Note(fmt.Sprintf("%d hints wait for their owners: a write that none of its reachable owners has yet is left to the next backup", hints))
+	})
+	for _, warning := range warnings {
+		ctl.Note(warning)
 	}
 }
 
