@@ -3,6 +3,7 @@ package backupfile
 import (
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"time"
@@ -18,6 +19,9 @@ const ChainMax = 100
 
 // ErrSeveralInStream means that a streamed pipe had more than one backup. Only the first was read.
 var ErrSeveralInStream = errors.New("with --stream, each backup needs a pipe of its own")
+
+// ErrNoBase means that the sources lack a backup of the chain.
+var ErrNoBase = errors.New("all backups since the last full one are needed")
 
 // Backup is one backup among the [Sources].
 type Backup struct {
@@ -35,8 +39,12 @@ type Backup struct {
 	// separately. If Layers is set, Totals.Records may be an estimate.
 	Layers []Layer
 
-	open       func() (*reader, error)
-	isStreamed bool
+	open func() (*reader, error)
+	// openDamaged is like StoredSection.OpenDamaged, for a backup without layers.
+	openDamaged func() io.Reader
+	isStreamed  bool
+	// isSalvaged is true if the chain that ends with this backup comes from Salvage, and so may lack records.
+	isSalvaged bool
 }
 
 func (b *Backup) setEnd(r *reader) {
@@ -125,8 +133,8 @@ func (s *Sources) Chain(number int) (Chain, error) {
 			if i := slices.IndexFunc(s.Faults, func(f Fault) bool { return f.Number == first.Number-1 }); i >= 0 {
 				return nil, s.Faults[i].Err
 			}
-			return nil, fmt.Errorf("%s has only the changes since backup %d, which is missing or belongs to another series: all backups since the last full one are needed",
-				first.Name, first.Number-1)
+			return nil, fmt.Errorf("%s has only the changes since backup %d, which is missing or belongs to another series: %w",
+				first.Name, first.Number-1, ErrNoBase)
 		}
 		chain = slices.Insert(chain, 0, s.Backups[at])
 	}
@@ -245,6 +253,9 @@ func (m *MergeIterator) EarlierValues() (values [][]byte) {
 // checkEnd checks that no input has trailing bytes, and that the merge yielded as many records as
 // the last backup counted in the cluster.
 func (m *MergeIterator) checkEnd() error {
+	if len(m.chain) > 0 && m.chain.Last().isSalvaged {
+		return nil
+	}
 	for _, in := range m.inputs {
 		if in.isLayer() {
 			continue
@@ -273,7 +284,8 @@ func (s *Sources) DropWithoutBase() {
 			kept = append(kept, b)
 		} else {
 			s.Faults = append(s.Faults, Fault{
-				b.Number, fmt.Errorf("%s depends on backup %d, which is missing, belongs to another series or can't be restored", b.Name, b.Number-1),
+				Number: b.Number,
+				Err:    fmt.Errorf("%s depends on backup %d, which is missing, belongs to another series or can't be restored", b.Name, b.Number-1),
 			})
 		}
 	}

@@ -41,6 +41,7 @@ const (
 var (
 	ErrTruncated = errors.New("the backup is cut off")
 	ErrCorrupt   = errors.New("the backup is damaged")
+	ErrNoBackup  = errors.New(`this is not a backup, or its beginning is damaged (exports are read by "ringctl import")`)
 )
 
 // framePosition is a place between two frames.
@@ -65,6 +66,11 @@ func frameHead(kind byte, length uint32) []byte {
 	return binary.BigEndian.AppendUint32(head, crc32.ChecksumIEEE(head))
 }
 
+func isValidHead(head []byte) bool {
+	length, sum := binary.BigEndian.Uint32(head[1:]), binary.BigEndian.Uint32(head[5:])
+	return length <= payloadBytesMax && sum == crc32.ChecksumIEEE(head[:5])
+}
+
 // writeFrame writes a frame at p, and advances p.
 func (p *framePosition) writeFrame(w io.Writer, kind byte, payload []byte) error {
 	head := frameHead(kind, uint32(len(payload)))
@@ -80,7 +86,7 @@ func (p *framePosition) readFrame(r io.Reader) (kind byte, payload []byte, err e
 		return 0, nil, err
 	}
 	kind, length := head[0], binary.BigEndian.Uint32(head[1:])
-	if !bytes.Equal(head, frameHead(kind, length)) || length > payloadBytesMax {
+	if !isValidHead(head) {
 		return 0, nil, fmt.Errorf("%w: the frame at byte %d has an invalid header", ErrCorrupt, p.offset)
 	}
 	rest := make([]byte, length+sha256.Size)
@@ -122,5 +128,5 @@ func readMagic(r io.Reader) error {
 	case strings.HasPrefix(found, "\x1f\x8b"):
 		return errors.New(`this is compressed with gzip: unpack it if it is a backup, or use "ringctl import" if it is an export`)
 	}
-	return errors.New(`this is not a backup, or its beginning is damaged (exports are read by "ringctl import")`)
+	return ErrNoBackup
 }

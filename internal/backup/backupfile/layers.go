@@ -22,6 +22,9 @@ type Layer struct {
 	// IsOverlay is true if the layer holds keys that were reread for transactional consistency. Later
 	// backups don't build on such a layer.
 	IsOverlay bool
+
+	// damaged has the partitions in which Salvage has found damaged sections.
+	damaged []uint32
 }
 
 // StoredSection is the records of one bucket type in one partition, stored in the format of a
@@ -29,6 +32,17 @@ type Layer struct {
 type StoredSection struct {
 	records.Section
 	Open func() io.Reader
+	// OpenDamaged is like Open, but its reader returns zeros in place of lost bytes. Only Salvage needs it.
+	OpenDamaged func() io.Reader
+
+	intact *intactFrames // nil unless Salvage has found the section damaged
+}
+
+func (s StoredSection) newReader() (*reader, error) {
+	if s.intact != nil {
+		return s.intact.newReader(Header{}), nil
+	}
+	return newReader(s.Open())
 }
 
 // HasSections reports whether each section (one bucket type in one partition) of the chain can be
@@ -91,7 +105,7 @@ func (c Chain) WithoutReplaced() Chain {
 		for i, l := range slices.Backward(b.Layers) {
 			b.Layers[i].Sections = l.only(func(s records.Section) bool { return !isReplaced[s.Partition] })
 			for _, p := range l.Full {
-				isReplaced[p] = true
+				isReplaced[p] = isReplaced[p] || !slices.Contains(l.damaged, p)
 			}
 		}
 	}
@@ -129,12 +143,17 @@ type mergeInput struct {
 	// of the record before it.
 	record   *ringdv1.Record
 	previous *ringdv1.Key
+	// section is the section that in.reader reads. in.gaps has the sections that have lost records between
+	// in.previous and in.record. Both are only meaningful for a layer.
+	section records.Section
+	gaps    []records.Section
 }
 
 func (in *mergeInput) isLayer() bool { return in.backup.Layers != nil || in.readsOverlay }
 
 func (in *mergeInput) advance() (err error) {
 	in.previous = in.record.GetKey()
+	in.gaps = nil
 	in.record, err = in.next()
 	if err != nil {
 		return &ReadError{in.backup, err}
@@ -151,14 +170,19 @@ func (in *mergeInput) next() (_ *ringdv1.Record, err error) {
 	}
 	for err == nil {
 		if in.reader != nil {
-			if err := in.reader.advance(); err != nil || in.reader.record != nil {
+			err := in.reader.advance()
+			if in.reader.hasSkipped {
+				in.gaps = append(in.gaps, in.section)
+			}
+			if err != nil || in.reader.record != nil {
 				return in.reader.record, err
 			}
 		}
 		if len(in.unread) == 0 {
 			break
 		}
-		in.reader, err = newReader(in.unread[0].Open())
+		in.reader, err = in.unread[0].newReader()
+		in.section = in.unread[0].Section
 		in.unread = in.unread[1:]
 	}
 	return nil, err
@@ -167,7 +191,7 @@ func (in *mergeInput) next() (_ *ringdv1.Record, err error) {
 // replaces reports whether the input has a newer state of r's whole partition or group of Redis keys. r
 // must be the merge's current record.
 func (in *mergeInput) replaces(r *ringdv1.Record) bool {
-	if _, isFull := slices.BinarySearch(in.full, r.Partition); isFull {
+	if _, isFull := slices.BinarySearch(in.full, r.Partition); isFull && !slices.Contains(in.gaps, records.SectionOf(r)) {
 		return true
 	}
 	return isInGroup(r) && in.isLayer() && (isSameKey(in.record.GetKey(), r.Key) || isSameKey(in.previous, r.Key))

@@ -32,6 +32,12 @@ type reader struct {
 	// writer can resume at resumeAt.
 	trailer  trailer
 	resumeAt framePosition
+
+	// isSalvaged is true if the stream is damaged, and only r.spans are read. r.hasSkipped then says
+	// whether the last call of r.advance has skipped a gap.
+	isSalvaged bool
+	spans      []span
+	hasSkipped bool
 }
 
 // newReader reads the beginning of a backup.
@@ -56,6 +62,11 @@ func newReader(in io.Reader) (*reader, error) {
 
 // nextFrame reads a frame. If it has records, nextFrame returns them, still compressed.
 func (r *reader) nextFrame() (packed []byte, err error) {
+	if r.isSalvaged {
+		if err := r.skipGap(); err != nil || r.ended {
+			return nil, err
+		}
+	}
 	before := r.at
 	kind, payload, err := r.at.readFrame(r.in)
 	switch {
@@ -125,6 +136,7 @@ func (r *reader) jumpToEnd(file *io.SectionReader, isAlone bool) bool {
 
 // advance reads the next record.
 func (r *reader) advance() error {
+	r.hasSkipped = false
 	if err := r.fill(); err != nil || r.ended {
 		r.record = nil
 		return err

@@ -39,6 +39,8 @@ type Fault struct {
 	// file was found by listing a directory.
 	Number int
 	Err    error
+	// Backup is set if the backup's header is intact, but not its end. Only Salvage can use it.
+	Backup *Backup
 }
 
 // Open finds the backups at the paths. Where it can, it reads only their headers and trailers. A file
@@ -93,7 +95,7 @@ func (s *Sources) openDir(ctx context.Context, dir string) error {
 		f := &lazyFile{path: named.path}
 		s.files = append(s.files, f)
 		if info, failed := os.Stat(named.path); failed != nil {
-			err = s.fail(ctx, named.number, failed)
+			err = s.fail(ctx, Fault{Number: named.number, Err: failed})
 		} else {
 			err = s.openFile(ctx, named, io.NewSectionReader(f, 0, info.Size()))
 		}
@@ -132,24 +134,27 @@ func (f *lazyFile) Close() (err error) {
 // openFile adds the backups in file to s. named.number is 0 unless the file was found by listing a
 // directory.
 func (s *Sources) openFile(ctx context.Context, named namedFile, file *io.SectionReader) error {
-	readAt := func(offset, n int64) (*reader, error) {
-		return newReader(meteredReader{ctx, io.NewSectionReader(file, offset, n), &s.BytesRead})
-	}
 	for offset := int64(0); offset == 0 || offset < file.Size(); {
-		b, start := &Backup{Name: named.path}, offset
+		start := offset
+		b := &Backup{Name: named.path, Size: file.Size() - start}
 		if start > 0 {
 			b.Name = fmt.Sprintf("%s from byte %d", named.path, start)
 		}
-		r, err := readAt(start, file.Size()-start)
-		if err == nil && (start > 0 || !r.jumpToEnd(file, named.number > 0)) {
-			err = r.skipToEnd()
+		b.openDamaged = func() io.Reader {
+			return meteredReader{ctx, io.NewSectionReader(file, start, b.Size), &s.BytesRead}
 		}
+		b.open = func() (*reader, error) { return newReader(b.openDamaged()) }
+		r, err := b.open()
 		if err != nil {
-			return s.fail(ctx, named.number, &ReadError{b, err})
+			return s.fail(ctx, Fault{Number: named.number, Err: &ReadError{b, err}})
 		}
 		b.Header = r.header
+		if start > 0 || !r.jumpToEnd(file, named.number > 0) {
+			if err := r.skipToEnd(); err != nil {
+				return s.fail(ctx, Fault{Number: named.number, Err: &ReadError{b, err}, Backup: b})
+			}
+		}
 		b.setEnd(r)
-		b.open = func() (*reader, error) { return readAt(start, b.Size) }
 		if err := s.add(b); err != nil {
 			return err
 		}
@@ -158,13 +163,13 @@ func (s *Sources) openFile(ctx context.Context, named namedFile, file *io.Sectio
 	return nil
 }
 
-// fail handles an unreadable file. If s.All is set and ctx has not ended, it adds err to s.Faults
-// and returns nil. Otherwise it returns err.
-func (s *Sources) fail(ctx context.Context, number int, err error) error {
+// fail handles an unreadable file. If s.All is set and ctx has not ended, it adds f to s.Faults
+// and returns nil. Otherwise it returns f.Err.
+func (s *Sources) fail(ctx context.Context, f Fault) error {
 	if !s.All || ctx.Err() != nil {
-		return err
+		return f.Err
 	}
-	s.Faults = append(s.Faults, Fault{number, err})
+	s.Faults = append(s.Faults, f)
 	return nil
 }
 

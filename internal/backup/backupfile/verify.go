@@ -68,7 +68,7 @@ func (s *Sources) Verify(ctx context.Context) error {
 		if err == nil || isInherited(err, b.Name) {
 			return false
 		}
-		s.Faults = append(s.Faults, Fault{b.Number, err})
+		s.Faults = append(s.Faults, Fault{Number: b.Number, Err: err})
 		return true
 	})
 	s.DropWithoutBase()
@@ -80,14 +80,19 @@ func (s *Sources) Verify(ctx context.Context) error {
 func (c Chain) CheckSections() error {
 	for _, in := range c.inputs() {
 		for _, s := range in.unread {
-			r, err := newReader(s.Open())
-			if err == nil {
-				err = r.skipToEnd()
-			}
-			if err != nil {
+			if err := checkFrames(s.newReader); err != nil {
 				return &ReadError{in.backup, err}
 			}
 		}
 	}
 	return nil
+}
+
+// checkFrames verifies the checksums of a stream.
+func checkFrames(open func() (*reader, error)) error {
+	r, err := open()
+	if err != nil {
+		return err
+	}
+	return r.skipToEnd()
 }

@@ -154,8 +154,9 @@ func (v *Vault) openPieces(
 				return r
 			}
 			l.Sections = append(l.Sections, backupfile.StoredSection{
-				Section: records.Section{BucketType: s.BucketType, Partition: s.Partition},
-				Open:    open,
+				Section:     records.Section{BucketType: s.BucketType, Partition: s.Partition},
+				Open:        open,
+				OpenDamaged: v.openDamaged(ctx, m, s.Extents, pace),
 			})
 		}
 		slices.SortFunc(l.Sections, func(a, b backupfile.StoredSection) int { return a.Compare(b.Section) })

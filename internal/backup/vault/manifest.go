@@ -87,6 +87,9 @@ type partRef struct {
 // failed attempts leave gaps.
 func (m *Manifest) Number() int { return numberOf(m.Name) }
 
+// BaseNumber returns the number of the backup that this one builds on, or 0.
+func (m *Manifest) BaseNumber() int { return numberOf(m.Base) }
+
 // Kind returns "full" or "changes".
 func (m *Manifest) Kind() string { return backupfile.Header{Base: m.Base}.Kind() }
 

@@ -216,22 +216,34 @@ func (s *BackupSeries) Chain(ctx context.Context, m *Manifest, pace ThrottleFunc
 		return nil, err
 	}
 	for _, m := range manifests {
-		b, err := s.vault.openBackup(ctx, m, len(manifests), pace)
+		b, err := s.OpenBackup(ctx, m, len(manifests), pace)
 		if err != nil {
 			return nil, err
 		}
-		if b.ID != m.ID {
-			return nil, fmt.Errorf("%s: %w: its data and its manifest have different backup ids", b.Name, backupfile.ErrCorrupt)
-		}
-		b.Number = m.Number()
-		b.Started = m.Started
-		b.Ended = m.Ended
-		b.Totals = m.Totals
-		b.Size = m.Size()
-		b.Cut = m.Cut
 		chain = append(chain, b)
 	}
 	return chain, nil
+}
+
+// OpenBackup is like Chain, but opens only m. readers is the number of backups that are read together,
+// and share the buffers.
+func (s *BackupSeries) OpenBackup(
+	ctx context.Context, m *Manifest, readers int, pace ThrottleFunc,
+) (*backupfile.Backup, error) {
+	b, err := s.vault.openBackup(ctx, m, readers, pace)
+	if err != nil {
+		return nil, err
+	}
+	if b.ID != m.ID {
+		return nil, fmt.Errorf("%s: %w: its data and its manifest have different backup ids", b.Name, backupfile.ErrCorrupt)
+	}
+	b.Number = m.Number()
+	b.Started = m.Started
+	b.Ended = m.Ended
+	b.Totals = m.Totals
+	b.Size = m.Size()
+	b.Cut = m.Cut
+	return b, nil
 }
 
 func (v *Vault) openBackup(
@@ -240,7 +252,8 @@ func (v *Vault) openBackup(
 	if m.Format == piecesFormat {
 		return v.openPieces(ctx, m, readers, pace)
 	}
-	return backupfile.Remote(nameOf(m), func() io.Reader { return v.newPartReader(ctx, m, readers, pace) })
+	open := func() io.Reader { return v.newPartReader(ctx, m, readers, pace) }
+	return backupfile.Remote(nameOf(m), open, v.openDamaged(ctx, m, m.Parts, pace))
 }
 
 // Verify is like List, but reads all records of all backups.

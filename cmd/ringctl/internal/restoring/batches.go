@@ -50,14 +50,14 @@ func (b *batcher) skip(n int64) (skipped int64, err error) {
 
 // take returns the next batch. It requires that b.more() is true.
 func (b *batcher) take() (batch, error) {
-	out, prune := records.Batch{Overwrite: b.choice.Overwrite}, new(ringdv1.Prune)
+	out, prune := records.Batch{Overwrite: b.overwrites(b.next)}, new(ringdv1.Prune)
 	if b.isInsideObject() {
 		prune.After = records.EntryName(b.last.Entry)
 	}
 	size := 0
 	for b.more() && len(out.Records) < batchRecords {
 		size += proto.Size(b.next)
-		if len(out.Records) > 0 && (size > batchBytes || b.next.Key.BucketType != b.last.Key.BucketType) {
+		if len(out.Records) > 0 && (size > batchBytes || !b.canShareBatch()) {
 			break
 		}
 		out.Records = append(out.Records, b.next)
@@ -70,6 +70,11 @@ func (b *batcher) take() (batch, error) {
 		out.Prune = prune
 	}
 	return batch{out, b.position(), size}, nil
+}
+
+// canShareBatch reports whether b.last and b.next may be sent in one request. Neither may be nil.
+func (b *batcher) canShareBatch() bool {
+	return b.next.Key.BucketType == b.last.Key.BucketType && b.overwrites(b.next) == b.overwrites(b.last)
 }
 
 // isInsideObject reports whether b.last and b.next belong to the same key, such as two elements of

@@ -44,6 +44,9 @@ type journalState struct {
 func openJournal(c Config, backup, cluster string) *journal {
 	restore := fmt.Sprintf("backup %s, cluster %s, type %q, buckets %q, key %q, prefix %q, into %q, overwrite %t",
 		backup, cluster, c.BucketType, c.Buckets, c.Key, c.Prefix, c.Into, c.Overwrite)
+	if len(c.Losses) > 0 {
+		restore += fmt.Sprintf(", losses %x", digestOf(c.Losses))
+	}
 	j := &journal{path: c.Journal, note: c.Note, state: journalState{Version: journalVersion, Restore: restore}}
 	var found journalState
 	src, err := os.ReadFile(j.path)

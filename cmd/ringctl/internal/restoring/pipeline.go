@@ -8,6 +8,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/bulk/records"
 )
 
 // ErrNotInBackup means that a chosen key, prefix, bucket or bucket type has no values in the backup.
@@ -24,6 +25,7 @@ type pipeline struct {
 	chain  backupfile.Chain
 	choice Selection
 	types  map[string]*ringdv1.BucketType
+	damage damage
 	moved  movedKeyFilter
 	window sortWindow
 
@@ -33,14 +35,14 @@ type pipeline struct {
 	missing map[string]bool
 	// read counts the values read from the backup, whether or not they are selected.
 	read int64
-	// deletions counts the selected deletion records that were skipped because Overwrite is not set.
+	// deletions counts the selected deletion records that were skipped because Overwrite does not apply.
 	deletions int64
 	// services tracks the services whose timers must stay paused during the restore.
 	services timerPauser
 }
 
 func (r *restorer) newPipeline(chain backupfile.Chain) *pipeline {
-	p := &pipeline{chain: chain, choice: r.Selection, types: r.types, missing: make(map[string]bool)}
+	p := &pipeline{chain: chain, choice: r.Selection, types: r.types, damage: r.damage, missing: make(map[string]bool)}
 	for _, name := range r.Buckets {
 		p.missing[name] = true
 	}
@@ -62,13 +64,28 @@ func (p *pipeline) all(yield func(*ringdv1.Record, error) bool) {
 	if p.choice.Overwrite && mayHaveMovedKeys(p.chain) {
 		next = p.moved.add
 	}
-	err := read(p.chain, p.choice, func(r *ringdv1.Record) error { return p.add(r, next) })
-	if err == nil {
-		err = p.flush()
+	err := p.addSections(func(s records.Section) bool { return !p.damage.sections[s] }, next)
+	if err == nil && len(p.damage.sections) > 0 {
+		// The damaged sections come last, because they can't share batches with the others.
+		err = p.addSections(func(s records.Section) bool { return p.damage.sections[s] }, p.window.add)
 	}
 	if err != nil && !errors.Is(err, errStopped) {
 		yield(nil, err)
 	}
+}
+
+// addSections passes the selected records of the wanted sections through all stages.
+func (p *pipeline) addSections(isWanted func(records.Section) bool, next recordSink) error {
+	err := read(p.chain.Only(isWanted), p.choice, func(r *ringdv1.Record) error {
+		if !isWanted(records.SectionOf(r)) {
+			return nil // a backup without layers is read whole
+		}
+		return p.add(r, next)
+	})
+	if err != nil {
+		return err
+	}
+	return p.flush()
 }
 
 // add passes the part of r that is selected for the restore, if any, to the next stage.
@@ -87,7 +104,7 @@ func (p *pipeline) add(r *ringdv1.Record, next recordSink) error {
 		r = proto.CloneOf(r)
 		r.Key.Bucket = []byte(p.choice.Into)
 	}
-	if !p.choice.Overwrite && r.Earlier != nil {
+	if r.Earlier != nil && !p.overwrites(r) {
 		r = proto.CloneOf(r) // the backup reader may still use the original
 		r.Earlier = nil
 	}
@@ -122,7 +139,7 @@ func (p *pipeline) choose(r *ringdv1.Record) *ringdv1.Record {
 	case r == nil:
 	case !r.Deleted:
 		delete(p.missing, string(r.Key.Bucket))
-	case !p.choice.Overwrite:
+	case !p.overwrites(r), p.damage.keepsKeys[t.Name]:
 		p.deletions++
 		return nil
 	}

@@ -38,7 +38,7 @@ func (b *batcher) takeRound() (batch, error) {
 	if wanted < records.GatherMin || t.Strict || t.Data != ringdv1.DataKind_DATA_KIND_NONE {
 		wanted = 0
 	}
-	for len(round.Records) < wanted && round.bytes < roundBytes && b.more() && b.next.Key.BucketType == t.Name {
+	for len(round.Records) < wanted && round.bytes < roundBytes && b.more() && b.canShareBatch() {
 		next, err := b.take()
 		if err != nil {
 			return batch{}, err

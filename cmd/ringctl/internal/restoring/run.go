@@ -31,6 +31,8 @@ type Config struct {
 	Selection
 	Cluster   records.BulkClient
 	SkipUsers bool
+	// Losses are those of the chain, if it comes from backupfile.Chain.Salvage.
+	Losses []backupfile.Loss
 	// SortBytes bounds the temporary space in which plain values are sorted. Zero disables sorting.
 	SortBytes int64
 	// Journal is the path of the file that records the progress, or empty. If Resume is set, the
@@ -65,6 +67,7 @@ type restorer struct {
 	status  *ringdv1.StatusResponse
 	journal *journal
 	report  Report
+	damage  damage
 	// placements holds the target cluster's key-to-partition mapping for each bucket type with plain
 	// values.
 	placements map[string]records.Placement
@@ -94,7 +97,7 @@ func Run(ctx context.Context, chain backupfile.Chain, config Config) (Report, er
 		// restore.
 		err = r.Cluster.Retry(ctx, r.restoreAccounts)
 	}
-	if err == nil && r.report.Written+r.report.Deleted+r.report.Resumed+r.report.Failed == 0 {
+	if err == nil && r.report.Written+r.report.Deleted+r.report.Resumed+r.report.Failed == 0 && len(r.Losses) == 0 {
 		r.notef(`no record was restored: backup %d has none that the cluster lacks. For data that was deleted before it, choose an earlier backup with --before or --number ("ringctl backup list" shows them)`, r.backup.Number)
 	}
 	r.journal.end(err == nil && r.report.Failed == 0)
@@ -113,6 +116,7 @@ func (r *restorer) prepare(ctx context.Context, chain backupfile.Chain) (err err
 	if len(r.types) == 0 {
 		return fmt.Errorf("bucket type %q is %w, which has %q", r.BucketType, ErrNotInBackup, names)
 	}
+	r.findDamage(chain)
 	if err := r.checkBuckets(chain); err != nil {
 		return err
 	}

@@ -46,13 +46,22 @@ type catalogEntry struct {
 	// none.
 	whyNotWhole string
 
-	// fault is the reason why the backup can't be restored, or nil if none is known. If it is nil, the
-	// chain function below opens the backup.
+	// base is the number of the backup that this one builds on, or 0.
+	base int
+
+	// fault is the reason why the backup can't be restored completely, or nil if none is known.
 	fault error
+	// chain opens the backup and those that it builds on, and open opens it alone. Each may be nil if
+	// there is a fault.
 	chain func() (backupfile.Chain, error)
+	open  func() (*backupfile.Backup, error)
 }
 
 func fileEntry(b *backupfile.Backup) catalogEntry {
+	base := 0
+	if b.Base != "" {
+		base = b.Number - 1
+	}
 	return catalogEntry{
 		cluster:     b.Cluster,
 		number:      b.Number,
@@ -63,6 +72,8 @@ func fileEntry(b *backupfile.Backup) catalogEntry {
 		bytes:       b.Size,
 		file:        b.Name,
 		whyNotWhole: b.WhyNotWhole(),
+		base:        base,
+		open:        func() (*backupfile.Backup, error) { return b, nil },
 	}
 }
 
@@ -77,6 +88,7 @@ func manifestEntry(v *vault.Vault, m *vault.Manifest) catalogEntry {
 		bytes:       m.Size(),
 		file:        v.String(),
 		whyNotWhole: m.Cut.WhyNotWhole(),
+		base:        m.BaseNumber(),
 	}
 }
 
@@ -87,6 +99,8 @@ const (
 	// forRestore keeps an unencrypted incremental backup even if its base backup is missing, because
 	// choosing the backup to restore needs its timestamps.
 	forRestore catalogMode = iota
+	// forSalvage is like forRestore, but also opens files whose ends are damaged.
+	forSalvage
 	// forList detects backups that are truncated, or whose encryption key, data parts or base backup
 	// are missing.
 	forList
@@ -144,7 +158,12 @@ func (c *catalog) addFiles(ctx context.Context, ctl *cli.Session, paths []string
 	}
 	var entries []catalogEntry
 	for _, f := range s.Faults {
-		entries = append(entries, catalogEntry{number: f.Number, fault: f.Err})
+		e := catalogEntry{number: f.Number}
+		if why == forSalvage && f.Backup != nil {
+			e = fileEntry(f.Backup)
+		}
+		e.fault = f.Err
+		entries = append(entries, e)
 	}
 	for _, b := range s.Backups {
 		e := fileEntry(b)
@@ -164,20 +183,24 @@ func (c *catalog) addSeries(ctx context.Context, s *vault.BackupSeries, why cata
 	if why == forVerify {
 		list = func(ctx context.Context) ([]*vault.Manifest, []vault.Fault, error) { return s.Verify(ctx, count) }
 	}
+	entryOf := func(m *vault.Manifest) catalogEntry {
+		e := manifestEntry(c.vault, m)
+		e.chain = func() (backupfile.Chain, error) { return s.Chain(ctx, m, count) }
+		e.open = func() (*backupfile.Backup, error) { return s.OpenBackup(ctx, m, backupfile.ChainMax, count) }
+		return e
+	}
 	manifests, faults, err := list(ctx)
 	var entries []catalogEntry
 	for _, f := range faults {
 		e := catalogEntry{cluster: s.Cluster, number: f.Number}
 		if f.Manifest != nil {
-			e = manifestEntry(c.vault, f.Manifest)
+			e = entryOf(f.Manifest)
 		}
 		e.fault = f
 		entries = append(entries, e)
 	}
 	for _, m := range manifests {
-		e := manifestEntry(c.vault, m)
-		e.chain = func() (backupfile.Chain, error) { return s.Chain(ctx, m, count) }
-		entries = append(entries, e)
+		entries = append(entries, entryOf(m))
 	}
 	c.add(entries)
 	return err

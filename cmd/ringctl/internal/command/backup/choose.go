@@ -26,10 +26,8 @@ type backupSelector struct {
 	choice restoring.Selection
 }
 
-// choose returns the backup selected by w, with the earlier backups that it builds on. Unless the
-// backup is streamed, choose first verifies the records to be restored. If the selected backup is
-// faulty, choose fails: it never falls back on another.
-func (c *catalog) choose(ctx context.Context, w backupSelector) (backupfile.Chain, error) {
+// candidates returns the backups of one cluster, up to the one that w selects.
+func (c *catalog) candidates(w backupSelector) ([]catalogEntry, error) {
 	if len(c.entries) == 0 {
 		return nil, exit.New(exit.NotFound, "", "%s has no backup yet", c.vault)
 	}
@@ -37,9 +35,17 @@ func (c *catalog) choose(ctx context.Context, w backupSelector) (backupfile.Chai
 		return nil, e.fault // the user named this unreadable file, and it may be the newest backup
 	}
 	entries, err := c.ofCluster(w.cluster)
-	if err == nil {
-		entries, err = w.upTo(entries)
+	if err != nil {
+		return nil, err
 	}
+	return w.upTo(entries)
+}
+
+// choose returns the backup selected by w, with the earlier backups that it builds on. Unless the
+// backup is streamed, choose first verifies the records to be restored. If these are damaged, choose
+// fails: it never falls back on another backup.
+func (c *catalog) choose(ctx context.Context, w backupSelector) (backupfile.Chain, error) {
+	entries, err := c.candidates(w)
 	if err != nil {
 		return nil, err
 	}
@@ -47,11 +53,19 @@ func (c *catalog) choose(ctx context.Context, w backupSelector) (backupfile.Chai
 	if err == nil {
 		return chain, nil
 	}
-	if other, ok := c.newestIntact(ctx, w, entries[:len(entries)-1], chain, err); ok {
-		err = fmt.Errorf("%w; backup %d of %s is intact, and --number %[2]d restores it",
-			err, other.number, formatSpan(other.started, other.ended))
+	return nil, c.withAlternative(ctx, w, entries, chain, err)
+}
+
+// withAlternative adds to err, with which the last of the entries has failed, the newest one that is intact.
+func (c *catalog) withAlternative(
+	ctx context.Context, w backupSelector, entries []catalogEntry, failed backupfile.Chain, err error,
+) error {
+	other, ok := c.newestIntact(ctx, w, entries[:len(entries)-1], failed, err)
+	if !ok {
+		return err
 	}
-	return nil, err
+	return fmt.Errorf("%w; backup %d of %s is intact, and --number %[2]d restores it",
+		err, other.number, formatSpan(other.started, other.ended))
 }
 
 // ofCluster returns the backups of the cluster whose id begins with prefix. If prefix is empty:
@@ -143,8 +157,8 @@ func (s backupSelector) upToTime(entries []catalogEntry) ([]catalogEntry, error)
 		return nil, exit.New(exit.NotFound, "", "no backup had ended by %s: the earliest backup dates from %s",
 			formatStart(s.before), formatSpan(entries[0].started, entries[0].ended))
 	}
-	if e := entries[at]; e.fault == nil && e.ended.IsZero() {
-		return nil, fmt.Errorf("%s began at %s, but is from an earlier release that recorded no end time, so it may have writes from after %s: choose a backup with --number",
+	if e := entries[at]; e.open != nil && e.ended.IsZero() {
+		return nil, fmt.Errorf("%s began at %s, but is cut off, or from an earlier release that recorded no end time, so it may have writes from after %s: choose a backup with --number",
 			e.file, formatStart(e.started), formatStart(s.before))
 	}
 	return entries[:at+1], nil
@@ -153,7 +167,7 @@ func (s backupSelector) upToTime(entries []catalogEntry) ([]catalogEntry, error)
 // read opens backup e and the earlier backups that it builds on, and verifies them unless they are
 // streamed. If verification fails, read returns both the chain of backups and the error.
 func (e catalogEntry) read(choice restoring.Selection) (backupfile.Chain, error) {
-	if e.fault != nil {
+	if e.chain == nil {
 		return nil, e.fault
 	}
 	chain, err := e.chain()

@@ -32,6 +32,7 @@ type restoreFlags struct {
 	// keys and prefixes are lists only so that a repeated flag can be refused.
 	keys, prefixes []string
 	skipUsers      bool
+	salvage        bool
 	state          string
 	sortSpace      string
 	sortBytes      int64
@@ -50,6 +51,10 @@ func restoreCommand(ctl *cli.Session) *cobra.Command {
 the running cluster. The cluster may have other members and partitions than the one
 that was backed up. The backup is read and verified before anything is written. If it
 can't be restored, restore names an earlier one that can, and stops.
+
+--salvage restores all that is intact in a damaged backup. It names the partitions
+whose keys may be missing or older, and then exits with 1. In these partitions it keeps
+all present values, even with --overwrite.
 
 --before takes the newest backup that had ended by then, so nothing that was written
 later is restored. TIME is like 2030-01-31T14:05:00Z, "2030-01-31 15:05 +01:00",
@@ -80,7 +85,8 @@ Restoring again is safe: it adds no siblings and counts nothing twice. --resume
 skips what an interrupted restore has done.
 
 With "-o json" the outcome is an object: cluster, number, started, ended, written,
-equal, kept, expired, deleted, derived, failed, resumed, seconds, complete.`,
+equal, kept, expired, deleted, derived, failed, resumed, seconds, complete, and
+after a salvage losses: backup, bucket_type, partitions, effect, cause.`,
 		Example: `  ringctl restore s3://acme/ringd --key-file backup.key
   ringctl restore /var/backups/ringd --bucket carts --before '2030-01-31 15:05'
   ringctl restore /var/backups/ringd --bucket carts --number 7
@@ -108,6 +114,7 @@ equal, kept, expired, deleted, derived, failed, resumed, seconds, complete.`,
 	flags.StringArrayVar(&f.prefixes, "prefix", nil, "restore only the keys of the --bucket that begin with `PREFIX`")
 	flags.StringVar(&f.choice.Into, "into", "", "write the --bucket under this name")
 	flags.BoolVar(&f.choice.Overwrite, "overwrite", false, "replace what was written since the backup")
+	flags.BoolVar(&f.salvage, "salvage", false, "if the backup is damaged, restore all that is intact, and exit with 1")
 	flags.IntVar(&f.wanted.number, "number", 0,
 		`the backup to restore, as "backup list" shows them (default: the newest)`)
 	flags.StringVar(&f.before, "before", "", "restore the newest backup that had ended by this `TIME`")
@@ -148,6 +155,8 @@ func (f *restoreFlags) check(ctl *cli.Session, cmd *cobra.Command) (err error) {
 		return exit.Usagef("--from-cluster can't be empty")
 	case given("before") && given("number"):
 		return exit.Usagef("--before and --number exclude each other")
+	case f.salvage && f.stream:
+		return exit.Usagef("--salvage and --stream exclude each other: a salvage reads the backup several times")
 	case given("before") && f.stream:
 		return exit.Usagef("--before and --stream exclude each other: a streamed backup's end time is known only after all of it is read")
 	case given("before"):
@@ -178,14 +187,15 @@ func runRestore(ctx context.Context, ctl *cli.Session, f restoreFlags, p locatio
 	defer c.Close()
 	backups := new(catalog)
 	defer backups.close()
-	var chain backupfile.Chain
-	stop := showReading(ctl, f.quiet, backups.bytesRead())
-	if err = backups.open(ctx, ctl, p, f.stream, forRestore); err == nil {
-		chain, err = backups.choose(ctx, f.wanted)
-	}
-	stop()
-	if err != nil {
+	chain, losses, err := f.openChain(ctx, ctl, p, backups)
+	if isDamage(err) && !f.salvage && !f.stream {
+		return withAdvice(ctx, err, "nothing was restored, and --salvage restores all that is intact")
+	} else if err != nil {
 		return withAdvice(ctx, err, "nothing was restored")
+	}
+	lost := reportLosses(losses)
+	for _, l := range lost {
+		ctl.Note(l.describe(chain.Last().Partitions))
 	}
 	noteIgnored(ctl, p)
 	if !chain.Last().IsStreamed() {
@@ -199,6 +209,7 @@ func runRestore(ctx context.Context, ctl *cli.Session, f restoreFlags, p locatio
 	report, err := restoring.Run(ctx, chain, restoring.Config{
 		Selection: f.choice,
 		Cluster:   ctl.RecordsOf(c, f.workers, f.retryFor),
+		Losses:    losses,
 		SkipUsers: f.skipUsers,
 		SortBytes: f.sortBytes,
 		Journal:   cmp.Or(f.state, restoreJournalOf(p, chain.Last())),
@@ -210,13 +221,15 @@ func runRestore(ctx context.Context, ctl *cli.Session, f restoreFlags, p locatio
 	if err == nil && chain.Last().IsStreamed() {
 		warnPartialTransactions(ctl, restoredEntry(chain.Last()))
 	}
-	advice, resume := "", resumeFlags(p, f.wanted, chain.Last())
+	advice, resume := "", resumeFlags(p, f.wanted, chain.Last(), losses)
 	if err == nil || report != (restoring.Report{}) {
 		advice = "the restore is unfinished, and " + resume + " continues it"
-		err = errors.Join(err,
-			printRestore(ctl, chain.Last(), report, time.Since(began), err == nil && report.Failed == 0))
+		isComplete := err == nil && report.Failed == 0 && len(lost) == 0
+		err = errors.Join(err, printRestore(ctl, chain.Last(), report, lost, time.Since(began), isComplete))
 	}
 	switch {
+	case errors.Is(err, restoring.ErrNotInBackup) && len(lost) > 0:
+		return exit.New(exit.Failed, earlierChainAdvice, "%v, or is among its lost records", err)
 	case errors.Is(err, restoring.ErrNotInBackup):
 		return exit.New(exit.NotFound,
 			"check --bucket-type (Redis' database 0 is --bucket-type redis --bucket 0), or choose a backup from before the deletion with --number or --before", "%v", err)
@@ -225,21 +238,49 @@ func runRestore(ctx context.Context, ctl *cli.Session, f restoreFlags, p locatio
 	case err == nil && report.Failed > 0:
 		return exit.New(exit.Failed, "remove the cause, and continue with "+resume, "the cluster refused %d records",
 			report.Failed)
+	case err == nil && len(lost) > 0:
+		return exit.New(exit.Failed, earlierChainAdvice, "the backup is damaged, and only its intact records were restored")
 	}
 	return withAdvice(ctx, err, advice)
+}
+
+const earlierChainAdvice = "an earlier backup may have the missing keys: restore it with --number, and without --overwrite"
+
+// openChain opens the catalog, and returns the verified chain to restore. Only a salvage has losses.
+func (f *restoreFlags) openChain(
+	ctx context.Context, ctl *cli.Session, p location, backups *catalog,
+) (backupfile.Chain, []backupfile.Loss, error) {
+	stop := showReading(ctl, f.quiet, backups.bytesRead())
+	defer stop()
+	mode := forRestore
+	if f.salvage {
+		mode = forSalvage
+	}
+	if err := backups.open(ctx, ctl, p, f.stream, mode); err != nil {
+		return nil, nil, err
+	}
+	if f.salvage {
+		return backups.salvage(ctx, f.wanted)
+	}
+	chain, err := backups.choose(ctx, f.wanted)
+	return chain, nil, err
 }
 
 // resumeFlags returns the flags that resume a restore of b. For encrypted backups, the flags
 // identify b exactly, because members may meanwhile add newer backups, even of the half-restored
 // cluster.
-func resumeFlags(p location, w backupSelector, b *backupfile.Backup) string {
+func resumeFlags(p location, w backupSelector, b *backupfile.Backup, losses []backupfile.Loss) string {
 	switch {
 	case p.vault == nil:
 		return "--resume"
 	case !w.before.IsZero():
 		return fmt.Sprintf("--resume --from-cluster %s --before %s", b.Cluster, w.before.Format(time.RFC3339Nano))
 	}
-	return fmt.Sprintf("--resume --from-cluster %s --number %d", b.Cluster, b.Number)
+	number := b.Number
+	for _, l := range losses {
+		number = max(number, l.Number) // the selected backup itself may be lost
+	}
+	return fmt.Sprintf("--resume --from-cluster %s --number %d", b.Cluster, number)
 }
 
 // restoreJournalOf returns the default path of the progress journal for a restore of b, or "" for a
@@ -260,7 +301,9 @@ func restoreJournalOf(p location, b *backupfile.Backup) string {
 	return ""
 }
 
-func printRestore(ctl *cli.Session, b *backupfile.Backup, r restoring.Report, took time.Duration, complete bool) error {
+func printRestore(
+	ctl *cli.Session, b *backupfile.Backup, r restoring.Report, lost []lossReport, took time.Duration, complete bool,
+) error {
 	if ctl.JSON() {
 		return printing.JSON(ctl.Out, struct {
 			Cluster string `json:"cluster"`
@@ -268,9 +311,10 @@ func printRestore(ctl *cli.Session, b *backupfile.Backup, r restoring.Report, to
 			Started string `json:"started"`
 			Ended   string `json:"ended,omitempty"`
 			restoring.Report
-			Seconds  float64 `json:"seconds"`
-			Complete bool    `json:"complete"`
-		}{b.Cluster, b.Number, formatStart(b.Started), formatEnd(b.Ended), r, printing.Seconds(took), complete})
+			Seconds  float64      `json:"seconds"`
+			Complete bool         `json:"complete"`
+			Losses   []lossReport `json:"losses,omitempty"`
+		}{b.Cluster, b.Number, formatStart(b.Started), formatEnd(b.Ended), r, printing.Seconds(took), complete, lost})
 	}
 	text := fmt.Sprintf("backup %d of %s: %d records written", b.Number, formatSpan(b.Started, b.Ended), r.Written)
 	add := func(n int64, what string) {
