@@ -205,9 +205,8 @@ func TestRestoreCompletesALargeKey(t *testing.T) {
 	s.run("backup", dir)
 	s.run("delete", "b", "k")
 	s.agree("settings set object_bytes_max 16MiB")
-	s.fails("refused 1 records", "", "restore", dir)
+	s.fails("refused 1 records", "", "restore", dir, "--enforce-limits")
 	s.equal("siblings", len(s.values(b, "k")), "1")
-	s.agree("settings set object_bytes_max 64MiB")
 	s.run("restore", dir, "--resume")
 	s.equal("all siblings are back", slices.Equal(s.values(b, "k"), want), "true")
 }

@@ -39,7 +39,7 @@ func Run(
 	}
 	watch := cut.Begin(ctx, c, w.Header())
 	defer watch.End(ctx)
-	for page, err := range c.Scan(ctx, sections[complete:], "") {
+	for page, err := range Scan(ctx, c, w.Header().BucketTypes, sections[complete:]) {
 		if err == nil {
 			err = addAll(diff, page.Records)
 		}

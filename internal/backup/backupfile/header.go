@@ -32,6 +32,9 @@ type Header struct {
 	// TypeSeeds has the hash seed of each bucket type that is shared with another site and does not use
 	// the cluster's seed. It is nil if and only if an earlier release wrote the backup.
 	TypeSeeds map[string]uint64 `json:"type_seeds,omitzero"`
+	// TypeDeletions has, for each bucket type that reuses the name of a deleted one, the number of that
+	// deletion. It is nil if that is not known, as in a manual backup.
+	TypeDeletions map[string]uint64 `json:"type_deletions,omitzero"`
 	// Skipped names the bucket types that the backup leaves out, sorted.
 	Skipped []string `json:"skipped,omitempty"`
 	// Groups names the groups that read the change feed of each bucket type. The list is empty if
@@ -59,14 +62,25 @@ func (h Header) Kind() string {
 	return "changes"
 }
 
-// CheckTypesKept returns an error unless every bucket type of h still exists in the given header,
+// DeletedTypes returns the bucket types of h that the given header lacks, or that are known to have been
+// created again since.
+func (h Header) DeletedTypes(next Header) []string {
+	present := next.BucketTypes.byName()
+	knowsDeletions := h.TypeDeletions != nil && next.TypeDeletions != nil
+	return slices.DeleteFunc(h.BucketTypes.Names(), func(name string) bool {
+		isCreatedAgain := knowsDeletions && h.TypeDeletions[name] != next.TypeDeletions[name]
+		return present[name] != nil && !isCreatedAgain
+	})
+}
+
+// CheckTypesKept returns an error unless every bucket type of h that the given header has too
 // places its keys in the same partitions, and converts stored objects to records in the same way.
 func (h Header) CheckTypesKept(next Header) error {
 	present := next.BucketTypes.byName()
 	for _, was := range h.BucketTypes {
 		is := present[was.Name]
 		if is == nil {
-			return fmt.Errorf("bucket type %s was deleted or is left out", was.Name)
+			continue
 		}
 		isPlacedAlike := is.Separator == was.Separator && next.TypeSeeds[is.Name] == h.TypeSeeds[is.Name]
 		isStoredAlike := is.Data == was.Data && is.Precision == was.Precision && is.Strict == was.Strict

@@ -79,6 +79,20 @@ func (l Layer) only(keep func(records.Section) bool) (kept []StoredSection) {
 	return kept
 }
 
+// Append adds a backup to the chain. Layers have all records of a bucket type that their base lacks. So
+// Append leaves out the earlier sections under that name, which belong to a deleted type.
+func (c Chain) Append(b *Backup) Chain {
+	if len(c) == 0 || b.Layers == nil {
+		return append(c, b)
+	}
+	before, present := c.Last().BucketTypes.byName(), b.BucketTypes.byName()
+	isNew := func(name string) bool { return before[name] == nil && present[name] != nil }
+	if slices.ContainsFunc(b.BucketTypes.Names(), isNew) {
+		c = c.Only(func(s records.Section) bool { return !isNew(s.BucketType) })
+	}
+	return append(c, b)
+}
+
 // ReadLayers verifies the records of all layers, including the IsOverlay layers of earlier backups,
 // which Merge skips.
 func (c Chain) ReadLayers() error {

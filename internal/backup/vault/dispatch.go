@@ -10,6 +10,7 @@ import (
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/backup/backingup"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/bulk/records"
 )
@@ -94,6 +95,9 @@ func (d *pieceDispatcher) complete(ctx context.Context) error {
 		}
 		if !clock.Sleep(ctx, d.run.vault.passPause) {
 			return ctx.Err()
+		}
+		if err := d.skipDeletedTypes(ctx); err != nil {
+			return err
 		}
 	}
 }
@@ -275,7 +279,7 @@ func (d *pieceDispatcher) scan(ctx context.Context, partition uint32, add func(*
 	for _, name := range d.types {
 		sections = append(sections, records.Section{BucketType: name, Partition: partition})
 	}
-	for page, err := range d.run.Cluster.Scan(ctx, sections, "") {
+	for page, err := range backingup.Scan(ctx, d.run.Cluster, d.index.Header.BucketTypes, sections) {
 		if err != nil {
 			return err
 		}

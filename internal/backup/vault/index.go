@@ -24,6 +24,8 @@ type backupIndex struct {
 	// Overlay locates the records that make the backup transactionally consistent. Later backups don't
 	// build on them.
 	Overlay []sectionLocation `json:"overlay,omitempty"`
+	// FormerTypes names the bucket types that earlier backups of the chain have, and this one lacks.
+	FormerTypes []string `json:"former_types,omitempty"`
 	// NextToVerify is the index, among the chain's parts (data objects), at which the next backup
 	// continues to verify checksums.
 	NextToVerify int `json:"next_to_verify,omitempty"`

@@ -2,6 +2,7 @@ package vault
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"path"
@@ -19,6 +20,8 @@ type PieceWriters interface {
 	// Do runs Vault.Do on the given member. It fails if the member stalls, or uses a different backup
 	// location (TaskResult.IsElsewhere).
 	Do(ctx context.Context, member string, t *Task) (TaskResult, error)
+	// TrimPosition returns a PieceInfo.Position that refers to no bucket types but the given ones.
+	TrimPosition(position json.RawMessage, bucketTypes []string) json.RawMessage
 }
 
 // PiecesBackup writes a backup in piecesFormat, in which each partition is stored by one of its
@@ -54,7 +57,7 @@ func (p *PiecesBackup) buildOn(
 	if err != nil {
 		return nil, "", err
 	}
-	if err := x.Header.CheckTypesKept(p.run.header); err != nil {
+	if err := x.checkCanPrecede(p.run.header); err != nil {
 		return nil, err.Error(), nil
 	}
 	p.chain = chain
@@ -97,13 +100,14 @@ func (p *PiecesBackup) write(ctx context.Context) error {
 	if !p.isResumed {
 		p.index = &backupIndex{Header: r.header, Rounds: []piecesByPartition{{}}}
 	}
+	p.leaveOutDeleted(r.header)
 	if err := p.verifyChain(ctx); err != nil {
 		return err
 	}
 	if err := p.writeWhole(ctx); err != nil {
 		return err
 	}
-	present, err := r.Header(ctx)
+	present, err := p.refreshTypes(ctx)
 	if err != nil {
 		return err
 	}

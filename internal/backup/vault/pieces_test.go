@@ -38,6 +38,8 @@ func newOwners(t *testing.T) *owners {
 
 func (o *owners) Owners(uint32) []string { return []string{"a", "b"} }
 
+func (o *owners) TrimPosition(position json.RawMessage, _ []string) json.RawMessage { return position }
+
 func (o *owners) Do(ctx context.Context, member string, t *Task) (TaskResult, error) {
 	if o.isOld {
 		t.Base = ""

@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/ringd/ringd/internal/backup/backingup"
 	"github.com/ringd/ringd/internal/backup/backupfile"
 	"github.com/ringd/ringd/internal/bulk/records"
 )
@@ -121,6 +122,9 @@ func (r *backupAttempt) chooseFormat(ctx context.Context) {
 
 // afterPage reports progress and applies throttling after page p was read through the client API.
 func (r *backupAttempt) afterPage(ctx context.Context, p records.Page, completeSections int) error {
+	if p.IsTypeDeleted {
+		r.Note(backingup.DeletedTypeNote(p))
+	}
 	if r.Progress != nil {
 		r.Progress(p, completeSections, len(r.header.BucketTypes)*int(r.header.Partitions))
 	}
@@ -367,6 +371,9 @@ func (r *backupAttempt) commit(ctx context.Context) error {
 			v.store.Delete(ctx, path.Join(m.Cluster, backupsFolder, m.Name)))
 	} else if err != nil {
 		return err
+	}
+	if err := v.putCopies(ctx, m); err != nil {
+		r.Note(fmt.Sprintf("the backup is complete, but has no copies of its manifest and index: %v", err))
 	}
 	r.parts.deleteDraft(r.parts.lastDraft)
 	r.parts.deleteDraft(m.Name)

@@ -26,6 +26,8 @@ type BackupSeries struct {
 	vault *Vault
 	// listed holds the manifests found in the store, oldest backup first.
 	listed []*manifestEntry
+	// usesCopies is true in a series for a salvage. See copies.go.
+	usesCopies bool
 }
 
 // manifestEntry is a complete or partial manifest found by listing the store.
@@ -51,14 +53,20 @@ func (f Fault) Error() string {
 func (f Fault) Unwrap() error { return f.Cause }
 
 // AllSeries returns the backups of each cluster that has any, sorted by cluster id.
-func (v *Vault) AllSeries(ctx context.Context) (all []*BackupSeries, _ error) {
+func (v *Vault) AllSeries(ctx context.Context) ([]*BackupSeries, error) {
+	return v.allSeries(ctx, v.series)
+}
+
+func (v *Vault) allSeries(
+	ctx context.Context, seriesOf func(ctx context.Context, cluster string) (*BackupSeries, error),
+) (all []*BackupSeries, _ error) {
 	entries, err := v.store.List(ctx, "")
 	if err != nil {
 		return nil, err
 	}
 	for _, e := range entries {
 		if e.IsFolder && uuid.Validate(e.Name) == nil {
-			s, err := v.series(ctx, e.Name)
+			s, err := seriesOf(ctx, e.Name)
 			if err != nil {
 				return nil, err
 			}
@@ -92,8 +100,12 @@ func (v *Vault) list(ctx context.Context, cluster, folder string) (all []*manife
 			all = append(all, &manifestEntry{Entry: e})
 		}
 	}
-	slices.SortStableFunc(all, func(a, b *manifestEntry) int { return cmp.Compare(numberOf(a.Name), numberOf(b.Name)) })
+	sortByNumber(all)
 	return all, err
+}
+
+func sortByNumber(all []*manifestEntry) {
+	slices.SortStableFunc(all, func(a, b *manifestEntry) int { return cmp.Compare(numberOf(a.Name), numberOf(b.Name)) })
 }
 
 // read loads the given manifests, skipping those already loaded. It returns an error only if the
@@ -220,7 +232,7 @@ func (s *BackupSeries) Chain(ctx context.Context, m *Manifest, pace ThrottleFunc
 		if err != nil {
 			return nil, err
 		}
-		chain = append(chain, b)
+		chain = chain.Append(b)
 	}
 	return chain, nil
 }
@@ -231,6 +243,11 @@ func (s *BackupSeries) OpenBackup(
 	ctx context.Context, m *Manifest, readers int, pace ThrottleFunc,
 ) (*backupfile.Backup, error) {
 	b, err := s.vault.openBackup(ctx, m, readers, pace)
+	if s.usesCopies && IsCorruption(err) {
+		if copied, copyErr := s.vault.openBackup(ctx, m.withIndexCopy(), readers, pace); !IsCorruption(copyErr) {
+			b, err = copied, copyErr
+		}
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -49,6 +49,8 @@ type Page struct {
 	Records []*ringdv1.Record
 	// Last is true if the section ends with this page.
 	Last bool
+	// IsTypeDeleted marks the page at which a backup has found the bucket type deleted. Scan never sets it.
+	IsTypeDeleted bool
 	// next is the cursor of the page after this one.
 	next *ringdv1.ScanCursor
 	err  error

@@ -2,6 +2,7 @@ package backups
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"sync"
@@ -116,4 +117,20 @@ func (m *backupWorkers) Do(ctx context.Context, name string, t *vault.Task) (res
 		m.run.recordProblem(err)
 	}
 	return result, err
+}
+
+// TrimPosition implements vault.PieceWriters. An owner expects all unsettled keys of a position to be of
+// its task's bucket types, and all large groups to be in the earlier backups.
+func (*backupWorkers) TrimPosition(position json.RawMessage, bucketTypes []string) json.RawMessage {
+	var at partitionCheckpoint
+	isLeftOut := func(k [3][]byte) bool { return !slices.Contains(bucketTypes, string(k[0])) }
+	if json.Unmarshal(position, &at) != nil {
+		return position
+	}
+	if !slices.Contains(bucketTypes, state.RedisType) {
+		at.LargeGroups = nil
+	}
+	at.Unsettled = slices.DeleteFunc(at.Unsettled, isLeftOut)
+	trimmed, _ := json.Marshal(at) // without a position, the owner reads the whole partition
+	return trimmed
 }

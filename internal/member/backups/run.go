@@ -97,6 +97,7 @@ func (r *backupRun) backUp(ctx context.Context, c *client.Client) error {
 			if err == nil && !backingup.LeaveOut(&h, r.config.Skipped) {
 				err = errors.New("--backup-skip-bucket-type leaves no bucket type to back up")
 			}
+			h.TypeDeletions = typeDeletions(r.config.Node.State(), h.BucketTypes)
 			return h, err
 		},
 		Note:           r.logAdjustment,
@@ -125,6 +126,17 @@ func (r *backupRun) backUp(ctx context.Context, c *client.Client) error {
 		event.BackupsRemoved.Report(r.config.Logger, "from", v.String(), "backups", removed)
 	}
 	return err
+}
+
+// typeDeletions returns the backupfile.Header.TypeDeletions of the given bucket types.
+func typeDeletions(clusterState *state.State, types backupfile.BucketTypes) map[string]uint64 {
+	numbers := make(map[string]uint64)
+	for _, t := range types {
+		if deleted, ok := clusterState.DeletedTypes[t.Name]; ok {
+			numbers[t.Name] = deleted.Number
+		}
+	}
+	return numbers
 }
 
 // backupOf returns the cluster state's record of a new backup. The manifest's times may come from

@@ -149,7 +149,7 @@ func (e embedded) testRestoreOfALostCluster(dir string) {
 	e.fails(exit.Failed, "another cluster", words("backup", dir)...)
 	e.fails(exit.NotFound, "not in the backup", words("restore --bucket absent", dir)...)
 	e.runAll("bucket delete b --yes; settings set value_bytes_max 4")
-	e.fails(exit.Failed, "refused 1 records", words("restore --bucket b", dir)...)
+	e.fails(exit.Failed, "refused 1 records", words("restore --bucket b --enforce-limits", dir)...)
 	if got := e.answerTo("get b gone"); got != "old" {
 		e.t.Errorf("the key beside the refused one has %q", got)
 	}

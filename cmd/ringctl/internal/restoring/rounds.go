@@ -76,7 +76,7 @@ func (r *restorer) store(ctx context.Context, round records.Batch, calls chan st
 			Overwrite:        round.Overwrite,
 			Prune:            round.Prune,
 			Records:          make([]*ringdv1.Record, len(indexes)),
-			IgnoreSizeLimits: true,
+			IgnoreSizeLimits: !r.EnforceLimits,
 		}
 		for i, j := range indexes {
 			call.Records[i] = round.Records[j]

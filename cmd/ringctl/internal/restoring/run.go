@@ -31,6 +31,8 @@ type Config struct {
 	Selection
 	Cluster   records.BulkClient
 	SkipUsers bool
+	// EnforceLimits makes the cluster's size limits apply even to an administrator.
+	EnforceLimits bool
 	// Losses are those of the chain, if it comes from backupfile.Chain.Salvage.
 	Losses []backupfile.Loss
 	// SortBytes bounds the temporary space in which plain values are sorted. Zero disables sorting.

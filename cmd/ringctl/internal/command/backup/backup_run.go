@@ -218,6 +218,9 @@ func (r *backupRun) write(ctx context.Context, w *backupfile.Writer) error {
 	meter := newRecordMeter(r.ctl, r.flags.quiet, "read", sections)
 	defer meter.Close()
 	return backingup.Run(ctx, r.cluster, r.base, w, func(p records.Page) error {
+		if p.IsTypeDeleted {
+			r.ctl.Note(backingup.DeletedTypeNote(p))
+		}
 		meter.add(p.Records, int64(w.Totals().Sections))
 		return nil
 	})

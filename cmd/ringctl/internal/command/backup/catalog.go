@@ -99,7 +99,8 @@ const (
 	// forRestore keeps an unencrypted incremental backup even if its base backup is missing, because
 	// choosing the backup to restore needs its timestamps.
 	forRestore catalogMode = iota
-	// forSalvage is like forRestore, but also opens files whose ends are damaged.
+	// forSalvage is like forRestore, but also opens files whose ends are damaged, and the copies of
+	// manifests and indexes.
 	forSalvage
 	// forList detects backups that are truncated, or whose encryption key, data parts or base backup
 	// are missing.
@@ -116,9 +117,13 @@ func (c *catalog) open(ctx context.Context, ctl *cli.Session, p location, stream
 	if err != nil {
 		return err
 	}
+	list := c.vault.AllSeries
+	if why == forSalvage {
+		list = c.vault.AllSeriesForSalvage
+	}
 	var all []*vault.BackupSeries
 	err = askStore(ctx, ctl, c.vault, func(ctx context.Context) (err error) {
-		all, err = c.vault.AllSeries(ctx)
+		all, err = list(ctx)
 		return err
 	})
 	for _, s := range all {

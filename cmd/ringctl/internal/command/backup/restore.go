@@ -32,6 +32,7 @@ type restoreFlags struct {
 	// keys and prefixes are lists only so that a repeated flag can be refused.
 	keys, prefixes []string
 	skipUsers      bool
+	enforceLimits  bool
 	salvage        bool
 	state          string
 	sortSpace      string
@@ -121,6 +122,8 @@ after a salvage losses: backup, bucket_type, partitions, effect, cause.`,
 	flags.StringVar(&f.wanted.cluster, "from-cluster", "",
 		"restore a backup of the cluster whose `ID` begins like this")
 	flags.BoolVar(&f.skipUsers, "skip-users", false, "leave users and roles as they are")
+	flags.BoolVar(&f.enforceLimits, "enforce-limits", false,
+		"refuse records above the cluster's size limits, as for users who are not administrators")
 	flags.StringVar(&f.sortSpace, "sort-space", bytesize.Format(restoring.DefaultSortBytes),
 		"sort values in up to this `SIZE` of TMPDIR, which saves the members work; 0, the default with --stream, sorts nothing")
 	flags.StringVar(&f.state, "state", "",
@@ -207,15 +210,16 @@ func runRestore(ctx context.Context, ctl *cli.Session, f restoreFlags, p locatio
 	}
 	meter := newRecordMeter(ctl, f.quiet, "restored", chain.Last().Totals.Records)
 	report, err := restoring.Run(ctx, chain, restoring.Config{
-		Selection: f.choice,
-		Cluster:   ctl.RecordsOf(c, f.workers, f.retryFor),
-		Losses:    losses,
-		SkipUsers: f.skipUsers,
-		SortBytes: f.sortBytes,
-		Journal:   cmp.Or(f.state, restoreJournalOf(p, chain.Last())),
-		Resume:    f.resume,
-		Note:      ctl.Note,
-		Progress:  meter.add,
+		Selection:     f.choice,
+		Cluster:       ctl.RecordsOf(c, f.workers, f.retryFor),
+		Losses:        losses,
+		EnforceLimits: f.enforceLimits,
+		SkipUsers:     f.skipUsers,
+		SortBytes:     f.sortBytes,
+		Journal:       cmp.Or(f.state, restoreJournalOf(p, chain.Last())),
+		Resume:        f.resume,
+		Note:          ctl.Note,
+		Progress:      meter.add,
 	})
 	meter.Close()
 	if err == nil && chain.Last().IsStreamed() {

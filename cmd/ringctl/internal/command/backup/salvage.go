@@ -26,9 +26,13 @@ func (c *catalog) salvage(ctx context.Context, w backupSelector) (backupfile.Cha
 	if err != nil {
 		return nil, nil, err
 	}
-	chain, lost, err := openRemains(entries)
+	remains, lost, err := openRemains(entries)
 	if err != nil {
 		return nil, nil, err
+	}
+	var chain backupfile.Chain
+	for _, b := range remains {
+		chain = chain.Append(b)
 	}
 	if len(chain) == 0 {
 		err = fmt.Errorf("no backup of the chain can be opened: %w", lost[len(lost)-1].Cause)
