@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"os"
 	"slices"
@@ -24,7 +25,15 @@ type corruptionEntry struct {
 	storage.Range
 	// Table is the name of a file that the next Open has to repair.
 	Table string `json:",omitempty"`
+	// Checksum covers the other fields. Releases up to 0.5 leave it out.
+	Checksum uint32 `json:",omitempty"`
 }
+
+func (e corruptionEntry) checksum() uint32 {
+	return crc32.ChecksumIEEE(fmt.Appendf(nil, "%x %x %s", e.Lower, e.Upper, e.Table))
+}
+
+func (e corruptionEntry) isCorrupt() bool { return e.Checksum != 0 && e.Checksum != e.checksum() }
 
 func (e corruptionEntry) isLoss() bool { return e.Table == "" }
 
@@ -54,6 +63,9 @@ func readCorruptionList(fs vfs.FS, dir string) (*corruptionList, error) {
 	}
 	if err := json.Unmarshal(b, &d.entries); err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", storage.ErrCorrupt, corruptionFile, err)
+	}
+	if slices.ContainsFunc(d.entries, corruptionEntry.isCorrupt) {
+		return nil, fmt.Errorf("%w: %s has a wrong checksum", storage.ErrCorrupt, corruptionFile)
 	}
 	return d, nil
 }
@@ -85,6 +97,9 @@ func (d *corruptionList) recordLost(lost []storage.Range) error {
 func (d *corruptionList) save() error {
 	if len(d.entries) == 0 {
 		return errors.Join(d.fs.Remove(d.path(corruptionFile)), d.syncDir(d.dir))
+	}
+	for i, e := range d.entries {
+		d.entries[i].Checksum = e.checksum()
 	}
 	b, err := json.Marshal(d.entries)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage/pebblestore"
 )
@@ -22,11 +23,14 @@ type storedScrubProgress struct {
 
 const scrubFormat = 1
 
-// loadScrub returns the saved scrub progress. If that is missing or unreadable, it returns the zero
-// record, which restarts the scrub schedule.
+// loadScrub returns the saved scrub progress. If that is missing, unreadable or corrupt, it returns
+// the zero record, which restarts the scrub schedule.
 func loadScrub(s *pebblestore.Scrubber) upkeep.ScrubRecord {
 	var stored storedScrubProgress
 	encoded, err := s.Load()
+	if err == nil {
+		err = datadir.Verify(encoded)
+	}
 	if err == nil {
 		err = json.Unmarshal(encoded, &stored)
 	}
@@ -44,7 +48,7 @@ func (mr *Runner) saveScrub(r upkeep.ScrubRecord) error {
 	if err != nil {
 		return err
 	}
-	return mr.scrubber.Save(encoded)
+	return mr.scrubber.Save(datadir.WithChecksumField(encoded))
 }
 
 // scrubTables checks the store's table files for corruption, resuming at do.Record and stopping
