@@ -12,10 +12,9 @@ import (
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/internal/bulk/records"
 	"github.com/ringd/ringd/internal/member"
 	"github.com/ringd/ringd/internal/testing/wait"
-	"github.com/ringd/ringd/replica"
-	"github.com/ringd/ringd/ring"
 )
 
 // salvageSite is one member that backs itself up on demand, with one key in each of its first three partitions.
@@ -39,10 +38,11 @@ func startSalvageSite(t *testing.T) salvageSite {
 	s.member = m
 	s.embedded = embedded{&session{t: t, in: strings.NewReader(""), env: map[string]string{addrVariable: m.Endpoints().GRPC}}}
 	s.runAll("status --wait 1m")
+	placement := records.Placement{BucketType: "default", Seed: m.State().Ring.Seed(), Partitions: 8}
 	for i := 0; len(s.keys) < 3; i++ {
-		k := replica.Key{Type: replica.DefaultBucketType, Bucket: "b", Key: fmt.Sprint("k", i)}
-		if m.State().Partition(k) == ring.PartitionID(len(s.keys)) {
-			s.keys = append(s.keys, k.Key)
+		key := fmt.Sprint("k", i)
+		if placement.Partition("b", key) == uint32(len(s.keys)) {
+			s.keys = append(s.keys, key)
 		}
 	}
 	return s
