@@ -146,15 +146,19 @@ func (w *world) loseAndHeal(
 	w.settled = true
 	w.drain()
 	w.reach("blocks lost at several members")
-	after := w.storedValues()
+	w.checkSameValues("corrupt blocks have", before, w.storedValues())
+}
+
+// checkSameValues compares two results of storedValues. The cause begins each violation.
+func (w *world) checkSameValues(cause string, before, after map[string]bool) {
 	for _, v := range slices.Sorted(maps.Keys(before)) {
 		if !after[v] {
-			w.check.violate("corrupt blocks have cost %s", v)
+			w.check.violate("%s cost %s", cause, v)
 		}
 	}
 	for _, v := range slices.Sorted(maps.Keys(after)) {
 		if !before[v] {
-			w.check.violate("corrupt blocks have brought back %s", v)
+			w.check.violate("%s brought back %s", cause, v)
 		}
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/ringd/ringd/causal"
@@ -17,7 +19,7 @@ import (
 
 // silentLoss is the last phase of the runs that don't end with corrupt blocks. One member loses
 // ranges of its synced records, and nothing tells it so. Clients then use the lost keys. No answer
-// may lack a value, and all owners must have all values in the end.
+// may lack a value, and all owners must have exactly the former values in the end.
 type silentLoss struct {
 	w      *world
 	victim *member
@@ -39,11 +41,8 @@ func (w *world) loseSilently() {
 	l.useKeys()
 	l.heal()
 	after := w.storedValues()
-	for _, v := range slices.Sorted(maps.Keys(before)) {
-		if !after[v] {
-			w.check.violate("a silent loss at %s has cost %s", l.victim.name, v)
-		}
-	}
+	maps.DeleteFunc(after, func(v string, _ bool) bool { return strings.Contains(v, strconv.Quote(addedValue)) })
+	w.checkSameValues("a silent loss at "+l.victim.name+" has", before, after)
 }
 
 // inject removes a range of each bucket type that has two further owners. In half of the runs,
@@ -122,21 +121,20 @@ func (l *silentLoss) useKeys() {
 	w.drainUntil(w.now.Add(time.Second))
 }
 
-// use sends a request that returns all values of k, and replaces none of them.
+// use reads k in one of several ways. It may add a sibling first.
 func (l *silentLoss) use(m *member, k replica.Key, deadline time.Time, answer func(quorum.Result)) {
 	t := m.state.BucketTypes[k.Type]
 	v := m.view(k, majority, deadline)
-	isHealthyOwner := m != l.victim && m.state.Ring.IsOwner(v.Partition, t.N, m.id)
 	keepsSiblings := !t.Linearizable && !v.Quorums.LastWriteWins && !v.Quorums.HasParts
 	write := replica.Write{Key: k, Return: replica.ReturnBody, Options: majority}
 	switch way := l.w.rng.IntN(4); {
 	case way == 0 && t.Linearizable:
 		write.Confirm = true
 		m.write(write, deadline, false, answer)
-	case way == 0 && keepsSiblings && isHealthyOwner:
+	case way == 0 && keepsSiblings:
 		write.Request = l.w.newRequestID()
 		write.Value = []byte(addedValue)
-		m.write(write, deadline, false, answer)
+		m.write(write, deadline, false, func(quorum.Result) { m.launch(quorum.NewRead(v, k), v, answer) })
 	case way == 1:
 		m.launch(quorum.NewPartsPage(v, replica.Parts{Key: k, Limit: 1}), v, func(r quorum.Result) {
 			answer(resultFor(k, r.Parts, r.Err))
@@ -193,5 +191,6 @@ func (l *silentLoss) heal() {
 	w.settled = true
 	w.drain()
 	w.now = w.now.Add(20 * time.Second) // lets interrupted anti-entropy sessions time out
+	l.victim.hasLostSilently = false
 	w.converge()
 }

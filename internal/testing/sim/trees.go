@@ -57,9 +57,6 @@ const treeCheckEvery = 13
 // checkSparseTrees compares an executor's Merkle trees with the disk after a step. The step's
 // batch, if it has one, is applied.
 func (m *member) checkSparseTrees(x *executor, fx vnode.Effects) {
-	if m.hasLostSilently {
-		return // the trees rightly contradict the disk
-	}
 	changed, isAll := changedPartitions(fx.Batch)
 	if m.w.config.Seed%treeCheckEvery != 0 && fx.ID%treeCheckEvery != 0 {
 		changed = nil
