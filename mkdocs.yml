@@ -74,7 +74,9 @@ nav:
       - Memory: docs/memory.md
       - Rules of retries: docs/retries-reference.md
       - Rules of membership: docs/members-reference.md
+      - Rules of backups: docs/backup-reference.md
       - Rules of sites: docs/sites-reference.md
+      - Releases: docs/upgrading-reference.md
   - Internals:
       - Design: docs/design.md
       - Go packages: docs/packages.md

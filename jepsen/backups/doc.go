@@ -10,7 +10,7 @@
 //
 // The backup has to restore exactly the model into an empty cluster of another size. After further
 // writes, it is restored into the live cluster with --overwrite, which has to follow the table in
-// docs/backup.md. The seed decides all but the timing.
+// docs/backup-reference.md. The seed decides all but the timing.
 //
 // # TestBank
 //
@@ -26,7 +26,7 @@
 // replace and delete keys. A proxy for each member sits in front of SeaweedFS. It tells the steps
 // of a run apart, and injects faults at them.
 //
-// After each fault, the checker demands with ringctl alone what docs/backup.md promises:
+// After each fault, the checker demands with ringctl alone what docs/backup-reference.md promises:
 //
 //   - Every listed backup is intact, and restores into another cluster.
 //   - It has each write that was acknowledged before its start, unless a later one has replaced or

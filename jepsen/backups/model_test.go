@@ -138,7 +138,7 @@ func (m *model) compare(r readResult, want dataset) (wrongs []string) {
 	return wrongs
 }
 
-// overwrite applies "restore --overwrite" by the table in docs/backup.md, and returns how the reading after it differs.
+// overwrite applies "restore --overwrite" by the table in docs/backup-reference.md, and returns how the reading after it differs.
 func (m *model) overwrite(s snapshot, r readResult) (wrongs []string) {
 	for _, k := range m.judgedKeys(r) {
 		hasValue := func(d dataset) bool { return d[k].lastsUntil(r.ended) }

@@ -13,7 +13,7 @@ import (
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
-// downgradeWithBlobFiles takes members with large values back to the last release without blob files, as docs/upgrading.md says.
+// downgradeWithBlobFiles takes members with large values back to the last release without blob files, as docs/upgrading-reference.md says.
 // The first member skips the preparation, which must lose nothing either.
 func downgradeWithBlobFiles(t *testing.T, programs programs) {
 	const keys = 40

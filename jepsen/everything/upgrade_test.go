@@ -78,7 +78,7 @@ func upgradeUnderLoad(t *testing.T, programs programs, from string, withTLS bool
 	t.Logf("%d writes; the slowest read and write took %v together", writes, slowest)
 }
 
-// goBackToDenseTrees takes an upgraded cluster back to released.StrictKeys, member by member, as docs/upgrading.md says.
+// goBackToDenseTrees takes an upgraded cluster back to released.StrictKeys, member by member, as docs/upgrading-reference.md says.
 func goBackToDenseTrees(t *testing.T, last, present string, c *proctest.Cluster, load *steadyLoad) {
 	for _, m := range c.Members {
 		m.Stop()

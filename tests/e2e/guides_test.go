@@ -99,3 +99,42 @@ func TestGuideToSitesOnOneMachine(t *testing.T) {
 	o.addresses["127.0.0.1:7630"] = dev.addrs[len(dev.addrs)-1]
 	o.replay(manualSections(t, "sites.md")[0].blocks...)
 }
+
+// restartInPlace restarts a member at its address, with further flags.
+func restartInPlace(m *proctest.Process, flags ...string) {
+	m.Stop()
+	m.Start(append(flags, "--listen", m.At.GRPC)...)
+}
+
+func TestGuideToBackups(t *testing.T) {
+	t.Parallel()
+	o := newOperator(t)
+	m := o.practiceCluster(1).Members[0]
+	o.followGuide("backup.md", map[string]func(){
+		"Checking the backups": func() {
+			restartInPlace(m, "--backup-to", filepath.Join(o.home, "backups"), "--backup-key-file", filepath.Join(o.home, "backup.key"))
+		},
+		"Disaster recovery: the cluster is lost": func() {
+			m.Kill()
+			o.practiceCluster(1)
+		},
+	})
+}
+
+// Members with a lower wire version stand in for the old release. jepsen/everything upgrades real releases.
+func TestGuideToUpgrades(t *testing.T) {
+	t.Parallel()
+	o := newOperator(t)
+	c := o.practiceCluster(3, proctest.Args("--wire-max=9"))
+	upgrade := func(members ...*proctest.Process) {
+		for _, m := range members {
+			m.Args = m.Args[1:] // without --wire-max
+			restartInPlace(m)
+			c.WaitServing()
+		}
+	}
+	o.followGuide("upgrading.md", map[string]func(){
+		"Upgrading each member": func() { upgrade(c.Members[0]) },
+		"After the last member": func() { upgrade(c.Members[1:]...) },
+	})
+}

@@ -46,7 +46,7 @@ func (e embedded) outcomeOf(fields, line string, more ...string) string {
 	return strings.Join(values, " ")
 }
 
-// deletedBucketTable is the first table of docs/backup.md. A row has the commands before the full backup, before the
+// deletedBucketTable is the table of restores in docs/backup-reference.md. A row has the commands before the full backup, before the
 // backup of changes, and after that. Then comes a question, and its answer after a restore without and with --overwrite.
 var deletedBucketTable = []struct{ bucketType, full, changes, since, question, restored, overwritten string }{
 	{"default", "put b gone old", "", "delete b gone", "get b gone", "old", "old"},

@@ -80,7 +80,7 @@ func TestImportOverwriteAddsToSetsAndHyperLogLogs(t *testing.T) {
 	}
 }
 
-// Redis' keys with one {tag} share a record. Each of them fares as the first table of docs/backup.md says.
+// Redis' keys with one {tag} share a record. Each of them fares as the table of restores in docs/backup-reference.md says.
 func TestRestoreOverwritesOnlyTheRedisKeysThatItKnows(t *testing.T) {
 	t.Parallel()
 	cluster := startWithRedisPort(t)
