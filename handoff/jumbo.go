@@ -11,29 +11,29 @@ import (
 // fraction of the CPU time.
 
 const (
-	// jumboBytesMax is the size at which a jumbo (bulk transfer) message is sent. The new owner writes
+	// jumboBytesMax is the size at which a jumbo message is sent. The new owner writes
 	// it as one SSTable, and syncing that table delays its clients' writes.
 	jumboBytesMax = 4 << 20
-	// jumboObjects is the number of objects at which a jumbo (bulk transfer) message is sent,
+	// jumboObjects is the number of objects at which a jumbo message is sent,
 	// regardless of its size. The new owner indexes them in one step, during which its clients wait.
 	jumboObjects = 8000
 	// jumboBytesMin is the smallest message that is worth ingesting as an SSTable. If jumboBytesTotal
 	// or the throttle allows less, a move sends ordinary messages.
 	jumboBytesMin = 1 << 20
-	// jumboBytesTotal bounds the combined size of the jumbo (bulk transfer) messages of all of a
+	// jumboBytesTotal bounds the combined size of the jumbo messages of all of a
 	// member's moves. It is half the capacity of the send queue to another member.
 	jumboBytesTotal = 32 << 20
 	// jumboRateMin is the throughput, in acknowledged bytes per second, that a move needs in order to
-	// use jumbo (bulk transfer) messages. They would time out on a slow link, or pile up at a new owner
+	// use jumbo messages. They would time out on a slow link, or pile up at a new owner
 	// that many members send to.
 	jumboRateMin = 2 << 20
 )
 
-// jumboBytes returns the size of jumbo (bulk transfer) messages, given the maximum number of
+// jumboBytes returns the size of jumbo messages, given the maximum number of
 // concurrent transfers.
 func jumboBytes(transfers int) int { return min(jumboBytesMax, jumboBytesTotal/max(transfers, 1)) }
 
-// jumboBatcher combines pages of objects into jumbo (bulk transfer) messages, if the replica slot is moving
+// jumboBatcher combines pages of objects into jumbo messages, if the replica slot is moving
 // fast enough.
 type jumboBatcher struct {
 	bytes int // the size at which a message is complete
