@@ -140,7 +140,7 @@ var plain = &Transport{config: DefaultConfig()}
 func TestMalformedHello(t *testing.T) {
 	self, to := id(1), id(2)
 	good := func() *peerpb.Hello {
-		return &peerpb.Hello{ClusterId: "c1", Member: self[:], To: to[:], StartCount: 1, WireMin: 1, WireMax: 9}
+		return &peerpb.Hello{ClusterId: "c1", Member: self[:], To: to[:], StartCount: 1, WireMin: 1, WireMax: wire.VersionMax + 1}
 	}
 	for name, test := range map[string]struct {
 		change  func(*peerpb.Hello)
