@@ -106,8 +106,11 @@ func RemovalMeta(part string, siblings []causal.Sibling) ([]causal.Meta, error) 
 // HasRemoval reports whether a part of a counter has a tombstone with [RemovalMeta]. Such a
 // tombstone affects the total, and must be passed to [Records.Add].
 func HasRemoval(o causal.Object) bool {
-	return slices.ContainsFunc(o.Siblings, func(s causal.Sibling) bool { return s.Tombstone && hasAmounts(s) })
+	return slices.ContainsFunc(o.Siblings, IsRemoval)
 }
+
+// IsRemoval reports whether s is a counter's tombstone that records the removed amounts.
+func IsRemoval(s causal.Sibling) bool { return s.Tombstone && hasAmounts(s) }
 
 // IsFolded reports whether a counter's [Folded] sum fully accounts for an exactly-once increment,
 // so that the increment's record can be removed. The arguments are the sum's siblings, and the

@@ -1,6 +1,7 @@
 package handoff
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ringd/ringd/causal"
@@ -18,6 +19,9 @@ import (
 // its Accept has not yet reached the other owners. So Restore reads their ballots, makes them
 // promise to reject the rest of the highest term (range of ballots), and then reads them again.
 //
+// If an owner's seen vector removes a value that another owner has, the first may have lost it
+// silently. Restore then reads again, and has the owners verify their records (replica.Read.Verified).
+//
 // If only large values are corrupt, one other owner is enough (see restore_values.go).
 type Restore struct {
 	self     ring.MemberID
@@ -34,7 +38,8 @@ type Restore struct {
 	got         int           // owners that have answered
 	asked       int           // owners that have not answered yet
 	merged      causal.Object // the merge of the other owners' objects, with their seen vectors joined into its context
-	context     causal.Vector // the join of the other owners' contexts, without their seen vectors
+	stored      causal.Object // the merge of the other owners' objects, without their seen vectors
+	isVerified  bool          // the other owners are asked for verified answers
 	restored    bool          // the record is being replaced
 	finished    bool
 	err         *replica.Error
@@ -84,6 +89,7 @@ func (r *Restore) Step(now time.Time, e replica.Event) Effects {
 		r.offerValues(nil, r.sources, &fx)
 	}
 	r.calls.dispatch(now, e, &fx)
+	r.calls.sendDelayed(now, unthrottled{}, &fx)
 	if r.isReading && r.asked == 0 && r.err == nil && !r.restored {
 		r.restore(&fx)
 	}
@@ -111,7 +117,7 @@ func (r *Restore) readAll(fx *Effects) {
 }
 
 func (r *Restore) read(id ring.MemberID, fx *Effects) {
-	r.calls.send(fx, replica.Send{To: id, Message: replica.Read{Key: r.key, Full: true}},
+	r.calls.sendRetrying(fx, replica.Send{To: id, Message: replica.Read{Key: r.key, Full: true, Verified: r.isVerified}},
 		func(now time.Time, m replica.Message, fx *Effects) {
 			if _, hasFailed := m.(replica.Failure); hasFailed && r.acceptsLoss {
 				r.fetch(id, fx, r.take)
@@ -163,12 +169,28 @@ func (r *Restore) take(_ time.Time, m replica.Message, _ *Effects) {
 	if r.isStrict {
 		r.merged = causal.LatestRegister(len(r.sources)+1, causal.Known{Object: r.merged},
 			causal.Known{Object: o, Seen: a.Seen})
-		r.context = r.merged.Context
+		r.stored = causal.LatestRegister(len(r.sources)+1, causal.Known{Object: r.stored}, causal.Known{Object: o})
 		return
 	}
-	r.context = r.context.Join(o.Context)
+	r.stored = causal.Merge(r.stored, o)
 	o.Context = o.Context.Join(a.Seen)
 	r.merged = causal.Merge(r.merged, o)
+}
+
+// isRefuted reports whether a seen vector has removed a sibling that matters from the result.
+func (r *Restore) isRefuted() bool {
+	return r.stored.Live() && slices.ContainsFunc(r.stored.Siblings, func(s causal.Sibling) bool {
+		return !r.merged.HasDot(s.Dot)
+	})
+}
+
+// readVerified discards the answers, and asks for verified ones.
+func (r *Restore) readVerified(fx *Effects) {
+	r.isVerified = true
+	r.got = 0
+	r.merged = causal.Object{}
+	r.stored = causal.Object{}
+	r.readAll(fx)
 }
 
 // restore replaces the record, once all owners have answered or failed.
@@ -177,15 +199,23 @@ func (r *Restore) restore(fx *Effects) {
 		r.err = replica.Errorf(replica.KindUnavailable, "only %d of the %d required owners answered", r.got, r.need)
 		return
 	}
+	if !r.isVerified && r.isRefuted() {
+		r.readVerified(fx)
+		return
+	}
 	if b := r.merged.Ballots(); r.isStrict && !r.hasEnded && b != (causal.Ballots{}) {
 		r.endTerm(max(b.Accepted, b.Promised), fx)
 		return
 	}
 	r.restored = true
 	m := replica.Restore{Key: r.key}
-	if len(r.context) > 0 {
+	context := r.stored.Context
+	if r.isStrict {
+		context = r.merged.Context
+	}
+	if len(context) > 0 {
 		m.Object = causal.AppendObject(nil, causal.Object{
-			Context:  r.context,
+			Context:  context,
 			Siblings: r.merged.Siblings,
 			Spent:    r.merged.Spent,
 		})

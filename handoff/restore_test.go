@@ -31,7 +31,11 @@ func restoreBy(t *testing.T, begin newRestore, answers ...replica.Message) (rest
 			restored = r.Object
 			return replica.RestoreAnswer{}
 		}
-		return answers[slices.Index(owners, to.id)-1]
+		answer := answers[slices.Index(owners, to.id)-1]
+		if lost, ok := answer.(silentLoss); ok {
+			return lost.answer(m)
+		}
+		return answer
 	}
 	err = c.run(c.host("A"), begin(owners[0], part, key("k"), owners))
 	return restored, err
@@ -86,4 +90,21 @@ func TestRestoreOfAStrictKey(t *testing.T) {
 	if encoded, err := restoreBy(t, handoff.NewStrictRestore, state(1), state(3), away, state(2)); err == nil || encoded != nil {
 		t.Error("the record was restored without the promises of one owner")
 	}
+}
+
+// silentLoss is the answer of an owner that has lost the record, and notices it only if it verifies its records.
+type silentLoss struct{ replica.ReadAnswer }
+
+func (s silentLoss) answer(m replica.Message) replica.Message {
+	if read, _ := m.(replica.Read); read.Verified {
+		return replica.ReadAnswer{}
+	}
+	return s.ReadAnswer
+}
+
+func TestRestoreKeepsTheLastIntactCopy(t *testing.T) {
+	value := newCluster(t).put("C", "k", "v", nil)
+	intact := replica.ReadAnswer{Object: causal.AppendObject(nil, value)}
+	restored, _ := restoreFrom(t, silentLoss{replica.ReadAnswer{Seen: value.Context}}, intact)
+	wantSame(t, "the record", restored, intact.Object)
 }

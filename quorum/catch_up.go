@@ -14,13 +14,15 @@ const catchUpReadsMax = 64
 // crdtPreRead reads, from a majority of the owners, the CRDT parts (such as map fields) that a
 // write is about to modify. It runs when the coordinator's own replica may be out of date. A failed
 // read does not fail the write, which must also work on the minority side of a network partition:
-// see replica.Coordinate.Present.
+// see replica.Coordinate.Present. The exception is a read in which an owner has refuted a value
+// (see dispute.go), because the write could bring that value back.
 type crdtPreRead struct {
 	view    View
 	write   *replica.Write
 	next    int // the next part of the write to look at
 	reads   []partRead
 	present []*causal.Known // the result of each read, indexed by part
+	err     *replica.Error  // why the write must fail
 }
 
 // partRead is the majority read of a single CRDT part within a crdtPreRead.
@@ -33,14 +35,20 @@ type partRead struct {
 // stepCatchUp passes e to the majority reads in p.catchUp. Once they have finished, it resends the
 // write to the local vnode together with their results.
 func (p *Put) stepCatchUp(now time.Time, e replica.Event, fx *Effects) {
-	if p.catchUp.step(now, e, fx) {
-		p.stage = coordinating
-		p.coordinate.Present = p.catchUp.present
-		p.coordinate.MayAskPresent = false
-		slot, owner := p.ownSlot()
-		p.send(now, slot, p.view.Self, !owner, p.coordinate, fx)
-		fx.Tick = p.view.Deadline
+	if !p.catchUp.step(now, e, fx) {
+		return
 	}
+	if err := p.catchUp.err; err != nil {
+		p.finish(fx, Result{Err: err})
+		fx.Finished = true
+		return
+	}
+	p.stage = coordinating
+	p.coordinate.Present = p.catchUp.present
+	p.coordinate.MayAskPresent = false
+	slot, owner := p.ownSlot()
+	p.send(now, slot, p.view.Self, !owner, p.coordinate, fx)
+	fx.Tick = p.view.Deadline
 }
 
 // newCRDTPreRead returns the majority read that precedes w.
@@ -106,6 +114,9 @@ func (c *crdtPreRead) stepRead(now time.Time, r *partRead, e replica.Event, fx *
 	case found == nil:
 	case found.Err != nil:
 		c.next = len(c.present) // further reads would fail, too
+		if fan := &r.get.fan; fan.hasMetDispute() {
+			c.err = unavailable(fan.need, fan.need-1, false, fan.lastErr)
+		}
 	default:
 		c.present[r.part] = &causal.Known{Object: found.Object, Seen: r.get.seen()}
 	}

@@ -5,13 +5,14 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
 )
 
 // An owner *refutes* a value if its seen vector covers the value, and its record says nothing of it.
 // Usually the value was deleted, and no tombstone is left. But a disk that has silently lost the
-// record looks the same. So if only one owner refutes a value that another member has,
-// that owner's answer is *disputed*, and the read asks the remaining owners:
+// record looks the same. So if only one owner refutes a value that another member has, that owner's
+// answer is *disputed*, and the read asks the remaining owners:
 //
 //   - If one of them knows of the deletion too, the dispute is over.
 //   - If a majority has answered besides the disputed owner, it is *outvoted*: the read ignores its
@@ -52,12 +53,15 @@ func withIndex(set []int, i int) []int {
 }
 
 // soleRefuters returns the indexes of the replicas that refute a value which no other replica knows
-// to be gone.
+// to be gone. Beside a value, a counter's tombstone counts too: it takes its amount off that value.
 func soleRefuters(all []causal.Known) (refuters []int) {
+	if !slices.ContainsFunc(all, func(k causal.Known) bool { return k.Object.Live() }) {
+		return nil
+	}
 	for i := range all {
 		siblings := all[i].Object.Siblings
 		for j := range siblings {
-			if siblings[j].Tombstone {
+			if siblings[j].Tombstone && !crdt.IsRemoval(siblings[j]) {
 				continue
 			}
 			if n, ok := soleRefuter(all, siblings[j].Dot); ok {
@@ -118,6 +122,20 @@ func (f *fanout) askAboutDispute(now time.Time, v *View, i int) (toAsk []int) {
 	f.order[i].isVerified = true
 	return append(toAsk, i)
 }
+
+// lacksVerifiedAnswer reports whether a disputed owner has neither given its verified answer nor
+// been outvoted. The other answers may then show a deleted value, however many they are.
+func (f *fanout) lacksVerifiedAnswer(v *View) bool {
+	for i := range f.order {
+		if a := &f.order[i]; a.isVerified && a.state != answered && !f.isOutvoted(v, i) {
+			return true
+		}
+	}
+	return false
+}
+
+// hasMetDispute reports whether the read has had to ask about a dispute.
+func (f *fanout) hasMetDispute() bool { return !f.verifyAt.IsZero() }
 
 // isStillVerifying reports whether member i has refused a request for a verified answer only
 // because it has further records to compare. The caller then repeats the request.

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )
@@ -163,4 +164,46 @@ func TestOutvotedOwnerConfirmsOtherDeletions(t *testing.T) {
 	d.answer("c", replica.PartsAnswer{Names: []string{"kept"}, Objects: [][]byte{kept}, Seen: seen, Done: true})
 	wantSame(t, "parts", d.result.Parts.Parts, []quorum.Part{{Name: "kept", Object: written(1, 2)}})
 	wantSame(t, "request", d.sent("b"), replica.Parts{Verified: true})
+}
+
+// The owner a has missed a drop, c is down, and b can't finish its verification.
+func TestUnverifiedDropBringsNothingBack(t *testing.T) {
+	v := viewAt("a", "c")
+	v.Quorums.Sloppy = true
+	dropped := written(1, 2)
+	for _, op := range []quorum.Op{
+		quorum.NewGet(v, testKey),
+		quorum.NewPut(v, replica.Write{Key: testKey, Change: crdt.Observe}),
+	} {
+		d := drive(t, op)
+		if _, isPut := op.(*quorum.Put); isPut {
+			d.answer("a", replica.AskPresent{})
+		}
+		d.answer("a", readOf(dropped))
+		d.answer("b", replica.ReadAnswer{Seen: dropped.Context})
+		d.answer("b", replica.Failure{Err: &replica.Error{Kind: replica.KindUnavailable}})
+		for len(d.open) > 0 && d.open[0].Fallback {
+			d.answerAt(0, replica.ReadAnswer{})
+		}
+		for range 3 {
+			if d.result == nil {
+				d.tick()
+			}
+		}
+		if d.result == nil || d.result.Err == nil || d.result.Err.MaybeApplied {
+			t.Errorf("%T: result %+v, want a refusal", op, d.result)
+		}
+	}
+}
+
+// The owner b has lost the tombstone of a counter, and a has an increment on top of the removed amount.
+func TestLostRemovalIsOutvoted(t *testing.T) {
+	removal := deleted(2, 1)
+	removal.Siblings[0].Meta = []causal.Meta{{Key: "a", Value: "Ag"}}
+	both := causal.Merge(written(1, 2), removal)
+	d := drive(t, quorum.NewGet(viewAt("a", ""), testKey))
+	d.answer("a", readOf(both))
+	d.answer("b", replica.ReadAnswer{Seen: removal.Context})
+	d.answer("c", readOf(both))
+	wantSame(t, "has the removal", crdt.HasRemoval(d.result.Object), true)
 }

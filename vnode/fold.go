@@ -54,6 +54,10 @@ func (p *partition) reapFolded(class int, s records.StoredObject) (isRemoved boo
 	case !atAll:
 		return false, nil
 	}
+	// Until the other owners have removed s too, a read may need this vnode's verified word.
+	if waits, err := p.awaitsVerification(s.Key); waits || err != nil {
+		return false, err
+	}
 	return p.removeIfSeen(class, s)
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -62,11 +63,22 @@ func (p *partition) verifyMerge(k replica.Key, have, incoming causal.Object) err
 		return nil
 	}
 	seen := p.history.Known(k)
-	if !refutes(seen, have, incoming) {
+	if !mayHaveLost(seen, have, incoming) {
 		return nil
 	}
 	_, outcome := p.mergeRule(k)(have, seen, incoming)
 	return p.verifyIf(outcome != causal.Unchanged, k)
+}
+
+// mayHaveLost is like refutes. But beside a value, it also considers a counter's tombstone, without
+// which the removed amount would count again.
+func mayHaveLost(known causal.Vector, o, other causal.Object) bool {
+	if !o.Live() && !other.Live() {
+		return false
+	}
+	return slices.ContainsFunc(other.Siblings, func(s causal.Sibling) bool {
+		return (!s.Tombstone || crdt.IsRemoval(s)) && known.Covers(s.Dot) && !o.Context.Covers(s.Dot)
+	})
 }
 
 // refutes reports whether a vnode seems to have deleted a value without keeping a tombstone, while

@@ -54,13 +54,14 @@ func (k housekeepingSite) write(w replica.Write) {
 	}
 }
 
-// tidy sweeps, and reaps often enough to fold and to remove what is folded.
+// tidy sweeps, verifies, and reaps often enough to fold and to remove what is folded.
 func (k housekeepingSite) tidy() {
 	expired := k.ask(k.partition("k"), replica.Expired{Limit: 100}).(replica.ExpiredAnswer)
 	for i, key := range expired.Keys {
 		k.write(k.of.Sweep(key, expired.Contexts[i]))
 	}
 	for range 2 {
+		k.ask(k.partition("k"), replica.VerifyRecords{})
 		k.ask(k.partition("k"), replica.Reap{Limit: 1000})
 	}
 }
