@@ -110,7 +110,7 @@ var once = []Plant{
 		Mistake: "a forwarded write loses its delivery between members, so its attempts each take effect",
 		Edits: []Edit{{
 			File: "internal/peer/wire/forward.go",
-			Old:  "Once:         w.Once,",
+			Old:  "Once:          w.Once,",
 			New:  "Once: false,",
 		}},
 		Simulated: &Simulated{Seed: 3, Violations: []string{stale, counted, "increments were acknowledged", "lost its last write"}},
