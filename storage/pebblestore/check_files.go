@@ -67,7 +67,7 @@ func (o Options) adviseRebuild(err error, dir string) error {
 	case errors.Is(err, syscall.EIO):
 		return fmt.Errorf("%w. Check the disk. If the file stays unreadable, %s", err, advice)
 	case errors.Is(err, storage.ErrCorrupt), pebble.IsCorruptionError(err):
-		return fmt.Errorf("%w. To go on, %s", err, advice)
+		return fmt.Errorf("%w. To recover, %s", err, advice)
 	}
 	return err
 }
