@@ -68,7 +68,7 @@ func (t *trial) judge() result {
 		r.outcome = repaired
 		r.detail += "; restarted"
 	}
-	if t.availability != "" {
+	if t.availability != "" && t.err == nil {
 		r.detail += "; " + t.availability
 	}
 	if t.injected == "" && r.outcome != unharmed {

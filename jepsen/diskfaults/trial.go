@@ -68,7 +68,9 @@ func (t *trial) setUp(prepared string) error {
 			return err
 		}
 	}
-	t.changeState(current[0])
+	for _, m := range current {
+		t.changeState(m)
+	}
 	t.write(current...)
 
 	i := t.awaitLeader(current...)
@@ -132,6 +134,9 @@ func (t *trial) inject(rng *rand.Rand) error {
 		return err
 	}
 	f := pick(rng, candidates)
+	if rng.IntN(2) == 0 { // most tables are tiny, and most records are in the largest
+		f = slices.MaxFunc(candidates, func(a, b *file) int { return len(a.content) - len(b.content) })
+	}
 	how, err := t.disk.inject(t.spec.fault, f, rng)
 	t.injected = fmt.Sprintf("%s/%s (%d bytes): %s", t.victim.Name, f.name, len(f.content), how)
 	return err

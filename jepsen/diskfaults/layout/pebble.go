@@ -11,7 +11,8 @@ import (
 )
 
 // ofLog returns the chunks of a MANIFEST or a write-ahead log. A chunk's header begins with a
-// checksum of four bytes, a length of two, and a type. No chunk crosses the end of a block.
+// checksum of four bytes, a length of two, and a type. In a write-ahead log, the log's number
+// follows. No chunk crosses the end of a block.
 func ofLog(content []byte) Records {
 	const blockBytes = 32 << 10
 	headerBytes := []int{7, 11, 19} // for the types 1 to 4, 5 to 8, and 9 to 12
@@ -29,6 +30,10 @@ func ofLog(content []byte) Records {
 		end := begin + int(binary.LittleEndian.Uint16(content[at+4:]))
 		if end > blockEnd {
 			break // a kill has torn the last write
+		}
+		isNumbered := begin-at > headerBytes[0]
+		if isNumbered && !bytes.Equal(content[at+7:at+11], content[7:11]) {
+			break // the trailer, or the rest of a recycled file
 		}
 		r.add("header", at, begin-at)
 		payloads = append(payloads, Span{begin, end})
