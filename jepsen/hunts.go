@@ -28,6 +28,7 @@ const simulated = "no run: the simulation finds it"
 // Bugs of moves also need many writes: --rate 1500 --clients 20. ringd forgets requests after a
 // minute, so bugs of that need --time 3m.
 var hunts = []bugSearch{
+	{plant: "absent-at-one-owner-is-deleted", lacks: simulated},
 	{plant: "ack-before-fsync", workload: "set", nemesis: "disk-lose-unsynced,disk-slow"},
 	{plant: "acknowledges-repeat-before-sync", workload: "set", nemesis: "disk-lose-unsynced,disk-slow"},
 	{plant: "actor-kept-over-a-crash", workload: "set", nemesis: "disk-lose-unsynced,disk-slow"},
