@@ -88,6 +88,10 @@ func (o Owner) Propose(p Proposer, m replica.Propose) Decision {
 	if campaign < promised || campaign <= o.Object.Ballots().Accepted {
 		campaign = nextTerm(promised, p.Slot)
 	}
+	if used := m.Latest.Ballots().Accepted; m.Won.Ballot == campaign && used >= firstAfterCampaign(campaign) {
+		// This owner has led the same term before, and its disk has lost the record.
+		campaign = nextTerm(used, p.Slot)
+	}
 	if m.Won == (replica.Campaign{Ballot: campaign, Life: p.Life}) && campaign == p.Campaign {
 		latest := causal.LatestRegister(o.Class, o.Known, causal.Known{Object: m.Latest})
 		return p.apply(latest, m, o.Class, firstAfterCampaign(campaign))

@@ -309,3 +309,20 @@ func TestChosen(t *testing.T) {
 		}
 	}
 }
+
+// A leader whose disk has silently lost the key wins its former term again. The other owners would
+// acknowledge a proposal in that term, but keep their state.
+func TestLeaderWithALostRecordTakesANewTerm(t *testing.T) {
+	empty := register.Owner{Class: 3}
+	p := register.Proposer{Life: 1}
+	m := replica.Propose{Write: replica.Write{Value: []byte("v")}}
+	p.Campaign = empty.Propose(p, m).Campaign
+	m.Won = replica.Campaign{Ballot: p.Campaign, Life: p.Life}
+	m.Latest = empty.Propose(p, m).Register
+
+	p.Life++
+	m.Won.Life++
+	if d := empty.Propose(p, m); d.Campaign <= register.TermEnd(p.Campaign) {
+		t.Errorf("it decides %+v, want a campaign above the term %#x", d, p.Campaign)
+	}
+}
