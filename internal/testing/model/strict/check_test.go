@@ -2,6 +2,7 @@ package strict_test
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/register"
@@ -105,10 +106,23 @@ func (r *run) chosen(all []causal.Known) (causal.Object, bool) {
 			Accepted: k.Object.Ballots().Accepted, Voted: k.Object.HasVote(), Merged: causal.BallotsOf(k.Seen, r.n).Accepted,
 		})
 	}
+	if isAbsentForRelease05(reports) {
+		return causal.Object{}, true
+	}
 	if ballot, ok := register.Chosen(reports, len(all)); !ok || ballot == 0 {
 		return causal.Object{}, ok
 	}
 	return all[0].Object, true
+}
+
+// isAbsentForRelease05 reports whether one owner's merged ballot overrules all states. Releases up to
+// 0.5 then answer that the key does not exist, which has to be right during an upgrade.
+func isAbsentForRelease05(reports []register.Report) bool {
+	var latest causal.Ballot
+	for _, r := range reports {
+		latest = max(latest, r.Accepted)
+	}
+	return slices.ContainsFunc(reports, func(r register.Report) bool { return r.Accepted == 0 && latest <= r.Merged })
 }
 
 func describeSet(s set) (text string) {
