@@ -41,7 +41,7 @@ func (s *State) changeAccounts(c account.Change) error {
 func (s *State) membersWhere(c Capability, has bool) string {
 	var names []string
 	for _, m := range s.Members {
-		if !m.Gone && m.Capabilities.Has(c) == has {
+		if !m.Gone && m.Has(c) == has {
 			names = append(names, m.Name)
 		}
 	}

@@ -159,6 +159,11 @@ const (
 	capabilityWire9 Capability = "w9"
 )
 
+// capabilityWire10 stands for all capabilities added in release 0.6. The capability list has no
+// space for another name, so no member announces it. It follows from the member's wire version:
+// see Member.Has.
+const capabilityWire10 Capability = "w10"
+
 // capabilitiesByWireVersion lists the names that a member announces from each wire version on, in
 // addition to firstCapabilities. CapabilityGroups was added in release 0.3, but is listed under
 // release 0.2's version 6 because it needs no newer protocol.
@@ -234,10 +239,18 @@ func (c Capabilities) Validate() error {
 	return nil
 }
 
+// Has reports whether the member has the capability c.
+func (m Member) Has(c Capability) bool {
+	if c == capabilityWire10 {
+		return m.WireVersion >= 10
+	}
+	return m.Capabilities.Has(c)
+}
+
 // Has reports whether all members have the capability c, except for those that are permanently lost.
 func (s *State) Has(c Capability) bool {
 	for _, m := range s.Members {
-		if !m.Gone && !m.Capabilities.Has(c) {
+		if !m.Gone && !m.Has(c) {
 			return false
 		}
 	}

@@ -92,3 +92,15 @@ func TestCapabilitiesOfLaterVersions(t *testing.T) {
 		}
 	}
 }
+
+func TestCapabilityFollowsFromWireVersion(t *testing.T) {
+	s := mustApply(t, firstState(t), add(2))
+	s = mustApply(t, s, saying(s, 1, 10), saying(s, 2, 9))
+	if s.Has(capabilityWire10) {
+		t.Error("the cluster has the capability although a member speaks only version 9")
+	}
+	s = mustApply(t, s, saying(s, 2, 10))
+	if !s.Has(capabilityWire10) {
+		t.Error("the cluster lacks the capability although all members speak version 10")
+	}
+}

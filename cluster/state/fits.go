@@ -15,7 +15,7 @@ import (
 func (s *State) CheckFitsBucketTypes(m Member) error {
 	// ifCluster refuses m if the cluster uses a feature, and m lacks its capability.
 	ifCluster := func(uses bool, c Capability, refusal string) error {
-		if uses && !m.Capabilities.Has(c) {
+		if uses && !m.Has(c) {
 			return replica.Errorf(replica.KindPrecondition, refusal, m.Name)
 		}
 		return nil
@@ -25,7 +25,7 @@ func (s *State) CheckFitsBucketTypes(m Member) error {
 	names := slices.Sorted(maps.Keys(s.BucketTypes))
 	ifType := func(uses func(replica.BucketType) bool, c Capability, refusal string) error {
 		for _, name := range names {
-			if uses(s.BucketTypes[name]) && !m.Capabilities.Has(c) {
+			if uses(s.BucketTypes[name]) && !m.Has(c) {
 				return replica.Errorf(replica.KindPrecondition, refusal, name, m.Name)
 			}
 		}

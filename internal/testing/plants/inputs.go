@@ -47,8 +47,8 @@ var inputs = []Plant{
 		Mistake: "a leaving member of an older release does not count for capabilities, so a feature is used while it still hands over its data",
 		Edits: []Edit{{
 			File: "cluster/state/capability.go",
-			Old:  "if !m.Gone && !m.Capabilities.Has(c)",
-			New:  "if !m.Gone && !m.Leaving && !m.Capabilities.Has(c)",
+			Old:  "if !m.Gone && !m.Has(c)",
+			New:  "if !m.Gone && !m.Leaving && !m.Has(c)",
 		}},
 		Tested: &Tested{Package: "./cluster/state", Test: "TestUpgrade"},
 	},
