@@ -16,6 +16,10 @@ type Call struct {
 	Request causal.RequestID
 	// Once and AtMostOnce select exactly-once or at-most-once execution. The default is at-least-once.
 	Once, AtMostOnce bool
+	// Resent is true if the call is at least once, and an earlier attempt may have run or may still run.
+	Resent bool
+	// User is the name of the caller's account. It is empty if the caller has not logged in.
+	User string
 }
 
 // CallTarget is the kind of recipient that a Call addresses.

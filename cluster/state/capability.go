@@ -150,6 +150,16 @@ const (
 	capabilityOutcomes = capabilityWire9
 )
 
+// Capabilities added in release 0.6 (wire version 10).
+const (
+	// CapabilityCallSeries means that a member's entities keep one request id for each series of
+	// exactly-once calls.
+	CapabilityCallSeries = capabilityWire10
+	// CapabilityMovedReceipts means that a member finds the receipts of transactions, inserts and
+	// calls in the partitions that these requests write.
+	CapabilityMovedReceipts = capabilityWire10
+)
+
 // From wire version 7 on, all capabilities added in one version share one short name, to save
 // space. Older releases limit a member's capability list to capabilitiesBytesMax bytes, of which
 // 900 are reserved for the names of the member's services.

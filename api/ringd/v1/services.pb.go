@@ -36,8 +36,12 @@ type CallRequest struct {
 	// delivery says how often the call may have its effect. Unlike a write, a call at most once waits for its answer.
 	Delivery Delivery `protobuf:"varint,6,opt,name=delivery,proto3,enum=ringd.v1.Delivery" json:"delivery,omitempty"`
 	// request_id is as in PutRequest. All attempts of a call must have the same one.
-	RequestId     []byte               `protobuf:"bytes,7,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	Timeout       *durationpb.Duration `protobuf:"bytes,8,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	RequestId []byte               `protobuf:"bytes,7,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	Timeout   *durationpb.Duration `protobuf:"bytes,8,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	// resent says that an earlier at-least-once attempt of this call, with the same request id, may have run or may still
+	// run. The entity remembers this attempt, and drops the others if they arrive later. So once this attempt is sent, only
+	// the answer to an attempt with resent ends the call. Other deliveries, and calls of partitions, ignore the field.
+	Resent        bool `protobuf:"varint,9,opt,name=resent,proto3" json:"resent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -137,6 +141,13 @@ func (x *CallRequest) GetTimeout() *durationpb.Duration {
 		return x.Timeout
 	}
 	return nil
+}
+
+func (x *CallRequest) GetResent() bool {
+	if x != nil {
+		return x.Resent
+	}
+	return false
 }
 
 type isCallRequest_Target interface {
@@ -269,7 +280,7 @@ var File_ringd_v1_services_proto protoreflect.FileDescriptor
 
 const file_ringd_v1_services_proto_rawDesc = "" +
 	"\n" +
-	"\x17ringd/v1/services.proto\x12\bringd.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16ringd/v1/options.proto\x1a\x13ringd/v1/rule.proto\"\x95\x02\n" +
+	"\x17ringd/v1/services.proto\x12\bringd.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16ringd/v1/options.proto\x1a\x13ringd/v1/rule.proto\"\xad\x02\n" +
 	"\vCallRequest\x12\x18\n" +
 	"\aservice\x18\x01 \x01(\tR\aservice\x12\x12\n" +
 	"\x03key\x18\x02 \x01(\fH\x00R\x03key\x12\x1e\n" +
@@ -279,7 +290,8 @@ const file_ringd_v1_services_proto_rawDesc = "" +
 	"\bdelivery\x18\x06 \x01(\x0e2\x12.ringd.v1.DeliveryR\bdelivery\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\a \x01(\fR\trequestId\x123\n" +
-	"\atimeout\x18\b \x01(\v2\x19.google.protobuf.DurationR\atimeoutB\b\n" +
+	"\atimeout\x18\b \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12\x16\n" +
+	"\x06resent\x18\t \x01(\bR\x06resentB\b\n" +
 	"\x06target\"\x8d\x01\n" +
 	"\fCallResponse\x12\x12\n" +
 	"\x04body\x18\x01 \x01(\fR\x04body\x122\n" +

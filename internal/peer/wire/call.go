@@ -8,7 +8,7 @@ import (
 )
 
 func sizeOfCall(m replica.Call) int {
-	return traceBytes + callBytes + len(m.Service) + len(m.Key) + len(m.Method) + len(m.Body)
+	return traceBytes + callBytes + len(m.Service) + len(m.Key) + len(m.Method) + len(m.Body) + len(m.User)
 }
 
 func packCall(m replica.Call) (*peerpb.Call, error) {
@@ -22,6 +22,8 @@ func packCall(m replica.Call) (*peerpb.Call, error) {
 		Request:    m.Request[:],
 		Once:       m.Once,
 		AtMostOnce: m.AtMostOnce,
+		Resent:     m.Resent,
+		User:       []byte(m.User),
 	}, nil
 }
 
@@ -35,6 +37,8 @@ func unpackCall(m *peerpb.Call) (replica.Call, error) {
 		Body:       nilIfEmpty(m.GetBody()),
 		Once:       m.GetOnce(),
 		AtMostOnce: m.GetAtMostOnce(),
+		Resent:     m.GetResent(),
+		User:       string(m.GetUser()),
 	}
 	if len(m.GetRequest()) != len(out.Request) || m.GetTarget() > uint32(replica.TargetTimers) {
 		return out, fmt.Errorf("%w: invalid Call message: bad target (%d) or request id length (%d bytes)",

@@ -26,7 +26,7 @@ const (
 	envelopeBytes = 132
 	traceBytes    = 58 // a traceparent header
 	writeBytes    = 118
-	callBytes     = 56
+	callBytes     = 64
 	entryBytes    = 18 // an entry of a version vector
 	metaBytes     = 16
 	nameBytes     = 32 // a name in a list
