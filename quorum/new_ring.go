@@ -55,6 +55,10 @@ func (w *ringWait) recordAnswer(m replica.Message) {
 	switch m := m.(type) {
 	case replica.Failure:
 		w.recordRefusal(m.Err)
+	case replica.MemberPage:
+		for _, refusal := range m.Refused {
+			w.recordRefusal(refusal.Err)
+		}
 	case replica.RangesAnswer:
 		for _, answer := range m.Answers {
 			w.recordAnswer(answer)
@@ -119,12 +123,19 @@ func hasSameKeys(before, later *state.State, typeName string) bool {
 // size limits of reads, which callers may have changed.
 func (v *View) renewed(later *state.State, typeName string) (View, error) {
 	t, _ := later.BucketType(typeName)
+	return v.rebuilt(later, t, v.Partition, Fallbacks(later, v.Partition, t.N))
+}
+
+// rebuilt is like renewed, for the given partition and fallbacks.
+func (v *View) rebuilt(
+	later *state.State, t replica.BucketType, p ring.PartitionID, fallbacks []ring.MemberID,
+) (View, error) {
 	renewed, err := NewView(ViewConfig{
 		Self:        v.Self,
 		Agreed:      later,
 		Type:        t,
-		Partition:   v.Partition,
-		Fallbacks:   Fallbacks(later, v.Partition, t.N),
+		Partition:   p,
+		Fallbacks:   fallbacks,
 		Peers:       v.peers,
 		Now:         v.began,
 		ClockBehind: v.ClockBehind,

@@ -15,8 +15,8 @@ import (
 type Part struct {
 	Name   string
 	Object causal.Object
-	// Unconfirmed is true if the owners' answers don't prove the current state of a strict key, or of a
-	// key found through an index. Object is then only a guess. Only [NewRangesRead] sets it.
+	// Unconfirmed is true if the owners' answers don't prove the key's current state. Object is then
+	// only a guess, or empty. Only [NewScan] and [NewRangesRead] set it.
 	Unconfirmed bool
 }
 
@@ -27,7 +27,7 @@ type Parts struct {
 	Parts   []Part
 	Through string
 	Done    bool
-	// First is the first name that an owner has sent, even if that part is deleted.
+	// First is the first name that an owner has sent, even if that part is deleted. [NewScan] leaves it empty.
 	First string
 	// Unsettled lists the deleted parts in this page whose deletion has not reached all of the
 	// answering owners, so that another read may still show a value. For strict keys, it lists the keys

@@ -39,6 +39,7 @@
 //	Store            coordinator → owners that lacked something    StoreAnswer
 //	List             coordinator → owners                          ListAnswer
 //	Parts            coordinator → owners                          PartsAnswer
+//	MemberScan       coordinator → members that own partitions     MemberPage
 //	Ranges           coordinator → members that own partitions     RangesAnswer
 //	Range            member that has got Ranges → its own vnodes   PartsAnswer
 //	Changes          coordinator → one owner                       ChangesAnswer

@@ -145,6 +145,8 @@ const (
 	// CapabilityWholeTransactions means that a member takes part in making backups transactionally
 	// consistent, and supports Settings.BackupWholeTransactions.
 	CapabilityWholeTransactions = capabilityWire9
+	// CapabilityMemberScans means that a member answers replica.MemberScan.
+	CapabilityMemberScans = capabilityWire10
 	// capabilityOutcomes means that a member supports sequential request ids (see causal.NewSeries),
 	// and strict keys that remember refused requests.
 	capabilityOutcomes = capabilityWire9

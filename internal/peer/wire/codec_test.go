@@ -136,6 +136,9 @@ func genMessage(t *rapid.T) replica.Message {
 	case -6:
 		return genDrop(t)
 	case -5:
+		if rapid.Bool().Draw(t, "member-wide") {
+			return genMemberScan(t)
+		}
 		return genRanges(t)
 	case -4:
 		return genFindNew(t)
@@ -363,6 +366,7 @@ func TestGoldenFrames(t *testing.T) {
 	t.Run("v7 waits", func(t *testing.T) { checkGolden(t, goldenFrameOfWaits(t), "testdata/frame.v7-waits.hex") })
 	t.Run("v7 drops", func(t *testing.T) { checkGolden(t, goldenFrameOfDrops(t), "testdata/frame.v7-drops.hex") })
 	t.Run("v7 ranges", func(t *testing.T) { checkGolden(t, goldenFrameOfRanges(t), "testdata/frame.v7-ranges.hex") })
+	t.Run("v10 scans", func(t *testing.T) { checkGolden(t, goldenFrameOfScans(t), "testdata/frame.v10-scans.hex") })
 	t.Run("v7 new keys", func(t *testing.T) { checkGolden(t, goldenFrameOfNewKeys(t), "testdata/frame.v7-new-keys.hex") })
 	t.Run("v8 resent", func(t *testing.T) {
 		w := replica.Write{Key: replica.Key{Type: "t", Bucket: "b", Key: "k"}, Request: causal.RequestID{1}, Once: true, Resent: true}

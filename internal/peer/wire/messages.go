@@ -36,6 +36,13 @@ var descriptors = []Descriptor{
 		check:   on(checkKeyRanges),
 	},
 	{codec: generated(sizeOfKeyRangesAnswer, packKeyRangesAnswer, unpackKeyRangesAnswer)},
+	{
+		codec:   generated(sizeOfMemberScan, packMemberScan, unpackMemberScan),
+		answers: oneOf(replica.MemberPage{}),
+		since:   version(memberScanSince),
+		check:   on(checkMemberScan),
+	},
+	{codec: generated(sizeOfMemberPage, packMemberPage, unpackMemberPage)},
 	{codec: generated(sizeOfFailure, packFailure, unpackFailure)},
 	{
 		codec:   generated(sizeOfFindNew, packFindNew, unpackFindNew),

@@ -10,6 +10,7 @@ package wire
 //     on, be a patch, or require that its key has a value.
 //   - Version 9 adds replica.Ping, replica.ChangedKeys and replica.ScanVersions. A member that stops sends a go-away.
 //   - Version 10 lets reads and campaigns ask for a verified answer (replica.Read.Verified).
+//     It adds replica.MemberScan.
 const (
 	VersionMin = 4
 	VersionMax = 10
@@ -46,4 +47,7 @@ const (
 	refusalsSince = 9 // a strict key can record that it refused a retried write (Write.KeepsRefusal)
 	GoAwaySince   = 9 // a member that stops sends a go-away frame
 	keyLogSince   = 9 // listing a vnode's recently changed keys (ChangedKeys) or key versions (ScanVersions)
+
+	// Release 0.6.
+	memberScanSince = 10 // one page of a range for all partitions of a member (MemberScan)
 )

@@ -167,6 +167,11 @@ var coreRows = []row{
 		why: "resp is the wire format of Redis, for members and ringctl alike",
 	},
 	{
+		folder: "internal/format/scanpage", pure: true, std: pureBans,
+		why:    "scanpage divides scans and merges their pages, in the same way for coordinators and for vnodes",
+		within: []string{"replica", "ring"},
+	},
+	{
 		folder: "internal/format/term", pure: true, std: pureBans,
 		why:     "term derives the entries of indexes from values, in the same way for vnodes and for queries",
 		within:  []string{"causal", "replica", "sortkey"},
@@ -309,7 +314,7 @@ var coreRows = []row{
 	{
 		folder: "quorum", pure: true, std: pureBans,
 		why:     "quorum is the step machines of one request: it takes owners and limits from the agreed state, and reaches vnodes by messages only, local ones too",
-		within:  []string{"ring/...", "causal/...", "crdt/...", "replica/...", "register", "cluster/state", "internal/liveness"},
+		within:  []string{"ring/...", "causal/...", "crdt/...", "replica/...", "register", "cluster/state", "internal/liveness", "internal/format/scanpage"},
 		outside: []string{xxhash},
 		tests:   []string{datadriven},
 	},
