@@ -34,6 +34,9 @@ const (
 	// TargetTimers fires an entity's timers. Only members make such calls. Call.Body identifies the
 	// wake-up that is due.
 	TargetTimers
+	// TargetMessages makes an entity handle the messages that another entity has stored for it. Only
+	// members make such calls. Call.Body identifies the sender.
+	TargetMessages
 )
 
 // CallAnswer is what the handler of a call has returned.

@@ -160,6 +160,8 @@ const (
 	// CapabilityMovedReceipts means that a member finds the receipts of transactions, inserts and
 	// calls in the partitions that these requests write.
 	CapabilityMovedReceipts = capabilityWire10
+	// CapabilityMessages means that a member can load entities that have an outbox or an inbox.
+	CapabilityMessages = capabilityWire10
 )
 
 // From wire version 7 on, all capabilities added in one version share one short name, to save

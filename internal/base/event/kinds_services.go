@@ -10,6 +10,8 @@ var (
 		"an entity can't be woken up: its timers don't fire until the cause is gone").perMinute(10)
 	TimerIndexFailed = warning("timer_index_failed",
 		"the index of a service's timers can't be read or checked: timers may be late").perMinute(1)
+	MessageUndelivered = warning("message_undelivered",
+		"an entity's message was refused, or can't be delivered: it stays in the outbox, and is tried again").perMinute(10)
 	TimersRepaired = info("timers_repaired", "timers that the index lacked were entered into it").perMinute(10)
 )
 

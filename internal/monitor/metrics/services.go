@@ -32,6 +32,10 @@ var (
 		Name: "ringd_service_timers_total",
 		Help: "Timers that were due. The outcome is \"failed\" if the handler has failed, or the entity could not be woken up.",
 	}
+	messagesOpts = prometheus.Opts{
+		Name: "ringd_service_messages_total",
+		Help: "Messages that the service's entities have sent. The outcome is \"ok\" for each delivered message, and \"failed\" for each failed attempt.",
+	}
 )
 
 // serviceFamilies returns the metrics for services and feeds. A member has series only for the
@@ -45,6 +49,7 @@ func serviceFamilies() []*Family {
 		direct(callsOpts, typeGauge, "service"), direct(entitiesOpts, typeGauge, "service"),
 		direct(loadsOpts, typeCounter, "service"), direct(conflictsOpts, typeCounter, "service"),
 		direct(panicsOpts, typeCounter, "service"), direct(timersOpts, typeCounter, "service", "outcome"),
+		direct(messagesOpts, typeCounter, "service", "outcome"),
 		plain("feed_readers", "Streams of change feeds that this member serves.", func(s *scrape) int {
 			return s.FeedReaders
 		}),
@@ -58,6 +63,7 @@ type serviceMetrics struct {
 	callTimes                        *prometheus.HistogramVec
 	calls, entities                  *prometheus.GaugeVec
 	loads, conflicts, panics, timers *prometheus.CounterVec
+	messages                         *prometheus.CounterVec
 }
 
 func newServiceMetrics() serviceMetrics {
@@ -70,17 +76,19 @@ func newServiceMetrics() serviceMetrics {
 		conflicts: prometheus.NewCounterVec(prometheus.CounterOpts(conflictsOpts), byService),
 		panics:    prometheus.NewCounterVec(prometheus.CounterOpts(panicsOpts), byService),
 		timers:    prometheus.NewCounterVec(prometheus.CounterOpts(timersOpts), byOutcome),
+		messages:  prometheus.NewCounterVec(prometheus.CounterOpts(messagesOpts), byOutcome),
 	}
 }
 
 func (s serviceMetrics) collectors() []prometheus.Collector {
-	return []prometheus.Collector{s.callTimes, s.calls, s.entities, s.loads, s.conflicts, s.panics, s.timers}
+	return []prometheus.Collector{s.callTimes, s.calls, s.entities, s.loads, s.conflicts, s.panics, s.timers, s.messages}
 }
 
 // Service has the metrics of one service. See serviceFamilies for their meanings.
 type Service struct {
 	Calls, Entities          prometheus.Gauge
 	Loads, Conflicts, Panics prometheus.Counter
+	Delivered, Undelivered   prometheus.Counter
 
 	callTimes              prometheus.ObserverVec
 	succeeded              prometheus.Observer
@@ -96,6 +104,8 @@ func (s *Set) Service(name string) *Service {
 		Loads:        all.loads.WithLabelValues(name),
 		Conflicts:    all.conflicts.WithLabelValues(name),
 		Panics:       all.panics.WithLabelValues(name),
+		Delivered:    all.messages.WithLabelValues(name, "ok"),
+		Undelivered:  all.messages.WithLabelValues(name, "failed"),
 		callTimes:    all.callTimes.MustCurryWith(prometheus.Labels{"service": name}),
 		succeeded:    all.callTimes.WithLabelValues(name, "ok"),
 		timersOK:     all.timers.WithLabelValues(name, "ok"),

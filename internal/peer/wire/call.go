@@ -11,6 +11,13 @@ func sizeOfCall(m replica.Call) int {
 	return traceBytes + callBytes + len(m.Service) + len(m.Key) + len(m.Method) + len(m.Body) + len(m.User)
 }
 
+func versionOfCall(m replica.Call) uint32 {
+	if m.Target == replica.TargetMessages {
+		return messagesSince
+	}
+	return callsSince
+}
+
 func packCall(m replica.Call) (*peerpb.Call, error) {
 	return &peerpb.Call{
 		Service:    []byte(m.Service),
@@ -40,7 +47,7 @@ func unpackCall(m *peerpb.Call) (replica.Call, error) {
 		Resent:     m.GetResent(),
 		User:       string(m.GetUser()),
 	}
-	if len(m.GetRequest()) != len(out.Request) || m.GetTarget() > uint32(replica.TargetTimers) {
+	if len(m.GetRequest()) != len(out.Request) || m.GetTarget() > uint32(replica.TargetMessages) {
 		return out, fmt.Errorf("%w: invalid Call message: bad target (%d) or request id length (%d bytes)",
 			ErrMalformed, m.GetTarget(), len(m.GetRequest()))
 	}

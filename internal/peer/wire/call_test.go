@@ -59,7 +59,7 @@ func genCall(t *rapid.T) replica.Message {
 		return replica.CallAnswer{Body: genBytes(t, "body"), Failed: rapid.Bool().Draw(t, "failed"), Code: genText(t, "code")}
 	}
 	c := replica.Call{
-		Service: genText(t, "service"), Target: replica.CallTarget(rapid.IntRange(0, int(replica.TargetTimers)).Draw(t, "target")),
+		Service: genText(t, "service"), Target: replica.CallTarget(rapid.IntRange(0, int(replica.TargetMessages)).Draw(t, "target")),
 		Key: genText(t, "key"), Partition: rapid.Uint32().Draw(t, "partition"), Method: genText(t, "method"), Body: genBytes(t, "body"),
 		Once: rapid.Bool().Draw(t, "once"), AtMostOnce: rapid.Bool().Draw(t, "at most once"),
 		Resent: rapid.Bool().Draw(t, "resent"), User: genText(t, "user"),
@@ -91,6 +91,13 @@ func TestFeedsAndCallsNeedVersion6(t *testing.T) {
 		if old, present := describe(env.Message).CheckVersion(env.Message, 5), describe(env.Message).CheckVersion(env.Message, 6); !errors.Is(old, ErrUnsendable) || present != nil {
 			t.Errorf("%T: with version 5: %v; with version 6: %v", m, old, present)
 		}
+	}
+}
+
+func TestDeliveriesOfMessagesNeedVersion10(t *testing.T) {
+	m := replica.Call{Target: replica.TargetMessages}
+	if old, present := describe(m).CheckVersion(m, 9), describe(m).CheckVersion(m, 10); !errors.Is(old, ErrUnsendable) || present != nil {
+		t.Errorf("with version 9: %v; with version 10: %v", old, present)
 	}
 }
 

@@ -80,7 +80,7 @@ func TestMalformedRequestsAndAnswers(t *testing.T) {
 		`forward_answer{object:BAD}`, `list_answer{entries{context:BAD}}`,
 		`prepare{ballot:1}`, `prepare{KEY}`, `promise{}`, `accept{object:"o"}`, `accept{KEY}`, `outbid{}`,
 		`changes{}`, `changes{from:BAD}`, `changes_answer{}`, `changes_answer{keys:BAD}`,
-		`call{request:"short"}`, `call{request:"0123456789abcdef" target:3}`, `call{request:"0123456789abcdef" target:256}`,
+		`call{request:"short"}`, `call{request:"0123456789abcdef" target:4}`, `call{request:"0123456789abcdef" target:256}`,
 	} {
 		packed := new(peerpb.Envelope)
 		if err := prototext.Unmarshal([]byte(strings.NewReplacer("KEY", `key:"\0\0"`, "BAD", `"\xff"`).Replace("id:1 "+text)), packed); err != nil {

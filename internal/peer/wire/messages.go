@@ -106,7 +106,7 @@ var descriptors = []Descriptor{
 	{
 		codec:   generated(sizeOfCall, packCall, unpackCall),
 		answers: oneOf(replica.CallAnswer{}),
-		since:   version(callsSince),
+		since:   on(versionOfCall),
 	},
 	{codec: generated(sizeOfCallAnswer, packCallAnswer, unpackCallAnswer), applied: true},
 

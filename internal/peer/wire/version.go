@@ -50,4 +50,5 @@ const (
 
 	// Release 0.6.
 	memberScanSince = 10 // one page of a range for all partitions of a member (MemberScan)
+	messagesSince   = 10 // messages between entities (replica.TargetMessages)
 )
