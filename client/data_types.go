@@ -55,7 +55,8 @@ func (b *Bucket) HyperLogLog(key string) *HyperLogLog { return &HyperLogLog{data
 // Map returns the map with the given key.
 func (b *Bucket) Map(key string) *Map { return &Map{dataTypeRef{b, key}} }
 
-// Clear removes everything in the object. Concurrent changes are kept.
+// Clear removes everything in the object. Concurrent changes are kept. It removes what a majority of
+// the owners has; for a set or a map, the option [R] chooses another number.
 func (n dataTypeRef) Clear(ctx context.Context, opts ...UpdateOption) error {
 	return n.b.Update(ctx, n.key, []Change{Clear()}, opts...)
 }
@@ -63,7 +64,7 @@ func (n dataTypeRef) Clear(ctx context.Context, opts ...UpdateOption) error {
 // first reads an object that consists of a single entry. It returns nil if the object was never changed.
 func (n dataTypeRef) first(ctx context.Context, opts []FetchOption) (*ringdv1.Entry, error) {
 	var first *ringdv1.Entry
-	err := n.b.entries(ctx, n.key, opts, func(e *ringdv1.Entry) bool {
+	err := n.b.entries(ctx, n.key, nil, opts, func(e *ringdv1.Entry) bool {
 		first = e
 		return false
 	})
@@ -210,7 +211,7 @@ func (s *Set) Page(ctx context.Context, cursor Cursor, limit int, opts ...FetchO
 func (s *Set) All(ctx context.Context, opts ...FetchOption) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		more := true
-		err := s.b.entries(ctx, s.key, opts, func(e *ringdv1.Entry) bool {
+		err := s.b.entries(ctx, s.key, nil, opts, func(e *ringdv1.Entry) bool {
 			more = yield(string(e.GetElement()), nil)
 			return more
 		})
@@ -285,12 +286,7 @@ type MapValue struct {
 
 // Value reads the whole map.
 func (m *Map) Value(ctx context.Context, opts ...FetchOption) (*MapValue, error) {
-	out := new(MapValue)
-	err := m.b.entries(ctx, m.key, opts, func(e *ringdv1.Entry) bool {
-		out.take(e.GetFields(), e)
-		return true
-	})
-	return out, err
+	return m.read(ctx, nil, opts)
 }
 
 func (v *MapValue) take(fields []*ringdv1.Field, e *ringdv1.Entry) {

@@ -47,11 +47,14 @@ func (b *Bucket) fetch(
 	return r.GetFetch(), nil
 }
 
-// entries reads an object page by page, and calls yield for each entry until yield returns false.
-func (b *Bucket) entries(ctx context.Context, key string, opts []FetchOption, yield func(*ringdv1.Entry) bool) error {
+// entries reads an object, or the field with the given path, page by page. It calls yield for each
+// entry until yield returns false.
+func (b *Bucket) entries(
+	ctx context.Context, key string, path []*ringdv1.Field, opts []FetchOption, yield func(*ringdv1.Entry) bool,
+) error {
 	var cursor []byte
 	for {
-		r, err := b.fetch(ctx, key, &fetchOp{cursor: cursor}, opts...)
+		r, err := b.fetch(ctx, key, &fetchOp{fields: path, cursor: cursor}, opts...)
 		if err != nil {
 			return err
 		}

@@ -17,6 +17,7 @@ import (
 type UpdateOption interface{ applyUpdate(*updateOp) }
 
 func (o WriteOption) applyUpdate(u *updateOp)  { o(&u.settings) }
+func (o ReadOption) applyUpdate(u *updateOp)   { o(&u.reading) }
 func (o SloppyOption) applyUpdate(u *updateOp) { u.settings.sloppy = (*bool)(&o) }
 
 // Update atomically applies the given changes to the counter, set or other data type that is stored
@@ -144,6 +145,7 @@ func withoutUndoneAdds(changes []*ringdv1.Change) []*ringdv1.Change {
 type updateOp struct {
 	opHeader
 	settings writeSettings
+	reading  readSettings // only for a Clear
 	changes  []*ringdv1.Change
 	cursor   []byte // where to resume a Clear that needs several requests
 	protoKey *ringdv1.Key
@@ -155,6 +157,6 @@ func (u *updateOp) message(timeout time.Duration) *ringdv1.PipelineRequest {
 	options := &ringdv1.WriteOptions{Timeout: durationpb.New(timeout), Resent: u.resent}
 	u.settings.fill(options)
 	return &ringdv1.PipelineRequest{Request: &ringdv1.PipelineRequest_Update{Update: &ringdv1.UpdateRequest{
-		Key: u.protoKey, Changes: u.changes, Options: options, RequestId: u.id[:], Cursor: u.cursor,
+		Key: u.protoKey, Changes: u.changes, Options: options, RequestId: u.id[:], Cursor: u.cursor, R: u.reading.r,
 	}}}
 }

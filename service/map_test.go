@@ -88,7 +88,20 @@ func awaitStoredMap(t *testing.T, m *client.Map, want string, meanwhile func()) 
 }
 
 func TestTheStoreHasWhatTheHandlerOfAMapSaw(t *testing.T) {
+	t.Run("small", func(t *testing.T) { editAndCompare(t, 1) })
+	t.Run("large", func(t *testing.T) { editAndCompare(t, 150) })
+}
+
+// editAndCompare edits a map that has the given number of other entries.
+func editAndCompare(t *testing.T, others int) {
+	var filling []client.Change
+	for i := range others {
+		filling = append(filling, client.In("others", client.Add(strconv.Itoa(i))))
+	}
 	err := settle(t, func(key string) error {
+		if err := remote.BucketType(notesType).Bucket("notes").Map(key).Update(patient(t), filling); err != nil {
+			return err
+		}
 		for _, c := range []struct{ steps, want string }{
 			{"", `0 [] "" false`},
 			{"increment 5, increment -2, add tea, add jam, add tea, assign a, assign b, disable, enable", `3 [jam tea] "b" true`},
@@ -97,6 +110,8 @@ func TestTheStoreHasWhatTheHandlerOfAMapSaw(t *testing.T) {
 			{"increment 1, increment -1, assign c, enable", `3 [oil] "c" true`},
 			{"add ham, refuse", `3 [oil] "c" true`},
 			{"", `3 [oil] "c" true`},
+			{"refuse", `3 [oil] "c" true`}, // the entity forgets what it has read
+			{"increment 2, add tea, remove oil, assign d, disable", `5 [tea] "d" false`},
 			{"add ham, delete", `0 [] "" false`},
 			{"increment 1", `1 [] "" false`},
 		} {

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/entity"
 )
 
@@ -81,8 +80,7 @@ func hidesAllFields(t reflect.Type) bool {
 func Merging(name string, o Options) *Service[Map] {
 	o.BucketType = cmp.Or(o.BucketType, entity.MergingType)
 	s := define[Map](name, entity.Merging, o)
-	s.def.SetMap = func(state any, v *client.MapValue) { *state.(*Map) = Map{value: *v} }
-	s.def.TakeChanges = func(state any) []client.Change { return state.(*Map).takeChanges() }
+	s.def.MapOf = func(state any) *entity.MapState { return &state.(*Map).state }
 	return s
 }
 

@@ -40,10 +40,8 @@ type Definition struct {
 	// New returns the value that is passed to an entity's handlers, and a pointer to the empty state
 	// within it.
 	New func(*Handle) (entity, state any)
-	// SetMap and TakeChanges are for Merging entities, whose state is a CRDT map. SetMap loads the
-	// stored map v into the state. TakeChanges returns and clears the changes made since then.
-	SetMap      func(state any, v *client.MapValue)
-	TakeChanges func(state any) []client.Change
+	// MapOf returns the map within the state of a Merging entity.
+	MapOf func(state any) *MapState
 
 	// Methods and PartitionMethods hold the handlers by method name. They return a BadArgumentError if
 	// body can't be decoded.

@@ -150,7 +150,7 @@ func (r *serviceRunner) runHandler(
 		hasReturned = true
 	})
 	<-ended
-	if !hasReturned {
+	if !hasReturned && !isAborted(ctx) {
 		err = r.reportPanic(name, "runtime.Goexit")
 	}
 	switch {

@@ -6,21 +6,20 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/replica"
 )
 
 // bag is the state of a merging entity: one set.
 type bag struct {
 	*Handle
-	notes   []string
-	changes []client.Change
+	MapState
 }
 
-// mergingService returns the service "s" with a merging state. Its scripts know note, delete, fail and panic.
+// mergingService returns the service "s" with a merging state. Its scripts know note, has, aside, delete, fail and panic.
 func mergingService() *Definition {
 	return &Definition{
 		Name: "s", Kind: Merging, BucketType: MergingType, Limits: testLimits,
@@ -28,18 +27,20 @@ func mergingService() *Definition {
 			b := &bag{Handle: h}
 			return b, b
 		},
-		SetMap: func(state any, v *client.MapValue) { state.(*bag).notes = v.Sets["f"] },
-		TakeChanges: func(state any) (changes []client.Change) {
-			changes, state.(*bag).changes = state.(*bag).changes, nil
-			return changes
-		},
+		MapOf: func(state any) *MapState { return &state.(*bag).MapState },
 		Methods: map[string]func(context.Context, any, []byte) ([]byte, error){
 			"do": func(_ context.Context, e any, script []byte) ([]byte, error) {
 				b := e.(*bag)
 				for step := range strings.SplitSeq(string(script), ", ") {
 					switch verb, word, _ := strings.Cut(step, " "); verb {
 					case "note":
-						b.notes, b.changes = append(b.notes, word), append(b.changes, client.In("f", client.Add(word)))
+						b.Add("f", word)
+					case "has":
+						return fmt.Append(nil, b.Contains("f", word)), nil
+					case "aside":
+						var reading sync.WaitGroup
+						reading.Go(func() { b.Contains("f", word) })
+						reading.Wait()
 					case "delete":
 						b.Delete()
 					case "fail":
@@ -48,10 +49,10 @@ func mergingService() *Definition {
 						panic("no")
 					}
 				}
-				return []byte(strings.Join(b.notes, " ")), nil
+				return []byte(strings.Join(b.Set("f"), " ")), nil
 			},
 		},
-		PartitionMethods: listMethod(func(state any) []string { return state.(*bag).notes }),
+		PartitionMethods: listMethod(func(state any) []string { return state.(*bag).Set("f") }),
 	}
 }
 
@@ -108,7 +109,7 @@ func TestAMergingEntityReadsItsStateOnceASecond(t *testing.T) {
 		w.forgetOps()
 		w.do("k", "look", "a b c d")
 		w.do("k", "look", "a b c d")
-		w.hasCounts("page 2, add 0")
+		w.hasCounts("page 3, add 0") // one finds that the map is large
 	})
 }
 
@@ -131,5 +132,40 @@ func TestAMergingEntityReadsFromOneOwnerOnlyWithoutAMajority(t *testing.T) {
 		if w.do("lost", "note a", "a"); !fromOne(w) || w.count("page") != 1 {
 			t.Error("without a majority, the entity has not read from one owner at once")
 		}
+	})
+}
+
+func TestALargeMergingEntityReadsWhatItsHandlerTouches(t *testing.T) {
+	withMerging(t, func(w *world) {
+		w.do("k", "note a, note b, note c, note d, note e, note f, note g, has a", "true")
+		w.pass(mergeEvery)
+		w.forgetOps()
+		w.do("k", "note h, has h", "true")
+		w.hasCounts("page 1, has 0")
+		w.forgetOps()
+		w.do("k", "has g", "true")
+		w.do("k", "has g", "true")
+		w.do("k", "has x", "false")
+		w.hasCounts("page 0, has 2")
+		for _, script := range []string{"note i, has e", "note i, aside e, has i"} {
+			w.failNext("has", fault{end: refused})
+			w.do("k", script, kind(replica.KindUnavailable))
+		}
+		w.do("k", "note j", "a b c d e f g h j")
+	})
+}
+
+func TestAMergingEntityIsDeletedWithoutAMajority(t *testing.T) {
+	withMerging(t, func(w *world) {
+		w.do("k", "note a", "a")
+		w.isMinority.Store(true)
+		w.setFaults(func(o op) (f fault) {
+			if !o.isFromOne {
+				f.end = refused
+			}
+			return f
+		})
+		w.do("k", "delete", "a")
+		w.do("k", "look", "")
 	})
 }

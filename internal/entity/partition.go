@@ -98,7 +98,7 @@ func (r *serviceRunner) stateOf(ctx context.Context, key string, found *ringdv1.
 		if err != nil {
 			return nil, partitionReadError{err}
 		}
-		r.def.SetMap(state, value)
+		r.def.MapOf(state).value = *value
 		return state, nil
 	}
 	if len(found.Siblings) == 0 {

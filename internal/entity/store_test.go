@@ -180,7 +180,7 @@ func (s *store) prepare(request any) (op, func() (proto.Message, error)) {
 		}
 		return o, func() (proto.Message, error) { return s.fetchLocked(r) }
 	case *ringdv1.UpdateRequest:
-		o := op{name: "add", place: placeOf(r.Key)}
+		o := op{name: "add", place: placeOf(r.Key), isFromOne: r.R.GetNumber() == 1}
 		if r.Changes[0].GetClear() {
 			o.name = "clear"
 		} else if r.Changes[0].GetRemove() != nil {

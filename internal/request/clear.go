@@ -1,6 +1,7 @@
 package request
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -58,7 +59,7 @@ func (c *Core) clear(
 	}
 	folded := u.Part(crdt.Folded())
 	var last []replica.Write // removes the sum of a counter's older increments, after all its other parts
-	reading := replica.Options{R: replica.Quorum, Timeout: u.options.Options.Timeout}
+	reading := replica.Options{R: u.clearR, Timeout: u.options.Options.Timeout}
 	read := func(ask replica.Parts) (quorum.Parts, error) { return c.member.Parts(ctx, ask, reading) }
 	isFirstPage := first.After == ""
 	for page, err := range ordered.PartPages(first, read) {
@@ -95,6 +96,21 @@ func (c *Core) clear(
 		begun, isFirstPage = begun || len(u.writes) > 0, false
 	}
 	return &ringdv1.UpdateResponse{}, nil
+}
+
+// clearQuorum returns how many owners a clear reads. A counter always needs a majority, because its
+// parts give a wrong count if only some of them are removed.
+func clearQuorum(r *ringdv1.UpdateRequest, kind crdt.Kind) (replica.Count, error) {
+	if r.R == nil {
+		return replica.Quorum, nil
+	}
+	hasEntries := kind == crdt.Set || kind == crdt.GrowSet || kind == crdt.Map
+	if !hasEntries || !r.Changes[0].GetClear() {
+		return 0, replica.Invalid("r", "applies only to the clearing of a set or a map")
+	}
+	var count replica.Count
+	err := checks.ParseQuorumFields(checks.QuorumField{Name: "r", From: r.R, To: &count})
+	return cmp.Or(count, replica.Quorum), err
 }
 
 // removalFor returns the write that removes the given part of a CRDT during a clear.

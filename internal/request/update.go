@@ -49,6 +49,9 @@ func (c *Core) updateFrom(ctx context.Context, r *ringdv1.UpdateRequest) (crdtUp
 		return u, err
 	}
 	u.delivery = r.GetOptions().GetDelivery()
+	if u.clearR, err = clearQuorum(r, of.BucketType.Data.Kind); err != nil {
+		return u, err
+	}
 	if of.BucketType.Data.Kind == crdt.HyperLogLog && !c.member.State().Has(state.CapabilityHyperLogLogOnce) {
 		u.options.Once = false // older members can't deduplicate; a repeated add is harmless unless a clear came between
 	}
@@ -121,6 +124,7 @@ type crdtUpdate struct {
 	checks.DataObject
 	options  replica.Write // the fields that the writes of all parts have in common
 	delivery ringdv1.Delivery
+	clearR   replica.Count // the read quorum of a clear
 	writes   []replica.Write
 	byKey    map[replica.Key]int
 	// observed are the elements to add to a HyperLogLog.

@@ -346,7 +346,11 @@ type UpdateRequest struct {
 	// cursor splits the clearing of a large object into several requests. It is empty in the first one. In
 	// each further request, it is the cursor of the response before. If it is not set, one request clears
 	// everything within its timeout.
-	Cursor        []byte `protobuf:"bytes,5,opt,name=cursor,proto3,oneof" json:"cursor,omitempty"`
+	Cursor []byte `protobuf:"bytes,5,opt,name=cursor,proto3,oneof" json:"cursor,omitempty"`
+	// r is how many owners are asked for the entries that the clearing of a set or a map removes. The
+	// default is a majority, which members before release 0.6 always ask. With fewer, entries stay
+	// that those owners have missed.
+	R             *Count `protobuf:"bytes,6,opt,name=r,proto3" json:"r,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -412,6 +416,13 @@ func (x *UpdateRequest) GetRequestId() []byte {
 func (x *UpdateRequest) GetCursor() []byte {
 	if x != nil {
 		return x.Cursor
+	}
+	return nil
+}
+
+func (x *UpdateRequest) GetR() *Count {
+	if x != nil {
+		return x.R
 	}
 	return nil
 }
@@ -990,14 +1001,15 @@ const file_ringd_v1_datatypes_proto_rawDesc = "" +
 	"\aobserve\x18\a \x01(\fH\x00R\aobserve\x12\x16\n" +
 	"\x05clear\x18\b \x01(\bH\x00R\x05clear\x12\x18\n" +
 	"\acontext\x18\t \x01(\fR\acontextB\b\n" +
-	"\x06change\"\xd5\x01\n" +
+	"\x06change\"\xf4\x01\n" +
 	"\rUpdateRequest\x12\x1f\n" +
 	"\x03key\x18\x01 \x01(\v2\r.ringd.v1.KeyR\x03key\x12*\n" +
 	"\achanges\x18\x02 \x03(\v2\x10.ringd.v1.ChangeR\achanges\x120\n" +
 	"\aoptions\x18\x03 \x01(\v2\x16.ringd.v1.WriteOptionsR\aoptions\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x04 \x01(\fR\trequestId\x12\x1b\n" +
-	"\x06cursor\x18\x05 \x01(\fH\x00R\x06cursor\x88\x01\x01B\t\n" +
+	"\x06cursor\x18\x05 \x01(\fH\x00R\x06cursor\x88\x01\x01\x12\x1d\n" +
+	"\x01r\x18\x06 \x01(\v2\x0f.ringd.v1.CountR\x01rB\t\n" +
 	"\a_cursor\"(\n" +
 	"\x0eUpdateResponse\x12\x16\n" +
 	"\x06cursor\x18\x01 \x01(\fR\x06cursor\"\x92\x03\n" +
@@ -1095,27 +1107,28 @@ var file_ringd_v1_datatypes_proto_depIdxs = []int32{
 	10, // 2: ringd.v1.UpdateRequest.key:type_name -> ringd.v1.Key
 	2,  // 3: ringd.v1.UpdateRequest.changes:type_name -> ringd.v1.Change
 	11, // 4: ringd.v1.UpdateRequest.options:type_name -> ringd.v1.WriteOptions
-	10, // 5: ringd.v1.FetchRequest.key:type_name -> ringd.v1.Key
-	1,  // 6: ringd.v1.FetchRequest.fields:type_name -> ringd.v1.Field
-	12, // 7: ringd.v1.FetchRequest.r:type_name -> ringd.v1.Count
-	12, // 8: ringd.v1.FetchRequest.pr:type_name -> ringd.v1.Count
-	13, // 9: ringd.v1.FetchRequest.timeout:type_name -> google.protobuf.Duration
-	1,  // 10: ringd.v1.Entry.fields:type_name -> ringd.v1.Field
-	6,  // 11: ringd.v1.FetchResponse.entries:type_name -> ringd.v1.Entry
-	10, // 12: ringd.v1.IncrementRequest.key:type_name -> ringd.v1.Key
-	1,  // 13: ringd.v1.IncrementRequest.fields:type_name -> ringd.v1.Field
-	11, // 14: ringd.v1.IncrementRequest.options:type_name -> ringd.v1.WriteOptions
-	3,  // 15: ringd.v1.DataTypes.Update:input_type -> ringd.v1.UpdateRequest
-	5,  // 16: ringd.v1.DataTypes.Fetch:input_type -> ringd.v1.FetchRequest
-	8,  // 17: ringd.v1.Counters.Increment:input_type -> ringd.v1.IncrementRequest
-	4,  // 18: ringd.v1.DataTypes.Update:output_type -> ringd.v1.UpdateResponse
-	7,  // 19: ringd.v1.DataTypes.Fetch:output_type -> ringd.v1.FetchResponse
-	9,  // 20: ringd.v1.Counters.Increment:output_type -> ringd.v1.IncrementResponse
-	18, // [18:21] is the sub-list for method output_type
-	15, // [15:18] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	12, // 5: ringd.v1.UpdateRequest.r:type_name -> ringd.v1.Count
+	10, // 6: ringd.v1.FetchRequest.key:type_name -> ringd.v1.Key
+	1,  // 7: ringd.v1.FetchRequest.fields:type_name -> ringd.v1.Field
+	12, // 8: ringd.v1.FetchRequest.r:type_name -> ringd.v1.Count
+	12, // 9: ringd.v1.FetchRequest.pr:type_name -> ringd.v1.Count
+	13, // 10: ringd.v1.FetchRequest.timeout:type_name -> google.protobuf.Duration
+	1,  // 11: ringd.v1.Entry.fields:type_name -> ringd.v1.Field
+	6,  // 12: ringd.v1.FetchResponse.entries:type_name -> ringd.v1.Entry
+	10, // 13: ringd.v1.IncrementRequest.key:type_name -> ringd.v1.Key
+	1,  // 14: ringd.v1.IncrementRequest.fields:type_name -> ringd.v1.Field
+	11, // 15: ringd.v1.IncrementRequest.options:type_name -> ringd.v1.WriteOptions
+	3,  // 16: ringd.v1.DataTypes.Update:input_type -> ringd.v1.UpdateRequest
+	5,  // 17: ringd.v1.DataTypes.Fetch:input_type -> ringd.v1.FetchRequest
+	8,  // 18: ringd.v1.Counters.Increment:input_type -> ringd.v1.IncrementRequest
+	4,  // 19: ringd.v1.DataTypes.Update:output_type -> ringd.v1.UpdateResponse
+	7,  // 20: ringd.v1.DataTypes.Fetch:output_type -> ringd.v1.FetchResponse
+	9,  // 21: ringd.v1.Counters.Increment:output_type -> ringd.v1.IncrementResponse
+	19, // [19:22] is the sub-list for method output_type
+	16, // [16:19] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_ringd_v1_datatypes_proto_init() }
