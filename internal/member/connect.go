@@ -87,7 +87,6 @@ func (m *Member) connect(ctx context.Context) error {
 	m.elastic = m.newElastic()
 	m.pods = pods.NewWatcher(m.podsConfig())
 	m.terminator = pods.NewTerminator(m.podsConfig())
-	m.peers.Handle(m.handler)
 	m.core = request.New(m,
 		m.admitter).WithFeeds(m).WithTopics(m.hubForClients).WithRestoreRules(m.services.RestoreRules())
 	admin := adminServices{
@@ -96,6 +95,8 @@ func (m *Member) connect(ctx context.Context) error {
 	m.core = m.core.WithRedis(m.redisKeys.forClients).WithAdministrator(admin, api.ErrorOf)
 	m.core.LimitFeedReaders(m.memory.Total)
 	m.core.LimitBytes(m.limits)
+	m.handler.pauses = m.core.Pauses()
+	m.peers.Handle(m.handler)
 	m.servers = ports.New(m.ctx, ports.Config{
 		Access:       m.access,
 		Conns:        m.conns,

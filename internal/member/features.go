@@ -26,6 +26,7 @@ type lifecycleHooks struct {
 func (m *Member) features() []lifecycleHooks {
 	return []lifecycleHooks{
 		{run: m.watchNode},
+		{run: func() { m.core.Pauses().Run(m.ctx) }},
 		{run: func() { m.crowded.Watch(m.ctx) }},
 		{run: func() { m.time.Watch(m.ctx, m.setClock) }},
 		{run: func() { m.services.Probe(m.ctx) }},

@@ -108,10 +108,13 @@ func (c *call) accept() error {
 	return err
 }
 
-// checkAllowed checks that the caller is authorized and, for a write, that the bucket type is
-// writable. Requests in a batch use it instead of c.accept.
+// checkAllowed checks that the caller is authorized and, for a write, that its client still
+// waits and the bucket type is writable. Requests in a batch use it instead of c.accept.
 func (c *call) checkAllowed() error {
 	if err := c.authorize(); err != nil {
+		return err
+	}
+	if err := c.checkNotAbandoned(); err != nil {
 		return err
 	}
 	return c.checkWritable()

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringd/ringd/internal/base/memory"
+	"github.com/ringd/ringd/internal/base/pause"
 	"github.com/ringd/ringd/internal/redis/store"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/internal/request/feeds"
@@ -61,6 +62,7 @@ type sharedState struct {
 	listing     *listing.Service
 	idempotency *idempotency.Service
 	hold        hold.Gate
+	pauses      pause.Detector
 	inParts     chan struct{} // semaphore with an element for each running GetInParts
 	// inPartsWaiting counts the GetInParts requests that wait for the semaphore inParts.
 	inPartsWaiting atomic.Int32

@@ -15,3 +15,6 @@ func Wrap(conn net.Conn) net.Conn { return conn }
 
 // Bound does nothing.
 func Bound(net.Conn, int, time.Duration) error { return nil }
+
+// HasHungUp reports false.
+func HasHungUp(net.Conn) bool { return false }

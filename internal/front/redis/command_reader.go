@@ -37,6 +37,8 @@ type commandReader struct {
 	arrived int
 	// ahead buffers input that arrived during a blocking command. It is charged to conn.share.
 	ahead []byte
+	// readAt is when the last read from the socket returned.
+	readAt time.Time
 }
 
 func newCommandReader(c *conn) *commandReader {
@@ -144,5 +146,7 @@ func (in *commandReader) readUntil(p []byte, deadline time.Time) (int, error) {
 		// The line above may have overwritten the deadline that conn.end set to interrupt reads.
 		return 0, io.EOF
 	}
-	return in.conn.stream.Read(p)
+	n, err := in.conn.stream.Read(p)
+	in.readAt = clock.Now()
+	return n, err
 }

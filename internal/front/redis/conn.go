@@ -11,8 +11,10 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/rawsock"
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/replica"
 )
 
 // lingerWithin is how long a closing connection discards incoming bytes. Closing a socket with
@@ -90,6 +92,9 @@ func (c *conn) serve() {
 		switch {
 		case err == nil && isHTTP(args):
 			return
+		case err == nil && c.isAbandoned():
+			c.reply(request.RedisFailure(errAbandoned))
+			return
 		case err == nil:
 			c.dispatch(args)
 		case errors.Is(err, resp.ErrTooLarge):
@@ -103,6 +108,16 @@ func (c *conn) serve() {
 			return
 		}
 	}
+}
+
+var errAbandoned = replica.Errorf(replica.KindUnavailable,
+	"the client hung up while the member was paused, so no further command of this connection runs")
+
+// isAbandoned reports whether the client has hung up during a pause of the member. At other times,
+// commands run although the client has closed its sending side, as nc does.
+func (c *conn) isAbandoned() bool {
+	_, isDelayed := c.session.Pauses().Delayed(c.in.readAt)
+	return isDelayed && rawsock.HasHungUp(c.raw)
 }
 
 // isHTTP reports whether args looks like a line of an HTTP request. Such connections are closed,

@@ -43,6 +43,11 @@ var coreRows = []row{
 		outside: []string{memlimit},
 	},
 	{
+		folder: "internal/base/pause", clock: true,
+		why:    "pause notices that the process has not run, and leaves it to the ports what follows from that",
+		within: []string{"internal/base/clock"},
+	},
+	{
 		folder:  "internal/base/rawsock",
 		why:     "rawsock makes the system calls of a socket, for members and clients alike, and does not know what the bytes mean",
 		outside: []string{grpc, xsys},

@@ -126,7 +126,7 @@ var servingRows = []row{
 		why: "request carries out the requests of every front end, and so knows neither gRPC nor the member's wiring",
 		within: []string{
 			"api/ringd/v1", "causal", "cluster/account", "cluster/state", "crdt", "internal/access/admission",
-			"internal/access/audit", "internal/access/guard", "internal/base/clock", "internal/base/memory",
+			"internal/access/audit", "internal/access/guard", "internal/base/clock", "internal/base/memory", "internal/base/pause",
 			"internal/feed", "internal/format/counts", "internal/format/lockrecord", "internal/format/mergepatch",
 			"internal/format/redisdb", "internal/format/resp", "internal/format/term", "internal/ordered",
 			"internal/redis/command", "internal/redis/group", "internal/redis/store", "internal/request/checks",
@@ -222,7 +222,7 @@ var servingRows = []row{
 		within: []string{
 			"internal/front/...", "internal/request", "internal/format/jsonscan", "api/ringd/v1", "replica", "internal/access/guard", "internal/access/origin",
 			"internal/base/bytesize", "internal/base/clock", "internal/base/memory", "internal/base/duration", "internal/base/gate", "internal/format/position",
-			"internal/base/glob", "internal/base/workers", "internal/redis/command", "internal/format/redisdb", "internal/format/resp",
+			"internal/base/glob", "internal/base/rawsock", "internal/base/workers", "internal/redis/command", "internal/format/redisdb", "internal/format/resp",
 		},
 		outside: []string{gzip, protobuf},
 	},
