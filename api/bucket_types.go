@@ -216,6 +216,9 @@ func updateType(t replica.BucketType, r *ringdv1.BucketType) (replica.BucketType
 	if r.DisableWins != nil {
 		t.Data.DisableWins = *r.DisableWins
 	}
+	if r.Ordered != nil {
+		t.Ordered = *r.Ordered
+	}
 	t.Separator = cmp.Or(r.Separator, t.Separator)
 	if r.RequestRate != nil {
 		t.RequestRate = int(*r.RequestRate)
@@ -254,6 +257,10 @@ func withoutIndexes(t replica.BucketType, names []string) (_ replica.BucketType,
 
 func typeTo(t replica.BucketType) *ringdv1.BucketType {
 	sloppy, rate := t.Sloppy(), uint32(t.RequestRate)
+	var ordered *bool // absent unless it is on, so that older releases can read backups of other types
+	if t.Ordered {
+		ordered = &t.Ordered
+	}
 	return &ringdv1.BucketType{
 		Name:           t.Name,
 		N:              uint32(t.N),
@@ -276,6 +283,7 @@ func typeTo(t replica.BucketType) *ringdv1.BucketType {
 		FeedRetention:  durationpb.New(t.Feed.Retention),
 		Separator:      t.Separator,
 		Indexes:        t.Indexes.Names(),
+		Ordered:        ordered,
 		Shared:         t.IsShared(),
 		HomeElsewhere:  t.Sharing.HomeElsewhere,
 		ReadOnly:       t.Sharing.ReadOnly,

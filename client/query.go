@@ -197,7 +197,7 @@ func (b *Bucket) CountMatches(ctx context.Context, q Query, opts ...ReadOption) 
 	}
 }
 
-// IndexProgress is the progress of building a secondary index.
+// IndexProgress is the progress of building an index.
 type IndexProgress struct {
 	// Ready is how many of the partitions can answer a query.
 	Ready, Partitions int
@@ -207,6 +207,8 @@ type IndexProgress struct {
 
 // IndexProgress reports the progress of building an index that was added to a type with existing
 // data. Queries on the index fail until it is built.
+//
+// The name "" stands for the index of the keys of an ordered type. Ranges work while that is built.
 func (t *BucketType) IndexProgress(ctx context.Context, index string) (IndexProgress, error) {
 	got, b := new(ringdv1.IndexProgressResponse), t.Bucket("")
 	err := b.invokeRangeCall(ctx, "", ringdv1.Indexes_IndexProgress_FullMethodName,

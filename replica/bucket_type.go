@@ -120,6 +120,9 @@ type BucketType struct {
 	Separator string `json:"separator,omitempty"`
 	// Indexes lists the type's secondary indexes. The field is stored only if it is not empty.
 	Indexes Indexes `json:"indexes,omitempty"`
+	// Ordered makes each member keep an index of the type's keys, which makes ranges cheaper. It is
+	// stored only if it is set.
+	Ordered bool `json:"ordered,omitempty"`
 	// Sharing describes the type's replication to other sites. It is set, and stored, once the type is
 	// first linked to one.
 	Sharing Sharing `json:"sharing,omitzero"`

@@ -114,6 +114,7 @@
 //	VerifyRecords    owner → its own vnode                         CheckAnswer
 //	CheckTree        owner → its own vnode                         CheckAnswer
 //	BuildIndexes     any member → its own vnode                    WorkAnswer
+//	SweepIndexes     any member → its own vnode                    WorkAnswer
 //	CheckSums        owner → its own vnode                         CheckAnswer
 //
 //	Remove what is no longer needed

@@ -81,6 +81,15 @@ func (t BucketType) validateIndexes() error {
 // added. The answer is a WorkAnswer.
 type BuildIndexes struct{}
 
+// SweepIndexes asks a member to search one more page of its member-wide indexes for entries that no
+// vnode uses any more, and to delete them. It always goes to the vnode of partition 0. The answer is
+// a WorkAnswer.
+type SweepIndexes struct{}
+
+// IsProbe reports whether m only asks whether an index is built. A probe names no bucket. If it names
+// no index either, it asks about the index of an ordered type's keys.
+func (m *Range) IsProbe() bool { return m.Bucket == "" }
+
 // WorkAnswer reports a vnode's progress in a background job that runs page by page, such as
 // BuildIndexes or ClearType.
 type WorkAnswer struct {
@@ -92,4 +101,5 @@ type WorkAnswer struct {
 }
 
 func (BuildIndexes) message() {}
+func (SweepIndexes) message() {}
 func (WorkAnswer) message()   {}

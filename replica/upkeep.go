@@ -34,8 +34,9 @@ type CheckTree struct {
 	Started bool
 	After   Key
 	Limit   int
-	// SkipsEntries skips the check of individual Merkle tree and index entries, which needs extra
-	// lookups and writes. The root hashes are still checked.
+	// SkipsEntries skips the check of the entries in the Merkle trees and in the vnode's internal indexes,
+	// which needs extra lookups and writes. The root hashes are still checked, and so are the indexes
+	// that clients read.
 	SkipsEntries bool
 }
 
@@ -53,7 +54,7 @@ type CheckSums struct {
 // CheckAnswer answers CheckTree and CheckSums.
 type CheckAnswer struct {
 	Checked int   // the number of records or tree entries checked
-	Keys    []Key // the keys whose tree entries were wrong
+	Keys    []Key // the keys whose entries in a tree or an index were wrong
 	Sums    int   // the number of wrong hashes
 	// Last and Done are for CheckTree: the cursor for the next request, and whether there are no more records.
 	Last Key

@@ -17,3 +17,22 @@ func TermsRange(partition uint32, within ...string) (lower, upper []byte) {
 	}
 	return lower, prefixEnd(lower)
 }
+
+// MemberIndexRange returns the range of the member-wide indexes. The optional arguments narrow it to
+// the entries of a bucket type, of one of its indexes, and of a bucket.
+func MemberIndexRange(within ...string) Range {
+	lower := AppendMemberIndexPrefix(nil, within...)
+	return Range{lower, prefixEnd(lower)}
+}
+
+// AppendMemberIndexPrefix appends the prefix that all keys in MemberIndexRange(within...) share.
+func AppendMemberIndexPrefix(dst []byte, within ...string) []byte {
+	dst = append(dst, spaceIndexes)
+	for _, part := range within {
+		dst = sortkey.Append(dst, []byte(part))
+	}
+	return dst
+}
+
+// IsMemberIndexKey reports whether key lies in MemberIndexRange().
+func IsMemberIndexKey(key []byte) bool { return len(key) > 0 && key[0] == spaceIndexes }

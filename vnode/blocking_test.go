@@ -75,6 +75,7 @@ func messagesForOwner(b *bench) []replica.Message {
 		replica.EndExchange{},
 		replica.HintCount{},
 		replica.BuildIndexes{},
+		replica.SweepIndexes{},
 		replica.LastCompared{},
 		replica.LossStatus{},
 		replica.Suspects{},

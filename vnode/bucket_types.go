@@ -20,7 +20,7 @@ func updateTypes(types map[string]view.BucketType, e Installed) {
 		types[name] = view.BucketType{
 			Class: replica.ClassesOf(e.Ring).Of(t), IsCounter: t.Data.Kind == crdt.Counter, IsStrict: t.Linearizable,
 			LastWriteWins: t.LastWriteWins, Feed: t.Feed, Indexes: t.Indexes.Names(),
-			HasParts: t.Data.Kind != crdt.None, Separator: t.Separator,
+			HasParts: t.Data.Kind != crdt.None, Separator: t.Separator, IsOrdered: t.Ordered,
 			IsShared: t.IsShared(), HomeElsewhere: t.Sharing.HomeElsewhere,
 		}
 	}

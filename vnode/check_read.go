@@ -7,25 +7,26 @@ import (
 )
 
 // checkRecords checks the checksums of a page of records, and of their large values. It reports
-// corrupt and missing ones.
-func (p *partition) checkRecords(m replica.CheckTree) (answer replica.CheckAnswer, _ error) {
+// corrupt and missing ones. It also reports whether the page has a key of a type with indexes.
+func (p *partition) checkRecords(m replica.CheckTree) (answer replica.CheckAnswer, isIndexed bool, _ error) {
 	page, err := await(p, func() *objectPageTask {
 		page := &objectPageTask{id: p.id, entriesMax: m.Limit, bytesMax: p.x.config.AnswerBytes}
 		page.lower, page.upper = p.batch.After(m.Started, m.After)
 		return page
 	})
 	if err != nil {
-		return answer, err
+		return answer, false, err
 	}
 	answer = replica.CheckAnswer{Checked: len(page.items), Done: page.isLast}
 	if page.err != nil {
-		return answer, page.err
+		return answer, false, page.err
 	}
 	if err := p.awaitUnread(page); err != nil {
-		return answer, err
+		return answer, false, err
 	}
 	for _, item := range page.items {
 		answer.Last = item.Key
+		isIndexed = isIndexed || p.indexes.Covers(item.Key.Type)
 		answer.Bytes += len(item.Key.Key) + len(item.Object)
 		if item.Object != nil {
 			continue
@@ -35,10 +36,10 @@ func (p *partition) checkRecords(m replica.CheckTree) (answer replica.CheckAnswe
 		if _, err := p.loadWhole(item.Key); records.IsCorrupt(err) {
 			answer.Corrupt++
 		} else if err != nil {
-			return answer, err
+			return answer, false, err
 		}
 	}
-	return answer, nil
+	return answer, isIndexed, nil
 }
 
 // lookupBytes estimates the bytes that the engine reads to look up one record: one block.

@@ -22,7 +22,7 @@ func (p *partition) dropBucket(m replica.DropBucket) error {
 		limit = 1
 		p.trees.PrepareDrop(m.From)
 	}
-	page, isAll, err := p.batch.Collect(lower, upper, limit, p.indexes.Any())
+	page, isAll, err := p.batch.Collect(lower, upper, limit, p.indexes.HasTerms())
 	if err != nil {
 		return err
 	}

@@ -97,10 +97,11 @@ const (
 	NoticeIncomplete
 	// NoticeScanned says that the vnode has scanned all its records to build its Merkle trees.
 	NoticeScanned
-	// NoticeUnindexed says that the vnode has a new secondary index, which replica.BuildIndexes
-	// requests must populate.
+	// NoticeUnindexed says that there may be work for replica.BuildIndexes at this vnode, or for
+	// replica.SweepIndexes.
 	NoticeUnindexed
 	// NoticeEmptied says that the vnode has removed many values from the bucket of Key, whose disk space can be freed.
+	// If Key has no bucket, the sweep has removed most of one of the type's member-wide indexes.
 	NoticeEmptied
 	// NoticeUnsettled says that a transaction has left state at a key that must be cleaned up. The
 	// notice is repeated only after the vnode has answered replica.Unsettled with IsClear.

@@ -42,6 +42,9 @@ type Installed struct {
 	// that no such release starts on the store before [MakeTreesDense] has run. If SparseTrees is
 	// false, each vnode writes the missing entries once it gets a request.
 	SparseTrees bool
+	// MemberIndexes is true if all members query the member-wide indexes. Otherwise each partition also
+	// keeps a copy of its entries in the secondary indexes.
+	MemberIndexes bool
 	// HintBytesMax bounds the hints that this executor keeps.
 	HintBytesMax int64
 	// OnceWindow is how long the ids of exactly-once requests are remembered. OnceIDsMax limits their

@@ -90,11 +90,12 @@ func (x *Executor) newLoadDryRun(id ring.PartitionID) *loadDryRun {
 	return &loadDryRun{id: id, executor: second}
 }
 
-// hasSchemaOf reports whether the dry run used the same bucket types and replica counts as v. These
-// determine which records Executor.load reads.
+// hasSchemaOf reports whether the dry run used the same bucket types, indexes and replica counts as v.
+// These determine which records Executor.load reads.
 func (d *loadDryRun) hasSchemaOf(v *view.View) bool {
 	was := &d.executor.view
-	return was.ClassesStored() == v.ClassesStored() && reflect.DeepEqual(was.Types, v.Types)
+	return was.ClassesStored() == v.ClassesStored() && was.MemberIndexes == v.MemberIndexes &&
+		reflect.DeepEqual(was.Types, v.Types)
 }
 
 func (d *loadDryRun) run(engine storage.Reader) []storage.Table {

@@ -49,7 +49,7 @@ func (p *partition) prefetchCheck(k replica.Key, o causal.Object) {
 	t := p.view.Types[k.Type]
 	p.trees.PrefetchRepair(t.Class, k, o)
 	p.batch.Prefetch(records.GraveKey(p.id, k))
-	if last := lastExpiry(o); last > 0 {
+	if last := records.LastExpiry(o); last > 0 {
 		p.batch.Prefetch(records.ExpiryKey(p.id, last, k))
 	}
 	if len(t.Indexes) > 0 {

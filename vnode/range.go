@@ -20,6 +20,9 @@ func (p *partition) readRange(m replica.Range) error {
 	if err := p.verifyIf(m.Verified, replica.Key{Type: m.Type, Bucket: m.Bucket}); err != nil {
 		return err
 	}
+	if err := p.indexes.Admit(&m); err != nil {
+		return err
+	}
 	scan := p.batch.Scan
 	if m.Reverse {
 		scan = p.batch.ScanReverse

@@ -263,7 +263,7 @@ func (p *partition) expired(m replica.Expired) error {
 		if err != nil {
 			return err
 		}
-		if lastExpiry(s.Object) != n.millis {
+		if records.LastExpiry(s.Object) != n.millis {
 			p.batch.Delete(records.ExpiryKey(p.id, n.millis, n.key))
 			continue
 		}
@@ -279,31 +279,6 @@ func (p *partition) expired(m replica.Expired) error {
 // increment that has yet to be compacted into its counter's total.
 func (p *partition) needsReaping(k replica.Key, o causal.Object) bool {
 	return len(o.Context) > 0 && (!o.Live() || p.awaitsFolding(k, o))
-}
-
-// lastExpiry returns when the last value of an object expires, in Unix milliseconds. It returns 0
-// if there is no value, or if some value never expires. For a strict key it returns the expiry of
-// the current state, even if that state is a deletion. A key in an unfinished transaction does not
-// expire, because the transaction may have seen its value.
-func lastExpiry(o causal.Object) int64 {
-	if o.IsUnsettled() {
-		return 0
-	}
-	if s := o.State(); s != nil {
-		return s.Expiry
-	}
-	var last int64
-	for i := range o.Siblings {
-		s := &o.Siblings[i]
-		switch {
-		case s.Tombstone:
-		case s.Expiry == 0:
-			return 0
-		default:
-			last = max(last, s.Expiry)
-		}
-	}
-	return last
 }
 
 // feedTombstoneGCResult is the result of the last tombstone cleanup for a bucket type with a change feed.

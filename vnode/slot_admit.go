@@ -50,7 +50,7 @@ func (s *SlotStatus) Admit(r *Role, from ring.MemberID, m replica.Message) Admis
 	switch m.(type) {
 	case replica.BeginMove, replica.TakeSlot, replica.Leftovers, replica.DropLeftovers:
 		return Admitted // checked later, by SlotStatus.BeginMove, SlotStatus.TakeSlot and so on
-	case replica.BuildIndexes, replica.ClearType, replica.Unsettled:
+	case replica.BuildIndexes, replica.SweepIndexes, replica.ClearType, replica.Unsettled:
 		return Admitted // these work on stored objects, which even a non-owner may have
 	case replica.Store, replica.Coordinate:
 		isWrite = true

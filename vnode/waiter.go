@@ -7,6 +7,7 @@ import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/memberindex"
 	"github.com/ringd/ringd/vnode/internal/readset"
 )
 
@@ -223,7 +224,7 @@ func (ws *diskWaiters) apply(b *storage.Batch) {
 	}
 	ops := b.Ops()
 	for i := range ops {
-		for _, w := range ws.byPartition[ring.PartitionID(storage.PartitionOf(ops[i].Key))] {
+		for _, w := range ws.byPartition[memberindex.PartitionOf(ops[i].Key)] {
 			w.reads.Apply(&ops[i])
 		}
 	}

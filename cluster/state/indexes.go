@@ -2,8 +2,14 @@ package state
 
 import "github.com/ringd/ringd/replica"
 
-// checkCanIndex returns an error if t has indexes, and a member lacks CapabilityIndexes.
+// CapabilityOrdered means that a member keeps member-wide indexes, and can read ordered bucket types.
+const CapabilityOrdered = capabilityWire10
+
+// checkCanIndex returns an error if t is ordered or has indexes, and a member lacks that feature.
 func (s *State) checkCanIndex(t replica.BucketType) error {
+	if t.Ordered {
+		return s.checkAllHave(CapabilityOrdered, "without ordered bucket types")
+	}
 	if t.Indexes == "" {
 		return nil
 	}

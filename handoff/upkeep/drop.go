@@ -135,6 +135,9 @@ type emptiedBuckets struct {
 type ReclaimBucket struct {
 	Partition ring.PartitionID
 	Bucket    replica.Key
+	// WithIndexes adds the bucket's entries in the member-wide indexes, which all partitions share. If
+	// Bucket names only a type, it adds those of all buckets.
+	WithIndexes bool
 }
 
 // emptiedMax is the maximum size of emptiedBuckets.buckets. The space of any further buckets is
@@ -154,8 +157,11 @@ func (m *Machine) startReclaimingBuckets() {
 		return
 	}
 	e.running = true
+	hasBegun := make(map[replica.Key]bool)
 	each(1, slices.SortedFunc(maps.Keys(e.buckets), recordKey.compare), func(b recordKey, done func()) {
 		delete(e.buckets, b)
-		m.do(ReclaimBucket{Partition: b.partition, Bucket: b.key}, func(Done) { done() })
+		reclaim := ReclaimBucket{Partition: b.partition, Bucket: b.key, WithIndexes: !hasBegun[b.key]}
+		hasBegun[b.key] = true
+		m.do(reclaim, func(Done) { done() })
 	}, func() { e.running = false })
 }

@@ -36,3 +36,22 @@ func TestPagesOfWorkShareTheThrottle(t *testing.T) {
 	h.pass(time.Minute)
 	h.want("jobs that pause", len(h.held), 3)
 }
+
+func TestIndexSweepFollowsTheBuildsAndIsRetried(t *testing.T) {
+	h := newQuiet(t, selfOwns)
+	always[replica.BuildIndexes](h, 1, replica.WorkAnswer{Done: true})
+	sweeps := 0
+	on(h, 0, func(ring.MemberID, replica.SweepIndexes) replica.Message {
+		if sweeps++; sweeps == 1 {
+			return replica.Failure{Err: replica.Errorf(replica.KindUnavailable, "the disk is full")}
+		}
+		return replica.WorkAnswer{Done: true}
+	})
+	h.hold = is[replica.BuildIndexes]
+	h.step(Noticed{vnode.Notice{Kind: vnode.NoticeUnindexed, Partition: 1}})
+	h.pass(time.Minute)
+	h.want("sweeps during a build", sweeps, 0)
+	h.release()
+	h.pass(5 * time.Minute)
+	h.want("sweeps", sweeps, 2)
+}

@@ -21,6 +21,7 @@ func ForVnodes(clusterState *state.State, self ring.MemberID) vnode.Installed {
 		Sheds:          clusterState.Has(state.CapabilityShed),
 		HintBytesMax:   s.HintBytesMax,
 		SparseTrees:    clusterState.Has(state.CapabilitySparseTrees),
+		MemberIndexes:  clusterState.Has(state.CapabilityOrdered),
 		DeletedTypes:   clusterState.DeletedTypes,
 		HeardUpTo:      heardUpTo(clusterState),
 		OnceWindow:     s.OnceWindow,

@@ -189,6 +189,7 @@ func (m *Machine) lookFor(l Look) {
 	m.startSweep()
 	m.startSettling()
 	m.startIndexing()
+	m.startIndexSweep()
 	m.startClearing()
 	m.startReclaimingBuckets()
 	m.startScrub()
@@ -206,6 +207,7 @@ func (m *Machine) notice(n vnode.Notice) {
 		m.recordCorruption(n.Partition, n.Key)
 	case vnode.NoticeUnindexed:
 		m.indexing.pending[n.Partition] = true
+		m.indexing.sweep.pending = true
 	case vnode.NoticeUnsettled:
 		m.settling.watched[n.Partition] = replica.Key{}
 	case vnode.NoticeUnverified:

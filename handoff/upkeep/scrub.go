@@ -11,8 +11,8 @@ import (
 
 // scrubState tracks the scrub, which reads all of the member's data once per scrub_every. A scrub
 // first checks the blocks of the store's tables, which cover all keyspaces. Then it checks the
-// records and large values of each partition. It repairs nothing itself: the store and the vnodes
-// treat corruption as if a request had met it.
+// records, large values and index entries of each partition. It repairs nothing itself: the store and
+// the vnodes treat corruption as if a request had met it.
 //
 // A scrub works in rounds that last Pace.Scrub. Each round begins by saving the progress, and
 // checking that no owner is missing data.
@@ -245,7 +245,7 @@ func (m *Machine) scrubRecords() {
 			return
 		}
 		r.RecordBytes += int64(a.Bytes)
-		r.Findings += a.Corrupt + a.Sums
+		r.Findings += a.Corrupt + a.Sums + len(a.Keys)
 		r.After = a.Last
 		if a.Done || !ok { // skip a non-owner that refuses: it is becoming an owner, and has no n=all copy to check
 			r.nextPartition()

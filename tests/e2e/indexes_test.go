@@ -150,3 +150,38 @@ func TestQueriesInRingctl(t *testing.T) {
 	ctl(t, m, "bucket-type", "update", "default", "--index", "city")
 	wantMatches(t, b, client.Query{Index: "city"}, "Oslo al", "a\tb bo")
 }
+
+func TestOrderedTypeInRingctl(t *testing.T) {
+	t.Parallel()
+	cluster := proctest.Start(t, 1)
+	m := cluster.Members[0]
+	says := func(at *proctest.Process, command, want string) {
+		t.Helper()
+		if got := ctl(t, at, strings.Fields(command)...); !strings.Contains(got, want) {
+			t.Errorf("%s prints %q, want %q", command, got, want)
+		}
+	}
+	ctl(t, m, "put", "logs", "c", "v")
+	says(m, "bucket-type update default --ordered", "index of keys: ")
+	ctl(t, m, "put", "logs", "a", "v")
+	ctl(t, m, "bucket-type", "update", "default", "--ordered=false")
+	ctl(t, m, "put", "logs", "b", "v")
+	ctl(t, m, "bucket-type", "update", "default", "--ordered")
+	says(m, "keys logs --sorted", "a\nb\nc\n")
+
+	backups, restored := t.TempDir(), proctest.Start(t, 1).Members[0]
+	ctl(t, m, "backup", backups)
+	ctl(t, restored, "restore", backups)
+	says(restored, "bucket-type describe default -o json", `"ordered"`)
+	says(restored, "keys logs --sorted", "a\nb\nc\n")
+}
+
+func TestOrderedTypeNeedsUpgradedMembers(t *testing.T) {
+	t.Parallel()
+	m := proctest.Start(t, 1, "--wire-max", "9").Members[0]
+	create := &ringdv1.CreateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: "t", Ordered: new(true)}}
+	_, err := proctest.Admin(t, m).CreateBucketType(within(t), create)
+	if err == nil || !strings.Contains(err.Error(), "without ordered bucket types") {
+		t.Errorf("creating the type: %v", err)
+	}
+}

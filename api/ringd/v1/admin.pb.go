@@ -1019,7 +1019,10 @@ type BucketType struct {
 	Shared        bool `protobuf:"varint,22,opt,name=shared,proto3" json:"shared,omitempty"`
 	HomeElsewhere bool `protobuf:"varint,23,opt,name=home_elsewhere,json=homeElsewhere,proto3" json:"home_elsewhere,omitempty"`
 	// read_only says that this site refuses all writes of its clients (see Standbys). Requests can't set it either.
-	ReadOnly      bool `protobuf:"varint,24,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
+	ReadOnly bool `protobuf:"varint,24,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
+	// ordered makes each member keep an index of the type's keys, so that a range costs one seek there instead of one in each
+	// partition (see Ranges). It can be switched on and off. Answers have the field only if it is on.
+	Ordered       *bool `protobuf:"varint,25,opt,name=ordered,proto3,oneof" json:"ordered,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1218,6 +1221,13 @@ func (x *BucketType) GetHomeElsewhere() bool {
 func (x *BucketType) GetReadOnly() bool {
 	if x != nil {
 		return x.ReadOnly
+	}
+	return false
+}
+
+func (x *BucketType) GetOrdered() bool {
+	if x != nil && x.Ordered != nil {
+		return *x.Ordered
 	}
 	return false
 }
@@ -2531,7 +2541,7 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"\x10\n" +
 	"\x0eMembersRequest\"=\n" +
 	"\x0fMembersResponse\x12*\n" +
-	"\amembers\x18\x01 \x03(\v2\x10.ringd.v1.MemberR\amembers\"\xb1\a\n" +
+	"\amembers\x18\x01 \x03(\v2\x10.ringd.v1.MemberR\amembers\"\xdc\a\n" +
 	"\n" +
 	"BucketType\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\f\n" +
@@ -2561,12 +2571,15 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\aindexes\x18\x15 \x03(\tR\aindexes\x12\x16\n" +
 	"\x06shared\x18\x16 \x01(\bR\x06shared\x12%\n" +
 	"\x0ehome_elsewhere\x18\x17 \x01(\bR\rhomeElsewhere\x12\x1b\n" +
-	"\tread_only\x18\x18 \x01(\bR\breadOnlyB\t\n" +
+	"\tread_only\x18\x18 \x01(\bR\breadOnly\x12\x1d\n" +
+	"\aordered\x18\x19 \x01(\bH\x05R\aordered\x88\x01\x01B\t\n" +
 	"\a_sloppyB\x12\n" +
 	"\x10_repair_blockingB\x12\n" +
 	"\x10_last_write_winsB\x0f\n" +
 	"\r_disable_winsB\x0f\n" +
-	"\r_request_rate\"l\n" +
+	"\r_request_rateB\n" +
+	"\n" +
+	"\b_ordered\"l\n" +
 	"\x17CreateBucketTypeRequest\x125\n" +
 	"\vbucket_type\x18\x01 \x01(\v2\x14.ringd.v1.BucketTypeR\n" +
 	"bucketType\x12\x1a\n" +

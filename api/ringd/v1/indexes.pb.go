@@ -250,9 +250,10 @@ func (x *QueryResponse) GetNotes() []string {
 }
 
 type IndexProgressRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	BucketType    string                 `protobuf:"bytes,1,opt,name=bucket_type,json=bucketType,proto3" json:"bucket_type,omitempty"`
-	Index         string                 `protobuf:"bytes,2,opt,name=index,proto3" json:"index,omitempty"`
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	BucketType string                 `protobuf:"bytes,1,opt,name=bucket_type,json=bucketType,proto3" json:"bucket_type,omitempty"`
+	// index is empty for the index of the keys of an ordered type (BucketType.ordered).
+	Index         string `protobuf:"bytes,2,opt,name=index,proto3" json:"index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -40,7 +40,7 @@ var indexRoutes = []route{
 		method:    http.MethodGet,
 		path:      "index-progress",
 		typed:     true,
-		params:    []*param{paramIndex, paramWait},
+		params:    []*param{paramBuiltIndex, paramWait},
 		serve:     getIndexProgress,
 		responses: []responseSpec{{status: http.StatusOK, doc: "The progress.", content: indexProgress{}}},
 	},
@@ -52,6 +52,11 @@ const waitMax = 5 * time.Minute
 
 // progressBackoff spaces out the checks of an index's progress, because each asks every partition.
 var progressBackoff = clock.Backoff{Min: 20 * time.Millisecond, Max: time.Second}
+
+var paramBuiltIndex = &param{
+	name: paramIndex.name, schema: text, set: paramIndex.set,
+	doc: "The name of an index of the bucket type. Leave it out for the index of an ordered type's keys.",
+}
 
 var paramWait = &param{
 	name: "wait", schema: text, doc: "The answer comes once the index is built, or after this time, such as 30s.",

@@ -45,6 +45,7 @@ type bucketType struct {
 
 	Indexes       []string `json:"indexes,omitzero" doc:"Fields of JSON values, such as address.zip, or meta:NAME. A change adds them to those that the type has."`
 	RemoveIndexes []string `json:"remove_indexes,omitempty" doc:"Only in a change: indexes that the type has, and is to lose."`
+	Ordered       *bool    `json:"ordered,omitempty" doc:"Each member keeps an index of the keys, which makes ranges cheaper."`
 
 	Shared        *bool `json:"shared,omitempty" doc:"The type has or had a link to another site. No request sets it."`
 	HomeElsewhere *bool `json:"home_elsewhere,omitempty" doc:"Its strict keys are written at another site. No request sets it."`
@@ -96,6 +97,7 @@ func (t *bucketType) message(name string) (*ringdv1.BucketType, error) {
 		DefaultTtl:     parseOption(&err, "ttl", t.TTL, parseDuration),
 		FeedRetention:  parseOption(&err, "feed_retention", t.FeedRetention, parsePositive),
 		RequestRate:    t.RequestRate,
+		Ordered:        t.Ordered,
 		Indexes:        t.Indexes,
 	}
 	if t.Feed != nil && !*t.Feed {
@@ -155,6 +157,7 @@ func parsePositive(v string) (*durationpb.Duration, error) {
 // descriptionOf returns the JSON description of an existing bucket type.
 func descriptionOf(m *ringdv1.BucketType) bucketType {
 	t := optionsOf(m)
+	t.Ordered = new(m.GetOrdered())
 	t.Shared = &m.Shared
 	t.HomeElsewhere = &m.HomeElsewhere
 	t.ReadOnly = &m.ReadOnly
@@ -182,6 +185,7 @@ func optionsOf(m *ringdv1.BucketType) bucketType {
 		RequestTimeout: durationText(m.Timeout),
 		TTL:            durationText(m.DefaultTtl),
 		RequestRate:    m.RequestRate,
+		Ordered:        m.Ordered,
 		Indexes:        append([]string{}, m.Indexes...),
 	}
 	t.N = unlessZero(textOrNumber(decimal(uint64(m.N))))

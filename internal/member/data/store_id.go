@@ -51,6 +51,7 @@ func identifyStore(store *pebblestore.Store, dir *cluster.Dir, clusterState *sta
 	} else if err := batch.Recover(store); err != nil { // replay the journals, so that markLost reads current records
 		return err
 	}
+	vnode.LoseIndexes(b, corrupt)
 	if named {
 		n, err := markLost(b, store, dir, clusterState, whole, corrupt)
 		if err != nil {

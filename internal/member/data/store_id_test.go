@@ -76,6 +76,11 @@ func TestIdentifyStore(t *testing.T) {
 	damage(storage.Range{Lower: newer, Upper: storage.Successor(newer)})
 	check("a damaged table with the end of a journal")
 	says(t, errOf(store.Get(older)), storage.ErrNotFound.Error())
+	indexed := storage.MemberIndexRange("t").Lower
+	setRecord(t, store, indexed, nil)
+	damage(storage.MemberIndexRange("u"))
+	check("a damaged table with a member-wide index")
+	says(t, errOf(store.Get(indexed)), storage.ErrNotFound.Error())
 	onSentinel := storage.Range{Lower: sentinels[0], Upper: storage.Successor(sentinels[0])}
 	damage(data(0), onSentinel)
 	check("a damaged table with the name", 0)

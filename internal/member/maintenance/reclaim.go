@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
 )
@@ -25,14 +26,33 @@ func (mr *Runner) reclaim(ctx context.Context, p ring.PartitionID) error {
 // partition.
 func (mr *Runner) reclaimBucket(ctx context.Context, do upkeep.ReclaimBucket) error {
 	ranges := storage.TypeRanges(uint32(do.Partition), []byte(do.Bucket.Type))
-	if t, exists := mr.node.State().BucketType(do.Bucket.Type); exists {
+	t, exists := mr.node.State().BucketType(do.Bucket.Type)
+	if exists {
 		ranges = storage.BucketRanges(uint32(do.Partition), t.Name, do.Bucket.Bucket, t.Indexes.Names())
+	}
+	if do.WithIndexes {
+		ranges = append(ranges, memberIndexRanges(t, do.Bucket)...)
 	}
 	err := reclaimDropped(ctx, mr.store, do.Partition, ranges)
 	if err != nil && ctx.Err() == nil {
 		event.ReclaimFailed.Report(mr.log, "partition", do.Partition, "error", err)
 	}
 	return err
+}
+
+// memberIndexRanges returns the ranges of a bucket of type t in the member-wide indexes, or that of the
+// whole type if k names no bucket.
+func memberIndexRanges(t replica.BucketType, k replica.Key) (ranges []storage.Range) {
+	if k.Bucket == "" {
+		return []storage.Range{storage.MemberIndexRange(k.Type)}
+	}
+	if t.Ordered {
+		ranges = append(ranges, storage.MemberIndexRange(k.Type, "", k.Bucket))
+	}
+	for _, index := range t.Indexes.Names() {
+		ranges = append(ranges, storage.MemberIndexRange(k.Type, index, k.Bucket))
+	}
+	return ranges
 }
 
 // reclaimDropped frees the disk space of the given ranges of partition p.

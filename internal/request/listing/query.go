@@ -77,7 +77,7 @@ func (s *Service) queryFrom(ctx context.Context, r queryRequest) (*rangeScan, er
 }
 
 // IndexProgress counts the partitions in which an index is ready, by probing each with a query of a
-// bucket that can't exist.
+// bucket that can't exist. Without a name, it reports on the index of an ordered type's keys.
 func (s *Service) IndexProgress(
 	ctx context.Context, r *ringdv1.IndexProgressRequest,
 ) (*ringdv1.IndexProgressResponse, error) {
@@ -89,12 +89,12 @@ func (s *Service) IndexProgress(
 	if err != nil {
 		return nil, err
 	}
-	if r.Index == "" {
-		return nil, errNoIndex
-	}
 	name, err := checks.TypeFrom(r.BucketType)
 	if err != nil {
 		return nil, err
+	}
+	if r.Index == "" && !clusterState.BucketTypes[name].Ordered {
+		return nil, errNoIndex
 	}
 	ask := replica.Range{Type: name, Index: r.Index, Limit: 1}
 	ctx = checks.OwnWork(ctx) // failed probes are expected, and must not count as failed requests

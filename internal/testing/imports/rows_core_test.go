@@ -226,6 +226,7 @@ var coreRows = []row{
 			"vnode/internal/readset", "ring/...", "causal/...", "crdt/...", "replica/...", "register", "storage", "vnode/batch", "vnode/cache",
 			"vnode/internal/view", "vnode/internal/records", "vnode/internal/history", "vnode/internal/indexes", "vnode/internal/changelog",
 			"vnode/internal/hints", "vnode/internal/keylog", "vnode/internal/tree", "vnode/internal/versions", "internal/format/mergepatch", "internal/format/term",
+			"vnode/internal/memberindex",
 		},
 		outside: []string{xxhash},
 		tests:   []string{"internal/testing/vnodetest", "vnode/executor", "storage/pebblestore", pebble, "storage/simstore"},
@@ -275,9 +276,15 @@ var coreRows = []row{
 		tests:  []string{"vnode/internal/parttest"},
 	},
 	{
+		folder: "vnode/internal/memberindex", pure: true, std: pureBans,
+		why:    "the member-wide indexes are read and swept outside the executors, so they know no vnode",
+		within: []string{"causal", "replica", "ring", "sortkey", "storage", "vnode/internal/records"},
+		tests:  []string{"storage/simstore"},
+	},
+	{
 		folder: "vnode/internal/indexes", pure: true, std: pureBans,
 		why:    "secondary indexes follow from objects and bucket types alone",
-		within: []string{"causal", "replica", "sortkey", "storage", "internal/format/term", "vnode/internal/records", "vnode/internal/view"},
+		within: []string{"causal", "replica", "sortkey", "storage", "internal/format/term", "vnode/internal/memberindex", "vnode/internal/records", "vnode/internal/view"},
 		tests:  []string{"vnode/internal/parttest"},
 	},
 	{

@@ -16,7 +16,7 @@ func TestCreatingATypeCanBeRepeated(t *testing.T) {
 	created := send(t, "PUT "+path, options).isExactly(201, `{"name":"`+name+`","data":"value","strict":false,"separator":"/","n":"1",`+
 		`"r":"1","pr":"none","w":"quorum","pw":"none","dw":"quorum","sloppy":true,"request_timeout":"5s","repair_blocking":false,`+
 		`"last_write_wins":false,"disable_wins":false,"ttl":"24h0m0s","request_rate":0,"feed":true,"feed_retention":"24h0m0s",`+
-		`"indexes":["a","b"],"shared":false,"home_elsewhere":false,"read_only":false}`).body
+		`"indexes":["a","b"],"ordered":false,"shared":false,"home_elsewhere":false,"read_only":false}`).body
 	send(t, "PUT "+path, options).is(200, created)
 	send(t, "GET /v1/types", "").is(200, strings.TrimSpace(created), `"name":"default"`)
 
@@ -45,6 +45,19 @@ func TestADescriptionCanBeSentBack(t *testing.T) {
 		copied := strings.Replace(described, name, other, 1)
 		send(t, "PUT /v1/types/"+other, copied).is(201, copied)
 	}
+}
+
+func TestOrderedIsSwitchedOnAndOff(t *testing.T) {
+	path := "/v1/types/" + fresh()
+	send(t, "PUT "+path, "").is(201, `"ordered":false`)
+	send(t, "POST "+path+"/buckets/b/batch/put", `{"items":[{"key":"k","value":1}]}`).is(200)
+	send(t, "PUT "+path, `{"ordered":true}`).is(409, "ordered is false, not true")
+	send(t, "PATCH "+path, `{"ordered":true}`).is(200, `"ordered":true`)
+	send(t, "GET "+path+"/index-progress?wait=1m", "").isExactly(200, `{"ready":8,"partitions":8}`)
+	send(t, "GET "+path+"/buckets/b/range", "").is(200, `"key":"k"`)
+	send(t, "PATCH "+path, `{"ttl":"1h"}`).is(200, `"ordered":true`)
+	send(t, "PATCH "+path, `{"ordered":false}`).is(200, `"ordered":false`)
+	send(t, "GET "+path+"/index-progress", "").is(400, "name an index")
 }
 
 func TestAChangeNamesOnlyWhatItChanges(t *testing.T) {

@@ -18,7 +18,7 @@ var city = []string{"city"}
 // open loads the indexes of v, whose bucket type gets the given ones.
 func open(v *parttest.Vnode, names []string) *indexes.Indexes {
 	v.View.Types["t"] = view.BucketType{Class: parttest.Class, Indexes: names}
-	group := indexes.NewCatalog(v.View)
+	group := indexes.NewCatalog(v.View, func() uint64 { return 0 })
 	group.Update()
 	ix := group.New(v.Batch)
 	v.Must(ix.Load())
@@ -46,10 +46,10 @@ func TestEntriesFollowChanges(t *testing.T) {
 	v := parttest.New(t)
 	ix := open(v, city)
 	bern := v.Put("a", `{"city":"Bern"}`)
-	v.Must(ix.Change(parttest.Key("a"), city, causal.Object{}, bern))
-	v.Must(ix.Change(parttest.Key("b"), city, causal.Object{}, v.Put("b", `{"city":"Oslo"}`)))
+	v.Must(ix.Change(parttest.Key("a"), causal.Object{}, bern))
+	v.Must(ix.Change(parttest.Key("b"), causal.Object{}, v.Put("b", `{"city":"Oslo"}`)))
 	v.Equal("keys", query(v, ix), "ab")
-	v.Must(ix.Change(parttest.Key("a"), city, bern, v.Put("a", `{"city":"Rome"}`)))
+	v.Must(ix.Change(parttest.Key("a"), bern, v.Put("a", `{"city":"Rome"}`)))
 	v.Equal("keys after a change", query(v, ix), "ba")
 }
 
@@ -75,10 +75,10 @@ func TestBuildContinuesAfterARestart(t *testing.T) {
 func TestWrongEntryResetsTheIndex(t *testing.T) {
 	v := parttest.New(t)
 	ix := open(v, city)
-	v.Must(ix.Change(parttest.Key("a"), city, causal.Object{}, v.Put("a", `{"city":"Bern"}`)))
+	v.Must(ix.Change(parttest.Key("a"), causal.Object{}, v.Put("a", `{"city":"Bern"}`)))
 	v.Put("a", `{"city":"Oslo"}`)
 	v.Commit()
-	v.Equal("missing and surplus entries", len(ix.WrongEntries(v.Disk)), 2)
+	v.Equal("missing and surplus entries, member-wide and local", len(ix.WrongEntries(v.Disk)), 4)
 	v.Equal("keys", query(v, ix), "refused")
 	build(v, ix)
 	v.Equal("keys after the build", query(v, ix), "a")

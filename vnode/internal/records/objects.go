@@ -168,3 +168,28 @@ func (b *Batch) Collect(
 	})
 	return objects, isAll, err
 }
+
+// LastExpiry returns when the last value of an object expires, in Unix milliseconds. It returns 0
+// if there is no value, or if some value never expires. For a strict key it returns the expiry of
+// the current state, even if that state is a deletion. A key in an unfinished transaction does not
+// expire, because the transaction may have seen its value.
+func LastExpiry(o causal.Object) int64 {
+	if o.IsUnsettled() {
+		return 0
+	}
+	if s := o.State(); s != nil {
+		return s.Expiry
+	}
+	var last int64
+	for i := range o.Siblings {
+		s := &o.Siblings[i]
+		switch {
+		case s.Tombstone:
+		case s.Expiry == 0:
+			return 0
+		default:
+			last = max(last, s.Expiry)
+		}
+	}
+	return last
+}

@@ -22,10 +22,11 @@ type View struct {
 	// Types has the bucket types by name. It includes former types whose keys may still be stored.
 	Types map[string]BucketType
 	// These fields are documented in vnode.Installed.
-	BucketTypes map[string]replica.BucketType
-	Moves       map[ring.PartitionID]replica.Move
-	HeardUpTo   map[string]time.Time
-	SparseTrees bool
+	BucketTypes   map[string]replica.BucketType
+	Moves         map[ring.PartitionID]replica.Move
+	HeardUpTo     map[string]time.Time
+	SparseTrees   bool
+	MemberIndexes bool
 
 	// Now is when the executor began its current work, by this process's clock. Compare it only
 	// with times of that clock.
@@ -105,6 +106,7 @@ type BucketType struct {
 	HasParts      bool // its objects are CRDTs, each stored as several records (parts)
 	Separator     string
 	IsStrict      bool
+	IsOrdered     bool
 	LastWriteWins bool
 	IsShared      bool // the type is or was replicated between sites
 	HomeElsewhere bool

@@ -20,11 +20,14 @@ const (
 	indexesCapability = rangesCapability
 )
 
-// CheckMembers returns an error if t is strict or has a feed, a separator or indexes, and a member
-// runs a release without that feature. Such a member would ignore the field, and create a type that
-// lacks the feature.
+// orderedWireVersion is the wire version from which members support ordered bucket types.
+const orderedWireVersion = 10
+
+// CheckMembers returns an error if t is strict or ordered, or has a feed, a separator or indexes, and a
+// member runs a release without that feature. Such a member would ignore the field, and create a type
+// that lacks the feature.
 func CheckMembers(ctx context.Context, admin ringdv1.AdminClient, t *ringdv1.BucketType) error {
-	if !t.Strict && !records.HasFeed(t) && t.Separator == "" && len(t.Indexes) == 0 {
+	if !t.Strict && !t.GetOrdered() && !records.HasFeed(t) && t.Separator == "" && len(t.Indexes) == 0 {
 		return nil
 	}
 	status, err := admin.Status(ctx, &ringdv1.StatusRequest{})
@@ -40,6 +43,9 @@ func CheckMembers(ctx context.Context, admin ringdv1.AdminClient, t *ringdv1.Buc
 		case t.Separator != "" && !slices.Contains(m.Capabilities, rangesCapability):
 			return exit.New(exit.Precondition, "first upgrade all members",
 				"member %s runs a release without collections", m.Name)
+		case t.GetOrdered() && m.WireVersion < orderedWireVersion:
+			return exit.New(exit.Precondition, "first upgrade all members",
+				"member %s runs a release without ordered bucket types", m.Name)
 		case len(t.Indexes) > 0 && !slices.Contains(m.Capabilities, indexesCapability):
 			return exit.New(exit.Precondition, "first upgrade all members", "member %s runs a release without indexes",
 				m.Name)

@@ -151,6 +151,9 @@ func (r *restorer) fitted(saved, present *ringdv1.BucketType) *ringdv1.BucketTyp
 		t.Everywhere = present.Everywhere
 		// A restore never removes an index.
 		t.Indexes = slices.Compact(slices.Sorted(slices.Values(append(t.Indexes, present.Indexes...))))
+		if present.GetOrdered() {
+			t.Ordered = present.Ordered
+		}
 	} else if t.Everywhere || t.N > r.status.Replicas {
 		t.N = r.status.Replicas
 	} else if t.N < r.status.Replicas && t.N == r.savedReplicas() {

@@ -49,6 +49,7 @@ func TestBucketTypes(t *testing.T) {
 		{overwrite, "n:3 sloppy:true", "n:3 strict:true", ""},
 		{overwrite, "n:3 strict:true", "n:3", stops},
 		{Selection{}, "n:3 strict:true", "n:3 strict:true shared:true home_elsewhere:true", stops},
+		{overwrite, "n:3", "n:3 ordered:true", ""},
 		{overwrite, "n:3", "n:3 shared:true", ""},
 		{overwrite, "n:3 data:DATA_KIND_SET", "n:3", stops},
 		{Selection{}, "n:3 data:DATA_KIND_HYPER_LOG_LOG precision:10", "n:3 data:DATA_KIND_HYPER_LOG_LOG precision:14", stops},

@@ -51,10 +51,11 @@ const chosenType = () => types.find(({ name }) => name === chosen.bucketType);
 
 const choice = (field, value, label) => html('button', { class: 'choice', value, 'aria-pressed': `${chosen[field] === value}` }, label);
 
-const describeType = ({ data, strict, lastWriteWins, separator, indexes }) => [
+const describeType = ({ data, strict, lastWriteWins, separator, ordered, indexes }) => [
   data?.replace('DATA_KIND_', '').toLowerCase() ?? 'values',
   strict && ', strict',
   lastWriteWins && ', last write wins',
+  ordered && ', ordered',
   separator && [', separator ', storedText(separator)],
   indexes && [', indexed by ', storedText(indexes.join(', '))],
 ];

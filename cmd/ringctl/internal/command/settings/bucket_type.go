@@ -45,6 +45,7 @@ type bucketTypeFlags struct {
 	rate             uint32
 	feed             feedFlags
 	indexes          []string
+	ordered          bool
 }
 
 func (f *bucketTypeFlags) define(cmd *cobra.Command) {
@@ -65,6 +66,8 @@ func (f *bucketTypeFlags) define(cmd *cobra.Command) {
 		"requests per second that each member takes for the type's keys; 0 is no limit")
 	cmd.Flags().StringArrayVar(&f.indexes, "index", nil,
 		"index a `field` of JSON values, such as address.zip, or meta:NAME; may be repeated")
+	cmd.Flags().BoolVar(&f.ordered, "ordered", false,
+		"keep an index of the keys at each member, which makes ranges cheaper")
 	f.feed.define(cmd)
 }
 
@@ -88,6 +91,9 @@ func (f *bucketTypeFlags) bucketType(cmd *cobra.Command, name string) (*ringdv1.
 	}
 	if cmd.Flags().Changed("last-write-wins") {
 		t.LastWriteWins = &f.lastWriteWins
+	}
+	if cmd.Flags().Changed("ordered") {
+		t.Ordered = &f.ordered
 	}
 	if cmd.Flags().Changed("ttl") {
 		if f.ttl < 0 {
@@ -141,6 +147,10 @@ as alice/0001 and alice/0002. A collection is in one partition, so "keys --prefi
 alice/" is one read. It is never split, so it must fit on one member. The separator
 can't be changed later.
 
+With --ordered, each member keeps an index of the type's keys. A range then costs one
+seek at a member, instead of one in each partition, and a new key costs a little more.
+It can be switched on and off later.
+
 With --index, "ringctl query" finds keys by a field of their JSON values, or by an
 entry of their metadata. Indexes can also be added and removed later.
 
@@ -153,6 +163,7 @@ keys for twice that time.`,
   ringctl bucket-type create flags --n all
   ringctl bucket-type create carts --data set
   ringctl bucket-type create history --separator /
+  ringctl bucket-type create events --ordered
   ringctl bucket-type create people --index city --index address.zip
   ringctl bucket-type create invoices --feed
   ringctl bucket-type create sessions --last-write-wins --request-timeout 1s`,
@@ -249,6 +260,7 @@ values keep their expiry. n changes only with "ringctl set-replicas".
 
 --index adds an index, and shows its progress until the stored keys are indexed. The
 members continue if you interrupt that, and the same command shows it again.
+--ordered does the same for the index of the keys, and --ordered=false removes it.
 
 --feed switches the change feed on. A feed that is on already keeps its retention,
 unless --feed-retention is given. --feed=false switches the feed off. That ends the
@@ -282,10 +294,14 @@ positions of all its readers, even if it is switched on again.`,
 				updated, err := buckettypes.Update(ctx, admin, t, remove...)
 				return bucketTypeAnswer(ctl, updated, err)
 			})
-			if err != nil || noWait || len(t.Indexes) == 0 {
+			awaited := t.Indexes
+			if t.GetOrdered() {
+				awaited = append(awaited, indexOfKeys)
+			}
+			if err != nil || noWait || len(awaited) == 0 {
 				return err
 			}
-			return awaitIndexes(cmd.Context(), ctl, t.Name, t.Indexes)
+			return awaitIndexes(cmd.Context(), ctl, t.Name, awaited)
 		},
 	}
 	flags.define(cmd)
@@ -371,12 +387,13 @@ func printBucketTypes(ctl *cli.Session, all []*ringdv1.BucketType) {
 			ttlText(t.GetDefaultTtl().AsDuration()), rateText(t.GetRequestRate()),
 			strconv.FormatBool(t.GetStrict()), feedText(t),
 			separatorText(t.GetSeparator()), indexesText(t.GetIndexes()), sharingText(t),
+			strconv.FormatBool(t.GetOrdered()),
 		})
 	}
 	printing.Table(ctl.Out,
 		[]string{
 			"name", "data", "n>", "r", "pr", "w", "pw", "dw", "sloppy", "timeout", "repair blocking",
-			"last write wins", "ttl", "requests/s>", "strict", "feed", "separator", "indexes", "shared",
+			"last write wins", "ttl", "requests/s>", "strict", "feed", "separator", "indexes", "shared", "ordered",
 		}, rows)
 }
 

@@ -18,6 +18,9 @@ const (
 	stalledAfter = 10 * time.Second
 )
 
+// indexOfKeys is the name under which the progress of an ordered type is asked for.
+const indexOfKeys = ""
+
 // awaitIndexes shows the progress of indexes until they are built.
 func awaitIndexes(ctx context.Context, ctl *cli.Session, bucketType string, indexes []string) error {
 	c, err := ctl.Connect(ctx)
@@ -35,13 +38,17 @@ func awaitIndexes(ctx context.Context, ctl *cli.Session, bucketType string, inde
 }
 
 func awaitIndex(ctx context.Context, ctl *cli.Session, t *client.BucketType, index string) error {
+	name := "of keys"
+	if index != indexOfKeys {
+		name = printing.Name(index)
+	}
 	for ready, shown := -1, time.Now(); ; {
 		p, err := t.IndexProgress(ctx, index)
 		if err != nil {
 			return err
 		}
 		if p.Ready != ready || time.Since(shown) > stalledAfter {
-			line := fmt.Sprintf("index %s: %d of %d partitions are ready", printing.Name(index), p.Ready, p.Partitions)
+			line := fmt.Sprintf("index %s: %d of %d partitions are ready", name, p.Ready, p.Partitions)
 			if p.Ready == ready {
 				line += "; " + printing.OneLine(p.WaitsFor)
 			}

@@ -1,0 +1,111 @@
+package indexes
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
+)
+
+// Check has looked up the entries of some objects in the indexes. The zero value has looked up none.
+type Check struct {
+	// Lookups counts the entries.
+	Lookups int
+	wrong   []wrongEntry
+}
+
+// wrongEntry is an entry that is missing, or stored with another value.
+type wrongEntry struct {
+	index      *index
+	of         replica.Key
+	key, value []byte
+}
+
+// Check looks up the entries of o, the object of k, and adds the result to c. It changes nothing. If
+// it needs the disk, it prefetches and returns nil, so call Reads.EndReads before using c.
+func (ix *Indexes) Check(c *Check, k replica.Key, o causal.Object) error {
+	var readErr error
+	err := ix.diff(ix.byType[k.Type], k, causal.Object{}, o, func(s *index, key, value []byte) {
+		if s.isBuilding() {
+			return
+		}
+		c.Lookups++
+		stored, found, err := ix.batch.Lookup(key)
+		readErr = cmp.Or(readErr, err)
+		if err == nil && (!found || !bytes.Equal(stored, value)) {
+			c.wrong = append(c.wrong, wrongEntry{s, k, key, value})
+		}
+	})
+	err = cmp.Or(err, readErr)
+	if records.IsFetching(err) || records.IsCorrupt(err) { // a corrupt value has been reported, and will be restored
+		return nil
+	}
+	return err
+}
+
+// Repair writes the entries that c has found wrong, and returns the keys of their objects.
+func (ix *Indexes) Repair(c *Check) (keys []replica.Key) {
+	for _, e := range c.wrong {
+		ix.set(e.index, e.key, e.value)
+		keys = append(keys, e.of)
+	}
+	if len(c.wrong) > 0 {
+		ix.batch.ReportUnreadable("an index lacks entries of stored objects")
+	}
+	return slices.Compact(keys)
+}
+
+// WrongEntries checks the index entries in the storage engine against the stored objects. It
+// returns the keys of the entries that are missing, surplus or wrong, or nil if a record can't be
+// read. It is meant for tests.
+func (ix *Indexes) WrongEntries(engine storage.Reader) (wrong []string) {
+	unexplained := make(map[string]string)
+	collect := func(key, value []byte) bool {
+		unexplained[string(key)] = string(value)
+		return true
+	}
+	lower, upper := storage.TermsRange(uint32(ix.batch.ID))
+	if engine.Scan(lower, upper, collect) != nil {
+		return nil
+	}
+	for _, s := range ix.all {
+		if !s.isLocal && ix.share(s).Scan(engine, collect) != nil {
+			return nil
+		}
+		err := ix.derive(engine, s, func(k replica.Key, key, value []byte) {
+			stored, found := unexplained[string(key)]
+			delete(unexplained, string(key))
+			isDue := s.isBuilt() || bytes.Compare(records.DataKey(ix.batch.ID, k), s.next) < 0
+			if (found && stored != string(value)) || (!found && isDue) {
+				wrong = append(wrong, string(key))
+			}
+		})
+		if err != nil {
+			return nil
+		}
+	}
+	return append(wrong, slices.Sorted(maps.Keys(unexplained))...)
+}
+
+// derive calls yield for the entries that follow from the objects in engine.
+func (ix *Indexes) derive(engine storage.Reader, s *index, yield func(k replica.Key, key, value []byte)) error {
+	lower, upper := ix.objectsRange(s.indexID)
+	var unreadable error
+	err := records.ScanObjects(engine.Scan, lower, upper, func(k replica.Key, record []byte) bool {
+		o, err := causal.DecodeObject(record)
+		if err == nil {
+			o, err = records.ReadValues(engine, ix.batch.ID, k, o)
+		}
+		if err == nil {
+			err = ix.diff([]*index{s}, k, causal.Object{}, o, func(_ *index, key, value []byte) { yield(k, key, value) })
+		}
+		unreadable = err
+		return err == nil
+	})
+	return cmp.Or(err, unreadable)
+}
