@@ -24,6 +24,10 @@ func TestEverything(t *testing.T) {
 		t.Parallel()
 		downgradeWithBlobFiles(t, programs)
 	})
+	t.Run("downgrade with indexes", func(t *testing.T) {
+		t.Parallel()
+		downgradeWithIndexes(t, programs)
+	})
 	testOperations(t, programs, slices.Concat(operations, operationsFrom(released.Last)))
 }
 

@@ -20,8 +20,9 @@ func (m *member) defineOverHTTP(ctx context.Context, verb, name string, flags []
 		case option == "no_wait":
 		case option == "no_sloppy":
 			options["sloppy"] = false
-		case strings.HasPrefix(option, "feed="):
-			options["feed"] = option == "feed=true"
+		case strings.Contains(option, "="):
+			name, value, _ := strings.Cut(option, "=")
+			options[name] = value == "true"
 		case option == "index" && verb == "create":
 			i++
 			options["indexes"] = []string{flags[i]}

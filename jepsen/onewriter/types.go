@@ -77,8 +77,8 @@ type bucketType struct {
 	// timed is set if the type sometimes has a default TTL.
 	timed bool
 
-	ttl         time.Duration
-	feed, index bool
+	ttl                  time.Duration
+	feed, index, ordered bool
 	// definedAt is when the type got its present settings.
 	definedAt time.Duration
 }
@@ -88,7 +88,7 @@ func (t *bucketType) settings() []string {
 	if t.ttl != model.Never {
 		ttl = t.ttl.String()
 	}
-	flags := []string{"--ttl", ttl, fmt.Sprint("--feed=", t.feed)}
+	flags := []string{"--ttl", ttl, fmt.Sprint("--feed=", t.feed), fmt.Sprint("--ordered=", t.ordered)}
 	if t.index {
 		flags = append(flags, "--index", "n")
 	}
@@ -106,12 +106,13 @@ func (t *bucketType) String() string {
 func (r *clusterRun) generateType(name string, k bucketKind, featurePercent int) *bucketType {
 	has := func() bool { return chance(r.rng, featurePercent) }
 	t := &bucketType{
-		name:  name,
-		kind:  k,
-		ttl:   model.Never,
-		feed:  has() && !r.noStrict,
-		index: has() && !k.isData(),
-		flags: k.flags(),
+		name:    name,
+		kind:    k,
+		ttl:     model.Never,
+		feed:    has() && !r.noStrict,
+		index:   has() && !k.isData(),
+		ordered: has(),
+		flags:   k.flags(),
 	}
 	if has() {
 		t.flags = append(t.flags, "--separator", "/")
@@ -138,6 +139,7 @@ func (r *clusterRun) createTypes(ctx context.Context) error {
 		timed.ttl = shortTTL
 		rich := r.generateType(string(k)+"-rich", k, 60)
 		rich.feed = !r.noStrict
+		rich.ordered = true
 		rich.index = !k.isData()
 		r.types = append(r.types, r.generateType(string(k), k, 0), rich, timed)
 	}
@@ -197,7 +199,8 @@ func (t *bucketType) knownTo(ctx context.Context, m *member) error {
 	if ttl == 0 {
 		ttl = model.Never
 	}
-	if ttl != t.ttl || has.FeedRetention.AsDuration() > 0 != t.feed || len(has.Indexes) > 0 != t.index {
+	hasIndexes := len(has.Indexes) > 0 == t.index && has.GetOrdered() == t.ordered
+	if ttl != t.ttl || has.FeedRetention.AsDuration() > 0 != t.feed || !hasIndexes {
 		return fmt.Errorf("%v has %v", m, has)
 	}
 	return nil
@@ -245,8 +248,10 @@ func (r *clusterRun) changeTypes(ctx context.Context, ttl time.Duration) error {
 		switch {
 		case t.timed && ttl != 0 && t.ttl != ttl:
 			t.ttl = ttl
-		case ttl == 0 || t.name == string(t.kind) || chance(r.rng, 92):
+		case ttl == 0 || t.name == string(t.kind) || chance(r.rng, 88):
 			continue
+		case chance(r.rng, 33):
+			t.ordered = !t.ordered
 		case t.kind.isData() || chance(r.rng, 50):
 			t.feed = !t.feed && !r.noStrict
 			for _, b := range r.bucketsOf(t) {

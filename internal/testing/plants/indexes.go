@@ -38,8 +38,8 @@ var indexes = []Plant{
 		Name:    "query-of-a-half-built-index",
 		Mistake: "a vnode answers queries before it has indexed its older objects",
 		Edits: []Edit{{
-			File: "vnode/internal/indexes/status.go",
-			Old:  "if ix.statuses[i].isBuilding() {",
+			File: "vnode/internal/indexes/read.go",
+			Old:  "if s.isBuilding() {",
 			New:  "if false {",
 		}},
 		Simulated: &Simulated{Indexes: true, Seed: 6, Violations: wrongQuery},
@@ -59,10 +59,50 @@ var indexes = []Plant{
 		Mistake: "objects of a move that outlive their batch in a crash get no entries",
 		Edits: []Edit{{
 			File: "vnode/check.go",
-			Old:  "p.indexes.Change(k, t.Indexes, causal.Object{}, o)",
+			Old:  "p.indexes.Change(k, causal.Object{}, o)",
 			New:  "nil",
 		}},
 		Tested: &Tested{Package: "./vnode", Test: "TestCrashWhileIndexedObjectsArrive"},
+	},
+	{
+		Name:    "index-lacks-rewritten-key",
+		Mistake: "a key that is written again after its deletion gets no entry in the index of keys",
+		Edits: []Edit{{
+			File: "vnode/internal/indexes/entries.go",
+			Old:  "case wasListed == isListed && bytes.Equal(old, value):",
+			New:  "case wasListed == isListed && bytes.Equal(old, value), !wasListed && before.IsTombstone():",
+		}},
+		Simulated: &Simulated{Ranges: true, Violations: wrongIndex},
+	},
+	{
+		Name:    "index-outlives-a-downgrade",
+		Mistake: "a member-wide index counts as built although an older release has written without it",
+		Edits: []Edit{{
+			File: "vnode/internal/indexes/status.go",
+			Old:  "if !isUpToDate {",
+			New:  "if false {",
+		}},
+		Simulated: &Simulated{Ranges: true, Violations: wrongIndex},
+	},
+	{
+		Name:    "index-outlives-a-lost-block",
+		Mistake: "the member-wide indexes are kept although one of their blocks is lost",
+		Edits: []Edit{{
+			File: "vnode/member_indexes.go",
+			Old:  "all.Overlaps(lost)",
+			New:  "false",
+		}},
+		Simulated: &Simulated{Ranges: true, Violations: wrongIndex},
+	},
+	{
+		Name:    "index-sweep-ignores-generations",
+		Mistake: "the sweep also deletes the entries that a vnode has written since it retired the others",
+		Edits: []Edit{{
+			File: "vnode/internal/indexes/indexes.go",
+			Old:  "ix.lastGeneration++\n",
+			New:  "",
+		}},
+		Tested: &Tested{Package: "./vnode", Test: "TestUnusedIndexEntriesAreSwept"},
 	},
 	{
 		Name:    "index-is-built-after-a-restart",

@@ -262,20 +262,25 @@ func (m *member) observeVerdicts(sent replica.Message) {
 func (m *member) replaceRanges(lost []storage.Range, older *simstore.Store) {
 	b := new(storage.Batch)
 	for _, r := range lost {
-		b.DeleteRange(r.Lower, r.Upper)
-		if older == nil {
-			continue
-		}
-		if err := older.Crash(0).Scan(r.Lower, r.Upper, func(key, value []byte) bool {
-			b.Set(key, value)
-			return true
-		}); err != nil {
-			panic(err)
-		}
+		revertRange(b, r, older)
 	}
 	m.apply(b)
 	m.older = nil
 	m.w.faults.readsFail[m] = true
+}
+
+// revertRange adds changes to b that give r the contents of an older disk, which may be nil.
+func revertRange(b *storage.Batch, r storage.Range, older *simstore.Store) {
+	b.DeleteRange(r.Lower, r.Upper)
+	if older == nil {
+		return
+	}
+	if err := older.Crash(0).Scan(r.Lower, r.Upper, func(key, value []byte) bool {
+		b.Set(key, value)
+		return true
+	}); err != nil {
+		panic(err)
+	}
 }
 
 // loseRanges is like replaceRanges, but records the loss as the member's next start would.

@@ -80,6 +80,7 @@ func (s *dropWorkload) create() {
 	w := s.w
 	s.of = replica.NewBucketType(s.of.Name, w.replicasMax())
 	s.of.Indexes = w.pickIndexes()
+	s.of.Ordered = w.pickOrdered()
 	if w.chance(30) {
 		s.of.N = 2
 	}

@@ -69,6 +69,7 @@ func (w *world) feed() replica.Feed {
 func (m *member) installed() vnode.Installed {
 	at := upkeep.ForVnodes(m.state, m.id)
 	at.SparseTrees = m.hasSparseTrees()
+	at.MemberIndexes = !m.hasOlderPeers()
 	at.BucketTypes = maps.Clone(at.BucketTypes)
 	for name, t := range at.BucketTypes {
 		if t.Feed != (replica.Feed{}) {

@@ -42,11 +42,14 @@ func (w *world) pickIndexes() replica.Indexes {
 	return [...]replica.Indexes{"", "t", "t", "t", "t,v", "t,v"}[w.rng.IntN(6)]
 }
 
-// checkIndexes compares an executor's secondary indexes with the disk after a step, whose batch is
+// pickOrdered chooses whether a bucket type is ordered from now on.
+func (w *world) pickOrdered() bool { return w.hasRanges() && w.chance(65) }
+
+// checkIndexes compares an executor's indexes with the disk after a step, whose batch is
 // applied. The vnodes that have answered are checked too, so each is checked when it is first used
 // after a crash.
 func (m *member) checkIndexes(x *executor, fx vnode.Effects) {
-	if !m.w.hasIndexes() {
+	if !m.w.hasRanges() {
 		return
 	}
 	partitions, isAll := changedPartitions(fx.Batch)

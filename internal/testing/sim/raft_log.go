@@ -59,6 +59,7 @@ func newFakeRaftLog(w *world) (*fakeRaftLog, error) {
 	}
 	for name, t := range first.BucketTypes {
 		t.Feed = w.feed()
+		t.Ordered = w.hasRanges() && w.config.Seed%3 > 0
 		first.BucketTypes[name] = t
 	}
 	for _, l := range w.feeds.ledgers {

@@ -121,6 +121,7 @@ var rangesWanted = []string{"range: listed within a collection", "range: listed 
 
 // indexesWanted is the same for queries and drops.
 var indexesWanted = []string{
+	"index: block lost", "index: outdated by an older release",
 	"query: answered", "query: match confirmed by a read", "query: match refuted by a read", "drop: bucket dropped", "drop: name of a deleted type used again",
 	"drop: bucket listed",
 }

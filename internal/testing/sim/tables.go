@@ -111,6 +111,7 @@ func (t *tableWorkload) administer() {
 	if w.hasIndexes() && !t.isSet() {
 		t.of.Indexes = w.pickIndexes()
 	}
+	t.of.Ordered = w.pickOrdered()
 	of, _ := w.withPresentN(t.of)
 	c := state.Command{CreateBucketType: &of}
 	if _, exists := w.raft.state.BucketTypes[t.of.Name]; exists {

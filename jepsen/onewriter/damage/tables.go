@@ -22,6 +22,7 @@ const (
 	DataBlock  Block = "data block"
 	ValueBlock Block = "block with a large value"
 	IndexBlock Block = "index block"
+	EntryBlock Block = "block of the member-wide indexes"
 )
 
 // Table changes one byte in a file, and reports whether there was a block of the given kind. It
@@ -33,8 +34,11 @@ func Table(dataDir string, kind Block, rng *rand.Rand) (bool, error) {
 	if err := scan(dir, func(key, value []byte) {
 		_, notValue := storage.ParseValueKey(key)
 		isWanted := notValue == nil
-		if kind != ValueBlock {
+		switch kind {
+		case DataBlock, IndexBlock:
 			isWanted = storage.IsDataKey(key)
+		case EntryBlock:
+			isWanted = storage.IsMemberIndexKey(key) && len(value) > 0
 		}
 		if isWanted {
 			checksums = append(checksums, bytes.Clone(value[len(value)-4:]))
