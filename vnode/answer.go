@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/vnode/internal/records"
 	"github.com/ringd/ringd/vnode/internal/view"
 )
@@ -106,7 +107,11 @@ func (x *Executor) refuse(err error) {
 // read itself failed, rather than returning a corrupt record, the vnode also refuses requests for a
 // while.
 func (x *Executor) readFailed(err error) *replica.Error {
-	id := x.current.Envelope.Partition
+	return x.readFailedIn(x.current.Envelope.Partition, err)
+}
+
+// readFailedIn is readFailed for the given partition.
+func (x *Executor) readFailedIn(id ring.PartitionID, err error) *replica.Error {
 	x.notice(NoticeReadFailed, id, err.Error())
 	p, isLoaded := x.partitions[id]
 	if isLoaded {

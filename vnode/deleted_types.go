@@ -71,6 +71,8 @@ func typeOf(m replica.Message) string {
 		return m.Key.Type
 	case replica.Range:
 		return m.Type
+	case replica.MemberScan:
+		return m.Range.Type
 	case replica.Changes:
 		return m.Type
 	case replica.DropBucket:

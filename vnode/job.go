@@ -46,7 +46,11 @@ func (x *Executor) resumeJob(w *diskWaiter) {
 		}
 	}
 	for _, dependent := range w.dependents {
-		dependent.failure = cmp.Or(dependent.failure, err)
+		if err != nil && dependent.scan != nil {
+			dependent.scan.refuse(w.partition, err) // it goes on with its other partitions
+		} else {
+			dependent.failure = cmp.Or(dependent.failure, err)
+		}
 		x.endWait(dependent)
 	}
 }

@@ -35,6 +35,6 @@ func awaitAs[T backgroundTask](x *Executor, kind Fetch, begin func() T) (T, erro
 		return t, nil
 	}
 	kind.task = t
-	w.taskFetch = &kind
+	w.taskFetches = []*Fetch{&kind}
 	return t, errFetching
 }

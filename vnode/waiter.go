@@ -52,17 +52,19 @@ type diskWaiter struct {
 
 // handlerRetryState is the state that a request or job keeps while it waits for the disk and is rerun.
 type handlerRetryState struct {
-	// neededJobs and taskFetch are the shared jobs and the background task that the handler's last run
+	// neededJobs and taskFetches are the shared jobs and the background tasks that the handler's last run
 	// asked for, in addition to plain disk reads.
-	neededJobs []*diskWaiter
-	taskFetch  *Fetch
-	// task is the completed background task. It is nil until taskFetch has finished (see task.go).
+	neededJobs  []*diskWaiter
+	taskFetches []*Fetch
+	// task is the completed background task. It is nil until its Fetch has finished (see task.go).
 	task backgroundTask
 	// failure, if not nil, is the error with which the request will be refused: a job that it needs has
 	// failed, or its deadline passed before a disk read.
 	failure error
 	// progress is what the handler keeps from one attempt to the next (see progressOf).
 	progress any
+	// scan is set if the request is a replica.MemberScan.
+	scan *memberScan
 	// corruptKeys has the keys that have been reported as corrupt.
 	corruptKeys map[replica.Key]bool
 }
@@ -72,6 +74,8 @@ type diskWaiters struct {
 	byPartition map[ring.PartitionID][]*diskWaiter
 	byName      map[string]*diskWaiter
 	parked      int // total number of parked requests
+	// scans are the waiters that hold memory for the page of a replica.MemberScan.
+	scans []*diskWaiter
 	// current is the waiter whose request or job is being handled, or nil.
 	current *diskWaiter
 	// spare is an empty waiter that requests reuse. It saves an allocation, because most requests never
@@ -160,9 +164,12 @@ func (x *Executor) park(w *diskWaiter, misses []readset.Miss) {
 	}
 	ws.parked += len(w.requests)
 	x.fetchMisses(w, misses)
-	if w.taskFetch != nil {
-		x.queueFetch(w, w.taskFetch)
-		w.taskFetch = nil
+	for _, f := range w.taskFetches {
+		x.queueFetch(w, f)
+	}
+	w.taskFetches = nil
+	if w.scan != nil && w.scan.reading != nil {
+		ws.scans = append(ws.scans, w)
 	}
 	for _, job := range w.neededJobs {
 		job.dependents = append(job.dependents, w)
@@ -192,6 +199,7 @@ func (x *Executor) resume(w *diskWaiter) {
 		ws.byPartition[w.partition] = others
 	}
 	delete(ws.byName, w.name)
+	ws.scans = slices.DeleteFunc(ws.scans, func(other *diskWaiter) bool { return other == w })
 	ws.parked -= len(w.requests)
 	if w.job != nil {
 		x.resumeJob(w)

@@ -175,6 +175,19 @@ func (m *Member) PutNewKeys(ctx context.Context, writes []replica.Write) ([]repl
 	return r.Written, err
 }
 
+// ScanRange implements listing.RangeReader.
+func (m *Member) ScanRange(ctx context.Context, ask replica.MemberScan, o replica.Options) (quorum.Parts, error) {
+	c, leave, err := m.enter()
+	if err != nil {
+		return quorum.Parts{}, err
+	}
+	defer leave()
+	began := clock.Now()
+	r, err := c.ScanRange(ctx, ask, o)
+	m.observer.Count(ctx, metrics.List, time.Since(began), err)
+	return r.Parts, err
+}
+
 // ReadRanges implements listing.RangeReader.
 func (m *Member) ReadRanges(
 	ctx context.Context, partitions []ring.PartitionID, ask replica.Range, o replica.Options,

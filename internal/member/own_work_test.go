@@ -22,6 +22,7 @@ func TestIndexProgressIsNoFailure(t *testing.T) {
 	equal(t, "ready partitions", progress.Ready, 0)
 	equal(t, "failures after a look at the progress", m.metrics.CountRequests().Failed, 0)
 
+	refuse[replica.MemberScan](t, c.filters[other], replica.KindUnavailable, always)
 	_, _ = indexes.Query(t.Context(), &ringdv1.QueryRequest{BucketType: "t", Bucket: []byte("b"), Index: "city"})
 	equal(t, "failures after a query", m.metrics.CountRequests().Failed, 1)
 }

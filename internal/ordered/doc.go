@@ -4,12 +4,14 @@
 // A page of keys is read in these steps:
 //
 //  1. [Partitions] tells where the keys of the range may be: in one partition for a collection, and otherwise in all.
-//  2. A [Listing] says how many records it needs of which partitions.
-//  3. quorum.NewRangesRead reads them from R owners of each partition, with one message to each member.
-//  4. At such a member, a [RangesFanout] passes the message to the vnodes, and joins their answers.
-//  5. The Listing hands out the keys up to the nearest end of a partition's page. Beyond that end,
-//     the partition may have keys that were not read. If the caller wants more, the partitions with
-//     no records left are read again.
+//  2. A [Listing] says how many names it needs.
+//  3. quorum.NewScan gives each partition to R owners, and sends one message to each member.
+//  4. At such a member, a [Fanout] passes the message to the executors. Each reads one sorted page
+//     for all its partitions (package vnode/internal/scan).
+//  5. The pages are merged up to the nearest of their ends: first those of the executors, and then
+//     those of the members.
+//  6. The Listing hands out the keys. The caller reads those on which the owners differ, and begins
+//     another round if it wants more.
 //
 // A query of a secondary index follows the same steps, with index entries in place of keys. A query
 // for several terms repeats them for each term.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/format/term"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
@@ -19,6 +20,7 @@ type Entry struct {
 	Object causal.Object
 	// MustRead is true if the listed record is not enough, for example because it lacks the value or
 	// may be outdated. The caller must then read the key, and pass its object to [Query.Confirm].
+	// For a data type, it passes any part of the object that has a value.
 	MustRead bool
 
 	name string // Key, or the name of the entry in the index
@@ -36,8 +38,8 @@ func (q *Query) entryOf(part quorum.Part, now int64) (Entry, bool) {
 	shown := t.Shown(part.Object, now)
 	if part.Unconfirmed || !shown.Live() {
 		// A strict key that looks expired is not simply skipped. It must be read, because its owners
-		// have to agree on the expiry.
-		e.MustRead = part.Unconfirmed || t.Linearizable
+		// have to agree on the expiry. A data type's object may have other parts, which a scan leaves out.
+		e.MustRead = part.Unconfirmed || t.Linearizable || t.Data.Kind != crdt.None
 		return e, e.MustRead
 	}
 	if q.Values && !e.MustRead {

@@ -1,72 +1,47 @@
 package ordered
 
 import (
-	"math"
-	"slices"
-	"strings"
-
+	"github.com/ringd/ringd/internal/format/scanpage"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
 const (
-	// partitionRecordsMax is the maximum number of records requested from one partition at a time. A
-	// vnode would not return more anyway.
-	partitionRecordsMax = 1000
-	// roundRecordsMax and roundBytesMax limit one round of reads across all partitions. Each partition
-	// may still return one record, however large.
-	roundRecordsMax = 16_000
-	roundBytesMax   = 4 << 20
-	// recordsMax is the number of records after which a Listing stops reading. It bounds the time
-	// and the memory spent on a page when the range contains many deleted keys.
-	recordsMax = 50_000
+	// roundNamesMax and roundBytesMax limit one round of reads across all partitions.
+	roundNamesMax = 16_000
+	roundBytesMax = 4 << 20
+	// The first round asks for only firstRoundBytes, and bytesPerName for each name, because members
+	// reserve that much memory. It is enough unless the range has many siblings or strict tombstones.
+	firstRoundBytes = 256 << 10
+	bytesPerName    = 8 << 10
 )
 
-// Listing merges the records of several partitions into one sorted list of keys. In each round, the
-// caller performs the reads returned by Ask, passes the pages to Add, and calls Next until it
-// reports false.
+// Listing turns pages of records or index entries into a sorted list of keys. In each round, the
+// caller performs the scan returned by Ask, passes its page to Add, and calls Next until it reports
+// false.
 type Listing struct {
-	query   Query
-	sources []partitionBuffer
+	query      Query
+	order      scanpage.Order
+	partitions []ring.PartitionID
 	// The field rest is what remains to be listed of the current range of record names, and the
 	// field later holds the ranges that follow. An index query has one range for each value that it
 	// asks for. Names between the ranges are never read.
 	rest  replica.KeyRange
 	later []replica.KeyRange
-	// The field frontier is the name up to which every partition has been read, or "" if all were
-	// read to their ends. The field ready holds the sorted records up to that name. They are safe to
-	// return, because no unread record can sort before them.
-	ready    []quorum.Part
-	frontier string
-
-	rounds, asked int // the rounds of reads, and the records requested, for the current range
-}
-
-// partitionBuffer holds the records that were read from one partition but lie beyond
-// Listing.frontier.
-type partitionBuffer struct {
-	partition ring.PartitionID
-	page      quorum.Parts
-}
-
-// needsRead reports whether the partition of s must be read in the next round, because its buffer is
-// empty and it has more records. The exception is a page that held only deleted keys, and that the
-// listing has not reached yet (l.frontier): another read would return the same page.
-func (l *Listing) needsRead(s *partitionBuffer) bool {
-	return len(s.page.Parts) == 0 && !s.page.Done && l.compare(s.page.First, l.frontier) <= 0
+	// page is what Next has yet to handle of the last round.
+	page quorum.Parts
+	// limit is how many names the last round has asked for in the current range, or 0.
+	limit int
 }
 
 // NewListing returns the listing of q in the given partitions. To resume an earlier listing, pass
 // its Position; otherwise pass "".
 func NewListing(q Query, partitions []ring.PartitionID, position string) *Listing {
-	l := &Listing{query: q, sources: make([]partitionBuffer, len(partitions)), later: q.spans()}
-	for i, p := range partitions {
-		l.sources[i].partition = p
-	}
+	l := &Listing{query: q, order: scanpage.Order{Reverse: q.Reverse}, partitions: partitions, later: q.spans()}
 	for {
 		l.beginSpan()
-		l.advancePast(replica.KeyRange{From: position, To: position})
+		l.rest = l.order.After(l.rest, replica.KeyRange{From: position, To: position})
 		if l.rest.Contains(l.rest.From) || len(l.later) == 0 {
 			return l
 		}
@@ -77,11 +52,8 @@ func NewListing(q Query, partitions []ring.PartitionID, position string) *Listin
 func (l *Listing) beginSpan() {
 	l.rest = l.later[0]
 	l.later = l.later[1:]
-	l.rounds = 0
-	l.asked = 0
-	for i := range l.sources {
-		l.sources[i].page = quorum.Parts{}
-	}
+	l.page = quorum.Parts{}
+	l.limit = 0
 }
 
 // Position returns the position from which a new Listing continues with the keys that Next has not
@@ -94,94 +66,47 @@ func (l *Listing) Position() string {
 }
 
 // IsDone reports whether Next is known to have returned the last key.
-func (l *Listing) IsDone() bool { return l.HasReadAll() && len(l.ready) == 0 }
+func (l *Listing) IsDone() bool { return l.page.Done && len(l.page.Parts) == 0 && len(l.later) == 0 }
 
-// HasReadAll reports whether all records have been read from the partitions.
-func (l *Listing) HasReadAll() bool { return l.rounds > 0 && l.frontier == "" && len(l.later) == 0 }
-
-// IsSpent reports whether the Listing has used up its budget of recordsMax records.
-func (l *Listing) IsSpent() bool { return l.asked >= recordsMax }
-
-// advancePast makes the listing continue after the given range of record names.
-func (l *Listing) advancePast(names replica.KeyRange) {
-	if l.query.Reverse {
-		l.rest = l.rest.Intersect(replica.KeyRange{To: names.From})
-	} else {
-		l.rest = l.rest.Intersect(replica.KeyRange{From: names.To})
+// Ask returns the next scan, given the number of keys that the caller still wants, and the time as
+// for Next. The Listing must not be done.
+func (l *Listing) Ask(wanted int, now int64) replica.MemberScan {
+	bytes := roundBytesMax
+	if l.limit == 0 {
+		bytes = min(bytes, firstRoundBytes+wanted*bytesPerName)
+	}
+	// Each further round asks for more, because most names may turn out not to match.
+	l.limit = min(max(wanted, 2*l.limit), roundNamesMax)
+	q := &l.query
+	return replica.MemberScan{
+		Range: replica.Range{
+			Type: q.Type.Name, Bucket: q.Bucket, Index: q.Index, Keys: l.rest, Reverse: q.Reverse,
+			Limit: l.limit, BytesMax: bytes, Heads: !q.Values,
+		},
+		Partitions: l.partitions,
+		ExpiredBy:  now,
 	}
 }
 
-// Ask returns the partitions to read next and the request for them, given the number of keys that
-// the caller still wants. The Listing must not be done.
-func (l *Listing) Ask(wanted int) (partitions []ring.PartitionID, _ replica.Range) {
-	for i := range l.sources {
-		if l.needsRead(&l.sources[i]) {
-			partitions = append(partitions, l.sources[i].partition)
-		}
-	}
-	// Ask each partition for the mean share of the wanted keys plus two standard deviations, which is
-	// enough for most. Each further round doubles the request, because the range may be full of deleted
-	// keys.
-	mean := float64(wanted) / float64(len(l.sources))
-	share := math.Ldexp(min(float64(wanted), math.Ceil(mean+2*math.Sqrt(mean))+1), l.rounds)
-	limit := max(1, min(int(min(share, partitionRecordsMax)), roundRecordsMax/len(partitions)))
-	l.asked += limit * len(partitions)
-	return partitions, replica.Range{
-		Type: l.query.Type.Name, Bucket: l.query.Bucket, Index: l.query.Index, Keys: l.rest, Reverse: l.query.Reverse,
-		Limit: limit, BytesMax: roundBytesMax / len(partitions),
-		// With several partitions, most records read lie beyond the wanted keys, so don't fetch their
-		// values.
-		Heads: !l.query.Values || len(l.sources) > 1,
-	}
-}
-
-// Add merges the results of a round of reads: one page for each partition returned by Ask, in the
-// same order.
-func (l *Listing) Add(pages []quorum.Parts) {
-	l.rounds++
-	frontier := ""
-	for i := range l.sources {
-		s := &l.sources[i]
-		if l.needsRead(s) {
-			s.page, pages = pages[0], pages[1:]
-		}
-		if !s.page.Done && (frontier == "" || l.compare(s.page.Through, frontier) < 0) {
-			frontier = s.page.Through
-		}
-	}
-	l.frontier = frontier
-	for i := range l.sources {
-		page := &l.sources[i].page
-		for len(page.Parts) > 0 && (l.frontier == "" || l.compare(page.Parts[0].Name, l.frontier) <= 0) {
-			l.ready = append(l.ready, page.Parts[0])
-			page.Parts = page.Parts[1:]
-		}
-	}
-	slices.SortFunc(l.ready, func(a, b quorum.Part) int { return l.compare(a.Name, b.Name) })
-}
-
-func (l *Listing) compare(a, b string) int {
-	if l.query.Reverse {
-		a, b = b, a
-	}
-	return strings.Compare(a, b)
-}
+// Add takes the result of the scan that Ask has returned.
+func (l *Listing) Add(page quorum.Parts) { l.page = page }
 
 // Next returns the next key. It reports false if the Listing is done, or needs another round. The
 // argument now, in Unix milliseconds, decides which values have expired.
 func (l *Listing) Next(now int64) (Entry, bool) {
-	for len(l.ready) > 0 {
-		part := l.ready[0]
-		l.ready = l.ready[1:]
+	for len(l.page.Parts) > 0 {
+		part := l.page.Parts[0]
+		l.page.Parts = l.page.Parts[1:]
 		if e, ok := l.query.entryOf(part, now); ok && l.rest.Contains(part.Name) {
-			l.advancePast(l.query.recordsOf(e.name))
+			l.rest = l.order.After(l.rest, l.query.RecordsOf(e.name))
 			return e, true
 		}
 	}
-	if l.frontier != "" {
-		l.advancePast(singleKeyRange(l.frontier))
-	} else if l.rounds > 0 && len(l.later) > 0 {
+	switch {
+	case l.page.Done && len(l.later) > 0:
 		l.beginSpan()
+	case l.page.Through != "":
+		l.rest = l.order.After(l.rest, scanpage.Only(l.page.Through))
 	}
 	return Entry{}, false
 }

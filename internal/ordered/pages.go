@@ -3,6 +3,7 @@ package ordered
 import (
 	"iter"
 
+	"github.com/ringd/ringd/internal/format/scanpage"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )
@@ -59,10 +60,10 @@ func RangeAfter(ask replica.Range, page quorum.Parts) replica.Range {
 	if ask.Reverse {
 		ask.Keys.To = page.Through
 	} else {
-		ask.Keys.From = singleKeyRange(page.Through).To
+		ask.Keys.From = scanpage.Only(page.Through).To
 	}
 	return ask
 }
 
 // NameAfter returns the smallest name with which the next page can begin. The given page must not be the last one.
-func NameAfter(page quorum.List) string { return singleKeyRange(page.Through).To }
+func NameAfter(page quorum.List) string { return scanpage.Only(page.Through).To }

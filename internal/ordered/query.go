@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/internal/format/scanpage"
 	"github.com/ringd/ringd/internal/format/term"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -36,11 +37,11 @@ func Partitions(r *ring.Ring, q Query) []ring.PartitionID {
 	return all
 }
 
-// recordsOf returns the range of record names under which the given key is stored. A CRDT has one
+// RecordsOf returns the range of record names under which the given key is stored. A CRDT has one
 // record for each of its parts.
-func (q *Query) recordsOf(key string) replica.KeyRange {
+func (q *Query) RecordsOf(key string) replica.KeyRange {
 	if q.Type.Data.Kind == crdt.None {
-		return singleKeyRange(key)
+		return scanpage.Only(key)
 	}
 	return replica.PrefixRange(string(crdt.AppendObject(nil, key)))
 }
@@ -48,9 +49,9 @@ func (q *Query) recordsOf(key string) replica.KeyRange {
 // spans returns the ranges of record names that q covers, in listing order. There is at least one.
 func (q *Query) spans() (spans []replica.KeyRange) {
 	if q.Index == "" {
-		names := replica.KeyRange{From: q.recordsOf(q.Keys.From).From}
+		names := replica.KeyRange{From: q.RecordsOf(q.Keys.From).From}
 		if q.Keys.To != "" {
-			names.To = q.recordsOf(q.Keys.To).From
+			names.To = q.RecordsOf(q.Keys.To).From
 		}
 		return []replica.KeyRange{names}
 	}
@@ -61,9 +62,4 @@ func (q *Query) spans() (spans []replica.KeyRange) {
 		slices.Reverse(spans)
 	}
 	return spans
-}
-
-// singleKeyRange returns the range that contains only the given name.
-func singleKeyRange(name string) replica.KeyRange {
-	return replica.KeyRange{From: name, To: name + "\x00"}
 }

@@ -78,6 +78,23 @@ func (m *indexed) ReadRanges(_ context.Context, partitions []ring.PartitionID, a
 	return pages, nil
 }
 
+func (m *indexed) ScanRange(ctx context.Context, ask replica.MemberScan, o replica.Options) (out quorum.Parts, _ error) {
+	pages, err := m.ReadRanges(ctx, ask.Partitions, ask.Range, o)
+	out.Done = true
+	for _, page := range pages {
+		out.Parts = append(out.Parts, page.Parts...)
+		out.Done = out.Done && page.Done
+	}
+	slices.SortFunc(out.Parts, func(a, b quorum.Part) int { return strings.Compare(a.Name, b.Name) })
+	if ask.Range.Reverse {
+		slices.Reverse(out.Parts)
+	}
+	if n := min(ask.Range.Limit, 2); !out.Done || len(out.Parts) > n {
+		out = quorum.Parts{Parts: out.Parts[:n], Through: out.Parts[n-1].Name}
+	}
+	return out, err
+}
+
 func anyOf(texts ...string) *ringdv1.Terms {
 	terms := new(ringdv1.Terms)
 	for _, text := range texts {

@@ -78,13 +78,18 @@ func (c *Coordinator) AskLocal(env replica.Envelope, reply executor.Reply) {
 	case replica.Ping:
 		reply(c.answerPing(env))
 		return
-	case replica.Ranges:
-		c.gather(env, m, reply)
+	case replica.MemberScan, replica.Ranges:
+		c.gather(env, reply)
 		return
 	case replica.Reads:
 		c.readMany(env, m, reply)
 		return
 	}
+	c.submit(env, reply)
+}
+
+// submit passes a message to the executor of its partition.
+func (c *Coordinator) submit(env replica.Envelope, reply executor.Reply) {
 	err := c.pool.Submit(env, reply)
 	if err == nil {
 		return

@@ -168,7 +168,7 @@ func verbOf(m replica.Message) string {
 		return "store"
 	case replica.Forward:
 		return "forward"
-	case replica.List, replica.Ranges:
+	case replica.List, replica.Ranges, replica.MemberScan:
 		return "list"
 	case replica.Parts:
 		return "parts"

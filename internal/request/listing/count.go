@@ -10,14 +10,17 @@ import (
 	"github.com/ringd/ringd/internal/ordered"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
 )
 
 // estimateKeysMin is the minimum number of keys that an estimate samples. It gives a standard error
 // of 1%.
 const estimateKeysMin = 10_000
 
-// keyCounter counts the keys in a range, one partition at a time. Its cursor consists of the key and
-// byte totals (eight bytes each), followed by a listing cursor.
+// keyCounter counts the keys in a range. It takes one partition at a time, which reads the disk in
+// order. If the first partition shows that the keys are few, it counts all the others at once.
+//
+// Its cursor consists of the key and byte totals (eight bytes each), followed by a listing cursor.
 type keyCounter struct {
 	*rangeScan
 	at          cursor // current position; at.partition is an index into rangeScan.partitions
@@ -42,7 +45,7 @@ func (s *Service) CountKeys(ctx context.Context, r *ringdv1.CountKeysRequest) (*
 	ctx, cancel := context.WithTimeout(ctx, scan.options.Timeout)
 	defer cancel()
 	for {
-		isWhole, err := n.countPartition(ctx)
+		isWhole, err := n.advance(ctx)
 		switch isEnough := r.Estimate && t.Separator == "" && n.keys >= estimateKeysMin; {
 		case err != nil:
 			return nil, err
@@ -75,10 +78,25 @@ func (n *keyCounter) resume(encoded []byte) (err error) {
 	return err
 }
 
-// countPartition continues counting in the cursor's partition until the time for this page is up.
-// It reports whether it reached the end of the partition.
-func (n *keyCounter) countPartition(ctx context.Context) (isWhole bool, _ error) {
-	for l := ordered.NewListing(n.query, n.partitions[n.at.partition:][:1], n.at.after); ; {
+// advance continues the count until the end of a partition, or until the time for this page is up.
+// It reports whether it has reached such an end.
+func (n *keyCounter) advance(ctx context.Context) (isWhole bool, _ error) {
+	rest := n.partitions[n.at.partition:]
+	areFew := n.keys*uint64(len(n.partitions)) < estimateKeysMin
+	if n.at.partition == 1 && n.at.after == "" && areFew {
+		// Count with a copy, because a cursor can't describe a position in several partitions.
+		atOnce := *n
+		if isWhole, err := atOnce.count(ctx, rest); isWhole || err != nil {
+			*n = atOnce
+			return isWhole, err
+		}
+	}
+	return n.count(ctx, rest[:1])
+}
+
+// count is like advance, for the given partitions together.
+func (n *keyCounter) count(ctx context.Context, partitions []ring.PartitionID) (isWhole bool, _ error) {
+	for l := ordered.NewListing(n.query, partitions, n.at.after); ; {
 		found, err := n.step(ctx, l, checks.PageEntriesMax, checks.PageBytes)
 		if err != nil {
 			return false, err
@@ -88,7 +106,7 @@ func (n *keyCounter) countPartition(ctx context.Context) (isWhole bool, _ error)
 			n.bytes += uint64(replica.SizeOf(found[i].Object).Bytes)
 		}
 		if l.IsDone() {
-			n.at.partition++
+			n.at.partition += ring.PartitionID(len(partitions))
 			n.at.after = ""
 			return true, nil
 		}

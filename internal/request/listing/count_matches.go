@@ -17,11 +17,6 @@ const matchesPerRound = 8000
 // matchCounter counts the matches of an index query. It splits the query's condition into parts,
 // and counts one part at a time.
 //
-// For each part of the condition, matchCounter first queries all partitions at once, which suffices
-// for a few thousand matches. If any partition has more matches than fit in its answer, it counts
-// one partition at a time instead. Merging all partitions would buffer records from each, which the
-// next call would have to read again.
-//
 // The client's cursor encodes the count so far and the index of the condition's current part (eight
 // bytes each), followed by a listing cursor.
 type matchCounter struct {
@@ -29,7 +24,7 @@ type matchCounter struct {
 	parts         []term.Union
 	matches, part uint64
 	// at is the position within the current part of the condition. If at.started is set, the partitions
-	// are being counted one at a time.
+	// are being counted one at a time. Only releases before 0.6 begin such a count.
 	at cursor
 }
 
@@ -91,10 +86,6 @@ func (n *matchCounter) advance(ctx context.Context) error {
 		found, err := n.step(ctx, l, matchesPerRound, checks.PageBytes)
 		if err != nil {
 			return err
-		}
-		if len(partitions) > 1 && n.at.after == "" && !l.HasReadAll() {
-			n.at.started = true
-			return nil
 		}
 		n.matches += uint64(len(found))
 		n.at.after = l.Position()

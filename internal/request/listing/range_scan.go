@@ -27,6 +27,9 @@ import (
 // the request's timeout.
 const scanTime = 500 * time.Millisecond
 
+// firstParts is how many parts are read at first to find out whether a data type's object exists.
+const firstParts = 16
+
 // rangeScan reads the keys of a range in order, for one request that lists or counts them.
 type rangeScan struct {
 	service    *Service
@@ -126,12 +129,11 @@ type foundKey struct {
 func (scan *rangeScan) step(ctx context.Context, l *ordered.Listing, wanted, bytesMax int) ([]foundKey, error) {
 	entries := scan.take(l, wanted, bytesMax)
 	if len(entries) == 0 && !l.IsDone() {
-		partitions, ask := l.Ask(wanted)
-		pages, err := scan.reader.ReadRanges(ctx, partitions, ask, scan.options)
+		page, err := scan.reader.ScanRange(ctx, l.Ask(wanted, scan.service.check.ExpiredBy()), scan.options)
 		if err != nil {
 			return nil, err
 		}
-		l.Add(pages)
+		l.Add(page)
 		entries = scan.take(l, wanted, bytesMax)
 	}
 	return scan.complete(ctx, entries)
@@ -187,11 +189,7 @@ func (scan *rangeScan) complete(ctx context.Context, entries []ordered.Entry) ([
 	}
 	errs := make([]error, len(unread))
 	scan.service.workers.Each(len(unread), func(i int) {
-		unread[i].Result, errs[i] = scan.service.member.Get(ctx, replica.Get{
-			Key:      unread[i].key,
-			Options:  scan.options,
-			BytesMax: checks.AnswerBytesMax,
-		})
+		unread[i].Result, errs[i] = scan.read(ctx, unread[i].key)
 	})
 	confirmed := found[:0]
 	for i := range found {
@@ -203,4 +201,33 @@ func (scan *rangeScan) complete(ctx context.Context, entries []ordered.Entry) ([
 		}
 	}
 	return confirmed, cmp.Or(errs...)
+}
+
+// read reads a key on its own. For a data type, it returns the object's first part that has a value.
+func (scan *rangeScan) read(ctx context.Context, k replica.Key) (quorum.Result, error) {
+	member, t := scan.service.member, &scan.query.Type
+	if t.Data.Kind == crdt.None {
+		return member.Get(ctx, replica.Get{Key: k, Options: scan.options, BytesMax: checks.AnswerBytesMax})
+	}
+	partition := []ring.PartitionID{t.Partition(member.State().Ring, k.Bucket, k.Key)}
+	ask := replica.Range{
+		Type: k.Type, Bucket: k.Bucket, Keys: scan.query.RecordsOf(k.Key), Reverse: scan.query.Reverse,
+		Limit: firstParts, BytesMax: checks.PageBytes, Heads: true,
+	}
+	for {
+		pages, err := scan.reader.ReadRanges(ctx, partition, ask, scan.options)
+		if err != nil {
+			return quorum.Result{}, err
+		}
+		for _, part := range pages[0].Parts {
+			if scan.service.check.Visible(k, part.Object).Live() {
+				return quorum.Result{Object: part.Object}, nil
+			}
+		}
+		if pages[0].Done {
+			return quorum.Result{}, nil
+		}
+		ask = ordered.RangeAfter(ask, pages[0])
+		ask.Limit = checks.PageEntriesMax
+	}
 }

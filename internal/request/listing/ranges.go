@@ -65,7 +65,7 @@ func pageOf[Item proto.Message](
 		if l.IsDone() {
 			return items, nil, nil
 		}
-		if len(items) == wanted || bytes >= checks.PageBytes || l.IsSpent() || scan.isOverdue() {
+		if len(items) == wanted || bytes >= checks.PageBytes || scan.isOverdue() {
 			at.after = l.Position()
 			return items, at.append(nil), nil
 		}

@@ -22,6 +22,8 @@ type Member interface {
 
 // RangeReader is a Member that reads ranges of keys.
 type RangeReader interface {
+	// ScanRange returns one sorted page for all the partitions of ask.
+	ScanRange(ctx context.Context, ask replica.MemberScan, o replica.Options) (quorum.Parts, error)
 	// ReadRanges returns a page for each of the partitions.
 	ReadRanges(
 		ctx context.Context, partitions []ring.PartitionID, ask replica.Range, o replica.Options,

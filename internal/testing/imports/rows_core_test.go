@@ -223,7 +223,7 @@ var coreRows = []row{
 		folder: "vnode", pure: true, std: pureBans,
 		why: "vnode is a step machine that the simulator steps too: the world comes in as arguments, and it knows neither quorums nor peers",
 		within: []string{
-			"vnode/internal/readset", "ring/...", "causal/...", "crdt/...", "replica/...", "register", "storage", "vnode/batch", "vnode/cache",
+			"vnode/internal/readset", "vnode/internal/scan", "ring/...", "causal/...", "crdt/...", "replica/...", "register", "storage", "vnode/batch", "vnode/cache",
 			"vnode/internal/view", "vnode/internal/records", "vnode/internal/history", "vnode/internal/indexes", "vnode/internal/changelog",
 			"vnode/internal/hints", "vnode/internal/keylog", "vnode/internal/tree", "vnode/internal/versions", "internal/format/mergepatch", "internal/format/term",
 			"vnode/internal/memberindex",
@@ -280,6 +280,14 @@ var coreRows = []row{
 		why:    "the member-wide indexes are read and swept outside the executors, so they know no vnode",
 		within: []string{"causal", "replica", "ring", "sortkey", "storage", "vnode/internal/records"},
 		tests:  []string{"storage/simstore"},
+	},
+	{
+		folder: "vnode/internal/scan", pure: true, std: pureBans,
+		why: "scan reads pages from the engine, and knows nothing of the vnodes' state",
+		within: []string{
+			"causal", "crdt", "replica", "ring", "storage", "internal/format/scanpage", "internal/format/term",
+			"vnode/internal/memberindex", "vnode/internal/records", "vnode/internal/view",
+		},
 	},
 	{
 		folder: "vnode/internal/indexes", pure: true, std: pureBans,

@@ -46,7 +46,8 @@ var servingRows = []row{
 	{
 		folder: "internal/ordered", pure: true, std: pureBans,
 		why:    "ordered merges the partitions' pages, for members and for the simulation",
-		within: []string{"ring", "causal", "crdt", "replica", "quorum", "internal/format/term"},
+		within: []string{"ring", "causal", "crdt", "replica", "quorum", "internal/format/scanpage", "internal/format/term"},
+		tests:  []string{"cluster/state", "internal/testing/vnodetest", "storage", "storage/simstore", "vnode"},
 	},
 	{
 		folder: "internal/readbatch", pure: true, std: pureBans,

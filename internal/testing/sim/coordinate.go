@@ -144,8 +144,9 @@ func (m *member) receive(env replica.Envelope, reply func(replica.Message)) {
 		reply(m.answerPing())
 		return
 	}
-	if ranges, ok := env.Message.(replica.Ranges); ok {
-		m.gather(env, ranges, reply)
+	switch env.Message.(type) {
+	case replica.MemberScan, replica.Ranges:
+		m.gather(env, reply)
 		return
 	}
 	if wait, ok := env.Message.(replica.AwaitChanges); ok {

@@ -110,6 +110,7 @@ func (s *rangeScan) confirm(i int, then func()) {
 			case r.Err != nil:
 			case s.query.Confirm(&s.listed[i], causal.Fold(r.Object, causal.FoldOptions{})):
 				w.reach("query: match confirmed by a read")
+				s.listed[i].Object = r.Object
 				i++
 			default:
 				w.reach("query: match refuted by a read")

@@ -10,23 +10,24 @@ import (
 	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/vnode"
 )
 
 func (w *world) hasRanges() bool { return w.config.Workloads == WithRanges || w.hasIndexes() }
 
-// gather answers a replica.Ranges from the member's own vnodes.
-func (m *member) gather(env replica.Envelope, ranges replica.Ranges, reply func(replica.Message)) {
-	g, first := ordered.NewRangesFanout(env, ranges)
+// gather answers a replica.MemberScan or a replica.Ranges from the member's own vnodes.
+func (m *member) gather(env replica.Envelope, reply func(replica.Message)) {
+	g, first := ordered.NewFanout(env, executorsPerMember)
 	var ask func([]ordered.VnodeRequest)
 	ask = func(asks []ordered.VnodeRequest) {
 		for _, a := range asks {
-			m.receive(a.Envelope, func(answer replica.Message) {
+			m.submit(a.Envelope.Partition, vnode.Request{Envelope: a.Envelope, Reply: func(answer replica.Message) {
 				more, whole := g.Take(a.Index, answer)
 				ask(more)
 				if whole != nil {
 					reply(whole)
 				}
-			})
+			}})
 		}
 	}
 	ask(first)
@@ -34,12 +35,13 @@ func (m *member) gather(env replica.Envelope, ranges replica.Ranges, reply func(
 
 // readRound reads the next round of l from majorities.
 func (m *member) readRound(l *ordered.Listing, wanted int, deadline time.Time, done func(quorum.Result)) {
-	partitions, ask := l.Ask(wanted)
-	views := make([]quorum.View, len(partitions))
-	for i, p := range partitions {
-		views[i] = m.viewOf(ask.Type, p, majority, deadline)
+	ask := l.Ask(wanted, m.w.now.UnixMilli())
+	v := m.viewOf(ask.Range.Type, ask.Partitions[0], majority, deadline)
+	newScan := quorum.NewScan
+	if m.w.chance(20) {
+		newScan = quorum.NewScanByPartition // as beside an older member
 	}
-	m.launch(quorum.NewRangesRead(m.state.Ring, m.state.BucketTypes[ask.Type], views, ask), views[0], done)
+	m.launch(newScan(v, ask), v, done)
 }
 
 // readStrictAsRange reads a strict key through a range that has only that key. The history counts it as a get.
@@ -56,7 +58,7 @@ func (m *member) readStrictAsRange(k replica.Key, deadline time.Time, done func(
 			done(r)
 			return
 		}
-		l.Add(r.Ranges)
+		l.Add(r.Parts)
 		switch e, isListed := l.Next(m.w.now.UnixMilli()); {
 		case !isListed:
 			done(quorum.Result{})
@@ -122,7 +124,7 @@ func (s *rangeScan) next() {
 func (s *rangeScan) take(r quorum.Result) {
 	w, endsPage := s.t.w, r.Err != nil
 	if r.Err == nil {
-		s.listing.Add(r.Ranges)
+		s.listing.Add(r.Parts)
 	}
 	for ; !endsPage; endsPage = w.chance(25) {
 		e, ok := s.listing.Next(w.now.UnixMilli())
@@ -131,16 +133,15 @@ func (s *rangeScan) take(r quorum.Result) {
 		}
 		s.listed = append(s.listed, e)
 	}
-	if s.listing.IsDone() && w.hasIndexes() {
+	if s.listing.IsDone() {
 		s.confirm(0, func() {
-			s.judgeQuery()
+			if s.query.Index != "" {
+				s.judgeQuery()
+			} else {
+				s.judge()
+			}
 			s.t.scanRanges()
 		})
-		return
-	}
-	if s.listing.IsDone() {
-		s.judge()
-		s.t.scanRanges()
 		return
 	}
 	if endsPage {
@@ -180,8 +181,8 @@ func (s *rangeScan) judge() {
 // shows reports whether the scan agrees with what the writer knows of a row.
 func (s *rangeScan) shows(r *tableRow) bool {
 	i := slices.IndexFunc(s.listed, func(e ordered.Entry) bool { return e.Key == r.key.Key })
-	if i < 0 || s.listed[i].MustRead {
-		return (i < 0) == (len(r.values) == 0)
+	if i < 0 {
+		return len(r.values) == 0
 	}
 	return slices.Equal(valuesOf(causal.Fold(s.listed[i].Object, causal.FoldOptions{})), r.values)
 }

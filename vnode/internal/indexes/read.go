@@ -37,6 +37,18 @@ func (ix *Indexes) Source(bucketType, name string) (Source, error) {
 	return Source{Generation: s.generation}, nil
 }
 
+// LocalSource is Source for a scan of this partition alone. It avoids the member-wide index if it
+// can, because a single partition's names lie far apart there.
+func (ix *Indexes) LocalSource(bucketType, name string) (Source, error) {
+	if name == memberindex.Keys {
+		return Source{}, nil
+	}
+	if s := ix.find(indexID{bucketType: bucketType, name: name, isLocal: true}); s.isBuilt() {
+		return Source{Generation: s.generation}, nil
+	}
+	return ix.Source(bucketType, name)
+}
+
 // preferLocal returns the local copy of an index if there is one, or else the member-wide index, or nil.
 func (ix *Indexes) preferLocal(bucketType, name string) *index {
 	if s := ix.find(indexID{bucketType: bucketType, name: name, isLocal: true}); s != nil {

@@ -7,9 +7,8 @@ import "github.com/ringd/ringd/replica"
 // mailbox of a vnode executor.
 const gatherWindow = 64
 
-// RangesFanout fans a replica.Ranges request out to the local vnodes, and joins their answers. It is not
-// safe for concurrent use.
-type RangesFanout struct {
+// rangesFanout is the Fanout of a replica.Ranges. It asks each vnode for a page.
+type rangesFanout struct {
 	request  replica.Envelope
 	ranges   replica.Ranges
 	answers  []replica.Message
@@ -20,23 +19,14 @@ type RangesFanout struct {
 	stale int
 }
 
-// VnodeRequest is a request to one of the member's own vnodes.
-type VnodeRequest struct {
-	Index    int // pass this to RangesFanout.Take with the answer
-	Envelope replica.Envelope
-}
-
-// NewRangesFanout returns the RangesFanout for the given request, whose message is m, and the first
-// requests to send to vnodes.
-func NewRangesFanout(request replica.Envelope, m replica.Ranges) (*RangesFanout, []VnodeRequest) {
+func newRangesFanout(request replica.Envelope, m replica.Ranges) (Fanout, []VnodeRequest) {
 	request.Message = m.Range
-	g := &RangesFanout{request: request, ranges: m, answers: make([]replica.Message, len(m.Partitions))}
+	g := &rangesFanout{request: request, ranges: m, answers: make([]replica.Message, len(m.Partitions))}
 	return g, g.fillWindow()
 }
 
-// Take records the answer to a VnodeRequest. It returns further requests, or the answer for the
-// sender once all vnodes have answered.
-func (g *RangesFanout) Take(index int, answer replica.Message) (more []VnodeRequest, whole replica.Message) {
+// Take implements Fanout.
+func (g *rangesFanout) Take(index int, answer replica.Message) (more []VnodeRequest, whole replica.Message) {
 	g.answers[index] = answer
 	if f, ok := answer.(replica.Failure); ok && f.Err.Kind == replica.KindStaleRing {
 		g.stale++
@@ -51,7 +41,7 @@ func (g *RangesFanout) Take(index int, answer replica.Message) (more []VnodeRequ
 	return nil, replica.RangesAnswer{Answers: g.answers}
 }
 
-func (g *RangesFanout) fillWindow() (asks []VnodeRequest) {
+func (g *rangesFanout) fillWindow() (asks []VnodeRequest) {
 	for ; g.asked < min(len(g.answers), g.answered+gatherWindow); g.asked++ {
 		g.request.Partition = g.ranges.Partitions[g.asked]
 		asks = append(asks, VnodeRequest{g.asked, g.request})
