@@ -283,11 +283,12 @@ var coreRows = []row{
 	},
 	{
 		folder: "vnode/internal/scan", pure: true, std: pureBans,
-		why: "scan reads pages from the engine, and knows nothing of the vnodes' state",
+		why: "scan reads pages of records, and knows neither slots nor the executor",
 		within: []string{
 			"causal", "crdt", "replica", "ring", "storage", "internal/format/scanpage", "internal/format/term",
-			"vnode/internal/memberindex", "vnode/internal/records", "vnode/internal/view",
+			"vnode/internal/indexes", "vnode/internal/memberindex", "vnode/internal/records", "vnode/internal/view",
 		},
+		outside: []string{xxhash},
 	},
 	{
 		folder: "vnode/internal/indexes", pure: true, std: pureBans,

@@ -13,4 +13,6 @@
 // Tasks read the engine directly. They see every write that was acknowledged before the request,
 // but no single moment. So the caller must keep their records out of the cache, check afterwards
 // that the vnodes have kept their data, and hold the answer until all batches are durable.
+//
+// [Vnode.Range] and [Lister] read pages of a single partition.
 package scan

@@ -140,7 +140,7 @@ func (s *search) visit(c *cursor, next candidate) bool {
 	case next.isPassed || !s.list(next):
 		s.quota -= 1 + len(next.record)/passedBytes
 	case s.request.BucketType.HasParts:
-		c.listedObject = ObjectPrefix(next.name)
+		c.listedObject = objectPrefix(next.name)
 		c.partsPassed = 0
 	}
 	if s.quota > 0 && c.partsPassed < partsPassedMax {
@@ -160,8 +160,8 @@ func (c *cursor) isInListedObject() bool {
 	return c.listedObject != "" && strings.HasPrefix(c.last, c.listedObject)
 }
 
-// ObjectPrefix returns the prefix that a part's key shares with the other parts of its object.
-func ObjectPrefix(key string) string {
+// objectPrefix returns the prefix that a part's key shares with the other parts of its object.
+func objectPrefix(key string) string {
 	object, _, err := crdt.CutObject(key)
 	if err != nil {
 		return key

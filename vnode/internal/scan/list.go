@@ -1,10 +1,9 @@
-package vnode
+package scan
 
 import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode/internal/view"
@@ -15,66 +14,47 @@ import (
 // the remaining keys itself.
 const groupScanMax = 1000
 
-// list answers with a page of keys, buckets, or CRDT objects.
-func (p *partition) list(m replica.List) error {
-	if err := p.ownership.checkComplete(); err != nil {
-		return err
-	}
-	m.Limit = p.batch.Limit(m.Limit)
-	if m.InTransactions {
-		return p.respond(p.findUnsettled(m.Type))
-	}
-	l, err := awaitAs(p.x, Fetch{IsScan: true}, func() *listTask {
-		return &listTask{id: uint32(p.id), request: m, bucketType: p.view.Types[m.Type], clock: p.x.expiryClock()}
-	})
-	if err != nil {
-		return err
-	}
-	return p.respond(l.answer, l.err)
-}
-
-// listTask reads the page for one List request, outside the executor's goroutine. Each seek depends
-// on the previous result, so prefetching would need a separate round of disk reads for each bucket.
-type listTask struct {
-	id         uint32
-	request    replica.List
-	bucketType view.BucketType
-	clock      expiryClock
+// Lister lists the names of one partition's keys, buckets, or CRDT objects.
+type Lister struct {
+	Partition  uint32
+	BucketType view.BucketType
+	// ExpiredBy is the time by which values count as expired, in Unix milliseconds.
+	ExpiredBy int64
+	// MayHaveExpired reports whether the time is too uncertain to list an object or to leave it out.
+	MayHaveExpired func(causal.Object) bool
 
 	engine storage.Reader
-	answer replica.ListAnswer
-	err    error
 }
 
-func (l *listTask) run(engine storage.Reader) []storage.Table {
+// List reads the page that m asks for.
+func (l *Lister) List(engine storage.Reader, m replica.List) (replica.ListAnswer, error) {
 	l.engine = engine
-	switch m := l.request; {
+	switch {
 	case m.Buckets:
-		lower, upper := storage.TypeRange(l.id, []byte(m.Type))
-		l.answer, l.err = l.listGroups(m, lower, upper, keyGrouping{
+		lower, upper := storage.TypeRange(l.Partition, []byte(m.Type))
+		return l.listGroups(m, lower, upper, keyGrouping{
 			rangeOf: func(bucket []byte) (lower, upper []byte) {
-				return storage.BucketRange(l.id, []byte(m.Type), bucket)
+				return storage.BucketRange(l.Partition, []byte(m.Type), bucket)
 			},
 			nameOf: func(k storage.DataKey) []byte { return k.Bucket },
 		})
 	case m.Wholes:
-		lower, upper := storage.ObjectsRange(l.id, []byte(m.Type), []byte(m.Bucket), nil)
-		l.answer, l.err = l.listGroups(m, lower, upper, keyGrouping{
+		lower, upper := storage.ObjectsRange(l.Partition, []byte(m.Type), []byte(m.Bucket), nil)
+		return l.listGroups(m, lower, upper, keyGrouping{
 			rangeOf: func(prefix []byte) (lower, upper []byte) {
-				return storage.ObjectsRange(l.id, []byte(m.Type), []byte(m.Bucket), prefix)
+				return storage.ObjectsRange(l.Partition, []byte(m.Type), []byte(m.Bucket), prefix)
 			},
-			nameOf: partsPrefix,
+			nameOf: func(k storage.DataKey) []byte { return []byte(objectPrefix(string(k.Key))) },
 		})
 	default:
-		l.answer, l.err = l.listKeys(m)
+		return l.listKeys(m)
 	}
-	return nil
 }
 
-func (l *listTask) listKeys(m replica.List) (replica.ListAnswer, error) {
-	lower, upper := storage.BucketRange(l.id, []byte(m.Type), []byte(m.Bucket))
+func (l *Lister) listKeys(m replica.List) (replica.ListAnswer, error) {
+	lower, upper := storage.BucketRange(l.Partition, []byte(m.Type), []byte(m.Bucket))
 	if m.Started {
-		lower = storage.Successor(storage.AppendDataKey(nil, l.id, []byte(m.Type), []byte(m.Bucket), []byte(m.After)))
+		lower = storage.Successor(storage.AppendDataKey(nil, l.Partition, []byte(m.Type), []byte(m.Bucket), []byte(m.After)))
 	}
 	answer := replica.ListAnswer{Done: true}
 	err := l.listRange(lower, upper, func(k storage.DataKey, o causal.Object) bool {
@@ -91,13 +71,13 @@ func (l *listTask) listKeys(m replica.List) (replica.ListAnswer, error) {
 // listEntry returns the listing entry for key, whose object is o. For a live key, the entry carries
 // the dots of its values rather than its whole causal context. Another owner may have pruned
 // entries from that context, and a later deletion at that owner would then look concurrent.
-func (l *listTask) listEntry(key []byte, o causal.Object) replica.ListEntry {
+func (l *Lister) listEntry(key []byte, o causal.Object) replica.ListEntry {
 	if o.IsUnsettled() { // in a transaction: omit the context, so that the coordinator treats the owners as disagreeing
 		return replica.ListEntry{Name: string(key), Live: l.isLive(o)}
 	}
 	if o.IsRegister() {
 		// Ignore the Paxos promise, which changes no value.
-		o.Context = causal.Ballots{Accepted: o.Ballots().Accepted}.Vector(l.bucketType.Class)
+		o.Context = causal.Ballots{Accepted: o.Ballots().Accepted}.Vector(l.BucketType.Class)
 	}
 	if !l.isLive(o) {
 		return replica.ListEntry{Name: string(key), Context: o.Context.Clone()}
@@ -113,7 +93,7 @@ func (l *listTask) listEntry(key []byte, o causal.Object) replica.ListEntry {
 
 // listRange calls yield for the objects in a range of the engine's keys, in order, until yield
 // returns false. The arguments of yield are valid during the call only.
-func (l *listTask) listRange(lower, upper []byte, yield func(storage.DataKey, causal.Object) bool) error {
+func (l *Lister) listRange(lower, upper []byte, yield func(storage.DataKey, causal.Object) bool) error {
 	var bad error
 	err := l.engine.Scan(lower, upper, func(key, value []byte) bool {
 		k, err := storage.ParseDataKey(key)
@@ -121,7 +101,7 @@ func (l *listTask) listRange(lower, upper []byte, yield func(storage.DataKey, ca
 		if err == nil {
 			o, err = causal.DecodeObject(value)
 		}
-		if err == nil && l.clock.mayHaveExpired(o) {
+		if err == nil && l.MayHaveExpired(o) {
 			err = replica.TimeUnknown("whether the value has expired")
 		}
 		bad = err
@@ -134,43 +114,13 @@ func (l *listTask) listRange(lower, upper []byte, yield func(storage.DataKey, ca
 }
 
 // isLive reports whether a read would find a value in o.
-func (l *listTask) isLive(o causal.Object) bool {
-	t := l.bucketType
+func (l *Lister) isLive(o causal.Object) bool {
+	t := l.BucketType
 	return causal.Fold(o, causal.FoldOptions{
 		LastWriteWins: t.LastWriteWins,
 		Part:          t.HasParts,
-		Now:           l.clock.reached,
+		Now:           l.ExpiredBy,
 	}).Live()
-}
-
-// expiryClock decides whether values have expired. The fields reached and timeOfDay are a lower and
-// an upper bound on the true time, in Unix milliseconds (see view.View.TimeReached and TimeOfDay).
-type expiryClock struct {
-	reached, timeOfDay int64
-	isUnknown          bool
-}
-
-func (x *Executor) expiryClock() expiryClock {
-	return expiryClock{
-		reached:   x.view.TimeReached.UnixMilli(),
-		timeOfDay: x.view.TimeOfDay.UnixMilli(),
-		isUnknown: x.config.Clock.IsUnknown,
-	}
-}
-
-// mayHaveExpired reports whether the values of o have expired according to a local clock that no
-// other member has confirmed. The executor can then neither return nor hide them.
-func (c expiryClock) mayHaveExpired(o causal.Object) bool {
-	return c.isUnknown && o.Live() && !o.LiveAt(c.timeOfDay)
-}
-
-// partsPrefix returns the key prefix that k shares with the other parts of its CRDT object.
-func partsPrefix(k storage.DataKey) []byte {
-	object, _, err := crdt.CutObject(string(k.Key))
-	if err != nil {
-		return k.Key
-	}
-	return crdt.AppendObject(nil, object)
 }
 
 // keyGrouping says how keys form groups, such as buckets.
@@ -181,7 +131,7 @@ type keyGrouping struct {
 
 // listGroups lists the groups of keys (buckets or CRDT objects) among the storage keys in [lower,
 // upper).
-func (l *listTask) listGroups(m replica.List, lower, upper []byte, g keyGrouping) (replica.ListAnswer, error) {
+func (l *Lister) listGroups(m replica.List, lower, upper []byte, g keyGrouping) (replica.ListAnswer, error) {
 	if m.Started {
 		_, lower = g.rangeOf([]byte(m.After))
 	}
@@ -203,7 +153,7 @@ func (l *listTask) listGroups(m replica.List, lower, upper []byte, g keyGrouping
 
 // nextGroup returns the listing entry of the first bucket or CRDT object in [lower, upper), if
 // there is one.
-func (l *listTask) nextGroup(
+func (l *Lister) nextGroup(
 	m replica.List, lower, upper []byte, g keyGrouping,
 ) (e replica.ListEntry, found bool, err error) {
 	scanned := 0
