@@ -59,6 +59,9 @@ func TestFirstKeysBehindTombstonesComeWithinThreePages(t *testing.T) {
 		"ordered expired": {"plain", expired, true},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if tc.isOrdered && testing.Short() {
+				t.Skip("building the index takes seconds")
+			}
 			of := typeOf(tc.kind)
 			of.Ordered = tc.isOrdered
 			c := newCluster(t, of, 256)
