@@ -11,6 +11,10 @@ var indexes = []Plant{
 			File: "quorum/ranges.go",
 			Old:  "Part{Object: listed, Unconfirmed: true}",
 			New:  "Part{Object: listed}",
+		}, {
+			File: "quorum/scan_merge.go",
+			Old:  "len(entries) == r.partitions[entries[0].Partition].need",
+			New:  "true",
 		}},
 		Simulated: &Simulated{Indexes: true, Violations: wrongQuery},
 	},
@@ -31,6 +35,10 @@ var indexes = []Plant{
 			File: "quorum/ranges.go",
 			Old:  "Part{Object: listed, Unconfirmed: true}",
 			New:  "Part{}",
+		}, {
+			File: "quorum/scan_merge.go",
+			Old:  "if verdict == replica.ScanGone {",
+			New:  "if verdict != replica.ScanListed {",
 		}},
 		Simulated: &Simulated{Indexes: true, Violations: wrongQuery},
 	},

@@ -23,8 +23,8 @@ var strict = []Plant{
 			File: "vnode/serve.go",
 			Old:  "	case RefusedStaleRing:\n",
 			New: `	case RefusedStaleRing:
-		_, isPrepare := env.Message.(replica.Prepare)
-		if _, isAccept := env.Message.(replica.Accept); isPrepare || isAccept {
+		_, isPrepare := x.current.Envelope.Message.(replica.Prepare)
+		if _, isAccept := x.current.Envelope.Message.(replica.Accept); isPrepare || isAccept {
 			break
 		}
 `,

@@ -127,7 +127,7 @@ func (l *silentLoss) use(m *member, k replica.Key, deadline time.Time, answer fu
 	v := m.view(k, majority, deadline)
 	keepsSiblings := !t.Linearizable && !v.Quorums.LastWriteWins && !v.Quorums.HasParts
 	write := replica.Write{Key: k, Return: replica.ReturnBody, Options: majority}
-	switch way := l.w.rng.IntN(4); {
+	switch way := l.w.rng.IntN(5); {
 	case way == 0 && t.Linearizable:
 		write.Confirm = true
 		m.write(write, deadline, false, answer)
@@ -148,6 +148,18 @@ func (l *silentLoss) use(m *member, k replica.Key, deadline time.Time, answer fu
 				r = resultFor(k, r.Ranges[0], nil)
 			}
 			answer(r)
+		})
+	case way == 3:
+		ask := replica.MemberScan{
+			Range:      replica.Range{Type: k.Type, Bucket: k.Bucket, Keys: replica.KeyRange{From: k.Key}, Limit: 1},
+			Partitions: []ring.PartitionID{v.Partition},
+		}
+		m.launch(quorum.NewScan(v, ask), v, func(r quorum.Result) {
+			if found := r.Parts.Parts; len(found) > 0 && found[0].Name == k.Key && found[0].Unconfirmed {
+				m.launch(quorum.NewRead(v, k), v, answer)
+				return
+			}
+			answer(resultFor(k, r.Parts, r.Err))
 		})
 	default:
 		m.launch(quorum.NewRead(v, k), v, answer)
