@@ -79,6 +79,15 @@ func (p Proposer) lock(
 	if d.Refusal != nil {
 		return false
 	}
+	staged := *w
+	if w.Patch != nil {
+		staged, d.Refusal = p.Patcher.Patched(staged, *s)
+	}
+	if d.Refusal != nil {
+		// Whatever keeps a patch from applying is a failed condition of the transaction.
+		d.Refusal.Kind = replica.KindPrecondition
+		return false
+	}
 	// The ticket identifies the lock and becomes the staged write's version, so it must be an unused
 	// version. Normally that is this ballot. But if this proposal also deletes an expired value, the
 	// deletion has taken it. Then use the next ballot, which no other write can take while the key is
@@ -90,7 +99,7 @@ func (p Proposer) lock(
 		Renewed:     p.Time.Time().UnixMilli(),
 	}}
 	if step.Stages {
-		s.State.Staged = new(w.Sibling(p.Time))
+		s.State.Staged = new(staged.Sibling(p.Time))
 	}
 	d.Step.Ticket, d.Version = ticket, ticket
 	return true

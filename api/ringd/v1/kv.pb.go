@@ -1132,7 +1132,9 @@ func (x *InsertResponse) GetVersion() uint64 {
 type PatchRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Key   *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	// patch is JSON in UTF-8, of at most value_bytes_max. Its objects may nest 32 deep.
+	// patch is a merge patch (RFC 7396) in UTF-8, of at most value_bytes_max. Its objects may nest 32 deep.
+	//
+	// Set exactly one of patch, json_patch and value. Members of release 0.5 refuse the last two with INVALID_ARGUMENT.
 	Patch []byte `protobuf:"bytes,2,opt,name=patch,proto3" json:"patch,omitempty"`
 	// content_type replaces that of the value, if it is set.
 	ContentType *string `protobuf:"bytes,3,opt,name=content_type,json=contentType,proto3,oneof" json:"content_type,omitempty"`
@@ -1145,8 +1147,18 @@ type PatchRequest struct {
 	Return    PutRequest_Return `protobuf:"varint,8,opt,name=return,proto3,enum=ringd.v1.PutRequest_Return" json:"return,omitempty"`
 	RequestId []byte            `protobuf:"bytes,9,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// ttl and expiry_unix_ms are as in PutRequest. Without both, the value keeps its expiry.
-	Ttl           *durationpb.Duration `protobuf:"bytes,10,opt,name=ttl,proto3" json:"ttl,omitempty"`
-	ExpiryUnixMs  *int64               `protobuf:"varint,11,opt,name=expiry_unix_ms,json=expiryUnixMs,proto3,oneof" json:"expiry_unix_ms,omitempty"`
+	Ttl          *durationpb.Duration `protobuf:"bytes,10,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	ExpiryUnixMs *int64               `protobuf:"varint,11,opt,name=expiry_unix_ms,json=expiryUnixMs,proto3,oneof" json:"expiry_unix_ms,omitempty"`
+	// json_patch is a JSON Patch (RFC 6902) of up to 100 operations. It may also use the operations increment, default,
+	// test-gt, test-ge, test-lt and test-le. If it begins with an add or a default at the path "", it creates a missing key.
+	// If operation N fails, counted from 0, the error is FAILED_PRECONDITION with the field "patch[N]".
+	JsonPatch []byte `protobuf:"bytes,12,opt,name=json_patch,json=jsonPatch,proto3,oneof" json:"json_patch,omitempty"`
+	// value replaces the value, its content type and its metadata, or creates the key. It need not be JSON. This is a put
+	// that can keep the expiry.
+	Value []byte `protobuf:"bytes,13,opt,name=value,proto3,oneof" json:"value,omitempty"`
+	// keep_ttl makes an existing value keep its expiry, so that ttl and expiry_unix_ms count only if the key is created.
+	// It is for json_patch and value.
+	KeepTtl       bool `protobuf:"varint,14,opt,name=keep_ttl,json=keepTtl,proto3" json:"keep_ttl,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1256,6 +1268,27 @@ func (x *PatchRequest) GetExpiryUnixMs() int64 {
 		return *x.ExpiryUnixMs
 	}
 	return 0
+}
+
+func (x *PatchRequest) GetJsonPatch() []byte {
+	if x != nil {
+		return x.JsonPatch
+	}
+	return nil
+}
+
+func (x *PatchRequest) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *PatchRequest) GetKeepTtl() bool {
+	if x != nil {
+		return x.KeepTtl
+	}
+	return false
 }
 
 type BatchGetRequest struct {
@@ -2909,6 +2942,7 @@ type TransactRequest_Operation struct {
 	//	*TransactRequest_Operation_Put
 	//	*TransactRequest_Operation_Delete
 	//	*TransactRequest_Operation_Get
+	//	*TransactRequest_Operation_Patch
 	Kind          isTransactRequest_Operation_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2978,6 +3012,15 @@ func (x *TransactRequest_Operation) GetGet() *Key {
 	return nil
 }
 
+func (x *TransactRequest_Operation) GetPatch() *PatchRequest {
+	if x != nil {
+		if x, ok := x.Kind.(*TransactRequest_Operation_Patch); ok {
+			return x.Patch
+		}
+	}
+	return nil
+}
+
 type isTransactRequest_Operation_Kind interface {
 	isTransactRequest_Operation_Kind()
 }
@@ -2995,11 +3038,19 @@ type TransactRequest_Operation_Get struct {
 	Get *Key `protobuf:"bytes,3,opt,name=get,proto3,oneof"`
 }
 
+type TransactRequest_Operation_Patch struct {
+	// A patch can't have if_match, options, return or request_id. If it fails as operation N, counted from 0, the
+	// transaction has no effect, and its error is FAILED_PRECONDITION with the field "operations[N]".
+	Patch *PatchRequest `protobuf:"bytes,4,opt,name=patch,proto3,oneof"`
+}
+
 func (*TransactRequest_Operation_Put) isTransactRequest_Operation_Kind() {}
 
 func (*TransactRequest_Operation_Delete) isTransactRequest_Operation_Kind() {}
 
 func (*TransactRequest_Operation_Get) isTransactRequest_Operation_Kind() {}
+
+func (*TransactRequest_Operation_Patch) isTransactRequest_Operation_Kind() {}
 
 type TransactResponse_Result struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3194,7 +3245,7 @@ const file_ringd_v1_kv_proto_rawDesc = "" +
 	"\x0eInsertResponse\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x18\n" +
 	"\acontext\x18\x02 \x01(\fR\acontext\x12\x18\n" +
-	"\aversion\x18\x03 \x01(\x04R\aversion\"\xc2\x04\n" +
+	"\aversion\x18\x03 \x01(\x04R\aversion\"\xb5\x05\n" +
 	"\fPatchRequest\x12\x1f\n" +
 	"\x03key\x18\x01 \x01(\v2\r.ringd.v1.KeyR\x03key\x12\x14\n" +
 	"\x05patch\x18\x02 \x01(\fR\x05patch\x12&\n" +
@@ -3208,13 +3259,19 @@ const file_ringd_v1_kv_proto_rawDesc = "" +
 	"request_id\x18\t \x01(\fR\trequestId\x12+\n" +
 	"\x03ttl\x18\n" +
 	" \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12)\n" +
-	"\x0eexpiry_unix_ms\x18\v \x01(\x03H\x02R\fexpiryUnixMs\x88\x01\x01\x1a;\n" +
+	"\x0eexpiry_unix_ms\x18\v \x01(\x03H\x02R\fexpiryUnixMs\x88\x01\x01\x12\"\n" +
+	"\n" +
+	"json_patch\x18\f \x01(\fH\x03R\tjsonPatch\x88\x01\x01\x12\x19\n" +
+	"\x05value\x18\r \x01(\fH\x04R\x05value\x88\x01\x01\x12\x19\n" +
+	"\bkeep_ttl\x18\x0e \x01(\bR\akeepTtl\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x0f\n" +
 	"\r_content_typeB\v\n" +
 	"\t_if_matchB\x11\n" +
-	"\x0f_expiry_unix_ms\"C\n" +
+	"\x0f_expiry_unix_msB\r\n" +
+	"\v_json_patchB\b\n" +
+	"\x06_value\"C\n" +
 	"\x0fBatchGetRequest\x120\n" +
 	"\brequests\x18\x01 \x03(\v2\x14.ringd.v1.GetRequestR\brequests\"\xb9\x01\n" +
 	"\x10BatchGetResponse\x12;\n" +
@@ -3249,7 +3306,7 @@ const file_ringd_v1_kv_proto_rawDesc = "" +
 	"\atimeout\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\atimeout\"G\n" +
 	"\x13ListBucketsResponse\x12\x18\n" +
 	"\abuckets\x18\x01 \x03(\fR\abuckets\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\fR\x06cursor\"\xdd\x06\n" +
+	"\x06cursor\x18\x02 \x01(\fR\x06cursor\"\x8d\a\n" +
 	"\x0fTransactRequest\x12C\n" +
 	"\n" +
 	"conditions\x18\x01 \x03(\v2#.ringd.v1.TransactRequest.ConditionR\n" +
@@ -3277,11 +3334,12 @@ const file_ringd_v1_kv_proto_rawDesc = "" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x11\n" +
-	"\x0f_expiry_unix_ms\x1a\x92\x01\n" +
+	"\x0f_expiry_unix_ms\x1a\xc2\x01\n" +
 	"\tOperation\x121\n" +
 	"\x03put\x18\x01 \x01(\v2\x1d.ringd.v1.TransactRequest.PutH\x00R\x03put\x12'\n" +
 	"\x06delete\x18\x02 \x01(\v2\r.ringd.v1.KeyH\x00R\x06delete\x12!\n" +
-	"\x03get\x18\x03 \x01(\v2\r.ringd.v1.KeyH\x00R\x03getB\x06\n" +
+	"\x03get\x18\x03 \x01(\v2\r.ringd.v1.KeyH\x00R\x03get\x12.\n" +
+	"\x05patch\x18\x04 \x01(\v2\x16.ringd.v1.PatchRequestH\x00R\x05patchB\x06\n" +
 	"\x04kind\"\xb3\x02\n" +
 	"\x10TransactResponse\x12\x1c\n" +
 	"\tcommitted\x18\x01 \x01(\bR\tcommitted\x12+\n" +
@@ -3512,34 +3570,35 @@ var file_ringd_v1_kv_proto_depIdxs = []int32{
 	37, // 78: ringd.v1.TransactRequest.Operation.put:type_name -> ringd.v1.TransactRequest.Put
 	41, // 79: ringd.v1.TransactRequest.Operation.delete:type_name -> ringd.v1.Key
 	41, // 80: ringd.v1.TransactRequest.Operation.get:type_name -> ringd.v1.Key
-	1,  // 81: ringd.v1.TransactResponse.Result.value:type_name -> ringd.v1.Sibling
-	2,  // 82: ringd.v1.KV.Get:input_type -> ringd.v1.GetRequest
-	2,  // 83: ringd.v1.KV.GetInParts:input_type -> ringd.v1.GetRequest
-	4,  // 84: ringd.v1.KV.Put:input_type -> ringd.v1.PutRequest
-	6,  // 85: ringd.v1.KV.Delete:input_type -> ringd.v1.DeleteRequest
-	14, // 86: ringd.v1.KV.BatchGet:input_type -> ringd.v1.BatchGetRequest
-	16, // 87: ringd.v1.KV.BatchPut:input_type -> ringd.v1.BatchPutRequest
-	18, // 88: ringd.v1.KV.ListKeys:input_type -> ringd.v1.ListKeysRequest
-	20, // 89: ringd.v1.KV.ListBuckets:input_type -> ringd.v1.ListBucketsRequest
-	25, // 90: ringd.v1.KV.Pipeline:input_type -> ringd.v1.PipelineRequests
-	8,  // 91: ringd.v1.Values.Overwrite:input_type -> ringd.v1.OverwriteRequest
-	9,  // 92: ringd.v1.Values.Expire:input_type -> ringd.v1.ExpireRequest
-	3,  // 93: ringd.v1.KV.Get:output_type -> ringd.v1.GetResponse
-	3,  // 94: ringd.v1.KV.GetInParts:output_type -> ringd.v1.GetResponse
-	5,  // 95: ringd.v1.KV.Put:output_type -> ringd.v1.PutResponse
-	7,  // 96: ringd.v1.KV.Delete:output_type -> ringd.v1.DeleteResponse
-	15, // 97: ringd.v1.KV.BatchGet:output_type -> ringd.v1.BatchGetResponse
-	17, // 98: ringd.v1.KV.BatchPut:output_type -> ringd.v1.BatchPutResponse
-	19, // 99: ringd.v1.KV.ListKeys:output_type -> ringd.v1.ListKeysResponse
-	21, // 100: ringd.v1.KV.ListBuckets:output_type -> ringd.v1.ListBucketsResponse
-	27, // 101: ringd.v1.KV.Pipeline:output_type -> ringd.v1.PipelineResponses
-	5,  // 102: ringd.v1.Values.Overwrite:output_type -> ringd.v1.PutResponse
-	10, // 103: ringd.v1.Values.Expire:output_type -> ringd.v1.ExpireResponse
-	93, // [93:104] is the sub-list for method output_type
-	82, // [82:93] is the sub-list for method input_type
-	82, // [82:82] is the sub-list for extension type_name
-	82, // [82:82] is the sub-list for extension extendee
-	0,  // [0:82] is the sub-list for field type_name
+	13, // 81: ringd.v1.TransactRequest.Operation.patch:type_name -> ringd.v1.PatchRequest
+	1,  // 82: ringd.v1.TransactResponse.Result.value:type_name -> ringd.v1.Sibling
+	2,  // 83: ringd.v1.KV.Get:input_type -> ringd.v1.GetRequest
+	2,  // 84: ringd.v1.KV.GetInParts:input_type -> ringd.v1.GetRequest
+	4,  // 85: ringd.v1.KV.Put:input_type -> ringd.v1.PutRequest
+	6,  // 86: ringd.v1.KV.Delete:input_type -> ringd.v1.DeleteRequest
+	14, // 87: ringd.v1.KV.BatchGet:input_type -> ringd.v1.BatchGetRequest
+	16, // 88: ringd.v1.KV.BatchPut:input_type -> ringd.v1.BatchPutRequest
+	18, // 89: ringd.v1.KV.ListKeys:input_type -> ringd.v1.ListKeysRequest
+	20, // 90: ringd.v1.KV.ListBuckets:input_type -> ringd.v1.ListBucketsRequest
+	25, // 91: ringd.v1.KV.Pipeline:input_type -> ringd.v1.PipelineRequests
+	8,  // 92: ringd.v1.Values.Overwrite:input_type -> ringd.v1.OverwriteRequest
+	9,  // 93: ringd.v1.Values.Expire:input_type -> ringd.v1.ExpireRequest
+	3,  // 94: ringd.v1.KV.Get:output_type -> ringd.v1.GetResponse
+	3,  // 95: ringd.v1.KV.GetInParts:output_type -> ringd.v1.GetResponse
+	5,  // 96: ringd.v1.KV.Put:output_type -> ringd.v1.PutResponse
+	7,  // 97: ringd.v1.KV.Delete:output_type -> ringd.v1.DeleteResponse
+	15, // 98: ringd.v1.KV.BatchGet:output_type -> ringd.v1.BatchGetResponse
+	17, // 99: ringd.v1.KV.BatchPut:output_type -> ringd.v1.BatchPutResponse
+	19, // 100: ringd.v1.KV.ListKeys:output_type -> ringd.v1.ListKeysResponse
+	21, // 101: ringd.v1.KV.ListBuckets:output_type -> ringd.v1.ListBucketsResponse
+	27, // 102: ringd.v1.KV.Pipeline:output_type -> ringd.v1.PipelineResponses
+	5,  // 103: ringd.v1.Values.Overwrite:output_type -> ringd.v1.PutResponse
+	10, // 104: ringd.v1.Values.Expire:output_type -> ringd.v1.ExpireResponse
+	94, // [94:105] is the sub-list for method output_type
+	83, // [83:94] is the sub-list for method input_type
+	83, // [83:83] is the sub-list for extension type_name
+	83, // [83:83] is the sub-list for extension extendee
+	0,  // [0:83] is the sub-list for field type_name
 }
 
 func init() { file_ringd_v1_kv_proto_init() }
@@ -3596,6 +3655,7 @@ func file_ringd_v1_kv_proto_init() {
 		(*TransactRequest_Operation_Put)(nil),
 		(*TransactRequest_Operation_Delete)(nil),
 		(*TransactRequest_Operation_Get)(nil),
+		(*TransactRequest_Operation_Patch)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

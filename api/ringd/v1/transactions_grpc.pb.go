@@ -34,7 +34,7 @@ type TransactionsClient interface {
 	//
 	// The keys may be in any buckets of strict bucket types. There may be 100 of them, each written at most once. The values in
 	// the request may have 4 MiB together, and so may those that it gets. The caller needs a grant to read each key of a condition
-	// or a get, and a grant to write each key of a put or a deletion.
+	// or a get, and a grant to write each key of a put or a deletion. A patch needs both.
 	//
 	// A condition that fails is no error: see TransactResponse.committed.
 	Transact(ctx context.Context, in *TransactRequest, opts ...grpc.CallOption) (*TransactResponse, error)
@@ -70,7 +70,7 @@ type TransactionsServer interface {
 	//
 	// The keys may be in any buckets of strict bucket types. There may be 100 of them, each written at most once. The values in
 	// the request may have 4 MiB together, and so may those that it gets. The caller needs a grant to read each key of a condition
-	// or a get, and a grant to write each key of a put or a deletion.
+	// or a get, and a grant to write each key of a put or a deletion. A patch needs both.
 	//
 	// A condition that fails is no error: see TransactResponse.committed.
 	Transact(context.Context, *TransactRequest) (*TransactResponse, error)

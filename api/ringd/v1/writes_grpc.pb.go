@@ -37,11 +37,14 @@ type WritesClient interface {
 	// The key is the prefix and 32 hex digits, of which the first 12 are the time in Unix milliseconds. It follows from the
 	// request_id, if there is one. So with DELIVERY_EXACTLY_ONCE, all attempts get the same key, and store the value once.
 	Insert(ctx context.Context, in *InsertRequest, opts ...grpc.CallOption) (*InsertResponse, error)
-	// Patch applies a JSON merge patch (RFC 7396) to the value of a strict key. No other write comes between the reading
-	// of the value and the writing of the result. The caller needs a grant to read, too.
+	// Patch applies a merge patch (RFC 7396) or a JSON Patch (RFC 6902) to the value of a strict key. No other write comes
+	// between the reading of the value and the writing of the result. The caller needs a grant to read, too.
 	//
-	// A key without a value is refused with NOT_FOUND and the field "key", or with FAILED_PRECONDITION if the request has
-	// if_match. A value that is no JSON is refused with INVALID_ARGUMENT, and so is a result that a put could not store.
+	// Unless the patch creates it, a key without a value is refused with NOT_FOUND and the field "key", or with
+	// FAILED_PRECONDITION if the request has if_match. A value that is no JSON is refused with INVALID_ARGUMENT, and so is a
+	// result that a put could not store.
+	//
+	// The response has no siblings if an earlier attempt was applied, and its result has been replaced since.
 	Patch(ctx context.Context, in *PatchRequest, opts ...grpc.CallOption) (*PutResponse, error)
 }
 
@@ -96,11 +99,14 @@ type WritesServer interface {
 	// The key is the prefix and 32 hex digits, of which the first 12 are the time in Unix milliseconds. It follows from the
 	// request_id, if there is one. So with DELIVERY_EXACTLY_ONCE, all attempts get the same key, and store the value once.
 	Insert(context.Context, *InsertRequest) (*InsertResponse, error)
-	// Patch applies a JSON merge patch (RFC 7396) to the value of a strict key. No other write comes between the reading
-	// of the value and the writing of the result. The caller needs a grant to read, too.
+	// Patch applies a merge patch (RFC 7396) or a JSON Patch (RFC 6902) to the value of a strict key. No other write comes
+	// between the reading of the value and the writing of the result. The caller needs a grant to read, too.
 	//
-	// A key without a value is refused with NOT_FOUND and the field "key", or with FAILED_PRECONDITION if the request has
-	// if_match. A value that is no JSON is refused with INVALID_ARGUMENT, and so is a result that a put could not store.
+	// Unless the patch creates it, a key without a value is refused with NOT_FOUND and the field "key", or with
+	// FAILED_PRECONDITION if the request has if_match. A value that is no JSON is refused with INVALID_ARGUMENT, and so is a
+	// result that a put could not store.
+	//
+	// The response has no siblings if an earlier attempt was applied, and its result has been replaced since.
 	Patch(context.Context, *PatchRequest) (*PutResponse, error)
 	mustEmbedUnimplementedWritesServer()
 }

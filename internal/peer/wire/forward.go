@@ -12,6 +12,9 @@ import (
 )
 
 func forwardSince(m replica.Forward) uint32 {
+	if p := m.Write.Patch; p != nil && (p.Format != replica.MergePatch || m.Write.Step != nil) {
+		return jsonPatchesSince
+	}
 	if m.Write.KeepsRefusal {
 		return refusalsSince
 	}
@@ -49,7 +52,7 @@ func writtenBytes(w *replica.Write) int {
 		n += 2 * fieldBytes
 	}
 	if w.Patch != nil || w.IfExists {
-		n += 2*fieldBytes + 2*entryBytes
+		n += 3*fieldBytes + 2*entryBytes
 	}
 	for _, e := range w.Meta {
 		n += metaBytes + len(e.Key) + len(e.Value)
@@ -113,6 +116,7 @@ func packWrite(w *replica.Write) (*peerpb.Forward, error) {
 		f.Patch = &peerpb.Patch{
 			KeepsContentType: p.KeepsContentType, KeepsMeta: p.KeepsMeta, KeepsExpiry: p.KeepsExpiry,
 			ValueBytesMax: uint32(p.ValueBytesMax), MetadataBytesMax: uint32(p.MetadataBytesMax),
+			Format: uint32(p.Format),
 		}
 	}
 	if w.Request != (causal.RequestID{}) {
@@ -178,9 +182,13 @@ func unpackWrite(f *peerpb.Forward) (replica.Write, error) {
 		w.Mirrored = &replica.Mirrored{UnchangedSince: causal.Ballot(m.UnchangedSince), Time: causal.HLC(m.Time)}
 	}
 	if p := f.GetPatch(); p != nil {
+		if p.Format > uint32(replica.PatchFormatMax) {
+			return w, fmt.Errorf("%w: decoding write: unknown patch format %d", ErrMalformed, p.Format)
+		}
 		w.Patch = &replica.Patch{
 			KeepsContentType: p.KeepsContentType, KeepsMeta: p.KeepsMeta, KeepsExpiry: p.KeepsExpiry,
 			ValueBytesMax: int(p.ValueBytesMax), MetadataBytesMax: int(p.MetadataBytesMax),
+			Format: replica.PatchFormat(p.Format),
 		}
 	}
 	if w.Once && w.Request == (causal.RequestID{}) {

@@ -11,6 +11,7 @@ package wire
 //   - Version 9 adds replica.Ping, replica.ChangedKeys and replica.ScanVersions. A member that stops sends a go-away.
 //   - Version 10 lets reads and campaigns ask for a verified answer (replica.Read.Verified).
 //     It adds replica.MemberScan.
+//     A forwarded write can be a JSON Patch, keep the expiry, or stage a patch for a transaction.
 const (
 	VersionMin = 4
 	VersionMax = 10
@@ -49,6 +50,7 @@ const (
 	keyLogSince   = 9 // listing a vnode's recently changed keys (ChangedKeys) or key versions (ScanVersions)
 
 	// Release 0.6.
-	memberScanSince = 10 // one page of a range for all partitions of a member (MemberScan)
-	messagesSince   = 10 // messages between entities (replica.TargetMessages)
+	memberScanSince  = 10 // one page of a range for all partitions of a member (MemberScan)
+	messagesSince    = 10 // messages between entities (replica.TargetMessages)
+	jsonPatchesSince = 10 // forwarded writes with Patch.Format, or with both a Patch and a Step
 )
