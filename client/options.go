@@ -227,6 +227,10 @@ func WithTTL(d time.Duration) PutOption {
 	return putOption(func(p *putOp) { p.ttl, p.expiry = durationpb.New(d), nil })
 }
 
+// KeepTTL makes a strict key that has a value keep its expiry. [WithTTL], [WithExpiry] and the bucket
+// type's default then apply only if the write creates the key.
+func KeepTTL() PutOption { return putOption(func(p *putOp) { p.keepsTTL = true }) }
+
 // WithExpiry makes a value expire at t, by the members' clocks and in whole milliseconds,
 // overriding the bucket type's default. The zero time means no expiry. If t is in the past, the
 // value expires immediately.

@@ -34,6 +34,9 @@ type Written struct {
 // key has no siblings: a put replaces its value.
 func (b *Bucket) Put(ctx context.Context, key string, value []byte, opts ...PutOption) (Written, error) {
 	p := b.put(key, value, opts)
+	if p.needsPatch() {
+		return b.c.patch(ctx, &patchOp{p, wholeValue})
+	}
 	if p.overwrite {
 		var cancel context.CancelFunc
 		ctx, cancel = b.c.withProgressTimeout(ctx)
@@ -72,6 +75,7 @@ type putOp struct {
 	// At most one of ttl and expiry is set. The expiry is in Unix milliseconds.
 	ttl      *durationpb.Duration
 	expiry   *int64
+	keepsTTL bool
 	answer   ringdv1.PutRequest_Return
 	protoKey *ringdv1.Key
 }

@@ -52,6 +52,8 @@ type opHeader struct {
 	returnsValues bool
 	// repeat says whether the request may be sent again if its key is not strict.
 	repeat plainRetryRule
+	// isSentAlone is true if a batch call can't carry the request.
+	isSentAlone bool
 	// resent is true if the next attempt sets WriteOptions.Resent, which marks the retry of a write to
 	// a non-strict key.
 	resent bool
@@ -365,6 +367,8 @@ func (d *requestDriver) handleReply(
 	if r.err == nil {
 		d.typeState.learnFrom(r.response)
 		r.err = refusalIn(r)
+	} else if r.err.Code == CodePrecondition && isOnceTransaction(r.attempt.request) {
+		r.err.mayBeFinal = true // a patch has failed, which counts as a condition
 	}
 	if r.err == nil {
 		d.typeState.overload.answered(d.c.now())

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/base/clock"
 )
 
@@ -118,7 +119,7 @@ func (tx *Tx) lookUp(k objectKey) (o Object, isKnown bool) {
 	i := indexOfKey(tx.writes, k)
 	if i < 0 {
 		o, isKnown = tx.found[k]
-	} else if p := tx.writes[i].message.GetPut(); p != nil {
+	} else if p := tx.writes[i].asPut(); p != nil {
 		o.Siblings = []Sibling{{
 			Value:       slices.Clone(p.Value),
 			Size:        len(p.Value),
@@ -145,6 +146,14 @@ func (tx *Tx) fetch(gets []Operation) error {
 	tx.gets = append(tx.gets, gets...)
 	tx.fetches++
 	return nil
+}
+
+// asPut returns the value that a write of a Tx stores, or nil for a deletion.
+func (o Operation) asPut() *ringdv1.TransactRequest_Put {
+	if p := o.message.GetPatch(); p != nil { // a put with KeepTTL
+		return &ringdv1.TransactRequest_Put{Value: p.Value, ContentType: p.GetContentType(), Metadata: p.Metadata}
+	}
+	return o.message.GetPut()
 }
 
 // run calls f, and ends the transaction. It sets hasConflict if f has to be called again.

@@ -78,21 +78,19 @@ func (c Condition) String() string {
 	return quoted(c.key.bucket) + " " + quoted(c.key.key) + " " + requires
 }
 
-// Operation is a put, a deletion or a get in a [Transaction]. Methods of [Bucket] make operations.
+// Operation is a put, a patch, a deletion or a get in a [Transaction]. Methods of [Bucket] make operations.
 type Operation struct {
 	key        objectKey
 	message    *ringdv1.TransactRequest_Operation
 	invalidErr *Error
 }
 
-// PutOp is the operation that writes a value. The options are [ContentType], [Metadata], [WithTTL] and [WithExpiry].
+// PutOp is the operation that writes a value. The options are [ContentType], [Metadata], [WithTTL],
+// [WithExpiry] and [KeepTTL].
 func (b *Bucket) PutOp(key string, value []byte, opts ...PutOption) Operation {
 	p := b.put(key, value, opts)
-	s := &p.settings
-	if p.overwrite || p.ifAbsent || p.answer != 0 || s.ifMatch || s.context != nil ||
-		s.hasQuorums() || s.id != (RequestID{}) || s.delivery != 0 {
-		p.invalidErr = invalid("options",
-			"a put in a transaction takes only ContentType, Metadata, WithTTL and WithExpiry")
+	if p.needsPatch() {
+		return (&patchOp{p, wholeValue}).inTransaction()
 	}
 	return Operation{
 		p.key, &ringdv1.TransactRequest_Operation{
@@ -104,8 +102,35 @@ func (b *Bucket) PutOp(key string, value []byte, opts ...PutOption) Operation {
 				Ttl:          p.ttl,
 				ExpiryUnixMs: p.expiry,
 			}},
-		}, p.invalidErr,
+		}, p.checkForTransaction(),
 	}
+}
+
+// PatchOp is the operation that applies a merge patch, as [Bucket.Patch] does. It takes the options of
+// [Bucket.PutOp]. If it fails as operation N, the transaction has no effect, and its error is
+// [ErrPrecondition] with the field "operations[N]". A [Bucket.GetOp] after it returns the new value.
+func (b *Bucket) PatchOp(key string, patch []byte, opts ...PutOption) Operation {
+	return b.patchOp(key, mergePatch, patch, opts).inTransaction()
+}
+
+// JSONPatchOp is like [Bucket.PatchOp], for the patches of [Bucket.JSONPatch].
+func (b *Bucket) JSONPatchOp(key string, patch []byte, opts ...PutOption) Operation {
+	return b.patchOp(key, jsonPatch, patch, opts).inTransaction()
+}
+
+func (op *patchOp) inTransaction() Operation {
+	kind := &ringdv1.TransactRequest_Operation_Patch{Patch: op.change()}
+	return Operation{op.key, &ringdv1.TransactRequest_Operation{Kind: kind}, op.checkForTransaction()}
+}
+
+func (p *putOp) checkForTransaction() *Error {
+	s := &p.settings
+	if p.overwrite || p.ifAbsent || p.answer != 0 || s.ifMatch || s.context != nil ||
+		s.hasQuorums() || s.id != (RequestID{}) || s.delivery != 0 {
+		return invalid("options",
+			"a write in a transaction takes only ContentType, Metadata, WithTTL, WithExpiry and KeepTTL")
+	}
+	return p.invalidErr
 }
 
 func (s *writeSettings) hasQuorums() bool {
@@ -311,16 +336,19 @@ func refusalIn(r attemptResult) *Error {
 		return nil
 	}
 	conditions := r.attempt.request.GetTransact().GetConditions()
-	isOnce := r.attempt.request.GetTransact().GetOptions().GetDelivery() == ringdv1.Delivery_DELIVERY_EXACTLY_ONCE
 	return &Error{
 		Code:       CodePrecondition,
 		Message:    "a condition does not hold",
 		Address:    r.attempt.endpoint.address,
 		fromMember: true,
 		refusal:    answer,
-		mayBeFinal: isOnce ||
+		mayBeFinal: isOnceTransaction(r.attempt.request) ||
 			slices.ContainsFunc(answer.FailedConditions, func(i uint32) bool {
 				return int(i) < len(conditions) && conditions[i].GetVersion() != 0
 			}),
 	}
+}
+
+func isOnceTransaction(r *ringdv1.PipelineRequest) bool {
+	return r.GetTransact().GetOptions().GetDelivery() == ringdv1.Delivery_DELIVERY_EXACTLY_ONCE
 }

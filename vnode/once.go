@@ -57,11 +57,6 @@ func (p *partition) checkNotExpired(w replica.Write) error {
 	}
 }
 
-// resendAfterMin is less than the time that a client waits before it resends an at-least-once
-// request. So a write younger than this is a first attempt, and can safely replace all siblings
-// (see partition.write).
-const resendAfterMin = 50 * time.Millisecond
-
 // mayBeVoid reports whether w may be a retry of a write that was already applied and then
 // overwritten. A merge would drop such a retry. Any exactly-once write may be one, and so may a
 // write that is old enough for its client to have resent it.
@@ -70,7 +65,7 @@ func (p *partition) mayBeVoid(w *replica.Write) bool {
 		return true
 	}
 	age := p.view.TimeOfDay.Sub(w.Request.Time())
-	return age >= resendAfterMin && age < p.x.config.OnceWindow && (w.Change == crdt.Put || w.Change == crdt.Assign)
+	return age >= replica.ResendAfterMin && age < p.x.config.OnceWindow && (w.Change == crdt.Put || w.Change == crdt.Assign)
 }
 
 // checkRequestsKept returns an error if w is an exactly-once request, and the key can't remember another request id.

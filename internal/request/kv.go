@@ -88,7 +88,7 @@ func (c *Core) getResponse(key replica.Key, head bool, result quorum.Result) *ri
 func (c *Core) put(ctx context.Context, r *ringdv1.PutRequest) (*ringdv1.PutResponse, error) {
 	w, err := c.writeFrom(ctx, r)
 	if err == nil && w.IfExists {
-		err = c.replaceAll(ctx, &w)
+		err = c.replaceAll(ctx, &w, false)
 	}
 	if err != nil {
 		return nil, err
@@ -170,7 +170,7 @@ func (c *Core) putResponse(
 func (c *Core) delete(ctx context.Context, r *ringdv1.DeleteRequest) (*ringdv1.DeleteResponse, error) {
 	w, err := c.deletionFrom(ctx, r)
 	if err == nil && w.IfExists {
-		err = c.replaceAll(ctx, &w)
+		err = c.replaceAll(ctx, &w, false)
 	}
 	if err != nil {
 		return nil, err

@@ -2,6 +2,7 @@ package request
 
 import (
 	"context"
+	"slices"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
@@ -16,7 +17,7 @@ func (c *Core) overwrite(ctx context.Context, r *ringdv1.OverwriteRequest) (*rin
 	if err != nil {
 		return nil, err
 	}
-	if err := c.replaceAll(ctx, &w); err != nil {
+	if err := c.replaceAll(ctx, &w, len(r.RequestId) > 0); err != nil {
 		return nil, err
 	}
 	result, err := c.write(ctx, w, r.GetOptions().GetDelivery())
@@ -35,8 +36,9 @@ func (c *Core) overwriteFrom(ctx context.Context, r *ringdv1.OverwriteRequest) (
 	})
 }
 
-// replaceAll reads the key, and sets w.Context so that w replaces all its siblings.
-func (c *Core) replaceAll(ctx context.Context, w *replica.Write) error {
+// replaceAll reads the key, and sets w.Context so that w replaces all its siblings. isResendable
+// says that the client may send w a second time: see replica.Write.Resent.
+func (c *Core) replaceAll(ctx context.Context, w *replica.Write, isResendable bool) error {
 	t, err := c.member.BucketType(ctx, w.Key.Type)
 	if err != nil || t.Linearizable { // every write replaces the value of a strict key
 		return err
@@ -47,7 +49,7 @@ func (c *Core) replaceAll(ctx context.Context, w *replica.Write) error {
 		return err
 	}
 	end := keyio.DeadlineAfter(w.Options.Timeout, t)
-	w.Context, err = c.replacedBy(ctx, w, end)
+	w.Context, err = c.replacedBy(ctx, w, isResendable, end)
 	w.Options.Timeout = end.Left()
 	return err
 }
@@ -65,14 +67,23 @@ func overwriteReveals(r *ringdv1.OverwriteRequest) string {
 // attempt. Otherwise a coordinator that has not seen the attempt would replace those values with w.
 // A later merge would then drop an exactly-once w as a duplicate, leaving the key without any
 // value.
-func (c *Core) replacedBy(ctx context.Context, w *replica.Write, end keyio.Deadline) (causal.Context, error) {
+func (c *Core) replacedBy(
+	ctx context.Context, w *replica.Write, isResendable bool, end keyio.Deadline,
+) (causal.Context, error) {
 	read := replica.Get{Key: w.Key, Options: readOptions(w)}
 	found, err := c.member.Get(ctx, read)
 	if err != nil {
 		return causal.Context{}, err
 	}
 	older, hasNewer := writtenBefore(found.Object, w.Request)
-	if w.Once && hasNewer && !keyio.RemembersRequest(found.Object, w.Request) {
+	mayBeReplaced := hasNewer && !keyio.RemembersRequest(found.Object, w.Request)
+	if mayBeReplaced && w.Resent {
+		// An at-least-once attempt leaves no trace once it is replaced. The coordinator refuses a resent
+		// write for that reason, but only if its context does not cover the newer values.
+		return older, nil
+	}
+	isLate := isResendable && mayHaveBeenResent(w.Request, found.Object)
+	if mayBeReplaced && (w.Once || isLate) {
 		// Some values are newer than this request. They may have replaced an earlier attempt that
 		// only owners outside the read quorum know of, so read from all owners to find out. If that
 		// read fails, replace only the older values, and keep the newer ones as siblings.
@@ -95,6 +106,14 @@ func (c *Core) replacedBy(ctx context.Context, w *replica.Write, end keyio.Deadl
 		return causal.Context{}, checks.FailedAfterWrite("an earlier attempt was applied, but perhaps at too few owners", err)
 	}
 	return causal.Context{}, nil
+}
+
+// mayHaveBeenResent reports whether o has a sibling that was written so long after the request began
+// that its client may have resent the request in between.
+func mayHaveBeenResent(id causal.RequestID, o causal.Object) bool {
+	return slices.ContainsFunc(o.Siblings, func(s causal.Sibling) bool {
+		return s.Time.Time().Sub(id.Time()) >= replica.ResendAfterMin
+	})
 }
 
 // writtenBefore returns a causal context that covers the siblings of o written before id's

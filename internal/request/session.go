@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/internal/access/guard"
 )
 
@@ -33,6 +34,11 @@ func (s Session) LogIn(ctx context.Context, action string) error {
 
 // User returns the name with which the caller has logged in. It is empty while accounts are off.
 func (s Session) User() string { return s.caller.User() }
+
+// IsAdministrator reports whether the caller, who has logged in, may administer everything.
+func (s Session) IsAdministrator() bool {
+	return s.caller.May(account.Need{Action: account.Administer})
+}
 
 // Limits has the settings of the cluster that bound the size of a request.
 type Limits struct {

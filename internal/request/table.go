@@ -64,12 +64,10 @@ func table() []*operation {
 			timeout: timeoutInOptions[*ringdv1.InsertRequest],
 			run:     (*Core).insert,
 		}.operation(),
-		// A patch needs read access, because its errors reveal whether the key has a value, whether that is
-		// JSON, and how large its fields are.
 		operationSpec[*ringdv1.PatchRequest, *ringdv1.PutResponse]{
 			method:  ringdv1.Writes_Patch_FullMethodName,
 			on:      bucketOfKey[*ringdv1.PatchRequest],
-			reveals: always[*ringdv1.PatchRequest]("a patch"),
+			reveals: patchReveals,
 			class:   writes,
 			bytes:   encodedSize[*ringdv1.PatchRequest],
 			timeout: timeoutInOptions[*ringdv1.PatchRequest],

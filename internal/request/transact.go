@@ -76,8 +76,8 @@ func firstBucket(r *ringdv1.TransactRequest) account.Range {
 	return checks.NamedBucket(k)
 }
 
-// checkTransactionGrants returns an error unless the caller may read every key in r's conditions
-// and gets, and may write every key that r puts or deletes.
+// checkTransactionGrants returns an error unless the caller may read every key in r's conditions,
+// gets and patches, and may write every key that r changes.
 func checkTransactionGrants(ctx context.Context, caller Caller, r *ringdv1.TransactRequest) error {
 	if err := checkItemCounts(r); err != nil { // bounds the work below
 		return err
@@ -94,6 +94,9 @@ func checkTransactionGrants(ctx context.Context, caller Caller, r *ringdv1.Trans
 	}
 	for _, op := range r.GetOperations() {
 		add(checks.KeyOfOperation(op))
+		if patch := op.GetPatch(); patch != nil && patchReveals(patch) != "" {
+			add(patch.Key, account.Read)
+		}
 	}
 	for _, need := range needs {
 		if err := caller.Check(ctx, guard.Request{Action: "Transactions.Transact", Need: need}); err != nil {

@@ -106,7 +106,7 @@ func (c *Core) operationFrom(
 	ctx context.Context, r *ringdv1.TransactRequest_Operation, limits state.Settings,
 ) (out strict.Operation, err error) {
 	if r.GetKind() == nil {
-		return out, replica.Invalid("kind", "is missing, or unknown to this member: set put, delete or get")
+		return out, replica.Invalid("kind", "is missing, or unknown to this member: set put, patch, delete or get")
 	}
 	k, _ := checks.KeyOfOperation(r)
 	out.Key, err = c.transactionKeyFrom(ctx, k, limits)
@@ -125,7 +125,21 @@ func (c *Core) operationFrom(
 			ExpiryUnixMs: p.ExpiryUnixMs,
 		})
 	}
+	if p := r.GetPatch(); p != nil {
+		out.Write, err = c.transactionPatchFrom(ctx, p)
+	}
 	return out, err
+}
+
+func (c *Core) transactionPatchFrom(ctx context.Context, r *ringdv1.PatchRequest) (replica.Write, error) {
+	if r.IfMatch != nil || r.Options != nil || r.Return != ringdv1.PutRequest_RETURN_NOTHING || len(r.RequestId) > 0 {
+		return replica.Write{}, replica.Invalid("patch",
+			"can't have if_match, options, return or request_id in a transaction: use its conditions, its options and a get")
+	}
+	if err := c.member.State().CheckJSONPatches(); err != nil {
+		return replica.Write{}, err
+	}
+	return c.patchFrom(ctx, r)
 }
 
 // transactionKeyFrom is like checks.KeyFrom, but also requires a strict, writable bucket type. That

@@ -295,7 +295,7 @@ func (c *Core) readContexts(ctx context.Context, u crdtUpdate) error {
 		w := u.options
 		w.Key = lacking[i].Key
 		if w.Once {
-			lacking[i].Context, errs[i] = c.replacedBy(ctx, &w, keyio.DeadlineAfter(w.Options.Timeout, u.BucketType))
+			lacking[i].Context, errs[i] = c.replacedBy(ctx, &w, false, keyio.DeadlineAfter(w.Options.Timeout, u.BucketType))
 			return
 		}
 		var found quorum.Result

@@ -123,6 +123,9 @@ func (x *requestState) serve() error {
 	if err := x.readBody(); err != nil {
 		return err
 	}
+	if err := x.checkResendHeaders(); err != nil {
+		return err
+	}
 	return x.route.serve(x)
 }
 

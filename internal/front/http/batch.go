@@ -30,7 +30,7 @@ var batchRoutes = []route{
 		path:      "buckets/{bucket}/batch/put",
 		typed:     true,
 		writes:    true,
-		params:    writeParams,
+		params:    resendableParams,
 		body:      bodySpec{putBatch{}, jsonLimit},
 		serve:     batchPut,
 		responses: []responseSpec{{status: http.StatusOK, doc: "The outcome of each item.", content: putResults{}}},

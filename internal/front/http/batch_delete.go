@@ -15,7 +15,7 @@ var batchDeleteRoutes = []route{{
 	path:      "buckets/{bucket}/batch/delete",
 	typed:     true,
 	writes:    true,
-	params:    writeParams,
+	params:    resendableParams,
 	body:      bodySpec{deleteBatch{}, jsonLimit},
 	serve:     batchDelete,
 	responses: []responseSpec{{status: http.StatusOK, doc: "The outcome of each item.", content: deleteResults{}}},

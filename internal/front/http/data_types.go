@@ -32,7 +32,7 @@ var dataTypeRoutes = []route{
 		path:      dataTypePath,
 		typed:     true,
 		writes:    true,
-		params:    writeParams,
+		params:    resendableParams,
 		body:      bodySpec{update{}, jsonLimit},
 		serve:     updateData,
 		responses: []responseSpec{{status: http.StatusNoContent, doc: "The changes are stored."}, accepted},
@@ -182,6 +182,11 @@ func updateData(x *requestState) error {
 	for i := range given.Changes {
 		request.Changes[i], err = given.Changes[i].translate()
 		if err != nil {
+			return err
+		}
+	}
+	if x.options.isResendable {
+		if err := checkResendableChanges(request.Changes); err != nil {
 			return err
 		}
 	}

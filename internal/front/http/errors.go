@@ -26,7 +26,7 @@ type problem struct {
 	Field            string   `json:"field,omitempty" doc:"The part of the request that is wrong."`
 	Needed           uint32   `json:"needed,omitempty" doc:"How many owners had to answer."`
 	Got              uint32   `json:"got,omitempty" doc:"How many owners did answer."`
-	MaybeApplied     bool     `json:"maybe_applied" doc:"Whether the write may have been applied, or may still be. With an idempotency key, that includes earlier attempts."`
+	MaybeApplied     bool     `json:"maybe_applied" doc:"Whether the write may have been applied, or may still be. With an idempotency key or Ringd-Resent, that includes earlier attempts."`
 	ServiceCode      string   `json:"service_code,omitempty" doc:"The code of an error that the method of a service has returned."`
 	FailedConditions []uint32 `json:"failed_conditions,omitempty" doc:"The positions of a transaction's conditions that do not hold, from 0."`
 
@@ -111,7 +111,7 @@ func (x *requestState) problemOfDetail(d *ringdv1.ErrorDetail) *problem {
 	switch {
 	case d.Field == request.ErrKeyReused.Field:
 		p.status = http.StatusUnprocessableEntity
-	case x.mayBeRetry() && mayPrecedeReceipt(d):
+	case x.mayBeRetry() && mayPrecedeReceipt(d), x.isResent():
 		p.MaybeApplied = true
 	}
 	return p

@@ -43,8 +43,9 @@ var keyRoutes = []route{
 	},
 	{
 		id: "putKey", summary: "Write a value", method: http.MethodPut, path: keyPath, typed: true, writes: true,
-		params: with(writeParams, paramTTL, paramExpiry, paramContext, paramIfMatch, paramIfAbsent, paramMetadata),
-		body:   bodySpec{anyBytes, valueLimit}, serve: putKey,
+		params: with(resendableParams,
+			paramTTL, paramExpiry, paramKeepTTL, paramContext, paramIfMatch, paramIfAbsent, paramMetadata),
+		body: bodySpec{anyBytes, valueLimit}, serve: putKey,
 		responses: []responseSpec{
 			{
 				status:  http.StatusNoContent,
@@ -56,7 +57,7 @@ var keyRoutes = []route{
 	},
 	{
 		id: "deleteKey", summary: "Delete a key", method: http.MethodDelete, path: keyPath, typed: true, writes: true,
-		params: with(writeParams, paramContext, paramIfMatch), serve: deleteKey,
+		params: with(resendableParams, paramContext, paramIfMatch), serve: deleteKey,
 		responses: []responseSpec{
 			{
 				status:  http.StatusNoContent,
@@ -81,15 +82,17 @@ var keyRoutes = []route{
 	},
 	{
 		id:      "expireKey",
-		summary: "Apply a merge patch to a value, or without a body change only when it expires",
+		summary: "Apply a merge patch or a JSON Patch to a value, or without a body change only when it expires",
 		method:  http.MethodPatch,
 		path:    keyPath,
 		typed:   true,
 		writes:  true,
-		params:  with(writeParams, paramTTL, paramExpiry, paramIfMatch, paramMetadata, paramContentType),
-		body:    bodySpec{mergePatch, valueLimit},
-		serve:   patchKey,
+		params: with(writeParams,
+			paramTTL, paramExpiry, paramKeepTTL, paramReturn, paramIfMatch, paramMetadata, paramContentType),
+		body:  bodySpec{mergePatch, valueLimit},
+		serve: patchKey,
 		responses: []responseSpec{
+			{status: http.StatusOK, doc: "The new value, for return=value.", content: anyBytes, headers: valueHeaders},
 			{
 				status:  http.StatusNoContent,
 				doc:     "The value or its expiry is changed.",
@@ -277,6 +280,11 @@ func (o *requestOptions) put(key *ringdv1.Key, value []byte, contentType string)
 	if err != nil {
 		return nil, err
 	}
+	if o.keepsTTL && !o.ifAbsent { // a new key has no expiry to keep
+		r := o.putKeepingTTL(key, value, contentType)
+		r.Options = write
+		return r, nil
+	}
 	if context == nil && !o.ifAbsent {
 		return &ringdv1.OverwriteRequest{
 			Key: key, Value: value, ContentType: contentType, Metadata: o.metadata,
@@ -336,6 +344,10 @@ func (o *requestOptions) delete(key *ringdv1.Key) (*ringdv1.DeleteRequest, error
 	context, err := o.replaces()
 	if err != nil {
 		return nil, err
+	}
+	if context == nil && o.isResendable {
+		// A late first attempt would read the key, and delete what was written after the second one.
+		return nil, errNotResendable("a deletion without a context")
 	}
 	// An empty causal context should delete nothing, but the member would treat it as absent and delete
 	// all values. So make such a delete conditional.

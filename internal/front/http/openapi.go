@@ -126,8 +126,12 @@ func (s schemaRegistry) content(content any) schema {
 		form = s.of(reflect.TypeOf(content))
 	case m == plainText:
 		media, form = m, text
-	case m == mergePatch:
-		media, form = m, schema{"type": "object", "additionalProperties": schema{"nullable": true}}
+	case m == mergePatch: // the route takes both kinds of patches
+		object := schema{"type": "object", "additionalProperties": schema{"nullable": true}}
+		return schema{
+			string(mergePatch): schema{"schema": object},
+			string(jsonPatch):  schema{"schema": schema{"type": "array", "items": object}},
+		}
 	case m != anyJSON:
 		media, form = m, schema{"type": "string", "format": "binary"}
 	}

@@ -18,10 +18,13 @@ type requestOptions struct {
 	sloppy           *bool
 	timeout          *durationpb.Duration
 	delivery         ringdv1.Delivery
-	requestID        []byte
+	// requestID is from Ringd-Request-Id if isResendable is set, and otherwise an idempotency key.
+	requestID              []byte
+	isResendable, isResent bool
 
-	ttl    *durationpb.Duration
-	expiry *int64
+	ttl      *durationpb.Duration
+	expiry   *int64
+	keepsTTL bool
 	// These are the causal contexts from the headers Ringd-Context and If-Match, or nil if the header
 	// is absent. The context of a key that was never written is empty, not nil.
 	context, ifMatch []byte
@@ -30,6 +33,7 @@ type requestOptions struct {
 	unless           string // the If-None-Match of a read
 	metadata         map[string]string
 	contentType      *string // the content type that a patch sets
+	returns          ringdv1.PutRequest_Return
 
 	cursor, element []byte
 	fields          []*ringdv1.Field
@@ -107,6 +111,12 @@ var (
 	paramExpiry = &param{
 		name: "expiry", schema: text, doc: "When the value expires, in RFC 3339, or never.",
 		set: func(o *requestOptions, v string) (err error) { o.expiry, err = parseExpiry(v); return err },
+	}
+	paramKeepTTL = &param{
+		name:   "keep_ttl",
+		schema: boolean,
+		doc:    "A strict key that has a value keeps its expiry, so that ttl and expiry count only for a new key.",
+		set:    func(o *requestOptions, v string) (err error) { o.keepsTTL, err = parseBool(v); return err },
 	}
 	paramContext = &param{
 		name:     "Ringd-Context",
@@ -280,6 +290,9 @@ func (x *requestState) keyOfItem(own string) ([]byte, error) {
 	if own == "" {
 		return x.options.requestID, nil
 	}
+	if x.options.isResendable {
+		return nil, errResendableWithKey
+	}
 	x.hasKeyedItems = true
 	return parseGiven("idempotency_key", own, parseIdempotencyKey)
 }
@@ -289,6 +302,8 @@ func (x *requestState) keyOfItem(own string) ([]byte, error) {
 func (o *requestOptions) deliveryOf() (ringdv1.Delivery, error) {
 	const once = ringdv1.Delivery_DELIVERY_EXACTLY_ONCE
 	switch {
+	case o.isResendable:
+		return o.delivery, o.checkResendable()
 	case o.requestID == nil && o.delivery == once:
 		return 0, replica.Invalid("delivery",
 			"exactly-once needs an Idempotency-Key, by which the member recognizes a retry")
@@ -307,5 +322,6 @@ func (o *requestOptions) writeOptions() (*ringdv1.WriteOptions, error) {
 		Sloppy:   o.sloppy,
 		Timeout:  o.timeout,
 		Delivery: delivery,
+		Resent:   o.isResent,
 	}, err
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -25,7 +26,7 @@ var transactionRoutes = []route{{
 		{status: http.StatusOK, doc: "All conditions held, and all operations took effect.", content: committed{}},
 		{
 			status:  http.StatusPreconditionFailed,
-			doc:     "The conditions in failed_conditions do not hold. No operation took effect.",
+			doc:     "The conditions in failed_conditions do not hold, or the patch in field has failed. No operation took effect.",
 			content: failure{},
 		},
 	},
@@ -104,18 +105,17 @@ func (c *transactionCondition) translate(defaults bucketRef) (*ringdv1.TransactR
 }
 
 // isOneOf reports whether exactly one of its arguments is true.
-func isOneOf(a, b, c bool) bool {
-	if a {
-		return !b && !c
-	}
-	return b != c
+func isOneOf(all ...bool) bool {
+	first := slices.Index(all, true)
+	return first >= 0 && !slices.Contains(all[first+1:], true)
 }
 
 // transactionOperation is one operation of a transaction. Exactly one field is set.
 type transactionOperation struct {
-	Put    *transactionPut `json:"put,omitempty"`
-	Delete *transactionKey `json:"delete,omitempty"`
-	Get    *transactionKey `json:"get,omitempty"`
+	Put    *transactionPut   `json:"put,omitempty"`
+	Patch  *transactionPatch `json:"patch,omitempty"`
+	Delete *transactionKey   `json:"delete,omitempty"`
+	Get    *transactionKey   `json:"get,omitempty"`
 }
 
 type transactionPut struct {
@@ -125,8 +125,10 @@ type transactionPut struct {
 
 func (op *transactionOperation) translate(defaults bucketRef) (*ringdv1.TransactRequest_Operation, error) {
 	switch {
-	case !isOneOf(op.Put != nil, op.Delete != nil, op.Get != nil):
-		return nil, errUse("exactly one of put, delete and get")
+	case !isOneOf(op.Put != nil, op.Patch != nil, op.Delete != nil, op.Get != nil):
+		return nil, errUse("exactly one of put, patch, delete and get")
+	case op.Patch != nil:
+		return op.Patch.operation(defaults)
 	case op.Delete != nil:
 		key, err := op.Delete.translate(defaults)
 		return &ringdv1.TransactRequest_Operation{Kind: &ringdv1.TransactRequest_Operation_Delete{Delete: key}}, err
@@ -137,11 +139,44 @@ func (op *transactionOperation) translate(defaults bucketRef) (*ringdv1.Transact
 	var o requestOptions
 	key, errKey := op.Put.translate(defaults)
 	value, contentType, errValue := op.Put.parse(&o)
+	if o.keepsTTL {
+		return patchOperation(o.putKeepingTTL(key, value, contentType)), cmp.Or(errKey, errValue)
+	}
 	return &ringdv1.TransactRequest_Operation{
 		Kind: &ringdv1.TransactRequest_Operation_Put{Put: &ringdv1.TransactRequest_Put{
 			Key: key, Value: value, ContentType: contentType, Metadata: o.metadata, Ttl: o.ttl, ExpiryUnixMs: o.expiry,
 		}},
 	}, cmp.Or(errKey, errValue)
+}
+
+type transactionPatch struct {
+	transactionKey
+	JSONPatch  json.RawMessage `json:"json_patch,omitempty" doc:"A list of operations, as in RFC 6902."`
+	MergePatch json.RawMessage `json:"merge_patch,omitempty" doc:"In place of json_patch: a merge patch, as in RFC 7396."`
+	valueAttributes
+}
+
+func (p *transactionPatch) operation(defaults bucketRef) (*ringdv1.TransactRequest_Operation, error) {
+	var o requestOptions
+	key, errKey := p.translate(defaults)
+	errAttributes := p.setOptions(&o)
+	r := o.patch(key)
+	if p.ContentType != "" {
+		r.ContentType = &p.ContentType
+	}
+	switch {
+	case !isOneOf(isSet(p.JSONPatch), isSet(p.MergePatch)):
+		return nil, errUse("exactly one of json_patch and merge_patch")
+	case isSet(p.JSONPatch):
+		r.JsonPatch = p.JSONPatch
+	default:
+		r.Patch = p.MergePatch
+	}
+	return patchOperation(r), cmp.Or(errKey, errAttributes)
+}
+
+func patchOperation(r *ringdv1.PatchRequest) *ringdv1.TransactRequest_Operation {
+	return &ringdv1.TransactRequest_Operation{Kind: &ringdv1.TransactRequest_Operation_Patch{Patch: r}}
 }
 
 type committed struct {

@@ -1,6 +1,7 @@
 package http
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"reflect"
@@ -125,6 +126,13 @@ func createBucketType(x *requestState) error {
 		wanted.Feed = given.Feed
 		asked.FeedRetention = durationpb.New(request.FeedRetentionDefault)
 	}
+	if !x.session.IsAdministrator() {
+		// Any user may declare a type that exists. Look first, or each start of a program would leave a
+		// denial in the audit log.
+		if err := x.sendExistingType(wanted, errNoSuchType); !errors.Is(err, errNoSuchType) {
+			return err
+		}
+	}
 	created, err := do[*ringdv1.CreateBucketTypeResponse](x, &ringdv1.CreateBucketTypeRequest{BucketType: asked})
 	switch {
 	case err == nil:
@@ -135,8 +143,10 @@ func createBucketType(x *requestState) error {
 	return err
 }
 
-// sendExistingType handles a refusal to create a bucket type. If the type already exists with the
-// wanted options, it responds with 200. If it exists with others, the error lists the differences.
+var errNoSuchType = errors.New("the bucket type does not exist")
+
+// sendExistingType responds with 200 if the bucket type exists with the wanted options. If it exists
+// with others, the error lists the differences. If it does not exist, the error is refusal.
 func (x *requestState) sendExistingType(wanted bucketType, refusal error) error {
 	t, err := x.describeType()
 	if err != nil {

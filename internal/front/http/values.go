@@ -77,10 +77,16 @@ type valueFields struct {
 // storedValue has the fields of a request that describe a value to be stored.
 type storedValue struct {
 	valueFields
+	valueAttributes
+}
+
+// valueAttributes has the fields of a request that say what is stored with a value.
+type valueAttributes struct {
 	ContentType string            `json:"content_type,omitempty"`
 	Metadata    map[string]string `json:"metadata,omitempty"`
 	TTL         string            `json:"ttl,omitempty" doc:"How long the value lasts, such as 30m."`
 	Expiry      string            `json:"expiry,omitempty" doc:"When the value expires, in RFC 3339, or never."`
+	KeepTTL     bool              `json:"keep_ttl,omitempty" doc:"A strict key that has a value keeps its expiry, so that ttl and expiry count only for a new key."`
 }
 
 // parse returns the value and its content type, and sets the metadata and the expiry in o.
@@ -90,11 +96,17 @@ func (item *storedValue) parse(o *requestOptions) (value []byte, contentType str
 	if isJSON && contentType == "" {
 		contentType = string(anyJSON)
 	}
+	return value, contentType, cmp.Or(errValue, item.setOptions(o))
+}
+
+// setOptions sets the metadata and the expiry in o.
+func (item *valueAttributes) setOptions(o *requestOptions) error {
 	var errTTL, errExpiry error
+	o.keepsTTL = item.KeepTTL
 	o.metadata = item.Metadata
 	o.ttl, errTTL = parseGiven("ttl", item.TTL, parseTTL)
 	o.expiry, errExpiry = parseGiven("expiry", item.Expiry, parseExpiry)
-	return value, contentType, cmp.Or(errValue, errTTL, errExpiry)
+	return cmp.Or(errTTL, errExpiry)
 }
 
 // isSet reports whether a field is there, and not null.

@@ -42,13 +42,15 @@ func KeyOfOperation(op *ringdv1.TransactRequest_Operation) (*ringdv1.Key, accoun
 	switch kind := op.GetKind().(type) {
 	case *ringdv1.TransactRequest_Operation_Put:
 		return kind.Put.GetKey(), account.Write
+	case *ringdv1.TransactRequest_Operation_Patch:
+		return kind.Patch.GetKey(), account.Write
 	case *ringdv1.TransactRequest_Operation_Delete:
 		return kind.Delete, account.Write
 	}
 	return op.GetGet(), account.Read
 }
 
-// OnlyReads reports whether a transaction has neither a put nor a deletion.
+// OnlyReads reports whether a transaction writes no key.
 func OnlyReads(r *ringdv1.TransactRequest) bool {
 	return !slices.ContainsFunc(r.GetOperations(), func(op *ringdv1.TransactRequest_Operation) bool {
 		_, action := KeyOfOperation(op)

@@ -301,7 +301,7 @@ func (a *keyedAttempt) receiptUpdate(
 	begun requestReceipt, answer proto.Message, err error,
 ) func(requestReceipt) requestReceipt {
 	if begun.IsStrictOnce && replica.IsFinal(err) {
-		return func(r requestReceipt) requestReceipt { return r.refusedFinally(err) }
+		return func(r requestReceipt) requestReceipt { return r.refusedBy(err, true) }
 	}
 	// When a strict key's leader refuses a retried compare-and-set or transaction, it also guarantees
 	// that no other attempt was or will be applied.
@@ -325,11 +325,11 @@ func (a *keyedAttempt) receiptUpdate(
 		return nil
 	}
 	d := checks.Detail(err)
-	var unmet string
-	if _, hasCondition := a.request.condition(); hasCondition && d.Code == checks.CodePrecondition {
-		unmet = d.Message
+	lacksValue := d.Code == checks.CodeNotFound && d.Field == "key"
+	if _, hasCondition := a.request.condition(); hasCondition && (d.Code == checks.CodePrecondition || lacksValue) {
+		return func(r requestReceipt) requestReceipt { return r.refusedBy(err, speaksForAll) }
 	}
-	return func(r requestReceipt) requestReceipt { return r.refused(unmet, speaksForAll) }
+	return func(r requestReceipt) requestReceipt { return r.refused("", speaksForAll) }
 }
 
 // mayHaveHadEffect reports whether a write that has ended with err may have been applied, or may yet be.

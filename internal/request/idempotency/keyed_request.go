@@ -90,11 +90,13 @@ func (r idempotentRequest) subject() string {
 }
 
 // condition reports whether the request has a condition. It also returns the context that if_match
-// names, if there is one.
+// names, if there is one. A JSON Patch counts as a condition, and so does a patch in a transaction.
 func (r idempotentRequest) condition() (context []byte, exists bool) {
 	switch m := r.Message.(type) {
 	case *ringdv1.TransactRequest:
-		return nil, len(m.Conditions) > 0
+		return nil, len(m.Conditions) > 0 || slices.ContainsFunc(m.Operations, isPatch)
+	case *ringdv1.PatchRequest:
+		return m.IfMatch, m.IfMatch != nil || m.JsonPatch != nil
 	case interface{ GetIfMatch() []byte }:
 		return m.GetIfMatch(), m.GetIfMatch() != nil
 	case interface {
@@ -131,7 +133,7 @@ func (r idempotentRequest) onlyRemoves() bool {
 	}
 	if t, ok := r.Message.(*ringdv1.TransactRequest); ok {
 		return !slices.ContainsFunc(t.Operations, func(op *ringdv1.TransactRequest_Operation) bool {
-			return op.GetPut() != nil
+			return op.GetPut() != nil || isPatch(op)
 		})
 	}
 	_, isDeletion := r.Message.(*ringdv1.DeleteRequest)

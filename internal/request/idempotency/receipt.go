@@ -41,8 +41,8 @@ type requestReceipt struct {
 	Answer    []byte `json:"answer,omitempty"`
 	// Unmet is the error message if the request's condition failed. Once it is set, no attempt was or will be applied.
 	Unmet string `json:"unmet,omitempty"`
-	// UnmetCode and UnmetField hold ErrorDetail.Code and ErrorDetail.Field, if the request failed
-	// because the value was missing or could not be patched.
+	// UnmetCode and UnmetField hold ErrorDetail.Code and ErrorDetail.Field of that error. Without a code,
+	// it is a failed precondition.
 	UnmetCode  int32  `json:"unmet_code,omitempty"`
 	UnmetField string `json:"unmet_field,omitempty"`
 }
@@ -128,15 +128,15 @@ func (r requestReceipt) refused(unmet string, speaksForAll bool) requestReceipt 
 	return r
 }
 
-// refusedFinally returns r updated for a final rejection: the error err applies to this attempt and
-// to every other attempt of the request.
-func (r requestReceipt) refusedFinally(err error) requestReceipt {
+// refusedBy is like r.refused, for an error that the key's value has caused.
+func (r requestReceipt) refusedBy(err error, speaksForAll bool) requestReceipt {
 	d := checks.Detail(err)
-	if !r.hasOutcome() && d.Code != checks.CodePrecondition {
-		r.UnmetCode = d.Code
-		r.UnmetField = d.Field
+	after := r.refused(d.Message, speaksForAll)
+	if after.hasOutcome() && !r.hasOutcome() {
+		after.UnmetCode = d.Code
+		after.UnmetField = d.Field
 	}
-	return r.refused(d.Message, true)
+	return after
 }
 
 // refusal reconstructs the error with which the request was rejected, from r.Unmet and its related

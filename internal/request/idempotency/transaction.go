@@ -37,3 +37,5 @@ func isRefusal(answer proto.Message) bool {
 	r, ok := answer.(*ringdv1.TransactResponse)
 	return ok && !r.GetCommitted()
 }
+
+func isPatch(op *ringdv1.TransactRequest_Operation) bool { return op.GetPatch() != nil }

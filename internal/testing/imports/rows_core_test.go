@@ -126,6 +126,11 @@ var coreRows = []row{
 		within: []string{"api/ringd/v1"},
 	},
 	{
+		folder: "internal/format/jsonpatch", pure: true, std: pureBans,
+		why:     "jsonpatch edits JSON, for the member that checks a patch and the vnode that applies it",
+		outside: []string{gjson},
+	},
+	{
 		folder: "internal/format/lockrecord", pure: true, std: pureBans,
 		why: "lockrecord is the format of a lock, for clients and members alike",
 	},
@@ -225,7 +230,7 @@ var coreRows = []row{
 		within: []string{
 			"vnode/internal/readset", "vnode/internal/scan", "ring/...", "causal/...", "crdt/...", "replica/...", "register", "storage", "vnode/batch", "vnode/cache",
 			"vnode/internal/view", "vnode/internal/records", "vnode/internal/history", "vnode/internal/indexes", "vnode/internal/changelog",
-			"vnode/internal/hints", "vnode/internal/keylog", "vnode/internal/tree", "vnode/internal/versions", "internal/format/mergepatch", "internal/format/term",
+			"vnode/internal/hints", "vnode/internal/keylog", "vnode/internal/tree", "vnode/internal/versions", "internal/format/jsonpatch", "internal/format/mergepatch", "internal/format/term",
 			"vnode/internal/memberindex",
 		},
 		outside: []string{xxhash},

@@ -128,7 +128,7 @@ var servingRows = []row{
 		within: []string{
 			"api/ringd/v1", "causal", "cluster/account", "cluster/state", "crdt", "internal/access/admission",
 			"internal/access/audit", "internal/access/guard", "internal/base/clock", "internal/base/memory", "internal/base/pause",
-			"internal/feed", "internal/format/counts", "internal/format/lockrecord", "internal/format/mergepatch",
+			"internal/feed", "internal/format/counts", "internal/format/lockrecord", "internal/format/jsonpatch", "internal/format/mergepatch",
 			"internal/format/redisdb", "internal/format/resp", "internal/format/term", "internal/ordered",
 			"internal/redis/command", "internal/redis/group", "internal/redis/store", "internal/request/checks",
 			"internal/request/feeds", "internal/request/idempotency", "internal/request/keyio",

@@ -44,7 +44,7 @@ func (t *transaction) snapshot() (_ Result, isSnapshot bool, _ error) {
 		}
 		if !slices.ContainsFunc(t.keys,
 			func(k replica.Key) bool { return versionOf(first[k]) != versionOf(second[k]) }) {
-			states, err := t.statesAfter(first, nil)
+			states, err := t.statesAfter(first, nil, nil)
 			return Result{States: states}, true, err
 		}
 	}
@@ -119,9 +119,10 @@ func (t *transaction) failedIn(found readResults) (failed []int) {
 }
 
 // statesAfter computes Result.States, the state of each operation's key after that operation. The
-// read results must cover every key that the request reads before writing it.
+// read results must cover every key that the request reads before writing it. The map is the result
+// of readPatched.
 func (t *transaction) statesAfter(
-	before readResults, versionAt func(replica.Key) causal.Ballot,
+	before readResults, patched map[replica.Key]*causal.Sibling, versionAt func(replica.Key) causal.Ballot,
 ) ([]*causal.Sibling, error) {
 	states := make([]*causal.Sibling, len(t.request.Operations))
 	bytesLeft := BytesMax
@@ -130,6 +131,11 @@ func (t *transaction) statesAfter(
 		op := &t.request.Operations[i]
 		if !op.IsGet {
 			s := op.Sibling(causal.HLC(0).Next(t.TimeReached()))
+			if staged := patched[op.Key]; staged != nil {
+				s = *staged
+			} else if op.Patch != nil && op.Patch.KeepsExpiry {
+				s.Expiry = 0 // only the key's leader knows it
+			}
 			s.State = &causal.State{Version: versionAt(op.Key)}
 			s.Tombstone = s.Tombstone || s.Expired(t.TimeReached().UnixMilli())
 			written[op.Key] = &s

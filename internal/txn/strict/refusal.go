@@ -39,10 +39,11 @@ func (t *transaction) refusal() (Result, error) {
 	}
 	failed, unasked := t.failedInVerdicts()
 	isPermanent := func(i int) bool { return r.Conditions[i].Kind == replica.IfVersion }
+	hasCause := len(failed) > 0 || t.patchErr != nil
 	switch {
-	case len(failed) == 0 && primary.Outcome == replica.OutcomeRefused:
+	case !hasCause && primary.Outcome == replica.OutcomeRefused:
 		// An earlier attempt was rejected, and the transaction's primary (deciding) key has recorded that.
-	case len(failed) == 0:
+	case !hasCause:
 		return Result{}, replica.Errorf(replica.KindInternal, "an owner has refused a transaction without a reason")
 	case r.Repeated && r.isWritten(t.keys[0]) && !slices.ContainsFunc(failed, isPermanent):
 		isCommitted, err := t.storeRefusal()
@@ -58,6 +59,10 @@ func (t *transaction) refusal() (Result, error) {
 		return Result{}, err
 	}
 	failed = append(failed, t.failedIn(found)...)
+	if len(failed) == 0 && t.patchErr != nil {
+		t.patchErr.Final = r.Repeated // the primary has stored the refusal
+		return Result{}, t.patchErr
+	}
 	if len(failed) == 0 {
 		return Result{}, errRefusedEarlier
 	}

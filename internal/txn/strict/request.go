@@ -45,8 +45,8 @@ type Condition struct {
 	replica.Condition
 }
 
-// An Operation is a get, a put or a delete. Only the fields Key, Delete, Value, ContentType, Meta
-// and Expiry of the embedded Write are used.
+// An Operation is a get, a put, a patch or a delete. Only the fields Key, Delete, Value, Patch,
+// ContentType, Meta and Expiry of the embedded Write are used.
 type Operation struct {
 	IsGet bool
 	replica.Write
@@ -61,7 +61,7 @@ type Result struct {
 	// then empty.
 	IsReplay bool
 	// States[i] is the state of operation i's key just after that operation, or nil if the key has no
-	// value.
+	// value. Only the state of a get is complete: of the others, use the version.
 	States []*causal.Sibling
 }
 
@@ -118,7 +118,7 @@ func (r *Request) isDecisive(k replica.Key) bool { return r.versionOf(k) != 0 &&
 
 func (r *Request) isWritten(k replica.Key) bool { return r.writeOf(k) != nil }
 
-// writeOf returns the put or deletion of k, or nil.
+// writeOf returns the write of k, or nil.
 func (r *Request) writeOf(k replica.Key) *replica.Write {
 	for i := range r.Operations {
 		if op := &r.Operations[i]; !op.IsGet && op.Key == k {

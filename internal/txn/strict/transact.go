@@ -16,6 +16,8 @@ type transaction struct {
 	// verdicts holds the answer to each lock request of the current attempt that was granted or
 	// rejected.
 	verdicts map[replica.Key]replica.StepAnswer
+	// patchErr is the error of a patch that has failed in the current attempt, or nil.
+	patchErr *replica.Error
 }
 
 // Transact executes a transaction. Its error says whether the transaction may have been applied.
@@ -55,6 +57,7 @@ func (t *transaction) withLocks() (result Result, err error) {
 func (t *transaction) attempt(a *txn.Attempt) ([]*causal.Sibling, error) {
 	a.Lease += t.request.Slack()
 	t.verdicts = make(map[replica.Key]replica.StepAnswer, len(t.keys))
+	t.patchErr = nil
 	if err := a.Lock(t.keys); err != nil {
 		if errors.Is(err, txn.ErrRefused) {
 			// Check that the primary (the key that decides the commit) is still locked. If not, the
@@ -71,7 +74,11 @@ func (t *transaction) attempt(a *txn.Attempt) ([]*causal.Sibling, error) {
 	if err != nil {
 		return nil, err
 	}
-	states, err := t.statesAfter(found, a.Ticket)
+	patched, err := t.readPatched()
+	if err != nil {
+		return nil, err
+	}
+	states, err := t.statesAfter(found, patched, a.Ticket)
 	if err != nil {
 		return nil, err
 	}
@@ -90,6 +97,7 @@ func (t *transaction) Take(steps []txn.Step) []txn.StepResult {
 		}
 	}
 	answers := t.take(writes)
+	t.refuseFailedPatches(writes, answers)
 	for i, a := range answers {
 		if steps[i].Kind == replica.StepLock && a.Err == nil && a.Outcome != replica.OutcomeBlocked {
 			t.verdicts[steps[i].Key] = a.StepAnswer
@@ -118,6 +126,7 @@ func (t *transaction) complete(w *replica.Write) {
 	if step.Stages {
 		w.Delete = own.Delete
 		w.Value = own.Value
+		w.Patch = own.Patch
 		w.ContentType = own.ContentType
 		w.Meta = own.Meta
 		w.Expiry = own.Expiry

@@ -10,7 +10,6 @@ import (
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
-	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 )
 
@@ -22,7 +21,7 @@ func putCommand(ctl *cli.Session) *cobra.Command {
 		ifAbsent  bool
 		overwrite bool
 		stored    valueFlags
-		answer    string
+		answer    returnFlag
 	)
 	cmd := &cobra.Command{
 		Use: "put BUCKET KEY [VALUE | --file FILE | -]", SuggestFor: []string{"write", "store"},
@@ -80,14 +79,9 @@ siblings as --return asked.`,
 			if overwrite {
 				options = append(options, client.Overwrite())
 			}
-			switch answer {
-			case "nothing":
-			case "head":
-				options = append(options, client.ReturnHead())
-			case "body":
-				options = append(options, client.ReturnBody())
-			default:
-				return exit.Usagef("--return %q: use nothing, head or body", answer)
+			options, err = answer.appendOption(options)
+			if err != nil {
+				return err
 			}
 			value, err := stored.read(ctl, cmd, args[2:])
 			if err != nil {
@@ -117,15 +111,13 @@ siblings as --return asked.`,
 	write.Define(cmd)
 	replaces.define(cmd)
 	stored.define(cmd, "value", ttlOfType)
+	stored.defineKeepTTL(cmd)
 	f.BoolVar(&ifAbsent, "if-absent", false, "refuse the write if the key has a value")
 	f.BoolVar(&overwrite, "overwrite", false, "replace what the key has, seen or not")
-	f.StringVar(&answer, "return", "nothing",
-		"what the key has after the write: nothing, head (without values) or body")
+	answer.define(cmd)
 	cmd.MarkFlagsMutuallyExclusive("if-absent", "if-match", "overwrite")
 	cmd.MarkFlagsMutuallyExclusive("if-absent", "if-exists")
 	cmd.MarkFlagsMutuallyExclusive("context", "overwrite")
-	cli.Must(cmd.RegisterFlagCompletionFunc("return",
-		cobra.FixedCompletions([]string{"nothing", "head", "body"}, cobra.ShellCompDirectiveNoFileComp)))
 	return cmd
 }
 

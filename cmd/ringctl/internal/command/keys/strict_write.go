@@ -29,7 +29,7 @@ func (f *contextFlags) checkStrict(ctx context.Context, cmd *cobra.Command, b *c
 // Hints shown when a write to a strict (linearizable) key may or may not have been applied.
 const (
 	unknownPutAdvice    = "read the key and see whether the value is your own: repeating the put could replace a newer value"
-	unknownPatchAdvice  = "read the key and see whether its fields have changed: repeating the patch could replace newer ones"
+	unknownPatchAdvice  = "read the key and see whether its fields have changed: repeating the patch could replace newer ones, or count twice"
 	unknownDeleteAdvice = "read the key and see whether the old value is gone: repeating the delete could remove a newer value"
 )
 

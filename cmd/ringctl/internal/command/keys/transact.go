@@ -33,13 +33,16 @@ Each step is a word and its arguments:
   if-value BUCKET KEY VALUE       the key has this value
   if-exists BUCKET KEY            the key has a value
   if-absent BUCKET KEY            the key has no value
-  put BUCKET KEY VALUE            with --content-type, --meta and --ttl
+  put BUCKET KEY VALUE            with --content-type, --meta, --ttl and --keep-ttl
+  patch BUCKET KEY PATCH          a merge patch, with the same flags
+  json-patch BUCKET KEY PATCH     a JSON Patch: see "ringctl patch --help"
   delete BUCKET KEY
   get BUCKET KEY                  prints the version and the value
   bucket-type NAME                replaces --bucket-type for the steps after it
 
 Conditions are checked before all operations. If one fails, the exit code is 6, and
-the message names it. Put -- before the steps if a value begins with a minus sign.
+the message names it. The same holds for a patch that fails. Put -- before the steps
+if a value begins with a minus sign.
 
 With "-o json" it prints {"results":[...]}, one for each operation. That of a get is
 what "ringctl get" prints. If an earlier attempt has committed and its answer was
@@ -77,6 +80,7 @@ the failed conditions, from 0, in "failed_conditions".`,
 	}
 	key.Define(ctl, cmd)
 	stored.defineAttributes(cmd, ttlOfType)
+	stored.defineKeepTTL(cmd)
 	cmd.Flags().StringVar(&delivery, "delivery", "at-least-once",
 		"at-least-once, or exactly-once, which allows another attempt after a lost answer")
 	return cmd
@@ -97,6 +101,8 @@ var stepArguments = map[string][]string{
 	"if-exists":   {"BUCKET", "KEY"},
 	"if-absent":   {"BUCKET", "KEY"},
 	"put":         {"BUCKET", "KEY", "VALUE"},
+	"patch":       {"BUCKET", "KEY", "PATCH"},
+	"json-patch":  {"BUCKET", "KEY", "PATCH"},
 	"delete":      {"BUCKET", "KEY"},
 	"get":         {"BUCKET", "KEY"},
 	"bucket-type": {"NAME"},
@@ -154,6 +160,12 @@ func transactionOf(
 		case "put":
 			t.Then = append(t.Then, b.PutOp(s.Key, s.value, options...))
 			operations = append(operations, s)
+		case "patch":
+			t.Then = append(t.Then, b.PatchOp(s.Key, s.value, options...))
+			operations = append(operations, s)
+		case "json-patch":
+			t.Then = append(t.Then, b.JSONPatchOp(s.Key, s.value, options...))
+			operations = append(operations, s)
 		case "delete":
 			t.Then = append(t.Then, b.DeleteOp(s.Key))
 			operations = append(operations, s)
@@ -197,6 +209,8 @@ func printCommitted(ctl *cli.Session, operations []transactionStep, done client.
 		switch name := printing.Name(s.Key) + " in " + printing.Name(s.Bucket); {
 		case s.word == "put":
 			fmt.Fprintf(ctl.Out, "put %s as version %d\n", name, result.Version)
+		case s.word == "patch", s.word == "json-patch":
+			fmt.Fprintf(ctl.Out, "patched %s as version %d\n", name, result.Version)
 		case s.word == "delete":
 			fmt.Fprintf(ctl.Out, "deleted %s\n", name)
 		case len(result.Siblings) == 0:

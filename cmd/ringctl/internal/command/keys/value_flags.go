@@ -17,6 +17,7 @@ type valueFlags struct {
 	contentType string
 	metadata    []string
 	ttl         time.Duration
+	keepsTTL    bool
 	file        string
 	what        string // name of the argument that --file replaces: "value" or "patch"
 }
@@ -36,6 +37,12 @@ func (f *valueFlags) defineAttributes(cmd *cobra.Command, ttlDefault string) {
 	flags.DurationVar(&f.ttl, "ttl", 0, "lifetime of the value, such as 90s or 12h (default: "+ttlDefault+")")
 }
 
+// defineKeepTTL registers --keep-ttl on cmd.
+func (f *valueFlags) defineKeepTTL(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&f.keepsTTL, "keep-ttl", false,
+		"a strict key that has a value keeps its expiry, and --ttl is only for a new key")
+}
+
 const ttlOfType = "as the bucket type says"
 
 func (f *valueFlags) options(cmd *cobra.Command) ([]client.PutOption, error) {
@@ -50,6 +57,9 @@ func (f *valueFlags) options(cmd *cobra.Command) ([]client.PutOption, error) {
 			return nil, exit.Usagef("--ttl %v: it has to be above 0; leave it out for the default", f.ttl)
 		}
 		options = append(options, client.WithTTL(f.ttl))
+	}
+	if f.keepsTTL {
+		options = append(options, client.KeepTTL())
 	}
 	return options, nil
 }
@@ -82,4 +92,26 @@ func metadataOf(pairs []string) (map[string]string, error) {
 		m[name] = value
 	}
 	return m, nil
+}
+
+// returnFlag says what the answer to a write has.
+type returnFlag string
+
+func (f *returnFlag) define(cmd *cobra.Command) {
+	cmd.Flags().StringVar((*string)(f), "return", "nothing",
+		"what the key has after the write: nothing, head (without values) or body")
+	cli.Must(cmd.RegisterFlagCompletionFunc("return",
+		cobra.FixedCompletions([]string{"nothing", "head", "body"}, cobra.ShellCompDirectiveNoFileComp)))
+}
+
+func (f *returnFlag) appendOption(options []client.PutOption) ([]client.PutOption, error) {
+	switch *f {
+	case "nothing":
+		return options, nil
+	case "head":
+		return append(options, client.ReturnHead()), nil
+	case "body":
+		return append(options, client.ReturnBody()), nil
+	}
+	return nil, exit.Usagef("--return %q: use nothing, head or body", *f)
 }
