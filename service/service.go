@@ -38,7 +38,8 @@ type Options struct {
 	OnceWindow time.Duration
 	// QueueMax bounds the calls that wait for one entity. The default is 256, about a second's work.
 	QueueMax int
-	// CallsMax limits the service's queued and running calls. The default is 4,096.
+	// CallsMax limits the service's queued and running calls. Timers may use three quarters of it. The
+	// default is 4,096.
 	CallsMax int
 	// EntitiesMax bounds the entities in memory. At the limit, the least recently used entity is
 	// unloaded. The default is 100,000, which is some 50 MB with small states.
@@ -122,7 +123,8 @@ func (s *Service[S]) Definition() *entity.Definition {
 
 // OnTimer sets the handler for the timers of a [Strict] service. The handler receives the name of
 // the timer that fired, which has already been removed. If it returns an error, its changes are
-// discarded, and the timer fires again ten seconds later.
+// discarded, and the timer fires again ten seconds later. A timer that crashes its member is delayed
+// more each time.
 func (s *Service[S]) OnTimer(handler func(ctx context.Context, e *Entity[S], timer string) error) {
 	s.def.OnTimer = func(ctx context.Context, e any, timer string) error { return handler(ctx, e.(*Entity[S]), timer) }
 }

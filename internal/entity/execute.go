@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -44,6 +45,7 @@ func (r *serviceRunner) runCall(
 	if ctx.Err() != nil {
 		return replica.CallAnswer{}, errNotBegun
 	}
+	t.stage.Store(stageStore)
 	ctx, end := r.host.tracer.BeginCall(ctx, t.traceparent, r.def.Name, t.Method)
 	var answer replica.CallAnswer
 	err := r.ensureTypes(ctx)
@@ -54,6 +56,9 @@ func (r *serviceRunner) runCall(
 		if kind := replica.KindOf(err); kind == replica.KindUnavailable || kind == replica.KindOverloaded {
 			err = errAborted(err) // otherwise the client would retry an at-most-once call
 		}
+	}
+	if err != nil && replica.KindOf(err) == replica.KindInternal {
+		r.problems.add(reading.EntityFailing, t.Key, t.Method+" panics, or its state or result is unusable")
 	}
 	end(answer.Failed, err)
 	return answer, err
@@ -149,7 +154,7 @@ func (r *serviceRunner) runHandler(
 		})
 		hasReturned = true
 	})
-	<-ended
+	r.awaitHandler(ctx, name, ended)
 	if !hasReturned && !isAborted(ctx) {
 		err = r.reportPanic(name, "runtime.Goexit")
 	}

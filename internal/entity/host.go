@@ -58,6 +58,9 @@ type Host struct {
 	time    func() clock.Span
 	random  func() uint64
 	runners map[string]*serviceRunner
+	// id is random, and so differs after a restart. started is the time of NewHost.
+	id      uint64
+	started time.Time
 
 	// calls tracks the goroutines that run handlers. Their contexts derive from h.ctx.
 	calls  *gate.Gate
@@ -79,6 +82,8 @@ func NewHost(c Config) *Host {
 		tracer:     c.Tracer,
 		time:       c.Time,
 		random:     c.Random,
+		id:         rand.Uint64(),
+		started:    clock.Now(),
 		runners:    make(map[string]*serviceRunner),
 		calls:      gate.New(),
 		background: gate.New(),

@@ -37,12 +37,12 @@ func (r *serviceRunner) beginInPartition(t *queuedCall) error {
 		})
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.addCallsLocked(-1)
+		r.addCallsLocked(t, -1)
 		t.finish(answer, err)
 	}) {
 		return ErrNotRunning
 	}
-	r.addCallsLocked(1)
+	r.addCallsLocked(t, 1)
 	return nil
 }
 

@@ -20,6 +20,8 @@ type entityRecord struct {
 	// later than any of them, and the index contains Wake. After a restore, the index lacks Wake until
 	// it is repaired.
 	Wake wakeUpEntry `json:"wake,omitzero"`
+	// Attempts has the overdue timers whose handlers have begun and have stored no outcome, by name.
+	Attempts map[string]attempt `json:"attempts,omitempty"`
 	dedupLog
 }
 

@@ -4,6 +4,7 @@ import (
 	"container/list"
 	"context"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -24,6 +25,9 @@ type serviceRunner struct {
 	timers  *timerScheduler // nil if the service has no OnTimer handler
 	// hasTypes is set once the service's bucket types are known to exist.
 	hasTypes atomic.Bool
+	// isAlwaysLoadable is true if the type of the state makes checkLoadable unnecessary.
+	isAlwaysLoadable bool
+	problems         problemTracker
 
 	mu struct {
 		sync.Mutex
@@ -34,6 +38,9 @@ type serviceRunner struct {
 		idle list.List
 		// calls counts the calls that wait or run.
 		calls int
+		// slowWakeUps is for entities whose last timer was slow, and wakeUps for all others. Together they
+		// leave a quarter of CallsMax to clients.
+		wakeUps, slowWakeUps wakeUpQuota
 	}
 }
 
@@ -58,6 +65,9 @@ type entity struct {
 	// idle is the entity's element of serviceRunner.mu.idle. It is nil from the arrival of a call
 	// until the queue is empty, so an entity with calls is never unloaded.
 	idle *list.Element
+
+	// hasSlowTimer is true if the handler of the entity's last timer ran for slowAfter or longer.
+	hasSlowTimer atomic.Bool
 }
 
 // queuedCall is a call that is queued or running.
@@ -75,6 +85,10 @@ type queuedCall struct {
 	// outbox holds the topic messages that the handler published in its last run, if that run
 	// succeeded.
 	outbox outbox
+	// quota is the quota that a wake-up counts against, and nil for other calls. stage says what a
+	// wake-up waits for.
+	quota *wakeUpQuota
+	stage atomic.Int32
 
 	done   chan struct{} // closed when answer and err are set
 	answer replica.CallAnswer
@@ -89,6 +103,11 @@ func (t *queuedCall) finish(answer replica.CallAnswer, err error) {
 func newServiceRunner(h *Host, def *Definition, m *metrics.Service) *serviceRunner {
 	r := &serviceRunner{host: h, def: def, metrics: m}
 	r.mu.entities = make(map[ring.PartitionID]map[string]*entity)
+	r.mu.wakeUps.limit = max(def.Limits.CallsMax/2, 1)
+	r.mu.slowWakeUps.limit = max(def.Limits.CallsMax/4, 1)
+	r.problems.r = r
+	_, state := def.New(&Handle{runner: r})
+	r.isAlwaysLoadable = def.Kind != Strict || isAlwaysLoadable(reflect.TypeOf(state))
 	if def.OnTimer != nil {
 		r.timers = newTimerScheduler(r)
 	}
@@ -126,6 +145,9 @@ func (r *serviceRunner) call(
 	if err != nil {
 		return answer, err
 	}
+	if t.isWakeUp() {
+		return answer, awaitWakeUp(ctx, awaited, awaited != t)
+	}
 	select {
 	case <-awaited.done:
 		return awaited.answer, awaited.err
@@ -134,7 +156,12 @@ func (r *serviceRunner) call(
 	if r.withdraw(p, t) {
 		return answer, errNotBegun
 	}
-	return answer, &replica.Error{
+	return answer, errNotEnded(ctx)
+}
+
+// errNotEnded returns the error of a call that goes on after its caller's context has ended.
+func errNotEnded(ctx context.Context) error {
+	return &replica.Error{
 		Kind:         replica.KindUnknown,
 		MaybeApplied: true,
 		Message:      "the call has not ended in time: " + context.Cause(ctx).Error(),
@@ -188,6 +215,11 @@ func (r *serviceRunner) enqueue(p ring.PartitionID, t *queuedCall) (*queuedCall,
 			return e.queue[i], nil
 		}
 	}
+	if t.isWakeUp() {
+		if original, err := r.admitWakeUpLocked(e, t); original != nil || err != nil {
+			return original, err
+		}
+	}
 	err := r.checkCallsLocked()
 	if err == nil && e == nil {
 		e, err = r.addEntityLocked(p, t.Key)
@@ -233,7 +265,7 @@ func (r *serviceRunner) appendLocked(e *entity, t *queuedCall) error {
 	}
 	e.queue = append(e.queue, t)
 	e.isWorking = true
-	r.addCallsLocked(1)
+	r.addCallsLocked(t, 1)
 	return nil
 }
 
@@ -251,7 +283,7 @@ func (r *serviceRunner) withdraw(p ring.PartitionID, t *queuedCall) bool {
 		return false
 	}
 	e.queue = slices.Delete(e.queue, i, i+1)
-	r.addCallsLocked(-1)
+	r.addCallsLocked(t, -1)
 	t.finish(replica.CallAnswer{}, errNotBegun)
 	return true
 }
@@ -263,7 +295,11 @@ func (r *serviceRunner) checkCallsLocked() error {
 	return nil
 }
 
-func (r *serviceRunner) addCallsLocked(n int) {
+// addCallsLocked adds n, which is 1 or -1, to each count of calls that includes t.
+func (r *serviceRunner) addCallsLocked(t *queuedCall, n int) {
+	if t.quota != nil {
+		t.quota.used += n
+	}
 	r.mu.calls += n
 	r.metrics.Calls.Set(float64(r.mu.calls))
 }
@@ -360,6 +396,6 @@ func (e *entity) finishFirstLocked(answer replica.CallAnswer, err error) {
 	e.queue[0] = nil
 	e.queue = e.queue[1:]
 	e.begun--
-	e.runner.addCallsLocked(-1)
+	e.runner.addCallsLocked(t, -1)
 	t.finish(answer, err)
 }

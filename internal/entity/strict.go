@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -210,7 +211,10 @@ func (e *entity) outcome(before entityRecord, hasFailed bool) (entityRecord, err
 			next.State = nil
 		}
 	}
-	return next, nil
+	if bytes.Equal(next.State, before.State) {
+		return next, nil
+	}
+	return next, e.runner.checkLoadable(e.Key, next.State)
 }
 
 // store writes the given record with a compare-and-swap. It returns errWriteConflict if the key has
@@ -218,6 +222,7 @@ func (e *entity) outcome(before entityRecord, hasFailed bool) (entityRecord, err
 func (e *entity) store(ctx context.Context, next entityRecord) error {
 	r, window := e.runner, e.runner.def.Limits.OnceWindow
 	next.dedupLog = next.trimmed(r.host.earliest(), window)
+	next = next.withoutCancelledAttempts()
 	if err := e.arm(ctx, &next); err != nil {
 		return err
 	}
@@ -231,6 +236,9 @@ func (e *entity) store(ctx context.Context, next entityRecord) error {
 	}
 	written, err := r.bucket().Put(ctx, e.Key, value, client.IfMatch(e.context),
 		client.ContentType("application/json"), client.WithExpiry(expiry))
+	if errors.Is(err, client.ErrInvalid) {
+		r.problems.add(reading.EntityFailing, e.Key, "its state is too large")
+	}
 	if errors.Is(err, client.ErrPrecondition) {
 		return errWriteConflict
 	} else if err != nil {

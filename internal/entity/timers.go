@@ -13,6 +13,7 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -29,9 +30,12 @@ const (
 	// that polls the timer index fires it.
 	overdueAfter = time.Second
 	// scheduledMax limits the wake-ups that have an in-memory timer, and firingMax limits those that
-	// fire concurrently. Further wake-ups wait in the timer index.
+	// the scheduler waits for. Further wake-ups wait in the timer index.
 	scheduledMax = 8192
 	firingMax    = 256
+	// refusedPause is how long a wake-up that was refused for overload still counts against firingMax.
+	// Without it, the polls would go through a backlog as fast as it can be refused.
+	refusedPause = 100 * time.Millisecond
 	// reportAfter is how long timers may fail for a transient reason, such as a member that has
 	// died, before that is reported.
 	reportAfter = 10 * time.Second
@@ -156,7 +160,9 @@ func (t *timerScheduler) run(ctx context.Context) {
 			var failures failureTracker
 			for {
 				pause, err := t.poll(ctx, n)
-				failures.record(ctx, t.r, err)
+				if failures.record(ctx, t.r, err) {
+					t.r.problems.add(reading.TimersLate, "", "the timer index can't be read")
+				}
 				if !clock.Sleep(ctx, pause) {
 					return
 				}
@@ -198,7 +204,7 @@ func (t *timerScheduler) poll(ctx context.Context, n uint64) (time.Duration, err
 		return pollEvery / 3, nil // these conditions may change, so check again soon
 	}
 	for element, err := range t.shard(n).All(ctx) {
-		w, _, ok := parseElement(element)
+		w, key, ok := parseElement(element)
 		switch {
 		case err != nil:
 			return pollEvery / 3, err
@@ -210,6 +216,9 @@ func (t *timerScheduler) poll(ctx context.Context, n uint64) (time.Duration, err
 		// During a backlog, wait for capacity. If the poll started over instead, wake-ups that keep failing
 		// would starve all later ones.
 		for !t.schedule(element, w, false) {
+			if t.overdue(w) >= reportAfter {
+				t.r.problems.add(reading.TimersLate, key, "too many timers are due")
+			}
 			if !clock.Sleep(ctx, pollEvery/10) {
 				return 0, nil
 			}
@@ -241,12 +250,34 @@ func (t *timerScheduler) fire(ctx context.Context, due dueWakeUp) {
 		Service: t.r.def.Name,
 		Target:  replica.TargetTimers,
 		Key:     key,
-		Method:  "OnTimer",
+		Method:  timerMethod,
 		Body:    []byte(element),
 	}
 	call.Request = causal.RequestID(client.NewRequestID())
 	_, err := t.r.host.router.Call(within, call)
-	if err != nil && ctx.Err() == nil && (isFinal(err) || t.overdue(w) >= reportAfter) {
+	if err == nil || ctx.Err() != nil {
+		return
+	}
+	t.noteFailure(key, w, err)
+	if replica.KindOf(err) == replica.KindOverloaded {
+		clock.Sleep(ctx, refusedPause)
+	}
+}
+
+// fireAgain repeats a wake-up after a delay. It leaves a long delay to the polls, which are less precise.
+func (t *timerScheduler) fireAgain(key string, w wakeUpEntry, delay time.Duration) {
+	if delay <= horizon {
+		time.AfterFunc(delay, func() { t.schedule(w.element(key), w, false) })
+	}
+}
+
+// noteFailure reports that the wake-up w has failed, unless a retry may still be in time.
+func (t *timerScheduler) noteFailure(key string, w wakeUpEntry, err error) {
+	isLate := t.overdue(w) >= reportAfter
+	if isLate {
+		t.r.problems.add(reading.TimersLate, key, "its wake-up fails as "+replica.KindOf(err).String())
+	}
+	if isLate || isFinal(err) {
 		t.reportFailure(key, err)
 	}
 }
@@ -266,8 +297,8 @@ type failureTracker struct {
 	since time.Time // zero if the last attempt has succeeded
 }
 
-// record records the outcome of an attempt.
-func (tr *failureTracker) record(ctx context.Context, r *serviceRunner, err error) {
+// record records the outcome of an attempt, and reports whether the task keeps failing.
+func (tr *failureTracker) record(ctx context.Context, r *serviceRunner, err error) bool {
 	switch {
 	case err == nil || ctx.Err() != nil:
 		tr.since = time.Time{}
@@ -275,5 +306,7 @@ func (tr *failureTracker) record(ctx context.Context, r *serviceRunner, err erro
 		tr.since = clock.Now()
 	case time.Since(tr.since) >= reportAfter:
 		event.TimerIndexFailed.Report(r.host.log, "service", r.def.Name, "error", err.Error())
+		return true
 	}
+	return false
 }

@@ -8,7 +8,9 @@ import (
 	"math"
 	"time"
 
+	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -101,10 +103,29 @@ func (e *entity) wakeUp(ctx context.Context, t *queuedCall) error {
 	if !isDue {
 		return e.storeWoken(e.record)
 	}
+	if delay := e.runner.host.delayAfter(e.record.Attempts[name]); delay > 0 {
+		return e.delayTimer(name, delay)
+	}
+	if err := e.beginAttempt(ctx, name); err != nil {
+		return err
+	}
+	err := e.runTimer(ctx, t, name)
+	if err != nil && err != errWriteConflict && e.hasSlowTimer.Load() {
+		e.runner.timers.noteFailure(e.Key, w, err) // the scheduler has stopped waiting
+	}
+	return err
+}
+
+// runTimer fires the named timer for the wake-up t, and stores the outcome.
+func (e *entity) runTimer(ctx context.Context, t *queuedCall, name string) error {
+	began := clock.Now()
+	t.stage.Store(stageHandler)
 	next, failure := e.fire(ctx, name)
+	t.stage.Store(stageStore)
+	e.hasSlowTimer.Store(time.Since(began) >= slowAfter)
 	messages := e.takeOutbox()
 	if failure == nil {
-		err := e.storeWoken(next)
+		err := e.storeWoken(next.withoutAttempt(name))
 		if err == nil {
 			e.runner.metrics.ObserveTimer(true)
 			e.runner.publish(messages)
@@ -173,7 +194,7 @@ func (r entityRecord) firstDue(passed int64) (name string, isDue bool) {
 
 // fire runs the OnTimer handler for the named timer, and returns the resulting record.
 func (e *entity) fire(ctx context.Context, name string) (entityRecord, error) {
-	answer, err := e.runHandler(ctx, "OnTimer", e.record.Timers, func(ctx context.Context) ([]byte, error) {
+	answer, err := e.runHandler(ctx, timerMethod, e.record.Timers, func(ctx context.Context) ([]byte, error) {
 		e.CancelTimer(name)
 		return nil, e.runner.def.OnTimer(ctx, e.typed, name)
 	})
@@ -192,11 +213,17 @@ func (e *entity) postpone(name string, failure error) error {
 	r := e.runner
 	r.metrics.ObserveTimer(false)
 	event.TimerFailed.Report(r.host.log, "service", r.def.Name, "key", e.Key, "timer", name, "error", failure.Error())
+	r.problems.add(reading.EntityFailing, e.Key, "its timer fails")
 	next, err := e.outcome(e.record, true)
 	if err != nil {
 		return err
 	}
+	return e.storePostponed(next.withoutAttempt(name), name, timerRetry)
+}
+
+// storePostponed stores a record in which the named timer is due after the given delay.
+func (e *entity) storePostponed(next entityRecord, name string, delay time.Duration) error {
 	next.Timers = maps.Clone(next.Timers)
-	next.Timers[name] = r.host.earliest() + timerRetry.Milliseconds()
+	next.Timers[name] = e.runner.host.earliest() + delay.Milliseconds()
 	return e.storeWoken(next)
 }

@@ -44,6 +44,7 @@ func (m *Member) read() *reading.Reading {
 	r.Cluster = m.node.Status()
 	r.Behind = m.node.Behind()
 	r.Clocks = m.node.Clocks()
+	r.Services = m.services.Problems()
 	r.Links = m.peers.Stats()
 	r.Upkeep = m.maintenance.Status()
 	r.Transfers = m.maintenance.ReadTransfers()

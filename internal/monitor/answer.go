@@ -92,11 +92,15 @@ func (m *Monitor) ownOverview(r *ringdv1.OverviewRequest) *ringdv1.OverviewRespo
 	points := m.mu.history.within(now, time.Duration(r.HistorySeconds)*time.Second)
 	for _, a := range m.mu.alarms {
 		_, posted := m.mu.posted[a.ID()]
+		detail := a.Detail
+		if len(last.State.AccountSet().Users) == 0 { // then no grant keeps a caller from any key
+			detail = a.DetailWithKeys()
+		}
 		health.Alarms = append(health.Alarms, &ringdv1.Alarm{
 			Name:          a.Rule.Name,
 			Member:        a.Member,
 			Severity:      severityTo(a.Rule.Severity),
-			Detail:        a.Detail,
+			Detail:        detail,
 			Action:        a.Rule.Action,
 			RaisedSeconds: now.Sub(a.Since).Seconds(),
 			SeenBy:        []string{last.Name()},

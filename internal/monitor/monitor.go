@@ -96,7 +96,7 @@ func (m *Monitor) step(ctx context.Context) {
 	m.mu.Unlock()
 
 	for _, a := range raised {
-		event.AlarmRaised.Report(m.log, append(fieldsOf(a), "detail", a.Detail, "action", a.Rule.Action)...)
+		event.AlarmRaised.Report(m.log, append(fieldsOf(a), "detail", a.DetailWithKeys(), "action", a.Rule.Action)...)
 	}
 	for _, a := range cleared {
 		event.AlarmCleared.Report(m.log, append(fieldsOf(a), "lasted", now.Time.Sub(a.Since).Round(time.Second))...)

@@ -17,6 +17,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
@@ -37,7 +38,8 @@ type world struct {
 		sync.Mutex
 		// away has members that are down, and "b>c" if b can't reach c. A member that hangs keeps its connections.
 		away, hangs, old, diskFull map[string]bool
-		status                     int // of the receiver's answers
+		status                     int                       // of the receiver's answers
+		problems                   []reading.ServiceProblems // of member b
 		posts                      []string
 	}
 }
@@ -96,6 +98,9 @@ func (w *world) read(name string) *reading.Reading {
 	r.State, r.Cluster, r.Clocks, r.Storage = w.agreed, cluster.Status{HasLeader: true}, clock.Verdict{Clocks: 3, Agree: 3}, new(reading.Storage)
 	r.Storage.Disk.Full, r.Requests.Reads.Count = w.mu.diskFull[name], uint64(time.Since(w.began)/(10*time.Millisecond))
 	r.Requests.Reads.UpTo = [len(reading.Bounds)]uint64(slices.Repeat([]uint64{r.Requests.Reads.Count}, len(reading.Bounds)))
+	if name == "b" {
+		r.Services = w.mu.problems
+	}
 	for _, other := range memberNames {
 		p := reading.Peer{ID: idOf(other), Name: other, Alive: !w.mu.hangs[other] && !w.mu.away[other], Link: peer.Stats{Connected: 2}}
 		if w.mu.away[other] || w.mu.away[name+">"+other] {
@@ -129,6 +134,9 @@ func (w *world) RoundTrip(r *http.Request) (*http.Response, error) {
 	var n notification
 	if err := json.NewDecoder(r.Body).Decode(&n); err != nil || n.Cluster != "cluster" || !strings.Contains(n.Text, n.Alarm) || n.Action == "" {
 		w.t.Errorf("the receiver got %+v, %v", n, err)
+	}
+	if strings.Contains(n.Text+n.Detail, "alice") {
+		w.t.Errorf("the receiver got a key: %+v", n)
 	}
 	switch {
 	case w.mu.status == 0 || w.mu.away[n.Sender]:
@@ -202,6 +210,35 @@ func TestHealthMergesTheMembers(t *testing.T) {
 		w.wantHealth("all is well")
 		w.set(w.mu.old, "b", true, 0)
 		w.wantHealth("no alarm so far, but no report from b")
+	})
+}
+
+func TestKeysInAlarmsAreTextAndNotForEveryUser(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.mu.Lock()
+		w.mu.problems = []reading.ServiceProblems{{Service: "s", Kind: reading.HandlerStuck, Count: 2, Oldest: []reading.EntityProblem{
+			{Key: "alice\n\x1b\xff`", Cause: "why"}, {Key: strings.Repeat("x", 1000), Cause: "why"},
+		}}}
+		w.mu.Unlock()
+		time.Sleep(time.Minute)
+		const summary, public = "1 alarm: handler_stuck (b)", "2 in service s (why)"
+		want := public + `: s "alice\n\x1b\xff\x60", s "` + strings.Repeat("x", 100) + `"...`
+		if got := w.wantHealth(summary).Alarms[0].Detail; got != want {
+			t.Errorf("without users, the alarm says %s", got)
+		}
+		w.wantPosts("b: raised handler_stuck (b)")
+		if _, all := w.events(new(ringdv1.EventsRequest)); !strings.Contains(all.String(), "alice") {
+			t.Errorf("no event names the key: %v", all)
+		}
+
+		w.mu.Lock()
+		w.agreed = agreedState(t)
+		w.agreed.Accounts = &account.Set{Users: map[string]account.User{"ann": {}}}
+		w.mu.Unlock()
+		time.Sleep(2 * time.Second)
+		if got := w.wantHealth(summary).Alarms[0].Detail; got != public {
+			t.Errorf("with users, the alarm says %s", got)
+		}
 	})
 }
 

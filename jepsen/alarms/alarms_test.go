@@ -27,6 +27,7 @@ type scenario struct {
 // scenarios start in this order. Those that take longest come first.
 var scenarios = []scenario{
 	{"unwritable_log", unwritableLog, []string{"log_behind"}},
+	{"faulty_handlers", faultyHandlers, []string{"timers_late", "handler_stuck", "entity_failing"}},
 	{"failing_comparisons", failingComparisons, []string{"repair_behind"}},
 	{"waiting_scrub", waitingScrub, []string{"scrub_failing"}},
 	{"unfinished_upgrade", unfinishedUpgrade, []string{"mixed_versions"}},

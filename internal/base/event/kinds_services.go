@@ -8,6 +8,11 @@ var (
 		"the handler of a timer has failed: the timer fires again in ten seconds").perMinute(10)
 	TimerStuck = warning("timer_stuck",
 		"an entity can't be woken up: its timers don't fire until the cause is gone").perMinute(10)
+	TimerInterrupted = warning("timer_interrupted",
+		"a timer has begun and not ended: it is delayed, because it may have crashed its member").perMinute(10)
+	HandlerStuck = warning("handler_stuck",
+		"a handler has not returned although its context has ended: its entity is blocked").perMinute(10)
+	EntityFailing    = warning("entity_failing", "an entity keeps failing").perMinute(10)
 	TimerIndexFailed = warning("timer_index_failed",
 		"the index of a service's timers can't be read or checked: timers may be late").perMinute(1)
 	MessageUndelivered = warning("message_undelivered",

@@ -15,6 +15,7 @@ import (
 	"github.com/ringd/ringd/internal/entity"
 	"github.com/ringd/ringd/internal/member/coordinator"
 	"github.com/ringd/ringd/internal/monitor/metrics"
+	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/internal/monitor/tracing"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/replica"
@@ -111,6 +112,14 @@ func (r *Router) Start(c *client.Client, now *coordinator.TimeOfDay) {
 func (r *Router) Stop() error {
 	if host := r.host.Swap(nil); host != nil {
 		return host.Close()
+	}
+	return nil
+}
+
+// Problems describes the entities at this member that need an operator.
+func (r *Router) Problems() []reading.ServiceProblems {
+	if host := r.host.Load(); host != nil {
+		return host.Problems()
 	}
 	return nil
 }

@@ -158,7 +158,7 @@ var clusterRules = []*Rule{
 func memberUnreachable(f ruleInput) (found []finding) {
 	for _, p := range f.Peers {
 		if !p.Reachable() {
-			found = append(found, finding{p.Name, p.Problem()})
+			found = append(found, finding{member: p.Name, detail: p.Problem()})
 		}
 	}
 	return found
@@ -194,11 +194,11 @@ func gossipBroken(f ruleInput) []finding {
 		if p.Alive {
 			seen++
 		} else if p.Reachable() {
-			found = append(found, finding{p.Name, detail})
+			found = append(found, finding{member: p.Name, detail: detail})
 		}
 	}
 	if seen == 0 && len(found) > 1 { // if gossip sees no other member, this member is the faulty one
-		return []finding{{f.Name(), detail}}
+		return []finding{{member: f.Name(), detail: detail}}
 	}
 	return found
 }
@@ -207,7 +207,7 @@ func logBehind(f ruleInput) (found []finding) {
 	for id, d := range f.Behind {
 		if m, ok := f.State.Members[id]; ok {
 			found = append(found, finding{
-				m.Name, fmt.Sprintf("its raft log has stood still for %s", formatDuration(d)),
+				member: m.Name, detail: fmt.Sprintf("its raft log has stood still for %s", formatDuration(d)),
 			})
 		}
 	}
@@ -235,5 +235,5 @@ func mixedVersions(f ruleInput) []finding {
 		slices.Sort(versions[v])
 		parts = append(parts, fmt.Sprintf("%s at %s", cmp.Or(v, "an earlier release"), joinNames(versions[v])))
 	}
-	return []finding{{"", strings.Join(parts, "; ")}}
+	return []finding{{detail: strings.Join(parts, "; ")}}
 }

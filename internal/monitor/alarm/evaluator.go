@@ -24,11 +24,22 @@ type Alarm struct {
 	Member string
 	// Detail says what was measured when the condition last held.
 	Detail string
+	// Keys names some keys that the alarm is about, if any. Unlike Detail, it is neither for every user
+	// nor for the webhook.
+	Keys string
 	// Since is when the alarm was raised.
 	Since time.Time
 	// Clearing is true if the alarm's condition no longer holds, but Rule.ClearAfter has not yet
 	// passed.
 	Clearing bool
+}
+
+// DetailWithKeys returns the detail for a reader who may see all keys.
+func (a Alarm) DetailWithKeys() string {
+	if a.Keys == "" {
+		return a.Detail
+	}
+	return a.Detail + ": " + a.Keys
 }
 
 // ID identifies an alarm across the cluster. If several members raise alarms with the same ID, they
@@ -112,6 +123,7 @@ func (m *Evaluator) check(now, before *reading.Reading) map[ID]bool {
 				m.watched[id] = &alarmState{Alarm: Alarm{Rule: rule, Member: found.member}}
 			}
 			m.watched[id].Detail, holding[id] = found.detail, true
+			m.watched[id].Keys = found.keys
 		}
 	}
 	return holding

@@ -68,7 +68,7 @@ type Step struct {
 // Rules returns all rules, in the order of the runbook.
 func Rules() []*Rule {
 	return slices.Concat(clusterRules, podRules, stopRules, diskRules, repairRules, loadRules,
-		collectionRules, groupRules, siteRules, backupRules, hostRules)
+		collectionRules, groupRules, serviceRules, siteRules, backupRules, hostRules)
 }
 
 // Raised describes when the alarm is raised, with all delays multiplied by delayFactor.
@@ -96,6 +96,7 @@ func scaled(d time.Duration, delayFactor float64) time.Duration {
 type finding struct {
 	member string // empty for the whole cluster
 	detail string
+	keys   string // see Alarm.Keys
 }
 
 // ruleInput is the input of a rule's check: the member's latest measurements, and those from about
@@ -116,7 +117,7 @@ func about(member string, holds bool, format string, args ...any) []finding {
 	if !holds {
 		return nil
 	}
-	return []finding{{member, fmt.Sprintf(format, args...)}}
+	return []finding{{member: member, detail: fmt.Sprintf(format, args...)}}
 }
 
 // limit returns the threshold that currently applies: the second argument while the alarm is

@@ -50,6 +50,13 @@ func serviceFamilies() []*Family {
 		direct(loadsOpts, typeCounter, "service"), direct(conflictsOpts, typeCounter, "service"),
 		direct(panicsOpts, typeCounter, "service"), direct(timersOpts, typeCounter, "service", "outcome"),
 		direct(messagesOpts, typeCounter, "service", "outcome"),
+		labelled("service_problems", "service,alarm",
+			"Entities with late timers, a stuck handler or repeated failures, by the name of the alarm. A member counts up to 1,000 of each.",
+			func(s *scrape, emit emitFunc) {
+				for _, p := range s.Services {
+					emit(float64(p.Count), p.Service, p.Kind.String())
+				}
+			}),
 		plain("feed_readers", "Streams of change feeds that this member serves.", func(s *scrape) int {
 			return s.FeedReaders
 		}),

@@ -78,6 +78,8 @@ type Reading struct {
 	// Groups is the status of the change feeds' consumer groups. It is set only at the member that
 	// monitors the groups.
 	Groups []feed.GroupStatus
+	// Services has an element for each of the member's services and each kind of problem.
+	Services []ServiceProblems
 	// Sites is the status of the replication links to other sites. One member collects it for the
 	// whole cluster, and it is empty at all others.
 	Sites       []*ringdv1.SiteLink

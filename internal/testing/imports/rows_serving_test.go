@@ -282,10 +282,10 @@ var servingRows = []row{
 		why: "entities reach their states through the client, like any program, and so need no protocol of their own",
 		within: []string{
 			"client", "api/ringd/v1", "causal", "crdt", "replica", "ring", "cluster/state",
-			"internal/base/clock", "internal/base/event", "internal/base/gate", "internal/base/workers", "internal/monitor/metrics", "internal/monitor/tracing", "internal/topic",
+			"internal/base/clock", "internal/base/event", "internal/base/gate", "internal/base/workers", "internal/monitor/metrics", "internal/monitor/reading", "internal/monitor/tracing", "internal/topic",
 		},
 		outside: []string{xxhash, xsync},
-		tests:   []string{"internal/monitor/alarm", "internal/monitor/reading", grpc, protobuf},
+		tests:   []string{"internal/monitor/alarm", grpc, protobuf},
 	},
 	{
 		folder: "internal/kube",
@@ -376,7 +376,7 @@ var servingRows = []row{
 	{
 		folder: "internal/member/services", clock: true,
 		why:    "services routes calls to members, and leaves their execution to entity",
-		within: []string{"api", "client", "cluster", "cluster/state", "internal/entity", "internal/member/coordinator", "internal/monitor/metrics", "internal/monitor/tracing", "internal/peer", "replica", "ring"},
+		within: []string{"api", "client", "cluster", "cluster/state", "internal/entity", "internal/member/coordinator", "internal/monitor/metrics", "internal/monitor/reading", "internal/monitor/tracing", "internal/peer", "replica", "ring"},
 	},
 	{
 		folder: "internal/member/topics", clock: true,

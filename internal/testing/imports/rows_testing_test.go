@@ -123,6 +123,11 @@ var testingRows = []row{
 		outside: []string{grpc, protobuf, cobra, pflag, goFuse, porcupine, xsys},
 	},
 	{
+		folder: "jepsen/alarms/faultymember",
+		why:    "faultymember is the program under test for the alarms of services: it is judged, and judges nothing",
+		within: []string{"service", "daemon"},
+	},
+	{
 		folder: "jepsen/backups",
 		why:    "backups judges by what ringctl lists and restores, and shares no code with the backups",
 		tests:  []string{"jepsen/internal/clockshift", "internal/testing/seaweed", "internal/format/resp", "client", "api/ringd/v1"},

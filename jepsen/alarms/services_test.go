@@ -1,0 +1,38 @@
+package alarms
+
+import (
+	"context"
+	"path/filepath"
+	"time"
+
+	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
+)
+
+func faultyHandlers(t *trial) {
+	t.start(1, proctest.Program(filepath.Join(proctest.Build(t.T, "", "./jepsen/alarms/faultymember"), "faultymember")))
+	call := func(ctx context.Context, key, method string) error {
+		ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+		defer cancel()
+		_, err := t.client.Service("jobs").Call(ctx, key, method, []byte("{}"))
+		return err
+	}
+	wait.For(t.T, "a timer", func(ctx context.Context) error { return call(ctx, "alice", "tick") })
+	t.show(problem{
+		what: "a handler of an entity with a timer hangs, and that of another entity panics",
+		cause: func() {
+			_ = call(t.Context(), "alice", "hang") // these calls fail
+			for range 3 {
+				_ = call(t.Context(), "bob", "panic")
+			}
+		},
+		mend: func() {
+			wait.For(t.T, "the release", func(ctx context.Context) error { return call(ctx, "carol", "release") })
+		},
+		raises: []alarm{
+			{"handler_stuck", "m0", `hang does not return.*jobs "alice"`},
+			{"timers_late", "m0", `jobs "alice"`},
+			{"entity_failing", "m0", `jobs "bob"`},
+		},
+	})
+}
