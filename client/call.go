@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/causal"
 )
 
 // Service is a service that members of the cluster run. Its calls take and return JSON. Package
@@ -43,8 +44,9 @@ func (e *CallError) Is(target error) bool {
 // Call calls a method of the entity (the stateful instance of the service) with the given key, and
 // returns the result. The error is a [*CallError] or an [*Error].
 //
-// The options are [Deliver] and [WithRequestID]. A call is [AtLeastOnce] by default. An
-// [AtMostOnce] call also waits for its result, but is never retried if it may already have run.
+// The options are [Deliver] and [WithRequestID]. A call is [AtLeastOnce] by default: it is sent
+// again if its member fails, but not because it is slow. An [AtMostOnce] call also waits for its
+// result, but is never retried if it may already have run.
 func (s *Service) Call(ctx context.Context, key, method string, body []byte, opts ...WriteOption) ([]byte, error) {
 	op := s.call(key, method, body, opts)
 	op.request.Target = &ringdv1.CallRequest_Key{Key: []byte(key)}
@@ -63,9 +65,15 @@ func (s *Service) CallPartition(
 }
 
 func (s *Service) do(ctx context.Context, op *callOp) ([]byte, error) {
+	if op.takesSeries {
+		op.id = RequestID(s.c.callSeries.Take(op.key.key, time.Now()))
+	}
 	r, err := s.c.do(ctx, op)
 	if err != nil {
-		return nil, err
+		return nil, err // the series ends, because the caller may retry with Error.RequestID
+	}
+	if op.takesSeries {
+		s.c.callSeries.Release(op.key.key, causal.RequestID(op.id))
 	}
 	if failed := r.GetCall().GetError(); failed != nil {
 		return nil, &CallError{Code: failed.Code, Message: failed.Message}
@@ -76,6 +84,8 @@ func (s *Service) do(ctx context.Context, op *callOp) ([]byte, error) {
 type callOp struct {
 	opHeader
 	request ringdv1.CallRequest // template that lacks the request id and the timeout
+	// takesSeries is true if the request id comes from Client.callSeries.
+	takesSeries bool
 }
 
 func (s *Service) call(key, method string, body []byte, opts []WriteOption) *callOp {
@@ -91,11 +101,15 @@ func (s *Service) call(key, method string, body []byte, opts []WriteOption) *cal
 		size:       len(s.name) + len(key) + len(method) + len(body),
 		key:        objectKey{bucketType: s.c.topology.current.Load().services[s.name], bucket: s.name, key: key},
 		typeState:  s.c.serviceState(s.name),
-		resend:     resendUnchanged,
+		resend:     resendCall,
 		invalidErr: checkTexts(textField{"service", s.name}, textField{"method", method}),
 	}}
-	if settings.delivery == AtMostOnce {
+	switch settings.delivery {
+	case AtMostOnce:
 		op.resend = resendNever
+	case ExactlyOnce:
+		op.resend = resendUnchanged
+		op.takesSeries = settings.id == RequestID{}
 	}
 	if settings.w != nil || settings.pw != nil || settings.dw != nil || settings.ifMatch || settings.context != nil {
 		op.invalidErr = cmp.Or(op.invalidErr,
@@ -120,6 +134,7 @@ func (op *callOp) message(timeout time.Duration) *ringdv1.PipelineRequest {
 		Body:      r.Body,
 		Delivery:  r.Delivery,
 		RequestId: op.id[:],
+		Resent:    op.repeated,
 		Timeout:   durationpb.New(timeout),
 	}}}
 }

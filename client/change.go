@@ -14,6 +14,12 @@ func Increment(n int64) Change {
 	return Change{&ringdv1.Change{Change: &ringdv1.Change_Increment{Increment: n}}}
 }
 
+// IsIncrement reports whether c changes a counter. Inside a map, such a change can't be [ExactlyOnce].
+func (c Change) IsIncrement() bool {
+	_, ok := c.change.GetChange().(*ringdv1.Change_Increment)
+	return ok
+}
+
 // Add adds an element to a set.
 func Add(element string) Change {
 	return Change{&ringdv1.Change{Change: &ringdv1.Change_Add{Add: []byte(element)}}}

@@ -308,7 +308,7 @@ func (d *requestDriver) launch(ctx context.Context) {
 			break
 		}
 		d.tried = append(d.tried, e)
-		if d.isLastAttempt() {
+		if d.needsProbe(e, now) {
 			refused = d.awaitAlive(ctx, e)
 			now = d.c.now()
 			if len(d.replies) > 0 {
@@ -375,7 +375,7 @@ func (d *requestDriver) handleReply(
 		if d.reroute == rerouteInFlight {
 			d.typeState.overload.reroutes.helped()
 		}
-		if d.awaitResent(r.response) {
+		if d.awaitResent(r.response) || d.awaitResentCall(r.attempt) {
 			return nil, nil, false
 		}
 		d.abandon()
@@ -395,7 +395,7 @@ func (d *requestDriver) handleReply(
 	default:
 		next = d.retryState.endedResent(r.err)
 	}
-	if next == actionEnd {
+	if next == actionEnd || d.hasCallTimedOut(r.attempt) {
 		d.abandon()
 		return nil, d.retryState.finalError(), true
 	}

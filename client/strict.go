@@ -16,9 +16,12 @@ const (
 	// resendAlways is for requests that can't change a strict key: reads, and changes of data types.
 	resendAlways strictRetryRule = iota
 	// resendUnchanged allows retries, and does not mark them as such (WriteOptions.Repeated). It is
-	// for service calls, and for expiry changes that are conditional on the key's version. At most
-	// one attempt of such a change is applied.
+	// for exactly-once calls, and for expiry changes that are conditional on the key's version. At
+	// most one attempt is applied.
 	resendUnchanged
+	// resendCall is for at-least-once calls. They are never hedged, and their retries are marked
+	// (CallRequest.Resent): see call_resend.go.
+	resendCall
 	// resendNever forbids a retry once an attempt may have been applied. It is for at-most-once
 	// service calls, for unconditional writes, and for writes that only require that the key has a
 	// value, or has none.
@@ -91,7 +94,7 @@ func (t *retryState) needsRepeated(rule strictRetryRule) bool {
 	if rule == resendOnce || rule == resendTransaction {
 		return t.maybeApplied || t.unconfirmed != nil
 	}
-	return rule == resendMatch
+	return rule == resendMatch || rule == resendCall
 }
 
 // isPlain reports whether the key of a write is known not to be strict.

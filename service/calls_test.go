@@ -178,7 +178,9 @@ func TestACallThatWasPushedOutOfTheMemoryIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 5 {
-		accounts.call(t, remote, key, script{Padding: 60 << 10})
+		if _, err := accounts.do.Call(patient(t), remote, key, script{Padding: 60 << 10}, once, idFrom(time.Now())); err != nil {
+			t.Fatal(err)
+		}
 	}
 	_, err := accounts.do.Call(patient(t), remote, key, script{Add: 1}, once, first)
 	wantError(t, err, client.ErrUnknown, "no longer remembers")

@@ -19,6 +19,17 @@ type Entity[S any] struct {
 // Key returns the key of the entity.
 func (e *Entity[S]) Key() string { return e.handle.Key }
 
+// User returns the name of the account that has made the call. It is empty if the cluster requires
+// no login, for calls through a member's own client, such as those of other handlers, and in a
+// timer's handler. It is also empty if a member of a release before 0.6 has forwarded the call, so
+// grant nothing because of an empty name.
+func (e *Entity[S]) User() string { return e.handle.Caller.User }
+
+// RequestID returns the id of the call, which is the caller's if it has used
+// [client.WithRequestID]. It stays the same when the handler is repeated or the call is resent, so
+// use it to make side effects idempotent. It is zero in a timer's handler.
+func (e *Entity[S]) RequestID() client.RequestID { return e.handle.Caller.Request }
+
 // Client returns the client of the member that runs the entity. Use it to call other entities, or
 // to read and write keys. These requests are not rolled back if the handler fails or is
 // repeated.

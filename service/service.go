@@ -32,9 +32,9 @@ type Options struct {
 	Timeout time.Duration
 	// IdleAfter is how long an entity stays in memory without a call. The default is 5 minutes.
 	IdleAfter time.Duration
-	// OnceWindow is how long an entity remembers an exactly-once call. It is at least a minute. The
-	// default of 5 minutes is far longer than it takes for an entity to come back at another
-	// member.
+	// OnceWindow is how long an entity remembers an exactly-once call or a resent one. It is at least
+	// a minute. The default of 5 minutes is far longer than it takes for an entity to come back at
+	// another member.
 	OnceWindow time.Duration
 	// QueueMax bounds the calls that wait for one entity. The default is 256, about a second's work.
 	QueueMax int

@@ -71,14 +71,19 @@ func (c *swallowingConn) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func TestACallPassesOverASilentMember(t *testing.T) {
-	key := keysAt(t, "m3", 1)[0]
-	swallowed.Store(new(cluster.Member("m3").Endpoints().GRPC))
-	defer func() {
+// swallow drops the gateway's messages to a member until the returned function is called.
+func swallow(t *testing.T, member string) (end func()) {
+	swallowed.Store(new(cluster.Member(member).Endpoints().GRPC))
+	return func() {
 		heal := cut(t, gateway) // closes the connections that have lost frames
 		swallowed.Store(nil)
 		heal()
-	}()
+	}
+}
+
+func TestACallPassesOverASilentMember(t *testing.T) {
+	key := keysAt(t, "m3", 1)[0]
+	defer swallow(t, "m3")()
 	if r := accounts.call(t, clientOf(gateway), key, script{Add: 1}); r.N != 2 || r.Member == "m3" {
 		t.Errorf("the call is answered with %+v", r)
 	}

@@ -101,6 +101,7 @@ func (d *Definition) validate() error {
 // Handle is the part of an entity that handlers can reach, besides its state.
 type Handle struct {
 	Key    string
+	Caller Caller
 	runner *serviceRunner
 	// timers maps each timer's name to its due time in Unix milliseconds. It includes the running
 	// handler's changes.

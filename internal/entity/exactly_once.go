@@ -11,10 +11,13 @@ import (
 )
 
 const (
-	// onceCallsMax and onceBytesMax limit an entity's log of exactly-once calls, which is rewritten
-	// with every change of its state.
+	// onceCallsMax and onceBytesMax limit the ids and the answers in an entity's log of
+	// exactly-once calls, which is rewritten with every change of its state.
 	onceCallsMax = 1000
 	onceBytesMax = 256 << 10
+	// futureCallsMax limits the ids in the log whose time has not come yet. It is less than the share
+	// of an idClass, so a full log always has an older id to forget.
+	futureCallsMax = onceCallsMax / 4
 	// onceAnswerBytesMax bounds the answer to one exactly-once call.
 	onceAnswerBytesMax = 64 << 10
 	// clockSkewMax is how far ahead of the cluster's time the timestamp in the request id of an
@@ -25,23 +28,68 @@ const (
 // dedupLog has the answers to an entity's recent exactly-once calls. A request id begins with the
 // time at which the caller generated it.
 //
-// Invariant: every exactly-once call that the entity has run is either listed in the field Calls,
-// or has an id whose timestamp is at most the field Forgotten.
+// Two invariants hold for every exactly-once call that the entity has run:
+//   - Its id, or a later one of its series, is in Calls or Spent, or its timestamp is at most the
+//     cutoff of its class.
+//   - Its id is in Calls, or its timestamp is at most Forgotten. Releases before 0.6 rely on this,
+//     and drop all other fields.
 type dedupLog struct {
 	// Calls is the encoded list of calls, oldest first. Each entry consists of the request id, a byte
 	// that is 1 if the handler failed, the error code, and the response body. The code and the body are
 	// prefixed with their varint length.
 	Calls []byte `json:"calls,omitempty"`
-	// Forgotten is the newest timestamp of any request id that was dropped from the log, in Unix
+	// Forgotten is the newest timestamp of any request id that was dropped from Calls, in Unix
 	// milliseconds.
 	Forgotten int64 `json:"forgotten,omitempty"`
+	// Spent has the ids of the calls whose answers were dropped, one after the other.
+	Spent []byte `json:"spent,omitempty"`
+	// Cutoffs has, for each idClass, the timestamp up to which unknown ids are refused. If it is
+	// zero, Forgotten applies to all classes.
+	Cutoffs [idClasses]int64 `json:"cutoffs,omitzero"`
+	// Resent lists the at-least-once calls that were resent: see resent.go.
+	Resent []byte `json:"resent,omitempty"`
 }
 
-// dedupEntry is one decoded entry of dedupLog.Calls. Its slices alias that buffer.
+const idBytes = len(causal.RequestID{})
+
+// The values of dedupEntry.outcome. dedupLog.Calls has only the first two.
+const (
+	entrySucceeded byte = iota
+	entryFailed
+	entryWithoutAnswer
+)
+
+// dedupEntry is one decoded call of a dedupLog. Its slices alias the log.
 type dedupEntry struct {
 	request    causal.RequestID
-	failed     bool
+	outcome    byte
 	code, body []byte
+	encoded    []byte // the whole entry; nil for an id in dedupLog.Spent
+}
+
+func (c *dedupEntry) unixMilli() int64 { return c.request.Time().UnixMilli() }
+
+func (c *dedupEntry) answer() (replica.CallAnswer, error) {
+	if c.outcome == entryWithoutAnswer {
+		return replica.CallAnswer{}, errAnswerDropped
+	}
+	return replica.CallAnswer{Failed: c.outcome == entryFailed, Code: string(c.code), Body: slices.Clone(c.body)}, nil
+}
+
+var errAnswerDropped = errNotRemembered("the entity has executed the call, but no longer remembers its answer")
+
+func errNotRemembered(message string) error {
+	return &replica.Error{Kind: replica.KindUnknown, MaybeApplied: true, Lasting: true, Message: message}
+}
+
+func encodeCall(request causal.RequestID, a replica.CallAnswer) []byte {
+	outcome := entrySucceeded
+	if a.Failed {
+		outcome = entryFailed
+	}
+	call := append(request[:], outcome)
+	call = append(binary.AppendUvarint(call, uint64(len(a.Code))), a.Code...)
+	return append(binary.AppendUvarint(call, uint64(len(a.Body))), a.Body...)
 }
 
 // cutCall returns the first call in b, and the rest of b. It reports false if there is none, or if b is malformed.
@@ -50,7 +98,7 @@ func cutCall(b []byte) (c dedupEntry, rest []byte, ok bool) {
 		return c, b, false
 	}
 	rest = b[copy(c.request[:], b):]
-	c.failed, rest = rest[0] == 1, rest[1:]
+	c.outcome, rest = rest[0], rest[1:]
 	for _, part := range [...]*[]byte{&c.code, &c.body} {
 		n, size := binary.Uvarint(rest)
 		if size <= 0 || n > uint64(len(rest)-size) {
@@ -58,48 +106,94 @@ func cutCall(b []byte) (c dedupEntry, rest []byte, ok bool) {
 		}
 		*part, rest = rest[size:size+int(n)], rest[size+int(n):]
 	}
+	c.encoded = b[:len(b)-len(rest)]
 	return c, rest, true
 }
 
-// count returns the number of well-formed entries in the log, and any bytes that follow them.
-func (o dedupLog) count() (n int, rest []byte) {
-	for rest = o.Calls; ; n++ {
-		var ok bool
-		if _, rest, ok = cutCall(rest); !ok {
-			return n, rest
+// entries yields the exactly-once calls in the log, first those without an answer.
+func (o dedupLog) entries(yield func(dedupEntry) bool) {
+	for id := range slices.Chunk(o.Spent, idBytes) {
+		if !yield(dedupEntry{request: causal.RequestID(id), outcome: entryWithoutAnswer}) {
+			return
+		}
+	}
+	for c, rest, ok := cutCall(o.Calls); ok; c, rest, ok = cutCall(rest) {
+		if !yield(c) {
+			return
 		}
 	}
 }
 
+func (o dedupLog) count() (n int) {
+	for range o.entries {
+		n++
+	}
+	return n
+}
+
+func isListOfCalls(b []byte) bool {
+	for ok := true; ok; {
+		_, b, ok = cutCall(b)
+	}
+	return len(b) == 0
+}
+
 func (o dedupLog) check() error {
-	if _, rest := o.count(); len(rest) > 0 {
+	if !isListOfCalls(o.Calls) || !isListOfCalls(o.Resent) || len(o.Spent)%idBytes != 0 {
 		return errors.New("decoding entity record: the list of calls is malformed")
 	}
 	return nil
 }
 
+func (o dedupLog) hasCutoffs() bool { return o.Cutoffs != [idClasses]int64{} }
+
+// cutoffs returns the cutoff of each idClass. None is zero.
+func (o dedupLog) cutoffs() [idClasses]int64 {
+	if o.hasCutoffs() {
+		return o.Cutoffs
+	}
+	all := max(o.Forgotten, 1)
+	return [...]int64{all, all, all}
+}
+
 // find returns the recorded answer for the given request id. If it reports false without an error,
 // the call was never executed. The argument now is in Unix milliseconds.
-func (o dedupLog) find(request causal.RequestID, now int64, window time.Duration) (replica.CallAnswer, bool, error) {
-	for c, rest, ok := cutCall(o.Calls); ok; c, rest, ok = cutCall(rest) {
+func (o dedupLog) find(request causal.RequestID, now int64, k retention) (none replica.CallAnswer, found bool, _ error) {
+	class := classOf(request)
+	idTime := request.Time().UnixMilli()
+	isSuperseded := false
+	inFuture := 0
+	for c := range o.entries {
 		if c.request == request {
-			return replica.CallAnswer{Failed: c.failed, Code: string(c.code), Body: slices.Clone(c.body)}, true, nil
+			answer, err := c.answer()
+			return answer, err == nil, err
+		}
+		if class != singleID && c.request.Supersedes(request) {
+			isSuperseded = true
+		}
+		if idTime > now && c.unixMilli() > now {
+			inFuture++
 		}
 	}
-	switch idTime := request.Time().UnixMilli(); {
+	switch {
+	case isSuperseded:
+		return none, false, errNotRemembered("the entity no longer remembers the call, because it was answered before")
 	case idTime > now+clockSkewMax.Milliseconds():
-		return replica.CallAnswer{}, false, replica.Invalid("request_id",
+		return none, false, replica.Invalid("request_id",
 			"has a time in the future: correct the caller's clock, and begin each id with the time, as a UUID of version 7 does")
-	case idTime <= max(o.Forgotten, now-window.Milliseconds()):
-		// The call is too old to tell whether it has run. Comparing with o.Forgotten is not enough,
-		// because that field is lost when the record of a deleted entity expires. So any id older than
+	case idTime <= max(o.cutoffs()[class], now-k.windowOf(class).Milliseconds()):
+		// The call is too old to tell whether it has run. Comparing with the cutoff is not enough,
+		// because that is lost when the record of a deleted entity expires. So any id older than
 		// the window is rejected too.
-		return replica.CallAnswer{}, false, &replica.Error{
-			Kind: replica.KindUnknown, MaybeApplied: true, Lasting: true,
-			Message: "the entity no longer remembers calls as old as this one, so it can't tell whether it has executed it; if the call is new, the caller's clock is behind",
-		}
+		return none, false, errNotRemembered(
+			"the entity no longer remembers calls as old as this one, so it can't tell whether it has executed it; if the call is new, the caller's clock is behind")
+	case inFuture >= futureCallsMax:
+		full := replica.Errorf(replica.KindOverloaded,
+			"the entity remembers %d calls whose ids have a time in the future, which is the limit: correct the caller's clock", inFuture)
+		full.RetryAfter = time.Duration(idTime-now) * time.Millisecond
+		return none, false, full
 	}
-	return replica.CallAnswer{}, false, nil
+	return none, false, nil
 }
 
 // with returns a copy of the log with the given call appended. It returns an error if the answer is
@@ -109,29 +203,21 @@ func (o dedupLog) with(request causal.RequestID, a replica.CallAnswer) (dedupLog
 		return o, permanentErrorf("the result has %d bytes, above the limit of %d for an exactly-once call",
 			len(a.Body), onceAnswerBytesMax)
 	}
-	failed := byte(0)
-	if a.Failed {
-		failed = 1
-	}
-	call := append(request[:], failed)
-	call = append(binary.AppendUvarint(call, uint64(len(a.Code))), a.Code...)
-	call = append(binary.AppendUvarint(call, uint64(len(a.Body))), a.Body...)
-	o.Calls = slices.Concat(o.Calls, call)
+	o.Calls = slices.Concat(o.Calls, encodeCall(request, a))
 	return o, nil
 }
 
-// trimmed returns the log without the calls that are older than window. It drops further calls,
-// oldest first, until the log is within its size limits.
-func (o dedupLog) trimmed(now int64, window time.Duration) dedupLog {
-	for n, _ := o.count(); n > 0; n-- {
-		c, rest, _ := cutCall(o.Calls)
-		idTime := c.request.Time().UnixMilli()
-		if idTime > now-window.Milliseconds() && n <= onceCallsMax && len(o.Calls) <= onceBytesMax {
-			return o
+// joined returns a log that remembers or refuses every call that o or later does.
+func (o dedupLog) joined(later dedupLog) dedupLog {
+	if o.hasCutoffs() || later.hasCutoffs() {
+		o.Cutoffs = o.cutoffs()
+		for class, cutoff := range later.cutoffs() {
+			o.Cutoffs[class] = max(o.Cutoffs[class], cutoff)
 		}
-		o.Calls = rest
-		o.Forgotten = max(o.Forgotten, idTime)
 	}
-	o.Calls = nil
+	o.Calls = slices.Concat(o.Calls, later.Calls)
+	o.Forgotten = max(o.Forgotten, later.Forgotten)
+	o.Spent = slices.Concat(o.Spent, later.Spent)
+	o.Resent = slices.Concat(o.Resent, later.Resent)
 	return o
 }

@@ -60,6 +60,11 @@ func (r *serviceRunner) runCall(
 	if err != nil && replica.KindOf(err) == replica.KindInternal {
 		r.problems.add(reading.EntityFailing, t.Key, t.Method+" panics, or its state or result is unusable")
 	}
+	if err != nil && t.isTooSlow && t.isAtLeastOnce() {
+		final := *replica.AsError(err)
+		final.Lasting = true // otherwise the client would start the slow handler again
+		err = &final
+	}
 	end(answer.Failed, err)
 	return answer, err
 }
@@ -77,6 +82,9 @@ func (e *entity) execute(ctx context.Context, t *queuedCall) (answer replica.Cal
 		return e.executeInMemory(ctx, t)
 	case Merging:
 		answer, err = e.executeMerging(ctx, t)
+		if err == nil && t.Resent {
+			err = e.recordResent(ctx, t, answer)
+		}
 	case Strict:
 		answer, err = e.executeStrict(ctx, t)
 	}
@@ -103,10 +111,17 @@ func (e *entity) forget() {
 // runMethod runs the handler of the call t. The handler sees the given timers as the entity's
 // current ones.
 func (e *entity) runMethod(ctx context.Context, t *queuedCall, timers map[string]int64) (replica.CallAnswer, error) {
+	if answer, ok := e.runner.recent.find(t); ok {
+		e.resetHandle(timers)
+		return answer, nil
+	}
 	t.hasRun = true
+	e.Caller = t.caller()
 	answer, err := e.runHandler(ctx, t.Method, timers, func(ctx context.Context) ([]byte, error) {
 		return e.runner.def.Methods[t.Method](ctx, e.typed, t.Body)
 	})
+	e.Caller = Caller{}
+	t.isTooSlow = errors.Is(ctx.Err(), context.DeadlineExceeded)
 	if o := e.takeOutbox(); err == nil && !answer.Failed {
 		t.outbox = o
 	}
@@ -118,10 +133,15 @@ func (e *entity) runMethod(ctx context.Context, t *queuedCall, timers map[string
 func (e *entity) runHandler(
 	ctx context.Context, name string, timers map[string]int64, handler func(context.Context) ([]byte, error),
 ) (replica.CallAnswer, error) {
+	e.resetHandle(timers)
+	return e.runner.runHandler(context.WithValue(ctx, handleKey{}, &e.Handle), name, handler)
+}
+
+// resetHandle discards what the previous handler has requested.
+func (e *entity) resetHandle(timers map[string]int64) {
 	e.timers = maps.Clone(timers)
 	e.isDeleted = false
 	e.outbox = outbox{}
-	return e.runner.runHandler(context.WithValue(ctx, handleKey{}, &e.Handle), name, handler)
 }
 
 // handleKey is the key of the entity's *Handle in the context of a handler.

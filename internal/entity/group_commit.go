@@ -37,9 +37,10 @@ type completedCall struct {
 }
 
 // mayShare reports whether t may join a group commit. If a group commit conflicts with another
-// write, all its handlers run again, which an at-most-once call does not allow.
+// write, all its handlers run again, which an at-most-once call does not allow. A resent call has
+// to wait for the outcome of its first attempt, which may be in the group.
 func (t *queuedCall) mayShare() bool {
-	return t.Target == replica.TargetEntity && !t.AtMostOnce && !t.needsOwnWrite
+	return t.Target == replica.TargetEntity && !t.AtMostOnce && !t.Resent && !t.needsOwnWrite
 }
 
 // mayShareLocked reports whether the first two calls in the queue may share a write.

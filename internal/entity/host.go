@@ -29,6 +29,9 @@ type Config struct {
 	Tracer  *tracing.Tracer
 	// Time returns the bounds of the current time of day. If it is nil, this machine's clock is taken to be right.
 	Time func() clock.Span
+	// Series returns how long the cluster keeps idempotency keys, and whether all members have
+	// state.CapabilityCallSeries. If it is nil, ids of series get no special treatment.
+	Series func() (keyedWindow time.Duration, isSupported bool)
 	// Random returns a random number, and is safe for concurrent use. If it is nil, math/rand/v2 is used.
 	Random func() uint64
 }
@@ -56,6 +59,7 @@ type Host struct {
 	log     *slog.Logger
 	tracer  *tracing.Tracer
 	time    func() clock.Span
+	series  func() (time.Duration, bool)
 	random  func() uint64
 	runners map[string]*serviceRunner
 	// id is random, and so differs after a restart. started is the time of NewHost.
@@ -81,6 +85,7 @@ func NewHost(c Config) *Host {
 		log:        c.Logger,
 		tracer:     c.Tracer,
 		time:       c.Time,
+		series:     c.Series,
 		random:     c.Random,
 		id:         rand.Uint64(),
 		started:    clock.Now(),
@@ -170,6 +175,7 @@ func errorOf(err error, doing string, writes bool) error {
 		out.MaybeApplied = true
 	case e.Code == client.CodeOverloaded:
 		out.Kind = replica.KindOverloaded
+		out.Field = e.Field // the reason, such as a full disk
 	case e.Code == client.CodeInvalid:
 		out.Kind = replica.KindInvalid
 	}

@@ -15,11 +15,9 @@ func (e *entity) executeInMemory(ctx context.Context, t *queuedCall) (none repli
 		}
 		return none, nil
 	}
-	window := e.runner.def.Limits.OnceWindow
-	if t.Once {
-		if answer, found, err := e.record.find(t.Request, e.runner.host.latest(), window); found || err != nil {
-			return answer, err
-		}
+	r := e.runner
+	if answer, found, err := r.recall(e.record.dedupLog, t); found || err != nil {
+		return answer, err
 	}
 	if e.typed == nil {
 		e.typed, e.state = e.runner.def.New(&e.Handle)
@@ -27,6 +25,10 @@ func (e *entity) executeInMemory(ctx context.Context, t *queuedCall) (none repli
 	answer, err := e.runMethod(ctx, t, nil)
 	if e.isDeleted && err == nil && !answer.Failed {
 		e.typed, e.state = nil, nil
+	}
+	if t.Resent && err == nil {
+		e.record.Resent = append(e.record.Resent, r.resentEntry(t, answer)...)
+		e.record.Resent = trimResent(e.record.Resent, r.host.earliest(), r.def.Limits.OnceWindow)
 	}
 	if !t.Once || replica.KindOf(err) == replica.KindInvalid {
 		return answer, err
@@ -41,6 +43,6 @@ func (e *entity) executeInMemory(ctx context.Context, t *queuedCall) (none repli
 		calls, _ = e.record.with(t.Request, replica.CallAnswer{Failed: true, Body: []byte(tooLarge.Error())})
 		err = tooLarge
 	}
-	e.record.dedupLog = calls.trimmed(e.runner.host.earliest(), window)
+	e.record.dedupLog = calls.trimmed(r.host.earliest(), r.retention())
 	return answer, err
 }

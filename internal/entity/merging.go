@@ -36,7 +36,14 @@ func (e *entity) executeMerging(ctx context.Context, t *queuedCall) (answer repl
 	if err != nil {
 		return replica.CallAnswer{}, err
 	}
-	switch changes := state.takeChanges(); {
+	changes := state.takeChanges()
+	if e.isDeleted || len(changes) > 0 {
+		if recorded, found, err := e.findRecorded(ctx, t); found {
+			e.forget()
+			return recorded, err
+		}
+	}
+	switch {
 	case answer.Failed:
 		e.forget()
 	case e.isDeleted:
@@ -45,7 +52,7 @@ func (e *entity) executeMerging(ctx context.Context, t *queuedCall) (answer repl
 			return e.storedMap().Clear(ctx, client.R(cmp.Or(r, client.Quorum)))
 		})
 	case len(changes) > 0:
-		err = e.storedMap().Update(ctx, changes)
+		err = e.updateMap(ctx, t, changes)
 	}
 	return answer, errorOf(err, "the entity's changes can't be stored", true)
 }

@@ -16,6 +16,7 @@ import (
 // entities of one partition.
 type Partition struct {
 	ID     ring.PartitionID
+	Caller Caller
 	runner *serviceRunner
 }
 
@@ -29,7 +30,7 @@ func (r *serviceRunner) beginInPartition(t *queuedCall) error {
 	}
 	if !r.host.calls.Go(func() {
 		answer, err := r.runCall(t, func(ctx context.Context) (replica.CallAnswer, error) {
-			p := &Partition{ID: ring.PartitionID(t.Partition), runner: r}
+			p := &Partition{ID: ring.PartitionID(t.Partition), Caller: t.caller(), runner: r}
 			t.hasRun = true
 			return r.runHandler(ctx, t.Method, func(ctx context.Context) ([]byte, error) {
 				return r.def.PartitionMethods[t.Method](ctx, p, t.Body)

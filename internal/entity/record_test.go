@@ -70,11 +70,11 @@ func FuzzOnceCalls(f *testing.F) {
 		if o.check() != nil {
 			return
 		}
-		if err := o.trimmed(1<<40, time.Minute).check(); err != nil {
+		if err := o.trimmed(1<<40, retention{window: time.Minute}).check(); err != nil {
 			t.Errorf("after trimming: %v", err)
 		}
 		for c, rest, ok := cutCall(calls); ok; c, rest, ok = cutCall(rest) {
-			if _, found, _ := o.find(c.request, 0, time.Minute); !found {
+			if _, found, _ := o.find(c.request, 0, retention{window: time.Minute}); !found {
 				t.Errorf("call %x is not found", c.request)
 			}
 		}
@@ -91,18 +91,18 @@ func TestACallIsNeverTakenForNewTwice(t *testing.T) {
 		for n := range rapid.IntRange(1, 20).Draw(t, "calls") {
 			now += rapid.SampledFrom([]int64{0, 1, 60_000, 400_000, -400_000}).Draw(t, "step")
 			id := idAt(now+rapid.SampledFrom([]int64{0, -1, -299_999, -300_000, 60_000, 60_001}).Draw(t, "skew"), n)
-			if _, found, err := o.find(id, now, window); found {
+			if _, found, err := o.find(id, now, retention{window: window}); found {
 				t.Fatal("a new call has an answer")
 			} else if err != nil {
 				continue
 			}
 			answers[id] = rapid.SampledFrom([]replica.CallAnswer{{Body: large}, {Body: id[:]}, {Failed: true, Code: "c"}}).Draw(t, "answer")
 			with, err := o.with(id, answers[id])
-			if o = with.trimmed(now, window); err != nil || o.check() != nil || len(o.Calls) > onceBytesMax {
+			if o = with.trimmed(now, retention{window: window}); err != nil || o.check() != nil || len(o.Calls) > onceBytesMax {
 				t.Fatalf("the list has %d bytes: %v, %v", len(o.Calls), err, o.check())
 			}
 			for known, want := range answers {
-				got, found, err := o.find(known, now-400_000, window)
+				got, found, err := o.find(known, now-400_000, retention{window: window})
 				isSame := found && got.Failed == want.Failed && got.Code == want.Code && bytes.Equal(got.Body, want.Body)
 				if !isSame && (known == id || found || err == nil) {
 					t.Fatalf("call %x is found: %v, %v", known, found, err)
@@ -118,11 +118,11 @@ func TestTheNumberOfRememberedCallsIsBounded(t *testing.T) {
 	for n := range onceCallsMax + 2 {
 		o, _ = o.with(idAt(now+int64(n), n), replica.CallAnswer{})
 	}
-	o = o.trimmed(now, time.Minute)
-	if n, _ := o.count(); n != onceCallsMax || o.Forgotten != now+1 {
+	o = o.trimmed(now, retention{window: time.Minute})
+	if n := o.count(); n != onceCallsMax || o.Forgotten != now+1 {
 		t.Errorf("%d calls are left, and those up to %d ms after the first are forgotten", n, o.Forgotten-now)
 	}
-	if _, found, err := o.find(idAt(now+2, 0), now, time.Minute); found || err != nil {
+	if _, found, err := o.find(idAt(now+2, 0), now+2, retention{window: time.Minute}); found || err != nil {
 		t.Errorf("a new call that is later than the forgotten ones: %v, %v", found, err)
 	}
 }

@@ -81,11 +81,10 @@ func (*Restores) Revived(present, saved []byte) (value []byte, ok bool) {
 	switch {
 	case err != nil || next.isEmpty():
 		return nil, false
-	case len(vacant.Calls) == 0 && vacant.Forgotten == 0:
+	case len(vacant.Calls)+len(vacant.Resent) == 0 && vacant.Forgotten == 0:
 		return saved, true
 	}
-	next.Calls = slices.Concat(next.Calls, vacant.Calls)
-	next.Forgotten = max(next.Forgotten, vacant.Forgotten)
+	next.dedupLog = next.joined(vacant.dedupLog)
 	value, err = next.encode()
 	return value, err == nil
 }

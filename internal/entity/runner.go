@@ -28,6 +28,7 @@ type serviceRunner struct {
 	// isAlwaysLoadable is true if the type of the state makes checkLoadable unnecessary.
 	isAlwaysLoadable bool
 	problems         problemTracker
+	recent           recentAnswers
 
 	mu struct {
 		sync.Mutex
@@ -80,6 +81,8 @@ type queuedCall struct {
 	visit func(state any)
 	// hasRun is true if the method has been called.
 	hasRun bool
+	// isTooSlow is true if the method has returned after its deadline.
+	isTooSlow bool
 	// needsOwnWrite is true if the call must not join a group commit.
 	needsOwnWrite bool
 	// outbox holds the topic messages that the handler published in its last run, if that run
@@ -136,6 +139,7 @@ func (r *serviceRunner) call(
 	}
 	t := &queuedCall{Call: call, traceparent: traceparent, done: make(chan struct{})}
 	t.deadline, _ = ctx.Deadline()
+	t.Resent = t.Resent && t.isAtLeastOnce()
 	awaited := t
 	if call.Target == replica.TargetPartition {
 		err = r.beginInPartition(t)
@@ -201,15 +205,15 @@ func namesOf[V any](methods map[string]V) string {
 }
 
 // enqueue adds a call to the queue of its entity, and returns t. If another attempt of the same
-// call is in the queue already, it returns that one instead. A client sends a second attempt when a
-// handler is slow.
+// call is in the queue already, it returns that one instead. But a resent attempt queues up behind
+// a first one, because the entity has to remember it.
 func (r *serviceRunner) enqueue(p ring.PartitionID, t *queuedCall) (*queuedCall, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	e := r.mu.entities[p][t.Key]
 	if e != nil {
 		i := slices.IndexFunc(e.queue, func(other *queuedCall) bool {
-			return other.Request == t.Request && other.visit == nil
+			return other.Request == t.Request && other.visit == nil && (other.Resent || !t.Resent)
 		})
 		if i >= 0 {
 			return e.queue[i], nil
@@ -397,5 +401,8 @@ func (e *entity) finishFirstLocked(answer replica.CallAnswer, err error) {
 	e.queue = e.queue[1:]
 	e.begun--
 	e.runner.addCallsLocked(t, -1)
+	if err == nil && t.isAtLeastOnce() {
+		e.runner.recent.add(t.hash(), answer)
+	}
 	t.finish(answer, err)
 }

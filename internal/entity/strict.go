@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/ringd/ringd/client"
@@ -86,6 +87,9 @@ func (e *entity) runStrict(ctx context.Context, t *queuedCall) (answer replica.C
 		return r.answer, r.isRemembered, err
 	}
 	err = e.store(ctx, r.next)
+	if t.Resent && isUnwritable(err) && r.next.sameEntity(e.record) {
+		return r.answer, false, nil // reads go on while nothing can be written
+	}
 	// A write that was rejected as invalid does not show whether the state in memory was current.
 	return r.answer, err == nil || replica.KindOf(err) != replica.KindInvalid, err
 }
@@ -105,13 +109,14 @@ type callResult struct {
 func (e *entity) runOn(ctx context.Context, t *queuedCall, before entityRecord) (r callResult, err error) {
 	t.outbox = outbox{} // drop the messages of an earlier run that was not committed
 	r.next = before
-	if t.Once {
-		// Looking up the call in a possibly stale record is safe. An answer found there was committed. If a
-		// newer record has the answer, the conditional write will fail.
-		r.answer, r.isRemembered, err = before.find(t.Request, e.runner.host.latest(), e.runner.def.Limits.OnceWindow)
-		if r.isRemembered || err != nil {
-			return r, err
-		}
+	// Looking up the call in a possibly stale record is safe. An answer found there was committed. If a
+	// newer record has the answer, the conditional write will fail.
+	r.answer, r.isRemembered, err = e.runner.recall(before.dedupLog, t)
+	if t.Resent && err == errAnswerDropped {
+		return e.readAgain(ctx, t, before)
+	}
+	if r.isRemembered || err != nil {
+		return r, err
 	}
 	r.answer, err = e.runMethod(ctx, t, before.Timers)
 	if err != nil {
@@ -122,6 +127,10 @@ func (e *entity) runOn(ctx context.Context, t *queuedCall, before entityRecord) 
 		r.next.dedupLog, err = r.next.with(t.Request, r.answer)
 	}
 	r.needsWrite = t.Once || !r.next.sameEntity(before)
+	if t.Resent && !e.runner.host.router.IsMirror(e.runner.def.BucketType) { // no attempt can change a mirror
+		r.next.Resent = slices.Concat(before.Resent, e.runner.resentEntry(t, r.answer))
+		r.needsWrite = true
+	}
 	return r, err
 }
 
@@ -220,8 +229,8 @@ func (e *entity) outcome(before entityRecord, hasFailed bool) (entityRecord, err
 // store writes the given record with a compare-and-swap. It returns errWriteConflict if the key has
 // changed since the entity last read or wrote it.
 func (e *entity) store(ctx context.Context, next entityRecord) error {
-	r, window := e.runner, e.runner.def.Limits.OnceWindow
-	next.dedupLog = next.trimmed(r.host.earliest(), window)
+	r, keep := e.runner, e.runner.retention()
+	next.dedupLog = next.trimmed(r.host.earliest(), keep)
 	next = next.withoutCancelledAttempts()
 	if err := e.arm(ctx, &next); err != nil {
 		return err
@@ -232,7 +241,7 @@ func (e *entity) store(ctx context.Context, next entityRecord) error {
 	}
 	var expiry time.Time
 	if next.isEmpty() {
-		expiry = r.host.time().Latest.Add(2*window + clockSkewMax)
+		expiry = r.host.time().Latest.Add(2*next.longestWindow(keep) + clockSkewMax)
 	}
 	written, err := r.bucket().Put(ctx, e.Key, value, client.IfMatch(e.context),
 		client.ContentType("application/json"), client.WithExpiry(expiry))

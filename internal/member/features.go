@@ -35,6 +35,8 @@ func (m *Member) features() []lifecycleHooks {
 		{start: m.topics.AnnounceStart, stop: m.topics.Stop},
 		{run: func() { m.coord.AdoptStates(m.ctx) }},
 		{run: func() { m.admitter.Run(m.ctx, m.coord.ProbeQueues) }},
+		{start: m.observeReleases, run: m.watchReleases},
+		{run: m.askAboutOldReceipts},
 
 		{start: m.beginToServe}, // from here on the member serves, so the features below can send it requests
 

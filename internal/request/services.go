@@ -20,6 +20,7 @@ func (c *Core) callService(ctx context.Context, r *ringdv1.CallRequest) (*ringdv
 	if err != nil {
 		return nil, err
 	}
+	call.User = checks.UserOf(ctx)
 	if !c.calling.Take(int64(len(r.Body))) {
 		return nil, errCallBytes
 	}
@@ -61,6 +62,7 @@ func (c *Core) callFrom(r *ringdv1.CallRequest) (replica.Call, error) {
 		Body:       r.Body,
 		Once:       r.Delivery == ringdv1.Delivery_DELIVERY_EXACTLY_ONCE,
 		AtMostOnce: r.Delivery == ringdv1.Delivery_DELIVERY_AT_MOST_ONCE,
+		Resent:     r.Resent,
 	}
 	if r.Service == "" {
 		return call, replica.Invalid("service", "is empty")

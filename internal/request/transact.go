@@ -67,13 +67,7 @@ func (c *Core) transactResult(op *strict.Operation, s *causal.Sibling) *ringdv1.
 // firstBucket returns the bucket that a transaction names first. The rate limit of that bucket's
 // type applies to the transaction.
 func firstBucket(r *ringdv1.TransactRequest) account.Range {
-	var k *ringdv1.Key
-	if len(r.GetConditions()) > 0 {
-		k = r.Conditions[0].GetKey()
-	} else if len(r.GetOperations()) > 0 {
-		k, _ = checks.KeyOfOperation(r.Operations[0])
-	}
-	return checks.NamedBucket(k)
+	return checks.NamedBucket(checks.FirstKey(r))
 }
 
 // checkTransactionGrants returns an error unless the caller may read every key in r's conditions,

@@ -105,7 +105,13 @@ func (r *Router) Start(c *client.Client, now *coordinator.TimeOfDay) {
 		Metrics:  r.config.Metrics,
 		Tracer:   r.config.Tracer,
 		Time:     now.Now,
+		Series:   r.series,
 	}))
+}
+
+func (r *Router) series() (keyedWindow time.Duration, isSupported bool) {
+	clusterState := r.config.Node.State()
+	return clusterState.Settings.OnceWindow, clusterState.Has(state.CapabilityCallSeries)
 }
 
 // Stop ends the member's own services. Further calls do nothing.
@@ -232,6 +238,10 @@ func (r *Router) runHere(
 	if host == nil {
 		return replica.CallAnswer{}, entity.ErrNotRunning
 	}
+	isFromClient := call.Target == replica.TargetEntity || call.Target == replica.TargetPartition
+	if isFromClient && !call.Once && !call.AtMostOnce {
+		return r.runUnlessIsolated(ctx, host, p, call, traceparent)
+	}
 	return host.Call(ctx, p, call, traceparent)
 }
 
@@ -244,6 +254,37 @@ func (r *Router) forward(
 	if r.forwarding.Add(1) > forwardingMax {
 		return none, errForwardingFull
 	}
+	if call.Target == replica.TargetEntity && !call.Once {
+		if err := r.awaitAlive(ctx, to); err != nil {
+			return none, err
+		}
+	}
+	return r.send(ctx, to, p, call, traceparent)
+}
+
+// heardWithin is how recent a member's last message must be for a call to go there without a probe.
+const heardWithin = 10 * time.Millisecond
+
+// awaitAlive returns nil once a member has shown that it is alive. A call that is sent to a paused
+// member would have an unknown outcome, and could run when that member wakes up.
+func (r *Router) awaitAlive(ctx context.Context, id ring.MemberID) error {
+	if time.Since(r.config.Peers.HeardAt(id)) < heardWithin {
+		return nil
+	}
+	_, err := r.send(ctx, id, 0, replica.Call{}, "") // a live member refuses a call without a service
+	switch {
+	case ctx.Err() != nil:
+		return replica.Errorf(replica.KindUnavailable, "member %s does not answer, so the call was not sent",
+			r.config.Node.NameOf(id))
+	case replica.KindOf(err) == replica.KindUnknown:
+		return errDown
+	}
+	return nil
+}
+
+func (r *Router) send(
+	ctx context.Context, to ring.MemberID, p ring.PartitionID, call replica.Call, traceparent string,
+) (none replica.CallAnswer, err error) {
 	env := replica.Envelope{
 		From:      r.config.Self,
 		To:        to,

@@ -37,6 +37,16 @@ func UncheckedKey(k *ringdv1.Key) replica.Key {
 	return replica.Key{Type: on.Type, Bucket: string(on.Bucket), Key: string(k.GetKey())}
 }
 
+// FirstKey returns the first key that a transaction names, or nil if there is none.
+func FirstKey(r *ringdv1.TransactRequest) (k *ringdv1.Key) {
+	if len(r.GetConditions()) > 0 {
+		k = r.Conditions[0].GetKey()
+	} else if len(r.GetOperations()) > 0 {
+		k, _ = KeyOfOperation(r.Operations[0])
+	}
+	return k
+}
+
 // KeyOfOperation returns the key that an operation names, and what the operation does to it.
 func KeyOfOperation(op *ringdv1.TransactRequest_Operation) (*ringdv1.Key, account.Action) {
 	switch kind := op.GetKind().(type) {

@@ -48,7 +48,7 @@ type keyedAttempt struct {
 	// takenID is the exactly-once request id that this attempt has reserved for the key a.takenFor, or
 	// zero if there is none.
 	takenID  causal.RequestID
-	takenFor replica.Key
+	takenFor string
 	// isIDRefused is set if the stored key has rejected the exactly-once id, and the request is safe to
 	// retry without exactly-once delivery.
 	isIDRefused bool
@@ -98,7 +98,7 @@ func (a *keyedAttempt) deadline(ctx context.Context) (keyio.Deadline, error) {
 	}
 	callersEnd, hasEnd := ctx.Deadline()
 	t := replica.BucketType{Time: replica.DefaultTimeout}
-	if _, isCall := a.request.Message.(*ringdv1.CallRequest); !isCall {
+	if !a.request.isCall() {
 		t, err = a.service.member.BucketType(ctx, a.target.Type)
 	} else if hasEnd {
 		t.Time = time.Until(callersEnd)
@@ -172,11 +172,6 @@ func (a *keyedAttempt) begin(ctx context.Context) (*receiptKey, requestReceipt, 
 		return nil, requestReceipt{}, err
 	}
 	clusterState := s.member.State()
-	if a.target.Key != "" {
-		// Store the receipt on the target key's owners, so that the request needs no additional members to
-		// be up.
-		k.moveTo(clusterState.Ring, clusterState.ObjectPartition(a.target))
-	}
 	fingerprint, err := a.request.fingerprint(a.op.Method, checks.UserOf(ctx))
 	if err != nil {
 		return nil, requestReceipt{}, err
@@ -188,6 +183,9 @@ func (a *keyedAttempt) begin(ctx context.Context) (*receiptKey, requestReceipt, 
 	refusal := a.checkForm(ctx)
 	if a.request.isOnce() {
 		refusal = cmp.Or(a.key.checkAge(now, window), refusal)
+	}
+	if err := a.place(ctx, k, fingerprint, refusal != nil); err != nil {
+		return nil, requestReceipt{}, err
 	}
 	k.isKnown = refusal == nil
 	begun, err := k.change(ctx, a.request.onlyRemoves(), func(r requestReceipt) (requestReceipt, error) {

@@ -9,8 +9,8 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/crdt"
-	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -36,26 +36,25 @@ func (a *keyedAttempt) chooseID(ctx context.Context, r *requestReceipt, earlier 
 	mayUseEncoded := isFree && !isTransaction && a.key.isCurrent(now, a.service.member.State().Settings.OnceWindow)
 
 	written, takesSeries := a.seriesKey()
-	r.IsStrictOnce = takesSeries && a.service.check.IsStrict(written.Type)
+	r.IsStrictOnce = takesSeries && !a.request.isCall() && a.service.check.IsStrict(written.Type)
 	id := a.key.id
 	switch {
 	case mayUseEncoded && (!takesSeries || a.needsEncodedID(ctx, now)):
 	case takesSeries:
 		a.releaseID() // release the id from a previous try, whose receipt lost a race with another attempt
-		id = a.service.series.take(written, now)
+		a.takenFor = written.Type + written.Bucket + written.Key
+		id = a.service.series.Take(a.takenFor, now)
 		a.takenID = id
-		a.takenFor = written
 	default:
-		random := checks.NewRequestID()
-		id = causal.NewRequestID(now, [10]byte(random[6:]))
+		id = a.randomID(now)
 	}
 	r.ID = id[:]
 }
 
-// releaseID returns the request id that this attempt reserved, if any, to the requestIDPool.
+// releaseID returns the request id that this attempt reserved, if any, to its series.
 func (a *keyedAttempt) releaseID() {
 	if a.takenID != (causal.RequestID{}) {
-		a.service.series.release(a.takenFor, a.takenID)
+		a.service.series.Release(a.takenFor, a.takenID)
 		a.takenID = causal.RequestID{}
 	}
 }
@@ -69,7 +68,7 @@ func refusesID(err error) bool {
 }
 
 // seriesKey returns the stored key that will remember the request's id for deduplication. It
-// returns false if the id should not come from the requestIDPool.
+// returns false if the id should not come from a series.
 func (a *keyedAttempt) seriesKey() (replica.Key, bool) {
 	clusterState := a.service.member.State()
 	if a.isIDRefused || !clusterState.KeepsOutcomes() {
@@ -78,24 +77,29 @@ func (a *keyedAttempt) seriesKey() (replica.Key, bool) {
 	if a.primary != (replica.Key{}) {
 		return a.primary, true
 	}
-	// The requestIDPool keeps ids from piling up in a key that is written repeatedly. Inserts and
-	// counter increments don't need it, because each writes a new key. Nor do service calls, whose
-	// entities expire the ids themselves.
+	if a.request.isCall() {
+		return replica.Key{Bucket: a.target.Bucket, Key: a.request.subject()}, clusterState.Has(state.CapabilityCallSeries)
+	}
+	// A series keeps ids from piling up in a key that is written repeatedly. Inserts and
+	// counter increments don't need it, because each writes a new key.
 	t, _ := clusterState.BucketType(a.target.Type)
 	sharesKey := a.target.Key != "" && t.Data.Kind != crdt.Counter
 	return a.target, sharesKey && (t.Linearizable || a.request.isOnce())
 }
 
 // needsEncodedID reports whether the request should use the id encoded in its idempotency key,
-// rather than one from the requestIDPool. It should if an attempt may have run under that id before
+// rather than one from a series. It should if an attempt may have run under that id before
 // the cluster was upgraded to keep receipts.
 //
 // The stored key must then remember the id for the whole once_window. So if that key already holds
 // many ids, and a quorum read shows that this id is not among them, the result is false.
 func (a *keyedAttempt) needsEncodedID(ctx context.Context, now time.Time) bool {
 	s := a.service
-	if a.key.id.Time().After(s.series.usedSince(now).Add(ClockSkewMax)) {
+	if a.key.id.Time().After(s.upgrade.usedSince(now).Add(ClockSkewMax)) {
 		return false
+	}
+	if a.request.isCall() {
+		return true // only the entity knows which ids it remembers
 	}
 	writes := []replica.Write{{Key: a.target}}
 	if r, ok := a.request.Message.(*ringdv1.UpdateRequest); ok {

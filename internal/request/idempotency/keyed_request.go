@@ -35,6 +35,11 @@ func (r idempotentRequest) delivery() ringdv1.Delivery {
 	return r.options().GetDelivery()
 }
 
+func (r idempotentRequest) isCall() bool {
+	_, ok := r.Message.(*ringdv1.CallRequest)
+	return ok
+}
+
 func (r idempotentRequest) isOnce() bool {
 	return r.delivery() == ringdv1.Delivery_DELIVERY_EXACTLY_ONCE
 }
@@ -159,6 +164,9 @@ func (r idempotentRequest) fingerprint(method, user string) ([]byte, error) {
 	bare.setTimeout(nil)
 	if o := bare.options(); o != nil {
 		o.Reset()
+	}
+	if call, ok := bare.Message.(*ringdv1.CallRequest); ok {
+		call.Resent = false
 	}
 	if k := bare.storedKey(); k != nil {
 		k.Reset() // skip the key: the receipt is named after it, and a retry may spell the default type differently

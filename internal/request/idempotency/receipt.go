@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
 )
 
 // requestReceipt is the stored state of a request that has an idempotency key. The zero value means that
@@ -45,18 +46,31 @@ type requestReceipt struct {
 	// it is a failed precondition.
 	UnmetCode  int32  `json:"unmet_code,omitempty"`
 	UnmetField string `json:"unmet_field,omitempty"`
+
+	// Home, if it is set, makes this a pointer to the receipt in that partition: see receipt_place.go.
+	// A pointer has only an Expiry besides.
+	Home *ring.PartitionID `json:"home,omitempty"`
 }
 
-const receiptFormat = 1
+const (
+	receiptFormat = 1
+	// pointerFormat makes a release before 0.6 refuse a retry whose receipt it would not find.
+	pointerFormat = 2
+)
 
 func (r requestReceipt) encode() []byte {
 	r.Format = receiptFormat
+	if r.Home != nil {
+		r.Format = pointerFormat
+	}
 	encoded, _ := json.Marshal(r) // can't fail for these field types
 	return encoded
 }
 
 func decodeReceipt(value []byte) (r requestReceipt, err error) {
-	if err = json.Unmarshal(value, &r); err == nil && r.Format != receiptFormat {
+	err = json.Unmarshal(value, &r)
+	isPointer := r.Format == pointerFormat && r.Home != nil
+	if err == nil && r.Format != receiptFormat && !isPointer {
 		err = fmt.Errorf("decoding idempotency receipt: unknown format %d, expected %d", r.Format, receiptFormat)
 	}
 	return r, err
@@ -94,6 +108,8 @@ func (r requestReceipt) continues(earlier requestReceipt) bool {
 // the result of first().
 func (r requestReceipt) begin(fingerprint []byte, first func() (requestReceipt, error)) (requestReceipt, error) {
 	switch isSame := bytes.Equal(r.Fingerprint, fingerprint); {
+	case r.Home != nil:
+		return r, replica.Errorf(replica.KindUnavailable, "another attempt has just moved the receipt: try again")
 	case isSame && r.hasOutcome():
 		return r, nil
 	case r.isVoid():

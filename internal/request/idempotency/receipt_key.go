@@ -47,12 +47,13 @@ func (s *Service) receiptKeyNamed(ctx context.Context, name []byte, end keyio.De
 	return &receiptKey{PlainKey: s.keys.InternalKey(key, t, end)}, nil
 }
 
+// triesPerPartition bounds the search for a key in a given partition. With probability e^-64, it
+// finds none. That is harmless: the request just needs another partition too.
+const triesPerPartition = 64
+
 // moveTo renames k so that it hashes to partition p, by appending the first number that achieves
 // this.
 func (k *receiptKey) moveTo(r *ring.Ring, p ring.PartitionID) {
-	// With probability e^-64, no suffix hashes to p. That is harmless: the receipt is just stored in
-	// another partition.
-	const triesPerPartition = 64
 	name := k.Key.Key + "."
 	for n := range triesPerPartition * int(r.Partitions()) {
 		k.Key.Key = name + strconv.Itoa(n)

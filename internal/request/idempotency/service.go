@@ -9,6 +9,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/internal/format/idseries"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/internal/request/keyio"
 	"github.com/ringd/ringd/internal/request/workpool"
@@ -55,13 +56,19 @@ type Service struct {
 	keys       *keyio.KeyAccessor
 	workers    *workpool.Pool
 	translator Translator
-	series     requestIDPool
+	series     idseries.Pool
+	upgrade    UpgradeTracker
 }
 
 // New returns the Service of the member m.
 func New(m Member, workers *workpool.Pool, t Translator) *Service {
-	return &Service{member: m, check: checks.New(m), keys: keyio.New(m), workers: workers, translator: t}
+	s := &Service{member: m, check: checks.New(m), keys: keyio.New(m), workers: workers, translator: t}
+	s.series.IsKeyed = true
+	return s
 }
+
+// UpgradeTracker returns the tracker that the member has to keep current.
+func (s *Service) UpgradeTracker() *UpgradeTracker { return &s.upgrade }
 
 // Do runs one attempt of the request, or returns the outcome of an earlier attempt. The
 // account.Range names the request's bucket. HasKey must be true for the request.

@@ -150,6 +150,12 @@ var coreRows = []row{
 		within: []string{"api/ringd/v1", "replica"},
 	},
 	{
+		folder:  "internal/format/idseries",
+		why:     "idseries makes the request ids of series, for members and the client alike",
+		within:  []string{"causal"},
+		outside: []string{xxhash},
+	},
+	{
 		folder: "internal/format/pageorder", pure: true, std: pureBans,
 		why:     "pageorder is the order of names in pages, for members and for the import of ringctl",
 		outside: []string{xxhash},

@@ -1,0 +1,198 @@
+package entity
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/format/idseries"
+)
+
+// This file decides what an entity forgets of its exactly-once calls.
+
+// idClass says who has chosen a request id. A full log forgets calls of the class that takes the
+// most room, so the calls of one class can't push out those of another.
+type idClass uint8
+
+// The numbers are stored, as indexes of dedupLog.Cutoffs.
+const (
+	singleID idClass = iota // chosen by the caller
+	seriesID                // from a series of the Go client
+	keyedID                 // from a series of a member, for an idempotency key
+	idClasses
+)
+
+func classOf(id causal.RequestID) idClass {
+	switch {
+	case !id.IsInSeries():
+		return singleID
+	case idseries.IsKeyed(id):
+		return keyedID
+	}
+	return seriesID
+}
+
+// retention says how long an entity remembers calls.
+type retention struct {
+	// window is Limits.OnceWindow. A call with an idempotency key is kept for keyedWindow, if that
+	// is longer.
+	window, keyedWindow time.Duration
+	// dropsSuperseded is true if only the latest call of a series is kept.
+	dropsSuperseded bool
+}
+
+func (k retention) windowOf(class idClass) time.Duration {
+	if class == keyedID {
+		return max(k.window, k.keyedWindow)
+	}
+	return k.window
+}
+
+func (r *serviceRunner) retention() retention {
+	k := retention{window: r.def.Limits.OnceWindow}
+	if r.host.series != nil {
+		k.keyedWindow, k.dropsSuperseded = r.host.series()
+	}
+	if r.def.Kind == InMemory {
+		k.keyedWindow = 0 // the entity is unloaded long before, and would take a retry for a new call
+	}
+	return k
+}
+
+// longestWindow returns the longest time for which any call in the log has to be remembered.
+func (o dedupLog) longestWindow(k retention) time.Duration {
+	longest := k.window
+	for c := range o.entries {
+		longest = max(longest, k.windowOf(classOf(c.request)))
+	}
+	return longest
+}
+
+// trimmed returns the log without the calls that it need not remember any more, and within its limits.
+func (o dedupLog) trimmed(now int64, k retention) dedupLog {
+	o.Resent = trimResent(o.Resent, now, k.window)
+	if len(o.Calls)+len(o.Spent) == 0 {
+		return o
+	}
+	t := logTrimmer{log: o, calls: make([]trimmedCall, 0, o.count())}
+	for c := range o.entries {
+		class := classOf(c.request)
+		t.calls = append(t.calls, trimmedCall{request: c.request, at: c.unixMilli(), class: class, encoded: c.encoded})
+		t.ids[class]++
+		t.bytes[class] += len(c.encoded)
+	}
+	if k.dropsSuperseded {
+		t.dropSuperseded()
+	}
+	t.dropExpired(now, k)
+	t.limitIDs()
+	t.limitAnswers()
+	return t.result()
+}
+
+// logTrimmer removes calls from a dedupLog, and keeps its invariants.
+type logTrimmer struct {
+	log   dedupLog
+	calls []trimmedCall
+	// ids and bytes are what the calls of each class still take.
+	ids, bytes classUsage
+	hasChanged bool
+}
+
+type trimmedCall struct {
+	request   causal.RequestID
+	at        int64  // the time in the id, in Unix milliseconds
+	encoded   []byte // nil if the answer is dropped
+	class     idClass
+	isDropped bool
+}
+
+type classUsage [idClasses]int
+
+func (u classUsage) total() int { return u[singleID] + u[seriesID] + u[keyedID] }
+
+func (u classUsage) largest() idClass { return idClass(slices.Index(u[:], slices.Max(u[:]))) }
+
+func (t *logTrimmer) dropAnswer(c *trimmedCall) {
+	t.log.Cutoffs = t.log.cutoffs() // before Forgotten changes, from which they may follow
+	t.log.Forgotten = max(t.log.Forgotten, c.at)
+	t.bytes[c.class] -= len(c.encoded)
+	t.hasChanged = true
+	c.encoded = nil
+}
+
+func (t *logTrimmer) drop(c *trimmedCall) {
+	t.dropAnswer(c)
+	t.ids[c.class]--
+	c.isDropped = true
+}
+
+// forget drops a call, and makes the log refuse all unknown ids of its class that are as old.
+func (t *logTrimmer) forget(c *trimmedCall) {
+	t.drop(c)
+	t.log.Cutoffs[c.class] = max(t.log.Cutoffs[c.class], c.at)
+}
+
+func (t *logTrimmer) dropSuperseded() {
+	latest := make(map[[6]byte]*trimmedCall)
+	for i := range t.calls {
+		c := &t.calls[i]
+		if c.class == singleID {
+			continue
+		}
+		name := idseries.Name(c.request)
+		if earlier := latest[name]; earlier != nil && c.request.Supersedes(earlier.request) {
+			t.drop(earlier)
+		}
+		latest[name] = c
+	}
+}
+
+func (t *logTrimmer) dropExpired(now int64, k retention) {
+	for i := range t.calls {
+		if c := &t.calls[i]; !c.isDropped && c.at <= now-k.windowOf(c.class).Milliseconds() {
+			t.forget(c)
+		}
+	}
+}
+
+// limitIDs forgets calls by the times in their ids, and not in the order of their arrival. Otherwise
+// one id from a clock that is ahead would move a cutoff into the future.
+func (t *logTrimmer) limitIDs() {
+	for t.ids.total() > onceCallsMax {
+		class := t.ids.largest()
+		var oldest *trimmedCall
+		for i := range t.calls {
+			if c := &t.calls[i]; !c.isDropped && c.class == class && (oldest == nil || c.at < oldest.at) {
+				oldest = c
+			}
+		}
+		t.forget(oldest)
+	}
+}
+
+// limitAnswers drops the oldest answers, and keeps their ids.
+func (t *logTrimmer) limitAnswers() {
+	for t.bytes.total() > onceBytesMax {
+		class := t.bytes.largest()
+		i := slices.IndexFunc(t.calls, func(c trimmedCall) bool { return c.encoded != nil && c.class == class })
+		t.dropAnswer(&t.calls[i])
+	}
+}
+
+func (t *logTrimmer) result() dedupLog {
+	o := t.log
+	if !t.hasChanged {
+		return o
+	}
+	o.Calls = slices.Grow([]byte(nil), t.bytes.total())
+	o.Spent = nil
+	for _, c := range t.calls {
+		if c.encoded != nil {
+			o.Calls = append(o.Calls, c.encoded...)
+		} else if !c.isDropped {
+			o.Spent = append(o.Spent, c.request[:]...)
+		}
+	}
+	return o
+}

@@ -1,0 +1,123 @@
+package request
+
+import (
+	"context"
+	"fmt"
+	"testing"
+
+	"google.golang.org/protobuf/proto"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// partlyDown is a cluster with the service "s", in which all partitions but one may be down.
+type partlyDown struct {
+	*retrier
+	onlyUp  *ring.PartitionID
+	calls   []replica.Call
+	written []replica.Key
+}
+
+func newPartlyDown(t *testing.T, wire uint32) *partlyDown {
+	c := &partlyDown{retrier: newRetrier(t)}
+	c.restart(wire)
+	return c
+}
+
+func (c *partlyDown) restart(wire uint32) {
+	capabilities := state.CapabilitiesOf(wire).With(state.ServiceCapability("s", replica.DefaultBucketType))
+	c.state.Members[ownerIDs[0]] = state.Member{WireVersion: wire, Capabilities: capabilities}
+	c.core = New(c, nil)
+	c.t.Cleanup(c.core.Close)
+	c.core.UpgradeTracker().Observe(c.state)
+}
+
+func (c *partlyDown) loseAllBut(k replica.Key) { c.onlyUp = new(c.state.ObjectPartition(k)) }
+
+func (c *partlyDown) Write(ctx context.Context, w replica.Write) (quorum.Result, error) {
+	if c.onlyUp != nil && c.state.ObjectPartition(w.Key) != *c.onlyUp {
+		return quorum.Result{}, replica.Errorf(replica.KindUnavailable, "down")
+	}
+	if w.Key.Type != state.FeedGroupsType {
+		c.written = append(c.written, w.Key)
+	}
+	return c.retrier.Write(ctx, w)
+}
+
+func (c *partlyDown) Call(_ context.Context, call replica.Call) (replica.CallAnswer, error) {
+	c.calls = append(c.calls, call)
+	return replica.CallAnswer{Body: []byte("1")}, nil
+}
+
+var calledEntity = replica.Key{Type: replica.DefaultBucketType, Bucket: "s", Key: "k"}
+
+func keyedCall(n int) proto.Message {
+	id, _ := IdempotencyKey(fmt.Sprint(n))
+	return &ringdv1.CallRequest{
+		Service: "s", Target: &ringdv1.CallRequest_Key{Key: []byte("k")}, RequestId: id, Delivery: ringdv1.Delivery_DELIVERY_EXACTLY_ONCE,
+	}
+}
+
+func keyedInsertOf(n int, prefix string) proto.Message {
+	put := keyedPut(fmt.Sprint(n), "v")
+	return &ringdv1.InsertRequest{Bucket: []byte("b"), Prefix: []byte(prefix), Value: put.Value, RequestId: put.RequestId, Options: put.Options}
+}
+
+func TestAKeyedCallNeedsOnlyItsEntitysPartition(t *testing.T) {
+	c := newPartlyDown(t, 10)
+	c.core.UpgradeTracker().Learn(0)
+	c.loseAllBut(calledEntity)
+	for range 2 {
+		for n := range 10 {
+			c.want("ok", keyedCall(n))
+		}
+		c.onlyUp = nil
+	}
+	equal(t, "the calls", len(c.calls), 10)
+	equal(t, "the calls share a series", c.calls[9].Request.Supersedes(c.calls[0].Request), true)
+}
+
+func TestAKeyedInsertNeedsOnlyItsKeysPartition(t *testing.T) {
+	c := newPartlyDown(t, 10)
+	c.core.UpgradeTracker().Learn(0)
+	for n := range 10 {
+		c.onlyUp = nil
+		c.want("ok", keyedInsertOf(n, "a"))
+		c.want("invalid", keyedInsertOf(n, "another request, with another home"))
+		c.loseAllBut(c.written[n])
+		c.want("ok", keyedInsertOf(n, "a"))
+	}
+	equal(t, "the inserts", len(c.written), 10)
+}
+
+func TestReceiptsOutlastAChangeOfRelease(t *testing.T) {
+	for from, to := range map[uint32]uint32{9: 10, 10: 9} {
+		c := newPartlyDown(t, from)
+		for n := range 10 {
+			c.want("ok", keyedCall(n))
+		}
+		c.restart(to)
+		for n := range 10 {
+			c.loseAllBut(calledEntity)
+			c.send(keyedCall(n)) // it may fail, but must not pass for a first attempt
+			c.onlyUp = nil
+			c.want("ok", keyedCall(n))
+		}
+		equal(t, "the calls", len(c.calls), 10)
+	}
+}
+
+type loggedInAsAlice struct{ Caller }
+
+func (loggedInAsAlice) User() string { return "alice" }
+
+func TestAKeyedCallKeepsItsUser(t *testing.T) {
+	c, request := newPartlyDown(t, 10), keyedCall(0)
+	ctx := WithCaller(t.Context(), loggedInAsAlice{Program})
+	must((&call{core: c.core, caller: Program, op: must(operationOf(request)), ctx: ctx, request: request}).operate())
+	equal(t, "the user", c.calls[0].User, "alice")
+}
