@@ -57,6 +57,11 @@ func (b *testBench) build(ctx context.Context, program string, list []*nemesis.N
 	if b.ringd != "" {
 		return filepath.Abs(b.ringd)
 	}
+	return b.compile(ctx, program, list)
+}
+
+// compile is like build, but ignores --ringd.
+func (b *testBench) compile(ctx context.Context, program string, list []*nemesis.Nemesis) (string, error) {
 	var tags []string
 	for _, n := range list {
 		tags = append(tags, n.Tags...)
@@ -112,6 +117,9 @@ func (b *testBench) runValid(ctx context.Context, c run.Config) (run.Outcome, er
 		return run.Broken, err
 	}
 	c.Ringd, err = b.build(ctx, program, list)
+	if err == nil && c.NeedsRingctl() {
+		c.Ringctl, err = b.given(ctx, c.Ringctl, "ringctl")
+	}
 	if err != nil {
 		return run.Broken, err
 	}

@@ -196,7 +196,7 @@ func (w oneWriter) load(report *onewriter.Report) error {
 // given returns the path of a program that the user has named, and otherwise builds the command of that name.
 func (b *testBench) given(ctx context.Context, path, name string) (string, error) {
 	if path == "" {
-		return b.build(ctx, "github.com/ringd/ringd/cmd/"+name, nil)
+		return b.compile(ctx, "github.com/ringd/ringd/cmd/"+name, nil)
 	}
 	found, err := exec.LookPath(path)
 	if err != nil {

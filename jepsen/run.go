@@ -30,6 +30,7 @@ func (o *runOptions) flags(f *pflag.FlagSet) {
 	f.Uint64Var(&o.Seed, "seed", 0, "decides the faults and what clients do, as far as time allows (default: drawn)")
 	f.StringVar(&o.Ringd, "ringd", "",
 		"path of the ringd to be tested (default: built from the source); the workloads with entities need a build of ./jepsen/servicemember")
+	f.StringVar(&o.Ringctl, "ringctl", "", "path of ringctl, for the workloads that use it (default: built from the source)")
 	f.IntVar(&o.Members, "members", o.Members, "members that the cluster begins with")
 	f.IntVar(&o.Clients, "clients", o.Clients, "clients that work at a time")
 	f.IntVar(&o.PerSecond, "rate", o.PerSecond, "operations per second, all clients together; 0 is as fast as they can")

@@ -83,6 +83,15 @@ func TestRunPasses(t *testing.T) {
 	}
 }
 
+func TestCallsWithPausedMembers(t *testing.T) {
+	member := filepath.Join(proctest.Build(t, "", "./jepsen/servicemember"), "servicemember")
+	code, out, _ := makeRun(t, member, "--ringctl", proctest.Binary(t, "ringctl"), "--loopback",
+		"--workload", "calls", "--nemesis", "pause", "--members", "3", "--time", "40s", "--seed", "1")
+	if code != exitPass {
+		t.Fatalf("exit code %d\n%s", code, out)
+	}
+}
+
 // forgetful is a ringd that starts with an empty store each time, but knows its identity.
 const forgetful = `#!/bin/sh
 args="$*"

@@ -1,4 +1,4 @@
-// Command servicemember is a ringd with two services that count calls. The workloads "entities" and
+// Command servicemember is a ringd with services that count calls. The workloads "calls", "entities" and
 // "entities-in-memory" run it as their members.
 package main
 
@@ -34,7 +34,8 @@ func main() {
 	})
 	// No entity is unloaded for being idle, so only faults lose a state.
 	inMemory := service.InMemory[counter]("counters-in-memory", service.Options{IdleAfter: 48 * time.Hour})
-	daemon.Run(daemon.Command("ringd", withMethods(stored), withMethods(inMemory)))
+	services := append(stepServices(), withMethods(stored), withMethods(inMemory))
+	daemon.Run(daemon.Command("ringd", services...))
 }
 
 func withMethods(s *service.Service[counter]) *service.Service[counter] {

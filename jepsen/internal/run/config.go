@@ -20,6 +20,8 @@ type Config struct {
 	Seed     uint64
 	// Ringd is the path of the tested binary.
 	Ringd string
+	// Ringctl is the path of ringctl, if the workload needs it.
+	Ringctl string
 	// Commit is the commit of the binary, if the harness built it.
 	Commit string
 	// Dir is the run's directory. It must not exist yet.
@@ -90,6 +92,12 @@ func (c Config) Program() (string, error) {
 		return "", err
 	}
 	return workload.Program(w), nil
+}
+
+// NeedsRingctl reports whether the workload runs ringctl.
+func (c Config) NeedsRingctl() bool {
+	w, err := workloadNamed(c.Workload)
+	return err == nil && workload.NeedsRingctl(w)
 }
 
 func workloadNamed(name string) (workload.Workload, error) {

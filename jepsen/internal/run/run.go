@@ -211,7 +211,7 @@ func (h *harness) session(client int) *workload.Session {
 		Members: h.cluster.Clients, Record: h.record, History: h.record.History, Timeout: opTimeout,
 		Processes: workload.Processes{
 			Count: h.config.Clients, AddHost: h.cluster.AddClientHost, Dir: filepath.Join(h.config.Dir, logsDir),
-			Began: time.Unix(0, h.began.Load()), Add: h.record.Add,
+			Began: time.Unix(0, h.began.Load()), Add: h.record.Add, Ringctl: h.config.Ringctl,
 		},
 	}
 	if nemesis.AreHarmless(h.nemeses) {

@@ -85,6 +85,8 @@ type Processes struct {
 	Count int
 	// AddHost adds a host. It returns the beginning of a command line that runs a program there.
 	AddHost func() ([]string, error)
+	// Ringctl is the path of ringctl, if NeedsRingctl asks for it.
+	Ringctl string
 	// Dir is the directory of the run's logs.
 	Dir string
 	// Began is the moment from which the times of the history count.

@@ -43,6 +43,7 @@ func All() []Workload {
 		&rangesWorkload{byIndex: true}, &topicsWorkload{}, &redisKeys{},
 		redisBank{},
 		&redisQueue{},
+		&callsWorkload{}, &defaultsWorkload{},
 		&lastWriteWinsWorkload{}, &transfersWorkload{}, &appendsWorkload{}, &idempotencyWorkload{},
 	}
 }
@@ -53,6 +54,12 @@ func Program(w Workload) string {
 		return "github.com/ringd/ringd/jepsen/servicemember"
 	}
 	return "github.com/ringd/ringd/cmd/ringd"
+}
+
+// NeedsRingctl reports whether a workload uses Processes.Ringctl.
+func NeedsRingctl(w Workload) bool {
+	_, ok := w.(interface{ needsRingctl() })
+	return ok
 }
 
 // Args returns the arguments that a member needs for a workload.

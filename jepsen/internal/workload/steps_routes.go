@@ -1,0 +1,83 @@
+package workload
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os/exec"
+	"strings"
+
+	"github.com/ringd/ringd/client"
+)
+
+// The deliveries of steps, as HTTP and ringctl name them. The default is never named in a request.
+const (
+	byDefault     = "at-least-once"
+	byAtMostOnce  = "at-most-once"
+	byExactlyOnce = "exactly-once"
+)
+
+var clientDeliveries = map[string]client.Delivery{byAtMostOnce: client.AtMostOnce, byExactlyOnce: client.ExactlyOnce}
+
+// The routes of steps.
+const (
+	byClient  = "client"
+	byHTTP    = "http"
+	byRingctl = "ringctl"
+	byHandler = "handler"
+	// One in ringctlEvery steps goes through ringctl. A process costs as much as a hundred requests.
+	ringctlEvery = 25
+)
+
+// errLostRace is the error of an at-most-once call at one of two copies of an entity. A healthy
+// cluster may return it while the entity moves.
+var errLostRace = fmt.Errorf("the call was aborted: %w", errMissed)
+
+func (r *stepRunner) sendHTTP(ctx context.Context, q stepRequest, method, path, body string) error {
+	request, err := http.NewRequestWithContext(ctx, method, "http://"+q.at.HTTPAddr+"/v1/"+path, strings.NewReader(body))
+	if err != nil {
+		return err
+	}
+	request.GetBody = nil // so that net/http never sends it a second time
+	switch q.delivery {
+	case byAtMostOnce:
+		request.URL.RawQuery = "delivery=" + q.delivery
+	case byExactlyOnce:
+		request.Header.Set("Idempotency-Key", fmt.Sprint("step ", q.n))
+	}
+	response, err := r.http.Do(request)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	a := httpAnswer{status: response.StatusCode}
+	a.body, err = io.ReadAll(response.Body)
+	switch {
+	case err != nil || a.status < http.StatusMultipleChoices:
+		return err
+	case a.status == http.StatusConflict:
+		return errLostRace
+	}
+	return a.failure()
+}
+
+func sendRingctl(ctx context.Context, s *Session, q stepRequest, args ...string) error {
+	const exitUnavailable, exitAborted = 5, 6
+	if q.delivery != byDefault {
+		args = append(args, "--delivery", q.delivery)
+	}
+	cmd := exec.CommandContext(ctx, s.Processes.Ringctl, append(args, "--addr", q.at.Addr)...)
+	cmd.Env = []string{"HOME=" + s.Processes.Dir} // the user's own configuration must not lead to another cluster
+	out, err := cmd.CombinedOutput()
+	switch exit, hasExited := errors.AsType[*exec.ExitError](err); {
+	case !hasExited:
+		return err
+	case exit.ExitCode() == exitAborted:
+		return errLostRace
+	case exit.ExitCode() == exitUnavailable:
+		err = errNoEffect
+	}
+	return fmt.Errorf("%w: %s", err, out)
+}
