@@ -25,6 +25,7 @@ func newOrderedOwner(t *testing.T) *bench {
 	b.install()
 	b.do(set("people/a", `{"city":"Bern"}`))
 	b.do(set("people/b", `{"city":"Oslo"}`))
+	b.actors += 100 // keeps the bench's next random number apart from the generations so far
 	return b
 }
 
@@ -140,7 +141,6 @@ func TestHarmedMemberIndexesAreBuiltAnew(t *testing.T) {
 			entry := b.indexEntries()[3]
 			b.tamper(func(changes *storage.Batch) { changes.Delete(entry) })
 			harm(b, entry)
-			b.actors += 100 // the bench's random numbers are consecutive
 			b.crash()
 			b.refuses(replica.KindUnavailable, probeKeys, cityQuery)
 			b.settleIndexes()
@@ -183,11 +183,11 @@ func TestScrubRestoresIndexEntries(t *testing.T) {
 	entries := b.indexEntries()
 	b.tamper(func(changes *storage.Batch) {
 		changes.Set(entries[0], memberindex.LiveValue(1))
-		changes.Delete(entries[1])
-		changes.Delete(entries[2])
+		changes.Delete(entries[3])
 	})
 	b.equal("findings", scrub(), 2)
-	b.equal("check", b.machine.CheckIndexes(b.disk), nil)
+	b.refuses(replica.KindUnavailable, probeKeys, cityQuery)
+	b.equal("entries", b.settleIndexes(), 4)
 }
 
 func TestIndexOfKeysDescribesDeadKeys(t *testing.T) {

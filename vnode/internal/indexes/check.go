@@ -12,24 +12,19 @@ import (
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// Check has looked up the entries of some objects in the indexes. The zero value has looked up none.
+// Check is the result of looking up the entries of some objects in the indexes.
 type Check struct {
 	// Lookups counts the entries.
 	Lookups int
-	wrong   []wrongEntry
-}
-
-// wrongEntry is an entry that is missing, or stored with another value.
-type wrongEntry struct {
-	index      *index
-	of         replica.Key
-	key, value []byte
+	// Wrong has the keys of which an entry is missing, or is stored with another value.
+	Wrong []replica.Key
 }
 
 // Check looks up the entries of o, the object of k, and adds the result to c. It changes nothing. If
 // it needs the disk, it prefetches and returns nil, so call Reads.EndReads before using c.
 func (ix *Indexes) Check(c *Check, k replica.Key, o causal.Object) error {
 	var readErr error
+	isWrong := false
 	err := ix.diff(ix.byType[k.Type], k, causal.Object{}, o, func(s *index, key, value []byte) {
 		if s.isBuilding() {
 			return
@@ -38,26 +33,17 @@ func (ix *Indexes) Check(c *Check, k replica.Key, o causal.Object) error {
 		stored, found, err := ix.batch.Lookup(key)
 		readErr = cmp.Or(readErr, err)
 		if err == nil && (!found || !bytes.Equal(stored, value)) {
-			c.wrong = append(c.wrong, wrongEntry{s, k, key, value})
+			isWrong = true
 		}
 	})
+	if isWrong {
+		c.Wrong = append(c.Wrong, k)
+	}
 	err = cmp.Or(err, readErr)
 	if records.IsFetching(err) || records.IsCorrupt(err) { // a corrupt value has been reported, and will be restored
 		return nil
 	}
 	return err
-}
-
-// Repair writes the entries that c has found wrong, and returns the keys of their objects.
-func (ix *Indexes) Repair(c *Check) (keys []replica.Key) {
-	for _, e := range c.wrong {
-		ix.set(e.index, e.key, e.value)
-		keys = append(keys, e.of)
-	}
-	if len(c.wrong) > 0 {
-		ix.batch.ReportUnreadable("an index lacks entries of stored objects")
-	}
-	return slices.Compact(keys)
 }
 
 // WrongEntries checks the index entries in the storage engine against the stored objects. It

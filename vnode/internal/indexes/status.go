@@ -88,6 +88,7 @@ func (ix *Indexes) loadMemberWide(record []byte, isUpToDate bool) error {
 	list, err := decodeIndexes(body[generationBytes:], false)
 	ix.add(list...)
 	if !isUpToDate {
+		ix.lastGeneration = 0 // a block that an older release has discarded may have had a later one
 		ix.restart(list, ix.begin)
 	}
 	return err
