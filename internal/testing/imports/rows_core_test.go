@@ -121,6 +121,10 @@ var coreRows = []row{
 		why:    "jsonscan reads the JSON of users, for members and ringctl alike",
 	},
 	{
+		folder: "internal/format/mailbox", pure: true,
+		why: "mailbox decides about the messages in an entity's record, for members, ringctl and the model alike",
+	},
+	{
 		folder: "internal/format/linkstatus",
 		why:    "linkstatus is shared by ringctl and the monitor: it brings nothing of the server with it",
 		within: []string{"api/ringd/v1"},

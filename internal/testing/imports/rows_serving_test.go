@@ -39,7 +39,7 @@ var servingRows = []row{
 	{
 		folder:  "cmd/ringctl/...",
 		why:     "ringctl is a client that prints: it gets all its information from a member",
-		within:  []string{"cmd/ringctl/...", "client/...", "internal/format/counts", "internal/format/jsonscan", "internal/format/redisdb", "internal/format/redisrecord", "internal/format/pageorder", "api/ringd/v1", "internal/base/bytesize", "internal/base/clock", "internal/access/certs", "internal/base/duration", "internal/base/homedir", "internal/load/...", "internal/bulk/...", "internal/backup/...", "internal/format/resp", "internal/format/linkstatus", "internal/base/textfile", "internal/base/version"},
+		within:  []string{"cmd/ringctl/...", "client/...", "internal/format/counts", "internal/format/jsonscan", "internal/format/mailbox", "internal/format/redisdb", "internal/format/redisrecord", "internal/format/pageorder", "api/ringd/v1", "internal/base/bytesize", "internal/base/clock", "internal/access/certs", "internal/base/duration", "internal/base/homedir", "internal/load/...", "internal/bulk/...", "internal/backup/...", "internal/format/resp", "internal/format/linkstatus", "internal/base/textfile", "internal/base/version"},
 		outside: []string{grpc, protobuf, cobra, pflag, goPretty, mpb, term, xsys, xtext, yaml},
 		tests:   []string{".", "devcluster", "internal/testing/fakecluster", "internal/testing/redistest", "internal/testing/s3test", "service"},
 	},
@@ -281,7 +281,7 @@ var servingRows = []row{
 		folder: "internal/entity", clock: true,
 		why: "entities reach their states through the client, like any program, and so need no protocol of their own",
 		within: []string{
-			"client", "api/ringd/v1", "causal", "crdt", "replica", "ring", "cluster/state", "internal/format/idseries",
+			"client", "api/ringd/v1", "causal", "crdt", "replica", "ring", "cluster/state", "internal/format/idseries", "internal/format/mailbox",
 			"internal/base/clock", "internal/base/event", "internal/base/gate", "internal/base/workers", "internal/monitor/metrics", "internal/monitor/reading", "internal/monitor/tracing", "internal/topic",
 		},
 		outside: []string{xxhash, xsync},
