@@ -39,6 +39,7 @@ nav:
       - Change feeds: docs/feeds.md
       - Topics: docs/topics.md
       - Services: docs/services.md
+      - Messages between entities: docs/messages.md
       - Embedding: docs/embedding.md
       - Redis clients: docs/redis.md
       - Redis scripts: docs/redis-scripts.md

@@ -44,6 +44,9 @@ type Options struct {
 	// EntitiesMax bounds the entities in memory. At the limit, the least recently used entity is
 	// unloaded. The default is 100,000, which is some 50 MB with small states.
 	EntitiesMax int
+	// SendsMessages lets the handlers of a Strict service use [Message.Send]. Members then keep a timer
+	// index for the service, to find undelivered messages after a crash.
+	SendsMessages bool
 }
 
 // Strict returns a service whose states are kept in a strict bucket type. If there are two copies
@@ -92,7 +95,7 @@ func InMemory[S any](name string, o Options) *Service[S] { return define[S](name
 
 func define[S any](name string, kind entity.Kind, o Options) *Service[S] {
 	return &Service[S]{entity.Definition{
-		Name: name, Kind: kind, BucketType: o.BucketType,
+		Name: name, Kind: kind, BucketType: o.BucketType, SendsMessages: o.SendsMessages,
 		Limits: entity.Limits{
 			Timeout:     cmp.Or(o.Timeout, 30*time.Second),
 			IdleAfter:   cmp.Or(o.IdleAfter, 5*time.Minute),
@@ -106,6 +109,7 @@ func define[S any](name string, kind entity.Kind, o Options) *Service[S] {
 			return e, &e.State
 		},
 		Methods:          make(map[string]func(context.Context, any, []byte) ([]byte, error)),
+		Messages:         make(map[string]func(context.Context, any, entity.Envelope, []byte) error),
 		PartitionMethods: make(map[string]func(context.Context, *entity.Partition, []byte) ([]byte, error)),
 	}}
 }
@@ -118,6 +122,7 @@ func (s *Service[S]) Definition() *entity.Definition {
 	def := s.def
 	def.Methods = maps.Clone(def.Methods)
 	def.PartitionMethods = maps.Clone(def.PartitionMethods)
+	def.Messages = maps.Clone(def.Messages)
 	return &def
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/format/mailbox"
 )
 
 // Kind says where the entities of a service keep their states.
@@ -49,9 +50,18 @@ type Definition struct {
 	PartitionMethods map[string]func(ctx context.Context, p *Partition, body []byte) ([]byte, error)
 	// OnTimer is nil if the service has no timers.
 	OnTimer func(ctx context.Context, entity any, timer string) error
+	// Messages holds the handlers of messages from other entities, by name. SendsMessages is true if the
+	// service's own handlers may send some.
+	Messages      map[string]func(ctx context.Context, entity any, m Envelope, body []byte) error
+	SendsMessages bool
 	// Mistake is the first error in the service's definition, such as a duplicate method name, or nil.
 	Mistake error
 }
+
+func (d *Definition) hasMessages() bool { return d.SendsMessages || len(d.Messages) > 0 }
+
+// hasWakeUps reports whether the service needs a timer index.
+func (d *Definition) hasWakeUps() bool { return d.OnTimer != nil || d.hasMessages() }
 
 // Limits are the limits from service.Options, with the defaults filled in.
 type Limits struct {
@@ -86,14 +96,21 @@ func (d *Definition) validate() error {
 		return fmt.Errorf("BucketType is %q, but the service keeps its states only in memory", d.BucketType)
 	case d.Kind != InMemory && !nameForm.MatchString(d.BucketType):
 		return fmt.Errorf("BucketType is %q: %s", d.BucketType, form)
-	case len(d.Methods)+len(d.PartitionMethods) == 0:
+	case len(d.Methods)+len(d.PartitionMethods)+len(d.Messages) == 0:
 		return fmt.Errorf("the service has no methods: add them with service.Handle before the member starts")
 	case d.OnTimer != nil && d.Kind != Strict:
 		return fmt.Errorf("timers need a strict state, but this service has a timer handler and is not strict: define the service with service.Strict")
+	case d.hasMessages() && d.Kind != Strict:
+		return fmt.Errorf("messages need a strict state: define the service with service.Strict")
 	case l.Timeout < 0 || l.IdleAfter < 0 || l.QueueMax < 0 || l.CallsMax < 0 || l.EntitiesMax < 0:
 		return fmt.Errorf("an option is negative: %+v", l)
 	case l.OnceWindow < clockSkewMax:
 		return fmt.Errorf("OnceWindow is %v: use at least %v", l.OnceWindow, clockSkewMax)
+	}
+	for name := range d.Messages {
+		if !nameForm.MatchString(name) {
+			return fmt.Errorf("invalid message name %q: %s", name, form)
+		}
 	}
 	return nil
 }
@@ -108,6 +125,8 @@ type Handle struct {
 	timers    map[string]int64
 	isDeleted bool
 	outbox    outbox
+	// undelivered is the entity's outbox before the running handler, and sent has that handler's messages.
+	undelivered, sent mailbox.Outbox
 }
 
 // Client returns the client of the member that runs the entity.

@@ -6,5 +6,8 @@
 // restore.go and repair.go keep them alive through a restore. placement.go says which member a call
 // goes to.
 //
+// A message between entities passes send.go, deliver.go and receive.go, in that order. mailbox.go
+// retries it, and stores its outcome.
+//
 // Nothing here prevents two members from running the same entity. DESIGN.md says why that does no harm.
 package entity

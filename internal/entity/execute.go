@@ -24,6 +24,8 @@ type storedState struct {
 	record entityRecord
 	// context is the causal context from the last read or write of a Strict entity's key.
 	context client.Context
+	// isStored is true if the key had a value then.
+	isStored bool
 	// isIndexed is true if the timer index is known to have an entry for record.Wake, the entity's next
 	// wake-up time.
 	isIndexed bool
@@ -142,6 +144,7 @@ func (e *entity) resetHandle(timers map[string]int64) {
 	e.timers = maps.Clone(timers)
 	e.isDeleted = false
 	e.outbox = outbox{}
+	e.sent = nil
 }
 
 // handleKey is the key of the entity's *Handle in the context of a handler.

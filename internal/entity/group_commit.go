@@ -39,14 +39,14 @@ type completedCall struct {
 // mayShare reports whether t may join a group commit. If a group commit conflicts with another
 // write, all its handlers run again, which an at-most-once call does not allow. A resent call has
 // to wait for the outcome of its first attempt, which may be in the group.
-func (t *queuedCall) mayShare() bool {
-	return t.Target == replica.TargetEntity && !t.AtMostOnce && !t.Resent && !t.needsOwnWrite
+func (e *entity) mayShare(t *queuedCall) bool {
+	return t.Target != replica.TargetTimers && !t.AtMostOnce && !t.Resent && !t.needsOwnWrite && !e.needsRecordFor(t)
 }
 
 // mayShareLocked reports whether the first two calls in the queue may share a write.
 func (e *entity) mayShareLocked() bool {
 	return e.runner.def.Kind == Strict && e.typed != nil && len(e.queue) > 1 &&
-		e.queue[0].mayShare() && e.queue[1].mayShare()
+		e.mayShare(e.queue[0]) && e.mayShare(e.queue[1])
 }
 
 // executeShared carries out the calls at the front of the queue, for as long as they may share a
@@ -96,7 +96,7 @@ func (e *entity) executeShared() {
 func (e *entity) beginShared() *queuedCall {
 	e.runner.mu.Lock()
 	defer e.runner.mu.Unlock()
-	if e.begun == len(e.queue) || !e.queue[e.begun].mayShare() {
+	if e.begun == len(e.queue) || !e.mayShare(e.queue[e.begun]) {
 		return nil
 	}
 	e.begun++

@@ -50,6 +50,10 @@ type Router interface {
 	// IsMirror reports whether this cluster holds only a read-only copy of the given strict bucket
 	// type, which is written at another site.
 	IsMirror(bucketType string) bool
+	// SupportsMessages reports whether all members have state.CapabilityMessages.
+	SupportsMessages() bool
+	// KeyBytesMax returns the cluster's setting key_bytes_max.
+	KeyBytesMax() int
 }
 
 // Host runs the services of one member. It is safe for concurrent use.
@@ -124,6 +128,9 @@ func (h *Host) Call(
 	if r == nil {
 		return replica.CallAnswer{}, replica.Errorf(replica.KindNotOwner, "the member does not run service %q",
 			call.Service)
+	}
+	if call.Target == replica.TargetMessages {
+		return r.answerDelivery(ctx, p, call, traceparent)
 	}
 	return r.call(ctx, p, call, traceparent)
 }

@@ -36,6 +36,12 @@ func (h *Handle) Publish(name string, data []byte) error {
 	return nil
 }
 
+// add appends the messages of a further handler that shares the same write.
+func (o *outbox) add(more outbox) {
+	o.messages = append(o.messages, more.messages...)
+	o.bytes += more.bytes
+}
+
 // takeOutbox returns the messages of the handler that has just run.
 func (h *Handle) takeOutbox() (o outbox) {
 	o, h.outbox = h.outbox, outbox{}

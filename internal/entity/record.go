@@ -5,30 +5,36 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"slices"
+	"math"
+
+	"github.com/ringd/ringd/internal/format/mailbox"
 )
 
 // entityRecord is the value of a Strict entity's key, in JSON. One write replaces all of it, so the
-// state, the timers and the log of exactly-once calls are always consistent.
+// state, the timers, the messages and the log of exactly-once calls are always consistent.
 type entityRecord struct {
 	Version int `json:"ringd_entity"`
 	// State is nil if the entity was deleted, or has never been changed.
 	State json.RawMessage `json:"state,omitempty"`
 	// Timers maps each timer's name to its due time, in Unix milliseconds.
 	Timers map[string]int64 `json:"timers,omitempty"`
-	// Wake is the entity's entry in the timer index. Invariant: if there are timers, Wake is due no
-	// later than any of them, and the index contains Wake. After a restore, the index lacks Wake until
+	// Wake is the entity's entry in the timer index. Invariant: if needsWake is true, Wake is due no
+	// later than firstTime, and the index contains Wake. After a restore, the index lacks Wake until
 	// it is repaired.
 	Wake wakeUpEntry `json:"wake,omitzero"`
 	// Attempts has the overdue timers whose handlers have begun and have stored no outcome, by name.
 	Attempts map[string]attempt `json:"attempts,omitempty"`
 	dedupLog
+	mailbox.Mailbox
 }
 
 const recordVersion = 1
 
 func (r entityRecord) encode() ([]byte, error) {
 	r.Version = recordVersion
+	if r.HasMessages() {
+		r.Version = mailbox.RecordVersion
+	}
 	return json.Marshal(r)
 }
 
@@ -37,10 +43,11 @@ func decodeRecord(value []byte) (entityRecord, error) {
 	if err := json.Unmarshal(value, &r); err != nil {
 		return r, err
 	}
-	if r.Version != recordVersion {
-		return r, fmt.Errorf("decoding entity record: the value has the format %d, and this release reads %d",
-			r.Version, recordVersion)
+	if r.Version != recordVersion && r.Version != mailbox.RecordVersion {
+		return r, fmt.Errorf("decoding entity record: the value has the format %d, and this release reads %d and %d",
+			r.Version, recordVersion, mailbox.RecordVersion)
 	}
+	r.ApplyRemovals()
 	return r, r.dedupLog.check()
 }
 
@@ -50,18 +57,30 @@ func StateIn(value []byte) ([]byte, error) {
 	return r.State, err
 }
 
-// isEmpty reports whether the record has no state and no timers. It may still hold recent
+// isEmpty reports whether the record has no state, timers or messages. It may still hold recent
 // exactly-once calls.
-func (r entityRecord) isEmpty() bool { return r.State == nil && len(r.Timers) == 0 }
+func (r entityRecord) isEmpty() bool { return r.State == nil && !r.needsWake() }
 
-// firstTime returns when the first timer is due. The record must have timers.
-func (r entityRecord) firstTime() int64 { return slices.Min(slices.Collect(maps.Values(r.Timers))) }
+// needsWake reports whether the record has timers or messages.
+func (r entityRecord) needsWake() bool { return len(r.Timers) > 0 || r.HasMessages() }
 
-// isArmed reports whether r.Wake, the entity's entry in the timer index, is due no later than its
-// first timer. The record must have timers.
+// firstTime returns when the first timer or the mailbox is due. The record must need a wake-up.
+func (r entityRecord) firstTime() int64 {
+	first := int64(math.MaxInt64)
+	if r.HasMessages() {
+		first = r.DueAt()
+	}
+	for _, at := range r.Timers {
+		first = min(first, at)
+	}
+	return first
+}
+
+// isArmed reports whether r.Wake, the entity's entry in the timer index, is due no later than
+// firstTime. The record must need a wake-up.
 func (r entityRecord) isArmed() bool { return r.Wake != (wakeUpEntry{}) && r.Wake.Due <= r.firstTime() }
 
-// sameEntity reports whether two records have the same state and timers.
+// sameEntity reports whether a handler has changed nothing between two records. It can only add to an outbox.
 func (r entityRecord) sameEntity(other entityRecord) bool {
-	return bytes.Equal(r.State, other.State) && maps.Equal(r.Timers, other.Timers)
+	return bytes.Equal(r.State, other.State) && maps.Equal(r.Timers, other.Timers) && len(r.Outbox) == len(other.Outbox)
 }

@@ -155,11 +155,11 @@ func (rp *indexRepairer) check(ctx context.Context, key string, w wakeUpEntry) (
 }
 
 // neededWake returns the entry that the timer index must contain for the encoded entity record in
-// value. It returns zero if the record has no timers or can't be decoded.
+// value. It returns zero if the record needs none or can't be decoded.
 func neededWake(value []byte) wakeUpEntry {
 	r, err := decodeRecord(value)
 	switch {
-	case err != nil || len(r.Timers) == 0:
+	case err != nil || !r.needsWake():
 		return wakeUpEntry{}
 	case r.isArmed():
 		return r.Wake

@@ -70,26 +70,27 @@ func (*Restores) IsDerived(t replica.BucketType) bool {
 }
 
 // Revived returns the record to store when a restore brings back a deleted entity: the backup's
-// record (saved), plus the exactly-once calls logged in the current record (present). It reports
-// false if the current record still has a state or timers, or if the backup's has neither.
+// record (saved), plus the exactly-once calls and messages of the current record (present). It reports
+// false if the current record still has a state or timers, or if the backup's is empty.
 func (*Restores) Revived(present, saved []byte) (value []byte, ok bool) {
 	vacant, err := decodeRecord(present)
-	if err != nil || !vacant.isEmpty() {
+	if err != nil || vacant.State != nil || len(vacant.Timers) > 0 {
 		return nil, false
 	}
 	next, err := decodeRecord(saved)
 	switch {
 	case err != nil || next.isEmpty():
 		return nil, false
-	case len(vacant.Calls)+len(vacant.Resent) == 0 && vacant.Forgotten == 0:
+	case len(vacant.Calls)+len(vacant.Resent) == 0 && vacant.Forgotten == 0 && !vacant.HasMessages():
 		return saved, true
 	}
 	next.dedupLog = next.joined(vacant.dedupLog)
+	next.Mailbox = next.MergedWith(vacant.Mailbox)
 	value, err = next.encode()
 	return value, err == nil
 }
 
-// HasTimers reports whether a value is the record of an entity with timers.
+// HasTimers reports whether a value is the record of an entity with timers or messages.
 func (*Restores) HasTimers(value []byte) bool { return neededWake(value) != wakeUpEntry{} }
 
 // Hold tells the services with the given buckets that a user is restoring their timers. It also

@@ -19,10 +19,11 @@ import (
 
 // serviceRunner runs one service at one member.
 type serviceRunner struct {
-	host    *Host
-	def     *Definition
-	metrics *metrics.Service
-	timers  *timerScheduler // nil if the service has no OnTimer handler
+	host      *Host
+	def       *Definition
+	metrics   *metrics.Service
+	timers    *timerScheduler // nil if the service has neither timers nor messages
+	deliverer *deliverer      // nil if timers is
 	// hasTypes is set once the service's bucket types are known to exist.
 	hasTypes atomic.Bool
 	// isAlwaysLoadable is true if the type of the state makes checkLoadable unnecessary.
@@ -79,6 +80,10 @@ type queuedCall struct {
 	// visit, if not nil, is called with the entity's state instead of running a method. Partition.Each
 	// sets it.
 	visit func(state any)
+	// isMailboxUpdate is true if the call applies updates instead of running a method. Until the call
+	// begins, serviceRunner.mu guards them.
+	isMailboxUpdate bool
+	updates         []mailboxUpdate
 	// hasRun is true if the method has been called.
 	hasRun bool
 	// isTooSlow is true if the method has returned after its deadline.
@@ -111,7 +116,8 @@ func newServiceRunner(h *Host, def *Definition, m *metrics.Service) *serviceRunn
 	r.problems.r = r
 	_, state := def.New(&Handle{runner: r})
 	r.isAlwaysLoadable = def.Kind != Strict || isAlwaysLoadable(reflect.TypeOf(state))
-	if def.OnTimer != nil {
+	if def.hasWakeUps() {
+		r.deliverer = newDeliverer(r)
 		r.timers = newTimerScheduler(r)
 	}
 	return r
@@ -124,6 +130,7 @@ func (r *serviceRunner) run(ctx context.Context) {
 		clock.Every(ctx, min(time.Second, max(r.def.Limits.IdleAfter, time.Millisecond)), r.unloadIdle)
 	})
 	if r.awaitTypes(ctx) && r.timers != nil {
+		all.Go(func() { r.deliverer.jobs.run(ctx, r.host.workers) })
 		r.timers.run(ctx)
 	}
 	all.Wait()
@@ -177,7 +184,9 @@ func (r *serviceRunner) check(call replica.Call) error {
 	d := r.def
 	switch {
 	case call.Target == replica.TargetTimers && r.timers == nil:
-		return replica.Errorf(replica.KindNotOwner, "service %q has no timers at this member", d.Name)
+		return r.errNoTimers()
+	case call.Target == replica.TargetMessages:
+		return r.checkDelivery(call)
 	case call.Target == replica.TargetEntity && d.PartitionMethods[call.Method] != nil:
 		return replica.ReasonNoMethod.Errorf("%s of service %q is for all partitions, and takes no key",
 			call.Method, d.Name)
@@ -195,6 +204,11 @@ func (r *serviceRunner) check(call replica.Call) error {
 			"can't be exactly once for service %q: its state merges, so both sides of a network partition may execute the call", d.Name)
 	}
 	return nil
+}
+
+// errNoTimers passes a wake-up on to a member whose version of the service has a handler for timers.
+func (r *serviceRunner) errNoTimers() error {
+	return replica.Errorf(replica.KindNotOwner, "service %q has no timers at this member", r.def.Name)
 }
 
 func namesOf[V any](methods map[string]V) string {

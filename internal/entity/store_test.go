@@ -59,6 +59,8 @@ func (v strictValue) context() []byte {
 type store struct {
 	// underWay counts the requests that have not taken effect yet.
 	underWay sync.WaitGroup
+	// hasLargeValues lifts storeValueMax.
+	hasLargeValues bool
 
 	mu      sync.Mutex
 	version int64
@@ -220,7 +222,7 @@ func (s *store) putLocked(r *ringdv1.PutRequest) (proto.Message, error) {
 	at := placeOf(r.Key)
 	old := s.values[at]
 	switch {
-	case len(r.Value) > storeValueMax:
+	case len(r.Value) > storeValueMax && !s.hasLargeValues:
 		return nil, failure(codes.InvalidArgument)
 	case r.IfMatch && string(r.Context) != string(old.context()):
 		return nil, failure(codes.FailedPrecondition)

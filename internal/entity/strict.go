@@ -55,6 +55,11 @@ func (e *entity) tryStrict(ctx context.Context, t *queuedCall) (none replica.Cal
 	if t.Target == replica.TargetTimers {
 		return none, e.wakeUp(ctx, t)
 	}
+	if e.needsRecordFor(t) {
+		if err := e.store(ctx, e.record); err != nil {
+			return none, err
+		}
+	}
 	answer, isSettled, err := e.runStrict(ctx, t)
 	willBeRetried := err != nil && !isFinal(err)
 	if isCurrent || isSettled || willBeRetried {
@@ -108,7 +113,14 @@ type callResult struct {
 // must match that state.
 func (e *entity) runOn(ctx context.Context, t *queuedCall, before entityRecord) (r callResult, err error) {
 	t.outbox = outbox{} // drop the messages of an earlier run that was not committed
+	switch {
+	case t.isMailboxUpdate:
+		return applyUpdates(t.updates, before), nil
+	case t.isDelivery():
+		return e.receive(ctx, t, before)
+	}
 	r.next = before
+	e.undelivered = before.Outbox
 	// Looking up the call in a possibly stale record is safe. An answer found there was committed. If a
 	// newer record has the answer, the conditional write will fail.
 	r.answer, r.isRemembered, err = e.runner.recall(before.dedupLog, t)
@@ -153,8 +165,8 @@ func (e *entity) load(ctx context.Context) (hasChanged bool, err error) {
 		return false, nil
 	}
 	e.runner.metrics.Loads.Inc()
-	e.storedState = storedState{context: found.Context}
-	if len(found.Siblings) > 0 {
+	e.storedState = storedState{context: found.Context, isStored: len(found.Siblings) > 0}
+	if e.isStored {
 		e.record, err = decodeRecord(found.Siblings[0].Value)
 		if err != nil {
 			return false, permanentErrorf("the entity's key holds a value that is not an entity record: %v", err)
@@ -198,11 +210,12 @@ func (r *serviceRunner) encodeState(state any) (encoded []byte, err error) {
 // outcome returns the entity's record with the changes of the handler that just ran. If the handler
 // has failed, it rolls back the handler's changes.
 func (e *entity) outcome(before entityRecord, hasFailed bool) (entityRecord, error) {
+	if hasFailed {
+		return before, e.restore(before)
+	}
 	next := before
-	switch {
-	case hasFailed:
-		return next, e.restore(before)
-	case e.isDeleted:
+	next.Outbox = append(slices.Clip(before.Outbox), e.sent...)
+	if e.isDeleted {
 		next.State, next.Timers = nil, nil
 		e.typed, e.state = e.runner.def.New(&e.Handle)
 		return next, nil
@@ -232,6 +245,7 @@ func (e *entity) store(ctx context.Context, next entityRecord) error {
 	r, keep := e.runner, e.runner.retention()
 	next.dedupLog = next.trimmed(r.host.earliest(), keep)
 	next = next.withoutCancelledAttempts()
+	r.host.scheduleReview(&next.Mailbox)
 	if err := e.arm(ctx, &next); err != nil {
 		return err
 	}
@@ -256,7 +270,10 @@ func (e *entity) store(ctx context.Context, next entityRecord) error {
 	if old := e.record.Wake; old != next.Wake && old != (wakeUpEntry{}) && r.timers != nil {
 		r.timers.retire(e.Key, old)
 	}
+	before := e.record.Mailbox
 	e.record = next
 	e.context = written.Context
+	e.isStored = true
+	e.mailboxStored(before)
 	return nil
 }

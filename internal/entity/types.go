@@ -47,7 +47,7 @@ func (d *Definition) BucketTypes() []*ringdv1.BucketType {
 	case Merging:
 		needed = append(needed, &ringdv1.BucketType{Name: d.BucketType, Data: ringdv1.DataKind_DATA_KIND_MAP})
 	}
-	if d.OnTimer != nil {
+	if d.hasWakeUps() {
 		needed = append(needed, &ringdv1.BucketType{Name: timersType, Data: ringdv1.DataKind_DATA_KIND_SET})
 	}
 	return needed

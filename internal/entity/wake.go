@@ -50,16 +50,17 @@ func (w wakeUpEntry) isScheduled() bool { return w.Nonce&1 == 1 }
 const timerRetry = 10 * time.Second
 
 // arm is called before the given record is stored. It ensures that the timer index has an entry
-// that wakes the entity no later than the record's first timer.
+// that wakes the entity no later than the record's first timer or its mailbox is due.
 func (e *entity) arm(ctx context.Context, next *entityRecord) error {
 	switch {
-	case len(next.Timers) == 0:
+	case !next.needsWake():
 		next.Wake = wakeUpEntry{}
 		return nil
 	case e.runner.timers == nil:
 		return nil
 	case next.isArmed(): // an early wake-up is harmless: it just schedules the next one
-		if e.isIndexed || maps.Equal(next.Timers, e.record.Timers) {
+		hasNewWork := !maps.Equal(next.Timers, e.record.Timers) || len(next.Outbox) > 0
+		if e.isIndexed || !hasNewWork {
 			return nil
 		}
 		return e.ensureIndexed(ctx)
@@ -98,10 +99,15 @@ func (e *entity) wakeUp(ctx context.Context, t *queuedCall) error {
 		return nil
 	case w != e.record.Wake:
 		return e.dismiss(ctx, w)
+	case e.record.HasMessages() && e.record.DueAt() <= e.runner.host.earliest():
+		return e.wakeMailbox()
 	}
 	name, isDue := e.record.firstDue(e.runner.host.earliest())
 	if !isDue {
 		return e.storeWoken(e.record)
+	}
+	if e.runner.def.OnTimer == nil {
+		return e.runner.errNoTimers()
 	}
 	if delay := e.runner.host.delayAfter(e.record.Attempts[name]); delay > 0 {
 		return e.delayTimer(name, delay)
@@ -145,7 +151,7 @@ func (e *entity) dismiss(ctx context.Context, w wakeUpEntry) (err error) {
 	r := e.runner
 	switch {
 	case !e.record.isEmpty():
-		if len(e.record.Timers) > 0 && e.record.isArmed() {
+		if e.record.needsWake() && e.record.isArmed() {
 			err = e.ensureIndexed(ctx)
 		}
 		if err == nil {
@@ -194,6 +200,7 @@ func (r entityRecord) firstDue(passed int64) (name string, isDue bool) {
 
 // fire runs the OnTimer handler for the named timer, and returns the resulting record.
 func (e *entity) fire(ctx context.Context, name string) (entityRecord, error) {
+	e.undelivered = e.record.Outbox
 	answer, err := e.runHandler(ctx, timerMethod, e.record.Timers, func(ctx context.Context) ([]byte, error) {
 		e.CancelTimer(name)
 		return nil, e.runner.def.OnTimer(ctx, e.typed, name)

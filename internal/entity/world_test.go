@@ -45,6 +45,11 @@ type world struct {
 	random     func() uint64
 	ids, runs  atomic.Int32
 	log        eventLog
+
+	hasOldMember atomic.Bool
+	// losesDeliveries makes deliveries of messages end as if their member had died. lostDeliveries counts those.
+	losesDeliveries atomic.Bool
+	lostDeliveries  atomic.Int32
 }
 
 // testMember implements Router.
@@ -133,6 +138,10 @@ func (r *router) firstFor(key string) int {
 }
 
 func (r *router) Call(ctx context.Context, call replica.Call) (replica.CallAnswer, error) {
+	if call.Target == replica.TargetMessages && r.w.losesDeliveries.Load() {
+		r.w.lostDeliveries.Add(1)
+		return replica.CallAnswer{}, &replica.Error{Kind: replica.KindUnknown, MaybeApplied: true}
+	}
 	if r.w.latency != nil {
 		time.Sleep(r.w.latency(r.index, call))
 	}
@@ -149,6 +158,10 @@ func (r *router) PartitionsHere(service string) (here []ring.PartitionID) {
 	}
 	return here
 }
+
+func (r *router) SupportsMessages() bool { return !r.w.hasOldMember.Load() }
+
+func (*router) KeyBytesMax() int { return storeKeyMax }
 
 func (r *router) IsMirror(string) bool { return r.w.isMirror.Load() }
 
@@ -228,6 +241,10 @@ func (e *scripted) run(ctx context.Context, script string) error {
 			e.SetTimer(words[2], e.Now().Add(d))
 		case "cancel":
 			e.CancelTimer(words[1])
+		case "send":
+			if err := e.Send("s", words[1], "m", []byte(`"`+words[2]+`"`)); err != nil {
+				return err
+			}
 		case "delete":
 			e.Delete()
 		case "sleep":

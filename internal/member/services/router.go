@@ -197,6 +197,12 @@ func (r *Router) IsMirror(bucketType string) bool {
 	return r.config.Node.State().BucketTypes[bucketType].IsMirror()
 }
 
+// SupportsMessages implements entity.Router.
+func (r *Router) SupportsMessages() bool { return r.config.Node.State().Has(state.CapabilityMessages) }
+
+// KeyBytesMax implements entity.Router.
+func (r *Router) KeyBytesMax() int { return r.config.Node.State().Settings.KeyBytesMax }
+
 // Call implements entity.Router.
 func (r *Router) Call(ctx context.Context, call replica.Call) (none replica.CallAnswer, err error) {
 	c, leave, err := r.config.Enter()

@@ -8,6 +8,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/format/mailbox"
 )
 
 // holdEvery is the interval of the heartbeats that keep the timers of restored services from firing
@@ -26,7 +27,7 @@ type timerPauser struct {
 type serviceBucket struct{ bucketType, name string }
 
 // record adds r's service to the paused set if r holds the state of an entity (a per-key service
-// instance) that has timers.
+// instance) that has timers or messages.
 func (p *timerPauser) record(r *ringdv1.Record) {
 	b := serviceBucket{r.Key.BucketType, string(r.Key.Bucket)}
 	if _, isKnown := p.buckets.Load(b); isKnown || len(r.Siblings) != 1 {
@@ -35,8 +36,10 @@ func (p *timerPauser) record(r *ringdv1.Record) {
 	var entity struct {
 		Version int              `json:"ringd_entity"`
 		Timers  map[string]int64 `json:"timers"`
+		mailbox.Mailbox
 	}
-	if json.Unmarshal(r.Siblings[0].Value, &entity) == nil && entity.Version != 0 && len(entity.Timers) > 0 {
+	isEntity := json.Unmarshal(r.Siblings[0].Value, &entity) == nil && entity.Version != 0
+	if isEntity && (len(entity.Timers) > 0 || entity.HasMessages()) {
 		p.buckets.Store(b, nil)
 	}
 }

@@ -1,0 +1,181 @@
+package entity
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/format/mailbox"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// batchWithin is how long a delivery begins further handlers. So a batch of slow handlers neither
+// runs into the timeout, nor holds up the receiver's calls.
+const batchWithin = 50 * time.Millisecond
+
+var (
+	errOldMembers = replica.Errorf(replica.KindUnavailable,
+		"messages between entities need release 0.6 or later at all members")
+	errMirror = replica.Errorf(replica.KindUnavailable,
+		"this site has only a mirror of the sender's or the receiver's bucket type")
+	errInboxFull = replica.Errorf(replica.KindOverloaded,
+		"the receiver's inbox is full, until other senders have removed their delivered messages")
+)
+
+// deliveryAnswer is a receiver's answer to a delivery. It is sent between members as JSON.
+type deliveryAnswer struct {
+	// Handled has the ids of the messages that have taken effect, now or earlier.
+	Handled []string `json:"handled,omitempty"`
+	// Refused is the id of the message whose handler has failed with Error, if any.
+	Refused string `json:"refused,omitempty"`
+	Error   string `json:"error,omitempty"`
+}
+
+// isDelivery reports whether t tells its entity that a sender has messages for it.
+func (t *queuedCall) isDelivery() bool {
+	return t.Target == replica.TargetMessages && !t.isMailboxUpdate
+}
+
+// checkDelivery returns an error if this member can't take a delivery. The call's method is the name
+// of its first message.
+func (r *serviceRunner) checkDelivery(call replica.Call) error {
+	switch {
+	case r.def.Messages[call.Method] == nil:
+		return r.errNoMessageHandler(call.Method)
+	case !r.host.router.SupportsMessages():
+		return errOldMembers
+	case r.timers.isMirror():
+		return errMirror
+	}
+	return nil
+}
+
+func (r *serviceRunner) errNoMessageHandler(name string) error {
+	return replica.ReasonNoMethod.Errorf("service %q receives no message %.64q; it receives: %s",
+		r.def.Name, name, namesOf(r.def.Messages))
+}
+
+// answerDelivery is serviceRunner.call for a delivery. It answers before the sender's deadline, and
+// never with an unknown outcome. So the sender can tell a slow store or a stuck entity from a crash.
+func (r *serviceRunner) answerDelivery(
+	ctx context.Context, p ring.PartitionID, call replica.Call, traceparent string,
+) (replica.CallAnswer, error) {
+	deadline, _ := ctx.Deadline()
+	ctx, cancel := context.WithDeadline(ctx, deadline.Add(-replica.DefaultTimeout))
+	defer cancel()
+	answer, err := r.call(ctx, p, call, traceparent)
+	if err != nil && replica.AsError(err).MaybeApplied {
+		return replica.CallAnswer{Failed: true, Body: []byte(err.Error())}, nil
+	}
+	return answer, err
+}
+
+// needsRecordFor reports whether the entity has to store an empty record before it runs t. An absent
+// key has no version. So a write on that condition would succeed even if another copy had handled
+// the same messages, and its record had expired since.
+func (e *entity) needsRecordFor(t *queuedCall) bool { return t.isDelivery() && !e.isStored }
+
+// receive is runOn for a delivery. It takes the messages from the sender's stored record, which it
+// reads after the entity's own. So a late delivery finds no message that the entity has forgotten.
+func (e *entity) receive(ctx context.Context, t *queuedCall, before entityRecord) (r callResult, err error) {
+	var sender mailbox.Sender
+	if err := json.Unmarshal(t.Body, &sender); err != nil {
+		return r, replica.Invalid("body", "does not name a sender: %v", err)
+	}
+	outbox, err := e.runner.host.readOutbox(ctx, sender)
+	if err != nil {
+		return r, err
+	}
+	needed, batch := outbox.Next(e.runner.addressOf(e.Key), before.Inbox.From(sender))
+	if before.Inbox.With(sender, needed).Size() >= mailbox.InboxBytesMax {
+		e.runner.deliverer.prune(e, before.Inbox)
+		if len(needed) == 0 {
+			return r, errInboxFull
+		}
+		batch = nil // the answer lets this sender make room
+	}
+
+	answer := deliveryAnswer{Handled: needed}
+	r.next = before
+	began := clock.Now()
+	for _, m := range batch {
+		next, failure := e.handleMessage(ctx, sender.From, m, r.next)
+		if failure != nil {
+			answer.Refused = m.ID
+			answer.Error = failure.Error()
+			if ctx.Err() != nil {
+				return r, failure // there is no time left for a write
+			}
+			if err := e.restore(r.next); err != nil {
+				return r, err
+			}
+			break
+		}
+		answer.Handled = append(answer.Handled, m.ID)
+		r.next = next
+		r.needsWrite = true
+		t.outbox.add(e.takeOutbox())
+		if time.Since(began) >= batchWithin || t.outbox.bytes >= outboxBytesMax {
+			break
+		}
+	}
+	if r.needsWrite {
+		r.next.Inbox = before.Inbox.With(sender, answer.Handled)
+	}
+	r.answer.Body, err = json.Marshal(answer)
+	return r, err
+}
+
+// handleMessage runs the handler of a message, and returns the resulting record. After an error, the
+// caller has to restore the state in memory.
+func (e *entity) handleMessage(
+	ctx context.Context, from mailbox.Address, m mailbox.Message, before entityRecord,
+) (entityRecord, error) {
+	handler := e.runner.def.Messages[m.Name]
+	if handler == nil {
+		return before, e.runner.errNoMessageHandler(m.Name)
+	}
+	e.undelivered = before.Outbox
+	answer, err := e.runHandler(ctx, m.Name, before.Timers, func(ctx context.Context) ([]byte, error) {
+		return nil, handler(ctx, e.typed, Envelope{ID: m.ID, FromService: from.Service, FromKey: from.Key}, m.Body)
+	})
+	switch {
+	case err != nil:
+		return before, err
+	case answer.Failed:
+		return before, errors.New(string(answer.Body))
+	}
+	return e.outcome(before, false)
+}
+
+// Envelope describes a message to its handler. See service.Envelope.
+type Envelope struct{ ID, FromService, FromKey string }
+
+func (r *serviceRunner) addressOf(key string) mailbox.Address {
+	return mailbox.Address{Service: r.def.Name, Key: key}
+}
+
+// readOutbox returns a sender's stored outbox. The read is linearizable.
+func (h *Host) readOutbox(ctx context.Context, s mailbox.Sender) (mailbox.Outbox, error) {
+	if h.router.IsMirror(s.BucketType) {
+		return nil, errMirror // a mirror may be behind
+	}
+	ctx, cancel := context.WithTimeout(ctx, replica.DefaultTimeout)
+	defer cancel()
+	found, err := h.client.BucketType(s.BucketType).Bucket(s.From.Service).Get(ctx, s.From.Key)
+	if found.Context == nil && err != nil {
+		return nil, errorOf(err, fmt.Sprintf("the outbox of %v can't be read", s.From), false)
+	}
+	if len(found.Siblings) == 0 {
+		return nil, nil
+	}
+	record, err := decodeRecord(found.Siblings[0].Value)
+	if err != nil {
+		return nil, permanentErrorf("the key of %v holds a value that is not an entity record: %v", s.From, err)
+	}
+	return record.Outbox, nil
+}

@@ -1,0 +1,59 @@
+package entity
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/format/mailbox"
+)
+
+// OutboxFullCode is the code of the error with which Send reports a full outbox.
+const OutboxFullCode = "outbox-full"
+
+// retryAfter is how long a delivery has before its sender is woken up to try it again.
+const retryAfter = 5 * time.Second
+
+// Send adds a message to those that are stored with the handler's changes. The body must be JSON.
+func (h *Handle) Send(service, key, name string, body []byte) error {
+	now := h.runner.host.earliest()
+	m := mailbox.Message{
+		ID:      client.NewRequestID().String(),
+		To:      mailbox.Address{Service: service, Key: key},
+		Name:    name,
+		Body:    body,
+		SentAt:  now,
+		RetryAt: now + retryAfter.Milliseconds(),
+	}
+	if err := h.runner.checkSendable(m); err != nil {
+		return fmt.Errorf("message %q can't be sent: %w", name, err)
+	}
+	if err := mailbox.CheckRoom(m, h.undelivered, h.sent); err != nil {
+		return &client.CallError{
+			Code:    OutboxFullCode,
+			Message: fmt.Sprintf("the outbox has no room for message %q to %v: %v", name, m.To, err),
+		}
+	}
+	h.sent = append(h.sent, m)
+	return nil
+}
+
+// checkSendable returns an error if m could not be stored, or could never be delivered.
+func (r *serviceRunner) checkSendable(m mailbox.Message) error {
+	keyBytesMax := r.host.router.KeyBytesMax() - wakeBytes
+	switch {
+	case !r.def.SendsMessages:
+		return fmt.Errorf("service %q needs Options.SendsMessages", r.def.Name)
+	case !r.host.router.SupportsMessages():
+		return errOldMembers
+	case !nameForm.MatchString(m.To.Service) || !nameForm.MatchString(m.Name):
+		return fmt.Errorf("its name, or that of service %.64q, is invalid", m.To.Service)
+	case m.To.Key == "" || len(m.To.Key) > keyBytesMax:
+		return fmt.Errorf("the receiver's key has %d bytes: use 1 to %d", len(m.To.Key), keyBytesMax)
+	case !json.Valid(slices.Concat([]byte("[[["), m.Body, []byte("]]]"))): // as deep as in the record
+		return fmt.Errorf("its argument is nested too deeply")
+	}
+	return nil
+}
