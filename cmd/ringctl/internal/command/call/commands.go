@@ -1,4 +1,4 @@
-// Package call has the command that calls methods of services.
+// Package call has the commands that call methods of services, and inspect their entities.
 package call
 
 import (
@@ -9,5 +9,5 @@ import (
 
 // Commands returns the commands of this package.
 func Commands(ctl *cli.Session) []*cobra.Command {
-	return []*cobra.Command{callCommand(ctl)}
+	return []*cobra.Command{callCommand(ctl), entityCommand(ctl)}
 }
