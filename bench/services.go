@@ -24,6 +24,7 @@ type servicesConfig struct {
 	callTime    time.Duration
 	callers     []int
 	counters    int
+	messageTime time.Duration
 	feedTime    time.Duration
 	feedWriters []int
 	feedKeys    int
@@ -37,13 +38,14 @@ type servicesConfig struct {
 // The tables that --tables can name.
 const (
 	callsTable      = "calls"
+	messagesTable   = "messages"
 	feedTable       = "feed"
 	readersTable    = "readers"
 	idleReaderTable = "idle"
 	millionTable    = "million"
 )
 
-var servicesTables = []string{callsTable, feedTable, readersTable, idleReaderTable, millionTable}
+var servicesTables = []string{callsTable, messagesTable, feedTable, readersTable, idleReaderTable, millionTable}
 
 func servicesCommand() *cobra.Command {
 	var c servicesConfig
@@ -55,6 +57,7 @@ The members are processes of this program.
 
 The table "calls" compares calls of counters: in ringd, in proto.actor with Redis,
 and by plain gRPC. It needs redis-server, and takes about two minutes. The table
+"messages" has the rate and the delay of messages between entities. The table
 "feed" compares puts with and without a change feed, in about seven minutes. The
 table "readers" has the delay of events for one reader and for many, and "idle"
 the messages of a reader while nothing changes, in five minutes. The
@@ -76,6 +79,7 @@ last write of a key, or if an entity answers with a wrong state.`,
 	f.DurationVar(&c.callTime, "call-time", defaultTurn, "calls: how long each turn is")
 	f.IntSliceVar(&c.callers, "callers", []int{1, 8, 256}, "calls: how many calls are in flight")
 	f.IntVar(&c.counters, "counters", 10_000, "calls: counters that the callers divide among themselves")
+	f.DurationVar(&c.messageTime, "message-time", 2*time.Second, "messages: how long each turn is")
 	f.DurationVar(&c.feedTime, "feed-time", 2*time.Second,
 		"feed, readers: how long each turn is; the reader works up to a second after the writes, so short turns miss its cost")
 	f.IntSliceVar(&c.feedWriters, "feed-writers", []int{8, 256}, "feed: how many puts are in flight")
@@ -101,6 +105,8 @@ func (c *servicesConfig) validate() error {
 	case c.counters < slices.Max(c.callers):
 		return fmt.Errorf("--counters is %d: use %d or more, so that each caller has a counter",
 			c.counters, slices.Max(c.callers))
+	case c.messageTime < 100*time.Millisecond:
+		return fmt.Errorf("--message-time is %v: use 100ms or more", c.messageTime)
 	case c.feedTime < 100*time.Millisecond:
 		return fmt.Errorf("--feed-time is %v: use 100ms or more", c.feedTime)
 	case len(c.feedWriters) == 0 || slices.Min(c.feedWriters) < 1:
@@ -132,6 +138,7 @@ func (c *servicesConfig) run(ctx context.Context) (err error) {
 	// After an error, a table still returns its complete rows, because they took minutes to measure.
 	tables := map[string]func(ctx context.Context, dir string) (string, error){
 		callsTable:      c.calls,
+		messagesTable:   c.messages,
 		feedTable:       c.feed,
 		readersTable:    c.waitingReaders,
 		idleReaderTable: c.idleReader,

@@ -83,6 +83,7 @@ func TestServicesWrongFlags(t *testing.T) {
 		{"--call-time", "1ms"},
 		{"--callers", "0"},
 		{"--counters", "255"},
+		{"--message-time", "1ms"},
 		{"--feed-time", "1ms"},
 		{"--feed-writers", "0"},
 		{"--feed-keys", "255"},

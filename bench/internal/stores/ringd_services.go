@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/ringd/ringd"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/daemon"
@@ -16,8 +17,12 @@ import (
 	"github.com/ringd/ringd/service"
 )
 
-// memberWithServices is the argument of Serve that runs a member of ringd with the services below.
-const memberWithServices = "ringd"
+// These arguments of Serve run a member of ringd with the services below. The second adds the relays,
+// whose polls of the timer index would count in other measurements.
+const (
+	memberWithServices = "ringd"
+	memberWithRelays   = "ringd-relays"
+)
 
 // EntitiesMax is how many entities of each service a member keeps in memory.
 const EntitiesMax = 10_000_000
@@ -57,8 +62,8 @@ func add(_ context.Context, e *service.Entity[counter], n int64) (int64, error) 
 }
 
 // serveMember runs a member with the services. Args are the flags of ringd.
-func serveMember(ctx context.Context, args []string) error {
-	cmd := daemon.Command(memberWithServices, strictCounters, memoryCounters)
+func serveMember(ctx context.Context, args []string, further ...ringd.Service) error {
+	cmd := daemon.Command(memberWithServices, append(further, strictCounters, memoryCounters)...)
 	cmd.SetArgs(args)
 	return cmd.ExecuteContext(ctx)
 }
@@ -66,13 +71,22 @@ func serveMember(ctx context.Context, args []string) error {
 // StartRingdWithServices starts three members that are part of this program, with their data in
 // dir. It returns when each of them runs entities.
 func StartRingdWithServices(ctx context.Context, dir string) (*RingdCluster, error) {
+	return startOwnMembers(ctx, dir, memberWithServices)
+}
+
+// StartRingdWithRelays is StartRingdWithServices, for StartRelays.
+func StartRingdWithRelays(ctx context.Context, dir string) (*RingdCluster, error) {
+	return startOwnMembers(ctx, dir, memberWithRelays)
+}
+
+func startOwnMembers(ctx context.Context, dir, program string) (*RingdCluster, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
 	c, err := StartRingd(ctx, dir, RingdConfig{
 		Wrap:    []string{self, "serve"},
-		Program: memberWithServices,
+		Program: program,
 		Members: members,
 	})
 	if err != nil {

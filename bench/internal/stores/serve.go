@@ -37,6 +37,9 @@ func Serve(ctx context.Context, args []string) error {
 	if len(args) > 0 && args[0] == memberWithServices {
 		return serveMember(ctx, args[1:])
 	}
+	if len(args) > 0 && args[0] == memberWithRelays {
+		return serveMember(ctx, args[1:], relays)
+	}
 	if len(args) < 4 {
 		return fmt.Errorf("serve: invalid arguments; only bench itself should run this command")
 	}
