@@ -121,7 +121,7 @@ EACH := --keep-going --jobs 1
 
 .DEFAULT_GOAL := help
 .PHONY: test test-long integration race-unit race-clusters e2e e2e-clusters e2e-jepsen nightly nightly-simulated nightly-faults nightly-register plants older-releases
-.PHONY: help run build test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-ycsb bench-baseline bench-growth bench-members bench-strict bench-transactions bench-services bench-topics bench-redis sim jepsen one-writer operator disk-faults sites soak
+.PHONY: help run build test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-ycsb bench-baseline bench-growth bench-members bench-strict bench-transactions bench-services bench-topics bench-redis sim jepsen payments one-writer operator disk-faults sites soak
 .PHONY: backup-test backup-faults backup-contents bench-backups bench-recovery
 .PHONY: lint lint-root $(addprefix lint-,$(MODULES)) lint-tags lint-python compat
 .PHONY: bench-large bench-churn
@@ -299,7 +299,7 @@ bench-strict: build ## strict keys beside etcd: compare-and-set, reads, failing 
 bench-transactions: build ## transactions beside etcd's, and beside MULTI; takes seven minutes (ARGS)
 	cd bench && $(GO) run . transactions $(ARGS)
 
-bench-services: ## calls beside proto.actor, the cost of a feed, a million entities; needs redis-server (ARGS="--tables calls,feed")
+bench-services: ## calls beside proto.actor, messages between entities, the cost of a feed, a million entities; needs redis-server (ARGS="--tables calls,feed")
 	cd bench && $(GO) run . services $(ARGS)
 
 bench-topics: build ## topics beside NATS, and subscribers that stop reading; takes two minutes (ARGS)
@@ -368,6 +368,10 @@ sim: ## simulated runs of the state machines, each decided by its seed (RUNS, SE
 
 jepsen: ## one run under faults (WORKLOAD, NEMESIS, TIME, SEED); network faults need root
 	$(GO) run ./jepsen run --workload $(WORKLOAD) --nemesis $(NEMESIS) --time $(TIME) --seed $(SEED)
+
+payments: ## 100 entities pay each other by messages, under faults (TIME=10m, SEED); needs root
+	$(GO) run ./jepsen run --workload payments --nemesis kill-one,pause,partition-one,partition-long,join-and-leave \
+		--rate 50 --whole-within 10m --time $(TIME) --seed $(SEED)
 
 one-writer: ## every operation and way to read against a model, under faults (TIME, SEED); cuts need root
 	$(GO) run ./jepsen one-writer --time $(TIME) --seed $(SEED)

@@ -37,6 +37,14 @@ func memberships() []*Nemesis {
 			Reshapes: true,
 		},
 		{
+			Name:     "join-and-leave",
+			Does:     "once, in the middle of the run, a member joins and another leaves",
+			Start:    replaceOne,
+			Reshapes: true,
+			At:       0.5,
+			For:      holdMax,
+		},
+		{
 			Name:     "remove-running",
 			Does:     "a member is removed while it runs on, for clients too; with a network, every other one cut off",
 			Start:    removeRunning,

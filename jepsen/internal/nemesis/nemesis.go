@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/ringd/ringd/jepsen/internal/cluster"
 	"github.com/ringd/ringd/jepsen/internal/history"
@@ -63,6 +64,9 @@ type Nemesis struct {
 	Slow bool
 	// Once is set if the fault can only happen once in a run.
 	Once bool
+	// At and For, if For is not 0, replace the schedule by one fault. It begins after the share At of the run.
+	At  float64
+	For time.Duration
 	// Start breaks something and returns once that has taken effect. If it returns an error, it has
 	// undone what it did.
 	Start func(ctx context.Context, c *cluster.Cluster, rng *rand.Rand) (*Active, error)

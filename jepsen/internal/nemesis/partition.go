@@ -24,9 +24,18 @@ func partitions() []*Nemesis {
 		cut("partition-majorities-ring", "every member sees a majority, and no two the same", majoritiesRing),
 		cut("bridge", "two parts that see one member in common, and not each other", bridge),
 		cut("one-way", "a part hears nothing of the others, who hear it", oneWay),
+		longPartition(),
 		flapping(),
 		loss(),
 	}
+}
+
+// longPartition outlasts the shortest time for which an entity remembers calls.
+func longPartition() *Nemesis {
+	n := cut("partition-long", "as partition-halves, but once, and for 100 seconds", halves)
+	n.At = 0.1
+	n.For = 100 * time.Second
+	return n
 }
 
 func one(rng *rand.Rand, n int) ([][2]int, string) { return parts(rng.Perm(n), 1) }

@@ -54,7 +54,7 @@ func Run(
 				errs[i] = n.once(ctx, c, Step{For: total}, since, log)
 				return
 			}
-			for _, s := range Schedule(seed, n.Name, total) {
+			for _, s := range n.schedule(seed, total) {
 				// The fault before this one may have taken long to heal.
 				if !sleep(ctx, max(s.At-since(), calmMin)) || since() > total-tail {
 					return

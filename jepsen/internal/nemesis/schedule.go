@@ -45,6 +45,15 @@ func Schedule(seed uint64, name string, total time.Duration) []Step {
 	}
 }
 
+// schedule returns the steps of n in a run.
+func (n *Nemesis) schedule(seed uint64, total time.Duration) []Step {
+	if n.For == 0 {
+		return Schedule(seed, n.Name, total)
+	}
+	at := time.Duration(n.At * float64(total))
+	return []Step{{At: at, For: min(n.For, total-tail-at), Seed: seed}}
+}
+
 func between(rng *rand.Rand, least, most time.Duration) time.Duration {
 	return least + time.Duration(rng.Int64N(int64(most-least))).Round(time.Millisecond)
 }

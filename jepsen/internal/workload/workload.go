@@ -45,6 +45,7 @@ func All() []Workload {
 		&redisQueue{},
 		&callsWorkload{}, &defaultsWorkload{},
 		&lastWriteWinsWorkload{}, &transfersWorkload{}, &appendsWorkload{}, &idempotencyWorkload{},
+		&paymentsWorkload{},
 	}
 }
 
