@@ -261,7 +261,7 @@ func TestTypesThatDontFit(t *testing.T) {
 func TestAValueThatDoesNotFitIsLeftAlone(t *testing.T) {
 	for value, text := range map[string]string{
 		`hello`:                                  "is not an entity record",
-		`{"ringd_entity":2}`:                     "has the format 2",
+		`{"ringd_entity":3}`:                     "has the format 3",
 		`{"ringd_entity":1,"state":{"N":"one"}}`: "does not fit",
 	} {
 		var key string

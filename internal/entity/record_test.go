@@ -53,7 +53,7 @@ func TestGoldenRecord(t *testing.T) {
 }
 
 func TestDecodeRecordRefusesOtherValues(t *testing.T) {
-	for _, value := range []string{``, `null`, `{}`, `[1]`, `{"ringd_entity":2}`, `{"ringd_entity":1,"calls":"AQID"}`} {
+	for _, value := range []string{``, `null`, `{}`, `[1]`, `{"ringd_entity":3}`, `{"ringd_entity":1,"calls":"AQID"}`} {
 		if r, err := decodeRecord([]byte(value)); err == nil {
 			t.Errorf("%s is taken for %+v", value, r)
 		}

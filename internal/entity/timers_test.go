@@ -347,7 +347,7 @@ func TestATimerThatIsSetWithoutKnowingTheTimeFiresOnceThatIsKnown(t *testing.T) 
 }
 
 func TestATimerWhoseEntityCantBeLoadedIsReported(t *testing.T) {
-	for _, value := range []string{`{"ringd_entity":2}`, `{"ringd_entity":1,"state":{"Notes":7}}`} {
+	for _, value := range []string{`{"ringd_entity":3}`, `{"ringd_entity":1,"state":{"Notes":7}}`} {
 		withMember(t, func(w *world) {
 			w.do("k", "in 1s t", "")
 			good := w.stored(at("k")).value
