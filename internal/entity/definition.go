@@ -124,7 +124,7 @@ type Handle struct {
 	// handler's changes.
 	timers    map[string]int64
 	isDeleted bool
-	outbox    outbox
+	published publications
 	// undelivered is the entity's outbox before the running handler, and sent has that handler's messages.
 	undelivered, sent mailbox.Outbox
 }

@@ -124,8 +124,8 @@ func (e *entity) runMethod(ctx context.Context, t *queuedCall, timers map[string
 	})
 	e.Caller = Caller{}
 	t.isTooSlow = errors.Is(ctx.Err(), context.DeadlineExceeded)
-	if o := e.takeOutbox(); err == nil && !answer.Failed {
-		t.outbox = o
+	if o := e.takePublished(); err == nil && !answer.Failed {
+		t.published = o
 	}
 	return answer, err
 }
@@ -143,7 +143,7 @@ func (e *entity) runHandler(
 func (e *entity) resetHandle(timers map[string]int64) {
 	e.timers = maps.Clone(timers)
 	e.isDeleted = false
-	e.outbox = outbox{}
+	e.published = publications{}
 	e.sent = nil
 }
 

@@ -139,7 +139,7 @@ func (w *groupCommit) settle() bool {
 	}
 	for _, c := range calls {
 		if err == nil && c.err == nil {
-			r.publish(c.outbox)
+			r.publish(c.published)
 		}
 	}
 	r.mu.Lock()

@@ -8,16 +8,16 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// outboxBytesMax bounds the messages of one handler, which wait in memory until its changes are stored.
-const outboxBytesMax = 4 << 20
+// publishedBytesMax bounds the messages of one handler, which wait in memory until its changes are stored.
+const publishedBytesMax = 4 << 20
 
-// outbox buffers the topic messages that a handler publishes, until its changes are stored.
-type outbox struct {
-	messages []outboxMessage
+// publications buffers the topic messages that a handler publishes, until its changes are stored.
+type publications struct {
+	messages []publication
 	bytes    int
 }
 
-type outboxMessage struct {
+type publication struct {
 	topic string
 	data  []byte
 }
@@ -27,30 +27,30 @@ func (h *Handle) Publish(name string, data []byte) error {
 	if err := topic.Check([]byte(name), data); err != nil {
 		return err
 	}
-	size := h.outbox.bytes + len(name) + len(data)
-	if size > outboxBytesMax || len(h.outbox.messages) == topic.MessagesMax {
+	size := h.published.bytes + len(name) + len(data)
+	if size > publishedBytesMax || len(h.published.messages) == topic.MessagesMax {
 		return replica.Invalid("message", "exceeds the limit of %d messages or %d bytes for one handler",
-			topic.MessagesMax, outboxBytesMax)
+			topic.MessagesMax, publishedBytesMax)
 	}
-	h.outbox = outbox{append(h.outbox.messages, outboxMessage{name, bytes.Clone(data)}), size}
+	h.published = publications{append(h.published.messages, publication{name, bytes.Clone(data)}), size}
 	return nil
 }
 
 // add appends the messages of a further handler that shares the same write.
-func (o *outbox) add(more outbox) {
+func (o *publications) add(more publications) {
 	o.messages = append(o.messages, more.messages...)
 	o.bytes += more.bytes
 }
 
-// takeOutbox returns the messages of the handler that has just run.
-func (h *Handle) takeOutbox() (o outbox) {
-	o, h.outbox = h.outbox, outbox{}
+// takePublished returns the messages of the handler that has just run.
+func (h *Handle) takePublished() (o publications) {
+	o, h.published = h.published, publications{}
 	return o
 }
 
 // publish sends a handler's messages once its outcome is final. If that fails, the call still
 // succeeds.
-func (r *serviceRunner) publish(o outbox) {
+func (r *serviceRunner) publish(o publications) {
 	for _, m := range o.messages {
 		if _, err := r.host.client.Publish(r.host.ctx, m.topic, m.data); err != nil {
 			event.MessagesUnpublished.Report(r.host.log, "service", r.def.Name, "error", err)

@@ -118,8 +118,8 @@ func (e *entity) receive(ctx context.Context, t *queuedCall, before entityRecord
 		answer.Handled = append(answer.Handled, m.ID)
 		r.next = next
 		r.needsWrite = true
-		t.outbox.add(e.takeOutbox())
-		if time.Since(began) >= batchWithin || t.outbox.bytes >= outboxBytesMax {
+		t.published.add(e.takePublished())
+		if time.Since(began) >= batchWithin || t.published.bytes >= publishedBytesMax {
 			break
 		}
 	}

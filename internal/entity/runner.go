@@ -90,9 +90,9 @@ type queuedCall struct {
 	isTooSlow bool
 	// needsOwnWrite is true if the call must not join a group commit.
 	needsOwnWrite bool
-	// outbox holds the topic messages that the handler published in its last run, if that run
+	// published holds the topic messages that the handler published in its last run, if that run
 	// succeeded.
-	outbox outbox
+	published publications
 	// quota is the quota that a wake-up counts against, and nil for other calls. stage says what a
 	// wake-up waits for.
 	quota *wakeUpQuota
@@ -393,7 +393,7 @@ func (r *serviceRunner) drainQueue(e *entity) {
 		r.mu.Unlock()
 		answer, err := r.runCall(t, func(ctx context.Context) (replica.CallAnswer, error) { return e.execute(ctx, t) })
 		if err == nil {
-			r.publish(t.outbox)
+			r.publish(t.published)
 		}
 		r.mu.Lock()
 		e.finishFirstLocked(answer, err)

@@ -112,7 +112,7 @@ type callResult struct {
 // runOn runs the method of t on the in-memory state, without storing the result. The given record
 // must match that state.
 func (e *entity) runOn(ctx context.Context, t *queuedCall, before entityRecord) (r callResult, err error) {
-	t.outbox = outbox{} // drop the messages of an earlier run that was not committed
+	t.published = publications{} // drop the messages of an earlier run that was not committed
 	switch {
 	case t.isMailboxUpdate:
 		return applyUpdates(t.updates, before), nil

@@ -129,7 +129,7 @@ func (e *entity) runTimer(ctx context.Context, t *queuedCall, name string) error
 	next, failure := e.fire(ctx, name)
 	t.stage.Store(stageStore)
 	e.hasSlowTimer.Store(time.Since(began) >= slowAfter)
-	messages := e.takeOutbox()
+	messages := e.takePublished()
 	if failure == nil {
 		err := e.storeWoken(next.withoutAttempt(name))
 		if err == nil {
