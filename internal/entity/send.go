@@ -2,6 +2,7 @@ package entity
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -53,7 +54,7 @@ func (r *serviceRunner) checkSendable(m mailbox.Message) error {
 	case m.To.Key == "" || len(m.To.Key) > keyBytesMax:
 		return fmt.Errorf("the receiver's key has %d bytes: use 1 to %d", len(m.To.Key), keyBytesMax)
 	case !json.Valid(slices.Concat([]byte("[[["), m.Body, []byte("]]]"))): // as deep as in the record
-		return fmt.Errorf("its argument is nested too deeply")
+		return errors.New("its argument is nested too deeply")
 	}
 	return nil
 }

@@ -1,5 +1,5 @@
-// Command servicemember is a ringd with services that count calls. The workloads "calls", "entities" and
-// "entities-in-memory" run it as their members.
+// Command servicemember is a ringd with services that count calls. The workloads "calls", "entities",
+// "entities-in-memory" and "payments" run it as their members.
 package main
 
 import (
@@ -34,7 +34,7 @@ func main() {
 	})
 	// No entity is unloaded for being idle, so only faults lose a state.
 	inMemory := service.InMemory[counter]("counters-in-memory", service.Options{IdleAfter: 48 * time.Hour})
-	services := append(stepServices(), withMethods(stored), withMethods(inMemory))
+	services := append(stepServices(), withMethods(stored), withMethods(inMemory), accounts())
 	daemon.Run(daemon.Command("ringd", services...))
 }
 

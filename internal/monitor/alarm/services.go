@@ -60,7 +60,7 @@ var serviceRules = []*Rule{
 		Name:       reading.EntityFailing.String(),
 		Severity:   Warning,
 		check:      entitiesWith(reading.EntityFailing),
-		Meaning:    "An entity keeps failing: its handler panics, its state can't be loaded or stored, or its timer fails or crashes members. Errors that a handler returns to its caller don't count.",
+		Meaning:    "An entity keeps failing: its handler panics, its state can't be loaded or stored, its timer fails or crashes members, or its message is not delivered. Errors that a handler returns to its caller don't count.",
 		When:       "an entity has failed three times, with at most a minute plus the service's `Timeout` between them",
 		Until:      "the last failure of each such entity is older than that",
 		ClearAfter: 10 * time.Second,
@@ -77,6 +77,10 @@ var serviceRules = []*Rule{
 			{
 				"`timer_interrupted` names a timer during which members have died. Their logs end with Go's fatal error, unless they ran out of memory. Deploy a fix, or run `ringctl entity remove-timer SERVICE KEY NAME`.",
 				"ringd_service_problems",
+			},
+			{
+				"`message_undelivered` names the receiver of a message, and the error. `ringctl entity show SERVICE KEY` lists the sender's outbox. Fix the receiver, or run `ringctl entity remove-message SERVICE KEY ID`.",
+				"ringd_service_messages_total",
 			},
 		},
 		More: "services.md#faulty-handlers",
