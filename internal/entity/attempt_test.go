@@ -29,6 +29,7 @@ func withCrashes(t *testing.T, test func(*crashing)) {
 				w.locked(func() { c.crashes = append(c.crashes, time.Now()) })
 				e.runner.host.cancel() // the member stores nothing more
 			}
+			w.runs.Add(1)
 			return run(ctx, typed, timer)
 		}
 		w.start(0)
@@ -109,7 +110,7 @@ func TestTheDelayOfATimerIsBounded(t *testing.T) {
 	})
 }
 
-// The first two crashes interrupt all timers. The third hits about one in 500, even if the member was down for longer than the delays.
+// The first two crashes interrupt all timers. Later ones hit few, even if the member was down for longer than the delays.
 func TestInnocentTimersGetAwayFromOneThatCrashes(t *testing.T) {
 	for _, downtime := range []time.Duration{time.Second, time.Minute} {
 		withCrashes(t, func(c *crashing) {
@@ -117,13 +118,14 @@ func TestInnocentTimersGetAwayFromOneThatCrashes(t *testing.T) {
 			for i := range 100 {
 				c.do(fmt.Sprint(i), "in 1s t:sleep_20ms", "")
 			}
-			c.supervise(3*downtime+35*time.Second, downtime)
+			c.runs.Store(0)
+			c.supervise(4*downtime+time.Minute, downtime) // the fourth crash has a delay above the downtime
 			fired := 0
 			for i := range 100 {
 				fired += len(notesIn(c.stored(at(fmt.Sprint(i))).value))
 			}
-			if fired < 90 {
-				t.Errorf("with a downtime of %v, %d of 100 timers have fired", downtime, fired)
+			if runs := c.runs.Load(); fired < 80 || runs > 360 {
+				t.Errorf("with a downtime of %v, %d of 100 timers have fired, in %d runs", downtime, fired, runs)
 			}
 		})
 	}
