@@ -1,0 +1,278 @@
+"""The operations on a bucket."""
+
+import math
+from collections.abc import Awaitable, Callable, Iterable, Mapping
+from datetime import datetime
+from typing import Any, Generic, TypeAlias
+
+from ._asyncio import Async
+from ._attempts import Attempts, Retry
+from ._batches import all_succeeded, send_batches
+from ._blocking import Blocking
+from ._call import Request
+from ._data_types import Counter, Flag, HyperLogLog, Map, Register, Set
+from ._encoding import Key, V, expiry_fields, text_field, to_base64, to_json
+from ._entries import Change, Entry, Written
+from ._errors import ConditionFailed, Conflict, MaybeApplied, RingdError
+from ._group import Group
+from ._lock import BaseLock
+from ._methods import D, Driven, iteration, operation
+from ._patch import Patch
+from ._scope import Scope, condition_headers
+from ._steps import Invoke, Items, Steps
+from ._streams import follow_feed
+
+Term: TypeAlias = str | float
+
+
+class BaseBucket(Driven[D], Generic[D, V]):
+    """A namespace of keys whose values have the type V. A ttl is in seconds, and math.inf means no expiry."""
+
+    def __init__(self, driver: D, scope: Scope[V]) -> None:
+        self._driver = driver
+        self._scope = scope
+
+    @operation
+    def get(self, key: Key) -> Steps[V | None]:
+        """Returns the key's value, or None. Siblings go through the bucket's merge function."""
+        entry = yield from self._scope.read(self._scope.call(), key)
+        return entry.value
+
+    @operation
+    def read(self, key: Key) -> Steps[Entry[V]]:
+        """Returns the key's context, and all its values with their metadata."""
+        return self._scope.read(self._scope.call(), key)
+
+    @operation
+    def put(
+        self, key: Key, value: V, *, ttl: float | None = None, expires_at: datetime | None = None, keep_ttl: bool = False,
+        metadata: Mapping[str, str] | None = None, context: str | None = None, if_match: str | None = None,
+        if_absent: bool = False, if_exists: bool = False, idempotency_key: str | None = None,
+    ) -> Steps[Written]:
+        """Replaces the key's values, or with a context only those that were read. Conditions raise ConditionFailed."""
+        scope = self._scope
+        headers = scope.value_headers(metadata) | condition_headers(context, if_match, if_exists, if_absent)
+        return scope.put(scope.call(), key, value, expiry_fields(ttl, expires_at, keep_ttl), headers, idempotency_key)
+
+    @operation
+    def insert(
+        self, value: V, *, prefix: Key | None = None, ttl: float | None = None, metadata: Mapping[str, str] | None = None,
+        idempotency_key: str | None = None,
+    ) -> Steps[str]:
+        """Stores a value under a new key, and returns the key. Such keys sort by time."""
+        scope = self._scope
+        query = scope.write_query | expiry_fields(ttl) | {"prefix": prefix}
+        request = Request("POST", f"{scope.path}/keys", query, scope.codec.encode(value), scope.value_headers(metadata))
+        response = yield from scope.call().send(request, Attempts(Retry.KEYED, idempotency_key))
+        return text_field(response.json(), "key")
+
+    @operation
+    def delete(
+        self, key: Key, *, context: str | None = None, if_match: str | None = None, if_exists: bool = False,
+        idempotency_key: str | None = None,
+    ) -> Steps[None]:
+        """Deletes the key's values, if it has any, or with a context only those that were read."""
+        return self._scope.delete(self._scope.call(), key, condition_headers(context, if_match, if_exists), idempotency_key)
+
+    @operation
+    def update(
+        self, key: Key, function: Callable[[V | None], V | None | Awaitable[V | None]], *, ttl: float | None = None
+    ) -> Steps[V | None]:
+        """Replaces the value with function(value), and returns that. None stands for no value, both ways.
+
+        For a strict key this is atomic, and may call the function several times. For other keys, concurrent updates
+        become siblings. Metadata stays, and so does the expiry unless there is a ttl.
+        """
+        scope = self._scope
+        call = scope.call()
+        is_strict = yield from scope.is_strict(call)
+        while True:
+            entry = yield from scope.read(call, key)
+            value: V | None = yield Invoke(function, entry.value)
+            headers = condition_headers(if_match=entry.context) if is_strict else condition_headers(entry.context)
+            metadata = {name: text for sibling in entry.siblings for name, text in sibling.metadata.items()}
+            expiry = _kept_expiry(entry, is_strict) if ttl is None else expiry_fields(ttl)
+            try:
+                if value is not None:
+                    yield from scope.put(call, key, value, expiry, headers | scope.value_headers(metadata), None)
+                elif entry.siblings:
+                    yield from scope.delete(call, key, headers, None)
+                return value
+            except ConditionFailed as error:
+                if not (yield from call.back_off()):
+                    raise Conflict(f"other writes came first until the timeout: {error}") from error
+
+    @operation
+    def patch(
+        self, key: Key, patch: Patch | dict[str, Any], *, ttl: float | None = None, keep_ttl: bool = False,
+        if_match: str | None = None, idempotency_key: str | None = None,
+    ) -> Steps[V | None]:
+        """Changes a strict key's JSON value atomically, in one request. A dict is a merge patch (RFC 7396).
+
+        Returns the new value. Rarely, a retry finds the patch applied but that value replaced, and returns None.
+        The expiry stays unless there is a ttl. With keep_ttl, the ttl counts only if the patch creates the key.
+        """
+        scope = self._scope
+        kind, body = ("json", to_json(patch.operations)) if isinstance(patch, Patch) else ("merge", to_json(patch))
+        headers = {"Content-Type": f"application/{kind}-patch+json", **condition_headers(if_match=if_match)}
+        query = scope.write_query | expiry_fields(ttl, keep_ttl=keep_ttl) | {"return": "value"}
+        request = Request("PATCH", scope.key_path(key), query, body, headers)
+        response = yield from scope.call().send(request, Attempts(Retry.KEYED, idempotency_key))
+        return scope.codec.decode(response.body) if response.status == 200 else None
+
+    @operation
+    def expire(self, key: Key, ttl: float) -> Steps[bool]:
+        """Sets a new ttl, and reports whether the key has a value. Unless it is strict, that can undo a concurrent delete."""
+        call = self._scope.call()
+        found = yield from self._scope.try_expire(call, key, ttl)
+        try:
+            while found is None:
+                yield from call.back_off()
+                found = yield from self._scope.try_expire(call, key, ttl)
+        except RingdError as error:  # the write that came first may have been an attempt of this one
+            raise MaybeApplied(f"the expiry may have been changed: {error}") from error
+        return found
+
+    @operation
+    def get_many(self, keys: Iterable[Key]) -> Steps[list[V | None]]:
+        """Returns the value of each key, or None. Raises BatchError if some can't be read."""
+        scope = self._scope
+        entries = yield from scope.read_many(scope.call(), _key_list(keys), scope.read_query)
+        values = [_value_or_error(entry) for entry in entries]
+        return all_succeeded(values)
+
+    @operation
+    def put_many(self, items: Mapping[str, V] | Iterable[tuple[Key, V]], *, ttl: float | None = None) -> Steps[None]:
+        """Puts different keys, in any order and not atomically. Raises BatchError if some fail."""
+        scope = self._scope
+        call = scope.call()
+        pairs = items.items() if isinstance(items, Mapping) else items
+        puts = [scope.value_fields(value) | expiry_fields(ttl) | {"key_b64": to_base64(key)} for key, value in pairs]
+        if len({put["key_b64"] for put in puts}) < len(puts):
+            raise ValueError("a batch can put each key only once")
+        retry = yield from scope.write_rule(call, {})
+        results = yield from send_batches(call, Request("POST", f"{scope.path}/batch/put", scope.write_query), retry, puts)
+        all_succeeded([_error_or_none(result) for result in results])
+
+    @operation
+    def delete_many(self, keys: Iterable[Key]) -> Steps[None]:
+        """Deletes keys, in any order and not atomically. Raises BatchError if some fail."""
+        scope = self._scope
+        call = scope.call()
+        names = _key_list(keys)
+        deletions = {i: {"key_b64": to_base64(key)} for i, key in enumerate(names)}
+        errors: list[RingdError | None] = [None] * len(names)
+        retry = yield from scope.write_rule(call, {})
+        if retry is Retry.RESEND:  # see Scope.delete
+            entries = yield from scope.read_many(call, names, scope.context_query)
+            for i, entry in enumerate(entries):
+                if isinstance(entry, Entry) and entry.context:
+                    deletions[i]["context"] = entry.context
+                else:
+                    errors[i] = _error_or_none(entry)
+                    del deletions[i]
+            call.restart()
+        request = Request("POST", f"{scope.path}/batch/delete", scope.write_query)
+        results = yield from send_batches(call, request, retry, list(deletions.values()))
+        for i, result in zip(deletions, results):
+            errors[i] = _error_or_none(result)
+        all_succeeded(errors)
+
+    @iteration
+    def keys(
+        self, *, prefix: Key | None = None, start: Key | None = None, after: Key | None = None, end: Key | None = None,
+        reverse: bool = False, limit: int | None = None,
+    ) -> Items[str]:
+        """Iterates over keys in order. The bound start is inclusive, and after and end are not."""
+        request = self._listing("range", prefix=prefix, start=start, after=after, end=end, reverse=reverse)
+        return self._scope.pages(request, "items", lambda item: text_field(item, "key"), limit)
+
+    @iteration
+    def range(
+        self, *, prefix: Key | None = None, start: Key | None = None, after: Key | None = None, end: Key | None = None,
+        reverse: bool = False, limit: int | None = None,
+    ) -> Items[Entry[V]]:
+        """Like keys, but with the values."""
+        request = self._listing("range", prefix=prefix, start=start, after=after, end=end, reverse=reverse, values=True)
+        return self._scope.pages(request, "items", self._scope.entry, limit)
+
+    @iteration
+    def query(
+        self, index: str, *, equal: Term | list[Term] | None = None, prefix: str | None = None, gte: Term | None = None,
+        gt: Term | None = None, lte: Term | None = None, lt: Term | None = None, as_text: bool = False,
+        key_prefix: Key | None = None, reverse: bool = False, limit: int | None = None,
+    ) -> Items[Entry[V]]:
+        """Iterates over the keys whose indexed field matches, once for each matching term."""
+        terms = {"equal": equal, "prefix": prefix, "from": gte, "after": gt, "to": lte, "before": lt, "as_text": as_text}
+        request = self._listing("query", index=index, key_prefix=key_prefix, reverse=reverse, values=True, **terms)
+        return self._scope.pages(request, "items", self._scope.entry, 0 if equal == [] else limit)
+
+    def _listing(self, route: str, **query: object) -> Request:
+        scope = self._scope
+        return Request("GET", f"{scope.path}/{route}", {**scope.list_query, **query}, slow_by=scope.timeout / 4)
+
+    @iteration
+    def changes(
+        self, *, position: str | None = None, from_now: bool = False, follow: bool = True, collection: Key | None = None,
+        on_position: Callable[[str], object] | None = None,
+    ) -> Items[Change[V]]:
+        """Iterates over the bucket's feed, across failures of members. A change may come twice.
+
+        It begins at a position, from now, or else with every key. Without follow, it ends once it has caught up.
+        on_position gets positions to save, each after the loop has handled all changes before it.
+        """
+        return follow_feed(self._scope, position, from_now, follow, collection, on_position)
+
+    def group(self, name: str, reader: str, *, from_now: bool = False, ttl: float = 60) -> Group[D, V]:
+        """Returns a reader of a consumer group. It keeps its share of the feed for ttl seconds after each poll."""
+        return Group(self._driver, self._scope, name, reader, from_now, ttl)
+
+    def lock(self, name: Key, *, ttl: float = 10, wait: float = math.inf, holder: str = "") -> BaseLock[D]:
+        """Returns a lock, which waits up to wait seconds when it is acquired. The bucket type must be strict."""
+        return BaseLock(self._driver, self._scope, name, ttl, wait, holder)
+
+    def counter(self, key: Key) -> Counter[D]:
+        return Counter(self._driver, self._scope, key)
+
+    def set(self, key: Key) -> Set[D]:
+        return Set(self._driver, self._scope, key)
+
+    def map(self, key: Key) -> Map[D]:
+        return Map(self._driver, self._scope, key)
+
+    def register(self, key: Key) -> Register[D]:
+        return Register(self._driver, self._scope, key)
+
+    def flag(self, key: Key) -> Flag[D]:
+        return Flag(self._driver, self._scope, key)
+
+    def hll(self, key: Key) -> HyperLogLog[D]:
+        return HyperLogLog(self._driver, self._scope, key)
+
+
+Bucket: TypeAlias = BaseBucket[Blocking, V]
+AsyncBucket: TypeAlias = BaseBucket[Async, V]
+
+
+def _kept_expiry(entry: Entry[V], is_strict: bool) -> dict[str, object]:
+    if is_strict or not entry.siblings:
+        return expiry_fields(None, keep_ttl=is_strict)
+    times = [sibling.expires_at for sibling in entry.siblings if sibling.expires_at]
+    return expiry_fields(None, max(times)) if len(times) == len(entry.siblings) else expiry_fields(math.inf)
+
+
+def _key_list(keys: Iterable[Key]) -> list[Key]:
+    if isinstance(keys, str):
+        raise TypeError("give a list of keys, not one key")
+    return list(keys)
+
+
+def _value_or_error(entry: Entry[Any] | RingdError) -> Any:
+    try:
+        return entry if isinstance(entry, RingdError) else entry.value
+    except RingdError as error:
+        return error
+
+
+def _error_or_none(result: object) -> RingdError | None:
+    return result if isinstance(result, RingdError) else None

@@ -1,0 +1,158 @@
+"""The two clients."""
+
+import math
+import os
+import ssl
+from collections.abc import Awaitable, Callable, Sequence
+from typing import Any, Self, TypeAlias, cast, overload
+
+from ._asyncio import Async
+from ._attempts import Attempts, Retry
+from ._blocking import Blocking
+from ._bucket import BaseBucket
+from ._call import Call, Request
+from ._cluster import Cluster, origin_of
+from ._encoding import JSON, Codec, Key, V, duration, escape, to_base64, to_bytes, to_json
+from ._methods import D, Driven, iteration, operation
+from ._scope import Quorums, Scope
+from ._steps import Items, Steps, T
+from ._streams import TopicEvent, follow_topic
+from ._transaction import AsyncTransaction, Transaction, transact
+
+File: TypeAlias = str | os.PathLike[str]
+
+
+class BaseClient(Driven[D]):
+    _driver_class: Callable[[ssl.SSLContext, int], D]
+
+    def __init__(
+        self, addresses: str | Sequence[str] = "127.0.0.1:7602", *, user: str | None = None, password: str | None = None,
+        ca_file: File | None = None, cert_file: File | None = None, key_file: File | None = None,
+        timeout: float = 15, attempt_timeout: float = 2, pool_size: int = 32,
+    ) -> None:
+        """Creates a client, which connects when it is first used.
+
+        addresses: the HTTP ports of some members, as a list or with commas. A login or a file implies TLS.
+        ca_file: the CA that has signed the members' certificates, in place of the system's CAs.
+        cert_file, key_file: a client certificate, in place of user and password.
+        timeout: the seconds that a call may take, with all its retries.
+        attempt_timeout: the seconds after which a call turns from a silent member to the next.
+        pool_size: how many connections to each member stay open. AsyncClient also makes further requests wait.
+        """
+        if isinstance(addresses, str):
+            addresses = addresses.split(",")
+        origins = [origin_of(address.strip(), bool(user or ca_file or cert_file)) for address in addresses]
+        if not origins:
+            raise ValueError("give the address of at least one member")
+        if (user is None) != (password is None):
+            raise ValueError("give both user and password, or neither")
+        if not all(0 < limit < math.inf for limit in (timeout, attempt_timeout, pool_size)):
+            raise ValueError("timeout, attempt_timeout and pool_size must be finite and above 0")
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        if ca_file:
+            tls.load_verify_locations(ca_file)
+        elif any(origin.startswith("https:") for origin in origins):
+            tls.load_default_certs()
+        if cert_file:
+            tls.load_cert_chain(cert_file, key_file)
+        headers = {"Authorization": "Basic " + to_base64(f"{user}:{password}")} if user else {}
+        self._cluster = Cluster(origins, headers, timeout, attempt_timeout)
+        self._driver = self._driver_class(tls, pool_size)
+
+    @overload
+    def bucket(
+        self, name: Key, *, type: str = ..., merge: Callable[[list[Any]], Any] | None = ..., quorums: Quorums | None = ...,
+        timeout: float | None = ...,
+    ) -> BaseBucket[D, Any]: ...
+
+    @overload
+    def bucket(
+        self, name: Key, *, type: str = ..., codec: Codec[V], merge: Callable[[list[V]], V] | None = ...,
+        quorums: Quorums | None = ..., timeout: float | None = ...,
+    ) -> BaseBucket[D, V]: ...
+
+    def bucket(
+        self, name: Key, *, type: str = "default", codec: Codec[Any] = JSON, merge: Callable[[list[Any]], Any] | None = None,
+        quorums: Quorums | None = None, timeout: float | None = None,
+    ) -> BaseBucket[D, Any]:
+        """Returns a bucket, without a request. merge makes one value of the siblings that concurrent writes leave."""
+        return BaseBucket(self._driver, Scope(self._cluster, type, name, codec, merge, quorums or Quorums(), timeout))
+
+    @operation
+    def declare_type(self, /, name: str, *, ttl: float | None = None, **options: str | int | Sequence[str]) -> Steps[None]:
+        """Creates a bucket type unless it exists. Raises Conflict if it has other options.
+
+        The options are those of docs/http-types.md, such as strict=True, ordered=True, data="set" or indexes=["city"].
+        """
+        if ttl is not None:
+            options["ttl"] = duration(ttl)
+        call = Call(self._cluster)
+        request = Request("PUT", f"/v1/types/{escape(name)}", body=to_json(options), slow_by=call.timeout / 4)
+        yield from call.send(request, Attempts(Retry.IDEMPOTENT))
+        self._cluster.types.pop(name, None)
+
+    @operation
+    def call(
+        self, service: str, method: str, key: Key, argument: object = None, *, exactly_once: bool = True,
+        idempotency_key: str | None = None, timeout: float | None = None,
+    ) -> Steps[Any]:
+        """Calls a method of a service's entity, and returns its result. The method's errors raise ServiceError.
+
+        A service that merges its states needs exactly_once=False. The call is then not retried after an unknown outcome.
+        """
+        call = Call(self._cluster, timeout)
+        path = f"/v1/services/{escape(service)}/{escape(method)}/keys/{escape(key)}"
+        attempts = Attempts(Retry.KEYED if exactly_once else Retry.NEVER, idempotency_key)
+        query = {"timeout": duration(call.timeout), "delivery": None if attempts.retry is Retry.KEYED else "at-most-once"}
+        response = yield from call.send(Request("POST", path, query, to_json(argument), slow_by=call.timeout / 4), attempts)
+        return response.json() if response.body else None
+
+    @operation
+    def publish(self, topic: Key, message: str | bytes) -> Steps[int]:
+        """Sends a message at most once, and returns the number of its receivers."""
+        request = Request("POST", f"/v1/topics/{escape(topic)}", body=to_bytes(message))
+        response = yield from Call(self._cluster).send(request, Attempts(Retry.NEVER))
+        return int(response.json()["receivers"])
+
+    @iteration
+    def subscribe(self, pattern: Key, *, queue: str | None = None) -> Items[TopicEvent]:
+        """Iterates over the events of a topic, or of a pattern with *. Subscribers of one queue share the messages."""
+        yield from follow_topic(Call(self._cluster), pattern, queue)
+
+
+class Client(BaseClient[Blocking]):
+    """A blocking client. Threads may share it, and it keeps working on both sides of a fork."""
+
+    _driver_class = Blocking
+
+    def transaction(self, function: Callable[[Transaction], T], *, timeout: float | None = None) -> T:
+        """Calls the function, and commits its writes atomically. If a key that it read has changed, calls it again."""
+        return cast(T, self._driver.run(transact(Call(self._cluster, timeout), Transaction, function)))
+
+    def close(self) -> None:
+        self._driver.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+class AsyncClient(BaseClient[Async]):
+    """A client for asyncio, with the methods of Client. A write that is cancelled may have been applied."""
+
+    _driver_class = Async
+
+    async def transaction(self, function: Callable[[AsyncTransaction], Awaitable[T]], *, timeout: float | None = None) -> T:
+        """Calls the function, and commits its writes atomically. If a key that it read has changed, calls it again."""
+        return cast(T, await self._driver.run(transact(Call(self._cluster, timeout), AsyncTransaction, function)))
+
+    async def close(self) -> None:
+        await self._driver.close()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()

@@ -1,0 +1,53 @@
+"""Decorators that turn a generator of effects into a method, which blocks or is awaited as its object's driver says."""
+
+import functools
+from collections.abc import AsyncGenerator, Callable, Coroutine, Generator
+from typing import Any, Concatenate, Generic, ParamSpec, Protocol, TypeVar, cast, overload
+
+from ._asyncio import Async
+from ._blocking import Blocking
+from ._steps import Items, Steps, T
+
+D = TypeVar("D", bound=Blocking | Async)
+P = ParamSpec("P")
+R = TypeVar("R", covariant=True)
+
+
+class Driven(Generic[D]):
+    """An object whose methods are run by the driver D."""
+
+    _driver: D
+
+
+class Operation(Protocol[P, R]):
+    """Tells type checkers what a method with @operation returns."""
+
+    @overload
+    def __get__(self, instance: Driven[Blocking], owner: Any) -> Callable[P, R]: ...
+    @overload
+    def __get__(self, instance: Driven[Async], owner: Any) -> Callable[P, Coroutine[Any, Any, R]]: ...
+
+
+class Iteration(Protocol[P, R]):
+    """Tells type checkers what a method with @iteration returns."""
+
+    @overload
+    def __get__(self, instance: Driven[Blocking], owner: Any) -> Callable[P, Generator[R, None, None]]: ...
+    @overload
+    def __get__(self, instance: Driven[Async], owner: Any) -> Callable[P, AsyncGenerator[R, None]]: ...
+
+
+def operation(steps: Callable[Concatenate[Any, P], Steps[T]]) -> Operation[P, T]:
+    @functools.wraps(steps)
+    def method(self: Any, /, *args: Any, **kwargs: Any) -> Any:
+        return self._driver.run(steps(self, *args, **kwargs))
+
+    return cast("Operation[P, T]", method)
+
+
+def iteration(steps: Callable[Concatenate[Any, P], Items[T]]) -> Iteration[P, T]:
+    @functools.wraps(steps)
+    def method(self: Any, /, *args: Any, **kwargs: Any) -> Any:
+        return self._driver.iterate(steps(self, *args, **kwargs))
+
+    return cast("Iteration[P, T]", method)

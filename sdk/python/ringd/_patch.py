@@ -1,0 +1,43 @@
+"""Atomic updates of JSON values."""
+
+from typing import Any, Literal
+
+_TESTS = {"==": "test", ">": "test-gt", ">=": "test-ge", "<": "test-lt", "<=": "test-le"}
+
+
+class Patch:
+    """Changes of a strict key's JSON value, which take effect in order, and all or none.
+
+    Paths are JSON Pointers, such as "/address/city". The path "" is the whole value. Each method returns a new patch:
+
+        Patch().require("/stock", ">=", 2).increment("/stock", -2)
+    """
+
+    def __init__(self, *operations: dict[str, Any]) -> None:
+        """Takes any operations of RFC 6902, such as move and copy."""
+        self.operations = operations
+
+    def set(self, path: str, value: object) -> "Patch":
+        """Sets a field of an object. At an index of a list, it inserts."""
+        return self._then(op="add", path=path, value=value)
+
+    def set_default(self, path: str, value: object) -> "Patch":
+        """Sets a field if it is absent. As the first change and with the path "", it creates a missing key."""
+        return self._then(op="default", path=path, value=value)
+
+    def remove(self, path: str) -> "Patch":
+        return self._then(op="remove", path=path)
+
+    def increment(self, path: str, by: float = 1) -> "Patch":
+        """Adds to a number. A missing field counts as 0."""
+        return self._then(op="increment", path=path, value=by)
+
+    def append(self, path: str, value: object) -> "Patch":
+        return self._then(op="add", path=path + "/-", value=value)
+
+    def require(self, path: str, relation: Literal["==", ">", ">=", "<", "<="], value: object) -> "Patch":
+        """Makes the patch fail with ConditionFailed unless the field has this relation to the value."""
+        return self._then(op=_TESTS[relation], path=path, value=value)
+
+    def _then(self, **operation: object) -> "Patch":
+        return Patch(*self.operations, operation)

@@ -1,0 +1,185 @@
+"""A bucket's address and options, and the requests that several of its operations need."""
+
+import time
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from typing import Any, Generic, Literal, TypeAlias, TypedDict
+
+from ._attempts import Attempts, Retry
+from ._batches import send_batches
+from ._call import Call, Request
+from ._cluster import Cluster
+from ._encoding import Codec, Key, V, escape, expiry_fields, query_string, text_field, to_base64, to_text
+from ._entries import Change, Entry, Written, context_of, siblings_of, siblings_of_response, version_of
+from ._errors import ConditionFailed, Conflict, NotFound, RingdError
+from ._steps import Emit, Items, Steps, T
+
+TYPE_CACHED_FOR = 60  # seconds
+PAGE_MAX = 1000  # members allow no more
+
+Count: TypeAlias = int | Literal["one", "quorum", "all", "none"]
+
+
+class Quorums(TypedDict, total=False):
+    """Overrides the consistency levels of the bucket type."""
+
+    r: Count
+    pr: Count
+    w: Count
+    pw: Count
+    dw: Count
+    sloppy: bool
+
+
+class Scope(Generic[V]):
+    def __init__(
+        self, cluster: Cluster, type: str, name: Key, codec: Codec[V], merge: Callable[[list[V]], V] | None,
+        quorums: Quorums, timeout: float | None,
+    ) -> None:
+        if unknown := set(quorums) - set(Quorums.__annotations__):
+            raise ValueError(f"unknown quorums: {sorted(unknown)}")
+        self.cluster = cluster
+        self.type = type
+        self.name = name
+        self.codec = codec
+        self.merge = merge
+        self.timeout = cluster.timeout if timeout is None else timeout
+        self.path = f"/v1/types/{escape(type)}/buckets/{escape(name)}"
+        self.read_query = {name: count for name, count in quorums.items() if name in ("r", "pr", "sloppy")}
+        self.write_query = {name: count for name, count in quorums.items() if name not in ("r", "pr")}
+        self.list_query = {"r": quorums.get("r")}
+        # The read before a removal has to find every acknowledged value, whatever r is.
+        self.context_query = {"r": "quorum", "sloppy": quorums.get("sloppy")}
+
+    def call(self) -> Call:
+        return Call(self.cluster, self.timeout)
+
+    def key_path(self, key: Key) -> str:
+        return f"{self.path}/keys/{escape(key)}"
+
+    def entry(self, document: dict[str, Any], key: Key | None = None) -> Entry[V]:
+        name = text_field(document, "key") if key is None else to_text(key)
+        return Entry(name, document.get("context", ""), siblings_of(document), self.codec, self.merge)
+
+    def change(self, document: dict[str, Any]) -> Change[V]:
+        entry = self.entry(document)
+        return Change(entry.key, entry.context, entry.siblings, self.codec, self.merge, document["kind"])
+
+    def type_options(self, call: Call) -> Steps[dict[str, Any]]:
+        cached = self.cluster.types.get(self.type)
+        if cached is None or cached[0] < time.monotonic():
+            response = yield from call.read(Request("GET", f"/v1/types/{escape(self.type)}"))
+            cached = (time.monotonic() + TYPE_CACHED_FOR, response.json())
+            self.cluster.types[self.type] = cached
+        return cached[1]
+
+    def is_strict(self, call: Call) -> Steps[bool]:
+        if self.type == "default":
+            return False
+        options = yield from self.type_options(call)
+        return bool(options["strict"])
+
+    def write_rule(self, call: Call, headers: Mapping[str, str]) -> Steps[Retry]:
+        """Returns how a put or a deletion with these headers is retried."""
+        if "If-Match" in headers or "If-None-Match" in headers:
+            return Retry.KEYED
+        is_strict = yield from self.is_strict(call)
+        return Retry.KEYED if is_strict else Retry.RESEND
+
+    def read(self, call: Call, key: Key) -> Steps[Entry[V]]:
+        response = yield from call.read(Request("GET", self.key_path(key), self.read_query))
+        if "ringd-omitted" in response.headers:
+            return (yield from self._read_as_batch(call, key, self.read_query))
+        return Entry(to_text(key), context_of(response), siblings_of_response(response), self.codec, self.merge)
+
+    def head(self, call: Call, key: Key) -> Steps[tuple[int, str]]:
+        """Returns the status of a majority read, and the key's context."""
+        response = yield from call.read(Request("HEAD", self.key_path(key), self.context_query))
+        if "ringd-omitted" in response.headers:
+            entry = yield from self._read_as_batch(call, key, self.context_query)
+            return response.status, entry.context
+        return response.status, context_of(response)
+
+    def _read_as_batch(self, call: Call, key: Key, query: Mapping[str, object]) -> Steps[Entry[V]]:
+        """Reads a key whose context or metadata is too long for a header."""
+        [result] = yield from self.read_many(call, [key], query)
+        if isinstance(result, RingdError):
+            raise result
+        return result
+
+    def read_many(self, call: Call, keys: list[Key], query: Mapping[str, object]) -> Steps[list[Entry[V] | RingdError]]:
+        request = Request("POST", f"{self.path}/batch/get", query)
+        results = yield from send_batches(call, request, Retry.READ, [{"key_b64": to_base64(key)} for key in keys])
+        return [result if isinstance(result, RingdError) else self.entry(result, key) for key, result in zip(keys, results)]
+
+    def value_headers(self, metadata: Mapping[str, str] | None) -> dict[str, str]:
+        headers = {"Content-Type": self.codec.content_type}
+        if metadata:
+            headers["Ringd-Metadata"] = query_string(metadata)
+        return headers
+
+    def value_fields(self, value: V) -> dict[str, object]:
+        return {"value_b64": to_base64(self.codec.encode(value)), "content_type": self.codec.content_type}
+
+    def put(
+        self, call: Call, key: Key, value: V, expiry: dict[str, object], headers: dict[str, str], idempotency_key: str | None
+    ) -> Steps[Written]:
+        request = Request("PUT", self.key_path(key), self.write_query | expiry, self.codec.encode(value), headers)
+        retry = Retry.KEYED if idempotency_key else (yield from self.write_rule(call, headers))
+        response = yield from call.send(request, Attempts(retry, idempotency_key))
+        return Written(context_of(response), version_of(response))
+
+    def delete(self, call: Call, key: Key, headers: dict[str, str], idempotency_key: str | None) -> Steps[None]:
+        retry = Retry.KEYED if idempotency_key else (yield from self.write_rule(call, headers))
+        if retry is Retry.RESEND and not headers:
+            # Without a context, an attempt that arrives late would also delete what was written meanwhile.
+            _, context = yield from self.head(call, key)
+            headers = condition_headers(context)
+        if headers != condition_headers(""):  # the empty context covers nothing
+            request = Request("DELETE", self.key_path(key), self.write_query, headers=headers)
+            yield from call.send(request, Attempts(retry, idempotency_key))
+
+    def try_expire(self, call: Call, key: Key, ttl: float) -> Steps[bool | None]:
+        """Changes the expiry, and reports whether the key has a value. Returns None if another write came first."""
+        status, context = yield from self.head(call, key)
+        if status == 404:
+            return False
+        # The condition keeps an attempt that arrives late from changing the expiry of a later value.
+        headers = condition_headers(if_match=context)
+        request = Request("PATCH", self.key_path(key), self.write_query | expiry_fields(ttl), headers=headers)
+        try:
+            yield from call.send(request, Attempts(Retry.IDEMPOTENT))
+        except (ConditionFailed, Conflict, NotFound):
+            if status == 300:  # siblings have to be merged first
+                raise
+            return None
+        return True
+
+    def pages(self, request: Request, field: str, convert: Callable[[Any], T], limit: int | None = None) -> Items[T]:
+        """Emits the items in a field of each page. Each page has its own timeout."""
+        cursor = None
+        while limit is None or limit > 0:
+            query = dict(request.query, cursor=cursor, limit=min(limit or PAGE_MAX, PAGE_MAX))
+            response = yield from self.call().read(replace(request, query=query))
+            page = response.json()
+            for item in page[field]:
+                yield Emit(convert(item))
+            cursor = page.get("cursor")
+            if not cursor:
+                return
+            if limit is not None:
+                limit -= len(page[field])
+
+
+def condition_headers(
+    context: str | None = None, if_match: str | None = None, if_exists: bool = False, if_absent: bool = False
+) -> dict[str, str]:
+    if sum([context is not None, if_match is not None, if_exists, if_absent]) > 1:
+        raise ValueError("give only one of context, if_match, if_exists and if_absent")
+    if context is not None:
+        return {"Ringd-Context": f'"{context}"'}
+    if if_match is not None:
+        return {"If-Match": f'"{if_match}"'}
+    if if_exists:
+        return {"If-Match": "*"}
+    return {"If-None-Match": "*"} if if_absent else {}

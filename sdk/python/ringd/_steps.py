@@ -1,0 +1,91 @@
+"""The effects through which one copy of the logic serves both clients.
+
+An operation is a generator that does no I/O. It yields effects, and a driver sends back the result of each, or throws
+its error into the generator. _blocking.py and _asyncio.py have the two drivers.
+"""
+
+import json
+from collections.abc import Callable, Generator, Mapping
+from dataclasses import dataclass
+from typing import Any, Generic, TypeAlias, TypeVar
+
+import httpx
+
+from ._errors import NoAnswer
+
+T = TypeVar("T")
+
+# Members close a connection after two idle minutes, and many load balancers after one.
+LIMITS = httpx.Limits(max_connections=1, keepalive_expiry=30)
+
+
+@dataclass(slots=True)
+class Response:
+    status: int
+    headers: Mapping[str, str]
+    body: bytes
+
+    def json(self) -> Any:
+        return json.loads(self.body)
+
+
+@dataclass(slots=True)
+class Send:
+    """Makes one attempt. Its result is a Response, or the error NoAnswer."""
+
+    origin: str
+    method: str
+    target: str
+    headers: dict[str, str]
+    body: bytes
+    timeout: float
+    deadline: float
+    """When the whole call ends, by time.monotonic()."""
+    silence_max: float = 0
+    """If set, the body of a 200 is a stream. It is read with Receive, and may be silent for so many seconds."""
+
+    def to_httpx(self, now: float) -> httpx.Request:
+        timeout = max(min(self.timeout, self.deadline - now), 0.001)
+        extensions = {"timeout": {"connect": timeout, "write": timeout, "read": timeout}}
+        url = self.origin + self.target
+        return httpx.Request(self.method, url, headers=self.headers, content=self.body, extensions=extensions)
+
+    def failure(self, cause: Exception) -> Exception:
+        """Translates an error of httpx."""
+        if isinstance(cause, httpx.LocalProtocolError):
+            return ValueError(str(cause))
+        error = NoAnswer(f"{self.origin}: {type(cause).__name__} {cause}".strip())
+        error.was_sent = not isinstance(cause, (httpx.ConnectError, httpx.ConnectTimeout, httpx.PoolTimeout))
+        if "CERTIFICATE_VERIFY_FAILED" in str(cause):
+            error.field = "certificate"
+            error.was_sent = False
+        return error
+
+
+class Receive:
+    """Returns the next bytes of the stream that was opened last, or none if it has ended, broken or gone silent."""
+
+
+@dataclass
+class Sleep:
+    seconds: float
+
+
+@dataclass
+class Invoke:
+    """Calls a function of the application. The asyncio driver awaits the result if that is awaitable."""
+
+    function: Callable[[Any], object]
+    argument: object
+
+
+@dataclass
+class Emit(Generic[T]):
+    """Hands an item to the application's loop."""
+
+    item: T
+
+
+Effect: TypeAlias = Send | Receive | Sleep | Invoke
+Steps: TypeAlias = Generator[Effect, Any, T]
+Items: TypeAlias = Generator[Effect | Emit[T], Any, None]

@@ -1,0 +1,279 @@
+import { Attempts, type Idempotency } from './attempts.js';
+import { allSucceeded, errorIn, sendBatches } from './batches.js';
+import { Counter, DataMap, DataSet, Flag, HyperLogLog, Register } from './data-types.js';
+import { type Expiry, expiryFields, type Key, keyOf, type Query, toBase64 } from './encoding.js';
+import type { Change, Entry, EntryDocument, Sibling, Written } from './entries.js';
+import { ConditionFailed, Conflict, expected, MaybeApplied, RingdError } from './errors.js';
+import { Group, type GroupOptions } from './group.js';
+import { toJson } from './json.js';
+import { Lock, type LockOptions } from './lock.js';
+import { Patch } from './patch.js';
+import { conditionHeaders, type DeleteOptions, type PutOptions, type Scope } from './scope.js';
+import { type FeedOptions, followFeed } from './streams.js';
+
+type Ttl = Pick<Expiry, 'ttlMs'>;
+type Term = string | number | bigint;
+
+export interface InsertOptions extends Ttl, Idempotency {
+  /** What the new key begins with. */
+  prefix?: Key;
+  metadata?: Record<string, string>;
+}
+
+export type PatchOptions = Expiry & Pick<PutOptions, 'ifMatch' | 'idempotencyKey'>;
+
+/** The bound start is inclusive, and after and end are not. */
+export interface RangeOptions {
+  prefix?: Key;
+  start?: Key;
+  after?: Key;
+  end?: Key;
+  reverse?: boolean;
+  limit?: number;
+}
+
+export interface QueryOptions {
+  equal?: Term | Term[];
+  prefix?: string;
+  gte?: Term;
+  gt?: Term;
+  lte?: Term;
+  lt?: Term;
+  /** Compares the bounds as texts, even if they read as numbers. */
+  asText?: boolean;
+  keyPrefix?: Key;
+  reverse?: boolean;
+  limit?: number;
+}
+
+/** A namespace of keys whose values have the type V. */
+export class Bucket<V> {
+  readonly #scope: Scope<V>;
+
+  constructor(scope: Scope<V>) {
+    this.#scope = scope;
+  }
+
+  /** Is for transactions. The package exports only the type Bucket, so applications can't call it. */
+  static scopeOf<V>(bucket: Bucket<V>): Scope<V> {
+    return bucket.#scope;
+  }
+
+  /** Returns the key's value, if it has one. Siblings go through the bucket's merge function. */
+  async get(key: Key): Promise<V | undefined> {
+    const entry = await this.read(key);
+    return entry.value;
+  }
+
+  /** Returns the key's context, and all its values with their metadata. */
+  read(key: Key): Promise<Entry<V>> {
+    return this.#scope.read(this.#scope.call(), key);
+  }
+
+  /** Replaces the key's values. */
+  put(key: Key, value: V, options: PutOptions = {}): Promise<Written> {
+    return this.#scope.put(this.#scope.call(), key, value, options);
+  }
+
+  /** Stores a value under a new key, and returns the key. Such keys sort by time. */
+  async insert(value: V, { prefix, ttlMs, metadata, idempotencyKey }: InsertOptions = {}): Promise<Key> {
+    const scope = this.#scope;
+    const request = {
+      method: 'POST',
+      path: `${scope.path}/keys`,
+      query: { ...scope.writeQuery, ...expiryFields({ ttlMs }), prefix },
+      headers: scope.valueHeaders(metadata),
+      body: scope.codec.encode(value),
+    };
+    const inserted = await scope.call().sendForJson<EntryDocument>(request, new Attempts('keyed', idempotencyKey));
+    return keyOf(inserted.key, inserted.key_b64);
+  }
+
+  /** Deletes the key's values, if it has any. */
+  delete(key: Key, options: DeleteOptions = {}): Promise<void> {
+    return this.#scope.delete(this.#scope.call(), key, options);
+  }
+
+  /**
+   * Replaces the value with change(value), and returns that. To delete the key or leave it absent, return undefined.
+   *
+   * For a strict key this is atomic, and may call the function several times. For other keys, concurrent updates
+   * become siblings. Metadata stays, and so does the expiry unless there is a ttlMs.
+   */
+  async update<R extends V | undefined>(
+    key: Key,
+    change: (value: V | undefined) => R | Promise<R>,
+    { ttlMs }: Ttl = {},
+  ): Promise<R> {
+    const scope = this.#scope;
+    const call = scope.call();
+    const isStrict = await scope.isStrict(call);
+    for (;;) {
+      const { context, siblings, value: old } = await scope.read(call, key);
+      const value = await change(old);
+      const replaces = isStrict ? { ifMatch: context } : { context };
+      const metadata = Object.fromEntries(siblings.flatMap((sibling) => Object.entries(sibling.metadata)));
+      const expiry = ttlMs === undefined ? keptExpiry(siblings, isStrict) : { ttlMs };
+      try {
+        if (value !== undefined) await scope.put(call, key, value as V, { ...replaces, ...expiry, metadata });
+        else if (siblings.length > 0) await scope.delete(call, key, replaces);
+        return value;
+      } catch (cause) {
+        if (!(cause instanceof ConditionFailed)) throw cause;
+        if (!(await call.backOff())) throw new Conflict(`other writes came first until the timeout: ${cause.message}`, { cause });
+      }
+    }
+  }
+
+  /**
+   * Changes a strict key's JSON value atomically, in one request. A plain object is a merge patch (RFC 7396).
+   * Returns the new value. Rarely, a retry finds the patch applied but that value replaced, and returns undefined.
+   * The expiry stays unless the options set one.
+   */
+  async patch(key: Key, patch: Patch | Record<string, unknown>, options: PatchOptions = {}): Promise<V | undefined> {
+    const scope = this.#scope;
+    const [kind, document] = patch instanceof Patch ? ['json', patch.operations] : ['merge', patch];
+    const request = {
+      method: 'PATCH',
+      path: scope.keyPath(key),
+      query: { ...scope.writeQuery, ...expiryFields(options), return: 'value' },
+      headers: { 'Content-Type': `application/${kind}-patch+json`, ...conditionHeaders(options) },
+      body: toJson(document),
+    };
+    const response = await scope.call().send(request, new Attempts('keyed', options.idempotencyKey));
+    return response.status === 200 ? scope.codec.decode(response.body) : undefined;
+  }
+
+  /** Sets a new TTL, and reports whether the key has a value. Unless it is strict, that can undo a concurrent delete. */
+  async expire(key: Key, ttlMs: number): Promise<boolean> {
+    const call = this.#scope.call();
+    let found = await this.#scope.tryExpire(call, key, ttlMs);
+    try {
+      while (found === undefined) {
+        await call.backOff();
+        found = await this.#scope.tryExpire(call, key, ttlMs);
+      }
+    } catch (cause) {
+      // The write that came first may have been an attempt of this one.
+      throw new MaybeApplied(`the expiry may have been changed: ${expected(cause).message}`, { cause });
+    }
+    return found;
+  }
+
+  /** Returns the value of each key. Throws BatchError if some can't be read. */
+  async getMany(keys: readonly Key[]): Promise<(V | undefined)[]> {
+    const entries = await this.#scope.readMany(this.#scope.call(), keys, this.#scope.readQuery);
+    return allSucceeded(entries.map(valueOrError));
+  }
+
+  /** Puts different keys, in any order and not atomically. Throws BatchError if some fail. */
+  async putMany(items: Iterable<readonly [Key, V]>, { ttlMs }: Ttl = {}): Promise<void> {
+    const scope = this.#scope;
+    const call = scope.call();
+    const expiry = expiryFields({ ttlMs });
+    const puts = [...items].map(([key, value]) => ({ key_b64: toBase64(key), ...scope.valueFields(value), ...expiry }));
+    if (new Set(puts.map((put) => put.key_b64)).size < puts.length) throw new TypeError('a batch can put each key only once');
+    const retry = await scope.writeRule(call);
+    const request = { method: 'POST', path: `${scope.path}/batch/put`, query: scope.writeQuery };
+    const results = await sendBatches(call, request, retry, puts);
+    allSucceeded(results.map(errorIn));
+  }
+
+  /** Deletes keys, in any order and not atomically. Throws BatchError if some fail. */
+  async deleteMany(keys: readonly Key[]): Promise<void> {
+    const scope = this.#scope;
+    const call = scope.call();
+    const retry = await scope.writeRule(call);
+    const entries = retry === 'resend' ? await scope.readMany(call, keys, scope.contextQuery) : []; // see Scope.delete
+    const errors = keys.map((_, i) => errorIn(entries.at(i)));
+    const deletions = new Map<number, object>();
+    for (const [i, key] of keys.entries()) {
+      const entry = entries.at(i);
+      if (entry instanceof RingdError || entry?.context === '') continue;
+      deletions.set(i, { key_b64: toBase64(key), context: entry?.context });
+    }
+    call.restart();
+    const request = { method: 'POST', path: `${scope.path}/batch/delete`, query: scope.writeQuery };
+    const results = await sendBatches(call, request, retry, [...deletions.values()]);
+    for (const [position, i] of [...deletions.keys()].entries()) errors[i] = errorIn(results[position]);
+    allSucceeded(errors);
+  }
+
+  /** Iterates over keys in order. */
+  async *keys({ limit, ...bounds }: RangeOptions = {}): AsyncGenerator<Key, void> {
+    for await (const entry of this.#list('range', bounds, limit)) yield entry.key;
+  }
+
+  /** Like keys, but with the values. */
+  range({ limit, ...bounds }: RangeOptions = {}): AsyncGenerator<Entry<V>, void> {
+    return this.#list('range', { ...bounds, values: true }, limit);
+  }
+
+  /** Iterates over the keys whose indexed field matches, once for each matching term. */
+  query(index: string, options: QueryOptions = {}): AsyncGenerator<Entry<V>, void> {
+    const { gte, gt, lte, lt, asText, keyPrefix, limit, ...rest } = options;
+    const terms = { from: gte, after: gt, to: lte, before: lt, as_text: asText, key_prefix: keyPrefix };
+    const matchesNothing = Array.isArray(rest.equal) && rest.equal.length === 0;
+    return this.#list('query', { ...terms, ...rest, index, values: true }, matchesNothing ? 0 : limit);
+  }
+
+  async *#list(route: string, parameters: Query, limit?: number): AsyncGenerator<Entry<V>, void> {
+    const scope = this.#scope;
+    const query = { ...parameters, r: scope.readQuery.r };
+    const request = { method: 'GET', path: `${scope.path}/${route}`, query, slowByMs: scope.timeoutMs / 4 };
+    for await (const item of scope.pages<EntryDocument>(request, 'items', limit)) yield scope.entry(item);
+  }
+
+  /** Iterates over the bucket's feed, across failures of members. A change may come twice. */
+  changes(options: FeedOptions = {}): AsyncGenerator<Change<V>, void> {
+    return followFeed(this.#scope, options);
+  }
+
+  /** Returns a reader of a consumer group. */
+  group(name: string, reader: string, options: GroupOptions = {}): Group<V> {
+    return new Group(this.#scope, name, reader, options);
+  }
+
+  /** Returns a lock. The bucket type must be strict. */
+  lock(name: Key, options: LockOptions = {}): Lock {
+    return new Lock(this.#scope, name, options);
+  }
+
+  counter(key: Key): Counter {
+    return new Counter(this.#scope, key);
+  }
+
+  set(key: Key): DataSet {
+    return new DataSet(this.#scope, key);
+  }
+
+  map(key: Key): DataMap {
+    return new DataMap(this.#scope, key);
+  }
+
+  register(key: Key): Register {
+    return new Register(this.#scope, key);
+  }
+
+  flag(key: Key): Flag {
+    return new Flag(this.#scope, key);
+  }
+
+  hll(key: Key): HyperLogLog {
+    return new HyperLogLog(this.#scope, key);
+  }
+}
+
+function keptExpiry(siblings: Sibling[], isStrict: boolean): Expiry {
+  if (isStrict || siblings.length === 0) return { keepTtl: isStrict };
+  const latest = Math.max(...siblings.map(({ expiresAt }) => expiresAt?.getTime() ?? Infinity));
+  return latest === Infinity ? { ttlMs: Infinity } : { expiresAt: new Date(latest) };
+}
+
+function valueOrError<V>(entry: Entry<V> | RingdError): V | undefined | RingdError {
+  try {
+    return entry instanceof RingdError ? entry : entry.value;
+  } catch (error) {
+    return expected(error);
+  }
+}

@@ -1,0 +1,106 @@
+import { Attempts, type Idempotency } from './attempts.js';
+import { Bucket } from './bucket.js';
+import { Call } from './call.js';
+import { type ClientOptions, Cluster } from './cluster.js';
+import { duration, type Key, percentEncode, toBytes } from './encoding.js';
+import { parseJson, toJson } from './json.js';
+import { type BucketOptions, type Quorums, Scope } from './scope.js';
+import { followTopic, type SubscribeOptions, type TopicEvent } from './streams.js';
+import { Transaction } from './transaction.js';
+
+/** The options of a bucket type, which docs/http-types.md explains. */
+export interface TypeOptions extends Quorums {
+  data?: 'value' | 'counter' | 'set' | 'gset' | 'map' | 'register' | 'flag' | 'hll';
+  strict?: boolean;
+  ordered?: boolean;
+  separator?: string;
+  n?: number | 'all';
+  precision?: number;
+  lastWriteWins?: boolean;
+  repairBlocking?: boolean;
+  disableWins?: boolean;
+  requestTimeoutMs?: number;
+  ttlMs?: number;
+  requestRate?: number;
+  feed?: boolean;
+  feedRetentionMs?: number;
+  indexes?: string[];
+}
+
+export interface CallOptions extends Idempotency {
+  /** A service that merges its states needs false. The call is then not retried after an unknown outcome. */
+  exactlyOnce?: boolean;
+  timeoutMs?: number;
+}
+
+/** The client of one cluster. It connects when it is first used. */
+export class Client {
+  readonly #cluster: Cluster;
+
+  /** Takes the HTTP ports of some members, as an array or with commas. */
+  constructor(addresses: string | readonly string[] = '127.0.0.1:7602', options: ClientOptions = {}) {
+    this.#cluster = new Cluster(typeof addresses === 'string' ? addresses.split(',') : addresses, options);
+  }
+
+  /** Returns a bucket, without a request. Stored values are not checked against the type V. */
+  bucket<V = unknown>(name: Key, options: BucketOptions<V> = {}): Bucket<V> {
+    return new Bucket(new Scope(this.#cluster, name, options));
+  }
+
+  /** Creates a bucket type unless it exists. Throws Conflict if it has other options. */
+  async declareType(name: string, options: TypeOptions = {}): Promise<void> {
+    const fields: Record<string, unknown> = {};
+    for (const [option, value] of Object.entries(options)) {
+      const field = option.replace(/Ms$/, '').replace(/[A-Z]/g, '_$&').toLowerCase();
+      if (value !== undefined) fields[field] = option.endsWith('Ms') ? duration(value) : value;
+    }
+    const call = new Call(this.#cluster);
+    const path = `/v1/types/${percentEncode(name)}`;
+    await call.send({ method: 'PUT', path, body: toJson(fields), slowByMs: call.timeoutMs / 4 }, new Attempts('idempotent'));
+    this.#cluster.types.delete(name);
+  }
+
+  /** Calls work, and commits its writes atomically. If a key that it read has changed, calls it again. */
+  transaction<T>(work: (tx: Transaction) => T | Promise<T>, { timeoutMs }: { timeoutMs?: number } = {}): Promise<T> {
+    return Transaction.run(new Call(this.#cluster, timeoutMs), work);
+  }
+
+  /** Calls a method of a service's entity, and returns its result. The method's errors throw ServiceError. */
+  async call<T = unknown>(
+    service: string,
+    method: string,
+    key: Key,
+    argument: unknown = null,
+    options: CallOptions = {},
+  ): Promise<T> {
+    const { exactlyOnce = true, idempotencyKey, timeoutMs } = options;
+    const call = new Call(this.#cluster, timeoutMs);
+    const attempts = new Attempts(exactlyOnce ? 'keyed' : 'never', idempotencyKey);
+    const request = {
+      method: 'POST',
+      path: `/v1/services/${percentEncode(service)}/${percentEncode(method)}/keys/${percentEncode(key)}`,
+      query: { timeout: duration(call.timeoutMs), delivery: attempts.retry === 'keyed' ? undefined : 'at-most-once' },
+      body: toJson(argument),
+      slowByMs: call.timeoutMs / 4,
+    };
+    const { body } = await call.send(request, attempts);
+    return parseJson(body.length > 0 ? body : 'null');
+  }
+
+  /** Sends a message at most once, and returns the number of its receivers. */
+  async publish(topic: Key, message: string | Uint8Array): Promise<number> {
+    const request = { method: 'POST', path: `/v1/topics/${percentEncode(topic)}`, body: toBytes(message) };
+    const { receivers } = await new Call(this.#cluster).sendForJson<{ receivers: number }>(request, new Attempts('never'));
+    return receivers;
+  }
+
+  /** Iterates over the events of a topic, or of a pattern with *. */
+  async *subscribe(pattern: Key, options: SubscribeOptions = {}): AsyncGenerator<TopicEvent, void> {
+    yield* followTopic(new Call(this.#cluster), pattern, options);
+  }
+
+  /** Closes all connections. Idle ones don't keep a program from ending, so it need not call this. */
+  close(): void {
+    this.#cluster.close();
+  }
+}

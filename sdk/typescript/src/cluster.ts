@@ -1,0 +1,100 @@
+// What all calls of a client share.
+import { readFileSync } from 'node:fs';
+import { createSecureContext } from 'node:tls';
+import { toBase64 } from './encoding.js';
+import { Member } from './member.js';
+
+const DEFAULT_PORT = 7602;
+// The budget for retries after "overloaded" allows a burst of them, and then one for every ten successes.
+const BUDGET_MAX = 100;
+const BUDGET_PER_SUCCESS = 0.1;
+
+/** A login or a file implies TLS. */
+export interface ClientOptions {
+  user?: string;
+  password?: string;
+  /** The CA that has signed the members' certificates, in place of the public CAs. */
+  caFile?: string;
+  /** A client certificate, in place of user and password. */
+  certFile?: string;
+  keyFile?: string;
+  /** How long a call may take, with all its retries. The default is 15 seconds. */
+  timeoutMs?: number;
+  /** When a call turns from a silent member to the next. The default is 2 seconds. */
+  attemptTimeoutMs?: number;
+  /** How many connections to each member may be open. Further requests wait. The default is 32. */
+  poolSize?: number;
+}
+
+/** The options of a bucket type that decide how its writes are retried. */
+export interface TypeFacts {
+  strict: boolean;
+  ttl: string;
+}
+
+export class Cluster {
+  readonly members: Member[];
+  readonly headers: Record<string, string>;
+  readonly timeoutMs: number;
+  readonly attemptTimeoutMs: number;
+  readonly types = new Map<string, TypeFacts & { cachedUntil: number }>();
+  isClosed = false;
+  #turn: number;
+  #budget = BUDGET_MAX;
+
+  constructor(addresses: readonly string[], options: ClientOptions) {
+    const { user, password, caFile, certFile, keyFile, timeoutMs = 15_000, attemptTimeoutMs = 2000, poolSize = 32 } = options;
+    if (addresses.length === 0) throw new TypeError('give the address of at least one member');
+    if ((user === undefined) !== (password === undefined)) throw new TypeError('give both user and password, or neither');
+    if (![timeoutMs, attemptTimeoutMs, poolSize].every((limit) => limit > 0 && limit < Infinity)) {
+      throw new TypeError('timeoutMs, attemptTimeoutMs and poolSize must be finite and above 0');
+    }
+    const needsTls = Boolean(user || caFile || certFile);
+    const [ca, cert, key] = [caFile, certFile, keyFile ?? certFile].map((file) => (file ? readFileSync(file) : undefined));
+    const tls = needsTls ? createSecureContext({ ca, cert, key }) : undefined;
+    this.members = addresses.map((address) => new Member(urlOf(address.trim(), needsTls), tls, poolSize));
+    this.headers = user ? { Authorization: `Basic ${toBase64(`${user}:${password}`)}` } : {};
+    this.timeoutMs = timeoutMs;
+    this.attemptTimeoutMs = attemptTimeoutMs;
+    this.#turn = Math.floor(Math.random() * addresses.length);
+  }
+
+  /** Returns the members in turn. It prefers those that are not avoided, and then those that were not tried. */
+  pick(tried: Member[], now: number): Member {
+    const usable = prefer(this.members, (member) => member.avoidedUntil <= now);
+    const best = prefer(usable, (member) => !tried.includes(member));
+    this.#turn++;
+    return best[this.#turn % best.length];
+  }
+
+  earnRetry(): void {
+    this.#budget = Math.min(this.#budget + BUDGET_PER_SUCCESS, BUDGET_MAX);
+  }
+
+  spendRetry(): boolean {
+    if (this.#budget < 1) return false;
+    this.#budget--;
+    return true;
+  }
+
+  close(): void {
+    this.isClosed = true;
+    for (const member of this.members) member.close();
+  }
+}
+
+function prefer(members: Member[], isBetter: (member: Member) => boolean): Member[] {
+  const better = members.filter(isBetter);
+  return better.length > 0 ? better : members;
+}
+
+function urlOf(address: string, needsTls: boolean): URL {
+  const port = /:\d+$/.test(address) ? '' : `:${DEFAULT_PORT}`;
+  const text = address.includes('://') ? address : `${needsTls ? 'https' : 'http'}://${address}${port}`;
+  const url = URL.canParse(text) ? new URL(text) : undefined;
+  if (!url || !/^https?:$/.test(url.protocol) || url.href !== `${url.origin}/`) {
+    throw new TypeError('an address must be HOST:PORT, http://HOST:PORT or https://HOST:PORT');
+  }
+  if (needsTls && url.protocol === 'http:') throw new TypeError(`${address}: a login or a certificate needs https`);
+  return url;
+}

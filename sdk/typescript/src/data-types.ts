@@ -1,0 +1,224 @@
+// Counters, sets, maps, registers, flags and HyperLogLogs: values whose concurrent changes merge.
+import { Attempts, type Idempotency, type Retry } from './attempts.js';
+import type { Request } from './call.js';
+import { type BytesField, bytesOf, type Key, keyOf, percentEncode, type Query, toBase64, toBytes } from './encoding.js';
+import { toJson } from './json.js';
+import type { Scope } from './scope.js';
+
+interface Field {
+  kind: 'counter' | 'set' | 'map' | 'register' | 'flag';
+  name: string;
+}
+
+interface Item extends BytesField<'element' | 'register'> {
+  fields?: (Pick<Field, 'kind'> & BytesField<'name'>)[];
+  counter?: number | bigint;
+  flag?: boolean;
+  cardinality?: number;
+}
+
+interface Page {
+  entries: Item[];
+  count: number;
+  context?: string;
+}
+
+/** The object under a key, or a field of a map. */
+class DataType {
+  constructor(
+    protected readonly scope: Scope<unknown>,
+    protected readonly key: Key,
+    protected readonly fields: Field[] = [],
+  ) {}
+
+  /** Removes everything. After an unknown outcome, this throws MaybeApplied and is not retried. */
+  clear(): Promise<void> {
+    return this.change('never', [{ clear: true }]);
+  }
+
+  protected path(route = 'datatypes'): string {
+    return `${this.scope.path}/${route}/${percentEncode(this.key)}`;
+  }
+
+  protected fieldQuery(): Query {
+    return { field: this.fields.map(({ kind, name }) => `${kind}:${name}`) };
+  }
+
+  #request(query?: Query): Request {
+    return { method: 'GET', path: this.path(), query: { ...this.scope.readQuery, ...this.fieldQuery(), ...query } };
+  }
+
+  protected fetch(query?: Query, call = this.scope.call()): Promise<Page> {
+    return call.readJson(this.#request(query));
+  }
+
+  protected items(): AsyncGenerator<Item, void> {
+    return this.scope.pages(this.#request(), 'entries');
+  }
+
+  protected async change(retry: Retry, changes: object[], call = this.scope.call()): Promise<void> {
+    if (changes.length === 0) return;
+    // Members recognize a resent update only if it has one change.
+    const attempts = new Attempts(changes.length > 1 ? 'keyed' : retry);
+    const body = toJson({ changes: changes.map((change) => ({ fields: this.fields, ...change })) });
+    await call.send({ method: 'POST', path: this.path(), query: this.scope.writeQuery, body }, attempts);
+  }
+}
+
+interface IncrementOptions extends Idempotency {
+  /**
+   * With false, an increment is cheaper and needs no majority, but is not retried after an unknown outcome.
+   * Counters in maps and counters that expire always work that way.
+   */
+  exactlyOnce?: boolean;
+}
+
+/** Its count is a bigint only beyond Number.MAX_SAFE_INTEGER. */
+export class Counter extends DataType {
+  async get(): Promise<number | bigint> {
+    const { entries } = await this.fetch();
+    return entries[0]?.counter ?? 0;
+  }
+
+  /** Adds to the counter, and returns the count. Concurrent callers may get the same count. */
+  async increment(by: number | bigint = 1, options: IncrementOptions = {}): Promise<number | bigint> {
+    const { exactlyOnce = true, idempotencyKey } = options;
+    const call = this.scope.call();
+    let retry: Retry = 'never';
+    if (exactlyOnce && this.fields.length === 0 && !idempotencyKey) {
+      const { ttl } = await this.scope.typeFacts(call);
+      if (ttl === '0s') retry = 'keyed';
+    }
+    const query = { ...this.scope.writeQuery, ...this.fieldQuery(), by };
+    const request = { method: 'POST', path: this.path('counters'), query };
+    const { count } = await call.sendForJson<{ count: number | bigint }>(request, new Attempts(retry, idempotencyKey));
+    return count;
+  }
+}
+
+export class DataSet extends DataType {
+  async add(...elements: Key[]): Promise<void> {
+    const changes = elements.map((element) => ({ add_b64: toBase64(element) }));
+    await this.change('resend', changes);
+  }
+
+  /** Reads each element, and removes the additions that it has seen. */
+  async remove(...elements: Key[]): Promise<void> {
+    const call = this.scope.call();
+    const changes = [];
+    for (const element of elements) {
+      const { context } = await this.fetch({ element, ...this.scope.contextQuery }, call);
+      if (context) changes.push({ remove_b64: toBase64(element), context });
+    }
+    await this.change('resend', changes, call);
+  }
+
+  async has(element: Key): Promise<boolean> {
+    const { entries } = await this.fetch({ element: toBytes(element) });
+    return entries.length > 0;
+  }
+
+  async size(): Promise<number> {
+    const { count } = await this.fetch({ count: true });
+    return count;
+  }
+
+  async *members(): AsyncGenerator<Key, void> {
+    for await (const item of this.items()) yield keyOf(item.element, item.element_b64);
+  }
+}
+
+export class Register extends DataType {
+  async get(): Promise<string | Uint8Array | undefined> {
+    const { entries } = await this.fetch();
+    return entries[0] && keyOf(entries[0].register, entries[0].register_b64);
+  }
+
+  async set(value: string | Uint8Array): Promise<void> {
+    await this.change('resend', [{ assign_b64: toBase64(value) }]);
+  }
+}
+
+export class Flag extends DataType {
+  async get(): Promise<boolean> {
+    const { entries } = await this.fetch();
+    return entries[0]?.flag ?? false;
+  }
+
+  set(enabled: boolean): Promise<void> {
+    return this.change('keyed', [{ enable: enabled }]);
+  }
+}
+
+export class HyperLogLog extends DataType {
+  async add(...elements: Key[]): Promise<void> {
+    const changes = elements.map((element) => ({ observe_b64: toBase64(element) }));
+    await this.change('keyed', changes);
+  }
+
+  /** Estimates how many different elements were added. */
+  async size(): Promise<number> {
+    const { entries } = await this.fetch();
+    return entries[0]?.cardinality ?? 0;
+  }
+}
+
+/** The fields of a map. The records have no prototype, so that a field may have any name. */
+export class MapValue {
+  counters: Record<string, number | bigint> = Object.create(null);
+  sets: Record<string, Key[]> = Object.create(null);
+  registers: Record<string, string | Uint8Array> = Object.create(null);
+  flags: Record<string, boolean> = Object.create(null);
+  maps: Record<string, MapValue> = Object.create(null);
+}
+
+export class DataMap extends DataType {
+  async get(): Promise<MapValue> {
+    const value = new MapValue();
+    for await (const item of this.items()) addItem(value, item, this.fields.length);
+    return value;
+  }
+
+  counter(name: string): Counter {
+    return new Counter(this.scope, this.key, [...this.fields, { kind: 'counter', name }]);
+  }
+
+  set(name: string): DataSet {
+    return new DataSet(this.scope, this.key, [...this.fields, { kind: 'set', name }]);
+  }
+
+  register(name: string): Register {
+    return new Register(this.scope, this.key, [...this.fields, { kind: 'register', name }]);
+  }
+
+  flag(name: string): Flag {
+    return new Flag(this.scope, this.key, [...this.fields, { kind: 'flag', name }]);
+  }
+
+  map(name: string): DataMap {
+    return new DataMap(this.scope, this.key, [...this.fields, { kind: 'map', name }]);
+  }
+}
+
+function addItem(map: MapValue, item: Item, depth: number): void {
+  const field = item.fields?.[depth];
+  const name = bytesOf(field?.name, field?.name_b64).toString();
+  switch (field?.kind) {
+    case 'counter':
+      map.counters[name] = item.counter ?? 0;
+      break;
+    case 'set':
+      map.sets[name] ??= [];
+      map.sets[name].push(keyOf(item.element, item.element_b64));
+      break;
+    case 'register':
+      map.registers[name] = keyOf(item.register, item.register_b64);
+      break;
+    case 'flag':
+      map.flags[name] = item.flag ?? false;
+      break;
+    case 'map':
+      map.maps[name] ??= new MapValue();
+      addItem(map.maps[name], item, depth + 1);
+  }
+}

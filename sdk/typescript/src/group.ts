@@ -1,0 +1,75 @@
+import { Attempts } from './attempts.js';
+import { Call } from './call.js';
+import { duration, percentEncode, type Query } from './encoding.js';
+import type { Change, ChangeDocument } from './entries.js';
+import { toJson } from './json.js';
+import type { Scope } from './scope.js';
+import type { FeedOptions } from './streams.js';
+
+const WAIT_MS = 10_000;
+/** A member may wait so long for a reader that has not caught up, whatever that asks for. */
+const CATCH_UP_WAIT_MS = 3000;
+
+export interface GroupOptions {
+  /** Whether a new group begins with later changes, and not with every key. */
+  fromNow?: boolean;
+  /** How long the reader keeps its share of the feed after each poll. The default is a minute. */
+  ttlMs?: number;
+}
+
+interface Batch {
+  changes: ChangeDocument[];
+  receipt: string;
+  caught_up: boolean;
+}
+
+/** One reader of a consumer group, for one loop. Each change reaches some reader at least once. */
+export class Group<V> {
+  readonly #scope: Scope<V>;
+  readonly #path: string;
+  readonly #query: Query;
+  /** That of the batch which the next request acknowledges. */
+  #receipt = '';
+
+  constructor(scope: Scope<V>, name: string, reader: string, { fromNow, ttlMs = 60_000 }: GroupOptions) {
+    this.#scope = scope;
+    this.#path = `${scope.path}/groups/${percentEncode(name)}`;
+    this.#query = { reader, from: fromNow ? 'now' : 'start', ttl: duration(ttlMs) };
+  }
+
+  /** Iterates over this reader's changes, and acknowledges each batch once the loop has handled all of it. */
+  async *changes({ follow = true, signal }: Pick<FeedOptions, 'follow' | 'signal'> = {}): AsyncGenerator<Change<V>, void> {
+    for (;;) {
+      const batch = await this.#poll(follow ? WAIT_MS : 0, signal);
+      for (const change of batch.changes) yield this.#scope.change(change);
+      this.#receipt = batch.receipt;
+      if (batch.caught_up && !follow) return;
+    }
+  }
+
+  /** Acknowledges the last batch, and returns the next. That is empty if nothing has changed for waitMs. */
+  async poll({ waitMs = WAIT_MS } = {}): Promise<Change<V>[]> {
+    const batch = await this.#poll(waitMs);
+    this.#receipt = batch.receipt;
+    return batch.changes.map((change) => this.#scope.change(change));
+  }
+
+  /** Acknowledges the last batch, and hands this reader's share to the others. */
+  async leave({ acknowledge = true } = {}): Promise<void> {
+    const body = toJson({ receipt: acknowledge ? this.#receipt : '' });
+    this.#receipt = '';
+    const request = { method: 'POST', path: `${this.#path}/leave`, query: { reader: this.#query.reader }, body };
+    await this.#scope.call().send(request, new Attempts('idempotent'));
+  }
+
+  async #poll(waitMs: number, signal?: AbortSignal): Promise<Batch> {
+    const slowByMs = Math.max(waitMs, CATCH_UP_WAIT_MS);
+    const query = { ...this.#query, wait: duration(waitMs) };
+    const body = toJson({ receipt: this.#receipt });
+    // There is time to wait at a frozen member, and then at another.
+    const call = new Call(this.#scope.cluster, this.#scope.timeoutMs + 2 * slowByMs);
+    const batch = await call.readJson<Batch>({ method: 'POST', path: `${this.#path}/poll`, query, body, slowByMs, signal });
+    this.#receipt = '';
+    return batch;
+  }
+}

@@ -1,0 +1,55 @@
+const TESTS = { '==': 'test', '>': 'test-gt', '>=': 'test-ge', '<': 'test-lt', '<=': 'test-le' };
+
+interface Operation {
+  op: string;
+  path: string;
+  from?: string;
+  value?: unknown;
+}
+
+/**
+ * Changes of a strict key's JSON value, which take effect in order, and all or none.
+ * Paths are JSON Pointers, such as "/address/city". The path "" is the whole value. Each method returns a new patch:
+ *
+ *     new Patch().require('/stock', '>=', 2).increment('/stock', -2)
+ */
+export class Patch {
+  readonly operations: readonly Operation[];
+
+  /** Takes any operations of RFC 6902, such as move and copy. */
+  constructor(...operations: Operation[]) {
+    this.operations = operations;
+  }
+
+  /** Sets a field of an object. At an index of an array, it inserts. */
+  set(path: string, value: unknown): Patch {
+    return this.#with({ op: 'add', path, value });
+  }
+
+  /** Sets a field if it is absent. As the first change and with the path "", it creates a missing key. */
+  setDefault(path: string, value: unknown): Patch {
+    return this.#with({ op: 'default', path, value });
+  }
+
+  remove(path: string): Patch {
+    return this.#with({ op: 'remove', path });
+  }
+
+  /** Adds to a number. A missing field counts as 0. */
+  increment(path: string, by: number | bigint = 1): Patch {
+    return this.#with({ op: 'increment', path, value: by });
+  }
+
+  append(path: string, value: unknown): Patch {
+    return this.#with({ op: 'add', path: `${path}/-`, value });
+  }
+
+  /** Makes the patch fail with ConditionFailed unless the field has this relation to the value. */
+  require(path: string, relation: keyof typeof TESTS, value: unknown): Patch {
+    return this.#with({ op: TESTS[relation], path, value });
+  }
+
+  #with(operation: Operation): Patch {
+    return new Patch(...this.operations, operation);
+  }
+}

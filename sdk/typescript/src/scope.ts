@@ -1,0 +1,238 @@
+// A bucket's address and options, and the requests that several of its operations need.
+import { Attempts, type Idempotency, type Retry } from './attempts.js';
+import { sendBatches } from './batches.js';
+import { Call, type Request } from './call.js';
+import type { Cluster, TypeFacts } from './cluster.js';
+import {
+  type Codec,
+  codecs,
+  type Expiry,
+  expiryFields,
+  type Key,
+  keyOf,
+  percentEncode,
+  type Query,
+  queryString,
+  toBase64,
+} from './encoding.js';
+import {
+  type Change,
+  type ChangeDocument,
+  contextOf,
+  type Decoder,
+  Entry,
+  type EntryDocument,
+  siblingsOf,
+  siblingsOfResponse,
+  versionOf,
+  type Written,
+} from './entries.js';
+import { expected, RingdError } from './errors.js';
+
+const TYPE_CACHED_FOR_MS = 60_000;
+/** Members allow no more. */
+const PAGE_MAX = 1000;
+
+type Count = number | 'one' | 'quorum' | 'all' | 'none';
+
+/** Consistency levels. */
+export interface Quorums {
+  r?: Count;
+  pr?: Count;
+  w?: Count;
+  pw?: Count;
+  dw?: Count;
+  sloppy?: boolean;
+}
+
+export interface BucketOptions<V> {
+  /** The bucket type. */
+  type?: string;
+  /** The default is codecs.json. */
+  codec?: Codec<V>;
+  /** Makes one value of the siblings that concurrent writes leave. */
+  merge?: (values: V[]) => V;
+  /** Overrides those of the bucket type. */
+  quorums?: Quorums;
+  timeoutMs?: number;
+}
+
+export interface DeleteOptions extends Idempotency {
+  /** Replaces only the values of the read that returned this context. */
+  context?: string;
+  /** Throws ConditionFailed if the key has changed since the read that returned this context. */
+  ifMatch?: string;
+  /** Throws ConditionFailed if the key has no value. */
+  ifExists?: boolean;
+}
+
+export interface PutOptions extends DeleteOptions, Expiry {
+  /** Throws ConditionFailed if the key has a value. */
+  ifAbsent?: boolean;
+  metadata?: Record<string, string>;
+}
+
+export class Scope<V> {
+  readonly type: string;
+  readonly codec: Codec<V>;
+  readonly merge: Decoder<V>['merge'];
+  readonly timeoutMs: number;
+  readonly path: string;
+  readonly readQuery: Query;
+  readonly writeQuery: Query;
+  /** The read before a removal has to find every acknowledged value, whatever r is. */
+  readonly contextQuery: Query;
+
+  constructor(
+    readonly cluster: Cluster,
+    readonly name: Key,
+    options: BucketOptions<V>,
+  ) {
+    const { r, pr, w, pw, dw, sloppy } = options.quorums ?? {};
+    this.type = options.type ?? 'default';
+    this.codec = options.codec ?? (codecs.json as Codec<V>);
+    this.merge = options.merge;
+    this.timeoutMs = options.timeoutMs ?? cluster.timeoutMs;
+    this.path = `/v1/types/${percentEncode(this.type)}/buckets/${percentEncode(name)}`;
+    this.readQuery = { r, pr, sloppy };
+    this.writeQuery = { w, pw, dw, sloppy };
+    this.contextQuery = { r: 'quorum', sloppy };
+  }
+
+  call(): Call {
+    return new Call(this.cluster, this.timeoutMs);
+  }
+
+  keyPath(key: Key): string {
+    return `${this.path}/keys/${percentEncode(key)}`;
+  }
+
+  entry(document: EntryDocument, key = keyOf(document.key, document.key_b64)): Entry<V> {
+    return new Entry(key, document.context ?? '', siblingsOf(document), this);
+  }
+
+  change(document: ChangeDocument): Change<V> {
+    return Object.assign(this.entry(document), { kind: document.kind });
+  }
+
+  async typeFacts(call: Call): Promise<TypeFacts> {
+    const cached = this.cluster.types.get(this.type);
+    if (cached && cached.cachedUntil > performance.now()) return cached;
+    const facts = await call.readJson<TypeFacts>({ method: 'GET', path: `/v1/types/${percentEncode(this.type)}` });
+    this.cluster.types.set(this.type, { ...facts, cachedUntil: performance.now() + TYPE_CACHED_FOR_MS });
+    return facts;
+  }
+
+  async isStrict(call: Call): Promise<boolean> {
+    return this.type !== 'default' && (await this.typeFacts(call)).strict;
+  }
+
+  /** Returns how a put or a deletion is retried. */
+  async writeRule(call: Call, { ifMatch, ifExists, ifAbsent, idempotencyKey }: PutOptions = {}): Promise<Retry> {
+    if (ifMatch !== undefined || ifExists || ifAbsent || idempotencyKey) return 'keyed';
+    return (await this.isStrict(call)) ? 'keyed' : 'resend';
+  }
+
+  async read(call: Call, key: Key): Promise<Entry<V>> {
+    const response = await call.read({ method: 'GET', path: this.keyPath(key), query: this.readQuery });
+    if (response.headers['ringd-omitted']) return this.#readAsBatch(call, key, this.readQuery);
+    return new Entry(key, contextOf(response), siblingsOfResponse(response), this);
+  }
+
+  /** Returns the status of a majority read, and the key's context. */
+  async #head(call: Call, key: Key): Promise<{ status: number; context: string }> {
+    const response = await call.read({ method: 'HEAD', path: this.keyPath(key), query: this.contextQuery });
+    const { status, headers } = response;
+    if (!headers['ringd-omitted']) return { status, context: contextOf(response) };
+    const { context } = await this.#readAsBatch(call, key, this.contextQuery);
+    return { status, context };
+  }
+
+  /** Reads a key whose context or metadata is too long for a header. */
+  async #readAsBatch(call: Call, key: Key, query: Query): Promise<Entry<V>> {
+    const [result] = await this.readMany(call, [key], query);
+    if (result instanceof RingdError) throw result;
+    return result;
+  }
+
+  async readMany(call: Call, keys: readonly Key[], query: Query): Promise<(Entry<V> | RingdError)[]> {
+    const items = keys.map((key) => ({ key_b64: toBase64(key) }));
+    const results = await sendBatches(call, { method: 'POST', path: `${this.path}/batch/get`, query }, 'read', items);
+    return results.map((result, i) => (result instanceof RingdError ? result : this.entry(result, keys[i])));
+  }
+
+  valueHeaders(metadata?: Record<string, string>): Record<string, string> {
+    const headers: Record<string, string> = { 'Content-Type': this.codec.contentType };
+    const encoded = queryString(metadata);
+    if (encoded) headers['Ringd-Metadata'] = encoded;
+    return headers;
+  }
+
+  valueFields(value: V): { value_b64: string; content_type: string } {
+    return { value_b64: toBase64(this.codec.encode(value)), content_type: this.codec.contentType };
+  }
+
+  async put(call: Call, key: Key, value: V, options: PutOptions): Promise<Written> {
+    const request = {
+      method: 'PUT',
+      path: this.keyPath(key),
+      query: { ...this.writeQuery, ...expiryFields(options) },
+      headers: { ...this.valueHeaders(options.metadata), ...conditionHeaders(options) },
+      body: this.codec.encode(value),
+    };
+    const retry = await this.writeRule(call, options);
+    const response = await call.send(request, new Attempts(retry, options.idempotencyKey));
+    return { context: contextOf(response), version: versionOf(response) };
+  }
+
+  async delete(call: Call, key: Key, options: DeleteOptions): Promise<void> {
+    const retry = await this.writeRule(call, options);
+    let { context } = options;
+    // Without a context, an attempt that arrives late would also delete what was written meanwhile.
+    if (retry === 'resend') context ??= (await this.#head(call, key)).context;
+    const headers = conditionHeaders({ ...options, context });
+    if (context === '') return; // it covers nothing
+    const request = { method: 'DELETE', path: this.keyPath(key), query: this.writeQuery, headers };
+    await call.send(request, new Attempts(retry, options.idempotencyKey));
+  }
+
+  /** Changes the expiry, and reports whether the key has a value. Returns undefined if another write came first. */
+  async tryExpire(call: Call, key: Key, ttlMs: number): Promise<boolean | undefined> {
+    const { status, context } = await this.#head(call, key);
+    if (status === 404) return false;
+    // The condition keeps an attempt that arrives late from changing the expiry of a later value.
+    const headers = conditionHeaders({ ifMatch: context });
+    const query = { ...this.writeQuery, ...expiryFields({ ttlMs }) };
+    try {
+      await call.send({ method: 'PATCH', path: this.keyPath(key), query, headers }, new Attempts('idempotent'));
+      return true;
+    } catch (error) {
+      const hasLostRace = [404, 409, 412].includes(expected(error).status);
+      if (!hasLostRace || status === 300) throw error; // siblings have to be merged first
+      return undefined;
+    }
+  }
+
+  /** Yields the items in a field of each page. Each page has its own timeout. */
+  async *pages<T>(request: Request, field: 'items' | 'entries', limit = Infinity): AsyncGenerator<T, void> {
+    let cursor: string | undefined;
+    for (let left = limit; left > 0; ) {
+      const query: Query = { ...request.query, cursor, limit: Math.min(left, PAGE_MAX) };
+      const page = await this.call().readJson<Record<typeof field, T[]> & { cursor?: string }>({ ...request, query });
+      yield* page[field];
+      cursor = page.cursor;
+      if (!cursor) return;
+      left -= page[field].length;
+    }
+  }
+}
+
+export function conditionHeaders({ context, ifMatch, ifExists, ifAbsent }: PutOptions): Record<string, string> {
+  if ([context !== undefined, ifMatch !== undefined, ifExists, ifAbsent].filter(Boolean).length > 1) {
+    throw new TypeError('give only one of context, ifMatch, ifExists and ifAbsent');
+  }
+  if (context !== undefined) return { 'Ringd-Context': `"${context}"` };
+  if (ifMatch !== undefined) return { 'If-Match': `"${ifMatch}"` };
+  if (ifExists) return { 'If-Match': '*' };
+  return ifAbsent ? { 'If-None-Match': '*' } : {};
+}

@@ -1,0 +1,106 @@
+// Optimistic transactions: a function's writes commit if nothing that it has read has changed.
+import { Attempts } from './attempts.js';
+import { Bucket } from './bucket.js';
+import type { Call } from './call.js';
+import { type Expiry, expiryFields, type Key, toBase64 } from './encoding.js';
+import type { Sibling } from './entries.js';
+import { ConditionFailed, Conflict } from './errors.js';
+import { toJson } from './json.js';
+import { Patch } from './patch.js';
+
+interface Write {
+  kind: 'put' | 'delete' | 'patch';
+  fields: { value_b64?: string };
+}
+
+/** Reads and writes of strict keys. The writes are only collected, so they are never awaited. */
+export class Transaction {
+  readonly #call: Call;
+  // The keys of both maps are those of addressOf.
+  readonly #reads = new Map<string, Sibling | undefined>();
+  readonly #writes = new Map<string, Write>();
+
+  private constructor(call: Call) {
+    this.#call = call;
+  }
+
+  static async run<T>(call: Call, work: (tx: Transaction) => T | Promise<T>): Promise<T> {
+    do {
+      const tx = new Transaction(call);
+      let result: T;
+      try {
+        result = await work(tx);
+      } catch (error) {
+        // The error counts only if the function has seen a state that really existed.
+        tx.#writes.clear();
+        if (await tx.#commit()) throw error;
+        continue;
+      }
+      if (await tx.#commit()) return result;
+    } while (await call.backOff());
+    throw new Conflict('other writes came before the transaction until the timeout');
+  }
+
+  /** Returns the key's value after the transaction's own writes, if it has one. */
+  async get<V>(bucket: Bucket<V>, key: Key): Promise<V | undefined> {
+    const scope = Bucket.scopeOf(bucket);
+    const address = addressOf(bucket, key);
+    const write = this.#writes.get(address);
+    if (write?.kind === 'patch') throw new TypeError("a transaction can't read a key that it has patched");
+    if (write?.kind === 'delete') return undefined;
+    if (write) return scope.codec.decode(Buffer.from(write.fields.value_b64 ?? '', 'base64'));
+    if (!this.#reads.has(address)) {
+      const { siblings } = await scope.read(this.#call, key);
+      if (!this.#reads.has(address)) this.#reads.set(address, siblings[0]); // of concurrent reads, the first counts
+    }
+    const found = this.#reads.get(address);
+    return found && scope.codec.decode(found.data);
+  }
+
+  put<V>(bucket: Bucket<V>, key: Key, value: NoInfer<V>, expiry: Expiry = {}): void {
+    const fields = { ...Bucket.scopeOf(bucket).valueFields(value), ...expiryFields(expiry) };
+    this.#write(addressOf(bucket, key), { kind: 'put', fields });
+  }
+
+  delete<V>(bucket: Bucket<V>, key: Key): void {
+    this.#write(addressOf(bucket, key), { kind: 'delete', fields: {} });
+  }
+
+  /** Changes a value without reading it. If the patch fails, the transaction throws ConditionFailed. */
+  patch<V>(bucket: Bucket<V>, key: Key, patch: Patch | Record<string, unknown>): void {
+    const fields: object = patch instanceof Patch ? { json_patch: patch.operations } : { merge_patch: patch };
+    this.#write(addressOf(bucket, key), { kind: 'patch', fields });
+  }
+
+  #write(address: string, write: Write): void {
+    const earlier = this.#writes.get(address);
+    if (earlier && (earlier.kind === 'patch' || write.kind === 'patch')) {
+      throw new TypeError('a patch must be the only write of its key in a transaction');
+    }
+    this.#writes.set(address, write);
+  }
+
+  /** Returns false if a key has changed since it was read. */
+  async #commit(): Promise<boolean> {
+    if (this.#writes.size === 0 && this.#reads.size <= 1) return true;
+    const body = toJson({
+      conditions: [...this.#reads].map(([address, found]) => ({ ...JSON.parse(address), version: `${found?.version ?? 0}` })),
+      operations: [...this.#writes].map(([address, { kind, fields }]) => ({ [kind]: { ...JSON.parse(address), ...fields } })),
+    });
+    const attempts = new Attempts(this.#writes.size > 0 ? 'keyed' : 'read');
+    try {
+      await this.#call.send({ method: 'POST', path: '/v1/transactions', body }, attempts);
+      return true;
+    } catch (error) {
+      const isRefused = error instanceof ConditionFailed || error instanceof Conflict;
+      if (!isRefused || error.field.startsWith('operations')) throw error;
+      return false;
+    }
+  }
+}
+
+/** Returns the fields that name a key in a transaction, as JSON. */
+function addressOf<V>(bucket: Bucket<V>, key: Key): string {
+  const { type, name } = Bucket.scopeOf(bucket);
+  return JSON.stringify({ type, bucket_b64: toBase64(name), key_b64: toBase64(key) });
+}
