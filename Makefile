@@ -64,6 +64,10 @@ TARGETS ?=
 MAINTAINER ?=
 RELEASE = -commit "$(COMMIT)" $(if $(TARGETS),-targets "$(TARGETS)") $(if $(MAINTAINER),-maintainer "$(MAINTAINER)")
 
+# The Python that tests and packs the client library. Debian installs httpx and hatchling for this one.
+export PYTHON ?= /usr/bin/python3
+SDK_PYTHON = PYTHONPATH=sdk:sdk/python $(PYTHON)
+
 # Where "make site" writes. MkDocs empties that directory first.
 SITE := site
 
@@ -125,6 +129,7 @@ EACH := --keep-going --jobs 1
 .PHONY: backup-test backup-faults backup-contents bench-backups bench-recovery
 .PHONY: lint lint-root $(addprefix lint-,$(MODULES)) lint-tags lint-python compat
 .PHONY: bench-large bench-churn
+.PHONY: dist-sdk sdk-typescript sdk-build sdk-test sdk-ledger bench-sdk
 .PHONY: install dist site manifests deploy-test systemd-test kube-test example-test openapi-test page-test redis-test queue-test redis-differential check-dist check-package check-image check-go-install
 
 help: ## show this text
@@ -139,9 +144,12 @@ build: ## bin/ringd and bin/ringctl: static, like those of a release
 install: ## ringd and ringctl, into ~/go/bin (GOBIN)
 	$(GO) install $(STAMP) ./cmd/ringd ./cmd/ringctl
 
-dist: ## archives, packages and the image's contents in dist/, from a commit (COMMIT, TARGETS, MAINTAINER)
+dist: ## archives, packages, client libraries and the image's contents in dist/, from a commit (COMMIT, TARGETS, MAINTAINER)
 	rm -rf dist
 	$(GO) run -C deploy ./release $(RELEASE)
+
+dist-sdk: ## only the wheel and the npm tarball, from the working tree; needs npm and python3-hatchling
+	sdk/pack.sh dist
 
 site: ## the manual as HTML with a search, in site/; fails if a link is broken; needs mkdocs
 	@command -v mkdocs >/dev/null || { echo "apt-get install mkdocs"; exit 1; }
@@ -327,9 +335,25 @@ deploy-test: build ## the tests of deploy/: packaging, chart, compose file; thos
 kube-test: ## the chart and the manifests on a real Kubernetes node, under writes (RUN=scenario, AT_ONCE); needs root
 	cd deploy && $(GO) test -tags box -count=1 -v -timeout 0 -run 'TestKubernetes/($(value RUN))' ./kubetest -at-once $(AT_ONCE)
 
-example-test: build ## the examples of docs/languages.md, examples/shop and examples/node; needs Node, npm, Python 3.11 and nginx
+sdk-typescript:
+	cd sdk/typescript && npm ci --ignore-scripts --no-audit --no-fund && npm run build
+
+sdk-build: build sdk-typescript
+	$(GO) build -o .testbin/sdk-member ./sdk/conformance/testdata/member
+
+sdk-test: sdk-build ## the libraries for Python and TypeScript, and their packages (PYTHON, ARGS="-k NAME"); needs Node 20 and .ci/install
+	cd sdk/typescript && npm run lint
+	$(SDK_PYTHON) -m unittest discover -s sdk/conformance -t sdk $(ARGS)
+
+sdk-ledger: sdk-build ## the libraries against a ledger for five minutes, while members are killed and paused (ARGS=--naive must fail)
+	$(SDK_PYTHON) -m conformance.ledger $(ARGS)
+
+bench-sdk: sdk-build ## the CPU time of a get through each library, beside a bare request
+	$(SDK_PYTHON) -m conformance.cpu_time
+
+example-test: build sdk-typescript ## the examples of docs/languages.md, examples/shop and examples/node; needs Node, npm, python3-httpx and nginx
 	node --test examples/languages/languages.test.js
-	python3 -B examples/shop/test/shop_test.py
+	$(PYTHON) -B examples/shop/test/shop_test.py
 	cd examples/node && npm ci --ignore-scripts --no-audit --no-fund && npm test
 
 openapi-test: build ## generate a client from /v1/openapi.json, and use it; needs Node 20.19 and npm

@@ -24,7 +24,7 @@ jobs:
       matrix:
         target: >-
           ${{ fromJSON(github.event_name == 'schedule' && '["nightly"]' ||
-          '["test", "lint", "test-long", "integration", "e2e", "deploy-test", "redis-test", "openapi-test", "example-test"]') }}
+          '["test", "lint", "test-long", "integration", "e2e", "deploy-test", "redis-test", "openapi-test", "sdk-test", "example-test"]') }}
     steps:
       - uses: actions/checkout@v5
         with:

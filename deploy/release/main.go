@@ -71,6 +71,9 @@ func run(o options) error {
 	if err := r.writeChart(); err != nil {
 		return fmt.Errorf("packing the chart: %w", err)
 	}
+	if err := r.writeLibraries(); err != nil {
+		return fmt.Errorf("packing the client libraries: %w", err)
+	}
 	if err := writeChecksums(o.out); err != nil {
 		return err
 	}

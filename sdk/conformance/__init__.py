@@ -1,0 +1,1 @@
+"""The tests that all client libraries share. sdk/DESIGN.md says how they work."""

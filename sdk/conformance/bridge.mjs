@@ -1,0 +1,75 @@
+// Runs the TypeScript library for typescript.py. Each line of stdin and stdout is a message in JSON:
+//   {id, target, name, args}    calls a method of an object here, or reads a property if args is null
+//   {id, callback, args}        calls a function in Python
+//   {id, result}, {id, thrown}  answers either
+// What JSON can't hold is an object with a field that begins with $.
+import { createInterface } from 'node:readline';
+import { Attempts } from '../typescript/dist/attempts.js';
+import { Client, codecs, Patch } from '../typescript/dist/index.js';
+
+const library = {
+  Client: (...args) => new Client(...args),
+  Patch: (...args) => new Patch(...args),
+  TEXT: Object.create(codecs.text),
+  BYTES: Object.create(codecs.bytes),
+  abortSoon: () => AbortSignal.timeout(300),
+  retryNaively: () => {
+    Attempts.prototype.nextHeaders = () => ({});
+  },
+};
+const objects = [library];
+const callbacks = [];
+
+// A merge function can't wait for Python, so the one that the tests use has a copy here.
+const union = (values) => [...new Set(values.flat())].sort();
+
+function methodsOf(object) {
+  const prototype = Object.getPrototypeOf(object);
+  const properties = Object.entries(Object.getOwnPropertyDescriptors(prototype));
+  const methods = properties.filter(([, { value }]) => typeof value === 'function').map(([name]) => name);
+  return prototype === Object.prototype ? [] : [...methods, ...methodsOf(prototype)];
+}
+
+function encode(name) {
+  const value = this[name]; // before toJSON
+  if (typeof value === 'bigint') return { $large: String(value) };
+  if (value instanceof Buffer) return { $bytes: value.toString('hex') };
+  if (value instanceof Date) return { $date: value.getTime() };
+  if (value instanceof Error) return { ...value, $error: value.name, message: value.message };
+  if (!(value instanceof Object) || Array.isArray(value) || Object.getPrototypeOf(value) === Object.prototype) return value;
+  return { $object: objects.push(value) - 1, methods: methodsOf(value) };
+}
+
+function decode(_, value) {
+  if (!(value instanceof Object)) return value;
+  if ('$object' in value) return objects[value.$object];
+  if ('$bytes' in value) return Buffer.from(value.$bytes, 'hex');
+  if ('$date' in value) return new Date(value.$date);
+  if ('$large' in value) return value.$large === 'inf' ? Infinity : BigInt(value.$large);
+  if ('$function' in value) return value.name === 'union' ? union : (...args) => callBack(value.$function, args);
+  return value;
+}
+
+function send(message) {
+  console.log(JSON.stringify(message, encode));
+}
+
+function callBack(callback, args) {
+  return new Promise((resolve, reject) => send({ id: callbacks.push({ resolve, reject }) - 1, callback, args }));
+}
+
+async function answer({ id, target, name, args }) {
+  try {
+    send({ id, result: args ? await target[name](...args) : target[name] });
+  } catch (thrown) {
+    send({ id, thrown });
+  }
+}
+
+for await (const line of createInterface(process.stdin)) {
+  const message = JSON.parse(line, decode);
+  if (message.target) answer(message);
+  else if (message.thrown) callbacks[message.id].reject(message.thrown);
+  else callbacks[message.id].resolve(message.result ?? undefined);
+}
+process.exit();

@@ -1,0 +1,253 @@
+"""The conformance cases in which nothing fails."""
+
+import math
+import os
+from datetime import datetime, timedelta, timezone
+from typing import Any
+
+import ringd
+
+from .case import Case, concurrently, union
+from .cluster import until
+
+LARGE = 2**63 - 1
+ODD_KEYS: list[str | bytes] = [".", "..", "a/b", "a//../b/", "%2F", "100%", "a b+c&d=?#;", "ü😀", "\0\n", b"\xff\xfe"]
+
+
+class Operations(Case):
+    def test_values_of_each_codec(self) -> None:
+        document = {"large": [LARGE, -LARGE, 2**53 + 1], "text": f'"\\ {LARGE}', "float": 0.12345678901234566, "none": None}
+        samples: list[tuple[dict[str, Any], list[Any]]] = [
+            ({}, [document, "ü", 0, False, [], LARGE]),
+            ({"codec": self.library.TEXT}, ["", "\ufeffü\n"]),
+            ({"codec": self.library.BYTES}, [b"", bytes(range(256)) * 1000]),
+        ]
+        for options, values in samples:
+            bucket = self.bucket(**options)
+            for value in values:
+                bucket.put("k", value)
+                self.assertEqual([bucket.get("k"), *bucket.get_many(["k"])], [value, value])
+
+    def test_any_key(self) -> None:
+        bucket = self.db.bucket(b"../\xff" + self.name.encode())
+        for i, key in enumerate(ODD_KEYS):
+            bucket.put(key, i)
+        self.assertEqual(bucket.get_many(ODD_KEYS), list(range(len(ODD_KEYS))))
+        listed = list(bucket.keys())
+        self.assertEqual([os.fsencode(key) for key in listed], sorted(map(os.fsencode, ODD_KEYS)))
+        for key in listed:
+            self.assertEqual([entry.value for entry in bucket.range(start=key, limit=1)], [bucket.get(key)])
+            bucket.delete(key)
+        self.assertEqual(list(bucket.keys()), [])
+
+    def test_missing_key_is_no_error_but_missing_type_is(self) -> None:
+        self.assertIsNone(self.bucket().get("k"))
+        self.bucket().delete("k")
+        self.assertRaises(ringd.NotFound, self.bucket("missing").get, "k")
+
+    def test_mistakes(self) -> None:
+        self.assertRaises(ringd.InvalidRequest, self.bucket().put, "", 1)
+        self.assertRaises(ringd.InvalidRequest, self.bucket().put, "k", 1, ttl=0)
+        self.assertRaises(ringd.InvalidRequest, self.bucket(quorums={"w": 9}).put, "k", 1)
+        self.assertRaises(ringd.InvalidRequest, self.connect(self.cluster.addresses).bucket(self.name).put, "k", "x" * 2**21)
+        self.assertRaises(ValueError, self.bucket().put, "k", math.inf)
+        self.assertRaises(ValueError, self.bucket().put, "k", 1, if_absent=True, context="")
+        self.assertRaises(ValueError, self.bucket().put_many, [("k", 1), ("k", 2)])
+        self.assertRaises(ValueError, self.library.Client, "http://127.0.0.1:1", user="u", password="p")
+        self.assertRaises(ValueError, self.library.Client, "")
+        self.db.close()
+        self.assertRaisesRegex(RuntimeError, "closed", self.bucket().get, "k")
+
+    def test_declared_type(self) -> None:
+        for _ in range(2):
+            self.db.declare_type("declared", last_write_wins=True, ordered=True, ttl=60)
+        self.assertRaises(ringd.Conflict, self.db.declare_type, "declared", ordered=True, ttl=61)
+
+    def test_metadata_even_if_too_long_for_a_header(self) -> None:
+        for metadata in {"a b": "ü&=+", "empty": ""}, {"long": "ü" * 1000}:
+            self.bucket().put("k", 1, metadata=metadata)
+            self.assertEqual(self.bucket().read("k").siblings[0].metadata, metadata)
+
+    def test_siblings(self) -> None:
+        plain, merging = self.bucket(), self.bucket(merge=union)
+        context = plain.read("k").context
+        plain.put("k", ["milk"], context=context)
+        plain.put("k", ["eggs"], context=context)
+        self.assertRaises(ringd.SiblingsError, plain.get, "k")
+        self.assertRaises(ringd.ConditionFailed, plain.expire, "k", 60)
+        self.assertCountEqual(plain.read("k").values, [["milk"], ["eggs"]])
+        merging.update("k", lambda cart: cart + ["tea"])
+        self.assertEqual(plain.get("k"), ["eggs", "milk", "tea"])
+
+    def test_conditions(self) -> None:
+        for bucket in self.bucket(), self.bucket("strict"):
+            self.assertRaises(ringd.ConditionFailed, bucket.put, "k", 0, if_exists=True)
+            first = bucket.put("k", 1, if_absent=True)
+            self.assertRaises(ringd.ConditionFailed, bucket.put, "k", 0, if_absent=True)
+            second = bucket.put("k", 2, if_match=first.context)
+            self.assertRaises(ringd.ConditionFailed, bucket.delete, "k", if_match=first.context)
+            self.assertEqual((bucket.get("k"), bucket.read("k").version), (2, second.version))
+            bucket.delete("k", if_match=second.context)
+            self.assertIsNone(bucket.get("k"))
+
+    def test_expiry(self) -> None:
+        tomorrow = datetime.now(timezone.utc).replace(microsecond=0) + timedelta(days=1)
+        for bucket in self.bucket(), self.bucket("strict"):
+            self.assertFalse(bucket.expire("k", 60))
+            bucket.put("k", 1, expires_at=tomorrow, metadata={"by": "me"})
+            bucket.update("k", lambda n: n + 1)
+            [kept] = bucket.read("k").siblings
+            self.assertEqual((kept.data, kept.expires_at, kept.metadata), (b"2", tomorrow, {"by": "me"}))
+            self.assertTrue(bucket.expire("k", 3600))
+            self.assertAlmostEqual((tomorrow - bucket.read("k").siblings[0].expires_at) / timedelta(hours=1), 23, delta=0.1)
+            bucket.expire("k", math.inf)
+            self.assertIsNone(bucket.read("k").siblings[0].expires_at)
+
+    def test_concurrent_updates_of_a_strict_key(self) -> None:
+        bucket = self.bucket("strict")
+        self.assertCountEqual(concurrently(8, lambda _: bucket.update("k", lambda n: (n or 0) + 1)), range(1, 9))
+        bucket.update("k", lambda _: None)
+        self.assertEqual(bucket.read("k").siblings, [])
+
+    def test_patch(self) -> None:
+        bucket = self.bucket("strict")
+        take = self.library.Patch().require("/stock", ">=", 2).increment("/stock", -2).append("/log", LARGE)
+        self.assertRaises(ringd.NotFound, bucket.patch, "k", take)
+        bucket.patch("k", self.library.Patch().set_default("", {"stock": 3, "old": 1}).set("/log", []).remove("/old"))
+        self.assertEqual(bucket.patch("k", take), {"stock": 1, "log": [LARGE]})
+        self.assertRaises(ringd.ConditionFailed, bucket.patch, "k", take)
+        self.assertEqual(bucket.patch("k", {"log": None}), {"stock": 1})
+
+    def test_batches_and_pages_above_the_members_limits(self) -> None:
+        bucket = self.bucket()
+        keys = [f"{i:04}" for i in range(1010)]
+        bucket.put_many([(key, key) for key in keys])
+        self.assertEqual(list(bucket.keys(reverse=True, limit=1005)), keys[:4:-1])
+        bucket.delete_many(["missing", *keys[:150]])
+        self.assertEqual(bucket.get_many(keys), [None] * 150 + list[Any](keys[150:]))
+
+    def test_batch_reports_each_failed_item(self) -> None:
+        for bucket in self.bucket(), self.bucket("strict"):
+            for send, items in (bucket.delete_many, ["a", "", "b"]), (bucket.put_many, [("a", 1), ("", 2), ("b", 3)]):
+                with self.assertRaises(ringd.BatchError) as raised:
+                    send(items)
+                self.assertEqual([e and type(e) for e in raised.exception.results], [None, ringd.InvalidRequest, None])
+            self.assertEqual(bucket.get_many(["a", "b"]), [1, 3])
+
+    def test_query(self) -> None:
+        bucket = self.bucket("watched")
+        bucket.put_many([(f"k{age}", {"age": age}) for age in (9, 10, 11)])
+        self.assertEqual([entry.value for entry in bucket.query("age", gt=9, lte=11)], [{"age": 10}, {"age": 11}])
+        self.assertEqual([entry.key for entry in bucket.query("age", gte=9, lt=11, reverse=True)], ["k10", "k9"])
+        self.assertEqual([entry.key for entry in bucket.query("age", equal=[9, 11])], ["k9", "k11"])
+        self.assertEqual(list(bucket.query("age", equal=[])), [])
+
+    def test_data_types(self) -> None:
+        counter = self.bucket("counter").counter("..")
+        self.assertEqual((counter.get(), counter.increment(2**54), counter.increment()), (0, 2**54, 2**54 + 1))
+        tags = self.bucket("set").set("k")
+        tags.add("a", "b", "", b"\xff")
+        tags.remove("a", b"\xff", "missing")
+        self.assertEqual((list(tags.members()), tags.size(), tags.has(""), tags.has("a")), (["", "b"], 2, True, False))
+        tags.clear()
+        self.assertEqual(tags.size(), 0)
+        for single, values in (self.bucket("register").register("k"), ("a", "")), (self.bucket("flag").flag("k"), (True, False)):
+            self.assertFalse(single.get())
+            for value in values:
+                single.set(value)
+                self.assertEqual(single.get(), value)
+        visitors = self.bucket("hll").hll("k")
+        visitors.add("a", "b", "a")
+        self.assertEqual(visitors.size(), 2)
+
+    def test_map(self) -> None:
+        user = self.bucket("map").map("k")
+        user.counter("x").increment(2)
+        user.flag("x").set(True)
+        user.set("__proto__").add("a", "b")
+        user.set("__proto__").remove("a")
+        user.map("address").register("city").set("Oslo")
+        value = user.get()
+        self.assertEqual((value.counters, value.flags, value.sets), ({"x": 2}, {"x": True}, {"__proto__": ["b"]}))
+        for address in value.maps["address"], user.map("address").get():
+            self.assertEqual(address.registers, {"city": "Oslo"})
+
+    def test_transaction_runs_again_if_a_read_is_outdated(self) -> None:
+        bank = self.bucket("strict")
+        bank.put("a", 1)
+        interruptions = [2, 3]
+
+        def move(tx: Any) -> Any:
+            amount = tx.get(bank, "a")
+            if interruptions:
+                bank.put("a", interruptions.pop(0))
+            if tx.get(bank, "b") is None and amount == 1:
+                raise KeyError("this rests on an outdated read")
+            tx.delete(bank, "a")
+            tx.put(bank, "b", amount)
+            return [tx.get(bank, "a"), tx.get(bank, "b")]
+
+        self.assertEqual(self.db.transaction(move), [None, 3])
+        self.assertEqual(bank.get_many(["a", "b"]), [None, 3])
+
+    def test_failed_transaction_writes_nothing(self) -> None:
+        bank = self.bucket("strict")
+        bank.put("a", 1)
+
+        def overdraw(tx: Any) -> None:
+            tx.put(bank, "b", 2)
+            tx.patch(bank, "a", self.library.Patch().increment("", -2).require("", ">=", 0))
+
+        def give_up(tx: Any) -> None:
+            tx.put(bank, "b", [tx.get(bank, "a"), tx.get(bank, "b")])
+            raise KeyError("no")
+
+        self.assertRaises(ringd.ConditionFailed, self.db.transaction, overdraw)
+        self.assertRaises(KeyError, self.db.transaction, give_up)
+        self.assertEqual(bank.get_many(["a", "b"]), [1, None])
+
+    def test_feed_resumes_at_a_saved_position(self) -> None:
+        bucket = self.bucket("watched", quorums={"w": "all"})
+        bucket.put("old", 1)
+        saved: list[str] = []
+        self.assertEqual({change.key for change in bucket.changes(follow=False, on_position=saved.append)}, {"old"})
+        bucket.delete("old")
+        self.assertIn(("deleted", "old"), ((c.kind, c.key) for c in bucket.changes(position=saved[-1], follow=False)))
+
+    def test_group_acknowledges_only_what_was_handled(self) -> None:
+        bucket = self.bucket("watched", quorums={"w": "all"})
+        bucket.put("k", 1)
+        reader = bucket.group("g", "r")
+        self.assertEqual(next(reader.changes()).value, 1)
+        reader.leave()
+        self.assertEqual({change.key for change in reader.changes(follow=False)}, {"k"})
+        reader.leave()
+        self.assertEqual(reader.poll(wait=0), [])
+        reader.leave()
+
+    def test_lock_renews_itself(self) -> None:
+        locks = self.bucket("strict")
+        other = locks.lock("job", wait=0)
+
+        def work(lock: Any) -> Any:
+            self.assertRaises(ringd.ConditionFailed, self.holding, other, lambda _: None)
+            until(lambda: len(self.network.seen("PUT .*/locks/")) > 3)  # the first lease has ended by then
+            self.assertEqual((lock.held, other.acquire()), (True, False))
+            return lock.token
+
+        token = self.holding(locks.lock("job", ttl=4), work)
+        self.assertGreater(self.holding(other, lambda lock: lock.token), token)
+
+    def test_service(self) -> None:
+        self.assertEqual(self.db.call("accounts", "book", self.name, LARGE, exactly_once=False), LARGE)
+        with self.assertRaises(ringd.ServiceError) as raised:
+            self.db.call("accounts", "book", "..", -1)
+        self.assertEqual(raised.exception.code, "no-funds")
+
+    def test_requests_beyond_the_pool_and_beside_a_stream(self) -> None:
+        db = self.connect(self.cluster.addresses[:1], pool_size=1)
+        events = db.subscribe(self.name)
+        next(events)
+        bucket = db.bucket(self.name)
+        concurrently(16, lambda i: bucket.put(str(i), i))
+        self.assertEqual(concurrently(16, lambda i: bucket.get(str(i))), list(range(16)))

@@ -1,0 +1,81 @@
+"""Installs the packages outside the checkout, and uses them with TLS and accounts."""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+import unittest
+from contextlib import closing
+from pathlib import Path
+
+import ringd
+
+from .cluster import PASSWORD, ROOT, WITHIN, Cluster, running_cluster
+from .libraries import LIBRARIES
+
+
+def examples(library: str, language: str) -> list[tuple[str, str]]:
+    """Returns each program of a README that is followed by its output."""
+    readme = (ROOT / "sdk" / library / "README.md").read_text()
+    found = re.findall(rf"```{language}\n((?:(?!```).)*)```\n\n```text\n(.*?)```", readme, re.DOTALL)
+    assert found
+    return found
+
+
+class Packages(unittest.TestCase):
+    cluster: Cluster
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.cluster = cls.enterClassContext(running_cluster(3, secure=True))
+        cls.cluster.ringctl("user", "create", "shop", "--role=readwrite", "--new-password-file=password")
+        cls.cluster.ringctl("cert", "client", "shop", "--out=shop")
+        cls.cluster.ringctl("bucket-type", "create", "stock", "--strict")
+        shutil.copy(cls.cluster.folder / "tls/ca.crt", cls.cluster.folder)
+        cls.execute(ROOT / "sdk/pack.sh", "dist", PYTHON=sys.executable)
+
+    @classmethod
+    def execute(cls, *command: str | Path, **variables: str) -> str:
+        env = {**os.environ, "PYTHONPATH": "", "STORE_HTTP": ",".join(cls.cluster.addresses), "STORE_PASSWORD": PASSWORD}
+        env |= variables
+        done = subprocess.run(command, cwd=cls.cluster.folder, env=env, capture_output=True, text=True, timeout=WITHIN)
+        assert done.returncode == 0, done.stdout + done.stderr
+        return done.stdout
+
+    def install_and_run(self, source: str | Path, target: str) -> None:
+        offline = ["--no-index", "--no-deps", "--no-build-isolation"]
+        self.execute(sys.executable, "-m", "pip", "install", *offline, f"--target={target}", source)
+        self.assertTrue((self.cluster.folder / target / "ringd/py.typed").exists())
+        for program, output in examples("python", "python"):
+            self.assertEqual(self.execute(sys.executable, "-c", program, PYTHONPATH=target), output)
+
+    def test_wheel(self) -> None:
+        self.install_and_run(next(self.cluster.folder.glob("dist/*.whl")), "from-wheel")
+
+    def test_git_url(self) -> None:
+        self.install_and_run(f"git+{ROOT.as_uri()}#subdirectory=sdk/python", "from-git")
+
+    def test_tarball_by_import_and_require(self) -> None:
+        self.execute("npm", "install", "--offline", "--no-audit", "--prefix=.", next(self.cluster.folder.glob("dist/*.tgz")))
+        [(program, output)] = examples("typescript", "ts")
+        imports, body = program.split("\n", 1)
+        (self.cluster.folder / "example.mts").write_text(program)
+        (self.cluster.folder / "example.cts").write_text(f"{imports}\n(async () => {{{body}}})();")
+        tools = ROOT / "sdk/typescript/node_modules"
+        options = ["--strict", "--skipLibCheck", "--module", "node16", "--lib", "es2022", "--typeRoots", f"{tools}/@types"]
+        self.execute(tools / ".bin/tsc", *options, "example.mts", "example.cts")
+        for compiled in "example.mjs", "example.cjs":
+            self.assertEqual(self.execute("node", compiled), output)
+
+    def test_logins(self) -> None:
+        ca, cert, key = (str(self.cluster.folder / "shop" / name) for name in ("ca.crt", "tls.crt", "tls.key"))
+        for name, start in LIBRARIES.items():
+            with self.subTest(name), start() as library:
+                def put(**login: str) -> None:
+                    with closing(library.Client(self.cluster.addresses, timeout=WITHIN, attempt_timeout=WITHIN, **login)) as db:
+                        db.bucket(name).put("k", 1)
+
+                put(ca_file=ca, cert_file=cert, key_file=key)
+                self.assertRaises(ringd.Denied, put, ca_file=ca, user="shop", password="wrong")
+                self.assertRaisesRegex(ringd.Unavailable, "certificate", put, user="shop", password=PASSWORD)
