@@ -67,6 +67,7 @@ nav:
       - ringd: docs/ringd.md
       - ringctl: docs/ringctl.md
       - Settings: docs/settings.md
+      - Python and TypeScript: docs/libraries.md
       - HTTP API: docs/http.md
       - Bucket types over HTTP: docs/http-types.md
       - Redis commands: docs/redis-commands.md

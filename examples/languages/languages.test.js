@@ -1,7 +1,7 @@
 // Runs the examples of docs/languages.md as the page shows them, and compares what they print.
 import assert from 'node:assert/strict';
 import { execFile, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
@@ -11,10 +11,14 @@ import { Cluster, WITHIN_MS, until } from './cluster.js';
 import { examplesBelow } from './page.js';
 import { startProxy } from './proxy.js';
 
+const PYTHON = process.env.PYTHON ?? '/usr/bin/python3';
+const inClone = (path) => fileURLToPath(new URL(`../../${path}`, import.meta.url));
+
+// The libraries retry without a word, so they have no timedOut.
 const LANGUAGES = [
   { heading: 'curl', user: 'erin', needs: 'command -v curl openssl', timedOut: /504/ },
-  { heading: 'Python', user: 'frank', needs: 'command -v python3', timedOut: /after 504/ },
-  { heading: 'JavaScript', user: 'grace', needs: 'command -v node', timedOut: /after 504/ },
+  { heading: 'Python', user: 'frank', needs: `${PYTHON} -c 'import httpx'` },
+  { heading: 'JavaScript', user: 'grace', needs: 'command -v node' },
   { heading: 'gRPC', user: 'heidi', needs: 'command -v grpc_python_plugin', timedOut: /after DEADLINE_EXCEEDED/, protocol: 'grpc' },
 ];
 
@@ -23,7 +27,9 @@ describe('docs/languages.md', () => {
   const cluster = new Cluster();
 
   before(async () => {
-    symlinkSync(fileURLToPath(new URL('../../api', import.meta.url)), join(dir, 'api'));
+    symlinkSync(inClone('api'), join(dir, 'api'));
+    mkdirSync(join(dir, 'node_modules/@ringd'), { recursive: true });
+    symlinkSync(inClone('sdk/typescript'), join(dir, 'node_modules/@ringd/client'));
     await cluster.start(join(dir, 'cluster'));
     const [addresses, ...setUp] = examplesBelow('Before you begin');
     assert.match(addresses.script, /^export STORE_HTTP=\S+ STORE_GRPC=\S+\n$/); // run sets them, to free ports
@@ -37,14 +43,14 @@ describe('docs/languages.md', () => {
   /** run runs examples against a member's addresses, and returns what they wrote to stderr. */
   async function run(examples, { http, grpc }) {
     assert.ok(examples.some(({ script }) => script), 'the page has nothing to run');
-    const env = { PATH: process.env.PATH, HOME: dir, STORE_HTTP: http, STORE_GRPC: grpc };
+    const env = { PATH: process.env.PATH, HOME: dir, PYTHONPATH: inClone('sdk/python'), STORE_HTTP: http, STORE_GRPC: grpc };
     let complaints = '';
     for (const { file, text, script, prints } of examples) {
       if (file) {
         writeFileSync(join(dir, file), text);
         continue;
       }
-      const { stdout, stderr } = await promisify(execFile)('bash', ['--norc', '-euo', 'pipefail', '-c', script], { cwd: dir, env, timeout: WITHIN_MS });
+      const { stdout, stderr } = await promisify(execFile)('bash', ['--norc', '-euo', 'pipefail', '-c', script.replace(/^python3/, PYTHON)], { cwd: dir, env, timeout: WITHIN_MS });
       if (prints) assert.equal(stdout.trimEnd(), prints.trimEnd(), stderr);
       complaints += stderr;
     }
@@ -56,7 +62,7 @@ describe('docs/languages.md', () => {
     return (await answer.json()).entries?.[0]?.counter;
   }
 
-  for (const { heading, user, needs, timedOut, protocol = 'http' } of LANGUAGES) {
+  for (const { heading, user, needs, timedOut = /^$/, protocol = 'http' } of LANGUAGES) {
     const skip = spawnSync('bash', ['-c', needs]).status !== 0 && `"${needs}" finds nothing`;
 
     // The increment has two unknown outcomes. Its first attempt is applied, but the answer is lost. Its second attempt

@@ -1,5 +1,5 @@
 // A small client for ringd: reads and writes with contexts, retries, and routing to an owner.
-import { randomBytes } from 'node:crypto';
+import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Connections } from './connections.js';
 import { Admin, KV } from './protocol.js';
@@ -83,9 +83,10 @@ export class Client {
     return { bucketType: this.#bucketType, bucket: Buffer.from(bucket), key: Buffer.from(key) };
   }
 
-  // All attempts share a request id. If two of them are applied, ringd shows them as one value.
+  // All attempts share an idempotency key. Otherwise one that waits in a frozen member could undo a later write.
   async #write(method, request) {
-    const { context } = await this.#send(method, { ...request, requestId: randomBytes(16) });
+    const once = { requestId: Buffer.from(randomUUID()), options: { delivery: 'DELIVERY_EXACTLY_ONCE' } };
+    const { context } = await this.#send(method, { ...request, ...once });
     return context;
   }
 

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from dataclasses import asdict, dataclass
 
-from ringd import Bucket, Client
+from ringd import Client
 
 
 @dataclass(frozen=True)
@@ -20,17 +20,16 @@ class SoldOut(Exception):
 class Shop:
     def __init__(self, client: Client) -> None:
         self._client = client
-        self._stock = Bucket(client, "shop-stock", "items")  # for each item, how many are left
-        self._orders = Bucket(client, "shop-orders", "orders")
+        self._stock = client.bucket("items", type="shop-stock")  # for each item, how many are left
+        self._orders = client.bucket("orders", type="shop-orders")
 
     def set_up(self) -> None:
         """Creates the bucket types and the index. Every process may do so when it starts."""
-        self._client.create_type("shop-stock", strict=True)
-        self._client.create_type("shop-orders", strict=True, feed=True, indexes=["customer"])
+        self._client.declare_type("shop-stock", strict=True)
+        self._client.declare_type("shop-orders", strict=True, feed=True, indexes=["customer"])
 
     def in_stock(self, item: str) -> int:
-        left, _ = self._stock.get(item)
-        return left or 0
+        return self._stock.get(item) or 0
 
     def restock(self, item: str, quantity: int) -> None:
         self._stock.update(item, lambda left: (left or 0) + quantity)
@@ -39,7 +38,7 @@ class Shop:
         """Takes the items from the stock, stores the order, and returns its id.
 
         No transaction spans the two keys. The stock comes first, so that a crash or an
-        OutcomeUnknown may leave items unsold, but never an order without its items.
+        error may leave items unsold, but never an order without its items.
         """
         if order.quantity < 1:
             raise ValueError(f"can't sell {order.quantity} {order.item}")
@@ -53,8 +52,12 @@ class Shop:
         return self._orders.insert(asdict(order))
 
     def orders_of(self, customer: str) -> dict[str, Order]:
-        return {order_id: Order(**fields) for order_id, fields in self._orders.query("customer", customer)}
+        return {found.key: Order(**found.value) for found in self._orders.query("customer", equal=customer) if found.value}
 
     def pack_orders(self, packer: str, pack: Callable[[str, Order], None], done: Callable[[], bool]) -> None:
         """Calls pack for orders as they come, until done(). All packers share the orders, and one may come twice."""
-        self._orders.follow("packers", packer, lambda order_id, fields: pack(order_id, Order(**fields)), done)
+        with self._orders.group("packers", packer) as reader:
+            while not done():
+                for change in reader.poll(wait=1):
+                    if change.value:
+                        pack(change.key, Order(**change.value))

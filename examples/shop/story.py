@@ -6,7 +6,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from threading import Event
 
-from ringd import Client, OutcomeUnknown
+from ringd import Client, MaybeApplied
 from shop import Order, Shop, SoldOut
 
 CUSTOMERS = ["alice", "bob", "carol", "dan"]
@@ -15,20 +15,16 @@ DELIVERY = {"milk": 2000, "eggs": 9}
 
 
 class Day:
-    def __init__(self, address: str, patience: float, rounds: int) -> None:
-        self.address, self.patience, self.rounds = address, patience, rounds
+    def __init__(self, shop: Shop, rounds: int) -> None:
+        self.shop, self.rounds = shop, rounds
         self.placed: set[str] = set()
         self.packed: set[str] = set()
         self.closed = Event()
 
-    def connect(self) -> Shop:
-        return Shop(Client(self.address, self.patience))
-
     def run(self) -> None:
-        shop = self.connect()
-        shop.set_up()
+        self.shop.set_up()
         for item, quantity in DELIVERY.items():
-            shop.restock(item, quantity)
+            self.shop.restock(item, quantity)
 
         with ThreadPoolExecutor(len(PACKERS) + len(CUSTOMERS)) as threads:
             packing = threads.map(self.go_packing, PACKERS)
@@ -39,20 +35,19 @@ class Day:
             list(packing)
 
         for customer in CUSTOMERS:
-            say(f"orders of {customer}: {len(shop.orders_of(customer))}")
+            say(f"orders of {customer}: {len(self.shop.orders_of(customer))}")
         for item in DELIVERY:
-            say(f"{item} in stock: {shop.in_stock(item)}")
+            say(f"{item} in stock: {self.shop.in_stock(item)}")
 
     def go_shopping(self, customer: str) -> None:
-        shop = self.connect()
         try:
             for _ in range(self.rounds):
-                self.placed.add(shop.buy(Order(customer, "milk", 1)))
+                self.placed.add(self.shop.buy(Order(customer, "milk", 1)))
             while True:
-                self.placed.add(shop.buy(Order(customer, "eggs", 2)))
+                self.placed.add(self.shop.buy(Order(customer, "eggs", 2)))
         except SoldOut as item:
             say(f"no more {item} for {customer}")
-        except OutcomeUnknown as error:
+        except MaybeApplied as error:
             # This is no failure, so the customer must not be asked to buy again.
             say(f"the last purchase of {customer} needs a check: {error}")
 
@@ -62,7 +57,7 @@ class Day:
                 say(f"{packer} packs {order_id}: {order.quantity} {order.item} for {order.customer}")
                 self.packed.add(order_id)
 
-        self.connect().pack_orders(packer, pack, done=lambda: self.closed.is_set() and self.placed <= self.packed)
+        self.shop.pack_orders(packer, pack, done=lambda: self.closed.is_set() and self.placed <= self.packed)
 
 
 def say(line: str) -> None:
@@ -74,4 +69,5 @@ if __name__ == "__main__":
     parser.add_argument("--rounds", type=int, default=2, help="how often each customer buys milk")
     parser.add_argument("--patience", type=float, default=60, help="for how many seconds a request is repeated")
     flags = parser.parse_args()
-    Day(os.environ.get("STORE_HTTP", "127.0.0.1:7602"), flags.patience, flags.rounds).run()
+    with Client(os.environ.get("STORE_HTTP", "127.0.0.1:7602"), timeout=flags.patience) as client:
+        Day(Shop(client), flags.rounds).run()

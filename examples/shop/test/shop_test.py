@@ -60,7 +60,7 @@ class Story(unittest.TestCase):
         """Runs the story through a relay to a port, and returns what it has printed."""
         with servers.relay(port, loses) as front:
             command = [sys.executable, "-B", str(servers.ROOT / "examples/shop/story.py"), *flags]
-            env = {"STORE_HTTP": f"127.0.0.1:{front}"}
+            env = {"STORE_HTTP": f"127.0.0.1:{front}", "PYTHONPATH": str(servers.ROOT / "sdk/python")}
             return subprocess.check_output(command, env=env, text=True, timeout=servers.WITHIN)
 
     def read(self, path: str) -> Any:
@@ -112,12 +112,12 @@ class Story(unittest.TestCase):
 
         def loses(request: str, status: int | None) -> bool:
             nonlocal delivered
-            if (request, status) != (TAKE_MILK, 204):
+            if (request.partition("?")[0], status) != (TAKE_MILK, 204):
                 return False
             lost, delivered = delivered, True
             return lost
 
-        printed = self.tell(self.enterContext(servers.nginx(self.folder, self.members)), loses, "--patience=1")
+        printed = self.tell(self.enterContext(servers.nginx(self.folder, self.members)), loses, "--patience=10")
         for customer in CUSTOMERS:
             self.assertIn(f"the last purchase of {customer} needs a check", printed)
         self.assertEqual((self.stock("milk"), self.orders()), (MILK - len(CUSTOMERS), {}))
