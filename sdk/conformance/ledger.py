@@ -195,12 +195,13 @@ def run(seconds: float, pause: float, naive: bool) -> set[str]:
 
         stop = threading.Event()
         threads = stack.enter_context(ThreadPoolExecutor(WORKERS * len(workloads)))
-        working = threads.map(lambda workload: workload.work(stop, pause), WORKERS * workloads)
+        working = [threads.submit(workload.work, stop, pause) for workload in WORKERS * workloads]
         try:
             disturb(cluster, seconds)
         finally:
             stop.set()
-        list(working)
+        for worker in working:
+            worker.result()
         cluster.wait_until_healthy()
 
         wrong = set()

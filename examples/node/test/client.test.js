@@ -83,7 +83,7 @@ describe('a client of four members with TLS and accounts', () => {
   it('retries with the same id after a lost answer', async (t) => {
     const attempts = watchPuts(t, loseFirstAnswer);
     await client.put('carts', 'carol', 'once');
-    assert.equal(attempts[0].id.length, 16);
+    assert.equal(attempts[0].id.length, 36); // an idempotency key
     assert.deepEqual(attempts[1].id, attempts[0].id);
     assert.notEqual(attempts[1].address, attempts[0].address);
     assert.deepEqual(await read('carol'), ['once']);
