@@ -69,12 +69,37 @@ func (t *textSource) itemOf(number int64, name, kind string, object []byte, long
 		}
 	case len(object) == 0:
 		item.Blank = true
-	case len(t.options.Keys) > 0:
-		item.Entry, item.Err = lines.ParseRow(object, t.options.Keys, t.options.KeySeparator)
 	default:
-		item.Entry, item.Err = lines.Parse(object)
+		item.Entry, item.Err = t.parseObject(object)
 	}
 	return item
+}
+
+func (t *textSource) parseObject(object []byte) (e lines.Entry, err error) {
+	o := &t.options
+	switch {
+	case o.Unwrap != "":
+		return o.Unwrap.ParseRow(object, o.Keys, o.KeySeparator, true)
+	case len(o.Keys) == 0:
+		if e, err = lines.Parse(object); err != nil {
+			t.detectDialect(object)
+		}
+		return e, err
+	}
+	e, err = lines.ParseRow(object, o.Keys, o.KeySeparator)
+	if d := t.detectDialect(object); err != nil && d != "" { // the key may be wrapped
+		return d.ParseRow(object, o.Keys, o.KeySeparator, false)
+	}
+	return e, err
+}
+
+// detectDialect returns the dialect of an object, or "", and keeps it for a note.
+func (t *textSource) detectDialect(object []byte) lines.Dialect {
+	d := lines.DialectOf(object)
+	if d != "" {
+		t.dialect.Store(d)
+	}
+	return d
 }
 
 // readLine returns a copy of the next line without its line break. The second result is true if the

@@ -25,7 +25,7 @@ func Open(path string, o table.Options) (*Source, error) {
 	}
 	if info.IsDir() {
 		if len(o.Keys) > 0 || o.OnlyForTables() {
-			return nil, fmt.Errorf("%s is a directory, whose files are stored whole: --key and the flags for tables need a file", path)
+			return nil, fmt.Errorf("%s is a directory, whose files are stored whole: --key and the flags for tables need a file. To import several as one, use \"cat FILE... | ringctl import -\"", path)
 		}
 		return openDir(path)
 	}

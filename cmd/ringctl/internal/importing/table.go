@@ -21,7 +21,7 @@ var beginsAsJSON = regexp.MustCompile(`^[\s\x{feff}\[]*([{\]]|$)|^\s*.*\s*\n\{\s
 // isTable reports whether the text in b is to be read as a table.
 func isTable(b *bufio.Reader, l jsonLayout, o table.Options) bool {
 	head, _ := b.Peek(b.Buffered())
-	if l == noObjects || o.Delimiter != "" || table.IsExported(head) {
+	if l == noObjects || o.Delimiter != "" || o.Header != "" || table.IsExported(head) {
 		return true
 	}
 	return len(o.Keys) > 0 && !beginsAsJSON.Match(head)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"sync/atomic"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/spool"
 	"github.com/ringd/ringd/cmd/ringctl/internal/table"
@@ -21,6 +22,8 @@ type textSource struct {
 	// once.
 	raw  func() io.Reader
 	once bool
+	// dialect holds a lines.Dialect once an object with typed values has been read without --unwrap.
+	dialect atomic.Value
 
 	// The remaining fields are set by textSource.examine.
 	layout jsonLayout
@@ -68,6 +71,9 @@ func (t *textSource) examine(ctx context.Context) (checked bool, err error) {
 		return false, nil
 	}
 	if isTable(b, t.layout, t.options) {
+		if t.options.Unwrap != "" {
+			return false, fmt.Errorf("%s is not JSON, which --unwrap is for", t.name)
+		}
 		return true, t.survey(ctx)
 	}
 	if t.options.OnlyForTables() {
@@ -95,6 +101,11 @@ func (t *textSource) items(skip func(int64) bool) iter.Seq2[Item, error] {
 }
 
 func (t *textSource) notes() []string {
+	if d := t.dialect.Load(); d != nil {
+		return []string{
+			fmt.Sprintf("%s has values that are wrapped in their types, which indexes can't use: give --unwrap %s and --key to store plain ones, and --overwrite to replace what is stored", t.name, d),
+		}
+	}
 	if t.table == nil {
 		return nil
 	}

@@ -56,7 +56,11 @@ With --all, each line also has bucket (or bucket_b64) and bucket_type.
 
 With --key, import takes any JSON objects, and stores each one whole. --key id names
 the field that has the key, and --key user.id a field of a nested object. With
---key customer --key order, the key has both, as in ann/17.`
+--key customer --key order, the key has both, as in ann/17.
+
+DynamoDB's export and mongoexport wrap values in their types, as in {"N":"7"} or
+{"$oid":"..."}. --unwrap dynamodb and --unwrap mongodb store plain values instead,
+which indexes can use.`
 
 // Entry is one line: a key and its values.
 type Entry struct {

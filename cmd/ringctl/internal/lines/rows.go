@@ -11,12 +11,14 @@ import (
 	"github.com/ringd/ringd/internal/format/jsonscan"
 )
 
+var errRowNotUTF8 = &Error{Message: "the object is not UTF-8: save the file as UTF-8"}
+
 // ParseRow turns an arbitrary JSON object into an entry. The whole object is the value, and the key
 // is built from keyFields. A name such as "user.id" refers to a nested field. Errors have type
 // [*Error].
 func ParseRow(row []byte, keyFields []string, separator string) (Entry, error) {
 	if !utf8.Valid(row) {
-		return Entry{}, &Error{Message: "the object is not UTF-8: save the file as UTF-8"}
+		return Entry{}, errRowNotUTF8
 	}
 	fields, err := object(row)
 	if err != nil {
@@ -34,6 +36,20 @@ func ParseRow(row []byte, keyFields []string, separator string) (Entry, error) {
 		return Entry{}, err
 	}
 	return Entry{Key: key, Values: []Value{{Data: jsonscan.Compact(row), ContentType: jsonType}}}, nil
+}
+
+// ParseRow is like the function [ParseRow], for a row in the dialect d. The key comes from the
+// unwrapped row, and so does the value if unwraps is set.
+func (d Dialect) ParseRow(row []byte, keyFields []string, separator string, unwraps bool) (Entry, error) {
+	plain, err := d.Unwrap(row)
+	if err != nil {
+		return Entry{}, err
+	}
+	e, err := ParseRow(plain, keyFields, separator)
+	if err == nil && !unwraps {
+		e.Values[0].Data = jsonscan.Compact(row)
+	}
+	return e, err
 }
 
 // keyPart returns the value of the named field as text, for use in a key.

@@ -30,6 +30,10 @@ A cell in quotes may have delimiters, line breaks, and "" for a quote. With --qu
 none, each line is a row, and quotes and apostrophes are plain text. If a quoted cell
 seems to swallow rows, the table needs --quoting none or --quoting csv.
 
+A table without a header needs one, such as --header id,name,zip:text. With --quoting
+backslash, \" is a quote, and \\, \n, \r, \t and \xHH are escapes too. cqlsh's COPY TO
+needs both flags. If it has written a line break as \\n, give --quoting backslash-twice.
+
 A column has one type: number or boolean if all its cells fit, and text otherwise.
 To choose the type, give --column zip:text, or write zip:text in the header.
 
@@ -79,6 +83,10 @@ func (e *Error) Error() string { return fmt.Sprintf("line %d: %v", e.Line, e.Err
 // Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Err }
 
+// errorAt returns an error at a line. Line 0 is that of a header which is not in the table.
 func errorAt(line int64, format string, args ...any) error {
+	if line == 0 {
+		return fmt.Errorf(format, args...)
+	}
 	return &Error{line, fmt.Errorf(format, args...)}
 }

@@ -14,9 +14,25 @@ import (
 
 // header is the row that names the columns, or a candidate for that row.
 type header struct {
-	line      int64
+	line      int64 // 0 if the header is from --header
 	delimiter byte
 	cells     []string
+}
+
+// String names the header in a message.
+func (h header) String() string {
+	if h.line == 0 {
+		return "--header"
+	}
+	return fmt.Sprint("the header in line ", h.line)
+}
+
+// isRepeatedBy reports whether row has the header's names instead of data.
+func (h header) isRepeatedBy(row Row) bool {
+	if h.line > 0 {
+		return slices.Equal(row.cells, h.cells)
+	}
+	return slices.EqualFunc(row.cells, h.cells, func(cell, heading string) bool { return cell == parseColumn(heading).name })
 }
 
 // IsExported reports whether head looks like the start of a table produced by "ringctl export".
@@ -34,6 +50,9 @@ func findHeader(f *lineReader, o Options) (header, error) {
 	if err != nil {
 		return header{}, err
 	}
+	if o.Header != "" {
+		return givenHeader(head, o), nil
+	}
 	key := keyColumn
 	if len(o.Keys) > 0 {
 		key = trim(o.Keys[0])
@@ -45,7 +64,7 @@ func findHeader(f *lineReader, o Options) (header, error) {
 		widths := make(map[byte]int)
 		for _, d := range []byte(o.delimiters()) {
 			// Ignore parse errors: a title line above the header need not be valid CSV.
-			row, _ := newRowReader(newLineReader(bytes.NewReader(head), nil, d, o.plain())).next()
+			row, _ := newRowReader(newLineReader(bytes.NewReader(head), nil, d, o)).next()
 			if row.Line != 1 {
 				continue // the line is empty
 			}
@@ -69,6 +88,30 @@ func findHeader(f *lineReader, o Options) (header, error) {
 		above = widths
 	}
 	return header{}, noHeader(o.Keys, widest)
+}
+
+// givenHeader returns the header in o.Header. It picks the delimiter with which the most of the
+// first rows have a cell for each column.
+func givenHeader(head []byte, o Options) header {
+	h := header{delimiter: o.delimiters()[0], cells: strings.Split(o.Header, ",")}
+	if len(h.cells) == 1 {
+		return h // any delimiter that the table lacks would seem to fit
+	}
+	most := 0
+	for _, d := range []byte(o.delimiters()) {
+		fitting := 0
+		r := newRowReader(newLineReader(bytes.NewReader(head), nil, d, o))
+		for row, err := r.next(); err == nil; row, err = r.next() {
+			if len(row.cells) == len(h.cells) {
+				fitting++
+			}
+		}
+		if fitting > most {
+			most = fitting
+			h.delimiter = d
+		}
+	}
+	return h
 }
 
 // readHead returns the first lines of the input, which are searched for the header.
@@ -98,7 +141,7 @@ func noHeader(keys []string, widest header) error {
 	if filled(widest.cells) <= 1 {
 		has += fmt.Sprintf(" (--delimiter says what separates the cells, of which there may be %d)", cellsMax)
 	}
-	return fmt.Errorf("found no header with the column %q in the first %d lines%s%s",
+	return fmt.Errorf("found no header with the column %q in the first %d lines%s%s; if the table has no header, name its columns with --header",
 		keys[0], headLinesMax, has, lines.KeyAdvice(keys[0]))
 }
 

@@ -22,6 +22,8 @@ type lineReader struct {
 	delimiter byte
 	// plain is true if quotes are ordinary characters, as with --quoting none.
 	plain bool
+	// escapeLayers is how often the cells have been escaped with backslashes.
+	escapeLayers int
 	// line is the current line, which ends with a line feed. Unread is the part that Read has not returned yet.
 	line, unread []byte
 	number       int64
@@ -39,11 +41,14 @@ type rawRowStats struct {
 }
 
 // newLineReader returns a lineReader for r. The encoding is nil for UTF-8.
-func newLineReader(r io.Reader, e encoding.Encoding, delimiter byte, plain bool) *lineReader {
+func newLineReader(r io.Reader, e encoding.Encoding, delimiter byte, o Options) *lineReader {
 	if e != nil {
 		r = e.NewDecoder().Reader(r)
 	}
-	return &lineReader{from: bufio.NewReader(r), decoded: e != nil, delimiter: delimiter, plain: plain}
+	return &lineReader{
+		from: bufio.NewReader(r), decoded: e != nil, delimiter: delimiter,
+		plain: o.plain(), escapeLayers: o.escapeLayers(),
+	}
 }
 
 func (lr *lineReader) beginRow() { lr.row = rawRowStats{} }
@@ -53,6 +58,9 @@ func (lr *lineReader) Read(p []byte) (int, error) {
 	if len(lr.unread) == 0 {
 		if err := lr.nextLine(); err != nil {
 			return 0, err
+		}
+		if lr.escapeLayers > 0 {
+			lr.line = hideEscaped(lr.line, lr.delimiter)
 		}
 		if err := lr.addToRow(); err != nil {
 			return 0, err

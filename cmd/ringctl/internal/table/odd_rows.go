@@ -63,8 +63,7 @@ func (t *Table) checkHeader(row Row) error {
 	isExportedHeader := t.header.isExported() && row.cells[0] == keyColumn
 	if isExportedHeader || (len(t.keys) > 0 && t.hasMostNames(row)) {
 		return errorAt(row.Line,
-			"this row looks like a header, but differs from the one in line %d: import each table by itself",
-			t.header.line)
+			"this row looks like a header, but differs from %v: import each table by itself", t.header)
 	}
 	return nil
 }

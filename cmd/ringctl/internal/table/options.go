@@ -10,6 +10,8 @@ import (
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/ianaindex"
+
+	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
 )
 
 // Options holds the unparsed values of the import flags that control how rows are read. Each may be
@@ -20,15 +22,19 @@ type Options struct {
 	KeySeparator string   `json:"key_separator,omitempty"`
 	// Columns has elements of the form NAME or NAME:TYPE.
 	Columns []string `json:"columns,omitempty"`
+	// Header has the headings of a table that lacks them, with commas between them.
+	Header string `json:"header,omitempty"`
 	// Delimiter is a character, or "tab".
 	Delimiter string `json:"delimiter,omitempty"`
-	// Quoting is "csv" or "none". If it is empty, CSV quoting applies, but a table is rejected if a
-	// quoted cell appears to span several rows by accident.
+	// Quoting is "csv", "none", "backslash" or "backslash-twice". If it is empty, CSV quoting applies,
+	// but a table is rejected if a quoted cell appears to span several rows by accident.
 	Quoting string `json:"quoting,omitempty"`
 	// Decimal is "point" or "comma".
 	Decimal string `json:"decimal,omitempty"`
 	// Encoding is used if the text is not UTF-8.
 	Encoding string `json:"encoding,omitempty"`
+	// Unwrap names the store whose typed values in JSON objects become plain ones.
+	Unwrap lines.Dialect `json:"unwrap,omitempty"`
 }
 
 // Validate returns an error that names the flag whose value is wrong.
@@ -44,8 +50,8 @@ func (o Options) Validate() error {
 	if o.KeySeparator != "" && (len(o.Keys) < 2 || !utf8.ValidString(o.KeySeparator)) {
 		return errors.New("--key-separator must be UTF-8, and applies only to a key of several parts: give --key at least twice")
 	}
-	if o.Quoting != "" && o.Quoting != "csv" && o.Quoting != "none" {
-		return fmt.Errorf("--quoting %q is not valid: give csv or none", o.Quoting)
+	if o.Quoting != "" && o.Quoting != "csv" && !o.plain() && o.escapeLayers() == 0 {
+		return fmt.Errorf("--quoting %q is not valid: give csv, none, backslash or backslash-twice", o.Quoting)
 	}
 	if d := o.delimiters(); o.Delimiter != "" && (len(d) != 1 || strings.ContainsAny(d, "\"\r\n\ufffd")) {
 		return fmt.Errorf("--delimiter %q is not valid: give tab, or one ASCII character other than a quote",
@@ -58,12 +64,19 @@ func (o Options) Validate() error {
 		return fmt.Errorf("--encoding %q is not known: give a name such as windows-1252, cp850, macintosh or shift_jis",
 			o.Encoding)
 	}
+	if o.Unwrap != "" && o.Unwrap != lines.DynamoDB && o.Unwrap != lines.MongoDB {
+		return fmt.Errorf("--unwrap %q is not valid: give dynamodb or mongodb", o.Unwrap)
+	}
+	if len(o.Keys) == 0 && (o.Unwrap != "" || o.Header != "") {
+		return errors.New("--key is missing: --header and --unwrap need the column or field that has the key")
+	}
 	return nil
 }
 
 // OnlyForTables reports whether an option is set that has no meaning for JSON.
 func (o Options) OnlyForTables() bool {
-	return len(o.Columns) > 0 || o.Delimiter != "" || o.Quoting != "" || o.Decimal != "" || o.Encoding != ""
+	return len(o.Columns) > 0 || o.Header != "" || o.Delimiter != "" ||
+		o.Quoting != "" || o.Decimal != "" || o.Encoding != ""
 }
 
 // delimiters returns the characters that may separate the cells.
@@ -79,6 +92,17 @@ func (o Options) delimiters() string {
 
 // plain reports whether quotes are ordinary characters, as with --quoting none.
 func (o Options) plain() bool { return o.Quoting == "none" }
+
+// escapeLayers returns how often the cells have been escaped with backslashes.
+func (o Options) escapeLayers() int {
+	switch o.Quoting {
+	case "backslash":
+		return 1
+	case "backslash-twice":
+		return 2
+	}
+	return 0
+}
 
 // encoding looks up o.Encoding among the WHATWG and IANA encoding names. It returns nil if the name
 // is unknown.

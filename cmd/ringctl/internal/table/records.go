@@ -34,19 +34,31 @@ func (r *rowReader) next() (Row, error) {
 	if wrong, ok := errors.AsType[*csv.ParseError](err); ok {
 		cells = r.withBareQuotes(wrong)
 		if cells == nil {
-			return Row{}, errorAt(r.input.row.line,
-				`a quote in this row is not closed, or text follows it: write a cell with quotes as "a ""b"" c"; `+
-					plainAdvice)
+			return Row{}, errorAt(r.input.row.line, "a quote in this row is not closed, or text follows it: %s", r.quoteAdvice())
 		}
 	} else if err != nil {
 		return Row{}, err
 	}
-	row := Row{Line: r.input.row.line, cells: cells, written: r.input.row}
+	row := Row{Line: r.input.row.line, cells: cells, written: r.input.row, hasBareQuotes: err != nil}
 	for i, cell := range cells {
+		if r.input.escapeLayers > 0 {
+			for range r.input.escapeLayers {
+				cells[i] = unescape(cells[i])
+			}
+			continue
+		}
 		cells[i] = unescapeFormula(cell)
 		row.wasGuarded = row.wasGuarded || len(cells[i]) < len(cell)
 	}
 	return row, nil
+}
+
+// quoteAdvice says what to do about the malformed quotes of the current row.
+func (r *rowReader) quoteAdvice() string {
+	if r.input.escapeLayers == 0 && bytes.Contains(r.input.line, []byte(`\"`)) {
+		return backslashAdvice
+	}
+	return `write a cell with quotes as "a ""b"" c"; ` + plainAdvice
 }
 
 // nextPlain returns the next line as a row, with its cells as they are written.

@@ -20,6 +20,8 @@ type Row struct {
 	written rawRowStats
 	// wasGuarded means that unescapeFormula has changed a cell.
 	wasGuarded bool
+	// hasBareQuotes means that a cell which is not quoted has a quote.
+	hasBareQuotes bool
 }
 
 // Rows yields the rows, except for empty ones and repetitions of the header. After an error there are no more.
@@ -30,14 +32,14 @@ func (t *Table) Rows() iter.Seq2[Row, error] {
 			yield(Row{}, err)
 			return
 		}
-		f := newLineReader(text, t.encoding, t.header.delimiter, t.options.plain())
+		f := newLineReader(text, t.encoding, t.header.delimiter, t.options)
 		for err == nil && f.number < t.header.line-1 {
 			err = f.nextLine()
 		}
 		for r := newRowReader(f); err == nil; {
 			var row Row
 			row, err = r.next()
-			hasData := filled(row.cells) > 0 && !slices.Equal(row.cells, t.header.cells)
+			hasData := filled(row.cells) > 0 && !t.header.isRepeatedBy(row)
 			if hasData && !yield(row, nil) {
 				return
 			}
@@ -51,7 +53,7 @@ func (t *Table) Rows() iter.Seq2[Row, error] {
 // check returns an error if a row does not fit the header.
 func (t *Table) check(row Row) error {
 	if n := len(t.columns); len(row.cells) < n || filled(row.cells[n:]) > 0 {
-		err := fmt.Errorf("the row has %d cells, but the header in line %d names %d", len(row.cells), t.header.line, n)
+		err := fmt.Errorf("the row has %d cells, but %v names %d", len(row.cells), t.header, n)
 		if row.written.quotes > 0 {
 			return fmt.Errorf("%w; the row contains quotes, and ends in line %d: %s", err, row.written.lastLine, plainAdvice)
 		}
@@ -59,8 +61,7 @@ func (t *Table) check(row Row) error {
 	}
 	for i := range t.columns {
 		if t.columns[i].name == "" && trim(row.cells[i]) != "" {
-			return fmt.Errorf("column %d has %.40q, but no name in the header (line %d)",
-				i+1, row.cells[i], t.header.line)
+			return fmt.Errorf("column %d has %.40q, but no name in %v", i+1, row.cells[i], t.header)
 		}
 	}
 	return nil

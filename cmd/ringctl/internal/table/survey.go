@@ -22,9 +22,10 @@ type Table struct {
 	// keys has the indexes of the columns that --key names.
 	keys []int
 
-	quotes quoteStats
-	odd    suspiciousRows
-	notes  []string
+	quotes  quoteStats
+	escapes escapeStats
+	odd     suspiciousRows
+	notes   []string
 }
 
 // Survey reads a whole table, to find its header and the types of its columns. It returns an error
@@ -50,7 +51,7 @@ func (t *Table) survey(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	t.header, err = findHeader(newLineReader(text, t.encoding, 0, false), t.options)
+	t.header, err = findHeader(newLineReader(text, t.encoding, 0, Options{}), t.options)
 	if err != nil {
 		return err
 	}
@@ -72,6 +73,7 @@ func (t *Table) survey(ctx context.Context) error {
 			continue
 		}
 		t.quotes.add(row, len(t.columns))
+		t.escapes.add(row)
 		t.odd.add(row)
 		if _, err := t.key(row); err == nil {
 			t.observe(row)
@@ -98,6 +100,7 @@ func (t *Table) decide() error {
 	if err := t.checkQuotes(); err != nil {
 		return err
 	}
+	t.noteEscapes()
 	t.noteOddRows()
 	var fields []string
 	for i := range t.columns {
@@ -149,7 +152,7 @@ func (t *Table) noteUTF8(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for f := newLineReader(text, nil, 0, false); ctx.Err() == nil; {
+	for f := newLineReader(text, nil, 0, Options{}); ctx.Err() == nil; {
 		switch err := f.nextLine(); {
 		case errors.Is(err, io.EOF):
 			return nil

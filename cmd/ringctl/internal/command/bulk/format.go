@@ -23,10 +23,13 @@ func defineRowFlags(cmd *cobra.Command, o *table.Options) {
 		"text between the parts of a key (default: the separator of the bucket type, or "+defaultKeySeparator+")")
 	flags.StringArrayVar(&o.Columns, "column", nil,
 		"spelling and type of a column, as `NAME[:TYPE]` with text, number, boolean or json; may be repeated")
+	flags.StringVar(&o.Header, "header", "", "`names` of the columns of a table that has no header, with commas between them")
+	flags.StringVar((*string)(&o.Unwrap), "unwrap", "",
+		"turn the typed values in the JSON export of this `store` into plain ones: dynamodb or mongodb")
 	flags.StringVar(&o.Delimiter, "delimiter", "",
 		"character between the cells of a table, or tab (default: as in the header)")
 	flags.StringVar(&o.Quoting, "quoting", "",
-		"what quotes in a table mean: csv if they enclose cells, none if they are plain text (default: csv, unless in doubt)")
+		"what quotes in a table mean: csv if they enclose cells, none if they are plain text, backslash or backslash-twice for cqlsh's escapes (default: csv, unless in doubt)")
 	flags.StringVar(&o.Decimal, "decimal", "", "how a table writes numbers: point (1,234.5) or comma (1.234,5)")
 	flags.StringVar(&o.Encoding, "encoding", "",
 		"encoding of a table that is not in UTF-8 or UTF-16, such as windows-1252")

@@ -1,0 +1,54 @@
+package command
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+)
+
+func TestImportOfOtherStoresExports(t *testing.T) {
+	const (
+		cqlsh  = "--key id --header id:text,v --quoting backslash"
+		dynamo = `{"Item":{"id":{"N":"1"},"n":{"N":"12345678901234567890.10"},"m":{"M":{"S":{"L":[{"NULL":true},{"BOOL":false},{"M":{}}]}}},"ns":{"NS":["1","-2"]},"ss":{"SS":["a"]},"b":{"B":"AAE="}}}`
+		mongo  = `{"_id":{"$oid":"1"},"n":[{"$numberLong":"9007199254740993"},{"$numberDouble":"NaN"},1.50],"at":{"$date":"2020-01-02T03:04:05Z"},"old":{"$date":{"$numberLong":"-1"}},"u":{"$binary":{"base64":"AAECAwQFBgcICQoLDA0ODw==","subType":"04"}},"k":{"$minKey":1}}`
+	)
+	s := startReal(t)
+	for i, c := range []struct{ text, flags, want, note string }{
+		{`1,"The \"Ring\", part 2"`, cqlsh, `{"id":"1","v":"The \"Ring\", part 2"}`, ""},
+		{"id|v\r\n" + `1|\"a\nb\xa0c\\`, cqlsh, `{"id":"1","v":"\"a\nb` + "\u00a0" + `c\\"}`, ""},
+		{`1,"'=a,\\"`, cqlsh, `{"id":"1","v":"'=a,\\"}`, ""},
+		{`1,a\\nb`, cqlsh, `{"id":"1","v":"a\\nb"}`, "--quoting backslash-twice"},
+		{`1,a\\nb\\\\n\"`, cqlsh + "-twice", `{"id":"1","v":"a\nb\\n\""}`, ""},
+		{"id,v\n" + `1,12\" disc`, "--key id", `{"id":1,"v":"12\\\" disc"}`, "--quoting backslash"},
+		{dynamo, "--key id", dynamo, "--unwrap dynamodb"},
+		{dynamo, "--key Item.id.N", dynamo, "--unwrap dynamodb"},
+		{dynamo, "--key id --unwrap dynamodb", `{"id":1,"n":12345678901234567890.10,"m":{"S":[null,false,{}]},"ns":[1,-2],"ss":["a"],"b":"AAE="}`, ""},
+		{mongo, "--key _id", mongo, "--unwrap mongodb"},
+		{"[" + mongo + "]", "--key _id --unwrap mongodb", `{"_id":"1","n":[9007199254740993,"NaN",1.50],"at":"2020-01-02T03:04:05.000Z","old":"1969-12-31T23:59:59.999Z","u":"00010203-0405-0607-0809-0a0b0c0d0e0f","k":{"$minKey":1}}`, ""},
+	} {
+		bucket := fmt.Sprint("b", i)
+		code, _, errOut := s.run(importOf(t, bucket, c.text, c.flags)...)
+		_, got, _ := s.run("get", bucket, "1")
+		if code != exit.OK || got != c.want || !strings.Contains(errOut, c.note) || c.note == "" && strings.Contains(errOut, "give --") {
+			t.Errorf("%q: exit code %d, stored %s\n%s", c, code, got, errOut)
+		}
+	}
+	for _, c := range []struct{ text, flags, says string }{
+		{"1,a\n2,b\n", "--key id", "with --header"},
+		{"1,a,b\n", cqlsh, "the row has 3 cells, but --header names 2"},
+		{`1,"a \"b\", c"`, "--key id --header id,v", "--quoting backslash"},
+		{"id,v\n1,a\n", "--key id --unwrap mongodb", "is not JSON"},
+		{dynamo, "", "--unwrap dynamodb"},
+		{mongo, "--key _id --unwrap dynamodb", `the field "_id": {"$oid":"1"} is not a value of DynamoDB`},
+		{`{"id":{"N":"1,5"}}`, "--key id --unwrap dynamodb", "is not a number"},
+		{`{"Metadata":{"WriteTimestampMicros":{"N":"1"}},"Keys":{}}`, "--key id --unwrap dynamodb", "full export"},
+	} {
+		code, _, errOut := s.run(importOf(t, "b", c.text, c.flags)...)
+		if code != exit.Failed || !strings.Contains(errOut, c.says) {
+			t.Errorf("%q: exit code %d\n%s", c, code, errOut)
+		}
+	}
+	s.holds("b", "")
+}
