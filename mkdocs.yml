@@ -35,6 +35,7 @@ nav:
       - Ranges and indexes: docs/ranges.md
       - Import and export: docs/bulk.md
       - Strict keys and locks: docs/strict.md
+      - Atomic updates: docs/updates.md
       - Transactions: docs/transactions.md
       - Change feeds: docs/feeds.md
       - Topics: docs/topics.md

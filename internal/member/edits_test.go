@@ -28,7 +28,7 @@ func TestEditsOfBusyKeys(t *testing.T) {
 		defer local.Close()
 		clients = append(clients, local)
 	}
-	const writers, rounds = 12, 8
+	const writers, rounds = 16, 10
 	together := func(bucketType string, members int, write func(b *client.Bucket, writer int)) *client.Bucket {
 		var running sync.WaitGroup
 		for i := range writers {
@@ -70,6 +70,64 @@ func TestEditsOfBusyKeys(t *testing.T) {
 			t.Errorf("the value has %d fields after %d patches", len(fields), sent.Load())
 		}
 		isError(t, errOf(b.Patch(ctx, "missing", []byte("{}"))), client.ErrNotFound)
+	})
+
+	const increment = `[{"op":"default","path":"","value":0},{"op":"increment","path":"","value":1}]`
+	strict := clients[0].BucketType("strict").Bucket("b")
+	stored := func(t *testing.T, key string) client.Sibling { return got(strict.Get(ctx, key))(t).Siblings[0] }
+
+	t.Run("each increment takes one request", func(t *testing.T) {
+		var drawn sync.Map
+		repeat(t, "strict", 3, func(b *client.Bucket, _ int) error {
+			w, err := b.JSONPatch(ctx, "count", []byte(increment), client.ReturnBody())
+			for _, s := range w.Siblings {
+				if _, isTaken := drawn.LoadOrStore(string(s.Value), true); isTaken {
+					t.Errorf("two increments have returned %s", s.Value)
+				}
+			}
+			return err
+		})
+		equal(t, "the count", string(stored(t, "count").Value), "160")
+	})
+
+	t.Run("a retry returns no later value", func(t *testing.T) {
+		once := []client.PutOption{client.ReturnBody(), client.Deliver(client.ExactlyOnce), client.WithRequestID(client.NewRequestID())}
+		equal(t, "the result", string(got(strict.JSONPatch(ctx, "id", []byte(increment), once...))(t).Siblings[0].Value), "1")
+		must(t, errOf(strict.JSONPatch(ctx, "id", []byte(increment))))
+		equal(t, "the values of the retry", len(got(strict.JSONPatch(ctx, "id", []byte(increment), once...))(t).Siblings), 0)
+		equal(t, "the count", string(stored(t, "id").Value), "2")
+	})
+
+	t.Run("transactions sell no more than the stock", func(t *testing.T) {
+		const take = `[{"op":"test-gt","path":"","value":0},{"op":"increment","path":"","value":-1}]`
+		must(t, errOf(strict.Put(ctx, "stock", []byte("5"))))
+		var sold atomic.Int32
+		together("strict", 3, func(b *client.Bucket, writer int) {
+			sale := []client.Operation{b.JSONPatchOp("sold", []byte(increment)), b.JSONPatchOp("stock", []byte(take))}
+			_, err := clients[writer%3].Transact(ctx, client.Transaction{Then: sale}, client.Deliver(client.ExactlyOnce))
+			if err == nil {
+				sold.Add(1)
+			} else if !errors.Is(err, client.ErrPrecondition) {
+				t.Error(err)
+			}
+		})
+		equal(t, "the sales", fmt.Sprintf("%d %s %s", sold.Load(), stored(t, "sold").Value, stored(t, "stock").Value), "5 5 0")
+	})
+
+	t.Run("puts keep the expiry", func(t *testing.T) {
+		must(t, errOf(strict.Put(ctx, "session", nil, client.KeepTTL(), client.WithTTL(time.Hour))))
+		expiry := stored(t, "session").Expiry
+		for _, r := range strict.BatchPut(ctx, []client.PutItem{{Key: "session"}, {Key: "other"}}, client.KeepTTL()) {
+			must(t, r.Err)
+			equal(t, "a put of the batch has a version", r.Written.Version != 0, true)
+		}
+		must(t, clients[1].RunTransaction(ctx, func(tx *client.Tx) error {
+			tx.Put(strict, "session", []byte("last"), client.KeepTTL())
+			return errOf(tx.Get(strict, "session"))
+		}))
+		if s := stored(t, "session"); string(s.Value) != "last" || expiry.IsZero() || !s.Expiry.Equal(expiry) {
+			t.Errorf("got %+v, want the expiry %v", s, expiry)
+		}
 	})
 
 	// Unless the type is strict, only writes through one owner see each other.

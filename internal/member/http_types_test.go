@@ -91,6 +91,11 @@ func TestChangesOfTypesOverHTTPAreAuditedAsThoseOverGRPC(t *testing.T) {
 	says(t, err, "exists already")
 	equal(t, "the line of the repetition", overHTTP, lastLine(audit.Failed))
 
+	answers(t, ask(owner, "PUT", "/v1/types/t", `{"strict":true}`), 200, `"strict":true`)
+	answers(t, ask(owner, "PUT", "/v1/types/t", `{"strict":true,"ttl":"1h"}`), 409, "other options")
+	answers(t, ask(owner, "PUT", "/v1/types/new", ""), 403, "")
+	s.audited(t, "owner", "Admin.CreateBucketType", audit.Denied)
+
 	answers(t, ask(owner, "PUT", "/v1/types/t/indexes/a", ""), 403, "")
 	answers(t, ask(owner, "DELETE", "/v1/types/t/indexes/a", ""), 403, "")
 	s.audited(t, "owner", "Admin.UpdateBucketType", audit.Denied)

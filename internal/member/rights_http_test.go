@@ -62,7 +62,7 @@ var httpRequests = map[string]httpRequest{
 
 	"Admin.ListBucketTypes":    {method: "GET", path: "/v1/types"},
 	"Admin.DescribeBucketType": {method: "GET", path: "/v1/types/default"},
-	"Admin.CreateBucketType":   {method: "PUT", path: "/v1/types/calls"},
+	"Admin.CreateBucketType":   {method: "PUT", path: "/v1/types/calls"}, // a reserved name: anybody may declare a type that exists
 	"Admin.UpdateBucketType":   {method: "PATCH", path: "/v1/types/default", body: "{}"},
 	"Accounts.WhoAmI":          {method: "GET", path: "/v1/whoami"},
 	"Monitor.Health":           {method: "GET", path: "/v1/alarms"},

@@ -19,6 +19,11 @@ func (p protocol) testTransactionGrants(t *testing.T) {
 	put := func(b string) *operation {
 		return &operation{Kind: &ringdv1.TransactRequest_Operation_Put{Put: &ringdv1.TransactRequest_Put{Key: key(b)}}}
 	}
+	patch := func(r *ringdv1.PatchRequest) *operation {
+		r.Key = key("mine")
+		return &operation{Kind: &ringdv1.TransactRequest_Operation_Patch{Patch: r}}
+	}
+	update := patch(&ringdv1.PatchRequest{JsonPatch: []byte("[]")})
 	as := func(user string, action ringdv1.Action) func(*ringdv1.Key, ...*operation) error {
 		c := ringdv1.NewTransactionsClient(p.newUser(t, user, &ringdv1.Range{BucketType: "strict", Bucket: []byte("mine")}, action))
 		return func(absent *ringdv1.Key, operations ...*operation) error {
@@ -32,7 +37,9 @@ func (p protocol) testTransactionGrants(t *testing.T) {
 	reader, writer := as("transacts-reads", toRead), as("transacts-writes", toWrite)
 	must(t, reader(key("mine"), get("mine")))
 	must(t, writer(nil, put("mine")))
+	must(t, writer(nil, patch(&ringdv1.PatchRequest{Value: []byte("v")})))
 	for _, err := range []error{
+		reader(nil, update), writer(nil, update),
 		reader(nil, get("mine"), get("theirs")), reader(key("theirs"), get("mine")), reader(nil, get("mine"), put("mine")),
 		writer(nil, put("mine"), put("theirs")), writer(nil, put("mine"), get("mine")), writer(key("mine"), put("mine")),
 	} {

@@ -151,6 +151,48 @@ func keyedPatch(key string) *ringdv1.PatchRequest {
 	return &ringdv1.PatchRequest{Key: put.Key, Patch: []byte(`{"n":1}`), RequestId: put.RequestId, Options: put.Options}
 }
 
+func keyedIncrement() *ringdv1.PatchRequest {
+	r := keyedPatch("key")
+	r.Patch, r.JsonPatch = nil, []byte(`[{"op":"increment","path":"/n","value":1}]`)
+	return r
+}
+
+func inTransaction(r *ringdv1.PatchRequest) *ringdv1.TransactRequest {
+	kind := &ringdv1.TransactRequest_Operation_Patch{Patch: &ringdv1.PatchRequest{Key: r.Key, Patch: r.Patch, JsonPatch: r.JsonPatch}}
+	return &ringdv1.TransactRequest{Operations: []*ringdv1.TransactRequest_Operation{{Kind: kind}}, RequestId: r.RequestId, Options: r.Options}
+}
+
+func TestJSONPatchesWaitForTheUpgrade(t *testing.T) {
+	for _, request := range []proto.Message{keyedIncrement(), inTransaction(keyedPatch("key")), &ringdv1.PatchRequest{Key: writersKey, Value: []byte("v")}} {
+		r := newUpgraded(t, strictType())
+		r.want("ok", &ringdv1.PutRequest{Key: writersKey, Value: []byte("{}")})
+		r.want(replica.KindUnavailable.String(), request)
+		r.runRelease(10)
+		r.want("ok", request)
+	}
+}
+
+// A deletion has replaced the second attempt at two owners. The third owner has only a value
+// that was written beside them, and it alone answers the read of the late first attempt.
+func TestALateOverwriteKeepsLaterValues(t *testing.T) {
+	r := newUpgraded(t, ordinaryType(replica.DataType{}))
+	id := causal.NewRequestID(r.now, [10]byte{1})
+	attempt := func(o *ringdv1.WriteOptions) *ringdv1.OverwriteRequest {
+		return &ringdv1.OverwriteRequest{Key: writersKey, Value: []byte("first"), RequestId: id[:], Options: o}
+	}
+	r.now = r.now.Add(time.Second)
+	r.away = 2
+	r.want("ok", attempt(&ringdv1.WriteOptions{Resent: true}))
+	r.want("ok", &ringdv1.DeleteRequest{Key: writersKey})
+	r.at = 2
+	one := &ringdv1.Count{Count: &ringdv1.Count_Number{Number: 1}}
+	alone := &ringdv1.WriteOptions{W: one, Dw: one}
+	r.want("ok", &ringdv1.PutRequest{Key: writersKey, Value: []byte("later"), Options: alone})
+	r.want("ok", attempt(alone))
+	r.away = nobody
+	equal(t, "the values", r.values(), "later")
+}
+
 // keyedTransaction puts a value if the key has the value "{}".
 func keyedTransaction(key, value string) *ringdv1.TransactRequest {
 	put := keyedPut(key, value)
@@ -176,11 +218,13 @@ func TestARetryLearnsTheOutcome(t *testing.T) {
 		// refusal is what send returns if the key has the value "other".
 		refusal string
 	}{
-		"a claim":           {claim, deletion, unmet},
-		"a compare-and-set": {func(r *upgraded) proto.Message { return r.swap("key", "mine") }, empty, unmet},
-		"a patch":           {func(*upgraded) proto.Message { return keyedPatch("key") }, empty, "invalid"},
-		"a transaction":     {func(*upgraded) proto.Message { return keyedTransaction("key", "mine") }, empty, "ok"},
-		"a transfer":        {func(r *upgraded) proto.Message { return keyedDeletion(r.read().Siblings[0].Version) }, empty, "ok"},
+		"a claim":                  {claim, deletion, unmet},
+		"a compare-and-set":        {func(r *upgraded) proto.Message { return r.swap("key", "mine") }, empty, unmet},
+		"a patch":                  {func(*upgraded) proto.Message { return keyedPatch("key") }, empty, "invalid"},
+		"a JSON Patch":             {func(r *upgraded) proto.Message { r.runRelease(10); return keyedIncrement() }, empty, "invalid"},
+		"a patch in a transaction": {func(r *upgraded) proto.Message { r.runRelease(10); return inTransaction(keyedIncrement()) }, empty, unmet},
+		"a transaction":            {func(*upgraded) proto.Message { return keyedTransaction("key", "mine") }, empty, "ok"},
+		"a transfer":               {func(r *upgraded) proto.Message { return keyedDeletion(r.read().Siblings[0].Version) }, empty, "ok"},
 	} {
 		staysOut := func(r *upgraded, arrive func() error) {
 			r.want("ok", c.enabling)

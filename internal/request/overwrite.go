@@ -77,7 +77,7 @@ func (c *Core) replacedBy(
 	}
 	older, hasNewer := writtenBefore(found.Object, w.Request)
 	mayBeReplaced := hasNewer && !keyio.RemembersRequest(found.Object, w.Request)
-	if mayBeReplaced && w.Resent {
+	if mayBeReplaced && isResendable && w.Resent {
 		// An at-least-once attempt leaves no trace once it is replaced. The coordinator refuses a resent
 		// write for that reason, but only if its context does not cover the newer values.
 		return older, nil

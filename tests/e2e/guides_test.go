@@ -71,9 +71,10 @@ func TestGuidesForBeginners(t *testing.T) {
 	o.followGuide("production.md", nil)
 	o.followGuide("concepts.md", nil)
 	if _, err := exec.LookPath("curl"); err != nil {
-		t.Skip("the guide to retries needs curl")
+		t.Skip("the guides to retries and updates need curl")
 	}
 	o.followGuide("retries.md", nil)
+	o.followGuide("updates.md", nil)
 }
 
 func TestGuideToMembers(t *testing.T) {

@@ -90,6 +90,7 @@ func genWrite(t *rapid.T) replica.Write {
 		w.Patch = &replica.Patch{
 			KeepsContentType: rapid.Bool().Draw(t, "keeps content type"), KeepsMeta: rapid.Bool().Draw(t, "keeps meta"),
 			KeepsExpiry: rapid.Bool().Draw(t, "keeps expiry"), ValueBytesMax: genLimit(t), MetadataBytesMax: genLimit(t),
+			Format: replica.PatchFormat(rapid.IntRange(0, int(replica.PatchFormatMax)).Draw(t, "format")),
 		}
 	}
 	if rapid.Bool().Draw(t, "mirrored") {
@@ -376,6 +377,10 @@ func TestGoldenFrames(t *testing.T) {
 		w := replica.Write{Key: replica.Key{Type: "t", Bucket: "b", Key: "k"}, Request: causal.RequestID{1}, Once: true, KeepsRefusal: true}
 		refusal := replica.Failure{Err: &replica.Error{Kind: replica.KindPrecondition, Final: true}}
 		checkGolden(t, frameOf(t, []replica.Message{replica.Forward{Write: w}, refusal}, false), "testdata/frame.v9-refusals.hex")
+	})
+	t.Run("v10 JSON Patch", func(t *testing.T) {
+		w := replica.Write{Key: replica.Key{Type: "t", Bucket: "b", Key: "k"}, Value: []byte("[]"), Patch: &replica.Patch{Format: replica.JSONPatch}}
+		checkGolden(t, frameOf(t, []replica.Message{replica.Forward{Write: w}}, false), "testdata/frame.v10-json-patch.hex")
 	})
 	t.Run("v8 patch", func(t *testing.T) {
 		patch := &replica.Patch{KeepsContentType: true, KeepsMeta: true, KeepsExpiry: true, ValueBytesMax: 2, MetadataBytesMax: 3}

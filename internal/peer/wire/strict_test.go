@@ -79,6 +79,16 @@ func TestPatchesNeedVersion8(t *testing.T) {
 	}
 }
 
+// A member of version 9 would take any patch for a merge patch, and would stage a patch as the value.
+func TestJSONPatchesNeedVersion10(t *testing.T) {
+	for _, w := range []replica.Write{{Patch: &replica.Patch{Format: replica.JSONPatch}, KeepsRefusal: true}, {Patch: &replica.Patch{}, Step: &replica.Step{}}} {
+		m := replica.Forward{Write: w}
+		if old, present := describe(m).CheckVersion(m, 9), describe(m).CheckVersion(m, 10); !errors.Is(old, ErrUnsendable) || present != nil {
+			t.Errorf("%+v: with version 9: %v; with version 10: %v", w, old, present)
+		}
+	}
+}
+
 // An Accept with IsOffer is not sent to a member of version 6. It would ignore the flag, and overwrite its state
 // unconditionally.
 func TestOffersNeedVersion7(t *testing.T) {

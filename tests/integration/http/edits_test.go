@@ -128,7 +128,7 @@ func TestRefusedPatches(t *testing.T) {
 	send(t, "PATCH "+key, `{"b":"`+half+`"}`, asPatch).is(400, "value_bytes_max")
 	send(t, "PATCH "+key, `{"n":[0`+strings.Repeat(",0", 1000)+`]}`, asPatch).is(400, "1001 terms")
 	send(t, "PATCH "+key, `{"n":`, asPatch).is(400, `"field":"patch"`)
-	send(t, "PATCH "+key, `{"n":2}`, "Content-Type: application/x-www-form-urlencoded").is(415).has("Accept-Patch", "application/merge-patch+json")
+	send(t, "PATCH "+key, `{"n":2}`, "Content-Type: application/x-www-form-urlencoded").is(415).has("Accept-Patch", "application/merge-patch+json, application/json-patch+json")
 	send(t, "PATCH "+key+"?ttl=1h", "", "Ringd-Metadata: by=a").is(400, "only the expiry")
 	send(t, "GET "+key, "").isExactly(200, `{"a":"`+half+`","n":1}`).has("ETag", etag)
 	send(t, "PATCH /v1/buckets/b/keys/k", `{}`, asPatch).is(400, "not strict")

@@ -1,0 +1,59 @@
+package http_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+)
+
+const resent = "Ringd-Resent: true"
+
+// requestID returns the header of a request that began a second ago.
+func requestID() string {
+	return fmt.Sprintf("Ringd-Request-Id: %012x7000%016x", time.Now().Add(-time.Second).UnixMilli(), rand.Uint64())
+}
+
+func TestAResentPutUndoesNothing(t *testing.T) {
+	t.Run("the first answer is lost", func(t *testing.T) {
+		key, id := freshKey(), requestID()
+		send(t, "PUT "+key, "login", id).is(204)
+		send(t, "PUT "+key, "login", id, resent).is(204)
+		send(t, "GET "+key, "").isExactly(200, "login")
+	})
+	t.Run("the first attempt is replaced", func(t *testing.T) {
+		key, id := freshKey(), requestID()
+		send(t, "PUT "+key, "login", id).is(204)
+		send(t, "PUT "+key, "logout").is(204)
+		send(t, "PUT "+key, "login", id, resent).is(409, `"field":"resent"`, `"maybe_applied":true`)
+		send(t, "GET "+key, "").isExactly(200, "logout")
+	})
+	t.Run("the first attempt is late", func(t *testing.T) {
+		bucket, id := "/v1/buckets/"+fresh(), requestID()
+		const batch = `{"items":[{"key":"a","value":"login"},{"key":"b","value":"login"},{"key":"c","value":"login"}]}`
+		send(t, "POST "+bucket+"/batch/put", batch, id, resent).is(200)
+		send(t, "DELETE "+bucket+"/keys/a", "").is(204)
+		send(t, "PUT "+bucket+"/keys/b", "later").is(204)
+		send(t, "POST "+bucket+"/batch/put", batch, id).is(200)
+		send(t, "GET "+bucket+"/keys/a", "").is(404)
+		send(t, "GET "+bucket+"/keys/b", "").isExactly(200, "later")
+		send(t, "GET "+bucket+"/keys/c", "").isExactly(200, "login")
+	})
+}
+
+func TestOnlySimpleWritesCanBeResent(t *testing.T) {
+	key, set := freshKey(), "POST /v1/types/sets/buckets/"+fresh()+"/datatypes/k"
+	etag := send(t, "PUT "+key, "v").is(204).etag()
+	send(t, "DELETE "+key, "", requestID(), resent, "Ringd-Context: "+etag).is(204)
+	send(t, set, `{"changes":[{"add":"x"}]}`, requestID(), resent).is(204)
+
+	id := requestID()
+	send(t, "DELETE "+key, "", id).is(400, "without a context")
+	send(t, set, `{"changes":[{"remove":"x"}]}`, id).is(400, "with a context")
+	send(t, "PUT "+key, "v", id, ifExists).is(400, "a condition")
+	send(t, "PUT "+key, "v", id, newKey()).is(400, "one of the two")
+	send(t, "PUT "+key, "v", resent).is(400, "needs the Ringd-Request-Id")
+	send(t, "PUT "+key, "v", "Ringd-Request-Id: 6f1c2a9e-3b7d-4c58-9a10-5e2f8d7b4c63").is(400, "version 7")
+	send(t, "PUT /v1/types/strict/buckets/b/keys/k", "v", id, resent).is(400, "not for strict", `"maybe_applied":true`)
+	send(t, "GET "+key, "").is(404)
+}
