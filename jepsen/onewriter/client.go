@@ -63,6 +63,9 @@ func readOptions[O any](q *request) []O {
 
 func (q *request) putOptions() []client.PutOption {
 	options := writeOptions[client.PutOption](q)
+	if q.keepsTTL {
+		options = append(options, client.KeepTTL())
+	}
 	if q.overwrite {
 		options = append(options, client.Overwrite())
 	}

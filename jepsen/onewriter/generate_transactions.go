@@ -45,12 +45,13 @@ func (r txnCondition) String() string {
 
 // txnStep is an operation of a transaction.
 type txnStep struct {
-	verb  string
-	key   *key
-	value string
+	verb   string
+	key    *key
+	value  string
+	update jsonUpdate
 }
 
-const verbPut, verbDelete, verbGet = "put", "delete", "get"
+const verbPut, verbPatch, verbDelete, verbGet = "put", "json-patch", "delete", "get"
 
 // txnResult is the answer to a transaction.
 type txnResult struct {
@@ -99,6 +100,9 @@ func generateTransaction(a operationClass) func(*request) func(*key) model.Effec
 		q.text = fmt.Sprint(" if ", t.conditions)
 		for _, s := range t.steps {
 			q.text += strings.TrimRight(fmt.Sprintf(", %s %s %s", s.verb, s.key.name, s.value), " ")
+			if s.verb == verbPatch {
+				q.text += fmt.Sprint(" by ", s.update.by)
+			}
 		}
 		q.generateTTL(0, 0, 0, shortTTL, longTTL, model.Never)
 		return q.effectOfTransaction
@@ -108,6 +112,9 @@ func generateTransaction(a operationClass) func(*request) func(*key) model.Effec
 func (q *request) generateWriteStep(k *key, a operationClass) txnStep {
 	if a == removes || chance(q.rng, 20) {
 		return txnStep{verb: verbDelete, key: k}
+	}
+	if chance(q.rng, 30) {
+		return txnStep{verb: verbPatch, key: k, update: jsonUpdate{by: q.next(), creates: true}}
 	}
 	s := txnStep{verb: verbPut, key: k, value: valueOf(q.next())}
 	if chance(q.rng, 10) {
@@ -162,6 +169,8 @@ func (q *request) effectOfTransaction(k *key) model.Effect {
 		switch s.verb {
 		case verbPut:
 			effects = append(effects, model.Overwrite(strings.TrimSpace(s.value), q.lifetime()))
+		case verbPatch:
+			effects = append(effects, q.effectOfUpdate(s.update))
 		case verbDelete:
 			effects = append(effects, model.Erase())
 		}

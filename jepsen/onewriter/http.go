@@ -125,7 +125,12 @@ func (q *request) httpWrite(
 	} else if q.ttl != 0 {
 		parameters = append(parameters, "ttl", q.ttl.String())
 	}
-	if method == http.MethodPatch && body != nil {
+	if q.keepsTTL {
+		parameters = append(parameters, "keep_ttl", "true")
+	}
+	if q.isJSONPatch {
+		header.Set("Content-Type", "application/json-patch+json")
+	} else if method == http.MethodPatch && body != nil {
 		header.Set("Content-Type", "application/merge-patch+json")
 	}
 	etag := `"` + base64.StdEncoding.EncodeToString(q.context) + `"`

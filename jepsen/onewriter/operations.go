@@ -179,6 +179,14 @@ var operations = []*operation{
 		senders:    frontEndSenders{http: httpPatch, grpc: grpcPatch, client: clientPatch, ringctl: ringctlPatch},
 	},
 	{
+		name: "JSON Patch", kinds: strictKinds, weight: 5, one: generateJSONPatch, deliveries: valueDeliveries,
+		senders: frontEndSenders{http: httpPatch, grpc: grpcUpdateValue, client: clientJSONPatch, ringctl: ringctlJSONPatch},
+	},
+	{
+		name: "put that keeps the expiry", kinds: strictKinds, weight: 3, one: generatePutKeepingTTL, deliveries: valueDeliveries,
+		senders: frontEndSenders{http: httpPut, grpc: grpcUpdateValue, client: clientPut, ringctl: ringctlPut},
+	},
+	{
 		// It counts as piecemeal because its key can't be judged after an unknown outcome.
 		name: "insert", kinds: valueKinds, piecemeal: true, whole: generateInsert,
 		senders: frontEndSenders{http: httpInsert, grpc: grpcInsert, client: clientInsert, ringctl: ringctlInsert},

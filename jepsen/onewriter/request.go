@@ -102,9 +102,11 @@ type request struct {
 	// timeout is 0 for the default.
 	timeout time.Duration
 
-	value string
+	value       string
+	isJSONPatch bool
 	// ttl is 0 for the type's default.
 	ttl       time.Duration
+	keepsTTL  bool
 	overwrite bool
 	context   []byte
 	condition condition

@@ -76,6 +76,9 @@ func (q *request) ctlWrite(ctx context.Context, args ...string) error {
 			ifMatch:  {"--if-match"},
 			ifExists: {"--if-exists"},
 		}[q.condition]...)
+	if q.keepsTTL {
+		args = append(args, "--keep-ttl")
+	}
 	if q.overwrite {
 		args = append(args, "--overwrite")
 	}

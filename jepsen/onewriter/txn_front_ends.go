@@ -71,6 +71,10 @@ func grpcTransact(ctx context.Context, q *request) (v txnResult, _ error) {
 			op.Kind = &ringdv1.TransactRequest_Operation_Put{
 				Put: &ringdv1.TransactRequest_Put{Key: p.Key, Value: p.Value, Ttl: p.Ttl, ExpiryUnixMs: p.ExpiryUnixMs},
 			}
+		case verbPatch:
+			op.Kind = &ringdv1.TransactRequest_Operation_Patch{
+				Patch: &ringdv1.PatchRequest{Key: p.Key, JsonPatch: []byte(s.update.patch()), Ttl: p.Ttl, ExpiryUnixMs: p.ExpiryUnixMs},
+			}
 		case verbDelete:
 			op.Kind = &ringdv1.TransactRequest_Operation_Delete{Delete: p.Key}
 		default:
@@ -114,6 +118,8 @@ func clientTransact(ctx context.Context, q *request) (v txnResult, _ error) {
 		switch s.verb {
 		case verbPut:
 			t.Then = append(t.Then, b.PutOp(s.key.name, []byte(s.value), q.ttlOptions()...))
+		case verbPatch:
+			t.Then = append(t.Then, b.JSONPatchOp(s.key.name, []byte(s.update.patch()), q.ttlOptions()...))
 		case verbDelete:
 			t.Then = append(t.Then, b.DeleteOp(s.key.name))
 		default:
@@ -150,17 +156,24 @@ func httpTransact(ctx context.Context, q *request) (txnResult, error) {
 	}
 	for _, s := range q.transaction.steps {
 		fields := object{"key": s.key.name}
-		if s.verb == verbPut {
+		name := s.verb
+		switch s.verb {
+		case verbPut:
 			fields["value"] = s.value
+		case verbPatch:
+			name = "patch"
+			fields["json_patch"] = json.RawMessage(s.update.patch())
+		}
+		if s.verb == verbPut || s.verb == verbPatch {
 			if q.ttl == model.Never {
 				fields["expiry"] = "never"
 			} else if q.ttl != 0 {
 				fields["ttl"] = q.ttl.String()
 			}
 		}
-		operations = append(operations, object{s.verb: fields})
+		operations = append(operations, object{name: fields})
 	}
-	// Strings and booleans.
+	// Strings, booleans and valid JSON.
 	body, _ := json.Marshal(object{
 		"type":       q.typ.name,
 		"bucket":     q.name,
@@ -195,8 +208,11 @@ func ringctlTransact(ctx context.Context, q *request) (txnResult, error) {
 	}
 	for _, s := range q.transaction.steps {
 		args = append(args, s.verb, q.name, s.key.name)
-		if s.verb == verbPut {
+		switch s.verb {
+		case verbPut:
 			args = append(args, s.value)
+		case verbPatch:
+			args = append(args, s.update.patch())
 		}
 	}
 	return verdictIn(q.ctl(ctx, args...))

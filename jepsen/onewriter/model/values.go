@@ -104,6 +104,25 @@ func Patch(value string, ttl time.Duration) Effect {
 	}}
 }
 
+// Modify gives a strict key the value that change returns, if its answer is Done. The old value is
+// empty if the key has none. With keepsTTL, ttl is only for such a key.
+func Modify(change func(old string) (value, answer string), ttl time.Duration, keepsTTL bool) Effect {
+	return Effect{do: func(s *writeStep) {
+		old, p := "", s.fresh("", ttl)
+		for value, had := range s.now {
+			old = value
+			if keepsTTL {
+				p.early, p.late = had.early, had.late
+			}
+		}
+		if value, answer := change(old); answer == Done {
+			s.now = keyParts{value: p}
+		} else {
+			s.answer = answer
+		}
+	}}
+}
+
 // IfMatch has the effect only if the key still has what the context stands for.
 func IfMatch(c Context, e Effect) Effect {
 	return Effect{removes: e.removes, do: func(s *writeStep) {
