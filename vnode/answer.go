@@ -112,6 +112,7 @@ func (x *Executor) readFailed(err error) *replica.Error {
 
 // readFailedIn is readFailed for the given partition.
 func (x *Executor) readFailedIn(id ring.PartitionID, err error) *replica.Error {
+	x.admissions.forget(id)
 	x.notice(NoticeReadFailed, id, err.Error())
 	p, isLoaded := x.partitions[id]
 	if isLoaded {

@@ -17,6 +17,7 @@ import (
 // id. As long as the job waits, runJob returns errFetching. A handler that returns this error is
 // called again when the job is done. If the job fails, the request is refused with the job's error.
 func (x *Executor) runJob(id ring.PartitionID, name string, job func() error) error {
+	x.admissions.forget(id)
 	name = string(records.PartitionKey(id, name))
 	w := x.waiters.byName[name]
 	if w == nil {
@@ -36,6 +37,7 @@ func (x *Executor) runJob(id ring.PartitionID, name string, job func() error) er
 // resumeJob retries the job of w. Once the job has finished, it resumes the requests that wait for
 // the job.
 func (x *Executor) resumeJob(w *diskWaiter) {
+	x.admissions.forget(w.partition)
 	var err error
 	if !x.hasFailed() {
 		var misses []readset.Miss

@@ -15,6 +15,7 @@ import (
 // partition returns a vnode. It loads the vnode on first use, and updates its secondary indexes
 // after the cluster state has changed. An error is errFetching, or comes from the disk.
 func (x *Executor) partition(id ring.PartitionID) (*partition, error) {
+	x.admissions.forget(id)
 	if p, ok := x.partitions[id]; ok && p.indexes.IsCurrent() {
 		return p, nil
 	}

@@ -81,15 +81,20 @@ func (s *memberScan) serve() error {
 
 // admitAll refuses the partitions whose vnodes may not answer, and returns the states of the others.
 func (s *memberScan) admitAll() (states []vnodeState, pending error) {
+	kind := scanKind{s.request.Range.Type, s.request.Range.Index, len(s.request.Partitions) == 1}
+	admissions := s.x.admissions.of(kind, s.x.view.Ring.Partitions())
 	states = make([]vnodeState, len(s.request.Partitions))
 	for i, id := range s.request.Partitions {
 		if s.refused[id] != nil {
 			continue
 		}
-		var err error
-		states[i], err = s.admit(id)
+		err := s.x.checkRing(id, s.x.current.Envelope.Epoch)
+		if err == nil && !s.x.admissions.holds(id, admissions[id]) {
+			admissions[id], err = s.admit(id, kind)
+		}
 		switch {
 		case err == nil:
+			states[i] = admissions[id].vnodeState
 		case errors.Is(err, errFetching):
 			pending = err // go on, so that all vnodes load in parallel
 		case errors.Is(err, view.ErrOutdated):
@@ -101,24 +106,20 @@ func (s *memberScan) admitAll() (states []vnodeState, pending error) {
 	return states, pending
 }
 
-func (s *memberScan) admit(id ring.PartitionID) (vnodeState, error) {
-	env := &s.x.current.Envelope
-	if err := s.x.checkRing(id, env.Epoch); err != nil {
-		return vnodeState{}, err
-	}
+func (s *memberScan) admit(id ring.PartitionID, kind scanKind) (scanAdmission, error) {
 	p, err := s.x.partition(id)
 	if err != nil {
-		return vnodeState{}, err
-	}
-	if err := cmp.Or(p.tryDisk(), p.ownership.admitScan(env, s.x.installs)); err != nil {
-		return vnodeState{}, err
+		return scanAdmission{}, err
 	}
 	sourceOf := p.indexes.Source
-	if len(s.request.Partitions) == 1 {
+	if kind.isOnePartition {
 		sourceOf = p.indexes.LocalSource
 	}
-	source, err := sourceOf(s.request.Range.Type, s.request.Range.Index)
-	return vnodeState{p.ownership.incarnation, source}, err
+	source, err := sourceOf(kind.bucketType, kind.index)
+	if err := cmp.Or(p.tryDisk(), p.ownership.admit(&s.x.current.Envelope), p.ownership.checkComplete(), err); err != nil {
+		return scanAdmission{}, err
+	}
+	return scanAdmission{vnodeState{p.ownership.incarnation, source}, s.x.admissions.uses[id]}, nil
 }
 
 // refuse leaves a partition out of the page. Any err but a *replica.Error comes from the disk.
@@ -147,6 +148,7 @@ func (s *memberScan) isStillValid(states []vnodeState) bool {
 }
 
 // awaitMemory makes the request wait for an earlier scan, if its page may not fit beside theirs.
+// A request that is being handled is not among the waiters, so it never waits for itself.
 func (s *memberScan) awaitMemory() error {
 	config, others := &s.x.config, s.x.waiters.scans
 	bytes := s.request.Range.BytesMax
@@ -225,8 +227,8 @@ func (s *memberScan) version(diskKey []byte) (digest uint64, ok bool) {
 func (s *memberScan) page() replica.MemberPage {
 	page, faults := s.reading.Page()
 	for _, f := range faults {
-		if f.IsInIndex {
-			f.Err = replica.Errorf(replica.KindStorage, "reading the member-wide index: %v", f.Err)
+		if f.IsShared {
+			f.Err = replica.Errorf(replica.KindStorage, "scanning the store: %v", f.Err)
 		}
 		if f.CorruptKey != "" {
 			k := replica.Key{Type: s.request.Range.Type, Bucket: s.request.Range.Bucket, Key: f.CorruptKey}

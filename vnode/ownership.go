@@ -36,8 +36,6 @@ type ownership struct {
 	incarnation uint64
 
 	slot SlotStatus
-	// scanAdmitted is the situation in which admit has last accepted a scan.
-	scanAdmitted slotInState
 	// informed holds the other owners that know that this replica slot is being rebuilt. They refuse
 	// messages sent with an older ring.
 	informed map[ring.MemberID]bool
@@ -152,24 +150,6 @@ func (o *ownership) admit(env *replica.Envelope) error {
 		}
 	}
 	return o.checkNoSuspects(env.Message)
-}
-
-// slotInState is the status of a replica slot under the cluster state with a number (Executor.installs).
-type slotInState struct {
-	slot  SlotStatus
-	state uint64
-}
-
-// admitScan returns nil if the vnode may answer a replica.MemberScan. A scan asks hundreds of
-// vnodes, so the result of admit is kept until the slot or the cluster state changes.
-func (o *ownership) admitScan(env *replica.Envelope, state uint64) error {
-	if now := (slotInState{o.slot, state}); now != o.scanAdmitted {
-		if err := o.admit(env); err != nil {
-			return err
-		}
-		o.scanAdmitted = now
-	}
-	return o.checkComplete()
 }
 
 func (o *ownership) saveSlot() {

@@ -333,3 +333,31 @@ func TestUsageCountsSyncs(t *testing.T) {
 		t.Errorf("longest sync %v of %v in all", after.WALSyncLongest, after.WALSyncTime)
 	}
 }
+
+func TestScansThatShareAnIteratorFailOneByOne(t *testing.T) {
+	disk := vfs.NewMem()
+	fillTable(t, disk)
+	for reverse, want := range map[bool]string{false: "k40 k41 failed k10 k11 k02 k03", true: "k41 k40 failed k11 k10 k03 k02"} {
+		fs, isFailing := faulty(disk, ".sst", isRead)
+		s, err := Open(testDir, testOptions(t, fs))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got []string
+		err = s.ScanMany(reverse, func(scan func(lower, upper []byte, yield func(key, value []byte) bool) error) {
+			for _, first := range []int{40, 50, 10, 2} {
+				isFailing.Store(first == 50)
+				err := scan(tableKey(first), tableKey(first+2), func(key, _ []byte) bool {
+					got = append(got, string(key))
+					return true
+				})
+				if err != nil {
+					got = append(got, "failed")
+				}
+			}
+		})
+		if err := errors.Join(err, s.Close()); err != nil || strings.Join(got, " ") != want {
+			t.Errorf("got %v (%v), want %s", got, err, want)
+		}
+	}
+}

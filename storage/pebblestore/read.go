@@ -2,7 +2,7 @@ package pebblestore
 
 import (
 	"bytes"
-	"errors"
+	"cmp"
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -37,6 +37,24 @@ func (s *Store) ScanReverse(lower, upper []byte, yield func(key, value []byte) b
 	return scan(s.db, backwards, lower, upper, yield)
 }
 
+// ScanMany calls use with a function that is like Scan, or like ScanReverse. Its calls share one
+// iterator, which makes short scans cheaper. They may miss batches that are applied meanwhile, and
+// must not overlap. An error of ScanMany itself puts all of them in doubt.
+func (s *Store) ScanMany(
+	reverse bool, use func(scan func(lower, upper []byte, yield func(key, value []byte) bool) error),
+) error {
+	if !s.gate.Enter() {
+		return storage.ErrClosed
+	}
+	defer s.gate.Leave()
+	shared := scanner{reader: s.db, direction: forwards}
+	if reverse {
+		shared.direction = backwards
+	}
+	use(shared.scan)
+	return shared.close()
+}
+
 // scanDirection is how a scan moves its iterator.
 type scanDirection struct{ first, next func(*pebble.Iterator) bool }
 
@@ -46,24 +64,50 @@ var (
 )
 
 func scan(r pebble.Reader, d scanDirection, lower, upper []byte, yield func(key, value []byte) bool) error {
+	s := scanner{reader: r, direction: d}
+	if err := s.scan(lower, upper, yield); err != nil {
+		return err
+	}
+	return s.close()
+}
+
+// scanner scans one range after another with the same iterator.
+type scanner struct {
+	reader    pebble.Reader
+	direction scanDirection
+	it        *pebble.Iterator // nil before the first scan, and after an error
+}
+
+func (s *scanner) scan(lower, upper []byte, yield func(key, value []byte) bool) (err error) {
 	if bytes.Compare(lower, upper) >= 0 {
 		return nil
 	}
-	it, err := r.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
-	if err != nil {
+	if s.it != nil {
+		s.it.SetBounds(lower, upper)
+	} else if s.it, err = s.reader.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper}); err != nil {
 		return readError("scan", err)
 	}
-	for ok := d.first(it); ok; ok = d.next(it) {
-		value, err := it.ValueAndErr()
-		if err != nil {
-			return readError("scan", errors.Join(err, it.Close()))
-		}
-		if !yield(it.Key(), value) {
+	for ok := s.direction.first(s.it); ok; ok = s.direction.next(s.it) {
+		var value []byte
+		value, err = s.it.ValueAndErr()
+		if err != nil || !yield(s.it.Key(), value) {
 			break
 		}
 	}
-	// Close also returns the error that ended the loop, if there was one.
-	if err := it.Close(); err != nil {
+	if err := cmp.Or(err, s.it.Error()); err != nil {
+		_ = s.close() // it repeats the error
+		return readError("scan", err)
+	}
+	return nil
+}
+
+func (s *scanner) close() error {
+	if s.it == nil {
+		return nil
+	}
+	err := s.it.Close()
+	s.it = nil
+	if err != nil {
 		return readError("scan", err)
 	}
 	return nil

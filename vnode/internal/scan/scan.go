@@ -50,8 +50,8 @@ type Fault struct {
 	Err       error
 	// CorruptKey is set if that key's record could not be decoded.
 	CorruptKey string
-	// IsInIndex is set if the member-wide index has failed, and not the partition's own data.
-	IsInIndex bool
+	// IsShared is set if not the partition's own data has failed, but the member-wide index or the engine.
+	IsShared bool
 }
 
 // Versions returns the digest of the record under a key of the engine, if it is known without a read.

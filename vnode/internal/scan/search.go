@@ -2,7 +2,6 @@ package scan
 
 import (
 	"bytes"
-	"errors"
 	"slices"
 	"strings"
 
@@ -12,7 +11,6 @@ import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
-	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 const (
@@ -65,15 +63,19 @@ func newSearch(r *Request, cursors []cursor, some, all int) *search {
 }
 
 // probe reads one name with each cursor.
-func (s *search) probe(engine storage.Reader) { s.takeTurns(engine, 0) }
+func (s *search) probe(engine storage.Reader) {
+	s.withScans(engine, func(scan scanFunc) { s.takeTurns(scan, 0) })
+}
 
-func (s *search) run(engine storage.Reader) {
+func (s *search) run(engine storage.Reader) { s.withScans(engine, s.finish) }
+
+func (s *search) finish(scan scanFunc) {
 	for quota := firstQuota; len(s.cursors) > 0; quota *= 2 {
 		if len(s.cursors) == 1 {
 			quota = s.passesLeft
 		}
 		quota = max(1, min(quota, s.passesLeft/len(s.cursors)))
-		s.takeTurns(engine, quota)
+		s.takeTurns(scan, quota)
 		if s.passesLeft <= 0 {
 			break
 		}
@@ -86,8 +88,7 @@ func (s *search) run(engine storage.Reader) {
 
 // takeTurns advances each cursor until it has passed quota names without a value, and by at least
 // one name. It removes the cursors that have nothing more to add to the page.
-func (s *search) takeTurns(engine storage.Reader, quota int) {
-	scan := scanFuncOf(engine, s.request.Reverse)
+func (s *search) takeTurns(scan scanFunc, quota int) {
 	for i := range s.cursors {
 		c := &s.cursors[i]
 		c.isDone = true // unless the turn ends early
@@ -106,16 +107,6 @@ func (s *search) takeTurns(engine storage.Reader, quota int) {
 		s.passesLeft -= quota - s.quota
 	}
 	s.cursors = slices.DeleteFunc(s.cursors, func(c cursor) bool { return c.isDone })
-}
-
-func scanFuncOf(engine storage.Reader, reverse bool) records.ScanFunc {
-	if !reverse {
-		return engine.Scan
-	}
-	if backwards, ok := engine.(storage.ReverseScanner); ok {
-		return backwards.ScanReverse
-	}
-	return func(_, _ []byte, _ func(_, _ []byte) bool) error { return errors.ErrUnsupported }
 }
 
 // candidate is a name that a cursor has read.

@@ -3,17 +3,54 @@ package scan
 import (
 	"bytes"
 	"cmp"
+	"errors"
 
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode/internal/memberindex"
-	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// Each function of this file is one turn of a cursor, in one of the places where names are stored.
+// scanFunc is storage.Reader.Scan in the direction of the request.
+type scanFunc = func(lower, upper []byte, yield func(key, value []byte) bool) error
+
+// manyScanner is an engine whose scans can share an iterator.
+type manyScanner interface {
+	ScanMany(reverse bool, use func(scanFunc)) error
+}
+
+// withScans calls use with the cheapest way to scan the engine.
+func (s *search) withScans(engine storage.Reader, use func(scanFunc)) {
+	many, scansMany := engine.(manyScanner)
+	backwards, scansBackwards := engine.(storage.ReverseScanner)
+	var err error
+	switch {
+	case scansMany:
+		err = many.ScanMany(s.request.Reverse, use)
+	case !s.request.Reverse:
+		use(engine.Scan)
+	case scansBackwards:
+		use(backwards.ScanReverse)
+	default:
+		err = errors.ErrUnsupported
+	}
+	if err != nil {
+		s.failAll(err)
+	}
+}
+
+// failAll records a failure that is no single partition's.
+func (s *search) failAll(err error) {
+	for id, p := range s.request.Partitions {
+		if p.IsScanned {
+			s.faults = append(s.faults, Fault{Partition: ring.PartitionID(id), Err: err, IsShared: true})
+		}
+	}
+}
+
+// Each of the following reads is one turn of a cursor, in one of the places where names are stored.
 
 // readRecords visits the keys of a partition.
-func (s *search) readRecords(scan records.ScanFunc, c *cursor) {
+func (s *search) readRecords(scan scanFunc, c *cursor) {
 	r := s.request
 	lower, upper := storage.KeysRange(uint32(c.partition), []byte(r.Type), []byte(r.Bucket),
 		[]byte(c.rest.From), []byte(c.rest.To))
@@ -29,7 +66,7 @@ func (s *search) readRecords(scan records.ScanFunc, c *cursor) {
 }
 
 // readTerms visits a partition's own entries of a secondary index.
-func (s *search) readTerms(scan records.ScanFunc, c *cursor) {
+func (s *search) readTerms(scan scanFunc, c *cursor) {
 	r := s.request
 	head, upper := storage.TermsRange(uint32(c.partition), r.Type, r.Index, r.Bucket)
 	if c.rest.To != "" {
@@ -44,7 +81,7 @@ func (s *search) readTerms(scan records.ScanFunc, c *cursor) {
 }
 
 // readMemberIndex visits the entries of the member-wide index.
-func (s *search) readMemberIndex(scan records.ScanFunc, c *cursor) {
+func (s *search) readMemberIndex(scan scanFunc, c *cursor) {
 	r := s.request
 	rest := r.Range
 	rest.Keys = c.rest
@@ -64,13 +101,8 @@ func (s *search) readMemberIndex(scan records.ScanFunc, c *cursor) {
 		hasExpired := e.Expiry != 0 && e.Expiry <= r.ExpiredBy && !r.BucketType.IsStrict
 		return s.visit(c, candidate{name: name, partition: e.Partition, record: e.Tombstone, isPassed: hasExpired})
 	})
-	if err == nil {
-		return
-	}
-	for id, p := range r.Partitions {
-		if p.IsMemberWide {
-			s.faults = append(s.faults, Fault{Partition: ring.PartitionID(id), Err: err, IsInIndex: true})
-		}
+	if err != nil {
+		s.failAll(err)
 	}
 }
 
