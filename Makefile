@@ -128,8 +128,8 @@ EACH := --keep-going --jobs 1
 .PHONY: help run build test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-ycsb bench-baseline bench-growth bench-members bench-strict bench-transactions bench-services bench-topics bench-redis sim jepsen payments one-writer operator disk-faults sites soak
 .PHONY: backup-test backup-faults backup-contents bench-backups bench-recovery
 .PHONY: lint lint-root $(addprefix lint-,$(MODULES)) lint-tags lint-python compat
-.PHONY: bench-large bench-churn
 .PHONY: dist-sdk sdk-typescript sdk-build sdk-test sdk-ledger bench-sdk
+.PHONY: bench-large bench-churn bench-scans
 .PHONY: install dist site manifests deploy-test systemd-test kube-test example-test openapi-test page-test redis-test queue-test redis-differential check-dist check-package check-image check-go-install
 
 help: ## show this text
@@ -288,6 +288,9 @@ bench-peers: build ## ringd beside etcd, Redis, NATS and Olric, in short turns; 
 
 bench-ycsb: build ## YCSB on 3 GB beside etcd and MongoDB; needs mongod, and 25 GB of disk (ARGS="--mongod PATH")
 	cd bench && $(GO) run . ycsb $(ARGS)
+
+bench-scans: build ## scans, queries and the upkeep of indexes, beside release 0.5; needs root (ARGS="--only scan,query-1")
+	cd bench && $(GO) run . scans $(ARGS)
 
 bench-baseline: build ## ringd beside another build: as it is, with no preferred owner, with TLS, with six members (BASELINE=path, ARGS)
 	@test -n "$(BASELINE)" || { echo "name the other build, as in: make bench-baseline BASELINE=/usr/bin/ringd"; exit 2; }

@@ -32,6 +32,7 @@ type ycsbConfig struct {
 	memoryMiB   int
 	workers     int
 	scanWorkers int
+	isOrdered   bool
 	time        time.Duration
 	progress    io.Writer
 }
@@ -59,8 +60,8 @@ func ycsbCommand() *cobra.Command {
 	f.IntVar(&c.memoryMiB, "memory-mib", ycsbMemoryMiBLeast,
 		"memory of each server, as far as the store can be told; without the page cache")
 	f.IntVar(&c.workers, "workers", 64, "calls in flight")
-	f.IntVar(&c.scanWorkers, "scan-workers", 8,
-		"calls in flight in workload E; with many, the scans of ringd time out on a small machine")
+	f.IntVar(&c.scanWorkers, "scan-workers", 8, "calls in flight in workload E")
+	f.BoolVar(&c.isOrdered, "ordered", true, "give ringd's bucket type an index of its keys, from the load on")
 	f.DurationVar(&c.time, "time", 20*time.Second, "how long each workload runs; the warm-up takes half as long")
 	return cmd
 }
@@ -87,6 +88,9 @@ func (c *ycsbConfig) validate() error {
 // kinds returns the stores that --only names.
 func (c *ycsbConfig) kinds() []stores.Kind {
 	ringd := stores.Ringd(stores.RingdConfig{Program: c.ringd, Members: 3, Memory: fmt.Sprintf("%dMiB", c.memoryMiB)})
+	if c.isOrdered {
+		ringd.Setup += "; the type is --ordered"
+	}
 	// etcd keeps an index of all keys in Go's heap. A GOMEMLIMIT below its size would only keep the
 	// garbage collector busy. A compaction reads all keys, so one after each short workload would
 	// overstate its share of the costs.

@@ -19,6 +19,11 @@ const (
 // fill writes all records, in the order in which the store keeps them.
 func (t *ycsbTrial) fill(ctx context.Context, store load.Store) error {
 	if ringd, ok := t.cluster.(*stores.RingdCluster); ok {
+		if t.config.isOrdered {
+			if err := makeOrdered(ctx, ringd, ringd.Bucket(loadedBucket).Type()); err != nil {
+				return err
+			}
+		}
 		return fillInOrder(ctx, ringd, t.config.progress, loadedKeys(t.config.megabytes))
 	}
 	began := time.Now()
