@@ -118,7 +118,7 @@ var indexes = []Plant{
 		Edits: []Edit{{
 			File: "vnode/internal/indexes/status.go",
 			Old:  "bytes.Clone(parts[2])",
-			New:  "nil",
+			New:  "bytes.Clone(nil)",
 		}},
 		Simulated: &Simulated{Indexes: true, Seed: 5, Violations: wrongIndex},
 	},
