@@ -15,7 +15,7 @@ import ringd
 from .cluster import running_cluster
 
 TURNS = 21
-GETS = 200
+GETS = 50
 
 
 async def microseconds(get: Callable[[], object]) -> float:

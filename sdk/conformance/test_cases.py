@@ -2,9 +2,11 @@
 
 import asyncio
 import os
+import socket
 import unittest
 from collections.abc import Callable
 from typing import Any, assert_type
+from unittest import mock
 
 import ringd
 
@@ -24,6 +26,15 @@ def setUpModule() -> None:
 
 class Python(operations.Operations, failures.Failures):
     library = ringd
+
+    def test_one_connection_without_nagles_delay_serves_all_calls(self) -> None:
+        host, port = self.cluster.addresses[0].split(":")
+        connection = socket.create_connection((host, int(port)))
+        bucket = self.connect(self.cluster.addresses[:1]).bucket(self.name)
+        with mock.patch("socket.create_connection", side_effect=[connection]):
+            bucket.get("k")
+            bucket.put("k", 1)
+        self.assertTrue(connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY))
 
     def test_coroutine_function_is_refused(self) -> None:
         async def work(_: object) -> None:

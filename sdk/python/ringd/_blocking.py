@@ -2,6 +2,7 @@
 
 import inspect
 import os
+import socket
 import ssl
 import threading
 import time
@@ -118,6 +119,7 @@ class _Run:
         request = send.to_httpx(time.monotonic())
         transport = self._driver.take(send.origin)
         response = transport.handle_request(request)
+        _disable_nagle(response)
         if send.silence_max and response.status_code == 200:
             request.extensions["timeout"]["read"] = send.silence_max  # httpcore looks it up again for the body
             self._stream = response
@@ -138,3 +140,9 @@ class _Run:
         if self._stream:
             self._stream.close()
             self._stream = None
+
+
+def _disable_nagle(response: httpx.Response) -> None:
+    """httpcore 0.16 leaves Nagle's algorithm on, so the body of each later request would wait 40 ms for an ACK."""
+    with suppress(OSError):
+        response.extensions["network_stream"].get_extra_info("socket").setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
