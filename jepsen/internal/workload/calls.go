@@ -35,6 +35,10 @@ const (
 	// One in slowStepEvery handlers takes about slowTakes, which is when a client would hedge a strict write.
 	slowStepEvery = 4
 	slowTakes     = time.Second
+	// The Go client has its default timeout for one in hastyStepEvery calls. The others have
+	// stepWithin, so that they outlast a failover, and the checker can judge them.
+	hastyStepEvery = 4
+	stepWithin     = 20 * time.Second
 	// kindCoverage calls all partitions. Its values are what is wrong with the results.
 	kindCoverage = "coverage"
 )
@@ -85,6 +89,11 @@ func (w *callsWorkload) send(ctx context.Context, s *Session, q stepRequest) err
 	var takes time.Duration
 	if s.Rand.IntN(slowStepEvery) == 0 {
 		takes = slowTakes - time.Duration(s.Rand.Int64N(int64(slowTakes/50)))
+	}
+	if s.Rand.IntN(hastyStepEvery) > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, stepWithin)
+		defer cancel()
 	}
 	delivery := clientDeliveries[q.delivery]
 	body := fmt.Sprintf(`{"N":%d,"Takes":%d,"Service":%q,"Delivery":%d}`, q.n, takes, q.target, delivery)

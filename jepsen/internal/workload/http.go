@@ -37,6 +37,8 @@ func throughHTTP(w Workload) *httpWorkload {
 	return &httpWorkload{w, &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: idleMax}}}
 }
 
+func (*httpWorkload) needsHTTP() {}
+
 func (w *httpWorkload) Name() string { return w.Workload.Name() + "-http" }
 
 func (w *httpWorkload) Property() string { return "through the HTTP API: " + w.Workload.Property() }
@@ -68,9 +70,14 @@ func (w *httpWorkload) session(s *Session) *Session {
 // Check also reports valid requests that were refused as wrong. They have no effect, so the other
 // checks would pass even if the API refused every request with some option.
 func (w *httpWorkload) Check(h history.History) []history.Anomaly {
-	found := w.Workload.Check(h)
+	return append(w.Workload.Check(h), judgeRefusals(h)...)
+}
+
+func judgeRefusals(h history.History) (found []history.Anomaly) {
 	for _, op := range h.Ops {
-		if op.Kind != foreign && strings.HasPrefix(op.Error, statusPrefix(http.StatusBadRequest)) {
+		isRefused := strings.HasPrefix(op.Error, statusPrefix(http.StatusBadRequest)) ||
+			strings.HasPrefix(op.Error, statusPrefix(http.StatusForbidden))
+		if op.Kind != foreign && isRefused {
 			found = append(found, history.Anomaly{
 				Property: "valid requests are understood",
 				Key:      op.Key,
@@ -177,9 +184,13 @@ func (kv httpKV) send(
 		return httpAnswer{}, err
 	}
 	request.Header = header
-	// Without GetBody, net/http never sends a put a second time. So a failed dial means that no member got it.
+	return sendOnce(kv.client, request)
+}
+
+func sendOnce(c *http.Client, request *http.Request) (httpAnswer, error) {
+	// Without GetBody, net/http never sends a write a second time. So a failed dial means that no member got it.
 	request.GetBody = nil
-	response, err := kv.client.Do(request)
+	response, err := c.Do(request)
 	if dial, ok := errors.AsType[*net.OpError](err); ok && dial.Op == "dial" {
 		return httpAnswer{}, &httpError{text: err.Error(), noEffect: true}
 	} else if err != nil {

@@ -16,7 +16,7 @@ import (
 )
 
 // The workloads "calls" and "defaults" write each key in numbered *steps*, one after the other. They
-// send each step once, with no option but its delivery. So all retries and timeouts are ringd's own.
+// send each step once, with no option but its delivery. So all retries are ringd's own.
 
 const (
 	// kindStep has the step's number as its value, and its delivery and route as its level. In the
@@ -59,6 +59,8 @@ type stepRunner struct {
 }
 
 func (*stepRunner) needsRingctl() {}
+
+func (*stepRunner) needsHTTP() {}
 
 // connect gives the Go client one address, from which it has to find the other members.
 func (r *stepRunner) connect(ctx context.Context, s *Session) (err error) {
@@ -146,7 +148,7 @@ func judgeSteps(h history.History, targets []stepTarget) (found []history.Anomal
 			found = append(found, targets[i].judge(steps, state.Values, h.Outages)...)
 		}
 	}
-	return found
+	return append(found, judgeRefusals(h)...)
 }
 
 // judge compares the steps of one key with its final state.

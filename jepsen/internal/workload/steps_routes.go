@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os/exec"
 	"strings"
@@ -40,20 +39,13 @@ func (r *stepRunner) sendHTTP(ctx context.Context, q stepRequest, method, path, 
 	if err != nil {
 		return err
 	}
-	request.GetBody = nil // so that net/http never sends it a second time
 	switch q.delivery {
 	case byAtMostOnce:
 		request.URL.RawQuery = "delivery=" + q.delivery
 	case byExactlyOnce:
 		request.Header.Set("Idempotency-Key", fmt.Sprint("step ", q.n))
 	}
-	response, err := r.http.Do(request)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	a := httpAnswer{status: response.StatusCode}
-	a.body, err = io.ReadAll(response.Body)
+	a, err := sendOnce(r.http, request)
 	switch {
 	case err != nil || a.status < http.StatusMultipleChoices:
 		return err

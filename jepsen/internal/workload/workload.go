@@ -68,7 +68,7 @@ func Args(w Workload, redisAddr string) []string {
 	if _, ok := w.(interface{ needsRedis() }); ok {
 		return []string{"--redis", redisAddr}
 	}
-	if _, ok := w.(*httpWorkload); ok {
+	if _, ok := w.(interface{ needsHTTP() }); ok {
 		return []string{"--http-api=open"} // the clients are on another host, and accounts are off
 	}
 	return nil
