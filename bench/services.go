@@ -31,6 +31,7 @@ type servicesConfig struct {
 	readers     int
 	idleTime    time.Duration
 	entities    int
+	baseline    string
 
 	progress io.Writer
 }
@@ -77,6 +78,7 @@ last write of a key, or if an entity answers with a wrong state.`,
 	f.StringSliceVar(&c.tables, "tables", servicesTables, "tables to measure")
 	f.IntVar(&c.rounds, "rounds", defaultRounds, "how many turns each cluster has in each row")
 	f.DurationVar(&c.callTime, "call-time", defaultTurn, "calls: how long each turn is")
+	f.StringVar(&c.baseline, "baseline", "", "calls: another build of this program, whose members take turns too")
 	f.IntSliceVar(&c.callers, "callers", []int{1, 8, 256}, "calls: how many calls are in flight")
 	f.IntVar(&c.counters, "counters", 10_000, "calls: counters that the callers divide among themselves")
 	f.DurationVar(&c.messageTime, "message-time", 2*time.Second, "messages: how long each turn is")

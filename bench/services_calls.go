@@ -46,7 +46,33 @@ func (c *servicesConfig) calls(ctx context.Context, dir string) (string, error) 
 		return "", err
 	}
 	defer plain.Close()
-	return c.compareCalls(ctx, slices.Concat(ringd.Counters(), actors.Counters(), []stores.Counters{plain.Counters()}))
+	ways := slices.Concat(ringd.Counters(), actors.Counters(), []stores.Counters{plain.Counters()})
+	if c.baseline != "" {
+		other, err := stores.StartBaselineWithServices(ctx, dir, c.baseline)
+		if err != nil {
+			return "", fmt.Errorf("--baseline: %w", err)
+		}
+		defer other.Close()
+		for _, way := range other.Counters() {
+			way.Name += baselineSuffix
+			ways = append(ways, way)
+		}
+	}
+	return c.compareCalls(ctx, ways)
+}
+
+// baselineSuffix marks the counters of --baseline.
+const baselineSuffix = " (baseline)"
+
+// pairsAmong returns callPairs, and a pair for each of the baseline's counters.
+func pairsAmong(ways []stores.Counters) [][2]string {
+	pairs := slices.Clone(callPairs)
+	for _, way := range ways {
+		if own, ok := strings.CutSuffix(way.Name, baselineSuffix); ok {
+			pairs = append(pairs, [2]string{own, way.Name})
+		}
+	}
+	return pairs
 }
 
 // compareCalls measures all rows, and then checks the counters. It returns the complete rows, also
@@ -164,7 +190,7 @@ func (c *servicesConfig) callsResults(ways []stores.Counters, t *turnRunner[call
 	relative := figures.Table{
 		Head: []string{"calls of", "as a multiple of", "in flight", "per second", "per CPU time"},
 	}
-	for _, pair := range callPairs {
+	for _, pair := range pairsAmong(ways) {
 		for _, callers := range t.rows {
 			relative.Add(append([]string{pair[0], pair[1], strconv.Itoa(int(callers))},
 				t.ratioCells(callers, pair[0], pair[1])...)...)

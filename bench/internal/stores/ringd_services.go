@@ -84,8 +84,17 @@ func startOwnMembers(ctx context.Context, dir, program string) (*RingdCluster, e
 	if err != nil {
 		return nil, err
 	}
+	return startMembersOf(ctx, dir, self, program)
+}
+
+// StartBaselineWithServices is StartRingdWithServices for the members in another build of this program.
+func StartBaselineWithServices(ctx context.Context, dir, bench string) (*RingdCluster, error) {
+	return startMembersOf(ctx, dir, bench, memberWithServices)
+}
+
+func startMembersOf(ctx context.Context, dir, bench, program string) (*RingdCluster, error) {
 	c, err := StartRingd(ctx, dir, RingdConfig{
-		Wrap:    []string{self, "serve"},
+		Wrap:    []string{bench, "serve"},
 		Program: program,
 		Members: members,
 	})
