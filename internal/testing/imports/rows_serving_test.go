@@ -275,7 +275,7 @@ var servingRows = []row{
 			"vnode/executor", "internal/access/admission", "internal/base/clock", "internal/base/memory", "internal/base/event", "internal/feed", "internal/feed/wake", "internal/peer", "internal/format/linkstatus", "internal/topic", "internal/base/version",
 		},
 		outside: []string{grpc, protobuf, otel, prometheus, xxhash},
-		tests:   []string{"internal/access/origin"},
+		tests:   []string{"cluster/account", "internal/access/origin"},
 	},
 	{
 		folder: "internal/entity", clock: true,
