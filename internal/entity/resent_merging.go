@@ -93,7 +93,14 @@ func (e *entity) updateMap(ctx context.Context, t *queuedCall, changes []client.
 
 	// Counters in maps can't count exactly once. A late increment undoes nothing, though.
 	others := slices.DeleteFunc(slices.Clone(changes), client.Change.IsIncrement)
-	if len(others) == 0 || !r.host.router.ReachesMajority(r.def.BucketType, e.partition) {
+	if len(others) == 0 {
+		return stored.Update(ctx, changes, id)
+	}
+	if !r.host.router.ReachesMajority(r.def.BucketType, e.partition) {
+		if !r.isSloppy(ctx) {
+			// An ordinary write would succeed as soon as the majority is back, and leave no id.
+			return replica.Errorf(replica.KindUnavailable, "a resent call needs a majority of the entity's owners")
+		}
 		return stored.Update(ctx, changes, id)
 	}
 	err := stored.Update(ctx, others, id, client.Deliver(client.ExactlyOnce))
@@ -108,6 +115,12 @@ func (e *entity) updateMap(ctx context.Context, t *queuedCall, changes []client.
 		return errPartlyStored(err)
 	}
 	return nil
+}
+
+// isSloppy reports whether the service's bucket type is known to have sloppy quorums.
+func (r *serviceRunner) isSloppy(ctx context.Context) bool {
+	found, err := r.host.client.Admin().DescribeBucketType(ctx, &ringdv1.DescribeBucketTypeRequest{Name: r.def.BucketType})
+	return err == nil && found.GetBucketType().GetSloppy()
 }
 
 func errPartlyStored(cause error) error {

@@ -133,3 +133,13 @@ func TestAMergingEntityWorksWithoutTheTypeOfResentCalls(t *testing.T) {
 		w.is(w.send(0, resent(w.newCall("k", "note a"))), "a")
 	})
 }
+
+func TestAResentCallWritesWithoutAMajorityOnlyIfItsTypeIsSloppy(t *testing.T) {
+	for isSloppy, want := range map[bool]string{true: "a", false: kind(replica.KindUnavailable)} {
+		withMerging(t, func(w *world) {
+			w.locked(func() { w.types[MergingType].Sloppy = &isSloppy })
+			w.isMinority.Store(true)
+			w.is(w.send(0, resent(w.newCall("k", "note a"))), want)
+		})
+	}
+}
