@@ -13,6 +13,7 @@ sdk=$(cd "$(dirname "$0")" && pwd)
 
 cd "$sdk/python"
 "$python" -m hatchling build --target wheel --directory "$out"
+chmod 644 "$out"/*.whl # hatchling 1.12 leaves it readable only to its owner
 
 # npm packs a copy, so that neither the umask nor the output of an earlier build gets into the tarball.
 work=$(mktemp -d)
