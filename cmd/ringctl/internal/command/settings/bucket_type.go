@@ -166,7 +166,7 @@ keys for twice that time.`,
   ringctl bucket-type create events --ordered
   ringctl bucket-type create people --index city --index address.zip
   ringctl bucket-type create invoices --feed
-  ringctl bucket-type create sessions --last-write-wins --request-timeout 1s`,
+  ringctl bucket-type create readings --last-write-wins --request-timeout 1s`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			t, err := flags.bucketType(cmd, args[0])
@@ -266,7 +266,7 @@ members continue if you interrupt that, and the same command shows it again.
 unless --feed-retention is given. --feed=false switches the feed off. That ends the
 positions of all its readers, even if it is switched on again.`,
 		Example: `  ringctl bucket-type update orders --r all
-  ringctl bucket-type update sessions --last-write-wins=false --sloppy --ttl 30m
+  ringctl bucket-type update readings --last-write-wins=false --sloppy --ttl 30m
   ringctl bucket-type update people --index age --remove-index city
   ringctl bucket-type update default --feed-retention 72h`,
 		Args:              cobra.ExactArgs(1),
