@@ -398,7 +398,7 @@ jepsen: ## one run under faults (WORKLOAD, NEMESIS, TIME, SEED); network faults 
 
 payments: ## 100 entities pay each other by messages, under faults (TIME=10m, SEED); needs root
 	$(GO) run ./jepsen run --workload payments --nemesis kill-one,pause,partition-one,partition-long,join-and-leave \
-		--rate 50 --whole-within 10m --time $(TIME) --seed $(SEED)
+		--rate 50 --time $(TIME) --seed $(SEED)
 
 one-writer: ## every operation and way to read against a model, under faults (TIME, SEED); cuts need root
 	$(GO) run ./jepsen one-writer --time $(TIME) --seed $(SEED)

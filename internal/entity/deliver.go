@@ -3,7 +3,7 @@ package entity
 import (
 	"context"
 	"encoding/json"
-	"errors"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -18,9 +18,8 @@ import (
 )
 
 const (
-	// deliverWithin is the timeout of a delivery, unless the sender's service allows its calls more. It
-	// leaves the receiver a minute: see answerDelivery.
-	deliverWithin = time.Minute + replica.DefaultTimeout
+	// deliverWithin is the timeout of a delivery, unless the sender's service allows its calls more.
+	deliverWithin = time.Minute
 	// After a failure, a message waits for as long as it is old, but within these bounds.
 	failedRetryMin = time.Second
 	failedRetryMax = 10 * time.Second
@@ -66,9 +65,6 @@ func (d *deliverer) attempt(ctx context.Context, p ring.PartitionID, key string,
 	now := d.r.host.earliest()
 	age := time.Duration(now-m.SentAt) * time.Millisecond
 	d.report(key, m.To, answer, age)
-	if e, ok := errors.AsType[*replica.Error](err); ok && e.MaybeApplied {
-		return // the handler may have crashed its member, so the stored delay stays
-	}
 	pause := min(max(age, failedRetryMin), failedRetryMax)
 	d.r.updateMailbox(p, key, func(b *mailbox.Mailbox) {
 		b.Outbox = b.Outbox.Without(answer.Handled)
@@ -93,11 +89,8 @@ func (d *deliverer) call(ctx context.Context, key string, m mailbox.Message) (an
 		Body:    sender,
 		Request: causal.RequestID(client.NewRequestID()),
 	})
-	switch {
-	case err != nil:
+	if err != nil {
 		return answer, err
-	case got.Failed:
-		return answer, errors.New(string(got.Body))
 	}
 	err = json.Unmarshal(got.Body, &answer)
 	return answer, err
@@ -152,7 +145,7 @@ func (d *deliverer) findRemoved(ctx context.Context, inbox mailbox.Inbox) mailbo
 		gone[i].Sender = entry.Sender
 		reads.Go(func() error {
 			if outbox, err := d.r.host.readOutbox(ctx, entry.Sender); err == nil {
-				gone[i].IDs = outbox.Lacks(entry.IDs)
+				gone[i].IDs = outbox.Lacks(append(slices.Clip(entry.IDs), entry.Begun))
 			}
 			return nil
 		})

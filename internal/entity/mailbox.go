@@ -8,14 +8,13 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/format/mailbox"
-	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
 const (
 	// reviewEvery is how often an entity whose mailbox is not empty is woken up. It then prunes its
-	// inbox, renews its alarm, and notices what an operator has removed.
+	// inbox, and notices what an operator has removed.
 	reviewEvery = 30 * time.Second
 	// pruneEveryBytes is the growth after which an inbox is pruned without waiting for the review.
 	pruneEveryBytes = 4 << 10
@@ -47,22 +46,18 @@ func (e *entity) mailboxStored(before mailbox.Mailbox) {
 	}
 }
 
-// wakeMailbox handles a wake-up for which the entity's mailbox is due. It stores the delay that
-// follows each retry, and that write begins the retries.
+// wakeMailbox handles a wake-up for which the entity's mailbox is due. It stores the retries, and that
+// write begins them.
 func (e *entity) wakeMailbox() error {
 	r, now := e.runner, e.runner.host.earliest()
 	next := e.record
 	for to, m := range e.record.Outbox.Heads() {
-		if m.Unanswered > 1 { // any death of a member interrupts some deliveries once
-			r.problems.add(reading.EntityFailing, e.Key, "deliveries of its message get no answer")
-		}
 		switch {
 		case m.RetryAt > now+retryTogether.Milliseconds():
 		case r.deliverer.isDelivering(e.Key, m.ID):
 			next.Outbox = next.Outbox.Postponed(to, now+retryAfter.Milliseconds())
 		default:
-			retry := r.host.nextAttempt(attempt{Count: m.Unanswered})
-			next.Outbox = next.Outbox.Retrying(to, retry.RetryAt)
+			next.Outbox = next.Outbox.Retrying(to, now+retryAfter.Milliseconds())
 		}
 	}
 	if next.ReviewAt <= now {
@@ -71,7 +66,7 @@ func (e *entity) wakeMailbox() error {
 	}
 	err := e.storeWoken(next)
 	if err != nil && replica.KindOf(err) == replica.KindInvalid {
-		// The record has no room for the delays, and only deliveries can shrink it.
+		// The record has no room for the retries, and only deliveries can shrink it.
 		r.deliverer.deliver(e, next.Outbox.ReadyAfter(e.record.Outbox))
 	}
 	return err

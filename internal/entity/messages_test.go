@@ -246,18 +246,47 @@ func TestSlowReceiverHoldsUpNoOther(t *testing.T) {
 	})
 }
 
-func TestDeliveryThatMayCrashMembersIsDelayedMoreEachTime(t *testing.T) {
+func TestMessageThatCrashesMembersIsDelayedMoreEachTime(t *testing.T) {
+	withMessages(t, func(w *world) {
+		running := make(chan struct{}, 1)
+		harmless := w.services[0].Messages["m"]
+		w.services[0].Messages["m"] = func(ctx context.Context, e any, m Envelope, body []byte) error {
+			if string(body) == `"crash"` {
+				running <- struct{}{}
+				<-ctx.Done()
+			}
+			return harmless(ctx, e, m, body)
+		}
+		w.do("a", "send b 1, send b crash", "")
+		crashes := 0
+		for range 600 {
+			w.pass(time.Second)
+			if len(running) > 0 {
+				<-running
+				crashes++
+				w.stop(0)
+				w.start(0)
+				w.do("a", "send b later", "")
+			}
+		}
+		r := w.recordOf("a")
+		if crashes != 5 || !strings.Contains(r.Outbox[0].Error, "crashed its member (4 times)") {
+			t.Errorf("%d crashes in ten minutes, want the first and four retries: %+v", crashes, r.Outbox[0])
+		}
+		w.hasNotes("b", "1")
+		w.write(at("a"), nil)
+		w.hasDrained("b")
+	})
+}
+
+func TestLostDeliveriesDoNotLengthenTheDelay(t *testing.T) {
 	withMessages(t, func(w *world) {
 		w.losesDeliveries.Store(true)
-		for range 40 { // neither further messages nor restarts shorten the delay
-			w.do("a", "send b x", "")
-			w.pass(15 * time.Second)
-			w.stop(0)
-			w.start(0)
-		}
-		if n := w.lostDeliveries.Load(); n != 5 {
-			t.Errorf("there were %d deliveries in ten minutes, want the first and four retries", n)
-		}
+		w.do("a", "send b 1", "")
+		w.pass(10 * time.Minute)
+		w.losesDeliveries.Store(false)
+		w.pass(failedRetryMax + pollEvery)
+		w.hasNotes("b", "1")
 	})
 }
 
@@ -340,7 +369,8 @@ func TestMessagesArriveOnceBetweenTwoCopiesOnAFailingStore(t *testing.T) {
 
 func TestStoredFormOfMessages(t *testing.T) {
 	const stored = `{"ringd_entity":2,"outbox":[{"id":"01","to":"s/k%FF","name":"m","body":7,"sent_at":1,"retry_at":2,` +
-		`"unanswered":3,"alone":true,"error":"no"}],"inbox":[{"bucket_type":"t","from":"s/a+b","ids":["02"]}],"review_at":4}`
+		`"retries":3,"alone":true,"error":"no"}],"inbox":[{"bucket_type":"t","from":"s/a+b","ids":["02"],` +
+		`"begun":"03","attempt":{"count":1,"host":2,"began":3,"retry_at":4}}],"review_at":4}`
 	r, err := decodeRecord([]byte(stored))
 	again, _ := r.encode()
 	if err != nil || string(again) != stored || r.Outbox[0].To.Key != "k\xff" || r.Inbox[0].From.Key != "a b" {

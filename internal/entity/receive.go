@@ -59,17 +59,17 @@ func (r *serviceRunner) errNoMessageHandler(name string) error {
 		r.def.Name, name, namesOf(r.def.Messages))
 }
 
-// answerDelivery is serviceRunner.call for a delivery. It answers before the sender's deadline, and
-// never with an unknown outcome. So the sender can tell a slow store or a stuck entity from a crash.
+// attemptStored is the code of a delivery's answer if the delivery has only stored an attempt.
+const attemptStored = "attempt-stored"
+
+// answerDelivery is serviceRunner.call for a delivery. A retry takes two turns of the entity: one stores
+// the attempt, and the next runs the handler.
 func (r *serviceRunner) answerDelivery(
 	ctx context.Context, p ring.PartitionID, call replica.Call, traceparent string,
 ) (replica.CallAnswer, error) {
-	deadline, _ := ctx.Deadline()
-	ctx, cancel := context.WithDeadline(ctx, deadline.Add(-replica.DefaultTimeout))
-	defer cancel()
 	answer, err := r.call(ctx, p, call, traceparent)
-	if err != nil && replica.AsError(err).MaybeApplied {
-		return replica.CallAnswer{Failed: true, Body: []byte(err.Error())}, nil
+	if err == nil && answer.Code == attemptStored {
+		return r.call(ctx, p, call, traceparent)
 	}
 	return answer, err
 }
@@ -90,20 +90,58 @@ func (e *entity) receive(ctx context.Context, t *queuedCall, before entityRecord
 	if err != nil {
 		return r, err
 	}
-	needed, batch := outbox.Next(e.runner.addressOf(e.Key), before.Inbox.From(sender))
-	if before.Inbox.With(sender, needed).Size() >= mailbox.InboxBytesMax {
+	old := before.Inbox.From(sender)
+	needed, batch := outbox.Next(e.runner.addressOf(e.Key), old.IDs)
+	entry := mailbox.InboxEntry{Sender: sender, IDs: needed}
+	if before.Inbox.With(entry).Size() >= mailbox.InboxBytesMax {
 		e.runner.deliverer.prune(e, before.Inbox)
 		if len(needed) == 0 {
 			return r, errInboxFull
 		}
 		batch = nil // the answer lets this sender make room
 	}
+	if len(batch) > 0 && batch[0].IsAlone {
+		entry.Begun = batch[0].ID
+		if old.Begun == entry.Begun {
+			entry.Attempt = old.Attempt
+		}
+		if entry.Attempt.Host != e.runner.host.id {
+			return e.runner.host.beginMessageAttempt(entry, before)
+		}
+	}
+	return e.handleBatch(ctx, t, batch, entry, before)
+}
 
-	answer := deliveryAnswer{Handled: needed}
+// beginMessageAttempt returns the record with the next attempt for the message entry.Begun. While the
+// delay of the last attempt lasts, it refuses the message instead.
+func (h *Host) beginMessageAttempt(entry mailbox.InboxEntry, before entityRecord) (r callResult, err error) {
 	r.next = before
+	answer := deliveryAnswer{Handled: entry.IDs}
+	last := attempt(entry.Attempt)
+	if delay := h.delayAfter(last); delay > 0 {
+		answer.Refused = entry.Begun
+		answer.Error = fmt.Sprintf("the handler may have crashed its member (%d times), and runs again in %v",
+			last.Count, delay.Round(time.Second))
+	} else {
+		entry.Attempt = mailbox.Attempt(h.nextAttempt(last))
+		r.next.Inbox = before.Inbox.With(entry)
+		r.needsWrite = true
+		r.answer.Code = attemptStored
+	}
+	r.answer.Body, err = json.Marshal(answer)
+	return r, err
+}
+
+// handleBatch handles the messages of the delivery t, until one fails. The entry is their sender's.
+func (e *entity) handleBatch(
+	ctx context.Context, t *queuedCall, batch mailbox.Outbox, entry mailbox.InboxEntry, before entityRecord,
+) (r callResult, err error) {
+	answer := deliveryAnswer{Handled: entry.IDs}
+	r.next = before
+	r.needsWrite = entry.Begun != "" // even a failure ends the attempt
 	began := clock.Now()
 	for _, m := range batch {
-		next, failure := e.handleMessage(ctx, sender.From, m, r.next)
+		next, failure := e.handleMessage(ctx, entry.From, m, r.next)
 		if failure != nil {
 			answer.Refused = m.ID
 			answer.Error = failure.Error()
@@ -124,7 +162,7 @@ func (e *entity) receive(ctx context.Context, t *queuedCall, before entityRecord
 		}
 	}
 	if r.needsWrite {
-		r.next.Inbox = before.Inbox.With(sender, answer.Handled)
+		r.next.Inbox = before.Inbox.With(mailbox.InboxEntry{Sender: entry.Sender, IDs: answer.Handled})
 	}
 	r.answer.Body, err = json.Marshal(answer)
 	return r, err

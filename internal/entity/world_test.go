@@ -47,9 +47,8 @@ type world struct {
 	log        eventLog
 
 	hasOldMember atomic.Bool
-	// losesDeliveries makes deliveries of messages end as if their member had died. lostDeliveries counts those.
+	// losesDeliveries makes deliveries of messages end as if their member had died.
 	losesDeliveries atomic.Bool
-	lostDeliveries  atomic.Int32
 }
 
 // testMember implements Router.
@@ -139,7 +138,6 @@ func (r *router) firstFor(key string) int {
 
 func (r *router) Call(ctx context.Context, call replica.Call) (replica.CallAnswer, error) {
 	if call.Target == replica.TargetMessages && r.w.losesDeliveries.Load() {
-		r.w.lostDeliveries.Add(1)
 		return replica.CallAnswer{}, &replica.Error{Kind: replica.KindUnknown, MaybeApplied: true}
 	}
 	if r.w.latency != nil {

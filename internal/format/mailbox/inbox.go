@@ -15,7 +15,19 @@ type Sender struct {
 // InboxEntry has the ids of the messages that an entity has handled for one sender.
 type InboxEntry struct {
 	Sender
-	IDs []string `json:"ids"`
+	IDs []string `json:"ids,omitempty"`
+	// Begun is the id of a further message whose handler has begun, and has stored no outcome.
+	Begun   string  `json:"begun,omitempty"`
+	Attempt Attempt `json:"attempt,omitzero"`
+}
+
+// Attempt is the stored delay of a handler that may crash its member. It has the same fields as that of
+// a timer, which internal/entity/attempt.go describes.
+type Attempt struct {
+	Count   int    `json:"count"`
+	Host    uint64 `json:"host"`
+	Began   int64  `json:"began"`
+	RetryAt int64  `json:"retry_at"`
 }
 
 // Inbox is an entity's memory of the messages that it has handled.
@@ -23,33 +35,43 @@ type InboxEntry struct {
 // Invariant: it has the id of every handled message that is still in its sender's outbox.
 type Inbox []InboxEntry
 
-// From returns the ids of the given sender.
-func (in Inbox) From(s Sender) []string {
+// From returns the entry of the given sender, which may be empty.
+func (in Inbox) From(s Sender) InboxEntry {
 	for _, entry := range in {
 		if entry.Sender == s {
-			return entry.IDs
+			return entry
 		}
 	}
-	return nil
+	return InboxEntry{Sender: s}
 }
 
-// With returns the inbox with ids in place of the sender's present ones.
-func (in Inbox) With(s Sender, ids []string) Inbox {
-	in = slices.DeleteFunc(slices.Clone(in), func(entry InboxEntry) bool { return entry.Sender == s })
-	if len(ids) == 0 {
+// With returns the inbox with the given entry in place of its sender's present one.
+func (in Inbox) With(entry InboxEntry) Inbox {
+	in = slices.DeleteFunc(slices.Clone(in), func(old InboxEntry) bool { return old.Sender == entry.Sender })
+	if len(entry.IDs) == 0 && entry.Begun == "" {
 		return in
 	}
-	return append(in, InboxEntry{s, ids})
+	return append(in, entry)
 }
 
-// Without returns the inbox without the given ids of a sender.
-func (in Inbox) Without(s Sender, ids []string) Inbox { return in.With(s, except(in.From(s), ids)) }
+// Without returns the inbox without anything about the given messages of a sender.
+func (in Inbox) Without(s Sender, ids []string) Inbox {
+	entry := in.From(s)
+	entry.IDs = except(entry.IDs, ids)
+	if slices.Contains(ids, entry.Begun) {
+		entry = InboxEntry{Sender: s, IDs: entry.IDs}
+	}
+	return in.With(entry)
+}
 
 // Size returns about how many bytes the encoded inbox has.
 func (in Inbox) Size() (bytes int) {
-	const entryOverhead, idBytes = 40, 35
+	const entryOverhead, idBytes, attemptBytes = 40, 35, 140
 	for _, entry := range in {
 		bytes += entryOverhead + len(entry.BucketType) + len(entry.From.String()) + idBytes*len(entry.IDs)
+		if entry.Begun != "" {
+			bytes += attemptBytes
+		}
 	}
 	return bytes
 }

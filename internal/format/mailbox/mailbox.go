@@ -60,8 +60,9 @@ func (b *Mailbox) ApplyRemovals() {
 func (b Mailbox) MergedWith(later Mailbox) Mailbox {
 	b.Outbox = slices.Concat(b.Outbox, later.Outbox.Without(b.Outbox.IDs()))
 	for _, entry := range later.Inbox {
-		known := b.Inbox.From(entry.Sender)
-		b.Inbox = b.Inbox.With(entry.Sender, slices.Concat(known, except(entry.IDs, known)))
+		known := b.Inbox.From(entry.Sender).IDs
+		entry.IDs = slices.Concat(known, except(entry.IDs, known))
+		b.Inbox = b.Inbox.With(entry)
 	}
 	return b
 }

@@ -34,10 +34,10 @@ type Message struct {
 
 	// RetryAt is when the delivery is tried again. It counts only for a receiver's first message.
 	RetryAt int64 `json:"retry_at"`
-	// Unanswered counts the retries that have begun and got no answer. Each may have crashed a member.
-	Unanswered int `json:"unanswered,omitempty"`
-	// IsAlone is true if the message was in a batch that failed. It is then delivered by itself, so
-	// that only the culprit fails again.
+	// Retries counts the deliveries that began with this message, without the first.
+	Retries int `json:"retries,omitempty"`
+	// IsAlone is true if the message was in a batch that failed, perhaps by a crash. It is then handled
+	// by itself, and only after its receiver has stored an Attempt.
 	IsAlone bool `json:"alone,omitempty"`
 	// Error says why the last attempt has failed.
 	Error string `json:"error,omitempty"`
@@ -139,7 +139,7 @@ func (o Outbox) Retrying(to Address, retryAt int64) Outbox {
 			continue
 		}
 		if marked == 0 {
-			o[i].Unanswered++
+			o[i].Retries++
 		}
 		o[i].IsAlone = true
 		marked++
@@ -147,8 +147,7 @@ func (o Outbox) Retrying(to Address, retryAt int64) Outbox {
 	return o
 }
 
-// Failed returns o after an attempt to deliver a message was answered with an error. The attempt
-// has crashed no member, so the delay that Retrying has stored is replaced by retryAt.
+// Failed returns o with the cause for which a message was not delivered, and the time of its retry.
 func (o Outbox) Failed(id, cause string, retryAt int64) Outbox {
 	i := slices.IndexFunc(o, func(m Message) bool { return m.ID == id })
 	if i < 0 {
@@ -165,7 +164,6 @@ func (o Outbox) Failed(id, cause string, retryAt int64) Outbox {
 	}
 	o = slices.Clone(o)
 	o[i].Error = cause[:min(len(cause), errorBytesMax)]
-	o[i].Unanswered = max(o[i].Unanswered-1, 0)
 	o[i].RetryAt = retryAt
 	return o
 }
@@ -175,12 +173,12 @@ const errorOmitted = "failed"
 
 // ReadyAfter returns the messages whose delivery begins when o is stored in place of before: those
 // that have become their receiver's first, and those whose retry o records. So a delivery that
-// crashes a member is only repeated after a delay has been stored.
+// crashes a member is only repeated with Message.IsAlone set.
 func (o Outbox) ReadyAfter(before Outbox) (ready Outbox) {
 	old := before.Heads()
 	for to, m := range o.Heads() {
 		isNew := old[to].ID != m.ID && m.Error == ""
-		isRetry := old[to].ID == m.ID && m.Unanswered > old[to].Unanswered
+		isRetry := old[to].ID == m.ID && m.Retries > old[to].Retries
 		if isNew || isRetry {
 			ready = append(ready, m)
 		}

@@ -176,7 +176,7 @@ func (m model) steps(from *state, yield func(label, *state)) {
 	})
 	step(from.prunable != "", "pruning writes", func(s *state) {
 		inbox := mailbox.Inbox{{Sender: sender, IDs: s.inbox.list()}}
-		s.inbox = idsOf(inbox.Without(sender, s.prunable.list()).From(sender))
+		s.inbox = idsOf(inbox.Without(sender, s.prunable.list()).From(sender).IDs)
 		if m.bug == forgetsAll {
 			s.inbox = ""
 		}

@@ -45,7 +45,7 @@ for a removal also one to write it.`,
 			Use:   "show SERVICE KEY",
 			Short: "List an entity's timers and unsent messages",
 			Long: `show lists the timers in the order in which they fire, and the messages in the order in
-which they were sent. "unfinished" counts the attempts that are still running, or during
+which they were sent. "unfinished" counts a timer's runs that are still running, or during
 which a member has died. Each of them delays the next attempt more.
 
 With "-o json" it prints an object: timers, messages (with their whole arguments), and

@@ -31,7 +31,7 @@ type shownMessage struct {
 	Sent     string          `json:"sent"`
 	// NextAttempt is empty if the message waits for an earlier one.
 	NextAttempt string `json:"next_attempt,omitempty"`
-	Unfinished  int    `json:"unfinished"`
+	Retries     int    `json:"retries"`
 	Error       string `json:"error,omitempty"`
 }
 
@@ -44,13 +44,13 @@ func (e *storedEntity) describeTimer(name string) shownTimer {
 
 func describeMessage(m mailbox.Message) shownMessage {
 	return shownMessage{
-		ID:         m.ID,
-		To:         m.To.String(),
-		Name:       m.Name,
-		Argument:   m.Body,
-		Sent:       timeOf(m.SentAt),
-		Unfinished: m.Unanswered,
-		Error:      m.Error,
+		ID:       m.ID,
+		To:       m.To.String(),
+		Name:     m.Name,
+		Argument: m.Body,
+		Sent:     timeOf(m.SentAt),
+		Retries:  m.Retries,
+		Error:    m.Error,
 	}
 }
 
@@ -101,8 +101,8 @@ func printMessages(w io.Writer, messages []shownMessage) {
 	for _, m := range messages {
 		rows = append(rows, []string{
 			printing.Name(m.ID), printing.Name(m.To), printing.Name(m.Name), m.Sent,
-			cmp.Or(m.NextAttempt, "-"), strconv.Itoa(m.Unfinished), printing.OneLine(m.Error),
+			cmp.Or(m.NextAttempt, "-"), strconv.Itoa(m.Retries), printing.OneLine(m.Error),
 		})
 	}
-	printing.Table(w, []string{"id", "to", "message", "sent", "next attempt", "unfinished>", "last error"}, rows)
+	printing.Table(w, []string{"id", "to", "message", "sent", "next attempt", "retries>", "last error"}, rows)
 }
