@@ -14,5 +14,5 @@ func ExampleDecodeState() {
 	// Output:
 	// {70} true <nil>
 	// {0} false <nil>
-	// {0} false decoding entity record: the value has the format 0, and this release reads 1
+	// {0} false decoding entity record: the value has the format 0, and this release reads 1 and 2
 }
