@@ -137,7 +137,7 @@ func (t *transaction) statesAfter(
 				s.Expiry = 0 // only the key's leader knows it
 			}
 			s.State = &causal.State{Version: versionAt(op.Key)}
-			s.Tombstone = s.Tombstone || s.Expired(t.TimeReached().UnixMilli())
+			s.Tombstone = s.Tombstone || s.Expired(t.began)
 			written[op.Key] = &s
 		}
 		s := written[op.Key]

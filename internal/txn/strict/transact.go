@@ -13,6 +13,9 @@ type transaction struct {
 	txnHost
 	request *Request
 	keys    []replica.Key // the request's distinct keys, primary key first
+	// began is when the transaction began, in Unix milliseconds. It sees those of its own writes that
+	// had not expired then, however long it waits for its locks.
+	began int64
 	// verdicts holds the answer to each lock request of the current attempt that was granted or
 	// rejected.
 	verdicts map[replica.Key]replica.StepAnswer
@@ -25,7 +28,7 @@ type transaction struct {
 // Transact succeeds only once all keys hold their new values. Listings, indexes, change feeds and
 // backups therefore see every acknowledged transaction without having to inspect locks.
 func Transact(m Member, r *Request) (Result, error) {
-	t := &transaction{txnHost: txnHost{m}, request: r, keys: r.Keys()}
+	t := &transaction{txnHost: txnHost{m}, request: r, keys: r.Keys(), began: m.TimeReached().UnixMilli()}
 	if !r.isWritten(t.keys[0]) {
 		if result, isSnapshot, err := t.snapshot(); isSnapshot || err != nil {
 			return result, err
