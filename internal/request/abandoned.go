@@ -43,7 +43,11 @@ func (c *call) checkNotAbandoned() error {
 	if p.Length >= c.timeout() {
 		return Abandoned(p)
 	}
-	if isWaiting := clock.Sleep(c.ctx, hangUpsWithin-time.Since(p.Ended)); !isWaiting {
+	wait := hangUpsWithin
+	if c.pipeline != nil { // its calls are checked one after the other, so they share one wait
+		wait -= time.Since(p.Ended)
+	}
+	if isWaiting := clock.Sleep(c.ctx, wait); !isWaiting {
 		return Abandoned(p)
 	}
 	return nil
