@@ -119,7 +119,14 @@ func (s schemaRegistry) response(a responseSpec) schema {
 	return response
 }
 
-func (s schemaRegistry) content(content any) schema {
+// patchContent has the media types of a patch. It is no map, because their order matters: generated
+// clients use the first, and programs of earlier releases send merge patches with them.
+type patchContent struct {
+	MergePatch schema `json:"application/merge-patch+json"`
+	JSONPatch  schema `json:"application/json-patch+json"`
+}
+
+func (s schemaRegistry) content(content any) any {
 	media, form := anyJSON, schema{}
 	switch m, isMedia := content.(mediaType); {
 	case !isMedia:
@@ -128,9 +135,9 @@ func (s schemaRegistry) content(content any) schema {
 		media, form = m, text
 	case m == mergePatch: // the route takes both kinds of patches
 		object := schema{"type": "object", "additionalProperties": schema{"nullable": true}}
-		return schema{
-			string(mergePatch): schema{"schema": object},
-			string(jsonPatch):  schema{"schema": schema{"type": "array", "items": object}},
+		return patchContent{
+			MergePatch: schema{"schema": object},
+			JSONPatch:  schema{"schema": schema{"type": "array", "items": object}},
 		}
 	case m != anyJSON:
 		media, form = m, schema{"type": "string", "format": "binary"}
