@@ -127,7 +127,13 @@ func (t *trial) trouble(p problem, health *ringdv1.HealthResponse) error {
 // waitForMetric waits until a member's ringd_alarm_active for the alarm matches the regular expression value.
 func (t *trial) waitForMetric(member string, a alarm, value string) {
 	t.Helper()
-	want := regexp.MustCompile(`(?m)^ringd_alarm_active\{alarm="` + a.name + `",severity="\w+"\} ` + value + `$`)
+	t.waitForLine(member, `ringd_alarm_active\{alarm="`+a.name+`",severity="\w+"\} `+value)
+}
+
+// waitForLine waits until a line of a member's metrics matches a regular expression.
+func (t *trial) waitForLine(member, line string) {
+	t.Helper()
+	want := regexp.MustCompile(`(?m)^` + line + `$`)
 	slowly(time.Minute).For(t.T, "the metrics of "+member, func(ctx context.Context) error {
 		metrics, err := t.client.Metrics(ctx, &ringdv1.Member{Name: member, HttpAddress: t.member(member).At.HTTP})
 		if err == nil && !want.MatchString(metrics) {

@@ -27,6 +27,7 @@ func faultyHandlers(t *trial) {
 			}
 		},
 		mend: func() {
+			t.waitForLine("m0", `ringd_service_problems\{alarm="handler_stuck",service="jobs"\} 1`)
 			wait.For(t.T, "the release", func(ctx context.Context) error { return call(ctx, "carol", "release") })
 		},
 		raises: []alarm{
