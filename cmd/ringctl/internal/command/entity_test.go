@@ -3,6 +3,7 @@ package command
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/service"
 )
 
@@ -61,15 +63,13 @@ func (p *payments) pay(amount string) {
 // awaitOutput repeats a command until it prints the given text.
 func (p *payments) awaitOutput(text, line string) {
 	p.t.Helper()
-	for began := time.Now(); ; time.Sleep(200 * time.Millisecond) {
-		out := p.ok(words(line)...)
-		if strings.Contains(out, text) {
-			return
+	limits := wait.Limits{Within: patient + time.Minute, Every: 200 * time.Millisecond}
+	limits.For(p.t, line, func(context.Context) error {
+		if out := p.ok(words(line)...); !strings.Contains(out, text) {
+			return fmt.Errorf("it does not print %q:\n%s", text, out)
 		}
-		if time.Since(began) > patient+time.Minute {
-			p.t.Fatalf("%s does not print %q:\n%s", line, text, out)
-		}
-	}
+		return nil
+	})
 }
 
 // endsWith checks the balances once all messages are delivered.
