@@ -153,20 +153,26 @@ func TestSalvage(t *testing.T) {
 		}
 		return err
 	})
-	for _, key := range own {
-		o, err := lone.Get(within(t), key)
-		switch {
-		case key == broken:
-			if !errors.Is(err, client.ErrNotFound) {
-				t.Errorf("the damaged one: %v", err)
+	// That total includes hints for the deletions, so salvaged objects may still be on their way.
+	wait.For(t, "the salvaged keys to be back", func(ctx context.Context) error {
+		for _, key := range own {
+			if key == broken {
+				continue
 			}
-		case err != nil:
-			t.Errorf("%s: %v", key, err)
-		case key == beside && len(o.Siblings) != 2:
-			t.Errorf("%s has %d siblings", key, len(o.Siblings))
-		case key != beside && (len(o.Siblings) != 1 || !bytes.Equal(o.Siblings[0].Value, value(key))):
-			t.Errorf("%s has %d siblings, or another value", key, len(o.Siblings))
+			o, err := lone.Get(ctx, key)
+			switch {
+			case err != nil:
+				return err
+			case key == beside && len(o.Siblings) != 2:
+				return fmt.Errorf("%s has %d siblings", key, len(o.Siblings))
+			case key != beside && (len(o.Siblings) != 1 || !bytes.Equal(o.Siblings[0].Value, value(key))):
+				return fmt.Errorf("%s has %d siblings, or another value", key, len(o.Siblings))
+			}
 		}
+		return nil
+	})
+	if _, err := lone.Get(within(t), broken); !errors.Is(err, client.ErrNotFound) {
+		t.Errorf("the damaged one: %v", err)
 	}
 	every(t, 0, 20, func(ctx context.Context, key string) error {
 		if o, err := three.Get(ctx, key); !errors.Is(err, client.ErrNotFound) {
