@@ -70,6 +70,9 @@ func awaitWakeUp(ctx context.Context, t *queuedCall, isDuplicate bool) error {
 	for {
 		select {
 		case <-t.done:
+			if isDuplicate {
+				return nil // otherwise one failure would be reported twice
+			}
 			return t.err
 		case <-ctx.Done():
 			return errNotEnded(ctx)
