@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/format/mailbox"
 	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/replica"
 )
@@ -19,33 +20,20 @@ const (
 	crashDelayMax    = time.Hour
 )
 
-// attempt says that a handler has begun. It is stored before the handler runs, and removed with the
-// handler's outcome. So a stored attempt is either in progress, or has lost its member.
-type attempt struct {
-	// Count is the number of attempts in a row that have stored no outcome, including this one.
-	Count int `json:"count"`
-	// Host is the Host.id of the member that has begun the attempt.
-	Host uint64 `json:"host"`
-	// Began is when this attempt began, and RetryAt is when the next one may. Both are in Unix
-	// milliseconds.
-	Began   int64 `json:"began"`
-	RetryAt int64 `json:"retry_at"`
-}
-
 // nextAttempt returns the attempt that follows last, which may be zero. Jitter makes the delay up to
 // twice as long, so that the handlers which one crash has interrupted don't run together again.
-func (h *Host) nextAttempt(last attempt) attempt {
+func (h *Host) nextAttempt(last mailbox.Attempt) mailbox.Attempt {
 	delay := crashDelayMin
 	for i := 0; i < last.Count && delay < crashDelayMax; i++ {
 		delay = min(delay*crashDelayFactor, crashDelayMax)
 	}
 	delay += time.Duration(h.random() % uint64(delay))
 	now := h.earliest()
-	return attempt{Count: last.Count + 1, Host: h.id, Began: now, RetryAt: now + delay.Milliseconds()}
+	return mailbox.Attempt{Count: last.Count + 1, Host: h.id, Began: now, RetryAt: now + delay.Milliseconds()}
 }
 
 // delayAfter returns how much longer a timer has to wait because of its last attempt, which may be zero.
-func (h *Host) delayAfter(last attempt) time.Duration {
+func (h *Host) delayAfter(last mailbox.Attempt) time.Duration {
 	if last.Count == 0 || last.Host == h.id { // this process has not crashed: only the outcome's write has failed
 		return 0
 	}
@@ -65,7 +53,7 @@ func (e *entity) beginAttempt(ctx context.Context, timer string) error {
 		return nil
 	}
 	next := e.record
-	next.Attempts = make(map[string]attempt)
+	next.Attempts = make(map[string]mailbox.Attempt)
 	maps.Copy(next.Attempts, e.record.Attempts)
 	next.Attempts[timer] = h.nextAttempt(last)
 	err := e.store(ctx, next)

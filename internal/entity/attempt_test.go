@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/format/mailbox"
 	"github.com/ringd/ringd/internal/monitor/reading"
 )
 
@@ -103,7 +104,7 @@ func TestTheDelayOfATimerEnds(t *testing.T) {
 
 func TestTheDelayOfATimerIsBounded(t *testing.T) {
 	withMember(t, func(w *world) {
-		a := w.members[0].Load().nextAttempt(attempt{Count: 1000})
+		a := w.members[0].Load().nextAttempt(mailbox.Attempt{Count: 1000})
 		if delay := time.Duration(a.RetryAt-now()) * time.Millisecond; delay < time.Hour || delay > 2*time.Hour {
 			t.Errorf("the delay is %v", delay)
 		}

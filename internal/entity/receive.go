@@ -117,13 +117,13 @@ func (e *entity) receive(ctx context.Context, t *queuedCall, before entityRecord
 func (h *Host) beginMessageAttempt(entry mailbox.InboxEntry, before entityRecord) (r callResult, err error) {
 	r.next = before
 	answer := deliveryAnswer{Handled: entry.IDs}
-	last := attempt(entry.Attempt)
+	last := entry.Attempt
 	if delay := h.delayAfter(last); delay > 0 {
 		answer.Refused = entry.Begun
 		answer.Error = fmt.Sprintf("the handler may have crashed its member (%d times), and runs again in %v",
 			last.Count, delay.Round(time.Second))
 	} else {
-		entry.Attempt = mailbox.Attempt(h.nextAttempt(last))
+		entry.Attempt = h.nextAttempt(last)
 		r.next.Inbox = before.Inbox.With(entry)
 		r.needsWrite = true
 		r.answer.Code = attemptStored

@@ -23,7 +23,7 @@ type entityRecord struct {
 	// it is repaired.
 	Wake wakeUpEntry `json:"wake,omitzero"`
 	// Attempts has the overdue timers whose handlers have begun and have stored no outcome, by name.
-	Attempts map[string]attempt `json:"attempts,omitempty"`
+	Attempts map[string]mailbox.Attempt `json:"attempts,omitempty"`
 	dedupLog
 	mailbox.Mailbox
 }

@@ -21,13 +21,17 @@ type InboxEntry struct {
 	Attempt Attempt `json:"attempt,omitzero"`
 }
 
-// Attempt is the stored delay of a handler that may crash its member. It has the same fields as that of
-// a timer, which internal/entity/attempt.go describes.
+// Attempt says that the handler of a message or a timer has begun. It is stored before the handler
+// runs, and removed with its outcome. So a stored attempt is either in progress, or has lost its member.
 type Attempt struct {
-	Count   int    `json:"count"`
-	Host    uint64 `json:"host"`
-	Began   int64  `json:"began"`
-	RetryAt int64  `json:"retry_at"`
+	// Count is the number of attempts in a row that have stored no outcome, including this one.
+	Count int `json:"count"`
+	// Host identifies the process that has begun the attempt.
+	Host uint64 `json:"host"`
+	// Began is when this attempt began, and RetryAt is when the next one may. Both are in Unix
+	// milliseconds.
+	Began   int64 `json:"began"`
+	RetryAt int64 `json:"retry_at"`
 }
 
 // Inbox is an entity's memory of the messages that it has handled.
