@@ -54,7 +54,7 @@ var causality = []Plant{
 			Old:  "if !hmac.Equal(k.appendMAC(space[:0], bucketType, bucket, key, body), tag) {",
 			New:  "if _ = space; len(tag) == 0 {",
 		}},
-		Simulated: &Simulated{Soon: true, Seed: 3127, Violations: []string{"which was acknowledged or read", stale, counted}},
+		Simulated: &Simulated{Soon: true, Seed: 3128, Violations: []string{"which was acknowledged or read", stale, counted}},
 	},
 	{
 		Name:    "context-of-a-put-covers-what-was-not-read",
@@ -86,7 +86,7 @@ var causality = []Plant{
 			Old:  "if r.isClean && h.group.config.Proven && r.startCount+1 == h.group.config.StartCount {",
 			New:  "if r.actor != 0 {",
 		}},
-		Simulated: &Simulated{Soon: true, Seed: 3127, Violations: []string{"names two writes", counted}},
+		Simulated: &Simulated{Soon: true, Seed: 3134, Violations: []string{"names two writes", counted}},
 	},
 	{
 		Name:    "retry-of-a-write-counts-twice",

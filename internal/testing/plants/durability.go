@@ -20,7 +20,7 @@ var durability = []Plant{
 		},
 		// Acknowledged with w=1 by an owner that then lost it: the value, or that there
 		// ever was one, is missing in the end.
-		Simulated: &Simulated{Soon: true, Seed: 82, Violations: []string{"which was acknowledged or read", "lost some of what clients were told", stale, counted}},
+		Simulated: &Simulated{Soon: true, Seed: 100, Violations: []string{"which was acknowledged or read", "lost some of what clients were told", stale, counted}},
 	},
 	{
 		Name:    "read-answered-before-fsync",

@@ -30,7 +30,7 @@ var quorums = []Plant{
 `,
 			},
 		},
-		Simulated: &Simulated{Soon: true, Seed: 3443, Violations: []string{stale, counted}},
+		Simulated: &Simulated{Soon: true, Seed: 3445, Violations: []string{stale, counted}},
 	},
 	{
 		Name:    "majority-read-counts-a-fallback",
@@ -64,7 +64,7 @@ var quorums = []Plant{
 			Old:  "maybe := f.mayBeApplied()",
 			New:  "maybe := f.maybe",
 		}},
-		Simulated: &Simulated{Soon: true, Strict: true, Seed: 42, Violations: []string{"refused as certainly not applied", "not linearizable"}},
+		Simulated: &Simulated{Soon: true, Strict: true, Seed: 76, Violations: []string{"refused as certainly not applied", "not linearizable"}},
 	},
 	{
 		Name:    "epoch-not-checked",

@@ -11,7 +11,7 @@ var readers = []Plant{
 			Old:  `!mine(s) && !c.Covers(s.Dot)`,
 			New:  `!mine(s) && !c.Dots().Covers(s.Dot)`,
 		}},
-		Simulated: &Simulated{Soon: true, Seed: 37, Violations: []string{"which was acknowledged or read", counted}},
+		Simulated: &Simulated{Soon: true, Seed: 39, Violations: []string{"which was acknowledged or read", counted}},
 	},
 	{
 		Name:    "denies-write-on-its-way-to-disk",
@@ -58,7 +58,7 @@ var readers = []Plant{
 			Old:  `f.keys = f.keys[len(a.Objects):]`,
 			New:  `f.keys = f.keys[len(asked):]`,
 		}},
-		Simulated: &Simulated{Soon: true, Seed: 1798225401003602, Violations: []string{stale, counted}},
+		Simulated: &Simulated{Soon: true, Seed: 1798225401003640, Violations: []string{stale, counted}},
 		Tested:    &Tested{Package: "./handoff", Test: "TestExchangeOfMoreThanOneAnswerHolds"},
 	},
 	{

@@ -14,7 +14,7 @@ var strict = []Plant{
 			Old:  "p.answerAfter(s.DiskKey, replica.Promise{",
 			New:  "p.answerNow(replica.Promise{",
 		}},
-		Simulated: &Simulated{Soon: true, Strict: true, Seed: 134, Violations: unordered},
+		Simulated: &Simulated{Soon: true, Strict: true, Seed: 140, Violations: unordered},
 	},
 	{
 		Name:    "vote-for-an-older-ring",
@@ -29,7 +29,7 @@ var strict = []Plant{
 		}
 `,
 		}},
-		Simulated: &Simulated{Soon: true, Strict: true, Seed: 174, Violations: unordered},
+		Simulated: &Simulated{Soon: true, Strict: true, Seed: 193, Violations: unordered},
 	},
 	{
 		Name:    "rebuilt-owner-votes-too-early",
@@ -46,7 +46,7 @@ var strict = []Plant{
 				New:  "if err := cmp.Or(p.ownership.checkComplete(), p.x.checkKnowsHome(k.Type)); err != nil && !p.ownership.role().Move.Rebuild {",
 			},
 		},
-		Simulated: &Simulated{Soon: true, Strict: true, Seed: 91, Violations: unordered},
+		Simulated: &Simulated{Soon: true, Strict: true, Seed: 157, Violations: unordered},
 	},
 	{
 		Name:    "read-without-a-majority",
