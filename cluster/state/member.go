@@ -122,7 +122,7 @@ func (s *State) addMember(m Member) error {
 		return err
 	}
 	if old, ok := s.MemberNamed(m.Name); ok && old.ID != m.ID {
-		return replica.ReasonNameTaken.Errorf("the name %q belongs to member %v: a member whose data directory was lost is a new one and needs another name", m.Name, old.ID)
+		return replica.ReasonNameTaken.Errorf("the name %q belongs to member %v: a member whose data directory was lost is a new one and needs another name (docs/members.md#replacing-a-dead-node)", m.Name, old.ID)
 	}
 	if old, ok := s.Members[m.ID]; ok {
 		if old.Name != m.Name {

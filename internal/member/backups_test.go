@@ -58,6 +58,21 @@ func TestAPodStartsWithABrokenBackupSecret(t *testing.T) {
 	})
 }
 
+func TestAMemberWarnsOfAMistypedBackupLocation(t *testing.T) {
+	t.Parallel()
+	c := configOf(t, "a")
+	c.BackupTo = filepath.Join(t.TempDir(), "mistyped")
+	c.BackupKeyFile = newBackupKey(t)
+	m := startConfig(t, c)
+	wait.For(t, "the warning", func(ctx context.Context) error {
+		r, err := m.Client().Monitor().Events(ctx, new(ringdv1.EventsRequest))
+		if err == nil && !strings.Contains(r.String(), "backup_location_unusable") {
+			err = fmt.Errorf("the events are %v", r)
+		}
+		return err
+	})
+}
+
 // Accounts are on. Member a stores the data, and has a wrong key. Member b has the right one, and stores nothing.
 func TestScheduledBackups(t *testing.T) {
 	t.Parallel()

@@ -9,4 +9,7 @@ var (
 	BackupsRemoved    = info("backups_removed", "backups that backup_keep no longer needs were removed")
 	BackupsNotRemoved = warning("backups_not_removed", "the new backup is good, but old ones could not be removed")
 	BackupHintsLeft   = info("backup_hints_left", "a backup may lack writes that only hints or unreachable members have")
+
+	BackupLocationUnusable = warning("backup_location_unusable",
+		"this member can't use its backup location: compare its backup settings with those of the other members")
 )

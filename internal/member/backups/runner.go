@@ -42,6 +42,7 @@ func (s *Service) Run(ctx context.Context, c *client.Client) {
 	if !s.hasVault() {
 		return
 	}
+	go s.config.warnOfUnusableLocation(ctx) // not awaited, because a mount may hang
 	var last *backupRun
 	clock.Every(ctx, stepEvery, func() {
 		if b := s.config.Node.State().Backups; b.Runner == s.config.Self {

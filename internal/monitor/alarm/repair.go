@@ -88,12 +88,13 @@ var repairRules = []*Rule{
 		RaiseAfter: 2 * time.Minute,
 		Unbroken:   true,
 		ClearAfter: 10 * time.Second,
-		Action:     "Fix the member that the move waits for, or cancel the moves.",
+		Action:     "Fix or remove the member that the move waits for, or cancel the moves.",
 		Steps: []Step{
 			{
 				"Check that the old and the new owner both run. The alarm's detail names them, and has the last error.",
 				"ringd_peer_up",
 			},
+			{"If one of them is permanently lost, run `ringctl remove NAME`, and then `ringctl commit`.", "ringd_peer_up"},
 			{"Check that the new owner's disk has free space.", "ringd_disk_full"},
 			{"Check that there is a leader. Without one, a move can't end.", "ringd_raft_has_leader"},
 			{"If `transfer_rate` is very low, raise it with `ringctl settings set`.", "ringd_moved_bytes_total"},

@@ -167,6 +167,31 @@ func TestWait(t *testing.T) {
 	}
 }
 
+func TestWaitNamesADeadMemberThatIsLeaving(t *testing.T) {
+	s := start(t)
+	s.cluster.SetMembership(fakecluster.Membership{
+		Plan:  &ringdv1.PlanResponse{},
+		Moves: []*ringdv1.Moves{{Total: 9}},
+		Change: func(all []*ringdv1.Member) {
+			all[0].State = "leaving"
+			all[0].Liveness = ringdv1.Member_DEAD
+		},
+	})
+	const advice = `run "ringctl remove node0" and commit`
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	shown := newAnnouncer("moves: 0 of 9 done")
+	s.errOut = shown
+	go func() {
+		<-shown.seen
+		cancel()
+	}()
+	s.runContext(ctx, "commit", "--wait", "--every", "10ms")
+	if !strings.Contains(shown.String(), advice) {
+		t.Errorf("the progress lacks the advice: %s", shown.String())
+	}
+}
+
 func TestStatusOfMoves(t *testing.T) {
 	s := start(t)
 	moves := &ringdv1.Moves{Total: 40, Done: 25}

@@ -39,7 +39,7 @@ func checkNoCommand(cmd *cobra.Command, args []string) error {
 	isOtherCommand := slices.Contains(slices.Concat(reservedWords, otherCommands), strings.ToLower(word)) ||
 		resembles(word, "restore")
 	if slices.Contains(reservedWords, word) || (isNew && isOtherCommand) {
-		return exit.Usagef(`%q is not a command of backup: "ringctl backup list" lists backups, "ringctl backup --help" has the other commands, and ./%[1]s names a directory`, word)
+		return exit.Usagef(`%q is not a command of backup: "ringctl backup list" lists backups, "ringctl restore" restores one, "ringctl backup --help" has the other commands, and ./%[1]s names a directory`, word)
 	}
 	if len(args) != 2 {
 		return nil

@@ -75,7 +75,7 @@ func waitForMoves(ctx context.Context, ctl *cli.Session, c *client.Client, every
 		case err == nil && s.GetMoves().GetTotal() == 0:
 			return nil
 		case err == nil:
-			head = "moves: " + movesText(s.GetMoves())
+			head = "moves: " + movesText(s.GetMoves()) + deadLeaverAdvice(s)
 		case ctx.Err() == nil && (errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrUnknown)):
 			head = "no member answers; asking again"
 		case ctx.Err() == nil:
@@ -103,4 +103,15 @@ func waitForMoves(ctx context.Context, ctl *cli.Session, c *client.Client, every
 				"interrupted; the moves continue")
 		}
 	}
+}
+
+// deadLeaverAdvice returns advice if moves wait for a leaving member that is dead, and otherwise "".
+func deadLeaverAdvice(s *ringdv1.StatusResponse) string {
+	for _, m := range s.GetMembers() {
+		if m.GetState() == "leaving" && m.GetLiveness() == ringdv1.Member_DEAD {
+			return fmt.Sprintf(`; %s is dead: start it, or if it is lost, run "ringctl remove %[1]s" and commit`,
+				printing.Name(m.GetName()))
+		}
+	}
+	return ""
 }
