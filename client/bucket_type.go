@@ -112,6 +112,10 @@ type bucketTypeState struct {
 	unrouted atomic.Uint64
 	// lookup is the pending request for the type's properties, or nil.
 	lookup atomic.Pointer[typeLookup]
+	// readLatency and writeLatency cover the requests that may go around a stalled member. stallTimer
+	// wakes the reads whose answers are late.
+	readLatency, writeLatency latencyMedian
+	stallTimer                sharedTimer
 }
 
 const (

@@ -34,7 +34,12 @@
 // above 16 KiB, batches, calls, and requests about strict keys and data types. So do requests to a
 // bucket type that has a request rate limit, or for which r + w <= n.
 //
-// Two writes of one key may therefore be coordinated by different members. With last-write-wins,
+// A member that has sent nothing for three times the median latency, and at least 2 ms, counts as
+// stalled until it answers. Meanwhile, the requests that may go to any owner go to another one, and
+// reads in flight are sent there too, within Config.HedgeShare. Gets of strict keys do the same, as
+// an exception to the rule above. Writes in flight wait, and so do all writes with last-write-wins.
+//
+// Two writes of one key may be coordinated by different members. With last-write-wins,
 // these members' clocks decide which write wins, unless the second member has already received the
 // first write. A read with [R] of 1 may miss an acknowledged write even while all members are up.
 //

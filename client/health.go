@@ -23,15 +23,34 @@ type memberHealth struct {
 	failures atomic.Int32
 	// lastHeard is when the member last answered anything.
 	lastHeard atomic.Int64
+	// lateAt is when the first answer to a request since lastHeard is late, or 0; see stall.go.
+	lateAt atomic.Int64
 }
 
 // heard records that the member answered.
 func (h *memberHealth) heard(now time.Duration) {
 	h.lastHeard.Store(int64(now))
+	h.lateAt.Store(0)
 	if h.until.Load() != 0 {
 		h.until.Store(0)
 		h.failures.Store(0)
 	}
+}
+
+// expect records that the member should answer by the given time.
+func (h *memberHealth) expect(by time.Duration) {
+	if at := h.lateAt.Load(); at == 0 || int64(by) < at {
+		h.lateAt.CompareAndSwap(at, int64(by))
+	}
+}
+
+// lateBy returns how late the expected answer is, or 0 if none is late.
+func (h *memberHealth) lateBy(now time.Duration) time.Duration {
+	at := time.Duration(h.lateAt.Load())
+	if at == 0 {
+		return 0
+	}
+	return max(now-at, 0)
 }
 
 // failed records that the member did not answer or could not be reached. Many requests fail

@@ -44,6 +44,8 @@ type typeRouting struct {
 	// owners is the number of a partition's owners among which the client may choose: the type's n, or
 	// 0 if requests must go to the first owner.
 	owners int
+	// readers is like owners, for reads that go around a stalled member. Any owner can read a strict key.
+	readers int
 	// byClock is true if the type uses last-write-wins. The client then sends no writes to a second
 	// owner just to compare latencies: consecutive writes are most likely to keep their order if
 	// one member's clock timestamps them all.
@@ -58,10 +60,13 @@ func routingOf(t *ringdv1.BucketType) *typeRouting {
 	//   - The type has a rate limit. Each member enforces it separately, so preferring one member
 	//     would lower the throughput.
 	overlap := ownersIn(t.GetR(), n)+ownersIn(t.GetW(), n) > n
-	if t.GetStrict() || t.GetData() != ringdv1.DataKind_DATA_KIND_NONE || t.GetRequestRate() > 0 || !overlap {
+	if t.GetData() != ringdv1.DataKind_DATA_KIND_NONE || t.GetRequestRate() > 0 || !overlap {
 		n = 0
 	}
-	return &typeRouting{owners: n, byClock: t.GetLastWriteWins()}
+	if t.GetStrict() {
+		return &typeRouting{readers: n, byClock: t.GetLastWriteWins()}
+	}
+	return &typeRouting{owners: n, readers: n, byClock: t.GetLastWriteWins()}
 }
 
 // ownersIn converts count, which may be symbolic, to a number of owners for the replication factor
@@ -95,11 +100,17 @@ type ownerChoice struct {
 	began     time.Duration
 }
 
+// mayChooseOwner reports whether the request may go to any owner, if its bucket type allows that.
+func (d *requestDriver) mayChooseOwner() bool {
+	h := d.head
+	return h.anyOwner && h.size <= preferBytesMax && h.batchErr == nil && !d.c.config.FirstOwner
+}
+
 // prefer chooses the member for the request's first attempt. It returns nil if that attempt should
 // go to the key's first owner.
 func (d *requestDriver) prefer(v *ringView, now time.Duration) *endpoint {
 	h := d.head
-	if !h.anyOwner || h.size > preferBytesMax || h.batchErr != nil || d.c.config.FirstOwner {
+	if !d.mayChooseOwner() {
 		return nil
 	}
 	r := d.c.routing(d.typeState)
@@ -146,16 +157,23 @@ func (e *endpoint) hasFullFrame() bool {
 }
 
 // recordLatency reports the latency and the outcome of the request to the preferred owner's
-// latencyTracker.
+// latencyTracker, and to the median of its bucket type.
 func (d *requestDriver) recordLatency(err *Error) {
+	now := d.c.now()
+	if err == nil && d.first.endpoint != nil && d.eligibleOwners() > 1 {
+		d.median().add(now - d.first.began)
+	}
 	if d.choice.preferred == nil {
 		return
 	}
 	p := &d.choice.preferred.latency
-	now := d.c.now()
 	took := now - d.choice.began
 	isOverloaded := err != nil && err.Code == CodeOverloaded
-	troubled := d.attempts > 1 || took > d.c.config.AttemptAfter || isOverloaded
+	attempts := d.attempts
+	if d.earlyHedge != nil {
+		attempts-- // a short stall must not move last-write-wins puts to other members' clocks
+	}
+	troubled := attempts > 1 || took > d.c.config.AttemptAfter || isOverloaded
 	switch {
 	case troubled && !d.choice.isSample:
 		p.avoid(now)

@@ -133,7 +133,7 @@ func TestSpreadsWhilePreferredMemberIsInTrouble(t *testing.T) {
 		"slower than the rest": {after(5*time.Millisecond, `get{}`), 2048},
 	} {
 		with(t, 3, func(t *testing.T, f *cluster) {
-			c := f.informed(t, `n:3`, nil)
+			c := f.informed(t, `n:3`, func(c *client.Config) { c.HedgeShare = 0 }) // hedges would hide the trouble
 			defer c.Close()
 			preferred := f.preferredBy(t, c)
 			preferred.setHook(trouble.hook)

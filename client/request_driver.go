@@ -95,6 +95,8 @@ type requestDriver struct {
 	reroute  rerouteState
 	choice   ownerChoice
 	address  string // where the last attempt was sent
+	// earlyHedge is the owner that gets the read because the first member has stalled, or nil.
+	earlyHedge *endpoint
 	// isHeld is true while the request waits to be retried after an overload error (see
 	// overloadState.hold). heldAt is when the wait began.
 	isHeld bool
@@ -292,6 +294,8 @@ func (d *requestDriver) launch(ctx context.Context) {
 		var e *endpoint
 		if len(d.tried) == 0 {
 			e = d.prefer(v, now)
+		} else if d.attempts == 1 && !slices.Contains(d.tried, d.earlyHedge) {
+			e = d.earlyHedge
 		}
 		if e == nil {
 			e = v.pickFor(d.typeState, d.head, now, d.tried)
@@ -306,6 +310,9 @@ func (d *requestDriver) launch(ctx context.Context) {
 		}
 		if e == nil {
 			break
+		}
+		if len(d.tried) == 0 {
+			e = d.avoidStalled(v, e, now)
 		}
 		d.tried = append(d.tried, e)
 		if d.needsProbe(e, now) {
@@ -338,6 +345,7 @@ func (d *requestDriver) launch(ctx context.Context) {
 			resent:   d.head.resent,
 		}
 		a.request.Traceparent = d.traceparent
+		d.expectAnswer(e, now)
 		if refused = e.start(a); refused != nil {
 			continue
 		}

@@ -78,6 +78,9 @@ func (t *trafficCounter) isProgressing(j *sendProgress, inFlight int) bool {
 	return out || in
 }
 
+// isReceiving reports whether a large response has begun to arrive.
+func (t *trafficCounter) isReceiving() bool { return t.read.Load()-t.answered.Load() >= partBytes }
+
 // complete records that an answer was read completely.
 func (t *trafficCounter) complete() { t.answered.Store(t.read.Load()) }
 
