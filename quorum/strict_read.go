@@ -30,6 +30,8 @@ type strictRead struct {
 	register causal.Object // the most recently received register
 	// ofSource is the accepted ballot of View.Source, or nil if that owner has not answered.
 	ofSource *causal.Ballot
+	// hedgeAt is when one more owner may be asked. Zero means never.
+	hedgeAt time.Time
 
 	confirm *Forward // nil until the leader is asked
 }
@@ -39,7 +41,12 @@ func (r *strictRead) Step(now time.Time, e replica.Event) Effects {
 	if r.confirm != nil {
 		return r.stepConfirm(now, e)
 	}
+	isHedged := false
 	switch e := e.(type) {
+	case replica.Begin:
+		if r.view.HedgeAfter > 0 {
+			r.hedgeAt = now.Add(r.view.HedgeAfter)
+		}
 	case replica.Answer:
 		r.take(e.Seq, e.Message)
 	case replica.Lost:
@@ -48,6 +55,7 @@ func (r *strictRead) Step(now time.Time, e replica.Event) Effects {
 		if !r.view.Deadline.IsZero() && !now.Before(r.view.Deadline) {
 			return ended(Result{Err: unknown(r.view.Quorums.R, len(r.reports), false)})
 		}
+		isHedged = r.hedge(now, e)
 	}
 	majority := r.view.Quorums.R
 	ballot, isChosen := register.Chosen(r.reports, majority)
@@ -74,7 +82,24 @@ func (r *strictRead) Step(now time.Time, e replica.Event) Effects {
 	case len(r.view.Owners)-r.fan.count(failed) < majority:
 		return ended(Result{Err: unavailable(majority, len(r.reports), false, r.fan.lastErr)})
 	}
-	return r.askMore(now, isChosen)
+	fx := r.askMore(now, isChosen)
+	fx.Hedged = isHedged
+	return fx
+}
+
+// hedge treats one owner as if ReadAfter had passed, so that askMore asks another in its place. It
+// reports whether it did.
+func (r *strictRead) hedge(now time.Time, e replica.Tick) bool {
+	if r.hedgeAt.IsZero() || now.Before(r.hedgeAt) {
+		return false
+	}
+	r.hedgeAt = time.Time{}
+	late := slices.IndexFunc(r.fan.order, func(a fanoutTarget) bool { return a.state == outstanding && !a.replaced })
+	if !e.MayHedge || late < 0 || r.fan.idle() < 0 || r.fan.enough() {
+		return false
+	}
+	r.fan.order[late].replaced = true
+	return true
 }
 
 // askMore asks owners until a majority is expected to answer. If a majority has answered without a
@@ -98,7 +123,7 @@ func (r *strictRead) askMore(now time.Time, isChosen bool) Effects {
 	for i := r.fan.next(); i >= 0; i = r.fan.next() {
 		r.ask(now, i, &fx)
 	}
-	fx.Tick = earliest(r.view.Deadline, r.fan.expire(now))
+	fx.Tick = earliest(r.view.Deadline, earliest(r.fan.expire(now), r.hedgeAt))
 	return fx
 }
 

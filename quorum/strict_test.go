@@ -204,6 +204,25 @@ func TestStrictWriteIsForwardedInTheOrderOfSlots(t *testing.T) {
 	}
 }
 
+func TestStrictReadIsHedged(t *testing.T) {
+	for _, answering := range []string{"a", "b"} {
+		v := strictView("d", "")
+		v.HedgeAfter = time.Millisecond
+		d := drive(t, quorum.NewRead(v, testKey))
+		d.answer(answering, voteOf(registerAt(7)))
+		d.tick()
+		wantSame(t, "delay, hedged", []any{d.now.Sub(start), d.last.Hedged}, "[1ms true]")
+		wantSame(t, "asks for the value", d.sent("c").(replica.Read).Full, answering != "a")
+		d.answer("c", voteOf(registerAt(7)))
+		wantSame(t, "ballots", d.result.Object.Ballots(), registerAt(7).Ballots())
+
+		d = drive(t, quorum.NewRead(v, testKey))
+		d.now = d.last.Tick
+		d.step(replica.Tick{})
+		wantSame(t, "messages without a budget", len(d.open), 2)
+	}
+}
+
 func TestStrictRead(t *testing.T) {
 	old, latest, expired := voteOf(registerAt(6)), voteOf(registerAt(7)), registerAt(7)
 	expired.Siblings[0].Expiry = start.UnixMilli()

@@ -155,6 +155,22 @@ type Peers interface {
 // members are just noise.
 const hedgeAfterMin = time.Millisecond
 
+// hedgeFactor is View.HedgeAfter as a multiple of the 95th percentile. At the percentile itself,
+// ordinary reads would use up the budget of hedges, and leave none for a stall.
+const hedgeFactor = 2
+
+// hedgeDelay returns View.HedgeAfter for a read that needs the given number of answers from other
+// owners. It sorts p95s, which has their known latencies. Only the fastest owners count: a read does
+// not ask the others, so their latencies may still be those of an earlier stall.
+func hedgeDelay(p95s []time.Duration, answers int) time.Duration {
+	if len(p95s) == 0 {
+		return 0
+	}
+	slices.Sort(p95s)
+	asked := min(max(answers, 1), len(p95s))
+	return max(hedgeFactor*p95s[asked-1], hedgeAfterMin)
+}
+
 // NewView returns what an op needs to know to carry out a request with options o. It returns an
 // error if the bucket type does not allow the options.
 func NewView(c ViewConfig, o replica.Options) (View, error) {
@@ -189,18 +205,22 @@ func NewView(c ViewConfig, o replica.Options) (View, error) {
 		options:        o,
 	}
 	v.Owners = make([]Candidate, len(owners))
+	p95s := make([]time.Duration, 0, usualOwners)
+	remoteAnswers := q.R
 	for i, id := range owners {
 		if id == c.Self {
 			v.Owners[i] = Candidate{ID: id, Up: true}
+			remoteAnswers--
 			continue
 		}
 		mean, p95 := c.Peers.Latency(c.Now, id)
 		v.Owners[i] = Candidate{ID: id, Up: c.Peers.Up(id), Latency: mean}
 		v.OmitValues = v.OmitValues && (!v.Owners[i].Up || c.Peers.TakesOmittedValues(id))
 		if p95 > 0 {
-			v.HedgeAfter = max(v.HedgeAfter, p95, hedgeAfterMin)
+			p95s = append(p95s, p95)
 		}
 	}
+	v.HedgeAfter = hedgeDelay(p95s, remoteAnswers)
 	if len(owners) < c.Type.N && replica.Quorum.Resolve(len(owners)) == len(owners) &&
 		!slices.ContainsFunc(v.Owners, isDown) {
 		// Replicas are being added, and so far a quorum needs every owner. One owner will briefly

@@ -15,13 +15,17 @@ import (
 type peers struct {
 	down, old string // those in old need objects with all values
 	p95       time.Duration
+	slow      string // their reads take an hour
 }
 
 func has(names string, id ring.MemberID) bool { return slices.Contains([]byte(names), id[15]) }
 
 func (p peers) Up(id ring.MemberID) bool                 { return !has(p.down, id) }
 func (p peers) TakesOmittedValues(id ring.MemberID) bool { return !has(p.old, id) }
-func (p peers) Latency(time.Time, ring.MemberID) (mean, p95 time.Duration) {
+func (p peers) Latency(_ time.Time, id ring.MemberID) (mean, p95 time.Duration) {
+	if has(p.slow, id) {
+		return time.Hour, time.Hour
+	}
 	return time.Millisecond, p.p95
 }
 
@@ -149,9 +153,18 @@ func TestViewOmitsValues(t *testing.T) {
 }
 
 func TestViewHedges(t *testing.T) {
-	for p95, want := range map[time.Duration]time.Duration{0: 0, time.Microsecond: time.Millisecond, time.Second: time.Second} {
+	for p95, want := range map[time.Duration]time.Duration{0: 0, time.Microsecond: time.Millisecond, time.Second: 2 * time.Second} {
 		if v := viewFrom(t, "a", peers{p95: p95}, nil, replica.Options{}); v.HedgeAfter != want {
 			t.Errorf("reads take %v: hedged after %v, want %v", p95, v.HedgeAfter, want)
+		}
+	}
+}
+
+func TestHedgeDelayFollowsTheOwnersThatAreNeeded(t *testing.T) {
+	for _, self := range []string{"a", "g"} {
+		for slow, want := range map[string]time.Duration{"b": 2 * time.Second, "bc": 2 * time.Hour} {
+			v := viewFrom(t, self, peers{p95: time.Second, slow: slow}, nil, replica.Options{})
+			wantSame(t, "at "+self+", with slow "+slow, v.HedgeAfter, want)
 		}
 	}
 }

@@ -41,6 +41,9 @@ func (c *Coordinator) askFor(asker answerReceiver, env replica.Envelope, seq uin
 	sent := clock.Now()
 	isTimed := isRequest(env.Message)
 	_, isRead := env.Message.(replica.Read)
+	if isTimed {
+		c.latency.asked(sent, to)
+	}
 	c.peers.Send(env, func(answer replica.Envelope, err error) {
 		now := clock.Now()
 		if isTimed {

@@ -73,8 +73,10 @@ func TestLostMessages(t *testing.T) {
 
 func TestReadsEarnHedges(t *testing.T) {
 	c, g := newRig(t), replica.Get{Key: replica.Key{Type: "lone", Bucket: "b", Key: "k"}, Options: replica.Options{Timeout: time.Minute}}
-	for i := range 51 {
-		equal(t, "may hedge early", i < 49 && c.hedges.has(), false)
+	equal(t, "may hedge at first", c.hedges.has(), true)
+	c.hedges.take(hedgeBurst)
+	for i := range 21 {
+		equal(t, "may hedge early", i < 19 && c.hedges.has(), false)
 		must(t, errOf(c.Get(t.Context(), g)))
 	}
 	equal(t, "may hedge", c.hedges.has(), true)

@@ -80,7 +80,7 @@ func New(c Config) *Coordinator {
 		tracer:     c.Tracer,
 		log:        c.Logger,
 		latency:    newLatencyTracker(),
-		hedges:     &hedgeBudget{share: hedgeShare, most: hedgeBurst},
+		hedges:     newHedgeBudget(),
 		largeReads: newLargeReadLimiter(),
 		newer:      make(chan newerState, 1),
 		latest:     c.Node.State,
@@ -90,10 +90,11 @@ func New(c Config) *Coordinator {
 }
 
 // hedgeShare is the highest share of reads that may be hedged. A hedged read asks one more owner than it needs.
-const hedgeShare = 0.02
+const hedgeShare = 0.05
 
 // hedgeBurst is how many reads in a row may be hedged (ask an extra owner) after a period without hedging.
-const hedgeBurst = 10
+// It has to cover the reads that are in flight to a member when it stalls.
+const hedgeBurst = 100
 
 // BeginGet starts reading an object, and calls done with the outcome. If the key turns out to be
 // large, the read queues behind other large reads, and is then repeated. Under load, the read of a
@@ -118,7 +119,8 @@ func (c *Coordinator) beginUnbatchedGet(ctx context.Context, g replica.Get, done
 	if v.Quorums.Linearizable {
 		done = c.withIntentResolution(ctx, g.Key, v.Deadline, done)
 	}
-	c.hedges.earn()
+	c.hedges.earn(1)
+	c.latency.avoidStalled(clock.Now(), v.Owners)
 	ws := workspaces.Get().(*quorum.Workspace)
 	c.launchIn(ws, ws.NewRead(v, g.Key), v, waiter{ctx, metrics.Get, g.Key, done})
 }

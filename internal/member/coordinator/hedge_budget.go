@@ -15,10 +15,17 @@ type hedgeBudget struct {
 	}
 }
 
-func (b *hedgeBudget) earn() {
+// newHedgeBudget returns a full budget. A member may get its first reads just when another one stalls.
+func newHedgeBudget() *hedgeBudget {
+	b := &hedgeBudget{share: hedgeShare, most: hedgeBurst}
+	b.mu.left = b.most
+	return b
+}
+
+func (b *hedgeBudget) earn(reads int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.mu.left = min(b.most, b.mu.left+b.share)
+	b.mu.left = min(b.most, b.mu.left+float64(reads)*b.share)
 }
 
 func (b *hedgeBudget) has() bool {
@@ -27,8 +34,9 @@ func (b *hedgeBudget) has() bool {
 	return b.mu.left >= 1
 }
 
-func (b *hedgeBudget) take() {
+// take may overdraw the budget. Later reads then pay the debt.
+func (b *hedgeBudget) take(reads int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.mu.left--
+	b.mu.left -= float64(reads)
 }

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -20,6 +21,29 @@ type peerLatency struct {
 	mean time.Duration // moving average of the latency of all requests
 	p95  time.Duration // estimate of the 95th percentile of reads
 	seen time.Time     // when a latency was last recorded
+	// askedAt is when the first request since the member's last answer was sent, or zero.
+	askedAt time.Time
+}
+
+// A member is stalled if it owes an answer, and has sent none for stallFactor times its mean
+// latency, and at least for stallAfterMin.
+const (
+	stallFactor   = 3
+	stallAfterMin = 2 * time.Millisecond
+)
+
+func (p *peerLatency) stallAfter() time.Duration { return max(stallFactor*p.mean, stallAfterMin) }
+
+func (p *peerLatency) isStalled(now time.Time) bool {
+	return !p.askedAt.IsZero() && now.Sub(p.askedAt) >= p.stallAfter()
+}
+
+// forReads returns the latency by which reads choose their owners. A stalled member counts as slow.
+func (p *peerLatency) forReads(now time.Time) time.Duration {
+	if p.isStalled(now) {
+		return p.mean + lostLatency
+	}
+	return p.mean
 }
 
 const (
@@ -45,6 +69,27 @@ func newLatencyTracker() *latencyTracker {
 	return l
 }
 
+// asked records that a request is being sent to the given member. The caller must call observe for it.
+func (l *latencyTracker) asked(now time.Time, id ring.MemberID) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if p := l.peerLocked(id); p.askedAt.IsZero() {
+		p.askedAt = now
+	}
+}
+
+// avoidStalled makes a read ask the stalled ones among owners last. It is not for writes: with
+// last-write-wins, each change of the owner that gets a forwarded write is a change of clocks.
+func (l *latencyTracker) avoidStalled(now time.Time, owners []quorum.Candidate) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for i := range owners {
+		if p := l.mu.peers[owners[i].ID]; p != nil && p.isStalled(now) {
+			owners[i].Latency = p.forReads(now)
+		}
+	}
+}
+
 // observe records the latency of one request to the given member. The parameter answered is false
 // if no answer arrived.
 func (l *latencyTracker) observe(now time.Time, id ring.MemberID, took time.Duration, read, answered bool) {
@@ -53,9 +98,13 @@ func (l *latencyTracker) observe(now time.Time, id ring.MemberID, took time.Dura
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	p := l.peerLocked(id, took)
+	p := l.peerLocked(id)
+	if p.seen.IsZero() {
+		p.mean = took
+	}
 	p.mean += time.Duration(meanShare * float64(took-p.mean))
 	p.seen = now
+	p.askedAt = time.Time{}
 	if !read {
 		return
 	}
@@ -75,17 +124,16 @@ func (l *latencyTracker) observe(now time.Time, id ring.MemberID, took time.Dura
 func (l *latencyTracker) overdue(now time.Time, id ring.MemberID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	p := l.peerLocked(id, lostLatency)
+	p := l.peerLocked(id)
 	p.mean = max(p.mean, lostLatency)
 	p.seen = now
 }
 
-// peerLocked returns the latency statistics of the given member. If there are none yet, it creates
-// them with the given mean.
-func (l *latencyTracker) peerLocked(id ring.MemberID, mean time.Duration) *peerLatency {
+// peerLocked returns the latency statistics of the given member, which it creates if necessary.
+func (l *latencyTracker) peerLocked(id ring.MemberID) *peerLatency {
 	p, ok := l.mu.peers[id]
 	if !ok {
-		p = &peerLatency{mean: mean}
+		p = new(peerLatency)
 		l.mu.peers[id] = p
 	}
 	return p

@@ -33,10 +33,10 @@ func TestAllowance(t *testing.T) {
 	for reads, want := range map[int]int{3: 0, 4: 1, 11: 2, 1000: 3} {
 		a, hedged := &hedgeBudget{share: 0.25, most: 3}, 0
 		for range reads {
-			a.earn()
+			a.earn(1)
 		}
 		for ; a.has() && hedged <= want; hedged++ {
-			a.take()
+			a.take(1)
 		}
 		equal(t, fmt.Sprint("hedges after ", reads), hedged, want)
 	}

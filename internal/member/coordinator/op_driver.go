@@ -139,7 +139,7 @@ func (d *opDriver) step(e replica.Event, spent replica.Spent) {
 
 	d.answer(w, result)
 	if fx.Hedged {
-		d.c.hedges.take()
+		d.c.hedges.take(1)
 		d.c.metrics.HedgedReads.Inc()
 	}
 	if !fx.Overdue.IsZero() {

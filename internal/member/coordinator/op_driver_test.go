@@ -23,7 +23,7 @@ func TestFlightTicks(t *testing.T) {
 	set := metrics.NewSet()
 	synctest.Test(t, func(t *testing.T) {
 		c := &Coordinator{metrics: set, tracer: new(tracing.Tracer), hedges: &hedgeBudget{share: 1, most: 1}}
-		c.hedges.earn()
+		c.hedges.earn(1)
 		began := time.Now()
 		at := func(seconds time.Duration) time.Time { return began.Add(seconds * time.Second) }
 		effects := []quorum.Effects{

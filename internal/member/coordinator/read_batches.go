@@ -16,13 +16,17 @@ import (
 )
 
 // batchDriver sends the requests of one readbatch.Batch, and handles their answers. A member that has
-// not answered within read_after counts as slow, and its keys are read individually.
+// not answered within read_after counts as slow, and its keys are read individually. So are
+// those of a stalled member, if the budget of hedges allows it.
 type batchDriver struct {
 	c           *Coordinator
 	reads       []*strictRead // indexed like the keys of the batch
 	ended       func(n int)   // may be nil
 	began       time.Time
 	appointment schedule.Appointment
+	// overdue is when read_after has passed. Until then, the driver looks for stalled members every checkEvery.
+	overdue    time.Time
+	checkEvery time.Duration
 
 	mu struct {
 		sync.Mutex
@@ -49,7 +53,8 @@ func (c *Coordinator) beginBatch(
 	batch := readbatch.New(readbatch.Config{
 		Self: c.self, Ring: clusterState.Ring, Type: t, Majority: reads[0].majority, BytesMax: reads[0].readBytesMax,
 		Reach: func(id ring.MemberID) (time.Duration, bool) {
-			return c.latency.of(now, id).mean, c.Up(id) && c.peers.TakesReads(id)
+			latency := c.latency.of(now, id)
+			return latency.forReads(now), c.Up(id) && c.peers.TakesReads(id)
 		},
 	}, len(reads))
 	d := &batchDriver{c: c, reads: reads[:0], ended: ended, began: now}
@@ -73,7 +78,12 @@ func (c *Coordinator) beginBatch(
 	d.mu.batch = batch
 	d.mu.heard = make([]requestOutcome, len(batch.Requests))
 	d.mu.awaited = len(batch.Requests)
-	c.schedule.Set(&d.appointment, d, now, overdue)
+	d.overdue = overdue
+	for i := range batch.Requests {
+		latency := c.latency.of(now, batch.Requests[i].To)
+		d.checkEvery = max(d.checkEvery, latency.stallAfter())
+	}
+	d.scheduleCheck(now)
 	for i := len(batch.Requests) - 1; i >= 0; i-- {
 		// Send in reverse order: the first request is usually local and thus the fastest, so it can start
 		// last.
@@ -100,20 +110,35 @@ func (d *batchDriver) step(e replica.Event, spent replica.Spent) {
 	}
 }
 
-// Wake implements schedule.Sleeper. It gives up on the requests that are overdue.
+func (d *batchDriver) scheduleCheck(now time.Time) {
+	d.c.schedule.Set(&d.appointment, d, now, now.Add(min(d.checkEvery, d.overdue.Sub(now))))
+}
+
+// Wake implements schedule.Sleeper. It gives up on the requests that are overdue, or whose members are stalled.
 func (d *batchDriver) Wake() {
-	var overdue []int
+	var abandoned []int
 	now := clock.Now()
 	d.mu.Lock()
 	for i, result := range d.mu.heard {
-		if result.at.IsZero() {
-			overdue = append(overdue, i)
+		request := &d.mu.batch.Requests[i]
+		latency := d.c.latency.of(now, request.To)
+		switch {
+		case !result.at.IsZero():
+		case !now.Before(d.overdue):
+			abandoned = append(abandoned, i)
 			// Mark the member as slow before the individual reads choose their owners.
-			d.c.latency.overdue(now, d.mu.batch.Requests[i].To)
+			d.c.latency.overdue(now, request.To)
+		case latency.isStalled(now) && d.c.hedges.has():
+			abandoned = append(abandoned, i)
+			d.c.hedges.take(len(request.Message.Keys))
+			d.c.metrics.HedgedReads.Add(int64(len(request.Message.Keys)))
 		}
 	}
+	if d.mu.awaited > len(abandoned) {
+		d.scheduleCheck(now)
+	}
 	d.mu.Unlock()
-	for _, request := range overdue {
+	for _, request := range abandoned {
 		d.take(request, nil, requestOutcome{at: now})
 	}
 }

@@ -77,6 +77,7 @@ func (c *Coordinator) beginWave(reads []*strictRead) { c.beginTogether(reads, c.
 // callback ended(n) is called whenever n reads have finished or dropped out of their batch.
 func (c *Coordinator) beginTogether(reads []*strictRead, ended func(n int)) {
 	clusterState, now := c.node.State(), clock.Now()
+	c.hedges.earn(len(reads))
 	for len(reads) > 0 {
 		first, n := reads[0], 1
 		for i := 1; i < len(reads) && n < replica.ReadsKeysMax; i++ {
@@ -117,12 +118,14 @@ func (c *Coordinator) readUnbatched(r *strictRead, l *tracing.Timeline) {
 	v.Deadline = r.deadline
 	v.ReadBytesMax = r.readBytesMax
 	v.AnswerBytesMax = r.answerBytesMax
+	now := clock.Now()
+	c.latency.avoidStalled(now, v.Owners)
 	w := r.waiter
 	if !r.showsLocks {
 		w.done = c.withIntentResolution(w.ctx, w.key, v.Deadline, w.done)
 	}
 	if l == nil {
-		l = c.beginTimeline(clock.Now(), &w, v.Partition)
+		l = c.beginTimeline(now, &w, v.Partition)
 	}
 	c.launchWith(l, nil, quorum.NewRead(v, w.key), v, w)
 }

@@ -192,6 +192,9 @@ func (m *member) viewOf(typeName string, p ring.PartitionID, o replica.Options, 
 	if err != nil {
 		panic(err) // clients only use options that the bucket type allows
 	}
+	if t.Linearizable {
+		v.HedgeAfter = 0 // a strict read's hedge takes the same path as ReadAfter, which the faults reach
+	}
 	return v
 }
 
@@ -200,7 +203,7 @@ func (m *member) TakesOmittedValues(ring.MemberID) bool { return true }
 
 // Latency implements quorum.Peers.
 func (m *member) Latency(time.Time, ring.MemberID) (mean, p95 time.Duration) {
-	return m.w.upTo(time.Millisecond), 15 * time.Millisecond
+	return m.w.upTo(time.Millisecond), 7500 * time.Microsecond
 }
 
 // peerStatus is a member's cached belief about whether another member is up.
