@@ -43,8 +43,10 @@ func (c *Config) checkBackups() error {
 }
 
 func (m *Member) newBackups() *backups.Service {
+	place := m.config.vault()
+	place.Yielder = m.yielder
 	return backups.New(backups.Config{
-		Vault:   m.config.vault(),
+		Vault:   place,
 		Skipped: m.config.BackupSkipBucketTypes,
 		Self:    m.dir.ID(),
 		Node:    m.node,

@@ -12,6 +12,7 @@ import (
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/base/gate"
 	"github.com/ringd/ringd/internal/base/memory"
+	"github.com/ringd/ringd/internal/base/yield"
 	"github.com/ringd/ringd/internal/entity"
 	"github.com/ringd/ringd/internal/feed"
 	"github.com/ringd/ringd/internal/member/backups"
@@ -38,6 +39,7 @@ type Member struct {
 	// storeFiles is how many files the store may keep open.
 	storeFiles int
 	passwords  *password.Checker
+	yielder    *yield.Yielder
 
 	observer  *observe.Observer
 	events    *event.Bus
@@ -89,6 +91,7 @@ func newMember(config Config, own []*entity.Definition) *Member {
 			running: gate.New(), inFlight: gate.New(), failed: make(chan error, 1),
 		},
 		ownServices: own, unawaited: make(chan struct{}, unawaitedMax), passwords: password.NewChecker(),
+		yielder: yield.New(),
 	}
 	f := &m.sharedState
 	f.limits = memory.NewLimits(f.memory)

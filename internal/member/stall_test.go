@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )
@@ -52,4 +53,18 @@ func TestReadsGoAroundAStalledOwner(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestBackgroundWorkYieldsOnlyWhileThereAreClients(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	other := c.members[1]
+	wait.Until(t, "a replica to yield", func() bool {
+		must(t, errOf(c.members[0].coord.Get(t.Context(), replica.Get{
+			Key:     replica.Key{Type: "default", Bucket: "b", Key: "k"},
+			Options: replica.Options{R: replica.All, Timeout: time.Minute},
+		})))
+		return other.yielder.IsEnabled()
+	})
+	wait.Until(t, "the replica to stop yielding", func() bool { return !other.yielder.IsEnabled() })
 }

@@ -17,19 +17,21 @@ var tableBuffers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, t
 // bufferedFile buffers the writes to a new table. Each kind of sync first writes the buffer.
 type bufferedFile struct {
 	vfs.File
-	buffer *bufio.Writer // nil once the file is closed
+	buffer      *bufio.Writer // nil once the file is closed
+	beforeWrite func()
 }
 
-func newBufferedFile(f vfs.File) *bufferedFile {
+func newBufferedFile(f vfs.File, beforeWrite func()) *bufferedFile {
 	buffer := tableBuffers.Get().(*bufio.Writer)
 	buffer.Reset(f)
-	return &bufferedFile{File: f, buffer: buffer}
+	return &bufferedFile{File: f, buffer: buffer, beforeWrite: beforeWrite}
 }
 
 func (f *bufferedFile) Write(p []byte) (int, error) {
 	if f.buffer == nil {
 		return 0, os.ErrClosed
 	}
+	f.beforeWrite()
 	return f.buffer.Write(p)
 }
 

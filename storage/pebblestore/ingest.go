@@ -67,7 +67,7 @@ func (s *Store) Stage(runs ...[]storage.Op) []storage.Table {
 		return nil
 	}
 	defer s.gate.Leave()
-	tables, _ := s.ingest.write(runs, nil) // after an error, Apply tries again and reports it
+	tables, _ := s.ingest.write(runs, nil, stagedWrites) // after an error, Apply tries again and reports it
 	return tables
 }
 
@@ -91,7 +91,7 @@ func (in *ingester) take(b *storage.Batch) []storage.Op {
 // that step. If a memtable has keys or deletions in the ranges, the batches may also wait until
 // that memtable is flushed.
 func (in *ingester) ingest(runs [][]storage.Op, offered []storage.Table) error {
-	tables, err := in.write(runs, offered)
+	tables, err := in.write(runs, offered, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
 	}
@@ -111,7 +111,9 @@ func (in *ingester) ingest(runs [][]storage.Op, offered []storage.Table) error {
 // write returns an sstable for each non-empty run of ops. It reuses one of the given prebuilt
 // tables if that has the same ops, and otherwise writes a new one. After an error, it removes the
 // tables collected so far.
-func (in *ingester) write(runs [][]storage.Op, offered []storage.Table) (tables []storage.Table, err error) {
+func (in *ingester) write(
+	runs [][]storage.Op, offered []storage.Table, category vfs.DiskWriteCategory,
+) (tables []storage.Table, err error) {
 	for _, sets := range runs {
 		i := slices.IndexFunc(offered, func(t storage.Table) bool { return slices.EqualFunc(t.Sets, sets, isSameSet) })
 		if i >= 0 {
@@ -119,7 +121,7 @@ func (in *ingester) write(runs [][]storage.Op, offered []storage.Table) (tables 
 		} else if len(sets) > 0 {
 			path := in.fs.PathJoin(in.dir, fmt.Sprintf("%d.sst", in.tables.Add(1)))
 			tables = append(tables, storage.Table{Sets: sets, Name: path})
-			if err := in.writeTable(path, sets); err != nil {
+			if err := in.writeTable(path, sets, category); err != nil {
 				in.remove(tables)
 				return nil, err
 			}
@@ -142,11 +144,11 @@ func (in *ingester) remove(tables []storage.Table) {
 }
 
 // writeTable writes ops, which are sorted by key and only set keys, to a new file and syncs it.
-func (in *ingester) writeTable(path string, ops []storage.Op) error {
+func (in *ingester) writeTable(path string, ops []storage.Op, category vfs.DiskWriteCategory) error {
 	if err := in.fs.MkdirAll(in.dir, 0o755); err != nil {
 		return err
 	}
-	f, err := in.fs.Create(path, vfs.WriteCategoryUnspecified)
+	f, err := in.fs.Create(path, category)
 	if err != nil {
 		return err
 	}

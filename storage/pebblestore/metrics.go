@@ -21,6 +21,8 @@ type Metrics struct {
 	LevelBytes, LevelTables [Levels]int64
 	// ReadAmplification is how many sorted runs a read may have to search.
 	ReadAmplification int
+	// AreCompactionsBehind is true if level 0 grows faster than it is compacted.
+	AreCompactionsBehind bool
 	// MemtableBytes and CacheBytes are the memory of the memtables and of the block cache.
 	MemtableBytes, CacheBytes int64
 	// Flushes, Compactions and Ingests count completed operations.
@@ -56,6 +58,7 @@ func (s *Store) Metrics() Metrics {
 	out.CompactionDebtBytes = m.Compact.EstimatedDebt
 	out.CompactionTime = m.Compact.Duration
 	out.ReadAmplification = m.ReadAmp()
+	out.AreCompactionsBehind = m.Levels[0].Sublevels > sublevelsPerCompaction
 	out.MemtableBytes = int64(m.MemTable.Size)
 	out.Flushes = m.Flush.Count
 	out.Compactions = m.Compact.Count

@@ -32,12 +32,13 @@ type Scrubber struct {
 	blobs   *blobFS
 	dir     string
 	options *pebble.Options
+	yield   func()
 }
 
 func newScrubber(s *Store, dir string, o *pebble.Options) *Scrubber {
 	o = o.Clone()
 	o.EnsureDefaults()
-	return &Scrubber{db: s.db, gate: s.gate, blobs: s.blobs, dir: dir, options: o}
+	return &Scrubber{db: s.db, gate: s.gate, blobs: s.blobs, dir: dir, options: o, yield: s.tables.yields.yield}
 }
 
 // Scrubber returns the store's scrubber.
@@ -146,7 +147,7 @@ func (s *Scrubber) readBlob(path string, pace func(int) error) error {
 	if err != nil {
 		return err
 	}
-	return tablerepair.CheckBlob(pacedFile{file, pace}, info.Size(), blobNumber(s.blobs.PathBase(path)))
+	return tablerepair.CheckBlob(pacedFile{file, pace, s.yield}, info.Size(), blobNumber(s.blobs.PathBase(path)))
 }
 
 // read verifies the blocks of the sstable at path. On error, it also returns the first affected
@@ -159,7 +160,7 @@ func (s *Scrubber) read(
 		return parts[0], err
 	}
 	evictFromPageCache(file)
-	r, err := newTableReader(ctx, pacedFile{file, pace}, s.options.MakeReaderOptions())
+	r, err := newTableReader(ctx, pacedFile{file, pace, s.yield}, s.options.MakeReaderOptions())
 	if err != nil {
 		return parts[0], err
 	}
@@ -216,10 +217,12 @@ func keysOf(t pebble.SSTableInfo) storage.Range {
 // pacedFile is a file whose reads are rate-limited by a callback.
 type pacedFile struct {
 	vfs.File
-	pace func(bytes int) error
+	pace  func(bytes int) error
+	yield func()
 }
 
 func (f pacedFile) ReadAt(p []byte, offset int64) (int, error) {
+	f.yield()
 	if err := f.pace(len(p)); err != nil {
 		return 0, err
 	}

@@ -32,6 +32,7 @@ type tableFS struct {
 	vfs.FS
 	reserve func() int64  // Options.ReserveBytes
 	closing chan struct{} // closed with the store, to interrupt the pauses
+	yields  yieldPolicy
 
 	// unverified maps the path of each table that existed at the start to its tablerepair.Identity,
 	// until the table is first opened. Checking all tables in advance would delay the start.
@@ -50,8 +51,9 @@ type tableFS struct {
 	}
 }
 
-func newTableFS(fs vfs.FS, reserve func() int64) *tableFS {
+func newTableFS(fs vfs.FS, reserve func() int64, yield func()) *tableFS {
 	t := &tableFS{FS: fs, reserve: reserve, closing: make(chan struct{})}
+	t.yields.yield = yield
 	t.mu.noSpace = make(chan struct{})
 	t.mu.blobFailures = make(map[vfs.DiskWriteCategory]*error)
 	return t
@@ -105,7 +107,7 @@ func (t *tableFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File,
 		uncheckedBytes: spaceCheckBytes,
 		earlierFailure: t.lastBlobFailure(category),
 	}
-	return newBufferedFile(watched), nil
+	return newBufferedFile(watched, func() { t.yields.beforeWrite(category) }), nil
 }
 
 // delayIfFull returns err, after a pause if it says that the disk is full.

@@ -4,6 +4,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode"
 )
 
@@ -79,12 +80,16 @@ func (r *runner) fetch(f *vnode.Fetch) { r.fetchQueues[classOf(f)] <- f }
 // read runs the fetches in queue l until the queue or r is closed. It may abandon fetches at
 // shutdown, because the state machine needs none to stop.
 func (r *runner) read(l fetchClass) {
+	var engine storage.Reader = r.engine
+	if l == backgroundFetch && r.config.Yield != nil {
+		engine = yieldingReader{engine: r.engine, yield: r.config.Yield}
+	}
 	for f := range r.fetchQueues[l] {
 		if l == largeValueFetch && r.largeBytes.Acquire(r.closing, r.weightOf(f)) != nil {
 			return
 		}
 		if f.Deadline.IsZero() || clock.Now().Before(f.Deadline) {
-			f.Run(r.engine)
+			f.Run(engine)
 		}
 		select {
 		case r.fetched <- f:

@@ -234,3 +234,27 @@ func TestLateRequestIsNotFetched(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyBackgroundReadsYield(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, yields := config(t, 1), make(chan struct{}, 100)
+		c.Executors, c.CacheBytes = 1, 0
+		c.Yield = func() { yields <- struct{}{} }
+		pool, err := executor.Open(c, simstore.New())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer pool.Close()
+		b := readBench{Pool: pool, t: t}
+		b.put("a", "1")
+		b.put("b", "2")
+		b.wantValues(b.get("a"), "1")
+		if len(yields) > 0 {
+			t.Error("a client's request has yielded")
+		}
+		answer := <-b.send(replica.ScanObjects{})
+		if n := pool.Usage().ClientRequests; len(yields) < 2 || n != 3 {
+			t.Errorf("%d yields and %d requests of clients after %+v", len(yields), n, answer)
+		}
+	})
+}

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/base/yield"
 	"github.com/ringd/ringd/internal/bulk/records"
 	"github.com/ringd/ringd/internal/format/redisrecord"
 )
@@ -33,6 +34,9 @@ var compressors = sync.Pool{New: func() any {
 
 // Writer writes one backup. It can't be used after an error.
 type Writer struct {
+	// Yielder, if not nil, lets requests run while records are encoded and compressed.
+	Yielder *yield.Yielder
+
 	out    io.Writer
 	at     framePosition
 	header Header
@@ -103,6 +107,7 @@ func (w *Writer) append(r *ringdv1.Record) (err error) {
 		return fmt.Errorf("writing the backup: key %.80q in bucket %.80q of type %q came out of order",
 			r.Key.GetKey(), r.Key.GetBucket(), r.Key.GetBucketType())
 	}
+	w.Yielder.Yield()
 	w.last = r
 	w.hasParts = w.hasParts || redisrecord.IsPart(r)
 	w.block = binary.AppendUvarint(w.block, uint64(proto.Size(r)))
@@ -157,7 +162,7 @@ func (w *Writer) flush() error {
 	zip := compressors.Get().(*flate.Writer)
 	defer compressors.Put(zip)
 	zip.Reset(&packed)
-	if _, err := zip.Write(w.block); err != nil {
+	if err := w.Yielder.Write(zip, w.block); err != nil {
 		return err
 	}
 	if err := zip.Close(); err != nil {

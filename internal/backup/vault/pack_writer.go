@@ -51,7 +51,7 @@ func (w *packWriter) Write(p []byte) (written int, _ error) {
 		free := w.vault.partBytes - extent.Offset - extent.Used
 		n := int(min(int64(len(p)), free))
 		w.reserve()
-		_, w.err = w.plain.Write(p[:n])
+		w.err = w.vault.yielder.Write(w.plain, p[:n])
 		extent.Used += int64(n)
 		written += n
 		p = p[n:]
@@ -88,7 +88,7 @@ func (w *packWriter) endExtent() {
 	extent := &w.extents[len(w.extents)-1]
 	content := w.sealed.Bytes()[extent.Offset:]
 	extent.Size = int64(len(content))
-	extent.SHA256 = checksum(content)
+	extent.SHA256 = w.vault.checksum(content)
 }
 
 // endStream ends the current stream, and returns the byte ranges that hold it. They can be read
@@ -106,7 +106,7 @@ func (w *packWriter) flush() error {
 	if w.sealed.Len() == 0 || w.err != nil {
 		return w.err
 	}
-	p := partRef{Name: w.openName(), Size: int64(w.sealed.Len()), SHA256: checksum(w.sealed.Bytes())}
+	p := partRef{Name: w.openName(), Size: int64(w.sealed.Len()), SHA256: w.vault.checksum(w.sealed.Bytes())}
 	name := path.Join(w.cluster, partsFolder, p.Name)
 	w.err = w.vault.put(w.ctx, name, w.sealed.Bytes())
 	if w.err != nil {
@@ -122,7 +122,8 @@ func (w *packWriter) flush() error {
 	return nil
 }
 
-func checksum(content []byte) string {
-	sum := sha256.Sum256(content)
-	return hex.EncodeToString(sum[:])
+func (v *Vault) checksum(content []byte) string {
+	hash := sha256.New()
+	_ = v.yielder.Write(hash, content) // a hash never fails
+	return hex.EncodeToString(hash.Sum(nil))
 }

@@ -142,6 +142,7 @@ func (d *partDownloader) Read(p []byte) (int, error) {
 	if d.err != nil {
 		return 0, d.err
 	}
+	d.vault.yielder.Yield()
 	n := copy(p, d.unread)
 	d.unread = d.unread[n:]
 	return n, nil
@@ -160,7 +161,7 @@ func (d *partDownloader) fetch() error {
 		return d.corruptionError("is cut off")
 	}
 	d.unread, d.offset = d.chunk[:n], d.offset+size
-	d.hash.Write(d.unread)
+	_ = d.vault.yielder.Write(d.hash, d.unread) // a hash never fails
 	return d.pace.after(d.ctx, n)
 }
 

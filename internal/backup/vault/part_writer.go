@@ -68,7 +68,7 @@ func (w *partWriter) flush() error {
 		p := partRef{
 			Name:   fmt.Sprintf("%s-%06d.age", w.draft.Name, len(w.draft.Parts)+1),
 			Size:   int64(w.sealed.Len()),
-			SHA256: checksum(w.sealed.Bytes()),
+			SHA256: w.vault.checksum(w.sealed.Bytes()),
 			Used:   w.used,
 		}
 		if err := w.put(p); err != nil {

@@ -52,7 +52,7 @@ func (o *owners) Do(ctx context.Context, member string, t *Task) (TaskResult, er
 		o.mu.Lock()
 		value := o.mu.values[r.Partition]
 		o.mu.Unlock()
-		position, err := json.Marshal(checksum([]byte(value)))
+		position, err := json.Marshal(new(Vault).checksum([]byte(value)))
 		if value != "" && !bytes.Equal(position, r.Since) {
 			err = add(recordOf(r.Partition, value))
 		}

@@ -179,6 +179,7 @@ func (w *sectionWriter) add(r *ringdv1.Record) (err error) {
 		if err != nil {
 			return err
 		}
+		w.out.Yielder = w.pack.vault.yielder
 	}
 	return w.out.Add(r)
 }

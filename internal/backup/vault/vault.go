@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/ringd/ringd/internal/backup/objects"
+	"github.com/ringd/ringd/internal/base/yield"
 )
 
 // Config says where a vault is, and how to access it.
@@ -24,6 +25,8 @@ type Config struct {
 	Credentials objects.Credentials
 	// RetryFor is how long a request is repeated while the store is busy.
 	RetryFor time.Duration
+	// Yielder, if not nil, lets requests run while backups are written and verified.
+	Yielder *yield.Yielder
 }
 
 // Vault is a location for the backups of any number of clusters.
@@ -36,6 +39,7 @@ type Vault struct {
 	partBytes int64
 	// passPause is the delay before failed partitions are retried.
 	passPause time.Duration
+	yielder   *yield.Yielder
 }
 
 // Open reads the keys and the credentials. It does not contact the store. The caller closes the vault.
@@ -49,7 +53,10 @@ func Open(c Config) (*Vault, error) {
 		return nil, err
 	}
 	retrying := &retryingStore{Store: store, retryFor: c.RetryFor, readWithin: time.Minute}
-	return &Vault{store: retrying, keys: keys, keyFile: c.KeyFile, partBytes: 16 << 20, passPause: time.Second}, nil
+	return &Vault{
+		store: retrying, keys: keys, keyFile: c.KeyFile, partBytes: 16 << 20, passPause: time.Second,
+		yielder: c.Yielder,
+	}, nil
 }
 
 // Close frees the connections to the store.

@@ -15,6 +15,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/memory"
+	"github.com/ringd/ringd/internal/base/yield"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/replica"
@@ -45,6 +46,8 @@ type Config struct {
 	// BlockingSyncs makes the store sync its write-ahead log with fdatasync, even where
 	// asynchronous syncs are possible.
 	BlockingSyncs bool
+	// Yielder is shared by all background work of the member. Run enables and disables it. It may be nil.
+	Yielder *yield.Yielder
 
 	// Notice is called with each event that a vnode reports, such as a corrupt record or a failed read.
 	Notice func(vnode.Notice)
@@ -104,6 +107,7 @@ func (d *Store) startVnodes() (err error) {
 	c.NewerState = d.config.CatchUp
 	c.Touched = d.config.Touched
 	c.Notice = d.notice
+	c.Yield = d.config.Yielder.Yield
 	c.Durable = d.config.Metrics.ObserveCommit
 	d.pool, err = executor.Open(c, d.engine)
 	return err
@@ -134,6 +138,7 @@ func (d *Store) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	running.Go(func() { clock.Every(ctx, time.Second, d.readMetrics) })
 	running.Go(func() { clock.Every(ctx, time.Second, d.resizeBlockCache) })
+	running.Go(func() { d.controlYielding(ctx) })
 	running.Go(func() { d.disk.watch(ctx, reserve, d.pool.Room) })
 	running.Go(func() { reclaimer.run(ctx) })
 	running.Go(func() { shrinker.run(ctx) })
@@ -145,6 +150,17 @@ func (d *Store) Run(ctx context.Context) {
 // themselves, because Pebble's metrics wait for a lock that a flush holds while it syncs. If the
 // disk hangs, the saved metrics just stay as they are.
 func (d *Store) readMetrics() { d.storeMetrics.Store(new(d.engine.Metrics())) }
+
+// controlYielding makes background work yield while the vnodes serve clients, until ctx ends. If
+// compactions fall behind, they get all the time that they need, because a write stall would be worse.
+func (d *Store) controlYielding(ctx context.Context) {
+	var earlier uint64
+	clock.Every(ctx, time.Second, func() {
+		requests := d.pool.Usage().ClientRequests
+		d.config.Yielder.SetEnabled(requests > earlier && !d.storeMetrics.Load().AreCompactionsBehind)
+		earlier = requests
+	})
+}
 
 // resizeBlockCache gives the storage engine's block cache the memory that the vnodes' own caches
 // (of records and of key versions) are not using.

@@ -2,10 +2,12 @@ package data
 
 import (
 	"context"
+	"hash/crc32"
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/datadir"
+	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage/pebblestore"
 )
 
@@ -18,6 +20,13 @@ func (c Config) knowsBlobFiles() bool {
 	return state.CapabilitiesOf(uint32(c.WireMax)).Has(state.CapabilityBlobFiles)
 }
 
+// staggered returns a memtable size that is up to an eighth below the budget, depending on the
+// member. Replicas get the same writes. With equal memtables, they would flush and compact at the
+// same moment, and no quorum could hide that.
+func staggered(budget uint64, id ring.MemberID) uint64 {
+	return budget - uint64(crc32.ChecksumIEEE(id[:]))%(budget/8+1)
+}
+
 // openEngine opens the member's store. Replaying the write-ahead log needs disk space. If there is
 // too little, openEngine waits until there is enough or ctx ends.
 func openEngine(ctx context.Context, c Config) (*pebblestore.Store, error) {
@@ -27,7 +36,8 @@ func openEngine(ctx context.Context, c Config) (*pebblestore.Store, error) {
 	const memoryPerOpenTable = 64 << 10 // an open table uses 1.3 KB, so open tables use at most 2% of the memory
 	o.OpenFilesMax = min(c.FilesMax, int(c.Memory.Total/memoryPerOpenTable))
 	o.CacheBytes = c.Memory.Store
-	o.MemtableBytes = uint64(c.Memory.Memtable)
+	o.MemtableBytes = staggered(uint64(c.Memory.Memtable), c.Dir.ID())
+	o.Yield = c.Yielder.Yield
 	o.ExtraCacheBytesMax = memory.ForBlocks(c.Memory.Records)
 	o.ReserveBytes = func() int64 { return c.Node.State().Settings.DiskReserveBytes / compactionShare }
 	knowsBlobFiles := c.knowsBlobFiles()

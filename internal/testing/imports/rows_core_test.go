@@ -74,6 +74,11 @@ var coreRows = []row{
 		why:    "workers keeps goroutines, for members and clients alike, and does not know what their jobs do",
 	},
 	{
+		folder:  "internal/base/yield",
+		why:     "yield hands the processor over, and knows neither the background work nor the requests",
+		outside: []string{xsys},
+	},
+	{
 		folder: "ring/...", pure: true, std: pureBans,
 		why:     "ring is pure values that every other package builds on: partitions, slots, placement, preference lists",
 		within:  []string{"ring/..."},

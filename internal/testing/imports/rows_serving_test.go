@@ -25,7 +25,7 @@ var servingRows = []row{
 	{
 		folder:  "internal/backup/...",
 		why:     "ringctl and members make backups with the same code, which knows a cluster only as a client does",
-		within:  []string{"internal/backup/...", "internal/bulk/...", "client", "api/ringd/v1", "internal/base/clock", "internal/base/durable", "internal/base/textfile", "internal/format/redisrecord"},
+		within:  []string{"internal/backup/...", "internal/bulk/...", "client", "api/ringd/v1", "internal/base/clock", "internal/base/durable", "internal/base/textfile", "internal/base/yield", "internal/format/redisrecord"},
 		outside: []string{protobuf, age, flate, uuid, xsync},
 		tests:   []string{"internal/testing/fakecluster", "internal/testing/s3test", grpc},
 	},
@@ -328,7 +328,7 @@ var servingRows = []row{
 		why: "data keeps the store and the vnodes, and knows neither clients nor other members",
 		within: []string{
 			"storage", "storage/pebblestore", "vnode", "vnode/batch", "vnode/executor", "handoff/upkeep", "cluster", "cluster/state", "internal/datadir", "crdt", "replica", "ring", "sortkey",
-			"internal/base/clock", "internal/base/event", "internal/base/memory", "internal/monitor/metrics", "internal/monitor/reading",
+			"internal/base/clock", "internal/base/event", "internal/base/memory", "internal/base/yield", "internal/monitor/metrics", "internal/monitor/reading",
 			"api", // only for the types of the status
 		},
 		tests: []string{"internal/testing/nodetest"},
