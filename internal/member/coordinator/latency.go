@@ -84,9 +84,8 @@ func (l *latencyTracker) avoidStalled(now time.Time, owners []quorum.Candidate) 
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for i := range owners {
-		if p := l.mu.peers[owners[i].ID]; p != nil && p.isStalled(now) {
-			owners[i].Latency = p.forReads(now)
-		}
+		latency := l.ofLocked(now, owners[i].ID)
+		owners[i].Latency = latency.forReads(now)
 	}
 }
 
@@ -143,6 +142,10 @@ func (l *latencyTracker) peerLocked(id ring.MemberID) *peerLatency {
 func (l *latencyTracker) of(now time.Time, id ring.MemberID) peerLatency {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	return l.ofLocked(now, id)
+}
+
+func (l *latencyTracker) ofLocked(now time.Time, id ring.MemberID) peerLatency {
 	p, ok := l.mu.peers[id]
 	if !ok {
 		return peerLatency{}
