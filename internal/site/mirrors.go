@@ -35,6 +35,7 @@ func (m *mirrorWorker) run() error {
 		Link:     c.link,
 		Cells:    c.cells,
 		Throttle: c.newThrottle().wait,
+		Window:   &c.s.mirrorWindow,
 	}
 	switch {
 	case m.onVerdict != nil:

@@ -28,8 +28,8 @@ const (
 	connectWithin = 4 * time.Second
 	answerWithin  = 20 * time.Second
 	// windowBytes is the size of gRPC's flow-control window. With a fixed window, gRPC needs no pings
-	// to size it.
-	windowBytes = 4 << 20
+	// to size it. It has room for all that a mirror requests at once.
+	windowBytes = 16 << 20
 )
 
 // siteClient is a connection to one address of another site.

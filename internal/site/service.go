@@ -67,6 +67,7 @@ type Service struct {
 	// accepted connections.
 	editing, connections *semaphore.Weighted
 	statuses             *statusTable
+	mirrorWindow         mirror.Window
 	// latest is the last collected status, or nil unless this member is the status collector.
 	latest atomic.Pointer[ringdv1.ListSitesResponse]
 }

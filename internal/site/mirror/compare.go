@@ -16,16 +16,9 @@ type comparedPage struct {
 	// keys counts the keys that have a value at either site.
 	keys        int
 	differences []pass.Difference
-	next        replica.Key
-}
-
-// toCopy returns the differing keys, each with the stamp (hash) of its value at the source.
-func (p comparedPage) toCopy() []stampedKey {
-	entries := make([]stampedKey, len(p.differences))
-	for i, d := range p.differences {
-		entries[i] = stampedKey{d.Key, d.There}
-	}
-	return entries
+	// toCopy has the differing keys, as the source has listed them.
+	toCopy []stampedKey
+	next   replica.Key
 }
 
 // compare compares the keys of section s (a subset of the keys) between the two sites, starting at
@@ -69,13 +62,16 @@ func (c *copier) comparePage(ctx context.Context, s sectionID, from replica.Key)
 	for _, e := range ours.entries {
 		pairs[e.key] = pass.Difference{Key: e.key, Here: e.stamp}
 	}
+	valueBytes := make(map[replica.Key]int)
 	for _, e := range theirs {
+		valueBytes[e.key] = e.valueBytes
 		pairs[e.key] = pass.Difference{Key: e.key, Here: pairs[e.key].Here, There: e.stamp}
 	}
 	out := comparedPage{keys: len(pairs), next: ours.next}
 	for _, key := range slices.SortedFunc(maps.Keys(pairs), replica.Key.Compare) {
 		if d := pairs[key]; d.Here != d.There {
 			out.differences = append(out.differences, d)
+			out.toCopy = append(out.toCopy, stampedKey{key, d.There, valueBytes[key]})
 		}
 	}
 	return out, nil

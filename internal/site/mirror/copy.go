@@ -14,12 +14,8 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-const (
-	// roundKeys is how many keys are copied in one round trip to the source.
-	roundKeys = 256
-	// A copier gives up after failuresMax attempts in a row that copy no key.
-	failuresMax = 8
-)
+// A copier gives up after failuresMax attempts in a row that copy no key.
+const failuresMax = 8
 
 // retryBackoff is the delay after a failed attempt to copy keys. Together, the delays are long
 // enough to ride out the failure of a member.
@@ -63,18 +59,7 @@ type keyCopy struct {
 	err error
 }
 
-// copyKeys copies the given keys from the source. Each key ends up with the state that its entry
-// describes, or a newer one.
-func (c *copier) copyKeys(ctx context.Context, entries []stampedKey, isThrottled bool) error {
-	for round := range slices.Chunk(entries, roundKeys) {
-		if err := c.copyRound(ctx, round, isThrottled); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (c *copier) copyRound(ctx context.Context, entries []stampedKey, isThrottled bool) error {
+func (c *copier) copyRound(ctx context.Context, entries []stampedKey, limits copyLimits) error {
 	c.keysInFlight.Add(int64(len(entries)))
 	defer c.keysInFlight.Add(-int64(len(entries)))
 	left := make([]*keyCopy, len(entries))
@@ -82,7 +67,7 @@ func (c *copier) copyRound(ctx context.Context, entries []stampedKey, isThrottle
 		left[i] = &keyCopy{stampedKey: e}
 	}
 	for failures := 0; failures < failuresMax; failures++ {
-		if err := c.attempt(ctx, left, isThrottled); err != nil {
+		if err := c.attempt(ctx, left, limits); err != nil {
 			return err
 		}
 		tried := len(left)
@@ -103,8 +88,8 @@ func (c *copier) copyRound(ctx context.Context, entries []stampedKey, isThrottle
 // attempt tries once to copy keys: it reads their ballots at the mirror, reads their states at the
 // source, and writes those states if the ballots are unchanged. Only this order keeps a slow copier
 // from writing a stale state.
-func (c *copier) attempt(ctx context.Context, keys []*keyCopy, isThrottled bool) error {
-	if err := each(ctx, c.runtime(), keysAtOnce, keys, func(ctx context.Context, _ int, k *keyCopy) error {
+func (c *copier) attempt(ctx context.Context, keys []*keyCopy, limits copyLimits) error {
+	if err := each(ctx, c.runtime(), limits.workers, keys, func(ctx context.Context, _ int, k *keyCopy) error {
 		k.base, k.err = c.readBase(ctx, k.stampedKey)
 		return nil
 	}); err != nil {
@@ -120,8 +105,8 @@ func (c *copier) attempt(ctx context.Context, keys []*keyCopy, isThrottled bool)
 		if err != nil {
 			return err
 		}
-		bytes, err := c.write(ctx, keys, states)
-		if err == nil && isThrottled && c.Throttle != nil {
+		bytes, err := c.write(ctx, keys, states, limits.workers)
+		if err == nil && limits.isThrottled && c.Throttle != nil {
 			err = c.sleep(ctx, c.Throttle(clock.Now(), bytes))
 		}
 		if err != nil {
@@ -157,12 +142,14 @@ func (c *copier) readBase(ctx context.Context, listed stampedKey) (causal.Ballot
 
 // write stores states[i] under keys[i] at the mirror, and returns the total size. There may be
 // fewer states than keys.
-func (c *copier) write(ctx context.Context, keys []*keyCopy, states []causal.Sibling) (bytes int, _ error) {
+func (c *copier) write(
+	ctx context.Context, keys []*keyCopy, states []causal.Sibling, workers int,
+) (bytes int, _ error) {
 	for i := range states {
 		bytes += len(keys[i].key.Bucket) + len(keys[i].key.Key) + len(states[i].Value)
 	}
 	c.copiedBytes.Add(int64(bytes))
-	return bytes, each(ctx, c.runtime(), keysAtOnce, states, func(ctx context.Context, i int, s causal.Sibling) error {
+	return bytes, each(ctx, c.runtime(), workers, states, func(ctx context.Context, i int, s causal.Sibling) error {
 		w := replica.Write{
 			Key:         keys[i].key,
 			Delete:      s.Tombstone,

@@ -14,7 +14,19 @@ import (
 type stampedKey struct {
 	key   replica.Key
 	stamp uint64
+	// valueBytes is the size of the value, or 0 if the source does not tell it.
+	valueBytes int
 }
+
+func entryOf(key replica.Key, register causal.Object) stampedKey {
+	e := stampedKey{key: key, stamp: stampOf(register)}
+	if s := register.State(); s != nil {
+		e.valueBytes = s.ValueSize
+	}
+	return e
+}
+
+func (e stampedKey) bytes() int { return len(e.key.Bucket) + len(e.key.Key) + e.valueBytes }
 
 // stampOf returns a hash that identifies the write of a strict key's value, or 0 if there is no
 // value. A mirrored copy has the same stamp as its original, although its version differs.
@@ -62,7 +74,7 @@ func (j *Job) unpackStoredKey(k *mirrorpb.Key) (replica.Key, error) {
 }
 
 func (e stampedKey) pack() *mirrorpb.Entry {
-	return &mirrorpb.Entry{Key: packKey(e.key), Stamp: e.stamp}
+	return &mirrorpb.Entry{Key: packKey(e.key), Stamp: e.stamp, ValueBytes: uint32(e.valueBytes)}
 }
 
 func (j *Job) unpackEntries(packed []*mirrorpb.Entry) ([]stampedKey, error) {
@@ -72,7 +84,7 @@ func (j *Job) unpackEntries(packed []*mirrorpb.Entry) ([]stampedKey, error) {
 		if err != nil {
 			return nil, err
 		}
-		entries[i] = stampedKey{key, e.Stamp}
+		entries[i] = stampedKey{key, e.Stamp, int(e.ValueBytes)}
 	}
 	return entries, nil
 }

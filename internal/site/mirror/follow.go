@@ -162,7 +162,7 @@ func (f *follower) copyBatch(ctx context.Context, b changeBatch) error {
 		return err
 	}
 	f.progress.fallBehind(b.since)
-	if err := f.copyKeys(ctx, entries, false); err != nil {
+	if err := f.copyKeys(ctx, entries, feedLimits); err != nil {
 		return err
 	}
 	f.progress.advance(b)
@@ -181,7 +181,7 @@ func (f *follower) compareDue(ctx context.Context) error {
 			Bucket: at.Bucket,
 			Key:    at.Key,
 		}), func(found comparedPage) error {
-			if err := f.copyKeys(ctx, found.toCopy(), true); err != nil {
+			if err := f.copyKeys(ctx, found.toCopy, f.comparisonLimits()); err != nil {
 				return err
 			}
 			f.progress.recordCompared(s, found.next)

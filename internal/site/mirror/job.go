@@ -43,6 +43,8 @@ type Job struct {
 	// page of the given size, and is called concurrently. See pass.Config for both.
 	Cells    []int
 	Throttle func(now time.Time, bytes int) time.Duration
+	// Window is shared by all jobs of the member. It may be nil.
+	Window *Window
 }
 
 // These limit a job's concurrency.
@@ -50,8 +52,8 @@ const (
 	// sectionsAtOnce is how many sections (subsets of the keys) are compared concurrently.
 	sectionsAtOnce = 4
 	// keysAtOnce is how many keys are copied concurrently by each comparison, and by the reader of the
-	// change feed. It is high enough for writes to share fsyncs, and low enough to leave capacity for
-	// clients.
+	// change feed unless that is far behind. It is high enough for writes to share fsyncs, and low
+	// enough to leave capacity for clients.
 	keysAtOnce = 32
 )
 

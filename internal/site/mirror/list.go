@@ -126,7 +126,7 @@ func (j *Job) listBucket(ctx context.Context, p ring.PartitionID, from replica.K
 			}
 		}
 		if part.Object.LiveAt(now) {
-			out.entries = append(out.entries, stampedKey{key, stampOf(part.Object)})
+			out.entries = append(out.entries, entryOf(key, part.Object))
 		}
 	}
 	if !found.Done {

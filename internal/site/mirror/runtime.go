@@ -34,8 +34,8 @@ type Runtime interface {
 	OpenFeed(ctx context.Context, source feed.Source, from map[ring.PartitionID]replica.Position) Feed
 }
 
-// Feed returns the next batch of a change feed, or the error with which the feed has ended.
-type Feed func() (feed.Batch, error)
+// Feed returns the next batches of a change feed, or the error with which the feed has ended.
+type Feed func() (*Changes, error)
 
 func (j *Job) runtime() Runtime {
 	if r, ok := j.Member.(Runtime); ok {
@@ -110,33 +110,16 @@ func (realRuntime) Each(ctx context.Context, limit, n int, do func(context.Conte
 func (p realRuntime) OpenFeed(
 	ctx context.Context, source feed.Source, from map[ring.PartitionID]replica.Position,
 ) Feed {
-	batches := make(feedSink)
+	sink := newFeedSink()
 	var err error
 	go func() { // sourceServer.awaitFeed waits for this goroutine
-		err = feed.Follow(ctx, p.member, source, from, batches)
-		close(batches)
+		err = feed.Follow(ctx, p.member, source, from, sink)
+		close(sink.ready)
 	}()
-	return func() (feed.Batch, error) {
-		if b, ok := <-batches; ok {
-			return b, nil
+	return func() (*Changes, error) {
+		if changes, ok := <-sink.ready; ok {
+			return changes, nil
 		}
-		return feed.Batch{}, err
-	}
-}
-
-// feedSink hands the batches of a feed to the requests that wait for them.
-type feedSink chan feed.Batch
-
-// Check implements feed.Sink. It checks nothing, because the connection closes when its grant is
-// revoked.
-func (feedSink) Check() error { return nil }
-
-// Send implements feed.Sink.
-func (s feedSink) Send(ctx context.Context, b feed.Batch) error {
-	select {
-	case s <- b:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
+		return nil, err
 	}
 }

@@ -17,9 +17,10 @@ import (
 const (
 	// requestsMax is the maximum number of requests from one connection that the source handles
 	// concurrently. A mirror never has that many in flight.
-	requestsMax = 2 * sectionsAtOnce
+	requestsMax = 2*roundsAtOnce + 4
 	// answerBytes is the soft size limit of an answer. Once it is exceeded, no further keys are added.
-	answerBytes = 256 << 10
+	// It has room for the values of a round, and for their metadata.
+	answerBytes = roundBytes + roundBytes/4
 )
 
 // sourceServer runs at the source site, and answers a mirror's requests on one connection.
@@ -29,7 +30,7 @@ type sourceServer struct {
 	// changes.
 	following struct {
 		sync.Mutex
-		// next returns the feed's next batch. It is nil until the first Follow request.
+		// next returns the feed's next changes. It is nil until the first Follow request.
 		next Feed
 		// behind maps each partition with more than a page of pending changes to when that backlog was
 		// found, in Unix milliseconds.

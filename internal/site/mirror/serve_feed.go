@@ -10,7 +10,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// nextChanges waits for the next batch of the change feed. The first call opens the feed, which
+// nextChanges waits for the next changes of the feed. The first call opens the feed, which
 // stays open until that call's ctx ends.
 func (s *sourceServer) nextChanges(ctx context.Context, r *mirrorpb.Follow) (_ *mirrorpb.Changes, err error) {
 	s.following.Lock()
@@ -22,11 +22,11 @@ func (s *sourceServer) nextChanges(ctx context.Context, r *mirrorpb.Follow) (_ *
 		}
 		s.following.behind = make(map[ring.PartitionID]int64)
 	}
-	b, err := s.following.next()
+	changes, err := s.following.next()
 	if err != nil {
 		return nil, err
 	}
-	return s.changesLocked(b), nil
+	return s.changesLocked(changes), nil
 }
 
 func (s *sourceServer) openFeed(ctx context.Context, r *mirrorpb.Follow) (_ Feed, err error) {
@@ -56,12 +56,12 @@ func (s *sourceServer) awaitFeed() {
 	}
 }
 
-func (s *sourceServer) changesLocked(b feed.Batch) *mirrorpb.Changes {
-	out := &mirrorpb.Changes{CaughtUp: b.CaughtUp, Positions: make(map[uint32][]byte)}
-	for _, change := range b.Changes {
-		out.Entries = append(out.Entries, stampedKey{change.Key, stampOf(change.Object)}.pack())
+func (s *sourceServer) changesLocked(c *Changes) *mirrorpb.Changes {
+	out := &mirrorpb.Changes{CaughtUp: c.caughtUp, Positions: make(map[uint32][]byte)}
+	for _, e := range c.entries {
+		out.Entries = append(out.Entries, e.pack())
 	}
-	for p, at := range b.Positions {
+	for p, at := range c.positions {
 		out.Positions[uint32(p)] = replica.AppendPosition(nil, at)
 		delete(s.following.behind, p)
 		if at.Pass.IsUnderWay() {

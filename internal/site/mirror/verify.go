@@ -60,7 +60,7 @@ type sectionCheck struct {
 }
 
 func hashOf(d pass.Difference) uint64 {
-	return digestOf([]stampedKey{{d.Key, d.Here}, {d.Key, d.There}})
+	return digestOf([]stampedKey{{key: d.Key, stamp: d.Here}, {key: d.Key, stamp: d.There}})
 }
 
 func (v *verification) firstPass(ctx context.Context, _ int, s *sectionCheck) error {

@@ -84,7 +84,7 @@ func DefaultConfig() Config {
 		SecondLook: 3 * time.Second,
 		// A vnode processes a page of this size in a few milliseconds.
 		PageKeys: 500, PageBytes: 256 << 10,
-		// Enough to saturate 400 Mbit/s at a round-trip time of 80 ms.
+		// Enough to saturate 400 Mbit/s at a round-trip time of 80 ms, if the receiver has dialled.
 		WindowBytes: 4 << 20,
 	}
 }

@@ -36,6 +36,8 @@ func TestMirror(t *testing.T) {
 	run("slow-copier", small, large, testSlowCopier)
 	run("hanging-change", small, large, testCheckpointWhileAChangeHangs)
 	run("hanging-first-copy", small, large, testCheckpointWhileTheFirstCopyHangs)
+	run("rounds", small, large, testRoundsOverlap)
+	run("backlog", small, large, testBacklog)
 	run("late-copier", small, large, testCopierAfterPromotion)
 	run("handover", small, large, testHandoverAndBack)
 	run("transaction", small, large, testHandoverAwaitsTransactions)

@@ -924,7 +924,9 @@ type Entry struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Key   *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	// stamp names the write that has made the key's value. It is 0 if there is no value.
-	Stamp         uint64 `protobuf:"fixed64,2,opt,name=stamp,proto3" json:"stamp,omitempty"`
+	Stamp uint64 `protobuf:"fixed64,2,opt,name=stamp,proto3" json:"stamp,omitempty"`
+	// value_bytes is the size of the value. Releases before 0.6 omit it.
+	ValueBytes    uint32 `protobuf:"varint,3,opt,name=value_bytes,json=valueBytes,proto3" json:"value_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -969,6 +971,13 @@ func (x *Entry) GetKey() *Key {
 func (x *Entry) GetStamp() uint64 {
 	if x != nil {
 		return x.Stamp
+	}
+	return 0
+}
+
+func (x *Entry) GetValueBytes() uint32 {
+	if x != nil {
+		return x.ValueBytes
 	}
 	return 0
 }
@@ -1046,10 +1055,12 @@ const file_mirrorpb_mirror_proto_rawDesc = "" +
 	"\x05count\x18\x03 \x01(\x04R\x05count\"/\n" +
 	"\x03Key\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\fR\x06bucket\x12\x10\n" +
-	"\x03key\x18\x02 \x01(\fR\x03key\"B\n" +
+	"\x03key\x18\x02 \x01(\fR\x03key\"c\n" +
 	"\x05Entry\x12#\n" +
 	"\x03key\x18\x01 \x01(\v2\x11.ringd.mirror.KeyR\x03key\x12\x14\n" +
-	"\x05stamp\x18\x02 \x01(\x06R\x05stampB6Z4github.com/ringd/ringd/internal/site/mirror/mirrorpbb\x06proto3"
+	"\x05stamp\x18\x02 \x01(\x06R\x05stamp\x12\x1f\n" +
+	"\vvalue_bytes\x18\x03 \x01(\rR\n" +
+	"valueBytesB6Z4github.com/ringd/ringd/internal/site/mirror/mirrorpbb\x06proto3"
 
 var (
 	file_mirrorpb_mirror_proto_rawDescOnce sync.Once

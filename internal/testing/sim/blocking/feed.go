@@ -29,18 +29,25 @@ func (p *Process) OpenFeed(
 	ctx context.Context, source feed.Source, from map[ring.PartitionID]replica.Position,
 ) mirror.Feed {
 	r := &feedReader{p, source, maps.Clone(from), make(map[ring.PartitionID]time.Time)}
-	return func() (feed.Batch, error) {
-		if missing := r.where(r.lacksPosition); len(missing) > 0 {
-			return r.read(ctx, missing)
-		}
-		for ctx.Err() == nil {
-			r.Sleep(ctx, pollEvery)
-			if b, err := r.read(ctx, r.where(r.isDue)); err != nil || len(b.Positions) > 0 {
-				return b, err
-			}
-		}
-		return feed.Batch{}, context.Cause(ctx)
+	return func() (*mirror.Changes, error) {
+		b, err := r.next(ctx)
+		changes := new(mirror.Changes)
+		changes.Add(b)
+		return changes, err
 	}
+}
+
+func (r *feedReader) next(ctx context.Context) (feed.Batch, error) {
+	if missing := r.where(r.lacksPosition); len(missing) > 0 {
+		return r.read(ctx, missing)
+	}
+	for ctx.Err() == nil {
+		r.Sleep(ctx, pollEvery)
+		if b, err := r.read(ctx, r.where(r.isDue)); err != nil || len(b.Positions) > 0 {
+			return b, err
+		}
+	}
+	return feed.Batch{}, context.Cause(ctx)
 }
 
 func (r *feedReader) where(is func(ring.PartitionID) bool) []ring.PartitionID {

@@ -1,0 +1,57 @@
+package mirror
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+
+	"github.com/ringd/ringd/internal/feed"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+func TestFeedIsReadAheadUpToALimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sink := newFeedSink()
+		go func() {
+			for i := range 1 + changesKeysMax + 5 {
+				_ = sink.Send(t.Context(), feed.Batch{
+					Changes:   []replica.Change{{Key: replica.Key{Key: fmt.Sprint(i)}}},
+					Positions: map[ring.PartitionID]replica.Position{0: {At: int64(i + 1)}},
+				})
+			}
+		}()
+		total := 0
+		for _, want := range []int{1, changesKeysMax, 5} {
+			synctest.Wait()
+			got := <-sink.ready
+			total += want
+			if len(got.entries) != want || got.positions[0].At != int64(total) {
+				t.Fatalf("got %d keys up to %d, want %d up to %d", len(got.entries), got.positions[0].At, want, total)
+			}
+		}
+	})
+}
+
+func TestKeyWithSeveralStatesMatchesNone(t *testing.T) {
+	var c Changes
+	c.Add(feed.Batch{})
+	for _, stamp := range []uint64{2, 1, 1} {
+		c.addEntry(stampedKey{key: replica.Key{Key: "changed"}, stamp: stamp})
+		c.addEntry(stampedKey{key: replica.Key{Key: "repeated"}, stamp: 7})
+	}
+	if len(c.entries) != 2 || c.entries[0].stamp <= 2 || c.entries[1].stamp != 7 {
+		t.Errorf("got %+v", c.entries)
+	}
+}
+
+func TestWindowIsShared(t *testing.T) {
+	var w Window
+	first, release := w.reserve(3, windowBytes/4)
+	second, _ := w.reserve(3, windowBytes/4)
+	release()
+	third, _ := w.reserve(9, windowBytes/4)
+	if first != 3 || second != 1 || third != 3 {
+		t.Errorf("%d, %d and %d rounds have got room, want 3, 1 and 3", first, second, third)
+	}
+}
