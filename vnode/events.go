@@ -7,7 +7,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// Event is one of Request or *Request, *Fetch, Synced, Installed, Room, Clock and Stop.
+// Event is one of Request or *Request, *Fetch, Synced, Installed, CacheLimits, Room, Clock and Stop.
 type Event interface{ event() }
 
 // Request is a message for a vnode. It gets one answer, or two if it is a
@@ -45,7 +45,7 @@ type Installed struct {
 	// MemberIndexes is true if all members query the member-wide indexes. Otherwise each partition also
 	// keeps a copy of its entries in the secondary indexes.
 	MemberIndexes bool
-	// HintBytesMax bounds the hints that this executor keeps.
+	// HintBytesMax bounds the hints that this executor keeps, together with Config.OtherHintBytes.
 	HintBytesMax int64
 	// OnceWindow is how long the ids of exactly-once requests are remembered. OnceIDsMax limits their
 	// number per key, and OnceRecordsMax per counter.
@@ -71,6 +71,9 @@ type Installed struct {
 	// Deprecated: Use BucketTypes.
 	Feeds map[string]replica.Feed
 }
+
+// CacheLimits changes the fields of Config that have the same names.
+type CacheLimits struct{ CacheBytes, VersionBytes int }
 
 // Room reports how much free space the disk has.
 type Room struct{ Level RoomLevel }
@@ -106,9 +109,10 @@ type Clock struct {
 // Stop ends the executor. Its last batch marks the vnodes as cleanly stopped, and later requests are refused.
 type Stop struct{}
 
-func (Request) event()   {}
-func (Synced) event()    {}
-func (Installed) event() {}
-func (Room) event()      {}
-func (Clock) event()     {}
-func (Stop) event()      {}
+func (Request) event()     {}
+func (Synced) event()      {}
+func (Installed) event()   {}
+func (CacheLimits) event() {}
+func (Room) event()        {}
+func (Clock) event()       {}
+func (Stop) event()        {}

@@ -133,12 +133,15 @@ func (p *partition) withReplaced(k replica.Key, o causal.Object, seen causal.Vec
 	return o.Vouch(seen, have), err
 }
 
-// checkHintSpace returns an error if the executor's hints would exceed their size limit after
+// checkHintSpace returns an error if the member's hints would exceed their size limit after
 // growing by the given number of bytes.
 func (p *partition) checkHintSpace(growth int) error {
 	bytes, err := p.x.allHintBytes()
 	if err != nil {
 		return err
+	}
+	if others := p.x.config.OtherHintBytes; others != nil {
+		bytes += others()
 	}
 	if growth <= 0 || bytes+int64(growth) <= p.x.config.HintBytesMax {
 		return nil
@@ -150,6 +153,9 @@ func (p *partition) checkHintSpace(growth int) error {
 	return replica.Errorf(replica.KindOverloaded,
 		"member %v can't store the hint: its hints are at their size limit (hint_bytes_max)", p.view.Self)
 }
+
+// HintBytes returns the size of the hints of the vnodes that are loaded.
+func (x *Executor) HintBytes() int64 { return x.hintBytes }
 
 // allHintBytes returns the size of all hints of this executor's partitions. The first call loads all these partitions.
 func (x *Executor) allHintBytes() (int64, error) {

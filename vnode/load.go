@@ -45,8 +45,12 @@ func (x *Executor) load(id ring.PartitionID) error {
 			return err
 		}
 	}
-	if _, err := p.hints.Totals(); err != nil {
+	totals, err := p.hints.Totals()
+	if err != nil {
 		return err
+	}
+	for _, bytes := range totals.Bytes {
+		x.hintBytes += bytes
 	}
 	x.partitions[id] = p
 	return nil

@@ -13,6 +13,8 @@ type Cache struct {
 	storage.Reader // the engine
 	records        table
 	hits, misses   uint64
+	// peakCapacity is the largest capacity that records had before a call of Resize.
+	peakCapacity int
 }
 
 // Usage holds the statistics of a cache.

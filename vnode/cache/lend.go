@@ -14,6 +14,20 @@ func (c *Cache) Has(key []byte) bool {
 // tiny one.
 func (c *Cache) Lend(n int) { c.records.lend(n) }
 
+// Resize changes the cache's memory limit, evicts records as needed, and undoes Lend. The index never
+// shrinks, so the cache starts empty if its limit falls below half of the largest that it has had.
+func (c *Cache) Resize(bytesMax int) {
+	resized := newTable(bytesMax)
+	c.peakCapacity = max(c.peakCapacity, c.records.capacity)
+	if resized.chunkBytes != c.records.chunkBytes || resized.capacity < c.peakCapacity/2 {
+		c.records = resized
+		c.peakCapacity = 0
+		return
+	}
+	c.records.capacity = resized.capacity
+	c.records.lend(0)
+}
+
 // spareBytes returns the size of the chunks that the table may still allocate.
 func (t *table) spareBytes() int { return (t.chunksMax - len(t.chunks)) * t.chunkBytes }
 

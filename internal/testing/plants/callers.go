@@ -105,14 +105,11 @@ var callers = []Plant{
 	},
 	{
 		Name:    "hint-limit-for-each-executor",
-		Mistake: "with each newer cluster state, every executor gets the whole hint_bytes_max of the member instead of its share",
+		Mistake: "every executor gets the whole hint_bytes_max of the member",
 		Edits: []Edit{{
 			File: "vnode/executor/pool.go",
-			Old: `func (p *Pool) Install(e vnode.Installed) {
-	e.HintBytesMax /= int64(len(p.executors))
-	p.broadcast(e)
-}`,
-			New: "func (p *Pool) Install(e vnode.Installed) { p.broadcast(e) }",
+			Old:  "return p.otherHintBytes(i)",
+			New:  "return 0",
 		}},
 		Tested: &Tested{Package: "./vnode/executor", Test: "TestHintsOfAllExecutorsAreBounded"},
 	},
