@@ -13,10 +13,14 @@ const (
 	// to apply. About thirty puts write that many. If fewer clients are waiting, a delay would only
 	// slow them down.
 	busyOperations = 32
+	// delayedCoresMax is the most cores with which busySyncDelay applies. Syncs take at most one core,
+	// so a larger machine has little to save, and its other cores would idle during the delay.
+	delayedCoresMax = 4
 )
 
 // syncDelay decides how long the write-ahead log waits between two syncs.
 type syncDelay struct {
+	cores      int
 	operations atomic.Int64 // written since the last sync
 }
 
@@ -24,7 +28,7 @@ func (d *syncDelay) wrote(operations int) { d.operations.Add(int64(operations)) 
 
 // next returns how long to wait before the next sync. Pebble calls it after each sync.
 func (d *syncDelay) next() time.Duration {
-	if d.operations.Swap(0) < busyOperations {
+	if d.operations.Swap(0) < busyOperations || d.cores > delayedCoresMax {
 		return 0
 	}
 	return busySyncDelay

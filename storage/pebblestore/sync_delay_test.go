@@ -16,3 +16,11 @@ func TestSyncDelayWhileMuchIsWritten(t *testing.T) {
 		}
 	}
 }
+
+func TestNoSyncDelayOnManyCores(t *testing.T) {
+	d := syncDelay{cores: 8}
+	d.wrote(10 * busyOperations)
+	if got := d.next(); got != 0 {
+		t.Errorf("the log waits for %v", got)
+	}
+}
