@@ -104,6 +104,30 @@ func TestChartVariants(t *testing.T) {
 	}
 }
 
+func TestChartSetsCores(t *testing.T) {
+	needHelm(t)
+	t.Parallel()
+	for values, want := range map[string]string{
+		"resources.requests.cpu=100m":                     "2",
+		"resources.requests.cpu=2200m":                    "5",
+		"resources.requests.cpu=1.5":                      "3",
+		"resources.requests.cpu=8":                        "16",
+		"resources.limits.cpu=4":                          "",
+		"extraEnv[0].name=GOMAXPROCS,extraEnv[0].value=7": "7",
+	} {
+		_, c := statefulSet(t, render(t, "db", "--set-string", values), "db")
+		var got string
+		for _, v := range c.Env {
+			if v.Name == "GOMAXPROCS" {
+				got += v.Value
+			}
+		}
+		if got != want {
+			t.Errorf("%s: GOMAXPROCS is %q, want %q", values, got, want)
+		}
+	}
+}
+
 // checkProvided checks that a file in a secret's volume is there, unless the secret is the user's or cert-manager's.
 func checkProvided(t *testing.T, all objects, volume core.Volume, file string) {
 	if volume.Secret == nil || volume.Secret.SecretName == "mine" || file == "/tls" {

@@ -68,6 +68,7 @@ spec:
             - --tls-dir=/tls
             - --admin-password-file=/admin/password
           env:
+            - {name: GOMAXPROCS, value: "2"} # raise it with the CPU request
             # For "kubectl exec ringd-0 -- ringctl status".
             - {name: RINGCTL_ADDR, value: "localhost:7600"}
             - {name: RINGCTL_TLS_CA, value: /tls/ca.crt}

@@ -16,6 +16,7 @@ imagePullSecrets: [] # names of secrets
 replicas: null
 
 # A member gets the requested memory as --memory, but at most half of a limit. It needs 512Mi.
+# Without a CPU limit, it uses up to twice the requested cores, and at least two.
 resources:
   requests: {cpu: 500m, memory: 1Gi}
 

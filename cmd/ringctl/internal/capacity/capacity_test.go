@@ -89,6 +89,7 @@ func TestSize(t *testing.T) {
 	})
 	idle, small := member(600, flat), member(600, flat)
 	small.Cores = 2
+	large := &ringdv1.MemberReport{NowUnixMs: busy.NowUnixMs, Cores: 64, Present: busy.Present, History: busy.History}
 	gateway := &ringdv1.MemberReport{Role: "gateway", NowUnixMs: busy.NowUnixMs, Cores: 1, History: busy.History}
 	if f := Forecasts(members{gateway})[0]; f.Disk != nil || f.Cache != nil {
 		t.Errorf("a gateway: %+v", f)
@@ -105,6 +106,7 @@ func TestSize(t *testing.T) {
 		{"requests", members{busy, busy, busy}, Load{RequestsPerSecond: 26_000}, 11, "processor", ""},
 		{"data", members{busy, busy, busy}, Load{DataBytes: 1e12}, 44, "disk", ""},
 		{"unequal", members{busy, busy, small}, Load{RequestsPerSecond: 25_000}, 21, "processor", ""},
+		{"many cores", members{large, large, large}, Load{RequestsPerSecond: 105_000}, 11, "processor", ""},
 		{"a gateway", members{busy, busy, busy, gateway}, Load{RequestsPerSecond: 26_000}, 9, "processor", ""},
 		{"no load", members{idle, idle, idle}, Load{RequestsPerSecond: 1000}, 0, "", TooFewRequests},
 		{"a restart", members{busy, busy, member(30, flat)}, Load{}, 0, "", TooShort},

@@ -14,6 +14,9 @@ const (
 	// Utilization is the fraction of CPU and disk capacity that estimates treat as usable. The rest is
 	// headroom for bursts, repair and compactions.
 	Utilization = 0.7
+	// coresMax is the most cores that estimates count for one member. Around that number, a single
+	// goroutine becomes the bottleneck, such as the one that reads from a peer.
+	coresMax = 16
 	// recordsShare is the share of the cache's limit that holds records. The rest is their index.
 	recordsShare = 5.0 / 6
 	// cacheFull is the fraction of its capacity at which the cache counts as full. The cache evicts
@@ -82,6 +85,8 @@ func Forecasts(members []*ringdv1.MemberReport) []MemberForecast {
 
 func stores(m *ringdv1.MemberReport) bool { return m.GetRole() != "gateway" }
 
+func usableCores(m *ringdv1.MemberReport) float64 { return float64(min(m.GetCores(), coresMax)) }
+
 // diskCapacity returns the total bytes that member m can store: its current data plus its free disk
 // space, minus its reserve.
 func diskCapacity(m *ringdv1.MemberReport) float64 {
@@ -108,7 +113,7 @@ func forecast(used, limit, perSecond, measured float64) *Forecast {
 }
 
 func processor(m *ringdv1.MemberReport, moves []timeRange) *Forecast {
-	limit := Utilization * float64(m.GetCores())
+	limit := Utilization * usableCores(m)
 	runs, seconds := runsOf(m, moves, (*ringdv1.Point).GetCoresUsed)
 	peaks := dailyPeaks(m, moves)
 	if len(peaks) < 2 {

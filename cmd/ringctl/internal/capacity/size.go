@@ -83,7 +83,7 @@ func SizeFor(load Load, overview *ringdv1.OverviewResponse, replicas int) Cluste
 	s.Cores = math.Inf(1)
 	s.DiskBytes = math.Inf(1)
 	for _, m := range storing {
-		s.Cores = min(s.Cores, float64(m.GetCores()))
+		s.Cores = min(s.Cores, usableCores(m))
 		s.DiskBytes = min(s.DiskBytes, diskCapacity(m))
 		if load.DataBytes == 0 {
 			s.Load.DataBytes += m.GetPresent().GetDataBytes() / float64(replicas)

@@ -117,6 +117,22 @@ any of them may hold a member's data.
 {{- end }}
 
 {{/*
+ringd.cores is a member's GOMAXPROCS: twice its CPU request, to allow for bursts, and at least 2. Go would otherwise
+count all cores of the node. It is empty if Go follows a CPU limit, if there is no request, or if extraEnv sets it.
+*/}}
+{{- define "ringd.cores" }}
+{{- $request := dig "requests" "cpu" "" .Values.resources }}
+{{- $isSet := dig "limits" "cpu" "" .Values.resources }}
+{{- range .Values.extraEnv }}
+  {{- $isSet = or $isSet (eq .name "GOMAXPROCS") }}
+{{- end }}
+{{- if and $request (not $isSet) }}
+  {{- $text := toString $request }}
+  {{- divf (trimSuffix "m" $text) (ternary 1000 1 (hasSuffix "m" $text)) | mulf 2 | ceil | max 2 }}
+{{- end }}
+{{- end }}
+
+{{/*
 ringd.keptSecret renders a secret that is made once, and outlives the release as the volumes do. Its argument has
 the release, the secret's name, the data for a new secret, and optionally the data that the user has given.
 A secret that somebody else has made is left alone.

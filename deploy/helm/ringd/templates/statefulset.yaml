@@ -98,6 +98,9 @@ spec:
             {{- if .Values.zones }}
             - {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             {{- end }}
+            {{- with include "ringd.cores" . }}
+            - {name: GOMAXPROCS, value: {{ quote . }}} # raise it with the CPU request
+            {{- end }}
             # For "kubectl exec {{ $name }}-0 -- ringctl status".
             - {name: RINGCTL_ADDR, value: "localhost:7600"}
             - {name: RINGCTL_TLS_CA, value: /tls/ca.crt}

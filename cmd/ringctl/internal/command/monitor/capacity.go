@@ -41,7 +41,8 @@ processor   the trend of the cores used, against 70% of the cores; from two days
 It then says how many members like the smallest one a load needs, so that they use 70%
 of their processors and disks while one of them is lost. The CPU time of a request
 is measured near the peak, so it holds for that mix of requests and sizes of values. It
-assumes that each member has its cores and its disk to itself.
+assumes that each member has its cores and its disk to itself, and counts at most 16
+cores of each, because a member gains little from more.
 
 The exit code is 1 if --requests or --data asks what the measurements can't answer.`,
 		Example: `  ringctl capacity
