@@ -175,6 +175,20 @@ func staging(changes ...*ringdv1.MemberChange) *ringdv1.StageChangeRequest {
 	return &ringdv1.StageChangeRequest{Changes: changes}
 }
 
+func TestStatusCountsDepartingVoters(t *testing.T) {
+	a := newAgreed(t)
+	if err := a.Apply(t.Context(), state.Command{RemoveMember: &state.RemoveMember{ID: idOf("d")}}); err != nil {
+		t.Fatal(err)
+	}
+	for role, want := range map[string]uint32{"leader": 1, "voter": 1, "nonvoter": 0} {
+		a.roles = map[ring.MemberID]string{idOf("a"): "voter", idOf("d"): role}
+		got, err := NewAdmin(a).Status(t.Context(), new(ringdv1.StatusRequest))
+		if err != nil || got.DepartingVoters != want {
+			t.Errorf("a removed %s: got %d, %v", role, got.GetDepartingVoters(), err)
+		}
+	}
+}
+
 func TestReplaceThroughTheAPI(t *testing.T) {
 	a := newAgreed(t)
 	s, ctx := NewAdmin(a), t.Context()

@@ -559,9 +559,11 @@ type StatusResponse struct {
 	// short_partitions is how many partitions have fewer owners than replicas says, because that number was raised.
 	ShortPartitions uint32 `protobuf:"varint,17,opt,name=short_partitions,json=shortPartitions,proto3" json:"short_partitions,omitempty"`
 	// stale says that a fresh status was asked for, but no leader has confirmed this one. It may lack recent changes.
-	Stale         bool `protobuf:"varint,18,opt,name=stale,proto3" json:"stale,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Stale bool `protobuf:"varint,18,opt,name=stale,proto3" json:"stale,omitempty"`
+	// departing_voters is how many members have left or were removed, but still have a vote in raft.
+	DepartingVoters uint32 `protobuf:"varint,19,opt,name=departing_voters,json=departingVoters,proto3" json:"departing_voters,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
@@ -718,6 +720,13 @@ func (x *StatusResponse) GetStale() bool {
 		return x.Stale
 	}
 	return false
+}
+
+func (x *StatusResponse) GetDepartingVoters() uint32 {
+	if x != nil {
+		return x.DepartingVoters
+	}
+	return 0
 }
 
 type RingRequest struct {
@@ -2482,7 +2491,7 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\vstore_bytes\x18\x05 \x01(\x04R\n" +
 	"storeBytes\"%\n" +
 	"\rStatusRequest\x12\x14\n" +
-	"\x05fresh\x18\x01 \x01(\bR\x05fresh\"\x85\x05\n" +
+	"\x05fresh\x18\x01 \x01(\bR\x05fresh\"\xb0\x05\n" +
 	"\x0eStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12$\n" +
@@ -2506,7 +2515,8 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\x06staged\x18\x0f \x03(\v2\x16.ringd.v1.MemberChangeR\x06staged\x12'\n" +
 	"\x0fstaged_replicas\x18\x10 \x01(\rR\x0estagedReplicas\x12)\n" +
 	"\x10short_partitions\x18\x11 \x01(\rR\x0fshortPartitions\x12\x14\n" +
-	"\x05stale\x18\x12 \x01(\bR\x05stale\"_\n" +
+	"\x05stale\x18\x12 \x01(\bR\x05stale\x12)\n" +
+	"\x10departing_voters\x18\x13 \x01(\rR\x0fdepartingVoters\"_\n" +
 	"\vRingRequest\x12!\n" +
 	"\tpartition\x18\x01 \x01(\rH\x00R\tpartition\x88\x01\x01\x12\x1f\n" +
 	"\x03key\x18\x02 \x01(\v2\r.ringd.v1.KeyR\x03keyB\f\n" +

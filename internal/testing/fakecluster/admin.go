@@ -80,7 +80,7 @@ func (a *adminServer) Status(context.Context, *ringdv1.StatusRequest) (*ringdv1.
 		all[a.self].Io.Syncs = &ringdv1.IO_Way{Name: "blocking", Reason: "it has no disk"}
 		warnings = append(warnings, answers.Warnings...)
 	}
-	return &ringdv1.StatusResponse{
+	out := &ringdv1.StatusResponse{
 		ClusterId:      ClusterID,
 		Self:           all[a.self],
 		Version:        "v0",
@@ -96,7 +96,11 @@ func (a *adminServer) Status(context.Context, *ringdv1.StatusRequest) (*ringdv1.
 		UptimeSeconds:  90,
 		Moves:          a.moves(),
 		Staged:         a.c.Staged(),
-	}, nil
+	}
+	if m := a.c.membership.Load(); m != nil && m.Status != nil {
+		m.Status(out)
+	}
+	return out, nil
 }
 
 func (a *adminServer) Members(context.Context, *ringdv1.MembersRequest) (*ringdv1.MembersResponse, error) {

@@ -14,6 +14,8 @@ import (
 type Membership struct {
 	// Change, if set, edits the member list before it is returned.
 	Change func(all []*ringdv1.Member)
+	// Status, if set, edits each status before it is returned.
+	Status func(*ringdv1.StatusResponse)
 	// Plan, if set, is merged into each plan response, which also lists the staged changes.
 	Plan *ringdv1.PlanResponse
 	// Moves are returned by successive Status calls to the first member. The last entry repeats, and a

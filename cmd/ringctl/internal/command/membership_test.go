@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -189,6 +190,24 @@ func TestWaitNamesADeadMemberThatIsLeaving(t *testing.T) {
 	s.runContext(ctx, "commit", "--wait", "--every", "10ms")
 	if !strings.Contains(shown.String(), advice) {
 		t.Errorf("the progress lacks the advice: %s", shown.String())
+	}
+}
+
+func TestWaitUntilALeavingMemberHasNoVote(t *testing.T) {
+	s := start(t)
+	var asked atomic.Int64
+	s.cluster.SetMembership(fakecluster.Membership{Plan: &ringdv1.PlanResponse{}, Status: func(status *ringdv1.StatusResponse) {
+		switch n := asked.Add(1); {
+		case n <= 10:
+			status.Members[2].State = "leaving"
+			status.Members[2].Slots = 0
+		case n <= 20:
+			status.DepartingVoters = 1
+		}
+	}})
+	code, _, errOut := s.run("commit", "--wait", "--every", "1ms")
+	if code != exit.OK || asked.Load() <= 20 || !strings.Contains(errOut, "node2 leaves once") {
+		t.Errorf("exit code %d after %d statuses\n%s", code, asked.Load(), errOut)
 	}
 }
 

@@ -24,7 +24,8 @@ assigns the partitions to the members, and later ones move slots. If the members
 the staged changes have changed since the plan was shown, the commit is refused
 (exit code 6).
 
-Moves continue by themselves. --wait shows their progress until all have finished.
+Moves continue by themselves. --wait shows their progress until all have finished, and
+until leaving members have given up their votes. Their hosts can then be turned off.
 Where it can't ask, because the input is not a terminal, it needs --yes.`,
 		Example: `  ringctl commit
   ringctl commit --yes --wait
@@ -40,7 +41,7 @@ Where it can't ask, because the input is not a terminal, it needs --yes.`,
 	cmd.Flags().BoolVar(&o.yes, "yes", false, "don't ask")
 	cmd.Flags().BoolVar(&o.acceptDataLoss, "accept-data-loss", false,
 		"commit although acknowledged writes may be lost, as plan says")
-	cmd.Flags().BoolVar(&o.wait, "wait", false, "wait until all moves have finished")
+	cmd.Flags().BoolVar(&o.wait, "wait", false, "wait until all moves have finished, and leaving members have left")
 	cmd.Flags().DurationVar(&o.every, "every", time.Second, "how often --wait asks")
 	return cmd
 }

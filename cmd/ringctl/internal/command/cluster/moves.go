@@ -58,8 +58,32 @@ func printMoves(ctl *cli.Session, m *ringdv1.Moves) {
 	}
 }
 
-// waitForMoves shows the progress of rebalancing until all moves have ended. It keeps waiting if a
-// member does not answer, because the other members continue their moves.
+// unfinishedText says what a committed plan still waits for, or returns "" if it is complete.
+func unfinishedText(s *ringdv1.StatusResponse) string {
+	switch {
+	case s.GetMoves().GetTotal() > 0:
+		return "moves: " + movesText(s.GetMoves()) + deadLeaverAdvice(s)
+	case s.GetStale():
+		return "no leader confirms that the moves have ended; asking again"
+	case s.GetDepartingVoters() > 0:
+		return "a member that has left still has its vote: keep it running"
+	}
+	for _, m := range s.GetMembers() {
+		if m.GetState() != "leaving" || m.GetSlots() > 0 {
+			continue
+		}
+		name := printing.Name(m.GetName())
+		if m.GetLiveness() != ringdv1.Member_ALIVE {
+			return fmt.Sprintf(`%s can't leave while it is down: start it, or run "ringctl remove %[1]s"`, name)
+		}
+		return name + " leaves once the owners have its last data and hints: keep it and them running"
+	}
+	return ""
+}
+
+// waitForMoves shows the progress of rebalancing until all moves have ended, and the leaving members
+// have given up their votes. It keeps waiting if a member does not answer, because the other members
+// continue their moves.
 func waitForMoves(ctx context.Context, ctl *cli.Session, c *client.Client, every time.Duration) error {
 	board := progress.NewBoard(ctl.Err, ctl.ErrTerminal)
 	defer board.Close()
@@ -70,12 +94,11 @@ func waitForMoves(ctx context.Context, ctl *cli.Session, c *client.Client, every
 		head, rows := "", []progress.Row(nil)
 		s, err := c.Admin().Status(ctx, &ringdv1.StatusRequest{Fresh: true})
 		switch {
-		case err == nil && s.GetStale() && s.GetMoves().GetTotal() == 0:
-			head = "no leader confirms that the moves have ended; asking again"
-		case err == nil && s.GetMoves().GetTotal() == 0:
-			return nil
 		case err == nil:
-			head = "moves: " + movesText(s.GetMoves()) + deadLeaverAdvice(s)
+			head = unfinishedText(s)
+			if head == "" {
+				return nil
+			}
 		case ctx.Err() == nil && (errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrUnknown)):
 			head = "no member answers; asking again"
 		case ctx.Err() == nil:
