@@ -124,9 +124,9 @@ RACE_SKIP := -skip 'TestCrashAtEverySync/seed_[1-9]'
 EACH := --keep-going --jobs 1
 
 .DEFAULT_GOAL := help
-.PHONY: test test-long integration race-unit race-clusters e2e e2e-clusters e2e-jepsen nightly nightly-simulated nightly-faults nightly-register plants older-releases
+.PHONY: test test-long integration race-unit race-clusters e2e e2e-clusters e2e-jepsen nightly nightly-simulated nightly-faults nightly-register many-cores plants older-releases
 .PHONY: help run build test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-ycsb bench-baseline bench-growth bench-members bench-strict bench-transactions bench-services bench-topics bench-redis sim jepsen payments one-writer operator disk-faults sites soak
-.PHONY: backup-test backup-faults backup-contents bench-backups bench-recovery
+.PHONY: backup-test backup-faults backup-contents bench-backups bench-recovery bench-latency
 .PHONY: lint lint-root $(addprefix lint-,$(MODULES)) lint-tags lint-python compat
 .PHONY: dist-sdk sdk-typescript sdk-build sdk-test sdk-ledger bench-sdk
 .PHONY: bench-large bench-churn bench-scans
@@ -202,7 +202,7 @@ e2e-jepsen:
 # The simulation has no deadlines, so it takes the CPU time that the runs under faults leave.
 nightly: ## fresh seeds, planted bugs, unit tests under the race detector, upgrades, other stores, the browser and job queues; needs root and .ci/install
 	failed=0; \
-	$(MAKE) $(EACH) race-unit e2e-jepsen older-releases bench-test page-test queue-test JOBS=300 QUEUES=bullmq-16,sidekiq STORES=ringd || failed=1; \
+	$(MAKE) $(EACH) race-unit many-cores e2e-jepsen older-releases bench-test page-test queue-test JOBS=300 QUEUES=bullmq-16,sidekiq STORES=ringd || failed=1; \
 	$(MAKE) backup-contents ARGS="-backups.rounds 4 -backups.count 6" || failed=1; \
 	$(MAKE) --keep-going --jobs 2 nightly-faults nightly-simulated && exit $$failed
 
@@ -215,6 +215,10 @@ nightly-register:
 # Every tenth seed gets six further runs, so these are 512.
 nightly-simulated:
 	nice -n 19 $(MAKE) $(EACH) sim RUNS=320 ARGS=-sim.regressions=false plants
+
+# On up to three cores, a member has a single executor. Only the tests get the variable, not the compiler.
+many-cores: ## whole members with six executors each, as on 16 cores
+	$(TEST) -exec 'env GOMAXPROCS=16' -count=1 -short -p 1 -parallel 3 ./tests/smoke ./tests/integration ./tests/integration/mirror
 
 plants: ## check that the simulation finds planted bugs (ARGS=-sim.plants adds those that take minutes)
 	$(TEST) -tags nightly ./internal/testing/sim -count=1 -timeout 0 -run '^TestRunsFindPlants$$' $(ARGS)
@@ -325,10 +329,13 @@ bench-backups: build ## backups and restores of 500 MB and 5 GB, beside an earli
 bench-recovery: build ## restarts, a rebuild, moves and a scrub with 500 MB and 5 GB on each member; needs 40 GB of disk (ARGS="--data DIR")
 	cd bench && $(GO) run . recovery $(ARGS)
 
+bench-latency: build ## the p99 during pauses, compactions, moves and backups, beside release 0.5 (ARGS="--cases pauses,rebuild")
+	cd bench && $(GO) run . latency $(ARGS)
+
 bench-large: build ## more data than memory, large values and a slow disk, beside an earlier release; needs root and 20 GB of disk (ARGS="--data DIR")
 	cd bench && $(GO) run . large $(ARGS)
 
-bench-churn: build ## 30 minutes of overwrites and deletions: rate, p99 and disk space; needs 15 GB of disk (ARGS)
+bench-churn: build ## 30 minutes of overwrites and deletions: rate and disk space; needs 15 GB of disk (ARGS)
 	cd bench && $(GO) run . churn $(ARGS)
 
 # deploy/ is a module of its own, too. Its tests run the programs in bin/.

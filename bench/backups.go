@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -21,12 +20,11 @@ const (
 	fullJob    = "full"
 	changesJob = "changes"
 	idleJob    = "idle"
-	latencyJob = "latency"
 	restoreJob = "restore"
 	hourlyJob  = "hourly"
 )
 
-var backupJobs = []string{fullJob, changesJob, idleJob, latencyJob, restoreJob, hourlyJob}
+var backupJobs = []string{fullJob, changesJob, idleJob, restoreJob, hourlyJob}
 
 // backupsConfig configures the measurements of backups and restores.
 type backupsConfig struct {
@@ -35,9 +33,7 @@ type backupsConfig struct {
 	storeDir string
 	jobs     []string
 	only     []string
-	rate     float64
 	rounds   int
-	before   time.Duration
 	settings map[string]string
 }
 
@@ -50,10 +46,9 @@ func backupsCommand() *cobra.Command {
 jobs full, changes and restore, and only at the first size. Each ringd needs its ringctl
 beside it, and SeaweedFS' program weed has to be in PATH.
 
-  full      a full backup, which the next four jobs need too
+  full      a full backup, which the next three jobs need too
   changes   a backup after 5,000 keys have changed
   idle      a backup after no key has changed
-  latency   the p99 of puts before and during a further full backup
   restore   the first backup, into three new members
   hourly    the CPU time of puts in two small clusters, with hourly backups and without any
 
@@ -70,18 +65,16 @@ room for twice that size.`,
 	c.flags(f)
 	c.datasetFlags(f)
 	f.StringVar(&c.storeDir, "store-dir", "", "directory for the data of SeaweedFS (default: --dir)")
-	f.StringSliceVar(&c.jobs, "jobs", backupJobs, "jobs to measure; changes, idle and latency may be repeated")
+	f.StringSliceVar(&c.jobs, "jobs", backupJobs, "jobs to measure; changes and idle may be repeated")
 	f.StringSliceVar(&c.only, "only", comparedBuilds, "builds to measure")
-	f.Float64Var(&c.rate, "rate", 500, "latency: puts per second")
-	f.DurationVar(&c.before, "time", 20*time.Second, "latency: how long puts are measured before the backup")
 	f.IntVar(&c.rounds, "rounds", 20, "hourly: how many turns each cluster has")
 	f.StringToStringVar(&c.settings, "settings", nil, "settings of the clusters, such as transfer_rate=16MiB")
 	return cmd
 }
 
 func (c *backupsConfig) validate() error {
-	if c.rounds < 1 || c.rate <= 0 || c.before <= 0 || len(c.megabytes) == 0 || slices.Min(c.megabytes) < 1 {
-		return errors.New("--megabytes, --rate, --rounds and --time have to be above 0")
+	if c.rounds < 1 || len(c.megabytes) == 0 || slices.Min(c.megabytes) < 1 {
+		return errors.New("--megabytes and --rounds have to be above 0")
 	}
 	return errors.Join(validateChoice("--jobs", c.jobs, backupJobs), validateChoice("--only", c.only, comparedBuilds),
 		seaweed.Missing(), stores.Ringd(stores.RingdConfig{Program: c.ringd}).Missing())

@@ -4,65 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/ringd/ringd/internal/load"
 )
 
 // Each turn of the job hourly has hourlyPuts puts, to hourlyKeys keys.
 const hourlyKeys, hourlyPuts = 20_000, 10_000
-
-// measureLatency measures puts at a steady rate, before and during a full backup.
-func (t *backupTrial) measureLatency(ctx context.Context) error {
-	requests, err := loadedKeys(t.row.megabytes).requests(t.running)
-	if err != nil {
-		return err
-	}
-	put := func(ctx context.Context, d time.Duration) (sample, error) {
-		report, err := requests.Run(ctx, load.Run{
-			Mix:      load.Mix{load.Put: 1},
-			Choice:   load.Uniform,
-			Workers:  256,
-			Rate:     t.rate,
-			Duration: d,
-		})
-		return summary(report, 0), err
-	}
-	// After a start, each put has the members scan a few dozen records for their version tables.
-	// That would raise the p99 before the backup.
-	warmUp := load.Run{
-		Mix:     load.Mix{load.Put: 1},
-		Choice:  load.Uniform,
-		Workers: 8,
-		Count:   int64(t.row.megabytes * keysPerMegabyte / keysScannedPerRequest),
-	}
-	if _, err := requests.Run(ctx, warmUp); err != nil {
-		return err
-	}
-	if err := settleFully(ctx, t.running.Pids()); err != nil {
-		return err
-	}
-	before, err := put(ctx, t.before)
-	if err != nil {
-		return err
-	}
-	var during sample
-	var putting errgroup.Group
-	backingUp, end := context.WithCancel(ctx)
-	putting.Go(func() (err error) {
-		during, err = put(backingUp, 24*time.Hour)
-		return err
-	})
-	s, err := t.backUp(ctx, fullJob)
-	end()
-	if err := errors.Join(err, putting.Wait()); err != nil {
-		return err
-	}
-	t.results.addLatency(t.row, s, before, during)
-	return nil
-}
 
 // measureHourly compares the cost of puts in two clusters that take turns. One has no backup
 // location, and the other is between two hourly backups.

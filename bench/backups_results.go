@@ -10,9 +10,9 @@ import (
 
 // backupResults has the tables of the command backups.
 type backupResults struct {
-	config                 *backupsConfig
-	costs, latency, hourly figures.Table
-	cpu                    map[jobRow]time.Duration // the CPU time of each row in costs
+	config        *backupsConfig
+	costs, hourly figures.Table
+	cpu           map[jobRow]time.Duration // the CPU time of each row in costs
 }
 
 func newBackupResults(c *backupsConfig) *backupResults {
@@ -21,9 +21,6 @@ func newBackupResults(c *backupsConfig) *backupResults {
 		"data", "job", "build", "time", "CPU time", "to the baseline", "to the first size",
 		"shares of the members", "of ringctl",
 		"peak memory", "stored", "new objects",
-	}
-	r.latency.Head = []string{
-		"data", "time of a full backup", "peak memory", "p99 of puts before", "during", "ratio", "failed",
 	}
 	r.hourly.Head = []string{"CPU time of a put without backups", "between hourly backups", "ratio"}
 	return r
@@ -53,12 +50,6 @@ func (r *backupResults) addCosts(row jobRow, job string, s backupSample) {
 		figures.Bytes(s.printed.Bytes), fmt.Sprint(s.objects))
 }
 
-func (r *backupResults) addLatency(row jobRow, s backupSample, before, during sample) {
-	r.add(&r.latency, fmt.Sprint(row.megabytes, " MB"), seconds(s.took), figures.Bytes(totalCost(s.used).peak),
-		figures.Number(before.p99)+" ms", figures.Number(during.p99)+" ms", ratioCell(during.p99, before.p99),
-		strings.TrimSpace(fmt.Sprint(before.failed+during.failed, " ", before.why, " ", during.why)))
-}
-
 // addHourly adds the row of the job "hourly". Its arguments are the CPU microseconds per put of
 // each turn.
 func (r *backupResults) addHourly(off, on []float64) {
@@ -74,9 +65,6 @@ func (r *backupResults) String() string {
 			c.cluster.Memory, c.cluster.Partitions, loadedValueBytes, c.baseline)
 	if len(r.costs.Rows) > 0 {
 		text += "\nSingle runs without requests. CPU time is that of all members and ringctl:\n\n" + r.costs.String()
-	}
-	if len(r.latency.Rows) > 0 {
-		text += fmt.Sprintf("\nWith %s puts a second:\n\n%s", figures.Number(c.rate), &r.latency)
 	}
 	if len(r.hourly.Rows) > 0 {
 		text += fmt.Sprintf("\nMedians of %d turns, with values of %d bytes:\n\n%s", c.rounds, smallValue, &r.hourly)

@@ -95,8 +95,6 @@ func (t *backupTrial) measureJobs(ctx context.Context, loaded string) (err error
 			err = t.measureChanges(ctx, job, changedKeys)
 		case job == idleJob && t.row.build == base:
 			err = t.measureChanges(ctx, job, 0)
-		case job == latencyJob && t.row.build == base:
-			err = t.measureLatency(ctx)
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", job, err)

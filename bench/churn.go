@@ -29,7 +29,7 @@ func churnCommand() *cobra.Command {
 	var c churnConfig
 	cmd := &cobra.Command{
 		Use:   "churn",
-		Short: "Overwrite and delete more data than fits in memory, and watch rate, latency and disk space",
+		Short: "Overwrite and delete more data than fits in memory, and watch rate and disk space",
 		Long: `churn loads three members, and then overwrites and deletes random keys. At the end, it checks that
 each key holds what was acknowledged. The disk needs room for five times --megabytes, or for eight
 times with --data.`,
@@ -89,7 +89,7 @@ func (c *churnConfig) run(ctx context.Context, home, data string) error {
 	store := newChurnStore(stores.Bucket{Bucket: ringd.Bucket(keys.bucket)}, keys.keys, c.deletions)
 	table := figures.Table{
 		Head: []string{
-			"after", "per second", "p99, ms", "µs", "bytes written", "memory", "disk",
+			"after", "per second", "µs", "bytes written", "memory", "disk",
 			"to the live data", "in the page cache", "failed",
 		},
 	}
@@ -135,8 +135,7 @@ func (c *churnConfig) churn(
 		total := totalCost(used)
 		s := summary(report, total.cpu)
 		cells := []string{
-			(done + run.Duration).String(), figures.Number(s.perSecond), figures.Number(s.p99),
-			figures.Number(s.micros),
+			(done + run.Duration).String(), figures.Number(s.perSecond), figures.Number(s.micros),
 			ratioCell(float64(total.written), float64(report.Operations)), figures.Bytes(memory),
 			figures.Bytes(files.bytes),
 			ratioCell(float64(files.bytes), float64(store.liveKeys()*keys.valueBytes)),

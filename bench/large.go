@@ -76,8 +76,8 @@ func (c *largeData) largeFlags(f *pflag.FlagSet, megabytes int) {
 	f.StringVar(&c.data, "data", "",
 		"directory that keeps the loaded clusters for later runs; on the file system of --dir")
 	f.IntVar(&c.memberMegabytes, "megabytes", megabytes, "size of the values on each member")
-	f.IntVar(&c.cluster.Partitions, "partitions", 64, "partitions of the cluster")
-	f.StringVar(&c.cluster.Memory, "memory", "512MiB", "memory of each member")
+	f.IntVar(&c.cluster.Partitions, "partitions", cmp.Or(c.cluster.Partitions, 64), "partitions of the cluster")
+	f.StringVar(&c.cluster.Memory, "memory", cmp.Or(c.cluster.Memory, "512MiB"), "memory of each member")
 }
 
 // inFolders calls work with a temporary folder, and with the folder for loaded clusters.

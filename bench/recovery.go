@@ -15,17 +15,8 @@ import (
 	"github.com/ringd/ringd/bench/internal/stores"
 )
 
-// The tables that --tables can name. Each runs the jobs anew, because requests would add to the costs.
-const (
-	jobCostsTable   = "costs"
-	jobLatencyTable = "latency"
-)
-
-var (
-	recoveryTables = []string{jobCostsTable, jobLatencyTable}
-	// comparedBuilds begins with the baseline, so that each row of ringd can be compared as soon as it is measured.
-	comparedBuilds = []string{baseline, base}
-)
+// comparedBuilds begins with the baseline, so that each row of ringd can be compared as soon as it is measured.
+var comparedBuilds = []string{baseline, base}
 
 // recoveryConfig configures the measurements of restarts, rebuilds, moves and scrubs.
 type recoveryConfig struct {
@@ -34,9 +25,6 @@ type recoveryConfig struct {
 	loadOnly bool
 	jobs     []string
 	only     []string
-	tables   []string
-	rate     float64
-	before   time.Duration
 	within   time.Duration
 	settings map[string]string
 }
@@ -50,9 +38,8 @@ func recoveryCommand() *cobra.Command {
 copy of their directories. The baseline is measured only at the first size. Each ringd needs
 its ringctl beside it. The disk needs room for eight times the largest size.
 
-The table "costs" has what a job uses in an idle cluster. "latency" has the p99 of gets and
-puts before and during the job.`,
-		Example: `  go run . recovery --data /var/tmp/recovery --megabytes 500 --tables costs --jobs restart,crash`,
+The cluster gets no requests: the command latency measures jobs beside clients.`,
+		Example: `  go run . recovery --data /var/tmp/recovery --megabytes 500 --jobs restart,crash`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c.progress = cmd.ErrOrStderr()
@@ -65,9 +52,6 @@ puts before and during the job.`,
 	f.BoolVar(&c.loadOnly, "load-only", false, "fill --data, and measure nothing")
 	f.StringSliceVar(&c.jobs, "jobs", recoveryJobNames(), "jobs to measure")
 	f.StringSliceVar(&c.only, "only", comparedBuilds, "builds to measure")
-	f.StringSliceVar(&c.tables, "tables", recoveryTables, "tables to measure")
-	f.Float64Var(&c.rate, "rate", 500, "latency: requests per second, half gets and half puts")
-	f.DurationVar(&c.before, "time", 5*time.Second, "latency: how long requests are measured before each job")
 	f.DurationVar(&c.within, "within", 30*time.Minute, "time after which a job is given up")
 	f.StringToStringVar(&c.settings, "settings", nil, "settings of the cluster, such as transfer_rate=16MiB")
 	return cmd
@@ -77,16 +61,15 @@ func (c *recoveryConfig) validate() error {
 	switch {
 	case len(c.megabytes) == 0 || slices.Min(c.megabytes) < 1:
 		return fmt.Errorf("--megabytes is %v: use numbers of 1 or more", c.megabytes)
-	case c.rate <= 0 || c.before <= 0 || c.within <= 0:
-		return errors.New("--rate, --time and --within have to be above 0")
+	case c.within <= 0:
+		return errors.New("--within has to be above 0")
 	case c.loadOnly && c.data == "":
 		return errors.New("--load-only needs --data")
 	case c.loadOnly:
 		return nil
 	}
 	err := errors.Join(validateChoice("--jobs", c.jobs, recoveryJobNames()),
-		validateChoice("--only", c.only, comparedBuilds),
-		validateChoice("--tables", c.tables, recoveryTables))
+		validateChoice("--only", c.only, comparedBuilds))
 	if err != nil || !slices.Contains(c.only, base) {
 		return err
 	}
@@ -130,10 +113,10 @@ func (c *recoveryConfig) run(ctx context.Context) (err error) {
 			break
 		}
 		t.program = programs[t.build]
-		dir := filepath.Join(home, fmt.Sprintf("%s-%dMB-%s-%s", t.table, t.megabytes, t.build, t.jobs[0].name))
+		dir := filepath.Join(home, fmt.Sprintf("%dMB-%s-%s", t.megabytes, t.build, t.jobs[0].name))
 		// A failure does not end the run, because the other jobs have clusters of their own.
 		if failed := t.run(ctx, loaded[t.megabytes], dir, results); failed != nil {
-			failed = fmt.Errorf("%s, %d MB, %s: %w", t.table, t.megabytes, t.build, failed)
+			failed = fmt.Errorf("%d MB, %s: %w", t.megabytes, t.build, failed)
 			fmt.Fprintln(c.progress, "FAILED:", failed)
 			err = errors.Join(err, failed)
 		}
@@ -143,19 +126,13 @@ func (c *recoveryConfig) run(ctx context.Context) (err error) {
 
 // trials returns what the flags ask for, in the order in which it is measured.
 func (c *recoveryConfig) trials() (all []*recoveryTrial) {
-	for _, table := range c.tables {
-		for i, megabytes := range c.megabytes {
-			for _, jobs := range neededJobs(c.jobs) {
-				for _, build := range comparedBuilds {
-					if slices.Contains(c.only, build) && (build == base || i == 0) {
-						all = append(all, &recoveryTrial{
-							config:    c,
-							table:     table,
-							megabytes: megabytes,
-							build:     build,
-							jobs:      jobs,
-						})
-					}
+	for i, megabytes := range c.megabytes {
+		for _, jobs := range neededJobs(c.jobs) {
+			for _, build := range comparedBuilds {
+				if slices.Contains(c.only, build) && (build == base || i == 0) {
+					t := &recoveryTrial{config: c, build: build, jobs: jobs}
+					t.megabytes = megabytes
+					all = append(all, t)
 				}
 			}
 		}

@@ -14,10 +14,17 @@ import (
 	"github.com/ringd/ringd/internal/base/clock"
 )
 
+// jobCluster is a running copy of a loaded cluster.
+type jobCluster struct {
+	ringd     *stores.RingdCluster
+	megabytes int
+	written   []string // the keys that the jobs have added
+}
+
 // recoveryJob is one row of the results. Only run is measured.
 type recoveryJob struct {
 	name         string
-	prepare, run func(*recoveryTrial, context.Context) error
+	prepare, run func(*jobCluster, context.Context) error
 	// owners are the members that have slots afterwards.
 	owners []string
 	// readsAll says that the job has to read all data of all members.
@@ -34,27 +41,27 @@ var firstOwners = []string{"m0", "m1", "m2"}
 
 // recoveryJobs has a list for each copy of the loaded cluster. A job needs those before it in its list.
 var recoveryJobs = [][]recoveryJob{
-	{{name: "restart", prepare: (*recoveryTrial).stop, run: (*recoveryTrial).catchUp, owners: firstOwners}},
-	{{name: "crash", prepare: (*recoveryTrial).crash, run: (*recoveryTrial).catchUp, owners: firstOwners}},
+	{{name: "restart", prepare: (*jobCluster).stop, run: (*jobCluster).catchUp, owners: firstOwners}},
+	{{name: "crash", prepare: (*jobCluster).crash, run: (*jobCluster).catchUp, owners: firstOwners}},
 	{{
 		name:    "replace",
-		prepare: (*recoveryTrial).stageReplace,
-		run:     (*recoveryTrial).commit,
+		prepare: (*jobCluster).stageReplace,
+		run:     (*jobCluster).commit,
 		owners:  []string{"m0", "m1", "m3"},
 	}},
 	{
 		{
 			name:    "join",
-			prepare: (*recoveryTrial).stageJoin,
-			run:     (*recoveryTrial).commit,
+			prepare: (*jobCluster).stageJoin,
+			run:     (*jobCluster).commit,
 			owners:  []string{"m0", "m1", "m2", "m3"},
 		},
-		{name: "leave", prepare: (*recoveryTrial).stageLeave, run: (*recoveryTrial).commit, owners: firstOwners},
+		{name: "leave", prepare: (*jobCluster).stageLeave, run: (*jobCluster).commit, owners: firstOwners},
 	},
 	{{
 		name:     "scrub",
-		prepare:  (*recoveryTrial).needScrub,
-		run:      (*recoveryTrial).scrub,
+		prepare:  (*jobCluster).needScrub,
+		run:      (*jobCluster).scrub,
 		owners:   firstOwners,
 		readsAll: true,
 	}},
@@ -88,20 +95,20 @@ const (
 )
 
 // writeNew writes n new keys. No request reads them, so no read repairs them.
-func (t *recoveryTrial) writeNew(ctx context.Context, n int, suffix string, options ...client.PutOption) error {
+func (t *jobCluster) writeNew(ctx context.Context, n int, suffix string, options ...client.PutOption) error {
 	keys := spreadKeys(t.megabytes, n, suffix)
 	t.written = append(t.written, keys...)
 	return retry(ctx, func() error { return putRandom(ctx, t.ringd.Bucket(loadedBucket), keys, options...) })
 }
 
-func (t *recoveryTrial) stop(ctx context.Context) error {
+func (t *jobCluster) stop(ctx context.Context) error {
 	if err := stores.Stop(t.ringd.Members[failingMember]); err != nil {
 		return err
 	}
 	return t.writeNew(ctx, missedWrites, "-missed")
 }
 
-func (t *recoveryTrial) crash(ctx context.Context) error {
+func (t *jobCluster) crash(ctx context.Context) error {
 	if err := t.writeNew(ctx, writesBeforeCrash, "-recent", client.W(client.All)); err != nil {
 		return err
 	}
@@ -109,14 +116,14 @@ func (t *recoveryTrial) crash(ctx context.Context) error {
 	return t.writeNew(ctx, missedWrites, "-missed")
 }
 
-func (t *recoveryTrial) catchUp(ctx context.Context) error {
+func (t *jobCluster) catchUp(ctx context.Context) error {
 	if err := stores.StartAgain(ctx, t.ringd.Members[failingMember]); err != nil {
 		return err
 	}
 	return repairAll(ctx, t.ringd)
 }
 
-func (t *recoveryTrial) stageReplace(ctx context.Context) error {
+func (t *jobCluster) stageReplace(ctx context.Context) error {
 	if err := t.ringd.Add(ctx, 1); err != nil {
 		return err
 	}
@@ -125,23 +132,23 @@ func (t *recoveryTrial) stageReplace(ctx context.Context) error {
 	return t.administer(ctx, "replace", dead.Name, t.ringd.Members[addedMember].Name, "--gone")
 }
 
-func (t *recoveryTrial) stageJoin(ctx context.Context) error {
+func (t *jobCluster) stageJoin(ctx context.Context) error {
 	if err := t.ringd.Add(ctx, 1); err != nil {
 		return err
 	}
 	return t.administer(ctx, "join", t.ringd.Members[addedMember].Name)
 }
 
-func (t *recoveryTrial) stageLeave(ctx context.Context) error {
+func (t *jobCluster) stageLeave(ctx context.Context) error {
 	return t.administer(ctx, "leave", t.ringd.Members[addedMember].Name)
 }
 
-func (t *recoveryTrial) commit(ctx context.Context) error {
+func (t *jobCluster) commit(ctx context.Context) error {
 	return t.administer(ctx, "commit", "--yes", "--wait", "--every", "500ms")
 }
 
 // needScrub returns errors.ErrUnsupported if the build has no scrub.
-func (t *recoveryTrial) needScrub(ctx context.Context) error {
+func (t *jobCluster) needScrub(ctx context.Context) error {
 	all, err := t.ringd.Client.Admin().GetSettings(ctx, new(ringdv1.GetSettingsRequest))
 	if err != nil {
 		return err
@@ -152,11 +159,11 @@ func (t *recoveryTrial) needScrub(ctx context.Context) error {
 	return nil
 }
 
-func (t *recoveryTrial) scrub(ctx context.Context) error {
+func (t *jobCluster) scrub(ctx context.Context) error {
 	return t.ringd.Ringctl(ctx, 0, "scrub", "start", "--wait")
 }
 
-func (t *recoveryTrial) administer(ctx context.Context, args ...string) error {
+func (t *jobCluster) administer(ctx context.Context, args ...string) error {
 	return retry(ctx, func() error { return t.ringd.Ringctl(ctx, 0, args...) })
 }
 
@@ -177,7 +184,7 @@ func retry(ctx context.Context, do func() error) (err error) {
 }
 
 // check returns an error unless the job has done its work. It inspects keys, which repairs nothing.
-func (t *recoveryTrial) check(ctx context.Context, job recoveryJob, used []memberCost) error {
+func (t *jobCluster) check(ctx context.Context, job recoveryJob, used []memberCost) error {
 	// The members' caches may have a part of the data.
 	least := len(job.owners) * t.megabytes * 1e6 / 2
 	if read := totalCost(used).read; job.readsAll && read < least {

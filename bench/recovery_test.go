@@ -10,7 +10,7 @@ import (
 )
 
 func TestRecoveryTrials(t *testing.T) {
-	c := recoveryConfig{tables: []string{jobCostsTable}, dataset: dataset{megabytes: []int{5, 50}}, only: comparedBuilds, jobs: []string{"leave"}}
+	c := recoveryConfig{dataset: dataset{megabytes: []int{5, 50}}, only: comparedBuilds, jobs: []string{"leave"}}
 	var got []string
 	for _, trial := range c.trials() {
 		for _, job := range trial.jobs {
@@ -27,7 +27,7 @@ func TestRecoveryResults(t *testing.T) {
 	results := newRecoveryResults(&recoveryConfig{dataset: dataset{megabytes: []int{5, 50}, progress: io.Discard}})
 	add := func(row jobRow, each time.Duration) {
 		used := []memberCost{{cpu: each, read: 1, written: 3, peak: 7}, {cpu: each, read: 1, written: 3, scans: 8, peak: 5}}
-		results.add(jobCostsTable, row, jobSample{took: time.Second, used: used})
+		results.add(row, jobSample{took: time.Second, used: used})
 	}
 	add(jobRow{5, "crash", baseline}, 4*time.Second)
 	add(jobRow{5, "crash", base}, time.Second)
@@ -39,7 +39,7 @@ func TestRecoveryResults(t *testing.T) {
 }
 
 func TestRecoveryWrongFlags(t *testing.T) {
-	for _, args := range [][]string{{"--jobs", "reboot"}, {"--only", "etcd"}, {"--tables", "cost"}, {"--megabytes", "0"}, {"--rate", "0"}, {"--load-only"}} {
+	for _, args := range [][]string{{"--jobs", "reboot"}, {"--only", "etcd"}, {"--megabytes", "0"}, {"--within", "0"}, {"--load-only"}} {
 		cmd := recoveryCommand()
 		cmd.SetArgs(args)
 		cmd.SetOut(io.Discard)

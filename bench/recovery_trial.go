@@ -7,38 +7,25 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/ringd/ringd/bench/internal/stores"
-	"github.com/ringd/ringd/internal/load"
 )
 
-const (
-	// cleanupBeginsWithin is how soon after a move the former owner begins to free the space.
-	cleanupBeginsWithin = 2 * time.Second
-	// requestsWarmUp is how long requests run unmeasured, while the members open their tables.
-	requestsWarmUp = time.Second
-)
+// cleanupBeginsWithin is how soon after a move the former owner begins to free the space.
+const cleanupBeginsWithin = 2 * time.Second
 
 // recoveryTrial runs jobs on one copy of a loaded cluster.
 type recoveryTrial struct {
-	config    *recoveryConfig
-	table     string
-	megabytes int
-	build     string
-	program   string
-	jobs      []recoveryJob
-
-	ringd    *stores.RingdCluster
-	requests *load.Generator // nil unless latency is measured
-	written  []string        // the keys that the jobs have added
+	jobCluster
+	config  *recoveryConfig
+	build   string
+	program string
+	jobs    []recoveryJob
 }
 
 // jobSample is what was measured of one job.
 type jobSample struct {
-	took           time.Duration
-	used           []memberCost
-	before, during load.Report
+	took time.Duration
+	used []memberCost
 }
 
 // run copies the cluster in loaded to dir, and measures the jobs there. Of what it writes to dir, only the logs stay.
@@ -67,14 +54,14 @@ func (t *recoveryTrial) run(ctx context.Context, loaded, dir string, results *re
 			return fmt.Errorf("%s: %w", job.name, err)
 		}
 		if slices.Contains(t.config.jobs, job.name) {
-			results.add(t.table, jobRow{t.megabytes, job.name, t.build}, s)
+			results.add(jobRow{t.megabytes, job.name, t.build}, s)
 		}
 	}
 	return nil
 }
 
 // warmUp returns when the members have done the work that follows a start, or an upgrade from the baseline.
-func (t *recoveryTrial) warmUp(ctx context.Context) (err error) {
+func (t *recoveryTrial) warmUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, t.config.within)
 	defer cancel()
 	if err := changeSettings(ctx, t.ringd, t.config.settings); err != nil {
@@ -83,59 +70,22 @@ func (t *recoveryTrial) warmUp(ctx context.Context) (err error) {
 	if err := repairAll(ctx, t.ringd); err != nil {
 		return err
 	}
-	if err := settle(ctx, t.ringd.Pids()); err != nil {
-		return err
-	}
-	if t.table != jobLatencyTable {
-		return nil
-	}
-	t.requests, err = loadedKeys(t.megabytes).requests(t.ringd)
-	if err != nil {
-		return err
-	}
-	_, err = t.request(ctx, requestsWarmUp)
-	return err
+	return settle(ctx, t.ringd.Pids())
 }
 
-// request sends gets and puts at the fixed rate for d, or until ctx ends. It does nothing unless latency is measured.
-func (t *recoveryTrial) request(ctx context.Context, d time.Duration) (load.Report, error) {
-	if t.requests == nil {
-		return load.Report{}, nil
-	}
-	return t.requests.Run(ctx, load.Run{
-		Mix:      load.Mix{load.Get: 1, load.Put: 1},
-		Choice:   load.Uniform,
-		Workers:  256,
-		Rate:     t.config.rate,
-		Duration: d,
-	})
-}
-
-// measure prepares and runs a job. The costs include the compactions after it, but its time and the latencies don't.
+// measure prepares and runs a job. The costs include the compactions after it, but its time does not.
 func (t *recoveryTrial) measure(ctx context.Context, job recoveryJob) (s jobSample, err error) {
 	ctx, cancel := context.WithTimeout(ctx, t.config.within)
 	defer cancel()
-	s.before, err = t.request(ctx, t.config.before)
-	if err != nil {
-		return s, err
-	}
-	if err := job.prepare(t, ctx); err != nil {
+	if err := job.prepare(&t.jobCluster, ctx); err != nil {
 		return s, err
 	}
 	s.used, err = costsDuring(ctx, t.ringd.Members, func() error {
-		var requests errgroup.Group
-		running, end := context.WithCancel(ctx)
-		requests.Go(func() (err error) {
-			s.during, err = t.request(running, t.config.within)
-			return err
-		})
 		began := time.Now()
-		failed := job.run(t, ctx)
-		s.took = time.Since(began)
-		end()
-		if err := errors.Join(failed, requests.Wait()); err != nil {
+		if err := job.run(&t.jobCluster, ctx); err != nil {
 			return err
 		}
+		s.took = time.Since(began)
 		pause(ctx, cleanupBeginsWithin)
 		return settle(ctx, t.pidsOf(job.owners))
 	})
