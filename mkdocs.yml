@@ -56,6 +56,7 @@ nav:
       - Security: docs/security.md
       - Certificates: docs/certificates.md
       - Accounts: docs/accounts.md
+      - Sharing a cluster: docs/tenants.md
       - Backups: docs/backup.md
       - Sites: docs/sites.md
       - Upgrades: docs/upgrading.md

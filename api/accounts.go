@@ -12,9 +12,10 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// Accounts serves ringd.v1.Accounts.
+// Accounts serves ringd.v1.Accounts and ringd.v1.UserLimits.
 type Accounts struct {
 	ringdv1.UnimplementedAccountsServer
+	ringdv1.UnimplementedUserLimitsServer
 	backend   Backend
 	changes   changeSerializer
 	passwords *password.Checker

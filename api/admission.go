@@ -28,6 +28,9 @@ type Applicant interface {
 type admissionForCore struct{ Admission }
 
 // Admit implements request.Admission.
-func (a admissionForCore) Admit(c admission.Class, bucketType string, r request.Applicant) {
-	a.Admission.Admit(c, bucketType, r)
+func (a admissionForCore) Admit(t admission.Ticket, r request.Applicant) {
+	a.Admission.Admit(t.Class, t.BucketType, r)
 }
+
+// Leave implements request.Admission.
+func (a admissionForCore) Leave(c admission.Class, _ admission.Tenant) { a.Admission.Leave(c) }

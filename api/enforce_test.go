@@ -298,6 +298,7 @@ func TestWhatRequestsNeed(t *testing.T) {
 		{"Admin/UpdateBucketType", message[ringdv1.UpdateBucketTypeRequest](`bucket_type{name:"t"}`), "administer " + inType},
 		{"Accounts/Revoke", message[ringdv1.RevokeRequest](`range{` + named + ` prefix:true}`), `administer the buckets of type "t" that begin with "b"`},
 		{"Accounts/Grant", new(ringdv1.GrantRequest), "administer everything"},
+		{"UserLimits/LimitUser", message[ringdv1.LimitUserRequest](`name:"u"`), "administer everything"},
 		{"Accounts/RemoveUser", message[ringdv1.RemoveUserRequest](`name:"u"`), "administer everything"},
 		{"Accounts/SetPassword", message[ringdv1.SetPasswordRequest](`name:"u"`), "administer everything, or be u"},
 	} {

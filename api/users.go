@@ -73,6 +73,12 @@ func (s *Accounts) applyToUser(ctx context.Context, name string, c account.Chang
 	return userTo(name, accounts.Users[name]), err
 }
 
+// LimitUser implements ringdv1.UserLimitsServer.
+func (s *Accounts) LimitUser(ctx context.Context, r *ringdv1.LimitUserRequest) (*ringdv1.LimitUserResponse, error) {
+	limit := &account.LimitUser{User: r.Name, WorkRate: r.WorkRate}
+	return &ringdv1.LimitUserResponse{}, s.apply(ctx, account.Change{LimitUser: limit})
+}
+
 // RemoveUser implements ringdv1.AccountsServer.
 func (s *Accounts) RemoveUser(ctx context.Context, r *ringdv1.RemoveUserRequest) (*ringdv1.RemoveUserResponse, error) {
 	return &ringdv1.RemoveUserResponse{}, s.apply(ctx, account.Change{RemoveUser: &r.Name})
@@ -112,6 +118,7 @@ func userTo(name string, u account.User) *ringdv1.User {
 		Roles:       u.Roles,
 		Grants:      grantsTo(u.Grants),
 		HasPassword: u.Password != "",
+		WorkRate:    u.WorkRate,
 	}
 	if u.Passwords(clock.Wall()).Old != "" {
 		out.OldPasswordUntilUnixMs = u.OldUntil.UnixMilli()

@@ -21,6 +21,7 @@ type Change struct {
 	Grant       *Grants      `json:"grant,omitempty"`
 	Revoke      *Grants      `json:"revoke,omitempty"`
 	Import      *Import      `json:"import,omitempty"`
+	LimitUser   *LimitUser   `json:"limit_user,omitempty"`
 }
 
 // Apply returns the accounts after c, or a *replica.Error if c is refused.
@@ -61,6 +62,8 @@ func (s *Set) applyInPlace(c Change) error {
 		return s.editGrants(*c.Grant, c.Grant.grant)
 	case c.Revoke != nil:
 		return s.editGrants(*c.Revoke, c.Revoke.revoke)
+	case c.LimitUser != nil:
+		return s.editUser(c.LimitUser.User, c.LimitUser.set)
 	case c.Import != nil:
 		s.add(*c.Import)
 		return nil
@@ -122,6 +125,17 @@ func (c SetPassword) set(u *User) error {
 		u.OldPassword = ""
 		u.OldUntil = time.Time{}
 	}
+	return nil
+}
+
+// LimitUser replaces the rate limit of a user.
+type LimitUser struct {
+	User     string `json:"user"`
+	WorkRate uint32 `json:"work_rate,omitempty"`
+}
+
+func (c LimitUser) set(u *User) error {
+	u.WorkRate = c.WorkRate
 	return nil
 }
 

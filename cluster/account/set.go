@@ -28,6 +28,8 @@ type User struct {
 	// Roles are names of roles that exist.
 	Roles  []string `json:"roles,omitempty"`
 	Grants []Grant  `json:"grants,omitempty"`
+	// WorkRate is how many units of work per second each member does for the user. 0 is no limit.
+	WorkRate uint32 `json:"work_rate,omitempty"`
 }
 
 // Passwords are the hashes of a user's current and previous password. Either may be empty.
@@ -87,6 +89,16 @@ func (s Set) Role(name string) (Role, error) {
 		return r, nil
 	}
 	return Role{}, replica.Errorf(replica.KindNotFound, "there is no role %.100q", name)
+}
+
+// HasLimits reports whether any user has a rate limit.
+func (s Set) HasLimits() bool {
+	for _, u := range s.Users {
+		if u.WorkRate > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // UserNames returns the names of all users, in order.

@@ -20,6 +20,11 @@ func (s *State) changeAccounts(c account.Change) error {
 	if err := s.checkAllHave(CapabilityAccounts, "without accounts"); err != nil {
 		return err
 	}
+	if c.LimitUser != nil || c.Import != nil && c.Import.From.HasLimits() {
+		if err := s.checkAllHave(CapabilityUserLimits, "without limits for users"); err != nil {
+			return err
+		}
+	}
 	next, err := s.AccountSet().Apply(c)
 	if err != nil {
 		return err
@@ -56,6 +61,9 @@ func (s *State) CheckFitsAccounts(m Member) error {
 	case s.Accounts != nil && !m.Capabilities.Has(CapabilityAccounts):
 		return replica.Errorf(replica.KindPrecondition,
 			"the cluster has accounts, and member %s runs a release without them: upgrade it", m.Name)
+	case s.AccountSet().HasLimits() && !m.Has(CapabilityUserLimits):
+		return replica.Errorf(replica.KindPrecondition,
+			"users have rate limits, and member %s runs a release without them: upgrade it", m.Name)
 	case enabled && !m.Capabilities.Has(CapabilityTLSOnly):
 		return replica.Errorf(replica.KindPrecondition,
 			"accounts are on, and member %s would accept connections without TLS: start it with --tls-dir, and without --tls-transition", m.Name)

@@ -157,6 +157,8 @@ const (
 	// CapabilityCallSeries means that a member's entities keep one request id for each series of
 	// exactly-once calls.
 	CapabilityCallSeries = capabilityWire10
+	// CapabilityUserLimits means that a member supports account.User.WorkRate.
+	CapabilityUserLimits = capabilityWire10
 	// CapabilityMovedReceipts means that a member finds the receipts of transactions, inserts and
 	// calls in the partitions that these requests write.
 	CapabilityMovedReceipts = capabilityWire10

@@ -105,11 +105,12 @@ func (m *Member) SendThen(ctx context.Context, w replica.Write, ended func()) er
 		e.RetryAfter = time.Second
 		return e
 	}
-	m.admitter.Hold(admission.Write)
+	tenant := request.TenantOf(ctx, w.Key)
+	m.admitter.Hold(admission.Write, tenant)
 	w.AtMostOnce = true
 	go func() { // Member.Close waits until this goroutine has called leave()
 		defer leave()
-		defer m.admitter.Leave(admission.Write)
+		defer m.admitter.Leave(admission.Write, tenant)
 		defer ended()
 		o := observe.NewWrite(context.WithoutCancel(ctx), &w)
 		r, err := c.Write(api.WithArrival(m.ctx, api.ArrivalOf(ctx)), w, false)

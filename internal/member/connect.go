@@ -95,6 +95,7 @@ func (m *Member) connect(ctx context.Context) error {
 	m.core = m.core.WithRedis(m.redisKeys.forClients).WithAdministrator(admin, api.ErrorOf)
 	m.core.LimitFeedReaders(m.memory.Total)
 	m.core.LimitBytes(m.limits)
+	m.core.SetPacer(m.admitter.Pacer())
 	m.handler.pauses = m.core.Pauses()
 	m.peers.Handle(m.handler)
 	m.servers = ports.New(m.ctx, ports.Config{
@@ -178,6 +179,7 @@ func (m *Member) registerServices(admin adminServices, servers []grpc.ServiceReg
 		api.Register(s, m.core)
 		ringdv1.RegisterAdminServer(s, admin.Admin)
 		ringdv1.RegisterAccountsServer(s, admin.Accounts)
+		ringdv1.RegisterUserLimitsServer(s, admin.Accounts)
 		ringdv1.RegisterGossipKeysServer(s, gossipKeys)
 		ringdv1.RegisterBackupsServer(s, m.backups)
 		ringdv1.RegisterCutsServer(s, m.newCuts())

@@ -2,11 +2,13 @@ package member
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"sync/atomic"
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/access/admission"
+	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/access/password"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
@@ -105,7 +107,8 @@ func newMember(config Config, own []*entity.Definition) *Member {
 	m.waits = feed.NewChangeWaiter(feedPeers{m})
 	m.sites = m.newSites()
 	m.joining, m.endJoining = context.WithCancel(f.ctx)
-	m.admitter = coordinator.NewAdmitter(admission.DefaultConfig(), f.metrics)
+	pacer := pacing.New(runtime.GOMAXPROCS(0), m.observer.RecordWork)
+	m.admitter = coordinator.NewAdmitter(admission.DefaultConfig(), pacer, f.metrics)
 	m.redisKeys = newRedisStore(m)
 	m.handler = &peerHandler{sharedState: f, admitter: m.admitter, waits: m.waits, redisKeys: m.redisKeys}
 	return m

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/liveness"
 	"github.com/ringd/ringd/internal/member/observe"
@@ -131,6 +132,19 @@ func (h redisAdapter) Forward(
 			e.MaybeApplied = lost == nil || peer.MayHaveArrived(lost)
 			done(replica.RedisAnswer{}, e)
 		}
+	})
+}
+
+// ReadRanges charges the keys that commands such as SCAN and KEYS go through.
+func (h redisAdapter) ReadRanges(
+	ctx context.Context, partitions []ring.PartitionID, ask replica.Range, o replica.Options,
+) ([]quorum.Parts, error) {
+	return pacing.ReadPage(ctx, func() (pages []quorum.Parts, size pacing.Size, err error) {
+		pages, err = h.Member.ReadRanges(ctx, partitions, ask, o)
+		for _, page := range pages {
+			size.Records += len(page.Parts)
+		}
+		return pages, size, err
 	})
 }
 

@@ -119,5 +119,7 @@ func TestOnlyMemberKnowsTheTime(t *testing.T) {
 type forKV struct{ *coordinator.Admitter }
 
 func (a forKV) Admit(c admission.Class, bucketType string, r api.Applicant) {
-	a.Admitter.Admit(c, bucketType, r)
+	a.Admitter.Admit(admission.Ticket{Class: c, BucketType: bucketType}, r)
 }
+
+func (a forKV) Leave(c admission.Class) { a.Admitter.Leave(c, 0) }

@@ -19,7 +19,7 @@ const readEvery = time.Second
 
 // Member holds a Monitor's dependencies on the member that it watches.
 type Member struct {
-	// Read returns a new snapshot of the member's measurements. The monitor then fills in Events, Hot
+	// Read returns a new snapshot of the member's measurements. The monitor then fills in Events, Hot, Work
 	// and Peer.Silent.
 	Read func() *reading.Reading
 	// Query passes a query to Monitor.Answer at another member.
@@ -115,6 +115,7 @@ func fieldsOf(a alarm.Alarm) []any {
 func (m *Monitor) Read() *reading.Reading {
 	r := m.member.Read()
 	r.Hot = m.member.Hot.Spot(r.Time)
+	r.Work = m.member.Hot.Work(r.Time)
 	r.Events, r.EventsDropped = m.member.Events.Counts()
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -141,8 +141,8 @@ func (s *Service) Top(ctx context.Context, r *ringdv1.TopRequest) (*ringdv1.TopR
 	switch {
 	case r.Limit > topMax:
 		return nil, api.StatusOf(replica.Invalid("limit", "is %d: use 1 to %d", r.Limit, topMax))
-	case r.By < 0 || r.By > ringdv1.TopRequest_SIBLINGS:
-		return nil, api.StatusOf(replica.Invalid("by", "is %d: use REQUESTS, BYTES or SIBLINGS", r.By))
+	case r.By < 0 || r.By > ringdv1.TopRequest_WORK:
+		return nil, api.StatusOf(replica.Invalid("by", "is %d: use WORK, REQUESTS, BYTES or SIBLINGS", r.By))
 	}
 	limit := cmp.Or(r.Limit, topDefault)
 	answers, unanswered, err := gather[ringdv1.TopResponse](ctx, s.m, queryTop,

@@ -9,9 +9,9 @@ import (
 type Admission interface {
 	// Admit admits or refuses the request r. It calls either r.Begin or r.Refuse exactly once,
 	// immediately or later from another goroutine.
-	Admit(c admission.Class, bucketType string, r Applicant)
+	Admit(t admission.Ticket, r Applicant)
 	// Leave must be called when an admitted request ends.
-	Leave(c admission.Class)
+	Leave(c admission.Class, t admission.Tenant)
 }
 
 // Applicant is a request that waits to be admitted. Its methods must not block.

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/request/workpool"
 	"github.com/ringd/ringd/replica"
 )
@@ -61,10 +62,14 @@ func runBatch[Q proto.Message](ctx context.Context, c *Core, requests []Q, size 
 		items[i].index = i
 		bytes += b.add(&items[i], r)
 	}
-	if err := c.reserveWrite(bytes); err != nil {
+	var tenant admission.Tenant
+	if len(b.waiting) > 0 {
+		tenant = b.waiting[0].call.ticket.Tenant
+	}
+	if err := c.reserveWrite(tenant, bytes); err != nil {
 		return nil, err
 	}
-	defer c.releaseWrite(bytes)
+	defer c.releaseWrite(tenant, bytes)
 	b.putNewKeys(c, clusterState)
 	b.open.Add(len(b.waiting))
 	for range min(len(b.waiting), workpool.ParallelMax) {
@@ -89,7 +94,7 @@ func (b *batchRun) add(item *batchItem, r proto.Message) (bytes int) {
 		return 0
 	}
 	b.waiting = append(b.waiting, item)
-	return op.bytesOf(r)
+	return item.call.size.Bytes
 }
 
 // Run implements workpool.Job. It passes the next request to admission, if one is left.

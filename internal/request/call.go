@@ -8,7 +8,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/access/guard"
+	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/request/idempotency"
 	"github.com/ringd/ringd/internal/request/workpool"
@@ -21,7 +24,7 @@ import (
 //	         and reserves memory for a write
 //	admit    waits while a backup delays transactions, and then waits for admission
 //	prepare  computes the deadline
-//	operate  runs the operation
+//	operate  waits for the turn of a large write, and runs the operation
 //	finish   checks the response's size, releases the admission permit and the reserved memory,
 //	         and writes the audit log
 //
@@ -38,6 +41,8 @@ type call struct {
 	arrivedAt   time.Time
 	traceparent string // set if the request has its own trace context, which overrides that of ctx
 
+	ticket     admission.Ticket   // who has sent the request, and its cost
+	size       pacing.Size        // of the request, without its answer
 	bucketType string             // the bucket type that the request names
 	audited    *guard.Request     // nil unless the request has to be written to the audit log
 	reserved   int                // bytes reserved in the write budget
@@ -97,11 +102,11 @@ func (c *call) accept() error {
 	if err := c.checkAllowed(); err != nil {
 		return err
 	}
-	bytes := c.op.bytesOf(c.request)
-	if bytes == 0 {
+	bytes := c.size.Bytes
+	if bytes == 0 || c.op.bytes == nil {
 		return nil
 	}
-	err := c.core.reserveWrite(bytes)
+	err := c.core.reserveWrite(c.ticket.Tenant, bytes)
 	if err == nil {
 		c.reserved = bytes
 	}
@@ -111,9 +116,11 @@ func (c *call) accept() error {
 // checkAllowed checks that the caller is authorized and, for a write, that its client still
 // waits and the bucket type is writable. Requests in a batch use it instead of c.accept.
 func (c *call) checkAllowed() error {
-	if err := c.authorize(); err != nil {
+	on := c.op.rangeOf(c.request)
+	if err := c.authorize(on); err != nil {
 		return err
 	}
+	c.fillTicket(on)
 	if err := c.checkNotAbandoned(); err != nil {
 		return err
 	}
@@ -121,8 +128,7 @@ func (c *call) checkAllowed() error {
 }
 
 // authorize checks the caller's login, grants and rate limit for administrative actions.
-func (c *call) authorize() error {
-	on := c.op.rangeOf(c.request)
+func (c *call) authorize(on account.Range) error {
 	c.bucketType = on.Type
 	if c.caller == Program {
 		return nil
@@ -169,7 +175,7 @@ func (c *call) askAdmission() {
 	if c.arrivedAt.IsZero() {
 		c.arrivedAt = clock.Now()
 	}
-	c.core.admission.Admit(c.op.class.forAdmission(), c.bucketType, c)
+	c.core.admission.Admit(c.ticket, c)
 }
 
 // waitedMin is the shortest wait for admission that is subtracted from the timeout of a request,
@@ -204,6 +210,9 @@ func (c *call) Refuse(err *replica.Error) {
 // prepare sets the context for the operation. It returns an error if the request was canceled or
 // timed out while it waited.
 func (c *call) prepare() error {
+	if c.op.scan != 0 && !c.ticket.IsInternal {
+		c.ctx = c.core.pacer.WithScan(c.ctx, c.ticket, c.op.scan)
+	}
 	if c.op.class == paged {
 		c.releasePermit()
 		return nil // a streaming operation has no deadline, and checks its context itself
@@ -236,8 +245,19 @@ func (c *call) countWait() {
 // operate runs the operation, which may block. It may call the member several times, so the
 // deadline goes into the context.
 func (c *call) operate() (proto.Message, error) {
+	needsTurn := c.needsTurn()
+	if needsTurn {
+		c.countWait()
+	}
 	if !c.deadline.IsZero() {
 		c.ctx, c.cancel = context.WithDeadline(c.ctx, c.deadline)
+	}
+	if needsTurn {
+		end, err := c.awaitTurn()
+		if err != nil {
+			return nil, err
+		}
+		defer end()
 	}
 	if idempotency.HasKey(c.request) {
 		return c.attempt()
@@ -262,7 +282,7 @@ func (c *call) Run() {
 	switch {
 	case err != nil:
 		c.end(nil, err)
-	case c.op.begin == nil || idempotency.HasKey(c.request) || !c.op.begin(c):
+	case c.op.begin == nil || idempotency.HasKey(c.request) || c.needsTurn() || !c.op.begin(c):
 		c.core.workers.Do(workpool.JobFunc(func() { c.end(c.operate()) }))
 	}
 }
@@ -277,6 +297,9 @@ func (c *call) finish(answer proto.Message, err error) Outcome {
 	o := Outcome{Answer: answer, Err: err, IsRead: c.op.class == reads}
 	if answer != nil && !c.op.boundsItself {
 		o.Bytes = proto.Size(answer)
+	}
+	if err == nil {
+		c.chargeAnswer(o.Bytes)
 	}
 	if o.Bytes > AnswerBytesMax {
 		tooLarge := replica.TooLarge(o.Bytes, AnswerBytesMax)
@@ -298,7 +321,7 @@ func (c *call) release() {
 		c.cancel()
 	}
 	if c.reserved > 0 {
-		c.core.releaseWrite(c.reserved)
+		c.core.releaseWrite(c.ticket.Tenant, c.reserved)
 		c.reserved = 0
 	}
 	c.releasePermit()
@@ -307,6 +330,6 @@ func (c *call) release() {
 func (c *call) releasePermit() {
 	if c.hasPermit {
 		c.hasPermit = false
-		c.core.admission.Leave(c.op.class.forAdmission())
+		c.core.admission.Leave(c.ticket.Class, c.ticket.Tenant)
 	}
 }

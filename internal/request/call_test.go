@@ -21,12 +21,12 @@ import (
 // admitAll is an Admission that has every request begin at once.
 type admitAll struct{ inFlight atomic.Int32 }
 
-func (a *admitAll) Admit(_ admission.Class, _ string, r Applicant) {
+func (a *admitAll) Admit(_ admission.Ticket, r Applicant) {
 	a.inFlight.Add(1)
 	r.Begin()
 }
 
-func (a *admitAll) Leave(admission.Class) { a.inFlight.Add(-1) }
+func (a *admitAll) Leave(admission.Class, admission.Tenant) { a.inFlight.Add(-1) }
 
 // onlyBucket is a caller who may do everything, but only in one bucket.
 type onlyBucket struct {

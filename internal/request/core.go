@@ -2,8 +2,10 @@ package request
 
 import (
 	"context"
+	"runtime"
 	"sync/atomic"
 
+	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/base/pause"
 	"github.com/ringd/ringd/internal/redis/store"
@@ -53,9 +55,10 @@ type Core struct {
 // sharedState is what the copies of a Core have in common.
 type sharedState struct {
 	// These limit the bytes of writes in flight and of service call arguments in flight, respectively.
-	writing, calling *memory.Limit
+	writing, calling *byteBudget
 	errWriteBytes    error
 
+	pacer       *pacing.Pacer
 	workers     *workpool.Pool
 	check       *checks.Checker
 	keys        *keyio.KeyAccessor
@@ -76,6 +79,7 @@ type sharedState struct {
 func New(m Member, a Admission) *Core {
 	c := &Core{member: m, admission: a, hub: noHub, redis: noRedis}
 	c.sharedState = &sharedState{
+		pacer:   pacing.New(runtime.GOMAXPROCS(0), pacing.Discard),
 		workers: workpool.New(),
 		check:   checks.New(m),
 		keys:    keyio.New(m),

@@ -55,10 +55,11 @@ func (c *Core) expire(ctx context.Context, r *ringdv1.ExpireRequest) (*ringdv1.E
 				"the key has %d values: merge them first (read the key, and write one value with the context of that read), and then change the expiry", len(values))
 		}
 		v := values[0]
-		if err := c.reserveWrite(len(v.Value)); err != nil {
+		tenant := TenantOf(ctx, checks.UncheckedKey(r.Key))
+		if err := c.reserveWrite(tenant, len(v.Value)); err != nil {
 			return nil, err
 		}
-		defer c.releaseWrite(len(v.Value))
+		defer c.releaseWrite(tenant, len(v.Value))
 		written, err := k.Replace(ctx, found, replica.Write{
 			Value:       v.Value,
 			ContentType: v.ContentType,

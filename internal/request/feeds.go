@@ -4,6 +4,7 @@ import (
 	"context"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/feed"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/internal/request/feeds"
@@ -45,7 +46,7 @@ func changesOperation(short *PositionShortener) *operation {
 	return operationSpec[*ringdv1.ChangesRequest, *ringdv1.ChangesResponse]{
 		method: ringdv1.Feeds_Changes_FullMethodName,
 		on:     checks.NamedBucket[*ringdv1.ChangesRequest], reveals: always[*ringdv1.ChangesRequest](returnedValues),
-		class: paged,
+		class: paged, scan: pacing.Stream,
 		stream: func(
 			c *Core, ctx context.Context, r *ringdv1.ChangesRequest, send pageSender[*ringdv1.ChangesResponse],
 		) error {

@@ -16,7 +16,7 @@ import (
 // refusingAll ends each request when it asks for admission.
 type refusingAll struct{ Admission }
 
-func (refusingAll) Admit(_ admission.Class, _ string, r Applicant) {
+func (refusingAll) Admit(_ admission.Ticket, r Applicant) {
 	r.Refuse(replica.Errorf(replica.KindOverloaded, "refused"))
 }
 

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -45,6 +46,7 @@ func (c *Core) getInParts(ctx context.Context, r *ringdv1.GetRequest, send pageS
 	if err != nil {
 		return err
 	}
+	c.pacer.ChargeBytes(admission.Ticket{User: CallerOf(ctx).User()}, proto.Size(full))
 	siblings := full.Siblings
 	full.Siblings = nil
 	largest := 0 // largest part so far; it sets the timeout, because a part may queue behind earlier ones

@@ -290,10 +290,11 @@ func (c *Core) write(ctx context.Context, w replica.Write, d ringdv1.Delivery) (
 	for i := range w.Also {
 		bytes += len(w.Also[i].Value)
 	}
-	c.writing.Add(int64(bytes))
-	err := c.member.SendThen(ctx, w, func() { c.releaseWrite(bytes) })
+	tenant := TenantOf(ctx, w.Key)
+	c.writing.add(tenant, bytes)
+	err := c.member.SendThen(ctx, w, func() { c.releaseWrite(tenant, bytes) })
 	if err != nil {
-		c.releaseWrite(bytes)
+		c.releaseWrite(tenant, bytes)
 	}
 	return quorum.Result{}, err
 }

@@ -12,9 +12,9 @@ type Load struct {
 // Load returns the current load. The counts begin when c is made.
 func (c *Core) Load() Load {
 	return Load{
-		WriteBytes:        c.writing.Used(),
-		WriteBytesMax:     c.writing.Most(),
-		RefusedWriteBytes: c.writing.Full(),
+		WriteBytes:        c.writing.limit.Used(),
+		WriteBytesMax:     c.writing.limit.Most(),
+		RefusedWriteBytes: c.writing.refused.Load(),
 		RefusedStreamFull: c.streamsFull.Load(),
 		RefusedSlowReader: c.slowReaders.Load(),
 	}

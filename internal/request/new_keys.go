@@ -12,6 +12,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
@@ -136,9 +137,22 @@ type putBundle struct {
 	written    []replica.WriteResult
 }
 
+func (b *putBundle) firstBucket() account.Range {
+	return checks.BucketRange(b.writes[0].Key.Type, b.writes[0].Key.Bucket)
+}
+
+func (b *putBundle) size() pacing.Size {
+	size := pacing.Size{Records: len(b.writes)}
+	for i := range b.writes {
+		size.Bytes += len(b.writes[i].Value)
+	}
+	return size
+}
+
 // bundlePut is the operation that writes a bundle under a single admission permit.
 var bundlePut = operationSpec[*putBundle, *emptypb.Empty]{
-	on:      func(b *putBundle) account.Range { return checks.BucketRange(b.writes[0].Key.Type, "") },
+	on:      (*putBundle).firstBucket,
+	size:    (*putBundle).size,
 	class:   writes,
 	timeout: func(b *putBundle) *durationpb.Duration { return durationpb.New(b.writes[0].Options.Timeout) },
 	run: func(c *Core, ctx context.Context, b *putBundle) (_ *emptypb.Empty, err error) {

@@ -11,12 +11,12 @@ import (
 // refusingAdmission is an Admission that refuses and counts all requests.
 type refusingAdmission struct{ refused int }
 
-func (a *refusingAdmission) Admit(_ admission.Class, _ string, r Applicant) {
+func (a *refusingAdmission) Admit(_ admission.Ticket, r Applicant) {
 	a.refused++
 	r.Refuse(replica.Errorf(replica.KindOverloaded, "refused"))
 }
 
-func (*refusingAdmission) Leave(admission.Class) {}
+func (*refusingAdmission) Leave(admission.Class, admission.Tenant) {}
 
 func TestRefusedBundleEndsNoPut(t *testing.T) {
 	gate, o := new(refusingAdmission), new(bundleBuilder)

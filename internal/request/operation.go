@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/internal/access/admission"
+	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/request/checks"
 )
 
@@ -41,6 +42,11 @@ type operationSpec[Q any, A proto.Message] struct {
 	isRead func(Q) bool
 	// bytes returns the size that a request counts against the write budget. It may be nil.
 	bytes func(Q) int
+	// size returns the keys and bytes that a request is charged for. If it is nil, they are one key and
+	// operationSpec.bytes.
+	size func(Q) pacing.Size
+	// scan is set if the operation pays page by page, through pacing.ReadPage.
+	scan pacing.ScanKind
 	// timeout returns a request's timeout, so that the wait for admission can be subtracted. The
 	// operation itself must enforce the timeout. The field may be nil.
 	timeout func(Q) *durationpb.Duration
@@ -85,6 +91,8 @@ type operation struct {
 	answerType   reflect.Type // nil for a streaming operation
 	class        admissionClass
 	bytes        func(any) int
+	size         func(any) pacing.Size
+	scan         pacing.ScanKind
 	timeout      func(any) *durationpb.Duration
 	boundsItself bool
 	alsoNeeds    func(*call) error
@@ -107,6 +115,8 @@ func (r operationSpec[Q, A]) operation() *operation {
 		Rule: statedRules[cmp.Or(r.ruledBy, r.method)], method: r.method,
 		class: r.class, bytes: untyped(r.bytes), timeout: untyped(r.timeout), boundsItself: r.boundsItself,
 	}
+	op.size = untyped(r.size)
+	op.scan = r.scan
 	op.on = untyped(r.on)
 	op.reveals = untyped(r.reveals)
 	if r.alsoNeeds != nil {

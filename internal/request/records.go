@@ -8,6 +8,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/internal/request/records"
 	"github.com/ringd/ringd/quorum"
@@ -31,20 +32,21 @@ type restoreExecutor struct{ core *Core }
 
 // recordWrite is the internal request that restores one record.
 type recordWrite struct {
-	key *ringdv1.Key
-	run func(context.Context) error
+	record *ringdv1.Record
+	run    func(context.Context) error
 }
 
 // recordRestore is the operation that runs a recordWrite under an admission permit.
 var recordRestore = operationSpec[recordWrite, proto.Message]{
-	on:    func(w recordWrite) account.Range { return checks.NamedBucket(w.key) },
+	on:    func(w recordWrite) account.Range { return checks.NamedBucket(w.record.GetKey()) },
+	size:  func(w recordWrite) pacing.Size { return pacing.Size{Bytes: proto.Size(w.record)} },
 	class: writes,
 	run:   func(_ *Core, ctx context.Context, w recordWrite) (proto.Message, error) { return nil, w.run(ctx) },
 }.operation()
 
 // Admit implements records.Executor.
-func (e restoreExecutor) Admit(ctx context.Context, key *ringdv1.Key, write func(context.Context) error) error {
-	_, err := e.core.subrequest(ctx, recordRestore, recordWrite{key, write})
+func (e restoreExecutor) Admit(ctx context.Context, r *ringdv1.Record, write func(context.Context) error) error {
+	_, err := e.core.subrequest(ctx, recordRestore, recordWrite{r, write})
 	return err
 }
 

@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
@@ -53,7 +54,7 @@ func (p *Pipeline) BeginRedis(r *RedisCall, a Arrival, to Receiver) error {
 var (
 	redisRead    = redisOperation(reads)
 	redisWrite   = redisOperation(writes)
-	redisListing = redisOperation(paged)
+	redisListing = scanning(redisOperation(paged))
 	redisFlush   = audited("Redis.Flush", redisOperation(paged))
 )
 
@@ -78,6 +79,12 @@ func redisOperation(admittedAs admissionClass) *operation {
 		r.bytes = (*RedisCall).Bytes
 	}
 	return r.operation()
+}
+
+// scanning makes op pay for the keys that it goes through, and returns op.
+func scanning(op *operation) *operation {
+	op.scan = pacing.Whole
+	return op
 }
 
 // audited makes op appear in the audit log under the given name, and returns op.

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/replica"
 )
@@ -21,10 +22,15 @@ func (c *Core) callService(ctx context.Context, r *ringdv1.CallRequest) (*ringdv
 		return nil, err
 	}
 	call.User = checks.UserOf(ctx)
-	if !c.calling.Take(int64(len(r.Body))) {
+	on := checks.BucketRange(CallsType, r.Service)
+	if err := c.spend(ctx, on, pacing.Size{Bytes: len(r.Body)}); err != nil {
+		return nil, err
+	}
+	tenant := ticketOf(call.User, on).Tenant
+	if !c.calling.take(tenant, len(r.Body)) {
 		return nil, errCallBytes
 	}
-	defer c.calling.Release(int64(len(r.Body)))
+	defer c.calling.release(tenant, len(r.Body))
 	timeout, err := checks.TimeoutFrom(r.Timeout)
 	if err != nil {
 		return nil, err

@@ -4,6 +4,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/internal/request/feeds"
 	"github.com/ringd/ringd/internal/request/listing"
@@ -96,6 +97,7 @@ func table() []*operation {
 			class:     writes,
 			isRead:    checks.OnlyReads,
 			bytes:     encodedSize[*ringdv1.TransactRequest],
+			size:      transactionSize,
 			timeout:   timeoutInOptions[*ringdv1.TransactRequest],
 			run:       (*Core).transact,
 		}.operation(),
@@ -103,10 +105,12 @@ func table() []*operation {
 		// Listings. Their timeouts apply to each page.
 		operationSpec[*ringdv1.ListKeysRequest, *ringdv1.ListKeysResponse]{
 			method: ringdv1.KV_ListKeys_FullMethodName, on: checks.NamedBucket[*ringdv1.ListKeysRequest],
+			scan:  pacing.Stream,
 			class: paged, stream: streamIn(listingOf, (*listing.Service).ListKeysWithNotes),
 		}.operation(),
 		operationSpec[*ringdv1.ListBucketsRequest, *ringdv1.ListBucketsResponse]{
 			method: ringdv1.KV_ListBuckets_FullMethodName, on: namedType[*ringdv1.ListBucketsRequest],
+			scan:  pacing.Stream,
 			class: paged, stream: streamIn(listingOf, (*listing.Service).ListBuckets),
 		}.operation(),
 
@@ -115,6 +119,7 @@ func table() []*operation {
 			method:  ringdv1.Ranges_ListRange_FullMethodName,
 			on:      checks.NamedBucket[*ringdv1.ListRangeRequest],
 			reveals: rangeReveals,
+			scan:    pacing.Resumable,
 			class:   reads,
 			timeout: ownTimeout[*ringdv1.ListRangeRequest],
 			run:     runIn(listingOf, (*listing.Service).ListRange),
@@ -122,6 +127,7 @@ func table() []*operation {
 		operationSpec[*ringdv1.CountKeysRequest, *ringdv1.CountKeysResponse]{
 			method:  ringdv1.Ranges_CountKeys_FullMethodName,
 			on:      checks.NamedBucket[*ringdv1.CountKeysRequest],
+			scan:    pacing.Resumable,
 			class:   reads,
 			timeout: ownTimeout[*ringdv1.CountKeysRequest],
 			run:     runIn(listingOf, (*listing.Service).CountKeys),
@@ -130,6 +136,7 @@ func table() []*operation {
 			method:  ringdv1.Indexes_Query_FullMethodName,
 			on:      checks.NamedBucket[*ringdv1.QueryRequest],
 			reveals: always[*ringdv1.QueryRequest](aQuery),
+			scan:    pacing.Resumable,
 			class:   reads,
 			timeout: ownTimeout[*ringdv1.QueryRequest],
 			run:     runIn(listingOf, (*listing.Service).Query),
@@ -138,6 +145,7 @@ func table() []*operation {
 			method:  ringdv1.Queries_Find_FullMethodName,
 			on:      checks.NamedBucket[*ringdv1.FindRequest],
 			reveals: always[*ringdv1.FindRequest](aQuery),
+			scan:    pacing.Resumable,
 			class:   reads,
 			timeout: ownTimeout[*ringdv1.FindRequest],
 			run:     runIn(listingOf, (*listing.Service).Find),
@@ -146,6 +154,7 @@ func table() []*operation {
 			method:  ringdv1.Queries_CountMatches_FullMethodName,
 			on:      checks.NamedBucket[*ringdv1.CountMatchesRequest],
 			reveals: always[*ringdv1.CountMatchesRequest](aQuery),
+			scan:    pacing.Resumable,
 			class:   reads,
 			timeout: ownTimeout[*ringdv1.CountMatchesRequest],
 			run:     runIn(listingOf, (*listing.Service).CountMatches),
@@ -267,6 +276,7 @@ func table() []*operation {
 			method:       ringdv1.Records_Scan_FullMethodName,
 			on:           checks.NamedBucket[*ringdv1.ScanRequest],
 			reveals:      always[*ringdv1.ScanRequest](returnedValues),
+			scan:         pacing.Stream,
 			class:        paged,
 			boundsItself: true,
 			run:          runIn(recordsOf, (*records.Service).Scan),
@@ -287,6 +297,7 @@ func table() []*operation {
 			ruledBy: ringdv1.Feeds_Changes_FullMethodName,
 			on:      checks.NamedBucket[*ringdv1.GroupChangesRequest_Join],
 			reveals: always[*ringdv1.GroupChangesRequest_Join](returnedValues),
+			scan:    pacing.Stream,
 			class:   paged,
 			stream:  streamIn(feedsOf, (*feeds.Service).GroupChanges),
 		}.operation(),
@@ -294,6 +305,7 @@ func table() []*operation {
 			method:       ringdv1.Polls_PollGroup_FullMethodName,
 			on:           checks.NamedBucket[*ringdv1.PollGroupRequest],
 			reveals:      always[*ringdv1.PollGroupRequest](returnedValues),
+			scan:         pacing.Stream,
 			class:        paged,
 			boundsItself: true,
 			run:          (*Core).pollGroup,

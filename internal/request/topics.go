@@ -7,6 +7,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/internal/access/guard"
+	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/internal/topic"
 	"github.com/ringd/ringd/replica"
@@ -71,14 +72,20 @@ func queueReveals(r *ringdv1.SubscribeRequest) string {
 	return "a queue"
 }
 
-func (c *Core) publish(_ context.Context, r *ringdv1.PublishRequest) (*ringdv1.PublishResponse, error) {
+func (c *Core) publish(ctx context.Context, r *ringdv1.PublishRequest) (*ringdv1.PublishResponse, error) {
 	hub, err := c.hub()
 	if err != nil {
+		return nil, err
+	}
+	if err := c.spend(ctx, allTopics, pacing.Size{Records: len(r.Messages), Bytes: encodedSize(r)}); err != nil {
 		return nil, err
 	}
 	receivers, err := publishTo(hub, r)
 	return &ringdv1.PublishResponse{Receivers: receivers}, err
 }
+
+// allTopics is the range under which the work of publishing is counted.
+var allTopics = account.Range{Type: account.TopicsType}
 
 func publishTo(hub *topic.Hub, r *ringdv1.PublishRequest) (uint32, error) {
 	receivers, err := hub.Publish(topic.Batch{
@@ -104,6 +111,9 @@ func (c *Core) batchPublish(
 	if messages > topic.MessagesMax {
 		return nil, replica.Invalid("requests", "have %d messages: send at most %d at once",
 			messages, topic.MessagesMax)
+	}
+	if err := c.spend(ctx, allTopics, pacing.Size{Records: messages, Bytes: encodedSize(r)}); err != nil {
+		return nil, err
 	}
 	results := make([]*ringdv1.BatchPublishResponse_Result, len(r.Requests))
 	memory := make([]ringdv1.BatchPublishResponse_Result, len(r.Requests))

@@ -9,6 +9,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/internal/access/guard"
+	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/internal/txn/strict"
 	"github.com/ringd/ringd/register"
@@ -105,4 +106,8 @@ func inItem(list string, position int, err error) error {
 	e := *replica.AsError(err)
 	e.Message = fmt.Sprintf("%s[%d]: %s", list, position, e.Message)
 	return &e
+}
+
+func transactionSize(r *ringdv1.TransactRequest) pacing.Size {
+	return pacing.Size{Records: len(r.GetOperations()), Bytes: encodedSize(r)}
 }

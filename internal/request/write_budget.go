@@ -2,8 +2,10 @@ package request
 
 import (
 	"fmt"
+	"sync/atomic"
 	"time"
 
+	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/replica"
 )
@@ -27,9 +29,9 @@ var errCallBytes = &replica.Error{
 // The arguments of service calls have their own limit. A call waits for its service to write its
 // state, so with a shared limit the calls could starve those writes.
 func (c *Core) LimitBytes(limits memory.Limits) {
-	c.writing = limits[memory.Writes]
-	c.calling = limits[memory.Calls]
-	most := c.writing.Most()
+	c.writing = &byteBudget{limit: limits[memory.Writes]}
+	c.calling = &byteBudget{limit: limits[memory.Calls]}
+	most := c.writing.limit.Most()
 	c.errWriteBytes = &replica.Error{
 		Kind:       replica.KindOverloaded,
 		RetryAfter: max(time.Second/10, time.Duration(most*int64(time.Second)/writeBytesPerSecond)),
@@ -39,11 +41,65 @@ func (c *Core) LimitBytes(limits memory.Limits) {
 
 // reserveWrite reserves the given number of bytes in the memory budget for writes, until
 // releaseWrite is called. It returns an error if the budget is exhausted.
-func (c *Core) reserveWrite(bytes int) error {
-	if !c.writing.Take(int64(bytes)) {
+func (c *Core) reserveWrite(t admission.Tenant, bytes int) error {
+	if !c.writing.take(t, bytes) {
 		return c.errWriteBytes
 	}
 	return nil
 }
 
-func (c *Core) releaseWrite(bytes int) { c.writing.Release(int64(bytes)) }
+func (c *Core) releaseWrite(t admission.Tenant, bytes int) { c.writing.release(t, bytes) }
+
+// byteBudget is a memory limit that no tenant can use up for the others. A lone tenant gets the whole
+// limit, so the bytes that are guaranteed to the others come on top of it.
+type byteBudget struct {
+	limit   *memory.Limit
+	held    [admission.Tenants]atomic.Int64
+	refused atomic.Uint64
+}
+
+// A tenant is guaranteed 1/guaranteedEach of a limit, and all tenants together 1/guaranteedAll.
+const (
+	guaranteedEach = 16
+	guaranteedAll  = 4
+)
+
+// take reserves bytes until release, and reports whether it could.
+func (b *byteBudget) take(t admission.Tenant, bytes int) bool {
+	held := b.held[t].Add(int64(bytes))
+	if b.limit.Take(int64(bytes)) {
+		return true
+	}
+	if b.isGuaranteed(held) {
+		b.limit.Add(int64(bytes))
+		return true
+	}
+	b.held[t].Add(-int64(bytes))
+	b.refused.Add(1)
+	return false
+}
+
+// isGuaranteed reports whether a tenant may hold the given bytes although the limit is full.
+func (b *byteBudget) isGuaranteed(held int64) bool {
+	capacity := b.limit.Capacity()
+	each := capacity / guaranteedEach
+	if held > each {
+		return false
+	}
+	var all int64
+	for t := range b.held {
+		all += min(b.held[t].Load(), each)
+	}
+	return all <= capacity/guaranteedAll
+}
+
+// add reserves bytes until release, even above the limit.
+func (b *byteBudget) add(t admission.Tenant, bytes int) {
+	b.held[t].Add(int64(bytes))
+	b.limit.Add(int64(bytes))
+}
+
+func (b *byteBudget) release(t admission.Tenant, bytes int) {
+	b.held[t].Add(-int64(bytes))
+	b.limit.Release(int64(bytes))
+}

@@ -149,8 +149,11 @@ type User struct {
 	HasPassword bool `protobuf:"varint,4,opt,name=has_password,json=hasPassword,proto3" json:"has_password,omitempty"`
 	// old_password_until_unix_ms is when the previous password stops working. It is 0 if no previous password works.
 	OldPasswordUntilUnixMs int64 `protobuf:"varint,5,opt,name=old_password_until_unix_ms,json=oldPasswordUntilUnixMs,proto3" json:"old_password_until_unix_ms,omitempty"`
-	unknownFields          protoimpl.UnknownFields
-	sizeCache              protoimpl.SizeCache
+	// work_rate is how many units of work per second each member does for the user. 0 is no limit. A request is one unit,
+	// and one more for every 16 KiB, and for every 16 keys that it scans.
+	WorkRate      uint32 `protobuf:"varint,6,opt,name=work_rate,json=workRate,proto3" json:"work_rate,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *User) Reset() {
@@ -214,6 +217,13 @@ func (x *User) GetHasPassword() bool {
 func (x *User) GetOldPasswordUntilUnixMs() int64 {
 	if x != nil {
 		return x.OldPasswordUntilUnixMs
+	}
+	return 0
+}
+
+func (x *User) GetWorkRate() uint32 {
+	if x != nil {
+		return x.WorkRate
 	}
 	return 0
 }
@@ -1967,6 +1977,95 @@ func (x *ImportAccountsResponse) GetRolesKept() []string {
 	return nil
 }
 
+type LimitUserRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// work_rate is as in User.
+	WorkRate      uint32 `protobuf:"varint,2,opt,name=work_rate,json=workRate,proto3" json:"work_rate,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LimitUserRequest) Reset() {
+	*x = LimitUserRequest{}
+	mi := &file_ringd_v1_accounts_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LimitUserRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LimitUserRequest) ProtoMessage() {}
+
+func (x *LimitUserRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_accounts_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LimitUserRequest.ProtoReflect.Descriptor instead.
+func (*LimitUserRequest) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_accounts_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *LimitUserRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *LimitUserRequest) GetWorkRate() uint32 {
+	if x != nil {
+		return x.WorkRate
+	}
+	return 0
+}
+
+type LimitUserResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LimitUserResponse) Reset() {
+	*x = LimitUserResponse{}
+	mi := &file_ringd_v1_accounts_proto_msgTypes[41]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LimitUserResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LimitUserResponse) ProtoMessage() {}
+
+func (x *LimitUserResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_accounts_proto_msgTypes[41]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LimitUserResponse.ProtoReflect.Descriptor instead.
+func (*LimitUserResponse) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_accounts_proto_rawDescGZIP(), []int{41}
+}
+
 var File_ringd_v1_accounts_proto protoreflect.FileDescriptor
 
 const file_ringd_v1_accounts_proto_rawDesc = "" +
@@ -1979,13 +2078,14 @@ const file_ringd_v1_accounts_proto_rawDesc = "" +
 	"\x06prefix\x18\x03 \x01(\bR\x06prefix\"X\n" +
 	"\x05Grant\x12(\n" +
 	"\x06action\x18\x01 \x01(\x0e2\x10.ringd.v1.ActionR\x06action\x12%\n" +
-	"\x05range\x18\x02 \x01(\v2\x0f.ringd.v1.RangeR\x05range\"\xb8\x01\n" +
+	"\x05range\x18\x02 \x01(\v2\x0f.ringd.v1.RangeR\x05range\"\xd5\x01\n" +
 	"\x04User\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05roles\x18\x02 \x03(\tR\x05roles\x12'\n" +
 	"\x06grants\x18\x03 \x03(\v2\x0f.ringd.v1.GrantR\x06grants\x12!\n" +
 	"\fhas_password\x18\x04 \x01(\bR\vhasPassword\x12:\n" +
-	"\x1aold_password_until_unix_ms\x18\x05 \x01(\x03R\x16oldPasswordUntilUnixMs\"t\n" +
+	"\x1aold_password_until_unix_ms\x18\x05 \x01(\x03R\x16oldPasswordUntilUnixMs\x12\x1b\n" +
+	"\twork_rate\x18\x06 \x01(\rR\bworkRate\"t\n" +
 	"\x04Role\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12'\n" +
 	"\x06grants\x18\x02 \x03(\v2\x0f.ringd.v1.GrantR\x06grants\x12\x19\n" +
@@ -2074,7 +2174,11 @@ const file_ringd_v1_accounts_proto_rawDesc = "" +
 	"\n" +
 	"users_kept\x18\x03 \x03(\tR\tusersKept\x12\x1d\n" +
 	"\n" +
-	"roles_kept\x18\x04 \x03(\tR\trolesKept2\x8a\f\n" +
+	"roles_kept\x18\x04 \x03(\tR\trolesKept\"C\n" +
+	"\x10LimitUserRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1b\n" +
+	"\twork_rate\x18\x02 \x01(\rR\bworkRate\"\x13\n" +
+	"\x11LimitUserResponse2\x8a\f\n" +
 	"\bAccounts\x12C\n" +
 	"\x06WhoAmI\x12\x17.ringd.v1.WhoAmIRequest\x1a\x18.ringd.v1.WhoAmIResponse\"\x06\x82\x90\x1c\x02\x18\x01\x12_\n" +
 	"\x0eEnableAccounts\x12\x1f.ringd.v1.EnableAccountsRequest\x1a .ringd.v1.EnableAccountsResponse\"\n" +
@@ -2111,6 +2215,10 @@ const file_ringd_v1_accounts_proto_rawDesc = "" +
 	"\x0eExportAccounts\x12\x1f.ringd.v1.ExportAccountsRequest\x1a .ringd.v1.ExportAccountsResponse\"\n" +
 	"\x82\x90\x1c\x06\b\x04\x10\x01(\x01\x12_\n" +
 	"\x0eImportAccounts\x12\x1f.ringd.v1.ImportAccountsRequest\x1a .ringd.v1.ImportAccountsResponse\"\n" +
+	"\x82\x90\x1c\x06\b\x04\x10\x01(\x012^\n" +
+	"\n" +
+	"UserLimits\x12P\n" +
+	"\tLimitUser\x12\x1a.ringd.v1.LimitUserRequest\x1a\x1b.ringd.v1.LimitUserResponse\"\n" +
 	"\x82\x90\x1c\x06\b\x04\x10\x01(\x01B-Z+github.com/ringd/ringd/api/ringd/v1;ringdv1b\x06proto3"
 
 var (
@@ -2125,7 +2233,7 @@ func file_ringd_v1_accounts_proto_rawDescGZIP() []byte {
 	return file_ringd_v1_accounts_proto_rawDescData
 }
 
-var file_ringd_v1_accounts_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
+var file_ringd_v1_accounts_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
 var file_ringd_v1_accounts_proto_goTypes = []any{
 	(*Range)(nil),                   // 0: ringd.v1.Range
 	(*Grant)(nil),                   // 1: ringd.v1.Grant
@@ -2167,11 +2275,13 @@ var file_ringd_v1_accounts_proto_goTypes = []any{
 	(*ExportAccountsResponse)(nil),  // 37: ringd.v1.ExportAccountsResponse
 	(*ImportAccountsRequest)(nil),   // 38: ringd.v1.ImportAccountsRequest
 	(*ImportAccountsResponse)(nil),  // 39: ringd.v1.ImportAccountsResponse
-	(Action)(0),                     // 40: ringd.v1.Action
-	(*durationpb.Duration)(nil),     // 41: google.protobuf.Duration
+	(*LimitUserRequest)(nil),        // 40: ringd.v1.LimitUserRequest
+	(*LimitUserResponse)(nil),       // 41: ringd.v1.LimitUserResponse
+	(Action)(0),                     // 42: ringd.v1.Action
+	(*durationpb.Duration)(nil),     // 43: google.protobuf.Duration
 }
 var file_ringd_v1_accounts_proto_depIdxs = []int32{
-	40, // 0: ringd.v1.Grant.action:type_name -> ringd.v1.Action
+	42, // 0: ringd.v1.Grant.action:type_name -> ringd.v1.Action
 	0,  // 1: ringd.v1.Grant.range:type_name -> ringd.v1.Range
 	1,  // 2: ringd.v1.User.grants:type_name -> ringd.v1.Grant
 	1,  // 3: ringd.v1.Role.grants:type_name -> ringd.v1.Grant
@@ -2181,13 +2291,13 @@ var file_ringd_v1_accounts_proto_depIdxs = []int32{
 	2,  // 7: ringd.v1.ListUsersResponse.users:type_name -> ringd.v1.User
 	2,  // 8: ringd.v1.DescribeUserResponse.user:type_name -> ringd.v1.User
 	1,  // 9: ringd.v1.DescribeUserResponse.grants:type_name -> ringd.v1.Grant
-	41, // 10: ringd.v1.SetPasswordRequest.keep_old:type_name -> google.protobuf.Duration
+	43, // 10: ringd.v1.SetPasswordRequest.keep_old:type_name -> google.protobuf.Duration
 	2,  // 11: ringd.v1.SetPasswordResponse.user:type_name -> ringd.v1.User
 	3,  // 12: ringd.v1.ListRolesResponse.roles:type_name -> ringd.v1.Role
 	3,  // 13: ringd.v1.DescribeRoleResponse.role:type_name -> ringd.v1.Role
-	40, // 14: ringd.v1.GrantRequest.actions:type_name -> ringd.v1.Action
+	42, // 14: ringd.v1.GrantRequest.actions:type_name -> ringd.v1.Action
 	0,  // 15: ringd.v1.GrantRequest.range:type_name -> ringd.v1.Range
-	40, // 16: ringd.v1.RevokeRequest.actions:type_name -> ringd.v1.Action
+	42, // 16: ringd.v1.RevokeRequest.actions:type_name -> ringd.v1.Action
 	0,  // 17: ringd.v1.RevokeRequest.range:type_name -> ringd.v1.Range
 	4,  // 18: ringd.v1.Accounts.WhoAmI:input_type -> ringd.v1.WhoAmIRequest
 	6,  // 19: ringd.v1.Accounts.EnableAccounts:input_type -> ringd.v1.EnableAccountsRequest
@@ -2207,26 +2317,28 @@ var file_ringd_v1_accounts_proto_depIdxs = []int32{
 	34, // 33: ringd.v1.Accounts.Revoke:input_type -> ringd.v1.RevokeRequest
 	36, // 34: ringd.v1.Accounts.ExportAccounts:input_type -> ringd.v1.ExportAccountsRequest
 	38, // 35: ringd.v1.Accounts.ImportAccounts:input_type -> ringd.v1.ImportAccountsRequest
-	5,  // 36: ringd.v1.Accounts.WhoAmI:output_type -> ringd.v1.WhoAmIResponse
-	7,  // 37: ringd.v1.Accounts.EnableAccounts:output_type -> ringd.v1.EnableAccountsResponse
-	9,  // 38: ringd.v1.Accounts.DisableAccounts:output_type -> ringd.v1.DisableAccountsResponse
-	11, // 39: ringd.v1.Accounts.CreateUser:output_type -> ringd.v1.CreateUserResponse
-	13, // 40: ringd.v1.Accounts.RemoveUser:output_type -> ringd.v1.RemoveUserResponse
-	15, // 41: ringd.v1.Accounts.ListUsers:output_type -> ringd.v1.ListUsersResponse
-	17, // 42: ringd.v1.Accounts.DescribeUser:output_type -> ringd.v1.DescribeUserResponse
-	19, // 43: ringd.v1.Accounts.SetPassword:output_type -> ringd.v1.SetPasswordResponse
-	21, // 44: ringd.v1.Accounts.CreateRole:output_type -> ringd.v1.CreateRoleResponse
-	23, // 45: ringd.v1.Accounts.RemoveRole:output_type -> ringd.v1.RemoveRoleResponse
-	25, // 46: ringd.v1.Accounts.ListRoles:output_type -> ringd.v1.ListRolesResponse
-	27, // 47: ringd.v1.Accounts.DescribeRole:output_type -> ringd.v1.DescribeRoleResponse
-	29, // 48: ringd.v1.Accounts.GrantRole:output_type -> ringd.v1.GrantRoleResponse
-	31, // 49: ringd.v1.Accounts.RevokeRole:output_type -> ringd.v1.RevokeRoleResponse
-	33, // 50: ringd.v1.Accounts.Grant:output_type -> ringd.v1.GrantResponse
-	35, // 51: ringd.v1.Accounts.Revoke:output_type -> ringd.v1.RevokeResponse
-	37, // 52: ringd.v1.Accounts.ExportAccounts:output_type -> ringd.v1.ExportAccountsResponse
-	39, // 53: ringd.v1.Accounts.ImportAccounts:output_type -> ringd.v1.ImportAccountsResponse
-	36, // [36:54] is the sub-list for method output_type
-	18, // [18:36] is the sub-list for method input_type
+	40, // 36: ringd.v1.UserLimits.LimitUser:input_type -> ringd.v1.LimitUserRequest
+	5,  // 37: ringd.v1.Accounts.WhoAmI:output_type -> ringd.v1.WhoAmIResponse
+	7,  // 38: ringd.v1.Accounts.EnableAccounts:output_type -> ringd.v1.EnableAccountsResponse
+	9,  // 39: ringd.v1.Accounts.DisableAccounts:output_type -> ringd.v1.DisableAccountsResponse
+	11, // 40: ringd.v1.Accounts.CreateUser:output_type -> ringd.v1.CreateUserResponse
+	13, // 41: ringd.v1.Accounts.RemoveUser:output_type -> ringd.v1.RemoveUserResponse
+	15, // 42: ringd.v1.Accounts.ListUsers:output_type -> ringd.v1.ListUsersResponse
+	17, // 43: ringd.v1.Accounts.DescribeUser:output_type -> ringd.v1.DescribeUserResponse
+	19, // 44: ringd.v1.Accounts.SetPassword:output_type -> ringd.v1.SetPasswordResponse
+	21, // 45: ringd.v1.Accounts.CreateRole:output_type -> ringd.v1.CreateRoleResponse
+	23, // 46: ringd.v1.Accounts.RemoveRole:output_type -> ringd.v1.RemoveRoleResponse
+	25, // 47: ringd.v1.Accounts.ListRoles:output_type -> ringd.v1.ListRolesResponse
+	27, // 48: ringd.v1.Accounts.DescribeRole:output_type -> ringd.v1.DescribeRoleResponse
+	29, // 49: ringd.v1.Accounts.GrantRole:output_type -> ringd.v1.GrantRoleResponse
+	31, // 50: ringd.v1.Accounts.RevokeRole:output_type -> ringd.v1.RevokeRoleResponse
+	33, // 51: ringd.v1.Accounts.Grant:output_type -> ringd.v1.GrantResponse
+	35, // 52: ringd.v1.Accounts.Revoke:output_type -> ringd.v1.RevokeResponse
+	37, // 53: ringd.v1.Accounts.ExportAccounts:output_type -> ringd.v1.ExportAccountsResponse
+	39, // 54: ringd.v1.Accounts.ImportAccounts:output_type -> ringd.v1.ImportAccountsResponse
+	41, // 55: ringd.v1.UserLimits.LimitUser:output_type -> ringd.v1.LimitUserResponse
+	37, // [37:56] is the sub-list for method output_type
+	18, // [18:37] is the sub-list for method input_type
 	18, // [18:18] is the sub-list for extension type_name
 	18, // [18:18] is the sub-list for extension extendee
 	0,  // [0:18] is the sub-list for field type_name
@@ -2244,9 +2356,9 @@ func file_ringd_v1_accounts_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_ringd_v1_accounts_proto_rawDesc), len(file_ringd_v1_accounts_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   40,
+			NumMessages:   42,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_ringd_v1_accounts_proto_goTypes,
 		DependencyIndexes: file_ringd_v1_accounts_proto_depIdxs,

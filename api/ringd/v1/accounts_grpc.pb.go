@@ -807,3 +807,111 @@ var Accounts_ServiceDesc = grpc.ServiceDesc{
 	Streams:  []grpc.StreamDesc{},
 	Metadata: "ringd/v1/accounts.proto",
 }
+
+const (
+	UserLimits_LimitUser_FullMethodName = "/ringd.v1.UserLimits/LimitUser"
+)
+
+// UserLimitsClient is the client API for UserLimits service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// UserLimits sets the limits of users. Accounts.DescribeUser shows them.
+type UserLimitsClient interface {
+	// LimitUser replaces the rate limit of a user.
+	LimitUser(ctx context.Context, in *LimitUserRequest, opts ...grpc.CallOption) (*LimitUserResponse, error)
+}
+
+type userLimitsClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewUserLimitsClient(cc grpc.ClientConnInterface) UserLimitsClient {
+	return &userLimitsClient{cc}
+}
+
+func (c *userLimitsClient) LimitUser(ctx context.Context, in *LimitUserRequest, opts ...grpc.CallOption) (*LimitUserResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(LimitUserResponse)
+	err := c.cc.Invoke(ctx, UserLimits_LimitUser_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// UserLimitsServer is the server API for UserLimits service.
+// All implementations must embed UnimplementedUserLimitsServer
+// for forward compatibility.
+//
+// UserLimits sets the limits of users. Accounts.DescribeUser shows them.
+type UserLimitsServer interface {
+	// LimitUser replaces the rate limit of a user.
+	LimitUser(context.Context, *LimitUserRequest) (*LimitUserResponse, error)
+	mustEmbedUnimplementedUserLimitsServer()
+}
+
+// UnimplementedUserLimitsServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedUserLimitsServer struct{}
+
+func (UnimplementedUserLimitsServer) LimitUser(context.Context, *LimitUserRequest) (*LimitUserResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method LimitUser not implemented")
+}
+func (UnimplementedUserLimitsServer) mustEmbedUnimplementedUserLimitsServer() {}
+func (UnimplementedUserLimitsServer) testEmbeddedByValue()                    {}
+
+// UnsafeUserLimitsServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to UserLimitsServer will
+// result in compilation errors.
+type UnsafeUserLimitsServer interface {
+	mustEmbedUnimplementedUserLimitsServer()
+}
+
+func RegisterUserLimitsServer(s grpc.ServiceRegistrar, srv UserLimitsServer) {
+	// If the following call panics, it indicates UnimplementedUserLimitsServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&UserLimits_ServiceDesc, srv)
+}
+
+func _UserLimits_LimitUser_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(LimitUserRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(UserLimitsServer).LimitUser(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: UserLimits_LimitUser_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(UserLimitsServer).LimitUser(ctx, req.(*LimitUserRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// UserLimits_ServiceDesc is the grpc.ServiceDesc for UserLimits service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var UserLimits_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "ringd.v1.UserLimits",
+	HandlerType: (*UserLimitsServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "LimitUser",
+			Handler:    _UserLimits_LimitUser_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "ringd/v1/accounts.proto",
+}

@@ -132,6 +132,8 @@ const (
 	TopRequest_REQUESTS          TopRequest_Order = 1
 	TopRequest_BYTES             TopRequest_Order = 2
 	TopRequest_SIBLINGS          TopRequest_Order = 3
+	// Releases before 0.6 refuse this order.
+	TopRequest_WORK TopRequest_Order = 4
 )
 
 // Enum value maps for TopRequest_Order.
@@ -141,12 +143,14 @@ var (
 		1: "REQUESTS",
 		2: "BYTES",
 		3: "SIBLINGS",
+		4: "WORK",
 	}
 	TopRequest_Order_value = map[string]int32{
 		"ORDER_UNSPECIFIED": 0,
 		"REQUESTS":          1,
 		"BYTES":             2,
 		"SIBLINGS":          3,
+		"WORK":              4,
 	}
 )
 
@@ -1380,8 +1384,12 @@ type TopResponse struct {
 	Collections []*TopResponse_Row `protobuf:"bytes,7,rep,name=collections,proto3" json:"collections,omitempty"`
 	// large_collections has those above a quarter of --alarm-collection-size, busy or not. The largest comes first.
 	LargeCollections []*TopResponse_LargeCollection `protobuf:"bytes,8,rep,name=large_collections,json=largeCollections,proto3" json:"large_collections,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// users is empty while accounts are off.
+	Users []*TopResponse_Row `protobuf:"bytes,9,rep,name=users,proto3" json:"users,omitempty"`
+	// The keys of bucket_types name only the type.
+	BucketTypes   []*TopResponse_Row `protobuf:"bytes,10,rep,name=bucket_types,json=bucketTypes,proto3" json:"bucket_types,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TopResponse) Reset() {
@@ -1466,6 +1474,20 @@ func (x *TopResponse) GetCollections() []*TopResponse_Row {
 func (x *TopResponse) GetLargeCollections() []*TopResponse_LargeCollection {
 	if x != nil {
 		return x.LargeCollections
+	}
+	return nil
+}
+
+func (x *TopResponse) GetUsers() []*TopResponse_Row {
+	if x != nil {
+		return x.Users
+	}
+	return nil
+}
+
+func (x *TopResponse) GetBucketTypes() []*TopResponse_Row {
+	if x != nil {
+		return x.BucketTypes
 	}
 	return nil
 }
@@ -1688,7 +1710,11 @@ type TopResponse_Row struct {
 	Siblings     uint32 `protobuf:"varint,7,opt,name=siblings,proto3" json:"siblings,omitempty"`
 	LargestBytes uint64 `protobuf:"varint,8,opt,name=largest_bytes,json=largestBytes,proto3" json:"largest_bytes,omitempty"`
 	// id tells rows with the same shortened name apart.
-	Id            uint64 `protobuf:"varint,9,opt,name=id,proto3" json:"id,omitempty"`
+	Id uint64 `protobuf:"varint,9,opt,name=id,proto3" json:"id,omitempty"`
+	// user is set in the list of users.
+	User string `protobuf:"bytes,10,opt,name=user,proto3" json:"user,omitempty"`
+	// work_per_second counts each request as one unit, and one more for every 16 KiB, and for every 16 keys that it scans.
+	WorkPerSecond float64 `protobuf:"fixed64,11,opt,name=work_per_second,json=workPerSecond,proto3" json:"work_per_second,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1782,6 +1808,20 @@ func (x *TopResponse_Row) GetLargestBytes() uint64 {
 func (x *TopResponse_Row) GetId() uint64 {
 	if x != nil {
 		return x.Id
+	}
+	return 0
+}
+
+func (x *TopResponse_Row) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *TopResponse_Row) GetWorkPerSecond() float64 {
+	if x != nil {
+		return x.WorkPerSecond
 	}
 	return 0
 }
@@ -1973,16 +2013,17 @@ const file_ringd_v1_monitor_proto_rawDesc = "" +
 	"\x06missed\x18\x04 \x03(\tR\x06missed\x1a:\n" +
 	"\fCursorsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"\x95\x01\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"\x9f\x01\n" +
 	"\n" +
 	"TopRequest\x12*\n" +
 	"\x02by\x18\x01 \x01(\x0e2\x1a.ringd.v1.TopRequest.OrderR\x02by\x12\x14\n" +
-	"\x05limit\x18\x02 \x01(\rR\x05limit\"E\n" +
+	"\x05limit\x18\x02 \x01(\rR\x05limit\"O\n" +
 	"\x05Order\x12\x15\n" +
 	"\x11ORDER_UNSPECIFIED\x10\x00\x12\f\n" +
 	"\bREQUESTS\x10\x01\x12\t\n" +
 	"\x05BYTES\x10\x02\x12\f\n" +
-	"\bSIBLINGS\x10\x03\"\xf1\x06\n" +
+	"\bSIBLINGS\x10\x03\x12\b\n" +
+	"\x04WORK\x10\x04\"\x9c\b\n" +
 	"\vTopResponse\x12-\n" +
 	"\x04keys\x18\x01 \x03(\v2\x19.ringd.v1.TopResponse.RowR\x04keys\x123\n" +
 	"\abuckets\x18\x02 \x03(\v2\x19.ringd.v1.TopResponse.RowR\abuckets\x123\n" +
@@ -1995,7 +2036,10 @@ const file_ringd_v1_monitor_proto_rawDesc = "" +
 	"unanswered\x18\x06 \x03(\v2\x14.ringd.v1.UnansweredR\n" +
 	"unanswered\x12;\n" +
 	"\vcollections\x18\a \x03(\v2\x19.ringd.v1.TopResponse.RowR\vcollections\x12R\n" +
-	"\x11large_collections\x18\b \x03(\v2%.ringd.v1.TopResponse.LargeCollectionR\x10largeCollections\x1a\xa5\x02\n" +
+	"\x11large_collections\x18\b \x03(\v2%.ringd.v1.TopResponse.LargeCollectionR\x10largeCollections\x12/\n" +
+	"\x05users\x18\t \x03(\v2\x19.ringd.v1.TopResponse.RowR\x05users\x12<\n" +
+	"\fbucket_types\x18\n" +
+	" \x03(\v2\x19.ringd.v1.TopResponse.RowR\vbucketTypes\x1a\xe1\x02\n" +
 	"\x03Row\x12\x1f\n" +
 	"\x03key\x18\x01 \x01(\v2\r.ringd.v1.KeyR\x03key\x12\x1c\n" +
 	"\tshortened\x18\x02 \x01(\bR\tshortened\x12\x16\n" +
@@ -2005,7 +2049,10 @@ const file_ringd_v1_monitor_proto_rawDesc = "" +
 	"\x10bytes_per_second\x18\x06 \x01(\x01R\x0ebytesPerSecond\x12\x1a\n" +
 	"\bsiblings\x18\a \x01(\rR\bsiblings\x12#\n" +
 	"\rlargest_bytes\x18\b \x01(\x04R\flargestBytes\x12\x0e\n" +
-	"\x02id\x18\t \x01(\x04R\x02id\x1ao\n" +
+	"\x02id\x18\t \x01(\x04R\x02id\x12\x12\n" +
+	"\x04user\x18\n" +
+	" \x01(\tR\x04user\x12&\n" +
+	"\x0fwork_per_second\x18\v \x01(\x01R\rworkPerSecond\x1ao\n" +
 	"\x0fLargeCollection\x12\x1f\n" +
 	"\x03key\x18\x01 \x01(\v2\r.ringd.v1.KeyR\x03key\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\rR\tpartition\x12\x1d\n" +
@@ -2101,27 +2148,29 @@ var file_ringd_v1_monitor_proto_depIdxs = []int32{
 	3,  // 23: ringd.v1.TopResponse.unanswered:type_name -> ringd.v1.Unanswered
 	24, // 24: ringd.v1.TopResponse.collections:type_name -> ringd.v1.TopResponse.Row
 	25, // 25: ringd.v1.TopResponse.large_collections:type_name -> ringd.v1.TopResponse.LargeCollection
-	0,  // 26: ringd.v1.RunbookResponse.Entry.severity:type_name -> ringd.v1.Severity
-	20, // 27: ringd.v1.RunbookResponse.Entry.steps:type_name -> ringd.v1.RunbookResponse.Step
-	28, // 28: ringd.v1.TopResponse.Row.key:type_name -> ringd.v1.Key
-	28, // 29: ringd.v1.TopResponse.LargeCollection.key:type_name -> ringd.v1.Key
-	5,  // 30: ringd.v1.Monitor.Health:input_type -> ringd.v1.HealthRequest
-	7,  // 31: ringd.v1.Monitor.Overview:input_type -> ringd.v1.OverviewRequest
-	12, // 32: ringd.v1.Monitor.Runbook:input_type -> ringd.v1.RunbookRequest
-	15, // 33: ringd.v1.Monitor.Events:input_type -> ringd.v1.EventsRequest
-	15, // 34: ringd.v1.Monitor.FollowEvents:input_type -> ringd.v1.EventsRequest
-	17, // 35: ringd.v1.Monitor.Top:input_type -> ringd.v1.TopRequest
-	6,  // 36: ringd.v1.Monitor.Health:output_type -> ringd.v1.HealthResponse
-	8,  // 37: ringd.v1.Monitor.Overview:output_type -> ringd.v1.OverviewResponse
-	13, // 38: ringd.v1.Monitor.Runbook:output_type -> ringd.v1.RunbookResponse
-	16, // 39: ringd.v1.Monitor.Events:output_type -> ringd.v1.EventsResponse
-	16, // 40: ringd.v1.Monitor.FollowEvents:output_type -> ringd.v1.EventsResponse
-	18, // 41: ringd.v1.Monitor.Top:output_type -> ringd.v1.TopResponse
-	36, // [36:42] is the sub-list for method output_type
-	30, // [30:36] is the sub-list for method input_type
-	30, // [30:30] is the sub-list for extension type_name
-	30, // [30:30] is the sub-list for extension extendee
-	0,  // [0:30] is the sub-list for field type_name
+	24, // 26: ringd.v1.TopResponse.users:type_name -> ringd.v1.TopResponse.Row
+	24, // 27: ringd.v1.TopResponse.bucket_types:type_name -> ringd.v1.TopResponse.Row
+	0,  // 28: ringd.v1.RunbookResponse.Entry.severity:type_name -> ringd.v1.Severity
+	20, // 29: ringd.v1.RunbookResponse.Entry.steps:type_name -> ringd.v1.RunbookResponse.Step
+	28, // 30: ringd.v1.TopResponse.Row.key:type_name -> ringd.v1.Key
+	28, // 31: ringd.v1.TopResponse.LargeCollection.key:type_name -> ringd.v1.Key
+	5,  // 32: ringd.v1.Monitor.Health:input_type -> ringd.v1.HealthRequest
+	7,  // 33: ringd.v1.Monitor.Overview:input_type -> ringd.v1.OverviewRequest
+	12, // 34: ringd.v1.Monitor.Runbook:input_type -> ringd.v1.RunbookRequest
+	15, // 35: ringd.v1.Monitor.Events:input_type -> ringd.v1.EventsRequest
+	15, // 36: ringd.v1.Monitor.FollowEvents:input_type -> ringd.v1.EventsRequest
+	17, // 37: ringd.v1.Monitor.Top:input_type -> ringd.v1.TopRequest
+	6,  // 38: ringd.v1.Monitor.Health:output_type -> ringd.v1.HealthResponse
+	8,  // 39: ringd.v1.Monitor.Overview:output_type -> ringd.v1.OverviewResponse
+	13, // 40: ringd.v1.Monitor.Runbook:output_type -> ringd.v1.RunbookResponse
+	16, // 41: ringd.v1.Monitor.Events:output_type -> ringd.v1.EventsResponse
+	16, // 42: ringd.v1.Monitor.FollowEvents:output_type -> ringd.v1.EventsResponse
+	18, // 43: ringd.v1.Monitor.Top:output_type -> ringd.v1.TopResponse
+	38, // [38:44] is the sub-list for method output_type
+	32, // [32:38] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_ringd_v1_monitor_proto_init() }

@@ -23,15 +23,18 @@ type Verdict uint8
 
 // The verdicts.
 const (
-	Waits       Verdict = iota // the request is queued until Next returns it
-	Begins                     // the request begins now; the caller must call Leave at its end
-	RefusedFull                // the queue of the request's class is full
-	RefusedWait                // the request has waited too long
-	RefusedRate                // the request's bucket type has exceeded its rate
-	Verdicts                   // the number of verdicts
+	Waits           Verdict = iota // the request is queued until Next returns it
+	Begins                         // the request begins now; the caller must call Leave at its end
+	RefusedFull                    // the queue of the request's class is full
+	RefusedWait                    // the request has waited too long
+	RefusedRate                    // the request's bucket type has exceeded its rate
+	RefusedUserRate                // the request's user has exceeded its rate
+	Verdicts                       // the number of verdicts
 )
 
-var verdictNames = [Verdicts]string{"waits", "begins", "queue full", "waited too long", "rate of the bucket type"}
+var verdictNames = [Verdicts]string{
+	"waits", "begins", "queue full", "waited too long", "rate of the bucket type", "rate of the user",
+}
 
 // String returns the name of the verdict in metrics.
 func (v Verdict) String() string { return verdictNames[v] }
@@ -53,6 +56,10 @@ type Gate[T any] struct {
 	limit  int
 	// inFlight counts the requests that have begun and not ended, by class.
 	inFlight [Classes]int
+	// byTenant counts the same requests by tenant, and guaranteed counts those among them that are
+	// within their tenant's guaranteed places.
+	byTenant   [Tenants]int32
+	guaranteed int
 	// peak is the highest number of requests in flight since the last Measure.
 	peak     int
 	queues   [Classes]queue[T]
@@ -68,36 +75,63 @@ type Gate[T any] struct {
 
 // NewGate returns an idle Gate.
 func NewGate[T any](c Config) *Gate[T] {
-	g := &Gate[T]{config: c, limit: c.LimitMax, pressure: retryAfterEstimator{min: c.RetryMin, max: c.RetryMax}}
-	for i := range g.queues {
-		g.queues[i].max = c.QueueMax
-	}
-	return g
+	return &Gate[T]{config: c, limit: c.LimitMax, pressure: retryAfterEstimator{min: c.RetryMin, max: c.RetryMax}}
 }
 
-// Arrive decides whether a new request begins, waits or is refused.
-func (g *Gate[T]) Arrive(now time.Time, c Class, request T) Verdict {
-	q := &g.queues[c]
-	switch {
-	case q.len == 0 && g.total() < g.limit:
+// Arrive decides whether a new request begins, waits or is refused. The caller must then check IsOverfull.
+func (g *Gate[T]) Arrive(now time.Time, t Ticket, request T) Verdict {
+	q := &g.queues[t.Class]
+	hasRoom := q.len() == 0 && g.total() < g.limit
+	if hasRoom {
 		q.lastImmediate = now
-		g.begin(now, c)
+	}
+	if hasRoom || g.hasGuaranteedPlace(t.Tenant) {
+		g.begin(now, t.Class, t.Tenant)
 		return Begins
-	case q.len == q.max:
-		g.floodEnds = now.Add(g.config.FloodFor)
-		g.pressure.refused(now)
+	}
+	if isLast := q.push(now, t, request); isLast && g.IsOverfull(t.Class) {
+		g.overflow(now, q)
 		return RefusedFull
 	}
-	q.push(now, request)
 	return Waits
+}
+
+// IsOverfull reports whether a request has displaced that of a heavier tenant from a full queue. The
+// caller must then call Next, which refuses the displaced request.
+func (g *Gate[T]) IsOverfull(c Class) bool { return g.queues[c].len() > g.config.QueueMax }
+
+// guaranteedEach is how many requests a tenant may have in flight even if others have used up the limit.
+func (g *Gate[T]) guaranteedEach() int32 { return int32(g.config.LimitMin / 16) }
+
+// hasGuaranteedPlace reports whether a request of t may begin above the limit. The guaranteed places
+// of all tenants are bounded together, so that a flood over many buckets can't evade the limit.
+func (g *Gate[T]) hasGuaranteedPlace(t Tenant) bool {
+	return g.byTenant[t] < g.guaranteedEach() && g.guaranteed < g.config.LimitMin/2
+}
+
+// overflow removes the request that a full queue has to refuse.
+func (g *Gate[T]) overflow(now time.Time, q *queue[T]) queuedRequest[T] {
+	g.floodEnds = now.Add(g.config.FloodFor)
+	g.pressure.refused(now)
+	return q.popLast()
 }
 
 // Hold counts one more request as in flight, even above the limit. It is for work that an admitted
 // request leaves running. The caller must call Leave when that work ends.
-func (g *Gate[T]) Hold(c Class) { g.inFlight[c]++ }
+func (g *Gate[T]) Hold(c Class, t Tenant) {
+	if g.byTenant[t] < g.guaranteedEach() {
+		g.guaranteed++
+	}
+	g.byTenant[t]++
+	g.inFlight[c]++
+}
 
 // Leave records the end of a request that has begun. The caller must call Next afterwards.
-func (g *Gate[T]) Leave(c Class) {
+func (g *Gate[T]) Leave(c Class, t Tenant) {
+	g.byTenant[t]--
+	if g.byTenant[t] < g.guaranteedEach() {
+		g.guaranteed--
+	}
 	g.inFlight[c]--
 	g.hasLeft = true
 }
@@ -118,7 +152,11 @@ func (g *Gate[T]) Next(now time.Time) (Decision[T], bool) {
 	}
 	for c := range Classes {
 		q := &g.queues[c]
-		if q.len > 0 && now.Sub(q.first().since) > g.waitMax(now, q) {
+		if g.IsOverfull(c) {
+			w := g.overflow(now, q)
+			return Decision[T]{w.request, c, RefusedFull, now.Sub(w.since)}, true
+		}
+		if q.len() > 0 && now.Sub(q.first().since) > g.waitMax(now, q) {
 			w := q.pop()
 			if now.Sub(w.since) > g.config.WaitMoving {
 				g.floodEnds = now.Add(g.config.FloodFor)
@@ -133,9 +171,9 @@ func (g *Gate[T]) Next(now time.Time) (Decision[T], bool) {
 	for range Classes {
 		c := g.turn
 		g.turn = (g.turn + 1) % Classes
-		if q := &g.queues[c]; q.len > 0 {
+		if q := &g.queues[c]; q.len() > 0 {
 			w := q.pop()
-			g.begin(now, c)
+			g.begin(now, c, w.tenant)
 			return Decision[T]{w.request, c, Begins, now.Sub(w.since)}, true
 		}
 	}
@@ -154,9 +192,9 @@ func (g *Gate[T]) waitMax(now time.Time, q *queue[T]) time.Duration {
 	}
 }
 
-func (g *Gate[T]) begin(now time.Time, c Class) {
+func (g *Gate[T]) begin(now time.Time, c Class, t Tenant) {
 	g.moved = now
-	g.inFlight[c]++
+	g.Hold(c, t)
 	g.peak = max(g.peak, g.total())
 	g.pressure.taken(now)
 }
@@ -213,7 +251,7 @@ type Load struct {
 func (g *Gate[T]) Load() Load {
 	l := Load{Limit: g.limit, UnderWay: g.inFlight}
 	for c := range g.queues {
-		l.Waiting[c] = g.queues[c].len
+		l.Waiting[c] = g.queues[c].len()
 	}
 	return l
 }

@@ -64,13 +64,13 @@ func TestSlowQueueIsAFlood(t *testing.T) {
 	c.WaitMoving = 200 * time.Millisecond
 	g := NewGate[int](c)
 	for i := range 6 { // two begin
-		g.Arrive(start, Read, i)
+		g.Arrive(start, small(Read), i)
 	}
-	g.Leave(Read)
+	g.Leave(Read, 0)
 	if s := decisions(g, at(150*time.Millisecond)); len(s) != 1 || s[0].Verdict != Begins {
 		t.Errorf("after 150 ms: %+v", s)
 	}
-	g.Arrive(at(150*time.Millisecond), Read, 6)
+	g.Arrive(at(150*time.Millisecond), small(Read), 6)
 	if s := decisions(g, at(201*time.Millisecond)); len(s) != 4 {
 		t.Errorf("after 201 ms: %+v, want all four refused", s)
 	}
@@ -95,12 +95,12 @@ func TestSlowDisksAreNoOverload(t *testing.T) {
 func TestHiccupIsNoOverload(t *testing.T) {
 	g := NewGate[int](DefaultConfig())
 	for i := range 3 {
-		g.Arrive(start, Read, i)
-		g.Leave(Read)
+		g.Arrive(start, small(Read), i)
+		g.Leave(Read, 0)
 	}
 	g.Measure(3 * DefaultConfig().DelayMax)
 	for i := range 2000 {
-		if v := g.Arrive(start, Read, i); v != Begins {
+		if v := g.Arrive(start, small(Read), i); v != Begins {
 			t.Fatalf("request %d: %v, with a limit of %d", i, v, g.Load().Limit)
 		}
 	}
@@ -133,13 +133,13 @@ func TestClassesTakeTurns(t *testing.T) {
 		if i < 2 {
 			want = Begins
 		}
-		if v := g.Arrive(start, c, i); v != want {
+		if v := g.Arrive(start, small(c), i); v != want {
 			t.Fatalf("request %d %v", i, v)
 		}
 	}
 	var order []int
 	for range 4 {
-		g.Leave(Read)
+		g.Leave(Read, 0)
 		for _, s := range decisions(g, at(time.Millisecond)) {
 			order = append(order, s.Request)
 		}
@@ -154,12 +154,12 @@ func TestClassesTakeTurns(t *testing.T) {
 func TestStandingQueue(t *testing.T) {
 	g := NewGate[int](testConfig())
 	for i := range 4 { // two begin
-		g.Arrive(start, Read, i)
+		g.Arrive(start, small(Read), i)
 	}
 	if s := decisions(g, at(90*time.Millisecond)); len(s) > 0 {
 		t.Errorf("after 90 ms: %+v", s)
 	}
-	g.Arrive(at(98*time.Millisecond), Read, 4)
+	g.Arrive(at(98*time.Millisecond), small(Read), 4)
 	s := decisions(g, at(101*time.Millisecond))
 	if len(s) != 2 || s[0].Verdict != RefusedWait || s[0].Waited != 101*time.Millisecond || s[1].Request != 3 {
 		t.Errorf("after 101 ms: %+v", s)
@@ -167,9 +167,9 @@ func TestStandingQueue(t *testing.T) {
 	if s := decisions(g, at(119*time.Millisecond)); len(s) != 1 || s[0].Request != 4 {
 		t.Errorf("of a standing queue, after 21 ms: %+v", s)
 	}
-	g.Leave(Read)
-	g.Arrive(at(120*time.Millisecond), Read, 5) // begins
-	g.Arrive(at(120*time.Millisecond), Read, 6)
+	g.Leave(Read, 0)
+	g.Arrive(at(120*time.Millisecond), small(Read), 5) // begins
+	g.Arrive(at(120*time.Millisecond), small(Read), 6)
 	if s := decisions(g, at(205*time.Millisecond)); len(s) > 0 {
 		t.Errorf("85 ms after one began at once: %+v", s)
 	}
@@ -210,7 +210,7 @@ func TestRate(t *testing.T) {
 	r := NewRateLimiter(50, DefaultConfig())
 	taken := 0
 	for i := range 10_000 { // 1000 requests per second, for ten seconds
-		if r.Take(at(time.Duration(i) * time.Millisecond)) {
+		if r.Take(at(time.Duration(i)*time.Millisecond), 1) {
 			taken++
 		}
 	}
@@ -257,7 +257,7 @@ func TestNobodyIsForgotten(t *testing.T) {
 			"arrive": func(t *rapid.T) {
 				c := Class(rapid.IntRange(0, int(Classes)-1).Draw(t, "class"))
 				next++
-				switch v := g.Arrive(now, c, next); v {
+				switch v := g.Arrive(now, small(c), next); v {
 				case Waits:
 					waiting[next] = true
 				case Begins:
@@ -266,7 +266,7 @@ func TestNobodyIsForgotten(t *testing.T) {
 			},
 			"leave": func(t *rapid.T) {
 				if len(underWay) > 0 {
-					g.Leave(underWay[0])
+					g.Leave(underWay[0], 0)
 					underWay = underWay[1:]
 					drain()
 				}
@@ -287,7 +287,7 @@ func TestNobodyIsForgotten(t *testing.T) {
 			},
 		})
 		for now = now.Add(c.WaitMoving + 1); len(underWay) > 0; underWay = underWay[1:] {
-			g.Leave(underWay[0])
+			g.Leave(underWay[0], 0)
 		}
 		drain()
 		if len(waiting) > 0 {

@@ -30,10 +30,10 @@ func TestLimitFollowsDelay(t *testing.T) {
 	} {
 		for _, burst := range []int{step.peak, 1} {
 			for i := range burst {
-				g.Arrive(start, Class(i)%Classes, i)
+				g.Arrive(start, small(Class(i)%Classes), i)
 			}
 			for i := range burst {
-				g.Leave(Class(i) % Classes)
+				g.Leave(Class(i)%Classes, 0)
 			}
 		}
 		g.Measure(step.delay)
@@ -42,7 +42,7 @@ func TestLimitFollowsDelay(t *testing.T) {
 		}
 	}
 	for i := range 100 {
-		g.Arrive(start, Read, i)
+		g.Arrive(start, small(Read), i)
 	}
 	for _, want := range []int{80, 64} {
 		g.Measure(c.DelayMax * 5 / 4)
@@ -65,20 +65,20 @@ func TestHeldWorkAndQueues(t *testing.T) {
 	arrive := func(c Class, verdicts ...Verdict) {
 		t.Helper()
 		for i, want := range verdicts {
-			if got := g.Arrive(start, c, i); got != want {
+			if got := g.Arrive(start, small(c), i); got != want {
 				t.Errorf("%v %d: %v, want %v", c, i, got, want)
 			}
 		}
 	}
 	check(true, false)
-	g.Hold(Write)
+	g.Hold(Write, 0)
 	check(false, false)
-	g.Hold(Write)
+	g.Hold(Write, 0)
 	check(false, true)
 	arrive(Read, Waits, Waits, Waits, Waits, RefusedFull)
 	arrive(Write, Waits)
-	g.Leave(Write)
-	g.Leave(Write)
+	g.Leave(Write, 0)
+	g.Leave(Write, 0)
 	arrive(Write, Waits)
 	check(false, true)
 	if got, want := g.Load(), (Load{Limit: 2, Waiting: [Classes]int{4, 2}}); got != want {
@@ -107,7 +107,7 @@ func TestRetryAfterOfRate(t *testing.T) {
 		want     time.Duration
 	}{{0, 4, c.RetryMin}, {0, 8, 3 * c.RetryMin}, {halfLife, 2, 2 * c.RetryMin}, {halfLife, 1000, c.RetryMax}, {time.Hour, 4, c.RetryMin}} {
 		for range step.requests {
-			r.Take(at(step.at))
+			r.Take(at(step.at), 1)
 		}
 		if got := r.RetryAfter(); (got-step.want).Abs() > c.RetryMin/4 || r.PerSecond() != 4 {
 			t.Errorf("%+v: retry after %v at a rate of %d", step, got, r.PerSecond())

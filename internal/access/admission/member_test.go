@@ -101,7 +101,7 @@ func (m *member) arrive() {
 func (m *member) call() {
 	m.arrived++
 	r := &request{class: Class(m.rand.IntN(int(Classes))), came: m.now, left: stepsOf}
-	m.settle(r, m.gate.Arrive(m.now, r.class, r))
+	m.settle(r, m.gate.Arrive(m.now, small(r.class), r))
 }
 
 func (m *member) settle(r *request, v Verdict) {
@@ -150,7 +150,7 @@ func (m *member) work() {
 		case r.refusedNow:
 		case r.left == 0:
 			m.took = append(m.took, m.now.Sub(r.came))
-			m.gate.Leave(r.class)
+			m.gate.Leave(r.class, 0)
 			m.next()
 			if m.callersWait {
 				m.call()

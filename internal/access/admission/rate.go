@@ -1,37 +1,54 @@
 package admission
 
-import (
-	"time"
+import "time"
 
-	"golang.org/x/time/rate"
-)
-
-// RateLimiter limits the requests per second of one bucket type. It allows a burst of one second's
-// worth of requests.
+// RateLimiter is a token bucket that limits work per second. It allows a burst of one second's worth.
+// The cost of a read is known only afterwards, so the balance may fall below zero.
 type RateLimiter struct {
-	limiter  *rate.Limiter
-	pressure retryAfterEstimator
+	perSecond float64
+	balance   float64
+	updated   time.Time
+	pressure  retryAfterEstimator
 }
 
-// NewRateLimiter returns a limiter that allows perSecond requests per second.
+// NewRateLimiter returns a limiter that allows perSecond units of work per second.
 func NewRateLimiter(perSecond int, c Config) *RateLimiter {
 	return &RateLimiter{
-		limiter:  rate.NewLimiter(rate.Limit(perSecond), perSecond),
-		pressure: retryAfterEstimator{min: c.RetryMin, max: c.RetryMax},
+		perSecond: float64(perSecond),
+		balance:   float64(perSecond),
+		pressure:  retryAfterEstimator{min: c.RetryMin, max: c.RetryMax},
 	}
 }
 
-// PerSecond returns the limit, in requests per second.
-func (r *RateLimiter) PerSecond() int { return r.limiter.Burst() }
+// PerSecond returns the limit.
+func (r *RateLimiter) PerSecond() int { return int(r.perSecond) }
 
-// Take reports whether a request may begin, and counts it if so.
-func (r *RateLimiter) Take(now time.Time) bool {
-	if !r.limiter.AllowN(now, 1) {
+// Take reports whether a request may begin, and charges its work if so.
+func (r *RateLimiter) Take(now time.Time, work int) bool {
+	if r.Delay(now) > 0 {
 		r.pressure.refused(now)
 		return false
 	}
 	r.pressure.taken(now)
+	r.Charge(now, work)
 	return true
+}
+
+// Delay returns how long it takes until the balance allows a request.
+func (r *RateLimiter) Delay(now time.Time) time.Duration {
+	r.refill(now)
+	return time.Duration(max(1-r.balance, 0) / r.perSecond * float64(time.Second))
+}
+
+// Charge subtracts work from the balance. Negative work is a refund.
+func (r *RateLimiter) Charge(now time.Time, work int) {
+	r.refill(now)
+	r.balance -= float64(work)
+}
+
+func (r *RateLimiter) refill(now time.Time) {
+	r.balance = min(r.balance+now.Sub(r.updated).Seconds()*r.perSecond, r.perSecond)
+	r.updated = now
 }
 
 // RetryAfter returns how long a request that is refused now has to wait before it is retried.

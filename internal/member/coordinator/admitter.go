@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/admission"
+	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/monitor/reading"
@@ -19,22 +20,19 @@ import (
 // clients, and for writes that other members forward. The rules are in package admission. The
 // admitter measures the load that the rules need, and tells each request the decision.
 type Admitter struct {
-	config  admission.Config
+	pacer   *pacing.Pacer
 	metrics *metrics.Set
 	// verdicts counts the decisions. lag is the recent queueing delay in this member, as a time.Duration.
 	verdicts [admission.Classes][admission.Verdicts]atomic.Uint64
 	lag      atomic.Int64
 	// full says whether requests had to wait, or were refused, when the load was last measured.
 	full atomic.Bool
-	// rated is true if any bucket type has a rate limit.
-	rated atomic.Bool
 	// arrived is signalled whenever a request arrives. It wakes awaitRequests.
 	arrived chan struct{} // buffered, with capacity 1
 
 	mu struct {
 		sync.Mutex
-		gate  *admission.Gate[request.Applicant] // holds the waiting requests, and counts the requests in flight
-		rates map[string]*admission.RateLimiter  // by bucket type; only for types with a rate limit
+		gate *admission.Gate[request.Applicant] // holds the waiting requests, and counts the requests in flight
 	}
 }
 
@@ -48,11 +46,14 @@ const (
 
 // NewAdmitter returns a new Admitter. Its concurrency limit adapts to the load only while Run is
 // running.
-func NewAdmitter(c admission.Config, set *metrics.Set) *Admitter {
-	a := &Admitter{config: c, metrics: set, arrived: make(chan struct{}, 1)}
+func NewAdmitter(c admission.Config, pacer *pacing.Pacer, set *metrics.Set) *Admitter {
+	a := &Admitter{pacer: pacer, metrics: set, arrived: make(chan struct{}, 1)}
 	a.mu.gate = admission.NewGate[request.Applicant](c)
 	return a
 }
+
+// Pacer returns the pacer whose rate limits the admitter applies.
+func (a *Admitter) Pacer() *pacing.Pacer { return a.pacer }
 
 func (a *Admitter) load() admission.Load {
 	a.mu.Lock()
@@ -65,7 +66,7 @@ func (a *Admitter) Read() reading.Admission {
 	out := reading.Admission{Load: a.load(), Lag: a.QueueDelay()}
 	for c := range admission.Classes {
 		for v := range admission.Verdicts {
-			out.Verdicts[c][v] = a.verdicts[c][v].Load()
+			out.Verdicts[c][v] = a.verdicts[c][v].Load() + a.pacer.Refused(c, v)
 		}
 	}
 	return out
@@ -78,42 +79,27 @@ func (a *Admitter) QueueDelay() time.Duration { return time.Duration(a.lag.Load(
 func (a *Admitter) IsFull() bool { return a.full.Load() }
 
 // Admit implements request.Admission.
-func (a *Admitter) Admit(c admission.Class, bucketType string, r request.Applicant) {
-	if wait, ok := a.takeRate(bucketType); !ok {
-		a.announce(r, c, admission.RefusedRate, 0, wait)
+func (a *Admitter) Admit(t admission.Ticket, r request.Applicant) {
+	if refusal := a.pacer.Arrive(t); refusal != nil {
+		r.Refuse(refusal)
 		return
 	}
-	a.AdmitWithoutRate(c, r)
+	a.AdmitWithoutRate(t, r)
 }
 
-// takeRate reports whether the rate limit of bucketType allows another request now. If not, it returns
-// how long to wait.
-func (a *Admitter) takeRate(bucketType string) (retryAfter time.Duration, ok bool) {
-	if !a.rated.Load() {
-		return 0, true
-	}
-	if bucketType == "" {
-		bucketType = replica.DefaultBucketType
-	}
+// AdmitWithoutRate is like Admit, but ignores the rate limits. It is for writes
+// that another member forwards, because that member has already applied them.
+func (a *Admitter) AdmitWithoutRate(t admission.Ticket, r request.Applicant) {
 	a.mu.Lock()
-	defer a.mu.Unlock()
-	rate := a.mu.rates[bucketType]
-	if rate == nil || rate.Take(clock.Now()) {
-		return 0, true
-	}
-	return rate.RetryAfter(), false
-}
-
-// AdmitWithoutRate is like Admit, but ignores the rate limit of the bucket type. It is for writes
-// that another member forwards, because that member has already applied the limit.
-func (a *Admitter) AdmitWithoutRate(c admission.Class, r request.Applicant) {
-	a.mu.Lock()
-	verdict := a.mu.gate.Arrive(clock.Now(), c, r)
+	verdict := a.mu.gate.Arrive(clock.Now(), t, r)
 	retryAfter := a.mu.gate.RetryAfter()
+	hasDisplaced := a.mu.gate.IsOverfull(t.Class)
 	a.mu.Unlock()
 	a.signalArrival()
 	if verdict != admission.Waits {
-		a.announce(r, c, verdict, 0, retryAfter)
+		a.announce(r, t.Class, verdict, 0, retryAfter)
+	} else if hasDisplaced {
+		a.next()
 	}
 }
 
@@ -134,19 +120,19 @@ func (a *Admitter) signalArrival() {
 }
 
 // Leave implements request.Admission.
-func (a *Admitter) Leave(c admission.Class) {
+func (a *Admitter) Leave(c admission.Class, t admission.Tenant) {
 	a.mu.Lock()
-	a.mu.gate.Leave(c)
+	a.mu.gate.Leave(c, t)
 	a.mu.Unlock()
 	a.next()
 }
 
 // Hold keeps a request counted as in flight after its client got an answer. The caller has to call
 // Leave one more time, when the work has ended.
-func (a *Admitter) Hold(c admission.Class) {
+func (a *Admitter) Hold(c admission.Class, t admission.Tenant) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.mu.gate.Hold(c)
+	a.mu.gate.Hold(c, t)
 }
 
 // next begins or refuses each waiting request whose wait is over.
@@ -183,25 +169,19 @@ func (a *Admitter) announce(
 var refusals = [admission.Verdicts]string{
 	admission.RefusedFull: "the member has more requests than it can answer in time, and too many wait",
 	admission.RefusedWait: "the member has more requests than it can answer in time",
-	admission.RefusedRate: "the bucket type's request_rate is used up at this member",
 }
 
-// Follow updates the rate limits of the bucket types from a new cluster state.
+// Follow updates the rate limits of users and bucket types from a new cluster state.
 func (a *Admitter) Follow(clusterState *state.State) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	rates := make(map[string]*admission.RateLimiter)
-	for name, t := range clusterState.BucketTypes {
-		switch was := a.mu.rates[name]; {
-		case t.RequestRate == 0:
-		case was != nil && was.PerSecond() == t.RequestRate:
-			rates[name] = was
-		default:
-			rates[name] = admission.NewRateLimiter(t.RequestRate, a.config)
-		}
+	users := make(map[string]int)
+	for name, u := range clusterState.AccountSet().Users {
+		users[name] = int(u.WorkRate)
 	}
-	a.mu.rates = rates
-	a.rated.Store(len(rates) > 0)
+	bucketTypes := make(map[string]int)
+	for name, t := range clusterState.BucketTypes {
+		bucketTypes[name] = t.RequestRate
+	}
+	a.pacer.SetRates(users, bucketTypes)
 }
 
 // Run measures the queueing delay and adjusts the concurrency limit accordingly, until ctx ends.

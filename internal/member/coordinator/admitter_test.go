@@ -16,6 +16,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/admission"
+	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/request"
@@ -95,15 +96,17 @@ func refused(t *testing.T, s *stream) int {
 type forKV struct{ *Admitter }
 
 func (a forKV) Admit(c admission.Class, bucketType string, r api.Applicant) {
-	a.Admitter.Admit(c, bucketType, r)
+	a.Admitter.Admit(admission.Ticket{Class: c, BucketType: bucketType}, r)
 }
+
+func (a forKV) Leave(c admission.Class) { a.Admitter.Leave(c, 0) }
 
 // TestRefusedCostsNothing: refused requests and waiting requests reach no vnode, however long the running ones are stuck.
 func TestRefusedCostsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := admission.DefaultConfig()
 		c.LimitMin, c.LimitMax, c.QueueMax = 2, 2, 3
-		d := NewAdmitter(c, metrics.NewSet())
+		d := NewAdmitter(c, pacing.New(1, pacing.Discard), metrics.NewSet())
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		go clock.Every(ctx, measureEvery, func() { d.measure(0) })
@@ -143,12 +146,12 @@ func (applicant) Refuse(*replica.Error) {}
 
 // BenchmarkAdmission measures what admission costs each request.
 func BenchmarkAdmission(b *testing.B) {
-	d := NewAdmitter(admission.DefaultConfig(), metrics.NewSet())
+	d := NewAdmitter(admission.DefaultConfig(), pacing.New(1, pacing.Discard), metrics.NewSet())
 	var r request.Applicant = applicant{}
 	b.ReportAllocs()
 	for b.Loop() {
-		d.Admit(admission.Read, "", r)
-		d.Leave(admission.Read)
+		d.Admit(admission.Ticket{Class: admission.Read}, r)
+		d.Leave(admission.Read, 0)
 	}
 }
 
@@ -157,16 +160,16 @@ func TestAdmitterFollowsTheLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := admission.DefaultConfig()
 		c.LimitMin, c.LimitMax = 2, 8
-		a := NewAdmitter(c, metrics.NewSet())
+		a := NewAdmitter(c, pacing.New(1, pacing.Discard), metrics.NewSet())
 		limit := a.load().Limit
 		for range limit + 1 {
-			a.Admit(admission.Write, "", applicant{})
+			a.Admit(admission.Ticket{Class: admission.Write}, applicant{})
 		}
 		equal(t, "waiting", a.Read().Waiting[admission.Write], 1)
-		a.Leave(admission.Write)
+		a.Leave(admission.Write, 0)
 		equal(t, "begun", int(a.Read().Verdicts[admission.Write][admission.Begins]), limit+1)
 		for range c.LimitMax - limit {
-			a.Hold(admission.Write)
+			a.Hold(admission.Write, 0)
 		}
 		var delay atomic.Int64
 		go a.Run(t.Context(), func(done func()) { time.AfterFunc(time.Duration(delay.Load()), done) })
@@ -177,7 +180,7 @@ func TestAdmitterFollowsTheLoad(t *testing.T) {
 			equal(t, "full", a.IsFull(), true)
 		}
 		for range c.LimitMax {
-			a.Leave(admission.Write)
+			a.Leave(admission.Write, 0)
 		}
 		time.Sleep(time.Second)
 		equal(t, "full", a.IsFull(), false)
@@ -187,12 +190,12 @@ func TestAdmitterFollowsTheLoad(t *testing.T) {
 // A new cluster state refills the budget of a bucket type only if it changes the type's rate.
 func TestRatesFollowTheState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := NewAdmitter(admission.DefaultConfig(), metrics.NewSet())
+		a := NewAdmitter(admission.DefaultConfig(), pacing.New(1, pacing.Discard), metrics.NewSet())
 		for _, step := range []struct{ rate, begin int }{{2, 2}, {2, 0}, {5, 5}, {1, 1}, {0, 10}} {
 			a.Follow(&state.State{BucketTypes: map[string]replica.BucketType{"t": {RequestRate: step.rate}, "u": {RequestRate: 1}}})
 			before := a.load().UnderWay[admission.Read]
 			for range 10 {
-				a.Admit(admission.Read, "t", applicant{})
+				a.Admit(admission.Ticket{BucketType: "t"}, applicant{})
 			}
 			equal(t, fmt.Sprint("requests at rate ", step.rate), a.load().UnderWay[admission.Read]-before, step.begin)
 		}
@@ -202,7 +205,7 @@ func TestRatesFollowTheState(t *testing.T) {
 // A member without requests sends no probes, and the next request makes it measure again.
 func TestIdleAdmitterSleeps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := NewAdmitter(admission.DefaultConfig(), metrics.NewSet())
+		a := NewAdmitter(admission.DefaultConfig(), pacing.New(1, pacing.Discard), metrics.NewSet())
 		var probes atomic.Int64
 		go a.Run(t.Context(), func(done func()) { probes.Add(1); done() })
 		for range 2 {
@@ -210,17 +213,17 @@ func TestIdleAdmitterSleeps(t *testing.T) {
 			probes.Store(0)
 			time.Sleep(time.Minute)
 			equal(t, "probes without requests", probes.Load(), 0)
-			a.Admit(admission.Read, "", applicant{})
+			a.Admit(admission.Ticket{Class: admission.Read}, applicant{})
 			time.Sleep(time.Second)
 			equal(t, "probes during a request", probes.Load() > 50, true)
-			a.Leave(admission.Read)
+			a.Leave(admission.Read, 0)
 		}
 	})
 }
 
 func TestQueueDelayIsMeasuredForOtherMembersClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := NewAdmitter(admission.DefaultConfig(), metrics.NewSet())
+		a := NewAdmitter(admission.DefaultConfig(), pacing.New(1, pacing.Discard), metrics.NewSet())
 		go a.Run(t.Context(), func(done func()) { time.AfterFunc(time.Millisecond, done) })
 		delayDuring := func(m replica.Message) time.Duration {
 			for range 100 {

@@ -6,6 +6,8 @@ import (
 
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/internal/access/admission"
+	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/member/coordinator"
 	"github.com/ringd/ringd/internal/member/data"
@@ -111,6 +113,17 @@ func (ob *Observer) sample(ctx context.Context, k replica.Key, bytes, siblings i
 		ob.hot.Add(clock.Now(), hot.Request{
 			Type: k.Type, Bucket: k.Bucket, Key: object, PrefixBytes: len(data.CollectionPrefix(object, t.Separator)),
 			Partition: clusterState.Partition(k), Client: api.ClientOf(ctx), Bytes: bytes, Siblings: siblings,
+			User: request.CallerOf(ctx).User(),
+		}, weight)
+	}
+}
+
+// RecordWork is a pacing.Recorder. It passes work that is not for a single key to the sampler.
+func (ob *Observer) RecordWork(ctx context.Context, t admission.Ticket, size pacing.Size) {
+	if weight := ob.hot.SampleAs(float64(size.Work())); weight > 0 {
+		ob.hot.Add(clock.Now(), hot.Request{
+			Type: t.BucketType, Bucket: t.Bucket, Client: api.ClientOf(ctx), User: t.User,
+			Records: size.Records, Bytes: size.Bytes,
 		}, weight)
 	}
 }

@@ -1,6 +1,7 @@
 package alarm
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/ringd/ringd/internal/access/admission"
@@ -45,7 +46,7 @@ var loadRules = []*Rule{
 		Name:       "requests_refused",
 		Severity:   Warning,
 		check:      requestsRefused,
-		Meaning:    "The member gets more requests than it can answer, or than a bucket type allows. A refused request had no effect, and its client retries later.",
+		Meaning:    "The member gets more requests than it can answer, or than a rate limit allows. A refused request had no effect, and its client retries later.",
 		When:       "a member refuses at least 1% of its requests",
 		Until:      "it refuses less than 0.1%",
 		RaiseAfter: time.Minute,
@@ -60,7 +61,10 @@ var loadRules = []*Rule{
 				"If it is a limit on bytes or streams, a client sends without waiting for answers, or does not read them.",
 				"ringd_requests_refused_total",
 			},
-			{"`ringctl top` shows which clients and buckets send the most.", "ringd_request_seconds"},
+			{
+				"`ringctl top` shows which users and buckets cause the most work. `ringctl user limit` sets a user's `work_rate`.",
+				"ringd_user_work_total",
+			},
 			{
 				"If the members' cores are busy, `ringctl capacity` says how many members the load needs.",
 				"process_cpu_seconds_total",
@@ -230,7 +234,25 @@ func requestsRefused(f ruleInput) []finding {
 		}
 	}
 	return f.own(refused >= badRequestsMin && share(refused, all) >= f.limit(0.01, 0.001),
-		"%d of %d requests were refused within %s, mostly because %s", refused, all, formatDuration(Window), reason)
+		"%d of %d requests were refused within %s, mostly because %s%s",
+		refused, all, formatDuration(Window), reason, heaviest(f.Reading))
+}
+
+// heaviest returns a clause that names the source of the most work. It names a bucket only in a cluster
+// without users, because every user may read alarms.
+func heaviest(r *reading.Reading) string {
+	var name string
+	switch source := r.Work.Heaviest; {
+	case r.Work.Share == 0:
+		return ""
+	case source.User != "":
+		name = fmt.Sprintf("user %q", source.User)
+	case source.Bucket != "" && r.State != nil && len(r.State.AccountSet().Users) == 0:
+		name = fmt.Sprintf("bucket %.64q of type %q", source.Bucket, source.Type)
+	default:
+		name = fmt.Sprintf("bucket type %q", source.Type)
+	}
+	return fmt.Sprintf("; %s causes %.0f%% of the work", name, 100*r.Work.Share)
 }
 
 type refusalCount struct {
@@ -238,7 +260,7 @@ type refusalCount struct {
 	count  uint64
 }
 
-func refusals(r *reading.Reading) [6]refusalCount {
+func refusals(r *reading.Reading) [7]refusalCount {
 	count := func(v admission.Verdict) uint64 {
 		return r.Admission.Verdicts[admission.Read][v] + r.Admission.Verdicts[admission.Write][v]
 	}
@@ -248,6 +270,7 @@ func refusals(r *reading.Reading) [6]refusalCount {
 			count(admission.RefusedFull) + count(admission.RefusedWait),
 		},
 		{"the request_rate of a bucket type is used up", count(admission.RefusedRate)},
+		{"the work_rate of a user is used up", count(admission.RefusedUserRate)},
 		{"too many bytes of writes are in flight", r.Limits.RefusedWriteBytes},
 		{"a client has too many requests on one stream", r.Limits.RefusedStreamFull},
 		{"a client does not read its answers", r.Limits.RefusedSlowReader},
@@ -259,7 +282,8 @@ func requestsSlow(f ruleInput) []finding {
 	all := f.requests()
 	slow := all.Above(500 * time.Millisecond)
 	return f.own(slow >= badRequestsMin && share(slow, all.Count) >= f.limit(0.05, 0.01),
-		"%d of %d requests within %s took more than 500 ms", slow, all.Count, formatDuration(Window))
+		"%d of %d requests within %s took more than 500 ms%s",
+		slow, all.Count, formatDuration(Window), heaviest(f.Reading))
 }
 
 func queueSaturated(f ruleInput) (found []finding) {
@@ -279,8 +303,8 @@ func queueSaturated(f ruleInput) (found []finding) {
 	wait := share((now.QueueTime - was.QueueTime).Seconds(), float64(now.Requests-was.Requests))
 	refused := f.Storage.MailboxRefusals - f.before.Storage.MailboxRefusals
 	return append(found, f.own(refused > 0 || wait >= f.limit(0.1, 0.05),
-		"messages wait %s for its vnodes on average; refused within %s: %d",
-		formatSeconds(wait), formatDuration(Window), refused)...)
+		"messages wait %s for its vnodes on average; refused within %s: %d%s",
+		formatSeconds(wait), formatDuration(Window), refused, heaviest(f.Reading))...)
 }
 
 // isHot reports whether a key or partition with the given rate of requests is hot.

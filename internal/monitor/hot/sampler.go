@@ -17,6 +17,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -38,12 +39,14 @@ const (
 	usualSiblings = 2
 )
 
-// Request describes a request for one key.
+// Request describes a request for one key or, if Key is empty, other work such as a page of a scan.
 type Request struct {
 	Type, Bucket, Key string
 	Partition         ring.PartitionID
-	Client            string
+	Client, User      string
 	Bytes, Siblings   int
+	// Records is how many keys a scan has gone through.
+	Records int
 	// PrefixBytes is the length of the part of Key that names its collection, or 0 if there is none.
 	PrefixBytes int
 }
@@ -56,6 +59,9 @@ type sample struct {
 	// bucketID, collectionID and keyID are hashes of the untruncated names.
 	bucketID, collectionID, keyID uint64
 }
+
+// work returns the work of all the requests that x stands for.
+func (x *sample) work() float64 { return x.weight * float64(admission.Work(x.Records, x.Bytes)) }
 
 // Sampler keeps samples of requests. It is safe for concurrent use.
 type Sampler struct {
@@ -74,6 +80,8 @@ type Sampler struct {
 		// then.
 		adjusted time.Time
 		taken    int
+		// byUser and byType sum the work of all samples so far.
+		byUser, byType workTotals
 	}
 }
 
@@ -82,13 +90,19 @@ func NewSampler(now time.Time) *Sampler {
 	s := new(Sampler)
 	s.chance.Store(math.Float64bits(1))
 	s.mu.from, s.mu.adjusted = now, now
+	s.mu.byUser = workTotals{otherNames: {}}
+	s.mu.byType = workTotals{otherNames: {}}
 	return s
 }
 
 // Sample decides whether to sample a request of the given size. It returns the weight to pass to
 // Add, or 0 to skip the request. It is lock-free.
 func (s *Sampler) Sample(bytes, siblings int) (weight float64) {
-	size := max(1, float64(bytes)/usualBytes, float64(siblings)/usualSiblings)
+	return s.SampleAs(max(1, float64(bytes)/usualBytes, float64(siblings)/usualSiblings))
+}
+
+// SampleAs is like Sample, for work that is as large as the given number of small requests.
+func (s *Sampler) SampleAs(size float64) (weight float64) {
 	switch chance := size * math.Float64frombits(s.chance.Load()); {
 	case chance >= 1:
 		return 1
@@ -118,6 +132,8 @@ func (s *Sampler) Add(now time.Time, r Request, weight float64) {
 		s.mu.samples[s.mu.next] = x
 		s.mu.next = (s.mu.next + 1) % samplesMax
 	}
+	s.mu.byUser.add(now, r.User, x.work())
+	s.mu.byType.add(now, r.Type, x.work())
 	s.mu.taken++
 	if s.mu.taken >= 2*samplesPerSecond { // the load has grown: don't wait for Adjust
 		s.adjustLocked(now)

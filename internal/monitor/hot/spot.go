@@ -26,6 +26,9 @@ func (s *Sampler) Spot(now time.Time) Spot {
 	keys, partitions := make(map[uint64]float64, len(samples)), make(map[ring.PartitionID]float64)
 	for i := range samples {
 		x := &samples[i]
+		if x.Key == "" {
+			continue
+		}
 		rate := x.weight / seconds
 		spot.Total += rate
 		keys[x.keyID] += rate

@@ -11,10 +11,12 @@ import (
 
 type row = ringdv1.TopResponse_Row
 
-// Top returns the busiest keys, collections, buckets, clients and partitions of the last [Window].
+// Top returns the busiest users, types, keys, collections, buckets, clients and partitions of the last [Window].
 // Each list is sorted in the given order, and has at most limit rows.
 func (s *Sampler) Top(now time.Time, by ringdv1.TopRequest_Order, limit int) *ringdv1.TopResponse {
 	samples, seconds := s.recent(now, Window)
+	users := make(rowsByID)
+	types := make(rowsByID)
 	keys := make(rowsByID)
 	collections := make(rowsByID)
 	buckets := make(rowsByID)
@@ -25,7 +27,19 @@ func (s *Sampler) Top(now time.Time, by ringdv1.TopRequest_Order, limit int) *ri
 		x := &samples[i]
 		counted := &row{
 			RequestsPerSecond: x.weight / seconds, BytesPerSecond: x.weight * float64(x.Bytes) / seconds,
-			Siblings: uint32(x.Siblings), LargestBytes: uint64(x.Bytes),
+			Siblings: uint32(x.Siblings), LargestBytes: uint64(x.Bytes), WorkPerSecond: x.work() / seconds,
+		}
+		buckets.add(x.bucketID, counted, func() *row {
+			key := &ringdv1.Key{BucketType: x.Type, Bucket: []byte(x.Bucket)}
+			return &row{Key: key, Shortened: x.shortened && len(x.Bucket) == NameBytesMax}
+		})
+		clients.add(chain(0, x.Client), counted, func() *row { return &row{Client: x.Client} })
+		types.add(chain(0, x.Type), counted, func() *row { return &row{Key: &ringdv1.Key{BucketType: x.Type}} })
+		if x.User != "" {
+			users.add(chain(0, x.User), counted, func() *row { return &row{User: x.User} })
+		}
+		if x.Key == "" {
+			continue
 		}
 		out.RequestsPerSecond += counted.RequestsPerSecond
 		keys.add(x.keyID, counted, func() *row {
@@ -46,13 +60,10 @@ func (s *Sampler) Top(now time.Time, by ringdv1.TopRequest_Order, limit int) *ri
 				}
 			})
 		}
-		buckets.add(x.bucketID, counted, func() *row {
-			key := &ringdv1.Key{BucketType: x.Type, Bucket: []byte(x.Bucket)}
-			return &row{Key: key, Shortened: x.shortened && len(x.Bucket) == NameBytesMax}
-		})
-		clients.add(chain(0, x.Client), counted, func() *row { return &row{Client: x.Client} })
 		partitions.add(uint64(x.Partition), counted, func() *row { return &row{Partition: uint32(x.Partition)} })
 	}
+	out.Users = users.first(by, limit)
+	out.BucketTypes = types.first(by, limit)
 	out.Keys = keys.first(by, limit)
 	out.Collections = collections.first(by, limit)
 	out.Buckets = buckets.first(by, limit)
@@ -67,6 +78,7 @@ func Merge(all []*ringdv1.TopResponse, by ringdv1.TopRequest_Order, limit int) *
 		t := make(rowsByID)
 		for _, one := range all {
 			for _, r := range list(one) {
+				r.WorkPerSecond = max(r.WorkPerSecond, r.RequestsPerSecond) // releases before 0.6 report no work
 				if sum, ok := t[r.Id]; ok {
 					addTo(sum, r)
 				} else {
@@ -80,6 +92,7 @@ func Merge(all []*ringdv1.TopResponse, by ringdv1.TopRequest_Order, limit int) *
 		Keys: merge((*ringdv1.TopResponse).GetKeys), Buckets: merge((*ringdv1.TopResponse).GetBuckets),
 		Clients: merge((*ringdv1.TopResponse).GetClients), Partitions: merge((*ringdv1.TopResponse).GetPartitions),
 		Collections: merge((*ringdv1.TopResponse).GetCollections),
+		Users:       merge((*ringdv1.TopResponse).GetUsers), BucketTypes: merge((*ringdv1.TopResponse).GetBucketTypes),
 	}
 	for _, one := range all {
 		out.RequestsPerSecond += one.RequestsPerSecond
@@ -103,6 +116,7 @@ func (t rowsByID) add(id uint64, counted *row, empty func() *row) {
 
 func addTo(sum, r *row) {
 	sum.RequestsPerSecond += r.RequestsPerSecond
+	sum.WorkPerSecond += r.WorkPerSecond
 	sum.BytesPerSecond += r.BytesPerSecond
 	sum.Siblings = max(sum.Siblings, r.Siblings)
 	sum.LargestBytes = max(sum.LargestBytes, r.LargestBytes)
@@ -112,6 +126,8 @@ func (t rowsByID) first(by ringdv1.TopRequest_Order, limit int) []*row {
 	rows := slices.SortedFunc(maps.Values(t), func(a, b *row) int {
 		order := 0
 		switch by {
+		case ringdv1.TopRequest_WORK:
+			order = cmp.Compare(b.WorkPerSecond, a.WorkPerSecond)
 		case ringdv1.TopRequest_BYTES:
 			order = cmp.Compare(b.BytesPerSecond, a.BytesPerSecond)
 		case ringdv1.TopRequest_SIBLINGS:

@@ -27,6 +27,20 @@ func requestFamilies() []*Family {
 				func(s *scrape) int64 { return s.Limits.WriteBytes }),
 			plain("writes_under_way_limit_bytes", "Size of the writes in flight above which further ones are refused.",
 				func(s *scrape) int64 { return s.Limits.WriteBytesMax }),
+			labelled("user_work_total", "user",
+				"Units of work by user, estimated from samples. Names beyond the first 200 are summed as (other).",
+				func(s *scrape, emit emitFunc) {
+					for name, work := range s.Work.ByUser {
+						emit(work, name)
+					}
+				}),
+			labelled("bucket_type_work_total", "bucket_type",
+				"Units of work by bucket type, estimated from samples. Names beyond the first 200 are summed as (other).",
+				func(s *scrape, emit emitFunc) {
+					for name, work := range s.Work.ByType {
+						emit(work, name)
+					}
+				}),
 			histogram(siblingOpts),
 			plain("hot_key_ratio",
 				"Share of the requests of the last 5 seconds that went to the busiest key, estimated from samples.",

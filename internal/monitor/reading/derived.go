@@ -19,7 +19,8 @@ func (r *Reading) Name() string {
 func (r *Reading) Refused() uint64 {
 	n := r.Limits.RefusedWriteBytes + r.Limits.RefusedStreamFull + r.Limits.RefusedSlowReader
 	for _, verdicts := range r.Admission.Verdicts {
-		n += verdicts[admission.RefusedFull] + verdicts[admission.RefusedWait] + verdicts[admission.RefusedRate]
+		n += verdicts[admission.RefusedFull] + verdicts[admission.RefusedWait]
+		n += verdicts[admission.RefusedRate] + verdicts[admission.RefusedUserRate]
 	}
 	return n
 }

@@ -41,6 +41,7 @@ type Reading struct {
 	Limits      api.Load
 	Connections []Connections
 	Hot         hot.Spot
+	Work        hot.Work
 	Access      Access
 	Process     Process
 	// Events counts the events of each kind that has occurred. EventsDropped counts the events that

@@ -45,6 +45,9 @@ func (s *Service) PollGroup(
 			CaughtUp: got.CaughtUp,
 			Lapsed:   got.HasLapsed,
 		}
+		if err := payFor(ctx, out.Changes); err != nil {
+			return err
+		}
 		return sink.Check()
 	})
 	return out, err

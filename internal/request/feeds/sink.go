@@ -8,12 +8,15 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/cespare/xxhash/v2"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/access/guard"
+	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/feed"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/register"
@@ -140,7 +143,19 @@ func (s *feedSink) Send(ctx context.Context, b feed.Batch) error {
 	for _, p := range slices.Sorted(maps.Keys(b.Positions)) {
 		out.Positions = append(out.Positions, positionTo(s.source, p, replica.AppendPosition(nil, b.Positions[p])))
 	}
+	if err := payFor(s.ctx, out.Changes); err != nil {
+		return err
+	}
 	return s.send(ctx, out)
+}
+
+// payFor waits until the reader's rate limits allow it to get the changes.
+func payFor(ctx context.Context, changes []*ringdv1.KeyChange) error {
+	size := pacing.Size{Records: len(changes)}
+	for _, c := range changes {
+		size.Bytes += proto.Size(c)
+	}
+	return pacing.PayPage(ctx, size)
 }
 
 func (s *feedSink) changesTo(changes []replica.Change) (out []*ringdv1.KeyChange) {

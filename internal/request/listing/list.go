@@ -9,6 +9,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/quorum"
@@ -79,7 +80,7 @@ func (s *Service) ListKeys(
 		workers:    s.workers,
 		partitions: state.Ring.Partitions(),
 		list: func(ctx context.Context, p ring.PartitionID, ask replica.List) (quorum.List, error) {
-			return s.member.List(ctx, p, ask, o)
+			return readNames(ctx, func() (quorum.List, error) { return s.member.List(ctx, p, ask, o) })
 		},
 	}
 	sent := clock.Now()
@@ -143,9 +144,11 @@ func (s *Service) ListBuckets(
 	}
 	sent, shown := clock.Now(), at
 	for {
-		page, err := s.bucketPage(ctx, state.Ring.Partitions(), replica.List{
-			Type: typeName, Buckets: true, After: at.after, Started: at.started, Limit: checks.PageNames,
-		}, o)
+		page, err := readNames(ctx, func() (quorum.List, error) {
+			return s.bucketPage(ctx, state.Ring.Partitions(), replica.List{
+				Type: typeName, Buckets: true, After: at.after, Started: at.started, Limit: checks.PageNames,
+			}, o)
+		})
 		if err != nil {
 			return err
 		}
@@ -179,6 +182,18 @@ func (s *Service) ListBuckets(
 			return nil
 		}
 	}
+}
+
+// readNames reads a page of names at the pace that the request is allowed.
+func readNames(ctx context.Context, read func() (quorum.List, error)) (quorum.List, error) {
+	return pacing.ReadPage(ctx, func() (quorum.List, pacing.Size, error) {
+		page, err := read()
+		size := pacing.Size{Records: len(page.Names)}
+		if err == nil && !page.Done {
+			size.Records = max(size.Records, checks.PageNames) // deleted keys count too
+		}
+		return page, size, err
+	})
 }
 
 // listable removes the buckets that the caller may not list.

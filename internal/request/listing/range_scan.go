@@ -12,6 +12,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/format/term"
 	"github.com/ringd/ringd/internal/ordered"
@@ -127,6 +128,21 @@ type foundKey struct {
 // step returns the next keys of l, at most the wanted number. It may return none, but always
 // advances l. It stops early once the values to be read add up to bytesMax.
 func (scan *rangeScan) step(ctx context.Context, l *ordered.Listing, wanted, bytesMax int) ([]foundKey, error) {
+	return pacing.ReadPage(ctx, func() ([]foundKey, pacing.Size, error) {
+		found, err := scan.nextKeys(ctx, l, wanted, bytesMax)
+		size := pacing.Size{Records: len(found)}
+		if err == nil && len(found) == 0 && !l.IsDone() {
+			size.Records = wanted // the owners have gone through deleted keys
+		}
+		for i := 0; i < len(found) && scan.query.Values; i++ {
+			size.Bytes += answerBytes(found[i].Object)
+		}
+		return found, size, err
+	})
+}
+
+// nextKeys is step without the pacing.
+func (scan *rangeScan) nextKeys(ctx context.Context, l *ordered.Listing, wanted, bytesMax int) ([]foundKey, error) {
 	entries := scan.take(l, wanted, bytesMax)
 	if len(entries) == 0 && !l.IsDone() {
 		page, err := scan.reader.ScanRange(ctx, l.Ask(wanted, scan.service.check.ExpiredBy()), scan.options)

@@ -140,7 +140,7 @@ func (s *Service) admitAndRestore(
 	ctx context.Context, r *ringdv1.Record, overwrite bool,
 ) (*ringdv1.RestoreResponse_Result, error) {
 	result := new(ringdv1.RestoreResponse_Result)
-	err := s.executor.Admit(ctx, r.GetKey(), func(ctx context.Context) (err error) {
+	err := s.executor.Admit(ctx, r, func(ctx context.Context) (err error) {
 		result.Outcome, err = s.RestoreRecord(ctx, r, overwrite)
 		return err
 	})

@@ -9,6 +9,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/quorum"
@@ -30,6 +31,13 @@ const (
 
 // Scan returns a page of the records of one partition, or the records of the keys that r names.
 func (s *Service) Scan(ctx context.Context, r *ringdv1.ScanRequest) (*ringdv1.ScanResponse, error) {
+	return pacing.ReadPage(ctx, func() (*ringdv1.ScanResponse, pacing.Size, error) {
+		out, err := s.scan(ctx, r)
+		return out, pacing.Size{Records: len(out.GetRecords()), Bytes: proto.Size(out)}, err
+	})
+}
+
+func (s *Service) scan(ctx context.Context, r *ringdv1.ScanRequest) (*ringdv1.ScanResponse, error) {
 	page, err := s.newScanPage(ctx, r)
 	if err != nil {
 		return nil, err

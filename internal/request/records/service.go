@@ -26,9 +26,9 @@ type Member interface {
 // Executor gives a restore access to the admission control and the write operations of package
 // request.
 type Executor interface {
-	// Admit waits for admission as a write to key, and then calls write(). It returns the admission
+	// Admit waits for admission as a write of r, and then calls write(). It returns the admission
 	// error or the callback's error.
-	Admit(ctx context.Context, key *ringdv1.Key, write func(context.Context) error) error
+	Admit(ctx context.Context, r *ringdv1.Record, write func(context.Context) error) error
 	// CanBundle reports whether it is worth calling PutNewKeys for the records.
 	CanBundle(records []*ringdv1.Record) bool
 	// PutNewKeys writes new keys, bundled by partition. It calls ended(), from any goroutine, with the

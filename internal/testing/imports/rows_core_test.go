@@ -377,8 +377,13 @@ var coreRows = []row{
 	},
 	{
 		folder: "internal/access/admission", pure: true, std: pureBans,
-		why:     "admission is a step machine that is judged by simulated load: its driver has the clock, the lock and the measurements",
-		outside: []string{xrate},
+		why: "admission is a step machine that is judged by simulated load: its driver has the clock, the lock and the measurements",
+	},
+	{
+		folder: "internal/access/pacing", clock: true,
+		why:     "pacing delays work by its size and its sender, and knows nothing of its content",
+		within:  []string{"internal/access/admission", "internal/base/clock", "replica"},
+		outside: []string{xsync},
 	},
 	{
 		folder: "internal/access/audit", clock: true,

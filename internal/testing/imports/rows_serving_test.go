@@ -126,7 +126,7 @@ var servingRows = []row{
 		folder: "internal/request", clock: true,
 		why: "request carries out the requests of every front end, and so knows neither gRPC nor the member's wiring",
 		within: []string{
-			"api/ringd/v1", "causal", "cluster/account", "cluster/state", "crdt", "internal/access/admission",
+			"internal/access/pacing", "api/ringd/v1", "causal", "cluster/account", "cluster/state", "crdt", "internal/access/admission",
 			"internal/access/audit", "internal/access/guard", "internal/base/clock", "internal/base/memory", "internal/base/pause",
 			"internal/feed", "internal/format/counts", "internal/format/lockrecord", "internal/format/jsonpatch", "internal/format/mergepatch",
 			"internal/format/redisdb", "internal/format/resp", "internal/format/term", "internal/ordered",
@@ -167,7 +167,7 @@ var servingRows = []row{
 		folder: "internal/request/records", clock: true,
 		why: "records reaches admission only through its Executor, and knows no other group of operations",
 		within: []string{
-			"api/ringd/v1", "causal", "cluster/state", "crdt", "internal/base/clock", "internal/format/counts",
+			"internal/access/pacing", "api/ringd/v1", "causal", "cluster/state", "crdt", "internal/base/clock", "internal/format/counts",
 			"internal/format/redisdb", "internal/format/redisrecord", "internal/redis/group", "internal/redis/store",
 			"internal/request/checks", "internal/request/keyio", "internal/request/workpool", "quorum", "register",
 			"replica", "ring",
@@ -178,7 +178,7 @@ var servingRows = []row{
 		folder: "internal/request/listing", clock: true,
 		why: "listing only reads, and knows neither sessions nor admission",
 		within: []string{
-			"api/ringd/v1", "causal", "cluster/account", "cluster/state", "crdt", "internal/base/clock",
+			"internal/access/pacing", "api/ringd/v1", "causal", "cluster/account", "cluster/state", "crdt", "internal/base/clock",
 			"internal/format/term", "internal/ordered", "internal/request/checks", "internal/request/workpool",
 			"quorum", "register", "replica", "ring",
 		},
@@ -188,7 +188,7 @@ var servingRows = []row{
 		folder: "internal/request/feeds", clock: true,
 		why: "feeds translates between clients and package feed, and knows neither sessions nor admission",
 		within: []string{
-			"api/ringd/v1", "causal", "cluster/account", "cluster/state", "crdt", "internal/access/guard",
+			"internal/access/pacing", "api/ringd/v1", "causal", "cluster/account", "cluster/state", "crdt", "internal/access/guard",
 			"internal/base/gate", "internal/feed", "internal/request/checks", "internal/request/keyio", "register",
 			"replica", "ring",
 		},
@@ -315,7 +315,7 @@ var servingRows = []row{
 		folder: "internal/member/coordinator", clock: true, std: driverBans,
 		why: "the coordinator drives quorum, and reaches stored data only through messages to vnodes",
 		within: []string{
-			"quorum", "causal", "replica", "ring", "cluster", "cluster/state", "vnode", "vnode/executor", "api", "internal/request", "internal/ordered", "internal/peer", "internal/txn/...",
+			"internal/access/pacing", "quorum", "causal", "replica", "ring", "cluster", "cluster/state", "vnode", "vnode/executor", "api", "internal/request", "internal/ordered", "internal/peer", "internal/txn/...",
 			"internal/access/admission", "internal/base/clock", "internal/base/event", "internal/base/memory",
 			"internal/readbatch", "internal/liveness", "internal/base/schedule", "internal/base/waves",
 			"internal/monitor/metrics", "internal/monitor/reading", "internal/monitor/tracing",
@@ -365,7 +365,7 @@ var servingRows = []row{
 	{
 		folder: "internal/member/observe", clock: true,
 		why:     "observe records finished requests, and makes none itself",
-		within:  []string{"api", "cluster/state", "crdt", "internal/base/clock", "internal/base/event", "internal/member/coordinator", "internal/member/crowded", "internal/member/data", "internal/monitor", "internal/monitor/hot", "internal/monitor/metrics", "internal/monitor/reading", "internal/request", "internal/txn/strict", "quorum", "replica", "ring"},
+		within:  []string{"internal/access/pacing", "internal/access/admission", "api", "cluster/state", "crdt", "internal/base/clock", "internal/base/event", "internal/member/coordinator", "internal/member/crowded", "internal/member/data", "internal/monitor", "internal/monitor/hot", "internal/monitor/metrics", "internal/monitor/reading", "internal/request", "internal/txn/strict", "quorum", "replica", "ring"},
 		outside: []string{prometheus},
 	},
 	{

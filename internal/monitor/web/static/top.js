@@ -1,4 +1,4 @@
-// The busiest keys, collections, buckets, clients and partitions, and the largest collections.
+// The busiest users, bucket types, keys, collections, buckets, clients and partitions, and the largest collections.
 import { byId, html, render } from './dom.js';
 import * as format from './format.js';
 import { note, problem, table, unanswered } from './parts.js';
@@ -14,6 +14,7 @@ const KEY = { Key: ({ key, shortened }) => [storedName(key.key), shortened && ht
 const PARTITION = { Partition: (row) => row.partition ?? 0 };
 const COLLECTION = { ...BUCKET, Collection: KEY.Key, ...PARTITION };
 const LOAD = {
+  Work: (row) => format.rate(row.workPerSecond),
   Requests: (row) => format.rate(row.requestsPerSecond),
   Traffic: (row) => `${format.bytes(row.bytesPerSecond)}/s`,
   Siblings: (row) => format.number(row.siblings),
@@ -28,6 +29,8 @@ export async function refreshTop() {
     const top = await call('Monitor/Top', { by: byId('top-order').value });
     render(byId('top-lists'),
       note(`Estimated from samples. All keys together get ${atLeast(top.unanswered, format.number(top.requestsPerSecond))} requests per second.`),
+      top.users && list('Users', top.users, { User: (row) => storedText(row.user) }),
+      list('Bucket types', top.bucketTypes, { Type: BUCKET.Type }),
       list('Keys', top.keys, { ...BUCKET, ...KEY, ...PARTITION }),
       top.collections && list('Collections', top.collections, COLLECTION),
       list('Buckets', top.buckets, BUCKET),

@@ -21,13 +21,13 @@ import (
 func userCommand(ctl *cli.Session) *cobra.Command {
 	return cli.WithSubcommands(&cobra.Command{
 		Use:   "user",
-		Short: "Create, show and remove users, and set their passwords",
+		Short: "Create, show and remove users, and set their passwords and limits",
 		Long: `A user logs in with a password, or with a certificate from "ringctl cert client".
 It may do what "ringctl grant" has allowed to it or to one of its roles.`,
 		Example: `  ringctl user create alice --role readonly
   ringctl user list`,
 	}, userCreateCommand(ctl), userPasswordCommand(ctl), userRemoveCommand(ctl),
-		userListCommand(ctl), userShowCommand(ctl))
+		userListCommand(ctl), userShowCommand(ctl), userLimitCommand(ctl))
 }
 
 func userCreateCommand(ctl *cli.Session) *cobra.Command {
@@ -90,6 +90,40 @@ stops working immediately, unless --keep-old gives running programs time to chan
 	return cmd
 }
 
+func userLimitCommand(ctl *cli.Session) *cobra.Command {
+	request := &ringdv1.LimitUserRequest{}
+	cmd := &cobra.Command{
+		Use:   "limit NAME",
+		Short: "Limit the work that a user may cause",
+		Long: `limit sets how much work each member does for a user, in the units of "ringctl top".
+Above that rate, requests are refused as overloaded, and scans are slowed down.`,
+		Example: `  ringctl user limit reports --work-rate 500
+  ringctl user limit reports --work-rate 0`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if !cmd.Flags().Changed("work-rate") {
+				return exit.Usagef("give the limit with --work-rate; 0 is no limit")
+			}
+			request.Name = args[0]
+			limits := func(c *client.Client) ringdv1.UserLimitsClient { return ringdv1.NewUserLimitsClient(c.Conn()) }
+			show := func(*ringdv1.LimitUserResponse) error {
+				fmt.Fprintf(ctl.Out, "work rate of %s: %s\n", args[0], workRateText(request.WorkRate))
+				return nil
+			}
+			return cli.Call(ctl, cmd, limits, ringdv1.UserLimitsClient.LimitUser, request, show)
+		},
+	}
+	cmd.Flags().Uint32Var(&request.WorkRate, "work-rate", 0, "units of work per second at each member; 0 is no limit")
+	return cmd
+}
+
+func workRateText(rate uint32) string {
+	if rate == 0 {
+		return "no limit"
+	}
+	return fmt.Sprintf("%d a second at each member", rate)
+}
+
 func userRemoveCommand(ctl *cli.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:     "remove NAME",
@@ -141,6 +175,9 @@ func userShowCommand(ctl *cli.Session) *cobra.Command {
 					u := r.GetUser()
 					fmt.Fprintf(ctl.Out, "user %s\npassword: %s\nroles: %s\n",
 						u.GetName(), passwordState(u), namesOrNone(u.GetRoles()))
+					if rate := u.GetWorkRate(); rate > 0 {
+						fmt.Fprintf(ctl.Out, "work rate: %s\n", workRateText(rate))
+					}
 					printGrants(ctl, r.GetGrants())
 				})
 		},

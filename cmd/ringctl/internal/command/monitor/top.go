@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
@@ -28,11 +30,12 @@ func topCommand(ctl *cli.Session) *cobra.Command {
 		watch bool
 		every time.Duration
 	)
-	orders := []string{"requests", "bytes", "siblings"}
+	orders := []string{"work", "requests", "bytes", "siblings"}
 	cmd := &cobra.Command{
 		Use:   "top",
-		Short: "Show hot keys, the busiest buckets and clients, and the largest collections",
-		Long: `top shows the keys, buckets and clients with the most requests, bytes or siblings. The
+		Short: "Show hot keys, the busiest users, buckets and clients, and the largest collections",
+		Long: `top shows the users, bucket types, keys, buckets and clients that cause the most work. A
+request is one unit of work, and one more for every 16 KiB or 16 scanned keys. The
 figures are estimates from samples of the last minute, so a key with few requests may be
 missing. "siblings" and "largest" are the most that one request has seen.
 
@@ -48,7 +51,7 @@ In JSON, buckets and keys are in base64.`,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !slices.Contains(orders, by) {
-				return exit.Usagef("--by %q: use requests, bytes or siblings", by)
+				return exit.Usagef("--by %q: use work, requests, bytes or siblings", by)
 			}
 			if limit < 1 || limit > topRowsMax {
 				return exit.Usagef("--limit %d: use 1 to %d", limit, topRowsMax)
@@ -64,7 +67,7 @@ In JSON, buckets and keys are in base64.`,
 				if watch {
 					return watchTop(ctx, ctl, c, request, every)
 				}
-				r, err := c.Monitor().Top(ctx, request)
+				r, err := askTop(ctx, c, request)
 				if err != nil {
 					return err
 				}
@@ -77,7 +80,7 @@ In JSON, buckets and keys are in base64.`,
 			})
 		},
 	}
-	cmd.Flags().StringVar(&by, "by", "requests", "the order: requests, bytes or siblings")
+	cmd.Flags().StringVar(&by, "by", "work", "the order: work, requests, bytes or siblings")
 	cmd.Flags().IntVar(&limit, "limit", 10, "rows in each list, up to 100")
 	cmd.Flags().BoolVar(&watch, "watch", false, "continue showing them until Ctrl-C")
 	cmd.Flags().DurationVar(&every, "every", 5*time.Second, "how often --watch asks")
@@ -85,12 +88,21 @@ In JSON, buckets and keys are in base64.`,
 	return cmd
 }
 
+// askTop calls Monitor.Top. A release before 0.6 can't order by work, and is asked to order by requests.
+func askTop(ctx context.Context, c *client.Client, request *ringdv1.TopRequest) (*ringdv1.TopResponse, error) {
+	r, err := c.Monitor().Top(ctx, request)
+	if request.By == ringdv1.TopRequest_WORK && status.Code(err) == codes.InvalidArgument {
+		return c.Monitor().Top(ctx, &ringdv1.TopRequest{By: ringdv1.TopRequest_REQUESTS, Limit: request.Limit})
+	}
+	return r, err
+}
+
 func watchTop(
 	ctx context.Context, ctl *cli.Session, c *client.Client, request *ringdv1.TopRequest, every time.Duration,
 ) error {
 	w := cli.Poller{Notes: ctl.Err}
 	return w.Run(ctx, every, func() error {
-		r, err := c.Monitor().Top(ctx, request)
+		r, err := askTop(ctx, c, request)
 		if err != nil {
 			return err
 		}
@@ -121,9 +133,15 @@ func printTop(ctl *cli.Session, r *ringdv1.TopResponse) {
 	key := func(row *ringdv1.TopResponse_Row) []string {
 		return append(bucket(row), printing.Short(string(row.GetKey().GetKey())), printing.Number(row.GetPartition()))
 	}
+	printTopRows(ctl, r.GetUsers(), []string{"user"}, func(row *ringdv1.TopResponse_Row) []string {
+		return []string{printing.Name(row.GetUser())}
+	})
+	printTopRows(ctl, r.GetBucketTypes(), []string{"type"}, func(row *ringdv1.TopResponse_Row) []string {
+		return []string{printing.Name(row.GetKey().GetBucketType())}
+	})
+	printTopRows(ctl, r.GetBuckets(), []string{"type", "bucket"}, bucket)
 	printTopRows(ctl, r.GetKeys(), []string{"type", "bucket", "key", "partition>"}, key)
 	printTopRows(ctl, r.GetCollections(), []string{"type", "bucket", "collection", "partition>"}, key)
-	printTopRows(ctl, r.GetBuckets(), []string{"type", "bucket"}, bucket)
 	printTopRows(ctl, r.GetClients(), []string{"client"}, func(row *ringdv1.TopResponse_Row) []string {
 		return []string{printing.Name(row.GetClient())}
 	})
@@ -156,9 +174,10 @@ func printTopRows(
 	}
 	var rows [][]string
 	for _, row := range list {
-		rows = append(rows, append(names(row), fmt.Sprintf("%.1f", row.GetRequestsPerSecond()),
+		rows = append(rows, append(names(row),
+			fmt.Sprintf("%.1f", row.GetWorkPerSecond()), fmt.Sprintf("%.1f", row.GetRequestsPerSecond()),
 			progress.Bytes(int64(row.GetBytesPerSecond())), printing.Number(row.GetSiblings()),
 			progress.Bytes(int64(row.GetLargestBytes()))))
 	}
-	printing.Table(ctl.Out, append(header, "requests/s>", "bytes/s>", "siblings>", "largest>"), rows)
+	printing.Table(ctl.Out, append(header, "work/s>", "requests/s>", "bytes/s>", "siblings>", "largest>"), rows)
 }

@@ -1,0 +1,65 @@
+package admission
+
+import (
+	"slices"
+	"testing"
+)
+
+func small(c Class) Ticket { return Ticket{Class: c, Work: 1} }
+
+func TestTenantsTakeTurnsByWork(t *testing.T) {
+	c := testConfig()
+	c.LimitMax, c.QueueMax = 1, 6
+	g := NewGate[int](c)
+	g.Hold(Read, 0)
+	heavy, light := Ticket{Tenant: 1, Work: 5}, Ticket{Tenant: 2, Work: 2}
+	for i := range 6 {
+		g.Arrive(start, heavy, 10+i)
+	}
+	for i := range 3 {
+		g.Arrive(start, light, 20+i)
+		if d := decisions(g, start); len(d) != 1 || d[0].Request != 15-i || d[0].Verdict != RefusedFull {
+			t.Fatalf("a light request at a full queue leads to %+v", d)
+		}
+	}
+	if v := g.Arrive(start, heavy, 19); v != RefusedFull {
+		t.Errorf("a heavy request at a full queue: %v", v)
+	}
+	var order []int
+	running := 0
+	for range 6 {
+		g.Leave(Read, Tenant(running/10))
+		running = decisions(g, start)[0].Request
+		order = append(order, running)
+	}
+	if want := []int{20, 21, 10, 22, 11, 12}; !slices.Equal(order, want) {
+		t.Errorf("begun in the order %v, want %v", order, want)
+	}
+}
+
+func TestGuaranteedPlaces(t *testing.T) {
+	c := DefaultConfig()
+	c.LimitMax = c.LimitMin
+	g := NewGate[int](c)
+	begun := func(tenant Tenant, requests int) (n int) {
+		for range requests {
+			if g.Arrive(start, Ticket{Tenant: tenant, Work: 1}, 0) == Begins {
+				n++
+			}
+		}
+		return n
+	}
+	if first, second := begun(0, 200), begun(1, 200); first != 128 || second != 8 {
+		t.Errorf("%d requests of the first tenant begin, and %d of the second", first, second)
+	}
+	for tenant := range Tenant(500) {
+		begun(tenant, 1)
+	}
+	if n := g.Load().UnderWay[Read]; n != 128+64-8 {
+		t.Errorf("%d are in flight for many tenants", n)
+	}
+	g.Leave(Read, 1)
+	if begun(1, 2) != 1 {
+		t.Error("a guaranteed place was not given back")
+	}
+}

@@ -1,0 +1,32 @@
+package admission
+
+// One unit of work is what a small request for one key costs. With these sizes, a full page of a
+// scan counts about as much as a value of 1 MiB.
+const (
+	bytesPerUnit   = 16 << 10
+	recordsPerUnit = 16
+)
+
+// Work returns the cost of one request, or of one page of a scan, that goes through the given number
+// of records and bytes. Admission, rate limits, metrics and "ringctl top" all use this measure.
+func Work(records, bytes int) int { return 1 + records/recordsPerUnit + bytes/bytesPerUnit }
+
+// Tenant is a hash of the user who has sent a request or, without accounts, of its bucket. It is below
+// Tenants, so state for each tenant fits into an array, however many buckets there are (McKenney,
+// "Stochastic Fairness Queueing", INFOCOM 1990).
+type Tenant uint16
+
+// Tenants is the number of distinct values of Tenant.
+const Tenants = 4096
+
+// Ticket describes a request that asks for admission.
+type Ticket struct {
+	Class  Class
+	Tenant Tenant
+	// IsInternal marks the member's own work, such as a scheduled backup.
+	IsInternal bool
+	// Work is the part of the request's cost that is known before it runs.
+	Work int
+	// User is empty without accounts, and Bucket is empty in a request for a whole type.
+	User, BucketType, Bucket string
+}

@@ -1,0 +1,91 @@
+package pacing
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringd/ringd/internal/access/admission"
+	"github.com/ringd/ringd/replica"
+)
+
+// Size is how much a request or a page has read or written.
+type Size struct{ Records, Bytes int }
+
+// Work returns the cost of a request or a page of this size.
+func (s Size) Work() int { return admission.Work(s.Records, s.Bytes) }
+
+// Recorder receives the work that is not for a single key, for the metrics.
+type Recorder func(context.Context, admission.Ticket, Size)
+
+// Pacer paces the requests of one member. It is safe for concurrent use.
+type Pacer struct {
+	record  Recorder
+	limits  atomic.Pointer[limitSet]
+	refused [admission.Classes][admission.Verdicts]atomic.Uint64
+
+	// window bounds the work of one tenant's scans and large writes in flight.
+	window  int
+	tenants [admission.Tenants]atomic.Pointer[tenantState]
+	sharing sharingDetector
+}
+
+// New returns a Pacer without rate limits, for a member with the given number of cores.
+func New(cores int, record Recorder) *Pacer {
+	p := &Pacer{record: record, window: cores * workPerCore}
+	p.limits.Store(new(limitSet))
+	return p
+}
+
+// Discard is a Recorder that does nothing.
+func Discard(context.Context, admission.Ticket, Size) {}
+
+// Arrive charges a new request to the rate limits of its user and its bucket type. It returns a
+// refusal if one of them is used up. Without limits, it takes no lock.
+func (p *Pacer) Arrive(t admission.Ticket) *replica.Error {
+	if !t.IsInternal {
+		p.sharing.see(t.Tenant)
+	}
+	user, bucketType := p.limitsOf(t)
+	if retryAfter, ok := user.take(t.Work); !ok {
+		return p.refuse(t, admission.RefusedUserRate, retryAfter)
+	}
+	if retryAfter, ok := bucketType.take(1); !ok { // request_rate ignores the size of a request
+		user.charge(-t.Work)
+		return p.refuse(t, admission.RefusedRate, retryAfter)
+	}
+	return nil
+}
+
+// ChargeBytes charges the user for bytes that t.Work did not include, such as those of an answer.
+func (p *Pacer) ChargeBytes(t admission.Ticket, bytes int) {
+	if more := admission.Work(0, bytes) - 1; more > 0 {
+		user, _ := p.limitsOf(t)
+		user.charge(more)
+	}
+}
+
+// Spend charges and records a request that uses no stored key, such as a call of a service. It
+// returns a refusal if the user's rate is used up.
+func (p *Pacer) Spend(ctx context.Context, t admission.Ticket, size Size) error {
+	user, _ := p.limitsOf(t)
+	if retryAfter, ok := user.take(size.Work()); !ok {
+		return p.refuse(t, admission.RefusedUserRate, retryAfter)
+	}
+	p.record(ctx, t, size)
+	return nil
+}
+
+// Refused returns how many requests of a class the pacer has refused with the verdict v.
+func (p *Pacer) Refused(c admission.Class, v admission.Verdict) uint64 { return p.refused[c][v].Load() }
+
+func (p *Pacer) refuse(t admission.Ticket, v admission.Verdict, retryAfter time.Duration) *replica.Error {
+	p.refused[t.Class][v].Add(1)
+	return &replica.Error{Kind: replica.KindOverloaded, Message: refusals[v], RetryAfter: retryAfter}
+}
+
+var refusals = [admission.Verdicts]string{
+	admission.RefusedWait:     "too many scans and large writes of this user or bucket wait at this member",
+	admission.RefusedRate:     "the bucket type's request_rate is used up at this member",
+	admission.RefusedUserRate: "the user's work_rate is used up at this member",
+}

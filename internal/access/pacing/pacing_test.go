@@ -1,0 +1,155 @@
+package pacing
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ringd/ringd/internal/access/admission"
+	"github.com/ringd/ringd/replica"
+)
+
+var (
+	heavy = admission.Ticket{Tenant: 1, Work: 1, User: "heavy", BucketType: "t"}
+	light = admission.Ticket{Tenant: 2, Work: 1, User: "light", BucketType: "u"}
+	// fullPage has a price of 100.
+	fullPage = Size{Records: 1600}
+)
+
+func read(ctx context.Context, size Size, takes time.Duration) error {
+	_, err := ReadPage(ctx, func() (int, Size, error) {
+		time.Sleep(takes)
+		return 0, size, nil
+	})
+	return err
+}
+
+// timeOf returns how long n concurrent scans of one page take.
+func timeOf(t *testing.T, p *Pacer, of admission.Ticket, n int, each time.Duration) time.Duration {
+	began := time.Now()
+	var all sync.WaitGroup
+	for range n {
+		all.Go(func() {
+			if err := read(p.WithScan(t.Context(), of, Stream), fullPage, each); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	all.Wait()
+	return time.Since(began)
+}
+
+func TestPagesTakeTurnsOnlyBesideOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const each = 10 * time.Millisecond
+		p := New(2, Discard)
+		expect := func(what string, got, want time.Duration) {
+			if got != want {
+				t.Errorf("%s: %v, want %v", what, got, want)
+			}
+		}
+		expect("alone", timeOf(t, p, heavy, 10, each), each)
+		_ = p.Arrive(light)
+		var others sync.WaitGroup
+		others.Go(func() { expect("beside another", timeOf(t, p, heavy, 10, each), 10*each) })
+		synctest.Wait()
+		expect("the other", timeOf(t, p, light, 1, each), each)
+		others.Wait()
+		expect("behind a page that hangs", timeOf(t, p, heavy, 2, time.Minute), time.Minute+turnMax)
+		expect("alone again", timeOf(t, p, heavy, 10, each), each)
+	})
+}
+
+func TestLargeWriteIsRefusedBeforeItsDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := New(2, Discard)
+		large := Size{Bytes: 1 << 20}
+		_ = p.Arrive(heavy)
+		_ = p.Arrive(light)
+		if !p.NeedsTurn(large) || p.NeedsTurn(Size{Bytes: 1000}) {
+			t.Error("only the large write should need a turn")
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), turnMax)
+		defer cancel()
+		end, _ := p.AwaitTurn(ctx, heavy, large)
+		defer end()
+		if _, err := p.AwaitTurn(ctx, heavy, large); err == nil || replica.AsError(err).Kind != replica.KindOverloaded {
+			t.Errorf("the second write: %v", err)
+		}
+	})
+}
+
+func TestScansAreSlowedToTheRate(t *testing.T) {
+	for _, c := range []struct {
+		users, types map[string]int
+		pages        int64 // in a minute
+	}{
+		{users: map[string]int{"heavy": 500}, pages: 300},
+		{types: map[string]int{"t": 500}, pages: 300},
+		{types: map[string]int{"t": 1}, pages: 60},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p := New(2, Discard)
+			p.SetRates(c.users, c.types)
+			ctx, cancel := context.WithTimeout(p.WithScan(t.Context(), heavy, Stream), time.Minute)
+			defer cancel()
+			var pages atomic.Int64
+			var all sync.WaitGroup
+			for range 50 {
+				all.Go(func() {
+					for read(ctx, fullPage, time.Millisecond) == nil && PayPage(ctx, fullPage) == nil && ctx.Err() == nil {
+						pages.Add(2)
+					}
+				})
+			}
+			all.Wait()
+			if n := pages.Load(); n < c.pages-50 || n > c.pages+10 { // a loop's last page may be uncounted
+				t.Errorf("%+v: %d pages", c, n)
+			}
+			if err := p.Arrive(heavy); err != nil {
+				t.Errorf("a request beside the scans: %v", err)
+			}
+		})
+	}
+}
+
+func TestOnlyAFirstPageIsRefused(t *testing.T) {
+	for _, kind := range []ScanKind{Resumable, Whole} {
+		synctest.Test(t, func(t *testing.T) {
+			p := New(2, Discard)
+			p.SetRates(nil, map[string]int{"t": 1})
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			begun := p.WithScan(ctx, heavy, kind)
+			for range 3 {
+				if err := read(begun, fullPage, 0); err != nil {
+					t.Error(err)
+				}
+			}
+			err := read(p.WithScan(ctx, heavy, kind), fullPage, 0)
+			if err == nil || p.Refused(admission.Read, admission.RefusedRate) != 1 {
+				t.Errorf("a further scan: %v", err)
+			}
+		})
+	}
+}
+
+func TestOnlyUsersPayForTheSizeOfARequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := New(2, Discard)
+		p.SetRates(map[string]int{"heavy": 100}, map[string]int{"u": 100})
+		for ticket, want := range map[admission.Ticket]int{heavy: 5, light: 100} {
+			ticket.Work = 10
+			n := 0
+			for ; n < 1000 && p.Arrive(ticket) == nil; n++ {
+				p.ChargeBytes(ticket, 160<<10)
+			}
+			if n != want {
+				t.Errorf("%d requests of %s begin, want %d", n, ticket.User, want)
+			}
+		}
+	})
+}

@@ -1,0 +1,135 @@
+package pacing
+
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/ringd/ringd/internal/access/admission"
+)
+
+// fullPageWork is about the work of a page of 1,000 keys, or of 1 MiB.
+const fullPageWork = 64
+
+// ScanKind says how long the pages of a scan can wait.
+type ScanKind uint8
+
+// The kinds of scans.
+const (
+	// Stream is a scan without a time limit of its own. Its pages wait for as long as the client does.
+	Stream ScanKind = iota + 1
+	// Resumable is a scan that returns a cursor when its time is up. It is refused if its first page
+	// waits too long. A later page is then read anyway, so that no progress is lost.
+	Resumable
+	// Whole is a scan that has to finish in one request. Only its first page waits.
+	Whole
+)
+
+// scan is a request that pays page by page.
+type scan struct {
+	pacer    *Pacer
+	ticket   admission.Ticket
+	kind     ScanKind
+	hasBegun atomic.Bool
+}
+
+type scanKey struct{}
+
+// WithScan returns a context in which ReadPage charges pages to the request t.
+func (p *Pacer) WithScan(ctx context.Context, t admission.Ticket, kind ScanKind) context.Context {
+	return context.WithValue(ctx, scanKey{}, &scan{pacer: p, ticket: t, kind: kind})
+}
+
+// ReadPage waits until the scan in ctx may go on, calls read(), and charges the size that it returns.
+// If ctx has no scan, ReadPage only calls read().
+func ReadPage[T any](ctx context.Context, read func() (T, Size, error)) (result T, err error) {
+	s, ok := ctx.Value(scanKey{}).(*scan)
+	if !ok {
+		result, _, err = read()
+		return result, err
+	}
+	p := page{scan: s, endTurn: func() {}}
+	p.user, p.bucketType = s.pacer.limitsOf(s.ticket)
+	defer p.settle()
+	mayRefuse := s.kind == Stream || !s.hasBegun.Load()
+	if verdict := p.await(ctx); verdict != admission.Begins && mayRefuse {
+		return result, s.pacer.giveUp(ctx, s.ticket, verdict)
+	}
+	s.hasBegun.Store(true)
+	result, p.size, err = read()
+	if err == nil {
+		p.record(ctx)
+	}
+	return result, err
+}
+
+// PayPage waits until the rates allow a page that has been read already, such as that of a change
+// feed, and charges it to the scan in ctx.
+func PayPage(ctx context.Context, size Size) error {
+	s, ok := ctx.Value(scanKey{}).(*scan)
+	if !ok || size.Records == 0 {
+		return nil
+	}
+	s.pacer.record(ctx, s.ticket, size)
+	if size.Work() == 1 {
+		return nil // the page is free, so it need not wait behind other scans
+	}
+	user, bucketType := s.pacer.limitsOf(s.ticket)
+	for _, l := range []*limit{user, bucketType} {
+		if _, ok := l.awaitPage(ctx, size.Work()); !ok {
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+// page is one page of a scan, with what it has reserved.
+type page struct {
+	*scan
+	user, bucketType         *limit
+	userDeposit, typeDeposit int
+	endTurn                  func()
+	size                     Size
+}
+
+// await waits for the rates and then for a turn, so that no turn is held by a page that can't run.
+func (p *page) await(ctx context.Context) admission.Verdict {
+	p.pacer.sharing.see(p.ticket.Tenant)
+	needsTurn := p.pacer.sharing.isShared()
+	isPaced := needsTurn || p.user != nil || p.bucketType != nil
+	if !isPaced || p.kind == Whole && p.hasBegun.Load() {
+		return admission.Begins
+	}
+	if p.kind == Resumable || p.kind == Whole {
+		var cancel context.CancelFunc
+		ctx, cancel = withWaitLimit(ctx)
+		defer cancel()
+	}
+	expected := int(p.pacer.stateOf(p.ticket.Tenant).pageWork.Load())
+	var ok bool
+	if p.userDeposit, ok = p.user.awaitPage(ctx, expected); !ok {
+		return admission.RefusedUserRate
+	}
+	if p.typeDeposit, ok = p.bucketType.awaitPage(ctx, expected); !ok {
+		return admission.RefusedRate
+	}
+	if !needsTurn {
+		return admission.Begins
+	}
+	if p.endTurn, ok = p.pacer.takeTurn(ctx, p.ticket.Tenant, expected); !ok {
+		return admission.RefusedWait
+	}
+	return admission.Begins
+}
+
+// record adds the page to the metrics, and to its tenant's average. A lost update of that average is harmless.
+func (p *page) record(ctx context.Context) {
+	average := &p.pacer.stateOf(p.ticket.Tenant).pageWork
+	average.Store((3*average.Load() + int64(p.size.Work())) / 4)
+	p.pacer.record(ctx, p.ticket, p.size)
+}
+
+func (p *page) settle() {
+	p.endTurn()
+	p.user.settlePage(p.userDeposit, p.size.Work())
+	p.bucketType.settlePage(p.typeDeposit, p.size.Work())
+}

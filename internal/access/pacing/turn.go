@@ -1,0 +1,110 @@
+package pacing
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/ringd/ringd/internal/access/admission"
+	"github.com/ringd/ringd/internal/base/clock"
+)
+
+const (
+	// workPerCore gives a tenant one full page, or 1 MiB of writes, in flight for every two cores.
+	workPerCore = fullPageWork / 2
+	// largeWork is the least work for which a write has to wait for a turn.
+	largeWork = 2
+	// turnMax is when a turn ends even if its work has not. Such work waits for a lock or a silent member,
+	// and uses no core. So work that waits for another turn can't deadlock.
+	turnMax = 500 * time.Millisecond
+	// waitMax bounds the wait of a request with one answer, so that its client can try another member.
+	waitMax = 2 * time.Second
+	// retryAfterWait is when a client should retry a request that has waited in vain.
+	retryAfterWait = 250 * time.Millisecond
+	// sharedFor is how long a member counts as shared after it has seen two different tenants.
+	sharedFor = 2 * time.Second
+)
+
+// tenantState is what the pacer keeps for a tenant that has made a scan or a large write.
+type tenantState struct {
+	turns *semaphore.Weighted // has the capacity Pacer.window
+	// pageWork is the moving average of the work of the tenant's pages.
+	pageWork atomic.Int64
+}
+
+func (p *Pacer) stateOf(t admission.Tenant) *tenantState {
+	if p.tenants[t].Load() == nil {
+		s := &tenantState{turns: semaphore.NewWeighted(int64(p.window))}
+		s.pageWork.Store(fullPageWork)
+		p.tenants[t].CompareAndSwap(nil, s)
+	}
+	return p.tenants[t].Load()
+}
+
+// NeedsTurn reports whether a write of the given size has to call AwaitTurn.
+func (p *Pacer) NeedsTurn(size Size) bool { return size.Work() >= largeWork && p.sharing.isShared() }
+
+// AwaitTurn waits until a large write may begin, for at most half the time that ctx has left. Unless
+// it returns an error, the caller must call end() after the write.
+func (p *Pacer) AwaitTurn(ctx context.Context, t admission.Ticket, size Size) (end func(), _ error) {
+	waiting, cancel := withWaitLimit(ctx)
+	defer cancel()
+	end, ok := p.takeTurn(waiting, t.Tenant, size.Work())
+	if !ok {
+		return nil, p.giveUp(ctx, t, admission.RefusedWait)
+	}
+	return end, nil
+}
+
+// takeTurn waits until the tenant's window has room for the work, or ctx ends. end is never nil.
+func (p *Pacer) takeTurn(ctx context.Context, t admission.Tenant, work int) (end func(), ok bool) {
+	turns := p.stateOf(t).turns
+	weight := int64(min(work, p.window))
+	if turns.Acquire(ctx, weight) != nil {
+		return func() {}, false
+	}
+	release := sync.OnceFunc(func() { turns.Release(weight) })
+	timer := time.AfterFunc(turnMax, release)
+	return func() {
+		timer.Stop()
+		release()
+	}, true
+}
+
+func withWaitLimit(ctx context.Context) (context.Context, context.CancelFunc) {
+	if deadline, ok := ctx.Deadline(); ok {
+		return context.WithTimeout(ctx, min(waitMax, time.Until(deadline)/2))
+	}
+	return context.WithTimeout(ctx, waitMax)
+}
+
+// giveUp returns the error of a request that has waited in vain.
+func (p *Pacer) giveUp(ctx context.Context, t admission.Ticket, v admission.Verdict) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	return p.refuse(t, v, retryAfterWait)
+}
+
+// sharingDetector tells whether several tenants use the member. A lone tenant only reads its fields.
+type sharingDetector struct {
+	last    atomic.Int32 // the tenant of the last request plus one, or 0 before the first
+	changed atomic.Int64 // when last has changed, in Unix nanoseconds
+}
+
+func (d *sharingDetector) see(t admission.Tenant) {
+	id := int32(t) + 1
+	if d.last.Load() == id {
+		return
+	}
+	if before := d.last.Swap(id); before != 0 && before != id {
+		d.changed.Store(clock.Now().UnixNano())
+	}
+}
+
+func (d *sharingDetector) isShared() bool {
+	return clock.Now().Sub(time.Unix(0, d.changed.Load())).Abs() < sharedFor // the clock may have been set back
+}

@@ -1,0 +1,87 @@
+package request
+
+import (
+	"context"
+	"hash/maphash"
+
+	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/internal/access/admission"
+	"github.com/ringd/ringd/internal/access/pacing"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/request/checks"
+	"github.com/ringd/ringd/replica"
+)
+
+// tenantSeed differs between members, so two applications whose hashes collide do so at one member only.
+var tenantSeed = maphash.MakeSeed()
+
+// TenantOf returns the tenant of a request for k by the caller in ctx.
+func TenantOf(ctx context.Context, k replica.Key) admission.Tenant {
+	return ticketOf(checks.UserOf(ctx), checks.BucketRange(k.Type, k.Bucket)).Tenant
+}
+
+// ticketOf returns a ticket that names the sender and the target of a request.
+func ticketOf(user string, on account.Range) admission.Ticket {
+	t := admission.Ticket{User: user, BucketType: on.Type, Bucket: string(on.Bucket)}
+	names := [2]string{t.BucketType, t.Bucket}
+	if user != "" {
+		names = [2]string{"", user}
+	}
+	t.Tenant = admission.Tenant(maphash.Comparable(tenantSeed, names) % admission.Tenants)
+	return t
+}
+
+// SetPacer makes c use the pacer of its Admission. Call it before c serves.
+func (c *Core) SetPacer(p *pacing.Pacer) { c.pacer = p }
+
+// fillTicket sets c.ticket and c.size. It needs a caller whose login has been checked.
+func (c *call) fillTicket(on account.Range) {
+	sender := c.caller
+	if sender == Program {
+		sender = CallerOf(c.ctx) // a subrequest counts for the sender of its parent
+	}
+	c.ticket = ticketOf(sender.User(), on)
+	c.ticket.Class = c.op.class.forAdmission()
+	c.ticket.IsInternal = sender == Program && IsOwnWork(c.ctx)
+	c.size.Bytes = c.op.bytesOf(c.request)
+	if c.op.size != nil {
+		c.size = c.op.size(c.request)
+	}
+	c.ticket.Work = max(c.size.Work(), c.size.Records) // each key that a request names counts as a request
+}
+
+// needsTurn reports whether the call is a large write that has to wait for the tenant's other ones.
+func (c *call) needsTurn() bool {
+	return c.op.class == writes && !c.ticket.IsInternal && c.core.pacer.NeedsTurn(c.size)
+}
+
+// awaitTurn waits for the turn of a large write. The caller must call end() after the write.
+func (c *call) awaitTurn() (end func(), err error) {
+	began := clock.Now()
+	end, err = c.core.pacer.AwaitTurn(c.ctx, c.ticket, c.size)
+	if r, ok := c.request.(*RedisCall); ok {
+		r.Delayed += clock.Now().Sub(began)
+	}
+	return end, err
+}
+
+// chargeAnswer charges the user for the size of an answer.
+func (c *call) chargeAnswer(bytes int) {
+	isPaidInParts := c.op.class == unadmitted || c.op.scan != 0
+	if c.ticket.User == "" || isPaidInParts {
+		return
+	}
+	if r, ok := c.request.(*RedisCall); ok {
+		for i := range r.Replies {
+			bytes += r.Replies[i].Size()
+		}
+	}
+	c.core.pacer.ChargeBytes(c.ticket, bytes)
+}
+
+// spend charges a request that bypasses admission. It returns a refusal if the user's rate is used up.
+func (c *Core) spend(ctx context.Context, on account.Range, size pacing.Size) error {
+	t := ticketOf(checks.UserOf(ctx), on)
+	t.Class = admission.Write
+	return c.pacer.Spend(ctx, t, size)
+}
