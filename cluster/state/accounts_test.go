@@ -67,3 +67,24 @@ func TestAccountsGolden(t *testing.T) {
 		t.Errorf("the state is %s", got)
 	}
 }
+
+func TestUserLimitsNeedEveryMember(t *testing.T) {
+	s := firstState(t)
+	s = mustApply(t, s, restartWith(s, 1, enforcing), createAdmin)
+	const golden = `{"user":"root","work_rate":5}`
+	limit := Command{ChangeAccounts: &account.Change{LimitUser: &account.LimitUser{User: "root", WorkRate: 5}}}
+	if encoded, err := limit.Encode(); err != nil || !strings.Contains(string(encoded), `"limit_user":`+golden) {
+		t.Errorf("the command is written as %s: %v", encoded, err)
+	}
+	backup := account.Set{Users: map[string]account.User{"u": {WorkRate: 5}}}
+	restore := Command{ChangeAccounts: &account.Change{Import: &account.Import{From: backup}}}
+	upgrade := saying(s, 1, 10)
+	upgrade.StartMember.Capabilities = enforcing
+	for _, c := range []Command{limit, restore} {
+		_, err := s.Apply(c)
+		mustSay(t, err, "without limits for users")
+		limited := mustApply(t, s, upgrade, c)
+		_, err = limited.Apply(restartWith(limited, 1, enforcing))
+		mustSay(t, err, "users have rate limits")
+	}
+}
