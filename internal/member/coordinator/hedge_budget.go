@@ -34,7 +34,8 @@ func (b *hedgeBudget) has() bool {
 	return b.mu.left >= 1
 }
 
-// take may overdraw the budget. Later reads then pay the debt.
+// take may overdraw the budget. Callers ask has first, so the debt is about one read batch at most.
+// Later reads pay it in full, which keeps the share.
 func (b *hedgeBudget) take(reads int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
