@@ -6,5 +6,5 @@
 // connections, the oldest one from the host that has the most is closed to make room. So a
 // client that connects and sends a request at once always gets in. The first request that passes
 // the login turns the connection into one of a [Client] or of a [Member]. If there are too many of
-// that kind already, in all or from that host, the request is refused.
+// that kind already, in all, from that host or of that user, the request is refused.
 package connlimit

@@ -57,7 +57,9 @@ type Limiter struct {
 		// byKind lists the connections of each kind, oldest first.
 		byKind [Kinds]list.List
 		// byHost counts the connections by host and kind. Entries are deleted when they reach zero.
-		byHost   map[hostKind]int
+		byHost map[hostKind]int
+		// byUser is the same by user.
+		byUser   map[userKind]int
 		refused  [Kinds]uint64
 		swept    [Kinds]time.Time
 		reported [Kinds]time.Time
@@ -70,6 +72,7 @@ type conn struct {
 	*net.TCPConn
 	from    netip.AddrPort
 	kind    Kind
+	user    string        // empty before a login
 	element *list.Element // in byKind[kind]
 }
 
@@ -84,6 +87,7 @@ func New(c Config) *Limiter {
 	l := &Limiter{config: c}
 	l.mu.conns = make(map[netip.AddrPort]*conn)
 	l.mu.byHost = make(map[hostKind]int)
+	l.mu.byUser = make(map[userKind]int)
 	return l
 }
 
@@ -118,7 +122,7 @@ func (l *Limiter) Add(accepted net.Conn) {
 	}
 	c := &conn{TCPConn: tcp, from: from}
 	var oldest *conn
-	if !l.hasCapacityLocked(c, Unused) {
+	if !l.hasCapacityLocked(c, Unused, false) {
 		oldest = l.evictionCandidateLocked()
 		l.removeLocked(oldest)
 	}
@@ -145,23 +149,31 @@ func (l *Limiter) evictionCandidateLocked() (spare *conn) {
 // Use sets the kind of the connection with the given remote address. It returns false if that kind
 // has reached a limit. Only changes from or to Unused take effect. Use ignores any other change,
 // such as from Client to Member, and returns true.
-func (l *Limiter) Use(from netip.AddrPort, kind Kind) bool {
+func (l *Limiter) Use(from netip.AddrPort, kind Kind) bool { return l.UseAs(from, kind, "", nil) }
+
+// tryToUse sets the user of a connection, and its kind if the limits allow that. The user's share
+// applies only if withShare is set.
+func (l *Limiter) tryToUse(from netip.AddrPort, kind Kind, user string, withShare bool) bool {
 	l.mu.Lock()
+	defer l.mu.Unlock()
 	c := l.mu.conns[from]
-	if c == nil || c.kind == kind || (c.kind != Unused && kind != Unused) {
-		l.mu.Unlock()
+	if c == nil {
 		return true
 	}
-	admitted := kind == Unused || l.hasCapacityLocked(c, kind)
-	if admitted {
+	if user != "" && user != c.user {
 		l.removeLocked(c)
-		l.insertLocked(c, kind)
+		c.user = user
+		l.insertLocked(c, c.kind)
 	}
-	l.mu.Unlock()
-	if !admitted {
-		l.refuse(kind, from.Addr())
+	if c.kind == kind || (c.kind != Unused && kind != Unused) {
+		return true
 	}
-	return admitted
+	if kind != Unused && !l.hasCapacityLocked(c, kind, withShare) {
+		return false
+	}
+	l.removeLocked(c)
+	l.insertLocked(c, kind)
+	return true
 }
 
 // refuse counts a connection that was refused, or closed to make room, and calls Config.Full if that is due.
@@ -181,12 +193,13 @@ func (l *Limiter) refuse(kind Kind, host netip.Addr) {
 
 // hasCapacityLocked reports whether c can be added to the connections of the given kind without exceeding a
 // limit.
-func (l *Limiter) hasCapacityLocked(c *conn, kind Kind) bool {
-	if now := clock.Now(); l.isFullLocked(c, kind) && now.Sub(l.mu.swept[kind]) >= sweepEvery {
+func (l *Limiter) hasCapacityLocked(c *conn, kind Kind, withShare bool) bool {
+	fits := func() bool { return !l.isFullLocked(c, kind) && (!withShare || l.hasShareLocked(c, kind)) }
+	if now := clock.Now(); !fits() && now.Sub(l.mu.swept[kind]) >= sweepEvery {
 		l.mu.swept[kind] = now
 		l.sweepLocked(kind)
 	}
-	return !l.isFullLocked(c, kind)
+	return fits()
 }
 
 // isFullLocked reports whether the given kind has reached its limit, in total or for c's host. The
@@ -215,16 +228,21 @@ func (l *Limiter) insertLocked(c *conn, kind Kind) {
 	c.kind = kind
 	c.element = l.mu.byKind[kind].PushBack(c)
 	l.mu.byHost[hostKind{c.from.Addr(), kind}]++
+	l.mu.byUser[userKind{c.user, kind}]++
 }
 
 func (l *Limiter) removeLocked(c *conn) {
-	key := hostKind{c.from.Addr(), c.kind}
-	l.mu.byHost[key]--
-	if l.mu.byHost[key] == 0 {
-		delete(l.mu.byHost, key)
-	}
+	decrement(l.mu.byHost, hostKind{c.from.Addr(), c.kind})
+	decrement(l.mu.byUser, userKind{c.user, c.kind})
 	delete(l.mu.conns, c.from)
 	l.mu.byKind[c.kind].Remove(c.element)
+}
+
+func decrement[K comparable](counts map[K]int, key K) {
+	counts[key]--
+	if counts[key] == 0 {
+		delete(counts, key)
+	}
 }
 
 // ended reports whether the server has closed the connection.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/internal/access/audit"
@@ -30,6 +31,16 @@ const memberPrefix = "member:"
 // memberUser is the account of a caller with a member's certificate. It has the admin role, since
 // anyone with a member's key can change the cluster state anyway.
 var memberUser = account.User{Roles: []string{account.Admin}}
+
+// IsRemoved reports whether a name under which a caller has logged in no longer gives access.
+func (g *Guard) IsRemoved(user string) bool {
+	accounts, err := g.Accounts()
+	if err != nil || !accounts.Enabled || strings.HasPrefix(user, memberPrefix) {
+		return false
+	}
+	_, exists := accounts.Users[user]
+	return !exists
+}
 
 // Identity says who a caller is.
 type Identity struct {

@@ -22,7 +22,7 @@ type Config struct {
 	Open func(r *http.Request) request.Session
 	// Admit is called for each authenticated request. It returns an error if the caller may not access
 	// stored data from its network address, or if the connection limit is reached.
-	Admit func(r *http.Request) error
+	Admit func(r *http.Request, s request.Session) error
 	// Bodies and Answers are the memory limits for large request bodies and large responses.
 	Bodies, Answers *memory.Limit
 }
@@ -114,7 +114,7 @@ func (x *requestState) serve() error {
 	if err := x.session.LogIn(x.r.Context(), x.route.id); err != nil {
 		return err
 	}
-	if err := x.api.config.Admit(x.r); err != nil {
+	if err := x.api.config.Admit(x.r, x.session); err != nil {
 		return err
 	}
 	if err := x.parseParams(); err != nil {

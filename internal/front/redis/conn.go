@@ -62,7 +62,7 @@ func (c *conn) open() bool {
 	config := &c.server.config
 	// If no login is required, count the connection as a client right away. Otherwise it could be
 	// evicted while idle, and client pools open connections long before they use them.
-	c.isAdmitted = !config.NeedsLogin() && config.Admit(c.raw, c.mode)
+	c.isAdmitted = !config.NeedsLogin() && config.Admit(c.raw, c.mode, config.Open(c.raw, ""))
 	stream, err := config.Handshake(c.raw, func(reason error) {
 		_, _ = c.raw.Write(resp.Error("ERR "+reason.Error()).Append(nil, resp.Version2))
 	})
@@ -78,7 +78,8 @@ func (c *conn) open() bool {
 	secure, isTLS := stream.(*tls.Conn)
 	hasCertificate := isTLS && len(secure.ConnectionState().PeerCertificates) > 0
 	if hasCertificate && c.session.LogIn(c.server.ctx, loginAction) == nil {
-		c.isAdmitted = config.Admit(c.raw, c.mode) // admit it now, because its first command may exceed preLoginLimits
+		// Admit it now, because its first command may exceed preLoginLimits.
+		c.isAdmitted = config.Admit(c.raw, c.mode, c.session)
 	}
 	return true
 }

@@ -55,7 +55,7 @@ func (c *conn) logIn() (refusal resp.Reply, ok bool) {
 	if err := c.session.LogIn(c.server.ctx, loginAction); err != nil {
 		return c.loginFailure(err, noAuth), false
 	}
-	c.isAdmitted = c.isAdmitted || c.server.config.Admit(c.raw, c.mode)
+	c.isAdmitted = c.isAdmitted || c.server.config.Admit(c.raw, c.mode, c.session)
 	if !c.isAdmitted {
 		c.end()
 		return resp.Error("ERR max number of clients reached"), false
@@ -78,6 +78,7 @@ func (c *conn) logInAs(user, password string) (refusal resp.Reply, ok bool) {
 		return c.loginFailure(err, wrongPassword), false
 	}
 	c.setSession(s)
+	c.isAdmitted = false // the connection now counts for this user
 	return c.logIn()
 }
 

@@ -29,7 +29,7 @@ type Config struct {
 	// NeedsLogin reports whether authentication is enabled, or might be.
 	NeedsLogin func() bool
 	// Admit counts a connection toward the limit on clients. It returns false if the limit is reached.
-	Admit func(net.Conn, Mode) bool
+	Admit func(net.Conn, Mode, request.Session) bool
 	// Ready returns an error while clients should use another member.
 	Ready func() error
 	// Describe returns the information about this member that commands such as INFO report.

@@ -16,10 +16,12 @@ import (
 	"google.golang.org/grpc/tap"
 
 	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/internal/access/connlimit"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -152,7 +154,7 @@ var (
 func (c ConnLimiters) admitCall(ctx context.Context, call *tap.Info) (context.Context, error) {
 	switch {
 	case strings.HasPrefix(call.FullMethodName, peerMethods):
-		return ctx, c.use(ctx, connlimit.Member)
+		return ctx, c.admitMember(ctx)
 	case strings.HasPrefix(call.FullMethodName, healthMethods) && c.health != nil:
 		return c.health.await(ctx), nil
 	}
@@ -161,13 +163,19 @@ func (c ConnLimiters) admitCall(ctx context.Context, call *tap.Info) (context.Co
 
 // admitClient applies the limit of client connections. It runs after the login, so that only
 // authenticated callers count.
-func (c ConnLimiters) admitClient(ctx context.Context) error { return c.use(ctx, connlimit.Client) }
+func (c ConnLimiters) admitClient(ctx context.Context) error {
+	caller := request.CallerOf(ctx)
+	isAdministrator := func() bool { return caller.May(account.Need{Action: account.Administer}) }
+	if !c.grpc.UseAs(addressOfCaller(ctx), connlimit.Client, caller.User(), isAdministrator) {
+		return api.StatusOf(tooManyConnections(connlimit.Client))
+	}
+	return nil
+}
 
-// use counts the call's connection towards the limit for the given kind. It returns a gRPC error if
-// that limit is reached.
-func (c ConnLimiters) use(ctx context.Context, kind connlimit.Kind) error {
-	if !c.grpc.Use(addressOfCaller(ctx), kind) {
-		return api.StatusOf(tooManyConnections(kind))
+// admitMember applies the limit of connections from other members.
+func (c ConnLimiters) admitMember(ctx context.Context) error {
+	if !c.grpc.Use(addressOfCaller(ctx), connlimit.Member) {
+		return api.StatusOf(tooManyConnections(connlimit.Member))
 	}
 	return nil
 }
@@ -175,7 +183,7 @@ func (c ConnLimiters) use(ctx context.Context, kind connlimit.Kind) error {
 func tooManyConnections(kind connlimit.Kind) error {
 	return &replica.Error{
 		Kind: replica.KindOverloaded, RetryAfter: time.Second,
-		Message: fmt.Sprintf("the member has as many connections of kind %q as it takes, in all or from this address: close those that are not needed, or raise its limits (--clients-max, --clients-per-address, and how many files it may open)", kind),
+		Message: fmt.Sprintf("the member has as many connections of kind %q as it takes, in all or from this address or user: close those that are not needed, or raise its limits (--clients-max, --clients-per-address, and how many files it may open)", kind),
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 func (s *Servers) newHTTPAPI() *httpfront.API {
 	return httpfront.New(httpfront.Config{
 		Open: func(r *http.Request) request.Session { return s.core.Open(httpCaller(s.access.guard, r)) },
-		Admit: func(r *http.Request) error {
+		Admit: func(r *http.Request, session request.Session) error {
 			if err := s.access.checkOrigin(r); err != nil {
 				return err
 			}
@@ -22,7 +22,7 @@ func (s *Servers) newHTTPAPI() *httpfront.API {
 			// it ends. If it counted as unused between requests, the member might close it just as
 			// the client sends a write.
 			from, _ := netip.ParseAddrPort(r.RemoteAddr) // always valid for TCP
-			if !s.conns.http.Use(from, connlimit.API) {
+			if !s.conns.http.UseAs(from, connlimit.API, session.User(), session.IsAdministrator) {
 				return tooManyConnections(connlimit.API)
 			}
 			return nil

@@ -24,12 +24,13 @@ func (s *Servers) newRedis() *redisfront.Server {
 			accounts, err := s.access.guard.Accounts()
 			return err != nil || accounts.Enabled
 		},
-		Admit: func(conn net.Conn, mode redisfront.Mode) bool {
+		Admit: func(conn net.Conn, mode redisfront.Mode, session request.Session) bool {
 			limiter := s.conns.redis
 			if mode == redisfront.Sentinel {
 				limiter = s.conns.sentinel
 			}
-			return limiter.Use(connlimit.AddressOf(conn.RemoteAddr()), connlimit.Client)
+			from := connlimit.AddressOf(conn.RemoteAddr())
+			return limiter.UseAs(from, connlimit.Client, session.User(), session.IsAdministrator)
 		},
 		Ready: func() error {
 			_, err := s.config.Ready()

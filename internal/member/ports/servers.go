@@ -131,7 +131,7 @@ func (s *Servers) makeGRPC(ctx context.Context) {
 // fails them, serveDirect closes it and sends no error message: the other member gets that message
 // on its gRPC calls.
 func (s *Servers) serveDirect(caller context.Context, conn net.Conn) {
-	if s.checkTLS(caller, peerMethods) != nil || s.conns.use(caller, connlimit.Member) != nil {
+	if s.checkTLS(caller, peerMethods) != nil || s.conns.admitMember(caller) != nil {
 		_ = conn.Close()
 		return
 	}
