@@ -57,6 +57,7 @@ nav:
       - Certificates: docs/certificates.md
       - Accounts: docs/accounts.md
       - Sharing a cluster: docs/tenants.md
+      - Quotas: docs/quotas.md
       - Backups: docs/backup.md
       - Sites: docs/sites.md
       - Upgrades: docs/upgrading.md

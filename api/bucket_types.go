@@ -140,7 +140,7 @@ func (s *Admin) ListBucketTypes(
 	}
 	out := new(ringdv1.ListBucketTypesResponse)
 	for _, t := range clusterState.BucketTypes {
-		out.BucketTypes = append(out.BucketTypes, typeTo(t))
+		out.BucketTypes = append(out.BucketTypes, visibleType(ctx, t))
 	}
 	slices.SortFunc(out.BucketTypes, func(a, b *ringdv1.BucketType) int { return cmp.Compare(a.Name, b.Name) })
 	return out, nil
@@ -158,7 +158,7 @@ func (s *Admin) DescribeBucketType(
 	if err != nil {
 		return nil, statusOf(err)
 	}
-	return &ringdv1.DescribeBucketTypeResponse{BucketType: typeTo(t)}, nil
+	return &ringdv1.DescribeBucketTypeResponse{BucketType: visibleType(ctx, t)}, nil
 }
 
 func bucketTypeOf(clusterState *state.State, name string) (replica.BucketType, error) {
@@ -229,6 +229,9 @@ func updateType(t replica.BucketType, r *ringdv1.BucketType) (replica.BucketType
 		}
 		setRetention(&t, r.FeedRetention.AsDuration())
 	}
+	if t.Quotas, err = updateQuotas(t.Quotas, r); err != nil {
+		return t, err
+	}
 	t.Indexes, err = replica.NewIndexes(append(t.Indexes.Names(), r.Indexes...)...)
 	return t, err
 }
@@ -261,6 +264,7 @@ func typeTo(t replica.BucketType) *ringdv1.BucketType {
 	if t.Ordered {
 		ordered = &t.Ordered
 	}
+	bytesMax, bucketQuotas := quotasTo(t.Quotas)
 	return &ringdv1.BucketType{
 		Name:           t.Name,
 		N:              uint32(t.N),
@@ -284,6 +288,8 @@ func typeTo(t replica.BucketType) *ringdv1.BucketType {
 		Separator:      t.Separator,
 		Indexes:        t.Indexes.Names(),
 		Ordered:        ordered,
+		BytesMax:       bytesMax,
+		BucketQuotas:   bucketQuotas,
 		Shared:         t.IsShared(),
 		HomeElsewhere:  t.Sharing.HomeElsewhere,
 		ReadOnly:       t.Sharing.ReadOnly,

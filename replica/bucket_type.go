@@ -123,6 +123,8 @@ type BucketType struct {
 	// Ordered makes each member keep an index of the type's keys, which makes ranges cheaper. It is
 	// stored only if it is set.
 	Ordered bool `json:"ordered,omitempty"`
+	// Quotas lists the storage quotas of the type and of its buckets. It is stored only if it is not empty.
+	Quotas Quotas `json:"quotas,omitempty"`
 	// Sharing describes the type's replication to other sites. It is set, and stored, once the type is
 	// first linked to one.
 	Sharing Sharing `json:"sharing,omitzero"`
@@ -256,7 +258,7 @@ func (t BucketType) Validate(replicas int) error {
 	if err := t.Data.validate(t.LastWriteWins); err != nil {
 		return err
 	}
-	if err := cmp.Or(t.Feed.validate(), t.validateIndexes(), t.validateSharing()); err != nil {
+	if err := cmp.Or(t.Feed.validate(), t.validateIndexes(), t.Quotas.validate(), t.validateSharing()); err != nil {
 		return err
 	}
 	if t.Linearizable {

@@ -30,6 +30,7 @@ const (
 	ReasonNameTaken                     // a joining member has the name of another member
 	ReasonNoBucketType                  // the bucket type does not exist
 	ReasonNoUser                        // the user does not exist
+	ReasonQuota                         // a client wrote to a bucket whose storage quota is used up
 )
 
 // reasonEncoding holds the values of Error.Kind and Error.Field that together represent one Reason.
@@ -59,6 +60,7 @@ var reasonEncodings = [...]reasonEncoding{
 	ReasonNameTaken:       {KindPrecondition, "name_taken"},
 	ReasonNoBucketType:    {KindNotFound, "no_bucket_type"},
 	ReasonNoUser:          {KindNotFound, "no_user"},
+	ReasonQuota:           {KindInvalid, "quota"},
 }
 
 // Errorf returns an error with this reason, and with the kind that belongs to it.

@@ -40,6 +40,13 @@ func BucketRange(partition uint32, bucketType, bucket []byte) (lower, upper []by
 	return lower, prefixEnd(lower)
 }
 
+// BucketsRange returns the range of the objects of all buckets whose names begin with prefix.
+func BucketsRange(partition uint32, bucketType, prefix []byte) (lower, upper []byte) {
+	lower, _ = TypeRange(partition, bucketType)
+	lower = sortkey.AppendPrefix(lower, prefix)
+	return lower, prefixEnd(lower)
+}
+
 // BucketRanges returns the ranges of a bucket's objects, large values and tombstone index entries
 // in a partition, and of its entries in the given secondary indexes.
 func BucketRanges(partition uint32, bucketType, bucket string, indexes []string) (out []Range) {

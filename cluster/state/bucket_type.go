@@ -28,7 +28,7 @@ func (s *State) addBucketType(t replica.BucketType) error {
 			return err
 		}
 	}
-	if err := cmp.Or(s.checkCanIndex(t), s.prepareFeed(t)); err != nil {
+	if err := cmp.Or(s.checkCanIndex(t), s.checkQuotas(t), s.prepareFeed(t)); err != nil {
 		return err
 	}
 	s.BucketTypes[t.Name] = t
@@ -67,7 +67,7 @@ func (s *State) updateBucketType(was *replica.BucketType, t replica.BucketType) 
 		return replica.Errorf(replica.KindAborted, "bucket type %q has been changed since it was read: review it and try again",
 			t.Name)
 	}
-	if err := cmp.Or(s.checkCanIndex(t), s.prepareFeed(t)); err != nil {
+	if err := cmp.Or(s.checkCanIndex(t), s.checkQuotas(t), s.prepareFeed(t)); err != nil {
 		return err
 	}
 	s.BucketTypes[t.Name] = t

@@ -164,6 +164,8 @@ const (
 	CapabilityMovedReceipts = capabilityWire10
 	// CapabilityMessages means that a member can load entities that have an outbox or an inbox.
 	CapabilityMessages = capabilityWire10
+	// CapabilityQuotas means that a member measures and enforces storage quotas.
+	CapabilityQuotas = capabilityWire10
 )
 
 // From wire version 7 on, all capabilities added in one version share one short name, to save

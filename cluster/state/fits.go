@@ -50,6 +50,8 @@ func (s *State) CheckFitsBucketTypes(m Member) error {
 			"the bucket type %q has indexes, and member %s runs a release without them: upgrade it"),
 		ifType(func(t replica.BucketType) bool { return t.Ordered }, CapabilityOrdered,
 			"the bucket type %q is ordered, and member %s runs a release without ordered bucket types: upgrade it"),
+		ifType(func(t replica.BucketType) bool { return t.Quotas != "" }, CapabilityQuotas,
+			"the bucket type %q has a quota, and member %s runs a release without quotas: upgrade it"),
 		ifCluster(len(s.DeletedTypes) > 0, CapabilityDrop,
 			"a bucket type was deleted in this cluster, and member %s runs a release that can't do that: upgrade it"),
 		ifCluster(s.StagedReplicas != 0 || s.Ring.FirstReplicas() != s.Ring.Replicas(), CapabilityRaise,

@@ -84,3 +84,8 @@ func (r entityRecord) isArmed() bool { return r.Wake != (wakeUpEntry{}) && r.Wak
 func (r entityRecord) sameEntity(other entityRecord) bool {
 	return bytes.Equal(r.State, other.State) && maps.Equal(r.Timers, other.Timers) && len(r.Outbox) == len(other.Outbox)
 }
+
+// hasMoreThan reports whether r has a larger state, more timers or more outgoing messages than other.
+func (r entityRecord) hasMoreThan(other entityRecord) bool {
+	return len(r.State) > len(other.State) || len(r.Timers) > len(other.Timers) || len(r.Outbox) > len(other.Outbox)
+}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/access/quotaexempt"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/replica"
@@ -257,10 +258,14 @@ func (e *entity) store(ctx context.Context, next entityRecord) error {
 	if next.isEmpty() {
 		expiry = r.host.time().Latest.Add(2*next.longestWindow(keep) + clockSkewMax)
 	}
+	if !next.hasMoreThan(e.record) {
+		// Deletions, postponed timers and deliveries go on while a storage quota is used up.
+		ctx = quotaexempt.Mark(ctx)
+	}
 	written, err := r.bucket().Put(ctx, e.Key, value, client.IfMatch(e.context),
 		client.ContentType("application/json"), client.WithExpiry(expiry))
 	if errors.Is(err, client.ErrInvalid) {
-		r.problems.add(reading.EntityFailing, e.Key, "its state is too large")
+		r.problems.add(reading.EntityFailing, e.Key, "its state is too large, or a quota is used up")
 	}
 	if errors.Is(err, client.ErrPrecondition) {
 		return errWriteConflict

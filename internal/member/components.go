@@ -1,14 +1,18 @@
 package member
 
 import (
+	"time"
+
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/member/crowded"
 	"github.com/ringd/ringd/internal/member/elastic"
 	"github.com/ringd/ringd/internal/member/observe"
+	"github.com/ringd/ringd/internal/member/quotas"
 	"github.com/ringd/ringd/internal/member/services"
 	"github.com/ringd/ringd/internal/member/topics"
 	"github.com/ringd/ringd/internal/topic"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
 )
 
 // This file connects the smaller subpackages to the rest of the member.
@@ -87,5 +91,17 @@ func (m *Member) newElastic() *elastic.Membership {
 		AutoCommit: m.config.AutoCommit,
 		Kubernetes: m.config.Kubernetes,
 		Logger:     m.config.Logger,
+	})
+}
+
+func (m *Member) newQuotas() *quotas.Tracker {
+	return quotas.New(quotas.Config{
+		Self:      m.dir.ID(),
+		State:     m.nodeState,
+		Reaches:   func(id ring.MemberID) bool { return m.coord.Reaches(id) },
+		Query:     siteAdapter{m}.Query,
+		ExpiredBy: func() time.Time { return m.time.Now().Earliest },
+		Yielder:   m.yielder,
+		Logger:    m.config.Logger,
 	})
 }

@@ -87,6 +87,7 @@ func (m *Member) connect(ctx context.Context) error {
 	m.elastic = m.newElastic()
 	m.pods = pods.NewWatcher(m.podsConfig())
 	m.terminator = pods.NewTerminator(m.podsConfig())
+	m.quotas = m.newQuotas()
 	m.core = request.New(m,
 		m.admitter).WithFeeds(m).WithTopics(m.hubForClients).WithRestoreRules(m.services.RestoreRules())
 	admin := adminServices{
@@ -94,6 +95,7 @@ func (m *Member) connect(ctx context.Context) error {
 	}
 	m.core = m.core.WithRedis(m.redisKeys.forClients).WithAdministrator(admin, api.ErrorOf)
 	m.core.LimitFeedReaders(m.memory.Total)
+	m.core.EnforceQuotas(m.quotas)
 	m.core.LimitBytes(m.limits)
 	m.core.SetPacer(m.admitter.Pacer())
 	m.handler.pauses = m.core.Pauses()

@@ -37,6 +37,11 @@ func (m *Member) features() []lifecycleHooks {
 		{run: func() { m.admitter.Run(m.ctx, m.coord.ProbeQueues) }},
 		{start: m.observeReleases, run: m.watchReleases},
 		{run: m.askAboutOldReceipts},
+		{
+			start: func(context.Context) error { m.quotas.Follow(); return nil },
+			run:   func() { m.quotas.Exchange(m.ctx) },
+		},
+		{run: m.measureQuotas},
 
 		{start: m.beginToServe}, // from here on the member serves, so the features below can send it requests
 
@@ -51,6 +56,8 @@ func (m *Member) features() []lifecycleHooks {
 		{run: m.watchGroups},
 		{run: m.sites.Run, stop: func() error { m.sites.Close(); return nil }},
 		{run: m.watchCollections},
+		{run: m.watchTypeSizes},
+		{run: func() { m.servers.DisconnectRemovedUsers(m.ctx) }},
 		{run: m.makeBackups},
 		{run: func() { m.elastic.Join(m.joining) }},
 		{run: func() { m.pods.Run(m.ctx) }},
@@ -99,6 +106,18 @@ func (m *Member) startMonitor(context.Context) error {
 func (m *Member) watchCollections() {
 	if !m.isGateway() {
 		m.large.Watch(m.ctx)
+	}
+}
+
+func (m *Member) watchTypeSizes() {
+	if !m.isGateway() {
+		m.data.WatchTypeSizes(m.ctx, m.config.Alarms.Patience)
+	}
+}
+
+func (m *Member) measureQuotas() {
+	if !m.isGateway() {
+		m.quotas.Measure(m.ctx, m.data.Engine())
 	}
 }
 

@@ -21,6 +21,7 @@ func (m *Member) follow() {
 	m.followMembers()
 	m.topics.Follow()
 	m.sites.Follow()
+	m.quotas.Follow()
 }
 
 // setClock passes a new estimate of the time to the vnodes, if there are any.

@@ -26,6 +26,7 @@ import (
 	"github.com/ringd/ringd/internal/member/observe"
 	"github.com/ringd/ringd/internal/member/pods"
 	"github.com/ringd/ringd/internal/member/ports"
+	"github.com/ringd/ringd/internal/member/quotas"
 	"github.com/ringd/ringd/internal/member/services"
 	"github.com/ringd/ringd/internal/member/topics"
 	"github.com/ringd/ringd/internal/monitor/metrics"
@@ -63,6 +64,7 @@ type Member struct {
 	elastic     *elastic.Membership
 	pods        *pods.Watcher
 	terminator  *pods.Terminator
+	quotas      *quotas.Tracker
 	core        *request.Core
 	servers     *ports.Servers
 	backups     *backups.Service

@@ -54,12 +54,14 @@ func (m *Member) read() *reading.Reading {
 	r.Sites = m.sites.Status()
 	r.Backups = m.backups.Status()
 	r.Pods = m.pods.Read()
+	r.Quotas = m.quotas.Read()
 	for _, traffic := range m.sites.Traffic() {
 		r.SiteTraffic = append(r.SiteTraffic, reading.SiteTraffic(traffic))
 	}
 	if !m.isGateway() {
 		r.Storage = m.data.Read()
 		r.Collections = m.large.Read()
+		r.TypeSizes = m.data.TypeSizes()
 	}
 	return r
 }

@@ -5,8 +5,10 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/liveness"
 	"github.com/ringd/ringd/internal/member/observe"
 	"github.com/ringd/ringd/internal/monitor/metrics"
@@ -72,6 +74,10 @@ type redisAdapter struct{ *Member }
 func (h redisAdapter) ID() ring.MemberID { return h.node.ID() }
 
 func (h redisAdapter) IsUp(id ring.MemberID) bool { return h.coord.Reaches(id) }
+
+func (h redisAdapter) CheckQuota(db int) error {
+	return h.quotas.Check(account.Range{Type: replica.RedisType, Bucket: account.Bucket(redisdb.Bucket(db))})
+}
 
 func (h redisAdapter) KeepsWaiting(now time.Time, w liveness.OwnerWait) bool {
 	return h.coord.KeepsWaiting(now, w)

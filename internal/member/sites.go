@@ -8,6 +8,7 @@ import (
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/member/cuts"
 	"github.com/ringd/ringd/internal/member/pods"
+	"github.com/ringd/ringd/internal/member/quotas"
 	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/internal/site"
 	"github.com/ringd/ringd/quorum"
@@ -32,6 +33,9 @@ func (m *Member) answerQuery(query []byte) ([]byte, error) {
 	}
 	if cuts.IsQuery(query) {
 		return m.newCuts().Answer(query)
+	}
+	if quotas.IsQuery(query) {
+		return m.quotas.Answer(query)
 	}
 	if site.IsQuery(query) {
 		return m.sites.Answer(query)

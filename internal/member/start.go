@@ -207,6 +207,7 @@ func (m *Member) openData(ctx context.Context, isRecorded bool) (err error) {
 		Dir: m.dir, Node: m.node, Proven: isRecorded, Clock: m.time.ForVnodes(), WireMax: m.config.WireMax,
 		Memory: m.memory, FilesMax: m.storeFiles, BlockingSyncs: m.config.BlockingSyncs, Yielder: m.yielder,
 		Notice: m.notice, CatchUp: m.catchUp, Touched: m.waits.Note, Metrics: m.metrics, Logger: m.config.Logger,
+		Applied: m.quotas.Observe,
 	})
 	if err == nil {
 		m.large = data.NewLargeCollections(m.data, m.config.Alarms.CollectionBytes, m.config.Alarms.Patience)

@@ -64,6 +64,7 @@ func (m *Monitor) Answer(encoded []byte) ([]byte, error) {
 		return answerWith(q, new(ringdv1.TopRequest), func(r *ringdv1.TopRequest) *ringdv1.TopResponse {
 			top := m.member.Hot.Top(clock.Now(), r.By, int(r.Limit))
 			top.LargeCollections = collectionsTo(now.Collections)
+			top.StoredTypes = storedTypesTo(now.TypeSizes)
 			return top
 		})
 	}

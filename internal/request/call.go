@@ -114,7 +114,7 @@ func (c *call) accept() error {
 }
 
 // checkAllowed checks that the caller is authorized and, for a write, that its client still
-// waits and the bucket type is writable. Requests in a batch use it instead of c.accept.
+// waits, the bucket type is writable, and no quota is used up. Requests in a batch use it instead of c.accept.
 func (c *call) checkAllowed() error {
 	on := c.op.rangeOf(c.request)
 	if err := c.authorize(on); err != nil {
@@ -124,7 +124,10 @@ func (c *call) checkAllowed() error {
 	if err := c.checkNotAbandoned(); err != nil {
 		return err
 	}
-	return c.checkWritable()
+	if err := c.checkWritable(); err != nil {
+		return err
+	}
+	return c.checkQuotas()
 }
 
 // authorize checks the caller's login, grants and rate limit for administrative actions.

@@ -66,6 +66,7 @@ type sharedState struct {
 	idempotency *idempotency.Service
 	hold        hold.Gate
 	pauses      pause.Detector
+	quotas      Quotas        // nil without EnforceQuotas
 	inParts     chan struct{} // semaphore with an element for each running GetInParts
 	// inPartsWaiting counts the GetInParts requests that wait for the semaphore inParts.
 	inPartsWaiting atomic.Int32

@@ -124,7 +124,7 @@ func RedisFailure(err error) resp.Reply {
 	switch {
 	case d.MaybeApplied:
 		return resp.Error("UNKNOWN the command may have been applied: " + d.Message)
-	case replica.ReasonOf(err) == replica.ReasonDiskFull:
+	case replica.ReasonOf(err) == replica.ReasonDiskFull, replica.ReasonOf(err) == replica.ReasonQuota:
 		return resp.Error("OOM " + d.Message)
 	case d.Code == CodeDenied:
 		return resp.Error("NOPERM " + d.Message)

@@ -35,6 +35,7 @@ func offerOf(clusterState *state.State, name string, callers state.Direction) *r
 		FirstSharingId: firstSharing(clusterState, name).ID,
 	}
 	if t, ok := clusterState.BucketType(name); ok {
+		t.Quotas = ""                         // each site has its own
 		offer.Definition, _ = json.Marshal(t) // the same encoding as in the cluster state
 		offer.KeepsN = t.N < clusterState.Ring.Replicas()
 		if !t.Linearizable { // Origins reveals a restored site that may reuse dots; strict keys have no dots to reuse

@@ -41,6 +41,7 @@ var scenarios = []scenario{
 	{"troubled_site", troubledSite, []string{"site_behind", "site_differs", "site_unreachable"}},
 	{"blind_writes", blindWrites, []string{"siblings_growing"}},
 	{"growing_collection", growingCollection, []string{"collection_large"}},
+	{"filling_quota", fillingQuota, []string{"quota_low"}},
 	{"wrong_clock", wrongClock, []string{"clock_skew"}},
 	{"wrong_gossip_key", wrongGossipKey, []string{"gossip_broken"}},
 	{"unread_answers", unreadAnswers, []string{"memory_high"}},

@@ -63,6 +63,19 @@ class Operations(Case):
             self.db.declare_type("declared", last_write_wins=True, ordered=True, ttl=60)
         self.assertRaises(ringd.Conflict, self.db.declare_type, "declared", ordered=True, ttl=61)
 
+    def test_quota_refusal_is_not_retried(self) -> None:
+        self.db.declare_type("limited", last_write_wins=True, bytes_max=1)
+        bucket = self.bucket("limited")
+
+        def put() -> None:
+            self.network.plan("PUT")
+            bucket.put("k", 1)
+
+        with self.assertRaises(ringd.InvalidRequest) as raised:
+            until(put)
+        self.assertEqual((raised.exception.field, len(self.network.seen("PUT"))), ("quota", 1))
+        self.assertRaises(ringd.MaybeApplied, until, lambda: bucket.put("k", 1, idempotency_key="used before") and None)
+
     def test_metadata_even_if_too_long_for_a_header(self) -> None:
         for metadata in {"a b": "ü&=+", "empty": ""}, {"long": "ü" * 1000}:
             self.bucket().put("k", 1, metadata=metadata)

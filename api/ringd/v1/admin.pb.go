@@ -1031,7 +1031,13 @@ type BucketType struct {
 	ReadOnly bool `protobuf:"varint,24,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
 	// ordered makes each member keep an index of the type's keys, so that a range costs one seek there instead of one in each
 	// partition (see Ranges). It can be switched on and off. Answers have the field only if it is on.
-	Ordered       *bool `protobuf:"varint,25,opt,name=ordered,proto3,oneof" json:"ordered,omitempty"`
+	Ordered *bool `protobuf:"varint,25,opt,name=ordered,proto3,oneof" json:"ordered,omitempty"`
+	// bytes_max is the type's storage quota; 0 is none. It counts one copy of the keys, values and metadata. Once it is used
+	// up, writes are refused with INVALID_ARGUMENT and the field "quota". Answers have the field only if there is a quota.
+	BytesMax *uint64 `protobuf:"varint,26,opt,name=bytes_max,json=bytesMax,proto3,oneof" json:"bytes_max,omitempty"`
+	// bucket_quotas are further quotas, for some of the type's buckets. An update changes only those that it lists. Answers
+	// omit those of buckets that the caller may not read.
+	BucketQuotas  []*BucketQuota `protobuf:"bytes,27,rep,name=bucket_quotas,json=bucketQuotas,proto3" json:"bucket_quotas,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1241,6 +1247,82 @@ func (x *BucketType) GetOrdered() bool {
 	return false
 }
 
+func (x *BucketType) GetBytesMax() uint64 {
+	if x != nil && x.BytesMax != nil {
+		return *x.BytesMax
+	}
+	return 0
+}
+
+func (x *BucketType) GetBucketQuotas() []*BucketQuota {
+	if x != nil {
+		return x.BucketQuotas
+	}
+	return nil
+}
+
+type BucketQuota struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Bucket []byte                 `protobuf:"bytes,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	// prefix makes all buckets whose names begin with bucket share the quota.
+	Prefix bool `protobuf:"varint,2,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	// bytes_max is like that of a bucket type. 0 removes the quota.
+	BytesMax      uint64 `protobuf:"varint,3,opt,name=bytes_max,json=bytesMax,proto3" json:"bytes_max,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BucketQuota) Reset() {
+	*x = BucketQuota{}
+	mi := &file_ringd_v1_admin_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BucketQuota) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BucketQuota) ProtoMessage() {}
+
+func (x *BucketQuota) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_admin_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BucketQuota.ProtoReflect.Descriptor instead.
+func (*BucketQuota) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *BucketQuota) GetBucket() []byte {
+	if x != nil {
+		return x.Bucket
+	}
+	return nil
+}
+
+func (x *BucketQuota) GetPrefix() bool {
+	if x != nil {
+		return x.Prefix
+	}
+	return false
+}
+
+func (x *BucketQuota) GetBytesMax() uint64 {
+	if x != nil {
+		return x.BytesMax
+	}
+	return 0
+}
+
 type CreateBucketTypeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Fields of bucket_type that are not set get their defaults. The default of n is the number of replicas of the cluster.
@@ -1254,7 +1336,7 @@ type CreateBucketTypeRequest struct {
 
 func (x *CreateBucketTypeRequest) Reset() {
 	*x = CreateBucketTypeRequest{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[11]
+	mi := &file_ringd_v1_admin_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1266,7 +1348,7 @@ func (x *CreateBucketTypeRequest) String() string {
 func (*CreateBucketTypeRequest) ProtoMessage() {}
 
 func (x *CreateBucketTypeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[11]
+	mi := &file_ringd_v1_admin_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1279,7 +1361,7 @@ func (x *CreateBucketTypeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBucketTypeRequest.ProtoReflect.Descriptor instead.
 func (*CreateBucketTypeRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{11}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CreateBucketTypeRequest) GetBucketType() *BucketType {
@@ -1305,7 +1387,7 @@ type CreateBucketTypeResponse struct {
 
 func (x *CreateBucketTypeResponse) Reset() {
 	*x = CreateBucketTypeResponse{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[12]
+	mi := &file_ringd_v1_admin_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1317,7 +1399,7 @@ func (x *CreateBucketTypeResponse) String() string {
 func (*CreateBucketTypeResponse) ProtoMessage() {}
 
 func (x *CreateBucketTypeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[12]
+	mi := &file_ringd_v1_admin_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1330,7 +1412,7 @@ func (x *CreateBucketTypeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBucketTypeResponse.ProtoReflect.Descriptor instead.
 func (*CreateBucketTypeResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{12}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *CreateBucketTypeResponse) GetBucketType() *BucketType {
@@ -1348,7 +1430,7 @@ type ListBucketTypesRequest struct {
 
 func (x *ListBucketTypesRequest) Reset() {
 	*x = ListBucketTypesRequest{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[13]
+	mi := &file_ringd_v1_admin_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1360,7 +1442,7 @@ func (x *ListBucketTypesRequest) String() string {
 func (*ListBucketTypesRequest) ProtoMessage() {}
 
 func (x *ListBucketTypesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[13]
+	mi := &file_ringd_v1_admin_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1373,7 +1455,7 @@ func (x *ListBucketTypesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBucketTypesRequest.ProtoReflect.Descriptor instead.
 func (*ListBucketTypesRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{13}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{14}
 }
 
 type ListBucketTypesResponse struct {
@@ -1385,7 +1467,7 @@ type ListBucketTypesResponse struct {
 
 func (x *ListBucketTypesResponse) Reset() {
 	*x = ListBucketTypesResponse{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[14]
+	mi := &file_ringd_v1_admin_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1397,7 +1479,7 @@ func (x *ListBucketTypesResponse) String() string {
 func (*ListBucketTypesResponse) ProtoMessage() {}
 
 func (x *ListBucketTypesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[14]
+	mi := &file_ringd_v1_admin_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1410,7 +1492,7 @@ func (x *ListBucketTypesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBucketTypesResponse.ProtoReflect.Descriptor instead.
 func (*ListBucketTypesResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{14}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListBucketTypesResponse) GetBucketTypes() []*BucketType {
@@ -1429,7 +1511,7 @@ type DescribeBucketTypeRequest struct {
 
 func (x *DescribeBucketTypeRequest) Reset() {
 	*x = DescribeBucketTypeRequest{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[15]
+	mi := &file_ringd_v1_admin_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1441,7 +1523,7 @@ func (x *DescribeBucketTypeRequest) String() string {
 func (*DescribeBucketTypeRequest) ProtoMessage() {}
 
 func (x *DescribeBucketTypeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[15]
+	mi := &file_ringd_v1_admin_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1454,7 +1536,7 @@ func (x *DescribeBucketTypeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeBucketTypeRequest.ProtoReflect.Descriptor instead.
 func (*DescribeBucketTypeRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{15}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *DescribeBucketTypeRequest) GetName() string {
@@ -1473,7 +1555,7 @@ type DescribeBucketTypeResponse struct {
 
 func (x *DescribeBucketTypeResponse) Reset() {
 	*x = DescribeBucketTypeResponse{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[16]
+	mi := &file_ringd_v1_admin_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1485,7 +1567,7 @@ func (x *DescribeBucketTypeResponse) String() string {
 func (*DescribeBucketTypeResponse) ProtoMessage() {}
 
 func (x *DescribeBucketTypeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[16]
+	mi := &file_ringd_v1_admin_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1498,7 +1580,7 @@ func (x *DescribeBucketTypeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeBucketTypeResponse.ProtoReflect.Descriptor instead.
 func (*DescribeBucketTypeResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{16}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *DescribeBucketTypeResponse) GetBucketType() *BucketType {
@@ -1523,7 +1605,7 @@ type UpdateBucketTypeRequest struct {
 
 func (x *UpdateBucketTypeRequest) Reset() {
 	*x = UpdateBucketTypeRequest{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[17]
+	mi := &file_ringd_v1_admin_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1535,7 +1617,7 @@ func (x *UpdateBucketTypeRequest) String() string {
 func (*UpdateBucketTypeRequest) ProtoMessage() {}
 
 func (x *UpdateBucketTypeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[17]
+	mi := &file_ringd_v1_admin_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1548,7 +1630,7 @@ func (x *UpdateBucketTypeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateBucketTypeRequest.ProtoReflect.Descriptor instead.
 func (*UpdateBucketTypeRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{17}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *UpdateBucketTypeRequest) GetBucketType() *BucketType {
@@ -1581,7 +1663,7 @@ type UpdateBucketTypeResponse struct {
 
 func (x *UpdateBucketTypeResponse) Reset() {
 	*x = UpdateBucketTypeResponse{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[18]
+	mi := &file_ringd_v1_admin_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1593,7 +1675,7 @@ func (x *UpdateBucketTypeResponse) String() string {
 func (*UpdateBucketTypeResponse) ProtoMessage() {}
 
 func (x *UpdateBucketTypeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[18]
+	mi := &file_ringd_v1_admin_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1606,7 +1688,7 @@ func (x *UpdateBucketTypeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateBucketTypeResponse.ProtoReflect.Descriptor instead.
 func (*UpdateBucketTypeResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{18}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *UpdateBucketTypeResponse) GetBucketType() *BucketType {
@@ -1625,7 +1707,7 @@ type InspectRequest struct {
 
 func (x *InspectRequest) Reset() {
 	*x = InspectRequest{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[19]
+	mi := &file_ringd_v1_admin_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1637,7 +1719,7 @@ func (x *InspectRequest) String() string {
 func (*InspectRequest) ProtoMessage() {}
 
 func (x *InspectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[19]
+	mi := &file_ringd_v1_admin_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1650,7 +1732,7 @@ func (x *InspectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InspectRequest.ProtoReflect.Descriptor instead.
 func (*InspectRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{19}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *InspectRequest) GetKey() *Key {
@@ -1670,7 +1752,7 @@ type InspectResponse struct {
 
 func (x *InspectResponse) Reset() {
 	*x = InspectResponse{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[20]
+	mi := &file_ringd_v1_admin_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1682,7 +1764,7 @@ func (x *InspectResponse) String() string {
 func (*InspectResponse) ProtoMessage() {}
 
 func (x *InspectResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[20]
+	mi := &file_ringd_v1_admin_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1695,7 +1777,7 @@ func (x *InspectResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InspectResponse.ProtoReflect.Descriptor instead.
 func (*InspectResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{20}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *InspectResponse) GetPartition() uint32 {
@@ -1722,7 +1804,7 @@ type RecoverRequest struct {
 
 func (x *RecoverRequest) Reset() {
 	*x = RecoverRequest{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[21]
+	mi := &file_ringd_v1_admin_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1734,7 +1816,7 @@ func (x *RecoverRequest) String() string {
 func (*RecoverRequest) ProtoMessage() {}
 
 func (x *RecoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[21]
+	mi := &file_ringd_v1_admin_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1747,7 +1829,7 @@ func (x *RecoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverRequest.ProtoReflect.Descriptor instead.
 func (*RecoverRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{21}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RecoverRequest) GetAcceptDataLoss() bool {
@@ -1773,7 +1855,7 @@ type RecoverResponse struct {
 
 func (x *RecoverResponse) Reset() {
 	*x = RecoverResponse{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[22]
+	mi := &file_ringd_v1_admin_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1785,7 +1867,7 @@ func (x *RecoverResponse) String() string {
 func (*RecoverResponse) ProtoMessage() {}
 
 func (x *RecoverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[22]
+	mi := &file_ringd_v1_admin_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1798,7 +1880,7 @@ func (x *RecoverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverResponse.ProtoReflect.Descriptor instead.
 func (*RecoverResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{22}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RecoverResponse) GetEpoch() *Epoch {
@@ -1844,7 +1926,7 @@ type SalvageRequest struct {
 
 func (x *SalvageRequest) Reset() {
 	*x = SalvageRequest{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[23]
+	mi := &file_ringd_v1_admin_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1856,7 +1938,7 @@ func (x *SalvageRequest) String() string {
 func (*SalvageRequest) ProtoMessage() {}
 
 func (x *SalvageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[23]
+	mi := &file_ringd_v1_admin_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1869,7 +1951,7 @@ func (x *SalvageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SalvageRequest.ProtoReflect.Descriptor instead.
 func (*SalvageRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{23}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SalvageRequest) GetDirectory() string {
@@ -1923,7 +2005,7 @@ type SalvageProgress struct {
 
 func (x *SalvageProgress) Reset() {
 	*x = SalvageProgress{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[24]
+	mi := &file_ringd_v1_admin_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1935,7 +2017,7 @@ func (x *SalvageProgress) String() string {
 func (*SalvageProgress) ProtoMessage() {}
 
 func (x *SalvageProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[24]
+	mi := &file_ringd_v1_admin_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1948,7 +2030,7 @@ func (x *SalvageProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SalvageProgress.ProtoReflect.Descriptor instead.
 func (*SalvageProgress) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{24}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SalvageProgress) GetMember() string {
@@ -2074,7 +2156,7 @@ type IO_Way struct {
 
 func (x *IO_Way) Reset() {
 	*x = IO_Way{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[25]
+	mi := &file_ringd_v1_admin_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2086,7 +2168,7 @@ func (x *IO_Way) String() string {
 func (*IO_Way) ProtoMessage() {}
 
 func (x *IO_Way) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[25]
+	mi := &file_ringd_v1_admin_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2129,7 +2211,7 @@ type RingResponse_Partition struct {
 
 func (x *RingResponse_Partition) Reset() {
 	*x = RingResponse_Partition{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[26]
+	mi := &file_ringd_v1_admin_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2141,7 +2223,7 @@ func (x *RingResponse_Partition) String() string {
 func (*RingResponse_Partition) ProtoMessage() {}
 
 func (x *RingResponse_Partition) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[26]
+	mi := &file_ringd_v1_admin_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2188,7 +2270,7 @@ type InspectResponse_Dot struct {
 
 func (x *InspectResponse_Dot) Reset() {
 	*x = InspectResponse_Dot{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[29]
+	mi := &file_ringd_v1_admin_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2200,7 +2282,7 @@ func (x *InspectResponse_Dot) String() string {
 func (*InspectResponse_Dot) ProtoMessage() {}
 
 func (x *InspectResponse_Dot) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[29]
+	mi := &file_ringd_v1_admin_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2213,7 +2295,7 @@ func (x *InspectResponse_Dot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InspectResponse_Dot.ProtoReflect.Descriptor instead.
 func (*InspectResponse_Dot) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{20, 0}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{21, 0}
 }
 
 func (x *InspectResponse_Dot) GetActor() uint64 {
@@ -2248,7 +2330,7 @@ type InspectResponse_Copy struct {
 
 func (x *InspectResponse_Copy) Reset() {
 	*x = InspectResponse_Copy{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[30]
+	mi := &file_ringd_v1_admin_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2260,7 +2342,7 @@ func (x *InspectResponse_Copy) String() string {
 func (*InspectResponse_Copy) ProtoMessage() {}
 
 func (x *InspectResponse_Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[30]
+	mi := &file_ringd_v1_admin_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2273,7 +2355,7 @@ func (x *InspectResponse_Copy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InspectResponse_Copy.ProtoReflect.Descriptor instead.
 func (*InspectResponse_Copy) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{20, 1}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{21, 1}
 }
 
 func (x *InspectResponse_Copy) GetMember() *Member {
@@ -2345,7 +2427,7 @@ type InspectResponse_Copy_Sibling struct {
 
 func (x *InspectResponse_Copy_Sibling) Reset() {
 	*x = InspectResponse_Copy_Sibling{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[31]
+	mi := &file_ringd_v1_admin_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2357,7 +2439,7 @@ func (x *InspectResponse_Copy_Sibling) String() string {
 func (*InspectResponse_Copy_Sibling) ProtoMessage() {}
 
 func (x *InspectResponse_Copy_Sibling) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[31]
+	mi := &file_ringd_v1_admin_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2370,7 +2452,7 @@ func (x *InspectResponse_Copy_Sibling) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InspectResponse_Copy_Sibling.ProtoReflect.Descriptor instead.
 func (*InspectResponse_Copy_Sibling) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{20, 1, 0}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{21, 1, 0}
 }
 
 func (x *InspectResponse_Copy_Sibling) GetDot() *InspectResponse_Dot {
@@ -2551,7 +2633,7 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"\x10\n" +
 	"\x0eMembersRequest\"=\n" +
 	"\x0fMembersResponse\x12*\n" +
-	"\amembers\x18\x01 \x03(\v2\x10.ringd.v1.MemberR\amembers\"\xdc\a\n" +
+	"\amembers\x18\x01 \x03(\v2\x10.ringd.v1.MemberR\amembers\"\xc8\b\n" +
 	"\n" +
 	"BucketType\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\f\n" +
@@ -2582,14 +2664,22 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\x06shared\x18\x16 \x01(\bR\x06shared\x12%\n" +
 	"\x0ehome_elsewhere\x18\x17 \x01(\bR\rhomeElsewhere\x12\x1b\n" +
 	"\tread_only\x18\x18 \x01(\bR\breadOnly\x12\x1d\n" +
-	"\aordered\x18\x19 \x01(\bH\x05R\aordered\x88\x01\x01B\t\n" +
+	"\aordered\x18\x19 \x01(\bH\x05R\aordered\x88\x01\x01\x12 \n" +
+	"\tbytes_max\x18\x1a \x01(\x04H\x06R\bbytesMax\x88\x01\x01\x12:\n" +
+	"\rbucket_quotas\x18\x1b \x03(\v2\x15.ringd.v1.BucketQuotaR\fbucketQuotasB\t\n" +
 	"\a_sloppyB\x12\n" +
 	"\x10_repair_blockingB\x12\n" +
 	"\x10_last_write_winsB\x0f\n" +
 	"\r_disable_winsB\x0f\n" +
 	"\r_request_rateB\n" +
 	"\n" +
-	"\b_ordered\"l\n" +
+	"\b_orderedB\f\n" +
+	"\n" +
+	"_bytes_max\"Z\n" +
+	"\vBucketQuota\x12\x16\n" +
+	"\x06bucket\x18\x01 \x01(\fR\x06bucket\x12\x16\n" +
+	"\x06prefix\x18\x02 \x01(\bR\x06prefix\x12\x1b\n" +
+	"\tbytes_max\x18\x03 \x01(\x04R\bbytesMax\"l\n" +
 	"\x17CreateBucketTypeRequest\x125\n" +
 	"\vbucket_type\x18\x01 \x01(\v2\x14.ringd.v1.BucketTypeR\n" +
 	"bucketType\x12\x1a\n" +
@@ -2728,7 +2818,7 @@ func file_ringd_v1_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_ringd_v1_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_ringd_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
+var file_ringd_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
 var file_ringd_v1_admin_proto_goTypes = []any{
 	(Member_Liveness)(0),                 // 0: ringd.v1.Member.Liveness
 	(*Member)(nil),                       // 1: ringd.v1.Member
@@ -2742,156 +2832,158 @@ var file_ringd_v1_admin_proto_goTypes = []any{
 	(*MembersRequest)(nil),               // 9: ringd.v1.MembersRequest
 	(*MembersResponse)(nil),              // 10: ringd.v1.MembersResponse
 	(*BucketType)(nil),                   // 11: ringd.v1.BucketType
-	(*CreateBucketTypeRequest)(nil),      // 12: ringd.v1.CreateBucketTypeRequest
-	(*CreateBucketTypeResponse)(nil),     // 13: ringd.v1.CreateBucketTypeResponse
-	(*ListBucketTypesRequest)(nil),       // 14: ringd.v1.ListBucketTypesRequest
-	(*ListBucketTypesResponse)(nil),      // 15: ringd.v1.ListBucketTypesResponse
-	(*DescribeBucketTypeRequest)(nil),    // 16: ringd.v1.DescribeBucketTypeRequest
-	(*DescribeBucketTypeResponse)(nil),   // 17: ringd.v1.DescribeBucketTypeResponse
-	(*UpdateBucketTypeRequest)(nil),      // 18: ringd.v1.UpdateBucketTypeRequest
-	(*UpdateBucketTypeResponse)(nil),     // 19: ringd.v1.UpdateBucketTypeResponse
-	(*InspectRequest)(nil),               // 20: ringd.v1.InspectRequest
-	(*InspectResponse)(nil),              // 21: ringd.v1.InspectResponse
-	(*RecoverRequest)(nil),               // 22: ringd.v1.RecoverRequest
-	(*RecoverResponse)(nil),              // 23: ringd.v1.RecoverResponse
-	(*SalvageRequest)(nil),               // 24: ringd.v1.SalvageRequest
-	(*SalvageProgress)(nil),              // 25: ringd.v1.SalvageProgress
-	(*IO_Way)(nil),                       // 26: ringd.v1.IO.Way
-	(*RingResponse_Partition)(nil),       // 27: ringd.v1.RingResponse.Partition
-	nil,                                  // 28: ringd.v1.RingResponse.SeparatorsEntry
-	nil,                                  // 29: ringd.v1.RingResponse.TypeSeedsEntry
-	(*InspectResponse_Dot)(nil),          // 30: ringd.v1.InspectResponse.Dot
-	(*InspectResponse_Copy)(nil),         // 31: ringd.v1.InspectResponse.Copy
-	(*InspectResponse_Copy_Sibling)(nil), // 32: ringd.v1.InspectResponse.Copy.Sibling
-	nil,                                  // 33: ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
-	(*Epoch)(nil),                        // 34: ringd.v1.Epoch
-	(*Moves)(nil),                        // 35: ringd.v1.Moves
-	(*MemberChange)(nil),                 // 36: ringd.v1.MemberChange
-	(*Key)(nil),                          // 37: ringd.v1.Key
-	(*Count)(nil),                        // 38: ringd.v1.Count
-	(*durationpb.Duration)(nil),          // 39: google.protobuf.Duration
-	(DataKind)(0),                        // 40: ringd.v1.DataKind
-	(*StageChangeRequest)(nil),           // 41: ringd.v1.StageChangeRequest
-	(*AbortRequest)(nil),                 // 42: ringd.v1.AbortRequest
-	(*PlanRequest)(nil),                  // 43: ringd.v1.PlanRequest
-	(*CommitRequest)(nil),                // 44: ringd.v1.CommitRequest
-	(*CancelRequest)(nil),                // 45: ringd.v1.CancelRequest
-	(*RemoveMemberRequest)(nil),          // 46: ringd.v1.RemoveMemberRequest
-	(*GetSettingsRequest)(nil),           // 47: ringd.v1.GetSettingsRequest
-	(*UpdateSettingsRequest)(nil),        // 48: ringd.v1.UpdateSettingsRequest
-	(*RepairRequest)(nil),                // 49: ringd.v1.RepairRequest
-	(*TransfersRequest)(nil),             // 50: ringd.v1.TransfersRequest
-	(*VerifyRequest)(nil),                // 51: ringd.v1.VerifyRequest
-	(*CheckTreesRequest)(nil),            // 52: ringd.v1.CheckTreesRequest
-	(*RepairIncompleteRequest)(nil),      // 53: ringd.v1.RepairIncompleteRequest
-	(*StageChangeResponse)(nil),          // 54: ringd.v1.StageChangeResponse
-	(*AbortResponse)(nil),                // 55: ringd.v1.AbortResponse
-	(*PlanResponse)(nil),                 // 56: ringd.v1.PlanResponse
-	(*CommitResponse)(nil),               // 57: ringd.v1.CommitResponse
-	(*CancelResponse)(nil),               // 58: ringd.v1.CancelResponse
-	(*RemoveMemberResponse)(nil),         // 59: ringd.v1.RemoveMemberResponse
-	(*GetSettingsResponse)(nil),          // 60: ringd.v1.GetSettingsResponse
-	(*UpdateSettingsResponse)(nil),       // 61: ringd.v1.UpdateSettingsResponse
-	(*RepairProgress)(nil),               // 62: ringd.v1.RepairProgress
-	(*TransfersResponse)(nil),            // 63: ringd.v1.TransfersResponse
-	(*VerifyProgress)(nil),               // 64: ringd.v1.VerifyProgress
-	(*CheckTreesProgress)(nil),           // 65: ringd.v1.CheckTreesProgress
-	(*RepairIncompleteProgress)(nil),     // 66: ringd.v1.RepairIncompleteProgress
+	(*BucketQuota)(nil),                  // 12: ringd.v1.BucketQuota
+	(*CreateBucketTypeRequest)(nil),      // 13: ringd.v1.CreateBucketTypeRequest
+	(*CreateBucketTypeResponse)(nil),     // 14: ringd.v1.CreateBucketTypeResponse
+	(*ListBucketTypesRequest)(nil),       // 15: ringd.v1.ListBucketTypesRequest
+	(*ListBucketTypesResponse)(nil),      // 16: ringd.v1.ListBucketTypesResponse
+	(*DescribeBucketTypeRequest)(nil),    // 17: ringd.v1.DescribeBucketTypeRequest
+	(*DescribeBucketTypeResponse)(nil),   // 18: ringd.v1.DescribeBucketTypeResponse
+	(*UpdateBucketTypeRequest)(nil),      // 19: ringd.v1.UpdateBucketTypeRequest
+	(*UpdateBucketTypeResponse)(nil),     // 20: ringd.v1.UpdateBucketTypeResponse
+	(*InspectRequest)(nil),               // 21: ringd.v1.InspectRequest
+	(*InspectResponse)(nil),              // 22: ringd.v1.InspectResponse
+	(*RecoverRequest)(nil),               // 23: ringd.v1.RecoverRequest
+	(*RecoverResponse)(nil),              // 24: ringd.v1.RecoverResponse
+	(*SalvageRequest)(nil),               // 25: ringd.v1.SalvageRequest
+	(*SalvageProgress)(nil),              // 26: ringd.v1.SalvageProgress
+	(*IO_Way)(nil),                       // 27: ringd.v1.IO.Way
+	(*RingResponse_Partition)(nil),       // 28: ringd.v1.RingResponse.Partition
+	nil,                                  // 29: ringd.v1.RingResponse.SeparatorsEntry
+	nil,                                  // 30: ringd.v1.RingResponse.TypeSeedsEntry
+	(*InspectResponse_Dot)(nil),          // 31: ringd.v1.InspectResponse.Dot
+	(*InspectResponse_Copy)(nil),         // 32: ringd.v1.InspectResponse.Copy
+	(*InspectResponse_Copy_Sibling)(nil), // 33: ringd.v1.InspectResponse.Copy.Sibling
+	nil,                                  // 34: ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
+	(*Epoch)(nil),                        // 35: ringd.v1.Epoch
+	(*Moves)(nil),                        // 36: ringd.v1.Moves
+	(*MemberChange)(nil),                 // 37: ringd.v1.MemberChange
+	(*Key)(nil),                          // 38: ringd.v1.Key
+	(*Count)(nil),                        // 39: ringd.v1.Count
+	(*durationpb.Duration)(nil),          // 40: google.protobuf.Duration
+	(DataKind)(0),                        // 41: ringd.v1.DataKind
+	(*StageChangeRequest)(nil),           // 42: ringd.v1.StageChangeRequest
+	(*AbortRequest)(nil),                 // 43: ringd.v1.AbortRequest
+	(*PlanRequest)(nil),                  // 44: ringd.v1.PlanRequest
+	(*CommitRequest)(nil),                // 45: ringd.v1.CommitRequest
+	(*CancelRequest)(nil),                // 46: ringd.v1.CancelRequest
+	(*RemoveMemberRequest)(nil),          // 47: ringd.v1.RemoveMemberRequest
+	(*GetSettingsRequest)(nil),           // 48: ringd.v1.GetSettingsRequest
+	(*UpdateSettingsRequest)(nil),        // 49: ringd.v1.UpdateSettingsRequest
+	(*RepairRequest)(nil),                // 50: ringd.v1.RepairRequest
+	(*TransfersRequest)(nil),             // 51: ringd.v1.TransfersRequest
+	(*VerifyRequest)(nil),                // 52: ringd.v1.VerifyRequest
+	(*CheckTreesRequest)(nil),            // 53: ringd.v1.CheckTreesRequest
+	(*RepairIncompleteRequest)(nil),      // 54: ringd.v1.RepairIncompleteRequest
+	(*StageChangeResponse)(nil),          // 55: ringd.v1.StageChangeResponse
+	(*AbortResponse)(nil),                // 56: ringd.v1.AbortResponse
+	(*PlanResponse)(nil),                 // 57: ringd.v1.PlanResponse
+	(*CommitResponse)(nil),               // 58: ringd.v1.CommitResponse
+	(*CancelResponse)(nil),               // 59: ringd.v1.CancelResponse
+	(*RemoveMemberResponse)(nil),         // 60: ringd.v1.RemoveMemberResponse
+	(*GetSettingsResponse)(nil),          // 61: ringd.v1.GetSettingsResponse
+	(*UpdateSettingsResponse)(nil),       // 62: ringd.v1.UpdateSettingsResponse
+	(*RepairProgress)(nil),               // 63: ringd.v1.RepairProgress
+	(*TransfersResponse)(nil),            // 64: ringd.v1.TransfersResponse
+	(*VerifyProgress)(nil),               // 65: ringd.v1.VerifyProgress
+	(*CheckTreesProgress)(nil),           // 66: ringd.v1.CheckTreesProgress
+	(*RepairIncompleteProgress)(nil),     // 67: ringd.v1.RepairIncompleteProgress
 }
 var file_ringd_v1_admin_proto_depIdxs = []int32{
 	0,  // 0: ringd.v1.Member.liveness:type_name -> ringd.v1.Member.Liveness
 	4,  // 1: ringd.v1.Member.disk:type_name -> ringd.v1.Disk
 	3,  // 2: ringd.v1.Member.memory:type_name -> ringd.v1.Memory
 	2,  // 3: ringd.v1.Member.io:type_name -> ringd.v1.IO
-	26, // 4: ringd.v1.IO.syncs:type_name -> ringd.v1.IO.Way
-	26, // 5: ringd.v1.IO.sockets:type_name -> ringd.v1.IO.Way
-	26, // 6: ringd.v1.IO.transport:type_name -> ringd.v1.IO.Way
+	27, // 4: ringd.v1.IO.syncs:type_name -> ringd.v1.IO.Way
+	27, // 5: ringd.v1.IO.sockets:type_name -> ringd.v1.IO.Way
+	27, // 6: ringd.v1.IO.transport:type_name -> ringd.v1.IO.Way
 	1,  // 7: ringd.v1.StatusResponse.self:type_name -> ringd.v1.Member
-	34, // 8: ringd.v1.StatusResponse.epoch:type_name -> ringd.v1.Epoch
+	35, // 8: ringd.v1.StatusResponse.epoch:type_name -> ringd.v1.Epoch
 	1,  // 9: ringd.v1.StatusResponse.members:type_name -> ringd.v1.Member
-	35, // 10: ringd.v1.StatusResponse.moves:type_name -> ringd.v1.Moves
-	36, // 11: ringd.v1.StatusResponse.staged:type_name -> ringd.v1.MemberChange
-	37, // 12: ringd.v1.RingRequest.key:type_name -> ringd.v1.Key
-	34, // 13: ringd.v1.RingResponse.epoch:type_name -> ringd.v1.Epoch
+	36, // 10: ringd.v1.StatusResponse.moves:type_name -> ringd.v1.Moves
+	37, // 11: ringd.v1.StatusResponse.staged:type_name -> ringd.v1.MemberChange
+	38, // 12: ringd.v1.RingRequest.key:type_name -> ringd.v1.Key
+	35, // 13: ringd.v1.RingResponse.epoch:type_name -> ringd.v1.Epoch
 	1,  // 14: ringd.v1.RingResponse.members:type_name -> ringd.v1.Member
-	27, // 15: ringd.v1.RingResponse.rows:type_name -> ringd.v1.RingResponse.Partition
-	28, // 16: ringd.v1.RingResponse.separators:type_name -> ringd.v1.RingResponse.SeparatorsEntry
-	29, // 17: ringd.v1.RingResponse.type_seeds:type_name -> ringd.v1.RingResponse.TypeSeedsEntry
+	28, // 15: ringd.v1.RingResponse.rows:type_name -> ringd.v1.RingResponse.Partition
+	29, // 16: ringd.v1.RingResponse.separators:type_name -> ringd.v1.RingResponse.SeparatorsEntry
+	30, // 17: ringd.v1.RingResponse.type_seeds:type_name -> ringd.v1.RingResponse.TypeSeedsEntry
 	1,  // 18: ringd.v1.MembersResponse.members:type_name -> ringd.v1.Member
-	38, // 19: ringd.v1.BucketType.r:type_name -> ringd.v1.Count
-	38, // 20: ringd.v1.BucketType.w:type_name -> ringd.v1.Count
-	38, // 21: ringd.v1.BucketType.pr:type_name -> ringd.v1.Count
-	38, // 22: ringd.v1.BucketType.pw:type_name -> ringd.v1.Count
-	38, // 23: ringd.v1.BucketType.dw:type_name -> ringd.v1.Count
-	39, // 24: ringd.v1.BucketType.timeout:type_name -> google.protobuf.Duration
-	39, // 25: ringd.v1.BucketType.default_ttl:type_name -> google.protobuf.Duration
-	40, // 26: ringd.v1.BucketType.data:type_name -> ringd.v1.DataKind
-	39, // 27: ringd.v1.BucketType.feed_retention:type_name -> google.protobuf.Duration
-	11, // 28: ringd.v1.CreateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
-	11, // 29: ringd.v1.CreateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
-	11, // 30: ringd.v1.ListBucketTypesResponse.bucket_types:type_name -> ringd.v1.BucketType
-	11, // 31: ringd.v1.DescribeBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
-	11, // 32: ringd.v1.UpdateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
-	11, // 33: ringd.v1.UpdateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
-	37, // 34: ringd.v1.InspectRequest.key:type_name -> ringd.v1.Key
-	31, // 35: ringd.v1.InspectResponse.copies:type_name -> ringd.v1.InspectResponse.Copy
-	34, // 36: ringd.v1.RecoverResponse.epoch:type_name -> ringd.v1.Epoch
-	1,  // 37: ringd.v1.InspectResponse.Copy.member:type_name -> ringd.v1.Member
-	30, // 38: ringd.v1.InspectResponse.Copy.context:type_name -> ringd.v1.InspectResponse.Dot
-	32, // 39: ringd.v1.InspectResponse.Copy.siblings:type_name -> ringd.v1.InspectResponse.Copy.Sibling
-	30, // 40: ringd.v1.InspectResponse.Copy.Sibling.dot:type_name -> ringd.v1.InspectResponse.Dot
-	33, // 41: ringd.v1.InspectResponse.Copy.Sibling.metadata:type_name -> ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
-	5,  // 42: ringd.v1.Admin.Status:input_type -> ringd.v1.StatusRequest
-	7,  // 43: ringd.v1.Admin.Ring:input_type -> ringd.v1.RingRequest
-	9,  // 44: ringd.v1.Admin.Members:input_type -> ringd.v1.MembersRequest
-	41, // 45: ringd.v1.Admin.StageChange:input_type -> ringd.v1.StageChangeRequest
-	42, // 46: ringd.v1.Admin.Abort:input_type -> ringd.v1.AbortRequest
-	43, // 47: ringd.v1.Admin.Plan:input_type -> ringd.v1.PlanRequest
-	44, // 48: ringd.v1.Admin.Commit:input_type -> ringd.v1.CommitRequest
-	45, // 49: ringd.v1.Admin.Cancel:input_type -> ringd.v1.CancelRequest
-	46, // 50: ringd.v1.Admin.RemoveMember:input_type -> ringd.v1.RemoveMemberRequest
-	12, // 51: ringd.v1.Admin.CreateBucketType:input_type -> ringd.v1.CreateBucketTypeRequest
-	14, // 52: ringd.v1.Admin.ListBucketTypes:input_type -> ringd.v1.ListBucketTypesRequest
-	16, // 53: ringd.v1.Admin.DescribeBucketType:input_type -> ringd.v1.DescribeBucketTypeRequest
-	18, // 54: ringd.v1.Admin.UpdateBucketType:input_type -> ringd.v1.UpdateBucketTypeRequest
-	20, // 55: ringd.v1.Admin.Inspect:input_type -> ringd.v1.InspectRequest
-	47, // 56: ringd.v1.Admin.GetSettings:input_type -> ringd.v1.GetSettingsRequest
-	48, // 57: ringd.v1.Admin.UpdateSettings:input_type -> ringd.v1.UpdateSettingsRequest
-	49, // 58: ringd.v1.Admin.Repair:input_type -> ringd.v1.RepairRequest
-	50, // 59: ringd.v1.Admin.Transfers:input_type -> ringd.v1.TransfersRequest
-	51, // 60: ringd.v1.Admin.Verify:input_type -> ringd.v1.VerifyRequest
-	52, // 61: ringd.v1.Admin.CheckTrees:input_type -> ringd.v1.CheckTreesRequest
-	53, // 62: ringd.v1.Admin.RepairIncomplete:input_type -> ringd.v1.RepairIncompleteRequest
-	22, // 63: ringd.v1.Admin.Recover:input_type -> ringd.v1.RecoverRequest
-	24, // 64: ringd.v1.Admin.Salvage:input_type -> ringd.v1.SalvageRequest
-	6,  // 65: ringd.v1.Admin.Status:output_type -> ringd.v1.StatusResponse
-	8,  // 66: ringd.v1.Admin.Ring:output_type -> ringd.v1.RingResponse
-	10, // 67: ringd.v1.Admin.Members:output_type -> ringd.v1.MembersResponse
-	54, // 68: ringd.v1.Admin.StageChange:output_type -> ringd.v1.StageChangeResponse
-	55, // 69: ringd.v1.Admin.Abort:output_type -> ringd.v1.AbortResponse
-	56, // 70: ringd.v1.Admin.Plan:output_type -> ringd.v1.PlanResponse
-	57, // 71: ringd.v1.Admin.Commit:output_type -> ringd.v1.CommitResponse
-	58, // 72: ringd.v1.Admin.Cancel:output_type -> ringd.v1.CancelResponse
-	59, // 73: ringd.v1.Admin.RemoveMember:output_type -> ringd.v1.RemoveMemberResponse
-	13, // 74: ringd.v1.Admin.CreateBucketType:output_type -> ringd.v1.CreateBucketTypeResponse
-	15, // 75: ringd.v1.Admin.ListBucketTypes:output_type -> ringd.v1.ListBucketTypesResponse
-	17, // 76: ringd.v1.Admin.DescribeBucketType:output_type -> ringd.v1.DescribeBucketTypeResponse
-	19, // 77: ringd.v1.Admin.UpdateBucketType:output_type -> ringd.v1.UpdateBucketTypeResponse
-	21, // 78: ringd.v1.Admin.Inspect:output_type -> ringd.v1.InspectResponse
-	60, // 79: ringd.v1.Admin.GetSettings:output_type -> ringd.v1.GetSettingsResponse
-	61, // 80: ringd.v1.Admin.UpdateSettings:output_type -> ringd.v1.UpdateSettingsResponse
-	62, // 81: ringd.v1.Admin.Repair:output_type -> ringd.v1.RepairProgress
-	63, // 82: ringd.v1.Admin.Transfers:output_type -> ringd.v1.TransfersResponse
-	64, // 83: ringd.v1.Admin.Verify:output_type -> ringd.v1.VerifyProgress
-	65, // 84: ringd.v1.Admin.CheckTrees:output_type -> ringd.v1.CheckTreesProgress
-	66, // 85: ringd.v1.Admin.RepairIncomplete:output_type -> ringd.v1.RepairIncompleteProgress
-	23, // 86: ringd.v1.Admin.Recover:output_type -> ringd.v1.RecoverResponse
-	25, // 87: ringd.v1.Admin.Salvage:output_type -> ringd.v1.SalvageProgress
-	65, // [65:88] is the sub-list for method output_type
-	42, // [42:65] is the sub-list for method input_type
-	42, // [42:42] is the sub-list for extension type_name
-	42, // [42:42] is the sub-list for extension extendee
-	0,  // [0:42] is the sub-list for field type_name
+	39, // 19: ringd.v1.BucketType.r:type_name -> ringd.v1.Count
+	39, // 20: ringd.v1.BucketType.w:type_name -> ringd.v1.Count
+	39, // 21: ringd.v1.BucketType.pr:type_name -> ringd.v1.Count
+	39, // 22: ringd.v1.BucketType.pw:type_name -> ringd.v1.Count
+	39, // 23: ringd.v1.BucketType.dw:type_name -> ringd.v1.Count
+	40, // 24: ringd.v1.BucketType.timeout:type_name -> google.protobuf.Duration
+	40, // 25: ringd.v1.BucketType.default_ttl:type_name -> google.protobuf.Duration
+	41, // 26: ringd.v1.BucketType.data:type_name -> ringd.v1.DataKind
+	40, // 27: ringd.v1.BucketType.feed_retention:type_name -> google.protobuf.Duration
+	12, // 28: ringd.v1.BucketType.bucket_quotas:type_name -> ringd.v1.BucketQuota
+	11, // 29: ringd.v1.CreateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
+	11, // 30: ringd.v1.CreateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
+	11, // 31: ringd.v1.ListBucketTypesResponse.bucket_types:type_name -> ringd.v1.BucketType
+	11, // 32: ringd.v1.DescribeBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
+	11, // 33: ringd.v1.UpdateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
+	11, // 34: ringd.v1.UpdateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
+	38, // 35: ringd.v1.InspectRequest.key:type_name -> ringd.v1.Key
+	32, // 36: ringd.v1.InspectResponse.copies:type_name -> ringd.v1.InspectResponse.Copy
+	35, // 37: ringd.v1.RecoverResponse.epoch:type_name -> ringd.v1.Epoch
+	1,  // 38: ringd.v1.InspectResponse.Copy.member:type_name -> ringd.v1.Member
+	31, // 39: ringd.v1.InspectResponse.Copy.context:type_name -> ringd.v1.InspectResponse.Dot
+	33, // 40: ringd.v1.InspectResponse.Copy.siblings:type_name -> ringd.v1.InspectResponse.Copy.Sibling
+	31, // 41: ringd.v1.InspectResponse.Copy.Sibling.dot:type_name -> ringd.v1.InspectResponse.Dot
+	34, // 42: ringd.v1.InspectResponse.Copy.Sibling.metadata:type_name -> ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
+	5,  // 43: ringd.v1.Admin.Status:input_type -> ringd.v1.StatusRequest
+	7,  // 44: ringd.v1.Admin.Ring:input_type -> ringd.v1.RingRequest
+	9,  // 45: ringd.v1.Admin.Members:input_type -> ringd.v1.MembersRequest
+	42, // 46: ringd.v1.Admin.StageChange:input_type -> ringd.v1.StageChangeRequest
+	43, // 47: ringd.v1.Admin.Abort:input_type -> ringd.v1.AbortRequest
+	44, // 48: ringd.v1.Admin.Plan:input_type -> ringd.v1.PlanRequest
+	45, // 49: ringd.v1.Admin.Commit:input_type -> ringd.v1.CommitRequest
+	46, // 50: ringd.v1.Admin.Cancel:input_type -> ringd.v1.CancelRequest
+	47, // 51: ringd.v1.Admin.RemoveMember:input_type -> ringd.v1.RemoveMemberRequest
+	13, // 52: ringd.v1.Admin.CreateBucketType:input_type -> ringd.v1.CreateBucketTypeRequest
+	15, // 53: ringd.v1.Admin.ListBucketTypes:input_type -> ringd.v1.ListBucketTypesRequest
+	17, // 54: ringd.v1.Admin.DescribeBucketType:input_type -> ringd.v1.DescribeBucketTypeRequest
+	19, // 55: ringd.v1.Admin.UpdateBucketType:input_type -> ringd.v1.UpdateBucketTypeRequest
+	21, // 56: ringd.v1.Admin.Inspect:input_type -> ringd.v1.InspectRequest
+	48, // 57: ringd.v1.Admin.GetSettings:input_type -> ringd.v1.GetSettingsRequest
+	49, // 58: ringd.v1.Admin.UpdateSettings:input_type -> ringd.v1.UpdateSettingsRequest
+	50, // 59: ringd.v1.Admin.Repair:input_type -> ringd.v1.RepairRequest
+	51, // 60: ringd.v1.Admin.Transfers:input_type -> ringd.v1.TransfersRequest
+	52, // 61: ringd.v1.Admin.Verify:input_type -> ringd.v1.VerifyRequest
+	53, // 62: ringd.v1.Admin.CheckTrees:input_type -> ringd.v1.CheckTreesRequest
+	54, // 63: ringd.v1.Admin.RepairIncomplete:input_type -> ringd.v1.RepairIncompleteRequest
+	23, // 64: ringd.v1.Admin.Recover:input_type -> ringd.v1.RecoverRequest
+	25, // 65: ringd.v1.Admin.Salvage:input_type -> ringd.v1.SalvageRequest
+	6,  // 66: ringd.v1.Admin.Status:output_type -> ringd.v1.StatusResponse
+	8,  // 67: ringd.v1.Admin.Ring:output_type -> ringd.v1.RingResponse
+	10, // 68: ringd.v1.Admin.Members:output_type -> ringd.v1.MembersResponse
+	55, // 69: ringd.v1.Admin.StageChange:output_type -> ringd.v1.StageChangeResponse
+	56, // 70: ringd.v1.Admin.Abort:output_type -> ringd.v1.AbortResponse
+	57, // 71: ringd.v1.Admin.Plan:output_type -> ringd.v1.PlanResponse
+	58, // 72: ringd.v1.Admin.Commit:output_type -> ringd.v1.CommitResponse
+	59, // 73: ringd.v1.Admin.Cancel:output_type -> ringd.v1.CancelResponse
+	60, // 74: ringd.v1.Admin.RemoveMember:output_type -> ringd.v1.RemoveMemberResponse
+	14, // 75: ringd.v1.Admin.CreateBucketType:output_type -> ringd.v1.CreateBucketTypeResponse
+	16, // 76: ringd.v1.Admin.ListBucketTypes:output_type -> ringd.v1.ListBucketTypesResponse
+	18, // 77: ringd.v1.Admin.DescribeBucketType:output_type -> ringd.v1.DescribeBucketTypeResponse
+	20, // 78: ringd.v1.Admin.UpdateBucketType:output_type -> ringd.v1.UpdateBucketTypeResponse
+	22, // 79: ringd.v1.Admin.Inspect:output_type -> ringd.v1.InspectResponse
+	61, // 80: ringd.v1.Admin.GetSettings:output_type -> ringd.v1.GetSettingsResponse
+	62, // 81: ringd.v1.Admin.UpdateSettings:output_type -> ringd.v1.UpdateSettingsResponse
+	63, // 82: ringd.v1.Admin.Repair:output_type -> ringd.v1.RepairProgress
+	64, // 83: ringd.v1.Admin.Transfers:output_type -> ringd.v1.TransfersResponse
+	65, // 84: ringd.v1.Admin.Verify:output_type -> ringd.v1.VerifyProgress
+	66, // 85: ringd.v1.Admin.CheckTrees:output_type -> ringd.v1.CheckTreesProgress
+	67, // 86: ringd.v1.Admin.RepairIncomplete:output_type -> ringd.v1.RepairIncompleteProgress
+	24, // 87: ringd.v1.Admin.Recover:output_type -> ringd.v1.RecoverResponse
+	26, // 88: ringd.v1.Admin.Salvage:output_type -> ringd.v1.SalvageProgress
+	66, // [66:89] is the sub-list for method output_type
+	43, // [43:66] is the sub-list for method input_type
+	43, // [43:43] is the sub-list for extension type_name
+	43, // [43:43] is the sub-list for extension extendee
+	0,  // [0:43] is the sub-list for field type_name
 }
 
 func init() { file_ringd_v1_admin_proto_init() }
@@ -2913,7 +3005,7 @@ func file_ringd_v1_admin_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_ringd_v1_admin_proto_rawDesc), len(file_ringd_v1_admin_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   33,
+			NumMessages:   34,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

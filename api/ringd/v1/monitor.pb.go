@@ -1387,7 +1387,10 @@ type TopResponse struct {
 	// users is empty while accounts are off.
 	Users []*TopResponse_Row `protobuf:"bytes,9,rep,name=users,proto3" json:"users,omitempty"`
 	// The keys of bucket_types name only the type.
-	BucketTypes   []*TopResponse_Row `protobuf:"bytes,10,rep,name=bucket_types,json=bucketTypes,proto3" json:"bucket_types,omitempty"`
+	BucketTypes []*TopResponse_Row `protobuf:"bytes,10,rep,name=bucket_types,json=bucketTypes,proto3" json:"bucket_types,omitempty"`
+	// stored_types has the largest bucket types, and quotas the fullest storage quotas.
+	StoredTypes   []*StoredType `protobuf:"bytes,20,rep,name=stored_types,json=storedTypes,proto3" json:"stored_types,omitempty"`
+	Quotas        []*QuotaUsage `protobuf:"bytes,21,rep,name=quotas,proto3" json:"quotas,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1492,6 +1495,150 @@ func (x *TopResponse) GetBucketTypes() []*TopResponse_Row {
 	return nil
 }
 
+func (x *TopResponse) GetStoredTypes() []*StoredType {
+	if x != nil {
+		return x.StoredTypes
+	}
+	return nil
+}
+
+func (x *TopResponse) GetQuotas() []*QuotaUsage {
+	if x != nil {
+		return x.Quotas
+	}
+	return nil
+}
+
+type StoredType struct {
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	BucketType string                 `protobuf:"bytes,1,opt,name=bucket_type,json=bucketType,proto3" json:"bucket_type,omitempty"`
+	// bytes estimates the size of all copies at the members that have answered.
+	Bytes         uint64 `protobuf:"varint,2,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StoredType) Reset() {
+	*x = StoredType{}
+	mi := &file_ringd_v1_monitor_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StoredType) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StoredType) ProtoMessage() {}
+
+func (x *StoredType) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_monitor_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StoredType.ProtoReflect.Descriptor instead.
+func (*StoredType) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_monitor_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *StoredType) GetBucketType() string {
+	if x != nil {
+		return x.BucketType
+	}
+	return ""
+}
+
+func (x *StoredType) GetBytes() uint64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+type QuotaUsage struct {
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	BucketType string                 `protobuf:"bytes,1,opt,name=bucket_type,json=bucketType,proto3" json:"bucket_type,omitempty"`
+	// bucket and prefix are those of a BucketQuota. bucket is empty for the quota of the whole type.
+	Bucket        []byte `protobuf:"bytes,2,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	Prefix        bool   `protobuf:"varint,3,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	UsedBytes     uint64 `protobuf:"varint,4,opt,name=used_bytes,json=usedBytes,proto3" json:"used_bytes,omitempty"`
+	BytesMax      uint64 `protobuf:"varint,5,opt,name=bytes_max,json=bytesMax,proto3" json:"bytes_max,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *QuotaUsage) Reset() {
+	*x = QuotaUsage{}
+	mi := &file_ringd_v1_monitor_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *QuotaUsage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*QuotaUsage) ProtoMessage() {}
+
+func (x *QuotaUsage) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_monitor_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use QuotaUsage.ProtoReflect.Descriptor instead.
+func (*QuotaUsage) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_monitor_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *QuotaUsage) GetBucketType() string {
+	if x != nil {
+		return x.BucketType
+	}
+	return ""
+}
+
+func (x *QuotaUsage) GetBucket() []byte {
+	if x != nil {
+		return x.Bucket
+	}
+	return nil
+}
+
+func (x *QuotaUsage) GetPrefix() bool {
+	if x != nil {
+		return x.Prefix
+	}
+	return false
+}
+
+func (x *QuotaUsage) GetUsedBytes() uint64 {
+	if x != nil {
+		return x.UsedBytes
+	}
+	return 0
+}
+
+func (x *QuotaUsage) GetBytesMax() uint64 {
+	if x != nil {
+		return x.BytesMax
+	}
+	return 0
+}
+
 type RunbookResponse_Entry struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Name     string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -1509,7 +1656,7 @@ type RunbookResponse_Entry struct {
 
 func (x *RunbookResponse_Entry) Reset() {
 	*x = RunbookResponse_Entry{}
-	mi := &file_ringd_v1_monitor_proto_msgTypes[16]
+	mi := &file_ringd_v1_monitor_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1521,7 +1668,7 @@ func (x *RunbookResponse_Entry) String() string {
 func (*RunbookResponse_Entry) ProtoMessage() {}
 
 func (x *RunbookResponse_Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_monitor_proto_msgTypes[16]
+	mi := &file_ringd_v1_monitor_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1598,7 +1745,7 @@ type RunbookResponse_Step struct {
 
 func (x *RunbookResponse_Step) Reset() {
 	*x = RunbookResponse_Step{}
-	mi := &file_ringd_v1_monitor_proto_msgTypes[17]
+	mi := &file_ringd_v1_monitor_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1610,7 +1757,7 @@ func (x *RunbookResponse_Step) String() string {
 func (*RunbookResponse_Step) ProtoMessage() {}
 
 func (x *RunbookResponse_Step) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_monitor_proto_msgTypes[17]
+	mi := &file_ringd_v1_monitor_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1651,7 +1798,7 @@ type Event_Field struct {
 
 func (x *Event_Field) Reset() {
 	*x = Event_Field{}
-	mi := &file_ringd_v1_monitor_proto_msgTypes[18]
+	mi := &file_ringd_v1_monitor_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1663,7 +1810,7 @@ func (x *Event_Field) String() string {
 func (*Event_Field) ProtoMessage() {}
 
 func (x *Event_Field) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_monitor_proto_msgTypes[18]
+	mi := &file_ringd_v1_monitor_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1721,7 +1868,7 @@ type TopResponse_Row struct {
 
 func (x *TopResponse_Row) Reset() {
 	*x = TopResponse_Row{}
-	mi := &file_ringd_v1_monitor_proto_msgTypes[21]
+	mi := &file_ringd_v1_monitor_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1733,7 +1880,7 @@ func (x *TopResponse_Row) String() string {
 func (*TopResponse_Row) ProtoMessage() {}
 
 func (x *TopResponse_Row) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_monitor_proto_msgTypes[21]
+	mi := &file_ringd_v1_monitor_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1839,7 +1986,7 @@ type TopResponse_LargeCollection struct {
 
 func (x *TopResponse_LargeCollection) Reset() {
 	*x = TopResponse_LargeCollection{}
-	mi := &file_ringd_v1_monitor_proto_msgTypes[22]
+	mi := &file_ringd_v1_monitor_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1851,7 +1998,7 @@ func (x *TopResponse_LargeCollection) String() string {
 func (*TopResponse_LargeCollection) ProtoMessage() {}
 
 func (x *TopResponse_LargeCollection) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_monitor_proto_msgTypes[22]
+	mi := &file_ringd_v1_monitor_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2023,7 +2170,7 @@ const file_ringd_v1_monitor_proto_rawDesc = "" +
 	"\bREQUESTS\x10\x01\x12\t\n" +
 	"\x05BYTES\x10\x02\x12\f\n" +
 	"\bSIBLINGS\x10\x03\x12\b\n" +
-	"\x04WORK\x10\x04\"\x9c\b\n" +
+	"\x04WORK\x10\x04\"\x83\t\n" +
 	"\vTopResponse\x12-\n" +
 	"\x04keys\x18\x01 \x03(\v2\x19.ringd.v1.TopResponse.RowR\x04keys\x123\n" +
 	"\abuckets\x18\x02 \x03(\v2\x19.ringd.v1.TopResponse.RowR\abuckets\x123\n" +
@@ -2039,7 +2186,9 @@ const file_ringd_v1_monitor_proto_rawDesc = "" +
 	"\x11large_collections\x18\b \x03(\v2%.ringd.v1.TopResponse.LargeCollectionR\x10largeCollections\x12/\n" +
 	"\x05users\x18\t \x03(\v2\x19.ringd.v1.TopResponse.RowR\x05users\x12<\n" +
 	"\fbucket_types\x18\n" +
-	" \x03(\v2\x19.ringd.v1.TopResponse.RowR\vbucketTypes\x1a\xe1\x02\n" +
+	" \x03(\v2\x19.ringd.v1.TopResponse.RowR\vbucketTypes\x127\n" +
+	"\fstored_types\x18\x14 \x03(\v2\x14.ringd.v1.StoredTypeR\vstoredTypes\x12,\n" +
+	"\x06quotas\x18\x15 \x03(\v2\x14.ringd.v1.QuotaUsageR\x06quotas\x1a\xe1\x02\n" +
 	"\x03Row\x12\x1f\n" +
 	"\x03key\x18\x01 \x01(\v2\r.ringd.v1.KeyR\x03key\x12\x1c\n" +
 	"\tshortened\x18\x02 \x01(\bR\tshortened\x12\x16\n" +
@@ -2057,7 +2206,21 @@ const file_ringd_v1_monitor_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\v2\r.ringd.v1.KeyR\x03key\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\rR\tpartition\x12\x1d\n" +
 	"\n" +
-	"disk_bytes\x18\x03 \x01(\x04R\tdiskBytes*Q\n" +
+	"disk_bytes\x18\x03 \x01(\x04R\tdiskBytes\"C\n" +
+	"\n" +
+	"StoredType\x12\x1f\n" +
+	"\vbucket_type\x18\x01 \x01(\tR\n" +
+	"bucketType\x12\x14\n" +
+	"\x05bytes\x18\x02 \x01(\x04R\x05bytes\"\x99\x01\n" +
+	"\n" +
+	"QuotaUsage\x12\x1f\n" +
+	"\vbucket_type\x18\x01 \x01(\tR\n" +
+	"bucketType\x12\x16\n" +
+	"\x06bucket\x18\x02 \x01(\fR\x06bucket\x12\x16\n" +
+	"\x06prefix\x18\x03 \x01(\bR\x06prefix\x12\x1d\n" +
+	"\n" +
+	"used_bytes\x18\x04 \x01(\x04R\tusedBytes\x12\x1b\n" +
+	"\tbytes_max\x18\x05 \x01(\x04R\bbytesMax*Q\n" +
 	"\bSeverity\x12\x18\n" +
 	"\x14SEVERITY_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10SEVERITY_WARNING\x10\x01\x12\x15\n" +
@@ -2089,7 +2252,7 @@ func file_ringd_v1_monitor_proto_rawDescGZIP() []byte {
 }
 
 var file_ringd_v1_monitor_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_ringd_v1_monitor_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_ringd_v1_monitor_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_ringd_v1_monitor_proto_goTypes = []any{
 	(Severity)(0),                       // 0: ringd.v1.Severity
 	(Level)(0),                          // 1: ringd.v1.Level
@@ -2110,67 +2273,71 @@ var file_ringd_v1_monitor_proto_goTypes = []any{
 	(*EventsResponse)(nil),              // 16: ringd.v1.EventsResponse
 	(*TopRequest)(nil),                  // 17: ringd.v1.TopRequest
 	(*TopResponse)(nil),                 // 18: ringd.v1.TopResponse
-	(*RunbookResponse_Entry)(nil),       // 19: ringd.v1.RunbookResponse.Entry
-	(*RunbookResponse_Step)(nil),        // 20: ringd.v1.RunbookResponse.Step
-	(*Event_Field)(nil),                 // 21: ringd.v1.Event.Field
-	nil,                                 // 22: ringd.v1.EventsRequest.CursorsEntry
-	nil,                                 // 23: ringd.v1.EventsResponse.CursorsEntry
-	(*TopResponse_Row)(nil),             // 24: ringd.v1.TopResponse.Row
-	(*TopResponse_LargeCollection)(nil), // 25: ringd.v1.TopResponse.LargeCollection
-	(*SiteLink)(nil),                    // 26: ringd.v1.SiteLink
-	(*BackupStatus)(nil),                // 27: ringd.v1.BackupStatus
-	(*Key)(nil),                         // 28: ringd.v1.Key
+	(*StoredType)(nil),                  // 19: ringd.v1.StoredType
+	(*QuotaUsage)(nil),                  // 20: ringd.v1.QuotaUsage
+	(*RunbookResponse_Entry)(nil),       // 21: ringd.v1.RunbookResponse.Entry
+	(*RunbookResponse_Step)(nil),        // 22: ringd.v1.RunbookResponse.Step
+	(*Event_Field)(nil),                 // 23: ringd.v1.Event.Field
+	nil,                                 // 24: ringd.v1.EventsRequest.CursorsEntry
+	nil,                                 // 25: ringd.v1.EventsResponse.CursorsEntry
+	(*TopResponse_Row)(nil),             // 26: ringd.v1.TopResponse.Row
+	(*TopResponse_LargeCollection)(nil), // 27: ringd.v1.TopResponse.LargeCollection
+	(*SiteLink)(nil),                    // 28: ringd.v1.SiteLink
+	(*BackupStatus)(nil),                // 29: ringd.v1.BackupStatus
+	(*Key)(nil),                         // 30: ringd.v1.Key
 }
 var file_ringd_v1_monitor_proto_depIdxs = []int32{
 	0,  // 0: ringd.v1.Alarm.severity:type_name -> ringd.v1.Severity
 	4,  // 1: ringd.v1.HealthResponse.alarms:type_name -> ringd.v1.Alarm
 	3,  // 2: ringd.v1.HealthResponse.unanswered:type_name -> ringd.v1.Unanswered
-	26, // 3: ringd.v1.HealthResponse.sites:type_name -> ringd.v1.SiteLink
-	27, // 4: ringd.v1.HealthResponse.backups:type_name -> ringd.v1.BackupStatus
+	28, // 3: ringd.v1.HealthResponse.sites:type_name -> ringd.v1.SiteLink
+	29, // 4: ringd.v1.HealthResponse.backups:type_name -> ringd.v1.BackupStatus
 	6,  // 5: ringd.v1.OverviewResponse.health:type_name -> ringd.v1.HealthResponse
 	9,  // 6: ringd.v1.OverviewResponse.members:type_name -> ringd.v1.MemberReport
 	11, // 7: ringd.v1.MemberReport.present:type_name -> ringd.v1.Point
 	11, // 8: ringd.v1.MemberReport.history:type_name -> ringd.v1.Point
 	10, // 9: ringd.v1.MemberReport.moving:type_name -> ringd.v1.MoveProgress
-	19, // 10: ringd.v1.RunbookResponse.entries:type_name -> ringd.v1.RunbookResponse.Entry
+	21, // 10: ringd.v1.RunbookResponse.entries:type_name -> ringd.v1.RunbookResponse.Entry
 	1,  // 11: ringd.v1.Event.level:type_name -> ringd.v1.Level
-	21, // 12: ringd.v1.Event.fields:type_name -> ringd.v1.Event.Field
+	23, // 12: ringd.v1.Event.fields:type_name -> ringd.v1.Event.Field
 	1,  // 13: ringd.v1.EventsRequest.level:type_name -> ringd.v1.Level
-	22, // 14: ringd.v1.EventsRequest.cursors:type_name -> ringd.v1.EventsRequest.CursorsEntry
+	24, // 14: ringd.v1.EventsRequest.cursors:type_name -> ringd.v1.EventsRequest.CursorsEntry
 	14, // 15: ringd.v1.EventsResponse.events:type_name -> ringd.v1.Event
-	23, // 16: ringd.v1.EventsResponse.cursors:type_name -> ringd.v1.EventsResponse.CursorsEntry
+	25, // 16: ringd.v1.EventsResponse.cursors:type_name -> ringd.v1.EventsResponse.CursorsEntry
 	3,  // 17: ringd.v1.EventsResponse.unanswered:type_name -> ringd.v1.Unanswered
 	2,  // 18: ringd.v1.TopRequest.by:type_name -> ringd.v1.TopRequest.Order
-	24, // 19: ringd.v1.TopResponse.keys:type_name -> ringd.v1.TopResponse.Row
-	24, // 20: ringd.v1.TopResponse.buckets:type_name -> ringd.v1.TopResponse.Row
-	24, // 21: ringd.v1.TopResponse.clients:type_name -> ringd.v1.TopResponse.Row
-	24, // 22: ringd.v1.TopResponse.partitions:type_name -> ringd.v1.TopResponse.Row
+	26, // 19: ringd.v1.TopResponse.keys:type_name -> ringd.v1.TopResponse.Row
+	26, // 20: ringd.v1.TopResponse.buckets:type_name -> ringd.v1.TopResponse.Row
+	26, // 21: ringd.v1.TopResponse.clients:type_name -> ringd.v1.TopResponse.Row
+	26, // 22: ringd.v1.TopResponse.partitions:type_name -> ringd.v1.TopResponse.Row
 	3,  // 23: ringd.v1.TopResponse.unanswered:type_name -> ringd.v1.Unanswered
-	24, // 24: ringd.v1.TopResponse.collections:type_name -> ringd.v1.TopResponse.Row
-	25, // 25: ringd.v1.TopResponse.large_collections:type_name -> ringd.v1.TopResponse.LargeCollection
-	24, // 26: ringd.v1.TopResponse.users:type_name -> ringd.v1.TopResponse.Row
-	24, // 27: ringd.v1.TopResponse.bucket_types:type_name -> ringd.v1.TopResponse.Row
-	0,  // 28: ringd.v1.RunbookResponse.Entry.severity:type_name -> ringd.v1.Severity
-	20, // 29: ringd.v1.RunbookResponse.Entry.steps:type_name -> ringd.v1.RunbookResponse.Step
-	28, // 30: ringd.v1.TopResponse.Row.key:type_name -> ringd.v1.Key
-	28, // 31: ringd.v1.TopResponse.LargeCollection.key:type_name -> ringd.v1.Key
-	5,  // 32: ringd.v1.Monitor.Health:input_type -> ringd.v1.HealthRequest
-	7,  // 33: ringd.v1.Monitor.Overview:input_type -> ringd.v1.OverviewRequest
-	12, // 34: ringd.v1.Monitor.Runbook:input_type -> ringd.v1.RunbookRequest
-	15, // 35: ringd.v1.Monitor.Events:input_type -> ringd.v1.EventsRequest
-	15, // 36: ringd.v1.Monitor.FollowEvents:input_type -> ringd.v1.EventsRequest
-	17, // 37: ringd.v1.Monitor.Top:input_type -> ringd.v1.TopRequest
-	6,  // 38: ringd.v1.Monitor.Health:output_type -> ringd.v1.HealthResponse
-	8,  // 39: ringd.v1.Monitor.Overview:output_type -> ringd.v1.OverviewResponse
-	13, // 40: ringd.v1.Monitor.Runbook:output_type -> ringd.v1.RunbookResponse
-	16, // 41: ringd.v1.Monitor.Events:output_type -> ringd.v1.EventsResponse
-	16, // 42: ringd.v1.Monitor.FollowEvents:output_type -> ringd.v1.EventsResponse
-	18, // 43: ringd.v1.Monitor.Top:output_type -> ringd.v1.TopResponse
-	38, // [38:44] is the sub-list for method output_type
-	32, // [32:38] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	26, // 24: ringd.v1.TopResponse.collections:type_name -> ringd.v1.TopResponse.Row
+	27, // 25: ringd.v1.TopResponse.large_collections:type_name -> ringd.v1.TopResponse.LargeCollection
+	26, // 26: ringd.v1.TopResponse.users:type_name -> ringd.v1.TopResponse.Row
+	26, // 27: ringd.v1.TopResponse.bucket_types:type_name -> ringd.v1.TopResponse.Row
+	19, // 28: ringd.v1.TopResponse.stored_types:type_name -> ringd.v1.StoredType
+	20, // 29: ringd.v1.TopResponse.quotas:type_name -> ringd.v1.QuotaUsage
+	0,  // 30: ringd.v1.RunbookResponse.Entry.severity:type_name -> ringd.v1.Severity
+	22, // 31: ringd.v1.RunbookResponse.Entry.steps:type_name -> ringd.v1.RunbookResponse.Step
+	30, // 32: ringd.v1.TopResponse.Row.key:type_name -> ringd.v1.Key
+	30, // 33: ringd.v1.TopResponse.LargeCollection.key:type_name -> ringd.v1.Key
+	5,  // 34: ringd.v1.Monitor.Health:input_type -> ringd.v1.HealthRequest
+	7,  // 35: ringd.v1.Monitor.Overview:input_type -> ringd.v1.OverviewRequest
+	12, // 36: ringd.v1.Monitor.Runbook:input_type -> ringd.v1.RunbookRequest
+	15, // 37: ringd.v1.Monitor.Events:input_type -> ringd.v1.EventsRequest
+	15, // 38: ringd.v1.Monitor.FollowEvents:input_type -> ringd.v1.EventsRequest
+	17, // 39: ringd.v1.Monitor.Top:input_type -> ringd.v1.TopRequest
+	6,  // 40: ringd.v1.Monitor.Health:output_type -> ringd.v1.HealthResponse
+	8,  // 41: ringd.v1.Monitor.Overview:output_type -> ringd.v1.OverviewResponse
+	13, // 42: ringd.v1.Monitor.Runbook:output_type -> ringd.v1.RunbookResponse
+	16, // 43: ringd.v1.Monitor.Events:output_type -> ringd.v1.EventsResponse
+	16, // 44: ringd.v1.Monitor.FollowEvents:output_type -> ringd.v1.EventsResponse
+	18, // 45: ringd.v1.Monitor.Top:output_type -> ringd.v1.TopResponse
+	40, // [40:46] is the sub-list for method output_type
+	34, // [34:40] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_ringd_v1_monitor_proto_init() }
@@ -2188,7 +2355,7 @@ func file_ringd_v1_monitor_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_ringd_v1_monitor_proto_rawDesc), len(file_ringd_v1_monitor_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   23,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

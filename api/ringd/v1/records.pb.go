@@ -424,6 +424,7 @@ type RestoreRequest struct {
 	Bucket     []byte `protobuf:"bytes,5,opt,name=bucket,proto3" json:"bucket,omitempty"`
 	// ignore_size_limits exempts the records from the settings that limit keys, values, metadata and siblings. A backup may
 	// have data from a time of higher limits. It has no effect unless the caller may change these settings.
+	// It also exempts them from storage quotas, if the caller may administer the bucket type.
 	IgnoreSizeLimits bool `protobuf:"varint,6,opt,name=ignore_size_limits,json=ignoreSizeLimits,proto3" json:"ignore_size_limits,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache

@@ -50,9 +50,11 @@ var (
 	StoreFailed     = failure("store_failed", "the store has failed: exiting").final()
 	StoreIncomplete = failure("store_incomplete",
 		"part of the store's data is gone, and is got back from the other owners before reads are answered")
-	StoreRepairing = warning("store_repairing", "a corrupt file of the store is being rebuilt from its readable blocks")
-	TransferFailed = warning("transfer_failed", "a transfer failed and will be tried again").perMinute(2)
-	VnodeFailed    = failure("vnode_failed",
+	StoreRepairing  = warning("store_repairing", "a corrupt file of the store is being rebuilt from its readable blocks")
+	TransferFailed  = warning("transfer_failed", "a transfer failed and will be tried again").perMinute(2)
+	UsageUnmeasured = warning("usage_unmeasured",
+		"the stored bytes of a bucket type or a quota could not be measured: the last figures still count").perMinute(1)
+	VnodeFailed = failure("vnode_failed",
 		"a vnode refuses requests for a while: its disk returned an error").perMinute(6)
 	VnodeRetried       = info("vnode_retried", "a vnode's disk is tried again").perMinute(6)
 	WriteFromTheFuture = warning("write_from_the_future", "a write has a timestamp in the future: a clock is wrong").perMinute(2)

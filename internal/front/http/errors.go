@@ -124,7 +124,8 @@ func mayPrecedeReceipt(d *ringdv1.ErrorDetail) bool {
 	case request.CodeOverloaded, request.CodeUnavailable, request.CodeUnauthenticated, request.CodeDenied:
 		return true
 	}
-	return d.Field == "request_id" || replica.ReasonOf(&replica.Error{Field: d.Field}) == replica.ReasonMirror
+	reason := replica.ReasonOf(&replica.Error{Field: d.Field})
+	return d.Field == "request_id" || reason == replica.ReasonMirror || reason == replica.ReasonQuota
 }
 
 // mayBeRetry reports whether the request is a write with an idempotency key.

@@ -47,6 +47,8 @@ type bucketType struct {
 	RemoveIndexes []string `json:"remove_indexes,omitempty" doc:"Only in a change: indexes that the type has, and is to lose."`
 	Ordered       *bool    `json:"ordered,omitempty" doc:"Each member keeps an index of the keys, which makes ranges cheaper."`
 
+	BytesMax *uint64 `json:"bytes_max,omitempty" doc:"The storage quota: writes are refused once the type's keys and values have this many bytes. 0 is no limit."`
+
 	Shared        *bool `json:"shared,omitempty" doc:"The type has or had a link to another site. No request sets it."`
 	HomeElsewhere *bool `json:"home_elsewhere,omitempty" doc:"Its strict keys are written at another site. No request sets it."`
 	ReadOnly      *bool `json:"read_only,omitempty" doc:"This site refuses its clients' writes. No request sets it."`
@@ -98,6 +100,7 @@ func (t *bucketType) message(name string) (*ringdv1.BucketType, error) {
 		FeedRetention:  parseOption(&err, "feed_retention", t.FeedRetention, parsePositive),
 		RequestRate:    t.RequestRate,
 		Ordered:        t.Ordered,
+		BytesMax:       t.BytesMax,
 		Indexes:        t.Indexes,
 	}
 	if t.Feed != nil && !*t.Feed {
@@ -158,6 +161,7 @@ func parsePositive(v string) (*durationpb.Duration, error) {
 func descriptionOf(m *ringdv1.BucketType) bucketType {
 	t := optionsOf(m)
 	t.Ordered = new(m.GetOrdered())
+	t.BytesMax = new(m.GetBytesMax())
 	t.Shared = &m.Shared
 	t.HomeElsewhere = &m.HomeElsewhere
 	t.ReadOnly = &m.ReadOnly
@@ -186,6 +190,7 @@ func optionsOf(m *ringdv1.BucketType) bucketType {
 		TTL:            durationText(m.DefaultTtl),
 		RequestRate:    m.RequestRate,
 		Ordered:        m.Ordered,
+		BytesMax:       m.BytesMax,
 		Indexes:        append([]string{}, m.Indexes...),
 	}
 	t.N = unlessZero(textOrNumber(decimal(uint64(m.N))))

@@ -46,6 +46,11 @@ type storeVersion struct {
 	tableChanges int64
 }
 
+func (d *Store) version() storeVersion {
+	m := d.storeMetrics.Load()
+	return storeVersion{m.WALBytes, m.Flushes + m.Compactions + m.Ingests}
+}
+
 // Watch periodically searches the store for large collections, until ctx ends.
 func (c *LargeCollections) Watch(ctx context.Context) {
 	if c.limitBytes == 0 {
@@ -62,8 +67,8 @@ func (c *LargeCollections) scaled(d time.Duration) time.Duration {
 // update searches the store for large collections, if the next search is due and the store has
 // changed since the last one.
 func (c *LargeCollections) update(ctx context.Context) {
-	began, m := clock.Now(), c.data.storeMetrics.Load()
-	version := storeVersion{m.WALBytes, m.Flushes + m.Compactions + m.Ingests}
+	began := clock.Now()
+	version := c.data.version()
 	isUnchanged := c.found.Load() != nil && version == c.searched
 	if began.Before(c.next) || isUnchanged {
 		return

@@ -55,6 +55,8 @@ type Config struct {
 	CatchUp func(ring.MemberID)
 	// Touched wakes the readers of change feeds.
 	Touched func([]replica.Touched)
+	// Applied is pebblestore.Options.Applied.
+	Applied func([]storage.Op)
 	Metrics *metrics.Set
 	Logger  *slog.Logger
 }
@@ -67,6 +69,8 @@ type Store struct {
 	disk   *diskMonitor
 	// storeMetrics has the engine's metrics, as readMetrics has last saved them.
 	storeMetrics atomic.Pointer[pebblestore.Metrics]
+	// typeSizes is the last result of WatchTypeSizes, or nil.
+	typeSizes atomic.Pointer[map[string]int64]
 }
 
 // Open opens the store, and starts the vnodes on it. The caller has to call Run.

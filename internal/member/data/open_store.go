@@ -33,6 +33,7 @@ func openEngine(ctx context.Context, c Config) (*pebblestore.Store, error) {
 	o := pebblestore.DefaultOptions()
 	o.Logger = c.Logger
 	o.BlockingSyncs = c.BlockingSyncs
+	o.Applied = c.Applied
 	const memoryPerOpenTable = 64 << 10 // an open table uses 1.3 KB, so open tables use at most 2% of the memory
 	o.OpenFilesMax = min(c.FilesMax, int(c.Memory.Total/memoryPerOpenTable))
 	o.CacheBytes = c.Memory.Store

@@ -1,6 +1,9 @@
 package alarm
 
 import (
+	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/ringd/ringd/internal/base/event"
@@ -24,6 +27,7 @@ var diskRules = []*Rule{
 				"Compare the store's size with the disk's. If the store is small, other files fill the disk: remove those.", "ringd_store_bytes",
 			},
 			{"If the member keeps many hints, bring back the member that they are for.", "ringd_hints_bytes"},
+			{"`ringctl top` lists the largest bucket types. A quota keeps one from growing further.", "ringd_bucket_type_stored_bytes"},
 			{
 				"Otherwise enlarge the disk, delete data (`ringctl bucket delete`), or add a member and run `ringctl commit`.", "ringd_slots_owned",
 			},
@@ -123,7 +127,7 @@ func diskLow(f ruleInput) []finding {
 	}
 	return f.own(float64(d.FreeBytes-d.ReserveBytes) < needed,
 		"%s are free, and writes are refused below %s; the store takes %s",
-		formatBytes(d.FreeBytes), formatBytes(d.ReserveBytes), formatBytes(d.StoreBytes))
+		formatBytes(d.FreeBytes), formatBytes(d.ReserveBytes), storeSize(f))
 }
 
 func diskFull(f ruleInput) []finding {
@@ -132,7 +136,23 @@ func diskFull(f ruleInput) []finding {
 	}
 	d := f.Storage.Disk
 	return f.own(d.Full, "%s are free, and the reserve is %s; the store takes %s",
-		formatBytes(d.FreeBytes), formatBytes(d.ReserveBytes), formatBytes(d.StoreBytes))
+		formatBytes(d.FreeBytes), formatBytes(d.ReserveBytes), storeSize(f))
+}
+
+// storeSize describes the size of the store, and names its largest bucket type.
+func storeSize(f ruleInput) string {
+	total := formatBytes(f.Storage.Disk.StoreBytes)
+	largest := ""
+	for _, name := range slices.Sorted(maps.Keys(f.TypeSizes)) {
+		if f.TypeSizes[name] > f.TypeSizes[largest] {
+			largest = name
+		}
+	}
+	if largest == "" {
+		return total
+	}
+	return fmt.Sprintf("%s, and its largest bucket type is %s, with about %s",
+		total, largest, formatBytes(f.TypeSizes[largest]))
 }
 
 func diskSlow(f ruleInput) []finding {

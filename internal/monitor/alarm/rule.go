@@ -68,7 +68,7 @@ type Step struct {
 // Rules returns all rules, in the order of the runbook.
 func Rules() []*Rule {
 	return slices.Concat(clusterRules, podRules, stopRules, diskRules, repairRules, loadRules,
-		collectionRules, groupRules, serviceRules, siteRules, backupRules, hostRules)
+		collectionRules, quotaRules, groupRules, serviceRules, siteRules, backupRules, hostRules)
 }
 
 // Raised describes when the alarm is raised, with all delays multiplied by delayFactor.

@@ -48,7 +48,7 @@ type emitFunc func(value float64, labels ...string)
 // Families returns all families whose names begin with "ringd_", in the order of docs/metrics.md.
 var Families = sync.OnceValue(func() []*Family {
 	return slices.Concat(requestFamilies(), serviceFamilies(), groupFamilies(), topicFamilies(), transactionFamilies(),
-		redisStoreFamilies(), siteFamilies(), backupFamilies(), storageFamilies(),
+		redisStoreFamilies(), siteFamilies(), backupFamilies(), storageFamilies(), usageFamilies(),
 		repairFamilies(), clusterFamilies(), processFamilies())
 })
 

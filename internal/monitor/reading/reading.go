@@ -67,6 +67,10 @@ type Reading struct {
 	Pods         PodStatus
 	// Collections is empty until the member has scanned its store.
 	Collections Collections
+	// TypeSizes estimates the bytes of each bucket type in the member's store. It is nil at first.
+	TypeSizes map[string]int64
+	// Quotas has the cluster's storage quotas, the fullest first.
+	Quotas []Quota
 	// Storage is always nil at a gateway.
 	Storage *Storage
 	// FeedReaders is the number of streams of change feeds.

@@ -9,18 +9,20 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// take executes a step. If the step fails for a missing page or a full disk, take rolls the group
-// back, so that the other steps can proceed.
+// take executes a step. If the step fails for a missing page, a full disk or a quota, take rolls
+// the group back, so that the other steps can proceed.
 func (r *Round) take(s *Step) Result {
+	isOverQuota := r.OverQuota != nil && (s.Kind == StepRun || s.Kind == StepStage || s.Kind == StepCommit)
 	// Run the step without a snapshot for rollback in two cases:
 	//   - The cluster has older members, which don't know the outcomes DiskFull and Unloaded.
 	//   - The step undoes its own changes when it fails.
-	undoesItself := s.Kind == StepRun && r.NoRoom == nil
+	undoesItself := s.Kind == StepRun && r.NoRoom == nil && !isOverQuota
 	if !r.draft.HasPages || undoesItself {
 		return stepHandlers[s.Kind](r, s)
 	}
 	group := r.group.clone()
 	round := *r
+	r.hasAdded = false // to see whether this step adds data
 	isLate := r.draft.isTimeUp()
 	result, err := r.tryToTake(s)
 	switch {
@@ -30,7 +32,10 @@ func (r *Round) take(s *Step) Result {
 		result = refusal(Unloaded, err)
 	case r.hasAdded && r.NoRoom != nil:
 		result = refusal(DiskFull, r.NoRoom)
+	case r.hasAdded && isOverQuota:
+		result = refusal(OverQuota, r.OverQuota)
 	default:
+		r.hasAdded = r.hasAdded || round.hasAdded
 		return result
 	}
 	*r.group = group
@@ -63,18 +68,20 @@ func refusal(o Outcome, cause error) Result {
 var errUnnamedLimit = replica.Errorf(replica.KindInvalid,
 	"the keys with the same {tag} exceed value_bytes_max or another limit: their owner runs an older release that does not report which limit")
 
-// Err returns the error of a step whose outcome is TooLarge, DiskFull or Unloaded, and otherwise nil.
-// Such a step has had no effect.
+// Err returns the error of a step whose outcome is TooLarge, DiskFull, Unloaded or OverQuota, and
+// otherwise nil. Such a step has had no effect.
 func (r Result) Err() error {
 	switch {
 	case r.Outcome == TooLarge && len(r.Replies) == 0:
 		return errUnnamedLimit
 	case r.Outcome == TooLarge:
 		return replica.Errorf(replica.KindInvalid, "%s", strings.TrimPrefix(r.Replies[0].Text, "ERR "))
-	case r.Outcome != DiskFull && r.Outcome != Unloaded:
+	case r.Outcome != DiskFull && r.Outcome != Unloaded && r.Outcome != OverQuota:
 		return nil
 	case len(r.Replies) != 1:
 		return ErrFormat
+	case r.Outcome == OverQuota:
+		return replica.ReasonQuota.Errorf("%s", strings.TrimPrefix(r.Replies[0].Text, "quota: "))
 	case r.Outcome == DiskFull:
 		return replica.ReasonDiskFull.Errorf("%s", r.Replies[0].Text)
 	}

@@ -28,6 +28,9 @@ const (
 type Round struct {
 	// NoRoom, unless it is nil, is the error of a full disk. The round then refuses each step that adds data.
 	NoRoom error
+	// OverQuota, unless it is nil, is the error of a storage quota that is used up. It is like NoRoom,
+	// but only for the writes of commands: WATCH and restores go on.
+	OverQuota error
 	// BeforeStep, if not nil, is called before each step. It reports whether enough memory is left to
 	// execute the step.
 	BeforeStep func() bool

@@ -111,8 +111,9 @@ const (
 
 	// The following outcomes are used only once all members support paged values. Result.Err converts
 	// them to errors.
-	DiskFull // the step would add data, and the disks are full
-	Unloaded // the pages that the step needs could not be read
+	DiskFull  // the step would add data, and the disks are full
+	Unloaded  // the pages that the step needs could not be read
+	OverQuota // the step would add data, and a quota is used up; only clusters with quotas use it
 	outcomes
 )
 

@@ -399,3 +399,5 @@ func (m *member) Forward(to ring.MemberID, batch replica.RedisBatch, _ time.Time
 		})
 	}()
 }
+
+func (m *member) CheckQuota(int) error { return nil }

@@ -289,6 +289,7 @@ func (r *groupRunner) execute() (_ *group.Round, err error) {
 	}
 	round := group.NewRound(r.id, r.group, world)
 	round.NoRoom = r.diskFull
+	round.OverQuota = r.member.CheckQuota(r.id.DB)
 	r.before = r.last.version()
 	r.pages.until = r.deadline
 	if r.hasPages {

@@ -32,6 +32,8 @@ type Member interface {
 	BucketType(ctx context.Context, name string) (replica.BucketType, error)
 	TimeOfDay() clock.Span
 	IsUp(ring.MemberID) bool
+	// CheckQuota returns an error if a storage quota of the database is used up.
+	CheckQuota(db int) error
 	liveness.OwnerWatcher
 	// OwnersHealth pings the owners of a key, and returns what is known of them so far. It does not block.
 	OwnersHealth(now time.Time, owners []ring.MemberID) liveness.Health

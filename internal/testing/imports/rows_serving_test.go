@@ -126,7 +126,7 @@ var servingRows = []row{
 		folder: "internal/request", clock: true,
 		why: "request carries out the requests of every front end, and so knows neither gRPC nor the member's wiring",
 		within: []string{
-			"internal/access/pacing", "api/ringd/v1", "causal", "cluster/account", "cluster/state", "crdt", "internal/access/admission",
+			"internal/access/pacing", "internal/access/quotaexempt", "api/ringd/v1", "causal", "cluster/account", "cluster/state", "crdt", "internal/access/admission",
 			"internal/access/audit", "internal/access/guard", "internal/base/clock", "internal/base/memory", "internal/base/pause",
 			"internal/feed", "internal/format/counts", "internal/format/lockrecord", "internal/format/jsonpatch", "internal/format/mergepatch",
 			"internal/format/redisdb", "internal/format/resp", "internal/format/term", "internal/ordered",
@@ -271,17 +271,17 @@ var servingRows = []row{
 		folder: "internal/monitor/...", clock: true,
 		why: "the monitor reads what the parts of a member tell about themselves, and none of them knows the monitor",
 		within: []string{
-			"internal/monitor/...", "api/...", "cluster", "cluster/state", "internal/datadir", "handoff/...", "replica", "ring", "storage/pebblestore",
+			"internal/monitor/...", "api/...", "cluster", "cluster/account", "cluster/state", "internal/datadir", "handoff/...", "replica", "ring", "storage/pebblestore",
 			"vnode/executor", "internal/access/admission", "internal/base/clock", "internal/base/memory", "internal/base/event", "internal/feed", "internal/feed/wake", "internal/peer", "internal/format/linkstatus", "internal/topic", "internal/base/version",
 		},
 		outside: []string{grpc, protobuf, otel, prometheus, xxhash},
-		tests:   []string{"cluster/account", "internal/access/origin"},
+		tests:   []string{"internal/access/origin"},
 	},
 	{
 		folder: "internal/entity", clock: true,
 		why: "entities reach their states through the client, like any program, and so need no protocol of their own",
 		within: []string{
-			"client", "api/ringd/v1", "causal", "crdt", "replica", "ring", "cluster/state", "internal/format/idseries", "internal/format/mailbox",
+			"client", "api/ringd/v1", "causal", "crdt", "replica", "ring", "cluster/state", "internal/format/idseries", "internal/format/mailbox", "internal/access/quotaexempt",
 			"internal/base/clock", "internal/base/event", "internal/base/gate", "internal/base/workers", "internal/monitor/metrics", "internal/monitor/reading", "internal/monitor/tracing", "internal/topic",
 		},
 		outside: []string{xxhash, xsync},
@@ -356,6 +356,16 @@ var servingRows = []row{
 		folder: "internal/member/crowded", clock: true,
 		why:    "crowded tracks keys with too many siblings, and reads them only through its Config",
 		within: []string{"cluster/state", "internal/base/clock", "internal/base/event", "internal/monitor/reading", "quorum", "replica"},
+	},
+	{
+		folder: "internal/access/quotaexempt",
+		why:    "entities and the request core share this mark, and neither may import the other",
+	},
+	{
+		folder: "internal/member/quotas", clock: true,
+		why:    "quotas only reads the store, and reaches other members only through its Config",
+		within: []string{"causal", "cluster/account", "cluster/state", "internal/base/clock", "internal/base/event", "internal/base/yield", "internal/monitor/reading", "replica", "ring", "storage"},
+		tests:  []string{"internal/testing/nodetest", "storage/simstore"},
 	},
 	{
 		folder: "internal/member/elastic", clock: true,

@@ -63,7 +63,7 @@ class Attempts:
         """Returns the error of the request, once no more attempts follow."""
         last = self._failure or Unavailable("no member took the request within the timeout")
         # The caller may have used its idempotency key before, and these errors come before a member looks that up.
-        is_unchecked = isinstance(last, Unavailable) or last.field == "request_id"
+        is_unchecked = isinstance(last, Unavailable) or last.field in ("request_id", "quota")
         if not self.maybe_applied and not (self._has_callers_key and is_unchecked):
             return last
         error = MaybeApplied(f"the write may have been applied: {last}")

@@ -65,7 +65,7 @@ export class Attempts {
   error(): RingdError {
     const last = this.failure ?? new Unavailable('no member took the request within the timeout');
     // The caller may have used its idempotency key before, and these errors come before a member looks that up.
-    const isUnchecked = last instanceof Unavailable || last.field === 'request_id';
+    const isUnchecked = last instanceof Unavailable || last.field === 'request_id' || last.field === 'quota';
     if (!this.maybeApplied && !(this.hasCallersKey && isUnchecked)) return last;
     const error = new MaybeApplied(`the write may have been applied: ${last.message}`, { cause: last });
     error.status = last.status;

@@ -22,6 +22,7 @@ export interface TypeOptions extends Quorums {
   requestTimeoutMs?: number;
   ttlMs?: number;
   requestRate?: number;
+  bytesMax?: number;
   feed?: boolean;
   feedRetentionMs?: number;
   indexes?: string[];

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 func TestCreatingATypeCanBeRepeated(t *testing.T) {
@@ -16,7 +18,7 @@ func TestCreatingATypeCanBeRepeated(t *testing.T) {
 	created := send(t, "PUT "+path, options).isExactly(201, `{"name":"`+name+`","data":"value","strict":false,"separator":"/","n":"1",`+
 		`"r":"1","pr":"none","w":"quorum","pw":"none","dw":"quorum","sloppy":true,"request_timeout":"5s","repair_blocking":false,`+
 		`"last_write_wins":false,"disable_wins":false,"ttl":"24h0m0s","request_rate":0,"feed":true,"feed_retention":"24h0m0s",`+
-		`"indexes":["a","b"],"ordered":false,"shared":false,"home_elsewhere":false,"read_only":false}`).body
+		`"indexes":["a","b"],"ordered":false,"bytes_max":0,"shared":false,"home_elsewhere":false,"read_only":false}`).body
 	send(t, "PUT "+path, options).is(200, created)
 	send(t, "GET /v1/types", "").is(200, strings.TrimSpace(created), `"name":"default"`)
 
@@ -120,4 +122,16 @@ func TestIndexesAreAddedAwaitedAndRemoved(t *testing.T) {
 func TestAlarmsAndWhoAmI(t *testing.T) {
 	send(t, "GET /v1/alarms", "").is(200, `"summary":"`, `"alarms":[`, `"unanswered":[]`)
 	send(t, "GET /v1/whoami", "").isExactly(200, `{"enabled":false}`)
+}
+
+func TestQuotaRefusesARetryAsMaybeApplied(t *testing.T) {
+	path := "/v1/types/" + fresh()
+	key := path + "/buckets/b/keys/k"
+	send(t, "PUT "+path, `{"bytes_max":1,"last_write_wins":true}`).is(201, `"bytes_max":1`)
+	send(t, "PUT "+key, "v", "Idempotency-Key: first").is(204)
+	wait.Until(t, "the quota is used up", func() bool { return strings.Contains(send(t, "PUT "+key, "v").body, "quota") })
+	send(t, "PUT "+key, "v").is(400, `"field":"quota"`, `"maybe_applied":false`)
+	send(t, "PUT "+key, "v", "Idempotency-Key: first").is(400, `"maybe_applied":true`)
+	send(t, "DELETE "+key, "", "Idempotency-Key: second").is(204)
+	send(t, "PATCH "+path, `{"bytes_max":0}`).is(200, `"bytes_max":0`)
 }

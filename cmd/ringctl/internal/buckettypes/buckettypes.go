@@ -20,14 +20,18 @@ const (
 	indexesCapability = rangesCapability
 )
 
-// orderedWireVersion is the wire version from which members support ordered bucket types.
-const orderedWireVersion = 10
+// The wire versions from which members support ordered bucket types, and quotas.
+const (
+	orderedWireVersion = 10
+	quotasWireVersion  = 10
+)
 
-// CheckMembers returns an error if t is strict or ordered, or has a feed, a separator or indexes, and a
+// CheckMembers returns an error if t is strict or ordered, or has a feed, a separator, indexes or quotas, and a
 // member runs a release without that feature. Such a member would ignore the field, and create a type
 // that lacks the feature.
 func CheckMembers(ctx context.Context, admin ringdv1.AdminClient, t *ringdv1.BucketType) error {
-	if !t.Strict && !t.GetOrdered() && !records.HasFeed(t) && t.Separator == "" && len(t.Indexes) == 0 {
+	hasQuotas := t.GetBytesMax() > 0 || len(t.BucketQuotas) > 0
+	if !hasQuotas && !t.Strict && !t.GetOrdered() && !records.HasFeed(t) && t.Separator == "" && len(t.Indexes) == 0 {
 		return nil
 	}
 	status, err := admin.Status(ctx, &ringdv1.StatusRequest{})
@@ -46,6 +50,8 @@ func CheckMembers(ctx context.Context, admin ringdv1.AdminClient, t *ringdv1.Buc
 		case t.GetOrdered() && m.WireVersion < orderedWireVersion:
 			return exit.New(exit.Precondition, "first upgrade all members",
 				"member %s runs a release without ordered bucket types", m.Name)
+		case hasQuotas && m.WireVersion < quotasWireVersion:
+			return exit.New(exit.Precondition, "first upgrade all members", "member %s runs a release without quotas", m.Name)
 		case len(t.Indexes) > 0 && !slices.Contains(m.Capabilities, indexesCapability):
 			return exit.New(exit.Precondition, "first upgrade all members", "member %s runs a release without indexes",
 				m.Name)

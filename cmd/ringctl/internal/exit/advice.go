@@ -25,6 +25,7 @@ var allAdvice = []errorHint{
 	{says: `there is no member "`, text: "ringctl members lists all members"},
 	{says: "there is no such setting", text: "ringctl settings lists them"},
 	{says: "(value_bytes_max)", text: "ringctl settings set value_bytes_max SIZE raises it"},
+	{says: "have the quota raised", text: "ringctl bucket-type update --bytes-max raises it"},
 
 	{says: "use the operations for data types", text: "these are ringctl counter, set, map, register, flag and hll"},
 	{says: "and inspect shows one object", text: "ringctl verify tells which differ"},

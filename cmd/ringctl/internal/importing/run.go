@@ -238,6 +238,9 @@ func (im *importer) end(item Item, bytes int, err error) {
 	if errors.Is(err, client.ErrDenied) {
 		im.stop(err) // grants cover whole buckets, so the next key would be denied too
 	}
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Field == "quota" {
+		im.stop(err) // the next key would be refused too
+	}
 	im.failed(Failure{item.Number, item.Name, item.Entry.Key, err})
 	im.tracker.finish(item, false)
 }

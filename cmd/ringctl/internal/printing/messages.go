@@ -64,3 +64,14 @@ func MemberChange(c *ringdv1.MemberChange) string {
 	}
 	return strings.Join(out, ", ")
 }
+
+// Buckets describes the buckets of a storage quota.
+func Buckets(name []byte, isPrefix bool) string {
+	switch {
+	case len(name) == 0:
+		return "all"
+	case isPrefix:
+		return fmt.Sprintf("prefix %q", name)
+	}
+	return fmt.Sprintf("bucket %q", name)
+}

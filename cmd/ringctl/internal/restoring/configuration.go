@@ -1,6 +1,7 @@
 package restoring
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -153,6 +154,11 @@ func (r *restorer) fitted(saved, present *ringdv1.BucketType) *ringdv1.BucketTyp
 		t.Indexes = slices.Compact(slices.Sorted(slices.Values(append(t.Indexes, present.Indexes...))))
 		if present.GetOrdered() {
 			t.Ordered = present.Ordered
+		}
+		// Nor does it remove a quota.
+		t.BytesMax = cmp.Or(t.BytesMax, present.BytesMax)
+		if len(t.BucketQuotas) == 0 {
+			t.BucketQuotas = present.BucketQuotas
 		}
 	} else if t.Everywhere || t.N > r.status.Replicas {
 		t.N = r.status.Replicas

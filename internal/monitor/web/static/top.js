@@ -20,6 +20,13 @@ const LOAD = {
   Siblings: (row) => format.number(row.siblings),
   Largest: (row) => format.bytes(row.largestBytes),
 };
+const STORED = { Type: (row) => row.bucketType, 'All copies': (row) => `about ${format.bytes(row.bytes)}` };
+const QUOTA = {
+  Type: (row) => row.bucketType,
+  Buckets: (row) => (row.bucket ? [storedName(row.bucket), row.prefix && html('small', {}, 'prefix')] : 'all'),
+  Used: (row) => format.bytes(row.usedBytes),
+  Quota: (row) => format.bytes(row.bytesMax),
+};
 
 let denied = false;
 
@@ -38,6 +45,10 @@ export async function refreshTop() {
       list('Partitions', top.partitions, PARTITION),
       top.largeCollections && html('div', {}, html('h3', {}, 'Largest collections'),
         table(top.largeCollections, { ...COLLECTION, 'One copy on disk': (row) => `about ${format.bytes(row.diskBytes)}` }, identity)),
+      top.storedTypes && html('div', {}, html('h3', {}, 'Largest bucket types'),
+        table(top.storedTypes, STORED, (row) => row.bucketType)),
+      top.quotas && html('div', {}, html('h3', {}, 'Fullest quotas'),
+        table(top.quotas, QUOTA, (row) => JSON.stringify([row.bucketType, row.bucket, row.prefix]))),
       unanswered(top.unanswered));
   } catch (error) {
     denied = error.status === 403;

@@ -146,6 +146,8 @@ func printTop(ctl *cli.Session, r *ringdv1.TopResponse) {
 		return []string{printing.Name(row.GetClient())}
 	})
 	printLargeCollections(ctl, r.GetLargeCollections())
+	printStoredTypes(ctl, r.GetStoredTypes())
+	printQuotas(ctl, r.GetQuotas())
 }
 
 func printLargeCollections(ctl *cli.Session, list []*ringdv1.TopResponse_LargeCollection) {

@@ -44,6 +44,7 @@ type bucketTypeFlags struct {
 	ttl              time.Duration
 	rate             uint32
 	feed             feedFlags
+	quota            quotaFlags
 	indexes          []string
 	ordered          bool
 }
@@ -69,6 +70,7 @@ func (f *bucketTypeFlags) define(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.ordered, "ordered", false,
 		"keep an index of the keys at each member, which makes ranges cheaper")
 	f.feed.define(cmd)
+	f.quota.define(cmd)
 }
 
 // bucketType returns the bucket type that the given flags describe. Fields without a flag are not set.
@@ -103,6 +105,9 @@ func (f *bucketTypeFlags) bucketType(cmd *cobra.Command, name string) (*ringdv1.
 	}
 	if cmd.Flags().Changed("request-rate") {
 		t.RequestRate = &f.rate
+	}
+	if err := f.quota.addTo(cmd, t); err != nil {
+		return nil, err
 	}
 	var err error
 	t.FeedRetention, err = f.feed.message(cmd)
@@ -262,12 +267,16 @@ values keep their expiry. n changes only with "ringctl set-replicas".
 members continue if you interrupt that, and the same command shows it again.
 --ordered does the same for the index of the keys, and --ordered=false removes it.
 
+--bytes-max sets a storage quota for the type, or with --bucket or --prefix for some
+of its buckets. Other quotas stay. "ringctl top" shows how much of each is used.
+
 --feed switches the change feed on. A feed that is on already keeps its retention,
 unless --feed-retention is given. --feed=false switches the feed off. That ends the
 positions of all its readers, even if it is switched on again.`,
 		Example: `  ringctl bucket-type update orders --r all
   ringctl bucket-type update readings --last-write-wins=false --sloppy --ttl 30m
   ringctl bucket-type update people --index age --remove-index city
+  ringctl bucket-type update default --prefix logs- --bytes-max 50GiB
   ringctl bucket-type update default --feed-retention 72h`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: oneBucketType(ctl),
@@ -395,6 +404,7 @@ func printBucketTypes(ctl *cli.Session, all []*ringdv1.BucketType) {
 			"name", "data", "n>", "r", "pr", "w", "pw", "dw", "sloppy", "timeout", "repair blocking",
 			"last write wins", "ttl", "requests/s>", "strict", "feed", "separator", "indexes", "shared", "ordered",
 		}, rows)
+	printQuotas(ctl, all)
 }
 
 // sharingText describes this cluster's role in replicating bucket type t across sites, such as

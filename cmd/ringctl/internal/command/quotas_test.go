@@ -1,0 +1,44 @@
+package command
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/internal/testing/wait"
+)
+
+func TestQuotasAreRestoredAndDoNotBlockTheRestore(t *testing.T) {
+	t.Parallel()
+	e, dir := startEmbedded(t, devcluster.Alike(1)), t.TempDir()
+	exported := filepath.Join(t.TempDir(), "app.jsonl")
+	e.runAll("put app a 12345; put app b 12345")
+	e.runAll("export app", exported)
+	e.runAll("bucket-type update default --bytes-max 1GiB; bucket-type update default --prefix ap --bytes-max 5")
+	for _, flags := range []string{"--bytes-max -1", "--bytes-max much", "--bucket b", "--bucket= --bytes-max 1"} {
+		e.fails(exit.Usage, "--bytes-max", strings.Fields("bucket-type update default "+flags)...)
+	}
+	e.runAll("backup", dir)
+
+	next := startEmbedded(t, devcluster.Alike(1))
+	next.runAll("restore", dir)
+	next.runAll("delete app a")
+	wait.Until(t, "the quota is used up", func() bool { return strings.Contains(next.ok("top"), "refused") })
+	next.fails(exit.Usage, "--bytes-max raises it", "put", "app", "c", "v")
+	if code, out, errOut := next.run("import", exported); code == 0 || !strings.Contains(errOut, "quota") {
+		t.Errorf("an import beyond the quota: %v, %s%s", code, out, errOut)
+	}
+	next.runAll("restore", dir)
+	next.runAll("get app a")
+
+	out := next.ok("bucket-type", "update", "default", "--prefix", "ap", "--bytes-max", "0")
+	if strings.Contains(out, "prefix") || !strings.Contains(out, "GiB") {
+		t.Errorf("after one of two quotas was removed:\n%s", out)
+	}
+	wait.Until(t, "writes resume", func() bool { return !strings.Contains(next.ok("top"), "refused") })
+	next.runAll("delete app a")
+	next.runAll("import", exported)
+	next.runAll("get app a")
+}

@@ -1,0 +1,47 @@
+package alarm
+
+import (
+	"fmt"
+	"time"
+)
+
+// quotaRules are the alarms about storage quotas.
+var quotaRules = []*Rule{
+	{
+		Name:       "quota_low",
+		Severity:   Warning,
+		check:      quotaLow,
+		Meaning:    "A bucket type, or some of its buckets, will soon reach a storage quota, or has reached it. From then on, writes to these buckets are refused. Reads, deletions and other buckets are not affected.",
+		When:       "80% of a quota is used",
+		ClearAfter: time.Minute,
+		Action:     "Find the quota with `ringctl top`. Delete data, or raise the quota.",
+		Steps: []Step{
+			{"`ringctl top` lists the fullest quotas, and the clients that write most.", "ringd_quota_used_ratio"},
+			{"If the growth is a mistake, stop the writer, and delete its data.", "ringd_quota_used_ratio"},
+			{
+				"Otherwise check that the disks have room, and raise the quota with `ringctl bucket-type update TYPE --bytes-max SIZE`.",
+				"ringd_disk_free_bytes",
+			},
+		},
+		More: "quotas.md",
+	},
+}
+
+// quotaLow names no buckets, because every user may read alarms.
+func quotaLow(f ruleInput) []finding {
+	var low []string
+	for _, q := range f.Quotas {
+		if q.UsedRatio() < 0.8 {
+			continue
+		}
+		text := fmt.Sprintf("bucket type %s: %s of %s", q.Buckets.Type, formatBytes(q.UsedBytes), formatBytes(q.BytesMax))
+		if q.Buckets.Bucket != "" {
+			text = "a part of " + text
+		}
+		if q.IsUsedUp() {
+			text += " (writes are refused)"
+		}
+		low = append(low, text)
+	}
+	return about("", len(low) > 0, "%s", joinNames(low))
+}
