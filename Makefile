@@ -129,7 +129,7 @@ EACH := --keep-going --jobs 1
 .PHONY: backup-test backup-faults backup-contents bench-backups bench-recovery bench-latency
 .PHONY: lint lint-root $(addprefix lint-,$(MODULES)) lint-tags lint-python compat
 .PHONY: dist-sdk sdk-typescript sdk-build sdk-test sdk-ledger bench-sdk
-.PHONY: bench-large bench-churn bench-scans
+.PHONY: bench-large bench-churn bench-scans bench-tenants bench-quotas
 .PHONY: install dist site manifests deploy-test systemd-test kube-test example-test openapi-test page-test redis-test queue-test redis-differential check-dist check-package check-image check-go-install
 
 help: ## show this text
@@ -292,6 +292,12 @@ bench-peers: build ## ringd beside etcd, Redis, NATS and Olric, in short turns; 
 
 bench-ycsb: build ## YCSB on 3 GB beside etcd and MongoDB; needs mongod, and 25 GB of disk (ARGS="--mongod PATH")
 	cd bench && $(GO) run . ycsb $(ARGS)
+
+bench-tenants: build ## a light client beside six heavy loads, beside release 0.5 (ARGS="--only counts,redis")
+	cd bench && $(GO) run . tenants $(ARGS)
+
+bench-quotas: build ## how far four writers exceed a quota of 1 GB (ARGS="--quota-mb 200")
+	cd bench && $(GO) run . tenants --only quota-small,quota-large,quota-collection,quota-overwrite $(ARGS)
 
 bench-scans: build ## scans, queries and the upkeep of indexes, beside release 0.5; needs root (ARGS="--only scan,query-1")
 	cd bench && $(GO) run . scans $(ARGS)
