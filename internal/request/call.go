@@ -213,7 +213,7 @@ func (c *call) Refuse(err *replica.Error) {
 // prepare sets the context for the operation. It returns an error if the request was canceled or
 // timed out while it waited.
 func (c *call) prepare() error {
-	if c.op.scan != 0 && !c.ticket.IsInternal {
+	if c.op.scan != 0 && !IsOwnWork(c.ctx) {
 		c.ctx = c.core.pacer.WithScan(c.ctx, c.ticket, c.op.scan)
 	}
 	if c.op.class == paged {
@@ -256,11 +256,11 @@ func (c *call) operate() (proto.Message, error) {
 		c.ctx, c.cancel = context.WithDeadline(c.ctx, c.deadline)
 	}
 	if needsTurn {
-		end, err := c.awaitTurn()
-		if err != nil {
+		end := c.awaitTurn()
+		defer end()
+		if err := c.ctx.Err(); err != nil {
 			return nil, err
 		}
-		defer end()
 	}
 	if idempotency.HasKey(c.request) {
 		return c.attempt()

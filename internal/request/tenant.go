@@ -42,7 +42,7 @@ func (c *call) fillTicket(on account.Range) {
 	}
 	c.ticket = ticketOf(sender.User(), on)
 	c.ticket.Class = c.op.class.forAdmission()
-	c.ticket.IsInternal = sender == Program && IsOwnWork(c.ctx)
+	c.ticket.IsInProcess = sender == Program
 	c.size.Bytes = c.op.bytesOf(c.request)
 	if c.op.size != nil {
 		c.size = c.op.size(c.request)
@@ -52,17 +52,17 @@ func (c *call) fillTicket(on account.Range) {
 
 // needsTurn reports whether the call is a large write that has to wait for the tenant's other ones.
 func (c *call) needsTurn() bool {
-	return c.op.class == writes && !c.ticket.IsInternal && c.core.pacer.NeedsTurn(c.size)
+	return c.op.class == writes && c.core.pacer.NeedsTurn(c.size) && !IsOwnWork(c.ctx)
 }
 
 // awaitTurn waits for the turn of a large write. The caller must call end() after the write.
-func (c *call) awaitTurn() (end func(), err error) {
+func (c *call) awaitTurn() (end func()) {
 	began := clock.Now()
-	end, err = c.core.pacer.AwaitTurn(c.ctx, c.ticket, c.size)
+	end = c.core.pacer.AwaitTurn(c.ctx, c.ticket.Tenant, c.size.Work())
 	if r, ok := c.request.(*RedisCall); ok {
 		r.Delayed += clock.Now().Sub(began)
 	}
-	return end, err
+	return end
 }
 
 // chargeAnswer charges the user for the size of an answer.

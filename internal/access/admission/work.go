@@ -23,8 +23,8 @@ const Tenants = 4096
 type Ticket struct {
 	Class  Class
 	Tenant Tenant
-	// IsInternal marks the member's own work, such as a scheduled backup.
-	IsInternal bool
+	// IsInProcess marks a request of the member itself, or of the program that embeds it.
+	IsInProcess bool
 	// Work is the part of the request's cost that is known before it runs.
 	Work int
 	// User is empty without accounts, and Bucket is empty in a request for a whole type.

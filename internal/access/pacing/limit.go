@@ -10,7 +10,7 @@ import (
 )
 
 // limitSet holds the rate limits by name. Its maps are immutable.
-type limitSet struct{ users, bucketTypes map[string]*limit }
+type limitSet struct{ users, bucketTypes map[string]*rateLimit }
 
 // SetRates replaces all rate limits. A rate of 0 is no limit. An unchanged limit keeps its balance.
 func (p *Pacer) SetRates(users, bucketTypes map[string]int) {
@@ -18,8 +18,8 @@ func (p *Pacer) SetRates(users, bucketTypes map[string]int) {
 	p.limits.Store(&limitSet{updateLimits(old.users, users), updateLimits(old.bucketTypes, bucketTypes)})
 }
 
-func updateLimits(old map[string]*limit, rates map[string]int) map[string]*limit {
-	limits := make(map[string]*limit)
+func updateLimits(old map[string]*rateLimit, rates map[string]int) map[string]*rateLimit {
+	limits := make(map[string]*rateLimit)
 	for name, rate := range rates {
 		if l := old[name]; l != nil && l.perSecond == rate {
 			limits[name] = l
@@ -30,13 +30,13 @@ func updateLimits(old map[string]*limit, rates map[string]int) map[string]*limit
 	return limits
 }
 
-func (p *Pacer) limitsOf(t admission.Ticket) (user, bucketType *limit) {
+func (p *Pacer) limitsOf(t admission.Ticket) (user, bucketType *rateLimit) {
 	all := p.limits.Load()
 	return all.users[t.User], all.bucketTypes[t.BucketType]
 }
 
-// limit is the rate limit of one user or bucket type. A nil limit allows everything.
-type limit struct {
+// rateLimit is the rate limit of one user or bucket type. A nil limit allows everything.
+type rateLimit struct {
 	perSecond int
 	// firstWaiter is a semaphore held by the page at the head of the wait queue.
 	firstWaiter chan struct{}
@@ -49,14 +49,14 @@ type limit struct {
 	}
 }
 
-func newLimit(perSecond int) *limit {
-	l := &limit{perSecond: perSecond, firstWaiter: make(chan struct{}, 1)}
+func newLimit(perSecond int) *rateLimit {
+	l := &rateLimit{perSecond: perSecond, firstWaiter: make(chan struct{}, 1)}
 	l.mu.requests = admission.NewRateLimiter(perSecond, admission.DefaultConfig())
 	l.mu.pages = admission.NewRateLimiter(perSecond, admission.DefaultConfig())
 	return l
 }
 
-func (l *limit) take(work int) (retryAfter time.Duration, ok bool) {
+func (l *rateLimit) take(work int) (retryAfter time.Duration, ok bool) {
 	if l == nil {
 		return 0, true
 	}
@@ -66,7 +66,7 @@ func (l *limit) take(work int) (retryAfter time.Duration, ok bool) {
 	return l.mu.requests.RetryAfter(), ok
 }
 
-func (l *limit) charge(work int) {
+func (l *rateLimit) charge(work int) {
 	if l == nil {
 		return
 	}
@@ -80,7 +80,7 @@ const recheckEvery = 20 * time.Millisecond
 
 // awaitPage waits until the rate allows a page, or ctx ends. It charges the expected work as a deposit,
 // so that the waiting pages don't all begin at once. settlePage corrects a wrong expectation.
-func (l *limit) awaitPage(ctx context.Context, expected int) (deposit int, ok bool) {
+func (l *rateLimit) awaitPage(ctx context.Context, expected int) (deposit int, ok bool) {
 	if l == nil {
 		return 0, true
 	}
@@ -99,14 +99,14 @@ func (l *limit) awaitPage(ctx context.Context, expected int) (deposit int, ok bo
 	return l.priceOf(expected), true
 }
 
-func (l *limit) pageDelay() time.Duration {
+func (l *rateLimit) pageDelay() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.mu.pages.Delay(clock.Now())
 }
 
 // settlePage charges the work of a page, less its deposit.
-func (l *limit) settlePage(deposit, work int) {
+func (l *rateLimit) settlePage(deposit, work int) {
 	if l == nil {
 		return
 	}
@@ -117,4 +117,4 @@ func (l *limit) settlePage(deposit, work int) {
 
 // priceOf returns what a page is charged. Its request has paid for the first unit. No page costs more
 // than a second, because clients give up on a silent stream.
-func (l *limit) priceOf(work int) int { return min(work-1, l.perSecond) }
+func (l *rateLimit) priceOf(work int) int { return min(work-1, l.perSecond) }

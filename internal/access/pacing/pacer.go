@@ -43,7 +43,7 @@ func Discard(context.Context, admission.Ticket, Size) {}
 // Arrive charges a new request to the rate limits of its user and its bucket type. It returns a
 // refusal if one of them is used up. Without limits, it takes no lock.
 func (p *Pacer) Arrive(t admission.Ticket) *replica.Error {
-	if !t.IsInternal {
+	if !t.IsInProcess { // services poll their timers all the time, and are no neighbour for that
 		p.sharing.see(t.Tenant)
 	}
 	user, bucketType := p.limitsOf(t)
@@ -68,6 +68,7 @@ func (p *Pacer) ChargeBytes(t admission.Ticket, bytes int) {
 // Spend charges and records a request that uses no stored key, such as a call of a service. It
 // returns a refusal if the user's rate is used up.
 func (p *Pacer) Spend(ctx context.Context, t admission.Ticket, size Size) error {
+	p.sharing.see(t.Tenant)
 	user, _ := p.limitsOf(t)
 	if retryAfter, ok := user.take(size.Work()); !ok {
 		return p.refuse(t, admission.RefusedUserRate, retryAfter)
@@ -85,7 +86,6 @@ func (p *Pacer) refuse(t admission.Ticket, v admission.Verdict, retryAfter time.
 }
 
 var refusals = [admission.Verdicts]string{
-	admission.RefusedWait:     "too many scans and large writes of this user or bucket wait at this member",
 	admission.RefusedRate:     "the bucket type's request_rate is used up at this member",
 	admission.RefusedUserRate: "the user's work_rate is used up at this member",
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/access/admission"
-	"github.com/ringd/ringd/replica"
 )
 
 var (
@@ -51,6 +50,7 @@ func TestPagesTakeTurnsOnlyBesideOthers(t *testing.T) {
 				t.Errorf("%s: %v, want %v", what, got, want)
 			}
 		}
+		_ = p.Arrive(admission.Ticket{Tenant: 3, IsInProcess: true})
 		expect("alone", timeOf(t, p, heavy, 10, each), each)
 		_ = p.Arrive(light)
 		var others sync.WaitGroup
@@ -63,7 +63,7 @@ func TestPagesTakeTurnsOnlyBesideOthers(t *testing.T) {
 	})
 }
 
-func TestLargeWriteIsRefusedBeforeItsDeadline(t *testing.T) {
+func TestLargeWriteBeginsBeforeItsDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := New(2, Discard)
 		large := Size{Bytes: 1 << 20}
@@ -74,10 +74,13 @@ func TestLargeWriteIsRefusedBeforeItsDeadline(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), turnMax)
 		defer cancel()
-		end, _ := p.AwaitTurn(ctx, heavy, large)
-		defer end()
-		if _, err := p.AwaitTurn(ctx, heavy, large); err == nil || replica.AsError(err).Kind != replica.KindOverloaded {
-			t.Errorf("the second write: %v", err)
+		began := time.Now()
+		for range 2 {
+			end := p.AwaitTurn(ctx, heavy.Tenant, large.Work())
+			t.Cleanup(end)
+		}
+		if waited := time.Since(began); waited != turnMax/2 {
+			t.Errorf("the second write has waited %v", waited)
 		}
 	})
 }

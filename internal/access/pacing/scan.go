@@ -3,6 +3,7 @@ package pacing
 import (
 	"context"
 	"sync/atomic"
+	"time"
 
 	"github.com/ringd/ringd/internal/access/admission"
 )
@@ -10,7 +11,10 @@ import (
 // fullPageWork is about the work of a page of 1,000 keys, or of 1 MiB.
 const fullPageWork = 64
 
-// ScanKind says how long the pages of a scan can wait.
+// retryAfterWait is when a client should retry a scan that has waited in vain.
+const retryAfterWait = 250 * time.Millisecond
+
+// ScanKind says how long the pages of a scan can wait for a rate limit.
 type ScanKind uint8
 
 // The kinds of scans.
@@ -24,8 +28,8 @@ const (
 	Whole
 )
 
-// scan is a request that pays page by page.
-type scan struct {
+// pacedScan is a request that pays page by page.
+type pacedScan struct {
 	pacer    *Pacer
 	ticket   admission.Ticket
 	kind     ScanKind
@@ -36,23 +40,26 @@ type scanKey struct{}
 
 // WithScan returns a context in which ReadPage charges pages to the request t.
 func (p *Pacer) WithScan(ctx context.Context, t admission.Ticket, kind ScanKind) context.Context {
-	return context.WithValue(ctx, scanKey{}, &scan{pacer: p, ticket: t, kind: kind})
+	return context.WithValue(ctx, scanKey{}, &pacedScan{pacer: p, ticket: t, kind: kind})
 }
 
 // ReadPage waits until the scan in ctx may go on, calls read(), and charges the size that it returns.
 // If ctx has no scan, ReadPage only calls read().
 func ReadPage[T any](ctx context.Context, read func() (T, Size, error)) (result T, err error) {
-	s, ok := ctx.Value(scanKey{}).(*scan)
+	s, ok := ctx.Value(scanKey{}).(*pacedScan)
 	if !ok {
 		result, _, err = read()
 		return result, err
 	}
-	p := page{scan: s, endTurn: func() {}}
+	p := pageReservation{pacedScan: s, endTurn: func() {}}
 	p.user, p.bucketType = s.pacer.limitsOf(s.ticket)
 	defer p.settle()
-	mayRefuse := s.kind == Stream || !s.hasBegun.Load()
-	if verdict := p.await(ctx); verdict != admission.Begins && mayRefuse {
-		return result, s.pacer.giveUp(ctx, s.ticket, verdict)
+	verdict := p.await(ctx)
+	if err := ctx.Err(); err != nil && verdict != admission.Begins {
+		return result, err
+	}
+	if verdict != admission.Begins && !s.hasBegun.Load() {
+		return result, s.pacer.refuse(s.ticket, verdict, retryAfterWait)
 	}
 	s.hasBegun.Store(true)
 	result, p.size, err = read()
@@ -65,7 +72,7 @@ func ReadPage[T any](ctx context.Context, read func() (T, Size, error)) (result 
 // PayPage waits until the rates allow a page that has been read already, such as that of a change
 // feed, and charges it to the scan in ctx.
 func PayPage(ctx context.Context, size Size) error {
-	s, ok := ctx.Value(scanKey{}).(*scan)
+	s, ok := ctx.Value(scanKey{}).(*pacedScan)
 	if !ok || size.Records == 0 {
 		return nil
 	}
@@ -74,7 +81,7 @@ func PayPage(ctx context.Context, size Size) error {
 		return nil // the page is free, so it need not wait behind other scans
 	}
 	user, bucketType := s.pacer.limitsOf(s.ticket)
-	for _, l := range []*limit{user, bucketType} {
+	for _, l := range []*rateLimit{user, bucketType} {
 		if _, ok := l.awaitPage(ctx, size.Work()); !ok {
 			return ctx.Err()
 		}
@@ -82,17 +89,17 @@ func PayPage(ctx context.Context, size Size) error {
 	return nil
 }
 
-// page is one page of a scan, with what it has reserved.
-type page struct {
-	*scan
-	user, bucketType         *limit
+// pageReservation is one page of a scan, with what it has reserved.
+type pageReservation struct {
+	*pacedScan
+	user, bucketType         *rateLimit
 	userDeposit, typeDeposit int
 	endTurn                  func()
 	size                     Size
 }
 
 // await waits for the rates and then for a turn, so that no turn is held by a page that can't run.
-func (p *page) await(ctx context.Context) admission.Verdict {
+func (p *pageReservation) await(ctx context.Context) admission.Verdict {
 	p.pacer.sharing.see(p.ticket.Tenant)
 	needsTurn := p.pacer.sharing.isShared()
 	isPaced := needsTurn || p.user != nil || p.bucketType != nil
@@ -112,23 +119,20 @@ func (p *page) await(ctx context.Context) admission.Verdict {
 	if p.typeDeposit, ok = p.bucketType.awaitPage(ctx, expected); !ok {
 		return admission.RefusedRate
 	}
-	if !needsTurn {
-		return admission.Begins
-	}
-	if p.endTurn, ok = p.pacer.takeTurn(ctx, p.ticket.Tenant, expected); !ok {
-		return admission.RefusedWait
+	if needsTurn {
+		p.endTurn = p.pacer.AwaitTurn(ctx, p.ticket.Tenant, expected)
 	}
 	return admission.Begins
 }
 
 // record adds the page to the metrics, and to its tenant's average. A lost update of that average is harmless.
-func (p *page) record(ctx context.Context) {
+func (p *pageReservation) record(ctx context.Context) {
 	average := &p.pacer.stateOf(p.ticket.Tenant).pageWork
 	average.Store((3*average.Load() + int64(p.size.Work())) / 4)
 	p.pacer.record(ctx, p.ticket, p.size)
 }
 
-func (p *page) settle() {
+func (p *pageReservation) settle() {
 	p.endTurn()
 	p.user.settlePage(p.userDeposit, p.size.Work())
 	p.bucketType.settlePage(p.typeDeposit, p.size.Work())

@@ -20,10 +20,8 @@ const (
 	// turnMax is when a turn ends even if its work has not. Such work waits for a lock or a silent member,
 	// and uses no core. So work that waits for another turn can't deadlock.
 	turnMax = 500 * time.Millisecond
-	// waitMax bounds the wait of a request with one answer, so that its client can try another member.
+	// waitMax bounds a wait, so that the work can still finish within the usual timeout.
 	waitMax = 2 * time.Second
-	// retryAfterWait is when a client should retry a request that has waited in vain.
-	retryAfterWait = 250 * time.Millisecond
 	// sharedFor is how long a member counts as shared after it has seen two different tenants.
 	sharedFor = 2 * time.Second
 )
@@ -47,31 +45,23 @@ func (p *Pacer) stateOf(t admission.Tenant) *tenantState {
 // NeedsTurn reports whether a write of the given size has to call AwaitTurn.
 func (p *Pacer) NeedsTurn(size Size) bool { return size.Work() >= largeWork && p.sharing.isShared() }
 
-// AwaitTurn waits until a large write may begin, for at most half the time that ctx has left. Unless
-// it returns an error, the caller must call end() after the write.
-func (p *Pacer) AwaitTurn(ctx context.Context, t admission.Ticket, size Size) (end func(), _ error) {
-	waiting, cancel := withWaitLimit(ctx)
+// AwaitTurn waits until the tenant's window has room for the work. If that takes too long, the work
+// begins without a turn: only the admission gate knows whether the member has to refuse anything.
+// The caller must call end() after the work.
+func (p *Pacer) AwaitTurn(ctx context.Context, t admission.Tenant, work int) (end func()) {
+	ctx, cancel := withWaitLimit(ctx)
 	defer cancel()
-	end, ok := p.takeTurn(waiting, t.Tenant, size.Work())
-	if !ok {
-		return nil, p.giveUp(ctx, t, admission.RefusedWait)
-	}
-	return end, nil
-}
-
-// takeTurn waits until the tenant's window has room for the work, or ctx ends. end is never nil.
-func (p *Pacer) takeTurn(ctx context.Context, t admission.Tenant, work int) (end func(), ok bool) {
 	turns := p.stateOf(t).turns
 	weight := int64(min(work, p.window))
 	if turns.Acquire(ctx, weight) != nil {
-		return func() {}, false
+		return func() {}
 	}
 	release := sync.OnceFunc(func() { turns.Release(weight) })
 	timer := time.AfterFunc(turnMax, release)
 	return func() {
 		timer.Stop()
 		release()
-	}, true
+	}
 }
 
 func withWaitLimit(ctx context.Context) (context.Context, context.CancelFunc) {
@@ -79,14 +69,6 @@ func withWaitLimit(ctx context.Context) (context.Context, context.CancelFunc) {
 		return context.WithTimeout(ctx, min(waitMax, time.Until(deadline)/2))
 	}
 	return context.WithTimeout(ctx, waitMax)
-}
-
-// giveUp returns the error of a request that has waited in vain.
-func (p *Pacer) giveUp(ctx context.Context, t admission.Ticket, v admission.Verdict) error {
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	return p.refuse(t, v, retryAfterWait)
 }
 
 // sharingDetector tells whether several tenants use the member. A lone tenant only reads its fields.

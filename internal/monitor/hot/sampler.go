@@ -114,6 +114,7 @@ func (s *Sampler) SampleAs(size float64) (weight float64) {
 
 // Add stores a request that Sample has selected.
 func (s *Sampler) Add(now time.Time, r Request, weight float64) {
+	r.Type = strings.ToValidUTF8(r.Type, "?") // a failed request may name anything, and labels must be UTF-8
 	x := sample{Request: r, at: now, weight: weight, shortened: max(len(r.Bucket), len(r.Key)) > NameBytesMax}
 	x.bucketID = chain(chain(0, r.Type), r.Bucket)
 	x.keyID = chain(x.bucketID, r.Key)

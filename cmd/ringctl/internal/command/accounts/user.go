@@ -107,7 +107,7 @@ Above that rate, requests are refused as overloaded, and scans are slowed down.`
 			request.Name = args[0]
 			limits := func(c *client.Client) ringdv1.UserLimitsClient { return ringdv1.NewUserLimitsClient(c.Conn()) }
 			show := func(*ringdv1.LimitUserResponse) error {
-				fmt.Fprintf(ctl.Out, "work rate of %s: %s\n", args[0], workRateText(request.WorkRate))
+				fmt.Fprintf(ctl.Out, "work rate of %s: %s\n", printing.Name(args[0]), workRateText(request.WorkRate))
 				return nil
 			}
 			return cli.Call(ctl, cmd, limits, ringdv1.UserLimitsClient.LimitUser, request, show)
