@@ -15,7 +15,7 @@ func TestWorkHasBoundedNames(t *testing.T) {
 	scan := Request{User: "scanner", Type: "t", Records: 999 * 16}
 	s.Add(now, scan, 1)
 	w := s.Work(now)
-	if len(w.ByUser) != namesMax || w.ByType["t"] != 2000 || w.Heaviest.User != "scanner" || w.Share != .5 {
+	if len(w.ByUser) != namesMax+1 || w.ByUser[otherNames] != 1800 || w.ByType["t"] != 2000 || w.Heaviest.User != "scanner" || w.Share != .5 {
 		t.Errorf("%d users, types %v, heaviest %v with %v", len(w.ByUser), w.ByType, w.Heaviest, w.Share)
 	}
 	now = now.Add(2 * forgetAfter)

@@ -143,7 +143,7 @@ func (s *feedSink) Send(ctx context.Context, b feed.Batch) error {
 	for _, p := range slices.Sorted(maps.Keys(b.Positions)) {
 		out.Positions = append(out.Positions, positionTo(s.source, p, replica.AppendPosition(nil, b.Positions[p])))
 	}
-	if err := payFor(s.ctx, out.Changes); err != nil {
+	if err := payFor(ctx, out.Changes); err != nil {
 		return err
 	}
 	return s.send(ctx, out)
