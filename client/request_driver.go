@@ -8,6 +8,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/quotaexempt"
 )
 
 // parallelMax limits the concurrent attempts of one request. It allows one attempt at each of three
@@ -106,6 +107,8 @@ type requestDriver struct {
 	acknowledged *ringdv1.PipelineResponse
 	// traceparent is the trace context that each attempt carries. It is empty if the caller has none.
 	traceparent string
+	// isQuotaExempt passes the mark of package quotaexempt on to an embedded member.
+	isQuotaExempt bool
 
 	// These times are since the client's start. retryAt and hedgeAt are 0 if not set. probedAt is
 	// when the driver began to look for a member that is alive, and 0 once it has sent the attempt.
@@ -139,6 +142,7 @@ func (c *Client) do(ctx context.Context, op operation) (*ringdv1.PipelineRespons
 	c.budget.earn(d.head.size)
 	span := startSpan(ctx, d.head.name, d.head.key)
 	d.traceparent = traceparentOf(span)
+	d.isQuotaExempt = c.local != nil && quotaexempt.IsMarked(ctx)
 	response, err := d.run(ctx)
 	d.endHold()
 	d.recordLatency(err)
@@ -345,6 +349,7 @@ func (d *requestDriver) launch(ctx context.Context) {
 			resent:   d.head.resent,
 		}
 		a.request.Traceparent = d.traceparent
+		a.isQuotaExempt = d.isQuotaExempt
 		d.expectAnswer(e, now)
 		if refused = e.start(a); refused != nil {
 			continue

@@ -27,6 +27,7 @@ func TestReasonsKeepTheirForm(t *testing.T) {
 		ReasonNameTaken:       {Kind: KindPrecondition, Field: "name_taken", Message: "m"},
 		ReasonNoBucketType:    {Kind: KindNotFound, Field: "no_bucket_type", Message: "m"},
 		ReasonNoUser:          {Kind: KindNotFound, Field: "no_user", Message: "m"},
+		ReasonQuota:           {Kind: KindInvalid, Field: "quota", Message: "quota: m"},
 	}
 	for r := range Reason(len(reasonEncodings)) {
 		want := sent[r]

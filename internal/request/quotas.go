@@ -5,7 +5,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/account"
-	"github.com/ringd/ringd/internal/access/quotaexempt"
+	"github.com/ringd/ringd/internal/base/quotaexempt"
 	"github.com/ringd/ringd/internal/request/checks"
 )
 

@@ -15,7 +15,7 @@ func TestQuotasAreRestoredAndDoNotBlockTheRestore(t *testing.T) {
 	e, dir := startEmbedded(t, devcluster.Alike(1)), t.TempDir()
 	exported := filepath.Join(t.TempDir(), "app.jsonl")
 	e.runAll("put app a 12345; put app b 12345")
-	e.runAll("export app", exported)
+	e.runAll("export --bucket app", exported)
 	e.runAll("bucket-type update default --bytes-max 1GiB; bucket-type update default --prefix ap --bytes-max 5")
 	for _, flags := range []string{"--bytes-max -1", "--bytes-max much", "--bucket b", "--bucket= --bytes-max 1"} {
 		e.fails(exit.Usage, "--bytes-max", strings.Fields("bucket-type update default "+flags)...)
@@ -34,7 +34,7 @@ func TestQuotasAreRestoredAndDoNotBlockTheRestore(t *testing.T) {
 	next.runAll("get app a")
 
 	out := next.ok("bucket-type", "update", "default", "--prefix", "ap", "--bytes-max", "0")
-	if strings.Contains(out, "prefix") || !strings.Contains(out, "GiB") {
+	if strings.Contains(out, "prefix") || !strings.Contains(out, "1.1 GB") {
 		t.Errorf("after one of two quotas was removed:\n%s", out)
 	}
 	wait.Until(t, "writes resume", func() bool { return !strings.Contains(next.ok("top"), "refused") })
