@@ -37,7 +37,8 @@ func tenantsCommand() *cobra.Command {
 		Use:   "tenants",
 		Short: "Measure a light client beside a heavy application, and how far a writer exceeds its quota",
 		Long: fmt.Sprintf(`tenants starts a new cluster for each case and build. Each ringd needs its ringctl beside it.
-The cases %v run only if --only names them.`, quotas),
+The cases %v run only if --only names them.
+For counts and ranges, "top" also remembers the puts that have loaded the keys.`, quotas),
 		Example: `  go run . tenants --only counts,quota-large`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -104,6 +104,7 @@ func (c tenantsCluster) measureLoad(ctx context.Context, load heavyLoad, build s
 	if err != nil {
 		return err
 	}
+	pause(ctx, c.duration) // requests from before the limit end
 	measure(load.name, tenth)
 	return ctx.Err()
 }
