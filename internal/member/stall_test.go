@@ -36,7 +36,6 @@ func TestReadsGoAroundAStalledOwner(t *testing.T) {
 				}
 				equal(t, "has waited for read_after", time.Since(began) >= time.Minute, false)
 			}
-			readAll()
 			var stalled atomic.Pointer[Member]
 			for _, m := range c.members[1:] {
 				c.filters[m].set(t, func(env replica.Envelope, _ peer.Answerer) bool {

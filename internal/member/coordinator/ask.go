@@ -40,14 +40,14 @@ func (c *Coordinator) askFor(asker answerReceiver, env replica.Envelope, seq uin
 	to := env.To
 	sent := clock.Now()
 	isTimed := isRequest(env.Message)
-	_, isRead := env.Message.(replica.Read)
-	if isTimed {
+	kind := requestKindOf(env.Message)
+	if kind != otherRequest {
 		c.latency.asked(sent, to)
 	}
 	c.peers.Send(env, func(answer replica.Envelope, err error) {
 		now := clock.Now()
 		if isTimed {
-			c.latency.observe(now, to, now.Sub(sent), isRead, err == nil)
+			c.latency.observe(now, to, now.Sub(sent), kind, err == nil)
 		}
 		if err != nil {
 			asker.step(replica.Lost{Seq: seq, Sent: peer.MayHaveArrived(err)}, replica.Spent{})
@@ -69,6 +69,16 @@ func isRequest(m replica.Message) bool {
 		return true
 	}
 	return false
+}
+
+func requestKindOf(m replica.Message) requestKind {
+	switch m.(type) {
+	case replica.Read:
+		return singleRead
+	case replica.Reads:
+		return batchRead
+	}
+	return otherRequest
 }
 
 // AskLocal passes a message to this member's own vnode, and calls reply with the answer.

@@ -120,7 +120,7 @@ func (c *Coordinator) beginUnbatchedGet(ctx context.Context, g replica.Get, done
 		done = c.withIntentResolution(ctx, g.Key, v.Deadline, done)
 	}
 	c.hedges.earn(1)
-	c.latency.avoidStalled(clock.Now(), v.Owners)
+	c.latency.avoidStalled(clock.Now(), &v)
 	ws := workspaces.Get().(*quorum.Workspace)
 	c.launchIn(ws, ws.NewRead(v, g.Key), v, waiter{ctx, metrics.Get, g.Key, done})
 }

@@ -21,18 +21,40 @@ type peerLatency struct {
 	mean time.Duration // moving average of the latency of all requests
 	p95  time.Duration // estimate of the 95th percentile of reads
 	seen time.Time     // when a latency was last recorded
-	// askedAt is when the first request since the member's last answer was sent, or zero.
+	// median estimates the median latency of reads and read batches. It rises from its minimum, because
+	// the very first read may meet a stall.
+	median time.Duration
+	// askedAt is when the first read since the member's last answer was sent, or zero.
 	askedAt time.Time
 }
 
-// A member is stalled if it owes an answer, and has sent none for stallFactor times its mean
-// latency, and at least for stallAfterMin.
+// A member is stalled if it owes the answer to a read, and has sent no answer for stallFactor times
+// the median, and at least for stallAfterMin. The mean would not do: slow syncs and earlier stalls
+// raise it too much. Each read moves the median by 1/medianSteps.
 const (
 	stallFactor   = 3
 	stallAfterMin = 2 * time.Millisecond
+	medianSteps   = 32
 )
 
-func (p *peerLatency) stallAfter() time.Duration { return max(stallFactor*p.mean, stallAfterMin) }
+// requestKind says which estimates the latency of a request belongs to.
+type requestKind uint8
+
+const (
+	otherRequest requestKind = iota
+	singleRead
+	batchRead
+)
+
+func (p *peerLatency) moveMedian(took time.Duration) {
+	step := p.median / medianSteps
+	if took < p.median {
+		step = -step
+	}
+	p.median = max(p.median+step, stallAfterMin/stallFactor)
+}
+
+func (p *peerLatency) stallAfter() time.Duration { return max(stallFactor*p.median, stallAfterMin) }
 
 func (p *peerLatency) isStalled(now time.Time) bool {
 	return !p.askedAt.IsZero() && now.Sub(p.askedAt) >= p.stallAfter()
@@ -69,7 +91,7 @@ func newLatencyTracker() *latencyTracker {
 	return l
 }
 
-// asked records that a request is being sent to the given member. The caller must call observe for it.
+// asked records that a read is being sent to the given member. The caller must call observe for it.
 func (l *latencyTracker) asked(now time.Time, id ring.MemberID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -78,20 +100,23 @@ func (l *latencyTracker) asked(now time.Time, id ring.MemberID) {
 	}
 }
 
-// avoidStalled makes a read ask the stalled ones among owners last. It is not for writes: with
+// avoidStalled makes a read ask the stalled owners in v last. It is not for writes: with
 // last-write-wins, each change of the owner that gets a forwarded write is a change of clocks.
-func (l *latencyTracker) avoidStalled(now time.Time, owners []quorum.Candidate) {
+func (l *latencyTracker) avoidStalled(now time.Time, v *quorum.View) {
+	if r := v.Quorums.R; v.HedgeAfter == 0 && 1 < r && r < len(v.Owners) {
+		v.HedgeAfter = stallAfterMin // no latency is known yet
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for i := range owners {
-		latency := l.ofLocked(now, owners[i].ID)
-		owners[i].Latency = latency.forReads(now)
+	for i := range v.Owners {
+		latency := l.ofLocked(now, v.Owners[i].ID)
+		v.Owners[i].Latency = latency.forReads(now)
 	}
 }
 
 // observe records the latency of one request to the given member. The parameter answered is false
 // if no answer arrived.
-func (l *latencyTracker) observe(now time.Time, id ring.MemberID, took time.Duration, read, answered bool) {
+func (l *latencyTracker) observe(now time.Time, id ring.MemberID, took time.Duration, kind requestKind, answered bool) {
 	if !answered {
 		took = max(took, lostLatency)
 	}
@@ -104,7 +129,10 @@ func (l *latencyTracker) observe(now time.Time, id ring.MemberID, took time.Dura
 	p.mean += time.Duration(meanShare * float64(took-p.mean))
 	p.seen = now
 	p.askedAt = time.Time{}
-	if !read {
+	if kind != otherRequest {
+		p.moveMedian(took)
+	}
+	if kind != singleRead {
 		return
 	}
 	if p.p95 == 0 {

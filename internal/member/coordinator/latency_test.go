@@ -14,7 +14,7 @@ func TestLatencies(t *testing.T) {
 	l, id, now := newLatencyTracker(), ring.MemberID{1}, time.Now()
 	for i := range 5000 {
 		now = now.Add(time.Second)
-		l.observe(now, id, time.Duration(1+i*37%100)*time.Millisecond, true, true)
+		l.observe(now, id, time.Duration(1+i*37%100)*time.Millisecond, singleRead, true)
 	}
 	got := l.of(now, id)
 	if mean, p95 := got.mean.Milliseconds(), got.p95.Milliseconds(); mean < 45 || mean > 55 || p95 < 85 || p95 > 120 {
@@ -26,6 +26,22 @@ func TestLatencies(t *testing.T) {
 	equal(t, "another member", l.of(now, ring.MemberID{2}), peerLatency{})
 	l.overdue(now, id)
 	equal(t, "mean of an overdue member", l.of(now, id).mean, lostLatency)
+}
+
+func TestOnlyUsualReadsSetTheStallThreshold(t *testing.T) {
+	for _, c := range []struct {
+		kind        requestKind
+		slowAnswers int
+		isStalled   bool
+	}{{otherRequest, 200, true}, {singleRead, 10, true}, {singleRead, 200, false}, {batchRead, 200, false}} {
+		l, id, now := newLatencyTracker(), ring.MemberID{1}, time.Now()
+		for range c.slowAnswers {
+			l.observe(now, id, 100*time.Millisecond, c.kind, true)
+		}
+		l.asked(now, id)
+		latency := l.of(now, id)
+		equal(t, fmt.Sprint(c), latency.isStalled(now.Add(5*time.Millisecond)), c.isStalled)
+	}
 }
 
 // A quiet time saves up only a bounded number of hedged reads.

@@ -119,7 +119,7 @@ func (c *Coordinator) readUnbatched(r *strictRead, l *tracing.Timeline) {
 	v.ReadBytesMax = r.readBytesMax
 	v.AnswerBytesMax = r.answerBytesMax
 	now := clock.Now()
-	c.latency.avoidStalled(now, v.Owners)
+	c.latency.avoidStalled(now, &v)
 	w := r.waiter
 	if !r.showsLocks {
 		w.done = c.withIntentResolution(w.ctx, w.key, v.Deadline, w.done)
