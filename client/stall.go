@@ -72,10 +72,13 @@ func (e *endpoint) isStalled(now time.Duration) bool {
 }
 
 // responsiveOwner returns the best ranked eligible owner that is neither stalled, suspected nor
-// tried, or nil if there is none.
+// tried, or nil if there is none. It probes the owners that have been stalled for long.
 func (d *requestDriver) responsiveOwner(v *ringView, now time.Duration) (best *endpoint) {
 	owners := v.ownersOf(d.head.key)
 	for _, e := range owners[:min(d.eligibleOwners(), len(owners))] {
+		if e.isStalled(now) && e.health.lateBy(now) > d.c.config.AttemptAfter {
+			e.probe() // the late answer may never come, and no request will find out whether the member is down
+		}
 		isResponsive := !e.isStalled(now) && e.health.until.Load() == 0 && !slices.Contains(d.tried, e)
 		if isResponsive && (best == nil || e.rank < best.rank) {
 			best = e
@@ -92,9 +95,6 @@ func (d *requestDriver) avoidStalled(v *ringView, e *endpoint, now time.Duration
 	other := d.responsiveOwner(v, now)
 	if other == nil {
 		return e
-	}
-	if e.health.lateBy(now) > d.c.config.AttemptAfter {
-		e.probe() // the late answer may never come, and no request will find out whether the member is down
 	}
 	d.choice = ownerChoice{} // this request's latency says nothing about the preferred owner
 	return other
