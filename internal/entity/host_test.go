@@ -15,6 +15,7 @@ import (
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/monitor/tracing"
+	"github.com/ringd/ringd/internal/testing/bubble"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -64,7 +65,7 @@ func run(t *testing.T, change func(*Limits), test func(*testing.T, *fixture)) {
 		},
 	}
 	change(&def.Limits)
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		log := slog.New(slog.DiscardHandler)
 		tracer, err := tracing.New(t.Context(), tracing.Config{}, "m", nil, log)
 		if err != nil {
