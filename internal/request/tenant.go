@@ -8,6 +8,7 @@ import (
 	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/replica"
 )
@@ -18,6 +19,14 @@ var tenantSeed = maphash.MakeSeed()
 // TenantOf returns the tenant of a request for k by the caller in ctx.
 func TenantOf(ctx context.Context, k replica.Key) admission.Tenant {
 	return ticketOf(checks.UserOf(ctx), checks.BucketRange(k.Type, k.Bucket)).Tenant
+}
+
+// Tenant returns the tenant that the session's buffers count for. Without accounts, all sessions have the same.
+func (s Session) Tenant() memory.Tenant {
+	if s.User() == "" {
+		return 0
+	}
+	return memory.Tenant(ticketOf(s.User(), account.Range{}).Tenant)
 }
 
 // ticketOf returns a ticket that names the sender and the target of a request.

@@ -50,56 +50,26 @@ func (c *Core) reserveWrite(t admission.Tenant, bytes int) error {
 
 func (c *Core) releaseWrite(t admission.Tenant, bytes int) { c.writing.release(t, bytes) }
 
-// byteBudget is a memory limit that no tenant can use up for the others. A lone tenant gets the whole
-// limit, so the bytes that are guaranteed to the others come on top of it.
+// byteBudget is a memory limit with a share for each tenant. It counts its refusals.
 type byteBudget struct {
 	limit   *memory.Limit
-	held    [admission.Tenants]atomic.Int64
 	refused atomic.Uint64
 }
 
-// A tenant is guaranteed 1/guaranteedEach of a limit, and all tenants together 1/guaranteedAll.
-const (
-	guaranteedEach = 16
-	guaranteedAll  = 4
-)
+func (b *byteBudget) shareOf(t admission.Tenant) memory.Share {
+	return b.limit.ShareOf(memory.Tenant(t))
+}
 
 // take reserves bytes until release, and reports whether it could.
 func (b *byteBudget) take(t admission.Tenant, bytes int) bool {
-	held := b.held[t].Add(int64(bytes))
-	if b.limit.Take(int64(bytes)) {
-		return true
+	ok := b.shareOf(t).Take(int64(bytes))
+	if !ok {
+		b.refused.Add(1)
 	}
-	if b.isGuaranteed(held) {
-		b.limit.Add(int64(bytes))
-		return true
-	}
-	b.held[t].Add(-int64(bytes))
-	b.refused.Add(1)
-	return false
-}
-
-// isGuaranteed reports whether a tenant may hold the given bytes although the limit is full.
-func (b *byteBudget) isGuaranteed(held int64) bool {
-	capacity := b.limit.Capacity()
-	each := capacity / guaranteedEach
-	if held > each {
-		return false
-	}
-	var all int64
-	for t := range b.held {
-		all += min(b.held[t].Load(), each)
-	}
-	return all <= capacity/guaranteedAll
+	return ok
 }
 
 // add reserves bytes until release, even above the limit.
-func (b *byteBudget) add(t admission.Tenant, bytes int) {
-	b.held[t].Add(int64(bytes))
-	b.limit.Add(int64(bytes))
-}
+func (b *byteBudget) add(t admission.Tenant, bytes int) { b.shareOf(t).Add(int64(bytes)) }
 
-func (b *byteBudget) release(t admission.Tenant, bytes int) {
-	b.held[t].Add(-int64(bytes))
-	b.limit.Release(int64(bytes))
-}
+func (b *byteBudget) release(t admission.Tenant, bytes int) { b.shareOf(t).Release(int64(bytes)) }

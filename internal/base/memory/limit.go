@@ -66,6 +66,9 @@ type Limit struct {
 	// firstWaiter is a semaphore held by the caller of Await at the head of the wait queue. Release
 	// wakes that caller by a send on l.released.
 	firstWaiter, released chan struct{}
+
+	// byTenant holds the bytes of each Share.
+	byTenant [tenants]atomic.Int64
 }
 
 func newLimit(most int64) *Limit {
@@ -165,7 +168,9 @@ func (l *Limit) count(change int64) int64 {
 // A Reservation tracks the bytes that one request has reserved from a Limit. It is for requests
 // that reserve their bytes in several steps. It is safe for concurrent use.
 type Reservation struct {
-	Of   *Limit
+	Of *Limit
+	// For must not change while bytes are reserved.
+	For  Tenant
 	held atomic.Int64
 }
 
@@ -175,13 +180,13 @@ func (s *Reservation) Held() int64 { return s.held.Load() }
 // Add counts further bytes for the request, and returns its new total. The caller then asks
 // [Limit.Admits] whether the request may proceed.
 func (s *Reservation) Add(bytes int64) (held int64) {
-	s.Of.Add(bytes)
+	s.Of.ShareOf(s.For).Add(bytes)
 	return s.held.Add(bytes)
 }
 
 // Release frees all reserved bytes. s can then be reused.
 func (s *Reservation) Release() {
 	if held := s.held.Swap(0); held != 0 {
-		s.Of.Release(held)
+		s.Of.ShareOf(s.For).Release(held)
 	}
 }

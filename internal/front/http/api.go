@@ -117,6 +117,8 @@ func (x *requestState) serve() error {
 	if err := x.api.config.Admit(x.r, x.session); err != nil {
 		return err
 	}
+	x.bodyShare.For = x.session.Tenant()
+	x.answerShare.For = x.bodyShare.For
 	if err := x.parseParams(); err != nil {
 		return err
 	}

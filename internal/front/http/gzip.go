@@ -78,7 +78,7 @@ func (x *requestState) compressWhole(body []byte) []byte {
 	if c == nil {
 		return body
 	}
-	copyShare := memory.Reservation{Of: x.answerShare.Of}
+	copyShare := memory.Reservation{Of: x.answerShare.Of, For: x.answerShare.For}
 	defer copyShare.Release()
 	copyShare.Add(int64(len(body)))
 	if !copyShare.Of.Fits(0) {

@@ -46,7 +46,11 @@ func noMemoryFor(what string) error {
 // continue.
 func grow(s *memory.Reservation, total int) bool {
 	more := int64(total) - s.Held()
-	return total <= smallBytes || more <= 0 || s.Of.Admits(s.Add(more))
+	if total <= smallBytes || more <= 0 {
+		return true
+	}
+	held := s.Add(more)
+	return s.Of.Admits(held) || s.Of.ShareOf(s.For).Guarantees(0)
 }
 
 // readBody reads the request body into x.body. The buffer grows as bytes arrive, instead of being

@@ -40,6 +40,20 @@ func TestAnAnswerStaysPlainWithoutMemoryForItsCopy(t *testing.T) {
 	}
 }
 
+func TestNoUserTakesAllMemoryForBodies(t *testing.T) {
+	const most = 16 << 20
+	bodies := memory.Unpooled(most)[memory.HTTPBodies]
+	for _, c := range []struct {
+		user  memory.Tenant
+		bytes int
+		want  bool
+	}{{1, most, true}, {1, 100 << 10, false}, {2, 100 << 10, true}, {2, most / 16, false}} {
+		if got := grow(&memory.Reservation{Of: bodies, For: c.user}, c.bytes); got != c.want {
+			t.Errorf("%+v: got %v", c, got)
+		}
+	}
+}
+
 func TestEachPartOfACompressedStreamCanBeReadAtOnce(t *testing.T) {
 	x, w := recorded(memory.Unpooled(1 << 20)[memory.HTTPAnswers])
 	from := &gzipBodyReader{packed: w.Body}

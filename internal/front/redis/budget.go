@@ -19,8 +19,24 @@ type memoryShare struct {
 	budget *memory.Limit
 	mu     struct {
 		sync.Mutex
-		held int
+		held   int
+		tenant memory.Tenant
 	}
+}
+
+// setTenant makes the connection's memory count for another user.
+func (s *memoryShare) setTenant(t memory.Tenant) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	held := s.mu.held
+	s.addLocked(-held)
+	s.mu.tenant = t
+	s.addLocked(held)
+}
+
+// isGuaranteedLocked reports whether the connection's user gets the bytes even if others fill the budget.
+func (s *memoryShare) isGuaranteedLocked(bytes int) bool {
+	return s.budget.ShareOf(s.mu.tenant).Guarantees(int64(bytes))
 }
 
 // take reserves the given number of bytes, and reports whether the budget allowed it. For fairness,
@@ -28,7 +44,7 @@ type memoryShare struct {
 func (s *memoryShare) take(bytes int) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.mu.held+bytes > ownBytes && !s.budget.Fits(int64(max(s.mu.held, bytes))) {
+	if s.mu.held+bytes > ownBytes && !s.budget.Fits(int64(max(s.mu.held, bytes))) && !s.isGuaranteedLocked(bytes) {
 		return false
 	}
 	s.addLocked(bytes)
@@ -41,7 +57,7 @@ func (s *memoryShare) take(bytes int) bool {
 func (s *memoryShare) takeUrgent(bytes int) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.mu.held+bytes > ownBytes && !s.mayOverdrawLocked(max(s.mu.held, bytes)) {
+	if s.mu.held+bytes > ownBytes && !s.mayOverdrawLocked(max(s.mu.held, bytes)) && !s.isGuaranteedLocked(bytes) {
 		return false
 	}
 	s.addLocked(bytes)
@@ -74,9 +90,9 @@ func (s *memoryShare) release(bytes int) { s.force(-bytes) }
 func (s *memoryShare) addLocked(bytes int) {
 	switch change := int64(max(s.mu.held+bytes, ownBytes) - max(s.mu.held, ownBytes)); {
 	case change > 0:
-		s.budget.Add(change)
+		s.budget.ShareOf(s.mu.tenant).Add(change)
 	case change < 0:
-		s.budget.Release(-change)
+		s.budget.ShareOf(s.mu.tenant).Release(-change)
 	}
 	s.mu.held += bytes
 }

@@ -24,3 +24,22 @@ func TestALargeCommandGetsItsTurnWhileOtherClientsHoldThePool(t *testing.T) {
 		t.Error("a small command was refused")
 	}
 }
+
+func TestNoUserTakesAllBuffers(t *testing.T) {
+	const most, command = 16 << 20, 100 << 10
+	budget := memory.Unpooled(most)[memory.RedisBuffers]
+	stalled, next := memoryShare{budget: budget}, memoryShare{budget: budget}
+	stalled.force(most + ownBytes)
+	stalled.setTenant(1)
+	next.setTenant(1)
+	if next.take(command) || next.takeUrgent(command) {
+		t.Error("the same user has exceeded the budget")
+	}
+	next.setTenant(2)
+	if !next.take(command) || !next.takeUrgent(command) {
+		t.Error("another user was refused")
+	}
+	if next.take(most / 16) {
+		t.Error("another user has exceeded its share")
+	}
+}

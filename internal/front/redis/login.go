@@ -62,6 +62,7 @@ func (c *conn) logIn() (refusal resp.Reply, ok bool) {
 	}
 	if user := cmp.Or(c.session.User(), defaultUser); user != c.profile.user {
 		c.change(func(p *clientProfile) { p.user = user })
+		c.share.setTenant(c.session.Tenant())
 	}
 	return resp.OK(), true
 }
