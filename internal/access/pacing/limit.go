@@ -3,6 +3,7 @@ package pacing
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringd/ringd/internal/access/admission"
@@ -27,6 +28,9 @@ func updateLimits(old map[string]*rateLimit, rates map[string]int) map[string]*r
 			limits[name] = newLimit(rate)
 		}
 	}
+	for name, l := range old {
+		l.isReplaced.Store(limits[name] != l)
+	}
 	return limits
 }
 
@@ -38,6 +42,8 @@ func (p *Pacer) limitsOf(t admission.Ticket) (user, bucketType *rateLimit) {
 // rateLimit is the rate limit of one user or bucket type. A nil limit allows everything.
 type rateLimit struct {
 	perSecond int
+	// isReplaced frees the pages that still wait for this limit.
+	isReplaced atomic.Bool
 	// firstWaiter is a semaphore held by the page at the head of the wait queue.
 	firstWaiter chan struct{}
 
@@ -90,7 +96,7 @@ func (l *rateLimit) awaitPage(ctx context.Context, expected int) (deposit int, o
 	case <-ctx.Done():
 		return 0, false
 	}
-	for delay := l.pageDelay(); delay > 0; delay = l.pageDelay() {
+	for delay := l.pageDelay(); delay > 0 && !l.isReplaced.Load(); delay = l.pageDelay() {
 		if !clock.Sleep(ctx, min(delay, recheckEvery)) {
 			return 0, false
 		}

@@ -2,6 +2,7 @@ package pacing
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -119,7 +120,18 @@ func TestScansAreSlowedToTheRate(t *testing.T) {
 	}
 }
 
-func TestOnlyAFirstPageIsRefused(t *testing.T) {
+func TestRemovingARateFreesTheWaitingPages(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := New(2, Discard)
+		p.SetRates(nil, map[string]int{"t": 1})
+		time.AfterFunc(time.Second, func() { p.SetRates(nil, nil) })
+		if took := timeOf(t, p, heavy, 100, 0); took < time.Second || took > 2*time.Second {
+			t.Errorf("the scans took %v", took)
+		}
+	})
+}
+
+func TestOnlyAFirstPageGivesUp(t *testing.T) {
 	for _, kind := range []ScanKind{Resumable, Whole} {
 		synctest.Test(t, func(t *testing.T) {
 			p := New(2, Discard)
@@ -133,7 +145,8 @@ func TestOnlyAFirstPageIsRefused(t *testing.T) {
 				}
 			}
 			err := read(p.WithScan(ctx, heavy, kind), fullPage, 0)
-			if err == nil || p.Refused(admission.Read, admission.RefusedRate) != 1 {
+			isRefused := err != nil && p.Refused(admission.Read, admission.RefusedRate) == 1
+			if isRefused != (kind == Whole) || errors.Is(err, ErrPostponed) != (kind == Resumable) {
 				t.Errorf("a further scan: %v", err)
 			}
 		})

@@ -2,6 +2,7 @@ package pacing
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"time"
 
@@ -21,12 +22,16 @@ type ScanKind uint8
 const (
 	// Stream is a scan without a time limit of its own. Its pages wait for as long as the client does.
 	Stream ScanKind = iota + 1
-	// Resumable is a scan that returns a cursor when its time is up. It is refused if its first page
-	// waits too long. A later page is then read anyway, so that no progress is lost.
+	// Resumable is a scan that returns a cursor when its time is up. If its first page waits too long, it
+	// gets ErrPostponed. A later page is then read anyway, so that no progress is lost.
 	Resumable
-	// Whole is a scan that has to finish in one request. Only its first page waits.
+	// Whole is a scan that has to finish in one request. Only its first page waits, and is refused
+	// if that takes too long.
 	Whole
 )
+
+// ErrPostponed tells a Resumable scan to return its cursor, with which the client waits on.
+var ErrPostponed = errors.New("the rate limit has allowed no page in time")
 
 // pacedScan is a request that pays page by page.
 type pacedScan struct {
@@ -34,6 +39,8 @@ type pacedScan struct {
 	ticket   admission.Ticket
 	kind     ScanKind
 	hasBegun atomic.Bool
+	// waiting counts the pages that wait for a rate or a turn.
+	waiting atomic.Int32
 }
 
 type scanKey struct{}
@@ -41,6 +48,12 @@ type scanKey struct{}
 // WithScan returns a context in which ReadPage charges pages to the request t.
 func (p *Pacer) WithScan(ctx context.Context, t admission.Ticket, kind ScanKind) context.Context {
 	return context.WithValue(ctx, scanKey{}, &pacedScan{pacer: p, ticket: t, kind: kind})
+}
+
+// IsWaiting reports whether a page of the scan in ctx waits for a rate or a turn.
+func IsWaiting(ctx context.Context) bool {
+	s, ok := ctx.Value(scanKey{}).(*pacedScan)
+	return ok && s.waiting.Load() > 0
 }
 
 // ReadPage waits until the scan in ctx may go on, calls read(), and charges the size that it returns.
@@ -59,6 +72,9 @@ func ReadPage[T any](ctx context.Context, read func() (T, Size, error)) (result 
 		return result, err
 	}
 	if verdict != admission.Begins && !s.hasBegun.Load() {
+		if s.kind == Resumable {
+			return result, ErrPostponed
+		}
 		return result, s.pacer.refuse(s.ticket, verdict, retryAfterWait)
 	}
 	s.hasBegun.Store(true)
@@ -106,6 +122,8 @@ func (p *pageReservation) await(ctx context.Context) admission.Verdict {
 	if !isPaced || p.kind == Whole && p.hasBegun.Load() {
 		return admission.Begins
 	}
+	p.waiting.Add(1)
+	defer p.waiting.Add(-1)
 	if p.kind == Resumable || p.kind == Whole {
 		var cancel context.CancelFunc
 		ctx, cancel = withWaitLimit(ctx)

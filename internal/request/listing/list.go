@@ -17,10 +17,6 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// keepaliveInterval is the time after which a listing that finds no names sends an empty page.
-// Without such pages, the client would time out and try another member.
-const keepaliveInterval = 100 * time.Millisecond
-
 // ListKeysWithNotes is like ListKeys. If the bucket has no keys, it may send a final page with
 // notes that suggest why.
 func (s *Service) ListKeysWithNotes(
@@ -83,9 +79,10 @@ func (s *Service) ListKeys(
 			return readNames(ctx, func() (quorum.List, error) { return s.member.List(ctx, p, ask, o) })
 		},
 	}
+	sendEmpty := func() error { return send(ctx, &ringdv1.ListKeysResponse{Cursor: at.append(nil)}) }
 	sent := clock.Now()
 	for int(at.partition) < state.Ring.Partitions() {
-		page, err := ahead.next(ctx, at.partition, replica.List{
+		ask := replica.List{
 			Type:          bucket.Type,
 			Bucket:        bucket.Bucket,
 			After:         at.after,
@@ -93,7 +90,8 @@ func (s *Service) ListKeys(
 			Limit:         checks.PageNames,
 			Wholes:        wholes,
 			WithUnsettled: r.WithUnsettled,
-		})
+		}
+		page, err := withKeepalives(ctx, sendEmpty, func() (quorum.List, error) { return ahead.next(ctx, at.partition, ask) })
 		if err != nil {
 			return err
 		}
@@ -143,12 +141,13 @@ func (s *Service) ListBuckets(
 		return err
 	}
 	sent, shown := clock.Now(), at
+	sendEmpty := func() error { return send(ctx, &ringdv1.ListBucketsResponse{Cursor: shown.append(nil)}) }
+	readPage := func() (quorum.List, error) {
+		ask := replica.List{Type: typeName, Buckets: true, After: at.after, Started: at.started, Limit: checks.PageNames}
+		return s.bucketPage(ctx, state.Ring.Partitions(), ask, o)
+	}
 	for {
-		page, err := readNames(ctx, func() (quorum.List, error) {
-			return s.bucketPage(ctx, state.Ring.Partitions(), replica.List{
-				Type: typeName, Buckets: true, After: at.after, Started: at.started, Limit: checks.PageNames,
-			}, o)
-		})
+		page, err := withKeepalives(ctx, sendEmpty, func() (quorum.List, error) { return readNames(ctx, readPage) })
 		if err != nil {
 			return err
 		}

@@ -3,6 +3,7 @@ package listing
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -125,10 +126,11 @@ type foundKey struct {
 	quorum.Result
 }
 
-// step returns the next keys of l, at most the wanted number. It may return none, but always
-// advances l. It stops early once the values to be read add up to bytesMax.
+// step returns the next keys of l, at most the wanted number. It may return none, but
+// advances l unless a rate limit has used up the scan's time. It stops early once the values to be
+// read add up to bytesMax.
 func (scan *rangeScan) step(ctx context.Context, l *ordered.Listing, wanted, bytesMax int) ([]foundKey, error) {
-	return pacing.ReadPage(ctx, func() ([]foundKey, pacing.Size, error) {
+	found, err := pacing.ReadPage(ctx, func() ([]foundKey, pacing.Size, error) {
 		found, err := scan.nextKeys(ctx, l, wanted, bytesMax)
 		size := pacing.Size{Records: len(found)}
 		if err == nil && len(found) == 0 && !l.IsDone() {
@@ -139,6 +141,10 @@ func (scan *rangeScan) step(ctx context.Context, l *ordered.Listing, wanted, byt
 		}
 		return found, size, err
 	})
+	if errors.Is(err, pacing.ErrPostponed) {
+		return nil, nil
+	}
+	return found, err
 }
 
 // nextKeys is step without the pacing.
