@@ -6,6 +6,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/internal/topic"
 )
@@ -24,6 +25,14 @@ const (
 
 // PublishOn publishes one message, and returns the number of its subscribers in the cluster.
 func (s Session) PublishOn(ctx context.Context, channel, message string, isSharded bool) (receivers int, _ error) {
+	if err := s.core.spend(WithCaller(ctx, s.caller), allTopics, pacing.Size{Bytes: len(message)}); err != nil {
+		return 0, err
+	}
+	return s.publishPaid(ctx, channel, message, isSharded)
+}
+
+// publishPaid is PublishOn for a message whose work has been charged.
+func (s Session) publishPaid(ctx context.Context, channel, message string, isSharded bool) (receivers int, _ error) {
 	hub, err := s.hubFor(ctx, ringdv1.Topics_Publish_FullMethodName, checks.BucketRange(account.TopicsType, channel))
 	if err != nil {
 		return 0, err

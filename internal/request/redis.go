@@ -52,16 +52,19 @@ func (p *Pipeline) BeginRedis(r *RedisCall, a Arrival, to Receiver) error {
 // Redis commands map to several operations, because admission control treats reads, writes and
 // listings differently. A flush is also written to the audit log.
 var (
-	redisRead    = redisOperation(reads)
-	redisWrite   = redisOperation(writes)
-	redisListing = scanning(redisOperation(paged))
-	redisFlush   = audited("Redis.Flush", redisOperation(paged))
+	redisRead         = redisOperation(reads)
+	redisWrite        = redisOperation(writes)
+	redisListing      = scanning(redisOperation(paged))
+	redisListingWrite = scanning(redisOperation(writes))
+	redisFlush        = audited("Redis.Flush", redisOperation(paged))
 )
 
 func redisOperationOf(r *RedisCall) *operation {
 	switch needs := r.Needs(); {
 	case r.Flushes():
 		return redisFlush
+	case needs&command.WriteRight != 0 && needs&command.ListRight != 0:
+		return redisListingWrite
 	case needs&command.WriteRight != 0:
 		return redisWrite
 	case needs&command.ListRight != 0:
@@ -74,6 +77,7 @@ func redisOperation(admittedAs admissionClass) *operation {
 	r := operationSpec[*RedisCall, proto.Message]{
 		ruledBy: ringdv1.Redis_Execute_FullMethodName, on: redisRangeOf,
 		alsoNeeds: checkRedisGrants, class: admittedAs, run: (*Core).runRedis, begin: (*Core).beginRedis,
+		size: func(r *RedisCall) pacing.Size { return pacing.Size{Records: r.KeyCount(), Bytes: r.Bytes()} },
 	}
 	if admittedAs != reads {
 		r.bytes = (*RedisCall).Bytes

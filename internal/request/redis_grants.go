@@ -76,6 +76,6 @@ func (c redisCaller) Allowed(db int, need command.Rights, channel string) bool {
 // Publish implements store.Caller. The call's writes are already committed, so a refused message is
 // reported as having no receivers instead of as an error.
 func (c redisCaller) Publish(m command.Message) int {
-	receivers, _ := c.core.Open(CallerOf(c.ctx)).PublishOn(c.ctx, m.Channel, m.Payload, m.Sharded)
+	receivers, _ := c.core.Open(CallerOf(c.ctx)).publishPaid(c.ctx, m.Channel, m.Payload, m.Sharded)
 	return receivers
 }

@@ -60,8 +60,9 @@ func (c *call) fillTicket(on account.Range) {
 }
 
 // needsTurn reports whether the call is a large write that has to wait for the tenant's other ones.
+// A write that scans takes its turn with its first page instead.
 func (c *call) needsTurn() bool {
-	return c.op.class == writes && c.core.pacer.NeedsTurn(c.size) && !IsOwnWork(c.ctx)
+	return c.op.class == writes && c.op.scan == 0 && c.core.pacer.NeedsTurn(c.size) && !IsOwnWork(c.ctx)
 }
 
 // awaitTurn waits for the turn of a large write. The caller must call end() after the write.

@@ -118,6 +118,18 @@ func (ob *Observer) sample(ctx context.Context, k replica.Key, bytes, siblings i
 	}
 }
 
+// RecordFurtherKeys counts the work for n keys that a request has named besides the recorded one.
+func (ob *Observer) RecordFurtherKeys(ctx context.Context, first replica.Key, n int) {
+	if n <= 0 {
+		return
+	}
+	if weight := ob.hot.SampleAs(float64(n)); weight > 0 {
+		ob.hot.Add(clock.Now(), hot.Request{
+			Type: first.Type, Bucket: first.Bucket, Client: api.ClientOf(ctx), User: request.CallerOf(ctx).User(),
+		}, weight*float64(n))
+	}
+}
+
 // RecordWork is a pacing.Recorder. It passes work that is not for a single key to the sampler.
 func (ob *Observer) RecordWork(ctx context.Context, t admission.Ticket, size pacing.Size) {
 	if weight := ob.hot.SampleAs(float64(size.Work())); weight > 0 {

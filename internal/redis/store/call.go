@@ -121,6 +121,12 @@ func (c *Call) Bytes() int {
 	return c.plan.bytes
 }
 
+// KeyCount returns how many keys the commands name.
+func (c *Call) KeyCount() int {
+	c.Needs()
+	return len(c.plan.keys)
+}
+
 func (c *Call) step() group.Step { return group.Step{Commands: c.Commands, Watches: c.Watches} }
 
 func (c *Call) makePlan() {
