@@ -266,6 +266,7 @@ func (e *entity) store(ctx context.Context, next entityRecord) error {
 		client.ContentType("application/json"), client.WithExpiry(expiry))
 	if errors.Is(err, client.ErrInvalid) {
 		r.problems.add(reading.EntityFailing, e.Key, "its state is too large, or a quota is used up")
+		e.disarm(ctx, next.Wake)
 	}
 	if errors.Is(err, client.ErrPrecondition) {
 		return errWriteConflict

@@ -74,6 +74,15 @@ func (e *entity) arm(ctx context.Context, next *entityRecord) error {
 	return errorOf(err, "the entity's timer can't be stored", false)
 }
 
+// disarm undoes arm for a record that was certainly not stored. Otherwise calls that a quota refuses
+// would fill the timer index.
+func (e *entity) disarm(ctx context.Context, w wakeUpEntry) {
+	if w != e.record.Wake && w != (wakeUpEntry{}) && e.runner.timers != nil {
+		e.isIndexed = false
+		e.runner.timers.remove(ctx, w.element(e.Key))
+	}
+}
+
 // ensureIndexed adds e.record.Wake to the timer index if it is missing, as it may be after a
 // restore from a backup.
 func (e *entity) ensureIndexed(ctx context.Context) error {

@@ -55,26 +55,30 @@ func (t *Tracker) Answer(query []byte) ([]byte, error) {
 
 // Exchange keeps asking the other members for their measurements, until ctx ends.
 func (t *Tracker) Exchange(ctx context.Context) {
-	var hasAnswered sync.Map // its keys are members
+	var hasAnswered, isAsked sync.Map // their keys are members
+	var asking sync.WaitGroup
+	defer asking.Wait()
 	t.repeat(ctx, func(set *quotaSet) time.Duration {
 		members := t.config.State().Members
-		var asking sync.WaitGroup
 		for id := range members {
 			if id == t.config.Self || !t.config.Reaches(id) {
 				continue
+			}
+			if _, isWaiting := isAsked.LoadOrStore(id, true); isWaiting {
+				continue // a member that hangs must not delay the figures of the others
 			}
 			query := queryKnown
 			if _, ok := hasAnswered.Load(id); ok {
 				query = queryMeasured
 			}
 			asking.Go(func() {
+				defer isAsked.Delete(id)
 				// After an error, the last figures stay. Other alarms report members that don't answer.
 				if err := t.ask(ctx, set, id, query); err == nil {
 					hasAnswered.Store(id, true)
 				}
 			})
 		}
-		asking.Wait()
 		return max(exchangeEvery, pausePerMember*time.Duration(len(members)))
 	})
 }

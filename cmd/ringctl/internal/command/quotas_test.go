@@ -23,7 +23,10 @@ func TestQuotasAreRestoredAndDoNotBlockTheRestore(t *testing.T) {
 	e.runAll("backup", dir)
 
 	next := startEmbedded(t, devcluster.Alike(1))
-	next.runAll("restore", dir)
+	code, said, noted := next.run("restore", "--enforce-limits", dir)
+	if code != 0 || !strings.Contains(said+noted, "gets its quotas once all records are restored") {
+		t.Fatalf("the restore: %v, %s%s", code, said, noted)
+	}
 	next.runAll("delete app a")
 	wait.Until(t, "the quota is used up", func() bool { return strings.Contains(next.ok("top"), "refused") })
 	next.fails(exit.Usage, "--bytes-max raises it", "put", "app", "c", "v")

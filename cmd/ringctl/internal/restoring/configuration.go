@@ -41,10 +41,11 @@ func (r *restorer) configure(ctx context.Context) error {
 	}
 	names := slices.Sorted(maps.Keys(r.types))
 	for _, name := range names {
-		if present[name] != nil && !records.HasFeed(r.types[name]) {
-			continue
+		needed := r.types[name]
+		if present[name] != nil && !records.HasFeed(needed) {
+			needed = quotasOf(needed)
 		}
-		if err := buckettypes.CheckMembers(ctx, admin, r.types[name]); err != nil {
+		if err := buckettypes.CheckMembers(ctx, admin, needed); err != nil {
 			return fmt.Errorf("restoring bucket type %s: %w", name, err)
 		}
 	}
@@ -103,6 +104,10 @@ func (r *restorer) restoreType(
 	}
 	if slices.Contains(r.journal.state.PostponedRates, saved.Name) {
 		wanted.RequestRate = present.RequestRate
+	}
+	if slices.Contains(r.journal.state.PostponedQuotas, saved.Name) {
+		wanted.BytesMax = present.BytesMax
+		wanted.BucketQuotas = present.BucketQuotas
 	}
 	differing := differences(wanted, present)
 	if len(differing) == 0 {

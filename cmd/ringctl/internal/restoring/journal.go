@@ -39,6 +39,8 @@ type journalState struct {
 	// PostponedRates lists the bucket types whose rate limit has yet to be set from the backup. Without
 	// this list, a later run would mistake their current limit for the user's choice.
 	PostponedRates []string `json:"postponed_rates,omitempty"`
+	// PostponedQuotas is the same for quotas.
+	PostponedQuotas []string `json:"postponed_quotas,omitempty"`
 }
 
 func openJournal(c Config, backup, cluster string) *journal {
@@ -59,6 +61,7 @@ func openJournal(c Config, backup, cluster string) *journal {
 		j.state = found
 	case fits:
 		j.state.PostponedRates = found.PostponedRates
+		j.state.PostponedQuotas = found.PostponedQuotas
 		j.note("starting over (--resume would have continued the unfinished restore)")
 	case c.Resume:
 		j.note("there is no record of an unfinished restore like this one: starting over, which does no harm")
@@ -74,13 +77,12 @@ func (j *journal) advance(n int) {
 	}
 }
 
-// postponeRate records that the given bucket type's rate limit must be set at the end of the
-// restore.
-func (j *journal) postponeRate(bucketType string) {
-	if slices.Contains(j.state.PostponedRates, bucketType) {
+// postpone adds a bucket type to one of the state's lists of limits that are set at the end of the restore.
+func (j *journal) postpone(list *[]string, bucketType string) {
+	if slices.Contains(*list, bucketType) {
 		return
 	}
-	j.state.PostponedRates = append(j.state.PostponedRates, bucketType)
+	*list = append(*list, bucketType)
 	j.save()
 }
 

@@ -1,6 +1,7 @@
 package restoring
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -20,17 +21,22 @@ import (
 const disksWithin = 10 * time.Second
 
 // storeType creates the wanted bucket type, or updates it if it already exists (present != nil). A
-// stricter rate limit is postponed until restoreLimits.
+// stricter rate limit or quota is postponed until restoreLimits.
 func (r *restorer) storeType(
 	ctx context.Context, admin ringdv1.AdminClient, wanted, present *ringdv1.BucketType,
 ) (err error) {
 	rate := wanted.GetRequestRate()
-	isStricter := rate > 0 && (present.GetRequestRate() == 0 || rate < present.GetRequestRate())
-	if isStricter {
+	if isStricter(rate, present.GetRequestRate()) {
 		wanted = proto.CloneOf(wanted)
 		wanted.RequestRate = nil
 		r.notef("bucket type %s gets its request_rate of %d once all records are restored", wanted.Name, rate)
-		r.journal.postponeRate(wanted.Name) // record this first, because the response to the request below may be lost
+		// Record this first, because the response to the request below may be lost.
+		r.journal.postpone(&r.journal.state.PostponedRates, wanted.Name)
+	}
+	if lenient := withoutStricterQuotas(wanted, present); !proto.Equal(lenient, wanted) {
+		wanted = lenient
+		r.notef("bucket type %s gets its quotas once all records are restored", wanted.Name)
+		r.journal.postpone(&r.journal.state.PostponedQuotas, wanted.Name)
 	}
 	if present == nil {
 		_, err = buckettypes.Create(ctx, admin, &ringdv1.CreateBucketTypeRequest{BucketType: wanted, Restored: true})
@@ -40,12 +46,44 @@ func (r *restorer) storeType(
 	return err
 }
 
+// isStricter compares two limits, of which 0 is none.
+func isStricter[T uint32 | uint64](wanted, present T) bool {
+	return wanted > 0 && (present == 0 || wanted < present)
+}
+
+// withoutStricterQuotas returns a copy of wanted that neither adds a quota to present nor lowers one.
+func withoutStricterQuotas(wanted, present *ringdv1.BucketType) *ringdv1.BucketType {
+	t := proto.CloneOf(wanted)
+	if isStricter(t.GetBytesMax(), present.GetBytesMax()) {
+		t.BytesMax = nil
+	}
+	t.BucketQuotas = slices.DeleteFunc(t.BucketQuotas, func(q *ringdv1.BucketQuota) bool {
+		for _, old := range present.GetBucketQuotas() {
+			if bytes.Equal(old.Bucket, q.Bucket) && old.Prefix == q.Prefix {
+				return isStricter(q.BytesMax, old.BytesMax)
+			}
+		}
+		return true
+	})
+	return t
+}
+
+// quotasOf returns an update that sets only the quotas of t.
+func quotasOf(t *ringdv1.BucketType) *ringdv1.BucketType {
+	return &ringdv1.BucketType{Name: t.Name, BytesMax: t.BytesMax, BucketQuotas: t.BucketQuotas}
+}
+
 // restoreLimits applies the stricter limits that were postponed until all records were restored.
 func (r *restorer) restoreLimits(ctx context.Context) error {
 	for _, name := range r.journal.state.PostponedRates {
 		t := &ringdv1.BucketType{Name: name, RequestRate: new(r.types[name].GetRequestRate())}
 		if _, err := buckettypes.Update(ctx, r.Cluster.Client.Admin(), t); err != nil {
 			return fmt.Errorf("restoring the request_rate of bucket type %s: %w", name, err)
+		}
+	}
+	for _, name := range r.journal.state.PostponedQuotas {
+		if _, err := buckettypes.Update(ctx, r.Cluster.Client.Admin(), quotasOf(r.types[name])); err != nil {
+			return fmt.Errorf("restoring the quotas of bucket type %s: %w", name, err)
 		}
 	}
 	if err := r.updateSettings(ctx, r.lowerLimits); err != nil {
