@@ -28,13 +28,15 @@ func newMirrorWorker(c *connection, onVerdict func(pass.VerifyResult)) *mirrorWo
 
 func (m *mirrorWorker) run() error {
 	c := m.conn
+	throttle := c.newThrottle()
 	job := mirror.Job{
 		Member:   c.s.config.Member,
 		Line:     m,
 		Type:     c.bucketType,
 		Link:     c.link,
 		Cells:    c.cells,
-		Throttle: c.newThrottle().wait,
+		Throttle: throttle.wait,
+		CopyRate: int64(throttle.rate),
 		Window:   &c.s.mirrorWindow,
 	}
 	switch {

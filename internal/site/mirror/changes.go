@@ -4,7 +4,9 @@ import (
 	"context"
 	"maps"
 	"math"
+	"time"
 
+	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/feed"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -32,6 +34,8 @@ type Changes struct {
 	caughtUp  bool
 	// bytes is the size of the keys with their values, and keyBytes without them.
 	bytes, keyBytes int
+	// queuedAt is when the first entry began to wait for the mirror, or zero.
+	queuedAt time.Time
 }
 
 // Add appends the feed's next batch.
@@ -65,6 +69,15 @@ func (c *Changes) isFull() bool {
 	return len(c.entries) >= changesKeysMax || c.bytes >= changesBytesMax || c.keyBytes >= changesKeyBytesMax
 }
 
+// backlog returns how long c has waited for the mirror, or 0 if a round trip can explain that.
+func (c *Changes) backlog() time.Duration {
+	const roundTripMax = time.Second
+	if waited := clock.Now().Sub(c.queuedAt); !c.queuedAt.IsZero() && waited > roundTripMax {
+		return waited
+	}
+	return 0
+}
+
 // feedSink collects the batches of a feed until the mirror asks for them, so the feed is read on
 // during a round trip.
 type feedSink struct {
@@ -96,6 +109,9 @@ func (s *feedSink) Send(ctx context.Context, b feed.Batch) error {
 	default:
 	}
 	next.Add(b)
+	if next.queuedAt.IsZero() && len(next.entries) > 0 {
+		next.queuedAt = clock.Now()
+	}
 	select {
 	case s.ready <- next:
 		return nil

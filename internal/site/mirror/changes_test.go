@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/ringd/ringd/internal/feed"
 	"github.com/ringd/ringd/replica"
@@ -28,6 +29,19 @@ func TestFeedIsReadAheadUpToALimit(t *testing.T) {
 			total += want
 			if len(got.entries) != want || got.positions[0].At != int64(total) {
 				t.Fatalf("got %d keys up to %d, want %d up to %d", len(got.entries), got.positions[0].At, want, total)
+			}
+		}
+	})
+}
+
+func TestWaitingChangesCountAsBacklog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for wait, want := range map[time.Duration]time.Duration{200 * time.Millisecond: 0, time.Minute: time.Minute} {
+			sink := newFeedSink()
+			_ = sink.Send(t.Context(), feed.Batch{Changes: make([]replica.Change, 1)})
+			time.Sleep(wait)
+			if got := (<-sink.ready).backlog(); got != want {
+				t.Errorf("after %v, the backlog is %v", wait, got)
 			}
 		}
 	})

@@ -43,6 +43,8 @@ type Job struct {
 	// page of the given size, and is called concurrently. See pass.Config for both.
 	Cells    []int
 	Throttle func(now time.Time, bytes int) time.Duration
+	// CopyRate is the job's share of Link.CopyRate, or 0 if there is no limit.
+	CopyRate int64
 	// Window is shared by all jobs of the member. It may be nil.
 	Window *Window
 }

@@ -54,7 +54,7 @@ var feedLimits = copyLimits{rounds: roundsAtOnce, bytes: roundBytes, workers: ke
 func (j *Job) comparisonLimits() copyLimits {
 	const bytesMin = 64 << 10
 	l := copyLimits{rounds: roundsAtOnce / sectionsAtOnce, bytes: roundBytes, workers: keysAtOnce, isThrottled: true}
-	if rate := j.Link.CopyRate; rate > 0 {
+	if rate := j.CopyRate; rate > 0 {
 		l.bytes = int(min(max(rate/roundsAtOnce, bytesMin), roundBytes))
 	}
 	return l
