@@ -124,7 +124,9 @@ func (e *endpoint) abandon(a *requestAttempt) (sent bool) {
 	if a.index >= 0 {
 		e.unqueueLocked(a)
 		e.mu.bytes -= a.size
-		e.health.lateAt.Store(0) // the member owes no answer to an attempt that was never sent
+		if len(e.mu.sent) == 0 {
+			e.health.lateAt.Store(0) // the member owes no answer to an attempt that was never sent
+		}
 		return false
 	}
 	if e.mu.sent[a.id] == a {

@@ -44,9 +44,7 @@ func (r *strictRead) Step(now time.Time, e replica.Event) Effects {
 	isHedged := false
 	switch e := e.(type) {
 	case replica.Begin:
-		if r.view.HedgeAfter > 0 {
-			r.hedgeAt = now.Add(r.view.HedgeAfter)
-		}
+		r.planHedge(now)
 	case replica.Answer:
 		r.take(e.Seq, e.Message)
 	case replica.Lost:
@@ -87,15 +85,22 @@ func (r *strictRead) Step(now time.Time, e replica.Event) Effects {
 	return fx
 }
 
-// hedge treats one owner as if ReadAfter had passed, so that askMore asks another in its place. It
-// reports whether it did.
+func (r *strictRead) planHedge(now time.Time) {
+	if r.view.HedgeAfter > 0 {
+		r.hedgeAt = now.Add(r.view.HedgeAfter)
+	}
+}
+
+// hedge treats one owner as if ReadAfter had passed, so that askMore asks another or the leader in
+// its place. It reports whether it did.
 func (r *strictRead) hedge(now time.Time, e replica.Tick) bool {
 	if r.hedgeAt.IsZero() || now.Before(r.hedgeAt) {
 		return false
 	}
 	r.hedgeAt = time.Time{}
 	late := slices.IndexFunc(r.fan.order, func(a fanoutTarget) bool { return a.state == outstanding && !a.replaced })
-	if !e.MayHedge || late < 0 || r.fan.idle() < 0 || r.fan.enough() {
+	hasOther := r.fan.idle() >= 0 || r.fan.enough()
+	if !e.MayHedge || late < 0 || !hasOther {
 		return false
 	}
 	r.fan.order[late].replaced = true
@@ -108,23 +113,31 @@ func (r *strictRead) askMore(now time.Time, isChosen bool) Effects {
 	var fx Effects
 	r.fan.expire(now)
 	if len(r.reports) >= r.view.Quorums.R {
-		isOverdue := func(a fanoutTarget) bool { return !now.Before(a.since.Add(r.fan.readAfter)) }
-		if i := slices.IndexFunc(r.fan.order, func(a fanoutTarget) bool { return a.state == outstanding && !isOverdue(a) }); i >= 0 {
-			return Effects{Tick: earliest(r.view.Deadline, r.fan.order[i].since.Add(r.fan.readAfter))}
+		isAwaited := func(a fanoutTarget) bool {
+			return a.state == outstanding && !a.replaced && now.Before(a.since.Add(r.fan.readAfter))
+		}
+		if i := slices.IndexFunc(r.fan.order, isAwaited); i >= 0 {
+			return Effects{Tick: r.nextTick(r.fan.order[i].since.Add(r.fan.readAfter))}
 		}
 		i := r.fan.idle()
 		if isChosen || i < 0 || !r.view.isUp(r.fan.order[i].id) {
 			return r.askLeader(now)
 		}
 		r.ask(now, i, &fx)
-		fx.Tick = earliest(r.view.Deadline, now.Add(r.fan.readAfter))
+		r.planHedge(now)
+		fx.Tick = r.nextTick(now.Add(r.fan.readAfter))
 		return fx
 	}
 	for i := r.fan.next(); i >= 0; i = r.fan.next() {
 		r.ask(now, i, &fx)
 	}
-	fx.Tick = earliest(r.view.Deadline, earliest(r.fan.expire(now), r.hedgeAt))
+	fx.Tick = r.nextTick(r.fan.expire(now))
 	return fx
+}
+
+// nextTick returns when the read has to act, given the time at which an owner's answer is overdue.
+func (r *strictRead) nextTick(overdue time.Time) time.Time {
+	return earliest(r.view.Deadline, earliest(overdue, r.hedgeAt))
 }
 
 // ask asks an owner for its ballot. It also asks for the key's object (the Paxos register), unless

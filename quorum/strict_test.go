@@ -223,6 +223,23 @@ func TestStrictReadIsHedged(t *testing.T) {
 	}
 }
 
+func TestStrictReadOfAChangingKeyGoesAroundAStalledOwner(t *testing.T) {
+	for _, answering := range []string{"b", "c"} {
+		v := strictView("d", "")
+		v.HedgeAfter = time.Millisecond
+		d := drive(t, quorum.NewRead(v, testKey))
+		d.answer("a", voteOf(registerAt(7)))
+		if answering == "c" {
+			d.tick()
+		}
+		d.answer(answering, voteOf(registerAt(6)))
+		if answering == "b" {
+			d.tick()
+		}
+		wantSame(t, "delay, asks the leader", []any{d.now.Sub(start), d.sent("a").(replica.Write).Confirm}, "[1ms true]")
+	}
+}
+
 func TestStrictRead(t *testing.T) {
 	old, latest, expired := voteOf(registerAt(6)), voteOf(registerAt(7)), registerAt(7)
 	expired.Siblings[0].Expiry = start.UnixMilli()

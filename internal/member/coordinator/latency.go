@@ -21,9 +21,9 @@ type peerLatency struct {
 	mean time.Duration // moving average of the latency of all requests
 	p95  time.Duration // estimate of the 95th percentile of reads
 	seen time.Time     // when a latency was last recorded
-	// median estimates the median latency of reads and read batches. It rises from its minimum, because
+	// medians estimates the median latency of each kind of read. Each rises from its minimum, because
 	// the very first read may meet a stall.
-	median time.Duration
+	medians [requestKinds]time.Duration
 	// askedAt is when the first read since the member's last answer was sent, or zero.
 	askedAt time.Time
 }
@@ -44,25 +44,29 @@ const (
 	otherRequest requestKind = iota
 	singleRead
 	batchRead
+	requestKinds
 )
 
-func (p *peerLatency) moveMedian(took time.Duration) {
-	step := p.median / medianSteps
-	if took < p.median {
+func (p *peerLatency) moveMedian(kind requestKind, took time.Duration) {
+	median := p.medians[kind]
+	step := median / medianSteps
+	if took < median {
 		step = -step
 	}
-	p.median = max(p.median+step, stallAfterMin/stallFactor)
+	p.medians[kind] = max(median+step, stallAfterMin/stallFactor)
 }
 
-func (p *peerLatency) stallAfter() time.Duration { return max(stallFactor*p.median, stallAfterMin) }
+func (p *peerLatency) stallAfter(kind requestKind) time.Duration {
+	return max(stallFactor*p.medians[kind], stallAfterMin)
+}
 
-func (p *peerLatency) isStalled(now time.Time) bool {
-	return !p.askedAt.IsZero() && now.Sub(p.askedAt) >= p.stallAfter()
+func (p *peerLatency) isStalled(now time.Time, kind requestKind) bool {
+	return !p.askedAt.IsZero() && now.Sub(p.askedAt) >= p.stallAfter(kind)
 }
 
 // forReads returns the latency by which reads choose their owners. A stalled member counts as slow.
-func (p *peerLatency) forReads(now time.Time) time.Duration {
-	if p.isStalled(now) {
+func (p *peerLatency) forReads(now time.Time, kind requestKind) time.Duration {
+	if p.isStalled(now, kind) {
 		return p.mean + lostLatency
 	}
 	return p.mean
@@ -110,7 +114,7 @@ func (l *latencyTracker) avoidStalled(now time.Time, v *quorum.View) {
 	defer l.mu.Unlock()
 	for i := range v.Owners {
 		latency := l.ofLocked(now, v.Owners[i].ID)
-		v.Owners[i].Latency = latency.forReads(now)
+		v.Owners[i].Latency = latency.forReads(now, singleRead)
 	}
 }
 
@@ -130,7 +134,7 @@ func (l *latencyTracker) observe(now time.Time, id ring.MemberID, took time.Dura
 	p.seen = now
 	p.askedAt = time.Time{}
 	if kind != otherRequest {
-		p.moveMedian(took)
+		p.moveMedian(kind, took)
 	}
 	if kind != singleRead {
 		return

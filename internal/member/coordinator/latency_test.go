@@ -30,17 +30,23 @@ func TestLatencies(t *testing.T) {
 
 func TestOnlyUsualReadsSetTheStallThreshold(t *testing.T) {
 	for _, c := range []struct {
-		kind        requestKind
-		slowAnswers int
-		isStalled   bool
-	}{{otherRequest, 200, true}, {singleRead, 10, true}, {singleRead, 200, false}, {batchRead, 200, false}} {
+		kind, judged requestKind
+		slowAnswers  int
+		isStalled    bool
+	}{
+		{otherRequest, singleRead, 200, true},
+		{singleRead, singleRead, 10, true},
+		{singleRead, singleRead, 200, false},
+		{batchRead, singleRead, 200, true},
+		{batchRead, batchRead, 200, false},
+	} {
 		l, id, now := newLatencyTracker(), ring.MemberID{1}, time.Now()
 		for range c.slowAnswers {
 			l.observe(now, id, 100*time.Millisecond, c.kind, true)
 		}
 		l.asked(now, id)
 		latency := l.of(now, id)
-		equal(t, fmt.Sprint(c), latency.isStalled(now.Add(5*time.Millisecond)), c.isStalled)
+		equal(t, fmt.Sprint(c), latency.isStalled(now.Add(5*time.Millisecond), c.judged), c.isStalled)
 	}
 }
 

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,6 +28,9 @@ type batchDriver struct {
 	// overdue is when read_after has passed. Until then, the driver looks for stalled members every checkEvery.
 	overdue    time.Time
 	checkEvery time.Duration
+	// ring, n and majority say which other owners could answer.
+	ring        *ring.Ring
+	n, majority int
 
 	mu struct {
 		sync.Mutex
@@ -54,10 +58,10 @@ func (c *Coordinator) beginBatch(
 		Self: c.self, Ring: clusterState.Ring, Type: t, Majority: reads[0].majority, BytesMax: reads[0].readBytesMax,
 		Reach: func(id ring.MemberID) (time.Duration, bool) {
 			latency := c.latency.of(now, id)
-			return latency.forReads(now), c.Up(id) && c.peers.TakesReads(id)
+			return latency.forReads(now, batchRead), c.Up(id) && c.peers.TakesReads(id)
 		},
 	}, len(reads))
-	d := &batchDriver{c: c, reads: reads[:0], ended: ended, began: now}
+	d := &batchDriver{c: c, reads: reads[:0], ended: ended, began: now, ring: clusterState.Ring, n: t.N, majority: reads[0].majority}
 	overdue, deadline := now.Add(clusterState.Settings.ReadAfter), now
 	for _, r := range reads {
 		// If the batch fails to read a key, enough time must remain for an individual read, which may wait
@@ -81,7 +85,7 @@ func (c *Coordinator) beginBatch(
 	d.overdue = overdue
 	for i := range batch.Requests {
 		latency := c.latency.of(now, batch.Requests[i].To)
-		d.checkEvery = max(d.checkEvery, latency.stallAfter())
+		d.checkEvery = max(d.checkEvery, latency.stallAfter(batchRead))
 	}
 	d.scheduleCheck(now)
 	for i := len(batch.Requests) - 1; i >= 0; i-- {
@@ -114,6 +118,24 @@ func (d *batchDriver) scheduleCheck(now time.Time) {
 	d.c.schedule.Set(&d.appointment, d, now, now.Add(min(d.checkEvery, d.overdue.Sub(now))))
 }
 
+func (d *batchDriver) isStalled(now time.Time, id ring.MemberID) bool {
+	latency := d.c.latency.of(now, id)
+	return latency.isStalled(now, batchRead)
+}
+
+// hasOtherMajority reports whether a key of the request can be read without the stalled members.
+func (d *batchDriver) hasOtherMajority(now time.Time, request *readbatch.Request) bool {
+	return slices.ContainsFunc(request.Message.Keys, func(k replica.KeyRead) bool {
+		responsive := 0
+		for _, id := range d.ring.FirstOwners(k.Partition, d.n) {
+			if id == d.c.self || d.c.Up(id) && !d.isStalled(now, id) {
+				responsive++
+			}
+		}
+		return responsive >= d.majority
+	})
+}
+
 // Wake implements schedule.Sleeper. It gives up on the requests that are overdue, or whose members are stalled.
 func (d *batchDriver) Wake() {
 	var abandoned []int
@@ -121,14 +143,13 @@ func (d *batchDriver) Wake() {
 	d.mu.Lock()
 	for i, result := range d.mu.heard {
 		request := &d.mu.batch.Requests[i]
-		latency := d.c.latency.of(now, request.To)
 		switch {
 		case !result.at.IsZero():
 		case !now.Before(d.overdue):
 			abandoned = append(abandoned, i)
 			// Mark the member as slow before the individual reads choose their owners.
 			d.c.latency.overdue(now, request.To)
-		case latency.isStalled(now) && d.c.hedges.has():
+		case d.isStalled(now, request.To) && d.c.hedges.has() && d.hasOtherMajority(now, request):
 			abandoned = append(abandoned, i)
 			d.c.hedges.take(len(request.Message.Keys))
 			d.c.metrics.HedgedReads.Add(int64(len(request.Message.Keys)))

@@ -74,7 +74,7 @@ func unfinishedText(s *ringdv1.StatusResponse) string {
 		}
 		name := printing.Name(m.GetName())
 		if m.GetLiveness() != ringdv1.Member_ALIVE {
-			return fmt.Sprintf(`%s can't leave while it is down: start it, or run "ringctl remove %[1]s"`, name)
+			return fmt.Sprintf(`%s can't leave while it is down: start it, or run "ringctl remove %[1]s" and commit`, name)
 		}
 		return name + " leaves once the owners have its last data and hints: keep it and them running"
 	}
@@ -100,7 +100,7 @@ func waitForMoves(ctx context.Context, ctl *cli.Session, c *client.Client, every
 				return nil
 			}
 		case ctx.Err() == nil && (errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrUnknown)):
-			head = "no member answers; asking again"
+			head = "no member answers; asking again (if this one has left, use another --addr)"
 		case ctx.Err() == nil:
 			return err
 		}
