@@ -192,9 +192,6 @@ func (m *member) viewOf(typeName string, p ring.PartitionID, o replica.Options, 
 	if err != nil {
 		panic(err) // clients only use options that the bucket type allows
 	}
-	if t.Linearizable {
-		v.HedgeAfter = 0 // a strict read's hedge takes the same path as ReadAfter, which the faults reach
-	}
 	return v
 }
 

@@ -33,6 +33,10 @@ func (p *Process) OpenFeed(
 		b, err := r.next(ctx)
 		changes := new(mirror.Changes)
 		changes.Add(b)
+		if err == nil && len(b.Changes) > 0 { // a source reads on while its mirror copies
+			b, err = r.read(ctx, r.where(r.isDue))
+			changes.Add(b)
+		}
 		return changes, err
 	}
 }
