@@ -35,16 +35,17 @@ type ingester struct {
 	dir     string
 	options sstable.WriterOptions
 	log     *slog.Logger
+	yields  *yieldPolicy
 	tables  atomic.Uint64 // counts the tables, to give each a name of its own
 }
 
 // newIngester returns the ingester of the database in dir, which was opened with o. It removes the
 // tables that a crash has left unfinished.
-func newIngester(db *pebble.DB, dir string, o *pebble.Options, log *slog.Logger) *ingester {
+func newIngester(db *pebble.DB, dir string, o *pebble.Options, yields *yieldPolicy, log *slog.Logger) *ingester {
 	o = o.Clone()
 	o.EnsureDefaults()
 	in := &ingester{
-		db: db, fs: o.FS, dir: o.FS.PathJoin(dir, ingestDir), log: log,
+		db: db, fs: o.FS, dir: o.FS.PathJoin(dir, ingestDir), log: log, yields: yields,
 		options: o.MakeWriterOptions(len(o.Levels)-1, db.TableFormat()),
 	}
 	if !o.ReadOnly {
@@ -105,6 +106,8 @@ func (in *ingester) ingest(runs [][]storage.Op, offered []storage.Table) error {
 	for i := range tables {
 		paths[i] = tables[i].Name
 	}
+	in.yields.ingestions.Add(1)
+	defer in.yields.ingestions.Add(-1)
 	return in.db.Ingest(context.Background(), paths)
 }
 

@@ -16,6 +16,8 @@ type yieldPolicy struct {
 	// isFlushBehind is true if another memtable has filled up since the last flush began. Writes
 	// would stall long before Metrics.AreCompactionsBehind shows that.
 	isFlushBehind atomic.Bool
+	// ingestions counts those in progress. All writes may wait for the flush that one of them needs.
+	ingestions atomic.Int32
 }
 
 // listen makes p follow the flushes. Pebble creates a log whenever it replaces the memtable.
@@ -30,7 +32,7 @@ func (p *yieldPolicy) beforeWrite(category vfs.DiskWriteCategory) {
 	case compactionWrites, blobRewriteWrites, stagedWrites:
 		p.yield()
 	case flushWrites:
-		if !p.isFlushBehind.Load() {
+		if !p.isFlushBehind.Load() && p.ingestions.Load() == 0 {
 			p.yield()
 		}
 	}

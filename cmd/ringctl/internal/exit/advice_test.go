@@ -27,7 +27,7 @@ func TestRefusalsGetAdvice(t *testing.T) {
 // A refusal that is worded anew would lose its advice without a sign.
 func TestAdviceIsForRefusalsThatExist(t *testing.T) {
 	var source strings.Builder
-	for _, dir := range []string{"api", "cluster", "cluster/account", "cluster/state", "internal/entity", "internal/feed", "internal/request", "internal/request/*", "replica", "vnode"} {
+	for _, dir := range []string{"api", "cluster", "cluster/account", "cluster/state", "internal/entity", "internal/feed", "internal/member/quotas", "internal/request", "internal/request/*", "replica", "vnode"} {
 		files, _ := filepath.Glob(filepath.Join("../../../..", dir, "*.go")) // fails only for a bad pattern
 		for _, file := range files {
 			text, err := os.ReadFile(file)
