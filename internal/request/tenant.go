@@ -51,7 +51,7 @@ func (c *call) fillTicket(on account.Range) {
 	}
 	c.ticket = ticketOf(sender.User(), on)
 	c.ticket.Class = c.op.class.forAdmission()
-	c.ticket.IsInProcess = sender == Program
+	c.ticket.IsInternal = sender == Program
 	c.size.Bytes = c.op.bytesOf(c.request)
 	if c.op.size != nil {
 		c.size = c.op.size(c.request)

@@ -16,6 +16,10 @@ type Config struct {
 	// A member that keeps up has far shorter delays. A lower value would cost throughput, because
 	// fewer requests would share frames and syncs.
 	DelayMax time.Duration
+	// SoftLimitMin and SoftDelayMax are LimitMin and DelayMax for the soft limit, which applies for
+	// SoftFor after a light tenant was seen beside a heavy one.
+	SoftLimitMin          int
+	SoftDelayMax, SoftFor time.Duration
 	// WaitMoving is how long a request may wait while the queue advances and there is no flood (see
 	// FloodFor). Many clients send their next request only after an answer. Waiting slows these
 	// clients down, so the gate need not refuse them.
@@ -38,7 +42,8 @@ type Config struct {
 func DefaultConfig() Config {
 	return Config{
 		LimitMin: 128, LimitMax: 8192, QueueMax: 1024,
-		DelayMax: 10 * time.Millisecond,
+		DelayMax:     10 * time.Millisecond,
+		SoftLimitMin: 16, SoftDelayMax: time.Millisecond, SoftFor: 2 * time.Second,
 		// WaitMoving is a fifth of a request's usual timeout, which leaves the
 		// client time to try another member.
 		WaitMoving: time.Second, FloodFor: 10 * time.Second,

@@ -3,6 +3,7 @@ package admission
 import (
 	"slices"
 	"testing"
+	"time"
 )
 
 func small(c Class) Ticket { return Ticket{Class: c, Work: 1} }
@@ -61,5 +62,54 @@ func TestGuaranteedPlaces(t *testing.T) {
 	g.Leave(Read, 1)
 	if begun(1, 2) != 1 {
 		t.Error("a guaranteed place was not given back")
+	}
+}
+
+// busyGate returns a gate at which tenant 1 has n requests in flight, and delays work by a few milliseconds.
+func busyGate(n int) *Gate[int] {
+	g := NewGate[int](DefaultConfig())
+	for range n {
+		g.Arrive(start, Ticket{Tenant: 1, Work: 1}, 0)
+	}
+	for range 20 {
+		g.Measure(5 * time.Millisecond)
+	}
+	return g
+}
+
+func TestHeavyTenantWaitsOnlyBesideALightOne(t *testing.T) {
+	heavy := Ticket{Tenant: 1, Work: 1}
+	for _, c := range []struct {
+		other Ticket
+		after time.Duration
+		want  Verdict
+	}{
+		{heavy, 0, Begins},
+		{Ticket{Tenant: 2, IsInternal: true}, 0, Begins},
+		{Ticket{Tenant: 2}, 0, Waits},
+		{Ticket{Tenant: 2}, time.Minute, Begins},
+	} {
+		g := busyGate(100)
+		other := g.Arrive(start, c.other, 0)
+		if got := g.Arrive(start.Add(c.after), heavy, 0); got != c.want || other != Begins {
+			t.Errorf("%+v: the other request %v, and the heavy one %v", c, other, got)
+		}
+	}
+}
+
+func TestSoftLimitRefusesNothing(t *testing.T) {
+	const requests = 3000
+	g := busyGate(100)
+	g.Arrive(start, Ticket{Tenant: 2, Work: 1}, 0)
+	for range requests {
+		g.Arrive(start, Ticket{Tenant: 1, Work: 1}, 0)
+		decisions(g, start)
+	}
+	if waiting := g.Load().Waiting[Read]; waiting < 1000 {
+		t.Errorf("only %d requests wait", waiting)
+	}
+	decisions(g, start.Add(1500*time.Millisecond))
+	if begun := g.Load().UnderWay[Read] - 101; begun != requests {
+		t.Errorf("%d of %d requests have begun", begun, requests)
 	}
 }

@@ -54,6 +54,7 @@ func (v Verdict) String() string { return verdictNames[v] }
 type Gate[T any] struct {
 	config Config
 	limit  int
+	soft   softLimit
 	// inFlight counts the requests that have begun and not ended, by class.
 	inFlight [Classes]int
 	// byTenant counts the same requests by tenant, and guaranteed counts those among them that are
@@ -75,13 +76,19 @@ type Gate[T any] struct {
 
 // NewGate returns an idle Gate.
 func NewGate[T any](c Config) *Gate[T] {
-	return &Gate[T]{config: c, limit: c.LimitMax, pressure: retryAfterEstimator{min: c.RetryMin, max: c.RetryMax}}
+	return &Gate[T]{
+		config:   c,
+		limit:    c.LimitMax,
+		soft:     softLimit{limit: c.LimitMax},
+		pressure: retryAfterEstimator{min: c.RetryMin, max: c.RetryMax},
+	}
 }
 
 // Arrive decides whether a new request begins, waits or is refused. The caller must then check IsOverfull.
 func (g *Gate[T]) Arrive(now time.Time, t Ticket, request T) Verdict {
 	q := &g.queues[t.Class]
-	hasRoom := q.len() == 0 && g.total() < g.limit
+	g.noteLightTenant(now, t)
+	hasRoom := q.len() == 0 && g.total() < g.limit && !g.isSoftlyFull(now)
 	if hasRoom {
 		q.lastImmediate = now
 	}
@@ -89,15 +96,15 @@ func (g *Gate[T]) Arrive(now time.Time, t Ticket, request T) Verdict {
 		g.begin(now, t.Class, t.Tenant)
 		return Begins
 	}
-	if isLast := q.push(now, t, request); isLast && g.IsOverfull(t.Class) {
+	if isLast := q.push(now, t, request); isLast && g.IsOverfull(t.Class) && !g.mustBegin(now, q) {
 		g.overflow(now, q)
 		return RefusedFull
 	}
 	return Waits
 }
 
-// IsOverfull reports whether a request has displaced that of a heavier tenant from a full queue. The
-// caller must then call Next, which refuses the displaced request.
+// IsOverfull reports whether a request has displaced another from a full queue. The caller must then
+// call Next, which begins the first request or refuses that of the heaviest tenant.
 func (g *Gate[T]) IsOverfull(c Class) bool { return g.queues[c].len() > g.config.QueueMax }
 
 // guaranteedEach is how many requests a tenant may have in flight even if others have used up the limit.
@@ -152,6 +159,9 @@ func (g *Gate[T]) Next(now time.Time) (Decision[T], bool) {
 	}
 	for c := range Classes {
 		q := &g.queues[c]
+		if g.mustBegin(now, q) {
+			return g.beginFirst(now, c), true
+		}
 		if g.IsOverfull(c) {
 			w := g.overflow(now, q)
 			return Decision[T]{w.request, c, RefusedFull, now.Sub(w.since)}, true
@@ -165,19 +175,23 @@ func (g *Gate[T]) Next(now time.Time) (Decision[T], bool) {
 			return Decision[T]{w.request, c, RefusedWait, now.Sub(w.since)}, true
 		}
 	}
-	if g.total() >= g.limit {
+	if g.total() >= g.limit || g.isSoftlyFull(now) {
 		return Decision[T]{}, false
 	}
 	for range Classes {
 		c := g.turn
 		g.turn = (g.turn + 1) % Classes
-		if q := &g.queues[c]; q.len() > 0 {
-			w := q.pop()
-			g.begin(now, c, w.tenant)
-			return Decision[T]{w.request, c, Begins, now.Sub(w.since)}, true
+		if g.queues[c].len() > 0 {
+			return g.beginFirst(now, c), true
 		}
 	}
 	return Decision[T]{}, false
+}
+
+func (g *Gate[T]) beginFirst(now time.Time, c Class) Decision[T] {
+	w := g.queues[c].pop()
+	g.begin(now, c, w.tenant)
+	return Decision[T]{w.request, c, Begins, now.Sub(w.since)}
 }
 
 // waitMax returns how long a request may wait in q.
@@ -218,23 +232,29 @@ const (
 // Measure adjusts the limit. The argument is the average time that work has waited for its turn in
 // a vnode since the last call. The caller must call Measure several times a second.
 func (g *Gate[T]) Measure(delay time.Duration) {
+	g.limit = g.adjusted(g.limit, g.config.LimitMin, delay, g.config.DelayMax)
+	g.soft.limit = g.adjusted(g.soft.limit, g.config.SoftLimitMin, delay, g.config.SoftDelayMax)
+	g.peak = g.total()
+}
+
+// adjusted returns the next value of a limit that aims for delayMax.
+func (g *Gate[T]) adjusted(limit, least int, delay, delayMax time.Duration) int {
 	change := float64(factorMax)
 	if delay > 0 {
-		change = min(max(float64(g.config.DelayMax)/float64(delay), factorMin), factorMax)
+		change = min(max(float64(delayMax)/float64(delay), factorMin), factorMax)
 	}
 	switch {
-	case change < 1 && g.peak < g.config.LimitMin:
+	case change < 1 && g.peak < least:
 		// Keep the limit. Too few requests were in flight to cause the delay, so the cause was a garbage
 		// collection or another process.
 	case change < 1:
 		// Lower the limit. If the peak number of requests in flight was below it, start from that peak,
 		// because any higher limit would hold nothing back.
-		g.limit = int(float64(min(g.limit, g.peak)) * change)
-	case g.peak >= g.limit:
-		g.limit = int(float64(g.limit)*change) + 1
+		limit = int(float64(min(limit, g.peak)) * change)
+	case g.peak >= limit:
+		limit = int(float64(limit)*change) + 1
 	}
-	g.limit = min(max(g.limit, g.config.LimitMin), g.config.LimitMax)
-	g.peak = g.total()
+	return min(max(limit, least), g.config.LimitMax)
 }
 
 // RetryAfter returns how long a request that is refused now has to wait before it is retried.

@@ -23,8 +23,9 @@ const Tenants = 4096
 type Ticket struct {
 	Class  Class
 	Tenant Tenant
-	// IsInProcess marks a request of the member itself, or of the program that embeds it.
-	IsInProcess bool
+	// IsInternal marks a request of the member itself or of the program that embeds it, or a forwarded
+	// write. It makes no other tenant wait.
+	IsInternal bool
 	// Work is the part of the request's cost that is known before it runs.
 	Work int
 	// User is empty without accounts, and Bucket is empty in a request for a whole type.

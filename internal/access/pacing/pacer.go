@@ -43,7 +43,7 @@ func Discard(context.Context, admission.Ticket, Size) {}
 // Arrive charges a new request to the rate limits of its user and its bucket type. It returns a
 // refusal if one of them is used up. Without limits, it takes no lock.
 func (p *Pacer) Arrive(t admission.Ticket) *replica.Error {
-	if !t.IsInProcess { // services poll their timers all the time, and are no neighbour for that
+	if !t.IsInternal { // services poll their timers all the time, and are no neighbour for that
 		p.sharing.see(t.Tenant)
 	}
 	user, bucketType := p.limitsOf(t)

@@ -51,7 +51,7 @@ func TestPagesTakeTurnsOnlyBesideOthers(t *testing.T) {
 				t.Errorf("%s: %v, want %v", what, got, want)
 			}
 		}
-		_ = p.Arrive(admission.Ticket{Tenant: 3, IsInProcess: true})
+		_ = p.Arrive(admission.Ticket{Tenant: 3, IsInternal: true})
 		expect("alone", timeOf(t, p, heavy, 10, each), each)
 		_ = p.Arrive(light)
 		var others sync.WaitGroup

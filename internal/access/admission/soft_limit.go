@@ -1,0 +1,36 @@
+package admission
+
+import "time"
+
+// softLimit is a second, lower limit of requests in flight. It applies while a light tenant uses the
+// member beside a heavy one, and keeps the queues behind the gate short for that light tenant. It only
+// delays requests: before one would be refused, it begins above this limit.
+type softLimit struct {
+	limit int
+	// until is when the limit ends, unless a light tenant is seen again.
+	until time.Time
+}
+
+// noteLightTenant applies the soft limit if t is within its guaranteed places, and another tenant is not.
+func (g *Gate[T]) noteLightTenant(now time.Time, t Ticket) {
+	hasHeavy := g.total() > g.guaranteed
+	if hasHeavy && !t.IsInternal && g.byTenant[t.Tenant] < g.guaranteedEach() {
+		g.soft.until = now.Add(g.config.SoftFor)
+	}
+}
+
+// isSoftlyFull reports whether the soft limit keeps new requests from beginning.
+func (g *Gate[T]) isSoftlyFull(now time.Time) bool {
+	return g.total() >= g.soft.limit && g.hasSoftLimit(now)
+}
+
+func (g *Gate[T]) hasSoftLimit(now time.Time) bool { return now.Before(g.soft.until) }
+
+// mustBegin reports whether the first request of q has to begin above the soft limit, because the
+// queue is close to refusing requests.
+func (g *Gate[T]) mustBegin(now time.Time, q *queue[T]) bool {
+	if q.len() == 0 || !g.hasSoftLimit(now) || g.total() >= g.limit {
+		return false
+	}
+	return q.len() >= g.config.QueueMax || now.Sub(q.first().since) > g.waitMax(now, q)*3/4
+}
