@@ -46,7 +46,7 @@ var recordRestore = operationSpec[recordWrite, proto.Message]{
 
 // Admit implements records.Executor.
 func (e restoreExecutor) Admit(ctx context.Context, r *ringdv1.Record, write func(context.Context) error) error {
-	_, err := e.core.subrequest(ctx, recordRestore, recordWrite{r, write})
+	_, err := e.core.subrequest(asRestore(ctx), recordRestore, recordWrite{r, write})
 	return err
 }
 
@@ -61,7 +61,7 @@ func (e restoreExecutor) PutNewKeys(ctx context.Context, puts iter.Seq2[int, rep
 	for i, w := range puts {
 		o.add(i, w)
 	}
-	e.core.putBundles(ctx, o, func(put bundleCandidate, _ quorum.Result, err error) { ended(put.index, err) })
+	e.core.putBundles(asRestore(ctx), o, func(put bundleCandidate, _ quorum.Result, err error) { ended(put.index, err) })
 }
 
 // Update implements records.Executor.

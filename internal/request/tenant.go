@@ -40,6 +40,17 @@ func ticketOf(user string, on account.Range) admission.Ticket {
 	return t
 }
 
+type restoreKey struct{}
+
+// restoreTenant is the tenant of all restores without accounts. Otherwise the buckets of a restore
+// would wait for each other.
+var restoreTenant = ticketOf("", account.Range{}).Tenant
+
+// asRestore marks the subrequests in ctx as parts of a restore.
+func asRestore(ctx context.Context) context.Context {
+	return context.WithValue(ctx, restoreKey{}, true)
+}
+
 // SetPacer makes c use the pacer of its Admission. Call it before c serves.
 func (c *Core) SetPacer(p *pacing.Pacer) { c.pacer = p }
 
@@ -50,6 +61,9 @@ func (c *call) fillTicket(on account.Range) {
 		sender = CallerOf(c.ctx) // a subrequest counts for the sender of its parent
 	}
 	c.ticket = ticketOf(sender.User(), on)
+	if c.caller == Program && c.ticket.User == "" && c.ctx.Value(restoreKey{}) != nil {
+		c.ticket.Tenant = restoreTenant
+	}
 	c.ticket.Class = c.op.class.forAdmission()
 	c.ticket.IsInternal = sender == Program
 	c.size.Bytes = c.op.bytesOf(c.request)
@@ -68,7 +82,7 @@ func (c *call) needsTurn() bool {
 // awaitTurn waits for the turn of a large write. The caller must call end() after the write.
 func (c *call) awaitTurn() (end func()) {
 	began := clock.Now()
-	end = c.core.pacer.AwaitTurn(c.ctx, c.ticket.Tenant, c.size.Work())
+	end = c.core.pacer.AwaitTurn(c.ctx, c.ticket.Tenant, c.ticket.Work)
 	if r, ok := c.request.(*RedisCall); ok {
 		r.Delayed += clock.Now().Sub(began)
 	}

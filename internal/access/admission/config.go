@@ -43,7 +43,7 @@ func DefaultConfig() Config {
 	return Config{
 		LimitMin: 128, LimitMax: 8192, QueueMax: 1024,
 		DelayMax:     10 * time.Millisecond,
-		SoftLimitMin: 16, SoftDelayMax: time.Millisecond, SoftFor: 2 * time.Second,
+		SoftLimitMin: 16, SoftDelayMax: time.Millisecond, SoftFor: SharedFor,
 		// WaitMoving is a fifth of a request's usual timeout, which leaves the
 		// client time to try another member.
 		WaitMoving: time.Second, FloodFor: 10 * time.Second,

@@ -1,5 +1,7 @@
 package admission
 
+import "time"
+
 // One unit of work is what a small request for one key costs. With these sizes, a full page of a
 // scan counts about as much as a value of 1 MiB.
 const (
@@ -18,6 +20,10 @@ type Tenant uint16
 
 // Tenants is the number of distinct values of Tenant.
 const Tenants = 4096
+
+// SharedFor is how long a member remembers that several tenants use it. A Go client sends only a few
+// requests to other members than its preferred one, but depends on them as replicas.
+const SharedFor = 10 * time.Second
 
 // Ticket describes a request that asks for admission.
 type Ticket struct {

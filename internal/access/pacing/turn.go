@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// workPerCore gives a tenant one full page, or 1 MiB of writes, in flight for every two cores.
+	// workPerCore gives a tenant one full page, or writes of 1 MiB or 64 keys, in flight for every two cores.
 	workPerCore = fullPageWork / 2
 	// largeWork is the least work for which a write has to wait for a turn.
 	largeWork = 2
@@ -22,8 +22,6 @@ const (
 	turnMax = 500 * time.Millisecond
 	// waitMax bounds a wait, so that the work can still finish within the usual timeout.
 	waitMax = 2 * time.Second
-	// sharedFor is how long a member counts as shared after it has seen two different tenants.
-	sharedFor = 2 * time.Second
 )
 
 // tenantState is what the pacer keeps for a tenant that has made a scan or a large write.
@@ -88,5 +86,5 @@ func (d *sharingDetector) see(t admission.Tenant) {
 }
 
 func (d *sharingDetector) isShared() bool {
-	return clock.Now().Sub(time.Unix(0, d.changed.Load())).Abs() < sharedFor // the clock may have been set back
+	return clock.Now().Sub(time.Unix(0, d.changed.Load())).Abs() < admission.SharedFor // the clock may have been set back
 }
