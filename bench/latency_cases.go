@@ -19,7 +19,7 @@ type latencyCase struct {
 
 var latencyCases = map[string]latencyCase{
 	"healthy":     {nil, (*latencyTrial).wait},
-	"pauses":      {nil, (*latencyTrial).pauseMembers},
+	"pauses":      {(*latencyTrial).useRingctl, (*latencyTrial).pauseMembers},
 	"compactions": {(*latencyTrial).writeMore, (*latencyTrial).wait},
 	"rebuild":     {(*latencyTrial).stageReplace, (*latencyTrial).commit},
 	"backup":      {(*latencyTrial).enableBackups, (*latencyTrial).backUp},
@@ -33,9 +33,16 @@ func (t *latencyTrial) wait(ctx context.Context) error {
 	return nil
 }
 
+// useRingctl is for a case that depends on the client library, of which this program has only the latest.
+func (t *latencyTrial) useRingctl(context.Context) error {
+	t.usesRingctl = true
+	return nil
+}
+
 // pauseMembers gives each member an equal time in which it pauses again and again.
 func (t *latencyTrial) pauseMembers(ctx context.Context) error {
 	const stopped, period = 100 * time.Millisecond, 500 * time.Millisecond
+	pause(ctx, ringctlWarmUp)
 	for _, m := range t.ringd.Members {
 		for range max(1, int(t.length/period)/len(t.ringd.Members)) {
 			if err := m.Signal(syscall.SIGSTOP); err != nil {

@@ -2,7 +2,9 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -27,6 +29,8 @@ type latencyTrial struct {
 	requests load.Run
 	length   time.Duration
 	backups  string // a directory to remove at the end
+	// usesRingctl makes the build's own client library send the requests, for t.length.
+	usesRingctl bool
 }
 
 // latencySample is the result of a trial.
@@ -102,7 +106,11 @@ func (t *latencyTrial) measure(ctx context.Context, c latencyCase) (s latencySam
 	var beside errgroup.Group
 	running, end := context.WithCancel(ctx)
 	beside.Go(func() (err error) {
-		report, err = generator.Run(running, t.requests)
+		if t.usesRingctl {
+			report, err = t.sendWithRingctl(ctx)
+		} else {
+			report, err = generator.Run(running, t.requests)
+		}
 		return err
 	})
 	beside.Go(func() (err error) {
@@ -119,12 +127,28 @@ func (t *latencyTrial) measure(ctx context.Context, c latencyCase) (s latencySam
 
 	s.gets = p99Of(report, load.Get)
 	s.puts = p99Of(report, load.Put)
-	s.perSecond = float64(report.Operations) / s.seconds
+	s.perSecond = report.PerSecond
 	s.failed = float64(summary(report, 0).failed)
 	s.compactions, s.stalls, err = t.storeCounts(ctx)
 	s.compactions -= compactions
 	s.stalls -= stalls
 	return s, err
+}
+
+// ringctlWarmUp is how long "ringctl bench" sends requests before it measures.
+const ringctlWarmUp = time.Second
+
+// sendWithRingctl sends gets and puts for new keys of the default type.
+func (t *latencyTrial) sendWithRingctl(ctx context.Context) (report load.Report, _ error) {
+	out, _, err := t.ringd.MeasureRingctl(ctx, 0, "bench", "--quiet", "--keep", "-o", "json",
+		"--mix", "get=50,put=50", "--distribution", "uniform", "--keys", "2000",
+		"--rate", fmt.Sprint(t.requests.Rate), "--workers", fmt.Sprint(t.requests.Workers),
+		"--warm-up", ringctlWarmUp.String(), "--duration", t.length.String())
+	if err != nil {
+		return report, err
+	}
+	err = json.Unmarshal(out, &report)
+	return report, err
 }
 
 // storeCounts sums up the compactions and write stalls of the loaded members that still run.
