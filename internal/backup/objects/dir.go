@@ -11,15 +11,28 @@ import (
 	"syscall"
 
 	"github.com/ringd/ringd/internal/base/durable"
+	"github.com/ringd/ringd/internal/base/yield"
 )
 
 // dirStore is a Store backed by a directory. The files that it creates are readable only by their
 // owner.
-type dirStore string
+type dirStore struct {
+	root    string
+	yielder *yield.Yielder // may be nil
+}
 
-func (d dirStore) path(name string) string { return filepath.Join(string(d), filepath.FromSlash(name)) }
+// Yielding returns s, changed to let requests run while it copies an object into the page cache.
+func Yielding(s Store, y *yield.Yielder) Store {
+	if d, ok := s.(dirStore); ok {
+		d.yielder = y
+		return d
+	}
+	return s
+}
 
-func (d dirStore) String() string { return string(d) }
+func (d dirStore) path(name string) string { return filepath.Join(d.root, filepath.FromSlash(name)) }
+
+func (d dirStore) String() string { return d.root }
 
 func (d dirStore) Close() {}
 
@@ -27,7 +40,7 @@ func (d dirStore) Put(ctx context.Context, name string, content []byte) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if err := WriteFile(d.path(name), content); err != nil {
+	if err := writeFile(d.path(name), content, d.yielder); err != nil {
 		return err
 	}
 	d.chownToDirOwner(name)
@@ -37,7 +50,9 @@ func (d dirStore) Put(ctx context.Context, name string, content []byte) error {
 // WriteFile durably replaces a file, by renaming a temporary one. After a crash the temporary file
 // stays, under a name that begins with the file's. A new file is private, and an existing one keeps
 // its owner and its mode.
-func WriteFile(path string, content []byte) error {
+func WriteFile(path string, content []byte) error { return writeFile(path, content, nil) }
+
+func writeFile(path string, content []byte, y *yield.Yielder) error {
 	folder := filepath.Dir(path)
 	if err := durable.MakeDir(folder); err != nil {
 		return err
@@ -49,7 +64,7 @@ func WriteFile(path string, content []byte) error {
 	if old, err := os.Stat(path); err == nil {
 		inherit(f, old)
 	}
-	if _, err = f.Write(content); err == nil {
+	if err = y.Write(f, content); err == nil {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err == nil {

@@ -78,7 +78,7 @@ func Open(location string, c Credentials) (Store, error) {
 	case location == "":
 		return nil, errors.New("the backup location is missing: name a directory, or s3://BUCKET/PREFIX")
 	case !IsURL(location):
-		return dirStore(location), nil
+		return dirStore{root: location}, nil
 	}
 	address, err := parseAddress(location)
 	if err != nil {

@@ -15,7 +15,7 @@ func (d dirStore) chownToDirOwner(name string) {
 	if os.Geteuid() != 0 {
 		return
 	}
-	root, err := os.OpenRoot(string(d))
+	root, err := os.OpenRoot(d.root)
 	if err != nil {
 		return
 	}

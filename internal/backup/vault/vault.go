@@ -52,7 +52,7 @@ func Open(c Config) (*Vault, error) {
 	if err != nil {
 		return nil, err
 	}
-	retrying := &retryingStore{Store: store, retryFor: c.RetryFor, readWithin: time.Minute}
+	retrying := &retryingStore{Store: objects.Yielding(store, c.Yielder), retryFor: c.RetryFor, readWithin: time.Minute}
 	return &Vault{
 		store: retrying, keys: keys, keyFile: c.KeyFile, partBytes: 16 << 20, passPause: time.Second,
 		yielder: c.Yielder,

@@ -61,7 +61,8 @@ func (y *Yielder) Yield() {
 	y.sliceEnd.Store(int64(resumed + nextSlice))
 }
 
-// Write writes p to w in chunks, and calls Yield before each. It is for writers that compute, such as hashes.
+// Write writes p to w in chunks, and calls Yield before each. It is for writers that compute or copy,
+// such as hashes and files.
 func (y *Yielder) Write(w io.Writer, p []byte) error {
 	for chunk := range slices.Chunk(p, chunkBytes) {
 		y.Yield()

@@ -32,7 +32,7 @@ var servingRows = []row{
 	{
 		folder:  "internal/backup/objects",
 		why:     "objects is the only package that talks to S3, and it knows nothing about backups",
-		within:  []string{"internal/base/durable"},
+		within:  []string{"internal/base/durable", "internal/base/yield"},
 		outside: []string{minio},
 		tests:   []string{"internal/testing/s3test"},
 	},
