@@ -236,7 +236,7 @@ func TestStrictReadOfAChangingKeyGoesAroundAStalledOwner(t *testing.T) {
 		if answering == "b" {
 			d.tick()
 		}
-		wantSame(t, "delay, asks the leader", []any{d.now.Sub(start), d.sent("a").(replica.Propose).Write.Confirm}, "[1ms true]")
+		wantSame(t, "delay, asks the leader", []any{d.now.Sub(start), d.sent("a").(replica.Forward).Write.Confirm}, "[1ms true]")
 	}
 }
 

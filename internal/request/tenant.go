@@ -66,6 +66,9 @@ func (c *call) fillTicket(on account.Range) {
 	}
 	c.ticket.Class = c.op.class.forAdmission()
 	c.ticket.IsInternal = sender == Program
+	if c.op.timeout != nil {
+		c.ticket.Timeout = c.op.timeout(c.request).AsDuration()
+	}
 	c.size.Bytes = c.op.bytesOf(c.request)
 	if c.op.size != nil {
 		c.size = c.op.size(c.request)

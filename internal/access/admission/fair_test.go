@@ -105,11 +105,21 @@ func TestSoftLimitRefusesNothing(t *testing.T) {
 		g.Arrive(start, Ticket{Tenant: 1, Work: 1}, 0)
 		decisions(g, start)
 	}
-	if waiting := g.Load().Waiting[Read]; waiting < 1000 {
-		t.Errorf("only %d requests wait", waiting)
+	if waiting := g.Load().Waiting[Read]; waiting != 768 {
+		t.Errorf("%d requests wait, want three quarters of the queue", waiting)
 	}
 	decisions(g, start.Add(1500*time.Millisecond))
 	if begun := g.Load().UnderWay[Read] - 101; begun != requests {
 		t.Errorf("%d of %d requests have begun", begun, requests)
+	}
+}
+
+func TestSoftLimitLeavesARequestMostOfItsTimeout(t *testing.T) {
+	g := busyGate(100)
+	g.Arrive(start, Ticket{Tenant: 2, Work: 1}, 0)
+	g.Arrive(start, Ticket{Tenant: 1, Work: 1, Timeout: 100 * time.Millisecond}, 0)
+	early, late := decisions(g, start.Add(20*time.Millisecond)), decisions(g, start.Add(30*time.Millisecond))
+	if len(early) != 0 || len(late) != 1 || late[0].Verdict != Begins {
+		t.Errorf("after 20 ms: %+v, after 30 ms: %+v", early, late)
 	}
 }

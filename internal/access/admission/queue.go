@@ -27,6 +27,7 @@ type queue[T any] struct {
 type queuedRequest[T any] struct {
 	request   T
 	since     time.Time
+	timeout   time.Duration
 	tenant    Tenant
 	work, tag int64
 }
@@ -39,7 +40,7 @@ func (q *queue[T]) push(now time.Time, t Ticket, request T) (isLast bool) {
 		q.items = slices.Delete(q.items, 0, q.head)
 		q.head = 0
 	}
-	r := queuedRequest[T]{request: request, since: now, tenant: t.Tenant, work: int64(t.Work)}
+	r := queuedRequest[T]{request: request, since: now, timeout: t.Timeout, tenant: t.Tenant, work: int64(t.Work)}
 	r.tag = max(q.served, q.lastTags[t.Tenant]) + r.work
 	q.lastTags[t.Tenant] = r.tag
 	waiting := q.items[q.head:]

@@ -9,12 +9,17 @@ type softLimit struct {
 	limit int
 	// until is when the limit ends, unless a light tenant is seen again.
 	until time.Time
+	// heavy is the last tenant whose client has asked for more than its guaranteed places.
+	heavy Tenant
 }
 
 // noteLightTenant applies the soft limit if t is within its guaranteed places, and another tenant is not.
 func (g *Gate[T]) noteLightTenant(now time.Time, t Ticket) {
-	hasHeavy := g.total() > g.guaranteed
-	if hasHeavy && !t.IsInternal && g.byTenant[t.Tenant] < g.guaranteedEach() {
+	switch {
+	case t.IsInternal:
+	case g.byTenant[t.Tenant] >= g.guaranteedEach():
+		g.soft.heavy = t.Tenant
+	case g.byTenant[g.soft.heavy] > g.guaranteedEach():
 		g.soft.until = now.Add(g.config.SoftFor)
 	}
 }
@@ -27,10 +32,14 @@ func (g *Gate[T]) isSoftlyFull(now time.Time) bool {
 func (g *Gate[T]) hasSoftLimit(now time.Time) bool { return now.Before(g.soft.until) }
 
 // mustBegin reports whether the first request of q has to begin above the soft limit, because the
-// queue is close to refusing requests.
+// queue is close to refusing requests, or the request needs the rest of its timeout.
 func (g *Gate[T]) mustBegin(now time.Time, q *queue[T]) bool {
 	if q.len() == 0 || !g.hasSoftLimit(now) || g.total() >= g.limit {
 		return false
 	}
-	return q.len() >= g.config.QueueMax || now.Sub(q.first().since) > g.waitMax(now, q)*3/4
+	patience := g.waitMax(now, q) * 3 / 4
+	if timeout := q.first().timeout; timeout > 0 {
+		patience = min(patience, timeout/4)
+	}
+	return q.len() > g.config.QueueMax*3/4 || now.Sub(q.first().since) > patience
 }

@@ -34,6 +34,8 @@ type Ticket struct {
 	IsInternal bool
 	// Work is the part of the request's cost that is known before it runs.
 	Work int
+	// Timeout is 0 unless the request names one.
+	Timeout time.Duration
 	// User is empty without accounts, and Bucket is empty in a request for a whole type.
 	User, BucketType, Bucket string
 }

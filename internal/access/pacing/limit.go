@@ -46,6 +46,9 @@ type rateLimit struct {
 	isReplaced atomic.Bool
 	// firstWaiter is a semaphore held by the page at the head of the wait queue.
 	firstWaiter chan struct{}
+	// nextStream lets only one page of a Stream into that queue. Other scans wait for a limited time,
+	// so behind many streams they would never begin.
+	nextStream chan struct{}
 
 	mu struct {
 		sync.Mutex
@@ -56,7 +59,7 @@ type rateLimit struct {
 }
 
 func newLimit(perSecond int) *rateLimit {
-	l := &rateLimit{perSecond: perSecond, firstWaiter: make(chan struct{}, 1)}
+	l := &rateLimit{perSecond: perSecond, firstWaiter: make(chan struct{}, 1), nextStream: make(chan struct{}, 1)}
 	l.mu.requests = admission.NewRateLimiter(perSecond, admission.DefaultConfig())
 	l.mu.pages = admission.NewRateLimiter(perSecond, admission.DefaultConfig())
 	return l
@@ -86,9 +89,17 @@ const recheckEvery = 20 * time.Millisecond
 
 // awaitPage waits until the rate allows a page, or ctx ends. It charges the expected work as a deposit,
 // so that the waiting pages don't all begin at once. settlePage corrects a wrong expectation.
-func (l *rateLimit) awaitPage(ctx context.Context, expected int) (deposit int, ok bool) {
+func (l *rateLimit) awaitPage(ctx context.Context, kind ScanKind, expected int) (deposit int, ok bool) {
 	if l == nil {
 		return 0, true
+	}
+	if kind == Stream {
+		select {
+		case l.nextStream <- struct{}{}:
+			defer func() { <-l.nextStream }()
+		case <-ctx.Done():
+			return 0, false
+		}
 	}
 	select {
 	case l.firstWaiter <- struct{}{}:

@@ -68,7 +68,9 @@ func (p *Pacer) ChargeBytes(t admission.Ticket, bytes int) {
 // Spend charges and records a request that uses no stored key, such as a call of a service. It
 // returns a refusal if the user's rate is used up.
 func (p *Pacer) Spend(ctx context.Context, t admission.Ticket, size Size) error {
-	p.sharing.see(t.Tenant)
+	if t.User != "" || t.Bucket != "" { // an anonymous publisher may be any of the tenants
+		p.sharing.see(t.Tenant)
+	}
 	user, _ := p.limitsOf(t)
 	if retryAfter, ok := user.take(size.Work()); !ok {
 		return p.refuse(t, admission.RefusedUserRate, retryAfter)

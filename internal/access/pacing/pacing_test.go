@@ -131,6 +131,20 @@ func TestRemovingARateFreesTheWaitingPages(t *testing.T) {
 	})
 }
 
+func TestStreamsDoNotStarveOtherScans(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := New(2, Discard)
+		p.SetRates(nil, map[string]int{"t": 200})
+		var streams sync.WaitGroup
+		defer streams.Wait()
+		streams.Go(func() { timeOf(t, p, heavy, 50, 0) })
+		synctest.Wait()
+		if err := read(p.WithScan(t.Context(), heavy, Resumable), fullPage, 0); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 func TestOnlyAFirstPageGivesUp(t *testing.T) {
 	for _, kind := range []ScanKind{Resumable, Whole} {
 		synctest.Test(t, func(t *testing.T) {

@@ -98,7 +98,7 @@ func PayPage(ctx context.Context, size Size) error {
 	}
 	user, bucketType := s.pacer.limitsOf(s.ticket)
 	for _, l := range []*rateLimit{user, bucketType} {
-		if _, ok := l.awaitPage(ctx, size.Work()); !ok {
+		if _, ok := l.awaitPage(ctx, s.kind, size.Work()); !ok {
 			return ctx.Err()
 		}
 	}
@@ -131,10 +131,10 @@ func (p *pageReservation) await(ctx context.Context) admission.Verdict {
 	}
 	expected := int(p.pacer.stateOf(p.ticket.Tenant).pageWork.Load())
 	var ok bool
-	if p.userDeposit, ok = p.user.awaitPage(ctx, expected); !ok {
+	if p.userDeposit, ok = p.user.awaitPage(ctx, p.kind, expected); !ok {
 		return admission.RefusedUserRate
 	}
-	if p.typeDeposit, ok = p.bucketType.awaitPage(ctx, expected); !ok {
+	if p.typeDeposit, ok = p.bucketType.awaitPage(ctx, p.kind, expected); !ok {
 		return admission.RefusedRate
 	}
 	if needsTurn {

@@ -3,8 +3,10 @@ package http
 import (
 	"net/http"
 	"strings"
+	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/base/clock"
 )
 
 var (
@@ -106,19 +108,29 @@ type listStreamer struct {
 	// cursor is the cursor of the last page. sinceCursor counts the names since a cursor was sent.
 	cursor      []byte
 	sinceCursor int
+	// silentSince is when the first empty page since the last line came, or zero.
+	silentSince time.Time
 }
 
+// silenceMax is how long a listing without names sends nothing, so that the status can still report
+// an error. It then sends its cursor, because clients and proxies give up on a silent answer.
+const silenceMax = 5 * time.Second
+
 func (l *listStreamer) send(names [][]byte, cursor []byte) error {
-	if len(names) == 0 { // send nothing yet, so that the status can still report an error
+	if l.silentSince.IsZero() {
+		l.silentSince = clock.Now()
+	}
+	if len(names) == 0 && time.Since(l.silentSince) < silenceMax {
 		l.cursor = cursor
 		return nil
 	}
+	l.silentSince = time.Time{}
 	var lines []byte
 	for _, name := range names {
 		lines = appendJSON(lines, l.lineOf(name))
 	}
 	l.sinceCursor += len(names)
-	if l.sinceCursor >= cursorEvery && len(cursor) > 0 {
+	if (l.sinceCursor >= cursorEvery || len(names) == 0) && len(cursor) > 0 {
 		lines = appendJSON(lines, listLine{Cursor: cursorText(cursor)})
 		l.sinceCursor = 0
 	}

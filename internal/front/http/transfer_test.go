@@ -6,6 +6,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/ringd/ringd/internal/base/memory"
 )
@@ -52,6 +54,20 @@ func TestNoUserTakesAllMemoryForBodies(t *testing.T) {
 			t.Errorf("%+v: got %v", c, got)
 		}
 	}
+}
+
+func TestAWaitingListingSendsItsCursor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x, w := recorded(memory.Unpooled(1 << 20)[memory.HTTPAnswers])
+		x.r.Header.Del("Accept-Encoding")
+		l := listStreamer{x: x}
+		for _, want := range []int{0, 1} {
+			if err := l.send(nil, []byte("c")); err != nil || strings.Count(w.Body.String(), `"cursor"`) != want {
+				t.Errorf("got %q, %v, want %d cursors", w.Body, err, want)
+			}
+			time.Sleep(silenceMax)
+		}
+	})
 }
 
 func TestEachPartOfACompressedStreamCanBeReadAtOnce(t *testing.T) {
