@@ -42,8 +42,12 @@ it again. Where it can't ask, because the input is not a terminal, it needs --ye
 				if _, err := confirmBucket(ctx, ctl, c, key.BucketType, bucket, yes); err != nil {
 					return err
 				}
+				b := c.BucketType(key.BucketType).Bucket(bucket)
+				if isKnownEmpty(ctx, b) {
+					ctl.Note("bucket " + printing.Name(bucket) + " had no keys: check its name, and --bucket-type")
+				}
 				began := time.Now()
-				if err := c.BucketType(key.BucketType).Bucket(bucket).Drop(ctx); err != nil {
+				if err := b.Drop(ctx); err != nil {
 					return err
 				}
 				if ctl.JSON() {
@@ -61,4 +65,14 @@ it again. Where it can't ask, because the input is not a terminal, it needs --ye
 	key.Define(ctl, cmd)
 	cmd.Flags().BoolVar(&yes, "yes", false, "don't ask")
 	return cmd
+}
+
+// isKnownEmpty reports whether b has no keys. It returns false if that can't be found out quickly.
+func isKnownEmpty(ctx context.Context, b *client.Bucket) bool {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	for range b.Range(ctx, client.Range{Limit: 1}) {
+		return false // a key or an error
+	}
+	return true
 }
