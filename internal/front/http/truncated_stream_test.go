@@ -45,7 +45,7 @@ func TestAFeedWithoutMemoryEndsBeforeTheChangesThatItHasNotSent(t *testing.T) {
 			t.Fatalf("got %v, and %d bytes are still counted", err, answers.Used())
 		}
 	}
-	answers.Add(1 << 20) // by other readers
+	answers.ShareOf(0).Add(1 << 20) // by other readers of the same user
 	err := send("third")
 	if err == nil {
 		t.Fatal("the changes were sent")

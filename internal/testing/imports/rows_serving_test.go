@@ -183,6 +183,7 @@ var servingRows = []row{
 			"quorum", "register", "replica", "ring",
 		},
 		outside: []string{protobuf, lru, xrate},
+		tests:   []string{"internal/access/admission"},
 	},
 	{
 		folder: "internal/request/feeds", clock: true,
