@@ -32,13 +32,13 @@ type Scrubber struct {
 	blobs   *blobFS
 	dir     string
 	options *pebble.Options
-	yield   func()
+	yields  *yieldPolicy
 }
 
 func newScrubber(s *Store, dir string, o *pebble.Options) *Scrubber {
 	o = o.Clone()
 	o.EnsureDefaults()
-	return &Scrubber{db: s.db, gate: s.gate, blobs: s.blobs, dir: dir, options: o, yield: s.tables.yields.yield}
+	return &Scrubber{db: s.db, gate: s.gate, blobs: s.blobs, dir: dir, options: o, yields: &s.tables.yields}
 }
 
 // Scrubber returns the store's scrubber.
@@ -147,7 +147,7 @@ func (s *Scrubber) readBlob(path string, pace func(int) error) error {
 	if err != nil {
 		return err
 	}
-	return tablerepair.CheckBlob(pacedFile{file, pace, s.yield}, info.Size(), blobNumber(s.blobs.PathBase(path)))
+	return tablerepair.CheckBlob(pacedFile{file, pace, s.yields.yield}, info.Size(), blobNumber(s.blobs.PathBase(path)))
 }
 
 // read verifies the blocks of the sstable at path. On error, it also returns the first affected
@@ -160,7 +160,7 @@ func (s *Scrubber) read(
 		return parts[0], err
 	}
 	evictFromPageCache(file)
-	r, err := newTableReader(ctx, pacedFile{file, pace, s.yield}, s.options.MakeReaderOptions())
+	r, err := newTableReader(ctx, pacedFile{file, pace, s.yields.yield}, s.options.MakeReaderOptions())
 	if err != nil {
 		return parts[0], err
 	}
