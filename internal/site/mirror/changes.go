@@ -36,6 +36,8 @@ type Changes struct {
 	bytes, keyBytes int
 	// queuedAt is when the first entry began to wait for the mirror, or zero.
 	queuedAt time.Time
+	// backlog is how long the entries have waited for the mirror, or 0 if a round trip can explain that.
+	backlog time.Duration
 }
 
 // Add appends the feed's next batch.
@@ -69,15 +71,6 @@ func (c *Changes) isFull() bool {
 	return len(c.entries) >= changesKeysMax || c.bytes >= changesBytesMax || c.keyBytes >= changesKeyBytesMax
 }
 
-// backlog returns how long c has waited for the mirror, or 0 if a round trip can explain that.
-func (c *Changes) backlog() time.Duration {
-	const roundTripMax = time.Second
-	if waited := clock.Now().Sub(c.queuedAt); !c.queuedAt.IsZero() && waited > roundTripMax {
-		return waited
-	}
-	return 0
-}
-
 // feedSink collects the batches of a feed until the mirror asks for them, so the feed is read on
 // during a round trip.
 type feedSink struct {
@@ -85,6 +78,8 @@ type feedSink struct {
 	ready chan *Changes
 	// first is never added to, because a mirror stores its positions without copying any key.
 	first *Changes
+	// hadBacklog is true if the last answer had a backlog. Only take uses it.
+	hadBacklog bool
 }
 
 func newFeedSink() *feedSink { return &feedSink{ready: make(chan *Changes, 1)} }
@@ -118,4 +113,26 @@ func (s *feedSink) Send(ctx context.Context, b feed.Batch) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
+}
+
+// take waits for the next answer. It returns nil once s.ready is closed and empty.
+//
+// After an answer with a backlog, take does not wait, and may return no changes. A mirror counts as
+// behind until it gets an answer without a backlog, and an idle feed has no batch for minutes.
+func (s *feedSink) take() *Changes {
+	const roundTripMax = time.Second
+	if s.hadBacklog && len(s.ready) == 0 {
+		s.hadBacklog = false
+		return new(Changes)
+	}
+	c := <-s.ready
+	if c == nil {
+		return nil
+	}
+	waited := clock.Now().Sub(c.queuedAt)
+	s.hadBacklog = !c.queuedAt.IsZero() && waited > roundTripMax
+	if s.hadBacklog {
+		c.backlog = waited
+	}
+	return c
 }

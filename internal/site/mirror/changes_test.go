@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -40,10 +41,30 @@ func TestWaitingChangesCountAsBacklog(t *testing.T) {
 			sink := newFeedSink()
 			_ = sink.Send(t.Context(), feed.Batch{Changes: make([]replica.Change, 1)})
 			time.Sleep(wait)
-			if got := (<-sink.ready).backlog(); got != want {
+			if got := sink.take().backlog; got != want {
 				t.Errorf("after %v, the backlog is %v", wait, got)
 			}
 		}
+	})
+}
+
+// A mirror's lag grows until an answer has no backlog, so that answer must not wait for a write.
+func TestBacklogEndsWithoutAFurtherWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sink := newFeedSink()
+		_ = sink.Send(t.Context(), feed.Batch{Changes: make([]replica.Change, 1)})
+		time.Sleep(time.Minute)
+		var backlogs []time.Duration
+		go func() {
+			for c := sink.take(); c != nil; c = sink.take() {
+				backlogs = append(backlogs, c.backlog)
+			}
+		}()
+		synctest.Wait()
+		if !slices.Equal(backlogs, []time.Duration{time.Minute, 0}) {
+			t.Errorf("the answers have the backlogs %v, want a minute and then none", backlogs)
+		}
+		close(sink.ready)
 	})
 }
 

@@ -117,7 +117,7 @@ func (p realRuntime) OpenFeed(
 		close(sink.ready)
 	}()
 	return func() (*Changes, error) {
-		if changes, ok := <-sink.ready; ok {
+		if changes := sink.take(); changes != nil {
 			return changes, nil
 		}
 		return nil, err

@@ -57,7 +57,7 @@ func (s *sourceServer) awaitFeed() {
 }
 
 func (s *sourceServer) changesLocked(c *Changes) *mirrorpb.Changes {
-	out := &mirrorpb.Changes{CaughtUp: c.caughtUp, BacklogMs: c.backlog().Milliseconds(), Positions: make(map[uint32][]byte)}
+	out := &mirrorpb.Changes{CaughtUp: c.caughtUp, BacklogMs: c.backlog.Milliseconds(), Positions: make(map[uint32][]byte)}
 	for _, e := range c.entries {
 		out.Entries = append(out.Entries, e.pack())
 	}
