@@ -23,6 +23,7 @@ func (r *Round) take(s *Step) Result {
 	group := r.group.clone()
 	round := *r
 	r.hasAdded = false // to see whether this step adds data
+	r.needsQuota = false
 	isLate := r.draft.isTimeUp()
 	result, err := r.tryToTake(s)
 	switch {
@@ -32,7 +33,7 @@ func (r *Round) take(s *Step) Result {
 		result = refusal(Unloaded, err)
 	case r.hasAdded && r.NoRoom != nil:
 		result = refusal(DiskFull, r.NoRoom)
-	case r.hasAdded && isOverQuota:
+	case r.hasAdded && r.needsQuota && isOverQuota:
 		result = refusal(OverQuota, r.OverQuota)
 	default:
 		r.hasAdded = r.hasAdded || round.hasAdded

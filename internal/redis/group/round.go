@@ -29,7 +29,7 @@ type Round struct {
 	// NoRoom, unless it is nil, is the error of a full disk. The round then refuses each step that adds data.
 	NoRoom error
 	// OverQuota, unless it is nil, is the error of a storage quota that is used up. It is like NoRoom,
-	// but only for the writes of commands: WATCH and restores go on.
+	// but only for the writes of commands: WATCH, restores and changes of an expiry go on.
 	OverQuota error
 	// BeforeStep, if not nil, is called before each step. It reports whether enough memory is left to
 	// execute the step.
@@ -42,6 +42,7 @@ type Round struct {
 	hasChanged bool // the group differs from the stored one
 	hasEffect  bool // the current batch has changed the group
 	hasAdded   bool // some write has added data; see OnlyRemoves
+	needsQuota bool // OverQuota is set, and applies to a write of the current step
 }
 
 // NewRound starts a round that modifies g in place. It first removes expired keys and batch
@@ -183,6 +184,21 @@ func (r *Round) recordWrite(before, after Entry) {
 	if !r.hasAdded && !after.isMissing() {
 		r.hasAdded = after.weight() >= before.weight()
 	}
+	if r.OverQuota != nil && !r.needsQuota {
+		r.needsQuota = needsQuota(before, after)
+	}
+}
+
+// needsQuota reports whether a quota that is used up refuses a write. It allows a write that makes its
+// key smaller, or that changes the expiry without making the key larger.
+func needsQuota(before, after Entry) bool {
+	switch {
+	case after.isMissing():
+		return false
+	case after.ExpiresAt != before.ExpiresAt:
+		return after.weight() > before.weight()
+	}
+	return after.weight() >= before.weight()
 }
 
 // write stores e with a new Stamp, so that WATCH detects the change.
