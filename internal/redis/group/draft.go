@@ -236,6 +236,16 @@ func (d *Draft) dropRewrites(first int) {
 // shrank.
 func (d *Draft) Growth() int { return max(d.growth, 0) }
 
+// CheckQuotas returns the first error of check for a database in which a write of the draft needs quota.
+func (d *Draft) CheckQuotas(check func(db int) error) error {
+	for _, u := range d.undo {
+		if err := check(u.key.DB); err != nil && needsQuota(u.before, u.after()) {
+			return err
+		}
+	}
+	return nil
+}
+
 // Undo rolls back all of the draft's changes.
 func (d *Draft) Undo() {
 	d.undoFrom(0)

@@ -46,6 +46,8 @@ type cluster struct {
 	disks replica.PingAnswer
 	// stuck is a group in which no transaction can end.
 	stuck atomic.Pointer[group.ID]
+	// isOverQuota says that the quota of database 0 is used up.
+	isOverQuota atomic.Bool
 
 	mu struct {
 		sync.Mutex
@@ -400,4 +402,9 @@ func (m *member) Forward(to ring.MemberID, batch replica.RedisBatch, _ time.Time
 	}()
 }
 
-func (m *member) CheckQuota(int) error { return nil }
+func (m *member) CheckQuota(db int) error {
+	if db == 0 && m.isOverQuota.Load() {
+		return replica.ReasonQuota.Errorf("used up")
+	}
+	return nil
+}

@@ -107,6 +107,10 @@ func (t *transaction) settleWrites() error {
 	if copied > copiedBytesMax {
 		return errTooMuchToCopy
 	}
+	// The owners check the quotas too, but by then the pages would be stored, and count until they are collected.
+	if err := t.draft.CheckQuotas(t.member.CheckQuota); err != nil && !t.takesJobs() {
+		return err
+	}
 	t.until = t.until.Add(time.Second * time.Duration((copied+written)/pagedPerSecond))
 	t.usePagesUntil(t.renewed(t.until), nil)
 	for id, writes := range t.writes {

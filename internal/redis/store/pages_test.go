@@ -176,6 +176,27 @@ func TestLargeKeysShrinkOnAFullDisk(t *testing.T) {
 	})
 }
 
+// Pages count toward the quota until they are collected, so a client that retries would keep it used up.
+func TestATransactionBeyondAQuotaWritesNoPages(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.do(gateway, fill("rpush k", "%d%s", 6000))
+		c.isOverQuota.Store(true)
+		var written atomic.Int64
+		c.setFault(func(_ int, at point) error {
+			if at == beforePageWrite {
+				written.Add(1)
+			}
+			return nil
+		})
+		c.expectWords("copy k other", "used up")
+		c.expectWords(fill("del k; sadd other", "%d%s", 6000), "used up")
+		c.equal("the writes of pages", written.Load(), int64(0))
+		c.expect("lmove k taken left left; lmove k taken left left", "0"+padding+" 1"+padding)
+		c.expect("del taken; ltrim k 0 999; expire k 100", "1 OK 1")
+		c.expect("copy k other db 1", "1")
+	})
+}
+
 func TestAMissingPageIsAnError(t *testing.T) {
 	inCluster(t, func(c *cluster) {
 		c.do(0, fill("rpush k", "%d%s", 1000))
