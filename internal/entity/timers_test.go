@@ -70,6 +70,21 @@ func TestATimerIsMovedOrCancelled(t *testing.T) {
 	})
 }
 
+func TestARefusedWriteLeavesNoWakeUp(t *testing.T) {
+	withMember(t, func(w *world) {
+		w.do("k", "in 1h t, grow", "invalid: the entity's state can't be stored")
+		w.hasWakes(0)
+
+		// The wake-up of the stored record stays, whether the refused record has shared it or not.
+		w.do("k", "in 1m kept", "")
+		for _, script := range []string{"in 1h later, grow", "in 30s earlier, grow"} {
+			w.do("k", script, "invalid: the entity's state can't be stored")
+			w.hasWakes(1)
+		}
+		w.firesIn(time.Minute, "k", "", "kept")
+	})
+}
+
 func TestAHandlerSeesItsTimers(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.services[0].OnTimer = func(_ context.Context, typed any, _ string) error {

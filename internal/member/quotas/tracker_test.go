@@ -172,3 +172,38 @@ func TestARestartedMemberLearnsWhatOthersRemember(t *testing.T) {
 		}
 	})
 }
+
+func TestAHungMemberDoesNotDelayTheFiguresOfOthers(t *testing.T) {
+	withMember(t, func(m *member) {
+		hung := ring.MemberID{2}
+		clusterState := *m.config.State()
+		clusterState.Members = map[ring.MemberID]state.Member{m.config.Self: {}, hung: {}}
+		var unanswered atomic.Int64
+		config := m.config
+		config.Self = ring.MemberID{1}
+		config.State = func() *state.State { return &clusterState }
+		config.Query = func(ctx context.Context, to ring.MemberID, query []byte) ([]byte, error) {
+			if to != hung {
+				return m.Answer(query)
+			}
+			unanswered.Add(1)
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}
+		listener := &member{t: m.t, Tracker: New(config)}
+		listener.Follow()
+		go listener.Exchange(m.t.Context())
+		const steps = 3
+		for keys := 1; keys <= steps; keys++ {
+			m.put(keys-1, keys, 0)
+			listener.countsAfter(answerWithin/(steps+1), int64(keys))
+		}
+		if n := unanswered.Load(); n != 1 {
+			m.t.Errorf("the hung member has %d queries in flight, want 1", n)
+		}
+		time.Sleep(answerWithin)
+		if n := unanswered.Load(); n != 2 {
+			m.t.Errorf("the hung member got %d queries, want another after the first has timed out", n)
+		}
+	})
+}
