@@ -114,6 +114,9 @@ func (s *Service) newConnection(
 	}
 	c.ctx, c.fail = context.WithCancelCause(ctx)
 	c.pipe = pipe.New(countedStream{c})
+	if e.link.Dials() && e.bucketType.Linearizable {
+		c.pipe.Sizer = new(pieceSizer)
+	}
 	return c
 }
 

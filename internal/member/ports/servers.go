@@ -84,6 +84,11 @@ type Servers struct {
 // a new goroutine, which is slower because its stack has to grow.
 const grpcWorkers = 64
 
+// connWindowBytes is the flow-control window of a whole gRPC connection. It has room for the large
+// messages of a distant site. It costs no memory: gRPC reopens it as soon as data arrives, and only
+// the windows of the streams bound what is unread.
+const connWindowBytes = 16 << 20
+
 // New creates the servers, which accept no connections before Serve. It calls the function register
 // once, and that function must add the client services to each registrar it is given. When ctx
 // ends, other members' direct (non-gRPC) connections are closed.
@@ -114,7 +119,10 @@ func (s *Servers) makeGRPC(ctx context.Context) {
 		Name: peer.DirectProtocol, FirstByte: peer.DirectFirstByte,
 		Serve: func(conn net.Conn, from *grpcpeer.Peer) { s.serveDirect(grpcpeer.NewContext(ctx, from), conn) },
 	}
-	own := []grpc.ServerOption{grpc.Creds(s.access.acceptor.Credentials(direct)), grpc.NumStreamWorkers(grpcWorkers)}
+	own := []grpc.ServerOption{
+		grpc.Creds(s.access.acceptor.Credentials(direct)), grpc.NumStreamWorkers(grpcWorkers),
+		grpc.StaticConnWindowSize(connWindowBytes), // replaces that of PeerOptions
+	}
 	s.grpc = grpc.NewServer(slices.Concat(s.config.PeerOptions, api.ServerOptions(),
 		s.enforcer().ServerOptions(), s.conns.serverOptions(s.checkTLS), own)...)
 	s.config.Peers.Register(s.grpc)

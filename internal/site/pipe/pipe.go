@@ -2,7 +2,6 @@ package pipe
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -13,9 +12,9 @@ import (
 )
 
 const (
-	// pieceBytes is the maximum size of a message on the stream. Sending that much takes two
-	// seconds at 64 kbit/s, so even a slow connection delivers messages often enough not to time
-	// out.
+	// pieceBytes is the maximum size of a message on the stream, unless a Sizer allows more. Sending
+	// that much takes two seconds at 64 kbit/s, so even a slow connection delivers messages often
+	// enough not to time out.
 	pieceBytes = 16 << 10
 	// historyBytes is the size of the compression window. Each end needs a few times as much memory per
 	// direction.
@@ -31,6 +30,14 @@ type Stream interface {
 	Receive() ([]byte, error)
 }
 
+// Sizer lets a Pipe send larger messages. Only [Pipe.Write] calls it.
+type Sizer interface {
+	// Limit returns the maximum size of the next message. A limit below the usual one has no effect.
+	Limit() int
+	// Sent is called after the stream has taken a message.
+	Sent(bytes int)
+}
+
 // Record is one message sent through a Pipe.
 type Record struct {
 	Kind byte
@@ -39,6 +46,9 @@ type Record struct {
 
 // Pipe is one end of a stream of records.
 type Pipe struct {
+	// Sizer is optional, and must be set before Write is called.
+	Sizer Sizer
+
 	stream  Stream
 	waiting chan Record
 }
@@ -58,7 +68,8 @@ func (p *Pipe) Send(r Record) error {
 
 // Write writes records until ctx ends or the stream fails.
 func (p *Pipe) Write(ctx context.Context) error {
-	out, err := zstd.NewWriter(pieceWriter{p.stream}, zstd.WithEncoderLevel(zstd.SpeedFastest),
+	pieces := &pieceWriter{stream: p.stream, sizer: p.Sizer}
+	out, err := zstd.NewWriter(pieces, zstd.WithEncoderLevel(zstd.SpeedFastest),
 		zstd.WithWindowSize(historyBytes),
 		zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true), zstd.WithEncoderCRC(false))
 	var head []byte
@@ -73,7 +84,9 @@ func (p *Pipe) Write(ctx context.Context) error {
 			}
 		}
 		if err == nil && len(p.waiting) == 0 {
-			err = out.Flush()
+			if err = out.Flush(); err == nil {
+				err = pieces.flush()
+			}
 		}
 	}
 	return err
@@ -115,15 +128,44 @@ func readRecord(in *bufio.Reader, bytesMax int) (r Record, err error) {
 	return r, err
 }
 
-type pieceWriter struct{ stream Stream }
+// pieceWriter cuts its input into messages. It holds back an incomplete message until flush.
+type pieceWriter struct {
+	stream Stream
+	sizer  Sizer
+	rest   []byte
+}
 
-func (w pieceWriter) Write(b []byte) (int, error) {
-	for piece := range slices.Chunk(bytes.Clone(b), pieceBytes) {
-		if err := w.stream.Send(piece); err != nil {
-			return 0, err
-		}
+func (w *pieceWriter) Write(b []byte) (_ int, err error) {
+	w.rest = append(w.rest, b...)
+	for err == nil && len(w.rest) >= w.limit() {
+		err = w.sendPiece()
 	}
-	return len(b), nil
+	return len(b), err
+}
+
+func (w *pieceWriter) flush() (err error) {
+	for err == nil && len(w.rest) > 0 {
+		err = w.sendPiece()
+	}
+	w.rest = nil
+	return err
+}
+
+func (w *pieceWriter) limit() int {
+	if w.sizer == nil {
+		return pieceBytes
+	}
+	return max(pieceBytes, w.sizer.Limit())
+}
+
+func (w *pieceWriter) sendPiece() error {
+	n := min(len(w.rest), w.limit())
+	err := w.stream.Send(w.rest[:n:n])
+	w.rest = w.rest[n:]
+	if w.sizer != nil {
+		w.sizer.Sent(n)
+	}
+	return err
 }
 
 type pieceReader struct {
