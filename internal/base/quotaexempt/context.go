@@ -4,10 +4,10 @@ package quotaexempt
 
 import "context"
 
-type key struct{}
+type exemptionKey struct{}
 
 // Mark returns a context whose writes are exempt from quotas.
-func Mark(ctx context.Context) context.Context { return context.WithValue(ctx, key{}, true) }
+func Mark(ctx context.Context) context.Context { return context.WithValue(ctx, exemptionKey{}, true) }
 
 // IsMarked reports whether ctx comes from Mark.
-func IsMarked(ctx context.Context) bool { return ctx.Value(key{}) != nil }
+func IsMarked(ctx context.Context) bool { return ctx.Value(exemptionKey{}) != nil }

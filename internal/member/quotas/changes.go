@@ -36,7 +36,7 @@ func (s *quotaSet) noteChange(k storage.DataKey, records, bytes int) {
 }
 
 // noteDeletion assumes that the deletion of a range has removed all data of each partition that it touches.
-func (q *quota) noteDeletion(deleted storage.Range) {
+func (q *trackedQuota) noteDeletion(deleted storage.Range) {
 	first := sort.Search(len(q.partitions), func(id int) bool {
 		_, end := storage.DataRange(uint32(id))
 		return string(end) > string(deleted.Lower)

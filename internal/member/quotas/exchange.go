@@ -103,7 +103,7 @@ func (t *Tracker) ask(ctx context.Context, set *quotaSet, member ring.MemberID, 
 }
 
 // adopt takes another member's figures for the partitions that this member has not measured.
-func (q *quota) adopt(r usageReport) {
+func (q *trackedQuota) adopt(r usageReport) {
 	q.setting.Lock()
 	defer q.setting.Unlock()
 	for i := range q.partitions {

@@ -47,7 +47,7 @@ func (t *Tracker) measureRound(ctx context.Context, set *quotaSet, store storage
 		}
 		n := clusterState.BucketTypes[q.buckets.Type].N
 		turn := measuringTurn{
-			quota:        q,
+			trackedQuota: q,
 			isAssigned:   func(p int) bool { return slots[p] < n },
 			began:        clock.Now(),
 			expiredBy:    t.config.ExpiredBy().UnixMilli(),
@@ -74,7 +74,7 @@ func (t *Tracker) measuredSlots(r *ring.Ring) []int {
 }
 
 // refreshAfter returns how long a small change may stay unmeasured, given the number of quotas.
-func (q *quota) refreshAfter(quotas int) time.Duration {
+func (q *trackedQuota) refreshAfter(quotas int) time.Duration {
 	var took time.Duration
 	for p := range q.partitions {
 		took += q.partitions[p].last.took
@@ -87,7 +87,7 @@ func (q *quota) refreshAfter(quotas int) time.Duration {
 
 // measuringTurn is one quota's part of a round of measurements.
 type measuringTurn struct {
-	*quota
+	*trackedQuota
 	isAssigned   func(p int) bool
 	began        time.Time
 	expiredBy    int64 // Unix milliseconds
@@ -112,7 +112,7 @@ func (t measuringTurn) run(store storage.Reader, yielder *yield.Yielder) error {
 		if !t.scan.isDone() {
 			return nil
 		}
-		t.setMeasured(t.scan.partition, t.scan.measurement)
+		t.setMeasured(t.scan.partition, t.scan.scannedUsage)
 	}
 	return nil
 }
@@ -123,7 +123,7 @@ func (t measuringTurn) forgetUnassigned() {
 	for i := range t.partitions {
 		if p := &t.partitions[i]; !t.isAssigned(i) {
 			p.isOwn.Store(false)
-			p.last = measurement{}
+			p.last = scannedUsage{}
 		}
 	}
 	if !t.isAssigned(t.scan.partition) {
@@ -142,7 +142,7 @@ func (t measuringTurn) beginNext() bool {
 	p.changedRecords.Store(0)
 	p.changedBytes.Store(0)
 	t.scan.left = t.rangesIn(uint32(i))
-	t.scan.measurement = measurement{began: t.began, firstExpiry: math.MaxInt64}
+	t.scan.scannedUsage = scannedUsage{began: t.began, firstExpiry: math.MaxInt64}
 	return true
 }
 
@@ -161,7 +161,7 @@ func (t measuringTurn) isDue(p *partitionUsage) bool {
 }
 
 // toleratedBytes returns how many bytes of p may change before it has to be measured again.
-func (q *quota) toleratedBytes(p *partitionUsage) int64 {
+func (q *trackedQuota) toleratedBytes(p *partitionUsage) int64 {
 	usage := q.read()
 	distance := math.Abs(1 - usage.UsedRatio())
 	tolerance := min(max(distance/2, toleranceMin), toleranceMax)

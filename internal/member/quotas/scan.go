@@ -10,8 +10,8 @@ import (
 	"github.com/ringd/ringd/storage"
 )
 
-// measurement is the result of scanning a quota's records in one partition.
-type measurement struct {
+// scannedUsage is the result of scanning a quota's records in one partition.
+type scannedUsage struct {
 	// bytes and records count only what is neither deleted nor expired.
 	bytes, records int64
 	// firstExpiry is when the first counted value expires, in Unix milliseconds.
@@ -25,7 +25,7 @@ type measurement struct {
 
 // partitionScan is a measurement in progress. It reads no large values, because their records have the sizes.
 type partitionScan struct {
-	measurement
+	scannedUsage
 	partition int
 	left      []storage.Range
 }
@@ -69,7 +69,7 @@ func (s *partitionScan) resume(store storage.Reader, yielder *yield.Yielder, exp
 }
 
 // add counts the key, the values and the metadata of an object.
-func (m *measurement) add(key []byte, o causal.Object, expiredBy int64) {
+func (m *scannedUsage) add(key []byte, o causal.Object, expiredBy int64) {
 	if !o.LiveAt(expiredBy) {
 		return
 	}

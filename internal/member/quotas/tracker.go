@@ -44,15 +44,15 @@ type Tracker struct {
 
 // quotaSet holds the quotas of one cluster state.
 type quotaSet struct {
-	byBuckets map[account.Range]*quota
+	byBuckets map[account.Range]*trackedQuota
 	// byType lists the quotas toward which the records of a bucket type may count.
-	byType map[string][]*quota
+	byType map[string][]*trackedQuota
 	// replaced is closed when a newer set is current.
 	replaced chan struct{}
 }
 
-// quota is one quota with its usage.
-type quota struct {
+// trackedQuota is one quota with its usage.
+type trackedQuota struct {
 	buckets  account.Range
 	bytesMax atomic.Int64
 	// usedBytes is the sum of all partitions' bytes.
@@ -72,7 +72,7 @@ type partitionUsage struct {
 	// changedRecords and changedBytes count the local writes since the last measurement began.
 	changedRecords, changedBytes atomic.Int64
 	// last is this member's last measurement. Only Tracker.Measure uses it.
-	last measurement
+	last scannedUsage
 }
 
 // New returns a Tracker without quotas. The caller has to call Follow and Exchange. A member that
@@ -90,8 +90,8 @@ func (t *Tracker) Follow() {
 	clusterState := t.config.State()
 	old := t.current.Load()
 	next := &quotaSet{
-		byBuckets: make(map[account.Range]*quota),
-		byType:    make(map[string][]*quota),
+		byBuckets: make(map[account.Range]*trackedQuota),
+		byType:    make(map[string][]*trackedQuota),
 		replaced:  make(chan struct{}),
 	}
 	for name, bucketType := range clusterState.BucketTypes {
@@ -99,7 +99,7 @@ func (t *Tracker) Follow() {
 			buckets := account.Range{Type: name, Bucket: account.Bucket(wanted.Bucket), Prefix: wanted.Prefix}
 			q := old.byBuckets[buckets]
 			if q == nil {
-				q = &quota{buckets: buckets, partitions: make([]partitionUsage, clusterState.Ring.Partitions())}
+				q = &trackedQuota{buckets: buckets, partitions: make([]partitionUsage, clusterState.Ring.Partitions())}
 			}
 			q.bytesMax.Store(wanted.BytesMax)
 			next.byBuckets[buckets] = q
@@ -153,12 +153,12 @@ func (t *Tracker) repeat(ctx context.Context, round func(*quotaSet) time.Duratio
 	}
 }
 
-func (q *quota) read() reading.Quota {
+func (q *trackedQuota) read() reading.Quota {
 	return reading.Quota{Buckets: q.buckets, UsedBytes: q.usedBytes.Load(), BytesMax: q.bytesMax.Load()}
 }
 
 // setMeasured records this member's measurement of the partition p.
-func (q *quota) setMeasured(p int, m measurement) {
+func (q *trackedQuota) setMeasured(p int, m scannedUsage) {
 	q.setting.Lock()
 	defer q.setting.Unlock()
 	q.setBytesLocked(p, m.bytes)
@@ -166,18 +166,18 @@ func (q *quota) setMeasured(p int, m measurement) {
 	q.partitions[p].isOwn.Store(true)
 }
 
-func (q *quota) setBytesLocked(p int, bytes int64) {
+func (q *trackedQuota) setBytesLocked(p int, bytes int64) {
 	old := q.partitions[p].bytes.Swap(bytes)
 	q.usedBytes.Add(bytes - old)
 }
 
-func (q *quota) covers(bucket string) bool {
+func (q *trackedQuota) covers(bucket string) bool {
 	return q.buckets.Covers(account.Range{Type: q.buckets.Type, Bucket: account.Bucket(bucket)})
 }
 
 // countedTypes returns the bucket types that hold q's data. The pages of a large Redis key are in
 // another type, in a bucket of the same name.
-func (q *quota) countedTypes() []string {
+func (q *trackedQuota) countedTypes() []string {
 	if q.buckets.Type == state.RedisType {
 		return []string{state.RedisType, state.RedisPagesType}
 	}
@@ -185,7 +185,7 @@ func (q *quota) countedTypes() []string {
 }
 
 // rangesIn returns the ranges of q's records in the partition p.
-func (q *quota) rangesIn(p uint32) (all []storage.Range) {
+func (q *trackedQuota) rangesIn(p uint32) (all []storage.Range) {
 	rangeOf := storage.BucketRange
 	if q.buckets.Prefix || q.buckets.Bucket == "" {
 		rangeOf = storage.BucketsRange

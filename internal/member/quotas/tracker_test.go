@@ -23,8 +23,8 @@ import (
 // Each key of a member has 100 bytes, and its quota is for 2,000 of them.
 const keyBytes, keysMax = 100, 2000
 
-// member is a Tracker on a store that takes a millisecond of the fake clock for each record.
-type member struct {
+// testMember is a Tracker on a store that takes a millisecond of the fake clock for each record.
+type testMember struct {
 	*Tracker
 	*simstore.Store
 	t        *testing.T
@@ -32,7 +32,7 @@ type member struct {
 	isBroken atomic.Bool
 }
 
-func (m *member) Scan(lower, upper []byte, yield func(key, value []byte) bool) error {
+func (m *testMember) Scan(lower, upper []byte, yield func(key, value []byte) bool) error {
 	if m.isBroken.Load() {
 		return errors.New("the disk is offline")
 	}
@@ -43,14 +43,14 @@ func (m *member) Scan(lower, upper []byte, yield func(key, value []byte) bool) e
 	})
 }
 
-func withMember(t *testing.T, test func(*member)) {
+func withMember(t *testing.T, test func(*testMember)) {
 	node, dir := nodetest.Idle(t)
 	clusterState := node.State()
 	limited := replica.NewBucketType("t", 1)
 	limited.Quotas = limited.Quotas.With(replica.Quota{BytesMax: keysMax * keyBytes})
 	clusterState.BucketTypes["t"] = limited
 	synctest.Test(t, func(t *testing.T) {
-		m := &member{t: t, Store: simstore.New(), Tracker: New(Config{
+		m := &testMember{t: t, Store: simstore.New(), Tracker: New(Config{
 			Self:      dir.ID(),
 			State:     func() *state.State { return clusterState },
 			Reaches:   func(ring.MemberID) bool { return true },
@@ -68,7 +68,7 @@ func withMember(t *testing.T, test func(*member)) {
 	})
 }
 
-func (m *member) change(b *storage.Batch) {
+func (m *testMember) change(b *storage.Batch) {
 	if _, err := m.Apply(b); err != nil {
 		m.t.Fatal(err)
 	}
@@ -76,7 +76,7 @@ func (m *member) change(b *storage.Batch) {
 }
 
 // put writes the keys in [from, to), all into one partition.
-func (m *member) put(from, to int, expiry int64) {
+func (m *testMember) put(from, to int, expiry int64) {
 	value := causal.Sibling{Dot: causal.Dot{Actor: 1, Counter: 1}, Value: make([]byte, 95), ValueSize: 95, Expiry: expiry}
 	record := causal.AppendObject(nil, causal.Write(causal.Object{}, causal.Context{}, value))
 	var b storage.Batch
@@ -86,9 +86,9 @@ func (m *member) put(from, to int, expiry int64) {
 	m.change(&b)
 }
 
-func (m *member) refuses() bool { return m.Check(account.Range{Type: "t", Bucket: "b"}) != nil }
+func (m *testMember) refuses() bool { return m.Check(account.Range{Type: "t", Bucket: "b"}) != nil }
 
-func (m *member) countsAfter(d time.Duration, keys int64) {
+func (m *testMember) countsAfter(d time.Duration, keys int64) {
 	m.t.Helper()
 	time.Sleep(d)
 	if got := m.Read()[0].UsedBytes; got != keys*keyBytes {
@@ -97,7 +97,7 @@ func (m *member) countsAfter(d time.Duration, keys int64) {
 }
 
 func TestAWriterStopsNearTheLimit(t *testing.T) {
-	withMember(t, func(m *member) {
+	withMember(t, func(m *testMember) {
 		keys := 0
 		for ; !m.refuses() && keys < 2*keysMax; keys += 25 {
 			m.put(keys, keys+25, 0)
@@ -115,7 +115,7 @@ func TestAWriterStopsNearTheLimit(t *testing.T) {
 }
 
 func TestOverwritesAndExpiredValuesDoNotCount(t *testing.T) {
-	withMember(t, func(m *member) {
+	withMember(t, func(m *testMember) {
 		for range 3 {
 			m.put(0, keysMax-1, time.Now().Add(time.Minute).UnixMilli())
 			m.countsAfter(10*time.Second, keysMax-1)
@@ -125,7 +125,7 @@ func TestOverwritesAndExpiredValuesDoNotCount(t *testing.T) {
 }
 
 func TestScansCostWhatChanges(t *testing.T) {
-	withMember(t, func(m *member) {
+	withMember(t, func(m *testMember) {
 		m.put(0, 1000, 0)
 		m.countsAfter(10*time.Second, 1000)
 		m.scanned.Store(0)
@@ -145,7 +145,7 @@ func TestScansCostWhatChanges(t *testing.T) {
 }
 
 func TestAFailedScanKeepsTheLastUsage(t *testing.T) {
-	withMember(t, func(m *member) {
+	withMember(t, func(m *testMember) {
 		m.put(0, 10, 0)
 		m.countsAfter(time.Second, 10)
 		m.isBroken.Store(true)
@@ -157,7 +157,7 @@ func TestAFailedScanKeepsTheLastUsage(t *testing.T) {
 }
 
 func TestARestartedMemberLearnsWhatOthersRemember(t *testing.T) {
-	withMember(t, func(m *member) {
+	withMember(t, func(m *testMember) {
 		m.put(0, 10, 0)
 		m.countsAfter(time.Second, 10)
 		// Each listener asks only the one before it, and measures nothing.
@@ -165,7 +165,7 @@ func TestARestartedMemberLearnsWhatOthersRemember(t *testing.T) {
 			asked, config := m, m.config
 			config.Self = ring.MemberID{1}
 			config.Query = func(_ context.Context, _ ring.MemberID, query []byte) ([]byte, error) { return asked.Answer(query) }
-			m = &member{t: m.t, Tracker: New(config)}
+			m = &testMember{t: m.t, Tracker: New(config)}
 			m.Follow()
 			go m.Exchange(m.t.Context())
 			m.countsAfter(time.Second, 10)
@@ -174,7 +174,7 @@ func TestARestartedMemberLearnsWhatOthersRemember(t *testing.T) {
 }
 
 func TestAHungMemberDoesNotDelayTheFiguresOfOthers(t *testing.T) {
-	withMember(t, func(m *member) {
+	withMember(t, func(m *testMember) {
 		hung := ring.MemberID{2}
 		clusterState := *m.config.State()
 		clusterState.Members = map[ring.MemberID]state.Member{m.config.Self: {}, hung: {}}
@@ -190,7 +190,7 @@ func TestAHungMemberDoesNotDelayTheFiguresOfOthers(t *testing.T) {
 			<-ctx.Done()
 			return nil, ctx.Err()
 		}
-		listener := &member{t: m.t, Tracker: New(config)}
+		listener := &testMember{t: m.t, Tracker: New(config)}
 		listener.Follow()
 		go listener.Exchange(m.t.Context())
 		const steps = 3
