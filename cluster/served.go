@@ -105,7 +105,7 @@ func (b *nodeBase) Adopt(encoded []byte) error {
 		return fmt.Errorf("adopting state: it belongs to cluster %s, not %s", s.ClusterID, b.config.Dir.ClusterID())
 	}
 	if b.State() != nil {
-		if own := b.voteOn(stateIDOf(s)); own.Hash != "" && own.Hash != contentHash(s) {
+		if own, _ := b.ownState(stateIDOf(s)); own != nil && !own.equals(newHashedState(s)) {
 			b.noteDifference()
 			return fmt.Errorf("adopting state: it differs from this member's state of version %d", s.Version)
 		}

@@ -70,7 +70,7 @@ func (b *nodeBase) contradictsLog() bool {
 	}
 	served := b.hashedServed()
 	logged := b.history.find(served.id)
-	return logged != nil && logged.State != served.State && logged.hash() != served.hash()
+	return logged != nil && !logged.equals(served)
 }
 
 // checkAgainstLog raises a doubt, and returns an error, if the served state contradicts the log.

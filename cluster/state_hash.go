@@ -10,16 +10,28 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 )
 
-// hashedState is a cluster state with the hash by which members compare it. The hash is computed
+// hashedState is a cluster state with the hashes by which members compare it. Each hash is computed
 // when it is first needed.
 type hashedState struct {
 	*state.State
-	id   clusterStateID
-	hash func() string
+	id clusterStateID
+	// hash returns the contentHash, and encodedHash the hash of the state as this release encodes it.
+	hash, encodedHash func() string
 }
 
 func newHashedState(s *state.State) *hashedState {
-	return &hashedState{s, stateIDOf(s), sync.OnceValue(func() string { return contentHash(s) })}
+	return &hashedState{
+		State:       s,
+		id:          stateIDOf(s),
+		hash:        sync.OnceValue(func() string { return contentHash(s) }),
+		encodedHash: sync.OnceValue(func() string { return savedFingerprint(s).Hash }),
+	}
+}
+
+// equals reports whether s and other have the same content. It tries the cheap comparisons first,
+// because a member gets many states a second while slots move, and requests wait for them.
+func (s *hashedState) equals(other *hashedState) bool {
+	return s.State == other.State || s.encodedHash() == other.encodedHash() || s.hash() == other.hash()
 }
 
 // contentHash hashes the JSON form of s with sorted keys, and without empty fields. So the hash does

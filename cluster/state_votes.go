@@ -11,13 +11,22 @@ type stateVote struct {
 
 // voteOn returns this member's vote on the state with the given id.
 func (b *nodeBase) voteOn(id clusterStateID) stateVote {
+	own, isLogged := b.ownState(id)
+	if own == nil {
+		return stateVote{}
+	}
+	return stateVote{Hash: own.hash(), IsLogged: isLogged}
+}
+
+// ownState returns this member's state with the given id, or nil. It prefers the one from the raft log.
+func (b *nodeBase) ownState(id clusterStateID) (_ *hashedState, isLogged bool) {
 	if logged := b.history.find(id); logged != nil {
-		return stateVote{Hash: logged.hash(), IsLogged: true}
+		return logged, true
 	}
 	if served := b.hashedServed(); served.id == id {
-		return stateVote{Hash: served.hash()}
+		return served, false
 	}
-	return stateVote{}
+	return nil, false
 }
 
 // stateVerdict is the outcome of a vote on one state.
