@@ -8,6 +8,7 @@ package yield
 import (
 	"io"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -18,6 +19,9 @@ const (
 	// waitFactor bounds the time spent in yields, as a multiple of the time between them. On a
 	// saturated machine a yield takes milliseconds, and background work would otherwise starve.
 	waitFactor = 2
+	// creditMax is how far the yields may exceed that bound. Without it, each long wait would be followed
+	// by a long time without a yield, just when requests are queued.
+	creditMax = time.Second
 	// chunkBytes is about how much can be compressed or encrypted in a time slice.
 	chunkBytes = 16 << 10
 )
@@ -28,7 +32,15 @@ type Yielder struct {
 	handOver  func()
 	began     time.Time
 	isEnabled atomic.Bool
-	sliceEnd  atomic.Int64 // as a time since began
+	sliceEnd  atomic.Int64 // as a time since began, like the times below
+
+	mu struct {
+		sync.Mutex
+		// resumed is when the last yield ended.
+		resumed time.Duration
+		// paidAt is when all yields so far will be within waitFactor.
+		paidAt time.Duration
+	}
 }
 
 // New returns a Yielder that is disabled.
@@ -56,9 +68,19 @@ func (y *Yielder) Yield() {
 	}
 	y.sliceEnd.Store(int64(now + timeSlice))
 	y.handOver()
-	resumed := time.Since(y.began)
-	nextSlice := max(timeSlice, (resumed-now)/waitFactor)
-	y.sliceEnd.Store(int64(resumed + nextSlice))
+	y.resume(now)
+}
+
+// resume charges a yield that began at the given time, and begins the next time slice.
+func (y *Yielder) resume(yielded time.Duration) {
+	y.mu.Lock()
+	defer y.mu.Unlock()
+	now := time.Since(y.began)
+	from := max(yielded, y.mu.resumed) // concurrent yields count once
+	waited := now - from
+	y.mu.resumed = now
+	y.mu.paidAt = max(y.mu.paidAt, from) + waited + waited/waitFactor
+	y.sliceEnd.Store(int64(max(now+timeSlice, y.mu.paidAt-creditMax)))
 }
 
 // Write writes p to w in chunks, and calls Yield before each. It is for writers that compute or copy,

@@ -15,7 +15,7 @@ func TestYieldsOfTenMillisecondsOfWork(t *testing.T) {
 	}{
 		"disabled":  {false, 0, 0},
 		"enabled":   {true, 0, 40},
-		"saturated": {true, 4 * time.Millisecond, 5},
+		"busy":      {true, 4 * time.Millisecond, 40},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			y, yields := New(), 0
@@ -34,6 +34,24 @@ func TestYieldsOfTenMillisecondsOfWork(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestWorkGetsAThirdOfASaturatedMachine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		y := New()
+		y.SetEnabled(true)
+		y.handOver = func() { time.Sleep(10 * time.Millisecond) }
+		time.Sleep(time.Hour) // idle time must earn no more than creditMax
+		const work, step = 10 * time.Second, 250 * time.Microsecond
+		began := time.Now()
+		for range work / step {
+			y.Yield()
+			time.Sleep(step)
+		}
+		if took := time.Since(began); took < 30*time.Second || took > 33*time.Second {
+			t.Errorf("%v of work took %v, want three times as long, and the credit", work, took)
+		}
+	})
 }
 
 func TestNilYielderWritesEverything(t *testing.T) {
