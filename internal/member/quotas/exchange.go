@@ -1,19 +1,26 @@
 package quotas
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/ring"
 )
 
-// The queries between members. The answer to both is a list of reports in JSON.
+// The queries between members. Each answer is a list of reports in JSON.
 const (
 	// queryMeasured asks for the partitions that the member measures.
 	queryMeasured = "quotas-measured"
+	// queryRecent, followed by a duration, is like queryMeasured. It leaves out the quotas that the member
+	// has not measured for that long, so that idle quotas cost little.
+	queryRecent = "quotas-measured-within "
 	// queryKnown asks for all partitions. A member sends it after its start, because it may need a
 	// long time to measure its own.
 	queryKnown = "quotas-known"
@@ -26,6 +33,9 @@ const (
 	pausePerMember = 25 * time.Millisecond
 	// answerWithin is how long a round waits for a member that hangs.
 	answerWithin = 2 * time.Second
+	// askAllEvery is how often a member asks for the idle quotas too. It may have ignored their last
+	// figures, because it did not know the quota yet, or still measured the partition itself.
+	askAllEvery = 10 * time.Second
 )
 
 // usageReport is the usage of one quota.
@@ -35,12 +45,25 @@ type usageReport struct {
 }
 
 // IsQuery reports whether another member's query is for Tracker.Answer.
-func IsQuery(query []byte) bool { return string(query) == queryMeasured || string(query) == queryKnown }
+func IsQuery(query []byte) bool {
+	return string(query) == queryKnown || bytes.HasPrefix(query, []byte(queryMeasured))
+}
 
 // Answer answers the query of another member.
 func (t *Tracker) Answer(query []byte) ([]byte, error) {
+	var since time.Time
+	if text, ok := strings.CutPrefix(string(query), queryRecent); ok {
+		within, err := time.ParseDuration(text)
+		if err != nil {
+			return nil, err
+		}
+		since = clock.Now().Add(-within)
+	}
 	var reports []usageReport
 	for _, q := range t.current.Load().byBuckets {
+		if q.lastMeasured().Before(since) {
+			continue
+		}
 		r := usageReport{Buckets: q.buckets, BytesByPartition: make(map[int]int64)}
 		for i := range q.partitions {
 			p := &q.partitions[i]
@@ -53,9 +76,17 @@ func (t *Tracker) Answer(query []byte) ([]byte, error) {
 	return json.Marshal(reports)
 }
 
+// peerExchange is the state of the exchange with one other member.
+type peerExchange struct {
+	// isWaiting is set while a query is in flight. Only that query's goroutine uses the other fields.
+	isWaiting atomic.Bool
+	// askedAt is when the last answered query was sent, and askedAllAt when the last one for all quotas was.
+	askedAt, askedAllAt time.Time
+}
+
 // Exchange keeps asking the other members for their measurements, until ctx ends.
 func (t *Tracker) Exchange(ctx context.Context) {
-	var hasAnswered, isAsked sync.Map // their keys are members
+	peers := make(map[ring.MemberID]*peerExchange)
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	t.repeat(ctx, func(set *quotaSet) time.Duration {
@@ -64,23 +95,42 @@ func (t *Tracker) Exchange(ctx context.Context) {
 			if id == t.config.Self || !t.config.Reaches(id) {
 				continue
 			}
-			if _, isWaiting := isAsked.LoadOrStore(id, true); isWaiting {
+			if peers[id] == nil {
+				peers[id] = new(peerExchange)
+			}
+			peer := peers[id]
+			if peer.isWaiting.Swap(true) {
 				continue // a member that hangs must not delay the figures of the others
 			}
-			query := queryKnown
-			if _, ok := hasAnswered.Load(id); ok {
-				query = queryMeasured
-			}
 			asking.Go(func() {
-				defer isAsked.Delete(id)
-				// After an error, the last figures stay. Other alarms report members that don't answer.
-				if err := t.ask(ctx, set, id, query); err == nil {
-					hasAnswered.Store(id, true)
-				}
+				defer peer.isWaiting.Store(false)
+				t.exchangeWith(ctx, set, id, peer)
 			})
 		}
 		return max(exchangeEvery, pausePerMember*time.Duration(len(members)))
 	})
+}
+
+func (t *Tracker) exchangeWith(ctx context.Context, set *quotaSet, member ring.MemberID, peer *peerExchange) {
+	now := clock.Now()
+	asksAll := now.Sub(peer.askedAllAt) >= askAllEvery
+	var query string
+	switch {
+	case peer.askedAt.IsZero():
+		query = queryKnown
+	case asksAll:
+		query = queryMeasured
+	default:
+		within := now.Sub(peer.askedAt) + answerWithin // the query may take that long to arrive
+		query = queryRecent + within.String()
+	}
+	if err := t.ask(ctx, set, member, query); err != nil {
+		return // The last figures stay. Other alarms report members that don't answer.
+	}
+	peer.askedAt = now
+	if asksAll {
+		peer.askedAllAt = now
+	}
 }
 
 func (t *Tracker) ask(ctx context.Context, set *quotaSet, member ring.MemberID, query string) error {
@@ -107,8 +157,8 @@ func (q *trackedQuota) adopt(r usageReport) {
 	q.setting.Lock()
 	defer q.setting.Unlock()
 	for i := range q.partitions {
-		if bytes, ok := r.BytesByPartition[i]; ok && !q.partitions[i].isOwn.Load() {
-			q.setBytesLocked(i, bytes)
+		if used, ok := r.BytesByPartition[i]; ok && !q.partitions[i].isOwn.Load() {
+			q.setBytesLocked(i, used)
 		}
 	}
 }

@@ -60,6 +60,8 @@ type trackedQuota struct {
 	partitions []partitionUsage
 	// setting is held while a partition's bytes are set, so that no report replaces an own measurement.
 	setting sync.Mutex
+	// measuredAt is when this member last finished the scan of a partition. It is guarded by setting.
+	measuredAt time.Time
 	// scan is the measurement in progress, or the last one. Only Tracker.Measure uses it.
 	scan partitionScan
 }
@@ -164,6 +166,13 @@ func (q *trackedQuota) setMeasured(p int, m scannedUsage) {
 	q.setBytesLocked(p, m.bytes)
 	q.partitions[p].last = m
 	q.partitions[p].isOwn.Store(true)
+	q.measuredAt = clock.Now()
+}
+
+func (q *trackedQuota) lastMeasured() time.Time {
+	q.setting.Lock()
+	defer q.setting.Unlock()
+	return q.measuredAt
 }
 
 func (q *trackedQuota) setBytesLocked(p int, bytes int64) {

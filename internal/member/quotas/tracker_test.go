@@ -1,6 +1,7 @@
 package quotas
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -205,5 +206,44 @@ func TestAHungMemberDoesNotDelayTheFiguresOfOthers(t *testing.T) {
 		if n := unanswered.Load(); n != 2 {
 			m.t.Errorf("the hung member got %d queries, want another after the first has timed out", n)
 		}
+	})
+}
+
+func TestIdleQuotasAreRarelyExchanged(t *testing.T) {
+	withMember(t, func(m *testMember) {
+		m.put(0, 10, 0)
+		var reports atomic.Int64
+		var isForgetful atomic.Bool
+		config := m.config
+		config.Self = ring.MemberID{1}
+		config.Query = func(_ context.Context, _ ring.MemberID, query []byte) ([]byte, error) {
+			if !IsQuery(query) {
+				m.t.Errorf("%q does not count as a query", query)
+			}
+			if isForgetful.Load() {
+				return []byte("[]"), nil
+			}
+			answer, err := m.Answer(query)
+			reports.Add(int64(bytes.Count(answer, []byte(`"buckets"`))))
+			return answer, err
+		}
+		listener := &testMember{t: m.t, Tracker: New(config)}
+		listener.Follow()
+		go listener.Exchange(m.t.Context())
+		listener.countsAfter(5*time.Second, 10)
+		reports.Store(0)
+		listener.countsAfter(time.Minute, 10)
+		if n := reports.Load(); n > 6 {
+			m.t.Errorf("an idle quota was reported %d times in a minute", n)
+		}
+
+		m.put(10, 20, 0)
+		listener.countsAfter(time.Second, 20)
+
+		isForgetful.Store(true)
+		m.put(20, 30, 0)
+		listener.countsAfter(time.Minute, 20)
+		isForgetful.Store(false)
+		listener.countsAfter(askAllEvery+time.Second, 30)
 	})
 }
