@@ -94,6 +94,9 @@ func TestHeavyTenantWaitsOnlyBesideALightOne(t *testing.T) {
 		if got := g.Arrive(start.Add(c.after), heavy, 0); got != c.want || other != Begins {
 			t.Errorf("%+v: the other request %v, and the heavy one %v", c, other, got)
 		}
+		if soft := g.SoftLimit(start.Add(c.after)); (soft < g.Load().Limit) != (c.want == Waits) {
+			t.Errorf("%+v: the soft limit is %d, and the limit %d", c, soft, g.Load().Limit)
+		}
 	}
 }
 

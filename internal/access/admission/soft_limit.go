@@ -31,6 +31,15 @@ func (g *Gate[T]) isSoftlyFull(now time.Time) bool {
 
 func (g *Gate[T]) hasSoftLimit(now time.Time) bool { return now.Before(g.soft.until) }
 
+// SoftLimit returns how many requests may be in flight before a heavy tenant's have to wait. It is
+// Load.Limit unless the soft limit applies.
+func (g *Gate[T]) SoftLimit(now time.Time) int {
+	if g.hasSoftLimit(now) {
+		return min(g.soft.limit, g.limit)
+	}
+	return g.limit
+}
+
 // mustBegin reports whether the first request of q has to begin above the soft limit, because the
 // queue is close to refusing requests, or the request needs the rest of its timeout.
 func (g *Gate[T]) mustBegin(now time.Time, q *queue[T]) bool {

@@ -63,7 +63,9 @@ func (a *Admitter) load() admission.Load {
 
 // Read returns the admitter's load and its counts of decisions, for the monitor.
 func (a *Admitter) Read() reading.Admission {
-	out := reading.Admission{Load: a.load(), Lag: a.QueueDelay()}
+	a.mu.Lock()
+	out := reading.Admission{Load: a.mu.gate.Load(), SoftLimit: a.mu.gate.SoftLimit(clock.Now()), Lag: a.QueueDelay()}
+	a.mu.Unlock()
 	for c := range admission.Classes {
 		for v := range admission.Verdicts {
 			out.Verdicts[c][v] = a.verdicts[c][v].Load() + a.pacer.Refused(c, v)

@@ -61,6 +61,9 @@ func requestFamilies() []*Family {
 				}),
 			plain("admission_limit", "How many clients' requests may be in flight now.",
 				func(s *scrape) int { return s.Admission.Limit }),
+			plain("admission_soft_limit",
+				"How many requests may be in flight before those of a heavy application wait for a light one.",
+				func(s *scrape) int { return s.Admission.SoftLimit }),
 			labelled("admission_under_way", "class", "Client requests in flight.",
 				func(s *scrape, emit emitFunc) {
 					for c := range admission.Classes {

@@ -142,6 +142,8 @@ type Collection struct {
 // Admission describes the member's admission control.
 type Admission struct {
 	admission.Load
+	// SoftLimit is the result of admission.Gate.SoftLimit.
+	SoftLimit int
 	// Lag is the recent average time that work has waited in the vnodes' queues.
 	Lag      time.Duration
 	Verdicts [admission.Classes][admission.Verdicts]uint64
