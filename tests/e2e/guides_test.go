@@ -1,6 +1,8 @@
 package e2e
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -9,7 +11,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringd/ringd/internal/testing/process"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // practiceCluster starts members with the names of "ringd dev", and lets the manual's addresses lead to them.
@@ -88,6 +92,24 @@ func TestGuideToMembers(t *testing.T) {
 			o.expect(0, "ringctl --addr 127.0.0.1:7600 get carts alice --r all", "milk")
 			o.practiceCluster(1)
 		},
+	})
+}
+
+func TestGuideToQuotas(t *testing.T) {
+	t.Parallel()
+	o := newOperator(t)
+	c := o.practiceCluster(3)
+	allMembersKnow := func(ctx context.Context) error {
+		for _, m := range c.Members {
+			used, err := process.Metric(ctx, m.At.HTTP, `ringd_quota_used_ratio{bucket_type="default"}`)
+			if err != nil || used < 1 {
+				return errors.Join(fmt.Errorf("%s counts %v of the quota", m.Name, used), err)
+			}
+		}
+		return nil
+	}
+	o.followGuide("quotas.md", map[string]func(){
+		"Getting writes accepted again": func() { wait.For(t, "all members know the usage", allMembersKnow) },
 	})
 }
 

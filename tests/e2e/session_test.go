@@ -41,7 +41,7 @@ func isSession(block string) bool { return strings.HasPrefix(block, "$ ") }
 var (
 	commandAndOutput = regexp.MustCompile(`(?m)^\$ ((?:.*\\\n)*.*)\n((?:[^$].*\n)*)`)
 	// showsProgress matches the commands that a reader repeats until the cluster has got there.
-	showsProgress = regexp.MustCompile(`^ringctl (.* )?(status|transfers|alarms)( --wait \w+)?$`)
+	showsProgress = regexp.MustCompile(`^ringctl (.* )?(status|transfers|alarms|top)( --wait \w+)?$`)
 )
 
 // replay runs the commands of sessions. Each has to succeed, and to print what the manual shows.
