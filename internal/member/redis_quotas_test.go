@@ -17,6 +17,8 @@ func TestRedisExpiriesChangeBeyondAQuota(t *testing.T) {
 	for range 10 { // enough for pages
 		redis.Do("RPUSH large " + strings.Repeat("x", 10_000))
 	}
+	redis.Send(redistest.Command("SET", "text", strings.Repeat("x", 500_000)))
+	redis.Expect("OK")
 	limit := &ringdv1.BucketType{Name: "redis", BytesMax: new(uint64(1))}
 	admin := ringdv1.NewAdminClient(connectWith(t, m, ""))
 	must(t, errOf(admin.UpdateBucketType(t.Context(), &ringdv1.UpdateBucketTypeRequest{BucketType: limit})))
@@ -33,6 +35,15 @@ func TestRedisExpiriesChangeBeyondAQuota(t *testing.T) {
 		EXPIRE large 2000 => QUEUED
 		EXEC => [1 1 1]
 		SET a 2 KEEPTTL => -OOM...
+		SET a 2 EX 3000 => -OOM...
 		SET a longer EX 3000 => -OOM...
-		SET new "" EX 3000 => -OOM...`)
+		SET new "" EX 3000 => -OOM...
+		EXPIRE text 1000 => 1`)
+	redis.Send(redistest.Command("SET", "text", strings.Repeat("y", 500_000), "EX", "3000"))
+	redis.Expect("-OOM...")
+	redis.Talk(`
+		MULTI => OK
+		LSET large 5 ` + strings.Repeat("y", 10_000) + ` => QUEUED
+		EXPIRE large 4000 => QUEUED
+		EXEC => -OOM...`)
 }

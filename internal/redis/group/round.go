@@ -1,6 +1,7 @@
 package group
 
 import (
+	"bytes"
 	"slices"
 	"time"
 
@@ -190,15 +191,15 @@ func (r *Round) recordWrite(before, after Entry) {
 }
 
 // needsQuota reports whether a quota that is used up refuses a write. It allows a write that makes its
-// key smaller, or that changes the expiry without making the key larger.
+// key smaller, or that changes only the expiry.
 func needsQuota(before, after Entry) bool {
 	switch {
-	case after.isMissing():
+	case after.isMissing(), after.weight() < before.weight():
 		return false
-	case after.ExpiresAt != before.ExpiresAt:
-		return after.weight() > before.weight()
+	case after.weight() > before.weight(), after.ExpiresAt == before.ExpiresAt:
+		return true
 	}
-	return after.weight() >= before.weight()
+	return !bytes.Equal(before.appendValue(nil), after.appendValue(nil))
 }
 
 // write stores e with a new Stamp, so that WATCH detects the change.
