@@ -80,7 +80,7 @@ func (t *Tracker) Answer(query []byte) ([]byte, error) {
 type peerExchange struct {
 	// isWaiting is set while a query is in flight. Only that query's goroutine uses the other fields.
 	isWaiting atomic.Bool
-	// askedAt is when the last answered query was sent, and askedAllAt when the last one for all quotas was.
+	// askedAt is when the last answered query was sent, and askedAllAt when the last queryMeasured was.
 	askedAt, askedAllAt time.Time
 }
 
@@ -113,12 +113,11 @@ func (t *Tracker) Exchange(ctx context.Context) {
 
 func (t *Tracker) exchangeWith(ctx context.Context, set *quotaSet, member ring.MemberID, peer *peerExchange) {
 	now := clock.Now()
-	asksAll := now.Sub(peer.askedAllAt) >= askAllEvery
 	var query string
 	switch {
 	case peer.askedAt.IsZero():
 		query = queryKnown
-	case asksAll:
+	case now.Sub(peer.askedAllAt) >= askAllEvery:
 		query = queryMeasured
 	default:
 		within := now.Sub(peer.askedAt) + answerWithin // the query may take that long to arrive
@@ -128,7 +127,7 @@ func (t *Tracker) exchangeWith(ctx context.Context, set *quotaSet, member ring.M
 		return // The last figures stay. Other alarms report members that don't answer.
 	}
 	peer.askedAt = now
-	if asksAll {
+	if query == queryMeasured {
 		peer.askedAllAt = now
 	}
 }
