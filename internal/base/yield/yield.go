@@ -19,8 +19,8 @@ const (
 	// waitFactor bounds the time spent in yields, as a multiple of the time between them. On a
 	// saturated machine a yield takes milliseconds, and background work would otherwise starve.
 	waitFactor = 2
-	// creditMax is how far the yields may exceed that bound. Without it, each long wait would be followed
-	// by a long time without a yield, just when requests are queued.
+	// creditMax is how much running time the work may fall behind that bound. Without it, each long wait
+	// would be followed by a long time without a yield, just when requests are queued.
 	creditMax = time.Second
 	// chunkBytes is about how much can be compressed or encrypted in a time slice.
 	chunkBytes = 16 << 10
@@ -38,7 +38,7 @@ type Yielder struct {
 		sync.Mutex
 		// resumed is when the last yield ended.
 		resumed time.Duration
-		// paidAt is when all yields so far will be within waitFactor.
+		// paidAt is when the work will have run long enough to make up for all yields so far.
 		paidAt time.Duration
 	}
 }
