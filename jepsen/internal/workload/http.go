@@ -132,6 +132,7 @@ func (kv httpKV) Put(ctx context.Context, r *ringdv1.PutRequest, _ ...grpc.CallO
 		return nil, err
 	}
 	if a.status != http.StatusNoContent {
+		a.hasIdempotencyKey = len(r.RequestId) > 0
 		return nil, a.failure()
 	}
 	return &ringdv1.PutResponse{Context: a.context()}, nil
@@ -207,19 +208,24 @@ type httpAnswer struct {
 	status int
 	etag   string
 	body   []byte
+	// hasIdempotencyKey is set if the request had one, and its caller keeps track of earlier attempts.
+	hasIdempotencyKey bool
 }
 
 func (a httpAnswer) context() []byte { return []byte(strings.Trim(a.etag, `"`)) }
 
 // failure returns the error of an answer that is no success. A write has no effect only if the body
-// says so, and the status is not that of an unknown outcome.
+// says so, and the status is not that of an unknown outcome. With an idempotency key, the body also
+// speaks for earlier attempts, and docs/http.md promises that an attempt with 429 or 503 did nothing.
 func (a httpAnswer) failure() error {
 	var said struct {
 		Error struct {
 			MaybeApplied *bool `json:"maybe_applied"`
 		} `json:"error"`
 	}
-	denied := json.Unmarshal(a.body, &said) == nil && said.Error.MaybeApplied != nil && !*said.Error.MaybeApplied
+	isFromMember := json.Unmarshal(a.body, &said) == nil && said.Error.MaybeApplied != nil
+	isUnavailable := a.status == http.StatusTooManyRequests || a.status == http.StatusServiceUnavailable
+	denied := isFromMember && (!*said.Error.MaybeApplied || a.hasIdempotencyKey && isUnavailable)
 	return &httpError{
 		text:     statusPrefix(a.status) + string(bytes.TrimSpace(a.body)),
 		noEffect: denied && a.status != http.StatusGatewayTimeout,

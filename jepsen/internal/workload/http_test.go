@@ -33,6 +33,7 @@ func TestOutcomesOverHTTP(t *testing.T) {
 		name   string
 		status int
 		body   string
+		id     string
 		closed bool
 		want   history.Outcome
 	}{
@@ -40,6 +41,9 @@ func TestOutcomesOverHTTP(t *testing.T) {
 		{name: "accepted is no acknowledgement", status: 202, want: history.Unknown},
 		{name: "refused", status: 503, body: refused, want: history.Failed},
 		{name: "the body doubts", status: 503, body: maybe, want: history.Unknown},
+		{name: "only an earlier attempt may be applied", status: 503, body: maybe, id: "a", want: history.Failed},
+		{name: "this attempt may be applied", status: 504, body: maybe, id: "a", want: history.Unknown},
+		{name: "a proxy answers an attempt", status: 503, body: "busy", id: "a", want: history.Unknown},
 		{name: "the status doubts", status: 504, body: refused, want: history.Unknown},
 		{name: "the body does not tell", status: 500, body: `{"error":{}}`, want: history.Unknown},
 		{name: "the body is not ringd's", status: 503, body: "busy", want: history.Unknown},
@@ -50,7 +54,7 @@ func TestOutcomesOverHTTP(t *testing.T) {
 		if c.closed {
 			server.Close()
 		}
-		_, err := kv.Put(t.Context(), &ringdv1.PutRequest{Key: at("k"), Value: []byte("v")})
+		_, err := kv.Put(t.Context(), &ringdv1.PutRequest{Key: at("k"), Value: []byte("v"), RequestId: []byte(c.id)})
 		if got := outcome(history.Op{Write: true}, err); got != c.want {
 			t.Errorf("%s: %v, want %v (%v)", c.name, got, c.want, err)
 		}
