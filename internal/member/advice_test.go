@@ -2,6 +2,7 @@ package member
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -33,4 +34,30 @@ func TestAdviceTellsSlowOwnersFromMissingOnes(t *testing.T) {
 		})
 	}
 	must(t, read(replica.Options{R: 1}))
+}
+
+func TestAForwardedWriteIsAdvisedOnce(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 4)
+	a := c.members[0]
+	c.create(t, replica.NewBucketType("three", 3))
+	share(t, c.members...)
+	var keys []replica.Key
+	for i := range 200 {
+		keys = append(keys, replica.Key{Type: "three", Bucket: "b", Key: fmt.Sprint(i)})
+	}
+	foreign := slices.IndexFunc(keys, func(k replica.Key) bool {
+		return !slices.Contains(a.State().Ring.FirstOwners(a.State().Partition(k), 3), a.dir.ID())
+	})
+	if foreign < 0 {
+		t.Fatal("the member owns all keys")
+	}
+	must(t, c.members[3].Close())
+	w := writeOf(keys[foreign], "v")
+	w.Options = replica.Options{W: replica.All, Sloppy: replica.Off}
+	advices := func() int { return strings.Count(fmt.Sprint(errOf(a.Write(t.Context(), w))), "lower r or w") }
+	wait.Until(t, "the member misses an owner", func() bool { return !a.coord.Up(c.members[3].dir.ID()) && advices() > 0 })
+	if n := advices(); n != 1 {
+		t.Errorf("the error gives its advice %d times", n)
+	}
 }

@@ -13,9 +13,9 @@ func TestYieldsOfTenMillisecondsOfWork(t *testing.T) {
 		wait      time.Duration
 		want      int
 	}{
-		"disabled":  {false, 0, 0},
-		"enabled":   {true, 0, 40},
-		"busy":      {true, 4 * time.Millisecond, 40},
+		"disabled": {false, 0, 0},
+		"enabled":  {true, 0, 40},
+		"busy":     {true, 4 * time.Millisecond, 40},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			y, yields := New(), 0

@@ -2,17 +2,25 @@ package coordinator
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )
 
+// These texts are part of the advice for owners that are slow, and for owners that are out of reach.
+const (
+	adviceForSlow    = "a longer timeout helps"
+	adviceForMissing = "waiting longer does not help"
+)
+
 // withAdvice adds advice for the user to e, the error of a request that got answers from too few
 // owners. The advice depends on whether the owners are slow or out of reach, which only the
-// coordinator knows.
+// coordinator knows. The error of a forwarded write keeps the advice that it has.
 func (c *Coordinator) withAdvice(e *replica.Error, v quorum.View) *replica.Error {
 	isOutage := e.Kind == replica.KindUnknown || e.Kind == replica.KindUnavailable
-	if e.Got >= e.Needed || e.Lasting || !isOutage {
+	isAdvised := strings.Contains(e.Message, adviceForSlow) || strings.Contains(e.Message, adviceForMissing)
+	if e.Got >= e.Needed || e.Lasting || !isOutage || isAdvised {
 		return e
 	}
 	// A member counts as reached only if gossip also sees it alive. Gossip notices a network
@@ -33,13 +41,12 @@ func (c *Coordinator) withAdvice(e *replica.Error, v quorum.View) *replica.Error
 		fallbacks = reached(v.Fallbacks)
 	}
 	advised := *e
-	isolated := fmt.Sprintf("; this member reaches only %d of the %d owners, so waiting longer does not help",
-		owners, len(v.Owners))
+	isolated := fmt.Sprintf("; this member reaches only %d of the %d owners, so %s", owners, len(v.Owners), adviceForMissing)
 	switch {
 	case owners+fallbacks >= e.Needed && e.Kind == replica.KindUnavailable:
 		return e
 	case owners+fallbacks >= e.Needed:
-		advised.Message += "; if the owners are only slow, a longer timeout helps"
+		advised.Message += "; if the owners are only slow, " + adviceForSlow
 	case q.Linearizable:
 		advised.Message += isolated + ": a strict key needs a majority of them"
 	default:
