@@ -1,23 +1,27 @@
 package version
 
 import (
+	"os"
 	"os/exec"
+	"path/filepath"
+	"regexp"
 	"runtime/debug"
+	"strings"
 	"testing"
 )
 
 // history has versions of the module from old to new.
 var history = []struct{ module, want string }{
-	{"v0.0.0-20260131090000-fedcba987654", "0.5.0+git20260131090000.fedcba9"},
-	{"v0.0.0-20260131120000-0123abcdef01", "0.5.0+git20260131120000.0123abc"},
-	{"v0.0.0-20260131120000-0123abcdef01+dirty", "0.5.0+git20260131120000.0123abc+dirty"},
-	{"v0.6.0-rc.1", "0.6.0~rc.1"},
-	{"v0.6.0-rc.1.0.20260201120000-0123abcdef01", "0.6.0~rc.1+git20260201120000.0123abc"},
-	{"v0.6.0", "0.6.0"},
-	{"v0.6.0+dirty", "0.6.0+dirty"},
-	{"v0.6.1-0.20260202120000-0123abcdef01", "0.6.0+git20260202120000.0123abc"},
-	{"v0.6.10-0.20260203120000-0123abcdef01", "0.6.9+git20260203120000.0123abc"},
-	{"v0.6.10", "0.6.10"},
+	{"v0.0.0-20260131090000-fedcba987654", Base + "+git20260131090000.fedcba9"},
+	{"v0.0.0-20260131120000-0123abcdef01", Base + "+git20260131120000.0123abc"},
+	{"v0.0.0-20260131120000-0123abcdef01+dirty", Base + "+git20260131120000.0123abc+dirty"},
+	{"v1.6.0-rc.1", "1.6.0~rc.1"},
+	{"v1.6.0-rc.1.0.20260201120000-0123abcdef01", "1.6.0~rc.1+git20260201120000.0123abc"},
+	{"v1.6.0", "1.6.0"},
+	{"v1.6.0+dirty", "1.6.0+dirty"},
+	{"v1.6.1-0.20260202120000-0123abcdef01", "1.6.0+git20260202120000.0123abc"},
+	{"v1.6.10-0.20260203120000-0123abcdef01", "1.6.9+git20260203120000.0123abc"},
+	{"v1.6.10", "1.6.10"},
 }
 
 func ofMain(v string) string {
@@ -50,6 +54,38 @@ func TestDpkgSortsVersionsFromOldToNew(t *testing.T) {
 		older, newer := ofMain(history[i].module), ofMain(history[i+1].module)
 		if out, err := exec.Command("dpkg", "--compare-versions", older, "lt", newer).CombinedOutput(); err != nil || len(out) > 0 {
 			t.Errorf("dpkg does not sort %s before %s: %v %s", older, newer, err, out)
+		}
+	}
+}
+
+const repository = "../../.."
+
+func TestChartAndLibrariesHaveTheSameNumber(t *testing.T) {
+	firstVersion := regexp.MustCompile(`(?m)^\s*"?version"? ?[:=] "?([^"\n]+)`)
+	for _, name := range []string{
+		"deploy/helm/ringd/Chart.yaml",
+		"sdk/python/pyproject.toml",
+		"sdk/typescript/package.json",
+		"sdk/typescript/package-lock.json",
+	} {
+		text, err := os.ReadFile(filepath.Join(repository, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if found := firstVersion.FindSubmatch(text); found == nil || string(found[1]) != Base {
+			t.Errorf("%s has %q, want the version %s", name, found, Base)
+		}
+	}
+}
+
+func TestBaseIsNoEarlierRelease(t *testing.T) {
+	recorded, err := os.ReadDir(filepath.Join(repository, "tools/compat/releases"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, file := range recorded {
+		if release := strings.TrimSuffix(file.Name(), ".zip"); Base == release+".0" {
+			t.Errorf("%s has been released: raise Base to the next release", release)
 		}
 	}
 }

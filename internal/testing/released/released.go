@@ -17,13 +17,14 @@ const (
 	Sites        = "92bc24a0" // release 0.3
 	Transactions = "14962550" // release 0.4
 	BlobFiles    = "82a48cda" // release 0.5
+	Quotas       = "81b8e636" // release 0.6
 
 	// Last is the newest release.
-	Last = BlobFiles
+	Last = Quotas
 )
 
 // All has these commits, from the oldest to the newest.
-var All = []string{StrictKeys, Sites, Transactions, BlobFiles}
+var All = []string{StrictKeys, Sites, Transactions, BlobFiles, Quotas}
 
 // Before reports whether the release a is older than the release b.
 func Before(a, b string) bool { return slices.Index(All, a) < slices.Index(All, b) }
