@@ -100,11 +100,15 @@ func TestScansAreSlowedToTheRate(t *testing.T) {
 			p.SetRates(c.users, c.types)
 			ctx, cancel := context.WithTimeout(p.WithScan(t.Context(), heavy, Stream), time.Minute)
 			defer cancel()
+			second := func() error { return PayPage(ctx, fullPage) }
+			if c.users == nil {
+				second = func() error { return read(ctx, fullPage, 0) }
+			}
 			var pages atomic.Int64
 			var all sync.WaitGroup
 			for range 50 {
 				all.Go(func() {
-					for read(ctx, fullPage, time.Millisecond) == nil && PayPage(ctx, fullPage) == nil && ctx.Err() == nil {
+					for read(ctx, fullPage, time.Millisecond) == nil && second() == nil && ctx.Err() == nil {
 						pages.Add(2)
 					}
 				})
@@ -118,6 +122,23 @@ func TestScansAreSlowedToTheRate(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestARequestRateDoesNotSlowFeeds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := New(2, Discard)
+		p.SetRates(nil, map[string]int{"t": 1})
+		feed := p.WithScan(t.Context(), heavy, Stream)
+		began := time.Now()
+		for range 10 {
+			if err := PayPage(feed, fullPage); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if waited := time.Since(began); waited != 0 {
+			t.Errorf("the feed has waited %v", waited)
+		}
+	})
 }
 
 func TestRemovingARateFreesTheWaitingPages(t *testing.T) {

@@ -85,8 +85,8 @@ func ReadPage[T any](ctx context.Context, read func() (T, Size, error)) (result 
 	return result, err
 }
 
-// PayPage waits until the rates allow a page that has been read already, such as that of a change
-// feed, and charges it to the scan in ctx.
+// PayPage waits until the user's rate allows a page of a change feed, and charges it to the scan in
+// ctx. The bucket type's rate does not apply: readers must keep up with the writes that it has allowed.
 func PayPage(ctx context.Context, size Size) error {
 	s, ok := ctx.Value(scanKey{}).(*pacedScan)
 	if !ok || size.Records == 0 {
@@ -96,11 +96,9 @@ func PayPage(ctx context.Context, size Size) error {
 	if size.Work() == 1 {
 		return nil // the page is free, so it need not wait behind other scans
 	}
-	user, bucketType := s.pacer.limitsOf(s.ticket)
-	for _, l := range []*rateLimit{user, bucketType} {
-		if _, ok := l.awaitPage(ctx, s.kind, size.Work()); !ok {
-			return ctx.Err()
-		}
+	user, _ := s.pacer.limitsOf(s.ticket)
+	if _, ok := user.awaitPage(ctx, s.kind, size.Work()); !ok {
+		return ctx.Err()
 	}
 	return nil
 }

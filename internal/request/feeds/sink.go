@@ -149,7 +149,7 @@ func (s *feedSink) Send(ctx context.Context, b feed.Batch) error {
 	return s.send(ctx, out)
 }
 
-// payFor waits until the reader's rate limits allow it to get the changes.
+// payFor waits until the reader's work_rate allows it to get the changes.
 func payFor(ctx context.Context, changes []*ringdv1.KeyChange) error {
 	size := pacing.Size{Records: len(changes)}
 	for _, c := range changes {
