@@ -59,6 +59,7 @@ nav:
       - Sharing a cluster: docs/tenants.md
       - Quotas: docs/quotas.md
       - Backups: docs/backup.md
+      - Disk snapshots: docs/snapshots.md
       - Sites: docs/sites.md
       - Upgrades: docs/upgrading.md
       - Monitoring: docs/monitoring.md

@@ -44,6 +44,7 @@ type nodeBase struct {
 	confirmed   atomic.Pointer[state.State] // the last served state that a majority has confirmed
 	doubts      atomic.Uint64               // counts the doubts that stateComparer has yet to settle
 	isDiscarded atomic.Bool                 // the state is known to be wrong, and the member is about to end
+	forkedLog   atomic.Pointer[string]      // the name of a log that is known to have forked
 	doubted     chan struct{}               // capacity 1; signaled by the method doubt
 
 	ctx     context.Context // canceled by Node.Close

@@ -28,6 +28,7 @@ const (
 	callQuery     = "query"     // a member asks for another member's status
 	callClock     = "clock"     // a member asks for another member's time
 	callRoles     = "roles"     // a removed member asks for the raft configuration
+	callFork      = "fork"      // a member that doubts its state asks or tells whether the log has forked
 )
 
 // callRequest is the body of a call. Most fields belong to one kind of call.
@@ -60,10 +61,15 @@ type callRequest struct {
 	Served *stateFingerprint `json:"served,omitempty"`
 	// VoteOn makes callState return a vote on that state, and nothing else. Releases up to 0.5 ignore it.
 	VoteOn *clusterStateID `json:"vote_on,omitempty"`
+	// Forked is set in callFork if the caller knows that the log of its state has forked.
+	Forked bool `json:"forked,omitempty"`
 	// Confirmed makes callState fail unless the member confirms that it is the leader. Earlier releases ignore it.
 	Confirmed bool `json:"confirmed,omitempty"`
 	// Query is the opaque request that Node.Query sends to the receiver's Config.AnswerQuery.
 	Query []byte `json:"query,omitempty"`
+
+	// omitsServed keeps the method ask from filling in the field Served.
+	omitsServed bool
 }
 
 // carriesState reports whether a call of the given kind, or its answer, may contain a cluster state.
@@ -129,7 +135,7 @@ type callError struct {
 func (b *nodeBase) ask(ctx context.Context, addr, kind string, q callRequest) (callResponse, error) {
 	q.Cluster = b.config.Dir.ClusterID()
 	q.From = b.id
-	if q.carriesState(kind) && b.State() != nil {
+	if q.carriesState(kind) && b.State() != nil && !q.omitsServed {
 		served := b.hashedServed()
 		q.Served = &stateFingerprint{served.id, served.hash()}
 	}
@@ -287,6 +293,8 @@ func (n *Node) answer(ctx context.Context, kind string, body []byte) (callRespon
 				g.setAddress(q.From, q.GRPC, q.Starts)
 			}
 		}
+	case callFork:
+		return n.answerAboutFork(q)
 	case callKeys:
 		return callResponse{From: n.id, Keys: n.keyReport()}, nil
 	case callQuery:

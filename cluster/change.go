@@ -77,6 +77,11 @@ func (cs *consensus) propose(c state.Command) error {
 	if cs.DoubtsState() {
 		return errStateInDoubt
 	}
+	if c.Bootstrap == nil {
+		if err := cs.checkLogIsComplete(); err != nil {
+			return err
+		}
+	}
 	log, before := cs.raft.Load(), cs.State()
 	var f raft.ApplyFuture
 	err = log.ask(func() raft.Future {
@@ -95,11 +100,10 @@ func (cs *consensus) propose(c state.Command) error {
 		}
 	}
 	cs.notifyCommit()
-	// A leader whose state is wrong may refuse a command that the others accept, or the reverse.
-	if s := cs.logged.Load(); s != nil && s.SharesLog(before) && s.Version < before.Version {
-		cs.giveUpLead()
-		return notFollowed(errors.New("its raft log lacks an earlier change"))
+	if cs.hasForked(before) { // The next generation may begin without this command.
+		return notFollowed(errStateInDoubt)
 	}
+	// A leader whose state is wrong may refuse a command that the others accept, or the reverse.
 	if err := cs.checkAgainstLog(); err != nil {
 		return notFollowed(err)
 	}

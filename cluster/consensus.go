@@ -32,9 +32,8 @@ type consensus struct {
 	// older than the result of Node.State. Only raft's goroutine sets it, or enterLog while raft is not
 	// running.
 	logged atomic.Pointer[state.State]
-	// cannotFollow is the error that stopped this member from applying raft entries, or nil. Only
-	// raft's goroutine uses it.
-	cannotFollow error
+	// cannotFollow is the error that stopped this member from applying raft entries, or nil.
+	cannotFollow atomic.Pointer[error]
 	unannounced  chan struct{} // capacity 1; signaled by notifyCommit
 	// unconfirmed queues the result channels of confirmLead calls whose log entry has not been proposed
 	// yet.

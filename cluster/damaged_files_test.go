@@ -186,6 +186,24 @@ func TestLostStateFile(t *testing.T) {
 	converge(t, hosts, "second")
 }
 
+// TestAllStatesAreLost checks that members which have only their logs come back.
+func TestAllStatesAreLost(t *testing.T) {
+	t.Parallel()
+	hosts := allOwned(t, newFakeNet(), 3)
+	converge(t, hosts, "first")
+	for _, h := range hosts {
+		h.stop()
+		// Without the addresses of its peers, a member does not wait for them.
+		for _, name := range []string{datadir.StateFile, datadir.ProgressFile, datadir.PeersFile} {
+			check(t, os.RemoveAll(h.dir.Path(name)))
+		}
+	}
+	for _, h := range hosts {
+		h.start()
+	}
+	converge(t, hosts, "second")
+}
+
 // TestLostStateDoesNotGoBack checks that a member waits for a state that is as new as the one that it has lost.
 func TestLostStateDoesNotGoBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -51,16 +51,17 @@ func (f *fsm) ApplyBatch(entries []*raft.Log) []any {
 
 // applyEntry advances cs.logged by one command.
 func (cs *consensus) applyEntry(entry *raft.Log) error {
-	if cs.cannotFollow != nil {
-		return notFollowed(cs.cannotFollow)
+	if err := cs.cannotFollow.Load(); err != nil {
+		return notFollowed(*err)
 	}
 	c, err := state.DecodeCommand(entry.Data)
 	if err != nil {
 		cs.stopFollowing(fmt.Errorf("this ringd can't follow the cluster any more, start a later release: %w", err))
-		return notFollowed(cs.cannotFollow)
+		return notFollowed(*cs.cannotFollow.Load())
 	}
 	next, err := cs.logged.Load().Apply(c)
 	if err == nil {
+		cs.detectFork(next)
 		cs.history.add(next, cs.State())
 		cs.logged.Store(next)
 	}
@@ -107,15 +108,15 @@ func (cs *consensus) closesLog() bool {
 
 // stopFollowing stops applying log entries, and shuts the member down with err.
 func (cs *consensus) stopFollowing(err error) {
-	cs.cannotFollow = err
+	cs.cannotFollow.Store(&err)
 	cs.fail(err)
 }
 
 // Snapshot implements raft.FSM.
 func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	cs := (*consensus)(f)
-	if cs.cannotFollow != nil {
-		return nil, cs.cannotFollow
+	if err := cs.cannotFollow.Load(); err != nil {
+		return nil, *err
 	}
 	if cs.DoubtsState() {
 		return nil, errStateInDoubt
@@ -142,6 +143,7 @@ func (f *fsm) Restore(from io.ReadCloser) error {
 		cs.stopFollowing(fmt.Errorf("this ringd can't follow the cluster any more, start a later release: %w", err))
 		return err
 	}
+	cs.detectFork(s)
 	cs.history.add(s, cs.State())
 	if cs.checkAgainstLog() == nil {
 		if err := cs.serve(s); err != nil {

@@ -16,20 +16,28 @@ import (
 )
 
 // regainState replaces a saved cluster state that is missing, corrupt or outdated. It takes the
-// state from the member's own raft log, or else from the other members, for which it waits.
+// state from the member's own raft log, or else from the other members, for which it waits. If none
+// sends a state, the end of the log has to do. Should that never be committed, it counts as a fork.
 func (sc *startRecorder) regainState(ctx context.Context) error {
 	event.FileDamaged.Report(sc.log, "error", sc.stateLost)
-	if s, err := sc.consensus.replayLog(); err != nil {
+	replayed, isProven, err := sc.consensus.replayLog()
+	if err != nil {
 		sc.log.Debug("the raft log does not yield the cluster state", "error", err)
-	} else if err := sc.serve(s); err != nil {
-		return err
+	}
+	if isProven {
+		if err := sc.serve(replayed); err != nil {
+			return err
+		}
 	}
 	for began := clock.Now(); sc.State() == nil; {
 		asked, err := sc.rejoin(ctx)
 		if err != nil || sc.State() != nil {
 			return err
 		}
-		if asked == 0 || clock.Now().Sub(began) > joinWithin || !clock.Sleep(ctx, retryEvery) {
+		if len(asked) == 0 || clock.Now().Sub(began) > joinWithin || !clock.Sleep(ctx, retryEvery) {
+			if ctx.Err() == nil && replayed != nil && !sc.isOutdated(replayed) {
+				return sc.serve(replayed)
+			}
 			return fmt.Errorf("%w; this member has no state of its cluster, and no other member has sent one: start the others, and then this one with --join and their addresses",
 				sc.stateLost)
 		}
@@ -38,28 +46,28 @@ func (sc *startRecorder) regainState(ctx context.Context) error {
 }
 
 // replayLog computes the state that this member saved last from its raft log, while raft is not
-// running. The log may end with entries that were never committed. So a state only counts if it has
+// running. The log may end with entries that were never committed. So a state is only proven if it has
 // the fingerprint in the member's progress, or if there is no other member.
-func (cs *consensus) replayLog() (*state.State, error) {
+func (cs *consensus) replayLog() (_ *state.State, isProven bool, _ error) {
 	if cs.isGateway() {
-		return nil, errors.New("a gateway has no log")
+		return nil, false, errors.New("a gateway has no log")
 	}
 	noted := cs.progress.get()
 	storage, err := newLogStorage(cs.nodeBase, noted.Log.Name)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	if damage, err := storage.findDamage(); damage != nil || err != nil {
-		return nil, cmp.Or(damage, err)
+		return nil, false, cmp.Or(damage, err)
 	}
 	f, err := openLogFile(storage.filePath(), true)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	defer f.Close()
 	s, index, err := storage.snapshots.newestState()
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	isCurrent := f.transaction == noted.Log.Transaction // not so after a downgrade
 	isFound := func() bool {
@@ -75,11 +83,11 @@ func (cs *consensus) replayLog() (*state.State, error) {
 		}
 		return err
 	})
-	isAlone := s != nil && len(s.Members) == 1 && s.Members[cs.id].ID == cs.id
-	if err == nil && !isFound() && !isAlone {
-		err = errors.New("no entry leads to the state that was saved last")
+	if err != nil {
+		return nil, false, err
 	}
-	return s, err
+	isAlone := s != nil && len(s.Members) == 1 && s.Members[cs.id].ID == cs.id
+	return s, isFound() || isAlone, nil
 }
 
 // newestState returns the state in the newest intact snapshot, and the index of its last entry. The

@@ -69,20 +69,27 @@ func (rc *quorumRecovery) run(ctx context.Context, acceptDataLoss bool) (Recover
 		return Recovered{}, errStateInDoubt
 	}
 	s := rc.State()
-	next, err := s.Recover(rc.id, clock.Now())
+	next, err := rc.beginGeneration(s)
 	if err != nil {
-		return Recovered{}, err
-	}
-	// Record that this member must bootstrap the new raft log, before saving the state that refers to
-	// that log. If the member crashes in between, the record is ignored.
-	if err := rc.config.Dir.setMustBegin(next.Log()); err != nil {
-		return Recovered{}, err
-	}
-	if err := rc.serve(next); err != nil {
 		return Recovered{}, err
 	}
 	out := Recovered{State: next, Reached: reached, Cancelled: len(s.Moves) - len(next.Moves)}
 	return out, rc.waitForLog(ctx, next.Log())
+}
+
+// beginGeneration serves and returns the first state of a new generation that continues from s.
+// consensus.keepLog then begins its log.
+func (b *nodeBase) beginGeneration(s *state.State) (*state.State, error) {
+	next, err := s.Recover(b.id, clock.Now())
+	if err != nil {
+		return nil, err
+	}
+	// Record that this member must bootstrap the new raft log, before saving the state that refers to
+	// that log. If the member crashes in between, the record is ignored.
+	if err := b.config.Dir.setMustBegin(next.Log()); err != nil {
+		return nil, err
+	}
+	return next, b.serve(next)
 }
 
 // checkNoLeader returns an error if there is a leader, or if one appears within recoverAfter.

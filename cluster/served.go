@@ -56,15 +56,8 @@ func (b *nodeBase) serve(s *state.State) error {
 	if !s.NewerThan(b.State()) || b.isOutdated(s) || b.isDiscarded.Load() {
 		return nil
 	}
-	encoded, err := s.Encode()
-	if err != nil {
+	if err := b.saveLocked(s); err != nil {
 		return err
-	}
-	if err := replaceFile(b.config.Dir.Path(datadir.StateFile), datadir.WithChecksumLine(encoded)); err != nil {
-		return err
-	}
-	if !b.isGateway() && b.config.Dir.ClusterID() != "" {
-		b.progress.advance(func(p *progress) { p.State = stateFingerprint{stateIDOf(s), hashOf(encoded)} })
 	}
 	before := b.served.Swap(s)
 	if before != nil && !s.SharesLog(before) {
@@ -81,13 +74,26 @@ func (b *nodeBase) serve(s *state.State) error {
 	return nil
 }
 
+// saveLocked writes s to the data directory. The caller holds b.serving.
+func (b *nodeBase) saveLocked(s *state.State) error {
+	encoded, err := s.Encode()
+	if err != nil {
+		return err
+	}
+	if err := replaceFile(b.config.Dir.Path(datadir.StateFile), datadir.WithChecksumLine(encoded)); err != nil {
+		return err
+	}
+	if !b.isGateway() && b.config.Dir.ClusterID() != "" {
+		b.progress.advance(func(p *progress) { p.State = stateFingerprint{stateIDOf(s), hashOf(encoded)} })
+	}
+	return nil
+}
+
 // reportLostTypes reports an event for each bucket type that a recovery has dropped. The event has
 // the properties needed to recreate the type.
 func (b *nodeBase) reportLostTypes(before, recovered *state.State) {
 	for name, t := range before.BucketTypes {
-		_, isKept := recovered.BucketTypes[name]
-		isDeletedSince := recovered.DeletedTypes[name].Number > before.DeletedTypes[name].Number
-		if !isKept && !isDeletedSince {
+		if isTypeLost(before, recovered, name) {
 			event.BucketTypeLost.Report(b.log, "bucket_type", name, "n", t.N, "data", t.Data.Kind,
 				"strict", t.Linearizable, "separator", t.Separator)
 		}
@@ -103,6 +109,9 @@ func (b *nodeBase) Adopt(encoded []byte) error {
 	}
 	if s.ClusterID != b.config.Dir.ClusterID() {
 		return fmt.Errorf("adopting state: it belongs to cluster %s, not %s", s.ClusterID, b.config.Dir.ClusterID())
+	}
+	if b.detectFork(s) {
+		return fmt.Errorf("adopting state: version %d and this member's state have different histories", s.Version)
 	}
 	if b.State() != nil {
 		if own, _ := b.ownState(stateIDOf(s)); own != nil && !own.equals(newHashedState(s)) {

@@ -23,6 +23,9 @@ import (
 // failed attempt, the member asks its peers again how many of its starts are recorded.
 const countWithin = 2 * time.Second
 
+// restoreAdvice tells the operator how to start a cluster whose members refuse each other's disk snapshots.
+const restoreAdvice = `but if all members were restored from disk snapshots, stop them, start only the one with the oldest snapshot, run "ringctl recover --i-accept-data-loss" there, and start the others`
+
 // startRecorder is the part of a Node that records this start of the member in the raft log.
 type startRecorder struct {
 	*nodeBase
@@ -55,6 +58,7 @@ func (sc *startRecorder) returnToCluster(ctx context.Context) error {
 	if damage := sc.config.Dir.startsDamage; damage != nil {
 		event.FileDamaged.Report(sc.log, "error", damage)
 	}
+	sc.reportDiscardedState()
 	if sc.State() == nil {
 		if err := sc.regainState(ctx); err != nil {
 			return err
@@ -66,24 +70,30 @@ func (sc *startRecorder) returnToCluster(ctx context.Context) error {
 	if err := sc.checkStarts(own.Starts, own.Nonce); err != nil {
 		return err
 	}
-	_, err := sc.rejoin(ctx)
+	asked, err := sc.rejoin(ctx)
+	if err != nil || !sc.DoubtsState() {
+		return err
+	}
+	sc.awaitEndOfFork(ctx, asked)
+	_, err = sc.rejoin(ctx)
 	return err
 }
 
-// rejoin asks the other members once, and learns from their replies. It returns how many addresses it has asked.
-func (sc *startRecorder) rejoin(ctx context.Context) (asked int, _ error) {
+// rejoin asks the other members once, and learns from their replies. It returns the addresses that it has asked.
+func (sc *startRecorder) rejoin(ctx context.Context) (asked []string, _ error) {
 	replies, err := sc.askOthers(ctx, true)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	for _, r := range replies {
+		asked = append(asked, r.addr)
 		// A remembered address may belong to another cluster by now, which is harmless. An address
 		// of --join that leads to another cluster is the operator's mistake.
 		if r.err != nil && state.IsRefusal(r.err) && (r.named || !isOtherCluster(r.err)) {
-			return 0, fmt.Errorf("rejoining the cluster at %s: %w", r.addr, r.err)
+			return nil, fmt.Errorf("rejoining the cluster at %s: %w", r.addr, r.err)
 		}
 	}
-	return len(replies), sc.learn(replies)
+	return asked, sc.learn(replies)
 }
 
 // askOthers sends a rejoin request (callReturn) to at most askedMax known addresses of other
@@ -163,8 +173,8 @@ func (sc *startRecorder) learn(replies []addressedResponse) error {
 func (sc *startRecorder) checkStarts(count uint64, nonce string) error {
 	record, err := sc.config.Dir.starts().Learn(count, nonce)
 	if err != nil {
-		return fmt.Errorf(`%s: %w, and run "ringctl replace OLD NEW --gone" and "ringctl commit"`,
-			sc.config.Dir.Path(datadir.StartsFile), err)
+		return fmt.Errorf(`%s: %w, and run "ringctl replace OLD NEW --gone" and "ringctl commit"; %s`,
+			sc.config.Dir.Path(datadir.StartsFile), err, restoreAdvice)
 	}
 	return sc.saveStarts(record)
 }
@@ -211,7 +221,7 @@ func (sc *startRecorder) commitStart() {
 	}
 	if sc.State() == sc.unchecked {
 		// The state that records this start has not replaced the saved one, whose version is thus too high.
-		sc.fail(sc.consensus.discardState(false, true))
+		sc.fail(sc.consensus.discardForLeaders())
 		return
 	}
 	sc.warnOfFlags()

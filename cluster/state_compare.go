@@ -1,9 +1,6 @@
 package cluster
 
 import (
-	"errors"
-	"fmt"
-	"os"
 	"sync"
 	"time"
 
@@ -23,12 +20,8 @@ const (
 	disputeRoundsMax = 25
 )
 
-// ErrStateDiscarded is delivered by Node.Failed after the member has discarded a cluster state that
-// differed from the majority's. Its next start takes the state from the others.
-var ErrStateDiscarded = errors.New("this member's cluster state differed from that of the majority: start the member again, and it takes theirs")
-
 // stateComparer is the part of a Node that finds out whether the member's cluster state is that of
-// the majority, and discards it if not.
+// the majority, and discards it if not. It also ends forks of the raft log; see fork.go.
 type stateComparer struct {
 	*nodeBase
 	peers     *peerDirectory
@@ -56,7 +49,7 @@ func (c *stateComparer) run() {
 func (c *stateComparer) settle() error {
 	for round := 1; ; round++ {
 		doubts := c.doubts.Load()
-		isSettled, err := c.compare()
+		isSettled, err := c.compare(round)
 		if err != nil || c.ctx.Err() != nil {
 			return err
 		}
@@ -75,22 +68,33 @@ func (c *stateComparer) settle() error {
 }
 
 // compare holds one vote on the served state, and one on the state that the member's log has reached.
-func (c *stateComparer) compare() (isSettled bool, _ error) {
+// Votes don't decide between the sides of a fork.
+func (c *stateComparer) compare(round int) (isSettled bool, _ error) {
+	isInDoubt := c.DoubtsState()
+	if isInDoubt {
+		c.shareFork()
+	}
+	if c.hasForked(c.State()) {
+		return false, c.endFork(round)
+	}
 	isContradictory := c.contradictsLog()
 	served := c.hashedServed()
 	ofServed := c.judge(served, isContradictory)
 	ofLog := stateUnopposed
 	if s := c.consensus.logged.Load(); s == served.State {
 		ofLog = ofServed
-	} else if s != nil {
+	} else if s != nil && s.SharesLog(served.State) {
 		ofLog = c.judge(newHashedState(s), isContradictory)
 	}
 	// If the two contradict each other, the one that is not right is wrong.
 	isOneRight := ofServed == stateRight || ofLog == stateRight
 	if ofServed == stateWrong || ofLog == stateWrong || (isContradictory && isOneRight) {
+		if !isInDoubt || c.hasForked(served.State) || !c.State().SharesLog(served.State) {
+			return false, nil // A fork may be the cause, which the next round finds out.
+		}
 		keepsState := ofServed == stateRight && c.State() == served.State
-		keepsLog := ofLog == stateRight && ofServed != stateRight
-		return false, c.consensus.discardState(keepsState, keepsLog)
+		mayLogBeRight := ofLog == stateRight || (isContradictory && ofLog != stateWrong)
+		return false, c.discard(keepsState, mayLogBeRight && ofServed != stateRight)
 	}
 	if ofServed == stateRight {
 		c.confirmed.Store(served.State)
@@ -131,33 +135,12 @@ func (c *stateComparer) askForVote(member ring.MemberID, id clusterStateID, isCo
 	return stateVote{Hash: contentHash(s), IsLogged: isContradictory}
 }
 
-// discardState stops raft, and removes the files that are not proven right. It returns the error with
-// which the member ends: vnodes and requests in flight can't follow a state that is replaced
-// without a new version.
-func (cs *consensus) discardState(keepsState, keepsLog bool) error {
-	cs.isDiscarded.Store(true)
-	event.StateDiscarded.Report(cs.log, "version", cs.State().Version, "keeps_state_file", keepsState, "keeps_log", keepsLog)
-	err := cs.stop()
-	if l := cs.raft.Load(); err == nil && l != nil && !keepsLog {
-		err = l.storage.setAside()
-	}
-	if err == nil && !keepsState {
-		err = cs.removeStateFile()
-	}
-	if err != nil {
-		return fmt.Errorf("discarding a cluster state that differs from that of the majority: %w", err)
-	}
-	return ErrStateDiscarded
-}
-
-func (cs *consensus) removeStateFile() error {
-	cs.serving.Lock()
-	defer cs.serving.Unlock()
-	if !cs.isGateway() {
-		// Even the version of a wrong state may be wrong.
-		if err := cs.progress.takeBack(func(p *progress) { p.State = stateFingerprint{} }); err != nil {
-			return err
+// otherAddrs returns the addresses of some other storage members.
+func (c *stateComparer) otherAddrs() (addrs []string) {
+	for _, id := range c.peers.storageMembers() {
+		if addr, ok := c.peers.resolve(id); ok && id != c.id {
+			addrs = append(addrs, addr)
 		}
 	}
-	return os.RemoveAll(cs.config.Dir.Path(datadir.StateFile))
+	return addrs
 }

@@ -180,7 +180,24 @@ func TestVotesOfEarlierReleases(t *testing.T) {
 		check(t, h.restore(theirs))
 		wantEqual(t, "end", h.awaitFailure(), ErrStateDiscarded)
 		h.adopt(after(theirs, create("late")))
-		wantEqual(t, "the next start finds the state missing", isMissing(h.dir.Path(datadir.StateFile)), true)
+		wantEqual(t, "the state for the next start", contentHash(must(h.dir.savedState())), contentHash(theirs))
+		wantEqual(t, "the wrong state is lost", isMissing(h.dir.Path(discardedStateFile)), false)
+	})
+}
+
+// TestWrongStateStaysUntilThereIsABetterOne outvotes a member, but sends it no state.
+func TestWrongStateStaysUntilThereIsABetterOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := idleHost(t)
+		own := h.node.State()
+		for i, addr := range []string{"m1:1", "m2:1", "m3:1"} {
+			h.net.play(addr, votesFor(byte(i+1), withWrongSeed(own)))
+		}
+		h.node.comparer.start()
+		clock.Sleep(t.Context(), time.Minute)
+		check(t, h.failure())
+		wantEqual(t, "doubt", h.node.DoubtsState(), true)
+		wantEqual(t, "the saved state", contentHash(must(h.dir.savedState())), contentHash(own))
 	})
 }
 

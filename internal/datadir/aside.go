@@ -87,7 +87,7 @@ func moveMember(dir, aside string) error {
 	for _, e := range entries {
 		name := e.Name()
 		if slices.Contains([]string{StoreDir, StoreFile, StartsFile, StateFile, PeersFile, ProgressFile, RaftDir}, name) ||
-			strings.HasPrefix(name, RaftDir+".") {
+			strings.HasPrefix(name, RaftDir+".") || strings.HasPrefix(name, StateFile+".") {
 			data = append(data, name)
 		}
 	}

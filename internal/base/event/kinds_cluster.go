@@ -66,9 +66,11 @@ var (
 	RingUnfetched = warning("ring_unfetched",
 		"another member has a newer ring that could not be fetched").perMinute(2)
 	StateDiffers = failure("state_differs",
-		"the cluster states differ, and no majority shows which is right: start all members; if that does not help, stop the member whose state is wrong, move its state.json and raft/log.db away (only one of them, if it is the only member), and start it again").perMinute(2)
+		"the cluster states differ, and no majority shows which is right: start all members; if that does not help, stop them all, start only one whose state is right, run ringctl recover --i-accept-data-loss there, and start the others; the only member of a cluster needs its wrong file moved away instead, state.json or raft/log.db").perMinute(2)
 	StateDiscarded = failure("state_discarded",
 		"this member's cluster state differs from that of the majority: it discards its own, and starts again with theirs")
+	StateForked = warning("state_forked",
+		"the members know different histories of the cluster state, as after a restore from disk snapshots: the leader begins a new generation").perMinute(2)
 	StateRefused = warning("state_refused", "a cluster state was rejected")
 	StateUnsaved = failure("state_unsaved",
 		"the cluster state can't be saved: this member will follow the log again once its disk has room")

@@ -1,0 +1,117 @@
+package cluster
+
+import (
+	"fmt"
+	"os"
+	"testing"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/datadir"
+)
+
+// snapshotDisk copies the files that commands change, and returns a function that puts them back. It
+// stops only raft meanwhile, because a restart would be counted.
+func (h *host) snapshotDisk() (restore func()) {
+	cs, log := h.node.consensus, h.t.TempDir()
+	check(h.t, cs.stop())
+	copyDir(h.t, h.dir.Path(datadir.RaftDir), log)
+	files := make(map[string][]byte)
+	for _, name := range []string{datadir.ProgressFile, datadir.StateFile} {
+		files[name] = must(os.ReadFile(h.dir.Path(name)))
+	}
+	cs.logged.Store(nil)
+	cs.raft.Store(must(startRaft(cs, "", false)))
+	return func() {
+		copyDir(h.t, log, h.dir.Path(datadir.RaftDir))
+		for name, content := range files {
+			check(h.t, os.WriteFile(h.dir.Path(name), content, 0o600))
+		}
+	}
+}
+
+// restoredCluster returns three stopped members. The last has a later disk snapshot than the others,
+// with the bucket types "late0" to "late3".
+func restoredCluster(t *testing.T) []*host {
+	hosts := allOwned(t, newFakeNet(), 3)
+	converge(t, hosts, "first")
+	restores := []func(){hosts[0].snapshotDisk(), hosts[1].snapshotDisk()}
+	for i := range 4 {
+		createType(t, hosts[2], fmt.Sprint("late", i))
+	}
+	hosts[2].await("it has the last type", hasType(hosts[2], "late3"))
+	for _, h := range hosts {
+		h.stop()
+	}
+	for _, restore := range restores {
+		restore()
+	}
+	return hosts
+}
+
+// TestLaterSnapshotStartsLast checks that the changes since a restore outlast the return of a member
+// with another history, whether that is longer or shorter.
+func TestLaterSnapshotStartsLast(t *testing.T) {
+	t.Parallel()
+	for _, changes := range []int{1, 2, historyMax + 4} {
+		t.Run(fmt.Sprint(changes), func(t *testing.T) {
+			t.Parallel()
+			hosts := restoredCluster(t)
+			hosts[0].start()
+			hosts[1].start()
+			hosts[0].started()
+			hosts[1].started()
+			for i := range changes {
+				createType(t, hosts[0], fmt.Sprint("new", i))
+			}
+			hosts[2].start()
+			converge(t, hosts, "second")
+			wantEqual(t, "a new generation", hosts[2].node.State().Recovery != nil, true)
+			wantEqual(t, "the last change is kept", hasType(hosts[2], fmt.Sprint("new", changes-1))(), true)
+			wantEqual(t, "the other history is kept", hasType(hosts[2], "late0")(), false)
+		})
+	}
+}
+
+// TestLeaderLacksTheServedState lets two members adopt the state of a later snapshot, and then elect one of themselves.
+func TestLeaderLacksTheServedState(t *testing.T) {
+	t.Parallel()
+	hosts := restoredCluster(t)
+	check(t, hosts[2].prepare())
+	hosts[0].start()
+	hosts[1].start()
+	hosts[2].stop()
+	converge(t, hosts[:2], "second")
+	hosts[2].start()
+	converge(t, hosts, "third")
+	wantEqual(t, "the later changes are kept", hasType(hosts[0], "late3")(), true)
+}
+
+// TestWhatProvesAFork compares the states of one history with each other, and with those of a
+// history that has left it.
+func TestWhatProvesAFork(t *testing.T) {
+	first := idleHost(t).node.State()
+	history := []*state.State{first}
+	add := func(s *state.State) *state.State {
+		history = append(history, s)
+		return s
+	}
+	s := add(after(first, startMember(memberID(1), 0, "m1:1")))
+	s = add(after(s, create("b")))
+	s = add(after(s, addMember(4)))
+	s = add(afterCommit(s, stageChange(4, state.Change{Join: true})))
+	s = add(after(s, state.Command{FinishMoves: &state.FinishMoves{Numbers: []uint64{s.Moves[0].Number}}}))
+	s = add(after(s, state.Command{CancelMoves: &state.CancelMoves{}}))
+	s = add(after(s, addMember(5)))
+	for i, before := range history[:len(history)-1] {
+		other := *before
+		other.Version += 100
+		wantEqual(t, fmt.Sprint("a fork without step ", i+1), haveForked(history[i+1], &other), true)
+	}
+	add(after(s, removeMember(memberID(5))))
+	add(recoveredBy(first, 1))
+	for i, a := range history {
+		for j, b := range history {
+			wantEqual(t, fmt.Sprint("a fork between the steps ", i, j), haveForked(a, b), false)
+		}
+	}
+}
