@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/format/feedpage"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode"
@@ -488,4 +489,18 @@ func TestLogKeepsItsFormat(t *testing.T) {
 	b.equal("records", got, golden)
 	b.restart()
 	r.wants(b, "z", "a")
+}
+
+func TestASmallSizeLimitBoundsTheKeysOfAPage(t *testing.T) {
+	b := newFeedOwner(t)
+	fromLog, fromScan := b.readerFromNow("default"), &feedReader{bucketType: "default"}
+	b.write("a", "b", "c")
+	for _, r := range []*feedReader{fromLog, fromScan} {
+		ask := r.ask(b)
+		ask.BytesMax = feedpage.BytesMax(1<<20, 2)
+		first := b.do(ask).(replica.ChangesAnswer)
+		b.equal("keys in the first page", len(first.Keys), 2)
+		r.at = first.Next
+		r.wants(b, "c")
+	}
 }

@@ -38,9 +38,6 @@ const (
 	// handleTarget is the processing time per batch that batches are sized for. It is long, because
 	// smaller batches would only slow down a reader with a fixed cost per batch.
 	handleTarget = 2 * time.Minute
-	// batchGrowth is the largest factor by which a reader's batch size limit grows from one batch to
-	// the next.
-	batchGrowth = 4
 )
 
 var errLeaseLost = replica.Errorf(replica.KindUnavailable,
@@ -260,8 +257,7 @@ func (g *groupReader) Send(ctx context.Context, b Batch) error {
 	if n := len(b.Changes); n > 0 {
 		// A stream begins with batches of one change, which grow with the reader's speed. So a slow reader
 		// does not keep timing out on the same batch, as long as it can handle one change in time.
-		fit := int(min(handleTarget*time.Duration(n)/max(clock.Now().Sub(began), 1), batchChanges))
-		g.reader.changesMax = max(1, min(fit, batchGrowth*g.reader.changesMax))
+		g.reader.changesMax = nextBatchSize(g.reader.changesMax, n, clock.Now().Sub(began), handleTarget)
 	}
 	maps.Copy(g.handled, b.Positions)
 	g.storeIfDue(ctx) // don't wait for the end of the round, which may take a slow reader hours

@@ -96,7 +96,7 @@ func TestAPollGetsTheChangesAfterAPassThatAnotherMemberHasBegun(t *testing.T) {
 		_, p.waits = s.newMember()
 		p.handle()
 		p.waits = first
-		if got := p.handle(); len(got.Changes) != 100-64 || got.CaughtUp {
+		if got := p.handle(); len(got.Changes) != 100-60 || got.CaughtUp {
 			t.Errorf("%d changes end the pass; caught up: %v", len(got.Changes), got.CaughtUp)
 		}
 	})

@@ -94,8 +94,11 @@ func (g GroupManager) Poll(ctx context.Context, p PollRequest, check func() erro
 	r.reader.shuffles = true
 	r.reader.checkEvery = adjustEvery
 	if handled != nil {
-		r.gatherUntil = time.UnixMilli(handled.gatherUntil)
+		r.last = handled.batch
 	}
+	hasLapsed := handled != nil && confirmed == ""
+	r.reader.changesMax = r.last.nextSize(g.Cluster.TimeOfDay().Latest, p.Lease, hasLapsed)
+	r.reader.pageKeysMax = r.reader.changesMax
 	switch err := r.read(ctx, p.Wait); {
 	case err == error(errLeaseLost):
 		return PollResult{}, errPollLeaseLost
@@ -107,12 +110,15 @@ func (g GroupManager) Poll(ctx context.Context, p PollRequest, check func() erro
 	}
 	r.store(ctx)
 	next := pollReceipt{entry: e.ID, request: r.claim.request, positions: r.reached}
-	if r.isCaughtUp && len(r.changes) > 0 {
-		next.gatherUntil = g.Cluster.TimeOfDay().Earliest.Add(gatherFor).UnixMilli()
+	next.batch = sentBatch{
+		at:         g.Cluster.TimeOfDay().Latest,
+		changes:    len(r.changes),
+		limit:      r.reader.changesMax,
+		isCaughtUp: r.isCaughtUp,
 	}
 	return PollResult{
 		Changes: r.changes, Receipt: g.encodeReceipt(p.id(), p.Reader, next),
-		CaughtUp: r.isCaughtUp, HasLapsed: handled != nil && confirmed == "",
+		CaughtUp: r.isCaughtUp, HasLapsed: hasLapsed,
 	}, nil
 }
 
@@ -177,8 +183,8 @@ func (g groupStore) confirm(
 // pages, because a position can't point into the middle of a page.
 type poller struct {
 	*groupReader
-	check       func() error
-	gatherUntil time.Time
+	check func() error
+	last  sentBatch
 
 	changes []replica.Change
 	bytes   int
@@ -197,7 +203,10 @@ func (p *poller) read(ctx context.Context, wait time.Duration) error {
 	p.join(ctx, cancel, &background)
 	id := leaseID{p.keys.groupKeySet, p.id}
 	if wait > 0 { // a poll that doesn't wait must read all partitions, since notifications may lag
-		clock.Sleep(ctx, min(p.gatherUntil.Sub(p.cluster.TimeOfDay().Earliest), gatherFor, wait))
+		if p.last.isCaughtUp && p.last.changes > 0 {
+			gathered := p.cluster.TimeOfDay().Latest.Sub(p.last.at)
+			clock.Sleep(ctx, min(gatherFor-gathered, gatherFor, wait))
+		}
 		p.mu.Lock()
 		held := slices.Clone(p.mu.held)
 		p.mu.Unlock()
@@ -240,12 +249,15 @@ func (p *poller) take(_ context.Context, next pageResult, isNews bool) error {
 		}
 		return nil
 	}
+	if len(p.changes) > 0 && len(p.changes)+len(changes) > p.reader.changesMax {
+		return errBatchFull
+	}
 	p.changes = append(p.changes, changes...)
 	p.reached[next.partition] = next.Next
 	for _, c := range changes {
 		p.bytes += sizeOf(c)
 	}
-	if len(p.changes) >= batchChanges || p.bytes >= p.reader.limits.bytes {
+	if len(p.changes) >= p.reader.changesMax || p.bytes >= p.reader.limits.bytes {
 		return errBatchFull
 	}
 	return nil

@@ -3,6 +3,7 @@ package feed
 import (
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -79,6 +80,47 @@ func TestPollsHandleEachChangeOnceWhileAnswersAreLost(t *testing.T) {
 		next := s.poller(t, "b")
 		next.catchUp()
 		wantHandledOnce(t, 8*200, p.streamOf, next.streamOf)
+	})
+}
+
+func TestSlowPollersFinishABacklog(t *testing.T) {
+	// Readers that are too slow for their first batch repeat it. A hand-over repeats nothing.
+	for perChange, repeatsMax := range map[time.Duration]int{600 * time.Millisecond: 0, 5 * time.Second: 2 * 60} {
+		bubble.Test(t, func(t *testing.T) {
+			const changes = 8 * 100
+			s := newSmallStore()
+			s.change(100)
+			a, b := s.poller(t, "a"), s.poller(t, "b")
+			end := time.Now().Add(changes * perChange)
+			var readers sync.WaitGroup
+			for _, p := range []*pollerOf{a, b} {
+				p.Wait = 10 * time.Second
+				readers.Go(func() {
+					for time.Now().Before(end) {
+						time.Sleep(time.Duration(len(p.handle().Changes)) * perChange)
+					}
+				})
+			}
+			readers.Wait()
+			if all, repeated := handled(a.streamOf, b.streamOf); all-repeated != changes || repeated > repeatsMax {
+				t.Errorf("at %v each, %d deliveries have reached %d of %d changes", perChange, all, all-repeated, changes)
+			}
+		})
+	}
+}
+
+func TestPausesBetweenPollsDontShrinkBatches(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		s := newSmallStore()
+		s.change(1000)
+		p := s.poller(t, "a")
+		for range 3 {
+			p.handle()
+		}
+		time.Sleep(2 * p.Lease)
+		if n := len(p.handle().Changes); n != batchChanges {
+			t.Errorf("the batch has %d changes", n)
+		}
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/feed/wake"
+	"github.com/ringd/ringd/internal/format/feedpage"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -166,6 +167,8 @@ type reader struct {
 	batchBytes int
 	// changesMax bounds the changes in the next batch.
 	changesMax int
+	// pageKeysMax bounds the changes in a page.
+	pageKeysMax int
 	// saidCaughtUp is the value of CaughtUp in the last batch.
 	saidCaughtUp bool
 
@@ -203,19 +206,20 @@ type partitionCursor struct {
 func newReader(b Backend, s Source, sink Sink, share func() (int, bool)) *reader {
 	w := waitsOf(b)
 	r := &reader{
-		backend:    limitedBackend{b, w.pages},
-		source:     s,
-		sink:       sink,
-		share:      share,
-		changesMax: batchChanges,
-		cursors:    make(map[ring.PartitionID]*partitionCursor),
-		passesLeft: make(map[ring.PartitionID]int),
-		inPass:     make(map[ring.PartitionID]bool),
-		waits:      w,
-		woken:      make(wakeSignal, 1),
-		renewedAt:  clock.Now(),
-		renewEvery: renewEvery,
-		checkEvery: checkEvery,
+		backend:     limitedBackend{b, w.pages},
+		source:      s,
+		sink:        sink,
+		share:       share,
+		changesMax:  batchChanges,
+		pageKeysMax: feedpage.KeysMax,
+		cursors:     make(map[ring.PartitionID]*partitionCursor),
+		passesLeft:  make(map[ring.PartitionID]int),
+		inPass:      make(map[ring.PartitionID]bool),
+		waits:       w,
+		woken:       make(wakeSignal, 1),
+		renewedAt:   clock.Now(),
+		renewEvery:  renewEvery,
+		checkEvery:  checkEvery,
 	}
 	r.takePage = r.addToBatch
 	w.atHub(func() {
@@ -312,7 +316,7 @@ func (r *reader) readPage(ctx context.Context, p ring.PartitionID, c partitionCu
 		}
 	}
 	request := r.source.request(next.from)
-	request.BytesMax = bytesMax
+	request.BytesMax = feedpage.BytesMax(bytesMax, r.pageKeysMax)
 	next.Changes, next.err = r.backend.Changes(ctx, p, request)
 	return next
 }

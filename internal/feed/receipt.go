@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"time"
 
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -16,8 +17,7 @@ type pollReceipt struct {
 	// These fields identify the group (registryEntry.ID) and the poll that issued the receipt
 	// (readerLease.Request).
 	entry, request string
-	// gatherUntil is when the next poll should begin to read, in Unix milliseconds. It is 0 for no delay.
-	gatherUntil int64
+	batch          sentBatch
 	// positions holds the position after the batch, for each partition that had changes in it.
 	positions map[ring.PartitionID]replica.Position
 }
@@ -33,7 +33,7 @@ var errReceipt = replica.Invalid("receipt",
 // encodeReceipt encodes r as a version byte, the fields, and a MAC.
 func (g GroupManager) encodeReceipt(id GroupID, reader string, r pollReceipt) []byte {
 	out := appendPart(appendPart([]byte{receiptVersion}, []byte(r.entry)), []byte(r.request))
-	out = binary.AppendVarint(out, r.gatherUntil)
+	out = binary.AppendVarint(out, packBatch(r.batch))
 	for p, at := range r.positions {
 		out = appendPosition(out, p, at)
 	}
@@ -59,10 +59,10 @@ func (g GroupManager) decodeReceipt(id GroupID, reader string, encoded []byte) (
 	}
 	d := decoder{rest: encoded[1:end]}
 	r := &pollReceipt{
-		entry:       string(d.part()),
-		request:     string(d.part()),
-		gatherUntil: d.signed(),
-		positions:   make(map[ring.PartitionID]replica.Position),
+		entry:     string(d.part()),
+		request:   string(d.part()),
+		batch:     unpackBatch(d.signed()),
+		positions: make(map[ring.PartitionID]replica.Position),
 	}
 	for len(d.rest) > 0 {
 		p, at := d.position(ring.PartitionsMax)
@@ -72,4 +72,35 @@ func (g GroupManager) decodeReceipt(id GroupID, reader string, encoded []byte) (
 		return nil, errReceipt
 	}
 	return r, nil
+}
+
+// countBits is the width of a count of changes in a packed sentBatch. It has room for batchChanges.
+const countBits = 9
+
+// packBatch encodes b as one negative number. Releases before 0.7 read that field of a receipt as the
+// time until which the poll should wait, so they accept the receipt, and don't wait.
+func packBatch(b sentBatch) int64 {
+	n := b.at.UnixMilli()
+	n = n<<countBits | int64(b.changes)
+	n = n<<countBits | int64(b.limit)
+	n <<= 1
+	if b.isCaughtUp {
+		n |= 1
+	}
+	return -n
+}
+
+// unpackBatch is the inverse of packBatch. It returns zero for the field of an earlier release.
+func unpackBatch(field int64) sentBatch {
+	if field >= 0 {
+		return sentBatch{}
+	}
+	const mask = 1<<countBits - 1
+	n := -field
+	return sentBatch{
+		at:         time.UnixMilli(n >> (1 + 2*countBits)),
+		changes:    int(n >> (1 + countBits) & mask),
+		limit:      int(n >> 1 & mask),
+		isCaughtUp: n&1 == 1,
+	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/format/feedpage"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -273,7 +274,7 @@ func (r *streamOf) Changes(ctx context.Context, p ring.PartitionID, ask replica.
 		if ask.Now {
 			at = r.written[p]
 		}
-		for ; at < r.written[p] && len(page.Changes) < 64; at++ {
+		for ; at < r.written[p] && len(page.Changes) < feedpage.Keys(ask.BytesMax); at++ {
 			page.Changes = append(page.Changes, replica.Change{Key: replica.Key{Bucket: ask.Bucket, Key: fmt.Sprint(p, "/", at)}, Object: r.object})
 		}
 		page.Next = replica.Position{Owner: owner, At: time.Now().UnixMilli(), Until: time.Now().Add(feed.Retention).UnixMilli(), Last: causal.Dot{Counter: at}}

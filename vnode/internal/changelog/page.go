@@ -5,15 +5,12 @@ import (
 	"slices"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/format/feedpage"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode/internal/records"
 	"github.com/ringd/ringd/vnode/internal/view"
 )
-
-// keysMax bounds the number of keys in a page, because the member that serves the feed reads a
-// page's keys concurrently.
-const keysMax = 64
 
 // pageBuilder collects changed keys for one request of a reader.
 type pageBuilder struct {
@@ -25,6 +22,7 @@ type pageBuilder struct {
 	// position is the reader's position after the keys collected so far.
 	position replica.Position
 	keys     []replica.Key
+	keysMax  int
 	// left is how many more entries or objects the page may look at.
 	left int
 	// bytes is the size of the values of the collected keys.
@@ -36,7 +34,14 @@ type pageBuilder struct {
 }
 
 func (l *Log) newPageBuilder(ask replica.Changes) *pageBuilder {
-	return &pageBuilder{log: l, view: l.logs.view, batch: l.logs.batch, request: ask, left: l.logs.batch.EntriesMax}
+	return &pageBuilder{
+		log:     l,
+		view:    l.logs.view,
+		batch:   l.logs.batch,
+		request: ask,
+		keysMax: feedpage.KeysMax,
+		left:    l.logs.batch.EntriesMax,
+	}
 }
 
 // ExportRequest is the request of another site for a page of a log.
@@ -121,7 +126,7 @@ func (c *pageBuilder) readEntries(from, end causal.Dot) (isDone bool, err error)
 	var corruption error
 	wanted, isDone := 0, true
 	if err := c.log.scan(from, end, func(counter uint64, value []byte) bool {
-		if isDone = len(entries) < c.left && wanted < keysMax; !isDone {
+		if isDone = len(entries) < c.left && wanted < feedpage.KeysMax; !isDone {
 			return false
 		}
 		var k replica.Key
@@ -164,7 +169,7 @@ func (c *pageBuilder) isFull() bool {
 	if c.request.BytesMax > 0 && c.bytes > c.request.BytesMax {
 		return true
 	}
-	return c.left == 0 || len(c.keys) == keysMax || c.bytes > c.batch.BytesMax
+	return c.left == 0 || len(c.keys) == c.keysMax || c.bytes > c.batch.BytesMax
 }
 
 func (c *pageBuilder) add(s records.StoredObject) {
@@ -190,6 +195,7 @@ func ReaderHas(told causal.Vector, o causal.Object) bool {
 // incarnation is a number that changes when the vnode restarts or loses data.
 func (l *Log) ReadFeed(m replica.Changes, incarnation uint64) (replica.ChangesAnswer, error) {
 	c, t := l.newPageBuilder(m), l.logs.view.Types[m.Type]
+	c.keysMax = feedpage.Keys(m.BytesMax)
 	var objects [][]byte
 	c.isWanted = func(k replica.Key) bool {
 		return (m.Bucket == "" || m.Bucket == k.Bucket) && (m.Collection == "" || m.Collection == t.CollectionOf(k.Key))
@@ -281,7 +287,7 @@ func (c *pageBuilder) scanObjects() (isDone bool, err error) {
 	}
 	var corruption error
 	isDone = true
-	c.batch.Expect(keysMax, c.batch.BytesMax)
+	c.batch.Expect(feedpage.KeysMax, c.batch.BytesMax)
 	if err := records.ScanObjects(c.batch.Scan, lower, upper, func(k replica.Key, encoded []byte) bool {
 		if isDone = !c.isFull(); !isDone {
 			return false

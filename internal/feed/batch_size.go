@@ -1,0 +1,44 @@
+package feed
+
+import "time"
+
+const (
+	// batchGrowth is the largest factor by which a reader's batch size limit grows from one batch to
+	// the next.
+	batchGrowth = 4
+	// assumedPerChange is how long a polling reader is assumed to need for a change, until a receipt
+	// shows its speed.
+	assumedPerChange = 500 * time.Millisecond
+)
+
+// nextBatchSize returns the size limit for a batch that should take the target time. Under the
+// present limit, the reader has handled n changes in the time took.
+func nextBatchSize(limit, n int, took, target time.Duration) int {
+	fit := int(min(target*time.Duration(n)/max(took, 1), batchChanges))
+	return max(1, min(fit, batchGrowth*limit))
+}
+
+// A sentBatch describes the last batch of a polling reader. It is zero if that is unknown.
+type sentBatch struct {
+	at             time.Time
+	changes, limit int
+	isCaughtUp     bool
+}
+
+// nextSize returns the size limit for the batch after b, which should take half of the lease. Only a
+// lapsed lease lowers the limit, because a reader that pauses between polls gains nothing from
+// smaller batches.
+func (b sentBatch) nextSize(now time.Time, lease time.Duration, hasLapsed bool) int {
+	target := lease / 2
+	switch {
+	case b.limit == 0:
+		return nextBatchSize(batchChanges, 1, assumedPerChange, target)
+	case b.changes == 0:
+		return b.limit
+	}
+	size := nextBatchSize(b.limit, b.changes, now.Sub(b.at), target)
+	if hasLapsed {
+		return size
+	}
+	return max(size, b.limit)
+}
