@@ -4,6 +4,7 @@
 package turns
 
 import (
+	"slices"
 	"sync"
 	"time"
 )
@@ -12,10 +13,15 @@ import (
 type Queues[K comparable] struct {
 	mu struct {
 		sync.Mutex
-		// last maps each key in use to a channel that is closed when the last request in its queue
-		// finishes.
-		last map[K]chan struct{}
+		// byKey has the requests for each key in use, in the order of their arrival.
+		byKey map[K][]*request
 	}
+}
+
+type request struct {
+	// behind counts the queues in which the request is not the first. ready is closed when none is left.
+	behind int
+	ready  chan struct{}
 }
 
 // Await queues behind all earlier requests for the given keys, and reports whether they finished
@@ -28,13 +34,12 @@ func (q *Queues[K]) Await(keys []K, deadline time.Time) (end func(), isInTime bo
 // AwaitExtendable is like Await, but the deadline may be extended: each time it is reached, the
 // deadline function is called again.
 func (q *Queues[K]) AwaitExtendable(keys []K, deadline func() time.Time) (end func(), isInTime bool) {
-	own := make(chan struct{})
+	own, isFirst := q.join(keys)
 	end = func() { q.leave(keys, own) }
-	earlier := q.join(keys, own)
-	for len(earlier) > 0 {
+	for !isFirst {
 		select {
-		case <-earlier[0]:
-			earlier = earlier[1:]
+		case <-own.ready:
+			isFirst = true
 		case <-time.After(time.Until(deadline())):
 			if time.Until(deadline()) <= 0 {
 				return end, false
@@ -45,28 +50,46 @@ func (q *Queues[K]) AwaitExtendable(keys []K, deadline func() time.Time) (end fu
 }
 
 // join joins the queues of all keys atomically, so that no two requests can wait for each other.
-func (q *Queues[K]) join(keys []K, own chan struct{}) (earlier []chan struct{}) {
+func (q *Queues[K]) join(keys []K) (own *request, isFirst bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.mu.last == nil {
-		q.mu.last = make(map[K]chan struct{})
+	if q.mu.byKey == nil {
+		q.mu.byKey = make(map[K][]*request)
 	}
+	own = &request{ready: make(chan struct{})}
 	for _, key := range keys {
-		if last := q.mu.last[key]; last != nil && last != own {
-			earlier = append(earlier, last)
+		queue := q.mu.byKey[key]
+		if len(queue) > 0 {
+			if queue[len(queue)-1] == own { // the key is named twice
+				continue
+			}
+			own.behind++
 		}
-		q.mu.last[key] = own
+		q.mu.byKey[key] = append(queue, own)
 	}
-	return earlier
+	return own, own.behind == 0
 }
 
-func (q *Queues[K]) leave(keys []K, own chan struct{}) {
+// leave removes a request from its queues. Only the first of a queue passes the turn on. Otherwise
+// each timeout in a long queue would let one more request compete for the lock.
+func (q *Queues[K]) leave(keys []K, own *request) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, key := range keys {
-		if q.mu.last[key] == own {
-			delete(q.mu.last, key)
+		queue := q.mu.byKey[key]
+		switch i := slices.Index(queue, own); {
+		case i < 0: // the key is named twice
+		case len(queue) == 1:
+			delete(q.mu.byKey, key)
+		case i > 0:
+			q.mu.byKey[key] = slices.Delete(queue, i, i+1)
+		default:
+			q.mu.byKey[key] = queue[1:]
+			next := queue[1]
+			next.behind--
+			if next.behind == 0 {
+				close(next.ready)
+			}
 		}
 	}
-	close(own)
 }
