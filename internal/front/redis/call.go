@@ -34,7 +34,7 @@ type sessionCall struct {
 
 func (c *conn) newCall(f keyAccess) *sessionCall {
 	return &sessionCall{
-		RedisCall: request.RedisCall{DB: c.profile.db, Connection: c},
+		RedisCall: request.RedisCall{DB: c.profile.db, Connection: c, HasHungUp: c.hasHungUp},
 		conn:      c,
 		groups:    f.groups,
 		writes:    f.writes,

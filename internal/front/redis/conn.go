@@ -44,6 +44,8 @@ type conn struct {
 	share  memoryShare
 	in     *commandReader
 	out    *outbox
+	// hasHungUp is the HasHungUp of all calls. It is created once, to avoid an allocation for each.
+	hasHungUp func() bool
 
 	session request.Session
 	group   *request.Pipeline
@@ -70,6 +72,7 @@ func (c *conn) open() bool {
 		return false
 	}
 	c.stream = stream
+	c.hasHungUp = func() bool { return rawsock.HasHungUp(c.raw) }
 	c.share.budget = c.server.config.Budget
 	c.in = newCommandReader(c)
 	c.out = newOutbox(stream, &c.share, c.server.writers)

@@ -141,7 +141,8 @@ func (p *activeCall) atRunner() (group.Result, error) {
 // takeWhenUnlocked sends the call to an owner of its first key for execution. It retries while a
 // transaction's lock blocks the call.
 func (p *activeCall) takeWhenUnlocked() (group.Result, error) {
-	return p.store.takeUnlessAbandoned(p.isAbandoned, p.id, p.step, p.deadline)
+	hasLeft := func() bool { return p.isAbandoned() || p.isGivenUp() }
+	return p.store.takeUnlessAbandoned(hasLeft, p.id, p.step, p.deadline)
 }
 
 func (p *activeCall) isAbandoned() bool { return p.call.IsAbandoned != nil && p.call.IsAbandoned() }

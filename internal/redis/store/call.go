@@ -25,6 +25,9 @@ type Call struct {
 	// IsAbandoned may be nil. It is called after each wait for a lock and before a transaction's
 	// commit, by one goroutine at a time. If it reports true, the call fails without effect.
 	IsAbandoned func() bool
+	// HasHungUp, if not nil, reports whether the client has closed the connection, or its sending side.
+	// The call then waits for other transactions only until its deadline, without a grace period.
+	HasHungUp func() bool
 	// Hold, if not nil, lets a backup pause new transactions. A call that turns out to write keys with
 	// different hash tags waits at this gate for at most HeldFor.
 	Hold    *hold.Gate

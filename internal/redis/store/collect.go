@@ -1,17 +1,13 @@
 package store
 
 import (
+	"cmp"
 	"context"
-	"slices"
+	"math/rand/v2"
 	"time"
 
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/format/redisdb"
-	"github.com/ringd/ringd/internal/ordered"
 	"github.com/ringd/ringd/internal/redis/group"
-	"github.com/ringd/ringd/internal/redis/paged"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -20,21 +16,23 @@ const (
 	// garbageDelay is how long unreferenced pages are kept before deletion, so that commands still
 	// reading an older version of a key rarely have to retry.
 	garbageDelay = callWithin
-	// collectSleepFactor is the ratio of the page garbage collector's sleep time to its search
-	// time. Deletions are not throttled, because they must keep up with writes.
+	// collectSleepFactor is the ratio of the collector's sleep time to its search time, after a pass
+	// that has found more than keptPerGarbage needed pages for each page of garbage. Other passes are
+	// not throttled, because they must keep up with writes.
 	collectSleepFactor = 10
-	// expirySleepFactor throttles garbage collection of a group that is not being written but whose
-	// keys keep expiring. The next scan waits this many times as long as the last one took.
-	expirySleepFactor = 100
+	keptPerGarbage     = 8
 	// searchedMin is the minimum number of groups that each garbage collection pass requests from
 	// the background search (pagedGroupSearch). These come on top of the groups that are due in the
 	// gcQueue: with n groups due, the pass requests max(searchedMin, n).
 	searchedMin = 16
-	// pagesListedMax is roughly how many of a group's pages the garbage collector checks at a time.
+	// pagesListedMax is roughly how many pages the garbage collector checks at a time.
 	// Each costs about 200 bytes of memory.
 	pagesListedMax = 50_000
-	// deletionsMax is how many pages are deleted at the same time.
-	deletionsMax = 16
+	// deletionsMin and deletionsMax bound how many pages are deleted at the same time. In between, one
+	// deletion runs for every garbagePerDeletion pages that wait, so that a backlog gets a larger share
+	// of a busy cluster.
+	deletionsMin, deletionsMax = 16, 1024
+	garbagePerDeletion         = 32
 	// reportedFailure is how many times in a row garbage collection of a group must fail before that is
 	// reported. Fewer failures may just be due to a member's restart.
 	reportedFailure = 3
@@ -52,201 +50,184 @@ func (s *Store) Collect(report func(group.ID, error)) {
 		if !continues || !s.calls.Enter() {
 			return
 		}
-		s.collectAll(ctx, append(ids, searching.take(ctx, max(searchedMin, len(ids)))...), failures, report)
+		s.collectingSince.CompareAndSwap(nil, new(clock.Now()))
+		pass := gcPass{Store: s, failures: failures, report: report}
+		pass.run(ctx, append(ids, searching.take(ctx, max(searchedMin, len(ids)))...))
+		if len(failures) == 0 {
+			s.collectingSince.Store(nil)
+		}
 		s.calls.Leave()
+		if pass.kept > keptPerGarbage*pass.found {
+			clock.Sleep(ctx, min(collectSleepFactor*pass.searchTime, searchAfter))
+		}
 	}
 }
 
-// A listedPage is a page found by a listing, with the causal context needed to delete it.
-type listedPage struct {
-	pageName
-	context causal.Context
+// GarbageLag returns for how long the garbage collector has been working, or retrying, without
+// finishing all groups that were due.
+func (s *Store) GarbageLag() time.Duration {
+	if since := s.collectingSince.Load(); since != nil {
+		return time.Since(*since)
+	}
+	return 0
 }
 
-// collectAll deletes the garbage pages of the given groups. It tracks each group's consecutive
-// failures in the failures map.
-func (s *Store) collectAll(
-	ctx context.Context, ids []group.ID, failures map[group.ID]int, report func(group.ID, error),
-) {
-	const gatheredMax = 10_000 // delete garbage once more than this many pages have accumulated
-	var garbage []listedPage
-	for from := ring.PartitionID(0); len(ids) > 0 && ctx.Err() == nil; {
-		id, began := ids[0], clock.Now()
-		found, next, err := s.findGarbage(ctx, id, from)
-		from = next
-		if next == 0 {
-			ids = ids[1:]
+// A gcPass deletes the garbage pages of the groups that are due at one time.
+type gcPass struct {
+	*Store
+	// failures counts the consecutive failed passes of each group. All passes share it.
+	failures map[group.ID]int
+	report   func(group.ID, error)
+
+	// failed has the first error of each group in this pass.
+	failed map[group.ID]error
+	// garbage has the pages that wait for their deletion.
+	garbage []listedPage
+	// found and kept count the pages that were garbage, and those that were still needed. searchTime
+	// is how long it took to tell them apart.
+	found, kept int
+	searchTime  time.Duration
+}
+
+func (p *gcPass) run(ctx context.Context, ids []group.ID) {
+	if !p.isPrepared() {
+		clear(p.failures)
+		return
+	}
+	p.failed = make(map[group.ID]error)
+	spans := spansOf(ids)
+	for _, span := range spans {
+		if err := p.search(ctx, span); err != nil {
+			p.fail(err, span...)
 		}
-		garbage = append(garbage, found...)
-		switch {
-		case err == nil:
-			delete(failures, id)
-		case err != error(errPageMissing):
-			if len(failures) == gcQueueMax {
-				clear(failures)
-			}
-			failures[id]++
-			if failures[id] == reportedFailure {
-				report(id, err)
-			}
-			s.collector.add(id, clock.Now().Add(collectAfter))
-		case s.isRunnerOf(id):
-			// Only the first live owner reports a missing page. If another member finds a page missing, the
-			// page was most likely just garbage collected.
-			report(id, err)
-			s.collector.add(id, clock.Now().Add(searchAfter))
+	}
+	p.deleteAfterDelay(ctx)
+	if ctx.Err() != nil {
+		return
+	}
+	for _, span := range spans {
+		for _, id := range span {
+			p.conclude(id)
 		}
-		rest := collectSleepFactor * time.Since(began)
-		if len(garbage) > 0 && (len(ids) == 0 || len(garbage) > gatheredMax) && clock.Sleep(ctx, garbageDelay) {
-			s.deletePages(ctx, garbage)
-			garbage = nil
-			rest -= time.Since(began)
-		}
-		clock.Sleep(ctx, min(rest, searchAfter))
 	}
 }
 
-// findGarbage returns pages that the given group will never need again. A group's pages are spread
-// over partitions, so it may take several calls: pass 0 as from, and then the returned next, until
-// next is 0.
-//
-// The last call also removes the group's expired keys. If that fails, it returns the garbage
-// together with the error.
-func (s *Store) findGarbage(
-	ctx context.Context, id group.ID, from ring.PartitionID,
-) (garbage []listedPage, next ring.PartitionID, err error) {
-	if !s.isPrepared() {
-		return nil, 0, nil
+// search finds the garbage of a span by the cheaper kind of listing. It stops at the first listing
+// that fails, because all of them need the same partitions.
+func (p *gcPass) search(ctx context.Context, span groupSpan) error {
+	switch isDense, err := p.isDense(ctx, span); {
+	case err != nil:
+		return err
+	case isDense:
+		return p.searchTogether(ctx, span)
 	}
-	var partitions []ring.PartitionID
-	for p := int(from); p < s.member.State().Ring.Partitions(); p++ {
-		partitions = append(partitions, ring.PartitionID(p))
-	}
-	var listed []listedPage
-	left, err := s.listPages(ctx, id.DB, partitions, id.Name+"/", func(page listedPage) bool {
-		if page.group == id {
-			page.group = id // share one copy of the name among all pages
-			listed = append(listed, page)
-		}
-		return len(listed) >= s.pagesListedMax
-	})
-	if err != nil {
-		return nil, 0, err
-	}
-	garbage, usage, err := s.garbageAmong(id, listed)
-	if err != nil {
-		return nil, 0, err
-	}
-	if len(left) > 0 {
-		return garbage, left[0], nil
-	}
-	return garbage, 0, s.removeExpired(ctx, id, &usage)
-}
-
-// garbageAmong returns the listed pages that the group will never need again. It first forces a
-// write of the group, so that any conditional write in flight that would reference one of those
-// pages fails. See group.PageUsage.
-func (s *Store) garbageAmong(id group.ID, listed []listedPage) (_ []listedPage, none group.PageUsage, _ error) {
-	if _, err := s.take(id, group.Step{Kind: group.StepKeep}, clock.Now().Add(s.callTime())); err != nil {
-		return nil, none, err
-	}
-	found, err := s.read(id.Key(), clock.Now().Add(s.callTime()))
-	if err != nil {
-		return nil, none, err
-	}
-	g, err := found.decode(id, &groupPages{store: s, id: id, isSweeping: true})
-	if err != nil {
-		return nil, none, err
-	}
-	began, now := clock.Now(), s.member.TimeOfDay().Earliest.UnixMilli()
-	noteAt := func(at int64) {
-		s.collector.add(id, clock.Now().Add(time.Duration(min(at-now, searchEvery.Milliseconds()))*time.Millisecond))
-	}
-	if g.KeptUntil != 0 {
-		noteAt(g.KeptUntil)
-		return nil, none, nil
-	}
-	counted := make([]paged.PageID, len(listed))
-	for i := range listed {
-		counted[i] = listed[i].PageID
-	}
-	usage, err := g.PageUsage(now, counted)
-	if err != nil {
-		return nil, none, err
-	}
-	if usage.NextExpiry != 0 && len(listed) > 0 && s.isRunnerOf(id) {
-		noteAt(max(usage.NextExpiry, now+expirySleepFactor*time.Since(began).Milliseconds()))
-	}
-	if slices.ContainsFunc(counted, usage.IsUndecided) {
-		noteAt(now)
-	}
-	garbage := slices.DeleteFunc(listed, func(page listedPage) bool { return usage.Needs(page.PageID) })
-	return garbage, usage, nil
-}
-
-// isRunnerOf reports whether this member is the first live owner of the given group, and so
-// normally executes its commands.
-func (s *Store) isRunnerOf(id group.ID) bool {
-	owners := ownersOf(s.member.State(), id)
-	first := slices.IndexFunc(owners, func(owner ring.MemberID) bool {
-		return owner == s.member.ID() || s.member.IsUp(owner)
-	})
-	return first >= 0 && owners[first] == s.member.ID()
-}
-
-// listPages calls found(page) for each page in the given partitions whose key starts with prefix.
-// If the callback returns true, listPages finishes the current partition and returns the partitions
-// not yet listed.
-func (s *Store) listPages(
-	ctx context.Context, db int, partitions []ring.PartitionID, prefix string, found func(listedPage) (hasEnough bool),
-) ([]ring.PartitionID, error) {
-	if _, exists := s.member.State().BucketType(state.RedisPagesType); !exists {
-		return nil, nil
-	}
-	left, hasEnough := partitions, false
-	first := replica.Range{
-		Type:     state.RedisPagesType,
-		Bucket:   redisdb.Bucket(db),
-		Keys:     replica.PrefixRange(prefix),
-		Limit:    pageRecordsMax,
-		BytesMax: pageBytesMax,
-		Heads:    true,
-	}
-	for window := range slices.Chunk(partitions, windowMax) {
-		answers, err := s.member.ReadRanges(ctx, window, first, replica.Options{})
-		for i := 0; i < len(answers) && err == nil && !hasEnough; i++ {
-			left = left[1:]
-			for ask, records := first, answers[i]; err == nil; records, err = s.readPage(ctx,
-				window[i], ask, replica.Options{}) {
-				for _, record := range records.Parts {
-					if name, ok := pageAt(db, record.Name); ok {
-						hasEnough = found(listedPage{name, causal.Context{Seen: record.Object.Context}})
-					}
-				}
-				if ask = ordered.RangeAfter(ask, records); records.Done {
-					break
-				}
-			}
-		}
-		if err != nil || hasEnough {
-			return left, err
+	for _, i := range rand.Perm(len(span)) { // no group may always come after one that fails
+		if err := p.searchTogether(ctx, span[i:i+1]); err != nil {
+			return err
 		}
 	}
-	return nil, nil
+	return nil
 }
 
-func (s *Store) deletePages(ctx context.Context, garbage []listedPage) {
-	for some := range slices.Chunk(garbage, deletionsMax) {
-		if ctx.Err() != nil {
-			return
+// searchTogether finds the garbage of a span with one listing, which has several stages if there
+// are many pages. It returns the error of the listing.
+func (p *gcPass) searchTogether(ctx context.Context, span groupSpan) error {
+	partitions := make([]ring.PartitionID, p.member.State().Ring.Partitions())
+	for i := range partitions {
+		partitions[i] = ring.PartitionID(i)
+	}
+	for len(partitions) > 0 && ctx.Err() == nil {
+		began, failedBefore := clock.Now(), len(p.failed)
+		listed, left, err := p.listSpan(ctx, span, partitions)
+		if err != nil {
+			return err
 		}
-		_ = s.each(len(some), func(i int) error {
-			s.cache.drop(some[i].pageName)
-			deletion := replica.Write{Key: some[i].key(), Delete: true, Context: some[i].context}
-			if s.writePageObject(deletion, clock.Now().Add(s.callTime())) != nil {
-				s.collector.add(some[i].group, clock.Now())
-			}
+		partitions = left
+		p.examine(ctx, span, listed, len(left) == 0)
+		if len(p.failed) == failedBefore { // a timeout is no work, and must not lengthen the sleep
+			p.searchTime += time.Since(began)
+		}
+		if len(p.garbage) >= pagesListedMax {
+			p.deleteAfterDelay(ctx)
+		}
+	}
+	return ctx.Err()
+}
+
+// examine adds the garbage among each group's listed pages to p.garbage. In the last stage of a
+// listing, it also removes the groups' expired keys.
+func (p *gcPass) examine(ctx context.Context, span groupSpan, listed [][]listedPage, isLastStage bool) {
+	garbage := make([][]listedPage, len(span))
+	errs := make([]error, len(span))
+	_ = p.each(len(span), func(i int) error {
+		if p.failed[span[i]] != nil {
 			return nil
-		})
+		}
+		var usage group.PageUsage
+		garbage[i], usage, errs[i] = p.garbageAmong(span[i], listed[i])
+		if errs[i] == nil && isLastStage {
+			errs[i] = p.removeExpired(ctx, span[i], &usage)
+		}
+		return ctx.Err()
+	})
+	for i, id := range span {
+		p.garbage = append(p.garbage, garbage[i]...)
+		p.found += len(garbage[i])
+		p.kept += len(listed[i]) - len(garbage[i])
+		if errs[i] != nil {
+			p.fail(errs[i], id)
+		}
+	}
+}
+
+func (p *gcPass) deleteAfterDelay(ctx context.Context) {
+	if len(p.garbage) > 0 && clock.Sleep(ctx, garbageDelay) {
+		p.deleteGarbage(ctx)
+	}
+}
+
+func (p *gcPass) deleteGarbage(ctx context.Context) {
+	errs := make([]error, len(p.garbage))
+	atOnce := min(max(len(p.garbage)/garbagePerDeletion, deletionsMin), deletionsMax)
+	_ = p.eachUpTo(atOnce, len(p.garbage), func(i int) error {
+		page := p.garbage[i]
+		p.cache.drop(page.pageName)
+		deletion := replica.Write{Key: page.key(), Delete: true, Context: page.context}
+		errs[i] = p.writePageObject(deletion, clock.Now().Add(p.callTime()))
+		return ctx.Err()
+	})
+	for i, err := range errs {
+		if err != nil {
+			p.fail(err, p.garbage[i].group)
+		}
+	}
+	p.garbage = nil
+}
+
+func (p *gcPass) fail(err error, ids ...group.ID) {
+	for _, id := range ids {
+		p.failed[id] = cmp.Or(p.failed[id], err)
+	}
+}
+
+// conclude records the outcome for a group. After a failure, it schedules another attempt.
+func (p *gcPass) conclude(id group.ID) {
+	err := p.failed[id]
+	failures := p.failures[id] + 1
+	delete(p.failures, id)
+	switch {
+	case err == nil:
+	case err != error(errPageMissing):
+		if failures == reportedFailure {
+			p.report(id, err)
+		}
+		if p.collector.add(id, clock.Now().Add(collectAfter)) {
+			p.failures[id] = failures
+		}
+	case p.isRunnerOf(id):
+		// Only the first live owner reports a missing page. If another member finds a page missing, the
+		// page was most likely just garbage collected.
+		p.report(id, err)
+		p.collector.add(id, clock.Now().Add(searchAfter))
 	}
 }

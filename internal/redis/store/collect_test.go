@@ -13,6 +13,7 @@ import (
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
 )
 
 func TestACollectorSparesTheCache(t *testing.T) {
@@ -76,8 +77,9 @@ func TestACollectorTakesManyPagesInSeveralListings(t *testing.T) {
 		kept := c.storedBytes(state.RedisPagesType)
 		c.do(0, fill("rpush {t}gone", "%d%s", 4000))
 		c.expect("del {t}gone", "1")
-		_, next, err := c.members[gateway].store.findGarbage(c.Context(), group.Of(command.Key{Name: "{t}"}), 0)
-		c.equal("a listing ends early", err == nil && next > 0, true)
+		span := groupSpan{group.Of(command.Key{Name: "{t}"})}
+		_, left, err := c.members[gateway].store.listSpan(c.Context(), span, []ring.PartitionID{0, 1, 2, 3, 4, 5, 6, 7})
+		c.equal("a listing ends early", err == nil && len(left) > 0, true)
 		go c.members[0].store.Collect(func(group.ID, error) {})
 		c.equal("the pages are no more than before", c.storedBytes(state.RedisPagesType) <= kept, true)
 		c.equal("the elements", strings.Count(c.do(gateway, "lrange {t}kept 0 -1"), padding), 4000)
@@ -126,5 +128,35 @@ func TestIdleKeysDontDelayTheCollectionOfABusyOne(t *testing.T) {
 		c.do(0, fill("rpush busy", "%d%s", 1000))
 		c.expect("del busy", "1")
 		c.equal("the bytes of pages", c.storedBytes(state.RedisPagesType), idle)
+	})
+}
+
+func TestABacklogOfGarbageSharesItsListingsAndRetries(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.do(0, fill("rpush kept", "%d%s", 200))
+		kept := c.storedBytes(state.RedisPagesType)
+		const lists = 100
+		for i := range lists {
+			c.do(0, fill(fmt.Sprint("rpush k", i), "%d%s", 200)+fmt.Sprintf("; expire k%d 1", i))
+		}
+		var listings atomic.Int64
+		outageEnds := time.Now().Add(time.Minute)
+		s := c.members[0].store
+		c.members[0].beforeListing = func(ask replica.Range) error {
+			if ask.Keys != replica.PrefixRange("") {
+				listings.Add(1)
+				time.Sleep(time.Second)
+			}
+			if time.Now().Before(outageEnds) {
+				return errDown
+			}
+			return nil
+		}
+		c.collect()
+		time.Sleep(time.Until(outageEnds))
+		c.equal("the lag shows the outage", s.GarbageLag() > 45*time.Second, true)
+		c.equal("the bytes of pages", c.storedBytes(state.RedisPagesType), kept)
+		c.equal("the lag is over", s.GarbageLag() < collectAfter, true)
+		c.equal("the listings are few", listings.Load() < lists/4, true)
 	})
 }

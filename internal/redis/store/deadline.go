@@ -6,6 +6,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/liveness"
+	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -91,10 +92,41 @@ func (s *Store) extendedIfSlow(deadline time.Time) time.Time {
 	return deadline
 }
 
-func (s *Store) isSlow() bool {
-	at := s.slowAt.Load()
-	return at != nil && time.Since(*at) < slowFor
+// awaitTurn waits for this member's earlier transactions on the given keys. See turns.Queues.Await.
+//
+// The wait has no grace period while clients give up during theirs. Otherwise their retries would
+// keep the queue so long that each transaction begins just before its client hangs up.
+func (p *activeCall) awaitTurn(keys []command.Key) (end func(), isInTime bool) {
+	s := p.store
+	// Stop queueing shortly before the deadline. A transaction that starts with no time left would only
+	// delay the next one.
+	startBy := p.deadline.Add(-callWithin / 8)
+	clientsGiveUp := func() bool { return p.isGivenUp() || isRecent(s.givenUpAt.Load()) }
+	end, isInTime = s.turns.AwaitExtendable(keys, func() time.Time {
+		if clientsGiveUp() {
+			return startBy
+		}
+		return s.extendedIfSlow(startBy)
+	})
+	if clock.Now().After(startBy) && clientsGiveUp() {
+		return end, false
+	}
+	return end, isInTime
 }
+
+// isGivenUp reports whether the call's deadline has passed and its client has hung up, and records if so.
+func (p *activeCall) isGivenUp() bool {
+	now := clock.Now()
+	if now.Before(p.deadline) || p.call.HasHungUp == nil || !p.call.HasHungUp() {
+		return false
+	}
+	p.store.givenUpAt.Store(new(now))
+	return true
+}
+
+func (s *Store) isSlow() bool { return isRecent(s.slowAt.Load()) }
+
+func isRecent(at *time.Time) bool { return at != nil && time.Since(*at) < slowFor }
 
 func (s *Store) recordSlow() { s.slowAt.Store(new(clock.Now())) }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -123,5 +124,47 @@ func TestAHealthyClusterEndsAReadBeforeClientsGiveUp(t *testing.T) {
 		})
 		c.equal("success", c.do(gateway, "mget a b") == "nil nil", false)
 		c.equal("it ends in time", time.Since(began) < 5*time.Second, true)
+	})
+}
+
+func TestAQueueOfTransactionsServesTheClientsThatStillWait(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.answersPings = true
+		c.setFault(slowAt(beforeWrite, 50*time.Millisecond))
+		const clientTimeout = 5 * time.Second
+		var inTime, late atomic.Int64
+		var running sync.WaitGroup
+		for range 600 { // several times the capacity
+			c.members[gateway].store.recordSlow()
+			running.Go(func() {
+				call, began := callOf("mset a 1 b 2"), time.Now()
+				call.HasHungUp = func() bool { return time.Since(began) > clientTimeout }
+				c.carryOut(gateway, call)
+				switch {
+				case call.Replies == nil:
+				case call.HasHungUp():
+					late.Add(1)
+				default:
+					inTime.Add(1)
+				}
+			})
+			time.Sleep(100 * time.Millisecond)
+		}
+		running.Wait()
+		if late.Load()*10 > inTime.Load() {
+			t.Errorf("%d transactions were answered in time, and %d too late", inTime.Load(), late.Load())
+		}
+	})
+}
+
+func TestAClientThatClosesAtOnceIsServedBySlowOwners(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.answersPings = true
+		c.disks.LastSync = time.Second
+		c.setFault(slowAt(beforeWrite, 2500*time.Millisecond))
+		call := callOf("mset a 1 b 2")
+		call.HasHungUp = func() bool { return true }
+		c.carryOut(gateway, call)
+		c.expect("get b", "2")
 	})
 }

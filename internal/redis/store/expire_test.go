@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/replica"
 )
@@ -54,9 +53,18 @@ func TestExpiredKeysThatStayHoldUpNoGarbage(t *testing.T) {
 			}
 			return nil
 		})
-		s := c.members[0].store
-		s.pagesListedMax = 1
-		_, next, _ := s.findGarbage(c.Context(), group.Of(command.Key{Name: "{t}"}), 0)
-		c.equal("the collector goes on to later partitions", next > 0, true)
+		pass := c.search(0, "{t}")
+		c.equal("the expired keys stay", len(pass.failed), 1)
+		c.equal("garbage is found", pass.found > 0, true)
+
+		var listings atomic.Int64
+		c.members[0].beforeListing = func(replica.Range) error {
+			listings.Add(1)
+			writes.Store(0)
+			return nil
+		}
+		c.members[0].store.pagesListedMax = 1
+		c.equal("the garbage that several stages find", c.search(0, "{t}").found >= pass.found, true)
+		c.equal("the collector goes on to later partitions", listings.Load() > 1, true)
 	})
 }

@@ -28,8 +28,8 @@ type gcQueue struct {
 }
 
 // add schedules garbage collection for a group. The argument from is the earliest time at which the
-// group may have garbage.
-func (q *gcQueue) add(id group.ID, from time.Time) {
+// group may have garbage. It reports false if the queue is full.
+func (q *gcQueue) add(id group.ID, from time.Time) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.mu.due == nil {
@@ -42,6 +42,7 @@ func (q *gcQueue) add(id group.ID, from time.Time) {
 	if movesUp || fits {
 		q.mu.due[id] = at
 	}
+	return isQueued || fits
 }
 
 // takeDue sleeps for collectAfter, and then removes and returns the groups that are due for garbage

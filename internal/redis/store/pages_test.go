@@ -36,10 +36,16 @@ func (c *cluster) collect() {
 
 // collectNow has a member delete the garbage of a key's group, without the usual delay.
 func (c *cluster) collectNow(key string) {
-	s := c.members[gateway].store
-	garbage, _, err := s.findGarbage(c.Context(), group.Of(command.Key{Name: key}), 0)
-	c.equal("the error of a collection", err, nil)
-	s.deletePages(c.Context(), garbage)
+	pass := c.search(gateway, key)
+	c.equal("the errors of a collection", fmt.Sprint(pass.failed), "map[]")
+	pass.deleteGarbage(c.Context())
+}
+
+// search has a member find the garbage of a key's group.
+func (c *cluster) search(member int, key string) *gcPass {
+	pass := &gcPass{Store: c.members[member].store, failed: make(map[group.ID]error)}
+	c.equal("the error of a listing", pass.search(c.Context(), groupSpan{group.Of(command.Key{Name: key})}), nil)
+	return pass
 }
 
 // losePages removes all pages from the disks, and from the cache of the first owner.

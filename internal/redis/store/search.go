@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -60,7 +61,8 @@ func (s *pagedGroupSearch) runStage(ctx context.Context) {
 	began := clock.Now()
 	for ; len(s.left) > 0 && time.Since(began) < searchFor && len(s.found) < gcQueueMax &&
 		ctx.Err() == nil; s.left = s.left[1:] {
-		_, err := s.store.listPages(ctx, s.left[0].db, []ring.PartitionID{s.left[0].partition}, "", s.addGroupOf)
+		_, err := s.store.listPages(ctx, s.left[0].db, []ring.PartitionID{s.left[0].partition},
+			replica.KeyRange{}, s.addGroupOf)
 		s.hasFailed = s.hasFailed || err != nil
 	}
 	switch {

@@ -116,6 +116,8 @@ type Store struct {
 	// the constant of the same name. Tests override it.
 	pagesListedMax int
 	collector      gcQueue
+	// collectingSince is the start of the time that GarbageLag reports, or nil.
+	collectingSince atomic.Pointer[time.Time]
 
 	// The field fitting caches the latest cluster state in which the Redis bucket type existed and
 	// was usable. The field preparing is a semaphore, held while a bucket type is being created.
@@ -138,6 +140,8 @@ type Store struct {
 	waitLists waitLists
 	// slowAt is when owners were last found to be slow, or nil.
 	slowAt atomic.Pointer[time.Time]
+	// givenUpAt is when a call in its grace period last found that its client had hung up, or nil.
+	givenUpAt atomic.Pointer[time.Time]
 	// Executing batches as an owner and serving clients' calls have separate memory limits. A call
 	// can't finish until its batch is executed, so a shared limit could deadlock.
 	runnersMemory, callsMemory *memory.Limit
@@ -240,7 +244,10 @@ const parallelMax = 64
 
 // each calls do(i) concurrently for each i in [0, n). After an error it starts no more calls, and
 // returns the first error.
-func (s *Store) each(n int, do func(i int) error) error {
+func (s *Store) each(n int, do func(i int) error) error { return s.eachUpTo(parallelMax, n, do) }
+
+// eachUpTo is like each, with at most atOnce calls at the same time.
+func (s *Store) eachUpTo(atOnce, n int, do func(i int) error) error {
 	var (
 		taken   atomic.Int64
 		first   atomic.Pointer[error]
@@ -254,7 +261,7 @@ func (s *Store) each(n int, do func(i int) error) error {
 			}
 		}
 	}
-	helpers := max(min(n, parallelMax)-1, 0)
+	helpers := max(min(n, atOnce)-1, 0)
 	running.Add(1 + helpers)
 	for range helpers {
 		s.spawn(work)

@@ -86,12 +86,7 @@ func (p *activeCall) transactOn(keys []command.Key) (group.Result, error) {
 
 func (p *activeCall) transactInTurn(keys []command.Key) (result group.Result, err error) {
 	arrived := clock.Now()
-	// Stop queueing shortly before the deadline. A transaction that starts with no time left would only
-	// delay the next one.
-	startBy := p.deadline.Add(-callWithin / 8)
-	endTurn, isInTime := p.store.turns.AwaitExtendable(keys, func() time.Time {
-		return p.store.extendedIfSlow(startBy)
-	})
+	endTurn, isInTime := p.awaitTurn(keys)
 	defer endTurn()
 	if !isInTime {
 		return group.Result{}, txn.ErrBusy
@@ -123,7 +118,7 @@ func (p *activeCall) transactInTurn(keys []command.Key) (result group.Result, er
 // Pause implements txn.Host. It also records that the transaction met contention.
 func (t *transaction) Pause(d time.Duration) bool {
 	t.hasWaited = true
-	return t.txnHost.Pause(d)
+	return !t.isGivenUp() && t.txnHost.Pause(d)
 }
 
 func (t *transaction) try(keys []command.Key) (group.Result, error) {
