@@ -61,7 +61,8 @@ func NewLock(ctx context.Context, b *client.Bucket, name string, ttl time.Durati
 //
 // If many calls wait for the same lock through one [client.Client], only the first few poll the
 // cluster, even if they use different Lock values. So a lock changes hands as fast among a thousand
-// goroutines as among ten.
+// goroutines as among ten. While such calls time out, those with at least half of their time left go
+// first.
 //
 // If ctx ends while others have the lock, the error is [ErrLocked] and wraps the cause of ctx.
 // If Lock fails just as a write is in flight, the lock may stay taken for one TTL.

@@ -121,7 +121,7 @@ func (c *lockCandidate) wait(ctx context.Context) (*Lease, error) {
 	if err := localQueue.beginPolling(ctx); err != nil {
 		return nil, err
 	}
-	defer localQueue.endPolling()
+	defer localQueue.endPolling(ctx)
 
 	var woke time.Time // when the pause after the last successful poll ended
 	for {
