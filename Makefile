@@ -129,7 +129,7 @@ EACH := --keep-going --jobs 1
 .PHONY: backup-test backup-faults backup-contents bench-backups bench-recovery bench-latency
 .PHONY: lint lint-root $(addprefix lint-,$(MODULES)) lint-tags lint-python compat
 .PHONY: dist-sdk sdk-typescript sdk-build sdk-test sdk-ledger bench-sdk
-.PHONY: bench-large bench-churn bench-scans bench-tenants bench-quotas
+.PHONY: bench-backlogs bench-large bench-churn bench-scans bench-tenants bench-quotas
 .PHONY: install dist site manifests deploy-test systemd-test kube-test example-test openapi-test page-test redis-test queue-test redis-differential check-dist check-package check-image check-go-install
 
 help: ## show this text
@@ -334,6 +334,9 @@ bench-backups: build ## backups and restores of 500 MB and 5 GB, beside an earli
 
 bench-recovery: build ## restarts, a rebuild, moves and a scrub with 500 MB and 5 GB on each member; needs 40 GB of disk (ARGS="--data DIR")
 	cd bench && $(GO) run . recovery $(ARGS)
+
+bench-backlogs: build ## how each queue recovers from an outage, under a CPU limit; needs root, and takes ten minutes (ARGS="--only hints,locks")
+	cd bench && $(GO) run ./backlogs $(ARGS)
 
 bench-latency: build ## the p99 during pauses, compactions, moves and backups, beside release 0.5 (ARGS="--cases pauses,rebuild")
 	cd bench && $(GO) run . latency $(ARGS)

@@ -85,6 +85,7 @@ nav:
       - Releases: docs/upgrading-reference.md
   - Internals:
       - Design: docs/design.md
+      - Backlogs: docs/backlogs.md
       - Go packages: docs/packages.md
       - Contributing: CONTRIBUTING.md
       - Benchmark results: bench/RESULTS.md

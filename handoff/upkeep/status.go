@@ -24,6 +24,8 @@ type Status struct {
 	// deletion. Stuck counts those that may stay forever, because their causal context includes a write
 	// that no owner has recorded as merged (see replica.ReapAnswer).
 	Tombstones, Stuck int
+	// ExpiryLag is for how long sweeps have been working, or retrying, without deleting all expired keys.
+	ExpiryLag time.Duration
 	// Mending lists the partitions whose vnodes are recovering lost data from other owners. Lost lists
 	// those that can't recover, because too few other owners have complete data (see
 	// replica.LossStuck).
@@ -52,6 +54,9 @@ func (m *Machine) Status(now time.Time) Status {
 		Corrupt:       len(m.corruption.records),
 		Former:        len(m.former.suspects),
 		Scrub:         m.scrubStatus(now),
+	}
+	if since := m.sweeping.unfinishedSince; !since.IsZero() {
+		s.ExpiryLag = now.Sub(since)
 	}
 	for p, a := range m.hints.counted {
 		before := s.Hints

@@ -17,6 +17,10 @@ type expirySweepState struct {
 	// expiry sweeps overrun their interval, and falls after each one that finishes on time.
 	doublings int
 	isLate    bool // the last sweep has outlasted its interval
+	// unfinishedSince is when the first sweep began after the last complete one, or zero. hasFailed is
+	// set if the present sweep has left expired keys behind.
+	unfinishedSince time.Time
+	hasFailed       bool
 }
 
 // Delete is an action: delete a key, as a client would.
@@ -62,6 +66,10 @@ func (m *Machine) startSweep() {
 	}
 	s.running = true
 	s.isLate = false
+	s.hasFailed = false
+	if s.unfinishedSince.IsZero() {
+		s.unfinishedSince = m.now
+	}
 	each(1, partitions(m.ring()), func(p ring.PartitionID, done func()) {
 		if !m.sweeps(p) {
 			done()
@@ -74,6 +82,9 @@ func (m *Machine) startSweep() {
 		})
 	}, func() {
 		s.running = false
+		if !s.hasFailed {
+			s.unfinishedSince = time.Time{}
+		}
 		if s.isLate {
 			s.due = m.now
 		} else {
@@ -139,7 +150,10 @@ func (s *partitionExpirySweep) hasCapacity(window int) bool {
 
 func (m *Machine) listExpired(s *partitionExpirySweep) {
 	s.isListing = true
-	askOwn(m, s.partition, s.question, func(a replica.ExpiredAnswer, _ bool) {
+	askOwn(m, s.partition, s.question, func(a replica.ExpiredAnswer, ok bool) {
+		if !ok {
+			m.sweeping.hasFailed = true
+		}
 		s.isListing = false
 		s.isOver = a.Next == ""
 		s.question.From = a.Next
@@ -160,6 +174,10 @@ func (m *Machine) deleteNext(s *partitionExpirySweep) {
 	m.do(Delete{Write: w}, func(d Done) {
 		s.deleting--
 		s.bytes -= bytes
+		// A failed condition means that the key has been written again.
+		if d.Err != nil && replica.KindOf(d.Err) != replica.KindPrecondition {
+			m.sweeping.hasFailed = true
+		}
 		if d.Err != nil {
 			s.failed++
 		} else {

@@ -175,3 +175,13 @@ func TestSweepKeepsUp(t *testing.T) {
 	h.want("it has slowed down again", run(10*interval) <= 4*perTick, true)
 	h.want("the keys of two intervals ago are gone", backlog(h.now.Add(-2*interval)) <= 0, true)
 }
+
+func TestExpiryLagLastsUntilASweepLeavesNothing(t *testing.T) {
+	h := newHarness(t, stateOf(t, 1, func(ring.PartitionID) []ring.MemberID { return []ring.MemberID{self, memberA, memberB} }))
+	h.expire(1, "aBc")
+	h.pass(10 * time.Minute)
+	h.want("the lag has grown", h.status().ExpiryLag > 8*time.Minute, "true")
+	h.expire(1, "b")
+	h.pass(2 * time.Minute)
+	h.want("the lag", h.status().ExpiryLag, "0s")
+}

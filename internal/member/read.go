@@ -47,6 +47,7 @@ func (m *Member) read() *reading.Reading {
 	r.Services = m.services.Problems()
 	r.Links = m.peers.Stats()
 	r.Upkeep = m.maintenance.Status()
+	r.RedisGarbageLag = m.redisKeys.store.GarbageLag()
 	r.Transfers = m.maintenance.ReadTransfers()
 	r.Peers = peersOf(r, m.node.Alive())
 	r.Crowded = m.crowded.Read()

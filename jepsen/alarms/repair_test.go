@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
@@ -105,6 +106,25 @@ func failingComparisons(t *trial) {
 			{"disk_full", "m1", "are free"},
 		},
 		mayRaise: []string{"repair_behind"}, // each owner begins the comparisons of some partitions
+	})
+}
+
+func undeletableKeys(t *trial) {
+	t.start(3)
+	t.show(problem{
+		what: "keys expire after two of three members are killed",
+		cause: func() {
+			for i := range partitions {
+				t.put(fmt.Sprint(i), noise(10), client.WithTTL(20*time.Second), client.W(client.All))
+			}
+			t.Members[1].Kill()
+			t.Members[2].Kill()
+		},
+		mend:        func() { t.Members[1].Start(); t.Members[2].Start() },
+		raises:      []alarm{{"cleanup_behind", "m0", "its deletion of expired keys has been unfinished .* m1.* m2"}},
+		mayRaise:    []string{"member_unreachable", "copies_missing", "no_leader"},
+		restarts:    true,
+		longestWait: 30 * time.Minute,
 	})
 }
 

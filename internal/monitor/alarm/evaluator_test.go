@@ -211,3 +211,16 @@ func TestScrubHasToBeRecentAndClean(t *testing.T) {
 	w.run(100, healthy)
 	w.want(t, "160 raised scrub_failing a", "310 cleared scrub_failing a")
 }
+
+func TestCleanupIsBehindOnlyIfNoPassEnds(t *testing.T) {
+	for _, setLag := range []func(*reading.Reading, time.Duration){
+		func(r *reading.Reading, lag time.Duration) { r.Upkeep.ExpiryLag = lag },
+		func(r *reading.Reading, lag time.Duration) { r.RedisGarbageLag = lag },
+	} {
+		w := alarmState(t, 0.1)
+		w.run(1000, func(r *reading.Reading) { setLag(r, time.Duration(w.second%100)*time.Second) })
+		w.run(200, func(r *reading.Reading) { setLag(r, time.Hour) })
+		w.run(10, healthy)
+		w.want(t, "1180 raised cleanup_behind a", "1201 cleared cleanup_behind a")
+	}
+}

@@ -67,7 +67,7 @@ type Step struct {
 
 // Rules returns all rules, in the order of the runbook.
 func Rules() []*Rule {
-	return slices.Concat(clusterRules, podRules, stopRules, diskRules, repairRules, loadRules,
+	return slices.Concat(clusterRules, podRules, stopRules, diskRules, repairRules, cleanupRules, loadRules,
 		collectionRules, quotaRules, groupRules, serviceRules, siteRules, backupRules, hostRules)
 }
 

@@ -15,5 +15,8 @@ func redisStoreFamilies() []*Family {
 		counted("redis_locks_settled_total",
 			"How often this member has removed the lock of a transaction that had ended, or seemed dead or deadlocked.",
 			func(s *Set) *Counter { return &s.RedisSettled }),
+		plain("redis_garbage_lag_seconds",
+			"For how long this member has been freeing the unused pages of large keys, or retrying, without finishing a pass.",
+			func(s *scrape) float64 { return s.RedisGarbageLag.Seconds() }),
 	)
 }

@@ -52,6 +52,8 @@ func repairFamilies() []*Family {
 				func(s *Set) *Counter { return &s.Reaped }),
 			counted("expired_deleted_total", "Keys deleted because all their values had expired.",
 				func(s *Set) *Counter { return &s.Expired }),
+			plain("expiry_lag_seconds", "For how long this member has been deleting expired keys, or retrying, without finishing a sweep.",
+				func(s *scrape) float64 { return s.Upkeep.ExpiryLag.Seconds() }),
 			counted("records_corrupt_total", "Records found corrupt.",
 				func(s *Set) *Counter { return &s.RecordsCorrupt }),
 			counted("records_restored_total", "Corrupt records restored from other owners.",

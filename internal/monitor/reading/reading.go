@@ -62,6 +62,8 @@ type Reading struct {
 	Upkeep    upkeep.Status
 	Transfers Transfers
 	Crowded   SiblingStats
+	// RedisGarbageLag is for how long the collection of unused Redis pages has been unfinished.
+	RedisGarbageLag time.Duration
 	// StopWaitsFor says why a member in a pod has not stopped since SIGTERM. It is empty unless the member waits.
 	StopWaitsFor string
 	Pods         PodStatus
