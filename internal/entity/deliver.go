@@ -3,13 +3,14 @@ package entity
 import (
 	"context"
 	"encoding/json"
-	"slices"
+	"math/bits"
+	"sync"
+	"sync/atomic"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/format/mailbox"
 	"github.com/ringd/ringd/internal/monitor/reading"
@@ -20,72 +21,186 @@ import (
 const (
 	// deliverWithin is the timeout of a delivery, unless the sender's service allows its calls more.
 	deliverWithin = time.Minute
-	// After a failure, a message waits for as long as it is old, but within these bounds.
+	// After a failure, a message waits for about as long as it is old, but within these bounds.
 	failedRetryMin = time.Second
 	failedRetryMax = 10 * time.Second
+	// A delivery that has failed quickAttempts times shares retriesMax places with its like, and keeps
+	// its place for failedRetryMin after each further failure. That bounds the rate of failures, but not
+	// that of successes.
+	quickAttempts = 3
+	retriesMax    = 64
+	// messageLateAfter is the age from which an undelivered message counts as late.
+	messageLateAfter = 30 * time.Second
 )
 
 // deliverer delivers the messages of one service's entities, and prunes their inboxes. It works
 // outside the entities' turns, so entities that send to each other can't deadlock. It keeps nothing
 // that the records lack: a wake-up repeats whatever it drops.
 type deliverer struct {
-	r    *serviceRunner
-	jobs *jobQueue
+	r       *serviceRunner
+	pending *deliverySet
+	// retries runs the deliveries that keep failing, and jobs all other work.
+	jobs, retries *jobQueue
+	// prunes counts the jobs that prune an inbox.
+	prunes atomic.Int32
+}
+
+// delivery is the work for a message that is its receiver's first in an outbox. It lasts until the
+// sender has removed that message.
+type delivery struct {
+	deliveryID
+	partition ring.PartitionID
+	to        mailbox.Address
+	name      string
+	sentAt    int64
+
+	// The rest belongs to the one attempt that is in progress.
+	failures int
+	// unstored is the outcome of the last call, until the sender has stored it.
+	unstored *deliveryAnswer
 }
 
 func newDeliverer(r *serviceRunner) *deliverer {
-	return &deliverer{r: r, jobs: newJobQueue(max(r.def.Limits.CallsMax/4, 1))}
+	share := max(r.def.Limits.CallsMax/4, 1)
+	return &deliverer{
+		r:       r,
+		pending: newDeliverySet(),
+		jobs:    newJobQueue(share),
+		retries: newJobQueue(min(share, retriesMax)),
+	}
+}
+
+// run does the deliverer's work until ctx ends.
+func (d *deliverer) run(ctx context.Context) {
+	var all sync.WaitGroup
+	all.Go(func() { d.jobs.run(ctx, d.r.host.workers) })
+	all.Go(func() { d.retries.run(ctx, d.r.host.workers) })
+	all.Go(func() { d.keepSweeping(ctx) })
+	clock.Every(ctx, pollEvery, d.reportBacklog)
+	all.Wait()
 }
 
 // deliver begins a delivery for each of the given messages of e. Each must be its receiver's first.
-func (d *deliverer) deliver(e *entity, heads mailbox.Outbox) {
-	p, key := e.partition, e.Key
+func (d *deliverer) deliver(e *entity, heads ...mailbox.Message) {
 	for _, m := range heads {
-		m.Body = nil // the receiver reads it from the store
-		d.jobs.add(&job{
-			id:    jobID{key, m.ID},
-			group: m.To,
-			run:   func(ctx context.Context) { d.attempt(ctx, p, key, m) },
-		})
+		v := &delivery{deliveryID: deliveryID{e.Key, m.ID}, partition: e.partition, to: m.To, name: m.Name, sentAt: m.SentAt}
+		if d.pending.add(v) {
+			d.enqueue(v)
+		}
 	}
 }
 
-// isDelivering reports whether the delivery of an entity's message waits or runs at this member.
-func (d *deliverer) isDelivering(key, id string) bool { return d.jobs.has(jobID{key, id}) }
-
-// attempt makes one delivery, which begins with m, and has the sender store its outcome.
-func (d *deliverer) attempt(ctx context.Context, p ring.PartitionID, key string, m mailbox.Message) {
-	answer, err := d.call(ctx, key, m)
-	if ctx.Err() != nil {
+// enqueue queues the next attempt of v.
+func (d *deliverer) enqueue(v *delivery) {
+	if v.failures < quickAttempts {
+		d.jobs.add(job{v.to, func(ctx context.Context) { d.attempt(ctx, v) }})
 		return
 	}
-	if err != nil {
-		answer = deliveryAnswer{Refused: m.ID, Error: err.Error()}
-	}
-	now := d.r.host.earliest()
-	age := time.Duration(now-m.SentAt) * time.Millisecond
-	d.report(key, m.To, answer, age)
-	pause := min(max(age, failedRetryMin), failedRetryMax)
-	d.r.updateMailbox(p, key, func(b *mailbox.Mailbox) {
-		b.Outbox = b.Outbox.Without(answer.Handled)
-		b.Outbox = b.Outbox.Postponed(m.To, now+retryAfter.Milliseconds())
-		b.Outbox = b.Outbox.Failed(answer.Refused, answer.Error, now+pause.Milliseconds())
-	})
+	d.retries.add(job{v.to, func(ctx context.Context) {
+		ended := d.attempt(ctx, v)
+		select {
+		case <-ended:
+		case <-time.After(failedRetryMin):
+		case <-ctx.Done():
+		}
+	}})
 }
 
-// call tells the receiver of m that the entity with the given key has messages for it.
-func (d *deliverer) call(ctx context.Context, key string, m mailbox.Message) (answer deliveryAnswer, _ error) {
-	sender, err := json.Marshal(mailbox.Sender{BucketType: d.r.def.BucketType, From: d.r.addressOf(key)})
+// attempt calls the receiver, and has the sender store the outcome. It does not wait for the sender,
+// which may be busy. The returned channel is closed if the delivery ends with this attempt.
+func (d *deliverer) attempt(ctx context.Context, v *delivery) <-chan struct{} {
+	ended := make(chan struct{})
+	end := func() {
+		d.pending.remove(v)
+		close(ended)
+	}
+	if v.failures > 0 && d.r.timers.isSuspended() {
+		end()
+		return ended
+	}
+	if v.unstored == nil {
+		answer, err := d.call(ctx, v)
+		if ctx.Err() != nil {
+			return ended
+		}
+		if err != nil {
+			answer = deliveryAnswer{Refused: v.message, Error: err.Error(), isLost: replica.KindOf(err) == replica.KindUnknown}
+		}
+		d.report(v, answer)
+		v.unstored = &answer
+	}
+	isRemoved := false
+	d.r.updateMailbox(v.partition, v.key, mailboxUpdate{
+		apply: func(b *mailbox.Mailbox) {
+			b.Outbox = d.withOutcome(b.Outbox, v)
+			isRemoved = b.Outbox.Head(v.to).ID != v.message
+		},
+		done: func(err error) {
+			if err == nil && isRemoved {
+				end()
+				return
+			}
+			if err == nil || replica.KindOf(err) == replica.KindInvalid { // only deliveries can shrink a full record
+				v.unstored = nil
+			}
+			d.retryLater(v)
+		},
+	})
+	return ended
+}
+
+// withOutcome returns the sender's outbox after the last call of v. A repeated failure changes nothing.
+func (d *deliverer) withOutcome(o mailbox.Outbox, v *delivery) mailbox.Outbox {
+	answer := v.unstored
+	o = o.Without(answer.Handled)
+	switch head := o.Head(v.to); {
+	case head.ID == "":
+		return o
+	case head.ID != v.message:
+		o = o.Postponed(v.to, d.r.host.earliest()+retryAfter.Milliseconds())
+	case answer.isLost && !head.IsAlone:
+		o = o.Retrying(v.to)
+	}
+	if answer.HasReturned {
+		o = o.Returned(answer.Refused)
+	}
+	// The text may differ each time, so it is stored only when the number of failures has doubled.
+	if bits.OnesCount(uint(v.failures+1)) == 1 {
+		o = o.Failed(answer.Refused, answer.Error)
+	}
+	return o
+}
+
+// retryLater queues the next attempt of v after a pause. Jitter keeps one failing message from always
+// coming before the others of its receiver.
+func (d *deliverer) retryLater(v *delivery) {
+	v.failures++
+	if v.failures == quickAttempts && d.pending.roomForRetries(v.to) < 0 {
+		d.pending.remove(v)
+		return
+	}
+	pause := min(max(d.ageOf(v), failedRetryMin), failedRetryMax)
+	pause -= time.Duration(d.r.host.random() % uint64(pause/2))
+	time.AfterFunc(pause, func() { d.enqueue(v) })
+}
+
+func (d *deliverer) ageOf(v *delivery) time.Duration {
+	return time.Duration(d.r.host.earliest()-v.sentAt) * time.Millisecond
+}
+
+// call tells the receiver of v that the sender has messages for it.
+func (d *deliverer) call(ctx context.Context, v *delivery) (answer deliveryAnswer, _ error) {
+	sender, err := json.Marshal(mailbox.Sender{BucketType: d.r.def.BucketType, From: d.r.addressOf(v.key)})
 	if err != nil {
 		return answer, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, max(deliverWithin, d.r.writeWithin()))
 	defer cancel()
 	got, err := d.r.host.router.Call(ctx, replica.Call{
-		Service: m.To.Service,
+		Service: v.to.Service,
 		Target:  replica.TargetMessages,
-		Key:     m.To.Key,
-		Method:  m.Name,
+		Key:     v.to.Key,
+		Method:  v.name,
 		Body:    sender,
 		Request: causal.RequestID(client.NewRequestID()),
 	})
@@ -96,60 +211,33 @@ func (d *deliverer) call(ctx context.Context, key string, m mailbox.Message) (an
 	return answer, err
 }
 
-// report counts the outcome of a delivery. It tells operators of a failure once the message is older
+// report counts the outcome of a call. It tells operators of a failure once the message is older
 // than a failover takes.
-func (d *deliverer) report(key string, to mailbox.Address, answer deliveryAnswer, age time.Duration) {
+func (d *deliverer) report(v *delivery, answer deliveryAnswer) {
 	r := d.r
 	r.metrics.Delivered.Add(float64(len(answer.Handled)))
 	if answer.Refused == "" {
 		return
 	}
 	r.metrics.Undelivered.Inc()
-	if age >= reportAfter {
-		event.MessageUndelivered.Report(r.host.log, "service", r.def.Name, "key", key, "to", to.String(),
+	if d.ageOf(v) >= reportAfter {
+		event.MessageUndelivered.Report(r.host.log, "service", r.def.Name, "key", v.key, "to", v.to.String(),
 			"id", answer.Refused, "error", answer.Error)
-		r.problems.add(reading.EntityFailing, key, "its message is refused, or can't be delivered")
+		r.problems.add(reading.EntityFailing, v.key, "its message is refused, or can't be delivered")
 	}
 }
 
-// prune begins to remove from e's inbox the ids that their senders no longer have.
-func (d *deliverer) prune(e *entity, inbox mailbox.Inbox) {
-	p, key := e.partition, e.Key
-	if len(inbox) == 0 {
-		return
+// reportBacklog sets the metrics of the pending deliveries, and reports those that are late.
+func (d *deliverer) reportBacklog() {
+	all := d.pending.all()
+	var oldest time.Duration
+	for _, v := range all {
+		age := d.ageOf(v)
+		oldest = max(oldest, age)
+		if age >= messageLateAfter {
+			d.r.problems.add(reading.MessagesLate, v.key, "its message has not arrived")
+		}
 	}
-	d.jobs.add(&job{
-		id:    jobID{key: key},
-		group: mailbox.Address{Key: key}, // its own, so that it waits behind no delivery
-		run: func(ctx context.Context) {
-			gone := d.findRemoved(ctx, inbox)
-			if d.r.timers.restores.isInProgress() {
-				return // a sender may not have been restored yet
-			}
-			d.r.updateMailbox(p, key, func(b *mailbox.Mailbox) {
-				for _, entry := range gone {
-					b.Inbox = b.Inbox.Without(entry.Sender, entry.IDs)
-				}
-			})
-		},
-	})
-}
-
-// findRemoved returns the ids of an inbox that their senders have removed. It skips senders that
-// can't be read.
-func (d *deliverer) findRemoved(ctx context.Context, inbox mailbox.Inbox) mailbox.Inbox {
-	gone := make(mailbox.Inbox, len(inbox))
-	var reads errgroup.Group
-	reads.SetLimit(checkingMax)
-	for i, entry := range inbox {
-		gone[i].Sender = entry.Sender
-		reads.Go(func() error {
-			if outbox, err := d.r.host.readOutbox(ctx, entry.Sender); err == nil {
-				gone[i].IDs = outbox.Lacks(append(slices.Clip(entry.IDs), entry.Begun))
-			}
-			return nil
-		})
-	}
-	_ = reads.Wait()
-	return gone
+	d.r.metrics.Deliveries.Set(float64(len(all)))
+	d.r.metrics.MessageAge.Set(oldest.Seconds())
 }

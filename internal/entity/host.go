@@ -58,14 +58,15 @@ type Router interface {
 
 // Host runs the services of one member. It is safe for concurrent use.
 type Host struct {
-	client  *client.Client
-	router  Router
-	log     *slog.Logger
-	tracer  *tracing.Tracer
-	time    func() clock.Span
-	series  func() (time.Duration, bool)
-	random  func() uint64
-	runners map[string]*serviceRunner
+	client   *client.Client
+	router   Router
+	log      *slog.Logger
+	tracer   *tracing.Tracer
+	time     func() clock.Span
+	series   func() (time.Duration, bool)
+	random   func() uint64
+	runners  map[string]*serviceRunner
+	outboxes outboxReads
 	// id is random, and so differs after a restart. started is the time of NewHost.
 	id      uint64
 	started time.Time

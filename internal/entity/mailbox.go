@@ -1,6 +1,7 @@
 package entity
 
 import (
+	"context"
 	"reflect"
 	"time"
 
@@ -13,20 +14,19 @@ import (
 )
 
 const (
-	// reviewEvery is how often an entity whose mailbox is not empty is woken up. It then prunes its
-	// inbox, and notices what an operator has removed.
+	// reviewEvery is how often an entity whose inbox is not empty is woken up to prune it.
 	reviewEvery = 30 * time.Second
 	// pruneEveryBytes is the growth after which an inbox is pruned without waiting for the review.
 	pruneEveryBytes = 4 << 10
-	// retryTogether is how early a retry may begin, to share the write of another. So many failing
-	// receivers cost their sender one wake-up in that time.
+	// retryTogether is how early a message may count as due, to share the write of another. So many
+	// failing receivers cost their sender one wake-up in that time.
 	retryTogether = time.Second
 )
 
 // scheduleReview sets the time of the next review in a mailbox that is about to be stored.
 func (h *Host) scheduleReview(b *mailbox.Mailbox) {
 	switch {
-	case !b.HasMessages():
+	case len(b.Inbox) == 0:
 		b.ReviewAt = 0
 	case b.ReviewAt == 0:
 		b.ReviewAt = h.earliest() + reviewEvery.Milliseconds()
@@ -40,44 +40,78 @@ func (e *entity) mailboxStored(before mailbox.Mailbox) {
 	if d == nil || !e.record.HasMessages() {
 		return
 	}
-	d.deliver(e, e.record.Outbox.ReadyAfter(before.Outbox))
+	d.deliver(e, e.record.Outbox.ReadyAfter(before.Outbox)...)
 	if e.record.Inbox.Size()/pruneEveryBytes > before.Inbox.Size()/pruneEveryBytes {
 		d.prune(e, e.record.Inbox)
 	}
 }
 
-// wakeMailbox handles a wake-up for which the entity's mailbox is due. It stores the retries, and that
-// write begins them.
-func (e *entity) wakeMailbox() error {
+// wakeMailbox handles the wake-up w, which is for the entity's mailbox. The messages that are due become
+// waiting ones, so they cause no further wake-up in time.
+func (e *entity) wakeMailbox(ctx context.Context, w wakeUpEntry) (err error) {
 	r, now := e.runner, e.runner.host.earliest()
 	next := e.record
-	for to, m := range e.record.Outbox.Heads() {
-		switch {
-		case m.RetryAt > now+retryTogether.Milliseconds():
-		case r.deliverer.isDelivering(e.Key, m.ID):
-			next.Outbox = next.Outbox.Postponed(to, now+retryAfter.Milliseconds())
-		default:
-			next.Outbox = next.Outbox.Retrying(to, now+retryAfter.Milliseconds())
-		}
-	}
+	next.Outbox = e.resumeDeliveries(next.Outbox.WaitingBy(now + retryTogether.Milliseconds()))
 	if next.ReviewAt <= now {
 		next.ReviewAt = 0
 		r.deliverer.prune(e, next.Inbox)
 	}
-	err := e.storeWoken(next)
+	if w == e.record.Wake {
+		err = e.storeWoken(next)
+	} else if needsMailboxWrite(e.record, next) {
+		err = e.store(ctx, next)
+	}
 	if err != nil && replica.KindOf(err) == replica.KindInvalid {
 		// The record has no room for the retries, and only deliveries can shrink it.
-		r.deliverer.deliver(e, next.Outbox.ReadyAfter(e.record.Outbox))
+		r.deliverer.deliver(e, next.Outbox.ReadyAfter(e.record.Outbox)...)
 	}
 	return err
 }
 
-// mailboxUpdate changes a mailbox. It may be applied to any later version of the entity's record.
-type mailboxUpdate func(*mailbox.Mailbox)
+// resumeDeliveries finds the waiting messages that this member is not delivering. Their last attempt may
+// have crashed a member. So it returns o with their batches marked, and the write of that begins them.
+// Those that have the mark begin at once.
+func (e *entity) resumeDeliveries(o mailbox.Outbox) mailbox.Outbox {
+	d := e.runner.deliverer
+	if !o.HasWaiting() || e.runner.timers.isSuspended() {
+		return o
+	}
+	for to, m := range o.Heads() {
+		switch {
+		case !m.IsWaiting, d.pending.has(deliveryID{e.Key, m.ID}), d.pending.roomForRetries(to) <= 0:
+		case m.IsAlone:
+			d.deliver(e, m)
+		default:
+			o = o.Retrying(to)
+		}
+	}
+	return o
+}
+
+// needsMailboxWrite reports whether next has another mailbox than before, or needs other entries in the
+// timer index, as it does after an operator has removed a waiting message.
+func needsMailboxWrite(before, next entityRecord) bool {
+	isListed := next.Waiting != wakeUpEntry{}
+	lacksWake := next.needsWake() && !next.isArmed()
+	return lacksWake || isListed != next.Outbox.HasWaiting() || !reflect.DeepEqual(next.Mailbox, before.Mailbox)
+}
+
+// mailboxUpdate is a change of a mailbox.
+type mailboxUpdate struct {
+	// apply makes the change. It may be called repeatedly, with any later version of the mailbox.
+	apply func(*mailbox.Mailbox)
+	// done, if not nil, learns whether the last result of apply is stored. It must not block.
+	done func(error)
+}
+
+func (u mailboxUpdate) finish(err error) {
+	if u.done != nil {
+		u.done(err)
+	}
+}
 
 // updateMailbox has an entity store an update in its own turn, so that the write conflicts with
-// none of its calls. It does not wait. An update may get lost: the entity's next wake-up then repeats
-// the work that has led to it.
+// none of its calls. It does not wait.
 func (r *serviceRunner) updateMailbox(p ring.PartitionID, key string, update mailboxUpdate) {
 	if r.joinMailboxUpdate(p, key, update) {
 		return
@@ -90,7 +124,9 @@ func (r *serviceRunner) updateMailbox(p ring.PartitionID, key string, update mai
 		done:            make(chan struct{}),
 	}
 	t.Request = causal.RequestID(client.NewRequestID())
-	_, _ = r.enqueue(p, t)
+	if _, err := r.enqueue(p, t); err != nil {
+		update.finish(err)
+	}
 }
 
 // joinMailboxUpdate adds an update to one that waits in the entity's queue, and reports whether
@@ -112,10 +148,11 @@ func (r *serviceRunner) joinMailboxUpdate(p ring.PartitionID, key string, update
 }
 
 // applyUpdates is runOn for the updates of a mailbox.
-func applyUpdates(updates []mailboxUpdate, before entityRecord) callResult {
+func (e *entity) applyUpdates(updates []mailboxUpdate, before entityRecord) callResult {
 	next := before
 	for _, update := range updates {
-		update(&next.Mailbox)
+		update.apply(&next.Mailbox)
 	}
-	return callResult{next: next, needsWrite: !reflect.DeepEqual(next.Mailbox, before.Mailbox)}
+	next.Outbox = e.resumeDeliveries(next.Outbox) // the sweep skips a sender that has any delivery
+	return callResult{next: next, needsWrite: needsMailboxWrite(before, next)}
 }

@@ -182,6 +182,37 @@ func TestRefusedMessageBlocksOnlyItsReceiver(t *testing.T) {
 	})
 }
 
+func TestRefusalKeepsTheChangesOfEarlierMessagesInItsBatch(t *testing.T) {
+	withMessages(t, func(w *world) {
+		w.failPutsAfterFirst("a") // so that no retry makes the receiver load its state again
+		w.do("a", "send b 1, send b 2:fail", "")
+		w.pass(time.Millisecond)
+		w.do("b", "note later", "1 later")
+	})
+}
+
+// The read for c begins while the message for b is still in the outbox, and is answered late.
+func TestReceiverSharesNoReadThatHasBegun(t *testing.T) {
+	withMessages(t, func(w *world) {
+		w.do("a", "send b 1:needs_open", "")
+		w.pass(time.Millisecond)
+		w.setFaults(func(o op) (f fault) {
+			if o.member == 1 && o.name == "get" && o.key == "a" {
+				f = fault{end: answeredLate, delay: 2 * time.Second}
+			}
+			return f
+		})
+		go w.deliverAgain(1, "a", "c")
+		w.pass(time.Millisecond)
+		w.do("b", "note open", "open")
+		w.pass(failedRetryMin)
+		w.do("a", "send b 2", "") // this delivery makes b forget the first message
+		w.pass(time.Millisecond)
+		w.is(w.deliverAgain(1, "a", "b"), "{}")
+		w.hasNotes("b", "open 1 2")
+	})
+}
+
 func TestSendRefusesWhatCannotBeDelivered(t *testing.T) {
 	const unsendable = `failed: message "m" can't be sent: `
 	withMessages(t, func(w *world) {
@@ -368,8 +399,9 @@ func TestMessagesArriveOnceBetweenTwoCopiesOnAFailingStore(t *testing.T) {
 }
 
 func TestStoredFormOfMessages(t *testing.T) {
-	const stored = `{"ringd_entity":2,"outbox":[{"id":"01","to":"s/k%FF","name":"m","body":7,"sent_at":1,"retry_at":2,` +
-		`"retries":3,"alone":true,"error":"no"}],"inbox":[{"bucket_type":"t","from":"s/a+b","ids":["02"],` +
+	const stored = `{"ringd_entity":2,"waiting":{"due":-1,"nonce":2},` +
+		`"outbox":[{"id":"01","to":"s/k%FF","name":"m","body":7,"sent_at":1,"retry_at":2,` +
+		`"waiting":true,"retries":3,"alone":true,"error":"no"}],"inbox":[{"bucket_type":"t","from":"s/a+b","ids":["02"],` +
 		`"begun":"03","attempt":{"count":1,"host":2,"began":3,"retry_at":4}}],"review_at":4}`
 	r, err := decodeRecord([]byte(stored))
 	again, _ := r.encode()

@@ -33,7 +33,19 @@ type deliveryAnswer struct {
 	// Refused is the id of the message whose handler has failed with Error, if any.
 	Refused string `json:"refused,omitempty"`
 	Error   string `json:"error,omitempty"`
+	// HasReturned is true if that handler has run, and so has not crashed its member.
+	HasReturned bool `json:"returned,omitempty"`
+	// isLost is true if the sender's member has made up the answer, because the outcome is unknown.
+	isLost bool
 }
+
+// handlerTimeout is the error of a delivery whose first handler has used up all the time.
+type handlerTimeout struct {
+	error
+	message string
+}
+
+func (e handlerTimeout) Unwrap() error { return e.error }
 
 // isDelivery reports whether t tells its entity that a sender has messages for it.
 func (t *queuedCall) isDelivery() bool {
@@ -69,7 +81,10 @@ func (r *serviceRunner) answerDelivery(
 ) (replica.CallAnswer, error) {
 	answer, err := r.call(ctx, p, call, traceparent)
 	if err == nil && answer.Code == attemptStored {
-		return r.call(ctx, p, call, traceparent)
+		answer, err = r.call(ctx, p, call, traceparent)
+	}
+	if late, ok := errors.AsType[handlerTimeout](err); ok {
+		answer.Body, err = json.Marshal(deliveryAnswer{Refused: late.message, Error: late.Error(), HasReturned: true})
 	}
 	return answer, err
 }
@@ -99,6 +114,11 @@ func (e *entity) receive(ctx context.Context, t *queuedCall, before entityRecord
 			return r, errInboxFull
 		}
 		batch = nil // the answer lets this sender make room
+	}
+	if len(batch) > 0 && batch[0].Error != "" && clock.Now().Before(e.retries.messagesFrom) {
+		r.next = before
+		r.answer.Body, err = json.Marshal(deliveryAnswer{Handled: needed, Refused: batch[0].ID, Error: batch[0].Error})
+		return r, err
 	}
 	if len(batch) > 0 && batch[0].IsAlone {
 		entry.Begun = batch[0].ID
@@ -140,11 +160,17 @@ func (e *entity) handleBatch(
 	r.next = before
 	r.needsWrite = entry.Begun != "" // even a failure ends the attempt
 	began := clock.Now()
-	for _, m := range batch {
+	for i, m := range batch {
 		next, failure := e.handleMessage(ctx, entry.From, m, r.next)
 		if failure != nil {
 			answer.Refused = m.ID
 			answer.Error = failure.Error()
+			answer.HasReturned = true
+			e.retries.messageFailed(began)
+			if i == 0 && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+				e.endAttemptLater(entry)
+				return r, handlerTimeout{failure, m.ID}
+			}
 			if ctx.Err() != nil {
 				return r, failure // there is no time left for a write
 			}
@@ -166,6 +192,19 @@ func (e *entity) handleBatch(
 	}
 	r.answer.Body, err = json.Marshal(answer)
 	return r, err
+}
+
+// endAttemptLater removes the entry's attempt from the inbox, in a turn of its own. Otherwise messages that
+// time out would fill the inbox.
+func (e *entity) endAttemptLater(entry mailbox.InboxEntry) {
+	if entry.Begun == "" {
+		return
+	}
+	e.runner.updateMailbox(e.partition, e.Key, mailboxUpdate{apply: func(b *mailbox.Mailbox) {
+		if present := b.Inbox.From(entry.Sender); present.Attempt == entry.Attempt {
+			b.Inbox = b.Inbox.With(mailbox.InboxEntry{Sender: entry.Sender, IDs: present.IDs})
+		}
+	}})
 }
 
 // handleMessage runs the handler of a message, and returns the resulting record. After an error, the
@@ -195,25 +234,4 @@ type Envelope struct{ ID, FromService, FromKey string }
 
 func (r *serviceRunner) addressOf(key string) mailbox.Address {
 	return mailbox.Address{Service: r.def.Name, Key: key}
-}
-
-// readOutbox returns a sender's stored outbox. The read is linearizable.
-func (h *Host) readOutbox(ctx context.Context, s mailbox.Sender) (mailbox.Outbox, error) {
-	if h.router.IsMirror(s.BucketType) {
-		return nil, errMirror // a mirror may be behind
-	}
-	ctx, cancel := context.WithTimeout(ctx, replica.DefaultTimeout)
-	defer cancel()
-	found, err := h.client.BucketType(s.BucketType).Bucket(s.From.Service).Get(ctx, s.From.Key)
-	if found.Context == nil && err != nil {
-		return nil, errorOf(err, fmt.Sprintf("the outbox of %v can't be read", s.From), false)
-	}
-	if len(found.Siblings) == 0 {
-		return nil, nil
-	}
-	record, err := decodeRecord(found.Siblings[0].Value)
-	if err != nil {
-		return nil, permanentErrorf("the key of %v holds a value that is not an entity record: %v", s.From, err)
-	}
-	return record.Outbox, nil
 }

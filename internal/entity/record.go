@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"math"
 
 	"github.com/ringd/ringd/internal/format/mailbox"
 )
@@ -22,6 +21,9 @@ type entityRecord struct {
 	// later than firstTime, and the index contains Wake. After a restore, the index lacks Wake until
 	// it is repaired.
 	Wake wakeUpEntry `json:"wake,omitzero"`
+	// Waiting is the entity's entry in the set of waiting senders. The same invariant holds for it while
+	// the outbox has a waiting message.
+	Waiting wakeUpEntry `json:"waiting,omitzero"`
 	// Attempts has the overdue timers whose handlers have begun and have stored no outcome, by name.
 	Attempts map[string]mailbox.Attempt `json:"attempts,omitempty"`
 	dedupLog
@@ -59,17 +61,14 @@ func StateIn(value []byte) ([]byte, error) {
 
 // isEmpty reports whether the record has no state, timers or messages. It may still hold recent
 // exactly-once calls.
-func (r entityRecord) isEmpty() bool { return r.State == nil && !r.needsWake() }
+func (r entityRecord) isEmpty() bool { return r.State == nil && len(r.Timers) == 0 && !r.HasMessages() }
 
-// needsWake reports whether the record has timers or messages.
-func (r entityRecord) needsWake() bool { return len(r.Timers) > 0 || r.HasMessages() }
+// needsWake reports whether the record has timers, or a mailbox that is due at some time.
+func (r entityRecord) needsWake() bool { return len(r.Timers) > 0 || r.DueAt() != mailbox.Never }
 
 // firstTime returns when the first timer or the mailbox is due. The record must need a wake-up.
 func (r entityRecord) firstTime() int64 {
-	first := int64(math.MaxInt64)
-	if r.HasMessages() {
-		first = r.DueAt()
-	}
+	first := r.DueAt()
 	for _, at := range r.Timers {
 		first = min(first, at)
 	}

@@ -3,6 +3,7 @@ package entity
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -68,7 +69,7 @@ func (rp *indexRepairer) step(ctx context.Context) {
 	var added atomic.Int64
 	var failure error
 	for _, p := range r.host.router.PartitionsHere(r.def.Name) {
-		for !rp.done[p] && ctx.Err() == nil && !rp.t.restores.isInProgress() && !rp.t.isMirror() {
+		for !rp.done[p] && ctx.Err() == nil && !rp.t.isSuspended() {
 			if err := rp.checkPage(ctx, p, &added); err != nil {
 				failure = err
 				break
@@ -107,24 +108,25 @@ func (rp *indexRepairer) checkPage(ctx context.Context, p ring.PartitionID, adde
 	checking.SetLimit(checkingMax)
 	var hasFailed atomic.Bool
 	for _, found := range page.Records {
-		w := neededWake(found.Siblings[0].Value) // a strict key has exactly one value
-		if w == (wakeUpEntry{}) || hasFailed.Load() {
-			continue
-		}
-		checking.Go(func() error {
-			key := string(found.Key.Key)
-			switch isAdded, err := rp.check(ctx, key, w); {
-			case errors.Is(err, client.ErrInvalid):
-				// The key is too long for the timer index. Report it, and continue with the other entities.
-				rp.t.reportFailure(key, err)
-			case err != nil:
-				hasFailed.Store(true)
-				return err
-			case isAdded:
-				added.Add(1)
+		for _, w := range neededWakes(found.Siblings[0].Value) { // a strict key has exactly one value
+			if hasFailed.Load() {
+				break
 			}
-			return nil
-		})
+			checking.Go(func() error {
+				key := string(found.Key.Key)
+				switch isAdded, err := rp.check(ctx, key, w); {
+				case errors.Is(err, client.ErrInvalid):
+					// The key is too long for the timer index. Report it, and continue with the other entities.
+					rp.t.reportFailure(key, err)
+				case err != nil:
+					hasFailed.Store(true)
+					return err
+				case isAdded:
+					added.Add(1)
+				}
+				return nil
+			})
+		}
 	}
 	if err := checking.Wait(); err != nil {
 		return err
@@ -147,24 +149,31 @@ func (rp *indexRepairer) check(ctx context.Context, key string, w wakeUpEntry) (
 	switch {
 	case errors.Is(err, client.ErrNotFound):
 		return false, nil
-	case err != nil || neededWake(found.Siblings[0].Value) != w:
+	case err != nil || !slices.Contains(neededWakes(found.Siblings[0].Value), w):
 		return false, err
 	}
 	err = rp.t.add(ctx, key, w, false)
 	return err == nil, err
 }
 
-// neededWake returns the entry that the timer index must contain for the encoded entity record in
-// value. It returns zero if the record needs none or can't be decoded.
-func neededWake(value []byte) wakeUpEntry {
+// neededWakes returns the entries that the timer index must contain for the encoded entity record in
+// value. It returns none if the record can't be decoded.
+//
+// A restore or an operator may leave a record whose own entries are missing or too late. It then
+// needs others, which make the entity correct the record.
+func neededWakes(value []byte) (needed []wakeUpEntry) {
 	r, err := decodeRecord(value)
-	switch {
-	case err != nil || !r.needsWake():
-		return wakeUpEntry{}
-	case r.isArmed():
-		return r.Wake
+	if err != nil {
+		return nil
 	}
-	// The record has timers, but r.Wake is missing or too late for them. Entities never write such a
-	// record. Wake the entity at its first timer, so that it corrects the record.
-	return wakeUpEntry{Due: max(r.firstTime(), 1)}
+	if r.Outbox.HasWaiting() {
+		needed = append(needed, wakeUpEntry{Due: waitingDue, Nonce: r.Waiting.Nonce})
+	}
+	switch {
+	case !r.needsWake():
+		return needed
+	case r.isArmed():
+		return append(needed, r.Wake)
+	}
+	return append(needed, wakeUpEntry{Due: max(r.firstTime(), 1)})
 }

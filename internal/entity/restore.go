@@ -91,7 +91,7 @@ func (*Restores) Revived(present, saved []byte) (value []byte, ok bool) {
 }
 
 // HasTimers reports whether a value is the record of an entity with timers or messages.
-func (*Restores) HasTimers(value []byte) bool { return neededWake(value) != wakeUpEntry{} }
+func (*Restores) HasTimers(value []byte) bool { return len(neededWakes(value)) > 0 }
 
 // Hold tells the services with the given buckets that a user is restoring their timers. It also
 // renews the restore markers that this member wrote for the user's earlier requests, because a

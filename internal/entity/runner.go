@@ -54,6 +54,7 @@ type entity struct {
 	// within it. Both are nil while the entity is not loaded.
 	typed, state any
 	storedState
+	retries retryShare
 
 	// These are guarded by serviceRunner.mu.
 	queue []*queuedCall
@@ -70,6 +71,8 @@ type entity struct {
 
 	// hasSlowTimer is true if the handler of the entity's last timer ran for slowAfter or longer.
 	hasSlowTimer atomic.Bool
+	// isPruning is true while a job that prunes the inbox waits or runs.
+	isPruning atomic.Bool
 }
 
 // queuedCall is a call that is queued or running.
@@ -106,6 +109,9 @@ type queuedCall struct {
 func (t *queuedCall) finish(answer replica.CallAnswer, err error) {
 	t.answer, t.err = answer, err
 	close(t.done)
+	for _, update := range t.updates {
+		update.finish(err)
+	}
 }
 
 func newServiceRunner(h *Host, def *Definition, m *metrics.Service) *serviceRunner {
@@ -130,7 +136,7 @@ func (r *serviceRunner) run(ctx context.Context) {
 		clock.Every(ctx, min(time.Second, max(r.def.Limits.IdleAfter, time.Millisecond)), r.unloadIdle)
 	})
 	if r.awaitTypes(ctx) && r.timers != nil {
-		all.Go(func() { r.deliverer.jobs.run(ctx, r.host.workers) })
+		all.Go(func() { r.deliverer.run(ctx) })
 		r.timers.run(ctx)
 	}
 	all.Wait()

@@ -14,7 +14,7 @@ import (
 // OutboxFullCode is the code of the error with which Send reports a full outbox.
 const OutboxFullCode = "outbox-full"
 
-// retryAfter is how long a delivery has before its sender is woken up to try it again.
+// retryAfter is how long a delivery has before its sender is woken up to mark the message as waiting.
 const retryAfter = 5 * time.Second
 
 // Send adds a message to those that are stored with the handler's changes. The body must be JSON.

@@ -102,6 +102,8 @@ const (
 	unanswered end = "unknown, and applied"
 	// late is unknown at once, and applied after the delay.
 	late end = "unknown, and applied later"
+	// answeredLate is applied at once, and answered after the delay.
+	answeredLate end = "answered late"
 )
 
 // link is the connection of one member to the store. It implements client.Local.
@@ -140,7 +142,11 @@ func (l link) Invoke(ctx context.Context, _ string, request, response any) error
 	done := make(chan struct{})
 	l.underWay.Go(func() {
 		defer close(done)
-		time.Sleep(f.delay)
+		if f.end == answeredLate {
+			defer time.Sleep(f.delay)
+		} else {
+			time.Sleep(f.delay)
+		}
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		before := l.version
@@ -387,8 +393,12 @@ func (s *store) forgetOps() { s.locked(func() { s.ops = nil }) }
 // wakesLocked returns the wake-ups that the index of a service has for each key.
 func (s *store) wakesLocked(service string) map[string][]wakeUpEntry {
 	wakes := make(map[string][]wakeUpEntry)
+	sets := []string{"waiting"}
 	for n := range timerShards {
-		for element, version := range s.sets[place{timersType, service, strconv.Itoa(n)}] {
+		sets = append(sets, strconv.Itoa(n))
+	}
+	for _, set := range sets {
+		for element, version := range s.sets[place{timersType, service, set}] {
 			if w, key, ok := parseElement(element); ok && version != 0 {
 				wakes[key] = append(wakes[key], w)
 			}

@@ -116,7 +116,7 @@ func (e *entity) runOn(ctx context.Context, t *queuedCall, before entityRecord) 
 	t.published = publications{} // drop the messages of an earlier run that was not committed
 	switch {
 	case t.isMailboxUpdate:
-		return applyUpdates(t.updates, before), nil
+		return e.applyUpdates(t.updates, before), nil
 	case t.isDelivery():
 		return e.receive(ctx, t, before)
 	}
@@ -250,6 +250,9 @@ func (e *entity) store(ctx context.Context, next entityRecord) error {
 	if err := e.arm(ctx, &next); err != nil {
 		return err
 	}
+	if err := e.armWaiting(ctx, &next); err != nil {
+		return err
+	}
 	value, err := next.encode()
 	if err != nil {
 		return permanentErrorf("the entity's record can't be encoded: %v", err)
@@ -266,14 +269,14 @@ func (e *entity) store(ctx context.Context, next entityRecord) error {
 		client.ContentType("application/json"), client.WithExpiry(expiry))
 	if errors.Is(err, client.ErrInvalid) {
 		r.problems.add(reading.EntityFailing, e.Key, "its state is too large, or a quota is used up")
-		e.disarm(ctx, next.Wake)
+		e.disarm(ctx, next)
 	}
 	if errors.Is(err, client.ErrPrecondition) {
 		return errWriteConflict
 	} else if err != nil {
 		return errorOf(err, "the entity's state can't be stored", true)
 	}
-	if old := e.record.Wake; old != next.Wake && old != (wakeUpEntry{}) && r.timers != nil {
+	for _, old := range e.entriesOnlyIn(e.record, next) {
 		r.timers.retire(e.Key, old)
 	}
 	before := e.record.Mailbox

@@ -53,6 +53,7 @@ const (
 type timerScheduler struct {
 	r        *serviceRunner
 	restores restoreWatch
+	retries  retrySchedule
 	// These channels queue the entries of the timer index that are ready to fire, and those that are to
 	// be removed.
 	due     chan dueWakeUp
@@ -81,11 +82,17 @@ func newTimerScheduler(r *serviceRunner) *timerScheduler {
 	return t
 }
 
-func (t *timerScheduler) shard(n uint64) *client.Set {
-	return t.r.host.client.BucketType(timersType).Bucket(t.r.def.Name).Set(strconv.FormatUint(n, 10))
+func (t *timerScheduler) set(key string) *client.Set {
+	return t.r.host.client.BucketType(timersType).Bucket(t.r.def.Name).Set(key)
 }
 
-func (t *timerScheduler) shardOf(key string) *client.Set {
+func (t *timerScheduler) shard(n uint64) *client.Set { return t.set(strconv.FormatUint(n, 10)) }
+
+// setOf returns the set for the wake-up w of the entity with the given key.
+func (t *timerScheduler) setOf(key string, w wakeUpEntry) *client.Set {
+	if w.Due == waitingDue {
+		return t.set(waitingKey)
+	}
 	return t.shard(xxhash.Sum64String(key) % timerShards)
 }
 
@@ -98,15 +105,18 @@ func (t *timerScheduler) isNear(w wakeUpEntry) bool {
 // from another site. Their timers then fire only at that other site.
 func (t *timerScheduler) isMirror() bool { return t.r.host.router.IsMirror(t.r.def.BucketType) }
 
+// isSuspended reports whether stored timers and messages have to wait.
+func (t *timerScheduler) isSuspended() bool { return t.restores.isInProgress() || t.isMirror() }
+
 // has reports whether the timer index contains the wake-up w for the given key.
 func (t *timerScheduler) has(ctx context.Context, key string, w wakeUpEntry) (bool, error) {
-	return t.shardOf(key).Contains(ctx, w.element(key))
+	return t.setOf(key, w).Contains(ctx, w.element(key))
 }
 
 // add adds the wake-up w for the given key to the timer index. isNew is true if the caller just
 // created w, as opposed to finding it in a stored record.
 func (t *timerScheduler) add(ctx context.Context, key string, w wakeUpEntry, isNew bool) error {
-	if err := t.shardOf(key).Add(ctx, []string{w.element(key)}); err != nil {
+	if err := t.setOf(key, w).Add(ctx, []string{w.element(key)}); err != nil {
 		return err
 	}
 	if w.isScheduled() && t.isNear(w) {
@@ -200,7 +210,7 @@ func consume[E any](ctx context.Context, elements <-chan E, do func(context.Cont
 // poll reads shard n of the timer index, if this member is responsible for it, and schedules the
 // wake-ups that are due soon. It returns the delay before the next poll.
 func (t *timerScheduler) poll(ctx context.Context, n uint64) (time.Duration, error) {
-	if !t.r.host.router.RunsHere(t.r.def.Name, strconv.FormatUint(n, 10)) || t.restores.isInProgress() || t.isMirror() {
+	if !t.r.host.router.RunsHere(t.r.def.Name, strconv.FormatUint(n, 10)) || t.isSuspended() {
 		return pollEvery / 3, nil // these conditions may change, so check again soon
 	}
 	for element, err := range t.shard(n).All(ctx) {
@@ -244,6 +254,18 @@ func (t *timerScheduler) fire(ctx context.Context, due dueWakeUp) {
 	if !due.isNew && t.restores.isInProgress() {
 		return // the handler might call an entity that has not been restored yet
 	}
+	err := t.wake(ctx, key, element)
+	if err == nil || ctx.Err() != nil {
+		return
+	}
+	t.noteFailure(key, w, err)
+	if replica.KindOf(err) == replica.KindOverloaded {
+		clock.Sleep(ctx, refusedPause)
+	}
+}
+
+// wake passes an element of the timer index to its entity.
+func (t *timerScheduler) wake(ctx context.Context, key, element string) error {
 	within, cancel := context.WithTimeout(ctx, t.r.writeWithin())
 	defer cancel()
 	call := replica.Call{
@@ -255,13 +277,7 @@ func (t *timerScheduler) fire(ctx context.Context, due dueWakeUp) {
 	}
 	call.Request = causal.RequestID(client.NewRequestID())
 	_, err := t.r.host.router.Call(within, call)
-	if err == nil || ctx.Err() != nil {
-		return
-	}
-	t.noteFailure(key, w, err)
-	if replica.KindOf(err) == replica.KindOverloaded {
-		clock.Sleep(ctx, refusedPause)
-	}
+	return err
 }
 
 // fireAgain repeats a wake-up after a delay. It leaves a long delay to the polls, which are less precise.
@@ -289,7 +305,8 @@ func (t *timerScheduler) reportFailure(key string, err error) {
 }
 
 func (t *timerScheduler) remove(ctx context.Context, element string) {
-	_ = t.shardOf(element[wakeBytes:]).Remove(ctx, []string{element})
+	w, key, _ := parseElement(element)
+	_ = t.setOf(key, w).Remove(ctx, []string{element})
 }
 
 // failureTracker reports an event when a task on the timer index has kept failing for reportAfter.

@@ -213,7 +213,7 @@ func TestOnlyOneMemberReadsTheIndexAndOnlyItsBeginning(t *testing.T) {
 		pages := make(map[int]int)
 		w.locked(func() {
 			for _, o := range w.ops {
-				if o.key != markKey {
+				if o.key != markKey && o.key != waitingKey {
 					pages[o.member]++
 				}
 			}

@@ -16,7 +16,7 @@ import (
 
 // wakeUpEntry is an entry in the index of timers. It says that an entity has to be woken up at some time.
 type wakeUpEntry struct {
-	// Due is when to wake the entity, in Unix milliseconds.
+	// Due is when to wake the entity, in Unix milliseconds, or waitingDue.
 	Due int64 `json:"due"`
 	// Nonce makes the entry unique, so that an entry which was removed is never relied on again. It
 	// is odd if the entity's own member has also started an in-memory timer for it.
@@ -46,8 +46,10 @@ func parseElement(element string) (w wakeUpEntry, key string, ok bool) {
 
 func (w wakeUpEntry) isScheduled() bool { return w.Nonce&1 == 1 }
 
-// timerRetry is how long after a failure a timer fires again.
-const timerRetry = 10 * time.Second
+// newWakeUp returns a unique entry that has no in-memory timer.
+func (h *Host) newWakeUp(due int64) wakeUpEntry {
+	return wakeUpEntry{Due: due, Nonce: uint32(h.random()%recheckNonce) &^ 1}
+}
 
 // arm is called before the given record is stored. It ensures that the timer index has an entry
 // that wakes the entity no later than the record's first timer or its mailbox is due.
@@ -65,7 +67,7 @@ func (e *entity) arm(ctx context.Context, next *entityRecord) error {
 		}
 		return e.ensureIndexed(ctx)
 	}
-	next.Wake = wakeUpEntry{Due: next.firstTime(), Nonce: uint32(e.runner.host.random()%recheckNonce) &^ 1}
+	next.Wake = e.runner.host.newWakeUp(next.firstTime())
 	if e.runner.timers.isNear(next.Wake) {
 		next.Wake.Nonce |= 1
 	}
@@ -76,11 +78,25 @@ func (e *entity) arm(ctx context.Context, next *entityRecord) error {
 
 // disarm undoes arm for a record that was certainly not stored. Otherwise calls that a quota refuses
 // would fill the timer index.
-func (e *entity) disarm(ctx context.Context, w wakeUpEntry) {
-	if w != e.record.Wake && w != (wakeUpEntry{}) && e.runner.timers != nil {
+func (e *entity) disarm(ctx context.Context, refused entityRecord) {
+	for _, w := range e.entriesOnlyIn(refused, e.record) {
 		e.isIndexed = false
 		e.runner.timers.remove(ctx, w.element(e.Key))
 	}
+}
+
+// entriesOnlyIn returns the entries of the timer index that r refers to, and other does not. It returns
+// none at a member that keeps no index.
+func (e *entity) entriesOnlyIn(r, other entityRecord) (only []wakeUpEntry) {
+	if e.runner.timers == nil {
+		return nil
+	}
+	for _, w := range []wakeUpEntry{r.Wake, r.Waiting} {
+		if w != (wakeUpEntry{}) && w != other.Wake && w != other.Waiting {
+			only = append(only, w)
+		}
+	}
+	return only
 }
 
 // ensureIndexed adds e.record.Wake to the timer index if it is missing, as it may be after a
@@ -106,10 +122,12 @@ func (e *entity) wakeUp(ctx context.Context, t *queuedCall) error {
 		return nil
 	case e.runner.timers.isMirror(): // this site became read-only after the wake-up was scheduled
 		return nil
+	case w.Due == waitingDue && w == e.record.Waiting:
+		return e.wakeMailbox(ctx, w)
 	case w != e.record.Wake:
 		return e.dismiss(ctx, w)
-	case e.record.HasMessages() && e.record.DueAt() <= e.runner.host.earliest():
-		return e.wakeMailbox()
+	case e.record.DueAt() <= e.runner.host.earliest():
+		return e.wakeMailbox(ctx, w)
 	}
 	name, isDue := e.record.firstDue(e.runner.host.earliest())
 	if !isDue {
@@ -150,7 +168,7 @@ func (e *entity) runTimer(ctx context.Context, t *queuedCall, name string) error
 		}
 		failure = err // the state has become too large
 	}
-	return e.postpone(name, failure)
+	return e.postpone(name, failure, e.timerRetryDelay(began))
 }
 
 // dismiss removes from the timer index a wake-up that the stored record does not refer to. A copy
@@ -225,7 +243,7 @@ func (e *entity) fire(ctx context.Context, name string) (entityRecord, error) {
 
 // postpone rolls back the changes of a timer that has failed, and sets the timer again. If it
 // stayed due, it would block the entity's later timers.
-func (e *entity) postpone(name string, failure error) error {
+func (e *entity) postpone(name string, failure error, delay time.Duration) error {
 	r := e.runner
 	r.metrics.ObserveTimer(false)
 	event.TimerFailed.Report(r.host.log, "service", r.def.Name, "key", e.Key, "timer", name, "error", failure.Error())
@@ -234,7 +252,7 @@ func (e *entity) postpone(name string, failure error) error {
 	if err != nil {
 		return err
 	}
-	return e.storePostponed(next.withoutAttempt(name), name, timerRetry)
+	return e.storePostponed(next.withoutAttempt(name), name, delay)
 }
 
 // storePostponed stores a record in which the named timer is due after the given delay.

@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math"
 	"net/url"
 	"slices"
 	"strings"
@@ -23,7 +24,7 @@ const RecordVersion = 2
 type Mailbox struct {
 	Outbox Outbox `json:"outbox,omitempty"`
 	Inbox  Inbox  `json:"inbox,omitempty"`
-	// ReviewAt is when the entity next checks both. It is 0 if the mailbox was stored empty.
+	// ReviewAt is when the entity next prunes its inbox. It is 0 if the inbox was stored empty.
 	ReviewAt int64 `json:"review_at,omitempty"`
 	// Removed has the ids of messages that an operator has removed: see RemovalPatch.
 	Removed map[string]bool `json:"removed,omitempty"`
@@ -32,11 +33,19 @@ type Mailbox struct {
 // HasMessages reports whether the outbox or the inbox has an entry.
 func (b Mailbox) HasMessages() bool { return len(b.Outbox)+len(b.Inbox) > 0 }
 
-// DueAt returns when the entity has to be woken up for its messages. It must have some.
+// Never is the result of DueAt for a mailbox that needs no wake-up.
+const Never int64 = math.MaxInt64
+
+// DueAt returns when the entity has to be woken up for its messages. Waiting ones don't count.
 func (b Mailbox) DueAt() int64 {
-	at := b.ReviewAt
+	at := Never
+	if len(b.Inbox) > 0 {
+		at = b.ReviewAt
+	}
 	for _, m := range b.Outbox.Heads() {
-		at = min(at, m.RetryAt)
+		if !m.IsWaiting {
+			at = min(at, m.RetryAt)
+		}
 	}
 	return at
 }

@@ -32,14 +32,16 @@ type Message struct {
 	Body   json.RawMessage `json:"body"`
 	SentAt int64           `json:"sent_at"`
 
-	// RetryAt is when the delivery is tried again. It counts only for a receiver's first message.
+	// RetryAt is when the message becomes a waiting one. It counts only for a receiver's first message.
 	RetryAt int64 `json:"retry_at"`
-	// Retries counts the deliveries that began with this message, without the first.
+	// IsWaiting is true from then on. The record does not say when such a message is tried again.
+	IsWaiting bool `json:"waiting,omitempty"`
+	// Retries counts how often a batch that began with this message was marked with IsAlone.
 	Retries int `json:"retries,omitempty"`
-	// IsAlone is true if the message was in a batch that failed, perhaps by a crash. It is then handled
-	// by itself, and only after its receiver has stored an Attempt.
+	// IsAlone is true if the message was in a batch whose outcome was lost, perhaps by a crash. It is
+	// then handled by itself, and only after its receiver has stored an Attempt.
 	IsAlone bool `json:"alone,omitempty"`
-	// Error says why the last attempt has failed.
+	// Error says why a recent attempt has failed.
 	Error string `json:"error,omitempty"`
 }
 
@@ -89,6 +91,31 @@ func (o Outbox) Heads() map[Address]Message {
 	return heads
 }
 
+// Head returns the first message for a receiver. Its ID is empty if there is none.
+func (o Outbox) Head(to Address) Message {
+	if i := slices.IndexFunc(o, func(m Message) bool { return m.To == to }); i >= 0 {
+		return o[i]
+	}
+	return Message{}
+}
+
+// HasWaiting reports whether any message has IsWaiting set.
+func (o Outbox) HasWaiting() bool {
+	return slices.ContainsFunc(o, func(m Message) bool { return m.IsWaiting })
+}
+
+// WaitingBy returns o with IsWaiting set in each receiver's first message, if that is due by the given time.
+func (o Outbox) WaitingBy(at int64) Outbox {
+	heads := o.Heads()
+	o = slices.Clone(o)
+	for i, m := range o {
+		if heads[m.To].ID == m.ID && m.RetryAt <= at {
+			o[i].IsWaiting = true
+		}
+	}
+	return o
+}
+
 // Without returns o without the messages that have the given ids.
 func (o Outbox) Without(ids []string) Outbox {
 	return slices.DeleteFunc(slices.Clone(o), func(m Message) bool { return slices.Contains(ids, m.ID) })
@@ -120,7 +147,7 @@ func (o Outbox) Next(to Address, remembered []string) (needed []string, batch Ou
 // handled them before o was read.
 func (o Outbox) Lacks(ids []string) []string { return except(ids, o.IDs()) }
 
-// Postponed returns o with no retry for the given receiver before retryAt.
+// Postponed returns o with the first message for the given receiver due no earlier than retryAt.
 func (o Outbox) Postponed(to Address, retryAt int64) Outbox {
 	o = slices.Clone(o)
 	if i := slices.IndexFunc(o, func(m Message) bool { return m.To == to }); i >= 0 {
@@ -129,10 +156,10 @@ func (o Outbox) Postponed(to Address, retryAt int64) Outbox {
 	return o
 }
 
-// Retrying returns o as it has to be stored before a retry for the given receiver. If that retry
-// gets no answer, the next one is due at retryAt.
-func (o Outbox) Retrying(to Address, retryAt int64) Outbox {
-	o = o.Postponed(to, retryAt)
+// Retrying returns o as it has to be stored before a retry for the given receiver, if the outcome of
+// the last attempt is unknown.
+func (o Outbox) Retrying(to Address) Outbox {
+	o = slices.Clone(o)
 	marked := 0
 	for i := range o {
 		if o[i].To != to || marked == BatchMax {
@@ -147,8 +174,17 @@ func (o Outbox) Retrying(to Address, retryAt int64) Outbox {
 	return o
 }
 
-// Failed returns o with the cause for which a message was not delivered, and the time of its retry.
-func (o Outbox) Failed(id, cause string, retryAt int64) Outbox {
+// Returned returns o without IsAlone in a message whose handler has failed, but has crashed no member.
+func (o Outbox) Returned(id string) Outbox {
+	o = slices.Clone(o)
+	if i := slices.IndexFunc(o, func(m Message) bool { return m.ID == id }); i >= 0 {
+		o[i].IsAlone = false
+	}
+	return o
+}
+
+// Failed returns o with the cause for which a message was not delivered.
+func (o Outbox) Failed(id, cause string) Outbox {
 	i := slices.IndexFunc(o, func(m Message) bool { return m.ID == id })
 	if i < 0 {
 		return o
@@ -164,7 +200,6 @@ func (o Outbox) Failed(id, cause string, retryAt int64) Outbox {
 	}
 	o = slices.Clone(o)
 	o[i].Error = cause[:min(len(cause), errorBytesMax)]
-	o[i].RetryAt = retryAt
 	return o
 }
 
@@ -177,9 +212,7 @@ const errorOmitted = "failed"
 func (o Outbox) ReadyAfter(before Outbox) (ready Outbox) {
 	old := before.Heads()
 	for to, m := range o.Heads() {
-		isNew := old[to].ID != m.ID && m.Error == ""
-		isRetry := old[to].ID == m.ID && m.Retries > old[to].Retries
-		if isNew || isRetry {
+		if old[to].ID != m.ID || m.Retries > old[to].Retries {
 			ready = append(ready, m)
 		}
 	}

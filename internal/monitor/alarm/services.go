@@ -37,6 +37,27 @@ var serviceRules = []*Rule{
 		More: "services.md#faulty-handlers",
 	},
 	{
+		Name:       reading.MessagesLate.String(),
+		Severity:   Warning,
+		check:      entitiesWith(reading.MessagesLate),
+		Meaning:    "Messages between entities wait in their senders' outboxes. They are not lost, and arrive once the cause is gone.",
+		When:       "a member has undelivered messages that are over 30 seconds old",
+		RaiseAfter: 20 * time.Second,
+		ClearAfter: 10 * time.Second,
+		Action:     "Read the cause in the events `message_undelivered` of `ringctl events`.",
+		Steps: []Step{
+			{
+				"`ringctl entity show SERVICE KEY` lists a sender's outbox, with the errors. Fix the receiver, or bring back the members that run it. If a sender can't be woken up, `timer_stuck` says why.",
+				"ringd_service_oldest_message_seconds",
+			},
+			{
+				"If no attempt fails, a receiver gets more messages than it can handle. Make its handler faster, or spread the messages over several entities.",
+				"ringd_service_deliveries_pending",
+			},
+		},
+		More: "messages.md#a-message-that-is-not-delivered",
+	},
+	{
 		Name:       reading.HandlerStuck.String(),
 		Severity:   Warning,
 		check:      entitiesWith(reading.HandlerStuck),
@@ -71,7 +92,7 @@ var serviceRules = []*Rule{
 				"ringd_service_panics_total",
 			},
 			{
-				"`timer_failed` has the error of a timer, which fires every ten seconds until it succeeds.",
+				"`timer_failed` has the error of a timer, which fires again until it succeeds.",
 				"ringd_service_timers_total",
 			},
 			{

@@ -36,6 +36,14 @@ var (
 		Name: "ringd_service_messages_total",
 		Help: "Messages that the service's entities have sent. The outcome is \"ok\" for each delivered message, and \"failed\" for each failed attempt.",
 	}
+	deliveriesOpts = prometheus.Opts{
+		Name: "ringd_service_deliveries_pending",
+		Help: "Pairs of a sender at this member and a receiver, for which the member is delivering messages.",
+	}
+	messageAgeOpts = prometheus.Opts{
+		Name: "ringd_service_oldest_message_seconds",
+		Help: "Age of the oldest message that this member is delivering.",
+	}
 )
 
 // serviceFamilies returns the metrics for services and feeds. A member has series only for the
@@ -50,8 +58,9 @@ func serviceFamilies() []*Family {
 		direct(loadsOpts, typeCounter, "service"), direct(conflictsOpts, typeCounter, "service"),
 		direct(panicsOpts, typeCounter, "service"), direct(timersOpts, typeCounter, "service", "outcome"),
 		direct(messagesOpts, typeCounter, "service", "outcome"),
+		direct(deliveriesOpts, typeGauge, "service"), direct(messageAgeOpts, typeGauge, "service"),
 		labelled("service_problems", "service,alarm",
-			"Entities with late timers, a stuck handler or repeated failures, by the name of the alarm. A member counts up to 1,000 of each.",
+			"Entities with late timers or messages, a stuck handler or repeated failures, by the name of the alarm. A member counts up to 1,000 of each.",
 			func(s *scrape, emit emitFunc) {
 				for _, p := range s.Services {
 					emit(float64(p.Count), p.Service, p.Kind.String())
@@ -68,6 +77,7 @@ func serviceFamilies() []*Family {
 // serviceMetrics has the metrics of all services.
 type serviceMetrics struct {
 	callTimes                        *prometheus.HistogramVec
+	deliveries, messageAge           *prometheus.GaugeVec
 	calls, entities                  *prometheus.GaugeVec
 	loads, conflicts, panics, timers *prometheus.CounterVec
 	messages                         *prometheus.CounterVec
@@ -76,24 +86,29 @@ type serviceMetrics struct {
 func newServiceMetrics() serviceMetrics {
 	byService, byOutcome := []string{"service"}, []string{"service", "outcome"}
 	return serviceMetrics{
-		callTimes: prometheus.NewHistogramVec(callOpts, byOutcome),
-		calls:     prometheus.NewGaugeVec(prometheus.GaugeOpts(callsOpts), byService),
-		entities:  prometheus.NewGaugeVec(prometheus.GaugeOpts(entitiesOpts), byService),
-		loads:     prometheus.NewCounterVec(prometheus.CounterOpts(loadsOpts), byService),
-		conflicts: prometheus.NewCounterVec(prometheus.CounterOpts(conflictsOpts), byService),
-		panics:    prometheus.NewCounterVec(prometheus.CounterOpts(panicsOpts), byService),
-		timers:    prometheus.NewCounterVec(prometheus.CounterOpts(timersOpts), byOutcome),
-		messages:  prometheus.NewCounterVec(prometheus.CounterOpts(messagesOpts), byOutcome),
+		callTimes:  prometheus.NewHistogramVec(callOpts, byOutcome),
+		calls:      prometheus.NewGaugeVec(prometheus.GaugeOpts(callsOpts), byService),
+		entities:   prometheus.NewGaugeVec(prometheus.GaugeOpts(entitiesOpts), byService),
+		loads:      prometheus.NewCounterVec(prometheus.CounterOpts(loadsOpts), byService),
+		conflicts:  prometheus.NewCounterVec(prometheus.CounterOpts(conflictsOpts), byService),
+		panics:     prometheus.NewCounterVec(prometheus.CounterOpts(panicsOpts), byService),
+		timers:     prometheus.NewCounterVec(prometheus.CounterOpts(timersOpts), byOutcome),
+		messages:   prometheus.NewCounterVec(prometheus.CounterOpts(messagesOpts), byOutcome),
+		deliveries: prometheus.NewGaugeVec(prometheus.GaugeOpts(deliveriesOpts), byService),
+		messageAge: prometheus.NewGaugeVec(prometheus.GaugeOpts(messageAgeOpts), byService),
 	}
 }
 
 func (s serviceMetrics) collectors() []prometheus.Collector {
-	return []prometheus.Collector{s.callTimes, s.calls, s.entities, s.loads, s.conflicts, s.panics, s.timers, s.messages}
+	return []prometheus.Collector{
+		s.callTimes, s.calls, s.entities, s.loads, s.conflicts, s.panics, s.timers, s.messages, s.deliveries, s.messageAge,
+	}
 }
 
 // Service has the metrics of one service. See serviceFamilies for their meanings.
 type Service struct {
 	Calls, Entities          prometheus.Gauge
+	Deliveries, MessageAge   prometheus.Gauge
 	Loads, Conflicts, Panics prometheus.Counter
 	Delivered, Undelivered   prometheus.Counter
 
@@ -108,6 +123,8 @@ func (s *Set) Service(name string) *Service {
 	return &Service{
 		Calls:        all.calls.WithLabelValues(name),
 		Entities:     all.entities.WithLabelValues(name),
+		Deliveries:   all.deliveries.WithLabelValues(name),
+		MessageAge:   all.messageAge.WithLabelValues(name),
 		Loads:        all.loads.WithLabelValues(name),
 		Conflicts:    all.conflicts.WithLabelValues(name),
 		Panics:       all.panics.WithLabelValues(name),

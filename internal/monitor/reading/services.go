@@ -8,12 +8,13 @@ const (
 	TimersLate ProblemKind = iota
 	HandlerStuck
 	EntityFailing
+	MessagesLate
 	ProblemKinds
 )
 
 // String returns the name of the kind's alarm.
 func (k ProblemKind) String() string {
-	return [ProblemKinds]string{"timers_late", "handler_stuck", "entity_failing"}[k]
+	return [ProblemKinds]string{"timers_late", "handler_stuck", "entity_failing", "messages_late"}[k]
 }
 
 // ServiceProblems describes the entities of one service that have one kind of problem.
