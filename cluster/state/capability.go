@@ -177,10 +177,13 @@ const (
 	capabilityWire9 Capability = "w9"
 )
 
-// capabilityWire10 stands for all capabilities added in release 0.6. The capability list has no
-// space for another name, so no member announces it. It follows from the member's wire version:
-// see Member.Has.
-const capabilityWire10 Capability = "w10"
+// These stand for all capabilities added in releases 0.6 and 0.7. The capability list has no space
+// for another name, so no member announces them. They follow from the member's wire version: see
+// Member.Has.
+const (
+	capabilityWire10 Capability = "w10"
+	capabilityWire11 Capability = "w11"
+)
 
 // capabilitiesByWireVersion lists the names that a member announces from each wire version on, in
 // addition to firstCapabilities. CapabilityGroups was added in release 0.3, but is listed under
@@ -259,8 +262,11 @@ func (c Capabilities) Validate() error {
 
 // Has reports whether the member has the capability c.
 func (m Member) Has(c Capability) bool {
-	if c == capabilityWire10 {
+	switch c {
+	case capabilityWire10:
 		return m.WireVersion >= 10
+	case capabilityWire11:
+		return m.WireVersion >= 11
 	}
 	return m.Capabilities.Has(c)
 }

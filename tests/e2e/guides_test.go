@@ -148,7 +148,7 @@ func TestGuideToBackups(t *testing.T) {
 func TestGuideToUpgrades(t *testing.T) {
 	t.Parallel()
 	o := newOperator(t)
-	c := o.practiceCluster(3, proctest.Args("--wire-max=9"))
+	c := o.practiceCluster(3, proctest.Args("--wire-max=10"))
 	upgrade := func(members ...*proctest.Process) {
 		for _, m := range members {
 			m.Args = m.Args[1:] // without --wire-max

@@ -12,9 +12,10 @@ package wire
 //   - Version 10 lets reads and campaigns ask for a verified answer (replica.Read.Verified).
 //     It adds replica.MemberScan.
 //     A forwarded write can be a JSON Patch, keep the expiry, or stage a patch for a transaction.
+//   - Version 11 adds no message. It stands for the capabilities of release 0.7.
 const (
 	VersionMin = 4
-	VersionMax = 10
+	VersionMax = 11
 )
 
 // Each constant is the first version of the protocol that has a feature. A member of an older
