@@ -114,6 +114,8 @@ func TestDeletedReceiverRecognisesADuplicateAfterALongOutage(t *testing.T) {
 		w.pass(time.Second)
 		w.do("b", "delete", "1")
 		w.pass(3 * testLimits.OnceWindow)
+		w.stop(0) // the sender's member forgets the answer
+		w.start(0)
 		w.setFaults(nil)
 		w.hasDrained("a", "b")
 		w.is(w.deliverAgain(1, "a", "b"), "{}") // after the receiver has forgotten the message
@@ -354,6 +356,24 @@ func TestRevivedEntityKeepsTheMessagesOfBothRecords(t *testing.T) {
 		w.hasDrained("a", "b", "c")
 		w.hasNotes("a", "saved")
 		w.hasNotes("b", "open 1 2")
+	})
+}
+
+func TestRestoredMessagesAreNotRestoredAgainMuchLater(t *testing.T) {
+	withMessages(t, func(w *world) {
+		var rules Restores
+		w.do("a", "note saved, send b 1:needs_open, send b 2", "saved")
+		backup, _ := rules.Stamped(w.stored(at("a")).value)
+		w.write(at("a"), backup)
+		w.do("b", "note open", "open")
+		w.do("a", "delete", "saved")
+		w.pass(3 * testLimits.OnceWindow)
+		present := w.stored(at("a")).value
+		value, _ := rules.Revived(present, rules.WithoutRestored(present, backup))
+		w.write(at("a"), value)
+		w.do("a", "send b 3", "saved")
+		w.hasDrained("a", "b")
+		w.hasNotes("b", "open 1 2 3")
 	})
 }
 

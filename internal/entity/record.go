@@ -26,6 +26,9 @@ type entityRecord struct {
 	Waiting wakeUpEntry `json:"waiting,omitzero"`
 	// Attempts has the overdue timers whose handlers have begun and have stored no outcome, by name.
 	Attempts map[string]mailbox.Attempt `json:"attempts,omitempty"`
+	// Restored is the id of the last message that a restore has put into the outbox. It keeps the
+	// record from expiring, so that the same restore does not put the messages there again.
+	Restored string `json:"restored,omitempty"`
 	dedupLog
 	mailbox.Mailbox
 }

@@ -258,7 +258,7 @@ func (e *entity) store(ctx context.Context, next entityRecord) error {
 		return permanentErrorf("the entity's record can't be encoded: %v", err)
 	}
 	var expiry time.Time
-	if next.isEmpty() {
+	if next.isEmpty() && next.Restored == "" {
 		expiry = r.host.time().Latest.Add(2*next.longestWindow(keep) + clockSkewMax)
 	}
 	if !next.hasMoreThan(e.record) {

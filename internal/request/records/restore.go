@@ -59,7 +59,7 @@ func (s *Service) Restore(ctx context.Context, r *ringdv1.RestoreRequest) (*ring
 	if err != nil {
 		return nil, err
 	}
-	out, err := s.restoreRecords(ctx, r)
+	out, err := s.restoreRecords(ctx, s.stampMessages(r, buckets))
 	if err != nil {
 		return nil, err
 	}

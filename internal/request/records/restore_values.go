@@ -46,7 +46,7 @@ func (s *Service) restoreValues(ctx context.Context, r *ringdv1.Record, overwrit
 	}
 	present := shownValues(t, found, s.check.ExpiredByAfterRead(now))
 	if s.rules != nil && t.Linearizable && len(present) == 1 && len(wanted) == 1 {
-		if value, ok := s.rules.Revived(present[0].Value, wanted[0].Value); ok {
+		if value, ok := s.revived(present[0].Value, wanted[0].Value, overwrite); ok {
 			wanted[0].Value = value
 			return s.restoreStrict(ctx, replica.Write{Key: key, Context: read}, wanted, markOf(nil, wanted))
 		}

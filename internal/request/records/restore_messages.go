@@ -1,0 +1,48 @@
+package records
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+// MessageRules are RestoreRules that keep a repeated restore from sending an entity's messages again.
+type MessageRules interface {
+	// Stamped returns saved, a value from a backup, with a note that its messages were restored. It
+	// reports false if saved is not an entity with outgoing messages.
+	Stamped(saved []byte) (value []byte, ok bool)
+	// WithoutRestored returns saved without the messages that the note in present, the key's current
+	// value, covers.
+	WithoutRestored(present, saved []byte) []byte
+}
+
+// stampMessages returns r with MessageRules.Stamped applied to the values in the given buckets, if they
+// have room for it.
+func (s *Service) stampMessages(r *ringdv1.RestoreRequest, buckets []string) *ringdv1.RestoreRequest {
+	rules, ok := s.rules.(MessageRules)
+	if !ok || len(buckets) == 0 {
+		return r
+	}
+	r = proto.CloneOf(r)
+	for _, record := range r.Records {
+		if len(record.Siblings) != 1 || !slices.Contains(buckets, string(record.Key.GetBucket())) {
+			continue
+		}
+		value, ok := rules.Stamped(record.Siblings[0].Value)
+		if ok && len(value) <= s.member.State().Settings.ValueBytesMax {
+			record.Siblings[0].Value = value
+		}
+	}
+	return r
+}
+
+// revived is RestoreRules.Revived, without the messages that an earlier restore has brought. A restore
+// that overwrites also resets their receivers, so it brings them again.
+func (s *Service) revived(present, saved []byte, overwrite bool) (value []byte, ok bool) {
+	if rules, ok := s.rules.(MessageRules); ok && !overwrite {
+		saved = rules.WithoutRestored(present, saved)
+	}
+	return s.rules.Revived(present, saved)
+}
