@@ -104,3 +104,16 @@ func TestCapabilityFollowsFromWireVersion(t *testing.T) {
 		t.Error("the cluster lacks the capability although all members speak version 10")
 	}
 }
+
+func TestTypeOfAServiceIsDeletedOnlyOnceAllMembersAllowThat(t *testing.T) {
+	s := mustApply(t, firstState(t), add(2))
+	withService := saying(s, 1, 11)
+	withService.StartMember.Capabilities = CapabilitiesOf(11).With(ServiceCapability("s", "t"))
+	s = mustApply(t, s, withService, saying(s, 2, 10))
+	s = mustApply(t, s, Command{CreateBucketType: bucketType("t", 1)})
+	empty := Command{DeleteBucketType: &DeleteBucketType{Name: "t", HasNoEntities: true}}
+	mustSay(t, refusalOf(s, empty), "first upgrade")
+	s = mustApply(t, s, saying(s, 2, 11))
+	mustSay(t, refusalOf(s, Command{DeleteBucketType: &DeleteBucketType{Name: "t"}}), `runs the service "s"`)
+	mustApply(t, s, empty)
+}

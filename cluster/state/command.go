@@ -135,7 +135,7 @@ func (s *State) applyInPlace(c Command) error {
 	case c.UpdateBucketType != nil:
 		return s.updateBucketType(c.TypeWas, *c.UpdateBucketType)
 	case c.DeleteBucketType != nil:
-		return s.deleteBucketType(c.DeleteBucketType.Name)
+		return s.deleteBucketType(*c.DeleteBucketType)
 	case c.TypeCleared != nil:
 		return s.typeCleared(*c.TypeCleared)
 	case c.ShareType != nil:

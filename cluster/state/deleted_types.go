@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -23,6 +24,9 @@ import (
 // DeleteBucketType deletes a bucket type with all its keys.
 type DeleteBucketType struct {
 	Name string `json:"name"`
+	// HasNoEntities allows the deletion of a type in which a service keeps its states. The proposer
+	// has found no keys in it. A standby has to delete such a type before it can be linked.
+	HasNoEntities bool `json:"has_no_entities,omitempty"`
 }
 
 // TypeCleared reports that a member has removed all its data of a deleted bucket type.
@@ -37,7 +41,8 @@ func (s *State) CheckAllCanDrop() error {
 	return s.checkAllHave(CapabilityDrop, "that can't drop buckets or delete bucket types")
 }
 
-func (s *State) deleteBucketType(name string) error {
+func (s *State) deleteBucketType(c DeleteBucketType) error {
+	name := c.Name
 	t, ok := s.BucketTypes[name]
 	if !ok {
 		return replica.NoBucketType(name)
@@ -45,7 +50,7 @@ func (s *State) deleteBucketType(name string) error {
 	if err := s.CheckAllCanDrop(); err != nil {
 		return err
 	}
-	if err := s.checkUnneeded(name); err != nil {
+	if err := s.checkUnneeded(c); err != nil {
 		return err
 	}
 	const versionBits = 40 // Number holds the recovery generation above s.Version, which a recovery may reuse
@@ -71,13 +76,24 @@ func (s *State) deleteBucketType(name string) error {
 	return nil
 }
 
-// checkUnneeded returns an error if the cluster itself needs the named bucket type.
-func (s *State) checkUnneeded(name string) error {
+// checkUnneeded returns an error if the cluster itself needs the bucket type that c deletes.
+func (s *State) checkUnneeded(c DeleteBucketType) error {
+	name := c.Name
 	isOwnType := name == FeedGroupsType && s.BucketTypes[name].Linearizable
 	if name == replica.DefaultBucketType || isOwnType {
 		return replica.Errorf(replica.KindPrecondition,
 			"bucket type %q is the cluster's own (built in), and can't be deleted: drop its buckets instead", name)
 	}
+	err := s.CheckNoServiceNeeds(name)
+	if c.HasNoEntities && name != TimersType {
+		err = s.checkAllHave(capabilityWire11, "that can't delete the bucket type of a service")
+	}
+	return cmp.Or(err, s.checkUnlinked(name, "it can't be deleted"))
+}
+
+// CheckNoServiceNeeds returns an error of KindPrecondition if a member runs a service that needs the
+// named bucket type.
+func (s *State) CheckNoServiceNeeds(name string) error {
 	for _, id := range slices.SortedFunc(maps.Keys(s.Members), ring.MemberID.Compare) {
 		m := s.Members[id]
 		for _, c := range m.Capabilities.Names() {
@@ -88,7 +104,7 @@ func (s *State) checkUnneeded(name string) error {
 			}
 		}
 	}
-	return s.checkUnlinked(name, "it can't be deleted")
+	return nil
 }
 
 func (s *State) typeCleared(c TypeCleared) error {

@@ -181,8 +181,9 @@ func (c *Core) deleteBucketType(
 	if err != nil {
 		return nil, err
 	}
-	command := state.Command{DeleteBucketType: &state.DeleteBucketType{Name: name}}
 	if err := c.member.Change(ctx, func(clusterState *state.State) (state.Command, error) {
+		neededByService := clusterState.CheckNoServiceNeeds(name)
+		command := state.Command{DeleteBucketType: &state.DeleteBucketType{Name: name, HasNoEntities: neededByService != nil}}
 		// Try the command locally first. If it is refused, it must stay out of the raft log, because a
 		// member of an older release exits on a command that it can't decode.
 		_, err := clusterState.Apply(command)
@@ -192,8 +193,9 @@ func (c *Core) deleteBucketType(
 		if err == nil {
 			err = records.CheckNotPages(clusterState, name, "delete that type first")
 		}
-		if err == nil && !r.WithKeys && clusterState.Ring.HasOwners() {
-			err = c.checkNoKeys(ctx, name)
+		mustBeEmpty := !r.WithKeys || neededByService != nil
+		if err == nil && mustBeEmpty && clusterState.Ring.HasOwners() {
+			err = c.checkNoKeys(ctx, name, neededByService)
 		}
 		if err == nil && mayDecideForOthers(clusterState, name) {
 			err = c.awaitTransactions(ctx, clusterState, name)
@@ -211,11 +213,17 @@ func (c *Core) deleteBucketType(
 	}
 }
 
-func (c *Core) checkNoKeys(ctx context.Context, bucketType string) error {
+// checkNoKeys returns an error if a bucket type has keys. neededByService is the result of
+// State.CheckNoServiceNeeds, and decides the advice.
+func (c *Core) checkNoKeys(ctx context.Context, bucketType string, neededByService error) error {
 	list := &ringdv1.ListBucketsRequest{BucketType: bucketType, R: counts.To(replica.Quorum)}
 	return c.listing.ListBuckets(ctx, list, func(_ context.Context, page *ringdv1.ListBucketsResponse) error {
 		if len(page.Buckets) == 0 {
 			return nil
+		}
+		if neededByService != nil {
+			return replica.Errorf(replica.KindPrecondition, "%v: first drop its buckets, such as %q",
+				neededByService, page.Buckets[0])
 		}
 		e := replica.Errorf(replica.KindPrecondition,
 			"bucket type %q has keys, such as in bucket %q: set with_keys to delete them too",

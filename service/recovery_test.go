@@ -1,0 +1,96 @@
+package service_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/service"
+)
+
+var (
+	tills   = service.Strict[int]("tills", service.Options{SendsMessages: true})
+	addCash = service.Handle(tills, "add", func(_ context.Context, e *service.Entity[int], n int) (int, error) {
+		e.State += n
+		return e.State, nil
+	})
+	_ = service.Receive(tills, "pay", func(_ context.Context, e *service.Entity[int], _ service.Envelope, n int) error {
+		e.State += n
+		return nil
+	})
+)
+
+// startTills starts a cluster of one member, and waits until it has created its bucket types.
+func startTills(t *testing.T) (_ *client.Client, address string) {
+	cluster, err := devcluster.Start(patient(t), devcluster.Config{Dir: t.TempDir(), Members: devcluster.Alike(1, tills)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = cluster.Close() })
+	m := cluster.Member("m1")
+	patiently.Until(t, "the service starts", func() bool {
+		_, err := addCash.Call(patient(t), m.Client(), "shop", 0, client.Deliver(client.AtMostOnce))
+		return err == nil
+	})
+	return m.Client(), m.Endpoints().GRPC
+}
+
+func TestSecondRestoreRepeatsMessagesOnlyIfItOverwrites(t *testing.T) {
+	t.Parallel()
+	c, _ := startTills(t)
+	restore := func(overwrite bool, want ringdv1.RestoreResponse_Outcome) {
+		t.Helper()
+		const deletedSender = `{"ringd_entity":2,"outbox":[{"id":"01","to":"tills/shop","name":"pay","body":1}]}`
+		got, err := ringdv1.NewRecordsClient(c.Conn()).Restore(patient(t), &ringdv1.RestoreRequest{
+			BucketType: "services",
+			Overwrite:  overwrite,
+			Records: []*ringdv1.Record{{
+				Key:      &ringdv1.Key{BucketType: "services", Bucket: []byte("tills"), Key: []byte("order")},
+				Siblings: []*ringdv1.Sibling{{Value: []byte(deletedSender)}},
+			}},
+		})
+		if err != nil || got.Results[0].Outcome != want {
+			t.Fatalf("the restore answers %v, %v, want %v", got, err, want)
+		}
+	}
+	restore(false, ringdv1.RestoreResponse_WRITTEN)
+	patiently.Until(t, "the message is delivered", func() bool {
+		found, err := c.BucketType("services").Bucket("tills").Get(patient(t), "order")
+		return err == nil && !strings.Contains(string(found.Siblings[0].Value), "outbox")
+	})
+	restore(false, ringdv1.RestoreResponse_KEPT)
+	restore(true, ringdv1.RestoreResponse_WRITTEN)
+}
+
+func TestStandbyThatRunsTheServiceCanBeLinked(t *testing.T) {
+	t.Parallel()
+	east, address := startTills(t)
+	west, _ := startTills(t)
+	if _, err := addCash.Call(patient(t), east, "shop", 7, once); err != nil {
+		t.Fatal(err)
+	}
+	for _, inUse := range []string{"services", "service-timers"} {
+		if _, err := east.BucketType(inUse).DeleteWithKeys(patient(t)); !errors.Is(err, client.ErrPrecondition) {
+			t.Fatalf("deleting %s at the site with entities: %v", inUse, err)
+		}
+	}
+	patiently.Until(t, "the standby's empty type is deleted", func() bool {
+		waitsFor, err := west.BucketType("services").Delete(patient(t))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return len(waitsFor) == 0
+	})
+	link := &ringdv1.LinkSiteRequest{Site: "east", Addresses: []string{address}, BucketTypes: []string{"services"}}
+	if _, err := ringdv1.NewSitesClient(west.Conn()).LinkSite(patient(t), link); err != nil {
+		t.Fatal(err)
+	}
+	patiently.Until(t, "the standby runs the entity", func() bool {
+		n, _ := addCash.Call(patient(t), west, "shop", 0)
+		return n == 7
+	})
+}
