@@ -28,7 +28,7 @@ type scenario struct {
 var scenarios = []scenario{
 	{"undeletable_keys", undeletableKeys, []string{"cleanup_behind"}},
 	{"unwritable_log", unwritableLog, []string{"log_behind"}},
-	{"faulty_handlers", faultyHandlers, []string{"timers_late", "handler_stuck", "entity_failing"}},
+	{"faulty_handlers", faultyHandlers, []string{"timers_late", "messages_late", "handler_stuck", "entity_failing"}},
 	{"failing_comparisons", failingComparisons, []string{"repair_behind"}},
 	{"waiting_scrub", waitingScrub, []string{"scrub_failing"}},
 	{"unfinished_upgrade", unfinishedUpgrade, []string{"mixed_versions"}},

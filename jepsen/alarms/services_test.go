@@ -19,8 +19,9 @@ func faultyHandlers(t *trial) {
 	}
 	wait.For(t.T, "a timer", func(ctx context.Context) error { return call(ctx, "alice", "tick") })
 	t.show(problem{
-		what: "a handler of an entity with a timer hangs, and that of another entity panics",
+		what: "a handler of an entity with a timer hangs, that of another entity panics, and a message is refused",
 		cause: func() {
+			wait.For(t.T, "a message", func(ctx context.Context) error { return call(ctx, "bob", "send") })
 			_ = call(t.Context(), "alice", "hang") // these calls fail
 			for range 3 {
 				_ = call(t.Context(), "bob", "panic")
@@ -33,6 +34,7 @@ func faultyHandlers(t *trial) {
 		raises: []alarm{
 			{"handler_stuck", "m0", `hang does not return.*jobs "alice"`},
 			{"timers_late", "m0", `jobs "alice"`},
+			{"messages_late", "m0", `jobs "bob"`},
 			{"entity_failing", "m0", `jobs "bob"`},
 		},
 	})

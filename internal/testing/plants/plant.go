@@ -58,7 +58,7 @@ const counted = "increments acknowledged before"
 
 // All returns the plants, by name.
 func All() []Plant {
-	all := slices.Concat(causality, durability, quorums, repairs, moves, once, receipts, dataTypes, readers, callers, inputs, strict, transactions, feeds, versions, trees, newKeys, journal, ranges, indexes, drops, topics, raises, sites, redis)
+	all := slices.Concat(causality, durability, quorums, repairs, moves, once, receipts, dataTypes, readers, callers, inputs, strict, transactions, feeds, versions, trees, newKeys, journal, ranges, indexes, drops, topics, messages, raises, sites, redis)
 	slices.SortFunc(all, func(a, b Plant) int { return strings.Compare(a.Name, b.Name) })
 	return all
 }

@@ -25,9 +25,9 @@ var (
 	calledServices = []stepTarget{
 		{name: "strict", steps: 4, deliveries: allDeliveries, mayRepeat: []string{byDefault}},
 		{name: "merging-quorum", steps: 4, deliveries: mergingDeliveries, mayRepeat: []string{byDefault}},
-		// With sloppy quorums, a removal may not see an acknowledged addition.
+		// Without a majority, sloppy quorums let a removal miss an acknowledged addition.
 		{name: "merging", steps: 4, deliveries: mergingDeliveries, mayRepeat: []string{byDefault}, mayReorder: true},
-		{name: "in-memory", steps: 4, deliveries: allDeliveries, mayRepeat: []string{byDefault}, mayLose: true, mayReorder: true},
+		{name: "in-memory", steps: 4, deliveries: allDeliveries, mayRepeat: []string{byDefault}, isInMemory: true},
 	}
 )
 

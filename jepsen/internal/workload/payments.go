@@ -19,6 +19,8 @@ const (
 	kindAccount = "account"
 
 	payingAccounts = 100
+	// One in popularEvery payments goes to the first account, which therefore has many senders at once.
+	popularEvery = 3
 	// paymentsInRow is the most payments that a client makes in a row between two accounts, so that
 	// several are in flight.
 	paymentsInRow = 4
@@ -71,6 +73,9 @@ func (w *paymentsWorkload) Run(ctx context.Context, s *Session) {
 	for ctx.Err() == nil {
 		from := payingAccount(s.Rand.IntN(payingAccounts))
 		to := payingAccount(s.Rand.IntN(payingAccounts)) // sometimes the same
+		if s.Rand.IntN(popularEvery) == 0 {
+			to = payingAccount(0)
+		}
 		for range 1 + s.Rand.IntN(paymentsInRow) {
 			if w.pay(ctx, s, from, to).Outcome != history.OK {
 				break

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -38,10 +39,13 @@ type stepTarget struct {
 	name       string
 	steps      int
 	deliveries []string
-	// After a fault, a step may count twice if it has a delivery in mayRepeat. It may be missing if
-	// mayLose is set, and may outlast a later step if mayReorder is set.
-	mayRepeat           []string
-	mayLose, mayReorder bool
+	// After a fault, a step may count twice if it has a delivery in mayRepeat.
+	mayRepeat []string
+	// mayReorder lets a step outlast a later one if a majority of the owners may have been lost.
+	mayReorder bool
+	// isInMemory says that each copy of an entity has a state of its own. So a step may be missing, and
+	// after any failover a late attempt may reach a copy that knows nothing of the others.
+	isInMemory bool
 }
 
 // stepRequest is one step on its way.
@@ -145,14 +149,14 @@ func judgeSteps(h history.History, targets []stepTarget) (found []history.Anomal
 		i := slices.IndexFunc(targets, func(t stepTarget) bool { return t.name == targetOfKey(state.Key) })
 		if ok && i >= 0 {
 			steps := slices.DeleteFunc(ops, func(op history.Op) bool { return op.Kind != kindStep })
-			found = append(found, targets[i].judge(steps, state.Values, h.Outages)...)
+			found = append(found, targets[i].judge(steps, state.Values, h)...)
 		}
 	}
 	return append(found, judgeRefusals(h)...)
 }
 
 // judge compares the steps of one key with its final state.
-func (t stepTarget) judge(steps []history.Op, state []string, outages liveness.Outages) (found []history.Anomaly) {
+func (t stepTarget) judge(steps []history.Op, state []string, h history.History) (found []history.Anomaly) {
 	for i, op := range steps {
 		times := 0
 		isAfterLater := false
@@ -166,15 +170,16 @@ func (t stepTarget) judge(steps []history.Op, state []string, outages liveness.O
 		}
 		next := steps[min(i+1, len(steps)-1)]
 		isBack := next.ID != op.ID && next.Outcome == history.OK && slices.Contains(state, latestPrefix+op.Value)
-		hadFault := outages.Excuse(liveness.Request{NeedsAll: true, Begin: op.Begin, End: next.End})
+		both := liveness.Request{NeedsAll: true, Begin: op.Begin, End: next.End}
+		hadFault := h.Outages.Excuse(both)
 		delivery, _, _ := strings.Cut(op.Level, " ")
 		mayRepeat := hadFault && slices.Contains(t.mayRepeat, delivery)
-		mayReorder := hadFault && t.mayReorder
+		mayReorder := hadFault && (t.isInMemory || (t.mayReorder && mayLackMajority(h.Faults, both)))
 		var property string
 		switch isAcknowledged := op.Outcome == history.OK; {
 		case op.Outcome == history.Failed && times > 0:
 			property = isCallMade
-		case isAcknowledged && times == 0 && !t.mayLose:
+		case isAcknowledged && times == 0 && !t.isInMemory:
 			property = isCallKept
 		case isAcknowledged && (isAfterLater || isBack) && !mayReorder:
 			property = isOrderKept
@@ -187,4 +192,27 @@ func (t stepTarget) judge(steps []history.Op, state []string, outages liveness.O
 			breach(property, op, "step %s (%s) ended as %s, and the final state is %q", op.Value, op.Level, op.Outcome, state))
 	}
 	return found
+}
+
+// faultsOfMembers names the faults that affect only the members that they list, and cut no running
+// member off from the others.
+var faultsOfMembers = []string{"kill-one", "kill", "pause", "planned", "join-and-leave"}
+
+// mayLackMajority reports whether the faults during a request may have left a member without two of
+// a key's three owners.
+func mayLackMajority(faults []history.Fault, r liveness.Request) bool {
+	affected := make(map[string]bool)
+	for _, f := range faults {
+		outage := liveness.Outages{{Begin: f.Begin, End: cmp.Or(f.End, liveness.Forever)}}
+		if !outage.Excuse(r) {
+			continue
+		}
+		if !slices.Contains(faultsOfMembers, f.Name) {
+			return true
+		}
+		for _, name := range f.Members {
+			affected[name] = true
+		}
+	}
+	return len(affected) > 1
 }
