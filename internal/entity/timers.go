@@ -33,8 +33,8 @@ const (
 	// the scheduler waits for. Further wake-ups wait in the timer index.
 	scheduledMax = 8192
 	firingMax    = 256
-	// refusedPause is how long a wake-up that was refused for overload still counts against firingMax.
-	// Without it, the polls would go through a backlog as fast as it can be refused.
+	// refusedPause is how long a wake-up still counts against firingMax after an overload or a permanent
+	// error. Without it, the polls would go through a backlog as fast as it can be refused.
 	refusedPause = 100 * time.Millisecond
 	// reportAfter is how long timers may fail for a transient reason, such as a member that has
 	// died, before that is reported.
@@ -259,7 +259,7 @@ func (t *timerScheduler) fire(ctx context.Context, due dueWakeUp) {
 		return
 	}
 	t.noteFailure(key, w, err)
-	if replica.KindOf(err) == replica.KindOverloaded {
+	if replica.KindOf(err) == replica.KindOverloaded || isFinal(err) {
 		clock.Sleep(ctx, refusedPause)
 	}
 }
