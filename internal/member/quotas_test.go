@@ -56,7 +56,7 @@ func TestQuotaHoldsAtEveryMember(t *testing.T) {
 		awaitUsage(t, m, "limited", 100_000, 100_000)
 		err := errOf(bucket(m, "app-new").Put(ctx, "k", nil))
 		refusedByQuota(t, err)
-		says(t, err, `100000 bytes are stored in the buckets of type "limited" that begin with "app-", and the limit is 100000`)
+		says(t, err, `100.0 kB are stored in the buckets of type "limited" that begin with "app-", and the limit is 100.0 kB`)
 		must(t, errOf(bucket(m, "app").Put(ctx, "k", nil)))
 		must(t, errOf(bucket(m, "app-0").Get(ctx, "0")))
 	}

@@ -27,6 +27,7 @@ func (m *Member) read() *reading.Reading {
 		Self:          m.dir.ID(),
 		Requests:      m.metrics.CountRequests(),
 		Admission:     m.admitter.Read(),
+		Refusals:      m.admitter.Pacer().Refusals(),
 		Limits:        api.Load(m.core.Load()),
 		Connections:   m.conns.Read(),
 		Access:        m.access.Read(),

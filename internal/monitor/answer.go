@@ -65,6 +65,7 @@ func (m *Monitor) Answer(encoded []byte) ([]byte, error) {
 			top := m.member.Hot.Top(clock.Now(), r.By, int(r.Limit))
 			top.LargeCollections = collectionsTo(now.Collections)
 			top.StoredTypes = storedTypesTo(now.TypeSizes)
+			top.Refusals = recentRefusals(now)
 			return top
 		})
 	}

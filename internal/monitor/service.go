@@ -153,6 +153,7 @@ func (s *Service) Top(ctx context.Context, r *ringdv1.TopRequest) (*ringdv1.TopR
 	out := hot.Merge(answers, r.By, int(limit))
 	out.LargeCollections = mergeCollections(answers, int(limit))
 	out.StoredTypes = mergeStoredTypes(answers, int(limit))
+	out.Refusals = mergeRefusals(answers, int(limit))
 	out.Quotas = quotasTo(s.m.latest().Quotas, int(limit))
 	out.Unanswered = unanswered
 	return out, nil

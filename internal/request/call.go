@@ -7,7 +7,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/access/guard"
@@ -20,13 +19,13 @@ import (
 
 // call is one request on its way through the core. Every request of every route takes these stages, in this order:
 //
-//	accept   checks the login and the grant, applies the rate limit for administrative actions,
-//	         and reserves memory for a write
-//	admit    waits while a backup delays transactions, and then waits for admission
+//	accept   checks the login, lists the request's accesses, checks their grants and quotas, applies
+//	         the rate limit for administrative actions, and reserves memory for a write
+//	admit    waits while a backup delays transactions, pays the rates, and waits for admission
 //	prepare  computes the deadline
 //	operate  waits for the turn of a large write, and runs the operation
 //	finish   checks the response's size, releases the admission permit and the reserved memory,
-//	         and writes the audit log
+//	         counts a refusal, and writes the audit log
 //
 // A call outside a Pipeline runs these stages in the goroutine that calls call.do. A call in a Pipeline
 // runs them as non-blocking steps, so no goroutine waits for it.
@@ -41,8 +40,13 @@ type call struct {
 	arrivedAt   time.Time
 	traceparent string // set if the request has its own trace context, which overrides that of ctx
 
+	// accesses is what the request does to each bucket. A short list lies in firstAccesses, which saves an allocation.
+	accesses      []bucketAccess
+	firstAccesses [2]bucketAccess
+	keepsLease    bool // see operationSpec.keepsLease
+
 	ticket     admission.Ticket   // who has sent the request, and its cost
-	size       pacing.Size        // of the request, without its answer
+	size       pacing.Size        // the sum over all accesses
 	bucketType string             // the bucket type that the request names
 	audited    *guard.Request     // nil unless the request has to be written to the audit log
 	reserved   int                // bytes reserved in the write budget
@@ -103,7 +107,7 @@ func (c *call) accept() error {
 		return err
 	}
 	bytes := c.size.Bytes
-	if bytes == 0 || c.op.bytes == nil {
+	if bytes == 0 || !c.op.reservesBytes {
 		return nil
 	}
 	err := c.core.reserveWrite(c.ticket.Tenant, bytes)
@@ -130,16 +134,17 @@ func (c *call) checkAllowed() error {
 	return c.checkQuotas()
 }
 
-// authorize checks the caller's login, grants and rate limit for administrative actions.
+// authorize lists the call's accesses, and checks the caller's login, grants and rate limit for
+// administrative actions.
 func (c *call) authorize(on account.Range) error {
 	c.bucketType = on.Type
 	if c.caller == Program {
-		return nil
+		return c.listAccesses(on)
 	}
 	asked := c.op.needs(c.request, on)
 	err := c.caller.Check(c.ctx, asked)
-	if err == nil && c.op.alsoNeeds != nil {
-		err = c.op.alsoNeeds(c)
+	if err == nil {
+		err = c.listAccesses(on)
 	}
 	if err != nil || !c.op.Audit {
 		return err
@@ -148,30 +153,27 @@ func (c *call) authorize(on account.Range) error {
 	return c.caller.AdmitAct()
 }
 
-// checkWritable refuses a write to a bucket type that is read-only or a mirror of another site's. A
-// mirror's vnodes would refuse the write too, but not every write waits for their answer.
-func (c *call) checkWritable() error {
-	if c.core == nil || c.op.GetAction() != ringdv1.Action_ACTION_WRITE {
-		// c.core is nil if the call comes from Administer.
-		return nil
-	}
-	if clusterState := c.core.member.State(); clusterState != nil {
-		if sharing := clusterState.BucketTypes[c.bucketType].Sharing; sharing.HomeElsewhere || sharing.ReadOnly {
-			return clusterState.BucketTypes[c.bucketType].CheckWritable()
-		}
-	}
-	return nil
-}
-
 // admit asks for admission, which then calls Begin or Refuse. It does not block.
 func (c *call) admit() {
 	if c.op.class == unadmitted {
 		c.proceed()
 		return
 	}
+	if c.op.class == rateLimited {
+		c.payRate()
+		return
+	}
 	if !c.waitsForBackup() {
 		c.askAdmission()
 	}
+}
+
+func (c *call) payRate() {
+	if refusal := c.core.pacer.Spend(c.ctx, c.ticket, c.size); refusal != nil {
+		c.Refuse(refusal)
+		return
+	}
+	c.proceed()
 }
 
 func (c *call) askAdmission() {
@@ -303,6 +305,8 @@ func (c *call) finish(answer proto.Message, err error) Outcome {
 	}
 	if err == nil {
 		c.chargeAnswer(o.Bytes)
+	} else if c.core != nil && !IsOwnWork(c.ctx) {
+		c.core.pacer.CountFailure(c.ticket, err)
 	}
 	if o.Bytes > AnswerBytesMax {
 		tooLarge := replica.TooLarge(o.Bytes, AnswerBytesMax)

@@ -25,8 +25,10 @@ const (
 
 // PublishOn publishes one message, and returns the number of its subscribers in the cluster.
 func (s Session) PublishOn(ctx context.Context, channel, message string, isSharded bool) (receivers int, _ error) {
-	if err := s.core.spend(WithCaller(ctx, s.caller), allTopics, pacing.Size{Bytes: len(message)}); err != nil {
-		return 0, err
+	t := ticketOf(s.User(), allTopics)
+	t.Class = rateLimited.forAdmission()
+	if refusal := s.core.pacer.Spend(WithCaller(ctx, s.caller), t, pacing.Size{Bytes: len(message)}); refusal != nil {
+		return 0, refusal
 	}
 	return s.publishPaid(ctx, channel, message, isSharded)
 }

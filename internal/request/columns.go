@@ -33,6 +33,18 @@ func timeoutInOptions[Q interface{ GetOptions() *ringdv1.WriteOptions }](r Q) *d
 
 func encodedSize[Q proto.Message](r Q) int { return proto.Size(r) }
 
+// neverAdds and alwaysKeepsLease are operationSpec.addsNothing and operationSpec.keepsLease for all
+// requests of an operation.
+func neverAdds[Q any](Q) bool               { return true }
+func alwaysKeepsLease[Q any](*Core, Q) bool { return true }
+
+func updateOnlyRemoves(r *ringdv1.UpdateRequest) bool {
+	return !slices.ContainsFunc(r.GetChanges(), func(c *ringdv1.Change) bool {
+		_, isRemoval := c.GetChange().(*ringdv1.Change_Remove)
+		return !isRemoval && !c.GetClear()
+	})
+}
+
 // These name the features of a request that reveal stored values, and so need the read grant (see
 // operationSpec.reveals). They appear in the error for a caller who lacks that grant.
 const (

@@ -19,7 +19,13 @@ func (c *call) attempt() (proto.Message, error) {
 	run := func(ctx context.Context, r proto.Message) (proto.Message, error) {
 		return op.run(&call{core: core, caller: CallerOf(ctx), op: op, ctx: ctx, request: r})
 	}
-	wrapped := idempotency.Operation{Method: op.method, AnswerType: op.answerType, Run: run}
+	wrapped := idempotency.Operation{
+		Method:       op.method,
+		AnswerType:   op.answerType,
+		Run:          run,
+		AddsNothing:  op.class == writes && !c.mayGrow(),
+		IsUnderQuota: c.isUnderQuota,
+	}
 	return core.idempotency.Do(c.ctx, wrapped, op.rangeOf(c.request), c.request.(proto.Message))
 }
 

@@ -101,6 +101,22 @@ func (c *Core) renewLock(ctx context.Context, r *ringdv1.RenewLockRequest) (*rin
 	})
 }
 
+// renewalBytesMax bounds a put that counts as the renewal of a lock.
+const renewalBytesMax = 4 << 10
+
+// isRenewal reports whether r renews a lock as package client/coord does: it replaces a given version
+// of a strict key with a lease that has its token already.
+func (c *Core) isRenewal(r *ringdv1.PutRequest) bool {
+	if r.GetContentType() != lockrecord.ContentType || !r.IfMatch || encodedSize(r) > renewalBytesMax {
+		return false
+	}
+	if c.member.State() == nil || lockrecord.LeaseOf(r.Metadata, 0).Token == 0 {
+		return false
+	}
+	seen, err := c.check.Open(checks.UncheckedKey(r.Key), r.Context)
+	return err == nil && register.Version(seen) != 0
+}
+
 func (c *Core) releaseLock(ctx context.Context, r *ringdv1.ReleaseLockRequest) (*ringdv1.ReleaseLockResponse, error) {
 	l, err := c.lockFrom(ctx, r.Key, r.Timeout)
 	if err := cmp.Or(err, checkLeaseID(r.LeaseId)); err != nil {

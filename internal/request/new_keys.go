@@ -10,7 +10,6 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/request/checks"
@@ -137,24 +136,21 @@ type putBundle struct {
 	written    []replica.WriteResult
 }
 
-func (b *putBundle) firstBucket() account.Range {
-	return checks.BucketRange(b.writes[0].Key.Type, b.writes[0].Key.Bucket)
-}
-
-func (b *putBundle) size() pacing.Size {
-	size := pacing.Size{Records: len(b.writes)}
+// bundleAccesses lists a bundle's puts, which have passed the grants and the quotas already.
+func bundleAccesses(c *call, b *putBundle) error {
 	for i := range b.writes {
-		size.Bytes += len(b.writes[i].Value)
+		w := &b.writes[i]
+		size := pacing.Size{Records: 1, Bytes: len(w.Value)}
+		c.addAccess(bucketAccess{on: checks.BucketRange(w.Key.Type, w.Key.Bucket), size: size})
 	}
-	return size
+	return nil
 }
 
 // bundlePut is the operation that writes a bundle under a single admission permit.
 var bundlePut = operationSpec[*putBundle, *emptypb.Empty]{
-	on:      (*putBundle).firstBucket,
-	size:    (*putBundle).size,
-	class:   writes,
-	timeout: func(b *putBundle) *durationpb.Duration { return durationpb.New(b.writes[0].Options.Timeout) },
+	accesses: bundleAccesses,
+	class:    writes,
+	timeout:  func(b *putBundle) *durationpb.Duration { return durationpb.New(b.writes[0].Options.Timeout) },
 	run: func(c *Core, ctx context.Context, b *putBundle) (_ *emptypb.Empty, err error) {
 		b.isAdmitted = true
 		b.written, err = c.member.(NewKeysWriter).PutNewKeys(ctx, b.writes)

@@ -27,24 +27,30 @@ type operationSpec[Q any, A proto.Message] struct {
 	// the rule of GroupChanges (each_item) does not check the request as a whole, so joining a
 	// group uses the rule of Changes.
 	ruledBy string
-	// on returns the buckets that a request accesses. The caller's grant must cover them, and their
-	// bucket type's rate limit applies. If this field is nil, the request needs a grant for all
-	// buckets.
+	// on returns the buckets to which the RPC's rule applies. If this field is nil, the request needs a
+	// grant for all buckets.
 	on func(Q) account.Range
 	// reveals names the part of a request that would tell its sender something about stored values,
 	// or returns "". Such a request also needs the grant to read. The field may be nil.
 	reveals func(Q) string
-	// alsoNeeds checks further grants, for a request whose parts need different ones. It may be nil.
-	alsoNeeds func(context.Context, Caller, Q) error
-	class     admissionClass
+	class   admissionClass
 	// isRead reports whether a particular request should be admitted as a read, regardless of
 	// operationSpec.class. It may be nil.
 	isRead func(Q) bool
-	// bytes returns the size that a request counts against the write budget. It may be nil.
-	bytes func(Q) int
-	// size returns the keys and bytes that a request is charged for. If it is nil, they are one key and
-	// operationSpec.bytes.
-	size func(Q) pacing.Size
+
+	// Most requests have one bucketAccess: the rule's action on one key in operationSpec.on. It has the
+	// given bytes, and a write may grow unless addsNothing returns true. Both fields may be nil.
+	bytes       func(Q) int
+	addsNothing func(Q) bool
+	// accesses, if set, lists a request's accesses instead, with call.addAccess. Its work counts for
+	// the bucket of the first.
+	accesses func(*call, Q) error
+	// reservesBytes makes the bytes count against the write budget. Setting operationSpec.bytes implies it.
+	reservesBytes bool
+	// keepsLease reports whether a request only renews or ends a lease. No rate or quota refuses such
+	// a request. The field may be nil.
+	keepsLease func(*Core, Q) bool
+
 	// scan is set if the operation pays page by page, through pacing.ReadPage.
 	scan pacing.ScanKind
 	// timeout returns a request's timeout, so that the wait for admission can be subtracted. The
@@ -74,10 +80,12 @@ const (
 	// unadmitted operations bypass admission, because they wait for other requests, or because their
 	// subrequests are admitted individually.
 	unadmitted
+	// rateLimited operations bypass admission too, but count against their user's rate.
+	rateLimited
 )
 
 func (c admissionClass) forAdmission() admission.Class {
-	if c == writes {
+	if c == writes || c == rateLimited {
 		return admission.Write
 	}
 	return admission.Read
@@ -86,18 +94,20 @@ func (c admissionClass) forAdmission() admission.Class {
 // operation is an operationSpec with its type parameters erased. Arguments of type any must be its Q.
 type operation struct {
 	Rule
-	method       string
-	requestType  reflect.Type // nil for a streaming operation
-	answerType   reflect.Type // nil for a streaming operation
-	class        admissionClass
-	bytes        func(any) int
-	size         func(any) pacing.Size
-	scan         pacing.ScanKind
-	timeout      func(any) *durationpb.Duration
-	boundsItself bool
-	alsoNeeds    func(*call) error
-	run          func(*call) (proto.Message, error)
-	begin        func(*call) bool
+	method        string
+	requestType   reflect.Type // nil for a streaming operation
+	answerType    reflect.Type // nil for a streaming operation
+	class         admissionClass
+	bytes         func(any) int
+	addsNothing   func(any) bool
+	accesses      func(*call) error
+	reservesBytes bool
+	keepsLease    func(*call) bool
+	scan          pacing.ScanKind
+	timeout       func(any) *durationpb.Duration
+	boundsItself  bool
+	run           func(*call) (proto.Message, error)
+	begin         func(*call) bool
 	// asRead replaces this operation for requests for which isRead returns true. Both may be nil.
 	asRead *operation
 	isRead func(any) bool
@@ -115,12 +125,16 @@ func (r operationSpec[Q, A]) operation() *operation {
 		Rule: statedRules[cmp.Or(r.ruledBy, r.method)], method: r.method,
 		class: r.class, bytes: untyped(r.bytes), timeout: untyped(r.timeout), boundsItself: r.boundsItself,
 	}
-	op.size = untyped(r.size)
+	op.addsNothing = untyped(r.addsNothing)
+	op.reservesBytes = r.reservesBytes || r.bytes != nil
 	op.scan = r.scan
 	op.on = untyped(r.on)
 	op.reveals = untyped(r.reveals)
-	if r.alsoNeeds != nil {
-		op.alsoNeeds = func(c *call) error { return r.alsoNeeds(c.ctx, c.caller, c.request.(Q)) }
+	if r.accesses != nil {
+		op.accesses = func(c *call) error { return r.accesses(c, c.request.(Q)) }
+	}
+	if r.keepsLease != nil {
+		op.keepsLease = func(c *call) bool { return r.keepsLease(c.core, c.request.(Q)) }
 	}
 	if r.begin != nil {
 		op.begin = func(c *call) bool { return r.begin(c.core, c, c.request.(Q)) }

@@ -7,6 +7,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/format/jsonpatch"
+	"github.com/ringd/ringd/internal/format/mailbox"
 	"github.com/ringd/ringd/internal/format/mergepatch"
 	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
@@ -115,4 +116,16 @@ func patchReveals(r *ringdv1.PatchRequest) string {
 		return "a patch"
 	}
 	return putReveals(&ringdv1.PutRequest{Return: r.Return, IfMatch: r.IfMatch != nil})
+}
+
+// patchOnlyRemoves reports whether r only removes parts of a value.
+func patchOnlyRemoves(r *ringdv1.PatchRequest) bool {
+	format, text, err := patchIn(r)
+	switch {
+	case err != nil, format == replica.WholeValue, r.ContentType != nil, len(r.Metadata) > 0:
+		return false
+	case format == replica.JSONPatch:
+		return jsonpatch.OnlyRemoves(text)
+	}
+	return mergepatch.OnlyRemoves(text) || mailbox.IsRemovalPatch(text)
 }

@@ -27,6 +27,24 @@ func (c *Core) NewRecorder(ctx context.Context, config records.RecorderConfig) (
 	return c.records.NewRecorder(ctx, config)
 }
 
+// restoreAccesses lists the buckets to which a restore adds records. It lists none of them for a backup
+// whose caller could raise the quotas anyway, because a backup may hold more than its own quotas allow.
+func restoreAccesses(c *call, r *ringdv1.RestoreRequest) error {
+	named := checks.NamedBucket(r)
+	c.addAccess(bucketAccess{on: named, action: account.Write, size: pacing.Size{Bytes: encodedSize(r)}})
+	raiseQuotas := account.Need{Action: account.Administer, Range: account.Range{Type: named.Type}}
+	if r.GetIgnoreSizeLimits() && c.caller.May(raiseQuotas) {
+		return nil
+	}
+	for _, record := range r.GetRecords() {
+		bucket := checks.NamedBucket(record.GetKey())
+		if !record.GetDeleted() && named.Covers(bucket) { // the operation refuses records of other buckets
+			c.addAccess(bucketAccess{on: bucket, mayGrow: true})
+		}
+	}
+	return nil
+}
+
 // restoreExecutor adapts a Core to records.Executor.
 type restoreExecutor struct{ core *Core }
 
@@ -38,8 +56,11 @@ type recordWrite struct {
 
 // recordRestore is the operation that runs a recordWrite under an admission permit.
 var recordRestore = operationSpec[recordWrite, proto.Message]{
-	on:    func(w recordWrite) account.Range { return checks.NamedBucket(w.record.GetKey()) },
-	size:  func(w recordWrite) pacing.Size { return pacing.Size{Bytes: proto.Size(w.record)} },
+	accesses: func(c *call, w recordWrite) error {
+		size := pacing.Size{Records: 1, Bytes: proto.Size(w.record)}
+		c.addAccess(bucketAccess{on: checks.NamedBucket(w.record.GetKey()), size: size})
+		return nil
+	},
 	class: writes,
 	run:   func(_ *Core, ctx context.Context, w recordWrite) (proto.Message, error) { return nil, w.run(ctx) },
 }.operation()

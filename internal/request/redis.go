@@ -74,15 +74,15 @@ func redisOperationOf(r *RedisCall) *operation {
 }
 
 func redisOperation(admittedAs admissionClass) *operation {
-	r := operationSpec[*RedisCall, proto.Message]{
-		ruledBy: ringdv1.Redis_Execute_FullMethodName, on: redisRangeOf,
-		alsoNeeds: checkRedisGrants, class: admittedAs, run: (*Core).runRedis, begin: (*Core).beginRedis,
-		size: func(r *RedisCall) pacing.Size { return pacing.Size{Records: r.KeyCount(), Bytes: r.Bytes()} },
-	}
-	if admittedAs != reads {
-		r.bytes = (*RedisCall).Bytes
-	}
-	return r.operation()
+	return operationSpec[*RedisCall, proto.Message]{
+		ruledBy:       ringdv1.Redis_Execute_FullMethodName,
+		on:            redisRangeOf,
+		class:         admittedAs,
+		accesses:      redisAccesses,
+		reservesBytes: admittedAs != reads,
+		run:           (*Core).runRedis,
+		begin:         (*Core).beginRedis,
+	}.operation()
 }
 
 // scanning makes op pay for the keys that it goes through, and returns op.

@@ -6,6 +6,7 @@ import (
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/guard"
+	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/request/checks"
@@ -24,19 +25,22 @@ func redisRangeOf(r *RedisCall) account.Range {
 	return databaseRange(r.DB)
 }
 
-// checkRedisGrants checks all permissions that r's commands need, apart from read access. They are
-// checked up front, so that a MULTI is refused as a whole. A script's commands are checked as they
-// execute.
-func checkRedisGrants(ctx context.Context, caller Caller, r *RedisCall) error {
-	for _, need := range r.FurtherNeeds() {
-		if err := checkRedisRights(ctx, caller, need.DB, need.Rights, need.Channel); err != nil {
-			return err
-		}
+// redisAccesses lists what all of r's commands need, so that a MULTI is refused as a whole. A script's
+// commands are checked as they execute. No access is listed as growing, because only a key's owner
+// can tell whether a command adds data.
+func redisAccesses(c *call, r *RedisCall) error {
+	size := pacing.Size{Records: r.KeyCount(), Bytes: r.Bytes()}
+	c.addAccess(bucketAccess{on: redisRangeOf(r), action: account.Read, size: size})
+	add := func(need account.Need) { c.addAccess(bucketAccess{on: need.Range, action: need.Action}) }
+	for _, further := range r.FurtherNeeds() {
+		eachRedisNeed(further.DB, further.Rights, further.Channel, add)
 	}
-	return checkRedisRights(ctx, caller, r.DB, r.Needs()&^(command.ReadRight|command.PublishRight), "")
+	eachRedisNeed(r.DB, r.Needs()&^(command.ReadRight|command.PublishRight), "", add)
+	return nil
 }
 
-func checkRedisRights(ctx context.Context, caller Caller, db int, rights command.Rights, channel string) error {
+// eachRedisNeed calls visit() for each grant that the given rights stand for.
+func eachRedisNeed(db int, rights command.Rights, channel string, visit func(account.Need)) {
 	database := databaseRange(db)
 	for _, grant := range [...]struct {
 		right command.Rights
@@ -51,14 +55,10 @@ func checkRedisRights(ctx context.Context, caller Caller, db int, rights command
 			account.Need{Action: account.Write, Range: checks.BucketRange(account.TopicsType, channel)},
 		},
 	} {
-		if rights&grant.right == 0 {
-			continue
-		}
-		if err := caller.Check(ctx, guard.Request{Action: "Redis.Execute", Need: grant.need}); err != nil {
-			return err
+		if rights&grant.right != 0 {
+			visit(grant.need)
 		}
 	}
-	return nil
 }
 
 // redisCaller implements store.Caller for the request that ctx belongs to.
@@ -69,8 +69,14 @@ type redisCaller struct {
 
 func (c redisCaller) User() string { return checks.UserOf(c.ctx) }
 
-func (c redisCaller) Allowed(db int, need command.Rights, channel string) bool {
-	return checkRedisRights(c.ctx, CallerOf(c.ctx), db, need, channel) == nil
+func (c redisCaller) Allowed(db int, rights command.Rights, channel string) bool {
+	var denial error
+	eachRedisNeed(db, rights, channel, func(need account.Need) {
+		if denial == nil {
+			denial = CallerOf(c.ctx).Check(c.ctx, guard.Request{Action: "Redis.Execute", Need: need})
+		}
+	})
+	return denial == nil
 }
 
 // Publish implements store.Caller. The call's writes are already committed, so a refused message is

@@ -4,6 +4,8 @@ import (
 	"context"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/replica"
@@ -14,6 +16,28 @@ import (
 // permission to call a service does not allow writing its state directly.
 const CallsType = "calls"
 
+func calledService(r *ringdv1.CallRequest) account.Range {
+	return checks.BucketRange(CallsType, r.GetService())
+}
+
+// callAccesses leaves out the entity's state, which the service reads and writes with requests of its own.
+func callAccesses(c *call, r *ringdv1.CallRequest) error {
+	c.addAccess(bucketAccess{on: calledService(r), size: pacing.Size{Records: 1, Bytes: len(r.GetBody())}})
+	return nil
+}
+
+// bucketOfService returns the bucket that stores a service's entities. It has no type if they are not stored.
+func (c *Core) bucketOfService(name string) account.Range {
+	for _, m := range c.member.State().Members {
+		for _, capability := range m.Capabilities.Names() {
+			if service, bucketType, _ := state.Capability(capability).Service(); service == name {
+				return account.Range{Type: bucketType, Bucket: account.Bucket(name)}
+			}
+		}
+	}
+	return account.Range{}
+}
+
 // callService executes a service call. It bypasses admission, because each service enforces its own
 // limits.
 func (c *Core) callService(ctx context.Context, r *ringdv1.CallRequest) (*ringdv1.CallResponse, error) {
@@ -22,11 +46,7 @@ func (c *Core) callService(ctx context.Context, r *ringdv1.CallRequest) (*ringdv
 		return nil, err
 	}
 	call.User = checks.UserOf(ctx)
-	on := checks.BucketRange(CallsType, r.Service)
-	if err := c.spend(ctx, on, pacing.Size{Bytes: len(r.Body)}); err != nil {
-		return nil, err
-	}
-	tenant := ticketOf(call.User, on).Tenant
+	tenant := ticketOf(call.User, calledService(r)).Tenant
 	if !c.calling.take(tenant, len(r.Body)) {
 		return nil, errCallBytes
 	}

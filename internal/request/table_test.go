@@ -36,7 +36,7 @@ func TestRowsAreComplete(t *testing.T) {
 		equal(t, op.method+" has an earlier row", methods[op.method], false)
 		equal(t, op.method+" shares the type of its request", op.requestType != nil && types[op.requestType], false)
 		methods[op.method], types[op.requestType] = true, true
-		if op.On == ringdv1.Rule_NAMED_RANGE || op.On == ringdv1.Rule_SOME_BUCKET || op.class != unadmitted {
+		if op.On == ringdv1.Rule_NAMED_RANGE || op.On == ringdv1.Rule_SOME_BUCKET || op.class != unadmitted && op.accesses == nil {
 			equal(t, op.method+" says what a request names", op.on != nil, true)
 		}
 		if op.reveals != nil {

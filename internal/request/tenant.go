@@ -54,13 +54,18 @@ func asRestore(ctx context.Context) context.Context {
 // SetPacer makes c use the pacer of its Admission. Call it before c serves.
 func (c *Core) SetPacer(p *pacing.Pacer) { c.pacer = p }
 
-// fillTicket sets c.ticket and c.size. It needs a caller whose login has been checked.
+// fillTicket sets c.ticket from c.accesses. It needs a caller whose login has been checked.
 func (c *call) fillTicket(on account.Range) {
 	sender := c.caller
 	if sender == Program {
 		sender = CallerOf(c.ctx) // a subrequest counts for the sender of its parent
 	}
+	if len(c.accesses) > 0 {
+		on = c.accesses[0].on
+	}
 	c.ticket = ticketOf(sender.User(), on)
+	c.ticket.OtherTypes = c.otherTypes(on.Type)
+	c.ticket.KeepsLease = c.keepsLease
 	if c.caller == Program && c.ticket.User == "" && c.ctx.Value(restoreKey{}) != nil {
 		c.ticket.Tenant = restoreTenant
 	}
@@ -68,10 +73,6 @@ func (c *call) fillTicket(on account.Range) {
 	c.ticket.IsInternal = sender == Program
 	if c.op.timeout != nil {
 		c.ticket.Timeout = c.op.timeout(c.request).AsDuration()
-	}
-	c.size.Bytes = c.op.bytesOf(c.request)
-	if c.op.size != nil {
-		c.size = c.op.size(c.request)
 	}
 	c.ticket.Work = max(c.size.Work(), c.size.Records) // each key that a request names counts as a request
 }
@@ -95,7 +96,7 @@ func (c *call) awaitTurn() (end func()) {
 // chargeAnswer charges the user for the size of an answer.
 func (c *call) chargeAnswer(bytes int) {
 	isPaidInParts := c.op.class == unadmitted || c.op.scan != 0
-	if c.ticket.User == "" || isPaidInParts {
+	if c.ticket.User == "" || isPaidInParts || c.op.class == rateLimited {
 		return
 	}
 	if r, ok := c.request.(*RedisCall); ok {
@@ -104,11 +105,4 @@ func (c *call) chargeAnswer(bytes int) {
 		}
 	}
 	c.core.pacer.ChargeBytes(c.ticket, bytes)
-}
-
-// spend charges a request that bypasses admission. It returns a refusal if the user's rate is used up.
-func (c *Core) spend(ctx context.Context, on account.Range, size pacing.Size) error {
-	t := ticketOf(checks.UserOf(ctx), on)
-	t.Class = admission.Write
-	return c.pacer.Spend(ctx, t, size)
 }

@@ -72,12 +72,9 @@ func queueReveals(r *ringdv1.SubscribeRequest) string {
 	return "a queue"
 }
 
-func (c *Core) publish(ctx context.Context, r *ringdv1.PublishRequest) (*ringdv1.PublishResponse, error) {
+func (c *Core) publish(_ context.Context, r *ringdv1.PublishRequest) (*ringdv1.PublishResponse, error) {
 	hub, err := c.hub()
 	if err != nil {
-		return nil, err
-	}
-	if err := c.spend(ctx, allTopics, pacing.Size{Records: len(r.Messages), Bytes: encodedSize(r)}); err != nil {
 		return nil, err
 	}
 	receivers, err := publishTo(hub, r)
@@ -86,6 +83,23 @@ func (c *Core) publish(ctx context.Context, r *ringdv1.PublishRequest) (*ringdv1
 
 // allTopics is the range under which the work of publishing is counted.
 var allTopics = account.Range{Type: account.TopicsType}
+
+func publishAccesses(c *call, r *ringdv1.PublishRequest) error {
+	c.addAccess(bucketAccess{on: allTopics, size: pacing.Size{Records: len(r.GetMessages()), Bytes: encodedSize(r)}})
+	return nil
+}
+
+func batchPublishAccesses(c *call, r *ringdv1.BatchPublishRequest) error {
+	messages := 0
+	for _, one := range r.GetRequests() {
+		messages += max(len(one.GetMessages()), 1)
+	}
+	if messages > topic.MessagesMax {
+		return replica.Invalid("requests", "have %d messages: send at most %d at once", messages, topic.MessagesMax)
+	}
+	c.addAccess(bucketAccess{on: allTopics, size: pacing.Size{Records: messages, Bytes: encodedSize(r)}})
+	return nil
+}
 
 func publishTo(hub *topic.Hub, r *ringdv1.PublishRequest) (uint32, error) {
 	receivers, err := hub.Publish(topic.Batch{
@@ -102,17 +116,6 @@ func (c *Core) batchPublish(
 ) (*ringdv1.BatchPublishResponse, error) {
 	hub, err := c.hub()
 	if err != nil {
-		return nil, err
-	}
-	messages := 0
-	for _, one := range r.Requests {
-		messages += max(len(one.GetMessages()), 1)
-	}
-	if messages > topic.MessagesMax {
-		return nil, replica.Invalid("requests", "have %d messages: send at most %d at once",
-			messages, topic.MessagesMax)
-	}
-	if err := c.spend(ctx, allTopics, pacing.Size{Records: messages, Bytes: encodedSize(r)}); err != nil {
 		return nil, err
 	}
 	results := make([]*ringdv1.BatchPublishResponse_Result, len(r.Requests))

@@ -1,6 +1,7 @@
 package request
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -8,7 +9,6 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/account"
-	"github.com/ringd/ringd/internal/access/guard"
 	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/internal/txn/strict"
@@ -65,40 +65,50 @@ func (c *Core) transactResult(op *strict.Operation, s *causal.Sibling) *ringdv1.
 	return out
 }
 
-// firstBucket returns the bucket that a transaction names first. The rate limit of that bucket's
-// type applies to the transaction.
+// firstBucket returns the bucket that a transaction names first. Its receipt is named after that bucket.
 func firstBucket(r *ringdv1.TransactRequest) account.Range {
 	return checks.NamedBucket(checks.FirstKey(r))
 }
 
-// checkTransactionGrants returns an error unless the caller may read every key in r's conditions,
-// gets and patches, and may write every key that r changes.
-func checkTransactionGrants(ctx context.Context, caller Caller, r *ringdv1.TransactRequest) error {
+// transactionAccesses lists a read for each condition, get and patch that reveals something, and a
+// write for each change.
+func transactionAccesses(c *call, r *ringdv1.TransactRequest) error {
 	if err := checkItemCounts(r); err != nil { // bounds the work below
 		return err
 	}
-	var needs []account.Need
-	add := func(k *ringdv1.Key, action account.Action) {
-		need := (account.Need{Action: action, Range: checks.NamedBucket(k)})
-		if k != nil && !slices.Contains(needs, need) {
-			needs = append(needs, need)
+	add := func(k *ringdv1.Key, a bucketAccess) {
+		if k != nil { // otherwise the operation refuses the request
+			a.on = checks.NamedBucket(k)
+			c.addAccess(a)
 		}
 	}
 	for _, condition := range r.GetConditions() {
-		add(condition.GetKey(), account.Read)
+		size := pacing.Size{Bytes: encodedSize(condition)}
+		if !hasOperationOn(r, condition.GetKey()) {
+			size.Records = 1
+		}
+		add(condition.GetKey(), bucketAccess{action: account.Read, size: size})
 	}
 	for _, op := range r.GetOperations() {
-		add(checks.KeyOfOperation(op))
-		if patch := op.GetPatch(); patch != nil && patchReveals(patch) != "" {
-			add(patch.Key, account.Read)
-		}
-	}
-	for _, need := range needs {
-		if err := caller.Check(ctx, guard.Request{Action: "Transactions.Transact", Need: need}); err != nil {
-			return err
+		key, action := checks.KeyOfOperation(op)
+		patch := op.GetPatch()
+		add(key, bucketAccess{
+			action:  action,
+			size:    pacing.Size{Records: 1, Bytes: encodedSize(op)},
+			mayGrow: op.GetPut() != nil || patch != nil && !patchOnlyRemoves(patch),
+		})
+		if patch != nil && patchReveals(patch) != "" {
+			add(key, bucketAccess{action: account.Read})
 		}
 	}
 	return nil
+}
+
+func hasOperationOn(r *ringdv1.TransactRequest, k *ringdv1.Key) bool {
+	return slices.ContainsFunc(r.GetOperations(), func(op *ringdv1.TransactRequest_Operation) bool {
+		other, _ := checks.KeyOfOperation(op)
+		return bytes.Equal(other.GetKey(), k.GetKey()) && checks.NamedBucket(other) == checks.NamedBucket(k)
+	})
 }
 
 // inItem prefixes err with the position of the condition or operation that caused it.
@@ -106,8 +116,4 @@ func inItem(list string, position int, err error) error {
 	e := *replica.AsError(err)
 	e.Message = fmt.Sprintf("%s[%d]: %s", list, position, e.Message)
 	return &e
-}
-
-func transactionSize(r *ringdv1.TransactRequest) pacing.Size {
-	return pacing.Size{Records: len(r.GetOperations()), Bytes: encodedSize(r)}
 }

@@ -21,6 +21,6 @@ func fillingQuota(t *trial) {
 		what:   "a bucket type gets 90 KiB, and its quota is 100 KiB",
 		cause:  func() { store(90 << 10) },
 		mend:   func() { store(70 << 10) },
-		raises: []alarm{{"quota_low", "", "bucket type logs: 90 KiB of 100 KiB"}},
+		raises: []alarm{{"quota_low", "", "bucket type logs: 92.2 kB of 102.4 kB"}},
 	})
 }

@@ -1389,8 +1389,10 @@ type TopResponse struct {
 	// The keys of bucket_types name only the type.
 	BucketTypes []*TopResponse_Row `protobuf:"bytes,10,rep,name=bucket_types,json=bucketTypes,proto3" json:"bucket_types,omitempty"`
 	// stored_types has the largest bucket types, and quotas the fullest storage quotas.
-	StoredTypes   []*StoredType `protobuf:"bytes,20,rep,name=stored_types,json=storedTypes,proto3" json:"stored_types,omitempty"`
-	Quotas        []*QuotaUsage `protobuf:"bytes,21,rep,name=quotas,proto3" json:"quotas,omitempty"`
+	StoredTypes []*StoredType `protobuf:"bytes,20,rep,name=stored_types,json=storedTypes,proto3" json:"stored_types,omitempty"`
+	Quotas      []*QuotaUsage `protobuf:"bytes,21,rep,name=quotas,proto3" json:"quotas,omitempty"`
+	// refusals says who has hit which limit in the last minute. The largest count comes first.
+	Refusals      []*RefusalCount `protobuf:"bytes,22,rep,name=refusals,proto3" json:"refusals,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1509,6 +1511,84 @@ func (x *TopResponse) GetQuotas() []*QuotaUsage {
 	return nil
 }
 
+func (x *TopResponse) GetRefusals() []*RefusalCount {
+	if x != nil {
+		return x.Refusals
+	}
+	return nil
+}
+
+type RefusalCount struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// limit is "quota", "request_rate", "work_rate", "disk_full" or "overload".
+	Limit      string `protobuf:"bytes,1,opt,name=limit,proto3" json:"limit,omitempty"`
+	BucketType string `protobuf:"bytes,2,opt,name=bucket_type,json=bucketType,proto3" json:"bucket_type,omitempty"`
+	// user is empty while accounts are off.
+	User string `protobuf:"bytes,3,opt,name=user,proto3" json:"user,omitempty"`
+	// total also counts such refusals before the last minute.
+	Total         uint64 `protobuf:"varint,4,opt,name=total,proto3" json:"total,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RefusalCount) Reset() {
+	*x = RefusalCount{}
+	mi := &file_ringd_v1_monitor_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RefusalCount) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RefusalCount) ProtoMessage() {}
+
+func (x *RefusalCount) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_monitor_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RefusalCount.ProtoReflect.Descriptor instead.
+func (*RefusalCount) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_monitor_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *RefusalCount) GetLimit() string {
+	if x != nil {
+		return x.Limit
+	}
+	return ""
+}
+
+func (x *RefusalCount) GetBucketType() string {
+	if x != nil {
+		return x.BucketType
+	}
+	return ""
+}
+
+func (x *RefusalCount) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *RefusalCount) GetTotal() uint64 {
+	if x != nil {
+		return x.Total
+	}
+	return 0
+}
+
 type StoredType struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	BucketType string                 `protobuf:"bytes,1,opt,name=bucket_type,json=bucketType,proto3" json:"bucket_type,omitempty"`
@@ -1520,7 +1600,7 @@ type StoredType struct {
 
 func (x *StoredType) Reset() {
 	*x = StoredType{}
-	mi := &file_ringd_v1_monitor_proto_msgTypes[16]
+	mi := &file_ringd_v1_monitor_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1532,7 +1612,7 @@ func (x *StoredType) String() string {
 func (*StoredType) ProtoMessage() {}
 
 func (x *StoredType) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_monitor_proto_msgTypes[16]
+	mi := &file_ringd_v1_monitor_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1545,7 +1625,7 @@ func (x *StoredType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredType.ProtoReflect.Descriptor instead.
 func (*StoredType) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_monitor_proto_rawDescGZIP(), []int{16}
+	return file_ringd_v1_monitor_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *StoredType) GetBucketType() string {
@@ -1576,7 +1656,7 @@ type QuotaUsage struct {
 
 func (x *QuotaUsage) Reset() {
 	*x = QuotaUsage{}
-	mi := &file_ringd_v1_monitor_proto_msgTypes[17]
+	mi := &file_ringd_v1_monitor_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1588,7 +1668,7 @@ func (x *QuotaUsage) String() string {
 func (*QuotaUsage) ProtoMessage() {}
 
 func (x *QuotaUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_monitor_proto_msgTypes[17]
+	mi := &file_ringd_v1_monitor_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1601,7 +1681,7 @@ func (x *QuotaUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuotaUsage.ProtoReflect.Descriptor instead.
 func (*QuotaUsage) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_monitor_proto_rawDescGZIP(), []int{17}
+	return file_ringd_v1_monitor_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *QuotaUsage) GetBucketType() string {
@@ -1656,7 +1736,7 @@ type RunbookResponse_Entry struct {
 
 func (x *RunbookResponse_Entry) Reset() {
 	*x = RunbookResponse_Entry{}
-	mi := &file_ringd_v1_monitor_proto_msgTypes[18]
+	mi := &file_ringd_v1_monitor_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1668,7 +1748,7 @@ func (x *RunbookResponse_Entry) String() string {
 func (*RunbookResponse_Entry) ProtoMessage() {}
 
 func (x *RunbookResponse_Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_monitor_proto_msgTypes[18]
+	mi := &file_ringd_v1_monitor_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1745,7 +1825,7 @@ type RunbookResponse_Step struct {
 
 func (x *RunbookResponse_Step) Reset() {
 	*x = RunbookResponse_Step{}
-	mi := &file_ringd_v1_monitor_proto_msgTypes[19]
+	mi := &file_ringd_v1_monitor_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1757,7 +1837,7 @@ func (x *RunbookResponse_Step) String() string {
 func (*RunbookResponse_Step) ProtoMessage() {}
 
 func (x *RunbookResponse_Step) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_monitor_proto_msgTypes[19]
+	mi := &file_ringd_v1_monitor_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1798,7 +1878,7 @@ type Event_Field struct {
 
 func (x *Event_Field) Reset() {
 	*x = Event_Field{}
-	mi := &file_ringd_v1_monitor_proto_msgTypes[20]
+	mi := &file_ringd_v1_monitor_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1810,7 +1890,7 @@ func (x *Event_Field) String() string {
 func (*Event_Field) ProtoMessage() {}
 
 func (x *Event_Field) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_monitor_proto_msgTypes[20]
+	mi := &file_ringd_v1_monitor_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1868,7 +1948,7 @@ type TopResponse_Row struct {
 
 func (x *TopResponse_Row) Reset() {
 	*x = TopResponse_Row{}
-	mi := &file_ringd_v1_monitor_proto_msgTypes[23]
+	mi := &file_ringd_v1_monitor_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1880,7 +1960,7 @@ func (x *TopResponse_Row) String() string {
 func (*TopResponse_Row) ProtoMessage() {}
 
 func (x *TopResponse_Row) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_monitor_proto_msgTypes[23]
+	mi := &file_ringd_v1_monitor_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1986,7 +2066,7 @@ type TopResponse_LargeCollection struct {
 
 func (x *TopResponse_LargeCollection) Reset() {
 	*x = TopResponse_LargeCollection{}
-	mi := &file_ringd_v1_monitor_proto_msgTypes[24]
+	mi := &file_ringd_v1_monitor_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1998,7 +2078,7 @@ func (x *TopResponse_LargeCollection) String() string {
 func (*TopResponse_LargeCollection) ProtoMessage() {}
 
 func (x *TopResponse_LargeCollection) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_monitor_proto_msgTypes[24]
+	mi := &file_ringd_v1_monitor_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2170,7 +2250,7 @@ const file_ringd_v1_monitor_proto_rawDesc = "" +
 	"\bREQUESTS\x10\x01\x12\t\n" +
 	"\x05BYTES\x10\x02\x12\f\n" +
 	"\bSIBLINGS\x10\x03\x12\b\n" +
-	"\x04WORK\x10\x04\"\x83\t\n" +
+	"\x04WORK\x10\x04\"\xb7\t\n" +
 	"\vTopResponse\x12-\n" +
 	"\x04keys\x18\x01 \x03(\v2\x19.ringd.v1.TopResponse.RowR\x04keys\x123\n" +
 	"\abuckets\x18\x02 \x03(\v2\x19.ringd.v1.TopResponse.RowR\abuckets\x123\n" +
@@ -2188,7 +2268,8 @@ const file_ringd_v1_monitor_proto_rawDesc = "" +
 	"\fbucket_types\x18\n" +
 	" \x03(\v2\x19.ringd.v1.TopResponse.RowR\vbucketTypes\x127\n" +
 	"\fstored_types\x18\x14 \x03(\v2\x14.ringd.v1.StoredTypeR\vstoredTypes\x12,\n" +
-	"\x06quotas\x18\x15 \x03(\v2\x14.ringd.v1.QuotaUsageR\x06quotas\x1a\xe1\x02\n" +
+	"\x06quotas\x18\x15 \x03(\v2\x14.ringd.v1.QuotaUsageR\x06quotas\x122\n" +
+	"\brefusals\x18\x16 \x03(\v2\x16.ringd.v1.RefusalCountR\brefusals\x1a\xe1\x02\n" +
 	"\x03Row\x12\x1f\n" +
 	"\x03key\x18\x01 \x01(\v2\r.ringd.v1.KeyR\x03key\x12\x1c\n" +
 	"\tshortened\x18\x02 \x01(\bR\tshortened\x12\x16\n" +
@@ -2206,7 +2287,13 @@ const file_ringd_v1_monitor_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\v2\r.ringd.v1.KeyR\x03key\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\rR\tpartition\x12\x1d\n" +
 	"\n" +
-	"disk_bytes\x18\x03 \x01(\x04R\tdiskBytes\"C\n" +
+	"disk_bytes\x18\x03 \x01(\x04R\tdiskBytes\"o\n" +
+	"\fRefusalCount\x12\x14\n" +
+	"\x05limit\x18\x01 \x01(\tR\x05limit\x12\x1f\n" +
+	"\vbucket_type\x18\x02 \x01(\tR\n" +
+	"bucketType\x12\x12\n" +
+	"\x04user\x18\x03 \x01(\tR\x04user\x12\x14\n" +
+	"\x05total\x18\x04 \x01(\x04R\x05total\"C\n" +
 	"\n" +
 	"StoredType\x12\x1f\n" +
 	"\vbucket_type\x18\x01 \x01(\tR\n" +
@@ -2252,7 +2339,7 @@ func file_ringd_v1_monitor_proto_rawDescGZIP() []byte {
 }
 
 var file_ringd_v1_monitor_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_ringd_v1_monitor_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_ringd_v1_monitor_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
 var file_ringd_v1_monitor_proto_goTypes = []any{
 	(Severity)(0),                       // 0: ringd.v1.Severity
 	(Level)(0),                          // 1: ringd.v1.Level
@@ -2273,71 +2360,73 @@ var file_ringd_v1_monitor_proto_goTypes = []any{
 	(*EventsResponse)(nil),              // 16: ringd.v1.EventsResponse
 	(*TopRequest)(nil),                  // 17: ringd.v1.TopRequest
 	(*TopResponse)(nil),                 // 18: ringd.v1.TopResponse
-	(*StoredType)(nil),                  // 19: ringd.v1.StoredType
-	(*QuotaUsage)(nil),                  // 20: ringd.v1.QuotaUsage
-	(*RunbookResponse_Entry)(nil),       // 21: ringd.v1.RunbookResponse.Entry
-	(*RunbookResponse_Step)(nil),        // 22: ringd.v1.RunbookResponse.Step
-	(*Event_Field)(nil),                 // 23: ringd.v1.Event.Field
-	nil,                                 // 24: ringd.v1.EventsRequest.CursorsEntry
-	nil,                                 // 25: ringd.v1.EventsResponse.CursorsEntry
-	(*TopResponse_Row)(nil),             // 26: ringd.v1.TopResponse.Row
-	(*TopResponse_LargeCollection)(nil), // 27: ringd.v1.TopResponse.LargeCollection
-	(*SiteLink)(nil),                    // 28: ringd.v1.SiteLink
-	(*BackupStatus)(nil),                // 29: ringd.v1.BackupStatus
-	(*Key)(nil),                         // 30: ringd.v1.Key
+	(*RefusalCount)(nil),                // 19: ringd.v1.RefusalCount
+	(*StoredType)(nil),                  // 20: ringd.v1.StoredType
+	(*QuotaUsage)(nil),                  // 21: ringd.v1.QuotaUsage
+	(*RunbookResponse_Entry)(nil),       // 22: ringd.v1.RunbookResponse.Entry
+	(*RunbookResponse_Step)(nil),        // 23: ringd.v1.RunbookResponse.Step
+	(*Event_Field)(nil),                 // 24: ringd.v1.Event.Field
+	nil,                                 // 25: ringd.v1.EventsRequest.CursorsEntry
+	nil,                                 // 26: ringd.v1.EventsResponse.CursorsEntry
+	(*TopResponse_Row)(nil),             // 27: ringd.v1.TopResponse.Row
+	(*TopResponse_LargeCollection)(nil), // 28: ringd.v1.TopResponse.LargeCollection
+	(*SiteLink)(nil),                    // 29: ringd.v1.SiteLink
+	(*BackupStatus)(nil),                // 30: ringd.v1.BackupStatus
+	(*Key)(nil),                         // 31: ringd.v1.Key
 }
 var file_ringd_v1_monitor_proto_depIdxs = []int32{
 	0,  // 0: ringd.v1.Alarm.severity:type_name -> ringd.v1.Severity
 	4,  // 1: ringd.v1.HealthResponse.alarms:type_name -> ringd.v1.Alarm
 	3,  // 2: ringd.v1.HealthResponse.unanswered:type_name -> ringd.v1.Unanswered
-	28, // 3: ringd.v1.HealthResponse.sites:type_name -> ringd.v1.SiteLink
-	29, // 4: ringd.v1.HealthResponse.backups:type_name -> ringd.v1.BackupStatus
+	29, // 3: ringd.v1.HealthResponse.sites:type_name -> ringd.v1.SiteLink
+	30, // 4: ringd.v1.HealthResponse.backups:type_name -> ringd.v1.BackupStatus
 	6,  // 5: ringd.v1.OverviewResponse.health:type_name -> ringd.v1.HealthResponse
 	9,  // 6: ringd.v1.OverviewResponse.members:type_name -> ringd.v1.MemberReport
 	11, // 7: ringd.v1.MemberReport.present:type_name -> ringd.v1.Point
 	11, // 8: ringd.v1.MemberReport.history:type_name -> ringd.v1.Point
 	10, // 9: ringd.v1.MemberReport.moving:type_name -> ringd.v1.MoveProgress
-	21, // 10: ringd.v1.RunbookResponse.entries:type_name -> ringd.v1.RunbookResponse.Entry
+	22, // 10: ringd.v1.RunbookResponse.entries:type_name -> ringd.v1.RunbookResponse.Entry
 	1,  // 11: ringd.v1.Event.level:type_name -> ringd.v1.Level
-	23, // 12: ringd.v1.Event.fields:type_name -> ringd.v1.Event.Field
+	24, // 12: ringd.v1.Event.fields:type_name -> ringd.v1.Event.Field
 	1,  // 13: ringd.v1.EventsRequest.level:type_name -> ringd.v1.Level
-	24, // 14: ringd.v1.EventsRequest.cursors:type_name -> ringd.v1.EventsRequest.CursorsEntry
+	25, // 14: ringd.v1.EventsRequest.cursors:type_name -> ringd.v1.EventsRequest.CursorsEntry
 	14, // 15: ringd.v1.EventsResponse.events:type_name -> ringd.v1.Event
-	25, // 16: ringd.v1.EventsResponse.cursors:type_name -> ringd.v1.EventsResponse.CursorsEntry
+	26, // 16: ringd.v1.EventsResponse.cursors:type_name -> ringd.v1.EventsResponse.CursorsEntry
 	3,  // 17: ringd.v1.EventsResponse.unanswered:type_name -> ringd.v1.Unanswered
 	2,  // 18: ringd.v1.TopRequest.by:type_name -> ringd.v1.TopRequest.Order
-	26, // 19: ringd.v1.TopResponse.keys:type_name -> ringd.v1.TopResponse.Row
-	26, // 20: ringd.v1.TopResponse.buckets:type_name -> ringd.v1.TopResponse.Row
-	26, // 21: ringd.v1.TopResponse.clients:type_name -> ringd.v1.TopResponse.Row
-	26, // 22: ringd.v1.TopResponse.partitions:type_name -> ringd.v1.TopResponse.Row
+	27, // 19: ringd.v1.TopResponse.keys:type_name -> ringd.v1.TopResponse.Row
+	27, // 20: ringd.v1.TopResponse.buckets:type_name -> ringd.v1.TopResponse.Row
+	27, // 21: ringd.v1.TopResponse.clients:type_name -> ringd.v1.TopResponse.Row
+	27, // 22: ringd.v1.TopResponse.partitions:type_name -> ringd.v1.TopResponse.Row
 	3,  // 23: ringd.v1.TopResponse.unanswered:type_name -> ringd.v1.Unanswered
-	26, // 24: ringd.v1.TopResponse.collections:type_name -> ringd.v1.TopResponse.Row
-	27, // 25: ringd.v1.TopResponse.large_collections:type_name -> ringd.v1.TopResponse.LargeCollection
-	26, // 26: ringd.v1.TopResponse.users:type_name -> ringd.v1.TopResponse.Row
-	26, // 27: ringd.v1.TopResponse.bucket_types:type_name -> ringd.v1.TopResponse.Row
-	19, // 28: ringd.v1.TopResponse.stored_types:type_name -> ringd.v1.StoredType
-	20, // 29: ringd.v1.TopResponse.quotas:type_name -> ringd.v1.QuotaUsage
-	0,  // 30: ringd.v1.RunbookResponse.Entry.severity:type_name -> ringd.v1.Severity
-	22, // 31: ringd.v1.RunbookResponse.Entry.steps:type_name -> ringd.v1.RunbookResponse.Step
-	30, // 32: ringd.v1.TopResponse.Row.key:type_name -> ringd.v1.Key
-	30, // 33: ringd.v1.TopResponse.LargeCollection.key:type_name -> ringd.v1.Key
-	5,  // 34: ringd.v1.Monitor.Health:input_type -> ringd.v1.HealthRequest
-	7,  // 35: ringd.v1.Monitor.Overview:input_type -> ringd.v1.OverviewRequest
-	12, // 36: ringd.v1.Monitor.Runbook:input_type -> ringd.v1.RunbookRequest
-	15, // 37: ringd.v1.Monitor.Events:input_type -> ringd.v1.EventsRequest
-	15, // 38: ringd.v1.Monitor.FollowEvents:input_type -> ringd.v1.EventsRequest
-	17, // 39: ringd.v1.Monitor.Top:input_type -> ringd.v1.TopRequest
-	6,  // 40: ringd.v1.Monitor.Health:output_type -> ringd.v1.HealthResponse
-	8,  // 41: ringd.v1.Monitor.Overview:output_type -> ringd.v1.OverviewResponse
-	13, // 42: ringd.v1.Monitor.Runbook:output_type -> ringd.v1.RunbookResponse
-	16, // 43: ringd.v1.Monitor.Events:output_type -> ringd.v1.EventsResponse
-	16, // 44: ringd.v1.Monitor.FollowEvents:output_type -> ringd.v1.EventsResponse
-	18, // 45: ringd.v1.Monitor.Top:output_type -> ringd.v1.TopResponse
-	40, // [40:46] is the sub-list for method output_type
-	34, // [34:40] is the sub-list for method input_type
-	34, // [34:34] is the sub-list for extension type_name
-	34, // [34:34] is the sub-list for extension extendee
-	0,  // [0:34] is the sub-list for field type_name
+	27, // 24: ringd.v1.TopResponse.collections:type_name -> ringd.v1.TopResponse.Row
+	28, // 25: ringd.v1.TopResponse.large_collections:type_name -> ringd.v1.TopResponse.LargeCollection
+	27, // 26: ringd.v1.TopResponse.users:type_name -> ringd.v1.TopResponse.Row
+	27, // 27: ringd.v1.TopResponse.bucket_types:type_name -> ringd.v1.TopResponse.Row
+	20, // 28: ringd.v1.TopResponse.stored_types:type_name -> ringd.v1.StoredType
+	21, // 29: ringd.v1.TopResponse.quotas:type_name -> ringd.v1.QuotaUsage
+	19, // 30: ringd.v1.TopResponse.refusals:type_name -> ringd.v1.RefusalCount
+	0,  // 31: ringd.v1.RunbookResponse.Entry.severity:type_name -> ringd.v1.Severity
+	23, // 32: ringd.v1.RunbookResponse.Entry.steps:type_name -> ringd.v1.RunbookResponse.Step
+	31, // 33: ringd.v1.TopResponse.Row.key:type_name -> ringd.v1.Key
+	31, // 34: ringd.v1.TopResponse.LargeCollection.key:type_name -> ringd.v1.Key
+	5,  // 35: ringd.v1.Monitor.Health:input_type -> ringd.v1.HealthRequest
+	7,  // 36: ringd.v1.Monitor.Overview:input_type -> ringd.v1.OverviewRequest
+	12, // 37: ringd.v1.Monitor.Runbook:input_type -> ringd.v1.RunbookRequest
+	15, // 38: ringd.v1.Monitor.Events:input_type -> ringd.v1.EventsRequest
+	15, // 39: ringd.v1.Monitor.FollowEvents:input_type -> ringd.v1.EventsRequest
+	17, // 40: ringd.v1.Monitor.Top:input_type -> ringd.v1.TopRequest
+	6,  // 41: ringd.v1.Monitor.Health:output_type -> ringd.v1.HealthResponse
+	8,  // 42: ringd.v1.Monitor.Overview:output_type -> ringd.v1.OverviewResponse
+	13, // 43: ringd.v1.Monitor.Runbook:output_type -> ringd.v1.RunbookResponse
+	16, // 44: ringd.v1.Monitor.Events:output_type -> ringd.v1.EventsResponse
+	16, // 45: ringd.v1.Monitor.FollowEvents:output_type -> ringd.v1.EventsResponse
+	18, // 46: ringd.v1.Monitor.Top:output_type -> ringd.v1.TopResponse
+	41, // [41:47] is the sub-list for method output_type
+	35, // [35:41] is the sub-list for method input_type
+	35, // [35:35] is the sub-list for extension type_name
+	35, // [35:35] is the sub-list for extension extendee
+	0,  // [0:35] is the sub-list for field type_name
 }
 
 func init() { file_ringd_v1_monitor_proto_init() }
@@ -2355,7 +2444,7 @@ func file_ringd_v1_monitor_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_ringd_v1_monitor_proto_rawDesc), len(file_ringd_v1_monitor_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   25,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

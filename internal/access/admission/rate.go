@@ -46,6 +46,9 @@ func (r *RateLimiter) Charge(now time.Time, work int) {
 	r.balance -= float64(work)
 }
 
+// LimitDebt cancels the debt beyond one second's worth of work.
+func (r *RateLimiter) LimitDebt() { r.balance = max(r.balance, -r.perSecond) }
+
 func (r *RateLimiter) refill(now time.Time) {
 	r.balance = min(r.balance+now.Sub(r.updated).Seconds()*r.perSecond, r.perSecond)
 	r.updated = now

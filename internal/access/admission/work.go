@@ -38,4 +38,8 @@ type Ticket struct {
 	Timeout time.Duration
 	// User is empty without accounts, and Bucket is empty in a request for a whole type.
 	User, BucketType, Bucket string
+	// OtherTypes has the further bucket types that the request accesses.
+	OtherTypes []string
+	// KeepsLease marks a request that renews or ends a lease. It counts for the rates, but none refuses it.
+	KeepsLease bool
 }

@@ -44,8 +44,9 @@ type rateLimit struct {
 	perSecond int
 	// isReplaced frees the pages that still wait for this limit.
 	isReplaced atomic.Bool
-	// firstWaiter is a semaphore held by the page at the head of the wait queue.
-	firstWaiter chan struct{}
+	// firstWaiter is a semaphore held by the page at the head of the wait queue. Whole scans have a queue
+	// of their own.
+	firstWaiter, firstWhole chan struct{}
 	// nextStream lets only one page of a Stream into that queue. Other scans wait for a limited time,
 	// so behind many streams they would never begin.
 	nextStream chan struct{}
@@ -55,26 +56,59 @@ type rateLimit struct {
 		// Requests and pages each get the whole rate. A scan keeps its balance at zero, so with a
 		// common balance one export would get all other requests refused.
 		requests, pages *admission.RateLimiter
+		// large is for work of any size that can't be split: a request above one second of the rate, or
+		// a Whole scan. Only this balance can have a long debt, which delays only further such work.
+		large *admission.RateLimiter
 	}
 }
 
 func newLimit(perSecond int) *rateLimit {
-	l := &rateLimit{perSecond: perSecond, firstWaiter: make(chan struct{}, 1), nextStream: make(chan struct{}, 1)}
+	l := &rateLimit{
+		perSecond:   perSecond,
+		firstWaiter: make(chan struct{}, 1),
+		firstWhole:  make(chan struct{}, 1),
+		nextStream:  make(chan struct{}, 1),
+	}
 	l.mu.requests = admission.NewRateLimiter(perSecond, admission.DefaultConfig())
 	l.mu.pages = admission.NewRateLimiter(perSecond, admission.DefaultConfig())
+	l.mu.large = admission.NewRateLimiter(perSecond, admission.DefaultConfig())
 	return l
 }
 
-func (l *rateLimit) take(work int) (retryAfter time.Duration, ok bool) {
+// take charges the work of a request, unless the rate is used up.
+func (l *rateLimit) take(work int) (ok bool) {
 	if l == nil {
-		return 0, true
+		return true
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	ok = l.mu.requests.Take(clock.Now(), work)
-	return l.mu.requests.RetryAfter(), ok
+	now := clock.Now()
+	if work <= l.perSecond {
+		return l.mu.requests.Take(now, work)
+	}
+	if l.mu.large.Delay(now) > 0 || !l.mu.requests.Take(now, l.perSecond) {
+		return false
+	}
+	l.mu.large.Charge(now, work)
+	return true
 }
 
+// retryAfter returns how long a refused request should wait. Without other requests, take succeeds then.
+func (l *rateLimit) retryAfter(work int) time.Duration {
+	if l == nil {
+		return 0
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := clock.Now()
+	delay := l.mu.requests.Delay(now)
+	if work > l.perSecond {
+		delay = max(delay, l.mu.large.Delay(now))
+	}
+	return max(delay+time.Millisecond, l.mu.requests.RetryAfter()) // the delay is rounded down
+}
+
+// charge charges work that can't be refused, or refunds negative work. It leaves at most a second of debt.
 func (l *rateLimit) charge(work int) {
 	if l == nil {
 		return
@@ -82,6 +116,7 @@ func (l *rateLimit) charge(work int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.mu.requests.Charge(clock.Now(), work)
+	l.mu.requests.LimitDebt()
 }
 
 // recheckEvery is how soon a waiting page notices a refund.
@@ -101,35 +136,49 @@ func (l *rateLimit) awaitPage(ctx context.Context, kind ScanKind, expected int) 
 			return 0, false
 		}
 	}
+	head := l.firstWaiter
+	if kind == Whole {
+		head = l.firstWhole
+	}
 	select {
-	case l.firstWaiter <- struct{}{}:
-		defer func() { <-l.firstWaiter }()
+	case head <- struct{}{}:
+		defer func() { <-head }()
 	case <-ctx.Done():
 		return 0, false
 	}
-	for delay := l.pageDelay(); delay > 0 && !l.isReplaced.Load(); delay = l.pageDelay() {
+	for delay := l.pageDelay(kind); delay > 0 && !l.isReplaced.Load(); delay = l.pageDelay(kind) {
 		if !clock.Sleep(ctx, min(delay, recheckEvery)) {
 			return 0, false
 		}
 	}
-	l.settlePage(0, expected)
+	l.settlePage(kind, 0, expected)
 	return l.priceOf(expected), true
 }
 
-func (l *rateLimit) pageDelay() time.Duration {
+func (l *rateLimit) pagesLocked(kind ScanKind) *admission.RateLimiter {
+	if kind == Whole {
+		return l.mu.large
+	}
+	return l.mu.pages
+}
+
+func (l *rateLimit) pageDelay(kind ScanKind) time.Duration {
+	if l == nil {
+		return 0
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.mu.pages.Delay(clock.Now())
+	return l.pagesLocked(kind).Delay(clock.Now())
 }
 
 // settlePage charges the work of a page, less its deposit.
-func (l *rateLimit) settlePage(deposit, work int) {
+func (l *rateLimit) settlePage(kind ScanKind, deposit, work int) {
 	if l == nil {
 		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.mu.pages.Charge(clock.Now(), l.priceOf(work)-deposit)
+	l.pagesLocked(kind).Charge(clock.Now(), l.priceOf(work)-deposit)
 }
 
 // priceOf returns what a page is charged. Its request has paid for the first unit. No page costs more

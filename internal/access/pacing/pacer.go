@@ -3,7 +3,6 @@ package pacing
 import (
 	"context"
 	"sync/atomic"
-	"time"
 
 	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/replica"
@@ -20,9 +19,10 @@ type Recorder func(context.Context, admission.Ticket, Size)
 
 // Pacer paces the requests of one member. It is safe for concurrent use.
 type Pacer struct {
-	record  Recorder
-	limits  atomic.Pointer[limitSet]
-	refused [admission.Classes][admission.Verdicts]atomic.Uint64
+	record   Recorder
+	limits   atomic.Pointer[limitSet]
+	refused  [admission.Classes][admission.Verdicts]atomic.Uint64
+	refusals refusalCounter
 
 	// window bounds the work of one tenant's scans and large writes in flight.
 	window  int
@@ -40,21 +40,48 @@ func New(cores int, record Recorder) *Pacer {
 // Discard is a Recorder that does nothing.
 func Discard(context.Context, admission.Ticket, Size) {}
 
-// Arrive charges a new request to the rate limits of its user and its bucket type. It returns a
+// Arrive charges a new request to the rate limits of its user and its bucket types. It returns a
 // refusal if one of them is used up. Without limits, it takes no lock.
 func (p *Pacer) Arrive(t admission.Ticket) *replica.Error {
 	if !t.IsInternal { // services poll their timers all the time, and are no neighbour for that
 		p.sharing.see(t.Tenant)
 	}
 	user, bucketType := p.limitsOf(t)
-	if retryAfter, ok := user.take(t.Work); !ok {
-		return p.refuse(t, admission.RefusedUserRate, retryAfter)
+	if t.KeepsLease {
+		user.charge(t.Work)
+		bucketType.charge(1)
+		return nil
 	}
-	if retryAfter, ok := bucketType.take(1); !ok { // request_rate ignores the size of a request
-		user.charge(-t.Work)
-		return p.refuse(t, admission.RefusedRate, retryAfter)
+	if user == nil && bucketType == nil && len(t.OtherTypes) == 0 {
+		return nil
 	}
-	return nil
+	return p.takeAll(t)
+}
+
+// takeAll charges t to all its rates, or to none. A request_rate ignores the size of a request.
+func (p *Pacer) takeAll(t admission.Ticket) *replica.Error {
+	limits := p.limits.Load()
+	user := limits.users[t.User]
+	types := append([]string{t.BucketType}, t.OtherTypes...)
+	taken := 0
+	for taken < len(types) && limits.bucketTypes[types[taken]].take(1) {
+		taken++
+	}
+	verdict := admission.RefusedUserRate
+	if taken < len(types) {
+		verdict = admission.RefusedRate
+		t.BucketType = types[taken]
+	} else if user.take(t.Work) {
+		return nil
+	}
+	for _, name := range types[:taken] {
+		limits.bucketTypes[name].charge(-1)
+	}
+	retryAfter := user.retryAfter(t.Work)
+	for _, name := range types[taken:] {
+		retryAfter = max(retryAfter, limits.bucketTypes[name].retryAfter(1))
+	}
+	return p.refuse(t, verdict, retryAfter)
 }
 
 // ChargeBytes charges the user for bytes that t.Work did not include, such as those of an answer.
@@ -67,27 +94,14 @@ func (p *Pacer) ChargeBytes(t admission.Ticket, bytes int) {
 
 // Spend charges and records a request that uses no stored key, such as a call of a service. It
 // returns a refusal if the user's rate is used up.
-func (p *Pacer) Spend(ctx context.Context, t admission.Ticket, size Size) error {
+func (p *Pacer) Spend(ctx context.Context, t admission.Ticket, size Size) *replica.Error {
 	if t.User != "" || t.Bucket != "" { // an anonymous publisher may be any of the tenants
 		p.sharing.see(t.Tenant)
 	}
 	user, _ := p.limitsOf(t)
-	if retryAfter, ok := user.take(size.Work()); !ok {
-		return p.refuse(t, admission.RefusedUserRate, retryAfter)
+	if !user.take(size.Work()) {
+		return p.refuse(t, admission.RefusedUserRate, user.retryAfter(size.Work()))
 	}
 	p.record(ctx, t, size)
 	return nil
-}
-
-// Refused returns how many requests of a class the pacer has refused with the verdict v.
-func (p *Pacer) Refused(c admission.Class, v admission.Verdict) uint64 { return p.refused[c][v].Load() }
-
-func (p *Pacer) refuse(t admission.Ticket, v admission.Verdict, retryAfter time.Duration) *replica.Error {
-	p.refused[t.Class][v].Add(1)
-	return &replica.Error{Kind: replica.KindOverloaded, Message: refusals[v], RetryAfter: retryAfter}
-}
-
-var refusals = [admission.Verdicts]string{
-	admission.RefusedRate:     "the bucket type's request_rate is used up at this member",
-	admission.RefusedUserRate: "the user's work_rate is used up at this member",
 }

@@ -192,7 +192,7 @@ func TestOnlyUsersPayForTheSizeOfARequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := New(2, Discard)
 		p.SetRates(map[string]int{"heavy": 100}, map[string]int{"u": 100})
-		for ticket, want := range map[admission.Ticket]int{heavy: 5, light: 100} {
+		for want, ticket := range map[int]admission.Ticket{5: heavy, 100: light} {
 			ticket.Work = 10
 			n := 0
 			for ; n < 1000 && p.Arrive(ticket) == nil; n++ {

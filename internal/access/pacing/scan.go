@@ -12,7 +12,7 @@ import (
 // fullPageWork is about the work of a page of 1,000 keys, or of 1 MiB.
 const fullPageWork = 64
 
-// retryAfterWait is when a client should retry a scan that has waited in vain.
+// retryAfterWait is the soonest that a client should retry a scan that has waited in vain.
 const retryAfterWait = 250 * time.Millisecond
 
 // ScanKind says how long the pages of a scan can wait for a rate limit.
@@ -75,7 +75,8 @@ func ReadPage[T any](ctx context.Context, read func() (T, Size, error)) (result 
 		if s.kind == Resumable {
 			return result, ErrPostponed
 		}
-		return result, s.pacer.refuse(s.ticket, verdict, retryAfterWait)
+		retryAfter := max(retryAfterWait, p.user.pageDelay(s.kind), p.bucketType.pageDelay(s.kind))
+		return result, s.pacer.refuse(s.ticket, verdict, retryAfter)
 	}
 	s.hasBegun.Store(true)
 	result, p.size, err = read()
@@ -150,6 +151,6 @@ func (p *pageReservation) record(ctx context.Context) {
 
 func (p *pageReservation) settle() {
 	p.endTurn()
-	p.user.settlePage(p.userDeposit, p.size.Work())
-	p.bucketType.settlePage(p.typeDeposit, p.size.Work())
+	p.user.settlePage(p.kind, p.userDeposit, p.size.Work())
+	p.bucketType.settlePage(p.kind, p.typeDeposit, p.size.Work())
 }

@@ -3,6 +3,7 @@ package bytesize
 
 import (
 	"errors"
+	"fmt"
 	"math/big"
 	"regexp"
 	"strconv"
@@ -35,6 +36,20 @@ func Format(n int64) string {
 		}
 	}
 	return strconv.FormatInt(n, 10)
+}
+
+// Decimal returns n rounded for people to read, such as "1.5 GB".
+func Decimal(n int64) string {
+	if n < 1000 {
+		return fmt.Sprintf("%d B", n)
+	}
+	prefixes := "kMGTPE"
+	v := float64(n) / 1000
+	for v >= 999.95 && len(prefixes) > 1 {
+		v /= 1000
+		prefixes = prefixes[1:]
+	}
+	return fmt.Sprintf("%.1f %cB", v, prefixes[0])
 }
 
 // Form describes the syntax that Parse accepts, for use in help texts and errors.

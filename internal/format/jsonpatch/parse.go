@@ -1,6 +1,7 @@
 package jsonpatch
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -28,6 +29,17 @@ type operation struct {
 	path, from pointer
 	value      string   // JSON
 	number     *big.Rat // the value, if the operation needs a number
+}
+
+// OnlyRemoves reports whether text is a patch that removes something, and otherwise only tests.
+func OnlyRemoves(text []byte) bool {
+	if !bytes.Contains(text, []byte(`"remove"`)) {
+		return false
+	}
+	p, err := Parse(text)
+	return err == nil && !slices.ContainsFunc(p.operations, func(o operation) bool {
+		return o.name != "remove" && !strings.HasPrefix(o.name, "test")
+	})
 }
 
 // Parse returns an error if text is invalid, whatever the document. The error text completes a

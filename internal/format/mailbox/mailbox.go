@@ -11,6 +11,7 @@ import (
 	"maps"
 	"math"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -56,6 +57,11 @@ func RemovalPatch(id string) []byte {
 	patch, _ := json.Marshal(Mailbox{Removed: map[string]bool{id: true}}) // can't fail
 	return patch
 }
+
+// IsRemovalPatch reports whether patch is a result of RemovalPatch.
+func IsRemovalPatch(patch []byte) bool { return removalPatch.Match(patch) }
+
+var removalPatch = regexp.MustCompile(`^\{"removed":\{"[^"]{1,64}":true\}\}$`)
 
 // ApplyRemovals takes the messages in b.Removed out of the outbox. Call it after decoding a record.
 func (b *Mailbox) ApplyRemovals() {

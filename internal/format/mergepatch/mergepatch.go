@@ -49,6 +49,25 @@ func Apply(document, patch []byte) ([]byte, error) {
 	return append(out, document[end:]...), nil
 }
 
+// OnlyRemoves reports whether patch sets nothing but nulls. Such a patch adds at most the empty objects
+// around its nested nulls, if the document lacks them. The patch may be invalid.
+func OnlyRemoves(patch []byte) bool {
+	return bytes.Contains(patch, []byte("null")) && hasOnlyNulls(gjson.ParseBytes(patch), 1)
+}
+
+func hasOnlyNulls(object gjson.Result, depth int) (hasFields bool) {
+	if !object.IsObject() || depth > DepthMax {
+		return false
+	}
+	for _, value := range object.ForEach {
+		if value.Type != gjson.Null && !hasOnlyNulls(value, depth+1) {
+			return false
+		}
+		hasFields = true
+	}
+	return hasFields
+}
+
 // space is the white space of JSON.
 const space = " \t\r\n"
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/access/pacing"
@@ -109,6 +110,9 @@ func (ob *Observer) sample(ctx context.Context, k replica.Key, bytes, siblings i
 	if weight := ob.hot.Sample(bytes, siblings); weight > 0 {
 		clusterState := ob.config.State()
 		t := clusterState.BucketTypes[k.Type]
+		if isInternal(t) {
+			return
+		}
 		object := t.Object(k)
 		ob.hot.Add(clock.Now(), hot.Request{
 			Type: k.Type, Bucket: k.Bucket, Key: object, PrefixBytes: len(data.CollectionPrefix(object, t.Separator)),
@@ -116,6 +120,11 @@ func (ob *Observer) sample(ctx context.Context, k replica.Key, bytes, siblings i
 			User: request.CallerOf(ctx).User(),
 		}, weight)
 	}
+}
+
+// isInternal reports whether t holds only the members' bookkeeping for requests that are sampled themselves.
+func isInternal(t replica.BucketType) bool {
+	return t.Name == state.FeedGroupsType || t.Name == state.TimersType || t.Name == state.RedisPagesType
 }
 
 // RecordFurtherKeys counts the work for n keys that a request has named besides the recorded one.

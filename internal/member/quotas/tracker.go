@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/bytesize"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/yield"
 	"github.com/ringd/ringd/internal/monitor/reading"
@@ -114,15 +115,19 @@ func (t *Tracker) Follow() {
 	close(old.replaced)
 }
 
-// Exist implements request.Quotas.
-func (t *Tracker) Exist() bool { return len(t.current.Load().byType) > 0 }
+// Covers implements request.Quotas.
+func (t *Tracker) Covers(bucket account.Range) bool {
+	return slices.ContainsFunc(t.current.Load().byType[bucket.Type], func(q *trackedQuota) bool {
+		return q.covers(string(bucket.Bucket))
+	})
+}
 
 // Check implements request.Quotas.
 func (t *Tracker) Check(bucket account.Range) error {
 	for _, q := range t.current.Load().byType[bucket.Type] {
 		if u := q.read(); u.IsUsedUp() && q.covers(string(bucket.Bucket)) {
-			return replica.ReasonQuota.Errorf("%d bytes are stored in %v, and the limit is %d: delete data, or have the quota raised",
-				u.UsedBytes, q.buckets, u.BytesMax)
+			return replica.ReasonQuota.Errorf("%s are stored in %v, and the limit is %s: delete data, or have the quota raised",
+				bytesize.Decimal(u.UsedBytes), q.buckets, bytesize.Decimal(u.BytesMax))
 		}
 	}
 	return nil

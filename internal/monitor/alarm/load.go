@@ -54,7 +54,7 @@ var loadRules = []*Rule{
 		Action:     "Slow down the client that sends too much, raise the limit that it hits, or add members.",
 		Steps: []Step{
 			{
-				"Read the main reason in the alarm's detail. If it is the `request_rate` of a bucket type, raise that with `ringctl bucket-type update`, or slow its clients down.", "ringd_admission_total",
+				"The alarm's detail and `ringctl top` say who has hit which limit. If it is the `request_rate` of a bucket type, raise that with `ringctl bucket-type update`, or slow its clients down.", "ringd_refusals_total",
 			},
 			{"If owners refuse the requests, and a disk is full, follow the entry `disk_full`.", "ringd_disk_full"},
 			{
@@ -226,16 +226,43 @@ func requestsRefused(f ruleInput) []finding {
 	unbegun := f.Refused() - f.before.Refused()
 	refused := unbegun + f.Requests.Overloaded - f.before.Requests.Overloaded
 	all := unbegun + f.requests().Count
-	reason, most := "", uint64(0)
+	var most refusalCount
 	before := refusals(f.before)
 	for i, r := range refusals(f.Reading) {
-		if n := r.count - before[i].count; n > most {
-			reason, most = r.reason, n
+		if n := r.count - before[i].count; n > most.count {
+			most = refusalCount{r.reason, n}
 		}
+	}
+	source := heaviest(f.Reading)
+	switch most.reason {
+	case requestRateUsedUp:
+		source = mostRefused(f, admission.RequestRate)
+	case workRateUsedUp:
+		source = mostRefused(f, admission.WorkRate)
 	}
 	return f.own(refused >= badRequestsMin && share(refused, all) >= f.limit(0.01, 0.001),
 		"%d of %d requests were refused within %s, mostly because %s%s",
-		refused, all, formatDuration(Window), reason, heaviest(f.Reading))
+		refused, all, formatDuration(Window), most.reason, source)
+}
+
+// mostRefused returns a clause that names whom the limit has refused most often within the Window.
+func mostRefused(f ruleInput, limit admission.Limit) string {
+	var who admission.Refusal
+	var most uint64
+	for r, now := range f.Refusals {
+		n := now.Total - min(f.before.Refusals[r].Total, now.Total)
+		if r.Limit == limit && n > most {
+			who = r
+			most = n
+		}
+	}
+	switch {
+	case most == 0:
+		return ""
+	case who.User == "":
+		return fmt.Sprintf("; most refusals are for bucket type %q", who.BucketType)
+	}
+	return fmt.Sprintf("; most refusals are for user %q and bucket type %q", who.User, who.BucketType)
 }
 
 // heaviest returns a clause that names the source of the most work. It names a bucket only in a cluster
@@ -255,6 +282,11 @@ func heaviest(r *reading.Reading) string {
 	return fmt.Sprintf("; %s causes %.0f%% of the work", name, 100*r.Work.Share)
 }
 
+const (
+	requestRateUsedUp = "the request_rate of a bucket type is used up"
+	workRateUsedUp    = "the work_rate of a user is used up"
+)
+
 type refusalCount struct {
 	reason string
 	count  uint64
@@ -269,8 +301,8 @@ func refusals(r *reading.Reading) [7]refusalCount {
 			"the member has more requests than it can answer in time",
 			count(admission.RefusedFull) + count(admission.RefusedWait),
 		},
-		{"the request_rate of a bucket type is used up", count(admission.RefusedRate)},
-		{"the work_rate of a user is used up", count(admission.RefusedUserRate)},
+		{requestRateUsedUp, count(admission.RefusedRate)},
+		{workRateUsedUp, count(admission.RefusedUserRate)},
 		{"too many bytes of writes are in flight", r.Limits.RefusedWriteBytes},
 		{"a client has too many requests on one stream", r.Limits.RefusedStreamFull},
 		{"a client does not read its answers", r.Limits.RefusedSlowReader},

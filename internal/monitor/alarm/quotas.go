@@ -3,6 +3,9 @@ package alarm
 import (
 	"fmt"
 	"time"
+
+	"github.com/ringd/ringd/internal/access/admission"
+	"github.com/ringd/ringd/internal/base/bytesize"
 )
 
 // quotaRules are the alarms about storage quotas.
@@ -16,7 +19,7 @@ var quotaRules = []*Rule{
 		ClearAfter: time.Minute,
 		Action:     "Find the quota with `ringctl top`. Delete data, or raise the quota.",
 		Steps: []Step{
-			{"`ringctl top` lists the fullest quotas, and the clients that write most.", "ringd_quota_used_ratio"},
+			{"`ringctl top` lists the fullest quotas, whose writes they refuse, and the clients that write most.", "ringd_quota_used_ratio"},
 			{"If the growth is a mistake, stop the writer, and delete its data.", "ringd_quota_used_ratio"},
 			{
 				"Otherwise check that the disks have room, and raise the quota with `ringctl bucket-type update TYPE --bytes-max SIZE`.",
@@ -34,7 +37,8 @@ func quotaLow(f ruleInput) []finding {
 		if q.UsedRatio() < 0.8 {
 			continue
 		}
-		text := fmt.Sprintf("bucket type %s: %s of %s", q.Buckets.Type, formatBytes(q.UsedBytes), formatBytes(q.BytesMax))
+		text := fmt.Sprintf("bucket type %s: %s of %s", q.Buckets.Type,
+			bytesize.Decimal(q.UsedBytes), bytesize.Decimal(q.BytesMax))
 		if q.Buckets.Bucket != "" {
 			text = "a part of " + text
 		}
@@ -43,5 +47,5 @@ func quotaLow(f ruleInput) []finding {
 		}
 		low = append(low, text)
 	}
-	return about("", len(low) > 0, "%s", joinNames(low))
+	return about("", len(low) > 0, "%s%s", joinNames(low), mostRefused(f, admission.Quota))
 }

@@ -23,6 +23,13 @@ func requestFamilies() []*Family {
 					emit(float64(s.Limits.RefusedStreamFull), "stream_full")
 					emit(float64(s.Limits.RefusedSlowReader), "slow_reader")
 				}),
+			labelled("refusals_total", "reason,bucket_type,user",
+				"Requests that a limit has refused: quota, request_rate, work_rate, disk_full or overload. Series beyond the first 200 are summed as (other).",
+				func(s *scrape, emit emitFunc) {
+					for r, n := range s.Refusals {
+						emit(float64(n.Total), string(r.Limit), r.BucketType, r.User)
+					}
+				}),
 			plain("writes_under_way_bytes", "Size of the client writes in flight.",
 				func(s *scrape) int64 { return s.Limits.WriteBytes }),
 			plain("writes_under_way_limit_bytes", "Size of the writes in flight above which further ones are refused.",

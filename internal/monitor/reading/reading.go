@@ -42,6 +42,7 @@ type Reading struct {
 	Connections []Connections
 	Hot         hot.Spot
 	Work        hot.Work
+	Refusals    map[admission.Refusal]admission.RefusalCount
 	Access      Access
 	Process     Process
 	// Events counts the events of each kind that has occurred. EventsDropped counts the events that

@@ -60,17 +60,10 @@ type keyedAttempt struct {
 	needsRetry bool
 }
 
-const (
-	// stepTimeMin is the minimum timeout for each step of an idempotent request, even after the
-	// request's own timeout. A step that is cut short leaves the attempt's outcome unknown. On a busy
-	// key, no retry could then tell whether the write's condition had held.
-	stepTimeMin = time.Second
-	// storedAnswerBytesMax limits the response that is stored for an idempotency key. It allows for
-	// the result of any exactly-once call. With a larger answer, a retry runs the operation again,
-	// under the same request id. The retry of a transaction only learns that it committed, and gets
-	// no results.
-	storedAnswerBytesMax = 128 << 10
-)
+// stepTimeMin is the minimum timeout for each step of an idempotent request, even after the
+// request's own timeout. A step that is cut short leaves the attempt's outcome unknown. On a busy
+// key, no retry could then tell whether the write's condition had held.
+const stepTimeMin = time.Second
 
 // errTooLate is the error of an attempt that has no time left to run. It is reported as any timeout of a write.
 var errTooLate = &replica.Error{
@@ -122,7 +115,7 @@ func (a *keyedAttempt) runWithReceipt(ctx context.Context) (proto.Message, error
 		return nil, err
 	}
 	if begun.hasOutcome() {
-		return a.outcomeIn(begun)
+		return a.outcomeIn(ctx, begun)
 	}
 	if !a.hasTime() {
 		return a.settle(ctx, k, begun, nil, errTooLate)
@@ -188,7 +181,7 @@ func (a *keyedAttempt) begin(ctx context.Context) (*receiptKey, requestReceipt, 
 		return nil, requestReceipt{}, err
 	}
 	k.isKnown = refusal == nil
-	begun, err := k.change(ctx, a.request.onlyRemoves(), func(r requestReceipt) (requestReceipt, error) {
+	begun, err := k.change(ctx, a.op.AddsNothing, func(r requestReceipt) (requestReceipt, error) {
 		return r.begin(fingerprint, func() (requestReceipt, error) {
 			if refusal != nil {
 				return r, refusal
@@ -251,12 +244,16 @@ func (a *keyedAttempt) settle(
 	ctx context.Context, k *receiptKey, begun requestReceipt, answer proto.Message, err error,
 ) (proto.Message, error) {
 	step := a.receiptUpdate(begun, answer, err)
-	if step == nil { // the result is not definite, so there is nothing to record
+	if step == nil { // the result is not definite, or too large to record
+		if err == nil && a.request.isCall() {
+			// The entity keeps the result, until the next id of the series makes it refuse this one.
+			a.releaseID()
+		}
 		// Reread the receipt, in case a concurrent attempt has recorded the outcome. That may even
 		// be why this attempt failed: once the outcome is recorded, the target key may refuse the
 		// id.
 		if err != nil && a.hasTime() && k.load(ctx) == nil && k.stored.continues(begun) && k.stored.hasOutcome() {
-			return a.outcomeIn(k.stored)
+			return a.outcomeIn(ctx, k.stored)
 		}
 		return answer, err
 	}
@@ -282,11 +279,11 @@ func (a *keyedAttempt) settle(
 		a.skipsCondition = true
 		a.needsRetry = true
 	}
-	switch transacted, _ := answer.(*ringdv1.TransactResponse); {
-	case len(transacted.GetResults()) > 0: // the stored receipt may lack the transaction's results
+	switch {
+	case a.hasOptionalPart(answer): // the receipt may lack that part
 		return answer, nil
 	case failure == nil && after.hasOutcome():
-		return a.outcomeIn(after)
+		return a.outcomeIn(ctx, after)
 	case err == nil && !isRefusal(answer), failure == nil && after.isVoid(), begun.IsStrictOnce && replica.IsFinal(err):
 		return answer, err
 	}
@@ -307,11 +304,8 @@ func (a *keyedAttempt) receiptUpdate(
 	leaderRulesOut := begun.Open > 1 && (a.requiresVersion() || isStrictRefusal)
 	speaksForAll := a.neverWrites() || leaderRulesOut
 	if err == nil {
-		if _, ok := answer.(*ringdv1.TransactResponse); ok && proto.Size(answer) > storedAnswerBytesMax {
-			answer = &ringdv1.TransactResponse{Committed: true, Replayed: true}
-		}
-		encoded, err := proto.Marshal(answer)
-		if err != nil || len(encoded) > storedAnswerBytesMax {
+		encoded, ok := a.storedAnswer(answer)
+		if !ok {
 			return nil
 		}
 		if isRefusal(answer) {
@@ -340,7 +334,7 @@ func mayHaveHadEffect(err error) bool {
 }
 
 // outcomeIn returns the answer or error stored in r.
-func (a *keyedAttempt) outcomeIn(r requestReceipt) (proto.Message, error) {
+func (a *keyedAttempt) outcomeIn(ctx context.Context, r requestReceipt) (proto.Message, error) {
 	if !r.IsApplied && r.Answer == nil {
 		return nil, r.refusal()
 	}
@@ -348,5 +342,6 @@ func (a *keyedAttempt) outcomeIn(r requestReceipt) (proto.Message, error) {
 	if err := proto.Unmarshal(r.Answer, answer); err != nil {
 		return nil, checks.FailedAfterWrite("the request was applied, but its answer can't be read", err)
 	}
+	a.addPatchedValue(ctx, answer)
 	return answer, nil
 }

@@ -40,6 +40,11 @@ func (r idempotentRequest) isCall() bool {
 	return ok
 }
 
+func (r idempotentRequest) isPatch() bool {
+	_, ok := r.Message.(*ringdv1.PatchRequest)
+	return ok
+}
+
 func (r idempotentRequest) isOnce() bool {
 	return r.delivery() == ringdv1.Delivery_DELIVERY_EXACTLY_ONCE
 }
@@ -128,21 +133,6 @@ func (r idempotentRequest) removeCondition(context []byte) {
 		m.IfMatch = false
 		m.Context = context
 	}
-}
-
-// onlyRemoves reports whether the request only deletes data, and so is allowed on a nearly full
-// disk.
-func (r idempotentRequest) onlyRemoves() bool {
-	if u, ok := r.Message.(*ringdv1.UpdateRequest); ok {
-		return !slices.ContainsFunc(u.Changes, func(c *ringdv1.Change) bool { return c.GetRemove() == nil })
-	}
-	if t, ok := r.Message.(*ringdv1.TransactRequest); ok {
-		return !slices.ContainsFunc(t.Operations, func(op *ringdv1.TransactRequest_Operation) bool {
-			return op.GetPut() != nil || isPatch(op)
-		})
-	}
-	_, isDeletion := r.Message.(*ringdv1.DeleteRequest)
-	return isDeletion
 }
 
 // copyWithID returns a deep copy of r with the given request_id. Unless r is a CallRequest, the

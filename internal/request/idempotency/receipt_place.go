@@ -70,7 +70,7 @@ func (a *keyedAttempt) pointTo(ctx context.Context, bare *receiptKey, home ring.
 	}
 	pointer := requestReceipt{Home: &home, Expiry: expiry}
 	bare.isKnown = true // most idempotency keys are new
-	_, err = bare.change(ctx, a.request.onlyRemoves(), func(r requestReceipt) (requestReceipt, error) {
+	_, err = bare.change(ctx, a.op.AddsNothing, func(r requestReceipt) (requestReceipt, error) {
 		isAnswered := r.hasOutcome() && bytes.Equal(r.Fingerprint, fingerprint)
 		if r.Home == nil && r.isVoid() && !isAnswered {
 			return pointer, nil

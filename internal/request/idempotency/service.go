@@ -46,6 +46,10 @@ type Operation struct {
 	AnswerType reflect.Type
 	// Run carries out a copy of the request that has an ordinary request id.
 	Run func(context.Context, proto.Message) (proto.Message, error)
+	// AddsNothing is true if the request adds no data. A nearly full disk then takes its receipt.
+	AddsNothing bool
+	// IsUnderQuota reports whether a storage quota covers the request's data.
+	IsUnderQuota func() bool
 }
 
 // Service carries out one member's requests that have an idempotency key. It is safe for concurrent

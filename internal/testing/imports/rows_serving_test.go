@@ -128,7 +128,7 @@ var servingRows = []row{
 		within: []string{
 			"internal/access/pacing", "internal/base/quotaexempt", "api/ringd/v1", "causal", "cluster/account", "cluster/state", "crdt", "internal/access/admission",
 			"internal/access/audit", "internal/access/guard", "internal/base/clock", "internal/base/memory", "internal/base/pause",
-			"internal/feed", "internal/format/counts", "internal/format/lockrecord", "internal/format/jsonpatch", "internal/format/mergepatch",
+			"internal/feed", "internal/format/counts", "internal/format/lockrecord", "internal/format/jsonpatch", "internal/format/mailbox", "internal/format/mergepatch",
 			"internal/format/redisdb", "internal/format/resp", "internal/format/term", "internal/ordered",
 			"internal/redis/command", "internal/redis/group", "internal/redis/store", "internal/request/checks",
 			"internal/request/feeds", "internal/request/idempotency", "internal/request/keyio",
@@ -273,7 +273,7 @@ var servingRows = []row{
 		why: "the monitor reads what the parts of a member tell about themselves, and none of them knows the monitor",
 		within: []string{
 			"internal/monitor/...", "api/...", "cluster", "cluster/account", "cluster/state", "internal/datadir", "handoff/...", "replica", "ring", "storage/pebblestore",
-			"vnode/executor", "internal/access/admission", "internal/base/clock", "internal/base/memory", "internal/base/event", "internal/feed", "internal/feed/wake", "internal/peer", "internal/format/linkstatus", "internal/topic", "internal/base/version",
+			"vnode/executor", "internal/access/admission", "internal/base/bytesize", "internal/base/clock", "internal/base/memory", "internal/base/event", "internal/feed", "internal/feed/wake", "internal/peer", "internal/format/linkstatus", "internal/topic", "internal/base/version",
 		},
 		outside: []string{grpc, protobuf, otel, prometheus, xxhash},
 		tests:   []string{"internal/access/origin"},
@@ -365,7 +365,7 @@ var servingRows = []row{
 	{
 		folder: "internal/member/quotas", clock: true,
 		why:    "quotas only reads the store, and reaches other members only through its Config",
-		within: []string{"causal", "cluster/account", "cluster/state", "internal/base/clock", "internal/base/event", "internal/base/yield", "internal/monitor/reading", "replica", "ring", "storage"},
+		within: []string{"causal", "cluster/account", "cluster/state", "internal/base/bytesize", "internal/base/clock", "internal/base/event", "internal/base/yield", "internal/monitor/reading", "replica", "ring", "storage"},
 		tests:  []string{"internal/testing/nodetest", "storage/simstore"},
 	},
 	{

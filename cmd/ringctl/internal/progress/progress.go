@@ -7,6 +7,8 @@ import (
 	"io"
 	"sync/atomic"
 	"time"
+
+	"github.com/ringd/ringd/internal/base/bytesize"
 )
 
 // Meter counts keys and shows the progress. Goroutines may share it. A nil Meter shows nothing. Its
@@ -60,14 +62,4 @@ func (m *Meter) text() string {
 }
 
 // Bytes formats a size with decimal units, as in "40.8 MB".
-func Bytes(n int64) string {
-	if n < 1000 {
-		return fmt.Sprintf("%d B", n)
-	}
-	units := "kMGTPE"
-	v := float64(n) / 1000
-	for v >= 999.95 && len(units) > 1 {
-		v, units = v/1000, units[1:]
-	}
-	return fmt.Sprintf("%.1f %cB", v, units[0])
-}
+func Bytes(n int64) string { return bytesize.Decimal(n) }

@@ -14,6 +14,13 @@ export function bytes(value = 0) {
   return `${number(value / 1024 ** power)} ${units[power]}`;
 }
 
+/** decimalBytes shows a size in the units that ringctl, alarms and errors use for quotas. */
+export function decimalBytes(value = 0) {
+  const units = ['B', 'kB', 'MB', 'GB', 'TB', 'PB'];
+  const power = Math.min(Math.floor(Math.log10(Math.max(value, 1)) / 3), units.length - 1);
+  return `${number(value / 1000 ** power)} ${units[power]}`;
+}
+
 export const latency = (seconds = 0) => (seconds < 1 ? `${number(seconds * 1000)} ms` : `${number(seconds)} s`);
 
 export function duration(seconds = 0) {

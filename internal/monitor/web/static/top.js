@@ -1,7 +1,7 @@
 // The busiest users, bucket types, keys, collections, buckets, clients and partitions, and the largest collections.
 import { byId, html, render } from './dom.js';
 import * as format from './format.js';
-import { note, problem, table, unanswered } from './parts.js';
+import { note, problem, state, table, unanswered } from './parts.js';
 import { call } from './rpc.js';
 import { storedName, storedText } from './stored.js';
 import { atLeast } from './totals.js';
@@ -24,8 +24,15 @@ const STORED = { Type: (row) => row.bucketType, 'All copies': (row) => `about ${
 const QUOTA = {
   Type: (row) => row.bucketType,
   Buckets: (row) => (row.bucket ? [storedName(row.bucket), row.prefix && html('small', {}, 'prefix')] : 'all'),
-  Used: (row) => format.bytes(row.usedBytes),
-  Quota: (row) => format.bytes(row.bytesMax),
+  Used: (row) => format.decimalBytes(row.usedBytes),
+  Quota: (row) => format.decimalBytes(row.bytesMax),
+  Writes: (row) => (Number(row.usedBytes) >= Number(row.bytesMax) ? state('critical', 'Refused') : 'Accepted'),
+};
+const REFUSAL = {
+  Limit: (row) => row.limit,
+  Type: (row) => storedText(row.bucketType ?? ''),
+  User: (row) => storedText(row.user ?? ''),
+  'Refusals so far': (row) => format.number(Number(row.total)),
 };
 
 let denied = false;
@@ -36,6 +43,10 @@ export async function refreshTop() {
     const top = await call('Monitor/Top', { by: byId('top-order').value });
     render(byId('top-lists'),
       note(`Estimated from samples. All keys together get ${atLeast(top.unanswered, format.number(top.requestsPerSecond))} requests per second.`),
+      top.refusals && html('div', {}, html('h3', {}, 'Limits hit in the last minute'),
+        table(top.refusals, REFUSAL, (row) => JSON.stringify([row.limit, row.bucketType, row.user]))),
+      top.quotas && html('div', {}, html('h3', {}, 'Fullest quotas'),
+        table(top.quotas, QUOTA, (row) => JSON.stringify([row.bucketType, row.bucket, row.prefix]))),
       top.users && list('Users', top.users, { User: (row) => storedText(row.user) }),
       list('Bucket types', top.bucketTypes, { Type: BUCKET.Type }),
       list('Keys', top.keys, { ...BUCKET, ...KEY, ...PARTITION }),
@@ -47,8 +58,6 @@ export async function refreshTop() {
         table(top.largeCollections, { ...COLLECTION, 'One copy on disk': (row) => `about ${format.bytes(row.diskBytes)}` }, identity)),
       top.storedTypes && html('div', {}, html('h3', {}, 'Largest bucket types'),
         table(top.storedTypes, STORED, (row) => row.bucketType)),
-      top.quotas && html('div', {}, html('h3', {}, 'Fullest quotas'),
-        table(top.quotas, QUOTA, (row) => JSON.stringify([row.bucketType, row.bucket, row.prefix]))),
       unanswered(top.unanswered));
   } catch (error) {
     denied = error.status === 403;

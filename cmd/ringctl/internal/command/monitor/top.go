@@ -38,6 +38,7 @@ func topCommand(ctl *cli.Session) *cobra.Command {
 request is one unit of work, and one more for every 16 KiB or 16 scanned keys. The
 figures are estimates from samples of the last minute, so a key with few requests may be
 missing. "siblings" and "largest" are the most that one request has seen.
+It also shows who has hit which limit, and the fullest quotas.
 
 For bucket types with a separator, top also shows the busiest collections, and those
 that take more than a quarter of the members' --alarm-collection-size on disk.
@@ -147,6 +148,7 @@ func printTop(ctl *cli.Session, r *ringdv1.TopResponse) {
 	})
 	printLargeCollections(ctl, r.GetLargeCollections())
 	printStoredTypes(ctl, r.GetStoredTypes())
+	printRefusals(ctl, r.GetRefusals())
 	printQuotas(ctl, r.GetQuotas())
 }
 

@@ -21,15 +21,33 @@ func printStoredTypes(ctl *cli.Session, list []*ringdv1.StoredType) {
 	printing.Table(ctl.Out, []string{"type", "stored>"}, rows)
 }
 
+func printRefusals(ctl *cli.Session, list []*ringdv1.RefusalCount) {
+	if len(list) == 0 {
+		return
+	}
+	var rows [][]string
+	for _, r := range list {
+		user := "-"
+		if r.GetUser() != "" {
+			user = printing.Name(r.GetUser())
+		}
+		rows = append(rows, []string{r.GetLimit(), printing.Name(r.GetBucketType()), user, fmt.Sprint(r.GetTotal())})
+	}
+	fmt.Fprintln(ctl.Out, "The limits that were hit in the last minute:")
+	printing.Table(ctl.Out, []string{"limit", "type", "user", "refusals so far>"}, rows)
+}
+
 func printQuotas(ctl *cli.Session, list []*ringdv1.QuotaUsage) {
 	if len(list) == 0 {
 		return
 	}
 	var rows [][]string
+	isAnyUsedUp := false
 	for _, q := range list {
 		writes := "accepted"
 		if q.GetUsedBytes() >= q.GetBytesMax() {
 			writes = "refused"
+			isAnyUsedUp = true
 		}
 		rows = append(rows, []string{
 			printing.Name(q.GetBucketType()), printing.Buckets(q.GetBucket(), q.GetPrefix()),
@@ -38,4 +56,7 @@ func printQuotas(ctl *cli.Session, list []*ringdv1.QuotaUsage) {
 	}
 	fmt.Fprintln(ctl.Out, "The fullest quotas, which count one copy:")
 	printing.Table(ctl.Out, []string{"type", "buckets", "used>", "quota>", "writes"}, rows)
+	if isAnyUsedUp {
+		fmt.Fprintln(ctl.Out, `WARNING: a quota is used up. Delete data, or raise it with "ringctl bucket-type update".`)
+	}
 }

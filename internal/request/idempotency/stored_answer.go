@@ -1,0 +1,71 @@
+package idempotency
+
+import (
+	"context"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+// This file decides how much of an answer a receipt keeps. Receipts count for no quota.
+
+const (
+	// smallAnswerBytesMax is the size up to which every answer is kept whole.
+	smallAnswerBytesMax = 1 << 10
+	// storedAnswerBytesMax limits all other answers. It allows for the result of any exactly-once call.
+	storedAnswerBytesMax = 128 << 10
+)
+
+// storedAnswer returns the encoding of answer for the receipt, perhaps without its optional part. If
+// it reports false, the receipt gets no outcome, and a retry runs again under the same request id.
+func (a *keyedAttempt) storedAnswer(answer proto.Message) (encoded []byte, ok bool) {
+	size := proto.Size(answer)
+	isSmall := size <= smallAnswerBytesMax
+	mayKeepValues := isSmall || size <= storedAnswerBytesMax && !a.op.IsUnderQuota()
+	switch r := answer.(type) {
+	case *ringdv1.PutResponse:
+		if a.request.isPatch() && !isSmall {
+			answer = &ringdv1.PutResponse{Context: r.Context, Version: r.Version}
+		} else if len(r.Siblings) > 0 && !mayKeepValues {
+			return nil, false
+		}
+	case *ringdv1.TransactResponse:
+		if r.Committed && !mayKeepValues {
+			answer = &ringdv1.TransactResponse{Committed: true, Replayed: true}
+		}
+	case *ringdv1.CallResponse:
+		if !mayKeepValues {
+			return nil, false
+		}
+	}
+	encoded, err := proto.Marshal(answer)
+	return encoded, err == nil && len(encoded) <= storedAnswerBytesMax
+}
+
+// hasOptionalPart reports whether answer has the results of a transaction, or the value after a patch.
+func (a *keyedAttempt) hasOptionalPart(answer proto.Message) bool {
+	transacted, _ := answer.(*ringdv1.TransactResponse)
+	written, _ := answer.(*ringdv1.PutResponse)
+	return len(transacted.GetResults()) > 0 || a.request.isPatch() && len(written.GetSiblings()) > 0
+}
+
+// addPatchedValue adds the value that a receipt has left out of the answer to a patch, if the key
+// still has that version. Otherwise the answer only says that the patch was applied.
+func (a *keyedAttempt) addPatchedValue(ctx context.Context, answer proto.Message) {
+	patch, _ := a.request.Message.(*ringdv1.PatchRequest)
+	if patch.GetReturn() == ringdv1.PutRequest_RETURN_NOTHING || a.hasOptionalPart(answer) {
+		return
+	}
+	written := answer.(*ringdv1.PutResponse)
+	found, err := a.service.translator.Get(ctx, &ringdv1.GetRequest{
+		Key:     patch.Key,
+		Head:    patch.Return != ringdv1.PutRequest_RETURN_BODY,
+		Timeout: durationpb.New(a.stepEnd().Left()),
+	})
+	if err == nil && len(found.Siblings) == 1 && found.Siblings[0].Version == written.Version {
+		written.Siblings = found.Siblings
+		written.SiblingCount = 1
+	}
+}
