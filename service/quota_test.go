@@ -3,8 +3,13 @@ package service_test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
@@ -15,6 +20,7 @@ import (
 
 func TestTimersAndMessagesOutlastAQuota(t *testing.T) {
 	t.Parallel()
+	const timerText = "more than the timer itself takes"
 	var received, fired atomic.Bool
 	type entity = service.Entity[string]
 	notes := service.Strict[string]("notes", service.Options{BucketType: "notes"})
@@ -31,7 +37,7 @@ func TestTimersAndMessagesOutlastAQuota(t *testing.T) {
 			return ctx.Err()
 		}
 		fired.Store(true)
-		e.State += "timer"
+		e.State += timerText
 		return nil
 	})
 	do := service.Handle(notes, "do", func(_ context.Context, e *entity, what string) (string, error) {
@@ -82,5 +88,74 @@ func TestTimersAndMessagesOutlastAQuota(t *testing.T) {
 		return received.Load() && fired.Load() && holds("message", "") && holds("timer", "") && holds("large", "")
 	})
 	limit(0)
-	wait.Until(t, "both take effect", func() bool { return holds("message", "message") && holds("timer", "timer") })
+	wait.Until(t, "both take effect", func() bool { return holds("message", "message") && holds("timer", timerText) })
+}
+
+func TestReadsAndDeliveriesGoOnAtAQuota(t *testing.T) {
+	t.Parallel()
+	type entity = service.Entity[string]
+	large := strings.Repeat("x", 4000)
+	notes := service.Strict[string]("notes", service.Options{BucketType: "notes", SendsMessages: true})
+	isFull := make(chan struct{})
+	mark := service.Receive(notes, "mark", func(ctx context.Context, e *entity, _ service.Envelope, _ string) error {
+		select {
+		case <-isFull:
+		case <-ctx.Done():
+		}
+		e.State += "!"
+		return ctx.Err()
+	})
+	do := service.Handle(notes, "do", func(_ context.Context, e *entity, what string) (string, error) {
+		switch what {
+		case "send":
+			return "", mark.Send(e, "receiver", large)
+		case "grow":
+			e.State += "x"
+		}
+		return e.State + large, nil
+	})
+	ctx := t.Context()
+	must := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	cluster, err := devcluster.Start(ctx, devcluster.Config{Dir: t.TempDir(), Members: devcluster.Alike(1, notes)})
+	must(nil, err)
+	defer cluster.Close()
+	c := cluster.Member("m1").Client()
+	must(do.Call(ctx, c, "sender", "send"))
+	must(c.Admin().UpdateBucketType(ctx, &ringdv1.UpdateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: "notes", BytesMax: new(uint64(1))}}))
+	wait.Until(t, "the quota is used up", func() bool {
+		_, err := do.Call(ctx, c, "other", "grow")
+		return errors.Is(err, client.ErrInvalid)
+	})
+	close(isFull)
+	wait.Until(t, "the message arrives", func() bool {
+		got, _ := do.Call(ctx, c, "receiver", "read")
+		return got == "!"+large
+	})
+
+	conn, err := grpc.NewClient(cluster.Addresses()[0], grpc.WithTransportCredentials(insecure.NewCredentials()))
+	must(nil, err)
+	defer conn.Close()
+	const reads = 20
+	for attempt := range 2 * reads {
+		got, err := ringdv1.NewServicesClient(conn).Call(ctx, &ringdv1.CallRequest{
+			Service: "notes", Target: &ringdv1.CallRequest_Key{Key: []byte("receiver")}, Method: "do", Body: []byte(`"read"`),
+			Delivery: ringdv1.Delivery_DELIVERY_EXACTLY_ONCE, RequestId: fmt.Appendf(nil, "read %32d", attempt/2),
+		})
+		if err != nil || string(got.Body) != `"!`+large+`"` {
+			t.Fatalf("attempt %d: %.100v, %v", attempt, got, err)
+		}
+	}
+	stored, err := c.BucketType("notes").Bucket("notes").Get(ctx, "receiver")
+	must(nil, err)
+	receipts, err := ringdv1.NewRangesClient(conn).CountKeys(ctx,
+		&ringdv1.CountKeysRequest{BucketType: "feed-groups", Bucket: []byte("\xffexpiring")})
+	must(nil, err)
+	if size := len(stored.Siblings[0].Value); size > 1000 || *receipts.Total.ValueBytes > reads*1000 {
+		t.Errorf("the reads have left %d bytes in the entity, and %d in receipts", size, *receipts.Total.ValueBytes)
+	}
 }

@@ -2,8 +2,11 @@ package entity
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/ringd/ringd/replica"
 )
 
 func TestAHandlerReadsOnlyItsOwnCaller(t *testing.T) {
@@ -22,5 +25,30 @@ func TestAHandlerReadsOnlyItsOwnCaller(t *testing.T) {
 		}
 		w.pass(time.Minute)
 		w.hasNotes("k", "user=")
+	})
+}
+
+func TestARememberedAnswerGoesOnlyToItsUser(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.services[0].Methods["do"] = func(_ context.Context, e any, _ []byte) ([]byte, error) {
+			return []byte("for " + e.(*scripted).Caller.User), nil
+		}
+		w.start(0)
+		var earlier replica.Call
+		for i, user := range []string{"alice", "", "bob", "carol"} {
+			call := w.newCall("k", "")
+			call.Once = true
+			call.User = user
+			w.is(w.send(0, call), "for "+user)
+			if i > 0 {
+				w.is(w.send(0, earlier), "for "+earlier.User)
+				earlier.User = user
+				if got := w.send(0, earlier); !strings.Contains(got, "another user") {
+					w.t.Errorf("%q gets %s", user, got)
+				}
+			}
+			earlier = call
+			w.pass(w.services[0].Limits.OnceWindow * 2 / 3) // the next call drops the one before this
+		}
 	})
 }

@@ -38,6 +38,8 @@ type dedupLog struct {
 	// that is 1 if the handler failed, the error code, and the response body. The code and the body are
 	// prefixed with their varint length.
 	Calls []byte `json:"calls,omitempty"`
+	// Users has the userHash of each entry of Calls, in the same order. It may end early.
+	Users []byte `json:"users,omitempty"`
 	// Forgotten is the newest timestamp of any request id that was dropped from Calls, in Unix
 	// milliseconds.
 	Forgotten int64 `json:"forgotten,omitempty"`
@@ -62,6 +64,7 @@ const (
 // dedupEntry is one decoded call of a dedupLog. Its slices alias the log.
 type dedupEntry struct {
 	request    causal.RequestID
+	user       userHash
 	outcome    byte
 	code, body []byte
 	encoded    []byte // the whole entry; nil for an id in dedupLog.Spent
@@ -117,7 +120,10 @@ func (o dedupLog) entries(yield func(dedupEntry) bool) {
 			return
 		}
 	}
+	users := o.Users
 	for c, rest, ok := cutCall(o.Calls); ok; c, rest, ok = cutCall(rest) {
+		n := copy(c.user[:], users)
+		users = users[n:]
 		if !yield(c) {
 			return
 		}
@@ -214,6 +220,9 @@ func (o dedupLog) joined(later dedupLog) dedupLog {
 		for class, cutoff := range later.cutoffs() {
 			o.Cutoffs[class] = max(o.Cutoffs[class], cutoff)
 		}
+	}
+	if len(later.Users) > 0 {
+		o.Users = append(o.paddedUsers(), later.Users...)
 	}
 	o.Calls = slices.Concat(o.Calls, later.Calls)
 	o.Forgotten = max(o.Forgotten, later.Forgotten)

@@ -77,7 +77,9 @@ func (o dedupLog) trimmed(now int64, k retention) dedupLog {
 	t := logTrimmer{log: o, calls: make([]trimmedCall, 0, o.count())}
 	for c := range o.entries {
 		class := classOf(c.request)
-		t.calls = append(t.calls, trimmedCall{request: c.request, at: c.unixMilli(), class: class, encoded: c.encoded})
+		t.calls = append(t.calls, trimmedCall{
+			request: c.request, user: c.user, at: c.unixMilli(), class: class, encoded: c.encoded,
+		})
 		t.ids[class]++
 		t.bytes[class] += len(c.encoded)
 	}
@@ -101,6 +103,7 @@ type logTrimmer struct {
 
 type trimmedCall struct {
 	request   causal.RequestID
+	user      userHash
 	at        int64  // the time in the id, in Unix milliseconds
 	encoded   []byte // nil if the answer is dropped
 	class     idClass
@@ -186,10 +189,12 @@ func (t *logTrimmer) result() dedupLog {
 		return o
 	}
 	o.Calls = slices.Grow([]byte(nil), t.bytes.total())
+	o.Users = nil
 	o.Spent = nil
 	for _, c := range t.calls {
 		if c.encoded != nil {
 			o.Calls = append(o.Calls, c.encoded...)
+			o.Users = append(o.Users, c.user[:]...)
 		} else if !c.isDropped {
 			o.Spent = append(o.Spent, c.request[:]...)
 		}

@@ -32,6 +32,8 @@ type Config struct {
 	// Series returns how long the cluster keeps idempotency keys, and whether all members have
 	// state.CapabilityCallSeries. If it is nil, ids of series get no special treatment.
 	Series func() (keyedWindow time.Duration, isSupported bool)
+	// Quotas may be nil.
+	Quotas Quotas
 	// Random returns a random number, and is safe for concurrent use. If it is nil, math/rand/v2 is used.
 	Random func() uint64
 }
@@ -60,6 +62,7 @@ type Router interface {
 type Host struct {
 	client   *client.Client
 	router   Router
+	quotas   Quotas
 	log      *slog.Logger
 	tracer   *tracing.Tracer
 	time     func() clock.Span
@@ -87,6 +90,7 @@ func NewHost(c Config) *Host {
 	h := &Host{
 		client:     c.Client,
 		router:     c.Router,
+		quotas:     c.Quotas,
 		log:        c.Logger,
 		tracer:     c.Tracer,
 		time:       c.Time,

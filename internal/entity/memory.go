@@ -38,9 +38,9 @@ func (e *entity) executeInMemory(ctx context.Context, t *queuedCall) (none repli
 	if err != nil {
 		remembered = replica.CallAnswer{Failed: true, Body: []byte(err.Error())}
 	}
-	calls, tooLarge := e.record.with(t.Request, remembered)
+	calls, tooLarge := e.record.withCall(t, remembered)
 	if tooLarge != nil {
-		calls, _ = e.record.with(t.Request, replica.CallAnswer{Failed: true, Body: []byte(tooLarge.Error())})
+		calls, _ = e.record.withCall(t, replica.CallAnswer{Failed: true, Body: []byte(tooLarge.Error())})
 		err = tooLarge
 	}
 	e.record.dedupLog = calls.trimmed(r.host.earliest(), r.retention())

@@ -181,6 +181,7 @@ func (e *entity) handleBatch(
 		}
 		answer.Handled = append(answer.Handled, m.ID)
 		r.next = next
+		r.next.freedBytes += e.runner.freedBy(m, entry.Sender)
 		r.needsWrite = true
 		t.published.add(e.takePublished())
 		if time.Since(began) >= batchWithin || t.published.bytes >= publishedBytesMax {

@@ -31,6 +31,9 @@ type entityRecord struct {
 	Restored string `json:"restored,omitempty"`
 	dedupLog
 	mailbox.Mailbox
+	// freedBytes is the room that the messages handled since the last write free under the entity's
+	// quotas. It is not stored.
+	freedBytes int
 }
 
 const recordVersion = 1
@@ -85,9 +88,4 @@ func (r entityRecord) isArmed() bool { return r.Wake != (wakeUpEntry{}) && r.Wak
 // sameEntity reports whether a handler has changed nothing between two records. It can only add to an outbox.
 func (r entityRecord) sameEntity(other entityRecord) bool {
 	return bytes.Equal(r.State, other.State) && maps.Equal(r.Timers, other.Timers) && len(r.Outbox) == len(other.Outbox)
-}
-
-// hasMoreThan reports whether r has a larger state, more timers or more outgoing messages than other.
-func (r entityRecord) hasMoreThan(other entityRecord) bool {
-	return len(r.State) > len(other.State) || len(r.Timers) > len(other.Timers) || len(r.Outbox) > len(other.Outbox)
 }

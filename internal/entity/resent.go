@@ -56,7 +56,11 @@ func (t *queuedCall) hash() (h callHash) {
 func (r *serviceRunner) recall(o dedupLog, t *queuedCall) (replica.CallAnswer, bool, error) {
 	switch {
 	case t.Once:
-		return o.find(t.Request, r.host.latest(), r.retention())
+		answer, found, err := o.find(t.Request, r.host.latest(), r.retention())
+		if found && o.isOfAnotherUser(t.Request, t.User) {
+			return replica.CallAnswer{}, false, errAnotherUser
+		}
+		return answer, found, err
 	case len(o.Resent) > 0 && t.isAtLeastOnce():
 		answer, found, err := findResent(o.Resent, t.hash())
 		if err == errAnswerDropped {
@@ -69,7 +73,7 @@ func (r *serviceRunner) recall(o dedupLog, t *queuedCall) (replica.CallAnswer, b
 	return replica.CallAnswer{}, false, nil
 }
 
-// readAgain answers a resent call of a Strict entity whose answer was too large to be remembered.
+// readAgain answers a repeated call of a Strict entity whose answer was too large to be remembered.
 // That is possible if another run of its method changes nothing.
 func (e *entity) readAgain(ctx context.Context, t *queuedCall, before entityRecord) (r callResult, err error) {
 	r.answer, err = e.runMethod(ctx, t, before.Timers)

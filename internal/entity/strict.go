@@ -125,7 +125,7 @@ func (e *entity) runOn(ctx context.Context, t *queuedCall, before entityRecord) 
 	// Looking up the call in a possibly stale record is safe. An answer found there was committed. If a
 	// newer record has the answer, the conditional write will fail.
 	r.answer, r.isRemembered, err = e.runner.recall(before.dedupLog, t)
-	if t.Resent && err == errAnswerDropped {
+	if t.Resent && err == errAnswerDropped || r.answer.Code == unkeptAnswer.Code {
 		return e.readAgain(ctx, t, before)
 	}
 	if r.isRemembered || err != nil {
@@ -137,7 +137,7 @@ func (e *entity) runOn(ctx context.Context, t *queuedCall, before entityRecord) 
 	}
 	r.next, err = e.outcome(before, r.answer.Failed)
 	if err == nil && t.Once {
-		r.next.dedupLog, err = r.next.with(t.Request, r.answer)
+		r.next.dedupLog, err = r.next.withCall(t, e.runner.answerToRemember(t, r, before))
 	}
 	r.needsWrite = t.Once || !r.next.sameEntity(before)
 	if t.Resent && !e.runner.host.router.IsMirror(e.runner.def.BucketType) { // no attempt can change a mirror
@@ -261,7 +261,7 @@ func (e *entity) store(ctx context.Context, next entityRecord) error {
 	if next.isEmpty() && next.Restored == "" {
 		expiry = r.host.time().Latest.Add(2*next.longestWindow(keep) + clockSkewMax)
 	}
-	if !next.hasMoreThan(e.record) {
+	if !next.addsData(e.record) {
 		// Deletions, postponed timers and deliveries go on while a storage quota is used up.
 		ctx = quotaexempt.Mark(ctx)
 	}
@@ -281,6 +281,7 @@ func (e *entity) store(ctx context.Context, next entityRecord) error {
 	}
 	before := e.record.Mailbox
 	e.record = next
+	e.record.freedBytes = 0
 	e.context = written.Context
 	e.isStored = true
 	e.mailboxStored(before)

@@ -47,6 +47,7 @@ func (m *Member) newObserver() *observe.Observer {
 func (m *Member) newServices() *services.Router {
 	return services.New(services.Config{
 		Own:         m.ownServices,
+		Quotas:      m.quotas,
 		Self:        m.dir.ID(),
 		Node:        m.node,
 		Peers:       m.peers,

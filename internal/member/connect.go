@@ -81,13 +81,13 @@ func (m *Member) connect(ctx context.Context) error {
 		return err
 	}
 	m.time = coordinator.NewTimeOfDay(m.node, m.config.Logger)
+	m.quotas = m.newQuotas()
 	m.services = m.newServices()
 	m.handler.services = m.services
 	m.topics = m.newTopics()
 	m.elastic = m.newElastic()
 	m.pods = pods.NewWatcher(m.podsConfig())
 	m.terminator = pods.NewTerminator(m.podsConfig())
-	m.quotas = m.newQuotas()
 	m.core = request.New(m,
 		m.admitter).WithFeeds(m).WithTopics(m.hubForClients).WithRestoreRules(m.services.RestoreRules())
 	admin := adminServices{

@@ -256,10 +256,10 @@ func (ratesOnly) Leave(admission.Class, admission.Tenant) {}
 // fullTypes lists bucket types whose quotas are used up.
 type fullTypes []string
 
-func (f fullTypes) Covers(bucket account.Range) bool { return slices.Contains(f, bucket.Type) }
+func (f fullTypes) Covers(bucketType, _ string) bool { return slices.Contains(f, bucketType) }
 
 func (f fullTypes) Check(bucket account.Range) error {
-	if f.Covers(bucket) {
+	if slices.Contains(f, bucket.Type) {
 		return replica.ReasonQuota.Errorf("is used up")
 	}
 	return nil

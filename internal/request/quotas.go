@@ -11,7 +11,7 @@ import (
 // Quotas knows which storage quotas are used up.
 type Quotas interface {
 	// Covers reports whether the bucket has a quota.
-	Covers(bucket account.Range) bool
+	Covers(bucketType, bucket string) bool
 	// Check returns an error if a quota that covers the bucket is used up.
 	Check(bucket account.Range) error
 }
@@ -42,7 +42,9 @@ func (c *call) isUnderQuota() bool {
 		return false
 	}
 	if r, ok := c.request.(*ringdv1.CallRequest); ok {
-		return quotas.Covers(c.core.bucketOfService(r.Service))
+		return quotas.Covers(c.core.bucketTypeOf(r.Service), r.Service)
 	}
-	return slices.ContainsFunc(c.accesses, func(a bucketAccess) bool { return quotas.Covers(a.on) })
+	return slices.ContainsFunc(c.accesses, func(a bucketAccess) bool {
+		return quotas.Covers(a.on.Type, string(a.on.Bucket))
+	})
 }

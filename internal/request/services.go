@@ -26,16 +26,16 @@ func callAccesses(c *call, r *ringdv1.CallRequest) error {
 	return nil
 }
 
-// bucketOfService returns the bucket that stores a service's entities. It has no type if they are not stored.
-func (c *Core) bucketOfService(name string) account.Range {
+// bucketTypeOf returns the bucket type that stores the named service's entities, or "" if they are not stored.
+func (c *Core) bucketTypeOf(name string) string {
 	for _, m := range c.member.State().Members {
 		for _, capability := range m.Capabilities.Names() {
 			if service, bucketType, _ := state.Capability(capability).Service(); service == name {
-				return account.Range{Type: bucketType, Bucket: account.Bucket(name)}
+				return bucketType
 			}
 		}
 	}
-	return account.Range{}
+	return ""
 }
 
 // callService executes a service call. It bypasses admission, because each service enforces its own

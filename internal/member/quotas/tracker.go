@@ -115,10 +115,15 @@ func (t *Tracker) Follow() {
 	close(old.replaced)
 }
 
-// Covers implements request.Quotas.
-func (t *Tracker) Covers(bucket account.Range) bool {
-	return slices.ContainsFunc(t.current.Load().byType[bucket.Type], func(q *trackedQuota) bool {
-		return q.covers(string(bucket.Bucket))
+// Covers implements request.Quotas and entity.Quotas.
+func (t *Tracker) Covers(bucketType, bucket string) bool {
+	return slices.ContainsFunc(t.current.Load().byType[bucketType], func(q *trackedQuota) bool { return q.covers(bucket) })
+}
+
+// MakesRoom implements entity.Quotas.
+func (t *Tracker) MakesRoom(bucketType, freed, written string) bool {
+	return !slices.ContainsFunc(t.current.Load().byType[bucketType], func(q *trackedQuota) bool {
+		return q.read().IsUsedUp() && q.covers(written) && !q.covers(freed)
 	})
 }
 

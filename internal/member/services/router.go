@@ -34,6 +34,7 @@ type Config struct {
 	// Enter registers a request as in flight until the returned function is called. It fails if the
 	// member is not serving.
 	Enter   func() (_ *coordinator.Coordinator, leave func(), _ error)
+	Quotas  entity.Quotas
 	Metrics *metrics.Set
 	Tracer  *tracing.Tracer
 	Logger  *slog.Logger
@@ -105,6 +106,7 @@ func (r *Router) Start(c *client.Client, now *coordinator.TimeOfDay) {
 		Metrics:  r.config.Metrics,
 		Tracer:   r.config.Tracer,
 		Time:     now.Now,
+		Quotas:   r.config.Quotas,
 		Series:   r.series,
 	}))
 }
