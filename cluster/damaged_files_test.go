@@ -186,10 +186,15 @@ func TestLostStateFile(t *testing.T) {
 	converge(t, hosts, "second")
 }
 
-// TestAllStatesAreLost checks that members which have only their logs come back.
+// TestAllStatesAreLost checks that members which have only their logs come back, even without the name of that log.
 func TestAllStatesAreLost(t *testing.T) {
 	t.Parallel()
 	hosts := allOwned(t, newFakeNet(), 3)
+	recovered := must(hosts[0].node.beginGeneration(hosts[0].node.State()))
+	for _, h := range hosts {
+		mustFollow(t, h, recovered)
+		voting(h, 3)
+	}
 	converge(t, hosts, "first")
 	for _, h := range hosts {
 		h.stop()

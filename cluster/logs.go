@@ -105,6 +105,17 @@ func logDir(name string) string {
 	return datadir.RaftDir + "." + name
 }
 
+// recoveredLog returns the name of a raft log in the directory that a recovery has begun, or "".
+func (d *Dir) recoveredLog() string {
+	entries, _ := os.ReadDir(d.path) // Opening the log reports such an error.
+	for _, e := range entries {
+		if name, ok := strings.CutPrefix(e.Name(), datadir.RaftDir+"."); ok {
+			return name
+		}
+	}
+	return ""
+}
+
 // removeLogsBut removes the directories of all raft logs except the named one.
 func (d *Dir) removeLogsBut(log string) error {
 	entries, err := os.ReadDir(d.path)

@@ -53,7 +53,7 @@ func (cs *consensus) replayLog() (_ *state.State, isProven bool, _ error) {
 		return nil, false, errors.New("a gateway has no log")
 	}
 	noted := cs.progress.get()
-	storage, err := newLogStorage(cs.nodeBase, noted.Log.Name)
+	storage, err := newLogStorage(cs.nodeBase, cmp.Or(noted.Log.Name, cs.config.Dir.recoveredLog()))
 	if err != nil {
 		return nil, false, err
 	}
