@@ -207,7 +207,7 @@ nightly: ## fresh seeds, planted bugs, unit tests under the race detector, upgra
 	$(MAKE) --keep-going --jobs 2 nightly-faults nightly-simulated && exit $$failed
 
 nightly-faults:
-	$(MAKE) $(EACH) soak HOURS=0.17 one-writer TIME=10m nightly-register disk-faults TRIALS=24
+	$(MAKE) $(EACH) soak HOURS=0.17 one-writer TIME=10m nightly-register disk-faults TRIALS=27
 
 nightly-register:
 	$(MAKE) jepsen WORKLOAD=register TIME=30s
@@ -422,7 +422,7 @@ one-writer: ## every operation and way to read against a model, under faults (TI
 operator: ## linked sites under an operator's random commands, against a ledger of writes (TIME, SEED)
 	$(GO) run ./jepsen one-writer --sites --time $(TIME) --seed $(SEED)
 
-disk-faults: ## one fault in one file of one member, for every kind of file (TRIALS, SEED, RUN=regexp, ARGS="--ringd PATH"); needs root
+disk-faults: ## one fault in one file of one member, for every kind of file, and restores of all members from snapshots (TRIALS, SEED, RUN=regexp, ARGS="--ringd PATH"); needs root
 	$(GO) run ./jepsen disk-faults --trials $(TRIALS) --seed $(SEED) --only '$(value RUN)' $(ARGS)
 
 backup-test: ## backups under faults, against a model, and during transfers (RUN=regexp of scenarios, SEED, ARGS); needs SeaweedFS' weed

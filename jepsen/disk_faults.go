@@ -28,11 +28,16 @@ back, by itself or by the steps that its error message gives. It needs root.
 A trial is named FILE:FAULT:STOP:ROLE:ROUND. One that fails keeps its logs and data, and
 prints the flags that repeat it.
 
+The trials named snapshots/ORDER:SPAN:JOIN:ROUND restore all members from snapshots that
+are up to a minute apart. The cluster has to come back with every write that it has
+acknowledged before the first snapshot.
+
 The trials start from copies of one prepared cluster. Preparing it takes up to four idle
 minutes, until raft has made its snapshots. --prepared keeps it for the next run.`,
 		Example: `  jepsen disk-faults
   jepsen disk-faults --trials 20 --seed 7
   jepsen disk-faults --only 'MANIFEST.*:kill:' --prepared jepsen-runs/prepared
+  jepsen disk-faults --only '^snapshots'
   jepsen disk-faults --ringd old/ringd`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
@@ -65,6 +70,7 @@ minutes, until raft has made its snapshots. --prepared keeps it for the next run
 	f.StringVar(&only, "only", "", "only the trials whose names match this regular expression")
 	f.IntVar(&config.AtOnce, "at-once", 6, "number of trials that run at the same time")
 	f.StringVar(&config.Ringd, "ringd", "", "path of the ringd to be tested (default: built from the source)")
+	f.StringVar(&config.Ringctl, "ringctl", "", "path of ringctl (default: built from the source)")
 	f.StringVar(&config.Prepared, "prepared", "", "directory of the prepared cluster; made if it is not there (default: in --out)")
 	f.StringVar(&config.Dir, "out", "", "directory for trials that fail (default: one in ./"+runsDir+")")
 	return cmd
@@ -79,6 +85,10 @@ func runDiskFaults(cmd *cobra.Command, config diskfaults.Config) (diskfaults.Rep
 	}
 	defer b.close()
 	config.Ringd, err = b.given(ctx, config.Ringd, "ringd")
+	if err != nil {
+		return nil, err
+	}
+	config.Ringctl, err = b.given(ctx, config.Ringctl, "ringctl")
 	if err != nil {
 		return nil, err
 	}

@@ -13,4 +13,7 @@
 //     refusing to start, the trial does what its message says.
 //  6. The two others restart in turn, so that every majority needs the victim.
 //  7. All members have to agree on all keys and on the cluster state. None may have panicked.
+//
+// The trials named "snapshots" break no file. They restore all members from snapshots of different
+// moments: see snapshots.go for the time before the restore, and restore.go for the time after it.
 package diskfaults

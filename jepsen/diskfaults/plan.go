@@ -21,11 +21,18 @@ type spec struct {
 	kind       string
 	fault      fault
 	stop, role string
+	// snapshots takes the place of stop and role in a trial that restores all members.
+	snapshots snapshotSpec
 	// round tells trials apart that are otherwise the same. It counts from 1.
 	round int
 }
 
+func (s spec) restoresAll() bool { return s.snapshots != snapshotSpec{} }
+
 func (s spec) String() string {
+	if s.restoresAll() {
+		return fmt.Sprintf("%s:%v:%s:%d", s.kind, s.snapshots.span, s.snapshots.join, s.round)
+	}
 	return fmt.Sprintf("%s:%s:%s:%s:%d", cmp.Or(s.kind, "none"), cmp.Or(s.fault.String(), "none"), s.stop, s.role, s.round)
 }
 
@@ -41,7 +48,7 @@ func specsOf(files listing, stop string) (specs []spec) {
 		for _, f := range files[kind] {
 			for _, fault := range f.faults() {
 				for _, role := range []string{leader, follower} {
-					if s := (spec{kind, fault, stop, role, 1}); !slices.Contains(specs, s) {
+					if s := (spec{kind: kind, fault: fault, stop: stop, role: role, round: 1}); !slices.Contains(specs, s) {
 						specs = append(specs, s)
 					}
 				}
@@ -62,7 +69,7 @@ func spread(specs []spec, seed uint64) (ordered []spec) {
 			{kind: s.kind, fault: s.fault, stop: s.stop},
 			{kind: s.kind},
 			{fault: fault{class: s.fault.class}},
-			{stop: s.stop, role: s.role},
+			{stop: s.stop, role: s.role, snapshots: s.snapshots},
 		}
 	}
 	taken := map[spec]int{}

@@ -50,12 +50,14 @@ var (
 	crashLine = regexp.MustCompile(`(?m)^(panic: |fatal error: |unexpected fault address ).*`)
 	// repairEvent matches the events with which a member reports a fault of its own files.
 	repairEvent = regexp.MustCompile(`event=(\w*(corrupt|damaged|incomplete|repairing|discarded)\w*)`)
+	// damageEvent matches those of them that a restored member, which only lacks data, must not report.
+	damageEvent = regexp.MustCompile(`event=\w*(corrupt|damaged|discarded)\w*`)
 )
 
 // judge returns the result of a trial that has ended.
 func (t *trial) judge() result {
 	r := result{spec: t.spec, outcome: unharmed, detail: t.injected, took: t.cluster.Since(), dir: t.dir}
-	logs, err := t.readLogs()
+	logs, err := readLogs(t.dir)
 	event := repairEvent.FindStringSubmatch(logs)
 	switch {
 	case t.operator.remedy != "":
@@ -76,18 +78,23 @@ func (t *trial) judge() result {
 	} else if t.injected == "" && t.spec.kind != "" {
 		r.outcome = skipped
 	}
-	if line := crashLine.FindString(logs); line != "" {
-		r.fail(fmt.Errorf("a member has crashed: %s", line))
-	}
-	if err := errors.Join(t.err, err); err != nil {
-		r.fail(err)
-	}
+	r.failOn(logs, t.err, err)
 	return r
 }
 
+// failOn fails the result if the logs show a crash, or if one of the errors is not nil.
+func (r *result) failOn(logs string, errs ...error) {
+	if line := crashLine.FindString(logs); line != "" {
+		r.fail(fmt.Errorf("a member has crashed: %s", line))
+	}
+	if err := errors.Join(errs...); err != nil {
+		r.fail(err)
+	}
+}
+
 // readLogs returns the logs of all members, also of one that was replaced.
-func (t *trial) readLogs() (string, error) {
-	dir := filepath.Join(t.dir, "logs")
+func readLogs(trialDir string) (string, error) {
+	dir := filepath.Join(trialDir, "logs")
 	entries, err := os.ReadDir(dir)
 	var all strings.Builder
 	for _, entry := range entries {

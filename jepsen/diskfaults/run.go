@@ -18,7 +18,7 @@ const atOnceMax = 60
 
 // Config describes a run.
 type Config struct {
-	Ringd string // the path of the program
+	Ringd, Ringctl string // the paths of the programs
 	// Dir gets a directory for each trial that fails.
 	Dir string
 	// Prepared is the directory of the prepared cluster, which is made if it does not exist. If it is
@@ -63,6 +63,7 @@ func Run(ctx context.Context, c Config, out io.Writer) (_ Report, err error) {
 	if err != nil {
 		return nil, err
 	}
+	specs = append(specs, snapshotSpecs()...)
 	planned := c.plan(specs)
 	if len(planned) == 0 {
 		return nil, fmt.Errorf("no trial matches %q", c.Only)

@@ -35,21 +35,30 @@ type trial struct {
 }
 
 // runTrial makes a trial in the cluster with the given number. It also returns the victim's intact files.
-func (c Config) runTrial(ctx context.Context, s spec, number int) (result, listing) {
+func (c Config) runTrial(ctx context.Context, s spec, number int) (r result, files listing) {
 	dir := filepath.Join(c.Dir, strings.NewReplacer("/", "_", ":", "_").Replace(s.String()))
-	t := &trial{world: newWorld(ctx, c.Ringd, dir, number, randomOf(c.Seed, s, "writes")), spec: s, dir: dir}
-	t.do("setting up", func(context.Context) error { return t.setUp(c.Prepared) })
-	if t.err == nil {
-		t.run(rand.New(randomOf(c.Seed, s)))
+	w := newWorld(ctx, c.Ringd, dir, number, randomOf(c.Seed, s, "writes"))
+	var closing error
+	if s.restoresAll() {
+		t := &snapshotTrial{world: w, spec: s, dir: dir, ringctl: c.Ringctl}
+		r = t.run(c.Prepared)
+		closing = w.cluster.Close()
+	} else {
+		t := &trial{world: w, spec: s, dir: dir}
+		t.do("setting up", func(context.Context) error { return t.setUp(c.Prepared) })
+		if t.err == nil {
+			t.run(rand.New(randomOf(c.Seed, s)))
+		}
+		r, files = t.judge(), t.files
+		closing = errors.Join(w.cluster.Close(), t.disk.close())
 	}
-	r := t.judge()
-	if err := errors.Join(t.cluster.Close(), t.disk.close()); err != nil {
-		r.fail(err)
+	if closing != nil {
+		r.fail(closing)
 	}
 	if r.outcome != failed || ctx.Err() != nil {
 		_ = os.RemoveAll(dir) // leftovers change no verdict
 	}
-	return r, t.files
+	return r, files
 }
 
 // setUp runs the victim and the witness, stops the victim, and lists its files.

@@ -17,7 +17,7 @@ import (
 const (
 	members    = 3
 	partitions = 8
-	// addressesEach is the number of loopback addresses of a cluster. One is for a replacement.
+	// addressesEach is the number of loopback addresses of a cluster. One is for a member that joins.
 	addressesEach = members + 1
 
 	// doneWithin bounds a wait for a start, an election or a repair. It is generous, for a busy machine.
@@ -119,21 +119,26 @@ func (w *world) stop(m *cluster.Member) {
 // awaitLeader waits until the raft log has the starts of the given members, and one of them leads.
 // It returns the index of that one.
 func (w *world) awaitLeader(some ...*cluster.Member) (index int) {
-	w.await("waiting for a leader", doneWithin, func(ctx context.Context) error {
-		for _, m := range some {
-			s, err := m.Admin().Status(ctx, &ringdv1.StatusRequest{})
-			if err != nil {
-				return err
-			}
-			i := slices.IndexFunc(some, func(m *cluster.Member) bool { return m.Name == s.Leader })
-			if i < 0 || !s.StartCommitted {
-				return fmt.Errorf("%s has the leader %q; its start is committed: %v", m.Name, s.Leader, s.StartCommitted)
-			}
-			index = i
-		}
-		return nil
+	w.await("waiting for a leader", doneWithin, func(ctx context.Context) (err error) {
+		index, err = findLeader(ctx, some)
+		return err
 	})
 	return index
+}
+
+// findLeader makes one attempt of awaitLeader.
+func findLeader(ctx context.Context, some []*cluster.Member) (index int, _ error) {
+	for _, m := range some {
+		s, err := m.Admin().Status(ctx, &ringdv1.StatusRequest{})
+		if err != nil {
+			return 0, err
+		}
+		index = slices.IndexFunc(some, func(m *cluster.Member) bool { return m.Name == s.Leader })
+		if index < 0 || !s.StartCommitted {
+			return 0, fmt.Errorf("%s has the leader %q; its start is committed: %v", m.Name, s.Leader, s.StartCommitted)
+		}
+	}
+	return index, nil
 }
 
 // read judges all keys through each of the given members.
