@@ -114,13 +114,16 @@ func IsRemoval(s causal.Sibling) bool { return s.Tombstone && hasAmounts(s) }
 
 // IsFolded reports whether a counter's [Folded] sum fully accounts for an exactly-once increment,
 // so that the increment's record can be removed. The arguments are the sum's siblings, and the
-// record's name and siblings.
+// record's name and siblings. The record's values may be left out.
 func IsFolded(sum []causal.Sibling, part string, siblings []causal.Sibling) (bool, error) {
 	all, err := sharesOf(sum)
 	if err != nil {
 		return false, err
 	}
 	r, err := recordOf(part, siblings)
+	if !r.isRemoved && slices.ContainsFunc(siblings, func(s causal.Sibling) bool { return s.Apart }) {
+		err = nil // only the amount is missing
+	}
 	_, isAdded, isRemoved := all.covering(r)
 	return err == nil && isAdded && (isRemoved || !r.isRemoved), err
 }

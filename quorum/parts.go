@@ -51,11 +51,18 @@ func NewPartsPage(v View, ask replica.Parts) *Page {
 	return &Page{*follow(v, ask.Key.Type, func(v View) Op { return newPartsRead(v, ask) })}
 }
 
-func newPartsRead(v View, ask replica.Parts) *pageRead {
+func newPartsRead(v View, ask replica.Parts) *pageRead { return newPartsReadWithSum(v, ask, Part{}) }
+
+// newPartsReadWithSum is like newPartsRead. If the page begins among a counter's increments, sum may
+// be that counter's sum.
+func newPartsReadWithSum(v View, ask replica.Parts, sum Part) *pageRead {
 	return newPage(v, ask, func(answers []replica.Message, findDisputes func([]causal.Known)) (Result, Op) {
+		folded := foldedIncrements{after: ask.After, sum: sum}
 		var unsettled, removals []Part
 		judge := func(name string, all []causal.Known) Part {
-			findDisputes(all)
+			if !v.Quorums.HasParts || !folded.explainsDispute(name, all) {
+				findDisputes(all)
+			}
 			if v.Quorums.Linearizable {
 				o := causal.LatestRegister(v.class(), all...)
 				if !o.Live() && o.IsUnsettled() {
@@ -64,6 +71,7 @@ func newPartsRead(v View, ask replica.Parts) *pageRead {
 				return Part{Object: o}
 			}
 			o := mergeKnown(all)
+			folded.noteSum(name, o)
 			lacks := func(k causal.Known) bool {
 				return k.Object.Live() || !k.Object.Context.Join(k.Seen).Dominates(o.Context)
 			}
@@ -80,6 +88,9 @@ func newPartsRead(v View, ask replica.Parts) *pageRead {
 			shareOfName = sharesIn(v.clusterState.Ring, v.clusterState.BucketTypes[ask.Key.Type], ask.Key.Bucket)
 		}
 		parts, err := mergeParts(answers, false, shareOfName, judge)
+		if folded.missingSum != "" {
+			return Result{}, newSumThenPage(v, ask, folded.missingSum)
+		}
 		parts.Unsettled = unsettled
 		parts.Removals = removals
 		return Result{Parts: parts, Err: err}, nil

@@ -16,6 +16,7 @@ import "github.com/ringd/ringd/replica"
 //	newKeysPut        a Put, whose lowest numbers it uses itself
 //	strictRead        a Forward
 //	listedNamesCheck  a pageRead for each read
+//	sumThenPage       two pageReads
 //	changesPageRead   a Get or a strictRead for each key
 //
 // Each block below lists where the sequence number ranges of one op begin, in ascending order. The
@@ -51,6 +52,12 @@ const successorSeqs seqOffset = 1 << 18
 // confirmSeqs is where the sequence numbers of strictRead.confirm begin. Lower numbers belong to
 // the reads from the owners.
 const confirmSeqs seqOffset = 1 << 10
+
+// The sequence number ranges of a sumThenPage. Lower numbers belong to the first read of the page.
+const (
+	sumSeqs          seqOffset = 1 << 10
+	repeatedPageSeqs seqOffset = 1 << 11
+)
 
 // digestSeqs is where the sequence numbers of a digestCheck begin. Lower numbers belong to the
 // requests that list the changed keys.

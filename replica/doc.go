@@ -111,6 +111,7 @@
 //	Check replicas and indexes
 //	ScanHeads        member that verifies → owners, copies         ScanHeadsAnswer
 //	LastCompared     owner → its own vnode                         LastComparedAnswer
+//	FoldCounter      owner → its own vnode                         ReapAnswer
 //	VerifyRecords    owner → its own vnode                         CheckAnswer
 //	CheckTree        owner → its own vnode                         CheckAnswer
 //	BuildIndexes     any member → its own vnode                    WorkAnswer

@@ -173,6 +173,14 @@ type Reap struct {
 	Limit   int
 }
 
+// FoldCounter asks a vnode to add further old increments of a counter to their sum. The sender has
+// compared the counter with the other owners, and found no sign of a loss. The answer is a
+// ReapAnswer, whose field Done is false if more increments may be left.
+type FoldCounter struct{ Counter Key }
+
+// CounterList names counters, each by the key prefix of its parts.
+type CounterList struct{ Keys []Key }
+
 // ReapAnswer tells how many tombstones were removed, and how many are still needed.
 type ReapAnswer struct {
 	Reaped, Kept int
@@ -181,6 +189,9 @@ type ReapAnswer struct {
 	Stuck int
 	Last  Key  // the cursor for the next request
 	Done  bool // there are no more tombstones
+	// Uncompared has the counters of this page that the vnode folds only at a FoldCounter.
+	// It is nil if there are none.
+	Uncompared *CounterList
 }
 
 func (ScanHeads) message()       {}
@@ -196,6 +207,7 @@ func (AcceptLoss) message()      {}
 func (LossAnswer) message()      {}
 func (Expired) message()         {}
 func (ExpiredAnswer) message()   {}
+func (FoldCounter) message()     {}
 func (Reap) message()            {}
 func (ReapAnswer) message()      {}
 

@@ -68,6 +68,7 @@ func messagesForOwner(b *bench) []replica.Message {
 		replica.ChangedKeys{Class: 3},
 		replica.ScanVersions{Class: 3},
 		replica.VerifyRecords{},
+		replica.FoldCounter{Counter: counterPart(crdt.Part{})},
 		replica.RetainKeyLog{},
 		replica.ClearType{Name: "old", Number: 1},
 		replica.DropSurplus{OwnersChanged: b.config.Ring.OwnersChanged(partition)},

@@ -30,7 +30,7 @@ func (p *partition) awaitsFolding(k replica.Key, o causal.Object) bool {
 // reapFolded takes the next step toward removing s: it first adds s to the counter's sum of old
 // increments, and in a later call removes s, once all owners have that sum. Call it only if
 // awaitsFolding is true for s.
-func (p *partition) reapFolded(class int, s records.StoredObject) (isRemoved bool, _ error) {
+func (p *partition) reapFolded(class int, s records.StoredObject, page *tombstoneGCProgress) (isRemoved bool, _ error) {
 	if p.ownership.slot.isCopy {
 		// Only owners add up increments. This member is no owner, and just holds a bucket type that is
 		// replicated to every member.
@@ -38,7 +38,7 @@ func (p *partition) reapFolded(class int, s records.StoredObject) (isRemoved boo
 	}
 	if s.Key == foldedKey(s.Key) {
 		if s.Object.Live() {
-			return false, p.fold(class, s.Key)
+			return false, p.fold(class, s.Key, page)
 		}
 		return p.reapRemovedSum(class, s)
 	}
@@ -50,13 +50,9 @@ func (p *partition) reapFolded(class int, s records.StoredObject) (isRemoved boo
 	case err != nil:
 		return false, err
 	case !here:
-		return false, p.fold(class, s.Key)
+		return false, p.fold(class, s.Key, page)
 	case !atAll:
 		return false, nil
-	}
-	// Until the other owners have removed s too, a read may need this vnode's verified word.
-	if waits, err := p.awaitsVerification(s.Key); waits || err != nil {
-		return false, err
 	}
 	return p.removeIfSeen(class, s)
 }
@@ -128,13 +124,13 @@ func (p *partition) awaitsOtherSites(k replica.Key) (bool, error) {
 	return p.mayPostponeFold(k)
 }
 
-// awaitsVerification reports whether folding has to wait until the vnode has verified its records
-// (see verify.go). The sum would otherwise replace increments that this vnode has silently lost.
-func (p *partition) awaitsVerification(k replica.Key) (bool, error) {
+// awaitsComparison reports whether folding has to wait until k's counter has been compared with the
+// other owners. The sum would otherwise replace increments that this vnode has silently lost. A vnode
+// that has verified its records (see verify.go) has lost none.
+func (p *partition) awaitsComparison(k replica.Key) (bool, error) {
 	if p.trees.IsVerified() {
 		return false, nil
 	}
-	p.notice(NoticeUnverified, "")
 	return p.mayPostponeFold(k)
 }
 
@@ -144,41 +140,76 @@ func (p *partition) mayPostponeFold(k replica.Key) (bool, error) {
 	return c.increments < p.x.config.OnceRecordsMax/10, err
 }
 
-// fold adds about Config.FoldedPerStep exactly-once increments to the sum of k's counter, if this
-// vnode is the owner that computes the sum. It stores the sum under a new dot, like any other
-// write.
-func (p *partition) fold(class int, k replica.Key) error {
-	slot, isOwner := p.view.Ring.SlotOf(p.id, p.view.Self)
-	if !isOwner || slot != 0 || p.ownership.isIncomplete || p.view.Types[k.Type].HomeElsewhere ||
-		p.nothingToFold == counterOf(k) {
+// fold stores the next sum of k's counter, or lists the counter in page if it has to be compared first.
+func (p *partition) fold(class int, k replica.Key, page *tombstoneGCProgress) error {
+	counter := counterOf(k)
+	if p.nothingToFold == counter {
 		return nil
 	}
+	sum, isNew, err := p.nextSum(class, k)
+	if err != nil {
+		return err
+	}
+	if !isNew {
+		p.nothingToFold = counter
+		return nil
+	}
+	switch waits, err := p.awaitsComparison(k); {
+	case err != nil:
+		return err
+	case waits:
+		p.nothingToFold = counter
+		page.uncompared = append(page.uncompared, counter)
+		return nil
+	}
+	return p.saveSum(class, k, sum)
+}
+
+// foldCompared stores the next sum of a counter that the sender has compared with the other owners.
+func (p *partition) foldCompared(m replica.FoldCounter) error {
+	if err := p.view.CheckType(m.Counter.Type); err != nil {
+		return err
+	}
+	class := p.view.Types[m.Counter.Type].Class
+	sum, isNew, err := p.nextSum(class, m.Counter)
+	if err == nil && isNew {
+		err = p.saveSum(class, m.Counter, sum)
+	}
+	return p.respond(replica.ReapAnswer{Done: !isNew}, err)
+}
+
+// nextSum returns the sum of k's counter with about Config.FoldedPerStep more exactly-once increments.
+// The result isNew is false if there are none, or if this vnode is not the one to add them now.
+func (p *partition) nextSum(class int, k replica.Key) (sum causal.Sibling, isNew bool, _ error) {
+	slot, isOwner := p.view.Ring.SlotOf(p.id, p.view.Self)
+	if !isOwner || slot != 0 || p.ownership.isIncomplete || p.view.Types[k.Type].HomeElsewhere {
+		return sum, false, nil
+	}
 	if waits, err := p.awaitsOtherSites(k); waits || err != nil {
-		return err
+		return sum, false, err
 	}
-	if waits, err := p.awaitsVerification(k); waits || err != nil {
-		return err
+	before, err := p.loadWhole(foldedKey(k))
+	if err != nil {
+		return sum, false, err
 	}
+	folding, err := crdt.NewFolding(before.Siblings, p.history.Known(k), p.closedByAll(class), p.x.config.FoldedPerStep)
+	if err != nil {
+		return sum, false, err
+	}
+	p.batch.Expect(p.x.config.FoldedPerStep, p.batch.BytesMax)
+	add := func(name string, o causal.Object) (bool, error) { return folding.Add(name, o.Siblings) }
+	if err := p.counters.scanIncrements(counterOf(k), add); err != nil {
+		return sum, false, err
+	}
+	sum, isNew = folding.Result()
+	return sum, isNew, nil
+}
+
+// saveSum stores the sum of k's counter under a new dot, like any other write.
+func (p *partition) saveSum(class int, k replica.Key, sum causal.Sibling) error {
 	before, err := p.load(foldedKey(k))
 	if err != nil {
 		return err
-	}
-	whole, err := p.batch.WithValues(before.Key, before.Object)
-	if err != nil {
-		return err
-	}
-	folding, err := crdt.NewFolding(whole.Siblings, p.history.Known(k), p.closedByAll(class), p.x.config.FoldedPerStep)
-	if err != nil {
-		return err
-	}
-	p.batch.Expect(p.x.config.FoldedPerStep, p.batch.BytesMax)
-	if err := p.counters.scanIncrements(counterOf(k), func(name string, o causal.Object) (bool, error) { return folding.Add(name, o.Siblings) }); err != nil {
-		return err
-	}
-	sum, isNew := folding.Result()
-	if !isNew {
-		p.nothingToFold = counterOf(k)
-		return nil
 	}
 	w := replica.Write{Key: before.Key, Change: crdt.Assign, Value: sum.Value, Meta: sum.Meta, Delete: sum.Tombstone}
 	ctx := causal.Context{Seen: before.Object.Context}

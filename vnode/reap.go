@@ -61,7 +61,7 @@ func (p *partition) reap(m replica.Reap) error {
 		k := page.keys[0]
 		p.batch.Reads.BeginReads()
 		before, waiting := *answer, p.reapPass.waiting
-		if err := p.reapKey(k, answer); err != nil {
+		if err := p.reapKey(k, page); err != nil {
 			return err
 		}
 		if answer.Reaped == before.Reaped && p.reapPass.waiting == waiting {
@@ -78,6 +78,9 @@ func (p *partition) reap(m replica.Reap) error {
 	if answer.Done {
 		p.strict.closeTerms(p.x.config.OnceWindow)
 	}
+	if len(page.uncompared) > 0 {
+		answer.Uncompared = &replica.CounterList{Keys: page.uncompared}
+	}
 	p.answerAfterAll(*answer)
 	return nil
 }
@@ -88,6 +91,8 @@ type tombstoneGCProgress struct {
 	hasBegunPass, isRead bool
 	keys                 []replica.Key // keys not handled yet
 	answer               replica.ReapAnswer
+	// uncompared has the counters that wait for a comparison with the other owners.
+	uncompared []replica.Key
 }
 
 // readReapPage reads the next keys from the index of tombstones into page, and prefetches their
@@ -138,7 +143,8 @@ func (p *partition) mergeTerms() {
 	}
 }
 
-func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
+func (p *partition) reapKey(k replica.Key, page *tombstoneGCProgress) error {
+	answer := &page.answer
 	t, isKnown := p.view.Types[k.Type]
 	s, err := p.load(k)
 	if records.IsFetching(err) {
@@ -158,7 +164,7 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 		}
 	}
 	if p.awaitsFolding(k, s.Object) {
-		switch isRemoved, err := p.reapFolded(t.Class, s); {
+		switch isRemoved, err := p.reapFolded(t.Class, s, page); {
 		case records.IsCorrupt(err):
 			// One of the counter's increments is corrupt. Report it and go on: a read or the next
 			// tree check will find it too.

@@ -109,21 +109,32 @@ func TestReapFindsALostRecord(t *testing.T) {
 }
 
 // A sum replaces all older increments, also those that the disk has lost.
-func TestFoldingWaitsForTheVerification(t *testing.T) {
-	b := newOwner(t)
-	b.config.BucketTypes["counters"] = replica.BucketType{N: 3, Data: replica.DataType{Kind: crdt.Counter}}
-	b.withSparseTrees().count(b.now.Add(time.Second))
-	b.now = b.now.Add(3 * window)
-	for _, id := range []ring.MemberID{other, third} {
-		b.do(replica.AddSeen{From: id, Life: b.status().Life, Complete: true, Closed: b.now.Add(-window).UnixMilli()})
-	}
-	for _, isVerified := range []bool{false, true} {
-		b.do(replica.Reap{Limit: 9})
+func TestFoldingWaitsForAComparisonOrTheVerification(t *testing.T) {
+	for _, isCompared := range []bool{false, true} {
+		b := newOwner(t)
+		b.config.BucketTypes["counters"] = replica.BucketType{N: 3, Data: replica.DataType{Kind: crdt.Counter}}
+		b.withSparseTrees().count(b.now.Add(time.Second))
+		b.count(b.now.Add(2 * time.Second))
+		b.now = b.now.Add(3 * window)
+		for _, id := range []ring.MemberID{other, third} {
+			b.do(replica.AddSeen{From: id, Life: b.status().Life, Complete: true, Closed: b.now.Add(-window).UnixMilli()})
+		}
+		uncompared := b.do(replica.Reap{Limit: 9}).(replica.ReapAnswer).Uncompared.Keys
+		b.equal("counters to compare", len(uncompared), 1)
 		_, _, isFolded, _ := b.counted()
-		b.equal("folded", isFolded, isVerified)
-		b.do(replica.VerifyRecords{})
+		b.equal("folded at first", isFolded, false)
+		if isCompared {
+			for _, isDone := range []bool{false, true} {
+				b.equal("done", b.do(replica.FoldCounter{Counter: uncompared[0]}).(replica.ReapAnswer).Done, isDone)
+			}
+		} else {
+			b.do(replica.VerifyRecords{})
+			b.do(replica.Reap{Limit: 9})
+		}
+		_, _, isFolded, _ = b.counted()
+		b.equal("folded", isFolded, true)
+		b.noticed(vnode.NoticeUnverified, 0)
 	}
-	b.noticed(vnode.NoticeUnverified, 1)
 }
 
 // A campaign meets a strict key's value, and an owner that seems to have forgotten the key.

@@ -48,6 +48,8 @@ type Machine struct {
 	backlogs  backlogTracker
 	// unverified is the queue of the vnodes that verify their records. The first one is scanning.
 	unverified []ring.PartitionID
+	// verification is the progress of that scan.
+	verification Verification
 }
 
 // New returns the maintenance state machine for a member whose process has just started. The first

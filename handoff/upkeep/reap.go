@@ -69,14 +69,16 @@ func (m *Machine) reap(p ring.PartitionID, question replica.Reap, total replica.
 		m.reaping.reaped += int64(a.Reaped)
 		total.Kept += a.Kept
 		total.Stuck += a.Stuck
-		if !a.Done {
-			question.Started, question.After = true, a.Last
-			read := min(a.Kept, question.Limit) // Kept also counts tombstones that were skipped unread, so cap it at one page
-			m.charge(read*keptBytes, func() { m.reap(p, question, total) })
-			return
-		}
-		m.reaping.kept[p] = total
-		delete(m.reaping.running, p)
-		m.startReaping()
+		m.foldCounters(p, a.Uncompared, func() {
+			if !a.Done {
+				question.Started, question.After = true, a.Last
+				read := min(a.Kept, question.Limit) // Kept also counts tombstones that were skipped unread, so cap it at one page
+				m.charge(read*keptBytes, func() { m.reap(p, question, total) })
+				return
+			}
+			m.reaping.kept[p] = total
+			delete(m.reaping.running, p)
+			m.startReaping()
+		})
 	})
 }

@@ -111,6 +111,13 @@ func (mr *Runner) Transfers() api.Transfers {
 	out.Rebuilding = status.Mending
 	mr.machine.Lock()
 	defer mr.machine.Unlock()
+	for _, v := range mr.machine.Verifications() {
+		scan := api.Transfer{Kind: "scan", Partition: v.Partition, From: mr.self, To: mr.self, Bytes: v.Bytes}
+		if !v.Began.IsZero() {
+			scan.Elapsed = now.Sub(v.Began)
+		}
+		out.Running = append(out.Running, scan)
+	}
 	for _, b := range mr.machine.Backlogs() {
 		out.Backlogs = append(out.Backlogs, api.Backlog(b))
 	}

@@ -361,7 +361,7 @@ var coreRows = []row{
 		why:     "quorum is the step machines of one request: it takes owners and limits from the agreed state, and reaches vnodes by messages only, local ones too",
 		within:  []string{"ring/...", "causal/...", "crdt/...", "replica/...", "register", "cluster/state", "internal/liveness", "internal/format/scanpage"},
 		outside: []string{xxhash},
-		tests:   []string{datadriven},
+		tests:   []string{datadriven, "internal/testing/countertest"},
 	},
 	{
 		folder: "internal/liveness", pure: true, std: pureBans,
@@ -378,6 +378,7 @@ var coreRows = []row{
 		folder: "handoff/upkeep", pure: true, std: pureBans,
 		why:    "upkeep decides what a member does beside its requests: the simulator steps the very machine that members run",
 		within: []string{"ring/...", "causal/...", "crdt/...", "replica/...", "handoff", "vnode", "cluster/state"},
+		tests:  []string{"internal/testing/countertest"},
 	},
 	{
 		folder: "internal/access/admission", pure: true, std: pureBans,
@@ -402,7 +403,7 @@ var coreRows = []row{
 	{
 		folder: "internal/access/connlimit", clock: true,
 		why:    "connlimit bounds the connections of any listener, and does not know what is said over them",
-		within: []string{"internal/base/clock"},
+		within: []string{"internal/base/clock", "internal/base/rawsock"},
 	},
 	{
 		folder: "internal/access/guard", clock: true,

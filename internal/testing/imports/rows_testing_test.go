@@ -37,6 +37,11 @@ var testingRows = []row{
 		outside: []string{"go.uber.org/goleak"},
 	},
 	{
+		folder: "internal/testing/countertest",
+		why:    "countertest makes up answers of vnodes, for the tests of the machines that read them",
+		within: []string{"causal", "crdt", "replica"},
+	},
+	{
 		folder: "internal/testing/vnodetest", pure: true, std: pureBans,
 		why:    "vnodetest steps an executor for tests and for the simulation",
 		within: []string{"vnode", "storage"},

@@ -35,7 +35,11 @@ func (m *member) reap(p ring.PartitionID, ask replica.Reap) {
 	}
 	m.askVnode(p, false, ask, func(a replica.Message) {
 		m.noteAnswer(p, a)
-		if page, ok := a.(replica.ReapAnswer); ok && !page.Done {
+		page, ok := a.(replica.ReapAnswer)
+		if page.Uncompared != nil { // only upkeep compares counters, but a verified vnode needs no comparison
+			m.decide(upkeep.Noticed{Notice: vnode.Notice{Kind: vnode.NoticeUnverified, Partition: p}})
+		}
+		if ok && !page.Done {
 			m.reap(p, replica.Reap{Limit: ask.Limit, Started: true, After: page.Last})
 		}
 	})
