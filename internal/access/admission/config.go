@@ -16,8 +16,8 @@ type Config struct {
 	// A member that keeps up has far shorter delays. A lower value would cost throughput, because
 	// fewer requests would share frames and syncs.
 	DelayMax time.Duration
-	// SoftLimitMin and SoftDelayMax are LimitMin and DelayMax for the soft limit, which applies for
-	// SoftFor after a light tenant was seen beside a heavy one.
+	// SoftLimitMin and SoftDelayMax are LimitMin and DelayMax for the soft limit, which applies while
+	// light tenants have sent two requests beside a heavy one within SoftFor.
 	SoftLimitMin          int
 	SoftDelayMax, SoftFor time.Duration
 	// WaitMoving is how long a request may wait while the queue advances and there is no flood (see

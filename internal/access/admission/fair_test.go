@@ -77,6 +77,20 @@ func busyGate(n int) *Gate[int] {
 	return g
 }
 
+// visit begins and ends a request.
+func visit(g *Gate[int], t Ticket) {
+	g.Arrive(start, t, 0)
+	g.Leave(t.Class, t.Tenant)
+}
+
+func TestSingleRequestMakesNobodyWait(t *testing.T) {
+	g := busyGate(100)
+	visit(g, Ticket{Tenant: 2})
+	if got := g.Arrive(start, Ticket{Tenant: 1, Work: 1}, 0); got != Begins {
+		t.Errorf("the heavy tenant's request %v", got)
+	}
+}
+
 func TestHeavyTenantWaitsOnlyBesideALightOne(t *testing.T) {
 	heavy := Ticket{Tenant: 1, Work: 1}
 	for _, c := range []struct {
@@ -90,6 +104,7 @@ func TestHeavyTenantWaitsOnlyBesideALightOne(t *testing.T) {
 		{Ticket{Tenant: 2}, time.Minute, Begins},
 	} {
 		g := busyGate(100)
+		visit(g, c.other)
 		other := g.Arrive(start, c.other, 0)
 		if got := g.Arrive(start.Add(c.after), heavy, 0); got != c.want || other != Begins {
 			t.Errorf("%+v: the other request %v, and the heavy one %v", c, other, got)
@@ -103,6 +118,7 @@ func TestHeavyTenantWaitsOnlyBesideALightOne(t *testing.T) {
 func TestSoftLimitRefusesNothing(t *testing.T) {
 	const requests = 3000
 	g := busyGate(100)
+	visit(g, Ticket{Tenant: 2})
 	g.Arrive(start, Ticket{Tenant: 2, Work: 1}, 0)
 	for range requests {
 		g.Arrive(start, Ticket{Tenant: 1, Work: 1}, 0)
@@ -119,6 +135,7 @@ func TestSoftLimitRefusesNothing(t *testing.T) {
 
 func TestSoftLimitLeavesARequestMostOfItsTimeout(t *testing.T) {
 	g := busyGate(100)
+	visit(g, Ticket{Tenant: 2})
 	g.Arrive(start, Ticket{Tenant: 2, Work: 1}, 0)
 	g.Arrive(start, Ticket{Tenant: 1, Work: 1, Timeout: 100 * time.Millisecond}, 0)
 	early, late := decisions(g, start.Add(20*time.Millisecond)), decisions(g, start.Add(30*time.Millisecond))

@@ -7,7 +7,10 @@ import "time"
 // delays requests: before one would be refused, it begins above this limit.
 type softLimit struct {
 	limit int
-	// until is when the limit ends, unless a light tenant is seen again.
+	// lightSeen is the time of a light tenant's last request.
+	lightSeen time.Time
+	// until is when the limit ends. It counts from the request before the last, because a single request
+	// is over before the limit could help it.
 	until time.Time
 	// heavy is the last tenant whose client has asked for more than its guaranteed places.
 	heavy Tenant
@@ -20,7 +23,8 @@ func (g *Gate[T]) noteLightTenant(now time.Time, t Ticket) {
 	case g.byTenant[t.Tenant] >= g.guaranteedEach():
 		g.soft.heavy = t.Tenant
 	case g.byTenant[g.soft.heavy] > g.guaranteedEach():
-		g.soft.until = now.Add(g.config.SoftFor)
+		g.soft.until = g.soft.lightSeen.Add(g.config.SoftFor)
+		g.soft.lightSeen = now
 	}
 }
 

@@ -24,10 +24,12 @@ type Pacer struct {
 	refused  [admission.Classes][admission.Verdicts]atomic.Uint64
 	refusals refusalCounter
 
-	// window bounds the work of one tenant's scans and large writes in flight.
+	// window bounds the work of one tenant's scans and large writes in flight, at the highest level of congestion.
 	window  int
 	tenants [admission.Tenants]atomic.Pointer[tenantState]
 	sharing sharingDetector
+
+	congestion congestionLevel
 }
 
 // New returns a Pacer without rate limits, for a member with the given number of cores.

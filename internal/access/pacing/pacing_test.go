@@ -42,6 +42,51 @@ func timeOf(t *testing.T, p *Pacer, of admission.Ticket, n int, each time.Durati
 	return time.Since(began)
 }
 
+// measure repeats the given queueing delays, in milliseconds.
+func measure(p *Pacer, rounds int, delays ...time.Duration) {
+	for range rounds {
+		for _, d := range delays {
+			p.Measure(d * time.Millisecond)
+		}
+	}
+}
+
+// alternate lets the heavy and the light tenant send n requests each.
+func alternate(p *Pacer, n int) {
+	for range n {
+		_ = p.Arrive(heavy)
+		_ = p.Arrive(light)
+	}
+}
+
+func TestTurnsNeedCongestionAndANeighbour(t *testing.T) {
+	const pages, each = 8, 10 * time.Millisecond
+	for name, c := range map[string]struct {
+		lightRequests int
+		load          func(*Pacer)
+		atOnce        time.Duration
+	}{
+		"no congestion":     {9, func(p *Pacer) { measure(p, 99, 0) }, pages},
+		"occasional stalls": {9, func(p *Pacer) { measure(p, 99, 0, 0, 0, 500) }, pages},
+		"a single request":  {1, func(p *Pacer) { measure(p, 99, 5) }, pages},
+		"congestion":        {2, func(p *Pacer) { measure(p, 99, 5) }, 1},
+		"easing congestion": {2, func(p *Pacer) { measure(p, 99, 5); measure(p, 4, 0) }, 2},
+		"past congestion":   {2, func(p *Pacer) { measure(p, 99, 5); measure(p, 30, 0) }, pages},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p := New(2, Discard)
+			c.load(p)
+			alternate(p, c.lightRequests)
+			if took := timeOf(t, p, heavy, pages, each); took != pages*each/c.atOnce {
+				t.Errorf("%s: the pages took %v, want %d at once", name, took, c.atOnce)
+			}
+			if got := p.NeedsTurn(fullPage); got != (c.atOnce < pages) {
+				t.Errorf("%s: a large write needs a turn: %v", name, got)
+			}
+		})
+	}
+}
+
 func TestPagesTakeTurnsOnlyBesideOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const each = 10 * time.Millisecond
@@ -51,9 +96,13 @@ func TestPagesTakeTurnsOnlyBesideOthers(t *testing.T) {
 				t.Errorf("%s: %v, want %v", what, got, want)
 			}
 		}
-		_ = p.Arrive(admission.Ticket{Tenant: 3, IsInternal: true})
+		measure(p, 99, 5)
+		for range 2 {
+			_ = p.Arrive(heavy)
+			_ = p.Arrive(admission.Ticket{Tenant: 3, IsInternal: true})
+		}
 		expect("alone", timeOf(t, p, heavy, 10, each), each)
-		_ = p.Arrive(light)
+		alternate(p, 2)
 		var others sync.WaitGroup
 		others.Go(func() { expect("beside another", timeOf(t, p, heavy, 10, each), 10*each) })
 		synctest.Wait()
@@ -68,8 +117,8 @@ func TestLargeWriteBeginsBeforeItsDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := New(2, Discard)
 		large := Size{Bytes: 1 << 20}
-		_ = p.Arrive(heavy)
-		_ = p.Arrive(light)
+		measure(p, 99, 5)
+		alternate(p, 2)
 		if !p.NeedsTurn(large) || p.NeedsTurn(Size{Bytes: 1000}) {
 			t.Error("only the large write should need a turn")
 		}

@@ -116,7 +116,7 @@ type pageReservation struct {
 // await waits for the rates and then for a turn, so that no turn is held by a page that can't run.
 func (p *pageReservation) await(ctx context.Context) admission.Verdict {
 	p.pacer.sharing.see(p.ticket.Tenant)
-	needsTurn := p.pacer.sharing.isShared()
+	needsTurn := p.pacer.takesTurns()
 	isPaced := needsTurn || p.user != nil || p.bucketType != nil
 	if !isPaced || p.kind == Whole && p.hasBegun.Load() {
 		return admission.Begins

@@ -9,11 +9,11 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/ringd/ringd/internal/access/admission"
-	"github.com/ringd/ringd/internal/base/clock"
 )
 
 const (
 	// workPerCore gives a tenant one full page, or writes of 1 MiB or 64 keys, in flight for every two cores.
+	// That is its narrowest window.
 	workPerCore = fullPageWork / 2
 	// largeWork is the least work for which a write has to wait for a turn.
 	largeWork = 2
@@ -26,14 +26,14 @@ const (
 
 // tenantState is what the pacer keeps for a tenant that has made a scan or a large write.
 type tenantState struct {
-	turns *semaphore.Weighted // has the capacity Pacer.window
+	turns *semaphore.Weighted // has the capacity Pacer.window * weightMax
 	// pageWork is the moving average of the work of the tenant's pages.
 	pageWork atomic.Int64
 }
 
 func (p *Pacer) stateOf(t admission.Tenant) *tenantState {
 	if p.tenants[t].Load() == nil {
-		s := &tenantState{turns: semaphore.NewWeighted(int64(p.window))}
+		s := &tenantState{turns: semaphore.NewWeighted(int64(p.window) * weightMax)}
 		s.pageWork.Store(fullPageWork)
 		p.tenants[t].CompareAndSwap(nil, s)
 	}
@@ -41,7 +41,10 @@ func (p *Pacer) stateOf(t admission.Tenant) *tenantState {
 }
 
 // NeedsTurn reports whether a write of the given size has to call AwaitTurn.
-func (p *Pacer) NeedsTurn(size Size) bool { return size.Work() >= largeWork && p.sharing.isShared() }
+func (p *Pacer) NeedsTurn(size Size) bool { return size.Work() >= largeWork && p.takesTurns() }
+
+// takesTurns reports whether large work delays another tenant.
+func (p *Pacer) takesTurns() bool { return p.congestion.isLasting() && p.sharing.isShared() }
 
 // AwaitTurn waits until the tenant's window has room for the work. If that takes too long, the work
 // begins without a turn: only the admission gate knows whether the member has to refuse anything.
@@ -50,7 +53,7 @@ func (p *Pacer) AwaitTurn(ctx context.Context, t admission.Tenant, work int) (en
 	ctx, cancel := withWaitLimit(ctx)
 	defer cancel()
 	turns := p.stateOf(t).turns
-	weight := int64(min(work, p.window))
+	weight := int64(min(work, p.window)) * p.congestion.weight()
 	if turns.Acquire(ctx, weight) != nil {
 		return func() {}
 	}
@@ -67,24 +70,4 @@ func withWaitLimit(ctx context.Context) (context.Context, context.CancelFunc) {
 		return context.WithTimeout(ctx, min(waitMax, time.Until(deadline)/2))
 	}
 	return context.WithTimeout(ctx, waitMax)
-}
-
-// sharingDetector tells whether several tenants use the member. A lone tenant only reads its fields.
-type sharingDetector struct {
-	last    atomic.Int32 // the tenant of the last request plus one, or 0 before the first
-	changed atomic.Int64 // when last has changed, in Unix nanoseconds
-}
-
-func (d *sharingDetector) see(t admission.Tenant) {
-	id := int32(t) + 1
-	if d.last.Load() == id {
-		return
-	}
-	if before := d.last.Swap(id); before != 0 && before != id {
-		d.changed.Store(clock.Now().UnixNano())
-	}
-}
-
-func (d *sharingDetector) isShared() bool {
-	return clock.Now().Sub(time.Unix(0, d.changed.Load())).Abs() < admission.SharedFor // the clock may have been set back
 }

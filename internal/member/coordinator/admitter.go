@@ -243,6 +243,7 @@ func (a *Admitter) awaitRequests(ctx context.Context) bool {
 // since the last call.
 func (a *Admitter) measure(delay time.Duration) {
 	a.lag.Store(int64(delay))
+	a.pacer.Measure(delay)
 	a.mu.Lock()
 	a.full.Store(a.mu.gate.Load().Full())
 	a.mu.gate.Measure(delay)

@@ -1,0 +1,43 @@
+package pacing
+
+import (
+	"math"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// delayMax is the queueing delay above which a measurement shows congestion.
+	delayMax = time.Millisecond
+	// Each such measurement raises the level by levelRise, and any other lowers it by one. So the level
+	// climbs only while more than a third of the measurements show congestion.
+	levelRise = 2
+	// Turns begin at levelMin, which a garbage collection or a single stall does not reach.
+	levelMin = 8
+	levelMax = 32
+	// The tenants' windows halve every levelsPerHalving levels.
+	levelsPerHalving = 4
+	// weightMax is the weight of a unit of work at levelMax.
+	weightMax = 1 << (levelMax / levelsPerHalving)
+)
+
+// congestionLevel says how persistently work has waited in the member of late.
+type congestionLevel struct{ level atomic.Int32 }
+
+// Measure narrows or widens the tenants' windows. The argument is the average time that work has waited
+// for a processor and a vnode since the last call. One goroutine must call Measure about 20 times a second.
+func (p *Pacer) Measure(delay time.Duration) {
+	level := &p.congestion.level
+	if delay > delayMax {
+		level.Store(min(level.Load()+levelRise, levelMax))
+	} else {
+		level.Store(max(level.Load()-1, 0))
+	}
+}
+
+func (c *congestionLevel) isLasting() bool { return c.level.Load() >= levelMin }
+
+// weight returns how much of a tenant's semaphore a unit of work takes.
+func (c *congestionLevel) weight() int64 {
+	return int64(math.Exp2(float64(c.level.Load()) / levelsPerHalving))
+}
