@@ -17,13 +17,16 @@ import (
 // partlyDown is a cluster with the service "s", in which all partitions but one may be down.
 type partlyDown struct {
 	*retrier
-	onlyUp  *ring.PartitionID
-	calls   []replica.Call
-	written []replica.Key
+	onlyUp      *ring.PartitionID
+	calls       []replica.Call
+	written     []replica.Key
+	receiptKeys map[replica.Key]bool
+	// recoversAtCall brings all partitions back while a call runs.
+	recoversAtCall bool
 }
 
 func newPartlyDown(t *testing.T, wire uint32) *partlyDown {
-	c := &partlyDown{retrier: newRetrier(t)}
+	c := &partlyDown{retrier: newRetrier(t), receiptKeys: make(map[replica.Key]bool)}
 	c.restart(wire)
 	return c
 }
@@ -44,12 +47,17 @@ func (c *partlyDown) Write(ctx context.Context, w replica.Write) (quorum.Result,
 	}
 	if w.Key.Type != state.FeedGroupsType {
 		c.written = append(c.written, w.Key)
+	} else {
+		c.receiptKeys[w.Key] = true
 	}
 	return c.retrier.Write(ctx, w)
 }
 
 func (c *partlyDown) Call(_ context.Context, call replica.Call) (replica.CallAnswer, error) {
 	c.calls = append(c.calls, call)
+	if c.recoversAtCall {
+		c.onlyUp = nil
+	}
 	return replica.CallAnswer{Body: []byte("1")}, nil
 }
 
@@ -109,6 +117,31 @@ func TestReceiptsOutlastAChangeOfRelease(t *testing.T) {
 		}
 		equal(t, "the calls", len(c.calls), 10)
 	}
+}
+
+func TestAReceiptWithoutAPointerOutlastsARollback(t *testing.T) {
+	c := newPartlyDown(t, 10)
+	c.core.UpgradeTracker().Learn(0)
+	c.loseAllBut(calledEntity)
+	for range 2 {
+		for n := range 10 {
+			c.want("ok", keyedCall(n))
+		}
+		c.onlyUp = nil
+		c.restart(9)
+	}
+	equal(t, "the calls", len(c.calls), 10)
+}
+
+func TestAMissedPointerIsWrittenBeforeTheAnswer(t *testing.T) {
+	c := newPartlyDown(t, 10)
+	c.core.UpgradeTracker().Learn(0)
+	c.recoversAtCall = true
+	for n := range 10 {
+		c.loseAllBut(calledEntity)
+		c.want("ok", keyedCall(n))
+	}
+	equal(t, "receipts and pointers", len(c.receiptKeys), 20)
 }
 
 type loggedInAsAlice struct{ Caller }

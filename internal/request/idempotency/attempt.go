@@ -58,6 +58,8 @@ type keyedAttempt struct {
 	skipsCondition bool
 	// needsRetry is set if an immediate retry would give a more definite answer.
 	needsRetry bool
+	// missingPointer is set if the attempt has gone on without the pointer to its receipt.
+	missingPointer *receiptPointer
 }
 
 // stepTimeMin is the minimum timeout for each step of an idempotent request, even after the
@@ -114,6 +116,7 @@ func (a *keyedAttempt) runWithReceipt(ctx context.Context) (proto.Message, error
 	if err != nil {
 		return nil, err
 	}
+	defer a.retryPointer(ctx)
 	if begun.hasOutcome() {
 		return a.outcomeIn(ctx, begun)
 	}

@@ -49,15 +49,50 @@ func (a *keyedAttempt) place(ctx context.Context, k *receiptKey, fingerprint []b
 	switch isVacant := bare.stored.Expiry == 0; {
 	case err != nil && !isPointerOptional:
 		return noReceipt(err)
-	case err != nil, isVacant && mayMove:
+	case err != nil:
+		if !isRefused {
+			a.missingPointer = &receiptPointer{bare: *k, home: home, fingerprint: fingerprint}
+		}
+		k.moveTo(clusterState.Ring, home)
+	case isVacant && mayMove:
 		k.moveTo(clusterState.Ring, home)
 	case isVacant && homeErr != nil:
 		return homeErr
 	case bare.stored.Home != nil:
 		k.moveTo(clusterState.Ring, *bare.stored.Home)
+	case homeErr == nil && bare.stored.isVoid():
+		// A member may have been rolled back since an attempt that could not write its pointer.
+		atHome := *k
+		atHome.moveTo(clusterState.Ring, home)
+		atHome.Deadline = a.stepEnd()
+		if err := atHome.load(ctx); err != nil {
+			return noReceipt(err)
+		}
+		if atHome.stored.Expiry != 0 {
+			k.moveTo(clusterState.Ring, home)
+		}
 	}
 	k.Deadline = a.stepEnd()
 	return nil
+}
+
+// receiptPointer has the arguments of pointTo.
+type receiptPointer struct {
+	bare        receiptKey
+	home        ring.PartitionID
+	fingerprint []byte
+}
+
+// retryPointer tries once more to write a pointer that the attempt has gone on without. Release 0.5
+// looks only under the bare name, and would take a retry for a first attempt.
+func (a *keyedAttempt) retryPointer(ctx context.Context) {
+	p := a.missingPointer
+	if p == nil || !a.hasTime() {
+		return
+	}
+	a.missingPointer = nil
+	p.bare.Deadline = keyio.Deadline(clock.Now().Add(min(pointerWithin, a.end.Left()/2)))
+	_ = a.pointTo(ctx, &p.bare, p.home, p.fingerprint) // the pointer is optional
 }
 
 // pointTo stores a pointer to home under a receipt's bare name. It replaces neither a receipt that is
