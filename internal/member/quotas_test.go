@@ -186,10 +186,10 @@ func TestUsersShareConnections(t *testing.T) {
 	}
 	leaked := s.newUser(t, "leaky", nil)
 	must(t, call(leaked))
-	for range 3 {
+	for range 6 {
 		must(t, call(s.as(t, "leaky")))
 	}
-	equal(t, "more than half of the rest", status.Code(call(s.as(t, "leaky"))), codes.ResourceExhausted)
+	equal(t, "the reserve", status.Code(call(s.as(t, "leaky"))), codes.ResourceExhausted)
 	other := s.newUser(t, "other", nil)
 	must(t, call(other))
 	for range config.ClientsMax {
@@ -198,7 +198,7 @@ func TestUsersShareConnections(t *testing.T) {
 	equal(t, "beyond the limit", status.Code(call(s.as(t, "other"))), codes.ResourceExhausted)
 
 	var redis *redistest.Conn
-	for range 5 {
+	for range 8 {
 		redis = s.dialRedis(t, s.Endpoints().Redis, "leaky")
 		redis.Talk("PING => PONG")
 	}

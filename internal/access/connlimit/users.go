@@ -5,10 +5,13 @@ import (
 	"slices"
 )
 
+// reserveDivisor makes the last sixteenth of each limit a reserve for users who have few connections.
+const reserveDivisor = 16
+
 // UseAs is Use for a request of the given user, who is empty without accounts. The connection
 // belongs to the user of its latest request.
 //
-// A user gets another connection only while the free ones outnumber that user's own. An administrator
+// Of the reserve, a user gets another connection only while the free ones outnumber that user's own. An administrator
 // is never refused: beyond the limits, the connection stays Unused, so newer ones can displace it.
 func (l *Limiter) UseAs(from netip.AddrPort, kind Kind, user string, isAdministrator func() bool) bool {
 	admitted := l.tryToUse(from, kind, user, user != "")
@@ -25,7 +28,8 @@ func (l *Limiter) UseAs(from netip.AddrPort, kind Kind, user string, isAdministr
 // hasShareLocked reports whether c's user may have another connection of the given kind.
 func (l *Limiter) hasShareLocked(c *conn, kind Kind) bool {
 	free := l.config.Most[kind] - l.mu.byKind[kind].Len()
-	return l.mu.byUser[userKind{c.user, kind}] < free
+	reserve := max(l.config.Most[kind]/reserveDivisor, 1)
+	return free > reserve || l.mu.byUser[userKind{c.user, kind}] < free
 }
 
 // userKind stands for one user's connections of one kind.
