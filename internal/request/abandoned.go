@@ -2,6 +2,7 @@ package request
 
 import (
 	"cmp"
+	"context"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -23,6 +24,15 @@ func (c *Core) Pauses() *pause.Detector { return &c.pauses }
 // doesn't cancel the contexts of its requests.
 func (s Session) Pauses() *pause.Detector { return s.core.Pauses() }
 
+// SetSentAfter gives c a function that returns a time before which the request in a context can't
+// have been sent, or the zero time. Call it before c serves.
+func (c *Core) SetSentAfter(sentAfter func(context.Context) time.Time) { c.sentAfter = sentAfter }
+
+// HideCancellations says that the pipeline's client has no way to tell that it has given up a single
+// request. A request without a timeout then counts as given up after that of its bucket type. Call
+// it before Begin.
+func (p *Pipeline) HideCancellations() { p.hidesCancellations = true }
+
 // Abandoned returns the refusal of a write that its sender may have given up during the pause p.
 func Abandoned(p pause.Pause) *replica.Error {
 	return replica.Errorf(replica.KindUnavailable,
@@ -40,7 +50,7 @@ func (c *call) checkNotAbandoned() error {
 	if !isDelayed {
 		return nil
 	}
-	if p.Length >= c.timeout() {
+	if c.mayHaveTimedOutIn(p) {
 		return Abandoned(p)
 	}
 	wait := hangUpsWithin
@@ -53,6 +63,14 @@ func (c *call) checkNotAbandoned() error {
 	return nil
 }
 
+// mayHaveTimedOutIn reports whether the call has a timeout that may have passed during the pause p.
+func (c *call) mayHaveTimedOutIn(p pause.Pause) bool {
+	if timeout := c.timeout(); timeout == 0 || p.Length < timeout {
+		return false
+	}
+	return c.core.sentAfter == nil || c.core.sentAfter(c.ctx).Before(p.Ended)
+}
+
 // mayWrite reports whether the operation may change data or settings.
 func (op *operation) mayWrite() bool {
 	if op.class == reads {
@@ -61,7 +79,8 @@ func (op *operation) mayWrite() bool {
 	return op.class == writes || op.GetAction() == ringdv1.Action_ACTION_WRITE || op.GetAudit()
 }
 
-// timeout returns how long the client expects the call to take at most.
+// timeout returns how long the client expects the call to take at most, or 0 if the client waits
+// until it hangs up.
 func (c *call) timeout() time.Duration {
 	var timeout time.Duration
 	if c.op.timeout != nil {
@@ -72,6 +91,9 @@ func (c *call) timeout() time.Duration {
 	if deadline, ok := c.ctx.Deadline(); ok {
 		left := time.Until(deadline)
 		return min(left, cmp.Or(timeout, left))
+	}
+	if c.pipeline == nil || !c.pipeline.hidesCancellations {
+		return timeout
 	}
 	if clusterState := c.core.member.State(); timeout == 0 && clusterState != nil {
 		timeout = clusterState.BucketTypes[c.bucketType].Time

@@ -4,6 +4,7 @@ import (
 	"context"
 	"runtime"
 	"sync/atomic"
+	"time"
 
 	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/base/memory"
@@ -66,8 +67,9 @@ type sharedState struct {
 	idempotency *idempotency.Service
 	hold        hold.Gate
 	pauses      pause.Detector
-	quotas      Quotas        // nil without EnforceQuotas
-	inParts     chan struct{} // semaphore with an element for each running GetInParts
+	sentAfter   func(context.Context) time.Time // may be nil
+	quotas      Quotas                          // nil without EnforceQuotas
+	inParts     chan struct{}                   // semaphore with an element for each running GetInParts
 	// inPartsWaiting counts the GetInParts requests that wait for the semaphore inParts.
 	inPartsWaiting atomic.Int32
 	// streamsFull counts the requests refused because their stream had too many in flight. slowReaders

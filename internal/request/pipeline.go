@@ -9,6 +9,8 @@ import (
 // Pipeline carries out requests that arrive together, such as those of one stream, without a goroutine
 // for each. One goroutine at a time may call its methods.
 type Pipeline struct {
+	hidesCancellations bool
+
 	session Session
 	ctx     context.Context
 	steps   stepQueue

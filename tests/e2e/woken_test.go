@@ -20,6 +20,7 @@ import (
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/redistest"
 	"github.com/ringd/ringd/internal/testing/wait"
+	"github.com/ringd/ringd/replica"
 )
 
 // sendRaw sends text over a new connection.
@@ -120,6 +121,55 @@ func TestAWokenMemberBeginsNoAbandonedWrite(t *testing.T) {
 	}
 	if got := redistest.Dial(t, m.At.Redis).Do(redistest.Command("GET", "k")); !strings.Contains(got, "before") {
 		t.Errorf("the Redis key has %s", got)
+	}
+}
+
+// The pause is longer than the bucket type's timeout, but only the stream's client may have given up.
+func TestAWokenMemberServesClientsThatWait(t *testing.T) {
+	t.Parallel()
+	m := proctest.Start(t, 1, "--redis", "127.0.0.1:0").Members[0]
+	wait.For(t, "the Redis port", func(context.Context) error {
+		if line := firstLineOf(sendRaw(t, m.At.Redis, "SET k before\r\n")); line != "+OK\r\n" {
+			return errors.New(line)
+		}
+		return nil
+	})
+	kv := proctest.KV(t, m)
+	stream, err := kv.Pipeline(t.Context()) // without a deadline
+	if err != nil {
+		t.Fatal(err)
+	}
+	const put = "PUT /v1/buckets/b/keys/%s HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\nv"
+
+	freeze(t, m, kv)
+	redis := sendRaw(t, m.At.Redis, "SET k waiting\r\n")
+	http := sendRaw(t, m.At.HTTP, fmt.Sprintf(put, "waiting"))
+	piped := &ringdv1.PipelineRequest{Id: 1, Request: &ringdv1.PipelineRequest_Put{Put: &ringdv1.PutRequest{Key: key("piped")}}}
+	if err := stream.Send(&ringdv1.PipelineRequests{Requests: []*ringdv1.PipelineRequest{piped}}); err != nil {
+		t.Fatal(err)
+	}
+	usual, cancel := context.WithTimeout(t.Context(), replica.DefaultTimeout)
+	defer cancel()
+	if _, err := kv.Get(usual, &ringdv1.GetRequest{Key: key("none")}); err == nil {
+		t.Fatal("the stopped member has answered")
+	}
+	m.Signal(syscall.SIGCONT)
+
+	expect := func(what string, conn net.Conn, want string) {
+		if got := firstLineOf(conn); !strings.HasPrefix(got, want) {
+			t.Errorf("%s: got %q, want %s", what, got, want)
+		}
+	}
+	expect("a waiting Redis client", redis, "+OK")
+	expect("a waiting HTTP client", http, "HTTP/1.1 204")
+	expect("a new HTTP connection", sendRaw(t, m.At.HTTP, fmt.Sprintf(put, "new?timeout=5s")), "HTTP/1.1 204")
+	fresh := briefPut("fresh")
+	fresh.Options.Timeout = durationpb.New(replica.DefaultTimeout)
+	if _, err := proctest.KV(t, m).Put(within(t), fresh); err != nil {
+		t.Errorf("a new gRPC connection: %v", err)
+	}
+	if got, err := stream.Recv(); err != nil || got.Responses[0].GetError() == nil {
+		t.Errorf("the put in the stream: %v, %v", got, err)
 	}
 }
 

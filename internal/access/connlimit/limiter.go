@@ -74,6 +74,7 @@ type conn struct {
 	kind    Kind
 	user    string        // empty before a login
 	element *list.Element // in byKind[kind]
+	opened  time.Time
 }
 
 // hostKind stands for the connections of one kind from one IP address.
@@ -116,11 +117,12 @@ func (l *Limiter) Add(accepted net.Conn) {
 		return
 	}
 	from := AddressOf(tcp.RemoteAddr())
+	opened := lastSend(tcp)
 	l.mu.Lock()
 	if before := l.mu.conns[from]; before != nil {
 		l.removeLocked(before) // the old connection must be closed, since its address is being reused
 	}
-	c := &conn{TCPConn: tcp, from: from}
+	c := &conn{TCPConn: tcp, from: from, opened: opened}
 	var oldest *conn
 	if !l.hasCapacityLocked(c, Unused, false) {
 		oldest = l.evictionCandidateLocked()

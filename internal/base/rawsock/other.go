@@ -18,3 +18,6 @@ func Bound(net.Conn, int, time.Duration) error { return nil }
 
 // HasHungUp reports false.
 func HasHungUp(net.Conn) bool { return false }
+
+// SinceLastSend reports false.
+func SinceLastSend(net.Conn) (time.Duration, bool) { return 0, false }

@@ -66,6 +66,7 @@ func newHTTP(registry *prometheus.Registry, page http.Handler, ready func(
 	mux.Handle("/debug/pprof/", loopbackOnly(checkOrigin, guarded(g, profilesRule, profiles)))
 	return &http.Server{
 		Handler:           admit(bounded(mux)),
+		ConnContext:       withHTTPClient,
 		ReadHeaderTimeout: 5 * time.Second,
 		ReadTimeout:       httpWithin,
 		MaxHeaderBytes:    headerBytesMax,

@@ -101,6 +101,7 @@ func New(ctx context.Context, c Config, register func(...grpc.ServiceRegistrar))
 		running: gate.New(),
 		local:   newInProcessServer(),
 	}
+	s.core.SetSentAfter(s.conns.sentAfter)
 	s.makeGRPC(ctx)
 	page, pageServices := s.newPage()
 	s.http = newHTTP(c.Registry, page, s.ready, s.access.guard, s.access.checkOrigin, s.conns.admitHTTP)
