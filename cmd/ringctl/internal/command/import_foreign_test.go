@@ -19,6 +19,8 @@ func TestImportOfOtherStoresExports(t *testing.T) {
 		{`1,"The \"Ring\", part 2"`, cqlsh, `{"id":"1","v":"The \"Ring\", part 2"}`, ""},
 		{"id|v\r\n" + `1|\"a\nb\xa0c\\`, cqlsh, `{"id":"1","v":"\"a\nb` + "\u00a0" + `c\\"}`, ""},
 		{`1,"'=a,\\"`, cqlsh, `{"id":"1","v":"'=a,\\"}`, ""},
+		{`1,  return x \n`, cqlsh, `{"id":"1","v":"  return x \n"}`, ""},
+		{`1, a , 7, ,8`, "--key id --header id,v:text,w,x,n --quoting backslash", `{"id":1,"v":" a ","w":" 7","x":" ","n":8}`, ""},
 		{`1,a\\nb`, cqlsh, `{"id":"1","v":"a\\nb"}`, "--quoting backslash-twice"},
 		{`1,a\\nb\\\\n\"`, cqlsh + "-twice", `{"id":"1","v":"a\nb\\n\""}`, ""},
 		{"id,v\n" + `1,12\" disc`, "--key id", `{"id":1,"v":"12\\\" disc"}`, "--quoting backslash"},

@@ -60,7 +60,9 @@ type column struct {
 	// chosen is true if the header or a flag specifies the type. Otherwise the type is inferred from
 	// the cells.
 	chosen bool
-	stats  columnStats
+	// keepsBlanks is true if the table's writer pads no cell, so that white space is part of a text.
+	keepsBlanks bool
+	stats       columnStats
 }
 
 // columnID identifies a column. The name alone is not enough, because a JSON field may be named
@@ -91,10 +93,10 @@ func trim(text string) string {
 	return strings.TrimFunc(text, func(r rune) bool { return unicode.IsSpace(r) || r == '\ufeff' || r == '\u200b' })
 }
 
-// content returns a cell without surrounding white space, unless the column is explicitly typed as
-// text.
+// content returns a cell without surrounding white space, unless that is part of a text: because the
+// column is explicitly typed as text, or because it has no explicit type and keeps blanks.
 func (c *column) content(cell string) string {
-	if c.chosen && c.kind == kindText {
+	if (c.chosen && c.kind == kindText) || (!c.chosen && c.keepsBlanks) {
 		return cell
 	}
 	return trim(cell)

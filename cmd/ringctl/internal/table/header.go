@@ -150,6 +150,7 @@ func noHeader(keys []string, widest header) error {
 func (h header) columns(o Options) (columns []column, keys []int, err error) {
 	for _, cell := range h.cells {
 		c := parseColumn(cell)
+		c.keepsBlanks = o.escapeLayers() > 0
 		c.stats.notations = o.notations(h.delimiter)
 		columns = append(columns, c)
 	}

@@ -14,13 +14,15 @@ type rowReader struct {
 	csv   *csv.Reader
 }
 
-func newRowReader(f *lineReader) *rowReader { return &rowReader{f, newCSV(f, f.delimiter)} }
+func newRowReader(f *lineReader) *rowReader { return &rowReader{f, f.newCSV(f)} }
 
-func newCSV(r io.Reader, delimiter byte) *csv.Reader {
+// newCSV returns a reader that splits r, which has lines of lr.
+func (lr *lineReader) newCSV(r io.Reader) *csv.Reader {
 	c := csv.NewReader(r)
-	c.Comma = rune(delimiter)
+	c.Comma = rune(lr.delimiter)
 	c.FieldsPerRecord = -1
-	c.TrimLeadingSpace = delimiter > ' ' // trimming would drop empty cells if the delimiter is a tab or a space
+	// Trimming would drop empty cells if the delimiter is a tab or a space. In cqlsh's files, blanks are data.
+	c.TrimLeadingSpace = lr.delimiter > ' ' && lr.escapeLayers == 0
 	return c
 }
 
@@ -82,7 +84,7 @@ func (r *rowReader) withBareQuotes(wrong *csv.ParseError) []string {
 		bytes.Count(f.line, []byte{f.delimiter}) >= cellsMax {
 		return nil
 	}
-	c := newCSV(bytes.NewReader(f.line), f.delimiter)
+	c := f.newCSV(bytes.NewReader(f.line))
 	c.LazyQuotes = true
 	cells, err := c.Read()
 	if err != nil || strings.HasSuffix(cells[len(cells)-1], "\n") {
