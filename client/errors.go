@@ -265,7 +265,7 @@ func fromDetail(d *ringdv1.ErrorDetail) *Error {
 }
 
 // fromStatus translates the error of a gRPC call. If the status has an ErrorDetail, the member
-// returned the error. Otherwise it comes from gRPC, and for most codes the member may have carried
+// returned the error. Otherwise it comes from gRPC or from a proxy, and the member may have carried
 // out the request.
 func fromStatus(err error) *Error {
 	st := status.Convert(err)
@@ -277,12 +277,13 @@ func fromStatus(err error) *Error {
 	e := &Error{Code: codeOf(st.Code()), Message: st.Message(), MaybeApplied: true, rejection: rejectionOf(st.Code())}
 	switch st.Code() {
 	case codes.ResourceExhausted:
-		// Without an ErrorDetail, this code means that gRPC's message size limit was exceeded, not that the
-		// member is overloaded.
-		e.Code = CodeInvalid
-		e.exceedsMessageSize = true
-	case codes.InvalidArgument, codes.Unimplemented, codes.NotFound, codes.FailedPrecondition,
-		codes.Aborted, codes.Unauthenticated, codes.PermissionDenied:
+		// gRPC has only this text to tell its size limit from the refusal of an overloaded proxy.
+		if strings.Contains(st.Message(), "larger than max") {
+			e.Code = CodeInvalid
+			e.exceedsMessageSize = true
+		}
+	case codes.Unimplemented, codes.Unauthenticated:
+		// A member sends these without an ErrorDetail, for an unknown method and for a client without TLS.
 		e.MaybeApplied = false
 		e.unimplemented = st.Code() == codes.Unimplemented
 	}

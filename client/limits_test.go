@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
@@ -165,7 +164,7 @@ func TestCallsOfABatch(t *testing.T) {
 			c := f.client(t, intercept(func(_ context.Context, _ string, args any) error {
 				if b, ok := args.(*ringdv1.BatchPutRequest); ok {
 					same(t, results(len(b.Requests)), test.perCall)
-					return status.Error(codes.ResourceExhausted, "too large")
+					return errTooLarge
 				}
 				return nil
 			}))

@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"testing"
@@ -193,30 +194,28 @@ func TestGetInPartsFromASlowMember(t *testing.T) {
 	})
 }
 
-// An error that comes from gRPC, and not from the member, leaves the outcome of a write unknown unless its code
-// shows that the request was refused.
+var errTooLarge = status.Error(codes.ResourceExhausted, "grpc: received message larger than max (5 vs. 4)")
+
+// An error that comes from gRPC or a proxy leaves the outcome of a write unknown, unless a member's gRPC server
+// refuses requests with it.
 func TestErrorsOfGRPC(t *testing.T) {
-	refused := map[codes.Code]error{
-		codes.InvalidArgument: client.ErrInvalid, codes.Unimplemented: client.ErrInvalid, codes.ResourceExhausted: client.ErrInvalid,
-		codes.NotFound: client.ErrNotFound, codes.FailedPrecondition: client.ErrPrecondition, codes.Aborted: client.ErrAborted,
-		codes.Unauthenticated: client.ErrDenied, codes.PermissionDenied: client.ErrDenied,
-	}
+	refused := map[codes.Code]error{codes.Unimplemented: client.ErrInvalid, codes.Unauthenticated: client.ErrDenied}
+	outcomes := map[error]error{errTooLarge: client.ErrInvalid}
 	for code := codes.Canceled; code <= codes.Unauthenticated; code++ {
+		outcomes[status.Error(code, code.String())] = cmp.Or(refused[code], client.ErrUnknown)
+	}
+	for failure, want := range outcomes {
 		with(t, 1, func(t *testing.T, f *cluster) {
 			f.members[0].mu.noPipeline = true
 			c := f.client(t, intercept(func(_ context.Context, method string, _ any) error {
 				if method == "Put" {
-					return status.Error(code, code.String())
+					return failure
 				}
 				return nil
 			}))
 			defer c.Close()
-			want, ok := refused[code]
-			if !ok {
-				want = client.ErrUnknown
-			}
 			is(t, errOf(c.Bucket("b").Put(t.Context(), "k", nil)), want)
-			if code == codes.ResourceExhausted { // it may be the answer that was too large
+			if failure == errTooLarge { // it may be the answer that was too large
 				is(t, errOf(c.Bucket("b").Put(t.Context(), "k", nil, client.ReturnBody())), client.ErrUnknown)
 			}
 		})

@@ -78,7 +78,7 @@ func (t *topicStream) receive() (*ringdv1.SubscribeResponse, *Error) {
 
 func (t *topicStream) failed(failure error) *Error {
 	err := t.conn.callFailed(t.ctx, failure)
-	if err.MaybeApplied && !err.exceedsMessageSize {
+	if err.MaybeApplied && !err.final() {
 		err.Code = CodeUnavailable
 	}
 	err.MaybeApplied = false

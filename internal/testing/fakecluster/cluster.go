@@ -149,6 +149,9 @@ func invalid(field, format string, args ...any) *ringdv1.ErrorDetail {
 	return d
 }
 
+// Refusal returns the error of a call that a member has refused.
+func Refusal(code codes.Code, message string) error { return statusOf(Refuse(code, message)) }
+
 func statusOf(d *ringdv1.ErrorDetail) error {
 	s, err := status.New(codes.Code(d.GetCode()), d.GetMessage()).WithDetails(d)
 	if err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -34,7 +33,7 @@ func (a *adminServer) recoveries(request proto.Message) Recoveries {
 func (a *adminServer) Recover(_ context.Context, r *ringdv1.RecoverRequest) (*ringdv1.RecoverResponse, error) {
 	answer := a.recoveries(r).Recover
 	if answer == nil {
-		return nil, status.Error(codes.FailedPrecondition, "the members have a leader")
+		return nil, Refusal(codes.FailedPrecondition, "the members have a leader")
 	}
 	return answer, nil
 }
@@ -42,7 +41,7 @@ func (a *adminServer) Recover(_ context.Context, r *ringdv1.RecoverRequest) (*ri
 func (a *adminServer) Salvage(r *ringdv1.SalvageRequest, stream ringdv1.Admin_SalvageServer) error {
 	all := a.recoveries(r).Salvage
 	if len(all) == 0 {
-		return status.Error(codes.InvalidArgument, "no data directory")
+		return Refusal(codes.InvalidArgument, "no data directory")
 	}
 	return sendAll(stream, all[:len(all)-1], all[len(all)-1], nil)
 }

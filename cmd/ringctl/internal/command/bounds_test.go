@@ -8,7 +8,6 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
@@ -19,7 +18,7 @@ import (
 func TestOnlyARestoreExceedsTheBoundOnBucketTypes(t *testing.T) {
 	full := grpc.ChainUnaryInterceptor(func(ctx context.Context, request any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 		if r, ok := request.(*ringdv1.CreateBucketTypeRequest); ok && !r.Restored {
-			return nil, status.Error(codes.FailedPrecondition, "the limit is reached")
+			return nil, fakecluster.Refusal(codes.FailedPrecondition, "the limit is reached")
 		}
 		return next(ctx, request)
 	})

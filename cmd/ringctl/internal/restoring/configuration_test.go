@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/prototext"
 	"google.golang.org/protobuf/proto"
 
@@ -106,7 +105,7 @@ func TestBucketTypeThatAppearsDuringTheRestore(t *testing.T) {
 				return &ringdv1.ListBucketTypesResponse{BucketTypes: []*ringdv1.BucketType{typeOf(t, appears)}}, nil
 			case *ringdv1.CreateBucketTypeRequest:
 				isRefused.Store(true)
-				return nil, status.Error(codes.FailedPrecondition, "refused")
+				return nil, fakecluster.Refusal(codes.FailedPrecondition, "refused")
 			}
 			return nil, nil
 		})
