@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/clientseries"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -25,6 +26,9 @@ func wasRefused(s *causal.State, request causal.RequestID) bool {
 // checkOnceCapacity returns an error if w is an exactly-once write, and s can't remember another
 // request id.
 func (p Proposer) checkOnceCapacity(s *causal.State, w *replica.Write) *replica.Error {
+	if w.Once && !w.Repeated && clientseries.Has(w.Request) {
+		return p.checkClientSeries(s, w.Request)
+	}
 	limit := p.OnceMax
 	if w.Repeated {
 		limit *= 2 // refusing a retry would leave the outcome of its earlier attempt unknown
@@ -35,6 +39,20 @@ func (p Proposer) checkOnceCapacity(s *causal.State, w *replica.Write) *replica.
 	e := replica.ReasonKeyFull.Errorf("can't accept another exactly-once write: the key already stores the maximum of %d request ids (once_ids_max), which expire after once_window. A compare-and-set write is exempt if it uses an idempotency key or at-least-once delivery", p.OnceMax)
 	e.RetryAfter = time.Minute
 	return e
+}
+
+// checkClientSeries returns an error if request begins a client's series at a key that stores a tenth
+// of OnceMax ids or more. Otherwise many short-lived clients would fill the key. They use receipts
+// instead, whose ids come from the few series of the members.
+func (p Proposer) checkClientSeries(s *causal.State, request causal.RequestID) *replica.Error {
+	isKnown := slices.ContainsFunc(s.Once, func(w causal.OnceWrite) bool {
+		return w.Request == request || request.Supersedes(w.Request)
+	})
+	if isKnown || len(p.stillNeeded(s.Once, request)) < p.OnceMax/10 {
+		return nil
+	}
+	return replica.Invalid("request_id",
+		"begins a series, but the key stores too many request ids for another: use a random idempotency key")
 }
 
 // stillNeeded returns a copy of writes, a key's remembered exactly-once requests, without those

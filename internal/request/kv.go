@@ -221,8 +221,10 @@ func (c *Core) deleteIfAbsent(ctx context.Context, w replica.Write) (*ringdv1.De
 	}
 	visible := c.check.Visible(w.Key, found.Object)
 	if visible.Live() {
-		return nil, replica.Errorf(replica.KindPrecondition,
+		refusal := replica.Errorf(replica.KindPrecondition,
 			"if_match: the key has a value now, but had none when the context was read")
+		refusal.Final = w.KeepsRefusal // no attempt writes, so the key need not store the refusal
+		return nil, refusal
 	}
 	return &ringdv1.DeleteResponse{Context: c.check.SealRead(w.Key, found.Context, found.Object, visible)}, nil
 }

@@ -111,7 +111,7 @@ func (x *requestState) problemOfDetail(d *ringdv1.ErrorDetail) *problem {
 	switch {
 	case d.Field == request.ErrKeyReused.Field:
 		p.status = http.StatusUnprocessableEntity
-	case x.mayBeRetry() && mayPrecedeReceipt(d), x.isResent():
+	case x.mayBeRetry() && mayPrecedeReceipt(d), x.isResent(), x.options.isRepeated() && !d.Final:
 		p.MaybeApplied = true
 	}
 	return p

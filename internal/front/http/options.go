@@ -21,6 +21,7 @@ type requestOptions struct {
 	// requestID is from Ringd-Request-Id if isResendable is set, and otherwise an idempotency key.
 	requestID              []byte
 	isResendable, isResent bool
+	isFirstAttempt         bool
 
 	ttl      *durationpb.Duration
 	expiry   *int64
@@ -323,5 +324,6 @@ func (o *requestOptions) writeOptions() (*ringdv1.WriteOptions, error) {
 		Timeout:  o.timeout,
 		Delivery: delivery,
 		Resent:   o.isResent,
+		Repeated: o.isRepeated(),
 	}, err
 }

@@ -14,6 +14,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/base/duration"
+	"github.com/ringd/ringd/internal/clientseries"
 	"github.com/ringd/ringd/internal/format/position"
 	"github.com/ringd/ringd/internal/request"
 )
@@ -108,7 +109,11 @@ func parseDelivery(v string) (ringdv1.Delivery, error) {
 
 // parseIdempotencyKey takes a key with or without quotes, and returns its request_id.
 func parseIdempotencyKey(v string) ([]byte, error) {
-	id, ok := request.IdempotencyKey(strings.Trim(v, `"`))
+	v = strings.Trim(v, `"`)
+	if id, ok := clientseries.Parse(v); ok {
+		return id[:], nil
+	}
+	id, ok := request.IdempotencyKey(v)
 	if !ok {
 		return nil, errUse("a text of 1 to 255 bytes that no other request has, such as a random UUID")
 	}

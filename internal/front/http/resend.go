@@ -34,7 +34,7 @@ var (
 		doc:      "The first attempt with this Ringd-Request-Id has an unknown outcome. Not for strict bucket types.",
 		set:      func(o *requestOptions, v string) (err error) { o.isResent, err = parseBool(v); return err },
 	}
-	resendableParams = with(writeParams, paramRequestID, paramResent)
+	resendableParams = with(writeParams, paramRequestID, paramResent, paramFirstAttempt)
 )
 
 func errNotResendable(write string) error {

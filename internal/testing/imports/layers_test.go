@@ -26,7 +26,7 @@ var (
 // layers is the layout that docs/design.md shows. It binds all code but tests.
 var layers = []layer{
 	{"base", []string{"internal/base/..."}, nil},
-	{"values", []string{"ring/...", "causal/...", "sortkey", "crdt/...", "replica/...", "register", "internal/txn", "api/ringd/v1"}, nil},
+	{"values", []string{"ring/...", "causal/...", "sortkey", "crdt/...", "replica/...", "register", "internal/clientseries", "internal/txn", "api/ringd/v1"}, nil},
 	{"format", []string{"internal/format/..."}, []string{"values"}},
 	{"storage", []string{"storage/..."}, []string{"base", "values"}},
 	{"cluster", []string{"cluster/...", "internal/datadir"}, []string{"base", "values"}},

@@ -106,9 +106,14 @@ var coreRows = []row{
 		within: []string{"replica/...", "ring/...", "causal/...", "crdt/..."},
 	},
 	{
+		folder: "internal/clientseries", pure: true, std: pureBans,
+		why:    "clientseries defines a form of request ids, which register recognises",
+		within: []string{"causal"},
+	},
+	{
 		folder: "register", pure: true, std: pureBans,
 		why:     "register decides how owners agree on a strict key: vnode stores what it decides, and the model explores it",
-		within:  []string{"ring", "causal", "replica", "internal/txn"},
+		within:  []string{"ring", "causal", "replica", "internal/clientseries", "internal/txn"},
 		outside: []string{xxhash},
 	},
 	{
@@ -161,7 +166,7 @@ var coreRows = []row{
 	{
 		folder:  "internal/format/idseries",
 		why:     "idseries makes the request ids of series, for members and the client alike",
-		within:  []string{"causal"},
+		within:  []string{"causal", "internal/clientseries"},
 		outside: []string{xxhash},
 	},
 	{

@@ -57,3 +57,36 @@ func TestOnlySimpleWritesCanBeResent(t *testing.T) {
 	send(t, "PUT /v1/types/strict/buckets/b/keys/k", "v", id, resent).is(400, "not for strict", `"maybe_applied":true`)
 	send(t, "GET "+key, "").is(404)
 }
+
+// seriesKey returns the header for write number n of a series that began at the given time.
+func seriesKey(name int, began time.Time, n int64) string {
+	return fmt.Sprintf("Idempotency-Key: ringd-series-%012x%010x", began.UnixMilli()+n, name)
+}
+
+const firstAttempt = "Ringd-First-Attempt: true"
+
+func TestASeriesKnowsTheOutcomeOfItsLastWrite(t *testing.T) {
+	key, now := "/v1/types/strict/buckets/b/keys/"+fresh(), time.Now()
+	send(t, "PUT "+key, "first", seriesKey(1, now, 0), firstAttempt).is(204)
+	send(t, "DELETE "+key, "").is(204)
+	send(t, "PUT "+key, "first", seriesKey(1, now, 0)).is(204)
+	send(t, "PUT "+key, "second", seriesKey(1, now, 1), ifExists).is(412, `"maybe_applied":false`)
+
+	send(t, "PUT "+key, "other").is(204)
+	send(t, "PUT "+key, "second", seriesKey(1, now, 1), ifExists, firstAttempt).is(412)
+	send(t, "PUT "+key, "first", seriesKey(1, now, 0), firstAttempt).is(504)
+	send(t, "PUT "+key+"?w=9", "third", seriesKey(1, now, 2)).is(400, `"maybe_applied":true`)
+	send(t, "GET "+key, "").isExactly(200, "other")
+}
+
+func TestManyClientsDoNotFillAKey(t *testing.T) {
+	const seriesMax = 100 // a tenth of once_ids_max
+	key, now := "/v1/types/strict/buckets/b/keys/"+fresh(), time.Now()
+	for name := range seriesMax {
+		send(t, "PUT "+key, "v", seriesKey(name, now, 0), firstAttempt).is(204)
+	}
+	send(t, "PUT "+key, "new series", seriesKey(seriesMax, now, 0), firstAttempt).is(400, "random idempotency key")
+	send(t, "PUT "+key, "its retry", seriesKey(seriesMax, now, 0)).is(204)
+	send(t, "PUT "+key, "receipt", newKey()).is(204)
+	send(t, "PUT "+key, "known series", seriesKey(0, now, 1), firstAttempt).is(204)
+}
