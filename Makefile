@@ -203,6 +203,7 @@ e2e-jepsen:
 nightly: ## fresh seeds, planted bugs, unit tests under the race detector, upgrades, other stores, the browser and job queues; needs root and .ci/install
 	failed=0; \
 	$(MAKE) $(EACH) race-unit many-cores e2e-jepsen older-releases bench-test page-test queue-test JOBS=300 QUEUES=bullmq-16,sidekiq STORES=ringd || failed=1; \
+	$(MAKE) sdk-ledger || failed=1; \
 	$(MAKE) backup-contents ARGS="-backups.rounds 4 -backups.count 6" || failed=1; \
 	$(MAKE) --keep-going --jobs 2 nightly-faults nightly-simulated && exit $$failed
 
@@ -364,10 +365,10 @@ sdk-test: sdk-build ## the libraries for Python and TypeScript, and their packag
 	cd sdk/typescript && npm run lint
 	$(SDK_PYTHON) -m unittest discover -s sdk/conformance -t sdk $(ARGS)
 
-sdk-ledger: sdk-build ## the libraries against a ledger for five minutes, while members are killed and paused (ARGS=--naive must fail)
+sdk-ledger: sdk-build ## the libraries against a ledger for five minutes, directly and behind proxies, while members are killed and paused (ARGS=--naive must fail)
 	$(SDK_PYTHON) -m conformance.ledger $(ARGS)
 
-bench-sdk: sdk-build ## the CPU time of a get through each library, beside a bare request
+bench-sdk: sdk-build ## the CPU time of a get through each library, and of a strict put, beside a bare request
 	$(SDK_PYTHON) -m conformance.cpu_time
 
 example-test: build sdk-typescript ## the examples of docs/languages.md, examples/shop and examples/node; needs Node, npm, python3-httpx and nginx

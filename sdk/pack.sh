@@ -21,7 +21,8 @@ trap 'rm -rf "$work"' EXIT
 cd "$sdk/typescript"
 [[ -d node_modules ]] || npm ci --ignore-scripts --no-audit --no-fund
 node_modules/.bin/tsc --outDir "$work/dist"
+node_modules/.bin/tsc --project tsconfig.bundlers.json --outDir "$work/dist/esm"
 cp package.json README.md LICENSE "$work"
 chmod -R u=rwX,go=rX "$work"
 cd "$work"
-npm pack --silent --pack-destination "$out"
+npm pack --silent --ignore-scripts --pack-destination "$out"

@@ -5,13 +5,15 @@
 // What JSON can't hold is an object with a field that begins with $.
 import { createInterface } from 'node:readline';
 import { Attempts } from '../typescript/dist/attempts.js';
-import { Client, codecs, Patch } from '../typescript/dist/index.js';
+import { Client, codecs, DELETE, Patch } from '../typescript/dist/index.js';
 
 const library = {
   Client: (...args) => new Client(...args),
   Patch: (...args) => new Patch(...args),
   TEXT: Object.create(codecs.text),
   BYTES: Object.create(codecs.bytes),
+  DELETE,
+  promised: () => Object.create({ toJSON: () => Promise.resolve(1) }),
   abortSoon: () => AbortSignal.timeout(300),
   retryNaively: () => {
     Attempts.prototype.nextHeaders = () => ({});
@@ -20,8 +22,11 @@ const library = {
 const objects = [library];
 const callbacks = [];
 
-// A merge function can't wait for Python, so the one that the tests use has a copy here.
-const union = (values) => [...new Set(values.flat())].sort();
+// A merge function can't wait for Python, and Python can't change an argument. So these functions have copies here.
+const copies = {
+  union: (values) => [...new Set(values.flat())].sort(),
+  append_milk: (cart) => void cart.push('milk'),
+};
 
 function methodsOf(object) {
   const prototype = Object.getPrototypeOf(object);
@@ -33,6 +38,7 @@ function methodsOf(object) {
 function encode(name) {
   const value = this[name]; // before toJSON
   if (typeof value === 'bigint') return { $large: String(value) };
+  if (value === DELETE) return { $object: objects.push(value) - 1, methods: [] };
   if (value instanceof Buffer) return { $bytes: value.toString('hex') };
   if (value instanceof Date) return { $date: value.getTime() };
   if (value instanceof Error) return { ...value, $error: value.name, message: value.message };
@@ -44,9 +50,10 @@ function decode(_, value) {
   if (!(value instanceof Object)) return value;
   if ('$object' in value) return objects[value.$object];
   if ('$bytes' in value) return Buffer.from(value.$bytes, 'hex');
+  if ('$set' in value) return new Set(value.$set);
   if ('$date' in value) return new Date(value.$date);
   if ('$large' in value) return value.$large === 'inf' ? Infinity : BigInt(value.$large);
-  if ('$function' in value) return value.name === 'union' ? union : (...args) => callBack(value.$function, args);
+  if ('$function' in value) return copies[value.name] ?? ((...args) => callBack(value.$function, args));
   return value;
 }
 

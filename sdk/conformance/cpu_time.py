@@ -1,7 +1,11 @@
-"""Compares the client's CPU time for a get with that of a bare request by the same HTTP library, in short turns."""
+"""Compares the client's CPU time for a get with that of a bare request by the same HTTP library, in short turns.
+
+It does the same for the members' CPU time for a put of a strict key.
+"""
 
 import asyncio
 import inspect
+import os
 import statistics
 import subprocess
 import time
@@ -12,10 +16,11 @@ import httpx
 
 import ringd
 
-from .cluster import running_cluster
+from .cluster import Cluster, running_cluster
 
 TURNS = 21
 GETS = 50
+PUTS = 50
 
 
 async def microseconds(get: Callable[[], object]) -> float:
@@ -44,7 +49,32 @@ async def measure(address: str) -> None:
         await compare("asyncio", lambda: async_bucket.get("k"), lambda: async_http.get(url))
 
 
+def members_seconds(cluster: Cluster) -> float:
+    stats = [Path(f"/proc/{member.process.pid}/stat").read_text().split() for member in cluster.members]
+    return sum(int(user) + int(system) for user, system in (stat[13:15] for stat in stats)) / os.sysconf("SC_CLK_TCK")
+
+
+def compare_strict_puts(cluster: Cluster) -> None:
+    url = f"http://{cluster.addresses[0]}/v1/types/strict/buckets/bare/keys/"
+    with ringd.Client(cluster.addresses[0]) as db, httpx.Client(trust_env=False) as http:
+        db.declare_type("strict", strict=True)
+        puts: dict[str, Callable[[str], object]] = {
+            "bare": lambda key: http.put(url + key, json=1).raise_for_status(),
+            "library": lambda key: db.bucket("library", type="strict").put(key, 1),
+            "idempotency_key": lambda key: db.bucket("keyed", type="strict").put(key, 1, idempotency_key=os.urandom(8).hex()),
+        }
+        spent = dict.fromkeys(puts, 0.0)
+        for name, put in TURNS * list(puts.items()):
+            began = members_seconds(cluster)
+            for i in range(PUTS):
+                put(str(i))
+            spent[name] += members_seconds(cluster) - began
+    for name, seconds in spent.items():
+        print(f"strict put, {name}: {seconds / TURNS / PUTS * 1e6:.0f} µs at the members, ratio {seconds / spent['bare']:.2f}")
+
+
 if __name__ == "__main__":
     with running_cluster(3) as cluster:
         asyncio.run(measure(cluster.addresses[0]))
         subprocess.run(["node", Path(__file__).with_suffix(".mjs"), cluster.addresses[0]], check=True)
+        compare_strict_puts(cluster)

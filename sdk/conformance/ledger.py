@@ -19,13 +19,18 @@ from unittest import mock
 
 import ringd
 
+from .balancers import running_balancer
 from .case import TYPES, union
 from .cluster import WITHIN, Cluster, running_cluster
 from .libraries import LIBRARIES
+from .network import Exchange, Network, forward, lose_answer, replace_answer
 
 ALLOWED_EFFECTS = {"acknowledged": {1}, "refused": {0}, "unknown": {0, 1}}
 WORKERS = 2  # for each workload of each library
 SHARING = 10  # how many operations share a cart or a counter
+UNKNOWN_MAX = 0.02  # of a library's outcomes
+LOSS = 0.05  # of the answers, at the lossy proxy
+PROXIES = ["none", "nginx", "lossy"]
 
 
 class Workload:
@@ -177,8 +182,24 @@ def disturb(cluster: Cluster, seconds: float) -> None:
     print("faults:", dict(done))
 
 
-def run(seconds: float, pause: float, naive: bool) -> set[str]:
-    """Returns the libraries that have violated the ledger."""
+def lose_some_answers(exchange: Exchange) -> None:
+    losses = [lose_answer, *map(replace_answer, (502, 503, 504))]
+    fate = random.choice(losses) if random.random() < LOSS else forward
+    fate(exchange)
+
+
+def addresses_behind(proxy: str, cluster: Cluster, stack: ExitStack) -> list[str]:
+    if proxy == "nginx":
+        return [stack.enter_context(running_balancer("nginx", cluster.addresses[:3]))]
+    if proxy == "lossy":
+        network = stack.enter_context(closing(Network(cluster.addresses)))
+        network.plan_from("", itertools.repeat(lose_some_answers))
+        return network.addresses
+    return cluster.addresses
+
+
+def run(proxy: str, seconds: float, pause: float, naive: bool) -> set[str]:
+    """Returns the libraries that have violated the ledger, or left too many outcomes unknown."""
     with ExitStack() as stack:
         cluster = stack.enter_context(running_cluster(5))
         with ringd.Client(cluster.addresses, timeout=WITHIN) as admin:
@@ -188,9 +209,10 @@ def run(seconds: float, pause: float, naive: bool) -> set[str]:
         if naive:
             stack.enter_context(mock.patch("ringd._attempts.Attempts.next_headers", lambda _: {}))
             libraries["typescript"].retry_naively()
+        addresses = addresses_behind(proxy, cluster, stack)
         workloads: list[Workload] = []
         for name, library in libraries.items():
-            db = stack.enter_context(closing(library.Client(cluster.addresses)))
+            db = stack.enter_context(closing(library.Client(addresses)))
             workloads += [workload(library, db, name) for workload in WORKLOADS]
 
         stop = threading.Event()
@@ -205,21 +227,29 @@ def run(seconds: float, pause: float, naive: bool) -> set[str]:
         cluster.wait_until_healthy()
 
         wrong = set()
+        totals = {name: Counter[str]() for name in libraries}
         for workload, violations in zip(workloads, threads.map(Workload.violations, workloads)):
             counts = Counter(workload.outcomes.values())
             print(f"{workload.name:25} {dict(counts)}, {len(violations)} wrong", *violations[:2], sep="; ")
             assert 3 * counts["acknowledged"] > counts.total(), "too few operations have succeeded to prove anything"
+            name = workload.name.split()[0]
+            totals[name] += counts
             if violations:
-                wrong.add(workload.name.split()[0])
+                wrong.add(name)
+        for name, counts in totals.items():
+            print(f"{name}, proxy {proxy}: {counts['unknown']} of {counts.total()} outcomes are unknown")
+            if counts["unknown"] > UNKNOWN_MAX * counts.total():
+                wrong.add(name)
     return wrong
 
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--seconds", type=float, default=300)
+    parser.add_argument("--seconds", type=float, default=75, help="how long the faults last, for each proxy")
+    parser.add_argument("--proxies", nargs="+", choices=PROXIES, default=PROXIES)
     parser.add_argument("--pause", type=float, default=1, help="the mean time between two operations of a worker")
     parser.add_argument("--naive", action="store_true", help="retry without request ids and idempotency keys, which must fail")
     flags = parser.parse_args()
-    failed = run(flags.seconds, flags.pause, flags.naive)
+    failed = {name for proxy in flags.proxies for name in run(proxy, flags.seconds, flags.pause, flags.naive)}
     print(f"WRONG: {', '.join(sorted(failed))}" if failed else "RIGHT: nothing is lost, doubled or undone")
     sys.exit(bool(failed))

@@ -62,7 +62,7 @@ def python_asyncio() -> Iterator[Any]:
     thread = threading.Thread(target=loop.run_forever, daemon=True)
     thread.start()
     try:
-        yield SimpleNamespace(Client=Awaited(loop, ringd.AsyncClient), Patch=ringd.Patch, TEXT=ringd.TEXT, BYTES=ringd.BYTES)
+        yield SimpleNamespace(**vars(ringd) | {"Client": Awaited(loop, ringd.AsyncClient)})
     finally:
         loop.call_soon_threadsafe(loop.stop)
         thread.join()

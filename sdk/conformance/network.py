@@ -5,7 +5,7 @@ import re
 import socket
 import socketserver
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, TypeAlias
@@ -56,12 +56,26 @@ def freeze(exchange: Exchange) -> None:
     exchange.client.recv(1)
 
 
-def problem(code: str) -> dict[str, Any]:
-    return {"error": {"code": code, "message": "says the test"}}
+def replace_answer(status: int) -> Fate:
+    """Loses the member's answer, and sends one of a proxy's own."""
+    def fate(exchange: Exchange) -> None:
+        exchange.deliver()
+        exchange.reply(status, {"error": {"code": "unavailable", "message": "says the proxy"}})
+
+    return fate
+
+
+def problem(code: str, **fields: object) -> dict[str, Any]:
+    return {"error": {"code": code, "message": "says the test", "maybe_applied": code == "unknown", **fields}}
 
 
 def refuse(status: int, headers: str = "") -> Fate:
-    return lambda exchange: exchange.reply(status, problem(""), headers)
+    """Answers as a member would. No member sends 502, so that answer is a proxy's."""
+    def fate(exchange: Exchange) -> None:
+        may_be_retry = "Ringd-Resent" in exchange.head or ("Idempotency-Key" in exchange.head and status != 409)
+        exchange.reply(status, "Bad Gateway" if status == 502 else problem("", maybe_applied=may_be_retry), headers)
+
+    return fate
 
 
 class Network:
@@ -74,6 +88,9 @@ class Network:
 
     def plan(self, pattern: str, *fates: Fate) -> None:
         """Sets the fates of the next requests that begin with the pattern, and forgets all earlier requests."""
+        self.plan_from(pattern, fates)
+
+    def plan_from(self, pattern: str, fates: Iterable[Fate]) -> None:
         self.exchanges = []
         self._plan = (pattern, iter(fates))
 
@@ -110,7 +127,7 @@ class Network:
                     head = ""
                     while (line := self.rfile.readline().decode()).strip():
                         head += "" if line.startswith("Connection:") else line
-                    length = re.search(r"Content-Length: (\d+)", head)
+                    length = re.search(r"Content-Length: (\d+)", head, re.IGNORECASE)
                     if head:
                         handle_exchange(Exchange(member, head, self.rfile.read(int(length[1]) if length else 0), self.request))
 

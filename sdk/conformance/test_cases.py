@@ -3,17 +3,19 @@
 import asyncio
 import os
 import socket
+import threading
 import unittest
 from collections.abc import Callable
+from decimal import Decimal
 from typing import Any, assert_type
 from unittest import mock
 
 import ringd
 
-from . import case, failures, operations
+from . import case, failures, idempotency, operations, proxies, slips
 from .cluster import WITHIN, running_cluster, until
 from .libraries import python_asyncio
-from .network import freeze
+from .network import Exchange, forward, freeze
 from .typescript import typescript
 
 
@@ -24,7 +26,7 @@ def setUpModule() -> None:
             db.declare_type(name, **options)
 
 
-class Python(operations.Operations, failures.Failures):
+class Python(operations.Operations, failures.Failures, idempotency.Idempotency, proxies.Proxies, slips.Slips):
     library = ringd
 
     def test_one_connection_without_nagles_delay_serves_all_calls(self) -> None:
@@ -36,6 +38,19 @@ class Python(operations.Operations, failures.Failures):
             bucket.put("k", 1)
         self.assertTrue(connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY))
 
+    def test_decimal_keeps_its_digits(self) -> None:
+        bucket = self.bucket("strict")
+        bucket.put("k", [Decimal("0.1000000000000000000001")])
+        bucket.update("k", lambda old: [Decimal(str(old[0])) + 1])
+        self.assertRaises(ValueError, bucket.put, "k", Decimal("NaN"))
+        self.assertEqual(bucket.read("k").siblings[0].data, b"[1.1000000000000000000001]")
+
+    def test_deletion_by_none_warns_its_caller(self) -> None:
+        self.bucket().put("k", 1)
+        with self.assertWarns(DeprecationWarning) as warned:
+            self.bucket().update("k", lambda _: None)
+        self.assertEqual(warned.filename, __file__)
+
     def test_coroutine_function_is_refused(self) -> None:
         async def work(_: object) -> None:
             pass
@@ -46,18 +61,22 @@ class Python(operations.Operations, failures.Failures):
         with ringd.Client(self.cluster.addresses[0], timeout=WITHIN) as db:
             bucket = db.bucket(self.name, codec=ringd.TEXT)
             bucket.put_many({"parent": "parent", "child": "child"})
+            strict = self.bucket("strict")
+            strict.put("k", 1)
             child = os.fork()
             side = "parent" if child else "child"
             answers = set()
             try:
+                strict.put("k", 2)
                 answers = {assert_type(bucket.get(side), str | None) for _ in range(200)}
             finally:
                 if not child:
                     os._exit(answers != {"child"})
             self.assertEqual((answers, os.waitpid(child, 0)[1]), ({"parent"}, 0))
+            self.assertEqual(len(set(self.series_sent())), 2)
 
 
-class Asyncio(operations.Operations, failures.Failures):
+class Asyncio(operations.Operations, failures.Failures, idempotency.Idempotency, proxies.Proxies, slips.Slips):
     @classmethod
     def setUpClass(cls) -> None:
         cls.library = cls.enterClassContext(python_asyncio())
@@ -75,14 +94,61 @@ class Asyncio(operations.Operations, failures.Failures):
 
         asyncio.run(cancel_and_go_on())
 
+    def test_cancelled_acquire_leaves_no_lock_taken(self) -> None:
+        is_cancelled, is_delivered = threading.Event(), threading.Event()
 
-class TypeScript(operations.Operations, failures.Failures):
+        def arrive_late(exchange: Exchange) -> None:
+            is_cancelled.wait()
+            try:
+                forward(exchange)
+            finally:
+                is_delivered.set()
+
+        async def cancel() -> None:
+            async with ringd.AsyncClient(self.network.addresses, timeout=WITHIN, attempt_timeout=WITHIN) as db:
+                acquiring = asyncio.create_task(db.bucket(self.name, type="strict").lock("job", ttl=600).acquire())
+                await asyncio.to_thread(lambda: until(lambda: self.network.seen("POST")))
+                acquiring.cancel()
+                await db.bucket(self.name).get("k")  # gives a release that does not wait a head start
+                is_cancelled.set()
+                with self.assertRaises(asyncio.CancelledError):
+                    await acquiring
+
+        self.network.plan("POST", arrive_late)
+        asyncio.run(cancel())
+        is_delivered.wait()
+        self.holding(self.bucket("strict").lock("job", ttl=600, wait=0), lambda _: None)
+
+    def test_timeouts_raise_no_cancellation(self) -> None:
+        async def time_out(db: ringd.AsyncClient) -> None:
+            with self.assertRaises(ringd.Unavailable):
+                await db.bucket(self.name).get("k")
+            with self.assertRaises(TimeoutError):
+                async with asyncio.timeout(0):
+                    await asyncio.Event().wait()
+
+        async def compete() -> None:
+            async with ringd.AsyncClient(self.network.addresses[0], pool_size=1, timeout=0.4) as db:
+                await asyncio.gather(time_out(db), time_out(db))
+
+        self.network.frozen = set(self.cluster.addresses)
+        asyncio.run(compete())
+
+
+class TypeScript(operations.Operations, failures.Failures, idempotency.Idempotency, proxies.Proxies, slips.Slips):
     @classmethod
     def setUpClass(cls) -> None:
         cls.library = cls.enterClassContext(typescript())
 
     def holding(self, lock: Any, work: Callable[[Any], Any]) -> Any:
         return lock.run(work)
+
+    def test_promise_is_no_value(self) -> None:
+        self.assertRaisesRegex(ValueError, "Promise in the field user", self.bucket().put, "k", {"user": self.library.promised()})
+
+    def test_update_does_not_guess_between_numbers_that_read_alike(self) -> None:
+        self.bucket(codec=self.library.TEXT).put("k", "[1.000000000000000001,1.000000000000000002]")
+        self.assertRaisesRegex(ValueError, "can't tell", self.bucket().update, "k", lambda numbers: numbers[1:])
 
     def test_signal_ends_a_loop_that_waits(self) -> None:
         bucket = self.bucket("watched")

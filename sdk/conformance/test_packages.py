@@ -56,7 +56,7 @@ class Packages(unittest.TestCase):
     def test_git_url(self) -> None:
         self.install_and_run(f"git+{ROOT.as_uri()}#subdirectory=sdk/python", "from-git")
 
-    def test_tarball_by_import_and_require(self) -> None:
+    def test_tarball_by_import_and_require_and_in_a_bundle(self) -> None:
         self.execute("npm", "install", "--offline", "--no-audit", "--prefix=.", next(self.cluster.folder.glob("dist/*.tgz")))
         [(program, output)] = examples("typescript", "ts")
         imports, body = program.split("\n", 1)
@@ -65,8 +65,20 @@ class Packages(unittest.TestCase):
         tools = ROOT / "sdk/typescript/node_modules"
         options = ["--strict", "--skipLibCheck", "--module", "node16", "--lib", "es2022", "--typeRoots", f"{tools}/@types"]
         self.execute(tools / ".bin/tsc", *options, "example.mts", "example.cts")
-        for compiled in "example.mjs", "example.cjs":
+        self.execute(tools / ".bin/esbuild", "example.mts", "--bundle", "--platform=node", "--format=esm", "--outfile=bundle.mjs")
+        for compiled in "example.mjs", "example.cjs", "bundle.mjs":
             self.assertEqual(self.execute("node", compiled), output)
+
+    def test_python_examples_pass_the_type_checker(self) -> None:
+        files = []
+        for page in "README.md", "docs/languages.md", "docs/libraries.md", "sdk/python/README.md":
+            blocks = re.findall(r"```python\n(.*?)```", (ROOT / page).read_text(), re.DOTALL)
+            programs = ["".join(blocks)] if page == "docs/libraries.md" else blocks
+            for i, program in enumerate(program for program in programs if "import ringd\n" in program):
+                files.append(self.cluster.folder / (re.sub(r"\W", "_", page) + f"{i}.py"))
+                files[-1].write_text(program)
+        self.assertEqual(len(files), 5)
+        self.execute("mypy", "--strict", "--cache-dir=/dev/null", *files, MYPYPATH=str(ROOT / "sdk/python"))
 
     def test_logins(self) -> None:
         ca, cert, key = (str(self.cluster.folder / "shop" / name) for name in ("ca.crt", "tls.crt", "tls.key"))
@@ -79,3 +91,9 @@ class Packages(unittest.TestCase):
                 put(ca_file=ca, cert_file=cert, key_file=key)
                 self.assertRaises(ringd.Denied, put, ca_file=ca, user="shop", password="wrong")
                 self.assertRaisesRegex(ringd.Unavailable, "certificate", put, user="shop", password=PASSWORD)
+
+                login = {"ca_file": ca, "user": "shop", "password": "outdated"}
+                with closing(library.Client(self.cluster.addresses, timeout=WITHIN, attempt_timeout=WITHIN, **login)) as db:
+                    bucket = db.bucket(name)
+                    db.set_password(PASSWORD)
+                    bucket.put("k", 2)

@@ -103,6 +103,8 @@ class Node:
             return {name: self._encode(field) for name, field in value.items()}
         if isinstance(value, (list, tuple)):
             return [self._encode(item) for item in value]
+        if isinstance(value, set):
+            return {"$set": list(value)}
         if isinstance(value, Remote):
             return {"$object": value._handle}
         if isinstance(value, bytes):
@@ -143,7 +145,7 @@ def typescript() -> Iterator[Any]:
         listener = threading.Thread(target=node.listen, daemon=True)
         listener.start()
         try:
-            yield Remote(node, 0, ["Client", "Patch", "abortSoon", "retryNaively"])
+            yield Remote(node, 0, ["Client", "Patch", "promised", "abortSoon", "retryNaively"])
         finally:
             process.kill()
             listener.join()

@@ -1,7 +1,8 @@
 """The client of ringd, a replicated key-value store. Start with Client or AsyncClient.
 
     with ringd.Client(["db1:7602", "db2:7602"]) as db:
-        users = db.bucket("users")
+        db.declare_type("profiles", strict=True)
+        users = db.bucket("users", type="profiles")
         users.put("alice", {"city": "Oslo"})
 """
 
@@ -13,6 +14,7 @@ from ._errors import (
     BatchError,
     ConditionFailed,
     Conflict,
+    DecodeError,
     Denied,
     InvalidRequest,
     LockLost,
@@ -29,10 +31,11 @@ from ._patch import Patch
 from ._scope import Quorums
 from ._streams import TopicEvent
 from ._transaction import AsyncTransaction, Transaction
+from ._update import DELETE, Deletion
 
 __all__ = [
     "AsyncBucket", "AsyncClient", "AsyncLock", "AsyncTransaction", "BYTES", "BatchError", "Bucket", "Change", "Client", "Codec",
-    "ConditionFailed", "Conflict", "Denied", "Entry", "InvalidRequest", "JSON", "Key", "Lock", "LockLost", "MapValue",
-    "MaybeApplied", "NotFound", "Patch", "Quorums", "RingdError", "ServiceError", "Sibling", "SiblingsError", "TEXT",
-    "TopicEvent", "Transaction", "Unavailable", "Written",
+    "ConditionFailed", "Conflict", "DELETE", "DecodeError", "Deletion", "Denied", "Entry", "InvalidRequest", "JSON", "Key",
+    "Lock", "LockLost", "MapValue", "MaybeApplied", "NotFound", "Patch", "Quorums", "RingdError", "ServiceError", "Sibling",
+    "SiblingsError", "TEXT", "TopicEvent", "Transaction", "Unavailable", "Written",
 ]

@@ -4,7 +4,7 @@ import asyncio
 import inspect
 import ssl
 import time
-from collections.abc import AsyncGenerator, AsyncIterator, Callable, Generator
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Coroutine, Generator
 from typing import Any, cast
 
 import httpx
@@ -76,7 +76,7 @@ class _Run:
             while not isinstance(effect, Emit):
                 try:
                     result = await self._perform(effect)
-                except Exception as error:
+                except (Exception, asyncio.CancelledError) as error:
                     effect = steps.throw(error)
                 else:
                     effect = steps.send(result)
@@ -87,7 +87,7 @@ class _Run:
     async def _perform(self, effect: Effect) -> object:
         if isinstance(effect, Send):
             try:
-                return await self._send_in_turn(effect)
+                return await _in_own_task(self._send_in_turn(effect), effect.delays_cancellation)
             except (httpx.TransportError, OSError) as error:
                 raise effect.failure(error) from error
         if isinstance(effect, Sleep):
@@ -96,12 +96,17 @@ class _Run:
             result = effect.function(effect.argument)
             return await result if inspect.isawaitable(result) else result
         try:
-            return await anext(self._chunks, b"")
+            return await _in_own_task(self._receive())
         except (httpx.TransportError, OSError):
             return b""
 
+    async def _receive(self) -> bytes:
+        return await anext(self._chunks, b"")
+
     async def _send_in_turn(self, send: Send) -> Response:
         pool = self._driver.pool(send.origin)
+        if send.skips_pool:
+            return await self._send(send, pool)
         try:
             async with asyncio.timeout(min(send.timeout, send.deadline - time.monotonic())):
                 await pool.slots.acquire()
@@ -140,3 +145,22 @@ class _Run:
         if self._stream:
             await self._stream.aclose()
             self._stream = None
+
+
+async def _in_own_task(io: Coroutine[Any, Any, T], delays_cancellation: bool = False) -> T:
+    """Keeps httpx's cancellations from the caller's task.
+
+    anyio 3 cancels the current task for its timeouts and while it connects, and leaves the task marked as cancelled.
+    An asyncio.timeout in that task would then raise CancelledError.
+    """
+    task = asyncio.create_task(io)
+    try:
+        await asyncio.wait([task])
+    except asyncio.CancelledError:
+        while not delays_cancellation and task.cancel():  # anyio may take a cancellation for its own, and go on
+            await asyncio.wait([task], timeout=0.1)
+        await asyncio.gather(task, return_exceptions=True)
+        raise
+    if task.cancelled():
+        raise httpx.ReadError("the attempt was interrupted")
+    return task.result()

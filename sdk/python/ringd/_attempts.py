@@ -2,11 +2,16 @@
 
 import enum
 import os
+import re
 import time
 import uuid
 
-from ._encoding import escape
-from ._errors import Conflict, MaybeApplied, NoAnswer, RingdError, ServiceError, Unavailable
+from ._encoding import escape, to_text
+from ._errors import ConditionFailed, Conflict, MaybeApplied, RingdError, ServiceError, Unavailable
+from ._series import PREFIX, Series
+
+FIRST_ATTEMPT = "Ringd-First-Attempt"
+UNFIT_FOR_HEADER = re.compile(r"[\x00-\x1f\x7f]|^ | \Z")
 
 
 class Retry(enum.Enum):
@@ -15,6 +20,7 @@ class Retry(enum.Enum):
     READ = enum.auto()  # any number of attempts, because none has an effect
     IDEMPOTENT = enum.auto()  # any number, because a second effect does no harm
     KEYED = enum.auto()  # any number, under one idempotency key
+    SERIES = enum.auto()  # the same, but the key is from a series, which needs no receipt
     RESEND = enum.auto()  # one more, under the same request id
     NEVER = enum.auto()
 
@@ -22,18 +28,27 @@ class Retry(enum.Enum):
 class Attempts:
     """What is known about the attempts of one request."""
 
-    def __init__(self, retry: Retry, idempotency_key: str | None = None) -> None:
-        self.retry = retry if idempotency_key is None else Retry.KEYED
+    def __init__(self, retry: Retry, idempotency_key: str | None = None, series: Series | None = None) -> None:
+        self.retry = retry
         self.maybe_applied = False
         self._has_callers_key = idempotency_key is not None
-        self._id = idempotency_key or ""
-        if retry is Retry.KEYED and idempotency_key is None:
-            self._id = str(uuid.uuid4())
+        self._series = series
+        self._id = ""
         self._failure: RingdError | None = None
+        if idempotency_key is not None:
+            self._id = to_text(idempotency_key)
+            self.maybe_applied = self._id.startswith(PREFIX)  # the caller has it from a MaybeApplied
+            self.retry = Retry.SERIES if self.maybe_applied else Retry.KEYED
+        elif series:
+            self._id = series.next_key()
+        elif self._is_keyed():
+            self._use_receipt()
 
     def next_headers(self) -> dict[str, str]:
+        if self.retry is Retry.SERIES:
+            return {"Idempotency-Key": self._id, FIRST_ATTEMPT: "false" if self.maybe_applied else "true"}
         if self.retry is Retry.KEYED:
-            return {"Idempotency-Key": escape(self._id)}
+            return {"Idempotency-Key": UNFIT_FOR_HEADER.sub(lambda unfit: escape(unfit[0]), self._id)}
         if self.retry is not Retry.RESEND:
             return {}
         if self.maybe_applied:
@@ -49,40 +64,59 @@ class Attempts:
         """Records the failure of an attempt, and reports whether another may follow."""
         if error.status or not (self._failure and self._failure.status):  # an answer says more than a broken connection
             self._failure = error
-        if _is_inconclusive(error):
+        if self._is_inconclusive(error):
             was_last_chance = self.is_last_chance()
             self.maybe_applied = self.retry is not Retry.READ
-            return not was_last_chance
-        if self.retry is Retry.KEYED and isinstance(error, Conflict):
-            return True  # a lost race is not stored in the receipt, so it does not stop an attempt that arrives later
-        if self.retry in (Retry.KEYED, Retry.IDEMPOTENT) and _is_verdict(error):
+            return isinstance(error, Unavailable) and not was_last_chance
+        if self.retry is Retry.SERIES and error.status == 400:
+            return self._series_refused(error)
+        if self._is_keyed() and isinstance(error, Conflict):
+            return True  # a lost race is not stored, so it does not stop an attempt that arrives later
+        if _is_verdict(error):
             self.maybe_applied = False
         return isinstance(error, Unavailable)
 
     def error(self) -> RingdError:
         """Returns the error of the request, once no more attempts follow."""
         last = self._failure or Unavailable("no member took the request within the timeout")
-        # The caller may have used its idempotency key before, and these errors come before a member looks that up.
-        is_unchecked = isinstance(last, Unavailable) or last.field in ("request_id", "quota")
-        if not self.maybe_applied and not (self._has_callers_key and is_unchecked):
+        doubts_earlier_call = self._has_callers_key and last._maybe_applied
+        if not self.maybe_applied and not doubts_earlier_call:
             return last
         error = MaybeApplied(f"the write may have been applied: {last}")
         error.status = last.status
         error.__cause__ = last
-        if self.retry is Retry.KEYED:
+        if self._is_keyed():
             error.idempotency_key = self._id
         return error
 
+    def _is_keyed(self) -> bool:
+        return self.retry in (Retry.KEYED, Retry.SERIES)
 
-def _is_inconclusive(error: RingdError) -> bool:
-    if isinstance(error, NoAnswer):
-        return error.was_sent
-    return error.status >= 500 and error.status != 503
+    def _is_inconclusive(self, error: RingdError) -> bool:
+        """Reports whether the attempt that has failed may itself have had an effect."""
+        if error._was_refused and error.status and not (self._is_keyed() or self.maybe_applied):
+            return error._maybe_applied  # the member can mean no other attempt
+        return not error._was_refused
+
+    def _use_receipt(self) -> None:
+        self.retry = Retry.KEYED
+        self._id = str(uuid.uuid4())
+
+    def _series_refused(self, error: RingdError) -> bool:
+        """Handles a refusal that may be due to the series: by an old member, a full key or a wrong clock."""
+        is_old_member = error.field == FIRST_ATTEMPT
+        if is_old_member and self._series:
+            self._series.pool.suspend()
+        if self.maybe_applied:
+            return is_old_member
+        self._use_receipt()
+        return True
 
 
 def _is_verdict(error: RingdError) -> bool:
-    """Reports whether the error holds for all attempts, unlike a failed login, for example."""
-    return error.status in (409, 412) or (error.status, error.field) == (404, "key") or isinstance(error, ServiceError)
+    """Reports whether a member has refused all attempts. It can know that only if it got as far as the stored key."""
+    is_about_value = isinstance(error, (ConditionFailed, Conflict, ServiceError)) or (error.status, error.field) == (404, "key")
+    return is_about_value and not error._maybe_applied
 
 
 def _uuid7() -> str:

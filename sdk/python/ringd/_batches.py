@@ -8,8 +8,8 @@ from typing import Any, TypeAlias
 
 from ._attempts import Attempts, Retry
 from ._call import Call, Request
-from ._encoding import to_json
-from ._errors import BatchError, RingdError, error_of_problem
+from ._errors import BatchError, MaybeApplied, RingdError, error_of_problem
+from ._json import to_json
 from ._steps import Steps, T
 
 # A batch of this size ends well within the timeout of an attempt.
@@ -55,7 +55,8 @@ def _split(items: Sequence[Mapping[str, object]]) -> Iterator[list[bytes]]:
 
 def _send_batch(call: Call, request: Request, retry: Retry, items: list[bytes]) -> Steps[list[Result]]:
     results: list[Result] = [{} for _ in items]
-    pending = deque([(Attempts(retry), list(range(len(items))))])
+    series = call.cluster.series.take(request.path) if retry is Retry.SERIES else None
+    pending = deque([(Attempts(retry, series=series), list(range(len(items))))])
     while pending:
         attempts, indexes = pending.popleft()
         body = b'{"items":[%b]}' % b",".join(items[i] for i in indexes)
@@ -66,14 +67,16 @@ def _send_batch(call: Call, request: Request, retry: Retry, items: list[bytes]) 
                 results[i] = error
             continue
         # Items that may have been applied need other headers than those that were not.
-        again: dict[bool, tuple[Attempts, list[int]]] = {}
+        again: dict[tuple[Retry, bool], tuple[Attempts, list[int]]] = {}
         for i, result in zip(indexes, response.json()["results"], strict=True):
             results[i] = result
             if "error" in result:
                 own = copy(attempts)
                 if own.failed(error_of_problem(result["error"])):
-                    again.setdefault(own.maybe_applied, (own, []))[1].append(i)
+                    again.setdefault((own.retry, own.maybe_applied), (own, []))[1].append(i)
                 results[i] = own.error()
         if again and (yield from call.back_off()):
             pending.extend(again.values())
+    if series and not any(isinstance(result, MaybeApplied) for result in results):
+        series.release()
     return results

@@ -87,7 +87,7 @@ class _Run:
                     return None
                 try:
                     result = self._perform(effect)
-                except Exception as error:
+                except (Exception, KeyboardInterrupt) as error:
                     effect = steps.throw(error)
                 else:
                     effect = steps.send(result)

@@ -11,16 +11,18 @@ from ._batches import all_succeeded, send_batches
 from ._blocking import Blocking
 from ._call import Request
 from ._data_types import Counter, Flag, HyperLogLog, Map, Register, Set
-from ._encoding import Key, V, expiry_fields, text_field, to_base64, to_json
+from ._encoding import Key, V, expiry_fields, text_field, to_base64
 from ._entries import Change, Entry, Written
 from ._errors import ConditionFailed, Conflict, MaybeApplied, RingdError
 from ._group import Group
+from ._json import to_json
 from ._lock import BaseLock
 from ._methods import D, Driven, iteration, operation
-from ._patch import Patch
+from ._patch import AnyPatch, patch_document
 from ._scope import Scope, condition_headers
 from ._steps import Invoke, Items, Steps
 from ._streams import follow_feed
+from ._update import Deletion, check_implicit_deletion
 
 Term: TypeAlias = str | float
 
@@ -76,19 +78,24 @@ class BaseBucket(Driven[D], Generic[D, V]):
 
     @operation
     def update(
-        self, key: Key, function: Callable[[V | None], V | None | Awaitable[V | None]], *, ttl: float | None = None
+        self, key: Key, function: Callable[[V | None], V | Deletion | None | Awaitable[V | Deletion | None]], *,
+        ttl: float | None = None,
     ) -> Steps[V | None]:
-        """Replaces the value with function(value), and returns that. None stands for no value, both ways.
+        """Replaces the value with function(value), and returns that. A missing value is None. To delete, return DELETE.
 
         For a strict key this is atomic, and may call the function several times. For other keys, concurrent updates
         become siblings. Metadata stays, and so does the expiry unless there is a ttl.
         """
-        scope = self._scope
+        scope = self._scope.for_rewriting()
         call = scope.call()
         is_strict = yield from scope.is_strict(call)
         while True:
             entry = yield from scope.read(call, key)
-            value: V | None = yield Invoke(function, entry.value)
+            argument = entry.value
+            result = yield Invoke(function, argument)
+            if result is None and entry.siblings:
+                check_implicit_deletion(scope.codec, entry.value, argument)
+            value: V | None = None if isinstance(result, Deletion) else result
             headers = condition_headers(if_match=entry.context) if is_strict else condition_headers(entry.context)
             metadata = {name: text for sibling in entry.siblings for name, text in sibling.metadata.items()}
             expiry = _kept_expiry(entry, is_strict) if ttl is None else expiry_fields(ttl)
@@ -104,19 +111,19 @@ class BaseBucket(Driven[D], Generic[D, V]):
 
     @operation
     def patch(
-        self, key: Key, patch: Patch | dict[str, Any], *, ttl: float | None = None, keep_ttl: bool = False,
+        self, key: Key, patch: AnyPatch, *, ttl: float | None = None, keep_ttl: bool = False,
         if_match: str | None = None, idempotency_key: str | None = None,
     ) -> Steps[V | None]:
-        """Changes a strict key's JSON value atomically, in one request. A dict is a merge patch (RFC 7396).
+        """Changes a strict key's JSON value atomically, in one request. A list is a JSON Patch, and a dict a merge patch.
 
         Returns the new value. Rarely, a retry finds the patch applied but that value replaced, and returns None.
         The expiry stays unless there is a ttl. With keep_ttl, the ttl counts only if the patch creates the key.
         """
         scope = self._scope
-        kind, body = ("json", to_json(patch.operations)) if isinstance(patch, Patch) else ("merge", to_json(patch))
+        kind, document = patch_document(patch)
         headers = {"Content-Type": f"application/{kind}-patch+json", **condition_headers(if_match=if_match)}
         query = scope.write_query | expiry_fields(ttl, keep_ttl=keep_ttl) | {"return": "value"}
-        request = Request("PATCH", scope.key_path(key), query, body, headers)
+        request = Request("PATCH", scope.key_path(key), query, to_json(document), headers)
         response = yield from scope.call().send(request, Attempts(Retry.KEYED, idempotency_key))
         return scope.codec.decode(response.body) if response.status == 200 else None
 

@@ -1,21 +1,25 @@
 """Sends requests to one member after another, within a deadline."""
 
 import math
+import os
 import random
 import time
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from ._attempts import Attempts, Retry
-from ._cluster import Cluster, Member
+from ._cluster import AVOID_FOR, Cluster, Member
 from ._encoding import query_string
-from ._errors import NoAnswer, RingdError, error_of_response
+from ._errors import MaybeApplied, NoAnswer, RingdError, error_of_response
 from ._steps import Response, Send, Sleep, Steps
 
 # In seconds.
 BACKOFF_MIN = 0.01
 BACKOFF_MAX = 1.0
-TRUSTED_FOR = 0.1  # after its last answer, a member needs no probe
+TRUSTED_FOR = 0.1  # after a probe, a member needs no other
+
+PROBES_MAX = 10  # before one attempt. If one of three members is frozen, all ten reach it once in 59,000 times
+ROUTE = "X-Ringd-Route"
 
 
 @dataclass(slots=True)
@@ -28,7 +32,9 @@ class Request:
     slow_by: float = 0
     """How many seconds longer than usual a healthy member may take."""
     silence_max: float = 0
-    """See Send."""
+    """See Send, also for the next fields."""
+    skips_pool: bool = False
+    delays_cancellation: bool = False
 
 
 class Call:
@@ -49,17 +55,25 @@ class Call:
     def read(self, request: Request) -> Steps[Response]:
         return self.send(request, Attempts(Retry.READ))
 
+    def write(self, request: Request, retry: Retry, idempotency_key: str | None) -> Steps[Response]:
+        """Is like send, and provides the series that the rule may ask for."""
+        series = self.cluster.series.take(request.path) if retry is Retry.SERIES else None
+        try:
+            response = yield from self.send(request, Attempts(retry, idempotency_key, series))
+        except RingdError as error:
+            if series and not isinstance(error, MaybeApplied):
+                series.release()
+            raise
+        if series:
+            series.release()
+        return response
+
     def send(self, request: Request, attempts: Attempts) -> Steps[Response]:
         """Returns the first answer that is no error."""
         tried: set[Member] = set()
         timeout = self.attempt_timeout + request.slow_by
-        while time.monotonic() < self._deadline:
-            member = self.cluster.pick(tried)
-            tried.add(member)
-            if self._needs_probe(member, attempts):
-                is_ready = yield from self._probe(member)
-                if not is_ready:
-                    continue
+        has_timed_out = False
+        while member := (yield from self._choose(tried, has_timed_out or attempts.is_last_chance())):
             try:
                 return (yield from self._attempt(member, request, attempts, timeout))
             except RingdError as error:
@@ -67,6 +81,7 @@ class Call:
             if not attempts.failed(failure):
                 break
             if time.monotonic() - self.sent_at >= timeout:
+                has_timed_out = True
                 timeout *= 2  # the request may be slow at every member
             is_lasting = failure.field == "certificate" or failure.status == 500
             if is_lasting and len(tried) == len(self.cluster.members):
@@ -86,20 +101,42 @@ class Call:
         yield Sleep(pause)
         return True
 
-    def _needs_probe(self, member: Member, attempts: Attempts) -> bool:
-        now = time.monotonic()
-        if len(self.cluster.members) == 1 or member.avoided_until > now:  # there is no better member
-            return False
-        return member.avoided_until > 0 or (attempts.is_last_chance() and now - member.answered_at > TRUSTED_FOR)
+    def _choose(self, tried: set[Member], needs_proof: bool) -> Steps[Member | None]:
+        """Returns the member for the next attempt, or None after the deadline. With needs_proof, it has just answered."""
+        probes_end = (time.monotonic() + self._deadline) / 2  # all members may be too slow for a probe
+        for _ in range(PROBES_MAX):
+            now = time.monotonic()
+            if now >= self._deadline:
+                return None
+            member = self.cluster.pick(tried)
+            tried.add(member)
+            is_unproven = needs_proof and now - member.probed_at > TRUSTED_FOR
+            is_last_resort = member.avoided_until > now
+            is_returning = member.avoided_until and not is_last_resort
+            if now >= probes_end or not (is_unproven or is_returning):
+                return member
+            try:
+                if (yield from self._probe(member)):
+                    break
+                yield from self.back_off()
+            except NoAnswer as error:
+                member.avoid()
+                if is_last_resort and error._was_refused:  # no connection: the attempt will say why
+                    break
+        return member if time.monotonic() < self._deadline else None
 
     def _probe(self, member: Member) -> Steps[bool]:
+        """Tries a new route. Returns False if a load balancer answers that it reaches no member."""
         if member.avoided_until:
             member.avoid()  # so that only this call waits for it
-        try:
-            yield Send(member.origin, "GET", "/healthz", {}, b"", self.attempt_timeout / 4, self._deadline)
-        except NoAnswer:
-            member.avoid()
+        route = os.urandom(8).hex()
+        response: Response = yield Send(
+            member.origin, "GET", "/healthz", {ROUTE: route}, b"", self.attempt_timeout / 4, self._deadline, skips_pool=True
+        )
+        if response.status >= 500:
             return False
+        member.route = route
+        member.probed_at = time.monotonic()
         member.answered()
         return True
 
@@ -110,9 +147,12 @@ class Call:
         if attempts.is_last_chance():
             timeout = math.inf
         self.sent_at = time.monotonic()
+        if self.sent_at - member.probed_at < AVOID_FOR:
+            headers[ROUTE] = member.route
         try:
             response: Response = yield Send(
-                member.origin, request.method, target, headers, request.body, timeout, self._deadline, request.silence_max
+                member.origin, request.method, target, headers, request.body, timeout, self._deadline,
+                request.silence_max, request.skips_pool, request.delays_cancellation,
             )
         except NoAnswer:
             member.avoid()

@@ -12,7 +12,8 @@ from ._blocking import Blocking
 from ._bucket import BaseBucket
 from ._call import Call, Request
 from ._cluster import Cluster, origin_of
-from ._encoding import JSON, Codec, Key, V, duration, escape, to_base64, to_bytes, to_json
+from ._encoding import JSON, Codec, Key, V, duration, escape, to_base64, to_bytes
+from ._json import to_json
 from ._methods import D, Driven, iteration, operation
 from ._scope import Quorums, Scope
 from ._steps import Items, Steps, T
@@ -55,9 +56,17 @@ class BaseClient(Driven[D]):
             tls.load_default_certs()
         if cert_file:
             tls.load_cert_chain(cert_file, key_file)
-        headers = {"Authorization": "Basic " + to_base64(f"{user}:{password}")} if user else {}
-        self._cluster = Cluster(origins, headers, timeout, attempt_timeout)
+        self._cluster = Cluster(origins, timeout, attempt_timeout)
         self._driver = self._driver_class(tls, pool_size)
+        self._user = user
+        if user and password is not None:
+            self.set_password(password)
+
+    def set_password(self, password: str) -> None:
+        """Logs in with another password from the next attempt on. Buckets, locks and loops keep working."""
+        if not self._user:
+            raise ValueError("the client has no user")
+        self._cluster.headers = {"Authorization": "Basic " + to_base64(f"{self._user}:{password}")}
 
     @overload
     def bucket(

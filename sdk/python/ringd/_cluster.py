@@ -7,6 +7,8 @@ from dataclasses import dataclass
 from typing import Any
 from urllib.parse import urlsplit
 
+from ._series import SeriesPool
+
 DEFAULT_PORT = 7602
 AVOID_FOR = 5  # seconds for which a member that did not answer gets no requests
 # The budget for retries after "overloaded" allows a burst of them, and then one for every ten successes.
@@ -17,12 +19,13 @@ BUDGET_PER_SUCCESS = 0.1
 @dataclass(eq=False)
 class Member:
     origin: str
-    answered_at: float = -math.inf
+    route: str = ""
+    """The route of the last probe that was answered. A load balancer sends all requests of a route to one member."""
+    probed_at: float = -math.inf
     avoided_until: float = 0
     """It is 0 unless the last attempt got no answer."""
 
     def answered(self) -> None:
-        self.answered_at = time.monotonic()
         self.avoided_until = 0
 
     def avoid(self) -> None:
@@ -30,9 +33,10 @@ class Member:
 
 
 class Cluster:
-    def __init__(self, origins: list[str], headers: dict[str, str], timeout: float, attempt_timeout: float) -> None:
+    def __init__(self, origins: list[str], timeout: float, attempt_timeout: float) -> None:
         self.members = [Member(origin) for origin in origins]
-        self.headers = headers
+        self.headers: dict[str, str] = {}
+        self.series = SeriesPool()
         self.timeout = timeout
         self.attempt_timeout = attempt_timeout
         self.types: dict[str, tuple[float, dict[str, Any]]] = {}  # the options of bucket types, and until when they count

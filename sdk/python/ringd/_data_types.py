@@ -5,7 +5,8 @@ from typing import Any
 
 from ._attempts import Attempts, Retry
 from ._call import Call, Request
-from ._encoding import Key, escape, text_field, to_base64, to_bytes, to_json
+from ._encoding import Key, escape, text_field, to_base64, to_bytes
+from ._json import to_json
 from ._methods import D, Driven, iteration, operation
 from ._scope import Scope
 from ._steps import Items, Steps

@@ -9,6 +9,9 @@ from datetime import datetime, timezone
 from typing import Any, Generic, TypeAlias, TypeVar
 from urllib.parse import quote
 
+from ._errors import DecodeError
+from ._json import decode_exactly, encode_exactly, to_json
+
 V = TypeVar("V")
 
 Key: TypeAlias = str | bytes
@@ -24,13 +27,19 @@ class Codec(Generic[V]):
     decode: Callable[[bytes], V]
 
 
-def to_json(value: object) -> bytes:
-    return json.dumps(value, separators=(",", ":"), ensure_ascii=False, allow_nan=False).encode()
-
-
 JSON: Codec[Any] = Codec("application/json", to_json, json.loads)
+EXACT_JSON: Codec[Any] = Codec("application/json", encode_exactly, decode_exactly)
 TEXT: Codec[str] = Codec("text/plain; charset=utf-8", str.encode, bytes.decode)
 BYTES: Codec[bytes] = Codec("application/octet-stream", lambda value: memoryview(value).tobytes(), bytes)
+
+
+def decode(codec: Codec[V], key: Key, data: bytes) -> V:
+    try:
+        return codec.decode(data)
+    except Exception as cause:
+        error = DecodeError(f"can't decode the value of the key {key!r}: {cause}")
+        error.key = to_text(key)
+        raise error from cause
 
 
 def to_bytes(key: Key) -> bytes:

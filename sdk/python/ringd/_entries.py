@@ -6,7 +6,7 @@ from datetime import datetime
 from typing import Any, Generic, Literal
 from urllib.parse import parse_qsl
 
-from ._encoding import Codec, V, bytes_field
+from ._encoding import Codec, V, bytes_field, decode
 from ._errors import SiblingsError
 from ._steps import Response
 
@@ -41,7 +41,7 @@ class Entry(Generic[V]):
 
     @property
     def values(self) -> list[V]:
-        return [self._codec.decode(sibling.data) for sibling in self.siblings]
+        return [decode(self._codec, self.key, sibling.data) for sibling in self.siblings]
 
     @property
     def value(self) -> V | None:
@@ -53,7 +53,7 @@ class Entry(Generic[V]):
         first = self.siblings[0].data
         if any(sibling.data != first for sibling in self.siblings):
             raise SiblingsError(f"the key has {len(self.siblings)} values: give its bucket a merge function, or use read")
-        return self._codec.decode(first)
+        return decode(self._codec, self.key, first)
 
 
 @dataclass

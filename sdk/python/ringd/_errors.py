@@ -14,6 +14,10 @@ class RingdError(Exception):
     retry_after: float = 0
     """For how many seconds an overloaded member has asked to be left alone."""
 
+    # The defaults are those of a proxy's answer, which proves nothing.
+    _was_refused = False  # this attempt was not sent, or a member has refused it
+    _maybe_applied = True  # no member has said that neither this attempt nor an earlier one was applied
+
 
 class InvalidRequest(RingdError):
     """The request is wrong or too large, and would be refused again."""
@@ -56,6 +60,12 @@ class SiblingsError(RingdError):
     """A key has several different values, and its bucket has no merge function."""
 
 
+class DecodeError(RingdError, ValueError):
+    """The bucket's codec can't decode a stored value."""
+
+    key: str = ""
+
+
 class LockLost(RingdError):
     """A lock's lease has ended before its release, so somebody else may have held the lock meanwhile."""
 
@@ -69,8 +79,6 @@ class BatchError(RingdError):
 
 class NoAnswer(Unavailable):
     """A connection has failed or timed out."""
-
-    was_sent = True
 
 
 _CLASS_OF_STATUS = {401: Denied, 403: Denied, 404: NotFound, 408: Unavailable, 409: Conflict, 412: ConditionFailed}
@@ -91,6 +99,9 @@ def error_of_problem(problem: dict[str, Any], status: int = 0) -> RingdError:
         error = _CLASS_OF_STATUS.get(status, InvalidRequest)(problem["message"])
     error.status = status
     error.field = problem.get("field", "")
+    if isinstance(problem.get("maybe_applied"), bool):  # only a member sends it
+        error._was_refused = problem["code"] != "unknown"
+        error._maybe_applied = problem["maybe_applied"]
     return error
 
 

@@ -7,9 +7,10 @@ from ._asyncio import Async
 from ._attempts import Attempts, Retry
 from ._blocking import Blocking
 from ._call import Call, Request
-from ._encoding import V, duration, escape, to_json
+from ._encoding import V, duration, escape
 from ._entries import Change
 from ._errors import RingdError
+from ._json import to_json
 from ._methods import D, Driven, iteration, operation
 from ._scope import Scope
 from ._steps import Emit, Items, Steps
@@ -60,6 +61,7 @@ class Group(Driven[D], Generic[D, V]):
         slow_by = max(wait, CATCH_UP_WAIT)
         query = {**self._query, "wait": duration(wait)}
         request = Request("POST", f"{self._path}/poll", query, to_json({"receipt": self._receipt}), slow_by=slow_by)
+        request.skips_pool = True
         # There is time to wait at a frozen member, and then at another.
         response = yield from Call(self._scope.cluster, self._scope.timeout + 2 * slow_by).read(request)
         self._receipt = ""

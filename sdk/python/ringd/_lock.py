@@ -2,6 +2,7 @@
 
 import secrets
 import time
+from asyncio import CancelledError
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
@@ -12,7 +13,7 @@ from ._attempts import Attempts, Retry
 from ._blocking import Blocking
 from ._call import Call, Request
 from ._encoding import Key, duration, escape
-from ._errors import ConditionFailed, Conflict, LockLost, RingdError
+from ._errors import ConditionFailed, Conflict, LockLost, MaybeApplied, RingdError
 from ._methods import D, Driven, operation
 from ._scope import Scope
 from ._steps import Sleep, Steps
@@ -79,6 +80,7 @@ class BaseLock(Driven[D]):
             raise RuntimeError("the lock is already acquired: each holder needs an object of its own")
         lease_id = secrets.token_hex(16)
         request = Request("POST", self._path, {"lease_id": lease_id, "ttl": duration(self._ttl)}, self._holder.encode())
+        request.delays_cancellation = True  # or the request could take the lock after its release
         waiting = Call(self._scope.cluster, self._wait)
         while True:
             call = self._call(self._scope.timeout)
@@ -88,6 +90,9 @@ class BaseLock(Driven[D]):
             except (ConditionFailed, Conflict):
                 if not (yield from waiting.back_off()):
                     return False
+            except (CancelledError, KeyboardInterrupt, MaybeApplied):
+                yield from self._free({"lease_id": lease_id}, 2 * call.attempt_timeout)
+                raise
         granted = response.json()
         self._lease = _Lease(lease_id, int(granted["token"]), call.sent_at + granted["valid_for_ms"] / 1000)
         self._stop_renewing = self._driver.spawn(self._renew(self._lease))
@@ -95,6 +100,7 @@ class BaseLock(Driven[D]):
 
     def _renew(self, lease: _Lease) -> Steps[None]:
         request = Request("PUT", self._path, {"lease_id": lease.id, "token": lease.token, "ttl": duration(self._ttl)})
+        request.skips_pool = True
         while lease.left() > 0:
             yield Sleep(max(lease.left() / 3, 0.01))
             call = self._call(lease.left())
@@ -113,11 +119,14 @@ class BaseLock(Driven[D]):
         was_held = self.held
         self._lease = None
         self._stop_renewing()
-        request = Request("DELETE", self._path, {"lease_id": lease.id, "token": lease.token})
-        with suppress(RingdError):
-            yield from self._call(min(self._scope.timeout, self._ttl)).send(request, Attempts(Retry.IDEMPOTENT))
+        yield from self._free({"lease_id": lease.id, "token": lease.token}, min(self._scope.timeout, self._ttl))
         if not was_held:
             raise LockLost("the lease of the lock could not be renewed in time")
+
+    def _free(self, lease: dict[str, object], timeout: float) -> Steps[None]:
+        request = Request("DELETE", self._path, lease, skips_pool=True, delays_cancellation=True)
+        with suppress(RingdError):
+            yield from self._call(timeout).send(request, Attempts(Retry.IDEMPOTENT))
 
     def _enter(self) -> Steps[None]:
         if not (yield from self._acquire()):

@@ -1,6 +1,7 @@
 """Atomic updates of JSON values."""
 
-from typing import Any, Literal
+from decimal import Decimal
+from typing import Any, Literal, TypeAlias
 
 _TESTS = {"==": "test", ">": "test-gt", ">=": "test-ge", "<": "test-lt", "<=": "test-le"}
 
@@ -18,8 +19,12 @@ class Patch:
         self.operations = operations
 
     def set(self, path: str, value: object) -> "Patch":
-        """Sets a field of an object. At an index of a list, it inserts."""
+        """Sets a field of an object. At an index of a list, it inserts: see replace."""
         return self._then(op="add", path=path, value=value)
+
+    def replace(self, path: str, value: object) -> "Patch":
+        """Replaces an element of a list, or a field that exists."""
+        return self._then(op="replace", path=path, value=value)
 
     def set_default(self, path: str, value: object) -> "Patch":
         """Sets a field if it is absent. As the first change and with the path "", it creates a missing key."""
@@ -28,7 +33,7 @@ class Patch:
     def remove(self, path: str) -> "Patch":
         return self._then(op="remove", path=path)
 
-    def increment(self, path: str, by: float = 1) -> "Patch":
+    def increment(self, path: str, by: float | Decimal = 1) -> "Patch":
         """Adds to a number. A missing field counts as 0."""
         return self._then(op="increment", path=path, value=by)
 
@@ -41,3 +46,18 @@ class Patch:
 
     def _then(self, **operation: object) -> "Patch":
         return Patch(*self.operations, operation)
+
+
+AnyPatch: TypeAlias = Patch | list[dict[str, Any]] | dict[str, Any]
+"""A list has the operations of a JSON Patch (RFC 6902), and a dict is a merge patch (RFC 7396)."""
+
+
+def patch_document(patch: AnyPatch) -> tuple[Literal["json", "merge"], object]:
+    """Returns the format of a patch, and its content."""
+    if isinstance(patch, Patch):
+        return "json", patch.operations
+    if isinstance(patch, (list, tuple)):
+        return "json", patch
+    if isinstance(patch, dict):
+        return "merge", patch
+    raise TypeError("a patch must be a Patch, a list of operations or a dict: to replace the value, use put")

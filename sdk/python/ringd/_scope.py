@@ -2,6 +2,7 @@
 
 import time
 from collections.abc import Callable, Mapping
+from copy import copy
 from dataclasses import replace
 from typing import Any, Generic, Literal, TypeAlias, TypedDict
 
@@ -9,7 +10,7 @@ from ._attempts import Attempts, Retry
 from ._batches import send_batches
 from ._call import Call, Request
 from ._cluster import Cluster
-from ._encoding import Codec, Key, V, escape, expiry_fields, query_string, text_field, to_base64, to_text
+from ._encoding import EXACT_JSON, JSON, Codec, Key, V, escape, expiry_fields, query_string, text_field, to_base64, to_text
 from ._entries import Change, Entry, Written, context_of, siblings_of, siblings_of_response, version_of
 from ._errors import ConditionFailed, Conflict, NotFound, RingdError
 from ._steps import Emit, Items, Steps, T
@@ -54,6 +55,13 @@ class Scope(Generic[V]):
     def call(self) -> Call:
         return Call(self.cluster, self.timeout)
 
+    def for_rewriting(self) -> "Scope[V]":
+        """Returns a scope whose codec writes the numbers that it has read with all their digits."""
+        scope = copy(self)
+        if self.codec is JSON:
+            scope.codec = EXACT_JSON
+        return scope
+
     def key_path(self, key: Key) -> str:
         return f"{self.path}/keys/{escape(key)}"
 
@@ -81,10 +89,9 @@ class Scope(Generic[V]):
 
     def write_rule(self, call: Call, headers: Mapping[str, str]) -> Steps[Retry]:
         """Returns how a put or a deletion with these headers is retried."""
-        if "If-Match" in headers or "If-None-Match" in headers:
-            return Retry.KEYED
-        is_strict = yield from self.is_strict(call)
-        return Retry.KEYED if is_strict else Retry.RESEND
+        if (yield from self.is_strict(call)):
+            return Retry.SERIES
+        return Retry.KEYED if "If-Match" in headers or "If-None-Match" in headers else Retry.RESEND
 
     def read(self, call: Call, key: Key) -> Steps[Entry[V]]:
         response = yield from call.read(Request("GET", self.key_path(key), self.read_query))
@@ -126,7 +133,7 @@ class Scope(Generic[V]):
     ) -> Steps[Written]:
         request = Request("PUT", self.key_path(key), self.write_query | expiry, self.codec.encode(value), headers)
         retry = Retry.KEYED if idempotency_key else (yield from self.write_rule(call, headers))
-        response = yield from call.send(request, Attempts(retry, idempotency_key))
+        response = yield from call.write(request, retry, idempotency_key)
         return Written(context_of(response), version_of(response))
 
     def delete(self, call: Call, key: Key, headers: dict[str, str], idempotency_key: str | None) -> Steps[None]:
@@ -137,7 +144,7 @@ class Scope(Generic[V]):
             headers = condition_headers(context)
         if headers != condition_headers(""):  # the empty context covers nothing
             request = Request("DELETE", self.key_path(key), self.write_query, headers=headers)
-            yield from call.send(request, Attempts(retry, idempotency_key))
+            yield from call.write(request, retry, idempotency_key)
 
     def try_expire(self, call: Call, key: Key, ttl: float) -> Steps[bool | None]:
         """Changes the expiry, and reports whether the key has a value. Returns None if another write came first."""

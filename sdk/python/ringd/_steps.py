@@ -11,6 +11,7 @@ from typing import Any, Generic, TypeAlias, TypeVar
 
 import httpx
 
+from ._encoding import to_bytes
 from ._errors import NoAnswer
 
 T = TypeVar("T")
@@ -43,22 +44,27 @@ class Send:
     """When the whole call ends, by time.monotonic()."""
     silence_max: float = 0
     """If set, the body of a 200 is a stream. It is read with Receive, and may be silent for so many seconds."""
+    skips_pool: bool = False
+    """Whether it neither waits for one of the pool_size connections, nor makes other requests wait."""
+    delays_cancellation: bool = False
+    """Whether a cancelled task first waits for the end of the attempt."""
 
     def to_httpx(self, now: float) -> httpx.Request:
         timeout = max(min(self.timeout, self.deadline - now), 0.001)
         extensions = {"timeout": {"connect": timeout, "write": timeout, "read": timeout}}
         url = self.origin + self.target
-        return httpx.Request(self.method, url, headers=self.headers, content=self.body, extensions=extensions)
+        headers = [(name.encode(), to_bytes(value)) for name, value in self.headers.items()]
+        return httpx.Request(self.method, url, headers=headers, content=self.body, extensions=extensions)
 
     def failure(self, cause: Exception) -> Exception:
         """Translates an error of httpx."""
         if isinstance(cause, httpx.LocalProtocolError):
             return ValueError(str(cause))
         error = NoAnswer(f"{self.origin}: {type(cause).__name__} {cause}".strip())
-        error.was_sent = not isinstance(cause, (httpx.ConnectError, httpx.ConnectTimeout, httpx.PoolTimeout))
+        error._was_refused = isinstance(cause, (httpx.ConnectError, httpx.ConnectTimeout, httpx.PoolTimeout))
         if "CERTIFICATE_VERIFY_FAILED" in str(cause):
             error.field = "certificate"
-            error.was_sent = False
+            error._was_refused = True
         return error
 
 

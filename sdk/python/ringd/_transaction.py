@@ -8,11 +8,12 @@ from ._attempts import Attempts, Retry
 from ._blocking import Blocking
 from ._bucket import BaseBucket
 from ._call import Call, Request
-from ._encoding import Key, V, bytes_field, expiry_fields, to_base64, to_json
+from ._encoding import Key, V, bytes_field, decode, expiry_fields, to_base64
 from ._entries import Entry
 from ._errors import ConditionFailed, Conflict
+from ._json import to_json
 from ._methods import D
-from ._patch import Patch
+from ._patch import AnyPatch, patch_document
 from ._steps import Invoke, Steps
 
 
@@ -35,15 +36,16 @@ class BaseTransaction(Generic[D]):
         self._writes: dict[_Address, tuple[str, dict[str, object]]] = {}
 
     def put(self, bucket: BaseBucket[D, V], key: Key, value: V, *, ttl: float | None = None, keep_ttl: bool = False) -> None:
-        self._write(_address(bucket, key), "put", bucket._scope.value_fields(value) | expiry_fields(ttl, keep_ttl=keep_ttl))
+        fields = bucket._scope.for_rewriting().value_fields(value)
+        self._write(_address(bucket, key), "put", fields | expiry_fields(ttl, keep_ttl=keep_ttl))
 
     def delete(self, bucket: BaseBucket[D, V], key: Key) -> None:
         self._write(_address(bucket, key), "delete", {})
 
-    def patch(self, bucket: BaseBucket[D, V], key: Key, patch: Patch | dict[str, Any]) -> None:
+    def patch(self, bucket: BaseBucket[D, V], key: Key, patch: AnyPatch) -> None:
         """Changes a value without reading it. If the patch fails, the transaction raises ConditionFailed."""
-        fields: dict[str, object] = {"json_patch": patch.operations} if isinstance(patch, Patch) else {"merge_patch": patch}
-        self._write(_address(bucket, key), "patch", fields)
+        kind, document = patch_document(patch)
+        self._write(_address(bucket, key), "patch", {f"{kind}_patch": document})
 
     def _write(self, address: _Address, kind: str, fields: dict[str, object]) -> None:
         if address in self._writes and "patch" in (kind, self._writes[address][0]):
@@ -51,18 +53,18 @@ class BaseTransaction(Generic[D]):
         self._writes[address] = (kind, fields)
 
     def _get(self, bucket: BaseBucket[D, V], key: Key) -> Steps[V | None]:
-        scope = bucket._scope
+        scope = bucket._scope.for_rewriting()
         address = _address(bucket, key)
         if address in self._writes:
             kind, fields = self._writes[address]
             if kind == "patch":
                 raise ValueError("a transaction can't read a key that it has patched")
-            return scope.codec.decode(bytes_field(fields, "value")) if kind == "put" else None
+            return decode(scope.codec, key, bytes_field(fields, "value")) if kind == "put" else None
         if address not in self._reads:
             entry = yield from scope.read(self._call, key)
             self._reads.setdefault(address, entry)  # of concurrent reads, the first counts
         siblings = self._reads[address].siblings
-        return scope.codec.decode(siblings[0].data) if siblings else None
+        return decode(scope.codec, key, siblings[0].data) if siblings else None
 
     def _commit(self) -> Steps[bool]:
         """Returns False if a key has changed since it was read."""

@@ -1,13 +1,18 @@
 // Decides whether a request may be sent again, and which error its caller gets. sdk/DESIGN.md has the reasons.
 import { randomUUID } from 'node:crypto';
-import { percentEncode } from './encoding.js';
-import { Conflict, MaybeApplied, NoAnswer, type RingdError, ServiceError, Unavailable } from './errors.js';
+import { percentEncode, toBytes } from './encoding.js';
+import { ConditionFailed, Conflict, evidenceOf, MaybeApplied, type RingdError, ServiceError, Unavailable } from './errors.js';
+import { PREFIX, type Series } from './series.js';
+
+const FIRST_ATTEMPT = 'Ringd-First-Attempt';
+const UNFIT_FOR_HEADER = /[^ -~\x80-\xff]|^ | $/g;
 
 /** What may follow an attempt whose outcome is unknown. */
 export type Retry =
   | 'read' // any number of attempts, because none has an effect
   | 'idempotent' // any number, because a second effect does no harm
   | 'keyed' // any number, under one idempotency key
+  | 'series' // the same, but the key is from a series, which needs no receipt
   | 'resend' // one more, under the same request id
   | 'never';
 
@@ -18,16 +23,26 @@ export interface Idempotency {
 
 /** What is known about the attempts of one request. */
 export class Attempts {
-  readonly retry: Retry;
   maybeApplied = false;
   private readonly hasCallersKey: boolean;
-  private id: string;
+  private id = '';
   private failure?: RingdError;
 
-  constructor(retry: Retry, idempotencyKey?: string) {
+  constructor(
+    public retry: Retry,
+    idempotencyKey?: string,
+    private readonly series?: Series,
+  ) {
     this.hasCallersKey = idempotencyKey !== undefined;
-    this.retry = this.hasCallersKey ? 'keyed' : retry;
-    this.id = idempotencyKey ?? (retry === 'keyed' ? randomUUID() : '');
+    if (idempotencyKey !== undefined) {
+      this.id = idempotencyKey;
+      this.maybeApplied = idempotencyKey.startsWith(PREFIX); // the caller has it from a MaybeApplied
+      this.retry = this.maybeApplied ? 'series' : 'keyed';
+    } else if (series) {
+      this.id = series.nextKey();
+    } else if (this.#isKeyed()) {
+      this.#useReceipt();
+    }
   }
 
   copy(): Attempts {
@@ -35,7 +50,11 @@ export class Attempts {
   }
 
   nextHeaders(): Record<string, string> {
-    if (this.retry === 'keyed') return { 'Idempotency-Key': percentEncode(this.id) };
+    if (this.retry === 'series') return { 'Idempotency-Key': this.id, [FIRST_ATTEMPT]: String(!this.maybeApplied) };
+    if (this.retry === 'keyed') {
+      const bytes = toBytes(this.id).toString('latin1'); // Node sends one byte for each character
+      return { 'Idempotency-Key': bytes.replace(UNFIT_FOR_HEADER, percentEncode) };
+    }
     if (this.retry !== 'resend') return {};
     if (this.maybeApplied) return { 'Ringd-Request-Id': this.id, 'Ringd-Resent': 'true' };
     this.id = uuid7();
@@ -50,38 +69,61 @@ export class Attempts {
   /** Records the failure of an attempt, and reports whether another may follow. */
   failed(error: RingdError): boolean {
     if (error.status || !this.failure?.status) this.failure = error; // an answer says more than a broken connection
-    if (isInconclusive(error)) {
+    if (this.#isInconclusive(error)) {
       const wasLastChance = this.isLastChance();
       this.maybeApplied = this.retry !== 'read';
-      return !wasLastChance;
+      return error instanceof Unavailable && !wasLastChance;
     }
-    // A lost race is not stored in the receipt, so it does not stop an attempt that arrives later.
-    if (this.retry === 'keyed' && error instanceof Conflict) return true;
-    if ((this.retry === 'keyed' || this.retry === 'idempotent') && isVerdict(error)) this.maybeApplied = false;
+    if (this.retry === 'series' && error.status === 400) return this.#seriesRefused(error);
+    // A lost race is not stored, so it does not stop an attempt that arrives later.
+    if (this.#isKeyed() && error instanceof Conflict) return true;
+    if (isVerdict(error)) this.maybeApplied = false;
     return error instanceof Unavailable;
   }
 
   /** Returns the error of the request, once no more attempts follow. */
   error(): RingdError {
     const last = this.failure ?? new Unavailable('no member took the request within the timeout');
-    // The caller may have used its idempotency key before, and these errors come before a member looks that up.
-    const isUnchecked = last instanceof Unavailable || last.field === 'request_id' || last.field === 'quota';
-    if (!this.maybeApplied && !(this.hasCallersKey && isUnchecked)) return last;
+    const doubtsEarlierCall = this.hasCallersKey && evidenceOf(last).maybeApplied;
+    if (!this.maybeApplied && !doubtsEarlierCall) return last;
     const error = new MaybeApplied(`the write may have been applied: ${last.message}`, { cause: last });
     error.status = last.status;
-    if (this.retry === 'keyed') error.idempotencyKey = this.id;
+    if (this.#isKeyed()) error.idempotencyKey = this.id;
     return error;
+  }
+
+  #isKeyed(): boolean {
+    return this.retry === 'keyed' || this.retry === 'series';
+  }
+
+  /** Reports whether the attempt that has failed may itself have had an effect. */
+  #isInconclusive(error: RingdError): boolean {
+    const { wasRefused, maybeApplied } = evidenceOf(error);
+    // The member can mean no other attempt.
+    if (wasRefused && error.status && !(this.#isKeyed() || this.maybeApplied)) return maybeApplied;
+    return !wasRefused;
+  }
+
+  #useReceipt(): void {
+    this.retry = 'keyed';
+    this.id = randomUUID();
+  }
+
+  /** Handles a refusal that may be due to the series: by an old member, a full key or a wrong clock. */
+  #seriesRefused(error: RingdError): boolean {
+    const isOldMember = error.field === FIRST_ATTEMPT;
+    if (isOldMember) this.series?.pool.suspend();
+    if (this.maybeApplied) return isOldMember;
+    this.#useReceipt();
+    return true;
   }
 }
 
-function isInconclusive(error: RingdError): boolean {
-  return error instanceof NoAnswer ? error.wasSent : error.status >= 500 && error.status !== 503;
-}
-
-/** Reports whether the error holds for all attempts, unlike a failed login, for example. */
+/** Reports whether a member has refused all attempts. It can know that only if it got as far as the stored key. */
 function isVerdict(error: RingdError): boolean {
-  const { status, field } = error;
-  return status === 409 || status === 412 || (status === 404 && field === 'key') || error instanceof ServiceError;
+  const lacksValue = error.status === 404 && error.field === 'key';
+  const isAboutValue = lacksValue || [ConditionFailed, Conflict, ServiceError].some((kind) => error instanceof kind);
+  return isAboutValue && !evidenceOf(error).maybeApplied;
 }
 
 function uuid7(): string {

@@ -2,7 +2,7 @@
 import { Attempts, type Retry } from './attempts.js';
 import type { Call, Request } from './call.js';
 import type { EntryDocument } from './entries.js';
-import { BatchError, errorOfProblem, expected, type Problem, RingdError } from './errors.js';
+import { BatchError, errorOfProblem, expected, MaybeApplied, type Problem, RingdError } from './errors.js';
 
 // A batch of this size ends well within the timeout of an attempt.
 const ITEMS_MAX = 100;
@@ -61,7 +61,8 @@ function* split(items: object[]): Generator<string[]> {
 
 async function sendBatch(call: Call, request: Request, retry: Retry, items: string[]): Promise<Result[]> {
   const results: Result[] = [];
-  const queue: Pending[] = [{ attempts: new Attempts(retry), indexes: [...items.keys()] }];
+  const series = retry === 'series' ? call.cluster.series.take(request.path) : undefined;
+  const queue: Pending[] = [{ attempts: new Attempts(retry, undefined, series), indexes: [...items.keys()] }];
   for (const { attempts, indexes } of queue) {
     const body = Buffer.from(`{"items":[${indexes.map((i) => items[i]).join(',')}]}`);
     const answer = await call.sendForJson<Answer>({ ...request, body }, attempts).catch(expected);
@@ -70,20 +71,22 @@ async function sendBatch(call: Call, request: Request, retry: Retry, items: stri
       continue;
     }
     // Items that may have been applied need other headers than those that were not.
-    const again = new Map<boolean, Pending>();
+    const again = new Map<string, Pending>();
     for (const [position, i] of indexes.entries()) {
       const result = answer.results[position];
       results[i] = result;
       if (!result.error) continue;
       const own = attempts.copy();
       if (own.failed(errorOfProblem(result.error))) {
-        const pending = again.get(own.maybeApplied) ?? { attempts: own, indexes: [] };
+        const kind = `${own.retry} ${own.maybeApplied}`;
+        const pending = again.get(kind) ?? { attempts: own, indexes: [] };
         pending.indexes.push(i);
-        again.set(own.maybeApplied, pending);
+        again.set(kind, pending);
       }
       results[i] = own.error();
     }
     if (again.size > 0 && (await call.backOff())) queue.push(...again.values());
   }
+  if (!results.some((result) => result instanceof MaybeApplied)) series?.release();
   return results;
 }

@@ -1,17 +1,20 @@
 import { Attempts, type Idempotency } from './attempts.js';
 import { allSucceeded, errorIn, sendBatches } from './batches.js';
 import { Counter, DataMap, DataSet, Flag, HyperLogLog, Register } from './data-types.js';
-import { type Expiry, expiryFields, type Key, keyOf, type Query, toBase64 } from './encoding.js';
-import type { Change, Entry, EntryDocument, Sibling, Written } from './entries.js';
+import { EXPIRY_OPTIONS, type Expiry, expiryFields, type Key, keyOf, type Query, toBase64 } from './encoding.js';
+import { type Change, Entry, type EntryDocument, type Sibling, type Written } from './entries.js';
 import { ConditionFailed, Conflict, expected, MaybeApplied, RingdError } from './errors.js';
 import { Group, type GroupOptions } from './group.js';
 import { toJson } from './json.js';
 import { Lock, type LockOptions } from './lock.js';
-import { Patch } from './patch.js';
-import { conditionHeaders, type DeleteOptions, type PutOptions, type Scope } from './scope.js';
+import { checkOptions } from './options.js';
+import { type AnyPatch, patchDocument } from './patch.js';
+import { conditionHeaders, DELETE_OPTIONS, type DeleteOptions, type PutOptions, type Scope } from './scope.js';
 import { type FeedOptions, followFeed } from './streams.js';
+import { checkImplicitDeletion, DELETE } from './update.js';
 
 type Ttl = Pick<Expiry, 'ttlMs'>;
+type Updater<V> = (value: V | undefined) => V | typeof DELETE | undefined | Promise<V | typeof DELETE | undefined>;
 type Term = string | number | bigint;
 
 export interface InsertOptions extends Ttl, Idempotency {
@@ -71,12 +74,14 @@ export class Bucket<V> {
   }
 
   /** Replaces the key's values. */
-  put(key: Key, value: V, options: PutOptions = {}): Promise<Written> {
+  async put(key: Key, value: V, options: PutOptions = {}): Promise<Written> {
+    checkOptions(options, ...EXPIRY_OPTIONS, ...DELETE_OPTIONS, 'ifAbsent', 'metadata');
     return this.#scope.put(this.#scope.call(), key, value, options);
   }
 
   /** Stores a value under a new key, and returns the key. Such keys sort by time. */
-  async insert(value: V, { prefix, ttlMs, metadata, idempotencyKey }: InsertOptions = {}): Promise<Key> {
+  async insert(value: V, options: InsertOptions = {}): Promise<Key> {
+    const { prefix, ttlMs, metadata, idempotencyKey } = checkOptions(options, 'prefix', 'ttlMs', 'metadata', 'idempotencyKey');
     const scope = this.#scope;
     const request = {
       method: 'POST',
@@ -90,32 +95,37 @@ export class Bucket<V> {
   }
 
   /** Deletes the key's values, if it has any. */
-  delete(key: Key, options: DeleteOptions = {}): Promise<void> {
+  async delete(key: Key, options: DeleteOptions = {}): Promise<void> {
+    checkOptions(options, ...DELETE_OPTIONS);
     return this.#scope.delete(this.#scope.call(), key, options);
   }
 
   /**
-   * Replaces the value with change(value), and returns that. To delete the key or leave it absent, return undefined.
+   * Replaces the value with change(value), and returns that. To delete the key or leave it absent, return DELETE.
    *
    * For a strict key this is atomic, and may call the function several times. For other keys, concurrent updates
    * become siblings. Metadata stays, and so does the expiry unless there is a ttlMs.
    */
-  async update<R extends V | undefined>(
-    key: Key,
-    change: (value: V | undefined) => R | Promise<R>,
-    { ttlMs }: Ttl = {},
-  ): Promise<R> {
+  update<R extends V | undefined>(key: Key, change: (value: V | undefined) => R | Promise<R>, options?: Ttl): Promise<R>;
+  update(key: Key, change: Updater<V>, options?: Ttl): Promise<V | undefined>;
+  async update(key: Key, change: Updater<V>, options: Ttl = {}): Promise<V | undefined> {
+    const { ttlMs } = checkOptions(options, 'ttlMs');
     const scope = this.#scope;
     const call = scope.call();
     const isStrict = await scope.isStrict(call);
     for (;;) {
-      const { context, siblings, value: old } = await scope.read(call, key);
-      const value = await change(old);
+      const entry = await scope.read(call, key);
+      const { context, siblings } = entry;
+      const copies = siblings.map((sibling) => ({ ...sibling, data: Buffer.from(sibling.data) })); // bytes can be changed in place
+      const argument = new Entry(key, context, copies, scope).value;
+      const result = await change(argument);
+      if (result === undefined && argument !== undefined) checkImplicitDeletion(scope.codec, entry.value as V, argument);
+      const value = result === DELETE ? undefined : result;
       const replaces = isStrict ? { ifMatch: context } : { context };
       const metadata = Object.fromEntries(siblings.flatMap((sibling) => Object.entries(sibling.metadata)));
       const expiry = ttlMs === undefined ? keptExpiry(siblings, isStrict) : { ttlMs };
       try {
-        if (value !== undefined) await scope.put(call, key, value as V, { ...replaces, ...expiry, metadata });
+        if (value !== undefined) await scope.put(call, key, value, { ...replaces, ...expiry, metadata }, siblings);
         else if (siblings.length > 0) await scope.delete(call, key, replaces);
         return value;
       } catch (cause) {
@@ -126,13 +136,14 @@ export class Bucket<V> {
   }
 
   /**
-   * Changes a strict key's JSON value atomically, in one request. A plain object is a merge patch (RFC 7396).
+   * Changes a strict key's JSON value atomically, in one request. An array is a JSON Patch, and a plain object a merge patch.
    * Returns the new value. Rarely, a retry finds the patch applied but that value replaced, and returns undefined.
    * The expiry stays unless the options set one.
    */
-  async patch(key: Key, patch: Patch | Record<string, unknown>, options: PatchOptions = {}): Promise<V | undefined> {
+  async patch(key: Key, patch: AnyPatch, options: PatchOptions = {}): Promise<V | undefined> {
     const scope = this.#scope;
-    const [kind, document] = patch instanceof Patch ? ['json', patch.operations] : ['merge', patch];
+    checkOptions(options, ...EXPIRY_OPTIONS, 'ifMatch', 'idempotencyKey');
+    const [kind, document] = patchDocument(patch);
     const request = {
       method: 'PATCH',
       path: scope.keyPath(key),
@@ -167,10 +178,10 @@ export class Bucket<V> {
   }
 
   /** Puts different keys, in any order and not atomically. Throws BatchError if some fail. */
-  async putMany(items: Iterable<readonly [Key, V]>, { ttlMs }: Ttl = {}): Promise<void> {
+  async putMany(items: Iterable<readonly [Key, V]>, options: Ttl = {}): Promise<void> {
     const scope = this.#scope;
     const call = scope.call();
-    const expiry = expiryFields({ ttlMs });
+    const expiry = expiryFields(checkOptions(options, 'ttlMs'));
     const puts = [...items].map(([key, value]) => ({ key_b64: toBase64(key), ...scope.valueFields(value), ...expiry }));
     if (new Set(puts.map((put) => put.key_b64)).size < puts.length) throw new TypeError('a batch can put each key only once');
     const retry = await scope.writeRule(call);
@@ -226,7 +237,7 @@ export class Bucket<V> {
 
   /** Iterates over the bucket's feed, across failures of members. A change may come twice. */
   changes(options: FeedOptions = {}): AsyncGenerator<Change<V>, void> {
-    return followFeed(this.#scope, options);
+    return followFeed(this.#scope, checkOptions(options, 'position', 'fromNow', 'follow', 'collection', 'onPosition', 'signal'));
   }
 
   /** Returns a reader of a consumer group. */

@@ -1,16 +1,20 @@
 // Sends requests to one member after another, within a deadline.
+import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Attempts } from './attempts.js';
+import { Attempts, type Retry } from './attempts.js';
 import type { Cluster } from './cluster.js';
 import { type Query, queryString } from './encoding.js';
-import { errorOfResponse, expected, type RingdError } from './errors.js';
+import { errorOfResponse, evidenceOf, expected, MaybeApplied, RingdError } from './errors.js';
 import { parseJson } from './json.js';
-import type { Attempt, Member, Response } from './member.js';
+import { type Attempt, AVOID_FOR_MS, type Member, type Response } from './member.js';
 
 const BACKOFF_MIN_MS = 10;
 const BACKOFF_MAX_MS = 1000;
-/** For so long after its last answer, a member needs no probe. */
+/** For so long after a probe, a member needs no other. */
 const TRUSTED_FOR_MS = 100;
+/** Before one attempt. If one of three members is frozen, all ten reach it once in 59,000 times. */
+const PROBES_MAX = 10;
+const ROUTE = 'X-Ringd-Route';
 
 export interface Request extends Omit<Attempt, 'target' | 'timeoutMs'> {
   path: string;
@@ -46,11 +50,10 @@ export class Call {
     const { cluster } = this;
     const tried: Member[] = [];
     let timeoutMs = this.attemptTimeoutMs + (request.slowByMs ?? 0);
-    for (let now = performance.now(); now < this.#deadline && !cluster.isClosed; now = performance.now()) {
-      request.signal?.throwIfAborted();
-      const member = cluster.pick(tried, now);
-      tried.push(member);
-      if (this.#needsProbe(member, attempts, now) && !(await this.#probe(member))) continue;
+    let hasTimedOut = false;
+    for (;;) {
+      const member = await this.#choose(tried, hasTimedOut || attempts.isLastChance(), request.signal);
+      if (!member || this.#hasEnded()) break;
       let failure: RingdError;
       try {
         const response = await this.#attempt(member, request, attempts, timeoutMs);
@@ -62,13 +65,25 @@ export class Call {
       }
       if (!attempts.failed(failure)) break;
       // The request may be slow at every member. A timer may fire a little early.
-      if (performance.now() - this.sentAt > 0.9 * timeoutMs) timeoutMs *= 2;
+      if (performance.now() - this.sentAt > 0.9 * timeoutMs) {
+        hasTimedOut = true;
+        timeoutMs *= 2;
+      }
       const isLasting = failure.field === 'certificate' || failure.status === 500;
       if (isLasting && tried.length >= cluster.members.length) break;
       if (failure.status === 429 && !cluster.spendRetry()) break;
       if (!(await this.backOff(failure.retryAfterMs))) break;
     }
     throw cluster.isClosed && !attempts.maybeApplied ? new Error('the client is closed') : attempts.error();
+  }
+
+  /** Is like send, and provides the series that the rule may ask for. */
+  async write(request: Request, retry: Retry, idempotencyKey?: string): Promise<Response> {
+    const series = retry === 'series' ? this.cluster.series.take(request.path) : undefined;
+    const outcome = await this.send(request, new Attempts(retry, idempotencyKey, series)).catch(expected);
+    if (!(outcome instanceof MaybeApplied)) series?.release();
+    if (outcome instanceof RingdError) throw outcome;
+    return outcome;
   }
 
   read(request: Request): Promise<Response> {
@@ -93,29 +108,54 @@ export class Call {
     return true;
   }
 
-  #needsProbe(member: Member, attempts: Attempts, now: number): boolean {
-    if (this.cluster.members.length === 1 || member.avoidedUntil > now) return false; // there is no better member
-    return member.avoidedUntil > 0 || (attempts.isLastChance() && now - member.answeredAt > TRUSTED_FOR_MS);
+  #hasEnded(): boolean {
+    return performance.now() >= this.#deadline || this.cluster.isClosed;
   }
 
+  /** Returns the member for the next attempt. With needsProof, it has just answered. */
+  async #choose(tried: Member[], needsProof: boolean, signal?: AbortSignal): Promise<Member | undefined> {
+    const probesEnd = (performance.now() + this.#deadline) / 2; // all members may be too slow for a probe
+    let member: Member | undefined;
+    for (let probes = 0; probes < PROBES_MAX && !this.#hasEnded(); probes++) {
+      signal?.throwIfAborted();
+      const now = performance.now();
+      member = this.cluster.pick(tried, now);
+      tried.push(member);
+      const isUnproven = needsProof && now - member.probedAt > TRUSTED_FOR_MS;
+      const isLastResort = member.avoidedUntil > now;
+      const isReturning = member.avoidedUntil > 0 && !isLastResort;
+      if (now >= probesEnd || !(isUnproven || isReturning)) break;
+      try {
+        if (await this.#probe(member)) break;
+        await this.backOff();
+      } catch (error) {
+        if (isLastResort && evidenceOf(expected(error)).wasRefused) break; // no connection: the attempt will say why
+      }
+    }
+    return member;
+  }
+
+  /** Tries a new route. Returns false if a load balancer answers that it reaches no member. */
   async #probe(member: Member): Promise<boolean> {
     if (member.avoidedUntil) member.avoid(); // so that only this call waits for it
-    try {
-      await member.send({ method: 'GET', target: '/healthz', timeoutMs: this.attemptTimeoutMs / 4 }, this.#deadline);
-      return true;
-    } catch {
-      return false;
-    }
+    const route = randomUUID();
+    const probe = { method: 'GET', target: '/healthz', headers: { [ROUTE]: route }, skipsPool: true };
+    const { status } = await member.send({ ...probe, timeoutMs: this.attemptTimeoutMs / 4 }, this.#deadline);
+    if (status >= 500) return false;
+    member.route = route;
+    member.probedAt = performance.now();
+    return true;
   }
 
   #attempt(member: Member, request: Request, attempts: Attempts, usualTimeoutMs: number): Promise<Response> {
-    const { method, path, body, isStream, signal } = request;
+    const { method, path, body, isStream, skipsPool, signal } = request;
     const query = queryString(request.query);
     const target = query ? `${path}?${query}` : path;
     const headers = Object.assign(attempts.nextHeaders(), this.cluster.headers, request.headers);
     const timeoutMs = attempts.isLastChance() ? Infinity : usualTimeoutMs;
     this.sentAt = performance.now();
-    return member.send({ method, target, headers, body, timeoutMs, isStream, signal }, this.#deadline);
+    if (this.sentAt - member.probedAt < AVOID_FOR_MS) headers[ROUTE] = member.route;
+    return member.send({ method, target, headers, body, timeoutMs, isStream, skipsPool, signal }, this.#deadline);
   }
 }
 

@@ -4,6 +4,7 @@ import { Call } from './call.js';
 import { type ClientOptions, Cluster } from './cluster.js';
 import { duration, type Key, percentEncode, toBytes } from './encoding.js';
 import { parseJson, toJson } from './json.js';
+import { checkOptions } from './options.js';
 import { type BucketOptions, type Quorums, Scope } from './scope.js';
 import { followTopic, type SubscribeOptions, type TopicEvent } from './streams.js';
 import { Transaction } from './transaction.js';
@@ -43,6 +44,11 @@ export class Client {
     this.#cluster = new Cluster(typeof addresses === 'string' ? addresses.split(',') : addresses, options);
   }
 
+  /** Logs in with another password from the next attempt on. Buckets, locks and loops keep working. */
+  setPassword(password: string): void {
+    this.#cluster.setPassword(password);
+  }
+
   /** Returns a bucket, without a request. Stored values are not checked against the type V. */
   bucket<V = unknown>(name: Key, options: BucketOptions<V> = {}): Bucket<V> {
     return new Bucket(new Scope(this.#cluster, name, options));
@@ -62,7 +68,8 @@ export class Client {
   }
 
   /** Calls work, and commits its writes atomically. If a key that it read has changed, calls it again. */
-  transaction<T>(work: (tx: Transaction) => T | Promise<T>, { timeoutMs }: { timeoutMs?: number } = {}): Promise<T> {
+  async transaction<T>(work: (tx: Transaction) => T | Promise<T>, options: { timeoutMs?: number } = {}): Promise<T> {
+    const { timeoutMs } = checkOptions(options, 'timeoutMs');
     return Transaction.run(new Call(this.#cluster, timeoutMs), work);
   }
 
@@ -74,7 +81,7 @@ export class Client {
     argument: unknown = null,
     options: CallOptions = {},
   ): Promise<T> {
-    const { exactlyOnce = true, idempotencyKey, timeoutMs } = options;
+    const { exactlyOnce = true, idempotencyKey, timeoutMs } = checkOptions(options, 'exactlyOnce', 'idempotencyKey', 'timeoutMs');
     const call = new Call(this.#cluster, timeoutMs);
     const attempts = new Attempts(exactlyOnce ? 'keyed' : 'never', idempotencyKey);
     const request = {
@@ -97,7 +104,7 @@ export class Client {
 
   /** Iterates over the events of a topic, or of a pattern with *. */
   async *subscribe(pattern: Key, options: SubscribeOptions = {}): AsyncGenerator<TopicEvent, void> {
-    yield* followTopic(new Call(this.#cluster), pattern, options);
+    yield* followTopic(new Call(this.#cluster), pattern, checkOptions(options, 'queue', 'signal'));
   }
 
   /** Closes all connections. Idle ones don't keep a program from ending, so it need not call this. */

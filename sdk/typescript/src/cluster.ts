@@ -3,6 +3,8 @@ import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 import { toBase64 } from './encoding.js';
 import { Member } from './member.js';
+import { checkOptions } from './options.js';
+import { SeriesPool } from './series.js';
 
 const DEFAULT_PORT = 7602;
 // The budget for retries after "overloaded" allows a burst of them, and then one for every ten successes.
@@ -34,15 +36,18 @@ export interface TypeFacts {
 
 export class Cluster {
   readonly members: Member[];
-  readonly headers: Record<string, string>;
+  readonly headers: Record<string, string> = {};
+  readonly series = new SeriesPool();
   readonly timeoutMs: number;
   readonly attemptTimeoutMs: number;
   readonly types = new Map<string, TypeFacts & { cachedUntil: number }>();
   isClosed = false;
+  readonly #user?: string;
   #turn: number;
   #budget = BUDGET_MAX;
 
   constructor(addresses: readonly string[], options: ClientOptions) {
+    checkOptions(options, 'user', 'password', 'caFile', 'certFile', 'keyFile', 'timeoutMs', 'attemptTimeoutMs', 'poolSize');
     const { user, password, caFile, certFile, keyFile, timeoutMs = 15_000, attemptTimeoutMs = 2000, poolSize = 32 } = options;
     if (addresses.length === 0) throw new TypeError('give the address of at least one member');
     if ((user === undefined) !== (password === undefined)) throw new TypeError('give both user and password, or neither');
@@ -53,10 +58,16 @@ export class Cluster {
     const [ca, cert, key] = [caFile, certFile, keyFile ?? certFile].map((file) => (file ? readFileSync(file) : undefined));
     const tls = needsTls ? createSecureContext({ ca, cert, key }) : undefined;
     this.members = addresses.map((address) => new Member(urlOf(address.trim(), needsTls), tls, poolSize));
-    this.headers = user ? { Authorization: `Basic ${toBase64(`${user}:${password}`)}` } : {};
+    this.#user = user;
+    if (user && password !== undefined) this.setPassword(password);
     this.timeoutMs = timeoutMs;
     this.attemptTimeoutMs = attemptTimeoutMs;
     this.#turn = Math.floor(Math.random() * addresses.length);
+  }
+
+  setPassword(password: string): void {
+    if (!this.#user) throw new TypeError('the client has no user');
+    this.headers.Authorization = `Basic ${toBase64(`${this.#user}:${password}`)}`;
   }
 
   /** Returns the members in turn. It prefers those that are not avoided, and then those that were not tried. */

@@ -3,6 +3,7 @@ import { Attempts, type Idempotency, type Retry } from './attempts.js';
 import type { Request } from './call.js';
 import { type BytesField, bytesOf, type Key, keyOf, percentEncode, type Query, toBase64, toBytes } from './encoding.js';
 import { toJson } from './json.js';
+import { checkOptions } from './options.js';
 import type { Scope } from './scope.js';
 
 interface Field {
@@ -82,7 +83,7 @@ export class Counter extends DataType {
 
   /** Adds to the counter, and returns the count. Concurrent callers may get the same count. */
   async increment(by: number | bigint = 1, options: IncrementOptions = {}): Promise<number | bigint> {
-    const { exactlyOnce = true, idempotencyKey } = options;
+    const { exactlyOnce = true, idempotencyKey } = checkOptions(options, 'exactlyOnce', 'idempotencyKey');
     const call = this.scope.call();
     let retry: Retry = 'never';
     if (exactlyOnce && this.fields.length === 0 && !idempotencyKey) {

@@ -1,5 +1,6 @@
 // How keys, values and times are written in URLs and in JSON.
 import { isUtf8 } from 'node:buffer';
+import { DecodeError } from './errors.js';
 import { parseJson, toJson } from './json.js';
 
 /** Any bytes. Results have a key as a string if it is UTF-8. */
@@ -20,7 +21,17 @@ export const codecs: { json: Codec<unknown>; text: Codec<string>; bytes: Codec<U
   bytes: { contentType: 'application/octet-stream', encode: toBytes, decode: (data) => data },
 };
 
+export function decode<V>(codec: Codec<V>, key: Key, data: Buffer): V {
+  try {
+    return codec.decode(data);
+  } catch (cause) {
+    throw Object.assign(new DecodeError(`can't decode the value of the key '${key}': ${cause}`, { cause }), { key });
+  }
+}
+
 export function toBytes(key: Key): Buffer {
+  // Buffer.from would make a zero byte of each string.
+  if (Array.isArray(key) && !key.every(Number.isInteger)) throw new TypeError('give a string or bytes, not an array');
   // Buffer.from would make the same bytes of different strings.
   if (typeof key === 'string' && !key.isWellFormed()) throw new TypeError('a string has half a surrogate pair');
   return Buffer.from(key);
@@ -74,6 +85,8 @@ export interface Expiry {
   /** Keeps the expiry of a strict key. The other two options then count only if the write creates the key. */
   keepTtl?: boolean;
 }
+
+export const EXPIRY_OPTIONS = ['ttlMs', 'expiresAt', 'keepTtl'] as const;
 
 /** Returns the parameters or JSON fields that say when a value expires. */
 export function expiryFields({ ttlMs, expiresAt, keepTtl }: Expiry): Query {

@@ -1,5 +1,5 @@
 // The results of reads and writes.
-import { type BytesField, bytesOf, type Codec, type Key } from './encoding.js';
+import { type BytesField, bytesOf, type Codec, decode, type Key } from './encoding.js';
 import { SiblingsError } from './errors.js';
 import { parseJson } from './json.js';
 import type { Response } from './member.js';
@@ -39,7 +39,7 @@ export class Entry<V> {
   }
 
   get values(): V[] {
-    return this.siblings.map((sibling) => this.#decoder.codec.decode(sibling.data));
+    return this.siblings.map((sibling) => decode(this.#decoder.codec, this.key, sibling.data));
   }
 
   /** The key's value, if it has one. Siblings go through the bucket's merge function. */
@@ -52,7 +52,7 @@ export class Entry<V> {
         throw new SiblingsError(`the key has ${siblings.length} values: give its bucket a merge function, or use read`);
       }
     }
-    return this.#decoder.codec.decode(siblings[0].data);
+    return decode(this.#decoder.codec, this.key, siblings[0].data);
   }
 }
 

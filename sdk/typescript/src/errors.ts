@@ -59,6 +59,12 @@ export class SiblingsError extends RingdError {
   override readonly name = 'SiblingsError';
 }
 
+/** The bucket's codec can't decode a stored value. */
+export class DecodeError extends RingdError {
+  override readonly name = 'DecodeError';
+  key: string | Uint8Array = '';
+}
+
 /** A lock's lease has ended before its release, so somebody else may have held the lock meanwhile. */
 export class LockLost extends RingdError {
   override readonly name = 'LockLost';
@@ -71,9 +77,26 @@ export class BatchError extends RingdError {
   results: unknown[] = [];
 }
 
+/** What the error of one attempt proves. It is not a field, because callers would take it for the call's outcome. */
+interface Evidence {
+  /** This attempt was not sent, or a member has refused it. */
+  wasRefused: boolean;
+  /** No member has said that neither this attempt nor an earlier one was applied. */
+  maybeApplied: boolean;
+}
+
+const evidence = new WeakMap<RingdError, Evidence>();
+
+export function evidenceOf(error: RingdError): Evidence {
+  return evidence.get(error) ?? { wasRefused: false, maybeApplied: true }; // a proxy's answer proves nothing
+}
+
 /** A connection has failed or timed out. */
 export class NoAnswer extends Unavailable {
-  wasSent = true;
+  constructor(origin: string, cause: Error, wasSent: boolean) {
+    super(`${origin}: ${cause}`, { cause });
+    evidence.set(this, { wasRefused: !wasSent, maybeApplied: true });
+  }
 }
 
 /** Returns a RingdError, and throws anything else again. */
@@ -88,6 +111,8 @@ export interface Problem {
   message: string;
   field?: string;
   service_code?: string;
+  /** Only a member sends it. */
+  maybe_applied?: unknown;
 }
 
 const CLASS_OF_STATUS: Record<number, typeof RingdError> = {
@@ -111,6 +136,14 @@ const STATUS_OF_CODE: Record<string, number> = {
 
 /** The result describes one attempt, not the whole call. */
 export function errorOfProblem(problem: Problem, status = STATUS_OF_CODE[problem.code] ?? 500): RingdError {
+  const error = errorOfStatus(problem, status);
+  if (typeof problem.maybe_applied === 'boolean') {
+    evidence.set(error, { wasRefused: problem.code !== 'unknown', maybeApplied: problem.maybe_applied });
+  }
+  return error;
+}
+
+function errorOfStatus(problem: Problem, status: number): RingdError {
   if (status === 422 && problem.code === 'failed') {
     return Object.assign(new ServiceError(problem.message), { status, code: problem.service_code ?? '' });
   }

@@ -3,6 +3,7 @@ import { Call } from './call.js';
 import { duration, percentEncode, type Query } from './encoding.js';
 import type { Change, ChangeDocument } from './entries.js';
 import { toJson } from './json.js';
+import { checkOptions } from './options.js';
 import type { Scope } from './scope.js';
 import type { FeedOptions } from './streams.js';
 
@@ -31,14 +32,16 @@ export class Group<V> {
   /** That of the batch which the next request acknowledges. */
   #receipt = '';
 
-  constructor(scope: Scope<V>, name: string, reader: string, { fromNow, ttlMs = 60_000 }: GroupOptions) {
+  constructor(scope: Scope<V>, name: string, reader: string, options: GroupOptions) {
+    const { fromNow, ttlMs = 60_000 } = checkOptions(options, 'fromNow', 'ttlMs');
     this.#scope = scope;
     this.#path = `${scope.path}/groups/${percentEncode(name)}`;
     this.#query = { reader, from: fromNow ? 'now' : 'start', ttl: duration(ttlMs) };
   }
 
   /** Iterates over this reader's changes, and acknowledges each batch once the loop has handled all of it. */
-  async *changes({ follow = true, signal }: Pick<FeedOptions, 'follow' | 'signal'> = {}): AsyncGenerator<Change<V>, void> {
+  async *changes(options: Pick<FeedOptions, 'follow' | 'signal'> = {}): AsyncGenerator<Change<V>, void> {
+    const { follow = true, signal } = checkOptions(options, 'follow', 'signal');
     for (;;) {
       const batch = await this.#poll(follow ? WAIT_MS : 0, signal);
       for (const change of batch.changes) yield this.#scope.change(change);
@@ -48,14 +51,16 @@ export class Group<V> {
   }
 
   /** Acknowledges the last batch, and returns the next. That is empty if nothing has changed for waitMs. */
-  async poll({ waitMs = WAIT_MS } = {}): Promise<Change<V>[]> {
+  async poll(options: { waitMs?: number } = {}): Promise<Change<V>[]> {
+    const { waitMs = WAIT_MS } = checkOptions(options, 'waitMs');
     const batch = await this.#poll(waitMs);
     this.#receipt = batch.receipt;
     return batch.changes.map((change) => this.#scope.change(change));
   }
 
   /** Acknowledges the last batch, and hands this reader's share to the others. */
-  async leave({ acknowledge = true } = {}): Promise<void> {
+  async leave(options: { acknowledge?: boolean } = {}): Promise<void> {
+    const { acknowledge = true } = checkOptions(options, 'acknowledge');
     const body = toJson({ receipt: acknowledge ? this.#receipt : '' });
     this.#receipt = '';
     const request = { method: 'POST', path: `${this.#path}/leave`, query: { reader: this.#query.reader }, body };
@@ -68,7 +73,8 @@ export class Group<V> {
     const body = toJson({ receipt: this.#receipt });
     // There is time to wait at a frozen member, and then at another.
     const call = new Call(this.#scope.cluster, this.#scope.timeoutMs + 2 * slowByMs);
-    const batch = await call.readJson<Batch>({ method: 'POST', path: `${this.#path}/poll`, query, body, slowByMs, signal });
+    const request = { method: 'POST', path: `${this.#path}/poll`, query, body, slowByMs, skipsPool: true, signal };
+    const batch = await call.readJson<Batch>(request);
     this.#receipt = '';
     return batch;
   }

@@ -8,6 +8,7 @@ export {
   BatchError,
   ConditionFailed,
   Conflict,
+  DecodeError,
   Denied,
   InvalidRequest,
   LockLost,
@@ -24,3 +25,4 @@ export { Patch } from './patch.js';
 export type { BucketOptions, DeleteOptions, PutOptions, Quorums } from './scope.js';
 export type { FeedOptions, SubscribeOptions, TopicEvent } from './streams.js';
 export type { Transaction } from './transaction.js';
+export { DELETE } from './update.js';

@@ -2,8 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { Attempts } from './attempts.js';
 import { Call } from './call.js';
 import { duration, type Key, percentEncode, type Query, toBytes } from './encoding.js';
-import { ConditionFailed, Conflict, expected, LockLost, RingdError } from './errors.js';
+import { ConditionFailed, Conflict, expected, LockLost, MaybeApplied, RingdError } from './errors.js';
 import { TIMER_MAX_MS } from './member.js';
+import { checkOptions } from './options.js';
 import type { Scope } from './scope.js';
 
 export interface LockOptions {
@@ -29,7 +30,8 @@ export class Lock {
   #lease?: Lease;
   #renewal?: NodeJS.Timeout;
 
-  constructor(scope: Scope<unknown>, name: Key, { ttlMs = 10_000, waitMs = Infinity, holder = '' }: LockOptions) {
+  constructor(scope: Scope<unknown>, name: Key, options: LockOptions) {
+    const { ttlMs = 10_000, waitMs = Infinity, holder = '' } = checkOptions(options, 'ttlMs', 'waitMs', 'holder');
     this.#scope = scope;
     this.#path = `${scope.path}/locks/${percentEncode(name)}`;
     this.#options = { ttlMs, waitMs, holder };
@@ -71,6 +73,8 @@ export class Lock {
         this.#renewLater(this.#lease);
         return true;
       } catch (error) {
+        if (error instanceof MaybeApplied)
+          await this.#free({ lease_id: id }, 2 * this.#call(this.#scope.timeoutMs).attemptTimeoutMs);
         if (!(error instanceof ConditionFailed || error instanceof Conflict)) throw error;
       }
     } while (await waiting.backOff());
@@ -83,10 +87,13 @@ export class Lock {
     const wasHeld = this.held;
     this.#lease = undefined;
     clearTimeout(this.#renewal);
-    const call = this.#call(Math.min(this.#scope.timeoutMs, this.#options.ttlMs));
-    const request = { method: 'DELETE', path: this.#path, query: { lease_id: id, token } };
-    await call.send(request, new Attempts('idempotent')).catch(expected);
+    await this.#free({ lease_id: id, token }, Math.min(this.#scope.timeoutMs, this.#options.ttlMs));
     if (!wasHeld) throw new LockLost('the lease of the lock could not be renewed in time');
+  }
+
+  async #free(lease: Query, timeoutMs: number): Promise<void> {
+    const request = { method: 'DELETE', path: this.#path, query: lease, skipsPool: true };
+    await this.#call(timeoutMs).send(request, new Attempts('idempotent')).catch(expected);
   }
 
   #acquired(): Lease {
@@ -103,7 +110,8 @@ export class Lock {
   /** Asks for a new or a longer lease. */
   async #obtain(method: string, query: Query, timeoutMs: number, body?: Buffer): Promise<Omit<Lease, 'id'>> {
     const call = this.#call(timeoutMs);
-    const request = { method, path: this.#path, query: { ...query, ttl: duration(this.#options.ttlMs) }, body };
+    const skipsPool = method === 'PUT'; // a renewal can't wait
+    const request = { method, path: this.#path, query: { ...query, ttl: duration(this.#options.ttlMs) }, body, skipsPool };
     const granted = await call.sendForJson<{ token: string; valid_for_ms: number }>(request, new Attempts('idempotent'));
     return { token: BigInt(granted.token), validUntil: call.sentAt + granted.valid_for_ms };
   }

@@ -6,7 +6,7 @@ import { urlToHttpOptions } from 'node:url';
 import { NoAnswer } from './errors.js';
 
 /** For how long a member that did not answer gets no requests. */
-const AVOID_FOR_MS = 5000;
+export const AVOID_FOR_MS = 5000;
 /** Members close a connection after two idle minutes, and many load balancers after one. */
 const IDLE_MAX_MS = 30_000;
 export const TIMER_MAX_MS = 2 ** 31 - 1;
@@ -19,6 +19,8 @@ export interface Attempt {
   timeoutMs: number;
   /** Whether the body of a 200 is a stream. */
   isStream?: boolean;
+  /** Whether it neither waits for one of the poolSize connections, nor makes other requests wait. */
+  skipsPool?: boolean;
   signal?: AbortSignal;
 }
 
@@ -30,22 +32,24 @@ export interface Response {
 }
 
 export class Member {
-  answeredAt = -Infinity;
+  /** The route of the last probe that was answered. A load balancer sends all requests of a route to one member. */
+  route = '';
+  probedAt = -Infinity;
   /** It is 0 unless the last attempt got no answer. */
   avoidedUntil = 0;
   readonly #url: URL;
   readonly #address: http.RequestOptions;
   readonly #protocol: typeof http | typeof https;
   readonly #pool: http.Agent;
-  /** Streams have an agent of their own, so that they can't fill the pool. */
-  readonly #streams: http.Agent;
+  /** For streams, and for requests that skip the pool. */
+  readonly #unlimited: http.Agent;
 
   constructor(url: URL, secureContext: SecureContext | undefined, poolSize: number) {
     this.#url = url;
     this.#address = urlToHttpOptions(url);
     this.#protocol = url.protocol === 'https:' ? https : http;
     this.#pool = new this.#protocol.Agent({ secureContext, keepAlive: true, maxSockets: poolSize, timeout: IDLE_MAX_MS });
-    this.#streams = new this.#protocol.Agent({ secureContext });
+    this.#unlimited = new this.#protocol.Agent({ secureContext, keepAlive: true, timeout: IDLE_MAX_MS });
   }
 
   avoid(): void {
@@ -53,10 +57,10 @@ export class Member {
   }
 
   /** Makes one attempt, and throws NoAnswer if that fails. The timeout starts anew after a wait for the pool. */
-  send({ method, target, headers, body, timeoutMs, isStream, signal }: Attempt, deadline: number): Promise<Response> {
+  send({ method, target, headers, body, timeoutMs, isStream, skipsPool, signal }: Attempt, deadline: number): Promise<Response> {
     return new Promise((resolve, reject) => {
       const { hostname, port } = this.#address;
-      const agent = isStream ? this.#streams : this.#pool;
+      const agent = isStream || skipsPool ? this.#unlimited : this.#pool;
       const request = this.#protocol.request({ hostname, port, agent, method, path: target, headers, signal });
       let wasSent = false;
       let hasEnded = false;
@@ -67,13 +71,12 @@ export class Member {
         clearTimeout(timer);
         if (!signal?.aborted) this.avoid();
         const field = (request.socket as TLSSocket | null)?.authorizationError ? 'certificate' : '';
-        reject(Object.assign(new NoAnswer(`${this.#url.origin}: ${cause}`, { cause }), { wasSent, field }));
+        reject(Object.assign(new NoAnswer(this.#url.origin, cause, wasSent), { field }));
         request.destroy();
       };
       const succeed = (stream: http.IncomingMessage, chunks: Buffer[]) => {
         hasEnded = true;
         clearTimeout(timer);
-        this.answeredAt = performance.now();
         this.avoidedUntil = 0;
         resolve({
           status: stream.statusCode ?? 0,
@@ -116,6 +119,6 @@ export class Member {
 
   close(): void {
     this.#pool.destroy();
-    this.#streams.destroy();
+    this.#unlimited.destroy();
   }
 }

@@ -21,9 +21,14 @@ export class Patch {
     this.operations = operations;
   }
 
-  /** Sets a field of an object. At an index of an array, it inserts. */
+  /** Sets a field of an object. At an index of an array, it inserts: see replace. */
   set(path: string, value: unknown): Patch {
     return this.#with({ op: 'add', path, value });
+  }
+
+  /** Replaces an element of an array, or a field that exists. */
+  replace(path: string, value: unknown): Patch {
+    return this.#with({ op: 'replace', path, value });
   }
 
   /** Sets a field if it is absent. As the first change and with the path "", it creates a missing key. */
@@ -52,4 +57,15 @@ export class Patch {
   #with(operation: Operation): Patch {
     return new Patch(...this.operations, operation);
   }
+}
+
+/** An array has the operations of a JSON Patch (RFC 6902), and a plain object is a merge patch (RFC 7396). */
+export type AnyPatch = Patch | readonly Operation[] | Record<string, unknown>;
+
+/** Returns the format of a patch, and its content. */
+export function patchDocument(patch: AnyPatch): ['json' | 'merge', unknown] {
+  if (patch instanceof Patch) return ['json', patch.operations];
+  if (Array.isArray(patch)) return ['json', patch];
+  if (typeof patch === 'object' && patch !== null) return ['merge', patch];
+  throw new TypeError('a patch must be a Patch, an array of operations or an object: to replace the value, use put');
 }

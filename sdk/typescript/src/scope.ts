@@ -3,6 +3,7 @@ import { Attempts, type Idempotency, type Retry } from './attempts.js';
 import { sendBatches } from './batches.js';
 import { Call, type Request } from './call.js';
 import type { Cluster, TypeFacts } from './cluster.js';
+import { restoreDigits } from './digits.js';
 import {
   type Codec,
   codecs,
@@ -22,12 +23,14 @@ import {
   type Decoder,
   Entry,
   type EntryDocument,
+  type Sibling,
   siblingsOf,
   siblingsOfResponse,
   versionOf,
   type Written,
 } from './entries.js';
-import { expected, RingdError } from './errors.js';
+import { ConditionFailed, Conflict, NotFound, RingdError } from './errors.js';
+import { checkOptions } from './options.js';
 
 const TYPE_CACHED_FOR_MS = 60_000;
 /** Members allow no more. */
@@ -66,6 +69,8 @@ export interface DeleteOptions extends Idempotency {
   ifExists?: boolean;
 }
 
+export const DELETE_OPTIONS = ['context', 'ifMatch', 'ifExists', 'idempotencyKey'] as const;
+
 export interface PutOptions extends DeleteOptions, Expiry {
   /** Throws ConditionFailed if the key has a value. */
   ifAbsent?: boolean;
@@ -88,7 +93,8 @@ export class Scope<V> {
     readonly name: Key,
     options: BucketOptions<V>,
   ) {
-    const { r, pr, w, pw, dw, sloppy } = options.quorums ?? {};
+    checkOptions(options, 'type', 'codec', 'merge', 'quorums', 'timeoutMs');
+    const { r, pr, w, pw, dw, sloppy } = checkOptions(options.quorums ?? {}, 'r', 'pr', 'w', 'pw', 'dw', 'sloppy');
     this.type = options.type ?? 'default';
     this.codec = options.codec ?? (codecs.json as Codec<V>);
     this.merge = options.merge;
@@ -129,8 +135,9 @@ export class Scope<V> {
 
   /** Returns how a put or a deletion is retried. */
   async writeRule(call: Call, { ifMatch, ifExists, ifAbsent, idempotencyKey }: PutOptions = {}): Promise<Retry> {
-    if (ifMatch !== undefined || ifExists || ifAbsent || idempotencyKey) return 'keyed';
-    return (await this.isStrict(call)) ? 'keyed' : 'resend';
+    if (idempotencyKey) return 'keyed';
+    if (await this.isStrict(call)) return 'series';
+    return ifMatch !== undefined || ifExists || ifAbsent ? 'keyed' : 'resend';
   }
 
   async read(call: Call, key: Key): Promise<Entry<V>> {
@@ -168,20 +175,28 @@ export class Scope<V> {
     return headers;
   }
 
-  valueFields(value: V): { value_b64: string; content_type: string } {
-    return { value_b64: toBase64(this.codec.encode(value)), content_type: this.codec.contentType };
+  /** Encodes a value that was made from the given siblings. JSON keeps the digits of their numbers. */
+  #encode(value: V, madeFrom: Sibling[]): Uint8Array {
+    const encoded = this.codec.encode(value);
+    if (this.codec !== codecs.json || madeFrom.length === 0) return encoded;
+    const stored = madeFrom.map(({ data }) => data.toString());
+    return Buffer.from(restoreDigits(encoded.toString(), stored));
   }
 
-  async put(call: Call, key: Key, value: V, options: PutOptions): Promise<Written> {
+  valueFields(value: V, madeFrom: Sibling[] = []): { value_b64: string; content_type: string } {
+    return { value_b64: toBase64(this.#encode(value, madeFrom)), content_type: this.codec.contentType };
+  }
+
+  async put(call: Call, key: Key, value: V, options: PutOptions, madeFrom: Sibling[] = []): Promise<Written> {
     const request = {
       method: 'PUT',
       path: this.keyPath(key),
       query: { ...this.writeQuery, ...expiryFields(options) },
       headers: { ...this.valueHeaders(options.metadata), ...conditionHeaders(options) },
-      body: this.codec.encode(value),
+      body: this.#encode(value, madeFrom),
     };
     const retry = await this.writeRule(call, options);
-    const response = await call.send(request, new Attempts(retry, options.idempotencyKey));
+    const response = await call.write(request, retry, options.idempotencyKey);
     return { context: contextOf(response), version: versionOf(response) };
   }
 
@@ -193,7 +208,7 @@ export class Scope<V> {
     const headers = conditionHeaders({ ...options, context });
     if (context === '') return; // it covers nothing
     const request = { method: 'DELETE', path: this.keyPath(key), query: this.writeQuery, headers };
-    await call.send(request, new Attempts(retry, options.idempotencyKey));
+    await call.write(request, retry, options.idempotencyKey);
   }
 
   /** Changes the expiry, and reports whether the key has a value. Returns undefined if another write came first. */
@@ -207,7 +222,7 @@ export class Scope<V> {
       await call.send({ method: 'PATCH', path: this.keyPath(key), query, headers }, new Attempts('idempotent'));
       return true;
     } catch (error) {
-      const hasLostRace = [404, 409, 412].includes(expected(error).status);
+      const hasLostRace = [NotFound, Conflict, ConditionFailed].some((kind) => error instanceof kind);
       if (!hasLostRace || status === 300) throw error; // siblings have to be merged first
       return undefined;
     }

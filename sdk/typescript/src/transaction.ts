@@ -2,11 +2,12 @@
 import { Attempts } from './attempts.js';
 import { Bucket } from './bucket.js';
 import type { Call } from './call.js';
-import { type Expiry, expiryFields, type Key, toBase64 } from './encoding.js';
+import { decode, EXPIRY_OPTIONS, type Expiry, expiryFields, type Key, toBase64 } from './encoding.js';
 import type { Sibling } from './entries.js';
 import { ConditionFailed, Conflict } from './errors.js';
 import { toJson } from './json.js';
-import { Patch } from './patch.js';
+import { checkOptions } from './options.js';
+import { type AnyPatch, patchDocument } from './patch.js';
 
 interface Write {
   kind: 'put' | 'delete' | 'patch';
@@ -48,18 +49,21 @@ export class Transaction {
     const write = this.#writes.get(address);
     if (write?.kind === 'patch') throw new TypeError("a transaction can't read a key that it has patched");
     if (write?.kind === 'delete') return undefined;
-    if (write) return scope.codec.decode(Buffer.from(write.fields.value_b64 ?? '', 'base64'));
+    if (write) return decode(scope.codec, key, Buffer.from(write.fields.value_b64 ?? '', 'base64'));
     if (!this.#reads.has(address)) {
       const { siblings } = await scope.read(this.#call, key);
       if (!this.#reads.has(address)) this.#reads.set(address, siblings[0]); // of concurrent reads, the first counts
     }
     const found = this.#reads.get(address);
-    return found && scope.codec.decode(found.data);
+    return found && decode(scope.codec, key, found.data);
   }
 
   put<V>(bucket: Bucket<V>, key: Key, value: NoInfer<V>, expiry: Expiry = {}): void {
-    const fields = { ...Bucket.scopeOf(bucket).valueFields(value), ...expiryFields(expiry) };
-    this.#write(addressOf(bucket, key), { kind: 'put', fields });
+    checkOptions(expiry, ...EXPIRY_OPTIONS);
+    const address = addressOf(bucket, key);
+    const read = this.#reads.get(address);
+    const fields = { ...Bucket.scopeOf(bucket).valueFields(value, read && [read]), ...expiryFields(expiry) };
+    this.#write(address, { kind: 'put', fields });
   }
 
   delete<V>(bucket: Bucket<V>, key: Key): void {
@@ -67,8 +71,9 @@ export class Transaction {
   }
 
   /** Changes a value without reading it. If the patch fails, the transaction throws ConditionFailed. */
-  patch<V>(bucket: Bucket<V>, key: Key, patch: Patch | Record<string, unknown>): void {
-    const fields: object = patch instanceof Patch ? { json_patch: patch.operations } : { merge_patch: patch };
+  patch<V>(bucket: Bucket<V>, key: Key, patch: AnyPatch): void {
+    const [kind, document] = patchDocument(patch);
+    const fields = { [`${kind}_patch`]: document };
     this.#write(addressOf(bucket, key), { kind: 'patch', fields });
   }
 

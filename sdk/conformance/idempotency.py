@@ -1,0 +1,83 @@
+"""The conformance cases of idempotency keys: those of callers, and the series of strict writes."""
+
+import re
+
+import httpx
+
+import ringd
+
+from .case import Case
+from .cluster import WITHIN
+from .failures import WRITE
+from .network import Exchange, Fate, lose_answer, problem, refuse
+
+
+def refuse_field(field: str) -> Fate:
+    return lambda exchange: exchange.reply(400, problem("usage", field=field))
+
+
+old_member = refuse_field("Ringd-First-Attempt")
+
+
+class Idempotency(Case):
+    def series_sent(self) -> list[str]:
+        """Returns the name of each write's series, or "" if it has none."""
+        return ["".join(re.findall(r"ringd-series-.{12}(\w+)", exchange.head)) for exchange in self.network.seen(WRITE)]
+
+    def test_idempotency_key_is_that_of_a_bare_request(self) -> None:
+        http = self.enterContext(httpx.Client(trust_env=False, timeout=WITHIN))
+        url = f"http://{self.cluster.addresses[0]}/v1/types/counter/buckets/{self.name}/counters/k?by=1"
+        headers = {key: key for key in ("order:17.1", "a b/%41+(*)", "ü😀")} | {" a\n ": "%20a%0A%20"}
+        for count, (key, header) in enumerate(headers.items(), 1):
+            http.post(url, headers={b"Idempotency-Key": header.encode()}).raise_for_status()
+            self.assertEqual(self.bucket("counter").counter("k").increment(1, idempotency_key=key), count)
+
+    def test_writes_of_a_strict_key_share_a_series(self) -> None:
+        bucket = self.bucket("strict")
+        bucket.put("k", 1)
+        self.assertRaises(ringd.ConditionFailed, bucket.put, "k", 1, if_absent=True)
+        bucket.update("k", lambda n: n + 1)
+        bucket.delete("k")
+        [series] = set(self.series_sent())
+        self.assertTrue(series)
+
+    def test_outcome_at_a_busy_key_can_be_settled(self) -> None:
+        bucket = self.bucket("strict")
+        self.network.plan(WRITE, lose_answer, refuse(401))
+        with self.assertRaises(ringd.MaybeApplied) as raised:
+            bucket.put("k", "mine", if_absent=True)
+        for i in range(20):  # a key remembers 16 ordinary writes
+            bucket.put("k", i)
+        self.network.plan(WRITE, old_member)
+        bucket.put("k", "mine", if_absent=True, idempotency_key=raised.exception.idempotency_key)
+        self.assertEqual(bucket.get("k"), 19)
+
+    def test_failed_condition_of_a_retry_is_definite(self) -> None:
+        bucket = self.bucket("strict")
+        absent = bucket.read("k").context
+        outdated = bucket.put("k", 1).context
+        bucket.put("k", 2)
+        for context in absent, outdated:
+            self.network.plan(WRITE, lose_answer)
+            self.assertRaises(ringd.ConditionFailed, bucket.delete, "k", if_match=context)
+        delayed: list[Exchange] = []
+        self.network.plan(WRITE, delayed.append)
+        self.assertRaises(ringd.ConditionFailed, bucket.put, "k", 3, if_absent=True)
+        self.connect(self.cluster.addresses).bucket(self.name, type="strict").delete("k")
+        delayed[0].deliver()
+        self.assertIsNone(bucket.get("k"))
+
+    def test_refused_series_gives_way_to_a_receipt(self) -> None:
+        bucket = self.bucket("strict")
+        for refusal, expected in (refuse_field("request_id"), [True, False, True]), (old_member, [True, False, False]):
+            self.network.plan(WRITE, refusal)
+            bucket.put("k", 1)
+            bucket.put_many([("k", 2)])
+            self.assertEqual([bool(series) for series in self.series_sent()], expected)
+
+    def test_series_stays_once_an_attempt_may_have_been_applied(self) -> None:
+        bucket = self.bucket("strict")
+        self.network.plan(WRITE, lose_answer, refuse_field("request_id"))
+        self.assertRaises(ringd.MaybeApplied, bucket.put, "a", 1)
+        self.network.plan(WRITE, lose_answer, old_member)
+        bucket.put("b", 1, if_absent=True)

@@ -1,0 +1,68 @@
+"""The conformance cases in which a slip of the application must destroy nothing."""
+
+from typing import Any
+
+import ringd
+
+from .case import Case
+
+REFUSED = (TypeError, ValueError)
+
+
+class Slips(Case):
+    def test_update_deletes_by_a_marker(self) -> None:
+        for bucket in self.bucket(), self.bucket("strict"):
+            bucket.put("cart", ["tea"])
+            self.assertRaisesRegex(REFUSED, "changed its argument", bucket.update, "cart", append_milk)
+            self.assertRaises(REFUSED, bucket.put, "cart", self.library.DELETE)
+            self.assertEqual(bucket.get("cart"), ["tea"])
+            self.assertIsNone(bucket.update("cart", lambda _: self.library.DELETE))
+            self.assertEqual(bucket.read("cart").siblings, [])
+
+    def test_list_of_operations_is_a_json_patch(self) -> None:
+        bucket = self.bucket("strict")
+        add_one = [{"op": "increment", "path": "/0", "value": 1}]
+        bucket.put("k", [0, "a"])
+        bucket.patch("k", add_one)
+        self.db.transaction(lambda tx: tx.patch(bucket, "k", add_one))
+        self.assertRaises(REFUSED, bucket.patch, "k", '{"a": 1}')
+        self.assertEqual(bucket.patch("k", self.library.Patch().replace("/1", "b")), [2, "b"])
+
+    def test_value_that_json_would_lose_is_refused(self) -> None:
+        for value in {"a"}, {"tags": [{"a"}]}, {"at": lambda: 1}:
+            self.assertRaises(REFUSED, self.bucket().put, "k", value)
+        self.assertRaises(REFUSED, self.bucket("set").set("k").add, ["a", "b"])
+
+    def test_misspelled_option_is_refused(self) -> None:
+        bucket = self.bucket("strict")
+        calls: list[list[Any]] = [
+            [self.library.Client, self.network.addresses], [self.db.bucket, "b"], [self.db.call, "s", "m", "k", 1],
+            [bucket.put, "k", 1], [bucket.insert, 1], [bucket.delete, "k"], [bucket.update, "k", append_milk],
+            [bucket.patch, "k", {}], [bucket.put_many, [("k", 1)]], [bucket.lock, "k"], [bucket.group, "g", "r"],
+            [bucket.group("g", "r").leave], [bucket.changes], [bucket.counter("k").increment, 1],
+        ]
+        for method, *arguments in calls:
+            self.assertRaisesRegex(REFUSED, "expires", method, *arguments, expires=1)
+        self.assertEqual(self.network.exchanges, [])
+
+    def test_update_keeps_the_numbers_that_it_does_not_touch(self) -> None:
+        bucket, texts = self.bucket("strict"), self.bucket("strict", codec=self.library.TEXT)
+        kept = '"a\\":1.0":1.000000000000000001,"b":{"c":[1.50,2e3,1e-400]}'
+        texts.put("k", '{%s,"n":1,"log":[7,0.123456789012345678901]}' % kept)
+        bucket.update("k", lambda old: {**old, "log": old["log"][1:]})
+        self.db.transaction(lambda tx: tx.put(bucket, "k", {**tx.get(bucket, "k"), "n": 2}))
+        self.assertEqual(texts.get("k"), '{%s,"n":2,"log":[0.123456789012345678901]}' % kept)
+
+    def test_value_that_cannot_be_decoded_fails_only_its_item(self) -> None:
+        bucket = self.bucket()
+        self.bucket(codec=self.library.BYTES).put_many([("bad", b"\xff"), ("good", b"1")])
+        self.assertRaisesRegex(ringd.DecodeError, "'bad'", bucket.get, "bad")
+        self.assertEqual([entry.key for entry in bucket.range()], ["bad", "good"])
+        with self.assertRaises(ringd.BatchError) as raised:
+            bucket.get_many(["bad", "good"])
+        bad, good = raised.exception.results
+        self.assertEqual((type(bad), bad.key, good), (ringd.DecodeError, "bad", 1))
+
+
+def append_milk(cart: list[str]) -> None:
+    cart.append("milk")

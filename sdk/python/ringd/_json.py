@@ -1,0 +1,57 @@
+"""JSON that rounds no number. The module json can't write given digits, so they pass through it as marked strings."""
+
+import json
+import re
+import uuid
+from decimal import Decimal
+from typing import Any
+
+MARK = uuid.uuid4().hex
+MARKED = re.compile(f'"{MARK}([^"]+)"')
+
+
+class _StoredFloat(float):
+    """A float that remembers the digits from which it was read. Arithmetic returns ordinary floats."""
+
+    digits: str
+
+    def __repr__(self) -> str:
+        return self.digits
+
+
+def to_json(value: object) -> bytes:
+    text = json.dumps(value, separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=_mark_decimal)
+    return MARKED.sub(r"\1", text).encode()
+
+
+def decode_exactly(data: bytes) -> Any:
+    """Decodes a value so that encode_exactly writes its numbers as they were."""
+    return json.loads(data, parse_float=_parse_float)
+
+
+def encode_exactly(value: object) -> bytes:
+    return to_json(_mark_stored_floats(value))
+
+
+def _parse_float(digits: str) -> float:
+    if repr(float(digits)) == digits:
+        return float(digits)
+    number = _StoredFloat(digits)
+    number.digits = digits
+    return number
+
+
+def _mark_decimal(value: object) -> str:
+    if not isinstance(value, Decimal):
+        raise TypeError(f"JSON can't hold a value of the type {type(value).__name__}")
+    if not value.is_finite():
+        raise ValueError(f"JSON can't hold {value}")
+    return f"{MARK}{value}"
+
+
+def _mark_stored_floats(value: object) -> object:
+    if isinstance(value, dict):
+        return {name: _mark_stored_floats(field) for name, field in value.items()}
+    if isinstance(value, (list, tuple)):
+        return [_mark_stored_floats(item) for item in value]
+    return MARK + value.digits if isinstance(value, _StoredFloat) else value

@@ -1,0 +1,46 @@
+"""The idempotency keys with which a write of a strict key needs no receipt. sdk/DESIGN.md has the reasons."""
+
+import os
+import time
+from collections import defaultdict
+
+PREFIX = "ringd-series-"
+STRIPES = 1024  # a key is written only by the series of its stripe, so it has to remember few of them
+SUSPENDED_FOR = 60  # seconds
+
+
+class Series:
+    """A run of writes, each of which begins after the one before has a known outcome."""
+
+    def __init__(self, pool: "SeriesPool", idle: list["Series"]) -> None:
+        self.pool = pool
+        self._idle = idle
+        self._name = os.urandom(5).hex()
+        self._time_ms = 0
+
+    def next_key(self) -> str:
+        self._time_ms = max(time.time_ns() // 1_000_000, self._time_ms + 1)
+        return f"{PREFIX}{self._time_ms:012x}{self._name}"
+
+    def release(self) -> None:
+        """Lets another write continue the series. The stored key then forgets the outcome of this one."""
+        self._idle.append(self)
+
+
+class SeriesPool:
+    def __init__(self) -> None:
+        self._idle: defaultdict[tuple[int, int], list[Series]] = defaultdict(list)  # by process and stripe
+        self._suspended_until = 0.0
+
+    def take(self, path: str) -> Series | None:
+        """Returns a series that no other write is using, unless series are suspended."""
+        if time.monotonic() < self._suspended_until:
+            return None
+        idle = self._idle[os.getpid(), hash(path) % STRIPES]
+        try:
+            return idle.pop()
+        except IndexError:
+            return Series(self, idle)
+
+    def suspend(self) -> None:
+        self._suspended_until = time.monotonic() + SUSPENDED_FOR
