@@ -16,6 +16,10 @@ type Config struct {
 	// A member that keeps up has far shorter delays. A lower value would cost throughput, because
 	// fewer requests would share frames and syncs.
 	DelayMax time.Duration
+	// While the delay stays above SlowDelayMax, the limit may fall below LimitMin, down to SlowLimitMin.
+	// A request waits some ten times on its way, so far longer delays would make all requests time out.
+	SlowLimitMin int
+	SlowDelayMax time.Duration
 	// SoftLimitMin and SoftDelayMax are LimitMin and DelayMax for the soft limit, which applies while
 	// light tenants have sent two requests beside a heavy one within SoftFor.
 	SoftLimitMin          int
@@ -43,6 +47,7 @@ func DefaultConfig() Config {
 	return Config{
 		LimitMin: 128, LimitMax: 8192, QueueMax: 1024,
 		DelayMax:     10 * time.Millisecond,
+		SlowLimitMin: 16, SlowDelayMax: 100 * time.Millisecond,
 		SoftLimitMin: 16, SoftDelayMax: time.Millisecond, SoftFor: SharedFor,
 		// WaitMoving is a fifth of a request's usual timeout, which leaves the
 		// client time to try another member.

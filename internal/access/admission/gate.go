@@ -54,7 +54,9 @@ func (v Verdict) String() string { return verdictNames[v] }
 type Gate[T any] struct {
 	config Config
 	limit  int
-	soft   softLimit
+	// floor is the lowest limit. It is Config.LimitMin, unless the member is too slow for that.
+	floor int
+	soft  softLimit
 	// inFlight counts the requests that have begun and not ended, by class.
 	inFlight [Classes]int
 	// byTenant counts the same requests by tenant, and guaranteed counts those among them that are
@@ -79,6 +81,7 @@ func NewGate[T any](c Config) *Gate[T] {
 	return &Gate[T]{
 		config:   c,
 		limit:    c.LimitMax,
+		floor:    c.LimitMin,
 		soft:     softLimit{limit: c.LimitMax},
 		pressure: retryAfterEstimator{min: c.RetryMin, max: c.RetryMax},
 	}
@@ -232,9 +235,22 @@ const (
 // Measure adjusts the limit. The argument is the average time that work has waited for its turn in
 // a vnode since the last call. The caller must call Measure several times a second.
 func (g *Gate[T]) Measure(delay time.Duration) {
-	g.limit = g.adjusted(g.limit, g.config.LimitMin, delay, g.config.DelayMax)
+	g.adjustFloor(delay)
+	g.limit = g.adjusted(g.limit, g.floor, delay, g.config.DelayMax)
 	g.soft.limit = g.adjusted(g.soft.limit, g.config.SoftLimitMin, delay, g.config.SoftDelayMax)
 	g.peak = g.total()
+}
+
+// adjustFloor lowers the floor while even the lowest limit leaves work very late. Its steps are small,
+// so that a stall changes little.
+func (g *Gate[T]) adjustFloor(delay time.Duration) {
+	isTooHigh := delay > g.config.SlowDelayMax && g.peak >= g.floor
+	switch {
+	case isTooHigh && g.floor > g.config.SlowLimitMin:
+		g.floor--
+	case !isTooHigh && g.floor < g.config.LimitMin:
+		g.floor++
+	}
 }
 
 // adjusted returns the next value of a limit that aims for delayMax.

@@ -114,3 +114,27 @@ func TestRetryAfterOfRate(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyALastingLongDelayTakesTheLimitBelowLimitMin(t *testing.T) {
+	c := DefaultConfig()
+	g := NewGate[int](c)
+	for range c.LimitMin {
+		g.Hold(Write, 0)
+	}
+	for _, step := range []struct {
+		delay       time.Duration
+		times, want int
+	}{
+		{c.SlowDelayMax, 200, c.LimitMin},
+		{time.Second, 1, c.LimitMin - 1},
+		{time.Second, 200, c.SlowLimitMin},
+		{c.SlowDelayMax, 200, c.LimitMin},
+	} {
+		for range step.times {
+			g.Measure(step.delay)
+		}
+		if got := g.Load().Limit; got != step.want {
+			t.Errorf("after %d delays of %v, the limit is %d, want %d", step.times, step.delay, got, step.want)
+		}
+	}
+}
