@@ -40,7 +40,7 @@ type workload struct {
 	request func(ctx context.Context, i int) error
 	// arrived counts the requests that have passed the queue. It is nil if their answers show that.
 	arrived counter
-	// backlog, if not nil, counts what finished requests have left to do.
+	// backlog, if not nil, counts what acknowledged requests have left to do.
 	backlog counter
 }
 
@@ -253,5 +253,13 @@ func linked(ctx context.Context, t *trial) (workload, error) {
 	if err := t.site.run(ctx, link, "site status --wait 1m"); err != nil {
 		return workload{}, err
 	}
-	return workload{request: t.puts(), arrived: keysIn(t.site.bucket())}, t.site.limit()
+	// A count of the site's keys takes much of its CPU time, so only the backlog uses one.
+	received := func(ctx context.Context) (int, error) {
+		return t.site.metric(ctx, `ringd_site_keys_total{bucket_type="bench",direction="in",site="home"}`)
+	}
+	missing := func(ctx context.Context) (int, error) {
+		stored, err := keysIn(t.site.bucket())(ctx)
+		return max(int(t.acknowledged.Load())-stored, 0), err
+	}
+	return workload{request: t.puts(), arrived: received, backlog: missing}, t.site.limit()
 }
