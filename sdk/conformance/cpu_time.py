@@ -10,6 +10,8 @@ import statistics
 import subprocess
 import time
 from collections.abc import Callable
+from contextlib import closing
+from http.client import HTTPConnection
 from pathlib import Path
 
 import httpx
@@ -55,11 +57,15 @@ def members_seconds(cluster: Cluster) -> float:
 
 
 def compare_strict_puts(cluster: Cluster) -> None:
-    url = f"http://{cluster.addresses[0]}/v1/types/strict/buckets/bare/keys/"
-    with ringd.Client(cluster.addresses[0]) as db, httpx.Client(trust_env=False) as http:
+    def put_bare(key: str) -> None:  # httpx would wait 40 ms for an ACK, and the members' idle work would count
+        http.request("PUT", f"/v1/types/strict/buckets/bare/keys/{key}", b"1", {"Content-Type": "application/json"})
+        with http.getresponse() as response:
+            assert response.status == 204
+
+    with ringd.Client(cluster.addresses[0]) as db, closing(HTTPConnection(cluster.addresses[0])) as http:
         db.declare_type("strict", strict=True)
         puts: dict[str, Callable[[str], object]] = {
-            "bare": lambda key: http.put(url + key, json=1).raise_for_status(),
+            "bare": put_bare,
             "library": lambda key: db.bucket("library", type="strict").put(key, 1),
             "idempotency_key": lambda key: db.bucket("keyed", type="strict").put(key, 1, idempotency_key=os.urandom(8).hex()),
         }
