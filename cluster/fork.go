@@ -19,7 +19,7 @@ const (
 	// forkEndsWithin is how long a starting member stays out of a forked log. After that time, the
 	// others may well need its vote to get a leader.
 	forkEndsWithin = 2 * recoverAfter
-	// forkRoundsMax is for how many comparisons the leader of a forked log waits for a majority to
+	// forkRoundsMax is for how many comparisons a member that has seen a fork waits for a majority to
 	// confirm its state. Members on the other side of the fork may never do so.
 	forkRoundsMax = disputeRoundsMax / 2
 )
@@ -98,7 +98,7 @@ func (b *nodeBase) askAllAboutFork(ctx context.Context, addrs []string) {
 }
 
 // answerAboutFork answers callFork. It sends the served state if that belongs to another log, or
-// else this member's state of the caller's version, if that differs.
+// else this member's state of the caller's version, if that differs and may count as proof.
 func (b *nodeBase) answerAboutFork(q callRequest) (callResponse, error) {
 	if q.Served == nil {
 		return callResponse{}, replica.Invalid("served", "is missing")
@@ -109,7 +109,7 @@ func (b *nodeBase) answerAboutFork(q callRequest) (callResponse, error) {
 			b.noteFork(s)
 		}
 		own, _ := b.ownState(q.Served.clusterStateID)
-		if own == nil || own.hash() == q.Served.Hash {
+		if own == nil || own.hash() == q.Served.Hash || s == b.unchecked {
 			return callResponse{}, nil
 		}
 		s = own.State
@@ -127,6 +127,21 @@ func (sc *startRecorder) awaitEndOfFork(ctx context.Context, addrs []string) {
 	for sc.hasForked(sc.State()) && clock.Sleep(ctx, retryEvery) {
 		sc.askAllAboutFork(ctx, addrs)
 	}
+}
+
+// ruleOutCorruptLog reports whether the member may go on to share a fork. If the proof is its own log,
+// and a majority confirms the served state, it discards that log instead, and returns the error with
+// which it ends.
+func (c *stateComparer) ruleOutCorruptLog(round int) (bool, error) {
+	served := c.hashedServed()
+	if !c.hasForked(served.State) || !haveForked(served.State, c.consensus.logged.Load()) {
+		return true, nil
+	}
+	verdict := c.judge(served, false)
+	if verdict == stateRight && c.State() == served.State {
+		return false, c.discard(true, false)
+	}
+	return verdict == stateWrong || round >= forkRoundsMax, nil
 }
 
 // shareFork exchanges what is known of a fork with the leader, or else with some storage members.
@@ -152,10 +167,11 @@ func (c *stateComparer) endFork(round int) error {
 	if !isLeader {
 		return nil
 	}
+	mayBeCorrupt := c.contradictsLog() || haveForked(first, c.State())
 	switch verdict := c.judge(newHashedState(first), false); {
 	case verdict == stateWrong: // What looks like a fork is a fault of this member's log.
 		return c.discard(false, false)
-	case verdict != stateRight && round < forkRoundsMax:
+	case verdict != stateRight && (mayBeCorrupt || round < forkRoundsMax):
 		return nil
 	}
 	served := c.State()

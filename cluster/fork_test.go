@@ -1,11 +1,13 @@
 package cluster
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"testing"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/datadir"
 )
 
@@ -86,6 +88,65 @@ func TestLeaderLacksTheServedState(t *testing.T) {
 	wantEqual(t, "the later changes are kept", hasType(hosts[0], "late3")(), true)
 }
 
+// flipTypeName changes one bit in the name of the bucket type "intact", so that the type seems lost.
+func flipTypeName(b []byte) []byte { return bytes.ReplaceAll(b, []byte("intact"), []byte("intacu")) }
+
+// clusterWithCorruptLog returns three members. The last is stopped. Its saved state is right, but its
+// log has a fault that no checksum covers, and that looks like a fork.
+func clusterWithCorruptLog(t *testing.T) []*host {
+	hosts := allOwned(t, newFakeNet(), 3)
+	createType(t, hosts[0], "intact")
+	converge(t, hosts, "first")
+	h := hosts[2]
+	h.await("its log has the type", func() bool { return !h.node.State().NewerThan(h.node.consensus.logged.Load()) })
+	h.stop()
+	h.asEarlierRelease(datadir.WithChecksumLine, flipTypeName)
+	return hosts
+}
+
+func TestCorruptLogOfAFollowerIsNoFork(t *testing.T) {
+	t.Parallel()
+	hosts := clusterWithCorruptLog(t)
+	createType(t, hosts[0], "second")
+	h := hosts[2]
+	h.start()
+	h.await("it acts", func() bool { return h.node.isDiscarded.Load() || h.node.State().Recovery != nil })
+	wantEqual(t, "a new generation", h.node.State().Recovery != nil, false)
+}
+
+// TestCorruptLogOfALeaderDoesNotWin leaves one member down, so that no majority can outvote the leader.
+func TestCorruptLogOfALeaderDoesNotWin(t *testing.T) {
+	t.Parallel()
+	hosts := clusterWithCorruptLog(t)
+	hosts[0].stop()
+	hosts[1].stop()
+	var log eventLog
+	h := hosts[2]
+	h.start(leadsFirst, log.attach)
+	hosts[1].start(waitsLong)
+	h.await("it acts", func() bool { return log.has(event.StateDiffers.Text) || h.node.State().Recovery != nil })
+	wantEqual(t, "the type is kept", hasType(h, "intact")(), true)
+}
+
+func TestFileWithoutChecksumProvesNoForkToOthers(t *testing.T) {
+	h := idleHost(t)
+	s := h.node.State()
+	h.stop()
+	check(t, os.WriteFile(h.dir.Path(datadir.StateFile), must(s.Encode()), 0o600))
+	check(t, h.prepare())
+	a := h.handle(callFork, callRequest{Served: &stateFingerprint{stateIDOf(s), "another"}})
+	wantEqual(t, "an empty answer", a.Err == nil && a.State == nil, true)
+}
+
+// TestDeposedLeaderSeesNoFork lets a member propose a command while its log lags behind an adopted state.
+func TestDeposedLeaderSeesNoFork(t *testing.T) {
+	h := idleHost(t)
+	check(t, h.restore(h.node.State()))
+	h.adopt(after(h.node.State(), create("b")))
+	mustSay(t, h.node.consensus.propose(create("c")), errNoLeader.Message)
+	wantEqual(t, "doubt", h.node.DoubtsState(), false)
+}
+
 // TestWhatProvesAFork compares the states of one history with each other, and with those of a
 // history that has left it.
 func TestWhatProvesAFork(t *testing.T) {
@@ -114,4 +175,15 @@ func TestWhatProvesAFork(t *testing.T) {
 			wantEqual(t, fmt.Sprint("a fork between the steps ", i, j), haveForked(a, b), false)
 		}
 	}
+}
+
+func TestDeletedTypeIsNoFork(t *testing.T) {
+	upgrade := startMember(memberID(1), 0, "m1:1")
+	upgrade.StartMember.WireVersion = 7
+	upgrade.StartMember.Capabilities = state.CapabilitiesOf(7)
+	created := after(firstState(t), upgrade, create("b"))
+	deleted := after(created, state.Command{DeleteBucketType: &state.DeleteBucketType{Name: "b"}})
+	wantEqual(t, "a fork by the deletion", haveForked(created, deleted), false)
+	wantEqual(t, "a fork by reusing the name", haveForked(deleted, after(deleted, create("b"))), false)
+	wantEqual(t, "a fork without the deletion", haveForked(deleted, after(created, create("c"), create("d"))), true)
 }

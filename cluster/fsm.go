@@ -61,9 +61,9 @@ func (cs *consensus) applyEntry(entry *raft.Log) error {
 	}
 	next, err := cs.logged.Load().Apply(c)
 	if err == nil {
-		cs.detectFork(next)
 		cs.history.add(next, cs.State())
 		cs.logged.Store(next)
+		cs.detectFork(next)
 	}
 	return err
 }

@@ -72,6 +72,9 @@ func (c *stateComparer) settle() error {
 func (c *stateComparer) compare(round int) (isSettled bool, _ error) {
 	isInDoubt := c.DoubtsState()
 	if isInDoubt {
+		if ok, err := c.ruleOutCorruptLog(round); !ok {
+			return false, err
+		}
 		c.shareFork()
 	}
 	if c.hasForked(c.State()) {
