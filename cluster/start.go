@@ -24,7 +24,7 @@ import (
 const countWithin = 2 * time.Second
 
 // restoreAdvice tells the operator how to start a cluster whose members refuse each other's disk snapshots.
-const restoreAdvice = `but if all members were restored from disk snapshots, stop them, start only the one with the oldest snapshot, run "ringctl recover --i-accept-data-loss" there, and start the others`
+const restoreAdvice = `but if all members were restored from disk snapshots, stop them, put the snapshots back again (which loses all writes since), start only the member with the oldest one, run "ringctl recover --i-accept-data-loss" there, and start the others one by one`
 
 // startRecorder is the part of a Node that records this start of the member in the raft log.
 type startRecorder struct {
