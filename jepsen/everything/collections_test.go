@@ -33,6 +33,24 @@ func (c collections) check(ctx context.Context) error {
 	)
 }
 
+// ordered checks that a type stays ordered, and that its index has old keys and follows new ones.
+type ordered struct{ collections }
+
+func useOrdered(p *place) usage { return ordered{collections{values{p}}} }
+
+func (o ordered) check(ctx context.Context) error {
+	described, err := o.w.app.Admin().DescribeBucketType(ctx, &ringdv1.DescribeBucketTypeRequest{Name: o.feature.bucketType})
+	if err != nil {
+		return err
+	}
+	tail := client.Range{Start: "alice/2", Values: true}
+	errPut := o.put(ctx, "carol/1", "rice")
+	missing := o.lists(ctx, tail, "milk", "tea", "rice", "salt")
+	_, errDelete := o.bucket().Delete(ctx, "carol/1")
+	stale := o.lists(ctx, tail, "milk", "tea", "salt")
+	return errors.Join(same("the type is ordered", described.BucketType.GetOrdered(), true), errPut, missing, errDelete, stale)
+}
+
 func (c collections) lists(ctx context.Context, r client.Range, want ...string) error {
 	var got []string
 	for item, err := range c.bucket().Range(ctx, r) {

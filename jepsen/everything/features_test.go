@@ -17,6 +17,8 @@ type feature struct {
 	bucketType, bucket string
 	// create has the flags of "ringctl bucket-type create". It is empty if the cluster has the type by itself.
 	create string
+	// limits has the commands of ringctl that set the feature's limits. Each site has its own.
+	limits []string
 	// grantType is the bucket type that grants for the feature name, if that is not bucketType.
 	grantType string
 	// copySuffix ends the name of a copy of the bucket, if "-copy" can't.
@@ -58,6 +60,23 @@ var features = []feature{
 	{name: "strict indexes", bucketType: "citizens", bucket: "shop", create: "--index city --strict", since: released.Sites, use: useIndexes},
 	{name: "redis", bucketType: "redis", bucket: "1", copySuffix: "0", since: released.Sites, use: useRedis},
 	{name: "large redis keys", bucketType: "redis", bucket: "1", copySuffix: "0", since: released.Transactions, use: useLargeRedisKeys},
+	{name: "ordered", bucketType: "catalog", bucket: "shop", create: "--ordered --sloppy=false", since: released.Quotas, use: useOrdered},
+	{name: "patches", bucketType: "shelves", bucket: "shop", create: "--strict", since: released.Quotas, use: usePatches},
+	{name: "messages", bucketType: "services", bucket: "letters", grantType: "calls", since: released.Quotas, use: useLetters},
+	{name: "libraries", bucketType: "notes", bucket: "shop", create: "--sloppy=false", since: released.Quotas, use: useLibrary(requestID)},
+	{name: "strict libraries", bucketType: "contracts", bucket: "shop", create: "--strict", since: released.BlobFiles, use: useLibrary(idempotencyKey)},
+	{
+		name: "quota", bucketType: "uploads", bucket: "shop", create: "--sloppy=false", since: released.Quotas, use: useQuota,
+		limits: []string{fmt.Sprint("bucket-type update uploads --bytes-max ", quotaBytes)},
+	},
+	{
+		name: "request rate", bucketType: "clicks", bucket: "shop", create: "--sloppy=false", since: released.Transactions, use: useRate(appUser, "request_rate"),
+		limits: []string{fmt.Sprint("bucket-type update clicks --request-rate ", limitedRate)},
+	},
+	{
+		name: "work rate", bucketType: "reports", bucket: "shop", create: "--sloppy=false", since: released.Quotas, use: useRate("analyst", "work_rate"),
+		limits: []string{"user create analyst --no-password --role " + appRole, fmt.Sprint("user limit analyst --work-rate ", limitedRate)},
+	},
 	{name: "users", bucketType: "default", bucket: usersBucket, use: useUsers},
 }
 

@@ -2,12 +2,9 @@ package everything
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 	"io"
 	"net/http"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -60,15 +57,4 @@ func (x indexed) startsUp(ctx context.Context) error {
 		_, err = ask(http.MethodGet, "/buckets/"+x.name()+"/query?index=city&equal=Oslo&values=true&json=true", "", `"json":{"city":"Oslo"}`)
 	}
 	return err
-}
-
-// webClient returns a client of HTTP that logs in with a user's certificate.
-func (w *world) webClient(user string) (*http.Client, error) {
-	dir, roots := w.ca.ClientDir(user), x509.NewCertPool()
-	roots.AddCert(w.ca.Cert)
-	login, err := tls.LoadX509KeyPair(filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key"))
-	if err != nil {
-		return nil, err
-	}
-	return &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{login}}, DisableKeepAlives: true}}, nil
 }

@@ -5,11 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/released"
 )
 
 // indexed checks that queries find the keys of a bucket, and none from before the bucket was dropped or its type deleted.
@@ -66,11 +65,10 @@ func (x indexed) finds(ctx context.Context, want ...string) error {
 	return errors.Join(err, same("the matches", keys, want), x.findsSeveral(ctx, want))
 }
 
-// findsSeveral queries and counts two terms. Members of an earlier release may refuse that, but must not answer wrongly.
+// findsSeveral queries and counts two terms. Members before release 0.4 may refuse that, but must not answer wrongly.
 func (x indexed) findsSeveral(ctx context.Context, want []string) error {
 	judge := func(err, difference error) error {
-		isOld := func(m *proctest.Process) bool { return m.Program != x.w.present.program("shop") }
-		if errors.Is(err, client.ErrInvalid) && slices.ContainsFunc(x.w.Members, isOld) {
+		if errors.Is(err, client.ErrInvalid) && x.w.hasMemberBefore(released.Transactions) {
 			return nil
 		}
 		return cmp.Or(err, difference)

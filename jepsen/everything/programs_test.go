@@ -59,17 +59,31 @@ func (p programs) of(t *testing.T, commit string) release {
 	return r
 }
 
+// shopFiles has the files of shop, each with the oldest release that compiles it.
+var shopFiles = map[string]string{"main.go": released.StrictKeys, "letters.go": released.Quotas}
+
+// includes reports whether a commit is the given release, or descends from it.
+func includes(commit, release string) bool {
+	return exec.Command("git", "merge-base", "--is-ancestor", release, commit).Run() == nil
+}
+
 // buildRelease builds ringctl of an earlier release, and the present shop with that release's packages.
 func buildRelease(commit, into string) error {
 	source, err := released.Source(moduleRoot, commit)
 	if err != nil {
 		return err
 	}
-	shop, err := filepath.Abs(filepath.Join(moduleRoot, shopPackage, "main.go"))
+	shop, err := filepath.Abs(filepath.Join(moduleRoot, shopPackage))
 	if err != nil {
 		return err
 	}
-	overlay, err := json.Marshal(map[string]map[string]string{"Replace": {filepath.Join(source, shopPackage, "main.go"): shop}})
+	replaced := map[string]string{}
+	for file, since := range shopFiles {
+		if includes(commit, since) {
+			replaced[filepath.Join(source, shopPackage, file)] = filepath.Join(shop, file)
+		}
+	}
+	overlay, err := json.Marshal(map[string]map[string]string{"Replace": replaced})
 	if err != nil {
 		return err
 	}

@@ -25,7 +25,7 @@ func moveToNewSite(w *world) {
 	}
 	w.agree("site", "link", "old", strings.Join(old.Addrs(), ","), "--bucket-type", strings.Join(linked, ","), "--site-tls-dir", w.ca.ClientDir("admin"))
 	for _, f := range features {
-		w.agree(append([]string{"grant", "--to-role", appRole}, f.grant()...)...)
+		w.allow(f)
 	}
 	for _, name := range homes {
 		old.agree("site", "demote", name, "--yes")

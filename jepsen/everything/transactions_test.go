@@ -83,8 +83,8 @@ func (x transactions) checkConditions(ctx context.Context) error {
 	b := x.bucket()
 	conditions := []client.Condition{b.Exists(payer), b.HasValue(kept, []byte("closed"))}
 	failing := []int{1}
-	if x.w.beganAt != "" {
-		// An earlier release stores no refusal. It can only tell the outcome by a version, here one that no value has had yet.
+	if x.w.beganBefore(released.BlobFiles) {
+		// Such a release stores no refusal. It can only tell the outcome by a version, here one that no value has had yet.
 		conditions = append(conditions, b.HasVersion(kept, math.MaxInt64))
 		failing = append(failing, 2)
 	}

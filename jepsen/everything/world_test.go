@@ -50,12 +50,11 @@ type world struct {
 // newWorld starts three members, and creates the bucket types and accounts for their features. They run the release
 // beginsAt, or the present source if that is empty.
 func newWorld(t *testing.T, programs programs, beginsAt string) *world {
-	w := &world{t: t, release: programs.present, present: programs.present, beganAt: beginsAt, ca: proctest.NewCA(t), clocks: map[string]*clockshift.Clock{}}
+	w := emptyWorld(t, programs.present)
+	w.beganAt = beginsAt
 	if beginsAt != "" {
 		w.release = programs.of(t, beginsAt)
 	}
-	w.passwordFile = filepath.Join(t.TempDir(), "password")
-	w.must(os.WriteFile(w.passwordFile, []byte(password), 0o600))
 	w.startCluster(3, 8)
 	w.createAccounts()
 	w.places, w.usages = make([]*place, len(features)), make([]usage, len(features))
@@ -68,6 +67,14 @@ func newWorld(t *testing.T, programs programs, beginsAt string) *world {
 	return w
 }
 
+// emptyWorld returns a world that has no cluster yet.
+func emptyWorld(t *testing.T, r release) *world {
+	w := &world{t: t, release: r, present: r, ca: proctest.NewCA(t), clocks: map[string]*clockshift.Clock{}}
+	w.passwordFile = filepath.Join(t.TempDir(), "password")
+	w.must(os.WriteFile(w.passwordFile, []byte(password), 0o600))
+	return w
+}
+
 func (w *world) createAccounts() {
 	w.agree("role", "create", appRole)
 	w.agree("user", "create", appUser, "--no-password", "--role", appRole)
@@ -75,15 +82,27 @@ func (w *world) createAccounts() {
 	w.agree("grant", "--action", "read", "--prefix", usersBucket, "--to", clerk)
 }
 
-// setUp creates the bucket type and the grant of features[i].
+// setUp begins the use of features[i].
 func (w *world) setUp(i int) {
-	f := features[i]
+	w.places[i] = w.newPlace(features[i])
+	w.usages[i] = features[i].use(w.places[i])
+}
+
+// newPlace creates the bucket type of a feature, and allows its use.
+func (w *world) newPlace(f feature) *place {
 	if f.create != "" {
 		w.agree(append([]string{"bucket-type", "create", f.bucketType}, strings.Fields(f.create)...)...)
 	}
+	w.allow(f)
+	return &place{w: w, feature: f}
+}
+
+// allow sets the grant and the limits of a feature.
+func (w *world) allow(f feature) {
 	w.agree(append([]string{"grant", "--to-role", appRole}, f.grant()...)...)
-	w.places[i] = &place{w: w, feature: f}
-	w.usages[i] = f.use(w.places[i])
+	for _, command := range f.limits {
+		w.agree(strings.Fields(command)...)
+	}
 }
 
 // beginNewFeatures sets up the features that the first release has lacked, and stores their data.

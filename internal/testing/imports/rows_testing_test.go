@@ -145,12 +145,12 @@ var testingRows = []row{
 	{
 		folder: "jepsen/everything",
 		why:    "everything uses ringd as programs do, and judges it from outside",
-		tests:  []string{"jepsen/internal/clockshift", "internal/testing/process", "internal/testing/released", "client", "client/coord", "service", "api/ringd/v1", grpc, protobuf},
+		tests:  []string{"jepsen/internal/clockshift", "internal/testing/process", "internal/testing/released", "internal/format/resp", "client", "client/coord", "service", "api/ringd/v1", grpc, protobuf, uuid},
 	},
 	{
 		folder: "jepsen/everything/shop",
 		why:    "shop is the program under test in jepsen/everything: it is judged, and judges nothing",
-		within: []string{"service", "daemon"},
+		within: []string{".", "service", "daemon"},
 	},
 	{
 		folder: "jepsen/internal/liveness",

@@ -1,11 +1,15 @@
 // Command shop is a ringd with services, which TestEverything runs as its members. The test also
-// builds it with the last release, so it may use only what that release has.
+// builds it with earlier releases, so this file may use only what all of them have.
 package main
 
 import (
 	"context"
+	"os"
+	"slices"
+	"strings"
 	"time"
 
+	"github.com/ringd/ringd"
 	"github.com/ringd/ringd/daemon"
 	"github.com/ringd/ringd/service"
 )
@@ -17,10 +21,15 @@ type account struct {
 	Fired map[string]int
 }
 
-// Each service runs under a second name too, for "ringctl restore --into".
+// services has each service under a second name too, for "ringctl restore --into".
+var services = []ringd.Service{accounts("accounts"), accounts("accounts-copy"), carts("carts"), carts("carts-copy")}
+
+// The variable SHOP_SERVICES may list the only services that are to run.
 func main() {
-	daemon.Run(daemon.Command("shop", accounts("accounts"), accounts("accounts-copy"),
-		carts("carts"), carts("carts-copy")))
+	if only := strings.Fields(os.Getenv("SHOP_SERVICES")); len(only) > 0 {
+		services = slices.DeleteFunc(services, func(s ringd.Service) bool { return !slices.Contains(only, s.Definition().Name) })
+	}
+	daemon.Run(daemon.Command("shop", services...))
 }
 
 // accounts returns a service whose entities have the timer "often", which repeats, and the timer
