@@ -17,4 +17,8 @@
 // TestEverything upgrades from the last release. TestOlderReleases, which needs the build tag
 // nightly, does so from the others. The operations with an earlier release build it from the git
 // history, and are skipped in a clone without that history.
+//
+// TestCompare needs that tag too. It gives two releases the same work of ordinary applications, and
+// compares what they count (see ../DESIGN.md). A new application is one row of applications, in
+// compare_applications_test.go.
 package everything
