@@ -162,6 +162,7 @@ func (w *world) connect() {
 	for user, c := range map[string]**client.Client{"admin": &w.admin, appUser: &w.app} {
 		config := client.DefaultConfig()
 		config.TLSDir = w.ca.ClientDir(user)
+		config.Timeout = proctest.Within // it limits the pages of ranges and queries, whatever their deadline
 		wait.For(w.t, user+" to log in", func(ctx context.Context) error {
 			connected, err := client.DialConfig(ctx, config, w.Addrs()...)
 			if err == nil {
