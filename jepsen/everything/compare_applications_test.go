@@ -25,6 +25,7 @@ type application struct {
 var (
 	cartsApp    = application{feature{name: "carts", bucketType: "carts", bucket: "shop", create: "--sloppy"}, inRounds((*job).updateCart)}
 	pipelineApp = application{feature{name: "Redis pipeline", bucketType: "redis", bucket: "0"}, (*job).loadByPipeline}
+	burstsApp   = application{feature{name: "Redis bursts", bucketType: "redis", bucket: "0"}, (*job).writeBursts}
 )
 
 var applications = []application{
@@ -38,7 +39,7 @@ var applications = []application{
 	{feature{name: "library strict puts", bucketType: "contracts", bucket: "shop", create: "--strict"}, inRounds(putAsLibrary(idempotencyKey))},
 	{feature{name: "library counters", bucketType: "likes", bucket: "shop", create: "--data counter"}, inRounds((*job).incrementAsLibrary)},
 	pipelineApp,
-	{feature{name: "Redis bursts", bucketType: "redis", bucket: "0"}, (*job).writeBursts},
+	burstsApp,
 	{feature{name: "feed with a rate", bucketType: "documents", bucket: "shop", create: "--feed --request-rate 20"}, (*job).followDocuments},
 	{feature{name: "ordered", bucketType: "catalog", bucket: "shop", create: "--ordered", since: released.Quotas}, inRounds((*job).appendAndList)},
 	{feature{name: "patches", bucketType: "shelves", bucket: "shop", create: "--strict", since: released.Quotas}, inRounds((*job).patch)},

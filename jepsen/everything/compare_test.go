@@ -33,11 +33,14 @@ func TestCompare(t *testing.T) {
 	c.runApplications("after a restart")
 	c.pause()
 	c.runApplications("after a pause")
+	c.setDelay(30 * time.Millisecond)
+	c.runApplications("distant")
+	// Beside a lasting user, turns are right on a busy machine. A single read never justifies them.
+	wait.For(t, "the light user to be served", c.readAsNeighbour)
+	c.runApplication("distant, after another's get", burstsApp)
+	c.setDelay(0)
 	stopNeighbour := c.startNeighbour()
 	c.runApplications("beside a light user")
-	c.setDelay(30 * time.Millisecond)
-	c.runApplications("distant, beside a light user")
-	c.setDelay(0)
 	stopNeighbour()
 	c.cleanUp()
 	c.observe("idle", 10*time.Second)
@@ -106,10 +109,12 @@ func (c *comparison) newJob(a application, s *side, t *tally) *job {
 
 func (c *comparison) runApplications(situation string) {
 	for _, a := range c.apps {
-		c.step(situation, a.name, func(ctx context.Context, s *side, t *tally) {
-			a.work(c.newJob(a, s, t), ctx)
-		})
+		c.runApplication(situation, a)
 	}
+}
+
+func (c *comparison) runApplication(situation string, a application) {
+	c.step(situation, a.name, func(ctx context.Context, s *side, t *tally) { a.work(c.newJob(a, s, t), ctx) })
 }
 
 // restart stops and starts all members cleanly, one by one.
@@ -161,24 +166,26 @@ func (c *comparison) repair(situation string) {
 	})
 }
 
-// startNeighbour has a second user read one key at each member, once a second.
-func (c *comparison) startNeighbour() (stop func()) {
-	read := func(ctx context.Context) (failed error) {
-		for _, s := range c.sides {
-			for _, m := range s.Members {
-				get := webRequest{url: "https://" + m.At.HTTP + "/v1/buckets/" + usersBucket + "/keys/" + kept}
-				_, err := get.send(ctx, s.neighbour)
-				failed = errors.Join(failed, err)
-			}
+// readAsNeighbour has a second user read one key at each member.
+func (c *comparison) readAsNeighbour(ctx context.Context) (failed error) {
+	for _, s := range c.sides {
+		for _, m := range s.Members {
+			get := webRequest{url: "https://" + m.At.HTTP + "/v1/buckets/" + usersBucket + "/keys/" + kept}
+			_, err := get.send(ctx, s.neighbour)
+			failed = errors.Join(failed, err)
 		}
-		return failed
 	}
-	wait.For(c.t, "the light user to be served", read)
+	return failed
+}
+
+// startNeighbour calls readAsNeighbour once a second.
+func (c *comparison) startNeighbour() (stop func()) {
+	wait.For(c.t, "the light user to be served", c.readAsNeighbour)
 	ctx, cancel := context.WithCancel(c.t.Context())
 	var running sync.WaitGroup
 	running.Go(func() {
 		for tick := time.Tick(time.Second); ctx.Err() == nil; <-tick {
-			_ = read(ctx) // the members count their refusals
+			_ = c.readAsNeighbour(ctx) // the members count their refusals
 		}
 	})
 	c.t.Cleanup(running.Wait)
