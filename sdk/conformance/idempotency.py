@@ -75,6 +75,11 @@ class Idempotency(Case):
             bucket.put_many([("k", 2)])
             self.assertEqual([bool(series) for series in self.series_sent()], expected)
 
+    def test_old_member_is_sent_no_series(self) -> None:
+        self.network.plan("GET", lambda exchange: exchange.reply(200, {"strict": True}))
+        self.bucket("strict").put("k", 1)
+        self.assertEqual(self.series_sent(), [""])
+
     def test_series_stays_once_an_attempt_may_have_been_applied(self) -> None:
         bucket = self.bucket("strict")
         self.network.plan(WRITE, lose_answer, refuse_field("request_id"))

@@ -15,6 +15,8 @@ var paramFirstAttempt = &param{
 	set:      func(o *requestOptions, v string) (err error) { o.isFirstAttempt, err = parseBool(v); return err },
 }
 
+var headerSeries = &responseHeader{"Ringd-Series", "It is true: the member takes the idempotency keys of series."}
+
 // isRepeated reports whether the write belongs to a client's series, and an earlier attempt may have
 // been applied.
 func (o *requestOptions) isRepeated() bool {

@@ -32,12 +32,17 @@ var typeRoutes = []route{
 		responses: []responseSpec{{status: http.StatusOK, doc: "All bucket types.", content: bucketTypes{}}},
 	},
 	{
-		id:        "getBucketType",
-		summary:   "Describe a bucket type",
-		method:    http.MethodGet,
-		path:      typePath,
-		serve:     getBucketType,
-		responses: []responseSpec{{status: http.StatusOK, doc: "The bucket type.", content: bucketType{}}},
+		id:      "getBucketType",
+		summary: "Describe a bucket type",
+		method:  http.MethodGet,
+		path:    typePath,
+		serve:   getBucketType,
+		responses: []responseSpec{{
+			status:  http.StatusOK,
+			doc:     "The bucket type.",
+			content: bucketType{},
+			headers: []*responseHeader{headerSeries},
+		}},
 	},
 	{
 		id:      "createBucketType",
@@ -93,6 +98,7 @@ func getBucketType(x *requestState) error {
 	if err != nil {
 		return err
 	}
+	x.set(headerSeries, "true")
 	return x.sendJSON(http.StatusOK, t)
 }
 

@@ -78,6 +78,8 @@ class Scope(Generic[V]):
         if cached is None or cached[0] < time.monotonic():
             response = yield from call.read(Request("GET", f"/v1/types/{escape(self.type)}"))
             cached = (time.monotonic() + TYPE_CACHED_FOR, response.json())
+            if "ringd-series" not in response.headers:
+                self.cluster.series.suspend()
             self.cluster.types[self.type] = cached
         return cached[1]
 

@@ -6,7 +6,7 @@ from collections import defaultdict
 
 PREFIX = "ringd-series-"
 STRIPES = 1024  # a key is written only by the series of its stripe, so it has to remember few of them
-SUSPENDED_FOR = 60  # seconds
+SUSPENDED_FOR = 120  # seconds; longer than a bucket type is cached, since its lookup detects old members
 
 
 class Series:

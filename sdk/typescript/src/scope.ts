@@ -30,6 +30,7 @@ import {
   type Written,
 } from './entries.js';
 import { ConditionFailed, Conflict, NotFound, RingdError } from './errors.js';
+import { parseJson } from './json.js';
 import { checkOptions } from './options.js';
 
 const TYPE_CACHED_FOR_MS = 60_000;
@@ -124,7 +125,9 @@ export class Scope<V> {
   async typeFacts(call: Call): Promise<TypeFacts> {
     const cached = this.cluster.types.get(this.type);
     if (cached && cached.cachedUntil > performance.now()) return cached;
-    const facts = await call.readJson<TypeFacts>({ method: 'GET', path: `/v1/types/${percentEncode(this.type)}` });
+    const { headers, body } = await call.read({ method: 'GET', path: `/v1/types/${percentEncode(this.type)}` });
+    if (!headers['ringd-series']) this.cluster.series.suspend();
+    const facts = parseJson<TypeFacts>(body);
     this.cluster.types.set(this.type, { ...facts, cachedUntil: performance.now() + TYPE_CACHED_FOR_MS });
     return facts;
   }

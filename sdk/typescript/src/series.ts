@@ -4,7 +4,8 @@ import { randomBytes } from 'node:crypto';
 export const PREFIX = 'ringd-series-';
 /** A key is written only by the series of its stripe, so it has to remember few of them. */
 const STRIPES = 1021;
-const SUSPENDED_FOR_MS = 60_000;
+/** It is longer than a bucket type is cached, since its lookup detects old members. */
+const SUSPENDED_FOR_MS = 120_000;
 
 /** A run of writes, each of which begins after the one before has a known outcome. */
 export class Series {
