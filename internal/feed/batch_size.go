@@ -36,9 +36,13 @@ func (b sentBatch) nextSize(now time.Time, lease time.Duration, hasLapsed bool) 
 	case b.changes == 0:
 		return b.limit
 	}
-	size := nextBatchSize(b.limit, b.changes, now.Sub(b.at), target)
+	took := now.Sub(b.at)
+	size := nextBatchSize(b.limit, b.changes, took, target)
 	if hasLapsed {
 		return size
+	}
+	if took < target { // rounding must not keep a reader with a fixed cost per batch at small ones
+		size = max(size, min(b.changes+1, batchChanges))
 	}
 	return max(size, b.limit)
 }

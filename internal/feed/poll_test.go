@@ -124,6 +124,30 @@ func TestPausesBetweenPollsDontShrinkBatches(t *testing.T) {
 	})
 }
 
+func TestBatchesGrowAgainForAReaderWithAFixedCostPerBatch(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		s := newSmallStore()
+		s.change(1000)
+		p := s.poller(t, "a")
+		p.handle()
+		time.Sleep(time.Hour)
+		other := s.poller(t, "b")
+		other.handle()
+		other.leave()
+		if got := p.handle(); !got.HasLapsed || len(got.Changes) != 1 {
+			t.Fatalf("the batch has %d changes, and HasLapsed is %v", len(got.Changes), got.HasLapsed)
+		}
+		n := 0
+		for range 12 {
+			time.Sleep(p.Lease / 3)
+			n = len(p.handle().Changes)
+		}
+		if n < 60 {
+			t.Errorf("the batch has %d changes", n)
+		}
+	})
+}
+
 func TestPollWaitsForAChange(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		s := newSmallStore()
