@@ -138,6 +138,53 @@ func TestSenderWithAWaitingMessageTakesOverThoseOfAnotherCopy(t *testing.T) {
 	})
 }
 
+func TestMessageWaitsOnlyOnceItsSenderIsListed(t *testing.T) {
+	withMessages(t, func(w *world) {
+		w.first.Store(1) // so that member 1 has done its repair of the index
+		w.pass(2 * markEvery)
+		w.first.Store(0)
+		w.do("a", "send b 1:needs_open", "")
+		w.failNext("add", fault{end: refused})
+		w.pass(3 * retryAfter)
+		w.stop(0)
+		w.first.Store(1)
+		w.is(w.send(1, w.newCall("b", "note open")), "open")
+		w.pass(failedRetryMax)
+		w.hasNotes("b", "open 1")
+	})
+}
+
+func TestDeliveryGoesOnAfterItsSendersQueueWasFull(t *testing.T) {
+	withMessages(t, func(w *world) {
+		w.do("a", "send b 1:sleep_1s, send b 2", "")
+		go w.send(0, w.newCall("a", "sleep 2s"))
+		w.pass(time.Millisecond)
+		for range testLimits.QueueMax {
+			go w.send(0, w.newCall("a", "look"))
+		}
+		w.pass(failedRetryMax)
+		w.hasNotes("b", "1 2")
+	})
+}
+
+func TestRetriesOfMessagesWaitForTheEndOfARestore(t *testing.T) {
+	withMessages(t, func(w *world) {
+		w.do("a", "send b 1:needs_open", "")
+		w.pass(2 * retryAfter)
+		r := w.newRestorer()
+		r.goOn("s")
+		w.pass(2 * markEvery)
+		w.do("b", "note open", "open")
+		for range failedRetryMax / markEvery {
+			r.goOn()
+			w.pass(markEvery)
+		}
+		w.hasNotes("b", "open")
+		w.pass(afterRestore)
+		w.hasNotes("b", "open 1")
+	})
+}
+
 func TestReceiversShareTheReadsOfTheirSender(t *testing.T) {
 	const receivers = 200
 	withMessages(t, func(w *world) {
