@@ -196,7 +196,10 @@ func (t stepTarget) judge(steps []history.Op, state []string, h history.History)
 
 // faultsOfMembers names the faults that affect only the members that they list, and cut no running
 // member off from the others.
-var faultsOfMembers = []string{"kill-one", "kill", "pause", "planned", "join-and-leave"}
+var faultsOfMembers = []string{
+	"kill-one", "kill", "pause", "restart-rolling", "planned", "join-and-leave",
+	"disk-lose-unsynced", "disk-error", "disk-slow", "disk-full", "clock-shift",
+}
 
 // mayLackMajority reports whether the faults during a request may have left a member without two of
 // a key's three owners.

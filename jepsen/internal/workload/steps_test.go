@@ -12,6 +12,7 @@ import (
 func TestJudgeSteps(t *testing.T) {
 	fault := []history.Fault{{Name: "partition-one", Members: []string{"a"}}}
 	oneDown := []history.Fault{{Name: "pause", Members: []string{"a"}}}
+	oneFull := []history.Fault{{Name: "disk-full", Members: []string{"a"}}}
 	twoDown := []history.Fault{oneDown[0], {Name: "kill", Members: []string{"b"}}}
 	for _, c := range []struct {
 		service, delivery string
@@ -32,6 +33,7 @@ func TestJudgeSteps(t *testing.T) {
 		{"merging", byDefault, history.OK, nil, "latest 1,latest 2,1,2", isOrderKept},
 		{"merging", byDefault, history.OK, fault, "latest 1,latest 2,1,2", ""},
 		{"merging", byDefault, history.OK, oneDown, "latest 1,latest 2,1,2", isOrderKept},
+		{"merging", byDefault, history.OK, oneFull, "latest 1,latest 2,1,2", isOrderKept},
 		{"merging", byDefault, history.OK, twoDown, "latest 1,latest 2,1,2", ""},
 		{"in-memory", byDefault, history.OK, fault, "2", ""},
 	} {
