@@ -69,16 +69,30 @@ class Idempotency(Case):
 
     def test_refused_series_gives_way_to_a_receipt(self) -> None:
         bucket = self.bucket("strict")
-        for refusal, expected in (refuse_field("request_id"), [True, False, True]), (old_member, [True, False, False]):
+        for refusal in refuse_field("request_id"), old_member:
             self.network.plan(WRITE, refusal)
             bucket.put("k", 1)
             bucket.put_many([("k", 2)])
-            self.assertEqual([bool(series) for series in self.series_sent()], expected)
+            self.assertEqual([bool(series) for series in self.series_sent()], [True, False, True])
 
-    def test_old_member_is_sent_no_series(self) -> None:
-        self.network.plan("GET", lambda exchange: exchange.reply(200, {"strict": True}))
+    def test_cluster_that_offers_no_series_gets_none(self) -> None:
+        self.network.plan("GET /v1/types/strict ", lambda exchange: exchange.reply(200, {"strict": True, "ttl": "0s"}))
         self.bucket("strict").put("k", 1)
         self.assertEqual(self.series_sent(), [""])
+
+    def test_outcome_of_a_batch_can_be_settled(self) -> None:
+        bucket = self.bucket("strict")
+        self.network.plan(WRITE, lose_answer, refuse(401))
+        with self.assertRaises(ringd.BatchError) as raised:
+            bucket.put_many([("k", 1)])
+        bucket.put_many([("k", 2)])
+        self.assertEqual(len(set(self.series_sent())), 2)
+        bucket.put("k", 1, idempotency_key=raised.exception.results[0].idempotency_key)
+        self.assertEqual(bucket.get("k"), 2)
+
+    def test_refusal_that_is_not_stored_ends_no_doubt(self) -> None:
+        self.network.plan(WRITE, lose_answer, refuse(412))
+        self.assertRaises(ringd.MaybeApplied, self.bucket("strict").put, "k", 1, if_absent=True)
 
     def test_series_stays_once_an_attempt_may_have_been_applied(self) -> None:
         bucket = self.bucket("strict")

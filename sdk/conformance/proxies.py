@@ -48,6 +48,20 @@ class Proxies(Case):
                 bucket = self.connect([address], attempt_timeout=2).bucket(self.name)
                 concurrently(12, lambda i: bucket.put(f"{name}{i}", i))
 
+    def test_calls_share_a_probe(self) -> None:
+        db = self.connect(self.network.addresses[:1])
+        probes_at_once = []
+
+        def answer_late(exchange: Exchange) -> None:
+            for _ in range(5):  # gives the other calls time to send probes
+                db.bucket(self.name).get("k")
+            probes_at_once.append(len(self.network.seen("GET /healthz")))
+            forward(exchange)
+
+        self.network.plan("GET /healthz", answer_late)
+        concurrently(8, lambda _: db.publish(self.name, "hello"))
+        self.assertLess(probes_at_once[0], 4)  # threads may begin theirs at the same moment
+
     def test_neither_polls_nor_renewals_use_the_pool(self) -> None:
         db = self.connect(self.network.addresses[:1], pool_size=1)
         lock = db.bucket(self.name, type="strict").lock("job", ttl=4)

@@ -53,6 +53,12 @@ class Slips(Case):
         self.db.transaction(lambda tx: tx.put(bucket, "k", {**tx.get(bucket, "k"), "n": 2}))
         self.assertEqual(texts.get("k"), '{%s,"n":2,"log":[0.123456789012345678901]}' % kept)
 
+    def test_transaction_can_turn_a_text_into_json(self) -> None:
+        bucket, texts = self.bucket("strict"), self.bucket("strict", codec=self.library.TEXT)
+        texts.put("k", "a:b")
+        self.db.transaction(lambda tx: tx.put(bucket, "k", tx.get(texts, "k").split(":")))
+        self.assertEqual(bucket.get("k"), ["a", "b"])
+
     def test_value_that_cannot_be_decoded_fails_only_its_item(self) -> None:
         bucket = self.bucket()
         self.bucket(codec=self.library.BYTES).put_many([("bad", b"\xff"), ("good", b"1")])

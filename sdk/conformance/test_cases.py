@@ -3,6 +3,7 @@
 import asyncio
 import os
 import socket
+import statistics
 import threading
 import unittest
 from collections.abc import Callable
@@ -10,10 +11,12 @@ from decimal import Decimal
 from typing import Any, assert_type
 from unittest import mock
 
+import httpx
+
 import ringd
 
 from . import case, failures, idempotency, operations, proxies, slips
-from .cluster import WITHIN, running_cluster, until
+from .cluster import WITHIN, Member, running_cluster, until
 from .libraries import python_asyncio
 from .network import Exchange, forward, freeze
 from .typescript import typescript
@@ -38,12 +41,24 @@ class Python(operations.Operations, failures.Failures, idempotency.Idempotency, 
             bucket.put("k", 1)
         self.assertTrue(connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY))
 
+    def test_series_wait_for_the_end_of_an_upgrade(self) -> None:
+        member = Member(self.cluster.folder, "old", ["--bootstrap", "--partitions=8", "--wire-max=10"])
+        member.start()
+        self.addCleanup(member.kill)
+        self.connect([member.ports["http"]]).declare_type("strict", strict=True)
+        answer = httpx.get(f"http://{member.ports['http']}/v1/types/strict", trust_env=False, timeout=WITHIN)
+        self.assertEqual((answer.status_code, answer.headers.get("Ringd-Series")), (200, None))
+
     def test_decimal_keeps_its_digits(self) -> None:
         bucket = self.bucket("strict")
         bucket.put("k", [Decimal("0.1000000000000000000001")])
         bucket.update("k", lambda old: [Decimal(str(old[0])) + 1])
         self.assertRaises(ValueError, bucket.put, "k", Decimal("NaN"))
         self.assertEqual(bucket.read("k").siblings[0].data, b"[1.1000000000000000000001]")
+
+    def test_stored_numbers_behave_like_floats(self) -> None:
+        self.bucket(codec=ringd.TEXT).put("k", "[1.50,2.50]")
+        self.assertEqual(str(self.bucket().update("k", statistics.mean)), "2.0")
 
     def test_deletion_by_none_warns_its_caller(self) -> None:
         self.bucket().put("k", 1)

@@ -37,12 +37,9 @@ var typeRoutes = []route{
 		method:  http.MethodGet,
 		path:    typePath,
 		serve:   getBucketType,
-		responses: []responseSpec{{
-			status:  http.StatusOK,
-			doc:     "The bucket type.",
-			content: bucketType{},
-			headers: []*responseHeader{headerSeries},
-		}},
+		responses: []responseSpec{
+			{status: http.StatusOK, doc: "The bucket type.", content: bucketType{}, headers: []*responseHeader{headerSeries}},
+		},
 	},
 	{
 		id:      "createBucketType",
@@ -98,7 +95,9 @@ func getBucketType(x *requestState) error {
 	if err != nil {
 		return err
 	}
-	x.set(headerSeries, "true")
+	if orZero(t.Strict) && x.session.TakesClientSeries() {
+		x.set(headerSeries, "true")
+	}
 	return x.sendJSON(http.StatusOK, t)
 }
 

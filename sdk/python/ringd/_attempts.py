@@ -32,7 +32,6 @@ class Attempts:
         self.retry = retry
         self.maybe_applied = False
         self._has_callers_key = idempotency_key is not None
-        self._series = series
         self._id = ""
         self._failure: RingdError | None = None
         if idempotency_key is not None:
@@ -104,11 +103,8 @@ class Attempts:
 
     def _series_refused(self, error: RingdError) -> bool:
         """Handles a refusal that may be due to the series: by an old member, a full key or a wrong clock."""
-        is_old_member = error.field == FIRST_ATTEMPT
-        if is_old_member and self._series:
-            self._series.pool.suspend()
         if self.maybe_applied:
-            return is_old_member
+            return error.field == FIRST_ATTEMPT  # another member may not have been rolled back
         self._use_receipt()
         return True
 

@@ -127,18 +127,33 @@ class Call:
 
     def _probe(self, member: Member) -> Steps[bool]:
         """Tries a new route. Returns False if a load balancer answers that it reaches no member."""
+        timeout = self.attempt_timeout / 4
+        if member.probing_until > time.monotonic():
+            return (yield from self._await_probe(member, timeout))
+        member.probing_until = time.monotonic() + timeout
         if member.avoided_until:
             member.avoid()  # so that only this call waits for it
         route = os.urandom(8).hex()
-        response: Response = yield Send(
-            member.origin, "GET", "/healthz", {ROUTE: route}, b"", self.attempt_timeout / 4, self._deadline, skips_pool=True
-        )
+        try:
+            response: Response = yield Send(
+                member.origin, "GET", "/healthz", {ROUTE: route}, b"", timeout, self._deadline, skips_pool=True
+            )
+        finally:
+            member.probing_until = 0
         if response.status >= 500:
             return False
         member.route = route
         member.probed_at = time.monotonic()
         member.answered()
         return True
+
+    def _await_probe(self, member: Member, timeout: float) -> Steps[bool]:
+        """Returns the result of another call's probe. With a probe each, a burst of calls would open as many connections."""
+        began = time.monotonic()
+        awaited = member.probing_until
+        while member.probing_until == awaited and (waited := time.monotonic() - began) < timeout:
+            yield Sleep(max(waited / 2, 0.001))
+        return member.probed_at > began
 
     def _attempt(self, member: Member, request: Request, attempts: Attempts, timeout: float) -> Steps[Response]:
         query = query_string(request.query)

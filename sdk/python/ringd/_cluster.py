@@ -22,6 +22,8 @@ class Member:
     route: str = ""
     """The route of the last probe that was answered. A load balancer sends all requests of a route to one member."""
     probed_at: float = -math.inf
+    probing_until: float = 0
+    """When the probe that is under way times out, or 0."""
     avoided_until: float = 0
     """It is 0 unless the last attempt got no answer."""
 

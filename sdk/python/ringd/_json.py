@@ -13,10 +13,10 @@ MARKED = re.compile(f'"{MARK}([^"]+)"')
 class _StoredFloat(float):
     """A float that remembers the digits from which it was read. Arithmetic returns ordinary floats."""
 
-    digits: str
+    digits = ""  # it has none if other code has made it, as statistics.mean does
 
     def __repr__(self) -> str:
-        return self.digits
+        return self.digits or super().__repr__()
 
 
 def to_json(value: object) -> bytes:
@@ -54,4 +54,4 @@ def _mark_stored_floats(value: object) -> object:
         return {name: _mark_stored_floats(field) for name, field in value.items()}
     if isinstance(value, (list, tuple)):
         return [_mark_stored_floats(item) for item in value]
-    return MARK + value.digits if isinstance(value, _StoredFloat) else value
+    return MARK + value.digits if isinstance(value, _StoredFloat) and value.digits else value

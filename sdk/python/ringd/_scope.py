@@ -77,9 +77,7 @@ class Scope(Generic[V]):
         cached = self.cluster.types.get(self.type)
         if cached is None or cached[0] < time.monotonic():
             response = yield from call.read(Request("GET", f"/v1/types/{escape(self.type)}"))
-            cached = (time.monotonic() + TYPE_CACHED_FOR, response.json())
-            if "ringd-series" not in response.headers:
-                self.cluster.series.suspend()
+            cached = (time.monotonic() + TYPE_CACHED_FOR, response.json() | {"takes_series": "ringd-series" in response.headers})
             self.cluster.types[self.type] = cached
         return cached[1]
 
@@ -92,7 +90,8 @@ class Scope(Generic[V]):
     def write_rule(self, call: Call, headers: Mapping[str, str]) -> Steps[Retry]:
         """Returns how a put or a deletion with these headers is retried."""
         if (yield from self.is_strict(call)):
-            return Retry.SERIES
+            options = yield from self.type_options(call)
+            return Retry.SERIES if options["takes_series"] else Retry.KEYED
         return Retry.KEYED if "If-Match" in headers or "If-None-Match" in headers else Retry.RESEND
 
     def read(self, call: Call, key: Key) -> Steps[Entry[V]]:

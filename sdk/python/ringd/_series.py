@@ -6,14 +6,12 @@ from collections import defaultdict
 
 PREFIX = "ringd-series-"
 STRIPES = 1024  # a key is written only by the series of its stripe, so it has to remember few of them
-SUSPENDED_FOR = 120  # seconds; longer than a bucket type is cached, since its lookup detects old members
 
 
 class Series:
     """A run of writes, each of which begins after the one before has a known outcome."""
 
-    def __init__(self, pool: "SeriesPool", idle: list["Series"]) -> None:
-        self.pool = pool
+    def __init__(self, idle: list["Series"]) -> None:
         self._idle = idle
         self._name = os.urandom(5).hex()
         self._time_ms = 0
@@ -30,17 +28,11 @@ class Series:
 class SeriesPool:
     def __init__(self) -> None:
         self._idle: defaultdict[tuple[int, int], list[Series]] = defaultdict(list)  # by process and stripe
-        self._suspended_until = 0.0
 
-    def take(self, path: str) -> Series | None:
-        """Returns a series that no other write is using, unless series are suspended."""
-        if time.monotonic() < self._suspended_until:
-            return None
+    def take(self, path: str) -> Series:
+        """Returns a series that no other write is using."""
         idle = self._idle[os.getpid(), hash(path) % STRIPES]
         try:
             return idle.pop()
         except IndexError:
-            return Series(self, idle)
-
-    def suspend(self) -> None:
-        self._suspended_until = time.monotonic() + SUSPENDED_FOR
+            return Series(idle)

@@ -31,7 +31,7 @@ export class Attempts {
   constructor(
     public retry: Retry,
     idempotencyKey?: string,
-    private readonly series?: Series,
+    series?: Series,
   ) {
     this.hasCallersKey = idempotencyKey !== undefined;
     if (idempotencyKey !== undefined) {
@@ -111,9 +111,7 @@ export class Attempts {
 
   /** Handles a refusal that may be due to the series: by an old member, a full key or a wrong clock. */
   #seriesRefused(error: RingdError): boolean {
-    const isOldMember = error.field === FIRST_ATTEMPT;
-    if (isOldMember) this.series?.pool.suspend();
-    if (this.maybeApplied) return isOldMember;
+    if (this.maybeApplied) return error.field === FIRST_ATTEMPT; // another member may not have been rolled back
     this.#useReceipt();
     return true;
   }

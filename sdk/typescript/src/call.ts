@@ -137,14 +137,29 @@ export class Call {
 
   /** Tries a new route. Returns false if a load balancer answers that it reaches no member. */
   async #probe(member: Member): Promise<boolean> {
+    const timeoutMs = this.attemptTimeoutMs / 4;
+    if (member.probing) return this.#awaitProbe(member, timeoutMs);
     if (member.avoidedUntil) member.avoid(); // so that only this call waits for it
     const route = randomUUID();
-    const probe = { method: 'GET', target: '/healthz', headers: { [ROUTE]: route }, skipsPool: true };
-    const { status } = await member.send({ ...probe, timeoutMs: this.attemptTimeoutMs / 4 }, this.#deadline);
+    const probe = { method: 'GET', target: '/healthz', headers: { [ROUTE]: route }, timeoutMs, skipsPool: true };
+    member.probing = route;
+    const { status } = await member.send(probe, this.#deadline).finally(() => {
+      member.probing = undefined;
+    });
     if (status >= 500) return false;
     member.route = route;
     member.probedAt = performance.now();
     return true;
+  }
+
+  /** Returns the result of another call's probe. With a probe each, a burst of calls would open as many connections. */
+  async #awaitProbe(member: Member, timeoutMs: number): Promise<boolean> {
+    const began = performance.now();
+    const awaited = member.probing;
+    for (let waitedMs = 0; member.probing === awaited && waitedMs < timeoutMs; waitedMs = performance.now() - began) {
+      await sleep(waitedMs / 2);
+    }
+    return member.probedAt > began;
   }
 
   #attempt(member: Member, request: Request, attempts: Attempts, usualTimeoutMs: number): Promise<Response> {

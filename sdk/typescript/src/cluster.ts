@@ -32,6 +32,7 @@ export interface ClientOptions {
 export interface TypeFacts {
   strict: boolean;
   ttl: string;
+  takesSeries: boolean;
 }
 
 export class Cluster {

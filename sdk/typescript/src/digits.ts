@@ -13,12 +13,22 @@ interface Occurrence {
 
 /** Returns the JSON text with the digits that its numbers have in the stored texts. Throws if that is ambiguous. */
 export function restoreDigits(text: string, stored: string[]): string {
-  const rewritten = [...byValue(stored.flatMap(numbersIn))].filter(([, old]) => old.some(changesDigits));
+  const rewritten = [...byValue(stored.filter(isJson).flatMap(numbersIn))].filter(([, old]) => old.some(changesDigits));
   if (rewritten.length === 0) return text;
   const doubles = numbersIn(text).filter(({ digits }) => String(Number(digits)) === digits); // no bigints
   const current = byValue(doubles);
   const restored = new Map(rewritten.flatMap(([value, old]) => match(old, current.get(value) ?? [])));
   return text.replace(TOKEN, (token, offset) => restored.get(offset) ?? token);
+}
+
+/** A transaction may have read the stored text with another codec. */
+function isJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** Takes old and current numbers that all read as one value, and returns the offset and digits of each current one. */

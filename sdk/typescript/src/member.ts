@@ -35,6 +35,8 @@ export class Member {
   /** The route of the last probe that was answered. A load balancer sends all requests of a route to one member. */
   route = '';
   probedAt = -Infinity;
+  /** The route of the probe that is under way, if any. */
+  probing?: string;
   /** It is 0 unless the last attempt got no answer. */
   avoidedUntil = 0;
   readonly #url: URL;

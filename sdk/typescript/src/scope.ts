@@ -125,9 +125,8 @@ export class Scope<V> {
   async typeFacts(call: Call): Promise<TypeFacts> {
     const cached = this.cluster.types.get(this.type);
     if (cached && cached.cachedUntil > performance.now()) return cached;
-    const { headers, body } = await call.read({ method: 'GET', path: `/v1/types/${percentEncode(this.type)}` });
-    if (!headers['ringd-series']) this.cluster.series.suspend();
-    const facts = parseJson<TypeFacts>(body);
+    const { body, headers } = await call.read({ method: 'GET', path: `/v1/types/${percentEncode(this.type)}` });
+    const facts = { ...parseJson<TypeFacts>(body), takesSeries: 'ringd-series' in headers };
     this.cluster.types.set(this.type, { ...facts, cachedUntil: performance.now() + TYPE_CACHED_FOR_MS });
     return facts;
   }
@@ -139,7 +138,7 @@ export class Scope<V> {
   /** Returns how a put or a deletion is retried. */
   async writeRule(call: Call, { ifMatch, ifExists, ifAbsent, idempotencyKey }: PutOptions = {}): Promise<Retry> {
     if (idempotencyKey) return 'keyed';
-    if (await this.isStrict(call)) return 'series';
+    if (await this.isStrict(call)) return (await this.typeFacts(call)).takesSeries ? 'series' : 'keyed';
     return ifMatch !== undefined || ifExists || ifAbsent ? 'keyed' : 'resend';
   }
 
