@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"maps"
+	mathrand "math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -250,6 +251,12 @@ func (p *poller) take(_ context.Context, next pageResult, isNews bool) error {
 		return nil
 	}
 	if len(p.changes) > 0 && len(p.changes)+len(changes) > p.reader.changesMax {
+		// Chance decides which changes wait for a later poll. A full page arrives last, so its partition
+		// would otherwise never be read while others keep changing.
+		if len(changes) > len(p.changes) && mathrand.N(2) == 0 {
+			p.changes = changes
+			p.reached = map[ring.PartitionID]replica.Position{next.partition: next.Next}
+		}
 		return errBatchFull
 	}
 	p.changes = append(p.changes, changes...)

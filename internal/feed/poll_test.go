@@ -10,6 +10,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/testing/bubble"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
 )
 
 // pollerOf is a program that polls. Each of its requests reaches another member.
@@ -146,6 +147,30 @@ func TestBatchesGrowAgainForAReaderWithAFixedCostPerBatch(t *testing.T) {
 			t.Errorf("the batch has %d changes", n)
 		}
 	})
+}
+
+func TestNeitherAFullPageNorASmallOneStarves(t *testing.T) {
+	pages := make([]pageResult, 2)
+	pages[0].Changes.Changes = make([]replica.Change, 1)
+	pages[1].Changes.Changes = make([]replica.Change, 10)
+	pages[1].partition = 1
+	var served [2]int
+	for range 100 {
+		p := poller{groupReader: &groupReader{reader: &reader{changesMax: 10}}, reached: map[ring.PartitionID]replica.Position{}}
+		p.reader.limits.bytes = 1 << 20
+		for _, page := range pages {
+			_ = p.take(t.Context(), page, true)
+		}
+		for partition := range p.reached {
+			served[partition]++
+			if len(p.changes) != len(pages[partition].Changes.Changes) {
+				t.Fatalf("a batch of %d changes advances partition %d", len(p.changes), partition)
+			}
+		}
+	}
+	if served[0] == 0 || served[1] == 0 {
+		t.Errorf("the partitions were served %v times", served)
+	}
 }
 
 func TestPollWaitsForAChange(t *testing.T) {
