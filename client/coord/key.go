@@ -78,10 +78,10 @@ func (k strictKey) read(ctx context.Context) (keyState, error) {
 // replace is a compare-and-swap: it writes value if the key has not changed since old was read. It
 // returns the new state.
 func (k strictKey) replace(
-	ctx context.Context, old keyState, value []byte, metadata map[string]string, expiry client.PutOption,
+	ctx context.Context, old keyState, value []byte, metadata map[string]string, opts ...client.PutOption,
 ) (keyState, error) {
-	w, err := k.bucket.Put(ctx, k.name, value, client.IfMatch(old.context),
-		client.ContentType(k.kind), client.Metadata(metadata), expiry)
+	opts = append(opts, client.IfMatch(old.context), client.ContentType(k.kind), client.Metadata(metadata))
+	w, err := k.bucket.Put(ctx, k.name, value, opts...)
 	if err != nil {
 		return keyState{}, err
 	}

@@ -227,6 +227,32 @@ func leaseIsRenewedAndEnds(s site) bool {
 	return true
 }
 
+func TestLeaseOutlastsALostAnswerWhileReadsAreRefused(t *testing.T) {
+	newSite(t).untilUndisturbed(leaseOutlastsRefusedReads)
+}
+
+func leaseOutlastsRefusedReads(s site) bool {
+	const ttl = 4 * time.Second
+	lock, link := s.lock(ttl)
+	lease := get(lock.Lock(s.ctx))(s)
+	detail := &ringdv1.ErrorDetail{Code: int32(codes.ResourceExhausted)}
+	refusal := get(status.New(codes.ResourceExhausted, "the rate is used up").WithDetails(detail))(s)
+	firstWrite := sync.OnceValue(time.Now)
+	link.set(func(request any, send func() error) error {
+		if isRead(request) {
+			return refusal.Err()
+		}
+		if err := send(); time.Since(firstWrite()) > ttl/3 { // the first renewal has timed out
+			return err
+		}
+		return errBroken
+	})
+	first := lease.Until()
+	wait.Until(s, "the lease is renewed or lost", func() bool { return lease.Until().After(first) || lease.Err() != nil })
+	link.heal()
+	return lease.Unlock(s.ctx) == nil
+}
+
 func TestLeaseOfADeletedLock(t *testing.T) { newSite(t).untilUndisturbed(leaseOfADeletedLock) }
 
 func leaseOfADeletedLock(s site) bool {
