@@ -136,6 +136,9 @@ func TestReadsAndDeliveriesGoOnAtAQuota(t *testing.T) {
 		got, _ := do.Call(ctx, c, "receiver", "read")
 		return got == "!"+large
 	})
+	if _, err := do.Call(ctx, c, "receiver", "grow"); !errors.Is(err, client.ErrInvalid) {
+		t.Errorf("growing after the delivery: %v", err)
+	}
 
 	conn, err := grpc.NewClient(cluster.Addresses()[0], grpc.WithTransportCredentials(insecure.NewCredentials()))
 	must(nil, err)
@@ -144,18 +147,22 @@ func TestReadsAndDeliveriesGoOnAtAQuota(t *testing.T) {
 	for attempt := range 2 * reads {
 		got, err := ringdv1.NewServicesClient(conn).Call(ctx, &ringdv1.CallRequest{
 			Service: "notes", Target: &ringdv1.CallRequest_Key{Key: []byte("receiver")}, Method: "do", Body: []byte(`"read"`),
-			Delivery: ringdv1.Delivery_DELIVERY_EXACTLY_ONCE, RequestId: fmt.Appendf(nil, "read %32d", attempt/2),
+			Delivery: ringdv1.Delivery_DELIVERY_EXACTLY_ONCE, RequestId: fmt.Appendf(nil, "read %32d", attempt%reads),
 		})
 		if err != nil || string(got.Body) != `"!`+large+`"` {
 			t.Fatalf("attempt %d: %.100v, %v", attempt, got, err)
 		}
 	}
+	id := client.NewRequestID() // it gets no receipt
+	for attempt := range 2 {
+		got, err := do.Call(ctx, c, "receiver", "read", client.Deliver(client.ExactlyOnce), client.WithRequestID(id))
+		if err != nil || got != "!"+large {
+			t.Fatalf("attempt %d with a request id: %.100v, %v", attempt, got, err)
+		}
+	}
 	stored, err := c.BucketType("notes").Bucket("notes").Get(ctx, "receiver")
 	must(nil, err)
-	receipts, err := ringdv1.NewRangesClient(conn).CountKeys(ctx,
-		&ringdv1.CountKeysRequest{BucketType: "feed-groups", Bucket: []byte("\xffexpiring")})
-	must(nil, err)
-	if size := len(stored.Siblings[0].Value); size > 1000 || *receipts.Total.ValueBytes > reads*1000 {
-		t.Errorf("the reads have left %d bytes in the entity, and %d in receipts", size, *receipts.Total.ValueBytes)
+	if size := len(stored.Siblings[0].Value); size > 1000 {
+		t.Errorf("the reads have left %d bytes in the entity", size)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -51,4 +52,14 @@ func TestARememberedAnswerGoesOnlyToItsUser(t *testing.T) {
 			w.pass(w.services[0].Limits.OnceWindow * 2 / 3) // the next call drops the one before this
 		}
 	})
+}
+
+func TestARestoreKeepsTheUsersOfAnswers(t *testing.T) {
+	saved, _ := dedupLog{}.with(causal.RequestID{1}, replica.CallAnswer{}) // as release 0.6 writes it
+	call := replica.Call{Request: causal.RequestID{2}, User: "alice"}
+	later, _ := dedupLog{}.withCall(&queuedCall{Call: call}, replica.CallAnswer{})
+	both := saved.joined(later)
+	if both.isOfAnotherUser(call.Request, "alice") || !both.isOfAnotherUser(call.Request, "bob") {
+		t.Error("the answer does not go to alice alone")
+	}
 }

@@ -61,6 +61,14 @@ func TestBookkeepingAndLeasesUnderAQuota(t *testing.T) {
 		if *receipts.Total.ValueBytes > 2000 {
 			t.Errorf("the receipts are large: %v", receipts)
 		}
+
+		shop.BytesMax = new(uint64(0))
+		must(t, errOf(admin.UpdateBucketType(ctx, &ringdv1.UpdateBucketTypeRequest{BucketType: shop})))
+		wait.Until(t, "the quota is gone", func() bool { return !m.quotas.Covers("shop", "b") })
+		must(t, errOf(b.Put(ctx, "k", fmt.Appendf(nil, `{"n":0,"text":%q}`, text))))
+		increment("third")
+		increment("fourth")
+		equal(t, "a late retry without a quota", increment("third"), `{"n":1,"text":"x"}`)
 	})
 
 	lock, err := coord.NewLock(ctx, b, "leader", time.Hour)

@@ -65,6 +65,8 @@ var limitCases = map[string][]limitCase{
 		{`key$key value:$16KiB`, 2, allLimits},
 		{`key$key patch:'{"a":null,"b":{"c":1}}'`, 1, allLimits},
 		{`key$key patch:'{"a":null,"b":{}}'`, 1, allLimits},
+		{`key$key patch:'{"a":{$16KiB:{"b":null}}}'`, 2, allLimits},
+		{`key$key patch:'{"a":{$16KiB:null}}'`, 2, bothRates},
 		{`key$key patch:'{"a":null}' metadata{key:"a"}`, 1, allLimits},
 		{`key$key patch:'{"timers":{"t":null},"attempts":{"t":null}}'`, 1, bothRates},
 		{fmt.Sprintf(`key$key patch:%q`, mailbox.RemovalPatch("id")), 1, bothRates},
@@ -201,6 +203,18 @@ func (c limitCase) check(t *testing.T, op *operation, name string) {
 		}
 	}
 }
+
+func TestOnlyAnAdministratorRestoresPastAQuota(t *testing.T) {
+	core := newLimitedCore(100, admission.Quota)
+	defer core.Close()
+	text := limitNames.Replace("$type records{key$key siblings{}} ignore_size_limits:true")
+	_, err := core.Open(nonAdministrator{}).Do(t.Context(), parseRequest(t, "Records.Restore", text))
+	equal(t, "the reason", replica.ReasonOf(err), replica.ReasonQuota)
+}
+
+type nonAdministrator struct{ alice }
+
+func (nonAdministrator) May(need account.Need) bool { return need.Action != account.Administer }
 
 func parseRequest(t *testing.T, method, text string) proto.Message {
 	described := must(protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName("ringd.v1." + method)))

@@ -3,7 +3,6 @@ package request
 import (
 	"slices"
 
-	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/internal/base/quotaexempt"
 )
@@ -34,15 +33,11 @@ func (c *call) checkQuotas() error {
 	return nil
 }
 
-// isUnderQuota reports whether a quota covers any bucket that the call accesses, or the state of the
-// service that it calls.
+// isUnderQuota reports whether a quota covers any bucket that the call accesses.
 func (c *call) isUnderQuota() bool {
 	quotas := c.core.quotas
 	if quotas == nil {
 		return false
-	}
-	if r, ok := c.request.(*ringdv1.CallRequest); ok {
-		return quotas.Covers(c.core.bucketTypeOf(r.Service), r.Service)
 	}
 	return slices.ContainsFunc(c.accesses, func(a bucketAccess) bool {
 		return quotas.Covers(a.on.Type, string(a.on.Bucket))

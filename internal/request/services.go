@@ -5,7 +5,6 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/account"
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/replica"
@@ -24,18 +23,6 @@ func calledService(r *ringdv1.CallRequest) account.Range {
 func callAccesses(c *call, r *ringdv1.CallRequest) error {
 	c.addAccess(bucketAccess{on: calledService(r), size: pacing.Size{Records: 1, Bytes: len(r.GetBody())}})
 	return nil
-}
-
-// bucketTypeOf returns the bucket type that stores the named service's entities, or "" if they are not stored.
-func (c *Core) bucketTypeOf(name string) string {
-	for _, m := range c.member.State().Members {
-		for _, capability := range m.Capabilities.Names() {
-			if service, bucketType, _ := state.Capability(capability).Service(); service == name {
-				return bucketType
-			}
-		}
-	}
-	return ""
 }
 
 // callService executes a service call. It bypasses admission, because each service enforces its own

@@ -40,6 +40,6 @@ type Ticket struct {
 	User, BucketType, Bucket string
 	// OtherTypes has the further bucket types that the request accesses.
 	OtherTypes []string
-	// KeepsLease marks a request that renews or ends a lease. It counts for the rates, but none refuses it.
+	// KeepsLease marks a request that renews or ends a lease. It counts for its user, but no rate refuses it.
 	KeepsLease bool
 }

@@ -67,6 +67,27 @@ func TestARefusedRequestUsesNoRate(t *testing.T) {
 	})
 }
 
+func TestLeasesDoNotShutOutOtherRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := New(2, Discard)
+		p.SetRates(map[string]int{"heavy": 10}, map[string]int{"t": 10})
+		renewal := heavy
+		renewal.KeepsLease = true
+		for range 100 {
+			if err := p.Arrive(renewal); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := p.Arrive(admission.Ticket{User: "other", BucketType: "t", Work: 1}); err != nil {
+			t.Errorf("another user: %v", err)
+		}
+		time.Sleep(time.Second / 5)
+		if err := p.Arrive(heavy); err != nil {
+			t.Errorf("the same user: %v", err)
+		}
+	})
+}
+
 func TestCountsOfRefusalsAreBounded(t *testing.T) {
 	p := New(2, Discard)
 	for i := range 1000 {

@@ -50,8 +50,8 @@ func (p *Pacer) Arrive(t admission.Ticket) *replica.Error {
 	}
 	user, bucketType := p.limitsOf(t)
 	if t.KeepsLease {
-		user.charge(t.Work)
-		bucketType.charge(1)
+		// A debt would let many leases shut out all other requests, and at a type those of other users too.
+		user.take(t.Work)
 		return nil
 	}
 	if user == nil && bucketType == nil && len(t.OtherTypes) == 0 {

@@ -37,14 +37,14 @@ func (p *Pacer) refuse(t admission.Ticket, v admission.Verdict, retryAfter time.
 	}
 	p.refused[t.Class][v].Add(1)
 	p.refusals.add(limit, t)
-	return &replica.Error{Kind: replica.KindOverloaded, Message: message, RetryAfter: retryAfter}
+	return &replica.Error{Kind: replica.KindOverloaded, Field: string(limit), Message: message, RetryAfter: retryAfter}
 }
 
 // CountFailure counts the request t as refused, if err comes from a limit.
 func (p *Pacer) CountFailure(t admission.Ticket, err error) {
 	switch e, ok := errors.AsType[*replica.Error](err); {
 	case !ok:
-	case e.Message == requestRateUsedUp, e.Message == workRateUsedUp: // Pacer.refuse has counted it
+	case e.Field == string(admission.RequestRate), e.Field == string(admission.WorkRate): // Pacer.refuse has counted it
 	case replica.ReasonOf(e) == replica.ReasonQuota:
 		p.refusals.add(admission.Quota, t)
 	case replica.ReasonOf(e) == replica.ReasonDiskFull:

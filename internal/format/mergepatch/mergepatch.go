@@ -49,23 +49,37 @@ func Apply(document, patch []byte) ([]byte, error) {
 	return append(out, document[end:]...), nil
 }
 
-// OnlyRemoves reports whether patch sets nothing but nulls. Such a patch adds at most the empty objects
-// around its nested nulls, if the document lacks them. The patch may be invalid.
-func OnlyRemoves(patch []byte) bool {
-	return bytes.Contains(patch, []byte("null")) && hasOnlyNulls(gjson.ParseBytes(patch), 1)
-}
+// emptyObjectsBytesMax bounds what a patch may add to a document, and still count as a removal.
+const emptyObjectsBytesMax = 512
 
-func hasOnlyNulls(object gjson.Result, depth int) (hasFields bool) {
-	if !object.IsObject() || depth > DepthMax {
+// OnlyRemoves reports whether patch sets nothing but nulls. Such a patch adds the empty objects around
+// its nested nulls if the document lacks them, so those have to be small. The patch may be invalid.
+func OnlyRemoves(patch []byte) bool {
+	if !bytes.Contains(patch, []byte("null")) {
 		return false
 	}
-	for _, value := range object.ForEach {
-		if value.Type != gjson.Null && !hasOnlyNulls(value, depth+1) {
-			return false
-		}
-		hasFields = true
+	added, ok := bytesAroundNulls(gjson.ParseBytes(patch), 1)
+	return ok && added <= emptyObjectsBytesMax
+}
+
+// bytesAroundNulls returns the size of the nested objects without their nulls. It reports false if
+// there is another value, or an empty object.
+func bytesAroundNulls(object gjson.Result, depth int) (size int, hasOnlyNulls bool) {
+	if !object.IsObject() || depth > DepthMax {
+		return 0, false
 	}
-	return hasFields
+	for name, value := range object.ForEach {
+		hasOnlyNulls = true
+		if value.Type == gjson.Null {
+			continue
+		}
+		nested, ok := bytesAroundNulls(value, depth+1)
+		if !ok {
+			return 0, false
+		}
+		size += len(name.Raw) + len(":{},") + nested
+	}
+	return size, hasOnlyNulls
 }
 
 // space is the white space of JSON.

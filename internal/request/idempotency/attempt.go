@@ -248,10 +248,6 @@ func (a *keyedAttempt) settle(
 ) (proto.Message, error) {
 	step := a.receiptUpdate(begun, answer, err)
 	if step == nil { // the result is not definite, or too large to record
-		if err == nil && a.request.isCall() {
-			// The entity keeps the result, until the next id of the series makes it refuse this one.
-			a.releaseID()
-		}
 		// Reread the receipt, in case a concurrent attempt has recorded the outcome. That may even
 		// be why this attempt failed: once the outcome is recorded, the target key may refuse the
 		// id.

@@ -9,7 +9,8 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
-// This file decides how much of an answer a receipt keeps. Receipts count for no quota.
+// This file decides how much of an answer a receipt keeps. Receipts count for no quota. The result of
+// a call is always kept, because no answer can say that a call has succeeded without it.
 
 const (
 	// smallAnswerBytesMax is the size up to which every answer is kept whole.
@@ -22,11 +23,10 @@ const (
 // it reports false, the receipt gets no outcome, and a retry runs again under the same request id.
 func (a *keyedAttempt) storedAnswer(answer proto.Message) (encoded []byte, ok bool) {
 	size := proto.Size(answer)
-	isSmall := size <= smallAnswerBytesMax
-	mayKeepValues := isSmall || size <= storedAnswerBytesMax && !a.op.IsUnderQuota()
+	mayKeepValues := size <= smallAnswerBytesMax || size <= storedAnswerBytesMax && !a.op.IsUnderQuota()
 	switch r := answer.(type) {
 	case *ringdv1.PutResponse:
-		if a.request.isPatch() && !isSmall {
+		if a.request.isPatch() && !mayKeepValues {
 			answer = &ringdv1.PutResponse{Context: r.Context, Version: r.Version}
 		} else if len(r.Siblings) > 0 && !mayKeepValues {
 			return nil, false
@@ -34,10 +34,6 @@ func (a *keyedAttempt) storedAnswer(answer proto.Message) (encoded []byte, ok bo
 	case *ringdv1.TransactResponse:
 		if r.Committed && !mayKeepValues {
 			answer = &ringdv1.TransactResponse{Committed: true, Replayed: true}
-		}
-	case *ringdv1.CallResponse:
-		if !mayKeepValues {
-			return nil, false
 		}
 	}
 	encoded, err := proto.Marshal(answer)
