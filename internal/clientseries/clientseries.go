@@ -16,9 +16,10 @@ const (
 	timeBytes = 6
 	nameBytes = 5
 
-	// Mark precedes the name in a request id, at markAt. No other sender begins a name with it.
-	Mark   = 0xc0
-	markAt = 7
+	// A request id has mark as its number within the millisecond, and again before the name. Other senders
+	// draw names at random, but would need 256 requests in one millisecond to reach that number.
+	mark     = 0xff
+	numberAt = timeBytes
 )
 
 // Parse returns the request id for an idempotency key, or false if the key belongs to no series.
@@ -30,10 +31,14 @@ func Parse(key string) (causal.RequestID, bool) {
 	}
 	var timed causal.RequestID
 	copy(timed[:], b[:timeBytes])
-	name := [1 + nameBytes]byte{Mark}
+	name := [1 + nameBytes]byte{mark}
 	copy(name[1:], b[timeBytes:])
-	return causal.NewSeries(timed.Time(), name), true
+	id := causal.NewSeries(timed.Time(), name)
+	id[numberAt] = mark - 1
+	return id.Next(timed.Time()) // which also sets the checksum
 }
 
 // Has reports whether id belongs to a client's series.
-func Has(id causal.RequestID) bool { return id[markAt] == Mark && id.IsInSeries() }
+func Has(id causal.RequestID) bool {
+	return id[numberAt] == mark && id[numberAt+1] == mark && id.IsInSeries()
+}

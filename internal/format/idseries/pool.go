@@ -10,7 +10,6 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/internal/clientseries"
 )
 
 const (
@@ -61,9 +60,6 @@ func (p *Pool) Take(target string, now time.Time) causal.RequestID {
 	var name [6]byte
 	_, _ = rand.Read(name[:]) // this never returns an error
 	name[0] &^= 1
-	if name[0] == clientseries.Mark {
-		name[0] = 0
-	}
 	if p.IsKeyed {
 		name[0] |= 1
 	}

@@ -166,7 +166,7 @@ var coreRows = []row{
 	{
 		folder:  "internal/format/idseries",
 		why:     "idseries makes the request ids of series, for members and the client alike",
-		within:  []string{"causal", "internal/clientseries"},
+		within:  []string{"causal"},
 		outside: []string{xxhash},
 	},
 	{
