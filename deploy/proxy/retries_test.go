@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 )
 
 // These tests put servers in the members' place that fail at an exact moment.
@@ -105,6 +106,29 @@ func TestAnotherMemberGetsAWriteThatHadNoEffect(t *testing.T) {
 		}
 		allRefuse.Store(false)
 		f.expect(200, "", "PUT /v1/k", "v")
+	})
+}
+
+// A paused member would otherwise begin the write, or the balancer would send it to another.
+func TestTheMemberLearnsThatAClientHasHungUp(t *testing.T) {
+	withEach(t, func(t *testing.T, b balancer) {
+		clients := make(chan net.Conn, 1)
+		learned := make(chan struct{})
+		member := standIn(t, func(_ http.ResponseWriter, r *http.Request) {
+			_, _ = io.Copy(io.Discard, r.Body)
+			_ = (<-clients).Close()
+			<-r.Context().Done()
+			close(learned)
+		})
+		client, err := net.Dial("tcp", strings.TrimPrefix(b.start(t, addressOf(member)).url, "http://"))
+		must(t, err)
+		clients <- client
+		fmt.Fprint(client, "PUT /v1/k HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\nv")
+		select {
+		case <-learned:
+		case <-time.After(within):
+			t.Error("the connection to the member is still open")
+		}
 	})
 }
 
