@@ -1,6 +1,8 @@
 package vnode
 
 import (
+	"slices"
+
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
@@ -81,17 +83,32 @@ func (p *partition) isFolded(s records.StoredObject) (here, atAll bool, _ error)
 	return here, here && p.history.HaveAllSeen(p.view.Types[s.Key.Type].Class, s.Key, dots), err
 }
 
-// reapRemovedSum removes the tombstone of a counter's sum of old increments, once the counter has
-// no increments left. If the bucket type is shared with other sites, the tombstone stays, because
+// reapRemovedSum removes the tombstone of a counter's sum of old increments, once no increment
+// needs it. If the bucket type is shared with other sites, the tombstone stays, because
 // one of them may send the deleted increments again at any time.
 func (p *partition) reapRemovedSum(class int, s records.StoredObject) (isRemoved bool, _ error) {
 	if p.view.Types[s.Key.Type].IsShared || p.ownership.isIncomplete {
 		return false, nil
 	}
-	if hasRecords, err := p.batch.HasAny(p.counters.incrementsRange(counterOf(s.Key))); hasRecords || err != nil {
+	if isNeeded, err := p.hasIncrementBefore(s); isNeeded || err != nil {
 		return false, err
 	}
 	return p.removeIfSeen(class, s)
+}
+
+// hasIncrementBefore reports whether a counter has an increment from before the tombstone of its sum.
+// Later ones must not keep that tombstone: another owner may have removed it before they arrived, and
+// would seem to have lost it.
+func (p *partition) hasIncrementBefore(removedSum records.StoredObject) (has bool, _ error) {
+	tombstones := removedSum.Object.Siblings
+	p.batch.Expect(1, p.batch.BytesMax)
+	err := p.counters.scanIncrements(counterOf(removedSum.Key), func(oldest string, o causal.Object) (bool, error) {
+		isLater := func(s causal.Sibling) bool { return !s.Time.Time().Before(crdt.DrawnAt(oldest)) }
+		isFolded, err := crdt.IsFolded(tombstones, oldest, o.Siblings) // in case a clock is wrong
+		has = isFolded || slices.ContainsFunc(tombstones, isLater)
+		return false, err
+	})
+	return has, err
 }
 
 // removeIfSeen removes s on two conditions: no change feed needs s, and every owner has merged the

@@ -227,6 +227,34 @@ func TestClearBesideFolding(t *testing.T) {
 	check(0, 0, false)
 }
 
+// Another owner may have removed the tombstone just before the new increment. That must not look like a loss.
+func TestOnlyEarlierIncrementsKeepAClearedSum(t *testing.T) {
+	for _, hasEarlier := range []bool{false, true} {
+		b := newOwner(t)
+		exchangeAndReap := func() {
+			b.exchanged(b.status().Seen, other, third)
+			b.reap()
+		}
+		b.count(b.now)
+		b.now = b.now.Add(2 * window)
+		exchangeAndReap()
+		if !hasEarlier {
+			exchangeAndReap()
+		}
+		sum := object(t, b.do(replica.Read{Key: counterPart(crdt.Folded()), Full: true}))
+		meta, err := crdt.RemovalMeta(string(crdt.Folded().Append(nil)), sum.Siblings)
+		b.equal("error", err, nil)
+		b.do(replica.Coordinate{Write: replica.Write{
+			Key: counterPart(crdt.Folded()), Delete: true, Context: causal.Context{Seen: sum.Context}, Meta: meta,
+		}})
+		b.now = b.now.Add(time.Second)
+		b.count(b.now)
+		exchangeAndReap()
+		value, _, hasSum, _ := b.counted()
+		b.equal("value, sum", []any{value, hasSum}, []any{1, hasEarlier})
+	}
+}
+
 // TestHomeKeepsIncrementsUntilAllHaveTheSum: another site lacks an increment that it knows, because it has the sum.
 func TestHomeKeepsIncrementsUntilAllHaveTheSum(t *testing.T) {
 	b := newOwner(t)
