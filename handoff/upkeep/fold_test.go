@@ -14,7 +14,8 @@ import (
 
 func TestOnlyASignOfALossMakesFoldingScan(t *testing.T) {
 	const silent = ""
-	counters := &replica.CounterList{Keys: []replica.Key{keyOf(crdt.Part{}.Name(countertest.Name))}}
+	ofDeletedType := replica.Key{Type: "deleted"}
+	counters := &replica.CounterList{Keys: []replica.Key{ofDeletedType, keyOf(crdt.Part{}.Name(countertest.Name))}}
 	for _, c := range []struct {
 		held         [3]string
 		folds, scans int
@@ -26,6 +27,7 @@ func TestOnlyASignOfALossMakesFoldingScan(t *testing.T) {
 		{held: [3]string{"s1235", "s45", "s45"}, scans: 1},
 		{held: [3]string{"456", "s456", "s456"}, scans: 1},
 		{held: [3]string{"s456", "s56", "s56"}, scans: 1}, // a loss may have uncovered a deleted increment
+		{held: [3]string{"s456", "s456r", "s456r"}, scans: 1},
 		{held: [3]string{"s456", "s456", silent}},
 	} {
 		for _, pageSize := range []int{1, 2, 9} {

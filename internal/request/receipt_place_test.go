@@ -3,6 +3,7 @@ package request
 import (
 	"context"
 	"fmt"
+	"maps"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -23,6 +24,7 @@ type partlyDown struct {
 	receiptKeys map[replica.Key]bool
 	// recoversAtCall brings all partitions back while a call runs.
 	recoversAtCall bool
+	unreadable     map[replica.Key]bool
 }
 
 func newPartlyDown(t *testing.T, wire uint32) *partlyDown {
@@ -51,6 +53,13 @@ func (c *partlyDown) Write(ctx context.Context, w replica.Write) (quorum.Result,
 		c.receiptKeys[w.Key] = true
 	}
 	return c.retrier.Write(ctx, w)
+}
+
+func (c *partlyDown) Get(ctx context.Context, g replica.Get) (quorum.Result, error) {
+	if c.unreadable[g.Key] {
+		return quorum.Result{}, replica.Errorf(replica.KindUnavailable, "down")
+	}
+	return c.retrier.Get(ctx, g)
 }
 
 func (c *partlyDown) Call(_ context.Context, call replica.Call) (replica.CallAnswer, error) {
@@ -129,6 +138,10 @@ func TestAReceiptWithoutAPointerOutlastsARollback(t *testing.T) {
 		}
 		c.onlyUp = nil
 		c.restart(9)
+	}
+	c.unreadable = maps.Clone(c.receiptKeys)
+	for n := range 10 {
+		c.want("unavailable", keyedCall(n))
 	}
 	equal(t, "the calls", len(c.calls), 10)
 }

@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"strconv"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -242,4 +243,20 @@ func TestLimitPerHost(t *testing.T) {
 		t.Errorf("%d clients are left, want 3", n)
 	}
 	try("one in the place of the first", 2, true)
+}
+
+func TestUsersShareOnlyTheReserve(t *testing.T) {
+	s := newServer(t, [Kinds]int{Unused: 9, Client: 64})
+	for user, want := range []int{60, 2, 1, 1, 0} {
+		got := 0
+		for ; got <= want; got++ {
+			c, _ := s.connect(t)
+			if !s.UseAs(AddressOf(c.RemoteAddr()), Client, strconv.Itoa(user), func() bool { return false }) {
+				break
+			}
+		}
+		if got != want {
+			t.Errorf("user %d got %d connections, want %d", user, got, want)
+		}
+	}
 }

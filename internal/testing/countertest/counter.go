@@ -14,7 +14,7 @@ import (
 // Name is the name of the counter. It has the increments 1 to 6, and its sum includes 1 to 3.
 const Name = "likes"
 
-const sumDot = 7
+const sumDot = 9
 
 var seen = causal.Vector{}.With(causal.Dot{Actor: 1, Counter: sumDot})
 
@@ -24,12 +24,14 @@ func Increment(n int) crdt.Part {
 }
 
 // Answer returns the answer of an owner that has merged all writes, and still holds the given records,
-// in order: "s456" is the sum and the increments 4, 5 and 6.
+// in order: "s456" is the sum and the increments 4, 5 and 6. A final "r" is the tombstone of a seventh.
 func Answer(t testing.TB, held string, ask replica.Parts) replica.PartsAnswer {
 	answer := replica.PartsAnswer{Seen: seen, Done: true}
 	for _, record := range held {
 		part, o := crdt.Folded(), sum(t)
-		if record != 's' {
+		if record == 'r' {
+			part, o = Increment(7), removal(t, 7)
+		} else if record != 's' {
 			n := int(record - '0')
 			part, o = Increment(n), increment(n)
 		}
@@ -52,6 +54,14 @@ func Answer(t testing.TB, held string, ask replica.Parts) replica.PartsAnswer {
 
 func increment(n int) causal.Object {
 	return objectOf(n, causal.Sibling{Value: crdt.AppendDelta(nil, 1)})
+}
+
+func removal(t testing.TB, n int) causal.Object {
+	meta, err := crdt.RemovalMeta(string(Increment(n).Append(nil)), increment(n).Siblings)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return objectOf(n+1, causal.Sibling{Tombstone: true, Meta: meta})
 }
 
 func sum(t testing.TB) causal.Object {
