@@ -93,6 +93,8 @@ func TestAWokenMemberBeginsNoAbandonedWrite(t *testing.T) {
 		halfClosed(putOverHTTP("hung-up", "60s")):            "HTTP/1.1 503",
 		halfClosed(sendRaw(t, m.At.Redis, "SET k late\r\n")): "-UNAVAILABLE",
 	}
+	beyondSocketBuffer := strings.Repeat("SET k late\r\n", 40_000)
+	answers[halfClosed(sendRaw(t, m.At.Redis, beyondSocketBuffer))] = "-UNAVAILABLE"
 	piped := &ringdv1.PipelineRequest{Id: 1, Request: &ringdv1.PipelineRequest_Put{Put: briefPut("piped")}}
 	if err := stream.Send(&ringdv1.PipelineRequests{Requests: []*ringdv1.PipelineRequest{piped}}); err != nil {
 		t.Fatal(err)
@@ -142,7 +144,7 @@ func TestAWokenMemberServesClientsThatWait(t *testing.T) {
 	const put = "PUT /v1/buckets/b/keys/%s HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\nv"
 
 	freeze(t, m, kv)
-	redis := sendRaw(t, m.At.Redis, "SET k waiting\r\n")
+	redis := sendRaw(t, m.At.Redis, "SET k waiting\r\n"+strings.Repeat("PING\r\n", 10_000))
 	http := sendRaw(t, m.At.HTTP, fmt.Sprintf(put, "waiting"))
 	piped := &ringdv1.PipelineRequest{Id: 1, Request: &ringdv1.PipelineRequest_Put{Put: &ringdv1.PutRequest{Key: key("piped")}}}
 	if err := stream.Send(&ringdv1.PipelineRequests{Requests: []*ringdv1.PipelineRequest{piped}}); err != nil {

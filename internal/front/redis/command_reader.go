@@ -35,10 +35,12 @@ type commandReader struct {
 	// waiting and the bytes received, and are reset after every chunkBytes.
 	waited  time.Duration
 	arrived int
-	// ahead buffers input that arrived during a blocking command. It is charged to conn.share.
+	// ahead buffers input that arrived during a blocking command or a pause. It is charged to conn.share.
 	ahead []byte
 	// readAt is when the last read from the socket returned.
 	readAt time.Time
+	// backlogOf is the end of the last pause after which readBacklog was called.
+	backlogOf time.Time
 }
 
 func newCommandReader(c *conn) *commandReader {

@@ -120,8 +120,15 @@ var errAbandoned = replica.Errorf(replica.KindUnavailable,
 // isAbandoned reports whether the client has hung up during a pause of the member. At other times,
 // commands run although the client has closed its sending side, as nc does.
 func (c *conn) isAbandoned() bool {
-	_, isDelayed := c.session.Pauses().Delayed(c.in.readAt)
-	return isDelayed && rawsock.HasHungUp(c.raw)
+	p, isDelayed := c.session.Pauses().Delayed(c.in.readAt)
+	if !isDelayed {
+		return false
+	}
+	if c.isAdmitted && !c.in.backlogOf.Equal(p.Ended) {
+		c.in.backlogOf = p.Ended
+		c.in.readBacklog()
+	}
+	return rawsock.HasHungUp(c.raw)
 }
 
 // isHTTP reports whether args looks like a line of an HTTP request. Such connections are closed,
