@@ -14,11 +14,14 @@ const (
 	levelRise = 2
 	// Turns begin at levelMin, which a garbage collection or a single stall does not reach.
 	levelMin = 8
-	levelMax = 32
+	// The windows are narrowest from levelNarrowest on. The levels above it keep them so while a heavy
+	// tenant's work briefly waits at the disk or in the network, where it causes no queueing delay.
+	levelNarrowest = 32
+	levelMax       = 64
 	// The tenants' windows halve every levelsPerHalving levels.
 	levelsPerHalving = 4
-	// weightMax is the weight of a unit of work at levelMax.
-	weightMax = 1 << (levelMax / levelsPerHalving)
+	// weightMax is the weight of a unit of work at levelNarrowest.
+	weightMax = 1 << (levelNarrowest / levelsPerHalving)
 )
 
 // congestionLevel says how persistently work has waited in the member of late.
@@ -39,5 +42,5 @@ func (c *congestionLevel) isLasting() bool { return c.level.Load() >= levelMin }
 
 // weight returns how much of a tenant's semaphore a unit of work takes.
 func (c *congestionLevel) weight() int64 {
-	return int64(math.Exp2(float64(c.level.Load()) / levelsPerHalving))
+	return int64(math.Exp2(float64(min(c.level.Load(), levelNarrowest)) / levelsPerHalving))
 }

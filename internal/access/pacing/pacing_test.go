@@ -70,13 +70,15 @@ func TestTurnsNeedCongestionAndANeighbour(t *testing.T) {
 		"occasional stalls": {9, func(p *Pacer) { measure(p, 99, 0, 0, 0, 500) }, pages},
 		"a single request":  {1, func(p *Pacer) { measure(p, 99, 5) }, pages},
 		"congestion":        {2, func(p *Pacer) { measure(p, 99, 5) }, 1},
-		"easing congestion": {2, func(p *Pacer) { measure(p, 99, 5); measure(p, 4, 0) }, 2},
-		"past congestion":   {2, func(p *Pacer) { measure(p, 99, 5); measure(p, 30, 0) }, pages},
+		"a brief lull":      {2, func(p *Pacer) { measure(p, 99, 5); measure(p, 20, 0) }, 1},
+		"easing congestion": {2, func(p *Pacer) { measure(p, 99, 5); measure(p, 36, 0) }, 2},
+		"past congestion":   {2, func(p *Pacer) { measure(p, 99, 5); measure(p, 60, 0) }, pages},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			p := New(2, Discard)
 			c.load(p)
 			alternate(p, c.lightRequests)
+			_ = p.Arrive(heavy)
 			if took := timeOf(t, p, heavy, pages, each); took != pages*each/c.atOnce {
 				t.Errorf("%s: the pages took %v, want %d at once", name, took, c.atOnce)
 			}

@@ -115,7 +115,9 @@ type pageReservation struct {
 
 // await waits for the rates and then for a turn, so that no turn is held by a page that can't run.
 func (p *pageReservation) await(ctx context.Context) admission.Verdict {
-	p.pacer.sharing.see(p.ticket.Tenant)
+	if p.hasBegun.Load() { // the request has counted for the first page
+		p.pacer.sharing.see(p.ticket.Tenant)
+	}
 	needsTurn := p.pacer.takesTurns()
 	isPaced := needsTurn || p.user != nil || p.bucketType != nil
 	if !isPaced || p.kind == Whole && p.hasBegun.Load() {

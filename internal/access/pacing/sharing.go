@@ -8,16 +8,14 @@ import (
 	"github.com/ringd/ringd/internal/base/clock"
 )
 
-// changesMin is how often the tenant has to change within admission.SharedFor. A single request of
-// another tenant makes two changes, and is over before turns could help it.
-const changesMin = 3
-
-// sharingDetector tells whether several tenants use the member. A lone tenant only reads its fields.
+// sharingDetector tells whether several tenants use the member. It ignores a tenant's first request
+// within admission.SharedFor, because a single request is over before turns could help it. A lone
+// tenant only reads its fields. Times are in Unix nanoseconds.
 type sharingDetector struct {
-	last    atomic.Int32  // the tenant of the last request plus one, or 0 before the first
-	changes atomic.Uint64 // how often last has changed
-	// changedAt is a ring buffer with the times of the latest changes, in Unix nanoseconds.
-	changedAt [changesMin]atomic.Int64
+	last    atomic.Int32 // the tenant of the last request plus one, or 0 before the first
+	changed atomic.Int64 // when last has changed
+	// seen has the time of each tenant's latest request that followed another tenant's.
+	seen [admission.Tenants]atomic.Int64
 }
 
 func (d *sharingDetector) see(t admission.Tenant) {
@@ -25,12 +23,17 @@ func (d *sharingDetector) see(t admission.Tenant) {
 	if d.last.Load() == id {
 		return
 	}
+	now := clock.Now()
+	if earlier := d.seen[t].Swap(now.UnixNano()); !isRecent(earlier, now) {
+		return
+	}
 	if before := d.last.Swap(id); before != 0 && before != id {
-		d.changedAt[d.changes.Add(1)%changesMin].Store(clock.Now().UnixNano())
+		d.changed.Store(now.UnixNano())
 	}
 }
 
-func (d *sharingDetector) isShared() bool {
-	oldest := time.Unix(0, d.changedAt[(d.changes.Load()+1)%changesMin].Load())
-	return clock.Now().Sub(oldest).Abs() < admission.SharedFor // the clock may have been set back
+func (d *sharingDetector) isShared() bool { return isRecent(d.changed.Load(), clock.Now()) }
+
+func isRecent(unixNano int64, now time.Time) bool {
+	return now.Sub(time.Unix(0, unixNano)).Abs() < admission.SharedFor // the clock may have been set back
 }

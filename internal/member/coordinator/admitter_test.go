@@ -241,13 +241,13 @@ func TestTurnsFollowTheQueueDelay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := NewAdmitter(admission.DefaultConfig(), pacing.New(1, pacing.Discard), metrics.NewSet())
 		for tenant := range admission.Tenant(4) {
-			a.Admit(admission.Ticket{Tenant: tenant}, applicant{})
+			a.Admit(admission.Ticket{Tenant: tenant % 2}, applicant{})
 		}
 		var delay atomic.Int64
 		go a.Run(t.Context(), func(done func()) { time.AfterFunc(time.Duration(delay.Load()), done) })
 		for _, d := range []time.Duration{time.Microsecond, 3 * time.Millisecond, time.Microsecond} {
 			delay.Store(int64(d))
-			time.Sleep(2 * time.Second)
+			time.Sleep(3 * time.Second)
 			equal(t, fmt.Sprint("turns at ", d), a.Pacer().NeedsTurn(pacing.Size{Records: 100}), d > time.Millisecond)
 		}
 	})
