@@ -18,15 +18,23 @@ var (
 		e.State += n
 		return e.State, nil
 	})
-	_ = service.Receive(tills, "pay", func(_ context.Context, e *service.Entity[int], _ service.Envelope, n int) error {
+	payCash = service.Receive(tills, "pay", func(_ context.Context, e *service.Entity[int], _ service.Envelope, n int) error {
 		e.State += n
 		return nil
 	})
 )
 
-// startTills starts a cluster of one member, and waits until it has created its bucket types.
-func startTills(t *testing.T) (_ *client.Client, address string) {
-	cluster, err := devcluster.Start(patient(t), devcluster.Config{Dir: t.TempDir(), Members: devcluster.Alike(1, tills)})
+func init() {
+	tills.OnTimer(func(_ context.Context, e *service.Entity[int], _ string) error {
+		cash := e.State
+		e.Delete()
+		return payCash.Send(e, "shop", cash)
+	})
+}
+
+// startTills starts a cluster, and waits until it has created its bucket types.
+func startTills(t *testing.T, members int) (_ *client.Client, address string) {
+	cluster, err := devcluster.Start(patient(t), devcluster.Config{Dir: t.TempDir(), Members: devcluster.Alike(members, tills)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,35 +49,46 @@ func startTills(t *testing.T) (_ *client.Client, address string) {
 
 func TestSecondRestoreRepeatsMessagesOnlyIfItOverwrites(t *testing.T) {
 	t.Parallel()
-	c, _ := startTills(t)
-	restore := func(overwrite bool, want ringdv1.RestoreResponse_Outcome) {
-		t.Helper()
-		const deletedSender = `{"ringd_entity":2,"outbox":[{"id":"01","to":"tills/shop","name":"pay","body":1}]}`
-		got, err := ringdv1.NewRecordsClient(c.Conn()).Restore(patient(t), &ringdv1.RestoreRequest{
-			BucketType: "services",
-			Overwrite:  overwrite,
-			Records: []*ringdv1.Record{{
-				Key:      &ringdv1.Key{BucketType: "services", Bucket: []byte("tills"), Key: []byte("order")},
-				Siblings: []*ringdv1.Sibling{{Value: []byte(deletedSender)}},
-			}},
+	for name, sender := range map[string]string{
+		"in the outbox": `{"ringd_entity":2,"outbox":[{"id":"01","to":"tills/shop","name":"pay","body":1}]}`,
+		"from a timer":  `{"ringd_entity":1,"state":1,"timers":{"close":1}}`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, _ := startTills(t, 1)
+			restore := func(overwrite bool, want ringdv1.RestoreResponse_Outcome) {
+				t.Helper()
+				got, err := ringdv1.NewRecordsClient(c.Conn()).Restore(patient(t), &ringdv1.RestoreRequest{
+					BucketType: "services",
+					Overwrite:  overwrite,
+					Records: []*ringdv1.Record{{
+						Key:      &ringdv1.Key{BucketType: "services", Bucket: []byte("tills"), Key: []byte("order")},
+						Siblings: []*ringdv1.Sibling{{Value: []byte(sender)}},
+					}},
+				})
+				if err != nil || got.Results[0].Outcome != want {
+					t.Fatalf("the restore answers %v, %v, want %v", got, err, want)
+				}
+			}
+			restore(false, ringdv1.RestoreResponse_WRITTEN)
+			patiently.Until(t, "the message arrives", func() bool {
+				n, _ := addCash.Call(patient(t), c, "shop", 0)
+				return n == 1
+			})
+			patiently.Until(t, "the sender removes the message", func() bool {
+				found, err := c.BucketType("services").Bucket("tills").Get(patient(t), "order")
+				return err == nil && !strings.Contains(string(found.Siblings[0].Value), "outbox")
+			})
+			restore(false, ringdv1.RestoreResponse_KEPT)
+			restore(true, ringdv1.RestoreResponse_WRITTEN)
 		})
-		if err != nil || got.Results[0].Outcome != want {
-			t.Fatalf("the restore answers %v, %v, want %v", got, err, want)
-		}
 	}
-	restore(false, ringdv1.RestoreResponse_WRITTEN)
-	patiently.Until(t, "the message is delivered", func() bool {
-		found, err := c.BucketType("services").Bucket("tills").Get(patient(t), "order")
-		return err == nil && !strings.Contains(string(found.Siblings[0].Value), "outbox")
-	})
-	restore(false, ringdv1.RestoreResponse_KEPT)
-	restore(true, ringdv1.RestoreResponse_WRITTEN)
 }
 
 func TestStandbyThatRunsTheServiceCanBeLinked(t *testing.T) {
 	t.Parallel()
-	east, address := startTills(t)
-	west, _ := startTills(t)
+	east, address := startTills(t, 1)
+	west, _ := startTills(t, 1)
 	if _, err := addCash.Call(patient(t), east, "shop", 7, once); err != nil {
 		t.Fatal(err)
 	}

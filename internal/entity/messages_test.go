@@ -365,15 +365,18 @@ func TestRestoredMessagesAreNotRestoredAgainMuchLater(t *testing.T) {
 		w.do("a", "note saved, send b 1:needs_open, send b 2", "saved")
 		backup, _ := rules.Stamped(w.stored(at("a")).value)
 		w.write(at("a"), backup)
+		laterBackup, _ := rules.Stamped(backup)
 		w.do("b", "note open", "open")
 		w.do("a", "delete", "saved")
 		w.pass(3 * testLimits.OnceWindow)
+		w.hasNotes("b", "open 1 2")
 		present := w.stored(at("a")).value
-		value, _ := rules.Revived(present, rules.WithoutRestored(present, backup))
-		w.write(at("a"), value)
-		w.do("a", "send b 3", "saved")
-		w.hasDrained("a", "b")
-		w.hasNotes("b", "open 1 2 3")
+		if !rules.IsRepeated(present, backup) {
+			t.Errorf("the same backup revives %s", present)
+		}
+		if rules.IsRepeated(present, laterBackup) {
+			t.Errorf("a backup from after the restore does not revive %s", present)
+		}
 	})
 }
 

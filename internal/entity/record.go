@@ -26,9 +26,10 @@ type entityRecord struct {
 	Waiting wakeUpEntry `json:"waiting,omitzero"`
 	// Attempts has the overdue timers whose handlers have begun and have stored no outcome, by name.
 	Attempts map[string]mailbox.Attempt `json:"attempts,omitempty"`
-	// Restored is the id of the last message that a restore has put into the outbox. It keeps the
-	// record from expiring, so that the same restore does not put the messages there again.
-	Restored string `json:"restored,omitempty"`
+	// Restores counts the restores that have brought the entity with timers or outgoing messages. It
+	// keeps the record from expiring, so that a later restore can tell whether its backup is older than
+	// the last of these.
+	Restores int `json:"restores,omitempty"`
 	dedupLog
 	mailbox.Mailbox
 	// freedBytes is the room that the messages handled since the last write free under the entity's
@@ -68,6 +69,9 @@ func StateIn(value []byte) ([]byte, error) {
 // isEmpty reports whether the record has no state, timers or messages. It may still hold recent
 // exactly-once calls.
 func (r entityRecord) isEmpty() bool { return r.State == nil && len(r.Timers) == 0 && !r.HasMessages() }
+
+// maySend reports whether the entity may send a message without being called.
+func (r entityRecord) maySend() bool { return len(r.Timers) > 0 || len(r.Outbox) > 0 }
 
 // needsWake reports whether the record has timers, or a mailbox that is due at some time.
 func (r entityRecord) needsWake() bool { return len(r.Timers) > 0 || r.DueAt() != mailbox.Never }

@@ -1,7 +1,6 @@
 package entity
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -14,7 +13,6 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/format/mailbox"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -83,11 +81,11 @@ func (*Restores) Revived(present, saved []byte) (value []byte, ok bool) {
 	switch {
 	case err != nil || next.isEmpty():
 		return nil, false
-	case len(vacant.Calls)+len(vacant.Resent) == 0 && vacant.Forgotten == 0 && !vacant.HasMessages() && vacant.Restored == "":
+	case len(vacant.Calls)+len(vacant.Resent) == 0 && vacant.Forgotten == 0 && !vacant.HasMessages() && vacant.Restores == 0:
 		return saved, true
 	}
 	next.dedupLog = next.joined(vacant.dedupLog)
-	next.Restored = cmp.Or(next.Restored, vacant.Restored)
+	next.Restores = max(next.Restores, vacant.Restores)
 	next.Mailbox = next.MergedWith(vacant.Mailbox)
 	value, err = next.encode()
 	return value, err == nil
@@ -96,28 +94,22 @@ func (*Restores) Revived(present, saved []byte) (value []byte, ok bool) {
 // Stamped implements records.MessageRules.
 func (*Restores) Stamped(saved []byte) (value []byte, ok bool) {
 	r, err := decodeRecord(saved)
-	if err != nil || len(r.Outbox) == 0 {
+	if err != nil || !r.maySend() {
 		return nil, false
 	}
-	r.Restored = r.Outbox[len(r.Outbox)-1].ID
+	r.Restores++
 	value, err = r.encode()
 	return value, err == nil
 }
 
-// WithoutRestored implements records.MessageRules.
-func (*Restores) WithoutRestored(present, saved []byte) []byte {
+// IsRepeated implements records.MessageRules.
+func (*Restores) IsRepeated(present, stamped []byte) bool {
 	current, err := decodeRecord(present)
-	if err != nil || current.Restored == "" {
-		return saved
+	if err != nil || current.Restores == 0 {
+		return false
 	}
-	r, err := decodeRecord(saved)
-	if err != nil {
-		return saved
-	}
-	last := slices.IndexFunc(r.Outbox, func(m mailbox.Message) bool { return m.ID == current.Restored })
-	r.Outbox = r.Outbox[last+1:]
-	value, _ := r.encode() // what was decoded can be encoded
-	return value
+	r, err := decodeRecord(stamped)
+	return err == nil && r.maySend() && r.Restores <= current.Restores
 }
 
 // HasTimers reports whether a value is the record of an entity with timers or messages.

@@ -303,6 +303,16 @@ func TestARestoreRevivesOnlyAnEntityWithoutStateAndTimers(t *testing.T) {
 	}
 }
 
+func TestARestoredEntityThatSendsNoMessagesLeavesNoKey(t *testing.T) {
+	withMember(t, func(w *world) {
+		backup, _ := new(Restores).Stamped([]byte(`{"ringd_entity":1,"timers":{"t":9000000000000}}`))
+		w.write(at("k"), backup)
+		w.do("k", "delete", "")
+		w.pass(3*testLimits.OnceWindow + clockSkewMax)
+		w.is(string(w.stored(at("k")).value), "")
+	})
+}
+
 func TestARevivedEntityRemembersTheCallsBeforeAndAfterTheBackup(t *testing.T) {
 	withMember(t, func(w *world) {
 		before, deletion := w.newCall("k", "once, note a"), w.newCall("k", "once, delete")

@@ -246,6 +246,9 @@ func (e *entity) store(ctx context.Context, next entityRecord) error {
 	r, keep := e.runner, e.runner.retention()
 	next.dedupLog = next.trimmed(r.host.earliest(), keep)
 	next = next.withoutCancelledAttempts()
+	if !r.def.SendsMessages {
+		next.Restores = 0 // no restore can repeat a message, so the record may expire
+	}
 	r.host.scheduleReview(&next.Mailbox)
 	if err := e.arm(ctx, &next); err != nil {
 		return err
@@ -258,7 +261,7 @@ func (e *entity) store(ctx context.Context, next entityRecord) error {
 		return permanentErrorf("the entity's record can't be encoded: %v", err)
 	}
 	var expiry time.Time
-	if next.isEmpty() && next.Restored == "" {
+	if next.isEmpty() && next.Restores == 0 {
 		expiry = r.host.time().Latest.Add(2*next.longestWindow(keep) + clockSkewMax)
 	}
 	if !next.addsData(e.record) {

@@ -10,12 +10,12 @@ import (
 
 // MessageRules are RestoreRules that keep a repeated restore from sending an entity's messages again.
 type MessageRules interface {
-	// Stamped returns saved, a value from a backup, with a note that its messages were restored. It
-	// reports false if saved is not an entity with outgoing messages.
+	// Stamped returns saved, a value from a backup, with a note that it was restored. It reports false
+	// if saved is not an entity with timers or outgoing messages.
 	Stamped(saved []byte) (value []byte, ok bool)
-	// WithoutRestored returns saved without the messages that the note in present, the key's current
-	// value, covers.
-	WithoutRestored(present, saved []byte) []byte
+	// IsRepeated reports whether present, the key's current value, comes from a restore that ran after
+	// the backup of the stamped value. The entity may then have sent that value's messages.
+	IsRepeated(present, stamped []byte) bool
 }
 
 // stampMessages returns r with MessageRules.Stamped applied to the values in the given buckets, if they
@@ -38,11 +38,12 @@ func (s *Service) stampMessages(r *ringdv1.RestoreRequest, buckets []string) *ri
 	return r
 }
 
-// revived is RestoreRules.Revived, without the messages that an earlier restore has brought. A restore
-// that overwrites also resets their receivers, so it brings them again.
+// revived is RestoreRules.Revived, except that an entity stays deleted if an earlier restore has brought
+// it. A restore that overwrites also resets the receivers of its messages, so it brings the entity again.
 func (s *Service) revived(present, saved []byte, overwrite bool) (value []byte, ok bool) {
-	if rules, ok := s.rules.(MessageRules); ok && !overwrite {
-		saved = rules.WithoutRestored(present, saved)
+	rules, hasMessages := s.rules.(MessageRules)
+	if hasMessages && !overwrite && rules.IsRepeated(present, saved) {
+		return nil, false
 	}
 	return s.rules.Revived(present, saved)
 }

@@ -57,7 +57,7 @@ var messages = []Plant{
 		Mistake: "a deleted sender forgets that its messages were restored, so a later restore sends them again",
 		Edits: []Edit{{
 			File: "internal/entity/strict.go",
-			Old:  " && next.Restored == \"\"",
+			Old:  " && next.Restores == 0",
 			New:  "",
 		}},
 		Tested: &Tested{Package: "./internal/entity", Test: "TestRestoredMessagesAreNotRestoredAgainMuchLater"},
