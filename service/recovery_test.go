@@ -3,6 +3,7 @@ package service_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -81,6 +82,65 @@ func TestSecondRestoreRepeatsMessagesOnlyIfItOverwrites(t *testing.T) {
 			})
 			restore(false, ringdv1.RestoreResponse_KEPT)
 			restore(true, ringdv1.RestoreResponse_WRITTEN)
+		})
+	}
+}
+
+// In each round, the write begins a little later, so that some fall between the check for keys and
+// the deletion.
+func TestDeletionOfAnEmptyTypeLosesNoWrite(t *testing.T) {
+	t.Parallel()
+	const rounds = 12
+	for name, write := range map[string]func(context.Context, *client.Client, string) error{
+		"services": func(ctx context.Context, c *client.Client, key string) error {
+			_, err := addCash.Call(ctx, c, key, 1, client.Deliver(client.AtMostOnce))
+			return err
+		},
+		"plain": func(ctx context.Context, c *client.Client, key string) error {
+			_, err := c.BucketType("plain").Bucket("tills").Put(ctx, key, []byte("1"), client.W(1))
+			return err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, _ := startTills(t, 3)
+			bucketType := c.BucketType(name)
+			create := &ringdv1.CreateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: name, Strict: name == "services"}}
+			for round := range rounds {
+				patiently.Until(t, "the type exists", func() bool {
+					_, _ = c.Admin().CreateBucketType(patient(t), create)
+					_, err := c.Admin().DescribeBucketType(patient(t), &ringdv1.DescribeBucketTypeRequest{Name: name})
+					return err == nil
+				})
+				deleting, stop := context.WithCancel(patient(t)) // a call would be retried until its deadline
+				deleted := make(chan error, 1)
+				go func() {
+					defer stop()
+					_, err := bucketType.Delete(patient(t))
+					deleted <- err
+				}()
+				for range round * round {
+					_, _ = c.Bucket("other").Get(patient(t), "key")
+				}
+				key := fmt.Sprint(round)
+				writeErr := write(deleting, c, key)
+				deleteErr := <-deleted
+				if deleteErr == nil && writeErr == nil {
+					t.Fatalf("round %d: the type was deleted with an acknowledged write", round)
+				}
+				if deleteErr == nil {
+					continue
+				}
+				if !errors.Is(deleteErr, client.ErrPrecondition) {
+					t.Fatal(deleteErr)
+				}
+				if err := write(patient(t), c, key); err != nil {
+					t.Fatalf("round %d: after a refused deletion: %v", round, err)
+				}
+				if err := bucketType.Bucket("tills").Drop(patient(t)); err != nil {
+					t.Fatal(err)
+				}
+			}
 		})
 	}
 }

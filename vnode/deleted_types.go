@@ -12,23 +12,36 @@ import (
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// checkNotDeleted returns an error if a request is about keys of a deleted bucket type.
+// checkNotDeleted returns an error if a request is about keys of a deleted or closed bucket type.
 //
 // A transfer with such keys is refused as a whole, until the sender has removed them. Just skipping
 // the keys would be unsafe: they may belong to a new type of the same name, which this vnode does
 // not know yet. After the transfer, the vnode's version vector would cover writes that the vnode
 // never stored.
 func (x *Executor) checkNotDeleted(env *replica.Envelope) error {
-	if len(x.config.DeletedTypes) == 0 {
+	if len(x.config.DeletedTypes) == 0 && len(x.config.ClosedTypes) == 0 {
 		return nil
 	}
 	transfer, _ := env.Message.(replica.Transfer)
 	for _, item := range transfer.Items {
-		if err := x.checkExists(item.Key.Type, env.Epoch); err != nil {
+		if err := x.checkOpen(item.Key.Type, env.Epoch); err != nil {
 			return err
 		}
 	}
-	return x.checkExists(typeOf(env.Message), env.Epoch)
+	switch env.Message.(type) {
+	case replica.List, replica.Parts: // the check for keys needs these
+		return x.checkExists(typeOf(env.Message), env.Epoch)
+	}
+	return x.checkOpen(typeOf(env.Message), env.Epoch)
+}
+
+// checkOpen is like checkExists, but also returns an error if the bucket type is closed.
+func (x *Executor) checkOpen(name string, sent ring.Epoch) error {
+	if _, isClosed := x.config.ClosedTypes[name]; isClosed {
+		return replica.Errorf(replica.KindUnavailable,
+			"bucket type %q is being deleted: if this lasts, the deletion was interrupted, so repeat it", name)
+	}
+	return x.checkExists(name, sent)
 }
 
 // checkExists returns an error if the named bucket type was deleted. If the name is in use again,

@@ -44,6 +44,17 @@ func TestNameOfADeletedTypeIsUsedAgain(t *testing.T) {
 	b.equal("objects after a deletion that finds a damaged mark", objects(), 0)
 }
 
+func TestClosedTypeIsOnlyListed(t *testing.T) {
+	b := newOwner(t).withIndex()
+	b.do(replicated("people/early", "v", foreign(1)))
+	b.config.ClosedTypes = map[string]uint64{"people": 7}
+	b.restart()
+	late := replicated("people/late", "v", foreign(2))
+	b.refuses(replica.KindUnavailable, late, transferOf(0, late))
+	listed := b.do(replica.List{Type: "people", Buckets: true, Limit: 1}).(replica.ListAnswer)
+	b.equal("buckets", len(listed.Entries), 1)
+}
+
 // A lost block uncovers an object of a deleted type, which no seen covers. It goes, and an object of the next type stays.
 func TestLostBlockUncoversADeletedType(t *testing.T) {
 	for isReused, want := range map[bool]int{false: 0, true: 1} {

@@ -35,6 +35,9 @@ type Installed struct {
 	BucketTypes map[string]replica.BucketType
 	// DeletedTypes has the bucket types that were deleted. Those that are also in BucketTypes were created again.
 	DeletedTypes map[string]replica.DeletedType
+	// ClosedTypes has the bucket types that are checked for keys before their deletion. The vnodes only
+	// list them.
+	ClosedTypes map[string]uint64
 	// Sheds is true if all members understand pruned causal contexts (see causal.Shed).
 	Sheds bool
 	// SparseTrees allows the vnodes to omit per-key entries from their Merkle trees. An older release

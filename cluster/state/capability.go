@@ -168,6 +168,10 @@ const (
 	CapabilityQuotas = capabilityWire10
 )
 
+// CapabilityCloseTypes means that a member supports CloseBucketType. It was added in release 0.7 (wire
+// version 11).
+const CapabilityCloseTypes = capabilityWire11
+
 // From wire version 7 on, all capabilities added in one version share one short name, to save
 // space. Older releases limit a member's capability list to capabilitiesBytesMax bytes, of which
 // 900 are reserved for the names of the member's services.

@@ -105,15 +105,22 @@ func TestCapabilityFollowsFromWireVersion(t *testing.T) {
 	}
 }
 
-func TestTypeOfAServiceIsDeletedOnlyOnceAllMembersAllowThat(t *testing.T) {
+func TestTypeOfAServiceIsDeletedOnlyWhileItIsClosed(t *testing.T) {
 	s := mustApply(t, firstState(t), add(2))
 	withService := saying(s, 1, 11)
 	withService.StartMember.Capabilities = CapabilitiesOf(11).With(ServiceCapability("s", "t"))
 	s = mustApply(t, s, withService, saying(s, 2, 10))
 	s = mustApply(t, s, Command{CreateBucketType: bucketType("t", 1)})
-	empty := Command{DeleteBucketType: &DeleteBucketType{Name: "t", HasNoEntities: true}}
-	mustSay(t, refusalOf(s, empty), "first upgrade")
-	s = mustApply(t, s, saying(s, 2, 11))
+	closeType := Command{CloseBucketType: &CloseBucketType{Name: "t"}}
+	reopen := Command{CloseBucketType: &CloseBucketType{Name: "t", Reopen: true}}
+	mustSay(t, refusalOf(s, closeType), "first upgrade")
+	s = mustApply(t, s, saying(s, 2, 11), closeType)
+	mustSay(t, refusalOf(s, saying(s, 2, 10)), "is closed")
 	mustSay(t, refusalOf(s, Command{DeleteBucketType: &DeleteBucketType{Name: "t"}}), `runs the service "s"`)
-	mustApply(t, s, empty)
+	empty := Command{DeleteBucketType: &DeleteBucketType{Name: "t", EmptySince: s.ClosedTypes["t"]}}
+	mustSay(t, refusalOf(mustApply(t, s, reopen), empty), "may have been written")
+	mustSay(t, refusalOf(mustApply(t, s, reopen, closeType), empty), "may have been written")
+	if closed := mustApply(t, s, empty).ClosedTypes; len(closed) > 0 {
+		t.Errorf("after the deletion, the closed types are %v", closed)
+	}
 }

@@ -26,6 +26,7 @@ type Command struct {
 	Leave            *Leave              `json:"leave,omitempty"`
 	CreateBucketType *replica.BucketType `json:"create_bucket_type,omitempty"`
 	UpdateBucketType *replica.BucketType `json:"update_bucket_type,omitempty"`
+	CloseBucketType  *CloseBucketType    `json:"close_bucket_type,omitempty"`
 	DeleteBucketType *DeleteBucketType   `json:"delete_bucket_type,omitempty"`
 	TypeCleared      *TypeCleared        `json:"type_cleared,omitempty"`
 	ShareType        *ShareType          `json:"share_type,omitempty"`
@@ -134,6 +135,8 @@ func (s *State) applyInPlace(c Command) error {
 		return s.createBucketType(*c.CreateBucketType)
 	case c.UpdateBucketType != nil:
 		return s.updateBucketType(c.TypeWas, *c.UpdateBucketType)
+	case c.CloseBucketType != nil:
+		return s.closeBucketType(*c.CloseBucketType)
 	case c.DeleteBucketType != nil:
 		return s.deleteBucketType(*c.DeleteBucketType)
 	case c.TypeCleared != nil:

@@ -1,7 +1,6 @@
 package state
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -20,13 +19,24 @@ import (
 //  3. If the name is used again, the ring gets a new epoch. Every message has the epoch at which
 //     its request or transfer began, so a vnode can tell a late message of the deleted type from
 //     one of the new type.
+//
+// If only an empty type may be deleted, CloseBucketType comes first. It raises the ring's epoch, so a
+// vnode that answers a later listing already refuses the type's writes. An acknowledged write is
+// therefore in that listing, if one of the answering vnodes has acknowledged it.
+
+// CloseBucketType adds a bucket type to State.ClosedTypes, or removes it from there.
+type CloseBucketType struct {
+	Name   string `json:"name"`
+	Reopen bool   `json:"reopen,omitempty"`
+}
 
 // DeleteBucketType deletes a bucket type with all its keys.
 type DeleteBucketType struct {
 	Name string `json:"name"`
-	// HasNoEntities allows the deletion of a type in which a service keeps its states. The proposer
-	// has found no keys in it. A standby has to delete such a type before it can be linked.
-	HasNoEntities bool `json:"has_no_entities,omitempty"`
+	// EmptySince, if not 0, is the type's entry in State.ClosedTypes when the proposer found no keys. If
+	// the entry has changed, the command is refused with KindAborted. Only with this field can the type
+	// of a service's states be deleted, as a standby must do before it is linked.
+	EmptySince uint64 `json:"empty_since,omitempty"`
 }
 
 // TypeCleared reports that a member has removed all its data of a deleted bucket type.
@@ -41,18 +51,34 @@ func (s *State) CheckAllCanDrop() error {
 	return s.checkAllHave(CapabilityDrop, "that can't drop buckets or delete bucket types")
 }
 
+func (s *State) closeBucketType(c CloseBucketType) error {
+	if c.Reopen {
+		delete(s.ClosedTypes, c.Name)
+		return s.raiseEpoch()
+	}
+	if err := s.checkAllHave(CapabilityCloseTypes, "that can't close a bucket type"); err != nil {
+		return err
+	}
+	if err := s.checkDeletable(c.Name, true); err != nil {
+		return err
+	}
+	if s.ClosedTypes == nil {
+		s.ClosedTypes = make(map[string]uint64)
+	}
+	s.ClosedTypes[c.Name] = s.Version
+	return s.raiseEpoch()
+}
+
 func (s *State) deleteBucketType(c DeleteBucketType) error {
 	name := c.Name
-	t, ok := s.BucketTypes[name]
-	if !ok {
-		return replica.NoBucketType(name)
+	isEmpty := c.EmptySince != 0
+	if isEmpty && c.EmptySince != s.ClosedTypes[name] {
+		return replica.Errorf(replica.KindAborted, "bucket type %q may have been written since the check for keys: try again", name)
 	}
-	if err := s.CheckAllCanDrop(); err != nil {
+	if err := s.checkDeletable(name, isEmpty); err != nil {
 		return err
 	}
-	if err := s.checkUnneeded(c); err != nil {
-		return err
-	}
+	t := s.BucketTypes[name]
 	const versionBits = 40 // Number holds the recovery generation above s.Version, which a recovery may reuse
 	deleted := replica.DeletedType{
 		Number: uint64(s.Ring.Epoch().Generation)<<versionBits + s.Version,
@@ -72,23 +98,28 @@ func (s *State) deleteBucketType(c DeleteBucketType) error {
 	}
 	s.DeletedTypes[name] = deleted
 	delete(s.BucketTypes, name)
+	delete(s.ClosedTypes, name)
 	delete(s.Histories, name)
 	return nil
 }
 
-// checkUnneeded returns an error if the cluster itself needs the bucket type that c deletes.
-func (s *State) checkUnneeded(c DeleteBucketType) error {
-	name := c.Name
+// checkDeletable returns an error if the named bucket type does not exist, or can't be deleted.
+func (s *State) checkDeletable(name string, isEmpty bool) error {
+	if _, ok := s.BucketTypes[name]; !ok {
+		return replica.NoBucketType(name)
+	}
+	if err := s.CheckAllCanDrop(); err != nil {
+		return err
+	}
 	isOwnType := name == FeedGroupsType && s.BucketTypes[name].Linearizable
 	if name == replica.DefaultBucketType || isOwnType {
 		return replica.Errorf(replica.KindPrecondition,
 			"bucket type %q is the cluster's own (built in), and can't be deleted: drop its buckets instead", name)
 	}
-	err := s.CheckNoServiceNeeds(name)
-	if c.HasNoEntities && name != TimersType {
-		err = s.checkAllHave(capabilityWire11, "that can't delete the bucket type of a service")
+	if err := s.CheckNoServiceNeeds(name); err != nil && (!isEmpty || name == TimersType) {
+		return err
 	}
-	return cmp.Or(err, s.checkUnlinked(name, "it can't be deleted"))
+	return s.checkUnlinked(name, "it can't be deleted")
 }
 
 // CheckNoServiceNeeds returns an error of KindPrecondition if a member runs a service that needs the

@@ -54,6 +54,8 @@ func (s *State) CheckFitsBucketTypes(m Member) error {
 			"the bucket type %q has a quota, and member %s runs a release without quotas: upgrade it"),
 		ifCluster(len(s.DeletedTypes) > 0, CapabilityDrop,
 			"a bucket type was deleted in this cluster, and member %s runs a release that can't do that: upgrade it"),
+		ifCluster(len(s.ClosedTypes) > 0, CapabilityCloseTypes,
+			"a bucket type is closed for its deletion, and member %s runs a release that can't do that: upgrade it"),
 		ifCluster(s.StagedReplicas != 0 || s.Ring.FirstReplicas() != s.Ring.Replicas(), CapabilityRaise,
 			"the number of replicas was raised in this cluster, and member %s runs a release that can't do that: upgrade it"),
 		ifCluster(s.Turn != Turn{}, CapabilityTurns,

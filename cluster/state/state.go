@@ -33,6 +33,9 @@ type State struct {
 	// DeletedTypes records the latest deletion of each bucket type name. Once it is not empty, all
 	// members must have CapabilityDrop.
 	DeletedTypes map[string]replica.DeletedType `json:"deleted_types,omitempty"`
+	// ClosedTypes has the bucket types that refuse requests while a deletion checks them for keys, each
+	// with the Version that closed it. While it is not empty, all members have CapabilityCloseTypes.
+	ClosedTypes map[string]uint64 `json:"closed_types,omitempty"`
 	// Accounts is nil until the first user or role is created. From then on, all members have CapabilityAccounts.
 	Accounts *account.Set `json:"accounts,omitempty"`
 	// GossipKeys is zero until the cluster makes a key. From then on, all members have CapabilityGossipKeys.
@@ -223,6 +226,7 @@ func (s *State) clone() *State {
 	next.Members = maps.Clone(s.Members)
 	next.BucketTypes = maps.Clone(s.BucketTypes)
 	next.DeletedTypes = maps.Clone(s.DeletedTypes)
+	next.ClosedTypes = maps.Clone(s.ClosedTypes)
 	next.Removed = maps.Clone(s.Removed)
 	next.Left = maps.Clone(s.Left)
 	next.Staged = maps.Clone(s.Staged)

@@ -23,6 +23,7 @@ func ForVnodes(clusterState *state.State, self ring.MemberID) vnode.Installed {
 		SparseTrees:    clusterState.Has(state.CapabilitySparseTrees),
 		MemberIndexes:  clusterState.Has(state.CapabilityOrdered),
 		DeletedTypes:   clusterState.DeletedTypes,
+		ClosedTypes:    clusterState.ClosedTypes,
 		HeardUpTo:      heardUpTo(clusterState),
 		OnceWindow:     s.OnceWindow,
 		OnceIDsMax:     s.OnceIDsMax,

@@ -181,28 +181,16 @@ func (c *Core) deleteBucketType(
 	if err != nil {
 		return nil, err
 	}
-	if err := c.member.Change(ctx, func(clusterState *state.State) (state.Command, error) {
-		neededByService := clusterState.CheckNoServiceNeeds(name)
-		command := state.Command{DeleteBucketType: &state.DeleteBucketType{Name: name, HasNoEntities: neededByService != nil}}
-		// Try the command locally first. If it is refused, it must stay out of the raft log, because a
-		// member of an older release exits on a command that it can't decode.
-		_, err := clusterState.Apply(command)
-		if _, wasDeleted := clusterState.DeletedTypes[name]; wasDeleted && replica.KindOf(err) == replica.KindNotFound {
-			return state.Command{}, nil
+	for isDeleted := false; !isDeleted; {
+		err := c.member.Change(ctx, func(clusterState *state.State) (state.Command, error) {
+			command, err := c.nextDeletionStep(ctx, clusterState, name, r.WithKeys)
+			isDeleted = command.CloseBucketType == nil
+			return command, err
+		})
+		if err != nil {
+			c.reopen(context.WithoutCancel(ctx), name)
+			return nil, err
 		}
-		if err == nil {
-			err = records.CheckNotPages(clusterState, name, "delete that type first")
-		}
-		mustBeEmpty := !r.WithKeys || neededByService != nil
-		if err == nil && mustBeEmpty && clusterState.Ring.HasOwners() {
-			err = c.checkNoKeys(ctx, name, neededByService)
-		}
-		if err == nil && mayDecideForOthers(clusterState, name) {
-			err = c.awaitTransactions(ctx, clusterState, name)
-		}
-		return command, err
-	}); err != nil {
-		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, clearedWithin)
 	defer cancel()
@@ -213,10 +201,59 @@ func (c *Core) deleteBucketType(
 	}
 }
 
-// checkNoKeys returns an error if a bucket type has keys. neededByService is the result of
+// nextDeletionStep returns the command that closes or deletes a bucket type, or none if the type is
+// deleted already. So a type that has to be empty is checked twice. The first check keeps a type in use
+// from being closed, and the second finds the writes in between.
+func (c *Core) nextDeletionStep(
+	ctx context.Context, clusterState *state.State, name string, withKeys bool,
+) (state.Command, error) {
+	neededByService := clusterState.CheckNoServiceNeeds(name)
+	mustBeEmpty := !withKeys || neededByService != nil
+	closedIn, isClosed := clusterState.ClosedTypes[name]
+	command := state.Command{DeleteBucketType: &state.DeleteBucketType{Name: name}}
+	switch {
+	case mustBeEmpty && isClosed:
+		command.DeleteBucketType.EmptySince = closedIn
+	case mustBeEmpty && clusterState.Has(state.CapabilityCloseTypes):
+		command = state.Command{CloseBucketType: &state.CloseBucketType{Name: name}}
+	}
+	// Try the command locally first. If it is refused, it must stay out of the raft log, because a
+	// member of an older release exits on a command that it can't decode.
+	_, err := clusterState.Apply(command)
+	if _, wasDeleted := clusterState.DeletedTypes[name]; wasDeleted && replica.KindOf(err) == replica.KindNotFound {
+		return state.Command{}, nil
+	}
+	if err == nil {
+		err = records.CheckNotPages(clusterState, name, "delete that type first")
+	}
+	if err == nil && mustBeEmpty && clusterState.Ring.HasOwners() {
+		// Ask all owners if possible, because a write with w=1 may have reached only one.
+		err = c.checkNoKeys(ctx, name, replica.All, neededByService)
+		if err != nil && replica.KindOf(err) != replica.KindPrecondition {
+			err = c.checkNoKeys(ctx, name, replica.Quorum, neededByService)
+		}
+	}
+	if err == nil && mayDecideForOthers(clusterState, name) {
+		err = c.awaitTransactions(ctx, clusterState, name)
+	}
+	return command, err
+}
+
+// reopen opens a bucket type again if a failed deletion has left it closed. If that fails too, the
+// refusals of the type's requests say what to do.
+func (c *Core) reopen(ctx context.Context, name string) {
+	if _, isClosed := c.member.State().ClosedTypes[name]; !isClosed {
+		return
+	}
+	_ = c.member.Change(ctx, func(*state.State) (state.Command, error) {
+		return state.Command{CloseBucketType: &state.CloseBucketType{Name: name, Reopen: true}}, nil
+	})
+}
+
+// checkNoKeys returns an error if r owners find keys of a bucket type. neededByService is the result of
 // State.CheckNoServiceNeeds, and decides the advice.
-func (c *Core) checkNoKeys(ctx context.Context, bucketType string, neededByService error) error {
-	list := &ringdv1.ListBucketsRequest{BucketType: bucketType, R: counts.To(replica.Quorum)}
+func (c *Core) checkNoKeys(ctx context.Context, bucketType string, r replica.Count, neededByService error) error {
+	list := &ringdv1.ListBucketsRequest{BucketType: bucketType, R: counts.To(r)}
 	return c.listing.ListBuckets(ctx, list, func(_ context.Context, page *ringdv1.ListBucketsResponse) error {
 		if len(page.Buckets) == 0 {
 			return nil
