@@ -47,7 +47,6 @@ func (r *serviceRunner) runCall(
 	if ctx.Err() != nil {
 		return replica.CallAnswer{}, errNotBegun
 	}
-	t.stage.Store(stageStore)
 	ctx, end := r.host.tracer.BeginCall(ctx, t.traceparent, r.def.Name, t.Method)
 	var answer replica.CallAnswer
 	err := r.ensureTypes(ctx)
@@ -136,6 +135,9 @@ func (e *entity) runHandler(
 	ctx context.Context, name string, timers map[string]int64, handler func(context.Context) ([]byte, error),
 ) (replica.CallAnswer, error) {
 	e.resetHandle(timers)
+	// The handler may wait for the turn of another entity, so its own turn does not count meanwhile.
+	e.runner.turns.leave()
+	defer e.runner.turns.enter()
 	return e.runner.runHandler(context.WithValue(ctx, handleKey{}, &e.Handle), name, handler)
 }
 

@@ -43,8 +43,10 @@ func (e *entity) mayShare(t *queuedCall) bool {
 	return t.Target != replica.TargetTimers && !t.AtMostOnce && !t.Resent && !t.needsOwnWrite && !e.needsRecordFor(t)
 }
 
-// mayShareLocked reports whether the first two calls in the queue may share a write.
-func (e *entity) mayShareLocked() bool {
+// mayShareFirst reports whether the first two calls in the queue may share a write.
+func (e *entity) mayShareFirst() bool {
+	e.runner.mu.Lock()
+	defer e.runner.mu.Unlock()
 	return e.runner.def.Kind == Strict && e.typed != nil && len(e.queue) > 1 &&
 		e.mayShare(e.queue[0]) && e.mayShare(e.queue[1])
 }

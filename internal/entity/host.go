@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"math/rand/v2"
 	"time"
 
@@ -32,6 +33,8 @@ type Config struct {
 	// Series returns how long the cluster keeps idempotency keys, and whether all members have
 	// state.CapabilityCallSeries. If it is nil, ids of series get no special treatment.
 	Series func() (keyedWindow time.Duration, isSupported bool)
+	// TurnsMax returns how many entities of a service may use the store at once. If it is nil, all may.
+	TurnsMax func() int
 	// Quotas may be nil.
 	Quotas Quotas
 	// Random returns a random number, and is safe for concurrent use. If it is nil, math/rand/v2 is used.
@@ -68,6 +71,7 @@ type Host struct {
 	time     func() clock.Span
 	series   func() (time.Duration, bool)
 	random   func() uint64
+	turnsMax func() int
 	runners  map[string]*serviceRunner
 	outboxes outboxReads
 	// id is random, and so differs after a restart. started is the time of NewHost.
@@ -96,6 +100,7 @@ func NewHost(c Config) *Host {
 		time:       c.Time,
 		series:     c.Series,
 		random:     c.Random,
+		turnsMax:   c.TurnsMax,
 		id:         rand.Uint64(),
 		started:    clock.Now(),
 		runners:    make(map[string]*serviceRunner),
@@ -105,6 +110,9 @@ func NewHost(c Config) *Host {
 	}
 	if h.random == nil {
 		h.random = rand.Uint64
+	}
+	if h.turnsMax == nil {
+		h.turnsMax = unlimited
 	}
 	if h.time == nil {
 		h.time = func() clock.Span { return clock.Exactly(clock.Now()) }
@@ -119,6 +127,8 @@ func NewHost(c Config) *Host {
 	}
 	return h
 }
+
+func unlimited() int { return math.MaxInt }
 
 // ErrNotRunning refuses a call at a member that is starting or stopping. Its kind makes the sender try the next member.
 var ErrNotRunning = replica.Errorf(replica.KindNotOwner, "the member that runs the service is starting, or stopping")

@@ -30,6 +30,7 @@ type serviceRunner struct {
 	isAlwaysLoadable bool
 	problems         problemTracker
 	recent           recentAnswers
+	turns            turnLimiter
 
 	mu struct {
 		sync.Mutex
@@ -61,8 +62,8 @@ type entity struct {
 	// isWorking is true while drainQueue runs. The queue may still be empty, because a group commit
 	// finishes its calls itself.
 	isWorking bool
-	// begun is the number of calls at the front of the queue that are running or waiting for a group
-	// commit.
+	// begun is the number of calls at the front of the queue that have joined a group commit. The first
+	// call counts as begun even while this is 0.
 	begun     int
 	idleSince time.Time
 	// idle is the entity's element of serviceRunner.mu.idle. It is nil from the arrival of a call
@@ -120,6 +121,10 @@ func newServiceRunner(h *Host, def *Definition, m *metrics.Service) *serviceRunn
 	r.mu.wakeUps.limit = max(def.Limits.CallsMax/2, 1)
 	r.mu.slowWakeUps.limit = max(def.Limits.CallsMax/4, 1)
 	r.problems.r = r
+	r.turns.limit = h.turnsMax
+	if def.Kind == InMemory {
+		r.turns.limit = unlimited
+	}
 	_, state := def.New(&Handle{runner: r})
 	r.isAlwaysLoadable = def.Kind != Strict || isAlwaysLoadable(reflect.TypeOf(state))
 	if def.hasWakeUps() {
@@ -388,21 +393,10 @@ func (r *serviceRunner) drainQueue(e *entity) {
 	r.mu.Lock()
 	for len(e.queue) > 0 {
 		e.begun = 0
-		if e.mayShareLocked() {
-			r.mu.Unlock()
-			e.executeShared()
-			r.mu.Lock()
-			continue
-		}
 		t := e.queue[0]
-		e.begun = 1
 		r.mu.Unlock()
-		answer, err := r.runCall(t, func(ctx context.Context) (replica.CallAnswer, error) { return e.execute(ctx, t) })
-		if err == nil {
-			r.publish(t.published)
-		}
+		e.takeTurn(t)
 		r.mu.Lock()
-		e.finishFirstLocked(answer, err)
 	}
 	e.queue = nil
 	e.isWorking = false
@@ -413,13 +407,46 @@ func (r *serviceRunner) drainQueue(e *entity) {
 	r.mu.Unlock()
 }
 
+// takeTurn carries out t, which is the first call in the queue, and the calls that share its write.
+func (e *entity) takeTurn(t *queuedCall) {
+	r := e.runner
+	if err := r.beginTurn(t); err != nil {
+		e.finishFirst(replica.CallAnswer{}, err)
+		return
+	}
+	defer r.turns.leave()
+	if e.mayShareFirst() {
+		e.executeShared()
+		return
+	}
+	answer, err := r.runCall(t, func(ctx context.Context) (replica.CallAnswer, error) { return e.execute(ctx, t) })
+	if err == nil {
+		r.publish(t.published)
+	}
+	e.finishFirst(answer, err)
+}
+
+// beginTurn waits until the member has room for the turn of t. It leaves t at least half of its time.
+func (r *serviceRunner) beginTurn(t *queuedCall) error {
+	t.stage.Store(stageStore)
+	isStored := t.Target == replica.TargetTimers || t.Target == replica.TargetMessages
+	return r.turns.begin(r.host.ctx, isStored, time.Until(t.deadline)/2)
+}
+
+// finishFirst finishes the first call in the queue, which has shared no write.
+func (e *entity) finishFirst(answer replica.CallAnswer, err error) {
+	e.runner.mu.Lock()
+	defer e.runner.mu.Unlock()
+	e.finishFirstLocked(answer, err)
+}
+
 // finishFirstLocked finishes the first call in the queue. The call leaves the queue before its
 // callers learn the outcome, so that a retry is queued as a new call.
 func (e *entity) finishFirstLocked(answer replica.CallAnswer, err error) {
 	t := e.queue[0]
 	e.queue[0] = nil
 	e.queue = e.queue[1:]
-	e.begun--
+	e.begun = max(e.begun-1, 0)
 	e.runner.addCallsLocked(t, -1)
 	if err == nil && t.isAtLeastOnce() {
 		e.runner.recent.add(t.hash(), answer)

@@ -1,6 +1,7 @@
 package entity
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -46,6 +47,9 @@ type world struct {
 	random     func() uint64
 	ids, runs  atomic.Int32
 	log        eventLog
+
+	// turnsMax, if not 0, is the result of Config.TurnsMax.
+	turnsMax atomic.Int32
 
 	hasOldMember atomic.Bool
 	// losesDeliveries makes deliveries of messages end as if their member had died.
@@ -104,6 +108,7 @@ func (w *world) start(i int) {
 	}
 	m.Host = NewHost(Config{
 		Services: w.services, Client: w.connect(i), Router: (*router)(m), Logger: log, Metrics: m.metrics, Tracer: tracer, Random: w.random,
+		TurnsMax: func() int { return cmp.Or(int(w.turnsMax.Load()), unlimited()) },
 		Time: func() clock.Span {
 			doubt := time.Duration(w.doubt[i].Load())
 			return clock.Span{Earliest: time.Now().Add(-doubt), Latest: time.Now().Add(doubt)}

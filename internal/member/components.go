@@ -53,6 +53,7 @@ func (m *Member) newServices() *services.Router {
 		Peers:       m.peers,
 		Coordinator: m.coordinating.Load,
 		Enter:       m.enter,
+		TurnsMax:    m.admitter.JobLimit,
 		Metrics:     m.metrics,
 		Tracer:      m.tracer,
 		Logger:      m.config.Logger,

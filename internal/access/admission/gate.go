@@ -57,6 +57,8 @@ type Gate[T any] struct {
 	// floor is the lowest limit. It is Config.LimitMin, unless the member is too slow for that.
 	floor int
 	soft  softLimit
+	// jobLimit is the result of JobLimit.
+	jobLimit int
 	// inFlight counts the requests that have begun and not ended, by class.
 	inFlight [Classes]int
 	// byTenant counts the same requests by tenant, and guaranteed counts those among them that are
@@ -82,6 +84,7 @@ func NewGate[T any](c Config) *Gate[T] {
 		config:   c,
 		limit:    c.LimitMax,
 		floor:    c.LimitMin,
+		jobLimit: c.LimitMax,
 		soft:     softLimit{limit: c.LimitMax},
 		pressure: retryAfterEstimator{min: c.RetryMin, max: c.RetryMax},
 	}
@@ -239,7 +242,17 @@ func (g *Gate[T]) Measure(delay time.Duration) {
 	g.limit = g.adjusted(g.limit, g.floor, delay, g.config.DelayMax)
 	g.soft.limit = g.adjusted(g.soft.limit, g.config.SoftLimitMin, delay, g.config.SoftDelayMax)
 	g.peak = g.total()
+	if delay > g.config.DelayMax {
+		g.jobLimit = g.limit
+	} else {
+		g.jobLimit = min(g.jobLimit*factorMax, g.config.LimitMax)
+	}
 }
+
+// JobLimit returns how many jobs of several requests each, such as calls of a service, may be active at
+// once. While work is delayed, it is the gate's limit, so the requests of these jobs are not refused halfway.
+// Otherwise it rises even if few requests are in flight, because active jobs may wait for something else.
+func (g *Gate[T]) JobLimit() int { return g.jobLimit }
 
 // adjustFloor lowers the floor while even the lowest limit leaves work very late. Its steps are small,
 // so that a stall changes little.

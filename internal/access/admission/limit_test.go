@@ -138,3 +138,24 @@ func TestOnlyALastingLongDelayTakesTheLimitBelowLimitMin(t *testing.T) {
 		}
 	}
 }
+
+func TestJobLimitAppliesOnlyWhileWorkIsDelayed(t *testing.T) {
+	c := DefaultConfig()
+	g := NewGate[int](c)
+	for i := range c.LimitMin {
+		g.Arrive(start, small(Read), i)
+	}
+	g.Measure(2 * c.DelayMax)
+	if got := g.JobLimit(); got != c.LimitMin {
+		t.Errorf("with a delay, the limit for jobs is %d, want %d", got, c.LimitMin)
+	}
+	for range c.LimitMin {
+		g.Leave(Read, 0)
+	}
+	for range 10 {
+		g.Measure(0)
+	}
+	if got := g.JobLimit(); got != c.LimitMax {
+		t.Errorf("without a delay or requests, the limit for jobs is %d, want %d", got, c.LimitMax)
+	}
+}

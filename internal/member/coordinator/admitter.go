@@ -77,6 +77,13 @@ func (a *Admitter) Read() reading.Admission {
 // QueueDelay returns the recent queueing delay in this member, or 0 if the member has no requests.
 func (a *Admitter) QueueDelay() time.Duration { return time.Duration(a.lag.Load()) }
 
+// JobLimit returns admission.Gate.JobLimit.
+func (a *Admitter) JobLimit() int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.mu.gate.JobLimit()
+}
+
 // IsFull reports whether requests had to wait, or were refused, when the load was last measured.
 func (a *Admitter) IsFull() bool { return a.full.Load() }
 

@@ -33,11 +33,13 @@ type Config struct {
 	Coordinator func() *coordinator.Coordinator
 	// Enter registers a request as in flight until the returned function is called. It fails if the
 	// member is not serving.
-	Enter   func() (_ *coordinator.Coordinator, leave func(), _ error)
-	Quotas  entity.Quotas
-	Metrics *metrics.Set
-	Tracer  *tracing.Tracer
-	Logger  *slog.Logger
+	Enter func() (_ *coordinator.Coordinator, leave func(), _ error)
+	// TurnsMax is entity.Config.TurnsMax.
+	TurnsMax func() int
+	Quotas   entity.Quotas
+	Metrics  *metrics.Set
+	Tracer   *tracing.Tracer
+	Logger   *slog.Logger
 }
 
 // Router routes each service call to the member that runs it. Even a member that runs no service
@@ -108,6 +110,7 @@ func (r *Router) Start(c *client.Client, now *coordinator.TimeOfDay) {
 		Time:     now.Now,
 		Quotas:   r.config.Quotas,
 		Series:   r.series,
+		TurnsMax: r.config.TurnsMax,
 	}))
 }
 

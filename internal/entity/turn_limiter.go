@@ -1,0 +1,153 @@
+package entity
+
+import (
+	"container/list"
+	"context"
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/replica"
+)
+
+const (
+	// storedPerCall is how many turns for timers and messages begin before the next turn for a client.
+	// One call may leave that many behind: a delivery, the removal of its message, and a wake-up.
+	storedPerCall = 3
+	// recheckEvery is how often waiting turns look for a higher limit.
+	recheckEvery = 50 * time.Millisecond
+)
+
+var errTurnLate = &replica.Error{
+	Kind:       replica.KindOverloaded,
+	RetryAfter: 100 * time.Millisecond,
+	Message:    "the call has not begun: the member has more requests than it can answer in time",
+}
+
+// turnLimiter bounds how many turns of a service's entities use the store at once. A turn is one call,
+// or the calls of a group commit. A turn waits only before it begins, so an overloaded member finishes
+// what it has begun. The limiter is safe for concurrent use.
+type turnLimiter struct {
+	// limit returns the current bound.
+	limit func() int
+
+	mu struct {
+		sync.Mutex
+		// active counts the turns that have begun, apart from those that are in a handler.
+		active int
+		// calls has the waiting turns for clients, and stored those for timers and messages.
+		calls, stored turnQueue
+		// storedInRow counts the turns that stored has got since the last one of calls.
+		storedInRow int
+		// recheck is nil unless a call of recheckLimit is scheduled.
+		recheck *time.Timer
+	}
+}
+
+// turnQueue holds waiting turns. Each is a channel, which is closed when the turn may begin.
+type turnQueue struct {
+	waiting list.List
+	// isFlooded is true from when a turn has waited too long, until the queue is empty.
+	isFlooded bool
+}
+
+// pop removes the turn that begins next. In a flood that is the newest, because it has time to finish.
+func (q *turnQueue) pop() chan struct{} {
+	next := q.waiting.Front()
+	if q.isFlooded {
+		next = q.waiting.Back()
+	}
+	return q.remove(next)
+}
+
+func (q *turnQueue) remove(turn *list.Element) chan struct{} {
+	mayBegin := q.waiting.Remove(turn).(chan struct{})
+	if q.waiting.Len() == 0 {
+		q.isFlooded = false
+	}
+	return mayBegin
+}
+
+// begin waits until a turn may begin, for at most the given time. If it returns nil, the caller has to
+// call leave at the end of the turn.
+func (l *turnLimiter) begin(ctx context.Context, isStored bool, within time.Duration) error {
+	q := &l.mu.calls
+	if isStored {
+		q = &l.mu.stored
+	}
+	l.mu.Lock()
+	if !l.hasWaitingLocked() && l.mu.active < l.limit() {
+		l.mu.active++
+		l.mu.Unlock()
+		return nil
+	}
+	mayBegin := make(chan struct{})
+	turn := q.waiting.PushBack(mayBegin)
+	l.admitLocked()
+	l.mu.Unlock()
+
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	select {
+	case <-mayBegin:
+	case <-ctx.Done():
+	}
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	select {
+	case <-mayBegin:
+		return nil
+	default:
+	}
+	q.isFlooded = true
+	q.remove(turn)
+	return errTurnLate
+}
+
+// enter counts work that continues an earlier turn, even above the limit. The caller has to call leave.
+func (l *turnLimiter) enter() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.mu.active++
+}
+
+func (l *turnLimiter) leave() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.mu.active--
+	l.admitLocked()
+}
+
+func (l *turnLimiter) hasWaitingLocked() bool {
+	return l.mu.calls.waiting.Len() > 0 || l.mu.stored.waiting.Len() > 0
+}
+
+// admitLocked lets as many waiting turns begin as the limit allows.
+func (l *turnLimiter) admitLocked() {
+	for l.hasWaitingLocked() && l.mu.active < l.limit() {
+		l.mu.active++
+		close(l.nextQueueLocked().pop())
+	}
+	if l.hasWaitingLocked() && l.mu.recheck == nil {
+		l.mu.recheck = time.AfterFunc(recheckEvery, l.recheckLimit)
+	}
+}
+
+// nextQueueLocked returns the queue whose turn begins next. One of the queues must have a turn.
+func (l *turnLimiter) nextQueueLocked() *turnQueue {
+	isCallDue := l.mu.calls.waiting.Len() > 0 && l.mu.storedInRow >= storedPerCall
+	if isCallDue || l.mu.stored.waiting.Len() == 0 {
+		l.mu.storedInRow = 0
+		return &l.mu.calls
+	}
+	l.mu.storedInRow++
+	return &l.mu.stored
+}
+
+// recheckLimit notices a higher limit even if all active turns hang.
+func (l *turnLimiter) recheckLimit() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.mu.recheck = nil
+	l.admitLocked()
+}

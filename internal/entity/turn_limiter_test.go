@@ -1,0 +1,121 @@
+package entity
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/ringd/ringd/replica"
+)
+
+// serveOneAtATime makes the store need the given time for each request for a record, one after the other.
+func (w *world) serveOneAtATime(each time.Duration) {
+	var busyUntil time.Time
+	w.locked(func() {
+		w.faults = func(o op) fault {
+			if o.bucketType != StrictType {
+				return fault{}
+			}
+			busyUntil = later(busyUntil, time.Now()).Add(each)
+			return fault{delay: time.Until(busyUntil)}
+		}
+	})
+}
+
+// flood calls a new entity at fixed intervals, answered or not. It returns how many calls have succeeded
+// within their timeout of two seconds.
+func (w *world) flood(calls int, every time.Duration) int {
+	var succeeded atomic.Int32
+	var callers sync.WaitGroup
+	for i := range calls {
+		callers.Go(func() {
+			ctx, cancel := context.WithTimeout(w.t.Context(), 2*time.Second)
+			defer cancel()
+			if _, err := w.callAt(ctx, 0, w.newCall(fmt.Sprint("flood", i), "note x")); err == nil {
+				succeeded.Add(1)
+			}
+		})
+		time.Sleep(every)
+	}
+	callers.Wait()
+	return int(succeeded.Load())
+}
+
+// The store has time for 10 calls a second, and 30 arrive. A turn takes 1.2 s, so a call that has waited for
+// half of its timeout would be late.
+func TestFloodOfCallsKeepsItsThroughput(t *testing.T) {
+	withMember(t, func(w *world) {
+		w.turnsMax.Store(12)
+		w.serveOneAtATime(50 * time.Millisecond)
+		if got := w.flood(600, time.Second/30); got < 170 {
+			t.Errorf("%d calls have succeeded in 20 s, want about 200", got)
+		}
+	})
+}
+
+func TestTimersAndCallsShareAnOverloadedMember(t *testing.T) {
+	const timers = 150
+	withMember(t, func(w *world) {
+		for i := range timers {
+			w.do(fmt.Sprint("a", i), "in 1s fired", "")
+		}
+		w.turnsMax.Store(2)
+		w.serveOneAtATime(10 * time.Millisecond)
+		w.pass(time.Second)
+		if got := w.flood(100, 10*time.Millisecond); got < 15 || got > 30 {
+			t.Errorf("%d calls have succeeded beside the timers, want a quarter of about 100 turns", got)
+		}
+		w.pass(10 * time.Second)
+		for i := range timers {
+			w.hasNotes(fmt.Sprint("a", i), "fired")
+		}
+	})
+}
+
+func TestCallThatWaitsForItsTurnIsRefusedOrBegins(t *testing.T) {
+	withMember(t, func(w *world) {
+		w.turnsMax.Store(1)
+		w.locked(func() {
+			w.faults = func(o op) fault {
+				if o.key == "hangs" {
+					return fault{delay: 4 * time.Second}
+				}
+				return fault{}
+			}
+		})
+		hanging := w.begin(0, "hangs", "")
+		patient := w.begin(0, "patient", "note x")
+		ctx, cancel := context.WithTimeout(w.t.Context(), 2*time.Second)
+		defer cancel()
+		began := time.Now()
+		_, err := w.callAt(ctx, 0, w.newCall("hasty", "note x"))
+		if replica.KindOf(err) != replica.KindOverloaded || time.Since(began) != time.Second {
+			t.Errorf("after %v, the call gets %v; want an overload after half of its timeout", time.Since(began), err)
+		}
+
+		w.hasNotes("patient", "")
+		w.turnsMax.Store(2)
+		w.pass(recheckEvery)
+		w.hasNotes("patient", "x")
+		patient("x")
+		hanging("")
+		w.hasNotes("hasty", "")
+	})
+}
+
+// A handler may wait for a call of another entity.
+func TestHandlerKeepsNoTurnFromBeginning(t *testing.T) {
+	withMember(t, func(w *world) {
+		w.turnsMax.Store(1)
+		slow := w.begin(0, "a", "sleep 3s, note x")
+		began := time.Now()
+		w.do("b", "note y", "y")
+		if waited := time.Since(began); waited > 0 {
+			t.Errorf("the call has waited for %v", waited)
+		}
+		slow("x")
+	})
+}
