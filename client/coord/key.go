@@ -56,9 +56,13 @@ type keyState struct {
 
 func (s keyState) exists() bool { return s.version != 0 }
 
+// asHolder marks a holder's read of its lock, so that members let it pass a used-up rate. The option
+// has no other effect on a strict key, and every release accepts it.
+var asHolder = client.RepairBlocking(false)
+
 // read returns the key's current state.
-func (k strictKey) read(ctx context.Context) (keyState, error) {
-	o, err := k.bucket.Get(ctx, k.name)
+func (k strictKey) read(ctx context.Context, opts ...client.GetOption) (keyState, error) {
+	o, err := k.bucket.Get(ctx, k.name, opts...)
 	switch {
 	case errors.Is(err, client.ErrNotFound) && o.Context != nil:
 		return keyState{}, nil

@@ -31,8 +31,6 @@ type Lease struct {
 	// renewed is closed when the renewing goroutine has returned. Until then, only that goroutine
 	// uses the field l.written.
 	renewed chan struct{}
-	// failed is the last renewal if it has failed, or nil. Only the renewing goroutine uses it.
-	failed *failedRenewal
 
 	// unlocking is a semaphore that is held while Unlock runs. Once l.renewed is closed, it guards
 	// l.written and l.mayBeReleased.
@@ -50,12 +48,6 @@ type Lease struct {
 		// failure is the error of the last renewal attempt, or nil if it succeeded.
 		failure error
 	}
-}
-
-// failedRenewal has what is needed to repeat a renewal: its request id, and the state that it replaces.
-type failedRenewal struct {
-	id  client.RequestID
-	old keyState
 }
 
 // startLease creates the lease for a lock that c has just acquired, and starts renewing it. The
@@ -159,23 +151,11 @@ func (l *Lease) recordRenewal(sent time.Time, err error) {
 
 // renew writes the lock again, with a new expiry.
 func (l *Lease) renew(ctx context.Context) error {
-	metadata := l.record().Metadata()
-	ttl := client.WithTTL(l.lock.ttl)
-	if f := l.failed; f != nil {
-		// Repeating the write tells the key's version without a read, which a rate limit may refuse. It
-		// does not count as a renewal, because the expiry may be that of its first attempt. If it fails,
-		// takeState reads the key.
-		l.written, _ = l.lock.key.replace(ctx, f.old, f.old.value, metadata, ttl, client.WithRequestID(f.id))
-	}
 	s, err := l.takeState(ctx)
 	if err != nil {
 		return err
 	}
-	l.failed = nil
-	l.written, err = l.lock.key.replace(ctx, s, s.value, metadata, ttl)
-	if e, ok := errors.AsType[*client.Error](err); ok {
-		l.failed = &failedRenewal{id: e.RequestID, old: s}
-	}
+	l.written, err = l.lock.key.replace(ctx, s, s.value, l.record().Metadata(), client.WithTTL(l.lock.ttl))
 	return err
 }
 
@@ -188,7 +168,7 @@ func (l *Lease) takeState(ctx context.Context) (keyState, error) {
 	if s.exists() {
 		return s, nil
 	}
-	s, err := l.lock.key.read(ctx)
+	s, err := l.lock.key.read(ctx, asHolder)
 	switch {
 	case err != nil:
 		return keyState{}, err

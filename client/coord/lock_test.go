@@ -239,8 +239,11 @@ func leaseOutlastsRefusedReads(s site) bool {
 	refusal := get(status.New(codes.ResourceExhausted, "the rate is used up").WithDetails(detail))(s)
 	firstWrite := sync.OnceValue(time.Now)
 	link.set(func(request any, send func() error) error {
-		if isRead(request) {
-			return refusal.Err()
+		if read, ok := request.(*ringdv1.GetRequest); ok {
+			if read.RepairBlocking == nil { // like a member, refuse all reads but those of a holder
+				return refusal.Err()
+			}
+			return send()
 		}
 		if err := send(); time.Since(firstWrite()) > ttl/3 { // the first renewal has timed out
 			return err

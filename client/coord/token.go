@@ -56,7 +56,7 @@ func (l *Lock) Release(ctx context.Context, token uint64) error {
 
 // heldWith reads the lock, and returns [ErrLost] unless the given token holds it.
 func (l *Lock) heldWith(ctx context.Context, token uint64) (keyState, error) {
-	s, err := l.key.read(ctx)
+	s, err := l.key.read(ctx, asHolder)
 	switch {
 	case err != nil:
 		return keyState{}, err

@@ -9,7 +9,7 @@ import (
 )
 
 // bucketAccess is what a request does to one bucket, or to a range of buckets. A call lists its
-// accesses once. Grants, writability, quotas, rates and the write budget all read that list.
+// accesses once. Grants, writability, quotas, rates, usage and the write budget all read that list.
 type bucketAccess struct {
 	on account.Range
 	// action needs a grant. It is empty if the rule of the RPC, or of the parent request, covers the access.
@@ -43,9 +43,11 @@ func (c *call) addAccess(a bucketAccess) {
 func (c *call) listAccesses(on account.Range) error {
 	op := c.op
 	ruled := account.Need{Action: ActionFrom(op.GetAction()), Range: on}
-	c.keepsLease = op.keepsLease != nil && op.keepsLease(c)
+	if op.lease != nil {
+		c.lease = op.lease(c)
+	}
 	if op.accesses == nil {
-		addsNothing := c.keepsLease || op.addsNothing != nil && op.addsNothing(c.request)
+		addsNothing := c.lease != "" || op.addsNothing != nil && op.addsNothing(c.request)
 		c.addAccess(bucketAccess{
 			on:      on,
 			action:  ruled.Action,

@@ -43,7 +43,7 @@ type call struct {
 	// accesses is what the request does to each bucket. A short list lies in firstAccesses, which saves an allocation.
 	accesses      []bucketAccess
 	firstAccesses [2]bucketAccess
-	keepsLease    bool // see operationSpec.keepsLease
+	lease         string // see operationSpec.lease
 
 	ticket     admission.Ticket   // who has sent the request, and its cost
 	size       pacing.Size        // the sum over all accesses
@@ -299,6 +299,10 @@ func (c *call) end(answer proto.Message, err error) { c.receiver.Done(c.finish(a
 // finish builds the call's Outcome from the given response and error. It also releases the call's
 // resources and, if required, writes to the audit log.
 func (c *call) finish(answer proto.Message, err error) Outcome {
+	if refusal := c.chargeUnlessLock(answer); refusal != nil {
+		answer = nil
+		err = refusal
+	}
 	o := Outcome{Answer: answer, Err: err, IsRead: c.op.class == reads}
 	if answer != nil && !c.op.boundsItself {
 		o.Bytes = proto.Size(answer)

@@ -33,10 +33,18 @@ func timeoutInOptions[Q interface{ GetOptions() *ringdv1.WriteOptions }](r Q) *d
 
 func encodedSize[Q proto.Message](r Q) int { return proto.Size(r) }
 
-// neverAdds and alwaysKeepsLease are operationSpec.addsNothing and operationSpec.keepsLease for all
-// requests of an operation.
-func neverAdds[Q any](Q) bool               { return true }
-func alwaysKeepsLease[Q any](*Core, Q) bool { return true }
+// neverAdds is operationSpec.addsNothing for all requests of an operation.
+func neverAdds[Q any](Q) bool { return true }
+
+// namedLock and namedReader are operationSpec.lease for requests that name a lock, or a reader of a group.
+func namedLock[Q checks.KeyRequest](_ *Core, r Q) string { return string(r.GetKey().GetKey()) }
+
+func namedReader[Q interface {
+	GetGroup() string
+	GetReader() string
+}](_ *Core, r Q) string {
+	return r.GetGroup() + "/" + r.GetReader()
+}
 
 func updateOnlyRemoves(r *ringdv1.UpdateRequest) bool {
 	return !slices.ContainsFunc(r.GetChanges(), func(c *ringdv1.Change) bool {

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"time"
 
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -101,20 +102,51 @@ func (c *Core) renewLock(ctx context.Context, r *ringdv1.RenewLockRequest) (*rin
 	})
 }
 
-// renewalBytesMax bounds a put that counts as the renewal of a lock.
+// renewalBytesMax bounds a put, or the answer to a get, that counts as the renewal of a lock.
 const renewalBytesMax = 4 << 10
 
-// isRenewal reports whether r renews a lock as package client/coord does: it replaces a given version
-// of a strict key with a lease that has its token already.
-func (c *Core) isRenewal(r *ringdv1.PutRequest) bool {
+// lockRenewedBy names the lock that r renews as package client/coord does, or returns "". Such a put
+// replaces a given version of a strict key with a lease that has its token already.
+func (c *Core) lockRenewedBy(r *ringdv1.PutRequest) string {
 	if r.GetContentType() != lockrecord.ContentType || !r.IfMatch || encodedSize(r) > renewalBytesMax {
-		return false
+		return ""
 	}
 	if c.member.State() == nil || lockrecord.LeaseOf(r.Metadata, 0).Token == 0 {
-		return false
+		return ""
 	}
 	seen, err := c.check.Open(checks.UncheckedKey(r.Key), r.Context)
-	return err == nil && register.Version(seen) != 0
+	if err != nil || register.Version(seen) == 0 {
+		return ""
+	}
+	return namedLock(c, r)
+}
+
+// lockReadBy names the lock that r reads for its holder, or returns "". Package client/coord marks such
+// a read by turning repair_blocking off, which has no other effect on a strict key.
+func (c *Core) lockReadBy(r *ringdv1.GetRequest) string {
+	isMarked := r.GetKey() != nil && r.RepairBlocking != nil && !*r.RepairBlocking
+	if !isMarked || c.member.State() == nil || !c.check.IsStrict(bucketOfKey(r).Type) {
+		return ""
+	}
+	return namedLock(c, r)
+}
+
+// chargeUnlessLock applies the rates to a get that has passed them as the read of a lock, if it has
+// found anything else. It returns their refusal.
+func (c *call) chargeUnlessLock(answer proto.Message) error {
+	found, isGet := answer.(*ringdv1.GetResponse)
+	if !isGet || c.lease == "" {
+		return nil
+	}
+	isLock := len(found.Siblings) == 1 && found.Siblings[0].ContentType == lockrecord.ContentType
+	if isLock && encodedSize(found) <= renewalBytesMax {
+		return nil
+	}
+	c.ticket.Lease = ""
+	if refusal := c.core.pacer.Arrive(c.ticket); refusal != nil {
+		return refusal
+	}
+	return nil
 }
 
 func (c *Core) releaseLock(ctx context.Context, r *ringdv1.ReleaseLockRequest) (*ringdv1.ReleaseLockResponse, error) {

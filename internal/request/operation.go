@@ -47,9 +47,9 @@ type operationSpec[Q any, A proto.Message] struct {
 	accesses func(*call, Q) error
 	// reservesBytes makes the bytes count against the write budget. Setting operationSpec.bytes implies it.
 	reservesBytes bool
-	// keepsLease reports whether a request only renews or ends a lease. No rate or quota refuses such
-	// a request. The field may be nil.
-	keepsLease func(*Core, Q) bool
+	// lease names the lease that a request only renews or ends, or returns "". Such a request passes
+	// quotas, and within a bound also rates. The field may be nil.
+	lease func(*Core, Q) string
 
 	// scan is set if the operation pays page by page, through pacing.ReadPage.
 	scan pacing.ScanKind
@@ -102,7 +102,7 @@ type operation struct {
 	addsNothing   func(any) bool
 	accesses      func(*call) error
 	reservesBytes bool
-	keepsLease    func(*call) bool
+	lease         func(*call) string
 	scan          pacing.ScanKind
 	timeout       func(any) *durationpb.Duration
 	boundsItself  bool
@@ -133,8 +133,8 @@ func (r operationSpec[Q, A]) operation() *operation {
 	if r.accesses != nil {
 		op.accesses = func(c *call) error { return r.accesses(c, c.request.(Q)) }
 	}
-	if r.keepsLease != nil {
-		op.keepsLease = func(c *call) bool { return r.keepsLease(c.core, c.request.(Q)) }
+	if r.lease != nil {
+		op.lease = func(c *call) string { return r.lease(c.core, c.request.(Q)) }
 	}
 	if r.begin != nil {
 		op.begin = func(c *call) bool { return r.begin(c.core, c, c.request.(Q)) }

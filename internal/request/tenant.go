@@ -65,7 +65,7 @@ func (c *call) fillTicket(on account.Range) {
 	}
 	c.ticket = ticketOf(sender.User(), on)
 	c.ticket.OtherTypes = c.otherTypes(on.Type)
-	c.ticket.KeepsLease = c.keepsLease
+	c.ticket.Lease = c.lease
 	if c.caller == Program && c.ticket.User == "" && c.ctx.Value(restoreKey{}) != nil {
 		c.ticket.Tenant = restoreTenant
 	}

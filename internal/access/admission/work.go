@@ -40,6 +40,7 @@ type Ticket struct {
 	User, BucketType, Bucket string
 	// OtherTypes has the further bucket types that the request accesses.
 	OtherTypes []string
-	// KeepsLease marks a request that renews or ends a lease. It counts for its user, but no rate refuses it.
-	KeepsLease bool
+	// Lease names the lock or the reader of a group whose lease the request renews or ends, within its
+	// bucket. It is empty for other requests.
+	Lease string
 }

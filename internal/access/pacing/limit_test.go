@@ -72,8 +72,8 @@ func TestLeasesDoNotShutOutOtherRequests(t *testing.T) {
 		p := New(2, Discard)
 		p.SetRates(map[string]int{"heavy": 10}, map[string]int{"t": 10})
 		renewal := heavy
-		renewal.KeepsLease = true
-		for range 100 {
+		for i := range 100 {
+			renewal.Lease = fmt.Sprint(i)
 			if err := p.Arrive(renewal); err != nil {
 				t.Fatal(err)
 			}
@@ -84,6 +84,32 @@ func TestLeasesDoNotShutOutOtherRequests(t *testing.T) {
 		time.Sleep(time.Second / 5)
 		if err := p.Arrive(heavy); err != nil {
 			t.Errorf("the same user: %v", err)
+		}
+	})
+}
+
+func TestRequestsForLeasesAreBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := New(2, Discard)
+		p.SetRates(nil, map[string]int{"t": 1})
+		_ = p.Arrive(heavy)
+		passed := func(user string, leases int) (n int) {
+			for i := range 2 * holderRequestsMax {
+				if p.Arrive(admission.Ticket{User: user, BucketType: "t", Work: 1, Lease: fmt.Sprint(i % leases)}) == nil {
+					n++
+				}
+			}
+			return n
+		}
+		if n := passed("a", 1000); n != holderRequestsMax {
+			t.Errorf("%d requests for many leases have passed", n)
+		}
+		if n := passed("b", 1); n != leaseRequestsMax {
+			t.Errorf("%d requests for another user's lease have passed", n)
+		}
+		time.Sleep(time.Second)
+		if n := passed("a", 1); n != leaseRequestsMax+1 {
+			t.Errorf("%d requests have passed in the next second", n)
 		}
 	})
 }

@@ -23,6 +23,7 @@ type Pacer struct {
 	limits   atomic.Pointer[limitSet]
 	refused  [admission.Classes][admission.Verdicts]atomic.Uint64
 	refusals refusalCounter
+	leases   leaseAllowance
 
 	// window bounds the work of one tenant's scans and large writes in flight, at the highest level of congestion.
 	window  int
@@ -49,12 +50,12 @@ func (p *Pacer) Arrive(t admission.Ticket) *replica.Error {
 		p.sharing.see(t.Tenant)
 	}
 	user, bucketType := p.limitsOf(t)
-	if t.KeepsLease {
-		// A debt would let many leases shut out all other requests, and at a type those of other users too.
-		user.take(t.Work)
+	if user == nil && bucketType == nil && len(t.OtherTypes) == 0 {
 		return nil
 	}
-	if user == nil && bucketType == nil && len(t.OtherTypes) == 0 {
+	if t.Lease != "" && p.leases.take(t) {
+		// A debt would let many leases shut out all other requests, and at a type those of other users too.
+		user.take(t.Work)
 		return nil
 	}
 	return p.takeAll(t)
