@@ -160,7 +160,6 @@ func (h redisAdapter) Observe(ctx context.Context, o store.CallStats) {
 		seen.Op = metrics.Put
 	}
 	h.observer.Record(seen, new(quorum.Result), o.Err)
-	h.observer.RecordFurtherKeys(ctx, o.Key, o.Keys-1)
 }
 
 func (h redisAdapter) ReportContention(id group.ID) {

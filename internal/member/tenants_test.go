@@ -45,3 +45,34 @@ func TestHeavyUserIsSeenAndLimited(t *testing.T) {
 	must(t, errOf(s.accounts.ImportAccounts(ctx, &ringdv1.ImportAccountsRequest{Accounts: backup.Accounts, Overwrite: true})))
 	wait.Until(t, "the restored limit binds", isRefused)
 }
+
+// At this low load every request is sampled, so the metrics are exact.
+func TestUsageIsTheWorkThatRatesCharge(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	m := startAlone(t, func(*Config) {})
+	conn := connectWith(t, m, "")
+	for _, name := range []string{"locks", "orders", "stock"} {
+		created := &ringdv1.BucketType{Name: name, Strict: true}
+		must(t, errOf(ringdv1.NewAdminClient(conn).CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: created})))
+	}
+	keyIn := func(bucketType, key string) *ringdv1.Key {
+		return &ringdv1.Key{BucketType: bucketType, Bucket: []byte("b"), Key: []byte(key)}
+	}
+	put := func(key *ringdv1.Key, bytes int) *ringdv1.TransactRequest_Operation {
+		r := &ringdv1.TransactRequest_Put{Key: key, Value: make([]byte, bytes)}
+		return &ringdv1.TransactRequest_Operation{Kind: &ringdv1.TransactRequest_Operation_Put{Put: r}}
+	}
+	// Acquiring a lock is one request, although the member reads and writes its key.
+	must(t, errOf(ringdv1.NewLocksClient(conn).Acquire(ctx, &ringdv1.AcquireLockRequest{Key: keyIn("locks", "l")})))
+	must(t, errOf(ringdv1.NewTransactionsClient(conn).Transact(ctx, &ringdv1.TransactRequest{
+		Operations: []*ringdv1.TransactRequest_Operation{
+			put(keyIn("orders", "a"), 0), put(keyIn("orders", "b"), 0), put(keyIn("stock", "a"), 32<<10),
+		},
+	})))
+	workOf := func(name string) int { return metric(t, m.observer.Registry(), "bucket_type_work_total", name) }
+	wait.Until(t, "the metrics have the work", func() bool { return workOf("stock") > 0 && workOf("orders") > 0 })
+	equal(t, "the work of the lock", workOf("locks"), 1)
+	equal(t, "the work of two small puts", workOf("orders"), 2)
+	equal(t, "the work of a large put", workOf("stock"), 3)
+}

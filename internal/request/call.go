@@ -25,7 +25,7 @@ import (
 //	prepare  computes the deadline
 //	operate  waits for the turn of a large write, and runs the operation
 //	finish   checks the response's size, releases the admission permit and the reserved memory,
-//	         counts a refusal, and writes the audit log
+//	         counts the work or a refusal, and writes the audit log
 //
 // A call outside a Pipeline runs these stages in the goroutine that calls call.do. A call in a Pipeline
 // runs them as non-blocking steps, so no goroutine waits for it.
@@ -45,15 +45,16 @@ type call struct {
 	firstAccesses [2]bucketAccess
 	lease         string // see operationSpec.lease
 
-	ticket     admission.Ticket   // who has sent the request, and its cost
-	size       pacing.Size        // the sum over all accesses
-	bucketType string             // the bucket type that the request names
-	audited    *guard.Request     // nil unless the request has to be written to the audit log
-	reserved   int                // bytes reserved in the write budget
-	hasPermit  bool               // the call was admitted, and must call Admission.Leave
-	hasWaited  bool               // the wait for admission exceeded waitedMin
-	deadline   time.Time          // set only if the request has a timeout and had to wait for admission
-	cancel     context.CancelFunc // set once c.deadline has been applied to c.ctx
+	ticket      admission.Ticket   // who has sent the request, and its cost
+	size        pacing.Size        // the sum over all accesses
+	bucketType  string             // the bucket type that the request names
+	audited     *guard.Request     // nil unless the request has to be written to the audit log
+	reserved    int                // bytes reserved in the write budget
+	hasPermit   bool               // the call was admitted, and must call Admission.Leave
+	wasAdmitted bool               // stays set when the permit is released
+	hasWaited   bool               // the wait for admission exceeded waitedMin
+	deadline    time.Time          // set only if the request has a timeout and had to wait for admission
+	cancel      context.CancelFunc // set once c.deadline has been applied to c.ctx
 
 	// These fields are used only by a call in a Pipeline, which passes its outcome to c.receiver.
 	pipeline *Pipeline
@@ -190,6 +191,7 @@ const waitedMin = time.Millisecond
 // Begin implements Applicant.
 func (c *call) Begin() {
 	c.hasPermit = true
+	c.wasAdmitted = true
 	c.hasWaited = clock.Now().Sub(c.arrivedAt) > waitedMin
 	c.proceed()
 }
@@ -307,9 +309,10 @@ func (c *call) finish(answer proto.Message, err error) Outcome {
 	if answer != nil && !c.op.boundsItself {
 		o.Bytes = proto.Size(answer)
 	}
-	if err == nil {
-		c.chargeAnswer(o.Bytes)
-	} else if c.core != nil && !IsOwnWork(c.ctx) {
+	if c.wasAdmitted {
+		c.countWork(o.Bytes)
+	}
+	if err != nil && c.core != nil && !IsOwnWork(c.ctx) {
 		c.core.pacer.CountFailure(c.ticket, err)
 	}
 	if o.Bytes > AnswerBytesMax {

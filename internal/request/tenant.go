@@ -74,7 +74,7 @@ func (c *call) fillTicket(on account.Range) {
 	if c.op.timeout != nil {
 		c.ticket.Timeout = c.op.timeout(c.request).AsDuration()
 	}
-	c.ticket.Work = max(c.size.Work(), c.size.Records) // each key that a request names counts as a request
+	c.ticket.Work = c.size.NamedWork()
 }
 
 // needsTurn reports whether the call is a large write that has to wait for the tenant's other ones.
@@ -93,16 +93,29 @@ func (c *call) awaitTurn() (end func()) {
 	return end
 }
 
-// chargeAnswer charges the user for the size of an answer.
-func (c *call) chargeAnswer(bytes int) {
-	isPaidInParts := c.op.class == unadmitted || c.op.scan != 0
-	if c.ticket.User == "" || isPaidInParts || c.op.class == rateLimited {
-		return
-	}
-	if r, ok := c.request.(*RedisCall); ok {
+// countWork charges the user for the size of the answer, and records the work of each access. The answer
+// counts for the first. The pages of a scan have counted themselves.
+func (c *call) countWork(answerBytes int) {
+	r, isRedis := c.request.(*RedisCall)
+	if isRedis {
 		for i := range r.Replies {
-			bytes += r.Replies[i].Size()
+			answerBytes += r.Replies[i].Size()
 		}
 	}
-	c.core.pacer.ChargeBytes(c.ticket, bytes)
+	if c.op.scan == 0 {
+		c.core.pacer.ChargeBytes(c.ticket, answerBytes)
+	} else if !isRedis { // Redis commands may name keys besides their scan
+		return
+	}
+	t := c.ticket
+	for _, a := range c.accesses {
+		if a.size.Records == 0 {
+			continue
+		}
+		t.BucketType = a.on.Type
+		t.Bucket = string(a.on.Bucket)
+		a.size.Bytes += answerBytes
+		answerBytes = 0
+		c.core.pacer.Record(c.ctx, t, a.size)
+	}
 }

@@ -14,8 +14,11 @@ type Size struct{ Records, Bytes int }
 // Work returns the cost of a request or a page of this size.
 func (s Size) Work() int { return admission.Work(s.Records, s.Bytes) }
 
-// Recorder receives the work that is not for a single key, for the metrics.
-type Recorder func(context.Context, admission.Ticket, Size)
+// NamedWork is like Work, for a request that names its keys. Each of them counts as a request.
+func (s Size) NamedWork() int { return max(s.Work(), s.Records) }
+
+// Recorder receives the work and the bytes of a request or a page in the bucket of t, for the metrics.
+type Recorder func(ctx context.Context, t admission.Ticket, work, bytes int)
 
 // Pacer paces the requests of one member. It is safe for concurrent use.
 type Pacer struct {
@@ -41,7 +44,12 @@ func New(cores int, record Recorder) *Pacer {
 }
 
 // Discard is a Recorder that does nothing.
-func Discard(context.Context, admission.Ticket, Size) {}
+func Discard(context.Context, admission.Ticket, int, int) {}
+
+// Record passes the work of a request that Arrive has charged to the Recorder.
+func (p *Pacer) Record(ctx context.Context, t admission.Ticket, size Size) {
+	p.record(ctx, t, size.NamedWork(), size.Bytes)
+}
 
 // Arrive charges a new request to the rate limits of its user and its bucket types. It returns a
 // refusal if one of them is used up. Without limits, it takes no lock.
@@ -105,6 +113,6 @@ func (p *Pacer) Spend(ctx context.Context, t admission.Ticket, size Size) *repli
 	if !user.take(size.Work()) {
 		return p.refuse(t, admission.RefusedUserRate, user.retryAfter(size.Work()))
 	}
-	p.record(ctx, t, size)
+	p.record(ctx, t, size.Work(), size.Bytes)
 	return nil
 }

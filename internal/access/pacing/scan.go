@@ -93,7 +93,7 @@ func PayPage(ctx context.Context, size Size) error {
 	if !ok || size.Records == 0 {
 		return nil
 	}
-	s.pacer.record(ctx, s.ticket, size)
+	s.pacer.record(ctx, s.ticket, size.Work(), size.Bytes)
 	if size.Work() == 1 {
 		return nil // the page is free, so it need not wait behind other scans
 	}
@@ -148,7 +148,7 @@ func (p *pageReservation) await(ctx context.Context) admission.Verdict {
 func (p *pageReservation) record(ctx context.Context) {
 	average := &p.pacer.stateOf(p.ticket.Tenant).pageWork
 	average.Store((3*average.Load() + int64(p.size.Work())) / 4)
-	p.pacer.record(ctx, p.ticket, p.size)
+	p.pacer.record(ctx, p.ticket, p.size.Work(), p.size.Bytes)
 }
 
 func (p *pageReservation) settle() {

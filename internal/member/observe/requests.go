@@ -8,7 +8,6 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/access/admission"
-	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/member/coordinator"
 	"github.com/ringd/ringd/internal/member/data"
@@ -110,41 +109,31 @@ func (ob *Observer) sample(ctx context.Context, k replica.Key, bytes, siblings i
 	if weight := ob.hot.Sample(bytes, siblings); weight > 0 {
 		clusterState := ob.config.State()
 		t := clusterState.BucketTypes[k.Type]
-		if isInternal(t) {
+		if isInternal(k.Type) {
 			return
 		}
 		object := t.Object(k)
 		ob.hot.Add(clock.Now(), hot.Request{
 			Type: k.Type, Bucket: k.Bucket, Key: object, PrefixBytes: len(data.CollectionPrefix(object, t.Separator)),
 			Partition: clusterState.Partition(k), Client: api.ClientOf(ctx), Bytes: bytes, Siblings: siblings,
-			User: request.CallerOf(ctx).User(),
+			User: request.CallerOf(ctx).User(), Work: admission.Work(0, bytes),
 		}, weight)
 	}
 }
 
-// isInternal reports whether t holds only the members' bookkeeping for requests that are sampled themselves.
-func isInternal(t replica.BucketType) bool {
-	return t.Name == state.FeedGroupsType || t.Name == state.TimersType || t.Name == state.RedisPagesType
+// isInternal reports whether a bucket type holds only the members' bookkeeping for requests that are
+// sampled themselves.
+func isInternal(name string) bool {
+	return name == state.FeedGroupsType || name == state.TimersType || name == state.RedisPagesType
 }
 
-// RecordFurtherKeys counts the work for n keys that a request has named besides the recorded one.
-func (ob *Observer) RecordFurtherKeys(ctx context.Context, first replica.Key, n int) {
-	if n <= 0 {
-		return
-	}
-	if weight := ob.hot.SampleAs(float64(n)); weight > 0 {
+// RecordWork is a pacing.Recorder. It is the only source of the usage of users, bucket types, buckets
+// and clients.
+func (ob *Observer) RecordWork(ctx context.Context, t admission.Ticket, work, bytes int) {
+	weight := ob.hot.SampleAs(float64(work))
+	if weight > 0 && !isInternal(t.BucketType) {
 		ob.hot.Add(clock.Now(), hot.Request{
-			Type: first.Type, Bucket: first.Bucket, Client: api.ClientOf(ctx), User: request.CallerOf(ctx).User(),
-		}, weight*float64(n))
-	}
-}
-
-// RecordWork is a pacing.Recorder. It passes work that is not for a single key to the sampler.
-func (ob *Observer) RecordWork(ctx context.Context, t admission.Ticket, size pacing.Size) {
-	if weight := ob.hot.SampleAs(float64(size.Work())); weight > 0 {
-		ob.hot.Add(clock.Now(), hot.Request{
-			Type: t.BucketType, Bucket: t.Bucket, Client: api.ClientOf(ctx), User: t.User,
-			Records: size.Records, Bytes: size.Bytes,
+			Type: t.BucketType, Bucket: t.Bucket, Client: api.ClientOf(ctx), User: t.User, Work: work, Bytes: bytes,
 		}, weight)
 	}
 }

@@ -33,6 +33,9 @@ func (l *load) run(seconds, rate int, request func(i int) hot.Request) {
 				l.Add(l.now, r, weight)
 				l.taken++
 			}
+			if weight := l.SampleAs(1); weight > 0 {
+				l.Add(l.now, hot.Request{Bucket: r.Bucket, Client: r.Client, Work: 1, Bytes: r.Bytes}, weight)
+			}
 		}
 		l.Adjust(l.now)
 	}

@@ -17,21 +17,21 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/ring"
 )
 
 const (
-	// samplesPerSecond is the target sampling rate. At this rate, if a key receives 10% of the
-	// requests for a minute, its estimated rate is within 10% of the true one with 99% probability.
-	samplesPerSecond = 100
+	// samplesPerSecond is the target sampling rate. About half of the samples are of keys. If a key
+	// receives 10% of the requests for a minute, its estimated rate is then within 10% of the true one
+	// with 99% probability.
+	samplesPerSecond = 200
 	// samplesMax is the capacity of the sample buffer: enough for one [Window], with headroom for
 	// bursts.
-	samplesMax = 8192
+	samplesMax = 16384
 	// Window is the period that Top covers.
 	Window = time.Minute
 	// NameBytesMax is the length to which key and bucket names are truncated. It limits the samples to
-	// about 6 MiB of memory.
+	// about 10 MiB of memory.
 	NameBytesMax = 256
 	// A request that exceeds usualBytes or usualSiblings is sampled with a proportionally higher
 	// probability.
@@ -39,14 +39,15 @@ const (
 	usualSiblings = 2
 )
 
-// Request describes a request for one key or, if Key is empty, other work such as a page of a scan.
+// Request describes a read or write of one key, for the busiest keys, collections and partitions. If Key
+// is empty, it describes the work of a request or a page in one bucket, for all other figures.
 type Request struct {
 	Type, Bucket, Key string
 	Partition         ring.PartitionID
 	Client, User      string
 	Bytes, Siblings   int
-	// Records is how many keys a scan has gone through.
-	Records int
+	// Work is in the units of admission.Work.
+	Work int
 	// PrefixBytes is the length of the part of Key that names its collection, or 0 if there is none.
 	PrefixBytes int
 }
@@ -61,7 +62,7 @@ type sample struct {
 }
 
 // work returns the work of all the requests that x stands for.
-func (x *sample) work() float64 { return x.weight * float64(admission.Work(x.Records, x.Bytes)) }
+func (x *sample) work() float64 { return x.weight * float64(x.Work) }
 
 // Sampler keeps samples of requests. It is safe for concurrent use.
 type Sampler struct {
@@ -114,7 +115,7 @@ func (s *Sampler) SampleAs(size float64) (weight float64) {
 
 // Add stores a request that Sample has selected.
 func (s *Sampler) Add(now time.Time, r Request, weight float64) {
-	r.Type = strings.ToValidUTF8(r.Type, "?") // a failed request may name anything, and labels must be UTF-8
+	r.Type = strings.ToValidUTF8(shorten(r.Type), "?") // a failed request may name anything, and labels must be UTF-8
 	x := sample{Request: r, at: now, weight: weight, shortened: max(len(r.Bucket), len(r.Key)) > NameBytesMax}
 	x.bucketID = chain(chain(0, r.Type), r.Bucket)
 	x.keyID = chain(x.bucketID, r.Key)
@@ -133,8 +134,10 @@ func (s *Sampler) Add(now time.Time, r Request, weight float64) {
 		s.mu.samples[s.mu.next] = x
 		s.mu.next = (s.mu.next + 1) % samplesMax
 	}
-	s.mu.byUser.add(now, r.User, x.work())
-	s.mu.byType.add(now, r.Type, x.work())
+	if r.Key == "" {
+		s.mu.byUser.add(now, r.User, x.work())
+		s.mu.byType.add(now, r.Type, x.work())
+	}
 	s.mu.taken++
 	if s.mu.taken >= 2*samplesPerSecond { // the load has grown: don't wait for Adjust
 		s.adjustLocked(now)

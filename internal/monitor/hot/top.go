@@ -29,14 +29,18 @@ func (s *Sampler) Top(now time.Time, by ringdv1.TopRequest_Order, limit int) *ri
 			RequestsPerSecond: x.weight / seconds, BytesPerSecond: x.weight * float64(x.Bytes) / seconds,
 			Siblings: uint32(x.Siblings), LargestBytes: uint64(x.Bytes), WorkPerSecond: x.work() / seconds,
 		}
-		buckets.add(x.bucketID, counted, func() *row {
+		usage := counted
+		if x.Key != "" { // the request has another sample for its work
+			usage = &row{Siblings: counted.Siblings}
+		}
+		buckets.add(x.bucketID, usage, func() *row {
 			key := &ringdv1.Key{BucketType: x.Type, Bucket: []byte(x.Bucket)}
 			return &row{Key: key, Shortened: x.shortened && len(x.Bucket) == NameBytesMax}
 		})
-		clients.add(chain(0, x.Client), counted, func() *row { return &row{Client: x.Client} })
-		types.add(chain(0, x.Type), counted, func() *row { return &row{Key: &ringdv1.Key{BucketType: x.Type}} })
+		clients.add(chain(0, x.Client), usage, func() *row { return &row{Client: x.Client} })
+		types.add(chain(0, x.Type), usage, func() *row { return &row{Key: &ringdv1.Key{BucketType: x.Type}} })
 		if x.User != "" {
-			users.add(chain(0, x.User), counted, func() *row { return &row{User: x.User} })
+			users.add(chain(0, x.User), usage, func() *row { return &row{User: x.User} })
 		}
 		if x.Key == "" {
 			continue

@@ -33,6 +33,9 @@ func (s *Sampler) Work(now time.Time) (w Work) {
 	var all float64
 	for i := range samples {
 		x := &samples[i]
+		if x.Key != "" {
+			continue
+		}
 		source := Source{User: x.User}
 		if x.User == "" {
 			source = Source{Type: x.Type, Bucket: x.Bucket}

@@ -10,9 +10,9 @@ func TestWorkHasBoundedNames(t *testing.T) {
 	now := time.Unix(1_800_000_000, 0)
 	s := NewSampler(now)
 	for i := range 1000 {
-		s.Add(now, Request{User: strconv.Itoa(i), Type: "t", Key: "k"}, 1)
+		s.Add(now, Request{User: strconv.Itoa(i), Type: "t", Work: 1}, 1)
 	}
-	scan := Request{User: "scanner", Type: "t", Records: 999 * 16}
+	scan := Request{User: "scanner", Type: "t", Work: 1000}
 	s.Add(now, scan, 1)
 	w := s.Work(now)
 	if len(w.ByUser) != namesMax+1 || w.ByUser[otherNames] != 1800 || w.ByType["t"] != 2000 || w.Heaviest.User != "scanner" || w.Share != .5 {

@@ -162,7 +162,7 @@ func (p *activeCall) finish(result group.Result, err error) {
 	err = txn.WithOutcome(err, txn.MayBeApplied(err) && c.MayWrite())
 	if len(c.plan.keys) > 0 {
 		o := CallStats{
-			Key: p.id.Key(), Keys: len(c.plan.keys), IsWrite: c.plan.writes(), Bytes: c.plan.bytes, Began: p.began, Err: err,
+			Key: p.id.Key(), IsWrite: c.plan.writes(), Bytes: c.plan.bytes, Began: p.began, Err: err,
 		}
 		if !o.IsWrite {
 			o.Bytes = group.SizeOfReplies(c.Replies)

@@ -87,7 +87,6 @@ func (r *ReadRequest) Get() replica.Get {
 // A CallStats describes a call for metrics and for the list of hot keys.
 type CallStats struct {
 	Key     replica.Key // the ringd key that stores the call's first Redis key
-	Keys    int         // how many keys the call names
 	IsWrite bool
 	Bytes   int // size of the arguments for a write, or of the replies for a read
 	Began   time.Time
