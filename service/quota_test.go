@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
@@ -164,5 +165,66 @@ func TestReadsAndDeliveriesGoOnAtAQuota(t *testing.T) {
 	must(nil, err)
 	if size := len(stored.Siblings[0].Value); size > 1000 {
 		t.Errorf("the reads have left %d bytes in the entity", size)
+	}
+}
+
+// quotaCluster is one member, whose bucket type "notes" has a quota.
+type quotaCluster struct {
+	*testing.T
+	client *client.Client
+	conn   *grpc.ClientConn
+}
+
+func startQuotaCluster(t *testing.T, members []devcluster.Member) quotaCluster {
+	c := quotaCluster{T: t}
+	cluster, err := devcluster.Start(t.Context(), devcluster.Config{Dir: t.TempDir(), Members: members})
+	c.must(nil, err)
+	t.Cleanup(func() { _ = cluster.Close() })
+	c.client = cluster.Member("m1").Client()
+	c.conn, err = grpc.NewClient(cluster.Addresses()[0], grpc.WithTransportCredentials(insecure.NewCredentials()))
+	c.must(nil, err)
+	t.Cleanup(func() { _ = c.conn.Close() })
+	return c
+}
+
+func (c quotaCluster) must(_ any, err error) {
+	c.Helper()
+	if err != nil {
+		c.Fatal(err)
+	}
+}
+
+// limit sets the quota, and waits until the member enforces it.
+func (c quotaCluster) limit(bytes uint64) {
+	limited := &ringdv1.BucketType{Name: "notes", BytesMax: &bytes}
+	c.must(c.client.Admin().UpdateBucketType(c.Context(), &ringdv1.UpdateBucketTypeRequest{BucketType: limited}))
+	wait.Until(c, "the quota is enforced", func() bool { return c.quota().GetBytesMax() == bytes })
+}
+
+func (c quotaCluster) quota() *ringdv1.QuotaUsage {
+	top, err := ringdv1.NewMonitorClient(c.conn).Top(c.Context(), new(ringdv1.TopRequest))
+	if err != nil || len(top.Quotas) == 0 {
+		return nil
+	}
+	return top.Quotas[0]
+}
+
+func TestAQuotaRefusesByTheStoredSize(t *testing.T) {
+	t.Parallel()
+	notes := service.Strict[string]("notes", service.Options{BucketType: "notes"})
+	notes.OnTimer(func(context.Context, *service.Entity[string], string) error { return nil })
+	rename := service.Handle(notes, "rename", func(_ context.Context, e *service.Entity[string], names [2]string) (string, error) {
+		e.CancelTimer(names[0])
+		e.SetTimer(names[1], e.Now().Add(time.Hour))
+		return "", nil
+	})
+	c := startQuotaCluster(t, devcluster.Alike(1, notes))
+	c.must(rename.Call(t.Context(), c.client, "k", [2]string{"none", "aaaa"}))
+	c.limit(1)
+	wait.Until(t, "the quota is used up", func() bool { return c.quota().GetUsedBytes() > 0 })
+	c.must(rename.Call(t.Context(), c.client, "k", [2]string{"aaaa", "bbbb"}))
+	// JSON takes six bytes for each of these characters.
+	if _, err := rename.Call(t.Context(), c.client, "k", [2]string{"bbbb", "<<<"}); !errors.Is(err, client.ErrInvalid) {
+		t.Errorf("a shorter name that takes more room: %v", err)
 	}
 }

@@ -1,6 +1,8 @@
 package entity
 
 import (
+	"bytes"
+
 	"github.com/ringd/ringd/internal/format/mailbox"
 	"github.com/ringd/ringd/replica"
 )
@@ -16,48 +18,61 @@ type Quotas interface {
 }
 
 const (
-	// timerOverhead and messageOverhead are the stored bytes besides names and bodies.
-	timerOverhead   = len(`"":1234567890123,`)
-	messageOverhead = len(`{"id":"","to":"/","name":"","body":,"sent_at":1234567890123,"retry_at":1234567890123},`)
-	// smallAnswerBytesMax is the size up to which a remembered answer counts as bookkeeping.
+	// smallAnswerBytesMax is the size up to which the answer to a call that has changed nothing is kept.
 	smallAnswerBytesMax = 256
+	// freeAnswerBytesMax is the size up to which a remembered answer counts as bookkeeping.
+	freeAnswerBytesMax = 500
+	// anyTime stands for all times in contentBytes, so that postponing something adds no data.
+	anyTime = 1_000_000_000_000
 )
 
-// addsData reports whether storing r in place of the given record raises the usage of a quota. It
-// ignores bookkeeping such as ids and attempts, without which nothing could be delivered or deleted.
+func (r *serviceRunner) isUnderQuota() bool {
+	return r.host.quotas != nil && r.host.quotas.Covers(r.def.BucketType, r.def.Name)
+}
+
+// addsData reports whether storing r in place of the given record raises the usage of a quota. The
+// log of r must not be trimmed yet.
 func (r entityRecord) addsData(stored entityRecord) bool {
 	growth := r.contentBytes() - stored.contentBytes() - r.freedBytes
 	if growth != 0 {
 		return growth > 0
 	}
-	return len(r.Calls)-len(stored.Calls) > 2*smallAnswerBytesMax // an entry also has an id and a code
+	newCalls, isAppended := bytes.CutPrefix(r.Calls, stored.Calls)
+	for c := range (dedupLog{Calls: newCalls}).entries {
+		if isAppended && c.outcome == entrySucceeded && len(c.body) > freeAnswerBytesMax {
+			return true
+		}
+	}
+	return false
 }
 
-// contentBytes returns the stored size of the state, the timers and the outgoing messages.
+// contentBytes returns the size of the encoded record, as a quota measures it. It leaves out
+// bookkeeping such as ids and attempts, without which nothing could be delivered or deleted.
 func (r entityRecord) contentBytes() int {
-	bytes := len(r.State)
+	content := entityRecord{State: r.State, Timers: make(map[string]int64, len(r.Timers))}
 	for name := range r.Timers {
-		bytes += timerOverhead + len(name)
+		content.Timers[name] = anyTime
 	}
 	for _, m := range r.Outbox {
-		bytes += storedBytesOf(m)
+		bare := mailbox.Message{ID: m.ID, To: m.To, Name: m.Name, Body: m.Body, SentAt: anyTime, RetryAt: anyTime}
+		content.Outbox = append(content.Outbox, bare)
 	}
-	return bytes
-}
-
-func storedBytesOf(m mailbox.Message) int {
-	return messageOverhead + len(m.ID) + len(m.To.Service) + len(m.To.Key) + len(m.Name) + len(m.Body)
+	encoded, _ := content.encode() // if this fails, so does the write
+	return len(encoded)
 }
 
 // freedBy returns how many bytes of the receiver's quotas become free when the sender drops m.
 func (r *serviceRunner) freedBy(m mailbox.Message, s mailbox.Sender) int {
-	if r.host.quotas == nil || s.BucketType != r.def.BucketType {
+	if !r.isUnderQuota() || s.BucketType != r.def.BucketType {
 		return 0
 	}
 	if !r.host.quotas.MakesRoom(s.BucketType, s.From.Service, r.def.Name) {
 		return 0
 	}
-	return storedBytesOf(m)
+	var sender entityRecord
+	empty := sender.contentBytes()
+	sender.Outbox = mailbox.Outbox{m}
+	return sender.contentBytes() - empty
 }
 
 // unkeptAnswer is remembered in place of the large answer to a call that has changed nothing. A retry
@@ -67,7 +82,7 @@ var unkeptAnswer = replica.CallAnswer{Failed: true, Code: "ringd/unkept", Body: 
 // answerToRemember returns what the log keeps of the exactly-once call t, which has run on the record before.
 func (r *serviceRunner) answerToRemember(t *queuedCall, result callResult, before entityRecord) replica.CallAnswer {
 	isLarge := len(result.answer.Body) > smallAnswerBytesMax && !result.answer.Failed
-	if !isLarge || r.host.quotas == nil || !r.host.quotas.Covers(r.def.BucketType, r.def.Name) {
+	if !isLarge || !r.isUnderQuota() {
 		return result.answer
 	}
 	if result.next.sameEntity(before) && len(t.published.messages) == 0 {

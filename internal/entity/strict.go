@@ -244,6 +244,7 @@ func (e *entity) outcome(before entityRecord, hasFailed bool) (entityRecord, err
 // changed since the entity last read or wrote it.
 func (e *entity) store(ctx context.Context, next entityRecord) error {
 	r, keep := e.runner, e.runner.retention()
+	isExempt := r.isUnderQuota() && !next.addsData(e.record)
 	next.dedupLog = next.trimmed(r.host.earliest(), keep)
 	next = next.withoutCancelledAttempts()
 	if !r.def.SendsMessages {
@@ -264,7 +265,7 @@ func (e *entity) store(ctx context.Context, next entityRecord) error {
 	if next.isEmpty() && next.Restores == 0 {
 		expiry = r.host.time().Latest.Add(2*next.longestWindow(keep) + clockSkewMax)
 	}
-	if !next.addsData(e.record) {
+	if isExempt {
 		// Deletions, postponed timers and deliveries go on while a storage quota is used up.
 		ctx = quotaexempt.Mark(ctx)
 	}
