@@ -209,6 +209,62 @@ func (c quotaCluster) quota() *ringdv1.QuotaUsage {
 	return top.Quotas[0]
 }
 
+// callWithKey calls the method "do" with an idempotency key.
+func (c quotaCluster) callWithKey(what string, key int) (string, error) {
+	got, err := ringdv1.NewServicesClient(c.conn).Call(c.Context(), &ringdv1.CallRequest{
+		Service:   "notes",
+		Target:    &ringdv1.CallRequest_Key{Key: []byte("k")},
+		Method:    "do",
+		Body:      fmt.Appendf(nil, "%q", what),
+		Delivery:  ringdv1.Delivery_DELIVERY_EXACTLY_ONCE,
+		RequestId: fmt.Appendf(nil, "%s %32d", what, key),
+	})
+	return strings.Trim(string(got.GetBody()), `"`), err
+}
+
+func TestResultsOfCallsCountForTheirQuota(t *testing.T) {
+	t.Parallel()
+	const calls = 10 // their results exceed what an entity remembers
+	large := strings.Repeat("x", 40_000)
+	notes := service.Strict[int]("notes", service.Options{BucketType: "notes"})
+	service.Handle(notes, "do", func(_ context.Context, e *service.Entity[int], what string) (string, error) {
+		if what == "add" {
+			e.State++
+		}
+		return fmt.Sprint(e.State, large), nil
+	})
+	c := startQuotaCluster(t, devcluster.Alike(1, notes))
+	c.must(c.callWithKey("read", -1))
+	c.limit(1 << 30)
+	expect := func(what string, key, state int) {
+		t.Helper()
+		if got, err := c.callWithKey(what, key); err != nil || got != fmt.Sprint(state, large) {
+			t.Fatalf("%s %d: got %.10q, %v, want the state %d", what, key, got, err, state)
+		}
+	}
+
+	for attempt := range 2 * calls {
+		expect("read", attempt%calls, 0)
+	}
+	receipts, err := ringdv1.NewRangesClient(c.conn).CountKeys(t.Context(),
+		&ringdv1.CountKeysRequest{BucketType: "feed-groups", Bucket: []byte("\xffexpiring")})
+	c.must(nil, err)
+	if bytes := int(*receipts.Total.ValueBytes); bytes > 2*len(large) { // the first call had no quota
+		t.Errorf("the reads have left %d bytes in receipts", bytes)
+	}
+
+	for attempt := range 2 * calls {
+		expect("add", attempt%calls, attempt%calls+1)
+	}
+	c.limit(uint64(calls * len(large)))
+	wait.Until(t, "the results use up the quota", func() bool { return c.quota().GetUsedBytes() > uint64(calls*len(large)) })
+	if _, err := c.callWithKey("add", calls); !strings.Contains(fmt.Sprint(err), "quota") {
+		t.Errorf("a call that leaves another result: %v", err)
+	}
+	expect("add", 0, 1)
+	expect("read", calls, calls)
+}
+
 func TestAQuotaRefusesByTheStoredSize(t *testing.T) {
 	t.Parallel()
 	notes := service.Strict[string]("notes", service.Options{BucketType: "notes"})

@@ -3,6 +3,7 @@ package entity
 import (
 	"bytes"
 
+	"github.com/ringd/ringd/internal/format/callresult"
 	"github.com/ringd/ringd/internal/format/mailbox"
 	"github.com/ringd/ringd/replica"
 )
@@ -79,14 +80,18 @@ func (r *serviceRunner) freedBy(m mailbox.Message, s mailbox.Sender) int {
 // then reads again. Releases before 0.7 report it as the handler's error, which also means no change.
 var unkeptAnswer = replica.CallAnswer{Failed: true, Code: "ringd/unkept", Body: []byte("call again")}
 
-// answerToRemember returns what the log keeps of the exactly-once call t, which has run on the record before.
-func (r *serviceRunner) answerToRemember(t *queuedCall, result callResult, before entityRecord) replica.CallAnswer {
-	isLarge := len(result.answer.Body) > smallAnswerBytesMax && !result.answer.Failed
-	if !isLarge || !r.isUnderQuota() {
-		return result.answer
+// remember adds the exactly-once call t, which has run on the record before, to the log of result.next.
+func (r *serviceRunner) remember(t *queuedCall, result *callResult, before entityRecord) (err error) {
+	kept := result.answer
+	isLarge := len(kept.Body) > smallAnswerBytesMax && !kept.Failed
+	if isLarge && r.isUnderQuota() && result.next.sameEntity(before) && len(t.published.messages) == 0 {
+		kept = unkeptAnswer
+		result.answer.Code = callresult.CodeOnlyRead
 	}
-	if result.next.sameEntity(before) && len(t.published.messages) == 0 {
-		return unkeptAnswer
-	}
-	return result.answer
+	result.next.dedupLog, err = result.next.withCall(t, kept)
+	return err
 }
+
+// repeatsRead reports whether a member has marked c because its receipt says that an earlier attempt
+// has only read. The entity may have forgotten that attempt.
+func repeatsRead(c replica.Call) bool { return c.Resent && c.Once && classOf(c.Request) == keyedID }

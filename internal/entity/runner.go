@@ -88,6 +88,8 @@ type queuedCall struct {
 	// begins, serviceRunner.mu guards them.
 	isMailboxUpdate bool
 	updates         []mailboxUpdate
+	// repeatsRead is true if an earlier attempt has only read, so that the method may run again.
+	repeatsRead bool
 	// hasRun is true if the method has been called.
 	hasRun bool
 	// isTooSlow is true if the method has returned after its deadline.
@@ -157,6 +159,7 @@ func (r *serviceRunner) call(
 	}
 	t := &queuedCall{Call: call, traceparent: traceparent, done: make(chan struct{})}
 	t.deadline, _ = ctx.Deadline()
+	t.repeatsRead = repeatsRead(t.Call)
 	t.Resent = t.Resent && t.isAtLeastOnce()
 	awaited := t
 	if call.Target == replica.TargetPartition {

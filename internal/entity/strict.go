@@ -125,7 +125,8 @@ func (e *entity) runOn(ctx context.Context, t *queuedCall, before entityRecord) 
 	// Looking up the call in a possibly stale record is safe. An answer found there was committed. If a
 	// newer record has the answer, the conditional write will fail.
 	r.answer, r.isRemembered, err = e.runner.recall(before.dedupLog, t)
-	if t.Resent && err == errAnswerDropped || r.answer.Code == unkeptAnswer.Code {
+	lacksAnswer := t.Resent && err == errAnswerDropped || t.repeatsRead && err != nil
+	if lacksAnswer || r.answer.Code == unkeptAnswer.Code {
 		return e.readAgain(ctx, t, before)
 	}
 	if r.isRemembered || err != nil {
@@ -137,7 +138,7 @@ func (e *entity) runOn(ctx context.Context, t *queuedCall, before entityRecord) 
 	}
 	r.next, err = e.outcome(before, r.answer.Failed)
 	if err == nil && t.Once {
-		r.next.dedupLog, err = r.next.withCall(t, e.runner.answerToRemember(t, r, before))
+		err = e.runner.remember(t, &r, before)
 	}
 	r.needsWrite = t.Once || !r.next.sameEntity(before)
 	if t.Resent && !e.runner.host.router.IsMirror(e.runner.def.BucketType) { // no attempt can change a mirror

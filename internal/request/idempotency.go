@@ -7,6 +7,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/format/callresult"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/internal/request/idempotency"
 	"github.com/ringd/ringd/internal/txn/strict"
@@ -72,4 +73,15 @@ func (rt requestTranslator) UpdateWrites(ctx context.Context, r *ringdv1.UpdateR
 // Get implements idempotency.Translator.
 func (rt requestTranslator) Get(ctx context.Context, r *ringdv1.GetRequest) (*ringdv1.GetResponse, error) {
 	return rt.core.get(ctx, r)
+}
+
+// Call implements idempotency.Translator.
+func (rt requestTranslator) Call(
+	ctx context.Context, r *ringdv1.CallRequest,
+) (_ proto.Message, hasOnlyRead bool, _ error) {
+	answer, err := rt.core.callEntity(ctx, r)
+	if err != nil {
+		return nil, false, err
+	}
+	return callResponse(answer), !answer.Failed && answer.Code == callresult.CodeOnlyRead, nil
 }

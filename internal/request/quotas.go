@@ -3,8 +3,10 @@ package request
 import (
 	"slices"
 
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/internal/base/quotaexempt"
+	"github.com/ringd/ringd/internal/request/idempotency"
 )
 
 // Quotas knows which storage quotas are used up.
@@ -33,11 +35,16 @@ func (c *call) checkQuotas() error {
 	return nil
 }
 
-// isUnderQuota reports whether a quota covers any bucket that the call accesses.
+// isUnderQuota reports whether a quota covers any bucket that the call accesses, or that of the
+// service that it calls.
 func (c *call) isUnderQuota() bool {
 	quotas := c.core.quotas
 	if quotas == nil {
 		return false
+	}
+	if r, isCall := c.request.(*ringdv1.CallRequest); isCall {
+		bucketType, _ := idempotency.BucketTypeOf(c.core.member.State(), r.Service)
+		return quotas.Covers(bucketType, r.Service)
 	}
 	return slices.ContainsFunc(c.accesses, func(a bucketAccess) bool {
 		return quotas.Covers(a.on.Type, string(a.on.Bucket))

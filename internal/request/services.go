@@ -28,19 +28,36 @@ func callAccesses(c *call, r *ringdv1.CallRequest) error {
 // callService executes a service call. It bypasses admission, because each service enforces its own
 // limits.
 func (c *Core) callService(ctx context.Context, r *ringdv1.CallRequest) (*ringdv1.CallResponse, error) {
-	call, err := c.callFrom(r)
+	answer, err := c.callEntity(ctx, r)
 	if err != nil {
 		return nil, err
+	}
+	return callResponse(answer), nil
+}
+
+func callResponse(answer replica.CallAnswer) *ringdv1.CallResponse {
+	if answer.Failed {
+		return &ringdv1.CallResponse{
+			Error: &ringdv1.CallResponse_Error{Code: Text(answer.Code), Message: Text(string(answer.Body))},
+		}
+	}
+	return &ringdv1.CallResponse{Body: answer.Body}
+}
+
+func (c *Core) callEntity(ctx context.Context, r *ringdv1.CallRequest) (none replica.CallAnswer, _ error) {
+	call, err := c.callFrom(r)
+	if err != nil {
+		return none, err
 	}
 	call.User = checks.UserOf(ctx)
 	tenant := ticketOf(call.User, calledService(r)).Tenant
 	if !c.calling.take(tenant, len(r.Body)) {
-		return nil, errCallBytes
+		return none, errCallBytes
 	}
 	defer c.calling.release(tenant, len(r.Body))
 	timeout, err := checks.TimeoutFrom(r.Timeout)
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	if _, hasDeadline := ctx.Deadline(); timeout == 0 && !hasDeadline {
 		timeout = replica.DefaultTimeout
@@ -50,16 +67,7 @@ func (c *Core) callService(ctx context.Context, r *ringdv1.CallRequest) (*ringdv
 		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
-	switch answer, err := c.member.Call(ctx, call); {
-	case err != nil:
-		return nil, err
-	case answer.Failed:
-		return &ringdv1.CallResponse{
-			Error: &ringdv1.CallResponse_Error{Code: Text(answer.Code), Message: Text(string(answer.Body))},
-		}, nil
-	default:
-		return &ringdv1.CallResponse{Body: answer.Body}, nil
-	}
+	return c.member.Call(ctx, call)
 }
 
 // callFrom validates r and converts it to a replica.Call.

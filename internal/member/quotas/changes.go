@@ -3,6 +3,8 @@ package quotas
 import (
 	"sort"
 
+	"github.com/ringd/ringd/internal/format/callresult"
+	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
 )
 
@@ -26,6 +28,12 @@ func (t *Tracker) Observe(ops []storage.Op) {
 }
 
 func (s *quotaSet) noteChange(k storage.DataKey, records, bytes int) {
+	if string(k.BucketType) == replica.OwnType && string(k.Bucket) == replica.ExpiringBucket {
+		if bucketType, bucket, isResult := callresult.BucketOf(string(k.Key)); isResult {
+			k.BucketType = []byte(bucketType)
+			k.Bucket = []byte(bucket)
+		}
+	}
 	for _, q := range s.byType[string(k.BucketType)] {
 		if q.covers(string(k.Bucket)) {
 			p := &q.partitions[k.Partition]

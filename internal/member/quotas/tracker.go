@@ -14,6 +14,7 @@ import (
 	"github.com/ringd/ringd/internal/base/bytesize"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/yield"
+	"github.com/ringd/ringd/internal/format/callresult"
 	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -203,15 +204,18 @@ func (q *trackedQuota) countedTypes() []string {
 	return []string{q.buckets.Type}
 }
 
-// rangesIn returns the ranges of q's records in the partition p.
+// rangesIn returns the ranges of q's records in the partition p. The last has the results of calls.
 func (q *trackedQuota) rangesIn(p uint32) (all []storage.Range) {
 	rangeOf := storage.BucketRange
+	results := callresult.Key(q.buckets.Type, string(q.buckets.Bucket), "")
 	if q.buckets.Prefix || q.buckets.Bucket == "" {
 		rangeOf = storage.BucketsRange
+		results = callresult.Prefix(q.buckets.Type, string(q.buckets.Bucket))
 	}
 	for _, name := range q.countedTypes() {
 		lower, upper := rangeOf(p, []byte(name), []byte(q.buckets.Bucket))
 		all = append(all, storage.Range{Lower: lower, Upper: upper})
 	}
-	return all
+	lower, upper := storage.ObjectsRange(p, []byte(replica.OwnType), []byte(replica.ExpiringBucket), []byte(results))
+	return append(all, storage.Range{Lower: lower, Upper: upper})
 }

@@ -74,6 +74,8 @@ var errTooLate = &replica.Error{
 	Message:      "the request timed out while its idempotency key was being recorded",
 }
 
+var errReceiptExpired = errors.New("recording the outcome: the idempotency receipt has expired")
+
 // runWithoutReceipt runs the request without recording its idempotency key. If that key is itself a
 // valid request id, it is used as the id, as members of earlier releases do.
 func (a *keyedAttempt) runWithoutReceipt(ctx context.Context) (proto.Message, error) {
@@ -133,6 +135,9 @@ func (a *keyedAttempt) runWithReceipt(ctx context.Context) (proto.Message, error
 	}
 	if a.skipsCondition && begun.HasHeld && begun.Open > 1 && a.keepsLaterValues(ctx) {
 		r.removeCondition(begun.Context)
+	}
+	if call, ok := r.Message.(*ringdv1.CallRequest); ok {
+		return a.runCall(ctx, k, begun, call)
 	}
 	switch o := r.options(); {
 	case begun.IsStrictOnce:
@@ -254,12 +259,15 @@ func (a *keyedAttempt) settle(
 		if err != nil && a.hasTime() && k.load(ctx) == nil && k.stored.continues(begun) && k.stored.hasOutcome() {
 			return a.outcomeIn(ctx, k.stored)
 		}
+		if err != nil && k.stored.HasOnlyRead {
+			a.needsRetry = true
+		}
 		return answer, err
 	}
 	k.Deadline = a.stepEnd()
 	after, failure := k.change(ctx, true, func(r requestReceipt) (requestReceipt, error) {
 		if !r.continues(begun) {
-			return r, errors.New("recording the outcome: the idempotency receipt has expired")
+			return r, errReceiptExpired
 		}
 		return step(r), nil
 	})

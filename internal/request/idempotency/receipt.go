@@ -40,6 +40,9 @@ type requestReceipt struct {
 	// also set for a transaction whose conditions failed.
 	IsApplied bool   `json:"applied,omitempty"`
 	Answer    []byte `json:"answer,omitempty"`
+	// HasOnlyRead is true if the request is a call that has changed nothing, and whose result is not
+	// stored. Further attempts read again.
+	HasOnlyRead bool `json:"only_read,omitempty"`
 	// Unmet is the error message if the request's condition failed. Once it is set, no attempt was or will be applied.
 	Unmet string `json:"unmet,omitempty"`
 	// UnmetCode and UnmetField hold ErrorDetail.Code and ErrorDetail.Field of that error. Without a code,

@@ -138,12 +138,12 @@ func (a *keyedAttempt) home(ctx context.Context) (_ ring.PartitionID, err error)
 }
 
 func (a *keyedAttempt) keyOfEntity(ctx context.Context, r *ringdv1.CallRequest) (replica.Key, error) {
-	bucketType, exists := bucketTypeOf(a.service.member.State(), r.Service)
+	bucketType, exists := BucketTypeOf(a.service.member.State(), r.Service)
 	if !exists {
 		// A call without a method runs no handler. It makes the member fetch the latest cluster state,
 		// and returns the error for an unknown service.
 		_, err := a.op.Run(ctx, &ringdv1.CallRequest{Service: r.Service, Target: r.Target, Timeout: r.Timeout})
-		bucketType, exists = bucketTypeOf(a.service.member.State(), r.Service)
+		bucketType, exists = BucketTypeOf(a.service.member.State(), r.Service)
 		if !exists {
 			return replica.Key{}, cmp.Or[error](err, replica.Invalid("service", "no member runs it"))
 		}
@@ -151,9 +151,9 @@ func (a *keyedAttempt) keyOfEntity(ctx context.Context, r *ringdv1.CallRequest) 
 	return replica.Key{Type: bucketType, Bucket: r.Service, Key: string(r.GetKey())}, nil
 }
 
-// bucketTypeOf returns the bucket type of a service's states. It reports false if no member runs
+// BucketTypeOf returns the bucket type of a service's states. It reports false if no member runs
 // the service. If members disagree, every caller gets the same one of their types.
-func bucketTypeOf(clusterState *state.State, service string) (bucketType string, exists bool) {
+func BucketTypeOf(clusterState *state.State, service string) (bucketType string, exists bool) {
 	for _, m := range clusterState.Members {
 		for _, capability := range m.Capabilities.Names() {
 			if name, t, ok := state.Capability(capability).Service(); ok && name == service && !m.Gone {

@@ -36,6 +36,9 @@ type Translator interface {
 	UpdateWrites(ctx context.Context, r *ringdv1.UpdateRequest) []replica.Write
 	// Get carries out a read as if a client had sent it, without admission.
 	Get(ctx context.Context, r *ringdv1.GetRequest) (*ringdv1.GetResponse, error)
+	// Call carries out a call of a service. hasOnlyRead is true if the call has changed nothing, and its
+	// result must not be stored.
+	Call(ctx context.Context, r *ringdv1.CallRequest) (answer proto.Message, hasOnlyRead bool, err error)
 }
 
 // Operation is the operation that a request with an idempotency key asks for.

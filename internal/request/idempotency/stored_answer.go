@@ -9,8 +9,8 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
-// This file decides how much of an answer a receipt keeps. Receipts count for no quota. The result of
-// a call is always kept, because no answer can say that a call has succeeded without it.
+// This file decides how much of an answer a receipt keeps. Receipts count for no quota. The large
+// results of calls are left to call_result.go.
 
 const (
 	// smallAnswerBytesMax is the size up to which every answer is kept whole.

@@ -145,6 +145,10 @@ var coreRows = []row{
 		outside: []string{gjson},
 	},
 	{
+		folder: "internal/format/callresult", pure: true, std: pureBans,
+		why: "callresult names the keys of results, for entities, receipts and quotas alike",
+	},
+	{
 		folder: "internal/format/lockrecord", pure: true, std: pureBans,
 		why: "lockrecord is the format of a lock, for clients and members alike",
 	},

@@ -128,7 +128,7 @@ var servingRows = []row{
 		within: []string{
 			"internal/access/pacing", "internal/base/quotaexempt", "api/ringd/v1", "causal", "cluster/account", "cluster/state", "crdt", "internal/access/admission",
 			"internal/access/audit", "internal/access/guard", "internal/base/clock", "internal/base/memory", "internal/base/pause",
-			"internal/feed", "internal/format/counts", "internal/format/lockrecord", "internal/format/jsonpatch", "internal/format/mailbox", "internal/format/mergepatch",
+			"internal/feed", "internal/format/callresult", "internal/format/counts", "internal/format/lockrecord", "internal/format/jsonpatch", "internal/format/mailbox", "internal/format/mergepatch",
 			"internal/format/redisdb", "internal/format/resp", "internal/format/term", "internal/ordered",
 			"internal/redis/command", "internal/redis/group", "internal/redis/store", "internal/request/checks",
 			"internal/request/feeds", "internal/request/idempotency", "internal/request/keyio",
@@ -201,7 +201,7 @@ var servingRows = []row{
 		why: "idempotency wraps any operation, so it knows neither the table nor how an operation runs",
 		within: []string{
 			"api/ringd/v1", "causal", "cluster/account", "cluster/state", "crdt", "internal/base/clock",
-			"internal/format/counts", "internal/format/idseries", "internal/request/checks", "internal/request/keyio", "internal/request/workpool",
+			"internal/format/callresult", "internal/format/counts", "internal/format/idseries", "internal/request/checks", "internal/request/keyio", "internal/request/workpool",
 			"internal/txn/strict", "quorum", "register", "replica", "ring",
 		},
 		outside: []string{protobuf, xxhash},
@@ -282,7 +282,7 @@ var servingRows = []row{
 		folder: "internal/entity", clock: true,
 		why: "entities reach their states through the client, like any program, and so need no protocol of their own",
 		within: []string{
-			"client", "api/ringd/v1", "causal", "crdt", "replica", "ring", "cluster/state", "internal/format/idseries", "internal/format/mailbox", "internal/base/quotaexempt",
+			"client", "api/ringd/v1", "causal", "crdt", "replica", "ring", "cluster/state", "internal/format/callresult", "internal/format/idseries", "internal/format/mailbox", "internal/base/quotaexempt",
 			"internal/base/clock", "internal/base/event", "internal/base/gate", "internal/base/workers", "internal/monitor/metrics", "internal/monitor/reading", "internal/monitor/tracing", "internal/topic",
 		},
 		outside: []string{xxhash, xsync},
@@ -365,7 +365,7 @@ var servingRows = []row{
 	{
 		folder: "internal/member/quotas", clock: true,
 		why:    "quotas only reads the store, and reaches other members only through its Config",
-		within: []string{"causal", "cluster/account", "cluster/state", "internal/base/bytesize", "internal/base/clock", "internal/base/event", "internal/base/yield", "internal/monitor/reading", "replica", "ring", "storage"},
+		within: []string{"causal", "cluster/account", "cluster/state", "internal/base/bytesize", "internal/base/clock", "internal/base/event", "internal/base/yield", "internal/format/callresult", "internal/monitor/reading", "replica", "ring", "storage"},
 		tests:  []string{"internal/testing/nodetest", "storage/simstore"},
 	},
 	{
