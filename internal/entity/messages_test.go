@@ -169,6 +169,9 @@ func TestRefusedMessageBlocksOnlyItsReceiver(t *testing.T) {
 		w.hasNotes("b", "1 5")
 		w.hasNotes("c", "4")
 		r := w.recordOf("a")
+		if len(r.Outbox) == 0 {
+			w.t.Fatal("the refused message has left the outbox")
+		}
 		if m := r.Outbox[0]; m.Error != "failed at [1 2]" || w.events(event.MessageUndelivered, m.ID) == 0 {
 			t.Errorf("the refusal is not reported: %+v", m)
 		}

@@ -13,6 +13,36 @@ var messages = []Plant{
 		Tested: &Tested{Package: "./internal/entity", Test: "TestRefusalKeepsTheChangesOfEarlierMessagesInItsBatch"},
 	},
 	{
+		Name:    "failed-handler-sends",
+		Mistake: "the messages of a handler that has failed are stored without its change",
+		Edits: []Edit{{
+			File: "internal/entity/strict.go",
+			Old:  "return before, e.restore(before)",
+			New:  "before.Outbox = slices.Concat(before.Outbox, e.sent)\nreturn before, e.restore(before)",
+		}},
+		Tested: &Tested{Package: "./internal/entity", Test: "TestMessageIsStoredWithTheChangeOrNotAtAll"},
+	},
+	{
+		Name:    "refused-message-leaves-the-outbox",
+		Mistake: "a receiver reports a refused message as handled, so its sender removes it",
+		Edits: []Edit{{
+			File: "internal/entity/receive.go",
+			Old:  "answer.Refused = m.ID",
+			New:  "answer.Handled = append(answer.Handled, m.ID)",
+		}},
+		Tested: &Tested{Package: "./internal/entity", Test: "TestRefusedMessageBlocksOnlyItsReceiver"},
+	},
+	{
+		Name:    "receiver-without-a-record-handles-messages",
+		Mistake: "a receiver writes on the condition that its key is absent, which holds again once another copy's record has expired",
+		Edits: []Edit{{
+			File: "internal/entity/receive.go",
+			Old:  "t.isDelivery() && !e.isStored",
+			New:  "false",
+		}},
+		Tested: &Tested{Package: "./internal/entity", Test: "TestLateWriteOfAReceiverFailsAfterItsRecordHasExpired"},
+	},
+	{
 		Name:    "receiver-forgets-ids-still-in-the-outbox",
 		Mistake: "a receiver prunes an id that its sender has not removed, so the message takes effect twice",
 		Edits: []Edit{{
