@@ -86,6 +86,8 @@ type Fault struct {
 	Detail  string        `json:"detail,omitempty"`
 	Begin   time.Duration `json:"begin"`
 	End     time.Duration `json:"end"` // 0 if it lasted to the end of the run
+	// Cut has the links between members that a network partition has broken, as names (from, to).
+	Cut [][2]string `json:"cut,omitempty"`
 }
 
 // RemovedRunning begins the Detail of a Fault whose first member is removed from the cluster, but not stopped.

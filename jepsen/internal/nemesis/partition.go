@@ -118,6 +118,15 @@ func pairsOf(pairs [][2]int, members []*cluster.Member) []hosts.Pair {
 	return list
 }
 
+// partitionOf returns the record of the network partition that a partitionFunc has chosen.
+func partitionOf(pairs [][2]int, detail string, members []*cluster.Member) history.Fault {
+	f := history.Fault{Members: names(members), Detail: named(detail, members)}
+	for _, p := range pairs {
+		f.Cut = append(f.Cut, [2]string{members[p[0]].Name, members[p[1]].Name})
+	}
+	return f
+}
+
 func cut(name, does string, g partitionFunc) *Nemesis {
 	return &Nemesis{
 		Name: name, Does: does, Needs: []Need{Network},
@@ -135,7 +144,7 @@ func cut(name, does string, g partitionFunc) *Nemesis {
 				return nil, err
 			}
 			return &Active{
-				Fault: history.Fault{Members: names(members), Detail: named(detail, members)},
+				Fault: partitionOf(pairs, detail, members),
 				Heal:  func(context.Context) error { return f.Heal() },
 			}, nil
 		},
@@ -179,7 +188,7 @@ func flapping() *Nemesis {
 		Start: func(_ context.Context, c *cluster.Cluster, rng *rand.Rand) (*Active, error) {
 			members := c.Members()
 			pairs, detail := parts(rng.Perm(len(members)), upTo(rng, len(members)/2))
-			a := &Active{Fault: history.Fault{Members: names(members), Detail: named(detail, members)}}
+			a := &Active{Fault: partitionOf(pairs, detail, members)}
 			times := 0
 			stop := background(func(ctx context.Context) error {
 				for ctx.Err() == nil {

@@ -16,7 +16,10 @@ import (
 )
 
 // callsWorkload calls each kind of service with each delivery, on each route.
-type callsWorkload struct{ stepRunner }
+type callsWorkload struct {
+	stepRunner
+	rings ringWatch
+}
 
 var (
 	allDeliveries     = []string{byDefault, byAtMostOnce, byExactlyOnce}
@@ -77,12 +80,14 @@ func (w *callsWorkload) Setup(ctx context.Context, s *Session) error {
 }
 
 func (w *callsWorkload) Run(ctx context.Context, s *Session) {
-	var coverage sync.WaitGroup
+	var beside sync.WaitGroup
 	if s.Client == 0 {
-		coverage.Go(func() { w.callPartitions(ctx, s) })
+		watcher := s.fork()
+		beside.Go(func() { w.rings.run(ctx, watcher) })
+		beside.Go(func() { w.callPartitions(ctx, s) })
 	}
 	w.run(ctx, s, calledServices, []string{byClient, byClient, byHTTP, byHandler}, w.send)
-	coverage.Wait()
+	beside.Wait()
 }
 
 func (w *callsWorkload) send(ctx context.Context, s *Session, q stepRequest) error {
@@ -140,6 +145,16 @@ func (w *callsWorkload) read(ctx context.Context, key string) (steps []string, e
 }
 
 func (w *callsWorkload) Final(ctx context.Context, s *Session) error {
+	for _, ops := range byKey(s.History().Ops) {
+		key := ops[0].Key
+		if targetOfKey(key) != "merging" {
+			continue
+		}
+		stored := &ringdv1.Key{BucketType: "service-maps", Bucket: []byte("merging"), Key: []byte(key)}
+		if err := w.rings.recordOwners(ctx, s, stored); err != nil {
+			return err
+		}
+	}
 	return readSteps(ctx, s, w.read)
 }
 

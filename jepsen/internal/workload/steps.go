@@ -1,7 +1,6 @@
 package workload
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -148,15 +147,18 @@ func judgeSteps(h history.History, targets []stepTarget) (found []history.Anomal
 		state, ok := lastState(ops)
 		i := slices.IndexFunc(targets, func(t stepTarget) bool { return t.name == targetOfKey(state.Key) })
 		if ok && i >= 0 {
+			owners := ownerLists(ops)
 			steps := slices.DeleteFunc(ops, func(op history.Op) bool { return op.Kind != kindStep })
-			found = append(found, targets[i].judge(steps, state.Values, h)...)
+			found = append(found, targets[i].judge(steps, state.Values, owners, h)...)
 		}
 	}
 	return append(found, judgeRefusals(h)...)
 }
 
-// judge compares the steps of one key with its final state.
-func (t stepTarget) judge(steps []history.Op, state []string, h history.History) (found []history.Anomaly) {
+// judge compares the steps of one key with its final state. owners has each list of the key's owners.
+func (t stepTarget) judge(
+	steps []history.Op, state []string, owners [][]string, h history.History,
+) (found []history.Anomaly) {
 	for i, op := range steps {
 		times := 0
 		isAfterLater := false
@@ -174,7 +176,8 @@ func (t stepTarget) judge(steps []history.Op, state []string, h history.History)
 		hadFault := h.Outages.Excuse(both)
 		delivery, _, _ := strings.Cut(op.Level, " ")
 		mayRepeat := hadFault && slices.Contains(t.mayRepeat, delivery)
-		mayReorder := hadFault && (t.isInMemory || (t.mayReorder && mayLackMajority(h.Faults, both)))
+		lostMajority := slices.ContainsFunc(owners, func(list []string) bool { return mayLackMajority(h.Faults, both, list) })
+		mayReorder := hadFault && (t.isInMemory || (t.mayReorder && lostMajority))
 		var property string
 		switch isAcknowledged := op.Outcome == history.OK; {
 		case op.Outcome == history.Failed && times > 0:
@@ -192,30 +195,4 @@ func (t stepTarget) judge(steps []history.Op, state []string, h history.History)
 			breach(property, op, "step %s (%s) ended as %s, and the final state is %q", op.Value, op.Level, op.Outcome, state))
 	}
 	return found
-}
-
-// faultsOfMembers names the faults that affect only the members that they list, and cut no running
-// member off from the others.
-var faultsOfMembers = []string{
-	"kill-one", "kill", "pause", "restart-rolling", "planned", "join-and-leave",
-	"disk-lose-unsynced", "disk-error", "disk-slow", "disk-full", "clock-shift",
-}
-
-// mayLackMajority reports whether the faults during a request may have left a member without two of
-// a key's three owners.
-func mayLackMajority(faults []history.Fault, r liveness.Request) bool {
-	affected := make(map[string]bool)
-	for _, f := range faults {
-		outage := liveness.Outages{{Begin: f.Begin, End: cmp.Or(f.End, liveness.Forever)}}
-		if !outage.Excuse(r) {
-			continue
-		}
-		if !slices.Contains(faultsOfMembers, f.Name) {
-			return true
-		}
-		for _, name := range f.Members {
-			affected[name] = true
-		}
-	}
-	return len(affected) > 1
 }
