@@ -79,6 +79,7 @@ nav:
       - Events: docs/events.md
       - Memory: docs/memory.md
       - Rules of retries: docs/retries-reference.md
+      - Rules of data: docs/data-reference.md
       - Rules of membership: docs/members-reference.md
       - Rules of backups: docs/backup-reference.md
       - Rules of sites: docs/sites-reference.md

@@ -81,6 +81,23 @@ func TestGuidesForBeginners(t *testing.T) {
 	o.followGuide("updates.md", nil)
 }
 
+// needPrograms skips the test unless the programs that its guide runs are installed.
+func needPrograms(t *testing.T, names ...string) {
+	t.Helper()
+	for _, name := range names {
+		if _, err := exec.LookPath(name); err != nil {
+			t.Skipf("the guide needs %s", name)
+		}
+	}
+}
+
+func TestGuideToData(t *testing.T) {
+	t.Parallel()
+	o := newOperator(t)
+	o.practiceCluster(3)
+	o.followGuide("data.md", nil)
+}
+
 func TestGuideToMembers(t *testing.T) {
 	t.Parallel()
 	o := newOperator(t)

@@ -39,7 +39,8 @@ func manualSections(t *testing.T, name string) (sections []manualSection) {
 func isSession(block string) bool { return strings.HasPrefix(block, "$ ") }
 
 var (
-	commandAndOutput = regexp.MustCompile(`(?m)^\$ ((?:.*\\\n)*.*)\n((?:[^$].*\n)*)`)
+	// commandAndOutput lets a command continue after a backslash, and in a here-document up to the line END.
+	commandAndOutput = regexp.MustCompile(`(?m)^\$ ((?:.*\\\n)*(?:.*<<'?END'?\n(?:.*\n)*?END$|.*))\n((?:[^$].*\n)*)`)
 	// showsProgress matches the commands that a reader repeats until the cluster has got there.
 	showsProgress = regexp.MustCompile(`^ringctl (.* )?(status|transfers|alarms|top)( --wait \w+)?$`)
 )
@@ -80,7 +81,9 @@ func (o *operator) replay(sessions ...string) {
 // incidental matches what differs from run to run, or depends on the size of the cluster.
 var incidental = regexp.MustCompile(strings.Join([]string{
 	`\d{4}-\d\d-\d\dT[\d:.]+Z`,
-	`[0-9a-f-]{36}`,
+	`[0-9a-f-]{36}|[0-9a-f]{32}`,
+	`token \d+|"version":"\d+"|\d+ process \d+ on \S+`,
+	`\d+ of \d+ partitions are ready`,
 	`127[\d.]+:\d+`,
 	`(\d+m)?\d[\d.]* ?(B|kB|MB|ms|s|min)\b`,
 	`(epoch|version|speak|partitions|keys) \d[\w.+]*`,
