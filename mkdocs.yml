@@ -80,6 +80,7 @@ nav:
       - Memory: docs/memory.md
       - Rules of retries: docs/retries-reference.md
       - Rules of data: docs/data-reference.md
+      - Rules of strict keys: docs/strict-reference.md
       - Rules of membership: docs/members-reference.md
       - Rules of backups: docs/backup-reference.md
       - Rules of sites: docs/sites-reference.md

@@ -230,7 +230,7 @@ func (w *writer) write(key int) error {
 	case !w.isStrict:
 		how = append(how, client.Replaces(last.context))
 	case last.value == "":
-		// The client can't repeat a bare IfAbsent, so its outcome is unknown if a connection closes under it (docs/strict.md).
+		// The client can't repeat a bare IfAbsent, so its outcome is unknown if a connection closes under it (docs/strict-reference.md).
 		how = append(how, client.IfAbsent(), client.Deliver(client.ExactlyOnce))
 	default:
 		how = append(how, client.IfMatch(last.context))

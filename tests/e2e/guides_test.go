@@ -98,6 +98,13 @@ func TestGuideToData(t *testing.T) {
 	o.followGuide("data.md", nil)
 }
 
+func TestGuideToStrictKeys(t *testing.T) {
+	t.Parallel()
+	o := newOperator(t)
+	o.practiceCluster(1)
+	o.followGuide("strict.md", nil)
+}
+
 func TestGuideToMembers(t *testing.T) {
 	t.Parallel()
 	o := newOperator(t)

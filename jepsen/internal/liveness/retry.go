@@ -6,7 +6,7 @@ import (
 )
 
 // RecoveredWithin is how long a fault may still be felt after its end. The manual gives ten seconds
-// to a dead connection (strict.md), to a dial (sizing.md) and to a vnode whose disk has failed
+// to a dead connection (strict-reference.md), to a dial (sizing.md) and to a vnode whose disk has failed
 // (troubleshooting.md).
 const RecoveredWithin = 10 * time.Second
 
