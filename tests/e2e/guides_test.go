@@ -105,6 +105,15 @@ func TestGuideToStrictKeys(t *testing.T) {
 	o.followGuide("strict.md", nil)
 }
 
+// tests/integration runs the page's Go function.
+func TestGuideToTransactions(t *testing.T) {
+	t.Parallel()
+	needPrograms(t, "curl")
+	o := newOperator(t)
+	o.practiceCluster(1)
+	o.followGuide("transactions.md", nil)
+}
+
 func TestGuideToMembers(t *testing.T) {
 	t.Parallel()
 	o := newOperator(t)

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
-	"os/exec"
 	"regexp"
-	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -14,26 +12,15 @@ import (
 	"github.com/ringd/ringd/client"
 )
 
-// testManual runs the transfers of docs/transactions.md.
+// testManual runs the Go function of docs/transactions.md. tests/e2e runs the page's commands.
 func (b bank) testManual(t *testing.T) {
-	if runtime.GOOS == "windows" {
-		t.Skip("the page's commands are for bash")
-	}
 	page := need(os.ReadFile("../../docs/transactions.md"))(t)
-	firstBlock := func(language string) string {
-		return string(regexp.MustCompile("(?s)```" + language + "\n(.*?)```").FindSubmatch(page)[1])
-	}
-	script := strings.ReplaceAll(firstBlock("sh"), "127.0.0.1:7602", b.cluster.Member("m1").Endpoints().HTTP)
-	shell := exec.CommandContext(t.Context(), "bash", "-ec", script)
-	shell.Env = []string{"PATH=" + os.Getenv("PATH")} // without a proxy
-	out, err := shell.CombinedOutput()
-	t.Logf("%s", out)
-	wantError(t, err, nil, "")
+	function := string(regexp.MustCompile("(?s)```go\n(.*?)```").FindSubmatch(page)[1])
 	accounts := b.BucketType("bank").Bucket("accounts")
-	wantValue(t, accounts, "alice", "70")
-	wantValue(t, accounts, "bob", "30")
+	need(accounts.Put(t.Context(), "alice", []byte("70")))(t)
+	need(accounts.Put(t.Context(), "bob", []byte("30")))(t)
 
-	if !strings.Contains(string(need(os.ReadFile("transactions_manual_test.go"))(t)), firstBlock("go")) {
+	if !strings.Contains(string(need(os.ReadFile("transactions_manual_test.go"))(t)), function) {
 		t.Error("the page has another function than this file")
 	}
 	wantError(t, transfer(t.Context(), b.Client, accounts, "alice", "bob", 70), nil, "")

@@ -7,8 +7,8 @@ import (
 	"github.com/ringd/ringd/jepsen/internal/history"
 )
 
-// writesRemembered is the limit in docs/transactions.md: after that many other writes of a key, the
-// outcome of a repeated transaction may be unknown, unless it is delivered exactly once.
+// writesRemembered is the limit in docs/transactions-reference.md: after that many other writes of a
+// key, the outcome of a repeated transaction may be unknown, unless it is delivered exactly once.
 const writesRemembered = 16
 
 // isResentTooLate reports whether op repeats a transaction beyond writesRemembered, and was told
