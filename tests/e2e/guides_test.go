@@ -114,6 +114,14 @@ func TestGuideToTransactions(t *testing.T) {
 	o.followGuide("transactions.md", nil)
 }
 
+func TestGuideToRanges(t *testing.T) {
+	t.Parallel()
+	needPrograms(t, "curl")
+	o := newOperator(t)
+	o.practiceCluster(1)
+	o.followGuide("ranges.md", nil)
+}
+
 func TestGuideToMembers(t *testing.T) {
 	t.Parallel()
 	o := newOperator(t)
