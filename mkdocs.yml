@@ -83,6 +83,7 @@ nav:
       - Rules of strict keys: docs/strict-reference.md
       - Rules of transactions: docs/transactions-reference.md
       - Rules of ranges and indexes: docs/ranges-reference.md
+      - Rules of feeds: docs/feeds-reference.md
       - Rules of membership: docs/members-reference.md
       - Rules of backups: docs/backup-reference.md
       - Rules of sites: docs/sites-reference.md

@@ -122,6 +122,15 @@ func TestGuideToRanges(t *testing.T) {
 	o.followGuide("ranges.md", nil)
 }
 
+// With several owners, a reader that has caught up may still lack the latest write. So the cluster has one member.
+func TestGuideToFeeds(t *testing.T) {
+	t.Parallel()
+	needPrograms(t, "curl")
+	o := newOperator(t)
+	o.practiceCluster(1)
+	o.followGuide("feeds.md", nil)
+}
+
 func TestGuideToMembers(t *testing.T) {
 	t.Parallel()
 	o := newOperator(t)

@@ -12,7 +12,7 @@ import (
 	"github.com/ringd/ringd/client"
 )
 
-// readersMax is the limit that docs/feeds.md states for 512 MiB.
+// readersMax is the limit that docs/feeds-reference.md states for 512 MiB.
 const readersMax = 1024
 
 // openReader opens a stream, and waits for its first response. The stream stays open until ctx ends. Client.Changes would
