@@ -85,6 +85,7 @@ nav:
       - Rules of ranges and indexes: docs/ranges-reference.md
       - Rules of feeds: docs/feeds-reference.md
       - Rules of membership: docs/members-reference.md
+      - Rules of accounts: docs/accounts-reference.md
       - Rules of backups: docs/backup-reference.md
       - Rules of sites: docs/sites-reference.md
       - Releases: docs/upgrading-reference.md

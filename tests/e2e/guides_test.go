@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringd/ringd/internal/member"
 	"github.com/ringd/ringd/internal/testing/process"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
@@ -129,6 +130,26 @@ func TestGuideToFeeds(t *testing.T) {
 	o := newOperator(t)
 	o.practiceCluster(1)
 	o.followGuide("feeds.md", nil)
+}
+
+// securedPracticeCluster runs "ringd dev --tls" with one member, in the directory that the guide names.
+func (o *operator) securedPracticeCluster(dir string) {
+	dir = filepath.Join(o.home, dir)
+	startDev(o.T, dir, "--tls", "--nodes=1")
+	at, err := member.ReadEndpoints(filepath.Join(dir, "n0"))
+	if err != nil {
+		o.Fatal(err)
+	}
+	o.addresses["127.0.0.1:7600"] = at.GRPC
+	o.addresses["127.0.0.1:7602"] = at.HTTP
+	o.addresses["127.0.0.1:7603"] = at.Redis
+}
+
+func TestGuideToAccounts(t *testing.T) {
+	t.Parallel()
+	o := newOperator(t)
+	o.securedPracticeCluster("dev-accounts")
+	o.followGuide("accounts.md", nil)
 }
 
 func TestGuideToMembers(t *testing.T) {
