@@ -86,6 +86,7 @@ nav:
       - Rules of feeds: docs/feeds-reference.md
       - Rules of membership: docs/members-reference.md
       - Rules of accounts: docs/accounts-reference.md
+      - Rules of security: docs/security-reference.md
       - Rules of backups: docs/backup-reference.md
       - Rules of sites: docs/sites-reference.md
       - Releases: docs/upgrading-reference.md

@@ -152,6 +152,15 @@ func TestGuideToAccounts(t *testing.T) {
 	o.followGuide("accounts.md", nil)
 }
 
+// jepsen's TestTenCommands runs the commands for three hosts.
+func TestGuideToSecurity(t *testing.T) {
+	t.Parallel()
+	needPrograms(t, "curl")
+	o := newOperator(t)
+	o.securedPracticeCluster("dev-security")
+	o.followGuide("security.md", nil)
+}
+
 func TestGuideToMembers(t *testing.T) {
 	t.Parallel()
 	o := newOperator(t)

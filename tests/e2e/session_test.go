@@ -81,7 +81,7 @@ func (o *operator) replay(sessions ...string) {
 // incidental matches what differs from run to run, or depends on the size of the cluster.
 var incidental = regexp.MustCompile(strings.Join([]string{
 	`\d{4}-\d\d-\d\dT[\d:.]+Z`,
-	`[0-9a-f-]{36}|[0-9a-f]{32}`,
+	`[0-9a-f-]{36}|[0-9a-f]{32}|[0-9a-f]{16}`,
 	`token \d+|"version":"\d+"|\d+ process \d+ on \S+`,
 	`\d+ of \d+ partitions are ready`,
 	`127[\d.]+:\d+`,
