@@ -84,6 +84,7 @@ nav:
       - Rules of transactions: docs/transactions-reference.md
       - Rules of ranges and indexes: docs/ranges-reference.md
       - Rules of feeds: docs/feeds-reference.md
+      - Rules of the Redis port: docs/redis-reference.md
       - Rules of membership: docs/members-reference.md
       - Rules of accounts: docs/accounts-reference.md
       - Rules of security: docs/security-reference.md

@@ -29,6 +29,7 @@ func (o *operator) practiceCluster(size int, options ...proctest.Option) *procte
 	for i, m := range c.Members {
 		o.addresses[fmt.Sprintf("127.0.0.1:76%d0", i)] = m.At.GRPC
 		o.addresses[fmt.Sprintf("127.0.0.1:76%d2", i)] = m.At.HTTP
+		o.addresses[fmt.Sprintf("127.0.0.1:76%d3", i)] = m.At.Redis
 	}
 	return c
 }
@@ -159,6 +160,28 @@ func TestGuideToSecurity(t *testing.T) {
 	o := newOperator(t)
 	o.securedPracticeCluster("dev-security")
 	o.followGuide("security.md", nil)
+}
+
+func TestGuideToRedis(t *testing.T) {
+	t.Parallel()
+	needPrograms(t, "redis-cli")
+	o := newOperator(t)
+	c := o.practiceCluster(3, proctest.Args("--redis=127.0.0.1:0"))
+	// A member's first command waits for the bucket type, which may take a busy machine longer than a command may.
+	for _, port := range []string{"7603", "7613", "7623"} {
+		o.await("redis-cli -p "+port+" SET ready yes", "OK")
+	}
+	o.followGuide("redis.md", map[string]func(){
+		"Killing the member": func() {
+			c.Members[2].Kill()
+			o.await("redis-cli -p 7603 GET visits", `"1"`)
+		},
+		"TLS and accounts": func() {
+			c.Members[0].Kill()
+			c.Members[1].Kill()
+			o.securedPracticeCluster("dev-redis-tls")
+		},
+	})
 }
 
 func TestGuideToMembers(t *testing.T) {

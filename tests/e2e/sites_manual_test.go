@@ -32,8 +32,13 @@ func newOperator(t *testing.T) *operator {
 // manualHost matches an address in the manual, such as east1:7600 or 127.0.0.1:7612.
 var manualHost = regexp.MustCompile(`([a-z]+)\d:7600|127\.0\.0\.1:76\d\d\b`)
 
+// manualRedisPort matches redis-cli with a port of the manual.
+var manualRedisPort = regexp.MustCompile(`redis-cli -p (76\d3)\b`)
+
 // withRealAddresses replaces the manual's addresses with those of the test's members.
 func (o *operator) withRealAddresses(script string) string {
+	// With --no-raw, redis-cli prints what it would at a terminal.
+	script = manualRedisPort.ReplaceAllString(script, "redis-cli --no-raw -u redis://127.0.0.1:$1")
 	return manualHost.ReplaceAllStringFunc(script, func(host string) string {
 		cluster := manualHost.FindStringSubmatch(host)[1]
 		address, ok := o.addresses[cmp.Or(cluster, host)]

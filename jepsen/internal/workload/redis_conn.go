@@ -33,7 +33,7 @@ const (
 	visitOps = 30
 )
 
-// redisClient sends commands to the members' Redis ports. It knows only what docs/redis.md says,
+// redisClient sends commands to the members' Redis ports. It knows only what the manual says,
 // and sends nothing twice.
 type redisClient struct {
 	*Session
