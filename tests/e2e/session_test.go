@@ -65,10 +65,12 @@ func (o *operator) replay(sessions ...string) {
 			}
 			return compareOutput(shown, printed)
 		}
+		// A member searches only briefly for a note on an empty listing, so a busy one may give none.
+		showsNoteOfListing := strings.HasPrefix(command, "ringctl keys ") && strings.HasPrefix(shown, "note: ")
 		switch {
 		case strings.HasSuffix(command, "&"):
 			o.startMember(command)
-		case showsProgress.MatchString(command):
+		case showsProgress.MatchString(command), showsNoteOfListing:
 			wait.For(o.T, command, run)
 		default:
 			if err := run(o.Context()); err != nil {
