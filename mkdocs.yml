@@ -88,6 +88,7 @@ nav:
       - Rules of membership: docs/members-reference.md
       - Rules of accounts: docs/accounts-reference.md
       - Rules of security: docs/security-reference.md
+      - Rules of sharing a cluster: docs/tenants-reference.md
       - Rules of backups: docs/backup-reference.md
       - Rules of sites: docs/sites-reference.md
       - Releases: docs/upgrading-reference.md

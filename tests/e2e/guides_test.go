@@ -184,6 +184,14 @@ func TestGuideToRedis(t *testing.T) {
 	})
 }
 
+func TestGuideToSharingACluster(t *testing.T) {
+	t.Parallel()
+	needPrograms(t, "curl")
+	o := newOperator(t)
+	o.securedPracticeCluster("dev-tenants")
+	o.followGuide("tenants.md", nil)
+}
+
 func TestGuideToMembers(t *testing.T) {
 	t.Parallel()
 	o := newOperator(t)
