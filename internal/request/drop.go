@@ -181,14 +181,18 @@ func (c *Core) deleteBucketType(
 	if err != nil {
 		return nil, err
 	}
+	triedToClose := false
 	for isDeleted := false; !isDeleted; {
 		err := c.member.Change(ctx, func(clusterState *state.State) (state.Command, error) {
 			command, err := c.nextDeletionStep(ctx, clusterState, name, r.WithKeys)
 			isDeleted = command.CloseBucketType == nil
+			if err == nil && !isDeleted {
+				triedToClose = true
+			}
 			return command, err
 		})
 		if err != nil {
-			c.reopen(context.WithoutCancel(ctx), name)
+			c.reopen(context.WithoutCancel(ctx), name, triedToClose)
 			return nil, err
 		}
 	}
@@ -241,8 +245,11 @@ func (c *Core) nextDeletionStep(
 
 // reopen opens a bucket type again if a failed deletion has left it closed. If that fails too, the
 // refusals of the type's requests say what to do.
-func (c *Core) reopen(ctx context.Context, name string) {
-	if _, isClosed := c.member.State().ClosedTypes[name]; !isClosed {
+//
+// If triedToClose is true, the local state does not decide: the leader may have closed the type although
+// this member got no answer, as when the client hangs up.
+func (c *Core) reopen(ctx context.Context, name string, triedToClose bool) {
+	if _, isClosed := c.member.State().ClosedTypes[name]; !isClosed && !triedToClose {
 		return
 	}
 	_ = c.member.Change(ctx, func(*state.State) (state.Command, error) {

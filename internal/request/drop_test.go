@@ -1,11 +1,16 @@
 package request
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
 )
 
 func TestDropFailsOnlyWhenItStalls(t *testing.T) {
@@ -33,5 +38,63 @@ func TestDropFailsOnlyWhenItStalls(t *testing.T) {
 				t.Errorf("%s: %v", name, err)
 			}
 		})
+	}
+}
+
+// follower is a member whose commands reach the leader, but whose own state lags behind.
+type follower struct {
+	*owners
+	// isClosed says whether the leader has closed the bucket type.
+	isClosed bool
+	// commands counts the commands that the leader has got.
+	commands int
+	// lonelyBucket, if not empty, is a bucket that only one owner has.
+	lonelyBucket string
+}
+
+func (f *follower) Change(_ context.Context, change func(*state.State) (state.Command, error)) error {
+	command, err := change(f.state)
+	if err != nil {
+		return err
+	}
+	f.commands++
+	f.isClosed = !command.CloseBucketType.Reopen
+	return errLost
+}
+
+func (f *follower) List(_ context.Context, _ ring.PartitionID, _ replica.List, o replica.Options) (quorum.List, error) {
+	if f.lonelyBucket == "" || o.R != replica.All {
+		return quorum.List{Done: true}, nil
+	}
+	return quorum.List{Names: []string{f.lonelyBucket}, Done: true}, nil
+}
+
+// deleteType tries to delete a new bucket type, which has to be empty.
+func (f *follower) deleteType(t *testing.T) error {
+	f.owners = newOwners(t, replica.DataType{}, replica.NewBucketType("t", 3))
+	f.state.Members[ownerIDs[0]] = state.Member{WireVersion: 11, Capabilities: state.CapabilitiesOf(11)}
+	core := New(f, nil)
+	defer core.Close()
+	_, err := core.deleteBucketType(t.Context(), &ringdv1.DeleteBucketTypeRequest{BucketType: "t"})
+	return err
+}
+
+// The answer is lost if the client hangs up while the leader closes the type.
+func TestTypeIsReopenedIfItsClosingGetsNoAnswer(t *testing.T) {
+	var f follower
+	err := f.deleteType(t)
+	if err != errLost {
+		t.Errorf("the deletion has returned %v", err)
+	}
+	if f.isClosed {
+		t.Error("the type stays closed")
+	}
+}
+
+func TestKeyAtOneOwnerKeepsItsTypeOpen(t *testing.T) {
+	f := follower{lonelyBucket: "b"}
+	err := f.deleteType(t)
+	if replica.KindOf(err) != replica.KindPrecondition || f.commands > 0 {
+		t.Errorf("the deletion has returned %v after %d commands", err, f.commands)
 	}
 }
