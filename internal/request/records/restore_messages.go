@@ -1,6 +1,7 @@
 package records
 
 import (
+	"bytes"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -36,6 +37,17 @@ func (s *Service) stampMessages(r *ringdv1.RestoreRequest, buckets []string) *ri
 		}
 	}
 	return r
+}
+
+// lacksOnlyStamp reports whether present, a key's current value, is the value that the backup had before
+// it was stamped.
+func (s *Service) lacksOnlyStamp(present, stamped []byte) bool {
+	rules, hasMessages := s.rules.(MessageRules)
+	if !hasMessages {
+		return false
+	}
+	value, ok := rules.Stamped(present)
+	return ok && bytes.Equal(value, stamped)
 }
 
 // revived is RestoreRules.Revived, except that an entity stays deleted if an earlier restore has brought

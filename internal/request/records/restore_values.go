@@ -50,6 +50,9 @@ func (s *Service) restoreValues(ctx context.Context, r *ringdv1.Record, overwrit
 			wanted[0].Value = value
 			return s.restoreStrict(ctx, replica.Write{Key: key, Context: read}, wanted, markOf(nil, wanted))
 		}
+		if !overwrite && s.lacksOnlyStamp(present[0].Value, wanted[0].Value) {
+			return ringdv1.RestoreResponse_EQUAL, nil
+		}
 	}
 	missing := withoutValues(wanted, present)
 	isBegun := len(present) > 0 && mark.isOnAll(present)
