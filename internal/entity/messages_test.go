@@ -383,6 +383,15 @@ func TestRestoredMessagesAreNotRestoredAgainMuchLater(t *testing.T) {
 	})
 }
 
+func TestBackupFromBeforeTwoRestoresRevivesNoSender(t *testing.T) {
+	var rules Restores
+	oldest, _ := rules.Stamped([]byte(`{"ringd_entity":1,"timers":{"t":1}}`))
+	present, _ := rules.Stamped(oldest)
+	if !rules.IsRepeated(present, oldest) {
+		t.Errorf("%s revives %s", oldest, present)
+	}
+}
+
 // Each entity notes what it sends, as "TO>N", and what it receives, as "FROM<N".
 func TestMessagesArriveOnceBetweenTwoCopiesOnAFailingStore(t *testing.T) {
 	keys := []string{"a", "b", "c"}

@@ -106,6 +106,20 @@ func TestCallThatWaitsForItsTurnIsRefusedOrBegins(t *testing.T) {
 	})
 }
 
+func TestMessageGetsItsTurnBeforeWaitingCalls(t *testing.T) {
+	withMessages(t, func(w *world) {
+		w.turnsMax.Store(1)
+		w.serveOneAtATime(10 * time.Millisecond)
+		var callers sync.WaitGroup
+		callers.Go(func() { w.do("sender", "send receiver arrived", "") })
+		w.pass(15 * time.Millisecond)
+		callers.Go(func() { w.flood(40, 0) })
+		w.pass(300 * time.Millisecond)
+		w.hasNotes("receiver", "arrived")
+		callers.Wait()
+	})
+}
+
 // A handler may wait for a call of another entity.
 func TestHandlerKeepsNoTurnFromBeginning(t *testing.T) {
 	withMember(t, func(w *world) {
