@@ -181,6 +181,7 @@ func (c *call) askAdmission() {
 	if c.arrivedAt.IsZero() {
 		c.arrivedAt = clock.Now()
 	}
+	c.postponeRates()
 	c.core.admission.Admit(c.ticket, c)
 }
 

@@ -131,18 +131,30 @@ func (c *Core) lockReadBy(r *ringdv1.GetRequest) string {
 	return namedLock(c, r)
 }
 
+// postponeRates lets the marked read of a lock pass the rates until its answer is known. Beyond the
+// allowance for leases, it is an ordinary request.
+func (c *call) postponeRates() {
+	if c.op.class != reads || c.ticket.Lease == "" {
+		return
+	}
+	c.ticket.PaysLater = c.core.pacer.AllowLease(c.ticket)
+	c.ticket.Lease = ""
+}
+
 // chargeUnlessLock applies the rates to a get that has passed them as the read of a lock, if it has
 // found anything else. It returns their refusal.
 func (c *call) chargeUnlessLock(answer proto.Message) error {
-	found, isGet := answer.(*ringdv1.GetResponse)
-	if !isGet || c.lease == "" {
+	if !c.ticket.PaysLater {
 		return nil
 	}
-	isLock := len(found.Siblings) == 1 && found.Siblings[0].ContentType == lockrecord.ContentType
-	if isLock && encodedSize(found) <= renewalBytesMax {
+	c.ticket.PaysLater = false
+	found, _ := answer.(*ringdv1.GetResponse)
+	siblings := found.GetSiblings()
+	isLock := len(siblings) == 1 && siblings[0].ContentType == lockrecord.ContentType
+	if found == nil || isLock && encodedSize(found) <= renewalBytesMax {
+		c.core.pacer.ChargeLease(c.ticket)
 		return nil
 	}
-	c.ticket.Lease = ""
 	if refusal := c.core.pacer.Arrive(c.ticket); refusal != nil {
 		return refusal
 	}

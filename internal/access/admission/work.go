@@ -43,4 +43,6 @@ type Ticket struct {
 	// Lease names the lock or the reader of a group whose lease the request renews or ends, within its
 	// bucket. It is empty for other requests.
 	Lease string
+	// PaysLater marks a read that passes the rates for now. Its answer decides what it is charged.
+	PaysLater bool
 }

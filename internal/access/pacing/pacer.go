@@ -58,15 +58,24 @@ func (p *Pacer) Arrive(t admission.Ticket) *replica.Error {
 		p.sharing.see(t.Tenant)
 	}
 	user, bucketType := p.limitsOf(t)
-	if user == nil && bucketType == nil && len(t.OtherTypes) == 0 {
+	if user == nil && bucketType == nil && len(t.OtherTypes) == 0 || t.PaysLater {
 		return nil
 	}
-	if t.Lease != "" && p.leases.take(t) {
-		// A debt would let many leases shut out all other requests, and at a type those of other users too.
-		user.take(t.Work)
+	if t.Lease != "" && p.AllowLease(t) {
+		p.ChargeLease(t)
 		return nil
 	}
 	return p.takeAll(t)
+}
+
+// AllowLease reports whether the request t for a lease may pass the rates, and counts it if so.
+func (p *Pacer) AllowLease(t admission.Ticket) bool { return p.leases.take(t) }
+
+// ChargeLease charges the user for a request that AllowLease has allowed.
+func (p *Pacer) ChargeLease(t admission.Ticket) {
+	user, _ := p.limitsOf(t)
+	// A debt would let many leases shut out all other requests, and at a type those of other users too.
+	user.take(t.Work)
 }
 
 // takeAll charges t to all its rates, or to none. A request_rate ignores the size of a request.
