@@ -284,3 +284,52 @@ func TestAQuotaRefusesByTheStoredSize(t *testing.T) {
 		t.Errorf("a shorter name that takes more room: %v", err)
 	}
 }
+
+func TestErrorsOfCallsLeaveLittleUnderAQuota(t *testing.T) {
+	t.Parallel()
+	failure := &client.CallError{Code: "malformed", Message: strings.Repeat("x", 4000)}
+	notes := service.Strict[int]("notes", service.Options{BucketType: "notes"})
+	service.Handle(notes, "do", func(_ context.Context, e *service.Entity[int], what string) (string, error) {
+		if what == "fail" {
+			return "", failure
+		}
+		e.State++
+		return "", nil
+	})
+	c := startQuotaCluster(t, devcluster.Alike(1, notes))
+	c.must(c.callWithKey("add", 0))
+	c.limit(1)
+	wait.Until(t, "the quota is used up", func() bool { return c.quota().GetUsedBytes() > 0 })
+	fail := func() *ringdv1.CallResponse_Error {
+		got, err := ringdv1.NewServicesClient(c.conn).Call(t.Context(), &ringdv1.CallRequest{
+			Service:   "notes",
+			Target:    &ringdv1.CallRequest_Key{Key: []byte("new")},
+			Method:    "do",
+			Body:      []byte(`"fail"`),
+			Delivery:  ringdv1.Delivery_DELIVERY_EXACTLY_ONCE,
+			RequestId: fmt.Appendf(nil, "%32d", 1),
+		})
+		c.must(nil, err)
+		return got.Error
+	}
+
+	first := fail()
+	if first.GetCode() != failure.Code || !strings.Contains(first.GetMessage(), failure.Message) {
+		t.Errorf("the first attempt: %.100v", first)
+	}
+	retry := fail()
+	if retry.GetCode() != failure.Code || !strings.HasPrefix(retry.GetMessage(), first.GetMessage()[:500]) {
+		t.Errorf("the retry: %.100v", retry)
+	}
+	stored, err := c.client.BucketType("notes").Bucket("notes").Get(t.Context(), "new")
+	c.must(nil, err)
+	if size := len(stored.Siblings[0].Value); size > 1000 {
+		t.Errorf("the error has left %d bytes in the entity", size)
+	}
+	receipts, err := ringdv1.NewRangesClient(c.conn).CountKeys(t.Context(),
+		&ringdv1.CountKeysRequest{BucketType: "feed-groups", Bucket: []byte("\xffexpiring")})
+	c.must(nil, err)
+	if size := *receipts.Total.ValueBytes; size > 3000 {
+		t.Errorf("the receipts have %d bytes", size)
+	}
+}

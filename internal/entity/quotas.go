@@ -88,6 +88,9 @@ func (r *serviceRunner) remember(t *queuedCall, result *callResult, before entit
 		kept = unkeptAnswer
 		result.answer.Code = callresult.CodeOnlyRead
 	}
+	if kept.Failed && len(kept.Body) > freeAnswerBytesMax && r.isUnderQuota() {
+		kept.Body = kept.Body[:freeAnswerBytesMax] // no quota refuses a call that has failed
+	}
 	result.next.dedupLog, err = result.next.withCall(t, kept)
 	return err
 }

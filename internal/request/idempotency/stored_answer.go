@@ -2,6 +2,7 @@ package idempotency
 
 import (
 	"context"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -31,6 +32,11 @@ func (a *keyedAttempt) storedAnswer(answer proto.Message) (encoded []byte, ok bo
 		} else if len(r.Siblings) > 0 && !mayKeepValues {
 			return nil, false
 		}
+	case *ringdv1.CallResponse:
+		if message := r.GetError().GetMessage(); len(message) > smallAnswerBytesMax && !mayKeepValues {
+			shortened := strings.ToValidUTF8(message[:smallAnswerBytesMax], "")
+			answer = &ringdv1.CallResponse{Error: &ringdv1.CallResponse_Error{Code: r.Error.Code, Message: shortened}}
+		}
 	case *ringdv1.TransactResponse:
 		if r.Committed && !mayKeepValues {
 			answer = &ringdv1.TransactResponse{Committed: true, Replayed: true}
@@ -40,8 +46,12 @@ func (a *keyedAttempt) storedAnswer(answer proto.Message) (encoded []byte, ok bo
 	return encoded, err == nil && len(encoded) <= storedAnswerBytesMax
 }
 
-// hasOptionalPart reports whether answer has the results of a transaction, or the value after a patch.
+// hasOptionalPart reports whether answer has the results of a transaction, the value after a patch, or
+// a handler's long error.
 func (a *keyedAttempt) hasOptionalPart(answer proto.Message) bool {
+	if called, isCall := answer.(*ringdv1.CallResponse); isCall {
+		return len(called.GetError().GetMessage()) > smallAnswerBytesMax
+	}
 	transacted, _ := answer.(*ringdv1.TransactResponse)
 	written, _ := answer.(*ringdv1.PutResponse)
 	return len(transacted.GetResults()) > 0 || a.request.isPatch() && len(written.GetSiblings()) > 0
