@@ -14,6 +14,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/format/callresult"
 	"github.com/ringd/ringd/internal/testing/nodetest"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -246,4 +247,22 @@ func TestIdleQuotasAreRarelyExchanged(t *testing.T) {
 		isForgetful.Store(false)
 		listener.countsAfter(askAllEvery+time.Second, 30)
 	})
+}
+
+func TestAResultCountsOnlyForTheQuotasOfItsService(t *testing.T) {
+	result := callresult.Key("t", "orders2", "receipt")
+	key := storage.AppendDataKey(nil, 0, []byte(replica.OwnType), []byte(replica.ExpiringBucket), []byte(result))
+	for buckets, want := range map[account.Range]bool{
+		{Type: "t"}:                                 true,
+		{Type: "t", Bucket: "orders2"}:              true,
+		{Type: "t", Bucket: "orders", Prefix: true}: true,
+		{Type: "t", Bucket: "orders"}:               false,
+		{Type: "other"}:                             false,
+	} {
+		q := &trackedQuota{buckets: buckets}
+		record := storage.Range{Lower: key, Upper: append(bytes.Clone(key), 0)}
+		if got := record.Overlaps(q.rangesIn(0)); got != want {
+			t.Errorf("the quota of %+v counts the result: %v", buckets, got)
+		}
+	}
 }
