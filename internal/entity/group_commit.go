@@ -69,12 +69,16 @@ func (e *entity) executeShared() {
 			isIntact = err == nil
 			if isIntact {
 				next, needsWrite = r.next, r.needsWrite
+				t.needsOwnWrite = r.beginsAttempt
 			}
 			return r.answer, err
 		})
 		if !wait() {
 			e.forget() // this handler built on the earlier calls' changes, which may not be stored
 			return
+		}
+		if t.needsOwnWrite {
+			break // no handler has run, and the call stays in the queue
 		}
 		if len(w.calls) == 0 {
 			w.since = clock.Now()

@@ -315,6 +315,37 @@ func TestMessageThatCrashesMembersIsDelayedMoreEachTime(t *testing.T) {
 	})
 }
 
+// A failover between an attempt and its handler would count as a crash.
+func TestHandlerOfARetryWaitsBehindNoOtherCall(t *testing.T) {
+	withMessages(t, func(w *world) {
+		w.losesDeliveries.Store(true)
+		w.do("a", "send b 1", "")
+		w.pass(time.Minute)
+		attempts := 0
+		w.locked(func() {
+			w.onPut = func(_ place, _, after []byte) {
+				if strings.Contains(string(after), `"begun"`) {
+					attempts++
+				}
+			}
+		})
+		w.losesDeliveries.Store(false)
+		for range 40 {
+			go w.send(0, w.newCall("b", "sleep 1s, note x"))
+			w.pass(time.Second / 2)
+		}
+		w.pass(time.Minute)
+		w.locked(func() {
+			if attempts != 1 {
+				t.Errorf("%d records of the receiver had the attempt, want 1", attempts)
+			}
+		})
+		if notes := notesIn(w.stored(at("b")).value); len(notes) != 41 || !slices.Contains(notes, "1") {
+			t.Errorf("the receiver has %q, want the message and 40 calls", notes)
+		}
+	})
+}
+
 func TestLostDeliveriesDoNotLengthenTheDelay(t *testing.T) {
 	withMessages(t, func(w *world) {
 		w.losesDeliveries.Store(true)

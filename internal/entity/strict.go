@@ -93,6 +93,9 @@ func (e *entity) runStrict(ctx context.Context, t *queuedCall) (answer replica.C
 		return r.answer, r.isRemembered, err
 	}
 	err = e.store(ctx, r.next)
+	if err == nil && r.beginsAttempt {
+		return e.runStrict(ctx, t)
+	}
 	if t.Resent && isUnwritable(err) && r.next.sameEntity(e.record) {
 		return r.answer, false, nil // reads go on while nothing can be written
 	}
@@ -108,6 +111,9 @@ type callResult struct {
 	needsWrite bool
 	// isRemembered is true if the answer is that of an earlier attempt, and the method has not run.
 	isRemembered bool
+	// beginsAttempt is true if next only adds an attempt for a message. Its handler has to run right
+	// after that write, because any failover in between would count as a crash.
+	beginsAttempt bool
 }
 
 // runOn runs the method of t on the in-memory state, without storing the result. The given record
