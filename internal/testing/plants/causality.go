@@ -64,7 +64,7 @@ var causality = []Plant{
 			Old:  "	if !slices.ContainsFunc(o.Siblings, func(s Sibling) bool { return !s.Tombstone && !mine(s) && !c.Covers(s.Dot) }) {\n",
 			New:  "	if slices.ContainsFunc(o.Siblings, mine) {\n",
 		}},
-		Simulated: &Simulated{Soon: true, Seed: 3125, Violations: []string{stale, counted}},
+		Simulated: &Simulated{Soon: true, Seed: 3125, Violations: []string{stale, counted, "which was acknowledged or read"}},
 	},
 	{
 		Name:    "own-write-replaced-where-it-is-known-only",

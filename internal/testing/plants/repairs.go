@@ -74,7 +74,7 @@ var repairs = []Plant{
 			!p.history.HaveAllSeen(t.Class, k, s.Object.ToForget())`,
 			},
 		},
-		Simulated: &Simulated{Soon: true, Seed: 10051, Violations: []string{"lost some of what clients were told", "is back", stale, counted}},
+		Simulated: &Simulated{Soon: true, Seed: 10065, Violations: []string{"lost some of what clients were told", "is back", "brought back", stale, counted}},
 	},
 	{
 		Name:    "tombstone-reaped-by-age",
