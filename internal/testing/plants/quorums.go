@@ -64,7 +64,7 @@ var quorums = []Plant{
 			Old:  "maybe := f.mayBeApplied()",
 			New:  "maybe := f.maybe",
 		}},
-		Simulated: &Simulated{Soon: true, Strict: true, Seed: 76, Violations: []string{"refused as certainly not applied", "not linearizable"}},
+		Simulated: &Simulated{Soon: true, Strict: true, Seed: 445, Violations: []string{"refused as certainly not applied", "not linearizable"}},
 	},
 	{
 		Name:    "epoch-not-checked",

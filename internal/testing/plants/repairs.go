@@ -43,7 +43,7 @@ var repairs = []Plant{
 		encoded = nil // the merged object differs from incoming, so save has to encode it
 `,
 		}},
-		Simulated: &Simulated{Soon: true, Seed: 3125, Violations: []string{"which was acknowledged or read", "the hash tree of partition", stale, counted}},
+		Simulated: &Simulated{Soon: true, Seed: 3125, Violations: []string{"which was acknowledged or read", wrongTree, "Merkle tree of partition", stale, counted}},
 	},
 	{
 		Name:    "anti-entropy-one-way",
