@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -15,12 +16,24 @@ const (
 	storedPerCall = 3
 	// recheckEvery is how often waiting turns look for a higher limit.
 	recheckEvery = 50 * time.Millisecond
+	// For yieldFor after each call of yieldToMessages, turns for clients keep to their share, unless
+	// less than one in idleDivisor of the allowed turns is active.
+	yieldFor    = time.Second
+	idleDivisor = 8
+	// These bound how long the caller of a refused turn is told to wait.
+	turnRetryMin = 100 * time.Millisecond
+	turnRetryMax = 5 * time.Second
 )
 
-var errTurnLate = &replica.Error{
-	Kind:       replica.KindOverloaded,
-	RetryAfter: 100 * time.Millisecond,
-	Message:    "the call has not begun: the member has more requests than it can answer in time",
+// errTurnLate returns the error of a turn that has waited in vain for the given time. Its caller has to
+// pause for as long. Otherwise it would retry with ever less time left, and refusals would take the
+// CPU time that the turns need.
+func errTurnLate(waited time.Duration) error {
+	return &replica.Error{
+		Kind:       replica.KindOverloaded,
+		RetryAfter: min(max(waited, turnRetryMin), turnRetryMax),
+		Message:    "the call has not begun: the member has more requests than it can answer in time",
+	}
 }
 
 // turnLimiter bounds how many turns of a service's entities use the store at once. A turn is one call,
@@ -36,8 +49,10 @@ type turnLimiter struct {
 		active int
 		// calls has the waiting turns for clients, and stored those for timers and messages.
 		calls, stored turnQueue
-		// storedInRow counts the turns that stored has got since the last one of calls.
+		// storedInRow counts the turns for timers and messages that have begun since the last for a client.
 		storedInRow int
+		// yieldUntil is when the last call of yieldToMessages loses its effect.
+		yieldUntil time.Time
 		// recheck is nil unless a call of recheckLimit is scheduled.
 		recheck *time.Timer
 	}
@@ -75,8 +90,8 @@ func (l *turnLimiter) begin(ctx context.Context, isStored bool, within time.Dura
 		q = &l.mu.stored
 	}
 	l.mu.Lock()
-	if !l.hasWaitingLocked() && l.mu.active < l.limit() {
-		l.mu.active++
+	if !l.hasWaitingLocked() && l.hasRoomLocked(q) {
+		l.countLocked(q)
 		l.mu.Unlock()
 		return nil
 	}
@@ -101,7 +116,14 @@ func (l *turnLimiter) begin(ctx context.Context, isStored bool, within time.Dura
 	}
 	q.isFlooded = true
 	q.remove(turn)
-	return errTurnLate
+	return errTurnLate(within)
+}
+
+// yieldToMessages says that messages wait elsewhere than in the limiter. It has the effect of a waiting turn.
+func (l *turnLimiter) yieldToMessages() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.mu.yieldUntil = clock.Now().Add(yieldFor)
 }
 
 // enter counts work that continues an earlier turn, even above the limit. The caller has to call leave.
@@ -124,9 +146,13 @@ func (l *turnLimiter) hasWaitingLocked() bool {
 
 // admitLocked lets as many waiting turns begin as the limit allows.
 func (l *turnLimiter) admitLocked() {
-	for l.hasWaitingLocked() && l.mu.active < l.limit() {
-		l.mu.active++
-		close(l.nextQueueLocked().pop())
+	for l.hasWaitingLocked() {
+		q := l.nextQueueLocked()
+		if !l.hasRoomLocked(q) {
+			break
+		}
+		l.countLocked(q)
+		close(q.pop())
 	}
 	if l.hasWaitingLocked() && l.mu.recheck == nil {
 		l.mu.recheck = time.AfterFunc(recheckEvery, l.recheckLimit)
@@ -137,11 +163,28 @@ func (l *turnLimiter) admitLocked() {
 func (l *turnLimiter) nextQueueLocked() *turnQueue {
 	isCallDue := l.mu.calls.waiting.Len() > 0 && l.mu.storedInRow >= storedPerCall
 	if isCallDue || l.mu.stored.waiting.Len() == 0 {
-		l.mu.storedInRow = 0
 		return &l.mu.calls
 	}
-	l.mu.storedInRow++
 	return &l.mu.stored
+}
+
+// hasRoomLocked reports whether a turn of the given queue may begin.
+func (l *turnLimiter) hasRoomLocked(q *turnQueue) bool {
+	isAboveShare := q == &l.mu.calls && l.mu.storedInRow < storedPerCall
+	if isAboveShare && clock.Now().Before(l.mu.yieldUntil) {
+		return l.mu.active*idleDivisor < l.limit()
+	}
+	return l.mu.active < l.limit()
+}
+
+// countLocked records that a turn of the given queue begins.
+func (l *turnLimiter) countLocked(q *turnQueue) {
+	l.mu.active++
+	if q == &l.mu.calls {
+		l.mu.storedInRow = 0
+	} else {
+		l.mu.storedInRow++
+	}
 }
 
 // recheckLimit notices a higher limit even if all active turns hang.

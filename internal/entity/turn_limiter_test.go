@@ -96,6 +96,10 @@ func TestCallThatWaitsForItsTurnIsRefusedOrBegins(t *testing.T) {
 			t.Errorf("after %v, the call gets %v; want an overload after half of its timeout", time.Since(began), err)
 		}
 
+		if pause := replica.AsError(err).RetryAfter; pause != time.Second {
+			t.Errorf("the caller is told to wait for %v, want as long as the call has waited", pause)
+		}
+
 		w.hasNotes("patient", "")
 		w.turnsMax.Store(2)
 		w.pass(recheckEvery)
@@ -117,6 +121,33 @@ func TestMessageGetsItsTurnBeforeWaitingCalls(t *testing.T) {
 		w.pass(300 * time.Millisecond)
 		w.hasNotes("receiver", "arrived")
 		callers.Wait()
+	})
+}
+
+// A receiver reads its senders one after the other, so its deliveries slow down with each turn that is
+// active beside it. They wait in the senders' members, where the limiter does not see them.
+func TestCallsYieldToTheMessagesOfAPopularReceiver(t *testing.T) {
+	const senders = 1500
+	withMessages(t, func(w *world) {
+		w.turnsMax.Store(16)
+		w.serveOneAtATime(5 * time.Millisecond)
+		var sent atomic.Int32
+		var callers sync.WaitGroup
+		for i := range senders {
+			callers.Go(func() {
+				ctx, cancel := context.WithTimeout(w.t.Context(), 2*time.Second)
+				defer cancel()
+				if _, err := w.callAt(ctx, 0, w.newCall(fmt.Sprint("sender", i), "send receiver x")); err == nil {
+					sent.Add(1)
+				}
+			})
+			time.Sleep(time.Second / 60)
+		}
+		callers.Wait()
+		arrived := len(notesIn(w.stored(at("receiver")).value))
+		if waiting := int(sent.Load()) - arrived; arrived < 700 || waiting > 200 {
+			t.Errorf("%d messages have arrived and %d wait, want about 850 and 100", arrived, waiting)
+		}
 	})
 }
 

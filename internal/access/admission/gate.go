@@ -241,16 +241,17 @@ func (g *Gate[T]) Measure(delay time.Duration) {
 	g.adjustFloor(delay)
 	g.limit = g.adjusted(g.limit, g.floor, delay, g.config.DelayMax)
 	g.soft.limit = g.adjusted(g.soft.limit, g.config.SoftLimitMin, delay, g.config.SoftDelayMax)
-	g.peak = g.total()
 	if delay > g.config.DelayMax {
-		g.jobLimit = g.limit
+		g.jobLimit = g.adjusted(min(g.jobLimit, g.limit), g.config.SlowLimitMin, delay, g.config.DelayMax)
 	} else {
 		g.jobLimit = min(g.jobLimit*factorMax, g.config.LimitMax)
 	}
+	g.peak = g.total()
 }
 
 // JobLimit returns how many jobs of several requests each, such as calls of a service, may be active at
-// once. While work is delayed, it is the gate's limit, so the requests of these jobs are not refused halfway.
+// once. While work is delayed, it is at most the gate's limit, so the requests of these jobs are not refused
+// halfway. It falls further, down to Config.SlowLimitMin, because a job suffers the delay with each request.
 // Otherwise it rises even if few requests are in flight, because active jobs may wait for something else.
 func (g *Gate[T]) JobLimit() int { return g.jobLimit }
 

@@ -142,12 +142,22 @@ func TestOnlyALastingLongDelayTakesTheLimitBelowLimitMin(t *testing.T) {
 func TestJobLimitAppliesOnlyWhileWorkIsDelayed(t *testing.T) {
 	c := DefaultConfig()
 	g := NewGate[int](c)
+	g.Measure(2 * c.DelayMax)
+	if got := g.JobLimit(); got != c.LimitMax {
+		t.Errorf("after a delay that no request has caused, the limit for jobs is %d, want %d", got, c.LimitMax)
+	}
 	for i := range c.LimitMin {
 		g.Arrive(start, small(Read), i)
 	}
 	g.Measure(2 * c.DelayMax)
-	if got := g.JobLimit(); got != c.LimitMin {
-		t.Errorf("with a delay, the limit for jobs is %d, want %d", got, c.LimitMin)
+	if got := g.JobLimit(); got > c.LimitMin || got < c.LimitMin/2 {
+		t.Errorf("after one delay, the limit for jobs is %d, want a little less than %d", got, c.LimitMin)
+	}
+	for range 10 {
+		g.Measure(2 * c.DelayMax)
+	}
+	if got := g.JobLimit(); got != c.SlowLimitMin {
+		t.Errorf("with a lasting delay, the limit for jobs is %d, want %d", got, c.SlowLimitMin)
 	}
 	for range c.LimitMin {
 		g.Leave(Read, 0)
