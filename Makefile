@@ -217,7 +217,7 @@ nightly-faults:
 nightly-register:
 	$(MAKE) jepsen WORKLOAD=register TIME=30s
 
-# Every tenth seed gets six further runs, so these are 512.
+# Every tenth seed gets seven further runs, so these are 544.
 nightly-simulated:
 	nice -n 19 $(MAKE) $(EACH) sim RUNS=320 ARGS=-sim.regressions=false plants
 

@@ -19,6 +19,16 @@ var ranges = []Plant{
 		Simulated: &Simulated{Ranges: true, Seed: 2, Violations: wrongRange},
 	},
 	{
+		Name:    "range-asks-an-incomplete-owner",
+		Mistake: "an owner that has lost its data answers a range, which misses the keys that the other owner in its majority lacks",
+		Edits: []Edit{{
+			File: "vnode/member_scan.go",
+			Old:  " p.ownership.checkComplete(),",
+			New:  "",
+		}},
+		Simulated: &Simulated{Soon: true, StaleOwner: true, Violations: wrongRange},
+	},
+	{
 		Name:    "range-goes-beyond-a-full-page",
 		Mistake: "a range goes on to the farthest end of the partitions' pages, and skips the keys that the others have not sent",
 		Edits: []Edit{{

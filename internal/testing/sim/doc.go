@@ -18,6 +18,7 @@
 //     (leases.go), and new bucket types of every n, with batches and slow readers (tables.go);
 //   - keys with one writer, whose writes don't name what they replace (single_writer.go), and
 //     buckets that are dropped (drops.go);
+//   - an owner that has missed many changes, and is read before any repair (stale_owner.go);
 //   - strict keys (strict.go), with faults that aim at their leaders (strict_faults.go), and
 //     transactions over these keys (transactions.go), whose coordinators run as coroutines
 //     (transaction_host.go);

@@ -22,7 +22,7 @@ var (
 	runs    = flag.Int("sim.runs", 40, "number of simulated runs, besides the seeds that found something once")
 	seed    = flag.Uint64("sim.seed", 1, "seed of the first run; each run's is one more; 0 draws it")
 	workers = flag.Int("sim.workers", runtime.GOMAXPROCS(0), "runs side by side")
-	only    = flag.String("sim.workloads", "all", "all, strict (only strict keys: much faster), transactions (strict keys with transactions), others (no strict keys), feeds (with change feeds), ranges (with listings in key order), indexes (with queries and drops), raise (with more and more replicas), sites (three linked clusters) or many (300 members)")
+	only    = flag.String("sim.workloads", "all", "all, strict (only strict keys: much faster), transactions (strict keys with transactions), others (no strict keys), feeds (with change feeds), ranges (with listings in key order), indexes (with queries and drops), raise (with more and more replicas), sites (three linked clusters), stale (an owner that has missed changes) or many (300 members)")
 	replay  = flag.Bool("sim.regressions", true, "also run the seeds that found something once")
 	history = flag.String("sim.history", "", "file for the history of the first run that fails, or of the only one")
 )
@@ -143,8 +143,11 @@ var sitesWanted = []string{
 // mirrorsWanted are the states of mirrors that take more runs.
 var mirrorsWanted = []string{"sites: write that only a mirror has kept", "sites: stopped mirror promoted", "sites: stopped mirror follows"}
 
+// staleWanted is the same for runs with a stale owner.
+var staleWanted = []string{"stale owner: row read", "stale owner: beside an emptied one", "range: listed across partitions"}
+
 // feedsEvery says which of the seeds of all workloads also get a run with change feeds, with ranges, with indexes, with a raise, with sites,
-// and with transactions.
+// with transactions, and with a stale owner.
 const feedsEvery = 10
 
 // wantedStates returns the states that so many runs have to get into.
@@ -161,13 +164,15 @@ func wantedStates(workloads sim.Workloads, runs int) []string {
 	}
 	switch workloads {
 	case sim.AllWorkloads:
-		soon, later = slices.Concat(soon, feedsWantedSoon, transactionsWantedSoon), slices.Concat(later, transactionsWanted, feedsWanted, rangesWanted, indexesWanted, raiseWanted, sitesWanted)
+		soon, later = slices.Concat(soon, feedsWantedSoon, transactionsWantedSoon), slices.Concat(later, transactionsWanted, feedsWanted, rangesWanted, indexesWanted, raiseWanted, sitesWanted, staleWanted)
 	case sim.WithSites:
 		soon, later = sitesWanted, mirrorsWanted
 	case sim.WithTransactions:
 		soon, later = slices.Concat(transactionsWantedSoon, transactionsWanted), nil
 	case sim.WithRaise:
 		soon, later = raiseWanted, nil
+	case sim.WithStaleOwner:
+		soon, later = staleWanted, nil
 	case sim.ManyMembers:
 		return nil
 	case sim.WithIndexes:
@@ -205,12 +210,14 @@ func chosenWorkloads(t *testing.T) sim.Workloads {
 			return sim.WithRanges
 		case p.Simulated.Feeds:
 			return sim.WithFeeds
+		case p.Simulated.StaleOwner:
+			return sim.WithStaleOwner
 		}
 		return sim.WithoutStrict
 	}
 	workloads := sim.Workloads(*only)
-	if !slices.Contains([]sim.Workloads{sim.AllWorkloads, sim.OnlyStrict, sim.WithTransactions, sim.WithoutStrict, sim.WithFeeds, sim.WithRanges, sim.WithIndexes, sim.WithRaise, sim.WithSites, sim.ManyMembers}, workloads) {
-		t.Fatalf("-sim.workloads is %q: use all, strict, transactions, others, feeds, ranges, indexes, raise, sites or many", *only)
+	if !slices.Contains([]sim.Workloads{sim.AllWorkloads, sim.OnlyStrict, sim.WithTransactions, sim.WithoutStrict, sim.WithFeeds, sim.WithRanges, sim.WithIndexes, sim.WithRaise, sim.WithSites, sim.WithStaleOwner, sim.ManyMembers}, workloads) {
+		t.Fatalf("-sim.workloads is %q: use all, strict, transactions, others, feeds, ranges, indexes, raise, sites, stale or many", *only)
 	}
 	return workloads
 }
@@ -263,6 +270,7 @@ func TestRuns(t *testing.T) {
 			configs = append(configs, sim.DefaultConfig(first+i, sim.WithFeeds), sim.DefaultConfig(first+i, sim.WithRanges), sim.DefaultConfig(first+i, sim.WithIndexes))
 			configs = append(configs, sim.DefaultConfig(first+i/feedsEvery, sim.WithRaise)) // its seed chooses the replicas
 			configs = append(configs, sim.DefaultConfig(first+i, sim.WithSites), sim.DefaultConfig(first+i, sim.WithTransactions))
+			configs = append(configs, sim.DefaultConfig(first+i, sim.WithStaleOwner))
 		}
 	}
 	out := outcome{reached: make(map[string]int), in: make(map[string]int)}

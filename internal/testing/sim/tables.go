@@ -162,9 +162,7 @@ func (t *tableWorkload) prepare(rows []*tableRow, batch []replica.Write) {
 			return
 		}
 		values := valuesOf(found.Object)
-		if !t.w.recovered && !slices.Equal(values, r.values) {
-			t.w.check.violate("%q: a majority read is stale: it has %q instead of %q", r.key, values, r.values)
-		}
+		t.checkRead(r, values)
 		t.writes++
 		write := replica.Write{Key: r.key, Context: found.Context, Delete: len(values) > 0 && t.w.chance(40)}
 		if t.isSet() {
@@ -177,6 +175,13 @@ func (t *tableWorkload) prepare(rows []*tableRow, batch []replica.Write) {
 		}
 		t.prepare(rows, append(batch, write))
 	})
+}
+
+// checkRead checks the values that a majority read has found in a row that did not change meanwhile.
+func (t *tableWorkload) checkRead(r *tableRow, values []string) {
+	if !t.w.recovered && !slices.Equal(values, r.values) {
+		t.w.check.violate("%q: a majority read is stale: it has %q instead of %q", r.key, values, r.values)
+	}
 }
 
 // send writes a batch, which has one write for each of the rows. It is exactly-once, or sent only once, or resent.

@@ -54,6 +54,8 @@ const (
 	WithRaise Workloads = "raise"
 	// WithSites has three linked clusters, which differ in members, partitions and replicas.
 	WithSites Workloads = "sites"
+	// WithStaleOwner has one fault and no other workloads: see runStaleOwner. A run is very short.
+	WithStaleOwner Workloads = "stale"
 	// ManyMembers has 300 members, and no bucket types with n=all. A run takes a minute or two.
 	ManyMembers Workloads = "many"
 )
@@ -83,6 +85,10 @@ func DefaultConfig(seed uint64, workloads Workloads) Config {
 	}
 	if workloads == WithSites {
 		c.Keys = 0
+	}
+	if workloads == WithStaleOwner {
+		c.Keys = 0
+		c.Faults = []Fault{FaultCrash, FaultEmptied}
 	}
 	if workloads == ManyMembers {
 		c.Members, c.Partitions = 300, 256
@@ -175,8 +181,11 @@ func newWorld(tl *timeline, config Config) *world {
 
 // Run carries out one run.
 func Run(config Config) (Report, error) {
-	if config.Workloads == WithSites {
+	switch config.Workloads {
+	case WithSites:
 		return runSites(config)
+	case WithStaleOwner:
+		return runStaleOwner(config)
 	}
 	w := newWorld(newTimeline(config.Seed), config)
 	w.pickStrictKeys()
@@ -221,11 +230,15 @@ func Run(config Config) (Report, error) {
 	w.finalRows()
 	w.loseBlocks()
 	w.loseSilently()
+	return w.report(), nil
+}
+
+func (w *world) report() Report {
 	return Report{
 		History: w.history.Bytes(), Faults: w.faults.kinds, Violations: w.check.violations,
 		Keys:       slices.Sorted(maps.Keys(w.check.keys)),
 		Operations: w.check.operations, Unknown: w.check.unknown, Reached: w.reached,
-	}, nil
+	}
 }
 
 // build starts the first members, and gives them the slots.
