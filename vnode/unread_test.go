@@ -185,3 +185,25 @@ func (b *bench) contents() (keysAndValues []string) {
 	}
 	return keysAndValues
 }
+
+func TestReadOmitsLongSeenVector(t *testing.T) {
+	b := withVersions(t, 0)
+	b.do(set("k", "v"))
+	ballots := causal.Ballots{Accepted: 7}.Vector(3)
+	b.do(replica.AddSeen{From: other, Life: b.status().Life, Seen: ballots})
+	for actors := 1; actors <= b.config.SeenEntries+1; actors++ {
+		isLong := actors > b.config.SeenEntries
+		for _, read := range []replica.Read{get("k"), confirm("k"), get("absent")} {
+			whole := b.do(read).(replica.ReadAnswer)
+			b.equal("entries of the whole vector", len(whole.Seen), actors+len(ballots))
+			want := whole
+			if isLong {
+				want.Seen, want.OmitsSeen = ballots, true
+			}
+			read.MayOmitSeen = true
+			b.answers(read, want)
+		}
+		further := causal.Vector{{Actor: causal.Actor(actors)<<32 | 3, Counter: 1}}
+		b.do(replica.AddSeen{From: other, Life: b.status().Life, Seen: further})
+	}
+}

@@ -47,6 +47,16 @@ var quorums = []Plant{
 		Simulated: &Simulated{Soon: true, Seed: 10024, Violations: []string{stale, counted}},
 	},
 	{
+		Name:    "read-merges-without-a-seen-vector",
+		Mistake: "an owner that has left out its seen vector is not asked again when the answers differ: a value that it knows to be deleted returns",
+		Edits: []Edit{{
+			File: "quorum/get.go",
+			Old:  "(g.lacksSeen(i) || !g.suffices(i, merged))",
+			New:  "!g.suffices(i, merged)",
+		}},
+		Simulated: &Simulated{Soon: true, StaleOwner: true, Violations: []string{stale}},
+	},
+	{
 		Name:    "majority-write-counts-a-hint",
 		Mistake: "a hint that a fallback keeps counts toward the W of a write without fallbacks: reads of R owners may miss it",
 		Edits: []Edit{{

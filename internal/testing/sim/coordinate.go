@@ -39,6 +39,9 @@ func (f *quorumDriver) step(e replica.Event) {
 		if stored, ok := a.Message.(replica.StoreAnswer); ok && stored.LacksValue {
 			f.m.reach("owner that lacked a value which was left out")
 		}
+		if read, ok := a.Message.(replica.ReadAnswer); ok && read.OmitsSeen {
+			f.m.reach("seen vector left out")
+		}
 	}
 	if f.view.Quorums.Linearizable {
 		f.observeStrict(e)

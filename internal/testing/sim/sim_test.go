@@ -24,6 +24,7 @@ var (
 	workers = flag.Int("sim.workers", runtime.GOMAXPROCS(0), "runs side by side")
 	only    = flag.String("sim.workloads", "all", "all, strict (only strict keys: much faster), transactions (strict keys with transactions), others (no strict keys), feeds (with change feeds), ranges (with listings in key order), indexes (with queries and drops), raise (with more and more replicas), sites (three linked clusters), stale (an owner that has missed changes) or many (300 members)")
 	replay  = flag.Bool("sim.regressions", true, "also run the seeds that found something once")
+	aged    = flag.Bool("sim.aged", true, "give four seeds in seven a cluster that behaves like an old one")
 	history = flag.String("sim.history", "", "file for the history of the first run that fails, or of the only one")
 )
 
@@ -182,6 +183,9 @@ func wantedStates(workloads sim.Workloads, runs int) []string {
 	case sim.WithFeeds:
 		soon, later = feedsWantedSoon, feedsWanted
 	}
+	if *aged {
+		soon = append(slices.Clip(soon), "seen vector left out")
+	}
 	switch {
 	case runs >= 1000:
 		return slices.Concat(soon, later)
@@ -264,6 +268,7 @@ func TestRuns(t *testing.T) {
 			}
 		}
 	}
+	pinned := len(configs)
 	for i := range uint64(*runs) {
 		configs = append(configs, sim.DefaultConfig(first+i, workloads))
 		if workloads == sim.AllWorkloads && i%feedsEvery == feedsEvery-1 {
@@ -271,6 +276,12 @@ func TestRuns(t *testing.T) {
 			configs = append(configs, sim.DefaultConfig(first+i/feedsEvery, sim.WithRaise)) // its seed chooses the replicas
 			configs = append(configs, sim.DefaultConfig(first+i, sim.WithSites), sim.DefaultConfig(first+i, sim.WithTransactions))
 			configs = append(configs, sim.DefaultConfig(first+i, sim.WithStaleOwner))
+		}
+	}
+	// The seeds of regressions and plants stand for young clusters.
+	for i := pinned; i < len(configs); i++ {
+		if *aged && !planted && configs[i].Seed%7 < 4 {
+			configs[i].Aged = true
 		}
 	}
 	out := outcome{reached: make(map[string]int), in: make(map[string]int)}
@@ -348,7 +359,7 @@ func (o *outcome) run(t *testing.T, c sim.Config) {
 	for _, k := range report.Keys[:min(1, len(report.Keys))] {
 		t.Logf("the history of %s:\n%s", k, historyOf(report.History, k))
 	}
-	t.Logf("faults: %q\nreplay: go test ./internal/testing/sim -run '^TestRuns$' -sim.runs 1 -sim.seed %d -sim.workloads %s -sim.history /tmp/sim.history", report.Faults, s, c.Workloads)
+	t.Logf("faults: %q\nreplay: go test ./internal/testing/sim -run '^TestRuns$' -sim.runs 1 -sim.seed %d -sim.workloads %s -sim.aged=%v -sim.history /tmp/sim.history", report.Faults, s, c.Workloads, c.Aged)
 }
 
 // historyLines bounds what is printed of a history: its end, which tells most.

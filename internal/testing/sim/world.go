@@ -28,6 +28,9 @@ type Config struct {
 	Faults []Fault
 	// Workloads says which kinds of key the clients use.
 	Workloads Workloads
+	// Aged makes the cluster behave like one with many actors. Most members leave out their seen
+	// vectors wherever they may.
+	Aged bool
 }
 
 // Workloads is a choice of the workloads of a run.
@@ -89,6 +92,7 @@ func DefaultConfig(seed uint64, workloads Workloads) Config {
 	if workloads == WithStaleOwner {
 		c.Keys = 0
 		c.Faults = []Fault{FaultCrash, FaultEmptied}
+		c.Aged = true
 	}
 	if workloads == ManyMembers {
 		c.Members, c.Partitions = 300, 256
