@@ -154,9 +154,6 @@ func (p *partition) heads(from ring.MemberID, m replica.Heads) error {
 
 // scanHeads returns objects without their values, in the order of their keys. It reads the large values, to check them.
 func (p *partition) scanHeads(m replica.ScanHeads) error {
-	if err := p.ownership.checkComplete(); err != nil {
-		return err
-	}
 	m.Limit = p.batch.Limit(m.Limit)
 	answer := replica.ScanHeadsAnswer{Seen: p.history.Seen(), Done: true}
 	size := 0

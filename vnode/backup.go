@@ -10,9 +10,6 @@ import (
 // readObjects answers with a page of objects and their values, for a backup. It skips no key in the
 // range.
 func (p *partition) readObjects(m replica.ReadObjects) error {
-	if err := p.ownership.checkComplete(); err != nil {
-		return err
-	}
 	if m.From.Compare(m.Before) >= 0 {
 		p.answerNow(replica.ScanObjectsAnswer{Done: true})
 		return nil

@@ -55,13 +55,6 @@ func (p *partition) openCell(id replica.Cell, incarnation uint64) (replicationCe
 	return replicationCell{Cell: id, p: p, part: id.Index / partitions, parts: id.Count / partitions}, nil
 }
 
-// openComplete is like openCell, but also returns an error if the vnode is incomplete, that is, may
-// lack some of its data.
-func (p *partition) openComplete(id replica.Cell, incarnation uint64) (replicationCell, error) {
-	c, err := p.openCell(id, incarnation)
-	return c, cmp.Or(err, p.ownership.checkComplete())
-}
-
 // has reports whether k is in the cell. K must be a key of the cell's bucket type and partition.
 func (c replicationCell) has(k replica.Key) bool { return c.parts == 1 || c.Has(c.p.view.Hash(k)) }
 
@@ -121,7 +114,7 @@ func (c replicationCell) scan(from, to replica.Key, take func(records.StoredObje
 // listCell answers with a page of the keys in m.Cell, a unit of cross-site replication. Each key
 // comes with a hash of its siblings' dots.
 func (p *partition) listCell(m replica.ListCell) error {
-	c, err := p.openComplete(m.Cell, m.Life)
+	c, err := p.openCell(m.Cell, m.Life)
 	if err != nil {
 		return err
 	}

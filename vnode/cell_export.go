@@ -11,7 +11,7 @@ import (
 // exportLog answers another site with the objects in m.Cell (a subset of the partition's keys) that
 // have changed since that site's position in the change log.
 func (p *partition) exportLog(m replica.ExportLog) error {
-	c, err := p.openComplete(m.Cell, 0)
+	c, err := p.openCell(m.Cell, 0)
 	if err != nil {
 		return err
 	}
@@ -44,7 +44,7 @@ func (p *partition) exportLog(m replica.ExportLog) error {
 // exportRange answers another site with the objects between m.From and m.To that differ from the
 // versions which that site has listed in m.Theirs.
 func (p *partition) exportRange(m replica.ExportRange) error {
-	c, err := p.openComplete(m.Cell, m.Life)
+	c, err := p.openCell(m.Cell, m.Life)
 	if err != nil {
 		return err
 	}

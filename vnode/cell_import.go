@@ -170,7 +170,7 @@ func (c replicationCell) checkVectors(vectors replica.CellVectors) error {
 // keys. It records that, for those keys only, the vnode has now merged all writes that the version
 // vectors in m.Goal cover.
 func (p *partition) adopt(m replica.AdoptGoal) error {
-	c, err := p.openComplete(m.Cell, m.Life)
+	c, err := p.openCell(m.Cell, m.Life)
 	if err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ import (
 // reason, merging with an owner that still has the local write would undo the revert, so the
 // request must go to all owners.
 func (p *partition) revert(m replica.Revert) error {
-	c, err := p.openComplete(m.Cell, 0)
+	c, err := p.openCell(m.Cell, 0)
 	if err != nil {
 		return err
 	}

@@ -13,9 +13,6 @@ func (p *partition) changes(m replica.Changes) error {
 	if err := p.view.CheckType(m.Type); err != nil {
 		return err
 	}
-	if err := p.ownership.checkComplete(); err != nil {
-		return err
-	}
 	feed, now := p.view.Types[m.Type].Feed, p.view.TimeReached
 	if !feed.IsOn() || feed.ID != m.Feed {
 		return replica.Errorf(replica.KindUnavailable,
@@ -63,9 +60,6 @@ func (p *partition) ownChangeLog(bucketType string) (*changelog.Log, error) {
 // digests answers with the digests of some objects. A member that serves a change feed reads the
 // log of one owner, and uses the digests to check that the other owners have the same objects.
 func (p *partition) digests(m replica.Digests) error {
-	if err := p.ownership.checkComplete(); err != nil {
-		return err
-	}
 	digests := make([]uint64, len(m.Keys))
 	for i, k := range m.Keys {
 		if have, ok := p.version(p.batch.DiskKey(k)); ok {

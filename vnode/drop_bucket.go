@@ -71,9 +71,6 @@ func (p *partition) checkMayDrop(bucketType string) error {
 		return replica.Errorf(replica.KindAborted, "can't drop the bucket in bulk: type %q needs a tombstone for each key",
 			bucketType)
 	}
-	if err := p.ownership.checkComplete(); err != nil {
-		return err
-	}
 	return p.view.CheckSpace(true)
 }
 

@@ -106,11 +106,31 @@ func (o *ownership) mayLackIndexes() bool {
 	return !holdsSlot && o.slot == SlotStatus{}
 }
 
-// checkComplete returns an error if the vnode may lack data, and so must not serve reads.
-func (o *ownership) checkComplete() error {
+// needsAllData reports whether only a complete vnode may handle m. That holds for each message that is
+// not listed here, so a new kind of read is safe by default. It also holds for the messages of Paxos,
+// because promises may be among the lost data.
+func needsAllData(m replica.Message) bool {
+	switch m := m.(type) {
+	case replica.Store, replica.Coordinate, replica.Import:
+		return false // these writes are merged with what is stored, and with what returns later
+	case replica.BeginMove, replica.TakeSlot, replica.OldRingRefused, replica.Leftovers, replica.DropLeftovers,
+		replica.Surplus, replica.DropSurplus, replica.LastCompared:
+		return false // moves and repairs have to go on
+	case replica.Hints, replica.DropHints, replica.HintCount, replica.FoldCounter, replica.Reap, replica.Expired,
+		replica.Unsettled, replica.BuildIndexes, replica.SweepIndexes, replica.ClearType, replica.ReadKeyLog,
+		replica.RetainKeyLog:
+		return false // this is the member's upkeep of what it does have
+	case replica.WatchTransactions:
+		return !m.Ends
+	}
+	return !isRepairOrMove(m)
+}
+
+// checkComplete returns an error if the vnode may lack data that it needs for m.
+func (o *ownership) checkComplete(m replica.Message) error {
 	self := o.view.Self
 	switch {
-	case !o.isIncomplete:
+	case !o.isIncomplete, !needsAllData(m):
 		return nil
 	case o.slot.isCopy:
 		return replica.Errorf(replica.KindUnavailable,

@@ -37,7 +37,10 @@ func TestIncompleteVnode(t *testing.T) {
 		b.answers(replica.LossStatus{}, replica.LossAnswer{Loss: replica.LossStuck})
 		b.equal("incomplete", b.status().Incomplete, true)
 		b.equal("reaped", b.reap().Reaped, 0)
-		b.refuses(replica.KindUnavailable, get("k"), replica.Read{}, replica.List{}, replica.Parts{}, replica.ScanHeads{})
+		b.refuses(replica.KindUnavailable, get("k"), replica.Read{}, replica.List{}, replica.Parts{}, replica.ScanHeads{},
+			replica.Range{}, replica.FindNew{}, replica.Changes{}, replica.Digests{}, replica.ReadObjects{},
+			replica.DropBucket{}, replica.Propose{}, replica.Prepare{}, replica.Accept{}, replica.WatchTransactions{},
+			replica.ListCell{}, replica.ExportLog{}, replica.ExportRange{}, replica.AdoptGoal{}, replica.Revert{})
 		b.refuses(replica.KindStorage, setOnce(set("k", "v"), b.now))
 		if end == vnode.NoticeWhole {
 			b.exchanged(nil, third)

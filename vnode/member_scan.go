@@ -116,7 +116,7 @@ func (s *memberScan) admit(id ring.PartitionID, kind scanKind) (scanAdmission, e
 		sourceOf = p.indexes.LocalSource
 	}
 	source, err := sourceOf(kind.bucketType, kind.index)
-	if err := cmp.Or(p.tryDisk(), p.ownership.admit(&s.x.current.Envelope), p.ownership.checkComplete(), err); err != nil {
+	if err := cmp.Or(p.tryDisk(), p.ownership.admit(&s.x.current.Envelope), err); err != nil {
 		return scanAdmission{}, err
 	}
 	return scanAdmission{vnodeState{p.ownership.incarnation, source}, s.x.admissions.uses[id]}, nil

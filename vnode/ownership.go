@@ -149,7 +149,10 @@ func (o *ownership) admit(env *replica.Envelope) error {
 				role.Self, o.id)
 		}
 	}
-	return o.checkNoSuspects(env.Message)
+	if err := o.checkNoSuspects(env.Message); err != nil {
+		return err
+	}
+	return o.checkComplete(env.Message)
 }
 
 func (o *ownership) saveSlot() {

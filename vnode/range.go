@@ -8,9 +8,6 @@ import (
 
 // readRange answers with a page of this partition's records.
 func (p *partition) readRange(m replica.Range) error {
-	if err := p.ownership.checkComplete(); err != nil {
-		return err
-	}
 	if err := p.verifyIf(m.Verified, replica.Key{Type: m.Type, Bucket: m.Bucket}); err != nil {
 		return err
 	}
@@ -22,9 +19,6 @@ func (p *partition) readRange(m replica.Range) error {
 
 // list answers with a page of keys, buckets, or CRDT objects.
 func (p *partition) list(m replica.List) error {
-	if err := p.ownership.checkComplete(); err != nil {
-		return err
-	}
 	m.Limit = p.batch.Limit(m.Limit)
 	if m.InTransactions {
 		return p.respond(p.findUnsettled(m.Type))

@@ -91,9 +91,6 @@ func (p *partition) watchTransactions(m replica.WatchTransactions) (answer repli
 		p.x.watches = slices.DeleteFunc(p.x.watches, func(w *transactionWatch) bool { return w.id == m.ID })
 		return answer, nil
 	}
-	if err := p.ownership.checkComplete(); err != nil {
-		return answer, err
-	}
 	if m.Round == 0 {
 		return answer, p.beginWatch(m.ID)
 	}

@@ -99,11 +99,12 @@ var durability = []Plant{
 		Mistake: "an owner whose data were lost, or that is still to get them, answers reads with what it has",
 		Source:  "Cassandra with auto_bootstrap: false on a node that is new or was emptied",
 		Edits: []Edit{{
+			File: "vnode/incomplete.go",
+			Old:  "case replica.Store, replica.Coordinate, replica.Import:",
+			New:  "case replica.Store, replica.Coordinate, replica.Import, replica.Read:",
+		}, {
 			File: "vnode/read.go",
-			Old: `	if err := p.ownership.checkComplete(); err != nil {
-		return err
-	}
-	if err := p.verifyIf(m.Verified, m.Key); err != nil {
+			Old: `	if err := p.verifyIf(m.Verified, m.Key); err != nil {
 		return err
 	}
 	if p.readUnread(&m) {

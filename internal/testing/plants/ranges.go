@@ -22,9 +22,9 @@ var ranges = []Plant{
 		Name:    "range-asks-an-incomplete-owner",
 		Mistake: "an owner that has lost its data answers a range, which misses the keys that the other owner in its majority lacks",
 		Edits: []Edit{{
-			File: "vnode/member_scan.go",
-			Old:  " p.ownership.checkComplete(),",
-			New:  "",
+			File: "vnode/incomplete.go",
+			Old:  "case replica.Store, replica.Coordinate, replica.Import:",
+			New:  "case replica.Store, replica.Coordinate, replica.Import, replica.MemberScan:",
 		}},
 		Simulated: &Simulated{Soon: true, StaleOwner: true, Violations: wrongRange},
 	},

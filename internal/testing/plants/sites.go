@@ -118,12 +118,12 @@ var sites = []Plant{
 		Mistake: "rule 10: a pass goes on at a reader that has lost its data, or at another owner",
 		Edits: []Edit{{
 			File: "vnode/cell_import.go",
-			Old:  "p.openCell(m.Cell, m.Life)",
-			New:  "p.openCell(m.Cell, 0)",
+			Old:  "(m replica.Import) error {\n\tc, err := p.openCell(m.Cell, m.Life)",
+			New:  "(m replica.Import) error {\n\tc, err := p.openCell(m.Cell, 0)",
 		}, {
 			File: "vnode/cell_import.go",
-			Old:  "p.openComplete(m.Cell, m.Life)",
-			New:  "p.openComplete(m.Cell, 0)",
+			Old:  "(m replica.AdoptGoal) error {\n\tc, err := p.openCell(m.Cell, m.Life)",
+			New:  "(m replica.AdoptGoal) error {\n\tc, err := p.openCell(m.Cell, 0)",
 		}, {
 			File: "internal/site/pass/compare.go",
 			Old:  "= c.readerIncarnation, ",

@@ -41,9 +41,15 @@ var strict = []Plant{
 				New:  "case isVote && r.Rebuilds() && isWrite:",
 			},
 			{
-				File: "vnode/strict.go",
-				Old:  "if err := cmp.Or(p.ownership.checkComplete(), p.x.checkKnowsHome(k.Type)); err != nil {",
-				New:  "if err := cmp.Or(p.ownership.checkComplete(), p.x.checkKnowsHome(k.Type)); err != nil && !p.ownership.role().Move.Rebuild {",
+				File: "vnode/ownership.go",
+				Old:  "	return o.checkComplete(env.Message)",
+				New: `	switch env.Message.(type) {
+	case replica.Propose, replica.Prepare, replica.Accept:
+		if role.Move.Rebuild {
+			return nil
+		}
+	}
+	return o.checkComplete(env.Message)`,
 			},
 		},
 		Simulated: &Simulated{Soon: true, Strict: true, Seed: 157, Violations: unordered},
