@@ -18,6 +18,8 @@ type Call struct {
 	Once, AtMostOnce bool
 	// Resent is true if the call is at least once, and an earlier attempt may have run or may still run.
 	Resent bool
+	// Nested is true if the handler of another call waits for this one.
+	Nested bool
 	// User is the name of the caller's account. It is empty if the caller has not logged in.
 	User string
 }

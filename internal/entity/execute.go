@@ -152,6 +152,9 @@ func (e *entity) resetHandle(timers map[string]int64) {
 // handleKey is the key of the entity's *Handle in the context of a handler.
 type handleKey struct{}
 
+// IsInHandler reports whether ctx belongs to the handler of an entity.
+func IsInHandler(ctx context.Context) bool { return ctx.Value(handleKey{}) != nil }
+
 // CallsItself reports whether ctx belongs to a handler of the entity that is being called. Such a
 // call would deadlock, because an entity handles one call at a time.
 func CallsItself(ctx context.Context, c *client.Client, service, key string) bool {

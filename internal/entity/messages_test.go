@@ -475,3 +475,30 @@ func TestStoredFormOfMessages(t *testing.T) {
 		t.Errorf("decoded as %+v, %v, and encoded as %s", r, err, again)
 	}
 }
+
+func TestAttemptThatCannotBeStoredIsNotRepeatedAtOnce(t *testing.T) {
+	withMessages(t, func(w *world) {
+		w.do("b", "note 0", "0")
+		w.losesDeliveries.Store(true)
+		w.do("a", "send b 1", "")
+		w.pass(time.Minute)
+		// Another copy changes the receiver, so the write of the attempt conflicts.
+		w.write(at("b"), w.stored(at("b")).value)
+		puts := 0
+		w.setFaults(func(o op) (f fault) {
+			if o.name == "put" && o.key == "b" {
+				puts++
+				f.delay = 10 * time.Millisecond
+			}
+			return f
+		})
+		w.losesDeliveries.Store(false)
+		w.pass(time.Minute)
+		w.hasNotes("b", "0 1")
+		w.locked(func() {
+			if puts > 10 {
+				t.Errorf("the receiver has tried %d writes, want about 4", puts)
+			}
+		})
+	})
+}

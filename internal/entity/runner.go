@@ -88,6 +88,8 @@ type queuedCall struct {
 	// begins, serviceRunner.mu guards them.
 	isMailboxUpdate bool
 	updates         []mailboxUpdate
+	// outboxReadTime is how long a delivery has waited for the read of its sender.
+	outboxReadTime time.Duration
 	// repeatsRead is true if an earlier attempt has only read, so that the method may run again.
 	repeatsRead bool
 	// hasRun is true if the method has been called.
@@ -432,6 +434,10 @@ func (e *entity) takeTurn(t *queuedCall) {
 // beginTurn waits until the member has room for the turn of t. It leaves t at least half of its time.
 func (r *serviceRunner) beginTurn(t *queuedCall) error {
 	t.stage.Store(stageStore)
+	if t.Nested {
+		r.turns.enter()
+		return nil
+	}
 	isStored := t.Target == replica.TargetTimers || t.Target == replica.TargetMessages
 	return r.turns.begin(r.host.ctx, isStored, time.Until(t.deadline)/2)
 }

@@ -3,6 +3,7 @@ package entity
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -162,5 +163,104 @@ func TestHandlerKeepsNoTurnFromBeginning(t *testing.T) {
 			t.Errorf("the call has waited for %v", waited)
 		}
 		slow("x")
+	})
+}
+
+// serveInParallel makes the store need the given time for each request for a record, however many there are.
+func (w *world) serveInParallel(each time.Duration) {
+	w.setFaults(func(o op) (f fault) {
+		if o.bucketType == StrictType {
+			f.delay = each
+		}
+		return f
+	})
+}
+
+// closedLoop has each caller run a script at its own entity for five seconds. It returns how many calls have succeeded.
+func (w *world) closedLoop(callers int, script string) int {
+	var succeeded atomic.Int32
+	var all sync.WaitGroup
+	end := time.Now().Add(5 * time.Second)
+	for i := range callers {
+		all.Go(func() {
+			for time.Now().Before(end) {
+				ctx, cancel := context.WithTimeout(w.t.Context(), 2*time.Second)
+				if _, err := w.callAt(ctx, 0, w.newCall(fmt.Sprint("loop", i), script)); err == nil {
+					succeeded.Add(1)
+				}
+				cancel()
+			}
+		})
+	}
+	all.Wait()
+	return int(succeeded.Load())
+}
+
+// callsBeside returns how many healthy calls succeed before and after some entities send the given message.
+func (w *world) callsBeside(senders int, message string) (before, after int) {
+	w.turnsMax.Store(16)
+	w.serveInParallel(100 * time.Millisecond)
+	before = w.closedLoop(12, "note x")
+	for i := range senders {
+		w.do(fmt.Sprint("sender", i), "send receiver "+message, "")
+	}
+	w.pass(3 * time.Second)
+	return before, w.closedLoop(12, "note x")
+}
+
+func TestCallsDoNotYieldToRefusedMessages(t *testing.T) {
+	withMessages(t, func(w *world) {
+		before, after := w.callsBeside(20, "x:fail")
+		if after < before*3/4 {
+			t.Errorf("%d calls have succeeded beside refused messages, and %d before", after, before)
+		}
+	})
+}
+
+// The messages wait for their handler, so fewer calls don't speed them up.
+func TestCallsDoNotYieldToASlowHandler(t *testing.T) {
+	withMessages(t, func(w *world) {
+		w.turnsMax.Store(16)
+		w.serveInParallel(100 * time.Millisecond)
+		before := w.closedLoop(12, "note x")
+		var all sync.WaitGroup
+		for i := range 60 {
+			all.Go(func() { w.do(fmt.Sprint("sender", i), "send receiver x:sleep_300ms", "") })
+		}
+		all.Wait()
+		w.pass(3 * time.Second)
+		after := w.closedLoop(12, "note x")
+		if after < before*3/4 {
+			t.Errorf("%d calls have succeeded beside a slow receiver, and %d before", after, before)
+		}
+	})
+}
+
+// The store has time for 100 requests a second, and a call needs four.
+func TestInnerCallOfABegunCallGetsItsTurn(t *testing.T) {
+	inWorld(t, func(w *world) {
+		var innerFailed atomic.Int32
+		do := w.services[0].Methods["do"]
+		w.services[0].Methods["do"] = func(ctx context.Context, e any, script []byte) ([]byte, error) {
+			if key := e.(*scripted).Key; strings.HasPrefix(key, "flood") {
+				inner := w.newCall("inner"+key, "note y")
+				inner.Nested = IsInHandler(ctx)
+				if _, err := w.callAt(ctx, 0, inner); err != nil {
+					innerFailed.Add(1)
+					return nil, err
+				}
+			}
+			return do(ctx, e, script)
+		}
+		w.start(0)
+		w.pass(2 * time.Second)
+		w.turnsMax.Store(16)
+		w.serveOneAtATime(10 * time.Millisecond)
+		if got := w.flood(1000, time.Second/50); got < 400 {
+			t.Errorf("%d calls were answered in 20 s, want about 500", got)
+		}
+		if innerFailed.Load() > 25 {
+			t.Errorf("%d calls have begun, and then failed because their inner call got no turn", innerFailed.Load())
+		}
 	})
 }

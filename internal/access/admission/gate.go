@@ -59,6 +59,7 @@ type Gate[T any] struct {
 	soft  softLimit
 	// jobLimit is the result of JobLimit.
 	jobLimit int
+	begun    rateMeter
 	// inFlight counts the requests that have begun and not ended, by class.
 	inFlight [Classes]int
 	// byTenant counts the same requests by tenant, and guaranteed counts those among them that are
@@ -214,6 +215,7 @@ func (g *Gate[T]) waitMax(now time.Time, q *queue[T]) time.Duration {
 
 func (g *Gate[T]) begin(now time.Time, c Class, t Tenant) {
 	g.moved = now
+	g.begun.count(now)
 	g.Hold(c, t)
 	g.peak = max(g.peak, g.total())
 	g.pressure.taken(now)
@@ -242,7 +244,7 @@ func (g *Gate[T]) Measure(delay time.Duration) {
 	g.limit = g.adjusted(g.limit, g.floor, delay, g.config.DelayMax)
 	g.soft.limit = g.adjusted(g.soft.limit, g.config.SoftLimitMin, delay, g.config.SoftDelayMax)
 	if delay > g.config.DelayMax {
-		g.jobLimit = g.adjusted(min(g.jobLimit, g.limit), g.config.SlowLimitMin, delay, g.config.DelayMax)
+		g.jobLimit = g.adjusted(min(g.jobLimit, g.limit), g.jobFloor(), delay, g.config.DelayMax)
 	} else {
 		g.jobLimit = min(g.jobLimit*factorMax, g.config.LimitMax)
 	}
@@ -251,9 +253,19 @@ func (g *Gate[T]) Measure(delay time.Duration) {
 
 // JobLimit returns how many jobs of several requests each, such as calls of a service, may be active at
 // once. While work is delayed, it is at most the gate's limit, so the requests of these jobs are not refused
-// halfway. It falls further, down to Config.SlowLimitMin, because a job suffers the delay with each request.
+// halfway. On a slow member it falls further, because a job suffers the delay with each request.
 // Otherwise it rises even if few requests are in flight, because active jobs may wait for something else.
 func (g *Gate[T]) JobLimit() int { return g.jobLimit }
+
+// jobRequestWithin is how long each request of a job may take before JobLimit falls below the gate's floor.
+const jobRequestWithin = 200 * time.Millisecond
+
+// jobFloor returns the lowest JobLimit: as many requests as the member gets through in jobRequestWithin.
+// Fewer jobs would be no more punctual, and would share fewer frames and syncs.
+func (g *Gate[T]) jobFloor() int {
+	punctual := int(g.begun.perSecond * jobRequestWithin.Seconds())
+	return min(max(punctual, g.config.SlowLimitMin), g.floor)
+}
 
 // adjustFloor lowers the floor while even the lowest limit leaves work very late. Its steps are small,
 // so that a stall changes little.

@@ -169,3 +169,43 @@ func TestJobLimitAppliesOnlyWhileWorkIsDelayed(t *testing.T) {
 		t.Errorf("without a delay or requests, the limit for jobs is %d, want %d", got, c.LimitMax)
 	}
 }
+
+// The gate's limit stays low after an overload, while the limit for jobs recovers.
+func TestJobLimitIsAtMostTheLimitWhileWorkIsDelayed(t *testing.T) {
+	c := DefaultConfig()
+	g := NewGate[int](c)
+	for i := range c.LimitMin {
+		g.Arrive(start, small(Read), i)
+	}
+	g.Measure(2 * c.DelayMax)
+	for range c.LimitMin {
+		g.Leave(Read, 0)
+	}
+	for range 10 {
+		g.Measure(0)
+	}
+	g.Measure(2 * c.DelayMax)
+	if got, limit := g.JobLimit(), g.Load().Limit; got > limit {
+		t.Errorf("the limit for jobs is %d, above the gate's limit of %d", got, limit)
+	}
+}
+
+func TestJobLimitFallsOnlyAsFarAsTheMemberIsSlow(t *testing.T) {
+	c := DefaultConfig()
+	for perSecond, want := range map[int]int{50: c.SlowLimitMin, 400: 80, 10_000: c.LimitMin} {
+		g := NewGate[int](c)
+		for i := range perSecond {
+			g.Arrive(start, small(Read), i)
+			g.Leave(Read, 0)
+		}
+		for i := range c.LimitMin {
+			g.Arrive(start.Add(time.Second), small(Read), i)
+		}
+		for range 20 {
+			g.Measure(2 * c.DelayMax)
+		}
+		if got := g.JobLimit(); got != want {
+			t.Errorf("at %d requests a second, the limit for jobs is %d, want %d", perSecond, got, want)
+		}
+	}
+}

@@ -228,6 +228,7 @@ func (r *Router) Call(ctx context.Context, call replica.Call) (none replica.Call
 	if err != nil {
 		return none, err
 	}
+	call.Nested = entity.IsInHandler(ctx)
 	traceparent := api.ArrivalOf(ctx).Traceparent
 	return r.placement().Try(members, func(id ring.MemberID) (replica.CallAnswer, error) {
 		switch {

@@ -30,6 +30,7 @@ func packCall(m replica.Call) (*peerpb.Call, error) {
 		Once:       m.Once,
 		AtMostOnce: m.AtMostOnce,
 		Resent:     m.Resent,
+		Nested:     m.Nested,
 		User:       []byte(m.User),
 	}, nil
 }
@@ -45,6 +46,7 @@ func unpackCall(m *peerpb.Call) (replica.Call, error) {
 		Once:       m.GetOnce(),
 		AtMostOnce: m.GetAtMostOnce(),
 		Resent:     m.GetResent(),
+		Nested:     m.GetNested(),
 		User:       string(m.GetUser()),
 	}
 	if len(m.GetRequest()) != len(out.Request) || m.GetTarget() > uint32(replica.TargetMessages) {
