@@ -114,7 +114,7 @@ var ErrLeft = cluster.ErrLeft
 
 // IsOut reports whether a member has failed with err because it has left its cluster, or was
 // removed from it. With Config.Kubernetes, the next Start then sets the old data aside, and joins
-// as a new member.
+// as a new member. So does that of a gateway with Config.Join.
 func IsOut(err error) bool { return member.IsOut(err) }
 
 // Failed returns a channel that receives one error if the member can't go on, such as [ErrLeft].

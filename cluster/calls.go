@@ -341,14 +341,7 @@ func (n *Node) report(q callRequest) (callResponse, error) {
 		a.State = b
 	}
 	if g := n.peers.gossip.Load(); g != nil {
-		for id := range g.alive() {
-			if id == n.id {
-				a.Gossip = append(a.Gossip, g.address())
-			} else if p, ok := g.peer(id); ok {
-				a.Gossip = append(a.Gossip, p.Gossip)
-			}
-		}
-		slices.Sort(a.Gossip)
+		a.Gossip = g.liveAddresses()
 	}
 	return a, nil
 }

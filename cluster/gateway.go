@@ -2,10 +2,12 @@ package cluster
 
 import (
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -34,21 +36,64 @@ type gatewayFollower struct {
 	*nodeBase
 	peers     *peerDirectory
 	consensus *consensus
+
+	// contact is when the gateway sent the last call that a storage member has answered. It is nil before start.
+	contact atomic.Pointer[time.Time]
+	// lastIsolated is when a call last began or ended while the gateway was isolated. Only follow uses it.
+	lastIsolated time.Time
 }
 
-func (f *gatewayFollower) start() { f.running.Go(f.follow) }
+// ErrRemovedWhileAway is delivered by Node.Failed after a gateway was removed while it could reach no
+// storage member. It wraps ErrRemoved.
+var ErrRemovedWhileAway error = removedWhileAwayError{}
+
+type removedWhileAwayError struct{}
+
+func (removedWhileAwayError) Error() string {
+	return "this gateway was removed while it was isolated from the cluster: start it again with --join"
+}
+
+func (removedWhileAwayError) Unwrap() error { return ErrRemoved }
+
+func (f *gatewayFollower) start() {
+	f.contact.Store(new(clock.Now()))
+	f.running.Go(f.follow)
+}
+
+// IsIsolated reports whether this member is a gateway that has reached no storage member for so long
+// that the leader may soon remove it.
+func (n *Node) IsIsolated() bool { return n.follower.isIsolated() }
+
+func (f *gatewayFollower) isIsolated() bool {
+	contact := f.contact.Load()
+	return contact != nil && clock.Now().Sub(*contact) > f.removeGatewayAfter()/2
+}
 
 // follow keeps the state of a gateway up to date, until the node stops. A gateway must poll,
 // because it does not run raft.
 func (f *gatewayFollower) follow() {
 	for {
-		if err := f.askForState(); err != nil {
+		f.noteIsolation()
+		err := f.askForState()
+		f.noteIsolation()
+		// The leader may remove the gateway just as its isolation ends, so a recent one counts too.
+		wasAway := clock.Now().Sub(f.lastIsolated) < f.removeGatewayAfter()/2
+		if wasAway && replica.ReasonOf(err) == replica.ReasonRemoved {
+			err = ErrRemovedWhileAway
+		}
+		if err != nil {
 			f.fail(err)
 			return
 		}
 		if !clock.Sleep(f.ctx, followEvery) {
 			return
 		}
+	}
+}
+
+func (f *gatewayFollower) noteIsolation() {
+	if f.isIsolated() {
+		f.lastIsolated = clock.Now()
 	}
 }
 
@@ -62,6 +107,7 @@ func (f *gatewayFollower) askForState() error {
 		if !ok {
 			continue
 		}
+		sent := clock.Now()
 		a, err := f.ask(f.ctx, addr, callState, callRequest{Known: new(stateIDOf(f.State()))})
 		if err == nil && len(a.State) > 0 {
 			err = f.Adopt(a.State)
@@ -73,6 +119,7 @@ func (f *gatewayFollower) askForState() error {
 			f.log.Debug("asking for the cluster state failed", "at", addr, "error", err)
 			continue
 		}
+		f.contact.Store(&sent)
 		roles = a.Roles
 		if _, ok := leaderIn(roles); ok {
 			break

@@ -26,7 +26,7 @@ const (
 	probeWithin = callTimeout / 2
 )
 
-// downtimeTracker tracks how long GiveUp has found each member to be down. The zero value is ready to use.
+// downtimeTracker tracks how long each member has been found down. The zero value is ready to use.
 type downtimeTracker struct {
 	mu struct {
 		sync.Mutex
@@ -59,6 +59,17 @@ func (a *downtimeTracker) record(m state.Member, isDown bool, now time.Time) tim
 	}
 	a.mu.of[m.ID] = known
 	return now.Sub(known.first)
+}
+
+// keepOnly ends the downtime of all members but the given ones.
+func (a *downtimeTracker) keepOnly(down []state.Member) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	kept := make(map[ring.MemberID]memberDowntime, len(down))
+	for _, m := range down {
+		kept[m.ID] = a.mu.of[m.ID]
+	}
+	a.mu.of = kept
 }
 
 // GiveUp removes m, which is known to be permanently lost, provided that no acknowledged write is

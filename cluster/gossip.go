@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/ringd/ringd/cluster/gossipwire"
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/ring"
 )
@@ -35,8 +37,8 @@ const (
 	// rejoinEvery is how often a member looks for others that it does not see. After a network
 	// partition, the two sides of memberlist don't find each other again by themselves.
 	rejoinEvery = 2 * time.Second
-	// rejoinAtOnce is how many addresses rejoin tries in each round. Any member that answers reports
-	// all members that it sees.
+	// rejoinAtOnce is how many storage members rejoin tries in each round, and how many other addresses.
+	// Any member that answers reports all members that it sees.
 	rejoinAtOnce = 8
 	// gossipDial is the timeout for connecting to a member and exchanging member lists.
 	gossipDial = 5 * time.Second
@@ -65,7 +67,7 @@ type gossip struct {
 	mu struct {
 		sync.Mutex
 		local gossipMeta
-		peers map[ring.MemberID]Peer // all members that were ever seen
+		peers map[ring.MemberID]Peer // the members that were seen, until forgetDeparted removes them
 		alive map[ring.MemberID]bool // the members that are up, including this one
 		dirty bool                   // the map peers has changed since the last call of changedPeers
 		// versions holds, for each other member, the cluster state version that its raft log has reached,
@@ -225,10 +227,10 @@ func (g *gossip) updateWithin(wait time.Duration, change func(*gossipMeta)) {
 }
 
 // rejoin periodically contacts members that gossip does not see as alive, until ctx ends.
-func (g *gossip) rejoin(ctx context.Context) {
+func (g *gossip) rejoin(ctx context.Context, clusterState func() *state.State) {
 	for {
 		var all sync.WaitGroup
-		for _, addr := range g.toRejoin() {
+		for _, addr := range g.toRejoin(clusterState()) {
 			all.Go(func() {
 				if ctx.Err() != nil {
 					return
@@ -247,14 +249,32 @@ func (g *gossip) rejoin(ctx context.Context) {
 
 // toRejoin returns the addresses to try in this round. In a large cluster each member tries only
 // now and then, because each attempt transfers the whole member list.
-func (g *gossip) toRejoin() []string {
-	switch seen := g.list.NumMembers(); {
-	case seen <= askedMax:
-		return sample(g.unseen(), rejoinAtOnce)
-	case rand.N(seen) < rejoinAtOnce:
-		return sample(g.unseen(), 1)
+func (g *gossip) toRejoin(s *state.State) []string {
+	count := rejoinAtOnce
+	if seen := g.list.NumMembers(); seen > askedMax {
+		if rand.N(seen) >= rejoinAtOnce {
+			return nil
+		}
+		count = 1
 	}
-	return nil
+	// Storage members have a sample of their own, so that no number of other addresses can hide them.
+	isStorage := make(map[string]bool)
+	for id, m := range s.Members {
+		if m.Role == state.RoleStorage && !m.Gone {
+			seen, _ := g.peer(id)
+			isStorage[seen.Gossip] = true
+			isStorage[m.Gossip] = true
+		}
+	}
+	var storage, others []string
+	for _, addr := range g.unseen() {
+		if isStorage[addr] {
+			storage = append(storage, addr)
+		} else {
+			others = append(others, addr)
+		}
+	}
+	return append(sample(storage, count), sample(others, count)...)
 }
 
 // unseen returns the known and seed addresses at which gossip sees no live member.
@@ -289,6 +309,19 @@ func (g *gossip) alive() map[ring.MemberID]bool {
 	return maps.Clone(g.mu.alive)
 }
 
+// liveAddresses returns the sorted gossip addresses of the members that gossip sees, including this one.
+func (g *gossip) liveAddresses() (addrs []string) {
+	for id := range g.alive() {
+		if id == g.self {
+			addrs = append(addrs, g.address())
+		} else if p, ok := g.peer(id); ok {
+			addrs = append(addrs, p.Gossip)
+		}
+	}
+	slices.Sort(addrs)
+	return addrs
+}
+
 // sees reports whether gossip considers the given member alive.
 func (g *gossip) sees(id ring.MemberID) bool {
 	g.mu.Lock()
@@ -320,7 +353,7 @@ func (g *gossip) setAddress(id ring.MemberID, grpc string, starts uint64) {
 	}
 }
 
-// changedPeers returns all members that were ever seen. It returns nil if nothing has changed since the last call.
+// changedPeers returns all known members. It returns nil if nothing has changed since the last call.
 func (g *gossip) changedPeers() map[ring.MemberID]Peer {
 	g.mu.Lock()
 	defer g.mu.Unlock()

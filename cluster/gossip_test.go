@@ -110,7 +110,7 @@ func TestGossipHeals(t *testing.T) {
 	b := newGossiper(t, memberID(2), "c", nil, known)
 	for _, g := range []*gossiper{a, b} {
 		done := make(chan struct{})
-		go func() { defer close(done); g.rejoin(t.Context()) }()
+		go func() { defer close(done); g.rejoin(t.Context(), func() *state.State { return new(state.State) }) }()
 		t.Cleanup(func() { <-done })
 	}
 	a.awaitReport(t, "a sees b", a.sees(2))

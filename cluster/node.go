@@ -88,6 +88,9 @@ type Config struct {
 	// GiveUpAfter is how long a member must be down before Node.GiveUp, or a new member of the same
 	// name, may remove it. 0 means 30 seconds.
 	GiveUpAfter time.Duration
+	// RemoveGatewayAfter is how long a gateway must be down before the leader removes it. 0 means five
+	// minutes. All members need the same value.
+	RemoveGatewayAfter time.Duration
 	// Accounts are the initial accounts if this member creates a cluster. They may be nil.
 	Accounts *account.Set
 	// BootstrapWait is how long a member waits for addresses of Join that don't answer, before it creates
@@ -149,9 +152,10 @@ func New(config Config, transport Transport) (*Node, error) {
 	n := &Node{nodeBase: b, peers: &peerDirectory{nodeBase: b}, absent: new(downtimeTracker)}
 	n.consensus = newConsensus(b, n.peers, n.WaitStarted)
 	n.consensus.stuck = n.Behind
+	n.peers.roles = n.consensus.roles
 	n.bootstrapper = &bootstrapper{nodeBase: b, peers: n.peers, consensus: n.consensus}
 	n.starts = newStartRecorder(b, n.peers, n.consensus)
-	n.follower = &gatewayFollower{b, n.peers, n.consensus}
+	n.follower = &gatewayFollower{nodeBase: b, peers: n.peers, consensus: n.consensus}
 	n.departure = &removalWatcher{b, n.consensus}
 	n.keys = &keyRotation{b, n.peers, n.consensus}
 	n.lag = &logLagMonitor{nodeBase: b, peers: n.peers, consensus: n.consensus}
@@ -190,6 +194,7 @@ func (n *Node) Start(ctx context.Context) error {
 		}
 		n.departure.start()
 		n.keys.start()
+		n.running.Go(n.removeDeadGateways)
 	}
 	n.peers.start()
 	n.lag.start()

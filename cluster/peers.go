@@ -24,6 +24,8 @@ type peerDirectory struct {
 	*nodeBase
 	// gossip is nil until peerDirectory.open has run. Calls from other members may arrive before that.
 	gossip atomic.Pointer[gossip]
+	// roles returns the members' roles in raft.
+	roles func() map[ring.MemberID]string
 	// savePaused is true while saving the peers' addresses is postponed; see pauseSaving.
 	savePaused atomic.Bool
 	mu         struct {
@@ -73,7 +75,7 @@ func (ps *peerDirectory) open(starts uint64) error {
 
 // start begins to look for the other members, and to report changes. Call it after ps.open.
 func (ps *peerDirectory) start() {
-	ps.running.Go(func() { ps.gossip.Load().rejoin(ps.ctx) })
+	ps.running.Go(func() { ps.gossip.Load().rejoin(ps.ctx, ps.State) })
 	ps.running.Go(ps.findMembers)
 	ps.running.Go(func() { ps.watchChanges(ps.save) })
 }
@@ -85,8 +87,9 @@ func (ps *peerDirectory) stop() {
 	}
 }
 
-// save writes the other members' addresses to the data directory, if they have changed.
+// save writes the addresses of the current members to the data directory, if they have changed.
 func (ps *peerDirectory) save() {
+	ps.forgetDeparted()
 	if ps.savePaused.Load() {
 		return
 	}

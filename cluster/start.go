@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -14,6 +15,7 @@ import (
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/datadir"
+	"github.com/ringd/ringd/ring"
 )
 
 // This file records each start of the member in the raft log. state.StartRecord describes the
@@ -100,24 +102,8 @@ func (sc *startRecorder) rejoin(ctx context.Context) (asked []string, _ error) {
 // members, and returns the replies. If the parameter insist is true, it asks all addresses when
 // that sample does not answer, or when this member's address has changed.
 func (sc *startRecorder) askOthers(ctx context.Context, insist bool) ([]addressedResponse, error) {
-	known, _ := sc.config.Dir.peers() // peerDirectory.open reports a damaged file.
 	named := sc.peers.joinAddrs(ctx)
-	addrs := slices.Clone(named)
-	for _, p := range known {
-		addrs = append(addrs, p.GRPC)
-	}
-	if s := sc.State(); s != nil {
-		for _, m := range s.Members {
-			addrs = append(addrs, m.GRPC)
-		}
-	}
-	slices.Sort(addrs)
-	addrs = slices.DeleteFunc(slices.Compact(addrs), func(a string) bool { return a == "" || a == sc.config.GRPC })
-	addrs = sample(addrs, len(addrs))
-	// The addresses of --join come first, so that an address in another cluster is always noticed.
-	slices.SortStableFunc(addrs, func(a, b string) int {
-		return min(0, slices.Index(named, b)) - min(0, slices.Index(named, a))
-	})
+	addrs := sc.addressesToAsk(named)
 	first := min(len(addrs), askedMax)
 	if s := sc.State(); insist && s != nil && s.Members[sc.id].GRPC != sc.config.GRPC {
 		first = len(addrs)
@@ -127,6 +113,34 @@ func (sc *startRecorder) askOthers(ctx context.Context, insist bool) ([]addresse
 		replies = append(replies, sc.askAt(ctx, addrs[first:], named)...)
 	}
 	return replies, ctx.Err()
+}
+
+// addressesToAsk returns the known addresses of other members. Those of --join (named) come first, so
+// that an address in another cluster is always noticed. The storage members follow, in random order.
+func (sc *startRecorder) addressesToAsk(named []string) (addrs []string) {
+	known, _ := sc.config.Dir.peers() // peerDirectory.open reports a damaged file.
+	var storage, others []string
+	if s := sc.State(); s != nil {
+		maps.DeleteFunc(known, func(id ring.MemberID, _ Peer) bool { return s.Removed[id] })
+		for id, m := range s.Members {
+			if m.Role == state.RoleStorage {
+				storage = append(storage, m.GRPC, known[id].GRPC)
+			} else {
+				others = append(others, m.GRPC)
+			}
+		}
+	}
+	for _, p := range known {
+		others = append(others, p.GRPC)
+	}
+	skip := map[string]bool{"": true, sc.config.GRPC: true}
+	for _, addr := range slices.Concat(named, sample(storage, len(storage)), sample(others, len(others))) {
+		if !skip[addr] {
+			skip[addr] = true
+			addrs = append(addrs, addr)
+		}
+	}
+	return addrs
 }
 
 // askAt sends a rejoin request (callReturn) to all addrs concurrently. The last argument lists the

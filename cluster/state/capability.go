@@ -172,6 +172,10 @@ const (
 // version 11).
 const CapabilityCloseTypes = capabilityWire11
 
+// CapabilityRejoin means that a gateway stops publishing while it is isolated, and joins as a new member
+// if it was removed meanwhile. It was added in release 0.7.
+const CapabilityRejoin = capabilityWire11
+
 // From wire version 7 on, all capabilities added in one version share one short name, to save
 // space. Older releases limit a member's capability list to capabilitiesBytesMax bytes, of which
 // 900 are reserved for the names of the member's services.

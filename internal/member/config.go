@@ -150,6 +150,8 @@ type Config struct {
 	stopTimes stoppolicy.StopDelays
 	// giveUpAfter and podsEvery shorten the waits of a pod in tests.
 	giveUpAfter, podsEvery time.Duration
+	// removeGatewayAfter shortens the wait for a gateway that is down in tests.
+	removeGatewayAfter time.Duration
 	// goAwayWithin replaces ports.GoAwayWithin in tests.
 	goAwayWithin time.Duration
 	// StartWithin is how long a starting member waits for the cluster state to record its start,

@@ -2,11 +2,13 @@ package member
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/member/elastic"
 	"github.com/ringd/ringd/replica"
 )
@@ -32,4 +34,14 @@ func (m *Member) leaveAsGateway(ctx context.Context) error {
 			return fmt.Errorf("this gateway has not left the cluster; remove it with \"ringctl remove %s\": %w", m.config.Name, err)
 		}
 	}
+}
+
+// resetGateway prepares the directory of a removed gateway for a new member of the same name.
+func resetGateway(config Config) error {
+	dir, err := cluster.OpenDir(config.DataDir, config.Name)
+	if err != nil {
+		return err
+	}
+	event.GatewayRejoining.Report(config.Logger, "name", dir.Name(), "former id", dir.ID())
+	return errors.Join(dir.Reset(), dir.Close())
 }

@@ -86,3 +86,28 @@ func TestGatewayIsAsked(t *testing.T) {
 		return err
 	})
 }
+
+// TestGatewayIsRemovedAndComesBack: the cluster forgets a gateway that stays down. With the same directory
+// and settings, the gateway joins again.
+func TestGatewayIsRemovedAndComesBack(t *testing.T) {
+	t.Parallel()
+	leader := startMemberWith(t, "a", func(c *Config) { c.removeGatewayAfter = 2 * time.Second })
+	config := configOf(t, "front", leader.Endpoints().GRPC)
+	config.Role = state.RoleGateway
+	front := startConfig(t, config)
+	former := front.dir.ID()
+	stop(t, front)
+	wait.Until(t, "the gateway is removed", func() bool { return leader.State().Removed[former] })
+	wait.Until(t, "its address is forgotten", func() bool {
+		_, isKnown := leader.node.Resolve(former)
+		return !isKnown
+	})
+
+	withoutJoin := config
+	withoutJoin.Join = nil
+	_, err := Start(t.Context(), withoutJoin)
+	equal(t, "without --join, it is out", IsOut(err), true)
+	front = startConfig(t, config)
+	m, _ := front.State().MemberNamed("front")
+	equal(t, "it is a new member", m.ID == front.dir.ID() && m.ID != former, true)
+}

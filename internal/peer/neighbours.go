@@ -46,6 +46,7 @@ func (t *Transport) SetPeers(ids []ring.MemberID) {
 	for _, id := range others {
 		l, isNear := t.link(id), slices.Contains(near, id)
 		l.distant.Store(!isNear)
+		l.wasNamed.Store(true)
 		if isNear {
 			l.begin()
 		}
@@ -53,7 +54,22 @@ func (t *Transport) SetPeers(ids []ring.MemberID) {
 	for _, l := range t.links() {
 		if _, isNamed := slices.BinarySearchFunc(others, l.id, ring.MemberID.Compare); !isNamed {
 			l.disconnect()
+			t.forgetIfUnused(l)
 		}
+	}
+}
+
+// forgetIfUnused removes the link to a member that has left the cluster, once its streams have ended.
+func (t *Transport) forgetIfUnused(l *peerLink) {
+	s := l.stats()
+	if !l.wasNamed.Load() || !l.isIdle() || s.Incoming > 0 {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.mu.links[l.id] == l {
+		delete(t.mu.links, l.id)
+		t.mu.forgotten = t.mu.forgotten.plusCounters(s)
 	}
 }
 

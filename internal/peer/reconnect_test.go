@@ -64,18 +64,7 @@ func TestSetPeers(t *testing.T) {
 	var n network
 	a := startMember(t, &n, 1, echo{}, nil)
 	startMember(t, &n, 2, echo{}, nil)
-	b := a.link(id(2))
-	idle := func() bool {
-		for _, ln := range b.lanes {
-			ln.mu.Lock()
-			state := ln.mu.state
-			ln.mu.Unlock()
-			if state != laneIdle {
-				return false
-			}
-		}
-		return true
-	}
+	idle := func() bool { return a.link(id(2)).isIdle() }
 	for range 3 {
 		a.SetPeers([]ring.MemberID{id(2)})
 		eagerly.Until(t, "connected", func() bool { return a.statsOf(2).Connected == 1 })
@@ -172,5 +161,22 @@ func TestOneOutcomeWhateverBreaks(t *testing.T) {
 	t.Logf("%d answered, %d not, %d connections", fine.Load(), failed.Load(), a.statsOf(2).Connects)
 	if fine.Load() == 0 || failed.Load() == 0 || a.statsOf(2).Connects < 4 {
 		t.Error("nothing broke, or nothing worked")
+	}
+}
+
+// The link to a member that has left is forgotten, but its traffic still counts.
+func TestDepartedPeerIsForgotten(t *testing.T) {
+	var n network
+	a := startMember(t, &n, 1, echo{}, nil)
+	b := startMember(t, &n, 2, echo{}, nil)
+	a.SetPeers([]ring.MemberID{id(2)})
+	eagerly.Until(t, "an answer", func() bool { return get(t, a.ask(2, 0, store(1), time.Time{})).err == nil })
+	_ = b.Close()
+	eagerly.Until(t, "the link is gone", func() bool {
+		a.SetPeers(nil)
+		return len(a.links()) == 0
+	})
+	if all := a.Stats(); len(all) != 1 || !all[0].Peer.IsZero() || all[0].MessagesReceived == 0 {
+		t.Errorf("stats: %+v", all)
 	}
 }

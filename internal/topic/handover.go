@@ -24,6 +24,8 @@ const handOverWithin = 2 * time.Second
 var (
 	errStartNotRecorded = replica.Errorf(replica.KindUnavailable,
 		"the member can't publish messages until a majority of the cluster has recorded its start")
+	errIsolated = replica.Errorf(replica.KindUnavailable,
+		"the gateway can't publish messages, because it has reached no storage member for minutes")
 	errUnknownInviter = errors.New("can't subscribe to the sender's topics: the sender is not yet known as a member of the cluster")
 )
 
@@ -139,13 +141,16 @@ func (h *Hub) Finish() {
 }
 
 // checkMayPublishLocked refuses to publish while other members may assume that this one is stopped
-// (see gapExemption). Their subscribers would miss the messages without getting a gap.
+// (see gapExemption) or removed. Their subscribers would miss the messages without getting a gap.
 func (h *Hub) checkMayPublishLocked() error {
 	if h.mu.isFinished {
 		return errStopping
 	}
 	if _, present := h.config.Starts(); present == 0 {
 		return errStartNotRecorded
+	}
+	if h.config.IsIsolated != nil && h.config.IsIsolated() {
+		return errIsolated
 	}
 	return nil
 }

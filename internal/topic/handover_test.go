@@ -151,3 +151,12 @@ func TestAnUncountedProcessTakesNoMessages(t *testing.T) {
 		equal(t, "the refusal", a.refusal(), replica.KindUnavailable)
 	})
 }
+
+// An isolated gateway may be removed, which ends the gap about it. So it must not publish.
+func TestIsolatedMemberPublishesNothing(t *testing.T) {
+	withThree(t, func(t *testing.T, a, _, _ *node) {
+		a.config.IsIsolated = func() bool { return true }
+		_, err := a.Publish(Batch{Topic: []byte("t"), Messages: [][]byte{[]byte("m")}})
+		equal(t, "the error", err, error(errIsolated))
+	})
+}

@@ -22,6 +22,8 @@ type Config struct {
 	// Starts returns how many starts of this member the cluster had recorded before this process began,
 	// and the number of the current start. The latter is 0 until the cluster has recorded it.
 	Starts func() (earlier, present uint64)
+	// IsIsolated reports whether the cluster may remove this member without its knowledge. It may be nil.
+	IsIsolated func() bool
 	// Lossy lists globs that select the subscriptions which tolerate lost messages. If a Listener
 	// subscribes to a pattern that matches one of the globs, it gets no Gap (notice of missed
 	// messages) for that pattern when a member is unreachable.

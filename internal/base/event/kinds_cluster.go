@@ -19,7 +19,9 @@ var (
 		"the pod's former member was removed: its files are kept in this directory until ringctl salvage has imported them, and the pod joins as a new member")
 	FileDamaged = failure("file_damaged",
 		"a file of the data directory is corrupt, missing or outdated: the member takes its content from its other files, or from the other members")
-	MemberGivenUp = warning("member_given_up",
+	GatewayRejoining = info("gateway_rejoining", "this gateway was removed from the cluster: it joins as a new member")
+	GatewayRemoved   = info("gateway_removed", "a gateway is removed automatically, because it has been down for five minutes")
+	MemberGivenUp    = warning("member_given_up",
 		"a member is removed automatically, because its pod has lost its volume, or has no place in the StatefulSet")
 	ElasticJoined = info("elastic_joined",
 		"this member has joined: it has its slots, or they are moving to it")

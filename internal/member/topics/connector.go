@@ -42,6 +42,7 @@ func New(config Config) *Connector {
 	c := &Connector{config: config, earlierStarts: config.Node.Starts()}
 	c.hub = topic.NewHub(topic.Config{
 		Memory: config.Memory, Logger: config.Logger, Starts: c.starts, Lossy: config.LossyChannels,
+		IsIsolated: config.Node.IsIsolated,
 		Dial: func(ctx context.Context, to ring.MemberID) (topic.DialedLink, error) {
 			return config.Peers.DialTopics(ctx, to)
 		},
