@@ -214,3 +214,31 @@ func TestIndexOfKeysDescribesDeadKeys(t *testing.T) {
 	b.lead(proposal(""))
 	b.equal("strict keys", listed("strict"), "[k 0 true]")
 }
+
+// A bucket type without objects costs a vnode no write, and its indexes work from its first object on.
+func TestEmptyTypeHasNoIndexStatus(t *testing.T) {
+	for name, separator := range map[string]string{"member-wide": "", "with local copies": "/"} {
+		t.Run(name, func(t *testing.T) {
+			b := newOrderedOwner(t)
+			status := func() string {
+				wide, _ := b.disk.Get(memberindex.StatusKey(partition))
+				local, _ := b.disk.Get(metaKey("indexes"))
+				return string(wide) + string(local)
+			}
+			before := status()
+			b.config.BucketTypes["empty"] = replica.BucketType{N: 2, Ordered: true, Indexes: "city", Separator: separator}
+			b.install()
+			query := cityQuery
+			query.Type = "empty"
+			b.equal("matches", len(b.do(query).(replica.PartsAnswer).Names), 0)
+			b.crash()
+			b.do(replica.Range{Type: "empty", Index: "city"})
+			b.equal("the status has changed", status() != before, false)
+
+			b.do(set("empty/a", `{"city":"Bern"}`))
+			b.crash()
+			b.equal("matches without a build", len(b.do(query).(replica.PartsAnswer).Names), 1)
+			b.equal("check", b.machine.CheckIndexes(b.disk), nil)
+		})
+	}
+}

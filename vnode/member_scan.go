@@ -139,7 +139,8 @@ func (s *memberScan) isStillValid(states []vnodeState) bool {
 	for i, id := range s.request.Partitions {
 		before, now := s.admitted[i], states[i]
 		hasUsedIndex := s.request.Range.Index != "" || before.source.IsMemberWide
-		hasChanged := now.incarnation != before.incarnation || (hasUsedIndex && now.source != before.source)
+		hasLostEntries := hasUsedIndex && now.source != before.source && !before.source.HasNoEntries()
+		hasChanged := now.incarnation != before.incarnation || hasLostEntries
 		if hasChanged && s.refused[id] == nil {
 			return false
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode/internal/records"
+	"github.com/ringd/ringd/vnode/internal/view"
 )
 
 // reap removes tombstones that are no longer needed. Each call visits one page of the index of tombstones
@@ -115,7 +116,7 @@ func (p *partition) readReapPage(m replica.Reap, page *tombstoneGCProgress) erro
 			return true
 		}
 		k := records.KeyOf(parsed)
-		if r := p.feedReaps[k.Type]; r != nil && r.isSkipped {
+		if r := p.feedReap(k.Type); r != nil && r.isSkipped {
 			answer = replica.ReapAnswer{Kept: r.kept, Stuck: r.stuck, Last: records.AfterType(k.Type)}
 			return false
 		}
@@ -302,29 +303,38 @@ type feedTombstoneGCResult struct {
 // bucket types to skip. A feed may retain very many tombstones, so a type is skipped if its
 // retention cutoff has not moved since the last pass.
 func (p *partition) maintainFeeds() error {
-	for _, name := range p.view.WithFeeds() {
-		p.logs.Prefetch(name)
-	}
-	if err := p.batch.Reads.Check(); err != nil {
+	if err := p.logs.Trim(); err != nil {
 		return err
 	}
-	last := p.feedReaps
-	p.feedReaps = make(map[string]*feedTombstoneGCResult)
-	for _, name := range p.view.WithFeeds() {
-		feed := p.view.Types[name].Feed
-		if err := p.logs.Trim(name); err != nil {
-			return err
-		}
-		if !feed.IsOn() || p.view.Types[name].IsCounter { // never skip counters: reap also adds up their increments
-			continue
-		}
-		since := p.view.RetainedSince(name)
-		if r := last[name]; r != nil && r.since.Equal(since) {
-			p.feedReaps[name] = r
+	p.reapHorizons = [2]view.Horizon{p.reapHorizons[1], p.view.Horizon()}
+	for name, r := range p.feedReaps {
+		hasNoTombstones := r.kept == 0 && !r.isSkipped
+		switch {
+		case hasNoTombstones || !p.view.Types[name].Feed.IsOn():
+			delete(p.feedReaps, name)
+		case r.since.Equal(p.view.RetainedSince(name)):
 			r.isSkipped = true
-		} else {
-			p.feedReaps[name] = &feedTombstoneGCResult{since: since}
+		default:
+			*r = feedTombstoneGCResult{since: p.view.RetainedSince(name)}
 		}
 	}
 	return nil
+}
+
+// feedReap returns the result for a bucket type of which the cleanup has found a tombstone. It returns
+// nil if the type is never skipped. Counters are not, because reap also adds up their increments.
+func (p *partition) feedReap(name string) *feedTombstoneGCResult {
+	if t := p.view.Types[name]; !t.Feed.IsOn() || t.IsCounter {
+		return nil
+	}
+	if p.feedReaps == nil {
+		p.feedReaps = make(map[string]*feedTombstoneGCResult)
+	}
+	if p.feedReaps[name] == nil {
+		// The previous pass, if there was one, has kept no tombstone of this type.
+		previous, since := p.reapHorizons[0], p.view.RetainedSince(name)
+		isSkipped := !previous.IsZero() && p.view.RetainedSinceAt(name, previous).Equal(since)
+		p.feedReaps[name] = &feedTombstoneGCResult{since: since, isSkipped: isSkipped}
+	}
+	return p.feedReaps[name]
 }

@@ -1,11 +1,13 @@
 package changelog_test
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode/internal/changelog"
 	"github.com/ringd/ringd/vnode/internal/history"
 	"github.com/ringd/ringd/vnode/internal/parttest"
@@ -83,11 +85,11 @@ func TestReaderBehindAFullLogGetsAllObjects(t *testing.T) {
 
 func TestSiteIsToldThatItsEntriesAreGone(t *testing.T) {
 	for name, remove := range map[string]func(*parttest.Vnode, *changelog.Logs){
-		"nothing": func(v *parttest.Vnode, logs *changelog.Logs) { v.Must(logs.Trim("t")) },
+		"nothing": func(v *parttest.Vnode, logs *changelog.Logs) { v.Must(logs.Trim()) },
 		"dropped": func(_ *parttest.Vnode, logs *changelog.Logs) { logs.DropAll() },
 		"trimmed": func(v *parttest.Vnode, logs *changelog.Logs) {
 			v.View.TimeReached = v.View.TimeReached.Add(3 * time.Hour)
-			v.Must(logs.Trim("t"))
+			v.Must(logs.Trim())
 		},
 		"new feed": func(v *parttest.Vnode, _ *changelog.Logs) {
 			v.View.Types["t"] = view.BucketType{Class: parttest.Class, Feed: replica.Feed{ID: 2, Retention: time.Hour}}
@@ -113,7 +115,7 @@ func TestReadersCatchUpWithALogThatWasEmptiedBeforeACrash(t *testing.T) {
 		v.Commit()
 	}
 	v.View.TimeReached = v.View.TimeReached.Add(3 * time.Hour)
-	v.Must(logs.Trim("t"))
+	v.Must(logs.Trim())
 	v.Commit()
 	v.Restart()
 	_, l = open(v, 1<<20)
@@ -150,4 +152,25 @@ func TestLogGrowsWithTheKeys(t *testing.T) {
 		change(v, l, changes)
 		v.Equal("keys", follow(v, l, at), want)
 	}
+}
+
+// Trim finds the stored logs by itself, and reads nothing for the feeds that have none.
+func TestTrimCostsOnlyStoredLogs(t *testing.T) {
+	v := parttest.New(t)
+	_, l := open(v, 1<<20)
+	change(v, l, "a")
+	v.Restart()
+	feed := v.View.Types["t"]
+	for i := range 1000 {
+		v.View.Types[strconv.Itoa(i)] = feed
+	}
+	feed.Feed.Retention = 0
+	v.View.Types["t"] = feed
+	allocations := testing.AllocsPerRun(1, func() {
+		v.Must(changelog.New(v.View, v.Batch, v.History, 1<<20, func() int64 { return 0 }).Trim())
+	})
+	v.Equal("fewer allocations than feeds", allocations < 1000, true)
+	hasLog, err := v.Batch.HasAny(storage.ChangeLogsRange(uint32(v.Batch.ID)))
+	v.Must(err)
+	v.Equal("the feed that is off has a log", hasLog, false)
 }

@@ -1,9 +1,14 @@
 package changelog
 
 import (
+	"bytes"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/sortkey"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode/internal/history"
 	"github.com/ringd/ringd/vnode/internal/records"
@@ -21,12 +26,16 @@ type Logs struct {
 	keys     func() int64
 	// loaded has the logs that were used so far, by bucket type.
 	loaded map[string]*Log
+	// unloaded is the part of the vnode's range of logs in which loadStored has yet to look.
+	unloaded storage.Range
 }
 
 // New returns the logs of the vnode that b and h belong to. Each log is loaded when it is first
 // used. It keeps about bytesMax bytes, or more if the vnode has many keys.
 func New(v *view.View, b *records.Batch, h *history.History, bytesMax int, keys func() int64) *Logs {
-	return &Logs{view: v, batch: b, history: h, bytesMax: bytesMax, keys: keys, loaded: make(map[string]*Log)}
+	ls := &Logs{view: v, batch: b, history: h, bytesMax: bytesMax, keys: keys, loaded: make(map[string]*Log)}
+	ls.unloaded.Lower, ls.unloaded.Upper = storage.ChangeLogsRange(uint32(b.ID))
+	return ls
 }
 
 const (
@@ -103,27 +112,67 @@ func (ls *Logs) load(bucketType string) (*Log, error) {
 	return l, nil
 }
 
-// Trim removes the log entries of a bucket type that are too old for any reader to resume from. If
-// the type's feed is off, Trim removes the whole log.
-func (ls *Logs) Trim(bucketType string) error {
-	l, err := ls.load(bucketType)
-	if err != nil {
+// loadStored loads the logs that the vnode has on disk, so that a bucket type without a log costs
+// nothing. After an error, the next call continues where this one has stopped.
+func (ls *Logs) loadStored() error {
+	all, _ := storage.ChangeLogsRange(uint32(ls.batch.ID))
+	for ls.unloaded.Lower != nil {
+		var first []byte
+		ls.batch.Expect(0, ls.batch.BytesMax)
+		if err := ls.batch.Scan(ls.unloaded.Lower, ls.unloaded.Upper, func(key, _ []byte) bool {
+			first = bytes.Clone(key)
+			return false
+		}); err != nil {
+			return err
+		}
+		if first == nil {
+			ls.unloaded = storage.Range{}
+			break
+		}
+		bucketType, _, malformed := sortkey.Cut(first[len(all):])
+		if malformed != nil {
+			ls.unloaded.Lower = storage.Successor(first)
+			continue
+		}
+		l, err := ls.load(string(bucketType))
+		if err != nil {
+			return err
+		}
+		ls.unloaded.Lower = l.end
+	}
+	return nil
+}
+
+// Trim removes the log entries that are too old for any reader to resume from, and the logs of the
+// feeds that were turned off.
+func (ls *Logs) Trim() error {
+	if !ls.view.HasFeeds() {
+		return nil
+	}
+	if err := ls.loadStored(); err != nil {
 		return err
 	}
-	feed := ls.view.Types[bucketType].Feed
+	for _, bucketType := range slices.Sorted(maps.Keys(ls.loaded)) {
+		if feed := ls.view.Types[bucketType].Feed; feed != (replica.Feed{}) {
+			ls.loaded[bucketType].trim(feed)
+		}
+	}
+	return nil
+}
+
+func (l *Log) trim(feed replica.Feed) {
 	if !feed.IsOn() {
 		l.drop()
 	}
 	// A segment accepts entries for at most one retention period. So after two periods, even its
 	// last entry has expired.
-	for len(l.segments) > 0 && time.UnixMilli(l.segments[0].began).Add(2*feed.Retention).Before(ls.view.TimeReached) {
+	for len(l.segments) > 0 && time.UnixMilli(l.segments[0].began).Add(2*feed.Retention).Before(l.logs.view.TimeReached) {
 		l.dropSegment()
 		l.saveHeader()
 	}
 	if len(l.segments) == 0 {
 		l.segmentBytesLeft = 0
 	}
-	return nil
 }
 
 // Drop removes the log of a bucket type.

@@ -44,7 +44,7 @@ func (ix *Indexes) buildPage(at *index, answer *replica.WorkAnswer) error {
 		return !bytes.Equal(s.next, at.next)
 	})
 	needsValues := slices.ContainsFunc(builds, (*index).hasTerms)
-	_, upper := ix.objectsRange(at.indexID)
+	_, upper := ix.objectsRange(at.bucketType)
 	page, isAll, err := ix.batch.Collect(at.next, upper, ix.batch.Limit(records.ShortPage), needsValues)
 	if err != nil {
 		return err

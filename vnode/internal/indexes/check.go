@@ -75,12 +75,18 @@ func (ix *Indexes) WrongEntries(engine storage.Reader) (wrong []string) {
 			return nil
 		}
 	}
+	for _, t := range ix.group.types {
+		lower, upper := ix.objectsRange(t.name)
+		if hasObjects, _ := records.HasAny(engine.Scan, lower, upper); hasObjects && ix.isUnused(t.name) {
+			wrong = append(wrong, "all entries of "+t.name)
+		}
+	}
 	return append(wrong, slices.Sorted(maps.Keys(unexplained))...)
 }
 
 // derive calls yield for the entries that follow from the objects in engine.
 func (ix *Indexes) derive(engine storage.Reader, s *index, yield func(k replica.Key, key, value []byte)) error {
-	lower, upper := ix.objectsRange(s.indexID)
+	lower, upper := ix.objectsRange(s.bucketType)
 	var unreadable error
 	err := records.ScanObjects(engine.Scan, lower, upper, func(k replica.Key, record []byte) bool {
 		o, err := causal.DecodeObject(record)

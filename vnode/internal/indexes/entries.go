@@ -16,6 +16,7 @@ import (
 // large values that are stored in separate records, because it reads them. If such a value is
 // corrupt, Change resets all indexes instead.
 func (ix *Indexes) Change(k replica.Key, before, after causal.Object) error {
+	ix.use(k.Type)
 	list := ix.byType[k.Type]
 	if len(list) == 0 {
 		return nil

@@ -16,7 +16,7 @@ type index struct {
 	// once the index is completely built.
 	next       []byte
 	generation memberindex.Generation
-	// needsSweep is set once the generation has had an entry in a member-wide index.
+	// needsSweep is set once the generation may have had an entry in a member-wide index.
 	needsSweep bool
 }
 
@@ -28,6 +28,9 @@ func (s *index) hasTerms() bool { return s.name != memberindex.Keys }
 
 // Indexes are the indexes of one vnode. Every write updates all of them. So an index needs no rebuild
 // if it was removed from the cluster state and added again before the vnode noticed.
+//
+// The indexes of a bucket type of which the vnode has no object are *unused*. They have no status, in
+// memory or on disk, and count as built. The first write of an object gives them one.
 type Indexes struct {
 	group *Catalog
 	view  *view.View
@@ -62,64 +65,137 @@ func (ix *Indexes) Follow() error {
 	if ix.IsCurrent() {
 		return nil
 	}
-	added := slices.DeleteFunc(slices.Clone(ix.group.wanted), func(id indexID) bool { return ix.find(id) != nil })
-	for _, id := range added {
-		if id.isLocal {
-			ix.batch.PrefetchFirst(ix.localRange(id))
-		}
-		ix.batch.PrefetchFirst(ix.objectsRange(id))
+	changed := ix.group.changedAfter(ix.followed)
+	for _, t := range changed {
+		ix.prefetch(t)
 	}
 	if err := ix.batch.Reads.Check(); err != nil {
 		return err
 	}
 	ix.followed = ix.group.changes
-	for _, id := range added {
-		s := &index{indexID: id}
-		ix.add(s)
-		ix.begin(s)
+	needsSave := false
+	for _, t := range changed {
+		needsSave = ix.followType(t) || needsSave
 	}
-	if len(added) > 0 || slices.ContainsFunc(ix.all, ix.isObsolete) {
+	if needsSave || slices.ContainsFunc(ix.all, ix.isObsolete) {
 		ix.pruneAndSave()
 	}
 	return nil
 }
 
-// Reset empties all indexes, so that Build fills them anew.
-func (ix *Indexes) Reset() { ix.restart(ix.all, ix.begin) }
+// prefetch prefetches what followType reads.
+func (ix *Indexes) prefetch(t *indexedType) {
+	ix.batch.PrefetchFirst(ix.objectsRange(t.name))
+	for _, id := range t.wanted {
+		if id.isLocal {
+			ix.batch.PrefetchFirst(ix.localRange(id))
+		}
+	}
+}
 
-// Empty empties all indexes, after the caller has removed all objects.
-func (ix *Indexes) Empty() { ix.restart(ix.all, ix.empty) }
+// followType begins the missing indexes of a bucket type, or leaves all of them unused if the vnode has
+// no object of the type. It reports whether the status has changed.
+func (ix *Indexes) followType(t *indexedType) (hasChanged bool) {
+	isEmpty := ix.batch.IsKnownEmpty(ix.objectsRange(t.name))
+	if isEmpty {
+		hasChanged = ix.removeType(t.name)
+	}
+	for _, id := range t.wanted {
+		switch {
+		case ix.find(id) != nil:
+		case !isEmpty:
+			s := &index{indexID: id}
+			ix.add(s)
+			ix.begin(s)
+			hasChanged = true
+		case id.isLocal:
+			ix.batch.Clear(ix.localRange(id)) // a lost status may have left entries
+		}
+	}
+	return hasChanged
+}
+
+// isUnused reports whether a bucket type has indexes, and the vnode is known to have no object of it.
+func (ix *Indexes) isUnused(bucketType string) bool {
+	t := ix.group.byName[bucketType]
+	return t != nil && t.since <= ix.followed && !ix.Covers(bucketType)
+}
+
+// use gives the indexes of a bucket type a status if they are unused. Call it before the vnode stores an
+// object of the type.
+func (ix *Indexes) use(bucketType string) {
+	if !ix.isUnused(bucketType) {
+		return
+	}
+	for _, id := range ix.group.byName[bucketType].wanted {
+		// Entries are about to come, and needsSweep spares each index another save.
+		ix.add(&index{indexID: id, generation: ix.nextGeneration(), needsSweep: !id.isLocal})
+	}
+	ix.save()
+}
+
+// removeType discards the indexes of a bucket type, and reports whether the vnode has kept any. If so, the
+// caller has to save the status.
+func (ix *Indexes) removeType(name string) bool {
+	if !ix.Covers(name) {
+		return false
+	}
+	for _, s := range ix.byType[name] {
+		ix.discard(s)
+	}
+	delete(ix.byType, name)
+	ix.all = slices.DeleteFunc(ix.all, func(s *index) bool { return s.bucketType == name })
+	return true
+}
+
+// Reset empties all indexes, so that Build fills them anew.
+func (ix *Indexes) Reset() { ix.restart(ix.all) }
+
+// Empty discards all indexes, after the caller has removed all objects.
+func (ix *Indexes) Empty() {
+	if len(ix.all) == 0 {
+		return
+	}
+	for len(ix.all) > 0 {
+		ix.removeType(ix.all[0].bucketType)
+	}
+	ix.save()
+}
 
 // EmptyType is like Empty for one bucket type.
-func (ix *Indexes) EmptyType(name string) { ix.restart(ix.byType[name], ix.empty) }
+func (ix *Indexes) EmptyType(name string) {
+	if ix.removeType(name) {
+		ix.save()
+	}
+}
 
-func (ix *Indexes) restart(list []*index, how func(*index)) {
+func (ix *Indexes) restart(list []*index) {
 	for _, s := range list {
-		how(s)
+		ix.begin(s)
 	}
 	if len(list) > 0 {
 		ix.pruneAndSave()
 	}
 }
 
-// begin empties an index, and has it built unless the bucket type has no objects.
+// begin discards the entries of an index, and has it built in a new generation unless the bucket type has
+// no objects.
 func (ix *Indexes) begin(s *index) {
-	ix.empty(s)
-	if lower, upper := ix.objectsRange(s.indexID); !ix.batch.IsKnownEmpty(lower, upper) {
+	ix.discard(s)
+	*s = index{indexID: s.indexID, generation: ix.nextGeneration()}
+	if lower, upper := ix.objectsRange(s.bucketType); !ix.batch.IsKnownEmpty(lower, upper) {
 		s.next = lower
 		ix.reportWork()
 	}
 }
 
-// empty discards the entries of an index, and begins a new generation.
-func (ix *Indexes) empty(s *index) {
-	ix.discard(s)
+func (ix *Indexes) nextGeneration() memberindex.Generation {
 	if ix.lastGeneration == 0 {
 		// The status may have been lost, so begin far from the generations that it had.
 		ix.lastGeneration = memberindex.Generation(ix.group.random())
 	}
 	ix.lastGeneration++
-	*s = index{indexID: s.indexID, generation: ix.lastGeneration}
+	return ix.lastGeneration
 }
 
 // discard deletes the entries of an index, or leaves them to the sweep.
@@ -152,7 +228,7 @@ func (ix *Indexes) pruneAndSave() {
 		}
 	}
 	ix.all = nil
-	clear(ix.byType)
+	ix.byType = make(map[string][]*index)
 	ix.add(kept...)
 	ix.save()
 }
@@ -185,6 +261,6 @@ func (ix *Indexes) localRange(id indexID) (lower, upper []byte) {
 	return storage.TermsRange(uint32(ix.batch.ID), id.bucketType, id.name)
 }
 
-func (ix *Indexes) objectsRange(id indexID) (lower, upper []byte) {
-	return storage.TypeRange(uint32(ix.batch.ID), []byte(id.bucketType))
+func (ix *Indexes) objectsRange(bucketType string) (lower, upper []byte) {
+	return storage.TypeRange(uint32(ix.batch.ID), []byte(bucketType))
 }

@@ -83,3 +83,16 @@ func TestWrongEntryResetsTheIndex(t *testing.T) {
 	build(v, ix)
 	v.Equal("keys after the build", query(v, ix), "a")
 }
+
+// Release 0.6 stores a status for the indexes of empty types too.
+func TestStatusOfAnEmptyTypeIsDropped(t *testing.T) {
+	v := parttest.New(t)
+	ix := open(v, city)
+	v.Must(ix.Change(parttest.Key("a"), causal.Object{}, causal.Object{}))
+	v.Equal("has a status", ix.Covers("t"), true)
+	v.Commit()
+	v.Restart()
+	ix = open(v, city)
+	v.Equal("has a status after a restart", ix.Covers("t"), false)
+	v.Equal("keys", query(v, ix), "")
+}

@@ -22,9 +22,21 @@ type Source struct {
 	Generation   memberindex.Generation
 }
 
+// HasNoEntries reports whether s stands for an unused member-wide index. The scan then reads nothing of
+// the vnode, so it stays complete if the vnode gets its first object meanwhile.
+func (s Source) HasNoEntries() bool { return s == Source{IsMemberWide: true} }
+
+// toRead is like find, but returns a built index of generation 0, which has no entries, for an unused one.
+func (ix *Indexes) toRead(id indexID) *index {
+	if ix.isUnused(id.bucketType) && ix.group.wants(id) {
+		return &index{indexID: id}
+	}
+	return ix.find(id)
+}
+
 // Source returns the source for an index. It never fails for memberindex.Keys.
 func (ix *Indexes) Source(bucketType, name string) (Source, error) {
-	if s := ix.find(indexID{bucketType: bucketType, name: name}); s.isBuilt() {
+	if s := ix.toRead(indexID{bucketType: bucketType, name: name}); s.isBuilt() {
 		return Source{IsMemberWide: true, Generation: s.generation}, nil
 	}
 	if name == memberindex.Keys {
@@ -43,7 +55,7 @@ func (ix *Indexes) LocalSource(bucketType, name string) (Source, error) {
 	if name == memberindex.Keys {
 		return Source{}, nil
 	}
-	if s := ix.find(indexID{bucketType: bucketType, name: name, isLocal: true}); s.isBuilt() {
+	if s := ix.toRead(indexID{bucketType: bucketType, name: name, isLocal: true}); s.isBuilt() {
 		return Source{Generation: s.generation}, nil
 	}
 	return ix.Source(bucketType, name)
@@ -51,10 +63,10 @@ func (ix *Indexes) LocalSource(bucketType, name string) (Source, error) {
 
 // preferLocal returns the local copy of an index if there is one, or else the member-wide index, or nil.
 func (ix *Indexes) preferLocal(bucketType, name string) *index {
-	if s := ix.find(indexID{bucketType: bucketType, name: name, isLocal: true}); s != nil {
+	if s := ix.toRead(indexID{bucketType: bucketType, name: name, isLocal: true}); s != nil {
 		return s
 	}
-	return ix.find(indexID{bucketType: bucketType, name: name})
+	return ix.toRead(indexID{bucketType: bucketType, name: name})
 }
 
 // checkBuilt returns an error unless the index exists, and lists all objects.
@@ -100,7 +112,7 @@ func (ix *Indexes) Admit(m *replica.Range) error {
 }
 
 func (ix *Indexes) localCopy(m *replica.Range) *index {
-	return ix.find(indexID{bucketType: m.Type, name: m.Index, isLocal: true})
+	return ix.toRead(indexID{bucketType: m.Type, name: m.Index, isLocal: true})
 }
 
 // names returns the names of the vnode's first entries in the range of m, up to one more than its limit.
@@ -124,7 +136,7 @@ func (ix *Indexes) names(m *replica.Range, scan records.ScanFunc) (names []strin
 
 // pick calls yield for the vnode's own entries in a range of a member-wide index.
 func (ix *Indexes) pick(m *replica.Range, scan records.ScanFunc, yield func(name []byte) bool) error {
-	s := ix.find(indexID{bucketType: m.Type, name: m.Index})
+	s := ix.toRead(indexID{bucketType: m.Type, name: m.Index})
 	if err := ix.checkBuilt(s); err != nil {
 		return err
 	}
@@ -172,6 +184,7 @@ func (ix *Indexes) Scan(
 		isStale := !hasTerm && !records.HasApart(s.Object)
 		if malformed != nil || isStale {
 			ix.batch.ReportUnreadable("a secondary index lists a value that is not stored")
+			ix.use(m.Type)
 			ix.Reset()
 			return ix.errBuilding(m.Index)
 		}

@@ -89,7 +89,7 @@ func (ix *Indexes) loadMemberWide(record []byte, isUpToDate bool) error {
 	ix.add(list...)
 	if !isUpToDate {
 		ix.lastGeneration = 0 // a block that an older release has discarded may have had a later one
-		ix.restart(list, ix.begin)
+		ix.restart(list)
 	}
 	return err
 }

@@ -27,9 +27,26 @@ const retainSteps = 8
 // yet. So the tombstone stays until these writes have arrived. It then stays for one more
 // retention, because the sites' clocks may differ.
 func (v *View) RetainedSince(bucketType string) time.Time {
+	return v.RetainedSinceAt(bucketType, v.Horizon())
+}
+
+// Horizon is what moves the result of RetainedSince: the time, and the progress of linked sites.
+type Horizon struct {
+	reached   time.Time
+	heardUpTo map[string]time.Time
+}
+
+// IsZero reports whether h is the zero value.
+func (h Horizon) IsZero() bool { return h.reached.IsZero() }
+
+// Horizon returns the present horizon.
+func (v *View) Horizon() Horizon { return Horizon{v.TimeReached, v.HeardUpTo} }
+
+// RetainedSinceAt is RetainedSince for the given horizon.
+func (v *View) RetainedSinceAt(bucketType string, h Horizon) time.Time {
 	t := v.Types[bucketType]
-	reached := v.TimeReached.Add(-t.Feed.Retention)
-	if heard, isLinked := v.HeardUpTo[bucketType]; isLinked && t.LastWriteWins && heard.Before(reached) {
+	reached := h.reached.Add(-t.Feed.Retention)
+	if heard, isLinked := h.heardUpTo[bucketType]; isLinked && t.LastWriteWins && heard.Before(reached) {
 		reached = heard
 	}
 	return reached.Truncate(t.Feed.Retention / retainSteps).Add(-t.Feed.Retention)

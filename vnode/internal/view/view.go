@@ -2,7 +2,6 @@ package view
 
 import (
 	"errors"
-	"slices"
 	"strings"
 	"time"
 
@@ -147,16 +146,14 @@ func (v *View) HasShared() bool {
 	return false
 }
 
-// WithFeeds returns the sorted names of the bucket types that have or had a change feed.
-func (v *View) WithFeeds() []string {
-	var names []string
-	for name, t := range v.Types {
+// HasFeeds reports whether any bucket type has or had a change feed.
+func (v *View) HasFeeds() bool {
+	for _, t := range v.Types {
 		if t.Feed != (replica.Feed{}) {
-			names = append(names, name)
+			return true
 		}
 	}
-	slices.Sort(names)
-	return names
+	return false
 }
 
 // IsIncrement reports whether k is the key of an exactly-once increment of a counter.
