@@ -3,11 +3,9 @@ package listing
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/base/clock"
@@ -116,73 +114,6 @@ func (s *Service) ListKeys(
 	return nil
 }
 
-// ListBuckets sends the buckets of a type that the caller may list, in sorted pages.
-func (s *Service) ListBuckets(
-	ctx context.Context, r *ringdv1.ListBucketsRequest, send func(context.Context, *ringdv1.ListBucketsResponse) error,
-) error {
-	state, err := s.check.State()
-	if err != nil {
-		return err
-	}
-	typeName, err := checks.TypeFrom(r.BucketType)
-	if err != nil {
-		return err
-	}
-	var o replica.Options
-	if err := checks.ParseQuorumFields(checks.QuorumField{Name: "r", From: r.R, To: &o.R}); err != nil {
-		return err
-	}
-	o.Timeout, err = checks.TimeoutFrom(r.Timeout)
-	if err != nil {
-		return err
-	}
-	at := cursor{of: replica.Key{Type: typeName}}
-	if err := at.parse(r.Cursor, state.Ring.Partitions()); err != nil {
-		return err
-	}
-	sent, shown := clock.Now(), at
-	sendEmpty := func() error { return send(ctx, &ringdv1.ListBucketsResponse{Cursor: shown.append(nil)}) }
-	readPage := func() (quorum.List, error) {
-		ask := replica.List{Type: typeName, Buckets: true, After: at.after, Started: at.started, Limit: checks.PageNames}
-		return s.bucketPage(ctx, state.Ring.Partitions(), ask, o)
-	}
-	for {
-		page, err := withKeepalives(ctx, sendEmpty, func() (quorum.List, error) { return readNames(ctx, readPage) })
-		if err != nil {
-			return err
-		}
-		at.after = page.Through
-		at.started = true
-		if n := len(page.Names); page.Done && n > 0 {
-			at.after = page.Names[n-1] // there are no more names after it
-		}
-		if checks.May(ctx, account.List, typeName, "") {
-			shown = at
-		} else {
-			page.Names = listable(ctx, typeName, page.Names)
-			if len(page.Names) > 0 {
-				// The cursor reveals a bucket name, so advance it only to the last bucket that the caller may list.
-				shown.after = page.Names[len(page.Names)-1]
-				shown.started = true
-			}
-		}
-		needsKeepalive := !page.Done && time.Since(sent) >= keepaliveInterval
-		if len(page.Names) > 0 || needsKeepalive {
-			out := &ringdv1.ListBucketsResponse{Cursor: shown.append(nil)}
-			for _, name := range page.Names {
-				out.Buckets = append(out.Buckets, []byte(name))
-			}
-			if err := send(ctx, out); err != nil {
-				return err
-			}
-			sent = clock.Now()
-		}
-		if page.Done {
-			return nil
-		}
-	}
-}
-
 // readNames reads a page of names at the pace that the request is allowed.
 func readNames(ctx context.Context, read func() (quorum.List, error)) (quorum.List, error) {
 	return pacing.ReadPage(ctx, func() (quorum.List, pacing.Size, error) {
@@ -193,44 +124,4 @@ func readNames(ctx context.Context, read func() (quorum.List, error)) (quorum.Li
 		}
 		return page, size, err
 	})
-}
-
-// listable removes the buckets that the caller may not list.
-func listable(ctx context.Context, bucketType string, buckets []string) []string {
-	return slices.DeleteFunc(buckets, func(bucket string) bool {
-		return !checks.May(ctx, account.List, bucketType, bucket)
-	})
-}
-
-// bucketPage reads one page of bucket names from every partition and merges the pages, sorted and without
-// duplicates. The result ends where the first unfinished page ends, because names after that point may be
-// missing.
-func (s *Service) bucketPage(
-	ctx context.Context, partitions int, ask replica.List, o replica.Options,
-) (quorum.List, error) {
-	pages := make([]quorum.List, partitions)
-	errs := make([]error, partitions)
-	s.workers.Each(partitions, func(p int) {
-		pages[p], errs[p] = s.member.List(ctx, ring.PartitionID(p), ask, o)
-	})
-	merged := quorum.List{Done: true}
-	for p := range pages {
-		if errs[p] != nil {
-			return quorum.List{}, errs[p]
-		}
-		if page := pages[p]; !page.Done && (merged.Done || page.Through < merged.Through) {
-			merged.Done = false
-			merged.Through = page.Through
-		}
-	}
-	for _, page := range pages {
-		for _, name := range page.Names {
-			if merged.Done || name <= merged.Through {
-				merged.Names = append(merged.Names, name)
-			}
-		}
-	}
-	slices.Sort(merged.Names)
-	merged.Names = slices.Compact(merged.Names)
-	return merged, nil
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
-	"github.com/ringd/ringd/internal/bulk/records"
 )
 
 func bucketsCommand(ctl *cli.Session) *cobra.Command {
@@ -102,9 +101,6 @@ func allBuckets(ctx context.Context, c *client.Client, options []client.ListOpti
 					}
 				}
 				isFirst = false
-				if records.IsBookkeeping(t, name) {
-					continue
-				}
 				if err != nil {
 					err = fmt.Errorf("bucket type %s: %w", t.Name, err)
 				}
