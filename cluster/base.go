@@ -29,6 +29,8 @@ type nodeBase struct {
 	unchecked *state.State
 
 	served atomic.Pointer[state.State] // the newest known state, which State returns
+	// savedBytes is the size of the state in the data directory.
+	savedBytes atomic.Int64
 	// serving is held by the method serve while it saves and publishes a newer cluster state.
 	serving  sync.Mutex
 	otherLog chan struct{} // capacity 1; signals that a disaster recovery has replaced the raft log

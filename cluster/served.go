@@ -36,7 +36,9 @@ func (b *nodeBase) loadState() error {
 		b.stateLost = fmt.Errorf("%s is older than the state that this member saved last", path)
 	default:
 		b.served.Store(s)
-		if raw, _ := b.config.Dir.readBytes(datadir.StateFile); !datadir.HasChecksum(raw) {
+		raw, _ := b.config.Dir.readBytes(datadir.StateFile)
+		b.savedBytes.Store(int64(len(raw)))
+		if !datadir.HasChecksum(raw) {
 			b.unchecked = s
 		}
 	}
@@ -83,6 +85,7 @@ func (b *nodeBase) saveLocked(s *state.State) error {
 	if err := replaceFile(b.config.Dir.Path(datadir.StateFile), datadir.WithChecksumLine(encoded)); err != nil {
 		return err
 	}
+	b.savedBytes.Store(int64(len(encoded)))
 	if !b.isGateway() && b.config.Dir.ClusterID() != "" {
 		b.progress.advance(func(p *progress) { p.State = stateFingerprint{stateIDOf(s), hashOf(encoded)} })
 	}

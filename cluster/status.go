@@ -27,6 +27,8 @@ type Status struct {
 	// GossipHealth is memberlist's health score: 0 if gossip probes are answered in time, and up to 7
 	// otherwise.
 	GossipHealth int
+	// StateBytes is the size of the cluster state, as the member has saved it last.
+	StateBytes int64
 	// Releases holds the ringd version of each member that gossip sees, this one included.
 	// The version is empty if the member's release does not gossip it.
 	Releases map[ring.MemberID]string
@@ -34,7 +36,7 @@ type Status struct {
 
 // Status returns the current status.
 func (n *Node) Status() Status {
-	s := Status{Releases: make(map[ring.MemberID]string)}
+	s := Status{StateBytes: n.savedBytes.Load(), Releases: make(map[ring.MemberID]string)}
 	roles := n.consensus.roles()
 	leader, ok := leaderIn(roles)
 	s.HasLeader = ok

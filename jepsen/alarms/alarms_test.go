@@ -43,6 +43,7 @@ var scenarios = []scenario{
 	{"blind_writes", blindWrites, []string{"siblings_growing"}},
 	{"growing_collection", growingCollection, []string{"collection_large"}},
 	{"filling_quota", fillingQuota, []string{"quota_low"}},
+	{"growing_state", growingState, []string{"cluster_state_large"}},
 	{"wrong_clock", wrongClock, []string{"clock_skew"}},
 	{"wrong_gossip_key", wrongGossipKey, []string{"gossip_broken"}},
 	{"unread_answers", unreadAnswers, []string{"memory_high"}},

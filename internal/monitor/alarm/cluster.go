@@ -153,6 +153,28 @@ var clusterRules = []*Rule{
 		},
 		More: "upgrading.md",
 	},
+	{
+		Name:       "cluster_state_large",
+		Severity:   Warning,
+		check:      clusterStateLarge,
+		Meaning:    "Every member saves the whole cluster state after each change, so starts, moves and changes of settings get slower. Reads and writes are not affected.",
+		When:       "the cluster state has 1 MiB",
+		Until:      "it is below 90% of that",
+		ClearAfter: 10 * time.Second,
+		Action:     "Remove the users, roles and bucket types that you no longer need, and stop what makes the state grow.",
+		Steps: []Step{
+			{"Remove unused users, roles and quotas. Delete unused bucket types.", "ringd_cluster_state_bytes"},
+			{
+				"Each removed member leaves its id for good. If gateways come and go, keep their directories, and start them without `--drain`.",
+				"ringd_removed_members",
+			},
+			{
+				"Each name of a deleted bucket type stays for good. Use such names again, or drop buckets instead of types.",
+				"ringd_deleted_bucket_types",
+			},
+		},
+		More: "sizing.md#what-grows-with-age",
+	},
 }
 
 func memberUnreachable(f ruleInput) (found []finding) {
@@ -236,4 +258,14 @@ func mixedVersions(f ruleInput) []finding {
 		parts = append(parts, fmt.Sprintf("%s at %s", cmp.Or(v, "an earlier release"), joinNames(versions[v])))
 	}
 	return []finding{{detail: strings.Join(parts, "; ")}}
+}
+
+// stateBytesLarge is the size of the cluster state that raises an alarm. A state with 300 members and the
+// limit of bucket types is smaller.
+const stateBytesLarge = 1 << 20
+
+func clusterStateLarge(f ruleInput) []finding {
+	return about("", share(f.Cluster.StateBytes, stateBytesLarge) >= f.limit(1, 0.9),
+		"the cluster state has %s; removed members: %d, deleted bucket types: %d",
+		formatBytes(f.Cluster.StateBytes), len(f.State.Removed), len(f.State.DeletedTypes))
 }

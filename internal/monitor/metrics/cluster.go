@@ -14,6 +14,12 @@ func clusterFamilies() []*Family {
 		section("The ring", whileServing,
 			plain("members", "Members in the cluster state, including gateways and those that are being removed.",
 				func(s *scrape) int { return len(s.State.Members) }),
+			plain("removed_members", "Members and gateways that have left or were removed. The cluster state keeps their ids.",
+				func(s *scrape) int { return len(s.State.Removed) }),
+			plain("deleted_bucket_types", "Names of deleted bucket types. The cluster state and each partition keep a record of each.",
+				func(s *scrape) int { return len(s.State.DeletedTypes) }),
+			plain("cluster_state_bytes", "Size of the cluster state, which every member saves after each change.",
+				func(s *scrape) int64 { return s.Cluster.StateBytes }),
 			labelled("partitions", "copies",
 				"Partitions by how many of their owners this member can reach: all, a majority, or a minority.",
 				func(s *scrape, emit emitFunc) {
