@@ -142,5 +142,6 @@ func TestConnections(t *testing.T) {
 			}
 		}
 	})
+	t.Run("writes to the same groups are joined", c.testJoinedWrites)
 	t.Run("limits", c.testLimits)
 }
