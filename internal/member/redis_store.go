@@ -31,7 +31,7 @@ func newRedisStore(m *Member) *redisStore {
 	set := m.metrics
 	return &redisStore{sharedState: &m.sharedState, store: store.New(redisAdapter{m}, store.Counters{
 		Writes: &set.RedisWrites.Int64, Repeats: &set.RedisRepeats.Int64, Transactions: &set.RedisTransactions.Int64,
-		Waits: &set.RedisWaits.Int64, Settled: &set.RedisSettled.Int64,
+		Waits: &set.RedisWaits.Int64, Settled: &set.RedisSettled.Int64, SharedCommits: &set.RedisSharedCommits.Int64,
 	}, m.limits)}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/monitor/tracing"
 	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/txn/strict"
 	"github.com/ringd/ringd/internal/txn/turns"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
@@ -59,7 +60,8 @@ type Coordinator struct {
 	largeReads *largeReadLimiter
 	schedule   schedule.Schedule
 	readWaves  *waves.Batcher[*strictRead]
-	lockQueues turns.Queues[replica.Key]
+	// lockQueues orders the requests that wait for locks, and snapshotQueues the transactions that only read.
+	lockQueues, snapshotQueues turns.Queues[replica.Key, *strict.Queued]
 	// newer holds the newest cluster state that another member has sent with a refusal, until AdoptStates takes it.
 	newer chan newerState // buffered, with capacity 1
 

@@ -23,7 +23,7 @@ func (c *Coordinator) Transact(ctx context.Context, r *strict.Request) (strict.R
 	}
 	m, cancel := c.strictMember(ctx, v.Deadline, r.Slack())
 	defer cancel()
-	return strict.Transact(m, r)
+	return strict.TransactInQueue(m, r)
 }
 
 // withIntentResolution wraps the callback of a strict read. If a transaction has locked the key,
@@ -96,12 +96,25 @@ func (m *transactionHost) Pause(d time.Duration) bool {
 	return time.Until(m.deadline) > d && m.caller.Err() == nil && (d == 0 || clock.Sleep(m.caller, d))
 }
 
-// Turn waits until this member's earlier requests to lock the given keys have ended. It gives up
-// with an eighth of its time left: a request that got its turn too late to finish would only delay
-// those behind it.
 func (m *transactionHost) Turn(keys []replica.Key) (end func(), isInTime bool) {
-	end, isInTime = m.c.lockQueues.Await(keys, m.deadline.Add(-time.Until(m.deadline)/8))
-	return end, isInTime && m.caller.Err() == nil
+	end, isInTime = m.c.lockQueues.AwaitAlone(keys, strict.StartBy(m.Now(), m.deadline))
+	return end, isInTime && !m.HasLeft()
+}
+
+func (m *transactionHost) Queues() (writers, readers strict.Queue) {
+	return &m.c.lockQueues, &m.c.snapshotQueues
+}
+
+func (m *transactionHost) Deadline() time.Time { return m.deadline }
+
+func (m *transactionHost) HasLeft() bool { return m.caller.Err() != nil }
+
+func (m *transactionHost) Detached(deadline time.Time) (_ strict.Member, cancel func()) {
+	return m.c.StrictMember(context.WithoutCancel(m.caller), deadline)
+}
+
+func (m *transactionHost) CountShared(transactions int) {
+	m.c.metrics.SharedTransactionReads.Add(int64(transactions))
 }
 
 func (m *transactionHost) Write(writes []replica.Write) []quorum.Result {

@@ -26,22 +26,22 @@ func (c *Counter) Inc() { c.Add(1) }
 // Set has the counters and histograms of one member. The help texts in [Families] describe them. It
 // is safe for concurrent use.
 type Set struct {
-	ReadBytes, WrittenBytes                                      Counter
-	SharedReads, Stragglers                                      Counter
-	Forwarded, HedgedReads, ReadRepairs                          Counter
-	FallbackMessages, MessagesLost                               Counter
-	OnceRepeated, OnceMerged, Campaigns                          Counter
-	MailboxRefusals, NewActors, OwnDots, ReadFailures, TreeScans Counter
-	HintsStored, HintsRefused, HintsDropped                      Counter
-	HintsDelivered, HintBytesDelivered                           Counter
-	Sessions, SessionsFailed, KeysDiffered                       Counter
-	ObjectsSent, BytesSent, BytesCompared                        Counter
-	Reaped, Expired, RecordsCorrupt, RecordsRestored             Counter
-	MovesHandedOver, MovesFailed, MovedObjects, MovedBytes       Counter
-	LockWaits, KeysSettled                                       Counter
-	FeedChanges                                                  Counter
-	RedisWrites, RedisRepeats, RedisTransactions                 Counter
-	RedisWaits, RedisSettled                                     Counter
+	ReadBytes, WrittenBytes                                          Counter
+	SharedReads, Stragglers                                          Counter
+	Forwarded, HedgedReads, ReadRepairs                              Counter
+	FallbackMessages, MessagesLost                                   Counter
+	OnceRepeated, OnceMerged, Campaigns                              Counter
+	MailboxRefusals, NewActors, OwnDots, ReadFailures, TreeScans     Counter
+	HintsStored, HintsRefused, HintsDropped                          Counter
+	HintsDelivered, HintBytesDelivered                               Counter
+	Sessions, SessionsFailed, KeysDiffered                           Counter
+	ObjectsSent, BytesSent, BytesCompared                            Counter
+	Reaped, Expired, RecordsCorrupt, RecordsRestored                 Counter
+	MovesHandedOver, MovesFailed, MovedObjects, MovedBytes           Counter
+	LockWaits, SharedTransactionReads, KeysSettled                   Counter
+	FeedChanges                                                      Counter
+	RedisWrites, RedisRepeats, RedisTransactions, RedisSharedCommits Counter
+	RedisWaits, RedisSettled                                         Counter
 
 	histograms
 	services serviceMetrics

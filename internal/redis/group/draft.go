@@ -252,6 +252,19 @@ func (d *Draft) Undo() {
 	d.keep()
 }
 
+// Nested returns a draft whose changes come after those of d, and can be undone by themselves. The
+// caller must undo them, or pass the draft to d.Absorb, before it uses d again.
+func (d *Draft) Nested() *Draft { return &Draft{Environment: d.Environment, Groups: d.Groups} }
+
+// Absorb makes the changes of a nested draft part of d.
+func (d *Draft) Absorb(nested *Draft) {
+	first := len(d.undo)
+	d.undo = append(d.undo, nested.undo...)
+	d.dropRewrites(first)
+	d.growth += nested.growth
+	d.Seed = nested.Seed
+}
+
 // keep makes the changes final.
 func (d *Draft) keep() {
 	d.undo = d.undo[:0]

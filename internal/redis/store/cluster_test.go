@@ -36,6 +36,8 @@ type cluster struct {
 	writes  atomic.Int64
 	repeats atomic.Int64
 	hints   atomic.Int64 // of contention
+	// sharedCommits counts the calls that have committed with others.
+	sharedCommits atomic.Int64
 	// commandTakes is how long each command of a transaction takes.
 	commandTakes time.Duration
 	// clocks has what each member knows of the time of day. Set it before the first call.
@@ -99,7 +101,7 @@ func inCluster(t *testing.T, test func(*cluster)) {
 		c.agreed.Store(&state.State{Ring: r, Settings: state.DefaultSettings(), BucketTypes: types})
 		for i := range c.members {
 			m, unread := &member{cluster: c, index: i}, new(atomic.Int64)
-			m.store, c.members[i] = New(m, Counters{&c.writes, &c.repeats, unread, unread, unread}, memory.Unpooled(group.CallBytesMax)), m
+			m.store, c.members[i] = New(m, Counters{&c.writes, &c.repeats, unread, &c.sharedCommits, unread, unread}, memory.Unpooled(group.CallBytesMax)), m
 		}
 		defer c.close()
 		test(c)
@@ -152,9 +154,11 @@ func callOf(lines string) *Call {
 }
 
 // carryOut returns the replies to a call as words. Failures begin with "unknown" or "failed".
-func (c *cluster) carryOut(at int, call *Call) string {
+func (c *cluster) carryOut(at int, call *Call) string { return c.carryOutAs(c, at, call) }
+
+func (c *cluster) carryOutAs(caller Caller, at int, call *Call) string {
 	ended := make(chan error, 1)
-	c.members[at].store.Begin(c.Context(), call, c, func(err error) { ended <- err })
+	c.members[at].store.Begin(c.Context(), call, caller, func(err error) { ended <- err })
 	switch err := <-ended; {
 	case txn.MayBeApplied(err):
 		return "unknown"

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/internal/redis/paged"
@@ -49,13 +50,25 @@ func (t *transaction) lock(keys []command.Key) error {
 		// Older members can't renew leases, so the lease has to last for the whole attempt.
 		t.attempt.Lease = time.Second + t.lastTook + timeFor(len(t.isLocked))
 	}
-	return t.attempt.Lock(strictKeysOf(t.names))
+	return t.lockGroups(strictKeysOf(t.names))
+}
+
+// lockGroups sends the steps that lock keys in the given groups, or that stage writes there.
+func (t *transaction) lockGroups(groups []replica.Key) error {
+	if sooner := clock.Now().Add(jointWaitMax); t.joint != nil && sooner.Before(t.until) {
+		defer func(until time.Time) { t.until = until }(t.until)
+		t.until = sooner
+	}
+	return t.attempt.Lock(groups)
 }
 
 // commit applies the transaction's buffered writes, and releases its locks. A read-only transaction
 // commits too, to verify that it still holds its locks. It can't use txn.Attempt.Confirm for that
 // check, which does not work with owners on older releases.
 func (t *transaction) commit() error {
+	if err := t.memory.grow(t.draft.Growth()); err != nil {
+		return err
+	}
 	if len(t.copies) == 0 {
 		return nil
 	}
@@ -66,7 +79,7 @@ func (t *transaction) commit() error {
 		}
 	}
 	others := slices.DeleteFunc(strictKeysOf(t.writes), func(k replica.Key) bool { return k == t.attempt.Primary })
-	if err := t.attempt.Lock(others); err != nil {
+	if err := t.lockGroups(others); err != nil {
 		// Staging the writes failed. (Once t.writes is set, Lock also sends each group its writes.)
 		return err
 	}
@@ -163,6 +176,10 @@ func (t *transaction) Take(steps []txn.Step) []txn.StepResult {
 		answers[0].Err = nil
 		answers[0].Outcome = replica.OutcomeRefused
 	}
+	isCommitted := steps[0].Kind == replica.StepCommit && answers[0].Err == nil && answers[0].Outcome == replica.OutcomeDone
+	if isCommitted && t.joint != nil {
+		t.joint.succeed()
+	}
 	return answers
 }
 
@@ -185,7 +202,7 @@ func (t *transaction) complete(s *txn.Step) group.Step {
 // takesJobs reports whether the transaction only takes jobs from queues. Its writes may then use
 // the disk space reserved for deletions, even if they grow a key.
 func (t *transaction) takesJobs() bool {
-	return t.draft.HasPages && group.OnlyTakeJobs(t.step.Commands)
+	return t.joint == nil && t.draft.HasPages && group.OnlyTakeJobs(t.step.Commands)
 }
 
 // copyLocked copies the keys that the steps have just locked into t.copies. If that fails for

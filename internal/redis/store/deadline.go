@@ -6,7 +6,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/liveness"
-	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/txn/queue"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -27,6 +27,8 @@ const (
 	batchTimeMax = 12 * time.Second
 	// slowFor is how long the cluster counts as slow after owners were last found to be slow.
 	slowFor = 10 * time.Second
+	// overdueCheckEvery is how often a call in a joint transaction checks its owners, once its deadline is near.
+	overdueCheckEvery = 50 * time.Millisecond
 )
 
 func (s *Store) typeTimeout() time.Duration {
@@ -92,27 +94,31 @@ func (s *Store) extendedIfSlow(deadline time.Time) time.Time {
 	return deadline
 }
 
-// awaitTurn waits for this member's earlier transactions on the given keys. See turns.Queues.Await.
+// startBy returns when the call stops waiting for its turn, unless it gets a grace period. A
+// transaction that starts with no time left would only delay the next one.
+func (p *activeCall) startBy() time.Time { return p.deadline.Add(-callWithin / 8) }
+
+// waitsUntil returns how long the call waits in the member's queue, where it has the given status.
 //
-// The wait has no grace period while clients give up during theirs. Otherwise their retries would
-// keep the queue so long that each transaction begins just before its client hangs up.
-func (p *activeCall) awaitTurn(keys []command.Key) (end func(), isInTime bool) {
-	s := p.store
-	// Stop queueing shortly before the deadline. A transaction that starts with no time left would only
-	// delay the next one.
-	startBy := p.deadline.Add(-callWithin / 8)
-	clientsGiveUp := func() bool { return p.isGivenUp() || isRecent(s.givenUpAt.Load()) }
-	end, isInTime = s.turns.AwaitExtendable(keys, func() time.Time {
-		if clientsGiveUp() {
-			return startBy
-		}
-		return s.extendedIfSlow(startBy)
-	})
-	if clock.Now().After(startBy) && clientsGiveUp() {
-		return end, false
+// The wait for a turn has no grace period while clients give up during theirs. Otherwise their retries
+// would keep the queue so long that each transaction begins just before its client hangs up.
+func (p *activeCall) waitsUntil(status queue.Status) time.Time {
+	switch now := clock.Now(); {
+	case status == queue.Waiting && p.clientsGiveUp():
+		return p.startBy()
+	case status == queue.Waiting:
+		return p.store.extendedIfSlow(p.startBy())
+	case p.isGivenUp() || p.store.isOverdue(now, p.id.Key(), p.deadline):
+		return now
+	default: // a joint transaction runs, so wait as for a step of the call's own
+		return now.Add(max(p.deadline.Sub(now)-liveness.AnswerWithin, overdueCheckEvery))
 	}
-	return end, isInTime
 }
+
+// isTooLate reports whether the call must not begin, although it has got its turn.
+func (p *activeCall) isTooLate() bool { return clock.Now().After(p.startBy()) && p.clientsGiveUp() }
+
+func (p *activeCall) clientsGiveUp() bool { return p.isGivenUp() || isRecent(p.store.givenUpAt.Load()) }
 
 // isGivenUp reports whether the call's deadline has passed and its client has hung up, and records if so.
 func (p *activeCall) isGivenUp() bool {

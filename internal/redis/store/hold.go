@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/txn/hold"
 )
 
 // errHeld aborts a transaction that needs keys with more than one hash tag while a backup has
@@ -20,9 +21,15 @@ func (c *Call) WritesAcrossGroups() bool {
 	return c.plan.only == nil || !c.plan.only.Blocks() // a blocking command usually needs only its first key
 }
 
-func (t *transaction) isHeld() bool {
-	return len(t.copies) > 1 && !t.wasHeld && t.call.MayWrite() && t.call.Hold.IsHeld()
+// gate returns the gate at which a backup can still pause the call, or nil.
+func (p *activeCall) gate() *hold.Gate {
+	if p.wasHeld || !p.call.MayWrite() {
+		return nil
+	}
+	return p.call.Hold
 }
+
+func (t *transaction) isHeld() bool { return len(t.copies) > 1 && t.heldAt.IsHeld() }
 
 // awaitHold waits until the backup lets transactions continue. Meanwhile, the call holds no locks
 // and no place in a wait queue.

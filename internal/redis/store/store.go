@@ -95,7 +95,7 @@ type CallStats struct {
 
 // Counters holds the counters that a store increments. The ringd_redis metrics document each of
 // them.
-type Counters struct{ Writes, Repeats, Transactions, Waits, Settled *atomic.Int64 }
+type Counters struct{ Writes, Repeats, Transactions, SharedCommits, Waits, Settled *atomic.Int64 }
 
 // A Store executes Redis commands at one member. It is safe for concurrent use.
 type Store struct {
@@ -103,7 +103,7 @@ type Store struct {
 	counters    Counters
 	engine      *script.Engine
 	scripts     scriptCache
-	turns       turns.Queues[command.Key]
+	turns       turns.Queues[command.Key, *queuedCall]
 	ledgerReads ledgerReads
 	keyCounter  keyCounter
 

@@ -11,6 +11,7 @@ import (
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/internal/txn"
+	"github.com/ringd/ringd/internal/txn/hold"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -34,6 +35,10 @@ var errTooManyNames = replica.Errorf(replica.KindInvalid,
 type transaction struct {
 	*activeCall
 	txnHost
+	// joint is nil unless the transaction executes other calls too.
+	joint *jointTransaction
+	// heldAt is the gate at which a backup can pause the transaction, or nil.
+	heldAt *hold.Gate
 	// lastTook is the duration of the previous attempt.
 	lastTook time.Duration
 	// executedFor is the total time spent executing the commands, including reruns.
@@ -60,40 +65,36 @@ type transaction struct {
 
 	// These fields describe the last execution. missed lists the keys that it accessed without holding
 	// their locks.
-	draft    group.Draft
-	missed   []command.Key
-	messages []command.Message
-	// publisherOf maps the index of a message to the index of its PUBLISH command, whose reply is the
-	// number of receivers.
-	publisherOf map[int]int
+	draft  group.Draft
+	missed []command.Key
 	// scans counts the calls of SCAN.
 	scans int
 }
 
-// transact executes the call as a locking transaction, which works for all commands. It retries if
-// another request aborts the transaction.
-func (p *activeCall) transact() (group.Result, error) { return p.transactOn(p.call.plan.keys) }
-
-// transactOn is like transact, but begins by locking the given keys.
-func (p *activeCall) transactOn(keys []command.Key) (group.Result, error) {
-	result, err := p.transactInTurn(keys)
-	if !errors.Is(err, errHeld) {
-		return result, err
+func (p *activeCall) newTransaction() *transaction {
+	return &transaction{
+		activeCall: p,
+		txnHost:    txnHost{p.store, p.deadline},
+		heldAt:     p.gate(),
+		memory:     newReservation(p.store.callsMemory),
 	}
-	p.awaitHold()
-	return p.transactInTurn(keys)
 }
 
-func (p *activeCall) transactInTurn(keys []command.Key) (result group.Result, err error) {
-	arrived := clock.Now()
-	endTurn, isInTime := p.awaitTurn(keys)
-	defer endTurn()
-	if !isInTime {
-		return group.Result{}, txn.ErrBusy
-	}
-	t := &transaction{activeCall: p, txnHost: txnHost{p.store, p.deadline}, memory: newReservation(p.store.callsMemory)}
-	t.hasWaited = time.Since(arrived) >= turnWaitMin
-	err = txn.Run(t, func(a *txn.Attempt) (err error) {
+// transactAlone executes the call in a transaction of its own, which begins by locking the given keys.
+func (p *activeCall) transactAlone(keys []command.Key, hasWaited bool) (result group.Result, err error) {
+	t := p.newTransaction()
+	t.hasWaited = hasWaited
+	err = t.run(keys, func(keys []command.Key) (err error) {
+		result, err = t.try(keys)
+		return err
+	})
+	t.recordContention(p.id)
+	return result, err
+}
+
+// run calls try with the keys to lock first. It calls it again if another request aborts the attempt.
+func (t *transaction) run(keys []command.Key, try func([]command.Key) error) error {
+	return txn.Run(t, func(a *txn.Attempt) error {
 		began := clock.Now()
 		t.attempt = a
 		t.copies = make(map[group.ID]*group.Group)
@@ -101,7 +102,7 @@ func (p *activeCall) transactInTurn(keys []command.Key) (result group.Result, er
 		t.writes = nil
 		t.lockedIn = make(map[group.ID][]string)
 		t.namesBytes = 0
-		result, err = t.try(keys)
+		err := try(keys)
 		t.memory.Release()
 		if errors.Is(err, txn.ErrAborted) {
 			keys = slices.Collect(maps.Keys(t.isLocked))
@@ -109,10 +110,13 @@ func (p *activeCall) transactInTurn(keys []command.Key) (result group.Result, er
 		}
 		return err
 	})
-	if t.hasWaited && len(t.copies) > 1 && t.contention.recordWait(p.id) {
-		t.member.ReportContention(p.id)
+}
+
+// recordContention counts a call of the transaction if it has waited. first is the group of its first key.
+func (t *transaction) recordContention(first group.ID) {
+	if t.hasWaited && len(t.copies) > 1 && t.contention.recordWait(first) {
+		t.member.ReportContention(first)
 	}
-	return result, err
 }
 
 // Pause implements txn.Host. It also records that the transaction met contention.
@@ -122,12 +126,9 @@ func (t *transaction) Pause(d time.Duration) bool {
 }
 
 func (t *transaction) try(keys []command.Key) (group.Result, error) {
-	result, err := t.lockAndExecute(keys)
+	executed, err := t.lockAndExecute(keys)
 	if err == nil && t.isAbandoned() {
 		err = errAbandoned
-	}
-	if err == nil {
-		err = t.memory.grow(t.draft.Growth())
 	}
 	if err == nil {
 		err = t.commit()
@@ -135,26 +136,20 @@ func (t *transaction) try(keys []command.Key) (group.Result, error) {
 	if err != nil {
 		return group.Result{}, err
 	}
-	for i, m := range t.messages {
-		receivers := t.caller.Publish(m)
-		if publisher, ok := t.publisherOf[i]; ok {
-			result.Replies[publisher] = resp.Integer(receivers)
-		}
-	}
-	return result, nil
+	return executed.publish(t.caller), nil
 }
 
 // lockAndExecute locks keys and executes the commands. If they access other keys, it locks those
 // too and starts over.
-func (t *transaction) lockAndExecute(keys []command.Key) (group.Result, error) {
+func (t *transaction) lockAndExecute(keys []command.Key) (execution, error) {
 	for {
 		if err := t.lock(keys); err != nil {
-			return group.Result{}, err
+			return execution{}, err
 		}
-		result, err := t.execute()
+		executed, err := t.execute()
 		keys = t.missed
 		if len(keys) == 0 || (err != nil && t.draft.IsTimeUp()) {
-			return result, txn.WithOutcome(err, false)
+			return executed, txn.WithOutcome(err, false)
 		}
 		t.draft.Undo()
 	}
@@ -173,37 +168,32 @@ func (t *transaction) Find(key command.Key) *group.Group {
 	return new(group.Group)
 }
 
-func (t *transaction) execute() (group.Result, error) {
+// resetDraft prepares an execution of commands.
+func (t *transaction) resetDraft() error {
 	world, err := t.store.world()
 	if err != nil {
-		return group.Result{}, err
+		return err
 	}
 	world.Earliest = time.Time{} // a key does not expire while it is locked
+	t.draft = group.Draft{Environment: world, Groups: t}
+	t.missed = nil
+	t.scans = 0
+	return nil
+}
+
+func (t *transaction) execute() (execution, error) {
+	if err := t.resetDraft(); err != nil {
+		return execution{}, err
+	}
 	// Reruns of the commands share one time budget. An endless script then fails with a time limit
 	// error, rather than with a misleading error about unavailable owners.
 	timeLeft := t.until.Sub(t.began) - t.call.Delayed - t.executedFor
-	world.IsTimeUp = timeLimit(min(callWithin, timeLeft))
+	t.draft.IsTimeUp = timeLimit(min(callWithin, timeLeft))
 	defer func(began time.Time) { t.executedFor += time.Since(began) }(clock.Now())
 	// Give page loads a slightly later deadline than the commands, so that slow commands fail with a
 	// time limit error rather than a read timeout.
 	t.usePagesUntil(clock.Now().Add(callWithin+callWithin/8), &t.memory)
-	t.draft = group.Draft{Environment: world, Groups: t}
-	t.missed = nil
-	t.publisherOf = make(map[int]int)
-	t.scans = 0
-	x, index := t.draft.Execution(t.call.DB), 0
-	x.Allowed = t.caller.Allowed
-	x.User = t.caller.User()
+	x := t.draft.Execution(t.call.DB)
 	x.List = func(args []string) (resp.Reply, error) { return t.list(x.DB, args, t) }
-	result, err := t.draft.Evaluate(&t.step, group.CallBytesMax, func(args []string) (resp.Reply, error) {
-		next := len(x.Messages)
-		reply, err := x.Run(args)
-		if row, _ := command.Find(args); len(x.Messages) > next && !row.Is(command.Scripted) {
-			t.publisherOf[next] = index
-		}
-		index++
-		return reply, err
-	})
-	t.messages = x.Messages
-	return result, err
+	return t.evaluate(&t.draft, x, group.CallBytesMax, x.Run)
 }

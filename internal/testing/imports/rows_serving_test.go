@@ -57,7 +57,12 @@ var servingRows = []row{
 	{
 		folder: "internal/txn/strict", pure: true, std: pureBans,
 		why:    "strict decides what the transactions of clients read and write, for members and for the simulation",
-		within: []string{"causal", "replica", "register", "quorum", "internal/txn"},
+		within: []string{"causal", "replica", "register", "quorum", "internal/txn", "internal/txn/queue"},
+		tests:  []string{"internal/txn/turns"},
+	},
+	{
+		folder: "internal/txn/queue", pure: true, std: pureBans,
+		why: "queue decides which requests share a turn, for members and for the simulation",
 	},
 	{
 		folder: "internal/txn/hold", clock: true,
@@ -65,7 +70,8 @@ var servingRows = []row{
 	},
 	{
 		folder: "internal/txn/turns", clock: true,
-		why: "turns only orders goroutines",
+		why:    "turns only orders goroutines",
+		within: []string{"internal/txn/queue"},
 	},
 	{
 		folder: "internal/feed", clock: true,
@@ -112,7 +118,7 @@ var servingRows = []row{
 		folder: "internal/redis/store", std: driverBans, clock: true,
 		why: "store drives groups over the strict keys of the member that it is given, and knows neither connections nor grants",
 		within: []string{
-			"internal/redis/command", "internal/redis/group", "internal/format/redisdb", "internal/format/resp", "internal/redis/script", "internal/ordered", "internal/txn", "internal/txn/hold", "internal/txn/turns",
+			"internal/redis/command", "internal/redis/group", "internal/format/redisdb", "internal/format/resp", "internal/redis/script", "internal/ordered", "internal/txn", "internal/txn/hold", "internal/txn/queue", "internal/txn/turns",
 			"internal/redis/paged", "causal", "crdt", "replica", "register", "ring", "quorum", "internal/liveness", "cluster/state",
 			"internal/base/clock", "internal/base/memory", "internal/base/gate", "internal/base/workers", "internal/base/schedule", "internal/base/waves",
 		},

@@ -71,10 +71,12 @@ func versionOf(r quorum.Result) causal.Ballot {
 	return r.Merged
 }
 
-// resultOf builds a read result from o, with its value replaced by s at the given version.
+// resultOf builds a read result from o, with its value replaced by s at the given version. The key
+// still remembers its earlier writes.
 func resultOf(o causal.Object, s causal.Sibling, version causal.Ballot) quorum.Result {
 	s.Dot = o.Siblings[0].Dot
-	s.State = &causal.State{Version: version}
+	stored := o.State().State
+	s.State = &causal.State{Version: version, Recent: stored.Recent, Once: stored.Once}
 	o.Siblings = []causal.Sibling{s}
 	return quorum.Result{Object: o, Context: register.ContextFor(o)}
 }

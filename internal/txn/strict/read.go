@@ -37,19 +37,25 @@ func (t *transaction) snapshot() (_ Result, isSnapshot bool, _ error) {
 		}
 		second := first
 		if len(t.keys) > 1 {
-			second, err = t.readSome(t.keys, headOnly, true, func(replica.Key, int) bool { return false })
+			second, err = t.readSome(t.keys, headOnly, true, isNeverNeeded)
 			if err != nil {
 				return Result{}, false, err
 			}
 		}
-		if !slices.ContainsFunc(t.keys,
-			func(k replica.Key) bool { return versionOf(first[k]) != versionOf(second[k]) }) {
+		if !t.hasChanged(first, second) {
 			states, err := t.statesAfter(first, nil, nil)
 			return Result{States: states}, true, err
 		}
 	}
 	return Result{}, false, nil
 }
+
+// hasChanged reports whether one of the transaction's keys was written between two reads.
+func (t *transaction) hasChanged(first, second readResults) bool {
+	return slices.ContainsFunc(t.keys, func(k replica.Key) bool { return versionOf(first[k]) != versionOf(second[k]) })
+}
+
+func isNeverNeeded(replica.Key, int) bool { return false }
 
 // read reads keys. It fetches a large value only if one of the request's gets or conditions needs
 // it.
@@ -72,7 +78,7 @@ func (t *transaction) mayEqual(k replica.Key, size int) bool {
 
 // readSome reads keys, fetching a value larger than bytesMax only if isNeeded returns true. If the
 // resolves flag is set, it passes locked keys through Resolve. Otherwise it ignores their locks.
-func (t *transaction) readSome(
+func (h txnHost) readSome(
 	keys []replica.Key, bytesMax int, resolves bool, isNeeded func(k replica.Key, size int) bool,
 ) (readResults, error) {
 	if len(keys) == 0 {
@@ -83,13 +89,13 @@ func (t *transaction) readSome(
 		case r.Err != nil:
 			return r, r.Err
 		case resolves && r.Object.IsUnsettled():
-			return Resolve(t.Member, k, r, bytesMax)
+			return Resolve(h.Member, k, r, bytesMax)
 		}
 		return r, nil
 	}
 	found := make(readResults, len(keys))
 	bytesLeft := 2 * BytesMax // BytesMax for gets, plus BytesMax for conditions
-	for i, first := range t.Read(keys, bytesMax) {
+	for i, first := range h.Read(keys, bytesMax) {
 		k := keys[i]
 		r, err := settled(k, first, bytesMax)
 		if err == nil && r.Unread > 0 && isNeeded(k, r.Unread) {
@@ -97,7 +103,7 @@ func (t *transaction) readSome(
 			if bytesLeft < 0 {
 				return nil, errTooMuch
 			}
-			r, err = settled(k, t.Read(keys[i:i+1], 0)[0], 0)
+			r, err = settled(k, h.Read(keys[i:i+1], 0)[0], 0)
 		}
 		if err != nil {
 			return nil, txn.WithOutcome(err, false)

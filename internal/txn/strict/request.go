@@ -79,8 +79,7 @@ func (r *Request) Keys() []replica.Key {
 	for i := range r.Operations {
 		keys = append(keys, r.Operations[i].Key)
 	}
-	slices.SortFunc(keys, replica.Key.Compare)
-	keys = slices.Compact(keys)
+	keys = distinct(keys)
 	primary := slices.IndexFunc(keys, r.isDecisive)
 	if primary < 0 {
 		primary = slices.IndexFunc(keys, r.isWritten)
@@ -90,6 +89,12 @@ func (r *Request) Keys() []replica.Key {
 		keys = slices.Insert(slices.Delete(keys, primary, primary+1), 0, k)
 	}
 	return keys
+}
+
+// distinct sorts keys in place, and returns them without duplicates.
+func distinct(keys []replica.Key) []replica.Key {
+	slices.SortFunc(keys, replica.Key.Compare)
+	return slices.Compact(keys)
 }
 
 // slackMax is the extra lease time for a request of the maximum size (see Request.Slack). Even with

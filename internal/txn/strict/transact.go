@@ -27,14 +27,36 @@ type transaction struct {
 //
 // Transact succeeds only once all keys hold their new values. Listings, indexes, change feeds and
 // backups therefore see every acknowledged transaction without having to inspect locks.
-func Transact(m Member, r *Request) (Result, error) {
-	t := &transaction{txnHost: txnHost{m}, request: r, keys: r.Keys(), began: m.TimeReached().UnixMilli()}
-	if !r.isWritten(t.keys[0]) {
+func Transact(m Member, r *Request) (Result, error) { return newTransaction(m, r).run() }
+
+func newTransaction(m Member, r *Request) *transaction {
+	return &transaction{txnHost: txnHost{m}, request: r, keys: r.Keys(), began: m.TimeReached().UnixMilli()}
+}
+
+func (t *transaction) onlyReads() bool { return !t.request.isWritten(t.keys[0]) }
+
+// run executes the transaction by itself.
+func (t *transaction) run() (Result, error) {
+	if t.onlyReads() {
 		if result, isSnapshot, err := t.snapshot(); isSnapshot || err != nil {
 			return result, err
 		}
 	}
-	result, err := t.withLocks()
+	return t.awaitTurnAndLock()
+}
+
+func (t *transaction) awaitTurnAndLock() (Result, error) {
+	end, isInTime := t.Turn(t.keys)
+	if !isInTime {
+		end()
+		return Result{}, txn.ErrBusy
+	}
+	return t.lock(end)
+}
+
+// lock executes the transaction with locks, in a turn that it then ends.
+func (t *transaction) lock(endTurn func()) (Result, error) {
+	result, err := t.runAttempts(endTurn)
 	switch {
 	case errors.Is(err, txn.ErrRefused):
 		return t.refusal()
@@ -44,12 +66,8 @@ func Transact(m Member, r *Request) (Result, error) {
 	return result, err
 }
 
-func (t *transaction) withLocks() (result Result, err error) {
-	end, isInTime := t.Turn(t.keys)
-	defer end()
-	if !isInTime {
-		return Result{}, txn.ErrBusy
-	}
+func (t *transaction) runAttempts(endTurn func()) (result Result, err error) {
+	defer endTurn()
 	err = txn.Run(t, func(a *txn.Attempt) (err error) {
 		result.States, err = t.attempt(a)
 		return err

@@ -1,95 +1,70 @@
-// Package turns lets the requests of one member use a key in the order of their arrival. The locks
-// of transactions have no queue, so if many requests polled for the same lock, some would never get
-// it. Safety does not depend on turns.
+// Package turns lets the goroutines of one member wait for their keys. Package queue decides their
+// order, and which of them share a turn.
 package turns
 
 import (
-	"slices"
 	"sync"
 	"time"
+
+	"github.com/ringd/ringd/internal/txn/queue"
 )
 
-// Queues holds a queue for each key in use. The zero value is ready for use.
-type Queues[K comparable] struct {
+// Queues is a queue.Queue that is safe for concurrent use. The zero value is ready for use.
+type Queues[K comparable, T any] struct {
 	mu struct {
 		sync.Mutex
-		// byKey has the requests for each key in use, in the order of their arrival.
-		byKey map[K][]*request
+		queue queue.Queue[K, T]
 	}
 }
 
-type request struct {
-	// behind counts the queues in which the request is not the first. ready is closed when none is left.
-	behind int
-	ready  chan struct{}
+// AwaitAlone queues behind all earlier requests for the given keys, and reports whether they finished
+// before the deadline. In either case, the caller must call the returned function.
+func (q *Queues[K, T]) AwaitAlone(keys []K, deadline time.Time) (end func(), isInTime bool) {
+	r := &queue.Request[K, T]{Keys: keys}
+	if q.Await(r, func(queue.Status) time.Time { return deadline }) == queue.Left {
+		return func() {}, false
+	}
+	return func() { q.End(r, nil, nil) }, true
 }
 
-// Await queues behind all earlier requests for the given keys, and reports whether they finished
-// before the deadline. In either case, the caller must call the returned function to leave the
-// queues.
-func (q *Queues[K]) Await(keys []K, deadline time.Time) (end func(), isInTime bool) {
-	return q.AwaitExtendable(keys, func() time.Time { return deadline })
-}
-
-// AwaitExtendable is like Await, but the deadline may be extended: each time it is reached, the
-// deadline function is called again.
-func (q *Queues[K]) AwaitExtendable(keys []K, deadline func() time.Time) (end func(), isInTime bool) {
-	own, isFirst := q.join(keys)
-	end = func() { q.leave(keys, own) }
-	for !isFirst {
+// Await queues r if it is new, and returns once it is Leading, Done or Left. It leaves at the time that
+// the deadline function returns for its status. That function is asked again when its time has come.
+func (q *Queues[K, T]) Await(r *queue.Request[K, T], deadline func(queue.Status) time.Time) queue.Status {
+	changed := make(chan struct{}, 1)
+	status := q.update(r, func() {
+		r.Notify = func() {
+			select {
+			case changed <- struct{}{}:
+			default:
+			}
+		}
+		if r.Status() == queue.New {
+			q.mu.queue.Join(r)
+		}
+	})
+	for status == queue.Waiting || status == queue.Following {
+		left := time.Until(deadline(status))
+		if left <= 0 {
+			return q.update(r, func() { q.mu.queue.Leave(r) })
+		}
 		select {
-		case <-own.ready:
-			isFirst = true
-		case <-time.After(time.Until(deadline())):
-			if time.Until(deadline()) <= 0 {
-				return end, false
-			}
+		case <-changed:
+		case <-time.After(left):
 		}
+		status = q.update(r, func() {})
 	}
-	return end, true
+	return status
 }
 
-// join joins the queues of all keys atomically, so that no two requests can wait for each other.
-func (q *Queues[K]) join(keys []K) (own *request, isFirst bool) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if q.mu.byKey == nil {
-		q.mu.byKey = make(map[K][]*request)
-	}
-	own = &request{ready: make(chan struct{})}
-	for _, key := range keys {
-		queue := q.mu.byKey[key]
-		if len(queue) > 0 {
-			if queue[len(queue)-1] == own { // the key is named twice
-				continue
-			}
-			own.behind++
-		}
-		q.mu.byKey[key] = append(queue, own)
-	}
-	return own, own.behind == 0
+// End ends the turn of a request that is Leading. See queue.Queue.End.
+func (q *Queues[K, T]) End(leader *queue.Request[K, T], alone, again []*queue.Request[K, T]) {
+	q.update(leader, func() { q.mu.queue.End(leader, alone, again) })
 }
 
-// leave removes a request from its queues. Only the first of a queue passes the turn on. Otherwise
-// each timeout in a long queue would let one more request compete for the lock.
-func (q *Queues[K]) leave(keys []K, own *request) {
+// update calls change under the lock, and returns the status that r then has.
+func (q *Queues[K, T]) update(r *queue.Request[K, T], change func()) queue.Status {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for _, key := range keys {
-		queue := q.mu.byKey[key]
-		switch i := slices.Index(queue, own); {
-		case i < 0: // the key is named twice
-		case len(queue) == 1:
-			delete(q.mu.byKey, key)
-		case i > 0:
-			q.mu.byKey[key] = slices.Delete(queue, i, i+1)
-		default:
-			q.mu.byKey[key] = queue[1:]
-			next := queue[1]
-			next.behind--
-			if next.behind == 0 {
-				close(next.ready)
-			}
-		}
-	}
+	change()
+	return r.Status()
 }

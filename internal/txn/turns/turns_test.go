@@ -8,20 +8,20 @@ import (
 
 func TestATimeoutPassesOnOnlyTheKeysThatAreFree(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var q Queues[string]
+		var q Queues[string, struct{}]
 		began := time.Now()
 		// wait queues a request, and returns when its wait ends.
 		wait := func(timeout time.Duration, keys ...string) <-chan time.Duration {
 			ended := make(chan time.Duration, 1)
 			go func() {
-				end, _ := q.Await(keys, began.Add(timeout))
+				end, _ := q.AwaitAlone(keys, began.Add(timeout))
 				end()
 				ended <- time.Since(began)
 			}()
 			synctest.Wait()
 			return ended
 		}
-		end, _ := q.Await([]string{"held"}, began)
+		end, _ := q.AwaitAlone([]string{"held"}, began)
 		time.AfterFunc(time.Minute, end)
 		wait(time.Second, "held", "free", "held")
 		held, free := wait(time.Hour, "held"), wait(time.Hour, "free")
