@@ -53,7 +53,7 @@ TRIALS ?= 0
 
 # How many runs "make sim" simulates. Their seeds are SEED, SEED+1, and so on.
 RUNS ?= 1000
-# Which keys the runs of "make sim" have: all, strict (only strict keys, which is much faster), others, feeds (keys with change feeds), ranges (keys that are listed in order), indexes (keys that are queried and dropped), raise (while the cluster gets more replicas), sites (in three linked clusters), or many (on 300 members).
+# Which keys the runs of "make sim" have: all, strict (only strict keys, which is much faster), transactions, batches (transactions that share reads), others, feeds (keys with change feeds), ranges (keys that are listed in order), indexes (keys that are queried and dropped), raise (while the cluster gets more replicas), sites (in three linked clusters), or many (on 300 members).
 KEYS ?= all
 
 # How many jobs "make queue-test" runs, with which libraries (such as sidekiq,bullmq-16), and on which stores.

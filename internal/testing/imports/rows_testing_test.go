@@ -102,7 +102,7 @@ var testingRows = []row{
 		within: []string{
 			"internal/testing/vnodetest", "internal/testing/sim/...", "internal/feed/wake", "internal/site/pass", "ring/...", "causal/...", "crdt/...", "replica/...",
 			"register", "vnode", "vnode/batch", "quorum", "internal/liveness", "handoff/...", "storage/...", "cluster/state", "internal/ordered", "internal/format/term",
-			"internal/site/home", "internal/site/mirror/...", "internal/txn", "internal/txn/strict",
+			"internal/site/home", "internal/site/mirror/...", "internal/txn", "internal/txn/queue", "internal/txn/strict",
 			"internal/peer/wire",
 		},
 		outside: []string{xxhash, porcupine},

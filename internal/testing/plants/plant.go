@@ -42,9 +42,9 @@ type Simulated struct {
 	// Seed is where the search begins, so that it usually takes one run. If a change of the simulation has outdated
 	// it, the search only takes longer.
 	Seed uint64
-	// Strict, Feeds, Ranges, Indexes, Raise, Sites, Transactions and StaleOwner say that the search uses runs with only strict
+	// Strict, Feeds, Ranges, Indexes, Raise, Sites, Transactions, Batches and StaleOwner say that the search uses runs with only strict
 	// keys, or with these features. Otherwise it uses runs with none of these.
-	Strict, Feeds, Ranges, Indexes, Raise, Sites, Transactions, StaleOwner bool
+	Strict, Feeds, Ranges, Indexes, Raise, Sites, Transactions, Batches, StaleOwner bool
 	// Violations are substrings of violation texts. The bug counts as found if any of them is reported.
 	Violations []string
 }

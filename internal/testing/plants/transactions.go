@@ -69,6 +69,31 @@ var transactions = []Plant{
 		Simulated: &Simulated{Transactions: true, Seed: 6, Violations: unserializable},
 	},
 	{
+		Name:    "request-joins-a-running-read",
+		Mistake: "a transaction joins a batch that has its keys already, so it is answered from a read that began before it arrived",
+		Edits: []Edit{{
+			File: "internal/txn/queue/queue.go",
+			Old:  "	r.hasWaited = !r.isNext(nil)\n",
+			New: `	r.hasWaited = !r.isNext(nil)
+	if t := r.lines[0].user; t != nil && r.Shares && r.isNext(t) &&
+		!slices.ContainsFunc(r.lines, func(l *line[K, T]) bool { return l.user == nil }) {
+		t.add(r)
+		r.become(Following)
+	}
+`,
+		}, {
+			File: "internal/txn/strict/batch.go",
+			Old:  "	for _, p := range batch {\n		t := p.Item.transaction\n",
+			New: `	for _, p := range dropAbandoned(leader.Batch()) {
+		t := p.Item.transaction
+		if slices.ContainsFunc(t.keys, func(k replica.Key) bool { _, isRead := found.first[k]; return !isRead }) {
+			continue
+		}
+`,
+		}},
+		Simulated: &Simulated{Batches: true, Seed: 7, Violations: unserializable},
+	},
+	{
 		Name:    "step-ignores-the-ticket",
 		Mistake: "a commit or a finish takes any intent of its transaction, also one that a late copy of the lock has made after the first was removed",
 		Edits: []Edit{{

@@ -21,7 +21,7 @@
 //   - an owner that has missed many changes, and is read before any repair (stale_owner.go);
 //   - strict keys (strict.go), with faults that aim at their leaders (strict_faults.go), and
 //     transactions over these keys (transactions.go), whose coordinators run as coroutines
-//     (transaction_host.go);
+//     (transaction_host.go), and may share reads in their member's queues (transaction_queue.go);
 //   - change feeds (feeds.go), with readers (feed_reader.go) and keys that are written only a few
 //     times (feed_ledger.go);
 //   - three such clusters as sites (sites.go), with connections between them (site_conns.go). A

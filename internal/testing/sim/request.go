@@ -50,6 +50,9 @@ func (w *world) requestWithin(
 		return
 	}
 	m := able[w.rng.IntN(len(able))]
+	if w.hasBatches() && w.chance(75) {
+		m = able[0]
+	}
 	m.later(w.upTo(time.Millisecond), func() {
 		if m.knows(typeName) { // a recovery may have dropped it meanwhile
 			begin(m, w.now.Add(timeout), func(r quorum.Result) {

@@ -22,7 +22,7 @@ var (
 	runs    = flag.Int("sim.runs", 40, "number of simulated runs, besides the seeds that found something once")
 	seed    = flag.Uint64("sim.seed", 1, "seed of the first run; each run's is one more; 0 draws it")
 	workers = flag.Int("sim.workers", runtime.GOMAXPROCS(0), "runs side by side")
-	only    = flag.String("sim.workloads", "all", "all, strict (only strict keys: much faster), transactions (strict keys with transactions), others (no strict keys), feeds (with change feeds), ranges (with listings in key order), indexes (with queries and drops), raise (with more and more replicas), sites (three linked clusters), stale (an owner that has missed changes) or many (300 members)")
+	only    = flag.String("sim.workloads", "all", "all, strict (only strict keys: much faster), transactions (strict keys with transactions), batches (transactions that share reads), others (no strict keys), feeds (with change feeds), ranges (with listings in key order), indexes (with queries and drops), raise (with more and more replicas), sites (three linked clusters), stale (an owner that has missed changes) or many (300 members)")
 	replay  = flag.Bool("sim.regressions", true, "also run the seeds that found something once")
 	aged    = flag.Bool("sim.aged", true, "give four seeds in seven a cluster that behaves like an old one")
 	history = flag.String("sim.history", "", "file for the history of the first run that fails, or of the only one")
@@ -105,6 +105,12 @@ var (
 	}
 )
 
+// batchesWantedSoon and batchesWanted are the same for transactions that share reads.
+var (
+	batchesWantedSoon = []string{"transaction: read that answered several", "transaction: left its queue"}
+	batchesWanted     = []string{"transaction: put back to share again"}
+)
+
 // feedsWantedSoon and feedsWanted are the same for change feeds.
 var (
 	feedsWantedSoon = []string{
@@ -148,7 +154,7 @@ var mirrorsWanted = []string{"sites: write that only a mirror has kept", "sites:
 var staleWanted = []string{"stale owner: row read", "stale owner: beside an emptied one", "range: listed across partitions"}
 
 // feedsEvery says which of the seeds of all workloads also get a run with change feeds, with ranges, with indexes, with a raise, with sites,
-// with transactions, and with a stale owner.
+// with transactions, with batches, and with a stale owner.
 const feedsEvery = 10
 
 // wantedStates returns the states that so many runs have to get into.
@@ -165,11 +171,13 @@ func wantedStates(workloads sim.Workloads, runs int) []string {
 	}
 	switch workloads {
 	case sim.AllWorkloads:
-		soon, later = slices.Concat(soon, feedsWantedSoon, transactionsWantedSoon), slices.Concat(later, transactionsWanted, feedsWanted, rangesWanted, indexesWanted, raiseWanted, sitesWanted, staleWanted)
+		soon, later = slices.Concat(soon, feedsWantedSoon, transactionsWantedSoon, batchesWantedSoon), slices.Concat(later, transactionsWanted, feedsWanted, rangesWanted, indexesWanted, raiseWanted, sitesWanted, staleWanted, batchesWanted)
 	case sim.WithSites:
 		soon, later = sitesWanted, mirrorsWanted
 	case sim.WithTransactions:
 		soon, later = slices.Concat(transactionsWantedSoon, transactionsWanted), nil
+	case sim.WithBatches:
+		soon, later = slices.Concat(batchesWantedSoon, batchesWanted), nil
 	case sim.WithRaise:
 		soon, later = raiseWanted, nil
 	case sim.WithStaleOwner:
@@ -204,6 +212,8 @@ func chosenWorkloads(t *testing.T) sim.Workloads {
 			return sim.OnlyStrict
 		case p.Simulated.Transactions:
 			return sim.WithTransactions
+		case p.Simulated.Batches:
+			return sim.WithBatches
 		case p.Simulated.Sites:
 			return sim.WithSites
 		case p.Simulated.Raise:
@@ -220,8 +230,8 @@ func chosenWorkloads(t *testing.T) sim.Workloads {
 		return sim.WithoutStrict
 	}
 	workloads := sim.Workloads(*only)
-	if !slices.Contains([]sim.Workloads{sim.AllWorkloads, sim.OnlyStrict, sim.WithTransactions, sim.WithoutStrict, sim.WithFeeds, sim.WithRanges, sim.WithIndexes, sim.WithRaise, sim.WithSites, sim.WithStaleOwner, sim.ManyMembers}, workloads) {
-		t.Fatalf("-sim.workloads is %q: use all, strict, transactions, others, feeds, ranges, indexes, raise, sites, stale or many", *only)
+	if !slices.Contains([]sim.Workloads{sim.AllWorkloads, sim.OnlyStrict, sim.WithTransactions, sim.WithBatches, sim.WithoutStrict, sim.WithFeeds, sim.WithRanges, sim.WithIndexes, sim.WithRaise, sim.WithSites, sim.WithStaleOwner, sim.ManyMembers}, workloads) {
+		t.Fatalf("-sim.workloads is %q: use all, strict, transactions, batches, others, feeds, ranges, indexes, raise, sites, stale or many", *only)
 	}
 	return workloads
 }
@@ -275,7 +285,7 @@ func TestRuns(t *testing.T) {
 			configs = append(configs, sim.DefaultConfig(first+i, sim.WithFeeds), sim.DefaultConfig(first+i, sim.WithRanges), sim.DefaultConfig(first+i, sim.WithIndexes))
 			configs = append(configs, sim.DefaultConfig(first+i/feedsEvery, sim.WithRaise)) // its seed chooses the replicas
 			configs = append(configs, sim.DefaultConfig(first+i, sim.WithSites), sim.DefaultConfig(first+i, sim.WithTransactions))
-			configs = append(configs, sim.DefaultConfig(first+i, sim.WithStaleOwner))
+			configs = append(configs, sim.DefaultConfig(first+i, sim.WithStaleOwner), sim.DefaultConfig(first+i, sim.WithBatches))
 		}
 	}
 	// The seeds of regressions and plants stand for young clusters.
@@ -415,6 +425,10 @@ func TestSameSeedSameHistoryWithMirrors(t *testing.T) {
 
 func TestSameSeedSameHistoryWithTransactions(t *testing.T) {
 	checkSameHistory(t, sim.DefaultConfig(*seed, sim.WithTransactions), " in a transaction")
+}
+
+func TestSameSeedSameHistoryWithBatches(t *testing.T) {
+	checkSameHistory(t, sim.DefaultConfig(*seed, sim.WithBatches), " in a transaction")
 }
 
 func checkSameHistory(t *testing.T, c sim.Config, wanted string) {

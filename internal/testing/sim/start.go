@@ -33,6 +33,7 @@ func (m *member) start() {
 	m.pausedUntil = time.Time{}
 	m.executors = nil
 	m.detector = liveness.Detector{}
+	m.queues = new(transactionQueues)
 	m.heardStarts = make(map[*member]uint64)
 	m.peerStatuses = make(map[*member]peerStatus)
 	m.w.log("%s starts, %d starts before", m.name, m.dir.Count)

@@ -130,6 +130,9 @@ func (w *world) runStrict() {
 	}
 	w.after(w.upTo(w.config.Length/2), func() { w.strictKeys[2].addNeighbours(time.Second) }) // that key has n=3
 	w.watchStrictRecords()
+	if w.hasBatches() {
+		w.runCrowds()
+	}
 }
 
 // awakeKey picks a random strict key that clients are not leaving idle. The first key is never

@@ -44,7 +44,11 @@ func (c *strictClient) work(choose func() *strictKey, pauseMax time.Duration, un
 		if w.healed || !w.now.Before(until) {
 			return
 		}
-		if k := choose(); k.isTransactional() && w.chance(50) {
+		transactionChance := 50
+		if w.hasBatches() {
+			transactionChance = 85 // a plain write that waits in a queue splits its batch
+		}
+		if k := choose(); k.isTransactional() && w.chance(transactionChance) {
 			c.transact(c.pickTransaction(k), func() { c.work(choose, pauseMax, until) })
 		} else {
 			c.do(k, c.draw(k), func(*strictCall) { c.work(choose, pauseMax, until) })

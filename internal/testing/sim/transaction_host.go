@@ -14,7 +14,7 @@ import (
 // postWithin bounds a write whose result nobody waits for.
 const postWithin = 5 * time.Second
 
-// transactionHost is a member as one request sees it. It implements strict.Member.
+// transactionHost is a member as one request sees it. It implements strict.QueueingMember.
 type transactionHost struct {
 	m        *member
 	process  *blocking.Process
@@ -23,11 +23,14 @@ type transactionHost struct {
 	ahead time.Duration
 	// hasEnded is true once the request has its result, or its member has died.
 	hasEnded bool
+	// hasLeft is true once the caller has gone.
+	hasLeft bool
+	queues  *transactionQueues
 }
 
 // block runs do as a coroutine, and passes its result to done unless the member dies.
-func (m *member) block(deadline time.Time, done func(quorum.Result), do func(strict.Member) (quorum.Result, error)) {
-	h := &transactionHost{m: m, process: blocking.NewProcess(nil), deadline: deadline}
+func (m *member) block(deadline time.Time, done func(quorum.Result), do func(*transactionHost) (quorum.Result, error)) {
+	h := &transactionHost{m: m, process: blocking.NewProcess(nil), deadline: deadline, queues: m.queues}
 	if m.w.chance(15) {
 		h.ahead = m.w.upTo(3 * txn.Lease)
 	}
@@ -59,7 +62,7 @@ func (m *member) settleTransactions(keys []replica.Key, done func(*replica.Error
 	m.reach("transaction: swept")
 	m.block(m.w.now.Add(answerWithin), func(r quorum.Result) {
 		done(r.Err)
-	}, func(h strict.Member) (quorum.Result, error) {
+	}, func(h *transactionHost) (quorum.Result, error) {
 		if isTidy, _ := m.waiter.Tidy(strict.HostAt(h), keys); !isTidy {
 			return quorum.Result{}, txn.ErrBusy
 		}
@@ -74,7 +77,7 @@ func (m *member) pastIntents(k replica.Key, deadline time.Time, done func(quorum
 			done(r)
 			return
 		}
-		m.block(deadline, done, func(h strict.Member) (quorum.Result, error) {
+		m.block(deadline, done, func(h *transactionHost) (quorum.Result, error) {
 			resolved, err := strict.Resolve(h, k, r, 0)
 			staged := r.Object.State().State.Staged
 			if err == nil && staged != nil && resolved.Object.Live() &&
@@ -94,7 +97,7 @@ func (m *member) behindLocks(w replica.Write, deadline time.Time, done func(quor
 			return
 		}
 		m.reach("transaction: plain write that waited")
-		m.block(deadline, done, func(h strict.Member) (quorum.Result, error) { return strict.WriteBehindLock(h, w) })
+		m.block(deadline, done, func(h *transactionHost) (quorum.Result, error) { return strict.WriteBehindLock(h, w) })
 	}
 }
 
@@ -105,11 +108,8 @@ func (h *transactionHost) TimeReached() time.Time { return h.Now().Add(h.ahead) 
 func (h *transactionHost) Random() uint64 { return h.m.w.rng.Uint64() }
 
 func (h *transactionHost) Pause(d time.Duration) bool {
-	return h.deadline.Sub(h.Now()) > d && h.process.Await(func(done func()) { h.m.later(d, done) })
+	return h.deadline.Sub(h.Now()) > d && !h.hasLeft && h.process.Await(func(done func()) { h.m.later(d, done) })
 }
-
-// Turn lets all requests contend.
-func (h *transactionHost) Turn([]replica.Key) (end func(), isInTime bool) { return func() {}, true }
 
 func (h *transactionHost) Write(writes []replica.Write) []quorum.Result {
 	return h.runConcurrently(len(writes), func(i int, done func(quorum.Result)) {

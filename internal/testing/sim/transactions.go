@@ -31,7 +31,9 @@ type transactionPart struct {
 	required versionedValue
 }
 
-func (w *world) hasTransactions() bool { return w.config.Workloads == WithTransactions }
+func (w *world) hasTransactions() bool {
+	return w.config.Workloads == WithTransactions || w.hasBatches()
+}
 
 // isTransactional reports whether transactions use the key.
 func (k *strictKey) isTransactional() bool {
@@ -43,6 +45,10 @@ func (c *strictClient) pickTransaction(first *strictKey) *transaction {
 	w := c.w
 	t := &transaction{request: strict.Request{ID: w.newRequestID()}}
 	r, onlyReads := &t.request, w.chance(30)
+	conditionChance := 25
+	if w.hasBatches() && !onlyReads {
+		conditionChance = 60 // only writers with conditions share
+	}
 	for _, k := range []*strictKey{first, w.awakeKey(), w.awakeKey()} {
 		if slices.ContainsFunc(t.parts, func(p transactionPart) bool { return p.key == k }) {
 			continue
@@ -65,7 +71,7 @@ func (c *strictClient) pickTransaction(first *strictKey) *transaction {
 			}
 		}
 		p.write.Key, p.write.Request = k.key, r.ID
-		if w.chance(25) {
+		if w.chance(conditionChance) {
 			p.condition = len(r.Conditions)
 			r.Conditions = append(r.Conditions, strict.Condition{Key: k.key, Condition: c.pickCondition(p.required)})
 			p.require(p.required.value)
@@ -158,8 +164,8 @@ func (c *strictClient) attemptTransaction(t *transaction, attempt int, done func
 		if w.chance(3) {
 			m.bounce(w.upTo(opTimeout / 2))
 		}
-		m.block(deadline, answer, func(h strict.Member) (_ quorum.Result, err error) {
-			result, err = strict.Transact(h, &request)
+		m.block(deadline, answer, func(h *transactionHost) (_ quorum.Result, err error) {
+			result, err = h.transact(&request)
 			if w.chance(5) {
 				err = &replica.Error{Kind: replica.KindUnknown, Message: "the connection broke", MaybeApplied: true}
 			}

@@ -43,6 +43,9 @@ const (
 	OnlyStrict Workloads = "strict"
 	// WithTransactions is OnlyStrict with transactions among the requests.
 	WithTransactions Workloads = "transactions"
+	// WithBatches is WithTransactions with the members' queues, in which transactions share reads. Most
+	// requests go to one member. The queues spare most conflicts, so WithTransactions goes without them.
+	WithBatches Workloads = "batches"
 	// WithoutStrict has neither strict keys nor the faults that aim at them. So a change to these
 	// does not alter what a seed stands for.
 	WithoutStrict Workloads = "others"
@@ -64,7 +67,7 @@ const (
 )
 
 func (c Config) hasOnlyStrict() bool {
-	return c.Workloads == OnlyStrict || c.Workloads == WithTransactions
+	return c.Workloads == OnlyStrict || c.Workloads == WithTransactions || c.Workloads == WithBatches
 }
 
 // DefaultConfig returns a run of one minute with five members, a few busy clients, and faults
