@@ -13,6 +13,7 @@ import (
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/testing/process"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
@@ -59,7 +60,16 @@ func testBank(t *testing.T, kills bool) {
 	stop()
 	transferring.Wait()
 	for _, b := range banks {
-		t.Logf("%s: %d transfers", b.name, b.transfers.Load())
+		shared := 0.0
+		for _, at := range c.running() {
+			n, err := process.Metric(t.Context(), at.HTTP, b.sharedMetric)
+			c.must(err)
+			shared += n
+		}
+		t.Logf("%s: %d transfers or bursts; since the members' starts, %v requests in batches", b.name, b.transfers.Load(), shared)
+		if shared == 0 && !kills {
+			t.Errorf("%s: no transfers have formed a batch", b.name)
+		}
 		if balances := b.read(c); sum(balances) != total {
 			t.Fatalf("%s: the live cluster has the total %d", b.name, sum(balances))
 		}

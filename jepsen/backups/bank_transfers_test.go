@@ -4,9 +4,11 @@ package backups
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -23,6 +25,8 @@ const (
 	amountMax = 100_000
 	// transferEvery is the pace of each bank at each member.
 	transferEvery = 100 * time.Millisecond
+	// One transfer in burstEvery is replaced by burstTransfers concurrent ones.
+	burstEvery, burstTransfers = 5, 5
 )
 
 // bank is a set of accounts whose total no transfer changes, whether it succeeds or fails.
@@ -30,7 +34,9 @@ type bank struct {
 	name      string
 	transfer  func(at proctest.Endpoints, from, to, amount int) error
 	balance   func(at proctest.Endpoints, account int) (int, error)
-	transfers atomic.Int64 // that were acknowledged
+	transfers atomic.Int64 // that were acknowledged; a burst counts once
+	// sharedMetric counts the transfers that a member has answered in batches.
+	sharedMetric string
 }
 
 // accountTypes share the accounts of the bank over HTTP.
@@ -54,16 +60,31 @@ func openBanks(c *cluster) []*bank {
 		c.must(err)
 	}
 	return []*bank{
-		{name: "HTTP", transfer: transferByHTTP, balance: balanceByHTTP},
-		{name: "Redis", transfer: transferByRedis, balance: balanceByRedis},
+		{name: "HTTP", transfer: transferByHTTP, balance: balanceByHTTP, sharedMetric: "ringd_transaction_shared_reads_total"},
+		{name: "Redis", transfer: transferByRedis, balance: balanceByRedis, sharedMetric: "ringd_redis_shared_commits_total"},
 	}
 }
 
+// keepTransferring at times makes a burst of transfers out of one account, which then form a batch.
 func (b *bank) keepTransferring(ctx context.Context, at proctest.Endpoints) {
 	for ctx.Err() == nil {
 		<-time.After(rand.N(2 * transferEvery))
 		order := rand.Perm(accounts)
-		if b.transfer(at, order[0], order[1], 1+rand.IntN(amountMax)) == nil {
+		payees := order[1:2]
+		if rand.IntN(burstEvery) == 0 {
+			payees = order[1:][:burstTransfers]
+		}
+		var running sync.WaitGroup
+		var isAcknowledged atomic.Bool
+		for _, to := range payees {
+			running.Go(func() {
+				if b.transfer(at, order[0], to, 1+rand.IntN(amountMax)) == nil {
+					isAcknowledged.Store(true)
+				}
+			})
+		}
+		running.Wait()
+		if isAcknowledged.Load() {
 			b.transfers.Add(1)
 		}
 	}
@@ -106,17 +127,26 @@ func balanceByHTTP(at proctest.Endpoints, n int) (balance int, _ error) {
 	return balance, err
 }
 
+// transferByHTTP requires the version of one account, and the value of the other.
 func transferByHTTP(at proctest.Endpoints, from, to, amount int) error {
-	var conditions, operations []object
-	for n, change := range map[int]int{from: -amount, to: amount} {
-		balance, err := balanceByHTTP(at, n)
-		if err != nil {
-			return err
-		}
-		conditions = append(conditions, withBalance(n, balance))
-		operations = append(operations, putBalance(n, balance+change))
+	var read struct {
+		Results []struct{ Value, Version string }
 	}
-	return callHTTP(at, "transactions", object{"conditions": conditions, "operations": operations}, nil)
+	gets := []object{{"get": httpAccount(from)}, {"get": httpAccount(to)}}
+	if err := callHTTP(at, "transactions", object{"operations": gets}, &read); err != nil {
+		return err
+	}
+	debited, errFrom := strconv.Atoi(read.Results[0].Value)
+	credited, errTo := strconv.Atoi(read.Results[1].Value)
+	if err := errors.Join(errFrom, errTo); err != nil {
+		return err
+	}
+	unchanged := httpAccount(from)
+	unchanged["version"] = read.Results[0].Version
+	return callHTTP(at, "transactions", object{
+		"conditions": []object{unchanged, withBalance(to, credited)},
+		"operations": []object{putBalance(from, debited-amount), putBalance(to, credited+amount)},
+	}, nil)
 }
 
 // redisAccount returns the name of a hash. The first six share two tags.

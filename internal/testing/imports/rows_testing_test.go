@@ -135,7 +135,7 @@ var testingRows = []row{
 	{
 		folder: "jepsen/backups",
 		why:    "backups judges by what ringctl lists and restores, and shares no code with the backups",
-		tests:  []string{"jepsen/internal/clockshift", "internal/testing/seaweed", "internal/format/resp", "client", "api/ringd/v1"},
+		tests:  []string{"jepsen/internal/clockshift", "internal/testing/process", "internal/testing/seaweed", "internal/format/resp", "client", "api/ringd/v1"},
 	},
 	{
 		folder:  "jepsen/diskfaults/layout",

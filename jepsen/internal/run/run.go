@@ -160,10 +160,11 @@ func (h *harness) run(ctx context.Context) (v Verdict, err error) {
 	h.reset()
 	counting, stop := context.WithCancel(ctx)
 	defer stop()
-	counts := h.cluster.Count(counting, "ringd_once_repeated_total", "ringd_once_merged_total")
+	counts := h.cluster.Count(counting, "ringd_once_repeated_total", "ringd_once_merged_total",
+		"ringd_transaction_shared_reads_total", "ringd_redis_shared_commits_total")
 	seen := append(h.load(ctx), h.end(ctx)...)
 	stop()
-	repeats := <-counts
+	totals := <-counts
 	for _, text := range h.cluster.Died() {
 		seen = append(seen, history.Anomaly{Property: "members run", Text: text})
 	}
@@ -180,8 +181,10 @@ func (h *harness) run(ctx context.Context) (v Verdict, err error) {
 	v = judge(kept, seen, len(h.nemeses) > 0)
 	v.Property = property
 	v.Skipped = int(h.skipped.Load())
-	v.Repeated = repeats[0]
-	v.Merged = repeats[1]
+	v.Repeated = totals[0]
+	v.Merged = totals[1]
+	v.SharedReads = totals[2]
+	v.SharedCommits = totals[3]
 	v.Summary = summary(h.workload, kept)
 	return v, nil
 }
@@ -367,6 +370,8 @@ func Check(dir string, page Page) (Result, error) {
 	v.Took = r.Verdict.Took
 	v.Repeated = r.Verdict.Repeated
 	v.Merged = r.Verdict.Merged
+	v.SharedReads = r.Verdict.SharedReads
+	v.SharedCommits = r.Verdict.SharedCommits
 	v.Summary = summary(w, r.History)
 	r.Verdict = v
 	return r, r.write(page)

@@ -50,6 +50,9 @@ type Verdict struct {
 	// two members was merged. What a member counted just before it was killed is missing.
 	Repeated int `json:"repeated,omitempty"`
 	Merged   int `json:"merged,omitempty"`
+	// SharedReads and SharedCommits count the transactions that members answered in batches, in the same way.
+	SharedReads   int `json:"shared_reads,omitempty"`
+	SharedCommits int `json:"shared_commits,omitempty"`
 
 	// Summary has the figures that the workload reports, in words.
 	Summary []string `json:"summary,omitempty"`
@@ -144,6 +147,9 @@ func (r Result) Text() string {
 		fmt.Fprintf(&b,
 			"  attempts recognised as repeats: at least %d at once, and %d by merging what two members had done\n",
 			v.Repeated, v.Merged)
+	}
+	if v.SharedReads+v.SharedCommits > 0 {
+		fmt.Fprintf(&b, "  transactions in batches: at least %d shared a read, and %d a commit\n", v.SharedReads, v.SharedCommits)
 	}
 	for _, line := range v.Summary {
 		fmt.Fprintf(&b, "  %s\n", line)

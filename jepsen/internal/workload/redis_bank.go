@@ -34,6 +34,9 @@ func (redisBank) Run(ctx context.Context, s *Session) {
 	defer c.close()
 	for ctx.Err() == nil {
 		bank := s.Rand.IntN(banks)
+		if number, isCrowded := s.crowd(); isCrowded {
+			bank = number % banks
+		}
 		c.visit(ctx, func() history.Op {
 			if s.Rand.IntN(4) == 0 {
 				return c.audit(ctx, bank, false)

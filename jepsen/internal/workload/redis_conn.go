@@ -51,7 +51,7 @@ func newRedisClient(s *Session) *redisClient {
 // visit makes several operations at one random member. A command that hits a fault takes seconds,
 // so clients that picked a new member and key for each command would hardly use the healthy ones.
 func (c *redisClient) visit(ctx context.Context, operate func() history.Op) {
-	c.visited = new(c.any())
+	c.visited = new(c.anyOrCrowded())
 	defer func() { c.visited = nil }()
 	for range visitOps {
 		if ctx.Err() != nil || operate().Outcome != history.OK {

@@ -124,7 +124,7 @@ func (c *txnClient) snapshot(ctx context.Context, keys []string, isFinal bool) h
 	for _, key := range keys {
 		op.Accesses = append(op.Accesses, gets(key))
 	}
-	m, ask := c.any(), c.requestFor(op.Accesses)
+	m, ask := c.anyOrCrowded(), c.requestFor(op.Accesses)
 	return c.Do(ctx, m, op, func(ctx context.Context, op *history.Op) error { return c.send(ctx, m, ask, op) })
 }
 
@@ -184,7 +184,7 @@ type sentTransaction struct {
 // transact sends a transaction that writes. It is delivered exactly once, unless it requires a
 // version of a key that it writes.
 func (c *txnClient) transact(ctx context.Context, name string, list []history.Access) history.Op {
-	m := c.any()
+	m := c.anyOrCrowded()
 	ask := c.requestFor(list)
 	id := client.NewRequestID()
 	op := history.Op{

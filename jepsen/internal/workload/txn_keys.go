@@ -112,7 +112,9 @@ func (w *txnKeys) run(ctx context.Context, s *Session, rules txnRules) {
 		case n == 0:
 			c.resend(ctx)
 		default:
-			if n > 2 {
+			if _, isCrowded := s.crowd(); isCrowded {
+				open = open[len(open)-1:]
+			} else if n > 2 {
 				open = open[max(0, len(open)-busyGroups):]
 			}
 			keys := keysOfGroup(open[s.Rand.IntN(len(open))])

@@ -14,6 +14,7 @@ import (
 	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/testing/clustertest"
+	"github.com/ringd/ringd/internal/testing/process"
 	"github.com/ringd/ringd/internal/testing/redistest"
 )
 
@@ -22,9 +23,12 @@ func TestCluster(t *testing.T) {
 		Members: devcluster.Alike(3), Partitions: 8,
 		Configure: func(c *ringd.Config) { c.Redis = "127.0.0.1:0" },
 	})
+	memberFor := func(version resp.Version) ringd.Endpoints {
+		return cluster.Member(fmt.Sprint("m", version)).Endpoints()
+	}
 	connect := func(t *testing.T, version resp.Version) server {
 		t.Helper()
-		conn := redistest.Dial(t, cluster.Member(fmt.Sprint("m", version)).Endpoints().Redis)
+		conn := redistest.Dial(t, memberFor(version).Redis)
 		conn.Call("HELLO", fmt.Sprint(version))
 		return conn
 	}
@@ -32,6 +36,20 @@ func TestCluster(t *testing.T) {
 		p.send(reset)
 		g := generator{grammar: readGrammar(p.t, "grammar.txt"), random: random, redis: p.redis, member: true}
 		p.compareRandom(g, cmp.Or(*commands, 1500))
+		connections := make([]server, 8)
+		for i := range connections {
+			connections[i] = connect(p.t, p.redis.version)
+		}
+		p.compare(newRequest("SELECT", "0"), newRequest("UNWATCH")) // as on the new connections
+		rounds := cmp.Or(*commands/200, 20)
+		for range rounds {
+			p.compareConcurrent(g, connections)
+		}
+		shared, err := process.Metric(p.t.Context(), memberFor(p.redis.version).HTTP, "ringd_redis_shared_commits_total")
+		p.t.Logf("%v of %d concurrent transactions have shared a commit", shared, rounds*len(connections))
+		if shared == 0 {
+			p.t.Errorf("no transaction has shared a commit (%v)", err)
+		}
 		p.compareData()
 		p.compareWaits()
 		p.compareSubscriber(g)

@@ -32,7 +32,8 @@ type server interface {
 // A reference is a connection to Redis itself.
 type reference struct {
 	*redistest.Conn
-	is70 bool
+	is70    bool
+	version resp.Version
 }
 
 // A pair is ringd and Redis with the same data.
@@ -52,7 +53,7 @@ func inBothProtocols(t *testing.T, connect func(*testing.T, resp.Version) server
 			settings := "--databases 32 --hash-max-listpack-value 100000 --hash-max-listpack-entries 100000 --stream-node-max-entries 1"
 			conn := redistest.Dial(t, redistest.StartRedis(t, strings.Fields(settings)...))
 			release := conn.Call("HELLO", fmt.Sprint(version)).Elements[3].Text
-			redis := reference{conn, strings.HasPrefix(release, "7.0.")}
+			redis := reference{conn, strings.HasPrefix(release, "7.0."), version}
 			if !redis.is70 && !strings.HasPrefix(release, "7.2.") {
 				t.Skipf("it needs Redis 7.0 or 7.2, not %s", release)
 			}
@@ -66,10 +67,7 @@ func inBothProtocols(t *testing.T, connect func(*testing.T, resp.Version) server
 // compare sends requests to both servers, and reports the first difference. It returns how many were refused.
 func (p pair) compare(requests ...request) (refused int) {
 	p.t.Helper()
-	lines := make([][]string, len(requests))
-	for i, r := range requests {
-		lines[i] = r.args
-	}
+	lines := linesOf(requests)
 	got, want := p.send(lines)
 	var queued []request
 	for i, r := range requests {
@@ -96,6 +94,14 @@ func (p pair) compare(requests ...request) (refused int) {
 		}
 	}
 	return refused
+}
+
+func linesOf(requests []request) [][]string {
+	lines := make([][]string, len(requests))
+	for i, r := range requests {
+		lines[i] = r.args
+	}
+	return lines
 }
 
 // compareRandom compares at least count requests of a generator.

@@ -31,10 +31,16 @@ func (p pair) send(commands [][]string) (got, want []resp.Reply) {
 		if i < 0 {
 			return got, want
 		}
-		p.t.Logf("beginning anew, because %q got %v", commands[i], got[i])
-		if *p.stalls++; *p.stalls > stallsMax {
-			p.t.Fatal("too many time-outs")
-		}
-		p.send(reset)
+		p.beginAnew(commands[i], got[i])
 	}
+}
+
+// beginAnew empties both servers after a command has timed out.
+func (p pair) beginAnew(command []string, reply resp.Reply) {
+	p.t.Helper()
+	p.t.Logf("beginning anew, because %q got %v", command, reply)
+	if *p.stalls++; *p.stalls > stallsMax {
+		p.t.Fatal("too many time-outs")
+	}
+	p.send(reset)
 }

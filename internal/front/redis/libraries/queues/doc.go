@@ -23,7 +23,8 @@
 // Each run prints one line of results. The reported time runs from the first job until the backlog
 // is empty, including the stalls after servers are killed. Jobs that the library recovers as
 // abandoned may run a few seconds later. The suffix -16 on a library's name means that it uses
-// database 16, in which all keys share one hash tag.
+// database 16, in which all keys share one hash tag. The column "shared" counts the calls that ringd
+// committed together with those of other connections.
 //
 // BullMQ also runs three cases of a fixed size, without kills: delayed jobs, large jobs, and the clean-up of old jobs.
 package queues

@@ -18,12 +18,12 @@ var (
 	ringdProgram = flag.String("ringd", "../../../../../bin/ringd", "the ringd to test")
 )
 
-const lineFormat = "%-10v  %-5v  %5v  %12v  %6v  %4v  %8v  %5v  %10v  %7v  %6v  %12v\n"
+const lineFormat = "%-10v  %-5v  %5v  %12v  %6v  %4v  %8v  %5v  %10v  %7v  %6v  %12v  %6v\n"
 
 // TestQueues gives the machine to one run after the other. A run that only waits for its library's recovery lets the next one begin.
 func TestQueues(t *testing.T) {
 	starts := map[string]func(*testing.T) store{"ringd": startRingd, "redis": startRedis}
-	fmt.Printf(lineFormat, "library", "store", "kills", "acknowledged", "run", "lost", "cut pops", "twice", "enqueued/s", "seconds", "jobs/s", "s to recover")
+	fmt.Printf(lineFormat, "library", "store", "kills", "acknowledged", "run", "lost", "cut pops", "twice", "enqueued/s", "seconds", "jobs/s", "s to recover", "shared")
 	var runs sync.WaitGroup
 	defer runs.Wait()
 	for _, l := range chosenLibraries(t) {
@@ -73,7 +73,7 @@ func testQueue(t *testing.T, l library, storeName string, s store, yield func())
 	rate := func(d time.Duration) int { return int(float64(*jobs) / d.Seconds()) }
 	fmt.Printf(lineFormat, l.name, storeName, r.kills, r.acknowledged.now().distinct, r.ran.now().distinct, len(lost), r.pops.cutCount(), r.ran.now().repeated,
 		rate(r.acknowledged.now().last.Sub(r.acknowledged.now().first)), fmt.Sprintf("%.1f", busy.Seconds()), rate(busy),
-		fmt.Sprintf("%.1f", max(0, r.ran.now().last.Sub(worked).Seconds())))
+		fmt.Sprintf("%.1f", max(0, r.ran.now().last.Sub(worked).Seconds())), s.sharedCommits())
 	if r.hasHung {
 		fmt.Printf("the workers of %s hung on %s, and were started again\n", l.name, storeName)
 	}

@@ -26,6 +26,8 @@ type store interface {
 	servers() []string
 	// kill ends a server as kill -9 does. Revive starts it again, and waits until it has its place back.
 	kill(server string) (revive func())
+	// sharedCommits returns how many calls have committed in one transaction with those of other connections.
+	sharedCommits() int
 }
 
 const serverCount = 3
@@ -35,6 +37,8 @@ type ringdStore struct {
 	mu sync.Mutex
 	// ready has the members that a health check would pass, by the addresses of their Redis ports.
 	ready map[string]*process.Process
+	// sharedByKilled is what the killed members had counted of shared commits.
+	sharedByKilled int
 }
 
 func startRingd(t *testing.T) store {
@@ -90,11 +94,29 @@ func (s *ringdStore) kill(server string) func() {
 	m := s.ready[server]
 	delete(s.ready, server)
 	s.mu.Unlock()
+	s.sharedByKilled += s.sharedCommitsAt(m)
 	m.Kill()
 	return func() {
 		must(s.t, m.Begin())
 		s.admit(m)
 	}
+}
+
+func (s *ringdStore) sharedCommits() int {
+	s.mu.Lock()
+	members := slices.Collect(maps.Values(s.ready))
+	s.mu.Unlock()
+	shared := s.sharedByKilled
+	for _, m := range members {
+		shared += s.sharedCommitsAt(m)
+	}
+	return shared
+}
+
+// sharedCommitsAt returns 0 for an earlier release, which lacks the metric.
+func (s *ringdStore) sharedCommitsAt(m *process.Process) int {
+	n, _ := process.Metric(s.t.Context(), m.At.HTTP, "ringd_redis_shared_commits_total")
+	return int(n)
 }
 
 // redisStore is a master and two replicas that sync every write, with three sentinels. These give up on a master after two seconds,
@@ -122,6 +144,8 @@ func startRedis(t *testing.T) store {
 	s.awaitSentinels()
 	return s
 }
+
+func (*redisStore) sharedCommits() int { return 0 }
 
 func withSpace(address string) string { return strings.Replace(address, ":", " ", 1) }
 
