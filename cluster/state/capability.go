@@ -176,6 +176,10 @@ const CapabilityCloseTypes = capabilityWire11
 // if it was removed meanwhile. It was added in release 0.7.
 const CapabilityRejoin = capabilityWire11
 
+// CapabilityShortContexts means that a member shortens long contexts (causal.Context.Shortened), and
+// can open all such contexts. It was added in release 0.7 (wire version 11).
+const CapabilityShortContexts = capabilityWire11
+
 // From wire version 7 on, all capabilities added in one version share one short name, to save
 // space. Older releases limit a member's capability list to capabilitiesBytesMax bytes, of which
 // 900 are reserved for the names of the member's services.

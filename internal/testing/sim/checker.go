@@ -153,7 +153,7 @@ func (c *checker) acknowledged(op *operation) {
 	if two && !op.quorums.Sloppy {
 		replaced = slices.Concat(replaced, op.basis.ownWrites)
 		if !c.w.recovered {
-			replaced = append(replaced, op.mustFind...)
+			replaced = slices.Concat(replaced, op.mustFind, op.basis.named)
 		}
 	}
 	for _, v := range replaced {
