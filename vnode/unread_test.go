@@ -186,6 +186,18 @@ func (b *bench) contents() (keysAndValues []string) {
 	return keysAndValues
 }
 
+func TestSeenUsage(t *testing.T) {
+	b := newOwner(t)
+	seen := causal.Vector{{Actor: 1<<32 | 3, Counter: 1}, {Actor: 2<<32 | 3, Counter: 1}}
+	for range 2 {
+		b.do(replica.AddSeen{From: other, Life: b.status().Life, Seen: seen})
+		b.equal("the usage", b.machine.SeenUsage(), vnode.SeenUsage{EntriesMax: 2, Growths: 1})
+	}
+	b.crash()
+	b.do(get("k"))
+	b.equal("the usage after a start", b.machine.SeenUsage(), vnode.SeenUsage{EntriesMax: 2})
+}
+
 func TestReadOmitsLongSeenVector(t *testing.T) {
 	b := withVersions(t, 0)
 	b.do(set("k", "v"))

@@ -26,6 +26,7 @@ type scenario struct {
 
 // scenarios start in this order. Those that take longest come first.
 var scenarios = []scenario{
+	{"crash_loop", crashLoop, []string{"actors_growing"}},
 	{"undeletable_keys", undeletableKeys, []string{"cleanup_behind"}},
 	{"unwritable_log", unwritableLog, []string{"log_behind"}},
 	{"faulty_handlers", faultyHandlers, []string{"timers_late", "messages_late", "handler_stuck", "entity_failing"}},

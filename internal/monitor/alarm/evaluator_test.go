@@ -212,6 +212,20 @@ func TestScrubHasToBeRecentAndClean(t *testing.T) {
 	w.want(t, "160 raised scrub_failing a", "310 cleared scrub_failing a")
 }
 
+func TestActorsAlarmLastsWhileLongVectorsGrow(t *testing.T) {
+	seen := func(entries int, growths uint64) func(*reading.Reading) {
+		return func(r *reading.Reading) {
+			r.Storage.Executors.Seen.EntriesMax, r.Storage.Executors.Seen.Growths = entries, growths
+		}
+	}
+	w := alarmState(t, 0.1)
+	w.run(20, healthy)
+	w.run(20, seen(199, 1))
+	w.run(20, seen(300, 1)) // another vnode is loaded
+	w.run(500, seen(301, 2))
+	w.want(t, "61 raised actors_growing a", "250 cleared actors_growing a")
+}
+
 func TestCleanupIsBehindOnlyIfNoPassEnds(t *testing.T) {
 	for _, setLag := range []func(*reading.Reading, time.Duration){
 		func(r *reading.Reading, lag time.Duration) { r.Upkeep.ExpiryLag = lag },

@@ -24,6 +24,7 @@ type ExecutorState struct {
 	config Config
 	// unsaved are the histories whose actors have issued dots in the open batch.
 	unsaved []*History
+	usage   SeenUsage
 }
 
 // NewExecutorState returns the state that the histories of one executor will share.

@@ -1,0 +1,46 @@
+package alarm
+
+import "time"
+
+// actorRules defines the alarm about seen vectors. They never shrink, so the alarm lasts only
+// while they grow: afterwards an operator has nothing left to decide.
+var actorRules = []*Rule{{
+	Name:       "actors_growing",
+	Severity:   Warning,
+	check:      actorsGrowing,
+	Meaning:    "Members keep crashing or restarting, and each time add actors that are never removed. Every actor makes counters, linked keys, listings of parts, feed positions and repair a little more expensive. No data is at risk.",
+	When:       "a member's longest seen vector grows, and has 200 entries or more",
+	Until:      "that vector does not grow",
+	ClearAfter: 30 * time.Minute,
+	Action:     "Find the member that keeps restarting, and fix the cause.",
+	Steps: []Step{
+		{
+			"Look for a member that has been up only briefly. Its log or its supervisor says why it ended, for example for lack of memory. Keep it stopped until that is fixed.",
+			"ringd_vnode_new_actors_total",
+		},
+		{
+			"Stop members with SIGTERM, and give them time to end. A member of a linked site takes new actors even then, so restart it only when needed.",
+			"ringd_vnode_new_actors_total",
+		},
+		{
+			"A new member raises this alarm once in an old cluster, when it gets its data. That needs no action.",
+			"ringd_vnode_seen_entries_max",
+		},
+		{
+			"If the cost of the existing actors is too high, restore a backup into a new cluster.",
+			"ringd_vnode_seen_entries_max",
+		},
+	},
+	More: "sizing.md#old-clusters",
+}}
+
+func actorsGrowing(f ruleInput) []finding {
+	// entriesMin is the length at which a vector takes 2 KB, far more than most values.
+	const entriesMin = 200
+	if f.Storage == nil || f.before.Storage == nil { // a gateway has no vnodes
+		return nil
+	}
+	seen := f.Storage.Executors.Seen
+	hasGrown := seen.Growths > f.before.Storage.Executors.Seen.Growths
+	return f.own(hasGrown && seen.EntriesMax >= entriesMin, "a seen vector has grown to %d entries", seen.EntriesMax)
+}
