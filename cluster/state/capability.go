@@ -180,6 +180,15 @@ const CapabilityRejoin = capabilityWire11
 // can open all such contexts. It was added in release 0.7 (wire version 11).
 const CapabilityShortContexts = capabilityWire11
 
+// Capabilities of consumer groups, added in release 0.7 (wire version 11).
+const (
+	// CapabilityForgetGroups means that a member forgets the consumer groups of a deleted bucket type.
+	CapabilityForgetGroups = capabilityWire11
+	// CapabilityPartialReceipts means that a member joins the positions in a poll's receipt with the
+	// stored ones.
+	CapabilityPartialReceipts = capabilityWire11
+)
+
 // From wire version 7 on, all capabilities added in one version share one short name, to save
 // space. Older releases limit a member's capability list to capabilitiesBytesMax bytes, of which
 // 900 are reserved for the names of the member's services.

@@ -3,9 +3,11 @@ package feed
 import (
 	"context"
 	"fmt"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
+	"weak"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/base/clock"
@@ -47,6 +49,11 @@ type positionBaseCache struct {
 	feed uint64
 	// newest is the positionBase that the member most recently fetched or stored.
 	newest atomic.Pointer[positionBase]
+	// found has the bases that streams have resumed from and still use, so that they share one copy.
+	found struct {
+		sync.Mutex
+		byID map[baseID]weak.Pointer[positionBase]
+	}
 	// sem is a semaphore that a stream holds while it fetches or stores a positionBase. It guards the fields below.
 	sem        chan struct{}
 	lastPeriod time.Time
@@ -59,8 +66,32 @@ func (b *PositionBaseStore) of(s Source) *positionBaseCache {
 	}
 	f := &positionBaseCache{feed: s.Feed.ID, sem: make(chan struct{}, 1)}
 	f.newest.Store(noBase)
+	f.found.byID = make(map[baseID]weak.Pointer[positionBase])
+	b.forgetEndedFeeds()
 	b.byType.Store(s.Type, f) // a race here is harmless: it only repeats some reads
 	return f
+}
+
+// forgetEndedFeeds removes the caches of deleted bucket types, and of feeds that were switched off.
+func (b *PositionBaseStore) forgetEndedFeeds() {
+	types := b.Cluster.State().BucketTypes
+	for name := range b.byType.Range {
+		if !types[name.(string)].Feed.IsOn() {
+			b.byType.Delete(name)
+		}
+	}
+}
+
+// share returns the copy of a base that other streams use. If there is none, they will use this one.
+func (f *positionBaseCache) share(base *positionBase) *positionBase {
+	f.found.Lock()
+	defer f.found.Unlock()
+	if known := f.found.byID[base.baseID].Value(); known != nil {
+		return known
+	}
+	maps.DeleteFunc(f.found.byID, func(_ baseID, p weak.Pointer[positionBase]) bool { return p.Value() == nil })
+	f.found.byID[base.baseID] = weak.Make(base)
+	return base
 }
 
 func (b *PositionBaseStore) key(s Source, period int64) strictKey {
@@ -80,7 +111,7 @@ func (b *PositionBaseStore) find(ctx context.Context, s Source, id baseID) (*pos
 			"reading the stored snapshot that the feed position refers to: %v", err)
 	}
 	if found := decodeBase(id.period, encoded, s.Partitions); found.baseID == id {
-		return found, nil
+		return b.of(s).share(found), nil
 	}
 	return noBase, nil
 }

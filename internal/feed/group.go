@@ -3,7 +3,6 @@ package feed
 import (
 	"context"
 	"crypto/rand"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -51,13 +50,10 @@ func (g GroupManager) Follow(ctx context.Context, j Join, sink Sink) error {
 	if err != nil {
 		return endOfStream(err, "the positions of the group can't be read")
 	}
-	r := g.newGroupReader(keys, rand.Text())
-	r.sink = sink
-	r.reader = newReader(g.Backend, j.Source, r, r.share)
-	defer r.reader.close()
-	r.reader.load = keys.loadPosition
+	r := &groupReader{cluster: g.Cluster, keys: keys, id: rand.Text(), sink: sink}
+	r.open(g.Backend, j.Source, r)
+	defer r.close()
 	r.reader.changesMax = 1
-	r.reader.checkEvery = adjustEvery
 	ctx, cancel := context.WithCancelCause(ctx)
 	var background sync.WaitGroup
 	background.Go(func() { cancel(g.watchEntry(ctx, j, e.ID, keys.isHashed())) })
@@ -103,7 +99,7 @@ type groupReader struct {
 	reader  *reader
 	// handled holds the positions that the client has acknowledged but that are not stored yet. storeAt
 	// is the time of the next store.
-	handled map[ring.PartitionID]replica.Position
+	handled *PositionTable
 	storeAt time.Time
 
 	mu struct {
@@ -119,9 +115,17 @@ type groupReader struct {
 	}
 }
 
-// newGroupReader returns a new groupReader. The caller must set its reader field.
-func (g GroupManager) newGroupReader(keys groupStore, id string) *groupReader {
-	return &groupReader{cluster: g.Cluster, keys: keys, id: id, handled: make(map[ring.PartitionID]replica.Position)}
+// open prepares g to read the source s, and to pass its batches to sink. The caller has to call close.
+func (g *groupReader) open(b Backend, s Source, sink Sink) {
+	g.reader = newReader(b, s, sink, g.share)
+	g.reader.load = g.keys.loadPosition
+	g.reader.checkEvery = adjustEvery
+	g.handled = g.reader.waits.newPositionTable(s)
+}
+
+func (g *groupReader) close() {
+	g.handled.Clear()
+	g.reader.close()
 }
 
 // join adds the reader to its group by starting its heartbeats in the background. If they stop, ctx
@@ -228,7 +232,7 @@ func (g *groupReader) adjust(ctx context.Context) {
 		surplus := held[share:]
 		for _, p := range surplus {
 			g.reader.remove(p)
-			delete(g.handled, p)
+			g.handled.delete(p)
 		}
 		g.mu.Lock()
 		g.mu.held = slices.DeleteFunc(g.mu.held, func(p ring.PartitionID) bool { return slices.Contains(surplus, p) })
@@ -259,9 +263,16 @@ func (g *groupReader) Send(ctx context.Context, b Batch) error {
 		// does not keep timing out on the same batch, as long as it can handle one change in time.
 		g.reader.changesMax = nextBatchSize(g.reader.changesMax, n, clock.Now().Sub(began), handleTarget)
 	}
-	maps.Copy(g.handled, b.Positions)
+	for p, at := range b.Positions {
+		g.setHandled(p, at)
+	}
 	g.storeIfDue(ctx) // don't wait for the end of the round, which may take a slow reader hours
 	return nil
+}
+
+// setHandled records a position that may be stored.
+func (g *groupReader) setHandled(p ring.PartitionID, at replica.Position) {
+	_ = g.handled.Set(p, at) // g.reader has passed the memory limit with it
 }
 
 // Check implements Sink.
@@ -273,18 +284,22 @@ func (g *groupReader) storeIfDue(ctx context.Context) {
 	}
 }
 
-// store persists the positions in g.handled. Those that fail stay in the map for the next attempt.
+// store persists the positions in g.handled. Those that fail stay there for the next attempt.
 func (g *groupReader) store(ctx context.Context) {
 	g.storeAt = clock.Now().Add(storeEvery)
-	partitions := slices.Sorted(maps.Keys(g.handled))
+	partitions := g.handled.partitions()
 	isStored := make([]bool, g.reader.source.Partitions)
 	ctx, cancel := context.WithTimeout(ctx, storeWithin)
 	defer cancel()
 	_ = forEachConcurrently(partitions, func(p ring.PartitionID) error {
-		isStored[p] = g.keys.storePosition(ctx, p, g.handled[p]) == nil
+		isStored[p] = g.keys.storePosition(ctx, p, g.handled.Get(p)) == nil
 		return nil
 	})
-	maps.DeleteFunc(g.handled, func(p ring.PartitionID, _ replica.Position) bool { return isStored[p] })
+	for _, p := range partitions {
+		if isStored[p] {
+			g.handled.delete(p)
+		}
+	}
 }
 
 // leave stores the reader's positions and removes its lease, so that the other readers can take

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -28,6 +29,9 @@ const (
 	// pollersMax is the number of readers in a group at which new polling readers are refused. It
 	// stops a program that generates a new reader name for each poll.
 	pollersMax = 256
+	// receiptBytesMax ends a batch whose positions have grown this large. The receipt has to fit into
+	// the body of a request, which nginx limits to 1 MB by default.
+	receiptBytesMax = 256 << 10
 )
 
 // PollRequest is a request from a group reader that polls instead of keeping a stream open. Between polls,
@@ -83,17 +87,17 @@ func (g GroupManager) Poll(ctx context.Context, p PollRequest, check func() erro
 		}
 	}
 	r := &poller{
-		groupReader: g.newGroupReader(keys, pollerID(p.Reader)),
+		groupReader: &groupReader{cluster: g.Cluster, keys: keys, id: pollerID(p.Reader)},
 		check:       check,
 		reached:     make(map[ring.PartitionID]replica.Position),
 	}
-	r.reader = newReader(g.Backend, p.Source, r, r.share)
-	defer r.reader.close()
+	r.open(g.Backend, p.Source, r)
+	defer r.close()
+	r.stored = r.reader.waits.newPositionTable(p.Source)
+	defer r.stored.Clear()
 	r.claim = pollClaim{request: rand.Text(), confirmed: confirmed, lease: p.Lease}
-	r.reader.load = keys.loadPosition
 	r.reader.takePage = r.take
 	r.reader.shuffles = true
-	r.reader.checkEvery = adjustEvery
 	if handled != nil {
 		r.last = handled.batch
 	}
@@ -110,7 +114,7 @@ func (g GroupManager) Poll(ctx context.Context, p PollRequest, check func() erro
 		return PollResult{}, err
 	}
 	r.store(ctx)
-	next := pollReceipt{entry: e.ID, request: r.claim.request, positions: r.reached}
+	next := pollReceipt{entry: e.ID, request: r.claim.request, positions: r.reached, isPartial: r.isPartial}
 	next.batch = sentBatch{
 		at:         g.Cluster.TimeOfDay().Latest,
 		changes:    len(r.changes),
@@ -176,7 +180,15 @@ func (g groupStore) confirm(
 		return !slices.Contains(r.Readers[i].Partitions, p)
 	})
 	return r, handled.request, forEachConcurrently(held, func(p ring.PartitionID) error {
-		return g.storePosition(ctx, p, handled.positions[p])
+		at := handled.positions[p]
+		if handled.isPartial {
+			stored, err := g.loadPosition(ctx, p)
+			if err != nil {
+				return err
+			}
+			at.Told = at.Told.Join(stored.Told)
+		}
+		return g.storePosition(ctx, p, at)
 	})
 }
 
@@ -189,9 +201,14 @@ type poller struct {
 
 	changes []replica.Change
 	bytes   int
-	// reached holds, for each partition, the position after the changes in this batch.
-	reached    map[ring.PartitionID]replica.Position
-	isCaughtUp bool
+	// stored has the group's stored positions that the receipt need not repeat.
+	stored *PositionTable
+	// reached holds, for each partition, the position after the changes in this batch, without what
+	// p.stored covers. isPartial is true if that has left something out.
+	reached      map[ring.PartitionID]replica.Position
+	reachedBytes int
+	isPartial    bool
+	isCaughtUp   bool
 }
 
 // read takes the reader's lease, and reads until it has changes or has waited long enough.
@@ -242,11 +259,18 @@ func (p *poller) read(ctx context.Context, wait time.Duration) error {
 // because the batch can't hold earlier changes of the same partition: each round reads a partition
 // once, and the poll ends with the first round that finds changes.
 func (p *poller) take(_ context.Context, next pageResult, isNews bool) error {
+	// A short vector is not worth the read that joins a partial receipt with the stored position.
+	isLong := len(next.from.Told) > differencesMax
+	if next.isFromStored && isLong && p.cluster.State().Has(state.CapabilityPartialReceipts) {
+		if err := p.stored.Set(next.partition, next.from); err != nil {
+			return err
+		}
+	}
 	changes := next.Changes.Changes
 	if len(changes) == 0 {
 		if isNews || next.Next.Pass.IsUnderWay() {
 			// Save the progress of a multi-page read, which may outlast this poll.
-			p.handled[next.partition] = next.Next
+			p.setHandled(next.partition, next.Next)
 		}
 		return nil
 	}
@@ -255,19 +279,33 @@ func (p *poller) take(_ context.Context, next pageResult, isNews bool) error {
 		// would otherwise never be read while others keep changing.
 		if len(changes) > len(p.changes) && mathrand.N(2) == 0 {
 			p.changes = changes
-			p.reached = map[ring.PartitionID]replica.Position{next.partition: next.Next}
+			clear(p.reached)
+			p.reach(next)
 		}
 		return errBatchFull
 	}
 	p.changes = append(p.changes, changes...)
-	p.reached[next.partition] = next.Next
+	p.reach(next)
 	for _, c := range changes {
 		p.bytes += sizeOf(c)
 	}
-	if len(p.changes) >= p.reader.changesMax || p.bytes >= p.reader.limits.bytes {
+	if len(p.changes) >= p.reader.changesMax || p.bytes >= p.reader.limits.bytes || p.reachedBytes >= receiptBytesMax {
 		return errBatchFull
 	}
 	return nil
+}
+
+// reach puts the position after a page into the receipt.
+func (p *poller) reach(page pageResult) {
+	at := page.Next
+	if p.stored.has(page.partition) {
+		told := p.stored.Get(page.partition).Told
+		at.Told = entriesBeyond(at.Told, told)
+		at.Pass.Goal = entriesBeyond(at.Pass.Goal, told)
+		p.isPartial = true
+	}
+	p.reached[page.partition] = at
+	p.reachedBytes += vectorBytes(at)
 }
 
 // Send implements Sink. It does nothing, because poller.take has already collected the changes.

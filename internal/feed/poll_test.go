@@ -156,7 +156,7 @@ func TestNeitherAFullPageNorASmallOneStarves(t *testing.T) {
 	pages[1].partition = 1
 	var served [2]int
 	for range 100 {
-		p := poller{groupReader: &groupReader{reader: &reader{changesMax: 10}}, reached: map[ring.PartitionID]replica.Position{}}
+		p := poller{groupReader: &groupReader{reader: &reader{changesMax: 10}}, stored: new(PositionTable), reached: map[ring.PartitionID]replica.Position{}}
 		p.reader.limits.bytes = 1 << 20
 		for _, page := range pages {
 			_ = p.take(t.Context(), page, true)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/feed/wake"
 	"github.com/ringd/ringd/internal/format/feedpage"
 	"github.com/ringd/ringd/quorum"
@@ -45,6 +46,8 @@ type Source struct {
 	// PassesMax, if not 0, limits how many partitions may be in the middle of a pass (a read of
 	// several pages). The other partitions wait.
 	PassesMax int
+	// Tenant is the application that pays for the memory of the reader's positions.
+	Tenant memory.Tenant
 }
 
 func (s Source) all() []ring.PartitionID {
@@ -117,17 +120,20 @@ func Follow(ctx context.Context, b Backend, s Source, from map[ring.PartitionID]
 	if err != nil {
 		return endOfStream(err, "reading the feed's current position")
 	}
-	if len(present) > 0 {
-		if err := sink.Send(ctx, Batch{Positions: present}); err != nil {
-			return err
-		}
-	}
 	for _, p := range all {
 		at, ok := from[p]
 		if !ok {
 			at = present[p]
 		}
+		if err := r.positions.Set(p, at); err != nil {
+			return err
+		}
 		r.add(p, at)
+	}
+	if len(present) > 0 {
+		if err := sink.Send(ctx, Batch{Positions: present}); err != nil {
+			return err
+		}
 	}
 	for {
 		if err := r.round(ctx); err != nil {
@@ -142,6 +148,8 @@ type reader struct {
 	source  Source
 	sink    Sink
 	cursors map[ring.PartitionID]*partitionCursor
+	// positions has the position of each cursor that is loaded.
+	positions *PositionTable
 	// passesLeft maps each partition in which the reader has not caught up to the number of passes
 	// (complete reads of its pending changes) that are still needed.
 	passesLeft map[ring.PartitionID]int
@@ -165,6 +173,8 @@ type reader struct {
 
 	batch      Batch // the changes that have not been sent yet
 	batchBytes int
+	// positionBytes is the size of the batch's positions. They are not packed, so they are bounded like its changes.
+	positionBytes int
 	// changesMax bounds the changes in the next batch.
 	changesMax int
 	// pageKeysMax bounds the changes in a page.
@@ -190,8 +200,7 @@ type reader struct {
 
 // partitionCursor is a reader's progress in one partition.
 type partitionCursor struct {
-	at replica.Position
-	// isUnloaded is true if the stored position has not been loaded into the cursor yet. That happens
+	// isUnloaded is true if the stored position has not been loaded yet. That happens
 	// just before the partition's first page is read.
 	isUnloaded bool
 	// sentAt is the timestamp (Position.At) of the last position that was sent to the client.
@@ -213,6 +222,7 @@ func newReader(b Backend, s Source, sink Sink, share func() (int, bool)) *reader
 		changesMax:  batchChanges,
 		pageKeysMax: feedpage.KeysMax,
 		cursors:     make(map[ring.PartitionID]*partitionCursor),
+		positions:   w.newPositionTable(s),
 		passesLeft:  make(map[ring.PartitionID]int),
 		inPass:      make(map[ring.PartitionID]bool),
 		waits:       w,
@@ -229,14 +239,15 @@ func newReader(b Backend, s Source, sink Sink, share func() (int, bool)) *reader
 }
 
 func (r *reader) close() {
+	r.positions.Clear()
 	if r.follower != nil { // nil if reader.park has kept it for the next poll
 		r.waits.atHub(r.follower.Leave)
 	}
 }
 
-// add starts reading partition p from the given position.
+// add starts reading partition p from the given position, which the caller puts into r.positions.
 func (r *reader) add(p ring.PartitionID, at replica.Position) {
-	r.cursors[p] = &partitionCursor{at: at, sentAt: at.At}
+	r.cursors[p] = &partitionCursor{sentAt: at.At}
 	r.passesLeft[p] = 1
 	if at.Pass.IsUnderWay() {
 		r.passesLeft[p]++ // the resumed read omits changes made since it began, so read once more
@@ -258,6 +269,7 @@ func unloadedCursor() *partitionCursor {
 // remove makes the reader stop reading a partition.
 func (r *reader) remove(p ring.PartitionID) {
 	delete(r.cursors, p)
+	r.positions.delete(p)
 	delete(r.passesLeft, p)
 	delete(r.inPass, p)
 	r.waits.atHub(func() { r.follower.Remove(p) })
@@ -296,13 +308,18 @@ func endOfStream(err error, what string) error {
 type pageResult struct {
 	partition ring.PartitionID
 	from      replica.Position
+	// isFromStored is true if from is the group's stored position.
+	isFromStored bool
 	quorum.Changes
 	err error
 }
 
-// readPage reads the next page of changes of partition p, starting at the cursor c. Any goroutine may call it.
-func (r *reader) readPage(ctx context.Context, p ring.PartitionID, c partitionCursor, bytesMax int) pageResult {
-	next := pageResult{partition: p, from: c.at}
+// readPage reads the next page of changes of partition p, whose cursor is c. It starts at the given
+// position, unless c is unloaded. Any goroutine may call it.
+func (r *reader) readPage(
+	ctx context.Context, p ring.PartitionID, c partitionCursor, from replica.Position, bytesMax int,
+) pageResult {
+	next := pageResult{partition: p, from: from, isFromStored: c.isUnloaded}
 	if c.isUnloaded {
 		within := loadWithin
 		if !c.failingSince.IsZero() {
@@ -353,7 +370,8 @@ func (r *reader) round(ctx context.Context) error {
 				continue
 			}
 			asked++
-			go func() { pages <- r.readPage(ctx, p, c, limits.bytes) }()
+			from := r.positions.Get(p)
+			go func() { pages <- r.readPage(ctx, p, c, from, limits.bytes) }()
 		}
 		if asked == 0 {
 			break
@@ -388,10 +406,12 @@ func (r *reader) take(ctx context.Context, p pageResult) error {
 		}
 	}
 	endsLongPass := p.from.Pass.IsUnderWay() && !p.Next.Pass.IsUnderWay()
-	c.at = p.Next
+	if err := r.positions.Set(p.partition, p.Next); err != nil {
+		return err
+	}
 	c.failingSince = time.Time{}
-	r.waits.atHub(func() { r.follower.Read(p.partition, c.at) })
-	if c.at.Pass.IsUnderWay() {
+	r.waits.atHub(func() { r.follower.Read(p.partition, p.Next) })
+	if p.Next.Pass.IsUnderWay() {
 		r.inPass[p.partition] = true
 	} else {
 		delete(r.inPass, p.partition)
@@ -400,9 +420,9 @@ func (r *reader) take(ctx context.Context, p pageResult) error {
 			delete(r.passesLeft, p.partition)
 		}
 	}
-	isNews := len(p.Changes.Changes) > 0 || endsLongPass || c.at.At-c.sentAt >= r.renewAfter().Milliseconds()
+	isNews := len(p.Changes.Changes) > 0 || endsLongPass || p.Next.At-c.sentAt >= r.renewAfter().Milliseconds()
 	if isNews {
-		c.sentAt = c.at.At
+		c.sentAt = p.Next.At
 	}
 	return r.takePage(ctx, p, isNews)
 }
@@ -428,6 +448,10 @@ func (r *reader) addToBatch(ctx context.Context, p pageResult, isNews bool) erro
 		r.batch.Positions = make(map[ring.PartitionID]replica.Position)
 	}
 	r.batch.Positions[p.partition] = p.Next // advance only after all of the page's changes were added
+	r.positionBytes += vectorBytes(p.Next)
+	if r.positionBytes > r.limits.bytes {
+		return r.flush(ctx, false)
+	}
 	return nil
 }
 
@@ -473,5 +497,6 @@ func (r *reader) flush(ctx context.Context, caughtUp bool) error {
 	batch.CaughtUp, r.saidCaughtUp = caughtUp, caughtUp
 	r.batch = Batch{}
 	r.batchBytes = 0
+	r.positionBytes = 0
 	return r.sink.Send(ctx, batch)
 }

@@ -5,8 +5,10 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -20,6 +22,19 @@ type pollReceipt struct {
 	batch          sentBatch
 	// positions holds the position after the batch, for each partition that had changes in it.
 	positions map[ring.PartitionID]replica.Position
+	// isPartial is true if the positions' vectors lack entries that the stored positions cover. A member
+	// that stores such a position as it is makes the group repeat changes, and miss none.
+	isPartial bool
+}
+
+// entriesBeyond returns the entries of v that known does not cover.
+func entriesBeyond(v, known causal.Vector) (beyond causal.Vector) {
+	for _, e := range v {
+		if i, ok := slices.BinarySearchFunc(known, e, byActor); !ok || known[i].Counter < e.Counter {
+			beyond = append(beyond, e)
+		}
+	}
+	return beyond
 }
 
 const (
@@ -33,7 +48,7 @@ var errReceipt = replica.Invalid("receipt",
 // encodeReceipt encodes r as a version byte, the fields, and a MAC.
 func (g GroupManager) encodeReceipt(id GroupID, reader string, r pollReceipt) []byte {
 	out := appendPart(appendPart([]byte{receiptVersion}, []byte(r.entry)), []byte(r.request))
-	out = binary.AppendVarint(out, packBatch(r.batch))
+	out = binary.AppendVarint(out, packBatch(r.batch, r.isPartial))
 	for p, at := range r.positions {
 		out = appendPosition(out, p, at)
 	}
@@ -61,9 +76,9 @@ func (g GroupManager) decodeReceipt(id GroupID, reader string, encoded []byte) (
 	r := &pollReceipt{
 		entry:     string(d.part()),
 		request:   string(d.part()),
-		batch:     unpackBatch(d.signed()),
 		positions: make(map[ring.PartitionID]replica.Position),
 	}
+	r.batch, r.isPartial = unpackBatch(d.signed())
 	for len(d.rest) > 0 {
 		p, at := d.position(ring.PartitionsMax)
 		r.positions[p] = at
@@ -77,13 +92,17 @@ func (g GroupManager) decodeReceipt(id GroupID, reader string, encoded []byte) (
 // countBits is the width of a count of changes in a packed sentBatch. It has room for batchChanges.
 const countBits = 9
 
-// packBatch encodes b as one negative number. Releases before 0.7 read that field of a receipt as the
-// time until which the poll should wait, so they accept the receipt, and don't wait.
-func packBatch(b sentBatch) int64 {
+// packBatch encodes b and pollReceipt.isPartial as one negative number. Releases before 0.7 read that
+// field of a receipt as the time until which the poll should wait, so they accept the receipt, and
+// don't wait.
+func packBatch(b sentBatch, isPartial bool) int64 {
 	n := b.at.UnixMilli()
 	n = n<<countBits | int64(b.changes)
 	n = n<<countBits | int64(b.limit)
-	n <<= 1
+	n <<= 2
+	if isPartial {
+		n |= 2
+	}
 	if b.isCaughtUp {
 		n |= 1
 	}
@@ -91,16 +110,16 @@ func packBatch(b sentBatch) int64 {
 }
 
 // unpackBatch is the inverse of packBatch. It returns zero for the field of an earlier release.
-func unpackBatch(field int64) sentBatch {
+func unpackBatch(field int64) (_ sentBatch, isPartial bool) {
 	if field >= 0 {
-		return sentBatch{}
+		return sentBatch{}, false
 	}
 	const mask = 1<<countBits - 1
 	n := -field
 	return sentBatch{
-		at:         time.UnixMilli(n >> (1 + 2*countBits)),
-		changes:    int(n >> (1 + countBits) & mask),
-		limit:      int(n >> 1 & mask),
+		at:         time.UnixMilli(n >> (2 + 2*countBits)),
+		changes:    int(n >> (2 + countBits) & mask),
+		limit:      int(n >> 2 & mask),
 		isCaughtUp: n&1 == 1,
-	}
+	}, n&2 != 0
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +15,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/format/feedpage"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
@@ -30,6 +32,9 @@ var (
 
 // lookEvery is how often a test looks at a reader.
 const lookEvery = 200 * time.Millisecond
+
+// liveActor is the actor that makes the changes.
+const liveActor = 1 << 62
 
 // likeShop is a bucket with the same hashedTag as "shop".
 const likeShop = "x0363458IaFgvQLm"
@@ -50,9 +55,13 @@ type store struct {
 	pageSize int
 	// object is that of every change.
 	object causal.Object
+	// crashed has the actors that have ended. If it is set, the positions of pages have vectors: these entries, and one of liveActor.
+	crashed causal.Vector
 	// onWrite, if set, is called with the lock held for each write that takes effect.
 	onWrite func(replica.Write)
 }
+
+func noLimit() *memory.Limit { return memory.Unpooled(math.MaxInt64)[memory.FeedPositions] }
 
 func newStore() *store      { return newStoreFor(testSource) }
 func newSmallStore() *store { return newStoreFor(smallSource) }
@@ -67,7 +76,7 @@ func newStoreFor(source Source) *store {
 			state.FeedGroupsType: replica.NewStrictBucketType(state.FeedGroupsType, 1),
 		}},
 		values: make(map[replica.Key][]byte), version: make(map[replica.Key]uint64), written: make([]uint64, source.Partitions), pageSize: 2,
-		atOwner: NewChangeWaiter(nil),
+		atOwner: NewChangeWaiter(nil, noLimit()),
 	}
 	s.setFeed("t", source.Feed)
 	s.setFeed("u", source.Feed)
@@ -82,7 +91,10 @@ func (s *store) locked(do func()) {
 
 func (s *store) changeState(change func(*state.State)) {
 	s.locked(func() {
-		s.agreed = &state.State{Ring: s.agreed.Ring, Settings: s.agreed.Settings, Members: s.agreed.Members, BucketTypes: maps.Clone(s.agreed.BucketTypes)}
+		s.agreed = &state.State{
+			Ring: s.agreed.Ring, Settings: s.agreed.Settings, Members: s.agreed.Members,
+			BucketTypes: maps.Clone(s.agreed.BucketTypes), DeletedTypes: maps.Clone(s.agreed.DeletedTypes),
+		}
 		change(s.agreed)
 	})
 }
@@ -256,6 +268,14 @@ func (r *streamOf) request(ctx context.Context, name string, do func() error) (e
 // shortName leaves the random parts out of a key.
 func shortName(k replica.Key) string { return k.Bucket + "/" + k.Key[strings.LastIndex(k.Key, "/")+1:] }
 
+// Change calls change with the leader's state, and applies nothing.
+func (r *streamOf) Change(ctx context.Context, change func(*state.State) (state.Command, error)) error {
+	return r.request(ctx, "ask the leader", func() error {
+		_, err := change(r.agreed)
+		return err
+	})
+}
+
 func (r *streamOf) FeedType(_ context.Context, name string) (replica.BucketType, error) {
 	return r.State().BucketTypes[name], nil
 }
@@ -280,6 +300,14 @@ func (r *streamOf) Changes(ctx context.Context, p ring.PartitionID, ask replica.
 		page.Next = replica.Position{Owner: owner, At: time.Now().UnixMilli(), Until: time.Now().Add(feed.Retention).UnixMilli(), Last: causal.Dot{Counter: at}}
 		if at < r.written[p] {
 			page.Next.Pass.Began = page.Next.At
+		}
+		if r.crashed != nil {
+			page.Next.Told = ask.From.Told
+			page.Next.Pass.Goal = r.crashed.With(causal.Dot{Actor: liveActor, Counter: 1 + r.written[p]})
+			if at == r.written[p] {
+				page.Next.Told = page.Next.Told.Join(page.Next.Pass.Goal)
+				page.Next.Pass.Goal = nil
+			}
 		}
 		return r.failure[p]
 	})

@@ -1,11 +1,13 @@
 package feed
 
 import (
+	"math"
 	"math/rand/v2"
 	"sync"
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/feed/wake"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -30,6 +32,8 @@ type ChangeWaiter struct {
 	// limits the concurrent page reads.
 	wide  chan struct{}
 	pages *pageLimiter
+	// vectors lets the readers share the memory of their positions.
+	vectors *vectorPool
 	// parked tracks, for each polling reader, which partitions change between its polls. It is guarded
 	// by w.hub's lock.
 	parked map[leaseID]*parkedFollower
@@ -66,14 +70,15 @@ func (d *machineDriver[Machine]) callAtLocked(now, next time.Time, step func()) 
 	})
 }
 
-// NewChangeWaiter returns the ChangeWaiter of a member. It needs no closing: its timers stop by themselves
-// once there are no readers and no requests.
-func NewChangeWaiter(p Peers) *ChangeWaiter {
+// NewChangeWaiter returns the ChangeWaiter of a member, whose readers' positions count toward the given
+// limit. It needs no closing: its timers stop by themselves once there are no readers and no requests.
+func NewChangeWaiter(p Peers, positions *memory.Limit) *ChangeWaiter {
 	w := &ChangeWaiter{
 		peers: p,
 		wide:  make(chan struct{}, wideRoundsMax),
 		pages: &pageLimiter{all: make(chan struct{}, pagesMax)},
 	}
+	w.vectors = newVectorPool(positions)
 	w.parked = make(map[leaseID]*parkedFollower)
 	w.hub.machine = wake.NewHub(p)
 	w.board.machine = wake.NewBoard(rand.Uint64())
@@ -128,7 +133,7 @@ func waitsOf(b Backend) *ChangeWaiter {
 	if w, ok := b.(WaitingBackend); ok {
 		return w.FeedWaits()
 	}
-	return NewChangeWaiter(pollingPeers{})
+	return NewChangeWaiter(pollingPeers{}, memory.Unpooled(math.MaxInt64)[memory.FeedPositions])
 }
 
 // pollingPeers implements Peers for a Backend that is not a WaitingBackend. Every wait fails

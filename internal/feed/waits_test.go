@@ -27,7 +27,7 @@ type link struct {
 func (s *store) newMember() (*link, *ChangeWaiter) {
 	l := &link{store: s}
 	s.locked(func() { s.members++; l.id = ring.MemberID{2, byte(s.members), byte(s.members >> 8)} })
-	return l, NewChangeWaiter(l)
+	return l, NewChangeWaiter(l, noLimit())
 }
 
 func (l *link) Owners(ring.PartitionID) (_ []ring.MemberID, changed ring.Epoch) {
@@ -83,7 +83,7 @@ func TestReaderGetsAChangeThatMakesNoMark(t *testing.T) {
 	}{
 		"an older release":  {func(l *link) { l.isOld = true }, time.Second},
 		"a silent source":   {func(l *link) { l.isSilent = true }, 3 * time.Second},
-		"a restart":         {func(l *link) { l.atOwner = NewChangeWaiter(nil) }, time.Second},
+		"a restart":         {func(l *link) { l.atOwner = NewChangeWaiter(nil, noLimit()) }, time.Second},
 		"a move":            {func(l *link) { l.epoch.Number++ }, time.Second},
 		"an owner is down":  {func(l *link) { l.isDown = true }, time.Second},
 		"no sign of a loss": {func(*link) {}, renewAllEvery},

@@ -106,7 +106,7 @@ func newMember(config Config, own []*entity.Definition) *Member {
 	m.config.Logger = m.events.Logger()
 	m.crowded = m.newCrowded()
 	m.observer = m.newObserver()
-	m.waits = feed.NewChangeWaiter(feedPeers{m})
+	m.waits = feed.NewChangeWaiter(feedPeers{m}, f.limits[memory.FeedPositions])
 	m.sites = m.newSites()
 	m.joining, m.endJoining = context.WithCancel(f.ctx)
 	pacer := pacing.New(runtime.GOMAXPROCS(0), m.observer.RecordWork)

@@ -34,7 +34,8 @@ func (c *Core) pollGroup(ctx context.Context, r *ringdv1.PollGroupRequest) (*rin
 }
 
 // ChangesWith is like Changes, for a reader that wants one compact resume token instead of a
-// position per partition. It initializes the PositionShortener before the first call of send().
+// position per partition. It initializes the PositionShortener before the first call of send(), and
+// clears r.Positions.
 func (s Session) ChangesWith(
 	ctx context.Context, short *PositionShortener, r *ringdv1.ChangesRequest, send func(*ringdv1.ChangesResponse) error,
 ) error {

@@ -139,6 +139,7 @@ func (s Session) GetInParts(ctx context.Context, r *ringdv1.GetRequest, send fun
 func (s Session) Changes(
 	ctx context.Context, r *ringdv1.ChangesRequest, send func(*ringdv1.ChangesResponse) error,
 ) error {
+	r = proto.CloneOf(r) // the operation clears its positions
 	return inPages(ctx, s, byMethod[ringdv1.Feeds_Changes_FullMethodName], r, ignoringContext(send))
 }
 

@@ -28,6 +28,8 @@ const (
 	TopicPatterns
 	// SiteImports is the memory for pages of data that came from other sites and wait for a vnode to store them.
 	SiteImports
+	// FeedPositions is the memory for the long version vectors in the positions of change feeds' readers.
+	FeedPositions
 	// Kinds is the number of kinds.
 	Kinds
 )
@@ -55,6 +57,8 @@ var kinds = [Kinds]struct {
 	// subscribers of the gap.
 	TopicMessages: {"topic_messages", 32, 512 << 20},
 	TopicPatterns: {"topic_patterns", 32, 512 << 20},
+	// With 256 partitions, the smallest member has room for the vectors of 8,000 actors.
+	FeedPositions: {"feed_positions", 16, 512 << 20},
 }
 
 // String returns the name that metrics and docs/memory.md use for k.

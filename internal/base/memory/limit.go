@@ -8,9 +8,13 @@ import (
 // Limits holds all memory limits of a member, indexed by Kind.
 type Limits [Kinds]*Limit
 
+// guaranteedDivisor gives the part of the pool that is guaranteed to each kind but Writes. Even on
+// the smallest member, that part holds a topic's largest message.
+const guaranteedDivisor = 33
+
 // NewLimits returns the limits of a member with the budget b.
 func NewLimits(b Budget) (all Limits) {
-	guaranteed := b.Pool / 3 / int64(Kinds-1) // a third of the pool, in equal parts for all kinds but Writes
+	guaranteed := b.Pool / guaranteedDivisor
 	common := &sharedPool{bytes: b.Pool - guaranteed*int64(Kinds-1)}
 	for k := range Kinds {
 		// Every kind except Writes draws from the pool. Writes have memory of their own, so that no stalled

@@ -133,20 +133,22 @@ func resume(x *requestState) error {
 
 func follow(x *requestState) error {
 	ctx, cancel := context.WithCancel(x.streamContext())
-	f := feedStreamer{x: x, position: x.options.positions}
+	f := feedStreamer{x: x}
+	defer f.position.Close()
 	changes := &ringdv1.ChangesRequest{
 		BucketType: x.names.bucketType,
 		Bucket:     []byte(x.names.bucket),
 		Collection: x.options.collection,
-		Positions:  f.position,
+		Positions:  x.options.positions,
 		// A feed position overrides from=now, because a reconnecting browser sends both.
-		FromNow: x.options.fromNow && len(f.position) == 0,
+		FromNow: x.options.fromNow && len(x.options.positions) == 0,
 	}
+	x.options.positions = nil
 	batches, sent := make(chan *ringdv1.ChangesResponse), make(chan struct{}, 1)
 	var ended error // set before batches is closed
 	go func() {
 		defer close(batches)
-		ended = x.session.ChangesWith(ctx, &f.short, changes, func(b *ringdv1.ChangesResponse) error {
+		ended = x.session.ChangesWith(ctx, &f.position, changes, func(b *ringdv1.ChangesResponse) error {
 			batches <- b
 			select { // Wait until b is sent. A batch that was read ahead would escape the memory limits.
 			case <-sent:
@@ -188,13 +190,10 @@ func follow(x *requestState) error {
 // feedStreamer sends the events of one feed.
 type feedStreamer struct {
 	x *requestState
-	// position is the feed position after the last change sent. hasUnsentPosition is true if the reader
-	// has not received it yet.
-	position          []*ringdv1.FeedPosition
+	// position is the feed position after the last change sent. It may be used only after the first
+	// batch of changes has arrived. hasUnsentPosition is true if the reader has not received it yet.
+	position          request.PositionShortener
 	hasUnsentPosition bool
-	// short compresses f.position so that it fits into the id of a server-sent event. It may be used
-	// only after the first batch of changes has arrived.
-	short request.PositionShortener
 	// caughtUp is true if the reader has caught up at least once.
 	caughtUp   bool
 	quietTicks int
@@ -210,7 +209,7 @@ func (f *feedStreamer) send(b *ringdv1.ChangesResponse) error {
 	if err := f.x.reserveAnswer(len(out)); err != nil { // fail before the position moves past these changes
 		return err
 	}
-	f.position = position.Merge(f.position, b.Positions)
+	f.position.Advance(b.Positions)
 	f.hasUnsentPosition = f.hasUnsentPosition || len(b.Positions) > 0
 	// A reader that starts from now needs its first position immediately. Without one, it would miss
 	// changes after a failure.
@@ -258,7 +257,7 @@ func (f *feedStreamer) stream(out []byte) error {
 func (f *feedStreamer) appendPosition(to []byte) []byte {
 	f.hasUnsentPosition = false
 	return appendEvent(to, "position",
-		position.Format(f.short.Shorten(f.x.streamContext(), f.position)), positionEvent{f.caughtUp})
+		position.Format(f.position.Shorten(f.x.streamContext())), positionEvent{f.caughtUp})
 }
 
 // appendEvent appends a server-sent event. The id may be empty.

@@ -94,6 +94,7 @@ func (s *Service) serve(
 }
 
 // Changes follows a change feed until an error occurs or ctx ends. The PositionShortener may be nil.
+// Changes clears r.Positions, so that the stream does not keep their memory.
 func (s *Service) Changes(
 	ctx context.Context,
 	r *ringdv1.ChangesRequest,
@@ -110,7 +111,15 @@ func (s *Service) Changes(
 		if err != nil {
 			return err
 		}
-		return feed.Follow(ctx, s.backend, s.prepareShortener(short, sink.source, bookmark), from, sink)
+		source := sink.source
+		if short != nil {
+			source, err = s.prepareShortener(short, source, bookmark, r.Positions, from)
+			if err != nil {
+				return err
+			}
+		}
+		r.Positions = nil
+		return feed.Follow(ctx, s.backend, source, from, sink)
 	})
 }
 

@@ -6,54 +6,81 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/feed"
+	"github.com/ringd/ringd/internal/format/position"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
 )
 
 // A short position is a single compact token that encodes a change feed reader's positions in all
 // partitions. It is sent as if it were the position of partition 0, so any client can store it.
 // When the client resumes from it, the first response replaces it with ordinary positions.
 
-// PositionShortener compacts a change stream's per-partition positions into a single short one. It
-// is not safe for concurrent use.
+// PositionShortener keeps a change stream's per-partition positions, and compacts them into a single
+// short one. It is not safe for concurrent use. The caller has to call Close.
 type PositionShortener struct {
-	source   feed.Source
-	bookmark *feed.ShortPositionCodec // nil if positions are passed through unchanged
-	// For each partition, s.given is the last position passed to Shorten, and s.decoded is its decoded
-	// form.
-	given   []*ringdv1.FeedPosition
-	decoded []replica.Position
+	source feed.Source
+	// bookmark is nil if the stream does not use short positions. The positions are then in long, and
+	// otherwise in table.
+	bookmark *feed.ShortPositionCodec
+	table    *feed.PositionTable
+	long     []*ringdv1.FeedPosition
 }
 
-// prepareShortener initializes the given PositionShortener, if it is not nil, and returns the
-// source that the stream must read. Positions are left uncompacted in two cases:
+// usesShortPositions reports whether the positions of a stream can be compacted. They can't in two cases:
 //   - The stream follows a collection, which lies in a single partition.
 //   - Some member runs a release that would refuse a compacted position.
-func (s *Service) prepareShortener(
-	short *PositionShortener, source feed.Source, bookmark *feed.ShortPositionCodec,
-) feed.Source {
-	if short != nil && source.Collection == "" && s.member.State().Has(state.CapabilityShortPositions) {
-		*short = PositionShortener{
-			source, bookmark, make([]*ringdv1.FeedPosition, source.Partitions),
-			make([]replica.Position, source.Partitions),
-		}
-		source.PassesMax = feed.ShortPassesMax
-	}
-	return source
+func (s *Service) usesShortPositions(source feed.Source) bool {
+	return source.Collection == "" && s.member.State().Has(state.CapabilityShortPositions)
 }
 
-// Shorten takes the stream's latest position for each partition, and compacts them to a bounded
-// size. Resuming from the result may repeat changes, but skips none. If the stream does not use
-// short positions, Shorten returns its argument unchanged.
-func (s *PositionShortener) Shorten(ctx context.Context, all []*ringdv1.FeedPosition) []*ringdv1.FeedPosition {
-	if s.bookmark == nil {
-		return all
+// prepareShortener initializes a PositionShortener with the positions at which its stream resumes, both
+// as the reader has given them and decoded. It returns the source that the stream must read.
+func (s *Service) prepareShortener(
+	short *PositionShortener, source feed.Source, bookmark *feed.ShortPositionCodec,
+	given []*ringdv1.FeedPosition, from map[ring.PartitionID]replica.Position,
+) (feed.Source, error) {
+	if !s.usesShortPositions(source) {
+		short.long = given
+		return source, nil
 	}
-	for _, g := range all {
-		if p := int(g.Partition); p < len(s.given) && s.given[p] != g {
-			s.given[p] = g
-			// Can't fail: the stream created or validated the token.
-			s.decoded[p], _ = replica.DecodePosition(g.Token[:len(g.Token)-tagBytes])
+	*short = PositionShortener{source: source, bookmark: bookmark, table: feed.NewPositionTable(s.backend, source)}
+	for p := range ring.PartitionID(source.Partitions) {
+		if err := short.table.Set(p, from[p]); err != nil {
+			return source, err
 		}
 	}
-	return []*ringdv1.FeedPosition{positionTo(s.source, 0, s.bookmark.Shorten(ctx, s.decoded))}
+	source.PassesMax = feed.ShortPassesMax
+	return source, nil
+}
+
+// Advance records the positions of one of the stream's responses.
+func (s *PositionShortener) Advance(newer []*ringdv1.FeedPosition) {
+	if s.bookmark == nil {
+		s.long = position.Merge(s.long, newer)
+		return
+	}
+	for _, g := range newer {
+		at, _ := replica.DecodePosition(g.Token[:len(g.Token)-tagBytes]) // can't fail: the stream has encoded it
+		_ = s.table.Set(ring.PartitionID(g.Partition), at)               // the stream's reader has passed the memory limit with it
+	}
+}
+
+// Shorten returns the stream's positions, compacted to a bounded size unless the stream does not use
+// short positions. Resuming from the result may repeat changes, but skips none.
+func (s *PositionShortener) Shorten(ctx context.Context) []*ringdv1.FeedPosition {
+	if s.bookmark == nil {
+		return s.long
+	}
+	all := make([]replica.Position, s.source.Partitions)
+	for p := range all {
+		all[p] = s.table.Get(ring.PartitionID(p))
+	}
+	return []*ringdv1.FeedPosition{positionTo(s.source, 0, s.bookmark.Shorten(ctx, all))}
+}
+
+// Close frees the memory of the positions. The stream must have ended.
+func (s *PositionShortener) Close() {
+	if s.table != nil {
+		s.table.Clear()
+	}
 }

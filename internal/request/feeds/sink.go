@@ -17,6 +17,7 @@ import (
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/access/guard"
 	"github.com/ringd/ringd/internal/access/pacing"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/feed"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/register"
@@ -57,6 +58,7 @@ func (s *Service) newSink(
 		Feed:       t.Feed,
 		Partitions: s.member.State().Ring.Partitions(),
 		FromNow:    r.FromNow,
+		Tenant:     memory.Tenant(xxhash.Sum64String(checks.UserOf(ctx))),
 	}
 	if len(r.Collection) > 0 {
 		source.Collection, source.Partition, err = s.collectionFrom(t, r)

@@ -76,7 +76,7 @@ var servingRows = []row{
 	{
 		folder: "internal/feed", clock: true,
 		why:     "feed drives the requests of a reader, and knows neither gRPC nor the owners' logs",
-		within:  []string{"internal/feed/wake", "internal/format/feedpage", "internal/ordered", "causal", "replica", "ring", "quorum", "cluster/state", "internal/base/clock"},
+		within:  []string{"internal/feed/wake", "internal/format/feedpage", "internal/ordered", "causal", "replica", "ring", "quorum", "cluster/state", "internal/base/clock", "internal/base/memory"},
 		outside: []string{xxhash, xsync},
 		tests:   []string{"client", "api", "api/ringd/v1", "internal/access/admission", grpc, protobuf},
 	},
@@ -196,7 +196,7 @@ var servingRows = []row{
 		why: "feeds translates between clients and package feed, and knows neither sessions nor admission",
 		within: []string{
 			"internal/access/pacing", "api/ringd/v1", "causal", "cluster/account", "cluster/state", "crdt", "internal/access/guard",
-			"internal/base/gate", "internal/feed", "internal/request/checks", "internal/request/keyio", "register",
+			"internal/base/gate", "internal/base/memory", "internal/feed", "internal/format/position", "internal/request/checks", "internal/request/keyio", "register",
 			"replica", "ring",
 		},
 		outside: []string{protobuf, xxhash},
