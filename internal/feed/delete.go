@@ -77,23 +77,6 @@ func (g GroupManager) DeleteUnknown(ctx context.Context, bucketType, group strin
 	return len(sets) > 0, g.deleteKeys(ctx, sets)
 }
 
-// deleteLateKeys removes the keys that readers of the named group wrote after the group was
-// deleted.
-func (g GroupManager) deleteLateKeys(ctx context.Context, bucketType, group string) error {
-	sets, err := g.findSets(ctx, bucketType, group)
-	if err != nil {
-		return err
-	}
-	// Read the registry after the keys. A new group is registered before its keys are written, so its
-	// keys can't be mistaken for leftovers.
-	r, err := g.loadRegistry(ctx, bucketType)
-	if err != nil {
-		return err
-	}
-	maps.DeleteFunc(sets, func(set groupKeySet, _ []string) bool { return !r.hasDeleted(set) })
-	return g.deleteKeys(ctx, sets)
-}
-
 func (g GroupManager) checkNoReaders(ctx context.Context, sets map[groupKeySet][]string) error {
 	return forEachConcurrently(slices.Collect(maps.Keys(sets)), func(set groupKeySet) error {
 		haveLeft, err := groupStore{g.Backend, set}.awaitNoReaders(ctx, g.Cluster.TimeOfDay())

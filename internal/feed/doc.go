@@ -11,5 +11,6 @@
 // help of [PositionBaseStore].
 //
 // [GroupManager] also lists and deletes consumer groups, and refuses those that have lost their
-// positions. A [GroupMonitor] lists them for metrics and alarms.
+// positions. A [GroupMonitor] lists them for metrics and alarms, and removes those of deleted bucket
+// types.
 package feed

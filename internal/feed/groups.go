@@ -21,6 +21,8 @@ type GroupManager struct {
 type Cluster interface {
 	// State returns the cluster state as the member knows it.
 	State() *state.State
+	// Change is described at api.Backend.
+	Change(ctx context.Context, change func(*state.State) (state.Command, error)) error
 	// TimeOfDay returns lower and upper bounds on the current time.
 	TimeOfDay() clock.Span
 	// List reads a page of the names in partition p, and Scan reads a page of its objects.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -39,6 +40,13 @@ type groupRegistry struct {
 	RefusesNew bool `json:"refuses_new,omitempty"`
 	// RestoredFrom has the IDs of the clusters whose backups of the type were restored here, the latest last.
 	RestoredFrom []string `json:"restored_from,omitempty"`
+	// AfterDeletion is the replica.DeletedType.Number of the last deletion of the type's name before these
+	// groups began, or 0 if there was none. Invariant: nothing in the registry belongs to a type that was
+	// created after a later deletion. It is nil if a release before 0.7 has written the registry last.
+	AfterDeletion *uint64 `json:"after_deletion,omitempty"`
+
+	// wasEmptied is true if the stored registry still has the groups of a deleted type.
+	wasEmptied bool
 }
 
 // registryEntry is what the registry knows about a group.
@@ -202,15 +210,18 @@ func (r *groupRegistry) dropDeleted() {
 	})
 }
 
-func decodeRegistry(bucketType string, encoded []byte) (*groupRegistry, error) {
+// decodeRegistry returns a bucket type's registry, without the groups of a deleted type of that name.
+func decodeRegistry(clusterState *state.State, bucketType string, encoded []byte) (*groupRegistry, error) {
+	deletion := clusterState.DeletedTypes[bucketType].Number
 	if encoded == nil {
-		return &groupRegistry{Version: registryVersion, ID: rand.Text()[:8]}, nil
+		return &groupRegistry{Version: registryVersion, ID: rand.Text()[:8], AfterDeletion: &deletion}, nil
 	}
 	r := new(groupRegistry)
 	if err := json.Unmarshal(encoded, r); err != nil || r.Version != registryVersion {
 		return nil, replica.Errorf(replica.KindPrecondition,
 			"the list of the groups of bucket type %q was overwritten, or is from a later release", bucketType)
 	}
+	r.forgetEarlierType(deletion)
 	return r, nil
 }
 
@@ -219,13 +230,13 @@ func (g GroupManager) loadRegistry(ctx context.Context, bucketType string) (*gro
 	if err != nil {
 		return nil, err
 	}
-	return decodeRegistry(bucketType, encoded)
+	return decodeRegistry(g.Cluster.State(), bucketType, encoded)
 }
 
 // changeRegistry applies change to a bucket type's registry, and stores the result. It may call change several times.
 func (g GroupManager) changeRegistry(ctx context.Context, bucketType string, change func(*groupRegistry) error) error {
 	return strictKey{g.Backend, registryBucket, bucketType}.change(ctx, func(encoded []byte) (any, error) {
-		r, err := decodeRegistry(bucketType, encoded)
+		r, err := decodeRegistry(g.Cluster.State(), bucketType, encoded)
 		if err != nil {
 			return nil, err
 		}

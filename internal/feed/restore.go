@@ -30,6 +30,9 @@ type RestoreInfo struct {
 // restarted deliberately.
 func (g GroupManager) RefuseRestored(ctx context.Context, of RestoreInfo) (refused int, refusesNew bool, err error) {
 	err = g.changeRegistry(ctx, of.Type, func(r *groupRegistry) error {
+		if err := g.confirmType(ctx, of.Type, r); err != nil {
+			return err
+		}
 		refused = 0
 		isFirst := !slices.Contains(r.RestoredFrom, of.ClusterID)
 		areNamesUnknown := of.AreNamesUnknown

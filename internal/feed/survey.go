@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -21,8 +22,10 @@ type GroupReport struct {
 	Groups []GroupStatus
 	// RefusingNew has the bucket types that refuse every new group, sorted.
 	RefusingNew []string
-	// late lists the keys that appear to be left over from deleted groups.
-	late []groupKeySet
+	// outdated lists the bucket types whose stored registry has to be brought up to date with their deletions.
+	outdated []string
+	// unused has the names of the keys that appear to belong to deleted groups or bucket types.
+	unused map[groupKeySet][]string
 }
 
 // GroupStatus is the status of one group of readers.
@@ -90,6 +93,7 @@ type surveyBuilder struct {
 
 // keySetSummary summarizes the stored readers and positions of one group.
 type keySetSummary struct {
+	names   []string // of the keys
 	readers int
 	// oldest holds the earliest timestamp (At) and the earliest expiry (Until) among the group's feed
 	// positions, ignoring those that never expire.
@@ -108,6 +112,7 @@ func (t *surveyBuilder) add(bucket, key string, value []byte) {
 		return
 	}
 	s := t.sets[set]
+	s.names = append(s.names, strings.Clone(name))
 	if name == rosterName {
 		s.readers = len(decodeRoster(value).withoutLapsed(clock.Exactly(clock.Wall())).Readers)
 	} else if at, err := replica.DecodePosition(value); err != nil {
@@ -133,7 +138,7 @@ func (t *surveyBuilder) survey(clusterState *state.State, now time.Time) (out Gr
 	registries := make(map[string]*groupRegistry)
 	for bucketType, encoded := range t.registries {
 		feed := clusterState.BucketTypes[bucketType].Feed
-		r, err := decodeRegistry(bucketType, encoded)
+		r, err := decodeRegistry(clusterState, bucketType, encoded)
 		if err != nil { // the type's groups can't be listed, so report the error as one nameless group
 			out.Groups = append(out.Groups, GroupStatus{
 				GroupID:         GroupID{Type: bucketType},
@@ -144,6 +149,9 @@ func (t *surveyBuilder) survey(clusterState *state.State, now time.Time) (out Gr
 			continue
 		}
 		registries[bucketType] = r
+		if r.wasEmptied || r.needsConfirming(clusterState, bucketType) {
+			out.outdated = append(out.outdated, bucketType)
+		}
 		if r.RefusesNew {
 			out.RefusingNew = append(out.RefusingNew, bucketType)
 		}
@@ -158,11 +166,14 @@ func (t *surveyBuilder) survey(clusterState *state.State, now time.Time) (out Gr
 			}
 		}
 	}
-	for set := range t.sets {
-		if r := registries[set.bucketType]; set.isHashed() && (r == nil || !r.knows(set)) {
+	out.unused = make(map[groupKeySet][]string)
+	for set, summary := range t.sets {
+		r := registries[set.bucketType]
+		switch {
+		case isTypeDeleted(clusterState, set.bucketType), r != nil && r.hasDeleted(set):
+			out.unused[set] = summary.names
+		case set.isHashed() && (r == nil || !r.knows(set)):
 			out.Groups = t.appendUnenrolled(out.Groups, set, clusterState.BucketTypes[set.bucketType].Feed, now)
-		} else if r != nil && r.hasDeleted(set) {
-			out.late = append(out.late, set)
 		}
 	}
 	slices.Sort(out.RefusingNew)

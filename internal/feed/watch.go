@@ -21,7 +21,7 @@ const (
 )
 
 // GroupMonitor periodically scans all consumer groups, for metrics and alarms. It also removes
-// leftover keys of deleted groups. The zero value is ready for use.
+// the groups of deleted bucket types, and leftover keys of deleted groups. The zero value is ready for use.
 type GroupMonitor struct {
 	last atomic.Pointer[[]GroupStatus]
 }
@@ -58,11 +58,9 @@ func (w *GroupMonitor) Run(ctx context.Context, g GroupManager, isInCharge func(
 		}
 		w.last.Store(&survey.Groups)
 		stored = clock.Now()
-		for _, set := range survey.late {
-			_ = g.deleteLateKeys(ctx, set.bucketType, set.group) // retried after the next scan if it fails
-		}
+		took = stored.Sub(began)
+		_ = g.removeLeftovers(ctx, survey) // the next scan finds the rest
 		ended = clock.Now()
-		took = ended.Sub(began)
 	})
 }
 

@@ -139,7 +139,7 @@ func (s *Service) DeleteUnknownGroup(
 }
 
 // typeWithFeed returns the name of a bucket type after checking that it has or once had a feed. It
-// also accepts a deleted type, because the reader groups outlive it.
+// also accepts a deleted type, whose groups may not be forgotten yet.
 func (s *Service) typeWithFeed(ctx context.Context, given string) (string, error) {
 	clusterState, err := s.check.State()
 	if err != nil {
