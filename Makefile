@@ -128,7 +128,7 @@ RACE_SKIP := -skip 'TestCrashAtEverySync/seed_[1-9]'
 EACH := --keep-going --jobs 1
 
 .DEFAULT_GOAL := help
-.PHONY: test test-long integration race-unit race-clusters e2e e2e-clusters e2e-jepsen nightly nightly-simulated nightly-faults nightly-register many-cores plants older-releases compare
+.PHONY: test test-long integration race-unit race-clusters e2e e2e-clusters e2e-jepsen nightly nightly-simulated nightly-faults nightly-register many-cores plants older-releases compare age
 .PHONY: help run build test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-ycsb bench-baseline bench-growth bench-members bench-strict bench-transactions bench-services bench-topics bench-redis sim jepsen payments one-writer operator disk-faults sites soak
 .PHONY: backup-test backup-faults backup-contents bench-backups bench-recovery bench-latency
 .PHONY: lint lint-root $(addprefix lint-,$(MODULES)) lint-tags lint-python compat
@@ -206,7 +206,7 @@ e2e-jepsen:
 # The simulation has no deadlines, so it takes the CPU time that the runs under faults leave.
 nightly: ## fresh seeds, planted bugs, unit tests under the race detector, upgrades, other stores, the browser and job queues; needs root and .ci/install
 	failed=0; \
-	$(MAKE) $(EACH) race-unit many-cores e2e-jepsen older-releases compare bench-test page-test queue-test JOBS=300 QUEUES=bullmq-16,sidekiq STORES=ringd || failed=1; \
+	$(MAKE) $(EACH) race-unit many-cores e2e-jepsen older-releases compare age bench-test page-test queue-test JOBS=300 QUEUES=bullmq-16,sidekiq STORES=ringd || failed=1; \
 	$(MAKE) sdk-ledger || failed=1; \
 	$(MAKE) backup-contents ARGS="-backups.rounds 4 -backups.count 6" || failed=1; \
 	$(MAKE) --keep-going --jobs 2 nightly-faults nightly-simulated && exit $$failed
@@ -234,6 +234,9 @@ older-releases: ## upgrades and restores from the releases before the last; "e2e
 compare: ## what ordinary applications cost, counted on the last release and on the working tree (BEFORE, AFTER: commits)
 	$(TEST) -tags nightly ./jepsen/everything -count=1 -v -run '^TestCompare$$' $(if $(BEFORE),-ringd.before '$(BEFORE)') $(if $(AFTER),-ringd.after '$(AFTER)')
 
+age: ## all features on a cluster with the history of years, and its costs beside those of its youth; needs nginx
+	$(TEST) -tags nightly ./jepsen/everything -count=1 -v -run '^TestAge$$'
+
 test-all: test test-rest ## all Go tests of this module
 
 test-rest: test-long integration e2e plants older-releases
@@ -248,7 +251,7 @@ stress: ## repeat tests while busy loops take the cores, until one fails (PKG, R
 	set -x; $(GO) test -run '$(value RUN)' -count $(COUNT) -failfast -timeout 0 $(PARALLEL) $(PKG)
 
 everything: ## all features at once through each operation, such as a restore; prints the table
-	$(TEST) -tags nightly ./jepsen/everything -count=1 -v $(PARALLEL) -skip '^TestCompare$$'
+	$(TEST) -tags nightly ./jepsen/everything -count=1 -v $(PARALLEL) -skip '^Test(Compare|Age)$$'
 
 lint: lint-root $(addprefix lint-,$(MODULES)) lint-tags compat lint-python ## gofumpt, go vet, staticcheck and go.mod tidy in all modules, compat, flake8 and mypy
 

@@ -197,7 +197,7 @@ func (j *job) writeBursts(ctx context.Context) {
 
 // writeBurst has each client send an MSET of 40 keys. It returns how many of them began after the first answer.
 func (j *job) writeBurst(ctx context.Context, prefix string) (late float64, _ error) {
-	scrapeOnce := sync.OnceValues(func() (metrics, error) { return j.side.scrape(ctx) })
+	scrapeOnce := sync.OnceValues(func() (metrics, error) { return j.side.scrape(ctx, j.side.web) })
 	concurrently(burstClients, func(client int) {
 		command := "mset"
 		for key := range 40 {
@@ -207,7 +207,7 @@ func (j *job) writeBurst(ctx context.Context, prefix string) (late float64, _ er
 		_, _ = scrapeOnce() // the result is read below
 	})
 	atFirstAnswer, errFirst := scrapeOnce()
-	atEnd, errEnd := j.side.scrape(ctx)
+	atEnd, errEnd := j.side.scrape(ctx, j.side.web)
 	const begun = "ringd_redis_writes_total"
 	return atEnd[begun] - atFirstAnswer[begun], errors.Join(errFirst, errEnd)
 }

@@ -5,6 +5,7 @@ package everything
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"regexp"
 	"strconv"
 	"strings"
@@ -52,10 +53,10 @@ func (m *measure) hasGrown(before, after float64) bool { return after > growthMa
 // metrics has the value of each series, summed over a cluster's members.
 type metrics map[string]float64
 
-func (s *side) scrape(ctx context.Context) (metrics, error) {
+func (w *world) scrape(ctx context.Context, web *http.Client) (metrics, error) {
 	sums := metrics{}
-	for _, m := range s.Members {
-		text, err := webRequest{url: "https://" + m.At.HTTP + "/metrics"}.send(ctx, s.web)
+	for _, m := range w.Members {
+		text, err := webRequest{url: "https://" + m.At.HTTP + "/metrics"}.send(ctx, web)
 		if err != nil {
 			return nil, err
 		}

@@ -97,7 +97,7 @@ const storeMetricsLag = 1100 * time.Millisecond
 func (c *comparison) scrape() {
 	time.Sleep(storeMetricsLag)
 	var errs [2]error
-	concurrently(len(c.sides), func(i int) { c.scraped[i], errs[i] = c.sides[i].scrape(c.t.Context()) })
+	concurrently(len(c.sides), func(i int) { c.scraped[i], errs[i] = c.sides[i].scrape(c.t.Context(), c.sides[i].web) })
 	if err := errors.Join(errs[:]...); err != nil {
 		c.t.Fatal(err)
 	}

@@ -21,4 +21,7 @@
 // TestCompare needs that tag too. It gives two releases the same work of ordinary applications, and
 // compares what they count (see ../DESIGN.md). A new application is one row of applications, in
 // compare_applications_test.go.
+//
+// TestAge, with the same tag, needs nginx. It gives a cluster the history of years, and demands that
+// all features work, and that requests and readers cost what they did when it was young.
 package everything

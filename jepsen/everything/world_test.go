@@ -57,6 +57,12 @@ func newWorld(t *testing.T, programs programs, beginsAt string) *world {
 	}
 	w.startCluster(3, 8)
 	w.createAccounts()
+	w.setUpFeatures()
+	return w
+}
+
+// setUpFeatures begins the use of all features that the cluster's first release has.
+func (w *world) setUpFeatures() {
 	w.places, w.usages = make([]*place, len(features)), make([]usage, len(features))
 	for i, f := range features {
 		if f.since == "" || !w.beganBefore(f.since) {
@@ -64,7 +70,6 @@ func newWorld(t *testing.T, programs programs, beginsAt string) *world {
 		}
 	}
 	w.connect()
-	return w
 }
 
 // emptyWorld returns a world that has no cluster yet.

@@ -145,7 +145,12 @@ var testingRows = []row{
 	{
 		folder: "jepsen/everything",
 		why:    "everything uses ringd as programs do, and judges it from outside",
-		tests:  []string{"jepsen/internal/clockshift", "internal/testing/process", "internal/testing/released", "internal/format/resp", "client", "client/coord", "service", "api/ringd/v1", grpc, protobuf, uuid},
+		tests:  []string{"jepsen/everything/aging", "jepsen/internal/clockshift", "internal/testing/process", "internal/testing/released", "internal/format/position", "internal/format/resp", "client", "client/coord", "service", "api/ringd/v1", grpc, protobuf, uuid},
+	},
+	{
+		folder: "jepsen/everything/aging",
+		why:    "aging writes a history into the files of stopped members, and judges nothing",
+		within: []string{"causal", "cluster", "cluster/state", "internal/datadir", "replica", "ring", "storage", "storage/pebblestore"},
 	},
 	{
 		folder: "jepsen/everything/shop",
