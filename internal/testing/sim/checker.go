@@ -153,7 +153,7 @@ func (c *checker) acknowledged(op *operation) {
 	if two && !op.quorums.Sloppy {
 		replaced = slices.Concat(replaced, op.basis.ownWrites)
 		if !c.w.recovered {
-			replaced = slices.Concat(replaced, op.mustFind, op.basis.named)
+			replaced = append(replaced, op.mustFind...)
 		}
 	}
 	for _, v := range replaced {
