@@ -178,6 +178,7 @@ func (s replySlot) maySucceedAlone() bool {
 		return err != nil
 	}
 	detail := request.Detail(err)
-	return len(s.commands) < len(s.call.Commands) && !detail.MaybeApplied &&
-		(detail.Lasting || detail.TooLarge || replica.KindOf(err) == replica.KindInvalid)
+	isDiskFull := replica.ReasonOf(err) == replica.ReasonDiskFull // deletions are still allowed
+	mayBeOthersFault := detail.Lasting || detail.TooLarge || replica.KindOf(err) == replica.KindInvalid || isDiskFull
+	return len(s.commands) < len(s.call.Commands) && !detail.MaybeApplied && mayBeOthersFault
 }

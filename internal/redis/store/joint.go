@@ -149,13 +149,24 @@ func (t *jointTransaction) executeOne(p *jointPart, replyBytesMax int, mayMiss b
 		err = draft.CheckQuotas(t.member.CheckQuota)
 	}
 	misses := len(t.missed) - missedBefore
-	if err != nil || misses > jointMissesMax || (misses > 0 && !mayMiss) {
+	if err != nil || t.copiesMuch(draft) || misses > jointMissesMax || (misses > 0 && !mayMiss) {
 		draft.Undo()
 		t.missed = t.missed[:missedBefore]
 		return false
 	}
 	t.draft.Absorb(draft)
 	return true
+}
+
+// copiesMuch reports whether the draft moves a large value to another group, which can take minutes.
+func (t *jointTransaction) copiesMuch(draft *group.Draft) bool {
+	copied := 0
+	for id, writes := range draft.Writes() {
+		if g := t.copies[id]; g != nil {
+			copied += g.BytesToCopy(writes)
+		}
+	}
+	return copied > sharingBytesMax
 }
 
 // succeed gives each call its result, as soon as the commit is decided. So a call whose deadline comes

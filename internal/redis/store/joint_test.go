@@ -315,3 +315,26 @@ func TestABackupHoldsAJointTransaction(t *testing.T) {
 		c.equal("the writer has waited", clients[1].took >= hold.For, true)
 	})
 }
+
+func TestALargeCopyFailsNoEarlierCall(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.do(0, fill("rpush k", "%d%s", 8000))
+		c.setFault(slowAt(beforePageWrite, 300*time.Millisecond))
+		clients := []*requester{c.client(countBoth), c.client("copy k {b}copy; incr a")}
+		c.queueUp(clients...)()
+		c.equal("the first has waited for the copy", clients[0].took >= 300*time.Millisecond, false)
+		c.expectReplies(clients, 0, "1 1", "1 2")
+	})
+}
+
+func TestALockedKeyFailsNoEarlierCallInASlowCluster(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.answersPings = true
+		c.holdLock("z", time.Minute)
+		c.members[gateway].store.recordSlow()
+		clients := []*requester{c.client(countBoth), c.client("incr a; incr z")}
+		c.queueUp(clients...)()
+		c.expectReplies(clients, 0, "1 1", "failed")
+		c.equal("the delay of the first", clients[0].took.Round(time.Second/2), jointWaitMax)
+	})
+}

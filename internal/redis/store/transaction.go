@@ -122,6 +122,9 @@ func (t *transaction) recordContention(first group.ID) {
 // Pause implements txn.Host. It also records that the transaction met contention.
 func (t *transaction) Pause(d time.Duration) bool {
 	t.hasWaited = true
+	if t.joint != nil { // no grace period: it would use up the time of calls that don't need the locked key
+		return !t.isGivenUp() && t.pause(d, t.until)
+	}
 	return !t.isGivenUp() && t.txnHost.Pause(d)
 }
 
