@@ -14,6 +14,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+	"github.com/ringd/ringd/internal/bulk/records"
 )
 
 func bucketsCommand(ctl *cli.Session) *cobra.Command {
@@ -101,6 +102,9 @@ func allBuckets(ctx context.Context, c *client.Client, options []client.ListOpti
 					}
 				}
 				isFirst = false
+				if records.IsBookkeeping(t, name) {
+					continue
+				}
 				if err != nil {
 					err = fmt.Errorf("bucket type %s: %w", t.Name, err)
 				}
