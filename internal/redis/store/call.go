@@ -28,6 +28,9 @@ type Call struct {
 	// HasHungUp, if not nil, reports whether the client has closed the connection, or its sending side.
 	// The call then waits for other transactions only until its deadline, without a grace period.
 	HasHungUp func() bool
+	// IsJoined is set if the commands are several transactions of a pipeline, which the caller repeats
+	// singly if the call fails. The call then gets little time, because it holds its locks throughout.
+	IsJoined bool
 	// Hold, if not nil, lets a backup pause new transactions. A call that turns out to write keys with
 	// different hash tags waits at this gate for at most HeldFor.
 	Hold    *hold.Gate

@@ -48,17 +48,17 @@ type jointTransaction struct {
 	// parts holds the calls that still take part.
 	parts []*jointPart
 	// alone and again hold the calls that go back into the queue. See queue.Queue.End.
-	alone, again []*place
+	alone, again []*callPlace
 }
 
 // A jointPart is one call of a jointTransaction, with what it has produced in the last pass.
 type jointPart struct {
-	*place
-	execution
+	*callPlace
+	callOutput
 }
 
 // transactJointly leads a batch. It returns the calls that have no answer yet.
-func (p *activeCall) transactJointly(batch []*place) (alone, again []*place) {
+func (p *activeCall) transactJointly(batch []*callPlace) (alone, again []*callPlace) {
 	t := &jointTransaction{transaction: p.newTransaction()}
 	t.joint = t
 	t.hasWaited = true
@@ -66,7 +66,7 @@ func (p *activeCall) transactJointly(batch []*place) (alone, again []*place) {
 	for _, one := range batch {
 		if c := one.Item; c.claim() {
 			if !c.isTooLate() {
-				t.parts = append(t.parts, &jointPart{place: one})
+				t.parts = append(t.parts, &jointPart{callPlace: one})
 				t.heldAt = cmp.Or(t.heldAt, c.gate())
 				keys = append(keys, one.Keys...)
 			}
@@ -109,12 +109,12 @@ func (t *jointTransaction) executeAll(mayMiss bool) {
 		switch {
 		case p.Item.isGivenUp():
 		case i > 0 && isTimeUp():
-			t.again = append(t.again, p.place)
+			t.again = append(t.again, p.callPlace)
 		case t.executeOne(p, replyBytesLeft, mayMiss):
 			t.parts = append(t.parts, p)
 			replyBytesLeft -= group.SizeOfReplies(p.result.Replies)
 		default:
-			t.alone = append(t.alone, p.place)
+			t.alone = append(t.alone, p.callPlace)
 		}
 	}
 	if len(t.missed) == 0 {
@@ -137,7 +137,7 @@ func (t *jointTransaction) executeOne(p *jointPart, replyBytesMax int, mayMiss b
 	x.Patience = tryFor
 	x.List = func([]string) (resp.Reply, error) { return resp.Reply{}, errNeedsOwnTransaction }
 	var err error
-	p.execution, err = p.Item.evaluate(draft, x, replyBytesMax, func(args []string) (resp.Reply, error) {
+	p.callOutput, err = p.Item.evaluate(draft, x, replyBytesMax, func(args []string) (resp.Reply, error) {
 		reply, err := x.Run(args)
 		if err != nil { // also a refusal, whose cause may be the memory that other calls hold
 			err = errNeedsOwnTransaction
@@ -195,7 +195,7 @@ func (t *jointTransaction) fail(err error) {
 		c.err = err
 		if !txn.MayBeApplied(err) {
 			c.err = txn.ErrBusy
-			t.alone = append(t.alone, p.place)
+			t.alone = append(t.alone, p.callPlace)
 		}
 		c.release()
 	}

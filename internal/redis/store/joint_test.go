@@ -338,3 +338,17 @@ func TestALockedKeyFailsNoEarlierCallInASlowCluster(t *testing.T) {
 		c.equal("the delay of the first", clients[0].took.Round(time.Second/2), jointWaitMax)
 	})
 }
+
+func TestAJoinedPipelineOfSlowCommandsFailsNoOtherCall(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		pipeline := c.client(strings.Repeat(countBoth+"; ", 15) + countBoth)
+		pipeline.call.IsJoined = true
+		pipeline.commandTakes = 150 * time.Millisecond
+		other := c.client("mset a 0 b 0")
+		other.call.IsAbandoned = func() bool { return false } // so that it waits behind the pipeline
+		clients := []*requester{pipeline, other}
+		c.queueUp(clients...)()
+		c.expectReplies(clients, 0, "failed: the commands take too long", "OK")
+		c.equal("the other has waited briefly", other.took < time.Second, true)
+	})
+}

@@ -15,8 +15,8 @@ import (
 // within group.CallBytesMax.
 const sharingBytesMax = group.CallBytesMax / queue.BatchRequestsMax
 
-// A place is a call's place in the member's queue of transactions.
-type place = queue.Request[command.Key, *queuedCall]
+// A callPlace is a call's place in the member's queue of transactions.
+type callPlace = queue.Request[command.Key, *queuedCall]
 
 // A queuedCall is a call that waits for a transaction.
 type queuedCall struct {
@@ -47,7 +47,7 @@ func (p *activeCall) transactOn(keys []command.Key) (group.Result, error) {
 func (p *activeCall) transactInTurn(keys []command.Key) (group.Result, error) {
 	arrived, turns := clock.Now(), &p.store.turns
 	c := &queuedCall{activeCall: p, token: make(chan struct{}, 1), err: txn.ErrBusy}
-	own := &place{Keys: keys, Shares: p.call.mayShareCommit(), Deadline: p.deadline, Item: c}
+	own := &callPlace{Keys: keys, Shares: p.call.mayShareCommit(), Deadline: p.deadline, Item: c}
 	status := turns.Await(own, p.waitsUntil)
 	for status == queue.Leading && len(own.Batch()) > 1 {
 		alone, again := p.transactJointly(own.Batch())

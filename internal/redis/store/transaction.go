@@ -144,10 +144,10 @@ func (t *transaction) try(keys []command.Key) (group.Result, error) {
 
 // lockAndExecute locks keys and executes the commands. If they access other keys, it locks those
 // too and starts over.
-func (t *transaction) lockAndExecute(keys []command.Key) (execution, error) {
+func (t *transaction) lockAndExecute(keys []command.Key) (callOutput, error) {
 	for {
 		if err := t.lock(keys); err != nil {
-			return execution{}, err
+			return callOutput{}, err
 		}
 		executed, err := t.execute()
 		keys = t.missed
@@ -184,13 +184,16 @@ func (t *transaction) resetDraft() error {
 	return nil
 }
 
-func (t *transaction) execute() (execution, error) {
+func (t *transaction) execute() (callOutput, error) {
 	if err := t.resetDraft(); err != nil {
-		return execution{}, err
+		return callOutput{}, err
 	}
 	// Reruns of the commands share one time budget. An endless script then fails with a time limit
 	// error, rather than with a misleading error about unavailable owners.
 	timeLeft := t.until.Sub(t.began) - t.call.Delayed - t.executedFor
+	if t.call.IsJoined {
+		timeLeft = min(timeLeft, jointPassFor-t.executedFor)
+	}
 	t.draft.IsTimeUp = timeLimit(min(callWithin, timeLeft))
 	defer func(began time.Time) { t.executedFor += time.Since(began) }(clock.Now())
 	// Give page loads a slightly later deadline than the commands, so that slow commands fail with a

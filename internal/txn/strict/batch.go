@@ -44,16 +44,25 @@ type Queued struct {
 	// changes counts the shared reads that were no snapshot of the transaction's keys.
 	changes int
 	// answer is nil unless a batch has answered the transaction.
-	answer *answer
+	answer *sharedAnswer
 }
 
-type answer struct {
+// A sharedAnswer is what a batch has found for one of its transactions.
+type sharedAnswer struct {
 	result Result
 	err    error
 }
 
-// sharedSnapshotTries is how many batches a reader tries before it goes on by itself.
-const sharedSnapshotTries = 3
+// Readers need no turn, and queue only to share a read. These limits say when one goes on by itself.
+const (
+	// sharedSnapshotTries is how many batches a reader tries.
+	sharedSnapshotTries = 3
+	// sharedSnapshotKeysMax is how many keys a reader may have. Few wider ones fit into a batch, so they
+	// would run one after the other.
+	sharedSnapshotKeysMax = queue.BatchKeysMax / 10
+	// readerWaitMax is how long a reader waits for earlier ones, which may hang at keys that it doesn't need.
+	readerWaitMax = 250 * time.Millisecond
+)
 
 // StartBy returns when a request stops waiting for its turn: with an eighth of its time left. If it got
 // its turn too late to finish, it would only delay those behind it.
@@ -69,6 +78,8 @@ func TransactInQueue(m QueueingMember, r *Request) (Result, error) {
 	q := &Queued{transaction: t, member: m}
 	p := &Place{Keys: t.keys, Shares: true, Deadline: m.Deadline(), Item: q}
 	switch {
+	case t.onlyReads() && len(t.keys) > sharedSnapshotKeysMax:
+		return t.run()
 	case t.onlyReads():
 		return q.read(p)
 	case r.IsDecisive() && !r.Once && !r.Repeated:
@@ -83,9 +94,16 @@ func TransactInQueue(m QueueingMember, r *Request) (Result, error) {
 func (q *Queued) read(p *Place) (Result, error) {
 	t := q.transaction
 	_, readers := q.member.Queues()
-	until := shareUntil(t.Now(), p.Deadline)
+	followsUntil := shareUntil(t.Now(), p.Deadline)
 	for {
-		switch status := readers.Await(p, func(queue.Status) time.Time { return until }); {
+		waitsUntil := t.Now().Add(min(readerWaitMax, followsUntil.Sub(t.Now())))
+		until := func(status queue.Status) time.Time {
+			if status == queue.Waiting {
+				return waitsUntil
+			}
+			return followsUntil
+		}
+		switch status := readers.Await(p, until); {
 		case status == queue.Done && q.answer != nil:
 			return q.answer.result, q.answer.err
 		case status != queue.Leading && q.member.HasLeft():
@@ -207,7 +225,7 @@ func (q *Queued) answerByReading(leader *Place, bytesMax int) (holding, undecide
 func dropAbandoned(batch []*Place) (wanted []*Place) {
 	for _, p := range batch {
 		if p.Item.member.HasLeft() {
-			p.Item.answer = &answer{err: txn.ErrBusy}
+			p.Item.answer = &sharedAnswer{err: txn.ErrBusy}
 		} else {
 			wanted = append(wanted, p)
 		}

@@ -255,3 +255,43 @@ func TestNothingIsBegunForACallerThatHasLeft(t *testing.T) {
 		})
 	}
 }
+
+func TestWideReadersDoNotWaitForEachOther(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		var running sync.WaitGroup
+		var callers []*caller
+		for i := range 20 {
+			text := "get a"
+			for j := range 60 {
+				name := fmt.Sprint(i, "-", j)
+				c.put(name, "old")
+				text += ", get " + name
+			}
+			callers = append(callers, c.caller(text))
+		}
+		for _, one := range callers {
+			running.Go(one.send)
+		}
+		running.Wait()
+		for i, one := range callers {
+			if one.took != 2*callTakes {
+				t.Errorf("reader %d took %v, want the time of its own two reads", i, one.took)
+			}
+		}
+	})
+}
+
+func TestAReaderWaitsBrieflyForOneThatHangs(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		c.hung = key("d")
+		var running sync.WaitGroup
+		defer running.Wait()
+		running.Go(c.caller("get a, get d").send)
+		synctest.Wait()
+		one := c.caller("get a, get b")
+		one.send()
+		if one.outcome != "old old" || one.took > readerWaitMax+2*callTakes {
+			t.Errorf("got %q after %v", one.outcome, one.took)
+		}
+	})
+}

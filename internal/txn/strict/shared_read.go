@@ -57,13 +57,13 @@ func (s sharedRead) suffices(t *transaction) bool {
 
 // answer returns the answer to t. It returns nil if the conditions of t hold, and t either writes or has
 // a key that has changed between the two reads.
-func (s sharedRead) answer(t *transaction) *answer {
+func (s sharedRead) answer(t *transaction) *sharedAnswer {
 	if failed := t.failedIn(s.first); len(failed) > 0 {
-		return &answer{result: Result{Failed: failed}}
+		return &sharedAnswer{result: Result{Failed: failed}}
 	}
 	if !t.onlyReads() || (len(t.keys) > 1 && t.hasChanged(s.first, s.second)) {
 		return nil
 	}
 	states, err := t.statesAfter(s.first, nil, nil)
-	return &answer{Result{States: states}, err}
+	return &sharedAnswer{Result{States: states}, err}
 }

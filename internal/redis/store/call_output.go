@@ -6,8 +6,8 @@ import (
 	"github.com/ringd/ringd/internal/redis/group"
 )
 
-// An execution holds what the commands of one call have produced in a transaction, until its commit.
-type execution struct {
+// A callOutput holds what the commands of one call have produced in a transaction, until its commit.
+type callOutput struct {
 	result   group.Result
 	messages []command.Message
 	// publisherOf maps the index of a message to the index of its PUBLISH command, whose reply is the
@@ -19,7 +19,7 @@ type execution struct {
 // that draft, and run passes a command to x.
 func (p *activeCall) evaluate(
 	draft *group.Draft, x *command.Execution, replyBytesMax int, run func(args []string) (resp.Reply, error),
-) (e execution, err error) {
+) (e callOutput, err error) {
 	x.Allowed = p.caller.Allowed
 	x.User = p.caller.User()
 	e.publisherOf = make(map[int]int)
@@ -38,7 +38,7 @@ func (p *activeCall) evaluate(
 }
 
 // publish sends the messages of a committed execution, and returns its result.
-func (e execution) publish(caller Caller) group.Result {
+func (e callOutput) publish(caller Caller) group.Result {
 	for i, m := range e.messages {
 		receivers := caller.Publish(m)
 		if publisher, ok := e.publisherOf[i]; ok {
