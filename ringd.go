@@ -62,8 +62,8 @@ type Endpoints = member.Endpoints
 
 // Member is a running member. It is safe for concurrent use.
 type Member struct {
-	m     *member.Member
-	close func() error
+	supervisor *member.Supervisor
+	close      func() error
 }
 
 // Start starts a member that runs the given services, and returns when it serves. The context
@@ -73,11 +73,11 @@ type Member struct {
 // it ends the process if a write to the store's log fails, or if it finds a corrupt table. The
 // store can't go on after either.
 func Start(ctx context.Context, config Config, services ...Service) (*Member, error) {
-	m, err := member.Start(ctx, config, definitionsOf(services)...)
+	supervisor, err := member.Supervise(ctx, config, definitionsOf(services)...)
 	if err != nil {
 		return nil, err
 	}
-	return &Member{m, sync.OnceValue(m.Close)}, nil
+	return &Member{supervisor, sync.OnceValue(supervisor.Close)}, nil
 }
 
 // Check returns the error that Start would return because of config, the files that it names, or
@@ -97,29 +97,29 @@ func definitionsOf(services []Service) (all []*entity.Definition) {
 // Client returns the client that hands requests to this member without a connection. The member
 // reads and writes its own replicas directly, and asks the other owners as it does for any client.
 // Accounts don't apply. Don't close the client: Close does.
-func (m *Member) Client() *client.Client { return m.m.Client() }
+func (m *Member) Client() *client.Client { return m.supervisor.Client() }
 
 // Name returns the name of the member.
-func (m *Member) Name() string { return m.m.Name() }
+func (m *Member) Name() string { return m.supervisor.Current().Name() }
 
 // Endpoints returns the addresses at which the member serves. If Config specified port 0, they
 // contain the ports that were assigned.
-func (m *Member) Endpoints() Endpoints { return m.m.Endpoints() }
+func (m *Member) Endpoints() Endpoints { return m.supervisor.Current().Endpoints() }
 
 // Reaches returns the names of the other members to which this one is connected, sorted.
-func (m *Member) Reaches() []string { return m.m.Reaches() }
+func (m *Member) Reaches() []string { return m.supervisor.Current().Reaches() }
 
 // ErrLeft says that the member has left its cluster, as it was told to. Its data directory can be deleted.
 var ErrLeft = cluster.ErrLeft
 
 // IsOut reports whether a member has failed with err because it has left its cluster, or was
 // removed from it. With Config.Kubernetes, the next Start then sets the old data aside, and joins
-// as a new member. So does that of a gateway with Config.Join.
+// as a new member. So does that of a gateway.
 func IsOut(err error) bool { return member.IsOut(err) }
 
 // Failed returns a channel that receives one error if the member can't go on, such as [ErrLeft].
 // The caller then has to close the member.
-func (m *Member) Failed() <-chan error { return m.m.Failed() }
+func (m *Member) Failed() <-chan error { return m.supervisor.Failed() }
 
 // Drain makes the member hand over its partitions and leave the cluster, if the cluster's setting
 // "elastic" allows that. The member serves meanwhile. If ctx ends first, the error says what is
@@ -128,16 +128,16 @@ func (m *Member) Failed() <-chan error { return m.m.Failed() }
 // A gateway may leave regardless of the setting "elastic". It stops serving immediately, and must
 // be closed even if Drain fails. If it is restarted with the same data directory, it joins as a new
 // member.
-func (m *Member) Drain(ctx context.Context) error { return m.m.Drain(ctx) }
+func (m *Member) Drain(ctx context.Context) error { return m.supervisor.Current().Drain(ctx) }
 
 // PrepareStop returns when a member with Config.Kubernetes may be closed, or when ctx ends. Call it
 // at SIGTERM. The member serves meanwhile. It leaves the cluster if its StatefulSet no longer
 // includes its pod, and otherwise waits until the other members can do without it. If it has left,
 // Failed receives [ErrLeft] soon. Without Config.Kubernetes, PrepareStop returns immediately.
-func (m *Member) PrepareStop(ctx context.Context) { m.m.PrepareStop(ctx) }
+func (m *Member) PrepareStop(ctx context.Context) { m.supervisor.Current().PrepareStop(ctx) }
 
 // Left reports whether the member has left its cluster, or was removed from it.
-func (m *Member) Left() bool { return m.m.Left() }
+func (m *Member) Left() bool { return m.supervisor.Current().Left() }
 
 // Close stops the member. Calls of services and requests that are in flight get a few seconds to
 // end. The member stays a part of its cluster, and can be started again with the same data

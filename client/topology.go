@@ -138,7 +138,11 @@ func (t *topologyWatcher) nameOf(id string) string {
 func (t *topologyWatcher) fetch(ctx context.Context, e *endpoint, within time.Duration) *Error {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	if err := e.ensureIdentified(ctx); err != nil {
+	identify := e.ensureIdentified
+	if t.c.local != nil {
+		identify = e.identify // an embedded gateway gets a new id when it joins again
+	}
+	if err := identify(ctx); err != nil {
 		return err
 	}
 	cc, err := e.conn()

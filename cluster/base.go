@@ -40,6 +40,9 @@ type nodeBase struct {
 		all []func() // the callbacks registered with OnChange
 	}
 
+	// removalWitness is the address of the last member that has answered that this one was removed.
+	removalWitness atomic.Pointer[string]
+
 	// These fields serve the comparison of states; see state_doubt.go.
 	history     stateHistory
 	lastHashed  atomic.Pointer[hashedState] // caches the result of hashedServed

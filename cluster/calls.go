@@ -170,12 +170,16 @@ func (b *nodeBase) ask(ctx context.Context, addr, kind string, q callRequest) (c
 		if a.Err.Field == fieldStateHash {
 			b.noteDifference()
 		}
-		return callResponse{}, &replica.Error{
+		refusal := &replica.Error{
 			Kind:         a.Err.Kind,
 			Field:        a.Err.Field,
 			Message:      a.Err.Message,
 			MaybeApplied: a.Err.MaybeApplied,
 		}
+		if replica.ReasonOf(refusal) == replica.ReasonRemoved {
+			b.removalWitness.Store(new(addr))
+		}
+		return callResponse{}, refusal
 	}
 	return a, nil
 }

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -44,16 +45,17 @@ type gatewayFollower struct {
 }
 
 // ErrRemovedWhileAway is delivered by Node.Failed after a gateway was removed while it could reach no
-// storage member. It wraps ErrRemoved.
-var ErrRemovedWhileAway error = removedWhileAwayError{}
+// storage member. It may join again.
+var ErrRemovedWhileAway = errors.New("this gateway was removed while it was isolated from the cluster: start it again")
 
-type removedWhileAwayError struct{}
-
-func (removedWhileAwayError) Error() string {
-	return "this gateway was removed while it was isolated from the cluster: start it again with --join"
+// RemovalWitness returns the address of a member that has answered that this one was removed. Unlike
+// other remembered addresses, it is known to lead to the same cluster.
+func (n *Node) RemovalWitness() (addr string, ok bool) {
+	if witness := n.removalWitness.Load(); witness != nil {
+		return *witness, true
+	}
+	return "", false
 }
-
-func (removedWhileAwayError) Unwrap() error { return ErrRemoved }
 
 func (f *gatewayFollower) start() {
 	f.contact.Store(new(clock.Now()))
@@ -66,7 +68,13 @@ func (n *Node) IsIsolated() bool { return n.follower.isIsolated() }
 
 func (f *gatewayFollower) isIsolated() bool {
 	contact := f.contact.Load()
-	return contact != nil && clock.Now().Sub(*contact) > f.removeGatewayAfter()/2
+	return contact != nil && timeAway(*contact, clock.Now()) > f.removeGatewayAfter()/2
+}
+
+// timeAway returns the time from contact to now. The monotonic clock stops while a host is suspended,
+// so the wall clock counts too.
+func timeAway(contact, now time.Time) time.Duration {
+	return max(now.Sub(contact), now.Round(0).Sub(contact.Round(0)))
 }
 
 // follow keeps the state of a gateway up to date, until the node stops. A gateway must poll,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
@@ -36,12 +37,20 @@ func (m *Member) leaveAsGateway(ctx context.Context) error {
 	}
 }
 
-// resetGateway prepares the directory of a removed gateway for a new member of the same name.
-func resetGateway(config Config) error {
+// resetGateway prepares the directory of this closed gateway for a new member of the same name, and
+// returns the configuration with which that member joins. If it knows no address to join at, it returns
+// the refusal that has ended the start.
+func (m *Member) resetGateway(config Config, refusal error) (Config, error) {
+	if witness, ok := m.node.RemovalWitness(); ok && !slices.Contains(config.Join, witness) {
+		config.Join = slices.Concat([]string{witness}, config.Join)
+	}
+	if len(config.Join) == 0 {
+		return config, refusal
+	}
 	dir, err := cluster.OpenDir(config.DataDir, config.Name)
 	if err != nil {
-		return err
+		return config, err
 	}
 	event.GatewayRejoining.Report(config.Logger, "name", dir.Name(), "former id", dir.ID())
-	return errors.Join(dir.Reset(), dir.Close())
+	return config, errors.Join(dir.Reset(), dir.Close())
 }

@@ -87,8 +87,8 @@ func TestGatewayIsAsked(t *testing.T) {
 	})
 }
 
-// TestGatewayIsRemovedAndComesBack: the cluster forgets a gateway that stays down. With the same directory
-// and settings, the gateway joins again.
+// TestGatewayIsRemovedAndComesBack: the cluster forgets a gateway that stays down. With the same directory,
+// the gateway joins again, even without --join.
 func TestGatewayIsRemovedAndComesBack(t *testing.T) {
 	t.Parallel()
 	leader := startMemberWith(t, "a", func(c *Config) { c.removeGatewayAfter = 2 * time.Second })
@@ -103,10 +103,7 @@ func TestGatewayIsRemovedAndComesBack(t *testing.T) {
 		return !isKnown
 	})
 
-	withoutJoin := config
-	withoutJoin.Join = nil
-	_, err := Start(t.Context(), withoutJoin)
-	equal(t, "without --join, it is out", IsOut(err), true)
+	config.Join = nil
 	front = startConfig(t, config)
 	m, _ := front.State().MemberNamed("front")
 	equal(t, "it is a new member", m.ID == front.dir.ID() && m.ID != former, true)

@@ -28,11 +28,8 @@ func IsOut(err error) bool {
 		reason == replica.ReasonLeft || reason == replica.ReasonRemoved
 }
 
-// NeedsRestart reports whether a member has ended with err only to take the cluster state of the
-// majority, or because it is a gateway that has to join again.
-func NeedsRestart(err error) bool {
-	return errors.Is(err, cluster.ErrStateDiscarded) || errors.Is(err, cluster.ErrRemovedWhileAway)
-}
+// NeedsRestart reports whether a member has ended with err only to take the cluster state of the majority.
+func NeedsRestart(err error) bool { return errors.Is(err, cluster.ErrStateDiscarded) }
 
 // IsLasting reports whether a member's failure is permanent, so that a restart is useless until an
 // operator intervenes. This is the case if the cluster has refused the member, or if the callback

@@ -55,8 +55,9 @@ func findMember(ctx context.Context, c *client.Client, nameOrID string) (*ringdv
 			return m, nil
 		}
 	}
-	return nil, exit.New(exit.NotFound, `"ringctl members" lists the members`, "there is no member %s",
-		printing.Name(nameOrID))
+	return nil, exit.New(exit.NotFound,
+		`"ringctl members" lists the members; a gateway that is down for five minutes is removed automatically`,
+		"there is no member %s", printing.Name(nameOrID))
 }
 
 func removeNow(ctx context.Context, ctl *cli.Session, c *client.Client, m *ringdv1.Member) error {

@@ -1,0 +1,145 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync/atomic"
+
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/internal/entity"
+)
+
+// Supervisor runs a member for a program. If the member is a gateway, and the cluster removes it while
+// it is isolated, the Supervisor starts a new one in its place. The program keeps its client, and gets
+// no error from Failed.
+type Supervisor struct {
+	config  Config
+	own     []*entity.Definition
+	current atomic.Pointer[Member]
+
+	// These fields are set only for a gateway.
+	client *client.Client
+	failed chan error // capacity 1
+	cancel context.CancelFunc
+	done   chan struct{} // closed when supervise has returned
+	// isClosed is true if the current member was closed, and no new one has started. It belongs to
+	// supervise until done is closed.
+	isClosed bool
+}
+
+// Supervise starts a member as Start does, and supervises it until Close.
+func Supervise(ctx context.Context, config Config, own ...*entity.Definition) (*Supervisor, error) {
+	m, err := Start(ctx, config, own...)
+	if err != nil {
+		return nil, err
+	}
+	s := &Supervisor{config: config, own: own}
+	s.current.Store(m)
+	if !m.isGateway() {
+		return s, nil
+	}
+	s.client, err = client.DialLocal(ctx, currentLocal{s})
+	if err != nil {
+		return nil, errors.Join(err, m.Close())
+	}
+	s.failed = make(chan error, 1)
+	s.done = make(chan struct{})
+	ctx, s.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	go s.supervise(ctx)
+	return s, nil
+}
+
+// Current returns the member that was started last.
+func (s *Supervisor) Current() *Member { return s.current.Load() }
+
+// Client returns an in-process client of the current member.
+func (s *Supervisor) Client() *client.Client {
+	if s.client == nil {
+		return s.Current().Client()
+	}
+	return s.client
+}
+
+// Failed returns a channel that receives one error if the member can't go on.
+func (s *Supervisor) Failed() <-chan error {
+	if s.failed == nil {
+		return s.Current().Failed()
+	}
+	return s.failed
+}
+
+// Close stops the member. Call it once.
+func (s *Supervisor) Close() error {
+	if s.client == nil {
+		return s.Current().Close()
+	}
+	s.cancel()
+	<-s.done
+	var err error
+	if !s.isClosed {
+		err = s.Current().Close()
+	}
+	return errors.Join(err, s.client.Close())
+}
+
+// supervise restarts the gateway until it fails for another reason than its isolation, or until ctx ends.
+func (s *Supervisor) supervise(ctx context.Context) {
+	defer close(s.done)
+	for {
+		err := awaitFailure(ctx, s.Current())
+		if err == nil {
+			return
+		}
+		if errors.Is(err, cluster.ErrRemovedWhileAway) {
+			err = s.restart(ctx)
+		}
+		if err != nil {
+			s.failed <- err
+			return
+		}
+	}
+}
+
+// awaitFailure returns the error with which m fails. It returns nil if ctx ends before.
+func awaitFailure(ctx context.Context, m *Member) error {
+	select {
+	case err := <-m.Failed():
+		return err
+	case <-ctx.Done():
+	}
+	select {
+	case err := <-m.Failed():
+		return err
+	default:
+		return nil
+	}
+}
+
+// restart closes the current member, and starts a new one with the same directory.
+func (s *Supervisor) restart(ctx context.Context) error {
+	s.isClosed = true
+	if err := s.Current().Close(); err != nil {
+		return fmt.Errorf("stopping this gateway, which was removed while it was isolated: %w", err)
+	}
+	m, err := Start(ctx, s.config, s.own...)
+	if err != nil {
+		return fmt.Errorf("joining again, because this gateway was removed while it was isolated: %w", err)
+	}
+	s.current.Store(m)
+	s.isClosed = false
+	return nil
+}
+
+// currentLocal is the client.Local of whichever member a Supervisor runs.
+type currentLocal struct{ supervisor *Supervisor }
+
+func (l currentLocal) Invoke(ctx context.Context, method string, request, response any) error {
+	return l.supervisor.Current().servers.Local().Invoke(ctx, method, request, response)
+}
+
+func (l currentLocal) Dial(ctx context.Context) (net.Conn, error) {
+	return l.supervisor.Current().servers.Local().Dial(ctx)
+}
