@@ -42,6 +42,7 @@ type Context struct {
 	// Own lists the client's own writes that can't be added to Seen. For example, if the client
 	// wrote the dot A:5 without reading the sibling A:4, then A:5 in Seen would cover A:4 too. So
 	// an entry of Own stands for exactly one dot. For several dots of the same actor, see own.go.
+	// A shortened context also lists the siblings that the client has read (see Shortened).
 	Own Vector
 	// Absent says that the client's read found no value: the values that Seen covers were deleted, or had expired.
 	Absent bool
@@ -50,7 +51,7 @@ type Context struct {
 // OwnMax limits Context.Own, the list of a client's own writes that its next write must replace.
 // The list grows by one for each coordinator that had not merged the client's previous write, and
 // for each consecutive write that no majority acknowledged. If the list is full, one dot is
-// dropped, and that write may remain as a sibling.
+// dropped, and that write may remain as a sibling. The limit does not apply to [Context.Shortened].
 const OwnMax = 8
 
 // Empty reports whether c covers nothing.
@@ -107,10 +108,12 @@ func (c Context) Read(o Object) Context { return Context{Seen: o.Context}.WithOw
 
 // Format versions of sealed contexts. Version 1 is used if Context.Own is empty and Context.Absent
 // is false. Context.Absent is encoded as version 2 with an empty Own list, so that releases without
-// that field can still decode the context.
+// that field can still decode the context. Version 3 is version 2 with both Context.Absent and an
+// Own list. Only a shortened context has both, and releases before 0.7 can't decode it.
 const (
 	seenOnly     = 1
 	seenAndOwn   = 2
+	absentAndOwn = 3
 	macBytes     = 16
 	sealedAtMost = 2 + 2*10 // the most bytes besides the vector entries and the MAC
 )
@@ -125,8 +128,12 @@ func Seal(k ContextKey, bucketType, bucket, key string, c Context) []byte {
 	if len(c.Own) == 0 && !c.Absent {
 		out = AppendVector(append(out, seenOnly), c.Seen)
 	} else {
+		version := byte(seenAndOwn)
+		if c.Absent && len(c.Own) > 0 {
+			version = absentAndOwn
+		}
 		own := AppendVector(nil, c.Own)
-		out = binary.AppendUvarint(append(out, seenAndOwn), uint64(len(own)))
+		out = binary.AppendUvarint(append(out, version), uint64(len(own)))
 		out = AppendVector(append(out, own...), c.Seen)
 	}
 	return k.appendMAC(out, bucketType, bucket, key, out)
@@ -141,7 +148,7 @@ func Open(k ContextKey, bucketType, bucket, key string, sealed []byte) (Context,
 	if len(sealed) < 1+1+macBytes {
 		return Context{}, fmt.Errorf("decoding context: too short (%d bytes): %w", len(sealed), ErrMalformed)
 	}
-	if sealed[0] != seenOnly && sealed[0] != seenAndOwn {
+	if sealed[0] < seenOnly || sealed[0] > absentAndOwn {
 		return Context{}, fmt.Errorf("decoding context with version %d: %w", sealed[0], ErrVersion)
 	}
 	body, tag := sealed[:len(sealed)-macBytes], sealed[len(sealed)-macBytes:]
@@ -152,7 +159,7 @@ func Open(k ContextKey, bucketType, bucket, key string, sealed []byte) (Context,
 	var c Context
 	var err error
 	rest := body[1:]
-	if sealed[0] == seenAndOwn {
+	if sealed[0] != seenOnly {
 		n, read := binary.Uvarint(rest)
 		if read <= 0 || n > uint64(len(rest)-read) {
 			return Context{}, fmt.Errorf("decoding context: invalid length %d of the client's own dots: %w",
@@ -163,7 +170,7 @@ func Open(k ContextKey, bucketType, bucket, key string, sealed []byte) (Context,
 			return Context{}, err
 		}
 		rest = rest[read+int(n):]
-		c.Absent = len(c.Own) == 0
+		c.Absent = len(c.Own) == 0 || sealed[0] == absentAndOwn
 	}
 	c.Seen, err = DecodeVector(rest)
 	if err != nil {

@@ -73,13 +73,14 @@ func TestNoContext(t *testing.T) {
 
 func TestContextsThatWereNotGivenOut(t *testing.T) {
 	own := causal.Context{Seen: sample, Own: vector(2, 9)}
-	for name, good := range map[string][]byte{"seen": sealed(), "seen and own": seal(own)} {
+	absent := causal.Context{Own: vector(2, 9), Absent: true}
+	for name, good := range map[string][]byte{"seen": sealed(), "seen and own": seal(own), "absent and own": seal(absent)} {
 		for i := range good {
 			for bit := range 8 {
 				bad := bytes.Clone(good)
 				bad[i] ^= 1 << bit
 				want := causal.ErrForeignContext
-				if i == 0 && bad[0] != sealed()[0] && bad[0] != seal(own)[0] {
+				if i == 0 && (bad[0] < 1 || bad[0] > 3) {
 					want = causal.ErrVersion
 				}
 				if c, err := open(bad); !errors.Is(err, want) || !c.Empty() {

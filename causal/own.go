@@ -44,15 +44,20 @@ func (c Context) ownDots() (dots []Dot) {
 // the client's earlier values itself.
 func (c Context) WithOwnOf(earlier Context) Context {
 	for _, d := range earlier.ownDots() {
-		if c.Covers(d) {
-			continue
-		}
-		if c.Own.Get(d.Actor) != 0 {
-			d = alias(d)
-		}
-		if len(c.Own) < OwnMax && d.Actor != 0 {
-			c.Own = c.Own.With(d)
+		if !c.Covers(d) && len(c.Own) < OwnMax {
+			c.Own = c.withOwn(d)
 		}
 	}
 	return c
+}
+
+// withOwn returns c.Own extended by d, which it must not list yet.
+func (c Context) withOwn(d Dot) Vector {
+	if c.Own.Get(d.Actor) != 0 {
+		d = alias(d)
+	}
+	if d.Actor == 0 {
+		return c.Own
+	}
+	return c.Own.With(d)
 }

@@ -54,12 +54,12 @@ func (p *Put) stepPreRead(now time.Time, e replica.Event, fx *Effects) {
 		// There is no value to delete, and W owners know that. These owners also know every write
 		// in the client's context. That matters: a write that they lacked could still arrive as a
 		// hint, and only a tombstone would stop it.
-		p.finish(fx, Result{Context: found.Context})
+		p.finish(fx, Result{Context: ClientContext(p.view.clusterState, found.Context, found.Object)})
 		fx.Finished = true
 		return
 	}
 	if len(w.Context.Own) > 0 {
-		// The write must replace the client's own earlier writes (Context.Own), and the vnode can
+		// The write must replace the single writes that Context.Own names, and the vnode can
 		// replace only writes that it holds. So pass it the object that was read. Adding their dots to
 		// the version vector instead would wrongly cover all earlier writes of the same actor too.
 		p.coordinate.Known = causal.AppendObject(nil, found.Object)

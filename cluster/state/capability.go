@@ -176,6 +176,10 @@ const CapabilityCloseTypes = capabilityWire11
 // if it was removed meanwhile. It was added in release 0.7.
 const CapabilityRejoin = capabilityWire11
 
+// CapabilityShortContexts means that a member shortens long contexts (causal.Context.Shortened), and
+// can open all such contexts. It was added in release 0.7 (wire version 11).
+const CapabilityShortContexts = capabilityWire11
+
 // Capabilities of consumer groups, added in release 0.7 (wire version 11).
 const (
 	// CapabilityForgetGroups means that a member forgets the consumer groups of a deleted bucket type.

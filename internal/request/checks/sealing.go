@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -16,14 +17,14 @@ func (c *Checker) Seal(k replica.Key, seen causal.Context) []byte {
 }
 
 // SealRead is like Seal, for the result of a read. o is the stored object, and visible is the part
-// of it that the client sees.
+// of it that the client sees. SealRead shortens a long context.
 //
 // Unless o is the state of a strict key, the context also records whether the read found no value.
 // A later if_match can then tell a key that was absent from a value that has since expired. It can't
 // rely on tombstones for that: dropping a bucket leaves none, and owners purge them.
 func (c *Checker) SealRead(k replica.Key, seen causal.Context, o, visible causal.Object) []byte {
 	seen.Absent = !visible.Live() && !o.IsRegister()
-	return c.Seal(k, seen)
+	return c.Seal(k, quorum.ClientContext(c.member.State(), seen, o))
 }
 
 // SealedName returns the name that binds sealed causal contexts to bucketType. If a type is deleted

@@ -57,6 +57,16 @@ var quorums = []Plant{
 		Simulated: &Simulated{Soon: true, StaleOwner: true, Violations: []string{stale}},
 	},
 	{
+		Name:    "delete-misses-a-named-value",
+		Mistake: "a deletion with a shortened context is acknowledged although it has not found the value that the context names: the value returns",
+		Edits: []Edit{{
+			File: "vnode/coordinate.go",
+			Old:  "if w.Context.NamesUnknownWrite(o.Context, seen) {",
+			New:  "if w.Context.NamesUnknownWrite(o.Context, seen) && false {",
+		}},
+		Simulated: &Simulated{Soon: true, Violations: []string{stale}},
+	},
+	{
 		Name:    "majority-write-counts-a-hint",
 		Mistake: "a hint that a fallback keeps counts toward the W of a write without fallbacks: reads of R owners may miss it",
 		Edits: []Edit{{

@@ -150,10 +150,13 @@ func (c *checker) acknowledged(op *operation) {
 		c.owed[op.value] = true
 	}
 	replaced := op.basis.sure
+	if op.write.Delete {
+		replaced = slices.Concat(replaced, op.basis.deletable)
+	}
 	if two && !op.quorums.Sloppy {
 		replaced = slices.Concat(replaced, op.basis.ownWrites)
 		if !c.w.recovered {
-			replaced = append(replaced, op.mustFind...)
+			replaced = slices.Concat(replaced, op.mustFind, op.basis.named)
 		}
 	}
 	for _, v := range replaced {

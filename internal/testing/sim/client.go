@@ -40,6 +40,11 @@ type clientRead struct {
 	// majority writes that were stored beside siblings it has not seen (causal.Context.Own). A
 	// majority write replaces these too, but a sloppy write may miss them.
 	sure, ownWrites []string
+	// named lists the values of a shortened context that two owners have. A majority write with this
+	// very context replaces them.
+	named []string
+	// deletable lists all values of a shortened context. Any deletion with this very context replaces them.
+	deletable []string
 }
 
 // operation is one call, over all its attempts.
@@ -310,7 +315,25 @@ func (c *client) answer(op *operation, r quorum.Result) {
 	} else {
 		w.check.acknowledged(op)
 	}
+	if w.config.Aged && w.chance(50) {
+		c.rememberShortened(op, values, r)
+		return
+	}
 	c.remember(op, clientRead{values: values, sure: values}, r.Context)
+}
+
+// rememberShortened keeps the context of an answer as if the key had had many actors. It then names
+// the values as own dots, so a put is only sure to find and replace those that two owners have.
+func (c *client) rememberShortened(op *operation, values []string, r quorum.Result) {
+	read := clientRead{values: values, deletable: values}
+	for _, v := range values {
+		if c.w.check.isAtTwo(op.key, v, c.w.now) {
+			read.named = append(read.named, v)
+		}
+	}
+	c.w.check.gaveContext(op.key, r.Context)
+	c.w.reach("context shortened")
+	c.remember(op, read, r.Context.Shortened(r.Object))
 }
 
 // remember keeps what an answer told the client.

@@ -166,6 +166,9 @@ func wantedStates(workloads sim.Workloads, runs int) []string {
 	if workloads != sim.WithoutStrict {
 		soon, later = slices.Concat(soon, strictWantedSoon), slices.Concat(later, strictWanted)
 	}
+	if workloads != sim.OnlyStrict && *aged {
+		soon = append(slices.Clip(soon), "context shortened")
+	}
 	if workloads == sim.OnlyStrict {
 		soon, later = append(soon, "strict: write with n=5"), append(later, "strict: excused by a recovery")
 	}

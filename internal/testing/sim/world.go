@@ -29,7 +29,7 @@ type Config struct {
 	// Workloads says which kinds of key the clients use.
 	Workloads Workloads
 	// Aged makes the cluster behave like one with many actors. Most members leave out their seen
-	// vectors wherever they may.
+	// vectors wherever they may, and clients often get shortened contexts.
 	Aged bool
 }
 
