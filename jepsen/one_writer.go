@@ -41,6 +41,7 @@ has said that the write may be lost. operator.txt has the commands and their ans
 The Go client is part of this program, whichever ringd and ringctl are tested.`,
 		Example: `  jepsen one-writer --time 1h
   jepsen one-writer --seed 7 --fault pause,cut
+  jepsen one-writer --mixed-with old/ringd --time 10m
   jepsen one-writer --sites --time 1h
   jepsen one-writer --sites --favour 'put all disks back,force'
   jepsen one-writer --ringd old/ringd --ringctl old/ringctl --time 10m --keep-going`,
@@ -79,12 +80,14 @@ The Go client is part of this program, whichever ringd and ringctl are tested.`,
 		"with --sites, draw these actions most often: "+strings.Join(onewriter.ActionNames(), ", "))
 	f.BoolVar(&w.KeepGoing, "keep-going", false, "go on after a failure, without the key that has failed")
 	f.StringVar(&w.Ringd, "ringd", "", "path of the ringd to be tested (default: built from the source)")
+	f.StringVar(&w.OtherRingd, "mixed-with", "", "path of another ringd, such as the last release's, for every second member")
 	f.StringVar(&w.Ringctl, "ringctl", "", "path of the ringctl to be tested (default: built from the source)")
 	f.StringVar(&w.Dir, "out", "", "directory for seeds that fail (default: one in ./"+runsDir+")")
 	f.BoolVar(&w.loopback, "loopback", false, "use loopback, even as root; no member is cut off then")
 	f.StringVar(&inside, insideName, "", "")
 	f.Lookup(insideName).Hidden = true
 	cmd.MarkFlagsMutuallyExclusive("sites", "fault")
+	cmd.MarkFlagsMutuallyExclusive("sites", "mixed-with")
 	return cmd
 }
 
@@ -113,6 +116,12 @@ func (w oneWriter) runAll(cmd *cobra.Command) error {
 	w.Ringctl, err = b.given(ctx, w.Ringctl, "ringctl")
 	if err != nil {
 		return err
+	}
+	if w.OtherRingd != "" {
+		w.OtherRingd, err = b.given(ctx, w.OtherRingd, "ringd")
+		if err != nil {
+			return err
+		}
 	}
 	w.Dir, err = filepath.Abs(w.Dir)
 	if err != nil {

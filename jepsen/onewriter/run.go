@@ -25,6 +25,8 @@ import (
 type Config struct {
 	// Ringd and Ringctl are the paths of the programs under test.
 	Ringd, Ringctl string
+	// OtherRingd, if it is set, is the path of the ringd that every second member runs.
+	OtherRingd string
 	// Dir gets a directory for the run, which stays only after a failure.
 	Dir string
 	// Network is the name of the network whose harness this process runs on. Without it, members

@@ -137,7 +137,10 @@ func (c *Cluster) AddStopped(ctx context.Context) (*Member, error) {
 	defer c.growing.Unlock()
 	n := len(c.all())
 	name := fmt.Sprintf("m%d", n)
-	m := &Member{Name: name, c: c, Dir: filepath.Join(c.config.Data, name), addr: loopback(c.config.FirstAddress + n)}
+	m := &Member{
+		Name: name, Program: c.config.Program, Dir: filepath.Join(c.config.Data, name),
+		c: c, addr: loopback(c.config.FirstAddress + n),
+	}
 	var err error
 	if c.config.Network != nil {
 		m.Host, err = c.config.Network.AddHost()

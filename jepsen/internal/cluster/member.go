@@ -41,6 +41,8 @@ type Member struct {
 	Name string
 	Host *hosts.Host // nil on loopback
 	Dir  string      // its data directory
+	// Program is the path of ringd for the next start. Hooks may change it.
+	Program string
 	// Args are arguments for every start. Hooks may add some.
 	Args []string
 	// Wrap is the command that runs the program on its host. Hooks may add to it.
@@ -90,7 +92,7 @@ func (m *Member) Start(ctx context.Context, args ...string) error {
 	p := &m.proc
 	p.Name = m.Name
 	p.Dir = m.Dir
-	p.Program = m.c.config.Program
+	p.Program = m.Program
 	p.Output = m.log
 	p.Host = m.addr
 	p.Port = port
