@@ -64,7 +64,7 @@ var quorums = []Plant{
 			Old:  "if w.Context.NamesUnknownWrite(o.Context, seen) {",
 			New:  "if w.Context.NamesUnknownWrite(o.Context, seen) && false {",
 		}},
-		Simulated: &Simulated{Soon: true, Violations: []string{stale}},
+		Tested: &Tested{Package: "./internal/request", Test: "TestShortContextDeletesOnlyWhatItFinds"},
 	},
 	{
 		Name:    "majority-write-counts-a-hint",
