@@ -189,7 +189,7 @@ func (f failoverConn) noMemberError() *Error {
 // Members that are suspected of being down come last.
 func (f failoverConn) members() []*endpoint {
 	if f.only != "" {
-		if e := f.c.topology.current.Load().byID[f.only]; e != nil {
+		if e := f.c.topology.endpointOf(f.only); e != nil {
 			return []*endpoint{e}
 		}
 		return nil

@@ -54,6 +54,27 @@ func TestAdminOfRefusesAnother(t *testing.T) {
 	})
 }
 
+// TestAdminOfAMemberThatHasMoved: the member that has just answered is asked again at the same address,
+// although the ring has another.
+func TestAdminOfAMemberThatHasMoved(t *testing.T) {
+	with(t, 3, func(t *testing.T, f *cluster) {
+		f.advertise = func(*member) string { return "127.0.0.1:1" }
+		moved := f.members[1]
+		moved.pause()
+		c := f.client(t, nil, moved.address, f.members[0].address)
+		defer c.Close()
+		moved.listen()
+		f.members[0].kill()
+		s, err := c.Admin().Status(t.Context(), &ringdv1.StatusRequest{})
+		if err != nil || s.Self.Id != moved.id {
+			t.Fatalf("asked any member: %v, %v", s, err)
+		}
+		if _, err := c.AdminOf(moved.id).Status(t.Context(), &ringdv1.StatusRequest{}); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 // read reads a stream to its end.
 func read(s ringdv1.Admin_VerifyClient) (got []*ringdv1.VerifyProgress, err error) {
 	for {

@@ -122,6 +122,22 @@ func (t *topologyWatcher) addresses() []*endpoint {
 	return slices.Clone(t.mu.dialed)
 }
 
+// endpointOf returns the endpoint of the member with the given id, or nil if the ring has no such member.
+// If the member has not answered at the address in the view, but has just done so at one given to Dial,
+// it returns the latter. Without a leader, the ring keeps the old address of a member that has moved.
+func (t *topologyWatcher) endpointOf(id string) *endpoint {
+	inView := t.current.Load().byID[id]
+	if inView == nil || inView.identity.Load() != nil {
+		return inView
+	}
+	for _, e := range t.addresses() {
+		if who := e.identity.Load(); who != nil && who.member == id && e.health.failures.Load() == 0 {
+			return e
+		}
+	}
+	return inView
+}
+
 // nameOf returns the name of the member with the given id. If the ring has no such member, it returns the id.
 func (t *topologyWatcher) nameOf(id string) string {
 	t.mu.Lock()
