@@ -61,3 +61,15 @@ func (c Context) withOwn(d Dot) Vector {
 	}
 	return c.Own.With(d)
 }
+
+// NamesUnknownWrite reports whether c has an own dot that neither c.Seen nor any of the vectors covers.
+// An object with these vectors can't record that such a write was replaced.
+func (c Context) NamesUnknownWrite(vectors ...Vector) bool {
+	for _, d := range c.ownDots() {
+		isKnown := c.Seen.Covers(d) || slices.ContainsFunc(vectors, func(v Vector) bool { return v.Covers(d) })
+		if !isKnown {
+			return true
+		}
+	}
+	return false
+}

@@ -1,7 +1,5 @@
 package causal
 
-import "slices"
-
 // contextEntriesMax is how many entries Context.Seen may have before the context is too long for
 // a client. So many take about 1 KB, which is a quarter of nginx's default limit for all headers.
 const contextEntriesMax = 64
@@ -34,16 +32,4 @@ func (c Context) Shortened(o Object) Context {
 		return c
 	}
 	return short
-}
-
-// NamesUnknownWrite reports whether c consists only of own dots, as a shortened context does, and none
-// of the vectors covers one of these. An object with these vectors can't record that such a write was
-// replaced.
-func (c Context) NamesUnknownWrite(vectors ...Vector) bool {
-	if len(c.Seen) > 0 {
-		return false
-	}
-	return slices.ContainsFunc(c.ownDots(), func(d Dot) bool {
-		return !slices.ContainsFunc(vectors, func(v Vector) bool { return v.Covers(d) })
-	})
 }

@@ -37,3 +37,20 @@ func TestShortenedContextCoversTheSameSiblings(t *testing.T) {
 		}
 	})
 }
+
+func TestNamesUnknownWrite(t *testing.T) {
+	c := causal.Context{Seen: vector(1, 5), Own: vector(1, 4, 2, 7, 3, 9)}
+	for name, row := range map[string]struct {
+		vectors []causal.Vector
+		want    bool
+	}{
+		"one vector covers both": {[]causal.Vector{vector(2, 7, 3, 9)}, false},
+		"each vector covers one": {[]causal.Vector{vector(2, 8), vector(3, 9)}, false},
+		"the older is unknown":   {[]causal.Vector{vector(2, 6, 3, 9)}, true},
+		"the newer is unknown":   {[]causal.Vector{vector(2, 7, 3, 8)}, true},
+	} {
+		if got := c.NamesUnknownWrite(row.vectors...); got != row.want {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}

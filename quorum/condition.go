@@ -28,9 +28,9 @@ func (p *Put) stepPreRead(now time.Time, e replica.Event, fx *Effects) {
 	refusal := p.wait.refusal
 	p.wait = ringWait{}
 	w := &p.coordinate.Write
-	if found.Err != nil && p.view.Quorums.Sloppy && !w.HasCondition() && !w.Resent && !w.Context.Empty() {
-		// The read failed, for example because too few members answered. A sloppy write goes on,
-		// and the value that it should replace may remain as a sibling.
+	if found.Err != nil && p.maySkipPreRead() {
+		// The read failed, for example because too few members answered. The value that a put should
+		// replace may remain as a sibling.
 		p.begin(now, fx)
 		return
 	}
@@ -65,6 +65,17 @@ func (p *Put) stepPreRead(now time.Time, e replica.Event, fx *Effects) {
 		p.coordinate.Known = causal.AppendObject(nil, found.Object)
 	}
 	p.begin(now, fx)
+}
+
+// maySkipPreRead reports whether the write goes on if the read before it fails. That needs a write
+// which reads only for its own dots. It must be sloppy, or have a shortened context and need no
+// majority: with the whole context, it would not have read at all.
+func (p *Put) maySkipPreRead() bool {
+	w, q := &p.coordinate.Write, p.view.Quorums
+	if w.HasCondition() || w.Resent || w.Context.Empty() {
+		return false
+	}
+	return q.Sloppy || (len(w.Context.Seen) == 0 && q.W <= len(p.view.Owners)/2)
 }
 
 // checkCondition checks the write's condition against o, the object that a majority returned. For

@@ -133,3 +133,13 @@ func TestRecordWithoutSiblings(t *testing.T) {
 		b.equal("kept", b.reap().Kept, min(i, 1))
 	}
 }
+
+// After a purge, only the seen vector knows the value that a client's context names.
+func TestDeletionOfANamedValueNeedsATraceOfIt(t *testing.T) {
+	b := newOwner(t)
+	deletion := set("k", "")
+	deletion.Write.Context = causal.Context{Own: causal.Vector{}.With(foreign(1))}
+	b.refuses(replica.KindUnavailable, deletion)
+	b.exchanged(b.status().Seen.With(foreign(1)), other, third)
+	b.do(deletion)
+}

@@ -78,6 +78,12 @@ func (k oldKey) mustDelete(context []byte) []byte {
 	return k.short(must(k.core.delete(k.t.Context(), r)).Context)
 }
 
+func (k oldKey) wantDeletionRefused(context []byte) {
+	k.t.Helper()
+	_, err := k.core.delete(k.t.Context(), &ringdv1.DeleteRequest{Key: writersKey, Context: context, RequestId: k.nextID()})
+	equal(k.t, "the error", replica.KindOf(err), replica.KindUnavailable)
+}
+
 func (k oldKey) wantUnmet(context []byte) {
 	k.t.Helper()
 	_, err := k.tryPut("refused", &ringdv1.PutRequest{Context: context, IfMatch: true})
@@ -125,7 +131,8 @@ func TestShortContextAtIsolatedOwner(t *testing.T) {
 	k := newOldKey(t, 11)
 	k.via(2, 2)
 	written := k.mustPut("a", &ringdv1.PutRequest{Context: k.wantValues(1, "old"), Options: oneOwner})
-	k.mustPut("b", &ringdv1.PutRequest{Context: written, Options: oneOwner})
+	withoutFallbacks := &ringdv1.WriteOptions{W: counts.To(1), Sloppy: new(false)}
+	k.mustPut("b", &ringdv1.PutRequest{Context: written, Options: withoutFallbacks})
 	k.via(0, nobody)
 	k.wantValues(replica.All, "b")
 }
@@ -136,13 +143,21 @@ func TestShortContextDeletesOnlyWhatItFinds(t *testing.T) {
 	k.via(2, 2)
 	written := k.mustPut("a", &ringdv1.PutRequest{Context: k.wantValues(1, "old"), Options: oneOwner})
 	k.via(0, 2)
-	_, err := k.core.delete(t.Context(), &ringdv1.DeleteRequest{Key: writersKey, Context: written, RequestId: k.nextID()})
-	equal(t, "the error", replica.KindOf(err), replica.KindUnavailable)
+	k.wantDeletionRefused(written)
 	k.wantValues(replica.Quorum, "old")
 
 	k.via(2, nobody)
 	k.mustDelete(written)
 	k.wantValues(replica.All)
+}
+
+// The deletion's context comes from a put that has missed the value.
+func TestDeletionAfterAPutThatHasMissedAValue(t *testing.T) {
+	k := newOldKey(t, 11)
+	k.via(2, 2)
+	missed := k.mustPut("a", &ringdv1.PutRequest{Context: k.wantValues(1, "old"), Options: oneOwner})
+	k.via(0, 2)
+	k.wantDeletionRefused(k.mustPut("b", &ringdv1.PutRequest{Context: missed}))
 }
 
 // The second put reaches only owners that have missed the first.
