@@ -25,3 +25,20 @@ func TestWhichCommandsOfAFailedCallAreRepeatedAlone(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTransactionsThatFollowAnotherAreJoined(t *testing.T) {
+	enter := func(c *conn, groups ...string) bool {
+		c.enter(replySlot{commands: [][]string{{"del"}}}, keyAccess{groups: groups, writes: true})
+		return c.batch.calls[0].IsJoined
+	}
+	var acrossGroups, inOneGroup conn
+	if enter(&acrossGroups, "a", "b") {
+		t.Error("a lone transaction counts as joined")
+	}
+	if !enter(&acrossGroups, "b", "c") {
+		t.Error("two transactions don't count as joined")
+	}
+	if enter(&inOneGroup, "a") || enter(&inOneGroup, "a") {
+		t.Error("commands on one group count as joined")
+	}
+}
