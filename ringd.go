@@ -128,7 +128,7 @@ func (m *Member) Failed() <-chan error { return m.supervisor.Failed() }
 // A gateway may leave regardless of the setting "elastic". It stops serving immediately, and must
 // be closed even if Drain fails. If it is restarted with the same data directory, it joins as a new
 // member.
-func (m *Member) Drain(ctx context.Context) error { return m.supervisor.Current().Drain(ctx) }
+func (m *Member) Drain(ctx context.Context) error { return m.supervisor.Drain(ctx) }
 
 // PrepareStop returns when a member with Config.Kubernetes may be closed, or when ctx ends. Call it
 // at SIGTERM. The member serves meanwhile. It leaves the cluster if its StatefulSet no longer

@@ -157,7 +157,12 @@ func (s *Subscription) run(stream *topicStream, r *ringdv1.SubscribeResponse) (e
 		if !clock.Sleep(s.ctx, resubscribeAfter) {
 			break
 		}
-		if stream, r, err = s.open(s.ctx); err == nil && r.Gap == nil {
+		stream, r, err = s.open(s.ctx)
+		// open does not wait for an embedded member, but a gateway that joins again will serve.
+		for round := 0; err != nil && err.starting() && clock.Sleep(s.ctx, jitter(round)); round++ {
+			stream, r, err = s.open(s.ctx)
+		}
+		if err == nil && r.Gap == nil {
 			r.Gap = &ringdv1.TopicGap{Reason: "the subscription had no member until now"}
 		}
 	}

@@ -47,7 +47,8 @@ func TestGatewayLearnsOfItsRemoval(t *testing.T) {
 		rejoins    bool
 	}{
 		"never away":      {0, time.Minute, false},
-		"briefly away":    {time.Minute, 0, false},
+		"briefly away":    {time.Minute, time.Second * 2, false},
+		"never answered":  {time.Minute, 0, true},
 		"away":            {removeGatewayAfter * 2 / 3, 0, true},
 		"just back":       {removeGatewayAfter, 5 * time.Second, true},
 		"back for a time": {removeGatewayAfter, removeGatewayAfter, false},

@@ -51,6 +51,8 @@ type memberIdentity struct {
 	// requests to create the cluster.
 	Founder founderClaim `json:"founder,omitzero"`
 	Claims  uint64       `json:"claims,omitempty"`
+	// RejoinAt is where a removed gateway joins again. It is cleared when the gateway has joined.
+	RejoinAt string `json:"rejoin_at,omitempty"`
 }
 
 // startsOnDisk is the content of datadir.StartsFile.
@@ -257,6 +259,7 @@ func (d *Dir) setCluster(id string, begins bool) error {
 		i.ClusterID = id
 		i.Begins = begins
 		i.Founder = founderClaim{}
+		i.RejoinAt = ""
 	})
 }
 
@@ -351,14 +354,17 @@ func (d *Dir) SetSparseTrees(isSparse bool) error {
 
 // Reset turns the directory of a gateway that has left its cluster into that of a new member with
 // the same name. No Node may use the directory meanwhile.
-func (d *Dir) Reset() error {
+func (d *Dir) Reset() error { return d.ResetToJoin("") }
+
+// ResetToJoin is like Reset. The new member joins at the given address, also without --join.
+func (d *Dir) ResetToJoin(addr string) error {
 	for _, name := range []string{datadir.StartsFile, datadir.PeersFile, datadir.StateFile} {
 		if err := os.Remove(d.Path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("resetting the data directory: %w", err)
 		}
 	}
 	return d.change(func(i *memberIdentity) {
-		*i = memberIdentity{Format: dirFormat, ID: ring.MemberID(uuid.New()), Name: i.Name}
+		*i = memberIdentity{Format: dirFormat, ID: ring.MemberID(uuid.New()), Name: i.Name, RejoinAt: addr}
 	})
 }
 

@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -42,19 +43,29 @@ type gatewayFollower struct {
 	contact atomic.Pointer[time.Time]
 	// lastIsolated is when a call last began or ended while the gateway was isolated. Only follow uses it.
 	lastIsolated time.Time
+	// wasAnswered is set once a storage member has sent its state since the start. Only follow uses it.
+	wasAnswered bool
 }
 
 // ErrRemovedWhileAway is delivered by Node.Failed after a gateway was removed while it could reach no
 // storage member. It may join again.
 var ErrRemovedWhileAway = errors.New("this gateway was removed while it was isolated from the cluster: start it again")
 
-// RemovalWitness returns the address of a member that has answered that this one was removed. Unlike
-// other remembered addresses, it is known to lead to the same cluster.
-func (n *Node) RemovalWitness() (addr string, ok bool) {
+// RemovalWitness returns the address of a member that has answered that this one was removed, or an
+// empty string. Unlike other remembered addresses, it is known to lead to the same cluster.
+func (n *Node) RemovalWitness() string {
 	if witness := n.removalWitness.Load(); witness != nil {
-		return *witness, true
+		return *witness
 	}
-	return "", false
+	return ""
+}
+
+// withRejoinAddress returns the configuration with the address of Dir.ResetToJoin among those of --join.
+func withRejoinAddress(config Config) Config {
+	if addr := config.Dir.identity().RejoinAt; addr != "" && !slices.Contains(config.Join, addr) {
+		config.Join = slices.Concat([]string{addr}, config.Join)
+	}
+	return config
 }
 
 func (f *gatewayFollower) start() {
@@ -85,7 +96,7 @@ func (f *gatewayFollower) follow() {
 		err := f.askForState()
 		f.noteIsolation()
 		// The leader may remove the gateway just as its isolation ends, so a recent one counts too.
-		wasAway := clock.Now().Sub(f.lastIsolated) < f.removeGatewayAfter()/2
+		wasAway := !f.wasAnswered || clock.Now().Sub(f.lastIsolated) < f.removeGatewayAfter()/2
 		if wasAway && replica.ReasonOf(err) == replica.ReasonRemoved {
 			err = ErrRemovedWhileAway
 		}
@@ -128,6 +139,7 @@ func (f *gatewayFollower) askForState() error {
 			continue
 		}
 		f.contact.Store(&sent)
+		f.wasAnswered = true
 		roles = a.Roles
 		if _, ok := leaderIn(roles); ok {
 			break

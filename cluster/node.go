@@ -142,7 +142,7 @@ type Node struct {
 // New returns a Node with the cluster state saved in its data directory. The Node answers calls
 // immediately, but runs raft and gossip only after Start.
 func New(config Config, transport Transport) (*Node, error) {
-	b := newNodeBase(config, transport)
+	b := newNodeBase(withRejoinAddress(config), transport)
 	if err := b.member().Validate(); err != nil {
 		return nil, err
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
@@ -37,20 +36,17 @@ func (m *Member) leaveAsGateway(ctx context.Context) error {
 	}
 }
 
-// resetGateway prepares the directory of this closed gateway for a new member of the same name, and
-// returns the configuration with which that member joins. If it knows no address to join at, it returns
-// the refusal that has ended the start.
-func (m *Member) resetGateway(config Config, refusal error) (Config, error) {
-	if witness, ok := m.node.RemovalWitness(); ok && !slices.Contains(config.Join, witness) {
-		config.Join = slices.Concat([]string{witness}, config.Join)
+// resetGateway prepares the directory of this removed and closed gateway for a new member of the same
+// name. If it knows no address to join at, it returns the error with which the gateway has ended.
+func (m *Member) resetGateway(removal error) error {
+	witness := m.node.RemovalWitness()
+	if witness == "" && len(m.config.Join) == 0 {
+		return removal
 	}
-	if len(config.Join) == 0 {
-		return config, refusal
-	}
-	dir, err := cluster.OpenDir(config.DataDir, config.Name)
+	dir, err := cluster.OpenDir(m.config.DataDir, m.config.Name)
 	if err != nil {
-		return config, err
+		return err
 	}
-	event.GatewayRejoining.Report(config.Logger, "name", dir.Name(), "former id", dir.ID())
-	return config, errors.Join(dir.Reset(), dir.Close())
+	event.GatewayRejoining.Report(m.config.Logger, "name", dir.Name(), "former id", dir.ID())
+	return errors.Join(dir.ResetToJoin(witness), dir.Close())
 }

@@ -9,7 +9,10 @@ import (
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/entity"
+	"github.com/ringd/ringd/internal/member/elastic"
+	"github.com/ringd/ringd/replica"
 )
 
 // Supervisor runs a member for a program. If the member is a gateway, and the cluster removes it while
@@ -25,9 +28,12 @@ type Supervisor struct {
 	failed chan error // capacity 1
 	cancel context.CancelFunc
 	done   chan struct{} // closed when supervise has returned
-	// isClosed is true if the current member was closed, and no new one has started. It belongs to
-	// supervise until done is closed.
+	// token is a semaphore that keeps Drain and a restart apart. It guards the fields below.
+	token chan struct{}
+	// isClosed is true if the current member was closed, and no new one has started.
 	isClosed bool
+	// isDrained is true once Drain was called. The gateway then never restarts.
+	isDrained bool
 }
 
 // Supervise starts a member as Start does, and supervises it until Close.
@@ -47,6 +53,7 @@ func Supervise(ctx context.Context, config Config, own ...*entity.Definition) (*
 	}
 	s.failed = make(chan error, 1)
 	s.done = make(chan struct{})
+	s.token = make(chan struct{}, 1)
 	ctx, s.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	go s.supervise(ctx)
 	return s, nil
@@ -69,6 +76,24 @@ func (s *Supervisor) Failed() <-chan error {
 		return s.Current().Failed()
 	}
 	return s.failed
+}
+
+// Drain makes the member leave its cluster: see [Member.Drain]. It waits for a restart that has begun.
+func (s *Supervisor) Drain(ctx context.Context) error {
+	if s.client == nil {
+		return s.Current().Drain(ctx)
+	}
+	select {
+	case s.token <- struct{}{}:
+	case <-ctx.Done():
+		return fmt.Errorf("waiting for this gateway to restart: %w", context.Cause(ctx))
+	}
+	defer func() { <-s.token }()
+	s.isDrained = true
+	if s.isClosed {
+		return nil // it was removed, and has not joined again
+	}
+	return s.Current().Drain(ctx)
 }
 
 // Close stops the member. Call it once.
@@ -118,19 +143,35 @@ func awaitFailure(ctx context.Context, m *Member) error {
 	}
 }
 
-// restart closes the current member, and starts a new one with the same directory.
+// restart closes the current member, and starts a new one with the same directory. It goes on trying
+// while the cluster can't be reached.
 func (s *Supervisor) restart(ctx context.Context) error {
+	s.token <- struct{}{}
+	defer func() { <-s.token }()
+	if s.isDrained {
+		return cluster.ErrLeft
+	}
 	s.isClosed = true
-	if err := s.Current().Close(); err != nil {
+	removed := s.Current()
+	if err := removed.Close(); err != nil {
 		return fmt.Errorf("stopping this gateway, which was removed while it was isolated: %w", err)
 	}
-	m, err := Start(ctx, s.config, s.own...)
-	if err != nil {
-		return fmt.Errorf("joining again, because this gateway was removed while it was isolated: %w", err)
+	if err := removed.resetGateway(cluster.ErrRemovedWhileAway); err != nil {
+		return err
 	}
-	s.current.Store(m)
-	s.isClosed = false
-	return nil
+	for {
+		m, err := Start(ctx, s.config, s.own...)
+		if err == nil {
+			s.current.Store(m)
+			s.isClosed = false
+			return nil
+		}
+		kind := replica.KindOf(err)
+		mayPass := kind == replica.KindUnavailable || kind == replica.KindUnknown
+		if !mayPass || !clock.Sleep(ctx, elastic.RetryEvery) {
+			return fmt.Errorf("joining again, because this gateway was removed while it was isolated: %w", err)
+		}
+	}
 }
 
 // currentLocal is the client.Local of whichever member a Supervisor runs.

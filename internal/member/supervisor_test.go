@@ -10,6 +10,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
@@ -44,41 +45,107 @@ func (d *cuttableDialer) setCut(isCut bool) {
 	d.conns = nil
 }
 
-// TestIsolatedGatewayJoinsAgain: a program keeps its client and sees no failure, if its gateway is
-// removed during a network partition.
-func TestIsolatedGatewayJoinsAgain(t *testing.T) {
-	t.Parallel()
-	leader := startMemberWith(t, "a", func(c *Config) {
+// A removedGateway is a supervised gateway that its cluster has removed during a network partition.
+type removedGateway struct {
+	*Supervisor
+	leader, former *Member
+	network        cuttableDialer
+	close          func() error
+}
+
+// startRemovedGateway calls prepare before the network partition, which lasts until the caller ends it.
+func startRemovedGateway(t *testing.T, prepare func(*client.Client)) *removedGateway {
+	g := new(removedGateway)
+	g.leader = startMemberWith(t, "a", func(c *Config) {
 		c.Bootstrap = false
 		c.BootstrapExpect = 1
 		c.Replicas = 1
 	})
-	var network cuttableDialer
-	config := configOf(t, "front", leader.Endpoints().GRPC)
+	config := configOf(t, "front", g.leader.Endpoints().GRPC)
 	config.Role = state.RoleGateway
-	config.DialMember = network.dial
+	config.DialMember = g.network.dial
 	config.removeGatewayAfter = 4 * time.Second
-	front, err := Supervise(t.Context(), config)
+	var err error
+	g.Supervisor, err = Supervise(t.Context(), config)
 	must(t, err)
-	t.Cleanup(func() { must(t, front.Close()) })
-	former := front.Current()
-	c := front.Client()
+	g.close = sync.OnceValue(g.Close)
+	t.Cleanup(func() { must(t, g.close()) })
+	g.former = g.Current()
+	prepare(g.Client())
 
-	network.setCut(true)
-	wait.Until(t, "the gateway is isolated", former.node.IsIsolated)
-	must(t, leader.node.Apply(t.Context(), state.Command{RemoveMember: &state.RemoveMember{ID: former.dir.ID()}}))
-	network.setCut(false)
-	wait.Until(t, "the gateway has restarted or failed", func() bool {
-		return front.Current() != former || len(front.Failed()) > 0
+	g.network.setCut(true)
+	wait.Until(t, "the gateway is isolated", g.former.node.IsIsolated)
+	must(t, g.leader.node.Apply(t.Context(), state.Command{RemoveMember: &state.RemoveMember{ID: g.former.dir.ID()}}))
+	return g
+}
+
+// interruptRestart lets the gateway learn of its removal, and cuts the network again before it can join.
+func (g *removedGateway) interruptRestart(t *testing.T) {
+	g.token <- struct{}{}
+	g.network.setCut(false)
+	wait.Until(t, "the gateway knows of its removal", func() bool { return g.former.node.RemovalWitness() != "" })
+	g.network.setCut(true)
+	<-g.token
+	wait.Until(t, "the restart has begun", func() bool { return g.former.ctx.Err() != nil })
+}
+
+func TestIsolatedGatewayJoinsAgainAndKeepsItsClient(t *testing.T) {
+	t.Parallel()
+	var c *client.Client
+	var news *client.Subscription
+	g := startRemovedGateway(t, func(local *client.Client) {
+		c = local
+		var err error
+		news, err = c.Subscribe(t.Context(), "news")
+		must(t, err)
 	})
-	if len(front.Failed()) > 0 {
-		t.Fatal(<-front.Failed())
+	g.interruptRestart(t)
+	g.network.setCut(false)
+	wait.Until(t, "the gateway has restarted or failed", func() bool { return g.Current() != g.former || len(g.Failed()) > 0 })
+	if len(g.Failed()) > 0 {
+		t.Fatal(<-g.Failed())
 	}
 
-	_, err = c.Bucket("b").Put(t.Context(), "k", []byte("v"), client.Overwrite())
+	_, err := c.Bucket("b").Put(t.Context(), "k", []byte("v"), client.Overwrite())
 	must(t, err)
 	status, err := c.Admin().Status(t.Context(), &ringdv1.StatusRequest{})
 	must(t, err)
-	joined, _ := leader.State().MemberNamed("front")
+	joined, _ := g.leader.State().MemberNamed("front")
 	equal(t, "the id of the client's member", status.GetSelf().GetId(), joined.ID.String())
+	wait.For(t, "the subscriber to get a message", func(ctx context.Context) error {
+		if _, err := c.Publish(ctx, "news", []byte("back")); err != nil {
+			return err
+		}
+		m, err := news.Next(ctx)
+		if err == nil && m.Gap != nil {
+			return errors.New(m.Gap.Reason)
+		}
+		return err
+	})
+
+	must(t, g.close())
+	equal(t, "the new member has stopped", g.Current().ctx.Err() != nil, true)
+}
+
+func TestGatewayThatIsDrainedDuringItsRestartLeaves(t *testing.T) {
+	t.Parallel()
+	g := startRemovedGateway(t, func(*client.Client) {})
+	g.interruptRestart(t)
+	g.network.setCut(false)
+	must(t, g.Drain(t.Context()))
+	equal(t, "it has left", errors.Is(receive(t, "the gateway's end", g.Failed()), cluster.ErrLeft), true)
+	wait.Until(t, "the cluster has no gateway", func() bool { return len(g.leader.State().Members) == 1 })
+}
+
+func TestGatewayThatStopsDuringItsRestartJoinsWithoutSeeds(t *testing.T) {
+	t.Parallel()
+	g := startRemovedGateway(t, func(*client.Client) {})
+	g.interruptRestart(t)
+	must(t, g.close())
+	g.network.setCut(false)
+	config := g.config
+	config.Join = nil
+	front := startConfig(t, config)
+	joined, _ := front.State().MemberNamed("front")
+	equal(t, "it is a new member", joined.ID != g.former.dir.ID(), true)
 }
