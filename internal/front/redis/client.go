@@ -14,7 +14,7 @@ import (
 
 const (
 	// labelBytesMax bounds the names that a client gives itself and its library.
-	labelBytesMax = 512
+	labelBytesMax = 1024
 	clientNames   = "Client names"
 )
 
