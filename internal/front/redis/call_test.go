@@ -4,12 +4,13 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/internal/request"
-	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/replica"
 )
 
 func TestWhichCommandsOfAFailedCallAreRepeatedAlone(t *testing.T) {
 	commands := [][]string{{"mset", "a", "1", "b", "1"}, {"del", "a", "b"}}
+	mayBeApplied := replica.ReasonDiskFull.Errorf("the disk is full")
+	mayBeApplied.MaybeApplied = true
 	for name, c := range map[string]struct {
 		err  error
 		want bool
@@ -17,7 +18,7 @@ func TestWhichCommandsOfAFailedCallAreRepeatedAlone(t *testing.T) {
 		"a full disk":        {replica.ReasonDiskFull.Errorf("the disk is full"), true},
 		"a limit":            {replica.Errorf(replica.KindInvalid, "the commands take too long"), true},
 		"no majority":        {replica.Errorf(replica.KindUnavailable, "too few owners"), false},
-		"an unknown outcome": {txn.WithOutcome(replica.ReasonDiskFull.Errorf("the disk is full"), true), false},
+		"an unknown outcome": {mayBeApplied, false},
 	} {
 		call := &sessionCall{RedisCall: request.RedisCall{Commands: commands}, err: c.err}
 		if got := (replySlot{commands: commands[1:], call: call}).maySucceedAlone(); got != c.want {
