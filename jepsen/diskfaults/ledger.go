@@ -11,12 +11,13 @@ import (
 
 // The bucket types of the keys, and their bucket.
 const (
-	plainType  = "default"
-	strictType = "strict"
-	bucket     = "b"
+	plainType   = "default"
+	strictType  = "strict"
+	indexedType = "indexed" // has a secondary index, and an index of its keys
+	bucket      = "b"
 )
 
-var keyTypes = []string{plainType, strictType}
+var keyTypes = []string{plainType, strictType, indexedType}
 
 // errWrongAnswer marks an answer that contradicts the ledger. Unlike a failed request, it is never retried.
 var errWrongAnswer = errors.New("wrong answer")
@@ -24,6 +25,9 @@ var errWrongAnswer = errors.New("wrong answer")
 // ledger has all that the cluster has acknowledged.
 type ledger struct {
 	Keys []*entry
+	// Unjudged is the number of other keys that may exist, such as those of failed writes.
+	Unjudged int
+	Objects  []*object
 	// Types are the names of the bucket types that were created.
 	Types []string
 	// Serial is the last number that was used for a name or a value.

@@ -45,11 +45,19 @@ func (c Config) prepare(ctx context.Context) error {
 
 func (w *world) fill(all []*cluster.Member) {
 	current, stale := all[:2], all[2]
-	w.do("creating the strict type", func(ctx context.Context) error {
-		request := &ringdv1.CreateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: strictType, Strict: true}}
-		_, err := all[0].Admin().CreateBucketType(ctx, request)
-		return err
-	})
+	for _, t := range []*ringdv1.BucketType{
+		{Name: strictType, Strict: true},
+		{Name: indexedType, Indexes: []string{versionIndex}, Ordered: new(true)},
+		{Name: counterType, Data: ringdv1.DataKind_DATA_KIND_COUNTER},
+		{Name: setType, Data: ringdv1.DataKind_DATA_KIND_SET},
+		{Name: mapType, Data: ringdv1.DataKind_DATA_KIND_MAP},
+	} {
+		w.do("creating the type "+t.Name, func(ctx context.Context) error {
+			_, err := all[0].Admin().CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: t})
+			return err
+		})
+	}
+	w.ledger.Objects = newObjects()
 	w.write(all...)
 	w.awaitSnapshots(current)
 	w.write(all...)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sync"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -29,7 +30,7 @@ func (l *ledger) get(ctx context.Context, m *cluster.Member, r *ringdv1.Count) e
 	var batch ringdv1.BatchGetRequest
 	for _, e := range l.Keys {
 		request := &ringdv1.GetRequest{Key: e.key()}
-		if e.Type == plainType {
+		if e.Type != strictType {
 			request.R = r
 		}
 		batch.Requests = append(batch.Requests, request)
@@ -80,18 +81,42 @@ func (l *ledger) claimAgain(ctx context.Context, m *cluster.Member) error {
 	return err
 }
 
-// check judges all keys in every way.
+// check judges all keys and objects in every way. Its reads run at the same time, so that one that
+// waits does not keep the others from being judged.
 func (l *ledger) check(ctx context.Context, m *cluster.Member) error {
-	return errors.Join(l.get(ctx, m, nil), l.claimAgain(ctx, m), l.list(ctx, m, plainType), l.list(ctx, m, strictType))
+	reads := []func() error{
+		func() error { return errors.Join(l.get(ctx, m, nil), l.claimAgain(ctx, m)) },
+		func() error { return l.query(ctx, m) },
+	}
+	for _, keyType := range keyTypes {
+		reads = append(reads,
+			func() error { return l.list(ctx, m, keyType) },
+			func() error { return l.readRange(ctx, m, keyType) },
+			func() error { return l.count(ctx, m, keyType) })
+	}
+	for _, o := range l.Objects {
+		reads = append(reads, func() error { return o.fetch(ctx, m) })
+	}
+	errs := make([]error, len(reads))
+	var all sync.WaitGroup
+	for i, read := range reads {
+		all.Go(func() { errs[i] = read() })
+	}
+	all.Wait()
+	return errors.Join(errs...)
 }
 
 // create writes a new key. If that fails, the key is never used or judged.
 func (l *ledger) create(ctx context.Context, m *cluster.Member, keyType string, size int) error {
 	version := l.next()
 	e := &entry{Type: keyType, Name: fmt.Sprint("key", version), Bytes: size, Version: version}
-	_, err := kv(m).Put(ctx, &ringdv1.PutRequest{Key: e.key(), Value: e.value(version), IfAbsent: keyType == strictType})
+	_, err := kv(m).Put(ctx, &ringdv1.PutRequest{
+		Key: e.key(), Value: e.value(version), Metadata: metadataOf(version), IfAbsent: keyType == strictType,
+	})
 	if err == nil {
 		l.Keys = append(l.Keys, e)
+	} else {
+		l.Unjudged++
 	}
 	return err
 }
@@ -106,7 +131,9 @@ func (e *entry) replace(ctx context.Context, m *cluster.Member, version int) err
 	if version == 0 {
 		_, err = kv(m).Delete(ctx, &ringdv1.DeleteRequest{Key: e.key(), Context: read.Context, IfMatch: isStrict})
 	} else {
-		_, err = kv(m).Put(ctx, &ringdv1.PutRequest{Key: e.key(), Value: e.value(version), Context: read.Context, IfMatch: isStrict})
+		_, err = kv(m).Put(ctx, &ringdv1.PutRequest{
+			Key: e.key(), Value: e.value(version), Metadata: metadataOf(version), Context: read.Context, IfMatch: isStrict,
+		})
 	}
 	if err == nil {
 		e.Version = version

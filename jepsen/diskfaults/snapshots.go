@@ -153,11 +153,11 @@ func (t *snapshotTrial) schedule() []timedStep {
 func (t *snapshotTrial) writeInBackground() (stop func()) {
 	ctx, cancel := context.WithCancel(t.ctx)
 	var promised []*entry
+	written := ledger{Serial: backgroundSerial}
 	var writer sync.WaitGroup
 	writer.Go(func() {
-		written := ledger{Serial: backgroundSerial}
 		for i := 0; ctx.Err() == nil; i++ {
-			_ = written.create(ctx, t.founders[i%members], keyTypes[i%len(keyTypes)], smallBytes) // a paused member may fail it
+			_ = written.create(ctx, t.founders[i%members], keyTypes[i/members%len(keyTypes)], smallBytes) // a paused member may fail it
 			if !t.hasBegun.Load() {
 				promised = written.Keys
 			}
@@ -168,6 +168,7 @@ func (t *snapshotTrial) writeInBackground() (stop func()) {
 		cancel()
 		writer.Wait()
 		t.ledger.Keys = append(t.ledger.Keys, promised...)
+		t.ledger.Unjudged += written.Unjudged + len(written.Keys) - len(promised)
 	}
 }
 

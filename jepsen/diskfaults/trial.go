@@ -187,7 +187,18 @@ func (t *trial) askWithoutWitness() {
 	const what = "without the witness, "
 	t.try(what+"reading", t.victim, t.ledger.check)
 	t.try(what+"writing", t.victim, func(ctx context.Context, m *cluster.Member) error {
-		return errors.Join(t.ledger.create(ctx, m, plainType, smallBytes), t.ledger.create(ctx, m, strictType, smallBytes))
+		var err error
+		for _, keyType := range keyTypes {
+			err = errors.Join(err, t.ledger.create(ctx, m, keyType, smallBytes))
+		}
+		return err
+	})
+	t.try(what+"changing data types", t.victim, func(ctx context.Context, m *cluster.Member) error {
+		var err error
+		for _, o := range t.ledger.Objects {
+			err = errors.Join(err, t.ledger.grow(ctx, m, o))
+		}
+		return err
 	})
 	t.try(what+"creating a bucket type", t.victim, t.ledger.createType)
 	if t.try(what+"reading", t.stale, t.ledger.check) {

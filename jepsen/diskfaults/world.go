@@ -148,7 +148,7 @@ func (w *world) read(through ...*cluster.Member) {
 	}
 }
 
-// write creates, replaces and deletes plain and strict keys through each of the given members.
+// write creates, replaces and deletes keys, and changes objects, through each of the given members.
 func (w *world) write(through ...*cluster.Member) {
 	for _, m := range through {
 		what := "writing through " + m.Name
@@ -164,6 +164,7 @@ func (w *world) write(through ...*cluster.Member) {
 				w.await(what, answeredWithin, func(ctx context.Context) error { return e.replace(ctx, m, version) })
 			}
 		}
+		w.changeObjects(m)
 	}
 }
 
