@@ -46,7 +46,7 @@ func memberOf(clusterState *state.State, nameOrID string) (state.Member, error) 
 			return m, nil
 		}
 	}
-	return state.Member{}, replica.Errorf(replica.KindNotFound, "there is no member %q", nameOrID)
+	return state.Member{}, replica.ReasonNoMember.Errorf("there is no member %q", nameOrID)
 }
 
 // StageChange implements ringdv1.AdminServer.

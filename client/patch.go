@@ -4,10 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"strings"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/format/knownerror"
 )
 
 // Patch changes fields of a strict key's JSON value by a merge patch (RFC 7396):
@@ -89,7 +89,7 @@ func (c *Client) patch(ctx context.Context, op *patchOp) (Written, error) {
 // sees an empty one, and refuses it as malformed.
 func (op *patchOp) isUnknownFormat(e *Error) bool {
 	isWellFormed := op.format == wholeValue || json.Valid(op.value)
-	return isWellFormed && strings.HasPrefix(e.Message, "patch: is not JSON")
+	return isWellFormed && knownerror.OnlyMergePatches.Matches(e.Field, e.Message)
 }
 
 // change returns the part of the request that a transaction takes too.

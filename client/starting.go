@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"strings"
 	"sync"
 	"time"
 
@@ -11,12 +10,12 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/format/knownerror"
 )
 
-// starting reports whether the member refused the request because it is still starting. Only the
-// error's text shows that.
+// starting reports whether the member refused the request because it is still starting.
 func (e *Error) starting() bool {
-	return e.Code == CodeUnavailable && !e.MaybeApplied && strings.Contains(e.Message, "the member is starting")
+	return e.Code == CodeUnavailable && !e.MaybeApplied && knownerror.Starting.Matches(e.Field, e.Message)
 }
 
 // lastAttemptTime is the time that has to be left for another attempt at a starting member. An

@@ -34,7 +34,7 @@ func TestRefusedCalls(t *testing.T) {
 	}
 	refused("later", callRequest{}, callError{Kind: replica.KindInvalid, Field: "kind"})
 	refused(callApply, callRequest{Command: []byte("{}")}, callError{Kind: replica.KindInvalid, Field: "command"})
-	refused(callApply, callRequest{Command: must(create("b").Encode())}, callError{Kind: replica.KindUnavailable})
+	refused(callApply, callRequest{Command: must(create("b").Encode())}, callError{Kind: replica.KindUnavailable, Field: "no_leader"})
 	refused(callRecovered, callRequest{State: []byte("{}")}, callError{Kind: replica.KindInvalid, Field: "state"})
 	refused(callJoin, callRequest{Member: &addMember(9).AddMember.Member}, callError{Kind: replica.KindUnknown, MaybeApplied: true})
 	for _, call := range []string{callJoin, callReturn, callState, callApply, callRecovered} {

@@ -13,7 +13,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-var errNoLeader = replica.Errorf(replica.KindUnavailable,
+var errNoLeader = replica.ReasonNoLeader.Errorf(
 	"the members have no leader: a majority of them has to be up for changes to the cluster")
 
 // Change performs a read-modify-write of the cluster state. It calls the given function with an

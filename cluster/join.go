@@ -96,6 +96,5 @@ func (f *bootstrapper) askToJoin(
 
 // isElecting reports whether err is the answer of a cluster that has no leader, or has just lost it.
 func isElecting(err error) bool {
-	e, ok := errors.AsType[*replica.Error](err)
-	return ok && (e.Message == errNoLeader.Message || e.Kind == replica.KindUnknown)
+	return replica.ReasonOf(err) == replica.ReasonNoLeader || replica.KindOf(err) == replica.KindUnknown
 }

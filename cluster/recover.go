@@ -111,7 +111,7 @@ func (rc *quorumRecovery) checkNoLeader(ctx context.Context) error {
 }
 
 func errHasLeader(s *state.State, leader ring.MemberID) error {
-	return replica.Errorf(replica.KindPrecondition,
+	return replica.ReasonHasLeader.Errorf(
 		"the members have a leader, %s, so that nothing is to be recovered: remove or replace the members that are gone (if the leader was lost just now, try again in some seconds)", s.NameOf(leader))
 }
 
@@ -178,11 +178,10 @@ func (rc *quorumRecovery) waitForLog(ctx context.Context, log string) error {
 			return nil
 		}
 		if rc.ctx.Err() != nil || !clock.Sleep(ctx, retryEvery) {
-			return &replica.Error{
-				Kind:         replica.KindUnknown,
-				MaybeApplied: true,
-				Message:      "the new recovery generation is saved, and has no leader yet: wait for one, and do not begin another",
-			}
+			e := replica.ReasonRecoverySaved.Errorf(
+				"the new recovery generation is saved, and has no leader yet: wait for one, and do not begin another")
+			e.MaybeApplied = true
+			return e
 		}
 	}
 }

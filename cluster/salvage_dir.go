@@ -80,7 +80,7 @@ func (d *SalvageDir) Check(s *state.State) error {
 			"the data directory %s belongs to cluster %q, and this one is %s: data can only be salvaged into its own cluster",
 			d.path, d.identity.ClusterID, s.ClusterID)
 	case in && !m.Gone:
-		return replica.Errorf(replica.KindPrecondition,
+		return replica.ReasonNotRemoved.Errorf(
 			"the data directory %s is that of member %s, which was not removed: start it, and it brings in what it holds by itself; or, if it can't be started, remove it first", d.path, m.Name)
 	}
 	return nil

@@ -69,7 +69,7 @@ func (g *gossip) liveReleases() map[ring.MemberID]string {
 }
 
 // ErrNoQueries is returned by Query if the other member runs, but its release can't answer.
-// "ringctl status --wait" recognizes it by the words "runs an earlier release".
+// Up to release 0.6, ringctl recognizes it by the words "runs an earlier release".
 var ErrNoQueries = errors.New("the member runs an earlier release, which does not report its health")
 
 // Query passes query to the function Config.AnswerQuery of another member, and returns the result.

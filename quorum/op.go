@@ -96,6 +96,10 @@ func unavailable(needed, got int, maybe bool, last *replica.Error) *replica.Erro
 	if last != nil {
 		e.Message += ": " + last.Error()
 		e.RetryAfter = last.RetryAfter
+		e.IsAdvised = last.IsAdvised
+		if replica.ReasonOf(last) == replica.ReasonStarting {
+			e.Field = last.Field // clients wait for a starting owner as for a starting coordinator
+		}
 		if last.Kind == replica.KindOverloaded && !maybe {
 			e.Kind = replica.KindOverloaded
 			if replica.ReasonOf(last) == replica.ReasonDiskFull {

@@ -64,6 +64,8 @@ type Error struct {
 	// HadNoEffect is true if this attempt of a retried write was not applied, and never will be.
 	// MaybeApplied is then set only because of the other attempts.
 	HadNoEffect bool
+	// IsAdvised is true if Message already says whether a longer timeout would help.
+	IsAdvised bool
 }
 
 // IsFinal reports whether err is a refusal that holds for all attempts of its request.

@@ -10,7 +10,8 @@ import (
 type Reason uint8
 
 // The values of Reason. Releases up to 0.4 don't send ReasonStarting or the reasons after it, and
-// recognise those errors by their text. So the texts of those errors must not change.
+// releases up to 0.6 don't send ReasonNoLeader or those after it. Their members and clients
+// recognise such errors by a phrase, which the text therefore has to keep.
 const (
 	ReasonNone            Reason = iota // the kind says all that code needs to know
 	ReasonTooLarge                      // a key has more bytes than one answer can carry
@@ -31,6 +32,20 @@ const (
 	ReasonNoBucketType                  // the bucket type does not exist
 	ReasonNoUser                        // the user does not exist
 	ReasonQuota                         // a client wrote to a bucket whose storage quota is used up
+	ReasonNoLeader                      // the members have no raft leader, so the cluster state can't change
+	ReasonNoOwners                      // the first plan has not been committed
+	ReasonNoRole                        // the role does not exist
+	ReasonNoMember                      // the member does not exist
+	ReasonNoFeed                        // the bucket type keeps no change feed
+	ReasonNotJoined                     // a change needs a member whose join is staged or committed
+	ReasonLeaving                       // a change is for a member that is leaving
+	ReasonOtherwiseStaged               // a change contradicts the one that is staged for the member
+	ReasonDataLoss                      // a plan may lose acknowledged writes
+	ReasonHasLeader                     // a disaster recovery is refused, because the members have a leader
+	ReasonRecoverySaved                 // a disaster recovery is saved, and has no leader yet
+	ReasonNotRemoved                    // a data directory can't be salvaged, because its member was not removed
+	ReasonSiteNeedsTLS                  // the other site requires TLS, and the link has none
+	ReasonDiverged                      // a site has lost data, and a person has to choose between the sites
 )
 
 // reasonEncoding holds the values of Error.Kind and Error.Field that together represent one Reason.
@@ -61,6 +76,20 @@ var reasonEncodings = [...]reasonEncoding{
 	ReasonNoBucketType:    {KindNotFound, "no_bucket_type"},
 	ReasonNoUser:          {KindNotFound, "no_user"},
 	ReasonQuota:           {KindInvalid, "quota"},
+	ReasonNoLeader:        {KindUnavailable, "no_leader"},
+	ReasonNoOwners:        {KindUnavailable, "no_owners"},
+	ReasonNoRole:          {KindNotFound, "no_role"},
+	ReasonNoMember:        {KindNotFound, "no_member"},
+	ReasonNoFeed:          {KindPrecondition, "no_feed"},
+	ReasonNotJoined:       {KindPrecondition, "not_joined"},
+	ReasonLeaving:         {KindPrecondition, "leaving"},
+	ReasonOtherwiseStaged: {KindPrecondition, "otherwise_staged"},
+	ReasonDataLoss:        {KindPrecondition, "data_loss"},
+	ReasonHasLeader:       {KindPrecondition, "has_leader"},
+	ReasonRecoverySaved:   {KindUnknown, "recovery_saved"},
+	ReasonNotRemoved:      {KindPrecondition, "not_removed"},
+	ReasonSiteNeedsTLS:    {KindPrecondition, "site_needs_tls"},
+	ReasonDiverged:        {KindPrecondition, "diverged"},
 }
 
 // Errorf returns an error with this reason, and with the kind that belongs to it.
@@ -103,10 +132,13 @@ func ReasonOf(err error) Reason {
 }
 
 // legacyReasonOf infers the reason of an earlier release's error from its kind and text. It knows
-// only the reason that a member has to recognise in such an error.
+// only the reasons that a member has to recognise in such an error.
 func legacyReasonOf(e *Error) Reason {
-	if e.Kind == KindPrecondition && strings.HasPrefix(e.Message, "the name ") {
+	switch {
+	case e.Kind == KindPrecondition && strings.HasPrefix(e.Message, "the name "): // up to 0.4
 		return ReasonNameTaken
+	case e.Kind == KindUnavailable && strings.HasPrefix(e.Message, "the members have no leader: "): // up to 0.6
+		return ReasonNoLeader
 	}
 	return ReasonNone
 }

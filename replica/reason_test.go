@@ -28,6 +28,20 @@ func TestReasonsKeepTheirForm(t *testing.T) {
 		ReasonNoBucketType:    {Kind: KindNotFound, Field: "no_bucket_type", Message: "m"},
 		ReasonNoUser:          {Kind: KindNotFound, Field: "no_user", Message: "m"},
 		ReasonQuota:           {Kind: KindInvalid, Field: "quota", Message: "quota: m"},
+		ReasonNoLeader:        {Kind: KindUnavailable, Field: "no_leader", Message: "m"},
+		ReasonNoOwners:        {Kind: KindUnavailable, Field: "no_owners", Message: "m"},
+		ReasonNoRole:          {Kind: KindNotFound, Field: "no_role", Message: "m"},
+		ReasonNoMember:        {Kind: KindNotFound, Field: "no_member", Message: "m"},
+		ReasonNoFeed:          {Kind: KindPrecondition, Field: "no_feed", Message: "m"},
+		ReasonNotJoined:       {Kind: KindPrecondition, Field: "not_joined", Message: "m"},
+		ReasonLeaving:         {Kind: KindPrecondition, Field: "leaving", Message: "m"},
+		ReasonOtherwiseStaged: {Kind: KindPrecondition, Field: "otherwise_staged", Message: "m"},
+		ReasonDataLoss:        {Kind: KindPrecondition, Field: "data_loss", Message: "m"},
+		ReasonHasLeader:       {Kind: KindPrecondition, Field: "has_leader", Message: "m"},
+		ReasonRecoverySaved:   {Kind: KindUnknown, Field: "recovery_saved", Message: "m"},
+		ReasonNotRemoved:      {Kind: KindPrecondition, Field: "not_removed", Message: "m"},
+		ReasonSiteNeedsTLS:    {Kind: KindPrecondition, Field: "site_needs_tls", Message: "m"},
+		ReasonDiverged:        {Kind: KindPrecondition, Field: "diverged", Message: "m"},
 	}
 	for r := range Reason(len(reasonEncodings)) {
 		want := sent[r]
@@ -48,6 +62,7 @@ func TestReasonsKeepTheirForm(t *testing.T) {
 func TestReasonOfErrorFromEarlierRelease(t *testing.T) {
 	sent := map[Reason]*Error{
 		ReasonNameTaken: Errorf(KindPrecondition, `the name "a" belongs to member 1`),
+		ReasonNoLeader:  Errorf(KindUnavailable, "the members have no leader: a majority of them has to be up for changes to the cluster"),
 		ReasonNone:      Errorf(KindInternal, "the name of the store is wrong"),
 	}
 	for want, err := range sent {

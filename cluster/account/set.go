@@ -88,7 +88,7 @@ func (s Set) Role(name string) (Role, error) {
 	if r, ok := s.Roles[name]; ok {
 		return r, nil
 	}
-	return Role{}, replica.Errorf(replica.KindNotFound, "there is no role %.100q", name)
+	return Role{}, replica.ReasonNoRole.Errorf("there is no role %.100q", name)
 }
 
 // HasLimits reports whether any user has a rate limit.

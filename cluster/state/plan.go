@@ -190,10 +190,7 @@ func (s *State) CheckOwners() error {
 	if n := s.Ring.Replicas(); members < n {
 		todo = fmt.Sprintf("start storage members until there are %d (there are %d), then ", n, members)
 	}
-	return &replica.Error{
-		Kind:    replica.KindUnavailable,
-		Lasting: true,
-		Message: "nothing can be stored yet, as the partitions have no owners: " +
-			todo + "commit the first plan",
-	}
+	e := replica.ReasonNoOwners.Errorf("nothing can be stored yet, as the partitions have no owners: %scommit the first plan", todo)
+	e.Lasting = true
+	return e
 }

@@ -80,7 +80,7 @@ func (e *rebuildSourceShortage) error(s *State, m replica.Move) error {
 	if e.n == 1 {
 		why = "no other member has them"
 	}
-	return replica.Errorf(replica.KindPrecondition,
+	return replica.ReasonDataLoss.Errorf(
 		"acknowledged writes of partition %d to bucket types of n=%d may be lost with %s: %s; bring one of its members back instead, wait for running rebuilds to finish, or accept the loss",
 		m.Partition, e.n, s.NameOf(m.From), why)
 }

@@ -58,7 +58,7 @@ func (s *State) stage(c Stage) error {
 			return err
 		}
 		if s.Ring.HasOwners() && !m.Placed && !next.Join && (next.Weight != 0 || next.Zone != nil) {
-			return replica.Errorf(replica.KindPrecondition,
+			return replica.ReasonNotJoined.Errorf(
 				"member %s has not joined, so its own --weight and --zone apply: stage its join first, or restart it with other flags", m.Name)
 		}
 		next.Own = c.Changes[id].Own && (before.Own || !staged)
@@ -86,11 +86,12 @@ func (c Change) with(m Member, more Change) (Change, error) {
 	case m.Gone:
 		return refuse("was given up: it can't come back")
 	case m.Leaving && !more.Remove:
-		return refuse("is leaving: cancel its moves to keep it")
+		return c, replica.ReasonLeaving.Errorf("member %s is leaving: cancel its moves to keep it", m.Name)
 	case more.Join && m.Placed:
 		return refuse("has joined already")
 	case (next.Join && next.Leave) || (next.Join && next.Remove) || (next.Leave && next.Remove):
-		return refuse("can do only one of joining, leaving and being removed: drop what is staged first")
+		return c, replica.ReasonOtherwiseStaged.Errorf(
+			"member %s can do only one of joining, leaving and being removed: drop what is staged first", m.Name)
 	case more.Weight < 0 || more.Weight > memberWeightMax:
 		return c, replica.Invalid("weight", "is %d: use 1 to %d", more.Weight, memberWeightMax)
 	case more.Zone != nil && len(*more.Zone) > memberZoneBytesMax:

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/ring"
 )
@@ -46,8 +47,9 @@ func gather[A any, P interface {
 			answered = append(answered, answers[i])
 		} else {
 			unanswered = append(unanswered, &ringdv1.Unanswered{
-				Member: members[i].Name,
-				Reason: reading.Cause(err.Error()),
+				Member:         members[i].Name,
+				Reason:         reading.Cause(err.Error()),
+				EarlierRelease: errors.Is(err, cluster.ErrNoQueries),
 			})
 		}
 	}

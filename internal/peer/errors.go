@@ -50,10 +50,16 @@ func MayHaveArrived(err error) bool {
 type refusalError struct {
 	reason   string
 	otherLog bool // the error also matches ErrOtherLog
+	// isTemporary is true if the refusal is normal while a member starts, and ends by itself.
+	isTemporary bool
 }
 
 func refuse(format string, args ...any) error {
 	return &refusalError{reason: fmt.Sprintf(format, args...)}
+}
+
+func refuseForNow(format string, args ...any) error {
+	return &refusalError{reason: fmt.Sprintf(format, args...), isTemporary: true}
 }
 
 func (r *refusalError) Error() string { return "refused: " + r.reason }
@@ -61,17 +67,16 @@ func (r *refusalError) Is(target error) bool {
 	return target == ErrRefused || (target == ErrOtherLog && r.otherLog)
 }
 
-// These phrases mark refusals that are normal while a member starts, and that end by themselves.
-// They are matched as text, because only the text of a refusal reaches the other member.
-const (
-	notJoined    = "has not joined a cluster yet"
-	startedAgain = "has begun its start"
-)
-
 // needsOperator reports whether err lasts until an operator removes its cause.
 func needsOperator(err error) bool {
-	if errors.Is(err, ErrRefused) {
-		return !strings.Contains(err.Error(), notJoined) && !strings.Contains(err.Error(), startedAgain)
+	if r, ok := errors.AsType[*refusalError](err); ok {
+		return !r.isTemporary
 	}
 	return errors.Is(err, ErrTLS)
+}
+
+// soundsTemporary reports whether the refusal of a release up to 0.6 is temporary. Those releases
+// send only its text, and look for the same phrases in the refusals of later ones.
+func soundsTemporary(reason string) bool {
+	return strings.Contains(reason, "has not joined a cluster yet") || strings.Contains(reason, "has begun its start")
 }

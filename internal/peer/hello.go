@@ -119,10 +119,10 @@ func (t *Transport) checkMembers(h hello) error {
 		return err
 	}
 	if h.cluster == "" {
-		return refuse("member %v %s", h.member, notJoined)
+		return refuseForNow("member %v has not joined a cluster yet", h.member)
 	}
 	if t.config.ClusterID() == "" {
-		return refuse("member %v %s", t.config.Self, notJoined)
+		return refuseForNow("member %v has not joined a cluster yet", t.config.Self)
 	}
 	return nil
 }

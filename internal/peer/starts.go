@@ -96,7 +96,7 @@ func (s *peerRestartTracker) sawLocked(h hello) []openStream {
 
 func endOlder(older []openStream, id ring.MemberID, count uint64) {
 	for _, stream := range older {
-		stream.end(refuse("member %v %s %d since", id, startedAgain, count))
+		stream.end(refuseForNow("member %v has begun its start %d since", id, count))
 	}
 }
 

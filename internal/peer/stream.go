@@ -90,7 +90,7 @@ func fromStatus(err error) error {
 	}
 	switch st.Code() {
 	case codes.FailedPrecondition:
-		return &refusalError{reason: st.Message()}
+		return refusalFrom(st)
 	case codes.Aborted:
 		return &refusalError{reason: st.Message(), otherLog: true}
 	case codes.Unauthenticated:
@@ -99,6 +99,25 @@ func fromStatus(err error) error {
 		return refuse("no member of ringd answers there: %s", st.Message())
 	}
 	return fmt.Errorf("%s (%v)", st.Message(), st.Code())
+}
+
+// status returns the gRPC status from which refusalFrom restores r.
+func (r *refusalError) status() *status.Status {
+	plain := status.New(codes.FailedPrecondition, r.reason)
+	detailed, err := plain.WithDetails(&peerpb.Error{Lasting: !r.isTemporary})
+	if err != nil {
+		return plain
+	}
+	return detailed
+}
+
+func refusalFrom(st *status.Status) *refusalError {
+	for _, detail := range st.Details() {
+		if e, ok := detail.(*peerpb.Error); ok {
+			return &refusalError{reason: st.Message(), isTemporary: !e.GetLasting()}
+		}
+	}
+	return &refusalError{reason: st.Message(), isTemporary: soundsTemporary(st.Message())}
 }
 
 // toStatus translates an error to the gRPC status from which fromStatus restores it.
@@ -110,7 +129,7 @@ func toStatus(err error) error {
 	case errors.As(err, &r) && r.otherLog:
 		return status.Error(codes.Aborted, r.reason)
 	case errors.As(err, &r):
-		return status.Error(codes.FailedPrecondition, r.reason)
+		return r.status().Err()
 	case errors.Is(err, ErrTLS):
 		return status.Error(codes.Unauthenticated, err.Error())
 	case errors.Is(err, wire.ErrMalformed):

@@ -128,14 +128,27 @@ func RedisFailure(err error) resp.Reply {
 	switch {
 	case d.MaybeApplied:
 		return resp.Error("UNKNOWN the command may have been applied: " + d.Message)
-	case replica.ReasonOf(err) == replica.ReasonDiskFull, replica.ReasonOf(err) == replica.ReasonQuota:
+	case lacksSpace(err):
 		return resp.Error("OOM " + d.Message)
 	case d.Code == CodeDenied:
 		return resp.Error("NOPERM " + d.Message)
 	case d.Code == CodeUnauthenticated:
 		return resp.Error("NOAUTH Authentication required.")
-	case d.Code == CodeUnavailable, d.Code == CodeOverloaded, d.Code == CodeUnknownOutcome:
+	case IsRedisUnavailable(err):
 		return resp.Error("UNAVAILABLE the command was not applied: " + d.Message)
 	}
 	return resp.Error("ERR " + d.Message)
+}
+
+// IsRedisUnavailable reports whether a command that failed with err was not applied, and may
+// succeed when members are back or less busy.
+func IsRedisUnavailable(err error) bool {
+	d := Detail(err)
+	isOutage := d.Code == CodeUnavailable || d.Code == CodeOverloaded || d.Code == CodeUnknownOutcome
+	return isOutage && !d.MaybeApplied && !lacksSpace(err)
+}
+
+func lacksSpace(err error) bool {
+	reason := replica.ReasonOf(err)
+	return reason == replica.ReasonDiskFull || reason == replica.ReasonQuota
 }

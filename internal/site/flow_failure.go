@@ -17,7 +17,8 @@ import (
 // status of all members can decide that a failure is over. It also distributes the failures to all
 // members.
 type flowFailure struct {
-	Error string
+	Error    string
+	Diverged bool `json:",omitempty"` // as in flowStatus
 	// Cells is the number of cells (subsets of the keys) that were failing. It is 0 if the
 	// connection itself broke before it had caught up.
 	Cells  int
@@ -53,7 +54,7 @@ func (f flowFailures) after(c *connection) flowFailures {
 	next := func(before flowFailure, flow flowStatus) flowFailure {
 		switch {
 		case flow.Failing > 0:
-			return flowFailure{Error: flow.Error, Cells: flow.Failing, At: wallTime()}
+			return flowFailure{Error: flow.Error, Diverged: flow.Diverged, Cells: flow.Failing, At: wallTime()}
 		case broke != "" && flow.Uncopied > 0 && !before.isOpen():
 			return flowFailure{Error: broke, At: wallTime()}
 		}
@@ -85,6 +86,7 @@ func (f *flowFailure) showIn(flow *flowStatus) {
 		f.IsOver = true
 	case f.Cells > 0 && flow.Unproven > 0:
 		flow.Error = f.Error
+		flow.Diverged = f.Diverged
 		flow.Failing = min(f.Cells, flow.Unproven)
 	default:
 		flow.Error = "retrying after this error: " + f.Error

@@ -8,7 +8,6 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/format/linkstatus"
 	"github.com/ringd/ringd/internal/site/mirror"
 	"github.com/ringd/ringd/replica"
 )
@@ -74,11 +73,18 @@ func (s *Service) stoppedEnd(ctx context.Context, clusterState *state.State, buc
 	return e, err
 }
 
+// diverged returns the error that a site has lost data, and that a person has to choose between the sites.
+func diverged(format string, args ...any) error {
+	return replica.ReasonDiverged.Errorf("the histories of the sites have diverged: %s", fmt.Sprintf(format, args...))
+}
+
+func isDiverged(err error) bool { return replica.ReasonOf(err) == replica.ReasonDiverged }
+
 // withChoices adds recovery instructions to err if it wraps mirror.ErrStopped.
 func withChoices(err error, bucketType string) error {
 	if errors.Is(err, mirror.ErrStopped) {
-		return refusal(`%s: %v. To keep the mirror's keys, run "ringctl site demote %[3]s" at the home and "ringctl site promote %[3]s" at the mirror. To replace them with the source's, run "ringctl site follow %[3]s" at the mirror`,
-			linkstatus.Diverged, err, bucketType)
+		return diverged(`%v. To keep the mirror's keys, run "ringctl site demote %[2]s" at the home and "ringctl site promote %[2]s" at the mirror. To replace them with the source's, run "ringctl site follow %[2]s" at the mirror`,
+			err, bucketType)
 	}
 	return err
 }
@@ -91,8 +97,8 @@ func checkOrigins(clusterState *state.State, offer *ringdv1.OfferedType) error {
 		return nil // the cluster state rejects this deleted type anyway, with a more helpful error
 	}
 	if id := clusterState.CheckOrigins(offer.GetName(), offer.GetOrigins()); id != "" {
-		return refusal(`%s: cluster %.64s was put back from a copy of its disks from before its first link. Both sites keep their keys of bucket type %q. To join them, run "ringctl export" at that cluster, link an empty cluster in its place, and import the keys that you need. To keep them apart, run "ringctl site unlink"`,
-			linkstatus.Diverged, id, offer.Name)
+		return diverged(`cluster %.64s was put back from a copy of its disks from before its first link. Both sites keep their keys of bucket type %q. To join them, run "ringctl export" at that cluster, link an empty cluster in its place, and import the keys that you need. To keep them apart, run "ringctl site unlink"`,
+			id, offer.Name)
 	}
 	return nil
 }

@@ -62,6 +62,9 @@ func (m *mirrorWorker) reportFailure(err error) {
 	s.Failing = cells
 	s.KeysUnderWay = 0
 	s.Err = replica.Errorf(replica.KindOf(err), "%v", err)
+	if isDiverged(err) {
+		s.Err = replica.AsError(err)
+	}
 	m.reported.Store(&s)
 	clock.Sleep(m.conn.ctx, 2*tickEvery)
 }

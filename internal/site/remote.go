@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/format/knownerror"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -129,7 +131,25 @@ func (r *siteClient) explain(err error) error {
 	default:
 		text += adviceOn(text)
 	}
-	return replica.Errorf(kind, "site %q at %s: %s", r.link.Site, r.address, text)
+	text = fmt.Sprintf("site %q at %s: %s", r.link.Site, r.address, text)
+	if reason := r.reasonOf(status.Convert(err)); reason != replica.ReasonNone {
+		return reason.Errorf("%s", text)
+	}
+	return replica.Errorf(kind, "%s", text)
+}
+
+// reasonOf returns the reason of the other site's error, if it is one that this site acts on.
+func (r *siteClient) reasonOf(answer *status.Status) replica.Reason {
+	for _, detail := range answer.Details() {
+		if d, ok := detail.(*ringdv1.ErrorDetail); ok && knownerror.Diverged.Matches(d.Field, d.Message) {
+			return replica.ReasonDiverged
+		}
+	}
+	// A member refuses a call without TLS before it reaches a handler, which would add a detail.
+	if answer.Code() == codes.Unauthenticated && len(answer.Details()) == 0 && !r.link.Login.TLS {
+		return replica.ReasonSiteNeedsTLS
+	}
+	return replica.ReasonNone
 }
 
 // adviceOn returns advice on how to fix a failed handshake. It matches the error's text, because

@@ -35,6 +35,8 @@ type flowStatus struct {
 	Lag      time.Duration
 	Progress state.FlowProgress
 	Error    string
+	// Diverged is true if Error has replica.ReasonDiverged.
+	Diverged bool `json:",omitempty"`
 }
 
 type receivedReport struct {
@@ -72,6 +74,7 @@ func (c *connection) report() *ringdv1.LineReport {
 	}
 	if s.Err != nil {
 		r.Error = printable(s.Err.Error())
+		r.Diverged = isDiverged(s.Err)
 	}
 	if c.bucketType.Linearizable {
 		r.MirroredKeys = uint64(s.SentKeys)
@@ -151,6 +154,7 @@ func flowOf(r *ringdv1.LineReport, cells int, age time.Duration) flowStatus {
 		KeysUnderWay: r.GetKeysUnderWay(),
 		Lag:          time.Duration(r.GetLagMs()) * time.Millisecond,
 		Error:        printable(r.GetError()),
+		Diverged:     r.GetDiverged(),
 	}
 	f.Unproven = f.Uncopied
 	made := wallTime().Add(-age)

@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/format/knownerror"
 	"github.com/ringd/ringd/internal/site/pass"
 	"github.com/ringd/ringd/replica"
 )
@@ -88,8 +88,7 @@ func (s *Service) mend(
 		}
 		return c.verify(func(v *pass.VerifyResult) error { return send(c.findingsTo(v)) })
 	})
-	if err != nil && strings.Contains(err.Error(), "without a message that is known") {
-		// An older release closes the connection with this error.
+	if err != nil && knownerror.NoMending.Matches("", err.Error()) {
 		return refusal("site %q runs a release that does not support mending: upgrade it", r.Site)
 	}
 	if err != nil || r.DryRun {

@@ -27,7 +27,9 @@ func fillStatus(out *ringdv1.LinkedType, linked state.LinkedType, entries []stat
 	outgoing, incoming, connected := flowsOf(all.Lines, cells)
 	out.CellsConnected = uint32(connected)
 	if connected < cells {
-		out.Error = lastError(entries, all.Progress)
+		failed := lastFailed(entries, all.Progress)
+		out.Error = failed.Error
+		out.Diverged = failed.Diverged
 	}
 	all.Faults.Outgoing.showIn(&outgoing)
 	all.Faults.Incoming.showIn(&incoming)
@@ -48,17 +50,17 @@ func fillStatus(out *ringdv1.LinkedType, linked state.LinkedType, entries []stat
 	return statusEntry{Progress: p, Faults: all.Faults}
 }
 
-// lastError returns the error that explains why connections are missing, or "". It ignores errors
-// from before the link last worked, because another member may have taken over the connection
-// since. Older releases don't report the time of an error, so their errors always count.
-func lastError(entries []statusEntry, p state.LinkProgress) string {
+// lastFailed returns the entry whose error explains why connections are missing, or the zero value.
+// It ignores errors from before the link last worked, because another member may have taken over the
+// connection since. Older releases don't report the time of an error, so their errors always count.
+func lastFailed(entries []statusEntry, p state.LinkProgress) statusEntry {
 	workedAt := latestPast(p.Outgoing.CaughtUp, p.Incoming.CaughtUp)
 	for _, e := range entries {
 		if e.Error != "" && (e.ErrorAt.IsZero() || e.ErrorAt.After(workedAt.Add(-clock.SkewMax))) {
-			return e.Error
+			return e
 		}
 	}
-	return ""
+	return statusEntry{}
 }
 
 // flowsOf merges the statuses of the given connections, and counts the cells (subsets of the keys)
@@ -99,6 +101,7 @@ func (f flowStatus) with(g flowStatus) flowStatus {
 		KeysUnderWay: f.KeysUnderWay + g.KeysUnderWay,
 		Lag:          max(f.Lag, g.Lag),
 		Error:        cmp.Or(f.Error, g.Error),
+		Diverged:     f.Diverged || g.Diverged,
 		Progress: state.FlowProgress{
 			CaughtUp: earlier(f.Progress.CaughtUp, g.Progress.CaughtUp),
 			Compared: earlier(f.Progress.Compared, g.Progress.Compared),
@@ -120,6 +123,7 @@ func flowTo(f flowStatus, reached state.FlowProgress, linkedAt time.Time, cells 
 		FirstCopy:      reached.CaughtUp.IsZero(),
 		KeysUnderWay:   f.KeysUnderWay,
 		Error:          f.Error,
+		Diverged:       f.Diverged,
 		CellsCopied:    count(cells - f.Uncopied),
 		CellsBehind:    count(f.Behind),
 		CellsComparing: count(f.Comparing),

@@ -46,9 +46,11 @@ type statusEntry struct {
 	Lines    []connectionStatus `json:",omitempty"`
 	// Error is why the last connection closed or was refused, and ErrorAt is when. Error is cleared
 	// when another connection opens at this member.
-	Error   string       `json:",omitempty"`
-	ErrorAt time.Time    `json:",omitzero"`
-	Faults  flowFailures `json:",omitzero"`
+	Error   string    `json:",omitempty"`
+	ErrorAt time.Time `json:",omitzero"`
+	// Diverged is true if Error has replica.ReasonDiverged. It means nothing without an Error.
+	Diverged bool         `json:",omitempty"`
+	Faults   flowFailures `json:",omitzero"`
 }
 
 // statusTable holds a member's status of each linked bucket type. It is safe for concurrent use.
@@ -111,6 +113,7 @@ func (table *statusTable) setError(s linkedTypeID, err error) {
 		if err != nil {
 			e.Error = printable(err.Error())
 			e.ErrorAt = wallTime()
+			e.Diverged = isDiverged(err)
 		}
 	})
 }

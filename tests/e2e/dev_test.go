@@ -229,7 +229,7 @@ func TestHTTP(t *testing.T) {
 	mustGet(t, m, "/healthz", http.StatusOK, "ok")
 	mustGet(t, m, "/readyz", http.StatusOK, "ringctl commit") // others may wait for it to join
 	_, err := kv.Get(within(t), &ringdv1.GetRequest{Key: key("k")})
-	refusal{code: codes.Unavailable, says: []string{"no owners", "commit the first plan"}}.check(t, err)
+	refusal{code: codes.Unavailable, field: "no_owners", says: []string{"no owners", "commit the first plan"}}.check(t, err)
 
 	status := proctest.Status(t, m)
 	if _, err := proctest.Admin(t, m).Commit(within(t), &ringdv1.CommitRequest{Epoch: status.Epoch}); err != nil {

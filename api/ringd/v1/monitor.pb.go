@@ -183,11 +183,13 @@ func (TopRequest_Order) EnumDescriptor() ([]byte, []int) {
 
 // Unanswered names a member that is missing from a response.
 type Unanswered struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Member        string                 `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
-	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Member string                 `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
+	Reason string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	// earlier_release says that the member runs a release that can't answer. Releases up to 0.6 don't set it.
+	EarlierRelease bool `protobuf:"varint,3,opt,name=earlier_release,json=earlierRelease,proto3" json:"earlier_release,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Unanswered) Reset() {
@@ -232,6 +234,13 @@ func (x *Unanswered) GetReason() string {
 		return x.Reason
 	}
 	return ""
+}
+
+func (x *Unanswered) GetEarlierRelease() bool {
+	if x != nil {
+		return x.EarlierRelease
+	}
+	return false
 }
 
 // Alarm is an alarm that is raised. It never names a key or a bucket.
@@ -2119,11 +2128,12 @@ var File_ringd_v1_monitor_proto protoreflect.FileDescriptor
 
 const file_ringd_v1_monitor_proto_rawDesc = "" +
 	"\n" +
-	"\x16ringd/v1/monitor.proto\x12\bringd.v1\x1a\x16ringd/v1/options.proto\x1a\x16ringd/v1/backups.proto\x1a\x13ringd/v1/rule.proto\x1a\x14ringd/v1/sites.proto\"<\n" +
+	"\x16ringd/v1/monitor.proto\x12\bringd.v1\x1a\x16ringd/v1/options.proto\x1a\x16ringd/v1/backups.proto\x1a\x13ringd/v1/rule.proto\x1a\x14ringd/v1/sites.proto\"e\n" +
 	"\n" +
 	"Unanswered\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x87\x02\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x12'\n" +
+	"\x0fearlier_release\x18\x03 \x01(\bR\x0eearlierRelease\"\x87\x02\n" +
 	"\x05Alarm\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\tR\x06member\x12.\n" +

@@ -514,7 +514,9 @@ type LineReport struct {
 	KeysDiffering uint64 `protobuf:"varint,20,opt,name=keys_differing,json=keysDiffering,proto3" json:"keys_differing,omitempty"`
 	CellsCounting uint32 `protobuf:"varint,21,opt,name=cells_counting,json=cellsCounting,proto3" json:"cells_counting,omitempty"`
 	// relay_lag_ms is the age of the oldest write of a third site that the sender may not have got yet.
-	RelayLagMs    uint64 `protobuf:"varint,22,opt,name=relay_lag_ms,json=relayLagMs,proto3" json:"relay_lag_ms,omitempty"`
+	RelayLagMs uint64 `protobuf:"varint,22,opt,name=relay_lag_ms,json=relayLagMs,proto3" json:"relay_lag_ms,omitempty"`
+	// diverged is as in LinkFlow.
+	Diverged      bool `protobuf:"varint,23,opt,name=diverged,proto3" json:"diverged,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -631,6 +633,13 @@ func (x *LineReport) GetRelayLagMs() uint64 {
 		return x.RelayLagMs
 	}
 	return 0
+}
+
+func (x *LineReport) GetDiverged() bool {
+	if x != nil {
+		return x.Diverged
+	}
+	return false
 }
 
 type LineRequest struct {
@@ -785,7 +794,7 @@ const file_ringd_v1_sitelines_proto_rawDesc = "" +
 	"\x05cells\x18\x05 \x03(\rR\x05cells\x12\x1a\n" +
 	"\bverifies\x18\x06 \x01(\bR\bverifies\x12\x1f\n" +
 	"\vkeeps_terms\x18\f \x01(\bR\n" +
-	"keepsTerms\"\xd8\x03\n" +
+	"keepsTerms\"\xf4\x03\n" +
 	"\n" +
 	"LineReport\x12!\n" +
 	"\fcells_copied\x18\x01 \x01(\rR\vcellsCopied\x12!\n" +
@@ -800,7 +809,8 @@ const file_ringd_v1_sitelines_proto_rawDesc = "" +
 	"\x0ekeys_differing\x18\x14 \x01(\x04R\rkeysDiffering\x12%\n" +
 	"\x0ecells_counting\x18\x15 \x01(\rR\rcellsCounting\x12 \n" +
 	"\frelay_lag_ms\x18\x16 \x01(\x04R\n" +
-	"relayLagMsB\x17\n" +
+	"relayLagMs\x12\x1a\n" +
+	"\bdiverged\x18\x17 \x01(\bR\bdivergedB\x17\n" +
 	"\x15_compared_seconds_ago\"L\n" +
 	"\vLineRequest\x12)\n" +
 	"\x05hello\x18\x01 \x01(\v2\x13.ringd.v1.LineHelloR\x05hello\x12\x12\n" +

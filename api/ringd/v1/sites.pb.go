@@ -816,7 +816,9 @@ type LinkedType struct {
 	Strict bool `protobuf:"varint,8,opt,name=strict,proto3" json:"strict,omitempty"`
 	Home   bool `protobuf:"varint,9,opt,name=home,proto3" json:"home,omitempty"`
 	// read_only is as in BucketType.
-	ReadOnly      bool `protobuf:"varint,20,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
+	ReadOnly bool `protobuf:"varint,20,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
+	// diverged is as in LinkFlow.
+	Diverged      bool `protobuf:"varint,21,opt,name=diverged,proto3" json:"diverged,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -921,6 +923,13 @@ func (x *LinkedType) GetReadOnly() bool {
 	return false
 }
 
+func (x *LinkedType) GetDiverged() bool {
+	if x != nil {
+		return x.Diverged
+	}
+	return false
+}
+
 // LinkFlow says how far one site has got the writes of the other.
 type LinkFlow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -946,6 +955,9 @@ type LinkFlow struct {
 	Bytes uint64 `protobuf:"varint,11,opt,name=bytes,proto3" json:"bytes,omitempty"`
 	// keys_differing is what the last comparison of a one-way link could not mend: keys with writes that only the receiver has.
 	KeysDiffering uint64 `protobuf:"varint,20,opt,name=keys_differing,json=keysDiffering,proto3" json:"keys_differing,omitempty"`
+	// diverged says that the error lasts until a person chooses between the sites, because one has lost data. Releases up
+	// to 0.6 don't set it.
+	Diverged      bool `protobuf:"varint,21,opt,name=diverged,proto3" json:"diverged,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1062,6 +1074,13 @@ func (x *LinkFlow) GetKeysDiffering() uint64 {
 		return x.KeysDiffering
 	}
 	return 0
+}
+
+func (x *LinkFlow) GetDiverged() bool {
+	if x != nil {
+		return x.Diverged
+	}
+	return false
 }
 
 type VerifySiteRequest struct {
@@ -1483,7 +1502,7 @@ const file_ringd_v1_sites_proto_rawDesc = "" +
 	"LinkExpiry\x12\x13\n" +
 	"\x05is_ca\x18\x01 \x01(\bR\x04isCa\x123\n" +
 	"\aends_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x06endsAt\x125\n" +
-	"\brenew_by\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\arenewBy\"\xe2\x02\n" +
+	"\brenew_by\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\arenewBy\"\xfe\x02\n" +
 	"\n" +
 	"LinkedType\x12\x1f\n" +
 	"\vbucket_type\x18\x01 \x01(\tR\n" +
@@ -1496,7 +1515,8 @@ const file_ringd_v1_sites_proto_rawDesc = "" +
 	"\bincoming\x18\a \x01(\v2\x12.ringd.v1.LinkFlowR\bincoming\x12\x16\n" +
 	"\x06strict\x18\b \x01(\bR\x06strict\x12\x12\n" +
 	"\x04home\x18\t \x01(\bR\x04home\x12\x1b\n" +
-	"\tread_only\x18\x14 \x01(\bR\breadOnly\"\xb4\x03\n" +
+	"\tread_only\x18\x14 \x01(\bR\breadOnly\x12\x1a\n" +
+	"\bdiverged\x18\x15 \x01(\bR\bdiverged\"\xd0\x03\n" +
 	"\bLinkFlow\x12+\n" +
 	"\x03lag\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x03lag\x12\x1d\n" +
 	"\n" +
@@ -1512,7 +1532,8 @@ const file_ringd_v1_sites_proto_rawDesc = "" +
 	"\x04keys\x18\n" +
 	" \x01(\x04R\x04keys\x12\x14\n" +
 	"\x05bytes\x18\v \x01(\x04R\x05bytes\x12%\n" +
-	"\x0ekeys_differing\x18\x14 \x01(\x04R\rkeysDiffering\"H\n" +
+	"\x0ekeys_differing\x18\x14 \x01(\x04R\rkeysDiffering\x12\x1a\n" +
+	"\bdiverged\x18\x15 \x01(\bR\bdiverged\"H\n" +
 	"\x11VerifySiteRequest\x12\x12\n" +
 	"\x04site\x18\x01 \x01(\tR\x04site\x12\x1f\n" +
 	"\vbucket_type\x18\x02 \x01(\tR\n" +

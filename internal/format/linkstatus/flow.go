@@ -4,10 +4,10 @@ package linkstatus
 import (
 	"cmp"
 	"fmt"
-	"strings"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/format/knownerror"
 )
 
 // Flow is the replication of one bucket type over a link, in one direction.
@@ -38,11 +38,6 @@ func Flows(links []*ringdv1.SiteLink) (all []Flow) {
 // its keys).
 func IsUp(t *ringdv1.LinkedType) bool { return t.CellsConnected == t.Cells }
 
-// Diverged is the phrase that marks an error as "a site has lost data, and a person has to choose
-// between the sites". It is a string rather than an error value, because only an error's text
-// travels between sites and between releases.
-const Diverged = "the histories of the sites have diverged"
-
 // State is a summary of how a flow is doing.
 type State string
 
@@ -59,7 +54,7 @@ const (
 // State returns the flow's state.
 func (f Flow) State() State {
 	switch {
-	case strings.Contains(f.Type.Error, Diverged), f.CellsFailing > 0 && strings.Contains(f.Error, Diverged):
+	case hasDiverged(f.Type.Diverged, f.Type.Error), f.CellsFailing > 0 && hasDiverged(f.Diverged, f.Error):
 		return Stopped
 	case !IsUp(f.Type):
 		return Down
@@ -71,6 +66,11 @@ func (f Flow) State() State {
 		return CatchingUp
 	}
 	return Following
+}
+
+// hasDiverged also reads the text of the problem, because it may come from an older member or site.
+func hasDiverged(isMarked bool, problem string) bool {
+	return isMarked || knownerror.Diverged.Matches("", problem)
 }
 
 // Name returns a label with the bucket type, direction and site, such as "carts to west".

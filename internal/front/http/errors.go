@@ -104,7 +104,8 @@ func (x *requestState) problemOfDetail(d *ringdv1.ErrorDetail) *problem {
 	}
 	p.status, p.Code = statusOf(code)
 	name := x.names.bucketType
-	if code == request.CodeNotFound && strings.HasSuffix(p.Message, replica.NoBucketType(name).Message) {
+	lacksType := code == request.CodeNotFound && reasonOf(d) == replica.ReasonNoBucketType
+	if lacksType && strings.Contains(p.Message, fmt.Sprintf("%.80q", name)) { // the body may name other types
 		p.Message += fmt.Sprintf(": PUT /v1/types/%s creates it, and GET /v1/types lists those that exist",
 			url.PathEscape(name))
 	}
@@ -124,7 +125,7 @@ func mayPrecedeReceipt(d *ringdv1.ErrorDetail) bool {
 	case request.CodeOverloaded, request.CodeUnavailable, request.CodeUnauthenticated, request.CodeDenied:
 		return true
 	}
-	reason := replica.ReasonOf(&replica.Error{Field: d.Field})
+	reason := reasonOf(d)
 	return d.Field == "request_id" || reason == replica.ReasonMirror || reason == replica.ReasonQuota
 }
 
@@ -150,4 +151,8 @@ func (x *requestState) fail(p *problem) {
 	}
 	x.answerShare.Release()
 	x.refuse(p.status, appendJSON(nil, failure{p}))
+}
+
+func reasonOf(d *ringdv1.ErrorDetail) replica.Reason {
+	return replica.ReasonOf(&replica.Error{Field: d.Field})
 }

@@ -172,8 +172,7 @@ func (b *blockedCommand) runWithRetries(commands ...[]string) ([]resp.Reply, err
 		default:
 			b.recordFailure(one)
 			next = next.Add(retryEvery)
-			if !strings.HasPrefix(request.RedisFailure(one.err).Text, "UNAVAILABLE ") ||
-				b.endsBy(next) || next.Sub(began) > retryFor {
+			if !request.IsRedisUnavailable(one.err) || b.endsBy(next) || next.Sub(began) > retryFor {
 				return nil, one.err
 			}
 		}

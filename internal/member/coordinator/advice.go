@@ -9,18 +9,22 @@ import (
 )
 
 // These texts are part of the advice for owners that are slow, and for owners that are out of reach.
+// Releases up to 0.6 don't set Error.IsAdvised, and look for these texts instead.
 const (
 	adviceForSlow    = "a longer timeout helps"
 	adviceForMissing = "waiting longer does not help"
 )
+
+func isAdvised(e *replica.Error) bool {
+	return e.IsAdvised || strings.Contains(e.Message, adviceForSlow) || strings.Contains(e.Message, adviceForMissing)
+}
 
 // withAdvice adds advice for the user to e, the error of a request that got answers from too few
 // owners. The advice depends on whether the owners are slow or out of reach, which only the
 // coordinator knows. The error of a forwarded write keeps the advice that it has.
 func (c *Coordinator) withAdvice(e *replica.Error, v quorum.View) *replica.Error {
 	isOutage := e.Kind == replica.KindUnknown || e.Kind == replica.KindUnavailable
-	isAdvised := strings.Contains(e.Message, adviceForSlow) || strings.Contains(e.Message, adviceForMissing)
-	if e.Got >= e.Needed || e.Lasting || !isOutage || isAdvised {
+	if e.Got >= e.Needed || e.Lasting || !isOutage || isAdvised(e) {
 		return e
 	}
 	// A member counts as reached only if gossip also sees it alive. Gossip notices a network
@@ -41,6 +45,7 @@ func (c *Coordinator) withAdvice(e *replica.Error, v quorum.View) *replica.Error
 		fallbacks = reached(v.Fallbacks)
 	}
 	advised := *e
+	advised.IsAdvised = true
 	isolated := fmt.Sprintf("; this member reaches only %d of the %d owners, so %s", owners, len(v.Owners), adviceForMissing)
 	switch {
 	case owners+fallbacks >= e.Needed && e.Kind == replica.KindUnavailable:

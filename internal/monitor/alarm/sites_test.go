@@ -9,7 +9,6 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/format/linkstatus"
 	"github.com/ringd/ringd/internal/monitor/reading"
 )
 
@@ -26,7 +25,7 @@ func TestAlarmsOfALink(t *testing.T) {
 		"failing first copy": {isFirstCopy: true, failing: 1, says: "bucket type shop to west fails"},
 		"slow":               {lag: 5 * time.Minute, says: "bucket type shop to west is 5 minutes behind"},
 		"not compared":       {uncompared: 4 * day, says: "bucket type shop to west was last compared 4 days ago"},
-		"stopped":            {failing: 8, problem: linkstatus.Diverged, says: "bucket type shop to west has stopped, because a site has lost data"},
+		"stopped":            {failing: 8, problem: "the histories of the sites have diverged", says: "bucket type shop to west has stopped, because a site has lost data"},
 		"partly down":        {lag: day, disconnected: 1, says: "no connection with site west (shop)"},
 	} {
 		w := alarmState(t, 1)

@@ -43,6 +43,7 @@ func PackError(e *replica.Error) *peerpb.Error {
 		Lasting:      e.Lasting,
 		Final:        e.Final,
 		HadNoEffect:  e.HadNoEffect,
+		IsAdvised:    e.IsAdvised,
 	}
 }
 
@@ -64,5 +65,6 @@ func UnpackError(e *peerpb.Error) *replica.Error {
 		Lasting:      e.GetLasting(),
 		Final:        e.GetFinal(),
 		HadNoEffect:  e.GetHadNoEffect(),
+		IsAdvised:    e.GetIsAdvised(),
 	}
 }

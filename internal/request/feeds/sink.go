@@ -112,7 +112,7 @@ func (s *Service) feedType(ctx context.Context, r checks.BucketRequest) (t repli
 }
 
 func noFeed(bucketType string) error {
-	return replica.Errorf(replica.KindPrecondition,
+	return replica.ReasonNoFeed.Errorf(
 		"bucket type %q keeps no change feed: name another type, or have its feed switched on", bucketType)
 }
 

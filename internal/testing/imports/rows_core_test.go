@@ -137,7 +137,12 @@ var coreRows = []row{
 	{
 		folder: "internal/format/linkstatus",
 		why:    "linkstatus is shared by ringctl and the monitor: it brings nothing of the server with it",
-		within: []string{"api/ringd/v1"},
+		within: []string{"api/ringd/v1", "internal/format/knownerror"},
+	},
+	{
+		folder: "internal/format/knownerror", pure: true, std: pureBans,
+		why:   "knownerror is shared by the client and ringctl: it brings nothing of the server with it",
+		tests: []string{"replica"},
 	},
 	{
 		folder: "internal/format/jsonpatch", pure: true, std: pureBans,

@@ -5,7 +5,7 @@ var servingRows = []row{
 	{
 		folder:  "client/...",
 		why:     "the client is imported by programs other than members: it brings nothing of the server with it",
-		within:  []string{"client/...", "api/ringd/v1", "internal/access/certs", "internal/base/quotaexempt", "internal/base/clock", "internal/base/gate", "internal/base/rawsock", "internal/format/idseries", "internal/format/pipewire", "internal/format/position", "internal/base/textfile", "internal/base/workers", "internal/format/lockrecord", "ring/...", "causal/..."},
+		within:  []string{"client/...", "api/ringd/v1", "internal/access/certs", "internal/base/quotaexempt", "internal/base/clock", "internal/base/gate", "internal/base/rawsock", "internal/format/idseries", "internal/format/knownerror", "internal/format/pipewire", "internal/format/position", "internal/base/textfile", "internal/base/workers", "internal/format/lockrecord", "ring/...", "causal/..."},
 		outside: []string{grpc, protobuf, xsys, otel + "/trace", otel + "/attribute", otel + "/codes"},
 		tests:   []string{"devcluster"},
 	},
@@ -39,7 +39,7 @@ var servingRows = []row{
 	{
 		folder:  "cmd/ringctl/...",
 		why:     "ringctl is a client that prints: it gets all its information from a member",
-		within:  []string{"cmd/ringctl/...", "client/...", "internal/format/counts", "internal/format/jsonscan", "internal/format/mailbox", "internal/format/redisdb", "internal/format/redisrecord", "internal/format/pageorder", "api/ringd/v1", "internal/base/bytesize", "internal/base/clock", "internal/access/certs", "internal/base/duration", "internal/base/homedir", "internal/load/...", "internal/bulk/...", "internal/backup/...", "internal/format/resp", "internal/format/linkstatus", "internal/base/textfile", "internal/base/version"},
+		within:  []string{"cmd/ringctl/...", "client/...", "internal/format/counts", "internal/format/jsonscan", "internal/format/mailbox", "internal/format/redisdb", "internal/format/redisrecord", "internal/format/pageorder", "api/ringd/v1", "internal/base/bytesize", "internal/base/clock", "internal/access/certs", "internal/base/duration", "internal/base/homedir", "internal/load/...", "internal/bulk/...", "internal/backup/...", "internal/format/resp", "internal/format/linkstatus", "internal/format/knownerror", "internal/base/textfile", "internal/base/version"},
 		outside: []string{grpc, protobuf, cobra, pflag, goPretty, mpb, term, xsys, xtext, yaml},
 		tests:   []string{".", "devcluster", "internal/testing/fakecluster", "internal/testing/redistest", "internal/testing/s3test", "service"},
 	},
@@ -238,7 +238,7 @@ var servingRows = []row{
 		folder: "internal/site", clock: true,
 		why: "site connects clusters, and leaves to pass and mirror what they say to each other",
 		within: []string{
-			"internal/site/...", "internal/format/linkstatus", "api/ringd/v1", "ring", "replica", "cluster/state", "cluster/account",
+			"internal/site/...", "internal/format/knownerror", "internal/format/linkstatus", "api/ringd/v1", "ring", "replica", "cluster/state", "cluster/account",
 			"internal/access/certs", "internal/access/guard", "internal/base/clock", "internal/base/memory", "internal/feed", "internal/peer/wire", "internal/request",
 		},
 		outside: []string{grpc, protobuf, xsync, xxhash},

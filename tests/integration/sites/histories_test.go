@@ -105,8 +105,8 @@ func TestCopyFromBeforeTheFirstLinkIsRefused(t *testing.T) {
 
 	putBack()
 	east.fill("default", "new", 20, "v") // under the dots that west has
-	mustRefuse(t, east.tryLink(east.request(hub, "t")), linkstatus.Diverged)
-	mustRefuse(t, east.tryLink(east.request(west, "t")), linkstatus.Diverged)
+	mustRefuse(t, east.tryLink(east.request(hub, "t")), "the histories of the sites have diverged")
+	mustRefuse(t, east.tryLink(east.request(west, "t")), "the histories of the sites have diverged")
 }
 
 // Each mirror of a chain keeps its keys until a person chooses there.

@@ -17,6 +17,7 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+	"github.com/ringd/ringd/internal/format/knownerror"
 )
 
 func checkAddrs(addrs []string) error {
@@ -62,7 +63,7 @@ func unreachableError(addrs []string, err error) error {
 		return fmt.Errorf("connecting to %s: %w", strings.Join(addrs, ", "), err)
 	}
 	why := c.Message
-	if strings.HasPrefix(why, "the member is starting") {
+	if knownerror.Starting.Matches(c.Field, why) {
 		return exit.New(exit.Unavailable, "the member's log says more", "%s: %s", c.Address, why)
 	}
 	// Strip the text that gRPC wraps around the network error: it does not help the user.

@@ -35,6 +35,8 @@ func TestStatusWaitsForAllReports(t *testing.T) {
 	hasAll(t, startMonitored(t, alarmed("disk_low")).ok("status", "--wait", "1m"), "disk_low")
 	old := &ringdv1.HealthResponse{Unanswered: []*ringdv1.Unanswered{{Member: "node2", Reason: "it runs an earlier release, which does not report how it is doing"}}}
 	hasAll(t, startMonitored(t, old).ok("status", "--wait", "1m"), "earlier release")
+	reworded := &ringdv1.HealthResponse{Unanswered: []*ringdv1.Unanswered{{Member: "node2", Reason: "other words", EarlierRelease: true}}}
+	hasAll(t, startMonitored(t, reworded).ok("status", "--wait", "1m"), "other words")
 }
 
 func TestStatusOfALargeCluster(t *testing.T) {

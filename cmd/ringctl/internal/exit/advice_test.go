@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/ringd/ringd/client"
 )
 
 func TestRefusalsGetAdvice(t *testing.T) {
@@ -24,7 +26,21 @@ func TestRefusalsGetAdvice(t *testing.T) {
 	}
 }
 
-// A refusal that is worded anew would lose its advice without a sign.
+func TestAdviceFollowsFromTheReason(t *testing.T) {
+	for field, want := range map[string]string{
+		"no_role":    "other words; ringctl role list names those that exist",
+		"not_joined": "other words; ringctl join NAME stages it",
+		"starting":   "other words; try again, or wait longer with --timeout",
+	} {
+		err := &client.Error{Code: client.CodeUnavailable, Field: field, Message: "other words"}
+		if got := Of(err).Error(); !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+// A refusal that is worded anew would lose its advice without a sign: in an older ringctl, or if it
+// has no reason.
 func TestAdviceIsForRefusalsThatExist(t *testing.T) {
 	var source strings.Builder
 	for _, dir := range []string{"api", "cluster", "cluster/account", "cluster/state", "internal/entity", "internal/feed", "internal/member/quotas", "internal/request", "internal/request/*", "replica", "vnode"} {
@@ -41,8 +57,8 @@ func TestAdviceIsForRefusalsThatExist(t *testing.T) {
 	}
 	withNames := strings.ReplaceAll(source.String(), "%q", `"name"`)
 	for _, a := range allAdvice {
-		if says := strings.Replace(a.says, `"`, "%", 1); !strings.Contains(source.String(), says) {
-			t.Errorf("no refusal says %q", a.says)
+		if says := strings.NewReplacer(`" `, "%q ", `"`, "%").Replace(a.to.Phrase); !strings.Contains(source.String(), says) {
+			t.Errorf("no refusal says %q", a.to.Phrase)
 		}
 		if a.name != nil && !a.name.MatchString(withNames) {
 			t.Errorf("no refusal matches %q", a.name)

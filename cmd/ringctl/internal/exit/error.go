@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"strings"
 
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/format/knownerror"
 )
 
 // Error is a failure as ringctl reports it.
@@ -31,9 +31,9 @@ type Error struct {
 // Error returns the message followed by any hints, separated by semicolons.
 func (e *Error) Error() string {
 	if e.Hint == "" {
-		return withAdvice(e.Message)
+		return withAdvice(e.Field, e.Message)
 	}
-	return withAdvice(e.Message) + "; " + e.Hint
+	return withAdvice(e.Field, e.Message) + "; " + e.Hint
 }
 
 // Unwrap returns the underlying error, if any.
@@ -120,7 +120,7 @@ func hint(e *client.Error) string {
 		}
 		return "something else changed first: look and decide again"
 	case client.CodeUnavailable:
-		if strings.Contains(e.Message, "the member is starting") {
+		if knownerror.Starting.Matches(e.Field, e.Message) {
 			return "try again, or wait longer with --timeout"
 		}
 		return `"ringctl status" shows who is up`

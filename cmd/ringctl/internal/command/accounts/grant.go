@@ -12,6 +12,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+	"github.com/ringd/ringd/internal/format/knownerror"
 )
 
 func grantCommand(ctl *cli.Session) *cobra.Command {
@@ -202,7 +203,7 @@ func topicRange(flag string) (*ringdv1.Range, error) {
 // withRoleHint suggests --to-role or --from-role if err says that the user does not exist.
 func (f *grantFlags) withRoleHint(err error) error {
 	e := exit.Of(err)
-	if e == nil || e.Code != exit.NotFound || !strings.Contains(e.Message, "there is no user") {
+	if e == nil || e.Code != exit.NotFound || !knownerror.NoUser.Matches(e.Field, e.Message) {
 		return err
 	}
 	e.Hint = fmt.Sprintf("for a role, use --%s-role", f.preposition)

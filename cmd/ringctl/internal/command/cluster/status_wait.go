@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"strings"
 	"sync"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/format/knownerror"
 )
 
 // readyPause is the time between two checks of "status --wait".
@@ -84,7 +84,8 @@ func (r statusResponses) checkReady() error {
 		return r.healthErr
 	}
 	for _, u := range r.health.GetUnanswered() {
-		if !strings.Contains(u.GetReason(), "runs an earlier release") {
+		isTooOld := u.GetEarlierRelease() || knownerror.NoHealthReport.Matches("", u.GetReason())
+		if !isTooOld {
 			return exit.New(exit.Unavailable, statusHint, "member %s has not reported: %s",
 				printing.Name(u.GetMember()), printing.OneLine(u.GetReason()))
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/internal/base/bytesize"
+	"github.com/ringd/ringd/internal/format/knownerror"
 )
 
 // directions maps the values of --direction to the protobuf enum.
@@ -72,7 +73,7 @@ one way would delete keys at its former sender, link asks first, or needs --yes.
 				}
 				sites := ringdv1.NewSitesClient(c.Conn())
 				linked, err := sites.LinkSite(ctx, request)
-				if err != nil && strings.Contains(err.Error(), "requires TLS") {
+				if e := exit.Of(err); e != nil && knownerror.SiteNeedsTLS.Matches(e.Field, e.Message) {
 					return exit.New(exit.Usage,
 						"give its CA with --site-tls-ca, and log in with --site-user or --site-tls-cert",
 						"site %q requires TLS", request.Site)
