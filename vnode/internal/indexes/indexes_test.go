@@ -96,3 +96,16 @@ func TestStatusOfAnEmptyTypeIsDropped(t *testing.T) {
 	v.Equal("has a status after a restart", ix.Covers("t"), false)
 	v.Equal("keys", query(v, ix), "")
 }
+
+// The vnode has not yet looked for objects of the type, so it can't know that the index is empty.
+func TestNewIndexIsNotEmptyBeforeTheVnodeHasFollowed(t *testing.T) {
+	v := parttest.New(t)
+	v.Put("a", `{"city":"Bern"}`)
+	group := indexes.NewCatalog(v.View, func() uint64 { return 0 })
+	group.Update()
+	ix := group.New(v.Batch)
+	v.Must(ix.Load())
+	v.View.Types["t"] = view.BucketType{Class: parttest.Class, Indexes: city}
+	group.Update()
+	v.Equal("keys", query(v, ix), "refused")
+}
