@@ -3,7 +3,10 @@ package idempotency
 import (
 	"encoding/base64"
 	"reflect"
+	"strings"
 	"testing"
+
+	"github.com/ringd/ringd/ring"
 )
 
 // Members of other releases read receipts, so their encoding never changes.
@@ -16,5 +19,35 @@ func TestGoldenReceiptEncoding(t *testing.T) {
 	}
 	if got, err := decodeReceipt([]byte(golden)); err != nil || !reflect.DeepEqual(got, all) {
 		t.Errorf("decoded %+v, %v; want %+v", got, err, all)
+	}
+}
+
+func TestFirstOutcomeOfAReceiptStays(t *testing.T) {
+	open := requestReceipt{Open: 2}
+	for _, first := range []requestReceipt{open.applied([]byte("first")), open.refused("first", true)} {
+		for _, got := range []requestReceipt{first.applied([]byte("late")), first.refused("late", true)} {
+			if !reflect.DeepEqual(got, first) {
+				t.Errorf("%+v has become %+v", first, got)
+			}
+		}
+	}
+}
+
+func TestPointerIsNotTakenForAReceipt(t *testing.T) {
+	pointer := requestReceipt{Home: new(ring.PartitionID(3)), Expiry: 2}
+	if got, err := pointer.begin(nil, func() (requestReceipt, error) { return requestReceipt{Open: 1}, nil }); err == nil {
+		t.Errorf("an attempt has replaced the pointer with %+v", got)
+	}
+	// Releases before 0.6 read only format 1, and would take the pointer for a receipt without attempts.
+	if encoded := string(pointer.encode()); !strings.HasPrefix(encoded, `{"ringd_receipt":2,`) {
+		t.Errorf("the pointer is encoded as %s", encoded)
+	}
+}
+
+func TestUnknownFormatsOfAReceiptAreRefused(t *testing.T) {
+	for _, value := range []string{`{}`, `{"ringd_receipt":2}`, `{"ringd_receipt":3,"home":3}`} {
+		if r, err := decodeReceipt([]byte(value)); err == nil {
+			t.Errorf("%s is taken for %+v", value, r)
+		}
 	}
 }
