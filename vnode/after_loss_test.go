@@ -6,7 +6,6 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
-	"github.com/ringd/ringd/vnode"
 	"github.com/ringd/ringd/vnode/internal/memberindex"
 )
 
@@ -64,11 +63,7 @@ func newOwnerWithSuspects(t *testing.T) *bench {
 	b := newOwner(t)
 	b.do(replicated("k", "old", foreign(1)))
 	b.do(replicated("l", "v", foreign(3)))
-	lost := []storage.Range{{Lower: diskKey(keyNamed("k")), Upper: diskKey(keyNamed("m"))}}
-	b.tamper(func(changes *storage.Batch) {
-		b.equal("LoseRanges", vnode.LoseRanges(changes, b.disk, partition, self, b.config.Installed, lost), nil)
-	})
-	b.crash()
+	b.loseRanges(fromKToM())
 	return b
 }
 

@@ -1,0 +1,33 @@
+package handoff
+
+import (
+	"testing"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+)
+
+// An owner that has seen only earlier writes of the suspect's actor has missed the suspect. That proves
+// nothing for a strict key, or if a deleted bucket type had the same name.
+func TestWhichMissedSuspectsAreKept(t *testing.T) {
+	ballot := causal.Ballot(5)
+	plain := causal.Write(causal.Object{}, causal.Context{}, causal.Sibling{Dot: causal.Dot{Actor: 1, Counter: 2}})
+	state := causal.Sibling{Dot: ballot.Dot(3), State: &causal.State{Version: ballot}}
+	strict := causal.Object{Context: causal.Ballots{Accepted: ballot}.Vector(3), Siblings: []causal.Sibling{state}}
+	for name, c := range map[string]struct {
+		suspect      causal.Object
+		isNameReused bool
+		want         replica.Verdict
+	}{
+		"a plain key":   {plain, false, replica.VerdictKeep},
+		"a reused name": {plain, true, replica.VerdictUnknown},
+		"a strict key":  {strict, false, replica.VerdictUnknown},
+	} {
+		earlier := c.suspect.Siblings[0].Dot
+		earlier.Counter--
+		owners := []Side{{Seen: causal.Vector{}.With(earlier)}}
+		if got := verdictOn(c.suspect, owners, c.isNameReused); got != c.want {
+			t.Errorf("%s: the verdict is %v, want %v", name, got, c.want)
+		}
+	}
+}
