@@ -66,6 +66,8 @@ const (
 	// sparseFormat is the format number written to datadir.IdentityFile while the store's Merkle trees
 	// may lack entries; see SetSparseTrees. The file is otherwise the same.
 	sparseFormat = 2
+	// redoFormat replaces sparseFormat while the store may have a redo record; see SetRedoMark.
+	redoFormat = 3
 )
 
 // replaceAdvice tells the operator what to do with a member that can't use its data directory any more.
@@ -209,7 +211,7 @@ func (d *Dir) refuseLeftovers() error {
 }
 
 func (d *Dir) checkFormat(name string, format int) error {
-	if format != dirFormat && (name != datadir.IdentityFile || format != sparseFormat) {
+	if format != dirFormat && (name != datadir.IdentityFile || !isSparseFormat(format)) {
 		return fmt.Errorf("data directory: %s has format %d, and this ringd reads %d", d.Path(name), format, dirFormat)
 	}
 	return nil
@@ -339,14 +341,33 @@ func (d *Dir) Store() (string, error) {
 func (d *Dir) SetStore(name string) error { return d.write(datadir.StoreFile, storeID{Store: name}) }
 
 // HasSparseTrees returns the value last saved by SetSparseTrees.
-func (d *Dir) HasSparseTrees() bool { return d.identity().Format == sparseFormat }
+func (d *Dir) HasSparseTrees() bool { return isSparseFormat(d.identity().Format) }
+
+func isSparseFormat(format int) bool { return format == sparseFormat || format == redoFormat }
 
 // SetSparseTrees durably records whether the store's Merkle trees may lack entries. While isSparse
 // is true, earlier releases, which rely on those entries, refuse to open the directory.
 func (d *Dir) SetSparseTrees(isSparse bool) error {
 	return d.change(func(i *memberIdentity) {
-		i.Format = dirFormat
 		if isSparse {
+			i.Format = max(i.Format, sparseFormat)
+		} else if i.Format == sparseFormat {
+			i.Format = dirFormat
+		}
+	})
+}
+
+// HasRedoMark returns the value last saved by SetRedoMark.
+func (d *Dir) HasRedoMark() bool { return d.identity().Format == redoFormat }
+
+// SetRedoMark durably records whether the store may have the redo record of an ingestion. While isSet
+// is true, releases up to 0.6, which would ignore that record, refuse to open the directory. Setting the
+// mark implies SetSparseTrees(true).
+func (d *Dir) SetRedoMark(isSet bool) error {
+	return d.change(func(i *memberIdentity) {
+		if isSet {
+			i.Format = redoFormat
+		} else if i.Format == redoFormat {
 			i.Format = sparseFormat
 		}
 	})

@@ -114,7 +114,7 @@ func TestSalvageDir(t *testing.T) {
 
 	check(t, os.Remove(d.Path(datadir.LockFile)))
 	check(t, must(OpenSalvageDir(h.path)).Close())
-	for _, bad := range []string{"{", `{"format":3}`} {
+	for _, bad := range []string{"{", `{"format":4}`} {
 		check(t, os.WriteFile(d.Path(datadir.IdentityFile), []byte(bad), 0o600))
 		refused(h.path, replica.KindPrecondition, datadir.IdentityFile)
 	}
@@ -126,4 +126,26 @@ func TestIdentityWithoutID(t *testing.T) {
 	check(t, os.WriteFile(filepath.Join(path, datadir.IdentityFile), []byte(`{"format":1,"name":"m"}`), 0o600))
 	_, err := OpenDir(path, "m")
 	mustSay(t, err, "has no member id")
+}
+
+// Release 0.6 refuses an identity of format 3.
+func TestRedoMark(t *testing.T) {
+	path := t.TempDir()
+	d, err := OpenDir(path, "m")
+	check(t, err)
+	check(t, d.SetSparseTrees(true))
+	check(t, d.SetRedoMark(true))
+	check(t, d.SetSparseTrees(true))
+	check(t, d.Close())
+
+	d, err = OpenDir(path, "m")
+	check(t, err)
+	defer d.Close()
+	if format := d.identity().Format; format != 3 || !d.HasRedoMark() || !d.HasSparseTrees() {
+		t.Errorf("with the mark, the format is %d", format)
+	}
+	check(t, d.SetRedoMark(false))
+	if format := d.identity().Format; format != 2 || d.HasRedoMark() || !d.HasSparseTrees() {
+		t.Errorf("without the mark, the format is %d", format)
+	}
 }

@@ -46,7 +46,7 @@ func OpenSalvageDir(path string) (*SalvageDir, error) {
 	if err := json.Unmarshal(raw, &d.identity); err != nil {
 		return nil, replica.Errorf(replica.KindPrecondition, "decoding %s: %v", d.Path(datadir.IdentityFile), err)
 	}
-	if f := d.identity.Format; f != dirFormat && f != sparseFormat {
+	if f := d.identity.Format; f != dirFormat && !isSparseFormat(f) {
 		return nil, replica.Errorf(replica.KindPrecondition, "%s has format %d, and this ringd reads %d",
 			d.Path(datadir.IdentityFile), d.identity.Format, dirFormat)
 	}

@@ -45,8 +45,8 @@ type Engine interface {
 	// Apply makes all changes of a batch visible to readers at once. The batch is durable when
 	// Commit.Wait returns. Batches become durable in the order in which they were applied: after a
 	// crash, the engine has all batches up to some point, and no part of a later one. The engine
-	// does not keep b. If b is empty, its Commit waits for the batches before it. Batch.Fill makes
-	// an exception to these promises.
+	// does not keep b. If b is empty, its Commit waits for the batches before it. With Batch.Fill,
+	// the changes may become visible in two steps.
 	Apply(b *Batch) (Commit, error)
 	// Snapshot returns a view of the present state, which later batches don't change.
 	Snapshot() (Snapshot, error)

@@ -12,11 +12,13 @@ type bulkLoadRange struct {
 	sets []Op
 }
 
-// Fill marks the given ranges for bulk loading: the caller guarantees that the engine has no keys
-// in them yet. An engine can store such keys far more cheaply than others. In return, the batch is
-// no longer atomic. The keys in these ranges take effect together, and after all earlier batches.
-// But they may take effect before the rest of the batch: a reader may see them without the rest,
-// and a crash may leave them without the rest. The ranges are copied.
+// Fill marks the given ranges for bulk loading: the engine may write the batch's keys in them as
+// tables. That is far cheaper than other writes if the engine has few keys in the ranges. The ranges
+// are copied.
+//
+// The batch has the same result as without Fill, and a crash keeps all of it or nothing. But while
+// Apply runs, a reader may see the keys in the ranges without the rest of the batch, and no other
+// batch may change a key of this one.
 func (b *Batch) Fill(ranges ...Range) {
 	call := len(b.fills)
 	for _, r := range ranges {

@@ -12,8 +12,9 @@ import (
 	"github.com/ringd/ringd/vnode"
 )
 
-// arriving has move 5 begin to bring a slot from other.
+// arriving has move 5 begin to bring a slot from other. Even small messages are ingested.
 func (b *bench) arriving() *bench {
+	b.withTables(1)
 	b.plan(replica.Move{Number: 5, From: other, To: self})
 	b.do(sentBy{other, replica.BeginMove{Move: 5}})
 	return b
@@ -107,10 +108,10 @@ func everyKind() []replica.Store {
 	}
 }
 
-// TestFillingStoresWhatMergingDoes sends the same objects with a move, and as an exchange does.
+// TestFillingStoresWhatMergingDoes sends the same objects to a vnode that ingests them, and to one that does not.
 func TestFillingStoresWhatMergingDoes(t *testing.T) {
-	merged := newOutsider(t).arriving()
-	want := merged.do(sentBy{other, transferOf(0, everyKind()...)})
+	merged := newOutsider(t).arriving().withTables(0)
+	want := merged.do(sentBy{other, transferOf(5, everyKind()...)})
 
 	b := newOutsider(t).arriving()
 	b.statusForOther() // has the sums loaded, so that they must follow
@@ -192,10 +193,10 @@ func TestStagedTablesGoBackToTheEngine(t *testing.T) {
 func TestMessagesOfAMoveKeepTheirOrder(t *testing.T) {
 	b := newOutsider(t).arriving()
 	f := b.park(
-		sentBy{other, transferOf(5, replicated("a", "v", foreign(1)))},
-		sentBy{other, transferOf(5, replicated("b", "v", foreign(2)), replicated("c", "v", foreign(3)))},
+		sentBy{other, transferOf(5, replicated("a", "v", foreign(1)), replicated("b", "v", foreign(2)))},
+		sentBy{other, transferOf(5, replicated("c", "v", foreign(3)))},
 	)
-	b.equal("answers", b.finish(f, b.disk), []replica.TransferAnswer{{Changed: 1}, {Changed: 2}})
+	b.equal("answers", b.finish(f, b.disk), []replica.TransferAnswer{{Changed: 2}, {Changed: 1}})
 	keys, _ := b.records(storage.DataRange(uint32(partition)))
 	b.equal("records", keys, [][]byte{diskKey(testKey("a")), diskKey(testKey("b")), diskKey(testKey("c"))})
 }
@@ -206,10 +207,9 @@ func TestBadMessageFillsNothing(t *testing.T) {
 	damaged.Object[len(damaged.Object)/2]++
 	for name, second := range map[string]replica.Store{"damaged": damaged, "out of order": replicated("a", "v", foreign(2)), "twice": good} {
 		b := newOutsider(t).arriving()
-		f := b.park(sentBy{other, transferOf(5, good, second)})
-		f.Run(stager{b.disk})
 		var fx vnode.Effects
-		for fx = range vnodetest.Steps(b.machine, b.now, b.disk, b.noteRead, f) {
+		message := b.address(sentBy{other, transferOf(5, good, second)})
+		for fx = range vnodetest.Steps(b.machine, b.now, stager{b.disk}, b.noteRead, message) {
 			if fx.Batch != nil {
 				break
 			}

@@ -180,6 +180,11 @@ const CapabilityRejoin = capabilityWire11
 // can open all such contexts. It was added in release 0.7 (wire version 11).
 const CapabilityShortContexts = capabilityWire11
 
+// CapabilityRedoRecords means that a member's store completes an ingestion that a crash has interrupted.
+// No member of release 0.7 ingests tables until all have this capability, so an unfinished upgrade can be
+// undone without preparation.
+const CapabilityRedoRecords = capabilityWire11
+
 // Capabilities of consumer groups, added in release 0.7 (wire version 11).
 const (
 	// CapabilityForgetGroups means that a member forgets the consumer groups of a deleted bucket type.

@@ -27,6 +27,23 @@ func Filling(prefix string, more ...storage.Range) *storage.Batch {
 	return b
 }
 
+// testCrashAfterFill checks that a crash before the commit keeps all of a bulk load's batch or nothing,
+// and never keeps it without the batch before.
+func testCrashAfterFill(t *testing.T, s Subject) {
+	e := open(t, s)
+	states := [][]string{all(t, e)}
+	filling := Filling("f")
+	filling.Set([]byte("rest"), nil)
+	for _, b := range []*storage.Batch{set("earlier", "1"), filling} {
+		apply(t, e, b)
+		states = append(states, all(t, e))
+	}
+	kept := all(t, closing(t, s.Crash(t, e)))
+	if !slices.ContainsFunc(states, func(state []string) bool { return slices.Equal(state, kept) }) {
+		t.Errorf("a crash kept %d keys, which are a part of a batch", len(kept))
+	}
+}
+
 // testFill checks that marking ranges for bulk loading (storage.Batch.Fill) never changes the
 // result of a batch.
 func testFill(t *testing.T, s Subject) {
@@ -66,8 +83,9 @@ func testFill(t *testing.T, s Subject) {
 			e, reference := open(t, s), open(t, s)
 			apply(t, e, set("old", "1", "f00", "gone", "f99", "gone"))
 			apply(t, e, batch(func(b *storage.Batch) { b.DeleteRange([]byte("f"), []byte("g")) }))
+			apply(t, e, set("f01", "replaced", "f015", "kept"))
 			wait(t, apply(t, e, filling))
-			apply(t, reference, set("old", "1"))
+			apply(t, reference, set("old", "1", "f01", "replaced", "f015", "kept"))
 			apply(t, reference, plain)
 			if !slices.Equal(all(t, e), all(t, reference)) {
 				t.Error("the result differs from that of the same batch without Fill")

@@ -46,6 +46,7 @@ func Run(t *testing.T, s Subject) {
 		{"an empty batch waits for those before", testEmptyBatch},
 		{"a commit is waited for many times", testWaitAgain},
 		{"filled ranges", testFill},
+		{"a crash after filled ranges", testCrashAfterFill},
 		{"close and reopen", testReopen},
 		{"after close", testClosed},
 		{"close during a scan", testCloseDuringScan},

@@ -37,16 +37,21 @@ type ingester struct {
 	log     *slog.Logger
 	yields  *yieldPolicy
 	tables  atomic.Uint64 // counts the tables, to give each a name of its own
+
+	isAllowed func() bool // Options.Ingests
+	redo      *redoLog
 }
 
 // newIngester returns the ingester of the database in dir, which was opened with o. It removes the
 // tables that a crash has left unfinished.
-func newIngester(db *pebble.DB, dir string, o *pebble.Options, yields *yieldPolicy, log *slog.Logger) *ingester {
+func newIngester(db *pebble.DB, dir string, o *pebble.Options, yields *yieldPolicy, store Options) *ingester {
+	log := store.Logger
 	o = o.Clone()
 	o.EnsureDefaults()
 	in := &ingester{
 		db: db, fs: o.FS, dir: o.FS.PathJoin(dir, ingestDir), log: log, yields: yields,
-		options: o.MakeWriterOptions(len(o.Levels)-1, db.TableFormat()),
+		options:   o.MakeWriterOptions(len(o.Levels)-1, db.TableFormat()),
+		isAllowed: store.Ingests, redo: newRedoLog(db, store.RedoMark),
 	}
 	if !o.ReadOnly {
 		if err := in.fs.RemoveAll(in.dir); err != nil {
@@ -64,7 +69,7 @@ func (s *Store) Stage(runs ...[]storage.Op) []storage.Table {
 	for _, sets := range runs {
 		size += storage.SizeOf(sets)
 	}
-	if size < ingestBytesMin || !s.gate.Enter() {
+	if size < ingestBytesMin || !s.ingest.isAllowed() || !s.gate.Enter() {
 		return nil
 	}
 	defer s.gate.Leave()
@@ -74,18 +79,27 @@ func (s *Store) Stage(runs ...[]storage.Op) []storage.Table {
 
 // take ingests the bulk-loaded ranges of b as sstables, if they are large enough. It returns the
 // remaining ops, which must go through the write-ahead log. If the ingestion fails, it returns all
-// ops.
-func (in *ingester) take(b *storage.Batch) []storage.Op {
+// ops. If the ops delete a redo record, the caller must call redoLog.end once it has applied them.
+func (in *ingester) take(b *storage.Batch) (ops []storage.Op, hasRedo bool) {
 	defer in.remove(b.Offered())
 	filled, rest := b.Split(ingestBytesMin)
-	if len(filled) == 0 {
-		return b.Ops()
+	if len(filled) == 0 || !in.isAllowed() {
+		return b.Ops(), false
+	}
+	record := redoRecord{witness: filled[0][0], rest: rest}
+	if isStored, err := in.redo.isStored(record.witness); isStored || err != nil {
+		return b.Ops(), false // the key could not tell whether the tables were ingested
+	}
+	key, err := in.redo.begin(record)
+	if err != nil {
+		event.IngestFailed.Report(in.log, "error", err)
+		return b.Ops(), false
 	}
 	if err := in.ingest(filled, b.Offered()); err != nil {
 		event.IngestFailed.Report(in.log, "error", err)
-		return b.Ops()
+		rest = slices.Clip(b.Ops())
 	}
-	return rest
+	return append(rest, storage.Op{Kind: storage.OpDelete, Key: key}), true
 }
 
 // ingest adds a table for each run to the database, in one durable step. All other batches wait for
@@ -98,7 +112,7 @@ func (in *ingester) ingest(runs [][]storage.Op, offered []storage.Table) error {
 	}
 	defer in.remove(tables)
 	// Sync the write-ahead log first. Ingested tables bypass the log, so a crash could otherwise
-	// keep the tables but lose earlier batches.
+	// keep the tables but lose earlier batches, or the redo record.
 	if err := in.db.LogData(nil, pebble.Sync); err != nil {
 		return err
 	}

@@ -54,8 +54,8 @@ func TestFilledRangesSkipTheLog(t *testing.T) {
 	}
 }
 
-// TestCrashWhileFilling crashes before and after every sync. A crash may keep the filled ranges without the rest of
-// their batch, but never one range alone, and never without the batch before.
+// TestCrashWhileFilling crashes before and after every sync. A crash keeps all of the batch or nothing,
+// and never keeps it without the batch before.
 func TestCrashWhileFilling(t *testing.T) {
 	disk := vfs.NewCrashableMem()
 	var mu sync.Mutex
@@ -84,7 +84,7 @@ func TestCrashWhileFilling(t *testing.T) {
 	for _, crashed := range crashes {
 		after := openOn(t, crashed)
 		kept := has(after, order...)
-		if !slices.Equal(kept, order[:len(kept)]) || len(kept) == 2 || len(kept) == 3 {
+		if !slices.Equal(kept, order[:len(kept)]) || (len(kept) > 1 && len(kept) < len(order)) {
 			t.Errorf("a crash kept %q", kept)
 		}
 		seen[len(kept)] = true
@@ -95,8 +95,8 @@ func TestCrashWhileFilling(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if !seen[4] || !seen[5] {
-		t.Errorf("no crash came just before, or none after, the rest of the batch: %v", seen)
+	if !seen[1] || !seen[5] {
+		t.Errorf("no crash came just before, or none after, the batch: %v", seen)
 	}
 }
 

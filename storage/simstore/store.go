@@ -1,5 +1,6 @@
 // Package simstore is an in-memory storage.Engine that loses unsynced batches in a simulated crash. It is
-// deterministic and starts no goroutine: it syncs when a caller waits for a commit, or calls Sync or Close.
+// deterministic and starts no goroutine: it syncs when a caller waits for a commit, calls Sync or Close, or
+// applies a batch with bulk-loaded ranges.
 package simstore
 
 import (
@@ -26,6 +27,8 @@ type Store struct {
 		applied  uint64
 		syncs    uint64
 		closed   bool
+
+		ingestions int
 
 		failNextApply error
 		failNextSync  error
@@ -68,13 +71,29 @@ func (s *Store) Apply(b *storage.Batch) (storage.Commit, error) {
 		return nil, err
 	}
 	filled, rest := b.Split(0)
+	s.applyLocked(append(slices.Concat(filled...), rest...))
 	if len(filled) > 0 {
-		// Apply the bulk-loaded ranges as a separate batch, so that a crash can keep them and lose the
-		// rest.
-		s.applyLocked(slices.Concat(filled...))
+		s.ingestLocked()
 	}
-	s.applyLocked(rest)
 	return &commit{store: s, number: s.mu.applied}, nil
+}
+
+// ingestLocked makes the last batch durable with all before it, without a wait for its commit. So does
+// an ingestion in pebblestore: it syncs the earlier batches, a redo record and the tables. A sync that
+// is to fail is left to the commit.
+func (s *Store) ingestLocked() {
+	if s.mu.failNextSync != nil || s.mu.failSyncs != nil {
+		return
+	}
+	_ = s.syncLocked(s.mu.applied) // can't fail
+	s.mu.ingestions++
+}
+
+// Ingestions returns how many batches with bulk-loaded ranges (see storage.Batch.Fill) were ingested.
+func (s *Store) Ingestions() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.mu.ingestions
 }
 
 // applyLocked makes a copy of changes visible, as one batch that is not durable yet.

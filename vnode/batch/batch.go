@@ -161,8 +161,7 @@ func (b *Writer) recordSet(key string, value []byte) {
 	b.changed[key] = value
 }
 
-// Fill marks the given ranges, which must hold no keys, as being bulk-loaded by the open batch. The
-// batch is then no longer atomic; see storage.Batch.Fill.
+// Fill marks the given ranges as being bulk-loaded by the open batch; see storage.Batch.Fill.
 func (b *Writer) Fill(ranges ...storage.Range) {
 	b.openBatch()
 	b.open.Fill(ranges...)

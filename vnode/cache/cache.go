@@ -71,7 +71,7 @@ func (c *Cache) Append(dst, key []byte) (_ []byte, ok bool) {
 
 // Applied updates the cache with the changes of a batch. The caller applies the batch to the engine
 // before the next read. Records in bulk-loaded ranges (see storage.Batch.Fill) are not kept: they
-// arrive through rebalancing, and would evict the records that clients use.
+// arrive through moves, rebuilds and restores, and would evict the records that clients use.
 func (c *Cache) Applied(b *storage.Batch) {
 	for _, op := range b.Ops() {
 		switch {

@@ -142,6 +142,7 @@ func (d *Store) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	running.Go(func() { clock.Every(ctx, time.Second, d.readMetrics) })
 	running.Go(func() { clock.Every(ctx, time.Second, d.resizeBlockCache) })
+	running.Go(func() { clock.Every(ctx, redoMarkEvery, d.clearRedoMark) })
 	running.Go(func() { d.controlYielding(ctx) })
 	running.Go(func() { d.disk.watch(ctx, reserve, d.pool.Room) })
 	running.Go(func() { reclaimer.run(ctx) })
@@ -154,6 +155,16 @@ func (d *Store) Run(ctx context.Context) {
 // themselves, because Pebble's metrics wait for a lock that a flush holds while it syncs. If the
 // disk hangs, the saved metrics just stay as they are.
 func (d *Store) readMetrics() { d.storeMetrics.Store(new(d.engine.Metrics())) }
+
+// redoMarkEvery is the pause in ingestions after which the data directory loses its redo mark. The
+// next ingestion then costs two more syncs.
+const redoMarkEvery = 10 * time.Second
+
+func (d *Store) clearRedoMark() {
+	if err := d.engine.ClearRedoMark(); err != nil {
+		d.config.Logger.Debug("the data directory keeps its redo mark for now", "error", err)
+	}
+}
 
 // controlYielding makes background work yield while the vnodes serve clients, until ctx ends. If
 // compactions fall behind, they get all the time that they need, because a write stall would be worse.

@@ -43,6 +43,9 @@ func openEngine(ctx context.Context, c Config) (*pebblestore.Store, error) {
 	o.ReserveBytes = func() int64 { return c.Node.State().Settings.DiskReserveBytes / compactionShare }
 	knowsBlobFiles := c.knowsBlobFiles()
 	o.SeparatesValues = func() bool { return knowsBlobFiles && c.Node.State().Has(state.CapabilityBlobFiles) }
+	knowsRedo := state.Member{WireVersion: uint32(c.WireMax)}.Has(state.CapabilityRedoRecords)
+	o.Ingests = func() bool { return knowsRedo && c.Node.State().Has(state.CapabilityRedoRecords) }
+	o.RedoMark = c.Dir
 	type result struct {
 		store *pebblestore.Store
 		err   error

@@ -5,21 +5,21 @@ package plants
 var moves = []Plant{
 	{
 		Name:    "filled-objects-stay-unindexed",
-		Mistake: "objects of a move that outlast a crash without the rest of their batch get no index entries, so no comparison finds them",
+		Mistake: "objects of a move that release 0.6 has stored without the rest of their batch get no index entries, so no comparison finds them",
 		Edits: []Edit{{
 			File: "vnode/load.go",
 			Old:  " p.indexFilled,",
 			New:  "",
 		}},
-		Tested: &Tested{Package: "./vnode", Test: "TestCrashWhileObjectsArrive"},
+		Tested: &Tested{Package: "./vnode", Test: "TestObjectsOfAnInterruptedIngestionOfRelease06"},
 	},
 	{
 		Name:    "fills-over-objects",
 		Mistake: "the new owner takes a range for empty without looking, so an object of the move replaces one that a comparison has brought",
 		Edits: []Edit{{
-			File: "vnode/fill.go",
-			Old:  "found, err := p.batch.HasAny(objects.Lower, objects.Upper); found || err != nil",
-			New:  "_, err := p.batch.HasAny(objects.Lower, objects.Upper); err != nil",
+			File: "vnode/store.go",
+			Old:  "return !found, err",
+			New:  "return found || err == nil, err",
 		}},
 		Tested: &Tested{Package: "./vnode", Test: "TestVnodeChangesDuringFilling"},
 	},
@@ -27,8 +27,9 @@ var moves = []Plant{
 		Name:    "fills-without-large-values",
 		Mistake: "the new owner stores the records of a move, but not the values that belong apart from them",
 		Edits: []Edit{{
-			File: "vnode/fill.go",
-			Old:  "	p.batch.Share(f.values)\n",
+			File: "storage/fill.go",
+			Old:  "			filled = append(filled, r.sets)\n",
+			New:  "			if len(filled) == 0 {\n				filled = append(filled, r.sets)\n			}\n",
 		}},
 		Simulated: &Simulated{Seed: 2, Violations: []string{"is missing"}},
 		Tested:    &Tested{Package: "./vnode", Test: "TestFillingStoresWhatMergingDoes"},

@@ -45,5 +45,9 @@ func (w *world) pickLimits() {
 	if w.chance(15) {
 		l.vnode.HeldMax = few()
 	}
+	if w.config.Seed%4 < 3 {
+		l.vnode.TableBytes = 1
+		l.vnode.TableKeys = 2
+	}
 	w.limits = l
 }

@@ -29,7 +29,7 @@ func TestCrashWhileObjectsArrive(t *testing.T) {
 	for _, last := range []string{"abc", "jkl", "tuvwxyz"} {
 		for keep := range 3 {
 			t.Run(fmt.Sprint(last, keep), func(t *testing.T) {
-				b := newOutsider(t)
+				b := newOutsider(t).withTables(1)
 				b.config.AnswerEntries = 2
 				b.plan(replica.Move{Number: 5, From: other, To: self})
 				b.do(sentBy{other, replica.BeginMove{Move: 5}})
@@ -39,11 +39,30 @@ func TestCrashWhileObjectsArrive(t *testing.T) {
 				b.do(sentBy{other, replica.Status{}}) // loads the vnode
 				objects, _ := b.records(storage.DataRange(uint32(partition)))
 				entries, _ := b.records(storage.TreeRange(uint32(partition), 3, 0, allLeaves.To))
-				b.equal("objects", len(objects), 6+min(keep, 1)*len(last))
+				b.equal("objects", len(objects), 6+len(last)) // an ingestion is durable at once
 				b.equal("entries in the hash tree", len(entries), len(objects))
 			})
 		}
 	}
+}
+
+// Releases up to 0.6 can leave the tables of a move without the rest of their batch.
+func TestObjectsOfAnInterruptedIngestionOfRelease06(t *testing.T) {
+	b := newOutsider(t).arriving()
+	b.config.AnswerEntries = 2
+	b.do(sentBy{other, transferOf(5, replicated("a", "v", foreign(1)))})
+	table := new(storage.Batch)
+	for i, key := range []string{"b", "c", "d"} {
+		table.Set(diskKey(testKey(key)), replicated(key, "v", foreign(causal.Actor(2+i))).Object)
+	}
+	if _, err := b.disk.Apply(table); err != nil {
+		t.Fatal(err)
+	}
+	b.disk.Sync()
+	b.crash()
+	b.statusForOther() // loads the vnode
+	entries, _ := b.records(storage.TreeRange(uint32(partition), 3, 0, allLeaves.To))
+	b.equal("entries in the hash tree", len(entries), 4)
 }
 
 func TestCursorNeverGoesBack(t *testing.T) {
