@@ -45,6 +45,7 @@ func (c *Config) checkBackups() error {
 func (m *Member) newBackups() *backups.Service {
 	place := m.config.vault()
 	place.Yielder = m.yielder
+	place.MemoryBytes = m.config.Memory
 	return backups.New(backups.Config{
 		Vault:   place,
 		Skipped: m.config.BackupSkipBucketTypes,

@@ -31,8 +31,9 @@ const (
 	// In piecesFormat, each partition is written separately, and an index locates its records.
 	streamFormat = 1
 	piecesFormat = 2
-	// manifestBytesMax is the maximum size of a manifest, enough to list the objects of a 6 TB backup.
-	manifestBytesMax = 64 << 20
+	// manifestBytesMax is the maximum size of a manifest, enough to list 1.6 million parts. These are
+	// 400 TB, or 50 TB if all members have the least memory. Release 0.6 reads at most 64 MiB.
+	manifestBytesMax = 256 << 20
 )
 
 // ErrWrongKey means that the key file lacks the backup's encryption key.

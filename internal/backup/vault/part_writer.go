@@ -25,19 +25,21 @@ type partWriter struct {
 	lastDraft string
 
 	// The state of the part being built. w.plain encrypts into w.sealed, and is nil between parts.
-	// w.used counts the plaintext bytes, and w.opened is when the part was started.
+	// w.used counts the plaintext bytes, up to w.size, and w.opened is when the part was started.
 	plain  io.WriteCloser
 	sealed bytes.Buffer
 	used   int64
+	size   int64
 	opened time.Time
 }
 
 func (w *partWriter) Write(p []byte) (written int, err error) {
 	for len(p) > 0 {
 		if w.plain == nil {
+			w.size = w.vault.nextPartBytes(w.draft)
 			w.sealed.Reset()
 			// Include the encryption overhead, so that the buffer never doubles.
-			w.sealed.Grow(int(w.vault.partBytes + w.vault.partBytes/1024 + 1024))
+			w.sealed.Grow(int(w.size + w.size/1024 + 1024))
 			w.plain, err = age.Encrypt(&w.sealed, w.vault.keys[0].Recipient())
 			if err != nil {
 				return written, err
@@ -45,11 +47,11 @@ func (w *partWriter) Write(p []byte) (written int, err error) {
 			w.used = 0
 			w.opened = time.Now()
 		}
-		n, err := w.plain.Write(p[:min(int64(len(p)), w.vault.partBytes-w.used)])
+		n, err := w.plain.Write(p[:min(int64(len(p)), w.size-w.used)])
 		p = p[n:]
 		written += n
 		w.used += int64(n)
-		if err == nil && w.used == w.vault.partBytes {
+		if err == nil && w.used == w.size {
 			err = w.flush()
 		}
 		if err != nil {

@@ -27,6 +27,9 @@ type Config struct {
 	RetryFor time.Duration
 	// Yielder, if not nil, lets requests run while backups are written and verified.
 	Yielder *yield.Yielder
+	// StoreBytes and MemoryBytes are the sizes of the store and of the memory of the member that writes
+	// backups. They determine the size of the parts. Each is 0 if it is unknown.
+	StoreBytes, MemoryBytes int64
 }
 
 // Vault is a location for the backups of any number of clusters.
@@ -36,7 +39,8 @@ type Vault struct {
 	keyFile string
 	// partBytes is the size of the parts (objects) into which backups are split. A backup buffers one
 	// part in memory.
-	partBytes int64
+	partBytes   int64
+	memoryBytes int64
 	// passPause is the delay before failed partitions are retried.
 	passPause time.Duration
 	yielder   *yield.Yielder
@@ -54,8 +58,8 @@ func Open(c Config) (*Vault, error) {
 	}
 	retrying := &retryingStore{Store: objects.Yielding(store, c.Yielder), retryFor: c.RetryFor, readWithin: time.Minute}
 	return &Vault{
-		store: retrying, keys: keys, keyFile: c.KeyFile, partBytes: 16 << 20, passPause: time.Second,
-		yielder: c.Yielder,
+		store: retrying, keys: keys, keyFile: c.KeyFile, passPause: time.Second, yielder: c.Yielder,
+		partBytes: partBytesFor(c.StoreBytes, c.MemoryBytes), memoryBytes: c.MemoryBytes,
 	}, nil
 }
 

@@ -173,6 +173,7 @@ func (r *backupRun) logAdjustment(how string) {
 func (c Config) openVault() (*vault.Vault, error) {
 	place := c.Vault
 	place.RetryFor = retry.DefaultRetryFor
+	place.StoreBytes = c.StoreBytes()
 	return vault.Open(place)
 }
 
