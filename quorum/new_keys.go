@@ -19,6 +19,10 @@ import (
 //     Put.
 //
 // A put that the batch skips has had no effect. The caller must execute it separately.
+//
+// A table, a batch of at least TableWritesMin puts, succeeds with W acknowledgements too. But it reports
+// that only when no acknowledgement is pending, or at the deadline. Otherwise a restore would run at the
+// pace of the fastest owners, and the others would fall behind until they lose messages.
 type newKeysPut struct {
 	view   View
 	writes []replica.Write
@@ -32,7 +36,13 @@ type newKeysPut struct {
 
 	put      *Put // nil while the owners are asked which keys are new
 	prepared replica.Prepared
+	// withheld is the result of a table that has succeeded, and waits for further acknowledgements.
+	withheld *Result
 }
+
+// TableWritesMin is the number of puts from which a batch of new keys is a table. It is above the size of
+// all requests of earlier releases' restores.
+const TableWritesMin = 257
 
 // NewPutOfNewKeys returns the op that executes a batch of puts, but only the puts whose keys are
 // new. Result.Written says which puts were executed. There is at least one put. All are plain
@@ -47,6 +57,9 @@ func NewPutOfNewKeys(v View, writes []replica.Write) Op {
 	if v.Quorums.Linearizable || !v.isUp(v.Self) {
 		return n
 	}
+	if n.isTable() {
+		n.view.SloppyAfter = 0 // a table always takes long, so a late owner needs no fallback
+	}
 	n.open = make([]int, len(writes))
 	for i := range n.open {
 		n.open[i] = i
@@ -56,6 +69,8 @@ func NewPutOfNewKeys(v View, writes []replica.Write) Op {
 	}
 	return n
 }
+
+func (n *newKeysPut) isTable() bool { return len(n.writes) >= TableWritesMin }
 
 // Step implements Op.
 func (n *newKeysPut) Step(now time.Time, e replica.Event) Effects {
@@ -151,6 +166,13 @@ func (n *newKeysPut) stepPut(now time.Time, e replica.Event) Effects {
 		*r = n.result(now)
 	case !r.Err.MaybeApplied && r.Err.Kind != replica.KindUnknown:
 		*r = n.noneWritten()
+	}
+	if r := fx.Result; r != nil && r.Err == nil && n.isTable() {
+		n.withheld = r
+		fx.Result = nil
+	}
+	if fx.Finished && n.withheld != nil {
+		fx.Result = n.withheld
 	}
 	return fx
 }

@@ -1,6 +1,7 @@
 package quorum_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/ringd/ringd/causal"
@@ -53,6 +54,28 @@ func TestNewKeysShareOnePut(t *testing.T) {
 	wantSame(t, "result after one acknowledgement", d.result, nil)
 	d.answer("a", replica.Committed{})
 	d.wantCounters(0, 2, 0, 4)
+}
+
+func TestATableIsAnsweredWhenNoOwnerIsPending(t *testing.T) {
+	for name, end := range map[string]func(*driver){
+		"the third owner stores it": func(d *driver) { d.answer("c", replica.StoreAnswer{Durable: true}) },
+		"it refuses, and a fallback keeps a hint": func(d *driver) {
+			d.answer("c", refused(replica.KindUnavailable))
+			d.answer("d", replica.StoreAnswer{Durable: true})
+		},
+		"it is silent until the deadline": (*driver).tick,
+	} {
+		t.Run(name, func(t *testing.T) {
+			writes := putsOf(strings.Repeat("k", quorum.TableWritesMin), false)
+			d := drive(t, quorum.NewPutOfNewKeys(viewAt("a", ""), writes))
+			d.answer("a", taking(writes, 0))
+			d.answer("a", replica.Committed{})
+			d.answer("b", replica.StoreAnswer{Durable: true})
+			wantSame(t, "result after two acknowledgements", d.result, nil)
+			end(d)
+			d.wantCounters(append([]uint64{1}, make([]uint64, len(writes)-1)...)...)
+		})
+	}
 }
 
 func TestNewKeysWithIfAbsentAskAMajority(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/emptypb"
@@ -39,6 +40,9 @@ const (
 	// bundledBytesMax is the largest value that is bundled with other puts. Larger puts gain little,
 	// because their size dominates their cost.
 	bundledBytesMax = 4 << 10
+	// tableWithin is the timeout of a table, the large bundle of a restore. It is below the 30 seconds for
+	// which ringctl waits.
+	tableWithin = 20 * time.Second
 )
 
 // bundleCandidate is a put that is simple enough to be sent together with other puts to its
@@ -54,6 +58,9 @@ type bundleCandidate struct {
 type bundleBuilder struct {
 	clusterState *state.State
 	all          []bundleCandidate
+	// makesTables lets at least quorum.TableWritesMin puts of one partition stay in one bundle, which
+	// the owners ingest as a table.
+	makesTables bool
 }
 
 // canBundle reports whether it is worth trying to bundle a request's n puts by partition.
@@ -88,13 +95,27 @@ func (o *bundleBuilder) bundles() (all [][]bundleCandidate) {
 	})
 	for rest := o.all; len(rest) > 0; {
 		n := 1
-		for n < min(len(rest), bundleMax) && rest[0].canShareBundle(rest[n]) {
+		for n < len(rest) && rest[0].canShareBundle(rest[n]) {
 			n++
 		}
-		if n >= bundleMin {
-			all = append(all, rest[:n])
-		}
+		all = o.appendBundles(all, rest[:n])
 		rest = rest[n:]
+	}
+	return all
+}
+
+// appendBundles appends the bundles for puts that can all share one.
+func (o *bundleBuilder) appendBundles(all [][]bundleCandidate, puts []bundleCandidate) [][]bundleCandidate {
+	if o.makesTables && len(puts) >= quorum.TableWritesMin {
+		for _, put := range puts {
+			put.write.Options.Timeout = tableWithin
+		}
+		return append(all, puts)
+	}
+	for bundle := range slices.Chunk(puts, bundleMax) {
+		if len(bundle) >= bundleMin {
+			all = append(all, bundle)
+		}
 	}
 	return all
 }

@@ -8,6 +8,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/internal/request/records"
@@ -78,7 +79,8 @@ func (e restoreExecutor) CanBundle(all []*ringdv1.Record) bool {
 
 // PutNewKeys implements records.Executor.
 func (e restoreExecutor) PutNewKeys(ctx context.Context, puts iter.Seq2[int, replica.Write], ended func(int, error)) {
-	o := &bundleBuilder{clusterState: e.core.member.State()}
+	clusterState := e.core.member.State()
+	o := &bundleBuilder{clusterState: clusterState, makesTables: clusterState.Has(state.CapabilityRedoRecords)}
 	for i, w := range puts {
 		o.add(i, w)
 	}

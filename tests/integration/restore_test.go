@@ -435,7 +435,7 @@ func (s *store) testInvalidRequests(t *testing.T) {
 	o, otherBucket := s.object(t, "default"), s.object(t, "default")
 	otherType := o
 	otherType.bucketType = "lww"
-	expired := slices.Repeat(o.records("a@past"), 1000)
+	expired := slices.Repeat(o.records("a@past"), 8000)
 	valid := &ringdv1.RestoreRequest{BucketType: "default", Bucket: []byte(o.bucket), Records: expired}
 	_, err := s.backend().records.Restore(t.Context(), valid)
 	must(t, err)

@@ -412,7 +412,8 @@ func (x *ScanResponse) GetCursor() *ScanCursor {
 
 type RestoreRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// records are up to 1,000 different keys or entries. They are written in no order.
+	// records are up to 8,000 different keys or entries, or 1,000 before release 0.7. They are written in no order. Apart
+	// from new keys with small plain values, a request restores only 1,000. The others fail as unavailable.
 	Records []*Record `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"`
 	// overwrite replaces present values. Without it, a key or entry that has a value keeps it, and HyperLogLogs merge.
 	Overwrite bool `protobuf:"varint,2,opt,name=overwrite,proto3" json:"overwrite,omitempty"`

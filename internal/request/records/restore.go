@@ -13,8 +13,13 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// restoreMax bounds the records of one request.
-const restoreMax = 1000
+const (
+	// restoreMax bounds the records of one request.
+	restoreMax = 8000
+	// singlesMax bounds the records of one request that are restored one by one, because they are not new
+	// keys. So a large request takes no longer than its client waits. The client sends the others again.
+	singlesMax = 1000
+)
 
 // restoreOutcome is the result of restoring one record, such as written, kept or expired.
 type restoreOutcome = ringdv1.RestoreResponse_Outcome
@@ -120,6 +125,14 @@ func (s *Service) restoreRecords(
 		} else if result == nil {
 			open = append(open, []int{i})
 		}
+	}
+	if len(open) > singlesMax {
+		postponed := checks.Detail(replica.Errorf(replica.KindUnavailable,
+			"a request restores at most %d records that are not new keys: send this one again", singlesMax))
+		for _, i := range slices.Concat(open[singlesMax:]...) {
+			out.Results[i] = &ringdv1.RestoreResponse_Result{Error: postponed}
+		}
+		open = open[:singlesMax]
 	}
 	s.workers.Each(len(open), func(n int) {
 		var err error
