@@ -70,7 +70,7 @@ func defineFlags(flags *pflag.FlagSet, c *ringd.Config) {
 	flags.Var((*decimalFlag)(&c.Replicas), "replicas",
 		"for a new cluster: replication factor, the number of members that hold each partition; \"ringctl set-replicas\" raises it later")
 	flags.Var((*hashSeedFlag)(&c.HashSeed), "hash-seed",
-		"for a new cluster that is to share the default bucket type with another site: what \"ringctl site seed\" prints there (default: random)")
+		"for a new cluster that is to share the default bucket type with another site: what \"ringctl site seed\" prints there. To restore a backup faster: what \"ringctl backup list\" prints (default: random)")
 	flags.StringSliceVar(&c.Join, "join", nil,
 		"seed nodes: addresses (--listen) of members of the cluster to join, or a DNS name for several; after joining, they only help to find the others")
 	flags.BoolVar(&c.AutoCommit, "auto-commit", false,

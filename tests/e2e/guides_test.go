@@ -248,9 +248,15 @@ func TestGuideToBackups(t *testing.T) {
 		"Checking the backups": func() {
 			restartInPlace(m, "--backup-to", filepath.Join(o.home, "backups"), "--backup-key-file", filepath.Join(o.home, "backup.key"))
 		},
-		"Disaster recovery: the cluster is lost": func() {
-			m.Kill()
-			o.practiceCluster(1)
+		"Disaster recovery: the cluster is lost": func() { m.Kill() },
+		"Restoring into the new cluster": func() {
+			place := []string{filepath.Join(o.home, "backups"), "--key-file", filepath.Join(o.home, "backup.key")}
+			listed := proctest.NewCtl(t).Run(t.Context(), append([]string{"backup", "list"}, place...)...)
+			seed := regexp.MustCompile(`--hash-seed (\d+) --partitions 32`).FindStringSubmatch(listed.Stderr)
+			if seed == nil {
+				t.Fatalf("backup list names no flags: %+v", listed)
+			}
+			o.practiceCluster(1, proctest.Args("--hash-seed", seed[1]))
 		},
 	})
 }

@@ -31,7 +31,9 @@ type Layer struct {
 // backup with an empty header.
 type StoredSection struct {
 	records.Section
-	Open func() io.Reader
+	// Bytes is about the size of the stream that Open returns.
+	Bytes int64
+	Open  func() io.Reader
 	// OpenDamaged is like Open, but its reader returns zeros in place of lost bytes. Only Salvage needs it.
 	OpenDamaged func() io.Reader
 
@@ -68,6 +70,19 @@ func (c Chain) Only(keep func(records.Section) bool) (narrow Chain) {
 		narrow = append(narrow, &copied)
 	}
 	return narrow
+}
+
+// BytesByPartition returns the stored size of each partition that has sections. It requires HasSections.
+func (c Chain) BytesByPartition() map[uint32]int64 {
+	sizes := make(map[uint32]int64)
+	for _, b := range c {
+		for _, l := range b.Layers {
+			for _, s := range l.Sections {
+				sizes[s.Partition] += s.Bytes
+			}
+		}
+	}
+	return sizes
 }
 
 func (l Layer) only(keep func(records.Section) bool) (kept []StoredSection) {

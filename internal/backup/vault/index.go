@@ -157,6 +157,7 @@ func (v *Vault) openPieces(
 			}
 			l.Sections = append(l.Sections, backupfile.StoredSection{
 				Section:     records.Section{BucketType: s.BucketType, Partition: s.Partition},
+				Bytes:       sizeOf(s.Extents),
 				Open:        open,
 				OpenDamaged: v.openDamaged(ctx, m, s.Extents, pace),
 			})

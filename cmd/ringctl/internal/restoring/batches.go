@@ -18,15 +18,17 @@ type batch struct {
 	read int64 // number of values read from the backup so far, for progress reports
 	// bytes is an upper bound on the encoded size of the records.
 	bytes int
+	// isTable is true if the records were taken by batcher.takeTable.
+	isTable bool
 }
 
-// batcher splits the records of a restore into batches. b.advance must be called once before any
+// batcher splits the records of a segment into batches. b.advance must be called once before any
 // other method.
 type batcher struct {
 	*pipeline
 	pull func() (*ringdv1.Record, error, bool)
-	// taken counts the records returned by takeRound so far.
-	taken int
+	// services learns of the entities among the records, even of those that are skipped.
+	services *timerPauser
 	// The most recently consumed record, and the record that follows it. Each is nil if there is none.
 	last, next *ringdv1.Record
 }
@@ -37,6 +39,9 @@ func (b *batcher) more() bool { return b.next != nil }
 func (b *batcher) advance() (err error) {
 	b.last = b.next
 	b.next, err, _ = b.pull()
+	if b.more() && b.types[b.next.Key.BucketType].Strict {
+		b.services.record(b.next)
+	}
 	return err
 }
 
@@ -69,7 +74,7 @@ func (b *batcher) take() (batch, error) {
 	if out.Overwrite {
 		out.Prune = prune
 	}
-	return batch{out, b.position(), size}, nil
+	return batch{Batch: out, read: b.position(), bytes: size}, nil
 }
 
 // canShareBatch reports whether b.last and b.next may be sent in one request. Neither may be nil.

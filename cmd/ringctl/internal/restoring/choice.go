@@ -10,7 +10,6 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/backup/backupfile"
-	"github.com/ringd/ringd/internal/bulk/records"
 	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/format/redisrecord"
 )
@@ -49,14 +48,10 @@ func (c Selection) hasKey(name string) bool {
 // partitions returns the partitions of the backup that can hold the selected keys of bucket type t.
 // It returns nil if all partitions must be read.
 func (c Selection) partitions(h backupfile.Header, t *ringdv1.BucketType) (partitions []uint32) {
-	seed, ok := h.TypeSeeds[t.Name]
-	if !ok {
-		seed = h.Seed
-	}
-	if seed == 0 {
+	placement := savedPlacement(h, t)
+	if placement.Seed == 0 {
 		return nil
 	}
-	placement := records.Placement{BucketType: t.Name, Separator: t.Separator, Seed: seed, Partitions: h.Partitions}
 	for _, bucket := range c.Buckets {
 		key := cmp.Or(c.Key, c.Prefix)
 		isInOnePartition := t.Separator != "" && strings.Contains(key, t.Separator)
@@ -114,6 +109,11 @@ func (c Selection) narrowGroup(r *ringdv1.Record) *ringdv1.Record {
 		return nil
 	}
 	return narrowed
+}
+
+// errMissing returns the error for a chosen bucket in which the backup has no chosen value.
+func (c Selection) errMissing(bucket string) error {
+	return fmt.Errorf("%s is %w", c.describe(bucket), ErrNotInBackup)
 }
 
 // describe names the chosen key, prefix or whole bucket for a message.

@@ -1,17 +1,21 @@
 package restoring
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"time"
 
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cmd/ringctl/internal/statefile"
+	"github.com/ringd/ringd/internal/backup/backupfile"
 )
 
 const (
-	// journalVersion is the version of the restore journal. The journal stores progress as a count of
+	// journalVersion is the version of the restore journal. The journal stores progress as counts of
 	// records, so the version must change whenever the selection or the order of records changes.
 	journalVersion = 3
 	// saveEvery is the interval between saves of the journal. It bounds the work that is repeated after
@@ -33,14 +37,41 @@ type journalState struct {
 	// Restore identifies the backup, the target cluster and the selected data. A restore with other
 	// parameters ignores the journal.
 	Restore string `json:"restore"`
-	// Done is the number of leading records that have been restored, and that a resumed restore skips.
-	Done  int64     `json:"done"`
-	Order sendOrder `json:"order"`
+	// Done is the segmentProgress.Done of the segment wholeBackup, and Segments has the progress of all
+	// others. Release 0.6 knows only Done, so it repeats a divided restore from the start.
+	Done     int64                      `json:"done"`
+	Segments map[string]segmentProgress `json:"segments,omitempty"`
+	Order    sendOrder                  `json:"order"`
+	// Services and Found hold what a resumed restore can't learn from the segments that it skips: the
+	// services with timers or messages, and the indexes of the Selection.Buckets that have a value.
+	Services []savedService `json:"services,omitempty"`
+	Found    []int          `json:"found,omitempty"`
 	// PostponedRates lists the bucket types whose rate limit has yet to be set from the backup. Without
 	// this list, a later run would mistake their current limit for the user's choice.
 	PostponedRates []string `json:"postponed_rates,omitempty"`
 	// PostponedQuotas is the same for quotas.
 	PostponedQuotas []string `json:"postponed_quotas,omitempty"`
+}
+
+// segmentProgress says how far the restore of a segment has come.
+type segmentProgress struct {
+	// Done is the number of leading records that have been restored, and that a resumed restore skips.
+	Done int64 `json:"done"`
+	// IsFinished is true if these are all records. A resumed restore then does not read the segment.
+	IsFinished bool `json:"finished,omitempty"`
+}
+
+// Resumes reports whether Run would continue an interrupted restore of the backup.
+func Resumes(ctx context.Context, backup *backupfile.Backup, c Config) (bool, error) {
+	if !c.Resume {
+		return false, nil
+	}
+	status, err := c.Cluster.Client.Admin().Status(ctx, &ringdv1.StatusRequest{})
+	if err != nil {
+		return false, err
+	}
+	c.Note = func(string) {} // Run prints the notes
+	return openJournal(c, backup.ID, status.ClusterId).hasProgress(), nil
 }
 
 func openJournal(c Config, backup, cluster string) *journal {
@@ -69,9 +100,31 @@ func openJournal(c Config, backup, cluster string) *journal {
 	return j
 }
 
-// advance records that n further records are done.
-func (j *journal) advance(n int) {
-	j.state.Done += int64(n)
+func (j *journal) hasProgress() bool { return j.state.Done > 0 || len(j.state.Segments) > 0 }
+
+// progress returns a copy of the progress of all segments, by their names.
+func (j *journal) progress() map[string]segmentProgress {
+	all := map[string]segmentProgress{wholeBackup: {Done: j.state.Done}}
+	maps.Copy(all, j.state.Segments)
+	return all
+}
+
+// startOver forgets the progress of all segments.
+func (j *journal) startOver() {
+	j.state.Done = 0
+	j.state.Segments = nil
+}
+
+// advance records the progress of a segment.
+func (j *journal) advance(segment string, p segmentProgress) {
+	switch {
+	case segment == wholeBackup:
+		j.state.Done = p.Done
+	case j.state.Segments == nil:
+		j.state.Segments = map[string]segmentProgress{segment: p}
+	default:
+		j.state.Segments[segment] = p
+	}
 	if time.Since(j.saved) >= saveEvery {
 		j.save()
 	}
@@ -92,7 +145,7 @@ func (j *journal) end(isComplete bool) {
 		if err := os.Remove(j.path); err != nil && !os.IsNotExist(err) {
 			j.note(err.Error())
 		}
-	} else if j.state.Done > 0 {
+	} else if j.hasProgress() {
 		j.save()
 	}
 }

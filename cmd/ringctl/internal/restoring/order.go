@@ -13,6 +13,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cmd/ringctl/internal/extsort"
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
+	"github.com/ringd/ringd/internal/backup/backupfile"
 	"github.com/ringd/ringd/internal/bulk/records"
 )
 
@@ -25,16 +26,18 @@ const (
 	// freeShare limits sorting to 1/freeShare of the free space, because a member may use the same
 	// disk.
 	freeShare = 4
+	// recordsWorthNote is the size of a backup from which the user is told how to restore it faster.
+	recordsWorthNote = 1_000_000
 )
 
 // sendOrder holds the parameters that determine the order in which records are sent. The journal's
-// record count is valid only with the same parameters.
+// record counts are valid only with the same parameters.
 type sendOrder struct {
 	// WindowBytes is how many bytes are sorted together. 0 disables sorting.
 	WindowBytes int64 `json:"window_bytes"`
 	// Width is how many partitions are written concurrently.
 	Width uint32 `json:"width"`
-	// Placements is a hash of the parameters that map keys to partitions in the target cluster.
+	// Placements is a hash of the parameters that map the sorted keys to partitions in the target cluster.
 	Placements string `json:"placements"`
 }
 
@@ -46,37 +49,104 @@ func (r *restorer) chooseOrder(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	r.targets = make(map[string]records.Placement)
 	r.placements = make(map[string]records.Placement)
+	plain := make(map[string]records.Placement)
 	for name, t := range r.types {
-		if !t.Strict && t.Data == ringdv1.DataKind_DATA_KIND_NONE {
-			seed := cmp.Or(ring.TypeSeeds[name], ring.Seed)
-			r.placements[name] = records.Placement{
-				BucketType: name,
-				Separator:  ring.Separators[name],
-				Seed:       seed,
-				Partitions: ring.Partitions,
-			}
+		target := records.Placement{
+			BucketType: name,
+			Separator:  ring.Separators[name],
+			Seed:       cmp.Or(ring.TypeSeeds[name], ring.Seed),
+			Partitions: ring.Partitions,
+		}
+		r.targets[name] = target
+		if !isPlain(t) {
+			continue
+		}
+		plain[name] = target
+		if target != savedPlacement(r.backup.Header, t) || r.Into != "" {
+			r.placements[name] = target
 		}
 	}
-	hash := fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, r.placements)))
-	state := &r.journal.state
-	if state.Done > 0 {
-		if state.Order.Placements == hash && state.Order.WindowBytes <= r.SortBytes {
-			return nil
+	if r.journal.state.Done > 0 && r.canKeepOrder(plain) {
+		r.placements = plain // release 0.6 sorts even the types that are in the cluster's order
+	}
+	r.noteSeed(ring)
+	r.order = r.keptOrNewOrder(ring)
+	r.journal.state.Order = r.order
+	return nil
+}
+
+// keptOrNewOrder returns the order in the journal if its progress is still valid, and a new one otherwise.
+func (r *restorer) keptOrNewOrder(ring *ringdv1.RingResponse) sendOrder {
+	hash := hashOfPlacements(r.placements)
+	if r.journal.hasProgress() {
+		if r.canKeepOrder(r.placements) {
+			return r.journal.state.Order
 		}
 		r.notef("--sort-space is lower than before, or a bucket type was created again: starting over, which does no harm")
-		state.Done = 0
+		r.journal.startOver()
+	}
+	if len(r.placements) == 0 {
+		return sendOrder{Placements: hash}
 	}
 	// Write to few partitions at a time, which reduces compactions, but to enough of them to keep all
 	// members busy.
 	width := 1 + max(0, len(ring.Members)-int(ring.Replicas))
-	state.Order = sendOrder{WindowBytes: r.windowBytes(), Width: uint32(width), Placements: hash}
-	return nil
+	return sendOrder{WindowBytes: r.windowBytes(), Width: uint32(width), Placements: hash}
+}
+
+// canKeepOrder reports whether the journal's order is that of the given placements, and fits into SortBytes.
+func (r *restorer) canKeepOrder(placements map[string]records.Placement) bool {
+	old := r.journal.state.Order
+	return old.Placements == hashOfPlacements(placements) && old.WindowBytes <= r.SortBytes
+}
+
+func hashOfPlacements(placements map[string]records.Placement) string {
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, placements)))
+}
+
+// isPlain reports whether the keys of t have plain values, and are written without Paxos.
+func isPlain(t *ringdv1.BucketType) bool {
+	return !t.Strict && t.Data == ringdv1.DataKind_DATA_KIND_NONE
+}
+
+// isRehashed reports whether the plain values of a bucket type are in other partitions than in the backup.
+func (r *restorer) isRehashed(bucketType string) bool {
+	_, ok := r.placements[bucketType]
+	return ok
+}
+
+// savedPlacement returns how the cluster of a backup mapped the keys of t to partitions. Its Seed is 0 if
+// that is not known.
+func savedPlacement(h backupfile.Header, t *ringdv1.BucketType) records.Placement {
+	seed, ok := h.TypeSeeds[t.Name]
+	if !ok {
+		seed = h.Seed
+	}
+	return records.Placement{BucketType: t.Name, Separator: t.Separator, Seed: seed, Partitions: h.Partitions}
+}
+
+// FlagsOfNewCluster returns the flags of ringd with which a new cluster restores a backup without
+// sorting. It returns "" if the backup lacks the hash seed.
+func FlagsOfNewCluster(h backupfile.Header) string {
+	if h.Seed == 0 {
+		return ""
+	}
+	return fmt.Sprintf("--hash-seed %d --partitions %d", h.Seed, h.Partitions)
+}
+
+// noteSeed tells the user if another cluster would restore a large backup faster.
+func (r *restorer) noteSeed(ring *ringdv1.RingResponse) {
+	flags := FlagsOfNewCluster(r.backup.Header)
+	isAlike := r.backup.Seed == ring.Seed && r.backup.Partitions == ring.Partitions
+	if flags != "" && !isAlike && r.isWhole() && r.backup.Totals.Records >= recordsWorthNote {
+		r.notef("this restore has to sort: it is faster into a new cluster whose members have %s", flags)
+	}
 }
 
 // windowBytes returns SortBytes, limited by the free temporary space.
 func (r *restorer) windowBytes() int64 {
-	const recordsWorthNote = 1_000_000
 	room := max(extsort.RunBytes, extsort.FreeBytes()/freeShare)
 	if room < r.SortBytes && r.backup.Totals.Records >= recordsWorthNote {
 		r.notef("%s has room on disk to sort only %s at a time: a large restore is faster if TMPDIR names a place with more",
@@ -100,12 +170,11 @@ type sortWindow struct {
 }
 
 func (w *sortWindow) add(r *ringdv1.Record) (err error) {
-	placement, isSorted := w.placements[r.Key.BucketType]
+	_, isSorted := w.placements[r.Key.BucketType]
 	if !isSorted || w.WindowBytes == 0 || r.Entry != nil || proto.Size(r) > sortedBytesMax {
 		return w.to(r)
 	}
-	partition := placement.Partition(string(r.Key.Bucket), string(r.Key.Key))
-	w.key = binary.BigEndian.AppendUint32(w.key[:0], partition/max(1, w.Width))
+	w.key = binary.BigEndian.AppendUint32(w.key[:0], w.groupOf(r))
 	w.key = append(w.key, r.Key.Bucket...)
 	w.key = append(w.key, 0)
 	w.key = append(w.key, r.Key.Key...)
@@ -123,6 +192,16 @@ func (w *sortWindow) add(r *ringdv1.Record) (err error) {
 		return nil
 	}
 	return w.flush()
+}
+
+// groupOf returns the number of the group of partitions that r is written with. Without sorting, that is
+// the partition itself.
+func (w *sortWindow) groupOf(r *ringdv1.Record) uint32 {
+	placement, isSorted := w.placements[r.Key.BucketType]
+	if !isSorted {
+		return r.Partition
+	}
+	return placement.Partition(string(r.Key.Bucket), string(r.Key.Key)) / max(1, w.Width)
 }
 
 // flush sends all buffered records to w.to, in sorted order.

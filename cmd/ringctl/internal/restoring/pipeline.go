@@ -2,7 +2,6 @@ package restoring
 
 import (
 	"errors"
-	"fmt"
 
 	"google.golang.org/protobuf/proto"
 
@@ -17,7 +16,7 @@ var ErrNotInBackup = errors.New("not in the backup")
 // errStopped means that no further records are wanted.
 var errStopped = errors.New("reading the backup: stopped by the consumer")
 
-// pipeline yields the records of a restore, one bucket type after the other. It reads them, filters
+// pipeline yields the records of a segment, one bucket type after the other. It reads them, filters
 // them by the user's selection, drops spurious deletions (see movedKeyFilter), and sorts them. No
 // step depends on timing, so a resumed restore gets the same sequence. Changing the sequence
 // requires a new journalVersion.
@@ -37,8 +36,6 @@ type pipeline struct {
 	read int64
 	// deletions counts the selected deletion records that were skipped because Overwrite does not apply.
 	deletions int64
-	// services tracks the services whose timers must stay paused during the restore.
-	services timerPauser
 }
 
 func (r *restorer) newPipeline(chain backupfile.Chain) *pipeline {
@@ -108,9 +105,6 @@ func (p *pipeline) add(r *ringdv1.Record, next recordSink) error {
 		r = proto.CloneOf(r) // the backup reader may still use the original
 		r.Earlier = nil
 	}
-	if p.types[p.bucketType].Strict {
-		p.services.record(r)
-	}
 	return next(r)
 }
 
@@ -159,14 +153,9 @@ func (p *pipeline) findBuckets() error {
 	if err != nil && !errors.Is(err, errStopped) {
 		return err
 	}
-	return p.checkFound()
-}
-
-// checkFound returns ErrNotInBackup if no value has been read for one of the requested buckets.
-func (p *pipeline) checkFound() error {
 	for _, name := range p.choice.Buckets {
 		if p.missing[name] {
-			return fmt.Errorf("%s is %w", p.choice.describe(name), ErrNotInBackup)
+			return p.choice.errMissing(name)
 		}
 	}
 	return nil

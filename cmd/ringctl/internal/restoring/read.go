@@ -2,6 +2,7 @@ package restoring
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 	"strings"
 	"sync"
@@ -13,8 +14,8 @@ import (
 	"github.com/ringd/ringd/internal/bulk/records"
 )
 
-// readers is the number of partitions that are downloaded and unpacked concurrently. Each reader
-// needs buffers for the full backup and for every incremental one.
+// readers is the number of partitions of a segment that are downloaded and unpacked concurrently. Each
+// reader needs buffers for the full backup and for every incremental one.
 const readers = 4
 
 // recordSink consumes records. Reading stops if it returns an error.
@@ -56,29 +57,44 @@ func read(chain backupfile.Chain, choice Selection, to recordSink) error {
 }
 
 // split divides the partitions that a restore needs among the concurrent readers. Element [i][j] of
-// the result is reader j's share of the i-th selected bucket type.
+// the result is reader j's share of the i-th selected bucket type that has records.
 func split(chain backupfile.Chain, choice Selection) (all [][]backupfile.Chain) {
+	for _, ofType := range selectedTypes(chain, choice) {
+		if len(ofType.BytesByPartition()) == 0 {
+			continue
+		}
+		shares := make([]backupfile.Chain, readers)
+		for i := range shares {
+			shares[i] = ofType.Only(func(s records.Section) bool { return int(s.Partition%readers) == i })
+		}
+		all = append(all, shares)
+	}
+	return all
+}
+
+// selectedTypes yields the name of each selected bucket type in order, and a chain with the sections
+// that its restore needs.
+func selectedTypes(chain backupfile.Chain, choice Selection) iter.Seq2[string, backupfile.Chain] {
 	if !choice.Overwrite {
 		chain = chain.WithoutReplaced()
 	}
 	header := chain.Last().Header
 	types := slices.Clone(header.BucketTypes)
 	slices.SortFunc(types, func(a, b *ringdv1.BucketType) int { return strings.Compare(a.Name, b.Name) })
-	for _, t := range types {
-		if !choice.isWhole() && t.Name != choice.BucketType {
-			continue
+	return func(yield func(string, backupfile.Chain) bool) {
+		for _, t := range types {
+			if !choice.isWhole() && t.Name != choice.BucketType {
+				continue
+			}
+			only := choice.partitions(header, t)
+			isChosen := func(s records.Section) bool {
+				return s.BucketType == t.Name && (only == nil || slices.Contains(only, s.Partition))
+			}
+			if !yield(t.Name, chain.Only(isChosen)) {
+				return
+			}
 		}
-		only := choice.partitions(header, t)
-		shares := make([]backupfile.Chain, readers)
-		for i := range shares {
-			shares[i] = chain.Only(func(s records.Section) bool {
-				isChosen := s.BucketType == t.Name && (only == nil || slices.Contains(only, s.Partition))
-				return isChosen && int(s.Partition%readers) == i
-			})
-		}
-		all = append(all, shares)
 	}
-	return all
 }
 
 func readInOrder(chain backupfile.Chain, to recordSink) error {

@@ -27,15 +27,18 @@ const (
 	callRecordsMin = 32
 )
 
-// takeRound returns the next batch, combined with the following batches if regrouping them by
-// partition is worthwhile. It requires that b.more() is true.
-func (b *batcher) takeRound() (batch, error) {
+// takeRound returns the next table, or the next batch, combined with the following batches if regrouping
+// them by partition is worthwhile. It requires that b.more() is true.
+func (s *sender) takeRound(b *batcher) (batch, error) {
+	if s.takesTables[b.next.Key.BucketType] {
+		return b.takeTable()
+	}
 	round, err := b.take()
 	if err != nil {
 		return batch{}, err
 	}
-	t, wanted := b.types[b.last.Key.BucketType], records.Gather(b.taken)
-	if wanted < records.GatherMin || t.Strict || t.Data != ringdv1.DataKind_DATA_KIND_NONE {
+	wanted := records.Gather(int(s.taken.Load()))
+	if wanted < records.GatherMin || !isPlain(b.types[b.last.Key.BucketType]) {
 		wanted = 0
 	}
 	for len(round.Records) < wanted && round.bytes < roundBytes && b.more() && b.canShareBatch() {
@@ -48,47 +51,51 @@ func (b *batcher) takeRound() (batch, error) {
 		round.bytes += next.bytes
 		round.Prune = nil // only plain values are combined, and they have no stale set or map entries to prune
 	}
-	b.taken += len(round.Records)
+	s.taken.Add(int64(len(round.Records)))
 	return round, nil
 }
 
-// canStartRound reports whether another round (a group of batches) may be sent while the given
+// canStartRound reports whether a segment may send another round (a group of batches) while the given
 // rounds are in flight. With two or more workers, a second round is always allowed, so that the
 // workers don't idle while the next round is read.
-func (r *restorer) canStartRound(sent []*inFlightBatch) bool {
+func (s *sender) canStartRound(sent []*inFlightBatch) bool {
 	batches := 0
-	for _, s := range sent {
-		batches += max(1, len(s.Records)/batchRecords, s.bytes/batchBytes)
+	for _, b := range sent {
+		if b.isTable {
+			batches += callWeight(len(b.Records), b.bytes)
+		} else {
+			batches += max(1, len(b.Records)/batchRecords, b.bytes/batchBytes)
+		}
 	}
-	return batches < r.Cluster.Workers || len(sent) < min(2, r.Cluster.Workers)
+	return batches*int(s.running.Load()) < s.Cluster.Workers || len(sent) < min(2, s.Cluster.Workers)
 }
 
-// store writes the given records in concurrent requests. The channel is a semaphore that limits the
-// requests in flight. After an error, no further requests are started.
-func (r *restorer) store(ctx context.Context, round records.Batch, calls chan struct{}) (records.StoreResult, error) {
+// store writes the given records in concurrent requests. After an error, no further requests are started.
+func (s *sender) store(ctx context.Context, round batch) (records.StoreResult, error) {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	stored := records.StoreResult{Results: make([]client.RestoreResult, len(round.Records))}
 	var running sync.WaitGroup
 	var pruned atomic.Uint64
-	for _, indexes := range r.cut(round.Records) {
+	for _, c := range s.cut(round) {
+		indexes := c.indexes
 		call := records.Batch{
 			Overwrite:        round.Overwrite,
 			Prune:            round.Prune,
 			Records:          make([]*ringdv1.Record, len(indexes)),
-			IgnoreSizeLimits: !r.EnforceLimits,
+			IgnoreSizeLimits: !s.EnforceLimits,
 		}
 		for i, j := range indexes {
 			call.Records[i] = round.Records[j]
 		}
-		calls <- struct{}{}
+		release := s.workers.occupy(callWeight(len(indexes), c.bytes))
 		if ctx.Err() != nil {
-			<-calls
+			release()
 			break
 		}
 		running.Go(func() {
-			defer func() { <-calls }()
-			out, err := r.Cluster.Store(ctx, call)
+			defer release()
+			out, err := s.Cluster.Store(ctx, call)
 			if err != nil {
 				fail(err)
 			}
@@ -103,20 +110,26 @@ func (r *restorer) store(ctx context.Context, round records.Batch, calls chan st
 	return stored, context.Cause(ctx)
 }
 
-// cut splits the given records into requests of at most one batch each, and returns the record
-// indexes for each request.
-func (r *restorer) cut(round []*ringdv1.Record) (calls [][]int) {
+// callRecords are the records of one request: their indexes in a round, and their size.
+type callRecords struct {
+	indexes []int
+	bytes   int
+}
+
+// cut splits a round into requests of at most one batch or one table each.
+func (r *restorer) cut(b batch) (calls []callRecords) {
+	round, recordsMax, bytesMax := b.Records, batchRecords, batchBytes
+	if b.isTable {
+		recordsMax, bytesMax = len(round), b.bytes
+	}
 	indexes, partitions := make([]int, len(round)), make([]int, len(round))
 	for i := range indexes {
 		indexes[i] = i
 	}
 	if len(round) > batchRecords {
-		var bucket *client.Bucket
+		target := r.targets[round[0].Key.BucketType]
 		for i, record := range round {
-			if k := record.Key; bucket == nil || bucket.Name() != string(k.Bucket) {
-				bucket = r.Cluster.Client.BucketType(k.BucketType).Bucket(string(k.Bucket))
-			}
-			partitions[i] = bucket.Partition(string(record.Key.Key))
+			partitions[i] = int(target.Partition(string(record.Key.Bucket), string(record.Key.Key)))
 		}
 		slices.SortFunc(indexes, func(i, j int) int { return cmp.Or(partitions[i]-partitions[j], i-j) })
 	}
@@ -124,12 +137,12 @@ func (r *restorer) cut(round []*ringdv1.Record) (calls [][]int) {
 	for n, i := range indexes {
 		bytes := proto.Size(round[i])
 		isNextPartition := n-begin >= callRecordsMin && partitions[i] != partitions[indexes[n-1]]
-		if n > begin && (n-begin == batchRecords || size+bytes > batchBytes || isNextPartition) {
-			calls = append(calls, indexes[begin:n])
+		if n > begin && (n-begin == recordsMax || size+bytes > bytesMax || isNextPartition) {
+			calls = append(calls, callRecords{indexes[begin:n], size})
 			begin = n
 			size = 0
 		}
 		size += bytes
 	}
-	return append(calls, indexes[begin:])
+	return append(calls, callRecords{indexes[begin:], size})
 }

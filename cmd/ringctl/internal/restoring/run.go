@@ -3,15 +3,12 @@ package restoring
 import (
 	"context"
 	"fmt"
-	"iter"
+	"slices"
 	"sync"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/internal/backup/backupfile"
 	"github.com/ringd/ringd/internal/bulk/records"
-	"github.com/ringd/ringd/internal/bulk/retry"
-	"github.com/ringd/ringd/internal/format/redisrecord"
 )
 
 // DefaultBucketType is the bucket type that every cluster has.
@@ -21,10 +18,6 @@ const DefaultBucketType = "default"
 // partition's three owners. A member processes only part of a batch at a time, so it needs several
 // batches to make full use of each network frame and fsync.
 const DefaultWorkers = 12
-
-// namedMax limits how many failed records are reported individually. The same limit applies to
-// records skipped because their key already has a value.
-const namedMax = 10
 
 // Config configures a restore.
 type Config struct {
@@ -37,6 +30,9 @@ type Config struct {
 	Losses []backupfile.Loss
 	// SortBytes bounds the temporary space in which plain values are sorted. Zero disables sorting.
 	SortBytes int64
+	// ReadsOnce is true if the backup should be read only once, even if that means writing before a
+	// chosen bucket is known to exist.
+	ReadsOnce bool
 	// Journal is the path of the file that records the progress, or empty. If Resume is set, the
 	// restore continues from there.
 	Journal string
@@ -70,12 +66,19 @@ type restorer struct {
 	journal *journal
 	report  Report
 	damage  damage
-	// placements holds the target cluster's key-to-partition mapping for each bucket type with plain
-	// values.
-	placements map[string]records.Placement
-	// runs counts the records stored so far for a large Redis key that is not complete yet. A resumed
-	// restore must send them again, so the journal does not count them yet.
-	runs int
+	// order is the sendOrder in the journal.
+	order sendOrder
+	// targets holds the target cluster's key-to-partition mapping for each bucket type. placements holds
+	// it only for the types whose plain values have to be sorted.
+	targets, placements map[string]records.Placement
+	// takesTables is the set of bucket types whose records are sent in tables.
+	takesTables map[string]bool
+	// services tracks the services whose timers must stay paused during the restore.
+	services timerPauser
+	// touched is the set of the cluster's partitions that have got records. See restorer.touch.
+	touched map[uint32]bool
+	// read and deletions are the sums of pipeline.position and pipeline.deletions over all segments.
+	read, deletions int64
 	// named counts the "keeps its present value" messages printed so far, up to namedMax.
 	named int
 	// lowerLimits and higherReserve hold settings from the backup that are stricter than the cluster's.
@@ -85,6 +88,10 @@ type restorer struct {
 }
 
 // Run restores the last backup of a chain. Records that the cluster refuses are counted, but cause no error.
+//
+// It divides the backup into segments, and restores several at a time. For each, a pipeline reads and
+// selects the records, a batcher cuts them into requests, the sender stores these, and a tally records
+// the outcomes. At the end, anti-entropy brings the records to the owners that have missed them.
 func Run(ctx context.Context, chain backupfile.Chain, config Config) (Report, error) {
 	r := &restorer{Config: config, backup: chain.Last(), types: make(map[string]*ringdv1.BucketType)}
 	if err := r.prepare(ctx, chain); err != nil {
@@ -93,6 +100,9 @@ func Run(ctx context.Context, chain backupfile.Chain, config Config) (Report, er
 	err := r.restoreRecords(ctx, chain)
 	if err == nil && r.report.Failed == 0 {
 		err = r.Cluster.Retry(ctx, r.restoreLimits)
+	}
+	if err == nil && r.report.Failed == 0 {
+		err = r.repairOwners(ctx)
 	}
 	if err == nil {
 		// Restore users last, because replacing a role may revoke permissions from the user running the
@@ -119,9 +129,6 @@ func (r *restorer) prepare(ctx context.Context, chain backupfile.Chain) (err err
 		return fmt.Errorf("bucket type %q is %w, which has %q", r.BucketType, ErrNotInBackup, names)
 	}
 	r.findDamage(chain)
-	if err := r.checkBuckets(chain); err != nil {
-		return err
-	}
 	if err := r.checkSpaceForMarks(chain); err != nil {
 		return err
 	}
@@ -136,17 +143,24 @@ func (r *restorer) prepare(ctx context.Context, chain backupfile.Chain) (err err
 		return err
 	}
 	r.journal = openJournal(r.Config, r.backup.ID, r.status.ClusterId)
+	if err := r.checkBuckets(chain); err != nil {
+		return err
+	}
 	r.warnIfOpen(ctx)
 	if err := r.Cluster.Retry(ctx, r.configure); err != nil {
 		return err
 	}
-	return r.Cluster.Retry(ctx, r.chooseOrder)
+	if err := r.Cluster.Retry(ctx, r.chooseOrder); err != nil {
+		return err
+	}
+	return r.Cluster.Retry(ctx, r.chooseTables)
 }
 
 // checkBuckets returns an error if a chosen bucket has no value in the backup. With Overwrite,
-// restoring such a bucket would only delete keys. A streamed backup can't be checked in advance.
+// restoring such a bucket would only delete keys. A streamed backup can't be checked in advance, and
+// a resumed restore has been checked before.
 func (r *restorer) checkBuckets(chain backupfile.Chain) error {
-	if len(r.Buckets) == 0 || chain.IsStreamed() {
+	if len(r.Buckets) == 0 || chain.IsStreamed() || r.journal.hasProgress() || (r.ReadsOnce && !r.Overwrite) {
 		return nil
 	}
 	return r.newPipeline(chain).findBuckets()
@@ -156,136 +170,35 @@ func (r *restorer) isOtherCluster() bool { return r.status.ClusterId != r.backup
 
 func (r *restorer) notef(format string, args ...any) { r.Note(fmt.Sprintf(format, args...)) }
 
-// inFlightBatch is a batch that is being stored. Its result fields are valid once the done channel
-// is closed.
-type inFlightBatch struct {
-	batch
-	done   chan struct{}
-	stored records.StoreResult
-	err    error
-}
-
-// restoreRecords stores batches concurrently. It collects their results in order, so that a single
-// count describes the progress.
-func (r *restorer) restoreRecords(ctx context.Context, chain backupfile.Chain) error {
-	var senders sync.WaitGroup
-	defer senders.Wait()
+// restoreRecords restores the segments of the chain, and records their outcomes.
+func (r *restorer) restoreRecords(ctx context.Context, chain backupfile.Chain) (err error) {
+	var running sync.WaitGroup
+	defer running.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	from := r.newPipeline(chain)
-	from.window = sortWindow{sendOrder: r.journal.state.Order, placements: r.placements}
-	pull, stop := iter.Pull2(from.all)
-	defer stop()
-	batches := &batcher{pipeline: from, pull: pull}
-	err := batches.advance()
-	if err != nil {
-		return err
-	}
-	senders.Go(func() { batches.services.hold(ctx, r.Cluster.Client) })
-	r.report.Resumed, err = batches.skip(r.journal.state.Done)
-	if err != nil {
-		return err
-	}
-	var sent []*inFlightBatch
-	var unfinished chan struct{} // the last batch's done channel, if its Redis key continues in the next batch
-	calls := make(chan struct{}, r.Cluster.Workers)
-	for ; batches.more() || len(sent) > 0; sent = sent[1:] {
-		for batches.more() && r.canStartRound(sent) {
-			s := &inFlightBatch{done: make(chan struct{})}
-			s.batch, err = batches.takeRound()
-			if err != nil {
-				return err
-			}
-			if err := r.checkMembers(s.Records); err != nil {
-				return err
-			}
-			before := unfinished
-			sent = append(sent, s)
-			unfinished = nil
-			if redisrecord.IsRun(s.Records[len(s.Records)-1]) {
-				unfinished = s.done
-			}
-			senders.Go(func() {
-				defer close(s.done)
-				if before != nil {
-					<-before
-				}
-				s.stored, s.err = r.store(ctx, s.Batch, calls)
-			})
-		}
-		if err := r.await(sent[0]); err != nil {
-			return err
-		}
-	}
-	if batches.deletions > 0 {
-		r.notef("%d records were deleted before this backup, and are not restored: --before or --number chooses an earlier backup", batches.deletions)
-	}
-	return batches.checkFound()
-}
+	r.services.add(r.journal.state.Services)
+	running.Go(func() { r.services.hold(ctx, r.Cluster.Client) })
 
-// await waits for the outcome of a batch, and records it.
-func (r *restorer) await(s *inFlightBatch) error {
-	<-s.done
-	if s.err != nil {
-		return s.err
+	events := make(chan func())
+	s := &sender{restorer: r, events: events, workers: newWorkerLimit(r.Cluster.Workers)}
+	stages, earlier := r.stages(chain), r.journal.progress()
+	running.Go(func() {
+		defer close(events)
+		err = s.sendAll(ctx, stages, earlier)
+	})
+	for event := range events {
+		event()
 	}
-	r.report.Deleted += int64(s.stored.Pruned)
-	done := r.runs + len(s.Records)
-	for i, result := range s.stored.Results {
-		r.runs++
-		if !redisrecord.IsRun(s.Records[i]) {
-			r.runs = 0
+	if err != nil {
+		return err
+	}
+	if r.deletions > 0 {
+		r.notef("%d records were deleted before this backup, and are not restored: --before or --number chooses an earlier backup", r.deletions)
+	}
+	for i, bucket := range r.Buckets {
+		if !slices.Contains(r.journal.state.Found, i) {
+			return r.errMissing(bucket)
 		}
-		if result.Err == nil {
-			r.count(s.Records[i], result.Outcome)
-		} else {
-			r.report.Failed++
-			if r.report.Failed <= namedMax {
-				r.notef("%s failed: %s", describe(s.Records[i]), retry.Reason(result.Err))
-			}
-		}
 	}
-	if r.report.Failed == 0 { // stop saving progress after a failure, so that a resumed restore retries the record
-		r.journal.advance(done - r.runs)
-	}
-	r.Progress(s.Records, s.read)
 	return nil
-}
-
-func (r *restorer) count(record *ringdv1.Record, outcome ringdv1.RestoreResponse_Outcome) {
-	switch outcome {
-	case ringdv1.RestoreResponse_WRITTEN:
-		r.report.Written++
-	case ringdv1.RestoreResponse_EQUAL:
-		r.report.Equal++
-	case ringdv1.RestoreResponse_EXPIRED:
-		r.report.Expired++
-	case ringdv1.RestoreResponse_DELETED:
-		r.report.Deleted++
-	case ringdv1.RestoreResponse_DERIVED:
-		r.report.Derived++
-	case ringdv1.RestoreResponse_KEPT:
-		r.report.Kept++
-		if r.named < namedMax && !redisrecord.IsRun(record) {
-			r.named++
-			r.notef("%s keeps its present value", describe(record))
-		}
-	}
-}
-
-// describe names the key of r in a message.
-func describe(r *ringdv1.Record) string {
-	var redisKeys []string
-	if redisrecord.IsPart(r) {
-		redisKeys = []string{redisrecord.Name(r)}
-	} else if r.Key.GetBucketType() == redisrecord.Type && len(r.Siblings) == 1 {
-		redisKeys = redisrecord.Names(r.Siblings[0].GetValue())
-	}
-	if len(redisKeys) == 1 {
-		return fmt.Sprintf("Redis key %s in database %s",
-			printing.Short(redisKeys[0]), printing.Short(string(r.Key.Bucket)))
-	}
-	return fmt.Sprintf("key %s in bucket %s of type %s",
-		printing.Short(string(r.Key.GetKey())), printing.Short(string(r.Key.GetBucket())),
-		printing.Short(r.Key.GetBucketType()))
 }

@@ -26,6 +26,28 @@ type timerPauser struct {
 
 type serviceBucket struct{ bucketType, name string }
 
+// savedService is a serviceBucket in a journal.
+type savedService struct {
+	BucketType string `json:"bucket_type"`
+	Bucket     []byte `json:"bucket"`
+}
+
+// list returns the paused services.
+func (p *timerPauser) list() (all []savedService) {
+	for key := range p.buckets.Range {
+		b := key.(serviceBucket)
+		all = append(all, savedService{b.bucketType, []byte(b.name)})
+	}
+	return all
+}
+
+// add pauses the services that an earlier run has found.
+func (p *timerPauser) add(all []savedService) {
+	for _, s := range all {
+		p.buckets.Store(serviceBucket{s.BucketType, string(s.Bucket)}, nil)
+	}
+}
+
 // record adds r's service to the paused set if r holds the state of an entity (a per-key service
 // instance) that has timers or messages.
 func (p *timerPauser) record(r *ringdv1.Record) {

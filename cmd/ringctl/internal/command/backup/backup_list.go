@@ -13,6 +13,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
+	"github.com/ringd/ringd/cmd/ringctl/internal/restoring"
 	"github.com/ringd/ringd/internal/backup/vault"
 )
 
@@ -36,6 +37,9 @@ func backupListCommand(ctl *cli.Session) *cobra.Command {
 earlier release has no end. list needs no cluster, and reads no records, so only
 "ringctl backup verify" finds all corruption. A backup that is truncated, or lacks its
 key, a part or an earlier backup, is named on stderr, and the exit code is 1.
+
+A note names the --hash-seed and the --partitions with which a new cluster restores
+the backups fastest.
 
 ` + placeHelp + `
 
@@ -124,6 +128,9 @@ func (c *catalog) report(ctl *cli.Session, why catalogMode) (err error) {
 			faults = append(faults, e.fault.Error())
 		}
 	}
+	if why == forList {
+		noteNewClusters(ctl, good)
+	}
 	if ctl.JSON() {
 		err = printing.JSON(ctl.Out, map[string]any{"backups": summaries, "faults": faults})
 	} else {
@@ -146,6 +153,19 @@ func (c *catalog) report(ctl *cli.Session, why catalogMode) (err error) {
 		hint = `"ringctl restore --number N" restores one of those that are listed`
 	}
 	return exit.New(exit.Failed, hint, "%d of %d backups can't be restored", len(faults), len(c.entries))
+}
+
+// noteNewClusters names the flags of a new cluster for the newest backup of each cluster.
+func noteNewClusters(ctl *cli.Session, entries []catalogEntry) {
+	for _, group := range byCluster(entries) {
+		newest := group[len(group)-1]
+		b, err := newest.open()
+		if err != nil {
+			ctl.Note(fmt.Sprintf("the hash seed of cluster %s can't be read: %v", printing.Name(newest.cluster), err))
+		} else if flags := restoring.FlagsOfNewCluster(b.Header); flags != "" {
+			ctl.Note(fmt.Sprintf("to replace cluster %s, start the new members with %s", printing.Name(b.Cluster), flags))
+		}
+	}
 }
 
 // printTables prints a table for each cluster. As an exception, "verify" prints unencrypted backups in a

@@ -26,6 +26,11 @@ type backupSelector struct {
 	choice restoring.Selection
 }
 
+// verify reads the records that the restore needs.
+func (s backupSelector) verify(chain backupfile.Chain) error {
+	return restoring.Verify(chain, s.choice)
+}
+
 // candidates returns the backups of one cluster, up to the one that w selects.
 func (c *catalog) candidates(w backupSelector) ([]catalogEntry, error) {
 	if len(c.entries) == 0 {
@@ -41,15 +46,20 @@ func (c *catalog) candidates(w backupSelector) ([]catalogEntry, error) {
 	return w.upTo(entries)
 }
 
-// choose returns the backup selected by w, with the earlier backups that it builds on. Unless the
-// backup is streamed, choose first verifies the records to be restored. If these are damaged, choose
-// fails: it never falls back on another backup.
-func (c *catalog) choose(ctx context.Context, w backupSelector) (backupfile.Chain, error) {
+// choose returns the backup selected by w, with the earlier backups that it builds on. It first passes
+// them to verify. If they are damaged, choose fails: it never falls back on another backup.
+func (c *catalog) choose(
+	ctx context.Context, w backupSelector, verify func(backupfile.Chain) error,
+) (backupfile.Chain, error) {
 	entries, err := c.candidates(w)
 	if err != nil {
 		return nil, err
 	}
-	chain, err := entries[len(entries)-1].read(w.choice)
+	chosen := entries[len(entries)-1]
+	if chosen.fault != nil {
+		verify = w.verify // the listing shows damage, so find out now whether the restore needs that data
+	}
+	chain, err := chosen.read(verify)
 	if err == nil {
 		return chain, nil
 	}
@@ -166,7 +176,7 @@ func (s backupSelector) upToTime(entries []catalogEntry) ([]catalogEntry, error)
 
 // read opens backup e and the earlier backups that it builds on, and verifies them unless they are
 // streamed. If verification fails, read returns both the chain of backups and the error.
-func (e catalogEntry) read(choice restoring.Selection) (backupfile.Chain, error) {
+func (e catalogEntry) read(verify func(backupfile.Chain) error) (backupfile.Chain, error) {
 	if e.chain == nil {
 		return nil, e.fault
 	}
@@ -174,7 +184,7 @@ func (e catalogEntry) read(choice restoring.Selection) (backupfile.Chain, error)
 	if err != nil || chain.IsStreamed() {
 		return chain, err
 	}
-	return chain, restoring.Verify(chain, choice)
+	return chain, verify(chain)
 }
 
 // newestIntact finds an alternative to suggest after the selected backup has failed with err. It
@@ -196,7 +206,7 @@ func (c *catalog) newestIntact(
 		if e.fault != nil || needsDamaged || isLate {
 			continue
 		}
-		if failed, err = e.read(w.choice); err == nil {
+		if failed, err = e.read(w.verify); err == nil {
 			return e, true
 		}
 	}

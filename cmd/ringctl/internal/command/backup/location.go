@@ -64,10 +64,13 @@ func (f *vaultFlags) define(cmd *cobra.Command) {
 	flags.DurationVar(&f.retryFor, "retry-for", retry.DefaultRetryFor, "how long to try while the store is busy")
 }
 
+// namesVault reports whether a command's arguments stand for encrypted backups.
+func namesVault(args []string) bool { return len(args) == 0 || slices.ContainsFunc(args, vault.IsAt) }
+
 // locate returns the backup location given on the command line. The last parameter is true if the
 // command would create a missing directory.
 func (f vaultFlags) locate(ctl *cli.Session, cmd *cobra.Command, args []string, creates bool) (location, error) {
-	if len(args) == 0 || slices.ContainsFunc(args, vault.IsAt) {
+	if namesVault(args) {
 		config, err := f.config(ctl, cmd, args)
 		return location{[]string{config.Location}, &config}, err
 	}

@@ -51,7 +51,12 @@ func restoreCommand(ctl *cli.Session) *cobra.Command {
 		Long: `restore writes the newest backup, or the one that --number or --before chooses, into
 the running cluster. The cluster may have other members and partitions than the one
 that was backed up. The backup is read and verified before anything is written. If it
-can't be restored, restore names an earlier one that can, and stops.
+can't be restored, restore names an earlier one that can, and stops. With --stream,
+a scheduled backup is downloaded only once, so damage is found after writes have begun.
+
+A large restore is fastest into a cluster with the hash seed and the partitions of the
+backup, which "ringctl backup list" shows. At its end, the owners that are up compare
+the restored partitions, so that all of them have the data.
 
 --salvage restores all that is intact in a damaged backup. It names the partitions
 whose keys may be missing or older, and then exits with 1. In these partitions it keeps
@@ -83,7 +88,7 @@ fencing tokens that the old cluster gave out, if an administrator runs the resto
 The timers of restored entities begin to fire a few seconds after the restore.
 
 Restoring again is safe: it adds no siblings and counts nothing twice. --resume
-skips what an interrupted restore has done.
+skips what an interrupted restore has done, and does not verify the backup again.
 
 With "-o json" the outcome is an object: cluster, number, started, ended, written,
 equal, kept, expired, deleted, derived, failed, resumed, seconds, complete, and
@@ -96,7 +101,7 @@ after a salvage losses: backup, bucket_type, partitions, effect, cause.`,
   cat monday.ringbackup tuesday.ringbackup | ringctl restore -`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, paths []string) error {
-			if err := f.check(ctl, cmd); err != nil {
+			if err := f.check(ctl, cmd, paths); err != nil {
 				return err
 			}
 			p, err := f.locate(ctl, cmd, paths, false)
@@ -108,6 +113,7 @@ after a salvage losses: backup, bucket_type, partitions, effect, cause.`,
 	}
 	f.define(cmd, restoring.DefaultWorkers)
 	flags := cmd.Flags()
+	flags.Lookup("stream").Usage = "read a scheduled backup only once, and pipes (one for each backup) without a temporary copy; corruption is found only when it is reached"
 	flags.StringVar(&f.choice.BucketType, "bucket-type", "",
 		`restore only this bucket type (default: all, or "default" with --bucket)`)
 	flags.StringArrayVar(&f.choice.Buckets, "bucket", nil, "restore only this bucket; may be repeated")
@@ -125,7 +131,7 @@ after a salvage losses: backup, bucket_type, partitions, effect, cause.`,
 	flags.BoolVar(&f.enforceLimits, "enforce-limits", false,
 		"refuse records above the cluster's size limits, as for users who are not administrators")
 	flags.StringVar(&f.sortSpace, "sort-space", bytesize.Format(restoring.DefaultSortBytes),
-		"sort values in up to this `SIZE` of TMPDIR, which saves the members work; 0, the default with --stream, sorts nothing")
+		"sort values in up to this `SIZE` of TMPDIR, which saves the members work; 0, the default with --stream for plain backups, sorts nothing")
 	flags.StringVar(&f.state, "state", "",
 		"file that records the progress (default: DIR/"+restoreJournal+" or FILE"+restoreJournal+
 			"; in TMPDIR for encrypted backups; none for pipes)")
@@ -134,10 +140,11 @@ after a salvage losses: backup, bucket_type, partitions, effect, cause.`,
 
 // check validates the flags. It rejects empty names, which an unset shell variable can produce,
 // because they would restore more than intended.
-func (f *restoreFlags) check(ctl *cli.Session, cmd *cobra.Command) (err error) {
+func (f *restoreFlags) check(ctl *cli.Session, cmd *cobra.Command, paths []string) (err error) {
 	f.choice.Key = cmp.Or(f.keys...)
 	f.choice.Prefix = cmp.Or(f.prefixes...)
 	c, given := f.choice, cmd.Flags().Changed
+	streamsPipes := f.stream && !namesVault(paths)
 	switch {
 	case slices.Contains(c.Buckets, ""), given("bucket-type") && c.BucketType == "", given("into") && c.Into == "":
 		return exit.Usagef("--bucket, --bucket-type and --into can't be empty")
@@ -160,7 +167,7 @@ func (f *restoreFlags) check(ctl *cli.Session, cmd *cobra.Command) (err error) {
 		return exit.Usagef("--before and --number exclude each other")
 	case f.salvage && f.stream:
 		return exit.Usagef("--salvage and --stream exclude each other: a salvage reads the backup several times")
-	case given("before") && f.stream:
+	case given("before") && streamsPipes:
 		return exit.Usagef("--before and --stream exclude each other: a streamed backup's end time is known only after all of it is read")
 	case given("before"):
 		f.wanted.before, err = readBefore(ctl, f.before)
@@ -168,7 +175,7 @@ func (f *restoreFlags) check(ctl *cli.Session, cmd *cobra.Command) (err error) {
 			return err
 		}
 	}
-	if !f.stream || given("sort-space") {
+	if !streamsPipes || given("sort-space") {
 		f.sortBytes, err = bytesize.Parse(f.sortSpace)
 		if err != nil || f.sortBytes < 0 {
 			return exit.Usagef("--sort-space %s: use %s", printing.Short(f.sortSpace), bytesize.Form)
@@ -190,7 +197,17 @@ func runRestore(ctx context.Context, ctl *cli.Session, f restoreFlags, p locatio
 	defer c.Close()
 	backups := new(catalog)
 	defer backups.close()
-	chain, losses, err := f.openChain(ctx, ctl, p, backups)
+	config := restoring.Config{
+		Selection:     f.choice,
+		Cluster:       ctl.RecordsOf(c, f.workers, f.retryFor),
+		EnforceLimits: f.enforceLimits,
+		SkipUsers:     f.skipUsers,
+		SortBytes:     f.sortBytes,
+		ReadsOnce:     f.stream && p.vault != nil,
+		Resume:        f.resume,
+		Note:          ctl.Note,
+	}
+	chain, losses, err := f.openChain(ctx, ctl, p, backups, config)
 	if isDamage(err) && !f.salvage && !f.stream {
 		return withAdvice(ctx, err, "nothing was restored, and --salvage restores all that is intact")
 	} else if err != nil {
@@ -209,18 +226,10 @@ func runRestore(ctx context.Context, ctl *cli.Session, f restoreFlags, p locatio
 			b.Number, printing.Name(b.Cluster), formatSpan(b.Started, b.Ended)))
 	}
 	meter := newRecordMeter(ctl, f.quiet, "restored", chain.Last().Totals.Records)
-	report, err := restoring.Run(ctx, chain, restoring.Config{
-		Selection:     f.choice,
-		Cluster:       ctl.RecordsOf(c, f.workers, f.retryFor),
-		Losses:        losses,
-		EnforceLimits: f.enforceLimits,
-		SkipUsers:     f.skipUsers,
-		SortBytes:     f.sortBytes,
-		Journal:       cmp.Or(f.state, restoreJournalOf(p, chain.Last())),
-		Resume:        f.resume,
-		Note:          ctl.Note,
-		Progress:      meter.add,
-	})
+	config.Losses = losses
+	config.Journal = f.journalOf(p, chain.Last())
+	config.Progress = meter.add
+	report, err := restoring.Run(ctx, chain, config)
 	meter.Close()
 	if err == nil && chain.Last().IsStreamed() {
 		warnPartialTransactions(ctl, restoredEntry(chain.Last()))
@@ -239,6 +248,8 @@ func runRestore(ctx context.Context, ctl *cli.Session, f restoreFlags, p locatio
 			"check --bucket-type (Redis' database 0 is --bucket-type redis --bucket 0), or choose a backup from before the deletion with --number or --before", "%v", err)
 	case errors.Is(err, backupfile.ErrSeveralInStream):
 		advice = "outdated values may have been restored, and only a restore with --overwrite replaces them"
+	case isDamage(err) && p.vault != nil && !f.salvage:
+		advice = "the restore is unfinished: --salvage restores all that is intact, and --number an earlier backup"
 	case err == nil && report.Failed > 0:
 		return exit.New(exit.Failed, "remove the cause, and continue with "+resume, "the cluster refused %d records",
 			report.Failed)
@@ -250,9 +261,9 @@ func runRestore(ctx context.Context, ctl *cli.Session, f restoreFlags, p locatio
 
 const earlierChainAdvice = "an earlier backup may have the missing keys: restore it with --number, and without --overwrite"
 
-// openChain opens the catalog, and returns the verified chain to restore. Only a salvage has losses.
+// openChain opens the catalog, and returns the chain to restore. Only a salvage has losses.
 func (f *restoreFlags) openChain(
-	ctx context.Context, ctl *cli.Session, p location, backups *catalog,
+	ctx context.Context, ctl *cli.Session, p location, backups *catalog, config restoring.Config,
 ) (backupfile.Chain, []backupfile.Loss, error) {
 	stop := showReading(ctl, f.quiet, backups.bytesRead())
 	defer stop()
@@ -266,8 +277,25 @@ func (f *restoreFlags) openChain(
 	if f.salvage {
 		return backups.salvage(ctx, f.wanted)
 	}
-	chain, err := backups.choose(ctx, f.wanted)
+	chain, err := backups.choose(ctx, f.wanted, func(chain backupfile.Chain) error {
+		config.Journal = f.journalOf(p, chain.Last())
+		return verifyFirst(ctx, chain, config)
+	})
 	return chain, nil, err
+}
+
+// verifyFirst verifies the records to be restored, so that a damaged backup changes nothing. It skips that
+// if a scheduled backup is to be read only once, or an interrupted run has changed the cluster already.
+// The restore checks all that it reads in any case.
+func verifyFirst(ctx context.Context, chain backupfile.Chain, config restoring.Config) error {
+	if config.ReadsOnce && chain.HasSections() {
+		return nil
+	}
+	resumes, err := restoring.Resumes(ctx, chain.Last(), config)
+	if resumes || err != nil {
+		return err
+	}
+	return restoring.Verify(chain, config.Selection)
 }
 
 // resumeFlags returns the flags that resume a restore of b. For encrypted backups, the flags
@@ -287,10 +315,13 @@ func resumeFlags(p location, w backupSelector, b *backupfile.Backup, losses []ba
 	return fmt.Sprintf("--resume --from-cluster %s --number %d", b.Cluster, number)
 }
 
-// restoreJournalOf returns the default path of the progress journal for a restore of b, or "" for a
-// pipe. For encrypted backups it is in the temporary directory, because their location and the rest
+// journalOf returns the path of the progress journal for a restore of b, or "" for a
+// pipe. For encrypted backups, the default is in the temporary directory, because their location and the rest
 // of a container's file system may be read-only.
-func restoreJournalOf(p location, b *backupfile.Backup) string {
+func (f *restoreFlags) journalOf(p location, b *backupfile.Backup) string {
+	if f.state != "" {
+		return f.state
+	}
 	if p.vault != nil {
 		return filepath.Join(os.TempDir(), url.PathEscape(b.ID)+restoreJournal)
 	}
