@@ -28,6 +28,7 @@ func TestRestore(t *testing.T) {
 	t.Run("sketches", s.testSketches)
 	t.Run("default lifetimes", s.testDefaultLifetimes)
 	t.Run("a request of many records", s.testManyRecords)
+	t.Run("too many records to restore one by one", s.testPostponedRecords)
 	t.Run("invalid records", s.testInvalidRecords)
 	t.Run("invalid requests", s.testInvalidRequests)
 	t.Run("prune", s.testPrune)
@@ -380,6 +381,17 @@ func (s *store) testManyRecords(t *testing.T) {
 	for o, want := range map[object]string{a: "x", b: "x", c: "", d: "y", twin: "z"} {
 		o.has(o.bucket, want)
 	}
+}
+
+func (s *store) testPostponedRecords(t *testing.T) {
+	o := s.object(t, "default")
+	records := append(slices.Repeat(o.records("a@past"), 1000), o.record("a,b"))
+	out, err := s.backend().records.Restore(t.Context(), &ringdv1.RestoreRequest{BucketType: "default", Records: records})
+	must(t, err)
+	if got := resultOf(out.Results[999]) + " " + resultOf(out.Results[1000]); got != "EXPIRED Unavailable" {
+		t.Errorf("got %s", got)
+	}
+	o.has("the postponed key", "")
 }
 
 func (s *store) testInvalidRecords(t *testing.T) {

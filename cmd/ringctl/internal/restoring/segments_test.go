@@ -33,7 +33,8 @@ func withSeed(seed uint64, next func(any) (any, error)) func(any) (any, error) {
 		case *ringdv1.RingRequest:
 			return &ringdv1.RingResponse{Partitions: 8, Seed: seed}, nil
 		case *ringdv1.StatusRequest:
-			return &ringdv1.StatusResponse{ClusterId: fakecluster.ClusterID, Replicas: 3, Members: []*ringdv1.Member{{WireVersion: 11}}}, nil
+			member := &ringdv1.Member{WireVersion: tablesSince, Capabilities: []string{"strict-keys"}}
+			return &ringdv1.StatusResponse{ClusterId: fakecluster.ClusterID, Replicas: 3, Members: []*ringdv1.Member{member}}, nil
 		}
 		if next == nil {
 			return nil, nil
