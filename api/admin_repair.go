@@ -181,6 +181,7 @@ func transferTo(clusterState *state.State, t Transfer) *ringdv1.Transfer {
 		ItemsLeft:  uint64(max(0, t.Left)),
 		BytesDone:  uint64(t.Bytes),
 		Seconds:    t.Elapsed.Seconds(),
+		Limit:      string(t.Limit),
 	}
 	if t.Elapsed > 0 {
 		out.BytesPerSecond = float64(t.Bytes) / t.Elapsed.Seconds()

@@ -64,7 +64,24 @@ type Transfer struct {
 	Elapsed     time.Duration // time since the transfer began
 	// Left estimates how many objects are still to be sent. It is 0 if there is no estimate.
 	Left int
+	// Limit is what has recently held the transfer back. It is empty if that is not known.
+	Limit TransferLimit
 }
+
+// TransferLimit says what limits the speed of a transfer.
+type TransferLimit string
+
+// The limits of a transfer.
+const (
+	// LimitRate is the setting transfer_rate.
+	LimitRate TransferLimit = "transfer_rate"
+	// LimitClients means that the member has lowered that rate, so as not to delay requests.
+	LimitClients TransferLimit = "clients"
+	// LimitRebuild means that a rebuild goes first.
+	LimitRebuild TransferLimit = "rebuild"
+	// LimitMembers is the speed of the members' disks, processors or network.
+	LimitMembers TransferLimit = "members"
+)
 
 // HintTotals counts the hints that a member has stored for other members. Kept and KeptBytes are
 // the current backlog.

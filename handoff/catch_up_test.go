@@ -140,7 +140,9 @@ func TestRebuildStreamsInKeyOrderAndResumes(t *testing.T) {
 	c := crowdedCluster(t)
 	c.host("B").wipe()
 	var sent []string
-	x := c.exchangeOf("B", "A")
+	config := c.exchangeConfig("B", "A")
+	config.Sending.TableMax = 16 // each page is stored at once
+	x := handoff.NewExchange(config)
 	isInterrupted := false
 	c.intercept = func(_ *host, m replica.Message) replica.Message {
 		transfer, _ := m.(replica.Transfer)

@@ -324,6 +324,7 @@ func (x *Exchange) advance(now time.Time, fx *Effects) bool {
 			x.capture(0, fx)
 			return true
 		}
+		x.rank()
 		x.beginClasses()
 		x.beginDescent()
 	case descending:
@@ -343,6 +344,18 @@ func (x *Exchange) advance(now time.Time, fx *Effects) bool {
 		return false
 	}
 	return true
+}
+
+// rank gives the session the priority of a rebuild if an owner lacks data, whichever side has begun it.
+func (x *Exchange) rank() {
+	if x.toCopy() || (!x.sides[0].incomplete && !x.sides[1].incomplete) {
+		return
+	}
+	x.progress.Priority = PriorityRebuild
+	x.config.Sending = x.config.Sending.at(PriorityRebuild)
+	for i := range x.sides {
+		x.sides[i].sender.sending = x.config.Sending
+	}
 }
 
 // toCopy reports whether the peer is not an owner, and only holds a copy of the keys with n=all.

@@ -9,6 +9,9 @@ import (
 // side lists a page of versions, the other lists the same range, and the differences are sent
 // before the next page.
 //
+// While one side has lost data and lacks most keys, the scan *copies*: the other side's pages bring
+// their objects along, and the receiver gathers them into tables (see gather.go).
+//
 // A scan's results are not verified against the Merkle tree roots. So the trees are compared again
 // afterwards, and correctness does not depend on what the scan found or where it began.
 
@@ -34,7 +37,13 @@ type orderedScan struct {
 	// The throttle is charged for the page minus the bytes sent since, which it has already counted.
 	read       int
 	sentBefore int64
+	// isCopying is true if the side that is behind has lost data, and has lacked most of the last page.
+	isCopying bool
 }
+
+// nearlyFull is the fullness from which a table ends with a page of the scan. The cursor can only be
+// saved after such a page.
+const nearlyFull = 0.75
 
 // isWorthAScan reports whether the given number of differences justifies a scan in key order.
 func (x *Exchange) isWorthAScan(differences int) bool {
@@ -88,17 +97,22 @@ func (x *Exchange) beginScan() {
 		}
 	}
 	s.isWhole = s.after == replica.Key{}
+	s.isCopying = x.makesEqual() && x.sides[s.behind].incomplete && 2*x.lostKeys() > x.keysAt(1-s.behind)
 	x.scan = s
 	x.hasWithheld = false
 }
 
 // continueScan performs the next step of the scan. When it is called, the repairs for all earlier
-// pages are durable.
+// pages are durable, or gathered.
 func (x *Exchange) continueScan(fx *Effects) {
 	s := &x.scan
+	sender := &x.sides[s.behind].sender
+	sender.table.isOn = false
 	switch {
 	case s.ahead != nil:
 		x.askBehind(fx)
+	case sender.hasOpenTable() && (s.isRead || !s.isCopying || sender.fullness(nil) >= nearlyFull):
+		sender.endTable()
 	case !s.isRead:
 		x.askAhead(fx)
 	case x.makesEqual() || x.hasWithheld:
@@ -114,8 +128,9 @@ func (x *Exchange) askAhead(fx *Effects) {
 	unpaid := s.read - int(x.progress.Bytes-s.sentBefore)
 	s.sentBefore = x.progress.Bytes
 	x.askPaced(1-s.behind, replica.ScanVersions{
-		Class: x.classes[0],
-		After: s.after,
+		Class:       x.classes[0],
+		After:       s.after,
+		WithObjects: s.isCopying,
 	}, unpaid, fx, func(m replica.Message) bool {
 		a, ok := m.(replica.ScanVersionsAnswer)
 		s.ahead = &a
@@ -125,7 +140,10 @@ func (x *Exchange) askAhead(fx *Effects) {
 
 func (x *Exchange) askBehind(fx *Effects) {
 	s := &x.scan
-	ask := replica.ScanVersions{Class: x.classes[0], After: s.after, UpTo: s.ahead.UpTo, SavesCursor: x.makesEqual()}
+	ask := replica.ScanVersions{Class: x.classes[0], After: s.after, UpTo: s.ahead.UpTo}
+	// The cursor must not pass objects that are only gathered. The last page removes it.
+	isLastPage := ask.UpTo == replica.Key{}
+	ask.SavesCursor = x.makesEqual() && (isLastPage || !x.sides[s.behind].sender.hasOpenTable())
 	x.ask(s.behind, ask, fx, func(m replica.Message) bool {
 		a, ok := m.(replica.ScanVersionsAnswer)
 		s.isRead = a.UpTo == replica.Key{}
@@ -137,8 +155,9 @@ func (x *Exchange) askBehind(fx *Effects) {
 		var entries [2][]replica.Entry
 		entries[s.behind] = x.inPage(a.Entries)
 		entries[1-s.behind] = x.inPage(s.ahead.Entries)
-		s.ahead = nil
 		x.comparePage(entries)
+		x.copyPage()
+		s.ahead = nil
 		return true
 	})
 }
@@ -170,4 +189,24 @@ func (x *Exchange) comparePage(entries [2][]replica.Entry) {
 		c.unproven[d.Key] = true
 	}
 	x.chunk = c
+}
+
+// copyPage decides whether the scan copies, and sends the missing objects if they have come with the
+// page. Otherwise they stay queued, and are fetched.
+func (x *Exchange) copyPage() {
+	s := &x.scan
+	queue, sender := &x.chunk.toSend[s.behind], &x.sides[s.behind].sender
+	s.isCopying = 2*len(queue.keys) > len(s.ahead.Entries)
+	sender.table.isOn = s.isCopying
+	if len(s.ahead.Objects) == 0 {
+		return
+	}
+	items := make([]replica.Item, 0, len(queue.keys))
+	for i, e := range s.ahead.Entries { // in key order, like the queue
+		if len(queue.keys) > 0 && queue.keys[0] == e.Key {
+			items = append(items, replica.Item{Key: e.Key, Object: s.ahead.Objects[i]})
+			queue.keys = queue.keys[1:]
+		}
+	}
+	sender.offer(items)
 }

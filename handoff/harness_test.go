@@ -1,6 +1,7 @@
 package handoff_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -38,6 +39,8 @@ type cluster struct {
 	whole bool
 	// answerEntries, if not zero, is the page size of members that start from now on.
 	answerEntries int
+	// inlineBytes, if not 0, is vnode.Config.InlineBytes.
+	inlineBytes int
 	// leaves is the size of the Merkle trees of members that start from now on.
 	leaves uint32
 	// sparse allows sparse Merkle trees to members that start from now on.
@@ -134,7 +137,7 @@ func (h *host) start() {
 	config.FetchesMax = 4
 	config.StartCount, config.Proven = h.starts, true
 	config.Random = func() uint64 { h.c.random++; return 1000 + h.c.random }
-	config.InlineBytes, config.Leaves = 64, h.c.leaves
+	config.InlineBytes, config.Leaves = cmp.Or(h.c.inlineBytes, 64), h.c.leaves
 	if h.c.answerEntries > 0 {
 		config.AnswerEntries, config.AnswerBytes = h.c.answerEntries, 100*h.c.answerEntries
 	}

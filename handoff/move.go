@@ -18,15 +18,14 @@ type Move struct {
 	calls    callTable
 	progress Progress
 	sender   Sender
-	batcher  jumboBatcher
 	stage    MoveStage
 
 	started bool        // the field "after" holds a key
 	after   replica.Key // the last key that was read, at first the new owner's cursor
 	reading bool        // a page was asked for
 	read    bool        // the last page was read
-	isJumbo bool        // the most recent page is part of a jumbo message
-	wasFast bool        // all objects were sent at a rate above jumboRateMin
+	isWhole bool        // the move has begun at the first key
+	keys    int         // the number of keys in the partition, or 0 if that is not known
 
 	exchange   *Exchange // the anti-entropy session in progress, or nil
 	rounds     int       // anti-entropy sessions that were tried
@@ -44,11 +43,14 @@ type MoveConfig struct {
 	Leaves                  uint32
 	Whole                   bool
 	Sending                 Sending
-	// Transfers is the maximum number of concurrent transfers at this member. A higher number makes
-	// each bulk message smaller (see jumbo.go).
+
+	// Transfers has no effect.
+	//
+	// Deprecated: The new owner gathers a move's messages, and bounds their memory itself.
 	Transfers int
-	// IsFast is true if the last move to the same member was fast (see Move.WasFast). This move then
-	// begins with jumbo (bulk transfer) messages.
+	// IsFast has no effect.
+	//
+	// Deprecated: The size of a move's messages does not depend on its speed.
 	IsFast bool
 }
 
@@ -58,9 +60,6 @@ const (
 	moveWindow = 4
 	// readAhead is how many messages may wait to be sent while the next page is read.
 	readAhead = 4
-	// jumboWindow and jumboReadAhead replace moveWindow and readAhead while the move sends jumbo (bulk
-	// transfer) messages.
-	jumboWindow, jumboReadAhead = 1, 0
 	// busyRetry is the pause before an anti-entropy session is retried if a vnode was busy with another
 	// session.
 	busyRetry = 250 * time.Millisecond
@@ -71,12 +70,15 @@ const (
 
 // NewMove returns the op that moves a replica slot from c.From to c.To. The op runs at c.From.
 func NewMove(c MoveConfig) *Move {
+	c.Sending = c.Sending.at(PriorityLow)
 	m := &Move{
 		config:   c,
 		progress: Progress{Kind: KindMove, Partition: c.Partition, Slot: c.Slot, From: c.From, To: c.To},
 	}
+	m.progress.Priority = PriorityLow
 	m.sender = Sender{
 		to: c.To, move: c.Number, sending: c.Sending, calls: &m.calls, progress: &m.progress,
+		window: moveWindow, table: tableRun{isOn: true},
 		acked:  func(time.Time, []replica.Item, *Effects) {},
 		failed: func(err *replica.Error, _ *Effects) { m.fail(err) },
 	}
@@ -84,16 +86,18 @@ func NewMove(c MoveConfig) *Move {
 }
 
 // Progress implements Op.
-func (m *Move) Progress() Progress { return m.progress }
-
-// WasFast reports whether the move has sent all its objects at a rate above jumboRateMin.
-func (m *Move) WasFast() bool { return m.wasFast }
+func (m *Move) Progress() Progress {
+	p := m.progress
+	if m.stage == MoveStreaming && m.isWhole && m.keys > 0 {
+		p.Left = max(m.keys, p.Total) - p.Done
+	}
+	return p
+}
 
 // Step implements Op.
 func (m *Move) Step(now time.Time, e replica.Event) Effects {
 	var fx Effects
 	if _, ok := e.(replica.Begin); ok {
-		m.batcher = newJumboBatcher(now, m.config)
 		m.enter(MoveBeginning, &fx)
 		return fx
 	}
@@ -143,6 +147,7 @@ func (m *Move) answered(_ time.Time, answer replica.Message, fx *Effects) bool {
 	case replica.BeginMoveAnswer:
 		ok = m.stage == MoveBeginning
 		m.started, m.after = a.Started, a.After
+		m.isWhole = !a.Started
 	case replica.FenceAnswer:
 		ok = m.stage == MoveFencing
 	case replica.CompleteMoveAnswer:
@@ -160,18 +165,12 @@ func (m *Move) advance(now time.Time, fx *Effects) {
 		return
 	}
 	if m.stage == MoveStreaming {
-		window, ahead := moveWindow, readAhead
-		if m.isJumbo {
-			window, ahead = jumboWindow, jumboReadAhead
-		}
-		m.sender.window = window
 		m.sender.advance(now, fx)
 		switch {
 		case m.reading:
-		case !m.read && len(m.sender.waiting) <= ahead:
+		case !m.read && len(m.sender.waiting) <= readAhead:
 			m.page(fx)
 		case m.read && m.sender.idle():
-			m.wasFast = m.batcher.isFast(now, acknowledged(&m.progress))
 			m.enter(m.stage.Next(), fx)
 		}
 	}
@@ -184,13 +183,17 @@ func (m *Move) advance(now time.Time, fx *Effects) {
 func (m *Move) page(fx *Effects) {
 	m.reading = true
 	m.ask(fx, m.config.From, replica.ScanObjects{Started: m.started, After: m.after},
-		func(now time.Time, answer replica.Message, _ *Effects) bool {
+		func(_ time.Time, answer replica.Message, _ *Effects) bool {
 			a, ok := answer.(replica.ScanObjectsAnswer)
 			m.reading, m.read = false, a.Done
 			if !a.Done {
 				m.started, m.after = true, a.Last
 			}
-			m.isJumbo = m.batcher.add(now, a.Items, a.Done, &m.sender)
+			m.keys = a.Keys
+			m.sender.offer(a.Items)
+			if a.Done {
+				m.sender.endTable()
+			}
 			return ok
 		})
 }

@@ -51,7 +51,7 @@ type Progress struct {
 	Slot      int // only set for hints, moves and salvage
 	From, To  ring.MemberID
 	// Total is the number of objects found to send so far. Done is how many of them the receivers have
-	// stored durably, and Bytes is the size of those.
+	// stored durably or gathered, and Bytes is the size of those.
 	Done, Total int
 	Bytes       int64
 	// Read is the number of bytes of hashes, key lists and object metadata that were read to compare
@@ -59,9 +59,11 @@ type Progress struct {
 	Read int64
 	// Differed is how many keys were found to differ.
 	Differed int
-	// Left estimates how many keys an anti-entropy session still has to send, including those that it
-	// has not found yet.
+	// Left estimates how many keys an anti-entropy session or a move still has to send, including those
+	// that it has not found yet.
 	Left int
+	// Priority is the op's rank at the throttle.
+	Priority Priority
 }
 
 // Throttle limits how fast the background work of a member reads and sends. All background work
@@ -73,12 +75,24 @@ type Throttle interface {
 	Take(now time.Time, bytes int) time.Duration
 }
 
-// SizingThrottle is a Throttle that also limits the size of the bulk messages that transfer a
-// replica slot to its new owner.
-type SizingThrottle interface {
+// Priority ranks background work.
+type Priority int8
+
+// The priorities.
+const (
+	// PriorityLow is for work that can wait without a risk: planned moves, backups and scrubs.
+	PriorityLow Priority = iota - 1
+	// PriorityNormal is for hinted handoff, anti-entropy and the like.
+	PriorityNormal
+	// PriorityRebuild is for sessions that give an owner the data that it lacks.
+	PriorityRebuild
+)
+
+// PriorityThrottle is a Throttle that can rank work. Its own Take is for PriorityNormal.
+type PriorityThrottle interface {
 	Throttle
-	// MessageBytes returns the maximum message size for the current rate limit.
-	MessageBytes(now time.Time) int
+	// At returns the throttle for work of the given priority, which draws on the same budget.
+	At(Priority) Throttle
 }
 
 // callTable numbers the messages that an op sends. It keeps a callback for each message, and passes

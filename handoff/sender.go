@@ -12,9 +12,11 @@ import (
 type Sending struct {
 	Throttle Throttle
 	// BatchMax limits the number of objects in one message, and BatchBytesMax limits their total size. A
-	// larger object gets a message of its own. Zero stands for the defaults below. The bulk messages of a
-	// move are exempt (see jumbo.go).
+	// larger object gets a message of its own. Zero stands for the defaults below.
 	BatchMax, BatchBytesMax int
+	// TableMax and TableBytesMax are the number and the size of objects at which the receiver of a move
+	// or a rebuild ingests a table. Zero stands for the defaults in gather.go.
+	TableMax, TableBytesMax int
 }
 
 // The defaults for Sending.BatchMax and Sending.BatchBytesMax. They are small because a vnode
@@ -32,6 +34,14 @@ const (
 
 func (s Sending) batchMax() int { return cmp.Or(s.BatchMax, batchMax) }
 
+// at returns s for work of the given priority.
+func (s Sending) at(p Priority) Sending {
+	if throttle, ok := s.Throttle.(PriorityThrottle); ok {
+		s.Throttle = throttle.At(p)
+	}
+	return s
+}
+
 // Sender sends objects to one vnode. It limits the messages in flight, and asks the throttle before
 // each.
 type Sender struct {
@@ -41,16 +51,17 @@ type Sender struct {
 	sending  Sending
 	calls    *callTable
 	progress *Progress
-	// acked is called with the objects of a message when they are durable at the receiver.
+	// acked is called with the objects of a message when they are durable at the receiver, or gathered.
 	acked func(now time.Time, items []replica.Item, fx *Effects)
 	// failed is called with the error if a message is refused or lost.
 	failed func(err *replica.Error, fx *Effects)
 
 	// changed counts the objects that had something new for the receiver.
 	changed  int
-	waiting  [][]replica.Item // the queue of unsent messages
+	waiting  [][]replica.Item // the queue of unsent messages; an empty one ends a table
 	inFlight int              // messages that are not answered yet
 	pacer    pacer
+	table    tableRun
 }
 
 // offer splits objects into messages, and queues them for sending.
@@ -68,12 +79,6 @@ func (s *Sender) offer(items []replica.Item) {
 	}
 }
 
-// offerWhole adds objects that are to be sent in one message, whatever its size.
-func (s *Sender) offerWhole(items []replica.Item) {
-	s.progress.Total += len(items)
-	s.waiting = append(s.waiting, items)
-}
-
 // objectBytes returns the size of the items' objects.
 func objectBytes(items []replica.Item) int {
 	bytes := 0
@@ -83,7 +88,7 @@ func objectBytes(items []replica.Item) int {
 	return bytes
 }
 
-// idle reports whether the receiver has durably stored all queued objects.
+// idle reports whether the receiver has durably stored all queued objects, or gathered them.
 func (s *Sender) idle() bool { return len(s.waiting) == 0 && s.inFlight == 0 }
 
 // advance sends the messages that may be sent now. If the throttle delays one, fx.Tick says when to call
@@ -92,14 +97,21 @@ func (s *Sender) advance(now time.Time, fx *Effects) {
 	s.calls.sendDelayed(now, s.sending.Throttle, fx)
 	for len(s.waiting) > 0 && s.inFlight < cmp.Or(s.window, windowMax) {
 		items := s.waiting[0]
-		if !s.pacer.allows(now, s.sending.Throttle, objectBytes(items), fx) {
+		if len(items) == 0 && !s.hasOpenTable() {
+			s.waiting = s.waiting[1:]
+			continue
+		}
+		if s.waitsForTable() || !s.pacer.allows(now, s.sending.Throttle, objectBytes(items), fx) {
 			return
 		}
-		s.waiting = s.waiting[1:]
+		transfer := s.takeMessage(now)
 		s.inFlight++
-		s.calls.sendRetrying(fx, replica.Send{To: s.to, Message: replica.Transfer{Items: items, Move: s.move}},
+		s.calls.sendRetrying(fx, replica.Send{To: s.to, Message: transfer},
 			func(now time.Time, m replica.Message, fx *Effects) {
 				s.inFlight--
+				if transfer.Run != 0 && !transfer.More {
+					s.table.isEnding = false
+				}
 				a, ok := m.(replica.TransferAnswer)
 				if !ok {
 					s.failed(answerError(m), fx)

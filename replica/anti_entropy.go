@@ -164,9 +164,15 @@ type Transfer struct {
 	// Move, if not zero, identifies the replica slot move that this transfer belongs to. The vnode then
 	// stores the last item's key along with the items, so that an interrupted move can resume there.
 	Move uint64
+	// Run, if not zero, identifies a series of one sender's messages that the vnode may gather into
+	// large ones. If More is set, the vnode may keep the items in memory and answer at once. It merges
+	// them with the run's next message that lacks More, which may have no items. A vnode may lose
+	// gathered items without notice, so a comparison has to follow the run.
+	Run  uint64
+	More bool
 }
 
-// TransferAnswer says that all items are durable.
+// TransferAnswer says that all items are durable, unless Transfer.More was set.
 type TransferAnswer struct {
 	// Changed counts the items that had something new for the vnode.
 	Changed int

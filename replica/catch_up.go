@@ -36,6 +36,8 @@ type ScanVersions struct {
 	// SavesCursor tells the vnode to store the fields Class and After as its StatusAnswer.Cursor, so
 	// that the scan can resume. The vnode removes the cursor at the last page.
 	SavesCursor bool
+	// WithObjects asks for the objects too, so that a rebuild reads them only once.
+	WithObjects bool
 }
 
 // ScanVersionsAnswer has a page of versions.
@@ -46,6 +48,9 @@ type ScanVersionsAnswer struct {
 	UpTo Key
 	// Bytes is how much the vnode has read for the page.
 	Bytes int
+	// Objects has the encoded object of each entry, or is empty. It is empty unless WithObjects was set, and
+	// also if an object of the page is corrupt or has large values.
+	Objects [][]byte
 }
 
 // ScanCursor is where an unfinished [ScanVersions] scan resumes. The zero value means that there is

@@ -83,6 +83,7 @@ type ScanObjectsAnswer struct {
 	Items []Item
 	Last  Key  // the cursor for the next request
 	Done  bool // there are no more objects
+	Keys  int  // the number of keys in the whole partition, or 0 if the vnode does not count them
 }
 
 // Fence durably stops the old owner from serving a replica slot that is being moved. The fence is

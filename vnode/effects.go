@@ -109,6 +109,8 @@ const (
 	// NoticeUnverified says that requests wait for the vnode to compare its records with its Merkle
 	// trees, which replica.VerifyRecords requests must finish.
 	NoticeUnverified
+	// NoticeRebuildSource says that the vnode has read a page for another owner's rebuild.
+	NoticeRebuildSource
 )
 
 // noticeKinds maps the events reported by a vnode's internal packages to their NoticeKind.

@@ -30,6 +30,7 @@ func (p *partition) scanObjects(m replica.ScanObjects) error {
 		return err
 	}
 	answer := replica.ScanObjectsAnswer{Items: make([]replica.Item, 0, len(page.items)), Done: page.isLast}
+	answer.Keys = int(p.trees.Keys())
 	surplus := p.ownership.surplusTypes()
 	for _, item := range page.items {
 		answer.Last = item.Key

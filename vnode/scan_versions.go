@@ -29,7 +29,7 @@ func (p *partition) scanVersions(m replica.ScanVersions) error {
 		}
 	}
 	answer.Entries = make([]replica.Entry, 0, len(page.entries))
-	for _, e := range page.entries {
+	for i, e := range page.entries {
 		class, err := p.trees.ClassOf(e.Key)
 		if err != nil && !records.IsFetching(err) {
 			return err
@@ -37,6 +37,9 @@ func (p *partition) scanVersions(m replica.ScanVersions) error {
 		if class == m.Class {
 			e.Leaf = p.trees.Leaf(e.Key)
 			answer.Entries = append(answer.Entries, e)
+			if page.withObjects {
+				answer.Objects = append(answer.Objects, page.objects[i])
+			}
 		}
 	}
 	if err := p.batch.Reads.Check(); err != nil {
@@ -44,6 +47,9 @@ func (p *partition) scanVersions(m replica.ScanVersions) error {
 	}
 	if answer.UpTo == (replica.Key{}) && len(page.entries) > 0 {
 		p.notice(NoticeScanned, "")
+	}
+	if m.WithObjects {
+		p.notice(NoticeRebuildSource, "")
 	}
 	switch {
 	case !m.SavesCursor:
@@ -60,15 +66,19 @@ func (p *partition) scanVersions(m replica.ScanVersions) error {
 type versionPageTask struct {
 	lower, upper         []byte
 	entriesMax, bytesMax int
+	// withObjects is true if the objects are wanted, and all records so far are whole objects.
+	withObjects bool
 
 	entries []replica.Entry // Entry.Leaf is not set
+	objects [][]byte        // the record of each entry, if withObjects is true
+	decoded causal.Object   // memory for checking the records
 	bytes   int
 	hasMore bool
 	err     error
 }
 
 func (p *partition) newVersionPageTask(m replica.ScanVersions) *versionPageTask {
-	page := &versionPageTask{entriesMax: p.batch.Limit(0), bytesMax: p.x.config.AnswerBytes}
+	page := &versionPageTask{entriesMax: p.batch.Limit(0), bytesMax: p.x.config.AnswerBytes, withObjects: m.WithObjects}
 	page.lower, page.upper = p.batch.After(m.After != replica.Key{}, m.After)
 	if m.UpTo != (replica.Key{}) {
 		page.upper = storage.Successor(records.DataKey(p.id, m.UpTo))
@@ -91,9 +101,21 @@ func (page *versionPageTask) run(engine storage.Reader) []storage.Table {
 		}
 		page.bytes += len(k.Key) + len(record)
 		page.entries = append(page.entries, replica.Entry{Key: k, Version: digestOf(record)})
+		if page.withObjects {
+			page.addObject(record)
+		}
 		return true
 	})
 	return nil
+}
+
+// addObject adds a record to the page. If it is corrupt or has large values, the page gets no objects
+// at all. They are then fetched, which reports the corruption, and keeps them in key order.
+func (page *versionPageTask) addObject(record []byte) {
+	var err error
+	page.decoded, err = causal.DecodeObjectOver(record, page.decoded)
+	page.withObjects = err == nil && !records.HasApart(page.decoded)
+	page.objects = append(page.objects, bytes.Clone(record))
 }
 
 // digestOf returns the causal.Object.Digest of a record, or 0 if the record is corrupt.

@@ -24,6 +24,10 @@ func (o *ownership) checkNoSuspects(m replica.Message) error {
 	switch m := m.(type) {
 	case replica.BeginExchange, replica.Fetch, replica.ScanObjects, replica.ReadObjects, replica.Surplus:
 		return replica.ReasonBeingCompared.Errorf(reason, o.view.Self, o.id)
+	case replica.ScanVersions:
+		if m.WithObjects {
+			return replica.ReasonBeingCompared.Errorf(reason, o.view.Self, o.id)
+		}
 	case replica.Coordinate:
 		for _, w := range slices.Concat([]replica.Write{m.Write}, m.Write.Also, m.NewKeys) {
 			if o.lost.contains(records.DataKey(o.id, w.Key)) {

@@ -76,11 +76,12 @@ func Pairs(clusterState *state.State, self ring.MemberID, up func(ring.MemberID)
 		handoff.CopyPairs(clusterState.Ring, self, CopyHolders(clusterState), up)...)
 }
 
-// startCompares begins the anti-entropy sessions that are due. Vnodes that lack data come first.
+// startCompares begins the anti-entropy sessions that are due. Vnodes that lack data come first. Their
+// sessions don't wait for transfers of other kinds, such as moves.
 func (m *Machine) startCompares() {
-	for m.hasCapacity() {
+	for m.hasCapacityFor(handoff.KindAntiEntropy) {
 		pair, ok := m.nextRefill()
-		if !ok {
+		if !ok && m.hasCapacity() {
 			pair, ok = m.antiEntropy.schedule.Next(m.now)
 		}
 		if !ok {

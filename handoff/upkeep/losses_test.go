@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -201,4 +202,17 @@ func TestRefillGoesOnWithTheNextOwner(t *testing.T) {
 	h.pass(tick)
 	h.want("compared with", h.compared()[6], []ring.MemberID{memberA, memberB})
 	h.want("questions", len(askedOf[replica.LossStatus](h)), partitionsInTests)
+}
+
+// Moves may take hours, during which the lost data would have too few copies.
+func TestRefillDoesNotWaitForMoves(t *testing.T) {
+	h := newQuiet(t, selfOwns)
+	h.change(func(s *state.State) { s.Settings.TransferConcurrency = 1 })
+	h.hold = is[Transfer]
+	h.setMoves(replica.Move{Number: 4, Partition: 3, From: self, To: memberC})
+	h.pass(tick)
+	h.want("moves", len(taken[*handoff.Move](h)), 1)
+	h.setLoss(6, replica.LossMending)
+	h.pass(2 * h.machine.config.Pace.Losses)
+	h.want("comparisons", len(taken[*handoff.Exchange](h)), 1)
 }

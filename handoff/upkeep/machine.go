@@ -277,8 +277,8 @@ func (m *Machine) transfersMax() int {
 	return Share(m.look.Overloaded, m.clusterState().Settings.TransferConcurrency)
 }
 
-// hasCapacity reports whether another anti-entropy session may begin. Sessions yield to transfers of
-// all kinds.
+// hasCapacity reports whether another scheduled anti-entropy session may begin. Such sessions yield to
+// transfers of all kinds.
 func (m *Machine) hasCapacity() bool { return m.transfers < m.transfersMax() }
 
 // hasCapacityFor reports whether another transfer of the given kind may begin. Each kind is limited

@@ -23,9 +23,6 @@ type moveTracker struct {
 	// isFenced caches, by move number, whether the local vnode has already stopped serving its replica
 	// slot for that move (see delaysAddition).
 	isFenced map[uint64]bool
-	// isFast records, for each member, whether the last move to that member was fast enough for the
-	// next one to begin with bulk messages (see handoff.Move.WasFast).
-	isFast map[ring.MemberID]bool
 	// proposing is true while a FinishMoves command is being proposed to raft.
 	proposing bool
 }
@@ -33,7 +30,7 @@ type moveTracker struct {
 func newMoveTracker() moveTracker {
 	return moveTracker{
 		working: make(map[uint64]bool), finished: make(map[uint64]bool), retryAt: make(map[uint64]time.Time),
-		isFenced: make(map[uint64]bool), isFast: make(map[ring.MemberID]bool),
+		isFenced: make(map[uint64]bool),
 	}
 }
 
@@ -63,9 +60,6 @@ func (m *Machine) followMoves() {
 	maps.DeleteFunc(v.finished, func(number uint64, _ bool) bool { return !inProgress[number] })
 	maps.DeleteFunc(v.isFenced, func(number uint64, _ bool) bool { return !inProgress[number] })
 	maps.DeleteFunc(v.retryAt, func(number uint64, _ time.Time) bool { return !inProgress[number] })
-	if len(inProgress) == 0 {
-		clear(v.isFast) // network speeds may change before the next plan
-	}
 }
 
 func hasNewType(before, after *state.State) bool {
@@ -162,10 +156,8 @@ func (m *Machine) handOver(move replica.Move) {
 	op := handoff.NewMove(handoff.MoveConfig{
 		Move: move, Replicas: m.ring().Replicas(), FirstReplicas: m.ring().FirstReplicas(), Leaves: m.leaves(),
 		Whole: !m.clusterState().Has(state.CapabilityShed), Sending: m.config.Sending,
-		Transfers: m.clusterState().Settings.TransferConcurrency, IsFast: m.moves.isFast[move.To],
 	})
 	m.transfer(move.Partition, op, func(err error) {
-		m.moves.isFast[move.To] = op.WasFast()
 		m.former.receipts[move.Partition] = op.Receipt()
 		m.endWork(move.Number, err == nil)
 	})

@@ -2,7 +2,6 @@ package upkeep
 
 import (
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -93,30 +92,6 @@ func TestMoveIsProposedOnceItsDataHasArrived(t *testing.T) {
 		h.pass(time.Second)
 		h.want("proposals for another move with the same number", h.finishes(), "[]")
 	}
-}
-
-// A move begins with jumbo messages if the last one to the same member was fast.
-func TestMoveLearnsFromTheOneBefore(t *testing.T) {
-	h := newQuiet(t, selfOwns)
-	first := replica.Move{Number: 4, Partition: 3, From: self, To: memberC}
-	h.hold = is[Transfer]
-	h.setMoves(first)
-	h.pass(tick)
-	op := taken[Transfer](h)[0].Op
-	fx := op.Step(time.Time{}, replica.Begin{})
-	for _, answer := range []replica.Message{
-		replica.BeginMoveAnswer{}, replica.ScanObjectsAnswer{Items: make([]replica.Item, 1), Done: true}, replica.TransferAnswer{},
-	} {
-		fx = op.Step(time.Time{}, replica.Answer{Seq: fx.Sends[0].Seq, Message: answer})
-	}
-	h.release()
-	h.setMoves(replica.Move{Number: 5, Partition: 4, From: self, To: memberC}, replica.Move{Number: 6, Partition: 5, From: self, To: memberA})
-	h.pass(tick)
-	var isFast []bool
-	for _, next := range taken[Transfer](h) {
-		isFast = append(isFast, strings.Contains(configOf[handoff.MoveConfig](next.Op), "IsFast:true"))
-	}
-	h.want("moves that count as fast", isFast, "[true false]")
 }
 
 // A member works only on its own moves, and only on the first move of each partition.

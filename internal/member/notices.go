@@ -56,7 +56,8 @@ func (m *Member) recordNotice(n vnode.Notice) (isForMaintenance bool) {
 	case vnode.NoticeTwin:
 		m.metrics.OnceMerged.Inc()
 	case vnode.NoticeIncomplete, vnode.NoticeUnindexed, vnode.NoticeEmptied, vnode.NoticeUnsettled,
-		vnode.NoticeHintStored, vnode.NoticeHintRefused, vnode.NoticeHintDropped, vnode.NoticeUnverified:
+		vnode.NoticeHintStored, vnode.NoticeHintRefused, vnode.NoticeHintDropped, vnode.NoticeUnverified,
+		vnode.NoticeRebuildSource:
 		return true
 	}
 	return false

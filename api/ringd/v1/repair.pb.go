@@ -404,7 +404,11 @@ type Transfer struct {
 	// seconds is the time since the transfer began.
 	Seconds float64 `protobuf:"fixed64,10,opt,name=seconds,proto3" json:"seconds,omitempty"`
 	// items_left estimates how many objects are still to be sent. It is 0 if there is no estimate.
-	ItemsLeft     uint64 `protobuf:"varint,11,opt,name=items_left,json=itemsLeft,proto3" json:"items_left,omitempty"`
+	ItemsLeft uint64 `protobuf:"varint,11,opt,name=items_left,json=itemsLeft,proto3" json:"items_left,omitempty"`
+	// limit says what has recently held the transfer back: "transfer_rate"; "clients", if the member has lowered
+	// that rate because requests were delayed; "rebuild", if a rebuild goes first; or "members", if it is the speed
+	// of their disks, processors or network. It is empty if that is not known.
+	Limit         string `protobuf:"bytes,12,opt,name=limit,proto3" json:"limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -514,6 +518,13 @@ func (x *Transfer) GetItemsLeft() uint64 {
 		return x.ItemsLeft
 	}
 	return 0
+}
+
+func (x *Transfer) GetLimit() string {
+	if x != nil {
+		return x.Limit
+	}
+	return ""
 }
 
 type VerifyRequest struct {
@@ -1546,7 +1557,7 @@ const file_ringd_v1_repair_proto_rawDesc = "" +
 	"\aBacklog\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\rR\tpartition\x12\x18\n" +
-	"\achanges\x18\x03 \x01(\x04R\achanges\"\xb6\x02\n" +
+	"\achanges\x18\x03 \x01(\x04R\achanges\"\xcc\x02\n" +
 	"\bTransfer\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\rR\tpartition\x12\x12\n" +
@@ -1563,7 +1574,8 @@ const file_ringd_v1_repair_proto_rawDesc = "" +
 	"\aseconds\x18\n" +
 	" \x01(\x01R\aseconds\x12\x1d\n" +
 	"\n" +
-	"items_left\x18\v \x01(\x04R\titemsLeft\"\x8a\x01\n" +
+	"items_left\x18\v \x01(\x04R\titemsLeft\x12\x14\n" +
+	"\x05limit\x18\f \x01(\tR\x05limit\"\x8a\x01\n" +
 	"\rVerifyRequest\x12$\n" +
 	"\vbucket_type\x18\x01 \x01(\tH\x00R\n" +
 	"bucketType\x88\x01\x01\x12!\n" +

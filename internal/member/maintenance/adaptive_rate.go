@@ -1,11 +1,18 @@
 package maintenance
 
-import "time"
+import (
+	"math/bits"
+	"time"
+)
 
 const (
-	// queueDelayMax is the queueing delay of client requests above which the rate of background work is
-	// halved. Timer inaccuracy alone accounts for up to a millisecond.
+	// queueDelayMax is the queueing delay of client requests above which a sample counts as
+	// slow. Timer inaccuracy alone accounts for up to a millisecond.
 	queueDelayMax = 2 * time.Millisecond
+	// A delay is lasting if slowSamplesMin of the last samplesKept samples are slow. Only then does a slow
+	// sample halve the rate. A single one may have met a flush, a garbage collection or a large request.
+	samplesKept    = 10
+	slowSamplesMin = 4
 	// adjustEvery is the time between two adjustments of the rate of background work. The queueing
 	// delay is measured at the same interval.
 	adjustEvery = 50 * time.Millisecond
@@ -16,6 +23,8 @@ const (
 	// lowestRate bytes per second. This lets even a constantly busy member finish its repairs.
 	lowestShare = 1.0 / 8
 	lowestRate  = 8 << 20
+	// rebuildShare replaces lowestShare during a rebuild, because data has too few copies until it ends.
+	rebuildShare = 1.0 / 2
 	// forgetAfter is how long background work may be idle before the rate is reset to its minimum.
 	forgetAfter = 5 * time.Second
 	// idleAfter is how long after the last client request the adaptive rate stops applying.
@@ -24,24 +33,24 @@ const (
 	timerSlack = 2 * time.Millisecond
 )
 
-// adaptiveRate finds the rate at which background work does not delay clients. It allows no bursts,
-// and applies only while the member has requests.
+// adaptiveRate finds the rate at which background work does not delay clients. It applies
+// only while the member has requests.
 type adaptiveRate struct {
 	queueDelay func() time.Duration
 	limit      float64 // the transfer_rate setting, in bytes per second
 
 	bytesPerSecond float64
 	adjustedAt     time.Time
+	// slowSamples has a bit for each recent sample of the delay, the newest lowest. It is set for a slow one.
+	slowSamples uint
 	// servedAt is when the member was last seen to have requests.
 	servedAt time.Time
-	// paidAt is the earliest time at which the rate allows another message, given the bytes sent so
-	// far.
-	paidAt time.Time
 }
 
-// current returns the current rate for background work. The second result is false if the member
-// has had no recent client requests, so that the rate does not apply.
-func (a *adaptiveRate) current(now time.Time) (bytesPerSecond float64, applies bool) {
+// current returns the current rate for background work, which is at least the given share of the limit.
+// The second result is false if the member has had no recent client requests, so that the rate does not
+// apply.
+func (a *adaptiveRate) current(now time.Time, share float64) (bytesPerSecond float64, applies bool) {
 	delay := a.queueDelay()
 	if delay > 0 {
 		a.servedAt = now
@@ -52,33 +61,39 @@ func (a *adaptiveRate) current(now time.Time) (bytesPerSecond float64, applies b
 	if now.Sub(a.adjustedAt) >= adjustEvery {
 		a.adjust(now, delay)
 	}
+	a.bytesPerSecond = max(min(a.bytesPerSecond, a.limit), a.limit*share, lowestRate)
 	return a.bytesPerSecond, true
 }
 
 func (a *adaptiveRate) adjust(now time.Time, delay time.Duration) {
+	isSlow := delay > queueDelayMax
+	a.slowSamples = a.slowSamples << 1 % (1 << samplesKept)
+	if isSlow {
+		a.slowSamples |= 1
+	}
 	switch {
 	case now.Sub(a.adjustedAt) > forgetAfter:
 		a.bytesPerSecond = 0
-	case delay > queueDelayMax:
-		a.bytesPerSecond /= 2
-	default:
+		a.slowSamples = 0
+	case !isSlow:
 		a.bytesPerSecond *= rateGrowth
+	case bits.OnesCount(a.slowSamples) >= slowSamplesMin:
+		a.bytesPerSecond /= 2
 	}
-	a.bytesPerSecond = max(min(a.bytesPerSecond, a.limit), a.limit*lowestShare, lowestRate)
 	a.adjustedAt = now
 }
 
-// take returns 0 if the given number of bytes may be sent now, and counts them as sent. Otherwise
-// it returns how long the caller must wait before asking again.
-func (a *adaptiveRate) take(now time.Time, bytes int) time.Duration {
-	bytesPerSecond, applies := a.current(now)
-	if !applies {
-		return 0
-	}
-	if now.Before(a.paidAt) {
-		return a.paidAt.Sub(now)
-	}
-	late := min(now.Sub(a.paidAt), timerSlack)
-	a.paidAt = now.Add(timeFor(float64(bytes), bytesPerSecond) - late)
-	return 0
+// evenPace spreads messages evenly, without bursts.
+type evenPace struct {
+	// paidAt is the earliest time at which another message may be sent, given the bytes sent so far.
+	paidAt time.Time
+}
+
+// wait returns how long the next message has to wait.
+func (p *evenPace) wait(now time.Time) time.Duration { return max(p.paidAt.Sub(now), 0) }
+
+// charge counts a message that is sent now.
+func (p *evenPace) charge(now time.Time, bytes int, bytesPerSecond float64) {
+	late := min(now.Sub(p.paidAt), timerSlack)
+	p.paidAt = now.Add(timeFor(float64(bytes), bytesPerSecond) - late)
 }

@@ -127,7 +127,7 @@ func (mr *Runner) VerifyRecords(ctx context.Context, p ring.PartitionID) error {
 		if !isOverloaded(err) || ctx.Err() != nil {
 			return err
 		}
-		mr.AwaitBudget(ctx, replica.VerifiedBytes)
+		mr.throttle.await(ctx, handoff.PriorityNormal, replica.VerifiedBytes)
 	}
 }
 

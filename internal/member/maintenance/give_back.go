@@ -21,7 +21,7 @@ func (mr *Runner) giveBack(ctx context.Context, g upkeep.GiveBack) error {
 		if selection.Wants(f) {
 			return true // the object is charged to the throttle when it is sent
 		}
-		mr.throttle.await(ctx, len(f.Item.Object))
+		mr.throttle.await(ctx, handoff.PriorityNormal, len(f.Item.Object))
 		return false
 	}
 	readErr := pages(ctx, mr.store, g.Partition, 0, wants, func(items []replica.Item) bool {

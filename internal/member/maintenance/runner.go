@@ -211,6 +211,9 @@ func (mr *Runner) Notice(n vnode.Notice) {
 	case vnode.NoticeHintDropped:
 		mr.metrics.HintsDropped.Inc()
 		return
+	case vnode.NoticeRebuildSource:
+		mr.throttle.serveRebuild(clock.Now())
+		return
 	}
 	mr.enqueue(upkeep.Noticed{Notice: n})
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
@@ -103,7 +104,7 @@ func (mr *Runner) pacer(ctx context.Context) func(bytes int) error {
 	return func(bytes int) error {
 		owed += bytes
 		if owed >= pacedBytes {
-			mr.throttle.await(ctx, owed)
+			mr.throttle.await(ctx, handoff.PriorityLow, owed)
 			owed = 0
 		}
 		return ctx.Err()

@@ -7,6 +7,8 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/replica"
 )
@@ -17,23 +19,39 @@ const (
 	// askAgain is the longest that a throttled transfer waits before it checks the throttle again. The
 	// rate may have changed by then.
 	askAgain = time.Second
-	// messagesPerSecond sets the size of throttled messages: each gets 1/messagesPerSecond of the
-	// bytes allowed per second, so that it delays the next message only briefly. A message may be
-	// larger if unused budget has accumulated: see MessageBytes.
-	messagesPerSecond = 16
+	// yieldingShare is the share of transfer_rate that work of low priority keeps beside a rebuild. With
+	// none, a rebuild that never ends would stop all backups and moves.
+	yieldingShare = 1.0 / 8
+	// rebuildPauseMax is how long a rebuild still counts as running after its last message.
+	rebuildPauseMax = 3 * time.Second
+	// limitKeptFor is how long the cause of a wait is reported as a job's limit.
+	limitKeptFor = 2 * askAgain
 	// scannedBytesMax is the most that a vnode scans for one request. The vnode then answers with
 	// replica.AskAgain, and the caller must ask it to continue.
 	scannedBytesMax = 4 << 20
 )
 
 // throttle is the I/O budget of a member's background work. It enforces transfer_rate, and lowers
-// the rate further while that work delays clients. It implements handoff.SizingThrottle.
+// the rate further while that work delays clients. It implements handoff.PriorityThrottle.
 type throttle struct {
 	mu struct {
 		sync.Mutex
 		limiter  *rate.Limiter // counts bytes; its burst is at least burstMin
 		adaptive adaptiveRate
+		// adapted paces all work at the adaptive rate, and yielding paces work of low priority beside a rebuild.
+		adapted, yielding evenPace
+		// droveRebuildAt is when a rebuild last asked for bytes. servedRebuildAt is when a vnode last read a page
+		// for one.
+		droveRebuildAt, servedRebuildAt time.Time
+		// waits has the last wait of each priority.
+		waits map[handoff.Priority]throttleWait
 	}
+}
+
+// throttleWait says when the throttle has delayed work, and why.
+type throttleWait struct {
+	at    time.Time
+	limit api.TransferLimit
 }
 
 // newThrottle returns a throttle with the given rate limit. The function queueDelay returns the
@@ -42,6 +60,7 @@ func newThrottle(bytesPerSecond int64, queueDelay func() time.Duration) *throttl
 	t := new(throttle)
 	t.mu.limiter = rate.NewLimiter(0, 0)
 	t.mu.adaptive.queueDelay = queueDelay
+	t.mu.waits = make(map[handoff.Priority]throttleWait)
 	t.setRate(bytesPerSecond)
 	return t
 }
@@ -62,51 +81,106 @@ func (t *throttle) setRate(bytesPerSecond int64) {
 // later messages then wait until the debt is paid. A caller that must wait is not charged, because
 // its transfer may end before it sends.
 func (t *throttle) Take(now time.Time, bytes int) time.Duration {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	limiter := t.mu.limiter
-	if owed := -limiter.TokensAt(now); owed > 0 {
-		wait := timeFor(owed, float64(limiter.Limit()))
-		return min(wait+time.Millisecond, askAgain) // never 0, which would mean "send now"
-	}
-	if wait := t.mu.adaptive.take(now, bytes); wait > 0 {
-		return min(wait, askAgain)
-	}
-	limiter.ReserveN(now, min(bytes, limiter.Burst()))
-	return 0
+	return t.At(handoff.PriorityNormal).Take(now, bytes)
 }
 
-// MessageBytes returns a message size that, at the current rate, delays the next message only
-// briefly.
-func (t *throttle) MessageBytes(now time.Time) int {
+// At implements handoff.PriorityThrottle.
+func (t *throttle) At(p handoff.Priority) handoff.Throttle { return rankedThrottle{t, p} }
+
+// rankedThrottle is the throttle for work of one priority.
+type rankedThrottle struct {
+	throttle *throttle
+	priority handoff.Priority
+}
+
+func (r rankedThrottle) Take(now time.Time, bytes int) time.Duration {
+	t := r.throttle
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	bytes := max(t.mu.limiter.TokensAt(now), float64(t.mu.limiter.Limit())/messagesPerSecond)
-	if perSecond, applies := t.mu.adaptive.current(now); applies {
-		bytes = min(bytes, perSecond/messagesPerSecond)
+	if r.priority == handoff.PriorityRebuild {
+		t.mu.droveRebuildAt = now
 	}
-	return int(min(bytes, burstMin))
+	wait, limit := t.takeLocked(now, bytes, r.priority)
+	if wait > 0 {
+		t.mu.waits[r.priority] = throttleWait{at: now, limit: limit}
+	}
+	return min(wait, askAgain)
+}
+
+// takeLocked charges the bytes, or returns how long they have to wait and why.
+func (t *throttle) takeLocked(now time.Time, bytes int, p handoff.Priority) (time.Duration, api.TransferLimit) {
+	limiter := t.mu.limiter
+	transferRate := float64(limiter.Limit())
+	drivesRebuild := now.Sub(t.mu.droveRebuildAt) < rebuildPauseMax
+	servesRebuild := now.Sub(t.mu.servedRebuildAt) < rebuildPauseMax
+	yields := p == handoff.PriorityLow && (drivesRebuild || servesRebuild)
+	if wait := t.mu.yielding.wait(now); yields && wait > 0 {
+		return wait, api.LimitRebuild
+	}
+	if owed := -limiter.TokensAt(now); owed > 0 {
+		return timeFor(owed, transferRate) + time.Millisecond, api.LimitRate // never 0, which would mean "send now"
+	}
+	share := lowestShare
+	if drivesRebuild {
+		share = rebuildShare
+	}
+	if adapted, applies := t.mu.adaptive.current(now, share); applies {
+		switch wait := t.mu.adapted.wait(now); {
+		case wait > 0 && adapted < transferRate:
+			return wait, api.LimitClients
+		case wait > 0:
+			return wait, api.LimitRate
+		}
+		t.mu.adapted.charge(now, bytes, adapted)
+	}
+	if yields {
+		t.mu.yielding.charge(now, bytes, transferRate*yieldingShare)
+	}
+	limiter.ReserveN(now, min(bytes, limiter.Burst()))
+	return 0, ""
+}
+
+// serveRebuild notes that a vnode has read a page for a rebuild, which another member's throttle may pace.
+func (t *throttle) serveRebuild(now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.mu.servedRebuildAt = now
+}
+
+// limitOf returns what has recently held back work of the given priority. The last argument is the
+// setting transfer_rate, of which an overloaded member uses only a share.
+func (t *throttle) limitOf(now time.Time, p handoff.Priority, setting int64) api.TransferLimit {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	last := t.mu.waits[p]
+	switch {
+	case now.Sub(last.at) > limitKeptFor:
+		return api.LimitMembers
+	case last.limit == api.LimitRate && t.mu.limiter.Limit() < rate.Limit(setting):
+		return api.LimitClients
+	}
+	return last.limit
 }
 
 // await charges the given number of bytes to the I/O budget. It blocks until the budget allows
 // that, or until ctx ends.
-func (t *throttle) await(ctx context.Context, bytes int) {
+func (t *throttle) await(ctx context.Context, p handoff.Priority, bytes int) {
 	for {
-		wait := t.Take(clock.Now(), bytes)
+		wait := t.At(p).Take(clock.Now(), bytes)
 		if wait == 0 || !clock.Sleep(ctx, wait) {
 			return
 		}
 	}
 }
 
-// AwaitBudget charges the given number of bytes to the I/O budget of background work. It blocks
-// until the budget allows that, or until ctx ends.
+// AwaitBudget charges the given number of bytes of a backup to the I/O budget of background work. It
+// blocks until the budget allows that, or until ctx ends.
 func (mr *Runner) AwaitBudget(ctx context.Context, bytes int) {
 	if mr.store == nil {
 		// Apply the current transfer_rate here. Run normally does, but gateways never call Run.
 		mr.throttle.setRate(mr.node.State().Settings.TransferRate)
 	}
-	mr.throttle.await(ctx, bytes)
+	mr.throttle.await(ctx, handoff.PriorityLow, bytes)
 }
 
 // ThrottleScan slows a scan down by delaying the vnode's answer, which it passes to then(). It does

@@ -85,6 +85,7 @@ func (mr *Runner) Transfers() api.Transfers {
 		out.Running = append(out.Running, api.Transfer{
 			Kind: string(t.Kind), Partition: t.Partition, Slot: t.Slot, From: t.From, To: t.To,
 			Done: t.Done, Total: t.Total, Left: t.Left, Bytes: t.Bytes, Elapsed: now.Sub(t.began),
+			Limit: mr.throttle.limitOf(now, t.Priority, mr.node.State().Settings.TransferRate),
 		})
 	}
 	s, status := mr.metrics, mr.Status()

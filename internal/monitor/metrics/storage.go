@@ -107,7 +107,7 @@ func storageFamilies() []*Family {
 				func(s *scrape) float64 { return s.Storage.Store.CompactionTime.Seconds() }),
 			plain("store_compaction_debt_bytes", "Data that waits to be compacted. If it keeps growing, the disk does not keep up.",
 				func(s *scrape) uint64 { return s.Storage.Store.CompactionDebtBytes }),
-			plain("store_ingests_total", "Ingests of tables that moves have brought.",
+			plain("store_ingests_total", "Ingests of tables that moves, rebuilds and restores have brought.",
 				func(s *scrape) int64 { return s.Storage.Store.Ingests }),
 			labelled("store_written_bytes_total", "by", "Bytes that the store has written: by wal, flush, compaction or ingest.",
 				func(s *scrape, emit emitFunc) {

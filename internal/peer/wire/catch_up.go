@@ -1,6 +1,9 @@
 package wire
 
 import (
+	"errors"
+	"slices"
+
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/replica"
 )
@@ -47,6 +50,7 @@ func packScanVersions(m replica.ScanVersions) (*peerpb.ScanVersions, error) {
 		After:       packKey(m.After),
 		UpTo:        packKey(m.UpTo),
 		SavesCursor: m.SavesCursor,
+		WithObjects: m.WithObjects,
 	}, nil
 }
 
@@ -58,15 +62,21 @@ func unpackScanVersions(m *peerpb.ScanVersions) (replica.ScanVersions, error) {
 		After:       after,
 		UpTo:        upTo,
 		SavesCursor: m.GetSavesCursor(),
+		WithObjects: m.GetWithObjects(),
 	}, firstError(afterErr, upToErr)
 }
 
 func checkScanVersionsAnswer(m replica.ScanVersionsAnswer) error {
+	isEmpty := func(object []byte) bool { return len(object) == 0 }
+	if len(m.Objects) > 0 && (len(m.Objects) != len(m.Entries) || slices.ContainsFunc(m.Objects, isEmpty)) {
+		return errors.New("invalid page of versions: it has objects, but not one for each entry")
+	}
 	return firstError(checkEntryList(m.Entries), checkLimit(m.Bytes))
 }
 
 func sizeOfScanVersionsAnswer(m replica.ScanVersionsAnswer) int {
-	return entryListBytes(m.Entries) + keysBytes([]replica.Key{m.UpTo})
+	objects := sizeOfFetchAnswer(replica.FetchAnswer{Objects: m.Objects})
+	return entryListBytes(m.Entries) + keysBytes([]replica.Key{m.UpTo}) + objects
 }
 
 func packScanVersionsAnswer(m replica.ScanVersionsAnswer) (*peerpb.ScanVersionsAnswer, error) {
@@ -74,6 +84,7 @@ func packScanVersionsAnswer(m replica.ScanVersionsAnswer) (*peerpb.ScanVersionsA
 		Entries:   packEntryList(m.Entries),
 		UpTo:      packKey(m.UpTo),
 		ReadBytes: uint32(m.Bytes),
+		Objects:   m.Objects,
 	}, nil
 }
 
@@ -84,6 +95,7 @@ func unpackScanVersionsAnswer(a *peerpb.ScanVersionsAnswer) (replica.ScanVersion
 		Entries: entries,
 		UpTo:    upTo,
 		Bytes:   int(a.GetReadBytes()),
+		Objects: a.GetObjects(),
 	}, firstError(entriesErr, upToErr)
 }
 

@@ -76,6 +76,8 @@ func TestUnsendableExchange(t *testing.T) {
 		replica.AddSeen{},
 		replica.AddSeen{From: id(1), Seen: bad},
 		replica.Transfer{Move: 1},
+		replica.Transfer{Run: 1, More: true},
+		replica.ScanVersionsAnswer{Objects: [][]byte{{1}}},
 		replica.BeginMove{},
 		replica.TakeSlot{Move: 1},
 		replica.CompleteMove{Life: 1},

@@ -98,8 +98,9 @@ func genExchange(t *rapid.T, kind int) replica.Message {
 	case 11:
 		return replica.FetchAnswer{Objects: genList(t, func(t *rapid.T) []byte { return genBytes(t, "object") })}
 	case 12:
-		m := replica.Transfer{Items: genList(t, genItem)}
+		m := replica.Transfer{Items: genList(t, genItem), Run: genNumber(t)}
 		if len(m.Items) > 0 {
+			m.More = m.Run != 0 && rapid.Bool().Draw(t, "more")
 			m.Move = genNumber(t)
 		}
 		return m

@@ -48,6 +48,9 @@ func checkTransfer(m replica.Transfer) error {
 	if m.Move != 0 && len(m.Items) == 0 {
 		return errors.New("invalid Transfer message: it is part of a partition move, but has no items to store")
 	}
+	if m.More && (m.Run == 0 || len(m.Items) == 0) {
+		return errors.New("invalid Transfer message: more are to follow, but it has no run or no items")
+	}
 	for i := range m.Items {
 		if len(m.Items[i].Object) == 0 {
 			return fmt.Errorf("transferred item %d has no object", i)
@@ -56,13 +59,15 @@ func checkTransfer(m replica.Transfer) error {
 	return checkParts(len(m.Items))
 }
 
-func sizeOfTransfer(m replica.Transfer) int { return itemsBytes(m.Items) }
+func sizeOfTransfer(m replica.Transfer) int { return 2*fieldBytes + itemsBytes(m.Items) }
 
 // The fields of peerpb.Transfer.
 const (
 	transferKeys    = 1<<3 | delimited
 	transferObjects = 2<<3 | delimited
 	transferMove    = 3<<3 | varint
+	transferRun     = 4<<3 | varint
+	transferMore    = 5<<3 | varint
 )
 
 func appendTransfer(b []byte, m replica.Transfer) ([]byte, error) {
@@ -72,7 +77,9 @@ func appendTransfer(b []byte, m replica.Transfer) ([]byte, error) {
 	for i := range m.Items {
 		b = appendElement(b, transferObjects, m.Items[i].Object)
 	}
-	return appendUint(b, transferMove, m.Move), nil
+	b = appendUint(b, transferMove, m.Move)
+	b = appendUint(b, transferRun, m.Run)
+	return appendBool(b, transferMore, m.More), nil
 }
 
 // parseTransfer decodes a Transfer. All its objects share one buffer, which does no harm because a
@@ -89,6 +96,10 @@ func parseTransfer(b []byte) (_ replica.Message, err error) {
 			objects = append(objects, slices.Clip(f.bytes))
 		case transferMove:
 			m.Move = f.n
+		case transferRun:
+			m.Run = f.n
+		case transferMore:
+			m.More = f.n != 0
 		}
 	}
 	if f.err != nil {

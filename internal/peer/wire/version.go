@@ -12,7 +12,8 @@ package wire
 //   - Version 10 lets reads and campaigns ask for a verified answer (replica.Read.Verified).
 //     It adds replica.MemberScan.
 //     A forwarded write can be a JSON Patch, keep the expiry, or stage a patch for a transaction.
-//   - Version 11 adds no message. It stands for the capabilities of release 0.7.
+//   - Version 11 adds no message. It stands for the capabilities of release 0.7. A vnode can gather
+//     transfers (replica.Transfer.Run), and add the objects to a page of versions. Earlier ones ignore both requests.
 const (
 	VersionMin = 4
 	VersionMax = 11

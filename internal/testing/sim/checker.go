@@ -287,6 +287,11 @@ func (c *checker) message(m replica.Message) {
 		}
 	case replica.ReadAnswer:
 		encoded = m.Object
+	case replica.ScanVersionsAnswer:
+		for _, object := range m.Objects {
+			c.object(m, object)
+		}
+		return
 	case replica.Transfer:
 		for _, item := range m.Items {
 			c.object(m, item.Object)

@@ -45,6 +45,7 @@ func (w *world) pickLimits() {
 	if w.chance(15) {
 		l.vnode.HeldMax = few()
 	}
+	l.sending.TableMax = 2 + int(w.config.Seed%5)
 	if w.config.Seed%4 < 3 {
 		l.vnode.TableBytes = 1
 		l.vnode.TableKeys = 2

@@ -62,7 +62,7 @@ var (
 		"request that waited for a reader", "request that waited behind another for a reader", "message of a move that waited for a reader",
 		"new key written in a bundle", "new key written in a bundle with if_absent", "put left out of a bundle", "loaded key deleted",
 		"write of a single writer: plain", "write of a single writer: newest", "write of a single writer: registers", "write resent",
-		"table ingested",
+		"table ingested", "trees: page with its objects", "message of a move gathered", "message of a rebuild gathered",
 	}
 	wanted = []string{
 		"crash between two syncs", "crash of a member that hands a slot over", "crash of a member that is to get a slot",

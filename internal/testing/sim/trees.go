@@ -41,6 +41,15 @@ func (m *member) observeSearch(sent replica.Message) {
 		}
 	case replica.ScanVersions:
 		m.reach("trees: page in key order")
+		if sent.WithObjects {
+			m.reach("trees: page with its objects")
+		}
+	case replica.Transfer:
+		if sent.More && sent.Move != 0 {
+			m.reach("message of a move gathered")
+		} else if sent.More {
+			m.reach("message of a rebuild gathered")
+		}
 	}
 }
 

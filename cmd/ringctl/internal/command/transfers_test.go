@@ -16,7 +16,7 @@ import (
 
 var moving = &ringdv1.TransfersResponse{
 	Transfers: []*ringdv1.Transfer{
-		{Kind: "hints", Partition: 3, Slot: 1, From: "node0", To: "node1", ItemsDone: 500, ItemsTotal: 2000, BytesDone: 512_000, BytesPerSecond: 256_000, Seconds: 2},
+		{Kind: "hints", Partition: 3, Slot: 1, From: "node0", To: "node1", ItemsDone: 500, ItemsTotal: 2000, BytesDone: 512_000, BytesPerSecond: 256_000, Seconds: 2, Limit: "transfer_rate"},
 		{Kind: "anti-entropy", Partition: 5, From: "node0", To: "node2", ItemsDone: 4, BytesDone: 4096, BytesPerSecond: 40_960, Seconds: 0.1},
 		{Kind: "verify", Partition: 6, ItemsDone: 17, Seconds: 1},
 	},

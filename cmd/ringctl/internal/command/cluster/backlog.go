@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
@@ -59,10 +60,14 @@ func rebuildText(member string, partitions []uint32, transfers []*ringdv1.Transf
 	text := fmt.Sprintf("%s has %s to rebuild",
 		printing.Name(member), printing.Plural(uint32(len(partitions)), "partition"))
 	var running, done, left, perSecond float64
+	var limits []string
 	for _, t := range transfers {
 		takesPart := t.GetFrom() == member || t.GetTo() == member
 		if takesPart && slices.Contains(partitions, t.GetPartition()) && hasEstimate(t) {
 			running++
+			if t.GetLimit() != "" {
+				limits = append(limits, printing.Name(t.GetLimit()))
+			}
 			done += float64(t.GetItemsDone())
 			left += float64(t.GetItemsLeft())
 			perSecond += float64(t.GetItemsDone()) / t.GetSeconds()
@@ -73,7 +78,12 @@ func rebuildText(member string, partitions []uint32, transfers []*ringdv1.Transf
 	}
 	waiting := max(0, float64(len(partitions))-running)
 	left += waiting * (done + left) / running
-	return fmt.Sprintf("%s: about %.0f keys and %s left", text, left, printing.Span(left/perSecond))
+	text = fmt.Sprintf("%s: about %.0f keys and %s left", text, left, printing.Span(left/perSecond))
+	if len(limits) == 0 {
+		return text
+	}
+	slices.Sort(limits)
+	return text + ", limited by " + strings.Join(slices.Compact(limits), " and ")
 }
 
 // hasEstimate reports whether the time that a transfer has left can be estimated.

@@ -37,7 +37,12 @@ deletions        tombstones: forgotten once all owners saw them; kept until then
                  because a write that they name is lost with the vnode that made it
 
 It also estimates how many writes a member has missed while it was down, and how long
-a member that lacks data will take to rebuild it.
+a rebuild or a move will take. "limited by" says what holds a transfer back:
+
+transfer_rate    that setting
+clients          the member has lowered the rate, so as not to delay requests
+rebuild          a rebuild goes first
+members          the speed of their disks, processors or network
 
 --watch shows a bar for each transfer until Ctrl-C.`,
 		Example: `  ringctl transfers
@@ -143,14 +148,16 @@ func printTransfers(ctl *cli.Session, all []cli.MemberResponse[*ringdv1.Transfer
 				printing.Name(t.Member.GetName()), r.GetKind(), printing.Number(r.GetPartition()),
 				direction(r), objects(r),
 				progress.Bytes(int64(r.GetBytesDone())), rate(r), fmt.Sprintf("%.1f s", r.GetSeconds()),
+				optionalName(r.GetLimit()),
 			})
 		}
 	}
 	if len(running) == 0 {
 		fmt.Fprintln(ctl.Out, "no transfer is in progress"+cli.OfAnswering(failed))
 	} else {
-		printing.Table(ctl.Out,
-			[]string{"begun by", "kind", "partition>", "from > to", "objects>", "bytes>", "rate>", "for>"}, running)
+		printing.Table(ctl.Out, []string{
+			"begun by", "kind", "partition>", "from > to", "objects>", "bytes>", "rate>", "for>", "limited by",
+		}, running)
 	}
 	printTotals(ctl, all, []string{"hints", "kept>", "bytes kept>", "stored>", "delivered>", "dropped>", "refused>"},
 		func(r *ringdv1.TransfersResponse) []numericCell {
