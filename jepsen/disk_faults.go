@@ -65,7 +65,7 @@ minutes, until raft has made its snapshots. --prepared keeps it for the next run
 		},
 	}
 	f := cmd.Flags()
-	f.IntVar(&config.Trials, "trials", 0, "number of trials (default: each fault of each file, after both stops and in both roles)")
+	f.IntVar(&config.Trials, "trials", 0, "number of trials (default: each fault of each file, after each way to stop and in both roles)")
 	f.Uint64Var(&config.Seed, "seed", 0, "decides the order of the trials, and where their faults are (default: drawn)")
 	f.StringVar(&only, "only", "", "only the trials whose names match this regular expression")
 	f.IntVar(&config.AtOnce, "at-once", 6, "number of trials that run at the same time")

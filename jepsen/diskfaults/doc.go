@@ -5,7 +5,7 @@
 // stale member, which has missed the later writes and changes of the cluster state.
 //
 //  1. The victim and the witness start from copies of a prepared cluster, and take further writes.
-//  2. The victim is stopped or killed, and one of its files is broken.
+//  2. The victim is stopped, killed, or killed during an ingestion, and one of its files is broken.
 //  3. The victim and the stale member start. In three trials of four, the witness is down meanwhile.
 //     Requests may then fail, but no answer may be wrong, and no name is given out twice.
 //  4. The witness and the stale member have to serve reads, writes and changes of the cluster state.

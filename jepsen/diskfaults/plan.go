@@ -6,15 +6,22 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 )
 
 // How the victim is stopped, and its role in raft until then.
 const (
 	cleanStop = "stop"
 	kill      = "kill"
-	leader    = "leader"
-	follower  = "follower"
+	// These two are kills during an ingestion, with the redo record in a log or in a table (see package ingestion).
+	ingesting        = "ingesting"
+	ingestingFlushed = "ingesting-flushed"
+	leader           = "leader"
+	follower         = "follower"
 )
+
+// isIngestion reports whether a way to stop leaves a redo record.
+func isIngestion(stop string) bool { return stop == ingesting || stop == ingestingFlushed }
 
 // spec describes a trial. One without a kind breaks nothing.
 type spec struct {
@@ -45,6 +52,9 @@ func randomOf(seeds ...any) *rand.ChaCha8 {
 // that the given stop leaves.
 func specsOf(files listing, stop string) (specs []spec) {
 	for kind := range files {
+		if isIngestion(stop) && kind != "identity.json" && !strings.HasPrefix(kind, "store/") {
+			continue
+		}
 		for _, f := range files[kind] {
 			for _, fault := range f.faults() {
 				for _, role := range []string{leader, follower} {

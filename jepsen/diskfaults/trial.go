@@ -12,6 +12,7 @@ import (
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/jepsen/diskfaults/ingestion"
 	"github.com/ringd/ringd/jepsen/internal/cluster"
 )
 
@@ -92,6 +93,9 @@ func (t *trial) setUp(prepared string) error {
 		t.stop(t.victim)
 	}
 	t.victim.Kill()
+	if isIngestion(t.spec.stop) {
+		t.do("interrupting an ingestion", t.interruptIngestion)
+	}
 
 	if t.files, err = list(t.victim.Dir); err != nil {
 		return err
@@ -101,6 +105,16 @@ func (t *trial) setUp(prepared string) error {
 	t.files.addOlder(beforeStart, "before the last start")
 	t.files.addOlder(earlier[i], "before the last writes")
 	return err
+}
+
+// interruptIngestion leaves a redo record in the victim's store, unless its release has no such records.
+func (t *trial) interruptIngestion(ctx context.Context) error {
+	const redoSince = 11 // the wire version of release 0.7
+	s, err := t.witness.Admin().Status(ctx, &ringdv1.StatusRequest{})
+	if err != nil || s.WireVersion < redoSince {
+		return err
+	}
+	return ingestion.Interrupt(ctx, t.victim.Dir, partitions, t.spec.stop == ingestingFlushed)
 }
 
 // run takes the trial from the fault to the end.

@@ -138,6 +138,12 @@ var testingRows = []row{
 		tests:  []string{"jepsen/internal/clockshift", "internal/testing/process", "internal/testing/seaweed", "internal/format/resp", "client", "api/ringd/v1"},
 	},
 	{
+		folder:  "jepsen/diskfaults/ingestion",
+		why:     "ingestion interrupts a write in a stopped member's store, and judges nothing",
+		within:  []string{"cluster", "internal/datadir", "storage", "storage/pebblestore"},
+		outside: []string{pebble},
+	},
+	{
 		folder:  "jepsen/diskfaults/layout",
 		why:     "layout finds the records in a member's files, and judges nothing",
 		outside: []string{pebble},
