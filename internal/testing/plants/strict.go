@@ -94,10 +94,6 @@ var strict = []Plant{
 		}
 		s := records.StoredObject{Key: item.Key, DiskKey: records.DataKey(p.id, item.Key)}
 `,
-		}, {
-			File: "vnode/fill_task.go",
-			Old:  "if outcome == causal.Unchanged ||",
-			New:  "if incoming.IsRegister() || outcome == causal.Unchanged ||",
 		}},
 		Simulated: &Simulated{Strict: true, Seed: 8, Violations: unordered},
 	},
