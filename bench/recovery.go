@@ -26,6 +26,7 @@ type recoveryConfig struct {
 	jobs     []string
 	only     []string
 	within   time.Duration
+	rate     float64
 	settings map[string]string
 }
 
@@ -38,7 +39,7 @@ func recoveryCommand() *cobra.Command {
 copy of their directories. The baseline is measured only at the first size. Each ringd needs
 its ringctl beside it. The disk needs room for eight times the largest size.
 
-The cluster gets no requests: the command latency measures jobs beside clients.`,
+A light client sends gets and puts during each job, unless --rate is 0.`,
 		Example: `  go run . recovery --data /var/tmp/recovery --megabytes 500 --jobs restart,crash`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -53,6 +54,7 @@ The cluster gets no requests: the command latency measures jobs beside clients.`
 	f.StringSliceVar(&c.jobs, "jobs", recoveryJobNames(), "jobs to measure")
 	f.StringSliceVar(&c.only, "only", comparedBuilds, "builds to measure")
 	f.DurationVar(&c.within, "within", 30*time.Minute, "time after which a job is given up")
+	f.Float64Var(&c.rate, "rate", 160, "requests per second during each job")
 	f.StringToStringVar(&c.settings, "settings", nil, "settings of the cluster, such as transfer_rate=16MiB")
 	return cmd
 }
@@ -63,6 +65,8 @@ func (c *recoveryConfig) validate() error {
 		return fmt.Errorf("--megabytes is %v: use numbers of 1 or more", c.megabytes)
 	case c.within <= 0:
 		return errors.New("--within has to be above 0")
+	case c.rate < 0:
+		return errors.New("--rate has to be 0 or more")
 	case c.loadOnly && c.data == "":
 		return errors.New("--load-only needs --data")
 	case c.loadOnly:

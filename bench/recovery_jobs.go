@@ -37,18 +37,20 @@ const (
 	addedMember   = 3
 )
 
-var firstOwners = []string{"m0", "m1", "m2"}
+// The owners before and after the failing member is replaced.
+var (
+	firstOwners = []string{"m0", "m1", "m2"}
+	laterOwners = []string{"m0", "m1", "m3"}
+)
 
 // recoveryJobs has a list for each copy of the loaded cluster. A job needs those before it in its list.
 var recoveryJobs = [][]recoveryJob{
 	{{name: "restart", prepare: (*jobCluster).stop, run: (*jobCluster).catchUp, owners: firstOwners}},
 	{{name: "crash", prepare: (*jobCluster).crash, run: (*jobCluster).catchUp, owners: firstOwners}},
-	{{
-		name:    "replace",
-		prepare: (*jobCluster).stageReplace,
-		run:     (*jobCluster).commit,
-		owners:  []string{"m0", "m1", "m3"},
-	}},
+	{
+		{name: "replace", prepare: (*jobCluster).stageReplace, run: (*jobCluster).commit, owners: laterOwners},
+		{name: "start", prepare: (*jobCluster).stopAdded, run: (*jobCluster).startAdded, owners: laterOwners},
+	},
 	{
 		{
 			name:    "join",
@@ -130,6 +132,14 @@ func (t *jobCluster) stageReplace(ctx context.Context) error {
 	dead := t.ringd.Members[failingMember]
 	dead.Kill()
 	return t.administer(ctx, "replace", dead.Name, t.ringd.Members[addedMember].Name, "--gone")
+}
+
+func (t *jobCluster) stopAdded(context.Context) error {
+	return stores.Stop(t.ringd.Members[addedMember])
+}
+
+func (t *jobCluster) startAdded(ctx context.Context) error {
+	return stores.StartAgain(ctx, t.ringd.Members[addedMember])
 }
 
 func (t *jobCluster) stageJoin(ctx context.Context) error {

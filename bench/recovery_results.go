@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/bench/internal/figures"
+	"github.com/ringd/ringd/internal/load"
 )
 
 // jobRow names a row of the results.
@@ -26,6 +27,7 @@ func newRecoveryResults(c *recoveryConfig) *recoveryResults {
 	r.table.Head = []string{
 		"data", "job", "build", "time", "scans by member", "peak memory",
 		"read", "written", "CPU time", "to the baseline", "to the first size",
+		"tables", "p99 of gets / puts", "failed requests",
 	}
 	return r
 }
@@ -42,6 +44,8 @@ func (r *recoveryResults) add(row jobRow, s jobSample) {
 		strings.Join(scans, ", "), figures.Bytes(total.peak),
 	}
 	cells = append(cells, r.costCells(row, total)...)
+	cells = append(cells, fmt.Sprint(s.tables))
+	cells = append(cells, requestCells(s.requests)...)
 	r.cpu[row] = total.cpu
 	if len(r.table.Rows) == 0 {
 		fmt.Fprintln(r.config.progress, strings.Join(r.table.Head, " | "))
@@ -69,4 +73,12 @@ func (r *recoveryResults) String() string {
 		fmt.Sprintf("Three members with --memory %s, %d partitions, and values of %d random bytes. The baseline is %s. Each row is a single run.\n",
 			c.cluster.Memory, c.cluster.Partitions, loadedValueBytes, c.baseline)
 	return text + "\nWithout requests:\n\n" + r.table.String()
+}
+
+func requestCells(report load.Report) []string {
+	if report.Operations == 0 {
+		return []string{"-", "-"}
+	}
+	p99 := fmt.Sprintf("%.0f / %.0f ms", p99Of(report, load.Get), p99Of(report, load.Put))
+	return []string{p99, fmt.Sprint(summary(report, 0).failed)}
 }
