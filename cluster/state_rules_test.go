@@ -5,6 +5,7 @@ import (
 	"os"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -62,6 +63,17 @@ func TestMemberInDoubtBeginsNoRecovery(t *testing.T) {
 		h.node.doubt()
 		_, err := h.node.Recover(within(t), true)
 		mustSay(t, err, errStateInDoubt.Message)
+	})
+}
+
+// The member's log may have a higher term, and would replace that of the members that have gone on.
+func TestStartingMemberStaysOutOfAForkedLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := idleHost(t)
+		h.node.noteFork(h.node.State())
+		began := time.Now()
+		check(t, h.node.starts.returnToCluster(t.Context()))
+		wantEqual(t, "it has waited for the fork to end", time.Since(began) >= forkEndsWithin, true)
 	})
 }
 

@@ -91,6 +91,23 @@ func TestOlderVersionWithoutAnotherOwnerNeedsAnOperator(t *testing.T) {
 	wantSame(t, "the lost keys", a.notices[len(a.notices)-1].Detail, `from type "one" bucket "b" key "k", up to type "one" bucket "b" key "k"`)
 }
 
+// The other owners lose the key after they have said that they are complete.
+func TestOwnerThatLosesDataMeanwhileJudgesNoSuspect(t *testing.T) {
+	c := newCluster(t)
+	a, block := c.host("A"), blockOf(key("k"))
+	c.put("A", "k", "v", nil, "B", "C")
+	last, _ := a.disk.Get(block.Lower)
+	a.startWithout(block, last)
+	c.intercept = func(to *host, m replica.Message) replica.Message {
+		if _, isHeads := m.(replica.Heads); isHeads {
+			to.startWithout(block, nil)
+		}
+		return nil
+	}
+	wantSame(t, "the check has failed", a.checkAfterLoss() != nil, true)
+	wantSame(t, "A has the last copy", c.hasRecord("A", "k"), true)
+}
+
 func TestLargeValueComesBackFromOneIncompleteOwner(t *testing.T) {
 	c := newCluster(t)
 	a, large := c.host("A"), strings.Repeat("v", 200)
