@@ -117,6 +117,26 @@ func TestRecordsAreSummedUp(t *testing.T) {
 	check("the other owner has the sum", 3, 0, true)
 }
 
+// A sum would replace the increments that the vnode has lost.
+func TestIncompleteVnodeFoldsNoIncrements(t *testing.T) {
+	for _, isComplete := range []bool{true, false} {
+		b := newOwner(t)
+		b.count(b.now)
+		b.now = b.now.Add(2 * window)
+		b.do(replicated("k", "v", foreign(1)))
+		seen := b.status().Seen
+		if !isComplete {
+			b.loseRanges(fromKToM()) // the suspect k keeps the vnode incomplete
+		}
+		b.exchanged(seen, other, third)
+		counter := replica.Key{Type: "counters", Bucket: "b", Key: string(crdt.AppendObject(nil, "n"))}
+		b.reap()
+		b.do(replica.FoldCounter{Counter: counter})
+		_, err := b.disk.Get(diskKey(counterPart(crdt.Folded())))
+		b.equal("a sum", err == nil, isComplete)
+	}
+}
+
 // TestClosedTimesOutlastACrash: after a restart, the vnode still refuses requests of a time that it closed. Other owners
 // may have folded the increments of that time.
 func TestClosedTimesOutlastACrash(t *testing.T) {
