@@ -71,7 +71,6 @@ func TestMoveIsProposedOnceItsDataHasArrived(t *testing.T) {
 		h.want("the partition", running[0].Partition, 3)
 		h.want("the move", configOf[handoff.MoveConfig](running[0].Op), configOf[handoff.MoveConfig](handoff.NewMove(handoff.MoveConfig{
 			Move: move, Replicas: 3, FirstReplicas: 3, Leaves: replica.Leaves(partitionsInTests), Whole: !shed, Sending: h.machine.config.Sending,
-			Transfers: h.look.State.Settings.TransferConcurrency,
 		})))
 		h.want("proposals before the data has arrived", h.finishes(), "[]")
 
