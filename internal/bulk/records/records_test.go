@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -288,5 +289,33 @@ func TestStoreSendsManyEarlierValuesInPieces(t *testing.T) {
 		if !proto.Equal(r.Records[0], &ringdv1.Record{Key: huge.Key, Deleted: true, Earlier: huge.Earlier[i : i+1]}) {
 			t.Errorf("piece %d is wrong", i)
 		}
+	}
+}
+
+// A member restores only 1,000 records of a request if their keys exist, and postpones the others.
+func TestPostponedRecordsAreSentAgainOnlyOnce(t *testing.T) {
+	const n = 8000
+	var sent atomic.Int64
+	c := scripted(t, func(_ context.Context, request any) (any, error) {
+		r, ok := request.(*ringdv1.RestoreRequest)
+		if !ok {
+			return nil, nil
+		}
+		sent.Add(int64(len(r.Records)))
+		out := new(ringdv1.RestoreResponse)
+		for i := range r.Records {
+			result := &ringdv1.RestoreResponse_Result{Outcome: ringdv1.RestoreResponse_EQUAL}
+			if i >= 1000 {
+				result = &ringdv1.RestoreResponse_Result{Error: &ringdv1.ErrorDetail{Code: int32(codes.Unavailable)}}
+			}
+			out.Results = append(out.Results, result)
+		}
+		return out, nil
+	})
+	record := parse(`key{bucket_type:"t" bucket:"b" key:"k"} siblings{}`)
+	stored, err := c.Store(t.Context(), Batch{Records: slices.Repeat([]*ringdv1.Record{record}, n)})
+	isUnfinished := func(r client.RestoreResult) bool { return r.Outcome != ringdv1.RestoreResponse_EQUAL || r.Err != nil }
+	if err != nil || slices.ContainsFunc(stored.Results, isUnfinished) || sent.Load() > 2*n {
+		t.Errorf("%d records were sent: %v", sent.Load(), err)
 	}
 }

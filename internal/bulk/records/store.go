@@ -16,6 +16,10 @@ import (
 // wholeBytesMax is the size above which a record is sent in pieces. A request has at most 32 MiB.
 const wholeBytesMax = 24 << 20
 
+// resentMax is how many records are sent again at a time. A member restores only that many records of a
+// request one by one, and postpones the others.
+const resentMax = 1000
+
 // Batch holds records of one bucket type that are stored together. A record of more than a few MiB
 // must be alone in its batch. The other fields are as in ringdv1.RestoreRequest.
 type Batch struct {
@@ -44,20 +48,24 @@ func (c BulkClient) Store(ctx context.Context, b Batch) (StoreResult, error) {
 	for i := range open {
 		open[i] = i
 	}
+	sentMax := len(open)
 	attempt := func(ctx context.Context) error {
-		results, pruned, err := c.Client.Restore(ctx, b.request(open))
+		sent := open[:min(len(open), sentMax)]
+		results, pruned, err := c.Client.Restore(ctx, b.request(sent))
 		if err != nil {
 			return err
 		}
 		b.Prune = nil // a retry sends only the failed records, so pruning again would delete the others
 		stored.Pruned += pruned
 		for i, result := range results {
-			stored.Results[open[i]] = result
+			stored.Results[sent[i]] = result
 		}
+		wereOpen := len(open)
 		open = slices.DeleteFunc(open, func(i int) bool { return !retry.Transient(stored.Results[i].Err) })
-		if len(open) == len(results) {
+		if len(open) == wereOpen {
 			return results[0].Err
 		}
+		sentMax = resentMax
 		return nil
 	}
 	for len(open) > 0 {
