@@ -1,6 +1,7 @@
 package restoring
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -27,6 +29,8 @@ const (
 	touchedMax = 8
 	// repairPause is the pause before a failed repair is repeated.
 	repairPause = time.Second
+	// repairNoteAfter is how long the repair may take before the user is told what the restore waits for.
+	repairNoteAfter = 15 * time.Second
 )
 
 // errDown stands for the answer of a member that is not asked.
@@ -66,17 +70,13 @@ func (r *restorer) repairScopes() (scopes []*ringdv1.RepairRequest) {
 
 // repairOwners makes all owners that are up compare the restored partitions with each other.
 func (r *restorer) repairOwners(ctx context.Context) error {
-	var silent []string
-	for _, scope := range r.repairScopes() {
-		names, err := r.repairWithRetries(ctx, scope)
-		if errors.Is(err, client.ErrDenied) {
-			r.notef(`a majority of each key's owners has the records; the others get them by anti-entropy, or when an administrator runs "ringctl repair"`)
-			return nil
-		}
-		if err != nil {
-			return fmt.Errorf("the records are restored, but some owners may lack them: %w", err)
-		}
-		silent = append(silent, names...)
+	silent, err := r.repairAll(ctx)
+	if errors.Is(err, client.ErrDenied) {
+		r.notef(`a majority of each key's owners has the records; the others get them by anti-entropy, or when an administrator runs "ringctl repair"`)
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("the records are restored, but some owners may lack them: %w", err)
 	}
 	if len(silent) > 0 {
 		slices.Sort(silent)
@@ -84,6 +84,28 @@ func (r *restorer) repairOwners(ctx context.Context) error {
 			strings.Join(slices.Compact(silent), ", "))
 	}
 	return nil
+}
+
+// repairAll repairs all scopes, and tells the user if that takes long. A partition that is being rebuilt
+// can only be compared after its rebuild, which may take hours.
+func (r *restorer) repairAll(ctx context.Context) (silent []string, _ error) {
+	var noting sync.WaitGroup
+	defer noting.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	noting.Go(func() {
+		if clock.Sleep(ctx, cmp.Or(r.repairNoteAfter, repairNoteAfter)) {
+			r.notef(`a majority of each key's owners has the records; waiting for anti-entropy, and for rebuilds, to bring them to the others ("ringctl transfers" shows the progress)`)
+		}
+	})
+	for _, scope := range r.repairScopes() {
+		names, err := r.repairWithRetries(ctx, scope)
+		if err != nil {
+			return nil, err
+		}
+		silent = append(silent, names...)
+	}
+	return silent, nil
 }
 
 // repairWithRetries repeats a repair for up to RetryFor after its first failure. A repair itself may take

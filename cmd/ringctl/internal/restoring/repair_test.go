@@ -2,6 +2,7 @@ package restoring
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -103,5 +104,21 @@ func TestAUserWhoMayNotRepairIsTold(t *testing.T) {
 	}))
 	if _, err := c.restore(backup{records: recordsOf("t/b/k")}, nil); err != nil || !c.noted("when an administrator runs") {
 		t.Errorf("%v, and the notes %q", err, c.notes)
+	}
+}
+
+func TestALongRepairIsExplained(t *testing.T) {
+	c, cluster := newThreeMembers(t)
+	waiting, noted := context.WithTimeout(t.Context(), time.Minute)
+	defer noted()
+	cluster.SetRepairs(fakecluster.Repairs{Hold: waiting.Done()})
+	c.repairNoteAfter = time.Millisecond
+	c.Note = func(text string) {
+		if strings.Contains(text, "waiting for anti-entropy") {
+			noted()
+		}
+	}
+	if _, err := c.restore(backup{records: recordsOf("t/b/k")}, nil); err != nil || !errors.Is(waiting.Err(), context.Canceled) {
+		t.Errorf("%v, and the wait for a note has ended with %v", err, waiting.Err())
 	}
 }

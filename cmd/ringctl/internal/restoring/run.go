@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/backup/backupfile"
@@ -42,6 +43,9 @@ type Config struct {
 	// Progress is called after each batch. Its second argument is the number of values processed so
 	// far, including those not selected for the restore.
 	Progress func(batch []*ringdv1.Record, read int64)
+
+	// repairNoteAfter, if not zero, replaces the constant of that name in tests.
+	repairNoteAfter time.Duration
 }
 
 // Report counts the records by their outcome: see ringdv1.RestoreResponse.
