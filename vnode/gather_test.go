@@ -61,6 +61,10 @@ func TestGatheredObjectsAreBounded(t *testing.T) {
 	b.now = b.now.Add(time.Hour)
 	b.answers(ofRun(2, ""), replica.TransferAnswer{})
 	b.equal("objects", b.objectCount(), 3)
+	// The run that was given up takes no room any more.
+	for i := range 4 {
+		b.answers(ofRun(3, value, fmt.Sprint(5+i)), replica.TransferAnswer{})
+	}
 }
 
 func TestPagesOfVersionsBringOnlyWholeObjects(t *testing.T) {
