@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/ringd/ringd/internal/base/event"
@@ -255,6 +256,21 @@ func TestRedoMarkIsSetOnlyAroundIngestions(t *testing.T) {
 	if want := []bool{false, true, true, false, true, false}; !slices.Equal(got, want) {
 		t.Errorf("the mark was %v, want %v", got, want)
 	}
+}
+
+// A record without the mark would make all keys count as damaged.
+func TestRedoMarkOutlastsItsRecords(t *testing.T) {
+	disk, mark := vfs.NewCrashableMem(), newMark(false)
+	s, _ := openMarked(t, disk, mark)
+	key, err := s.ingest.redo.begin(redoRecord{})
+	noErrors(t, err, s.db.LogData(nil, pebble.Sync), s.db.Delete(key, pebble.NoSync))
+	s.ingest.redo.end()
+	noErrors(t, s.ClearRedoMark(), s.ClearRedoMark())
+	crashed, alarms := openMarked(t, disk.CrashClone(vfs.CrashCloneCfg{}), mark)
+	if alarms > 0 {
+		t.Errorf("%d alarms after a loss of power", alarms)
+	}
+	noErrors(t, crashed.Close(), s.Close())
 }
 
 func TestBatchesThatAreNotIngested(t *testing.T) {
