@@ -83,8 +83,10 @@ var neededKinds = []string{"store/N.sst", "store/N.blob", "store/N.log", "raft/s
 // survey makes a trial without a fault for each way to stop. It returns the trials for the files that these have found.
 func (c Config) survey(ctx context.Context, out io.Writer) (specs []spec, err error) {
 	controls := []spec{
-		{stop: cleanStop, role: follower, round: 1}, {stop: kill, role: leader, round: 1},
-		{stop: ingesting, role: follower, round: 1}, {stop: ingestingFlushed, role: leader, round: 1},
+		{stop: cleanStop, role: follower, round: 1},
+		{stop: kill, role: leader, round: 1},
+		{stop: ingesting, role: follower, round: 1},
+		{stop: ingestingFlushed, role: leader, round: 1},
 	}
 	c.runTrials(ctx, controls, out, func(r result, files listing) {
 		specs = append(specs, specsOf(files, r.spec.stop)...)
