@@ -15,6 +15,8 @@ const (
 	// askEvery is how often a blocked request checks the status of the transactions that block it. Most
 	// locks are released before the first check.
 	askEvery = 10 * time.Millisecond
+	// silenceMin is how long a single check must have waited before its failure is blamed on the owners.
+	silenceMin = 100 * time.Millisecond
 	// holdersMax bounds how many transactions a Waiter remembers. Forgetting one only delays its abort.
 	holdersMax = 4096
 )
@@ -61,18 +63,22 @@ func (w *Waiter) Wait(h Host, obstacles ...BlockingLock) error {
 		}
 	}
 	pause := 1 + time.Duration(h.Random()%uint64(min(time.Millisecond+now.Sub(w.began), pauseMax)))
+	// The deadline may interrupt a check that has just begun. That failure says nothing about the owners.
+	mayBeCutShort := false
 	if now.Sub(w.askedAt) >= askEvery {
 		var left int
+		hadFailed := w.failure != nil
 		left, w.failure = w.settle(h, obstacles)
 		if left < len(obstacles) {
 			pause = 0
 		}
 		w.askedAt = h.Now()
+		mayBeCutShort = !hadFailed && w.askedAt.Sub(now) < silenceMin
 	}
 	if h.Pause(pause) {
 		return nil
 	}
-	if w.failure != nil && replica.KindOf(w.failure) != replica.KindUnknown {
+	if w.failure != nil && !mayBeCutShort && replica.KindOf(w.failure) != replica.KindUnknown {
 		return replica.Errorf(replica.KindUnavailable, "resolving the transaction that has locked the key: %v",
 			w.failure)
 	}
