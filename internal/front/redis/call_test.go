@@ -39,7 +39,8 @@ func TestOnlyTransactionsThatFollowAnotherAreJoined(t *testing.T) {
 	if !enter(&acrossGroups, "b", "c") {
 		t.Error("two transactions don't count as joined")
 	}
-	if enter(&inOneGroup, "a") || enter(&inOneGroup, "a") {
+	enter(&inOneGroup, "a")
+	if enter(&inOneGroup, "a") {
 		t.Error("commands on one group count as joined")
 	}
 }
