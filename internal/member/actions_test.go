@@ -102,7 +102,7 @@ func TestActions(t *testing.T) {
 		done := async(func() error { return carryOut(ctx, t, a.maintenance, upkeep.Transfer{Partition: 3, Op: op}).Err })
 		h := receive(t, "the read", held)
 		got := a.Transfers().Running[0]
-		equal(t, "transfer", got, api.Transfer{Kind: "move", Partition: 3, Slot: 1, From: a.dir.ID(), To: read.To, Done: 4, Total: 5, Bytes: 6, Elapsed: got.Elapsed.Abs()})
+		equal(t, "transfer", got, api.Transfer{Kind: "move", Partition: 3, Slot: 1, From: a.dir.ID(), To: read.To, Done: 4, Total: 5, Bytes: 6, Elapsed: got.Elapsed.Abs(), Limit: api.LimitMembers})
 		h.answer(replica.ReadAnswer{})
 		equal(t, "error", receive(t, "the end", done), nil)
 	})
