@@ -146,6 +146,8 @@ type Config struct {
 	// pod describes the Kubernetes pod in which the member runs, or is nil if the field Kubernetes is
 	// false. Validate sets it.
 	pod *kube.Pod
+	// supervisor is set if a Supervisor starts the member.
+	supervisor *Supervisor
 	// stopTimes differ from the default only in tests.
 	stopTimes stoppolicy.StopDelays
 	// giveUpAfter and podsEvery shorten the waits of a pod in tests.

@@ -92,8 +92,16 @@ func (m *Member) openLocalClient(ctx context.Context) (err error) {
 	return err
 }
 
-func (m *Member) startServices(context.Context) error {
-	m.services.Start(m.Client(), m.time)
+// startServices gives the handlers the same client that the program has.
+func (m *Member) startServices(ctx context.Context) (err error) {
+	c := m.Client()
+	if s := m.config.supervisor; s != nil && m.isGateway() {
+		c, err = s.switchClientTo(ctx, m)
+		if err != nil {
+			return err
+		}
+	}
+	m.services.Start(c, m.time)
 	return nil
 }
 

@@ -38,18 +38,18 @@ type Supervisor struct {
 
 // Supervise starts a member as Start does, and supervises it until Close.
 func Supervise(ctx context.Context, config Config, own ...*entity.Definition) (*Supervisor, error) {
-	m, err := Start(ctx, config, own...)
+	s := &Supervisor{config: config, own: own}
+	s.config.supervisor = s
+	m, err := Start(ctx, s.config, own...)
 	if err != nil {
+		if s.client != nil {
+			err = errors.Join(err, s.client.Close())
+		}
 		return nil, err
 	}
-	s := &Supervisor{config: config, own: own}
-	s.current.Store(m)
 	if !m.isGateway() {
+		s.current.Store(m)
 		return s, nil
-	}
-	s.client, err = client.DialLocal(ctx, currentLocal{s})
-	if err != nil {
-		return nil, errors.Join(err, m.Close())
 	}
 	s.failed = make(chan error, 1)
 	s.done = make(chan struct{})
@@ -57,6 +57,16 @@ func Supervise(ctx context.Context, config Config, own ...*entity.Definition) (*
 	ctx, s.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	go s.supervise(ctx)
 	return s, nil
+}
+
+// switchClientTo makes the starting gateway m the current member, and returns the client that all of
+// the Supervisor's gateways share.
+func (s *Supervisor) switchClientTo(ctx context.Context, m *Member) (_ *client.Client, err error) {
+	s.current.Store(m)
+	if s.client == nil {
+		s.client, err = client.DialLocal(ctx, currentLocal{s})
+	}
+	return s.client, err
 }
 
 // Current returns the member that was started last.
@@ -160,9 +170,8 @@ func (s *Supervisor) restart(ctx context.Context) error {
 		return err
 	}
 	for {
-		m, err := Start(ctx, s.config, s.own...)
+		_, err := Start(ctx, s.config, s.own...)
 		if err == nil {
-			s.current.Store(m)
 			s.isClosed = false
 			return nil
 		}
