@@ -91,12 +91,12 @@ func TestSecondRestoreRepeatsMessagesOnlyIfItOverwrites(t *testing.T) {
 func TestDeletionOfAnEmptyTypeLosesNoWrite(t *testing.T) {
 	t.Parallel()
 	const rounds = 12
-	for name, write := range map[string]func(context.Context, *client.Client, string) error{
-		"services": func(ctx context.Context, c *client.Client, key string) error {
-			_, err := addCash.Call(ctx, c, key, 1, client.Deliver(client.AtMostOnce))
+	for name, write := range map[string]func(context.Context, *client.Client, string, client.Delivery) error{
+		"services": func(ctx context.Context, c *client.Client, key string, delivery client.Delivery) error {
+			_, err := addCash.Call(ctx, c, key, 1, client.Deliver(delivery))
 			return err
 		},
-		"plain": func(ctx context.Context, c *client.Client, key string) error {
+		"plain": func(ctx context.Context, c *client.Client, key string, _ client.Delivery) error {
 			_, err := c.BucketType("plain").Bucket("tills").Put(ctx, key, []byte("1"), client.W(1))
 			return err
 		},
@@ -123,7 +123,7 @@ func TestDeletionOfAnEmptyTypeLosesNoWrite(t *testing.T) {
 					_, _ = c.Bucket("other").Get(patient(t), "key")
 				}
 				key := fmt.Sprint(round)
-				writeErr := write(deleting, c, key)
+				writeErr := write(deleting, c, key, client.AtMostOnce)
 				deleteErr := <-deleted
 				if deleteErr == nil && writeErr == nil {
 					t.Fatalf("round %d: the type was deleted with an acknowledged write", round)
@@ -134,7 +134,8 @@ func TestDeletionOfAnEmptyTypeLosesNoWrite(t *testing.T) {
 				if !errors.Is(deleteErr, client.ErrPrecondition) {
 					t.Fatal(deleteErr)
 				}
-				if err := write(patient(t), c, key); err != nil {
+				// The cancelled write may still land, which would abort a call that is at most once.
+				if err := write(patient(t), c, key, client.ExactlyOnce); err != nil {
 					t.Fatalf("round %d: after a refused deletion: %v", round, err)
 				}
 				if err := bucketType.Bucket("tills").Drop(patient(t)); err != nil {
