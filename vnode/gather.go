@@ -37,8 +37,8 @@ type gatheredRun struct {
 	until time.Time
 }
 
-// gatherer holds the runs of an executor's partitions.
-type gatherer struct {
+// transferBuffer holds the runs of an executor's partitions.
+type transferBuffer struct {
 	runs  map[runID]*gatheredRun
 	bytes int // the sum over the runs
 }
@@ -63,7 +63,7 @@ func (x *Executor) receive(r Request) {
 	x.batch.Answer(x.answerTo(&r, replica.TransferAnswer{}))
 }
 
-func (g *gatherer) add(id runID, m replica.Transfer, now time.Time) {
+func (g *transferBuffer) add(id runID, m replica.Transfer, now time.Time) {
 	run := g.runs[id]
 	if run == nil {
 		run = new(gatheredRun)
@@ -78,7 +78,7 @@ func (g *gatherer) add(id runID, m replica.Transfer, now time.Time) {
 }
 
 // take removes a run, and returns its items as one message, in key order.
-func (g *gatherer) take(id runID) replica.Transfer {
+func (g *transferBuffer) take(id runID) replica.Transfer {
 	run := g.runs[id]
 	g.remove(id)
 	byKey := func(a, b replica.Item) int { return a.Key.Compare(b.Key) }
@@ -88,13 +88,13 @@ func (g *gatherer) take(id runID) replica.Transfer {
 	return replica.Transfer{Items: run.items, Move: run.move}
 }
 
-func (g *gatherer) remove(id runID) {
+func (g *transferBuffer) remove(id runID) {
 	g.bytes -= g.runs[id].bytes
 	delete(g.runs, id)
 }
 
 // expire removes the runs whose senders have given up.
-func (g *gatherer) expire(now time.Time) {
+func (g *transferBuffer) expire(now time.Time) {
 	for id, run := range g.runs {
 		if now.After(run.until) {
 			g.remove(id)

@@ -29,7 +29,7 @@ const (
 
 // takeRound returns the next table, or the next batch, combined with the following batches if regrouping
 // them by partition is worthwhile. It requires that b.more() is true.
-func (s *sender) takeRound(b *batcher) (batch, error) {
+func (s *segmentSender) takeRound(b *batcher) (batch, error) {
 	if s.takesTables[b.next.Key.BucketType] {
 		return b.takeTable()
 	}
@@ -58,7 +58,7 @@ func (s *sender) takeRound(b *batcher) (batch, error) {
 // canStartRound reports whether a segment may send another round (a group of batches) while the given
 // rounds are in flight. With two or more workers, a second round is always allowed, so that the
 // workers don't idle while the next round is read.
-func (s *sender) canStartRound(sent []*inFlightBatch) bool {
+func (s *segmentSender) canStartRound(sent []*inFlightBatch) bool {
 	batches := 0
 	for _, b := range sent {
 		if b.isTable {
@@ -71,7 +71,7 @@ func (s *sender) canStartRound(sent []*inFlightBatch) bool {
 }
 
 // store writes the given records in concurrent requests. After an error, no further requests are started.
-func (s *sender) store(ctx context.Context, round batch) (records.StoreResult, error) {
+func (s *segmentSender) store(ctx context.Context, round batch) (records.StoreResult, error) {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	stored := records.StoreResult{Results: make([]client.RestoreResult, len(round.Records))}

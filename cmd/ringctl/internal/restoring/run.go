@@ -184,7 +184,7 @@ func (r *restorer) restoreRecords(ctx context.Context, chain backupfile.Chain) (
 	running.Go(func() { r.services.hold(ctx, r.Cluster.Client) })
 
 	events := make(chan func())
-	s := &sender{restorer: r, events: events, workers: newWorkerLimit(r.Cluster.Workers)}
+	s := &segmentSender{restorer: r, events: events, workers: newWorkerLimit(r.Cluster.Workers)}
 	stages, earlier := r.stages(chain), r.journal.progress()
 	running.Go(func() {
 		defer close(events)

@@ -27,8 +27,8 @@ type segment struct {
 // wholeBackup is the name of the only segment of a restore that is not divided.
 const wholeBackup = ""
 
-// stage is the segments of one bucket type. A stage begins when the one before has ended.
-type stage struct {
+// restoreStage is the segments of one bucket type. A stage begins when the one before has ended.
+type restoreStage struct {
 	segments []segment
 	// concurrency is how many segments are restored at a time.
 	concurrency int
@@ -36,14 +36,14 @@ type stage struct {
 
 // stages divides the restore. The segments depend only on the backup, the selection and the sendOrder, so
 // a resumed restore gets the same ones.
-func (r *restorer) stages(chain backupfile.Chain) (all []stage) {
+func (r *restorer) stages(chain backupfile.Chain) (all []restoreStage) {
 	// Release 0.6 divides no restore, and movedKeyFilter needs all partitions of a bucket type.
 	isBegunWhole := r.journal.state.Done > 0
 	if !chain.HasSections() || isBegunWhole || (r.Overwrite && mayHaveMovedKeys(chain)) {
-		return []stage{{segments: []segment{{wholeBackup, chain}}, concurrency: 1}}
+		return []restoreStage{{segments: []segment{{wholeBackup, chain}}, concurrency: 1}}
 	}
 	for name, ofType := range selectedTypes(chain, r.Selection) {
-		s := stage{concurrency: max(1, r.Cluster.Workers/segmentWorkers)}
+		s := restoreStage{concurrency: max(1, r.Cluster.Workers/segmentWorkers)}
 		bytesMax := int64(segmentBytes)
 		if window := r.journal.state.Order.WindowBytes; window > 0 && r.isRehashed(name) {
 			// A segment takes all the space for sorting. It leaves an eighth for the sort keys.

@@ -10,9 +10,9 @@ import (
 	"github.com/ringd/ringd/internal/format/redisrecord"
 )
 
-// sender reads and stores segments, each in a goroutine. It changes nothing in the restorer, but passes
+// segmentSender reads and stores segments, each in a goroutine. It changes nothing in the restorer, but passes
 // what has happened to Run's goroutine.
-type sender struct {
+type segmentSender struct {
 	*restorer
 	// events takes functions for Run's goroutine to call.
 	events chan<- func()
@@ -35,14 +35,14 @@ type inFlightBatch struct {
 
 // sendAll restores the segments that are not finished according to earlier, the progress of earlier runs.
 // The first error ends all of them.
-func (s *sender) sendAll(ctx context.Context, stages []stage, earlier map[string]segmentProgress) error {
+func (s *segmentSender) sendAll(ctx context.Context, stages []restoreStage, earlier map[string]segmentProgress) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	for _, st := range stages {
 		var sending sync.WaitGroup
 		limit := newWorkerLimit(st.concurrency)
 		for _, seg := range st.segments {
-			t, p := &tally{restorer: s.restorer, segment: seg.name}, earlier[seg.name]
+			t, p := &segmentTally{restorer: s.restorer, segment: seg.name}, earlier[seg.name]
 			if p.IsFinished {
 				s.events <- func() { t.skipFinished(p.Done) }
 				continue
@@ -61,7 +61,7 @@ func (s *sender) sendAll(ctx context.Context, stages []stage, earlier map[string
 }
 
 // send restores a segment, except for its first done records.
-func (s *sender) send(ctx context.Context, seg segment, done int64, t *tally) error {
+func (s *segmentSender) send(ctx context.Context, seg segment, done int64, t *segmentTally) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func (s *sender) send(ctx context.Context, seg segment, done int64, t *tally) er
 
 // sendBatches stores batches concurrently. It passes their results on in order, so that a single
 // count describes the progress of the segment.
-func (s *sender) sendBatches(ctx context.Context, batches *batcher, t *tally) (err error) {
+func (s *segmentSender) sendBatches(ctx context.Context, batches *batcher, t *segmentTally) (err error) {
 	var storing sync.WaitGroup
 	defer storing.Wait()
 	ctx, cancel := context.WithCancel(ctx)

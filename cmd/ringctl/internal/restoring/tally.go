@@ -16,8 +16,8 @@ import (
 // records skipped because their key already has a value.
 const namedMax = 10
 
-// tally adds the outcomes of one segment to the report and to the journal. Only Run's goroutine uses it.
-type tally struct {
+// segmentTally adds the outcomes of one segment to the report and to the journal. Only Run's goroutine uses it.
+type segmentTally struct {
 	*restorer
 	segment string
 	// done counts the leading records of the segment that are restored.
@@ -33,19 +33,19 @@ type tally struct {
 }
 
 // skip counts the leading records that an earlier run has restored.
-func (t *tally) skip(done int64) {
+func (t *segmentTally) skip(done int64) {
 	t.done = done
 	t.report.Resumed += done
 }
 
 // skipFinished counts a segment that an earlier run has finished.
-func (t *tally) skipFinished(done int64) {
+func (t *segmentTally) skipFinished(done int64) {
 	t.skip(done)
 	t.moveTo(done, nil)
 }
 
 // add counts a batch that was stored.
-func (t *tally) add(b *inFlightBatch) {
+func (t *segmentTally) add(b *inFlightBatch) {
 	t.report.Deleted += int64(b.stored.Pruned)
 	done := t.runs + len(b.Records)
 	for i, result := range b.stored.Results {
@@ -72,7 +72,7 @@ func (t *tally) add(b *inFlightBatch) {
 }
 
 // end records how the segment has ended. The pipeline has read it.
-func (t *tally) end(from *pipeline, err error) {
+func (t *segmentTally) end(from *pipeline, err error) {
 	t.deletions += from.deletions
 	for i, bucket := range t.Buckets {
 		if !from.missing[bucket] && !slices.Contains(t.journal.state.Found, i) {
@@ -89,13 +89,13 @@ func (t *tally) end(from *pipeline, err error) {
 	}
 }
 
-func (t *tally) record(p segmentProgress) {
+func (t *segmentTally) record(p segmentProgress) {
 	t.journal.state.Services = t.services.list()
 	t.journal.advance(t.segment, p)
 }
 
 // moveTo reports the progress of the restore, now that so many values of the segment are processed.
-func (t *tally) moveTo(position int64, batch []*ringdv1.Record) {
+func (t *segmentTally) moveTo(position int64, batch []*ringdv1.Record) {
 	t.read += position - t.position
 	t.position = position
 	t.Progress(batch, t.read)
