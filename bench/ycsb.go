@@ -33,6 +33,7 @@ type ycsbConfig struct {
 	workers     int
 	scanWorkers int
 	isOrdered   bool
+	rounds      int
 	time        time.Duration
 	progress    io.Writer
 }
@@ -62,7 +63,8 @@ func ycsbCommand() *cobra.Command {
 	f.IntVar(&c.workers, "workers", 64, "calls in flight")
 	f.IntVar(&c.scanWorkers, "scan-workers", 8, "calls in flight in workload E")
 	f.BoolVar(&c.isOrdered, "ordered", true, "give ringd's bucket type an index of its keys, from the load on")
-	f.DurationVar(&c.time, "time", 20*time.Second, "how long each workload runs; the warm-up takes half as long")
+	f.IntVar(&c.rounds, "rounds", 3, "how many times in a row each workload runs")
+	f.DurationVar(&c.time, "time", 15*time.Second, "how long a workload runs each time; the warm-up takes half as long")
 	return cmd
 }
 
@@ -81,7 +83,7 @@ func (c *ycsbConfig) validate() error {
 	return errors.Join(
 		validateChoice("--only", c.only, ycsbStores),
 		validateChoice("--workloads", c.workloads, ycsbWorkloads),
-		validateTurns(1, c.time, []int{c.workers}),
+		validateTurns(c.rounds, c.time, []int{c.workers}),
 	)
 }
 

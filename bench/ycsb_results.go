@@ -3,6 +3,9 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/ringd/ringd/bench/internal/figures"
@@ -12,7 +15,7 @@ func (c *ycsbConfig) legend() string {
 	return fmt.Sprintf("%d MB in records of %d bytes, and %d callers (%d in E). CPU time (µs) and disk reads are for one operation, "+
 		"and count all servers until they are idle. Anonymous and mapped memory are the peaks of one server. "+
 		"Files are those of all servers. The page cache is not limited: the table has the share of the files that it held "+
-		"before and after each phase.\n\n", c.megabytes, loadedValueBytes, c.workers, c.scanWorkers)
+		"before and after each phase. A store's second table has the medians of the rounds, and their quartiles.\n\n", c.megabytes, loadedValueBytes, c.workers, c.scanWorkers)
 }
 
 // results returns the phases that have ended, and the failure of the trial if there was one.
@@ -24,11 +27,40 @@ func (t *ycsbTrial) results(failure error) string {
 	for _, s := range t.samples {
 		table.Add(s.cells()...)
 	}
-	text := fmt.Sprintf("### %s\n\n%s.\n\n%s\n", t.kind.Name, t.kind.Setup, table.String())
+	text := fmt.Sprintf("### %s\n\n%s.\n\n%s\n%s\n", t.kind.Name, t.kind.Setup, table.String(), t.medians())
 	if failure != nil {
 		text += fmt.Sprintf("**Failed:** %v\n\n", failure)
 	}
 	return text
+}
+
+// medians returns a table with a row for each workload of which a round has ended.
+func (t *ycsbTrial) medians() string {
+	table := figures.Table{Head: []string{"workload", "rounds", "per second", "µs", "p99, ms"}}
+	for _, letter := range t.config.workloads {
+		phase := strings.ToUpper(letter)
+		var rates, micros []float64
+		p99ByKind := map[string][]float64{}
+		for _, s := range t.samples {
+			if s.phase != phase {
+				continue
+			}
+			rates = append(rates, s.report.PerSecond)
+			micros = append(micros, summary(s.report, s.used.serverCPU).micros)
+			for _, kind := range s.report.Kinds {
+				p99ByKind[kind.Kind] = append(p99ByKind[kind.Kind], kind.P99)
+			}
+		}
+		if len(rates) == 0 {
+			continue
+		}
+		var tails []string
+		for _, kind := range slices.Sorted(maps.Keys(p99ByKind)) {
+			tails = append(tails, kind+" "+figures.Of(p99ByKind[kind]).String())
+		}
+		table.Add(phase, strconv.Itoa(len(rates)), figures.Of(rates).String(), figures.Of(micros).String(), strings.Join(tails, ", "))
+	}
+	return table.String()
 }
 
 func (s ycsbSample) cells() []string {

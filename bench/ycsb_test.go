@@ -57,7 +57,7 @@ func (f *ycsbFake) Scan(_ context.Context, start string, _ int) ([]load.Item, er
 // A store that fails keeps its earlier rows, frees the disk, and does not stop the next store.
 func TestYCSBGoesOnAfterFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := ycsbConfig{workloads: []string{"a", "c", "e"}, megabytes: 3, workers: 2, scanWorkers: 1, time: 100 * time.Millisecond, progress: io.Discard}
+		c := ycsbConfig{workloads: []string{"a", "c", "e"}, megabytes: 3, workers: 2, scanWorkers: 1, rounds: 2, time: 100 * time.Millisecond, progress: io.Discard}
 		c.dir = t.TempDir()
 		c.out = filepath.Join(c.dir, "results")
 		var kinds []stores.Kind
@@ -80,6 +80,7 @@ func TestYCSBGoesOnAfterFailure(t *testing.T) {
 		wantRows(t, string(results),
 			"| A | 0.1 | 2,000 | get 1, put 1 | 0 |",
 			"| C | 0.1 | 2,000 | get 1 | 0 |",
+			"| C | 2 | 2,000 |",
 			"**Failed:** first: E: wrong value",
 			"**Failed:** second: E: wrong value",
 		)
@@ -87,6 +88,24 @@ func TestYCSBGoesOnAfterFailure(t *testing.T) {
 			t.Errorf("%q are left", left)
 		}
 	})
+}
+
+func TestYCSBTakesTheMedianOfEachFigure(t *testing.T) {
+	trial := ycsbTrial{config: &ycsbConfig{workloads: []string{"a", "b"}}}
+	add := func(phase string, perSecond, p99 float64, cpu time.Duration) {
+		get := load.KindReport{Kind: "get", Latency: load.Latency{P99: p99}}
+		report := load.Report{Operations: 1, PerSecond: perSecond, Kinds: []load.KindReport{get}}
+		trial.samples = append(trial.samples, ycsbSample{phase: phase, report: report, used: ycsbUsage{serverCPU: cpu}})
+	}
+	add("warm-up", 1, 99, time.Second)
+	add("A", 900, 4, 10*time.Microsecond)
+	add("A", 100, 9, 20*time.Microsecond)
+	add("A", 200, 3, 70*time.Microsecond)
+	add("B", 500, 5, 50*time.Microsecond)
+	wantRows(t, trial.results(nil),
+		"| A | 3 | 200 (100 to 900) | 20 (10 to 70) | get 4 (3 to 9) |",
+		"| B | 1 | 500 | 50 | get 5 |",
+	)
 }
 
 func TestYCSBWrongFlags(t *testing.T) {
@@ -97,6 +116,7 @@ func TestYCSBWrongFlags(t *testing.T) {
 		{"--memory-mib", "100"},
 		{"--workers", "5000"},
 		{"--scan-workers", "0"},
+		{"--rounds", "0"},
 		{"--time", "0"},
 		{"--mongod", filepath.Join(t.TempDir(), "none"), "--only", "mongodb"},
 	} {

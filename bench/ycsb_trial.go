@@ -24,7 +24,7 @@ type ycsbTrial struct {
 	samples   []ycsbSample
 }
 
-// ycsbSample is the result of one phase of a trial: the load, the warm-up or a workload.
+// ycsbSample is the result of one phase of a trial: the load, the warm-up or one round of a workload.
 type ycsbSample struct {
 	phase         string
 	report        load.Report
@@ -58,8 +58,10 @@ func (t *ycsbTrial) run(ctx context.Context) (err error) {
 		return err
 	}
 	for _, letter := range t.config.workloads {
-		if err := t.runWorkload(ctx, strings.ToUpper(letter), letter, t.config.time); err != nil {
-			return err
+		for range t.config.rounds {
+			if err := t.runWorkload(ctx, strings.ToUpper(letter), letter, t.config.time); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
