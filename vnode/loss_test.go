@@ -41,6 +41,7 @@ func TestIncompleteVnode(t *testing.T) {
 			replica.Range{}, replica.FindNew{}, replica.Changes{}, replica.Digests{}, replica.ReadObjects{},
 			replica.DropBucket{}, replica.Propose{}, replica.Prepare{}, replica.Accept{}, replica.WatchTransactions{},
 			replica.ListCell{}, replica.ExportLog{}, replica.ExportRange{}, replica.AdoptGoal{}, replica.Revert{})
+		b.refuses(replica.KindUnavailable, hinted{replica.List{}}, hinted{replica.Parts{}}, hinted{replica.Range{}}, hinted{replica.Prepare{}})
 		b.refuses(replica.KindStorage, setOnce(set("k", "v"), b.now))
 		if end == vnode.NoticeWhole {
 			b.exchanged(nil, third)
