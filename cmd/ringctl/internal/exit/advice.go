@@ -85,15 +85,15 @@ var allAdvice = []errorHint{
 
 var command = regexp.MustCompile(`ringctl [a-z-]+`)
 
-// withAdvice appends the matching hint from allAdvice to an error message. It adds none if the
-// message already names the command, as messages of earlier releases do.
-func withAdvice(field, message string) string {
+// adviceFor returns the hint from allAdvice that matches an error message. It returns "" if there is
+// none, or if the message already names the command, as messages of earlier releases do.
+func adviceFor(field, message string) string {
 	for _, a := range allAdvice {
 		if a.to.Matches(field, message) && !strings.Contains(message, command.FindString(a.text)) {
-			return message + "; " + a.textFor(message)
+			return a.textFor(message)
 		}
 	}
-	return message
+	return ""
 }
 
 // textFor returns the hint, with the name that the error message has.

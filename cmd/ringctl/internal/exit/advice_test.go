@@ -39,6 +39,16 @@ func TestAdviceFollowsFromTheReason(t *testing.T) {
 	}
 }
 
+func TestNamesOfBucketsAndKeysGetNoAdvice(t *testing.T) {
+	err := &client.Error{
+		Op: "get", Bucket: "commit the first plan", Key: "have the quota raised",
+		Code: client.CodeNotFound, Message: "the key has no value",
+	}
+	if got := Of(err).Error(); got != err.Error() {
+		t.Errorf("got %q, want %q", got, err)
+	}
+}
+
 // A refusal that is worded anew would lose its advice without a sign: in an older ringctl, or if it
 // has no reason.
 func TestAdviceIsForRefusalsThatExist(t *testing.T) {

@@ -30,10 +30,22 @@ type Error struct {
 
 // Error returns the message followed by any hints, separated by semicolons.
 func (e *Error) Error() string {
-	if e.Hint == "" {
-		return withAdvice(e.Field, e.Message)
+	text := e.Message
+	if advice := adviceFor(e.Field, e.refusal()); advice != "" {
+		text += "; " + advice
 	}
-	return withAdvice(e.Field, e.Message) + "; " + e.Hint
+	if e.Hint != "" {
+		text += "; " + e.Hint
+	}
+	return text
+}
+
+// refusal returns the words of the member, without the bucket and the key that the user has named.
+func (e *Error) refusal() string {
+	if c, ok := errors.AsType[*client.Error](e.cause); ok {
+		return c.Message
+	}
+	return e.Message
 }
 
 // Unwrap returns the underlying error, if any.
