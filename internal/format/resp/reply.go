@@ -106,6 +106,10 @@ func Pairs(elements ...Reply) Reply { return Reply{Kind: KindPairs, Elements: el
 // PairedMap is like [Map], but RESP2 writes each key and its value as an array of two.
 func PairedMap(elements ...Reply) Reply { return Reply{Kind: KindPairedMap, Elements: elements} }
 
+// ScriptStopped begins the error of a script that has reached a limit, and has changed nothing. RESP
+// has no field for a reason, so programs of every release look for these words.
+const ScriptStopped = "ERR the script was stopped"
+
 // IsError reports whether r is an error.
 func (r Reply) IsError() bool { return r.Kind == KindError }
 

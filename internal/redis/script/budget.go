@@ -4,13 +4,14 @@ import (
 	"fmt"
 
 	"github.com/ringd/ringd/internal/base/memory"
+	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
 )
 
 // smallBytes is the memory guaranteed to each script, regardless of what other scripts use.
 const smallBytes = 1 << 20
 
-const errSharedMemoryFull command.OwnRefusal = "ERR the script was stopped and has changed nothing: other scripts take too much memory"
+const errSharedMemoryFull command.OwnRefusal = resp.ScriptStopped + " and has changed nothing: other scripts take too much memory"
 
 // memoryBudget counts the memory of one script. It adds up allocations, and now and then measures
 // what the script still holds.

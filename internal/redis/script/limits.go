@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"time"
 
+	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
 )
 
@@ -27,7 +28,7 @@ func DefaultLimits() Limits {
 }
 
 func errLimit(limit string) command.OwnRefusal {
-	return command.OwnRefusal("ERR the script was stopped and has changed nothing: it exceeded the limit of " + limit)
+	return command.OwnRefusal(resp.ScriptStopped + " and has changed nothing: it exceeded the limit of " + limit)
 }
 
 // ownErrors matches script errors caused by limitations of ringd that Redis may not have. They must

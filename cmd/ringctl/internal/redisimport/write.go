@@ -128,7 +128,7 @@ func (k *keyCopy) settle(result *ringdv1.RedisResponse_Result) error {
 	switch reply, _, err := resp.Parse(bytes.Join(result.GetReplies(), nil)); {
 	case err != nil:
 		return err
-	case strings.HasPrefix(reply.Text, "ERR the script was stopped") && k.retries < retriesMax:
+	case strings.HasPrefix(reply.Text, resp.ScriptStopped) && k.retries < retriesMax:
 		k.retries++
 	case reply.IsError():
 		k.fail(strings.TrimPrefix(reply.Text, "ERR "))
