@@ -47,12 +47,18 @@ func (d *driver) wantScan(of, want string) {
 
 func (d *driver) wantBothKeys() {
 	d.t.Helper()
+	d.wantKeys("k5", false, "k6", false)
+}
+
+// wantKeys checks the name of each listed key, and whether it is unconfirmed.
+func (d *driver) wantKeys(want ...any) {
+	d.t.Helper()
 	d.wantSuccess()
 	var got []any
 	for _, part := range d.result.Parts.Parts {
 		got = append(got, part.Name, part.Unconfirmed)
 	}
-	wantSame(d.t, "keys, and whether they are unconfirmed", got, []any{"k5", false, "k6", false})
+	wantSame(d.t, "keys, and whether they are unconfirmed", got, want)
 }
 
 func TestScanAsksTheNextOwnerOnlyForARefusedPartition(t *testing.T) {
@@ -96,4 +102,12 @@ func TestScanReadsOnlyTheMovedPartitionAgain(t *testing.T) {
 	d.wantNoResult() // the first answer of a was given under the old ring
 	d.answer("b", pageOf(5))
 	d.wantBothKeys()
+}
+
+// The owner that lists the key may have missed its deletion.
+func TestScanLeavesAKeyUnconfirmedThatOneOwnerLacks(t *testing.T) {
+	d := beginScan(t)
+	d.answer("a", pageOf(5, 6))
+	d.answer("b", pageOf(6))
+	d.wantKeys("k5", true, "k6", false)
 }

@@ -13,7 +13,7 @@ import (
 )
 
 func TestOnlyASignOfALossMakesFoldingScan(t *testing.T) {
-	const silent = ""
+	const silent, failing = "", "fails"
 	ofDeletedType := replica.Key{Type: "deleted"}
 	counters := &replica.CounterList{Keys: []replica.Key{ofDeletedType, keyOf(crdt.Part{}.Name(countertest.Name))}}
 	for _, c := range []struct {
@@ -29,16 +29,21 @@ func TestOnlyASignOfALossMakesFoldingScan(t *testing.T) {
 		{held: [3]string{"s456", "s56", "s56"}, scans: 1}, // a loss may have uncovered a deleted increment
 		{held: [3]string{"s456", "s456r", "s456r"}, scans: 1},
 		{held: [3]string{"s456", "s456", silent}},
+		{held: [3]string{"s456", failing, "s456"}},
 	} {
 		for _, pageSize := range []int{1, 2, 9} {
 			h := newQuiet(t, selfOwns)
 			h.machine.config.Pages.Reap = pageSize
 			always[replica.Reap](h, 2, replica.ReapAnswer{Done: true, Uncompared: counters})
 			on(h, 2, func(to ring.MemberID, m replica.Parts) replica.Message {
-				if held := c.held[slices.Index(selfOwns(2), to)]; held != silent {
+				switch held := c.held[slices.Index(selfOwns(2), to)]; held {
+				case silent:
+					return nil
+				case failing:
+					return replica.Failure{Err: replica.Errorf(replica.KindStorage, "the disk has failed")}
+				default:
 					return countertest.Answer(t, held, m)
 				}
-				return nil
 			})
 			folds := 0
 			on(h, 2, func(ring.MemberID, replica.FoldCounter) replica.Message {

@@ -238,6 +238,25 @@ func TestRedoRecordsAfterALoss(t *testing.T) {
 	}
 }
 
+// Several executors ingest at once, so a crash can leave a record of each.
+func TestEachInterruptedIngestionIsCompleted(t *testing.T) {
+	disk := vfs.NewMem()
+	s := openOn(t, disk)
+	b := setting("a", "1", "c", "1") // the tables of b were not ingested
+	for i, name := range []string{"a", "b", "c"} {
+		record := redoRecord{witness: setting(name, "1").Ops()[0], rest: setting(name+"-rest", "2").Ops()}
+		b.Set(append(slices.Clone(redoRange.Lower), byte(i)), record.encode())
+	}
+	mustApply(t, s, b)
+	noErrors(t, s.Close())
+
+	s, alarms := openMarked(t, disk, newMark(true))
+	defer s.Close()
+	if got, want := summary(t, s), "a=1 a-rest=2 c=1 c-rest=2 "; got != want || alarms > 0 {
+		t.Errorf("got %q and %d alarms, want %q and none", got, alarms, want)
+	}
+}
+
 func TestRedoMarkIsSetOnlyAroundIngestions(t *testing.T) {
 	mark := newMark(false)
 	s, _ := openMarked(t, vfs.NewMem(), mark)

@@ -32,6 +32,8 @@ type testMember struct {
 	t        *testing.T
 	scanned  atomic.Int64
 	isBroken atomic.Bool
+	// isRelieved says that another member measures the partitions.
+	isRelieved atomic.Bool
 }
 
 func (m *testMember) Scan(lower, upper []byte, yield func(key, value []byte) bool) error {
@@ -52,13 +54,14 @@ func withMember(t *testing.T, test func(*testMember)) {
 	limited.Quotas = limited.Quotas.With(replica.Quota{BytesMax: keysMax * keyBytes})
 	clusterState.BucketTypes["t"] = limited
 	synctest.Test(t, func(t *testing.T) {
-		m := &testMember{t: t, Store: simstore.New(), Tracker: New(Config{
+		m := &testMember{t: t, Store: simstore.New()}
+		m.Tracker = New(Config{
 			Self:      dir.ID(),
 			State:     func() *state.State { return clusterState },
-			Reaches:   func(ring.MemberID) bool { return true },
+			Reaches:   func(ring.MemberID) bool { return !m.isRelieved.Load() },
 			ExpiredBy: time.Now,
 			Logger:    slog.New(slog.DiscardHandler),
-		})}
+		})
 		ended := make(chan struct{})
 		t.Cleanup(func() { <-ended })
 		go func() {
@@ -155,6 +158,24 @@ func TestAFailedScanKeepsTheLastUsage(t *testing.T) {
 		m.countsAfter(10*time.Second, 10)
 		m.isBroken.Store(false)
 		m.countsAfter(retryAfter, 20)
+	})
+}
+
+func TestUsageFollowsTheMemberThatMeasuresNow(t *testing.T) {
+	withMember(t, func(m *testMember) {
+		m.put(0, 10, 0)
+		m.countsAfter(time.Second, 10)
+		m.isRelieved.Store(true)
+		m.countsAfter(time.Second, 10)
+
+		report := usageReport{BytesByPartition: map[int]int64{0: 30 * keyBytes}}
+		for _, quota := range m.current.Load().byBuckets {
+			quota.adopt(report)
+		}
+		m.countsAfter(time.Second, 30)
+
+		m.isRelieved.Store(false)
+		m.countsAfter(time.Second, 10)
 	})
 }
 

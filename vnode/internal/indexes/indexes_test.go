@@ -72,6 +72,18 @@ func TestBuildContinuesAfterARestart(t *testing.T) {
 	v.Equal("a removed index has entries", hasEntries, false)
 }
 
+func TestBuildContinuesAfterAPageOfLargeValues(t *testing.T) {
+	v := parttest.New(t)
+	large := `{"city":"Bern","notes":"` + strings.Repeat("x", 200<<10) + `"}`
+	v.Put("a", large)
+	v.Put("b", large)
+	ix := open(v, city)
+	v.Equal("done after one large value", build(v, ix), false)
+	v.Equal("keys of a half-built index", query(v, ix), "refused")
+	v.Equal("done after both", build(v, ix), true)
+	v.Equal("keys", query(v, ix), "ab")
+}
+
 func TestWrongEntryResetsTheIndex(t *testing.T) {
 	v := parttest.New(t)
 	ix := open(v, city)
