@@ -96,3 +96,29 @@ func TestExchangeWithACorruptRecord(t *testing.T) {
 		}
 	}
 }
+
+// B would take the key that it has not got for a deleted one.
+func TestRehearsalThatSkipsALeafPassesOnNoSeenVector(t *testing.T) {
+	c := sparseCluster(t, 4)
+	c.put("A", "k", "v", nil)
+	var rest uint64
+	c.intercept = func(to *host, m replica.Message) replica.Message {
+		switch m := m.(type) {
+		case replica.Status, replica.BeginExchange:
+			status := to.ask(c.host("A"), false, m).(replica.StatusAnswer)
+			status.HasKeyLog = false
+			return status
+		case replica.Entries:
+			if m.Quick { // the leaf changes all the time
+				rest++
+				return replica.EntriesAnswer{Rests: slices.Repeat([]uint64{rest}, len(m.Leaves))}
+			}
+		}
+		return nil
+	}
+	config := c.exchangeConfig("A", "B")
+	config.Rehearsal = true
+	c.asked = nil
+	wantSame(t, "error", c.run(c.host("A"), handoff.NewExchange(config)), nil)
+	wantSame(t, "B has the key, seen advanced", []bool{c.hasRecord("B", "k"), slices.Contains(c.asked, "AddSeen")}, []bool{false, false})
+}

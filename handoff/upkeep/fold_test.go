@@ -10,6 +10,7 @@ import (
 	"github.com/ringd/ringd/internal/testing/countertest"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/vnode"
 )
 
 func TestOnlyASignOfALossMakesFoldingScan(t *testing.T) {
@@ -26,6 +27,7 @@ func TestOnlyASignOfALossMakesFoldingScan(t *testing.T) {
 		{held: [3]string{"s45", "s45", "s123456"}, scans: 1},
 		{held: [3]string{"s1235", "s45", "s45"}, scans: 1},
 		{held: [3]string{"456", "s456", "s456"}, scans: 1},
+		{held: [3]string{"s456", "456", "456"}, scans: 1},
 		{held: [3]string{"s456", "s56", "s56"}, scans: 1}, // a loss may have uncovered a deleted increment
 		{held: [3]string{"s456", "s456r", "s456r"}, scans: 1},
 		{held: [3]string{"s456", "s456", silent}},
@@ -55,4 +57,35 @@ func TestOnlyASignOfALossMakesFoldingScan(t *testing.T) {
 			h.want(fmt.Sprint("folds and scans of ", c.held, pageSize), []int{folds, scans}, []int{c.folds, c.scans})
 		}
 	}
+}
+
+func TestCounterIsComparedOnlyWhileThatCanLeadToAFold(t *testing.T) {
+	counters := &replica.CounterList{Keys: []replica.Key{keyOf(crdt.Part{}.Name(countertest.Name))}}
+	for name, prepare := range map[string]func(*harness){
+		"an owner is down": func(h *harness) { h.down[selfOwns(2)[2]] = true },
+		"the vnode verifies its records": func(h *harness) {
+			h.hold = func(a Action) bool {
+				ask, _ := a.Do.(Ask)
+				return ask.Message == replica.VerifyRecords{}
+			}
+			h.step(Noticed{vnode.Notice{Kind: vnode.NoticeUnverified, Partition: 2}})
+		},
+	} {
+		h := newQuiet(t, selfOwns)
+		always[replica.Reap](h, 2, replica.ReapAnswer{Done: true, Uncompared: counters})
+		h.pass(time.Second)
+		prepare(h)
+		before := len(askedOf[replica.Parts](h))
+		h.pass(time.Hour)
+		h.want("questions while "+name, len(askedOf[replica.Parts](h))-before, 0)
+	}
+}
+
+func TestUndecodableRecordOfACounterMakesFoldingScan(t *testing.T) {
+	h := newQuiet(t, selfOwns)
+	counter := keyOf(crdt.Part{}.Name(countertest.Name))
+	always[replica.Reap](h, 2, replica.ReapAnswer{Done: true, Uncompared: &replica.CounterList{Keys: []replica.Key{counter}}})
+	always[replica.Parts](h, 2, replica.PartsAnswer{Names: []string{"x"}, Objects: [][]byte{[]byte("corrupt")}, Done: true})
+	h.pass(time.Minute)
+	h.want("folds and scans", []int{len(askedOf[replica.FoldCounter](h)), len(askedOf[replica.VerifyRecords](h))}, []int{0, 1})
 }

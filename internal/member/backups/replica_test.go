@@ -54,3 +54,46 @@ func TestTheKeyLogCountsOnlyIfItExplainsTheRoots(t *testing.T) {
 		}
 	}
 }
+
+// scriptedVnode answers with a fixed status, and fails its verification with a fixed error.
+type scriptedVnode struct {
+	Vnodes
+	status    replica.StatusAnswer
+	verifyErr error
+}
+
+func (v scriptedVnode) AskOwn(context.Context, ring.PartitionID, replica.Message) (replica.Message, error) {
+	return v.status, nil
+}
+
+func (v scriptedVnode) VerifyRecords(context.Context, ring.PartitionID) error { return v.verifyErr }
+
+func (scriptedVnode) CatchUp(context.Context, ring.PartitionID, []string) (uint64, error) {
+	return 1, nil
+}
+
+// A full backup would leave out the keys that the disk has lost unnoticed.
+func TestOnlyAFullBackupWaitsForAVerification(t *testing.T) {
+	r := ownReplica{vnodes: scriptedVnode{verifyErr: errors.New("the disk fails")}}
+	for _, isFull := range []bool{false, true} {
+		if _, err := r.catchUp(t.Context(), nil, isFull); (err != nil) != isFull {
+			t.Errorf("full is %v: got %v", isFull, err)
+		}
+	}
+}
+
+func TestAReplicaThatMayLackWritesIsNotBackedUp(t *testing.T) {
+	for name, c := range map[string]struct {
+		status    replica.StatusAnswer
+		isRefused bool
+	}{
+		"it is unchanged":        {replica.StatusAnswer{Life: 1}, false},
+		"it is incomplete":       {replica.StatusAnswer{Life: 1, Incomplete: true}, true},
+		"it has lost data since": {replica.StatusAnswer{Life: 2}, true},
+	} {
+		r := ownReplica{vnodes: scriptedVnode{status: c.status}}
+		if _, err := r.status(t.Context(), 1); (err != nil) != c.isRefused {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}
