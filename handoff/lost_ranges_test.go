@@ -144,3 +144,42 @@ func TestTwoCorruptCopiesOfThree(t *testing.T) {
 	wantSame(t, "restored", succeeds(true), true)
 	wantValues(t, c.values("A", "k"), "v")
 }
+
+// Each of the other owners answers as if it had never had the suspect.
+func TestOwnerWithADoubtfulAnswerGivesUpNoSuspect(t *testing.T) {
+	for name, answer := range map[string]struct {
+		head  replica.Head
+		after replica.StatusAnswer
+	}{
+		"it has restarted":         {after: replica.StatusAnswer{Life: 1}},
+		"it has become incomplete": {after: replica.StatusAnswer{Incomplete: true}},
+		"its record is corrupt":    {head: replica.Head{Bad: true}},
+	} {
+		c := newCluster(t)
+		a, block := c.host("A"), blockOf(key("k"))
+		c.put("A", "k", "v", nil, "B", "C")
+		last, _ := a.disk.Get(block.Lower)
+		a.startWithout(block, last)
+		status := make(map[*host]replica.StatusAnswer)
+		c.intercept = func(to *host, m replica.Message) replica.Message {
+			switch m.(type) {
+			case replica.Status:
+				return status[to]
+			case replica.Heads:
+				status[to] = answer.after
+				return replica.HeadsAnswer{Heads: []replica.Head{answer.head}}
+			}
+			return nil
+		}
+		_ = a.checkAfterLoss() // it fails, or leaves the suspect to an operator
+		wantSame(t, name+": A has the suspect", c.hasRecord("A", "k"), true)
+	}
+}
+
+// The Merkle trees of B may still lack its objects.
+func TestConcurrentExchangeRefusesAnIncompleteOwner(t *testing.T) {
+	c := newCluster(t)
+	c.host("B").wipe()
+	err := c.run(c.host("A"), handoff.NewConcurrentExchange(c.exchangeConfig("A", "B")))
+	wantSame(t, "failed, seen advanced", []bool{err != nil, slices.Contains(c.asked, "AddSeen")}, []bool{true, false})
+}

@@ -31,3 +31,23 @@ func TestWhichMissedSuspectsAreKept(t *testing.T) {
 		}
 	}
 }
+
+// Neither a ballot without a value, nor the seen vector of an owner that has a value, says whether a
+// strict key was deleted.
+func TestStrictSuspectsWithoutAVerdict(t *testing.T) {
+	at := func(b causal.Ballot) causal.Object {
+		state := causal.Sibling{Dot: b.Dot(3), State: &causal.State{Version: b}}
+		return causal.Object{Context: causal.Ballots{Accepted: b}.Vector(3), Siblings: []causal.Sibling{state}}
+	}
+	for name, c := range map[string]struct {
+		suspect causal.Object
+		owner   Side
+	}{
+		"only a ballot":               {causal.Object{Context: at(5).Context}, Side{}},
+		"an owner has an older value": {at(5), Side{Object: at(4), Seen: at(6).Context}},
+	} {
+		if got := verdictOn(c.suspect, []Side{c.owner}, false); got != replica.VerdictUnknown {
+			t.Errorf("%s: the verdict is %v", name, got)
+		}
+	}
+}
