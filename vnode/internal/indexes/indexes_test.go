@@ -8,6 +8,7 @@ import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode/internal/indexes"
+	"github.com/ringd/ringd/vnode/internal/memberindex"
 	"github.com/ringd/ringd/vnode/internal/parttest"
 	"github.com/ringd/ringd/vnode/internal/records"
 	"github.com/ringd/ringd/vnode/internal/view"
@@ -120,4 +121,22 @@ func TestNewIndexIsNotEmptyBeforeTheVnodeHasFollowed(t *testing.T) {
 	v.View.Types["t"] = view.BucketType{Class: parttest.Class, Indexes: city}
 	group.Update()
 	v.Equal("keys", query(v, ix), "refused")
+}
+
+// A page that ended early without an error would count as the end of the index.
+func TestQueryThatSkipsTooManyEntriesIsRefused(t *testing.T) {
+	v := parttest.New(t)
+	v.View.MemberIndexes = true
+	ix := open(v, city)
+	foreign := memberindex.Share{Type: "t", Index: "city", Partition: v.Batch.ID + 1}.AppendKey(nil, "b", "name")
+	scan := func(_, _ []byte, yield func(key, value []byte) bool) error {
+		for range 1 << 20 {
+			if !yield(foreign, nil) {
+				break
+			}
+		}
+		return nil
+	}
+	err := ix.Scan(&replica.Range{Type: "t", Bucket: "b", Index: "city"}, scan, nil)
+	v.Equal("it is refused", err != nil && replica.KindOf(err) == replica.KindUnavailable, true)
 }
