@@ -3,6 +3,7 @@ package logcheck
 import (
 	"encoding/binary"
 	"errors"
+	"hash/crc32"
 	"io"
 	"maps"
 	"slices"
@@ -181,5 +182,77 @@ func TestFailedSyncEndsTheWatermarksOfItsFile(t *testing.T) {
 	must(t, f.Sync())
 	if got := readWatermarks(disk, ""); got != (watermarks{}) {
 		t.Errorf("the watermark is %v", got.logs[0])
+	}
+}
+
+// The watermark may lag, so the bad chunk may be the lost record of a flush.
+func TestGapAfterABadEndOfTheManifestIsRefused(t *testing.T) {
+	disk := diskWith(t, map[string][]byte{
+		manifestName:   slices.Concat(edit(8), flipped(edit(9))),
+		"000009.log":   batch(9, 50, 0),
+		WatermarksFile: (&watermarks{manifest: watermark{5, uint64(len(edit(8)))}}).encode(nil),
+	})
+	if _, err := Check(disk, "", &pebble.DBDesc{Exists: true, ManifestFilename: manifestName}); !errors.Is(err, storage.ErrCorrupt) {
+		t.Errorf("the check ends with %v", err)
+	}
+}
+
+// fullDisk has logs that take no writes.
+type fullDisk struct{ vfs.FS }
+
+type unwritableFile struct{ vfs.File }
+
+func (d fullDisk) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	f, err := d.FS.Create(name, category)
+	return unwritableFile{f}, err
+}
+
+func (unwritableFile) Write([]byte) (int, error) { return 1, errDisk }
+
+// Such a watermark would make the next start report a loss that has not happened.
+func TestWhatLeavesNoWatermark(t *testing.T) {
+	for name, write := range map[string]func(vfs.FS){
+		"a MANIFEST that the marker could not name": func(disk vfs.FS) {
+			r, f := beginFile(t, disk, manifestName)
+			must(t, f.Sync())
+			r.ManifestCreated(pebble.ManifestCreateInfo{Err: errDisk})
+		},
+		"a log of a checkpoint": func(disk vfs.FS) {
+			must(t, disk.MkdirAll("checkpoint", 0o700))
+			_, f := beginFile(t, disk, disk.PathJoin("checkpoint", logName))
+			must(t, f.Sync())
+		},
+		"a sync after a failed write": func(disk vfs.FS) {
+			f, err := NewRecorder(fullDisk{disk}, "", func(error) {}).Create(logName, vfs.WriteCategoryUnspecified)
+			must(t, err)
+			_, _ = f.Write(edit(8))
+			must(t, f.Sync())
+		},
+	} {
+		disk := vfs.NewMem()
+		write(disk)
+		if got := readWatermarks(disk, ""); got != (watermarks{}) {
+			t.Errorf("%s: the watermarks are %v and %v", name, got.manifest, got.logs[0])
+		}
+	}
+}
+
+func TestWatermarksOfACleanStopOutlastAPowerLoss(t *testing.T) {
+	disk := vfs.NewCrashableMem()
+	r, f := beginFile(t, disk, logName)
+	must(t, f.Sync(), r.syncDir())
+	r.Close()
+	if got := readWatermarks(disk.CrashClone(vfs.CrashCloneCfg{}), "").logs[0]; got != (watermark{testLog, uint64(len(edit(8)))}) {
+		t.Errorf("the watermark is %v", got)
+	}
+}
+
+func TestWatermarksOfALaterFormatCountAsNone(t *testing.T) {
+	file := (&watermarks{manifest: watermark{5, 1}}).encode(nil)
+	body := file[:len(file)-crc32.Size]
+	body[0]++
+	disk := diskWith(t, map[string][]byte{WatermarksFile: binary.LittleEndian.AppendUint32(body, checksum(body))})
+	if got := readWatermarks(disk, ""); got != (watermarks{}) {
+		t.Errorf("the watermark is %v", got.manifest)
 	}
 }
