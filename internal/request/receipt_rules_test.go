@@ -1,12 +1,18 @@
 package request
 
 import (
+	"bytes"
+	"context"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/request/idempotency"
+	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -118,4 +124,157 @@ func TestAPointerReplacesNoReceiptOfAnEarlierRelease(t *testing.T) {
 		r.want("ok", refused)
 		r.has("{}")
 	})
+}
+
+// Nobody can tell whether the receipt of such a key has expired.
+func TestAKeyThatIsOlderThanTheWindowIsRefusedWithoutATrace(t *testing.T) {
+	c := newPartlyDown(t, 10)
+	insert := keyedInsertOf(0, "a").(*ringdv1.InsertRequest)
+	insert.RequestId = keyedPut(timedKey(c.now.Add(-c.state.Settings.OnceWindow-time.Minute), 7), "").RequestId
+	c.want("invalid", insert)
+	equal(t, "receipts, pointers and values", len(c.receiptKeys)+len(c.written), 0)
+}
+
+// The receipt would lie where no later attempt looks for it.
+func TestACallOfAnUnknownServiceGetsNoReceipt(t *testing.T) {
+	c, request := newPartlyDown(t, 10), keyedCall(0).(*ringdv1.CallRequest)
+	request.Service = "unknown"
+	c.want("invalid", request)
+	equal(t, "receipts and pointers", len(c.receiptKeys), 0)
+}
+
+func TestAPointerStaysWhileItsReceiptCannotBeRead(t *testing.T) {
+	c := newPartlyDown(t, 10)
+	c.unreadable = make(map[replica.Key]bool)
+	for n := range 10 {
+		c.want("ok", keyedInsertOf(n, "a"))
+		for k := range c.receiptKeys {
+			c.unreadable[k] = strings.Contains(k.Key, ".") // a pointer has a bare name
+		}
+		c.want("unavailable", keyedInsertOf(n, "another request, with another home"))
+	}
+}
+
+func TestOldReceiptsAreExpectedAgainOnlyAfterARollback(t *testing.T) {
+	c := newPartlyDown(t, 10)
+	tracker := c.core.UpgradeTracker()
+	tracker.Learn(0)
+	tracker.Learn(time.Hour) // from a member that knows less
+	equal(t, "before the rollback", tracker.OldReceiptsFor(), 0)
+	c.runRelease(9)
+	tracker.Observe(c.state)
+	equal(t, "after the rollback", tracker.OldReceiptsFor() > c.state.Settings.OnceWindow, true)
+}
+
+// Each further series takes space in the key.
+func TestARetryOfAFinishedRequestUsesUpNoSeries(t *testing.T) {
+	r := newUpgraded(t, strictType())
+	r.want("ok", keyedPut("key", "mine"))
+	first := r.written.Request
+	r.want("ok", keyedPut("key", "mine"))
+	r.want("ok", keyedPut("next", "next"))
+	equal(t, "the series goes on", r.written.Request.Supersedes(first), true)
+}
+
+// A later id of the same series would make the key take the request for one that it has forgotten.
+func TestAnOvertakenRequestKeepsItsID(t *testing.T) {
+	r, put := newUpgraded(t, strictType()), keyedPut("key", "mine")
+	r.around = func(func() error) error {
+		r.holdBack(put)
+		r.around = func(func() error) error { return errLost }
+		return errBusy
+	}
+	r.want("unknown", put)
+	id := r.written.Request
+	r.want("ok", keyedPut("next", "next"))
+	equal(t, "the series goes on", r.written.Request.Supersedes(id), false)
+}
+
+// Without a version to compare, only the id keeps a write from being applied twice.
+func TestAFullKeyRefusesAnExactlyOncePut(t *testing.T) {
+	r := newUpgraded(t, strictType())
+	r.around = func(func() error) error { return replica.ReasonKeyFull.Errorf("is full") }
+	r.want(replica.KindOverloaded.String(), keyedPut("key", "mine"))
+	r.has("")
+}
+
+// hooked is a cluster in which a test can change the writes of receipts, and fail reads.
+type hooked struct {
+	*upgraded
+	onReceipt func(*replica.Write)
+	onGet     func(replica.Key) error
+}
+
+func newHooked(t *testing.T, bucketType replica.BucketType) *hooked {
+	r := &hooked{upgraded: newUpgraded(t, bucketType)}
+	r.onReceipt = func(*replica.Write) {}
+	r.onGet = func(replica.Key) error { return nil }
+	r.core = New(r, nil)
+	t.Cleanup(r.core.Close)
+	return r
+}
+
+func (r *hooked) Write(ctx context.Context, w replica.Write) (quorum.Result, error) {
+	if w.Key.Type == state.FeedGroupsType {
+		r.onReceipt(&w)
+	}
+	return r.upgraded.Write(ctx, w)
+}
+
+func (r *hooked) Get(ctx context.Context, g replica.Get) (quorum.Result, error) {
+	if err := r.onGet(g.Key); err != nil {
+		return quorum.Result{}, err
+	}
+	return r.upgraded.Get(ctx, g)
+}
+
+// The second attempt fails its condition while the first is open. The receipt changes before it runs once more.
+func TestAConditionIsSkippedOnlyWhileTheReceiptAllowsIt(t *testing.T) {
+	for name, c := range map[string]struct{ old, new string }{
+		"an older member drops the field": {`"held":true,`, ""},
+		"the first attempt is refused":    {`"open":1`, `"open":0`},
+	} {
+		r, claim := newHooked(t, ordinaryType(replica.DataType{})), keyedPut("key", "mine")
+		claim.IfAbsent = true
+		r.holdBack(claim)
+		r.around = func(write func() error) error {
+			r.othersWrite(1)
+			r.onReceipt = func(w *replica.Write) {
+				r.onReceipt = func(*replica.Write) {}
+				w.Value = bytes.Replace(w.Value, []byte(c.old), []byte(c.new), 1)
+				r.want("ok", &ringdv1.DeleteRequest{Key: writersKey})
+				r.around = func(write func() error) error {
+					r.othersWrite(1)
+					return write()
+				}
+			}
+			return write()
+		}
+		r.send(claim)
+		equal(t, name, r.values(), "other")
+	}
+}
+
+// The element that can't be read may have an attempt from before the upgrade, under the key's own id.
+func TestAnUnreadableElementKeepsTheIDOfATimedKey(t *testing.T) {
+	r := newHooked(t, ordinaryType(replica.DataType{Kind: crdt.Set}))
+	r.state.Settings.OnceIDsMax = 2 // one id makes an element busy
+	add := func(key string, elements ...string) *ringdv1.UpdateRequest {
+		put := keyedPut(key, "")
+		request := &ringdv1.UpdateRequest{Key: put.Key, RequestId: put.RequestId, Options: put.Options}
+		for _, e := range elements {
+			request.Changes = append(request.Changes, &ringdv1.Change{Change: &ringdv1.Change_Add{Add: []byte(e)}})
+		}
+		return request
+	}
+	r.want("ok", add("earlier", "busy"))
+	r.onGet = func(k replica.Key) error {
+		if strings.Contains(k.Key, "unreadable") {
+			return errBusy
+		}
+		return nil
+	}
+	key := timedKey(r.now, 7)
+	r.want("ok", add(key, "busy", "unreadable"))
+	equal(t, "the id", r.written.Request, idInKey(key))
 }
