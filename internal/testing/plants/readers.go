@@ -58,7 +58,7 @@ var readers = []Plant{
 			Old:  `f.keys = f.keys[len(a.Objects):]`,
 			New:  `f.keys = f.keys[len(asked):]`,
 		}},
-		Simulated: &Simulated{Soon: true, Seed: 1798225401003640, Violations: []string{stale, counted}},
+		Simulated: &Simulated{Soon: true, Seed: 1798225401003640, Violations: []string{"which was acknowledged or read", stale, counted}},
 		Tested:    &Tested{Package: "./handoff", Test: "TestExchangeOfMoreThanOneAnswerHolds"},
 	},
 	{
