@@ -268,7 +268,8 @@ function withData() {
   it('pages through buckets, and says which size is an estimate', async () => {
     await cluster.ringctl('bucket-type', 'create', 'many');
     await Promise.all(numbered('b', 0, 20).map((bucket) => fill('many', bucket, ['k'])));
-    for (const prefix of numbered('', 0, 11)) await fill('many', 'large', numbered(prefix, 0, 1000));
+    // A member counts exactly if its first partition suggests fewer than 10,000 keys, so stay well above that.
+    for (const prefix of numbered('', 0, 16)) await fill('many', 'large', numbered(prefix, 0, 1000));
     await visitor.browse('many');
     await next('buckets');
     await visitor.sees('#data-buckets tr', /large1\d,\d{3} keys, .* \(estimated\)/);
