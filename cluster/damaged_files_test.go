@@ -190,7 +190,7 @@ func TestLostStateFile(t *testing.T) {
 func TestAllStatesAreLost(t *testing.T) {
 	t.Parallel()
 	hosts := allOwned(t, newFakeNet(), 3)
-	recovered := must(hosts[0].node.beginGeneration(hosts[0].node.State()))
+	recovered := must(hosts[0].node.beginGeneration(hosts[0].node.State(), nil))
 	for _, h := range hosts {
 		mustFollow(t, h, recovered)
 		voting(h, 3)

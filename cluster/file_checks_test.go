@@ -169,7 +169,7 @@ func TestLostStateComesFromNoOutdatedLog(t *testing.T) {
 func TestFounderDoesNotBeginALostLogAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := idleHost(t)
-		recovered := must(h.node.beginGeneration(h.node.State()))
+		recovered := must(h.node.beginGeneration(h.node.State(), nil))
 		check(t, must(newLogStorage(h.node.nodeBase, recovered.Log())).discard())
 		check(t, h.node.consensus.enterLog())
 		wantEqual(t, "entries", must(h.node.consensus.raft.Load().store.LastIndex()), 0)

@@ -181,7 +181,7 @@ func (c *stateComparer) endFork(round int) error {
 	if served.NewerThan(first) && mayLeadTo(first, served) {
 		first = served // The log has recorded no start since the restore, so the latest snapshot can win.
 	}
-	_, err := c.beginGeneration(first)
+	_, err := c.beginGeneration(first, nil)
 	if state.IsRefusal(err) {
 		c.log.Debug("this member can't begin a new generation", "error", err)
 		return nil

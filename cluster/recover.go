@@ -69,7 +69,7 @@ func (rc *quorumRecovery) run(ctx context.Context, acceptDataLoss bool) (Recover
 		return Recovered{}, errStateInDoubt
 	}
 	s := rc.State()
-	next, err := rc.beginGeneration(s)
+	next, err := rc.beginGeneration(s, reached)
 	if err != nil {
 		return Recovered{}, err
 	}
@@ -78,9 +78,9 @@ func (rc *quorumRecovery) run(ctx context.Context, acceptDataLoss bool) (Recover
 }
 
 // beginGeneration serves and returns the first state of a new generation that continues from s.
-// consensus.keepLog then begins its log.
-func (b *nodeBase) beginGeneration(s *state.State) (*state.State, error) {
-	next, err := s.Recover(b.id, clock.Now())
+// consensus.keepLog then begins its log. The members in reached have no newer state than s.
+func (b *nodeBase) beginGeneration(s *state.State, reached []ring.MemberID) (*state.State, error) {
+	next, err := s.RecoverWith(b.id, reached, clock.Now())
 	if err != nil {
 		return nil, err
 	}

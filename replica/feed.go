@@ -9,7 +9,8 @@ import (
 
 // Feed describes the change feed of a bucket type. The zero value says that the type never had one.
 type Feed struct {
-	// ID is a random number. It changes whenever the feed is switched on, and stays when it is switched off.
+	// ID is a random number. It changes whenever the feed is switched on, and stays when it is switched
+	// off. A recovery of the cluster may change it too.
 	ID uint64 `json:"id"`
 	// Retention is how long a reader's position stays valid. It is 0 while the feed is off.
 	Retention time.Duration `json:"retention,omitempty"`

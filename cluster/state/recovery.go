@@ -3,6 +3,8 @@ package state
 import (
 	"cmp"
 	"fmt"
+	"hash/fnv"
+	"slices"
 	"time"
 
 	"github.com/ringd/ringd/replica"
@@ -48,10 +50,18 @@ func (s *State) compareLogs(other *State) int {
 	return cmp.Or(cmp.Compare(s.Ring.Epoch().Generation, other.Ring.Epoch().Generation), by(s).Compare(by(other)))
 }
 
-// Recover returns the first state after a recovery from the loss of raft's majority, given the
-// member that runs it and the time. Members, owners, bucket types, settings and accounts stay.
-// Staged changes are dropped, and moves are cancelled as by CancelMoves.
+// Recover is RecoverWith for a member that has reached no other member.
 func (s *State) Recover(by ring.MemberID, at time.Time) (*State, error) {
+	return s.RecoverWith(by, nil, at)
+}
+
+// RecoverWith returns the first state after a recovery from the loss of raft's majority, given the
+// member that runs it and the time. The members in reached have no newer state than s.
+//
+// Members, owners, bucket types, settings and accounts stay. Staged changes are dropped, and moves
+// are cancelled as by CancelMoves. If a storage member was not reached, the change feeds of strict
+// types get new IDs.
+func (s *State) RecoverWith(by ring.MemberID, reached []ring.MemberID, at time.Time) (*State, error) {
 	if err := s.CheckNotOut(by); err != nil {
 		return nil, err
 	}
@@ -83,7 +93,35 @@ func (s *State) Recover(by ring.MemberID, at time.Time) (*State, error) {
 	if err != nil {
 		return nil, err
 	}
+	if s.hasOtherStorageMember(by, reached) {
+		next.resetStrictFeeds()
+	}
 	return next, cmp.Or(next.noteLossIfAble(next.SharedTypes()), next.check())
+}
+
+// hasOtherStorageMember reports whether a storage member besides by and reached may have run.
+func (s *State) hasOtherStorageMember(by ring.MemberID, reached []ring.MemberID) bool {
+	for id, m := range s.Members {
+		if m.Role == RoleStorage && !m.Gone && id != by && !slices.Contains(reached, id) {
+			return true
+		}
+	}
+	return false
+}
+
+// resetStrictFeeds invalidates all positions in the change feeds of strict types. If a recovery
+// undoes a move, a strict key may revert to never having been written, and no event can tell that.
+// A mirror keeps its feed, because it copies such a key from its source again.
+func (s *State) resetStrictFeeds() {
+	for name, t := range s.BucketTypes {
+		if !t.Linearizable || !t.Feed.IsOn() || t.Sharing.HomeElsewhere {
+			continue
+		}
+		digest := fnv.New64a()
+		fmt.Fprintln(digest, t.Feed.ID, s.Log())
+		t.Feed.ID = digest.Sum64() | 1
+		s.BucketTypes[name] = t
+	}
 }
 
 // CheckKept returns an error if a recovery dropped the member id, because no surviving member knew of it.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -116,5 +117,59 @@ func TestOrderOfStates(t *testing.T) {
 				t.Errorf("states %d and %d: newer %v, same log %v", i, j, a.NewerThan(b), a.SharesLog(b))
 			}
 		}
+	}
+}
+
+// TestRecoveryResetsStrictFeeds: if a recovery may have undone a move, positions in a strict type's feed don't count.
+func TestRecoveryResetsStrictFeeds(t *testing.T) {
+	on := replica.Feed{ID: 7, Retention: time.Hour}
+	s := joined(t, 5).clone()
+	add := func(bucketType replica.BucketType, feed replica.Feed, sharing replica.Sharing) {
+		bucketType.Feed = feed
+		bucketType.Sharing = sharing
+		s.BucketTypes[bucketType.Name] = bucketType
+	}
+	add(replica.NewStrictBucketType("strict", 3), on, replica.Sharing{})
+	add(replica.NewStrictBucketType("home", 3), on, replica.Sharing{ID: 1, Seed: 1})
+	add(replica.NewStrictBucketType("mirror", 3), on, replica.Sharing{ID: 1, Seed: 1, HomeElsewhere: true})
+	add(replica.NewStrictBucketType("off", 3), replica.Feed{ID: 7}, replica.Sharing{})
+	add(replica.NewStrictBucketType("never-on", 3), replica.Feed{}, replica.Sharing{})
+	add(replica.NewBucketType("ordinary", 3), on, replica.Sharing{})
+	gone := s.Members[memberID(5)]
+	gone.Gone = true
+	s.Members[gone.ID] = gone
+	gateway := someMember(6)
+	gateway.Role = RoleGateway
+	s.Members[gateway.ID] = gateway
+
+	recoverWith := func(by byte, reached ...ring.MemberID) *State {
+		next, err := s.RecoverWith(memberID(by), reached, time.Time{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return next
+	}
+	resetIn := func(next *State) (names []string) {
+		for name, after := range next.BucketTypes {
+			if after.Feed != s.BucketTypes[name].Feed {
+				names = append(names, name)
+			}
+		}
+		slices.Sort(names)
+		return names
+	}
+	if got := resetIn(recoverWith(1, memberID(2), memberID(3), memberID(4))); got != nil {
+		t.Errorf("all members were reached, and the feeds of %v were reset", got)
+	}
+	next := recoverWith(1, memberID(2), memberID(4))
+	if got := resetIn(next); !slices.Equal(got, []string{"home", "strict"}) {
+		t.Errorf("a member was not reached, and the feeds of %v were reset", got)
+	}
+	feed := next.BucketTypes["strict"].Feed
+	if feed.Retention != on.Retention {
+		t.Errorf("the retention is %v", feed.Retention)
+	}
+	if recoverWith(3).BucketTypes["strict"].Feed.ID == feed.ID {
+		t.Error("two members that recover at once give a feed the same ID")
 	}
 }

@@ -92,7 +92,7 @@ const (
 const (
 	whyRestored    = "its bucket type was restored from another cluster, and its positions are valid only there"
 	whyMayBeOld    = "its bucket type was restored from another cluster, and the backup does not say which groups are new (an operator can admit them all)"
-	whySwitchedOff = "its feed was switched off"
+	whySwitchedOff = "its feed was switched off, or reset by a recovery of the cluster"
 	whyDeleting    = "its deletion has not finished"
 	whyUnknown     = "it was deleted, or this is another cluster than the one that it has read"
 	whyCorrupt     = "some of its positions are lost or damaged"

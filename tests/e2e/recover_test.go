@@ -2,9 +2,15 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
@@ -78,4 +84,92 @@ func TestRecover(t *testing.T) {
 		return err
 	})
 	agree(t, c.Members[0])
+}
+
+// TestFeedsAfterRecovery: a recovery that may have undone writes of strict keys refuses the readers of
+// their feeds. Other readers continue.
+func TestFeedsAfterRecovery(t *testing.T) {
+	t.Parallel()
+	const strict, plain = "strict", "plain"
+	cluster := proctest.StartPartitioned(t, 3, 8)
+	first, last := cluster.Members[0], cluster.Members[2]
+	hour := durationpb.New(time.Hour)
+	createType(t, proctest.Admin(t, first), &ringdv1.BucketType{Name: strict, Strict: true, FeedRetention: hour})
+	createType(t, proctest.Admin(t, first), &ringdv1.BucketType{Name: plain, FeedRetention: hour})
+	c := cluster.Client()
+
+	catchUp := func(ctx context.Context, bucketType string, options ...client.ChangesOption) (client.Position, error) {
+		for batch, err := range c.Changes(ctx, c.BucketType(bucketType).Bucket("b"), options...) {
+			if err != nil || batch.CaughtUp {
+				return batch.Position, err
+			}
+		}
+		return client.Position{}, errors.New("the feed has ended")
+	}
+	reads := func(bucketType string, options ...client.ChangesOption) (at client.Position) {
+		t.Helper()
+		wait.For(t, "the reader to catch up", func(ctx context.Context) (err error) {
+			at, err = catchUp(ctx, bucketType, options...)
+			return err
+		})
+		return at
+	}
+	recoverAt := func(m *proctest.Process) {
+		t.Helper()
+		wait.For(t, "the recovery", func(context.Context) error { // it takes longer than an attempt's context allows
+			return proctest.NewCtl(t).Run(t.Context(), "--addr", m.At.GRPC, "recover", "--i-accept-data-loss").Err
+		})
+	}
+	allFollow := func(generation uint64) {
+		t.Helper()
+		for _, m := range cluster.Members {
+			follows(t, m, generation)
+		}
+		c = cluster.Client() // a member gets new ports at each start
+	}
+	inGroup := client.InGroup("g")
+	inStrict, inPlain := client.From(reads(strict)), client.From(reads(plain))
+	reads(strict, inGroup)
+	reads(plain, inGroup)
+
+	// All members lose their raft logs, and the recovery reaches them all.
+	for _, m := range cluster.Members {
+		m.Stop()
+	}
+	for _, m := range cluster.Members {
+		if err := os.RemoveAll(filepath.Join(m.Dir, "raft")); err != nil {
+			t.Fatal(err)
+		}
+		m.Start("--join", strings.Join(cluster.Addrs(), ","))
+	}
+	recoverAt(first)
+	allFollow(2)
+	reads(strict, inStrict)
+	reads(strict, inGroup)
+
+	// Two members are out of reach during the next recovery.
+	for _, m := range cluster.Members[:2] {
+		m.Kill()
+	}
+	recoverAt(last)
+	for _, m := range cluster.Members[:2] {
+		m.Start("--join", last.At.GRPC)
+	}
+	allFollow(3)
+	reads(plain, inPlain)
+	reads(plain, inGroup)
+	for _, option := range []client.ChangesOption{inStrict, inGroup} {
+		wait.For(t, "the reader to be refused", func(ctx context.Context) error {
+			_, err := catchUp(ctx, strict, option)
+			if errors.Is(err, client.ErrPrecondition) && strings.Contains(err.Error(), "reset by a recovery") {
+				return nil
+			}
+			return fmt.Errorf("the reader got %v", err)
+		})
+	}
+	wait.For(t, "the group to be deleted", func(ctx context.Context) error {
+		_, err := c.DeleteGroup(ctx, c.BucketType(strict).Bucket("b"), "g")
+		return err
+	})
+	reads(strict, inGroup)
 }

@@ -120,8 +120,8 @@ func noFeed(bucketType string) error {
 func (s *feedSink) Check() error {
 	switch t, _ := s.service.member.State().BucketType(s.source.Type); {
 	case !t.Feed.IsOn() || t.Feed.ID != s.source.Feed.ID:
-		return replica.Errorf(replica.KindPrecondition, "the change feed of bucket type %q was switched off",
-			s.source.Type)
+		return replica.Errorf(replica.KindPrecondition,
+			"the change feed of bucket type %q was switched off, or reset by a recovery of the cluster", s.source.Type)
 	case t.Feed.Retention < s.source.Feed.Retention:
 		// This stream refreshes its positions too rarely for the new retention.
 		return replica.Errorf(replica.KindUnavailable, "the retention of bucket type %q was lowered: open a new stream",
@@ -239,7 +239,7 @@ func positionTo(s feed.Source, p ring.PartitionID, encoded []byte) *ringdv1.Feed
 }
 
 var errForeignPosition = replica.ReasonPositionRefused.Errorf(
-	"the position is damaged, or it is from another bucket or collection, another cluster, or a feed that was switched off since: read from the start again")
+	"the position is damaged, or it is from another bucket or collection, another cluster, or a feed that was switched off since, or reset by a recovery: read from the start again")
 
 // untagged returns g.Token without its trailing checksum, or nil if the checksum is wrong.
 func untagged(s feed.Source, g *ringdv1.FeedPosition) []byte {

@@ -29,7 +29,8 @@ is permanently lost. The cluster can't agree on any change then, not even on
 removing them. The member at --addr collects the newest cluster state from the
 members that it reaches, and begins a new generation from it. Changes that only the
 lost members knew are gone: recent joins, leaves, moves and settings. Moves in
-progress are rolled back, and staged changes are discarded.
+progress are rolled back, and staged changes are discarded. Unless all members are
+reached, the readers of strict types' change feeds are refused, and have to start over.
 
 Run it at ONE member, once, after the lost ones were stopped permanently. It is refused
 as long as there is a leader. Then take out the lost members ("ringctl remove"). A
