@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -38,6 +39,8 @@ type feedReader struct {
 	waits bool
 	readerWaitState
 
+	// feed is the ID of the feed that the reader's positions belong to.
+	feed uint64
 	checkpoint
 	// saved is an earlier checkpoint, to which the reader may go back.
 	saved *checkpoint
@@ -81,6 +84,7 @@ func (w *world) follow(r *feedReader) {
 func (w *world) followAfter(delay time.Duration, r *feedReader) {
 	w.feeds.readers = append(w.feeds.readers, r)
 	r.w, r.name = w, fmt.Sprint("cr", len(w.feeds.readers))
+	r.feed = w.feed().ID
 	r.view = make(map[replica.Key]string)
 	r.newest = make(map[replica.Key]causal.Object)
 	r.versions = make(map[replica.Key]causal.Ballot)
@@ -123,9 +127,24 @@ func (r *feedReader) next() {
 	}
 	ask := r.ask()
 	w.requestWithin(pageTimeout, r.typeName, func(m *member, deadline time.Time, answer func(quorum.Result)) {
-		v := m.viewOf(r.typeName, r.partition, quorum.ChangesOptions, deadline)
-		m.launch(quorum.NewChanges(v, ask), v, answer)
+		r.readPage(m, ask, deadline, answer)
 	}, r.take)
+}
+
+// readPage reads a page through m. As a member's front end does, it refuses a position of another feed.
+func (r *feedReader) readPage(m *member, ask replica.Changes, deadline time.Time, answer func(quorum.Result)) {
+	if m.hasOtherFeed(ask.Type, ask.Feed) {
+		answer(quorum.Result{Err: replica.ReasonPositionRefused.Errorf("%s has another feed", m.name)})
+		return
+	}
+	v := m.viewOf(ask.Type, r.partition, quorum.ChangesOptions, deadline)
+	m.launch(quorum.NewChanges(v, ask), v, answer)
+}
+
+// hasOtherFeed reports whether m knows of a feed of the bucket type that does not have the given ID.
+func (m *member) hasOtherFeed(typeName string, id uint64) bool {
+	feed := m.state.BucketTypes[typeName].Feed
+	return feed.IsOn() && feed.ID != id
 }
 
 func (r *feedReader) ask() replica.Changes {
@@ -134,7 +153,7 @@ func (r *feedReader) ask() replica.Changes {
 		Type:       r.typeName,
 		Bucket:     r.bucket,
 		Collection: r.collection,
-		Feed:       w.feed().ID,
+		Feed:       r.feed,
 		From:       r.position,
 		Now:        r.now.isWanted,
 	}
@@ -168,6 +187,7 @@ func (r *feedReader) takeResult(result quorum.Result) {
 	case replica.ReasonOf(result.Err) == replica.ReasonPositionRefused:
 		w.reach("feed: position expired")
 		w.log("%s begins again: %v", r.name, result.Err)
+		r.feed = cmp.Or(w.raft.state.BucketTypes[r.typeName].Feed.ID, r.feed)
 		r.checkpoint = checkpoint{view: make(map[replica.Key]string)}
 		r.saved = nil
 		r.now = tailState{}

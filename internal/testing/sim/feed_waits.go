@@ -150,7 +150,7 @@ func (r *feedReader) keepStream() {
 		return
 	}
 	isStreamUsable := r.at != nil && r.at.m.alive(r.at.incarnation) && slices.Contains(able, r.at.m)
-	if isStreamUsable && !w.chance(3) {
+	if isStreamUsable && !r.at.m.hasOtherFeed(r.typeName, r.feed) && !w.chance(3) {
 		return
 	}
 	r.endStream()
@@ -197,8 +197,7 @@ func (r *feedReader) round() {
 		r.asleepSince = w.now
 		return
 	}
-	v := m.viewOf(r.typeName, r.partition, quorum.ChangesOptions, w.now.Add(pageTimeout))
-	m.launch(quorum.NewChanges(v, r.ask()), v, func(result quorum.Result) {
+	r.readPage(m, r.ask(), w.now.Add(pageTimeout), func(result quorum.Result) {
 		if r.follower != follower {
 			return
 		}

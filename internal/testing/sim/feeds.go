@@ -105,6 +105,7 @@ func (w *world) runFeeds() {
 func (w *world) switchFeedOn(name string) {
 	if t := w.raft.state.BucketTypes[name]; !t.Feed.IsOn() {
 		t.Feed = w.feed()
+		t.Feed.ID = w.raft.state.Ring.Epoch().Generation // not the ID that a recovery has dropped
 		w.log("an operator switches the feed of %s on", name)
 		w.reach("feed: switched on later")
 		if err := w.raft.apply(state.Command{UpdateBucketType: &t}); err != nil {

@@ -160,8 +160,13 @@ func (w *world) loseLeaders(m *member) {
 // changes are forgotten, moves included.
 func (w *world) recover(m *member) {
 	newest := m.state
+	var reached []ring.MemberID
 	for _, o := range w.serving() {
-		if w.net.connected(m, o) && o.state.NewerThan(newest) {
+		if !w.net.connected(m, o) {
+			continue
+		}
+		reached = append(reached, o.id)
+		if o.state.NewerThan(newest) {
 			newest = o.state
 		}
 	}
@@ -174,7 +179,7 @@ func (w *world) recover(m *member) {
 	if !m.serving() || len(newest.Members) != len(w.raft.state.Members) {
 		return
 	}
-	next, err := newest.Recover(m.id, w.now)
+	next, err := newest.RecoverWith(m.id, reached, w.now)
 	w.log("a person begins a new log at %s: %v", m.name, err)
 	if err != nil {
 		return
