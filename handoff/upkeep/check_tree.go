@@ -12,6 +12,9 @@ type CheckTree struct {
 	// The field Then is the callback that receives the report. An error means that the check is
 	// incomplete.
 	Then func(TreeReport, error)
+
+	// retries is how often a page that fails is asked for again.
+	retries int
 }
 
 // TreeReport is the result of checking a vnode's Merkle trees against its data.
@@ -26,9 +29,24 @@ func (m *Machine) checkTree(c CheckTree) {
 	m.checkRecords(c, replica.CheckTree{Limit: m.config.Pages.Check}, TreeReport{})
 }
 
+// checkPage asks the member's vnode to check one page. It retries a failure, unless the disk has caused it.
+func (m *Machine) checkPage(c CheckTree, question replica.Message, then func(a replica.CheckAnswer, ok bool)) {
+	m.do(Ask{To: m.config.Self, Partition: c.Partition, Message: question}, func(d Done) {
+		answer, ok := d.Answer.(replica.CheckAnswer)
+		failure, isFailure := d.Answer.(replica.Failure)
+		hasDiskFailed := isFailure && failure.Err.Kind == replica.KindStorage
+		if ok || hasDiskFailed || c.retries == 0 {
+			then(answer, ok)
+			return
+		}
+		c.retries--
+		m.do(Pause{For: m.config.Pace.Losses}, func(Done) { m.checkPage(c, question, then) })
+	})
+}
+
 // checkRecords checks the Merkle tree entries against the stored records, page by page.
 func (m *Machine) checkRecords(c CheckTree, question replica.CheckTree, report TreeReport) {
-	askOwn(m, c.Partition, question, func(a replica.CheckAnswer, ok bool) {
+	m.checkPage(c, question, func(a replica.CheckAnswer, ok bool) {
 		if !ok {
 			c.Then(report, errNotChecked(c.Partition))
 			return
@@ -62,7 +80,7 @@ func (m *Machine) checkSums(c CheckTree, class int, from uint32, report TreeRepo
 		Range: replica.LeafRange{From: from, To: to},
 		Limit: m.config.Pages.Check,
 	}
-	askOwn(m, c.Partition, question, func(a replica.CheckAnswer, ok bool) {
+	m.checkPage(c, question, func(a replica.CheckAnswer, ok bool) {
 		if !ok {
 			c.Then(report, errNotChecked(c.Partition))
 			return

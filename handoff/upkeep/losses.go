@@ -45,6 +45,10 @@ type incompleteVnode struct {
 	due map[ring.MemberID]time.Time
 }
 
+// lossCheckRetries is how often the check after a loss retries a page. A change of the ring or a slow
+// disk must not end that check, because the rest of the keys would stay out of the trees and indexes.
+const lossCheckRetries = 5
+
 // findLosses asks the member's vnodes whether they lack data, repeatedly until all are complete,
 // and checks the Merkle trees of those that do. The trees are checked even if the vnode has got its
 // data in the meantime, from an anti-entropy session that another owner began.
@@ -63,7 +67,7 @@ func (m *Machine) findLosses() {
 	}, func() {
 		l.asked = true
 		each(1, slices.Sorted(maps.Keys(l.unchecked)), func(p ring.PartitionID, done func()) {
-			m.checkTree(CheckTree{Partition: p, Then: func(_ TreeReport, err error) {
+			m.checkTree(CheckTree{Partition: p, retries: lossCheckRetries, Then: func(_ TreeReport, err error) {
 				delete(l.unchecked, p) // even after an error, since p gets no anti-entropy session while unchecked
 				lacks := l.lacking[p]
 				if lacks != nil {

@@ -143,7 +143,7 @@ func TestRefillsArePaced(t *testing.T) {
 	pace := h.machine.config.Pace
 	h.arrive(6, 2, self, 1)
 	h.setLoss(6, replica.LossStuck)
-	always[replica.CheckTree](h, 6, nil)
+	always[replica.CheckTree](h, 6, replica.Failure{Err: replica.Errorf(replica.KindStorage, "the disk has failed")})
 	h.down[memberA], h.err = true, errFailed
 	h.pass(3 * pace.Refill)
 	all := taken[*handoff.Exchange](h)
@@ -156,6 +156,38 @@ func TestRefillsArePaced(t *testing.T) {
 	h.hold = is[replica.LossStatus]
 	h.pass(pace.Stuck)
 	h.want("comparisons after the slot has gone", len(taken[Transfer](h)), 0)
+}
+
+// The check after a loss goes on at the page that has failed, and no comparison begins meanwhile. It gives up in the end.
+func TestCheckAfterALossRetriesAPage(t *testing.T) {
+	staleRing := replica.Failure{Err: replica.Errorf(replica.KindStaleRing, "the owners have changed")}
+	for name, c := range map[string]struct {
+		failure               replica.Message
+		failures, secondPages int
+	}{
+		"a change of the ring": {staleRing, 1, 2},
+		"a slow disk":          {nil, lossCheckRetries, lossCheckRetries + 1},
+		"never an answer":      {nil, 100, lossCheckRetries + 1},
+	} {
+		h := newQuiet(t, selfOwns)
+		firstPages, secondPages := 0, 0
+		on(h, 6, func(_ ring.MemberID, m replica.CheckTree) replica.Message {
+			h.want(name+": comparisons during the check", len(h.compared()[6]), 0)
+			if !m.Started {
+				firstPages++
+				return replica.CheckAnswer{Checked: 1, Last: keyOf("1")}
+			}
+			secondPages++
+			if secondPages <= c.failures {
+				return c.failure
+			}
+			return replica.CheckAnswer{Done: true}
+		})
+		h.setLoss(6, replica.LossMending)
+		h.pass(time.Minute)
+		h.want(name+": first and second pages", []int{firstPages, secondPages}, []int{1, c.secondPages})
+		h.want(name+": is compared", len(h.compared()[6]) > 0, true)
+	}
 }
 
 // A check covers every page of records, and every leaf of every class. If any message fails, so does the check.
