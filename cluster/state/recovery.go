@@ -111,10 +111,9 @@ func (s *State) hasOtherStorageMember(by ring.MemberID, reached []ring.MemberID)
 
 // resetStrictFeeds invalidates all positions in the change feeds of strict types. If a recovery
 // undoes a move, a strict key may revert to never having been written, and no event can tell that.
-// A mirror keeps its feed, because it copies such a key from its source again.
 func (s *State) resetStrictFeeds() {
 	for name, t := range s.BucketTypes {
-		if !t.Linearizable || !t.Feed.IsOn() || t.Sharing.HomeElsewhere {
+		if !t.Linearizable || !t.Feed.IsOn() {
 			continue
 		}
 		digest := fnv.New64a()

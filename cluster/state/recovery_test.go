@@ -162,7 +162,7 @@ func TestRecoveryResetsStrictFeeds(t *testing.T) {
 		t.Errorf("all members were reached, and the feeds of %v were reset", got)
 	}
 	next := recoverWith(1, memberID(2), memberID(4))
-	if got := resetIn(next); !slices.Equal(got, []string{"home", "strict"}) {
+	if got := resetIn(next); !slices.Equal(got, []string{"home", "mirror", "strict"}) {
 		t.Errorf("a member was not reached, and the feeds of %v were reset", got)
 	}
 	feed := next.BucketTypes["strict"].Feed

@@ -80,7 +80,11 @@ func (j *Job) resumeAt(stored checkpoint, source *mirrorpb.Description) (checkpo
 	present := j.origin(source.Feed)
 	hasCopied := stored.Origin != checkpointOrigin{} && stored.Origin.Deletion == present.Deletion
 	beforeLoss := present
-	beforeLoss.LostIn = stored.Origin.LostIn
+	if stored.Origin.LostIn != present.LostIn {
+		// Following a recovered source counts as a loss here, and the recovery has reset the source's feed.
+		beforeLoss.LostIn = stored.Origin.LostIn
+		beforeLoss.Feed = stored.Origin.Feed
+	}
 	switch isEmpty := !hasCopied && present.HomeMovedIn == (ring.Epoch{}); {
 	case stored.Origin == present && !stored.hasExpired(source):
 		if stored.DemotedAt != source.DemotedAt {
