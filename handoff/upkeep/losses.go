@@ -46,7 +46,7 @@ type incompleteVnode struct {
 }
 
 // lossCheckRetries is how often the check after a loss retries a page. A change of the ring or a slow
-// disk must not end that check, because the rest of the keys would stay out of the trees and indexes.
+// disk must not end that check, because the Merkle trees count as rebuilt once it has ended.
 const lossCheckRetries = 5
 
 // findLosses asks the member's vnodes whether they lack data, repeatedly until all are complete,

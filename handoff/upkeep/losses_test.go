@@ -161,6 +161,7 @@ func TestRefillsArePaced(t *testing.T) {
 // The check after a loss goes on at the page that has failed, and no comparison begins meanwhile. It gives up in the end.
 func TestCheckAfterALossRetriesAPage(t *testing.T) {
 	staleRing := replica.Failure{Err: replica.Errorf(replica.KindStaleRing, "the owners have changed")}
+	diskFailure := replica.Failure{Err: replica.Errorf(replica.KindStorage, "the disk has failed")}
 	for name, c := range map[string]struct {
 		failure               replica.Message
 		failures, secondPages int
@@ -168,6 +169,7 @@ func TestCheckAfterALossRetriesAPage(t *testing.T) {
 		"a change of the ring": {staleRing, 1, 2},
 		"a slow disk":          {nil, lossCheckRetries, lossCheckRetries + 1},
 		"never an answer":      {nil, 100, lossCheckRetries + 1},
+		"a failed disk":        {diskFailure, 100, 1},
 	} {
 		h := newQuiet(t, selfOwns)
 		firstPages, secondPages := 0, 0
@@ -188,6 +190,30 @@ func TestCheckAfterALossRetriesAPage(t *testing.T) {
 		h.want(name+": first and second pages", []int{firstPages, secondPages}, []int{1, c.secondPages})
 		h.want(name+": is compared", len(h.compared()[6]) > 0, true)
 	}
+}
+
+// A page of leaf sums is retried too, and only after a pause that lets a change of the ring pass.
+func TestCheckAfterALossPausesBeforeARetry(t *testing.T) {
+	h := newQuiet(t, selfOwns)
+	var pages []replica.CheckSums
+	on(h, 6, func(_ ring.MemberID, m replica.CheckSums) replica.Message {
+		pages = append(pages, m)
+		if len(pages) == 1 {
+			return nil
+		}
+		return replica.CheckAnswer{Done: true}
+	})
+	pause := Pause{For: h.machine.config.Pace.Losses}
+	h.hold = func(a Action) bool { return a.Do == any(pause) }
+	h.setLoss(6, replica.LossMending)
+	h.pass(time.Minute)
+	h.want("pages before the pause has ended", len(pages), 1)
+
+	h.release()
+	if len(pages) < 2 {
+		t.Fatal("the page was not retried")
+	}
+	h.want("the page after the pause", pages[1], pages[0])
 }
 
 // A check covers every page of records, and every leaf of every class. If any message fails, so does the check.
