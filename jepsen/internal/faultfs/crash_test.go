@@ -67,7 +67,7 @@ func do(f *FS, step []string) error {
 	case "crash":
 		return f.Crash(Loss{})
 	case "lie":
-		f.Lie(strings.Join(step[1:], ""))
+		f.Lie(step[1:]...)
 		return nil
 	}
 	return fmt.Errorf("no such step")

@@ -35,7 +35,7 @@ type FS struct {
 	root        *node
 	quota       spaceQuota
 	faults      activeFaults
-	lies        atomic.Pointer[string]
+	lies        atomic.Pointer[[]string]
 	syncs       atomic.Int64 // how many fsyncs have begun
 	closing     chan struct{}
 	closed      sync.Once
@@ -156,13 +156,17 @@ func (x *file) lose(random *rand.Rand) error {
 }
 
 // Lie makes fsyncs at matching paths report success without syncing, so that a crash loses the data.
-// The pattern is like that of Fault, except that "*" matches everything and "" nothing.
-func (f *FS) Lie(pattern string) { f.lies.Store(&pattern) }
+// The patterns are like that of Fault, and "*" matches everything. They replace those of an earlier
+// call, so a call without patterns makes all fsyncs honest again.
+func (f *FS) Lie(patterns ...string) { f.lies.Store(&patterns) }
 
 // lie reports whether an fsync at this path only pretends to sync.
 func (f *FS) lie(name func() string) bool {
-	pattern := f.lies.Load()
-	return pattern != nil && *pattern != "" && match(*pattern, name())
+	patterns := f.lies.Load()
+	if patterns == nil {
+		return false
+	}
+	return slices.ContainsFunc(*patterns, func(pattern string) bool { return match(pattern, name()) })
 }
 
 // Syncs returns how many fsyncs of files and directories have begun.

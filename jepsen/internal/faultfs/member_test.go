@@ -221,7 +221,7 @@ func TestLyingDiskLosesWrites(t *testing.T) {
 	p.await(t, 200)
 	m.crash(Loss{})
 	acked := p.end()
-	f.Lie("")
+	f.Lie()
 	m.Start()
 	m.serve()
 	if n := m.lost(acked); n == 0 {

@@ -244,13 +244,17 @@ func (d *memberDisks) full(_ context.Context, c *cluster.Cluster, rng *rand.Rand
 }
 
 // lie has the disks of all members report syncs that did not happen, until all members lose power.
+//
+// The syncs of the store's directory are among them. Otherwise, the entry of a new write-ahead log would
+// survive the crash and reveal the loss. The members would refuse reads, and the checker would see no
+// missing write.
 func (d *memberDisks) lie(_ context.Context, c *cluster.Cluster, rng *rand.Rand) (*Active, error) {
 	members := c.Claim(rng, len(c.Members()))
 	if len(members) == 0 {
 		return nil, ErrNobody
 	}
 	for _, m := range members {
-		d.of(m).Lie("store/*")
+		d.of(m).Lie("store", "store/*")
 	}
 	return &Active{
 		Fault: history.Fault{Members: names(members)},
@@ -259,7 +263,7 @@ func (d *memberDisks) lie(_ context.Context, c *cluster.Cluster, rng *rand.Rand)
 			return errors.Join(
 				together(members, func(m *cluster.Member) error {
 					m.Kill()
-					d.of(m).Lie("")
+					d.of(m).Lie()
 					return d.of(m).Crash(faultfs.Loss{})
 				}),
 				together(members, func(m *cluster.Member) error { return m.Start(ctx) }),
