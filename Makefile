@@ -217,7 +217,7 @@ nightly-faults:
 nightly-register:
 	$(MAKE) jepsen WORKLOAD=register TIME=30s
 
-# Every tenth seed gets seven further runs, so these are 544.
+# Every tenth seed gets eight further runs, so these are 576.
 nightly-simulated:
 	nice -n 19 $(MAKE) $(EACH) sim RUNS=320 ARGS=-sim.regressions=false plants
 
