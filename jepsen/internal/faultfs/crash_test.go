@@ -148,6 +148,7 @@ func TestCrash(t *testing.T) {
 		{"two crashes", "write a 1; sync a; sync .; append a 2; crash; append a 3; sync a; append a 4", "a=13"},
 		{"a lie", "write a 1; sync a; sync .; lie *; append a 2; sync a; write b 3; sync b; sync .", "a=1"},
 		{"a lie of some", "write a.log 1; write b 2; sync .; lie *.log; sync a.log; sync b", "a.log= b=2"},
+		{"a lie of two patterns", "write a 1; write b 2; write c 3; sync .; lie a b; sync a; sync b; sync c", "a= b= c=3"},
 		{"a sync after a lie", "lie *; write a 1; sync a; sync .; lie; sync a; sync .", "a=1"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
