@@ -127,17 +127,17 @@ func (r *feedReader) next() {
 	}
 	ask := r.ask()
 	w.requestWithin(pageTimeout, r.typeName, func(m *member, deadline time.Time, answer func(quorum.Result)) {
-		r.readPage(m, ask, deadline, answer)
+		v := m.viewOf(r.typeName, r.partition, quorum.ChangesOptions, deadline)
+		m.readPage(v, ask, answer)
 	}, r.take)
 }
 
-// readPage reads a page through m. As a member's front end does, it refuses a position of another feed.
-func (r *feedReader) readPage(m *member, ask replica.Changes, deadline time.Time, answer func(quorum.Result)) {
+// readPage reads a page of a feed. As a member's front end does, it refuses a position of another feed.
+func (m *member) readPage(v quorum.View, ask replica.Changes, answer func(quorum.Result)) {
 	if m.hasOtherFeed(ask.Type, ask.Feed) {
 		answer(quorum.Result{Err: replica.ReasonPositionRefused.Errorf("%s has another feed", m.name)})
 		return
 	}
-	v := m.viewOf(ask.Type, r.partition, quorum.ChangesOptions, deadline)
 	m.launch(quorum.NewChanges(v, ask), v, answer)
 }
 

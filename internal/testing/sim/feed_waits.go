@@ -197,7 +197,8 @@ func (r *feedReader) round() {
 		r.asleepSince = w.now
 		return
 	}
-	r.readPage(m, r.ask(), w.now.Add(pageTimeout), func(result quorum.Result) {
+	v := m.viewOf(r.typeName, r.partition, quorum.ChangesOptions, w.now.Add(pageTimeout))
+	m.readPage(v, r.ask(), func(result quorum.Result) {
 		if r.follower != follower {
 			return
 		}
