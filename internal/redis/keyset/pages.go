@@ -11,9 +11,9 @@ const (
 	// plainBytesMax is the size above which a value, or a keyset of several keys, is split into
 	// separately stored pages.
 	plainBytesMax = 32 << 10
-	// shelvedBytesMax replaces plainBytesMax in a keyset whose many keys are themselves stored in
-	// pages. In such a keyset, a value above this size gets pages of its own.
-	shelvedBytesMax = 8 << 10
+	// besidePagesBytesMax replaces plainBytesMax for the values of a keyset that has pages already.
+	// Such a keyset pays for garbage collection anyway, so it may as well keep its writes small.
+	besidePagesBytesMax = 8 << 10
 	// pagedOutBytesMin applies when a transaction's writes exceed stagedBytesMax. To shrink them,
 	// each newly written value of at least this size is moved into pages.
 	pagedOutBytesMin = 1 << 10
@@ -53,12 +53,17 @@ func (r *Round) Settle(awaitPages func() error) error {
 	return err
 }
 
+// inlineBytesMax returns the size above which a collection of g gets pages of its own.
+func (g *Keyset) inlineBytesMax() int {
+	if g.shelf.IsPaged() || ArePaged(g.entries) {
+		return besidePagesBytesMax
+	}
+	return plainBytesMax
+}
+
 func (g *Keyset) settle() (err error) {
 	defer paged.Catch(&err)
-	bytesMax := plainBytesMax
-	if g.shelf.IsPaged() {
-		bytesMax = shelvedBytesMax
-	}
+	bytesMax := g.inlineBytesMax()
 	g.entries = slices.Clone(g.entries)
 	for i := range g.entries {
 		// Skip locked keys: the transaction's writes may reference the value's current pages, so those
@@ -99,14 +104,15 @@ func (g *Keyset) SettleWrites(writes []Entry) (settled []Entry, err error) {
 
 // carryOut applies the writes of a committed transaction to the keyset.
 //
-// The transaction has split values above plainBytesMax into pages, but a keyset with many keys uses
-// the lower limit shelvedBytesMax. carryOut decodes the collections that exceed the lower limit,
-// because Settle splits only values that are not encoded yet.
+// The transaction has split values above plainBytesMax into pages, but the keyset may have a lower
+// limit. carryOut decodes the collections that exceed it, because Settle splits only values that
+// are not encoded yet.
 func (r *Round) carryOut(in *intent) {
 	g := r.keyset
+	hasLowerLimit := g.inlineBytesMax() == besidePagesBytesMax
 	for e := range g.loadingEntries(in.Claim.Writes) {
-		mayNeedPages := len(e.encoded) > shelvedBytesMax && !e.IsPaged() && e.Type() != value.TypeString
-		if mayNeedPages && g.shelf.IsPaged() {
+		mayNeedPages := len(e.encoded) > besidePagesBytesMax && !e.IsPaged() && e.Type() != value.TypeString
+		if mayNeedPages && hasLowerLimit {
 			if v, err := e.valueIn(g.Pages); err == nil { // a later command will report any corruption
 				e.encoded, e.decoded = nil, v
 			}

@@ -92,6 +92,24 @@ func TestLargeKeysHaveSmallRootsAndGiveTheirRoomBack(t *testing.T) {
 	}
 }
 
+// A collection of 20 KB gets pages only beside other pages: alone, "ringctl export" has to copy it.
+func TestSmallCollectionsGetPagesOnlyBesidePages(t *testing.T) {
+	small := fill("rpush {t}small", "%d%s", 100)
+	for _, write := range []string{small, "set other 1; " + small} {
+		inCluster(t, func(c *cluster) {
+			c.collect()
+			c.do(gateway, write)
+			c.equal("the bytes of pages", c.storedBytes(state.RedisPagesType), 0)
+			c.do(gateway, "del {t}small")
+			c.do(gateway, fill("rpush {t}large", "%d%s", 1000))
+			c.do(gateway, write)
+			root := c.storedBytes(state.RedisType)
+			c.equal(fmt.Sprintf("the root of %d bytes is small", root), root < 16<<10, true)
+			c.expect("llen {t}small; lindex {t}small 50", "100 50"+padding)
+		})
+	}
+}
+
 func TestLargeKeysMoveBetweenKeysetsWhileGarbageIsCollected(t *testing.T) {
 	inCluster(t, func(c *cluster) {
 		c.collect()
