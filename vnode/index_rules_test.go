@@ -117,18 +117,22 @@ func TestScanBeginsAgainAfterALoss(t *testing.T) {
 }
 
 func TestScanBeginsAgainAfterARebuildOfItsIndex(t *testing.T) {
-	b, scan := newOrderedOwner(t), scanOf("people", "city")
-	entries := b.indexEntries()
-	b.tamper(func(changes *storage.Batch) {
-		for _, entry := range entries {
-			changes.Delete(entry)
-		}
-	})
-	b.do(scan) // loads the vnodes
-	search := b.delay(scan)
-	b.do(replica.CheckTree{Limit: 9, SkipsEntries: true})
-	b.workOff(replica.BuildIndexes{})
-	b.equal("the page", summaryOf(b.resume(search)[0]), "2 []")
+	for name, index := range map[string]string{"a secondary index": "city", "the index of keys": memberindex.Keys} {
+		t.Run(name, func(t *testing.T) {
+			b, scan := newOrderedOwner(t), scanOf("people", index)
+			entries := b.indexEntries()
+			b.tamper(func(changes *storage.Batch) {
+				for _, entry := range entries {
+					changes.Delete(entry)
+				}
+			})
+			b.do(scan) // loads the vnodes
+			search := b.delay(scan)
+			b.do(replica.CheckTree{Limit: 9, SkipsEntries: true})
+			b.workOff(replica.BuildIndexes{})
+			b.equal("the page", summaryOf(b.resume(search)[0]), "2 []")
+		})
+	}
 }
 
 func TestScanLeavesOutAVnodeWhoseDiskHasFailed(t *testing.T) {
