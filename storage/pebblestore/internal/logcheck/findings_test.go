@@ -173,6 +173,23 @@ func TestManifestHasNoWatermarkBeforeTheMarkerNamesIt(t *testing.T) {
 	}
 }
 
+// A compaction syncs only the MANIFEST. The process may crash before it syncs a log again.
+func TestLostLastRecordOfTheManifestIsRefusedAfterACrash(t *testing.T) {
+	disk := vfs.NewMem()
+	r, f := beginFile(t, disk, manifestName)
+	must(t, f.Sync())
+	r.ManifestCreated(pebble.ManifestCreateInfo{})
+	_, err := f.Write(edit(9))
+	must(t, err)
+	must(t, f.Sync())
+
+	_, truncated := beginFile(t, disk, manifestName)
+	must(t, truncated.Close())
+	if _, err := Check(disk, "", &pebble.DBDesc{Exists: true, ManifestFilename: manifestName}); !errors.Is(err, storage.ErrCorrupt) {
+		t.Errorf("the check ends with %v", err)
+	}
+}
+
 func TestFailedSyncEndsTheWatermarksOfItsFile(t *testing.T) {
 	disk := vfs.NewMem()
 	_, f := beginFile(t, failingDisk{disk}, logName)
