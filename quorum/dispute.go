@@ -92,10 +92,11 @@ func (f *fanout) nthAnswered(n int) int {
 }
 
 // isOutvoted reports whether a majority of the owners has answered besides the disputed owner i.
+// Fallbacks don't count. A non-owner's own copy meets no dispute, because its read needs only one answer.
 func (f *fanout) isOutvoted(v *View, i int) bool {
 	disputed := f.order[i].id
 	others, _ := f.counting(func(a *fanoutTarget) bool {
-		return a.state == answered && a.id != disputed && v.slotOf(a.id) >= 0
+		return a.state == answered && a.id != disputed
 	})
 	return others > len(v.Owners)/2 && disputed != v.Source
 }
