@@ -1,6 +1,8 @@
 package pebblestore
 
 import (
+	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -19,39 +21,37 @@ import (
 // A table that refers to blob files is never split. Pebble would only estimate which values each
 // half uses, and could then rewrite a blob file again and again without freeing anything. Only the
 // ingestion of large values can split such a table, because no table crosses into their keyspace.
+//
+// Pebble reads the spanning table to find the bounds of its halves. It takes a failed read for the end
+// of the table, and drops that half. So a read that fails while tables are placed ends the process.
 type splitPolicy struct {
-	// isOpen is false while Open completes the ingestions that the write-ahead log lists.
+	fatal func(string) // Options.Fatal
+	// isOpen is false while Open completes the ingestions that the write-ahead log lists. They split nothing.
 	isOpen atomic.Bool
-	// unplaced counts the tables of large values that Pebble was given, and has not put into a level.
-	// It may do so after DB.Ingest has returned. After a failed ingestion, the count stays too high.
-	unplaced atomic.Int64
 	// isAllowed is the answer to Pebble. It must not become true during a DB.Ingest, which asks
 	// twice, and panics if only the second answer allows a split.
 	isAllowed atomic.Bool
+	// isFlushPlacing is true during a flush that puts ingested tables into their levels.
+	isFlushPlacing atomic.Bool
 
 	mu struct {
 		sync.Mutex
 		ingestions int // the running calls of DB.Ingest
+		// unplaced has the first key of each table of large values that Pebble was given, and has not put
+		// into a level. It may do so after DB.Ingest has returned. After a failed ingestion, its keys stay.
+		unplaced []string
 	}
 }
 
-// configure makes Pebble ask p, and report to it.
+// configure makes Pebble ask p, and report to p after the listeners that o has.
 func (p *splitPolicy) configure(o *pebble.Options) {
 	o.Experimental.IngestSplit = p.isAllowed.Load
-	o.EventListener.TableIngested = func(info pebble.TableIngestInfo) {
-		for _, t := range info.Tables {
-			if info.Err == nil && t.Level >= 0 { // otherwise a flush places the table
-				p.placed(t.TableInfo)
-			}
-		}
-	}
-	o.EventListener.FlushEnd = func(info pebble.FlushInfo) {
-		for _, t := range info.Output {
-			if info.Err == nil && info.Ingest {
-				p.placed(t)
-			}
-		}
-	}
+	*o.EventListener = pebble.TeeEventListener(*o.EventListener, pebble.EventListener{
+		TableIngested:  p.ingested,
+		FlushBegin:     func(info pebble.FlushInfo) { p.isFlushPlacing.Store(info.Ingest) },
+		FlushEnd:       p.flushed,
+		DataCorruption: func(info pebble.DataCorruptionInfo) { p.readFailed(info.Path, info.Details) },
+	})
 }
 
 // begin is called with the tables of an ingestion, before Pebble gets them. Call end after DB.Ingest.
@@ -59,11 +59,11 @@ func (p *splitPolicy) begin(tables []storage.Table) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, t := range tables {
-		if blobKeyRange.Contains(t.Sets[0].Key) {
-			p.unplaced.Add(1)
+		if first := t.Sets[0].Key; blobKeyRange.Contains(first) {
+			p.mu.unplaced = append(p.mu.unplaced, string(first))
 		}
 	}
-	if p.unplaced.Load() != 0 {
+	if len(p.mu.unplaced) > 0 {
 		p.isAllowed.Store(false)
 	} else if p.mu.ingestions == 0 {
 		p.isAllowed.Store(true)
@@ -77,8 +77,42 @@ func (p *splitPolicy) end() {
 	p.mu.ingestions--
 }
 
-func (p *splitPolicy) placed(t pebble.TableInfo) {
-	if p.isOpen.Load() && blobKeyRange.Contains(t.Smallest.UserKey) {
-		p.unplaced.Add(-1)
+func (p *splitPolicy) ingested(info pebble.TableIngestInfo) {
+	for _, t := range info.Tables {
+		if info.Err == nil && t.Level >= 0 { // otherwise a flush places the table
+			p.placed(t.TableInfo)
+		}
 	}
+}
+
+func (p *splitPolicy) flushed(info pebble.FlushInfo) {
+	p.isFlushPlacing.Store(false)
+	for _, t := range info.Output {
+		if info.Err == nil && info.Ingest {
+			p.placed(t)
+		}
+	}
+}
+
+// placed is called for each table that an ingestion adds to a level, also for the halves of a split one.
+func (p *splitPolicy) placed(t pebble.TableInfo) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if i := slices.Index(p.mu.unplaced, string(t.Smallest.UserKey)); i >= 0 {
+		p.mu.unplaced = slices.Delete(p.mu.unplaced, i, i+1)
+	}
+}
+
+// readFailed is called before Pebble learns that it can't read a file.
+func (p *splitPolicy) readFailed(path string, err error) {
+	if isTable(path) && p.maySplit() {
+		p.fatal(fmt.Sprintf("storage: reading %s during an ingestion: %v", path, err))
+	}
+}
+
+// maySplit reports whether Pebble may be splitting a table now.
+func (p *splitPolicy) maySplit() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.isOpen.Load() && (p.mu.ingestions > 0 || p.isFlushPlacing.Load())
 }

@@ -1,11 +1,13 @@
 package pebblestore
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 
@@ -91,8 +93,9 @@ func TestATableWithBlobFilesIsNotSplit(t *testing.T) {
 		if slices.ContainsFunc(slices.Concat(levels...), func(t pebble.SSTableInfo) bool { return t.Virtual }) {
 			t.Errorf("a table was split: %s", lastLevel(t, s, 'v'))
 		}
-		if n := s.splits.unplaced.Load(); n != 0 {
-			t.Errorf("%d tables still keep others from being split", n)
+		ingestKey(t, s, "d5")
+		if got := lastLevel(t, s, 'd'); got != "[d0-d0 d5-d5 d9-d9]" {
+			t.Errorf("later ingestions split no table: the last level has %s", got)
 		}
 	}
 }
@@ -129,4 +132,67 @@ func TestAnIngestionMayWaitForTheFlushOfLargeValues(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Each read of the spanning table fails in turn. No cache hides one.
+func TestAFailedReadDuringASplitLosesNoKey(t *testing.T) {
+	for _, waitsForFlush := range []bool{false, true} {
+		for failing := int64(1); ; failing++ {
+			if !splitWithFailedRead(t, failing, waitsForFlush) {
+				break
+			}
+		}
+	}
+}
+
+// splitWithFailedRead reports whether the ingestion has got as far as the failing read.
+func splitWithFailedRead(t *testing.T, failing int64, waitsForFlush bool) (hasFailed bool) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := vfs.NewCrashableMem()
+		var spanning atomic.Pointer[string]
+		var reads atomic.Int64
+		o := testOptions(t, errorfs.Wrap(disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
+			name := spanning.Load()
+			if name != nil && op.Kind == errorfs.OpFileReadAt && strings.HasSuffix(op.Path, *name) && reads.Add(1) == failing {
+				return syscall.ETIMEDOUT
+			}
+			return nil
+		})))
+		o.MemtableBytes = 1 << 20
+		o.CacheBytes = 1
+		var atExit atomic.Pointer[vfs.MemFS]
+		o.Fatal = func(string) { atExit.CompareAndSwap(nil, disk.CrashClone(vfs.CrashCloneCfg{})) }
+		s, err := Open(testDir, o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		mustPut(t, s, "d0", string(make([]byte, 2*blockBytes)))
+		mustPut(t, s, "d9", string(make([]byte, 2*blockBytes)))
+		if err := s.compact(t.Context(), storage.AllRange()); err != nil {
+			t.Fatal(err)
+		}
+		levels, err := s.db.SSTables()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if waitsForFlush {
+			mustPut(t, s, "d5", "in the memtable")
+		}
+		synctest.Wait()
+		spanning.Store(new(levels[Levels-1][0].BackingSSTNum.String() + ".sst"))
+		ingestKey(t, s, "d5")
+		synctest.Wait()
+		spanning.Store(nil)
+		hasFailed = reads.Load() >= failing
+		if err := s.Close(); err != nil {
+			t.Fatal(err)
+		}
+
+		restarted := openOn(t, cmp.Or(atExit.Load(), disk))
+		defer restarted.Close()
+		if got := has(restarted, "d0", "d9"); len(got) != 2 {
+			t.Errorf("after read %d has failed, the store has only %s", failing, got)
+		}
+	})
+	return hasFailed
 }

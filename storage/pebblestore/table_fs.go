@@ -33,6 +33,8 @@ type tableFS struct {
 	reserve func() int64  // Options.ReserveBytes
 	closing chan struct{} // closed with the store, to interrupt the pauses
 	yields  yieldPolicy
+	// readFailed is called for each failed read that is no corruption, which Pebble reports itself.
+	readFailed func(path string, err error)
 
 	// unverified maps the path of each table that existed at the start to its tablerepair.Identity,
 	// until the table is first opened. Checking all tables in advance would delay the start.
@@ -51,8 +53,8 @@ type tableFS struct {
 	}
 }
 
-func newTableFS(fs vfs.FS, reserve func() int64, yield func()) *tableFS {
-	t := &tableFS{FS: fs, reserve: reserve, closing: make(chan struct{})}
+func newTableFS(fs vfs.FS, reserve func() int64, yield func(), readFailed func(string, error)) *tableFS {
+	t := &tableFS{FS: fs, reserve: reserve, closing: make(chan struct{}), readFailed: readFailed}
 	t.yields.yield = yield
 	t.mu.noSpace = make(chan struct{})
 	t.mu.blobFailures = make(map[vfs.DiskWriteCategory]*error)

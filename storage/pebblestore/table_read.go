@@ -34,7 +34,7 @@ func (t *tableFS) Open(path string, options ...vfs.OpenOption) (vfs.File, error)
 		_ = f.Close() // nothing was read or written
 		return nil, err
 	}
-	return &tableInputFile{File: f, fs: t.FS, path: path}, nil
+	return &tableInputFile{File: f, fs: t, path: path}, nil
 }
 
 // verify compares a table with the manifest, unless that was done before.
@@ -74,20 +74,23 @@ func newTableReader(ctx context.Context, f vfs.File, o sstable.ReaderOptions) (r
 // tableInputFile is a table or a blob file that is being read.
 type tableInputFile struct {
 	vfs.File
-	fs   vfs.FS
+	fs   *tableFS
 	path string
 }
 
 func (f *tableInputFile) ReadAt(p []byte, offset int64) (int, error) {
 	n, err := f.File.ReadAt(p, offset)
 	if errors.Is(err, syscall.EIO) {
-		err = retryRead(f.fs, f.path, func() (err error) {
+		err = retryRead(f.fs.FS, f.path, func() (err error) {
 			n, err = f.File.ReadAt(p, offset)
 			return err
 		})
 	}
 	if n < len(p) && errors.Is(err, io.EOF) {
 		return n, fmt.Errorf("%w: the file is truncated", pebble.ErrCorruption)
+	}
+	if n < len(p) && !pebble.IsCorruptionError(err) {
+		f.fs.readFailed(f.path, err)
 	}
 	return n, err
 }
