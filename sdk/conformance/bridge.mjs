@@ -15,6 +15,13 @@ const library = {
   DELETE,
   stringify: JSON.stringify,
   promised: () => Object.create({ toJSON: () => Promise.resolve(1) }),
+  transferCarelessly: (db, bucket) =>
+    db.transaction((tx) => {
+      tx.put(bucket, 'from', -1);
+      tx.get(bucket, 'to')
+        .then((balance = 0) => tx.put(bucket, 'to', balance + 1))
+        .catch(() => {});
+    }),
   abortSoon: () => AbortSignal.timeout(300),
   retryNaively: () => {
     Attempts.prototype.nextHeaders = () => ({});

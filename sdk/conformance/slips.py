@@ -59,6 +59,12 @@ class Slips(Case):
         self.db.transaction(lambda tx: tx.put(bucket, "k", tx.get(texts, "k").split(":")))
         self.assertEqual(bucket.get("k"), ["a", "b"])
 
+    def test_transaction_refuses_a_write_after_its_end(self) -> None:
+        bucket = self.bucket("strict")
+        ended: list[Any] = []
+        self.db.transaction(lambda tx: ended.append(tx))
+        self.assertRaisesRegex(REFUSED, "function has ended", ended[0].put, bucket, "k", 1)
+
     def test_value_that_cannot_be_decoded_fails_only_its_item(self) -> None:
         bucket = self.bucket()
         self.bucket(codec=self.library.BYTES).put_many([("bad", b"\xff"), ("good", b"1")])

@@ -173,6 +173,29 @@ class Asyncio(suite.Conformance):
         is_delivered.wait()
         self.holding(self.bucket("strict").lock("job", ttl=600, wait=0), lambda _: None)
 
+    def test_transaction_with_a_task_that_it_does_not_await_writes_nothing(self) -> None:
+        async def transfer_carelessly(lets_task_start: bool) -> None:
+            async with ringd.AsyncClient(self.network.addresses, timeout=WITHIN) as db:
+                bucket = db.bucket(self.name, type="strict")
+                tasks = []
+
+                async def credit(tx: ringd.AsyncTransaction) -> None:
+                    tx.put(bucket, "to", (await tx.get(bucket, "to") or 0) + 1)
+
+                async def transfer(tx: ringd.AsyncTransaction) -> None:
+                    tx.put(bucket, "from", -1)
+                    tasks.append(asyncio.create_task(credit(tx)))
+                    if lets_task_start:
+                        await asyncio.sleep(0)
+
+                with self.assertRaisesRegex(ValueError, "function has ended"):
+                    await db.transaction(transfer)
+                self.assertIsInstance(tasks[0].exception(), ValueError)
+
+        for lets_task_start in False, True:
+            asyncio.run(transfer_carelessly(lets_task_start))
+        self.assertEqual(self.bucket("strict").get_many(["from", "to"]), [None, None])
+
     def test_timeouts_raise_no_cancellation(self) -> None:
         async def time_out(db: ringd.AsyncClient) -> None:
             with self.assertRaises(ringd.Unavailable):
@@ -223,6 +246,11 @@ class TypeScript(suite.Conformance):
         self.assertEqual(json.loads(self.library.stringify(bucket.read("k"))), {
             "key": "k", "context": written.context, "version": str(written.version), "value": {"small": 1, "large": str(2**60)},
         })
+
+    def test_transaction_with_a_promise_that_it_does_not_await_writes_nothing(self) -> None:
+        bucket = self.bucket("strict")
+        self.assertRaisesRegex(ValueError, "function has ended", self.library.transfer_carelessly, self.db, bucket)
+        self.assertEqual(bucket.get_many(["from", "to"]), [None, None])
 
     def test_promise_is_no_value(self) -> None:
         self.assertRaisesRegex(ValueError, "Promise in the field user", self.bucket().put, "k", {"user": self.library.promised()})

@@ -157,7 +157,7 @@ def typescript() -> Iterator[Any]:
         listener = threading.Thread(target=node.listen, daemon=True)
         listener.start()
         try:
-            yield Remote(node, 0, ["Client", "Patch", "stringify", "promised", "abortSoon", "retryNaively"])
+            yield Remote(node, 0, ["Client", "Patch", "stringify", "promised", "transferCarelessly", "abortSoon", "retryNaively"])
         finally:
             process.kill()
             listener.join()

@@ -15,7 +15,10 @@ from ._errors import ConditionFailed, Conflict
 from ._json import to_json
 from ._methods import D
 from ._patch import AnyPatch, patch_document
-from ._steps import Invoke, Steps
+from ._steps import Invoke, Sleep, Steps
+
+LATE_WRITE = "a write came after the transaction's function has ended: await everything that uses the transaction"
+READS_CHECKED_EVERY = 0.005  # seconds
 
 
 class _Address(NamedTuple):
@@ -35,6 +38,9 @@ class BaseTransaction(Generic[D]):
         self._call = call
         self._reads: dict[_Address, Entry[Any]] = {}
         self._writes: dict[_Address, tuple[str, dict[str, object]]] = {}
+        self._reads_in_flight = 0
+        self._has_ended = False
+        self._has_late_write = False
 
     @checked
     def put(self, bucket: BaseBucket[D, V], key: Key, value: V, *, ttl: float | None = None, keep_ttl: bool = False) -> None:
@@ -52,6 +58,9 @@ class BaseTransaction(Generic[D]):
         self._write(_address(bucket, key), "patch", {f"{kind}_patch": document})
 
     def _write(self, address: _Address, kind: str, fields: dict[str, object]) -> None:
+        if self._has_ended:
+            self._has_late_write = True
+            raise ValueError(LATE_WRITE)
         if address in self._writes and "patch" in (kind, self._writes[address][0]):
             raise ValueError("a patch must be the only write of its key in a transaction")
         self._writes[address] = (kind, fields)
@@ -65,10 +74,27 @@ class BaseTransaction(Generic[D]):
                 raise ValueError("a transaction can't read a key that it has patched")
             return decode(scope.codec, key, bytes_field(fields, "value")) if kind == "put" else None
         if address not in self._reads:
-            entry = yield from scope.read(self._call, key)
+            self._reads_in_flight += 1
+            try:
+                entry = yield from scope.read(self._call, key)
+            finally:
+                self._reads_in_flight -= 1
             self._reads.setdefault(address, entry)  # of concurrent reads, the first counts
         siblings = self._reads[address].siblings
         return decode(scope.codec, key, siblings[0].data) if siblings else None
+
+    def _run(self, function: Callable[[Any], object]) -> Steps[Any]:
+        """Calls the function. Fails if a task that it has left running still writes, because the writes are then incomplete."""
+        try:
+            result = yield Invoke(function, self)
+        finally:
+            self._has_ended = True
+        yield Sleep(0)  # such a task may not have started yet
+        while self._reads_in_flight:
+            yield Sleep(READS_CHECKED_EVERY)
+        if self._has_late_write:
+            raise ValueError(LATE_WRITE)
+        return result
 
     def _commit(self) -> Steps[bool]:
         """Returns False if a key has changed since it was read."""
@@ -108,7 +134,7 @@ def transact(call: Call, begin: type[BaseTransaction[Any]], function: Callable[[
     while True:
         transaction = begin(call)
         try:
-            result = yield Invoke(function, transaction)
+            result = yield from transaction._run(function)
         except Exception:
             # The exception counts only if the function has seen a state that really existed.
             transaction._writes.clear()

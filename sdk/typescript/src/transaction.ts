@@ -1,4 +1,5 @@
 // Optimistic transactions: a function's writes commit if nothing that it has read has changed.
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { checked } from './arguments.js';
 import { Attempts } from './attempts.js';
 import { Bucket } from './bucket.js';
@@ -8,6 +9,8 @@ import type { Sibling } from './entries.js';
 import { ConditionFailed, Conflict } from './errors.js';
 import { toJson } from './json.js';
 import { type AnyPatch, patchDocument } from './patch.js';
+
+const LATE_WRITE = "a write came after the transaction's function has ended: await everything that uses the transaction";
 
 interface Write {
   kind: 'put' | 'delete' | 'patch';
@@ -20,6 +23,9 @@ export class Transaction {
   // The keys of both maps are those of addressOf.
   readonly #reads = new Map<string, Sibling | undefined>();
   readonly #writes = new Map<string, Write>();
+  readonly #readsInFlight = new Set<Promise<unknown>>();
+  #hasEnded = false;
+  #hasLateWrite = false;
 
   private constructor(call: Call) {
     this.#call = call;
@@ -30,7 +36,7 @@ export class Transaction {
       const tx = new Transaction(call);
       let result: T;
       try {
-        result = await work(tx);
+        result = await tx.#run(work);
       } catch (error) {
         // The error counts only if the function has seen a state that really existed.
         tx.#writes.clear();
@@ -52,7 +58,9 @@ export class Transaction {
     if (write?.kind === 'delete') return undefined;
     if (write) return decode(scope.codec, key, Buffer.from(write.fields.value_b64 ?? '', 'base64'));
     if (!this.#reads.has(address)) {
-      const { siblings } = await scope.read(this.#call, key);
+      const reading = scope.read(this.#call, key);
+      this.#readsInFlight.add(reading);
+      const { siblings } = await reading.finally(() => this.#readsInFlight.delete(reading));
       if (!this.#reads.has(address)) this.#reads.set(address, siblings[0]); // of concurrent reads, the first counts
     }
     const found = this.#reads.get(address);
@@ -81,11 +89,31 @@ export class Transaction {
   }
 
   #write(address: string, write: Write): void {
+    if (this.#hasEnded) {
+      this.#hasLateWrite = true;
+      throw new TypeError(LATE_WRITE);
+    }
     const earlier = this.#writes.get(address);
     if (earlier && (earlier.kind === 'patch' || write.kind === 'patch')) {
       throw new TypeError('a patch must be the only write of its key in a transaction');
     }
     this.#writes.set(address, write);
+  }
+
+  /** Calls the function. Fails if a promise that it has not awaited still writes, because the writes are then incomplete. */
+  async #run<T>(work: (tx: Transaction) => T | Promise<T>): Promise<T> {
+    let result: T;
+    try {
+      result = await work(this);
+    } finally {
+      this.#hasEnded = true;
+    }
+    do {
+      await Promise.allSettled(this.#readsInFlight);
+      await nextTurn(); // lets the code run that has waited for those reads
+    } while (this.#readsInFlight.size > 0);
+    if (this.#hasLateWrite) throw new TypeError(LATE_WRITE);
+    return result;
   }
 
   /** Returns false if a key has changed since it was read. */
