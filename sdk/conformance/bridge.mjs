@@ -22,6 +22,10 @@ const library = {
         .then((balance = 0) => tx.put(bucket, 'to', balance + 1))
         .catch(() => {});
     }),
+  putView: (bucket, kind, bytes, begin, end) => {
+    const View = globalThis[kind];
+    return bucket.put('k', new View(Uint8Array.from(bytes).buffer, begin, (end - begin) / (View.BYTES_PER_ELEMENT ?? 1)));
+  },
   abortSoon: () => AbortSignal.timeout(300),
   retryNaively: () => {
     Attempts.prototype.nextHeaders = () => ({});

@@ -252,6 +252,14 @@ class TypeScript(suite.Conformance):
         self.assertRaisesRegex(ValueError, "function has ended", self.library.transfer_carelessly, self.db, bucket)
         self.assertEqual(bucket.get_many(["from", "to"]), [None, None])
 
+    def test_typed_array_is_stored_with_all_its_bytes(self) -> None:
+        bucket = self.bucket(codec=self.library.BYTES)
+        for kind in "Uint8Array", "Float32Array", "DataView":
+            self.library.put_view(bucket, kind, b"....12345678....", 4, 12)
+            self.assertEqual(bucket.get("k"), b"12345678", kind)
+        for number in 256, -1:
+            self.assertRaisesRegex(ValueError, "not an array", bucket.put, "k", [number])
+
     def test_promise_is_no_value(self) -> None:
         self.assertRaisesRegex(ValueError, "Promise in the field user", self.bucket().put, "k", {"user": self.library.promised()})
 

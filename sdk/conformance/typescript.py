@@ -15,6 +15,7 @@ from typing import Any
 import ringd
 
 DURATIONS = {"ttl", "timeout", "attempt_timeout", "wait"}  # seconds in Python, and milliseconds in TypeScript
+HELPERS = ["stringify", "promised", "transferCarelessly", "putView", "abortSoon", "retryNaively"]  # see bridge.mjs
 UNDEFINED = {"$undefined": True}
 
 
@@ -157,7 +158,7 @@ def typescript() -> Iterator[Any]:
         listener = threading.Thread(target=node.listen, daemon=True)
         listener.start()
         try:
-            yield Remote(node, 0, ["Client", "Patch", "stringify", "promised", "transferCarelessly", "abortSoon", "retryNaively"])
+            yield Remote(node, 0, ["Client", "Patch", *HELPERS])
         finally:
             process.kill()
             listener.join()

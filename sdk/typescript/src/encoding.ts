@@ -31,14 +31,19 @@ export function decode<V>(codec: Codec<V>, key: Key, data: Buffer): V {
 }
 
 export function toBytes(key: Key): Buffer {
-  const isBytes = ArrayBuffer.isView(key) || types.isAnyArrayBuffer(key) || Array.isArray(key);
+  // Buffer.from would keep only one byte of each element of a Float32Array, and nothing of a DataView.
+  if (ArrayBuffer.isView(key)) return Buffer.from(new Uint8Array(key.buffer, key.byteOffset, key.byteLength));
+  const isBytes = types.isAnyArrayBuffer(key) || Array.isArray(key);
   if (typeof key !== 'string' && !isBytes) throw new TypeError(`the value must be a string or bytes, not ${typeof key}`);
-  // Buffer.from would make a zero byte of each string.
-  if (Array.isArray(key) && !key.every(Number.isInteger))
-    throw new TypeError('the value must be a string or bytes, not an array');
+  // Buffer.from would make a zero byte of each string, and cut off larger numbers.
+  if (Array.isArray(key) && !key.every(isByte)) throw new TypeError('the value must be a string or bytes, not an array');
   // Buffer.from would make the same bytes of different strings.
   if (typeof key === 'string' && !key.isWellFormed()) throw new TypeError('a string has half a surrogate pair');
   return Buffer.from(key);
+}
+
+function isByte(element: number): boolean {
+  return Number.isInteger(element) && element >= 0 && element <= 255;
 }
 
 export function toBase64(data: Key): string {
