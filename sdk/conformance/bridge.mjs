@@ -22,6 +22,14 @@ const library = {
         .then((balance = 0) => tx.put(bucket, 'to', balance + 1))
         .catch(() => {});
     }),
+  rankWithOnePatch: (db, bucket, keys) =>
+    db.transaction((tx) => {
+      const patch = { rank: 0 };
+      for (const key of keys) {
+        patch.rank++;
+        tx.patch(bucket, key, patch);
+      }
+    }),
   putView: (bucket, kind, bytes, begin, end) => {
     const View = globalThis[kind];
     return bucket.put('k', new View(Uint8Array.from(bytes).buffer, begin, (end - begin) / (View.BYTES_PER_ELEMENT ?? 1)));

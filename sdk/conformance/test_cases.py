@@ -105,6 +105,19 @@ class Python(suite.Conformance):
             self.bucket().update("k", lambda _: None)
         self.assertEqual(warned.filename, __file__)
 
+    def test_transaction_takes_a_patch_as_it_is_at_the_call(self) -> None:
+        bucket = self.bucket("strict")
+        bucket.put_many({"a": {}, "b": {}})
+
+        def rank(tx: ringd.Transaction) -> None:
+            patch = {"rank": 0}
+            for key in "a", "b":
+                patch["rank"] += 1
+                tx.patch(bucket, key, patch)
+
+        self.db.transaction(rank)
+        self.assertEqual(bucket.get_many(["a", "b"]), [{"rank": 1}, {"rank": 2}])
+
     def test_coroutine_function_is_refused(self) -> None:
         async def work(_: object) -> None:
             pass
@@ -259,6 +272,12 @@ class TypeScript(suite.Conformance):
             self.assertEqual(bucket.get("k"), b"12345678", kind)
         for number in 256, -1:
             self.assertRaisesRegex(ValueError, "not an array", bucket.put, "k", [number])
+
+    def test_transaction_takes_a_patch_as_it_is_at_the_call(self) -> None:
+        bucket = self.bucket("strict")
+        bucket.put_many([("a", {}), ("b", {})])
+        self.library.rank_with_one_patch(self.db, bucket, ["a", "b"])
+        self.assertEqual(bucket.get_many(["a", "b"]), [{"rank": 1}, {"rank": 2}])
 
     def test_promise_is_no_value(self) -> None:
         self.assertRaisesRegex(ValueError, "Promise in the field user", self.bucket().put, "k", {"user": self.library.promised()})

@@ -15,7 +15,7 @@ from typing import Any
 import ringd
 
 DURATIONS = {"ttl", "timeout", "attempt_timeout", "wait"}  # seconds in Python, and milliseconds in TypeScript
-HELPERS = ["stringify", "promised", "transferCarelessly", "putView", "abortSoon", "retryNaively"]  # see bridge.mjs
+HELPERS = ["stringify", "promised", "transferCarelessly", "rankWithOnePatch", "putView", "abortSoon", "retryNaively"]
 UNDEFINED = {"$undefined": True}
 
 

@@ -1,6 +1,7 @@
 """Optimistic transactions: a function's writes commit if nothing that it has read has changed."""
 
 from collections.abc import Callable
+from copy import deepcopy
 from typing import Any, Generic, NamedTuple
 
 from ._arguments import checked
@@ -55,7 +56,7 @@ class BaseTransaction(Generic[D]):
     def patch(self, bucket: BaseBucket[D, V], key: Key, patch: AnyPatch) -> None:
         """Changes a value without reading it. If the patch fails, the transaction raises ConditionFailed."""
         kind, document = patch_document(patch)
-        self._write(_address(bucket, key), "patch", {f"{kind}_patch": document})
+        self._write(_address(bucket, key), "patch", {f"{kind}_patch": deepcopy(document)})
 
     def _write(self, address: _Address, kind: str, fields: dict[str, object]) -> None:
         if self._has_ended:

@@ -7,7 +7,7 @@ import type { Call } from './call.js';
 import { decode, EXPIRY_OPTIONS, type Expiry, expiryFields, type Key, toBase64 } from './encoding.js';
 import type { Sibling } from './entries.js';
 import { ConditionFailed, Conflict } from './errors.js';
-import { toJson } from './json.js';
+import { parseJson, toJson } from './json.js';
 import { type AnyPatch, patchDocument } from './patch.js';
 
 const LATE_WRITE = "a write came after the transaction's function has ended: await everything that uses the transaction";
@@ -84,7 +84,7 @@ export class Transaction {
   @checked('bucket', 'key', 'patch')
   patch<V>(bucket: Bucket<V>, key: Key, patch: AnyPatch): void {
     const [kind, document] = patchDocument(patch);
-    const fields = { [`${kind}_patch`]: document };
+    const fields = { [`${kind}_patch`]: parseJson(toJson(document)) }; // a copy, because the caller may change it
     this.#write(addressOf(bucket, key), { kind: 'patch', fields });
   }
 
