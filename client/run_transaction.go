@@ -96,7 +96,25 @@ func (tx *Tx) GetAll(b *Bucket, keys ...string) ([]Object, error) {
 
 // Put writes a value when the transaction commits. The options are those of [Bucket.PutOp].
 func (tx *Tx) Put(b *Bucket, key string, value []byte, opts ...PutOption) {
+	if i := indexOfKey(tx.writes, b.objectKey(key)); i >= 0 {
+		opts = append(slices.Clip(opts), afterWrite(tx.writes[i]))
+	}
 	tx.write(b.PutOp(key, value, opts...))
+}
+
+// afterWrite makes [KeepTTL] keep the expiry that an earlier write of the transaction has left. Members
+// see only the last write of a key, and would keep the stored expiry.
+func afterWrite(earlier Operation) PutOption {
+	return putOption(func(p *putOp) {
+		if !p.keepsTTL {
+			return
+		}
+		p.keepsTTL = earlier.message.GetPatch().GetKeepTtl()
+		if put := earlier.asPut(); put != nil {
+			p.ttl = put.Ttl
+			p.expiry = put.ExpiryUnixMs
+		}
+	})
 }
 
 // Delete removes a key's value when the transaction commits.
@@ -151,7 +169,10 @@ func (tx *Tx) fetch(gets []Operation) error {
 // asPut returns the value that a write of a Tx stores, or nil for a deletion.
 func (o Operation) asPut() *ringdv1.TransactRequest_Put {
 	if p := o.message.GetPatch(); p != nil { // a put with KeepTTL
-		return &ringdv1.TransactRequest_Put{Value: p.Value, ContentType: p.GetContentType(), Metadata: p.Metadata}
+		return &ringdv1.TransactRequest_Put{
+			Value: p.Value, ContentType: p.GetContentType(), Metadata: p.Metadata,
+			Ttl: p.Ttl, ExpiryUnixMs: p.ExpiryUnixMs,
+		}
 	}
 	return o.message.GetPut()
 }

@@ -130,6 +130,25 @@ func TestEditsOfBusyKeys(t *testing.T) {
 		}
 	})
 
+	t.Run("a transaction keeps the expiry of its own writes", func(t *testing.T) {
+		expires := map[string]bool{"put": true, "deleted": false, "kept": true}
+		must(t, errOf(strict.Put(ctx, "put", nil)))
+		must(t, errOf(strict.Put(ctx, "deleted", nil, client.WithTTL(time.Hour))))
+		must(t, errOf(strict.Put(ctx, "kept", nil, client.WithTTL(time.Hour))))
+		must(t, clients[1].RunTransaction(ctx, func(tx *client.Tx) error {
+			tx.Put(strict, "put", nil, client.WithTTL(time.Hour))
+			tx.Delete(strict, "deleted")
+			tx.Put(strict, "kept", nil, client.KeepTTL())
+			for key := range expires {
+				tx.Put(strict, key, []byte("last"), client.KeepTTL())
+			}
+			return nil
+		}))
+		for key, want := range expires {
+			equal(t, key+" expires", !stored(t, key).Expiry.IsZero(), want)
+		}
+	})
+
 	// Unless the type is strict, only writes through one owner see each other.
 	for bucketType, members := range map[string]int{"strict": 3, "default": 1} {
 		t.Run("if it exists, "+bucketType, func(t *testing.T) {

@@ -65,6 +65,22 @@ class Slips(Case):
         self.db.transaction(lambda tx: ended.append(tx))
         self.assertRaisesRegex(REFUSED, "function has ended", ended[0].put, bucket, "k", 1)
 
+    def test_transaction_keeps_the_expiry_of_its_own_writes(self) -> None:
+        bucket = self.bucket("strict")
+        bucket.put("put", 0)
+        bucket.put_many([("deleted", 0), ("kept", 0)], ttl=3600)
+
+        def write_twice(tx: Any) -> None:
+            tx.put(bucket, "put", 1, ttl=3600)
+            tx.delete(bucket, "deleted")
+            tx.put(bucket, "kept", 1, keep_ttl=True)
+            for key in "put", "deleted", "kept":
+                tx.put(bucket, key, 2, keep_ttl=True)
+
+        self.db.transaction(write_twice)
+        expires = {entry.key: entry.siblings[0].expires_at is not None for entry in bucket.range()}
+        self.assertEqual(expires, {"put": True, "deleted": False, "kept": True})
+
     def test_value_that_cannot_be_decoded_fails_only_its_item(self) -> None:
         bucket = self.bucket()
         self.bucket(codec=self.library.BYTES).put_many([("bad", b"\xff"), ("good", b"1")])

@@ -46,7 +46,12 @@ class BaseTransaction(Generic[D]):
     @checked
     def put(self, bucket: BaseBucket[D, V], key: Key, value: V, *, ttl: float | None = None, keep_ttl: bool = False) -> None:
         fields = bucket._scope.for_rewriting().value_fields(value)
-        self._write(_address(bucket, key), "put", fields | expiry_fields(ttl, keep_ttl=keep_ttl))
+        address = _address(bucket, key)
+        expiry = expiry_fields(ttl, keep_ttl=keep_ttl)
+        if keep_ttl and address in self._writes:  # members see only the last write, and would keep the stored expiry
+            kind, earlier = self._writes[address]
+            expiry = expiry_fields(ttl) if kind == "delete" else earlier
+        self._write(address, "put", expiry | fields)
 
     @checked
     def delete(self, bucket: BaseBucket[D, V], key: Key) -> None:

@@ -4,7 +4,7 @@ import { checked } from './arguments.js';
 import { Attempts } from './attempts.js';
 import { Bucket } from './bucket.js';
 import type { Call } from './call.js';
-import { decode, EXPIRY_OPTIONS, type Expiry, expiryFields, type Key, toBase64 } from './encoding.js';
+import { decode, EXPIRY_OPTIONS, type Expiry, expiryFields, type Key, type Query, toBase64 } from './encoding.js';
 import type { Sibling } from './entries.js';
 import { ConditionFailed, Conflict } from './errors.js';
 import { parseJson, toJson } from './json.js';
@@ -71,7 +71,7 @@ export class Transaction {
   put<V>(bucket: Bucket<V>, key: Key, value: NoInfer<V>, expiry: Expiry = {}): void {
     const address = addressOf(bucket, key);
     const read = this.#reads.get(address);
-    const fields = { ...Bucket.scopeOf(bucket).valueFields(value, read && [read]), ...expiryFields(expiry) };
+    const fields = { ...this.#expiryFields(address, expiry), ...Bucket.scopeOf(bucket).valueFields(value, read && [read]) };
     this.#write(address, { kind: 'put', fields });
   }
 
@@ -86,6 +86,15 @@ export class Transaction {
     const [kind, document] = patchDocument(patch);
     const fields = { [`${kind}_patch`]: parseJson(toJson(document)) }; // a copy, because the caller may change it
     this.#write(addressOf(bucket, key), { kind: 'patch', fields });
+  }
+
+  /** Members see only the last write of a key, so they can't keep the expiry that an earlier one has set. */
+  #expiryFields(address: string, expiry: Expiry): Query {
+    const earlier = this.#writes.get(address);
+    if (!expiry.keepTtl || !earlier) return expiryFields(expiry);
+    if (earlier.kind === 'delete') return expiryFields({ ...expiry, keepTtl: false });
+    const { value_b64: _, ...attributes } = earlier.fields;
+    return attributes;
   }
 
   #write(address: string, write: Write): void {
