@@ -27,6 +27,9 @@ type Config struct {
 	// Scrub is the scrub progress stored by the last SaveScrub action, or a zero ScrubRecord if there
 	// was none. A nil pointer disables scrubbing.
 	Scrub *ScrubRecord
+	// OnCheckAbandoned is called when the machine gives up checking the Merkle trees of a partition that
+	// has lost data. It must not block, and may be nil.
+	OnCheckAbandoned func(ring.PartitionID, error)
 }
 
 // Pace says how often a [Machine] looks for each kind of background work, and how soon it retries.

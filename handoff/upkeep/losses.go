@@ -69,6 +69,9 @@ func (m *Machine) findLosses() {
 		each(1, slices.Sorted(maps.Keys(l.unchecked)), func(p ring.PartitionID, done func()) {
 			m.checkTree(CheckTree{Partition: p, retries: lossCheckRetries, Then: func(_ TreeReport, err error) {
 				delete(l.unchecked, p) // even after an error, since p gets no anti-entropy session while unchecked
+				if err != nil {
+					m.reportAbandonedCheck(p, err)
+				}
 				lacks := l.lacking[p]
 				if lacks != nil {
 					lacks.isChecked = err == nil
@@ -81,6 +84,14 @@ func (m *Machine) findLosses() {
 			}})
 		}, func() { l.asking = false })
 	})
+}
+
+// reportAbandonedCheck reports that the check of p has failed, unless the member no longer owns p.
+func (m *Machine) reportAbandonedCheck(p ring.PartitionID, err error) {
+	_, isOwner := m.ring().SlotOf(p, m.config.Self)
+	if isOwner && m.config.OnCheckAbandoned != nil {
+		m.config.OnCheckAbandoned(p, err)
+	}
 }
 
 // askLoss asks the member's vnode of p whether it lacks data. If the vnode does not answer, its last answer stands.

@@ -165,13 +165,16 @@ func TestCheckAfterALossRetriesAPage(t *testing.T) {
 	for name, c := range map[string]struct {
 		failure               replica.Message
 		failures, secondPages int
+		abandoned             []ring.PartitionID
 	}{
-		"a change of the ring": {staleRing, 1, 2},
-		"a slow disk":          {nil, lossCheckRetries, lossCheckRetries + 1},
-		"never an answer":      {nil, 100, lossCheckRetries + 1},
-		"a failed disk":        {diskFailure, 100, 1},
+		"a change of the ring": {staleRing, 1, 2, nil},
+		"a slow disk":          {nil, lossCheckRetries, lossCheckRetries + 1, nil},
+		"never an answer":      {nil, 100, lossCheckRetries + 1, []ring.PartitionID{6}},
+		"a failed disk":        {diskFailure, 100, 1, []ring.PartitionID{6}},
 	} {
 		h := newQuiet(t, selfOwns)
+		var abandoned []ring.PartitionID
+		h.machine.config.OnCheckAbandoned = func(p ring.PartitionID, _ error) { abandoned = append(abandoned, p) }
 		firstPages, secondPages := 0, 0
 		on(h, 6, func(_ ring.MemberID, m replica.CheckTree) replica.Message {
 			h.want(name+": comparisons during the check", len(h.compared()[6]), 0)
@@ -189,6 +192,7 @@ func TestCheckAfterALossRetriesAPage(t *testing.T) {
 		h.pass(time.Minute)
 		h.want(name+": first and second pages", []int{firstPages, secondPages}, []int{1, c.secondPages})
 		h.want(name+": is compared", len(h.compared()[6]) > 0, true)
+		h.want(name+": abandoned checks", abandoned, c.abandoned)
 	}
 }
 

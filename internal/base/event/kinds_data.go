@@ -29,6 +29,8 @@ var (
 	IngestLeftovers = warning("ingest_leftovers", "unfinished tables could not be removed")
 	LossAccepted    = warning("loss_accepted",
 		"a partition that had lost data answers reads without some of it: an operator has accepted the loss")
+	LossCheckAbandoned = warning("loss_check_abandoned",
+		"the Merkle trees of a partition that had lost data could not be checked: run ringctl repair verify").perMinute(6)
 	ManySiblings = warning("many_siblings",
 		"a key has many siblings: its writers have to read it first, and pass the context").perMinute(2)
 	PartitionComplete = info("partition_complete",

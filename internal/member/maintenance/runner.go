@@ -12,6 +12,7 @@ import (
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/member/coordinator"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/redis/store"
@@ -112,6 +113,9 @@ func New(c Config) *Runner {
 	mr.config.Random = rand.Float64
 	mr.config.Sending = handoff.Sending{Throttle: mr.throttle}
 	mr.config.Pace.Sweep = c.SweepEvery
+	mr.config.OnCheckAbandoned = func(p ring.PartitionID, err error) {
+		event.LossCheckAbandoned.Report(mr.log, "partition", p, "error", err)
+	}
 	if c.Scrubber != nil {
 		mr.scrubber = c.Scrubber
 		mr.config.Scrub = new(loadScrub(c.Scrubber))

@@ -3,6 +3,8 @@ package maintenance
 import (
 	"errors"
 	"fmt"
+	"log/slog"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -70,6 +72,16 @@ func TestRequestBeforeTheFirstTick(t *testing.T) {
 	running.Go(func() { k.Run(t.Context()) })
 	t.Cleanup(running.Wait)
 	must(t, receive(t, "the check", checked))
+}
+
+func TestAbandonedCheckIsLogged(t *testing.T) {
+	k := newLoneKeeper(t, unchanged)
+	var log strings.Builder
+	k.log = slog.New(slog.NewTextHandler(&log, nil))
+	k.config.OnCheckAbandoned(6, errDisk)
+	if want := `run ringctl repair verify" partition=6 error="input/output error"`; !strings.Contains(log.String(), want) {
+		t.Errorf("the log has %q, want %q", &log, want)
+	}
 }
 
 func TestCancelledRequestsDontWaitForTheMachine(t *testing.T) {
