@@ -159,6 +159,20 @@ func TestImportDirectory(t *testing.T) {
 	}
 }
 
+// Whoever moves keys to another bucket type deletes the old type next.
+func TestImportOfAllDoesNotIgnoreTheBucketType(t *testing.T) {
+	s := startReal(t)
+	s.ok("bucket-type", "create", "new")
+	const text = `{"bucket_type":"default","bucket":"b","key":"old","value":"v"}
+{"bucket_type":"new","bucket":"b","key":"named","value":"v"}
+{"bucket":"b","key":"unnamed","value":"v"}`
+	s.fails(exit.Failed, `names the bucket type "default"`, importOf(t, "all.jsonl", text, "--all --bucket-type new")...)
+	s.holds("b", "")
+	if got := sortedLines(s.ok("keys", "b", "--bucket-type", "new")); got != "named\nunnamed" {
+		t.Errorf("the new type has %q", got)
+	}
+}
+
 func TestImportBadLines(t *testing.T) {
 	s := startReal(t)
 	dir := t.TempDir()

@@ -33,6 +33,9 @@ func (im *importer) destinationOf(e lines.Entry) (destination, error) {
 		return destination{}, errors.New("the line names its own bucket: import such lines with --all")
 	case e.Bucket == "" && c.Bucket == "":
 		return destination{}, errors.New("the line names no bucket: import such lines with --bucket instead of --all")
+	case name != c.BucketType && c.IsBucketTypeChosen:
+		return destination{}, fmt.Errorf(
+			"the line names the bucket type %q: leave out --bucket-type, or export and import each bucket with --bucket", name)
 	case i < 0:
 		return destination{}, fmt.Errorf(`there is no bucket type %q: create it with "ringctl bucket-type create"`,
 			name)

@@ -26,6 +26,8 @@ type Config struct {
 	BucketTypes []*ringdv1.BucketType
 	// BucketType and Bucket are where the lines go. If Bucket is empty, each line has to name its own.
 	BucketType, Bucket string
+	// IsBucketTypeChosen is set if the user has named BucketType. A line that names another then fails.
+	IsBucketTypeChosen bool
 	// Options apply to every put. ReadOptions apply to the reads that precede a put if Overwrite is set
 	// or the bucket type has a default TTL.
 	Options     []client.PutOption

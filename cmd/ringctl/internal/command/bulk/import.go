@@ -198,6 +198,7 @@ func runImport(ctl *cli.Session, cmd *cobra.Command, f importFlags, path string)
 		Checkpoint:  checkpointEvery,
 	}
 	if f.all {
+		config.IsBucketTypeChosen = cmd.Flags().Changed("bucket-type")
 		config.BucketTypes, err = bucketTypesWith(ctx, c, bucketType)
 		if err != nil {
 			return err
