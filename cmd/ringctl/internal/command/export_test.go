@@ -63,6 +63,32 @@ func TestExportLeavesNothingHalfDone(t *testing.T) {
 	}
 }
 
+func TestExportReplacesOnlyRegularFiles(t *testing.T) {
+	s := startReal(t)
+	s.ok("put", "b", "k", "v")
+	dir := t.TempDir()
+	link := filepath.Join(dir, "link")
+	must(os.Symlink(write(t, filepath.Join(dir, "target"), "old"), link))
+	for _, path := range []string{link, dir} {
+		s.fails(exit.Usage, "not a regular file", "export", "--bucket", "b", path)
+	}
+}
+
+func TestExportKeepsAFilePrivate(t *testing.T) {
+	s := startReal(t)
+	s.ok("put", "b", "k", "v")
+	for _, name := range []string{"b.jsonl", "b.csv"} {
+		path := filepath.Join(t.TempDir(), name)
+		must(os.WriteFile(path, nil, 0o600))
+		s.ok("export", "--bucket", "b", path)
+		info, err := os.Stat(path)
+		must(err)
+		if info.Size() == 0 || info.Mode() != 0o600 {
+			t.Errorf("%s has %d bytes and the mode %v", name, info.Size(), info.Mode())
+		}
+	}
+}
+
 func TestExportLeavesOutDeletionsBesideValues(t *testing.T) {
 	s := startReal(t)
 	s.ok("put", "b", "k", "deleted")

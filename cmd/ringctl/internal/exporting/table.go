@@ -35,7 +35,7 @@ func (o *Output) finishTable(ctx context.Context) (withSiblings int64, err error
 		defer o.gathered.Close()
 		return table.Write(ctx, o.out, func() (io.Reader, error) { return o.gathered.Reader(), nil }, o.delimiter)
 	}
-	f, err := os.Create(o.path + ".table" + PartSuffix)
+	f, err := os.OpenFile(o.path+".table"+PartSuffix, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, o.permissions())
 	if err != nil {
 		return 0, errors.Join(err, o.Abandon())
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -109,6 +110,9 @@ func runExport(ctl *cli.Session, cmd *cobra.Command, f exportFlags, path string)
 		return exit.Usagef("--bucket is empty: it must have at least 1 byte")
 	case f.resume && path == "-":
 		return exit.Usagef("--resume needs FILE: an export to stdout can't be resumed")
+	case path != "-" && isIrregular(path):
+		return exit.New(exit.Usage, "name a regular file, or give - and redirect stdout",
+			"%s is not a regular file, and the export would replace it with one", path)
 	case path != "-" && backupfile.IsBackup(path):
 		return exit.New(exit.Precondition, "export to another file", "%s is a backup, which the export would overwrite",
 			path)
@@ -194,6 +198,12 @@ func runExport(ctl *cli.Session, cmd *cobra.Command, f exportFlags, path string)
 		unit = "lines" // sets and maps are exported as one line per element or field
 	}
 	return reportExport(ctl, summary, f.bucket, unit, report, out.Resumable())
+}
+
+// isIrregular reports whether path is a link, a pipe, a device or a directory.
+func isIrregular(path string) bool {
+	info, err := os.Lstat(path)
+	return err == nil && !info.Mode().IsRegular()
 }
 
 // exportScan returns the scan configuration for exporting all buckets, or a bucket of a data type
