@@ -159,6 +159,15 @@ func TestImportDirectory(t *testing.T) {
 	}
 }
 
+func TestImportFollowsALinkToItsDirectory(t *testing.T) {
+	s := startReal(t)
+	dir := t.TempDir()
+	write(t, filepath.Join(dir, "release-5", "sub", "a"), "v")
+	must(os.Symlink("release-5", filepath.Join(dir, "current")))
+	s.ok("import", filepath.Join(dir, "current"))
+	s.holds("current", `{"key":"sub/a","value":"v"}`)
+}
+
 // Whoever moves keys to another bucket type deletes the old type next.
 func TestImportOfAllDoesNotIgnoreTheBucketType(t *testing.T) {
 	s := startReal(t)

@@ -20,7 +20,7 @@ func openDir(root string) (*Source, error) {
 	s := &Source{Name: root, Position: new(atomic.Int64), Close: func() error { return nil }}
 	sum := sha256.New()
 	left, files := 0, 0
-	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
+	err := walkTree(root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
 		}
@@ -54,10 +54,15 @@ func openDir(root string) (*Source, error) {
 	return s, nil
 }
 
+// walkTree is like filepath.WalkDir, but root may be a link to a directory.
+func walkTree(root string, visit fs.WalkDirFunc) error {
+	return filepath.WalkDir(root+string(filepath.Separator), visit)
+}
+
 func (s *Source) walk(root string, skip func(int64) bool) iter.Seq2[Item, error] {
 	return func(yield func(Item, error) bool) {
 		number := int64(0)
-		err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
+		err := walkTree(root, func(path string, d fs.DirEntry, err error) error {
 			if err != nil || d.IsDir() || !d.Type().IsRegular() {
 				return err
 			}
