@@ -48,20 +48,13 @@ func readBounded(r io.Reader, name string) ([]byte, error) {
 	return value, nil
 }
 
-// Ask reports whether the answer to question was yes. If ctx ends first, the goroutine that reads
-// the answer goes on, because reading a terminal can't be interrupted. The process ends soon after
-// that.
+// Ask reports whether the answer to question was yes.
 func (s *Session) Ask(ctx context.Context, question string) (bool, error) {
 	fmt.Fprintf(s.Err, "%s [y/N] ", question)
-	answered := make(chan string, 1)
-	go func() {
-		line, _ := bufio.NewReader(s.In).ReadString('\n') // EOF counts as no
-		answered <- strings.ToLower(strings.TrimSpace(line))
-	}()
-	select {
-	case answer := <-answered:
-		return answer == "y" || answer == "yes", nil
-	case <-ctx.Done():
+	line, _ := bufio.NewReader(s.In).ReadString('\n') // EOF counts as no
+	if ctx.Err() != nil {
 		return false, exit.New(exit.Failed, "", "interrupted; nothing was changed")
 	}
+	answer := strings.ToLower(strings.TrimSpace(line))
+	return answer == "y" || answer == "yes", nil
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"os"
@@ -16,7 +17,8 @@ import (
 // ones, so that escape sequences in stored text have no effect, and it word-wraps long lines other
 // than data. Output to files and pipes is unchanged.
 type terminalWriter struct {
-	stream io.Writer
+	file   io.Writer         // the stream as the process has it
+	stream io.Writer         // writes to file, unless the command is interrupted
 	text   *transform.Writer // nil if stream is not a terminal
 	// columns is the width at which lines are wrapped, or 0 for no wrapping.
 	columns atomic.Int64
@@ -27,13 +29,13 @@ type terminalWriter struct {
 // columnsMin is the narrowest width at which output is wrapped. Table headers need that much.
 const columnsMin = 40
 
-func newOutput(w io.Writer, terminal bool, columns int) *terminalWriter {
-	o := &terminalWriter{stream: w}
+func newOutput(ctx context.Context, w io.Writer, terminal bool, columns int) *terminalWriter {
+	o := &terminalWriter{file: w, stream: &interruptibleWriter{ctx: ctx, stream: w}}
 	if columns > 0 {
 		o.columns.Store(int64(max(columns, columnsMin)))
 	}
 	if terminal {
-		o.text = transform.NewWriter(w, runes.Map(visible))
+		o.text = transform.NewWriter(o.stream, runes.Map(visible))
 	}
 	return o
 }
@@ -59,7 +61,7 @@ func (w *terminalWriter) Write(p []byte) (int, error) {
 func (w *terminalWriter) Columns() int { return int(w.columns.Load()) }
 
 // Screen returns the stream itself, on which package progress draws with escape sequences.
-func (w *terminalWriter) Screen() io.Writer { return w.stream }
+func (w *terminalWriter) Screen() io.Writer { return w.file }
 
 // close writes what is left of an incomplete rune at the end.
 func (w *terminalWriter) close() {
@@ -99,8 +101,10 @@ func (s *Session) Data() io.Writer {
 // append a JSON error to stdout. Every write to stdout also sets this flag.
 func (s *Session) SetAnswered(answered bool) { s.out.answered.Store(answered) }
 
-// RawOutputs returns the unfiltered stdout and stderr, which pass escape sequences through.
-func (s *Session) RawOutputs() (out, errOut io.Writer) { return s.out.stream, s.errOut.stream }
+// RawStreams returns the process's own streams, for a child process to inherit.
+func (s *Session) RawStreams() (in io.Reader, out, errOut io.Writer) {
+	return s.in.stream, s.out.file, s.errOut.file
+}
 
 // DiscardErr drops all that is written to stderr from now on.
 func (s *Session) DiscardErr() {
@@ -110,7 +114,7 @@ func (s *Session) DiscardErr() {
 
 // SyncOut makes stdout durable if the shell has redirected it to a file.
 func (s *Session) SyncOut() error {
-	if f, ok := s.out.stream.(*os.File); ok {
+	if f, ok := s.out.file.(*os.File); ok {
 		if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
 			return f.Sync()
 		}

@@ -41,7 +41,8 @@ type Session struct {
 	// Timeout is the time limit of each request.
 	Timeout time.Duration
 
-	out, errOut *terminalWriter // the writers behind Out and Err
+	in          *interruptibleReader // the reader behind In
+	out, errOut *terminalWriter      // the writers behind Out and Err
 
 	// These fields, like Timeout, are set by the global flags.
 	addrs  []string
@@ -56,17 +57,20 @@ const (
 	defaultTimeout = 5 * time.Second
 )
 
-// NewSession returns the Session for one invocation of ringctl. The caller must call Close.
-func NewSession(args []string, getenv func(string) string, streams Streams) *Session {
+// NewSession returns the Session for one invocation of ringctl. Once ctx has ended, its streams no
+// longer block. The caller must call Close.
+func NewSession(ctx context.Context, args []string, getenv func(string) string, streams Streams) *Session {
 	if WantsJSON(args) { // wrapping a line inside a string would make the JSON invalid
 		streams.OutColumns = 0
 		streams.ErrColumns = 0
 	}
-	out := newOutput(streams.Out, streams.OutTerminal, streams.OutColumns)
-	errOut := newOutput(streams.Err, streams.ErrTerminal, streams.ErrColumns)
+	in := &interruptibleReader{ctx: ctx, stream: streams.In}
+	out := newOutput(ctx, streams.Out, streams.OutTerminal, streams.OutColumns)
+	errOut := newOutput(ctx, streams.Err, streams.ErrTerminal, streams.ErrColumns)
+	streams.In = in
 	streams.Out = out
 	streams.Err = errOut
-	return &Session{Streams: streams, Args: args, Getenv: getenv, out: out, errOut: errOut}
+	return &Session{Streams: streams, Args: args, Getenv: getenv, in: in, out: out, errOut: errOut}
 }
 
 // Close flushes the output.

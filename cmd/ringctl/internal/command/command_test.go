@@ -152,7 +152,7 @@ func parse(t *testing.T, text string) map[string]any {
 }
 
 func TestEveryCommandExplainsItself(t *testing.T) {
-	ctl := cli.NewSession(nil, func(string) string { return "" }, cli.Streams{})
+	ctl := cli.NewSession(t.Context(), nil, func(string) string { return "" }, cli.Streams{})
 	var walk func(c *cobra.Command)
 	walk = func(c *cobra.Command) {
 		for _, sub := range c.Commands() {

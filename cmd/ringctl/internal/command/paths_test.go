@@ -18,7 +18,7 @@ import (
 // A flag or a command that is added later fails here until it reads its input like the others.
 func TestEveryDurationAndPathIsReadAsTyped(t *testing.T) {
 	home := t.TempDir()
-	ctl := cli.NewSession(nil, func(name string) string { return map[string]string{"HOME": home}[name] }, cli.Streams{})
+	ctl := cli.NewSession(t.Context(), nil, func(name string) string { return map[string]string{"HOME": home}[name] }, cli.Streams{})
 	namesPath := regexp.MustCompile(`^(file|directory)\b|\b(this|an HTML) (file|directory)\b`)
 	var visit func(*cobra.Command)
 	visit = func(cmd *cobra.Command) {

@@ -10,7 +10,7 @@ import (
 
 func TestReferencePages(t *testing.T) {
 	emptyEnvironment := func(string) string { return "" }
-	ctl := cli.NewSession(nil, emptyEnvironment, cli.Streams{Out: io.Discard, Err: io.Discard})
+	ctl := cli.NewSession(t.Context(), nil, emptyEnvironment, cli.Streams{Out: io.Discard, Err: io.Discard})
 	defer ctl.Close()
 	reference.Check(t, "../../../../docs/ringctl.md", reference.CommandTablePage(newRoot(ctl, "")))
 }

@@ -59,7 +59,7 @@ var sections = []struct {
 // Main runs the command line args, which excludes the program name, and returns the exit code. The
 // version string is printed by "ringctl version" and "ringctl --version".
 func Main(ctx context.Context, args []string, getenv func(string) string, version string, s cli.Streams) exit.Code {
-	ctl := cli.NewSession(args, getenv, s)
+	ctl := cli.NewSession(ctx, args, getenv, s)
 	defer ctl.Close()
 	root := newRoot(ctl, version)
 	root.SetArgs(args)

@@ -44,7 +44,7 @@ func TestHelpFitsTerminal(t *testing.T) {
 			walk(sub)
 		}
 	}
-	walk(newRoot(cli.NewSession(nil, func(string) string { return "" }, cli.Streams{}), "test"))
+	walk(newRoot(cli.NewSession(t.Context(), nil, func(string) string { return "" }, cli.Streams{}), "test"))
 	mentions(t, s.onTerminal(80, "help", "put"), "'{\"eggs\":6}' \\\n      --context \"$(ringctl get carts bob --context-only)\" --if-match\n")
 }
 

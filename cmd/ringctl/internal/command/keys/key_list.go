@@ -49,6 +49,9 @@ func keysOfInput(flags *cli.KeyFlags, in io.Reader, isRaw bool) iter.Seq2[string
 			input.Split(splitAtZero)
 		}
 		for n := 1; input.Scan(); n++ {
+			if input.Err() != nil {
+				break // the text may be only the beginning of a key
+			}
 			key := input.Text()
 			if !isRaw {
 				// A key that really begins with a byte-order mark would be quoted.

@@ -20,8 +20,7 @@ import (
 func runLocked(
 	ctx context.Context, ctl *cli.Session, lease *coord.Lease, name string, ttl time.Duration, child *exec.Cmd,
 ) error {
-	child.Stdin = ctl.In
-	child.Stdout, child.Stderr = ctl.RawOutputs()
+	child.Stdin, child.Stdout, child.Stderr = ctl.RawStreams()
 	child.Env = append(os.Environ(), "RINGD_LOCK_NAME="+name, "RINGD_LOCK_TOKEN="+strconv.FormatUint(lease.Token(), 10))
 	ctl.SetAnswered(true) // stdout belongs to the child
 
