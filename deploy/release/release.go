@@ -5,8 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-
-	"github.com/ringd/ringd/internal/base/version"
 )
 
 // release has what the files for all targets share.
@@ -24,7 +22,7 @@ func newRelease(o options, src source, native build) (*release, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &release{options: o, source: src, version: version.Of(native.programs[0].info), manual: manual}
+	r := &release{options: o, source: src, version: src.version(native.programs[0].info), manual: manual}
 	for _, p := range native.programs {
 		root := command{program: filepath.Join(native.dir, p.name), summary: summaries[p.name]}
 		pages, err := r.manPages(root)

@@ -8,11 +8,15 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/ringd/ringd/internal/base/version"
+	"github.com/ringd/ringd/internal/testing/released"
 )
 
 func must(t *testing.T, err error) {
@@ -127,6 +131,27 @@ func TestMistakesAreNamedBeforeAnythingIsWritten(t *testing.T) {
 		}
 		if _, err := os.Stat(out); err == nil {
 			t.Errorf("%s: the output directory was created", mistake)
+		}
+	}
+}
+
+func TestCommitIsLabelledWithItsOwnRelease(t *testing.T) {
+	if _, err := git("../..", "cat-file", "-e", "eac9cf4"); err != nil {
+		t.Skip(released.ErrNoHistory)
+	}
+	const untagged, suffix = "v0.0.0-20260131120000-0123abcdef01", "+git20260131120000.0123abc"
+	for _, c := range []struct{ commit, module, want string }{
+		{"eac9cf4", untagged, "0.1.0" + suffix},
+		{released.Quotas, untagged, "0.6.0" + suffix},
+		{released.Snapshots + "~1", untagged, "0.7.0" + suffix},
+		{released.Snapshots, "v0.7.1", "0.7.1"},
+		{"HEAD", untagged, version.Base + suffix},
+	} {
+		src, err := checkOut("../..", c.commit, filepath.Join(t.TempDir(), "source"))
+		must(t, err)
+		info := &debug.BuildInfo{Main: debug.Module{Path: "github.com/ringd/ringd", Version: c.module}}
+		if got := src.version(info); got != c.want {
+			t.Errorf("%s is labelled %s, want %s", c.commit, got, c.want)
 		}
 	}
 }

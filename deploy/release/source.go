@@ -6,9 +6,13 @@ import (
 	"log"
 	"os"
 	"os/exec"
+	"runtime/debug"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/ringd/ringd/internal/base/version"
+	"github.com/ringd/ringd/internal/testing/released"
 )
 
 // source is a directory with the files of one commit.
@@ -37,6 +41,18 @@ func checkOut(repository, commit, dir string) (source, error) {
 	}
 	_, err = git(dir, "checkout", "--detach", hash)
 	return source{dir, time.Unix(seconds, 0).UTC()}, err
+}
+
+// version returns the version of a program that was built from s. Without a tag, version.Of assumes
+// the release of the working tree, so the commit of an earlier release gets that release's number.
+func (s source) version(info *debug.BuildInfo) string {
+	v := version.Of(info)
+	suffix, hasBase := strings.CutPrefix(v, version.Base+"+")
+	number, isReleased := released.NumberOf(s.dir, "HEAD")
+	if hasBase && isReleased {
+		return number + "+" + suffix
+	}
+	return v
 }
 
 // compile builds static programs for t in dir.

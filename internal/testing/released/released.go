@@ -1,4 +1,4 @@
-// Package released gives tests the source of earlier releases, from the clone's history.
+// Package released names the commits of earlier releases, and gives tests their source from the clone's history.
 package released
 
 import (
@@ -26,6 +26,20 @@ const (
 
 // All has these commits, from the oldest to the newest.
 var All = []string{StrictKeys, Sites, Transactions, BlobFiles, Quotas, Snapshots}
+
+// first is the commit of release 0.1.
+const first = "eac9cf4"
+
+// NumberOf returns the number of the first release that contains a commit, such as "0.6.0". It
+// returns false if no release does. The argument clone is a directory of the clone.
+func NumberOf(clone, commit string) (string, bool) {
+	for i, release := range append([]string{first}, All...) {
+		if exec.Command("git", "-C", clone, "merge-base", "--is-ancestor", commit, release).Run() == nil {
+			return fmt.Sprintf("0.%d.0", i+1), true
+		}
+	}
+	return "", false
+}
 
 // Before reports whether the release a is older than the release b.
 func Before(a, b string) bool { return slices.Index(All, a) < slices.Index(All, b) }
