@@ -51,6 +51,7 @@ func (s *Admin) Recover(ctx context.Context, r *ringdv1.RecoverRequest) (*ringdv
 		Epoch:          epochTo(got.State.Ring.Epoch()),
 		Member:         nameOf(got.State, s.backend.Self().ID),
 		MovesCancelled: uint32(got.Cancelled),
+		FeedsReset:     got.FeedsReset,
 	}
 	for _, id := range got.Reached {
 		out.Reached = append(out.Reached, nameOf(got.State, id))

@@ -32,6 +32,8 @@ type Recovered struct {
 	Reached []ring.MemberID
 	// Cancelled is the number of pending partition moves that the recovery dropped.
 	Cancelled int
+	// FeedsReset lists the bucket types whose change feeds the recovery has reset, in order.
+	FeedsReset []string
 }
 
 // Recover restores consensus after a majority of the raft voters is permanently lost. It starts a
@@ -74,7 +76,19 @@ func (rc *quorumRecovery) run(ctx context.Context, acceptDataLoss bool) (Recover
 		return Recovered{}, err
 	}
 	out := Recovered{State: next, Reached: reached, Cancelled: len(s.Moves) - len(next.Moves)}
+	out.FeedsReset = typesWithNewFeeds(s, next)
 	return out, rc.waitForLog(ctx, next.Log())
+}
+
+// typesWithNewFeeds returns the sorted names of the bucket types whose change feeds have another ID in next.
+func typesWithNewFeeds(s, next *state.State) (names []string) {
+	for name, t := range next.BucketTypes {
+		if t.Feed.ID != s.BucketTypes[name].Feed.ID {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // beginGeneration serves and returns the first state of a new generation that continues from s.

@@ -114,11 +114,14 @@ func TestFeedsAfterRecovery(t *testing.T) {
 		})
 		return at
 	}
-	recoverAt := func(m *proctest.Process) {
+	recoverAt := func(m *proctest.Process) (printed string) {
 		t.Helper()
 		wait.For(t, "the recovery", func(context.Context) error { // it takes longer than an attempt's context allows
-			return proctest.NewCtl(t).Run(t.Context(), "--addr", m.At.GRPC, "recover", "--i-accept-data-loss").Err
+			result := proctest.NewCtl(t).Run(t.Context(), "--addr", m.At.GRPC, "recover", "--i-accept-data-loss")
+			printed = result.Stdout
+			return result.Err
 		})
+		return printed
 	}
 	allFollow := func(generation uint64) {
 		t.Helper()
@@ -142,7 +145,9 @@ func TestFeedsAfterRecovery(t *testing.T) {
 		}
 		m.Start("--join", strings.Join(cluster.Addrs(), ","))
 	}
-	recoverAt(first)
+	if printed := recoverAt(first); strings.Contains(printed, "feeds") {
+		t.Errorf("a recovery that resets no feed prints %q", printed)
+	}
 	allFollow(2)
 	reads(strict, inStrict)
 	reads(strict, inGroup)
@@ -151,7 +156,7 @@ func TestFeedsAfterRecovery(t *testing.T) {
 	for _, m := range cluster.Members[:2] {
 		m.Kill()
 	}
-	recoverAt(last)
+	mustSay(t, recoverAt(last), "their readers have to start over: strict.\n")
 	for _, m := range cluster.Members[:2] {
 		m.Start("--join", last.At.GRPC)
 	}

@@ -1849,8 +1849,11 @@ type RecoverResponse struct {
 	Reached []string `protobuf:"bytes,3,rep,name=reached,proto3" json:"reached,omitempty"`
 	// moves_cancelled is how many moves were in progress and are cancelled.
 	MovesCancelled uint32 `protobuf:"varint,4,opt,name=moves_cancelled,json=movesCancelled,proto3" json:"moves_cancelled,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// feeds_reset are the names of the bucket types whose change feeds were reset, in order. Their
+	// readers have to start over. Members before release 0.8 don't report them.
+	FeedsReset    []string `protobuf:"bytes,5,rep,name=feeds_reset,json=feedsReset,proto3" json:"feeds_reset,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RecoverResponse) Reset() {
@@ -1909,6 +1912,13 @@ func (x *RecoverResponse) GetMovesCancelled() uint32 {
 		return x.MovesCancelled
 	}
 	return 0
+}
+
+func (x *RecoverResponse) GetFeedsReset() []string {
+	if x != nil {
+		return x.FeedsReset
+	}
+	return nil
 }
 
 type SalvageRequest struct {
@@ -2735,12 +2745,14 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\":\n" +
 	"\x0eRecoverRequest\x12(\n" +
-	"\x10accept_data_loss\x18\x01 \x01(\bR\x0eacceptDataLoss\"\x93\x01\n" +
+	"\x10accept_data_loss\x18\x01 \x01(\bR\x0eacceptDataLoss\"\xb4\x01\n" +
 	"\x0fRecoverResponse\x12%\n" +
 	"\x05epoch\x18\x01 \x01(\v2\x0f.ringd.v1.EpochR\x05epoch\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\tR\x06member\x12\x18\n" +
 	"\areached\x18\x03 \x03(\tR\areached\x12'\n" +
-	"\x0fmoves_cancelled\x18\x04 \x01(\rR\x0emovesCancelled\"O\n" +
+	"\x0fmoves_cancelled\x18\x04 \x01(\rR\x0emovesCancelled\x12\x1f\n" +
+	"\vfeeds_reset\x18\x05 \x03(\tR\n" +
+	"feedsReset\"O\n" +
 	"\x0eSalvageRequest\x12\x1c\n" +
 	"\tdirectory\x18\x01 \x01(\tR\tdirectory\x12\x1f\n" +
 	"\vstrict_keys\x18\x02 \x01(\bR\n" +

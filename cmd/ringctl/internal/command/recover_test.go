@@ -21,8 +21,10 @@ func TestRecover(t *testing.T) {
 	s.fails(exit.Precondition, "have a leader", "recover", "--i-accept-data-loss")
 	s.cluster.SetRecoveries(fakecluster.Recoveries{Recover: &ringdv1.RecoverResponse{
 		Epoch: &ringdv1.Epoch{Generation: 2, Number: 7}, Member: "node0", Reached: []string{"node1", "node2"}, MovesCancelled: 3,
+		FeedsReset: []string{"ledgers", "locks"},
 	}})
 	want := "Recovery generation 2 has begun at node0 (reached: node1, node2; 3 moves were cancelled).\n" +
+		"The change feeds of these bucket types were reset, and their readers have to start over: ledgers, locks.\n" +
 		"\"ringctl status\" shows who follows, and what to run next about the lost members.\n"
 	if out := s.ok("recover", "--i-accept-data-loss"); out != want {
 		t.Errorf("it printed %q", out)

@@ -67,18 +67,27 @@ from a lost member's disk.`,
 func printRecovered(ctl *cli.Session, r *ringdv1.RecoverResponse) error {
 	with := "nobody else was reached"
 	if names := r.GetReached(); len(names) > 0 {
-		for i, name := range names {
-			names[i] = printing.Name(name)
-		}
-		with = "reached: " + strings.Join(names, ", ")
+		with = "reached: " + joinNames(names)
 	}
 	if n := r.GetMovesCancelled(); n > 0 {
 		with += fmt.Sprintf("; %d moves were cancelled", n)
 	}
+	feeds := ""
+	if names := r.GetFeedsReset(); len(names) > 0 {
+		feeds = "The change feeds of these bucket types were reset, and their readers have to start over: " + joinNames(names) + ".\n"
+	}
 	_, err := fmt.Fprintf(ctl.Out,
-		"Recovery generation %d has begun at %s (%s).\n\"ringctl status\" shows who follows, and what to run next about the lost members.\n",
-		r.GetEpoch().GetGeneration(), printing.Name(r.GetMember()), with)
+		"Recovery generation %d has begun at %s (%s).\n%s\"ringctl status\" shows who follows, and what to run next about the lost members.\n",
+		r.GetEpoch().GetGeneration(), printing.Name(r.GetMember()), with, feeds)
 	return err
+}
+
+func joinNames(names []string) string {
+	printed := make([]string, len(names))
+	for i, name := range names {
+		printed[i] = printing.Name(name)
+	}
+	return strings.Join(printed, ", ")
 }
 
 // connectOne dials the cluster, and returns the id of the first member of --addr that answers.
