@@ -45,13 +45,11 @@ func (c Config) prepare(ctx context.Context) error {
 
 func (w *world) fill(all []*cluster.Member) {
 	current, stale := all[:2], all[2]
-	for _, t := range []*ringdv1.BucketType{
+	types := []*ringdv1.BucketType{
 		{Name: strictType, Strict: true},
 		{Name: indexedType, Indexes: []string{versionIndex}, Ordered: new(true)},
-		{Name: counterType, Data: ringdv1.DataKind_DATA_KIND_COUNTER},
-		{Name: setType, Data: ringdv1.DataKind_DATA_KIND_SET},
-		{Name: mapType, Data: ringdv1.DataKind_DATA_KIND_MAP},
-	} {
+	}
+	for _, t := range append(types, objectTypes...) {
 		w.do("creating the type "+t.Name, func(ctx context.Context) error {
 			_, err := all[0].Admin().CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: t})
 			return err

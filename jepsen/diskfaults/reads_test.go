@@ -2,9 +2,12 @@ package diskfaults
 
 import (
 	"errors"
+	"slices"
 	"testing"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/crdt"
 )
 
 // shownKey is a key in an answer, with the version of its value.
@@ -70,6 +73,61 @@ func TestJudgeObjects(t *testing.T) {
 		}
 		if err := o.judge(entries); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, want %v", name, err, c.want)
+		}
+	}
+}
+
+func TestJudgeValuesAndEstimates(t *testing.T) {
+	register := object{Type: registerType, Value: "last", ValuesUnknown: []string{"unknown"}}
+	assigned := func(value string) *ringdv1.Entry {
+		return &ringdv1.Entry{Value: &ringdv1.Entry_Register{Register: []byte(value)}}
+	}
+	flag := func(is bool) *ringdv1.Entry { return &ringdv1.Entry{Value: &ringdv1.Entry_Flag{Flag: is}} }
+	estimate := func(n uint64) *ringdv1.Entry {
+		return &ringdv1.Entry{Value: &ringdv1.Entry_Cardinality{Cardinality: n}}
+	}
+	for name, c := range map[string]struct {
+		object object
+		shown  *ringdv1.Entry
+		want   error
+	}{
+		"the last value":        {register, assigned("last"), nil},
+		"an unknown outcome":    {register, assigned("unknown"), nil},
+		"an older value":        {register, assigned("older"), errWrongAnswer},
+		"a lost register":       {register, nil, errWrongAnswer},
+		"an enabled flag":       {object{Type: flagType, Value: enabled}, flag(true), nil},
+		"a lost enabling":       {object{Type: flagType, Value: enabled}, flag(false), errWrongAnswer},
+		"a lost disabling":      {object{Type: flagType}, flag(true), errWrongAnswer},
+		"all observed elements": {object{Type: hyperLogLogType, Count: 3}, estimate(3), nil},
+		"a lost element":        {object{Type: hyperLogLogType, Count: 3}, estimate(2), errWrongAnswer},
+	} {
+		if err := c.object.judge([]*ringdv1.Entry{c.shown}); !errors.Is(err, c.want) {
+			t.Errorf("%s: %v, want %v", name, err, c.want)
+		}
+	}
+}
+
+func TestEveryDataTypeHasObjects(t *testing.T) {
+	for number, name := range ringdv1.DataKind_name {
+		kind := ringdv1.DataKind(number)
+		hasObjects := slices.ContainsFunc(objectTypes, func(b *ringdv1.BucketType) bool { return b.Data == kind })
+		if kind != ringdv1.DataKind_DATA_KIND_NONE && !hasObjects {
+			t.Errorf("no trial reads %s", name)
+		}
+	}
+}
+
+// A trial observes far fewer elements than this test.
+func TestEstimatesOfObservedElementsAreExact(t *testing.T) {
+	var elements [][]byte
+	for n := range int64(500) {
+		elements = append(elements, observedElement(n))
+		sketch, err := crdt.Sketch(crdt.PrecisionDefault, elements)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := crdt.Cardinality([]causal.Sibling{{Value: sketch}}); err != nil || got != uint64(len(elements)) {
+			t.Fatalf("%d elements are estimated as %d: %v", len(elements), got, err)
 		}
 	}
 }

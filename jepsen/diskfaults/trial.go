@@ -210,7 +210,7 @@ func (t *trial) askWithoutWitness() {
 	t.try(what+"changing data types", t.victim, func(ctx context.Context, m *cluster.Member) error {
 		var err error
 		for _, o := range t.ledger.Objects {
-			err = errors.Join(err, t.ledger.grow(ctx, m, o))
+			err = errors.Join(err, t.ledger.change(ctx, m, o))
 		}
 		return err
 	})
