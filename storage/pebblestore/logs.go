@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
+	"os"
 
 	"github.com/ringd/ringd/storage"
 )
@@ -22,52 +22,40 @@ const lowSpaceFactor = 8
 // small, but Pebble requests as much space for each of their logs as for a full memtable.
 const allocationStep = 72 << 20
 
-// preallocatedLogs tracks the write-ahead logs that have preallocated space.
-type preallocatedLogs struct {
-	mu    sync.Mutex
-	large map[string]bool // by name
-}
+// emptyLogBytes is the most space that the logs take if they have no writes, and no space in advance.
+const emptyLogBytes = 256 << 10
 
-// add registers a new log. The flag large says whether its space was preallocated.
-func (l *preallocatedLogs) add(name string, large bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if !large {
-		return
-	}
-	if l.large == nil {
-		l.large = make(map[string]bool)
-	}
-	l.large[name] = true
-}
-
-// remove records that the named log no longer exists.
-func (l *preallocatedLogs) remove(name string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	delete(l.large, name)
-}
-
-func (l *preallocatedLogs) anyLarge() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return len(l.large) > 0
-}
-
-// ShrinkLogs frees the space of obsolete write-ahead logs, if the disk is short of space.
+// ShrinkLogs frees the space of the write-ahead logs, if the disk is short of space.
 // To do so, it flushes what is in memory to tables. It returns early if ctx ends.
 func (s *Store) ShrinkLogs(ctx context.Context) error {
 	if !s.gate.Enter() {
 		return storage.ErrClosed
 	}
 	defer s.gate.Leave()
-	// Each flush starts a new log without preallocation, which replaces one of the large recycled logs.
-	for range memtablesMax + 2 {
-		if !s.wal.logs.anyLarge() || !s.wal.isShort() {
-			return nil
-		}
-		if err := s.flush(ctx); err != nil {
-			return err
+	if !s.wal.isShort() || s.wal.allocatedBytes() <= emptyLogBytes {
+		return nil
+	}
+	// The old logs go first, because the flush may need their space.
+	if err := s.removeFlushedLogs(); err != nil {
+		return err
+	}
+	if err := s.flush(ctx); err != nil {
+		return err
+	}
+	return s.removeFlushedLogs()
+}
+
+// removeFlushedLogs removes the old logs that Pebble keeps for reuse. See walFS.ReuseForWrite.
+func (s *Store) removeFlushedLogs() error {
+	paths, err := s.synced.FlushedLogs()
+	if err != nil {
+		return fmt.Errorf("storage: listing old logs: %w", err)
+	}
+	s.wal.reuse.Lock()
+	defer s.wal.reuse.Unlock()
+	for _, path := range paths {
+		if err := s.wal.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
+			return fmt.Errorf("storage: removing an old log: %w", err)
 		}
 	}
 	return nil
@@ -137,15 +125,6 @@ func (c *walFS) allocatedBytes() (bytes uint64) {
 		}
 	}
 	return bytes
-}
-
-// Remove implements vfs.FS.
-func (c *walFS) Remove(name string) error {
-	err := c.FS.Remove(name)
-	if err == nil {
-		c.logs.remove(name)
-	}
-	return err
 }
 
 // Preallocate implements vfs.File. It allocates the first step, and Write allocates the others.

@@ -47,11 +47,12 @@ func (s *Store) Metrics() Metrics {
 	out.DiskBytes = m.DiskSpaceUsage() + m.WAL.Size - min(m.WAL.Size, m.WAL.PhysicalSize)
 	// Pebble's total leaves out the blob files that existed when the store was opened, so add them.
 	out.DiskBytes += m.BlobFiles.LiveSize - m.BlobFiles.Local.LiveSize
-	// Pebble does not count the space that is allocated beyond the end of a log.
+	// Pebble does not count the space that is allocated beyond the end of a log, and still counts the
+	// logs that ShrinkLogs has removed.
 	counted := m.WAL.ObsoletePhysicalSize + max(m.WAL.Size, m.WAL.PhysicalSize)
 	allocated := s.wal.allocatedBytes()
 	out.LogRoomBytes = allocated - min(allocated, counted)
-	out.DiskBytes += out.LogRoomBytes
+	out.DiskBytes = out.DiskBytes - counted + allocated
 	out.CacheHits = m.BlockCache.Hits
 	out.CacheMisses = m.BlockCache.Misses
 	out.CacheBytes = m.BlockCache.Size

@@ -1,6 +1,7 @@
 package pebblestore
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -361,6 +362,90 @@ func TestLogsShrink(t *testing.T) {
 	if readTable(t, s, nil) != 0 {
 		t.Error("values can't be read")
 	}
+}
+
+// TestLogsShrinkAgain: logs that were begun on a disk that was short of space have grown all the same.
+func TestLogsShrinkAgain(t *testing.T) {
+	disk := newSmallDisk(t, 1<<30)
+	o := roomOptions(t, disk)
+	o.ReserveBytes = func() int64 { return 1 << 30 }
+	s, err := Open(testDir, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	for range 2 {
+		putAll(t, s)
+		if err := s.ShrinkLogs(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if left := bytesOf(t, disk, ".log"); left > tableValueBytes {
+			t.Errorf("logs still take %d bytes", left)
+		}
+		if m := s.Metrics(); m.DiskBytes > uint64(disk.used())+o.MemtableBytes {
+			t.Errorf("the store reports %d bytes, but takes %d", m.DiskBytes, disk.used())
+		}
+	}
+}
+
+// TestOldLogsMakeRoomForTheFlush: the memtable is larger than the free space and any one old log together.
+func TestOldLogsMakeRoomForTheFlush(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := newSmallDisk(t, 1<<30)
+		o := roomOptions(t, disk)
+		o.MemtableBytes = 16 << 20
+		o.ReserveBytes = func() int64 { return 1 << 20 }
+		s, err := Open(testDir, o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		defer disk.setSize(1 << 30)
+		putAll(t, s) // fills a log for each of the first, growing memtables
+		if err := s.db.Flush(); err != nil {
+			t.Fatal(err)
+		}
+		for i := range tableKeys / 2 {
+			mustPut(t, s, string(tableKey(i)), string(tableValue(i)))
+		}
+		synctest.Wait()
+		disk.setSize(disk.used() + 100<<10)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if err := s.ShrinkLogs(ctx); err != nil {
+			t.Errorf("logs still take %d bytes: %v", bytesOf(t, disk, ".log"), err)
+		}
+	})
+}
+
+// TestShrinkLogsKeepsUnflushedWrites: the flush fails, and the process ends.
+func TestShrinkLogsKeepsUnflushedWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		files := vfs.NewCrashableMem()
+		disk := newSmallDisk(t, 1<<30)
+		disk.FS = files
+		o := roomOptions(t, disk)
+		o.MemtableBytes = 4 * tableKeys * tableValueBytes // nothing is flushed
+		o.ReserveBytes = func() int64 { return 1 << 20 }
+		s, err := Open(testDir, o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		defer disk.setSize(1 << 30)
+		putAll(t, s)
+		disk.setSize(disk.used() + 100<<10)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if err := s.ShrinkLogs(ctx); err == nil {
+			t.Fatal("the flush has found room")
+		}
+		restarted := openOn(t, files.CrashClone(vfs.CrashCloneCfg{}))
+		defer restarted.Close()
+		if readTable(t, restarted, nil) != 0 || len(restarted.Damaged()) > 0 {
+			t.Error("writes are lost")
+		}
+	})
 }
 
 // TestShrink: a store whose keys are deleted gives back its tables and its logs, although the disk has room.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -20,7 +21,8 @@ type walFS struct {
 	vfs.FS
 	dir     string       // the store's directory
 	reserve func() int64 // Options.ReserveBytes
-	logs    preallocatedLogs
+	// reuse is held while an old log is reused or removed.
+	reuse sync.Mutex
 	// isShrinking is true during Store.Shrink, when no space is preallocated for new logs.
 	isShrinking atomic.Bool
 	// failed is called with each write or sync error once the store is open (walFS.running). Until
@@ -61,8 +63,10 @@ func (c *walFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, e
 
 // ReuseForWrite implements vfs.FS. Pebble writes new logs over old ones.
 func (c *walFS) ReuseForWrite(oldname, newname string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	if _, err := c.Stat(oldname); errors.Is(err, os.ErrNotExist) { // as after a job that removes old *.log files
-		c.logs.remove(oldname)
+	c.reuse.Lock()
+	defer c.reuse.Unlock()
+	// Store.ShrinkLogs may have removed the old log, or a job that removes old *.log files.
+	if _, err := c.Stat(oldname); errors.Is(err, os.ErrNotExist) {
 		return c.Create(newname, category)
 	}
 	if c.isShort() {
@@ -72,7 +76,6 @@ func (c *walFS) ReuseForWrite(oldname, newname string, category vfs.DiskWriteCat
 		return c.Create(newname, category)
 	}
 	f, err := c.FS.ReuseForWrite(oldname, newname, category)
-	c.logs.remove(oldname)
 	return c.wrap(newname, f, false, err)
 }
 
@@ -85,7 +88,6 @@ func (c *walFS) wrap(name string, f vfs.File, small bool, err error) (vfs.File, 
 	if err != nil {
 		return nil, c.check(err)
 	}
-	c.logs.add(name, !small)
 	return &walFile{File: f, fs: c, small: small}, nil
 }
 

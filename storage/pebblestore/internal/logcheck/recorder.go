@@ -2,6 +2,7 @@ package logcheck
 
 import (
 	"errors"
+	"io"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -113,6 +114,29 @@ func (r *Recorder) ManifestCreated(info pebble.ManifestCreateInfo) {
 	defer r.mu.Unlock()
 	r.mu.marks.manifest = r.mu.nextManifest
 	r.saveLocked()
+}
+
+// FlushedLogs returns the paths of the logs that no start will read, because the synced part of the
+// MANIFEST has all their writes in tables.
+func (r *Recorder) FlushedLogs() (paths []string, _ error) {
+	r.mu.Lock()
+	synced := r.mu.marks.manifest
+	r.mu.Unlock()
+	f, err := r.Open(r.PathJoin(r.dir, manifestFiles.name(synced.number)))
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	var firstLog uint64
+	s := &scanner{file: io.LimitReader(f, int64(synced.bytes))}
+	s.readRecords(func(record []byte) { firstLog = max(firstLog, parseEdit(record)[tagFirstLog]) })
+	names, err := r.List(r.dir)
+	for _, name := range names {
+		if number := logFiles.number(name); number != 0 && number < firstLog {
+			paths = append(paths, r.PathJoin(r.dir, name))
+		}
+	}
+	return paths, errors.Join(s.err, err)
 }
 
 func (r *Recorder) saveLocked() {
