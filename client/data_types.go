@@ -33,27 +33,30 @@ type HyperLogLog struct{ dataTypeRef }
 type Map struct{ dataTypeRef }
 
 type dataTypeRef struct {
-	b   *Bucket
-	key string
+	b    *Bucket
+	key  string
+	kind Kind
 }
 
 // Counter returns the counter with the given key.
-func (b *Bucket) Counter(key string) *Counter { return &Counter{dataTypeRef{b, key}} }
+func (b *Bucket) Counter(key string) *Counter { return &Counter{dataTypeRef{b, key, KindCounter}} }
 
 // Set returns the set with the given key.
-func (b *Bucket) Set(key string) *Set { return &Set{dataTypeRef{b, key}} }
+func (b *Bucket) Set(key string) *Set { return &Set{dataTypeRef{b, key, KindSet}} }
 
 // Register returns the register with the given key.
-func (b *Bucket) Register(key string) *Register { return &Register{dataTypeRef{b, key}} }
+func (b *Bucket) Register(key string) *Register { return &Register{dataTypeRef{b, key, KindRegister}} }
 
 // Flag returns the flag with the given key.
-func (b *Bucket) Flag(key string) *Flag { return &Flag{dataTypeRef{b, key}} }
+func (b *Bucket) Flag(key string) *Flag { return &Flag{dataTypeRef{b, key, KindFlag}} }
 
 // HyperLogLog returns the HyperLogLog with the given key.
-func (b *Bucket) HyperLogLog(key string) *HyperLogLog { return &HyperLogLog{dataTypeRef{b, key}} }
+func (b *Bucket) HyperLogLog(key string) *HyperLogLog {
+	return &HyperLogLog{dataTypeRef{b, key, KindHyperLogLog}}
+}
 
 // Map returns the map with the given key.
-func (b *Bucket) Map(key string) *Map { return &Map{dataTypeRef{b, key}} }
+func (b *Bucket) Map(key string) *Map { return &Map{dataTypeRef{b, key, KindMap}} }
 
 // Clear removes everything in the object. Concurrent changes are kept. It removes what a majority of
 // the owners has; for a set or a map, the option [R] chooses another number.
@@ -64,7 +67,7 @@ func (n dataTypeRef) Clear(ctx context.Context, opts ...UpdateOption) error {
 // first reads an object that consists of a single entry. It returns nil if the object was never changed.
 func (n dataTypeRef) first(ctx context.Context, opts []FetchOption) (*ringdv1.Entry, error) {
 	var first *ringdv1.Entry
-	err := n.b.entries(ctx, n.key, nil, opts, func(e *ringdv1.Entry) bool {
+	err := n.entries(ctx, nil, opts, func(e *ringdv1.Entry) bool {
 		first = e
 		return false
 	})
@@ -196,7 +199,7 @@ func (s *Set) Size(ctx context.Context, opts ...FetchOption) (int, error) {
 // next page. The returned cursor is nil after the last page. An empty cursor starts at the
 // beginning. A limit of 0 means the maximum, 1,000.
 func (s *Set) Page(ctx context.Context, cursor Cursor, limit int, opts ...FetchOption) ([]string, Cursor, error) {
-	r, err := s.b.fetch(ctx, s.key, &fetchOp{cursor: cursor, limit: limit}, opts...)
+	r, err := s.page(ctx, &fetchOp{cursor: cursor, limit: limit}, opts)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -211,7 +214,7 @@ func (s *Set) Page(ctx context.Context, cursor Cursor, limit int, opts ...FetchO
 func (s *Set) All(ctx context.Context, opts ...FetchOption) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		more := true
-		err := s.b.entries(ctx, s.key, nil, opts, func(e *ringdv1.Entry) bool {
+		err := s.entries(ctx, nil, opts, func(e *ringdv1.Entry) bool {
 			more = yield(string(e.GetElement()), nil)
 			return more
 		})

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -47,14 +48,53 @@ func (b *Bucket) fetch(
 	return r.GetFetch(), nil
 }
 
+// page reads a page of entries, and fails if they belong to another data type than n. A read names
+// no data type, so members can't check that.
+func (n dataTypeRef) page(ctx context.Context, f *fetchOp, opts []FetchOption) (*ringdv1.FetchResponse, error) {
+	r, err := n.b.fetch(ctx, n.key, f, opts...)
+	if len(r.GetEntries()) == 0 {
+		return r, err
+	}
+	if kind := kindOfEntry(r.Entries[0]); kind != n.kind {
+		e := invalid("bucket_type", fmt.Sprintf("%q has the data type %s, not %s",
+			n.b.bucketType, kindNames[kind], kindNames[n.kind]))
+		f.annotate(e)
+		return nil, e
+	}
+	return r, nil
+}
+
+var kindNames = map[Kind]string{
+	KindCounter: "counter", KindSet: "set", KindMap: "map",
+	KindRegister: "register", KindFlag: "flag", KindHyperLogLog: "hll",
+}
+
+// kindOfEntry returns the data type of the object that e belongs to.
+func kindOfEntry(e *ringdv1.Entry) Kind {
+	if len(e.GetFields()) > 0 {
+		return KindMap
+	}
+	switch e.GetValue().(type) {
+	case *ringdv1.Entry_Element:
+		return KindSet
+	case *ringdv1.Entry_Register:
+		return KindRegister
+	case *ringdv1.Entry_Flag:
+		return KindFlag
+	case *ringdv1.Entry_Cardinality:
+		return KindHyperLogLog
+	}
+	return KindCounter
+}
+
 // entries reads an object, or the field with the given path, page by page. It calls yield for each
 // entry until yield returns false.
-func (b *Bucket) entries(
-	ctx context.Context, key string, path []*ringdv1.Field, opts []FetchOption, yield func(*ringdv1.Entry) bool,
+func (n dataTypeRef) entries(
+	ctx context.Context, path []*ringdv1.Field, opts []FetchOption, yield func(*ringdv1.Entry) bool,
 ) error {
 	var cursor []byte
 	for {
-		r, err := b.fetch(ctx, key, &fetchOp{fields: path, cursor: cursor}, opts...)
+		r, err := n.page(ctx, &fetchOp{fields: path, cursor: cursor}, opts)
 		if err != nil {
 			return err
 		}

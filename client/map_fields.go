@@ -9,7 +9,7 @@ import (
 // Page returns up to limit entries of the map, beginning after cursor, and the cursor for the next
 // page, as [Set.Page] does. Each element of a set is an entry, and so is each other field.
 func (m *Map) Page(ctx context.Context, cursor Cursor, limit int, opts ...FetchOption) (*MapValue, Cursor, error) {
-	r, err := m.b.fetch(ctx, m.key, &fetchOp{cursor: cursor, limit: limit}, opts...)
+	r, err := m.page(ctx, &fetchOp{cursor: cursor, limit: limit}, opts)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -38,7 +38,7 @@ func (m *Map) Contains(ctx context.Context, name, element string, opts ...FetchO
 // read returns the field with the given path, or the whole map if the path is empty.
 func (m *Map) read(ctx context.Context, path []*ringdv1.Field, opts []FetchOption) (*MapValue, error) {
 	out := new(MapValue)
-	err := m.b.entries(ctx, m.key, path, opts, func(e *ringdv1.Entry) bool {
+	err := m.entries(ctx, path, opts, func(e *ringdv1.Entry) bool {
 		out.take(e.GetFields(), e)
 		return true
 	})

@@ -81,6 +81,15 @@ class Slips(Case):
         expires = {entry.key: entry.siblings[0].expires_at is not None for entry in bucket.range()}
         self.assertEqual(expires, {"put": True, "deleted": False, "kept": True})
 
+    def test_object_is_not_read_as_another_data_type(self) -> None:
+        maps, sketches = self.bucket("map"), self.bucket("hll")
+        maps.map("k").counter("visits").increment()
+        sketches.hll("k").add("a")
+        for read in maps.counter("k").get, maps.flag("k").get, maps.register("k").get, maps.hll("k").size:
+            self.assertRaisesRegex(ringd.InvalidRequest, "has the data type map", read)
+        for read in sketches.map("k").get, lambda: list(sketches.set("k").members()):
+            self.assertRaisesRegex(ringd.InvalidRequest, "has the data type hll", read)
+
     def test_value_that_cannot_be_decoded_fails_only_its_item(self) -> None:
         bucket = self.bucket()
         self.bucket(codec=self.library.BYTES).put_many([("bad", b"\xff"), ("good", b"1")])

@@ -13,6 +13,9 @@ from ._methods import D, Driven, iteration, operation
 from ._scope import Scope
 from ._steps import Items, Steps
 
+# The data type of an entry, by the field that has its value.
+KINDS = {"counter": "counter", "element": "set", "register": "register", "flag": "flag", "cardinality": "hll"}
+
 
 class DataType(Driven[D]):
     """The object under a key, or a field of a map."""
@@ -37,9 +40,18 @@ class DataType(Driven[D]):
         response = yield from self._scope.call().read(self._request(**query))
         return response.json()
 
-    def _only_entry(self) -> Steps[dict[str, Any]]:
+    def _only_entry(self, kind: str) -> Steps[dict[str, Any]]:
         page = yield from self._fetch()
-        return dict(page["entries"][0]) if page["entries"] else {}
+        return self._of_kind(kind, page["entries"][0]) if page["entries"] else {}
+
+    def _of_kind(self, kind: str, entry: dict[str, Any]) -> dict[str, Any]:
+        """Returns the entry if it belongs to that data type. A read names none, so members can't check it."""
+        names = [name.removesuffix("_b64") for name in entry]
+        is_of_map = len(entry.get("fields", [])) > len(self._fields)
+        found = "map" if is_of_map else next((KINDS[name] for name in names if name in KINDS), kind)
+        if found != kind:
+            raise InvalidRequest(f'bucket type "{self._scope.type}" has the data type {found}, not {kind}')
+        return entry
 
     def _change(self, call: Call, retry: Retry, changes: list[dict[str, object]]) -> Steps[None]:
         if not changes:
@@ -54,7 +66,7 @@ class DataType(Driven[D]):
 class Counter(DataType[D]):
     @operation
     def get(self) -> Steps[int]:
-        entry = yield from self._only_entry()
+        entry = yield from self._only_entry("counter")
         return int(entry.get("counter", 0))
 
     @operation
@@ -111,13 +123,13 @@ class Set(DataType[D]):
 
     @iteration
     def members(self) -> Items[str]:
-        return self._scope.pages(self._request(), "entries", lambda entry: text_field(entry, "element"))
+        return self._scope.pages(self._request(), "entries", lambda entry: text_field(self._of_kind("set", entry), "element"))
 
 
 class Register(DataType[D]):
     @operation
     def get(self) -> Steps[str | None]:
-        entry = yield from self._only_entry()
+        entry = yield from self._only_entry("register")
         return text_field(entry, "register") if entry else None
 
     @operation
@@ -128,7 +140,7 @@ class Register(DataType[D]):
 class Flag(DataType[D]):
     @operation
     def get(self) -> Steps[bool]:
-        entry = yield from self._only_entry()
+        entry = yield from self._only_entry("flag")
         return bool(entry.get("flag"))
 
     @operation
@@ -144,7 +156,7 @@ class HyperLogLog(DataType[D]):
     @operation
     def size(self) -> Steps[int]:
         """Estimates how many different elements were added."""
-        entry = yield from self._only_entry()
+        entry = yield from self._only_entry("hll")
         return int(entry.get("cardinality", 0))
 
 
@@ -181,7 +193,8 @@ class Map(DataType[D]):
         while True:
             page = yield from self._fetch(cursor=cursor)
             for entry in page["entries"]:
-                value._add(entry["fields"][len(self._fields):], entry)
+                path = self._of_kind("map", entry)["fields"]
+                value._add(path[len(self._fields):], entry)
             cursor = page.get("cursor")
             if not cursor:
                 return value

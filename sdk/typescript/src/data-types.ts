@@ -25,6 +25,11 @@ interface Page {
   context?: string;
 }
 
+type Kind = Field['kind'] | 'hll';
+
+/** The data type of an item, by the field that has its value. */
+const KINDS = { counter: 'counter', element: 'set', register: 'register', flag: 'flag', cardinality: 'hll' };
+
 /** The object under a key, or a field of a map. */
 class DataType {
   constructor(
@@ -55,8 +60,22 @@ class DataType {
     return call.readJson(this.#request(query));
   }
 
-  protected items(): AsyncGenerator<Item, void> {
-    return this.scope.pages(this.#request(), 'entries');
+  protected async *items(kind: Kind): AsyncGenerator<Item, void> {
+    for await (const item of this.scope.pages<Item>(this.#request(), 'entries')) yield this.#ofKind(kind, item);
+  }
+
+  protected async onlyItem(kind: Kind): Promise<Item | undefined> {
+    const { entries } = await this.fetch();
+    return entries[0] && this.#ofKind(kind, entries[0]);
+  }
+
+  /** Returns the item if it belongs to that data type. A read names none, so members can't check it. */
+  #ofKind(kind: Kind, item: Item): Item {
+    const isOfMap = (item.fields?.length ?? 0) > this.fields.length;
+    const kindOfValue = Object.entries(KINDS).find(([name]) => name in item || `${name}_b64` in item)?.[1];
+    const found = isOfMap ? 'map' : (kindOfValue ?? kind);
+    if (found !== kind) throw new InvalidRequest(`bucket type "${this.scope.type}" has the data type ${found}, not ${kind}`);
+    return item;
   }
 
   protected async change(retry: Retry, changes: object[], call = this.scope.call()): Promise<void> {
@@ -79,8 +98,8 @@ interface IncrementOptions extends Idempotency {
 /** Its count is a bigint only beyond Number.MAX_SAFE_INTEGER. */
 export class Counter extends DataType {
   async get(): Promise<number | bigint> {
-    const { entries } = await this.fetch();
-    return entries[0]?.counter ?? 0;
+    const item = await this.onlyItem('counter');
+    return item?.counter ?? 0;
   }
 
   /** Adds to the counter, and returns the count. Concurrent callers may get the same count. */
@@ -142,14 +161,14 @@ export class DataSet extends DataType {
   }
 
   async *members(): AsyncGenerator<Key, void> {
-    for await (const item of this.items()) yield keyOf(item.element, item.element_b64);
+    for await (const item of this.items('set')) yield keyOf(item.element, item.element_b64);
   }
 }
 
 export class Register extends DataType {
   async get(): Promise<string | Uint8Array | undefined> {
-    const { entries } = await this.fetch();
-    return entries[0] && keyOf(entries[0].register, entries[0].register_b64);
+    const item = await this.onlyItem('register');
+    return item && keyOf(item.register, item.register_b64);
   }
 
   @checked('value:key')
@@ -160,8 +179,8 @@ export class Register extends DataType {
 
 export class Flag extends DataType {
   async get(): Promise<boolean> {
-    const { entries } = await this.fetch();
-    return entries[0]?.flag ?? false;
+    const item = await this.onlyItem('flag');
+    return item?.flag ?? false;
   }
 
   @checked('enabled')
@@ -179,8 +198,8 @@ export class HyperLogLog extends DataType {
 
   /** Estimates how many different elements were added. */
   async size(): Promise<number> {
-    const { entries } = await this.fetch();
-    return entries[0]?.cardinality ?? 0;
+    const item = await this.onlyItem('hll');
+    return item?.cardinality ?? 0;
   }
 }
 
@@ -196,7 +215,7 @@ export class MapValue {
 export class DataMap extends DataType {
   async get(): Promise<MapValue> {
     const value = new MapValue();
-    for await (const item of this.items()) addItem(value, item, this.fields.length);
+    for await (const item of this.items('map')) addItem(value, item, this.fields.length);
     return value;
   }
 

@@ -51,6 +51,15 @@ func TestTimeoutIsOfEachRequest(t *testing.T) {
 	}
 }
 
+func TestObjectIsNotReadAsAnotherDataType(t *testing.T) {
+	s := startReal(t)
+	s.ok(words("bucket-type create counters --data counter")...)
+	s.ok(words("counter increment b k --bucket-type counters")...)
+	for _, read := range []string{"set members", "map value", "flag value", "register value", "hll value"} {
+		s.fails(exit.Usage, "has the data type counter", words(read+" b k --bucket-type counters")...)
+	}
+}
+
 func TestIncrementPrintsTheCountIfAsked(t *testing.T) {
 	s := embedded{startReal(t)}
 	s.ok(words("bucket-type create counters --data counter")...)
