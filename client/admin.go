@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/format/knownerror"
 )
 
 // Admin returns the cluster's Admin service. A call goes to the first address given to [Dial] whose
@@ -104,6 +105,9 @@ rounds:
 			if err == nil {
 				return nil
 			}
+			if f.hasMetProxy(e, err) && ctx.Err() == nil {
+				continue rounds
+			}
 			isUnknownWrite := err.MaybeApplied && !reads
 			if !last.fromMember || err.fromMember || isUnknownWrite {
 				last = err
@@ -144,7 +148,7 @@ func (f failoverConn) invoke(
 		bound, cancel = context.WithTimeout(ctx, time.Until(at)/2)
 		defer cancel()
 	}
-	if failure := cc.Invoke(bound, method, args, reply, opts...); failure != nil {
+	if failure := cc.Invoke(forMember(bound, f.only), method, args, reply, opts...); failure != nil {
 		return e.callFailed(bound, failure)
 	}
 	return nil
@@ -172,7 +176,8 @@ func (f failoverConn) open(ctx context.Context, e *endpoint, known bool) (*conne
 	}
 	if who := e.identity.Load(); f.only != "" && who.member != f.only {
 		return nil, e.refused(&Error{
-			Code: CodeUnavailable,
+			Code:  CodeUnavailable,
+			Field: knownerror.OtherMember.Field,
 			Message: fmt.Sprintf("member %s answered at the address that the ring lists for member %s",
 				who.member, f.only),
 		})

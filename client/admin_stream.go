@@ -21,10 +21,13 @@ const streamsMax = 250
 func (f failoverConn) NewStream(
 	ctx context.Context, desc *grpc.StreamDesc, method string, opts ...grpc.CallOption,
 ) (grpc.ClientStream, error) {
-	open := func(f failoverConn) (grpc.ClientStream, error) { return f.openStream(ctx, desc, method, opts) }
+	open := func(f failoverConn) (*adminStream, error) { return f.openStream(ctx, desc, method, opts) }
 	stream, err := open(f)
-	if err != nil || desc.ClientStreams {
-		return stream, err
+	if err != nil {
+		return nil, err
+	}
+	if desc.ClientStreams {
+		return stream, nil
 	}
 	retrying := &retryingStream{members: f, caller: ctx, open: open}
 	retrying.mu.stream = stream
@@ -33,7 +36,7 @@ func (f failoverConn) NewStream(
 
 func (f failoverConn) openStream(
 	ctx context.Context, desc *grpc.StreamDesc, method string, opts []grpc.CallOption,
-) (grpc.ClientStream, error) {
+) (*adminStream, error) {
 	last := f.noMemberError()
 	attempts := 0
 	for _, e := range f.members() {
@@ -48,12 +51,15 @@ func (f failoverConn) openStream(
 		}
 		cc, err := f.open(ctx, e, false) // checking the member's id again is cheap compared with a stream
 		if err == nil {
-			return e.adminStream(ctx, cc, desc, method, opts)
+			return e.adminStream(forMember(ctx, f.only), cc, desc, method, opts)
 		}
 		e.streams.Add(-1)
 		last = err
 		if ctx.Err() != nil {
 			break
+		}
+		if f.hasMetProxy(e, err) {
+			return f.openStream(ctx, desc, method, opts)
 		}
 	}
 	last.Op = path.Base(method)
@@ -77,7 +83,7 @@ type adminStream struct {
 
 func (e *endpoint) adminStream(
 	ctx context.Context, cc *connection, desc *grpc.StreamDesc, method string, opts []grpc.CallOption,
-) (grpc.ClientStream, error) {
+) (*adminStream, error) {
 	s := &adminStream{e: e, caller: ctx, op: path.Base(method)}
 	s.ctx, s.cancel = context.WithCancel(ctx)
 	context.AfterFunc(s.ctx, func() { e.streams.Add(-1) })

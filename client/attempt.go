@@ -308,6 +308,9 @@ func (e *endpoint) callFailed(ctx context.Context, failure error) *Error {
 	err := e.connectError(failure)
 	err.Address = e.address
 	e.c.recordRefusal(err)
+	if err.isFromOtherMember() {
+		e.markProxy()
+	}
 	switch {
 	case err.rejection == ErrTLS:
 		return e.refused(err)

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
 	"github.com/ringd/ringd/internal/base/clock"
@@ -47,22 +46,22 @@ func (w *startupBackoff) pause(ctx context.Context, c *Client) bool {
 }
 
 // retryingStream is a server stream that resends its request to the next member whenever a member
-// refuses it because it is still starting.
+// refuses it because it is still starting, or because a proxy has sent it to the wrong member.
 type retryingStream struct {
 	members  failoverConn
 	caller   context.Context
-	open     func(failoverConn) (grpc.ClientStream, error)
+	open     func(failoverConn) (*adminStream, error)
 	answered bool // a response has arrived, so a retry would deliver it twice
 
 	// mu is needed because gRPC allows RecvMsg to run concurrently with the stream's other methods.
 	mu struct {
 		sync.Mutex
-		stream  grpc.ClientStream
+		stream  *adminStream
 		request any
 	}
 }
 
-func (s *retryingStream) current() grpc.ClientStream {
+func (s *retryingStream) current() *adminStream {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.mu.stream
@@ -85,16 +84,20 @@ func (s *retryingStream) SendMsg(m any) error {
 func (s *retryingStream) RecvMsg(m any) error {
 	var wait startupBackoff
 	for {
-		err := s.current().RecvMsg(m)
+		stream := s.current()
+		err := stream.RecvMsg(m)
 		if err == nil {
 			s.answered = true
 			return nil
 		}
 		refusal, ok := errors.AsType[*Error](err)
-		if s.answered || !ok || !refusal.starting() {
+		switch {
+		case s.answered || !ok:
 			return err
-		}
-		if !wait.pause(s.caller, s.members.c) {
+		case s.members.hasMetProxy(stream.e, refusal):
+		case !refusal.starting():
+			return err
+		case !wait.pause(s.caller, s.members.c):
 			refusal.cause = s.members.c.interruption(s.caller)
 			return refusal
 		}

@@ -17,8 +17,8 @@ import (
 // requests ask for a newer ring at the same time.
 const refreshMin = time.Second
 
-// topologyWatcher keeps the client's view of the cluster up to date. Once Dial has returned, only
-// the method run changes the view.
+// topologyWatcher keeps the client's view of the cluster up to date. Only the method rebuild
+// changes the view.
 type topologyWatcher struct {
 	c                *Client
 	current          atomic.Pointer[ringView]
@@ -127,11 +127,15 @@ func (t *topologyWatcher) addresses() []*endpoint {
 // it returns the latter. Without a leader, the ring keeps the old address of a member that has moved.
 func (t *topologyWatcher) endpointOf(id string) *endpoint {
 	inView := t.current.Load().byID[id]
+	if inView != nil && inView.isProxy.Load() {
+		t.rebuild()
+		inView = t.current.Load().byID[id]
+	}
 	if inView == nil || inView.identity.Load() != nil {
 		return inView
 	}
 	for _, e := range t.addresses() {
-		if who := e.identity.Load(); who != nil && who.member == id && e.health.failures.Load() == 0 {
+		if e.isAddressOf(id) && e.health.failures.Load() == 0 {
 			return e
 		}
 	}
@@ -282,10 +286,9 @@ func (t *topologyWatcher) endpointLocked(m *ringdv1.Member) *endpoint {
 		return advertised
 	}
 	for _, e := range t.mu.dialed {
-		who := e.identity.Load()
 		moved := e.address != m.GetGrpcAddress() && e.health.failures.Load() >= movedFailures
-		answeredHere := who != nil && who.member == m.GetId() && !moved
-		isExpectedHere := who == nil && e.address == m.GetGrpcAddress()
+		answeredHere := e.isAddressOf(m.GetId()) && !moved
+		isExpectedHere := e.identity.Load() == nil && e.address == m.GetGrpcAddress()
 		if answeredHere || isExpectedHere {
 			return e
 		}

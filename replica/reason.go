@@ -46,6 +46,7 @@ const (
 	ReasonNotRemoved                    // a data directory can't be salvaged, because its member was not removed
 	ReasonSiteNeedsTLS                  // the other site requires TLS, and the link has none
 	ReasonDiverged                      // a site has lost data, and a person has to choose between the sites
+	ReasonOtherMember                   // a client's call is for another member than the one that it has reached
 )
 
 // reasonEncoding holds the values of Error.Kind and Error.Field that together represent one Reason.
@@ -90,6 +91,7 @@ var reasonEncodings = [...]reasonEncoding{
 	ReasonNotRemoved:      {KindPrecondition, "not_removed"},
 	ReasonSiteNeedsTLS:    {KindPrecondition, "site_needs_tls"},
 	ReasonDiverged:        {KindPrecondition, "diverged"},
+	ReasonOtherMember:     {KindUnavailable, "other_member"},
 }
 
 // Errorf returns an error with this reason, and with the kind that belongs to it.

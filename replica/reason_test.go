@@ -42,6 +42,7 @@ func TestReasonsKeepTheirForm(t *testing.T) {
 		ReasonNotRemoved:      {Kind: KindPrecondition, Field: "not_removed", Message: "m"},
 		ReasonSiteNeedsTLS:    {Kind: KindPrecondition, Field: "site_needs_tls", Message: "m"},
 		ReasonDiverged:        {Kind: KindPrecondition, Field: "diverged", Message: "m"},
+		ReasonOtherMember:     {Kind: KindUnavailable, Field: "other_member", Message: "m"},
 	}
 	for r := range Reason(len(reasonEncodings)) {
 		want := sent[r]

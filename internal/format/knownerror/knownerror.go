@@ -48,6 +48,9 @@ var (
 	Diverged        = Pattern{"diverged", "the histories of the sites have diverged"}
 )
 
+// OtherMember has always had its reason. Its phrase is for an error that was passed on as text.
+var OtherMember = Pattern{"other_member", "the call is for another member"}
+
 // Quota has always had its reason. Its phrase is for an error that was passed on as text.
 var Quota = Pattern{"quota", "have the quota raised"}
 

@@ -25,6 +25,7 @@ func TestPatternsMatchByReason(t *testing.T) {
 		replica.ReasonNotRemoved:      NotRemoved,
 		replica.ReasonSiteNeedsTLS:    SiteNeedsTLS,
 		replica.ReasonDiverged:        Diverged,
+		replica.ReasonOtherMember:     OtherMember,
 	} {
 		if e := reason.Errorf("other words"); !p.Matches(e.Field, e.Message) {
 			t.Errorf("%v misses the reworded error %#v", p, e)

@@ -23,7 +23,7 @@ import (
 func (s *Servers) enforcer() api.Enforcer {
 	return api.Enforcer{
 		Caller: s.access.grpcCaller,
-		Admit:  s.conns.admitClient,
+		Admit:  s.admitClient,
 		Exempt: []string{healthMethods, peerMethods},
 	}
 }

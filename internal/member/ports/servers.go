@@ -35,6 +35,8 @@ import (
 
 // Config has the settings of the ports, and the components of the member that handle the incoming requests.
 type Config struct {
+	// ID is the id of this member.
+	ID     ring.MemberID
 	Access *AccessControl
 	Conns  ConnLimiters
 	Node   *cluster.Node

@@ -149,6 +149,10 @@ var coreRows = []row{
 		tests: []string{"replica"},
 	},
 	{
+		folder: "internal/format/memberheader", pure: true, std: pureBans,
+		why: "memberheader is shared by the client and the members: it brings nothing of either with it",
+	},
+	{
 		folder: "internal/format/jsonpatch", pure: true, std: pureBans,
 		why:     "jsonpatch edits JSON, for the member that checks a patch and the vnode that applies it",
 		outside: []string{gjson},

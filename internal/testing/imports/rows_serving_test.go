@@ -5,7 +5,7 @@ var servingRows = []row{
 	{
 		folder:  "client/...",
 		why:     "the client is imported by programs other than members: it brings nothing of the server with it",
-		within:  []string{"client/...", "api/ringd/v1", "internal/access/certs", "internal/base/quotaexempt", "internal/base/clock", "internal/base/gate", "internal/base/rawsock", "internal/format/idseries", "internal/format/knownerror", "internal/format/pipewire", "internal/format/position", "internal/base/textfile", "internal/base/workers", "internal/format/lockrecord", "ring/...", "causal/..."},
+		within:  []string{"client/...", "api/ringd/v1", "internal/access/certs", "internal/base/quotaexempt", "internal/base/clock", "internal/base/gate", "internal/base/rawsock", "internal/format/idseries", "internal/format/knownerror", "internal/format/memberheader", "internal/format/pipewire", "internal/format/position", "internal/base/textfile", "internal/base/workers", "internal/format/lockrecord", "ring/...", "causal/..."},
 		outside: []string{grpc, protobuf, xsys, otel + "/trace", otel + "/attribute", otel + "/codes"},
 		tests:   []string{"devcluster"},
 	},
@@ -411,7 +411,7 @@ var servingRows = []row{
 			"api", "api/ringd/v1", "internal/request", "internal/front/http", "internal/front/redis", "internal/monitor/reading", "internal/monitor/web",
 			"internal/peer", "internal/peer/peerpb", "internal/topic", "cluster", "cluster/account", "cluster/state", "replica", "ring",
 			"internal/access/audit", "internal/access/certs", "internal/access/connlimit", "internal/access/guard", "internal/access/origin",
-			"internal/access/password", "internal/access/tlsport",
+			"internal/access/password", "internal/access/tlsport", "internal/format/memberheader",
 			"internal/base/clock", "internal/base/event", "internal/base/gate", "internal/base/memory", "internal/base/version",
 			"client", // only for the interface Local
 		},
