@@ -2,8 +2,13 @@ package api
 
 import (
 	"context"
+	"slices"
+
+	"google.golang.org/grpc/metadata"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/format/memberheader"
+	"github.com/ringd/ringd/internal/request"
 )
 
 // topicsServer serves ringd.v1.Topics.
@@ -21,6 +26,9 @@ func (s *topicsServer) Publish(ctx context.Context, r *ringdv1.PublishRequest) (
 func (s *topicsServer) BatchPublish(
 	ctx context.Context, r *ringdv1.BatchPublishRequest,
 ) (*ringdv1.BatchPublishResponse, error) {
+	if slices.Contains(metadata.ValueFromIncomingContext(ctx, memberheader.Key), memberheader.Any) {
+		ctx = request.WithProxiedPublisher(ctx)
+	}
 	return answer[*ringdv1.BatchPublishResponse](ctx, s.coreService, r)
 }
 

@@ -7,17 +7,21 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/format/memberheader"
 	"github.com/ringd/ringd/internal/format/pipewire"
 )
 
 // publishRoute sends all requests of a publisher to the same member until that member fails,
-// because messages sent through different members may be reordered.
+// because messages sent through different members may be reordered. Behind a proxy that is
+// impossible, so the members answer only once the subscribers' members have the messages.
 type publishRoute struct {
 	c *Client
 	// member is the member that accepted the last request. It is nil after a failure.
 	member *endpoint
+	// memberID is the member that the last request was for, or memberheader.Any.
+	memberID string
 	// publisher and epoch are sent in each ringdv1.PublishRequest, to keep messages in order when the
-	// member changes. publisher is a random id, and epoch increases after each failure.
+	// member changes. publisher is a random id, and epoch increases after each failure or change.
 	publisher, epoch uint64
 }
 
@@ -29,7 +33,11 @@ func (r *publishRoute) send(
 	defer cancel()
 	try := func(e *endpoint) (err *Error) {
 		r.member = e
-		if results, err = r.sendTo(ctx, e, requests); err != nil {
+		results, err = r.sendTo(ctx, e, requests)
+		if err != nil && err.isFromOtherMember() && e.isProxy.Load() {
+			results, err = r.sendTo(ctx, e, requests)
+		}
+		if err != nil {
 			r.member = nil
 			r.epoch++
 		}
@@ -56,11 +64,12 @@ func (r *publishRoute) sendTo(
 	if err != nil {
 		return nil, err
 	}
+	r.chooseMember(e)
 	for _, one := range requests {
 		one.Publisher, one.Epoch = r.publisher, r.epoch
 	}
 	began := r.c.now()
-	answer, failure := ringdv1.NewTopicsClient(cc).BatchPublish(ctx,
+	answer, failure := ringdv1.NewTopicsClient(cc).BatchPublish(forMember(ctx, r.memberID),
 		&ringdv1.BatchPublishRequest{Requests: requests}, grpc.ForceCodecV2(pipewire.Codec()))
 	switch {
 	case failure != nil:
@@ -81,6 +90,18 @@ func (r *publishRoute) sendTo(
 		}
 	}
 	return answer.Results, nil
+}
+
+// chooseMember sets memberID for a request to e, which must have been identified.
+func (r *publishRoute) chooseMember(e *endpoint) {
+	id := e.identity.Load().member
+	if e.isProxy.Load() {
+		id = memberheader.Any
+	}
+	if r.memberID != "" && r.memberID != id {
+		r.epoch++
+	}
+	r.memberID = id
 }
 
 // tryForTopics calls the function try with each member in turn, until it succeeds, fails in a way

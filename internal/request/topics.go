@@ -72,13 +72,13 @@ func queueReveals(r *ringdv1.SubscribeRequest) string {
 	return "a queue"
 }
 
-func (c *Core) publish(_ context.Context, r *ringdv1.PublishRequest) (*ringdv1.PublishResponse, error) {
+func (c *Core) publish(ctx context.Context, r *ringdv1.PublishRequest) (*ringdv1.PublishResponse, error) {
 	hub, err := c.hub()
 	if err != nil {
 		return nil, err
 	}
 	var acks topic.PendingAcks
-	receivers, err := publishTo(hub, r, &acks)
+	receivers, err := publishTo(ctx, hub, r, &acks)
 	acks.Wait()
 	return &ringdv1.PublishResponse{Receivers: receivers}, err
 }
@@ -103,8 +103,17 @@ func batchPublishAccesses(c *call, r *ringdv1.BatchPublishRequest) error {
 	return nil
 }
 
-func publishTo(hub *topic.Hub, r *ringdv1.PublishRequest, acks *topic.PendingAcks) (uint32, error) {
-	if r.Publisher != 0 { // it stays at one member, or raises its epoch
+type proxiedPublisherKey struct{}
+
+// WithProxiedPublisher returns the context for a request of a publisher that has an epoch, but can't
+// stay at one member.
+func WithProxiedPublisher(ctx context.Context) context.Context {
+	return context.WithValue(ctx, proxiedPublisherKey{}, true)
+}
+
+func publishTo(ctx context.Context, hub *topic.Hub, r *ringdv1.PublishRequest, acks *topic.PendingAcks) (uint32, error) {
+	isProxied := ctx.Value(proxiedPublisherKey{}) != nil
+	if r.Publisher != 0 && !isProxied { // it stays at one member, or raises its epoch
 		acks = nil
 	}
 	receivers, err := hub.Publish(topic.Batch{
@@ -138,7 +147,7 @@ func (c *Core) batchPublish(
 			err = caller.Check(ctx, op.Needs(one))
 		}
 		if err == nil {
-			results[i].Receivers, err = publishTo(hub, one, &acks)
+			results[i].Receivers, err = publishTo(ctx, hub, one, &acks)
 		}
 		if err != nil {
 			results[i].Error = Detail(err)

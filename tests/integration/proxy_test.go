@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"path"
+	"strconv"
 	"sync"
 	"testing"
 
@@ -123,5 +124,30 @@ func TestCallForOneMemberThroughAProxy(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// Every second message is published at the subscriber's member, so it has the shorter way.
+func TestPublishingThroughAProxyKeepsTheOrder(t *testing.T) {
+	cluster := clustertest.Start(t, devcluster.Config{Members: devcluster.Alike(2)})
+	subscription, err := cluster.Member("m1").Client().Subscribe(patient(t), "news")
+	must(t, err)
+	defer subscription.Close()
+	c := startProxy(t, cluster, roundRobin(ringdv1.Topics_BatchPublish_FullMethodName)).dial(t)
+	const messages = 2000
+	ctx := patient(t)
+	for n := range messages {
+		_, err := c.Publish(ctx, "news", []byte(strconv.Itoa(n)))
+		must(t, err)
+	}
+	for n := range messages {
+		m, err := subscription.Next(ctx)
+		must(t, err)
+		if m.Gap != nil && n > 0 { // the machine has stalled
+			return
+		}
+		if string(m.Data) != strconv.Itoa(n) {
+			t.Fatalf("message %d is %q (gap: %v)", n, m.Data, m.Gap)
+		}
 	}
 }

@@ -219,7 +219,7 @@ var servingRows = []row{
 			"api/...", "ring/...", "causal/...", "crdt/...", "replica/...", "register", "storage/...",
 			"vnode/...", "cluster/...", "quorum/...", "handoff/...", "internal/access/admission", "internal/format/counts", "internal/base/clock", "internal/base/memory", "internal/base/version",
 			"internal/access/audit", "internal/access/guard", "internal/access/password", "internal/base/bytesize", "internal/base/duration", "internal/feed", "internal/request",
-			"internal/format/pipewire", "internal/request/checks",
+			"internal/format/memberheader", "internal/format/pipewire", "internal/request/checks",
 		},
 		outside: []string{grpc, protobuf},
 		tests:   []string{"client"},
