@@ -133,3 +133,23 @@ func TestGoAwayCutsOffNoLongWrite(t *testing.T) {
 		is(t, <-long, nil)
 	})
 }
+
+func TestFirstReadPassesOwnersThatCannotBeReached(t *testing.T) {
+	with(t, 4, func(t *testing.T, f *cluster) {
+		gateway := f.members[3]
+		edit := func(r *ringdv1.RingResponse) {
+			for _, row := range r.Rows {
+				row.Owners = []uint32{0, 1, 2}
+			}
+		}
+		f.editRing.Store(&edit)
+		for _, m := range f.members[:3] {
+			m.pause()
+		}
+		c := f.client(t, nil, gateway.address)
+		defer c.Close()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		is(t, errOf(c.Bucket("b").Get(ctx, "k")), client.ErrNotFound)
+	})
+}
