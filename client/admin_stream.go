@@ -116,6 +116,7 @@ func (s *adminStream) RecvMsg(m any) error {
 	switch {
 	case err == nil:
 		s.heard.Store(true)
+		s.e.traffic.discount(m)
 		return nil
 	case errors.Is(err, io.EOF):
 		s.cancel()

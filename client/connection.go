@@ -20,6 +20,7 @@ type connection struct {
 	*grpc.ClientConn
 	local   Local // if not nil, the embedded member that serves unary calls
 	secrets credentialSet
+	traffic *trafficCounter
 	calls   atomic.Int64 // number of calls and streams in flight
 }
 
@@ -30,7 +31,9 @@ func (c *connection) Invoke(ctx context.Context, method string, args, reply any,
 	}
 	c.calls.Add(1)
 	defer c.calls.Add(-1)
-	return c.ClientConn.Invoke(withTrace(ctx), method, args, reply, opts...)
+	err := c.ClientConn.Invoke(withTrace(ctx), method, args, reply, opts...)
+	c.traffic.discount(reply)
+	return err
 }
 
 // NewStream implements grpc.ClientConnInterface.
@@ -81,7 +84,7 @@ func (e *endpoint) conn() (*connection, *Error) {
 		if err != nil {
 			return nil, invalid("address", fmt.Sprintf("%q: %v", e.address, err))
 		}
-		e.mu.cc = &connection{ClientConn: cc, local: e.c.local, secrets: newest}
+		e.mu.cc = &connection{ClientConn: cc, local: e.c.local, secrets: newest, traffic: &e.traffic}
 		e.mu.ccBegan = e.c.now()
 	}
 	return e.mu.cc, nil

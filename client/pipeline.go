@@ -33,6 +33,21 @@ type pipelineStream struct {
 	cc *connection
 	// rejected is true if the member no longer accepts the stream's credentials.
 	rejected atomic.Bool
+	// unansweredSince is when the first frame after the last response was sent, or 0.
+	unansweredSince atomic.Int64
+}
+
+// streamSilenceMax is how long a stream may get no response while other calls on its connection do.
+// A proxy may have passed the stream to a member that hangs, and the other calls to healthy ones.
+const streamSilenceMax = 2 * time.Second
+
+// isStuck reports whether the stream has exceeded streamSilenceMax, and not because of a slow link.
+func (e *endpoint) isStuck(stream *pipelineStream) bool {
+	since := time.Duration(stream.unansweredSince.Load())
+	if since == 0 || e.c.now()-since < streamSilenceMax || !e.heardSince(since) {
+		return false
+	}
+	return !e.traffic.isReceiving() && !e.traffic.isSending()
 }
 
 // pipeline is the endpoint's writer goroutine. It opens a stream when attempts are queued, and
@@ -109,7 +124,8 @@ func (e *endpoint) serve(cancel context.CancelFunc, stream *pipelineStream) *Err
 		// Stop using the stream once the member has sent GOAWAY, as it does when it shuts down. A write
 		// sent after that might be cut off, and its outcome would be unknown.
 		isGoingAway := stream.cc.GetState() != connectivity.Ready
-		if isGoingAway || stream.rejected.Load() || stream.cc.secrets != e.c.secrets() {
+		hasOldLogin := stream.rejected.Load() || stream.cc.secrets != e.c.secrets()
+		if isGoingAway || hasOldLogin || e.isStuck(stream) {
 			e.wg.Go(func() { e.drain(cancel, stream, ended) })
 			e.wakeWriter()
 			return nil
@@ -122,6 +138,7 @@ func (e *endpoint) serve(cancel context.CancelFunc, stream *pipelineStream) *Err
 			}
 			continue
 		}
+		stream.unansweredSince.CompareAndSwap(0, int64(max(e.c.now(), 1)))
 		if stream.Send(&frame) != nil {
 			cancel() // the stream may still be open
 			failure = <-ended
@@ -227,6 +244,7 @@ func (e *endpoint) receive(stream *pipelineStream) error {
 		if err != nil {
 			return err
 		}
+		stream.unansweredSince.Store(0)
 		e.traffic.complete()
 		e.health.heard(e.c.now())
 		waited = waited[:0]

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"google.golang.org/grpc/credentials"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/ringd/ringd/internal/base/rawsock"
 )
@@ -15,7 +16,7 @@ import (
 // may be shared by goroutines.
 type trafficCounter struct {
 	written, read atomic.Int64
-	// answered is the value that t.read had when the last complete response arrived.
+	// answered is the part of t.read that belongs to complete responses.
 	answered atomic.Int64
 	newest   atomic.Pointer[countingConn]
 }
@@ -81,8 +82,27 @@ func (t *trafficCounter) isProgressing(j *sendProgress, inFlight int) bool {
 // isReceiving reports whether a large response has begun to arrive.
 func (t *trafficCounter) isReceiving() bool { return t.read.Load()-t.answered.Load() >= partBytes }
 
+// isSending reports whether many written bytes have yet to arrive.
+func (t *trafficCounter) isSending() bool { return t.written.Load()-t.arrived() >= partBytes }
+
 // complete records that an answer was read completely.
 func (t *trafficCounter) complete() { t.answered.Store(t.read.Load()) }
+
+// framingBytes is more than HTTP/2 and TLS add to a small answer.
+const framingBytes = 512
+
+// discount records that the answer m, of any call, was read completely. Unlike complete, it still counts
+// the bytes of a large response that is arriving beside m.
+func (t *trafficCounter) discount(m any) {
+	message, ok := m.(proto.Message)
+	if !ok {
+		return
+	}
+	size := int64(proto.Size(message))
+	size += size/64 + framingBytes
+	answered := t.answered.Load()
+	t.answered.CompareAndSwap(answered, min(answered+size, t.read.Load())) // the next complete makes up for a lost update
+}
 
 // countingConn is a connection whose bytes are counted.
 type countingConn struct {
