@@ -39,6 +39,24 @@ func Find(store storage.Reader, id ring.PartitionID, slots int, yield func(Found
 	return err
 }
 
+// FindObject reads the object of one key directly from a store, with its values. If there is none,
+// the error is storage.ErrNotFound.
+func FindObject(store storage.Reader, id ring.PartitionID, k replica.Key) (causal.Object, error) {
+	encoded, err := store.Get(records.DataKey(id, k))
+	if err != nil {
+		return causal.Object{}, err
+	}
+	return decodeWithValues(store, id, k, encoded)
+}
+
+func decodeWithValues(store storage.Reader, id ring.PartitionID, k replica.Key, encoded []byte) (causal.Object, error) {
+	o, err := causal.DecodeObject(encoded)
+	if err != nil {
+		return o, err
+	}
+	return records.ReadValues(store, id, k, o)
+}
+
 // newFound decodes a stored object. The caller passes the results of parsing the object's key,
 // including any error.
 func newFound(store storage.Reader, id ring.PartitionID, parsed storage.DataKey, encoded []byte, err error) Found {
@@ -46,10 +64,7 @@ func newFound(store storage.Reader, id ring.PartitionID, parsed storage.DataKey,
 		return Found{Err: err}
 	}
 	f := Found{Item: replica.Item{Key: records.KeyOf(parsed)}}
-	o, err := causal.DecodeObject(encoded)
-	if err == nil {
-		o, err = records.ReadValues(store, id, f.Item.Key, o)
-	}
+	o, err := decodeWithValues(store, id, f.Item.Key, encoded)
 	f.Err = err
 	if err == nil {
 		f.Item.Object = causal.AppendObject(nil, o)

@@ -39,7 +39,7 @@ type Config struct {
 	QueueDelay func() time.Duration
 	// SweepEvery is the average pause between two searches for expired keys.
 	SweepEvery time.Duration
-	// Redis resolves the unfinished transactions on Redis keys.
+	// Redis resolves the unfinished transactions on Redis keys, and salvages such keys.
 	Redis   *store.Store
 	Metrics *metrics.Set
 	Logger  *slog.Logger

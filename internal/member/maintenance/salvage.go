@@ -173,7 +173,7 @@ func (s *salvageJob) page(ctx context.Context, p ring.PartitionID, items []repli
 		case !o.LiveAt(expiredBy.UnixMilli()):
 			// The strict key was deleted or has expired, so there is nothing to salvage.
 		case t.Linearizable && o.State() != nil:
-			strict = append(strict, strictValue{item.Key, o.State()})
+			strict = append(strict, strictValue{t, item.Key, o.State()})
 		default:
 			s.reportLeft(p, 1,
 				fmt.Errorf("bucket type %q is strict in the cluster but not in the old directory, or vice versa, so its keys can't be salvaged", t.Name))

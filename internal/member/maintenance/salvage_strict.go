@@ -8,7 +8,9 @@ import (
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/redis/store"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode"
 )
 
 // salvageStrictKeys is how many strict (linearizable) keys of a partition are salvaged
@@ -18,18 +20,29 @@ const salvageStrictKeys = 16
 
 // strictValue is the unexpired value of a strict (linearizable) key in the store that is being salvaged.
 type strictValue struct {
-	key replica.Key
-	old *causal.Sibling
+	bucketType replica.BucketType
+	key        replica.Key
+	old        *causal.Sibling
 }
 
 // strictKey compares v, a value from the store being salvaged, with the key's value in the cluster,
 // and counts the outcome. If the cluster has no value and s.writesStrictKeys is set, it writes v.
+// If v holds keys of the Redis port, it does that for each of them.
 //
 // strictKey uses ordinary client reads and writes. Merging the salvaged state by its Paxos ballot
 // would be wrong for two reasons. First, ballots may restart lower after an operator has accepted a
 // data loss, so the salvaged state could replace a later write. Second, an owner ignores a state
 // from a leader's term that it has already merged, even if the cluster has lost the key since.
 func (s *salvageJob) strictKey(ctx context.Context, v strictValue) error {
+	if id, isKeyset := store.KeysetAt(v.bucketType, v.key); isKeyset {
+		counts, err := s.runner.redis.Salvage(ctx, id, store.OldKeyset{Value: v.old.Value, Read: s.oldObject}, s.writesStrictKeys)
+		s.count(func(sum *api.SalvageProgress) {
+			sum.StrictKeysMissing += counts.Missing
+			sum.StrictKeysWritten += counts.Written
+			sum.StrictKeysDiffering += counts.Differing
+		})
+		return err
+	}
 	found, err := s.runner.coord.Get(ctx, replica.Get{Key: v.key})
 	switch {
 	case err != nil:
@@ -58,4 +71,9 @@ func (s *salvageJob) strictKey(ctx context.Context, v strictValue) error {
 		return err
 	}
 	return nil
+}
+
+// oldObject reads a key from the store being salvaged.
+func (s *salvageJob) oldObject(k replica.Key) (causal.Object, error) {
+	return vnode.FindObject(s.store, s.runner.node.State().Partition(k), k)
 }

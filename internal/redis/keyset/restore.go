@@ -38,7 +38,7 @@ func (r *Round) restore(s *Step) Result {
 		g.isFlushed = true
 		r.hasEffect = true
 	}
-	writes := slices.DeleteFunc(slices.Clone(s.Entries), func(e Entry) bool { return isSameKey(e, g.Entry(e.Name)) })
+	writes := slices.DeleteFunc(slices.Clone(s.Entries), func(e Entry) bool { return IsSameKey(e, g.Entry(e.Name)) })
 	if s.Kind == StepReplace {
 		writes = append(r.removals(s), writes...)
 	}
@@ -87,7 +87,8 @@ func (g *Keyset) Names() (names []string) {
 	return names
 }
 
-func isSameKey(a, b Entry) bool {
+// IsSameKey reports whether two entries have the same name, expiry and stored value.
+func IsSameKey(a, b Entry) bool {
 	return a.Name == b.Name && a.ExpiresAt == b.ExpiresAt && bytes.Equal(a.appendValue(nil), b.appendValue(nil))
 }
 

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/format/redisdb"
@@ -225,10 +226,8 @@ func (s *Store) readPageObject(name pageName, deadline time.Time) (*paged.Page, 
 	}
 	for began, r := clock.Now(), replica.Count(1); ; r = replica.Quorum {
 		found, err := s.await(ReadRequest{Key: name.key(), Deadline: deadline, R: r})
-		for _, sibling := range found.Object.Siblings {
-			if !sibling.Tombstone {
-				return paged.DecodePage(sibling.Value)
-			}
+		if stored, ok := pageIn(found.Object); ok {
+			return paged.DecodePage(stored)
 		}
 		switch {
 		case r == 1:
@@ -238,6 +237,16 @@ func (s *Store) readPageObject(name pageName, deadline time.Time) (*paged.Page, 
 			return nil, txn.WithOutcome(err, false)
 		}
 	}
+}
+
+// pageIn returns the encoded page that o holds. It reports false if the page is missing or deleted.
+func pageIn(o causal.Object) ([]byte, bool) {
+	for _, sibling := range o.Siblings {
+		if !sibling.Tombstone {
+			return sibling.Value, true
+		}
+	}
+	return nil, false
 }
 
 // writePageObject stores or deletes a page. Its errors are marked as not applied, because a page

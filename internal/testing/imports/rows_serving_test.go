@@ -346,7 +346,7 @@ var servingRows = []row{
 		within: []string{
 			"internal/member/coordinator", "handoff", "handoff/upkeep", "causal", "replica", "ring", "cluster", "cluster/state", "internal/datadir", "vnode", "storage",
 			"internal/base/clock", "internal/base/event", "internal/monitor/metrics", "internal/monitor/reading",
-			"internal/txn", "internal/txn/strict", "internal/redis/store", // only to settle transactions
+			"internal/txn", "internal/txn/strict", "internal/redis/store", // only to settle transactions, and to salvage Redis' keys
 			"api",                 // only for the types of the reports
 			"storage/pebblestore", // only for scrubs, and for the store that is salvaged
 		},

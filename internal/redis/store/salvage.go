@@ -1,0 +1,130 @@
+package store
+
+import (
+	"context"
+	"strings"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/redis/keyset"
+	"github.com/ringd/ringd/internal/redis/paged"
+	"github.com/ringd/ringd/replica"
+)
+
+var errOldPageMissing = replica.Errorf(replica.KindPrecondition,
+	"a page of a large Redis key is neither in the directory nor in the cluster: the key has changed since, or the page is on another lost disk, which has to be salvaged first")
+
+// An OldKeyset is a keyset on the disk of a removed member.
+type OldKeyset struct {
+	// Value is the keyset's stored value.
+	Value []byte
+	// Read reads another key from the same disk.
+	Read func(replica.Key) (causal.Object, error)
+}
+
+// SalvageCounts counts the Redis keys of an OldKeyset that the cluster does not have with the same value.
+type SalvageCounts struct {
+	// Missing and Written count those that the cluster lacked. Differing counts the others.
+	Missing, Written, Differing int
+}
+
+// Salvage compares the keys of old with the cluster's. If writes is set, it restores those that the
+// cluster lacks. It goes on after a key has failed, and returns the last error.
+//
+// The stored value itself must not be written back. It has locks and stored results of another time,
+// and refers to pages that may have been deleted as garbage.
+func (s *Store) Salvage(ctx context.Context, id keyset.ID, old OldKeyset, writes bool) (counts SalvageCounts, err error) {
+	if !s.calls.Enter() {
+		return counts, errStopping
+	}
+	defer s.calls.Leave()
+	pages := &oldPages{keysetPages: &keysetPages{store: s, id: id, isSweeping: true}, read: old.Read}
+	g, err := keyset.Decode(old.Value, pages)
+	if err != nil {
+		return counts, err
+	}
+	missing, differing, err := s.compare(id, g)
+	counts.Differing = differing
+	if err != nil || !writes {
+		counts.Missing = len(missing)
+		return counts, err
+	}
+	for _, name := range missing {
+		if ctx.Err() != nil {
+			return counts, ctx.Err()
+		}
+		switch outcome, keyErr := s.restoreKeyOf(ctx, id, g, name); {
+		case keyErr != nil:
+			err = keyErr
+		case outcome == keyset.Done:
+			counts.Written++
+		case outcome == keyset.Kept: // a client has written the key since the comparison
+			counts.Differing++
+		}
+	}
+	return counts, err
+}
+
+// compare returns the names of the keys in old that the cluster lacks, and counts those with another value.
+func (s *Store) compare(id keyset.ID, old *keyset.Keyset) (missing []string, differing int, err error) {
+	defer paged.Catch(&err)
+	present, err := s.readKeyset(id, clock.Now().Add(s.callTime()))
+	if err != nil {
+		return nil, 0, err
+	}
+	for _, e := range old.From(keyset.Place{}, s.member.TimeOfDay().Earliest) {
+		switch now := present.Entry(e.Name); {
+		case !now.HasValue():
+			missing = append(missing, strings.Clone(e.Name)) // the original would pin a page in memory
+		case !keyset.IsSameKey(e, now):
+			differing++
+		}
+	}
+	return missing, differing, nil
+}
+
+// restoreKeyOf restores the named key of old, unless the cluster has it.
+func (s *Store) restoreKeyOf(
+	ctx context.Context, id keyset.ID, old *keyset.Keyset, name string,
+) (_ keyset.Outcome, err error) {
+	defer paged.Catch(&err)
+	cursor := keyset.BackupCursor{Keyset: &keyset.Keyset{Pages: old.Pages}}
+	cursor.Keyset.Put(old.Entry(name))
+	outcome := keyset.Equal // stays if the key has expired meanwhile
+	for ctx.Err() == nil {
+		parts, isLast, err := cursor.Read(savedBytes, s.member.TimeOfDay().Earliest)
+		if err != nil {
+			return 0, err
+		}
+		for _, part := range parts {
+			outcome, err = s.RestorePart(id, part, false)
+			if err != nil || outcome != keyset.Done {
+				return outcome, err
+			}
+		}
+		if isLast {
+			return outcome, nil
+		}
+	}
+	return 0, ctx.Err()
+}
+
+// oldPages loads the pages of an OldKeyset from its disk, or else from the cluster. Pages are
+// immutable, so either copy is right.
+type oldPages struct {
+	*keysetPages
+	read func(replica.Key) (causal.Object, error)
+}
+
+// Load implements paged.Source.
+func (p *oldPages) Load(id paged.PageID) (*paged.Page, error) {
+	o, err := p.read(pageName{p.id, id}.key())
+	if stored, ok := pageIn(o); ok && err == nil {
+		return paged.DecodePage(stored)
+	}
+	page, err := p.keysetPages.Load(id)
+	if err == error(errPageMissing) {
+		return nil, errOldPageMissing
+	}
+	return page, err
+}
