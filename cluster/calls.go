@@ -41,8 +41,8 @@ type callRequest struct {
 	// Succeeds is true if the joining member wants to replace a lost member of the same name
 	// (Config.Succeeds). Earlier releases ignore the field, and reject a name that is in use.
 	Succeeds bool `json:"succeeds,omitempty"`
-	// Rejoins is true if the joining member is a gateway that has reset its directory. It may take its
-	// name from a gateway that is down. Releases up to 0.7 ignore the field.
+	// Rejoins is true if the joining member is a gateway that has reset its directory. It takes its
+	// name from a gateway that is down even if Succeeds is set. Releases up to 0.7 ignore the field.
 	Rejoins bool `json:"rejoins,omitempty"`
 	// GRPC is the caller's address, and Process tells its process from others with the same id. Releases
 	// up to 0.7 send no Process, and GRPC only in callReturn.

@@ -81,11 +81,11 @@ func (n *Node) findPoll(ctx context.Context, q pollQuery) (isFound, haveAllAnswe
 	return found.Load(), !missed.Load()
 }
 
-// silentGatewayAfter is how long a gateway must have been silent before a gateway that joins again may take its name.
+// silentGatewayAfter is how long a gateway must have been silent before a new gateway may take its name.
 const silentGatewayAfter = 5 * followEvery
 
 // freeGatewayName removes the gateway that has the name of successor, unless that one still runs. The
-// successor is a gateway that has reset its directory.
+// successor is a gateway whose directory is empty, or was reset.
 func (n *Node) freeGatewayName(ctx context.Context, successor state.Member) error {
 	m, isTaken := n.State().MemberNamed(successor.Name)
 	if !isTaken || m.ID == successor.ID || m.Role != state.RoleGateway || successor.Role != state.RoleGateway {
@@ -96,8 +96,13 @@ func (n *Node) freeGatewayName(ctx context.Context, successor state.Member) erro
 	probe.Go(func() { answers = n.answers(m.ID) })
 	hasPolled, _ := n.findPoll(ctx, pollQuery{Gateway: m.ID, Within: silentGatewayAfter})
 	probe.Wait()
-	if answers || hasPolled {
+	if answers {
 		return replica.ReasonNameTaken.Errorf("the name %q belongs to the gateway at %s, which still runs: use another name", m.Name, m.GRPC)
+	}
+	if hasPolled { // This is no refusal, because that gateway may have just ended.
+		return replica.Errorf(replica.KindUnavailable,
+			"the name %q belongs to the gateway at %s, which ran within the last %v: if it still runs, use another name",
+			m.Name, m.GRPC, silentGatewayAfter)
 	}
 	err := n.consensus.apply(ctx, state.Command{RemoveMember: &state.RemoveMember{ID: m.ID}})
 	if state.IsRefusal(err) {

@@ -145,7 +145,8 @@ func TestRunningGatewayKeepsItsName(t *testing.T) {
 	successor := front.node.member()
 	successor.ID = memberID(9)
 	err := storage.node.admit(within(t), callRequest{Member: &successor, Rejoins: true})
-	wantEqual(t, "reason", replica.ReasonOf(err), replica.ReasonNameTaken)
+	wantEqual(t, "kind", replica.KindOf(err), replica.KindUnavailable)
+	wantEqual(t, "the gateway is removed", storage.node.State().Removed[front.node.ID()], false)
 }
 
 // TestGatewayTakesNoStorageMembersName has a storage member that is down, and owns no slots yet.

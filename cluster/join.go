@@ -121,7 +121,7 @@ func (n *Node) admit(ctx context.Context, q callRequest) error {
 	}
 	var err error
 	switch {
-	case q.Rejoins:
+	case q.Rejoins, q.Member.Role == state.RoleGateway && !q.Succeeds:
 		err = n.freeGatewayName(ctx, *q.Member)
 	case q.Succeeds:
 		err = n.freeName(*q.Member)

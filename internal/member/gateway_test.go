@@ -108,3 +108,20 @@ func TestGatewayIsRemovedAndComesBack(t *testing.T) {
 	m, _ := front.State().MemberNamed("front")
 	equal(t, "it is a new member", m.ID == front.dir.ID() && m.ID != former, true)
 }
+
+// A container without a volume has an empty directory at each start.
+func TestGatewayComesBackWithAnEmptyDirectory(t *testing.T) {
+	t.Parallel()
+	leader := startMember(t, "a")
+	newGateway := func() Config {
+		config := configOf(t, "front", leader.Endpoints().GRPC)
+		config.Role = state.RoleGateway
+		return config
+	}
+	front := startConfig(t, newGateway())
+	former := front.dir.ID()
+	stop(t, front)
+
+	front = startConfig(t, newGateway())
+	equal(t, "the former gateway is removed", front.State().Removed[former], true)
+}
