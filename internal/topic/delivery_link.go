@@ -64,6 +64,7 @@ func (h *Hub) openDeliveryLink() *deliveryLink {
 		interests: make(map[interestKey]*interest),
 		closed:    make(chan struct{}),
 	}
+	o.mailbox.isOfLink = true
 	h.mu.deliveryLinks[o] = struct{}{}
 	return o
 }
@@ -86,6 +87,8 @@ func (h *Hub) sendDeliveries(ctx context.Context, o *deliveryLink, link Accepted
 		h.mu.Unlock()
 		frame.Confirmed = first.confirmed
 		frame.HasDropped = first.gap != nil
+		frame.Dropped = first.dropped.proto()
+		frame.Overtaken = first.overtaken.proto()
 		frame.ShrunkQueue = first.shrunkQueue
 		frame.UnusedStart = first.unusedStart
 		frame.NextStart = first.nextStart

@@ -1,5 +1,7 @@
 package topic
 
+import "github.com/ringd/ringd/internal/peer/peerpb"
+
 // Gap tells a subscriber that it may have missed messages.
 type Gap struct {
 	Reason string
@@ -25,16 +27,17 @@ func (s *Subscription) postGapLocked(gap *controlMessage) {
 	s.hub.postLocked(s.mailbox, mailboxItem{control: gap})
 }
 
-// postGapToAllLocked sends a Gap to the local subscribers, except lossy ones (see Config.Lossy). It
-// is called when another member becomes unreachable, comes back or goes away, and when messages
-// were dropped because its link was too slow.
-func (h *Hub) postGapToAllLocked(reason string) {
+// postGapToAllLocked sends a Gap for all topics. It is called when another member becomes unreachable,
+// comes back or goes away.
+func (h *Hub) postGapToAllLocked(reason string) { h.postGapToTopicsLocked(nil, reason) }
+
+// postGapToTopicsLocked sends a Gap to the local subscribers of the given topics, except lossy ones (see
+// Config.Lossy). Nil stands for all topics.
+func (h *Hub) postGapToTopicsLocked(topics *peerpb.TopicSet, reason string) {
 	gap := h.gapLocked(reason)
-	for _, in := range h.mu.own {
-		for _, s := range in.subscriptions {
-			if !s.isLossy {
-				s.postGapLocked(gap)
-			}
+	for _, s := range h.subscriptionsToLocked(topics) {
+		if !s.isLossy {
+			s.postGapLocked(gap)
 		}
 	}
 }

@@ -158,10 +158,10 @@ func (src *sourceMember) receive(frame *peerpb.Deliveries) error {
 		return context.Canceled
 	}
 	if frame.HasDropped {
-		h.postGapToAllLocked("the connection from member " + src.name + " was too slow")
+		h.postGapToTopicsLocked(frame.Dropped, "the connection from member "+src.name+" was too slow")
 	}
-	if frame.IsLate {
-		h.postOvertakenLocked()
+	if frame.Overtaken != nil {
+		h.postOvertakenLocked(frame.Overtaken)
 	}
 	if frame.ShrunkQueue != "" {
 		h.postGapToQueueLocked(frame.ShrunkQueue)

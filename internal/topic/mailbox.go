@@ -70,6 +70,7 @@ type controlMessage struct {
 	// These fields are used only in messages to other members: see peerpb.Deliveries.
 	confirmed, unusedStart, nextStart uint64
 	shrunkQueue                       string
+	dropped, overtaken                *topicSet
 }
 
 // ownBytes returns the memory that the item uses apart from its messages, which it may share with
@@ -96,6 +97,8 @@ type mailbox struct {
 	removed uint64
 	// sources is used only for a subscriber.
 	sources sourceHistory
+	// isOfLink is true if the items are for another member.
+	isOfLink bool
 }
 
 // end returns the position of the last item that was posted.
@@ -184,8 +187,28 @@ func (h *Hub) dropLocked(m *mailbox) {
 			instead.confirmed = max(instead.confirmed, it.control.confirmed)
 		}
 	}
+	if m.isOfLink {
+		instead.dropped = topicsOf(m.items)
+	}
 	h.removeFirstLocked(m, len(m.items))
 	h.appendLocked(m, mailboxItem{control: instead})
+}
+
+// topicsOf returns the topics whose subscribers miss a message or a gap if the items of a link are dropped.
+func topicsOf(items []mailboxItem) *topicSet {
+	topics := new(topicSet)
+	for _, it := range items {
+		switch {
+		case it.chunk != nil:
+			topics.add(it.chunk.Topic)
+		case it.control.shrunkQueue != "":
+			topics.addAll()
+		default:
+			topics.merge(it.control.dropped)
+			topics.merge(it.control.overtaken)
+		}
+	}
+	return topics
 }
 
 // dropFullestLocked empties the fullest mailboxes until a quarter of the total capacity is free.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/peer/peerpb"
 )
 
 // This file keeps the order of publishers that may use another member for each message. Such a publisher
@@ -33,8 +34,9 @@ type PendingAcks struct {
 // Their publishers share one timer and one channel.
 type awaitedBatch struct {
 	link *deliveryLink
-	// first and last are the positions of the messages. The hub's lock guards last.
+	// first and last are the positions of the messages. The hub's lock guards last and topics.
 	first, last uint64
+	topics      topicSet
 	// awaitedUntil is peerpb.Delivery.AwaitedUntil for the messages.
 	awaitedUntil int64
 	timeout      *time.Timer
@@ -82,10 +84,15 @@ func (h *Hub) giveUpOn(b *awaitedBatch) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	o := b.link
-	if !slices.Contains(o.acks.awaited, b) {
+	i := slices.Index(o.acks.awaited, b)
+	if i < 0 {
 		return
 	}
-	h.postLocked(o.mailbox, mailboxItem{control: new(controlMessage)})
+	overtaken := new(topicSet)
+	for _, late := range o.acks.awaited[:i+1] {
+		overtaken.merge(&late.topics)
+	}
+	h.postLocked(o.mailbox, mailboxItem{control: &controlMessage{overtaken: overtaken}})
 	end := o.mailbox.end()
 	o.acks.wanted = end
 	o.acks.lateUpTo = end
@@ -161,6 +168,7 @@ func (h *Hub) postOrderedLocked(o *deliveryLink, it mailboxItem, acks *PendingAc
 	h.postLocked(o.mailbox, it)
 	a.wanted = o.mailbox.end()
 	b.last = a.wanted
+	b.topics.add(it.chunk.Topic)
 	acks.add(b)
 }
 
@@ -208,15 +216,13 @@ func (s *Subscription) doubtsOrderLocked() bool {
 	return !s.isLossy && !changedAt.IsZero() && time.Since(changedAt) < mixedFor
 }
 
-// postOvertakenLocked sends a Gap to the subscribers that may have got messages of a late member after
-// newer ones.
-func (h *Hub) postOvertakenLocked() {
+// postOvertakenLocked sends a Gap to the subscribers that may have got late messages of the given topics
+// after newer ones.
+func (h *Hub) postOvertakenLocked(topics *peerpb.TopicSet) {
 	gap := h.gapLocked(overtakenText)
-	for _, in := range h.mu.own {
-		for _, s := range in.subscriptions {
-			if s.doubtsOrderLocked() {
-				s.postGapLocked(gap)
-			}
+	for _, s := range h.subscriptionsToLocked(topics) {
+		if s.doubtsOrderLocked() {
+			s.postGapLocked(gap)
 		}
 	}
 }

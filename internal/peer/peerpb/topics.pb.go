@@ -261,8 +261,12 @@ type Deliveries struct {
 	NextStart uint64 `protobuf:"varint,7,opt,name=next_start,json=nextStart,proto3" json:"next_start,omitempty"`
 	// position, unless 0, asks for an acknowledgement of this frame and all earlier ones. It rises from frame to frame.
 	Position uint64 `protobuf:"varint,8,opt,name=position,proto3" json:"position,omitempty"`
-	// is_late says that publishers have got their answers without an acknowledgement, for this frame or an earlier one.
-	IsLate        bool `protobuf:"varint,9,opt,name=is_late,json=isLate,proto3" json:"is_late,omitempty"`
+	// is_late says that publishers have got their answers without an acknowledgement of this frame.
+	IsLate bool `protobuf:"varint,9,opt,name=is_late,json=isLate,proto3" json:"is_late,omitempty"`
+	// dropped may come with has_dropped, and has the topics of the dropped messages. Without it, they may be of any topic.
+	Dropped *TopicSet `protobuf:"bytes,10,opt,name=dropped,proto3" json:"dropped,omitempty"`
+	// overtaken has the topics of earlier messages whose publishers have got their answers without an acknowledgement.
+	Overtaken     *TopicSet `protobuf:"bytes,11,opt,name=overtaken,proto3" json:"overtaken,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -360,6 +364,73 @@ func (x *Deliveries) GetIsLate() bool {
 	return false
 }
 
+func (x *Deliveries) GetDropped() *TopicSet {
+	if x != nil {
+		return x.Dropped
+	}
+	return nil
+}
+
+func (x *Deliveries) GetOvertaken() *TopicSet {
+	if x != nil {
+		return x.Overtaken
+	}
+	return nil
+}
+
+// TopicSet is a set of topics. A name stands for the shard channel of that name too.
+type TopicSet struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Names         [][]byte               `protobuf:"bytes,1,rep,name=names,proto3" json:"names,omitempty"`
+	HasAll        bool                   `protobuf:"varint,2,opt,name=has_all,json=hasAll,proto3" json:"has_all,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TopicSet) Reset() {
+	*x = TopicSet{}
+	mi := &file_peerpb_topics_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TopicSet) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TopicSet) ProtoMessage() {}
+
+func (x *TopicSet) ProtoReflect() protoreflect.Message {
+	mi := &file_peerpb_topics_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TopicSet.ProtoReflect.Descriptor instead.
+func (*TopicSet) Descriptor() ([]byte, []int) {
+	return file_peerpb_topics_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *TopicSet) GetNames() [][]byte {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
+func (x *TopicSet) GetHasAll() bool {
+	if x != nil {
+		return x.HasAll
+	}
+	return false
+}
+
 // Delivery has consecutive messages of one publisher and topic. They are for all matching subscribers without a queue,
 // and for one subscriber of each of the queues.
 type Delivery struct {
@@ -381,7 +452,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_peerpb_topics_proto_msgTypes[4]
+	mi := &file_peerpb_topics_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -393,7 +464,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_peerpb_topics_proto_msgTypes[4]
+	mi := &file_peerpb_topics_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -406,7 +477,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_peerpb_topics_proto_rawDescGZIP(), []int{4}
+	return file_peerpb_topics_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Delivery) GetTopic() []byte {
@@ -490,7 +561,7 @@ const file_peerpb_topics_proto_rawDesc = "" +
 	"\vsubscribers\x18\x03 \x01(\rR\vsubscribers\x12\x1d\n" +
 	"\n" +
 	"has_shrunk\x18\x04 \x01(\bR\thasShrunk\x12\x12\n" +
-	"\x04kind\x18\x05 \x01(\rR\x04kind\"\xca\x02\n" +
+	"\x04kind\x18\x05 \x01(\rR\x04kind\"\xb4\x03\n" +
 	"\n" +
 	"Deliveries\x12*\n" +
 	"\x05hello\x18\x01 \x01(\v2\x14.ringd.peer.v1.HelloR\x05hello\x12\x1c\n" +
@@ -505,7 +576,13 @@ const file_peerpb_topics_proto_rawDesc = "" +
 	"\n" +
 	"next_start\x18\a \x01(\x04R\tnextStart\x12\x1a\n" +
 	"\bposition\x18\b \x01(\x04R\bposition\x12\x17\n" +
-	"\ais_late\x18\t \x01(\bR\x06isLate\"\xeb\x01\n" +
+	"\ais_late\x18\t \x01(\bR\x06isLate\x121\n" +
+	"\adropped\x18\n" +
+	" \x01(\v2\x17.ringd.peer.v1.TopicSetR\adropped\x125\n" +
+	"\tovertaken\x18\v \x01(\v2\x17.ringd.peer.v1.TopicSetR\tovertaken\"9\n" +
+	"\bTopicSet\x12\x14\n" +
+	"\x05names\x18\x01 \x03(\fR\x05names\x12\x17\n" +
+	"\ahas_all\x18\x02 \x01(\bR\x06hasAll\"\xeb\x01\n" +
 	"\bDelivery\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\fR\x05topic\x12\x1a\n" +
 	"\bmessages\x18\x02 \x03(\fR\bmessages\x12\x1c\n" +
@@ -533,28 +610,31 @@ func file_peerpb_topics_proto_rawDescGZIP() []byte {
 	return file_peerpb_topics_proto_rawDescData
 }
 
-var file_peerpb_topics_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_peerpb_topics_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_peerpb_topics_proto_goTypes = []any{
 	(*Interests)(nil),  // 0: ringd.peer.v1.Interests
 	(*Invitation)(nil), // 1: ringd.peer.v1.Invitation
 	(*Interest)(nil),   // 2: ringd.peer.v1.Interest
 	(*Deliveries)(nil), // 3: ringd.peer.v1.Deliveries
-	(*Delivery)(nil),   // 4: ringd.peer.v1.Delivery
-	(*Hello)(nil),      // 5: ringd.peer.v1.Hello
+	(*TopicSet)(nil),   // 4: ringd.peer.v1.TopicSet
+	(*Delivery)(nil),   // 5: ringd.peer.v1.Delivery
+	(*Hello)(nil),      // 6: ringd.peer.v1.Hello
 }
 var file_peerpb_topics_proto_depIdxs = []int32{
-	5, // 0: ringd.peer.v1.Interests.hello:type_name -> ringd.peer.v1.Hello
+	6, // 0: ringd.peer.v1.Interests.hello:type_name -> ringd.peer.v1.Hello
 	2, // 1: ringd.peer.v1.Interests.changes:type_name -> ringd.peer.v1.Interest
 	1, // 2: ringd.peer.v1.Interests.invitation:type_name -> ringd.peer.v1.Invitation
-	5, // 3: ringd.peer.v1.Deliveries.hello:type_name -> ringd.peer.v1.Hello
-	4, // 4: ringd.peer.v1.Deliveries.deliveries:type_name -> ringd.peer.v1.Delivery
-	0, // 5: ringd.peer.v1.PeerTopics.Link:input_type -> ringd.peer.v1.Interests
-	3, // 6: ringd.peer.v1.PeerTopics.Link:output_type -> ringd.peer.v1.Deliveries
-	6, // [6:7] is the sub-list for method output_type
-	5, // [5:6] is the sub-list for method input_type
-	5, // [5:5] is the sub-list for extension type_name
-	5, // [5:5] is the sub-list for extension extendee
-	0, // [0:5] is the sub-list for field type_name
+	6, // 3: ringd.peer.v1.Deliveries.hello:type_name -> ringd.peer.v1.Hello
+	5, // 4: ringd.peer.v1.Deliveries.deliveries:type_name -> ringd.peer.v1.Delivery
+	4, // 5: ringd.peer.v1.Deliveries.dropped:type_name -> ringd.peer.v1.TopicSet
+	4, // 6: ringd.peer.v1.Deliveries.overtaken:type_name -> ringd.peer.v1.TopicSet
+	0, // 7: ringd.peer.v1.PeerTopics.Link:input_type -> ringd.peer.v1.Interests
+	3, // 8: ringd.peer.v1.PeerTopics.Link:output_type -> ringd.peer.v1.Deliveries
+	8, // [8:9] is the sub-list for method output_type
+	7, // [7:8] is the sub-list for method input_type
+	7, // [7:7] is the sub-list for extension type_name
+	7, // [7:7] is the sub-list for extension extendee
+	0, // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_peerpb_topics_proto_init() }
@@ -569,7 +649,7 @@ func file_peerpb_topics_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peerpb_topics_proto_rawDesc), len(file_peerpb_topics_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   5,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
