@@ -76,3 +76,28 @@ func TestUsageIsTheWorkThatRatesCharge(t *testing.T) {
 	equal(t, "the work of two small puts", workOf("orders"), 2)
 	equal(t, "the work of a large put", workOf("stock"), 3)
 }
+
+func TestABatchOfExistingKeysIsChargedOnce(t *testing.T) {
+	t.Parallel()
+	const keys = 30
+	s, ctx := startSecured(t), t.Context()
+	batch := new(ringdv1.BatchPutRequest)
+	for i := range keys {
+		key := protoKey(keyIn(s.Member, "default", 1))
+		batch.Requests = append(batch.Requests, &ringdv1.PutRequest{Key: key})
+		if i%6 != 0 {
+			must(t, errOf(ringdv1.NewKVClient(s.admin).Put(ctx, batch.Requests[i])))
+		}
+	}
+	conn := s.newUser(t, "shop", &ringdv1.Range{}, toWrite)
+	must(t, errOf(ringdv1.NewUserLimitsClient(s.admin).LimitUser(ctx, &ringdv1.LimitUserRequest{Name: "shop", WorkRate: keys + 1})))
+	out, err := ringdv1.NewKVClient(conn).BatchPut(ctx, batch)
+	must(t, err)
+	refused := 0
+	for _, result := range out.Results {
+		if result.Error != nil {
+			refused++
+		}
+	}
+	equal(t, "refused puts", refused, 0)
+}

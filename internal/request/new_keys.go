@@ -161,11 +161,30 @@ type putBundle struct {
 // bundleAccesses lists a bundle's puts, which have passed the grants and the quotas already.
 func bundleAccesses(c *call, b *putBundle) error {
 	for i := range b.writes {
-		w := &b.writes[i]
-		size := pacing.Size{Records: 1, Bytes: len(w.Value)}
-		c.addAccess(bucketAccess{on: checks.BucketRange(w.Key.Type, w.Key.Bucket), size: size})
+		c.addAccess(accessOf(&b.writes[i]))
 	}
 	return nil
+}
+
+func accessOf(w *replica.Write) bucketAccess {
+	size := pacing.Size{Records: 1, Bytes: len(w.Value)}
+	return bucketAccess{on: checks.BucketRange(w.Key.Type, w.Key.Bucket), size: size}
+}
+
+// refundSkipped takes the puts that a bundle has skipped out of the call's work, because each of them
+// is charged when it runs by itself.
+func (c *call) refundSkipped(b *putBundle) {
+	if len(b.written) == 0 {
+		return // the bundle has failed, and its puts with it
+	}
+	c.accesses = nil
+	c.size = pacing.Size{}
+	for i, result := range b.written {
+		if !result.Context.Empty() {
+			c.addAccess(accessOf(&b.writes[i]))
+		}
+	}
+	c.core.pacer.Refund(c.ticket, len(b.writes)-c.size.Records)
 }
 
 // bundlePut is the operation that writes a bundle under a single admission permit.

@@ -97,6 +97,9 @@ func (c *call) awaitShare() (end func()) {
 // countWork charges the user for the size of the answer, and records the work of each access. The answer
 // counts for the first. The pages of a scan have counted themselves.
 func (c *call) countWork(answerBytes int) {
+	if b, isBundle := c.request.(*putBundle); isBundle {
+		c.refundSkipped(b)
+	}
 	r, isRedis := c.request.(*RedisCall)
 	if isRedis {
 		for i := range r.Replies {

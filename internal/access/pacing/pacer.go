@@ -124,6 +124,12 @@ func (p *Pacer) ChargeBytes(t admission.Ticket, bytes int) {
 	}
 }
 
+// Refund gives the user back a part of the work that Arrive has charged for t.
+func (p *Pacer) Refund(t admission.Ticket, work int) {
+	user, _ := p.limitsOf(t)
+	user.charge(-work)
+}
+
 // Spend charges and records a request that uses no stored key, such as a call of a service. It
 // returns a refusal if the user's rate is used up.
 func (p *Pacer) Spend(ctx context.Context, t admission.Ticket, size Size) *replica.Error {
