@@ -28,6 +28,16 @@ func TestTokensGrowAfterRestores(t *testing.T) {
 	}
 	ofFirst, ofThird := filepath.Join(t.TempDir(), "first"), filepath.Join(t.TempDir(), "third")
 
+	older, ofOlder := newCluster(), filepath.Join(t.TempDir(), "older")
+	older.ok("backup", ofOlder)
+	older.ok(words("bucket-type create locks --strict")...)
+	grows("in a type that is newer than the backup", older)
+	restored := newCluster()
+	restored.ok("restore", ofOlder)
+	restored.ok(words("bucket-type create locks --strict")...)
+	grows("after the restore of a backup without strict types", restored)
+
+	last = 0
 	first := newCluster()
 	first.ok(words("bucket-type create locks --strict")...)
 	first.ok(words("put names alice 17 --bucket-type locks")...)

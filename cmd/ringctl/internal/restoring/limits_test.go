@@ -42,7 +42,9 @@ func TestStricterSettingsComeAfterTheRecords(t *testing.T) {
 				if r.Values["size"] == "31MiB" && r.Values["count"] == "" {
 					return nil, fakecluster.Failure(codes.InvalidArgument, "too large together")
 				}
-				steps = append(steps, fmt.Sprint(r.Values))
+				if r.Values[versionFloorSetting] == "" { // the floor is raised by a request of its own
+					steps = append(steps, fmt.Sprint(r.Values))
+				}
 				return new(ringdv1.UpdateSettingsResponse), nil
 			}
 			return nil, nil

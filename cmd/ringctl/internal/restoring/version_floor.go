@@ -53,12 +53,14 @@ func floorStepAt(age time.Duration) uint64 {
 
 // raiseVersionFloor ensures that new versions of strict (linearizable) keys exceed all versions
 // that the backed-up cluster has issued. When restoring into that same cluster, this is needed only
-// if a strict bucket type has since been deleted.
+// if a strict bucket type has since been deleted. A whole restore into another cluster always needs
+// it, because the old cluster may have created its first strict type after the backup.
 func (r *restorer) raiseVersionFloor(
 	ctx context.Context, admin ringdv1.AdminClient, present map[string]*ringdv1.BucketType,
 ) error {
 	beginsAnew := func(t *ringdv1.BucketType) bool { return t.Strict && (r.isOtherCluster() || present[t.Name] == nil) }
-	if !slices.ContainsFunc(slices.Collect(maps.Values(r.types)), beginsAnew) {
+	replacesCluster := r.isWhole() && r.isOtherCluster()
+	if !replacesCluster && !slices.ContainsFunc(slices.Collect(maps.Values(r.types)), beginsAnew) {
 		return nil
 	}
 	saved, err := strconv.ParseUint(cmp.Or(r.backup.Settings[versionFloorSetting], "0"), 10, 63)
