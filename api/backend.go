@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"maps"
 	"time"
 
 	"github.com/ringd/ringd/causal"
@@ -140,6 +141,19 @@ func (b backendAsMember) SendThen(ctx context.Context, w replica.Write, ended fu
 		ended()
 	}
 	return err
+}
+
+// rebuildSources calls the optional method RebuildSources of b, which is described at
+// cluster.Config. Without one, all members that are up count. The caller may modify the result.
+func rebuildSources(ctx context.Context, b Backend, lost ring.MemberID) map[ring.MemberID]bool {
+	if checker, ok := b.(interface {
+		RebuildSources(context.Context, ring.MemberID) map[ring.MemberID]bool
+	}); ok {
+		return checker.RebuildSources(ctx, lost)
+	}
+	sources := make(map[ring.MemberID]bool)
+	maps.Copy(sources, b.Alive())
+	return sources
 }
 
 func stateOf(b Backend) (*state.State, error) { return checks.StateOf(backendAsMember{b}) }

@@ -85,8 +85,9 @@ func (s *Admin) confirmNewDisk(ctx context.Context, r *ringdv1.StageChangeReques
 		if err != nil {
 			return state.Command{}, err
 		}
-		alive := s.backend.Alive()
-		return clusterState.PlanNewDisk(m.ID, func(id ring.MemberID) bool { return alive[id] })
+		isUp := rebuildSources(ctx, s.backend, m.ID)
+		isUp[m.ID] = s.backend.Alive()[m.ID] // whether or not its data is complete
+		return clusterState.PlanNewDisk(m.ID, func(id ring.MemberID) bool { return isUp[id] })
 	})
 }
 

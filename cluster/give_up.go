@@ -94,7 +94,7 @@ func (n *Node) giveUp(m state.Member, successor *state.Member) error {
 	case !hasLeader:
 		return errors.New("the members have no leader: start a majority of them with their data, or see ringctl recover")
 	}
-	c, err := n.State().PlanGiveUp(m.ID, successor, func(id ring.MemberID) bool { return alive[id] })
+	c, err := n.planGiveUp(n.ctx, n.State(), m.ID, successor)
 	if err != nil {
 		return err
 	}
@@ -113,6 +113,17 @@ func (n *Node) giveUp(m state.Member, successor *state.Member) error {
 			away.Round(time.Second), "replaced", successor != nil)
 	}
 	return nil
+}
+
+// planGiveUp calls s.PlanGiveUp. A member that runs, but has lost data itself, counts as down.
+func (n *Node) planGiveUp(
+	ctx context.Context, s *state.State, id ring.MemberID, successor *state.Member,
+) (state.Command, error) {
+	sources := n.Alive()
+	if n.config.RebuildSources != nil {
+		sources = n.config.RebuildSources(ctx, id)
+	}
+	return s.PlanGiveUp(id, successor, func(other ring.MemberID) bool { return sources[other] })
 }
 
 // answers reports whether the given member responds at its last address. Another member may have

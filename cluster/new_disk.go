@@ -46,7 +46,7 @@ func (n *Node) succeedIfRemovalStaged(ctx context.Context, successor state.Membe
 		// These may have been changed by a commit, so that the flags are out of date.
 		successor.Zone = m.Zone
 		successor.Weight = m.Weight
-		c, err := s.PlanGiveUp(m.ID, &successor, func(id ring.MemberID) bool { return alive[id] })
+		c, err := n.planGiveUp(ctx, s, m.ID, &successor)
 		if err != nil {
 			return state.Command{}, successorWaitsError(err)
 		}

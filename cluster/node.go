@@ -65,6 +65,9 @@ type Config struct {
 	Release string
 	// AnswerQuery answers the query of another member's Node.Query. It may be nil.
 	AnswerQuery func(query []byte) ([]byte, error)
+	// RebuildSources returns the members that are up, and have all their data of the partitions that
+	// they share with a lost member. With nil, all members that are up count.
+	RebuildSources func(ctx context.Context, lost ring.MemberID) map[ring.MemberID]bool
 	// Bootstrap makes the member create a cluster, if its data directory belongs to none and none is
 	// found at the Join addresses. The fields Partitions and Replicas configure that cluster.
 	Bootstrap            bool

@@ -32,8 +32,8 @@ func (m Member) formerSuffix() string { return "~" + m.ID.String()[:6] }
 func (m Member) OwnName() string { return strings.TrimSuffix(m.Name, m.formerSuffix()) }
 
 // PlanGiveUp returns the command that automatically removes the lost member id. successor may be
-// nil. isUp reports whether another member is up. If acknowledged writes might be lost, or
-// something else must happen first, the error says what an operator can do.
+// nil. isUp reports whether another member is up, with all its data. If acknowledged writes might be
+// lost, or something else must happen first, the error says what an operator can do.
 //
 // If an operator has already staged the member's removal, the command stages the successor's join
 // too, but commits nothing. The operator can then commit a plan that loses data. A removal that awaits a
@@ -86,7 +86,7 @@ func (s *State) PlanGiveUp(id ring.MemberID, successor *Member, isUp func(ring.M
 	for _, move := range next.Moves {
 		if short := next.findShortage(move, next.classes()); short != nil {
 			return Command{}, replica.Errorf(replica.KindPrecondition,
-				"the members that are up may lack acknowledged writes to bucket types of n=%d: bring back the members that are down, with their data, or accept the loss: run \"ringctl remove %s\", start its replacement if it has one, and run \"ringctl commit --accept-data-loss\"", short.n, m.Name)
+				"the members that are up may lack acknowledged writes to bucket types of n=%d: bring back the members that are down, with their data, wait for those that are starting or have lost data, or accept the loss: run \"ringctl remove %s\", start its replacement if it has one, and run \"ringctl commit --accept-data-loss\"", short.n, m.Name)
 		}
 	}
 	return Command{GiveUp: c}, nil

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"context"
 	"slices"
 
 	"github.com/ringd/ringd/cluster/state"
@@ -25,10 +26,16 @@ func (m *Member) newStopChecker() *stopcheck.Checker {
 	})
 }
 
+// RebuildSources is the optional method of api.Backend, and cluster.Config.RebuildSources.
+func (m *Member) RebuildSources(ctx context.Context, lost ring.MemberID) map[ring.MemberID]bool {
+	return m.stopChecker.RebuildSources(ctx, lost)
+}
+
 // stopReport returns this member's status, from which a member decides whether another may stop.
 func (m *Member) stopReport() stoppolicy.MemberStatus {
 	r := stoppolicy.MemberStatus{Terminating: m.terminator.HasBegun()}
 	if !m.serving.Load() {
+		r.Unchecked = true
 		return r
 	}
 	_, unready := m.ready()

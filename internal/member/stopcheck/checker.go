@@ -1,5 +1,6 @@
 // Package stopcheck collects the facts from which package stoppolicy decides whether a member may
-// stop. It serves "ringctl ok-to-stop", the HTTP route /ok-to-stop, and members in pods.
+// stop. It serves "ringctl ok-to-stop", the HTTP route /ok-to-stop, and members in pods. The same
+// facts tell whether the data of a lost member can be rebuilt.
 //
 // The caller must answer each [ReportQuery] of another member.
 package stopcheck
@@ -48,7 +49,7 @@ func New(config Config) *Checker { return &Checker{config: config} }
 func (c *Checker) Collect(ctx context.Context, f *stoppolicy.DecisionInput) {
 	f.State = c.config.Node.State()
 	f.Voters = c.config.Node.Voters()
-	f.Reports = c.survey(ctx, f.State)
+	f.Reports = c.survey(ctx, f.State.Members)
 }
 
 // CheckStop implements ringdv1.StopsServer.

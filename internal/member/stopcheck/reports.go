@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"sync"
 
 	"github.com/ringd/ringd/cluster"
@@ -16,13 +17,29 @@ import (
 // answer is a stoppolicy.MemberStatus in JSON. Only members with state.CapabilityTurns support it.
 const ReportQuery = "turn"
 
-// survey queries all members concurrently. It returns the reports that arrive, and this member's
+// RebuildSources returns the members that are up, and from which the data of the lost member can be rebuilt.
+func (c *Checker) RebuildSources(ctx context.Context, lost ring.MemberID) map[ring.MemberID]bool {
+	f := stoppolicy.DecisionInput{Self: lost, State: c.config.Node.State()}
+	alive := c.config.Node.Alive()
+	running := maps.Clone(f.State.Members)
+	maps.DeleteFunc(running, func(id ring.MemberID, m state.Member) bool { return !alive[id] || m.Role != state.RoleStorage })
+	f.Reports = c.survey(ctx, running)
+	sources := make(map[ring.MemberID]bool)
+	for id := range running {
+		sources[id] = f.IsRebuildSource(id)
+	}
+	return sources
+}
+
+// survey queries the given members concurrently. It returns the reports that arrive, and this member's
 // own.
-func (c *Checker) survey(ctx context.Context, clusterState *state.State) map[ring.MemberID]stoppolicy.MemberStatus {
+func (c *Checker) survey(
+	ctx context.Context, members map[ring.MemberID]state.Member,
+) map[ring.MemberID]stoppolicy.MemberStatus {
 	reports := map[ring.MemberID]stoppolicy.MemberStatus{c.config.Self: c.config.Report()}
 	var mu sync.Mutex
 	var asked sync.WaitGroup
-	for id, other := range clusterState.Members {
+	for id, other := range members {
 		if id == c.config.Self || other.Gone {
 			continue
 		}

@@ -111,6 +111,13 @@ func (f DecisionInput) incompleteReason() string {
 	return ""
 }
 
+// IsRebuildSource reports whether member id is known to have all its data of the partitions that it
+// shares with f.Self.
+func (f DecisionInput) IsRebuildSource(id ring.MemberID) bool {
+	r, hasReported := f.Reports[id]
+	return hasReported && !r.Unchecked && !slices.ContainsFunc(r.Incomplete, f.owns)
+}
+
 // hintReason returns a reason to wait if hinted handoff is pending for one of this member's partitions.
 func (f DecisionInput) hintReason() string {
 	for _, m := range f.members() {

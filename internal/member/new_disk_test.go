@@ -1,0 +1,60 @@
+package member
+
+import (
+	"context"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/ringd/ringd/api"
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/testing/wait"
+	"github.com/ringd/ringd/ring"
+)
+
+// startThree starts a cluster whose bucket types all have three replicas.
+func startThree(t *testing.T) (a, b, c *Member) {
+	a = startMemberWith(t, "a", func(c *Config) { c.Replicas = 3 })
+	b = startMember(t, "b", a.Endpoints().GRPC)
+	c = startMember(t, "c", a.Endpoints().GRPC)
+	share(t, a, b, c)
+	commitAll(t, a, nil)
+	wait.Until(t, "all members vote", func() bool { return len(a.node.Voters()) == 3 })
+	return a, b, c
+}
+
+func stageAt(ctx context.Context, at *Member, name string, action ringdv1.MemberChange_Action) error {
+	change := &ringdv1.MemberChange{Member: name, Action: action}
+	return errOf(api.NewAdmin(at).StageChange(ctx, &ringdv1.StageChangeRequest{Changes: []*ringdv1.MemberChange{change}}))
+}
+
+// A stopped member is not given up while another owner, which runs, has lost its data.
+func TestNewDiskIsRefusedBesideAnIncompleteOwner(t *testing.T) {
+	t.Parallel()
+	a, b, c := startThree(t)
+	stop(t, b)
+	stop(t, c)
+	must(t, os.RemoveAll(b.dir.Path("store")))
+	b = startConfig(t, b.config)
+	wait.Until(t, "the losses are known", func() bool { return b.Incomplete().Mending+len(b.Incomplete().Stuck) == 8 })
+	isRefused := func(what string, try func(context.Context) error) {
+		wait.For(t, what+" to be refused", func(ctx context.Context) error {
+			err := try(ctx)
+			if err == nil {
+				t.Fatalf("%s is accepted", what)
+			}
+			if !strings.Contains(err.Error(), "may lack acknowledged writes") {
+				return err
+			}
+			return nil
+		})
+	}
+	isRefused("replace-disk", func(ctx context.Context) error {
+		return stageAt(ctx, a, "c", ringdv1.MemberChange_REPLACE_DISK)
+	})
+
+	spare := startMember(t, "spare", a.Endpoints().GRPC)
+	commitAll(t, a, map[ring.MemberID]state.Change{spare.dir.ID(): {Join: true}})
+	isRefused("an automatic removal", func(context.Context) error { return a.node.GiveUp(a.State().Members[c.dir.ID()]) })
+}
