@@ -38,7 +38,7 @@ func memberOf(clusterState *state.State, nameOrID string) (state.Member, error) 
 	if nameOrID == "" {
 		return state.Member{}, replica.Invalid("member", "is missing: give the name or the id of a member")
 	}
-	if m, ok := clusterState.MemberNamed(nameOrID); ok {
+	if m, ok := clusterState.MemberCalled(nameOrID); ok {
 		return m, nil
 	}
 	if id, err := ring.ParseMemberID(nameOrID); err == nil {

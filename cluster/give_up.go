@@ -142,7 +142,7 @@ func (n *Node) answers(id ring.MemberID) bool {
 // freeName tries to remove the member that has the same name as successor, a new member that
 // replaces it. It returns nil once the name is free.
 func (n *Node) freeName(successor state.Member) error {
-	m, isTaken := n.State().MemberNamed(successor.Name)
+	m, isTaken := n.State().MemberCalled(successor.Name)
 	if !isTaken || m.ID == successor.ID {
 		return nil
 	}

@@ -36,8 +36,7 @@ func (n *Node) succeedIfRemovalStaged(ctx context.Context, successor state.Membe
 		}
 		if !s.Staged[m.ID].Remove {
 			// Refuse here, because a leader of an earlier release would give outdated advice.
-			_, refusal := s.Apply(state.Command{AddMember: &state.AddMember{Member: successor}})
-			return state.Command{}, refusal
+			return state.Command{}, state.NameTakenError(m)
 		}
 		alive := n.Alive()
 		if alive == nil || alive[m.ID] || n.answers(m.ID) {
@@ -62,7 +61,7 @@ func (n *Node) succeedIfRemovalStaged(ctx context.Context, successor state.Membe
 // predecessorOf returns the member whose name the new storage member successor wants.
 func predecessorOf(s *state.State, successor state.Member) (state.Member, bool) {
 	_, isAdded := s.Members[successor.ID]
-	m, isTaken := s.MemberNamed(successor.Name)
+	m, isTaken := s.MemberCalled(successor.Name)
 	return m, isTaken && !isAdded && successor.Role == state.RoleStorage
 }
 

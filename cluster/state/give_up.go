@@ -29,7 +29,24 @@ func (m Member) formerSuffix() string { return "~" + m.ID.String()[:6] }
 
 // OwnName returns the name that the member uses for itself and in its certificate. It differs from
 // m.Name only if the member was renamed because a replacement took over its name.
-func (m Member) OwnName() string { return strings.TrimSuffix(m.Name, m.formerSuffix()) }
+func (m Member) OwnName() string {
+	name, _, _ := strings.Cut(m.Name, m.formerSuffix()) // each replacement adds the suffix, also after an aborted one
+	return name
+}
+
+// MemberCalled is like MemberNamed, but if the name is free, it also finds the member that uses it for
+// itself. A member keeps its suffix if its replacement is aborted.
+func (s *State) MemberCalled(name string) (Member, bool) {
+	if m, ok := s.MemberNamed(name); ok {
+		return m, true
+	}
+	for _, m := range s.Members {
+		if m.OwnName() == name && !m.Gone {
+			return m, true
+		}
+	}
+	return Member{}, false
+}
 
 // PlanGiveUp returns the command that automatically removes the lost member id. successor may be
 // nil. isUp reports whether another member is up, with all its data. If acknowledged writes might be

@@ -122,7 +122,7 @@ func (s *State) addMember(m Member) error {
 		return err
 	}
 	if old, ok := s.MemberNamed(m.Name); ok && old.ID != m.ID {
-		return nameTakenError(old)
+		return NameTakenError(old)
 	}
 	if old, ok := s.Members[m.ID]; ok {
 		if old.Name != m.Name {

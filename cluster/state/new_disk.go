@@ -45,8 +45,8 @@ func (s *State) PlanNewDisk(id ring.MemberID, isUp func(ring.MemberID) bool) (Co
 	return confirm, nil
 }
 
-// nameTakenError returns the error for a new member that wants the name of m.
-func nameTakenError(m Member) error {
+// NameTakenError returns the error for a new member that wants the name of m.
+func NameTakenError(m Member) error {
 	advice := "a new member needs another name"
 	switch {
 	case m.Gone:

@@ -58,3 +58,27 @@ func TestNewDiskIsRefusedBesideAnIncompleteOwner(t *testing.T) {
 	commitAll(t, a, map[ring.MemberID]state.Change{spare.dir.ID(): {Join: true}})
 	isRefused("an automatic removal", func(context.Context) error { return a.node.GiveUp(a.State().Members[c.dir.ID()]) })
 }
+
+// After an aborted replacement, the old member is listed under another name. Its host is still known by its own.
+func TestNewDiskAfterAnAbortedReplacement(t *testing.T) {
+	t.Parallel()
+	a, b, old := startThree(t)
+	stop(t, old)
+	wait.For(t, "the removal", func(ctx context.Context) error { return stageAt(ctx, a, "c", ringdv1.MemberChange_REMOVE) })
+	successor := startMember(t, "c", a.Endpoints().GRPC)
+	agree(t, func() error { return a.Apply(t.Context(), state.Command{Unstage: &state.Unstage{}}) })
+	agree(t, func() error {
+		return a.Apply(t.Context(), state.Command{RemoveMember: &state.RemoveMember{ID: successor.dir.ID()}})
+	})
+	stop(t, successor)
+	share(t, a, b)
+
+	empty := configOf(t, "c", a.Endpoints().GRPC)
+	says(t, errOf(Start(t.Context(), empty)), "if that member's disk is only not mounted")
+	wait.For(t, "replace-disk", func(ctx context.Context) error {
+		return stageAt(ctx, a, "c", ringdv1.MemberChange_REPLACE_DISK)
+	})
+	rebuilt := startMember(t, "c", a.Endpoints().GRPC)
+	equal(t, "the new member takes slots", rebuilt.State().Members[rebuilt.dir.ID()].Placed, true)
+	equal(t, "the old member is out", rebuilt.State().IsOut(old.dir.ID()), true)
+}

@@ -80,7 +80,7 @@ func orphanedMembers(
 	for _, m := range slices.SortedFunc(maps.Values(s.Members), func(a, b state.Member) int {
 		return cmp.Compare(a.Name, b.Name)
 	}) {
-		of, ordinal, _ := kube.SplitName(m.Name)
+		of, ordinal, _ := kube.SplitName(m.OwnName())
 		isScaledAway := of == name && set.Replicas > 0 && !set.HasPlace(ordinal)
 		if isScaledAway && m.Role == state.RoleStorage && !m.Gone && !alive[m.ID] {
 			all = append(all, m)
@@ -109,7 +109,9 @@ func (result *pollResult) mismatch(s *state.State, name string, alive map[ring.M
 	}
 	placed := make(map[string]bool)
 	for _, m := range s.Members {
-		placed[m.Name] = m.Placed && !m.Gone
+		if m.Placed && !m.Gone {
+			placed[m.OwnName()] = true
+		}
 	}
 	var found []string
 	missing := slices.DeleteFunc(podNames(name, result.set), func(pod string) bool { return placed[pod] })

@@ -14,7 +14,7 @@ func TestMembersAgainstPods(t *testing.T) {
 	for i, m := range []state.Member{
 		{Name: "db-0", Placed: true},
 		{Name: "db-1", Placed: true},
-		{Name: "db-2", Placed: true},
+		{Name: "db-2~020000", Placed: true}, // after an aborted replacement
 		{Name: "db-3"},
 		{Name: "db-4", Placed: true, Gone: true},
 		{Name: "other-7", Placed: true},
@@ -27,7 +27,7 @@ func TestMembersAgainstPods(t *testing.T) {
 		"": {set: kube.StatefulSet{Replicas: 3}},
 		"the StatefulSet wants pods that have not joined: db-3, db-4":                               {set: kube.StatefulSet{Replicas: 5}},
 		"the StatefulSet wants pods that have not joined: db-3, db-4, db-5, db-6, db-7, and 2 more": {set: kube.StatefulSet{Replicas: 10}},
-		"member db-2 is down, and the StatefulSet has no place for it: too few":                     {set: kube.StatefulSet{Replicas: 2}, stays: map[ring.MemberID]error{{2}: errors.New("too few")}},
+		"member db-2~020000 is down, and the StatefulSet has no place for it: too few":              {set: kube.StatefulSet{Replicas: 2}, stays: map[ring.MemberID]error{{2}: errors.New("too few")}},
 		"the members can't be compared with the pods: refused":                                      {err: errors.New("refused")},
 	} {
 		if got := result.mismatch(s, "db", alive); got != want {

@@ -31,7 +31,7 @@ func takeOutLost(f ruleInput) Advice {
 	}
 	for _, m := range lost {
 		if f.State.Staged[m.ID].AwaitsNewDisk() {
-			return Advice{Condition: fmt.Sprintf("Start %s with an empty data directory.", m.Name)}
+			return Advice{Condition: fmt.Sprintf("Start %s with an empty data directory.", m.OwnName())}
 		}
 	}
 	spares, staying := storageMembers(f)
