@@ -84,7 +84,7 @@ type Config struct {
 	// Join lists the gRPC addresses of members of the cluster to join.
 	Join []string
 	// BootstrapWait is how long the member waits for answers from the addresses in Join before it creates
-	// a new cluster.
+	// a new cluster. Without Join, it also limits the wait for calls of a former cluster.
 	BootstrapWait time.Duration
 	// Memory is how many bytes the member may use. Validate replaces 0 by a share of the machine's memory.
 	Memory int64
@@ -154,6 +154,8 @@ type Config struct {
 	giveUpAfter, podsEvery time.Duration
 	// removeGatewayAfter shortens the wait for a gateway that is down in tests.
 	removeGatewayAfter time.Duration
+	// formerClusterWait replaces the constant of that name in tests, even at a loopback address.
+	formerClusterWait time.Duration
 	// goAwayWithin replaces ports.GoAwayWithin in tests.
 	goAwayWithin time.Duration
 	// StartWithin is how long a starting member waits for the cluster state to record its start,
@@ -311,6 +313,11 @@ func (c *Config) listened() []flagAddress {
 		}
 	}
 	return all
+}
+
+// mayCreateCluster reports whether the member may create a cluster if its data directory is empty.
+func (c *Config) mayCreateCluster() bool {
+	return c.Bootstrap || (c.BootstrapExpect > 0 && c.Role != state.RoleGateway)
 }
 
 // checkExpect returns an error if BootstrapExpect does not fit the other settings.

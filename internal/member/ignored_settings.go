@@ -4,7 +4,6 @@ import (
 	"os"
 
 	"github.com/ringd/ringd/cluster/account"
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/base/textfile"
 	"github.com/ringd/ringd/ring"
@@ -38,7 +37,7 @@ func (m *Member) warnOfIgnoredSettings() {
 // configured to create a cluster.
 func (c *Config) requestsOtherRing(has ring.Config) bool {
 	defaults := DefaultConfig()
-	mayCreate := c.Bootstrap || (c.BootstrapExpect > 0 && c.Role != state.RoleGateway)
+	mayCreate := c.mayCreateCluster()
 	setsPartitions := mayCreate || c.PartitionsGiven || c.Partitions != defaults.Partitions
 	setsReplicas := mayCreate || c.ReplicasGiven || c.Replicas != defaults.Replicas
 	if setsPartitions && c.Partitions != has.Partitions {

@@ -102,9 +102,19 @@ func (t *Transport) checkIncoming(ctx context.Context, h hello) error {
 		return refuse("the address leads back to the member that dials it: if the other member runs, start each with --advertise IP:PORT, and an address of its own")
 	}
 	if isForOther {
+		t.expecting.Store(&h.cluster)
 		return refuse("this is member %v, not %v: the address has moved", t.config.Self, h.to)
 	}
 	return t.checkCluster(h)
+}
+
+// ExpectingCluster returns the cluster of the last dialer that has expected another member at this
+// address. It returns "" if there was none.
+func (t *Transport) ExpectingCluster() string {
+	if id := t.expecting.Load(); id != nil {
+		return *id
+	}
+	return ""
 }
 
 // checkOther refuses a dialer that has the same id as this member.
