@@ -70,9 +70,9 @@ func mustCommit(t *testing.T, h *host) {
 }
 
 // owned has members that all vote, of which the first three own all slots. The first one leads.
-func owned(t *testing.T, f *fakeNet, n int) []*host {
+func owned(t *testing.T, f *fakeNet, n int, options ...func(*Config)) []*host {
 	t.Helper()
-	hosts := newCluster(t, f, n)
+	hosts := newCluster(t, f, n, options...)
 	// On a busy machine, an election may have ended the founder's lead.
 	leader := slices.Index(hosts, leaderOf(t, hosts))
 	hosts[0], hosts[leader] = hosts[leader], hosts[0]
@@ -270,45 +270,52 @@ func TestFlagsThatDontCount(t *testing.T) {
 // it. It learns of it from the others once it can reach them, also if it has got the state in which it has left.
 func TestLeavesWhileCutOff(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct{ leaves, hasState bool }{{true, false}, {false, false}, {true, true}} {
-		f := newFakeNet()
-		hosts := owned(t, f, 4)
-		leader := leaderOf(t, hosts)
-		gone, want := hosts[3], ErrRemoved // it owns nothing
-		if c.leaves {
-			gone, want = follower(t, hosts[:3]), ErrLeft
-		}
-		id := gone.node.ID()
-		if c.leaves {
-			handOver(t, leader, state.Change{Leave: true}, id, hosts[3].node.ID())
-			gone.await("it knows that it owns nothing", func() bool { return !slices.Contains(gone.node.State().Ring.Members(), id) })
-		}
-		f.setCut(gone.addr, true)
-		f.sever(gone.addr)
-		mustAgree(t, leader, state.Command{RemoveMember: &state.RemoveMember{ID: id}})
-		rolesAre(leader, "it is out of the log", func(roles map[ring.MemberID]string) bool {
-			_, in := roles[id]
-			return !in
+	for name, c := range map[string]struct{ leaves, hasState bool }{
+		"leaves":             {true, false},
+		"is removed":         {false, false},
+		"has the last state": {true, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newFakeNet()
+			hosts := owned(t, f, 4, withoutElections)
+			leader := leaderOf(t, hosts)
+			gone, want := hosts[3], ErrRemoved // it owns nothing
+			if c.leaves {
+				gone, want = follower(t, hosts[:3]), ErrLeft
+			}
+			id := gone.node.ID()
+			if c.leaves {
+				handOver(t, leader, state.Change{Leave: true}, id, hosts[3].node.ID())
+				gone.await("it knows that it owns nothing", func() bool { return !slices.Contains(gone.node.State().Ring.Members(), id) })
+			}
+			f.setCut(gone.addr, true)
+			f.sever(gone.addr)
+			mustAgree(t, leader, state.Command{RemoveMember: &state.RemoveMember{ID: id}})
+			rolesAre(leader, "it is out of the log", func(roles map[ring.MemberID]string) bool {
+				_, in := roles[id]
+				return !in
+			})
+			leaderless(t, gone)
+			began := clock.Now()
+			if c.hasState {
+				_ = gone.transport.Close() // a late attempt of raft must not bring the removal
+				if err := gone.node.Adopt(must(leader.node.State().Encode())); err != nil {
+					t.Fatal(err)
+				}
+			}
+			f.setCut(gone.addr, false)
+			select {
+			case err := <-gone.node.Failed():
+				if !errors.Is(err, want) {
+					t.Errorf("it ended with %v", err)
+				}
+				if c.hasState && clock.Now().Sub(began) > departWithin {
+					t.Error("it has waited until its time was up")
+				}
+			case <-within(t).Done():
+				t.Fatal("it does not end")
+			}
 		})
-		leaderless(t, gone)
-		began := clock.Now()
-		if c.hasState {
-			_ = gone.transport.Close() // a late attempt of raft must not bring the removal
-			if err := gone.node.Adopt(must(leader.node.State().Encode())); err != nil {
-				t.Fatal(err)
-			}
-		}
-		f.setCut(gone.addr, false)
-		select {
-		case err := <-gone.node.Failed():
-			if !errors.Is(err, want) {
-				t.Errorf("it ended with %v", err)
-			}
-			if c.hasState && clock.Now().Sub(began) > departWithin {
-				t.Error("it has waited until its time was up")
-			}
-		case <-within(t).Done():
-			t.Fatal("it does not end")
-		}
 	}
 }

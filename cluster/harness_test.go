@@ -151,6 +151,10 @@ func within(t testing.TB) context.Context {
 
 func begin(c *Config) { c.Bootstrap = true }
 
+// withoutElections keeps the founder in the lead, also on a slow disk. With the usual timeouts of the tests, a few
+// slow syncs end a lead, and then outlast each election.
+func withoutElections(c *Config) { c.heartbeat = 10 * time.Second }
+
 func joining(addrs ...string) func(*Config) { return func(c *Config) { c.Join = addrs } }
 
 // newCluster starts n members as one cluster, and waits until all have a vote.

@@ -13,7 +13,7 @@ import (
 
 // patientRaft keeps raft's timers from ending a lead during a test.
 func patientRaft(c *Config) {
-	c.heartbeat = 10 * time.Second
+	withoutElections(c)
 	c.commitTimeout = time.Hour
 }
 
