@@ -9,7 +9,8 @@ import (
 )
 
 // UnlinkSite implements ringdv1.SitesServer. The other site may be permanently lost, so the link is
-// removed here first, and that site is then notified with a short timeout.
+// removed here first, and the attempts to connect to that site get a short timeout. A site that is
+// reached gets longer, because it has to change its cluster state.
 func (s *Service) UnlinkSite(ctx context.Context, r *ringdv1.UnlinkSiteRequest) (*ringdv1.UnlinkSiteResponse, error) {
 	var link state.Link
 	err := s.change(ctx, func(clusterState *state.State) (state.Command, error) {
@@ -19,9 +20,11 @@ func (s *Service) UnlinkSite(ctx context.Context, r *ringdv1.UnlinkSiteRequest) 
 	if err != nil || !link.Dials() {
 		return new(ringdv1.UnlinkSiteResponse), s.config.StatusOf(err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, connectWithin)
+	ctx, cancel := context.WithTimeout(ctx, answerWithin)
 	defer cancel()
-	err = atAnyAddress(ctx, link, func(other *siteClient) error {
+	connecting, stopConnecting := context.WithTimeout(ctx, connectWithin)
+	defer stopConnecting()
+	err = atAnyAddress(connecting, link, func(other *siteClient) error {
 		_, err := other.WithdrawLink(ctx, &ringdv1.WithdrawLinkRequest{
 			ClusterId:   s.config.Cluster.State().ClusterID,
 			BucketTypes: r.BucketTypes,

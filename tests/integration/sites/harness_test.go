@@ -1,6 +1,7 @@
 package sites_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -9,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"google.golang.org/grpc"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
@@ -44,7 +47,19 @@ func startConfigured(t *testing.T, name string, config devcluster.Config) *testS
 }
 
 func (s *testSite) client() *client.Client     { return s.cluster.Member("m1").Client() }
-func (s *testSite) sites() ringdv1.SitesClient { return ringdv1.NewSitesClient(s.client().Conn()) }
+func (s *testSite) sites() ringdv1.SitesClient { return ringdv1.NewSitesClient(s.conn()) }
+
+func (s *testSite) conn() grpc.ClientConnInterface { return patientConn{s.client().Conn()} }
+
+// patientConn gives each call a minute, as "ringctl site" does. The client's default of five seconds is too
+// short for a link on a busy disk: it takes a change of the cluster state at each site.
+type patientConn struct{ grpc.ClientConnInterface }
+
+func (c patientConn) Invoke(ctx context.Context, method string, request, response any, options ...grpc.CallOption) error {
+	ctx, cancel := context.WithTimeout(ctx, wait.Within)
+	defer cancel()
+	return c.ClientConnInterface.Invoke(ctx, method, request, response, options...)
+}
 
 func (s *testSite) bucket(bucketType string) *client.Bucket {
 	return s.client().BucketType(bucketType).Bucket("b")
@@ -53,7 +68,7 @@ func (s *testSite) bucket(bucketType string) *client.Bucket {
 func (s *testSite) create(types ...*ringdv1.BucketType) {
 	s.t.Helper()
 	for _, t := range types {
-		must(s.t, errOf(s.client().Admin().CreateBucketType(s.t.Context(), &ringdv1.CreateBucketTypeRequest{BucketType: t})))
+		must(s.t, errOf(ringdv1.NewAdminClient(s.conn()).CreateBucketType(s.t.Context(), &ringdv1.CreateBucketTypeRequest{BucketType: t})))
 	}
 }
 

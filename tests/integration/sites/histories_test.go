@@ -68,7 +68,7 @@ func (s *testSite) awaitStopped(other *testSite) {
 }
 
 func (s *testSite) follow(bucketType string) error {
-	return errOf(ringdv1.NewSiteHistoriesClient(s.client().Conn()).FollowSource(s.t.Context(), &ringdv1.FollowSourceRequest{BucketType: bucketType}))
+	return errOf(ringdv1.NewSiteHistoriesClient(s.conn()).FollowSource(s.t.Context(), &ringdv1.FollowSourceRequest{BucketType: bucketType}))
 }
 
 func TestSiteFromACopyOfItsDiskLosesNothing(t *testing.T) {

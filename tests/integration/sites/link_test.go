@@ -1,16 +1,20 @@
 package sites_test
 
 import (
+	"context"
 	"fmt"
+	"net"
 	"strings"
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/internal/base/clock"
 )
 
 func TestUnequalSitesShareWritesAndOutliveMembers(t *testing.T) {
@@ -71,11 +75,51 @@ func TestHubRelaysOneWayLinks(t *testing.T) {
 	if hub.unlink(shop) {
 		t.Error("the hub claims to have told the shop")
 	}
+	// An unlink waits only two seconds for the gateway to store the new cluster state.
+	gate := ringdv1.NewSitesClient(hub.cluster.Member("gate").Client().Conn())
+	hub.await("the links at the gateway", "1", func() (any, error) {
+		r, err := gate.ListSites(t.Context(), new(ringdv1.ListSitesRequest))
+		return len(r.GetLinks()), err
+	})
 	shop.put("t", "late", "v")
 	shop.awaitStatus(isDownWith("has unlinked"))
 	hub.awaitKeys("t", 2)
 	if !archive.unlink(hub) || len(hub.links()) > 0 {
 		t.Errorf("the hub still lists %v", hub.links())
+	}
+}
+
+// slowSite passes offers and withdrawals of links on to a site. It delays a withdrawal, as a slow disk or an election does.
+type slowSite struct {
+	ringdv1.UnimplementedSiteLinesServer
+	site ringdv1.SiteLinesClient
+}
+
+func (s slowSite) OfferLink(ctx context.Context, r *ringdv1.OfferLinkRequest) (*ringdv1.OfferLinkResponse, error) {
+	return s.site.OfferLink(ctx, r)
+}
+
+func (s slowSite) WithdrawLink(ctx context.Context, r *ringdv1.WithdrawLinkRequest) (*ringdv1.WithdrawLinkResponse, error) {
+	clock.Sleep(ctx, 5*time.Second) // longer than the timeout for connecting
+	return s.site.WithdrawLink(ctx, r)
+}
+
+func TestUnlinkWaitsForASlowSite(t *testing.T) {
+	t.Parallel()
+	east, west := startSite(t, "east", 1, 8), startSite(t, "west", 1, 8)
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	server := grpc.NewServer()
+	ringdv1.RegisterSiteLinesServer(server, slowSite{site: ringdv1.NewSiteLinesClient(west.conn())})
+	go func() { _ = server.Serve(listener) }()
+	defer server.Stop()
+
+	east.create(plain("t"))
+	link := east.request(west, "t")
+	link.Addresses = []string{listener.Addr().String()}
+	must(t, east.tryLink(link))
+	if !east.unlink(west) || len(west.links()) > 0 {
+		t.Errorf("west still lists %v", west.links())
 	}
 }
 

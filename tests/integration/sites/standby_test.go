@@ -13,7 +13,7 @@ import (
 )
 
 func (s *testSite) standbys() ringdv1.StandbysClient {
-	return ringdv1.NewStandbysClient(s.client().Conn())
+	return ringdv1.NewStandbysClient(s.conn())
 }
 
 func (s *testSite) setReadOnly(is bool, types ...string) error {

@@ -70,7 +70,7 @@ func TestTokensGrowWhenATypeIsCreatedAgain(t *testing.T) {
 		}
 		s.await("the members with keys of the type", "[]", func() (any, error) {
 			r := &ringdv1.DeleteBucketTypeRequest{BucketType: "t", WithKeys: true}
-			deleted, err := ringdv1.NewDropsClient(s.client().Conn()).DeleteBucketType(t.Context(), r)
+			deleted, err := ringdv1.NewDropsClient(s.conn()).DeleteBucketType(t.Context(), r)
 			return deleted.GetWaitsFor(), err
 		})
 	}
