@@ -49,7 +49,8 @@ func TestSignalEndsACommandThatWaitsForAPipe(t *testing.T) {
 func TestDeleteIgnoresAKeyThatIsCutOff(t *testing.T) {
 	s := startReal(t)
 	s.ok("put", "b", "user1", "v")
-	s.in = io.MultiReader(strings.NewReader("user1"), iotest.ErrReader(errors.New("broken")))
+	fullBatch := strings.Repeat("other\n", 999) + "user1"
+	s.in = io.MultiReader(strings.NewReader(fullBatch), iotest.ErrReader(errors.New("broken")))
 	s.fails(exit.Failed, "broken", "delete", "b", "--stdin")
 	s.ok("get", "b", "user1")
 }
