@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -153,5 +154,47 @@ func TestExportScansOnlyWhatGetsWouldFind(t *testing.T) {
 		if exporting.CanScan(bucketType) != want {
 			t.Errorf("%v: want %t", bucketType, want)
 		}
+	}
+}
+
+func TestExportLeavesALateScanUnlessARateDelaysIt(t *testing.T) {
+	const keys, pageDelay = 1000, 2100 * time.Millisecond
+	for _, rate := range []string{"none", "work_rate", "request_rate"} {
+		t.Run(rate, func(t *testing.T) {
+			t.Parallel()
+			var scans, gets atomic.Int64
+			s := startReal(t, grpc.StreamInterceptor(func(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
+				if info.FullMethod == ringdv1.Accounts_WhoAmI_FullMethodName && rate == "work_rate" {
+					return stream.SendMsg(&ringdv1.WhoAmIResponse{Enabled: true, User: &ringdv1.User{WorkRate: 100}})
+				}
+				if info.FullMethod == ringdv1.Records_Scan_FullMethodName && scans.Add(1) == 1 {
+					time.Sleep(pageDelay)
+				}
+				return handle(server, stream)
+			}))
+			s.ok("import", write(t, filepath.Join(t.TempDir(), "b.jsonl"), numbered(keys)))
+			if rate == "request_rate" {
+				s.ok(words("bucket-type update default --request-rate 100000")...)
+			}
+			s.member.setHook(func(*ringdv1.PipelineRequest) *ringdv1.ErrorDetail {
+				gets.Add(1)
+				return nil
+			})
+			exported := strings.Count(s.ok(words("export --bucket b --workers 1")...), "\n")
+			hasScanned := gets.Load() < keys/2
+			if exported != keys || hasScanned != (rate != "none") {
+				t.Errorf("%d lines, with %d gets", exported, gets.Load())
+			}
+		})
+	}
+}
+
+// Otherwise an import would give such values the default TTL.
+func TestExportScanMarksValuesThatNeverExpire(t *testing.T) {
+	s := startCountedExports(t, numbered(500))
+	s.ok(words("bucket-type update default --ttl 1h")...)
+	read := s.export("b", "--r", "quorum")
+	if scanned := s.export("b"); scanned != read || s.scans.Load() == 0 {
+		t.Errorf("after %d scanned pages, the last line is %s, and with gets %s", s.scans.Load(), lastLine(scanned), lastLine(read))
 	}
 }

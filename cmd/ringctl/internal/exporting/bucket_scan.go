@@ -31,6 +31,9 @@ type BucketScan struct {
 	// Cluster needs no retries, because the export lists the keys that a scan has failed to read.
 	Cluster    records.BulkClient
 	Partitions uint32
+	// HasRate is true if the user or the bucket type has a rate limit. Pages then wait for the rate, so a
+	// late page is no reason for gets, which would use sixteen times as much of it.
+	HasRate bool
 }
 
 // CanScan reports whether a scan of a bucket of type t finds what gets with the type's defaults
@@ -56,7 +59,7 @@ func (q *keyQueue) scanFrom(ctx context.Context, cursor client.Cursor) (_ client
 	var keys, bytes int64
 	asked := time.Now()
 	for page, err := range scan.Cluster.ScanAfter(ctx, sections, bucket.Name(), at.After) {
-		isLate := time.Since(asked) >= scanPageWithin
+		isLate := !scan.HasRate && time.Since(asked) >= scanPageWithin
 		if err != nil {
 			return cursor, false
 		}

@@ -1,6 +1,7 @@
 package bulk
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -145,12 +146,9 @@ func runExport(ctl *cli.Session, cmd *cobra.Command, f exportFlags, path string)
 	}
 	var bucketScan *exporting.BucketScan
 	if scan == nil && len(f.read.Options(cmd)) == 0 && exporting.CanScan(bucketType) {
-		status, err := c.Admin().Status(ctx, &ringdv1.StatusRequest{})
-		if err != nil {
+		if bucketScan, err = exportBucketScan(ctx, ctl, f, c, bucketType); err != nil {
 			return err
 		}
-		bulk := ctl.RecordsOf(c, min(f.workers, records.DefaultWorkers), 0)
-		bucketScan = &exporting.BucketScan{Cluster: bulk, Partitions: status.Partitions}
 	}
 	var out *exporting.Output
 	summary := ctl.Err
@@ -204,6 +202,22 @@ func runExport(ctl *cli.Session, cmd *cobra.Command, f exportFlags, path string)
 func isIrregular(path string) bool {
 	info, err := os.Lstat(path)
 	return err == nil && !info.Mode().IsRegular()
+}
+
+// exportBucketScan returns the configuration for scanning a large bucket of plain values.
+func exportBucketScan(
+	ctx context.Context, ctl *cli.Session, f exportFlags, c *client.Client, t *ringdv1.BucketType,
+) (*exporting.BucketScan, error) {
+	status, err := c.Admin().Status(ctx, &ringdv1.StatusRequest{})
+	if err != nil {
+		return nil, err
+	}
+	who, _ := c.Accounts().WhoAmI(ctx, &ringdv1.WhoAmIRequest{}) // without an answer, the export is only slower
+	return &exporting.BucketScan{
+		Cluster:    ctl.RecordsOf(c, min(f.workers, records.DefaultWorkers), 0),
+		Partitions: status.Partitions,
+		HasRate:    t.GetRequestRate() > 0 || who.GetUser().GetWorkRate() > 0,
+	}, nil
 }
 
 // exportScan returns the scan configuration for exporting all buckets, or a bucket of a data type
