@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"strings"
+	"time"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/base/clock"
@@ -12,7 +13,7 @@ import (
 )
 
 var errOldPageMissing = replica.Errorf(replica.KindPrecondition,
-	"a page of a large Redis key is neither in the directory nor in the cluster: the key has changed since, or the page is on another lost disk, which has to be salvaged first")
+	"a page of a large Redis key is neither in the directory nor in the cluster: the cluster has deleted it as garbage, or it is on another lost disk, which has to be salvaged first")
 
 // An OldKeyset is a keyset on the disk of a removed member.
 type OldKeyset struct {
@@ -45,7 +46,7 @@ func (s *Store) Salvage(ctx context.Context, id keyset.ID, old OldKeyset, writes
 	}
 	missing, differing, err := s.compare(id, g)
 	counts.Differing = differing
-	if err != nil || !writes {
+	if !writes {
 		counts.Missing = len(missing)
 		return counts, err
 	}
@@ -53,7 +54,7 @@ func (s *Store) Salvage(ctx context.Context, id keyset.ID, old OldKeyset, writes
 		if ctx.Err() != nil {
 			return counts, ctx.Err()
 		}
-		switch outcome, keyErr := s.restoreKeyOf(ctx, id, g, name); {
+		switch outcome, keyErr := pages.restoreKey(ctx, g, name); {
 		case keyErr != nil:
 			err = keyErr
 		case outcome == keyset.Done:
@@ -83,21 +84,27 @@ func (s *Store) compare(id keyset.ID, old *keyset.Keyset) (missing []string, dif
 	return missing, differing, nil
 }
 
-// restoreKeyOf restores the named key of old, unless the cluster has it.
-func (s *Store) restoreKeyOf(
-	ctx context.Context, id keyset.ID, old *keyset.Keyset, name string,
-) (_ keyset.Outcome, err error) {
+// restoreKey restores the named key of old, whose pages p loads, unless the cluster has that key.
+func (p *oldPages) restoreKey(ctx context.Context, old *keyset.Keyset, name string) (_ keyset.Outcome, err error) {
 	defer paged.Catch(&err)
+	s := p.store
 	cursor := keyset.BackupCursor{Keyset: &keyset.Keyset{Pages: old.Pages}}
 	cursor.Keyset.Put(old.Entry(name))
 	outcome := keyset.Equal // stays if the key has expired meanwhile
 	for ctx.Err() == nil {
+		if old.HasPages() && time.Since(p.keptAt) > keepFor/2 {
+			// The cluster's keyset does not refer to the old pages, so they would be collected.
+			if err := s.keepPages(p.id); err != nil {
+				return 0, err
+			}
+			p.keptAt = clock.Now()
+		}
 		parts, isLast, err := cursor.Read(savedBytes, s.member.TimeOfDay().Earliest)
 		if err != nil {
 			return 0, err
 		}
 		for _, part := range parts {
-			outcome, err = s.RestorePart(id, part, false)
+			outcome, err = s.RestorePart(p.id, part, false)
 			if err != nil || outcome != keyset.Done {
 				return outcome, err
 			}
@@ -114,6 +121,8 @@ func (s *Store) restoreKeyOf(
 type oldPages struct {
 	*keysetPages
 	read func(replica.Key) (causal.Object, error)
+	// keptAt is when garbage collection of the keyset was last suspended.
+	keptAt time.Time
 }
 
 // Load implements paged.Source.
