@@ -11,6 +11,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/format/lockrecord"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/replica"
 )
@@ -64,7 +65,7 @@ func (s *Service) restoreValues(ctx context.Context, r *ringdv1.Record, overwrit
 	case isBegun && !t.Linearizable:
 		wanted = missing
 		w.Context = causal.Context{}
-	case !isBegun && len(present) > 0 && !overwrite:
+	case isHeldLock(t, present), !isBegun && len(present) > 0 && !overwrite:
 		return ringdv1.RestoreResponse_KEPT, nil
 	case t.Linearizable:
 		return s.restoreStrict(ctx, w, wanted, mark)
@@ -87,6 +88,12 @@ func (s *Service) restoreValues(ctx context.Context, r *ringdv1.Record, overwrit
 		}
 	}
 	return ringdv1.RestoreResponse_WRITTEN, nil
+}
+
+// isHeldLock reports whether a key's present values are those of a lock that somebody holds. A
+// restore must not replace or delete them, because the holder relies on its lease.
+func isHeldLock(t replica.BucketType, present []causal.Sibling) bool {
+	return t.Linearizable && len(present) == 1 && present[0].ContentType == lockrecord.ContentType
 }
 
 // restoreStrict sets a strict key to wanted[0], or deletes it if that slice is empty. w.Context

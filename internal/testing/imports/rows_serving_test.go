@@ -174,7 +174,7 @@ var servingRows = []row{
 		why: "records reaches admission only through its Executor, and knows no other group of operations",
 		within: []string{
 			"internal/access/pacing", "api/ringd/v1", "causal", "cluster/state", "crdt", "internal/base/clock", "internal/format/counts",
-			"internal/format/redisdb", "internal/format/redisrecord", "internal/redis/keyset", "internal/redis/store",
+			"internal/format/lockrecord", "internal/format/redisdb", "internal/format/redisrecord", "internal/redis/keyset", "internal/redis/store",
 			"internal/request/checks", "internal/request/keyio", "internal/request/workpool", "quorum", "register",
 			"replica", "ring",
 		},

@@ -7,6 +7,10 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/client/coord"
 )
 
 // Fencing tokens grow across restores, although the backups are older than the last token, and don't contain the lock.
@@ -60,4 +64,40 @@ func TestTokensGrowAfterRestores(t *testing.T) {
 
 	first.ok("restore", ofThird, "--overwrite")
 	grows("after the restore of a restored cluster", first)
+}
+
+// One backup has the lock with an earlier holder, and the next one records its release.
+func TestRestoreLeavesAHeldLockAlone(t *testing.T) {
+	t.Parallel()
+	addr := startMember(t)
+	s := &session{t: t, in: strings.NewReader(""), env: map[string]string{addrVariable: addr}}
+	s.ok("status", "--wait", "1m")
+	s.ok(words("bucket-type create locks --strict")...)
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	c, err := client.Dial(t.Context(), addr)
+	must(err)
+	defer c.Close()
+	lock, err := coord.NewLock(t.Context(), c.BucketType("locks").Bucket("locks"), "l", time.Hour)
+	must(err)
+	earlier, err := lock.Lock(t.Context())
+	must(err)
+	backups := filepath.Join(t.TempDir(), "backups")
+	s.ok("backup", backups)
+	must(earlier.Unlock(t.Context()))
+	s.ok("backup", backups)
+
+	lease, err := lock.Lock(t.Context())
+	must(err)
+	for _, number := range []string{"1", "2"} {
+		s.ok("restore", backups, "--overwrite", "--number", number)
+		if holder, err := lock.Holder(t.Context()); err != nil || holder.Token != lease.Token() {
+			t.Errorf("after the restore of backup %s, the holder is %+v (%v), want the token %d", number, holder, err, lease.Token())
+		}
+	}
+	must(lease.Unlock(t.Context()))
 }
