@@ -5,6 +5,7 @@ import (
 	"io"
 	"math"
 	"runtime"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -33,18 +34,26 @@ type pipelineStream struct {
 	cc *connection
 	// rejected is true if the member no longer accepts the stream's credentials.
 	rejected atomic.Bool
-	// unansweredSince is when the first frame after the last response was sent, or 0.
-	unansweredSince atomic.Int64
+	// unservedSince is when the first frame was sent after the member last served a request, or 0.
+	unservedSince atomic.Int64
 }
 
-// streamSilenceMax is how long a stream may get no response while other calls on its connection do.
-// A proxy may have passed the stream to a member that hangs, and the other calls to healthy ones.
-const streamSilenceMax = 2 * time.Second
+// streamUnservedMax is how long a stream may go without a served request while its connection works.
+// A proxy may have passed the stream to a member that is frozen or isolated, and would choose another now.
+const streamUnservedMax = 2 * time.Second
 
-// isStuck reports whether the stream has exceeded streamSilenceMax, and not because of a slow link.
+// isServed reports whether r shows that the member can serve requests.
+func isServed(r *ringdv1.PipelineResponse) bool {
+	code := codes.Code(r.GetError().GetCode())
+	return code != codes.Unavailable && code != codes.DeadlineExceeded
+}
+
+// isStuck reports whether the stream has exceeded streamUnservedMax, and not because of a slow link.
+// Only an address given to Dial can be a proxy.
 func (e *endpoint) isStuck(stream *pipelineStream) bool {
-	since := time.Duration(stream.unansweredSince.Load())
-	if since == 0 || e.c.now()-since < streamSilenceMax || !e.heardSince(since) {
+	since := time.Duration(stream.unservedSince.Load())
+	isOverdue := since != 0 && e.c.now()-since >= streamUnservedMax
+	if e.expectedID != "" || !isOverdue || !e.heardSince(since) {
 		return false
 	}
 	return !e.traffic.isReceiving() && !e.traffic.isSending()
@@ -138,7 +147,7 @@ func (e *endpoint) serve(cancel context.CancelFunc, stream *pipelineStream) *Err
 			}
 			continue
 		}
-		stream.unansweredSince.CompareAndSwap(0, int64(max(e.c.now(), 1)))
+		stream.unservedSince.CompareAndSwap(0, int64(max(e.c.now(), 1)))
 		if stream.Send(&frame) != nil {
 			cancel() // the stream may still be open
 			failure = <-ended
@@ -244,7 +253,9 @@ func (e *endpoint) receive(stream *pipelineStream) error {
 		if err != nil {
 			return err
 		}
-		stream.unansweredSince.Store(0)
+		if slices.ContainsFunc(frame.GetResponses(), isServed) {
+			stream.unservedSince.Store(0)
+		}
 		e.traffic.complete()
 		e.health.heard(e.c.now())
 		waited = waited[:0]

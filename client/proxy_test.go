@@ -11,28 +11,31 @@ import (
 	"github.com/ringd/ringd/client"
 )
 
-// hangFirstStream makes the members act as a proxy does that has passed the client's stream to a frozen
-// member: that stream gets no answers, and all other calls do.
-func hangFirstStream(f *cluster) {
-	var once sync.Once
-	var first context.Context
-	f.setHook(func(ctx context.Context, _ *member, _ *request) *response {
-		once.Do(func() { first = ctx })
-		if ctx == first {
-			<-ctx.Done()
-		}
-		return nil
-	})
-}
-
-func TestStreamThatHangsBehindAProxyIsReplaced(t *testing.T) {
-	with(t, 1, func(t *testing.T, f *cluster) {
-		c := f.client(t, nil)
-		defer c.Close()
-		hangFirstStream(f)
-		is(t, errOf(c.Bucket("b").Get(t.Context(), "k")), client.ErrUnknown)
-		is(t, errOf(c.Bucket("b").Put(t.Context(), "k", nil)), nil)
-	})
+// A proxy has passed the client's stream to a member that is frozen or isolated, and passes all other calls to healthy ones.
+func TestStreamToAFailedMemberBehindAProxyIsReplaced(t *testing.T) {
+	for name, failed := range map[string]hook{
+		"frozen":             after(time.Hour, timedOut),
+		"isolated":           after(0, unavailable),
+		"isolated just then": after(4*time.Second, timedOut),
+	} {
+		t.Run(name, func(t *testing.T) {
+			with(t, 1, func(t *testing.T, f *cluster) {
+				c := f.client(t, nil)
+				defer c.Close()
+				var once sync.Once
+				var first context.Context
+				f.setHook(func(stream context.Context, m *member, r *request) *response {
+					once.Do(func() { first = stream })
+					if stream == first {
+						return failed(stream, m, r)
+					}
+					return nil
+				})
+				_, _ = c.Bucket("b").Get(t.Context(), "k") // this one may fail
+				is(t, errOf(c.Bucket("b").Put(t.Context(), "k", nil)), nil)
+			})
+		})
+	}
 }
 
 func TestAnswersToOtherCallsExtendNoTimeout(t *testing.T) {
