@@ -108,6 +108,14 @@ func (x *Execution) RunRow(row *Spec, args []string) (resp.Reply, error) {
 	return reply, err
 }
 
+// ScriptChanges returns the changes of the running script, which reach the keysets only when it ends.
+func (x *Execution) ScriptChanges() []Change {
+	if buffered, ok := x.Keyspace.(*BufferedKeyspace); ok {
+		return buffered.changes
+	}
+	return nil
+}
+
 // Random returns the source of the execution's random choices.
 func (x *Execution) Random() *rand.Rand {
 	if x.random == nil {

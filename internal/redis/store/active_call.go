@@ -109,7 +109,7 @@ func (p *activeCall) carryOut() (keyset.Result, error) {
 	case c.isWatch():
 		return replying(p.watch())
 	case isAlone && only.Place == command.Listing:
-		return replying(p.list(c.DB, c.Commands[0], nil))
+		return replying(p.list(databaseWalk{store: p.store, ctx: p.ctx, db: c.DB}, c.Commands[0]))
 	case isAlone && only.Is(command.Splittable) && c.plan.isSpread && len(c.plan.keys) > keysetsMax:
 		return replying(p.inPieces())
 	case p.mustRunHere():

@@ -13,10 +13,8 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// list executes a command that covers a whole database, such as SCAN or FLUSHDB. The last argument
-// is the enclosing transaction, or nil.
-func (p *activeCall) list(db int, args []string, within *transaction) (reply resp.Reply, err error) {
-	w := databaseWalk{p.store, p.ctx, db, within}
+// list executes a command that covers a whole database, such as SCAN or FLUSHDB.
+func (p *activeCall) list(w databaseWalk, args []string) (reply resp.Reply, err error) {
 	switch strings.ToLower(args[0]) {
 	case "scan":
 		reply, err = w.scan(args)
@@ -27,7 +25,7 @@ func (p *activeCall) list(db int, args []string, within *transaction) (reply res
 	case "randomkey":
 		reply, err = w.randomKey()
 	case "flushdb":
-		reply, err = p.flush(w, db+1, args)
+		reply, err = p.flush(w, w.db+1, args)
 	case "flushall":
 		w.db = 0
 		reply, err = p.flush(w, redisdb.Count, args)
@@ -35,7 +33,7 @@ func (p *activeCall) list(db int, args []string, within *transaction) (reply res
 	if refusal, ok := errors.AsType[command.Refusal](err); ok {
 		return refusal.Reply(), nil
 	}
-	if err != nil && within == nil {
+	if err != nil && w.within == nil {
 		return p.step.Answer(err)
 	}
 	return reply, err

@@ -1,17 +1,20 @@
 package store
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/keyset"
+	"github.com/ringd/ringd/replica"
 )
 
 // tagsOfOneCell returns two tags whose keysets have the same partition, and nearly the same hash.
@@ -87,6 +90,34 @@ func TestWalkGoesOnAfterAMissingPage(t *testing.T) {
 		c.mu.Unlock()
 		c.expectWords("dbsize", "missing")
 		c.expect("flushdb", "OK")
+		c.expect("dbsize", "0")
+	})
+}
+
+func TestAScriptListsItsOwnWrites(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		const (
+			keys   = "redis.call('keys','*')"
+			dbsize = "redis.call('dbsize')"
+		)
+		c.expect("eval redis.call('set',KEYS[1],1)return~"+keys+" 1 a", "a")
+		c.expect("eval redis.call('set','b',1)redis.call('del','a')return~"+keys+" 0", "b")
+		c.expect("eval redis.call('rename','b','{t}c')return~redis.call('scan',0)[2] 0", "{t}c")
+		c.expect("eval redis.call('set','d',1)local~n="+dbsize+"redis.call('del','d')return{n,"+dbsize+"} 0", "2 1")
+
+		// A script that is aborted after a listing still leaves no write.
+		c.expectWords("eval redis.call('set','e',1)"+dbsize+"redis.call('pfadd','e',1) 0", "HyperLogLog")
+		c.expect("keys *", "{t}c")
+
+		c.expect("mset f 1 g 1", "OK")
+		var reads atomic.Int64
+		c.members[otherGateway].beforeListing = func(replica.Range) error {
+			if reads.Add(1) > 200 {
+				return errors.New("the script does not end")
+			}
+			return nil
+		}
+		c.expect("eval while~"+dbsize+">0~do~redis.call('del',redis.call('randomkey'))end~return~1 0", "1")
 		c.expect("dbsize", "0")
 	})
 }

@@ -205,6 +205,21 @@ func (t *transaction) execute() (callOutput, error) {
 	// time limit error rather than a read timeout.
 	t.usePagesUntil(clock.Now().Add(callWithin+callWithin/8), &t.memory)
 	x := t.draft.Execution(t.call.DB)
-	x.List = func(args []string) (resp.Reply, error) { return t.list(x.DB, args, t) }
+	x.List = func(args []string) (resp.Reply, error) { return t.listDuring(x, args) }
 	return t.evaluate(&t.draft, x, keyset.CallBytesMax, x.Run)
+}
+
+// listDuring executes a listing that sees the keys as the other commands of x do.
+func (t *transaction) listDuring(x *command.Execution, args []string) (resp.Reply, error) {
+	// The script may still be aborted, so its changes stay in the copies only during the listing.
+	withScript := t.draft.Nested()
+	defer withScript.Undo()
+	if err := withScript.Apply(x.ScriptChanges()); err != nil {
+		return resp.Reply{}, err
+	}
+	w := databaseWalk{store: t.store, ctx: t.ctx, db: x.DB, within: t, hidden: make(map[command.Key]bool)}
+	for _, key := range t.missed {
+		w.hidden[key] = true
+	}
+	return t.list(w, args)
 }

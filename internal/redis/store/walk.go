@@ -9,6 +9,7 @@ import (
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/ordered"
+	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/keyset"
 	"github.com/ringd/ringd/internal/redis/paged"
 	"github.com/ringd/ringd/quorum"
@@ -62,6 +63,9 @@ type databaseWalk struct {
 	db    int
 	// within, if not nil, is the enclosing transaction. Its uncommitted writes are visible to the walk.
 	within *transaction
+	// hidden has the keys that the transaction presents as nonexistent until it has locked them. If the
+	// walk found them, a script that deletes keys until none is left would never end.
+	hidden map[command.Key]bool
 }
 
 // A keysetVisitor is called for each keyset, and reports whether the walk should continue. It is also
@@ -204,7 +208,8 @@ func (g *listedKeyset) each(start keyset.Place, yield func(keyset.Place, keyset.
 		if g.keyset.HasShelf() && g.walk.ctx.Err() != nil {
 			err = errSilent
 		}
-		return err == nil && yield(at, e)
+		isHidden := g.walk.hidden[command.Key{DB: g.id.DB, Name: e.Name}]
+		return err == nil && (isHidden || yield(at, e))
 	})
 	return err
 }
