@@ -189,6 +189,12 @@ class Failures(Case):
         message = next(event for event in events if event.kind == "message")
         self.assertEqual((message.topic, message.data), (f"{self.name}.a", b"\xff"))
 
+    def test_lock_that_is_gone_at_its_release_is_lost(self) -> None:
+        locks = self.bucket("strict")
+        self.assertRaises(ringd.LockLost, self.holding, locks.lock("job", ttl=600), lambda _: locks.delete("job"))
+        self.network.plan("DELETE", lose_answer)
+        self.holding(locks.lock("job", ttl=600), lambda _: None)  # the retry finds the lock gone too
+
     def test_lock_that_cannot_be_renewed_is_lost(self) -> None:
         self.network.plan("PUT", *[freeze] * ALWAYS)
         lock = self.bucket("strict").lock("job", ttl=1)

@@ -4,7 +4,6 @@ import secrets
 import time
 from asyncio import CancelledError
 from collections.abc import Callable
-from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, cast
 
@@ -119,14 +118,21 @@ class BaseLock(Driven[D]):
         was_held = self.held
         self._lease = None
         self._stop_renewing()
-        yield from self._free({"lease_id": lease.id, "token": lease.token}, min(self._scope.timeout, self._ttl))
+        was_gone = yield from self._free({"lease_id": lease.id, "token": lease.token}, min(self._scope.timeout, self._ttl))
         if not was_held:
             raise LockLost("the lease of the lock could not be renewed in time")
+        if was_gone and lease.left() > 0:  # otherwise the lock may have expired during the release
+            raise LockLost("the lock had expired or was deleted before its release")
 
-    def _free(self, lease: dict[str, object], timeout: float) -> Steps[None]:
+    def _free(self, lease: dict[str, object], timeout: float) -> Steps[bool]:
+        """Reports whether it is certain that the lease had lost the lock before."""
         request = Request("DELETE", self._path, lease, skips_pool=True, delays_cancellation=True)
-        with suppress(RingdError):
-            yield from self._call(timeout).send(request, Attempts(Retry.IDEMPOTENT))
+        attempts = Attempts(Retry.IDEMPOTENT)
+        try:
+            response = yield from self._call(timeout).send(request, attempts)
+        except RingdError:
+            return False
+        return not response.json()["released"] and not attempts.maybe_applied
 
     def _enter(self) -> Steps[None]:
         if not (yield from self._acquire()):

@@ -84,17 +84,23 @@ export class Lock {
 
   /** Frees the lock, or leaves it to expire if no member answers. Throws LockLost if it was lost before. */
   async release(): Promise<void> {
-    const { id, token } = this.#acquired();
+    const lease = this.#acquired();
     const wasHeld = this.held;
     this.#lease = undefined;
     clearTimeout(this.#renewal);
-    await this.#free({ lease_id: id, token }, Math.min(this.#scope.timeoutMs, this.#options.ttlMs));
+    const timeoutMs = Math.min(this.#scope.timeoutMs, this.#options.ttlMs);
+    const wasGone = await this.#free({ lease_id: lease.id, token: lease.token }, timeoutMs);
     if (!wasHeld) throw new LockLost('the lease of the lock could not be renewed in time');
+    // Once the lease has run out, the lock may have expired during the release.
+    if (wasGone && leftOf(lease) > 0) throw new LockLost('the lock had expired or was deleted before its release');
   }
 
-  async #free(lease: Query, timeoutMs: number): Promise<void> {
+  /** Reports whether it is certain that the lease had lost the lock before. */
+  async #free(lease: Query, timeoutMs: number): Promise<boolean> {
     const request = { method: 'DELETE', path: this.#path, query: lease, skipsPool: true };
-    await this.#call(timeoutMs).send(request, new Attempts('idempotent')).catch(expected);
+    const attempts = new Attempts('idempotent');
+    const answer = await this.#call(timeoutMs).sendForJson<{ released: boolean }>(request, attempts).catch(expected);
+    return !(answer instanceof RingdError) && !answer.released && !attempts.maybeApplied;
   }
 
   #acquired(): Lease {
