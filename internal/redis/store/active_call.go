@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -109,7 +110,8 @@ func (p *activeCall) carryOut() (keyset.Result, error) {
 	case c.isWatch():
 		return replying(p.watch())
 	case isAlone && only.Place == command.Listing:
-		return replying(p.list(databaseWalk{store: p.store, ctx: p.ctx, db: c.DB}, c.Commands[0]))
+		w := databaseWalk{store: p.store, ctx: p.ctx, db: c.DB}
+		return replying(p.list(w, c.Commands[0], rand.Uint64()))
 	case isAlone && only.Is(command.Splittable) && c.plan.isSpread && len(c.plan.keys) > keysetsMax:
 		return replying(p.inPieces())
 	case p.mustRunHere():

@@ -244,3 +244,22 @@ func TestClustersThatCantKeepRedisKeysSayWhy(t *testing.T) {
 		})
 	}
 }
+
+func TestAScriptMayNameKeysByTimeOrChance(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.expect(repeated("sadd jobs", "%d", 0, 2000), "2000")
+		c.expect(repeated("mset", "%d v", 0, 100), "OK")
+		c.commandTakes = 50 * time.Millisecond
+		for _, name := range []string{
+			"table.concat(redis.call('time'))",
+			"redis.call('xadd','stream','*','f','v')",
+			"math.random(1e9)",
+			"table.concat(redis.call('spop','jobs',3))",
+			"redis.call('randomkey')..redis.call('randomkey')..redis.call('randomkey')",
+		} {
+			made := c.do(otherGateway, "eval local~k='made:'.."+name+"~redis.call('set',k,'new')return~k 0")
+			c.equal("the key named by "+name, c.do(otherGateway, "getdel "+made), "new")
+		}
+		c.expect("scard jobs", "1997")
+	})
+}

@@ -13,8 +13,9 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// list executes a command that covers a whole database, such as SCAN or FLUSHDB.
-func (p *activeCall) list(w databaseWalk, args []string) (reply resp.Reply, err error) {
+// list executes a command that covers a whole database, such as SCAN or FLUSHDB. The seed decides
+// the choice of RANDOMKEY.
+func (p *activeCall) list(w databaseWalk, args []string, seed uint64) (reply resp.Reply, err error) {
 	switch strings.ToLower(args[0]) {
 	case "scan":
 		reply, err = w.scan(args)
@@ -23,7 +24,7 @@ func (p *activeCall) list(w databaseWalk, args []string) (reply resp.Reply, err 
 	case "dbsize":
 		reply, err = w.count()
 	case "randomkey":
-		reply, err = w.randomKey()
+		reply, err = w.randomKey(rand.New(rand.NewPCG(seed, 0)))
 	case "flushdb":
 		reply, err = p.flush(w, w.db+1, args)
 	case "flushall":
@@ -76,15 +77,15 @@ func (w databaseWalk) count() (resp.Reply, error) {
 
 // randomKey implements RANDOMKEY. It picks a key from the first non-empty keyset after a random scan
 // position.
-func (w databaseWalk) randomKey() (found resp.Reply, err error) {
+func (w databaseWalk) randomKey(random *rand.Rand) (found resp.Reply, err error) {
 	const choiceMax = 16
 	pick := func(_ scanCursor, g *listedKeyset) bool {
 		seen := 0
-		for _, hash := range [...]uint32{rand.Uint32(), 0} {
+		for _, hash := range [...]uint32{random.Uint32(), 0} {
 			// Sample the keys from a random hash onwards, and then wrap around to the start.
 			for _, e := range g.from(hash) {
 				seen++
-				if rand.N(seen) == 0 {
+				if random.IntN(seen) == 0 {
 					found = resp.Bulk(e.Name)
 				}
 				if seen == choiceMax {
@@ -94,7 +95,7 @@ func (w databaseWalk) randomKey() (found resp.Reply, err error) {
 		}
 		return seen == 0
 	}
-	start := cursorAt(ring.PartitionID(rand.N(w.store.member.State().Ring.Partitions())), rand.Uint32())
+	start := cursorAt(ring.PartitionID(random.IntN(w.store.member.State().Ring.Partitions())), random.Uint32())
 	if err = w.from(start, loadedMax, pick); err == nil && found.Kind == resp.KindNull {
 		err = w.from(0, loadedMax, pick)
 	}

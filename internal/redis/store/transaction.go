@@ -3,6 +3,7 @@ package store
 import (
 	"errors"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -149,11 +150,25 @@ func (t *transaction) try(keys []command.Key) (keyset.Result, error) {
 
 // lockAndExecute locks keys and executes the commands. If they access other keys, it locks those
 // too and starts over.
+//
+// A script may name a key by the time or by a random choice, and would then miss another key in every
+// pass. So all passes have one seed, and those after the second keep its time. The second takes a new
+// time, because it is usually the last, and may have waited for its locks.
 func (t *transaction) lockAndExecute(keys []command.Key) (callOutput, error) {
-	for {
+	seed := rand.Uint64()
+	var now time.Time
+	for pass := 1; ; pass++ {
 		if err := t.lock(keys); err != nil {
 			return callOutput{}, err
 		}
+		if err := t.resetDraft(); err != nil {
+			return callOutput{}, err
+		}
+		if pass <= 2 {
+			now = t.draft.Latest
+		}
+		t.draft.Latest = now
+		t.draft.Seed = seed
 		executed, err := t.execute()
 		keys = t.missed
 		if len(keys) == 0 || (err != nil && t.draft.IsTimeUp()) {
@@ -190,9 +205,6 @@ func (t *transaction) resetDraft() error {
 }
 
 func (t *transaction) execute() (callOutput, error) {
-	if err := t.resetDraft(); err != nil {
-		return callOutput{}, err
-	}
 	// Reruns of the commands share one time budget. An endless script then fails with a time limit
 	// error, rather than with a misleading error about unavailable owners.
 	timeLeft := t.until.Sub(t.began) - t.call.Delayed - t.executedFor
@@ -221,5 +233,5 @@ func (t *transaction) listDuring(x *command.Execution, args []string) (resp.Repl
 	for _, key := range t.missed {
 		w.hidden[key] = true
 	}
-	return t.list(w, args)
+	return t.list(w, args, x.Random().Uint64())
 }
