@@ -51,7 +51,7 @@ func (e *Entity[S]) Now() time.Time { return e.handle.Now() }
 
 // SetTimer schedules a call of the service's [Service.OnTimer] handler at the given time, or later.
 // It replaces a timer of the same name. Timers are stored with the state, so they fire even if the
-// entity is not in memory, or its member has died.
+// entity is not in memory, or its member has died. SetTimer panics if the name is not UTF-8.
 func (e *Entity[S]) SetTimer(name string, at time.Time) { e.handle.SetTimer(name, at) }
 
 // Timer returns when a timer is due. It reports false if the timer is not set.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"time"
+	"unicode/utf8"
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cluster/state"
@@ -136,10 +137,20 @@ func (h *Handle) Client() *client.Client { return h.runner.host.client }
 // clocks. So a timer computed from it never fires early.
 func (h *Handle) Now() time.Time { return h.runner.host.time().Latest }
 
-// SetTimer sets a timer. It panics if the service has no handler for timers.
+// timerMax is the latest time of a timer. Programs write "never" as a time whose milliseconds overflow.
+var timerMax = time.Date(9999, time.January, 1, 0, 0, 0, 0, time.UTC)
+
+// SetTimer sets a timer. It panics if the service has no handler for timers, or if the record can't
+// hold the name.
 func (h *Handle) SetTimer(name string, at time.Time) {
 	if h.runner.def.OnTimer == nil {
 		panic("SetTimer: the service has no handler for timers: add one with OnTimer")
+	}
+	if !utf8.ValidString(name) {
+		panic("SetTimer: the name is not UTF-8: encode a binary name, for example in hex")
+	}
+	if at.After(timerMax) {
+		at = timerMax
 	}
 	if h.timers == nil {
 		h.timers = make(map[string]int64)

@@ -70,6 +70,22 @@ func TestATimerIsMovedOrCancelled(t *testing.T) {
 	})
 }
 
+// JSON would store all such names as U+FFFD, so that only one of the timers would outlive a reload.
+func TestATimerWhoseNameIsNotUTF8IsRefused(t *testing.T) {
+	withMember(t, func(w *world) {
+		w.do("k", "in 1s \xfe, in 2s \xff", kind(replica.KindInternal))
+		w.hasWakes(0)
+	})
+}
+
+func TestATimerInTheFarFutureDoesNotFire(t *testing.T) {
+	withMember(t, func(w *world) {
+		w.do("k", "never t", "")
+		w.pass(time.Minute)
+		w.hasNotes("k", "")
+	})
+}
+
 func TestARefusedWriteLeavesNoWakeUp(t *testing.T) {
 	withMember(t, func(w *world) {
 		w.do("k", "in 1h t, grow", "invalid: the entity's state can't be stored")

@@ -243,6 +243,8 @@ func (e *scripted) run(ctx context.Context, script string) error {
 			e.SetTimer(words[2], time.Now().Add(d))
 		case "after":
 			e.SetTimer(words[2], e.Now().Add(d))
+		case "never":
+			e.SetTimer(words[1], time.Unix(1<<62, 0))
 		case "cancel":
 			e.CancelTimer(words[1])
 		case "send":
