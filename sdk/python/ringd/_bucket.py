@@ -62,7 +62,10 @@ class BaseBucket(Driven[D], Generic[D, V]):
         metadata: Mapping[str, str] | None = None, context: str | None = None, if_match: str | None = None,
         if_absent: bool = False, if_exists: bool = False, idempotency_key: str | None = None,
     ) -> Steps[Written]:
-        """Replaces the key's values, or with a context only those that were read. Conditions raise ConditionFailed."""
+        """Replaces the key's values, or with a context only those that were read. Conditions raise ConditionFailed.
+
+        A context does not protect the newer value of a strict key: use if_match.
+        """
         scope = self._scope
         headers = scope.value_headers(metadata) | condition_headers(context, if_match, if_exists, if_absent)
         return scope.put(scope.call(), key, value, expiry_fields(ttl, expires_at, keep_ttl), headers, idempotency_key)
@@ -84,7 +87,10 @@ class BaseBucket(Driven[D], Generic[D, V]):
         self, key: Key, *, context: str | None = None, if_match: str | None = None, if_exists: bool = False,
         idempotency_key: str | None = None,
     ) -> Steps[None]:
-        """Deletes the key's values, if it has any, or with a context only those that were read."""
+        """Deletes the key's values, if it has any, or with a context only those that were read.
+
+        A context does not protect the newer value of a strict key: use if_match.
+        """
         return self._scope.delete(self._scope.call(), key, condition_headers(context, if_match, if_exists), idempotency_key)
 
     @operation

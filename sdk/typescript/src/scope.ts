@@ -63,7 +63,7 @@ export interface BucketOptions<V> {
 }
 
 export interface DeleteOptions extends Idempotency {
-  /** Replaces only the values of the read that returned this context. */
+  /** Replaces only the values of the read that returned this context. A strict key needs ifMatch for that. */
   context?: string;
   /** Throws ConditionFailed if the key has changed since the read that returned this context. */
   ifMatch?: string;
