@@ -25,27 +25,13 @@ var (
 	only    = flag.String("sim.workloads", "all", "all, strict (only strict keys: much faster), transactions (strict keys with transactions), batches (transactions that share reads), others (no strict keys), feeds (with change feeds), ranges (with listings in key order), indexes (with queries and drops), raise (with more and more replicas), sites (three linked clusters), stale (an owner that has missed changes) or many (300 members)")
 	replay  = flag.Bool("sim.regressions", true, "also run the seeds that found something once")
 	aged    = flag.Bool("sim.aged", true, "give four seeds in seven a cluster that behaves like an old one")
+	find    = flag.String("sim.find", "", "log the runs that get into these states, which are separated by semicolons")
 	history = flag.String("sim.history", "", "file for the history of the first run that fails, or of the only one")
 )
 
 // planted says that this is a run of source with a bug, which is not to look for bugs
 // in turn.
 var planted = os.Getenv("RINGD_PLANTED") != ""
-
-// regressions are seeds that found something once. What that was, the log tells.
-var regressions = []struct {
-	workloads sim.Workloads
-	seeds     []uint64
-}{
-	{sim.AllWorkloads, []uint64{1798500000000205, 1798500000002825, 1798375414248431455, 1798397165027761256, 1798734205688555712, 1798783658526045579, 1798793462487968614}},
-	{sim.OnlyStrict, []uint64{7, 8, 34, 1798633688785468076}},
-	{sim.WithTransactions, []uint64{1798672047729933512, 1798672159829266114, 1798707440551039759}},
-	{sim.WithFeeds, []uint64{1799044001800224456}},
-	{sim.WithIndexes, []uint64{72, 1798520281670768197, 1798520281670768213, 1798733766149168442}},
-	{sim.WithRaise, []uint64{1798719231316207139, 1798733100129688511, 1798784427540407554}},
-	{sim.WithSites, []uint64{1798513318742817767, 1798513911450223697, 1798524310000000024, 1798525107000000019, 1798547241021843760, 1798824838239372624}},
-	{sim.WithoutStrict, []uint64{3125, 3443, 10024, 50000312, 93000302, 1798188501002485, 1798188501002559, 1798203000000386, 1798225401003576}},
-}
 
 // wanted are states that every thousand runs get into; those of the first list, a
 // few runs do.
@@ -274,16 +260,6 @@ func TestRuns(t *testing.T) {
 	t.Logf("%d runs, with seeds from %d", *runs, first)
 	workloads := chosenWorkloads(t)
 	var configs []sim.Config
-	if *replay && !planted && *runs > 1 {
-		for _, r := range regressions {
-			if workloads == sim.AllWorkloads || workloads == r.workloads {
-				for _, s := range r.seeds {
-					configs = append(configs, sim.DefaultConfig(s, r.workloads))
-				}
-			}
-		}
-	}
-	pinned := len(configs)
 	for i := range uint64(*runs) {
 		configs = append(configs, sim.DefaultConfig(first+i, workloads))
 		if workloads == sim.AllWorkloads && i%feedsEvery == feedsEvery-1 {
@@ -293,29 +269,33 @@ func TestRuns(t *testing.T) {
 			configs = append(configs, sim.DefaultConfig(first+i, sim.WithStaleOwner), sim.DefaultConfig(first+i, sim.WithBatches))
 		}
 	}
-	// The seeds of regressions and plants stand for young clusters.
-	for i := pinned; i < len(configs); i++ {
-		if *aged && !planted && configs[i].Seed%7 < 4 {
-			configs[i].Aged = true
+	var all []plannedRun
+	if *replay && !planted && *runs > 1 {
+		all = pinnedRuns(workloads)
+	}
+	for _, c := range configs {
+		if *aged && !planted && c.Seed%7 < 4 { // the seeds of plants stand for young clusters
+			c.Aged = true
 		}
+		all = append(all, plannedRun{config: c})
 	}
 	out := outcome{reached: make(map[string]int), in: make(map[string]int)}
-	next := make(chan sim.Config)
-	var all sync.WaitGroup
+	next := make(chan plannedRun)
+	var running sync.WaitGroup
 	for range *workers {
-		all.Go(func() {
-			for c := range next {
+		running.Go(func() {
+			for r := range next {
 				if !out.hasFailed() {
-					out.run(t, c)
+					out.run(t, r)
 				}
 			}
 		})
 	}
-	for _, c := range configs {
-		next <- c
+	for _, r := range all {
+		next <- r
 	}
 	close(next)
-	all.Wait()
+	running.Wait()
 	if t.Failed() {
 		return // The output ends with the violation.
 	}
@@ -336,8 +316,20 @@ func (o *outcome) hasFailed() bool {
 	return o.failed
 }
 
+// plannedRun is a run, and the states that it has to get into.
+type plannedRun struct {
+	config    sim.Config
+	situation []string
+}
+
+// missedStates returns those of the given states that a run has not got into.
+func missedStates(report sim.Report, states []string) []string {
+	return slices.DeleteFunc(slices.Clone(states), func(state string) bool { return report.Reached[state] > 0 })
+}
+
 // run carries out one run and adds it to the others.
-func (o *outcome) run(t *testing.T, c sim.Config) {
+func (o *outcome) run(t *testing.T, r plannedRun) {
+	c := r.config
 	s := c.Seed
 	report, err := sim.Run(c)
 	o.mu.Lock()
@@ -351,6 +343,14 @@ func (o *outcome) run(t *testing.T, c sim.Config) {
 	for state, n := range report.Reached {
 		o.reached[state] += n
 		o.in[state]++
+	}
+	if *find != "" && len(missedStates(report, strings.Split(*find, ";"))) == 0 {
+		t.Logf("found: workloads %s, seed %d, aged %v", c.Workloads, s, c.Aged)
+	}
+	if missed := missedStates(report, r.situation); len(missed) > 0 {
+		t.Errorf("the pinned seed %d no longer gets into %q, probably because random draws have changed\n"+
+			"find another: go test ./internal/testing/sim -v -run '^TestRuns$' -sim.regressions=false -sim.workloads %s -sim.aged=%v -sim.find %q",
+			s, missed, c.Workloads, c.Aged, strings.Join(r.situation, ";"))
 	}
 	if report.TellsNothing() {
 		o.empty++
