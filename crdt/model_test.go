@@ -208,6 +208,21 @@ func TestRegisterAndFlag(t *testing.T) {
 	})
 }
 
+// The trials of jepsen/diskfaults observe the first of these elements, and rely on exact estimates.
+func TestSmallEstimatesAreExact(t *testing.T) {
+	var elements [][]byte
+	for n := range 500 {
+		elements = append(elements, fmt.Append(nil, "element", n))
+		sketch, err := crdt.Sketch(crdt.PrecisionDefault, elements)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := crdt.Cardinality([]causal.Sibling{{Value: sketch}}); err != nil || got != uint64(len(elements)) {
+			t.Fatalf("%d elements are estimated as %d: %v", len(elements), got, err)
+		}
+	}
+}
+
 // TestHyperLogLog: the estimate depends on what was observed, and not on where, in which order
 // or how often.
 func TestHyperLogLog(t *testing.T) {

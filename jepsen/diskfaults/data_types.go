@@ -84,11 +84,10 @@ func (o *object) increment(ctx context.Context, m *cluster.Member) error {
 
 // observe adds a new element to a HyperLogLog. All runs use the same elements, for which the estimate is exact.
 func (o *object) observe(ctx context.Context, m *cluster.Member) error {
-	change := &ringdv1.Change{Change: &ringdv1.Change_Observe{Observe: observedElement(o.Count + o.CountUnknown)}}
+	element := fmt.Append(nil, "element", o.Count+o.CountUnknown)
+	change := &ringdv1.Change{Change: &ringdv1.Change_Observe{Observe: element}}
 	return o.count(o.update(ctx, m, ringdv1.DataKind_DATA_KIND_HYPER_LOG_LOG, change))
 }
-
-func observedElement(n int64) []byte { return fmt.Append(nil, "element", n) }
 
 // count records the outcome of a change that adds one to the object's count, and returns err.
 func (o *object) count(err error) error {

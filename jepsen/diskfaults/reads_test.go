@@ -6,8 +6,6 @@ import (
 	"testing"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/crdt"
 )
 
 // shownKey is a key in an answer, with the version of its value.
@@ -113,21 +111,6 @@ func TestEveryDataTypeHasObjects(t *testing.T) {
 		hasObjects := slices.ContainsFunc(objectTypes, func(b *ringdv1.BucketType) bool { return b.Data == kind })
 		if kind != ringdv1.DataKind_DATA_KIND_NONE && !hasObjects {
 			t.Errorf("no trial reads %s", name)
-		}
-	}
-}
-
-// A trial observes far fewer elements than this test.
-func TestEstimatesOfObservedElementsAreExact(t *testing.T) {
-	var elements [][]byte
-	for n := range int64(500) {
-		elements = append(elements, observedElement(n))
-		sketch, err := crdt.Sketch(crdt.PrecisionDefault, elements)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got, err := crdt.Cardinality([]causal.Sibling{{Value: sketch}}); err != nil || got != uint64(len(elements)) {
-			t.Fatalf("%d elements are estimated as %d: %v", len(elements), got, err)
 		}
 	}
 }
