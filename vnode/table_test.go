@@ -112,3 +112,15 @@ func TestALargeTableIsNotInTheKeyLog(t *testing.T) {
 	b.equal("roots", b.status().Roots, before.Roots)
 	b.equal("trees", b.machine.CheckTrees(b.disk), nil)
 }
+
+func TestTheKeyLogGoesOnAfterAFailedTable(t *testing.T) {
+	b := newOwner(t)
+	b.config.Leaves = 8
+	b.withSparseTrees().withTables(1)
+	b.do(set("b", "old"))
+	b.corrupt(diskKey(testKey("b")))
+	b.refuses(replica.KindCorrupt, transferOf(0, replicated("a", "v", foreign(1)), replicated("b", "v", foreign(2))))
+	before := b.status().Changes
+	b.do(set("later", "v"))
+	b.equal("logged changes", b.status().Changes, before+1)
+}

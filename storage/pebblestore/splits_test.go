@@ -76,6 +76,22 @@ func TestAnIngestedTableSplitsOneThatSpansIt(t *testing.T) {
 	}
 }
 
+// A move ingests objects and their large values together.
+func TestTheSecondTableOfAnIngestionSplitsNoneWithBlobFiles(t *testing.T) {
+	s := openSpanned(t, vfs.NewMem())
+	b := new(storage.Batch)
+	b.Fill(enginetest.Between("d5", "d6"), enginetest.Between("v5", "v6"))
+	b.Set([]byte("d5"), make([]byte, ingestBytesMin))
+	b.Set([]byte("v5"), make([]byte, ingestBytesMin))
+	mustApply(t, s, b)
+	if s.Metrics().Ingests != 1 {
+		t.Fatal("nothing was ingested")
+	}
+	if got := lastLevel(t, s, 'v'); got != "[v0-v9]" {
+		t.Errorf("the last level has %s", got)
+	}
+}
+
 func TestATableWithBlobFilesIsNotSplit(t *testing.T) {
 	for _, waitsForFlush := range []bool{false, true} {
 		s := openSpanned(t, vfs.NewMem())

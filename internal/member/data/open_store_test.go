@@ -3,6 +3,8 @@ package data
 import (
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/testing/nodetest"
@@ -37,6 +39,23 @@ func TestMemtablesGrowWithTheMemoryIfTheDiskHasRoom(t *testing.T) {
 			t.Errorf("%+v: a memtable has %d MiB, and compactions leave %d MiB", c, memtable/mib, free/mib)
 		}
 	}
+}
+
+func TestTheDiskLimitsTheMemtablesOfAStore(t *testing.T) {
+	dir, err := cluster.OpenDir(t.TempDir(), "")
+	must(t, err)
+	defer dir.Close()
+	node, _ := nodetest.Idle(t, ring.MemberID{2}, ring.MemberID{3})
+	const unlimited = 1 << 50
+	budget := memory.Budget{Total: 256 << 20, Store: 32 << 20, Memtable: unlimited}
+	disk, err := vfs.Default.GetDiskUsage(dir.Path(""))
+	must(t, err)
+	if disk.TotalBytes/diskPerMemtable > 1<<30 {
+		t.Skip("this disk allows larger memtables than the store does")
+	}
+	store, err := openEngine(t.Context(), Config{Dir: dir, Node: node, Memory: budget, FilesMax: 100, Logger: discard})
+	must(t, err) // the store refuses memtables above 1 GiB
+	must(t, store.Close())
 }
 
 // Only a store that knows the directory's redo mark keeps release 0.6 away from half of a batch.
