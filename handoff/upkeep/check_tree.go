@@ -74,7 +74,8 @@ func (m *Machine) checkSums(c CheckTree, class int, from uint32, report TreeRepo
 		c.Then(report, nil)
 		return
 	}
-	to := min(m.leaves(), from+uint32(m.config.Pages.Check))
+	// Only the number of entries ends a page, because most leaves have none, and each page waits for a sync.
+	to := m.leaves()
 	question := replica.CheckSums{
 		Class: class,
 		Range: replica.LeafRange{From: from, To: to},
@@ -88,7 +89,7 @@ func (m *Machine) checkSums(c CheckTree, class int, from uint32, report TreeRepo
 		report.Wrong = append(report.Wrong, a.Keys...)
 		report.Sums += a.Sums
 		m.charge(a.Bytes, func() {
-			if next := to - a.LeavesLeft; next < m.leaves() {
+			if next := to - a.LeavesLeft; next < to {
 				m.checkSums(c, class, next, report)
 			} else {
 				m.checkSums(c, class+1, 0, report)

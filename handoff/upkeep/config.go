@@ -66,7 +66,7 @@ type Pace struct {
 // clients wait meanwhile.
 type Pages struct {
 	Reap  int // tombstones examined per request
-	Check int // records or Merkle tree leaves checked per request
+	Check int // records or Merkle tree entries checked per request
 	Sweep int // expired keys listed per request
 	// SweepFailures is how many consecutive deletions of expired keys may fail before the rest of the
 	// partition is left for the next sweep.

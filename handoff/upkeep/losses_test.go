@@ -220,11 +220,20 @@ func TestCheckAfterALossPausesBeforeARetry(t *testing.T) {
 	h.want("the page after the pause", pages[1], pages[0])
 }
 
+// Each page waits for a sync, and the vnode fetches its lost data only after the last one.
+func TestAnEmptyTreeIsCheckedInOnePage(t *testing.T) {
+	h := newQuiet(t, selfOwns)
+	h.machine.config.Leaves = 4096
+	h.setLoss(6, replica.LossMending)
+	h.pass(time.Minute)
+	h.want("pages of four classes", len(askedOf[replica.CheckSums](h)), 4)
+}
+
 // A check covers every page of records, and every leaf of every class. If any message fails, so does the check.
 func TestCheckTreeCoversEverything(t *testing.T) {
 	want := []replica.Message{replica.CheckTree{Limit: 2}, replica.CheckTree{Limit: 2, Started: true, After: keyOf("1")}, replica.CheckTree{Limit: 2, Started: true, After: keyOf("2")}}
 	for class := 1; class <= 4; class++ {
-		for _, r := range []replica.LeafRange{{To: 2}, {From: 2, To: 4}, {From: 4, To: 5}} {
+		for _, r := range []replica.LeafRange{{To: 5}, {From: 2, To: 5}, {From: 4, To: 5}} {
 			want = append(want, replica.CheckSums{Class: class, Range: r, Limit: 2})
 		}
 	}
@@ -242,7 +251,8 @@ func TestCheckTreeCoversEverything(t *testing.T) {
 			case n <= 3:
 				return replica.CheckAnswer{Checked: 2, Keys: []replica.Key{k}, Last: k, Done: n == 3}
 			}
-			return replica.CheckAnswer{Keys: []replica.Key{k}, Sums: 1}
+			leaves := m.(replica.CheckSums).Range
+			return replica.CheckAnswer{Keys: []replica.Key{k}, Sums: 1, LeavesLeft: 5 - min(leaves.From+2, 5)}
 		})
 		var reports []any
 		h.step(CheckTree{Partition: 6, Then: func(r TreeReport, err error) {
