@@ -77,14 +77,15 @@ type adminStream struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	op     string
-	heard  atomic.Bool // set when a message arrives, cleared by the watch method
+	login  credentialSet // the certificates and the password with which the stream was opened
+	heard  atomic.Bool   // set when a message arrives, cleared by the watch method
 	lost   atomic.Pointer[Error]
 }
 
 func (e *endpoint) adminStream(
 	ctx context.Context, cc *connection, desc *grpc.StreamDesc, method string, opts []grpc.CallOption,
 ) (*adminStream, error) {
-	s := &adminStream{e: e, caller: ctx, op: path.Base(method)}
+	s := &adminStream{e: e, caller: ctx, op: path.Base(method), login: cc.secrets}
 	s.ctx, s.cancel = context.WithCancel(ctx)
 	context.AfterFunc(s.ctx, func() { e.streams.Add(-1) })
 	inner, err := cc.NewStream(s.ctx, desc, method, opts...)
@@ -133,6 +134,14 @@ func (s *adminStream) failed(err error) *Error {
 		out = s.e.callFailed(s.ctx, err)
 	}
 	s.cancel()
+	if out.rejection == ErrUnauthenticated && s.login != s.e.c.secrets() {
+		// A new stream has the new login, so the caller should open one.
+		out = &Error{
+			Code:    CodeUnavailable,
+			Address: out.Address,
+			Message: "the stream was opened with a login that has been replaced since",
+		}
+	}
 	out.Op = s.op
 	out.Attempts = 1
 	out.MaybeApplied = false

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
@@ -28,13 +29,13 @@ import (
 )
 
 // secure restarts m with the certificate in dir.
-func (m *member) secure(t *testing.T, dir string) {
+func (m *member) secure(t *testing.T, dir string, options ...grpc.ServerOption) {
 	source, err := certs.Open(certs.Files{Dir: dir}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	m.kill()
-	m.start(false, grpc.Creds(credentials.NewTLS(source.Current().ServerConfig())))
+	m.start(false, append(options, grpc.Creds(credentials.NewTLS(source.Current().ServerConfig())))...)
 }
 
 // withTLS runs a test on members whose certificates name the host "ringd", and none of their addresses. The
@@ -184,6 +185,33 @@ func TestNewPasswordLosesNoAnswer(t *testing.T) {
 		}), nil)
 		same(t, results(len(f.log())), writes)
 	})
+}
+
+// A member ends the streams of a password when that expires.
+func TestFeedOutlastsItsFirstPassword(t *testing.T) {
+	for _, options := range [][]client.ChangesOption{nil, {client.InGroup("g")}} {
+		withTLS(t, 1, func(t *testing.T, f *cluster, ca *proctest.CA, config client.Config) {
+			var passwords []string
+			feed := grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
+				header := http.Header{"Authorization": metadata.ValueFromIncomingContext(stream.Context(), "authorization")}
+				_, password, _ := (&http.Request{Header: header}).BasicAuth()
+				passwords = append(passwords, password)
+				_ = stream.SendMsg(new(ringdv1.ChangesResponse))
+				<-time.After(time.Second)
+				return status.Error(codes.Unauthenticated, "the password is wrong")
+			})
+			f.members[0].secure(t, ca.MemberDir("m0", "ringd"), feed)
+			config.User, config.Password = "alice", "first"
+			c := f.dialFirst(t, config)
+			defer c.Close()
+			var last error
+			for _, err := range c.Changes(t.Context(), c.Bucket("b"), options...) {
+				is(t, c.SetPassword("second"), nil)
+				last = err
+			}
+			same(t, results(fmt.Sprint(passwords), last), "[first second]", client.ErrUnauthenticated)
+		})
+	}
 }
 
 func TestPasswordFileIsFollowed(t *testing.T) {
