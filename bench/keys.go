@@ -18,8 +18,12 @@ import (
 )
 
 // keysWithin limits each start of a member, and the retries of each request. It is generous,
-// because a run takes hours, and has to survive a busy machine.
+// because a run takes over an hour, and has to survive a busy machine.
 const keysWithin = 30 * time.Minute
+
+// keysClientsMax leaves the store enough open files for all its tables, even where the system allows
+// fewer than docs/sizing.md asks for.
+const keysClientsMax = 1000
 
 // keysConfig configures the command "keys".
 type keysConfig struct {
@@ -125,6 +129,7 @@ func (c *keysConfig) start(ctx context.Context, dir string) (*stores.RingdCluste
 	config.Program = c.ringd
 	config.Members = 1
 	config.StartWithin = keysWithin
+	config.ClientsMax = keysClientsMax
 	if stores.IsSaved(dir) {
 		return stores.StartSaved(ctx, dir, config)
 	}

@@ -40,7 +40,7 @@ bench-baseline: build ## ringd beside another build: as it is, with TLS, with si
 bench-growth: build ## how ringd's costs grow, and its limits (ARGS="--tables values,overload")
 	cd bench && $(GO) run . growth $(ARGS)
 
-bench-keys: build ## one member with 1, 10 and 100 million keys, and a join; takes hours, and 40 GB of disk (ARGS="--data DIR")
+bench-keys: build ## one member with 1, 10 and 100 million keys, and a join; takes over an hour, and 40 GB of disk (ARGS="--data DIR")
 	cd bench && $(GO) run . keys $(ARGS)
 
 bench-members: build ## clusters of 3 to 100 members, and the loss of a zone (ARGS="--records FILE")

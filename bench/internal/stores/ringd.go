@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strconv"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -25,6 +26,7 @@ type RingdConfig struct {
 	Partitions int    // 0 is ringd's default
 	Zones      int    // over how many zones the members are spread in turn; 0 names none
 	Memory     string // as --memory takes it; empty is ringd's default
+	ClientsMax int    // as --clients-max takes it; 0 is ringd's default
 	TLS        bool   // whether members and clients use TLS; clients log in with a certificate
 	Redis      bool   // whether members serve Redis' clients and Sentinel's protocol
 	Clients    int    // how many clients share the calls of a store that Open returns; 0 is one
@@ -105,6 +107,9 @@ func (c *RingdCluster) configure(dir string, config RingdConfig) error {
 	args := []string{"--log-level", "warn"}
 	if config.Memory != "" {
 		args = append(args, "--memory", config.Memory)
+	}
+	if config.ClientsMax > 0 {
+		args = append(args, "--clients-max", strconv.Itoa(config.ClientsMax))
 	}
 	if config.Redis {
 		args = append(args, "--redis", local(0), "--redis-sentinel", local(0))
