@@ -34,7 +34,7 @@ func (t *heartbeatAnsweringTransport) Consumer() <-chan raft.RPC { return t.mess
 func (t *heartbeatAnsweringTransport) SetHeartbeatHandler(func(raft.RPC)) {}
 
 // run answers heartbeats for r, and passes all messages to its main loop, until ctx ends.
-func (t *heartbeatAnsweringTransport) run(ctx context.Context, r *raft.Raft) {
+func (t *heartbeatAnsweringTransport) run(ctx context.Context, r *raft.Raft, installer *snapshotInstaller) {
 	t.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) { t.answer(r, rpc) })
 	for {
 		var rpc raft.RPC
@@ -44,11 +44,7 @@ func (t *heartbeatAnsweringTransport) run(ctx context.Context, r *raft.Raft) {
 		case <-ctx.Done():
 			return
 		}
-		select {
-		case t.messages <- rpc:
-		case <-ctx.Done():
-			return
-		}
+		installer.pass(ctx, rpc, t.messages)
 	}
 }
 

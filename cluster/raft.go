@@ -108,7 +108,11 @@ func startRaft(cs *consensus, name string, begin bool) (_ *raftLog, err error) {
 	if err != nil {
 		return nil, err
 	}
-	l.receiving.Go(func() { trans.run(l.streams.ctx, l.raft) })
+	installer, err := newSnapshotInstaller(store, snapshots, l.raft.AppliedIndex())
+	if err != nil {
+		return nil, err
+	}
+	l.receiving.Go(func() { trans.run(l.streams.ctx, l.raft, installer) })
 	l.terms.running.Store(true)
 	isNewCluster := begin && name == ""
 	if isNewCluster {

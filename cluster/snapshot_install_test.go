@@ -1,0 +1,89 @@
+package cluster
+
+import (
+	"fmt"
+	"sync"
+	"testing"
+
+	"github.com/hashicorp/raft"
+)
+
+// compactLog makes a leader delete the entries that it has now.
+func compactLog(t *testing.T, leader *host) {
+	t.Helper()
+	for i := range snapshotsKept {
+		snapshotAfterChanges(t, leader, fmt.Sprint("t", i, "-"))
+	}
+}
+
+// notifyingLog is a log that calls stored after each append.
+type notifyingLog struct {
+	raft.LogStore
+	stored func()
+}
+
+func (l notifyingLog) StoreLogs(entries []*raft.Log) error {
+	defer l.stored()
+	return l.LogStore.StoreLogs(entries)
+}
+
+// The leader sends the entries after a snapshot twice, because the follower's first answer is lost.
+func TestFollowerTakesTheEntriesAfterASnapshotTwice(t *testing.T) {
+	t.Parallel()
+	leader := newCluster(t, newFakeNet(), 1, fewTrailing)[0]
+	compactLog(t, leader)
+	h := newHost(t, leader.net, "new")
+	loseAnswer := sync.OnceFunc(func() { h.net.sever(h.addr) })
+	h.start(joining(leader.addr), func(c *Config) {
+		c.wrapLogs = func(logs raft.LogStore) raft.LogStore { return notifyingLog{logs, loseAnswer} }
+	})
+	h.started()
+	h.follows(agree(t, []*host{leader}, "later"))
+}
+
+// The entries that a follower has before a snapshot arrives may never have been committed.
+func TestSnapshotReplacesTheEarlierEntries(t *testing.T) {
+	t.Parallel()
+	hosts := newCluster(t, newFakeNet(), 3, fewTrailing, withoutElections)
+	h := hosts[2]
+	last := h.node.consensus.raft.Load().raft.LastIndex()
+	h.stop()
+	compactLog(t, hosts[0])
+	h.start(fewTrailing, withoutElections)
+	h.started()
+	h.follows(agree(t, hosts, "later"))
+	wantEqual(t, "reading an earlier entry", h.node.consensus.raft.Load().store.GetLog(last, new(raft.Log)), raft.ErrLogNotFound)
+}
+
+func TestStartCompletesTheInstallationOfSnapshots(t *testing.T) {
+	for name, c := range map[string]struct {
+		entries, snapshots []uint64
+		conflicting        uint64 // an entry of another term
+		applied, wantFirst uint64
+	}{
+		"the member's own snapshot":    {entries: []uint64{2, 3, 4}, snapshots: []uint64{3}, applied: 3, wantFirst: 2},
+		"a gap":                        {entries: []uint64{1, 2, 4}, snapshots: []uint64{3}, applied: 3, wantFirst: 4},
+		"a gap at the older snapshot":  {entries: []uint64{1, 4, 5}, snapshots: []uint64{3, 5}, applied: 5, wantFirst: 4},
+		"a conflict":                   {entries: []uint64{2, 4}, conflicting: 3, snapshots: []uint64{3}, applied: 3, wantFirst: 4},
+		"a snapshot that raft skipped": {entries: []uint64{1, 2}, snapshots: []uint64{1, 3}, applied: 1, wantFirst: 1},
+	} {
+		log := newLogStore(t, c.entries...)
+		if c.conflicting > 0 {
+			check(t, log.StoreLog(&raft.Log{Index: c.conflicting, Term: 2}))
+		}
+		in := must(newSnapshotInstaller(log, newSnapshots(t, c.snapshots...), c.applied))
+		wantEqual(t, name+": first entry", must(log.FirstIndex()), c.wantFirst)
+		wantEqual(t, name+": restored snapshot", in.index, c.applied)
+	}
+}
+
+func TestOnlyEntriesRightAfterTheSnapshotSkipTheCheck(t *testing.T) {
+	in := snapshotInstaller{index: 3, term: 2}
+	for _, c := range []struct{ previous, term, wantPrevious, wantCommit uint64 }{{3, 2, 0, 4}, {3, 1, 3, 9}, {4, 2, 4, 9}} {
+		request := &raft.AppendEntriesRequest{PrevLogEntry: c.previous, PrevLogTerm: c.term, LeaderCommitIndex: 9}
+		request.Entries = []*raft.Log{{Index: c.previous + 1}}
+		in.pass(t.Context(), raft.RPC{Command: request}, make(chan raft.RPC, 1))
+		wantEqual(t, "previous entry", request.PrevLogEntry, c.wantPrevious)
+		wantEqual(t, "commit index", request.LeaderCommitIndex, c.wantCommit)
+	}
+}
