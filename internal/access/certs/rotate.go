@@ -41,6 +41,9 @@ func (s *Store) Renew(lifetime time.Duration) error {
 	if err != nil {
 		return err
 	}
+	if len(all) == 0 {
+		return fmt.Errorf("%s has no certificate to renew: for one that was issued with --out, repeat that command", s.Dir)
+	}
 	for _, old := range all {
 		var pair Pair
 		if id := NamedBy(old.Cert); id.IsMember() {

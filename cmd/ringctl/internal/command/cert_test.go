@@ -68,6 +68,26 @@ func TestCertIssuesAndRotates(t *testing.T) {
 	}
 }
 
+// A rotation that seems to succeed must not leave the members with the old CA.
+func TestRotationTellsOfMembersThatItMisses(t *testing.T) {
+	const missed = "no member's certificate"
+	s, dir := start(t), t.TempDir()
+	s.ok("cert", "ca", "--dir", dir)
+	s.ok("cert", "member", "n1", "--dir", dir, "--out", t.TempDir())
+	s.ok("cert", "rotate-ca", "--dir", dir)
+	s.fails(exit.Failed, "no certificate to renew", "cert", "renew", "--dir", dir)
+	s.ok("cert", "client", "alice", "--dir", dir)
+	for _, step := range []string{"rotate-ca", "renew", "retire-ca"} {
+		if out := s.ok("cert", step, "--dir", dir); !strings.Contains(out, missed) {
+			t.Errorf("%s without members:\n%s", step, out)
+		}
+	}
+	s.ok("cert", "member", "n1", "--dir", dir)
+	if out := s.ok("cert", "renew", "--dir", dir); strings.Contains(out, missed) {
+		t.Errorf("renew with a member:\n%s", out)
+	}
+}
+
 func TestCertTypedWrong(t *testing.T) {
 	s, dir := start(t), t.TempDir()
 	s.fails(exit.NotFound, "ringctl cert ca", "cert", "client", "alice", "--dir", dir)

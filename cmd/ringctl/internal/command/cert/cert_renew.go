@@ -1,6 +1,8 @@
 package cert
 
 import (
+	"slices"
+
 	"github.com/spf13/cobra"
 
 	"github.com/ringd/ringd/internal/access/certs"
@@ -73,7 +75,21 @@ func (c *certCommands) asChangeCommand(
 		if err != nil {
 			return err
 		}
+		issued, err := store.Issued()
+		if err != nil {
+			return err
+		}
+		if !slices.ContainsFunc(issued, isOfMember) {
+			next = membersMissed + next
+		}
 		return c.print(next, c.dir)
 	}
 	return cmd
 }
+
+// membersMissed warns that a change has not reached the members' certificates.
+const membersMissed = `warning: there is no member's certificate in --dir, and those issued with --out are unchanged.
+For a new CA or a later expiry, repeat "ringctl cert member", and distribute its files before you retire the old CA.
+`
+
+func isOfMember(issued certs.IssuedCert) bool { return certs.NamedBy(issued.Cert).IsMember() }
