@@ -40,6 +40,7 @@ type world struct {
 		// away has members that are down, and "b>c" if b can't reach c. A member that hangs keeps its connections.
 		away, hangs, old, diskFull map[string]bool
 		status                     int                       // of the receiver's answers
+		refused                    map[string]bool           // alarms that the receiver answers with 400
 		problems                   []reading.ServiceProblems // of member b
 		upkeep                     upkeep.Status             // of member b
 		posts                      []string
@@ -58,6 +59,7 @@ func inWorld(t *testing.T, test func(*world)) {
 		w := &world{t: t, began: time.Now(), services: make(map[string]*Service)}
 		w.mu.away, w.mu.hangs, w.mu.old, w.mu.diskFull = map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}
 		w.mu.status, http.DefaultTransport = http.StatusOK, w
+		w.mu.refused = map[string]bool{}
 		w.agreed = agreedState(t)
 		for _, name := range memberNames {
 			bus := event.NewBus(slog.New(slog.DiscardHandler))
@@ -144,6 +146,8 @@ func (w *world) RoundTrip(r *http.Request) (*http.Response, error) {
 	switch {
 	case w.mu.status == 0 || w.mu.away[n.Sender]:
 		return nil, errors.New("connection refused")
+	case w.mu.refused[n.Alarm]:
+		return &http.Response{StatusCode: http.StatusBadRequest, Body: http.NoBody}, nil
 	case w.mu.status == http.StatusOK:
 		w.mu.posts = append(w.mu.posts, fmt.Sprintf("%s: %s %s", n.Sender, n.Status, titleOf(n.Alarm, n.Member)))
 	}
@@ -362,6 +366,18 @@ func TestWebhookIsTriedAgain(t *testing.T) {
 		if kinds, all := w.events(new(ringdv1.EventsRequest)); !slices.Contains(kinds, "b webhook_failed") || strings.Contains(all.String(), "secret") {
 			t.Errorf("got %v", all)
 		}
+	})
+}
+
+func TestRefusedAlarmHoldsUpNoOther(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.set(w.mu.refused, "disk_full", true, 0)
+		w.set(w.mu.diskFull, "b", true, time.Minute)
+		w.set(w.mu.away, "b>c", true, time.Minute)
+		w.set(w.mu.away, "b>c", false, time.Minute)
+		w.wantPosts("b: raised member_unreachable (c)", "b: cleared member_unreachable (c)")
+		w.set(w.mu.refused, "disk_full", false, time.Minute)
+		w.wantPosts("b: raised disk_full (b)")
 	})
 }
 

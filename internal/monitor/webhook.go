@@ -41,6 +41,8 @@ type webhook struct {
 	client http.Client
 	// failed is when the last post failed.
 	failed time.Time
+	// failedAt has that time for each alarm that is raised, or still has to be posted as cleared.
+	failedAt map[alarm.ID]time.Time
 	// elsewhere holds the alarms that another member has posted, with the time of the last check.
 	elsewhere map[alarm.ID]time.Time
 }
@@ -61,7 +63,7 @@ type notification struct {
 }
 
 func newWebhook(m *Monitor) *webhook {
-	w := &webhook{m: m, elsewhere: make(map[alarm.ID]time.Time)}
+	w := &webhook{m: m, failedAt: make(map[alarm.ID]time.Time), elsewhere: make(map[alarm.ID]time.Time)}
 	// Don't follow redirects. Most would turn the POST into a GET without a body, which would look like
 	// a successful delivery.
 	w.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
@@ -70,6 +72,7 @@ func newWebhook(m *Monitor) *webhook {
 }
 
 // update posts the alarms that were raised or cleared since they were last posted. It stops at the first failure.
+// The alarm that has failed last comes last, so that one which the receiver always refuses holds up no other.
 func (w *webhook) update(ctx context.Context) {
 	if !w.failed.IsZero() && time.Since(w.failed) < postAgainAfter {
 		return
@@ -81,22 +84,31 @@ func (w *webhook) update(ctx context.Context) {
 		return !slices.ContainsFunc(raised, func(a alarm.Alarm) bool { return a.ID() == id })
 	}
 	maps.DeleteFunc(w.elsewhere, func(id alarm.ID, _ time.Time) bool { return isOver(id) })
-	for _, a := range raised {
-		if _, ok := posted[a.ID()]; ok || !w.isDue(a) || w.isPostedElsewhere(ctx, a.ID()) {
-			continue
-		}
-		w.setPosted(a, true) // before posting, so that no other member posts it while the receiver is slow
-		if !w.post(ctx, a, "raised") {
-			w.setPosted(a, false)
-			return
-		}
-	}
+	all := slices.Clone(raised)
 	for id, a := range posted {
 		if isOver(id) {
+			all = append(all, a)
+		}
+	}
+	maps.DeleteFunc(w.failedAt, func(id alarm.ID, _ time.Time) bool {
+		_, isPosted := posted[id]
+		return isOver(id) && !isPosted
+	})
+	slices.SortStableFunc(all, func(a, b alarm.Alarm) int { return w.failedAt[a.ID()].Compare(w.failedAt[b.ID()]) })
+	for _, a := range all {
+		_, isPosted := posted[a.ID()]
+		switch {
+		case isOver(a.ID()):
 			if !w.post(ctx, a, "cleared") {
 				return
 			}
 			w.setPosted(a, false)
+		case !isPosted && w.isDue(a) && !w.isPostedElsewhere(ctx, a.ID()):
+			w.setPosted(a, true) // before posting, so that no other member posts it while the receiver is slow
+			if !w.post(ctx, a, "raised") {
+				w.setPosted(a, false)
+				return
+			}
 		}
 	}
 }
@@ -161,6 +173,7 @@ func (w *webhook) post(ctx context.Context, a alarm.Alarm, status string) bool {
 	err := w.send(ctx, n)
 	if err != nil && ctx.Err() == nil {
 		w.failed = clock.Now()
+		w.failedAt[a.ID()] = w.failed
 		event.WebhookFailed.Report(w.m.log, "alarm", a.Rule.Name, "error", err)
 	}
 	return err == nil
