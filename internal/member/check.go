@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -105,8 +104,8 @@ func checkWritable(path string, isDir bool) error {
 // checkListeners returns an error if a listen address does not belong to this host, or is used
 // twice. It does not check that the ports are free, because the member itself may be running.
 func (c *Config) checkListeners(ctx context.Context) error {
-	taken := make(map[netip.AddrPort]string)
-	for _, a := range []struct{ flag, addr string }{{"listen", c.Listen}, {"gossip", c.Gossip}, {"http", c.HTTP}} {
+	taken := make(map[string]*net.TCPAddr)
+	for _, a := range c.listened() {
 		resolved, err := ports.Resolve(ctx, c.Logger, a.flag, a.addr)
 		if err != nil {
 			return err
@@ -120,16 +119,26 @@ func (c *Config) checkListeners(ctx context.Context) error {
 		} else if !own {
 			return fmt.Errorf("--%s %s: %w", a.flag, a.addr, errAddressAbsent)
 		}
-		if other, twice := taken[tcp.AddrPort()]; twice && tcp.Port != 0 {
-			return fmt.Errorf("--%s and --%s are both %s: give each a port of its own", other, a.flag, a.addr)
+		for flag, other := range taken {
+			if overlap(tcp, other) {
+				return fmt.Errorf("--%s and --%s both use port %d: give each a port of its own", flag, a.flag, tcp.Port)
+			}
 		}
-		taken[tcp.AddrPort()] = a.flag
+		taken[a.flag] = tcp
 	}
 	return nil
 }
 
+// overlap reports whether a process can listen on only one of the two addresses.
+func overlap(a, b *net.TCPAddr) bool {
+	sharesHost := a.IP.Equal(b.IP) || isWildcard(a.IP) || isWildcard(b.IP)
+	return sharesHost && a.Port == b.Port && a.Port != 0
+}
+
+func isWildcard(ip net.IP) bool { return ip == nil || ip.IsUnspecified() }
+
 func isOfThisHost(ip net.IP) (bool, error) {
-	if ip == nil || ip.IsUnspecified() || ip.IsLoopback() {
+	if isWildcard(ip) || ip.IsLoopback() {
 		return true, nil
 	}
 	all, err := net.InterfaceAddrs()

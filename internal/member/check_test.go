@@ -62,6 +62,28 @@ func TestCheckRefusesWhatAStartRefuses(t *testing.T) {
 	says(t, Check(t.Context(), c), "no interface of this host")
 }
 
+func TestCheckCoversEveryListenAddress(t *testing.T) {
+	t.Parallel()
+	for words, change := range map[string]func(*Config){
+		"--listen and --redis ":        func(c *Config) { c.Redis = c.Listen },
+		"--redis and --redis-sentinel": func(c *Config) { c.Redis, c.RedisSentinel = "127.0.0.1:6379", "127.0.0.1:6379" },
+		"--redis 127.0.0.1:99999":      func(c *Config) { c.Redis = "127.0.0.1:99999" },
+		"no interface of this host":    func(c *Config) { c.Redis = "192.0.2.77:6379" },
+		"--listen and --http":          func(c *Config) { c.HTTP = "0.0.0.0:7600" },
+		"--http and --redis":           func(c *Config) { c.HTTP, c.Redis = ":6379", "127.0.0.1:6379" },
+	} {
+		c := configOf(t, "a")
+		c.Listen = "127.0.0.1:7600"
+		c.Insecure = true
+		change(&c)
+		says(t, Check(t.Context(), c), words)
+	}
+	c := configOf(t, "a")
+	c.Listen = "127.0.0.1:7600"
+	c.Redis = "127.0.0.2:7600"
+	must(t, Check(t.Context(), c))
+}
+
 func TestSettingsOfTheFirstStartAreNotIgnoredSilently(t *testing.T) {
 	t.Parallel()
 	first := securedConfig(t, proctest.NewCA(t), "a")
