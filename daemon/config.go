@@ -144,7 +144,7 @@ func loadConfig(flags *pflag.FlagSet, config *ringd.Config, environ []string) (*
 			return nil, fmt.Errorf("--config %s: %w", path, err)
 		}
 	}
-	config.Join = addresses(config.Join)
+	config.Join = splitAtCommas(config.Join)
 	log, err := newProcessLog(flags, levelFile)
 	if err != nil {
 		return nil, err
@@ -209,8 +209,16 @@ func (s flagValues) apply(flags *pflag.FlagSet) error {
 	return err
 }
 
-// addresses splits comma-separated values into one list, dropping empty elements.
-func addresses(values []string) []string {
+// valuesOf returns the values that one text gives to the flag f. Commas separate those of a list, as on the command line.
+func valuesOf(f *pflag.Flag, text string) []string {
+	if _, isList := f.Value.(pflag.SliceValue); isList {
+		return splitAtCommas([]string{text})
+	}
+	return []string{text}
+}
+
+// splitAtCommas splits comma-separated values into one list, dropping empty elements.
+func splitAtCommas(values []string) []string {
 	all := strings.Split(strings.Join(values, ","), ",")
 	for i := range all {
 		all[i] = strings.TrimSpace(all[i])

@@ -35,7 +35,11 @@ func applyFile(flags *pflag.FlagSet, path string) error {
 		if err != nil {
 			return fmt.Errorf("line %d: %s %w", value.Line, name, err)
 		}
-		if written != nil {
+		switch {
+		case written == nil:
+		case value.Kind == yaml.ScalarNode:
+			s[name] = valuesOf(flags.Lookup(name), value.Value)
+		default:
 			s[name] = written
 		}
 	}

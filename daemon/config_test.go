@@ -123,6 +123,26 @@ func TestEnvironment(t *testing.T) {
 	}
 }
 
+func TestEveryListTakesCommas(t *testing.T) {
+	t.Parallel()
+	all, _ := loaded(nil)
+	all.VisitAll(func(f *pflag.Flag) {
+		if _, isList := f.Value.(pflag.SliceValue); !isList {
+			return
+		}
+		for written, want := range map[string][]string{"a,b": {"a", "b"}, "a, b": {"a", "b"}, "": {}} {
+			flags, _ := loaded([]string{variableOf(f.Name) + "=" + written}) // one setting alone may not be valid
+			if got, err := flags.GetStringSlice(f.Name); !slices.Equal(got, want) {
+				t.Errorf("%s=%s gives %q, %v", variableOf(f.Name), written, got, err)
+			}
+		}
+	})
+	c, err := configured(t, "http-hosts: a, b\nredis-lossy-channels: ['x[,;]', y]", nil)
+	if err != nil || !slices.Equal(c.HTTPHosts, []string{"a", "b"}) || !slices.Equal(c.RedisLossyChannels, []string{"x[,;]", "y"}) {
+		t.Errorf("%q, %q, %v", c.HTTPHosts, c.RedisLossyChannels, err)
+	}
+}
+
 func TestStrangeVariables(t *testing.T) {
 	t.Parallel()
 	flags := pflag.NewFlagSet("ringd", pflag.ContinueOnError)

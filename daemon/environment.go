@@ -27,9 +27,9 @@ func readEnvironment(flags *pflag.FlagSet, environ []string) (s flagValues, unkn
 			continue
 		}
 		name = strings.ReplaceAll(strings.ToLower(name), "_", "-")
-		if flags.Lookup(name) != nil {
+		if f := flags.Lookup(name); f != nil {
 			// Strip the CR that remains if the variables come from a file with CRLF line endings.
-			s[name] = []string{strings.TrimSuffix(value, "\r")}
+			s[name] = valuesOf(f, strings.TrimSuffix(value, "\r"))
 		} else if f := similarFlag(flags, name); f != nil {
 			return nil, nil, fmt.Errorf("environment: there is no setting %s: did you mean %s?",
 				variable, variableOf(f.Name))
