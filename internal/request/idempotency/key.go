@@ -90,7 +90,7 @@ const ClockSkewMax = time.Minute
 // for an exactly-once write.
 func (k idempotencyKey) isCurrent(now time.Time, window time.Duration) bool {
 	age := now.Sub(k.id.Time())
-	return -ClockSkewMax <= age && age < window
+	return k.id != (causal.RequestID{}) && -ClockSkewMax <= age && age < window
 }
 
 // checkAge returns an error if k is older than the deduplication window, because an earlier attempt
