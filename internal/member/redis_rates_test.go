@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/testing/redistest"
@@ -55,6 +56,23 @@ func TestRatesAtTheRedisPort(t *testing.T) {
 		}
 		mustPass(t, connect(t, "tagged", 30), pipeline, 160/30) // none may cost more than the rate
 		equal(t, "counted refusals", refusalsOf("tagged"), 0)
+	})
+	for name, pair := range map[string][2]string{"WATCH": {"WATCH k", "OK"}, "PUBLISH": {"PUBLISH news hello", "0"}} {
+		t.Run(name+" waits for the rate", func(t *testing.T) {
+			c := connect(t, strings.ToLower(name), 5)
+			c.Send(slices.Repeat(pair[:1], 10)...)
+			for range 10 {
+				c.Expect(pair[1])
+			}
+		})
+	}
+	t.Run("a refused message counts once", func(t *testing.T) {
+		c := connect(t, "publisher", 1)
+		large := []string{"PUBLISH", "news", strings.Repeat("x", 900_000)}
+		c.Call(large...)
+		equal(t, "the second is refused", strings.Contains(c.Call(large...).Text, "work_rate is used up"), true)
+		refusal := admission.Refusal{Limit: admission.WorkRate, BucketType: account.TopicsType, User: "publisher"}
+		equal(t, "counted refusals", pacer.Refusals()[refusal].Total, 1)
 	})
 	t.Run("a refused command counts once", func(t *testing.T) {
 		c := connect(t, "refused", 1)

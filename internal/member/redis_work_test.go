@@ -38,11 +38,11 @@ func TestWorkAtTheRedisPortCounts(t *testing.T) {
 			return nil
 		})
 	}
-	awaitRefusal := func(t *testing.T, user string, c *redistest.Conn, command string) {
+	awaitRefusal := func(t *testing.T, user string, c *redistest.Conn, command ...string) {
 		t.Helper()
 		limit := &ringdv1.LimitUserRequest{Name: user, WorkRate: 5}
 		must(t, errOf(ringdv1.NewUserLimitsClient(s.admin).LimitUser(t.Context(), limit)))
-		wait.Until(t, "the limit binds", func() bool { return strings.Contains(c.Do(command), "work_rate is used up") })
+		wait.Until(t, "the limit binds", func() bool { return strings.Contains(c.Call(command...).Text, "work_rate is used up") })
 	}
 
 	t.Run("each key of a command", func(t *testing.T) {
@@ -50,15 +50,16 @@ func TestWorkAtTheRedisPortCounts(t *testing.T) {
 		exists := "EXISTS" + repeated(" {tag}%d", 1000)
 		c.Talk(exists + " => 0")
 		awaitWork(t, "reader", 999)
-		awaitRefusal(t, "reader", c, exists)
+		awaitRefusal(t, "reader", c, strings.Fields(exists)...)
 	})
 	t.Run("PUBLISH", func(t *testing.T) {
 		c := connect(t, "publisher")
 		topics := &ringdv1.Range{BucketType: "$topics"}
 		must(t, errOf(s.accounts.Grant(t.Context(), &ringdv1.GrantRequest{User: "publisher", Actions: []ringdv1.Action{toWrite}, Range: topics})))
-		c.Call("PUBLISH", "channel", strings.Repeat("x", 512<<10))
+		publish := []string{"PUBLISH", "channel", strings.Repeat("x", 512<<10)}
+		c.Call(publish...)
 		awaitWork(t, "publisher", 32)
-		awaitRefusal(t, "publisher", c, "PUBLISH channel message")
+		awaitRefusal(t, "publisher", c, publish...)
 	})
 	t.Run("KEYS beside a write", func(t *testing.T) {
 		admin.Talk("MSET" + repeated(" %d v", 320) + " => OK")

@@ -27,12 +27,13 @@ const (
 type PendingAcks = topic.PendingAcks
 
 // PublishOn publishes one message, and returns the number of its subscribers in the cluster. The caller
-// must answer its client only after acks.Wait.
+// must answer its client only after acks.Wait. A refusal is not counted: see Session.CountPublishFailure.
 func (s Session) PublishOn(
 	ctx context.Context, channel, message string, isSharded bool, acks *PendingAcks,
 ) (receivers int, _ error) {
 	t := ticketOf(s.User(), allTopics)
 	t.Class = rateLimited.forAdmission()
+	t.IsAttempt = true
 	if refusal := s.core.pacer.Spend(WithCaller(ctx, s.caller), t, pacing.Size{Bytes: len(message)}); refusal != nil {
 		return 0, refusal
 	}

@@ -41,3 +41,8 @@ func (c *call) isRedisAttempt() bool {
 func (s Session) CountRedisFailure(err error) {
 	s.core.pacer.CountLastAttempt(admission.Ticket{User: s.User(), BucketType: state.RedisType}, err)
 }
+
+// CountPublishFailure is like CountRedisFailure, for an error of Session.PublishOn.
+func (s Session) CountPublishFailure(err error) {
+	s.core.pacer.CountLastAttempt(ticketOf(s.User(), allTopics), err)
+}

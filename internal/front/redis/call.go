@@ -72,22 +72,29 @@ func sizeOf(replies []resp.Reply) (bytes int) {
 	return bytes
 }
 
-// run executes calls concurrently, and waits for them all. It retries calls that are refused for
-// overload, because Redis clients expect backpressure, and would pass a refusal on to their
-// program.
+// run executes calls concurrently, and waits for them all.
 func (c *conn) run(calls ...*sessionCall) {
-	began := clock.Now()
-	left := c.try(calls)
-	var waited time.Duration
-	for len(left) > 0 && waited < busyFor && !c.isEnding.Load() {
-		clock.Sleep(c.server.ctx, busyPause(waited))
-		waited = time.Since(began)
+	left := calls
+	c.retryWhileBusy(func() bool {
 		left = c.try(left)
-	}
+		return len(left) > 0
+	})
 	for _, one := range calls {
 		if one.err != nil {
 			c.recordFailure(one)
 		}
+	}
+}
+
+// retryWhileBusy repeats an attempt that is refused for overload, because Redis clients expect
+// backpressure, and would pass a refusal on to their program.
+func (c *conn) retryWhileBusy(attempt func() (isRefused bool)) {
+	began := clock.Now()
+	var waited time.Duration
+	for attempt() && waited < busyFor && !c.isEnding.Load() {
+		c.out.flush() // the earlier replies need not wait
+		clock.Sleep(c.server.ctx, busyPause(waited))
+		waited = time.Since(began)
 	}
 }
 

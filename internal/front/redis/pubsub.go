@@ -55,8 +55,14 @@ func (f subscriptionKind) publish(c *conn, args []string) resp.Reply {
 	if args[1] == "" {
 		return resp.Integer(0) // ringd allows no empty channel name, so there are no subscribers
 	}
-	receivers, err := c.session.PublishOn(c.server.ctx, args[1], args[2], f == shardChannels, &c.published)
+	var receivers int
+	var err error
+	c.retryWhileBusy(func() bool {
+		receivers, err = c.session.PublishOn(c.server.ctx, args[1], args[2], f == shardChannels, &c.published)
+		return isBusy(err)
+	})
 	if err != nil {
+		c.session.CountPublishFailure(err)
 		return request.RedisFailure(err)
 	}
 	return resp.Integer(receivers)

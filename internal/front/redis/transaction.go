@@ -165,17 +165,24 @@ func (c *conn) watch(args []string) {
 		return
 	}
 	c.flushBatch()
-	one := request.RedisCall{DB: c.profile.db, Commands: [][]string{args}}
-	err := error(errBuffersFull)
-	if c.keepForExec(len(args) * watchOverhead) {
-		err = c.session.DoRedis(c.server.ctx, &one)
+	reply := c.addWatches(args)
+	t.hasLostWatch = t.hasLostWatch || reply.IsError()
+	c.reply(reply)
+}
+
+// addWatches executes a WATCH command, and returns its reply.
+func (c *conn) addWatches(args []string) resp.Reply {
+	if !c.keepForExec(len(args) * watchOverhead) {
+		return request.RedisFailure(errBuffersFull)
 	}
-	if err != nil {
-		one.Replies = []resp.Reply{request.RedisFailure(err)}
+	one := c.newCall(keyAccess{writes: true})
+	one.Commands = [][]string{args}
+	c.run(one)
+	if one.err != nil {
+		return c.failure(one.err)
 	}
-	t.watches = append(t.watches, one.Watches...)
-	t.hasLostWatch = t.hasLostWatch || one.Replies[0].IsError()
-	c.reply(one.Replies[0])
+	c.transaction.watches = append(c.transaction.watches, one.Watches...)
+	return one.take(0, 1)[0]
 }
 
 func (c *conn) unwatch([]string) resp.Reply {
