@@ -45,6 +45,9 @@ type PollRequest struct {
 	Receipt []byte
 	// Wait is how long to wait for a change. Lease is how long the reader keeps its lease without another poll.
 	Wait, Lease time.Duration
+	// Prepare, if not nil, gets the batch before the poll returns it. The lease is renewed meanwhile, so
+	// Prepare may wait, as for a rate limit. Its error fails the poll.
+	Prepare func(context.Context, []replica.Change) error
 }
 
 // PollResult is the answer to a PollRequest.
@@ -104,7 +107,7 @@ func (g GroupManager) Poll(ctx context.Context, p PollRequest, check func() erro
 	hasLapsed := handled != nil && confirmed == ""
 	r.reader.changesMax = r.last.nextSize(g.Cluster.TimeOfDay().Latest, p.Lease, hasLapsed)
 	r.reader.pageKeysMax = r.reader.changesMax
-	switch err := r.read(ctx, p.Wait); {
+	switch err := r.read(ctx, p); {
 	case err == error(errLeaseLost):
 		return PollResult{}, errPollLeaseLost
 	case replica.KindOf(err) == replica.KindPrecondition:
@@ -211,14 +214,27 @@ type poller struct {
 	isCaughtUp   bool
 }
 
-// read takes the reader's lease, and reads until it has changes or has waited long enough.
-func (p *poller) read(ctx context.Context, wait time.Duration) error {
+// read reads and prepares the batch, while it keeps renewing the reader's lease.
+func (p *poller) read(ctx context.Context, r PollRequest) error {
 	began := clock.Now()
 	ctx, cancel := context.WithCancelCause(ctx)
 	var background sync.WaitGroup
 	defer background.Wait()
 	defer cancel(nil)
 	p.join(ctx, cancel, &background)
+	err := p.awaitChanges(ctx, began, r.Wait)
+	if err != nil || r.Prepare == nil {
+		return err
+	}
+	err = r.Prepare(ctx, p.changes)
+	if err != nil && ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// awaitChanges reads until it has changes, or the poll that began at the given time has waited long enough.
+func (p *poller) awaitChanges(ctx context.Context, began time.Time, wait time.Duration) error {
 	id := leaseID{p.keys.groupKeySet, p.id}
 	if wait > 0 { // a poll that doesn't wait must read all partitions, since notifications may lag
 		if p.last.isCaughtUp && p.last.changes > 0 {

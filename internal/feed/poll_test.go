@@ -1,6 +1,7 @@
 package feed
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"sync"
@@ -82,6 +83,25 @@ func TestPollsHandleEachChangeOnceWhileAnswersAreLost(t *testing.T) {
 		next := s.poller(t, "b")
 		next.catchUp()
 		wantHandledOnce(t, 8*200, p.streamOf, next.streamOf)
+	})
+}
+
+func TestAPollKeepsItsLeaseWhileItsBatchIsPrepared(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		s := newSmallStore()
+		s.change(10)
+		waiting, other := s.poller(t, "waiting"), s.poller(t, "other")
+		waiting.Lease = LeaseMin
+		waiting.Prepare = func(context.Context, []replica.Change) error {
+			time.Sleep(2 * LeaseMin)
+			return nil
+		}
+		waiting.handle()
+		other.handle() // removes lapsed leases
+		waiting.Prepare = nil
+		if waiting.handle().HasLapsed {
+			t.Error("the lease has lapsed, although the reader has polled again at once")
+		}
 	})
 }
 

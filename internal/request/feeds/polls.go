@@ -35,18 +35,20 @@ func (s *Service) PollGroup(
 		}
 		poll.Source = sink.source
 		poll.User = groupUser(ctx, sink.source.Type)
+		var changes []*ringdv1.KeyChange
+		poll.Prepare = func(ctx context.Context, batch []replica.Change) error {
+			changes = sink.changesTo(batch)
+			return payFor(ctx, changes)
+		}
 		got, err := s.groups.Poll(ctx, poll, sink.Check)
 		if err != nil {
 			return err
 		}
 		out = &ringdv1.PollGroupResponse{
-			Changes:  sink.changesTo(got.Changes),
+			Changes:  changes,
 			Receipt:  got.Receipt,
 			CaughtUp: got.CaughtUp,
 			Lapsed:   got.HasLapsed,
-		}
-		if err := payFor(ctx, out.Changes); err != nil {
-			return err
 		}
 		return sink.Check()
 	})
