@@ -9,6 +9,7 @@ import (
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/base/clock"
@@ -29,7 +30,7 @@ import (
 func (c *Core) clear(
 	ctx context.Context, u crdtUpdate, change *ringdv1.Change, cursor []byte,
 ) (*ringdv1.UpdateResponse, error) {
-	fields, _, err := u.FieldsFrom(change.Fields)
+	fields, kind, err := u.FieldsFrom(change.Fields)
 	if err != nil {
 		return nil, err
 	}
@@ -57,6 +58,10 @@ func (c *Core) clear(
 	if first.After != "" && !strings.HasPrefix(first.After, first.Key.Key) {
 		return nil, replica.Invalid("cursor", "belongs to another object or field")
 	}
+	entry, err := c.entryToClear(first.Key, kind, change.Context)
+	if err != nil {
+		return nil, err
+	}
 	folded := u.Part(crdt.Folded())
 	var last []replica.Write // removes the sum of a counter's older increments, after all its other parts
 	reading := replica.Options{R: u.clearR, Timeout: u.options.Options.Timeout}
@@ -68,6 +73,9 @@ func (c *Core) clear(
 		}
 		u.writes = nil
 		for _, part := range slices.Concat(page.Parts, page.Unsettled) {
+			if err := entry.checkCovers(part); err != nil {
+				return failed(err)
+			}
 			w, err := c.removalFor(u.DataObject, part)
 			switch {
 			case err != nil:
@@ -98,14 +106,55 @@ func (c *Core) clear(
 	return &ringdv1.UpdateResponse{}, nil
 }
 
+// readEntry is the entry of a counter, register, flag or HyperLogLog, as a client has read it.
+type readEntry struct {
+	name string // of the part that stores the entry
+	seen causal.Context
+}
+
+// entryToClear opens the context of a clear of the part k. It returns nil if there is no context.
+func (c *Core) entryToClear(k replica.Key, kind crdt.Kind, sealed []byte) (*readEntry, error) {
+	if len(sealed) == 0 {
+		return nil, nil
+	}
+	if hasEntries(kind) {
+		return nil, replica.Invalid("context",
+			"belongs to one entry, but clear removes all entries of a %v: remove that entry, or leave the context out", kind)
+	}
+	seen, err := c.check.Open(k, sealed)
+	return &readEntry{name: k.Key, seen: seen}, err
+}
+
+// checkCovers returns an error if the part holds a write that the client may not have read. A clear
+// can't spare that write, because a context does not say what a counter's count was. A nil e covers
+// everything.
+func (e *readEntry) checkCovers(part quorum.Part) error {
+	if e == nil || !part.Object.Live() {
+		return nil
+	}
+	if part.Name != e.name {
+		return replica.Invalid("context",
+			"does not cover the counter's exactly-once increments: subtract the count, or leave the context out")
+	}
+	if !covers(e.seen, part.Object.WithoutTombstones()) {
+		return replica.Errorf(replica.KindPrecondition,
+			"context: the entry was changed since the context was read, so nothing is cleared: read it again")
+	}
+	return nil
+}
+
+// hasEntries reports whether an object or a field of the given kind may have several entries.
+func hasEntries(kind crdt.Kind) bool {
+	return kind == crdt.Set || kind == crdt.GrowSet || kind == crdt.Map
+}
+
 // clearQuorum returns how many owners a clear reads. A counter always needs a majority, because its
 // parts give a wrong count if only some of them are removed.
 func clearQuorum(r *ringdv1.UpdateRequest, kind crdt.Kind) (replica.Count, error) {
 	if r.R == nil {
 		return replica.Quorum, nil
 	}
-	hasEntries := kind == crdt.Set || kind == crdt.GrowSet || kind == crdt.Map
-	if !hasEntries || !r.Changes[0].GetClear() {
+	if !hasEntries(kind) || !r.Changes[0].GetClear() {
 		return 0, replica.Invalid("r", "applies only to the clearing of a set or a map")
 	}
 	var count replica.Count

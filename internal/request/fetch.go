@@ -34,7 +34,11 @@ func (c *Core) fetch(ctx context.Context, r *ringdv1.FetchRequest) (*ringdv1.Fet
 		if kind != crdt.Set && kind != crdt.GrowSet {
 			return nil, replica.Invalid("element", "applies only to sets, and this is a %v", kind)
 		}
-		return c.fetchElement(ctx, of, crdt.Part{Fields: fields, Member: &crdt.Member{Name: string(r.Element)}}, o)
+		out, err := c.fetchElement(ctx, of, crdt.Part{Fields: fields, Member: &crdt.Member{Name: string(r.Element)}}, o)
+		if err == nil && r.CountOnly {
+			out.Count = uint64(len(out.Entries))
+		}
+		return out, err
 	}
 	ctx, cancel := of.Bounded(ctx, o)
 	defer cancel()

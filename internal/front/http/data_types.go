@@ -104,7 +104,7 @@ type change struct {
 	Observe    *string    `json:"observe,omitempty" doc:"Is added to a HyperLogLog."`
 	ObserveB64 []byte     `json:"observe_b64,omitempty"`
 	Clear      bool       `json:"clear,omitempty" doc:"Removes everything in the field, or in the object."`
-	Context    string     `json:"context,omitempty" doc:"The context of the entry that is removed."`
+	Context    string     `json:"context,omitempty" doc:"The context of the entry that is removed. If stale, a clear fails."`
 }
 
 func (c *change) translate() (*ringdv1.Change, error) {

@@ -1,0 +1,76 @@
+package request
+
+import (
+	"testing"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/replica"
+)
+
+// clearOfFirstEntry reads the first entry, and returns a function that clears with the entry's context.
+func (w *writer) clearOfFirstEntry() func() error {
+	entry := must(w.core.fetch(w.t.Context(), &ringdv1.FetchRequest{Key: writersKey})).Entries[0]
+	change := clearAll()
+	change.Fields = entry.Fields
+	change.Context = entry.Context
+	return func() error {
+		_, err := w.core.update(w.t.Context(), &ringdv1.UpdateRequest{Key: writersKey, Changes: []*ringdv1.Change{change}})
+		return err
+	}
+}
+
+func TestAClearWithAContextRemovesNoLaterWrite(t *testing.T) {
+	for name, c := range map[string]struct {
+		kind         crdt.Kind
+		first, later *ringdv1.Change
+		want         string
+	}{
+		"counter":  {crdt.Counter, increment(5), increment(3), "=8"},
+		"register": {crdt.Register, assign("old"), assign("new"), "=new"},
+		"flag":     {crdt.Flag, enable(false), enable(true), "=true"},
+		"sketch":   {crdt.HyperLogLog, observe(1), observe(2), "=2"},
+		"field":    {crdt.Map, inField(crdt.Counter, "f", increment(5)), inField(crdt.Counter, "f", increment(3)), "f=8"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWriter(t, c.kind, 0)
+			w.update(c.first)
+			stale := w.clearOfFirstEntry()
+			w.update(c.later)
+			equal(t, "the error of a stale clear", replica.KindOf(stale()), replica.KindPrecondition)
+			w.wantOfAll(c.want)
+			fresh := w.clearOfFirstEntry()
+			equal(t, "the error of a fresh clear", fresh(), nil)
+			equal(t, "the error of its retry", fresh(), nil)
+			w.wantOfAll("")
+		})
+	}
+}
+
+func TestAClearRefusesAContextThatCoversOnlyAPart(t *testing.T) {
+	counter := newWriter(t, crdt.Counter, 0)
+	counter.update(increment(5))
+	stale := counter.clearOfFirstEntry()
+	counter.options = exactlyOnce
+	counter.update(increment(3))
+	equal(t, "the error for a counter", replica.KindOf(stale()), replica.KindInvalid)
+	counter.wantOfAll("=8")
+
+	set := newWriter(t, crdt.Set, 0)
+	set.update(addition("a"), addition("b"))
+	equal(t, "the error for a set", replica.KindOf(set.clearOfFirstEntry()()), replica.KindInvalid)
+	set.wantOfAll("a=true b=true")
+}
+
+func TestACountOfOneElement(t *testing.T) {
+	w := newWriter(t, crdt.Set, 0)
+	w.update(addition("a"), addition("b"))
+	for element, want := range map[string]uint64{"a": 1, "c": 0} {
+		found := must(w.core.fetch(t.Context(), &ringdv1.FetchRequest{Key: writersKey, Element: []byte(element), CountOnly: true}))
+		equal(t, "the count of "+element, found.Count, want)
+	}
+}
+
+func addition(element string) *ringdv1.Change {
+	return &ringdv1.Change{Change: &ringdv1.Change_Add{Add: []byte(element)}}
+}
