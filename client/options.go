@@ -287,7 +287,8 @@ const (
 func Deliver(d Delivery) WriteOption { return func(s *writeSettings) { s.delivery = d } }
 
 // WithRequestID sets the id of a write, to repeat a write whose outcome is unknown. Without it,
-// each write gets a new id.
+// each write gets a new id. Never use one id for two different writes: the second may count as a
+// retry, and have no effect. [RequestID.Derive] makes further ids.
 func WithRequestID(id RequestID) WriteOption { return func(s *writeSettings) { s.id = id } }
 
 // After makes a listing begin after cursor.

@@ -8,6 +8,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/idreuse"
 	"github.com/ringd/ringd/internal/base/quotaexempt"
 )
 
@@ -124,6 +125,16 @@ func (c *Client) do(ctx context.Context, op operation) (*ringdv1.PipelineRespons
 		op.head().annotate(wrong)
 		return nil, wrong
 	}
+	if op.head().write {
+		if guard := idreuse.For(ctx, op.head().id); guard != nil {
+			return c.sendGuarded(ctx, op, guard)
+		}
+	}
+	return c.send(ctx, op)
+}
+
+// send is Client.do for a request that has passed its checks.
+func (c *Client) send(ctx context.Context, op operation) (*ringdv1.PipelineResponse, error) {
 	d, _ := c.drivers.Get().(*requestDriver)
 	if d == nil {
 		d = &requestDriver{c: c, replies: make(chan attemptResult, parallelMax), timer: time.NewTimer(time.Hour)}

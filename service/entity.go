@@ -27,7 +27,11 @@ func (e *Entity[S]) User() string { return e.handle.Caller.User }
 
 // RequestID returns the id of the call, which is the caller's if it has used
 // [client.WithRequestID]. It stays the same when the handler is repeated or the call is resent, so
-// use it to make side effects idempotent. It is zero in a timer's handler.
+// use it to make side effects idempotent. It is zero in the handler of a timer or a message.
+//
+// An id stands for one request, so give each call or write of the handler its own, with
+// [client.RequestID.Derive]. If one run of the handler uses an id for two different requests to the
+// same key or entity, the second fails with [client.ErrInvalid].
 func (e *Entity[S]) RequestID() client.RequestID { return e.handle.Caller.Request }
 
 // Client returns the client of the member that runs the entity. Use it to call other entities, or

@@ -2,6 +2,8 @@ package service_test
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -99,6 +101,70 @@ func TestAHandlerReadsTheRequestID(t *testing.T) {
 	for i, id := range []client.RequestID{second, first} {
 		if r, err := accounts.do.Call(patient(t), remote, key, script{Add: 1}, once, client.WithRequestID(id)); err != nil || r.N != i+1 {
 			t.Errorf("call %d gets %d, %v", i, r.N, err)
+		}
+	}
+}
+
+// twoSteps are pairs of different writes of one target. Each function makes the write with the given number.
+var twoSteps = map[string]func(ctx context.Context, c *client.Client, key string, n int, id client.WriteOption) error{
+	"calls": func(ctx context.Context, c *client.Client, key string, n int, id client.WriteOption) error {
+		_, err := accounts.do.Call(ctx, c, key, script{Add: n}, once, id)
+		return err
+	},
+	"puts": func(ctx context.Context, c *client.Client, key string, n int, id client.WriteOption) error {
+		_, err := c.Bucket("steps").Put(ctx, key, []byte{byte(n)}, client.Overwrite(), id)
+		return err
+	},
+	"a put and a deletion": func(ctx context.Context, c *client.Client, key string, n int, id client.WriteOption) (err error) {
+		if n == 1 {
+			_, err = c.Bucket("steps").Put(ctx, key, nil, id)
+		} else {
+			_, err = c.Bucket("steps").Delete(ctx, key, id)
+		}
+		return err
+	},
+	"inserts": func(ctx context.Context, c *client.Client, key string, n int, id client.WriteOption) error {
+		_, _, err := c.Bucket("steps").Insert(ctx, key, []byte{byte(n)}, id)
+		return err
+	},
+	"increments": func(ctx context.Context, c *client.Client, key string, n int, id client.WriteOption) error {
+		change := client.In("f", client.Increment(int64(n)))
+		return c.BucketType(notesType).Bucket("steps").Update(ctx, key, []client.Change{change}, id)
+	},
+}
+
+// takeSteps makes the first write twice, and then the second one, with the same id and with a derived one.
+var takeSteps = service.Handle(caches.Service, "steps",
+	func(ctx context.Context, e *service.Entity[state], name string) (outcomes []string, _ error) {
+		id := e.RequestID()
+		for _, step := range []struct {
+			n  int
+			id client.RequestID
+		}{{1, id}, {1, id}, {2, id}, {2, id.Derive("second")}, {1, id.Derive("second")}} {
+			err := twoSteps[name](ctx, e.Client(), e.Key(), step.n, client.WithRequestID(step.id))
+			switch {
+			case err == nil:
+				outcomes = append(outcomes, "done")
+			case errors.Is(err, client.ErrInvalid):
+				outcomes = append(outcomes, "refused")
+			default:
+				return nil, err
+			}
+		}
+		return outcomes, nil
+	})
+
+func TestAHandlerCannotUseAnIDForTwoWrites(t *testing.T) {
+	want := []string{"done", "done", "refused", "done", "refused"}
+	for name := range twoSteps {
+		key, id := newKey(), client.WithRequestID(client.NewRequestID())
+		for run := range 2 {
+			if got, err := takeSteps.Call(patient(t), remote, key, name, id); !slices.Equal(got, want) {
+				t.Errorf("%s, run %d: got %v, %v, want %v", name, run, got, err, want)
+			}
+		}
+		if name == "calls" {
+			wantN(t, accounts.read(t, remote, key), 3)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/base/idreuse"
 	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/replica"
 )
@@ -123,7 +124,7 @@ func (e *entity) runMethod(ctx context.Context, t *queuedCall, timers map[string
 	t.hasRun = true
 	e.Caller = t.caller()
 	answer, err := e.runHandler(ctx, t.Method, timers, func(ctx context.Context) ([]byte, error) {
-		return e.runner.def.Methods[t.Method](ctx, e.typed, t.Body)
+		return e.runner.def.Methods[t.Method](idreuse.Watch(ctx, e.Caller.Request), e.typed, t.Body)
 	})
 	e.Caller = Caller{}
 	t.isTooSlow = errors.Is(ctx.Err(), context.DeadlineExceeded)

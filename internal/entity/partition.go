@@ -8,6 +8,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/idreuse"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -33,7 +34,7 @@ func (r *serviceRunner) beginInPartition(t *queuedCall) error {
 			p := &Partition{ID: ring.PartitionID(t.Partition), Caller: t.caller(), runner: r}
 			t.hasRun = true
 			return r.runHandler(ctx, t.Method, func(ctx context.Context) ([]byte, error) {
-				return r.def.PartitionMethods[t.Method](ctx, p, t.Body)
+				return r.def.PartitionMethods[t.Method](idreuse.Watch(ctx, p.Caller.Request), p, t.Body)
 			})
 		})
 		r.mu.Lock()

@@ -5,7 +5,7 @@ var servingRows = []row{
 	{
 		folder:  "client/...",
 		why:     "the client is imported by programs other than members: it brings nothing of the server with it",
-		within:  []string{"client/...", "api/ringd/v1", "internal/access/certs", "internal/base/quotaexempt", "internal/base/clock", "internal/base/gate", "internal/base/rawsock", "internal/format/idseries", "internal/format/knownerror", "internal/format/memberheader", "internal/format/pipewire", "internal/format/position", "internal/base/textfile", "internal/base/workers", "internal/format/lockrecord", "ring/...", "causal/..."},
+		within:  []string{"client/...", "api/ringd/v1", "internal/access/certs", "internal/base/idreuse", "internal/base/quotaexempt", "internal/base/clock", "internal/base/gate", "internal/base/rawsock", "internal/format/idseries", "internal/format/knownerror", "internal/format/memberheader", "internal/format/pipewire", "internal/format/position", "internal/base/textfile", "internal/base/workers", "internal/format/lockrecord", "ring/...", "causal/..."},
 		outside: []string{grpc, protobuf, xsys, otel + "/trace", otel + "/attribute", otel + "/codes"},
 		tests:   []string{"devcluster"},
 	},
@@ -288,7 +288,7 @@ var servingRows = []row{
 		folder: "internal/entity", clock: true,
 		why: "entities reach their states through the client, like any program, and so need no protocol of their own",
 		within: []string{
-			"client", "api/ringd/v1", "causal", "crdt", "replica", "ring", "cluster/state", "internal/format/callresult", "internal/format/idseries", "internal/format/mailbox", "internal/base/quotaexempt",
+			"client", "api/ringd/v1", "causal", "crdt", "replica", "ring", "cluster/state", "internal/format/callresult", "internal/format/idseries", "internal/format/mailbox", "internal/base/idreuse", "internal/base/quotaexempt",
 			"internal/base/clock", "internal/base/event", "internal/base/gate", "internal/base/workers", "internal/monitor/metrics", "internal/monitor/reading", "internal/monitor/tracing", "internal/topic",
 		},
 		outside: []string{xxhash, xsync},
@@ -367,6 +367,10 @@ var servingRows = []row{
 		folder: "internal/member/crowded", clock: true,
 		why:    "crowded tracks keys with too many siblings, and reads them only through its Config",
 		within: []string{"cluster/state", "internal/base/clock", "internal/base/event", "internal/monitor/reading", "quorum", "replica"},
+	},
+	{
+		folder: "internal/base/idreuse",
+		why:    "entities pass this guard to the client, whose public API must not offer it",
 	},
 	{
 		folder: "internal/base/quotaexempt",
