@@ -156,6 +156,17 @@ func rebuildSources(ctx context.Context, b Backend, lost ring.MemberID) map[ring
 	return sources
 }
 
+// incompleteOwners calls the optional method IncompleteOwners of b. That lists for each partition the
+// members that report a loss of its data.
+func incompleteOwners(ctx context.Context, b Backend) map[ring.PartitionID][]ring.MemberID {
+	if checker, ok := b.(interface {
+		IncompleteOwners(context.Context) map[ring.PartitionID][]ring.MemberID
+	}); ok {
+		return checker.IncompleteOwners(ctx)
+	}
+	return nil
+}
+
 func stateOf(b Backend) (*state.State, error) { return checks.StateOf(backendAsMember{b}) }
 
 // WaitingError returns the error for requests to a member that has no cluster yet. The argument is Self.Waiting.

@@ -8,6 +8,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -31,7 +32,7 @@ func (s *Admin) Plan(ctx context.Context, _ *ringdv1.PlanRequest) (*ringdv1.Plan
 		out.Blocked = withNames(clusterState, err.Error())[0]
 		placement = ring.Placement{Slots: clusterState.Target()}
 	} else {
-		tryCommit(clusterState, placement, out)
+		s.tryCommit(ctx, clusterState, placement, out)
 	}
 	planned, err := clusterState.Planned()
 	if err != nil {
@@ -45,14 +46,10 @@ func (s *Admin) Plan(ctx context.Context, _ *ringdv1.PlanRequest) (*ringdv1.Plan
 
 // tryCommit applies the placement to a copy of the cluster state. It records in the response whether a
 // commit would be refused, whether it may lose data, and how many replica slots it would rebuild.
-func tryCommit(clusterState *state.State, placement ring.Placement, out *ringdv1.PlanResponse) {
-	try := func(accept bool) (*state.State, error) {
-		c := clusterState.CommitOf(placement, accept)
-		return clusterState.Apply(state.Command{CommitPlan: &c})
-	}
-	next, err := try(false)
+func (s *Admin) tryCommit(ctx context.Context, clusterState *state.State, placement ring.Placement, out *ringdv1.PlanResponse) {
+	next, err := s.commitWithoutLoss(ctx, clusterState, placement)
 	if err != nil {
-		accepted, stillErr := try(true)
+		accepted, stillErr := clusterState.Apply(state.Command{CommitPlan: new(clusterState.CommitOf(placement, true))})
 		if stillErr != nil {
 			out.Blocked = withNames(clusterState, stillErr.Error())[0]
 			return
@@ -65,6 +62,36 @@ func tryCommit(clusterState *state.State, placement ring.Placement, out *ringdv1
 			out.Rebuilds++
 		}
 	}
+}
+
+// commitWithoutLoss returns the state that a commit of the placement would lead to, unless that commit
+// would be refused, or may lose data.
+func (s *Admin) commitWithoutLoss(
+	ctx context.Context, clusterState *state.State, placement ring.Placement,
+) (*state.State, error) {
+	next, err := clusterState.Apply(state.Command{CommitPlan: new(clusterState.CommitOf(placement, false))})
+	if err != nil || !removesMember(clusterState) {
+		return next, err
+	}
+	return next, clusterState.CheckNewRebuilds(next, incompleteOwners(ctx, s.backend))
+}
+
+// removesMember reports whether the removal of a member is staged.
+func removesMember(clusterState *state.State) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(clusterState.Staged)), func(c state.Change) bool { return c.Remove })
+}
+
+// checkRemovals returns an error if the plan of the given revision may lose data. It leaves all other
+// refusals to the commit itself.
+func (s *Admin) checkRemovals(ctx context.Context, revision uint64) error {
+	clusterState, placement, err := s.backend.Plan()
+	if err != nil || clusterState.Revision != revision {
+		return nil
+	}
+	if _, err := s.commitWithoutLoss(ctx, clusterState, placement); replica.ReasonOf(err) == replica.ReasonDataLoss {
+		return err
+	}
+	return nil
 }
 
 func (s *Admin) planRows(clusterState, planned *state.State, placement ring.Placement) []*ringdv1.PlanResponse_Row {
@@ -177,6 +204,11 @@ func (s *Admin) Commit(ctx context.Context, r *ringdv1.CommitRequest) (*ringdv1.
 	revision := clusterState.Revision
 	if r.Revision != nil { // older clients identify the plan by its ring epoch alone
 		revision = r.GetRevision()
+	}
+	if !r.AcceptDataLoss && removesMember(clusterState) {
+		if err := s.checkRemovals(ctx, revision); err != nil {
+			return nil, statusOf(err)
+		}
 	}
 	epoch := ring.Epoch{Generation: r.GetEpoch().GetGeneration(), Number: r.GetEpoch().GetNumber()}
 	changed, err := s.backend.Commit(ctx, epoch, revision, r.AcceptDataLoss)

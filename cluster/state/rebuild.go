@@ -32,6 +32,26 @@ func (s *State) checkSources(acceptDataLoss bool) error {
 	return nil
 }
 
+// CheckNewRebuilds returns an error if a rebuild that the commit from s to next has added may miss
+// acknowledged writes, because other owners have lost data. The cluster state does not record such a
+// loss, so incomplete lists for each partition the members that report one.
+func (s *State) CheckNewRebuilds(next *State, incomplete map[ring.PartitionID][]ring.MemberID) error {
+	classes := next.classes()
+	for _, m := range next.Moves {
+		lacking := incomplete[m.Partition]
+		if m.Number <= s.LastMove || m.Adds || len(lacking) == 0 {
+			continue
+		}
+		if short := next.findShortageWithout(lacking, m, classes); short != nil {
+			return replica.ReasonDataLoss.Errorf(
+				"acknowledged writes of partition %d to bucket types of n=%d may be lost with %s, because %s has lost data too: "+
+					"bring %[3]s back until that data is rebuilt, or accept the loss and then run \"ringctl repair incomplete\"",
+				m.Partition, short.n, next.NameOf(m.From), next.NameOf(lacking[0]))
+		}
+	}
+	return nil
+}
+
 // RemovalMayLoseWrites reports whether a commit that removes the given members has to accept data loss.
 func (s *State) RemovalMayLoseWrites(ids []ring.MemberID) bool {
 	next := s.clone()
@@ -72,13 +92,18 @@ type rebuildSourceShortage struct {
 // for the bucket types with the given replication factors. It returns nil if so, or if m is not a
 // rebuild.
 func (s *State) findShortage(m replica.Move, classes []int) *rebuildSourceShortage {
+	return s.findShortageWithout(nil, m, classes)
+}
+
+// findShortageWithout is like findShortage, but does not count on the data of the given members.
+func (s *State) findShortageWithout(incomplete []ring.MemberID, m replica.Move, classes []int) *rebuildSourceShortage {
 	if !m.Rebuild || (m.Adds && !s.rebuilding(m)) {
 		return nil
 	}
 	owners := s.Ring.Owners(m.Partition)
 	whole := make([]bool, len(owners)) // whole[i]: the owner of slot i has everything that it acknowledged
 	for i, id := range owners {
-		whole[i] = i != m.Slot && !s.Members[id].Gone
+		whole[i] = i != m.Slot && !s.Members[id].Gone && !slices.Contains(incomplete, id)
 	}
 	for _, other := range s.Moves {
 		if other.Partition == m.Partition && s.rebuilding(other) {

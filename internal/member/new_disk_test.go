@@ -2,6 +2,7 @@ package member
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -57,6 +58,17 @@ func TestNewDiskIsRefusedBesideAnIncompleteOwner(t *testing.T) {
 	spare := startMember(t, "spare", a.Endpoints().GRPC)
 	commitAll(t, a, map[ring.MemberID]state.Change{spare.dir.ID(): {Join: true}})
 	isRefused("an automatic removal", func(context.Context) error { return a.node.GiveUp(a.State().Members[c.dir.ID()]) })
+
+	agree(t, func() error { return stageAt(t.Context(), a, "c", ringdv1.MemberChange_REMOVE) })
+	admin := api.NewAdmin(a)
+	plan, err := admin.Plan(t.Context(), &ringdv1.PlanRequest{})
+	must(t, err)
+	equal(t, "the plan warns: "+plan.DataLoss, strings.Contains(plan.DataLoss, "b has lost data"), true)
+	commit := &ringdv1.CommitRequest{Epoch: plan.Epoch, Revision: &plan.Revision}
+	_, err = admin.Commit(t.Context(), commit)
+	equal(t, "a plain commit is refused", strings.Contains(fmt.Sprint(err), "b has lost data"), true)
+	commit.AcceptDataLoss = true
+	must(t, errOf(admin.Commit(t.Context(), commit)))
 }
 
 // After an aborted replacement, the old member is listed under another name. Its host is still known by its own.

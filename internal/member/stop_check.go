@@ -31,6 +31,11 @@ func (m *Member) RebuildSources(ctx context.Context, lost ring.MemberID) map[rin
 	return m.stopChecker.RebuildSources(ctx, lost)
 }
 
+// IncompleteOwners is the optional method of api.Backend.
+func (m *Member) IncompleteOwners(ctx context.Context) map[ring.PartitionID][]ring.MemberID {
+	return m.stopChecker.IncompleteOwners(ctx)
+}
+
 // stopReport returns this member's status, from which a member decides whether another may stop.
 func (m *Member) stopReport() stoppolicy.MemberStatus {
 	r := stoppolicy.MemberStatus{Terminating: m.terminator.HasBegun()}

@@ -20,15 +20,31 @@ const ReportQuery = "turn"
 // RebuildSources returns the members that are up, and from which the data of the lost member can be rebuilt.
 func (c *Checker) RebuildSources(ctx context.Context, lost ring.MemberID) map[ring.MemberID]bool {
 	f := stoppolicy.DecisionInput{Self: lost, State: c.config.Node.State()}
-	alive := c.config.Node.Alive()
-	running := maps.Clone(f.State.Members)
-	maps.DeleteFunc(running, func(id ring.MemberID, m state.Member) bool { return !alive[id] || m.Role != state.RoleStorage })
+	running := c.runningStorageMembers(f.State)
 	f.Reports = c.survey(ctx, running)
 	sources := make(map[ring.MemberID]bool)
 	for id := range running {
 		sources[id] = f.IsRebuildSource(id)
 	}
 	return sources
+}
+
+// IncompleteOwners lists for each partition the members that are up, and report that they lack some of its data.
+func (c *Checker) IncompleteOwners(ctx context.Context) map[ring.PartitionID][]ring.MemberID {
+	owners := make(map[ring.PartitionID][]ring.MemberID)
+	for id, report := range c.survey(ctx, c.runningStorageMembers(c.config.Node.State())) {
+		for _, p := range report.Incomplete {
+			owners[p] = append(owners[p], id)
+		}
+	}
+	return owners
+}
+
+func (c *Checker) runningStorageMembers(s *state.State) map[ring.MemberID]state.Member {
+	alive := c.config.Node.Alive()
+	running := maps.Clone(s.Members)
+	maps.DeleteFunc(running, func(id ring.MemberID, m state.Member) bool { return !alive[id] || m.Role != state.RoleStorage })
+	return running
 }
 
 // survey queries the given members concurrently. It returns the reports that arrive, and this member's
