@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/handoff/upkeep"
@@ -40,9 +41,11 @@ type Config struct {
 	// SweepEvery is the average pause between two searches for expired keys.
 	SweepEvery time.Duration
 	// Redis resolves the unfinished transactions on Redis keys, and salvages such keys.
-	Redis   *store.Store
-	Metrics *metrics.Set
-	Logger  *slog.Logger
+	Redis *store.Store
+	// Entities has the rules for bringing back the entities of services.
+	Entities api.RestoreRules
+	Metrics  *metrics.Set
+	Logger   *slog.Logger
 }
 
 // Runner runs the state machine of package upkeep for this member: it passes events to the machine, and
@@ -61,6 +64,7 @@ type Runner struct {
 	log       *slog.Logger
 	running   sync.WaitGroup
 	redis     *store.Store
+	entities  api.RestoreRules
 	waiter    txn.Waiter // for resolving unfinished transactions; never used concurrently
 	// wake wakes the goroutine of Run when there are new events, or a new cluster state.
 	wake chan struct{} // buffered, with capacity 1
@@ -107,7 +111,7 @@ func New(c Config) *Runner {
 		config: upkeep.DefaultConfig(), self: c.Node.ID(), node: c.Node, newInput: c.Look, coord: c.Coordinator,
 		transfers: newTransferRunner(c.Coordinator, c.Node), store: c.Storage,
 		throttle: newThrottle(c.Node.State().Settings.TransferRate, c.QueueDelay),
-		metrics:  c.Metrics, log: c.Logger, redis: c.Redis, wake: make(chan struct{}, 1),
+		metrics:  c.Metrics, log: c.Logger, redis: c.Redis, entities: c.Entities, wake: make(chan struct{}, 1),
 	}
 	mr.config.Self = mr.self
 	mr.config.Random = rand.Float64

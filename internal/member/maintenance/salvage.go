@@ -92,6 +92,7 @@ func (mr *Runner) Salvage(
 			p.LastError = errors.New("the store has lost an unknown number of writes with a corrupt or missing file")
 		}
 	})
+	defer s.keepTimersPaused(ctx)()
 	forEachConcurrently(ctx, clusterState.Settings.TransferConcurrency, partitions, func(p ring.PartitionID) {
 		s.partition(ctx, p)
 	})
@@ -168,6 +169,8 @@ func (s *salvageJob) page(ctx context.Context, p ring.PartitionID, items []repli
 		switch {
 		case err != nil:
 			s.reportLeft(p, 1, err)
+		case s.writesStrictKeys && s.runner.entities.IsDerived(t):
+			// Old wake-ups could fire before a service knows that it has to wait. It rebuilds them afterwards.
 		case !t.Linearizable && !o.IsRegister():
 			byN[t.N] = append(byN[t.N], item)
 		case !o.LiveAt(expiredBy.UnixMilli()):

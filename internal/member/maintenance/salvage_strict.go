@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"sync"
+	"time"
 
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/causal"
@@ -18,6 +20,13 @@ import (
 // clients.
 const salvageStrictKeys = 16
 
+const (
+	// salvageUser is the name under which a salvage pauses the timers of services. No account can have it.
+	salvageUser = "$salvage"
+	// salvagePauseEvery is how often a salvage renews that pause, which ends after five seconds otherwise.
+	salvagePauseEvery = time.Second
+)
+
 // strictValue is the unexpired value of a strict (linearizable) key in the store that is being salvaged.
 type strictValue struct {
 	bucketType replica.BucketType
@@ -27,7 +36,8 @@ type strictValue struct {
 
 // strictKey compares v, a value from the store being salvaged, with the key's value in the cluster,
 // and counts the outcome. If the cluster has no value and s.writesStrictKeys is set, it writes v.
-// If v holds keys of the Redis port, it does that for each of them.
+// If v holds keys of the Redis port, it does that for each of them. As in a restore, an entity without
+// state and timers counts as having no value.
 //
 // strictKey uses ordinary client reads and writes. Merging the salvaged state by its Paxos ballot
 // would be wrong for two reasons. First, ballots may restart lower after an operator has accepted a
@@ -44,24 +54,48 @@ func (s *salvageJob) strictKey(ctx context.Context, v strictValue) error {
 		return err
 	}
 	found, err := s.runner.coord.Get(ctx, replica.Get{Key: v.key})
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case found.Object.Live():
-		if !bytes.Equal(found.Object.Siblings[0].Value, v.old.Value) {
-			s.count(func(sum *api.SalvageProgress) { sum.StrictKeysDiffering++ })
+	}
+	w := replica.Write{
+		Key: v.key, IfAbsent: true, Return: replica.ReturnNothing,
+		Value: v.old.Value, ContentType: v.old.ContentType, Meta: v.old.Meta, Expiry: v.old.Expiry,
+	}
+	if found.Object.Live() {
+		present := found.Object.Siblings[0].Value
+		if bytes.Equal(present, v.old.Value) {
+			return nil
 		}
-		return nil
-	case !s.writesStrictKeys:
+		revived, isVacant := s.runner.entities.Revived(present, v.old.Value)
+		if !isVacant {
+			s.count(func(sum *api.SalvageProgress) { sum.StrictKeysDiffering++ })
+			return nil
+		}
+		w.Value = revived
+		w.Context = found.Context
+		w.IfAbsent = false
+		w.IfMatch = true
+	}
+	if !s.writesStrictKeys {
 		s.count(func(sum *api.SalvageProgress) { sum.StrictKeysMissing++ })
 		return nil
 	}
+	return s.writeStrictKey(ctx, w)
+}
+
+// writeStrictKey makes the conditional write w, and counts the outcome.
+func (s *salvageJob) writeStrictKey(ctx context.Context, w replica.Write) error {
+	// A handler might reach an entity that is still missing, and create it anew. So the service's timers
+	// and messages wait until the salvage ends. The service then adds them to its timer index.
+	if s.runner.entities.HasTimers(w.Value) {
+		if err := s.runner.entities.Hold(ctx, salvageUser, w.Key.Type, []string{w.Key.Bucket}); err != nil {
+			return err
+		}
+	}
 	var random [10]byte
 	_, _ = rand.Read(random[:]) // this never returns an error
-	_, err = s.runner.coord.Write(ctx, replica.Write{
-		Key: v.key, IfAbsent: true, Request: causal.NewRequestID(clock.Now(), random), Return: replica.ReturnNothing,
-		Value: v.old.Value, ContentType: v.old.ContentType, Meta: v.old.Meta, Expiry: v.old.Expiry,
-	}, false)
+	w.Request = causal.NewRequestID(clock.Now(), random)
+	_, err := s.runner.coord.Write(ctx, w, false)
 	switch {
 	case err == nil:
 		s.count(func(sum *api.SalvageProgress) { sum.StrictKeysWritten++ })
@@ -71,6 +105,24 @@ func (s *salvageJob) strictKey(ctx context.Context, v strictValue) error {
 		return err
 	}
 	return nil
+}
+
+// keepTimersPaused renews the pauses that s.writeStrictKey begins, until the caller calls stop.
+func (s *salvageJob) keepTimersPaused(ctx context.Context) (stop func()) {
+	if !s.writesStrictKeys {
+		return func() {}
+	}
+	untilStop, cancel := context.WithCancel(ctx)
+	var renewing sync.WaitGroup
+	renewing.Go(func() {
+		for clock.Sleep(untilStop, salvagePauseEvery) {
+			_ = s.runner.entities.Hold(untilStop, salvageUser, "", nil) // The next renewal tries again.
+		}
+	})
+	return func() {
+		cancel()
+		renewing.Wait()
+	}
 }
 
 // oldObject reads a key from the store being salvaged.

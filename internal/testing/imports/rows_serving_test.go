@@ -347,7 +347,7 @@ var servingRows = []row{
 			"internal/member/coordinator", "handoff", "handoff/upkeep", "causal", "replica", "ring", "cluster", "cluster/state", "internal/datadir", "vnode", "storage",
 			"internal/base/clock", "internal/base/event", "internal/monitor/metrics", "internal/monitor/reading",
 			"internal/txn", "internal/txn/strict", "internal/redis/store", // only to settle transactions, and to salvage Redis' keys
-			"api",                 // only for the types of the reports
+			"api",                 // only for the types of the reports, and the rules for entities
 			"storage/pebblestore", // only for scrubs, and for the store that is salvaged
 		},
 		outside: []string{xrate},
