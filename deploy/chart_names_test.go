@@ -87,3 +87,25 @@ func TestChartRefusesToRenameACluster(t *testing.T) {
 		}
 	}
 }
+
+func TestChartTakesNamesThatYAMLReadsAsOtherTypes(t *testing.T) {
+	needHelm(t)
+	t.Parallel()
+	const values = "zones=true,prometheus.serviceMonitor=true,prometheus.rules=true,backup.to=/backups"
+	all := render(t, "no", "--set", values+",tls.certManager=true,backup.claim=mine,backup.secret=mine")
+	checkFitTogether(t, all, "no")
+
+	for _, name := range []string{"123", "no", "null"} {
+		names := strings.ReplaceAll("admin.secret=X,tls.secret=X,prometheus.secret=X,backup.secret=X,backup.claim=X", "X", name)
+		set, c := statefulSet(t, render(t, "db", "--set", values, "--set-string", names), "db")
+		pod := set.Spec.Template.Spec
+		for _, dir := range []string{"/admin", "/tls", "/prometheus", "/backup"} {
+			if got := volumeWith(t, pod, c, dir+"/file").Secret.SecretName; got != name {
+				t.Errorf("%s has the secret %q, want %q", dir, got, name)
+			}
+		}
+		if got := volumeWith(t, pod, c, "/backups").PersistentVolumeClaim.ClaimName; got != name {
+			t.Errorf("the claim is %q, want %q", got, name)
+		}
+	}
+}

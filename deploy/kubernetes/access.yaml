@@ -4,16 +4,16 @@
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: ringd
+  name: "ringd"
 ---
 # Source: deploy/helm/ringd/templates/access.yaml
 # A member reads its StatefulSet to tell a restart from a removal.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
-  name: ringd
+  name: "ringd"
 rules:
-  - {apiGroups: [apps], resources: [statefulsets], resourceNames: [ringd], verbs: [get]}
+  - {apiGroups: [apps], resources: [statefulsets], resourceNames: ["ringd"], verbs: [get]}
   # A namespace that is being deleted loses its pods before its StatefulSet.
   - {apiGroups: [""], resources: [namespaces], resourceNames: ["ringd"], verbs: [get]}
 ---
@@ -21,7 +21,7 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
-  name: ringd
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: ringd}
+  name: "ringd"
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: "ringd"}
 subjects:
-  - {kind: ServiceAccount, name: ringd}
+  - {kind: ServiceAccount, name: "ringd"}

@@ -14,7 +14,7 @@ spec:
         apiVersions: [v1]
         operations: [CREATE, UPDATE]
         resources: [statefulsets, statefulsets/scale]
-        resourceNames: [ringd]
+        resourceNames: ["ringd"]
   validations:
     # A Scale to 0 has no field replicas.
     - expression: "!has(object.spec) || !has(object.spec.replicas) || !(object.spec.replicas in [1, 2])"

@@ -5,10 +5,10 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: ringd
+  name: "ringd"
 spec:
   type: ClusterIP
-  selector: {app.kubernetes.io/name: ringd}
+  selector: {app.kubernetes.io/name: "ringd"}
   ports:
     - {name: grpc, port: 7600, targetPort: grpc}
     - {name: https, port: 7602, targetPort: https}
@@ -20,11 +20,11 @@ apiVersion: v1
 kind: Service
 metadata:
   name: ringd-members
-  labels: {app.kubernetes.io/name: ringd, app.kubernetes.io/component: members}
+  labels: {app.kubernetes.io/name: "ringd", app.kubernetes.io/component: members}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  selector: {app.kubernetes.io/name: ringd}
+  selector: {app.kubernetes.io/name: "ringd"}
   ports:
     - {name: grpc, port: 7600, targetPort: grpc}
     - {name: https, port: 7602, targetPort: https}

@@ -5,17 +5,17 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: ringd
+  name: "ringd"
 spec:
   maxUnavailable: 1
   selector:
-    matchLabels: {app.kubernetes.io/name: ringd}
+    matchLabels: {app.kubernetes.io/name: "ringd"}
 ---
 # Source: deploy/helm/ringd/templates/statefulset.yaml
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: ringd
+  name: "ringd"
 spec:
   replicas: 3
   serviceName: ringd-members
@@ -25,7 +25,7 @@ spec:
   updateStrategy: {type: RollingUpdate}
   minReadySeconds: 10
   selector:
-    matchLabels: {app.kubernetes.io/name: ringd}
+    matchLabels: {app.kubernetes.io/name: "ringd"}
   template:
     metadata:
       labels:
@@ -33,7 +33,7 @@ spec:
       annotations:
         kubectl.kubernetes.io/default-container: ringd
     spec:
-      serviceAccountName: ringd
+      serviceAccountName: "ringd"
       automountServiceAccountToken: true
       enableServiceLinks: false
       terminationGracePeriodSeconds: 86400 # to wait for the turn, or to hand over the data
@@ -52,7 +52,7 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           nodeTaintsPolicy: Honor
           labelSelector:
-            matchLabels: {app.kubernetes.io/name: ringd}
+            matchLabels: {app.kubernetes.io/name: "ringd"}
       containers:
         - name: ringd
           image: "localhost/ringd"
@@ -114,9 +114,9 @@ spec:
         - name: tmp
           emptyDir: {}
         - name: tls
-          secret: {secretName: ringd-members, defaultMode: 0440}
+          secret: {secretName: "ringd-members", defaultMode: 0440}
         - name: admin
-          secret: {secretName: ringd-admin, defaultMode: 0440}
+          secret: {secretName: "ringd-admin", defaultMode: 0440}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -34,7 +34,7 @@ It is the release's name, unless a parent chart takes that: by Helm's convention
 
 {{/* ringd.selector selects the pods of this release. It has one label, because a StatefulSet's selector can never change. */}}
 {{- define "ringd.selector" -}}
-{app.kubernetes.io/name: {{ include "ringd.name" . }}}
+{app.kubernetes.io/name: {{ include "ringd.name" . | quote }}}
 {{- end }}
 
 {{/* ringd.globalName is the name of objects outside the namespace. Neither part can contain a dot, so it is unique. */}}

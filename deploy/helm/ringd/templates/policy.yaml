@@ -12,7 +12,7 @@ spec:
         apiVersions: [v1]
         operations: [CREATE, UPDATE]
         resources: [statefulsets, statefulsets/scale]
-        resourceNames: [{{ include "ringd.name" . }}]
+        resourceNames: [{{ include "ringd.name" . | quote }}]
   validations:
     # A Scale to 0 has no field replicas.
     - expression: "!has(object.spec) || !has(object.spec.replicas) || !(object.spec.replicas in [1, 2])"

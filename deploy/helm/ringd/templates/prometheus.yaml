@@ -4,26 +4,26 @@
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
-  name: {{ $name }}
+  name: {{ quote $name }}
   labels: {{ toJson .Values.prometheus.labels }}
 spec:
   selector:
-    matchLabels: {app.kubernetes.io/name: {{ $name }}, app.kubernetes.io/component: members}
+    matchLabels: {app.kubernetes.io/name: {{ quote $name }}, app.kubernetes.io/component: members}
   endpoints:
     - port: https
       scheme: https
       interval: 15s
       tlsConfig:
-        serverName: {{ $name }}
+        serverName: {{ quote $name }}
         ca:
           {{- with .Values.tls.secret }}
-          secret: {name: {{ . }}, key: ca.crt}
+          secret: {name: {{ quote . }}, key: ca.crt}
           {{- else }}
           secret: {name: {{ $name }}-ca, key: tls.crt}
           {{- end }}
       basicAuth:
-        username: {name: {{ include "ringd.prometheusSecret" . }}, key: username}
-        password: {name: {{ include "ringd.prometheusSecret" . }}, key: password}
+        username: {name: {{ include "ringd.prometheusSecret" . | quote }}, key: username}
+        password: {name: {{ include "ringd.prometheusSecret" . | quote }}, key: password}
       relabelings:
         - {action: replace, targetLabel: job, replacement: {{ $job }}}
         # A pod keeps its name when it gets another address.
@@ -34,7 +34,7 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  name: {{ $name }}
+  name: {{ quote $name }}
   labels: {{ toJson .Values.prometheus.labels }}
 spec:
   {{- .Files.Get "alerts.yml" | replace "job=~\"ringd.*\"" (printf "job=%q" $job) | fromYaml | toYaml | nindent 2 }}

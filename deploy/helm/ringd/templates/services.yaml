@@ -2,7 +2,7 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ include "ringd.name" . }}
+  name: {{ include "ringd.name" . | quote }}
   {{- with .Values.service.annotations }}
   annotations: {{ toJson . }}
   {{- end }}
@@ -19,7 +19,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ include "ringd.name" . }}-members
-  labels: {app.kubernetes.io/name: {{ include "ringd.name" . }}, app.kubernetes.io/component: members}
+  labels: {app.kubernetes.io/name: {{ include "ringd.name" . | quote }}, app.kubernetes.io/component: members}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true

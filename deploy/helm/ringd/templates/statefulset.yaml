@@ -6,7 +6,7 @@
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ $name }}
+  name: {{ quote $name }}
 spec:
   replicas: {{ include "ringd.replicas" . }}
   serviceName: {{ $name }}-members
@@ -22,7 +22,7 @@ spec:
       labels: {{- merge (include "ringd.selector" . | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
       annotations: {{- merge (dict "kubectl.kubernetes.io/default-container" "ringd") .Values.podAnnotations | toYaml | nindent 8 }}
     spec:
-      serviceAccountName: {{ $name }}
+      serviceAccountName: {{ quote $name }}
       automountServiceAccountToken: true
       enableServiceLinks: false
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds | default 86400 | int }} # to wait for the turn, or to hand over the data
@@ -166,7 +166,7 @@ spec:
           emptyDir: {}
         {{- if $certificate }}
         - name: tls
-          secret: {secretName: {{ $certificate }}, defaultMode: 0440}
+          secret: {secretName: {{ quote $certificate }}, defaultMode: 0440}
         {{- else }}
         - name: own-tls
           emptyDir: {medium: Memory}
@@ -177,18 +177,18 @@ spec:
             items: [{key: tls.crt, path: ca.crt}, {key: tls.key, path: ca.key}]
         {{- end }}
         - name: admin
-          secret: {secretName: {{ include "ringd.adminSecret" . }}, defaultMode: 0440}
+          secret: {secretName: {{ include "ringd.adminSecret" . | quote }}, defaultMode: 0440}
         {{- if $backupTo }}
         - name: backup
-          secret: {secretName: {{ $backup.secret | default (print $name "-backup") }}, defaultMode: 0440}
+          secret: {secretName: {{ $backup.secret | default (print $name "-backup") | quote }}, defaultMode: 0440}
         {{- end }}
         {{- with $backup.claim }}
         - name: backups
-          persistentVolumeClaim: {claimName: {{ . }}}
+          persistentVolumeClaim: {claimName: {{ quote . }}}
         {{- end }}
         {{- if .Values.prometheus.serviceMonitor }}
         - name: prometheus
-          secret: {secretName: {{ include "ringd.prometheusSecret" . }}, defaultMode: 0440}
+          secret: {secretName: {{ include "ringd.prometheusSecret" . | quote }}, defaultMode: 0440}
         {{- end }}
         {{- range .Values.extraVolumes }}
         - {{ toJson . }}
@@ -208,7 +208,7 @@ spec:
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ $name }}
+  name: {{ quote $name }}
 spec:
   maxUnavailable: 1
   selector:
