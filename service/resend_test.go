@@ -3,6 +3,7 @@ package service_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -130,6 +131,26 @@ var twoSteps = map[string]func(ctx context.Context, c *client.Client, key string
 	"increments": func(ctx context.Context, c *client.Client, key string, n int, id client.WriteOption) error {
 		change := client.In("f", client.Increment(int64(n)))
 		return c.BucketType(notesType).Bucket("steps").Update(ctx, key, []client.Change{change}, id)
+	},
+	"an addition and a removal": func(ctx context.Context, c *client.Client, key string, n int, id client.WriteOption) error {
+		change := client.Add("tea")
+		if n == 2 {
+			change = client.Remove("tea")
+		}
+		return c.BucketType(notesType).Bucket("steps").Update(ctx, key, []client.Change{client.In("f", change)}, id)
+	},
+	"patches": func(ctx context.Context, c *client.Client, key string, n int, id client.WriteOption) error {
+		steps := c.BucketType("services").Bucket("steps")
+		if _, err := steps.Put(ctx, key, []byte("{}"), client.Overwrite()); err != nil {
+			return err
+		}
+		_, err := steps.Patch(ctx, key, fmt.Appendf(nil, `{"n":%d}`, n), id)
+		return err
+	},
+	"transactions": func(ctx context.Context, c *client.Client, key string, n int, id client.WriteOption) error {
+		put := c.BucketType("services").Bucket("steps").PutOp(key, []byte{byte(n)})
+		_, err := c.Transact(ctx, client.Transaction{Then: []client.Operation{put}}, id)
+		return err
 	},
 }
 
