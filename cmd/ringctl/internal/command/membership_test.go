@@ -211,6 +211,22 @@ func TestWaitUntilALeavingMemberHasNoVote(t *testing.T) {
 	}
 }
 
+func TestStatusNamesDifferentReleasesWithTheSameWireVersion(t *testing.T) {
+	s := start(t)
+	if out := s.ok("status"); strings.Contains(out, "different releases") {
+		t.Errorf("all members run the same release:\n%s", out)
+	}
+	s.cluster.SetMembership(fakecluster.Membership{Status: func(status *ringdv1.StatusResponse) {
+		if status.Self.Name == "node1" {
+			status.Version = "v1"
+		}
+	}})
+	const want = "warning: the members run different releases: v0 at node0, node2; v1 at node1\n"
+	if out := s.ok("status"); !strings.Contains(out, want) {
+		t.Errorf("no %q in\n%s", want, out)
+	}
+}
+
 func TestStatusOfMoves(t *testing.T) {
 	s := start(t)
 	moves := &ringdv1.Moves{Total: 40, Done: 25}

@@ -72,6 +72,7 @@ func collectStatus(ctx context.Context, ctl *cli.Session) (v statusResponses, er
 	asked.Go(func() { v.health, v.healthErr = askHealth(ctx, c) })
 	v.others = askOthers(ctx, c, v.status)
 	asked.Wait()
+	v.status.Warnings = append(v.status.Warnings, v.releaseWarnings()...)
 	return v, nil
 }
 
