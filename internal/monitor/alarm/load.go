@@ -383,11 +383,11 @@ func connectionsRefused(f ruleInput) []finding {
 		// Count only refusals of clients and members. Anybody can open connections that make no
 		// call, or that fetch the web page or the metrics, so those must not raise the alarm.
 		n := c.Refused - f.before.Connections[i].Refused
-		isClientOrMember := (c.Listener == "grpc" && c.Kind != "unused") || c.Kind == "api"
-		if n > 0 && isClientOrMember {
+		isPageOrMetrics := c.Listener == "http" && c.Kind == "client"
+		if n > 0 && c.Kind != "unused" && !isPageOrMetrics {
 			return f.own(true,
-				"%d calls were refused within %s; %d connections of kind %q are open, and the limit is %d",
-				n, formatDuration(Window), c.Open, c.Kind, c.Limit)
+				"%d calls were refused at the %s port within %s; %d connections of kind %q are open, and the limit is %d",
+				n, c.Listener, formatDuration(Window), c.Open, c.Kind, c.Limit)
 		}
 	}
 	return nil
