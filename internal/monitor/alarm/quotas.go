@@ -22,7 +22,7 @@ var quotaRules = []*Rule{
 			{"`ringctl top` lists the fullest quotas, and the clients that write most.", "ringd_quota_used_ratio"},
 			{"If the growth is a mistake, stop the writer, and delete its data.", "ringd_quota_used_ratio"},
 			{
-				"Otherwise check that the disks have room, and raise the quota with `ringctl bucket-type update TYPE --bytes-max SIZE`.",
+				"Otherwise check that the disks have room, and raise the quota with `ringctl bucket-type update TYPE --bytes-max SIZE`. If `ringctl top` lists the quota with a bucket or a prefix, add that `--bucket` or `--prefix`. Without it, the command limits the whole type, and may stop the writes to all of its buckets.",
 				"ringd_disk_free_bytes",
 			},
 		},

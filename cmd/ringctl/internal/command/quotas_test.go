@@ -29,7 +29,7 @@ func TestQuotasAreRestoredAndDoNotBlockTheRestore(t *testing.T) {
 	}
 	next.runAll("delete app a")
 	wait.Until(t, "the quota is used up", func() bool { return strings.Contains(next.ok("top"), "refused") })
-	next.fails(exit.Usage, "--bytes-max raises it", "put", "app", "c", "v")
+	next.fails(exit.Usage, "--bytes-max raises it, with --bucket or --prefix", "put", "app", "c", "v")
 	if code, out, errOut := next.run("import", exported); code == 0 || !strings.Contains(errOut, "quota") {
 		t.Errorf("an import beyond the quota: %v, %s%s", code, out, errOut)
 	}

@@ -31,7 +31,7 @@ var allAdvice = []errorHint{
 	{to: knownerror.NoMember, text: "ringctl members lists all members"},
 	{to: saying("there is no such setting"), text: "ringctl settings lists them"},
 	{to: saying("(value_bytes_max)"), text: "ringctl settings set value_bytes_max SIZE raises it"},
-	{to: knownerror.Quota, text: "ringctl bucket-type update --bytes-max raises it"},
+	{to: knownerror.Quota, text: "ringctl bucket-type update --bytes-max raises it, with --bucket or --prefix if it has one"},
 
 	{to: saying("use the operations for data types"), text: "these are ringctl counter, set, map, register, flag and hll"},
 	{to: saying("and inspect shows one object"), text: "ringctl verify tells which differ"},
