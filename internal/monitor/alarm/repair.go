@@ -20,19 +20,20 @@ var repairRules = []*Rule{
 		When:       "a member lacks data that the other owners can't give back",
 		RaiseAfter: 30 * time.Second,
 		ClearAfter: 10 * time.Second,
-		Action:     "Put a lost store back if it still exists. Otherwise accept the loss.",
+		Action:     "Put back the lost stores that still exist, as the runbook says. Then accept the loss of the others, if any.",
 		Steps: []Step{
 			{
-				"`ringctl status` names the members and the partitions. A member's old data may still exist, for example on a disk that was not mounted. If so, stop that member, move the subdirectory `store` of its data directory aside, and put the old `store` in its place.",
+				"`ringctl status` names the members and the partitions. A member's old data may still exist, for example on a disk that was not mounted. If so, put it back, at one member at a time. First run `ringctl repair`, which copies the member's new writes to the other owners. Then stop the member, move the subdirectory `store` of its data directory aside, put the old `store` in its place, and start the member.",
 				"ringd_vnodes_incomplete",
 			},
 			{
-				"If the data is gone, start all owners, and run `ringctl repair incomplete --i-accept-data-loss`. The owners then answer reads with the data that remains. Afterwards, restore a backup, if you have one.",
+				"With all owners up, run `ringctl repair incomplete --i-accept-data-loss`, even if you have put all stores back. The owners then answer reads with the data that they have. If a store is gone, restore a backup afterwards, if you have one.",
 				"ringd_anti_entropy_objects_sent_total",
 			},
 		},
-		More:   "troubleshooting.md#several-owners-lost-their-data",
-		remedy: always("Only if no lost store can be put back, and with all owners up:", "repair", "incomplete", "--i-accept-data-loss"),
+		More: "troubleshooting.md#several-owners-lost-their-data",
+		remedy: always("Once every store that still exists is back, and with all owners up:",
+			"repair", "incomplete", "--i-accept-data-loss"),
 	},
 	{
 		Name:       "hints_near_limit",

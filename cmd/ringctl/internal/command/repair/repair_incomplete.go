@@ -31,7 +31,7 @@ left, it waits for ever, and "ringctl status" warns and names the partitions.
 Each such owner is compared with all others of its partitions first, complete or
 not, so all of them have to be up. Then it answers reads with what any of them had.
 Writes and deletions that only the lost stores held are gone. So if the old stores
-still exist, first stop these members and put the stores back.
+still exist, first put them back, as "ringctl alarms data_lost" says.
 
 Partitions that have enough complete owners lose nothing: they get all back.`,
 		Example: `  ringctl repair incomplete --i-accept-data-loss
