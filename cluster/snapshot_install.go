@@ -73,10 +73,11 @@ func (in *snapshotInstaller) pass(ctx context.Context, rpc raft.RPC, mainLoop ch
 		in.install(ctx, rpc, request, mainLoop)
 		return
 	case *raft.AppendEntriesRequest:
+		// Raft would commit up to the end of its own log. But the entries after those of the request
+		// may conflict with the leader's.
+		request.LeaderCommitIndex = min(request.LeaderCommitIndex, request.PrevLogEntry+uint64(len(request.Entries)))
 		if request.PrevLogEntry == in.index && request.PrevLogTerm == in.term {
-			// Without a previous entry, raft checks none. It must not commit a conflicting end of its log.
-			request.PrevLogEntry = 0
-			request.LeaderCommitIndex = min(request.LeaderCommitIndex, in.index+uint64(len(request.Entries)))
+			request.PrevLogEntry = 0 // Without a previous entry, raft checks none.
 		}
 	}
 	sendRPC(ctx, rpc, mainLoop)

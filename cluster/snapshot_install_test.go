@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/hashicorp/raft"
 )
@@ -79,11 +80,34 @@ func TestStartCompletesTheInstallationOfSnapshots(t *testing.T) {
 
 func TestOnlyEntriesRightAfterTheSnapshotSkipTheCheck(t *testing.T) {
 	in := snapshotInstaller{index: 3, term: 2}
-	for _, c := range []struct{ previous, term, wantPrevious, wantCommit uint64 }{{3, 2, 0, 4}, {3, 1, 3, 9}, {4, 2, 4, 9}} {
+	for _, c := range []struct{ previous, term, wantPrevious, wantCommit uint64 }{
+		{3, 2, 0, 4}, {3, 1, 3, 4}, {4, 2, 4, 5}, {9, 2, 9, 9},
+	} {
 		request := &raft.AppendEntriesRequest{PrevLogEntry: c.previous, PrevLogTerm: c.term, LeaderCommitIndex: 9}
 		request.Entries = []*raft.Log{{Index: c.previous + 1}}
 		in.pass(t.Context(), raft.RPC{Command: request}, make(chan raft.RPC, 1))
 		wantEqual(t, "previous entry", request.PrevLogEntry, c.wantPrevious)
 		wantEqual(t, "commit index", request.LeaderCommitIndex, c.wantCommit)
 	}
+}
+
+// A new leader may send a commit index beyond the entries that it compares. The follower's later
+// entries may still be those of a deposed leader.
+func TestFollowerCommitsOnlyWhatTheLeaderHasCompared(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		hosts := logOf(t, 2)
+		leader := hosts[0].node.consensus.raft.Load()
+		follower := hosts[1].node.consensus.raft.Load()
+		to := follower.self.String()
+		send := func(request raft.AppendEntriesRequest) {
+			request.ProtocolVersion = raft.ProtocolVersionMax
+			var response raft.AppendEntriesResponse
+			check(t, leader.trans.AppendEntries(raft.ServerID(to), raft.ServerAddress(to), &request, &response))
+			wantEqual(t, "success", response.Success, true)
+		}
+		entries := []*raft.Log{{Index: 1, Term: 1, Type: raft.LogNoop}, {Index: 2, Term: 1, Type: raft.LogNoop}}
+		send(raft.AppendEntriesRequest{Term: 1, Entries: entries})
+		send(raft.AppendEntriesRequest{Term: 2, PrevLogEntry: 1, PrevLogTerm: 1, LeaderCommitIndex: 2})
+		wantEqual(t, "commit index", follower.raft.CommitIndex(), 1)
+	})
 }
