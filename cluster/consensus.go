@@ -78,7 +78,7 @@ func (cs *consensus) leaderAddr() string {
 // giveUpLead asks another voter to take over, if this member is the leader.
 func (cs *consensus) giveUpLead() {
 	if l := cs.raft.Load(); l != nil && l.raft.State() == raft.Leader {
-		if err := l.ask(l.raft.LeadershipTransfer); err != nil {
+		if err := l.transferLead(); err != nil {
 			cs.log.Debug("no other member has taken the lead", "error", err)
 		}
 	}

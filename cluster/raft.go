@@ -222,3 +222,13 @@ func (l *raftLog) ask(change func() raft.Future) error {
 	defer l.asking.RUnlock()
 	return change().Error()
 }
+
+// transferLead asks another voter to take over. It fails while an entry is uncommitted, because raft
+// would then wait for a follower to catch up. If a leader is deposed during such a wait, the wait may
+// never end, and the member refuses all entries in its later terms (the library's issue 696).
+func (l *raftLog) transferLead() error {
+	if l.raft.CommitIndex() < l.raft.LastIndex() {
+		return errors.New("the last entry of the log is not committed yet")
+	}
+	return l.ask(l.raft.LeadershipTransfer)
+}

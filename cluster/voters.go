@@ -125,7 +125,7 @@ func (l *raftLog) updateServers(s *state.State, isFollower func(ring.MemberID) b
 		changed = true
 	}
 	if _, in := suffrage[l.self]; in && s.IsOut(l.self) && voters > 1 {
-		if err := l.ask(l.raft.LeadershipTransfer); err != nil {
+		if err := l.transferLead(); err != nil {
 			return changed, fmt.Errorf("raft: transferring leadership: %w", err)
 		}
 	}

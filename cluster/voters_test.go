@@ -2,9 +2,13 @@ package cluster
 
 import (
 	"fmt"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
@@ -13,13 +17,13 @@ import (
 
 // logOf returns n members that run only raft, which works in virtual time. All have a counted start in the state.
 // The first member leads, and has not yet added the others to the log.
-func logOf(t *testing.T, n int) []*host {
+func logOf(t *testing.T, n int, options ...func(*Config)) []*host {
 	f, s := newFakeNet(), firstState(t)
 	clear(s.Members)
 	var hosts []*host
 	for i := range n {
 		h := newHost(t, f, fmt.Sprint("server", i))
-		check(t, h.prepare(func(c *Config) { c.heartbeat = 0 }))
+		check(t, h.prepare(append(options, func(c *Config) { c.heartbeat = 0 })...))
 		s = after(s, state.Command{AddMember: &state.AddMember{Member: h.node.member()}}, startMember(h.node.ID(), 0, h.addr))
 		h.node.starts.count.Store(1)
 		hosts = append(hosts, h)
@@ -120,5 +124,52 @@ func TestLeaderOfTwoHandsOver(t *testing.T) {
 		h.updateServers(h.node.State(), true)
 		h.updateServers(after(h.node.State(), removeMember(h.node.ID())), true)
 		rolesAre(other, "it leads", func(roles map[ring.MemberID]string) bool { return roles[other.node.ID()] == roleLeader })
+	})
+}
+
+// stumblingLog is a log whose next append, once stumbles is set, takes almost raftTimeout and fails.
+type stumblingLog struct {
+	raft.LogStore
+	stumbles *atomic.Bool
+}
+
+func (l stumblingLog) StoreLogs(entries []*raft.Log) error {
+	if l.stumbles.Swap(false) {
+		time.Sleep(raftTimeout - time.Second)
+		return syscall.EIO
+	}
+	return l.LogStore.StoreLogs(entries)
+}
+
+// A leader tries twice to give up its lead while its follower waits for the disk. It is deposed, and elected again.
+func TestFailedLeadershipTransfersBlockNoLaterTerm(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var stumbles atomic.Bool
+		hosts := logOf(t, 2, func(c *Config) {
+			if c.Name == "server1" {
+				c.wrapLogs = func(logs raft.LogStore) raft.LogStore { return stumblingLog{logs, &stumbles} }
+			}
+		})
+		h := hosts[0]
+		h.updateServers(h.node.State(), true)
+		leader := h.node.consensus.raft.Load()
+		follower := hosts[1].node.consensus.raft.Load()
+		stumbles.Store(true)
+		leader.raft.Barrier(time.Minute)
+		for range 2 {
+			synctest.Wait()
+			h.node.consensus.giveUpLead()
+		}
+
+		to := leader.self.String()
+		var campaign raft.TimeoutNowRequest
+		campaign.ProtocolVersion = raft.ProtocolVersionMax
+		check(t, follower.trans.TimeoutNow(raft.ServerID(to), raft.ServerAddress(to), &campaign, new(raft.TimeoutNowResponse)))
+		time.Sleep(time.Minute)
+		check(t, leader.raft.Barrier(time.Minute).Error())
+
+		h.node.consensus.giveUpLead()
+		time.Sleep(time.Minute)
+		wantEqual(t, "the follower's role", follower.raft.State(), raft.Leader)
 	})
 }
