@@ -27,13 +27,16 @@ const logFileName = "log.db"
 type logFile struct {
 	path string
 	bolt *raftboltdb.BoltStore
-	// written, if set, is called after each write. crashed, if set, is called when bbolt has panicked.
+	// written, if set, is called after each write. crashed, if set, is called when bbolt has panicked,
+	// or when a failed write has taken effect.
 	written func(logSummary)
 	crashed func(error)
 
 	// writing is held during a write, and guards transaction, the number of bbolt's last transaction.
 	writing     sync.Mutex
 	transaction uint64
+	// unsynced is the error of a failed write that has taken effect, or nil. It is guarded by writing, too.
+	unsynced error
 }
 
 // logSummary holds all that a logFile had after one transaction, and that no entry's checksum covers.
@@ -110,7 +113,10 @@ func guarded[T any](f *logFile, call func() (T, error)) (_ T, err error) {
 func (f *logFile) write(commit func() error) error {
 	f.writing.Lock()
 	defer f.writing.Unlock()
-	if _, err := guarded(f, func() (any, error) { return nil, commit() }); err != nil {
+	if f.unsynced != nil {
+		return f.unsynced
+	}
+	if _, err := guarded(f, func() (any, error) { return nil, f.commitLocked(commit) }); err != nil {
 		return err
 	}
 	f.transaction++
@@ -118,6 +124,29 @@ func (f *logFile) write(commit func() error) error {
 		f.written(s)
 	}
 	return nil
+}
+
+// commitLocked runs commit, and gives the file up if a failed transaction has taken effect. That
+// happens when only the sync of bbolt's meta page fails. Raft would not know of the new entries, and
+// might overwrite only the first of them. After a restart, the log would then end with an older term
+// than it had acknowledged, and the member could vote for a candidate that lacks committed entries.
+func (f *logFile) commitLocked(commit func() error) error {
+	before, err := f.summary()
+	if err != nil {
+		return err
+	}
+	failure := commit()
+	if failure == nil {
+		return nil
+	}
+	if after, err := f.summary(); err == nil && after == before {
+		return failure
+	}
+	f.unsynced = fmt.Errorf("the disk could not be written: %s could not be synced: %w", f.path, failure)
+	if f.crashed != nil {
+		f.crashed(f.unsynced)
+	}
+	return f.unsynced
 }
 
 // summary describes the file, without the log's name. No write may run meanwhile.

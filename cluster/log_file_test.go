@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -113,6 +114,24 @@ func TestLogFileTruncatedWhileOpen(t *testing.T) {
 	check(t, os.Truncate(f.path, 2*int64(os.Getpagesize())))
 	mustSay(t, f.GetLog(1, new(raft.Log)), f.path)
 	mustSay(t, h.failure(), f.path, "start the member again")
+}
+
+// If only the sync of its meta page fails, bbolt returns an error for a transaction that has taken effect.
+func TestFailedWriteThatTookEffectEndsTheMember(t *testing.T) {
+	h := idleHost(t)
+	f := must(must(newLogStorage(h.node.nodeBase, "")).open())
+	defer f.Close()
+	wantEqual(t, "a write without effect", f.write(func() error { return syscall.ENOSPC }), error(syscall.ENOSPC))
+	check(t, f.StoreLog(&raft.Log{Index: 1, Term: 1}))
+	check(t, h.failure())
+
+	err := f.write(func() error {
+		check(t, f.bolt.StoreLogs([]*raft.Log{{Index: 2, Term: 1}, {Index: 3, Term: 1}}))
+		return syscall.EIO
+	})
+	mustSay(t, err, syscall.EIO.Error())
+	mustSay(t, h.failure(), f.path, "start the member again")
+	mustSay(t, f.StoreLog(&raft.Log{Index: 2, Term: 2}), syscall.EIO.Error())
 }
 
 // TestEntryChecksum pins the checksum, and checks that a follower refuses an entry with a wrong one.
