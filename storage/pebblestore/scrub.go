@@ -97,8 +97,15 @@ func (s *Scrubber) Check(ctx context.Context, f TableFile, pace func(bytes int) 
 	if f.parts == nil {
 		return s.checkBlob(blobName(f.Number), pace, found)
 	}
-	path := s.options.FS.PathJoin(s.dir, fmt.Sprintf("%06d.sst", f.Number))
-	part, failure := s.read(ctx, path, f.parts, pace)
+	return s.checkTables(ctx, f.Number, f.parts, pace, found)
+}
+
+// checkTables is Check for the tables that share the file with the given number.
+func (s *Scrubber) checkTables(
+	ctx context.Context, number uint64, parts []pebble.SSTableInfo, pace func(int) error, found func(),
+) error {
+	path := s.options.FS.PathJoin(s.dir, fmt.Sprintf("%06d.sst", number))
+	part, failure := s.read(ctx, path, parts, pace)
 	if !isCorruption(failure) {
 		return failure
 	}
@@ -106,9 +113,15 @@ func (s *Scrubber) Check(ctx context.Context, f TableFile, pace func(bytes int) 
 	if err != nil {
 		return readError("listing tables", err)
 	}
-	isPart := func(t pebble.SSTableInfo) bool { return t.FileNum == part.FileNum }
-	if !slices.ContainsFunc(slices.Concat(levels...), isPart) {
+	isInOtherFile := func(t pebble.SSTableInfo) bool { return uint64(t.BackingSSTNum) != number }
+	parts = slices.DeleteFunc(slices.Concat(levels...), isInOtherFile)
+	if len(parts) == 0 {
 		return nil // a compaction has replaced the table
+	}
+	isPart := func(t pebble.SSTableInfo) bool { return t.FileNum == part.FileNum }
+	if !slices.ContainsFunc(parts, isPart) {
+		// The table was split or replaced meanwhile. The remaining tables may still use the corrupt block.
+		return s.checkTables(ctx, number, parts, pace, found)
 	}
 	found()
 	s.options.EventListener.DataCorruption(corruption(path, keysOf(part), failure))

@@ -71,10 +71,14 @@ func TestScrubReadsTheDisk(t *testing.T) {
 	}
 
 	check(s.db.Excise(t.Context(), pebble.KeyRange{Start: []byte("k200"), End: []byte("k800")}))
-	expect(0, 1, 0) // the listed table is gone
+	expect(len(table)/2, 1, 0) // the listed table was split
+	expect(0, 1, 1)
 	files, err = scrubber.Files()
 	check(err)
 	expect(len(table)/2, 1, 0)
 	expect(0, 1, 1)
 	expect(len(table)*7/8, 1, 1)
+
+	check(s.db.Excise(t.Context(), pebble.KeyRange{Start: []byte("k"), End: []byte("l")}))
+	expect(0, 1, 0) // the listed table is gone
 }
