@@ -51,9 +51,13 @@ func (m *Machine) startDeliveries() {
 			h.noted[p] = true
 		}
 	}
+	next := m.now.Add(m.clusterState().Settings.HintEvery)
+	if next.Before(h.due) {
+		h.due = next // the setting was lowered
+	}
 	if !h.counting && !m.now.Before(h.due) {
 		h.counting = true
-		h.due = m.now.Add(m.clusterState().Settings.HintEvery)
+		h.due = next
 		maybe := maps.Clone(h.noted)
 		for p := range h.counted {
 			maybe[p] = true

@@ -132,3 +132,15 @@ func TestWaitingDeliveriesDontPileUp(t *testing.T) {
 	h.pass(time.Second)
 	h.want("deliveries that waited", len(taken[*handoff.Delivery](h)), 2)
 }
+
+// A lower hint_every applies at once, and not only when the former interval has passed.
+func TestLoweredHintEveryAppliesAtOnce(t *testing.T) {
+	h := newQuiet(t, othersOwn)
+	h.change(func(s *state.State) { s.Settings.HintEvery = time.Hour })
+	h.keepHints(5, 1, 0, 0)
+	h.pass(time.Minute)
+	h.want("deliveries with the long interval", len(taken[*handoff.Delivery](h)), 1)
+	h.change(func(s *state.State) { s.Settings.HintEvery = time.Minute })
+	h.pass(90 * time.Second)
+	h.want("deliveries with the short interval", len(taken[*handoff.Delivery](h)), 1)
+}
