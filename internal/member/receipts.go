@@ -2,40 +2,71 @@ package member
 
 import (
 	"context"
+	"encoding/json"
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/request"
 )
 
 // oldReceiptsCall is the kind of a control call that asks a member how much longer receipts of
 // earlier releases may exist. The answer is a duration, as text.
 const oldReceiptsCall = "old-receipts"
 
-// observeReleases shows the cluster state to the tracker of old receipts for the first time. Nothing
-// else may use the tracker before.
+// windowRaisesCall is the kind of a control call that asks a member for the raises of once_window. The
+// answer is a list of request.WindowRaise, in JSON.
+const windowRaisesCall = "window-raises"
+
+// askAboutReceiptsWithin is the timeout of these two calls.
+const askAboutReceiptsWithin = 2 * time.Second
+
+// observeReleases shows the cluster state to the trackers of old receipts for the first time. Nothing
+// else may use the trackers before.
 func (m *Member) observeReleases(context.Context) error {
 	m.handler.upgrade = m.core.UpgradeTracker()
-	m.handler.upgrade.Observe(m.node.State())
+	m.handler.windows = m.core.WindowHistory()
+	m.updateReceiptTrackers()
 	return nil
 }
 
-// watchReleases keeps that tracker current until the member stops.
+func (m *Member) updateReceiptTrackers() {
+	clusterState := m.node.State()
+	m.handler.upgrade.Observe(clusterState)
+	m.handler.windows.Observe(clusterState.Settings.OnceWindow, m.TimeOfDay().Latest)
+}
+
+// watchReleases keeps those trackers current until the member stops.
 func (m *Member) watchReleases() {
-	clock.Every(m.ctx, time.Second, func() { m.handler.upgrade.Observe(m.node.State()) })
+	clock.Every(m.ctx, time.Second, m.updateReceiptTrackers)
 }
 
 // askAboutOldReceipts asks the other members what they have seen while this one was not running.
 func (m *Member) askAboutOldReceipts() {
-	const askWithin = 2 * time.Second
 	for _, other := range m.node.State().Members {
 		if other.Gone || m.handler.upgrade.OldReceiptsFor() == 0 {
 			continue
 		}
-		ctx, cancel := context.WithTimeout(m.ctx, askWithin)
+		ctx, cancel := context.WithTimeout(m.ctx, askAboutReceiptsWithin)
 		answer, _ := m.peers.Call(ctx, other.GRPC, oldReceiptsCall, nil) // without an answer, the tracker stays cautious
 		cancel()
 		if left, err := time.ParseDuration(string(answer)); err == nil {
 			m.handler.upgrade.Learn(left)
+		}
+	}
+}
+
+// askAboutWindowRaises asks the other members for the raises of once_window before this one's start.
+func (m *Member) askAboutWindowRaises() {
+	for _, other := range m.node.State().Members {
+		if other.Gone {
+			continue
+		}
+		ctx, cancel := context.WithTimeout(m.ctx, askAboutReceiptsWithin)
+		answer, _ := m.peers.Call(ctx, other.GRPC, windowRaisesCall, nil) // an earlier release has no answer
+		cancel()
+		var raises []request.WindowRaise
+		if json.Unmarshal(answer, &raises) == nil {
+			m.handler.windows.Learn(raises)
 		}
 	}
 }

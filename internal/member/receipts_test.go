@@ -34,3 +34,19 @@ func TestOldReceiptsAreExpectedUntilAMemberRulesThemOut(t *testing.T) {
 	m.askAboutOldReceipts()
 	equal(t, "while the other member does not answer", expectsOld(), true)
 }
+
+func TestARestartedMemberLearnsThatTheWindowWasRaised(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 2)
+	a, b := c.members[0], c.members[1]
+	knowsRaise := func(m *Member) func() bool { return func() bool { return len(m.handler.windows.Raises()) > 0 } }
+	settings := a.node.State().Settings
+	settings.OnceWindow *= 2
+	agree(t, func() error { return a.Apply(t.Context(), state.Command{UpdateSettings: &settings}) })
+	wait.Until(t, "a has seen the raise", knowsRaise(a))
+	wait.Until(t, "b has seen the raise", knowsRaise(b))
+
+	stop(t, b)
+	b = startConfig(t, b.config)
+	wait.Until(t, "b has learned of the raise", knowsRaise(b))
+}

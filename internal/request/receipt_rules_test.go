@@ -50,6 +50,25 @@ func TestAKeyFromTheFutureIsRememberedUntilItIsTooOld(t *testing.T) {
 	r.has("other")
 }
 
+func TestARaisedWindowDoesNotCoverEarlierKeys(t *testing.T) {
+	r := newUpgraded(t, strictType())
+	r.want("ok", keyedPut(timedKey(r.now, 7), "first"))
+	r.now = r.now.Add(5 * idempotency.ClockSkewMax) // from now on, the ids come from a series
+	earlier := keyedPut(timedKey(r.now, 7), "mine")
+	r.want("ok", earlier)
+	r.othersWrite(1)
+
+	window := r.state.Settings.OnceWindow
+	r.state.Settings.OnceWindow = 10 * window
+	r.want("ok", earlier)
+	r.now = r.now.Add(2 * idempotency.ClockSkewMax)
+	later := keyedPut(timedKey(r.now, 7), "later")
+	r.now = r.now.Add(2 * window)
+	r.want("invalid", earlier)
+	r.has("other")
+	r.want("ok", later)
+}
+
 func TestAnAttemptThatOutlastsItsReceiptIgnoresTheNextOne(t *testing.T) {
 	for name, meanwhile := range map[string]func(*upgraded) error{
 		"it is refused, and the same request has an open attempt": func(r *upgraded) error {

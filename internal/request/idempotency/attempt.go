@@ -172,7 +172,6 @@ func (a *keyedAttempt) begin(ctx context.Context) (*receiptKey, requestReceipt, 
 	if err != nil {
 		return nil, requestReceipt{}, err
 	}
-	clusterState := s.member.State()
 	fingerprint, err := a.request.fingerprint(a.op.Method, checks.UserOf(ctx))
 	if err != nil {
 		return nil, requestReceipt{}, err
@@ -180,10 +179,11 @@ func (a *keyedAttempt) begin(ctx context.Context) (*receiptKey, requestReceipt, 
 	// Most idempotency keys are new, so assume that no receipt exists, which saves a read. Before
 	// refusing a request, though, read its receipt: an earlier attempt may have succeeded.
 	now := s.member.TimeOfDay().Earliest
-	window := clusterState.Settings.OnceWindow
+	window := s.member.State().Settings.OnceWindow
+	s.windows.Observe(window, s.member.TimeOfDay().Latest)
 	refusal := a.checkForm(ctx)
 	if a.request.isOnce() {
-		refusal = cmp.Or(a.key.checkAge(now, window), refusal)
+		refusal = cmp.Or(a.key.checkAge(now, s.windows.windowFor(a.key, window)), refusal)
 	}
 	if err := a.place(ctx, k, fingerprint, refusal != nil); err != nil {
 		return nil, requestReceipt{}, err

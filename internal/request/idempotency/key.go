@@ -100,5 +100,5 @@ func (k idempotencyKey) checkAge(now time.Time, window time.Duration) error {
 		return nil
 	}
 	return replica.Invalid("request_id",
-		"the idempotency key begins with a time more than %v ago (once_window), so nobody can tell whether it was used before. Nothing was done now. For a new request, use a random UUID", window)
+		"the idempotency key begins with a time more than %v ago (the once_window for that time), so nobody can tell whether it was used before. Nothing was done now. For a new request, use a random UUID", window)
 }
