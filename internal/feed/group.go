@@ -179,7 +179,7 @@ func (g *groupReader) heartbeat(ctx context.Context, seen *heartbeatTracker, has
 	var own readerLease
 	var share int
 	var isSure bool
-	if err := g.keys.changeRoster(ctx, func(r groupRoster) (groupRoster, error) {
+	if err := g.reader.waits.rosters.change(ctx, g.keys.key(rosterName), func(r groupRoster) (groupRoster, error) {
 		if i := r.indexOf(g.id); hasLease && (i < 0 || r.Readers[i].Request != g.claim.request) {
 			return r, errLeaseLost
 		}
@@ -309,5 +309,5 @@ func (g *groupReader) leave(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, LeaveWithin)
 	defer cancel()
 	g.store(ctx)
-	_ = g.keys.removeLease(ctx, g.id)
+	_ = g.keys.removeLease(ctx, &g.reader.waits.rosters, g.id)
 }

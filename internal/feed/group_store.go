@@ -97,12 +97,8 @@ func (g groupStore) key(name any) strictKey {
 	return strictKey{g.backend, g.group, fmt.Sprint(g.prefix(), name)}
 }
 
-func (g groupStore) changeRoster(ctx context.Context, change func(groupRoster) (groupRoster, error)) error {
-	return g.key(rosterName).change(ctx, func(encoded []byte) (any, error) { return change(decodeRoster(encoded)) })
-}
-
-func (g groupStore) removeLease(ctx context.Context, id string) error {
-	return g.changeRoster(ctx, func(r groupRoster) (groupRoster, error) {
+func (g groupStore) removeLease(ctx context.Context, rosters *rosterQueues, id string) error {
+	return rosters.change(ctx, g.key(rosterName), func(r groupRoster) (groupRoster, error) {
 		if r.indexOf(id) < 0 {
 			return r, errUnchanged // skip the write, which could re-create the roster of a deleted group
 		}

@@ -152,7 +152,7 @@ func (g GroupManager) Leave(
 	if err != nil {
 		return false, err
 	}
-	return readers.indexOf(pollerID(reader)) >= 0, keys.removeLease(ctx, pollerID(reader))
+	return readers.indexOf(pollerID(reader)) >= 0, keys.removeLease(ctx, &waitsOf(g.Backend).rosters, pollerID(reader))
 }
 
 // pollerID returns the lease ID of the named polling reader. It can't collide with the IDs of

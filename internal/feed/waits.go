@@ -37,6 +37,8 @@ type ChangeWaiter struct {
 	// parked tracks, for each polling reader, which partitions change between its polls. It is guarded
 	// by w.hub's lock.
 	parked map[leaseID]*parkedFollower
+	// rosters lets the readers of a group share their heartbeats.
+	rosters rosterQueues
 }
 
 // WaitingBackend is a Backend whose readers wait for changes. The readers of other backends poll.
