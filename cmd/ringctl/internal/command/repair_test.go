@@ -178,4 +178,8 @@ func TestRepairIncomplete(t *testing.T) {
 	progress[1].Failed = nil
 	s.cluster.Stop(2)
 	s.fails(exit.Failed, "1 of 3 members did not complete the repair", command...)
+
+	// A member that was removed is not asked.
+	s.cluster.SetMembership(fakecluster.Membership{Change: func(all []*ringdv1.Member) { all[2].State = "gone" }})
+	s.ok(command...)
 }
