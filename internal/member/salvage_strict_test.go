@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"os"
 	"sync/atomic"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -32,7 +34,9 @@ func TestSalvageStrictKeys(t *testing.T) {
 	// The old states have a ballot above all that the cluster has used, as after an accepted loss of data.
 	const ballot = causal.Ballot(1<<50 + 1)
 	register := func(s causal.Sibling) []byte {
-		s.Dot, s.ValueSize, s.State = ballot.Dot(2), len(s.Value), &causal.State{Version: ballot, Voted: true}
+		s.Dot, s.ValueSize, s.State = ballot.Dot(2), len(s.Value), cmp.Or(s.State, new(causal.State))
+		s.State.Version = ballot
+		s.State.Voted = true
 		return causal.AppendObject(nil, causal.Object{Context: causal.Ballots{Accepted: ballot}.Vector(2), Siblings: []causal.Sibling{s}})
 	}
 	oldValue := register(causal.Sibling{Value: []byte("old")})
@@ -44,7 +48,7 @@ func TestSalvageStrictKeys(t *testing.T) {
 		}
 		must(t, store.Close())
 	}
-	type counts struct{ Missing, Written, Differing, Left uint64 }
+	type counts struct{ Missing, Written, Differing, Left, Damaged uint64 }
 	admin := ringdv1.NewAdminClient(plainConn(t, a))
 	run := func(t *testing.T, strictKeys bool, want counts) {
 		t.Helper()
@@ -55,7 +59,8 @@ func TestSalvageStrictKeys(t *testing.T) {
 			p, err = stream.Recv()
 			must(t, err)
 		}
-		equal(t, "counts; last error: "+p.LastError, counts{p.StrictKeysMissing, p.StrictKeysWritten, p.StrictKeysDiffering, p.ObjectsLeft}, want)
+		got := counts{p.StrictKeysMissing, p.StrictKeysWritten, p.StrictKeysDiffering, p.ObjectsLeft, p.RecordsDamaged}
+		equal(t, "counts; last error: "+p.LastError, got, want)
 		equal(t, "copies changed or hinted", p.CopiesChanged+p.ObjectsHinted, 0)
 		equal(t, "an error and its partition are reported", p.LastError != "" && len(p.PartitionsLeft) == 1, want.Left > 0)
 	}
@@ -95,6 +100,37 @@ func TestSalvageStrictKeys(t *testing.T) {
 		equal(t, "its version is new", got.State.Version != ballot, true)
 
 		run(t, true, counts{Differing: 1})
+	})
+	t.Run("unfinished transactions", func(t *testing.T) {
+		primary, changed, created, deleted := newKey(), newKey(), newKey(), newKey()
+		late, undecided, kept := newKey(), newKey(), newKey()
+		kv.put(kept.Key, "old")
+		before := causal.Sibling{Value: []byte("old")}
+		after := causal.Sibling{Value: []byte("new"), ValueSize: 3}
+		none := causal.Sibling{Tombstone: true}
+		locked := func(s, staged causal.Sibling, primary replica.Key) []byte {
+			lock := txn.Intent[struct{}]{Transaction: replica.Transaction{ID: 7, Primary: primary}, Ticket: ballot}
+			s.State = &causal.State{Ledger: txn.Encode(&txn.Ledger{Intents: []txn.Intent[struct{}]{lock}}), Staged: &staged}
+			return register(s)
+		}
+		commit := txn.CommitRecord{ID: 7, Others: []replica.Lock{{Key: late, Ticket: ballot - 1}}}
+		for _, k := range []replica.Key{changed, created, deleted} {
+			commit.Others = append(commit.Others, replica.Lock{Key: k, Ticket: ballot})
+		}
+		decided := after
+		decided.State = &causal.State{Ledger: txn.Encode(&txn.Ledger{Commits: []txn.CommitRecord{commit}})}
+		fill(t, map[replica.Key][]byte{
+			primary: register(decided), changed: locked(before, after, primary), created: locked(none, after, primary),
+			deleted: locked(before, none, primary), late: locked(before, after, primary),
+			undecided: locked(before, after, newKey()), kept: locked(before, after, newKey()),
+		})
+		run(t, false, counts{Missing: 5, Damaged: 6})
+		run(t, true, counts{Written: 5, Damaged: 6})
+		for k, want := range map[replica.Key]string{
+			primary: "new", changed: "new", created: "new", deleted: "", late: "old", undecided: "old", kept: "old",
+		} {
+			equal(t, "value of "+k.Key, kv.value(k.Key), want)
+		}
 	})
 	t.Run("a client writes between the read and the write", func(t *testing.T) {
 		k := newKey()

@@ -46,7 +46,9 @@ var (
 	RecordUnrestored = failure("record_unrestored", "a corrupt record could not be restored").perMinute(20)
 	RedisContended   = info("redis_contended",
 		"Redis transactions across tags keep waiting for the same keys: give these keys one {tag}, or use a database from 16 on")
-	SalvageBegun    = warning("salvage_begun", "salvaging the data of a former member")
+	SalvageBegun   = warning("salvage_begun", "salvaging the data of a former member")
+	SalvageInDoubt = warning("salvage_in_doubt",
+		"a lost key was in an unfinished transaction, of which only a part may have taken effect: check the transaction's keys")
 	StoreCorrupt    = failure("store_corrupt", "corruption on disk")
 	StoreError      = failure("store_error", "the store reports an error").perMinute(6)
 	StoreFailed     = failure("store_failed", "the store has failed: exiting").final()

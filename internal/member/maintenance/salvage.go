@@ -173,6 +173,8 @@ func (s *salvageJob) page(ctx context.Context, p ring.PartitionID, items []repli
 			// Old wake-ups could fire before a service knows that it has to wait. It rebuilds them afterwards.
 		case !t.Linearizable && !o.IsRegister():
 			byN[t.N] = append(byN[t.N], item)
+		case t.Linearizable && o.IsUnsettled():
+			strict = append(strict, strictValue{t, item.Key, o.State()})
 		case !o.LiveAt(expiredBy.UnixMilli()):
 			// The strict key was deleted or has expired, so there is nothing to salvage.
 		case t.Linearizable && o.State() != nil:
@@ -183,7 +185,11 @@ func (s *salvageJob) page(ctx context.Context, p ring.PartitionID, items []repli
 		}
 	}
 	forEachConcurrently(ctx, salvageStrictKeys, strict, func(v strictValue) {
-		if err := s.strictKey(ctx, v); err != nil {
+		salvage := s.strictKey
+		if v.old.State.Ledger != nil {
+			salvage = s.unsettledKey
+		}
+		if err := salvage(ctx, v); err != nil {
 			s.reportLeft(p, 1,
 				fmt.Errorf("partition %d: the strict key %q in bucket %q: %w", p, v.key.Key, v.key.Bucket, err))
 		}

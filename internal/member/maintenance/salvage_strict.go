@@ -27,7 +27,8 @@ const (
 	salvagePauseEvery = time.Second
 )
 
-// strictValue is the unexpired value of a strict (linearizable) key in the store that is being salvaged.
+// strictValue is the state of a strict (linearizable) key in the store that is being salvaged. It has an
+// unexpired value, or is unsettled.
 type strictValue struct {
 	bucketType replica.BucketType
 	key        replica.Key
@@ -51,6 +52,9 @@ func (s *salvageJob) strictKey(ctx context.Context, v strictValue) error {
 			sum.StrictKeysWritten += counts.Written
 			sum.StrictKeysDiffering += counts.Differing
 		})
+		if counts.IsInDoubt {
+			s.reportInDoubt(v.key)
+		}
 		return err
 	}
 	found, err := s.runner.coord.Get(ctx, replica.Get{Key: v.key})

@@ -27,13 +27,16 @@ type OldKeyset struct {
 type SalvageCounts struct {
 	// Missing and Written count those that the cluster lacked. Differing counts the others.
 	Missing, Written, Differing int
+	// IsInDoubt says that the cluster may have lost a part of a transaction that was unfinished in the keyset.
+	IsInDoubt bool
 }
 
 // Salvage compares the keys of old with the cluster's. If writes is set, it restores those that the
 // cluster lacks. It goes on after a key has failed, and returns the last error.
 //
 // The stored value itself must not be written back. It has locks and stored results of another time,
-// and refers to pages that may have been deleted as garbage.
+// and refers to pages that may have been deleted as garbage. A staged write counts as the key's value if
+// the same disk has its commit record.
 func (s *Store) Salvage(ctx context.Context, id keyset.ID, old OldKeyset, writes bool) (counts SalvageCounts, err error) {
 	if !s.calls.Enter() {
 		return counts, errStopping
@@ -44,8 +47,10 @@ func (s *Store) Salvage(ctx context.Context, id keyset.ID, old OldKeyset, writes
 	if err != nil {
 		return counts, err
 	}
-	missing, differing, err := s.compare(id, g)
-	counts.Differing = differing
+	if err := old.finishCommitted(g); err != nil {
+		return counts, err
+	}
+	missing, counts, err := s.compare(id, g)
 	if !writes {
 		counts.Missing = len(missing)
 		return counts, err
@@ -66,22 +71,42 @@ func (s *Store) Salvage(ctx context.Context, id keyset.ID, old OldKeyset, writes
 	return counts, err
 }
 
-// compare returns the names of the keys in old that the cluster lacks, and counts those with another value.
-func (s *Store) compare(id keyset.ID, old *keyset.Keyset) (missing []string, differing int, err error) {
+// finishCommitted applies to g, the decoded keyset, the staged writes whose commit records are on the same disk.
+func (old OldKeyset) finishCommitted(g *keyset.Keyset) (err error) {
+	defer paged.Catch(&err)
+	for _, in := range g.Ledger.Intents {
+		o, err := old.Read(in.Primary)
+		if err != nil {
+			continue
+		}
+		primary, err := keyset.Decode(storedIn(o).value, new(keysetPages)) // a ledger is not in pages
+		if err == nil && primary.Ledger.CommitOf(in.ID) != nil {
+			g.Put(in.Claim.Writes...)
+		}
+	}
+	return nil
+}
+
+// compare returns the names of the keys in old that the cluster lacks. It sets Differing and IsInDoubt.
+func (s *Store) compare(id keyset.ID, old *keyset.Keyset) (missing []string, counts SalvageCounts, err error) {
 	defer paged.Catch(&err)
 	present, err := s.readKeyset(id, clock.Now().Add(s.callTime()))
 	if err != nil {
-		return nil, 0, err
+		return nil, counts, err
 	}
+	isEmpty := true // as when a transaction has deleted the only key, or is about to create it
 	for _, e := range old.From(keyset.Place{}, s.member.TimeOfDay().Earliest) {
+		isEmpty = false
 		switch now := present.Entry(e.Name); {
 		case !now.HasValue():
 			missing = append(missing, strings.Clone(e.Name)) // the original would pin a page in memory
 		case !keyset.IsSameKey(e, now):
-			differing++
+			counts.Differing++
 		}
 	}
-	return missing, differing, nil
+	mayBeLost := len(missing) > 0 || isEmpty
+	counts.IsInDoubt = mayBeLost && old.Ledger.SpansKeys(id.Key())
+	return missing, counts, nil
 }
 
 // restoreKey restores the named key of old, whose pages p loads, unless the cluster has that key.
