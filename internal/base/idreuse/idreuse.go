@@ -19,11 +19,11 @@ type Guard struct {
 	call [16]byte
 	mu   struct {
 		sync.Mutex
-		digests map[use][sha256.Size]byte
+		digests map[idAndTarget][sha256.Size]byte
 	}
 }
 
-type use struct {
+type idAndTarget struct {
 	id     [16]byte
 	target string
 }
@@ -50,9 +50,9 @@ func For(ctx context.Context, id [16]byte) *Guard {
 func (g *Guard) Claim(id [16]byte, effects map[string][]byte) (undo func(), ok bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	added := make(map[use][sha256.Size]byte)
+	added := make(map[idAndTarget][sha256.Size]byte)
 	for target, effect := range effects {
-		u := use{id, target}
+		u := idAndTarget{id, target}
 		digest := sha256.Sum256(effect)
 		earlier, isUsed := g.mu.digests[u]
 		if !isUsed {
@@ -62,13 +62,13 @@ func (g *Guard) Claim(id [16]byte, effects map[string][]byte) (undo func(), ok b
 		}
 	}
 	if g.mu.digests == nil {
-		g.mu.digests = make(map[use][sha256.Size]byte)
+		g.mu.digests = make(map[idAndTarget][sha256.Size]byte)
 	}
 	maps.Copy(g.mu.digests, added)
 	return func() { g.forget(added) }, true
 }
 
-func (g *Guard) forget(uses map[use][sha256.Size]byte) {
+func (g *Guard) forget(uses map[idAndTarget][sha256.Size]byte) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for u := range uses {
