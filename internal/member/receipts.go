@@ -42,13 +42,11 @@ func (m *Member) watchReleases() {
 
 // askAboutOldReceipts asks the other members what they have seen while this one was not running.
 func (m *Member) askAboutOldReceipts() {
-	for _, other := range m.node.State().Members {
-		if other.Gone || m.handler.upgrade.OldReceiptsFor() == 0 {
-			continue
+	for _, address := range m.addressesOfOthers() {
+		if m.handler.upgrade.OldReceiptsFor() == 0 {
+			return
 		}
-		ctx, cancel := context.WithTimeout(m.ctx, askAboutReceiptsWithin)
-		answer, _ := m.peers.Call(ctx, other.GRPC, oldReceiptsCall, nil) // without an answer, the tracker stays cautious
-		cancel()
+		answer := m.askAboutReceipts(address, oldReceiptsCall) // without an answer, the tracker stays cautious
 		if left, err := time.ParseDuration(string(answer)); err == nil {
 			m.handler.upgrade.Learn(left)
 		}
@@ -57,16 +55,29 @@ func (m *Member) askAboutOldReceipts() {
 
 // askAboutWindowRaises asks the other members for the raises of once_window before this one's start.
 func (m *Member) askAboutWindowRaises() {
-	for _, other := range m.node.State().Members {
-		if other.Gone {
-			continue
-		}
-		ctx, cancel := context.WithTimeout(m.ctx, askAboutReceiptsWithin)
-		answer, _ := m.peers.Call(ctx, other.GRPC, windowRaisesCall, nil) // an earlier release has no answer
-		cancel()
+	for _, address := range m.addressesOfOthers() {
 		var raises []request.WindowRaise
-		if json.Unmarshal(answer, &raises) == nil {
+		if json.Unmarshal(m.askAboutReceipts(address, windowRaisesCall), &raises) == nil {
 			m.handler.windows.Learn(raises)
 		}
 	}
+}
+
+// askAboutReceipts makes a control call, and returns nil if the member is down or its release lacks the call.
+func (m *Member) askAboutReceipts(address, kind string) []byte {
+	ctx, cancel := context.WithTimeout(m.ctx, askAboutReceiptsWithin)
+	defer cancel()
+	answer, _ := m.peers.Call(ctx, address, kind, nil)
+	return answer
+}
+
+// addressesOfOthers returns the gRPC addresses of the other members, without those that are gone.
+func (m *Member) addressesOfOthers() []string {
+	var addresses []string
+	for id, other := range m.node.State().Members {
+		if id != m.dir.ID() && !other.Gone {
+			addresses = append(addresses, other.GRPC)
+		}
+	}
+	return addresses
 }

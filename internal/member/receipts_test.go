@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/access/connlimit"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -33,6 +34,13 @@ func TestOldReceiptsAreExpectedUntilAMemberRulesThemOut(t *testing.T) {
 	equal(t, "after a restart", expectsOld(), true)
 	m.askAboutOldReceipts()
 	equal(t, "while the other member does not answer", expectsOld(), true)
+}
+
+func TestAMemberDoesNotAskItselfAboutReceipts(t *testing.T) {
+	t.Parallel()
+	m := startMember(t, "a")
+	m.askAboutWindowRaises()
+	equal(t, "connections of members", connections(m, "grpc", connlimit.Member).Open, 0)
 }
 
 func TestARestartedMemberLearnsThatTheWindowWasRaised(t *testing.T) {
