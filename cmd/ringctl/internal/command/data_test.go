@@ -122,7 +122,10 @@ func TestDelete(t *testing.T) {
 		t.Errorf("what came after the read is gone: %d\n%s", code, out)
 	}
 	s.ok("put", "b", "other", "1")
-	s.ok("delete", "b", "other", "--context", "")
+	s.fails(exit.Precondition, "precondition", "delete", "b", "other", "--context", "", "--if-match")
+	if code, _, notes := s.run("delete", "b", "other", "--context", ""); code != exit.OK || !strings.Contains(notes, "deprecated") {
+		t.Errorf("with an empty context: exit code %d\n%s", code, notes)
+	}
 	s.fails(exit.NotFound, "not found", "get", "b", "other")
 	s.ok("delete", "b", "k")
 	s.fails(exit.NotFound, "not found", "get", "b", "k")

@@ -49,3 +49,8 @@ func (f *contextFlags) option(cmd *cobra.Command) (client.WriteOption, error) {
 	}
 	return client.Replaces(c), nil
 }
+
+// isEmptyAlone reports whether --context is empty, and given without --if-match.
+func (f *contextFlags) isEmptyAlone(cmd *cobra.Command) bool {
+	return cmd.Flags().Changed("context") && !f.ifMatch && strings.TrimSpace(f.context) == ""
+}

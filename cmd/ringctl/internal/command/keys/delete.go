@@ -23,8 +23,9 @@ func deleteCommand(ctl *cli.Session) *cobra.Command {
 		Use: "delete BUCKET {KEY... | --stdin}", SuggestFor: []string{"del", "rm"},
 		Short: "Delete keys",
 		Long: `delete removes all values of the key that a quorum knows. With --context, it removes
-only the values that were read with that context, and later writes stay. To delete a
-key that is not there is no error, except with --if-exists.
+only the values that were read with that context, and later writes stay. A key that was
+never written has an empty context, which protects later writes only with --if-match.
+To delete a key that is not there is no error, except with --if-exists.
 
 In a strict bucket type, --context is refused without --if-match.
 
@@ -79,6 +80,10 @@ for each key, with key and, if it has failed, error.
 				}
 				if err := replaces.checkStrict(ctx, cmd, b); err != nil {
 					return err
+				}
+				if replaces.isEmptyAlone(cmd) {
+					ctl.Note("an empty --context is deprecated: it counts as none, so later writes are deleted too. " +
+						"Add --if-match, or leave out --context")
 				}
 				w, err := b.Delete(ctx, k, cli.AsDelete(options)...)
 				if err != nil {
