@@ -2,6 +2,7 @@ package request
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"testing"
@@ -166,4 +167,21 @@ func TestAKeyedCallKeepsItsUser(t *testing.T) {
 	ctx := WithCaller(t.Context(), loggedInAsAlice{Program})
 	must((&call{core: c.core, caller: Program, op: must(operationOf(request)), ctx: ctx, request: request}).operate())
 	equal(t, "the user", c.calls[0].User, "alice")
+}
+
+func TestARetryAfterEnablingAccountsIsNoDefiniteRefusal(t *testing.T) {
+	c := newPartlyDown(t, 10)
+	asAlice := WithCaller(t.Context(), loggedInAsAlice{Program})
+	send := func(ctx context.Context, request proto.Message) error {
+		_, err := (&call{core: c.core, caller: Program, op: must(operationOf(request)), ctx: ctx, request: request}).operate()
+		return err
+	}
+	equal(t, "the first attempt", send(t.Context(), keyedCall(0)), nil)
+	retried := Detail(send(asAlice, keyedCall(0)))
+	equal(t, "the retry may have been applied", retried.MaybeApplied, true)
+
+	other := keyedCall(0)
+	other.(*ringdv1.CallRequest).Body = []byte("another request")
+	equal(t, "another request", errors.Is(send(asAlice, other), ErrKeyReused), true)
+	equal(t, "calls", len(c.calls), 1)
 }
