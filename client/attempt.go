@@ -6,7 +6,7 @@ import (
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/base/quotaexempt"
+	"github.com/ringd/ringd/internal/base/exempt"
 )
 
 // requestAttempt is one try of a request at one member. After endpoint.start has accepted an attempt, the
@@ -23,7 +23,7 @@ type requestAttempt struct {
 	// been applied. They mirror WriteOptions.Repeated (for strict keys) and WriteOptions.Resent
 	// (for other keys).
 	repeated, resent bool
-	isQuotaExempt    bool // see requestDriver
+	exemptions       exempt.Limits // see requestDriver
 
 	id     uint64
 	index  int                // position in the endpoint's queue, or -1
@@ -214,11 +214,7 @@ func deliver(replies []attemptResult) {
 // requestDriver may extend its own deadline on a slow link. Abandoning the attempt cancels the
 // call. The member takes its timeout from a field of the request.
 func (e *endpoint) startUnaryLocked(a *requestAttempt) {
-	parent := e.ctx
-	if a.isQuotaExempt {
-		parent = quotaexempt.Mark(parent)
-	}
-	ctx, cancel := context.WithCancel(parent)
+	ctx, cancel := context.WithCancel(exempt.From(e.ctx, a.exemptions))
 	a.cancel = cancel
 	a.stream = nil
 	e.mu.sent[a.id] = a

@@ -8,8 +8,8 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/exempt"
 	"github.com/ringd/ringd/internal/base/idreuse"
-	"github.com/ringd/ringd/internal/base/quotaexempt"
 )
 
 // parallelMax limits the concurrent attempts of one request. It allows one attempt at each of three
@@ -108,8 +108,8 @@ type requestDriver struct {
 	acknowledged *ringdv1.PipelineResponse
 	// traceparent is the trace context that each attempt carries. It is empty if the caller has none.
 	traceparent string
-	// isQuotaExempt passes the mark of package quotaexempt on to an embedded member.
-	isQuotaExempt bool
+	// exemptions passes the mark of package exempt on to an embedded member.
+	exemptions exempt.Limits
 
 	// These times are since the client's start. retryAt and hedgeAt are 0 if not set. probedAt is
 	// when the driver began to look for a member that is alive, and 0 once it has sent the attempt.
@@ -153,7 +153,9 @@ func (c *Client) send(ctx context.Context, op operation) (*ringdv1.PipelineRespo
 	c.budget.earn(d.head.size)
 	span := startSpan(ctx, d.head.name, d.head.key)
 	d.traceparent = traceparentOf(span)
-	d.isQuotaExempt = c.local != nil && quotaexempt.IsMarked(ctx)
+	if c.local != nil {
+		d.exemptions = exempt.Of(ctx)
+	}
 	response, err := d.run(ctx)
 	d.endHold()
 	d.recordLatency(err)
@@ -360,7 +362,7 @@ func (d *requestDriver) launch(ctx context.Context) {
 			resent:   d.head.resent,
 		}
 		a.request.Traceparent = d.traceparent
-		a.isQuotaExempt = d.isQuotaExempt
+		a.exemptions = d.exemptions
 		d.expectAnswer(e, now)
 		if refused = e.start(a); refused != nil {
 			continue

@@ -1,14 +1,19 @@
 package service_test
 
 import (
+	"context"
+	"errors"
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/service"
 )
 
 func awaitFired(t *testing.T, key string, want ...string) report {
@@ -42,7 +47,13 @@ func TestATimerSetsItselfAgainAndLeavesNothingInTheIndex(t *testing.T) {
 	key := newKey()
 	accounts.call(t, remote, key, script{Timers: map[string]time.Duration{"again": 0}})
 	awaitFired(t, key, "again", "again", "again")
-	index := remote.BucketType("service-timers").Bucket("accounts")
+	awaitNoWakeUp(t, remote, "accounts", key)
+}
+
+// awaitNoWakeUp waits until a service's timer index has no entity whose key ends with the given one.
+func awaitNoWakeUp(t *testing.T, c *client.Client, service, key string) {
+	t.Helper()
+	index := c.BucketType("service-timers").Bucket(service)
 	patiently.Until(t, "the index has no wake-up of the entity", func() bool {
 		for shard := range 32 {
 			for element, err := range index.Set(strconv.Itoa(shard)).All(patient(t)) {
@@ -53,6 +64,56 @@ func TestATimerSetsItselfAgainAndLeavesNothingInTheIndex(t *testing.T) {
 		}
 		return true
 	})
+}
+
+// A timer whose write is refused runs again, and its read takes the rate from the writes of other timers.
+func TestARequestRateRepeatsNoTimer(t *testing.T) {
+	t.Parallel()
+	const timers = 40
+	var runs atomic.Int32
+	isLimited := make(chan struct{})
+	type entity = service.Entity[bool]
+	alarms := service.Strict[bool]("alarms", service.Options{BucketType: "alarms", Timeout: 5 * time.Minute})
+	alarms.OnTimer(func(ctx context.Context, e *entity, _ string) error {
+		runs.Add(1)
+		e.State = true
+		select {
+		case <-isLimited:
+		case <-ctx.Done():
+		}
+		return ctx.Err()
+	})
+	arm := service.Handle(alarms, "arm", func(_ context.Context, e *entity, _ bool) (bool, error) {
+		e.SetTimer("t", e.Now())
+		return true, nil
+	})
+	ctx := t.Context()
+	cluster, err := devcluster.Start(ctx, devcluster.Config{Dir: t.TempDir(), Members: devcluster.Alike(1, alarms)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cluster.Close()
+	c := cluster.Member("m1").Client()
+	for i := range timers {
+		if _, err := arm.Call(ctx, c, strconv.Itoa(i), true); err != nil {
+			t.Fatal(err)
+		}
+	}
+	patiently.Until(t, "all timers run", func() bool { return runs.Load() == timers })
+
+	limited := &ringdv1.BucketType{Name: "alarms", RequestRate: new(uint32(1))}
+	if _, err := c.Admin().UpdateBucketType(ctx, &ringdv1.UpdateBucketTypeRequest{BucketType: limited}); err != nil {
+		t.Fatal(err)
+	}
+	patiently.Until(t, "the rate is used up", func() bool {
+		_, err := c.BucketType("alarms").Bucket("other").Put(ctx, "k", nil, client.Deliver(client.AtMostOnce))
+		return errors.Is(err, client.ErrOverloaded)
+	})
+	close(isLimited)
+	awaitNoWakeUp(t, c, "alarms", "")
+	if got := runs.Load(); got != timers {
+		t.Errorf("%d timers have run %d times", timers, got)
+	}
 }
 
 func TestATimerThatFailsIsPostponedAndLetsOthersFire(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/base/quotaexempt"
+	"github.com/ringd/ringd/internal/base/exempt"
 	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/replica"
 )
@@ -274,7 +274,7 @@ func (e *entity) store(ctx context.Context, next entityRecord) error {
 	}
 	if isExempt {
 		// Deletions, postponed timers and deliveries go on while a storage quota is used up.
-		ctx = quotaexempt.Mark(ctx)
+		ctx = exempt.From(ctx, exempt.Quotas)
 	}
 	written, err := r.bucket().Put(ctx, e.Key, value, client.IfMatch(e.context),
 		client.ContentType("application/json"), client.WithExpiry(expiry))

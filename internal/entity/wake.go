@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/base/exempt"
 	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/replica"
 )
@@ -183,7 +184,7 @@ func (e *entity) dismiss(ctx context.Context, w wakeUpEntry) (err error) {
 			err = e.ensureIndexed(ctx)
 		}
 		if err == nil {
-			err = e.store(ctx, e.record) // makes any conditional write that is still in flight fail
+			err = e.storeInWakeUp(ctx, e.record) // makes any conditional write that is still in flight fail
 		}
 	case w.Nonce != recheckNonce:
 		// The entity has no state. Don't write an empty record, because a restore may be about to bring the
@@ -209,7 +210,13 @@ func (e *entity) storeWoken(next entityRecord) error {
 	ctx, cancel := context.WithTimeout(e.runner.host.ctx, e.runner.writeWithin())
 	defer cancel()
 	next.Wake = wakeUpEntry{}
-	return e.store(ctx, next)
+	return e.storeInWakeUp(ctx, next)
+}
+
+// storeInWakeUp is like store, but the type's request_rate can't refuse the write. The rate has already
+// admitted the wake-up's read. If it refused the writes, a backlog would spend it all on reads.
+func (e *entity) storeInWakeUp(ctx context.Context, next entityRecord) error {
+	return e.store(exempt.From(ctx, exempt.RequestRate), next)
 }
 
 // firstDue returns the timer that has been due for the longest time.

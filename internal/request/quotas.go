@@ -5,7 +5,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/account"
-	"github.com/ringd/ringd/internal/base/quotaexempt"
+	"github.com/ringd/ringd/internal/base/exempt"
 	"github.com/ringd/ringd/internal/request/idempotency"
 )
 
@@ -27,7 +27,7 @@ func (c *call) checkQuotas() error {
 		if !a.mayGrow || c.core.quotas == nil {
 			continue
 		}
-		if err := c.core.quotas.Check(a.on); err != nil && !quotaexempt.IsMarked(c.ctx) {
+		if err := c.core.quotas.Check(a.on); err != nil && !exempt.Of(c.ctx).Has(exempt.Quotas) {
 			c.ticket.BucketType = a.on.Type // the refusal counts for this type
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/exempt"
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/replica"
@@ -71,6 +72,7 @@ func (c *call) fillTicket(on account.Range) {
 	}
 	c.ticket.Class = c.op.class.forAdmission()
 	c.ticket.IsInternal = sender == Program
+	c.ticket.IsRateExempt = c.ticket.IsInternal && exempt.Of(c.ctx).Has(exempt.RequestRate)
 	c.ticket.IsAttempt = c.isRedisAttempt()
 	if c.op.timeout != nil {
 		c.ticket.Timeout = c.op.timeout(c.request).AsDuration()

@@ -45,6 +45,8 @@ type Ticket struct {
 	Lease string
 	// PaysLater marks a read that passes the rates for now. Its answer decides what it is charged.
 	PaysLater bool
+	// IsRateExempt marks a write of the member itself that counts toward its type's rate, but is not refused by it.
+	IsRateExempt bool
 	// IsAttempt marks a request that its front end repeats after a refusal. The front end counts only
 	// the refusal that it passes on to its client.
 	IsAttempt bool

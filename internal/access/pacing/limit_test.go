@@ -67,6 +67,21 @@ func TestARefusedRequestUsesNoRate(t *testing.T) {
 	})
 }
 
+func TestAnExemptWriteCountsTowardTheRate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := New(2, Discard)
+		p.SetRates(nil, map[string]int{"slow": 10})
+		for range 15 {
+			if err := p.Arrive(admission.Ticket{BucketType: "slow", IsRateExempt: true}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if refusal := p.Arrive(admission.Ticket{BucketType: "slow"}); refusal == nil || refusal.RetryAfter < 600*time.Millisecond {
+			t.Errorf("the next request gets %v, want a wait of 600 ms for the debt and itself", refusal)
+		}
+	})
+}
+
 func TestLeasesDoNotShutOutOtherRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := New(2, Discard)

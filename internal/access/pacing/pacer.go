@@ -61,6 +61,10 @@ func (p *Pacer) Arrive(t admission.Ticket) *replica.Error {
 	if user == nil && bucketType == nil && len(t.OtherTypes) == 0 || t.PaysLater {
 		return nil
 	}
+	if t.IsRateExempt {
+		bucketType.charge(1)
+		return nil
+	}
 	if t.Lease != "" && p.AllowLease(t) {
 		p.ChargeLease(t)
 		return nil

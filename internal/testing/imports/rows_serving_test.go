@@ -5,7 +5,7 @@ var servingRows = []row{
 	{
 		folder:  "client/...",
 		why:     "the client is imported by programs other than members: it brings nothing of the server with it",
-		within:  []string{"client/...", "api/ringd/v1", "internal/access/certs", "internal/base/idreuse", "internal/base/quotaexempt", "internal/base/clock", "internal/base/gate", "internal/base/rawsock", "internal/format/idseries", "internal/format/knownerror", "internal/format/memberheader", "internal/format/pipewire", "internal/format/position", "internal/base/textfile", "internal/base/workers", "internal/format/lockrecord", "ring/...", "causal/..."},
+		within:  []string{"client/...", "api/ringd/v1", "internal/access/certs", "internal/base/idreuse", "internal/base/exempt", "internal/base/clock", "internal/base/gate", "internal/base/rawsock", "internal/format/idseries", "internal/format/knownerror", "internal/format/memberheader", "internal/format/pipewire", "internal/format/position", "internal/base/textfile", "internal/base/workers", "internal/format/lockrecord", "ring/...", "causal/..."},
 		outside: []string{grpc, protobuf, xsys, otel + "/trace", otel + "/attribute", otel + "/codes"},
 		tests:   []string{"devcluster"},
 	},
@@ -132,7 +132,7 @@ var servingRows = []row{
 		folder: "internal/request", clock: true,
 		why: "request carries out the requests of every front end, and so knows neither gRPC nor the member's wiring",
 		within: []string{
-			"internal/access/pacing", "internal/base/quotaexempt", "api/ringd/v1", "causal", "cluster/account", "cluster/state", "crdt", "internal/access/admission",
+			"internal/access/pacing", "internal/base/exempt", "api/ringd/v1", "causal", "cluster/account", "cluster/state", "crdt", "internal/access/admission",
 			"internal/access/audit", "internal/access/guard", "internal/base/clock", "internal/base/memory", "internal/base/pause",
 			"internal/feed", "internal/format/callresult", "internal/format/counts", "internal/format/lockrecord", "internal/format/jsonpatch", "internal/format/mailbox", "internal/format/mergepatch",
 			"internal/format/redisdb", "internal/format/resp", "internal/format/term", "internal/ordered",
@@ -288,7 +288,7 @@ var servingRows = []row{
 		folder: "internal/entity", clock: true,
 		why: "entities reach their states through the client, like any program, and so need no protocol of their own",
 		within: []string{
-			"client", "api/ringd/v1", "causal", "crdt", "replica", "ring", "cluster/state", "internal/format/callresult", "internal/format/idseries", "internal/format/mailbox", "internal/base/idreuse", "internal/base/quotaexempt",
+			"client", "api/ringd/v1", "causal", "crdt", "replica", "ring", "cluster/state", "internal/format/callresult", "internal/format/idseries", "internal/format/mailbox", "internal/base/idreuse", "internal/base/exempt",
 			"internal/base/clock", "internal/base/event", "internal/base/gate", "internal/base/workers", "internal/monitor/metrics", "internal/monitor/reading", "internal/monitor/tracing", "internal/topic",
 		},
 		outside: []string{xxhash, xsync},
@@ -373,7 +373,7 @@ var servingRows = []row{
 		why:    "entities pass this guard to the client, whose public API must not offer it",
 	},
 	{
-		folder: "internal/base/quotaexempt",
+		folder: "internal/base/exempt",
 		why:    "entities and the request core share this mark, and neither may import the other",
 	},
 	{
