@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/base/exempt"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -84,6 +85,8 @@ type op struct {
 	place
 	// isFromOne says that a read is content with one owner.
 	isFromOne bool
+	// exemptions are the limits that must not refuse the request.
+	exemptions exempt.Limits
 }
 
 // fault says how long a request takes to arrive, and how it ends.
@@ -128,6 +131,7 @@ func (l link) Invoke(ctx context.Context, _ string, request, response any) error
 		return nil
 	}
 	o.member = l.member
+	o.exemptions = exempt.Of(ctx)
 	l.mu.Lock()
 	var f fault
 	if l.ops = append(l.ops, o); l.faults != nil {
