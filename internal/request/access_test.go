@@ -19,6 +19,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/access/pacing"
+	"github.com/ringd/ringd/internal/base/exempt"
 	"github.com/ringd/ringd/internal/format/mailbox"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/replica"
@@ -210,6 +211,22 @@ func TestOnlyAnAdministratorRestoresPastAQuota(t *testing.T) {
 	text := limitNames.Replace("$type records{key$key siblings{}} ignore_size_limits:true")
 	_, err := core.Open(nonAdministrator{}).Do(t.Context(), parseRequest(t, "Records.Restore", text))
 	equal(t, "the reason", replica.ReasonOf(err), replica.ReasonQuota)
+}
+
+func TestAnExemptionLiftsOnlyItsOwnLimit(t *testing.T) {
+	exemptions := map[admission.Limit]exempt.Limits{admission.Quota: exempt.Quotas, admission.RequestRate: exempt.RequestRate}
+	synctest.Test(t, func(t *testing.T) {
+		for usedUp := range exemptions {
+			for lifted, exemption := range exemptions {
+				core := newLimitedCore(100, usedUp)
+				put := parseRequest(t, "KV.Put", limitNames.Replace("key$key"))
+				_, err := core.Open(Program).Do(exempt.From(t.Context(), exemption), put)
+				core.Close()
+				what := fmt.Sprintf("a write that is exempt from %s passes %s (%v)", lifted, usedUp, err)
+				equal(t, what, errors.Is(err, errPassed), lifted == usedUp)
+			}
+		}
+	})
 }
 
 type nonAdministrator struct{ alice }

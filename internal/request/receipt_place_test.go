@@ -179,6 +179,7 @@ func TestARetryAfterEnablingAccountsIsNoDefiniteRefusal(t *testing.T) {
 	equal(t, "the first attempt", send(t.Context(), keyedCall(0)), nil)
 	retried := Detail(send(asAlice, keyedCall(0)))
 	equal(t, "the retry may have been applied", retried.MaybeApplied, true)
+	equal(t, "further retries are useless", retried.Lasting, true)
 
 	other := keyedCall(0)
 	other.(*ringdv1.CallRequest).Body = []byte("another request")
