@@ -27,6 +27,7 @@ type problem struct {
 	Needed           uint32   `json:"needed,omitempty" doc:"How many owners had to answer."`
 	Got              uint32   `json:"got,omitempty" doc:"How many owners did answer."`
 	MaybeApplied     bool     `json:"maybe_applied" doc:"Whether the write may have been applied, or may still be. With an idempotency key or Ringd-Resent, that includes earlier attempts."`
+	Lasting          bool     `json:"lasting,omitempty" doc:"Whether a retry is useless until you have done what the message says."`
 	ServiceCode      string   `json:"service_code,omitempty" doc:"The code of an error that the method of a service has returned."`
 	FailedConditions []uint32 `json:"failed_conditions,omitempty" doc:"The positions of a transaction's conditions that do not hold, from 0."`
 
@@ -93,6 +94,7 @@ func (x *requestState) problemOfDetail(d *ringdv1.ErrorDetail) *problem {
 		Field:      d.Field,
 		Needed:     d.Needed,
 		Got:        d.Got,
+		Lasting:    d.Lasting,
 		retryAfter: d.RetryAfter.AsDuration(),
 	}
 	code := d.Code
