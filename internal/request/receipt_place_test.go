@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
@@ -169,20 +170,29 @@ func TestAKeyedCallKeepsItsUser(t *testing.T) {
 	equal(t, "the user", c.calls[0].User, "alice")
 }
 
-func TestARetryAfterEnablingAccountsIsNoDefiniteRefusal(t *testing.T) {
-	c := newPartlyDown(t, 10)
-	asAlice := WithCaller(t.Context(), loggedInAsAlice{Program})
-	send := func(ctx context.Context, request proto.Message) error {
-		_, err := (&call{core: c.core, caller: Program, op: must(operationOf(request)), ctx: ctx, request: request}).operate()
-		return err
-	}
-	equal(t, "the first attempt", send(t.Context(), keyedCall(0)), nil)
-	retried := Detail(send(asAlice, keyedCall(0)))
-	equal(t, "the retry may have been applied", retried.MaybeApplied, true)
-	equal(t, "further retries are useless", retried.Lasting, true)
+func TestARetryWithAChangedUserIsNoDefiniteRefusal(t *testing.T) {
+	anonymous := t.Context()
+	asAlice := WithCaller(anonymous, loggedInAsAlice{Program})
+	for name, attempts := range map[string]struct{ first, second context.Context }{
+		"accounts were enabled":  {anonymous, asAlice},
+		"accounts were disabled": {asAlice, anonymous},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newPartlyDown(t, 10)
+			c.state.Accounts = &account.Set{Enabled: attempts.second == asAlice, Users: map[string]account.User{"alice": {}, "bob": {}}}
+			send := func(ctx context.Context, request proto.Message) error {
+				_, err := (&call{core: c.core, caller: Program, op: must(operationOf(request)), ctx: ctx, request: request}).operate()
+				return err
+			}
+			equal(t, "the first attempt", send(attempts.first, keyedCall(0)), nil)
+			retried := Detail(send(attempts.second, keyedCall(0)))
+			equal(t, "the retry may have been applied", retried.MaybeApplied, true)
+			equal(t, "further retries are useless", retried.Lasting, true)
 
-	other := keyedCall(0)
-	other.(*ringdv1.CallRequest).Body = []byte("another request")
-	equal(t, "another request", errors.Is(send(asAlice, other), ErrKeyReused), true)
-	equal(t, "calls", len(c.calls), 1)
+			other := keyedCall(0)
+			other.(*ringdv1.CallRequest).Body = []byte("another request")
+			equal(t, "another request", errors.Is(send(attempts.second, other), ErrKeyReused), true)
+			equal(t, "calls", len(c.calls), 1)
+		})
+	}
 }

@@ -201,8 +201,8 @@ func (a *keyedAttempt) begin(ctx context.Context) (*receiptKey, requestReceipt, 
 		if !mayHaveHadEffect(err) {
 			a.releaseID()
 		}
-		if errors.Is(err, ErrKeyReused) && a.wasSentWithoutUser(k.stored) {
-			return nil, begun, errSentWithoutUser
+		if errors.Is(err, ErrKeyReused) && a.hasChangedUser(ctx, k.stored) {
+			return nil, begun, errUserChanged
 		}
 		return nil, begun, noReceipt(err)
 	}
@@ -210,19 +210,6 @@ func (a *keyedAttempt) begin(ctx context.Context) (*receiptKey, requestReceipt, 
 		a.releaseID() // no attempt will use the id
 	}
 	return k, begun, nil
-}
-
-// errSentWithoutUser is no definite refusal, because one caller's attempts differ in their user if accounts
-// were turned on in between. It has no answer, because the first attempt may be somebody else's.
-var errSentWithoutUser = &replica.Error{
-	Kind: replica.KindUnknown, MaybeApplied: true, Lasting: true,
-	Message: "the same request with this idempotency key was sent without a user, as before accounts were enabled. It may have been applied then, and was not repeated now",
-}
-
-// wasSentWithoutUser reports whether r belongs to this very request, but to no user.
-func (a *keyedAttempt) wasSentWithoutUser(r requestReceipt) bool {
-	fingerprint, err := a.request.fingerprint(a.op.Method, "")
-	return err == nil && bytes.Equal(r.Fingerprint, fingerprint)
 }
 
 // firstReceipt returns the idempotency receipt for a request's first attempt. It replaces the given

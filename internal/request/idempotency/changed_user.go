@@ -1,0 +1,41 @@
+package idempotency
+
+import (
+	"bytes"
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/ringd/ringd/internal/request/checks"
+	"github.com/ringd/ringd/replica"
+)
+
+// This file recognises a retry whose user has changed, because accounts were enabled or disabled.
+
+// errUserChanged is no definite refusal, because the first attempt may be the caller's own. That
+// attempt's answer is withheld, because it may also be somebody else's.
+var errUserChanged = &replica.Error{
+	Kind: replica.KindUnknown, MaybeApplied: true, Lasting: true,
+	Message: "the same request was sent with this idempotency key before accounts were enabled or disabled, and may have been applied then. " +
+		"Don't retry it: read whether it has taken effect",
+}
+
+// hasChangedUser reports whether r belongs to this very request, and to a user that the caller may have been.
+func (a *keyedAttempt) hasChangedUser(ctx context.Context, r requestReceipt) bool {
+	return slices.ContainsFunc(a.formerUsers(ctx), func(user string) bool {
+		fingerprint, err := a.request.fingerprint(a.op.Method, user)
+		return err == nil && bytes.Equal(r.Fingerprint, fingerprint)
+	})
+}
+
+// formerUsers returns who the caller may have been before accounts were enabled or disabled.
+func (a *keyedAttempt) formerUsers(ctx context.Context) []string {
+	if checks.UserOf(ctx) != "" {
+		return []string{""}
+	}
+	accounts := a.service.member.State().Accounts
+	if accounts == nil || accounts.Enabled {
+		return nil
+	}
+	return slices.Collect(maps.Keys(accounts.Users))
+}
