@@ -19,6 +19,8 @@ const (
 	programBytes = 48 << 20
 	// allocatorBytes is the memory that the C allocator retains after large blocks are freed.
 	allocatorBytes = 64 << 20
+	// memtableLossInBase is how much of the C allocator's loss on memtables baseBytes covers.
+	memtableLossInBase = 48 << 20
 	// LargeReadBytes limits the total size of the large keys that a member reads at the same time.
 	// It is a part of baseBytes.
 	LargeReadBytes = 32 << 20
@@ -69,6 +71,7 @@ func Divide(total int64) Budget {
 	b.Records = min(rest/2, rest-withLoss(blocks)-writeCopies*Writes.most(total)-b.Pool)
 	if storeIsOffHeap {
 		b.Heap -= withLoss(b.Store) + allocatorBytes
+		b.Records -= max(withLoss(memtables)-memtables-memtableLossInBase, 0)
 	}
 	return b
 }
