@@ -61,7 +61,7 @@ func (c *cluster) awaitBackup(t *testing.T, after time.Time) {
 	t.Helper()
 	type backup struct{ Started time.Time }
 	patiently.For(t, "the cluster has made a backup", func(ctx context.Context) error {
-		out, err := c.shell(ctx, "kubectl exec ringd-0 -- ringctl backup list --output=json")
+		out, err := c.shell(ctx, "kubectl exec ringd-0 -- ringctl backup list --output=json 2>/dev/null") // stderr has a note
 		if err != nil {
 			return err
 		}
