@@ -182,7 +182,9 @@ func wantedStates(workloads sim.Workloads, runs int) []string {
 	case sim.WithFeeds:
 		soon, later = feedsWantedSoon, feedsWanted
 	}
-	if *aged {
+	// Writes of strict keys add no actors to a seen vector, so it is never long enough to be left out.
+	hasOnlyStrict := workloads == sim.OnlyStrict || workloads == sim.WithTransactions || workloads == sim.WithBatches
+	if *aged && !hasOnlyStrict {
 		soon = append(slices.Clip(soon), "seen vector left out")
 	}
 	switch {
