@@ -130,7 +130,11 @@ func (t *trial) checkAdvice(raised alarm) {
 	for _, command := range next.GetCommands() {
 		// A command that asks all members fails if one is down, but it has to be understood.
 		const unavailable = 5
-		if r := t.ctl().Run(within(t.T), command.Args...); r.Err != nil && r.Code != unavailable {
+		// At a member that refuses connections, ringctl tries for all of its timeout before it says so.
+		ctx, cancel := context.WithTimeout(t.Context(), 2*proctest.Within)
+		r := t.ctl().Run(ctx, command.Args...)
+		cancel()
+		if r.Err != nil && r.Code != unavailable {
 			t.Errorf("the advice for %s, ringctl %q: %v", raised.name, command.Args, r.Err)
 		}
 	}
