@@ -10,7 +10,8 @@ import (
 )
 
 // checkStepsMax bounds the search for an order of the calls. A timeout would make the result depend on the machine.
-const checkStepsMax = 2_000_000
+// Most histories take a few hundred steps, but one with dozens of concurrent transactions can take 15 million.
+const checkStepsMax = 50_000_000
 
 // checkHistory checks that the calls so far are linearizable, and that the versions grow in the same order.
 func (k *strictKey) checkHistory() {
