@@ -125,6 +125,7 @@ func (w *world) commitStaged(stage state.Stage) bool {
 		return false
 	}
 	w.reach("commit")
+	w.committedAt = w.now
 	return true
 }
 
@@ -191,13 +192,18 @@ func (w *world) settle() {
 const settleWithin = 120 * time.Second
 
 // await lets time pass in steps until missing returns "". It is a violation if that takes longer than settleWithin.
+// If an operator commits further changes within that time, it counts from the last such commit.
 func (w *world) await(step time.Duration, missing func() string) {
-	for limit := w.now.Add(settleWithin); missing() != ""; w.drainUntil(w.now.Add(step)) {
+	began := w.now
+	for limit := began.Add(settleWithin); missing() != ""; w.drainUntil(w.now.Add(step)) {
+		if w.committedAt.After(began) && w.committedAt.Sub(began) < settleWithin {
+			limit = w.committedAt.Add(settleWithin)
+		}
 		if w.now.After(limit) {
 			w.check.violate("after %v without faults: %s", settleWithin, missing())
 			return
 		}
-		if w.recovered && limit.Sub(w.now) < settleWithin/2 {
+		if w.recovered && w.now.Sub(began) > settleWithin/2 {
 			w.acceptLosses()
 			w.createLostTypes()
 		}

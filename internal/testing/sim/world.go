@@ -169,6 +169,8 @@ type world struct {
 	lostTypes []replica.BucketType
 	// healed is true once faults have ended. settled is true once members begin no new work.
 	healed, settled bool
+	// committedAt is when an operator has last committed a change of the members or the replicas.
+	committedAt time.Time
 	clients         int // the number of clients that have operations left
 }
 
