@@ -171,7 +171,7 @@ type world struct {
 	healed, settled bool
 	// committedAt is when an operator has last committed a change of the members or the replicas.
 	committedAt time.Time
-	clients         int // the number of clients that have operations left
+	clients     int // the number of clients that have operations left
 }
 
 // newWorld returns a cluster without members, whose faults and limits are drawn.
