@@ -55,7 +55,9 @@ var repairs = []Plant{
 		}
 `,
 		}},
-		Simulated: &Simulated{Soon: true, Seed: 3125, Violations: []string{"which was acknowledged or read", stale, counted, "differs after repair"}},
+		Simulated: &Simulated{Soon: true, Seed: 3125, Violations: []string{
+			"which was acknowledged or read", stale, counted, "increments were acknowledged", "differs after repair",
+		}},
 	},
 	{
 		Name:    "deletion-forgotten-unseen",
