@@ -1,6 +1,8 @@
 package vnode
 
 import (
+	"errors"
+
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -9,17 +11,25 @@ import (
 )
 
 // Found is an object or a hint that Find read directly from a store, without a running vnode. It is
-// encoded with its values inline. If Err is not nil, the object is corrupt, and Item has its key if
-// that could be read.
+// encoded with its values inline. If Err is not nil, the object could not be read, and Item has its
+// key if that is intact.
 type Found struct {
 	Item replica.Item
 	Err  error
+}
+
+// IsCorrupt reports whether the object is corrupt. After any other error, a later read may succeed.
+func (f Found) IsCorrupt() bool {
+	return records.IsCorrupt(f.Err) || errors.Is(f.Err, storage.ErrKey) || errors.Is(f.Err, storage.ErrCorrupt)
 }
 
 // Find calls yield for everything that a store holds of a partition, until yield returns false:
 // first the objects, then the hints for each replica slot. A key with hints for several slots is
 // yielded for each of them. The caller may keep the items. An error comes from the disk, and means
 // that the remaining records were not read.
+//
+// If the store may change meanwhile, pass a snapshot of it: a large value is read separately from
+// its object, which looks corrupt if a write has replaced the value in between.
 func Find(store storage.Reader, id ring.PartitionID, slots int, yield func(Found) bool) error {
 	goesOn := true
 	lower, upper := storage.DataRange(uint32(id))

@@ -9,17 +9,21 @@ import (
 // Selection decides which of a partition's stored objects a GiveBack sends.
 type Selection struct {
 	Of GiveBack
-	// Damaged counts the objects that were left out because they can't be read.
+	// Damaged counts the objects that were left out because they are corrupt.
 	Damaged int
-	// Err is set if an object was left out because its bucket type no longer exists. The action
-	// must then fail, so that the member keeps the data.
+	// Err is set if an object was left out because the disk did not return it, or because its bucket
+	// type no longer exists. The action must then fail, so that the member keeps the data.
 	Err error
 }
 
 // Wants reports whether f has to be sent to the owner.
 func (s *Selection) Wants(f vnode.Found) bool {
-	if f.Err != nil {
+	if f.IsCorrupt() {
 		s.Damaged++
+		return false
+	}
+	if f.Err != nil {
+		s.Err = f.Err
 		return false
 	}
 	t, known := s.Of.Types[f.Item.Key.Type]

@@ -8,6 +8,7 @@ import (
 	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/vnode"
 )
 
@@ -24,7 +25,7 @@ func (mr *Runner) giveBack(ctx context.Context, g upkeep.GiveBack) error {
 		mr.throttle.await(ctx, handoff.PriorityNormal, len(f.Item.Object))
 		return false
 	}
-	readErr := pages(ctx, mr.store, g.Partition, 0, wants, func(items []replica.Item) bool {
+	readErr := mr.ownPages(ctx, g.Partition, wants, func(items []replica.Item) bool {
 		op := handoff.NewSalvage(g.Partition, g.Slot, mr.self, g.Owner, items, handoff.Sending{Throttle: mr.throttle})
 		if err := mr.transfers.run(ctx, g.Partition, op); err != nil {
 			sendErr = err
@@ -43,4 +44,20 @@ func (mr *Runner) giveBack(ctx context.Context, g upkeep.GiveBack) error {
 		event.GiveBackFailed.Report(mr.log, "partition", g.Partition, "owner", g.Owner, "error", err)
 	}
 	return err
+}
+
+// ownPages is like pages for this member's store, without the hints. It reads a snapshot, because the
+// member still takes writes if it owns another replica slot of the partition.
+func (mr *Runner) ownPages(
+	ctx context.Context,
+	p ring.PartitionID,
+	wanted func(vnode.Found) bool,
+	handle func([]replica.Item) bool,
+) error {
+	snapshot, err := mr.store.Snapshot()
+	if err != nil {
+		return err
+	}
+	err = pages(ctx, snapshot, p, 0, wanted, handle)
+	return errors.Join(err, snapshot.Close())
 }

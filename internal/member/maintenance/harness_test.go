@@ -64,8 +64,11 @@ func key(name string) replica.Key {
 }
 
 // object returns an encoded object with a value of the given size.
-func object(size int) []byte {
-	dot := causal.Dot{Actor: replica.NewActor(1<<8, 1), Counter: 1}
+func object(size int) []byte { return versionOf(1, size) }
+
+// versionOf is like object. The result replaces those of lower versions.
+func versionOf(version uint64, size int) []byte {
+	dot := causal.Dot{Actor: replica.NewActor(1<<8, 1), Counter: version}
 	return causal.AppendObject(nil, causal.Object{
 		Context: causal.Vector{causal.Entry(dot)}, Siblings: []causal.Sibling{{Dot: dot, Value: make([]byte, size), ValueSize: size}},
 	})

@@ -86,6 +86,8 @@ type Runner struct {
 // Storage is the part of this member's store that a maintenance runner uses.
 type Storage interface {
 	storage.Reader
+	// Snapshot returns a view of the present state, which later writes don't change.
+	Snapshot() (storage.Snapshot, error)
 	// Reclaim frees the disk space of a range that was deleted.
 	Reclaim(ctx context.Context, lower, upper []byte) error
 	// EstimateBytes returns about how much disk space a range takes.

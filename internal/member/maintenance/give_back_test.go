@@ -1,0 +1,93 @@
+package maintenance
+
+import (
+	"errors"
+	"log/slog"
+	"strings"
+	"testing"
+
+	"github.com/ringd/ringd/handoff"
+	"github.com/ringd/ringd/handoff/upkeep"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/storage"
+)
+
+// watchedStore calls beforeGet before each Get, also of its snapshots. An error of beforeGet fails the Get.
+type watchedStore struct {
+	Storage
+	beforeGet func() error
+}
+
+func (s watchedStore) Get(key []byte) ([]byte, error) { return getAfter(s.beforeGet, s.Storage, key) }
+
+func (s watchedStore) Snapshot() (storage.Snapshot, error) {
+	snapshot, err := s.Storage.Snapshot()
+	return watchedSnapshot{snapshot, s.beforeGet}, err
+}
+
+type watchedSnapshot struct {
+	storage.Snapshot
+	beforeGet func() error
+}
+
+func (s watchedSnapshot) Get(key []byte) ([]byte, error) {
+	return getAfter(s.beforeGet, s.Snapshot, key)
+}
+
+func getAfter(before func() error, from storage.Reader, key []byte) ([]byte, error) {
+	if err := before(); err != nil {
+		return nil, err
+	}
+	return from.Get(key)
+}
+
+// giveBackLargeValue stores a value that lies apart from its object, and gives its partition back.
+// The function beforeRead is called before that value is read.
+func giveBackLargeValue(t *testing.T, beforeRead func(replace func()) error) (log string, _ error) {
+	mr := newLoneKeeper(t, unchanged)
+	var lines strings.Builder
+	mr.log = slog.New(slog.NewTextHandler(&lines, nil))
+	clusterState := mr.node.State()
+	k := key("large")
+	p := clusterState.Partition(k)
+	write := func(version uint64) {
+		items := []replica.Item{{Key: k, Object: versionOf(version, 100_000)}}
+		op := handoff.NewSalvage(p, 0, mr.self, mr.self, items, handoff.Sending{Throttle: mr.throttle})
+		equal(t, "failure of the write", mr.transfers.run(t.Context(), p, op), nil)
+	}
+	write(1)
+	reads := 0
+	mr.store = watchedStore{mr.store, func() error {
+		reads++
+		return beforeRead(func() { write(2) })
+	}}
+
+	err := mr.giveBack(t.Context(), upkeep.GiveBack{Partition: p, Owner: mr.self, Types: clusterState.BucketTypes})
+	equal(t, "reads of the value", reads, 1)
+	return lines.String(), err
+}
+
+func TestGiveBackSendsAnObjectThatIsWrittenMeanwhile(t *testing.T) {
+	log, err := giveBackLargeValue(t, func(replace func()) error {
+		replace()
+		return nil
+	})
+	must(t, err)
+	equal(t, "log", log, "")
+}
+
+// If the action succeeded, the member would delete the value.
+func TestGiveBackFailsIfTheDiskDoesNotReturnAValue(t *testing.T) {
+	_, err := giveBackLargeValue(t, func(func()) error { return errDisk })
+	if !errors.Is(err, errDisk) {
+		t.Errorf("got %v, want %v", err, errDisk)
+	}
+}
+
+func TestGiveBackSkipsACorruptValue(t *testing.T) {
+	log, err := giveBackLargeValue(t, func(func()) error { return storage.ErrCorrupt })
+	must(t, err)
+	if !strings.Contains(log, "are damaged") {
+		t.Errorf("the log does not report the damage: %q", log)
+	}
+}
