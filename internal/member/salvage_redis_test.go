@@ -77,9 +77,13 @@ func isPage(k replica.Key) bool { return k.Type == state.RedisPagesType }
 
 // redisObjectsOf returns the keysets and pages of database 0 that have a value.
 func redisObjectsOf(t *testing.T, m *Member) map[replica.Key]causal.Object {
+	snapshot, err := m.data.Engine().Snapshot()
+	must(t, err)
+	defer func() { must(t, snapshot.Close()) }()
 	objects := make(map[replica.Key]causal.Object)
 	for p := range ring.PartitionID(m.State().Ring.Partitions()) {
-		must(t, vnode.Find(m.data.Engine(), p, 0, func(f vnode.Found) bool {
+		must(t, vnode.Find(snapshot, p, 0, func(f vnode.Found) bool {
+			must(t, f.Err)
 			o, err := causal.DecodeObject(f.Item.Object)
 			must(t, err)
 			if o.Live() && f.Item.Key.Bucket == "0" {
