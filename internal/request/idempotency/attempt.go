@@ -172,10 +172,11 @@ func (a *keyedAttempt) begin(ctx context.Context) (*receiptKey, requestReceipt, 
 	if err != nil {
 		return nil, requestReceipt{}, err
 	}
-	fingerprint, err := a.request.fingerprint(a.op.Method, checks.UserOf(ctx))
+	content, err := a.request.content()
 	if err != nil {
 		return nil, requestReceipt{}, err
 	}
+	fingerprint := fingerprintOf(a.op.Method, checks.UserOf(ctx), content)
 	// Most idempotency keys are new, so assume that no receipt exists, which saves a read. Before
 	// refusing a request, though, read its receipt: an earlier attempt may have succeeded.
 	now := s.member.TimeOfDay().Earliest

@@ -22,9 +22,12 @@ var errUserChanged = &replica.Error{
 
 // hasChangedUser reports whether r belongs to this very request, and to a user that the caller may have been.
 func (a *keyedAttempt) hasChangedUser(ctx context.Context, r requestReceipt) bool {
+	content, err := a.request.content()
+	if err != nil {
+		return false
+	}
 	return slices.ContainsFunc(a.formerUsers(ctx), func(user string) bool {
-		fingerprint, err := a.request.fingerprint(a.op.Method, user)
-		return err == nil && bytes.Equal(r.Fingerprint, fingerprint)
+		return bytes.Equal(r.Fingerprint, fingerprintOf(a.op.Method, user, content))
 	})
 }
 

@@ -147,9 +147,9 @@ func (r idempotentRequest) copyWithID(id []byte) idempotentRequest {
 	return idempotentRequest{m.Interface()}
 }
 
-// fingerprint returns a hash of the method, the user and the request. It omits the options, because
-// a retry may use another timeout or quorum.
-func (r idempotentRequest) fingerprint(method, user string) ([]byte, error) {
+// content encodes what a retry must repeat. It omits the options, because a retry may use another
+// timeout or quorum.
+func (r idempotentRequest) content() (string, error) {
 	bare := r.copyWithID(nil)
 	bare.setTimeout(nil)
 	if o := bare.options(); o != nil {
@@ -163,10 +163,13 @@ func (r idempotentRequest) fingerprint(method, user string) ([]byte, error) {
 	}
 	encoded, err := proto.MarshalOptions{Deterministic: true}.Marshal(bare.Message)
 	if err != nil {
-		return nil, replica.Invalid("request", "%v", err)
+		return "", replica.Invalid("request", "%v", err)
 	}
-	return hashOf(method, user, string(encoded)), nil
+	return string(encoded), nil
 }
+
+// fingerprintOf returns the hash by which a receipt recognises a retry of its request.
+func fingerprintOf(method, user, content string) []byte { return hashOf(method, user, content) }
 
 // hashOf returns a 16-byte hash of parts. Each part is length-prefixed, so the boundaries matter.
 func hashOf(parts ...string) []byte {
