@@ -214,7 +214,7 @@ var loadRules = []*Rule{
 		Action:     "Find the client that opens too many connections, or raise the limit.",
 		Steps: []Step{
 			{
-				"The event `connections_refused` in `ringctl events` names a client's address. Check that the program there creates one ringd client and reuses it.", "ringd_connections",
+				"The event `connections_refused` in `ringctl events` names a client's address. If the member refuses `ringctl` too, find the event in its log. Check that the program there creates one ringd client and reuses it.", "ringd_connections",
 			},
 			{
 				"If all connections are needed, raise `--clients-max`, `--clients-per-address` and `ulimit -n`.",
