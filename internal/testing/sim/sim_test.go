@@ -183,8 +183,7 @@ func wantedStates(workloads sim.Workloads, runs int) []string {
 		soon, later = feedsWantedSoon, feedsWanted
 	}
 	// Writes of strict keys add no actors to a seen vector, so it is never long enough to be left out.
-	hasOnlyStrict := workloads == sim.OnlyStrict || workloads == sim.WithTransactions || workloads == sim.WithBatches
-	if *aged && !hasOnlyStrict {
+	if *aged && !workloads.HasOnlyStrict() {
 		soon = append(slices.Clip(soon), "seen vector left out")
 	}
 	switch {

@@ -71,7 +71,7 @@ func (w *world) addStrictKey(key replica.Key, n int) *strictKey {
 // later ones are offered.
 func (k *strictKey) addNeighbours(within time.Duration) {
 	w, most := k.w, lastingStrictKeys+6
-	if w.config.hasOnlyStrict() {
+	if w.config.Workloads.HasOnlyStrict() {
 		most = lastingStrictKeys + 30
 	}
 	for range 3 {
@@ -122,7 +122,7 @@ func (w *world) runStrict() {
 		return
 	}
 	clients := 2
-	if w.config.hasOnlyStrict() {
+	if w.config.Workloads.HasOnlyStrict() {
 		clients = 4
 	}
 	for range clients {

@@ -14,7 +14,7 @@ import (
 
 // strictShare returns the chance, in percent, that a fault aims at strict keys.
 func (w *world) strictShare() int {
-	if w.config.hasOnlyStrict() {
+	if w.config.Workloads.HasOnlyStrict() {
 		return 70
 	}
 	return 20
@@ -30,7 +30,7 @@ func (w *world) pickStrictFaults() {
 			w.faults.kinds = append(w.faults.kinds, f)
 		}
 	}
-	if w.config.hasOnlyStrict() && !w.loses() && w.chance(50) {
+	if w.config.Workloads.HasOnlyStrict() && !w.loses() && w.chance(50) {
 		w.faults.kinds = append(w.faults.kinds, losesOneDisk[w.rng.IntN(len(losesOneDisk))])
 	}
 }

@@ -24,7 +24,7 @@ func (w *world) awaitRepair() {
 				return fmt.Sprintf("partition %d is not repaired: %s", p, left)
 			}
 		}
-		if w.config.hasOnlyStrict() {
+		if w.config.Workloads.HasOnlyStrict() {
 			return w.strictLeftovers() // with other workloads, the wait would cost too much: finalStrict checks it
 		}
 		return ""

@@ -42,7 +42,7 @@ func (m *member) upkeepConfig() upkeep.Config {
 		Reap:     5 * time.Second,
 		Sweep:    2 * time.Second,
 	}
-	if m.w.config.hasOnlyStrict() {
+	if m.w.config.Workloads.HasOnlyStrict() {
 		c.Pace.Reap = 1500 * time.Millisecond // forgetting a strict key takes three turns
 	}
 	c.Pages = m.w.limits.pages

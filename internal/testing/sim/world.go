@@ -66,8 +66,9 @@ const (
 	ManyMembers Workloads = "many"
 )
 
-func (c Config) hasOnlyStrict() bool {
-	return c.Workloads == OnlyStrict || c.Workloads == WithTransactions || c.Workloads == WithBatches
+// HasOnlyStrict reports whether all keys of a run are strict.
+func (w Workloads) HasOnlyStrict() bool {
+	return w == OnlyStrict || w == WithTransactions || w == WithBatches
 }
 
 // DefaultConfig returns a run of one minute with five members, a few busy clients, and faults
@@ -100,7 +101,7 @@ func DefaultConfig(seed uint64, workloads Workloads) Config {
 	if workloads == ManyMembers {
 		c.Members, c.Partitions = 300, 256
 	}
-	if c.hasOnlyStrict() {
+	if c.Workloads.HasOnlyStrict() {
 		c.Keys = 0
 		c.Clients = 0
 		c.Operations = 0
@@ -205,7 +206,7 @@ func Run(config Config) (Report, error) {
 	}
 	w.scheduleFaults()
 	w.runRaise()
-	if !config.hasOnlyStrict() {
+	if !config.Workloads.HasOnlyStrict() {
 		w.startClients()
 		w.runAudits()
 		w.runCounting()
