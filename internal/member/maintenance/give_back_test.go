@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/replica"
@@ -85,9 +86,48 @@ func TestGiveBackFailsIfTheDiskDoesNotReturnAValue(t *testing.T) {
 }
 
 func TestGiveBackSkipsACorruptValue(t *testing.T) {
-	log, err := giveBackLargeValue(t, func(func()) error { return storage.ErrCorrupt })
-	must(t, err)
-	if !strings.Contains(log, "are damaged") {
-		t.Errorf("the log does not report the damage: %q", log)
+	for _, corruption := range []error{storage.ErrCorrupt, storage.ErrKey, causal.ErrChecksum, causal.ErrMalformed} {
+		log, err := giveBackLargeValue(t, func(func()) error { return corruption })
+		must(t, err)
+		if !strings.Contains(log, "are damaged") {
+			t.Errorf("the log does not report %v: %q", corruption, log)
+		}
 	}
+}
+
+// unreadableStore has snapshots whose scans end with errDisk.
+type unreadableStore struct {
+	Storage
+	openSnapshots int
+}
+
+func (s *unreadableStore) Snapshot() (storage.Snapshot, error) {
+	snapshot, err := s.Storage.Snapshot()
+	s.openSnapshots++
+	return unreadableSnapshot{snapshot, s}, err
+}
+
+type unreadableSnapshot struct {
+	storage.Snapshot
+	store *unreadableStore
+}
+
+func (unreadableSnapshot) Scan(_, _ []byte, _ func(key, value []byte) bool) error { return errDisk }
+
+func (s unreadableSnapshot) Close() error {
+	s.store.openSnapshots--
+	return s.Snapshot.Close()
+}
+
+// If the action succeeded, the member would delete the objects that it has not read. A snapshot that
+// stayed open would keep deleted data on the disk.
+func TestGiveBackFailsIfAScanFails(t *testing.T) {
+	mr := newLoneKeeper(t, unchanged)
+	store := &unreadableStore{Storage: mr.store}
+	mr.store = store
+	err := mr.giveBack(t.Context(), upkeep.GiveBack{Partition: 3, Owner: mr.self})
+	if !errors.Is(err, errDisk) {
+		t.Errorf("got %v, want %v", err, errDisk)
+	}
+	equal(t, "open snapshots", store.openSnapshots, 0)
 }
