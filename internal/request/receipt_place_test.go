@@ -179,7 +179,7 @@ func TestARetryWithAChangedUserIsNoDefiniteRefusal(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newPartlyDown(t, 10)
-			c.state.Accounts = &account.Set{Enabled: attempts.second == asAlice, Users: map[string]account.User{"alice": {}, "bob": {}}}
+			c.state.Accounts = &account.Set{Enabled: attempts.second == asAlice, Users: map[string]account.User{"admin": {}, "alice": {}, "bob": {}}}
 			send := func(ctx context.Context, request proto.Message) error {
 				_, err := (&call{core: c.core, caller: Program, op: must(operationOf(request)), ctx: ctx, request: request}).operate()
 				return err
