@@ -82,6 +82,8 @@ func TestNewDiskAfterAnAbortedReplacement(t *testing.T) {
 	agree(t, func() error {
 		return a.Apply(t.Context(), state.Command{RemoveMember: &state.RemoveMember{ID: successor.dir.ID()}})
 	})
+	// If the successor has a vote, a and b are no majority without it.
+	wait.Until(t, "the successor is out of the raft log", func() bool { return a.node.Roles()[successor.dir.ID()] == "" })
 	stop(t, successor)
 	share(t, a, b)
 
