@@ -5,9 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
@@ -78,13 +75,7 @@ func TestGatewayIsAsked(t *testing.T) {
 	agree(t, func() error { return members[0].Apply(t.Context(), state.Command{Stage: &weight}) })
 	shown := members[0].State()
 	commit := &ringdv1.CommitRequest{Epoch: &ringdv1.Epoch{Generation: shown.Ring.Epoch().Generation}, Revision: &shown.Revision}
-	agree(t, func() error {
-		_, err := api.NewAdmin(front).Commit(t.Context(), commit)
-		if code := status.Code(err); code == codes.Unavailable || code == codes.DeadlineExceeded { // an election
-			return replica.Errorf(replica.KindUnknown, "%v", err)
-		}
-		return err
-	})
+	agreeAsAdmin(t, func() error { return errOf(api.NewAdmin(front).Commit(t.Context(), commit)) })
 }
 
 // TestGatewayIsRemovedAndComesBack: the cluster forgets a gateway that stays down. With the same directory,

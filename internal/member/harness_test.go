@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/connlimit"
@@ -206,6 +208,18 @@ func agree(t *testing.T, propose func() error) {
 			t.Fatal(err)
 		}
 		return true
+	})
+}
+
+// agreeAsAdmin is like agree, for a call of the Admin service, whose errors have a gRPC code instead of a kind.
+func agreeAsAdmin(t *testing.T, call func() error) {
+	t.Helper()
+	agree(t, func() error {
+		err := call()
+		if code := status.Code(err); code == codes.Unavailable || code == codes.DeadlineExceeded { // an election
+			return replica.Errorf(replica.KindUnknown, "%v", err)
+		}
+		return err
 	})
 }
 

@@ -2,7 +2,6 @@ package member
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -39,36 +38,41 @@ func TestNewDiskIsRefusedBesideAnIncompleteOwner(t *testing.T) {
 	must(t, os.RemoveAll(b.dir.Path("store")))
 	b = startConfig(t, b.config)
 	wait.Until(t, "the losses are known", func() bool { return b.Incomplete().Mending+len(b.Incomplete().Stuck) == 8 })
-	isRefused := func(what string, try func(context.Context) error) {
+	const mayLack, hasLost = "may lack acknowledged writes", "b has lost data"
+	isRefused := func(what, reason string, try func(context.Context) error) {
 		wait.For(t, what+" to be refused", func(ctx context.Context) error {
 			err := try(ctx)
 			if err == nil {
 				t.Fatalf("%s is accepted", what)
 			}
-			if !strings.Contains(err.Error(), "may lack acknowledged writes") {
+			if !strings.Contains(err.Error(), reason) {
 				return err
 			}
 			return nil
 		})
 	}
-	isRefused("replace-disk", func(ctx context.Context) error {
+	isRefused("replace-disk", mayLack, func(ctx context.Context) error {
 		return stageAt(ctx, a, "c", ringdv1.MemberChange_REPLACE_DISK)
 	})
 
 	spare := startMember(t, "spare", a.Endpoints().GRPC)
 	commitAll(t, a, map[ring.MemberID]state.Change{spare.dir.ID(): {Join: true}})
-	isRefused("an automatic removal", func(context.Context) error { return a.node.GiveUp(a.State().Members[c.dir.ID()]) })
+	isRefused("an automatic removal", mayLack, func(context.Context) error {
+		return a.node.GiveUp(a.State().Members[c.dir.ID()])
+	})
 
-	agree(t, func() error { return stageAt(t.Context(), a, "c", ringdv1.MemberChange_REMOVE) })
+	agreeAsAdmin(t, func() error { return stageAt(t.Context(), a, "c", ringdv1.MemberChange_REMOVE) })
 	admin := api.NewAdmin(a)
-	plan, err := admin.Plan(t.Context(), &ringdv1.PlanRequest{})
-	must(t, err)
-	equal(t, "the plan warns: "+plan.DataLoss, strings.Contains(plan.DataLoss, "b has lost data"), true)
+	var plan *ringdv1.PlanResponse
+	agreeAsAdmin(t, func() (err error) {
+		plan, err = admin.Plan(t.Context(), &ringdv1.PlanRequest{})
+		return err
+	})
+	equal(t, "the plan warns: "+plan.DataLoss, strings.Contains(plan.DataLoss, hasLost), true)
 	commit := &ringdv1.CommitRequest{Epoch: plan.Epoch, Revision: &plan.Revision}
-	_, err = admin.Commit(t.Context(), commit)
-	equal(t, "a plain commit is refused", strings.Contains(fmt.Sprint(err), "b has lost data"), true)
+	isRefused("a plain commit", hasLost, func(ctx context.Context) error { return errOf(admin.Commit(ctx, commit)) })
 	commit.AcceptDataLoss = true
-	must(t, errOf(admin.Commit(t.Context(), commit)))
+	agreeAsAdmin(t, func() error { return errOf(admin.Commit(t.Context(), commit)) })
 }
 
 // After an aborted replacement, the old member is listed under another name. Its host is still known by its own.
