@@ -18,6 +18,7 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/devcluster"
 	"github.com/ringd/ringd/internal/testing/clustertest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // grpcProxy forwards each gRPC call to the member that its function route chooses.
@@ -127,11 +128,29 @@ func TestCallForOneMemberThroughAProxy(t *testing.T) {
 	}
 }
 
+// subscribeWithoutGap returns a subscription that all members have confirmed. If one of them is slow, a
+// subscription begins with a gap instead.
+func subscribeWithoutGap(t *testing.T, c *client.Client, topic string) (s *client.Subscription) {
+	wait.Until(t, "a subscription begins without a gap", func() bool {
+		var err error
+		s, err = c.Subscribe(patient(t), topic)
+		must(t, err)
+		_, err = c.Publish(patient(t), topic, nil)
+		must(t, err)
+		first, err := s.Next(patient(t))
+		must(t, err)
+		if first.Gap != nil {
+			s.Close()
+		}
+		return first.Gap == nil
+	})
+	return s
+}
+
 // Every second message is published at the subscriber's member, so it has the shorter way.
 func TestPublishingThroughAProxyKeepsTheOrder(t *testing.T) {
 	cluster := clustertest.Start(t, devcluster.Config{Members: devcluster.Alike(2)})
-	subscription, err := cluster.Member("m1").Client().Subscribe(patient(t), "news")
-	must(t, err)
+	subscription := subscribeWithoutGap(t, cluster.Member("m1").Client(), "news")
 	defer subscription.Close()
 	c := startProxy(t, cluster, roundRobin(ringdv1.Topics_BatchPublish_FullMethodName)).dial(t)
 	const messages = 2000
