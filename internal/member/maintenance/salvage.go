@@ -128,6 +128,11 @@ func (s *salvageJob) partition(ctx context.Context, p ring.PartitionID) {
 		} else if isDeleted {
 			return false
 		}
+		if f.Err != nil && !f.IsCorrupt() {
+			s.reportLeft(p, 1, fmt.Errorf("partition %d: the value of %q in bucket %q can't be read: %w",
+				p, k.Key, k.Bucket, f.Err))
+			return false
+		}
 		// Check the key's partition only if its bucket type is known, because the partition depends
 		// on the type. A key of an unknown type is reported later, by s.page.
 		if _, isKnown := clusterState.BucketType(k.Type); isKnown && f.Err == nil && clusterState.Partition(k) != p {

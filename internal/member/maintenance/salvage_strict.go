@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"errors"
 	"sync"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/redis/store"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode"
 )
 
@@ -129,7 +131,12 @@ func (s *salvageJob) keepTimersPaused(ctx context.Context) (stop func()) {
 	}
 }
 
-// oldObject reads a key from the store being salvaged.
+// oldObject reads a key from the store being salvaged. The object is empty if the key is absent or corrupt.
+// An error comes from the disk, so another salvage may succeed.
 func (s *salvageJob) oldObject(k replica.Key) (causal.Object, error) {
-	return vnode.FindObject(s.store, s.runner.node.State().Partition(k), k)
+	o, err := vnode.FindObject(s.store, s.runner.node.State().Partition(k), k)
+	if errors.Is(err, storage.ErrNotFound) || (vnode.Found{Err: err}).IsCorrupt() {
+		return causal.Object{}, nil
+	}
+	return o, err
 }

@@ -29,7 +29,11 @@ func (s *salvageJob) unsettledKey(ctx context.Context, v strictValue) error {
 		s.reportInDoubt(v.key)
 	}
 	for _, in := range ledger.Intents {
-		if v.old.State.Staged != nil && s.hasOldCommit(v.key, in) {
+		isCommitted, err := s.hasOldCommit(v.key, in)
+		if err != nil {
+			return err
+		}
+		if isCommitted && v.old.State.Staged != nil {
 			v.old = v.old.State.Staged
 			break
 		}
@@ -42,14 +46,14 @@ func (s *salvageJob) unsettledKey(ctx context.Context, v strictValue) error {
 }
 
 // hasOldCommit reports whether the store being salvaged has a readable commit record for in, the lock on k.
-func (s *salvageJob) hasOldCommit(k replica.Key, in txn.Intent[struct{}]) bool {
+func (s *salvageJob) hasOldCommit(k replica.Key, in txn.Intent[struct{}]) (bool, error) {
 	primary, err := s.oldObject(in.Primary)
 	if err != nil {
-		return false
+		return false, err
 	}
 	ledger, _ := txn.LedgerIn(primary.State()) // A malformed ledger is reported with its own key.
 	commit := ledger.CommitOf(in.ID)
-	return commit != nil && commit.TicketOf(k) == in.Ticket
+	return commit != nil && commit.TicketOf(k) == in.Ticket, nil
 }
 
 // reportInDoubt reports that the lost key k was in an unfinished transaction. The key counts as damaged,

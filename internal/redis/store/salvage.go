@@ -19,7 +19,7 @@ var errOldPageMissing = replica.Errorf(replica.KindPrecondition,
 type OldKeyset struct {
 	// Value is the keyset's stored value.
 	Value []byte
-	// Read reads another key from the same disk.
+	// Read reads another key from the same disk. The object is empty if the key is absent or corrupt.
 	Read func(replica.Key) (causal.Object, error)
 }
 
@@ -77,7 +77,7 @@ func (old OldKeyset) finishCommitted(g *keyset.Keyset) (err error) {
 	for _, in := range g.Ledger.Intents {
 		o, err := old.Read(in.Primary)
 		if err != nil {
-			continue
+			return err
 		}
 		primary, err := keyset.Decode(storedIn(o).value, new(keysetPages)) // a ledger is not in pages
 		if err == nil && primary.Ledger.CommitOf(in.ID) != nil {

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -68,6 +69,13 @@ func TestSalvageOfAnUnfinishedTransaction(t *testing.T) {
 			c.expect("set k later", "OK")
 			salvage(SalvageCounts{Differing: 1})
 			c.expect("del k", "1")
+
+			errDisk := errors.New("input/output error")
+			unreadable := OldKeyset{Value: old.Value, Read: func(replica.Key) (causal.Object, error) { return causal.Object{}, errDisk }}
+			_, err := c.members[gateway].store.Salvage(t.Context(), id, unreadable, true)
+			c.equal("a salvage that can't read the commit record fails", errors.Is(err, errDisk), true)
+			c.expect("exists k", "0")
+
 			salvage(SalvageCounts{Written: 1, IsInDoubt: true})
 			c.expect("get k", want)
 		})
