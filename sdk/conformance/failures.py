@@ -122,6 +122,13 @@ class Failures(Case):
         self.assertRaises(ringd.MaybeApplied, counter.increment, 1, idempotency_key=key)
         self.assertEqual(counter.increment(1, idempotency_key=key), 1)
 
+    def test_lasting_error_is_retried_only_if_it_is_a_refusal(self) -> None:
+        counter = self.bucket("counter").counter("k")
+        self.network.plan(WRITE, lambda exchange: exchange.reply(504, problem("unknown", lasting=True)))
+        self.assertRaises(ringd.MaybeApplied, counter.increment)
+        self.network.plan(WRITE, lambda exchange: exchange.reply(503, problem("unavailable", lasting=True)))
+        self.assertEqual(counter.increment(), 1)
+
     def test_dead_member(self) -> None:
         closed = self.enterContext(socket.socket())
         closed.bind(("127.0.0.1", 0))

@@ -72,7 +72,7 @@ class Attempts:
         if self._is_inconclusive(error):
             was_last_chance = self.is_last_chance()
             self.maybe_applied = self.retry is not Retry.READ
-            return isinstance(error, Unavailable) and not was_last_chance
+            return isinstance(error, Unavailable) and not error._is_lasting and not was_last_chance
         if self.retry is Retry.SERIES and error.status == 400:
             return self._series_refused(error)
         if self._is_keyed() and isinstance(error, Conflict):

@@ -17,6 +17,7 @@ class RingdError(Exception):
     # The defaults are those of a proxy's answer, which proves nothing.
     _was_refused = False  # this attempt was not sent, or a member has refused it
     _maybe_applied = True  # no member has said that neither this attempt nor an earlier one was applied
+    _is_lasting = False  # a member has said that a retry is useless
 
 
 class InvalidRequest(RingdError):
@@ -102,6 +103,7 @@ def error_of_problem(problem: dict[str, Any], status: int = 0) -> RingdError:
     if isinstance(problem.get("maybe_applied"), bool):  # only a member sends it
         error._was_refused = problem["code"] != "unknown"
         error._maybe_applied = problem["maybe_applied"]
+        error._is_lasting = problem.get("lasting") is True
     return error
 
 

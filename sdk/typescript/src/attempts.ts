@@ -76,7 +76,7 @@ export class Attempts {
     if (this.#isInconclusive(error)) {
       const wasLastChance = this.isLastChance();
       this.maybeApplied = this.retry !== 'read';
-      return error instanceof Unavailable && !wasLastChance;
+      return error instanceof Unavailable && !evidenceOf(error).isLasting && !wasLastChance;
     }
     if (this.retry === 'series' && error.status === 400) return this.#seriesRefused(error);
     // A lost race is not stored, so it does not stop an attempt that arrives later.

@@ -83,6 +83,8 @@ interface Evidence {
   wasRefused: boolean;
   /** No member has said that neither this attempt nor an earlier one was applied. */
   maybeApplied: boolean;
+  /** A member has said that a retry is useless. */
+  isLasting?: boolean;
 }
 
 const evidence = new WeakMap<RingdError, Evidence>();
@@ -113,6 +115,7 @@ export interface Problem {
   service_code?: string;
   /** Only a member sends it. */
   maybe_applied?: unknown;
+  lasting?: boolean;
 }
 
 const CLASS_OF_STATUS: Record<number, typeof RingdError> = {
@@ -138,7 +141,8 @@ const STATUS_OF_CODE: Record<string, number> = {
 export function errorOfProblem(problem: Problem, status = STATUS_OF_CODE[problem.code] ?? 500): RingdError {
   const error = errorOfStatus(problem, status);
   if (typeof problem.maybe_applied === 'boolean') {
-    evidence.set(error, { wasRefused: problem.code !== 'unknown', maybeApplied: problem.maybe_applied });
+    const wasRefused = problem.code !== 'unknown';
+    evidence.set(error, { wasRefused, maybeApplied: problem.maybe_applied, isLasting: problem.lasting });
   }
   return error;
 }
