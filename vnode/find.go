@@ -18,9 +18,10 @@ type Found struct {
 	Err  error
 }
 
-// IsCorrupt reports whether the object is corrupt. After any other error, a later read may succeed.
-func (f Found) IsCorrupt() bool {
-	return records.IsCorrupt(f.Err) || errors.Is(f.Err, storage.ErrKey) || errors.Is(f.Err, storage.ErrCorrupt)
+// IsCorrupt reports whether Found.Err, or an error of FindObject, says that the object is corrupt. After
+// any other error, a later read may succeed.
+func IsCorrupt(err error) bool {
+	return records.IsCorrupt(err) || errors.Is(err, storage.ErrKey) || errors.Is(err, storage.ErrCorrupt)
 }
 
 // Find calls yield for everything that a store holds of a partition, until yield returns false:

@@ -18,7 +18,7 @@ type Selection struct {
 
 // Wants reports whether f has to be sent to the owner.
 func (s *Selection) Wants(f vnode.Found) bool {
-	if f.IsCorrupt() {
+	if vnode.IsCorrupt(f.Err) {
 		s.Damaged++
 		return false
 	}

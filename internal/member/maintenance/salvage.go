@@ -128,7 +128,7 @@ func (s *salvageJob) partition(ctx context.Context, p ring.PartitionID) {
 		} else if isDeleted {
 			return false
 		}
-		if f.Err != nil && !f.IsCorrupt() {
+		if f.Err != nil && !vnode.IsCorrupt(f.Err) {
 			s.reportLeft(p, 1, fmt.Errorf("partition %d: the value of %q in bucket %q can't be read: %w",
 				p, k.Key, k.Bucket, f.Err))
 			return false

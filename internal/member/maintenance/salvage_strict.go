@@ -135,7 +135,7 @@ func (s *salvageJob) keepTimersPaused(ctx context.Context) (stop func()) {
 // An error comes from the disk, so another salvage may succeed.
 func (s *salvageJob) oldObject(k replica.Key) (causal.Object, error) {
 	o, err := vnode.FindObject(s.store, s.runner.node.State().Partition(k), k)
-	if errors.Is(err, storage.ErrNotFound) || (vnode.Found{Err: err}).IsCorrupt() {
+	if errors.Is(err, storage.ErrNotFound) || vnode.IsCorrupt(err) {
 		return causal.Object{}, nil
 	}
 	return o, err
