@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/replica"
 )
 
 // oldReceiptsCall is the kind of a control call that asks a member how much longer receipts of
@@ -46,7 +47,7 @@ func (m *Member) askAboutOldReceipts() {
 		if m.handler.upgrade.OldReceiptsFor() == 0 {
 			return
 		}
-		answer := m.askAboutReceipts(address, oldReceiptsCall) // without an answer, the tracker stays cautious
+		answer, _ := m.askAboutReceipts(address, oldReceiptsCall) // without an answer, the tracker stays cautious
 		if left, err := time.ParseDuration(string(answer)); err == nil {
 			m.handler.upgrade.Learn(left)
 		}
@@ -54,21 +55,37 @@ func (m *Member) askAboutOldReceipts() {
 }
 
 // askAboutWindowRaises asks the other members for the raises of once_window before this one's start.
+// It asks again until one of them answers.
 func (m *Member) askAboutWindowRaises() {
-	for _, address := range m.addressesOfOthers() {
-		var raises []request.WindowRaise
-		if json.Unmarshal(m.askAboutReceipts(address, windowRaisesCall), &raises) == nil {
-			m.handler.windows.Learn(raises)
+	for !m.learnWindowRaises() {
+		if !clock.Sleep(m.ctx, askAboutReceiptsWithin) {
+			return
 		}
 	}
 }
 
-// askAboutReceipts makes a control call, and returns nil if the member is down or its release lacks the call.
-func (m *Member) askAboutReceipts(address, kind string) []byte {
+// learnWindowRaises asks each other member once. It reports false if there are some, and none has answered.
+func (m *Member) learnWindowRaises() bool {
+	addresses := m.addressesOfOthers()
+	isAnswered := len(addresses) == 0
+	for _, address := range addresses {
+		answer, err := m.askAboutReceipts(address, windowRaisesCall)
+		if err == nil || replica.ReasonOf(err) == replica.ReasonUnknownCall {
+			isAnswered = true
+		}
+		var raises []request.WindowRaise
+		if json.Unmarshal(answer, &raises) == nil {
+			m.handler.windows.Learn(raises)
+		}
+	}
+	return isAnswered
+}
+
+// askAboutReceipts makes a control call. It fails if the member is down, or if its release lacks the call.
+func (m *Member) askAboutReceipts(address, kind string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(m.ctx, askAboutReceiptsWithin)
 	defer cancel()
-	answer, _ := m.peers.Call(ctx, address, kind, nil)
-	return answer
+	return m.peers.Call(ctx, address, kind, nil)
 }
 
 // addressesOfOthers returns the gRPC addresses of the other members, without those that are gone.

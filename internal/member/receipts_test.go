@@ -55,6 +55,9 @@ func TestARestartedMemberLearnsThatTheWindowWasRaised(t *testing.T) {
 	wait.Until(t, "b has seen the raise", knowsRaise(b))
 
 	stop(t, b)
+	a.handler.serving.Store(false)
 	b = startConfig(t, b.config)
+	equal(t, "a has answered", b.learnWindowRaises(), false)
+	a.handler.serving.Store(true)
 	wait.Until(t, "b has learned of the raise", knowsRaise(b))
 }
