@@ -2,6 +2,8 @@ package member
 
 import (
 	"cmp"
+	"encoding/binary"
+	"hash/crc32"
 	"os"
 	"sync/atomic"
 	"testing"
@@ -131,6 +133,30 @@ func TestSalvageStrictKeys(t *testing.T) {
 		} {
 			equal(t, "value of "+k.Key, kv.value(k.Key), want)
 		}
+	})
+	// The value from before the transaction must not come back, because no later salvage would replace it.
+	t.Run("a commit record that only a later salvage can read", func(t *testing.T) {
+		primary, k := newKey(), newKey()
+		lock := txn.Intent[struct{}]{Transaction: replica.Transaction{ID: 7, Primary: primary}, Ticket: ballot}
+		locked := register(causal.Sibling{Value: []byte("old"), State: &causal.State{
+			Ledger: txn.Encode(&txn.Ledger{Intents: []txn.Intent[struct{}]{lock}}),
+			Staged: &causal.Sibling{Value: []byte("new"), ValueSize: 3},
+		}})
+		commit := txn.CommitRecord{ID: 7, Others: []replica.Lock{{Key: k, Ticket: ballot}}}
+		decided := register(causal.Sibling{
+			Value: []byte("new"), State: &causal.State{Ledger: txn.Encode(&txn.Ledger{Commits: []txn.CommitRecord{commit}})},
+		})
+		// Like a disk error, a record in an unknown format fails the read without being corrupt.
+		unreadable := []byte{0xff}
+		unreadable = binary.BigEndian.AppendUint32(unreadable, crc32.Checksum(unreadable, crc32.MakeTable(crc32.Castagnoli)))
+
+		fill(t, map[replica.Key][]byte{primary: unreadable, k: locked})
+		run(t, true, counts{Left: 2, Damaged: 1})
+		equal(t, "the locked key is found", kv.get(k.Key).Found, false)
+
+		fill(t, map[replica.Key][]byte{primary: decided, k: locked})
+		run(t, true, counts{Written: 2, Damaged: 2})
+		equal(t, "value", kv.value(k.Key), "new")
 	})
 	t.Run("a client writes between the read and the write", func(t *testing.T) {
 		k := newKey()
