@@ -29,6 +29,21 @@ func (s *faultyStore) Scan(lower, upper []byte, yield func(key, value []byte) bo
 	return errors.Join(s.Engine.Scan(lower, upper, yield), s.err)
 }
 
+func (s *faultyStore) Snapshot() (storage.Snapshot, error) {
+	snapshot, err := s.Engine.Snapshot()
+	return faultySnapshot{snapshot, s.err}, err
+}
+
+// faultySnapshot is a snapshot whose scans end with err.
+type faultySnapshot struct {
+	storage.Snapshot
+	err error
+}
+
+func (s faultySnapshot) Scan(lower, upper []byte, yield func(key, value []byte) bool) error {
+	return errors.Join(s.Snapshot.Scan(lower, upper, yield), s.err)
+}
+
 func (s *faultyStore) Reclaim(_ context.Context, lower, upper []byte) error {
 	s.reclaimed = append(s.reclaimed, storage.Range{Lower: lower, Upper: upper})
 	return s.err
