@@ -42,7 +42,15 @@ func getAfter(before func() error, from storage.Reader, key []byte) ([]byte, err
 	return from.Get(key)
 }
 
-// giveBackLargeValue stores a value that lies apart from its object, and gives its partition back.
+// storeLargeValue stores a version of k whose value is stored separately from its object.
+func storeLargeValue(t *testing.T, mr *Runner, k replica.Key, version uint64) {
+	p := mr.node.State().Partition(k)
+	items := []replica.Item{{Key: k, Object: versionOf(version, 100_000)}}
+	op := handoff.NewSalvage(p, 0, mr.self, mr.self, items, handoff.Sending{Throttle: mr.throttle})
+	equal(t, "failure of the write", mr.transfers.run(t.Context(), p, op), nil)
+}
+
+// giveBackLargeValue stores a large value, and gives its partition back.
 // The function beforeRead is called before that value is read.
 func giveBackLargeValue(t *testing.T, beforeRead func(replace func()) error) (log string, _ error) {
 	mr := newLoneKeeper(t, unchanged)
@@ -51,16 +59,11 @@ func giveBackLargeValue(t *testing.T, beforeRead func(replace func()) error) (lo
 	clusterState := mr.node.State()
 	k := key("large")
 	p := clusterState.Partition(k)
-	write := func(version uint64) {
-		items := []replica.Item{{Key: k, Object: versionOf(version, 100_000)}}
-		op := handoff.NewSalvage(p, 0, mr.self, mr.self, items, handoff.Sending{Throttle: mr.throttle})
-		equal(t, "failure of the write", mr.transfers.run(t.Context(), p, op), nil)
-	}
-	write(1)
+	storeLargeValue(t, mr, k, 1)
 	reads := 0
 	mr.store = watchedStore{mr.store, func() error {
 		reads++
-		return beforeRead(func() { write(2) })
+		return beforeRead(func() { storeLargeValue(t, mr, k, 2) })
 	}}
 
 	err := mr.giveBack(t.Context(), upkeep.GiveBack{Partition: p, Owner: mr.self, Types: clusterState.BucketTypes})

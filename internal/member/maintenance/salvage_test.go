@@ -5,7 +5,6 @@ import (
 
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/cluster"
-	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
@@ -14,10 +13,7 @@ import (
 // salvageOfFailingGets returns a salvage of a store that has a large value of k, and whose Gets fail with err.
 func salvageOfFailingGets(t *testing.T, k replica.Key, err error) *salvageJob {
 	mr := newLoneKeeper(t, unchanged)
-	p := mr.node.State().Partition(k)
-	items := []replica.Item{{Key: k, Object: versionOf(1, 100_000)}}
-	op := handoff.NewSalvage(p, 0, mr.self, mr.self, items, handoff.Sending{Throttle: mr.throttle})
-	equal(t, "failure of the write", mr.transfers.run(t.Context(), p, op), nil)
+	storeLargeValue(t, mr, k, 1)
 	store := watchedStore{mr.store, func() error { return err }}
 	return &salvageJob{runner: mr, old: new(cluster.SalvageDir), store: store, report: func(api.SalvageProgress) {}}
 }
