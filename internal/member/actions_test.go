@@ -16,7 +16,7 @@ import (
 	"github.com/ringd/ringd/storage"
 )
 
-// faultyStore is a store whose scans and reclaims end with err. It records the ranges to reclaim.
+// faultyStore is a store whose reclaims, and scans of snapshots, end with err. It records the ranges to reclaim.
 type faultyStore struct {
 	storage.Engine
 	err       error
@@ -24,10 +24,6 @@ type faultyStore struct {
 }
 
 var errDisk = errors.New("input/output error")
-
-func (s *faultyStore) Scan(lower, upper []byte, yield func(key, value []byte) bool) error {
-	return errors.Join(s.Engine.Scan(lower, upper, yield), s.err)
-}
 
 func (s *faultyStore) Snapshot() (storage.Snapshot, error) {
 	snapshot, err := s.Engine.Snapshot()
