@@ -203,12 +203,13 @@ const (
 	capabilityWire9 Capability = "w9"
 )
 
-// These stand for all capabilities added in releases 0.6 and 0.7. The capability list has no space
+// These stand for all capabilities added in releases 0.6, 0.7 and 0.9. The capability list has no space
 // for another name, so no member announces them. They follow from the member's wire version: see
 // Member.Has.
 const (
 	capabilityWire10 Capability = "w10"
 	capabilityWire11 Capability = "w11"
+	capabilityWire12 Capability = "w12"
 )
 
 // capabilitiesByWireVersion lists the names that a member announces from each wire version on, in
@@ -293,6 +294,8 @@ func (m Member) Has(c Capability) bool {
 		return m.WireVersion >= 10
 	case capabilityWire11:
 		return m.WireVersion >= 11
+	case capabilityWire12:
+		return m.WireVersion >= 12
 	}
 	return m.Capabilities.Has(c)
 }

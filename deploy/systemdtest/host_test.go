@@ -22,7 +22,7 @@ import (
 
 var (
 	newFlag = flag.String("new", "HEAD", "commit to package and test, or a .deb file")
-	oldFlag = flag.String("old", released.Sites+","+released.Transactions+","+released.BlobFiles+","+released.Quotas+","+released.Last, "commits to upgrade from, or .deb files, with commas between them")
+	oldFlag = flag.String("old", released.Sites+","+released.Transactions+","+released.BlobFiles+","+released.Quotas+","+released.Snapshots+","+released.Last, "commits to upgrade from, or .deb files, with commas between them")
 )
 
 // within bounds every command and every wait.

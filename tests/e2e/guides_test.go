@@ -266,7 +266,7 @@ func TestGuideToBackups(t *testing.T) {
 func TestGuideToUpgrades(t *testing.T) {
 	t.Parallel()
 	o := newOperator(t)
-	c := o.practiceCluster(3, proctest.Args("--wire-max=10"))
+	c := o.practiceCluster(3, proctest.Args("--wire-max=11"))
 	upgrade := func(members ...*proctest.Process) {
 		for _, m := range members {
 			m.Args = m.Args[1:] // without --wire-max

@@ -12,7 +12,7 @@ import (
 
 // Base is the number of the release that this source is, or will be. The chart and the client libraries
 // have the same number. A program prints it unless a git tag precedes its commit.
-const Base = "0.8.0"
+const Base = "0.9.0"
 
 // Unknown is the version of a program that was built outside a git clone, or with -buildvcs=false.
 const Unknown = Base + "+dev"

@@ -14,9 +14,10 @@ package wire
 //     A forwarded write can be a JSON Patch, keep the expiry, or stage a patch for a transaction.
 //   - Version 11 adds no message. It stands for the capabilities of release 0.7. A vnode can gather
 //     transfers (replica.Transfer.Run), and add the objects to a page of versions. Earlier ones ignore both requests.
+//   - Version 12 adds no message. It stands for the capabilities of release 0.9.
 const (
 	VersionMin = 4
-	VersionMax = 11
+	VersionMax = 12
 )
 
 // Each constant is the first version of the protocol that has a feature. A member of an older

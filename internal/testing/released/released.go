@@ -19,13 +19,14 @@ const (
 	BlobFiles    = "82a48cda" // release 0.5
 	Quotas       = "81b8e636" // release 0.6
 	Snapshots    = "9c75f9ad" // release 0.7
+	Audits       = "24cee29e" // release 0.8
 
 	// Last is the newest release.
-	Last = Snapshots
+	Last = Audits
 )
 
 // All has these commits, from the oldest to the newest.
-var All = []string{StrictKeys, Sites, Transactions, BlobFiles, Quotas, Snapshots}
+var All = []string{StrictKeys, Sites, Transactions, BlobFiles, Quotas, Snapshots, Audits}
 
 // first is the commit of release 0.1.
 const first = "eac9cf4"
