@@ -47,9 +47,6 @@ func (c *Core) beginPut(in *call, r *ringdv1.PutRequest) bool {
 		in.end(nil, err)
 		return true
 	}
-	if w.IfExists {
-		return false
-	}
 	in.shortenTimeout(&w.Options)
 	c.member.BeginWrite(in.ctx, w, in.expect(w.Key, (*Core).endPut))
 	return true
@@ -71,7 +68,7 @@ func (c *Core) beginDelete(in *call, r *ringdv1.DeleteRequest) bool {
 		in.end(nil, err)
 		return true
 	}
-	if w.IfAbsent || w.IfExists {
+	if w.IfAbsent {
 		return false
 	}
 	in.shortenTimeout(&w.Options)

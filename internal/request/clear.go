@@ -136,7 +136,8 @@ func (e *readEntry) checkCovers(part quorum.Part) error {
 		return replica.Invalid("context",
 			"does not cover the counter's exactly-once increments: subtract the count, or leave the context out")
 	}
-	if !covers(e.seen, part.Object.WithoutTombstones()) {
+	isUnread := func(s causal.Sibling) bool { return !s.Tombstone && !e.seen.Covers(s.Dot) }
+	if slices.ContainsFunc(part.Object.Siblings, isUnread) {
 		return replica.Errorf(replica.KindPrecondition,
 			"context: the entry was changed since the context was read, so nothing is cleared: read it again")
 	}

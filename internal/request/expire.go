@@ -2,7 +2,6 @@ package request
 
 import (
 	"context"
-	"slices"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
@@ -12,10 +11,7 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// expire changes a key's expiry by rewriting its value.
-//
-// expire refuses a key with several siblings. A write stores only one value, so their expiries
-// could not all be changed atomically.
+// expire changes the expiry of a strict key by rewriting its value.
 func (c *Core) expire(ctx context.Context, r *ringdv1.ExpireRequest) (*ringdv1.ExpireResponse, error) {
 	options, err := expireOptionsFrom(r.Options)
 	if err != nil {
@@ -24,6 +20,9 @@ func (c *Core) expire(ctx context.Context, r *ringdv1.ExpireRequest) (*ringdv1.E
 	k, err := c.keys.PlainKeyFrom(ctx, r.Key, options)
 	if err != nil {
 		return nil, err
+	}
+	if !k.BucketType.Linearizable {
+		return nil, checks.NotStrict(k.Key.Type, "a change of the expiry could undo a concurrent write or deletion")
 	}
 	var expected causal.Context
 	needsVersion := r.IfMatch != nil && string(r.IfMatch) != ringdv1.AnyValue
@@ -45,14 +44,11 @@ func (c *Core) expire(ctx context.Context, r *ringdv1.ExpireRequest) (*ringdv1.E
 		switch {
 		case err != nil:
 			return nil, err
-		case r.IfMatch != nil && len(values) == 0, needsVersion && !covers(expected, found.Object):
+		case r.IfMatch != nil && len(values) == 0, needsVersion && register.Version(expected) != values[0].State.Version:
 			return nil, replica.Errorf(replica.KindPrecondition,
 				"if_match: the key has no value, or was written since the context was read")
 		case len(values) == 0:
 			return &ringdv1.ExpireResponse{}, nil
-		case len(values) > 1:
-			return nil, replica.Errorf(replica.KindPrecondition,
-				"the key has %d values: merge them first (read the key, and write one value with the context of that read), and then change the expiry", len(values))
 		}
 		v := values[0]
 		tenant := TenantOf(ctx, checks.UncheckedKey(r.Key))
@@ -89,13 +85,4 @@ func expireOptionsFrom(o *ringdv1.WriteOptions) (replica.Options, error) {
 			"can't be true for a change of the expiry, because a fallback may not know the latest value: leave sloppy unset")
 	}
 	return checks.WriteOptionsFrom(o)
-}
-
-// covers reports whether a client's context covers every sibling of o, or matches the version of a
-// strict key.
-func covers(c causal.Context, o causal.Object) bool {
-	if o.IsRegister() {
-		return register.Version(c) == o.State().State.Version
-	}
-	return !slices.ContainsFunc(o.Siblings, func(s causal.Sibling) bool { return !c.Covers(s.Dot) })
 }

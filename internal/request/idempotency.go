@@ -8,7 +8,6 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/format/callresult"
-	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/internal/request/idempotency"
 	"github.com/ringd/ringd/internal/txn/strict"
 	"github.com/ringd/ringd/replica"
@@ -52,7 +51,7 @@ func (rt requestTranslator) Translate(
 	case *ringdv1.PatchRequest:
 		w, err = c.patchFrom(ctx, r)
 	case *ringdv1.InsertRequest:
-		_, err = c.writeFrom(ctx, insertAsPut(r, checks.InsertKey(r.Prefix, id), id[:]))
+		_, err = c.insertFrom(ctx, r, id)
 	case *ringdv1.UpdateRequest:
 		_, err = c.updateFrom(ctx, r)
 	case *ringdv1.TransactRequest:

@@ -25,8 +25,12 @@ func (c *Core) insert(ctx context.Context, r *ringdv1.InsertRequest) (*ringdv1.I
 	if err != nil {
 		return nil, err
 	}
-	key := checks.InsertKey(r.Prefix, checked)
-	put, err := c.put(ctx, insertAsPut(r, key, id))
+	w, err := c.insertFrom(ctx, r, checked)
+	if err != nil {
+		return nil, err
+	}
+	key := []byte(w.Key.Key)
+	result, err := c.write(ctx, w, r.GetOptions().GetDelivery())
 	e, ok := errors.AsType[*replica.Error](err)
 	if ok && (e.MaybeApplied || e.Kind == replica.KindPrecondition || e.Kind == replica.KindAborted) {
 		// Report an unknown outcome, even if if_absent failed. The key is derived from the request
@@ -41,16 +45,22 @@ func (c *Core) insert(ctx context.Context, r *ringdv1.InsertRequest) (*ringdv1.I
 	if err != nil {
 		return nil, err
 	}
+	put := c.putResponse(ctx, w.Key, w.Return, result)
 	return &ringdv1.InsertResponse{Key: key, Context: put.Context, Version: put.Version}, nil
 }
 
-// insertAsPut returns the put that carries out r, with the given key and request id.
-func insertAsPut(r *ringdv1.InsertRequest, key, id []byte) *ringdv1.PutRequest {
-	return &ringdv1.PutRequest{
-		Key:   &ringdv1.Key{BucketType: r.BucketType, Bucket: r.Bucket, Key: key},
+// insertFrom validates r and converts it to a replica.Write with the given request id.
+//
+// The write has the condition IfAbsent in every bucket type. Only attempts of the same insert compete
+// for the key, so the check of a quorum is enough.
+func (c *Core) insertFrom(ctx context.Context, r *ringdv1.InsertRequest, id causal.RequestID) (replica.Write, error) {
+	w, err := c.writeFrom(ctx, &ringdv1.PutRequest{
+		Key:   &ringdv1.Key{BucketType: r.BucketType, Bucket: r.Bucket, Key: checks.InsertKey(r.Prefix, id)},
 		Value: r.Value, ContentType: r.ContentType, Metadata: r.Metadata, Ttl: r.Ttl, ExpiryUnixMs: r.ExpiryUnixMs,
-		Options: r.Options, RequestId: id, IfAbsent: true,
-	}
+		Options: r.Options, RequestId: id[:],
+	})
+	w.IfAbsent = true
+	return w, err
 }
 
 // orderedRequestID returns a new id whose timestamp is followed by the fraction of the millisecond.

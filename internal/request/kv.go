@@ -87,9 +87,6 @@ func (c *Core) getResponse(key replica.Key, head bool, result quorum.Result) *ri
 
 func (c *Core) put(ctx context.Context, r *ringdv1.PutRequest) (*ringdv1.PutResponse, error) {
 	w, err := c.writeFrom(ctx, r)
-	if err == nil && w.IfExists {
-		err = c.replaceAll(ctx, &w, false)
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -169,9 +166,6 @@ func (c *Core) putResponse(
 
 func (c *Core) delete(ctx context.Context, r *ringdv1.DeleteRequest) (*ringdv1.DeleteResponse, error) {
 	w, err := c.deletionFrom(ctx, r)
-	if err == nil && w.IfExists {
-		err = c.replaceAll(ctx, &w, false)
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -240,6 +234,9 @@ func (c *Core) completeWrite(w *replica.Write, sealed []byte, o *ringdv1.WriteOp
 	if err != nil {
 		return err
 	}
+	if err := c.checkTakesCondition(w, sealed); err != nil {
+		return err
+	}
 	if w.IfMatch && string(sealed) == ringdv1.AnyValue {
 		w.IfMatch = false
 		w.IfExists = true
@@ -266,6 +263,19 @@ func (c *Core) completeWrite(w *replica.Write, sealed []byte, o *ringdv1.WriteOp
 	err = setDelivery(w, o.GetDelivery())
 	w.KeepsRefusal = w.Once && c.check.IsStrict(w.Key.Type) && c.member.State().KeepsOutcomes()
 	return err
+}
+
+// checkTakesCondition returns an error if w has a condition, and its key is not strict. The owners of
+// such a key agree on no order of its writes, so two conflicting conditions could both hold.
+//
+// A deletion with an empty context passes, because it never writes: see deleteIfAbsent. It is how a
+// request says that it deletes what a read of a missing key has found.
+func (c *Core) checkTakesCondition(w *replica.Write, sealed []byte) error {
+	neverWrites := w.Delete && len(sealed) == 0
+	if !w.HasCondition() || neverWrites || c.check.IsStrict(w.Key.Type) {
+		return nil
+	}
+	return checks.NotStrict(w.Key.Type, "two conflicting writes could both pass their conditions")
 }
 
 // setDelivery checks the delivery d and sets the fields of w that it requires.

@@ -205,8 +205,7 @@ func (c *Core) lockFrom(ctx context.Context, key *ringdv1.Key, timeout *duration
 		return lockKey{}, err
 	}
 	if !k.BucketType.Linearizable {
-		return lockKey{}, replica.Invalid("bucket_type",
-			"%q is not strict, so two callers could both get a lock: use a strict bucket type", k.Key.Type)
+		return lockKey{}, checks.NotStrict(k.Key.Type, "two callers could both get a lock")
 	}
 	if err := lockrecord.CheckName(k.Key.Key); err != nil {
 		return lockKey{}, replica.Invalid("key", "%v", err)

@@ -76,7 +76,7 @@ func (o *bundleBuilder) add(index int, w replica.Write) {
 	if !ok || t.Linearizable || t.RequestRate > 0 {
 		return
 	}
-	isSimple := w.Context.Empty() && !w.IfMatch && !w.IfExists && !w.Once && w.Return == replica.ReturnNothing
+	isSimple := w.Context.Empty() && !w.Once && w.Return == replica.ReturnNothing
 	if isSimple && len(w.Value) <= bundledBytesMax {
 		o.all = append(o.all, bundleCandidate{index, o.clusterState.Partition(w.Key), new(w)})
 	}

@@ -131,10 +131,10 @@ func writtenBefore(o causal.Object, id causal.RequestID) (older causal.Context, 
 
 // readOptions returns the options for a read that accompanies the write w. R is set to the write's
 // W, so that the read is as available as the write. R is a majority if W is unset, or if the write
-// is exactly-once or conditional.
+// is exactly-once.
 func readOptions(w *replica.Write) replica.Options {
 	o := replica.Options{R: w.Options.W, Sloppy: w.Options.Sloppy, Timeout: w.Options.Timeout}
-	if o.R == replica.Unset || w.Once || w.HasCondition() {
+	if o.R == replica.Unset || w.Once {
 		o.R = replica.Quorum
 	}
 	return o

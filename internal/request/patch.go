@@ -9,6 +9,7 @@ import (
 	"github.com/ringd/ringd/internal/format/jsonpatch"
 	"github.com/ringd/ringd/internal/format/mailbox"
 	"github.com/ringd/ringd/internal/format/mergepatch"
+	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
 )
@@ -44,11 +45,9 @@ func (c *Core) patchFrom(ctx context.Context, r *ringdv1.PatchRequest) (replica.
 	switch {
 	case c.check.IsStrict(w.Key.Type):
 	case r.Value != nil:
-		return w, replica.Invalid("bucket_type",
-			"%q is not strict, so a key can have several values, each with its own expiry: use a strict bucket type, or read the expiry and write with it", w.Key.Type)
+		return w, checks.NotStrict(w.Key.Type, "a key can have several values, each with its own expiry")
 	default:
-		return w, replica.Invalid("bucket_type",
-			"%q is not strict, so two patches at the same time could lose fields: use a strict bucket type, or read the value and write it back", w.Key.Type)
+		return w, checks.NotStrict(w.Key.Type, "two patches at the same time could lose fields")
 	}
 	clusterState := c.member.State()
 	format, text, err := patchIn(r)

@@ -163,9 +163,7 @@ func (c *Core) transactionKeyFrom(ctx context.Context, k *ringdv1.Key, limits st
 		return key, err
 	}
 	if !t.Linearizable {
-		return key, replica.Invalid("bucket_type",
-			"%q is not strict: transactions need a type that was made with `ringctl bucket-type create NAME --strict`",
-			key.Type)
+		return key, checks.NotStrict(key.Type, "a transaction could not lock its keys")
 	}
 	return key, t.CheckWritable()
 }

@@ -80,6 +80,14 @@ func (c *Checker) IsStrict(bucketType string) bool {
 	return t.Linearizable
 }
 
+// NotStrict returns the error for a request that needs a strict key, and names a key of another
+// bucket type. The argument risk says what could go wrong there.
+func NotStrict(bucketType, risk string) error {
+	return replica.Invalid("bucket_type",
+		`%q is not strict, so %s: use a strict bucket type, which is one that was created with the option "strict"`,
+		bucketType, risk)
+}
+
 // Visible returns o as a client sees it, for example without expired values. See causal.Fold.
 //
 // The local clock is not used to hide the expired value of a strict (linearizable) key. The key's

@@ -52,10 +52,6 @@ type keyedAttempt struct {
 	// isIDRefused is set if the stored key has rejected the exactly-once id, and the request is safe to
 	// retry without exactly-once delivery.
 	isIDRefused bool
-	// skipsCondition lets the retry drop the write's condition, such as if_match. It is set if the
-	// condition held before the first attempt but fails now, possibly because another attempt of
-	// this same request, whose outcome is unknown, was applied.
-	skipsCondition bool
 	// needsRetry is set if an immediate retry would give a more definite answer.
 	needsRetry bool
 	// missingPointer is set if the attempt has gone on without the pointer to its receipt.
@@ -132,9 +128,6 @@ func (a *keyedAttempt) runWithReceipt(ctx context.Context) (proto.Message, error
 	r.setTimeout(durationpb.New(end.Left()))
 	if deletion, ok := r.Message.(*ringdv1.DeleteRequest); ok && !deletion.IfMatch && begun.Context != nil {
 		deletion.Context = begun.Context
-	}
-	if a.skipsCondition && begun.HasHeld && begun.Open > 1 && a.keepsLaterValues(ctx) {
-		r.removeCondition(begun.Context)
 	}
 	if call, ok := r.Message.(*ringdv1.CallRequest); ok {
 		return a.runCall(ctx, k, begun, call)
@@ -229,9 +222,6 @@ func (a *keyedAttempt) firstReceipt(
 	if err != nil {
 		return r, err
 	}
-	if a.checksConditionFirst() {
-		return a.withConditionChecked(ctx, r)
-	}
 	d, isDeletion := a.request.Message.(*ringdv1.DeleteRequest)
 	if !isDeletion || d.IfMatch || len(d.Context) > 0 || a.service.check.IsStrict(a.target.Type) {
 		return r, nil
@@ -285,10 +275,6 @@ func (a *keyedAttempt) settle(
 		// only if no attempt was or can be applied.
 		isOvertaken := begun.Open == 1 && !after.isVoid()
 		a.needsRetry = a.isIDRefused || isOvertaken
-	}
-	if failure == nil && after.HasHeld && !after.hasOutcome() && !after.isVoid() && isDueToCondition(err) {
-		a.skipsCondition = true
-		a.needsRetry = true
 	}
 	switch {
 	case a.hasOptionalPart(answer): // the receipt may lack that part

@@ -121,20 +121,6 @@ func (r idempotentRequest) condition() (context []byte, exists bool) {
 	return nil, ok && put.IfAbsent
 }
 
-// removeCondition makes a put or deletion unconditional, replacing the values that context covers.
-// It modifies r, so call it only on a result of copyWithID.
-func (r idempotentRequest) removeCondition(context []byte) {
-	switch m := r.Message.(type) {
-	case *ringdv1.PutRequest:
-		m.IfAbsent = false
-		m.IfMatch = false
-		m.Context = context
-	case *ringdv1.DeleteRequest:
-		m.IfMatch = false
-		m.Context = context
-	}
-}
-
 // copyWithID returns a deep copy of r with the given request_id. Unless r is a CallRequest, the
 // copy's write options are never nil.
 func (r idempotentRequest) copyWithID(id []byte) idempotentRequest {

@@ -25,11 +25,7 @@ type requestReceipt struct {
 	// delivery the client asked for. The strict key then records the request's outcome. A member of an
 	// earlier release drops this field when it begins an attempt.
 	IsStrictOnce bool `json:"strict_once,omitempty"`
-	// HasHeld is true if the request's condition, such as if_match, was met before the first attempt.
-	// It is set only for keys that are not strict.
-	HasHeld bool `json:"held,omitempty"`
-	// Context covers the values that an unconditional attempt replaces. It is set together with
-	// HasHeld, and for a deletion that needs a context but has none.
+	// Context covers the values that a deletion without a context of its own deletes.
 	Context []byte `json:"context,omitempty"`
 	// Open counts the attempts that have begun, and are not known to have ended without an effect.
 	//

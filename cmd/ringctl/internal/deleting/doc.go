@@ -1,8 +1,8 @@
 // Package deleting deletes the keys of a bucket.
 //
-// Keys are listed page by page. Each key is read, and then deleted on the condition that it has not
-// been written since. Deleted keys no longer appear in the listing, so rerunning an interrupted
-// deletion continues where it stopped.
+// Keys are listed page by page. Each key is read, and then the values that were read are deleted.
+// Deleted keys no longer appear in the listing, so rerunning an interrupted deletion continues where
+// it stopped.
 package deleting
 
 import (
@@ -23,6 +23,8 @@ type Config struct {
 	// Clear is true if the bucket holds a data type, such as counters or sets. These objects are
 	// cleared without being read first.
 	Clear bool
+	// Strict is true if the bucket type is strict.
+	Strict bool
 	// Workers is how many keys are deleted at the same time, at least 1.
 	Workers int
 	// RetryPolicy is the retry policy while members are down. If it is exhausted for one key, the deletion
@@ -36,7 +38,7 @@ type Config struct {
 type Report struct {
 	// Deleted is how many keys were deleted, and Bytes the size of their values.
 	Deleted, Bytes int64
-	// Kept is how many keys were written after they had been read, and so were not deleted.
+	// Kept is how many strict keys were written after they had been read, and so were not deleted.
 	Kept int64
 	// Gone is how many keys had no value any more when they were read.
 	Gone int64

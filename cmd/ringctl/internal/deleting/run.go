@@ -124,11 +124,15 @@ func (d *bucketDeleter) delete(key string) (bytes int64, err error) {
 	for _, s := range found.Siblings {
 		bytes += int64(s.Size)
 	}
+	asRead := client.Replaces(found.Context)
+	if d.config.Strict {
+		asRead = client.IfMatch(found.Context)
+	}
 	// Use one request id for all attempts. If the first attempt was applied, a retry would fail its
 	// IfMatch condition, but the id lets members recognize it as a duplicate.
 	id := client.NewRequestID()
 	return bytes, d.config.RetryPolicy.Do(d.ctx, func(ctx context.Context) error {
-		_, err := d.config.Bucket.Delete(ctx, key, client.IfMatch(found.Context), client.WithRequestID(id))
+		_, err := d.config.Bucket.Delete(ctx, key, asRead, client.WithRequestID(id))
 		return err
 	})
 }

@@ -33,6 +33,10 @@ var allAdvice = []errorHint{
 	{to: saying("(value_bytes_max)"), text: "ringctl settings set value_bytes_max SIZE raises it"},
 	{to: knownerror.Quota, text: "ringctl bucket-type update --bytes-max raises it, with --bucket or --prefix if it has one"},
 
+	{
+		to:   saying("use a strict bucket type"),
+		text: "ringctl bucket-type create NAME --strict creates one, and --bucket-type NAME selects it",
+	},
 	{to: saying("use the operations for data types"), text: "these are ringctl counter, set, map, register, flag and hll"},
 	{to: saying("and inspect shows one object"), text: "ringctl verify tells which differ"},
 	{to: saying("is for all partitions, and takes no key"), text: "use ringctl call --all"},

@@ -44,9 +44,9 @@ func bucketDeleteCommand(ctl *cli.Session) *cobra.Command {
 		Use:   "delete BUCKET",
 		Short: "Delete the keys of a bucket one by one",
 		Long: `delete asks whether to continue, lists the keys of a bucket, and deletes each as it was
-when it was read. A key that is written in the meantime is kept and counted. If the
-write is concurrent with the deletion, both become siblings (with last-write-wins,
-the later one wins). Counters, sets and other data types are cleared, and concurrent
+when it was read. A value that is written in the meantime stays, and a strict key
+with such a value is counted as kept. With last-write-wins, the later of the write and
+the deletion wins. Counters, sets and other data types are cleared, and concurrent
 changes stay. Keys that are created in the meantime may be deleted or not. Values
 come back only from a backup: see "ringctl backup" and "ringctl restore". If
 nobody writes to the bucket, "ringctl bucket drop" is much faster.
@@ -97,6 +97,7 @@ func runBucketDelete(ctl *cli.Session, cmd *cobra.Command, f bucketDeleteFlags, 
 	config := deleting.Config{
 		Bucket:      c.BucketType(f.key.BucketType).Bucket(bucket),
 		Clear:       bucketType.GetData() != ringdv1.DataKind_DATA_KIND_NONE,
+		Strict:      bucketType.GetStrict(),
 		Workers:     f.workers,
 		RetryPolicy: retry.Policy{RetryFor: f.retryFor},
 	}
