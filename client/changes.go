@@ -17,6 +17,8 @@ type Event struct {
 	Bucket, Key string
 	Kind        EventKind
 	// Object is what a read of the key would have returned. It has siblings only if Kind is KeyWritten.
+	// Every event of a strict key has a Version, which grows across deletions too. A member of release
+	// 0.8 reports it only for KeyWritten.
 	Object
 }
 
@@ -267,6 +269,9 @@ func (o *changesOp) deliver(r *ringdv1.ChangesResponse) error {
 			Key:    string(c.Key),
 			Kind:   EventKind(c.Kind),
 			Object: objectOf(c.Siblings, c.Context),
+		}
+		if c.Version != 0 {
+			out.Events[i].Version = c.Version
 		}
 	}
 	if !o.yield(out, nil) {

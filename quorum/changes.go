@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -182,6 +183,9 @@ func (c *changesPageRead) stepRead(now time.Time, i int, e replica.Event, fx *Ef
 		fx.Result = own.Result
 	}
 	c.page.Changes[i].Object = own.Result.Object
+	if c.view.Quorums.Linearizable {
+		c.page.Changes[i].Version = register.EventVersion(own.Result.Object, own.Result.Merged)
+	}
 	c.missing--
 }
 

@@ -184,3 +184,30 @@ func TestObjectOfTheSourceIsConfirmedOrRead(t *testing.T) {
 		d.wantChanges(latest)
 	}
 }
+
+func TestEveryStrictChangeHasAVersion(t *testing.T) {
+	tombstoneAt := func(b causal.Ballot, state causal.State) replica.ReadAnswer {
+		o := registerAt(b)
+		state.Voted = true
+		o.Siblings[0] = causal.Sibling{Dot: b.Dot(3), Tombstone: true, State: &state}
+		return voteOf(o)
+	}
+	for name, c := range map[string]struct {
+		answer replica.ReadAnswer
+		want   causal.Ballot
+	}{
+		"a value":                         {voteOf(registerAt(6)), 6},
+		"a deletion, proposed again":      {tombstoneAt(9, causal.State{Version: 7}), 7},
+		"a forgotten deletion":            {replica.ReadAnswer{Seen: causal.Ballots{Accepted: 20}.Vector(3)}, 20},
+		"a refused write after that":      {tombstoneAt(22, causal.State{Forgotten: 20}), 22},
+		"a key that has never had values": {replica.ReadAnswer{}, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := changesFrom(t, strictView("a", ""), "c")
+			d.answer("c", listing(testKey))
+			d.answer("a", c.answer)
+			d.answer("c", c.answer)
+			wantSame(t, "version", d.result.Changes.Changes[0].Version, c.want)
+		})
+	}
+}

@@ -38,3 +38,20 @@ func Chosen(reports []Report, majority int) (causal.Ballot, bool) {
 	}
 	return 0, false
 }
+
+// EventVersion returns the version with which a change feed reports o, the result of a linearizable
+// read. It is never 0. No earlier write of the key has a higher version, and every later write has
+// one. The argument merged is the highest Report.Merged, and counts if the read found no record.
+func EventVersion(o causal.Object, merged causal.Ballot) causal.Ballot {
+	s := o.State()
+	switch {
+	case s == nil:
+		// A deleted key's record is removed only after all owners have merged its ballot.
+		return max(merged, 1)
+	case s.Tombstone && s.State.Version <= s.State.Forgotten:
+		// The state doesn't know the key's last deletion, for example because a refused write has
+		// created the record again.
+		return o.Ballots().Accepted
+	}
+	return s.State.Version
+}

@@ -94,6 +94,8 @@ type Change struct {
 	Key Key
 	// Object has no value if the key was deleted.
 	Object causal.Object
+	// Version orders the changes of a strict key, including its deletions. It is 0 for other keys.
+	Version causal.Ballot
 }
 
 func (Changes) message()       {}

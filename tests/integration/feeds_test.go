@@ -223,6 +223,13 @@ func (f *follower) has() states {
 	return maps.Clone(f.states)
 }
 
+// versionOf returns the version in the last event of "bucket/key".
+func (f *follower) versionOf(name string) uint64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.last[name].Version
+}
+
 func (f *follower) endsWith(t *testing.T, want error, words string) {
 	t.Helper()
 	f.await(t, want, func() bool { return f.ended })
@@ -256,12 +263,26 @@ func (w world) testKinds(t *testing.T, bucketType string) {
 	put(t, b, "deleted", "v")
 	put(t, b, "expires", "v", client.WithTTL(time.Second))
 	at := f.sees(t, states{"kinds/stays": "written v", "kinds/deleted": "written v"})
-	retry(t, func(ctx context.Context) error {
-		_, err := b.Delete(ctx, "deleted", atOwners)
-		return err
-	})
+	written := f.versionOf("kinds/deleted")
+	remove := func() {
+		retry(t, func(ctx context.Context) error {
+			_, err := b.Delete(ctx, "deleted", atOwners)
+			return err
+		})
+	}
+	remove()
 	want := states{"kinds/deleted": "deleted", "kinds/expires": "expired"}
 	f.sees(t, want)
+	if bucketType == "strict" {
+		deleted := f.versionOf("kinds/deleted")
+		put(t, b, "deleted", "again")
+		f.sees(t, states{"kinds/deleted": "written again"})
+		if again := f.versionOf("kinds/deleted"); deleted <= written || again <= deleted || f.versionOf("kinds/expires") == 0 {
+			t.Errorf("a write, its deletion and the next write have the versions %d, %d and %d, and an expiry has %d",
+				written, deleted, again, f.versionOf("kinds/expires"))
+		}
+		remove()
+	}
 	follow(t, w.c, b).sees(t, want)
 	follow(t, w.c, b, client.From(at)).sees(t, states{"kinds/deleted": "deleted"})
 }

@@ -342,8 +342,11 @@ type KeyChange struct {
 	Key    []byte                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
 	Kind   KeyChange_Kind         `protobuf:"varint,3,opt,name=kind,proto3,enum=ringd.v1.KeyChange_Kind" json:"kind,omitempty"`
 	// siblings and context are as in GetResponse.
-	Siblings      []*Sibling `protobuf:"bytes,4,rep,name=siblings,proto3" json:"siblings,omitempty"`
-	Context       []byte     `protobuf:"bytes,5,opt,name=context,proto3" json:"context,omitempty"`
+	Siblings []*Sibling `protobuf:"bytes,4,rep,name=siblings,proto3" json:"siblings,omitempty"`
+	Context  []byte     `protobuf:"bytes,5,opt,name=context,proto3" json:"context,omitempty"`
+	// version orders the events of a strict key, whatever their kind. It grows with every write and deletion, and a
+	// deletion may come again with a higher version. It is 0 for other keys. A member of release 0.8 sends 0 too.
+	Version       uint64 `protobuf:"varint,6,opt,name=version,proto3" json:"version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -411,6 +414,13 @@ func (x *KeyChange) GetContext() []byte {
 		return x.Context
 	}
 	return nil
+}
+
+func (x *KeyChange) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
 }
 
 type GroupChangesRequest struct {
@@ -665,13 +675,14 @@ const file_ringd_v1_feeds_proto_rawDesc = "" +
 	"\achanges\x18\x01 \x03(\v2\x13.ringd.v1.KeyChangeR\achanges\x124\n" +
 	"\tpositions\x18\x02 \x03(\v2\x16.ringd.v1.FeedPositionR\tpositions\x12\x1b\n" +
 	"\tcaught_up\x18\x03 \x01(\bR\bcaughtUp\x12#\n" +
-	"\rof_collection\x18\x04 \x01(\bR\fofCollection\"\xfe\x01\n" +
+	"\rof_collection\x18\x04 \x01(\bR\fofCollection\"\x98\x02\n" +
 	"\tKeyChange\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\fR\x06bucket\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12,\n" +
 	"\x04kind\x18\x03 \x01(\x0e2\x18.ringd.v1.KeyChange.KindR\x04kind\x12-\n" +
 	"\bsiblings\x18\x04 \x03(\v2\x11.ringd.v1.SiblingR\bsiblings\x12\x18\n" +
-	"\acontext\x18\x05 \x01(\fR\acontext\"P\n" +
+	"\acontext\x18\x05 \x01(\fR\acontext\x12\x18\n" +
+	"\aversion\x18\x06 \x01(\x04R\aversion\"P\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aWRITTEN\x10\x01\x12\v\n" +

@@ -101,6 +101,7 @@ type keyChange struct {
 	Key       *string   `json:"key,omitempty"`
 	KeyB64    []byte    `json:"key_b64,omitempty"`
 	Context   string    `json:"context,omitempty"`
+	Version   string    `json:"version,omitempty" doc:"Orders the events of a strict key, deletions included. In decimal."`
 	Siblings  []sibling `json:"siblings"`
 }
 
@@ -108,6 +109,7 @@ func (x *requestState) changeOf(c *ringdv1.KeyChange) keyChange {
 	change := keyChange{
 		Kind:     strings.ToLower(c.Kind.String()),
 		Context:  contextText(c.Context),
+		Version:  decimal(c.Version),
 		Siblings: x.options.siblingsOf(c.Siblings),
 	}
 	change.Bucket, change.BucketB64 = textOrBytes(c.Bucket)

@@ -190,6 +190,7 @@ func (s *feedSink) changeTo(c replica.Change) *ringdv1.KeyChange {
 		Bucket:  []byte(c.Key.Bucket),
 		Key:     []byte(c.Key.Key),
 		Context: s.service.check.SealRead(c.Key, seen, c.Object, visible),
+		Version: uint64(c.Version),
 	}
 	switch {
 	case replica.SizeOf(visible).Bytes > changeBytesMax:

@@ -65,6 +65,24 @@ func TestAnIDAndAPositionStandForEachOther(t *testing.T) {
 	equal(t, "from the first id again", keysIn(send(t, changes, "", "Last-Event-ID: "+id)), []string{"b", "c"})
 }
 
+func TestTheDeletionOfAStrictKeyHasAVersion(t *testing.T) {
+	bucket := "/v1/types/strict-fed/buckets/" + fresh()
+	lastVersion := func(kind string) uint64 {
+		body := send(t, "GET "+bucket+"/changes?follow=false", "").is(200, `"kind":"`+kind+`"`).body
+		var event struct {
+			Version uint64 `json:",string"`
+		}
+		must(t, json.NewDecoder(strings.NewReader(body[strings.LastIndex(body, `{"kind"`):])).Decode(&event))
+		return event.Version
+	}
+	send(t, "PUT "+bucket+"/keys/a", "1").is(204)
+	written := lastVersion("written")
+	send(t, "DELETE "+bucket+"/keys/a", "").is(204)
+	if deleted := lastVersion("deleted"); written == 0 || deleted <= written {
+		t.Errorf("the write has the version %d, and its deletion %d", written, deleted)
+	}
+}
+
 func TestAnEventSourceIsNotEndedByAPassingFailure(t *testing.T) {
 	stopping := httpfront.New(httpfront.Config{})
 	<-stopping.Close()

@@ -65,6 +65,7 @@ func (w withMember) Run() int {
 	for _, t := range []*ringdv1.BucketType{
 		{Name: "strict", Strict: true},
 		{Name: "fed", Separator: ":", FeedRetention: durationpb.New(time.Hour)},
+		{Name: "strict-fed", Strict: true, FeedRetention: durationpb.New(time.Hour)},
 		{Name: "counters", Data: ringdv1.DataKind_DATA_KIND_COUNTER},
 		{Name: "sets", Data: ringdv1.DataKind_DATA_KIND_SET},
 		{Name: "maps", Data: ringdv1.DataKind_DATA_KIND_MAP},

@@ -36,7 +36,8 @@ Each line is an event: its kind, the bucket, the key and the key's values, with 
 between them. Text that is not printable is quoted as in Go. The kinds are written,
 deleted, expired and changed. "changed" has no values, so read the key: it is the kind
 for data types and for very large values. With "-o json" each line is an object: kind,
-bucket_type, bucket, key, context, version and siblings, as "get" prints them.
+bucket_type, bucket, key, context, version and siblings, as "get" prints them. Every
+event of a strict key has a version, which grows across deletions too.
 
 Every change is printed at least once, and the changes of one key in order. Changes that
 follow each other closely may come as one. "--from start" first prints every key.
