@@ -166,7 +166,7 @@ func TestBatchKeepsDoubt(t *testing.T) {
 					}
 					return first(f, r)
 				})
-				for _, r := range c.Bucket("b").BatchPut(t.Context(), []client.PutItem{{Key: a}, {Key: b}}, client.IfAbsent(), client.ReturnBody()) {
+				for _, r := range c.Bucket("b").BatchPut(t.Context(), []client.PutItem{{Key: a}, {Key: b}}, client.ReturnBody()) {
 					if !errors.Is(r.Err, client.ErrUnknown) {
 						t.Errorf("answered %v", r.Err)
 					}

@@ -99,7 +99,7 @@
 //   - Any other write ends with ErrUnknown, because a second attempt might overwrite a later value.
 //
 // A program need not tell the client which types are strict. The client asks the cluster about a
-// bucket type before its first retry of a write to that type.
+// bucket type before its first conditional write, and before its first retry of a write to that type.
 //
 // [Client.RunTransaction] reads and changes several strict keys together, and [Client.Transact] does so in one request.
 //
@@ -114,13 +114,12 @@
 // A value may expire: after the bucket type's default, or as [WithTTL] or [WithExpiry] say. Then
 // reads don't show it, and a key without another value is [ErrNotFound]. Members use the time
 // that most of their clocks agree on. [Bucket.Expire] and [Bucket.ExpireAt] change or remove the
-// expiry of a stored value.
+// expiry of a strict key.
 //
 // # Siblings
 //
 // If several clients write a key at the same time, all values are kept, as siblings. A write that
-// should replace what was read carries the context of the read: [Replaces], or [IfMatch] if the
-// write must fail when the key was changed in the meantime. That also works with the context of a
-// key without a value. [Overwrite] replaces what is there, whatever it is. Equal siblings are read
-// as one.
+// should replace what was read carries the context of the read: see [Replaces]. [Overwrite] replaces
+// what is there, whatever it is. Equal siblings are read as one. A write that must fail when the key
+// was changed in the meantime needs a strict key, and [IfMatch].
 package client

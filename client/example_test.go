@@ -45,11 +45,9 @@ func Example() {
 	}
 
 	// Merged by the program, and written with the context that was read: it
-	// replaces both, unless someone else wrote meanwhile.
-	_, err = carts.Put(ctx, "alice", []byte("one apple, two pears"), client.IfMatch(cart.Context))
+	// replaces both. What someone else wrote meanwhile stays as a sibling.
+	_, err = carts.Put(ctx, "alice", []byte("one apple, two pears"), client.Replaces(cart.Context))
 	switch {
-	case errors.Is(err, client.ErrPrecondition), errors.Is(err, client.ErrAborted):
-		fmt.Println("someone else was faster: read again")
 	case errors.Is(err, client.ErrUnknown):
 		fmt.Println("it may have been applied: read to find out")
 	case err != nil:

@@ -13,15 +13,14 @@ import (
 	"github.com/ringd/ringd/internal/base/clock"
 )
 
-// Expire makes the value of a key expire after ttl, which has to be above 0. If the key has no
-// value, the error is [ErrNotFound]. If it has several, the error is [ErrPrecondition]: merge them
-// first. The user needs grants to read and to write.
+// Expire makes the value of a strict key expire after ttl, which has to be above 0. If the key has no
+// value, the error is [ErrNotFound]. If the bucket type is not strict, it is [ErrInvalid]. The user
+// needs grants to read and to write.
 //
 // A member writes the value again, as a put with [IfMatch] would. So the key gets a new context and
-// version. Unless the bucket type is strict, this rewrite can bring an old value back: that happens
-// if the write or deletion that replaced the value has not reached a majority of the owners.
+// version.
 //
-// The options are IfMatch, [IfExists], [W], [PW] and [DW]. Fallback members never count toward the quorum.
+// The options are IfMatch, [IfExists], [W], [PW] and [DW].
 func (b *Bucket) Expire(ctx context.Context, key string, ttl time.Duration, opts ...WriteOption) (Written, error) {
 	e := b.expireOp(key, WithTTL(ttl), opts)
 	if ttl <= 0 {
@@ -54,11 +53,12 @@ func (b *Bucket) expireOp(key string, expiry PutOption, opts []WriteOption) *exp
 	}
 	e.setAnyValue(s)
 	e.write = true
+	e.needsStrict = true
 	e.protoKey = protoKey(e.key)
 	e.size += len(s.context)
-	// Don't retry: a delayed attempt could change the expiry of a newer value, or write back a stale
-	// value. The exception is a change that is conditional on a strict key's version.
-	e.resend, e.repeat = resendNever, repeatNever
+	// Don't retry: a delayed attempt could change the expiry of a newer value. The exception is a
+	// change that is conditional on the key's version.
+	e.resend = resendNever
 	if s.ifMatch && !s.needsAnyValue() {
 		e.resend = resendUnchanged
 	}
@@ -105,8 +105,7 @@ func (b *Bucket) expireByPut(ctx context.Context, e *expireOp) (Written, error) 
 	ctx, cancel := b.c.withProgressTimeout(ctx)
 	defer cancel()
 	for retries := 0; ; retries++ {
-		o, err := b.Get(ctx, e.key.key, R(Quorum), Sloppy(false))
-		values := slices.DeleteFunc(o.Siblings, func(s Sibling) bool { return s.Deleted })
+		o, err := b.Get(ctx, e.key.key)
 		needsSameContext := e.settings.ifMatch && !e.settings.needsAnyValue()
 		switch {
 		case err != nil && o.Context == nil:
@@ -116,9 +115,6 @@ func (b *Bucket) expireByPut(ctx context.Context, e *expireOp) (Written, error) 
 				"if_match: the key has no value, or was written since the context was read")
 		case err != nil:
 			return Written{}, err
-		case len(values) > 1:
-			return Written{}, e.refusal(CodePrecondition,
-				fmt.Sprintf("the key has %d values: merge them first", len(values)))
 		}
 		asAsked := putOption(func(p *putOp) {
 			p.settings = e.settings
@@ -126,9 +122,9 @@ func (b *Bucket) expireByPut(ctx context.Context, e *expireOp) (Written, error) 
 			p.expiry = e.expiry
 			p.settings.ifExists = false // IfMatch below implies that the key exists
 		})
-		v := values[0]
+		v := o.Siblings[0]
 		w, err := b.Put(ctx, e.key.key, v.Value, asAsked, ContentType(v.ContentType),
-			Metadata(v.Metadata), IfMatch(o.Context), Sloppy(false))
+			Metadata(v.Metadata), IfMatch(o.Context))
 		if !errors.Is(err, ErrPrecondition) && !errors.Is(err, ErrAborted) {
 			return Written{Context: w.Context, Version: w.Version}, err
 		}

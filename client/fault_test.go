@@ -114,7 +114,8 @@ func TestRefusedConnectionLeavesNoDoubt(t *testing.T) {
 			f.connect(t, c)
 			f.members[1].kill()
 			synctest.Wait()
-			_, err := c.Bucket("b").Put(t.Context(), f.keyAt(1), nil, client.IfAbsent())
+			f.setHook(after(0, precondition))
+			_, err := c.Bucket("b").Put(t.Context(), f.keyAt(1), nil)
 			if !errors.Is(err, client.ErrPrecondition) {
 				t.Errorf("by calls %v: %v", calls, err)
 			}
@@ -224,9 +225,7 @@ func TestBrokenStreamIsRetriedUnderTheSameID(t *testing.T) {
 // A conditional put is applied, its answer is lost, and the next attempt finds
 // the key taken, by the put itself: nobody may call that failed.
 func TestOwnEffectIsNotAPreconditionFailure(t *testing.T) {
-	with(t, 3, func(t *testing.T, f *cluster) {
-		c := f.client(t, nil)
-		defer c.Close()
+	withStrict(t, func(t *testing.T, f *cluster, b *client.Bucket) {
 		var once sync.Once
 		f.setHook(func(ctx context.Context, m *member, r *ringdv1.PipelineRequest) *ringdv1.PipelineResponse {
 			once.Do(func() {
@@ -235,7 +234,7 @@ func TestOwnEffectIsNotAPreconditionFailure(t *testing.T) {
 			})
 			return nil
 		})
-		_, err := c.Bucket("b").Put(t.Context(), "k", []byte("v"), client.IfAbsent())
+		_, err := b.Put(t.Context(), "k", []byte("v"), client.IfAbsent(), client.Deliver(client.ExactlyOnce))
 		var e *client.Error
 		if !errors.Is(err, client.ErrUnknown) || errors.Is(err, client.ErrPrecondition) || !errors.As(err, &e) || !e.MaybeApplied {
 			t.Errorf("answered %v", err)
@@ -268,7 +267,7 @@ func TestRefusedHedgeWaitsForTheFirstAttempt(t *testing.T) {
 					<-time.After(time.Second)
 					return test.late
 				})
-				_, err := c.Bucket("b").Put(t.Context(), "k", nil, client.IfAbsent())
+				_, err := c.Bucket("b").Put(t.Context(), "k", nil)
 				if !errors.Is(err, test.want) || attempts.Load() != 2 {
 					t.Errorf("answered %v after %d attempts", err, attempts.Load())
 				}
@@ -403,7 +402,7 @@ func TestWithoutPipeline(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if _, err := b.Put(t.Context(), "1", nil, client.IfAbsent()); !errors.Is(err, client.ErrPrecondition) {
+		if _, err := b.Put(t.Context(), "", nil); !errors.Is(err, client.ErrInvalid) {
 			t.Errorf("a refusal by a call of its own: %v", err)
 		}
 		if _, err := b.Delete(t.Context(), "1"); err != nil {

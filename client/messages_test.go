@@ -15,7 +15,7 @@ import (
 
 // Every option reaches the member, and every field of the response reaches the caller.
 func TestFieldsOfPlainValues(t *testing.T) {
-	scripted(t, func(t *testing.T, s *script, b *client.Bucket) {
+	scriptedType(t, true, func(t *testing.T, s *script, b *client.Bucket) {
 		ctx, id, read := t.Context(), client.NewRequestID(), client.Context("read")
 		const options = `options{w{number:3} pw{number:2} dw{number:0} sloppy:true delivery:DELIVERY_EXACTLY_ONCE}`
 		const shown = `siblings{value:"v" value_size:9 content_type:"c" metadata{key:"a" value:"b"} modified_unix_ms:5 expiry_unix_ms:6} siblings{tombstone:true}`
@@ -32,6 +32,11 @@ func TestFieldsOfPlainValues(t *testing.T) {
 		s.expect(`delete{context:"read" if_match:true `+options+`}`, `delete{context:"new"}`)
 		got = results(b.Delete(ctx, "k", w, pw, dw, sloppy, once, client.WithRequestID(id), client.IfMatch(read)))
 		same(t, append(got, s.ids), client.Written{Context: client.Context("new"), RequestID: id}, nil, []string{id.String()})
+
+		for _, empty := range []client.Context{nil, {}} {
+			s.expect(`delete{if_match:true options{}}`, `error{code:9}`)
+			is(t, errOf(b.Delete(ctx, "k", client.IfMatch(empty))), client.ErrPrecondition)
+		}
 
 		s.expect(`update{changes{increment:1} `+options+`}`, `update{}`)
 		is(t, b.Counter("k").Increment(ctx, 1, w, pw, dw, sloppy, once, client.WithRequestID(id)), nil)
@@ -69,10 +74,6 @@ func TestWritesThatReadFirst(t *testing.T) {
 		is(t, errOf(b.Delete(ctx, "k", client.Sloppy(false), client.Replaces(nil))), nil)
 		s.expect(look, `get{}`, `put{options{}}`, `put{}`)
 		is(t, errOf(b.Put(ctx, "k", nil, client.Overwrite())), nil)
-		for _, empty := range []client.Context{nil, {}} {
-			s.expect(`delete{if_match:true options{}}`, `error{code:9}`)
-			is(t, errOf(b.Delete(ctx, "k", client.IfMatch(empty))), client.ErrPrecondition)
-		}
 		for _, o := range []client.PutOption{client.IfAbsent(), client.IfMatch(nil), client.Replaces(client.Context("c"))} {
 			is(t, errOf(b.Put(ctx, "k", nil, o, client.Overwrite())), client.ErrInvalid)
 		}

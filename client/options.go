@@ -192,13 +192,16 @@ func Overwrite() PutOption { return putOption(func(p *putOp) { p.overwrite = tru
 // IfMatch is like [Replaces], but the write fails with [ErrPrecondition] if the key was written
 // after the read that returned c. If c comes from a read that found no value, the write succeeds
 // only if the key still has none.
+//
+// Like every condition, IfMatch needs a strict bucket type: see [BucketType.CreateStrict]. In any other
+// type, the write fails with [ErrInvalid].
 func IfMatch(c Context) WriteOption {
 	return func(s *writeSettings) { s.context, s.ifMatch = c, true }
 }
 
-// IfExists refuses a write with [ErrPrecondition] if the key has no value. Otherwise the write
-// replaces what is there, as with [Overwrite]. After an attempt that may have been applied, the
-// write is sent again only if it is [ExactlyOnce].
+// IfExists refuses a write with [ErrPrecondition] if the key has no value. It needs a strict bucket
+// type. After an attempt that may have been applied, the write is sent again only if it is
+// [ExactlyOnce].
 func IfExists() WriteOption { return func(s *writeSettings) { s.ifMatch, s.ifExists = true, true } }
 
 // setAnyValue encodes the option IfExists as an IfMatch with the wildcard context ringdv1.AnyValue,
@@ -217,7 +220,7 @@ func (h *opHeader) setAnyValue(s *writeSettings) {
 // match, this condition can fail and later hold again.
 func (s *writeSettings) needsAnyValue() bool { return string(s.context) == ringdv1.AnyValue }
 
-// IfAbsent refuses a put with [ErrPrecondition] if the key has a value.
+// IfAbsent refuses a put with [ErrPrecondition] if the key has a value. It needs a strict bucket type.
 func IfAbsent() PutOption { return putOption(func(p *putOp) { p.ifAbsent = true }) }
 
 // WithTTL makes a value expire after d, counted from when a member receives the put. If d is 0, the

@@ -78,11 +78,8 @@ func TestWhichRequestsPreferAnOwner(t *testing.T) {
 				t.Errorf("%s: the members got %v", what, byMember)
 			}
 		}
-		f.wantFirstOwners(t, "IfAbsent", putter(t, c, 1, client.IfAbsent()))
-		f.wantFirstOwners(t, "IfMatch", putter(t, c, 1, client.IfMatch(old)))
 		f.wantFirstOwners(t, "ExactlyOnce", putter(t, c, 1, client.Deliver(client.ExactlyOnce)))
 		f.wantFirstOwners(t, "large puts", putter(t, c, 17<<10))
-		f.wantFirstOwners(t, "conditional deletes", func(key string) { _, _ = c.Bucket("b").Delete(t.Context(), key, client.IfMatch(old)) })
 	})
 }
 

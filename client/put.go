@@ -83,7 +83,7 @@ type putOp struct {
 // prepare sets the fields that all attempts share.
 func (p *putOp) prepare() {
 	p.setWrite(&p.settings)
-	p.anyOwner = p.anyOwner && !p.ifAbsent
+	p.needsStrict = p.needsStrict || p.ifAbsent
 	p.returnsValues = p.answer == ringdv1.PutRequest_RETURN_BODY
 	p.protoKey = protoKey(p.key)
 	p.size += len(p.value) + len(p.contentType) + len(p.settings.context)

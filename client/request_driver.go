@@ -46,6 +46,8 @@ type opHeader struct {
 	size  int       // bytes of the fields that may be large
 	// invalidErr is why the request can't be sent; nil if it can.
 	invalidErr *Error
+	// needsStrict is true if the write has a condition, or changes an expiry: see Client.checkStrict.
+	needsStrict bool
 	// maybeApplied is true if the write was sent before, and may have been applied.
 	maybeApplied bool
 	// atMostOnce is true if the write has the delivery mode AtMostOnce, and so is never retried.
@@ -121,6 +123,7 @@ type requestDriver struct {
 
 // do sends op until its outcome is known, or until the deadline has passed.
 func (c *Client) do(ctx context.Context, op operation) (*ringdv1.PipelineResponse, error) {
+	c.checkStrict(ctx, op)
 	if wrong := op.head().invalidErr; wrong != nil {
 		op.head().annotate(wrong)
 		return nil, wrong

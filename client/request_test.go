@@ -31,6 +31,7 @@ func with(t *testing.T, n int, body func(t *testing.T, f *cluster)) {
 
 func TestRequestsAndOptions(t *testing.T) {
 	with(t, 3, func(t *testing.T, f *cluster) {
+		f.describe = func(*member) (bool, error) { return true, nil }
 		c := f.client(t, nil)
 		defer c.Close()
 		ctx := t.Context()

@@ -36,9 +36,15 @@ type script struct {
 
 // scripted runs body with the bucket "b" of type "t", once over streams and once over unary calls.
 func scripted(t *testing.T, body func(t *testing.T, s *script, b *client.Bucket)) {
+	scriptedType(t, false, body)
+}
+
+// scriptedType is like scripted, for a bucket type that may be strict.
+func scriptedType(t *testing.T, isStrict bool, body func(t *testing.T, s *script, b *client.Bucket)) {
 	for name, unary := range map[string]bool{"stream": false, "unary": true} {
 		t.Run(name, func(t *testing.T) {
 			with(t, 3, func(t *testing.T, f *cluster) {
+				f.describe = func(*member) (bool, error) { return isStrict, nil }
 				for _, m := range f.members {
 					m.mu.noPipeline = unary
 				}

@@ -3,6 +3,8 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"time"
 )
@@ -44,7 +46,8 @@ const (
 func (h *opHeader) setWrite(s *writeSettings) {
 	h.id = s.requestID()
 	h.atMostOnce = s.delivery == AtMostOnce
-	h.anyOwner = !s.ifMatch && s.delivery != ExactlyOnce
+	h.anyOwner = s.delivery != ExactlyOnce
+	h.needsStrict = s.ifMatch
 	h.repeat = repeatOf(s.delivery)
 	h.setAnyValue(s)
 	switch {
@@ -60,6 +63,47 @@ func (h *opHeader) setWrite(s *writeSettings) {
 	default:
 		h.resend = resendNever
 	}
+}
+
+// checkStrict sets invalidErr of each of ops that needs a strict key, unless its bucket type is
+// strict. All ops are for one bucket. Members refuse such writes too, but those of releases up to 0.8
+// carry them out as a read and a write, between which others can write.
+func (c *Client) checkStrict(ctx context.Context, ops ...operation) {
+	var refusal *Error
+	for _, op := range ops {
+		h := op.head()
+		if !h.needsStrict || h.invalidErr != nil {
+			continue
+		}
+		if refusal == nil {
+			refusal = c.refusalOfConditions(ctx, h.key.bucketType)
+		}
+		if refusal == nil {
+			return
+		}
+		h.invalidErr = new(*refusal)
+	}
+}
+
+// refusalOfConditions returns nil if conditional writes to the bucket type may be sent.
+func (c *Client) refusalOfConditions(ctx context.Context, bucketType string) *Error {
+	s := c.typeState(bucketType)
+	if s.isStrict() || c.local != nil { // an embedded member is of the client's release
+		return nil
+	}
+	if s.isKnown() && bucketType != defaultBucketType {
+		s.forget() // the type may have been deleted, and created again as a strict one
+	}
+	isStrict, err := c.BucketType(bucketType).Strict(ctx)
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e
+	}
+	if isStrict {
+		return nil
+	}
+	return invalid("bucket_type", fmt.Sprintf(
+		`%q is not strict, so a condition or a change of the expiry could miss a concurrent write: use a strict bucket type, which is one that was created with the option "strict"`,
+		bucketType))
 }
 
 // mayBeApplied reports whether an attempt of a write may have been applied, or may still be.

@@ -66,7 +66,7 @@ func TestStrictWritesAfterALostAnswer(t *testing.T) {
 		},
 		"if match, caller's id, forgotten": {
 			put(ifMatch, client.WithRequestID(client.NewRequestID())),
-			slices.Repeat([]string{again, forgotten}, 4),
+			slices.Repeat([]string{again, forgotten}, 3),
 			client.ErrUnknown,
 		},
 		"delete if match": {
@@ -217,6 +217,40 @@ func TestLookupOfABucketType(t *testing.T) {
 			time.Sleep(time.Minute)
 			same(t, results(b.Strict(t.Context())), true, nil)
 		})
+	})
+}
+
+// The fake members would carry out every write, as those of release 0.8 do.
+func TestConditionsAreSentOnlyForStrictKeys(t *testing.T) {
+	with(t, 3, func(t *testing.T, f *cluster) {
+		var isStrict atomic.Bool
+		f.describe = func(*member) (bool, error) { return isStrict.Load(), nil }
+		c := f.client(t, nil)
+		defer c.Close()
+		ctx, read := t.Context(), client.IfMatch(client.Context("c"))
+		typed := c.BucketType("t").Bucket("b")
+		for _, b := range []*client.Bucket{c.Bucket("b"), typed} {
+			puts := b.BatchPut(ctx, []client.PutItem{{Key: "a"}, {Key: "b"}}, client.IfAbsent())
+			for i, err := range []error{
+				errOf(b.Put(ctx, "k", nil, client.IfAbsent())),
+				errOf(b.Put(ctx, "k", nil, client.IfExists())),
+				errOf(b.Put(ctx, "k", nil, read)),
+				errOf(b.Delete(ctx, "k", read)),
+				errOf(b.Expire(ctx, "k", time.Hour)),
+				errOf(b.ExpireAt(ctx, "k", time.Time{})),
+				puts[0].Err,
+				puts[1].Err,
+				b.BatchDelete(ctx, []client.DeleteItem{{Key: "k"}}, client.IfExists())[0].Err,
+			} {
+				if e := details(t, err); e.Code != client.CodeInvalid || e.Field != "bucket_type" || e.MaybeApplied {
+					t.Errorf("write %d to the type %s: %+v", i, b.Type(), e)
+				}
+			}
+		}
+		same(t, results(len(f.log())), 0)
+
+		isStrict.Store(true) // the type was deleted, and created again
+		is(t, errOf(typed.Put(ctx, "k", nil, client.IfAbsent())), nil)
 	})
 }
 
