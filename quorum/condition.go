@@ -83,7 +83,7 @@ func (p *Put) maySkipPreRead() bool {
 // that a read would not show don't count.
 func (p *Put) checkCondition(now time.Time, o causal.Object) *replica.Error {
 	w := &p.coordinate.Write
-	if w.Delete && w.Context.Empty() && !w.IfExists {
+	if w.Delete && w.Context.Empty() {
 		// A delete without a context deletes everything that was read. That applies even if an earlier
 		// attempt of the delete was applied (checked below), because some owners may still have the
 		// values.
@@ -100,7 +100,7 @@ func (p *Put) checkCondition(now time.Time, o causal.Object) *replica.Error {
 		}
 	}
 	hasExpired := o.WithoutTombstones().HasExpired(p.view.timeReached(now)) && !w.IsSweep() && p.view.marksAbsent()
-	if err := CheckCondition(w, o, p.view.shown(o, now), hasExpired); err != nil {
+	if err := checkStored(w, o, p.view.shown(o, now), hasExpired); err != nil {
 		return err
 	}
 	if w.IfAbsent {
@@ -113,16 +113,12 @@ func (p *Put) checkCondition(now time.Time, o causal.Object) *replica.Error {
 	return nil
 }
 
-// CheckCondition returns an error if the condition of w does not hold for o, the stored object of
+// checkStored returns an error if the condition of w does not hold for o, the stored object of
 // an eventually consistent key. The argument shown is o as a client would see it, and hasExpired is
 // true if the values of o count as expired.
-func CheckCondition(w *replica.Write, o, shown causal.Object, hasExpired bool) *replica.Error {
+func checkStored(w *replica.Write, o, shown causal.Object, hasExpired bool) *replica.Error {
 	if w.IfAbsent && shown.Live() {
 		return replica.Errorf(replica.KindPrecondition, "if_absent: the key already has a value")
-	}
-	if w.IfExists && !shown.Live() {
-		return replica.Errorf(replica.KindPrecondition,
-			"the key has no value, but the write's condition requires an existing value")
 	}
 	if w.IfMatch {
 		if len(o.Siblings) == 0 {

@@ -73,6 +73,9 @@ func newForwardedWrite(v View, w replica.Write) Op {
 	switch isOwner := v.slotOf(v.Self) >= 0; {
 	case isOwner && v.Quorums.Linearizable:
 		return newStrictWrite(v, w)
+	case w.IfExists && !v.Quorums.Linearizable: // only members of releases up to 0.8 forward this
+		return refusedOp{replica.Invalid("bucket_type",
+			"%q is not strict, so a write can't require that its key has a value: use a strict bucket type", w.Key.Type)}
 	case isOwner, v.Quorums.Sloppy:
 		return NewPut(v, w)
 	}
