@@ -92,6 +92,9 @@ func (s *Admin) UpdateBucketType(
 		if err != nil {
 			return state.Command{}, err
 		}
+		if err := request.CheckTypeCondition(ctx, typeTo(was)); err != nil {
+			return state.Command{}, err
+		}
 		if t, err = withoutIndexes(was, r.RemoveIndexes); err != nil {
 			return state.Command{}, err
 		}

@@ -69,6 +69,45 @@ func TestProgramsCreateAndChangeATypeAtOnce(t *testing.T) {
 	answers(t, administer(c.members[2], "GET "+path, ""), 200, `"ttl":"1h0m0s","request_rate":0,"feed":true,"feed_retention":"72h0m0s","indexes":["a","b"]`)
 }
 
+func TestOnlyOneConditionalChangeOfATypeSucceeds(t *testing.T) {
+	c := startCluster(t, 3)
+	// settle sends a request again after 503 or 504, as a program has to during an election.
+	var wasUnknown atomic.Bool
+	settle := func(m *Member, method, body string) (answer string) {
+		wait.Holds(func() bool {
+			answer = askHTTP(t, m, method+" /v1/types/t", body)
+			if answer[:3] == "504" {
+				wasUnknown.Store(true)
+			}
+			return answer[:3] != "503" && answer[:3] != "504"
+		})
+		return answer
+	}
+	settle(c.members[0], "PUT", `{"strict":true,"ttl":"1h","feed":true,"indexes":["a","b"]}`)
+
+	for _, condition := range []string{`null`, `{}`, `{"ttl":null}`, `{"indexes":[]}`, `{"remove_indexes":["a"]}`} {
+		answers(t, settle(c.members[0], "PATCH", `{"ttl":"9h","only_if":`+condition+`}`), 400, "only_if")
+	}
+	for _, condition := range []string{`{"ttl":"0s"}`, `{"strict":false}`, `{"feed":false}`, `{"indexes":["c"]}`, `{"n":"all"}`} {
+		answers(t, settle(c.members[0], "PATCH", `{"ttl":"9h","only_if":`+condition+`}`), 412, "only_if does not hold")
+	}
+
+	var all sync.WaitGroup
+	statuses := make([]string, 2*len(c.members))
+	for i := range statuses {
+		change := fmt.Sprintf(`{"ttl":"%dh","only_if":{"ttl":"3600000ms","feed":true,"indexes":["b"]}}`, 2+i)
+		all.Go(func() { statuses[i] = settle(c.members[i%len(c.members)], "PATCH", change)[:3] })
+	}
+	all.Wait()
+	slices.Sort(statuses)
+	want := slices.Repeat([]string{"412"}, len(statuses))
+	isWinnerUnknown := wasUnknown.Load() && slices.Equal(statuses, want)
+	if !isWinnerUnknown {
+		want[0] = "200"
+	}
+	equal(t, "the statuses of the changes", statuses, want)
+}
+
 func TestChangesOfTypesOverHTTPAreAuditedAsThoseOverGRPC(t *testing.T) {
 	s := startSecured(t)
 	s.newUser(t, "owner", &ringdv1.Range{BucketType: "default"}, toAdminister)

@@ -51,6 +51,26 @@ func administered[Q, A any](
 	}
 }
 
+// TypeCondition returns an error unless a bucket type, as it is now, may be changed.
+type TypeCondition func(*ringdv1.BucketType) error
+
+type typeConditionKey struct{}
+
+// WithTypeCondition returns a context under which an UpdateBucketTypeRequest is conditional. The
+// condition is no field of the request, because an older member would ignore that field over gRPC.
+func WithTypeCondition(ctx context.Context, condition TypeCondition) context.Context {
+	return context.WithValue(ctx, typeConditionKey{}, condition)
+}
+
+// CheckTypeCondition applies the TypeCondition of ctx, if there is one. An Administrator calls it with
+// the very definition that its change replaces.
+func CheckTypeCondition(ctx context.Context, current *ringdv1.BucketType) error {
+	if condition, ok := ctx.Value(typeConditionKey{}).(TypeCondition); ok {
+		return condition(current)
+	}
+	return nil
+}
+
 func updatedType(r *ringdv1.UpdateBucketTypeRequest) account.Range {
 	return checks.BucketRange(r.GetBucketType().GetName(), "")
 }

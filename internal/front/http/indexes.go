@@ -75,13 +75,13 @@ func (x *requestState) typeName() string {
 }
 
 func addIndex(x *requestState) error {
-	return x.changeType(&ringdv1.UpdateBucketTypeRequest{
+	return x.changeType(x.context(), &ringdv1.UpdateBucketTypeRequest{
 		BucketType: &ringdv1.BucketType{Name: x.typeName(), Indexes: []string{x.names.key}},
 	})
 }
 
 func removeIndex(x *requestState) error {
-	err := x.changeType(&ringdv1.UpdateBucketTypeRequest{
+	err := x.changeType(x.context(), &ringdv1.UpdateBucketTypeRequest{
 		BucketType:    &ringdv1.BucketType{Name: x.typeName()},
 		RemoveIndexes: []string{x.names.key},
 	})

@@ -3,7 +3,9 @@ package http
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +13,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -57,21 +60,70 @@ type bucketType struct {
 // dataKinds lists the names of the data types, indexed by ringdv1.DataKind.
 var dataKinds = []string{"value", "counter", "set", "gset", "map", "register", "flag", "hll"}
 
-// decodeType decodes the bucket type options in the request body.
-func (x *requestState) decodeType() (given bucketType, _ error) {
+// typeChange is the body of a request that changes a bucket type.
+type typeChange struct {
+	bucketType
+	OnlyIf *bucketType `json:"only_if,omitempty"`
+}
+
+// decodeType decodes the request body into a bucketType or a typeChange, whose options are given.
+func (x *requestState) decodeType(into any, given *bucketType) error {
 	body := x.body
-	if err := x.decodeBody(&given); err != nil {
-		return given, err
+	if err := x.decodeBody(into); err != nil {
+		return err
 	}
-	for name, value := range fieldsIn(body) {
-		if value == "null" { // ambiguous: in a merge patch, null would mean "reset to the default"
-			return given, replica.Invalid(name, "is null: give a value, or leave the option out")
-		}
+	if err := checkNoNull("", body); err != nil {
+		return err
 	}
 	if given.Name != nil && *given.Name != x.names.bucketType {
-		return given, wrongValue("name", *given.Name, errUse("the name in the path, or leave it out"))
+		return wrongValue("name", *given.Name, errUse("the name in the path, or leave it out"))
 	}
-	return given, nil
+	return nil
+}
+
+// checkNoNull refuses a null in a JSON object, or in the objects within it. In a merge patch, null
+// would mean "reset to the default", and in a condition it would match everything.
+func checkNoNull(path string, object []byte) error {
+	for name, value := range fieldsIn(object) {
+		if value == "null" {
+			return replica.Invalid(path+name, "is null: give a value, or leave the option out")
+		}
+		if err := checkNoNull(path+name+".", []byte(value)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// condition returns the condition that a bucket type has these options.
+func (t *bucketType) condition() (request.TypeCondition, error) {
+	if t.RemoveIndexes != nil {
+		return nil, replica.Invalid("only_if.remove_indexes", "is no option of a bucket type: leave it out")
+	}
+	if reflect.ValueOf(*t).IsZero() || (t.Indexes != nil && len(t.Indexes) == 0) {
+		return nil, replica.Invalid("only_if",
+			"is empty, or has an empty list of indexes: name what the type must have, or leave it out")
+	}
+	m, err := t.message("")
+	if err != nil {
+		return nil, err
+	}
+	// optionsOf makes counts and durations canonical. The other options are compared only if they are given.
+	wanted, canonical := *t, optionsOf(m)
+	wanted.N = canonical.N
+	wanted.R, wanted.PR = canonical.R, canonical.PR
+	wanted.W, wanted.PW, wanted.DW = canonical.W, canonical.PW, canonical.DW
+	wanted.TTL = canonical.TTL
+	wanted.RequestTimeout = canonical.RequestTimeout
+	wanted.FeedRetention = canonical.FeedRetention
+	return func(current *ringdv1.BucketType) error {
+		differences := descriptionOf(current).differences(wanted)
+		if differences == nil {
+			return nil
+		}
+		return replica.Errorf(replica.KindPrecondition,
+			"bucket type %q was not changed, because only_if does not hold: %s", current.Name, mismatchText(differences))
+	}, nil
 }
 
 // message converts the options to their protobuf form. The caller has to handle RemoveIndexes, and
@@ -236,6 +288,14 @@ func durationText(d *durationpb.Duration) *string {
 // in JSON.
 type optionMismatch struct{ option, has, wanted string }
 
+func mismatchText(differences []optionMismatch) string {
+	var texts []string
+	for _, d := range differences {
+		texts = append(texts, fmt.Sprintf("%s is %s, not %s", d.option, d.has, d.wanted))
+	}
+	return strings.Join(texts, "; ")
+}
+
 // differences returns the options that are set in the argument and have a different value in t. It
 // ignores indexes that only t has.
 func (t bucketType) differences(wanted bucketType) (all []optionMismatch) {
@@ -251,7 +311,7 @@ func (t bucketType) differences(wanted bucketType) (all []optionMismatch) {
 	return all
 }
 
-// fieldsIn returns the fields of a valid JSON object, each as its text.
+// fieldsIn returns the fields of a valid JSON object, each as its text. Other JSON values have none.
 func fieldsIn(object []byte) map[string]string {
 	var raw map[string]json.RawMessage
 	_ = json.Unmarshal(object, &raw)

@@ -1,11 +1,10 @@
 package http
 
 import (
+	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"reflect"
-	"strings"
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
@@ -60,11 +59,11 @@ var typeRoutes = []route{
 	},
 	{
 		id:        "updateBucketType",
-		summary:   "Change the given options of a bucket type",
+		summary:   "Change the given options of a bucket type, unless it lacks those in only_if",
 		method:    http.MethodPatch,
 		path:      typePath,
 		writes:    true,
-		body:      bodySpec{bucketType{}, optionsLimit},
+		body:      bodySpec{typeChange{}, optionsLimit},
 		serve:     updateBucketType,
 		responses: changedType,
 	},
@@ -113,8 +112,8 @@ func createBucketType(x *requestState) error {
 	if len(x.body) == 0 {
 		x.body = []byte("{}")
 	}
-	given, err := x.decodeType()
-	if err != nil {
+	var given bucketType
+	if err := x.decodeType(&given, &given); err != nil {
 		return err
 	}
 	if given.RemoveIndexes != nil {
@@ -164,30 +163,34 @@ func (x *requestState) sendExistingType(wanted bucketType, refusal error) error 
 	if differences == nil {
 		return x.sendJSON(http.StatusOK, t)
 	}
-	var texts []string
-	for _, d := range differences {
-		texts = append(texts, fmt.Sprintf("%s is %s, not %s", d.option, d.has, d.wanted))
-	}
 	conflict := replica.Errorf(replica.KindPrecondition,
 		"bucket type %q exists with other options: %s. Update the type (with PATCH, or a library's update method), or choose another name",
-		*t.Name, strings.Join(texts, "; "))
+		*t.Name, mismatchText(differences))
 	conflict.Field = differences[0].option
 	return withStatus(http.StatusConflict, conflict)
 }
 
 func updateBucketType(x *requestState) error {
-	given, err := x.decodeType()
-	if err != nil {
+	var given typeChange
+	if err := x.decodeType(&given, &given.bucketType); err != nil {
 		return err
+	}
+	ctx := x.context()
+	if given.OnlyIf != nil {
+		condition, err := given.OnlyIf.condition()
+		if err != nil {
+			return err
+		}
+		ctx = request.WithTypeCondition(ctx, condition)
 	}
 	asked, err := given.message(x.names.bucketType)
 	if err != nil {
 		return err
 	}
-	if err := x.checkFixed(given); err != nil {
+	if err := x.checkFixed(given.bucketType); err != nil {
 		return err
 	}
-	return x.changeType(&ringdv1.UpdateBucketTypeRequest{
+	return x.changeType(ctx, &ringdv1.UpdateBucketTypeRequest{
 		BucketType:    asked,
 		RemoveIndexes: given.RemoveIndexes,
 		FeedOn:        orZero(given.Feed),
@@ -216,8 +219,8 @@ func (x *requestState) checkFixed(given bucketType) error {
 	return nil
 }
 
-func (x *requestState) changeType(change *ringdv1.UpdateBucketTypeRequest) error {
-	got, err := do[*ringdv1.UpdateBucketTypeResponse](x, change)
+func (x *requestState) changeType(ctx context.Context, change *ringdv1.UpdateBucketTypeRequest) error {
+	got, err := request.As[*ringdv1.UpdateBucketTypeResponse](x.session.Do(ctx, change))
 	if err != nil {
 		return err
 	}
