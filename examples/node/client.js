@@ -69,8 +69,11 @@ export class Client {
     return this.#write(KV.Put, { key: this.#key(bucket, key), value: Buffer.from(value), context });
   }
 
-  /** Deletes the values that the context stands for, or all values without a context. */
+  /** Deletes the values that the context stands for. */
   async delete(bucket, key, context) {
+    // A member would take a missing or empty context to mean all values, even those that were written since.
+    if (context == null) throw new TypeError('give the context of a read or a write');
+    if (context.length === 0) return context;
     return this.#write(KV.Delete, { key: this.#key(bucket, key), context });
   }
 

@@ -49,6 +49,8 @@ describe('a client of four members with TLS and accounts', () => {
     const second = await client.put('carts', 'alice', 'c', first);
     assert.deepEqual(await read('alice'), ['b', 'c']);
     await client.delete('carts', 'alice', second);
+    await client.delete('carts', 'alice', Buffer.alloc(0));
+    await assert.rejects(client.delete('carts', 'alice', undefined), TypeError);
     assert.deepEqual(await read('alice'), ['b']);
   });
 
