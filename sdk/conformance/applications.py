@@ -8,7 +8,8 @@ from typing import Any
 import ringd
 
 from .case import REFUSED, Case, concurrently
-from .network import Exchange, lose_answer
+from .cluster import WITHIN
+from .network import Exchange, forward, lose_answer
 
 
 class Applications(Case):
@@ -86,7 +87,22 @@ class Applications(Case):
     def test_missing_condition_changes_no_type(self) -> None:
         name = "t" + uuid.uuid4().hex
         self.db.declare_type(name, ttl=7200)
-        self.assertRaisesRegex(REFUSED, "ttl", self.db.update_type, name, ttl=3600, only_if={"ttl": None})
+        slips: list[Any] = [None, {}, {"ttl": None}, {"indexes": []}]
+        for slip in slips:
+            self.assertRaisesRegex(REFUSED, "leave it out", self.db.update_type, name, ttl=3600, only_if=slip)
+        self.db.declare_type(name, ttl=7200)
+
+    def test_late_conditional_change_of_a_type_undoes_nothing(self) -> None:
+        name = "t" + uuid.uuid4().hex
+        self.db.declare_type(name)
+
+        def let_newer_version_pass(exchange: Exchange) -> None:
+            with ringd.Client(self.cluster.addresses, timeout=WITHIN) as newer:
+                newer.update_type(name, ttl=7200)
+            forward(exchange)
+
+        self.network.plan("PATCH", let_newer_version_pass)
+        self.db.update_type(name, ttl=3600, only_if={"ttl": math.inf})
         self.db.declare_type(name, ttl=7200)
 
     def test_counter_keeps_counting_when_its_type_gets_a_ttl(self) -> None:

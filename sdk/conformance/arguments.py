@@ -5,10 +5,13 @@ import os
 import random
 import re
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import datetime, timezone
 from decimal import Decimal
 from typing import Any
+
+import ringd
 
 from .case import REFUSED, Case
 
@@ -39,6 +42,7 @@ class Kind:
 
 
 KEY = Kind("text empty bytes")
+FILTER = Kind("text bytes")
 TEXT = Kind("text empty")
 FLAG = Kind("bool")
 KEYS = Kind("list set dict")
@@ -46,7 +50,7 @@ FUNCTION = Kind("function")
 VALUE = Kind("int " + " ".join(set(SAMPLES) - {"set"}))
 ANYTHING = Kind("int " + " ".join(SAMPLES))
 PATCH = Kind("dict list pairs nones")
-TERM = Kind("text empty bytes int negative fraction bool date none")
+BOUND = Kind("text bytes int negative fraction bool date")
 TTL = Kind("int negative fraction infinity")
 PERIOD = Kind("int fraction")
 WHOLE = Kind("int")
@@ -55,13 +59,13 @@ TIMEOUT = Kind("int fraction infinity none")
 ONCE = {"idempotency_key": Kind("text bytes none")}
 METADATA = {"metadata": Kind("dict none")}
 EXPIRY = {"ttl": TTL.or_none(), "keep_ttl": FLAG}
-CONDITIONS = {"context": TEXT.or_none(), "if_match": TEXT.or_none(), "if_exists": FLAG}
+CONDITIONS = {"context": TEXT, "if_match": TEXT, "if_exists": FLAG}
 ORDER = {"reverse": FLAG, "limit": Kind("int infinity none")}
 PAGE = {"reverse": FLAG, "limit": WHOLE, "cursor": TEXT.or_none()}
-RANGE = dict.fromkeys(["prefix", "start", "after", "end"], KEY.or_none())
+RANGE = dict.fromkeys(["prefix", "start", "after", "end"], FILTER)
 TERMS = {
-    "equal": Kind(TERM.allowed + " list"), "prefix": KEY.or_none(), **dict.fromkeys(["gte", "gt", "lte", "lt"], TERM),
-    "as_text": FLAG, "key_prefix": KEY,
+    "equal": Kind(BOUND.allowed + " empty list"), "prefix": FILTER, **dict.fromkeys(["gte", "gt", "lte", "lt"], BOUND),
+    "as_text": FLAG, "key_prefix": FILTER,
 }
 TYPE_OPTIONS = {
     **dict.fromkeys(["strict", "ordered", "feed", "sloppy", "last_write_wins", "repair_blocking", "disable_wins"], FLAG),
@@ -69,6 +73,8 @@ TYPE_OPTIONS = {
     "data": TEXT, "separator": TEXT, "ttl": TTL.or_none(), "indexes": KEYS,
 }
 BUCKET = Kind("", "the bucket")
+# The options that narrow a call. Not even TypeScript takes a missing value for their default.
+NARROWING = {*CONDITIONS, *RANGE, *TERMS, "if_absent", "only_if", "collection"} - {"as_text"}
 
 
 @dataclass(frozen=True)
@@ -94,7 +100,7 @@ METHODS: dict[str, dict[str, Method]] = {
             "type": TEXT, "merge": FUNCTION.or_none(), "quorums": Kind("dict none"), "timeout": TIMEOUT,
         }),
         "declare_type": Method({"name": KEY}, TYPE_OPTIONS),
-        "update_type": Method({"name": KEY}, TYPE_OPTIONS | {"only_if": Kind("dict none")}),
+        "update_type": Method({"name": KEY}, TYPE_OPTIONS | {"only_if": Kind("dict")}),
         "wait_for_index": Method({"type": TEXT, "index": TEXT}, {"timeout": TIMEOUT}),
         "ping": Method({}, {"timeout": TIMEOUT}),
         "transaction": Method({"function": FUNCTION}, {"timeout": TIMEOUT}),
@@ -103,7 +109,7 @@ METHODS: dict[str, dict[str, Method]] = {
             {"exactly_once": FLAG, "timeout": TIMEOUT, **ONCE}, required=3,
         ),
         "publish": Method({"topic": KEY, "message": KEY}),
-        "subscribe": Method({"pattern": KEY}, {"queue": TEXT.or_none()}),
+        "subscribe": Method({"pattern": KEY}, {"queue": Kind("text none")}),
     },
     "bucket": {
         **dict.fromkeys(["get", "read", "exists", "hll", *FIELDS], Method({"key": KEY})),
@@ -113,7 +119,7 @@ METHODS: dict[str, dict[str, Method]] = {
         "insert": Method({"value": VALUE}, {"prefix": KEY.or_none(), "ttl": TTL.or_none(), **METADATA, **ONCE}),
         "delete": Method({"key": KEY}, {**CONDITIONS, **ONCE}),
         "update": Method({"key": KEY, "function": FUNCTION}, {"ttl": TTL.or_none()}),
-        "patch": Method({"key": KEY, "patch": PATCH}, {**EXPIRY, "if_match": TEXT.or_none(), **ONCE}),
+        "patch": Method({"key": KEY, "patch": PATCH}, {**EXPIRY, "if_match": TEXT, **ONCE}),
         "expire": Method({"key": KEY, "ttl": TTL}),
         **dict.fromkeys(["get_many", "delete_many"], Method({"keys": KEYS})),
         "put_many": Method({"items": Kind("pairs dict")}, {"ttl": TTL.or_none()}),
@@ -121,11 +127,12 @@ METHODS: dict[str, dict[str, Method]] = {
         "query": Method({"index": TEXT}, TERMS | ORDER),
         **dict.fromkeys(["keys_page", "range_page"], Method({}, RANGE | PAGE)),
         "query_page": Method({"index": TEXT}, TERMS | PAGE),
-        "count": Method({}, {"prefix": KEY, "estimate": FLAG, "timeout": TIMEOUT}),
+        "count": Method({}, {"prefix": FILTER, "estimate": FLAG, "timeout": TIMEOUT}),
         "count_matches": Method({"index": TEXT}, TERMS | {"timeout": TIMEOUT}),
         "drop": Method({}, {"timeout": TIMEOUT}),
         "changes": Method({}, {
-            "position": TEXT.or_none(), "from_now": FLAG, "follow": FLAG, "collection": KEY, "on_position": FUNCTION.or_none(),
+            "position": TEXT.or_none(), "from_now": FLAG, "follow": FLAG, "collection": FILTER,
+            "on_position": FUNCTION.or_none(),
         }),
         "group": Method({"name": KEY, "reader": Kind(KEY.allowed + " int negative")}, {"from_now": FLAG, "ttl": PERIOD}),
         "lock": Method({"name": KEY}, {"ttl": PERIOD, "wait": TTL, "holder": TEXT}),
@@ -195,7 +202,7 @@ class Arguments(Case):
             refused(pattern_of(name), list(right.values())[:count], {})
         for name, kind in method.options.items():
             for sample in kind.wrong():
-                if not (sample == "none" and self.none_means_default and kind is not KEY):
+                if not (sample == "none" and self.none_means_default and name not in NARROWING):
                     others = {other: kind.sample() for other, kind in method.options.items() if chance.random() < 0.3}
                     refused(pattern_of(name), list(right.values()), others | {name: SAMPLES[sample]})
         if method is not ELEMENTS:
@@ -218,11 +225,12 @@ class Arguments(Case):
         ]
         for _ in range(60):
             listing, arguments, combinations = chance.choice(listings)
-            missing = {name: None for names in combinations for name in names if chance.random() < 0.4}
+            slips = {name: chance.choice([None, "", b""]) for names in combinations for name in names if chance.random() < 0.15}
+            missing = {name: slip for name, slip in slips.items() if name != "equal" or slip is None}  # "" is a term
             given = {name: values[name] for name in chance.choice(combinations) if chance.random() < 0.5}
-            options = missing | given
+            options = given | missing
             with self.subTest(options, seed=SEED):
-                if missing and not given:
+                if missing:
                     self.assertRaisesRegex(REFUSED, "|".join(missing), listing, *arguments, **options)
                 else:
                     matches = [key for key in names if all(holds[name](key, bound) for name, bound in given.items())]
@@ -234,24 +242,55 @@ class Arguments(Case):
             [bucket.keys_page], [bucket.range_page], [bucket.query_page, "age"], [bucket.count], [bucket.count_matches, "age"],
         ]
         for method, *arguments in calls:
-            self.assertRaisesRegex(REFUSED, "prefix", method, *arguments, prefix=None)
+            for slip in None, "":
+                self.assertRaisesRegex(REFUSED, "prefix is .*leave it out", method, *arguments, prefix=slip)
 
-    def test_first_page_has_no_position(self) -> None:
-        bucket = self.bucket()
-        bucket.put_many([("a", 1), ("b", 2)])
-        self.assertEqual(list(bucket.keys(after=None, limit=1)), ["a"])
-        self.assertEqual(list(bucket.keys(end=None, reverse=True, limit=1)), ["b"])
-        self.assertRaisesRegex(REFUSED, "prefix", bucket.keys, prefix=None, after="a")
+    def test_missing_condition_deletes_or_overwrites_nothing(self) -> None:
+        bucket = self.bucket("strict")
+        bucket.put("k", {"n": 1})
+        writes: list[list[Any]] = [[bucket.delete, "k"], [bucket.put, "k", 2], [bucket.patch, "k", {"n": 2}]]
+        for write, *arguments in writes:
+            self.assertRaisesRegex(REFUSED, pattern_of("if_match"), write, *arguments, if_match=None)
+            self.assertRaises(ringd.ConditionFailed, write, *arguments, if_match="")
+        for write, *arguments in writes[:2]:
+            self.assertRaisesRegex(REFUSED, "context", write, *arguments, context=None)
+            self.assertRaisesRegex(REFUSED, pattern_of("if_exists"), write, *arguments, if_exists=None)
+            self.assertRaises(ringd.ConditionFailed, write, *arguments, context="")
+        self.assertEqual(bucket.get("k"), {"n": 1})
 
-    def test_missing_condition_deletes_nothing(self) -> None:
-        bucket = self.bucket()
-        context = bucket.put("k", 1).context
-        for condition in "if_match", "context":
-            self.assertRaisesRegex(REFUSED, pattern_of(condition), bucket.delete, "k", **{condition: None})
-            self.assertRaisesRegex(REFUSED, pattern_of(condition), bucket.delete, "k", if_exists=False, **{condition: None})
-        self.assertEqual(bucket.get("k"), 1)
-        bucket.delete("k", context=None, if_match=context)
-        self.assertIsNone(bucket.get("k"))
+    def test_empty_name_never_means_everything(self) -> None:
+        bucket, maps = self.bucket("strict"), self.bucket("map")
+        bucket.put("k", {"n": 1})
+        maps.map("k").set("tags").add("a")
+        for write in lambda: bucket.delete(""), self.db.bucket("", type="strict").drop, maps.map("").clear:
+            self.assertRaises(ringd.RingdError, write)
+        with suppress(ringd.InvalidRequest):
+            maps.map("k").set("").clear()
+        maps.map("k").set("tags").remove("")
+        self.assertRaises(ringd.RingdError, bucket.patch, "k", self.library.Patch().remove(""))
+        self.assertEqual((bucket.get("k"), maps.map("k").get().sets), ({"n": 1}, {"tags": ["a"]}))
+        self.assertEqual(bucket.get(bucket.insert(2, prefix="")), 2)
+
+    def test_text_bounds_are_compared_as_texts(self) -> None:
+        bucket = self.bucket("watched")
+        bucket.put_many([("old", {"age": "2023-12-31"}), ("new", {"age": "2025-05-01"})])
+        years = {"gte": "2024", "lt": "2026"}
+        page = bucket.query_page("age", **years)
+        self.assertEqual([entry.key for entry in (page["items"] if isinstance(page, dict) else page.items)], ["new"])
+        self.assertEqual([entry.key for entry in bucket.query("age", **years)], ["new"])
+        self.assertEqual(bucket.count_matches("age", **years), 1)
+        self.assertEqual(bucket.count_matches("age", gt="2024", lte="3"), 1)
+        self.assertEqual(bucket.count_matches("age", gte=2024), 0)
+
+    def test_number_that_is_passed_as_a_text_misses_nothing_silently(self) -> None:
+        for age in 100, "100":
+            bucket = self.bucket("watched")
+            bucket.put_many([("old", {"age": age}), ("young", {"age": "9"})])
+            for query in lambda: list(bucket.query("age", gte="18")), lambda: bucket.count_matches("age", gt=17, lt="200"):
+                self.assertRaisesRegex(ringd.InvalidRequest, "pass a number", query)
+            self.assertEqual([entry.key for entry in bucket.query("age", gte=18)], ["old"])
+            self.assertEqual([entry.key for entry in bucket.query("age", gte="18", as_text=False)], ["old"])
+            self.assertEqual([entry.key for entry in bucket.query("age", gte="18", as_text=True)], ["young"])
 
     def test_term_means_what_put_has_stored(self) -> None:
         bucket = self.bucket("watched")

@@ -42,10 +42,11 @@ const library = {
 const objects = [library];
 const callbacks = [];
 
-// A merge function can't wait for Python, and Python can't change an argument. So these functions have copies here.
+// A merge function can't wait for Python, and Python can't change an argument or return null. So these functions have copies here.
 const copies = {
   union: (values) => [...new Set(values.flat())].sort(),
   append_milk: (cart) => void cart.push('milk'),
+  return_null: () => null,
 };
 
 function methodsOf(object) {

@@ -3,6 +3,7 @@
 import json
 import socket
 import time
+from contextlib import suppress
 from typing import Any
 
 import ringd
@@ -55,8 +56,10 @@ class Failures(Case):
             self.assertEqual(bucket.get_many(["a", "b"]), [None, None])
 
     def test_late_deletion_or_expiry_spares_a_newer_value(self) -> None:
-        for bucket in map(self.bucket, ["default", "lww", "strict"]):
-            for write, args in (bucket.delete, ["k"]), (bucket.delete_many, [["k"]]), (bucket.expire, ["k", 600]):
+        for type in "default", "lww", "strict":
+            bucket = self.bucket(type)
+            expiry = [(bucket.expire, ["k", 600])] if type == "strict" else []
+            for write, args in (bucket.delete, ["k"]), (bucket.delete_many, [["k"]]), *expiry:
                 bucket.put("k", "old")
                 delayed: list[Exchange] = []
                 self.network.plan("DELETE|PATCH|POST .*/delete", delayed.append)
@@ -74,6 +77,21 @@ class Failures(Case):
             second("a")
             delayed[0].deliver()
             self.assertEqual(tags.has("a"), expected)
+
+    def test_retried_removal_spares_a_later_addition(self) -> None:
+        tags = self.bucket("set").set("k")
+
+        def add_meanwhile(exchange: Exchange) -> None:
+            exchange.deliver()
+            with ringd.Client(self.cluster.addresses) as other:
+                other.bucket(self.name, type="set").set("k").add("a")
+
+        for elements in ["a"], ["a", "b"]:
+            tags.add(*elements)
+            self.network.plan(WRITE, add_meanwhile)
+            with suppress(ringd.MaybeApplied):
+                tags.remove(*elements)
+            self.assertEqual((len(self.network.seen(WRITE)), list(tags.members())), (2, ["a"]))
 
     def test_refused_write_is_not_applied_later(self) -> None:
         bucket = self.bucket("strict")

@@ -87,39 +87,39 @@ class Operations(Case):
         plain.put("k", ["milk"], context=context)
         plain.put("k", ["eggs"], context=context)
         self.assertRaises(ringd.SiblingsError, plain.get, "k")
-        self.assertRaises(ringd.ConditionFailed, plain.expire, "k", 60)
         self.assertCountEqual(plain.read("k").values, [["milk"], ["eggs"]])
         merging.update("k", lambda cart: cart + ["tea"])
         self.assertEqual(plain.get("k"), ["eggs", "milk", "tea"])
 
     def test_conditions(self) -> None:
-        for bucket in self.bucket(), self.bucket("strict"):
-            self.assertRaises(ringd.ConditionFailed, bucket.put, "k", 0, if_exists=True)
-            first = bucket.put("k", 1, if_absent=True)
-            self.assertRaises(ringd.ConditionFailed, bucket.put, "k", 0, if_absent=True)
-            second = bucket.put("k", 2, if_match=first.context)
-            self.assertRaises(ringd.ConditionFailed, bucket.delete, "k", if_match=first.context)
-            self.assertEqual((bucket.get("k"), bucket.read("k").version), (2, second.version))
-            bucket.delete("k", if_match=second.context)
-            self.assertIsNone(bucket.get("k"))
+        bucket = self.bucket("strict")
+        self.assertRaises(ringd.ConditionFailed, bucket.put, "k", 0, if_exists=True)
+        first = bucket.put("k", 1, if_absent=True)
+        self.assertRaises(ringd.ConditionFailed, bucket.put, "k", 0, if_absent=True)
+        second = bucket.put("k", 2, if_match=first.context)
+        self.assertRaises(ringd.ConditionFailed, bucket.delete, "k", if_match=first.context)
+        self.assertEqual((bucket.get("k"), bucket.read("k").version), (2, second.version))
+        bucket.delete("k", if_match=second.context)
+        self.assertIsNone(bucket.get("k"))
 
     def test_expiry(self) -> None:
         tomorrow = datetime.now(timezone.utc).replace(microsecond=0) + timedelta(days=1)
-        for bucket in self.bucket(), self.bucket("strict"):
-            self.assertFalse(bucket.expire("k", 60))
+        strict = self.bucket("strict")
+        self.assertFalse(strict.expire("k", 60))
+        for bucket in self.bucket(), strict:
             bucket.put("k", 1, expires_at=tomorrow, metadata={"by": "me"})
             bucket.update("k", lambda n: n + 1)
             [kept] = bucket.read("k").siblings
             self.assertEqual((kept.data, kept.expires_at, kept.metadata), (b"2", tomorrow, {"by": "me"}))
-            self.assertTrue(bucket.expire("k", 3600))
-            self.assertAlmostEqual((tomorrow - bucket.read("k").siblings[0].expires_at) / timedelta(hours=1), 23, delta=0.1)
-            bucket.expire("k", math.inf)
-            self.assertIsNone(bucket.read("k").siblings[0].expires_at)
+        self.assertTrue(strict.expire("k", 3600))
+        self.assertAlmostEqual((tomorrow - strict.read("k").siblings[0].expires_at) / timedelta(hours=1), 23, delta=0.1)
+        strict.expire("k", math.inf)
+        self.assertIsNone(strict.read("k").siblings[0].expires_at)
 
     def test_concurrent_updates_of_a_strict_key(self) -> None:
         bucket = self.bucket("strict")
         self.assertCountEqual(concurrently(8, lambda _: bucket.update("k", lambda n: (n or 0) + 1)), range(1, 9))
-        bucket.update("k", lambda _: None)
+        bucket.update("k", lambda _: self.library.DELETE)
         self.assertEqual(bucket.read("k").siblings, [])
 
     def test_patch(self) -> None:
@@ -226,6 +226,16 @@ class Operations(Case):
         self.assertEqual({change.key for change in bucket.changes(follow=False, on_position=saved.append)}, {"old"})
         bucket.delete("old")
         self.assertIn(("deleted", "old"), ((c.kind, c.key) for c in bucket.changes(position=saved[-1], follow=False)))
+
+    def test_deletion_in_a_feed_has_a_later_version(self) -> None:
+        bucket = self.bucket("strict-watched")
+        written = bucket.put("k", 1)
+        readers = bucket.changes(), bucket.group("g", "r").changes()
+        for changes in readers:
+            self.assertGreaterEqual(next(changes).version, written.version)
+        bucket.delete("k")
+        for changes in readers:
+            self.assertGreater(next(change for change in changes if change.kind == "deleted").version, written.version)
 
     def test_group_acknowledges_only_what_was_handled(self) -> None:
         bucket = self.bucket("watched", quorums={"w": "all"})

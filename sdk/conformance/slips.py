@@ -13,11 +13,61 @@ class Slips(Case):
     def test_update_deletes_by_a_marker(self) -> None:
         for bucket in self.bucket(), self.bucket("strict"):
             bucket.put("cart", ["tea"])
-            self.assertRaisesRegex(REFUSED, "changed its argument", bucket.update, "cart", append_milk)
+            for forgets_to_return in append_milk, lambda _: None:
+                self.assertRaisesRegex(REFUSED, "return the value, or .*DELETE", bucket.update, "cart", forgets_to_return)
             self.assertRaises(REFUSED, bucket.put, "cart", self.library.DELETE)
             self.assertEqual(bucket.get("cart"), ["tea"])
             self.assertIsNone(bucket.update("cart", lambda _: self.library.DELETE))
+            self.assertIsNone(bucket.update("cart", lambda _: None))  # there is nothing to lose
             self.assertEqual(bucket.read("cart").siblings, [])
+
+    def test_what_needs_a_strict_key_is_refused_for_others(self) -> None:
+        for bucket in self.bucket(), self.bucket("lww"):
+            context = bucket.put("k", 1).context
+            self.network.plan("")
+            for write in [
+                lambda: bucket.put("new", 2, if_absent=True),
+                lambda: bucket.put("k", 2, if_exists=True),
+                lambda: bucket.put("k", 2, if_match=context, idempotency_key=self.name),
+                lambda: bucket.delete("k", if_match=context),
+                lambda: bucket.delete("k", if_exists=True),
+                lambda: bucket.expire("k", 60),
+                lambda: self.db.transaction(lambda tx: tx.get(bucket, "k")),
+            ]:
+                self.assertRaisesRegex(ringd.InvalidRequest, "needs a strict key.*declare_?[tT]ype", write)
+            self.assertEqual(self.network.seen("PUT|PATCH|DELETE"), [])  # an older member would have applied it
+
+    def test_update_is_refused_only_while_the_last_write_wins(self) -> None:
+        name = "t" + self.name
+        self.db.declare_type(name, last_write_wins=True)
+        bucket = self.bucket(name)
+        bucket.put("k", 1)
+        for function in lambda n: n + 1, lambda _: self.library.DELETE:
+            self.assertRaisesRegex(ringd.InvalidRequest, "update can lose writes.*strict", bucket.update, "k", function)
+        self.connect(self.cluster.addresses).update_type(name, last_write_wins=False)
+        self.assertEqual(bucket.update("k", lambda n: n + 1), 2)
+
+    def test_update_that_deletes_spares_a_later_value(self) -> None:
+        for bucket in self.bucket(), self.bucket("strict"):
+            def delete_if_old(value: str) -> Any:
+                if value != "old":
+                    return value
+                bucket.put("k", "new")
+                return self.library.DELETE
+
+            bucket.put("k", "old")
+            bucket.update("k", delete_if_old)
+            self.assertEqual(bucket.get("k"), "new")
+
+    def test_context_of_a_strict_key_is_a_condition(self) -> None:
+        bucket = self.bucket("strict")
+        outdated = bucket.put("k", 1).context
+        current = bucket.put("k", 2).context
+        self.assertRaises(ringd.ConditionFailed, bucket.put, "k", 3, context=outdated)
+        self.assertRaises(ringd.ConditionFailed, bucket.delete, "k", context=outdated)
+        self.assertEqual(self.network.seen("(?s).*Ringd-Context"), [])  # an older member would ignore that header
+        bucket.delete("k", context=current)
+        self.assertIsNone(bucket.get("k"))
 
     def test_list_of_operations_is_a_json_patch(self) -> None:
         bucket = self.bucket("strict")

@@ -99,12 +99,6 @@ class Python(suite.Conformance):
         self.bucket(codec=ringd.TEXT).put("k", "[1.50,2.50]")
         self.assertEqual(str(self.bucket().update("k", statistics.mean)), "2.0")
 
-    def test_deletion_by_none_warns_its_caller(self) -> None:
-        self.bucket().put("k", 1)
-        with self.assertWarns(DeprecationWarning) as warned:
-            self.bucket().update("k", lambda _: None)
-        self.assertEqual(warned.filename, __file__)
-
     def test_transaction_takes_a_patch_as_it_is_at_the_call(self) -> None:
         bucket = self.bucket("strict")
         bucket.put_many({"a": {}, "b": {}})
@@ -244,8 +238,15 @@ class TypeScript(suite.Conformance):
             self.assertRaisesRegex(ValueError, "options must be an object with any of equal", self.bucket().query, "age", term)
 
     def test_null_is_no_term_and_no_condition(self) -> None:
-        self.assertRaisesRegex(ValueError, "equal must be", self.bucket().query, "age", {"equal": None})
-        self.assertRaisesRegex(ValueError, "ifMatch must be", self.bucket().put, "k", 1, {"ifMatch": None})
+        self.assertRaisesRegex(ValueError, "equal is null", self.bucket().query, "age", {"equal": None})
+        self.assertRaisesRegex(ValueError, "ifMatch is null", self.bucket().put, "k", 1, {"ifMatch": None})
+
+    def test_update_does_not_replace_a_value_with_null(self) -> None:
+        def return_null(_: object) -> None:
+            """Has a copy in bridge.mjs."""
+
+        self.bucket().put("k", 1)
+        self.assertRaisesRegex(ValueError, "returned null", self.bucket().update, "k", return_null)
 
     def test_set_with_a_value_points_to_put(self) -> None:
         self.assertRaisesRegex(ValueError, "use put", self.bucket().set, "k", "v")

@@ -4,16 +4,19 @@ import functools
 import inspect
 import math
 import os
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sized
 from datetime import datetime
 from decimal import Decimal
 from numbers import Real
-from typing import Any, NamedTuple, TypeAlias, TypeVar, cast
+from typing import Any, TypeAlias, TypeVar, cast
 
 F = TypeVar("F", bound=Callable[..., Any])
 
 Check: TypeAlias = Callable[[str, Any], object]
 """Takes an argument's name and value. Returns the value to use, or raises TypeError or ValueError."""
+
+OMITTED: Any = None
+"""The default of an option that a caller may leave out, but may not set to None."""
 
 
 def _kind(wanted: str, *types: type, allows: Callable[[Any], object] = lambda _: True) -> Check:
@@ -29,6 +32,27 @@ def _kind(wanted: str, *types: type, allows: Callable[[Any], object] = lambda _:
 
 def _optional(check: Check) -> Check:
     return lambda name, value: None if value is None else check(name, value)
+
+
+def _not_none(check: Check, without: str) -> Check:
+    """Checks an option that narrows what a call reads or writes. None is likely a slip, and must not widen the call."""
+    def check_given(name: str, value: object) -> object:
+        if value is None:
+            raise TypeError(f"{name} is None: give it a value, or leave it out for {without}")
+        return check(name, value)
+
+    return check_given
+
+
+def _not_empty(check: Check, without: str) -> Check:
+    """Is like _not_none, for an option whose empty value would narrow nothing either."""
+    def check_filled(name: str, value: object) -> object:
+        result = check(name, value)
+        if isinstance(result, Sized) and len(result) == 0:
+            raise ValueError(f"{name} is empty: give it a value, or leave it out for {without}")
+        return result
+
+    return _not_none(check_filled, without)
 
 
 def _list_of(check: Check) -> Check:
@@ -110,6 +134,10 @@ _TYPE_OPTIONS: dict[str, Check] = {
     "ttl": _optional(_TTL),
     "indexes": _list_of(_TEXT),
 }
+_TYPE_CONDITIONS = _TYPE_OPTIONS | {
+    "ttl": _not_none(_TTL, "no such condition"),
+    "indexes": _not_empty(_list_of(_TEXT), "no such condition"),
+}
 
 
 def _options_of(checks: Mapping[str, Check]) -> Check:
@@ -126,12 +154,14 @@ def _options_of(checks: Mapping[str, Check]) -> Check:
 # An entry "METHOD.PARAMETER" overrides that of the parameter. A parameter without an entry fails the import.
 _CHECKS: dict[str, Check] = {
     **dict.fromkeys(["key", "name", "element", "topic", "pattern", "message", "service", "method", "set.value"], _KEY),
-    **dict.fromkeys(["prefix", "start", "after", "end", "key_prefix", "collection"], _optional(_KEY)),
+    **dict.fromkeys(["prefix", "key_prefix", "collection"], _not_empty(_KEY, "no such filter")),
+    **dict.fromkeys(["start", "after", "end"], _not_empty(_KEY, "no such bound")),
+    **dict.fromkeys(["gte", "gt", "lte", "lt"], _not_empty(_TERM, "no such bound")),
+    **dict.fromkeys(["context", "if_match"], _not_none(_TEXT, "an unconditional write")),  # a missing key may have the context ""
     **dict.fromkeys(["type", "index", "holder", "path", "set_password.password"], _TEXT),
-    **dict.fromkeys(["context", "if_match", "position", "cursor", "queue", "user", "password"], _optional(_TEXT)),
+    **dict.fromkeys(["position", "cursor", "user", "password"], _optional(_TEXT)),
     **dict.fromkeys(["keep_ttl", "if_absent", "if_exists", "reverse", "as_text", "from_now", "follow"], _FLAG),
     **dict.fromkeys(["exactly_once", "enabled", "acknowledge", "estimate"], _FLAG),
-    **dict.fromkeys(["gte", "gt", "lte", "lt"], _optional(_TERM)),
     **dict.fromkeys(["ca_file", "cert_file", "key_file"], _optional(_FILE)),
     **dict.fromkeys(["merge", "on_position"], _optional(_FUNCTION)),
     **dict.fromkeys(["lock.ttl", "group.ttl", "attempt_timeout", "__init__.timeout"], _PERIOD),
@@ -142,18 +172,20 @@ _CHECKS: dict[str, Check] = {
     "by": _kind("an int", int),
     "codec": _object_with("a Codec", "content_type"),
     "elements": _list_of(_KEY),
-    "equal": _optional(_terms),
+    "equal": _not_none(_terms, "no such filter"),
     "expire.ttl": _TTL,
     "expires_at": _optional(_kind("a datetime", datetime)),
     "function": _FUNCTION,
     "idempotency_key": _optional(_kind("a str that is not empty", str, bytes, allows=len)),
+    "insert.prefix": _optional(_KEY),
     "items": _pairs,
     "keys": _list_of(_KEY),
     "limit": _optional(_WHOLE),
     "metadata": _optional(_mapping_of(_TERM)),
-    "only_if": _optional(_options_of(_TYPE_OPTIONS | {"ttl": _TTL})),  # None would be no condition
+    "only_if": _not_empty(_options_of(_TYPE_CONDITIONS), "an unconditional change"),
     "options": _options_of(_TYPE_OPTIONS),
     "poll.wait": _kind("a finite number of seconds", Real, allows=lambda seconds: 0 <= seconds < math.inf),
+    "queue": _optional(_not_empty(_TEXT, "all messages")),
     "quorums": _optional(_options_of({name: _optional(check) for name, check in _QUORUMS.items()})),
     "reader": _kind("a str", str, bytes, int),
     "timeout": _optional(_kind("a number of seconds above 0", Real, allows=lambda seconds: seconds > 0)),
@@ -169,36 +201,6 @@ _PATCH_CHECKS: dict[str, Check] = {
 }
 
 
-class _Selectors(NamedTuple):
-    """Options that narrow what a call reads or deletes. One of them may be None only beside another that has a value."""
-
-    names: tuple[str, ...]
-    without: str  # what the call does without any
-
-
-_RANGE = [_Selectors(("prefix", "start", "end"), "all keys")]
-_QUERY = [
-    _Selectors(("equal", "prefix", "gte", "gt", "lte", "lt"), "all terms"),
-    _Selectors(("key_prefix",), "the matches among all keys"),
-]
-_SELECTORS: dict[str, list[_Selectors]] = {
-    **dict.fromkeys(["keys", "range", "keys_page", "range_page", "count"], _RANGE),
-    **dict.fromkeys(["query", "query_page", "count_matches"], _QUERY),
-    "changes": [_Selectors(("collection",), "the changes of all keys")],
-    "delete": [_Selectors(("context", "if_match", "if_exists"), "an unconditional deletion")],
-}
-
-
-def _check_selectors(selectors: _Selectors, given: Mapping[str, object]) -> None:
-    values = {name: given[name] for name in selectors.names if name in given}
-    if given.get("reverse"):
-        values.pop("end", None)  # like after, it is where a page continues, and None on the first page
-    if values.get("if_exists") is False:
-        del values["if_exists"]
-    if values and all(value is None for value in values.values()):
-        raise TypeError(f"{next(iter(values))} is None: give it a value, or leave it out for {selectors.without}")
-
-
 def checked(method: F, overrides: Mapping[str, Check] = {}) -> F:
     """Makes a method check its arguments. Python itself reports those that are missing or unknown."""
     known = {**_CHECKS, **overrides}
@@ -208,7 +210,6 @@ def checked(method: F, overrides: Mapping[str, Check] = {}) -> F:
     further_args = next((p.name for p in parameters if p.kind is p.VAR_POSITIONAL), None)
     further_options = next((p.name for p in parameters if p.kind is p.VAR_KEYWORD), None)
     named = {name: check for name, check in checks.items() if name not in (further_args, further_options)}
-    all_selectors = _SELECTORS.get(method.__name__, [])
 
     @functools.wraps(method)
     def checking(self: object, /, *args: object, **options: object) -> object:
@@ -220,8 +221,6 @@ def checked(method: F, overrides: Mapping[str, Check] = {}) -> F:
         others: Any = {name: value for name, value in options.items() if name not in named}
         if further_options:
             others = checks[further_options](further_options, others)
-        for selectors in all_selectors:
-            _check_selectors(selectors, given)
         return method(self, *values, *rest, **given, **others)
 
     return cast(F, coroutine_function(checking) if inspect.iscoroutinefunction(method) else checking)

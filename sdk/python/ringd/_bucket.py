@@ -7,7 +7,7 @@ from datetime import datetime
 from decimal import Decimal
 from typing import Any, Generic, TypeAlias, cast, overload
 
-from ._arguments import checked
+from ._arguments import OMITTED, checked
 from ._asyncio import Async
 from ._attempts import Attempts, Retry
 from ._batches import all_succeeded, send_batches
@@ -22,10 +22,11 @@ from ._json import to_json
 from ._lock import AsyncLock, Lock
 from ._methods import D, Driven, awaited, iteration, operation
 from ._patch import AnyPatch, patch_document
+from ._query import query_parameters, with_comparison
 from ._scope import Scope, condition_headers
 from ._steps import Invoke, Items, Steps
 from ._streams import follow_feed
-from ._update import Deletion, check_implicit_deletion
+from ._update import Deletion
 
 Term: TypeAlias = str | float | Decimal
 
@@ -59,12 +60,12 @@ class BaseBucket(Driven[D], Generic[D, V]):
     @operation
     def put(
         self, key: Key, value: V, *, ttl: float | None = None, expires_at: datetime | None = None, keep_ttl: bool = False,
-        metadata: Mapping[str, str] | None = None, context: str | None = None, if_match: str | None = None,
+        metadata: Mapping[str, str] | None = None, context: str = OMITTED, if_match: str = OMITTED,
         if_absent: bool = False, if_exists: bool = False, idempotency_key: str | None = None,
     ) -> Steps[Written]:
-        """Replaces the key's values, or with a context only those that were read. Conditions raise ConditionFailed.
+        """Replaces the key's values, or with a context only those that were read.
 
-        A context does not protect the newer value of a strict key: use if_match.
+        Conditions need a strict key, and raise ConditionFailed. For a strict key, a context is the same as if_match.
         """
         scope = self._scope
         headers = scope.value_headers(metadata) | condition_headers(context, if_match, if_exists, if_absent)
@@ -77,19 +78,19 @@ class BaseBucket(Driven[D], Generic[D, V]):
     ) -> Steps[str]:
         """Stores a value under a new key, and returns the key. Such keys sort by time."""
         scope = self._scope
-        query = scope.write_query | expiry_fields(ttl) | {"prefix": prefix}
+        query = scope.write_query | expiry_fields(ttl) | {"prefix": prefix or None}
         request = Request("POST", f"{scope.path}/keys", query, scope.codec.encode(value), scope.value_headers(metadata))
         response = yield from scope.call().send(request, Attempts(Retry.KEYED, idempotency_key))
         return text_field(response.json(), "key")
 
     @operation
     def delete(
-        self, key: Key, *, context: str | None = None, if_match: str | None = None, if_exists: bool = False,
+        self, key: Key, *, context: str = OMITTED, if_match: str = OMITTED, if_exists: bool = False,
         idempotency_key: str | None = None,
     ) -> Steps[None]:
         """Deletes the key's values, if it has any, or with a context only those that were read.
 
-        A context does not protect the newer value of a strict key: use if_match.
+        Conditions and contexts work as for put.
         """
         return self._scope.delete(self._scope.call(), key, condition_headers(context, if_match, if_exists), idempotency_key)
 
@@ -101,19 +102,19 @@ class BaseBucket(Driven[D], Generic[D, V]):
         """Replaces the value with function(value), and returns that. A missing value is None. To delete, return DELETE.
 
         For a strict key this is atomic, and may call the function several times. For other keys, concurrent updates
-        become siblings. Metadata stays, and so does the expiry unless there is a ttl.
+        become siblings, so last_write_wins is refused. Metadata stays, and so does the expiry unless there is a ttl.
         """
         scope = self._scope.for_rewriting()
         call = scope.call()
+        yield from scope.refuse_last_write_wins(call)
         is_strict = yield from scope.is_strict(call)
         while True:
             entry = yield from scope.read(call, key)
-            argument = entry.value
-            result = yield Invoke(function, argument)
+            result = yield Invoke(function, entry.value)
             if result is None and entry.siblings:
-                check_implicit_deletion(scope.codec, entry.value, argument)
+                raise TypeError("the function of update has returned None: return the value, or ringd.DELETE to delete the key")
             value: V | None = None if isinstance(result, Deletion) else result
-            headers = condition_headers(if_match=entry.context) if is_strict else condition_headers(entry.context)
+            headers = condition_headers(entry.context)
             metadata = {name: text for sibling in entry.siblings for name, text in sibling.metadata.items()}
             expiry = _kept_expiry(entry, is_strict) if ttl is None else expiry_fields(ttl)
             try:
@@ -129,7 +130,7 @@ class BaseBucket(Driven[D], Generic[D, V]):
     @operation
     def patch(
         self, key: Key, patch: AnyPatch, *, ttl: float | None = None, keep_ttl: bool = False,
-        if_match: str | None = None, idempotency_key: str | None = None,
+        if_match: str = OMITTED, idempotency_key: str | None = None,
     ) -> Steps[V | None]:
         """Changes a strict key's JSON value atomically, in one request. A list is a JSON Patch, and a dict a merge patch.
 
@@ -146,8 +147,9 @@ class BaseBucket(Driven[D], Generic[D, V]):
 
     @operation
     def expire(self, key: Key, ttl: float) -> Steps[bool]:
-        """Sets a new ttl, and reports whether the key has a value. Unless it is strict, that can undo a concurrent delete."""
+        """Sets a new ttl for a strict key, and reports whether the key has a value."""
         call = self._scope.call()
+        yield from self._scope.require_strict(call, "a change of the expiry")
         found = yield from self._scope.try_expire(call, key, ttl)
         try:
             while found is None:
@@ -174,7 +176,7 @@ class BaseBucket(Driven[D], Generic[D, V]):
         puts = [scope.value_fields(value) | expiry_fields(ttl) | {"key_b64": to_base64(key)} for key, value in pairs]
         if len({put["key_b64"] for put in puts}) < len(puts):
             raise ValueError("a batch can put each key only once")
-        retry = yield from scope.write_rule(call, {})
+        retry = yield from scope.write_rule(call)
         results = yield from send_batches(call, Request("POST", f"{scope.path}/batch/put", scope.write_query), retry, puts)
         all_succeeded([_error_or_none(result) for result in results])
 
@@ -186,7 +188,7 @@ class BaseBucket(Driven[D], Generic[D, V]):
         names = list(keys)
         deletions = {i: {"key_b64": to_base64(key)} for i, key in enumerate(names)}
         errors: list[RingdError | None] = [None] * len(names)
-        retry = yield from scope.write_rule(call, {})
+        retry = yield from scope.write_rule(call)
         if retry is Retry.RESEND:  # see Scope.delete
             entries = yield from scope.read_many(call, names, scope.context_query)
             for i, entry in enumerate(entries):
@@ -204,7 +206,7 @@ class BaseBucket(Driven[D], Generic[D, V]):
 
     @iteration
     def keys(
-        self, *, prefix: Key | None = None, start: Key | None = None, after: Key | None = None, end: Key | None = None,
+        self, *, prefix: Key = OMITTED, start: Key = OMITTED, after: Key = OMITTED, end: Key = OMITTED,
         reverse: bool = False, limit: int | None = None,
     ) -> Items[str]:
         """Iterates over keys in order. The bound start is inclusive, and after and end are not."""
@@ -213,7 +215,7 @@ class BaseBucket(Driven[D], Generic[D, V]):
 
     @iteration
     def range(
-        self, *, prefix: Key | None = None, start: Key | None = None, after: Key | None = None, end: Key | None = None,
+        self, *, prefix: Key = OMITTED, start: Key = OMITTED, after: Key = OMITTED, end: Key = OMITTED,
         reverse: bool = False, limit: int | None = None,
     ) -> Items[Entry[V]]:
         """Like keys, but with the values."""
@@ -222,18 +224,21 @@ class BaseBucket(Driven[D], Generic[D, V]):
 
     @iteration
     def query(
-        self, index: str, *, equal: Term | Sequence[Term] | None = None, prefix: str | None = None, gte: Term | None = None,
-        gt: Term | None = None, lte: Term | None = None, lt: Term | None = None, as_text: bool = False,
-        key_prefix: Key | None = None, reverse: bool = False, limit: int | None = None,
+        self, index: str, *, equal: Term | Sequence[Term] = OMITTED, prefix: str = OMITTED, gte: Term = OMITTED,
+        gt: Term = OMITTED, lte: Term = OMITTED, lt: Term = OMITTED, as_text: bool = OMITTED,
+        key_prefix: Key = OMITTED, reverse: bool = False, limit: int | None = None,
     ) -> Items[Entry[V]]:
-        """Iterates over the keys whose indexed field matches, once for each matching term."""
-        condition = _condition(index, equal, prefix, gte, gt, lte, lt, as_text, key_prefix)
-        request = self._listing("query", reverse=reverse, values=True, **condition)
-        return self._scope.pages(request, "items", self._scope.entry, 0 if equal == [] else limit)
+        """Iterates over the keys whose indexed field matches, once for each matching term.
+
+        Bounds are compared as texts if one is a str, and otherwise as numbers. as_text overrides that.
+        """
+        condition = query_parameters(index, equal, prefix, gte, gt, lte, lt, as_text, key_prefix)
+        request = yield from with_comparison(self._scope, self._listing("query", reverse=reverse, values=True, **condition))
+        yield from self._scope.pages(request, "items", self._scope.entry, 0 if equal == [] else limit)
 
     @operation
     def keys_page(
-        self, *, prefix: Key | None = None, start: Key | None = None, after: Key | None = None, end: Key | None = None,
+        self, *, prefix: Key = OMITTED, start: Key = OMITTED, after: Key = OMITTED, end: Key = OMITTED,
         reverse: bool = False, limit: int = PAGE_DEFAULT, cursor: str | None = None,
     ) -> Steps[Page[str]]:
         """Returns a page of what keys would yield: the first, or the one at a cursor."""
@@ -242,7 +247,7 @@ class BaseBucket(Driven[D], Generic[D, V]):
 
     @operation
     def range_page(
-        self, *, prefix: Key | None = None, start: Key | None = None, after: Key | None = None, end: Key | None = None,
+        self, *, prefix: Key = OMITTED, start: Key = OMITTED, after: Key = OMITTED, end: Key = OMITTED,
         reverse: bool = False, limit: int = PAGE_DEFAULT, cursor: str | None = None,
     ) -> Steps[Page[Entry[V]]]:
         """Like keys_page, but with the values."""
@@ -251,32 +256,33 @@ class BaseBucket(Driven[D], Generic[D, V]):
 
     @operation
     def query_page(
-        self, index: str, *, equal: Term | Sequence[Term] | None = None, prefix: str | None = None, gte: Term | None = None,
-        gt: Term | None = None, lte: Term | None = None, lt: Term | None = None, as_text: bool = False,
-        key_prefix: Key | None = None, reverse: bool = False, limit: int = PAGE_DEFAULT, cursor: str | None = None,
+        self, index: str, *, equal: Term | Sequence[Term] = OMITTED, prefix: str = OMITTED, gte: Term = OMITTED,
+        gt: Term = OMITTED, lte: Term = OMITTED, lt: Term = OMITTED, as_text: bool = OMITTED,
+        key_prefix: Key = OMITTED, reverse: bool = False, limit: int = PAGE_DEFAULT, cursor: str | None = None,
     ) -> Steps[Page[Entry[V]]]:
         """Returns a page of what query would yield: the first, or the one at a cursor."""
-        condition = _condition(index, equal, prefix, gte, gt, lte, lt, as_text, key_prefix)
-        request = self._listing("query", reverse=reverse, values=True, **condition)
-        return self._scope.page(request, self._scope.entry, 0 if equal == [] else limit, cursor)
+        condition = query_parameters(index, equal, prefix, gte, gt, lte, lt, as_text, key_prefix)
+        request = yield from with_comparison(self._scope, self._listing("query", reverse=reverse, values=True, **condition))
+        return (yield from self._scope.page(request, self._scope.entry, 0 if equal == [] else limit, cursor))
 
     @operation
-    def count(self, *, prefix: Key | None = None, estimate: bool = False, timeout: float | None = None) -> Steps[int]:
+    def count(self, *, prefix: Key = OMITTED, estimate: bool = False, timeout: float | None = None) -> Steps[int]:
         """Returns the number of keys. Without estimate, members read every one, so a large bucket needs a longer timeout."""
-        answer = yield from self._count("count", timeout, prefix=prefix, estimate=estimate)
+        answer = yield from self._count(self._listing("count", prefix=prefix, estimate=estimate), timeout)
         return int(answer["keys"])
 
     @operation
     def count_matches(
-        self, index: str, *, equal: Term | Sequence[Term] | None = None, prefix: str | None = None, gte: Term | None = None,
-        gt: Term | None = None, lte: Term | None = None, lt: Term | None = None, as_text: bool = False,
-        key_prefix: Key | None = None, timeout: float | None = None,
+        self, index: str, *, equal: Term | Sequence[Term] = OMITTED, prefix: str = OMITTED, gte: Term = OMITTED,
+        gt: Term = OMITTED, lte: Term = OMITTED, lt: Term = OMITTED, as_text: bool = OMITTED,
+        key_prefix: Key = OMITTED, timeout: float | None = None,
     ) -> Steps[int]:
         """Returns how many entries query would yield."""
         if equal == []:
             return 0
-        condition = _condition(index, equal, prefix, gte, gt, lte, lt, as_text, key_prefix)
-        answer = yield from self._count("query/count", timeout, **condition)
+        condition = query_parameters(index, equal, prefix, gte, gt, lte, lt, as_text, key_prefix)
+        request = yield from with_comparison(self._scope, self._listing("query/count", **condition))
+        answer = yield from self._count(request, timeout)
         return int(answer["matches"])
 
     @operation
@@ -285,10 +291,9 @@ class BaseBucket(Driven[D], Generic[D, V]):
         call = Call(self._scope.cluster, timeout or self._scope.timeout)
         yield from call.send(Request("POST", f"{self._scope.path}/drop"), Attempts(Retry.NEVER))
 
-    def _count(self, route: str, timeout: float | None, **query: object) -> Steps[Any]:
+    def _count(self, request: Request, timeout: float | None) -> Steps[Any]:
         call = Call(self._scope.cluster, timeout or self._scope.timeout)
-        request = replace(self._listing(route, **query), slow_by=call.timeout / 2)  # a retry has to start over
-        response = yield from call.read(request)
+        response = yield from call.read(replace(request, slow_by=call.timeout / 2))  # a retry has to start over
         return response.json()
 
     def _listing(self, route: str, **query: object) -> Request:
@@ -297,7 +302,7 @@ class BaseBucket(Driven[D], Generic[D, V]):
 
     @iteration
     def changes(
-        self, *, position: str | None = None, from_now: bool = False, follow: bool = True, collection: Key | None = None,
+        self, *, position: str | None = None, from_now: bool = False, follow: bool = True, collection: Key = OMITTED,
         on_position: Callable[[str], object] | None = None,
     ) -> Items[Change[V]]:
         """Iterates over the bucket's feed, across failures of members. A change may come twice.
@@ -357,14 +362,6 @@ class Bucket(BaseBucket[Blocking, V]):
 @awaited
 class AsyncBucket(BaseBucket[Async, V]):
     """A bucket of an AsyncClient."""
-
-
-def _condition(
-    index: str, equal: object, prefix: object, gte: object, gt: object, lte: object, lt: object, as_text: bool, key_prefix: object
-) -> dict[str, object]:
-    """Returns the parameters that say what a query matches."""
-    bounds = {"from": gte, "after": gt, "to": lte, "before": lt, "as_text": as_text}
-    return {"index": index, "equal": equal, "prefix": prefix, **bounds, "key_prefix": key_prefix}
 
 
 def _kept_expiry(entry: Entry[V], is_strict: bool) -> dict[str, object]:

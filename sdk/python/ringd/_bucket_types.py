@@ -3,13 +3,14 @@
 import math
 import time
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import TypeAlias
 
 from ._attempts import Attempts, Retry
 from ._call import Call, Request
 from ._cluster import Cluster
 from ._encoding import duration, escape
-from ._errors import Conflict, Unavailable
+from ._errors import ConditionFailed, Conflict, Unavailable
 from ._json import to_json
 from ._steps import Steps
 
@@ -34,10 +35,17 @@ def update_type(call: Call, name: str, options: Mapping[str, TypeOption], only_i
     response = yield from call.read(Request("GET", _path_of(name)))
     fixed = {option: response.json()[option] for option in ("data", "strict", "separator", "n")}
     fields = _fields_of(options)
-    if only_if and not (yield from _has(call, name, fixed | _fields_of(only_if))):
+    condition = _fields_of(only_if)
+    # Any user may find out that there is nothing to change. Only an administrator may send the change.
+    if condition and not (yield from _has(call, name, fixed | condition)):
         return
-    if not (yield from _has(call, name, fixed | fields)):
+    if (yield from _has(call, name, fixed | fields)):
+        return
+    if not condition:
         yield from _send(call, "PATCH", name, fields)
+        return
+    with suppress(ConditionFailed):
+        yield from _send(call, "PATCH", name, fields | {"only_if": condition})
 
 
 def wait_for_index(cluster: Cluster, name: str, index: str, timeout: float) -> Steps[None]:

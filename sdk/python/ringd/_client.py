@@ -6,7 +6,7 @@ import ssl
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Any, Self, TypeAlias, cast, overload
 
-from ._arguments import checked
+from ._arguments import OMITTED, checked
 from ._asyncio import Async
 from ._attempts import Attempts, Retry
 from ._blocking import Blocking
@@ -119,8 +119,8 @@ class BaseClient(Driven[D]):
         return declare_type(Call(self._cluster), name, {**options, "ttl": ttl})
 
     @operation
-    def update_type(self, /, name: str, *, only_if: Mapping[str, TypeOption] | None = None, **options: TypeOption) -> Steps[None]:
-        """Changes these options of a bucket type. With only_if, it does nothing unless the type has those options."""
+    def update_type(self, /, name: str, *, only_if: Mapping[str, TypeOption] = OMITTED, **options: TypeOption) -> Steps[None]:
+        """Changes these options of a bucket type. With only_if, it does so atomically, and only if the type has those options."""
         return update_type(Call(self._cluster), name, options, only_if or {})
 
     @operation

@@ -61,6 +61,12 @@ class Change(Entry[V]):
     """A key as a feed reports it. After the kind "changed", read the key yourself."""
 
     kind: Literal["written", "deleted", "expired", "changed"]
+    _version: int = field(default=0, repr=False)
+
+    @property
+    def version(self) -> int:
+        """The version of a strict key, for every kind of change. It grows across deletions. Other keys have 0."""
+        return self._version or super().version
 
 
 @dataclass(frozen=True)

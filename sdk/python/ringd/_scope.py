@@ -12,11 +12,12 @@ from ._call import Call, Request
 from ._cluster import Cluster
 from ._encoding import EXACT_JSON, JSON, Codec, Key, V, escape, expiry_fields, query_string, text_field, to_base64, to_text
 from ._entries import Change, Entry, Page, Written, context_of, siblings_of, siblings_of_response, version_of
-from ._errors import ConditionFailed, Conflict, NotFound, RingdError
+from ._errors import ConditionFailed, Conflict, InvalidRequest, NotFound, RingdError
 from ._steps import Emit, Items, Response, Steps, T
 
 TYPE_CACHED_FOR = 60  # seconds
 PAGE_MAX = 1000  # members allow no more
+USE_STRICT = "use a type that is created with declare_type(NAME, strict=True)"
 
 Count: TypeAlias = int | Literal["one", "quorum", "all", "none"]
 
@@ -69,7 +70,8 @@ class Scope(Generic[V]):
 
     def change(self, document: dict[str, Any]) -> Change[V]:
         entry = self.entry(document)
-        return Change(entry.key, entry.context, entry.siblings, self.codec, self.merge, document["kind"])
+        version = int(document.get("version", 0))
+        return Change(entry.key, entry.context, entry.siblings, self.codec, self.merge, document["kind"], version)
 
     def type_options(self, call: Call) -> Steps[dict[str, Any]]:
         cached = self.cluster.types.get(self.type)
@@ -85,12 +87,40 @@ class Scope(Generic[V]):
         options = yield from self.type_options(call)
         return bool(options["strict"])
 
-    def write_rule(self, call: Call, headers: Mapping[str, str]) -> Steps[Retry]:
-        """Returns how a put or a deletion with these headers is retried."""
+    def require_strict(self, call: Call, what: str) -> Steps[None]:
+        """Refuses what only a strict key can do. Members before release 0.9 would accept it, and not keep their promise."""
         if (yield from self.is_strict(call)):
-            options = yield from self.type_options(call)
-            return Retry.SERIES if options["takes_series"] else Retry.KEYED
-        return Retry.KEYED if "If-Match" in headers or "If-None-Match" in headers else Retry.RESEND
+            return
+        self.cluster.types.pop(self.type, None)  # the type may have been replaced since it was looked up
+        if not (yield from self.is_strict(call)):
+            raise InvalidRequest(f'{what} needs a strict key, but bucket type "{self.type}" is not strict: {USE_STRICT}')
+
+    def refuse_last_write_wins(self, call: Call) -> Steps[None]:
+        """Refuses an update that a concurrent one could undo."""
+        if not (yield from self._last_write_wins(call)):
+            return
+        self.cluster.types.pop(self.type, None)  # the type may have changed since it was looked up
+        if (yield from self._last_write_wins(call)):
+            raise InvalidRequest(f'update can lose writes, because bucket type "{self.type}" has last_write_wins: {USE_STRICT}')
+
+    def _last_write_wins(self, call: Call) -> Steps[bool]:
+        options = yield from self.type_options(call)
+        return bool(options["last_write_wins"] and not options["strict"])
+
+    def write_rule(self, call: Call) -> Steps[Retry]:
+        """Returns how a put or a deletion is retried."""
+        if not (yield from self.is_strict(call)):
+            return Retry.RESEND
+        options = yield from self.type_options(call)
+        return Retry.SERIES if options["takes_series"] else Retry.KEYED
+
+    def _binding(self, call: Call, headers: dict[str, str]) -> Steps[dict[str, str]]:
+        """Returns a write's headers in a form whose condition holds at members of every release, or refuses the write."""
+        if "If-Match" in headers or "If-None-Match" in headers:
+            yield from self.require_strict(call, "a condition")
+        elif "Ringd-Context" in headers and (yield from self.is_strict(call)):
+            return {"If-Match" if name == "Ringd-Context" else name: value for name, value in headers.items()}
+        return headers
 
     def read(self, call: Call, key: Key) -> Steps[Entry[V]]:
         response = yield from call.read(Request("GET", self.key_path(key), self.read_query))
@@ -139,13 +169,16 @@ class Scope(Generic[V]):
     def put(
         self, call: Call, key: Key, value: V, expiry: dict[str, object], headers: dict[str, str], idempotency_key: str | None
     ) -> Steps[Written]:
-        request = Request("PUT", self.key_path(key), self.write_query | expiry, self.codec.encode(value), headers)
-        retry = Retry.KEYED if idempotency_key else (yield from self.write_rule(call, headers))
+        body = self.codec.encode(value)
+        headers = yield from self._binding(call, headers)
+        request = Request("PUT", self.key_path(key), self.write_query | expiry, body, headers)
+        retry = Retry.KEYED if idempotency_key else (yield from self.write_rule(call))
         response = yield from call.write(request, retry, idempotency_key)
         return Written(context_of(response), version_of(response))
 
     def delete(self, call: Call, key: Key, headers: dict[str, str], idempotency_key: str | None) -> Steps[None]:
-        retry = Retry.KEYED if idempotency_key else (yield from self.write_rule(call, headers))
+        headers = yield from self._binding(call, headers)
+        retry = Retry.KEYED if idempotency_key else (yield from self.write_rule(call))
         if retry is Retry.RESEND and not headers:
             # Without a context, an attempt that arrives late would also delete what was written meanwhile.
             _, context = yield from self.head(call, key)
@@ -165,8 +198,6 @@ class Scope(Generic[V]):
         try:
             yield from call.send(request, Attempts(Retry.IDEMPOTENT))
         except (ConditionFailed, Conflict, NotFound):
-            if status == 300:  # siblings have to be merged first
-                raise
             return None
         return True
 

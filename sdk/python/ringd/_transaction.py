@@ -82,6 +82,7 @@ class BaseTransaction(Generic[D]):
         if address not in self._reads:
             self._reads_in_flight += 1
             try:
+                yield from scope.require_strict(self._call, "a transaction")
                 entry = yield from scope.read(self._call, key)
             finally:
                 self._reads_in_flight -= 1

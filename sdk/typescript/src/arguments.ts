@@ -35,6 +35,29 @@ function nullable(check: Check): Check {
   return (name, value) => (value === null ? undefined : check(name, value));
 }
 
+/** The checks that also get an option which is present, but undefined. */
+const CHECKS_OF_UNDEFINED = new WeakSet<Check>();
+
+/** Checks an option that narrows what a call reads or writes. A missing value is likely a slip, and must not widen the call. */
+function defined(check: Check, without: string): Check {
+  const checkDefined: Check = (name, value) => {
+    if (value == null) throw new TypeError(`${name} is ${value}: give it a value, or leave it out for ${without}`);
+    return check(name, value);
+  };
+  CHECKS_OF_UNDEFINED.add(checkDefined);
+  return checkDefined;
+}
+
+/** Is like defined, for an option whose empty value would narrow nothing either. */
+function filled(check: Check, without: string): Check {
+  return defined((name, value) => {
+    const result = check(name, value);
+    const size = kindOf(result) === 'Object' ? Object.keys(result as Options).length : (result as ArrayLike<unknown>).length;
+    if (size === 0) throw new TypeError(`${name} is empty: give it a value, or leave it out for ${without}`);
+    return result;
+  }, without);
+}
+
 function listOf(check: Check): Check {
   return (name, values) => {
     const isList = typeof values === 'object' && values !== null && Symbol.iterator in values && !isKey(values);
@@ -78,7 +101,9 @@ function optionsOf(known: readonly string[], method = ''): Check {
       if (!checks.has(option)) throw new TypeError(`unknown option ${option}: use ${known.join(', ')}`);
     }
     for (const [option, check] of checks) {
-      if (option in (options as Options)) result[option] = optional(check)(option, (options as Options)[option]);
+      if (!(option in (options as Options))) continue;
+      const value = (options as Options)[option];
+      result[option] = value === undefined && !CHECKS_OF_UNDEFINED.has(check) ? undefined : check(option, value);
     }
     return result;
   };
@@ -86,8 +111,10 @@ function optionsOf(known: readonly string[], method = ''): Check {
 
 function typeCondition(name: string, value: unknown): unknown {
   const options = optionsOf(TYPE_OPTIONS)(name, value) as Options;
-  const missing = Object.keys(options).find((option) => options[option] === undefined);
-  if (missing) throw new TypeError(`${name}.${missing} is undefined: give it a value, or leave it out for no such condition`);
+  for (const option in options) {
+    const check = option === 'indexes' ? filled : defined;
+    check(VALUE, 'no such condition')(`${name}.${option}`, options[option]);
+  }
   return options;
 }
 
@@ -113,12 +140,15 @@ export const TYPE_OPTIONS = [
 // An entry "METHOD.PARAMETER" overrides that of the parameter. A parameter without an entry fails the import.
 const CHECKS: Record<string, Check> = {
   ...each('key name element topic pattern message service method', KEY),
-  ...each('prefix start after end keyPrefix collection', KEY),
-  ...each('type index holder path context ifMatch queue user password caFile certFile keyFile data separator program', TEXT),
-  ...each('keepTtl ifAbsent ifExists reverse asText fromNow follow exactlyOnce enabled acknowledge estimate sloppy', FLAG),
+  ...each('prefix keyPrefix collection', filled(KEY, 'no such filter')),
+  ...each('start after end', filled(KEY, 'no such bound')),
+  ...each('gte gt lte lt', filled(term, 'no such bound')),
+  ...each('context ifMatch', defined(TEXT, 'an unconditional write')), // a missing key may have the context ''
+  ...each('ifAbsent ifExists', defined(FLAG, 'an unconditional write')),
+  ...each('type index holder path user password caFile certFile keyFile data separator program', TEXT),
+  ...each('keepTtl reverse asText fromNow follow exactlyOnce enabled acknowledge estimate sloppy', FLAG),
   ...each('strict ordered feed lastWriteWins repairBlocking disableWins', FLAG),
   ...each('r pr w pw dw n', COUNT),
-  ...each('gte gt lte lt', term),
   ...each('lock.ttlMs group.ttlMs attemptTimeoutMs Client.timeoutMs requestTimeoutMs feedRetentionMs', PERIOD),
   ...each(
     'change work merge onPosition',
@@ -137,18 +167,20 @@ const CHECKS: Record<string, Check> = {
   codec: kind('a codec', (value) => 'contentType' in Object(value)),
   cursor: nullable(TEXT),
   elements: listOf(KEY),
-  equal: (name, value) => (Array.isArray(value) ? listOf(term)(name, value) : term(name, value)),
+  equal: defined((name, value) => (Array.isArray(value) ? listOf(term)(name, value) : term(name, value)), 'no such filter'),
   expiresAt: kind('a valid Date', (value) => types.isDate(value) && !Number.isNaN(value.getTime())),
   idempotencyKey: kind('a string that is not empty', (value) => typeof value === 'string' && value !== ''),
   indexes: listOf(TEXT),
+  'insert.prefix': KEY,
   items: listOf(pair),
   keys: listOf(KEY),
   limit: number('an integer of 0 or more', (n) => n >= 0 && Math.floor(n) === n),
   metadata: nullable(metadata),
-  onlyIf: typeCondition,
+  onlyIf: filled(typeCondition, 'an unconditional change'),
   patch: kind('a Patch, an array of operations or an object', (value) => ['Object', 'Array'].includes(kindOf(value))),
   'poll.waitMs': number('a finite number of milliseconds', (ms) => ms >= 0 && ms < Infinity),
   position: nullable(TEXT),
+  queue: optional(filled(TEXT, 'all messages')),
   quorums: (name, value) => optionsOf(QUORUMS)(name, value),
   reader: kind('a string', (value) => isKey(value) || Number.isInteger(value)),
   relation: kind('==, >, >=, < or <=', (value) => RELATIONS.includes(value)),
@@ -163,35 +195,6 @@ function checkOf(method: string, name: string): Check {
   const check = CHECKS[`${method}.${name}`] ?? CHECKS[name];
   if (!check) throw new Error(`the parameter ${name} has no check`);
   return check;
-}
-
-/** Options that narrow what a call reads or deletes. One of them may be undefined only beside another that has a value. */
-interface Selectors {
-  names: string[];
-  /** What the call does without any. */
-  without: string;
-}
-
-const RANGE = [{ names: ['prefix', 'start', 'end'], without: 'all keys' }];
-const QUERY = [
-  { names: ['equal', 'prefix', 'gte', 'gt', 'lte', 'lt'], without: 'all terms' },
-  { names: ['keyPrefix'], without: 'the matches among all keys' },
-];
-const SELECTORS: Record<string, Selectors[]> = {
-  ...each('keys range keysPage rangePage count', RANGE),
-  ...each('query queryPage countMatches', QUERY),
-  changes: [{ names: ['collection'], without: 'the changes of all keys' }],
-  delete: [{ names: ['context', 'ifMatch', 'ifExists'], without: 'an unconditional deletion' }],
-};
-
-function checkSelectors({ names, without }: Selectors, options: Options): void {
-  // Like after, end is where a page continues in reverse, and is undefined on the first page.
-  const isPosition = (name: string) => name === 'end' && options.reverse;
-  const isOff = (name: string) => name === 'ifExists' && !options[name];
-  const given = names.filter((name) => name in options && !isPosition(name) && !isOff(name));
-  if (given.length > 0 && given.every((name) => options[name] === undefined)) {
-    throw new TypeError(`${given[0]} is undefined: give it a value, or leave it out for ${without}`);
-  }
 }
 
 /**
@@ -222,13 +225,8 @@ function parameterCheck(method: string, parameter: Parameter): (value: unknown) 
     const check = parameter.endsWith('?') ? optional(checkOf(method, like)) : checkOf(method, like);
     return (value) => check(name, value);
   }
-  const check = optionsOf(parameter, method);
-  return (value) => {
-    if (value === undefined) return undefined;
-    const options = check('the options', value) as Options;
-    for (const selectors of SELECTORS[method] ?? []) checkSelectors(selectors, options);
-    return options;
-  };
+  const check = optional(optionsOf(parameter, method));
+  return (value) => check('the options', value);
 }
 
 function tooManyArguments(method: string, parameters: Parameter[]): TypeError {

@@ -3,7 +3,7 @@ import { Attempts } from './attempts.js';
 import { Call } from './call.js';
 import type { Cluster } from './cluster.js';
 import { duration, percentEncode } from './encoding.js';
-import { Conflict, Unavailable } from './errors.js';
+import { ConditionFailed, Conflict, Unavailable } from './errors.js';
 import { toJson } from './json.js';
 import type { Quorums } from './scope.js';
 
@@ -53,8 +53,15 @@ export async function updateType(call: Call, name: string, options: TypeOptions,
   const { data, strict, separator, n } = await call.readJson<Fields>({ method: 'GET', path: pathOf(name) });
   const fixed = { data, strict, separator, n };
   const fields = fieldsOf(options);
-  if (onlyIf && !(await has(call, name, { ...fixed, ...fieldsOf(onlyIf) }))) return;
-  if (!(await has(call, name, { ...fixed, ...fields }))) await send(call, 'PATCH', name, fields);
+  const condition = onlyIf && fieldsOf(onlyIf);
+  // Any user may find out that there is nothing to change. Only an administrator may send the change.
+  if (condition && !(await has(call, name, { ...fixed, ...condition }))) return;
+  if (await has(call, name, { ...fixed, ...fields })) return;
+  try {
+    await send(call, 'PATCH', name, { ...fields, only_if: condition });
+  } catch (error) {
+    if (!(condition && error instanceof ConditionFailed)) throw error;
+  }
 }
 
 export async function waitForIndex(cluster: Cluster, name: string, index: string, timeoutMs: number): Promise<void> {

@@ -4,15 +4,16 @@ import { allSucceeded, errorIn, sendBatches } from './batches.js';
 import { Call, type Request, type Timeout } from './call.js';
 import { Counter, DataMap, DataSet, Flag, HyperLogLog, Register } from './data-types.js';
 import { EXPIRY_OPTIONS, type Expiry, expiryFields, type Key, keyOf, type Query, toBase64 } from './encoding.js';
-import { type Change, Entry, type EntryDocument, type Page, type Sibling, type Written } from './entries.js';
+import type { Change, Entry, EntryDocument, Page, Sibling, Written } from './entries.js';
 import { ConditionFailed, Conflict, expected, MaybeApplied, RingdError } from './errors.js';
 import { Group, type GroupOptions } from './group.js';
 import { toJson } from './json.js';
 import { Lock, type LockOptions } from './lock.js';
 import { type AnyPatch, patchDocument } from './patch.js';
+import { withComparison } from './query.js';
 import { conditionHeaders, DELETE_OPTIONS, type DeleteOptions, type PutOptions, type Scope } from './scope.js';
 import { type FeedOptions, followFeed } from './streams.js';
-import { checkImplicitDeletion, DELETE } from './update.js';
+import { DELETE } from './update.js';
 
 type Ttl = Pick<Expiry, 'ttlMs'>;
 type Updater<V> = (value: V | undefined) => V | typeof DELETE | undefined | Promise<V | typeof DELETE | undefined>;
@@ -48,7 +49,7 @@ export interface QueryOptions {
   gt?: Term;
   lte?: Term;
   lt?: Term;
-  /** Compares the bounds as texts, even if they read as numbers. */
+  /** Whether the bounds are compared as texts. By default they are if one is a string or a Date. */
   asText?: boolean;
   keyPrefix?: Key;
   reverse?: boolean;
@@ -109,7 +110,7 @@ export class Bucket<V> {
     const request = {
       method: 'POST',
       path: `${scope.path}/keys`,
-      query: { ...scope.writeQuery, ...expiryFields({ ttlMs }), prefix },
+      query: { ...scope.writeQuery, ...expiryFields({ ttlMs }), prefix: prefix?.length ? prefix : undefined },
       headers: scope.valueHeaders(metadata),
       body: scope.codec.encode(value),
     };
@@ -127,7 +128,7 @@ export class Bucket<V> {
    * Replaces the value with change(value), and returns that. To delete the key or leave it absent, return DELETE.
    *
    * For a strict key this is atomic, and may call the function several times. For other keys, concurrent updates
-   * become siblings. Metadata stays, and so does the expiry unless there is a ttlMs.
+   * become siblings, so lastWriteWins is refused. Metadata stays, and so does the expiry unless there is a ttlMs.
    */
   update<R extends V | undefined>(key: Key, change: (value: V | undefined) => R | Promise<R>, options?: Ttl): Promise<R>;
   update(key: Key, change: Updater<V>, options?: Ttl): Promise<V | undefined>;
@@ -136,21 +137,20 @@ export class Bucket<V> {
     const { ttlMs } = options;
     const scope = this.#scope;
     const call = scope.call();
+    await scope.refuseLastWriteWins(call);
     const isStrict = await scope.isStrict(call);
     for (;;) {
-      const entry = await scope.read(call, key);
-      const { context, siblings } = entry;
-      const copies = siblings.map((sibling) => ({ ...sibling, data: Buffer.from(sibling.data) })); // bytes can be changed in place
-      const argument = new Entry(key, context, copies, scope).value;
-      const result = await change(argument);
-      if (result === undefined && argument !== undefined) checkImplicitDeletion(scope.codec, entry.value as V, argument);
+      const { context, siblings, value: stored } = await scope.read(call, key);
+      const result = await change(stored);
+      if (result == null && siblings.length > 0) {
+        throw new TypeError(`the function of update has returned ${result}: return the value, or DELETE to delete the key`);
+      }
       const value = result === DELETE ? undefined : result;
-      const replaces = isStrict ? { ifMatch: context } : { context };
       const metadata = Object.fromEntries(siblings.flatMap((sibling) => Object.entries(sibling.metadata)));
       const expiry = ttlMs === undefined ? keptExpiry(siblings, isStrict) : { ttlMs };
       try {
-        if (value !== undefined) await scope.put(call, key, value, { ...replaces, ...expiry, metadata }, siblings);
-        else if (siblings.length > 0) await scope.delete(call, key, replaces);
+        if (value !== undefined) await scope.put(call, key, value, { context, ...expiry, metadata }, siblings);
+        else if (siblings.length > 0) await scope.delete(call, key, { context });
         return value;
       } catch (cause) {
         if (!(cause instanceof ConditionFailed)) throw cause;
@@ -179,10 +179,11 @@ export class Bucket<V> {
     return response.status === 200 ? scope.codec.decode(response.body) : undefined;
   }
 
-  /** Sets a new TTL, and reports whether the key has a value. Unless it is strict, that can undo a concurrent delete. */
+  /** Sets a new TTL for a strict key, and reports whether the key has a value. */
   @checked('key', 'ttlMs')
   async expire(key: Key, ttlMs: number): Promise<boolean> {
     const call = this.#scope.call();
+    await this.#scope.requireStrict(call, 'a change of the expiry');
     let found = await this.#scope.tryExpire(call, key, ttlMs);
     try {
       while (found === undefined) {
@@ -241,20 +242,21 @@ export class Bucket<V> {
   /** Iterates over keys in order. */
   @checked(RANGE_OPTIONS)
   async *keys({ limit, ...bounds }: RangeOptions = {}): AsyncGenerator<Key, void> {
-    for await (const entry of this.#list('range', bounds, limit)) yield entry.key;
+    for await (const entry of this.#list(this.#listing('range', bounds), limit)) yield entry.key;
   }
 
   /** Like keys, but with the values. */
   @checked(RANGE_OPTIONS)
   range({ limit, ...bounds }: RangeOptions = {}): AsyncGenerator<Entry<V>, void> {
-    return this.#list('range', { ...bounds, values: true }, limit);
+    return this.#list(this.#listing('range', { ...bounds, values: true }), limit);
   }
 
   /** Iterates over the keys whose indexed field matches, once for each matching term. */
   @checked('index', [...CONDITIONS, 'reverse', 'limit'])
-  query(index: string, options: QueryOptions = {}): AsyncGenerator<Entry<V>, void> {
+  async *query(index: string, options: QueryOptions = {}): AsyncGenerator<Entry<V>, void> {
     const { limit, ...condition } = options;
-    return this.#list('query', { ...queryOf(index, condition), values: true }, matchesNothing(options) ? 0 : limit);
+    const request = await withComparison(this.#scope, this.#listing('query', { ...queryOf(index, condition), values: true }));
+    yield* this.#list(request, matchesNothing(options) ? 0 : limit);
   }
 
   /** Returns a page of what keys would yield: the first, or the one at a cursor. */
@@ -274,14 +276,14 @@ export class Bucket<V> {
   @checked('index', [...CONDITIONS, 'reverse', 'limit', 'cursor'])
   async queryPage(index: string, options: QueryOptions & PageOptions = {}): Promise<Page<Entry<V>>> {
     const { limit = PAGE_DEFAULT, cursor, ...condition } = options;
-    const request = this.#listing('query', { ...queryOf(index, condition), values: true });
+    const request = await withComparison(this.#scope, this.#listing('query', { ...queryOf(index, condition), values: true }));
     return this.#scope.page(request, matchesNothing(options) ? 0 : limit, cursor ?? undefined);
   }
 
   /** Returns the number of keys. Without estimate, members read every one, so a large bucket needs a longer timeout. */
   @checked(['prefix', 'estimate', 'timeoutMs'])
   async count({ timeoutMs, ...parameters }: { prefix?: Key; estimate?: boolean } & Timeout = {}): Promise<number> {
-    const { keys } = await this.#count<{ keys: number }>('count', parameters, timeoutMs);
+    const { keys } = await this.#count<{ keys: number }>(this.#listing('count', parameters), timeoutMs);
     return keys;
   }
 
@@ -290,7 +292,8 @@ export class Bucket<V> {
   async countMatches(index: string, options: Omit<QueryOptions, 'reverse' | 'limit'> & Timeout = {}): Promise<number> {
     if (matchesNothing(options)) return 0;
     const { timeoutMs, ...condition } = options;
-    const { matches } = await this.#count<{ matches: number }>('query/count', queryOf(index, condition), timeoutMs);
+    const request = await withComparison(this.#scope, this.#listing('query/count', queryOf(index, condition)));
+    const { matches } = await this.#count<{ matches: number }>(request, timeoutMs);
     return matches;
   }
 
@@ -301,15 +304,14 @@ export class Bucket<V> {
     await new Call(cluster, timeoutMs).send({ method: 'POST', path: `${path}/drop` }, new Attempts('never'));
   }
 
-  #count<T>(route: string, parameters: Query, timeoutMs = this.#scope.timeoutMs): Promise<T> {
-    const request = { ...this.#listing(route, parameters), slowByMs: timeoutMs / 2 }; // a retry has to start over
-    return new Call(this.#scope.cluster, timeoutMs).readJson(request);
+  #count<T>(request: Request, timeoutMs = this.#scope.timeoutMs): Promise<T> {
+    const slowByMs = timeoutMs / 2; // a retry has to start over
+    return new Call(this.#scope.cluster, timeoutMs).readJson({ ...request, slowByMs });
   }
 
-  async *#list(route: string, parameters: Query, limit?: number): AsyncGenerator<Entry<V>, void> {
+  async *#list(request: Request, limit?: number): AsyncGenerator<Entry<V>, void> {
     const scope = this.#scope;
-    for await (const item of scope.pages<EntryDocument>(this.#listing(route, parameters), 'items', limit))
-      yield scope.entry(item);
+    for await (const item of scope.pages<EntryDocument>(request, 'items', limit)) yield scope.entry(item);
   }
 
   #listing(route: string, parameters: Query): Request {

@@ -52,7 +52,7 @@ export class Client {
     await declareType(new Call(this.#cluster), name, options);
   }
 
-  /** Changes these options of a bucket type. With onlyIf, it does nothing unless the type has those options. */
+  /** Changes these options of a bucket type. With onlyIf, it does so atomically, and only if the type has those options. */
   @checked('name', [...TYPE_OPTIONS, 'onlyIf'])
   async updateType(name: string, { onlyIf, ...options }: TypeOptions & { onlyIf?: TypeOptions } = {}): Promise<void> {
     await updateType(new Call(this.#cluster), name, options, onlyIf);

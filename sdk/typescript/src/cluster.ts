@@ -27,9 +27,10 @@ export interface ClientOptions {
   poolSize?: number;
 }
 
-/** The options of a bucket type that decide how its writes are retried. */
+/** The options of a bucket type that decide which writes it allows, and how they are retried. */
 export interface TypeFacts {
   strict: boolean;
+  last_write_wins: boolean;
   ttl: string;
   takesSeries: boolean;
 }

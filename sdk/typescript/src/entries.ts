@@ -21,6 +21,7 @@ export interface Decoder<V> {
 /** A key as it was read. */
 export class Entry<V> {
   readonly #decoder: Decoder<V>;
+  readonly #version: bigint;
 
   constructor(
     readonly key: Key,
@@ -29,13 +30,15 @@ export class Entry<V> {
     /** Empty if the key has no value. Concurrent writes leave several. */
     readonly siblings: Sibling[],
     decoder: Decoder<V>,
+    version = 0n,
   ) {
     this.#decoder = decoder;
+    this.#version = version;
   }
 
-  /** The version of a strict key's value, and otherwise 0. */
+  /** The version of a strict key's value, and otherwise 0. In a feed, a strict key's deletion has a version too. */
   get version(): bigint {
-    return this.siblings[0]?.version ?? 0n;
+    return this.#version || (this.siblings[0]?.version ?? 0n);
   }
 
   get values(): V[] {
@@ -96,6 +99,8 @@ interface SiblingDocument extends BytesField<'value'> {
 export interface EntryDocument extends BytesField<'key'> {
   context?: string;
   siblings?: SiblingDocument[];
+  /** Only a feed's event has it. */
+  version?: string;
 }
 
 export type ChangeDocument = EntryDocument & Pick<Change<unknown>, 'kind'>;

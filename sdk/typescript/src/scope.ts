@@ -30,13 +30,14 @@ import {
   versionOf,
   type Written,
 } from './entries.js';
-import { ConditionFailed, Conflict, expected, NotFound, RingdError } from './errors.js';
+import { ConditionFailed, Conflict, expected, InvalidRequest, NotFound, RingdError } from './errors.js';
 import { parseJson } from './json.js';
 import type { Response } from './member.js';
 
 const TYPE_CACHED_FOR_MS = 60_000;
 /** Members allow no more. */
 const PAGE_MAX = 1000;
+const USE_STRICT = 'use a type that is created with declareType(NAME, { strict: true })';
 
 type Count = number | 'one' | 'quorum' | 'all' | 'none';
 
@@ -63,18 +64,18 @@ export interface BucketOptions<V> {
 }
 
 export interface DeleteOptions extends Idempotency {
-  /** Replaces only the values of the read that returned this context. A strict key needs ifMatch for that. */
+  /** Replaces only the values of the read that returned this context. For a strict key, it is the same as ifMatch. */
   context?: string;
-  /** Throws ConditionFailed if the key has changed since the read that returned this context. */
+  /** Throws ConditionFailed if the strict key has changed since the read that returned this context. */
   ifMatch?: string;
-  /** Throws ConditionFailed if the key has no value. */
+  /** Throws ConditionFailed if the strict key has no value. */
   ifExists?: boolean;
 }
 
 export const DELETE_OPTIONS = ['context', 'ifMatch', 'ifExists', 'idempotencyKey'] as const;
 
 export interface PutOptions extends DeleteOptions, Expiry {
-  /** Throws ConditionFailed if the key has a value. */
+  /** Throws ConditionFailed if the strict key has a value. */
   ifAbsent?: boolean;
   metadata?: Record<string, string>;
 }
@@ -115,7 +116,7 @@ export class Scope<V> {
   }
 
   entry(document: EntryDocument, key = keyOf(document.key, document.key_b64)): Entry<V> {
-    return new Entry(key, document.context ?? '', siblingsOf(document), this);
+    return new Entry(key, document.context ?? '', siblingsOf(document), this, BigInt(document.version ?? 0));
   }
 
   change(document: ChangeDocument): Change<V> {
@@ -135,11 +136,40 @@ export class Scope<V> {
     return this.type !== 'default' && (await this.typeFacts(call)).strict;
   }
 
+  /** Refuses what only a strict key can do. Members before release 0.9 would accept it, and not keep their promise. */
+  async requireStrict(call: Call, what: string): Promise<void> {
+    if (await this.isStrict(call)) return;
+    this.cluster.types.delete(this.type); // the type may have been replaced since it was looked up
+    if (await this.isStrict(call)) return;
+    throw new InvalidRequest(`${what} needs a strict key, but bucket type "${this.type}" is not strict: ${USE_STRICT}`);
+  }
+
+  /** Refuses an update that a concurrent one could undo. */
+  async refuseLastWriteWins(call: Call): Promise<void> {
+    if (!(await this.#lastWriteWins(call))) return;
+    this.cluster.types.delete(this.type); // the type may have changed since it was looked up
+    if (!(await this.#lastWriteWins(call))) return;
+    throw new InvalidRequest(`update can lose writes, because bucket type "${this.type}" has lastWriteWins: ${USE_STRICT}`);
+  }
+
+  async #lastWriteWins(call: Call): Promise<boolean> {
+    const { strict, last_write_wins } = await this.typeFacts(call);
+    return last_write_wins && !strict;
+  }
+
   /** Returns how a put or a deletion is retried. */
-  async writeRule(call: Call, { ifMatch, ifExists, ifAbsent, idempotencyKey }: PutOptions = {}): Promise<Retry> {
+  async writeRule(call: Call, idempotencyKey?: string): Promise<Retry> {
     if (idempotencyKey) return 'keyed';
-    if (await this.isStrict(call)) return (await this.typeFacts(call)).takesSeries ? 'series' : 'keyed';
-    return ifMatch !== undefined || ifExists || ifAbsent ? 'keyed' : 'resend';
+    if (!(await this.isStrict(call))) return 'resend';
+    return (await this.typeFacts(call)).takesSeries ? 'series' : 'keyed';
+  }
+
+  /** Returns the headers with which a write's condition holds at members of every release, or refuses the write. */
+  async #bindingHeaders(call: Call, options: PutOptions): Promise<Record<string, string>> {
+    const headers = conditionHeaders(options);
+    if ('If-Match' in headers || 'If-None-Match' in headers) await this.requireStrict(call, 'a condition');
+    const isCondition = options.context !== undefined && (await this.isStrict(call));
+    return isCondition ? conditionHeaders({ ifMatch: options.context }) : headers;
   }
 
   async read(call: Call, key: Key): Promise<Entry<V>> {
@@ -205,24 +235,23 @@ export class Scope<V> {
       method: 'PUT',
       path: this.keyPath(key),
       query: { ...this.writeQuery, ...expiryFields(options) },
-      headers: { ...this.valueHeaders(options.metadata), ...conditionHeaders(options) },
       body: this.#encode(value, madeFrom),
+      headers: { ...this.valueHeaders(options.metadata), ...(await this.#bindingHeaders(call, options)) },
     };
-    const retry = await this.writeRule(call, options);
+    const retry = await this.writeRule(call, options.idempotencyKey);
     const response = await call.write(request, retry, options.idempotencyKey);
     return { context: contextOf(response), version: versionOf(response) };
   }
 
   async delete(call: Call, key: Key, options: DeleteOptions): Promise<void> {
-    let headers = conditionHeaders(options);
-    const retry = await this.writeRule(call, options);
-    let { context } = options;
+    let headers = await this.#bindingHeaders(call, options);
+    const retry = await this.writeRule(call, options.idempotencyKey);
     // Without a context, an attempt that arrives late would also delete what was written meanwhile.
-    if (retry === 'resend' && context === undefined) {
-      ({ context } = await this.#head(call, key));
+    if (retry === 'resend' && options.context === undefined) {
+      const { context } = await this.#head(call, key);
       headers = conditionHeaders({ context });
     }
-    if (context === '') return; // it covers nothing
+    if (headers['Ringd-Context'] === '""') return; // the empty context covers nothing
     const request = { method: 'DELETE', path: this.keyPath(key), query: this.writeQuery, headers };
     await call.write(request, retry, options.idempotencyKey);
   }
@@ -239,7 +268,7 @@ export class Scope<V> {
       return true;
     } catch (error) {
       const hasLostRace = [NotFound, Conflict, ConditionFailed].some((kind) => error instanceof kind);
-      if (!hasLostRace || status === 300) throw error; // siblings have to be merged first
+      if (!hasLostRace) throw error;
       return undefined;
     }
   }

@@ -58,7 +58,7 @@ export class Transaction {
     if (write?.kind === 'delete') return undefined;
     if (write) return decode(scope.codec, key, Buffer.from(write.fields.value_b64 ?? '', 'base64'));
     if (!this.#reads.has(address)) {
-      const reading = scope.read(this.#call, key);
+      const reading = scope.requireStrict(this.#call, 'a transaction').then(() => scope.read(this.#call, key));
       this.#readsInFlight.add(reading);
       const { siblings } = await reading.finally(() => this.#readsInFlight.delete(reading));
       if (!this.#reads.has(address)) this.#reads.set(address, siblings[0]); // of concurrent reads, the first counts
