@@ -51,6 +51,7 @@ func TestWriteFields(t *testing.T) {
 	onEveryRoute(t, func(t *testing.T, f *fixture, ask askFunc) {
 		f.result.Siblings = 2
 		for _, match := range []bool{false, true} {
+			f.setType("default", func(b *replica.BucketType) { b.Linearizable = match })
 			common := writeFields + f.sealed(plainKey, clientContext) + fmt.Sprintf("if_match:%t ", match)
 			w := replica.Write{Key: plainKey, Delete: true, Context: clientContext, Request: requestID, IfMatch: match, Options: writeOptions}
 			wantMessage(t, ask(requestFor("delete", "", common)).GetDelete(), f.sealed(plainKey, storedContext))
@@ -110,6 +111,31 @@ func TestSiblingsInAnswers(t *testing.T) {
 		wantMessage(t, ask(requestFor("get", "", "")).GetGet(), "found:true siblings{tombstone:true} siblings{"+body+"}")
 		f.setType("lww", func(b *replica.BucketType) { b.LastWriteWins = true })
 		wantMessage(t, ask(requestFor("get", "lww", "")).GetGet(), "found:true siblings{"+body+"}")
+	})
+}
+
+// Two writes to a key that is not strict could both pass their conditions.
+func TestConditionsNeedAStrictKey(t *testing.T) {
+	onEveryRoute(t, func(t *testing.T, f *fixture, ask askFunc) {
+		match := f.sealed(plainKey, clientContext) + "if_match:true"
+		for _, isLastWriteWins := range []bool{false, true} {
+			f.setType("default", func(b *replica.BucketType) { b.LastWriteWins = isLastWriteWins })
+			for _, r := range []string{
+				requestFor("put", "", "if_absent:true"),
+				requestFor("put", "", "if_match:true"),
+				requestFor("put", "", match),
+				requestFor("put", "", `if_match:true context:"*"`),
+				requestFor("put", "", idField+exactlyOnce+"if_absent:true"),
+				requestFor("delete", "", match),
+				requestFor("delete", "", `if_match:true context:"*"`),
+			} {
+				e := ask(r).GetError()
+				if codes.Code(e.GetCode()) != codes.InvalidArgument || e.MaybeApplied || !strings.Contains(e.Message, "use a strict bucket type") {
+					t.Errorf("%s: got %v", r, e)
+				}
+				f.wantCalls()
+			}
+		}
 	})
 }
 

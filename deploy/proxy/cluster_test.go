@@ -26,13 +26,14 @@ func TestInFrontOfACluster(t *testing.T) {
 		frontAt(t, m.At.HTTP).awaitReady()
 	}
 	ringctl(t, t.TempDir(), "--addr", members[0].At.GRPC, "bucket-type", "create", "fed", "--feed")
+	ringctl(t, t.TempDir(), "--addr", members[0].At.GRPC, "bucket-type", "create", "strict", "--strict")
 
 	t.Run("an nginx with its defaults", func(t *testing.T) { checkLongHeaders(t, addresses[0]) })
 	withEach(t, func(t *testing.T, b balancer) {
 		f := b.start(t, addresses...)
 		f.awaitReady()
 		checkWhoIsLetIn(f)
-		checkOddKeys(f, "/v1/buckets/"+b.program)
+		checkOddKeys(f, "/v1/types/strict/buckets/"+b.program)
 		checkLargeRequests(f, "/v1/buckets/large")
 		checkStreams(f, b.program)
 	})
@@ -113,7 +114,7 @@ func checkRestarts(t *testing.T, members []*process.Process, fronts ...*front) {
 		for after := 0; after < 2*len(members); {
 			for _, f := range fronts {
 				written++
-				switch status, answer := f.send(fmt.Sprint("PUT /v1/buckets/restarts/keys/", written), "v", "If-None-Match: *"); status {
+				switch status, answer := f.send(fmt.Sprint("PUT /v1/types/strict/buckets/restarts/keys/", written), "v", "If-None-Match: *"); status {
 				case http.StatusNoContent:
 				case http.StatusBadGateway, http.StatusGatewayTimeout, broken:
 					unknown++

@@ -149,24 +149,21 @@ func TestEditsOfBusyKeys(t *testing.T) {
 		}
 	})
 
-	// Unless the type is strict, only writes through one owner see each other.
-	for bucketType, members := range map[string]int{"strict": 3, "default": 1} {
-		t.Run("if it exists, "+bucketType, func(t *testing.T) {
-			must(t, errOf(clients[0].BucketType(bucketType).Bucket("b").Put(ctx, "k", []byte("v"))))
-			repeat(t, bucketType, members, func(b *client.Bucket, _ int) error {
-				return errOf(b.Put(ctx, "k", []byte("v"), client.IfExists()))
-			})
-			var deleted atomic.Int32
-			b := together(bucketType, members, func(b *client.Bucket, _ int) {
-				if _, err := b.Delete(ctx, "k", client.IfExists()); err == nil {
-					deleted.Add(1)
-				} else if !errors.Is(err, client.ErrPrecondition) && !errors.Is(err, client.ErrAborted) {
-					t.Error(err)
-				}
-			})
-			equal(t, "the deletions that have found the value", deleted.Load(), 1)
-			isError(t, errOf(b.Put(ctx, "k", nil, client.IfExists())), client.ErrPrecondition)
-			isError(t, errOf(b.Put(ctx, "k", nil, client.IfExists(), client.Replaces(client.Context{}))), client.ErrInvalid)
+	t.Run("if it exists", func(t *testing.T) {
+		must(t, errOf(strict.Put(ctx, "k", []byte("v"))))
+		repeat(t, "strict", 3, func(b *client.Bucket, _ int) error {
+			return errOf(b.Put(ctx, "k", []byte("v"), client.IfExists()))
 		})
-	}
+		var deleted atomic.Int32
+		b := together("strict", 3, func(b *client.Bucket, _ int) {
+			if _, err := b.Delete(ctx, "k", client.IfExists()); err == nil {
+				deleted.Add(1)
+			} else if !errors.Is(err, client.ErrPrecondition) && !errors.Is(err, client.ErrAborted) {
+				t.Error(err)
+			}
+		})
+		equal(t, "the deletions that have found the value", deleted.Load(), 1)
+		isError(t, errOf(b.Put(ctx, "k", nil, client.IfExists())), client.ErrPrecondition)
+		isError(t, errOf(b.Put(ctx, "k", nil, client.IfExists(), client.Replaces(client.Context{}))), client.ErrInvalid)
+	})
 }

@@ -37,6 +37,8 @@ func TestForwardedWrites(t *testing.T) {
 		w = writeOf(w.Key, "again")
 		w.IfAbsent = true
 		failsWith(t, "if absent", errOf(other.Write(t.Context(), w)), replica.KindPrecondition)
+		w.IfAbsent, w.IfExists = false, true
+		failsWith(t, "if it exists, from a member of release 0.8", forward(first, w), replica.KindInvalid)
 		w.Key.Type = "none"
 		failsWith(t, "unknown type", forward(first, w), replica.KindNotFound)
 		for range 3 {

@@ -57,32 +57,25 @@ func isError(t *testing.T, err, want error) {
 // testClientExpires runs without one kind of request. Without gets, the client can't fetch the value.
 func (p protocol) testClientExpires(t *testing.T, without protoreflect.Name) {
 	c, ctx := p.clientWithout(t, without), t.Context()
-	for _, bucketType := range plainTypes {
-		k := newKey(bucketType)
-		b, key := c.BucketType(bucketType).Bucket("b"), string(k.Key)
-		isError(t, errOf(b.Expire(ctx, key, time.Hour)), client.ErrNotFound)
-		isError(t, errOf(b.Expire(ctx, key, time.Hour, client.IfMatch(nil))), client.ErrPrecondition)
-		put := got(b.Put(ctx, key, []byte("v"), client.ContentType("text/plain"), client.Metadata(map[string]string{"by": "alice"})))(t)
+	k := newKey("strict")
+	b, key := c.BucketType("strict").Bucket("b"), string(k.Key)
+	isError(t, errOf(b.Expire(ctx, key, time.Hour)), client.ErrNotFound)
+	isError(t, errOf(b.Expire(ctx, key, time.Hour, client.IfMatch(nil))), client.ErrPrecondition)
+	put := got(b.Put(ctx, key, []byte("v"), client.ContentType("text/plain"), client.Metadata(map[string]string{"by": "alice"})))(t)
 
-		written := got(b.Expire(ctx, key, time.Hour, client.IfMatch(put.Context)))(t)
-		s := p.has(t, k, "v")[0]
-		equal(t, "what is stored with the value", s.ContentType+" "+s.Metadata["by"], "text/plain alice")
-		equal(t, "the time left", time.Until(time.UnixMilli(s.ExpiryUnixMs)).Round(time.Hour), time.Hour)
-		equal(t, "the version", written.Version, s.Version)
+	written := got(b.Expire(ctx, key, time.Hour, client.IfMatch(put.Context)))(t)
+	s := p.has(t, k, "v")[0]
+	equal(t, "what is stored with the value", s.ContentType+" "+s.Metadata["by"], "text/plain alice")
+	equal(t, "the time left", time.Until(time.UnixMilli(s.ExpiryUnixMs)).Round(time.Hour), time.Hour)
+	equal(t, "the version", written.Version, s.Version)
 
-		isError(t, errOf(b.ExpireAt(ctx, key, time.Unix(1, 0), client.IfMatch(put.Context))), client.ErrPrecondition)
-		isError(t, errOf(b.Expire(ctx, key, 0)), client.ErrInvalid)
-		isError(t, errOf(b.Expire(ctx, key, time.Hour, client.Deliver(client.ExactlyOnce))), client.ErrInvalid)
-		must(t, errOf(b.ExpireAt(ctx, key, time.Time{}, client.IfMatch(written.Context))))
-		equal(t, "the expiry after its removal", p.has(t, k, "v")[0].ExpiryUnixMs, 0)
-		must(t, errOf(b.ExpireAt(ctx, key, time.Unix(1, 0))))
-		p.has(t, k)
-	}
-	k := newKey("default")
-	p.put(t, k, "a")
-	p.put(t, k, "b")
-	isError(t, errOf(c.Bucket("b").ExpireAt(ctx, string(k.Key), time.Unix(1, 0))), client.ErrPrecondition)
-	p.has(t, k, "a", "b")
+	isError(t, errOf(b.ExpireAt(ctx, key, time.Unix(1, 0), client.IfMatch(put.Context))), client.ErrPrecondition)
+	isError(t, errOf(b.Expire(ctx, key, 0)), client.ErrInvalid)
+	isError(t, errOf(b.Expire(ctx, key, time.Hour, client.Deliver(client.ExactlyOnce))), client.ErrInvalid)
+	must(t, errOf(b.ExpireAt(ctx, key, time.Time{}, client.IfMatch(written.Context))))
+	equal(t, "the expiry after its removal", p.has(t, k, "v")[0].ExpiryUnixMs, 0)
+	must(t, errOf(b.ExpireAt(ctx, key, time.Unix(1, 0))))
+	p.has(t, k)
 }
 
 func (p protocol) testClientIncrements(t *testing.T) {

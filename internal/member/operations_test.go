@@ -36,7 +36,7 @@ func TestOperationsThatReadAndWrite(t *testing.T) {
 	for _, bucketType := range []*ringdv1.BucketType{
 		{Name: "newest", LastWriteWins: new(true)},
 		{Name: "strict", Strict: true},
-		{Name: "sessions", DefaultTtl: durationpb.New(time.Hour)},
+		{Name: "sessions", Strict: true, DefaultTtl: durationpb.New(time.Hour)},
 		{Name: "counters", Data: ringdv1.DataKind_DATA_KIND_COUNTER},
 		{Name: "maps", Data: ringdv1.DataKind_DATA_KIND_MAP},
 	} {
@@ -106,7 +106,7 @@ func (p protocol) testOverwrite(t *testing.T) {
 		s := p.has(t, k, "c")[0]
 		equal(t, "what is stored with the value", fmt.Sprint(s.ContentType, s.Metadata, s.ExpiryUnixMs), fmt.Sprint("text/plain", map[string]string{"by": "alice"}, at))
 		equal(t, "the count of siblings", written.SiblingCount, 1)
-		must(t, errOf(p.kv.Delete(t.Context(), &ringdv1.DeleteRequest{Key: k, Context: written.Context, IfMatch: true})))
+		must(t, errOf(p.kv.Delete(t.Context(), &ringdv1.DeleteRequest{Key: k, Context: written.Context})))
 		p.has(t, k)
 	}
 }
@@ -136,7 +136,7 @@ func (p protocol) testOverwriteGrants(t *testing.T) {
 }
 
 func (p protocol) testExpire(t *testing.T) {
-	for _, bucketType := range append(plainTypes, "sessions") {
+	for _, bucketType := range []string{"strict", "sessions"} {
 		k := newKey(bucketType)
 		expire := func(r *ringdv1.ExpireRequest) *ringdv1.ExpireResponse {
 			r.Key = k
@@ -164,47 +164,45 @@ func (p protocol) testExpire(t *testing.T) {
 		p.has(t, k)
 	}
 
-	k := newKey("default")
-	p.put(t, k, "a")
-	p.put(t, k, "b")
-	refusedWith(t, errOf(p.values.Expire(t.Context(), &ringdv1.ExpireRequest{Key: k, ExpiryUnixMs: new(int64(1))})), codes.FailedPrecondition, "has 2 values")
-	p.has(t, k, "a", "b")
-}
-
-func (p protocol) testExpireIfMatch(t *testing.T) {
-	for _, bucketType := range plainTypes {
+	// A change of the expiry writes the value again. In these types, that could undo a concurrent deletion.
+	for _, bucketType := range []string{"default", "newest"} {
 		k := newKey(bucketType)
-		old := p.put(t, k, "old").Context
-		present := got(p.values.Overwrite(t.Context(), &ringdv1.OverwriteRequest{Key: k, Value: []byte("new")}))(t).Context
-		for _, stale := range [][]byte{old, {}} {
-			_, err := p.values.Expire(t.Context(), &ringdv1.ExpireRequest{Key: k, ExpiryUnixMs: new(int64(1)), IfMatch: stale})
-			refusedWith(t, err, codes.FailedPrecondition, "if_match")
-		}
-		p.has(t, k, "new")
-		next := got(p.values.Expire(t.Context(), &ringdv1.ExpireRequest{Key: k, Ttl: durationpb.New(time.Hour), IfMatch: present}))(t).Context
-		must(t, errOf(p.values.Expire(t.Context(), &ringdv1.ExpireRequest{Key: k, ExpiryUnixMs: new(int64(1)), IfMatch: next})))
-		p.has(t, k)
+		p.put(t, k, "a")
+		_, err := p.values.Expire(t.Context(), &ringdv1.ExpireRequest{Key: k, ExpiryUnixMs: new(int64(1))})
+		refusedWith(t, err, codes.InvalidArgument, "use a strict bucket type")
+		p.has(t, k, "a")
 	}
 }
 
-// With one owner, all conditions are checked in one place, so no kind of bucket type may bring an old value back.
+func (p protocol) testExpireIfMatch(t *testing.T) {
+	k := newKey("strict")
+	old := p.put(t, k, "old").Context
+	present := got(p.values.Overwrite(t.Context(), &ringdv1.OverwriteRequest{Key: k, Value: []byte("new")}))(t).Context
+	for _, stale := range [][]byte{old, {}} {
+		_, err := p.values.Expire(t.Context(), &ringdv1.ExpireRequest{Key: k, ExpiryUnixMs: new(int64(1)), IfMatch: stale})
+		refusedWith(t, err, codes.FailedPrecondition, "if_match")
+	}
+	p.has(t, k, "new")
+	next := got(p.values.Expire(t.Context(), &ringdv1.ExpireRequest{Key: k, Ttl: durationpb.New(time.Hour), IfMatch: present}))(t).Context
+	must(t, errOf(p.values.Expire(t.Context(), &ringdv1.ExpireRequest{Key: k, ExpiryUnixMs: new(int64(1)), IfMatch: next})))
+	p.has(t, k)
+}
+
 func (p protocol) testExpireBesideWrites(t *testing.T) {
 	patient := &ringdv1.WriteOptions{Timeout: durationpb.New(proctest.Within)}
-	for _, bucketType := range []string{"newest", "strict"} {
-		k := newKey(bucketType)
-		for i := range 20 {
-			var all sync.WaitGroup
-			errs := make([]error, 3)
-			for j := range errs {
-				all.Go(func() {
-					_, errs[j] = p.values.Expire(t.Context(), &ringdv1.ExpireRequest{Key: k, Ttl: durationpb.New(time.Hour), Options: patient})
-				})
-			}
-			p.put(t, k, fmt.Sprint(i))
-			all.Wait()
-			equal(t, "the errors", errs, make([]error, 3))
-			p.has(t, k, fmt.Sprint(i))
+	k := newKey("strict")
+	for i := range 20 {
+		var all sync.WaitGroup
+		errs := make([]error, 3)
+		for j := range errs {
+			all.Go(func() {
+				_, errs[j] = p.values.Expire(t.Context(), &ringdv1.ExpireRequest{Key: k, Ttl: durationpb.New(time.Hour), Options: patient})
+			})
 		}
+		p.put(t, k, fmt.Sprint(i))
+		all.Wait()
+		equal(t, "the errors", errs, make([]error, 3))
+		p.has(t, k, fmt.Sprint(i))
 	}
 }
 
@@ -242,11 +240,11 @@ func (p protocol) testRefusals(t *testing.T) {
 		{"value_bytes_max", errOf(p.values.Overwrite(ctx, &ringdv1.OverwriteRequest{Key: plain, Value: large}))},
 		{"has the data type", errOf(p.values.Overwrite(ctx, &ringdv1.OverwriteRequest{Key: counter}))},
 
-		{"has no default", errOf(p.values.Expire(ctx, &ringdv1.ExpireRequest{Key: plain}))},
-		{"ttl: is -1h", errOf(p.values.Expire(ctx, &ringdv1.ExpireRequest{Key: plain, Ttl: durationpb.New(-time.Hour)}))},
-		{"together with ttl", errOf(p.values.Expire(ctx, &ringdv1.ExpireRequest{Key: plain, Ttl: hour, ExpiryUnixMs: new(int64(0))}))},
-		{"at least once", errOf(p.values.Expire(ctx, &ringdv1.ExpireRequest{Key: plain, Ttl: hour, Options: once}))},
-		{"sloppy", errOf(p.values.Expire(ctx, &ringdv1.ExpireRequest{Key: plain, Ttl: hour, Options: &ringdv1.WriteOptions{Sloppy: new(true)}}))},
+		{"has no default", errOf(p.values.Expire(ctx, &ringdv1.ExpireRequest{Key: strict}))},
+		{"ttl: is -1h", errOf(p.values.Expire(ctx, &ringdv1.ExpireRequest{Key: strict, Ttl: durationpb.New(-time.Hour)}))},
+		{"together with ttl", errOf(p.values.Expire(ctx, &ringdv1.ExpireRequest{Key: strict, Ttl: hour, ExpiryUnixMs: new(int64(0))}))},
+		{"at least once", errOf(p.values.Expire(ctx, &ringdv1.ExpireRequest{Key: strict, Ttl: hour, Options: once}))},
+		{"sloppy", errOf(p.values.Expire(ctx, &ringdv1.ExpireRequest{Key: strict, Ttl: hour, Options: &ringdv1.WriteOptions{Sloppy: new(true)}}))},
 		{"has the data type", errOf(p.values.Expire(ctx, &ringdv1.ExpireRequest{Key: counter, Ttl: hour}))},
 
 		{"at most once", errOf(p.counters.Increment(ctx, &ringdv1.IncrementRequest{Key: counter, By: 1, Options: atMostOnce}))},
@@ -265,6 +263,6 @@ func (p protocol) testRefusals(t *testing.T) {
 	} {
 		refusedWith(t, c.err, codes.InvalidArgument, c.words)
 	}
-	equal(t, "the expiry", p.has(t, plain, "v")[0].ExpiryUnixMs, 0)
-	p.has(t, strict, "v")
+	equal(t, "the expiry", p.has(t, strict, "v")[0].ExpiryUnixMs, 0)
+	p.has(t, plain, "v")
 }

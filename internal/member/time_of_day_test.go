@@ -71,7 +71,6 @@ func TestUnconfirmedClockDestroysNothing(t *testing.T) {
 
 	for _, k := range keys {
 		refusedWith(t, errOf(kv().Get(ctx, &ringdv1.GetRequest{Key: k})), codes.Unavailable, "whether the value has expired")
-		refusedWith(t, errOf(kv().Put(ctx, &ringdv1.PutRequest{Key: k, IfAbsent: true})), codes.FailedPrecondition, "already has a value")
 		refusedWith(t, errOf(kv().Put(ctx, &ringdv1.PutRequest{Key: k, Ttl: patient})), codes.Unavailable, "when the ttl ends")
 		if names, err := a.List(ctx, p, replica.List{Type: k.BucketType, Bucket: string(k.Bucket), Limit: 10}, replica.Options{}); !strings.Contains(fmt.Sprint(err), "whether the value has expired") {
 			t.Errorf("a listing gives %+v, %v", names, err)
@@ -81,6 +80,7 @@ func TestUnconfirmedClockDestroysNothing(t *testing.T) {
 			refusedWith(t, err, codes.Unavailable, "whether the value has expired")
 		}
 	}
+	refusedWith(t, errOf(kv().Put(ctx, &ringdv1.PutRequest{Key: keys[0], IfAbsent: true})), codes.FailedPrecondition, "already has a value")
 	patch := &ringdv1.PatchRequest{Key: keys[0], Patch: []byte("{}")}
 	refusedWith(t, errOf(ringdv1.NewWritesClient(a.Client().Conn()).Patch(ctx, patch)), codes.Unavailable, "whether the value has expired")
 

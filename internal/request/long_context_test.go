@@ -86,7 +86,7 @@ func (k oldKey) wantDeletionRefused(context []byte) {
 
 func (k oldKey) wantUnmet(context []byte) {
 	k.t.Helper()
-	_, err := k.tryPut("refused", &ringdv1.PutRequest{Context: context, IfMatch: true})
+	_, err := k.putIfMatch([]byte("refused"), context, ringdv1.PutRequest_RETURN_NOTHING)
 	equal(k.t, "the error", replica.KindOf(err), replica.KindPrecondition)
 }
 
@@ -96,7 +96,7 @@ func TestShortContextServesAsCondition(t *testing.T) {
 		value := fmt.Sprint(i)
 		read := k.short(must(k.core.get(t.Context(), &ringdv1.GetRequest{Key: writersKey})).Context)
 		k.via(i, nobody)
-		written := k.mustPut(value, &ringdv1.PutRequest{Context: read, IfMatch: true, Return: returned})
+		written := k.short(must(k.putIfMatch([]byte(value), read, returned)))
 		k.wantUnmet(read)
 		if !bytes.Equal(k.wantValues(replica.All, value), written) {
 			t.Error("a read has another ETag than the write before it")
@@ -183,7 +183,7 @@ func TestShortContextOfAbsentKey(t *testing.T) {
 			remove(k)
 			absent := k.wantValues(replica.All)
 			k.mustDelete(absent)
-			k.mustPut("a", &ringdv1.PutRequest{Context: absent, IfMatch: true})
+			k.short(must(k.putIfMatch([]byte("a"), absent, ringdv1.PutRequest_RETURN_NOTHING)))
 			k.wantUnmet(absent)
 			k.mustDelete(absent)
 			k.wantValues(replica.All, "a")

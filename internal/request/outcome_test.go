@@ -278,11 +278,12 @@ func TestARetryOfAHopelessRequestIsRefused(t *testing.T) {
 	put := keyedPut("key", "mine")
 	id, options := put.RequestId, put.Options
 	unnamed := map[string]string{"": "v"}
+	claim := &ringdv1.PutRequest{Key: writersKey, IfAbsent: true, RequestId: id, Options: options}
 	for _, c := range []struct {
 		refusal string
 		request proto.Message
 	}{
-		{unmet, &ringdv1.PutRequest{Key: writersKey, IfAbsent: true, RequestId: id, Options: options}},
+		{unmet, claim},
 		{unmet, &ringdv1.DeleteRequest{Key: writersKey, IfMatch: true, RequestId: id, Options: options}},
 		{"invalid", &ringdv1.DeleteRequest{Key: writersKey, Context: []byte("wrong"), RequestId: id, Options: options}},
 		{"invalid", &ringdv1.PutRequest{Key: writersKey, Metadata: unnamed, RequestId: id, Options: options}},
@@ -292,6 +293,9 @@ func TestARetryOfAHopelessRequestIsRefused(t *testing.T) {
 		{"invalid", &ringdv1.UpdateRequest{Key: writersKey, RequestId: id, Options: options}},
 	} {
 		for _, bucketType := range []replica.BucketType{strictType(), ordinaryType(replica.DataType{})} {
+			if c.request == claim && !bucketType.Linearizable {
+				c.refusal = "invalid"
+			}
 			t.Run(fmt.Sprintf("%s %T, strict %v", c.refusal, c.request, bucketType.Linearizable), func(t *testing.T) {
 				r := newUpgraded(t, bucketType)
 				r.othersWrite(1)
@@ -326,63 +330,15 @@ func TestTheRefusalOfAPatchIsItsOutcome(t *testing.T) {
 	r.has(`{"n":2}`)
 }
 
-func TestARetryLearnsTheOutcomeAtAnOrdinaryKey(t *testing.T) {
-	for name, c := range map[string]struct {
-		request func(*upgraded) proto.Message
-		want    string
-	}{
-		"a claim": {func(r *upgraded) proto.Message { return r.swap("key", "mine") }, "mine other"},
-		"a compare-and-set": {func(r *upgraded) proto.Message {
-			r.want("ok", keyedPut("old", "old"))
-			return r.swap("key", "mine")
-		}, "mine other"},
-		"a deletion": {func(r *upgraded) proto.Message {
-			r.want("ok", keyedPut("old", "old"))
-			put := r.swap("key", "")
-			return &ringdv1.DeleteRequest{Key: put.Key, Context: put.Context, IfMatch: true, RequestId: put.RequestId, Options: put.Options}
-		}, "other"},
-	} {
-		// The majority can't tell these two stories apart.
-		for _, isAtMinority := range []bool{false, true} {
-			t.Run(fmt.Sprint(name, ", applied by one owner: ", isAtMinority), func(t *testing.T) {
-				r := newUpgraded(t, ordinaryType(replica.DataType{}))
-				request := c.request(r)
-				arrive := r.holdBack(request)
-				if isAtMinority {
-					r.ask(2, replica.Coordinate{Write: r.written, Slots: len(ownerIDs)})
-				}
-				r.away = 2
-				r.othersWrite(1)
-				r.want("ok", request)
-				equal(t, "the values", r.values(), c.want)
-
-				r.othersWriteWithKeys("last")
-				r.away = nobody
-				_ = arrive()
-				r.compare()
-				r.want("ok", request)
-				equal(t, "the values in the end", r.values(), "last")
-			})
-		}
-	}
-}
-
-func TestAnOnlyAttemptKeepsItsCondition(t *testing.T) {
-	r := newUpgraded(t, ordinaryType(replica.DataType{}))
-	r.around = func(write func() error) error { r.othersWrite(1); return write() }
-	r.want(unmet, r.swap("key", "mine"))
-	equal(t, "the values", r.values(), "other")
-}
-
-func TestARetryReplacesNoLaterValueIfTheLastWriteWins(t *testing.T) {
-	bucketType := ordinaryType(replica.DataType{})
-	bucketType.LastWriteWins = true
-	r := newUpgraded(t, bucketType)
-	claim := r.swap("key", "mine")
-	r.holdBack(claim)
-	r.othersWrite(1)
+// A member of release 0.8 may have begun the request, and its attempt may still be applied.
+func TestARefusedConditionDoesNotSpeakForAnEarlierAttempt(t *testing.T) {
+	r := newUpgraded(t, strictType())
+	claim := keyedPut("key", "mine")
+	claim.IfAbsent = true
+	r.interrupt(claim)
+	r.state.BucketTypes[replica.DefaultBucketType] = ordinaryType(replica.DataType{})
 	r.want("unknown", claim)
-	r.has("other")
+	equal(t, "the values", r.values(), "")
 }
 
 func TestAllOwnersForgetExpiredIDs(t *testing.T) {

@@ -1,7 +1,6 @@
 package request
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"strings"
@@ -112,7 +111,7 @@ func TestARefusedRequestSharesNoIDWithTheNextOne(t *testing.T) {
 }
 
 func TestAnAttemptFromBeforeReceiptsDoesNotFailItsOwnCondition(t *testing.T) {
-	r := newUpgraded(t, ordinaryType(replica.DataType{}))
+	r := newUpgraded(t, strictType())
 	r.runRelease(7)
 	claim := r.swap(timedKey(r.now, 7), "mine")
 	r.want("ok", claim)
@@ -217,27 +216,18 @@ func TestAFullKeyRefusesAnExactlyOncePut(t *testing.T) {
 	r.has("")
 }
 
-// hooked is a cluster in which a test can change the writes of receipts, and fail reads.
+// hooked is a cluster in which a test can fail reads.
 type hooked struct {
 	*upgraded
-	onReceipt func(*replica.Write)
-	onGet     func(replica.Key) error
+	onGet func(replica.Key) error
 }
 
 func newHooked(t *testing.T, bucketType replica.BucketType) *hooked {
 	r := &hooked{upgraded: newUpgraded(t, bucketType)}
-	r.onReceipt = func(*replica.Write) {}
 	r.onGet = func(replica.Key) error { return nil }
 	r.core = New(r, nil)
 	t.Cleanup(r.core.Close)
 	return r
-}
-
-func (r *hooked) Write(ctx context.Context, w replica.Write) (quorum.Result, error) {
-	if w.Key.Type == state.FeedGroupsType {
-		r.onReceipt(&w)
-	}
-	return r.upgraded.Write(ctx, w)
 }
 
 func (r *hooked) Get(ctx context.Context, g replica.Get) (quorum.Result, error) {
@@ -245,33 +235,6 @@ func (r *hooked) Get(ctx context.Context, g replica.Get) (quorum.Result, error) 
 		return quorum.Result{}, err
 	}
 	return r.upgraded.Get(ctx, g)
-}
-
-// The second attempt fails its condition while the first is open. The receipt changes before it runs once more.
-func TestAConditionIsSkippedOnlyWhileTheReceiptAllowsIt(t *testing.T) {
-	for name, c := range map[string]struct{ old, new string }{
-		"an older member drops the field": {`"held":true,`, ""},
-		"the first attempt is refused":    {`"open":1`, `"open":0`},
-	} {
-		r, claim := newHooked(t, ordinaryType(replica.DataType{})), keyedPut("key", "mine")
-		claim.IfAbsent = true
-		r.holdBack(claim)
-		r.around = func(write func() error) error {
-			r.othersWrite(1)
-			r.onReceipt = func(w *replica.Write) {
-				r.onReceipt = func(*replica.Write) {}
-				w.Value = bytes.Replace(w.Value, []byte(c.old), []byte(c.new), 1)
-				r.want("ok", &ringdv1.DeleteRequest{Key: writersKey})
-				r.around = func(write func() error) error {
-					r.othersWrite(1)
-					return write()
-				}
-			}
-			return write()
-		}
-		r.send(claim)
-		equal(t, name, r.values(), "other")
-	}
 }
 
 // The element that can't be read may have an attempt from before the upgrade, under the key's own id.

@@ -120,6 +120,7 @@ func TestOverwriteThatFindsAnEarlierAttemptMayBeApplied(t *testing.T) {
 func TestExpireRepeatsOnlyWritesWithoutEffect(t *testing.T) {
 	expire := func(t *testing.T, refusal *replica.Error, timeout time.Duration) ([]replica.Write, *replica.Error) {
 		m := newDivided(objectOf(causal.Sibling{Value: []byte("v")}))
+		m.bucketType = strictType()
 		m.refusal = refusal
 		_, err := New(m, nil).expire(t.Context(), &ringdv1.ExpireRequest{
 			Key: dividedKey, Ttl: durationpb.New(time.Hour), Options: &ringdv1.WriteOptions{Timeout: durationpb.New(timeout)},

@@ -313,11 +313,23 @@ func TestStaleOwnerDisablesAFlagExactlyOnce(t *testing.T) {
 	w.wantEverywhere("=true")
 }
 
+// putIfMatch writes as a member of release 0.8 does for its client's if_match. Owners get such writes during an upgrade.
+func (w *writer) putIfMatch(value, context []byte, returned ringdv1.PutRequest_Return) ([]byte, error) {
+	ctx := w.t.Context()
+	write := must(w.core.writeFrom(ctx, &ringdv1.PutRequest{
+		Key: writersKey, Value: value, Context: context, RequestId: w.nextID(), Return: returned,
+	}))
+	write.IfAbsent = write.Context.Empty() || write.Context.Absent
+	write.IfMatch = !write.IfAbsent
+	result, err := w.core.member.Write(ctx, write)
+	return w.core.check.Seal(write.Key, result.Context), err
+}
+
 func TestConditionsTakeAnExpiredValueForNone(t *testing.T) {
 	for _, isSwept := range []bool{false, true} {
 		w := newWriter(t, crdt.None, time.Minute)
 		putIf := func(context []byte) replica.Kind {
-			_, err := w.core.put(t.Context(), &ringdv1.PutRequest{Key: writersKey, Value: w.nextID(), Context: context, IfMatch: true})
+			_, err := w.putIfMatch(w.nextID(), context, ringdv1.PutRequest_RETURN_NOTHING)
 			if e, ok := errors.AsType[*replica.Error](err); ok {
 				return e.Kind
 			}
@@ -344,7 +356,7 @@ func TestConditionsTakeAnExpiredValueForNone(t *testing.T) {
 func TestContextOfAMissingKeyMatchesWhileItIsMissing(t *testing.T) {
 	w := newWriter(t, crdt.None, 0)
 	put := func(context []byte) error {
-		_, err := w.core.put(t.Context(), &ringdv1.PutRequest{Key: writersKey, Value: w.nextID(), Context: context, IfMatch: true})
+		_, err := w.putIfMatch(w.nextID(), context, ringdv1.PutRequest_RETURN_NOTHING)
 		return err
 	}
 	remove := func() { must(w.core.delete(t.Context(), &ringdv1.DeleteRequest{Key: writersKey})) }
@@ -366,7 +378,7 @@ func TestContextOfAnExpiredValueMatchesDuringAnUpgrade(t *testing.T) {
 	w.state.Members[ownerIDs[1]] = older
 	written := must(w.core.put(t.Context(), &ringdv1.PutRequest{Key: writersKey}))
 	w.wait(2 * time.Minute)
-	must(w.core.put(t.Context(), &ringdv1.PutRequest{Key: writersKey, Context: written.Context, IfMatch: true}))
+	must(w.putIfMatch(nil, written.Context, ringdv1.PutRequest_RETURN_NOTHING))
 }
 
 func TestExpiredSiblingsDontFillAKey(t *testing.T) {

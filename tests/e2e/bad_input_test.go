@@ -152,7 +152,7 @@ func badPuts(t *testing.T, kv ringdv1.KVClient, known []byte) {
 		"long request id":   {&ringdv1.PutRequest{RequestId: make([]byte, 17)}, invalid("request_id", 16)},
 		"zero request id":   {&ringdv1.PutRequest{RequestId: make([]byte, 16)}, invalid("request_id", 16)},
 		"both conditions":   {&ringdv1.PutRequest{Key: key("kept"), IfAbsent: true, IfMatch: true, Context: known}, invalid("if_absent", "if_match")},
-		"if_match alone":    {&ringdv1.PutRequest{Key: key("kept"), IfMatch: true}, precondition},
+		"if_match alone":    {&ringdv1.PutRequest{Key: key("kept"), IfMatch: true}, invalid("bucket_type", "strict")},
 		"ttl":               {&ringdv1.PutRequest{Ttl: durationpb.New(-1)}, invalid("ttl", "0 to")},
 		"endless ttl":       {&ringdv1.PutRequest{Ttl: durationpb.New(101 * 365 * 24 * time.Hour)}, invalid("ttl", "0 to")},
 		"ttl beyond limits": {&ringdv1.PutRequest{Ttl: &durationpb.Duration{Seconds: 1, Nanos: -1}}, invalid("ttl")},

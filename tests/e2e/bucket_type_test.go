@@ -186,8 +186,7 @@ func newestOnly(t *testing.T, cluster *proctest.Cluster) {
 	}
 }
 
-// deletedLast: a key whose newest sibling is a deletion is not found, not listed, and can be
-// created.
+// deletedLast: a key whose newest sibling is a deletion is neither found nor listed.
 func deletedLast(t *testing.T, cluster *proctest.Cluster, admin ringdv1.AdminClient) {
 	// Siblings are made while all are kept to see.
 	createType(t, admin, &ringdv1.BucketType{Name: "later"})
@@ -212,5 +211,4 @@ func deletedLast(t *testing.T, cluster *proctest.Cluster, admin ringdv1.AdminCli
 			return nil
 		})
 	}
-	mustPut(t, kv, &ringdv1.PutRequest{Key: k, Value: []byte("created"), IfAbsent: true})
 }

@@ -1,11 +1,11 @@
 package e2e
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -21,18 +21,17 @@ import (
 func TestConditionalWrites(t *testing.T) {
 	t.Parallel()
 	cluster := proctest.Start(t, 3)
-	t.Run("if_absent", func(t *testing.T) { ifAbsent(t, cluster) })
-	t.Run("if_match", func(t *testing.T) { ifMatch(t, cluster) })
-	t.Run("race at one owner", func(t *testing.T) {
-		if won := race(t, cluster.Members[:1], "one"); won != 1 {
-			t.Errorf("%d writes had if_absent hold", won)
-		}
-	})
-	t.Run("race at all owners", func(t *testing.T) { race(t, cluster.Members, "all") })
+	createType(t, proctest.Admin(t, cluster.Members[0]), &ringdv1.BucketType{Name: "strict", Strict: true})
+	createType(t, proctest.Admin(t, cluster.Members[0]), &ringdv1.BucketType{Name: "latest", LastWriteWins: new(true)})
+	strict := cluster.Client().BucketType("strict")
+	for bucketType, winners := range map[string]int{"strict": 1, "default": 0, "latest": 0} {
+		t.Run("claims in "+bucketType, func(t *testing.T) { raceOfClaims(t, cluster, bucketType, winners) })
+		t.Run("renewals in "+bucketType, func(t *testing.T) { renewalsBesideALogout(t, cluster, bucketType) })
+	}
 	t.Run("delete", func(t *testing.T) { deleteAndCreate(t, cluster) })
 	t.Run("delete siblings", func(t *testing.T) { deleteSiblings(t, cluster) })
-	t.Run("client", func(t *testing.T) { conditionsOfClient(t, cluster.Client().Bucket("client")) })
-	t.Run("still absent", func(t *testing.T) { stillAbsent(t, cluster.Client().Bucket("absent")) })
+	t.Run("client", func(t *testing.T) { conditionsOfClient(t, strict.Bucket("client")) })
+	t.Run("still absent", func(t *testing.T) { stillAbsent(t, strict.Bucket("absent")) })
 	t.Run("equal siblings", func(t *testing.T) { equalSiblings(t, cluster) })
 	t.Run("overwrite", func(t *testing.T) { overwrite(t, cluster.Client().Bucket("overwritten")) })
 }
@@ -57,76 +56,71 @@ func mustHold(t *testing.T, kv ringdv1.KVClient, k string, want ...string) *ring
 
 var precondition = refusal{code: codes.FailedPrecondition}
 
-func ifAbsent(t *testing.T, cluster *proctest.Cluster) {
-	one, two := proctest.KV(t, cluster.Members[0]), proctest.KV(t, cluster.Members[1])
-	first := &ringdv1.PutRequest{Key: key("absent"), Value: []byte("first"), IfAbsent: true, RequestId: bytes.Repeat([]byte{1}, 16)}
-	mustPut(t, one, first)
-	for _, kv := range []ringdv1.KVClient{one, two} {
-		_, err := kv.Put(within(t), &ringdv1.PutRequest{Key: key("absent"), Value: []byte("second"), IfAbsent: true})
-		precondition.check(t, err)
-		mustPut(t, kv, first) // as a retry, wherever it arrives
-	}
-	r := mustHold(t, two, "absent", "first")
-	if _, err := one.Delete(within(t), &ringdv1.DeleteRequest{Key: key("absent"), Context: r.Context}); err != nil {
-		t.Fatal(err)
-	}
-	mustPut(t, two, &ringdv1.PutRequest{Key: key("absent"), Value: []byte("third"), IfAbsent: true})
-	mustHold(t, one, "absent", "third")
-}
-
-func ifMatch(t *testing.T, cluster *proctest.Cluster) {
-	one, two := proctest.KV(t, cluster.Members[0]), proctest.KV(t, cluster.Members[1])
-	old := mustPut(t, one, &ringdv1.PutRequest{Key: key("match"), Value: []byte("a")}).Context
-	second := &ringdv1.PutRequest{Key: key("match"), Value: []byte("b"), IfMatch: true, Context: old, RequestId: bytes.Repeat([]byte{2}, 16)}
-	current := mustPut(t, two, second).Context
-	mustPut(t, one, second) // a retry
-	_, err := one.Put(within(t), &ringdv1.PutRequest{Key: key("match"), Value: []byte("c"), IfMatch: true, Context: old})
-	precondition.check(t, err)
-	_, err = two.Delete(within(t), &ringdv1.DeleteRequest{Key: key("match"), IfMatch: true, Context: old})
-	precondition.check(t, err)
-	mustHold(t, one, "match", "b")
-	// A sibling that the context doesn't cover.
-	mustPut(t, one, &ringdv1.PutRequest{Key: key("match"), Value: []byte("beside")})
-	_, err = two.Put(within(t), &ringdv1.PutRequest{Key: key("match"), Value: []byte("c"), IfMatch: true, Context: current})
-	precondition.check(t, err)
-	both := mustHold(t, two, "match", "b", "beside").Context
-	if _, err := two.Delete(within(t), &ringdv1.DeleteRequest{Key: key("match"), IfMatch: true, Context: both}); err != nil {
-		t.Fatal(err)
-	}
-	mustHold(t, one, "match")
-	_, err = one.Put(within(t), &ringdv1.PutRequest{Key: key("match"), Value: []byte("c"), IfMatch: true, Context: both})
-	precondition.check(t, err)
-}
-
-// race writes one key by many clients at once, if it is absent, and returns how
-// many were told that it was. What those wrote is there, and nothing else.
-func race(t *testing.T, at []*proctest.Process, name string) int {
+// raceOfClaims has many clients write one key at all members at once, if it is absent and if it is
+// unchanged. A type that can't keep a condition has to refuse it.
+func raceOfClaims(t *testing.T, cluster *proctest.Cluster, bucketType string, winners int) {
 	const writers = 32
-	var running sync.WaitGroup
-	errs := make([]error, writers)
-	for i := range writers {
-		kv := proctest.KV(t, at[i%len(at)])
-		running.Go(func() {
-			_, errs[i] = kv.Put(within(t), &ringdv1.PutRequest{Key: key("race " + name), Value: fmt.Append(nil, i), IfAbsent: true})
-		})
-	}
-	running.Wait()
-	var won []string
-	for i, err := range errs {
-		switch status.Code(err) {
-		case codes.OK:
-			won = append(won, fmt.Sprint(i))
-		case codes.FailedPrecondition, codes.Aborted:
-		default:
-			t.Errorf("a write that lost: %v", err)
+	kv := proctest.KV(t, cluster.Members[0])
+	taken := keyIn(bucketType, "race", "taken")
+	read := mustPut(t, kv, &ringdv1.PutRequest{Key: taken}).Context
+	for _, ask := range []*ringdv1.PutRequest{
+		{Key: keyIn(bucketType, "race", "free"), IfAbsent: true},
+		{Key: taken, IfMatch: true, Context: read},
+	} {
+		var running sync.WaitGroup
+		var won atomic.Int32
+		for i := range writers {
+			at := proctest.KV(t, cluster.Members[i%len(cluster.Members)])
+			running.Go(func() {
+				switch _, err := at.Put(within(t), ask); {
+				case err == nil:
+					won.Add(1)
+				case winners == 0:
+					invalid("bucket_type", "use a strict bucket type").check(t, err)
+				case status.Code(err) != codes.FailedPrecondition:
+					t.Errorf("a write that lost: %v", err)
+				}
+			})
+		}
+		running.Wait()
+		if int(won.Load()) != winners {
+			t.Errorf("%d writes of %s have succeeded, want %d", won.Load(), ask.Key.Key, winners)
 		}
 	}
-	if len(won) == 0 {
-		t.Fatal("no write had if_absent hold")
+}
+
+// renewalsBesideALogout renews sessions at two members while a third deletes them. In whichever order
+// these requests take effect, the session is gone in the end.
+func renewalsBesideALogout(t *testing.T, cluster *proctest.Cluster, bucketType string) {
+	kv, other := proctest.KV(t, cluster.Members[0]), proctest.KV(t, cluster.Members[1])
+	values := ringdv1.NewValuesClient(proctest.Conn(t, cluster.Members[2]))
+	hour := durationpb.New(time.Hour)
+	check := func(err error) {
+		if bucketType != "strict" {
+			invalid("bucket_type", "use a strict bucket type").check(t, err)
+		} else if err != nil {
+			precondition.check(t, err)
+		}
 	}
-	slices.Sort(won)
-	mustHold(t, proctest.KV(t, at[0]), "race "+name, won...)
-	return len(won)
+	for i := range 20 {
+		k := keyIn(bucketType, "sessions", fmt.Sprint(i))
+		mustPut(t, kv, &ringdv1.PutRequest{Key: k, Ttl: hour})
+		var running sync.WaitGroup
+		running.Go(func() {
+			_, err := values.Expire(within(t), &ringdv1.ExpireRequest{Key: k, Ttl: hour})
+			check(err)
+		})
+		running.Go(func() {
+			_, err := other.Put(within(t), &ringdv1.PutRequest{Key: k, Ttl: hour, IfMatch: true, Context: []byte(ringdv1.AnyValue)})
+			check(err)
+		})
+		_, errDelete := kv.Delete(within(t), &ringdv1.DeleteRequest{Key: k})
+		running.Wait()
+		r, errGet := kv.Get(within(t), &ringdv1.GetRequest{Key: k})
+		if err := errors.Join(errDelete, errGet); err != nil || r.Found {
+			t.Fatalf("after its logout, the session has %v, %v", r, err)
+		}
+	}
 }
 
 func deleteAndCreate(t *testing.T, cluster *proctest.Cluster) {

@@ -50,17 +50,8 @@ func pairsOfWrites() map[string]twoWrites {
 		shown := ""
 		for _, s := range o.Siblings {
 			shown += string(s.Value)
-			if !s.Expiry.IsZero() {
-				shown += " (expires)"
-			}
 		}
 		return shown, err
-	}
-	expire := func(ctx context.Context, b *client.Bucket, key string) error {
-		if _, err := b.Expire(ctx, key, time.Hour); !errors.Is(err, client.ErrNotFound) {
-			return err
-		}
-		return nil
 	}
 	increment := func(ctx context.Context, b *client.Bucket, key string) error { return b.Counter(key).Increment(ctx, 1) }
 	assign := func(value string) func(context.Context, *client.Bucket, string) error {
@@ -71,7 +62,6 @@ func pairsOfWrites() map[string]twoWrites {
 	return map[string]twoWrites{
 		"put, put":           {"default", put("old"), put("new"), values, "new"},
 		"put, delete":        {"default", put("old"), remove, values, ""},
-		"expire, put":        {"default", expire, put("new"), values, "new"},
 		"latest put, put":    {"latest", put("old"), put("new"), values, "new"},
 		"latest put, delete": {"latest", put("old"), remove, values, ""},
 		"increment, the same": {"counters", increment, increment, func(ctx context.Context, b *client.Bucket, key string) (any, error) {

@@ -310,7 +310,8 @@ func testLocalClient(t *testing.T, m *ringd.Member) {
 	}{
 		{client.ErrNotFound, func() (any, error) { return bucket.Get(ctx, "missing") }},
 		{client.ErrNotFound, func() (any, error) { return m.Client().BucketType("missing").Bucket("b").Get(ctx, "k") }},
-		{client.ErrPrecondition, func() (any, error) { return bucket.Put(ctx, "k", nil, client.IfAbsent()) }},
+		{client.ErrInvalid, func() (any, error) { return bucket.Put(ctx, "k", nil, client.IfAbsent()) }},
+		{client.ErrInvalid, func() (any, error) { return bucket.Expire(ctx, "k", time.Hour) }},
 		{client.ErrInvalid, func() (any, error) { return bucket.Put(ctx, "k", make([]byte, 1<<20+1)) }},
 		{context.Canceled, func() (any, error) { return bucket.Get(cancelled, "k") }},
 	} {

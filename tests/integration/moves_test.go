@@ -41,7 +41,7 @@ var requestsDuringMoves = [][2]string{
 	{"KV.ListKeys", `bucket_type:"plain" bucket:"b"`},
 	{"Ranges.ListRange", `bucket_type:"plain" bucket:"b" limit:3 values:true`},
 	{"Indexes.Query", `bucket_type:"plain" bucket:"b" index:"n" equal:"1" limit:3`},
-	{"KV.Put", `key{bucket_type:"one" bucket:"b" key:"#"} value:"v" if_absent:true`},
+	{"Writes.Insert", `bucket_type:"one" bucket:"b" prefix:"#" value:"v"`},
 	{"Ranges.CountKeys", `bucket_type:"one" bucket:"b"`},
 	{"KV.Delete", `key{bucket_type:"one" bucket:"c" key:"#"}`},
 	{"KV.BatchPut", `requests{key{bucket_type:"all" bucket:"b" key:"#"}} requests{key{bucket_type:"all" bucket:"c" key:"#"}}`},

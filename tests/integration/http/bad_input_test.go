@@ -48,17 +48,18 @@ func validRequests(t *testing.T, bucket string) []rawRequest {
 	in := func(bucketType string) string { return " /v1/types/" + bucketType + "/buckets/" + bucket }
 	plain := " /v1/buckets/" + bucket
 	context := send(t, "PUT"+plain+"/keys/k", "v").is(204).etag()
+	version := send(t, "PUT"+in("strict")+"/keys/v", "v").is(204).etag()
 	position, _ := eventsOf(t, begin(t, "GET"+in("fed")+"/changes?from=now", "")).next("position")
 	return []rawRequest{
 		{"GET" + plain + "/keys/k?r=1&sloppy=true&timeout=9s", "If-None-Match: " + context, ""},
 		{"HEAD" + plain + "/keys/a%2Fb", "Origin: http://localhost", ""},
 		{"PUT" + plain + "/keys/a%2Fb?ttl=1h30m&w=quorum", "Content-Type: text/plain\r\nRingd-Metadata: by=phone&n=%E2%82%AC", "value"},
-		{"PUT" + plain + "/keys/k?expiry=2100-01-01T00:00:00Z", "If-Match: " + context + "\r\n" + newKey(), "value"},
+		{"PUT" + in("strict") + "/keys/v?expiry=2100-01-01T00:00:00Z", "If-Match: " + version + "\r\n" + newKey(), "value"},
 		{"PUT" + in("strict") + "/keys/k", "If-None-Match: *", "value"},
-		{"PATCH" + plain + "/keys/k?ttl=1d", accept, ""},
+		{"PATCH" + in("strict") + "/keys/v?ttl=1d", accept, ""},
 		{"DELETE" + plain + "/keys/k?delivery=at-most-once", "Ringd-Context: " + context, ""},
 		{"POST" + plain + "/batch/get", accept, `{"items":[{"key":"k\u00e9"},{"key_b64":"/w=="}]}`},
-		{"POST" + plain + "/batch/put", accept, `{"items":[{"key":"\ud83d\ude00","value":"v","ttl":"1h","metadata":{"a":"b"}},{"key":"k","value_b64":"AA==","if_match":true,"context":` + context + `}]}`},
+		{"POST" + in("strict") + "/batch/put", accept, `{"items":[{"key":"\ud83d\ude00","value":"v","ttl":"1h","metadata":{"a":"b"}},{"key":"v","value_b64":"AA==","if_match":true,"context":` + version + `}]}`},
 		{"GET" + in("fed") + "/keys?r=all", accept, ""},
 		{"GET /v1/types/fed/buckets", accept, ""},
 		{"GET" + in("maps") + "/datatypes/k?field=set:s&element=e&limit=10", accept, ""},

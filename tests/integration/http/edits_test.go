@@ -19,61 +19,57 @@ func plainAndStrict() []string {
 }
 
 func TestWriteOnlyIfTheKeyExists(t *testing.T) {
-	for _, bucket := range plainAndStrict() {
-		key := bucket + "/keys/k"
-		refusesAll := func() {
-			t.Helper()
-			send(t, "PUT "+key, "v", ifExists).is(412, "has no value")
-			send(t, "DELETE "+key, "", ifExists).is(412, "has no value")
-			send(t, "PATCH "+key+"?ttl=1h", "", ifExists).is(412, "has no value")
-			send(t, "GET "+key, "").is(404)
-		}
-		refusesAll()
-		send(t, "PUT "+key, "one").is(204)
-		send(t, "PUT "+key, "sibling", `Ringd-Context: ""`).is(204)
-		send(t, "PUT "+key, "two", ifExists).is(204)
-		send(t, "GET "+key, "").isExactly(200, "two")
-		send(t, "PATCH "+key+"?ttl=1h", "", ifExists).is(204)
-
-		once := newKey()
-		send(t, "DELETE "+key, "", ifExists, once).is(204)
-		refusesAll()
-		send(t, "PUT "+key, "later").is(204)
-		send(t, "DELETE "+key, "", ifExists, once).is(204)
-		send(t, "GET "+key, "").isExactly(200, "later")
-
-		send(t, "PUT "+key+"?expiry=2001-01-01T00:00:00Z", "expired").is(204)
-		refusesAll()
+	key := freshStrictKey()
+	refusesAll := func() {
+		t.Helper()
+		send(t, "PUT "+key, "v", ifExists).is(412, "has no value")
+		send(t, "DELETE "+key, "", ifExists).is(412, "has no value")
+		send(t, "PATCH "+key+"?ttl=1h", "", ifExists).is(412, "has no value")
+		send(t, "GET "+key, "").is(404)
 	}
+	refusesAll()
+	send(t, "PUT "+key, "one").is(204)
+	send(t, "PUT "+key, "two", ifExists).is(204)
+	send(t, "GET "+key, "").isExactly(200, "two")
+	send(t, "PATCH "+key+"?ttl=1h", "", ifExists).is(204)
+
+	once := newKey()
+	send(t, "DELETE "+key, "", ifExists, once).is(204)
+	refusesAll()
+	send(t, "PUT "+key, "later").is(204)
+	send(t, "DELETE "+key, "", ifExists, once).is(204)
+	send(t, "GET "+key, "").isExactly(200, "later")
+
+	send(t, "PUT "+key+"?expiry=2001-01-01T00:00:00Z", "expired").is(204)
+	refusesAll()
 }
 
 func TestBatchesOfConditionsAndDeletions(t *testing.T) {
-	for _, bucket := range plainAndStrict() {
-		stale := send(t, "PUT "+bucket+"/keys/changed", "old").etag()
-		for _, name := range []string{"a", "%FF", "changed", "kept", "there"} {
-			send(t, "PUT "+bucket+"/keys/"+name, "v").is(204)
-		}
-		// Enough new keys for bundles, which check no such condition.
-		items := `{"key":"there","value":"new","if_exists":true}`
-		for i := range 64 {
-			items += fmt.Sprintf(`,{"key":"missing%d","value":"v","if_exists":true}`, i)
-		}
-		put := send(t, "POST "+bucket+"/batch/put", `{"items":[`+items+`]}`).is(200)
-		equal(t, "refused puts", strings.Count(put.body, `"precondition"`), 64)
-		send(t, "GET "+bucket+"/keys/there", "").isExactly(200, "new")
-
-		deleted := send(t, "POST "+bucket+"/batch/delete", `{"items":[{"key":"a"},{"key_b64":"/w=="},{"key":"there","if_exists":true},{"key":"none"},
-			{"key":"missing","if_exists":true},{"key":"changed","if_match":true,"context":`+stale+`},{"key":"kept","context":""},{"key":""}]}`).is(200)
-		for i, want := range []string{4: "precondition", "precondition", "precondition", "usage"} {
-			if want != "" {
-				equal(t, fmt.Sprint("result ", i), deleted.field("results", i, "error", "code"), want)
-			}
-		}
-		equal(t, "failed deletions", strings.Count(deleted.body, `"error"`), 4)
-		send(t, "GET "+bucket+"/count", "").is(200, `"keys":2`)
-		send(t, "POST "+bucket+"/batch/delete", `{"items":[{"key":"kept"},{"key":"k","if_exists":true,"context":""}]}`).is(400, "items[1]")
-		send(t, "GET "+bucket+"/keys/kept", "").is(200)
+	bucket := "/v1/types/strict/buckets/" + fresh()
+	stale := send(t, "PUT "+bucket+"/keys/changed", "old").etag()
+	for _, name := range []string{"a", "%FF", "changed", "kept", "there"} {
+		send(t, "PUT "+bucket+"/keys/"+name, "v").is(204)
 	}
+	// Enough new keys for bundles, which would check no such condition.
+	items := `{"key":"there","value":"new","if_exists":true}`
+	for i := range 64 {
+		items += fmt.Sprintf(`,{"key":"missing%d","value":"v","if_exists":true}`, i)
+	}
+	put := send(t, "POST "+bucket+"/batch/put", `{"items":[`+items+`]}`).is(200)
+	equal(t, "refused puts", strings.Count(put.body, `"precondition"`), 64)
+	send(t, "GET "+bucket+"/keys/there", "").isExactly(200, "new")
+
+	deleted := send(t, "POST "+bucket+"/batch/delete", `{"items":[{"key":"a"},{"key_b64":"/w=="},{"key":"there","if_exists":true},{"key":"none"},
+			{"key":"missing","if_exists":true},{"key":"changed","if_match":true,"context":`+stale+`},{"key":"kept","context":""},{"key":""}]}`).is(200)
+	for i, want := range []string{4: "precondition", "precondition", "precondition", "usage"} {
+		if want != "" {
+			equal(t, fmt.Sprint("result ", i), deleted.field("results", i, "error", "code"), want)
+		}
+	}
+	equal(t, "failed deletions", strings.Count(deleted.body, `"error"`), 4)
+	send(t, "GET "+bucket+"/count", "").is(200, `"keys":2`)
+	send(t, "POST "+bucket+"/batch/delete", `{"items":[{"key":"kept"},{"key":"k","if_exists":true,"context":""}]}`).is(400, "items[1]")
+	send(t, "GET "+bucket+"/keys/kept", "").is(200)
 }
 
 func TestKeysThatTheMemberDraws(t *testing.T) {

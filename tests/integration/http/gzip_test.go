@@ -50,7 +50,7 @@ func TestLargeAnswersAreCompressedForClientsThatAsk(t *testing.T) {
 	send(t, "HEAD "+key, "", acceptGzip).is(200).has("Content-Length", strconv.Itoa(len(value))).has("Content-Encoding", "").has("Vary", "Accept-Encoding")
 	send(t, "GET "+key, "", acceptGzip, "If-None-Match: "+etag).is(304).has("Content-Encoding", "")
 
-	send(t, "PUT "+key, value[:16<<10], "If-Match: "+etag).is(204)
+	send(t, "PUT "+key, value[:16<<10], "Ringd-Context: "+etag).is(204)
 	send(t, "GET "+key, "", acceptGzip).isExactly(200, value[:16<<10]).has("Vary", "")
 
 	noise := make([]byte, 100<<10)

@@ -14,9 +14,9 @@ func TestAnyTextIsAnIdempotencyKey(t *testing.T) {
 		{"sixteen bytes ..", "sixteen bytes .."},
 	} {
 		first, again := "Idempotency-Key: "+c.first, "Idempotency-Key: "+c.again
-		for _, bucketType := range []string{"default", "strict"} {
+		for bucketType, header := range map[string]string{"default": "Ringd-Context: ", "strict": "If-Match: "} {
 			key := fmt.Sprintf("/v1/types/%s/buckets/%s/keys/k", bucketType, fresh())
-			match := "If-Match: " + send(t, "PUT "+key, "old").is(204).etag()
+			match := header + send(t, "PUT "+key, "old").is(204).etag()
 			written := send(t, "PUT "+key+"?ttl=1h", "mine", first, match).is(204)
 			send(t, "PUT "+key, "other").is(204)
 			send(t, "PUT "+key+"?ttl=1h&timeout=1m", "mine", again, match).is(204).has("ETag", written.etag())

@@ -15,6 +15,8 @@ import (
 
 func freshKey() string { return "/v1/buckets/" + fresh() + "/keys/k" }
 
+func freshStrictKey() string { return "/v1/types/strict/buckets/" + fresh() + "/keys/k" }
+
 func TestAPutReplacesWhatIsThere(t *testing.T) {
 	key := freshKey()
 	send(t, "GET "+key, "").is(404, `"code":"not_found"`).has("ETag", `""`)
@@ -50,20 +52,53 @@ func TestSiblingsAreShownAndResolved(t *testing.T) {
 }
 
 func TestConditions(t *testing.T) {
-	for _, key := range []string{freshKey(), "/v1/types/strict/buckets/" + fresh() + "/keys/k"} {
-		first := send(t, "PUT "+key, "1", "If-None-Match: *").is(204).etag()
-		send(t, "PUT "+key, "no", "If-None-Match: *").is(412, `"code":"precondition"`, `"maybe_applied":false`)
-		send(t, "PUT "+key, "no", `If-Match: ""`).is(412)
-		second := send(t, "PUT "+key, "2", "If-Match: W/"+first).is(204)
-		send(t, "PUT "+key, "no", "If-Match: "+first).is(412)
-		send(t, "DELETE "+key, "", "If-Match: "+first).is(412)
-		send(t, "DELETE "+key, "", `Ringd-Context: ""`).is(412) // the context of a read that found nothing deletes nothing
-		version := second.header.Get("Ringd-Version")
-		equal(t, "there is a version", version != "", strings.Contains(key, "strict"))
-		send(t, "GET "+key, "").isExactly(200, "2").has("Ringd-Version", version)
-		send(t, "DELETE "+key, "", "If-Match: "+second.etag()).is(204)
-		send(t, "PUT "+key, "3", "If-Match: "+send(t, "GET "+key, "").is(404).etag()).is(204)
+	key := freshStrictKey()
+	first := send(t, "PUT "+key, "1", "If-None-Match: *").is(204).etag()
+	send(t, "PUT "+key, "no", "If-None-Match: *").is(412, `"code":"precondition"`, `"maybe_applied":false`)
+	send(t, "PUT "+key, "no", `If-Match: ""`).is(412)
+	second := send(t, "PUT "+key, "2", "If-Match: W/"+first).is(204)
+	send(t, "PUT "+key, "no", "If-Match: "+first).is(412)
+	send(t, "DELETE "+key, "", "If-Match: "+first).is(412)
+	send(t, "DELETE "+key, "", `Ringd-Context: ""`).is(412) // the context of a read that found nothing deletes nothing
+	version := second.header.Get("Ringd-Version")
+	equal(t, "there is a version", version != "", true)
+	send(t, "GET "+key, "").isExactly(200, "2").has("Ringd-Version", version)
+	send(t, "DELETE "+key, "", "If-Match: "+second.etag()).is(204)
+	send(t, "PUT "+key, "3", "If-Match: "+send(t, "GET "+key, "").is(404).etag()).is(204)
+}
+
+// Two conflicting writes could both pass their conditions, and the renewal of a session could undo its logout.
+func TestConditionsAndChangesOfTheExpiryNeedAStrictKey(t *testing.T) {
+	const advice = "use a strict bucket type"
+	bucket := "/v1/buckets/" + fresh()
+	key := bucket + "/keys/k"
+	etag := send(t, "PUT "+key, "v").is(204).etag()
+	for _, c := range [][]string{
+		{"PUT " + key + "2", "If-None-Match: *"},
+		{"PUT " + key + "2", "If-None-Match: *", newKey()},
+		{"PUT " + key + "2", `If-Match: ""`},
+		{"PUT " + key, "If-Match: " + etag},
+		{"PUT " + key, ifExists},
+		{"DELETE " + key, "If-Match: " + etag},
+		{"DELETE " + key, ifExists, newKey()},
+		{"PATCH " + key + "?ttl=1h"},
+		{"PATCH " + key + "?expiry=never"},
+	} {
+		send(t, c[0], "", c[1:]...).is(400, advice, `"maybe_applied":false`)
 	}
+	// Enough new keys for bundles.
+	items := `{"key":"k","value":"new","if_exists":true}`
+	for i := range 64 {
+		items += fmt.Sprintf(`,{"key":"new%d","value":"v","if_absent":true}`, i)
+	}
+	equal(t, "refused puts", strings.Count(send(t, "POST "+bucket+"/batch/put", `{"items":[`+items+`]}`).is(200).body, advice), 65)
+	send(t, "POST "+bucket+"/batch/delete", `{"items":[{"key":"k","if_exists":true}]}`).is(200, advice)
+
+	// The context of a read that found nothing is no condition, and deletes nothing.
+	send(t, "DELETE "+key+"2", "", `Ringd-Context: ""`).is(204)
+	send(t, "DELETE "+key, "", `Ringd-Context: ""`).is(412)
+	send(t, "GET "+key, "").isExactly(200, "v").has("ETag", etag)
+	send(t, "GET "+bucket+"/count", "").is(200, `"keys":1,`)
 }
 
 func TestARetryWithAnIdempotencyKeyHasNoEffect(t *testing.T) {
@@ -75,7 +110,7 @@ func TestARetryWithAnIdempotencyKeyHasNoEffect(t *testing.T) {
 }
 
 func TestExpiry(t *testing.T) {
-	key := freshKey()
+	key := freshStrictKey()
 	send(t, "PATCH "+key+"?ttl=1h", "").is(404)
 	old := send(t, "PUT "+key+"?ttl=2d", "v").is(204).etag()
 	expiry, err := time.Parse(time.RFC3339, send(t, "GET "+key, "").is(200).header.Get("Ringd-Expiry"))
@@ -107,7 +142,7 @@ func TestOddKeysAreTheSameAsOverGRPC(t *testing.T) {
 			t.Fatalf("%q, written as %q: got %+v, %v", key, path, got, err)
 		}
 		// The context of one protocol serves the other.
-		send(t, "PUT "+keys+url.PathEscape(key), "2", "If-Match: "+base64.StdEncoding.EncodeToString(got.Context)).is(204)
+		send(t, "PUT "+keys+url.PathEscape(key), "2", "Ringd-Context: "+base64.StdEncoding.EncodeToString(got.Context)).is(204).has("Ringd-Siblings", "1")
 		_, err = bucket.Put(t.Context(), key, []byte(path), client.Overwrite())
 		must(t, err)
 		send(t, "GET "+keys+path, "").isExactly(200, path)
@@ -141,14 +176,14 @@ func TestBatches(t *testing.T) {
 	send(t, "PUT "+bucket+"/keys/c", "old").is(204)
 	send(t, "PUT "+bucket+"/keys/d", "old").is(204)
 	put := send(t, "POST "+bucket+"/batch/put?w=1", fmt.Sprintf(`{"items": [
-		{"key": "a", "value": "matched", "context": %s, "if_match": true},
+		{"key": "a", "value": "matched", "context": %s},
 		{"key": "b", "value": "no", "if_absent": true},
 		{"key": "c", "value": "replaced", "content_type": "text/plain", "metadata": {"m": "1"}, "expiry": "2100-01-01T00:00:00Z"},
 		{"key": "d", "value": "beside", "context": ""},
 		{"key_b64": "/w==", "value_b64": "AA==", "ttl": "1h"},
 		{"key": "\ud83d\ude00\\ud83d", "value": ""},
 		{"key": "", "value": "no"}]}`, first)).is(200, `"sibling_count":2`)
-	for i, want := range []string{1: "precondition", 6: "usage"} {
+	for i, want := range []string{1: "usage", 6: "usage"} {
 		if want != "" {
 			equal(t, "the error of an item", put.field("results", i, "error", "code"), want)
 		} else if put.field("results", i, "context") == "" {

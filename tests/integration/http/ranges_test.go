@@ -13,7 +13,7 @@ func TestRangesAndCounts(t *testing.T) {
 	send(t, "GET "+bucket+"/range?after=a&end=a&reverse=true", "").isExactly(200, `{"items":[]}`)
 	first := send(t, "GET "+bucket+"/range?prefix=b/&reverse=true&limit=1&values=true", "").is(200, `"Yi//"`, `"value":"four"`)
 	send(t, "GET "+bucket+"/range?prefix=b/&reverse=true&cursor="+first.field("cursor"), "").isExactly(200, `{"items":[{"key":"b/2"},{"key":"b/1"}]}`)
-	send(t, "DELETE "+bucket+"/keys/b/%ff", "", "If-Match: "+first.field("items", 0, "context")).is(204)
+	send(t, "DELETE "+bucket+"/keys/b/%ff", "", "Ringd-Context: "+first.field("items", 0, "context")).is(204)
 	send(t, "GET "+bucket+"/count?prefix=b/&estimate=true", "").isExactly(200, `{"keys":2,"value_bytes":8,"estimated":false}`)
 
 	send(t, "GET "+bucket+"/range?prefix=b/&cursor="+first.field("cursor"), "").is(400, "another bucket, range or order")

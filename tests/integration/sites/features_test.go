@@ -58,7 +58,7 @@ func checkExpiry(t *testing.T, east, west *testSite, name string) {
 	if got := west.awaitValues(name, "k", "v").Siblings[0]; !got.Expiry.Equal(expiry) || got.ContentType != "text/plain" {
 		t.Errorf("west has %+v", got)
 	}
-	must(t, errOf(west.bucket(name).Expire(t.Context(), "k", 100*time.Millisecond)))
+	west.put(name, "k", "v", client.Overwrite(), client.WithTTL(100*time.Millisecond))
 	east.awaitValues(name, "k")
 }
 

@@ -52,7 +52,6 @@ func writesTo(ctx context.Context, c *client.Client) map[string]func() error {
 		"put":       func() error { return errOf(b.Put(ctx, "new", nil)) },
 		"overwrite": func() error { return errOf(b.Put(ctx, "k", nil, client.Overwrite())) },
 		"delete":    func() error { return errOf(b.Delete(ctx, "k")) },
-		"expire":    func() error { return errOf(b.Expire(ctx, "k", time.Millisecond)) },
 		"add":       func() error { return set.Add(ctx, []string{"e"}) },
 		"clear":     func() error { return set.Clear(ctx) },
 		"restore":   func() error { return errOf(ringdv1.NewRecordsClient(c.Conn()).Restore(ctx, restore)) },

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/internal/testing/fakecluster"
 )
@@ -83,22 +85,34 @@ func TestBucketDeleteAsks(t *testing.T) {
 	close(answer)
 }
 
-// A key that is written between being read and being deleted keeps what was
-// written, and nothing stands beside it.
+// A key that is written between being read and being deleted keeps what was written.
 func TestBucketDeleteKeepsWhatIsWrittenMeanwhile(t *testing.T) {
 	s := filled(t, 10)
-	var once sync.Once
-	s.member.setHook(func(r *ringdv1.PipelineRequest) *ringdv1.ErrorDetail {
-		if string(r.GetDelete().GetKey().GetKey()) == "k0003" {
-			once.Do(func() { s.ok("put", "b", "k0003", "new") })
-		}
-		return nil
-	})
-	if out := s.ok("bucket", "delete", "b", "--yes"); !strings.Contains(out, "9 keys of b deleted, 0 failed, 1 written meanwhile and kept;") {
+	writeMeanwhile := func(args ...string) {
+		var once sync.Once
+		s.member.setHook(func(r *ringdv1.PipelineRequest) *ringdv1.ErrorDetail {
+			if string(r.GetDelete().GetKey().GetKey()) == "k0003" {
+				once.Do(func() { s.ok(append([]string{"put", "b", "k0003", "new"}, args...)...) })
+			}
+			return nil
+		})
+	}
+	const strict = "--bucket-type=strict"
+	s.ok("bucket-type", "create", "strict", "--strict")
+	s.ok("put", "b", "k0003", "old", strict)
+	writeMeanwhile(strict)
+	if out := s.ok("bucket", "delete", "b", "--yes", strict); !strings.Contains(out, "0 keys of b deleted, 0 failed, 1 written meanwhile and kept;") {
 		t.Errorf("it printed %s", out)
 	}
-	if all := s.member.siblings("b", "k0003"); len(all) != 2 || all[0].Deleted || all[1].Deleted || string(all[1].Value) != "new" {
-		t.Errorf("the key has %v", all)
+	if got := s.ok("get", "b", "k0003", strict); got != "new" {
+		t.Errorf("the strict key has %q", got)
+	}
+
+	writeMeanwhile()
+	s.ok("bucket", "delete", "b", "--yes")
+	values := slices.DeleteFunc(s.member.siblings("b", "k0003"), func(s client.Sibling) bool { return s.Deleted })
+	if len(values) != 1 || string(values[0].Value) != "new" || s.member.keys("b") != 1 {
+		t.Errorf("the key has %v, and %d keys are left", values, s.member.keys("b"))
 	}
 	s.ok("bucket", "delete", "b", "--yes")
 	if n := s.member.keys("b"); n != 0 {

@@ -26,7 +26,10 @@ func TestDeleteOfManyKeys(t *testing.T) {
 	left(6)
 
 	s.ok("delete", "b", "a", "b", "never written")
-	code, out, _ := s.run("delete", "b", "c", "a", "--if-exists", "-o", "json")
+	s.ok("delete", "b", "c")
+	s.ok("bucket-type", "create", "strict", "--strict")
+	s.ok("put", "b", "c", "v", "--bucket-type=strict")
+	code, out, _ := s.run("delete", "b", "c", "a", "--if-exists", "--bucket-type=strict", "-o", "json")
 	if code != exit.Failed || !strings.HasPrefix(out, `{"key":"c"}`+"\n"+`{"key":"a","error":{"code":"precondition"`) {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}

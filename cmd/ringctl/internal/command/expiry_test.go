@@ -169,28 +169,30 @@ func TestExpireAndPersist(t *testing.T) {
 				}
 				return nil
 			})
-			s.ok(words("bucket-type update default --ttl 1h")...)
-			s.ok(words("put b k v --meta a=b")...)
-			stale := s.ok(words("get b k --context-only")...)
+			s.ok(words("put b k v")...)
+			s.fails(exit.Usage, "ringctl bucket-type create NAME --strict", words("expire b k 1h")...)
+			s.fails(exit.Usage, "ringctl bucket-type create NAME --strict", words("persist b k")...)
 
-			s.prints("changed the expiry of k in b\n", "expire b k 2d")
-			if at, _ := expiryIn(t, s.session, "b", "k"); time.Until(at).Round(time.Hour) != 48*time.Hour {
+			const strict = "--bucket-type=sessions"
+			s.ok(words("bucket-type create sessions --strict --ttl 1h")...)
+			s.ok(words("put b k v --meta a=b", strict)...)
+			stale := s.ok(words("get b k --context-only", strict)...)
+
+			s.prints("changed the expiry of k in b\n", "expire b k 2d", strict)
+			if at, _ := expiryIn(t, s.session, "b", "k", strict); time.Until(at).Round(time.Hour) != 48*time.Hour {
 				t.Errorf("it expires at %v", at)
 			}
-			s.fails(exit.Precondition, "precondition", words("persist b k --if-match --context", stale)...)
-			doc := parse(t, s.ok(words("expire b k --at 2094-01-31T13:00:00+01:00 --w all -o json")...))
+			s.fails(exit.Precondition, "precondition", words("persist b k --if-match --context", stale, strict)...)
+			doc := parse(t, s.ok(words("expire b k --at 2094-01-31T13:00:00+01:00 -o json", strict)...))
 			if _, hasID := doc["request_id"]; hasID || doc["key"] != "k" {
 				t.Errorf("as JSON: %v", doc)
 			}
-			s.prints(`{"key":"k","value":"v","metadata":{"a":"b"},"expiry":"2094-01-31T12:00:00.000Z"}`+"\n", "export --bucket b")
-			s.prints("removed the expiry of k in b\n", "persist b k --if-match --context", doc["context"].(string))
-			s.prints(`{"key":"k","value":"v","metadata":{"a":"b"},"expiry":"never"}`+"\n", "export --bucket b")
+			s.prints(`{"key":"k","value":"v","metadata":{"a":"b"},"expiry":"2094-01-31T12:00:00.000Z"}`+"\n", "export --bucket b", strict)
+			s.prints("removed the expiry of k in b\n", "persist b k --if-match --context", doc["context"].(string), strict)
+			s.prints(`{"key":"k","value":"v","metadata":{"a":"b"},"expiry":"never"}`+"\n", "export --bucket b", strict)
 
-			s.ok(words("put b k sibling")...)
-			s.fails(exit.Precondition, "2 values", words("expire b k 1h")...)
-			s.ok(words("put b k one --overwrite")...)
-			s.ok(words("expire b k --at 2001-01-31T12:00:00Z")...)
-			s.fails(exit.NotFound, "no value", words("persist b k")...)
+			s.ok(words("expire b k --at 2001-01-31T12:00:00Z", strict)...)
+			s.fails(exit.NotFound, "no value", words("persist b k", strict)...)
 		})
 	}
 }
