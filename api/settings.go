@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -146,10 +145,7 @@ func (s *Admin) UpdateSettings(
 		if next, err = updateSettings(clusterState.Settings, r); err != nil || next == clusterState.Settings {
 			return state.Command{}, err
 		}
-		were := clusterState.Settings
-		err = cmp.Or(clusterState.CheckVersionFloor(next), clusterState.CheckBackupSettings(next),
-			clusterState.CheckScrubSetting(next), clusterState.CheckWholeTransactionsSetting(next))
-		return state.Command{UpdateSettings: &next, SettingsWere: &were}, err
+		return clusterState.ChangeSettings(next, backendAsMember{s.backend}.TimeOfDay().Latest)
 	})
 	if err != nil {
 		return nil, statusOf(err)

@@ -194,6 +194,10 @@ const (
 	CapabilityPartialReceipts = capabilityWire11
 )
 
+// capabilityWindowRaises means that a member can read State.WindowRaises and Command.WindowRaisedAt. It was
+// added in release 0.9 (wire version 12).
+const capabilityWindowRaises = capabilityWire12
+
 // From wire version 7 on, all capabilities added in one version share one short name, to save
 // space. Older releases limit a member's capability list to capabilitiesBytesMax bytes, of which
 // 900 are reserved for the names of the member's services.

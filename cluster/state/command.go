@@ -49,6 +49,9 @@ type Command struct {
 	// KindAborted.
 	TypeWas      *replica.BucketType `json:"type_was,omitempty"`
 	SettingsWere *Settings           `json:"settings_were,omitempty"`
+	// WindowRaisedAt is the time of an UpdateSettings that raises Settings.OnceWindow, in Unix
+	// milliseconds. State.ChangeSettings sets it.
+	WindowRaisedAt int64 `json:"window_raised_at,omitempty"`
 }
 
 // commandFormat is the version of the persisted form of a Command.
@@ -170,7 +173,7 @@ func (s *State) applyInPlace(c Command) error {
 	case c.AskBackup != nil:
 		return s.askBackup(*c.AskBackup)
 	case c.UpdateSettings != nil:
-		return s.updateSettings(c.SettingsWere, *c.UpdateSettings)
+		return s.updateSettings(c.SettingsWere, *c.UpdateSettings, c.WindowRaisedAt)
 	}
 	return replica.Errorf(replica.KindInternal, "applying command: the command is empty")
 }

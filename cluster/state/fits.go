@@ -36,6 +36,8 @@ func (s *State) CheckFitsBucketTypes(m Member) error {
 			"bucket type %q has or had a change feed, and member %s runs a release without feeds: upgrade it"),
 		ifCluster(s.Settings.VersionFloor != 0, CapabilityVersionFloor,
 			"the cluster has a version_floor, and member %s runs a release without it: upgrade it"),
+		ifCluster(len(s.WindowRaises) > 0, capabilityWindowRaises,
+			"once_window was raised in this cluster, and member %s runs a release that can forget that: upgrade it"),
 		ifCluster(!s.Settings.BackupWholeTransactions, CapabilityWholeTransactions,
 			"the cluster has set backup_whole_transactions, and member %s runs a release without it: upgrade it"),
 		ifCluster(s.Settings.changesScrub(), CapabilityScrub,

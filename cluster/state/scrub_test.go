@@ -16,7 +16,7 @@ func TestScrubEveryNeedsAllMembers(t *testing.T) {
 			s, m := firstState(t), Member{Name: "m", Capabilities: CapabilitiesOf(wire)}
 			s.Members = map[ring.MemberID]Member{memberID(1): m}
 			s.Settings.ScrubEvery = every
-			for _, err := range []error{s.updateSettings(nil, s.Settings), s.CheckFitsBucketTypes(m)} {
+			for _, err := range []error{s.updateSettings(nil, s.Settings, 0), s.CheckFitsBucketTypes(m)} {
 				if (err == nil) != (isDefault || wire == 9) {
 					t.Errorf("%v with version %d: %v", every, wire, err)
 				}

@@ -248,19 +248,27 @@ func (s *Settings) UnmarshalJSON(src []byte) error {
 }
 
 // updateSettings replaces the settings. If the first argument is not nil, the update is refused
-// unless the current settings equal it.
-func (s *State) updateSettings(were *Settings, to Settings) error {
+// unless the current settings equal it. raisedAt is Command.WindowRaisedAt.
+func (s *State) updateSettings(were *Settings, to Settings, raisedAt int64) error {
 	if err := to.Validate(); err != nil {
 		return err
 	}
-	err := cmp.Or(s.CheckVersionFloor(to), s.CheckBackupSettings(to), s.CheckScrubSetting(to),
-		s.CheckWholeTransactionsSetting(to))
-	if err != nil {
+	if err := s.checkSettingsSupported(to); err != nil {
 		return err
 	}
 	if were != nil && *were != s.Settings {
 		return replica.Errorf(replica.KindAborted, "the settings have been changed since they were read: review them and try again")
 	}
+	window := s.Settings.OnceWindow
 	s.Settings = to
+	if to.OnceWindow > window {
+		return s.recordWindowRaise(window, raisedAt)
+	}
 	return nil
+}
+
+// checkSettingsSupported returns an error of KindPrecondition if some member's release can't read the given settings.
+func (s *State) checkSettingsSupported(to Settings) error {
+	return cmp.Or(s.CheckVersionFloor(to), s.CheckBackupSettings(to), s.CheckScrubSetting(to),
+		s.CheckWholeTransactionsSetting(to))
 }

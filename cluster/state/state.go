@@ -30,6 +30,9 @@ type State struct {
 	Left        map[ring.MemberID]bool        `json:"left,omitempty"`
 	BucketTypes map[string]replica.BucketType `json:"bucket_types"`
 	Settings    Settings                      `json:"settings"`
+	// WindowRaises holds the raises of Settings.OnceWindow that still matter. Once it is not empty, all
+	// members must have capabilityWindowRaises.
+	WindowRaises []WindowRaise `json:"window_raises,omitempty"`
 	// DeletedTypes records the latest deletion of each bucket type name. Once it is not empty, all
 	// members must have CapabilityDrop.
 	DeletedTypes map[string]replica.DeletedType `json:"deleted_types,omitempty"`
@@ -232,6 +235,7 @@ func (s *State) clone() *State {
 	next.Staged = maps.Clone(s.Staged)
 	next.Links = maps.Clone(s.Links)
 	next.Moves = slices.Clone(s.Moves)
+	next.WindowRaises = slices.Clone(s.WindowRaises)
 	next.Histories = maps.Clone(s.Histories)
 	return &next
 }

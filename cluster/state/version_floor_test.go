@@ -12,11 +12,11 @@ func TestVersionFloorNeedsUpgradedMembers(t *testing.T) {
 	s := &State{Ring: new(ring.Ring), Settings: DefaultSettings(), Members: map[ring.MemberID]Member{{1}: old, {2}: upgraded}}
 	raised := DefaultSettings()
 	raised.VersionFloor = 1
-	if err := s.updateSettings(nil, raised); replica.KindOf(err) != replica.KindPrecondition {
+	if err := s.updateSettings(nil, raised, 0); replica.KindOf(err) != replica.KindPrecondition {
 		t.Errorf("with an old member: %v", err)
 	}
 	delete(s.Members, ring.MemberID{1})
-	if err := s.updateSettings(nil, raised); err != nil {
+	if err := s.updateSettings(nil, raised, 0); err != nil {
 		t.Fatal(err)
 	}
 	if s.CheckFitsBucketTypes(old) == nil || s.CheckFitsBucketTypes(upgraded) != nil {

@@ -15,7 +15,7 @@ func TestWholeTransactionsSettingNeedsAllMembers(t *testing.T) {
 			s, m := firstState(t), Member{Name: "m", Capabilities: CapabilitiesOf(wire)}
 			s.Members = map[ring.MemberID]Member{memberID(1): m}
 			s.Settings.BackupWholeTransactions = isOn
-			for _, err := range []error{s.updateSettings(nil, s.Settings), s.CheckFitsBucketTypes(m)} {
+			for _, err := range []error{s.updateSettings(nil, s.Settings, 0), s.CheckFitsBucketTypes(m)} {
 				if (err == nil) != (isOn || wire == 9) {
 					t.Errorf("%v with version %d: %v", isOn, wire, err)
 				}

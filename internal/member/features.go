@@ -37,7 +37,6 @@ func (m *Member) features() []lifecycleHooks {
 		{run: func() { m.admitter.Run(m.ctx, m.coord.ProbeQueues) }},
 		{start: m.observeReleases, run: m.watchReleases},
 		{run: m.askAboutOldReceipts},
-		{run: m.askAboutWindowRaises},
 		{
 			start: func(context.Context) error { m.quotas.Follow(); return nil },
 			run:   func() { m.quotas.Exchange(m.ctx) },

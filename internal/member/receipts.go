@@ -2,43 +2,29 @@ package member
 
 import (
 	"context"
-	"encoding/json"
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/request"
-	"github.com/ringd/ringd/replica"
 )
 
 // oldReceiptsCall is the kind of a control call that asks a member how much longer receipts of
 // earlier releases may exist. The answer is a duration, as text.
 const oldReceiptsCall = "old-receipts"
 
-// windowRaisesCall is the kind of a control call that asks a member for the raises of once_window. The
-// answer is a list of request.WindowRaise, in JSON.
-const windowRaisesCall = "window-raises"
-
-// askAboutReceiptsWithin is the timeout of these two calls.
+// askAboutReceiptsWithin is the timeout of that call.
 const askAboutReceiptsWithin = 2 * time.Second
 
-// observeReleases shows the cluster state to the trackers of old receipts for the first time. Nothing
-// else may use the trackers before.
+// observeReleases shows the cluster state to the tracker of old receipts for the first time. Nothing
+// else may use the tracker before.
 func (m *Member) observeReleases(context.Context) error {
 	m.handler.upgrade = m.core.UpgradeTracker()
-	m.handler.windows = m.core.WindowHistory()
-	m.updateReceiptTrackers()
+	m.handler.upgrade.Observe(m.node.State())
 	return nil
 }
 
-func (m *Member) updateReceiptTrackers() {
-	clusterState := m.node.State()
-	m.handler.upgrade.Observe(clusterState)
-	m.handler.windows.Observe(clusterState.Settings.OnceWindow, m.TimeOfDay().Latest)
-}
-
-// watchReleases keeps those trackers current until the member stops.
+// watchReleases keeps that tracker current until the member stops.
 func (m *Member) watchReleases() {
-	clock.Every(m.ctx, time.Second, m.updateReceiptTrackers)
+	clock.Every(m.ctx, time.Second, func() { m.handler.upgrade.Observe(m.node.State()) })
 }
 
 // askAboutOldReceipts asks the other members what they have seen while this one was not running.
@@ -47,45 +33,18 @@ func (m *Member) askAboutOldReceipts() {
 		if m.handler.upgrade.OldReceiptsFor() == 0 {
 			return
 		}
-		answer, _ := m.askAboutReceipts(address, oldReceiptsCall) // without an answer, the tracker stays cautious
+		answer, _ := m.askAboutReceipts(address) // without an answer, the tracker stays cautious
 		if left, err := time.ParseDuration(string(answer)); err == nil {
 			m.handler.upgrade.Learn(left)
 		}
 	}
 }
 
-// askAboutWindowRaises asks the other members for the raises of once_window before this one's start.
-// It asks again until one of them answers.
-func (m *Member) askAboutWindowRaises() {
-	for !m.learnWindowRaises() {
-		if !clock.Sleep(m.ctx, askAboutReceiptsWithin) {
-			return
-		}
-	}
-}
-
-// learnWindowRaises asks each other member once. It reports false if there are some, and none has answered.
-func (m *Member) learnWindowRaises() bool {
-	addresses := m.addressesOfOthers()
-	isAnswered := len(addresses) == 0
-	for _, address := range addresses {
-		answer, err := m.askAboutReceipts(address, windowRaisesCall)
-		if err == nil || replica.ReasonOf(err) == replica.ReasonUnknownCall {
-			isAnswered = true
-		}
-		var raises []request.WindowRaise
-		if json.Unmarshal(answer, &raises) == nil {
-			m.handler.windows.Learn(raises)
-		}
-	}
-	return isAnswered
-}
-
-// askAboutReceipts makes a control call. It fails if the member is down, or if its release lacks the call.
-func (m *Member) askAboutReceipts(address, kind string) ([]byte, error) {
+// askAboutReceipts makes the control call. It fails if the member is down, or if its release lacks the call.
+func (m *Member) askAboutReceipts(address string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(m.ctx, askAboutReceiptsWithin)
 	defer cancel()
-	return m.peers.Call(ctx, address, kind, nil)
+	return m.peers.Call(ctx, address, oldReceiptsCall, nil)
 }
 
 // addressesOfOthers returns the gRPC addresses of the other members, without those that are gone.

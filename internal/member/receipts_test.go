@@ -1,8 +1,15 @@
 package member
 
 import (
+	"encoding/hex"
 	"testing"
+	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/connlimit"
 	"github.com/ringd/ringd/internal/testing/wait"
@@ -39,25 +46,46 @@ func TestOldReceiptsAreExpectedUntilAMemberRulesThemOut(t *testing.T) {
 func TestAMemberDoesNotAskItselfAboutReceipts(t *testing.T) {
 	t.Parallel()
 	m := startMember(t, "a")
-	m.askAboutWindowRaises()
+	m.handler.upgrade.Observe(&state.State{ // with an older member, so that there is something to ask about
+		Members:     map[ring.MemberID]state.Member{{1}: {WireVersion: 9}},
+		BucketTypes: map[string]replica.BucketType{state.FeedGroupsType: {}},
+	})
+	m.askAboutOldReceipts()
 	equal(t, "connections of members", connections(m, "grpc", connlimit.Member).Open, 0)
 }
 
-func TestARestartedMemberLearnsThatTheWindowWasRaised(t *testing.T) {
+func TestARaiseOfTheWindowOutlastsARestartOfAllMembers(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 2)
-	a, b := c.members[0], c.members[1]
-	knowsRaise := func(m *Member) func() bool { return func() bool { return len(m.handler.windows.Raises()) > 0 } }
-	settings := a.node.State().Settings
-	settings.OnceWindow *= 2
-	agree(t, func() error { return a.Apply(t.Context(), state.Command{UpdateSettings: &settings}) })
-	wait.Until(t, "a has seen the raise", knowsRaise(a))
-	wait.Until(t, "b has seen the raise", knowsRaise(b))
+	m := startCluster(t, 1).members[0]
+	setWindow := func(window string) {
+		agree(t, func() error {
+			return errOf(m.Client().Admin().UpdateSettings(t.Context(),
+				&ringdv1.UpdateSettingsRequest{Values: map[string]string{"once_window": window}}))
+		})
+	}
+	setWindow("10s")
+	setWindow("2h")
+	stop(t, m)
+	m = startConfig(t, m.config)
 
-	stop(t, b)
-	a.handler.serving.Store(false)
-	b = startConfig(t, b.config)
-	equal(t, "a has answered", b.learnWindowRaises(), false)
-	a.handler.serving.Store(true)
-	wait.Until(t, "b has learned of the raise", knowsRaise(b))
+	// An attempt from a minute ago would have left a receipt for only ten seconds.
+	id := causal.NewRequestID(time.Now().Add(-time.Minute), [10]byte{0x70, 0, 0x80})
+	retry := &ringdv1.PutRequest{
+		Key: &ringdv1.Key{Bucket: []byte("posts"), Key: []byte("17")}, Value: []byte("like"),
+		RequestId: hex.AppendEncode(nil, id[:]),
+		Options:   &ringdv1.WriteOptions{Delivery: ringdv1.Delivery_DELIVERY_EXACTLY_ONCE},
+	}
+	var err error
+	wait.Until(t, "the member decides about the retry", func() bool {
+		err = errOf(ringdv1.NewKVClient(m.Client().Conn()).Put(t.Context(), retry))
+		return status.Code(err) != codes.Unavailable && status.Code(err) != codes.DeadlineExceeded
+	})
+	refusedWith(t, err, codes.InvalidArgument, "more than 10s ago")
+}
+
+// A member of release 0.8 repeats this call until it gets an answer.
+func TestAnOlderMemberGetsAnAnswerAboutRaisesOfTheWindow(t *testing.T) {
+	t.Parallel()
+	m := startMember(t, "a")
+	must(t, errOf(m.handler.Control(t.Context(), "window-raises", nil)))
 }

@@ -105,12 +105,3 @@ type UpgradeTracker = idempotency.UpgradeTracker
 
 // UpgradeTracker returns the core's tracker, which the member has to keep current.
 func (c *Core) UpgradeTracker() *UpgradeTracker { return c.idempotency.UpgradeTracker() }
-
-// WindowHistory remembers the raises of the setting once_window.
-type WindowHistory = idempotency.WindowHistory
-
-// WindowRaise is an entry of a WindowHistory.
-type WindowRaise = idempotency.WindowRaise
-
-// WindowHistory returns the core's history, which the member has to keep current.
-func (c *Core) WindowHistory() *WindowHistory { return c.idempotency.WindowHistory() }

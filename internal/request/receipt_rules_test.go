@@ -58,6 +58,7 @@ func TestARaisedWindowDoesNotCoverEarlierKeys(t *testing.T) {
 
 	window := r.state.Settings.OnceWindow
 	r.state.Settings.OnceWindow = 10 * window
+	r.state.WindowRaises = []state.WindowRaise{{From: window, Until: r.now.Add(idempotency.ClockSkewMax).UnixMilli()}}
 	r.want("ok", earlier)
 	r.now = r.now.Add(2 * idempotency.ClockSkewMax)
 	later := keyedPut(timedKey(r.now, 7), "later")

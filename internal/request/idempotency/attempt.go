@@ -173,11 +173,9 @@ func (a *keyedAttempt) begin(ctx context.Context) (*receiptKey, requestReceipt, 
 	// Most idempotency keys are new, so assume that no receipt exists, which saves a read. Before
 	// refusing a request, though, read its receipt: an earlier attempt may have succeeded.
 	now := s.member.TimeOfDay().Earliest
-	window := s.member.State().Settings.OnceWindow
-	s.windows.Observe(window, s.member.TimeOfDay().Latest)
 	refusal := a.checkForm(ctx)
 	if a.request.isOnce() {
-		refusal = cmp.Or(a.key.checkAge(now, s.windows.windowFor(a.key, window)), refusal)
+		refusal = cmp.Or(a.key.checkAge(now, s.member.State().OnceWindowAt(a.key.id.Time())), refusal)
 	}
 	if err := a.place(ctx, k, fingerprint, refusal != nil); err != nil {
 		return nil, requestReceipt{}, err

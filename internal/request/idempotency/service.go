@@ -65,7 +65,6 @@ type Service struct {
 	translator Translator
 	series     idseries.Pool
 	upgrade    UpgradeTracker
-	windows    WindowHistory
 }
 
 // New returns the Service of the member m.
@@ -77,9 +76,6 @@ func New(m Member, workers *workpool.Pool, t Translator) *Service {
 
 // UpgradeTracker returns the tracker that the member has to keep current.
 func (s *Service) UpgradeTracker() *UpgradeTracker { return &s.upgrade }
-
-// WindowHistory returns the history that the member has to keep current.
-func (s *Service) WindowHistory() *WindowHistory { return &s.windows }
 
 // Do runs one attempt of the request, or returns the outcome of an earlier attempt. The
 // account.Range names the request's bucket. HasKey must be true for the request.
