@@ -113,4 +113,11 @@ func TestErrorsAsJSON(t *testing.T) {
 	if e := parse(t, errOut)["error"].(map[string]any); e["field"] != "w" {
 		t.Errorf("the field is not in %s", errOut)
 	}
+	s.member.setHook(func(*ringdv1.PipelineRequest) *ringdv1.ErrorDetail {
+		return &ringdv1.ErrorDetail{Code: int32(codes.ResourceExhausted), Message: "the quota is used up", Lasting: true}
+	})
+	_, _, errOut = s.run("put", "b", "k", "v", "-o", "json")
+	if e := parse(t, errOut)["error"].(map[string]any); e["lasting"] != true {
+		t.Errorf("a script can't tell that retries are useless from %s", errOut)
+	}
 }

@@ -42,8 +42,9 @@ What went wrong is said on stderr, in a line that begins with "ringctl:"; with
 
   {"error":{"code":"not_found","exit_code":3,"message":"..."}}
 
-with "field", "needed", "got", "maybe_applied", "service_code" and "failed_conditions"
-where they apply.`
+with "field", "needed", "got", "maybe_applied", "lasting", "service_code" and
+"failed_conditions" where they apply. After "lasting", a retry fails again until
+you have done what the message says.`
 
 // names maps each code to its name in JSON output.
 var names = map[Code]string{

@@ -20,6 +20,8 @@ type Error struct {
 	// Needed is how many owners had to answer, and Got how many did.
 	Needed, Got  int
 	MaybeApplied bool
+	// Lasting means that retries will fail until someone has done what Message says.
+	Lasting bool
 	// ServiceCode is the application's error code, if a service method returned the error.
 	ServiceCode string
 	// FailedConditions lists the indexes of the transaction conditions that failed.
@@ -74,6 +76,7 @@ func Of(err error) *Error {
 		e.Needed = c.Needed
 		e.Got = c.Got
 		e.MaybeApplied = c.MaybeApplied
+		e.Lasting = c.Lasting
 		e.Code = codeOf(c.Code)
 		e.Hint = hint(c)
 		return e

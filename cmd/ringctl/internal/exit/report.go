@@ -17,6 +17,7 @@ type ErrorJSON struct {
 		Needed           int    `json:"needed,omitempty"`
 		Got              int    `json:"got,omitempty"`
 		MaybeApplied     bool   `json:"maybe_applied,omitempty"`
+		Lasting          bool   `json:"lasting,omitempty"`
 		ServiceCode      string `json:"service_code,omitempty"`
 		FailedConditions []int  `json:"failed_conditions,omitempty"`
 	} `json:"error"`
@@ -32,6 +33,7 @@ func (e *Error) Document() ErrorJSON {
 	d.Error.Needed = e.Needed
 	d.Error.Got = e.Got
 	d.Error.MaybeApplied = e.MaybeApplied
+	d.Error.Lasting = e.Lasting
 	d.Error.ServiceCode = e.ServiceCode
 	d.Error.FailedConditions = e.FailedConditions
 	return d
