@@ -14,7 +14,9 @@ func StatusOf(err error) error { return statusOf(err) }
 // ErrorOf is the reverse of StatusOf. It returns a gRPC status as an error that the core and its front ends understand.
 func ErrorOf(err error) error { return asStatusError(err) }
 
-// statusOf translates err to a gRPC status with an ErrorDetail.
+// statusOf translates err to a gRPC status with an ErrorDetail. If a write may have been applied, the
+// status is DEADLINE_EXCEEDED, and only the detail has the code of the cause. Stock clients and proxies
+// see only the status, and repeat a call after codes such as UNAVAILABLE.
 func statusOf(err error) error {
 	switch e := err.(type) {
 	case nil:
@@ -23,7 +25,11 @@ func statusOf(err error) error {
 		return e.err
 	}
 	d := request.Detail(err)
-	s := status.New(codes.Code(d.Code), request.Text(err.Error()))
+	code := codes.Code(d.Code)
+	if d.MaybeApplied {
+		code = codes.DeadlineExceeded
+	}
+	s := status.New(code, request.Text(err.Error()))
 	if with, err := s.WithDetails(d); err == nil {
 		s = with
 	}

@@ -202,7 +202,11 @@ func TestErrorTranslation(t *testing.T) {
 	} {
 		for _, applied := range []bool{false, true} {
 			err := StatusOf(fmt.Errorf("wrapped: %w", &replica.Error{Kind: kind, Field: "f\xff", Message: "m\xff", MaybeApplied: applied, Lasting: !applied}))
-			equal(t, kind.String(), status.Code(err), code)
+			if applied { // no other status keeps stock clients from repeating the write
+				equal(t, kind.String(), status.Code(err), codes.DeadlineExceeded)
+			} else {
+				equal(t, kind.String(), status.Code(err), code)
+			}
 			wantMessage(t, detailOf(err), fmt.Sprintf(`code:%d field:"f\uFFFD" message:"m\uFFFD" maybe_applied:%t lasting:%t`, code, applied, !applied))
 		}
 	}

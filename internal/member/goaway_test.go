@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/resolver"
 	"google.golang.org/grpc/resolver/manual"
@@ -16,6 +17,7 @@ import (
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/testing/wait"
+	"github.com/ringd/ringd/replica"
 )
 
 // writesAcross calls act while a gRPC client without retries writes through the first of the members that accepts its
@@ -91,4 +93,24 @@ func TestStockClientSeesNoErrorAtAStop(t *testing.T) {
 		awaitReadiness(t, "it serves again with its directory and name", again, true)
 		equal(t, "name", a.State().NameOf(again.dir.ID()), g.Name())
 	})
+}
+
+// After UNAVAILABLE, which a closed connection means too, a stock client would send the write again.
+func TestAStopTellsAStockClientThatItsWriteMayBeApplied(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 2)
+	a, b := c.owner(3, 0), c.owner(3, 1)
+	conn, err := grpc.NewClient(a.Endpoints().GRPC, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	must(t, err)
+	defer conn.Close()
+	held := hold[replica.Store](t, c.filters[b])
+	k := keyIn(a, "default", 3)
+	result := async(func() error {
+		return errOf(ringdv1.NewKVClient(conn).Put(t.Context(), &ringdv1.PutRequest{
+			Key: &ringdv1.Key{Bucket: []byte(k.Bucket), Key: []byte(k.Key)}, Options: &ringdv1.WriteOptions{Timeout: patient},
+		}))
+	})
+	receive(t, "the write at the other owner", held)
+	stop(t, a)
+	refusedWith(t, receive(t, "the answer", result), codes.DeadlineExceeded, "")
 }

@@ -82,10 +82,13 @@ func (f *sharedState) enter() (*coordinator.Coordinator, func(), error) {
 const stopWithin = 2 * time.Second
 
 // stopServing refuses new requests of clients, and waits up to stopWithin for those that are in flight.
-func (f *sharedState) stopServing() {
+// It reports whether all of them have ended.
+func (f *sharedState) stopServing() bool {
 	select {
 	case <-f.inFlight.Close():
+		return true
 	case <-time.After(stopWithin):
+		return false
 	}
 }
 

@@ -30,7 +30,7 @@ func (m *Member) Close() error {
 	if m.dir != nil {
 		errs = append(errs, RemoveEndpoints(m.config.DataDir))
 	}
-	m.stopServing()
+	isIdle := m.stopServing()
 
 	// Close everything on which the member's goroutines may be blocked.
 	if m.data != nil {
@@ -44,6 +44,9 @@ func (m *Member) Close() error {
 		errs = append(errs, m.peers.Close())
 	}
 	if m.servers != nil {
+		if !isIdle {
+			m.servers.AwaitLastAnswers()
+		}
 		errs = append(errs, m.servers.Close())
 	}
 	if m.client != nil {

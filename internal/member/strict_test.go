@@ -223,7 +223,9 @@ func strictWithoutMajority(t *testing.T, c *testCluster) {
 	for _, m := range others {
 		refuse[replica.Accept](t, c.filters[m], replica.KindUnavailable, always)
 	}
-	equal(t, "a write that one owner accepted may have been applied", errorDetail(t, put()).MaybeApplied, true)
+	unknown := put()
+	equal(t, "a write that one owner accepted may have been applied", errorDetail(t, unknown).MaybeApplied, true)
+	refusedWith(t, unknown, codes.DeadlineExceeded, "") // stock clients would repeat it after UNAVAILABLE
 
 	for _, m := range others {
 		stop(t, m)

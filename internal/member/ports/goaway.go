@@ -17,6 +17,8 @@ const (
 	GoAwayWithin = 2 * time.Second
 	// unusedWithin is how long a stopping member waits for connections that have made no call yet. Then it closes them.
 	unusedWithin = GoAwayWithin / 2
+	// lastAnswersWithin is how long a stopping member waits for the errors of unfinished calls to be sent.
+	lastAnswersWithin = time.Second
 	// goneEvery is how often a stopping member checks whether its clients have disconnected.
 	goneEvery = 10 * time.Millisecond
 )
@@ -42,12 +44,25 @@ func (s *Servers) DrainClients(within time.Duration, giveUp func() bool) {
 			// while any connection is in its handshake.
 			s.conns.grpc.CloseAll(connlimit.Unused)
 		}
-		isGRPCDone := s.conns.grpc.Open(connlimit.Unused) == 0 &&
-			!slices.ContainsFunc(s.conns.grpc.Addresses(connlimit.Client), s.conns.streams.lacks)
-		if isGRPCDone && isDone(httpDone) && isDone(redisDone) {
+		if s.isGRPCDone() && isDone(httpDone) && isDone(redisDone) {
 			return
 		}
 	}
+}
+
+// AwaitLastAnswers waits briefly for the gRPC calls that the stop has cut short to send their errors.
+// If Close ended their connections first, clients would see UNAVAILABLE, and might repeat a write that
+// was applied. Call it after DrainClients.
+func (s *Servers) AwaitLastAnswers() {
+	for began := clock.Now(); !s.isGRPCDone() && clock.Now().Sub(began) < lastAnswersWithin; {
+		time.Sleep(goneEvery)
+	}
+}
+
+// isGRPCDone reports whether all gRPC clients have disconnected, except those with a stream of requests.
+func (s *Servers) isGRPCDone() bool {
+	return s.conns.grpc.Open(connlimit.Unused) == 0 &&
+		!slices.ContainsFunc(s.conns.grpc.Addresses(connlimit.Client), s.conns.streams.lacks)
 }
 
 func isDone(done <-chan struct{}) bool {
