@@ -69,7 +69,7 @@ func TestFixedBucketTypeOptions(t *testing.T) {
 	for _, c := range []struct{ create, implied, refused string }{
 		{"n:2", "", "n:3"},
 		{"", "n:3", "everywhere:true"},
-		{"everywhere:true", "r{number:1}", "n:2"},
+		{"everywhere:true", "", "n:2"},
 		{"data:DATA_KIND_FLAG disable_wins:true", "", "data:DATA_KIND_MAP"},
 		{"data:DATA_KIND_SET", "", "data:258"},
 		{"data:DATA_KIND_HYPER_LOG_LOG", fmt.Sprint("precision:", crdt.PrecisionDefault), "precision:10"},

@@ -185,12 +185,10 @@ func NewBucketType(name string, n int) BucketType {
 }
 
 // NewBucketTypeEverywhere returns a type with n=all for a cluster that keeps the given number of
-// replicas. It has the defaults of NewBucketType, except that r is one, so that any member answers
-// a read by itself.
+// replicas. It has the defaults of NewBucketType. So a member reads its own copy only if r is set to one.
 func NewBucketTypeEverywhere(name string, replicas int) BucketType {
 	t := NewBucketType(name, replicas)
 	t.Everywhere = true
-	t.R = 1
 	return t
 }
 

@@ -28,7 +28,7 @@ func (w *world) createAgeTypes() {
 	w.agree("bucket-type", "create", agePlain)
 	w.agree("bucket-type", "create", ageStrict, "--strict")
 	w.agree("bucket-type", "create", ageFeed, "--feed")
-	w.agree("bucket-type", "create", ageEverywhere, "--n", "all")
+	w.agree("bucket-type", "create", ageEverywhere, "--n", "all", "--r", "1")
 }
 
 // ageCost is something that must not grow with a cluster's age.

@@ -47,12 +47,12 @@ func TestEveryMemberAnswers(t *testing.T) {
 	c := proctest.Start(t, 4)
 	joining(t, c, "late")
 	admin := proctest.Admin(t, c.Members[0])
-	createType(t, admin, &ringdv1.BucketType{Name: "flags", Everywhere: true})
+	createType(t, admin, &ringdv1.BucketType{Name: "flags", Everywhere: true, R: number(1)})
 	made, err := admin.DescribeBucketType(within(t), &ringdv1.DescribeBucketTypeRequest{Name: "flags"})
 	if err != nil || !made.BucketType.Everywhere || made.BucketType.N != 3 || made.BucketType.R.GetNumber() != 1 {
 		t.Fatalf("%v: %v", made, err)
 	}
-	counted := &ringdv1.BucketType{Name: "counts", Everywhere: true, Data: ringdv1.DataKind_DATA_KIND_COUNTER}
+	counted := &ringdv1.BucketType{Name: "counts", Everywhere: true, R: number(1), Data: ringdv1.DataKind_DATA_KIND_COUNTER}
 	createType(t, admin, counted)
 	visits := &ringdv1.Key{BucketType: "counts", Bucket: []byte("b"), Key: []byte("visits")}
 	if _, err := dataTypes(t, c.Members[0]).Update(within(t), &ringdv1.UpdateRequest{

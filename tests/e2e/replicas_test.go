@@ -29,7 +29,7 @@ func TestSetReplicas(t *testing.T) {
 			fillAnyKind(t, buckets[len(buckets)-1], of.Data, 20)
 		}
 	}
-	create(append(typesOfEachKind(), &ringdv1.BucketType{Name: "ones", R: one, W: one}, &ringdv1.BucketType{Name: "flags", Everywhere: true})...)
+	create(append(typesOfEachKind(), &ringdv1.BucketType{Name: "ones", R: one, W: one}, &ringdv1.BucketType{Name: "flags", Everywhere: true, R: one})...)
 
 	raise := func(n int, wanted ...string) {
 		for i := len(cluster.Members); i < n; i++ {

@@ -144,7 +144,7 @@ var loadRules = []*Rule{
 				"ringd_hot_key_ratio",
 			},
 			{
-				"If the requests are writes, split the key into several. If they are reads, cache the key in the clients. Or keep it in a bucket type with n=all: every member then answers from its own, possibly stale, copy.",
+				"If the requests are writes, split the key into several. If they are reads, cache the key in the clients. Or keep it in a bucket type with n=all and r=1: every member then answers from its own, possibly stale, copy.",
 				"ringd_vnode_busy_seconds_total",
 			},
 		},

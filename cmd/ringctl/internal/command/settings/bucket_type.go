@@ -143,9 +143,9 @@ see "ringctl set --help" for an example. The data type can't be changed later.
 
 With --n all, every member that stores data holds the type's keys. The owners
 acknowledge writes as usual. The other members hold copies, which get every write
-and are compared with the owners every anti_entropy_every. By default r is one, so a
-member answers from its own data. That is fast and works while the member is
-isolated, but the answer may be stale. Use r=quorum to ask the owners.
+and are compared with the owners every anti_entropy_every. Reads ask a quorum of the
+owners. With --r 1, a member answers from its own data instead. That is fast and
+works while the member is isolated, but the answer may be stale.
 
 With --separator, keys that agree up to the first separator form a collection, such
 as alice/0001 and alice/0002. A collection is in one partition, so "keys --prefix
@@ -165,7 +165,7 @@ keys for twice that time.`,
 		Example: `  ringctl bucket-type create orders --r quorum --w quorum --pw quorum --no-sloppy
   ringctl bucket-type create locks --strict
   ringctl bucket-type create cache --n 1 --ttl 1h
-  ringctl bucket-type create flags --n all
+  ringctl bucket-type create flags --n all --r 1
   ringctl bucket-type create carts --data set
   ringctl bucket-type create history --separator /
   ringctl bucket-type create events --ordered
