@@ -15,6 +15,8 @@ type writeDelivery struct {
 	fallback bool
 	ack      ackState
 	since    time.Time
+	// isOut is true if the member is an owner that is out of service (see sloppy.go).
+	isOut bool
 }
 
 // ackState is the acknowledgement state of one delivery of a write.
@@ -55,6 +57,7 @@ func (p *Put) send(now time.Time, slot int, to ring.MemberID, fallback bool, m r
 
 func (p *Put) sendOwner(now time.Time, slot int, fx *Effects) {
 	p.send(now, slot, p.view.Owners[slot].ID, false, p.toOwners, fx)
+	p.deliveries[len(p.deliveries)-1].isOut = !p.view.Owners[slot].Up
 }
 
 // sendFallback sends the object to the next fallback, as a hint for the owner of the given replica
@@ -78,12 +81,14 @@ func (p *Put) sendFallback(now time.Time, slot int, fx *Effects) bool {
 }
 
 // fail records that delivery i failed, and sends the object to a fallback instead. If no fallback
-// is left, it tries the replica slot's owner, unless the owner was tried before.
-func (p *Put) fail(now time.Time, i int, err *replica.Error, fx *Effects) {
+// is left, it tries the replica slot's owner, unless the owner was tried before. isOut says that the
+// failure shows the member to be out of service.
+func (p *Put) fail(now time.Time, i int, err *replica.Error, isOut bool, fx *Effects) {
 	if i >= len(p.deliveries) || p.deliveries[i].ack != ackPending {
 		return
 	}
 	p.deliveries[i].ack = ackFailed
+	p.deliveries[i].isOut = isOut
 	if err != nil {
 		p.lastErr = err
 		p.wait.recordRefusal(err)
@@ -134,7 +139,7 @@ func (p *Put) hintForLateOwners(now time.Time, fx *Effects) time.Time {
 
 // count returns three counts of replica slots: those for which any member has acknowledged the write,
 // those whose owner has, and those with a durable acknowledgement. If the write is not sloppy, only
-// owners count.
+// owners count. No fallback counts in place of an owner that is in service.
 func (p *Put) count() (acks, ownerAcks, durable int) {
 	return p.countIf(func(s writeDelivery) ackState { return s.ack })
 }
@@ -150,12 +155,15 @@ func (p *Put) countIf(of func(s writeDelivery) ackState) (acks, ownerAcks, durab
 				continue
 			}
 			any = true
-			byOwner = byOwner || !s.fallback
+			byOwner = byOwner || !(s.fallback || s.isOut)
 			synced = synced || a == ackDurable
 		}
 		acks += boolToInt(any)
 		ownerAcks += boolToInt(byOwner)
 		durable += boolToInt(synced)
+	}
+	if acks > ownerAcks && p.view.hasFallbacks() {
+		acks = min(acks, ownerAcks+p.standInsMax())
 	}
 	return acks, ownerAcks, durable
 }

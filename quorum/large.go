@@ -235,7 +235,6 @@ func forwardToFirstOwner(v View, w replica.Write) *Forward {
 			f.fan.order = append(f.fan.order, fanoutTarget{id: c.ID})
 		}
 	}
-	f.owners = len(f.fan.order)
 	f.fan.order = append(f.fan.order, fanoutTarget{id: v.Self})
 	return f
 }

@@ -2,6 +2,7 @@ package quorum_test
 
 import (
 	"fmt"
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/liveness"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -20,10 +22,10 @@ import (
 // commands:
 //
 //	object NAME context=(a1,b2) [live=(b2)]   an object, by its dots
-//	get|put|delete|write|forward|list [self=a] [down=(c)] [fallbacks=(d,e)] [strict]
+//	get|put|delete|write|forward|list [self=a] [down=(c)] [silent=(b)] [fallbacks=(d,e)] [strict]
 //	    [sloppy-after=MS] [at-most-once|once|resent] [siblings-max=N] [handed] [lean] [r= w= pr= pw= dw=] ...
 //	answer #SEQ KIND [OBJECT] [seen=(a1,b2)]    what a member says
-//	lost #SEQ [sent]                 no answer will come
+//	lost #SEQ [sent|queue-full]      no answer will come
 //	tick MS [hedge]                  the clock moves to MS after the beginning
 //
 // Each prints the effects.
@@ -53,7 +55,7 @@ func (s *scenario) run(t *testing.T, d *datadriven.TestData) string {
 	case "answer":
 		return s.answer(t, d)
 	case "lost":
-		return s.step(replica.Lost{Seq: seqOf(t, d.CmdArgs[0].Key), Sent: d.HasArg("sent")})
+		return s.step(replica.Lost{Seq: seqOf(t, d.CmdArgs[0].Key), Sent: d.HasArg("sent"), IsQueueFull: d.HasArg("queue-full")})
 	case "tick":
 		ms, err := strconv.Atoi(d.CmdArgs[0].Key)
 		if err != nil {
@@ -117,6 +119,16 @@ func dotOf(t *testing.T, s string) causal.Dot {
 
 func idOf(name string) ring.MemberID { return ring.MemberID{15: name[0]} }
 
+// silentPeers is a failure detector that gives up on the named members as soon as it is asked.
+type silentPeers struct {
+	quorum.Peers
+	names []string
+}
+
+func (p silentPeers) KeepsWaiting(_ time.Time, w liveness.OwnerWait) bool {
+	return !slices.ContainsFunc(p.names, func(name string) bool { return idOf(name) == w.For })
+}
+
 func (s *scenario) begin(t *testing.T, d *datadriven.TestData) string {
 	s.now = start
 	o := replica.Options{}
@@ -134,6 +146,8 @@ func (s *scenario) begin(t *testing.T, d *datadriven.TestData) string {
 			for _, m := range arg.Vals {
 				down[m] = true
 			}
+		case "silent":
+			v.SetPeers(silentPeers{names: arg.Vals})
 		case "fallbacks":
 			fallbacks = arg.Vals
 		case "copies":

@@ -93,7 +93,6 @@ func forwardStrict(v View, w replica.Write) *Forward {
 	f := &Forward{
 		view:   v,
 		write:  w,
-		owners: len(v.Owners),
 		fan:    fanout{need: 1, readAfter: v.ReadAfter},
 		probes: !isRepeatable(&v, &w),
 	}

@@ -221,21 +221,12 @@ func NewView(c ViewConfig, o replica.Options) (View, error) {
 		}
 	}
 	v.HedgeAfter = hedgeDelay(p95s, remoteAnswers)
-	if len(owners) < c.Type.N && replica.Quorum.Resolve(len(owners)) == len(owners) &&
-		!slices.ContainsFunc(v.Owners, isDown) {
-		// Replicas are being added, and so far a quorum needs every owner. One owner will briefly
-		// refuse requests during the transfer. Disable the sloppy quorum: if a fallback stood in for
-		// that owner, reads could miss writes in a healthy cluster.
-		v.Quorums.Sloppy = false
-	}
 	v.Fallbacks = c.firstFallbacks(len(owners) + spareFallbacks)
 	if c.Type.Everywhere {
 		v.Copies = c.Fallbacks
 	}
 	return v, nil
 }
-
-func isDown(c Candidate) bool { return !c.Up }
 
 // resolveFor returns the quorums for a partition that has only the given number of owners, fewer
 // than t.N, because replicas are still being added.

@@ -188,11 +188,9 @@ func TestViewDuringARaise(t *testing.T) {
 	r, _ = r.WithReplicas(ring.Epoch{Generation: 1, Number: 2}, 3)
 	var config *quorum.ViewConfig
 	raised := func(c *quorum.ViewConfig) { c.Agreed.Ring, config = r, c }
-	for _, down := range []string{"", "a"} {
-		v := viewFrom(t, "d", peers{down: down}, raised, replica.Options{W: replica.All})
-		if q := v.Quorums; q.R != 1 || q.W != 1 || v.Class != 1 || q.Sloppy != (down == "a") {
-			t.Errorf("with %q down: class %d, %+v", down, v.Class, q)
-		}
+	v := viewFrom(t, "d", peers{}, raised, replica.Options{W: replica.All})
+	if q := v.Quorums; q.R != 1 || q.W != 1 || v.Class != 1 {
+		t.Errorf("class %d, %+v", v.Class, q)
 	}
 	for count, want := range map[replica.Count]replica.Kind{2: replica.KindUnavailable, 4: replica.KindInvalid} {
 		if _, err := quorum.NewView(*config, replica.Options{R: count}); replica.KindOf(err) != want {

@@ -73,7 +73,7 @@ func (p *Put) takeWhole(now time.Time, m replica.Message, fx *Effects) {
 	p.whole = wholeObjectRead{}
 	f, _ := m.(replica.Failure)
 	for _, w := range waiting {
-		p.fail(now, w.delivery, f.Err, fx)
+		p.fail(now, w.delivery, f.Err, false, fx)
 	}
 }
 

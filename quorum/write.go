@@ -88,11 +88,10 @@ func newForwardedWrite(v View, w replica.Write) Op {
 // firstFallback reports whether the request is sloppy, no owner is up, and this member is the first
 // fallback that is up.
 func (v *View) firstFallback() bool {
-	up := func(c Candidate) bool { return c.Up }
-	if !v.Quorums.Sloppy || slices.ContainsFunc(v.Owners, up) {
+	if !v.Quorums.Sloppy || slices.ContainsFunc(v.Owners, isUp) {
 		return false
 	}
-	i := slices.IndexFunc(v.Fallbacks, up)
+	i := slices.IndexFunc(v.Fallbacks, isUp)
 	return i >= 0 && v.Fallbacks[i].ID == v.Self
 }
 
@@ -118,6 +117,9 @@ func (w *ownerWrite) Step(now time.Time, e replica.Event) Effects {
 	others.Owners = slices.DeleteFunc(slices.Clone(others.Owners), func(c Candidate) bool {
 		return c.ID == others.Self
 	})
+	if !isOutOfService(fx.Result.Err) {
+		others.Fallbacks = nil
+	}
 	w.forward = NewForward(others, w.put.write)
 	return w.forward.stepPart(now, replica.Begin{}, forwardSeqs)
 }

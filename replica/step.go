@@ -19,6 +19,8 @@ type Lost struct {
 	Seq uint32
 	// Sent is false if the message certainly did not reach its vnode.
 	Sent bool
+	// IsQueueFull is true if the receiver is connected, but too many messages wait for it.
+	IsQueueFull bool
 }
 
 // Tick is the timer event, delivered at the time that the state machine asked for. A late or extra

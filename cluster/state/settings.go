@@ -29,7 +29,7 @@ type Settings struct {
 	// ReadAfter is how long a read waits for an owner before it asks another one. The default is
 	// far above the latency of a healthy owner, and too short for a person to notice.
 	ReadAfter time.Duration `json:"read_after"`
-	// SloppyAfter is how long a write waits for an owner before a fallback takes its place. The
+	// SloppyAfter is how long a write waits for an owner before a fallback gets a hint for it. The
 	// default is far above the time that a healthy disk takes for an fsync.
 	SloppyAfter time.Duration `json:"sloppy_after"`
 	// HintBytesMax limits the hints that one member keeps. The default is enough for hours of

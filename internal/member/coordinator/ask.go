@@ -50,7 +50,12 @@ func (c *Coordinator) askFor(asker answerReceiver, env replica.Envelope, seq uin
 			c.latency.observe(now, to, now.Sub(sent), kind, err == nil)
 		}
 		if err != nil {
-			asker.step(replica.Lost{Seq: seq, Sent: peer.MayHaveArrived(err)}, replica.Spent{})
+			lost := replica.Lost{
+				Seq:         seq,
+				Sent:        peer.MayHaveArrived(err),
+				IsQueueFull: errors.Is(err, peer.ErrQueueFull),
+			}
+			asker.step(lost, replica.Spent{})
 			return
 		}
 		c.silence.heard(to)
