@@ -57,6 +57,7 @@ func TestValidate(t *testing.T) {
 // TestBucketTypeJSON pins how bucket types are stored in the cluster state, and their defaults.
 func TestBucketTypeJSON(t *testing.T) {
 	full := NewBucketTypeEverywhere("t", 3)
+	full.R = 1
 	full.W, full.DefaultTTL, full.RequestRate, full.Data = All, 8, 9, DataType{Kind: crdt.HyperLogLog, Precision: 4, DisableWins: true}
 	const common = `"pr":-3,"pw":-3,"dw":-1,"strict":false,"timeout":5000000000,"repair_blocking":false,"last_write_wins":false`
 	for b, want := range map[BucketType]string{

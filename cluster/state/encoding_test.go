@@ -31,6 +31,7 @@ func TestGolden(t *testing.T) {
 	elastic := DefaultSettings()
 	elastic.Elastic = true
 	everywhere := replica.NewBucketTypeEverywhere("c", 3)
+	everywhere.R = 1
 	zone := "east"
 	moving := movingState(t)
 	for id, m := range moving.Members { // as in the file
