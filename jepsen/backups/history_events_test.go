@@ -143,7 +143,7 @@ func (h *history) fill(bt bucketType) {
 func (h *history) writeAtSite() {
 	if h.site == nil {
 		h.site = h.startCluster(1, partitions)
-		h.site.administer("bucket-type", "create", linkedType.name, "--no-sloppy")
+		h.site.administer("bucket-type", "create", linkedType.name)
 		h.deleteType(linkedType)
 		h.administer("site", "link", "other", h.site.Addrs()[0], "--as", "main", "--bucket-type", linkedType.name)
 		h.awaitType(linkedType.name)

@@ -37,7 +37,6 @@ func TestModel(t *testing.T) {
 	seed := cmp.Or(*seed, rand.Uint64())
 	t.Logf("-backups.seed %d", seed)
 	h := &history{cluster: startSource(t), random: rand.New(rand.NewPCG(seed, 0)), model: newModel(), separated: make(map[string]bool)}
-	h.administer("bucket-type", "update", "default", "--no-sloppy")
 	for _, bt := range bucketTypes {
 		if bt.flags != "" {
 			h.create(bt)

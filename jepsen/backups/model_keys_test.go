@@ -24,21 +24,22 @@ type bucketType struct {
 }
 
 var (
-	// No request is sloppy, because a backup only promises the writes that a majority of the owners has.
-	linkedType  = bucketType{"linked", "--no-sloppy", 12, writeSiblings, readValues}
+	// The types have the default quorums. At most one owner is down, so a backup has to hold every acknowledged write.
+	linkedType  = bucketType{"linked", "--sloppy", 12, writeSiblings, readValues}
 	bucketTypes = []bucketType{
 		linkedType,
 		{"default", "", 24, writeSiblings, readValues},
-		{"feed", "--no-sloppy --feed", 12, writeSiblings, readValues},
-		{"newest", "--no-sloppy --last-write-wins", 12, writeValue, readValues},
-		{"everywhere", "--no-sloppy --n all --r quorum", 8, writeValue, readValues},
+		{"feed", "--feed", 12, writeSiblings, readValues},
+		{"newest", "--last-write-wins", 12, writeValue, readValues},
+		{"everywhere", "--n all", 8, writeValue, readValues},
+		{"owners", "--no-sloppy", 8, writeSiblings, readValues},
 		{"strict", "--strict", 24, writeStrict, readValues},
-		{"counter", "--no-sloppy --data counter", 4, writeDataType, readDataTypes},
-		{"set", "--no-sloppy --data set", 4, writeDataType, readDataTypes},
-		{"map", "--no-sloppy --data map", 4, writeDataType, readDataTypes},
-		{"register", "--no-sloppy --data register", 3, writeDataType, readDataTypes},
-		{"flag", "--no-sloppy --data flag", 3, writeDataType, readDataTypes},
-		{"hll", "--no-sloppy --data hll", 3, writeDataType, readDataTypes},
+		{"counter", "--data counter", 4, writeDataType, readDataTypes},
+		{"set", "--data set", 4, writeDataType, readDataTypes},
+		{"map", "--data map", 4, writeDataType, readDataTypes},
+		{"register", "--data register", 3, writeDataType, readDataTypes},
+		{"flag", "--data flag", 3, writeDataType, readDataTypes},
+		{"hll", "--data hll", 3, writeDataType, readDataTypes},
 		{"redis", "", 40, writeRedis, readRedis},
 	}
 	bucketNames = []string{"0", "1"}

@@ -79,13 +79,20 @@ func (r *clusterRun) bucketFor(t *bucketType, taken []*bucket) *bucket {
 	if len(free) > 0 && (chance(r.rng, 20) || isOutOfDatabases) {
 		return pick(r.rng, free...)
 	}
-	b := &bucket{clusterRun: r, typ: t, name: strconv.Itoa(len(old)), rng: fork(r.rng)}
+	b := r.newBucket(t, len(old), fork(r.rng))
+	r.buckets = append(r.buckets, b)
+	return b
+}
+
+// newBucket returns the nth bucket of a type.
+func (r *clusterRun) newBucket(t *bucketType, n int, rng *rand.Rand) *bucket {
+	b := &bucket{clusterRun: r, typ: t, name: strconv.Itoa(n), rng: rng}
 	if t.kind == redis {
-		b.name = strconv.Itoa(len(old) * 9 % redisDatabases) // each once, and soon from both halves
+		b.name = strconv.Itoa(n * 9 % redisDatabases) // each once, and soon from both halves
 	}
 	// The keys are in two collections. Redis' keys of a collection share a tag in every other database.
 	pattern := "c%d/k%d"
-	if t.kind == redis && len(old)%2 == 0 {
+	if t.kind == redis && n%2 == 0 {
 		pattern = "c%[1]d/{t%[1]d}k%[2]d"
 	}
 	count := keysPerBucket
@@ -93,9 +100,8 @@ func (r *clusterRun) bucketFor(t *bucketType, taken []*bucket) *bucket {
 		count = len(redisValueTypes)
 	}
 	for i := range count {
-		b.keys = append(b.keys, &key{bucket: b, name: fmt.Sprintf(pattern, i%2, i), index: i, rng: fork(r.rng)})
+		b.keys = append(b.keys, &key{bucket: b, name: fmt.Sprintf(pattern, i%2, i), index: i, rng: fork(rng)})
 	}
-	r.buckets = append(r.buckets, b)
 	return b
 }
 

@@ -7,7 +7,7 @@
 //   - episode.go generates an episode: writes, a fault, more writes, writes at the member that was
 //     down, and reads. themes.go has the outlines.
 //   - faults.go has the faults, and members.go the cluster that they break. slow.go has slow disks
-//     and links.
+//     and links. steady.go has the clients that work all through a change of the members.
 //   - types.go has the bucket types, and changes their settings.
 //   - operations.go and reads.go have a row for each operation and each read method. A row has a
 //     column for each front end: HTTP, gRPC, the Go client, ringctl and the Redis port. The files

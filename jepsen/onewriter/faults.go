@@ -279,7 +279,7 @@ func wipe(ctx context.Context, e *episode, meanwhile func()) error {
 
 // harm makes the victim miss the writes, and then calls do to corrupt or wipe the store of an owner
 // that has them. These two answer reads while a third owner is down. Such a read may fail, but must
-// not be wrong.
+// not be wrong, unless fallbacks can stand in for the two owners.
 func (e *episode) harm(ctx context.Context, meanwhile func(), do func(*member) (string, error)) error {
 	e.kill(e.victim)
 	meanwhile()
@@ -298,7 +298,7 @@ func (e *episode) harm(ctx context.Context, meanwhile func(), do func(*member) (
 	brief, cancel := context.WithTimeout(ctx, 4*time.Second)
 	defer cancel()
 	each(e.buckets, func(b *bucket) {
-		b.read(brief, readPlan{gets: true})
+		b.read(brief, readPlan{gets: true, lacksMajority: len(e.storage()) > e.replicas})
 		b.read(brief, readPlan{listings: 1})
 	})
 	if err := e.restart(ctx, third); err != nil {
@@ -354,21 +354,28 @@ func replace(ctx context.Context, e *episode, meanwhile func()) error {
 	return e.whileChanging(ctx, meanwhile, "replace", old.Name, e.victim.Name, "--gone")
 }
 
-// resize has a member leave if the cluster can spare one, and otherwise has one join.
+// resize has a member leave if the cluster can spare one, and otherwise has a new one join or
+// replace an old one.
 func resize(ctx context.Context, e *episode, meanwhile func()) error {
+	old := e.victim
+	words := []string{"leave", old.Name}
 	if len(e.storage()) == e.replicas {
 		if err := e.recruit(ctx); err != nil {
 			return err
 		}
-		return e.whileChanging(ctx, meanwhile, "join", e.victim.Name)
+		if chance(e.rng, 70) {
+			return e.whileServing(ctx, meanwhile, "join", e.victim.Name)
+		}
+		words = []string{"replace", old.Name, e.victim.Name}
 	}
-	old := e.victim
 	old.Leaving()
 	if err := e.disconnect(old); err != nil {
 		return err
 	}
-	e.victim = pick(e.rng, e.storage()...)
-	if err := e.whileChanging(ctx, meanwhile, "leave", old.Name); err != nil {
+	if e.victim == old {
+		e.victim = pick(e.rng, e.storage()...)
+	}
+	if err := e.whileServing(ctx, meanwhile, words...); err != nil {
 		return err
 	}
 	old.Gone()
@@ -384,11 +391,11 @@ func raise(ctx context.Context, e *episode, meanwhile func()) error {
 	if e.replicas == replicasMax {
 		return resize(ctx, e, meanwhile)
 	}
-	if len(e.storage()) == e.replicas {
+	for len(e.storage()) == e.replicas {
 		if err := resize(ctx, e, func() {}); err != nil {
 			return err
 		}
 	}
 	e.replicas++
-	return e.whileChanging(ctx, meanwhile, "set-replicas", strconv.Itoa(e.replicas))
+	return e.whileServing(ctx, meanwhile, "set-replicas", strconv.Itoa(e.replicas))
 }

@@ -18,6 +18,9 @@ type readPlan struct {
 	// whole is set if all members run, and all owners agree. Then every read has to be answered,
 	// and one owner is enough.
 	whole bool
+	// lacksMajority is set if most owners of a key are down or have lost their data. Only then may
+	// a sloppy read be stale.
+	lacksMajority bool
 	// favourite gets most of the requests, if it is set.
 	favourite *member
 }
@@ -58,7 +61,7 @@ func (k *key) get(ctx context.Context, how readPlan) {
 	}
 }
 
-// read sends a read, and judges it. It reports whether the read was answered.
+// read sends a read, and judges it. It reports whether the read was answered and judged.
 func (q *request) read(ctx context.Context, w *readMethod, how readPlan) bool {
 	q.frontEnd = w.senders.draw(q.rng, q.frontEnd)
 	q.isQuery = w.isQuery
@@ -102,6 +105,9 @@ func (q *request) read(ctx context.Context, w *readMethod, how readPlan) bool {
 		if ctx.Err() == nil && (mustAnswer || errors.Is(err, errInvalid)) {
 			keys[0].fail(w.name, fmt.Sprintf("%s is not answered: %v", what, err))
 		}
+		return false
+	}
+	if how.lacksMajority && w.scope == oneKey && q.typ.isSloppy() {
 		return false
 	}
 	if w.scope == counted {

@@ -25,6 +25,9 @@ import (
 // partitions is small, so that listings and repairs are cheap.
 const partitions = 8
 
+// replicasAtFirst is the number of replicas until a fault raises it.
+const replicasAtFirst = 3
+
 // member is a member, and the ways to reach it.
 type member struct {
 	*cluster.Member
@@ -46,7 +49,7 @@ func (m *member) String() string {
 // form starts three or four storage members, and a gateway.
 func (r *clusterRun) form(ctx context.Context, network *hosts.Network) error {
 	storage := pick(r.rng, 3, 3, 3, 4)
-	r.replicas = 3
+	r.replicas = replicasAtFirst
 	r.cluster = cluster.New(cluster.Config{
 		Program: r.Ringd, Data: filepath.Join(r.dir, "data"), Logs: r.dir, Network: network, Since: r.now,
 		Members: storage, Replicas: r.replicas, Partitions: partitions,

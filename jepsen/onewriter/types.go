@@ -47,17 +47,17 @@ func (k bucketKind) isData() bool { return slices.Contains(dataKinds, k) }
 // isStrict reports whether a majority agrees on each write.
 func (k bucketKind) isStrict() bool { return k == strict || k == locks || k == redis }
 
-// flags returns the options that create a type of this kind, which uses no fallbacks.
+// flags returns the options that create a type of this kind.
 func (k bucketKind) flags() []string {
 	switch {
 	case k.isData():
-		return []string{"--no-sloppy", "--data", string(k)}
+		return []string{"--data", string(k)}
 	case k.isStrict():
 		return []string{"--strict"}
 	case k == lww:
-		return []string{"--no-sloppy", "--last-write-wins"}
+		return []string{"--last-write-wins"}
 	}
-	return []string{"--no-sloppy"}
+	return nil
 }
 
 // Values with shortTTL expire within an episode. Those with longTTL outlive the run.
@@ -83,6 +83,10 @@ type bucketType struct {
 	definedAt time.Duration
 }
 
+func (t *bucketType) isSloppy() bool {
+	return !t.kind.isStrict() && !slices.Contains(t.flags, "--no-sloppy")
+}
+
 func (t *bucketType) settings() []string {
 	ttl := "0"
 	if t.ttl != model.Never {
@@ -102,7 +106,7 @@ func (t *bucketType) String() string {
 	return strings.Join(slices.Concat([]string{t.name}, t.flags, t.settings()), " ")
 }
 
-// generateType returns a type whose reads have to see all acknowledged writes: they ask majorities, and no fallbacks.
+// generateType returns a type with the default quorums. Each optional feature has the given chance.
 func (r *clusterRun) generateType(name string, k bucketKind, featurePercent int) *bucketType {
 	has := func() bool { return chance(r.rng, featurePercent) }
 	t := &bucketType{
@@ -119,10 +123,13 @@ func (r *clusterRun) generateType(name string, k bucketKind, featurePercent int)
 	}
 	t.copies = chance(r.rng, featurePercent/2) && !k.isStrict()
 	if t.copies {
-		t.flags = append(t.flags, "--n", "all", "--r", "quorum")
+		t.flags = append(t.flags, "--n", "all")
 	}
 	if chance(r.rng, featurePercent/2) && !k.isStrict() {
 		t.flags = append(t.flags, "--repair-blocking")
+	}
+	if chance(r.rng, featurePercent/2) && !k.isStrict() {
+		t.flags = append(t.flags, "--no-sloppy")
 	}
 	if has() && (k == flag || k == dataMap) {
 		t.flags = append(t.flags, "--disable-wins")
@@ -272,10 +279,9 @@ func (r *clusterRun) changeTypes(ctx context.Context, ttl time.Duration) error {
 	return r.awaitTypes(ctx, changed)
 }
 
-// recreate deletes a type with its keys, and creates it again.
-func (r *clusterRun) recreate(ctx context.Context, t *bucketType) error {
-	buckets := r.bucketsOf(t)
-	q := buckets[0].request(r.rng, nil)
+// remove deletes the type of b with all its keys.
+func (r *clusterRun) remove(ctx context.Context, b *bucket) error {
+	t, q := b.typ, b.request(r.rng, nil)
 	q.frontEnd = deleteType.senders.draw(r.rng, q.frontEnd)
 	err := await(ctx, "the deletion of "+t.name, func(ctx context.Context) error {
 		err := deleteType.senders.of(q.frontEnd)(ctx, q)
@@ -291,7 +297,16 @@ func (r *clusterRun) recreate(ctx context.Context, t *bucketType) error {
 		return err
 	}
 	r.report.count(deleteType.name, q.frontEnd, acknowledged)
-	r.tell(t, fmt.Sprintf("the type is deleted by %s, and created again", q.frontEnd))
+	r.tell(t, fmt.Sprint("the type is deleted by ", q.frontEnd))
+	return nil
+}
+
+// recreate deletes a type with its keys, and creates it again.
+func (r *clusterRun) recreate(ctx context.Context, t *bucketType) error {
+	buckets := r.bucketsOf(t)
+	if err := r.remove(ctx, buckets[0]); err != nil {
+		return err
+	}
 	for _, b := range buckets {
 		b.follower = feedFollower{}
 		for _, k := range b.keys {
