@@ -167,7 +167,7 @@ var hunts = []bugSearch{
 	{plant: "refused-large-read-stays-counted", lacks: packageTest},
 	{plant: "refused-message-leaves-the-outbox", lacks: packageTest},
 	{plant: "refused-request-keeps-its-bytes", lacks: packageTest},
-	{plant: "refused-while-another-may-apply", workload: "claims", nemesis: "pause,flapping"},
+	{plant: "refused-while-another-may-apply", workload: "strict", nemesis: "pause,flapping"},
 	{plant: "register-lost-in-a-move", workload: "strict", nemesis: "membership,partition-one"},
 	{plant: "removal-takes-what-was-added-beside-it", workload: "basket", nemesis: "kill-one"},
 	{plant: "removal-undoes-add-in-other-set", lacks: packageTest},

@@ -68,9 +68,9 @@ func (w *world) modifyBehindNginx(aged *aging.Aged) {
 		_, err := b.Put(w.t.Context(), kept, []byte("0"), client.Replaces(history), client.W(client.All), once)
 		w.must(err)
 		url := "http://nginx/v1/types/" + bucketType + "/buckets/shop/keys/" + kept
-		for i, condition := range []string{"Ringd-Context", "If-Match", "Ringd-Context"} {
-			if err := appendTo(w.t.Context(), web, url, condition, fmt.Sprint(i+1)); err != nil {
-				w.t.Fatalf("%s, with %s: %v", bucketType, condition, err)
+		for i := range 3 {
+			if err := appendTo(w.t.Context(), web, url, fmt.Sprint(i+1)); err != nil {
+				w.t.Fatalf("%s: %v", bucketType, err)
 			}
 		}
 		got, err := webRequest{url: url + "?r=all"}.send(w.t.Context(), web)
@@ -78,8 +78,8 @@ func (w *world) modifyBehindNginx(aged *aging.Aged) {
 	}
 }
 
-// appendTo reads a key, and writes it back with a suffix. It sends the ETag in the given header.
-func appendTo(ctx context.Context, web *http.Client, url, header, suffix string) error {
+// appendTo reads a key, and writes it back with a suffix. It sends the ETag as the context.
+func appendTo(ctx context.Context, web *http.Client, url, suffix string) error {
 	read, err := web.Get(url + "?r=all")
 	if err != nil {
 		return err
@@ -89,7 +89,7 @@ func appendTo(ctx context.Context, web *http.Client, url, header, suffix string)
 	if err != nil || read.StatusCode != http.StatusOK {
 		return errors.Join(err, fmt.Errorf("reading: %s %s", read.Status, value))
 	}
-	write := webRequest{method: http.MethodPut, url: url + "?w=all", body: string(value) + suffix, header: http.Header{header: {read.Header.Get("ETag")}}}
+	write := webRequest{method: http.MethodPut, url: url + "?w=all", body: string(value) + suffix, header: http.Header{"Ringd-Context": {read.Header.Get("ETag")}}}
 	_, err = write.send(ctx, web)
 	return err
 }

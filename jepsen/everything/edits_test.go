@@ -10,15 +10,15 @@ import (
 	"github.com/ringd/ringd/internal/testing/released"
 )
 
-// edits checks inserts, writes that need a value to exist, batches of deletions, and patches. They work on values that an
-// earlier release has stored, but only once the cluster runs the present one.
+// edits checks inserts and batches of deletions, and for strict keys also patches and writes that need a value to exist.
+// They work on values that an earlier release has stored, but only once the cluster runs the present one.
 type edits struct {
 	values
-	patches bool
+	isStrict bool
 }
 
-func useEdits(patches bool) func(*place) usage {
-	return func(p *place) usage { return edits{values{p}, patches} }
+func useEdits(isStrict bool) func(*place) usage {
+	return func(p *place) usage { return edits{values{p}, isStrict} }
 }
 
 func (e edits) store(ctx context.Context) error {
@@ -36,7 +36,11 @@ func (e edits) check(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := e.put(ctx, key, "second", client.IfExists()); err != nil {
+	replaces := client.Overwrite()
+	if e.isStrict {
+		replaces = client.IfExists()
+	}
+	if err := e.put(ctx, key, "second", replaces); err != nil {
 		return err
 	}
 	if _, err := e.has(ctx, key, "second"); err != nil {
@@ -47,7 +51,11 @@ func (e edits) check(ctx context.Context) error {
 			return r.Err
 		}
 	}
-	if err := (strict{e.values}).refuses(ctx, key, client.IfExists()); err != nil || !e.patches {
+	if !e.isStrict {
+		_, err := e.has(ctx, key)
+		return errors.Join(err, refused(e.put(ctx, key, "third", client.IfExists()), client.ErrInvalid))
+	}
+	if err := (strict{e.values}).refuses(ctx, key, client.IfExists()); err != nil {
 		return err
 	}
 	note := rand.Text()

@@ -140,7 +140,15 @@ func (e expiry) check(ctx context.Context) error {
 }
 
 // shorten lets a key expire in a second. An attempt whose answer was lost may have done so already.
+// Only a strict key can change its expiry, so any other is written again.
 func (e expiry) shorten(ctx context.Context, key string) error {
+	isStrict, err := e.bucket().Strict(ctx)
+	if err != nil {
+		return err
+	}
+	if !isStrict {
+		return e.put(ctx, key, "shortened", client.Overwrite(), client.WithTTL(time.Second))
+	}
 	for isRepeated := false; ; isRepeated = true {
 		_, err := e.bucket().Expire(ctx, key, time.Second)
 		if isRepeated && errors.Is(err, client.ErrNotFound) {

@@ -38,6 +38,8 @@ type operation struct {
 	// needsRead says that the request carries the context of a read, and freshRead that no write
 	// has come since that read. For an operation on the whole bucket, that read is a snapshot.
 	needsRead, freshRead bool
+	// needsStrict says that the operation has to be refused as invalid unless the key is strict.
+	needsStrict bool
 	// lone is set if one owner can carry the operation out.
 	lone bool
 	// piecemeal is set if a part of the operation may be done after an error.
@@ -94,20 +96,22 @@ var operations = []*operation{
 		senders:    putDoors,
 	},
 	{
-		name:       "put if absent",
-		kinds:      valueKinds,
-		one:        generatePutIfAbsent,
-		deliveries: valueDeliveries,
-		senders:    putDoors,
+		name:        "put if absent",
+		kinds:       valueKinds,
+		needsStrict: true,
+		one:         generatePutIfAbsent,
+		deliveries:  valueDeliveries,
+		senders:     putDoors,
 	},
 	{
-		name:       "put if it matches",
-		kinds:      valueKinds,
-		weight:     2,
-		needsRead:  true,
-		one:        generatePutIfMatch,
-		deliveries: valueDeliveries,
-		senders:    putDoors,
+		name:        "put if it matches",
+		kinds:       valueKinds,
+		needsStrict: true,
+		weight:      2,
+		needsRead:   true,
+		one:         generatePutIfMatch,
+		deliveries:  valueDeliveries,
+		senders:     putDoors,
 	},
 	{name: "restore a record", kinds: valueKinds, one: generateRecord, senders: frontEndSenders{grpc: grpcRestore}},
 	{
@@ -136,16 +140,17 @@ var operations = []*operation{
 		senders:    deleteDoors,
 	},
 	{
-		name:       "delete if it matches",
-		kinds:      valueKinds,
-		aim:        removes,
-		needsRead:  true,
-		one:        generateDeleteIfMatch,
-		deliveries: valueDeliveries,
-		senders:    deleteDoors,
+		name:        "delete if it matches",
+		kinds:       valueKinds,
+		needsStrict: true,
+		aim:         removes,
+		needsRead:   true,
+		one:         generateDeleteIfMatch,
+		deliveries:  valueDeliveries,
+		senders:     deleteDoors,
 	},
 	{
-		name: "expire", kinds: valueKinds, aim: alters, one: generateExpire,
+		name: "expire", kinds: valueKinds, needsStrict: true, aim: alters, one: generateExpire,
 		senders: frontEndSenders{http: httpExpire, grpc: grpcExpire, client: clientExpire, ringctl: ringctlExpire},
 	},
 	{
@@ -155,19 +160,21 @@ var operations = []*operation{
 		senders: frontEndSenders{http: httpBatchPut, grpc: grpcBatchPut, client: clientBatchPut},
 	},
 	{
-		name:       "put if it exists",
-		kinds:      valueKinds,
-		one:        generatePutIfExists,
-		deliveries: valueDeliveries,
-		senders:    putDoors,
+		name:        "put if it exists",
+		kinds:       valueKinds,
+		needsStrict: true,
+		one:         generatePutIfExists,
+		deliveries:  valueDeliveries,
+		senders:     putDoors,
 	},
 	{
-		name:       "delete if it exists",
-		kinds:      valueKinds,
-		aim:        removes,
-		one:        generateDeleteIfExists,
-		deliveries: valueDeliveries,
-		senders:    deleteDoors,
+		name:        "delete if it exists",
+		kinds:       valueKinds,
+		needsStrict: true,
+		aim:         removes,
+		one:         generateDeleteIfExists,
+		deliveries:  valueDeliveries,
+		senders:     deleteDoors,
 	},
 	{
 		name:       "patch",

@@ -16,13 +16,17 @@ const (
 	attemptsMax = 3
 	// appliedWithin is how long after its answer a write in doubt may still be applied.
 	appliedWithin = time.Minute
+	// refusedPercent is the share of a key's writes for which operations that its type refuses can be picked.
+	refusedPercent = 15
 )
 
 // write sends one operation of the given class for the key, and records its outcome in the model.
 func (k *key) write(ctx context.Context, a operationClass, s phaseOptions) {
 	b := k.bucket
+	isRefused := func(o *operation) bool { return o.needsStrict && !b.typ.kind.isStrict() }
+	triesRefused := chance(k.rng, refusedPercent)
 	fitting := filter(operations, func(o *operation) bool {
-		return o.one != nil && o.fits(b.typ.kind) && (o.lone || !s.lone)
+		return o.one != nil && o.fits(b.typ.kind) && (o.lone || !s.lone) && (triesRefused || !isRefused(o))
 	})
 	if aimed := filter(fitting, func(o *operation) bool { return o.aim == a }); len(aimed) > 0 || s.lone {
 		fitting = aimed
@@ -53,11 +57,27 @@ func (k *key) write(ctx context.Context, a operationClass, s phaseOptions) {
 	if !s.lone {
 		q.generateDelivery(o, s)
 	}
+	if isRefused(o) {
+		q.expectRefusal(ctx, o)
+		return
+	}
 	began := b.now()
 	err := q.deliver(ctx, o)
 	q.enter(o, k, effect, model.Span{Began: began, Ended: b.now()}, err)
 	k.open = q.leftOpen(o, began, err, func(*key) model.Effect { return effect })
 	b.report.count(o.name, q.frontEnd, outcomeOfWrite(err))
+}
+
+// expectRefusal sends a write that the key's type does not take. The model stays as it is, even if
+// the answer is lost, so later reads show that the write had no effect.
+func (q *request) expectRefusal(ctx context.Context, o *operation) {
+	k, began := q.key, q.now()
+	err := q.attempt(ctx, o.name, o.senders)
+	k.trace = append(k.trace, traceLine{at: began, text: brief(fmt.Sprintf("%s%s %s: %s",
+		o.name, q.text, q.route(), outcomeText(q.answer, err)))})
+	if err == nil {
+		k.fail("the answer", "the manual refuses this request unless the key is strict")
+	}
 }
 
 func (q *request) generateDelivery(o *operation, s phaseOptions) {

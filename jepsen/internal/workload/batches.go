@@ -76,7 +76,7 @@ func (w *batchesWorkload) rewrite(ctx context.Context, s *Session, reads []histo
 		put := batchedPut{op: history.Op{Key: read.Key, Value: fmt.Sprint(w.next.Add(1))}}
 		switch n := s.Rand.IntN(6); {
 		case n == 0:
-			// This put is refused if the key has a value, so outcomes differ even without a fault.
+			// This put is refused, because the key is not strict. So outcomes differ even without a fault.
 			put.ifAbsent = true
 		case n == 1 && len(read.Values) < 3:
 			// Without a context, the put adds a sibling.

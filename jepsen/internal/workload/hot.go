@@ -11,13 +11,13 @@ import (
 
 const hotKey = "hot"
 
-// hotKeyWorkload has all clients write one key, with the condition that nobody wrote since their read.
+// hotKeyWorkload has all clients write one key, each with the context of its last read.
 type hotKeyWorkload struct{ next atomic.Int64 }
 
 func (*hotKeyWorkload) Name() string { return "hot" }
 
 func (*hotKeyWorkload) Property() string {
-	return "of conditional writes of one key, those that are refused have no effect, and those that are not are there or were replaced"
+	return "of concurrent writes of one key, those that fail have no effect, and those that are acknowledged are there or were replaced"
 }
 
 func (*hotKeyWorkload) Setup(context.Context, *Session) error { return nil }
@@ -30,10 +30,8 @@ func (w *hotKeyWorkload) Run(ctx context.Context, s *Session) {
 		}
 		ask := &ringdv1.PutRequest{
 			Key: at(hotKey), Value: fmt.Append(nil, w.next.Add(1)), Context: seen, RequestId: s.requestID(),
-			// Before the first write there is nothing to match.
-			IfMatch: len(op.Values) > 0, IfAbsent: len(op.Values) == 0,
 		}
-		next := history.Op{Kind: "put-if", Key: hotKey, Value: string(ask.Value), Replaces: op.Values}
+		next := history.Op{Kind: "put", Key: hotKey, Value: string(ask.Value), Replaces: op.Values}
 		ask.Options, next.Level = s.quorumOptions()
 		s.write(ctx, next, func(ctx context.Context, m Member) error {
 			_, err := m.KV.Put(ctx, ask)

@@ -36,7 +36,7 @@ func All() []Workload {
 	return []Workload{
 		&setWorkload{}, &registerWorkload{}, &deletesWorkload{}, &sessionsWorkload{},
 		&keyspaceWorkload{}, &replicasWorkload{}, &ringsWorkload{}, &cartWorkload{}, &hotKeyWorkload{},
-		&topologyWorkload{}, &claimsWorkload{}, &countersWorkload{exactly: true},
+		&topologyWorkload{}, &countersWorkload{exactly: true},
 		&countersWorkload{}, &basketWorkload{}, &batchesWorkload{}, &strictKeys{}, &locksWorkload{},
 		&entitiesWorkload{}, &entitiesWorkload{inMemory: true}, &feedWorkload{},
 		throughHTTP(&setWorkload{}), throughHTTP(&registerWorkload{}), &rangesWorkload{},

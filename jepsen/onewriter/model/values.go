@@ -142,17 +142,13 @@ func IfMatch(c Context, e Effect) Effect {
 	}}
 }
 
-// Expire writes the only value of a key again, with another lifetime.
+// Expire writes the value of a strict key again, with another lifetime.
 func Expire(ttl time.Duration) Effect {
 	return Effect{do: func(s *writeStep) {
-		switch {
-		case len(s.now) == 0:
+		if len(s.now) == 0 {
 			s.answer = NotFound
-		case len(s.now) > 1:
-			s.answer = Unmet
-		default:
-			s.renew(ttl)
 		}
+		s.renew(ttl)
 	}}
 }
 
