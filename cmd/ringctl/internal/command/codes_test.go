@@ -70,7 +70,7 @@ func TestExitCodes(t *testing.T) {
 		{exit.NotFound, "no such file", []string{"import", filepath.Join(t.TempDir(), "none.jsonl")}},
 		{exit.NotFound, "no such file", []string{"put", "b", "k", "--file", filepath.Join(t.TempDir(), "none")}},
 		{exit.NotFound, "no sibling 3", []string{"get", "b", "two", "--sibling", "3"}},
-		{exit.Precondition, "precondition", []string{"put", "b", "one", "v", "--if-absent"}},
+		{exit.Usage, "ringctl bucket-type create NAME --strict", []string{"put", "b", "one", "v", "--if-absent"}},
 		{exit.Precondition, "exists already", []string{"bucket-type", "create", "default"}},
 		{exit.Siblings, "2 siblings", []string{"get", "b", "two"}},
 		{exit.Unavailable, "no member answers at 127.0.0.1:1 (", []string{"status", "--addr", "127.0.0.1:1", "--timeout", "200ms"}},

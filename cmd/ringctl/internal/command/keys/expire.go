@@ -14,13 +14,14 @@ import (
 )
 
 // expiryLong is the help text shared by "ringctl expire" and "ringctl persist".
-const expiryLong = `The value, its content type and its metadata stay. It is a write all the same: a feed
-shows it, a strict key gets a new version, and earlier contexts no longer cover the value.
-It needs grants to read and to write.
+const expiryLong = `The bucket type has to be strict. In any other type, put the value again with --ttl.
 
-The exit code is 3 if the key has no value, and 6 if it has several: merge them first.
-With "-o json" it prints an object: bucket_type, bucket, key, context, and version (of a
-strict key).`
+The value, its content type and its metadata stay. It is a write all the same: a feed
+shows it, the key gets a new version, and earlier contexts no longer match. It needs
+grants to read and to write.
+
+The exit code is 3 if the key has no value. With "-o json" it prints an object:
+bucket_type, bucket, key, context and version.`
 
 func expireCommand(ctl *cli.Session) *cobra.Command {
 	var (
@@ -35,8 +36,8 @@ TIME is in the past, it expires immediately. "get --head" shows when a value exp
 "persist" removes its expiry.
 
 ` + expiryLong,
-		Example: `  ringctl expire sessions 4711 30m
-  ringctl expire offers spring --at 2031-06-21T00:00:00Z`,
+		Example: `  ringctl expire sessions 4711 30m --bucket-type logins
+  ringctl expire offers spring --at 2031-06-21T00:00:00Z --bucket-type shop`,
 		Args: cobra.RangeArgs(2, 3),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("at") == (len(args) == 3) {
@@ -78,7 +79,7 @@ func persistCommand(ctl *cli.Session) *cobra.Command {
 		Long: `persist lets the key's value stay for ever, even if its bucket type has a default expiry.
 
 ` + expiryLong,
-		Example: `  ringctl persist sessions 4711`,
+		Example: `  ringctl persist sessions 4711 --bucket-type logins`,
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return f.run(ctl, cmd, args, "removed", expiringAt(time.Time{}))
