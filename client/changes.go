@@ -62,6 +62,9 @@ func From(p Position) ChangesOption { return func(o *changesOp) { o.at = p } }
 // and take over from each other. The cluster keeps their positions. Events count as handled when
 // the loop asks for the next ones, which it has to do within five minutes. So the events of an
 // iteration that ends with break are delivered again.
+//
+// With accounts, a group belongs to the user who has created it. Other users get [ErrDenied], unless
+// they administer the bucket.
 func InGroup(name string) ChangesOption { return func(o *changesOp) { o.group = &name } }
 
 // OfCollection limits the reader to one collection: the keys that have the given name before the

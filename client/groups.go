@@ -26,6 +26,9 @@ type Group struct {
 	// Refused is the reason why the group can no longer read, or empty if it can. [Client.DeleteGroup]
 	// resets such a group.
 	Refused string
+	// User is the user to whom the group belongs. If it is empty, the group goes to the next user who
+	// reads in it.
+	User string
 }
 
 // Groups lists the groups whose buckets the client's user may list and read, sorted by bucket type,
@@ -38,6 +41,7 @@ func (c *Client) Groups(ctx context.Context) ([]Group, error) {
 		groups = append(groups, Group{
 			BucketType: g.BucketType, Bucket: string(g.Bucket), Name: g.Name, BucketUnknown: g.BucketUnknown,
 			Readers: int(g.Readers), Lag: g.Lag.AsDuration(), ExpiresIn: g.ExpiresIn.AsDuration(), Refused: g.Refused,
+			User: g.User,
 		})
 	}
 	return groups, err

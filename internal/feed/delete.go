@@ -13,16 +13,23 @@ import (
 // up to leaseTTL to find that out. If it fails halfway, the group can't read until Delete is called
 // again.
 func (g GroupManager) Delete(ctx context.Context, id GroupID, by User) (found bool, err error) {
+	r, err := g.loadRegistry(ctx, id.Type)
+	if err != nil {
+		return false, err
+	}
+	if err := r.find(id).checkOwner(by); err != nil {
+		return false, err
+	}
 	sets, err := g.setsOf(ctx, id)
 	if err != nil {
 		return false, err
 	}
 	// Legacy keys are named after a weak hash of the bucket (see hashedTag), so they may belong to
 	// another bucket's group. They are therefore deleted in only two cases:
-	//   - The user may read all buckets of the type, and so could delete that other group too.
+	//   - The user administers the bucket type, and so could delete that other group too.
 	//   - Some members run an earlier release, and would resume from these keys.
 	toDelete := maps.Clone(sets)
-	if !by.ReadsType && g.areAllUpgraded() {
+	if !by.AdministersType && g.areAllUpgraded() {
 		maps.DeleteFunc(toDelete, func(set groupKeySet, _ []string) bool { return set.isHashed() })
 	}
 	if err := g.checkNoReaders(ctx, toDelete); err != nil {
@@ -30,12 +37,18 @@ func (g GroupManager) Delete(ctx context.Context, id GroupID, by User) (found bo
 	}
 	if err := g.changeRegistry(ctx, id.Type, func(r *groupRegistry) (err error) {
 		e := r.find(id)
+		if err := e.checkOwner(by); err != nil {
+			return err
+		}
 		if e != nil {
-			found = found || e.Stage != stageDeleted
+			found = found || e.exists()
 		} else if found = len(sets) > 0 || r.RefusesNew; !found {
 			return errUnchanged
 		} else if e, err = r.add(id, by, sets); err != nil {
 			return err
+		}
+		if !e.exists() {
+			e.User = by.Name // the former owner has no rights to what is left of a deleted group
 		}
 		e.Stage = stageDeleting
 		return nil

@@ -7,8 +7,8 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 )
 
-// This file removes what no reader can use any more: the groups of deleted bucket types, and the keys
-// of deleted groups. DESIGN.md says why that harms no new type of the same name.
+// This file ends the groups of deleted bucket types, and removes their keys and those of deleted
+// groups. DESIGN.md says why that harms no new type of the same name.
 
 // isTypeDeleted reports whether a bucket type was deleted, and has not been created again.
 func isTypeDeleted(clusterState *state.State, name string) bool {
@@ -17,13 +17,23 @@ func isTypeDeleted(clusterState *state.State, name string) bool {
 	return wasDeleted && !exists
 }
 
-// forgetEarlierType empties r if it belongs to a bucket type that was deleted, given the number of the
-// name's latest deletion. That number may be outdated. The registry keeps its ID, so the groups' keys
-// count as those of deleted groups.
-func (r *groupRegistry) forgetEarlierType(deletion uint64) {
-	if r.AfterDeletion != nil && *r.AfterDeletion < deletion {
-		*r = groupRegistry{Version: r.Version, ID: r.ID, AfterDeletion: &deletion, wasEmptied: true}
+// endEarlierType ends the groups of r if they belong to a bucket type that was deleted, given the number
+// of the name's latest deletion. That number may be outdated. The registry keeps its ID, so the groups'
+// keys count as those of deleted groups.
+func (r *groupRegistry) endEarlierType(deletion uint64) {
+	if r.AfterDeletion == nil || *r.AfterDeletion >= deletion {
+		return
 	}
+	groups := slices.DeleteFunc(r.Groups, func(e registryEntry) bool { return !e.exists() })
+	*r = groupRegistry{Version: r.Version, ID: r.ID, Groups: groups, AfterDeletion: &deletion, isOutdated: true}
+	for i := range r.Groups {
+		r.Groups[i].endWithType()
+	}
+}
+
+// endWithType moves the group to stageTypeDeleted, and releases its keys.
+func (e *registryEntry) endWithType() {
+	*e = registryEntry{Name: e.Name, Bucket: e.Bucket, User: e.User, Stage: stageTypeDeleted}
 }
 
 // hasRead reports whether the group has begun to read a feed. A restore, in contrast, registers groups
@@ -39,7 +49,7 @@ func (r *groupRegistry) needsConfirming(clusterState *state.State, bucketType st
 	return r.AfterDeletion == nil || hasDeadGroups
 }
 
-// confirmType asks the leader whether the bucket type of a registry exists, and removes the groups if
+// confirmType asks the leader whether the bucket type of a registry exists, and ends the groups if
 // it does not. It also sets r.AfterDeletion, if that is unknown.
 func (g GroupManager) confirmType(ctx context.Context, bucketType string, r *groupRegistry) error {
 	if !r.needsConfirming(g.Cluster.State(), bucketType) {
@@ -50,10 +60,12 @@ func (g GroupManager) confirmType(ctx context.Context, bucketType string, r *gro
 		return err
 	}
 	deletion := confirmed.DeletedTypes[bucketType].Number
-	r.forgetEarlierType(deletion)
+	r.endEarlierType(deletion)
 	r.AfterDeletion = &deletion
-	if isTypeDeleted(confirmed, bucketType) {
-		r.Groups = slices.DeleteFunc(r.Groups, registryEntry.hasRead)
+	for i := range r.Groups {
+		if e := &r.Groups[i]; e.hasRead() && isTypeDeleted(confirmed, bucketType) {
+			e.endWithType()
+		}
 	}
 	return nil
 }

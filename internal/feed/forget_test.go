@@ -43,33 +43,40 @@ type laggingMember struct {
 
 func (m laggingMember) State() *state.State { return m.known }
 
-func TestGroupsOfADeletedTypeAreForgotten(t *testing.T) {
-	for name, begin := range map[string]func(bench){
-		"group":                     func(b bench) { b.gets(shop, 0) },
-		"restored group":            func(b bench) { b.restore(RestoreInfo{Groups: []GroupID{shop}, AreNamesUnknown: true}, 1, true) },
-		"of release 0.6":            func(b bench) { b.gets(shop, 0); b.writeRegistryAsEarlierRelease() },
-		"of release 0.2":            bench.leaveOldGroup,
-		"whose registry is missing": func(b bench) { b.gets(shop, 0); b.set(registryOfT, nil) },
+func TestGroupsOfADeletedTypeLoseTheirKeysAndAreRefused(t *testing.T) {
+	for name, c := range map[string]struct {
+		begin func(bench)
+		why   string
+	}{
+		"group":                     {func(b bench) { b.gets(shop, 0) }, whyTypeDeleted},
+		"restored group":            {func(b bench) { b.restore(RestoreInfo{Groups: []GroupID{shop}, AreNamesUnknown: true}, 1, true) }, whyTypeDeleted},
+		"of release 0.6":            {func(b bench) { b.gets(shop, 0); b.writeRegistryAsEarlierRelease() }, whyTypeDeleted},
+		"of release 0.2":            {bench.leaveOldGroup, whyUnknown},
+		"whose registry is missing": {func(b bench) { b.gets(shop, 0); b.set(registryOfT, nil) }, whyUnknown},
 	} {
 		onBench(t, name, func(b bench) {
-			begin(b)
+			c.begin(b)
 			b.setWireVersion(11)
 			b.gets(GroupID{Type: "u", Name: "g"}, 0)
 			b.deleteType()
 			b.monitor(b.groups())
 			b.lists("u g")
 			b.hasKeys(keysOfGroup)
-			if stored := string(b.values[registryOfT]); len(stored) > 70 {
+			if stored := string(b.values[registryOfT]); len(stored) > 130 {
 				b.Errorf("the registry is %s", stored)
 			}
 			b.createTypeAgain()
-			b.isRefused(shop, whyUnknown, resuming)
+			b.isRefused(shop, c.why, resuming)
+			if c.why == whyTypeDeleted {
+				b.isRefused(shop, c.why)
+				b.delete(shop, admin, true)
+			}
 			b.gets(shop, 0)
 		})
 	}
 }
 
-func TestTypeThatIsCreatedAgainAtOnceHasNoOldGroups(t *testing.T) {
+func TestTypeThatIsCreatedAgainAtOnceRefusesTheOldGroups(t *testing.T) {
 	for name, prepare := range map[string]func(bench){
 		"":               func(bench) {},
 		"of release 0.6": func(b bench) { b.writeRegistryAsEarlierRelease(); b.monitor(b.groups()) },
@@ -80,12 +87,17 @@ func TestTypeThatIsCreatedAgainAtOnceHasNoOldGroups(t *testing.T) {
 			prepare(b)
 			b.deleteType()
 			b.createTypeAgain()
-			b.lists()
-			b.gets(shop, 0)
+			b.lists("t g shop "+whyTypeDeleted, "t h shop "+whyTypeDeleted)
+			b.isRefused(shop, whyTypeDeleted)
+			b.beginsAnew(shop, admin)
 			b.change(1)
 			b.monitor(b.groups())
 			b.hasKeys(keysOfGroup)
 			b.gets(shop, 1, resuming)
+
+			b.deleteType()
+			b.createTypeAgain()
+			b.isRefused(named("h"), whyTypeDeleted)
 		})
 	}
 }

@@ -24,7 +24,7 @@ func onBench(t *testing.T, name string, test func(bench)) {
 
 var (
 	shop  = GroupID{Type: "t", Bucket: "shop", Name: "g"}
-	admin = User{ReadsType: true}
+	admin = User{AdministersBucket: true, AdministersType: true}
 )
 
 func named(name string) GroupID      { return GroupID{Type: "t", Bucket: "shop", Name: name} }

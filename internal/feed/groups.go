@@ -39,11 +39,27 @@ type GroupID struct {
 
 // User is the sender of a request about a group.
 type User struct {
-	// Name is the user whose quota of groups a new group is charged to. It is empty if no quota
-	// applies.
+	// Name is empty while accounts are off.
 	Name string
-	// ReadsType is true if the user may read all buckets of the group's type.
-	ReadsType bool
+	// AdministersBucket is true if the user administers all that the group reads. Such a user may use
+	// the groups of other users.
+	AdministersBucket bool
+	// AdministersType is true if the user administers the group's bucket type. Such a user may own any
+	// number of its groups.
+	AdministersType bool
+}
+
+// Assign makes a user the owner of a group, and reports whether the group exists.
+func (g GroupManager) Assign(ctx context.Context, id GroupID, user string) (found bool, err error) {
+	err = g.changeRegistry(ctx, id.Type, func(r *groupRegistry) error {
+		e := r.find(id)
+		if found = e.exists(); !found {
+			return errUnchanged
+		}
+		e.User = user
+		return nil
+	})
+	return found, err
 }
 
 // areAllUpgraded reports whether all members support the group registry. Until they do, groups must

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ringd/ringd/replica"
 )
 
 func TestGroupsHaveNothingInCommon(t *testing.T) {
@@ -106,5 +108,59 @@ func TestStartOfAGroupExpires(t *testing.T) {
 		r.stop()
 		time.Sleep(smallSource.Feed.Retention)
 		b.isRefused(shop, "expired")
+	})
+}
+
+func (b bench) assign(id GroupID, user string) {
+	b.Helper()
+	if found, err := b.groups().Assign(b.Context(), id, user); !found || err != nil {
+		b.Fatalf("assigning %v: %v, %v", id, found, err)
+	}
+}
+
+// isDenied checks that a user can neither join, leave nor delete the group shop.
+func (b bench) isDenied(user string) {
+	b.Helper()
+	_, ofLeaving := b.groups().Leave(b.Context(), shop, User{Name: user}, "r", nil)
+	_, ofDeleting := b.groups().Delete(b.Context(), shop, User{Name: user})
+	for i, err := range []error{b.join(shop, false, as(user)).finish(b.T), ofLeaving, ofDeleting} {
+		if replica.KindOf(err) != replica.KindDenied {
+			b.Fatalf("request %d of %s: got %v, want a denial", i, user, err)
+		}
+	}
+}
+
+func TestGroupBelongsToOneUser(t *testing.T) {
+	for name, begin := range map[string]func(bench){
+		"its creator":                   func(b bench) { b.gets(shop, 0, as("ann")) },
+		"the first to read in it":       func(b bench) { b.gets(shop, 0); b.gets(shop, 0, as("ann")) },
+		"the one to whom it's assigned": func(b bench) { b.gets(shop, 0, as("bob")); b.assign(shop, "ann") },
+		"the creator of its successor": func(b bench) {
+			b.restore(RestoreInfo{AreNamesUnknown: true}, 0, true)
+			b.delete(shop, User{Name: "bob"}, true)
+			b.gets(shop, 0, as("ann"))
+		},
+	} {
+		onBench(t, name, func(b bench) {
+			begin(b)
+			b.gets(shop, 0, func(r *streamOf) { r.user = User{Name: "root", AdministersBucket: true} })
+			b.change(1)
+			b.isDenied("bob")
+			b.gets(shop, 1, as("ann"))
+
+			b.deleteType()
+			b.createTypeAgain()
+			b.isDenied("bob")
+			b.isRefused(shop, whyTypeDeleted, as("ann"))
+			b.delete(shop, User{Name: "ann"}, true)
+			b.gets(shop, 0, as("bob"))
+		})
+	}
+	onBench(t, "whose stream ends when it is assigned to another", func(b bench) {
+		r := b.join(shop, true, as("ann"))
+		b.assign(shop, "bob")
+		if err := <-r.ended; replica.KindOf(err) != replica.KindDenied {
+			b.Errorf("the stream ends with %v", err)
+		}
 	})
 }

@@ -31,8 +31,8 @@ func (g GroupManager) open(ctx context.Context, j Join) (*registryEntry, groupSt
 	if err != nil {
 		return nil, groupStore{}, err
 	}
-	if why := e.whyRefused(j.Feed); why != "" {
-		return nil, groupStore{}, refuse(j.Group, why)
+	if err := e.check(j); err != nil {
+		return nil, groupStore{}, err
 	}
 	own, hashed := groupStore{g.Backend, e.ownKeys(j.Type)}, groupStore{g.Backend, e.hashedKeys(j.Type)}
 	if e.Stage == stageReading {
@@ -70,12 +70,23 @@ func (g GroupManager) open(ctx context.Context, j Join) (*registryEntry, groupSt
 	})
 }
 
-// check returns an error if the group that j names may no longer read, or if it was re-created and
-// so no longer has the given entry ID.
-func (r *groupRegistry) check(j Join, entryID string) error {
-	e := r.find(j.id())
+// check returns an error if the reader j may not read in the group. The entry may be nil.
+func (e *registryEntry) check(j Join) error {
+	if err := e.checkOwner(j.User); err != nil {
+		return err
+	}
 	if why := e.whyRefused(j.Feed); why != "" {
 		return refuse(j.Group, why)
+	}
+	return nil
+}
+
+// check returns an error if the reader j may no longer read in its group, or if the group was
+// re-created and so no longer has the given entry ID.
+func (r *groupRegistry) check(j Join, entryID string) error {
+	e := r.find(j.id())
+	if err := e.check(j); err != nil {
+		return err
 	}
 	if e.ID != entryID {
 		return refuse(j.Group, whyUnknown)
@@ -89,10 +100,15 @@ func (r *groupRegistry) check(j Join, entryID string) error {
 func (g GroupManager) enroll(ctx context.Context, j Join) (e *registryEntry, _ error) {
 	isEnrolled := func(r *groupRegistry) bool {
 		e = r.find(j.id())
-		return e != nil && e.Stage != stageDeleted
+		return e.exists()
 	}
-	if r, err := g.loadRegistry(ctx, j.Type); err != nil || isEnrolled(r) {
-		return e, err
+	switch r, err := g.loadRegistry(ctx, j.Type); {
+	case err != nil:
+		return nil, err
+	case isEnrolled(r) && e.isFreeFor(j):
+		return g.claim(ctx, j)
+	case isEnrolled(r):
+		return e, nil
 	}
 	sets, err := g.setsOf(ctx, j.id())
 	if err != nil {
@@ -115,6 +131,25 @@ func (g GroupManager) enroll(ctx context.Context, j Join) (e *registryEntry, _ e
 		e.Stage = stageBeginning
 		e.ID = r.ID + "." + rand.Text()
 		e.Feed = j.Feed.ID
+		e.User = j.User.Name
+		return nil
+	})
+	return e, err
+}
+
+// isFreeFor reports whether the reader j becomes the group's owner by joining it. The entry may be nil.
+func (e *registryEntry) isFreeFor(j Join) bool {
+	return e.whyRefused(j.Feed) == "" && e.User == "" && j.User.Name != ""
+}
+
+// claim gives a group that has no owner to the user of j. It returns the group's entry, which is nil
+// if the group was deleted in the meantime.
+func (g GroupManager) claim(ctx context.Context, j Join) (e *registryEntry, _ error) {
+	err := g.changeRegistry(ctx, j.Type, func(r *groupRegistry) error {
+		if e = r.find(j.id()); !e.isFreeFor(j) {
+			return errUnchanged
+		}
+		e.User = j.User.Name
 		return nil
 	})
 	return e, err

@@ -133,7 +133,7 @@ func (g GroupManager) Poll(ctx context.Context, p PollRequest, check func() erro
 // Leave commits the positions in lastToken, and removes the polling reader from its group. It
 // reports whether the reader had a lease.
 func (g GroupManager) Leave(
-	ctx context.Context, id GroupID, reader string, lastToken []byte,
+	ctx context.Context, id GroupID, by User, reader string, lastToken []byte,
 ) (found bool, err error) {
 	handled, err := g.decodePollToken(id, reader, lastToken)
 	if err != nil {
@@ -144,6 +144,9 @@ func (g GroupManager) Leave(
 		return false, err
 	}
 	e := r.find(id)
+	if err := e.checkOwner(by); err != nil {
+		return false, err
+	}
 	if e == nil || e.Stage != stageReading {
 		return false, nil
 	}

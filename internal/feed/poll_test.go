@@ -57,7 +57,7 @@ func (p *pollerOf) catchUp() {
 
 func (p *pollerOf) leave() {
 	p.t.Helper()
-	if found, err := p.groups().Leave(p.t.Context(), p.id(), p.Reader, p.Receipt); !found || err != nil {
+	if found, err := p.groups().Leave(p.t.Context(), p.id(), p.User, p.Reader, p.Receipt); !found || err != nil {
 		p.t.Fatalf("leaving: %v, %v", found, err)
 	}
 }

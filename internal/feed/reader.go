@@ -296,7 +296,7 @@ func (r *reader) presentPositions(
 // endOfStream returns the error with which a stream ends after a request has failed. Unless the
 // request was refused permanently, the error makes the reader try another member.
 func endOfStream(err error, what string) error {
-	if replica.KindOf(err) == replica.KindPrecondition {
+	if kind := replica.KindOf(err); kind == replica.KindPrecondition || kind == replica.KindDenied {
 		return err
 	}
 	return replica.Errorf(replica.KindUnavailable, "%s: %v", what, err)

@@ -41,12 +41,12 @@ type groupRegistry struct {
 	// RestoredFrom has the IDs of the clusters whose backups of the type were restored here, the latest last.
 	RestoredFrom []string `json:"restored_from,omitempty"`
 	// AfterDeletion is the replica.DeletedType.Number of the last deletion of the type's name before these
-	// groups began, or 0 if there was none. Invariant: nothing in the registry belongs to a type that was
-	// created after a later deletion. It is nil if a release before 0.7 has written the registry last.
+	// groups began, or 0 if there was none. Groups in stageTypeDeleted are older. Invariant: nothing in the
+	// registry belongs to a type that was created after a later deletion. It is nil if a release before 0.7 has written the registry last.
 	AfterDeletion *uint64 `json:"after_deletion,omitempty"`
 
-	// wasEmptied is true if the stored registry still has the groups of a deleted type.
-	wasEmptied bool
+	// isOutdated is true if the stored registry does not show yet that its type was deleted.
+	isOutdated bool
 }
 
 // registryEntry is what the registry knows about a group.
@@ -59,7 +59,9 @@ type registryEntry struct {
 	ID string `json:"id,omitempty"`
 	// Feed is the ID of the change feed (replica.Feed.ID) that the group's positions refer to.
 	Feed uint64 `json:"feed,omitempty"`
-	// User is the user whose quota of groups this group is charged to, if any.
+	// User is the group's owner, to whose quota of groups it is charged. It is empty if the group was
+	// created while accounts were off, by a restore, or by an administrator in a release before 0.9.
+	// The next user who joins then becomes the owner.
 	User string `json:"user,omitempty"`
 	// IgnoresHashed is true if the group's legacy keys (see hashedTag) still exist but must be ignored.
 	// The user who deleted the group was not allowed to remove them.
@@ -79,6 +81,10 @@ const (
 	// stageRestored means that the group came with a backup of another cluster. Readers are refused,
 	// because its positions are valid only there.
 	stageRestored groupStage = "restored"
+	// stageTypeDeleted means that the group has read a bucket type that was deleted since. Readers of a
+	// new type with that name are refused, because no event reports that the old keys are gone. The entry
+	// has no Feed, so earlier releases refuse them too.
+	stageTypeDeleted groupStage = "type_deleted"
 	// stageDeleting means that the group is being deleted. Readers are refused, because some positions
 	// may be gone.
 	stageDeleting groupStage = "deleting"
@@ -93,6 +99,7 @@ const (
 	whyRestored    = "its bucket type was restored from another cluster, and its positions are valid only there"
 	whyMayBeOld    = "its bucket type was restored from another cluster, and the backup does not say which groups are new (an operator can admit them all)"
 	whySwitchedOff = "its feed was switched off, or reset by a recovery of the cluster"
+	whyTypeDeleted = "its bucket type was deleted with all its keys"
 	whyDeleting    = "its deletion has not finished"
 	whyUnknown     = "it was deleted, or this is another cluster than the one that it has read"
 	whyCorrupt     = "some of its positions are lost or damaged"
@@ -105,11 +112,26 @@ func refuse(group, why string) error {
 		"group %q may have missed changes, because %s: drop what its readers have built, and delete the group to start over", group, why)
 }
 
+// exists reports whether e, which may be nil, is the entry of a group that was not deleted.
+func (e *registryEntry) exists() bool { return e != nil && e.Stage != stageDeleted }
+
+// checkOwner returns an error if the group belongs to another user. The entry may be nil.
+func (e *registryEntry) checkOwner(by User) error {
+	if !e.exists() || e.User == "" || e.User == by.Name || by.AdministersBucket {
+		return nil
+	}
+	return replica.Errorf(replica.KindDenied,
+		"group %q belongs to user %q: use a group of another name, or have an administrator assign this one to you",
+		e.Name, e.User)
+}
+
 // whyRefused says why the group can't read a feed. It returns "" if it can.
 func (e *registryEntry) whyRefused(feed replica.Feed) string {
 	switch {
-	case e == nil || e.Stage == stageDeleted:
+	case !e.exists():
 		return whyUnknown
+	case e.Stage == stageTypeDeleted:
+		return whyTypeDeleted
 	case e.Stage == stageRestored:
 		return whyRestored
 	case e.Stage == stageDeleting:
@@ -166,7 +188,7 @@ func (r *groupRegistry) hasDeleted(set groupKeySet) bool {
 func (r *groupRegistry) add(id GroupID, by User, sets map[groupKeySet][]string) (*registryEntry, error) {
 	for set := range sets {
 		if set.isHashed() && !r.knows(set) {
-			return r.append(id, ""), nil
+			return r.append(id, by.Name), nil
 		}
 	}
 	ofUser := 0
@@ -182,7 +204,7 @@ func (r *groupRegistry) add(id GroupID, by User, sets map[groupKeySet][]string) 
 		return e.User == by.Name && e.Stage == stageDeleted && !e.IgnoresHashed
 	})
 	isTypeFull := len(r.Groups) >= groupsMax
-	isUserFull := by.Name != "" && ofUser >= groupsOfUserMax
+	isUserFull := by.Name != "" && !by.AdministersType && ofUser >= groupsOfUserMax
 	switch {
 	case (isTypeFull || isUserFull) && spare >= 0:
 		r.Groups = slices.Delete(r.Groups, spare, spare+1)
@@ -191,7 +213,7 @@ func (r *groupRegistry) add(id GroupID, by User, sets map[groupKeySet][]string) 
 			"bucket type %q has %d groups, the limit: delete one that is no longer used", id.Type, groupsMax)
 	case isUserFull:
 		return nil, replica.Errorf(replica.KindPrecondition,
-			"user %q has created %d groups of bucket type %q, the limit: delete one, or have an administrator of the type create the group",
+			"user %q has created %d groups of bucket type %q, the limit: delete one, or have an administrator of the type create the group and assign it",
 			by.Name, groupsOfUserMax, id.Type)
 	}
 	return r.append(id, by.Name), nil
@@ -210,7 +232,8 @@ func (r *groupRegistry) dropDeleted() {
 	})
 }
 
-// decodeRegistry returns a bucket type's registry, without the groups of a deleted type of that name.
+// decodeRegistry returns a bucket type's registry. The groups of a deleted type of that name are in
+// stageTypeDeleted.
 func decodeRegistry(clusterState *state.State, bucketType string, encoded []byte) (*groupRegistry, error) {
 	deletion := clusterState.DeletedTypes[bucketType].Number
 	if encoded == nil {
@@ -221,7 +244,7 @@ func decodeRegistry(clusterState *state.State, bucketType string, encoded []byte
 		return nil, replica.Errorf(replica.KindPrecondition,
 			"the list of the groups of bucket type %q was overwritten, or is from a later release", bucketType)
 	}
-	r.forgetEarlierType(deletion)
+	r.endEarlierType(deletion)
 	return r, nil
 }
 

@@ -19,12 +19,16 @@ func TestGroupsAreBounded(t *testing.T) {
 		b.hasKeys(64 * keysOfGroup)
 		b.gets(named("63"), 0, as("ann"))
 		b.gets(named("of bob"), 0, as("bob"))
+		b.assign(named("of bob"), "ann")
 		b.gets(named("of bob"), 0, as("ann"))
 		b.gets(GroupID{Type: "u", Name: "g"}, 0, as("ann"))
 		b.leaveOldGroup()
 		b.gets(shop, 0, as("ann"))
 		b.isRefused(inBucket(likeShop), "the limit", as("ann"))
-		b.delete(named("0"), User{Name: "ann"}, true)
+		for _, id := range []GroupID{named("0"), named("of bob")} {
+			b.delete(id, User{Name: "ann"}, true)
+		}
+		b.assign(shop, "bob")
 		b.gets(inBucket("other"), 0, as("ann"))
 	})
 	onBench(t, "of a bucket type", func(b bench) {

@@ -49,8 +49,11 @@ func (g GroupManager) RefuseRestored(ctx context.Context, of RestoreInfo) (refus
 			}
 		}
 		for _, id := range of.Groups {
-			switch {
-			case r.find(id) != nil:
+			switch e := r.find(id); {
+			case e != nil && e.Stage == stageTypeDeleted:
+				e.Stage = stageRestored
+				refused++
+			case e != nil:
 			case len(r.Groups) >= groupsMax:
 				areNamesUnknown = true
 			default:

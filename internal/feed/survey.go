@@ -34,6 +34,8 @@ type GroupStatus struct {
 	// IsBucketUnknown is true if the group is unregistered and has only legacy keys, which contain just
 	// a hash of the bucket's name. Bucket is then empty.
 	IsBucketUnknown bool
+	// User is the group's owner, or empty if it has none.
+	User string
 	// Readers is the number of readers that hold a lease in the group.
 	Readers int
 	// Lag is the age of the group's oldest feed position. ExpiresIn is the time until the first of the
@@ -149,7 +151,7 @@ func (t *surveyBuilder) survey(clusterState *state.State, now time.Time) (out Gr
 			continue
 		}
 		registries[bucketType] = r
-		if r.wasEmptied || r.needsConfirming(clusterState, bucketType) {
+		if r.isOutdated || r.needsConfirming(clusterState, bucketType) {
 			out.outdated = append(out.outdated, bucketType)
 		}
 		if r.RefusesNew {
@@ -160,9 +162,13 @@ func (t *surveyBuilder) survey(clusterState *state.State, now time.Time) (out Gr
 			if _, ok := t.sets[e.hashedKeys(bucketType)]; ok && e.mayHaveHashedKeys() {
 				set = e.hashedKeys(bucketType)
 			}
-			if e.Stage != stageDeleted {
+			// The groups of a deleted type matter only once its name is used again.
+			isDormant := e.Stage == stageTypeDeleted && isTypeDeleted(clusterState, bucketType)
+			if e.exists() && !isDormant {
 				id := GroupID{Type: bucketType, Bucket: string(e.Bucket), Name: e.Name}
-				out.Groups = append(out.Groups, t.sets[set].describe(id, feed, e.whyRefused(feed), now))
+				group := t.sets[set].describe(id, feed, e.whyRefused(feed), now)
+				group.User = e.User
+				out.Groups = append(out.Groups, group)
 			}
 		}
 	}

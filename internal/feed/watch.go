@@ -21,7 +21,7 @@ const (
 )
 
 // GroupMonitor periodically scans all consumer groups, for metrics and alarms. It also removes
-// the groups of deleted bucket types, and leftover keys of deleted groups. The zero value is ready for use.
+// the keys of deleted groups and of the groups of deleted bucket types. The zero value is ready for use.
 type GroupMonitor struct {
 	last atomic.Pointer[[]GroupStatus]
 }

@@ -42,6 +42,10 @@ func TestFeedsUnderGrants(t *testing.T) {
 		})
 		return err
 	}
+	assign := func(conn *grpc.ClientConn, group, user string) error {
+		return errOf(ringdv1.NewGroupOwnersClient(conn).AssignGroup(t.Context(),
+			&ringdv1.AssignGroupRequest{Bucket: []byte("a"), Group: group, User: user}))
+	}
 
 	t.Run("a user sees only the groups of its buckets", func(t *testing.T) {
 		must(t, begins(ann, "a", "g"))
@@ -60,6 +64,25 @@ func TestFeedsUnderGrants(t *testing.T) {
 			equal(t, "the buckets of the groups", fmt.Sprint(buckets), want)
 		}
 	})
+	t.Run("no user takes part in another's group", func(t *testing.T) {
+		ctx, bucket := t.Context(), []byte("a")
+		eve := s.newUser(t, "eve", oneBucket("a"), toList, toRead)
+		polls := ringdv1.NewPollsClient(eve)
+		for _, err := range []error{
+			errOf(joinGroup(ctx, eve, "a", "g")),
+			errOf(polls.PollGroup(ctx, &ringdv1.PollGroupRequest{Bucket: bucket, Group: "g", Reader: "r"})),
+			errOf(polls.LeaveGroup(ctx, &ringdv1.LeaveGroupRequest{Bucket: bucket, Group: "g", Reader: "r"})),
+			errOf(ringdv1.NewFeedsClient(eve).DeleteGroup(ctx, &ringdv1.DeleteGroupRequest{Bucket: bucket, Group: "g"})),
+		} {
+			refusedWith(t, err, codes.PermissionDenied, `group "g" belongs to user "ann"`)
+		}
+		refusedWith(t, assign(eve, "g", "eve"), codes.PermissionDenied, "no grant")
+		owner := s.newUser(t, "owner", oneBucket("a"), toAdminister)
+		must(t, begins(owner, "a", "g"))
+		refusedWith(t, assign(owner, "g", "nobody"), codes.NotFound, "no user")
+		must(t, assign(owner, "g", "eve"))
+		must(t, begins(eve, "a", "g"))
+	})
 	t.Run("a user's groups are bounded, and an administrator's are not", func(t *testing.T) {
 		// These entries stand for groups, which would take long to begin.
 		entries := `{"name":"g","stage":"restored"}`
@@ -73,6 +96,7 @@ func TestFeedsUnderGrants(t *testing.T) {
 		refusedWith(t, begins(ann, "a", "h"), codes.FailedPrecondition, `user "ann" has created 64 groups`)
 		must(t, begins(bob, "b", "h"))
 		must(t, begins(s.admin, "a", "h"))
+		must(t, assign(s.admin, "h", "ann"))
 		must(t, begins(ann, "a", "h"))
 	})
 	must(t, errOf(ringdv1.NewAdminClient(s.admin).CreateBucketType(t.Context(), &ringdv1.CreateBucketTypeRequest{

@@ -69,7 +69,7 @@ var httpRequests = map[string]httpRequest{
 
 	"Indexes.Query": {}, "Notes.ExplainBucket": {},
 	"Records.Scan": {}, "Records.Restore": {}, "Feeds.GroupChanges": {}, "Redis.Execute": {},
-	"Groups.RefuseRestoredGroups": {}, "Groups.AdmitNewGroups": {}, "Groups.DeleteUnknownGroup": {},
+	"Groups.RefuseRestoredGroups": {}, "Groups.AdmitNewGroups": {}, "Groups.DeleteUnknownGroup": {}, "GroupOwners.AssignGroup": {},
 }
 
 var httpBatches = map[string]httpRequest{

@@ -59,7 +59,7 @@ var allowedCallers = map[string]string{
 
 	"SiteLines": allUsers, // the grants depend on the link, and package site tests them
 
-	"Groups": "type admin", "Groups.ListGroups": allUsers,
+	"Groups": "type admin", "Groups.ListGroups": allUsers, "GroupOwners": bucketOwners,
 
 	"Admin.Status": allUsers, "Admin.Ring": allUsers, "Admin.Members": allUsers, "Admin.GetSettings": allUsers,
 	"Admin.ListBucketTypes": allUsers, "Admin.DescribeBucketType": allUsers, "Accounts.WhoAmI": allUsers,

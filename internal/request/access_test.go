@@ -132,6 +132,7 @@ var limitCases = map[string][]limitCase{
 	"Groups.RefuseRestoredGroups": freeForType,
 	"Groups.AdmitNewGroups":       freeForType,
 	"Groups.DeleteUnknownGroup":   freeForType,
+	"GroupOwners.AssignGroup":     freeForType,
 	"Admin.Status":                freeOfCharge,
 	"Admin.ListBucketTypes":       freeOfCharge,
 	"Admin.DescribeBucketType":    freeOfCharge,

@@ -359,6 +359,10 @@ func table() []*operation {
 			method: ringdv1.Groups_DeleteUnknownGroup_FullMethodName, on: namedType[*ringdv1.DeleteUnknownGroupRequest],
 			class: unadmitted, run: runIn(feedsOf, (*feeds.Service).DeleteUnknownGroup),
 		}.operation(),
+		operationSpec[*ringdv1.AssignGroupRequest, *ringdv1.AssignGroupResponse]{
+			method: ringdv1.GroupOwners_AssignGroup_FullMethodName, on: checks.NamedBucket[*ringdv1.AssignGroupRequest],
+			class: unadmitted, run: runIn(feedsOf, (*feeds.Service).AssignGroup),
+		}.operation(),
 
 		// Administration that HTTP also offers. gRPC calls the same methods directly: see
 		// administration.go.

@@ -23,7 +23,7 @@ import (
 // withoutRow has the services, RPCs and routes that no row sends, by the reason.
 var withoutRow = map[string][]string{
 	"they neither change nor read keys": {
-		"Accounts", "UserLimits", "Backups", "Cuts", "GossipKeys", "Monitor", "Stops", "Groups", "Feeds/DeleteGroup", "Indexes/IndexProgress",
+		"Accounts", "UserLimits", "Backups", "Cuts", "GossipKeys", "Monitor", "Stops", "Groups", "GroupOwners", "Feeds/DeleteGroup", "Indexes/IndexProgress",
 		"Admin/Status", "Admin/Ring", "Admin/Members", "Admin/Abort", "Admin/Cancel", "Admin/RemoveMember", "Admin/Transfers",
 		"Admin/ListBucketTypes", "Admin/DescribeBucketType", "Admin/GetSettings", "Admin/CheckTrees", "Admin/Inspect", "Scrubs",
 		"GET /index-progress", "GET /status", "GET /openapi.json",

@@ -35,7 +35,8 @@ const (
 // FAILED_PRECONDITION says that the type has no feed, or that a position is no longer valid. A group is then refused
 // until it is deleted.
 //
-// A reader needs grants to list and to read the bucket, or the whole type.
+// A reader needs grants to list and to read the bucket, or the whole type. A group belongs to one user: see
+// GroupOwners.
 type FeedsClient interface {
 	// Changes serves a reader that keeps its positions itself.
 	Changes(ctx context.Context, in *ChangesRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ChangesResponse], error)
@@ -108,7 +109,8 @@ func (c *feedsClient) DeleteGroup(ctx context.Context, in *DeleteGroupRequest, o
 // FAILED_PRECONDITION says that the type has no feed, or that a position is no longer valid. A group is then refused
 // until it is deleted.
 //
-// A reader needs grants to list and to read the bucket, or the whole type.
+// A reader needs grants to list and to read the bucket, or the whole type. A group belongs to one user: see
+// GroupOwners.
 type FeedsServer interface {
 	// Changes serves a reader that keeps its positions itself.
 	Changes(*ChangesRequest, grpc.ServerStreamingServer[ChangesResponse]) error

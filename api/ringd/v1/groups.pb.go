@@ -22,6 +22,120 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type AssignGroupRequest struct {
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	BucketType string                 `protobuf:"bytes,1,opt,name=bucket_type,json=bucketType,proto3" json:"bucket_type,omitempty"`
+	// bucket is empty if the group reads all buckets of the type.
+	Bucket        []byte `protobuf:"bytes,2,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	Group         string `protobuf:"bytes,3,opt,name=group,proto3" json:"group,omitempty"`
+	User          string `protobuf:"bytes,4,opt,name=user,proto3" json:"user,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AssignGroupRequest) Reset() {
+	*x = AssignGroupRequest{}
+	mi := &file_ringd_v1_groups_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AssignGroupRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AssignGroupRequest) ProtoMessage() {}
+
+func (x *AssignGroupRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_groups_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AssignGroupRequest.ProtoReflect.Descriptor instead.
+func (*AssignGroupRequest) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_groups_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *AssignGroupRequest) GetBucketType() string {
+	if x != nil {
+		return x.BucketType
+	}
+	return ""
+}
+
+func (x *AssignGroupRequest) GetBucket() []byte {
+	if x != nil {
+		return x.Bucket
+	}
+	return nil
+}
+
+func (x *AssignGroupRequest) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *AssignGroupRequest) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+type AssignGroupResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// found is false if there is no such group.
+	Found         bool `protobuf:"varint,1,opt,name=found,proto3" json:"found,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AssignGroupResponse) Reset() {
+	*x = AssignGroupResponse{}
+	mi := &file_ringd_v1_groups_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AssignGroupResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AssignGroupResponse) ProtoMessage() {}
+
+func (x *AssignGroupResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_groups_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AssignGroupResponse.ProtoReflect.Descriptor instead.
+func (*AssignGroupResponse) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_groups_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *AssignGroupResponse) GetFound() bool {
+	if x != nil {
+		return x.Found
+	}
+	return false
+}
+
 type ListGroupsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -30,7 +144,7 @@ type ListGroupsRequest struct {
 
 func (x *ListGroupsRequest) Reset() {
 	*x = ListGroupsRequest{}
-	mi := &file_ringd_v1_groups_proto_msgTypes[0]
+	mi := &file_ringd_v1_groups_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -42,7 +156,7 @@ func (x *ListGroupsRequest) String() string {
 func (*ListGroupsRequest) ProtoMessage() {}
 
 func (x *ListGroupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_groups_proto_msgTypes[0]
+	mi := &file_ringd_v1_groups_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -55,7 +169,7 @@ func (x *ListGroupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupsRequest.ProtoReflect.Descriptor instead.
 func (*ListGroupsRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_groups_proto_rawDescGZIP(), []int{0}
+	return file_ringd_v1_groups_proto_rawDescGZIP(), []int{2}
 }
 
 type ListGroupsResponse struct {
@@ -70,7 +184,7 @@ type ListGroupsResponse struct {
 
 func (x *ListGroupsResponse) Reset() {
 	*x = ListGroupsResponse{}
-	mi := &file_ringd_v1_groups_proto_msgTypes[1]
+	mi := &file_ringd_v1_groups_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -82,7 +196,7 @@ func (x *ListGroupsResponse) String() string {
 func (*ListGroupsResponse) ProtoMessage() {}
 
 func (x *ListGroupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_groups_proto_msgTypes[1]
+	mi := &file_ringd_v1_groups_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -95,7 +209,7 @@ func (x *ListGroupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupsResponse.ProtoReflect.Descriptor instead.
 func (*ListGroupsResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_groups_proto_rawDescGZIP(), []int{1}
+	return file_ringd_v1_groups_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ListGroupsResponse) GetGroups() []*Group {
@@ -129,14 +243,16 @@ type Group struct {
 	// expires_in is how long the group may go without progress until it is refused.
 	ExpiresIn *durationpb.Duration `protobuf:"bytes,7,opt,name=expires_in,json=expiresIn,proto3" json:"expires_in,omitempty"`
 	// refused says why the group is refused until it is deleted. It is empty for a group that may read.
-	Refused       string `protobuf:"bytes,8,opt,name=refused,proto3" json:"refused,omitempty"`
+	Refused string `protobuf:"bytes,8,opt,name=refused,proto3" json:"refused,omitempty"`
+	// user is the group's owner. If it is empty, the group goes to the next user who reads in it.
+	User          string `protobuf:"bytes,9,opt,name=user,proto3" json:"user,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_ringd_v1_groups_proto_msgTypes[2]
+	mi := &file_ringd_v1_groups_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -148,7 +264,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_groups_proto_msgTypes[2]
+	mi := &file_ringd_v1_groups_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -161,7 +277,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_groups_proto_rawDescGZIP(), []int{2}
+	return file_ringd_v1_groups_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Group) GetBucketType() string {
@@ -220,6 +336,13 @@ func (x *Group) GetRefused() string {
 	return ""
 }
 
+func (x *Group) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
 type RefuseRestoredGroupsRequest struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	BucketType string                 `protobuf:"bytes,1,opt,name=bucket_type,json=bucketType,proto3" json:"bucket_type,omitempty"`
@@ -237,7 +360,7 @@ type RefuseRestoredGroupsRequest struct {
 
 func (x *RefuseRestoredGroupsRequest) Reset() {
 	*x = RefuseRestoredGroupsRequest{}
-	mi := &file_ringd_v1_groups_proto_msgTypes[3]
+	mi := &file_ringd_v1_groups_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -249,7 +372,7 @@ func (x *RefuseRestoredGroupsRequest) String() string {
 func (*RefuseRestoredGroupsRequest) ProtoMessage() {}
 
 func (x *RefuseRestoredGroupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_groups_proto_msgTypes[3]
+	mi := &file_ringd_v1_groups_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -262,7 +385,7 @@ func (x *RefuseRestoredGroupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefuseRestoredGroupsRequest.ProtoReflect.Descriptor instead.
 func (*RefuseRestoredGroupsRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_groups_proto_rawDescGZIP(), []int{3}
+	return file_ringd_v1_groups_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *RefuseRestoredGroupsRequest) GetBucketType() string {
@@ -312,7 +435,7 @@ type RefuseRestoredGroupsResponse struct {
 
 func (x *RefuseRestoredGroupsResponse) Reset() {
 	*x = RefuseRestoredGroupsResponse{}
-	mi := &file_ringd_v1_groups_proto_msgTypes[4]
+	mi := &file_ringd_v1_groups_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -324,7 +447,7 @@ func (x *RefuseRestoredGroupsResponse) String() string {
 func (*RefuseRestoredGroupsResponse) ProtoMessage() {}
 
 func (x *RefuseRestoredGroupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_groups_proto_msgTypes[4]
+	mi := &file_ringd_v1_groups_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -337,7 +460,7 @@ func (x *RefuseRestoredGroupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefuseRestoredGroupsResponse.ProtoReflect.Descriptor instead.
 func (*RefuseRestoredGroupsResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_groups_proto_rawDescGZIP(), []int{4}
+	return file_ringd_v1_groups_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *RefuseRestoredGroupsResponse) GetRefused() uint32 {
@@ -363,7 +486,7 @@ type AdmitNewGroupsRequest struct {
 
 func (x *AdmitNewGroupsRequest) Reset() {
 	*x = AdmitNewGroupsRequest{}
-	mi := &file_ringd_v1_groups_proto_msgTypes[5]
+	mi := &file_ringd_v1_groups_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -375,7 +498,7 @@ func (x *AdmitNewGroupsRequest) String() string {
 func (*AdmitNewGroupsRequest) ProtoMessage() {}
 
 func (x *AdmitNewGroupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_groups_proto_msgTypes[5]
+	mi := &file_ringd_v1_groups_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -388,7 +511,7 @@ func (x *AdmitNewGroupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdmitNewGroupsRequest.ProtoReflect.Descriptor instead.
 func (*AdmitNewGroupsRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_groups_proto_rawDescGZIP(), []int{5}
+	return file_ringd_v1_groups_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *AdmitNewGroupsRequest) GetBucketType() string {
@@ -406,7 +529,7 @@ type AdmitNewGroupsResponse struct {
 
 func (x *AdmitNewGroupsResponse) Reset() {
 	*x = AdmitNewGroupsResponse{}
-	mi := &file_ringd_v1_groups_proto_msgTypes[6]
+	mi := &file_ringd_v1_groups_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -418,7 +541,7 @@ func (x *AdmitNewGroupsResponse) String() string {
 func (*AdmitNewGroupsResponse) ProtoMessage() {}
 
 func (x *AdmitNewGroupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_groups_proto_msgTypes[6]
+	mi := &file_ringd_v1_groups_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -431,7 +554,7 @@ func (x *AdmitNewGroupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdmitNewGroupsResponse.ProtoReflect.Descriptor instead.
 func (*AdmitNewGroupsResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_groups_proto_rawDescGZIP(), []int{6}
+	return file_ringd_v1_groups_proto_rawDescGZIP(), []int{8}
 }
 
 type DeleteUnknownGroupRequest struct {
@@ -444,7 +567,7 @@ type DeleteUnknownGroupRequest struct {
 
 func (x *DeleteUnknownGroupRequest) Reset() {
 	*x = DeleteUnknownGroupRequest{}
-	mi := &file_ringd_v1_groups_proto_msgTypes[7]
+	mi := &file_ringd_v1_groups_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -456,7 +579,7 @@ func (x *DeleteUnknownGroupRequest) String() string {
 func (*DeleteUnknownGroupRequest) ProtoMessage() {}
 
 func (x *DeleteUnknownGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_groups_proto_msgTypes[7]
+	mi := &file_ringd_v1_groups_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -469,7 +592,7 @@ func (x *DeleteUnknownGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteUnknownGroupRequest.ProtoReflect.Descriptor instead.
 func (*DeleteUnknownGroupRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_groups_proto_rawDescGZIP(), []int{7}
+	return file_ringd_v1_groups_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *DeleteUnknownGroupRequest) GetBucketType() string {
@@ -495,7 +618,7 @@ type DeleteUnknownGroupResponse struct {
 
 func (x *DeleteUnknownGroupResponse) Reset() {
 	*x = DeleteUnknownGroupResponse{}
-	mi := &file_ringd_v1_groups_proto_msgTypes[8]
+	mi := &file_ringd_v1_groups_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -507,7 +630,7 @@ func (x *DeleteUnknownGroupResponse) String() string {
 func (*DeleteUnknownGroupResponse) ProtoMessage() {}
 
 func (x *DeleteUnknownGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_groups_proto_msgTypes[8]
+	mi := &file_ringd_v1_groups_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -520,7 +643,7 @@ func (x *DeleteUnknownGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteUnknownGroupResponse.ProtoReflect.Descriptor instead.
 func (*DeleteUnknownGroupResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_groups_proto_rawDescGZIP(), []int{8}
+	return file_ringd_v1_groups_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *DeleteUnknownGroupResponse) GetFound() bool {
@@ -540,7 +663,7 @@ type RefuseRestoredGroupsRequest_Name struct {
 
 func (x *RefuseRestoredGroupsRequest_Name) Reset() {
 	*x = RefuseRestoredGroupsRequest_Name{}
-	mi := &file_ringd_v1_groups_proto_msgTypes[9]
+	mi := &file_ringd_v1_groups_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -552,7 +675,7 @@ func (x *RefuseRestoredGroupsRequest_Name) String() string {
 func (*RefuseRestoredGroupsRequest_Name) ProtoMessage() {}
 
 func (x *RefuseRestoredGroupsRequest_Name) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_groups_proto_msgTypes[9]
+	mi := &file_ringd_v1_groups_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -565,7 +688,7 @@ func (x *RefuseRestoredGroupsRequest_Name) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefuseRestoredGroupsRequest_Name.ProtoReflect.Descriptor instead.
 func (*RefuseRestoredGroupsRequest_Name) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_groups_proto_rawDescGZIP(), []int{3, 0}
+	return file_ringd_v1_groups_proto_rawDescGZIP(), []int{5, 0}
 }
 
 func (x *RefuseRestoredGroupsRequest_Name) GetBucket() []byte {
@@ -586,11 +709,19 @@ var File_ringd_v1_groups_proto protoreflect.FileDescriptor
 
 const file_ringd_v1_groups_proto_rawDesc = "" +
 	"\n" +
-	"\x15ringd/v1/groups.proto\x12\bringd.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x13ringd/v1/rule.proto\"\x13\n" +
+	"\x15ringd/v1/groups.proto\x12\bringd.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x13ringd/v1/rule.proto\"w\n" +
+	"\x12AssignGroupRequest\x12\x1f\n" +
+	"\vbucket_type\x18\x01 \x01(\tR\n" +
+	"bucketType\x12\x16\n" +
+	"\x06bucket\x18\x02 \x01(\fR\x06bucket\x12\x14\n" +
+	"\x05group\x18\x03 \x01(\tR\x05group\x12\x12\n" +
+	"\x04user\x18\x04 \x01(\tR\x04user\"+\n" +
+	"\x13AssignGroupResponse\x12\x14\n" +
+	"\x05found\x18\x01 \x01(\bR\x05found\"\x13\n" +
 	"\x11ListGroupsRequest\"`\n" +
 	"\x12ListGroupsResponse\x12'\n" +
 	"\x06groups\x18\x01 \x03(\v2\x0f.ringd.v1.GroupR\x06groups\x12!\n" +
-	"\frefusing_new\x18\x02 \x03(\tR\vrefusingNew\"\x96\x02\n" +
+	"\frefusing_new\x18\x02 \x03(\tR\vrefusingNew\"\xaa\x02\n" +
 	"\x05Group\x12\x1f\n" +
 	"\vbucket_type\x18\x01 \x01(\tR\n" +
 	"bucketType\x12\x16\n" +
@@ -601,7 +732,8 @@ const file_ringd_v1_groups_proto_rawDesc = "" +
 	"\x03lag\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x03lag\x128\n" +
 	"\n" +
 	"expires_in\x18\a \x01(\v2\x19.google.protobuf.DurationR\texpiresIn\x12\x18\n" +
-	"\arefused\x18\b \x01(\tR\arefused\"\xa1\x02\n" +
+	"\arefused\x18\b \x01(\tR\arefused\x12\x12\n" +
+	"\x04user\x18\t \x01(\tR\x04user\"\xa1\x02\n" +
 	"\x1bRefuseRestoredGroupsRequest\x12\x1f\n" +
 	"\vbucket_type\x18\x01 \x01(\tR\n" +
 	"bucketType\x12\x1d\n" +
@@ -634,6 +766,9 @@ const file_ringd_v1_groups_proto_rawDesc = "" +
 	"\x0eAdmitNewGroups\x12\x1f.ringd.v1.AdmitNewGroupsRequest\x1a .ringd.v1.AdmitNewGroupsResponse\"\n" +
 	"\x82\x90\x1c\x06\b\x04\x10\x02(\x01\x12k\n" +
 	"\x12DeleteUnknownGroup\x12#.ringd.v1.DeleteUnknownGroupRequest\x1a$.ringd.v1.DeleteUnknownGroupResponse\"\n" +
+	"\x82\x90\x1c\x06\b\x04\x10\x02(\x012e\n" +
+	"\vGroupOwners\x12V\n" +
+	"\vAssignGroup\x12\x1c.ringd.v1.AssignGroupRequest\x1a\x1d.ringd.v1.AssignGroupResponse\"\n" +
 	"\x82\x90\x1c\x06\b\x04\x10\x02(\x01B-Z+github.com/ringd/ringd/api/ringd/v1;ringdv1b\x06proto3"
 
 var (
@@ -648,35 +783,39 @@ func file_ringd_v1_groups_proto_rawDescGZIP() []byte {
 	return file_ringd_v1_groups_proto_rawDescData
 }
 
-var file_ringd_v1_groups_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_ringd_v1_groups_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_ringd_v1_groups_proto_goTypes = []any{
-	(*ListGroupsRequest)(nil),                // 0: ringd.v1.ListGroupsRequest
-	(*ListGroupsResponse)(nil),               // 1: ringd.v1.ListGroupsResponse
-	(*Group)(nil),                            // 2: ringd.v1.Group
-	(*RefuseRestoredGroupsRequest)(nil),      // 3: ringd.v1.RefuseRestoredGroupsRequest
-	(*RefuseRestoredGroupsResponse)(nil),     // 4: ringd.v1.RefuseRestoredGroupsResponse
-	(*AdmitNewGroupsRequest)(nil),            // 5: ringd.v1.AdmitNewGroupsRequest
-	(*AdmitNewGroupsResponse)(nil),           // 6: ringd.v1.AdmitNewGroupsResponse
-	(*DeleteUnknownGroupRequest)(nil),        // 7: ringd.v1.DeleteUnknownGroupRequest
-	(*DeleteUnknownGroupResponse)(nil),       // 8: ringd.v1.DeleteUnknownGroupResponse
-	(*RefuseRestoredGroupsRequest_Name)(nil), // 9: ringd.v1.RefuseRestoredGroupsRequest.Name
-	(*durationpb.Duration)(nil),              // 10: google.protobuf.Duration
+	(*AssignGroupRequest)(nil),               // 0: ringd.v1.AssignGroupRequest
+	(*AssignGroupResponse)(nil),              // 1: ringd.v1.AssignGroupResponse
+	(*ListGroupsRequest)(nil),                // 2: ringd.v1.ListGroupsRequest
+	(*ListGroupsResponse)(nil),               // 3: ringd.v1.ListGroupsResponse
+	(*Group)(nil),                            // 4: ringd.v1.Group
+	(*RefuseRestoredGroupsRequest)(nil),      // 5: ringd.v1.RefuseRestoredGroupsRequest
+	(*RefuseRestoredGroupsResponse)(nil),     // 6: ringd.v1.RefuseRestoredGroupsResponse
+	(*AdmitNewGroupsRequest)(nil),            // 7: ringd.v1.AdmitNewGroupsRequest
+	(*AdmitNewGroupsResponse)(nil),           // 8: ringd.v1.AdmitNewGroupsResponse
+	(*DeleteUnknownGroupRequest)(nil),        // 9: ringd.v1.DeleteUnknownGroupRequest
+	(*DeleteUnknownGroupResponse)(nil),       // 10: ringd.v1.DeleteUnknownGroupResponse
+	(*RefuseRestoredGroupsRequest_Name)(nil), // 11: ringd.v1.RefuseRestoredGroupsRequest.Name
+	(*durationpb.Duration)(nil),              // 12: google.protobuf.Duration
 }
 var file_ringd_v1_groups_proto_depIdxs = []int32{
-	2,  // 0: ringd.v1.ListGroupsResponse.groups:type_name -> ringd.v1.Group
-	10, // 1: ringd.v1.Group.lag:type_name -> google.protobuf.Duration
-	10, // 2: ringd.v1.Group.expires_in:type_name -> google.protobuf.Duration
-	9,  // 3: ringd.v1.RefuseRestoredGroupsRequest.groups:type_name -> ringd.v1.RefuseRestoredGroupsRequest.Name
-	0,  // 4: ringd.v1.Groups.ListGroups:input_type -> ringd.v1.ListGroupsRequest
-	3,  // 5: ringd.v1.Groups.RefuseRestoredGroups:input_type -> ringd.v1.RefuseRestoredGroupsRequest
-	5,  // 6: ringd.v1.Groups.AdmitNewGroups:input_type -> ringd.v1.AdmitNewGroupsRequest
-	7,  // 7: ringd.v1.Groups.DeleteUnknownGroup:input_type -> ringd.v1.DeleteUnknownGroupRequest
-	1,  // 8: ringd.v1.Groups.ListGroups:output_type -> ringd.v1.ListGroupsResponse
-	4,  // 9: ringd.v1.Groups.RefuseRestoredGroups:output_type -> ringd.v1.RefuseRestoredGroupsResponse
-	6,  // 10: ringd.v1.Groups.AdmitNewGroups:output_type -> ringd.v1.AdmitNewGroupsResponse
-	8,  // 11: ringd.v1.Groups.DeleteUnknownGroup:output_type -> ringd.v1.DeleteUnknownGroupResponse
-	8,  // [8:12] is the sub-list for method output_type
-	4,  // [4:8] is the sub-list for method input_type
+	4,  // 0: ringd.v1.ListGroupsResponse.groups:type_name -> ringd.v1.Group
+	12, // 1: ringd.v1.Group.lag:type_name -> google.protobuf.Duration
+	12, // 2: ringd.v1.Group.expires_in:type_name -> google.protobuf.Duration
+	11, // 3: ringd.v1.RefuseRestoredGroupsRequest.groups:type_name -> ringd.v1.RefuseRestoredGroupsRequest.Name
+	2,  // 4: ringd.v1.Groups.ListGroups:input_type -> ringd.v1.ListGroupsRequest
+	5,  // 5: ringd.v1.Groups.RefuseRestoredGroups:input_type -> ringd.v1.RefuseRestoredGroupsRequest
+	7,  // 6: ringd.v1.Groups.AdmitNewGroups:input_type -> ringd.v1.AdmitNewGroupsRequest
+	9,  // 7: ringd.v1.Groups.DeleteUnknownGroup:input_type -> ringd.v1.DeleteUnknownGroupRequest
+	0,  // 8: ringd.v1.GroupOwners.AssignGroup:input_type -> ringd.v1.AssignGroupRequest
+	3,  // 9: ringd.v1.Groups.ListGroups:output_type -> ringd.v1.ListGroupsResponse
+	6,  // 10: ringd.v1.Groups.RefuseRestoredGroups:output_type -> ringd.v1.RefuseRestoredGroupsResponse
+	8,  // 11: ringd.v1.Groups.AdmitNewGroups:output_type -> ringd.v1.AdmitNewGroupsResponse
+	10, // 12: ringd.v1.Groups.DeleteUnknownGroup:output_type -> ringd.v1.DeleteUnknownGroupResponse
+	1,  // 13: ringd.v1.GroupOwners.AssignGroup:output_type -> ringd.v1.AssignGroupResponse
+	9,  // [9:14] is the sub-list for method output_type
+	4,  // [4:9] is the sub-list for method input_type
 	4,  // [4:4] is the sub-list for extension type_name
 	4,  // [4:4] is the sub-list for extension extendee
 	0,  // [0:4] is the sub-list for field type_name
@@ -694,9 +833,9 @@ func file_ringd_v1_groups_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_ringd_v1_groups_proto_rawDesc), len(file_ringd_v1_groups_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   10,
+			NumMessages:   12,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_ringd_v1_groups_proto_goTypes,
 		DependencyIndexes: file_ringd_v1_groups_proto_depIdxs,

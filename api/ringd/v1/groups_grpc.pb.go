@@ -251,3 +251,113 @@ var Groups_ServiceDesc = grpc.ServiceDesc{
 	Streams:  []grpc.StreamDesc{},
 	Metadata: "ringd/v1/groups.proto",
 }
+
+const (
+	GroupOwners_AssignGroup_FullMethodName = "/ringd.v1.GroupOwners/AssignGroup"
+)
+
+// GroupOwnersClient is the client API for GroupOwners service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// GroupOwners hands groups over. With accounts, a group belongs to the user who has created it. Only that user and the
+// administrators of its bucket may read in it or delete it. Other users get PERMISSION_DENIED.
+type GroupOwnersClient interface {
+	// AssignGroup gives a group to another user, with its positions. Streams of the former owner end within seconds.
+	AssignGroup(ctx context.Context, in *AssignGroupRequest, opts ...grpc.CallOption) (*AssignGroupResponse, error)
+}
+
+type groupOwnersClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewGroupOwnersClient(cc grpc.ClientConnInterface) GroupOwnersClient {
+	return &groupOwnersClient{cc}
+}
+
+func (c *groupOwnersClient) AssignGroup(ctx context.Context, in *AssignGroupRequest, opts ...grpc.CallOption) (*AssignGroupResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AssignGroupResponse)
+	err := c.cc.Invoke(ctx, GroupOwners_AssignGroup_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// GroupOwnersServer is the server API for GroupOwners service.
+// All implementations must embed UnimplementedGroupOwnersServer
+// for forward compatibility.
+//
+// GroupOwners hands groups over. With accounts, a group belongs to the user who has created it. Only that user and the
+// administrators of its bucket may read in it or delete it. Other users get PERMISSION_DENIED.
+type GroupOwnersServer interface {
+	// AssignGroup gives a group to another user, with its positions. Streams of the former owner end within seconds.
+	AssignGroup(context.Context, *AssignGroupRequest) (*AssignGroupResponse, error)
+	mustEmbedUnimplementedGroupOwnersServer()
+}
+
+// UnimplementedGroupOwnersServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedGroupOwnersServer struct{}
+
+func (UnimplementedGroupOwnersServer) AssignGroup(context.Context, *AssignGroupRequest) (*AssignGroupResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method AssignGroup not implemented")
+}
+func (UnimplementedGroupOwnersServer) mustEmbedUnimplementedGroupOwnersServer() {}
+func (UnimplementedGroupOwnersServer) testEmbeddedByValue()                     {}
+
+// UnsafeGroupOwnersServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to GroupOwnersServer will
+// result in compilation errors.
+type UnsafeGroupOwnersServer interface {
+	mustEmbedUnimplementedGroupOwnersServer()
+}
+
+func RegisterGroupOwnersServer(s grpc.ServiceRegistrar, srv GroupOwnersServer) {
+	// If the following call panics, it indicates UnimplementedGroupOwnersServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&GroupOwners_ServiceDesc, srv)
+}
+
+func _GroupOwners_AssignGroup_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AssignGroupRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(GroupOwnersServer).AssignGroup(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: GroupOwners_AssignGroup_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(GroupOwnersServer).AssignGroup(ctx, req.(*AssignGroupRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// GroupOwners_ServiceDesc is the grpc.ServiceDesc for GroupOwners service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var GroupOwners_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "ringd.v1.GroupOwners",
+	HandlerType: (*GroupOwnersServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "AssignGroup",
+			Handler:    _GroupOwners_AssignGroup_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "ringd/v1/groups.proto",
+}

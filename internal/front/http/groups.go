@@ -134,6 +134,7 @@ type group struct {
 	LagMS         int64   `json:"lag_ms" doc:"How long ago the group had last handled all changes. Up to a minute is normal."`
 	ExpiresInMS   int64   `json:"expires_in_ms" doc:"How long the group may go without progress until it is refused."`
 	Refused       string  `json:"refused,omitempty" doc:"Why the group is refused until it is deleted."`
+	User          string  `json:"user,omitempty" doc:"The user to whom the group belongs."`
 }
 
 // pollToken returns the token in the request body that acknowledges the reader's last batch. It is
@@ -222,6 +223,7 @@ func listGroups(x *requestState) error {
 			LagMS:         g.Lag.AsDuration().Milliseconds(),
 			ExpiresInMS:   g.ExpiresIn.AsDuration().Milliseconds(),
 			Refused:       g.Refused,
+			User:          g.User,
 		}
 		listed.Bucket, listed.BucketB64 = textOrBytes(g.Bucket)
 		list.Groups = append(list.Groups, listed)

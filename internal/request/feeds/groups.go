@@ -43,10 +43,27 @@ func (s *Service) ListGroups(ctx context.Context, _ *ringdv1.ListGroupsRequest) 
 				Lag:           durationpb.New(g.Lag),
 				ExpiresIn:     durationpb.New(g.ExpiresIn),
 				Refused:       g.Refused,
+				User:          g.User,
 			})
 		}
 	}
 	return out, nil
+}
+
+// AssignGroup gives a reader group to another user.
+func (s *Service) AssignGroup(ctx context.Context, r *ringdv1.AssignGroupRequest) (*ringdv1.AssignGroupResponse, error) {
+	if err := checkGroup(r.Group); err != nil {
+		return nil, err
+	}
+	id, err := s.groupFrom(ctx, r, r.Group)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := s.member.State().AccountSet().User(r.User); err != nil {
+		return nil, err
+	}
+	found, err := s.groups.Assign(ctx, id, r.User)
+	return &ringdv1.AssignGroupResponse{Found: found}, err
 }
 
 // RefuseRestoredGroups blocks the reader groups of a bucket type that is restored from a backup,
@@ -139,7 +156,7 @@ func (s *Service) DeleteUnknownGroup(
 }
 
 // typeWithFeed returns the name of a bucket type after checking that it has or once had a feed. It
-// also accepts a deleted type, whose groups may not be forgotten yet.
+// also accepts a deleted type, whose groups stay until they are deleted.
 func (s *Service) typeWithFeed(ctx context.Context, given string) (string, error) {
 	clusterState, err := s.check.State()
 	if err != nil {

@@ -34,7 +34,7 @@ func (s *Service) PollGroup(
 			return err
 		}
 		poll.Source = sink.source
-		poll.User = groupUser(ctx, sink.source.Type)
+		poll.User = groupUser(ctx, sink.source.Type, sink.source.Bucket)
 		var changes []*ringdv1.KeyChange
 		poll.Prepare = func(ctx context.Context, batch []replica.Change) error {
 			changes = sink.changesTo(batch)
@@ -88,7 +88,7 @@ func (s *Service) LeaveGroup(ctx context.Context, r *ringdv1.LeaveGroupRequest) 
 	if err != nil {
 		return nil, err
 	}
-	found, err := s.groups.Leave(ctx, id, r.Reader, r.Receipt)
+	found, err := s.groups.Leave(ctx, id, groupUser(ctx, id.Type, id.Bucket), r.Reader, r.Receipt)
 	return &ringdv1.LeaveGroupResponse{Found: found}, err
 }
 

@@ -147,7 +147,7 @@ func (s *Service) GroupChanges(
 			feed.Join{
 				Source:  sink.source,
 				Group:   join.Group,
-				User:    groupUser(ctx, sink.source.Type),
+				User:    groupUser(ctx, sink.source.Type, sink.source.Bucket),
 				Resumes: join.Resumes,
 			}, sink)
 	})
@@ -164,7 +164,7 @@ func (s *Service) DeleteGroup(
 	if err != nil {
 		return nil, err
 	}
-	found, err := s.groups.Delete(ctx, id, groupUser(ctx, id.Type))
+	found, err := s.groups.Delete(ctx, id, groupUser(ctx, id.Type, id.Bucket))
 	return &ringdv1.DeleteGroupResponse{Found: found}, err
 }
 
@@ -178,14 +178,14 @@ func (s *Service) groupFrom(ctx context.Context, r checks.BucketRequest, group s
 	return feed.GroupID{Type: name, Bucket: string(r.GetBucket()), Name: group}, err
 }
 
-// groupUser returns the caller's identity and permissions for a request about a reader group of
-// bucketType.
-func groupUser(ctx context.Context, bucketType string) feed.User {
-	u := feed.User{ReadsType: mayFollow(ctx, bucketType, "")}
-	if !checks.May(ctx, account.Administer, bucketType, "") {
-		u.Name = checks.UserOf(ctx)
+// groupUser returns the caller's identity and permissions for a request about a reader group of a
+// bucket, or of the whole type if bucket is empty.
+func groupUser(ctx context.Context, bucketType, bucket string) feed.User {
+	return feed.User{
+		Name:              checks.UserOf(ctx),
+		AdministersBucket: checks.May(ctx, account.Administer, bucketType, bucket),
+		AdministersType:   checks.May(ctx, account.Administer, bucketType, ""),
 	}
-	return u
 }
 
 // mayFollow reports whether the caller may read the feed of a bucket, or of the whole type if bucket is empty.

@@ -36,6 +36,23 @@ func (e embedded) matches(pattern string, want exit.Code, line string) {
 	}
 }
 
+func TestGroupLearnsThatItsTypeWasDeleted(t *testing.T) {
+	t.Parallel()
+	e := startEmbedded(t, devcluster.Alike(1))
+	const inGroup = "changes shop --group g --bucket-type orders"
+	e.ok(words("bucket-type create orders --feed")...)
+	e.ok(words("put shop old v --bucket-type orders")...)
+	e.matches("old\tv", exit.OK, inGroup)
+	e.ok(words("bucket-type delete orders --yes")...)
+	e.settles(exit.OK, "bucket-type create orders --feed")
+	e.ok(words("put shop new v --bucket-type orders")...)
+	e.matches("its bucket type was deleted with all its keys: drop what", exit.Precondition, inGroup)
+	e.settles(exit.OK, inGroup+" --delete-group")
+	e.matches("new\tv", exit.OK, inGroup)
+
+	e.fails(exit.NotFound, "no user", words("groups assign shop --group g --bucket-type orders --to ann")...)
+}
+
 func TestGroupsAfterRestores(t *testing.T) {
 	t.Parallel()
 	lost, fresh, dir := startEmbedded(t, devcluster.Alike(1)), startEmbedded(t, devcluster.Alike(1)), t.TempDir()

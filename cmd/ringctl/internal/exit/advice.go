@@ -51,6 +51,7 @@ var allAdvice = []errorHint{
 		name: regexp.MustCompile(`bucket type "([\w.-]+)" has no index`),
 	},
 	{to: saying("does not say which groups are new"), text: "ringctl groups admit-new admits them all"},
+	{to: saying("assign this one to you"), text: "ringctl groups assign does that"},
 	{
 		to:   saying("promote this site to be the home"),
 		text: "ringctl site promote NAME says what that loses",

@@ -54,7 +54,8 @@ such as alice/0001 and alice/0002. Its position is short, and valid for it alone
 Readers with the same --group share the partitions, and take over from each other. The
 cluster keeps their positions, so --from counts only the first time. Without --follow,
 a reader ends when it has caught up with its own share. A group that may have missed
-changes is refused until --delete-group. "ringctl groups" lists the groups.
+changes is refused until --delete-group. "ringctl groups" lists the groups. With
+accounts, a group belongs to the user who has created it.
 
 An event counts as handled once it is written to stdout, even if the program at the
 other end of a pipe never reads it.`,

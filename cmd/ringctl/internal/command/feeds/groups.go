@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -26,6 +27,7 @@ bucket       "(all)" for a group that reads the whole bucket type; "(unknown)" i
 readers      a reader that died with its member counts until another one takes over
 lag          how long ago the group had last handled all changes; up to a minute is normal
 expires in   how long the group may go without progress until it is refused
+user         with accounts, the user to whom the group belongs
 
 A group that is refused may have missed changes. Drop what its readers have built, and
 delete it with "ringctl changes BUCKET --group NAME --delete-group". Its next reader
@@ -40,7 +42,7 @@ starts it from scratch.`,
 			})
 		},
 	}
-	cmd.AddCommand(admitNewGroupsCommand(ctl), deleteUnknownGroupCommand(ctl))
+	cmd.AddCommand(assignGroupCommand(ctl), admitNewGroupsCommand(ctl), deleteUnknownGroupCommand(ctl))
 	return cmd
 }
 
@@ -59,6 +61,11 @@ func listGroups(ctx context.Context, ctl *cli.Session, groups ringdv1.GroupsClie
 	if ctl.JSON() {
 		return printing.Proto(ctl.Out, list)
 	}
+	header := []string{"bucket type", "bucket", "group", "readers>", "lag>", "expires in>", "refused because"}
+	showsUsers := slices.ContainsFunc(list.Groups, func(g *ringdv1.Group) bool { return g.User != "" })
+	if showsUsers {
+		header = append(header, "user")
+	}
 	var rows [][]string
 	for _, g := range list.Groups {
 		bucket := printing.Name(string(g.Bucket))
@@ -73,16 +80,19 @@ func listGroups(ctx context.Context, ctl *cli.Session, groups ringdv1.GroupsClie
 			lag = g.Lag.AsDuration().Round(time.Second).String()
 			expiresIn = g.ExpiresIn.AsDuration().Round(time.Second).String()
 		}
-		rows = append(rows, []string{
+		row := []string{
 			printing.Name(g.BucketType), bucket, printing.Name(g.Name), fmt.Sprint(g.Readers),
 			cmp.Or(lag, "-"), cmp.Or(expiresIn, "-"), g.Refused,
-		})
+		}
+		if showsUsers {
+			row = append(row, g.User)
+		}
+		rows = append(rows, row)
 	}
 	if len(rows) == 0 {
 		fmt.Fprintln(ctl.Out, "there is no group whose bucket you may read")
 	} else {
-		printing.Table(ctl.Out,
-			[]string{"bucket type", "bucket", "group", "readers>", "lag>", "expires in>", "refused because"}, rows)
+		printing.Table(ctl.Out, header, rows)
 	}
 	for _, name := range list.RefusingNew {
 		fmt.Fprintf(ctl.Err,
@@ -90,6 +100,56 @@ func listGroups(ctx context.Context, ctl *cli.Session, groups ringdv1.GroupsClie
 			printing.Name(name))
 	}
 	return nil
+}
+
+func assignGroupCommand(ctl *cli.Session) *cobra.Command {
+	var key cli.KeyFlags
+	request := new(ringdv1.AssignGroupRequest)
+	cmd := &cobra.Command{
+		Use:   "assign [BUCKET] --group NAME --to USER",
+		Short: "Give a consumer group to another user",
+		Long: `With accounts, a consumer group belongs to the user who has created it. Only that user
+and the administrators of its bucket may read in it or delete it. assign gives the group
+to another user, who continues at its positions. Name the group as its readers do, so
+leave BUCKET out if it reads the whole bucket type.`,
+		Example: "  ringctl groups assign shop --bucket-type orders --group indexer --to search",
+		Args:    cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			request.BucketType = key.BucketType
+			if len(args) > 0 {
+				bucket, _, err := key.Read(args)
+				if err != nil {
+					return err
+				}
+				request.Bucket = []byte(bucket)
+			}
+			return ctl.WithMonitor(cmd, func(ctx context.Context, c *client.Client) error {
+				return assignGroup(ctx, ctl, c, request)
+			})
+		},
+	}
+	key.Define(ctl, cmd)
+	cmd.Flags().Lookup("base64").Usage = "BUCKET is given in base64 (for bytes that a command line can't hold)"
+	cmd.Flags().StringVar(&request.Group, "group", "", "the group's name")
+	cmd.Flags().StringVar(&request.User, "to", "", "the user who gets the group")
+	cli.Must(cmd.MarkFlagRequired("group"))
+	cli.Must(cmd.MarkFlagRequired("to"))
+	return cmd
+}
+
+func assignGroup(ctx context.Context, ctl *cli.Session, c *client.Client, r *ringdv1.AssignGroupRequest) error {
+	done, err := ringdv1.NewGroupOwnersClient(c.Conn()).AssignGroup(ctx, r)
+	switch {
+	case err != nil:
+		return err
+	case !done.Found:
+		return exit.New(exit.NotFound, "give the BUCKET and --bucket-type that its readers give",
+			"there is no group %s", printing.Name(r.Group))
+	case ctl.JSON():
+		return printing.JSON(ctl.Out, map[string]any{"group": r.Group, "user": r.User})
+	}
+	_, err = fmt.Fprintf(ctl.Out, "group %s belongs to %s\n", printing.Name(r.Group), r.User)
+	return err
 }
 
 func admitNewGroupsCommand(ctl *cli.Session) *cobra.Command {
