@@ -5,6 +5,7 @@ package client
 type Bucket struct {
 	c                *Client
 	bucketType, name string
+	isAll            bool // see BucketType.AllBuckets
 }
 
 // BucketType names a bucket type: the properties that all its buckets share.
@@ -28,6 +29,10 @@ func (c *Client) BucketType(name string) *BucketType {
 func (t *BucketType) Bucket(name string) *Bucket {
 	return &Bucket{c: t.c, bucketType: t.name, name: name}
 }
+
+// AllBuckets stands for all buckets of type t, in [Client.Changes] and [Client.DeleteGroup]. Its name is
+// empty, and requests for keys refuse it.
+func (t *BucketType) AllBuckets() *Bucket { return &Bucket{c: t.c, bucketType: t.name, isAll: true} }
 
 // Name returns the name of the bucket type.
 func (t *BucketType) Name() string { return t.name }

@@ -80,7 +80,7 @@ func OfCollection(name string) ChangesOption {
 func UntilCaughtUp() ChangesOption { return func(o *changesOp) { o.untilCaughtUp = true } }
 
 // Changes yields the changes of a bucket whose type keeps a feed, until ctx ends or the loop stops.
-// If the bucket's name is empty, it yields those of all buckets of the type.
+// With [BucketType.AllBuckets], it yields those of all buckets of the type.
 //
 // Every change is delivered at least once, and the changes of one key in order. An event has the
 // key's latest value, so changes that follow each other closely may come as one.
@@ -95,7 +95,9 @@ func (c *Client) Changes(ctx context.Context, b *Bucket, opts ...ChangesOption) 
 		for _, o := range opts {
 			o(op)
 		}
-		switch {
+		switch err := b.checkFeedName(); {
+		case err != nil:
+			yield(Events{}, err)
 		case op.group != nil && !op.at.IsZero():
 			yield(Events{},
 				invalid("options", "From and InGroup exclude each other: the cluster keeps the positions of a group"))
@@ -110,11 +112,22 @@ func (c *Client) Changes(ctx context.Context, b *Bucket, opts ...ChangesOption) 
 	}
 }
 
+// checkFeedName refuses a bucket whose name is empty by mistake, which members would take for all buckets.
+func (b *Bucket) checkFeedName() error {
+	if b.name == "" && !b.isAll {
+		return invalid("bucket", "is empty: name a bucket, or use BucketType.AllBuckets")
+	}
+	return nil
+}
+
 // DeleteGroup removes a consumer group of the bucket b, and reports whether the group existed. The
 // next reader creates it afresh. DeleteGroup fails with [ErrPrecondition] if the group has readers.
 // If the member that served a reader has crashed, it takes ten seconds to detect that the reader is
 // gone.
 func (c *Client) DeleteGroup(ctx context.Context, b *Bucket, group string) (found bool, err error) {
+	if err := b.checkFeedName(); err != nil {
+		return false, err
+	}
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, feedFailureGrace+c.config.Timeout)

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"iter"
+	"slices"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
@@ -27,6 +28,8 @@ type Terms struct {
 	equal                          [][]byte // nil unless the condition is Equal or OneOf
 	prefix, from, to               []byte
 	asText, withoutFrom, withoutTo bool
+	// mistake says why a query refuses the condition. It is empty for a valid one.
+	mistake string
 }
 
 // Equal matches the given string. If term parses as a number, Equal also matches numbers of the same value.
@@ -42,33 +45,62 @@ func OneOf(terms ...string) Terms {
 	return Terms{equal: equal}
 }
 
-// BeginsWith matches the texts that begin with prefix.
-func BeginsWith(prefix string) Terms { return Terms{prefix: []byte(prefix)} }
-
-// Between matches the terms between two bounds, both included. An empty bound leaves that end open.
-// If the bounds parse as numbers, they match numbers and numeric strings. Otherwise Between is the
-// same as [TextsBetween].
-func Between(from, to string) Terms { return Terms{from: []byte(from), to: []byte(to)} }
-
-// TextsBetween matches the texts between two bounds, both included, in the order of their bytes.
-func TextsBetween(from, to string) Terms {
-	return Terms{from: []byte(from), to: []byte(to), asText: from != "" || to != ""}
+// BeginsWith matches the texts that begin with prefix. An empty prefix is refused, because it would
+// match every text.
+func BeginsWith(prefix string) Terms {
+	t := Terms{prefix: []byte(prefix)}
+	if prefix == "" {
+		t.mistake = "the prefix is empty: give BeginsWith a text, or leave Query.Terms out for all terms"
+	}
+	return t
 }
 
-// WithoutFrom makes the lower bound of [Between] or [TextsBetween] exclusive: Between("30",
-// "").WithoutFrom() matches all terms above 30.
+// Between matches the terms between two bounds, both included. If the bounds parse as numbers, they
+// match numbers and numeric strings. Otherwise they match texts, in the order of their bytes. An empty
+// bound is refused: to leave one end open, use [AtLeast] or [AtMost].
+func Between(from, to string) Terms {
+	return Terms{from: []byte(from), to: []byte(to)}.needing(from, to)
+}
+
+// AtLeast is like [Between], without an upper bound.
+func AtLeast(from string) Terms { return Terms{from: []byte(from)}.needing(from) }
+
+// AtMost is like [Between], without a lower bound.
+func AtMost(to string) Terms { return Terms{to: []byte(to)}.needing(to) }
+
+// TextsBetween is short for Between(from, to).AsText().
+func TextsBetween(from, to string) Terms { return Between(from, to).AsText() }
+
+// needing returns t, which queries refuse if one of the given bounds is empty.
+func (t Terms) needing(bounds ...string) Terms {
+	if slices.Contains(bounds, "") {
+		t.mistake = "a bound is empty: use AtLeast or AtMost to leave one end open, or leave Query.Terms out for all terms"
+	}
+	return t
+}
+
+// AsText makes the bounds match texts in the order of their bytes, even if they parse as numbers.
+func (t Terms) AsText() Terms {
+	t.asText = len(t.from)+len(t.to) > 0
+	return t
+}
+
+// WithoutFrom makes the lower bound exclusive: AtLeast("30").WithoutFrom() matches all terms above 30.
 func (t Terms) WithoutFrom() Terms {
 	t.withoutFrom = len(t.from) > 0
 	return t
 }
 
-// WithoutTo makes the upper bound of [Between] or [TextsBetween] exclusive.
+// WithoutTo makes the upper bound exclusive.
 func (t Terms) WithoutTo() Terms {
 	t.withoutTo = len(t.to) > 0
 	return t
 }
 
 func (t Terms) message() (*ringdv1.Terms, error) {
+	if t.mistake != "" {
+		return nil, invalid("terms", t.mistake)
+	}
 	if t.equal != nil && len(t.equal) == 0 { // a member would treat the empty list as matching everything
 		return nil, invalid("equal", "has no terms: give OneOf at least one")
 	}

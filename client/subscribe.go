@@ -33,7 +33,9 @@ type SubscribeOption func(*Subscription)
 
 // InQueue adds the subscriber to the named queue group. Each message is delivered to only one
 // subscriber of the group.
-func InQueue(name string) SubscribeOption { return func(s *Subscription) { s.request.Queue = name } }
+func InQueue(name string) SubscribeOption {
+	return func(s *Subscription) { s.request.Queue, s.isInQueue = name, true }
+}
 
 var topicQuoter = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`)
 
@@ -44,8 +46,10 @@ func QuoteTopic(topic string) string { return topicQuoter.Replace(topic) }
 type Subscription struct {
 	c       *Client
 	request *ringdv1.SubscribeRequest
-	ctx     context.Context // canceled by Close
-	cancel  context.CancelFunc
+	// isInQueue is true with the option InQueue.
+	isInQueue bool
+	ctx       context.Context // canceled by Close
+	cancel    context.CancelFunc
 	// responses is closed when the subscription has ended. s.err is set before that.
 	responses chan *ringdv1.SubscribeResponse
 	err       *Error
@@ -70,6 +74,9 @@ func (c *Client) Subscribe(ctx context.Context, pattern string, opts ...Subscrib
 	}
 	for _, o := range opts {
 		o(s)
+	}
+	if s.isInQueue && s.request.Queue == "" {
+		return nil, invalid("queue", "is empty: name the queue, or leave InQueue out to get every message")
 	}
 	if err := checkMessage(s.request); err != nil {
 		return nil, s.annotate(ctx, err)

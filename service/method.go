@@ -72,7 +72,7 @@ func callWithJSON[A, R any](body []byte, handler func(A) (R, error)) ([]byte, er
 		if err := json.Unmarshal(body, &arg); err != nil {
 			return nil, entity.NewBadArgument(err)
 		}
-		if err := jsonscan.CheckRepeats(body, &arg); err != nil {
+		if err := jsonscan.CheckFields(body, &arg); err != nil {
 			return nil, entity.NewBadArgument(fmt.Errorf("it %w", err))
 		}
 	}

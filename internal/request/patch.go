@@ -1,6 +1,7 @@
 package request
 
 import (
+	"bytes"
 	"context"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -95,6 +96,9 @@ func checkPatch(format replica.PatchFormat, text []byte, clusterState *state.Sta
 		return replica.Invalid("patch", "has %d bytes, above the limit of %d (value_bytes_max)", len(text), limit)
 	}
 	if format == replica.MergePatch {
+		if string(bytes.TrimSpace(text)) == "null" {
+			return replica.Invalid("patch", "is null, which would replace the whole value: send an object, or use a put")
+		}
 		if err := mergepatch.Check(text); err != nil {
 			return replica.Invalid("patch", "%v", err)
 		}

@@ -126,7 +126,13 @@ func (t queryTerms) forClient() client.Terms {
 	if t["equal"] != nil {
 		return client.OneOf(t.texts("equal")...)
 	}
-	between := client.Between(t.bound("from", "after"), t.bound("to", "before"))
+	var between client.Terms
+	switch from, to := t.bound("from", "after"), t.bound("to", "before"); {
+	case to != "":
+		between = client.Between(from, to)
+	case from != "":
+		between = client.AtLeast(from)
+	}
 	if t["after"] != nil {
 		between = between.WithoutFrom()
 	}

@@ -116,7 +116,8 @@ func clientCountMatches(ctx context.Context, q *request) error {
 }
 
 func (q *request) queryCommand(more ...string) []string {
-	return slices.Concat([]string{"query", q.name, "n", "--key-prefix", q.prefix, "-o", "json"}, q.terms.flags(), more)
+	return slices.Concat([]string{"query", q.name, "n", "-o", "json"}, bound("--key-prefix", q.prefix),
+		q.terms.flags(), more)
 }
 
 func ringctlQuery(ctx context.Context, q *request) error {

@@ -257,20 +257,25 @@ func ringctlBuckets(ctx context.Context, q *request) error {
 }
 
 func ringctlRange(ctx context.Context, q *request) error {
-	flags := []string{
-		"--sorted", "--prefix", q.prefix, "--after", q.after, fmt.Sprint("--reverse=", q.reverse),
-		fmt.Sprint("--values=", !q.typ.kind.isData()),
-	}
+	flags := []string{"--sorted", fmt.Sprint("--reverse=", q.reverse), fmt.Sprint("--values=", !q.typ.kind.isData())}
 	return q.ctlItems(ctx, func(it jsonItem) error {
 		return q.showRanged(it.Key, func() { q.showItem(it.Key, it) })
-	}, slices.Concat([]string{"keys", q.name, "-o", "json"}, flags)...)
+	}, slices.Concat([]string{"keys", q.name, "-o", "json"}, flags, bound("--prefix", q.prefix), bound("--after", q.after))...)
 }
 
 func ringctlCount(ctx context.Context, q *request) error {
 	return q.ctlItems(ctx, func(it jsonItem) error {
 		q.count = it.Keys
 		return nil
-	}, "count", q.name, "--prefix", q.prefix, "-o", "json")
+	}, append([]string{"count", q.name, "-o", "json"}, bound("--prefix", q.prefix)...)...)
+}
+
+// bound returns a flag with its value, or nothing if the value is empty.
+func bound(flag, value string) []string {
+	if value == "" {
+		return nil
+	}
+	return []string{flag, value}
 }
 
 func ringctlExport(ctx context.Context, q *request) error {

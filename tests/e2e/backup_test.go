@@ -93,7 +93,7 @@ func TestLaterBackupsThroughPipes(t *testing.T) {
 	to.fails("is damaged", full+strings.Replace(later, `"deleted":1`, `"deleted":0`, 1), "restore", "-")
 	to.fails("since backup 1, which is missing", later, "restore", "-")
 	to.fails("ringctl import", from.run("export", "--all"), "restore", "-")
-	to.fails("can't be empty", full, "restore", "-", "--bucket", "")
+	to.fails("--bucket is empty", full, "restore", "-", "--bucket", "")
 	b = to.client.Bucket("b")
 	state := func() any { return [][]string{to.values(b, "same"), to.values(b, "changed"), to.values(b, "deleted")} }
 	to.equal("after refused restores", state(), "[[] [] []]")

@@ -89,7 +89,7 @@ func TestQueriesWithAStaleOwner(t *testing.T) {
 	for _, b := range buckets {
 		wantMatches(t, b, client.Query{Index: "a.n", Terms: client.Between("9", "50")}, all...)
 		wantMatches(t, b, client.Query{Index: "a.n", Terms: client.Between("9", "50"), KeyPrefix: "1/", Reverse: true}, odd...)
-		wantMatches(t, b, client.Query{Index: "a.n", Terms: client.Between("", "-50")}, "-55 1/55", "-50 0/50")
+		wantMatches(t, b, client.Query{Index: "a.n", Terms: client.AtMost("-50")}, "-55 1/55", "-50 0/50")
 	}
 }
 

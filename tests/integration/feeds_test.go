@@ -103,7 +103,11 @@ func retry(t *testing.T, do func(context.Context) error) {
 // atOwners keeps a write from being acknowledged while only a fallback has it. Readers get changes from owners alone.
 var atOwners = client.Sloppy(false)
 
+// bucket returns a bucket, or all buckets of the type if name is empty.
 func (w world) bucket(bucketType, name string) *client.Bucket {
+	if name == "" {
+		return w.c.BucketType(bucketType).AllBuckets()
+	}
 	return w.c.BucketType(bucketType).Bucket(name)
 }
 

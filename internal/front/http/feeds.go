@@ -2,7 +2,6 @@ package http
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"strings"
 	"time"
@@ -73,13 +72,7 @@ const (
 
 var paramCollection = &param{
 	name: "collection", schema: text, doc: "Only the keys of this collection, in a bucket type with a separator.",
-	set: func(o *requestOptions, v string) error {
-		o.collection = []byte(v)
-		if v == "" {
-			return errors.New("name a collection: the prefix that its keys have before the separator")
-		}
-		return nil
-	},
+	set: func(o *requestOptions, v string) error { o.collection = []byte(v); return nil },
 }
 
 var paramFollow = &param{

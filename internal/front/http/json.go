@@ -25,7 +25,12 @@ const (
 	valueBytes = 256
 )
 
-// decodeBody decodes the JSON in the body. It refuses unknown and repeated fields.
+// narrowingFields are the fields of request bodies that restrict what a write replaces or deletes. A
+// null in one of them must not count as leaving it out.
+var narrowingFields = []string{"context", "if_match", "if_absent", "if_exists", "conditions", "fields"}
+
+// decodeBody decodes the JSON in the body. It refuses unknown and repeated fields, and a null in
+// narrowingFields.
 func (x *requestState) decodeBody(into any) error {
 	limits, err := x.session.Limits()
 	if err != nil {
@@ -55,7 +60,7 @@ func (x *requestState) decodeBody(into any) error {
 	if len(bytes.TrimSpace(x.body[d.InputOffset():])) > 0 {
 		return replica.Invalid("body", "has trailing data after byte %d: send one JSON object", d.InputOffset())
 	}
-	if err := jsonscan.CheckRepeats(x.body, into); err != nil {
+	if err := jsonscan.CheckFields(x.body, into, narrowingFields...); err != nil {
 		return replica.Invalid("body", "%v", err)
 	}
 	x.body = nil

@@ -22,6 +22,15 @@ type param struct {
 	set func(o *requestOptions, value string) error
 }
 
+// paramsThatMayBeEmpty are those whose empty value widens no selection and drops no condition. All
+// others refuse it, because it usually comes from an unset variable.
+var paramsThatMayBeEmpty = []*param{
+	paramCursor, paramLastEventID, paramResubscribes, // the beginning
+	paramContext, paramIfMatch, paramUnless, // the context of a read that found no value
+	paramEqual, paramElement, // these match the empty text
+	paramMetadata, paramContentType, paramNewPrefix, // these are stored
+}
+
 // parseParams sets the options from the query and the headers. It refuses what the route does not
 // know, because a mistyped ttl or an ignored condition would silently do harm.
 func (x *requestState) parseParams() error {
@@ -76,6 +85,9 @@ func (x *requestState) setParam(name string, isHeader bool, values []string) err
 	for _, value := range values {
 		if err := p.set(&x.options, value); err != nil {
 			return wrongValue(name, value, err)
+		}
+		if value == "" && !slices.Contains(paramsThatMayBeEmpty, p) {
+			return replica.Invalid(name, "is empty: give it a value, or leave it out")
 		}
 	}
 	return nil

@@ -39,13 +39,14 @@ var (
 		name: "index", schema: text, required: true, doc: "The name of an index of the bucket type.",
 		set: func(o *requestOptions, v string) error { o.index = v; return needText(v) },
 	}
+	paramEqual = &param{
+		name: "equal", repeats: true, schema: schema{"type": "array", "items": text},
+		doc: "Matches this text, and numbers of the same value. It may be given up to 100 times.",
+		set: func(o *requestOptions, v string) error { o.equal = append(o.equal, []byte(v)); return nil },
+	}
 	// conditionParams say which entries of an index match.
 	conditionParams = []*param{
-		{
-			name: "equal", repeats: true, schema: schema{"type": "array", "items": text},
-			doc: "Matches this text, and numbers of the same value. It may be given up to 100 times.",
-			set: func(o *requestOptions, v string) error { o.equal = append(o.equal, []byte(v)); return nil },
-		},
+		paramEqual,
 		{
 			name: "prefix", schema: text, doc: "Matches the texts that begin with this.",
 			set: func(o *requestOptions, v string) error { o.prefix = []byte(v); return nil },

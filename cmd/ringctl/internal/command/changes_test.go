@@ -59,7 +59,7 @@ func TestChanges(t *testing.T) {
 		e.reads(changes+"o --collection ann", "written\to\tann/1\tv")
 		e.reads(changes+"bw== --base64 --collection Ym9i", "written\to\tbob/1\tv")
 		e.fails(exit.Usage, "needs a BUCKET", words(changes+"--collection ann")...)
-		e.fails(exit.Usage, "before the separator", words(changes+"o --collection=")...)
+		e.fails(exit.Usage, "--collection is empty", words(changes+"o --collection=")...)
 		e.fails(exit.Usage, "--position-file", words(changes+"o --collection ann --group g")...)
 	})
 	t.Run("position file", func(t *testing.T) {
@@ -159,15 +159,15 @@ func TestChanges(t *testing.T) {
 func TestChangesUsage(t *testing.T) {
 	s := start(t)
 	for says, args := range map[string][]string{
-		"BUCKET is empty":       {""},
-		"can't be empty":        {"--group="},
-		"--position-file can't": {"--position-file="},
-		"not a regular file":    {"--position-file", t.TempDir()},
-		"use start, now":        {"--from", "yesterday"},
-		"needs --group":         {"--delete-group"},
-		"reads nothing":         {"--delete-group", "--group", "g", "-f"},
-		"keeps the positions":   {"--group", "g", "--print-position"},
-		"without change feeds":  {"b"},
+		"BUCKET is empty":          {""},
+		"--group is empty":         {"--group="},
+		"--position-file is empty": {"--position-file="},
+		"not a regular file":       {"--position-file", t.TempDir()},
+		"use start, now":           {"--from", "yesterday"},
+		"needs --group":            {"--delete-group"},
+		"reads nothing":            {"--delete-group", "--group", "g", "-f"},
+		"keeps the positions":      {"--group", "g", "--print-position"},
+		"without change feeds":     {"b"},
 	} {
 		s.fails(exit.Usage, says, append([]string{"changes"}, args...)...)
 	}

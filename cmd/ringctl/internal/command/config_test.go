@@ -94,7 +94,7 @@ func TestMistakesAboutAccess(t *testing.T) {
 		"grant --action read --bucket b":                         "--to USER or --to-role ROLE",
 		"grant --action read --to bob":                           "give one range",
 		"grant --action read --to bob --everything --bucket b":   "give one range",
-		"grant --action read --to bob --bucket-type t --bucket=": "it is empty",
+		"grant --action read --to bob --bucket-type t --bucket=": "--bucket is empty",
 		"grant --action delete --to bob --everything":            "use read, write, list or administer",
 		"grant --role admin --to bob --bucket b":                 "--role takes only",
 		"revoke --action read --from bob --bucket a --bucket b":  "given twice",

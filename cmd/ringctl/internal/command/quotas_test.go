@@ -17,9 +17,10 @@ func TestQuotasAreRestoredAndDoNotBlockTheRestore(t *testing.T) {
 	e.runAll("put app a 12345; put app b 12345")
 	e.runAll("export --bucket app", exported)
 	e.runAll("bucket-type update default --bytes-max 1GiB; bucket-type update default --prefix ap --bytes-max 5")
-	for _, flags := range []string{"--bytes-max -1", "--bytes-max much", "--bucket b", "--bucket= --bytes-max 1"} {
+	for _, flags := range []string{"--bytes-max -1", "--bytes-max much", "--bucket b"} {
 		e.fails(exit.Usage, "--bytes-max", strings.Fields("bucket-type update default "+flags)...)
 	}
+	e.fails(exit.Usage, "--bucket is empty", strings.Fields("bucket-type update default --bucket= --bytes-max 1")...)
 	e.runAll("backup", dir)
 
 	next := startEmbedded(t, devcluster.Alike(1))

@@ -121,6 +121,7 @@ format" the format of import and export.`,
 	root.AddCommand(versionCommand(ctl, version), completion(ctl), exitCodes(), format())
 	extendArgParsing(ctl, root)
 	noteRepeats(ctl, root)
+	refuseEmptyValues(root)
 	markErrors(root)
 	explainArguments(root)
 	return root

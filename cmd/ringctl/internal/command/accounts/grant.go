@@ -118,7 +118,7 @@ func (f *grantFlags) define(ctl *cli.Session, cmd *cobra.Command) *cobra.Command
 		f.preposition, f.preposition + "-role", "role", "bucket", "prefix", "bucket-type", "topic",
 	} {
 		flag := flags.Lookup(name)
-		flag.Value = onceFlagValue{flag.Value}
+		flag.Value = &onceFlagValue{Value: flag.Value}
 	}
 	cli.Must(cmd.RegisterFlagCompletionFunc("bucket-type", ctl.CompleteBucketTypes))
 	cmd.Args = cobra.ArbitraryArgs // grantFlags.read rejects arguments, and its error shows an example
@@ -126,19 +126,19 @@ func (f *grantFlags) define(ctl *cli.Session, cmd *cobra.Command) *cobra.Command
 	return cmd
 }
 
-// onceFlagValue is a string flag that must be neither empty nor repeated. An empty --bucket, as
-// from an unset shell variable, would widen a grant. If --bucket were repeated, "revoke" would
+// onceFlagValue is a string flag that must not be repeated. If --bucket were repeated, "revoke" would
 // silently ignore all but the last.
-type onceFlagValue struct{ pflag.Value }
+type onceFlagValue struct {
+	pflag.Value
+	isSet bool
+}
 
 // Set implements pflag.Value.
-func (v onceFlagValue) Set(text string) error {
-	switch {
-	case text == "":
-		return errors.New("it is empty")
-	case v.String() != "":
+func (v *onceFlagValue) Set(text string) error {
+	if v.isSet {
 		return errors.New("the flag is given twice: use one command for each")
 	}
+	v.isSet = true
 	return v.Value.Set(text)
 }
 

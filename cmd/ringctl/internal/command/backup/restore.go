@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -139,18 +138,13 @@ after a salvage losses: backup, bucket_type, partitions, effect, cause.`,
 	return cmd
 }
 
-// check validates the flags. It rejects empty names, which an unset shell variable can produce,
-// because they would restore more than intended.
+// check validates the flags.
 func (f *restoreFlags) check(ctl *cli.Session, cmd *cobra.Command, paths []string) (err error) {
 	f.choice.Key = cmp.Or(f.keys...)
 	f.choice.Prefix = cmp.Or(f.prefixes...)
 	c, given := f.choice, cmd.Flags().Changed
 	streamsPipes := f.stream && !namesVault(paths)
 	switch {
-	case slices.Contains(c.Buckets, ""), given("bucket-type") && c.BucketType == "", given("into") && c.Into == "":
-		return exit.Usagef("--bucket, --bucket-type and --into can't be empty")
-	case given("key") && c.Key == "", given("prefix") && c.Prefix == "":
-		return exit.Usagef("--key and --prefix can't be empty")
 	case len(f.keys)+len(f.prefixes) > 1:
 		return exit.Usagef("a restore takes only one --key or --prefix")
 	case (given("key") || given("prefix")) && len(c.Buckets) == 0:
@@ -162,8 +156,6 @@ func (f *restoreFlags) check(ctl *cli.Session, cmd *cobra.Command, paths []strin
 			printing.Name(c.Into), redisdb.Count-1)
 	case given("number") && f.wanted.number < 1:
 		return exit.Usagef("--number %d: backups are numbered from 1", f.wanted.number)
-	case given("from-cluster") && f.wanted.cluster == "":
-		return exit.Usagef("--from-cluster can't be empty")
 	case given("before") && given("number"):
 		return exit.Usagef("--before and --number exclude each other")
 	case f.salvage && f.stream:

@@ -107,8 +107,6 @@ func runExport(ctl *cli.Session, cmd *cobra.Command, f exportFlags, path string)
 	switch {
 	case !f.all && !cmd.Flags().Changed("bucket"):
 		return exit.Usagef(`required flag(s) "bucket" not set: name a bucket, or give --all`)
-	case !f.all && f.bucket == "":
-		return exit.Usagef("--bucket is empty: it must have at least 1 byte")
 	case f.resume && path == "-":
 		return exit.Usagef("--resume needs FILE: an export to stdout can't be resumed")
 	case path != "-" && isIrregular(path):

@@ -36,16 +36,6 @@ func defineRowFlags(cmd *cobra.Command, o *table.Options) {
 	cmd.MarkFlagsMutuallyExclusive("all", "key")
 }
 
-func checkRowFlags(cmd *cobra.Command, o table.Options) error {
-	if cmd.Flags().Changed("key-separator") && o.KeySeparator == "" {
-		return exit.Usagef("--key-separator is empty: different rows would get the same key")
-	}
-	if err := o.Validate(); err != nil {
-		return exit.Usagef("%v", err)
-	}
-	return nil
-}
-
 // exportDelimiter returns the delimiter of the table that --format or the file's name asks for, or 0 for JSON lines.
 func exportDelimiter(format, path string) (byte, error) {
 	delimiters := map[string]byte{".jsonl": 0, ".csv": ',', ".tsv": '\t'}

@@ -145,8 +145,8 @@ func runImport(ctl *cli.Session, cmd *cobra.Command, f importFlags, path string)
 	if f.redisTLSDir != "" {
 		return errRedisTLSDir()
 	}
-	if err := checkRowFlags(cmd, f.rows); err != nil {
-		return err
+	if err := f.rows.Validate(); err != nil {
+		return exit.Usagef("%v", err)
 	}
 	if path != "-" && (backupfile.IsBackup(path) || backupfile.HasBackups(path)) {
 		return exit.New(exit.Failed, `use "ringctl restore"`, "%s holds a backup, which import can't read", path)

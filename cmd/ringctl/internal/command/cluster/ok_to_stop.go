@@ -37,9 +37,6 @@ owners of a key, as with n=1, don't delay a stop: a warning names them.`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: completeMembers(ctl, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if args[0] == "" {
-				return exit.Usagef("NAME is empty: name a member")
-			}
 			r, err := awaitStopAllowed(cmd.Context(), ctl, args[0], wait)
 			if err != nil {
 				return err

@@ -54,9 +54,6 @@ first cluster becomes the current one.`,
 		ValidArgsFunction: ctl.CompleteClusters,
 		RunE: func(_ *cobra.Command, args []string) error {
 			name := args[0]
-			if name == "" {
-				return exit.Usagef("NAME is empty")
-			}
 			return changeConfig(ctl, func(f *clusters.File) (err error) {
 				if len(f.Clusters) == 0 {
 					f.Current = name

@@ -87,7 +87,10 @@ other end of a pipe never reads it.`,
 				return err
 			}
 			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
-				b := c.BucketType(f.key.BucketType).Bucket(bucket)
+				b := c.BucketType(f.key.BucketType).AllBuckets()
+				if bucket != "" {
+					b = c.BucketType(f.key.BucketType).Bucket(bucket)
+				}
 				if f.deleteGroup {
 					return deleteGroup(ctx, ctl, c, b, f.group)
 				}
@@ -113,16 +116,13 @@ other end of a pipe never reads it.`,
 	return cmd
 }
 
-// check validates the flags. It rejects an empty --group or --position-file, which an unset shell
-// variable can produce, because the reader would lose its position and start over.
+// check validates the flags.
 func (f *changesFlags) check(cmd *cobra.Command) error {
 	given := cmd.Flags().Changed
 	fromPosition := f.from != "start" && f.from != "now"
 	switch {
-	case given("group") && f.group == "", given("position-file") && f.positionFile == "":
-		return exit.Usagef("--group and --position-file can't be empty")
-	case given("collection") && (f.collection == "" || cmd.Flags().NArg() == 0):
-		return exit.Usagef("--collection needs a BUCKET and a non-empty name (the part of the keys before the separator)")
+	case f.collection != "" && cmd.Flags().NArg() == 0:
+		return exit.Usagef("--collection needs a BUCKET")
 	case f.collection != "" && f.group != "":
 		return exit.New(exit.Usage, "keep the position with --position-file",
 			"--group can't be used with --collection: a group shares partitions among readers, and a collection is in a single partition")

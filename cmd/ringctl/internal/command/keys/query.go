@@ -109,12 +109,17 @@ func (f *queryFlags) complete(cmd *cobra.Command, index string, term []string) e
 		return exit.Usagef("--as-text applies only to --from, --after, --to and --before")
 	case len(equal) > 0:
 		f.Terms = client.OneOf(equal...)
-	case f.asText:
-		f.Terms = client.TextsBetween(from, to)
-	case hasBounds:
-		f.Terms = client.Between(from, to)
-	default:
+	case hasPrefix:
 		f.Terms = client.BeginsWith(f.prefix)
+	case from != "" && to != "":
+		f.Terms = client.Between(from, to)
+	case from != "":
+		f.Terms = client.AtLeast(from)
+	case to != "":
+		f.Terms = client.AtMost(to)
+	}
+	if f.asText {
+		f.Terms = f.Terms.AsText()
 	}
 	if f.after != "" {
 		f.Terms = f.Terms.WithoutFrom()

@@ -123,6 +123,9 @@ func parseSteps(args []string, key cli.KeyFlags) (steps []transactionStep, err e
 		own := args[1 : 1+len(names)]
 		args = args[1+len(names):]
 		if s.word == "bucket-type" {
+			if own[0] == "" {
+				return nil, exit.Usagef("NAME is empty: name a bucket type")
+			}
 			key.BucketType = own[0]
 			continue
 		}

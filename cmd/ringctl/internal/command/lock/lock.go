@@ -71,7 +71,7 @@ A command line with -- always runs COMMAND, so a lock may have any of their name
 			if cmd.ArgsLenAtDash() != 1 || len(args) < 2 {
 				return exit.Usagef("%s", Usage)
 			}
-			if err := f.check(cmd, args[0]); err != nil {
+			if err := f.check(cmd); err != nil {
 				return err
 			}
 			child, err := findCommand(args[1:])
@@ -117,10 +117,8 @@ func (f *lockFlags) open(ctx context.Context, c *client.Client, name string) (*c
 	return coord.NewLock(ctx, c.BucketType(f.bucketType).Bucket(f.bucket), name, f.ttl)
 }
 
-func (f *lockFlags) check(cmd *cobra.Command, name string) error {
+func (f *lockFlags) check(cmd *cobra.Command) error {
 	switch {
-	case name == "" || f.bucket == "":
-		return exit.Usagef("NAME or --bucket is empty: each must have at least 1 byte")
 	case f.ttl < coord.MinTTL:
 		return exit.Usagef("--ttl %v: it has to be at least %v", f.ttl, coord.MinTTL)
 	case cmd.Flags().Changed("wait") && f.wait <= 0:

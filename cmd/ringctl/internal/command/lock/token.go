@@ -42,7 +42,7 @@ an object: name, and token as a string.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
-			if err := f.check(cmd, name); err != nil {
+			if err := f.check(cmd); err != nil {
 				return err
 			}
 			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
@@ -156,7 +156,7 @@ With "-o json" it prints an object: name, token as a string, and holder.`,
 func (f *lockFlags) withLock(
 	ctl *cli.Session, cmd *cobra.Command, name string, do func(context.Context, *coord.Lock) error,
 ) error {
-	if err := f.check(cmd, name); err != nil {
+	if err := f.check(cmd); err != nil {
 		return err
 	}
 	return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {

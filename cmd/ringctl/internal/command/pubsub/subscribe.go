@@ -38,9 +38,6 @@ what is not text. A gap is the object gap, with reason and ongoing.`,
   ringctl subscribe deployed --count 1`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if f.queue == "" && cmd.Flags().Changed("queue") {
-				return exit.Usagef("--queue is empty: name the queue, or leave the flag out to get every message")
-			}
 			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
 				return f.subscribe(ctx, ctl, c, args[0])
 			})
@@ -52,7 +49,11 @@ what is not text. A gap is the object gap, with reason and ongoing.`,
 }
 
 func (f subscribeFlags) subscribe(ctx context.Context, ctl *cli.Session, c *client.Client, pattern string) error {
-	s, err := c.Subscribe(ctx, pattern, client.InQueue(f.queue))
+	var options []client.SubscribeOption
+	if f.queue != "" {
+		options = append(options, client.InQueue(f.queue))
+	}
+	s, err := c.Subscribe(ctx, pattern, options...)
 	if err != nil {
 		return err
 	}

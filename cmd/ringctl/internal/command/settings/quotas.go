@@ -30,8 +30,8 @@ func (f *quotaFlags) addTo(cmd *cobra.Command, t *ringdv1.BucketType) error {
 	switch {
 	case given("bucket") && given("prefix"):
 		return exit.Usagef("give either --bucket or --prefix")
-	case (given("bucket") || given("prefix")) && (name == "" || !given("bytes-max")):
-		return exit.Usagef("--bucket and --prefix need a name, and --bytes-max")
+	case name != "" && !given("bytes-max"):
+		return exit.Usagef("--bucket and --prefix need --bytes-max")
 	case !given("bytes-max"):
 		return nil
 	}

@@ -3,7 +3,6 @@ package site
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 	"time"
@@ -80,14 +79,6 @@ func defineTypes(ctl *cli.Session, cmd *cobra.Command, to *[]string, usage strin
 	cmd.Flags().StringSliceVar(to, "bucket-type", nil, usage+"; repeated or with commas")
 	cmd.Flags().SetNormalizeFunc(cli.Alias("type", "bucket-type"))
 	cli.Must(cmd.RegisterFlagCompletionFunc("bucket-type", ctl.CompleteBucketTypes))
-	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-		// Reject an empty value, which an unset shell variable can produce: it would select all bucket
-		// types.
-		if cmd.Flags().Changed("bucket-type") && len(*to) == 0 {
-			return errors.New("--bucket-type is empty")
-		}
-		return nil
-	}
 }
 
 func seedCommand(ctl *cli.Session) *cobra.Command {

@@ -41,7 +41,7 @@ var repeats = map[string]string{
 
 func TestCheckRepeats(t *testing.T) {
 	for text, name := range repeats {
-		err := jsonscan.CheckRepeats([]byte(text), new(item))
+		err := jsonscan.CheckFields([]byte(text), new(item))
 		if (err == nil) != (name == "") || err != nil && !strings.Contains(err.Error(), `"`+name+`" twice`) {
 			t.Errorf("%s: got %v, want the field %q", text, err, name)
 		}
@@ -57,7 +57,7 @@ func FuzzCheckRepeats(f *testing.F) {
 		if !json.Valid([]byte(text)) {
 			return
 		}
-		if jsonscan.CheckRepeats([]byte(`{"items":[`+text+`],"items":[]}`), new(item)) == nil {
+		if jsonscan.CheckFields([]byte(`{"items":[`+text+`],"items":[]}`), new(item)) == nil {
 			t.Error("the repeated field was not found")
 		}
 	})
@@ -65,7 +65,8 @@ func FuzzCheckRepeats(f *testing.F) {
 
 func BenchmarkCheckRepeats(b *testing.B) {
 	text := []byte(`{"items":[` + strings.Repeat(`{"key":"account-17","value":{"name":"alice","balance":100}},`, 100) + `{}]}`)
-	for name, read := range map[string]func([]byte, any) error{"decode": json.Unmarshal, "check": jsonscan.CheckRepeats} {
+	check := func(text []byte, target any) error { return jsonscan.CheckFields(text, target) }
+	for name, read := range map[string]func([]byte, any) error{"decode": json.Unmarshal, "check": check} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
 				if err := read(text, new(item)); err != nil {

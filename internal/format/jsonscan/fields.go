@@ -8,19 +8,25 @@ import (
 	"slices"
 )
 
-// CheckRepeats returns an error if text, which encoding/json has decoded into target, sets one
+// CheckFields returns an error if text, which encoding/json has decoded into target, sets one
 // field of a struct or one key of a map twice. The decoder has then dropped the first value, or
 // mixed the two. As in the decoder, the case of letters counts only for the keys of maps. Values
 // that decode themselves, such as a json.RawMessage, are not checked.
-func CheckRepeats(text []byte, target any) error {
-	c := repeatChecker{rest: text}
+//
+// It also returns an error if a struct's field with one of the names in notNull is null. That is allowed
+// beside a null in another field, because some encoders write null for every field that is not set.
+func CheckFields(text []byte, target any, notNull ...string) error {
+	c := fieldChecker{rest: text, notNull: notNull}
 	return c.value(layoutOf(reflect.TypeOf(target)))
 }
 
-// repeatChecker finds duplicate fields in one pass over a JSON text.
-type repeatChecker struct{ rest []byte }
+// fieldChecker finds duplicate and null fields in one pass over a JSON text.
+type fieldChecker struct {
+	rest    []byte
+	notNull []string
+}
 
-func (c *repeatChecker) value(l *typeLayout) error {
+func (c *fieldChecker) value(l *typeLayout) error {
 	c.rest = SkipSpace(c.rest)
 	switch first := c.rest[0]; {
 	case l == nil || (first != '[' && first != '{'):
@@ -34,7 +40,7 @@ func (c *repeatChecker) value(l *typeLayout) error {
 	return c.mapKeys(l.element)
 }
 
-func (c *repeatChecker) array(element *typeLayout) error {
+func (c *fieldChecker) array(element *typeLayout) error {
 	for c.next() {
 		if err := c.value(element); err != nil {
 			return err
@@ -43,8 +49,9 @@ func (c *repeatChecker) array(element *typeLayout) error {
 	return nil
 }
 
-func (c *repeatChecker) structFields(l *typeLayout) error {
+func (c *fieldChecker) structFields(l *typeLayout) error {
 	seen := make([]string, 0, 16)
+	wrongNull, hasOtherNull := "", false
 	for c.next() {
 		f, isKnown := l.fieldNamed(c.name())
 		if isKnown {
@@ -53,14 +60,23 @@ func (c *repeatChecker) structFields(l *typeLayout) error {
 			}
 			seen = append(seen, f.name)
 		}
+		switch isNull := SkipSpace(c.rest)[0] == 'n'; {
+		case isNull && slices.Contains(c.notNull, f.name):
+			wrongNull = f.name
+		case isNull:
+			hasOtherNull = true
+		}
 		if err := c.value(f.layout); err != nil {
 			return err
 		}
 	}
+	if wrongNull != "" && !hasOtherNull {
+		return fmt.Errorf("has null in the field %q: give it a value, or leave it out", wrongNull)
+	}
 	return nil
 }
 
-func (c *repeatChecker) mapKeys(element *typeLayout) error {
+func (c *fieldChecker) mapKeys(element *typeLayout) error {
 	seen := make(map[string]bool)
 	for c.next() {
 		key := string(c.name())
@@ -77,7 +93,7 @@ func (c *repeatChecker) mapKeys(element *typeLayout) error {
 
 // next moves past the bracket or comma before an array's next element, or before an object's next
 // field. If there is none, it moves past the closing bracket and reports false.
-func (c *repeatChecker) next() bool {
+func (c *fieldChecker) next() bool {
 	c.rest = SkipSpace(c.rest)
 	if !isClosing(c.rest[0]) {
 		c.rest = SkipSpace(c.rest[1:])
@@ -92,7 +108,7 @@ func (c *repeatChecker) next() bool {
 func isClosing(c byte) bool { return c == ']' || c == '}' }
 
 // name moves past the name of a field and its colon. It returns the name without quotes and escapes.
-func (c *repeatChecker) name() []byte {
+func (c *fieldChecker) name() []byte {
 	quoted, rest := CutValue(c.rest)
 	c.rest = SkipSpace(rest)[1:]
 	if bytes.IndexByte(quoted, '\\') < 0 {
