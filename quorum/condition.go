@@ -29,8 +29,8 @@ func (p *Put) stepPreRead(now time.Time, e replica.Event, fx *Effects) {
 	p.wait = ringWait{}
 	w := &p.coordinate.Write
 	if found.Err != nil && p.maySkipPreRead() {
-		// The read failed, for example because too few members answered. The value that a put should
-		// replace may remain as a sibling.
+		// The read failed, for example because too few members answered. The vnode still takes the
+		// write if it has all the values that the context names.
 		p.begin(now, fx)
 		return
 	}

@@ -199,7 +199,12 @@ func TestRollbackIsNoticedInEveryMessage(t *testing.T) {
 			ahead.Counter += 2 // the first part of a write may take a dot
 			known, own := set("k", "v"), set("k", "v")
 			known.Known, own.Write.Context.Own = replicated("k", "v", ahead).Object, covering(ahead)
-			b.do(append(writesOf("k", "v", ahead), known, own, replica.AddSeen{Life: b.status().Life, Seen: covering(ahead)})[i])
+			messages := append(writesOf("k", "v", ahead), known, replica.AddSeen{Life: b.status().Life, Seen: covering(ahead)})
+			if i < len(messages) {
+				b.do(messages[i])
+			} else {
+				b.refuses(replica.KindUnavailable, own) // the vnode has lost the write that it should replace
+			}
 			b.noticed(vnode.NoticeOwnDots, 1)
 			b.equal(fmt.Sprint("same actor after message ", i), b.dot(write).Actor == ahead.Actor, false)
 		}

@@ -151,23 +151,20 @@ func TestShortContextDeletesOnlyWhatItFinds(t *testing.T) {
 	k.wantValues(replica.All)
 }
 
-// The deletion's context comes from a put that has missed the value.
-func TestDeletionAfterAPutThatHasMissedAValue(t *testing.T) {
-	k := newOldKey(t, 11)
-	k.via(2, 2)
-	missed := k.mustPut("a", &ringdv1.PutRequest{Context: k.wantValues(1, "old"), Options: oneOwner})
-	k.via(0, 2)
-	k.wantDeletionRefused(k.mustPut("b", &ringdv1.PutRequest{Context: missed}))
-}
-
-// The second put reaches only owners that have missed the first.
-func TestShortContextAfterAMinorityWrite(t *testing.T) {
+// The second put reaches only owners that have missed the first. If it were acknowledged, a deletion
+// would miss the first value too, which would return.
+func TestPutReplacesOnlyWhatItFinds(t *testing.T) {
 	k := newOldKey(t, 11)
 	k.via(2, 2)
 	written := k.mustPut("a", &ringdv1.PutRequest{Context: k.wantValues(1, "old"), Options: oneOwner})
 	k.via(0, 2)
+	_, err := k.tryPut("b", &ringdv1.PutRequest{Context: written})
+	equal(t, "the error", replica.KindOf(err), replica.KindUnavailable)
+	k.wantValues(replica.Quorum, "old")
+
+	k.via(2, nobody)
 	k.mustPut("b", &ringdv1.PutRequest{Context: written})
-	k.wantValues(replica.Quorum, "b")
+	k.wantValues(replica.All, "b")
 }
 
 func TestShortContextOfAbsentKey(t *testing.T) {
