@@ -193,7 +193,7 @@ func (n *newKeysPut) result(now time.Time) Result {
 		}
 		written[n.open[taken]] = replica.WriteResult{
 			Context:  causal.Context{Seen: o.Context},
-			Siblings: len(n.view.shown(o, now).Siblings),
+			Siblings: siblingCount(&n.view, o, now),
 		}
 	}
 	return Result{Written: written}

@@ -78,7 +78,7 @@ func TestResultOfAWrite(t *testing.T) {
 		d.answer("a", preparedOf(o))
 		d.answer("a", replica.Committed{})
 		d.answer("b", replica.StoreAnswer{Durable: true})
-		r, want := d.result, "[true true 2 0]"
+		r, want := d.result, "[true true 2 2]"
 		if ret == replica.ReturnNothing {
 			want = "[true false 0 2]"
 		}
