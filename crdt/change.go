@@ -12,7 +12,8 @@ type Change uint8
 // The values of Change. All except Put replace every sibling that the coordinator stores, even
 // those that the client has not read.
 const (
-	// Put stores the value as it is, replacing the siblings that the write's causal context covers.
+	// Put stores the value as it is, replacing the siblings that the write's causal context covers. It
+	// is for plain values, and for a client's context with the value of a flag that loses in a conflict.
 	Put Change = iota
 	// Assign is for elements, registers and flags. The value is stored as it is.
 	Assign

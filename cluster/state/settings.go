@@ -12,7 +12,7 @@ import (
 // Settings apply to all members. The size limits apply only to requests of clients, not to messages between
 // members.
 type Settings struct {
-	// KeyBytesMax limits the length of a key and of a bucket name. Both are stored in every record.
+	// KeyBytesMax limits the length of a new key and of its bucket's name. Both are stored in every record.
 	KeyBytesMax int `json:"key_bytes_max"`
 	// ValueBytesMax limits a value. Larger values belong in a file store.
 	ValueBytesMax int `json:"value_bytes_max"`

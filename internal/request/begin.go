@@ -39,7 +39,7 @@ func (c *Core) endGet(in *call, r *pendingQuorum) (proto.Message, error) {
 }
 
 func (c *Core) beginPut(in *call, r *ringdv1.PutRequest) bool {
-	if !c.knowsOwners(r.GetKey()) || checks.IsAtMostOnce(r.Options) {
+	if !c.knowsOwners(r.GetKey()) || checks.IsAtMostOnce(r.Options) || c.isLongKey(r.GetKey()) {
 		return false
 	}
 	w, err := c.writeFrom(in.ctx, r)
@@ -60,7 +60,7 @@ func (c *Core) endPut(in *call, r *pendingQuorum) (proto.Message, error) {
 }
 
 func (c *Core) beginDelete(in *call, r *ringdv1.DeleteRequest) bool {
-	if !c.knowsOwners(r.GetKey()) || checks.IsAtMostOnce(r.Options) {
+	if !c.knowsOwners(r.GetKey()) || checks.IsAtMostOnce(r.Options) || c.isLongKey(r.GetKey()) {
 		return false
 	}
 	w, err := c.deletionFrom(in.ctx, r)

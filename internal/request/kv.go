@@ -114,6 +114,9 @@ func (c *Core) writeFrom(ctx context.Context, r *ringdv1.PutRequest) (replica.Wr
 	if err := c.check.CheckNotReserved(key); err != nil {
 		return replica.Write{}, err
 	}
+	if err := c.checkLongKey(ctx, key, limits.KeyBytesMax); err != nil {
+		return replica.Write{}, err
+	}
 	if err := checks.Value(r.Value, limits); err != nil {
 		return replica.Write{}, err
 	}
@@ -154,11 +157,10 @@ func (c *Core) putResponse(
 	out.Version = uint64(register.Version(result.Context))
 	if wanted != replica.ReturnNothing {
 		out.Siblings = checks.SiblingsTo(c.check.Visible(key, result.Object), wanted != replica.ReturnBody)
-		out.SiblingCount = uint32(len(out.Siblings))
+		out.SiblingCount = max(out.SiblingCount, uint32(len(out.Siblings)))
 	}
 	if !checks.May(ctx, account.Read, key.Type, key.Bucket) {
-		// Hide the count from a caller without read access. Identical siblings are merged, so the count
-		// would reveal whether the caller has guessed the stored value.
+		// Hide the count from a caller without read access: it tells what others have written.
 		out.SiblingCount = 0
 	}
 	return out
@@ -190,6 +192,9 @@ func (c *Core) deletionFrom(ctx context.Context, r *ringdv1.DeleteRequest) (repl
 		return replica.Write{}, err
 	}
 	if err := c.check.CheckPlain(ctx, key.Type); err != nil {
+		return replica.Write{}, err
+	}
+	if err := c.checkLongKey(ctx, key, checks.NameBytesMax(clusterState.Settings)); err != nil {
 		return replica.Write{}, err
 	}
 	w := replica.Write{Key: key, Delete: true, IfMatch: r.IfMatch}
@@ -246,6 +251,10 @@ func (c *Core) completeWrite(w *replica.Write, sealed []byte, o *ringdv1.WriteOp
 	}
 	if err != nil {
 		return err
+	}
+	if len(sealed) > 0 && !w.HasCondition() && c.check.IsStrict(w.Key.Type) {
+		// A strict key has no siblings, so only a refusal can spare a value that the client has not read.
+		w.IfMatch = true
 	}
 	if w.IfMatch && (w.Context.Empty() || w.Context.Absent) {
 		// The context is that of a read that found nothing. So the write is allowed only if the key

@@ -56,7 +56,8 @@ func (c *Core) acquireLock(ctx context.Context, r *ringdv1.AcquireLockRequest) (
 	if err := cmp.Or(err, wrongTTL, checkLeaseID(id)); err != nil {
 		return nil, err
 	}
-	if err := checks.Value(r.Value, c.member.State().Settings); err != nil {
+	limits := c.member.State().Settings
+	if err := cmp.Or(c.checkLongKey(ctx, l.Key, limits.KeyBytesMax), checks.Value(r.Value, limits)); err != nil {
 		return nil, err
 	}
 	return keyio.RetryOnConflict(ctx, l.PlainKey, func() (*ringdv1.Lease, error) {

@@ -208,7 +208,7 @@ func (b *batchRun) putNewKeys(c *Core, clusterState *state.State) {
 	ctx, o := b.pipeline.ctx, &bundleBuilder{clusterState: clusterState}
 	for i, item := range b.waiting {
 		r, ok := item.call.request.(*ringdv1.PutRequest)
-		if ok && c.knowsOwners(r.GetKey()) && !checks.IsAtMostOnce(r.Options) {
+		if ok && c.knowsOwners(r.GetKey()) && !checks.IsAtMostOnce(r.Options) && !c.isLongKey(r.GetKey()) {
 			if w, err := c.writeFrom(ctx, r); err == nil {
 				o.add(i, w)
 			}

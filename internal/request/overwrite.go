@@ -43,13 +43,21 @@ func (c *Core) replaceAll(ctx context.Context, w *replica.Write, isResendable bo
 	if err != nil || t.Linearizable { // every write replaces the value of a strict key
 		return err
 	}
-	if _, err := replica.Resolve(t, w.Options); err != nil {
+	quorums, err := replica.Resolve(t, w.Options)
+	if err != nil {
 		// Validate the write quorum first. The read reuses it, and would blame the option "r" instead of
 		// "w".
 		return err
 	}
 	end := keyio.DeadlineAfter(w.Options.Timeout, t)
 	w.Context, err = c.replacedBy(ctx, w, isResendable, end)
+	needsNoMajority := w.Options.W == replica.Unset && quorums.W <= quorums.N/2 && !w.Once
+	if err != nil && replica.KindOf(err) == replica.KindUnavailable && needsNoMajority {
+		// The bucket type takes writes without a majority, so read from only as many owners as a write needs.
+		w.Options.W = replica.Count(quorums.W)
+		w.Options.Timeout = end.Left()
+		w.Context, err = c.replacedBy(ctx, w, isResendable, end)
+	}
 	w.Options.Timeout = end.Left()
 	return err
 }

@@ -1,6 +1,7 @@
 package request
 
 import (
+	"cmp"
 	"context"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -94,8 +95,11 @@ func (c *Core) callFrom(r *ringdv1.CallRequest) (replica.Call, error) {
 		}
 		call.Target = replica.TargetPartition
 		call.Partition = target.Partition
-	} else if _, err := checks.KeyFrom(&ringdv1.Key{Bucket: []byte(r.Service), Key: r.GetKey()}, clusterState.Settings); err != nil {
-		return call, err
+	} else {
+		key, err := checks.KeyFrom(&ringdv1.Key{Bucket: []byte(r.Service), Key: r.GetKey()}, clusterState.Settings)
+		if err := cmp.Or(err, checks.KeyLength(key, clusterState.Settings)); err != nil {
+			return call, err
+		}
 	}
 	if most := clusterState.Settings.ValueBytesMax; len(r.Body) > most {
 		return call, replica.Invalid("body", "has %d bytes, above the limit of %d (value_bytes_max)", len(r.Body), most)

@@ -165,6 +165,9 @@ func (c *Core) transactionKeyFrom(ctx context.Context, k *ringdv1.Key, limits st
 	if !t.Linearizable {
 		return key, checks.NotStrict(key.Type, "a transaction could not lock its keys")
 	}
+	if err := c.checkLongKey(ctx, key, checks.NameBytesMax(limits)); err != nil {
+		return key, err
+	}
 	return key, t.CheckWritable()
 }
 

@@ -146,28 +146,19 @@ func (u *crdtUpdate) add(c *ringdv1.Change, core *Core) error {
 		}
 		return replica.Invalid("changes", "%s can't be applied to a %v", what, kind)
 	}
-	element := func(name []byte) error {
-		if len(name) > u.NameMax {
-			return replica.Invalid("changes", "an element has %d bytes, above the limit of %d", len(name), u.NameMax)
-		}
-		part.Member = &crdt.Member{Name: string(name)}
-		return nil
-	}
 	switch change := c.Change.(type) {
 	case *ringdv1.Change_Increment:
-		if err := checkKind("increment", crdt.Counter); err != nil {
+		if err := cmp.Or(checkKind("increment", crdt.Counter), u.CheckLength(part, "changes")); err != nil {
 			return err
 		}
 		return u.increment(part, change.Increment)
 	case *ringdv1.Change_Add:
-		if err = checkKind("add", crdt.Set, crdt.GrowSet); err == nil {
-			err = element(change.Add)
-		}
+		part.Member = &crdt.Member{Name: string(change.Add)}
+		err = checkKind("add", crdt.Set, crdt.GrowSet)
 	case *ringdv1.Change_Remove:
 		w.Delete = true
-		if err = checkKind("remove", crdt.Set); err == nil {
-			err = element(change.Remove)
-		}
+		part.Member = &crdt.Member{Name: string(change.Remove)}
+		err = checkKind("remove", crdt.Set)
 	case *ringdv1.Change_Assign:
 		w.Value = change.Assign
 		if most := core.member.State().Settings.ValueBytesMax; len(change.Assign) > most {
@@ -197,13 +188,35 @@ func (u *crdtUpdate) add(c *ringdv1.Change, core *Core) error {
 		return replica.Invalid("context",
 			"is missing: an exactly-once removal must say which additions it removes, or a retry could remove a newer one. Fetch the element, and pass the context of its entry")
 	}
+	if !w.Delete {
+		if err := u.CheckLength(part, "changes"); err != nil {
+			return err
+		}
+	}
 	w.Key = u.Part(part)
 	w.Context, err = core.check.Open(w.Key, c.Context)
 	if err != nil {
 		return err
 	}
+	switch {
+	case w.Context.Empty():
+	case kind == crdt.Register:
+		return replica.Invalid("context",
+			"can't protect a later value of a register, where the last write wins: leave it out, or keep the value in a strict key")
+	case kind == crdt.Flag && u.isLosingFlag(w.Value):
+		w.Change = crdt.Put // replace only what the client has read, so that a later change wins
+	}
 	u.put(w)
 	return nil
+}
+
+// isLosingFlag reports whether value is that of a flag, and loses against a concurrent write of the
+// other value.
+func (u *crdtUpdate) isLosingFlag(value []byte) bool {
+	if u.BucketType.Data.DisableWins {
+		return string(value) == string(crdt.Enabled)
+	}
+	return string(value) == string(crdt.Disabled)
 }
 
 // put adds w to the update, replacing any earlier write to the same element or field.
@@ -271,13 +284,9 @@ func (u *crdtUpdate) asOneWrite() (replica.Write, bool) {
 // are removals, and writes that disable an enable-wins flag or enable a disable-wins flag. Without
 // a context, they would lose against the stored value.
 func (u *crdtUpdate) withoutContext() (lacking []*replica.Write) {
-	loses := crdt.Disabled // the flag value that loses against a concurrent write of the other value
-	if u.BucketType.Data.DisableWins {
-		loses = crdt.Enabled
-	}
 	for i := range u.writes {
 		w := &u.writes[i]
-		if (w.Delete || string(w.Value) == string(loses)) && w.Change == crdt.Assign && w.Context.Empty() {
+		if (w.Delete || u.isLosingFlag(w.Value)) && w.Change == crdt.Assign && w.Context.Empty() {
 			lacking = append(lacking, w)
 		}
 	}

@@ -158,7 +158,8 @@ type Change struct {
 	//	*Change_Observe
 	//	*Change_Clear
 	Change isChange_Change `protobuf_oneof:"change"`
-	// context is that of the Entry that is removed, or of the flag that is disabled. Without a context, the change applies
+	// context is that of the Entry that is removed, or of the flag that is changed. An addition since that read stays, and so
+	// does the value of a flag that wins in a conflict. An assign can't have a context. Without a context, the change applies
 	// to everything that owners know by then: as many owners as have to acknowledge the change, or a quorum. An
 	// exactly-once removal needs a context. If a flag is disabled exactly once without a context, siblings that the
 	// client has not read stay.

@@ -347,7 +347,10 @@ type PutRequest struct {
 	ContentType string                 `protobuf:"bytes,3,opt,name=content_type,json=contentType,proto3" json:"content_type,omitempty"`
 	Metadata    map[string]string      `protobuf:"bytes,4,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// context is that of the read whose values this write replaces. Without a context, the value becomes a sibling of
-	// the others.
+	// the others, or replaces the value of a strict key.
+	//
+	// For a strict key, a context implies if_match. But an empty context can't be told from none, so set if_match to write
+	// with the context of a read that may have found no value.
 	Context []byte            `protobuf:"bytes,5,opt,name=context,proto3" json:"context,omitempty"`
 	Options *WriteOptions     `protobuf:"bytes,6,opt,name=options,proto3" json:"options,omitempty"`
 	Return  PutRequest_Return `protobuf:"varint,7,opt,name=return,proto3,enum=ringd.v1.PutRequest_Return" json:"return,omitempty"`
@@ -496,9 +499,9 @@ type PutResponse struct {
 	Context []byte `protobuf:"bytes,1,opt,name=context,proto3" json:"context,omitempty"`
 	// siblings are those of the key after the write, if return asked for them.
 	Siblings []*Sibling `protobuf:"bytes,2,rep,name=siblings,proto3" json:"siblings,omitempty"`
-	// sibling_count is how many siblings the key has after this write, whatever return asked. If it is
-	// above 1, the value stands beside others that the context of the write did not cover. It is 0 if the
-	// member can't tell, or if the user may not read the key.
+	// sibling_count is how many siblings the key has after this write, whatever return asked. Equal siblings count
+	// each, as they do toward siblings_max, although a read shows them as one. If it is above 1, the value stands beside
+	// others that the context of the write did not cover. It is 0 if the member can't tell, or if the user may not read the key.
 	SiblingCount uint32 `protobuf:"varint,3,opt,name=sibling_count,json=siblingCount,proto3" json:"sibling_count,omitempty"`
 	// version is the version that this write gave to a strict key: see Sibling.version. It is 0 if the bucket type is not
 	// strict.
@@ -569,6 +572,7 @@ type DeleteRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Key   *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	// context is that of the read whose values are deleted. Without a context, everything that a quorum knows is deleted.
+	// For a strict key, a context implies if_match. An empty context counts as none, unless if_match is set.
 	Context []byte        `protobuf:"bytes,2,opt,name=context,proto3" json:"context,omitempty"`
 	Options *WriteOptions `protobuf:"bytes,3,opt,name=options,proto3" json:"options,omitempty"`
 	// if_match is as in PutRequest.

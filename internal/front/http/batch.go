@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"sync"
 
 	"google.golang.org/protobuf/proto"
 
@@ -106,11 +107,20 @@ type putItem struct {
 	Key    *textOrNumber `json:"key,omitempty" doc:"A whole number is taken too, and stands for its digits."`
 	KeyB64 []byte        `json:"key_b64,omitempty"`
 	storedValue
-	Context        *string `json:"context,omitempty" doc:"The context of the read whose values the write replaces. Without it, the write replaces what is there."`
+	Context        *string `json:"context,omitempty" doc:"The context of the read whose values the write replaces. Without it, the write replaces what is there. For a strict key, it implies if_match."`
 	IfMatch        bool    `json:"if_match,omitempty" doc:"The write is refused if the key has changed since the read of the context."`
 	IfAbsent       bool    `json:"if_absent,omitempty" doc:"The write is refused if the key has a value."`
 	IfExists       bool    `json:"if_exists,omitempty" doc:"The write is refused if the key has no value."`
 	IdempotencyKey string  `json:"idempotency_key,omitempty" doc:"As the header Idempotency-Key, which counts for the items without this field."`
+}
+
+// hasOnlyEmptyContext reports whether the item has an empty context, and no condition: see isEmptyContext.
+func (item *putItem) hasOnlyEmptyContext() bool {
+	if item.Context == nil || item.IfMatch || item.IfAbsent {
+		return false
+	}
+	context, _ := parseContext(*item.Context) // translate reports the error
+	return isEmptyContext(context)
 }
 
 // translate converts a batch item to the same request that an individual PUT would produce.
@@ -135,7 +145,7 @@ type putResults struct {
 // putResult is the result for one key of a batch write. Either Error or the other fields are set.
 type putResult struct {
 	Context      string   `json:"context,omitempty"`
-	SiblingCount uint32   `json:"sibling_count,omitempty" doc:"How many siblings the key has now, if the member can tell."`
+	SiblingCount uint32   `json:"sibling_count,omitempty" doc:"How many siblings the key has now, equal ones included, if the member can tell."`
 	Version      string   `json:"version,omitempty" doc:"The version of a strict key, in decimal."`
 	Error        *problem `json:"error,omitempty"`
 }
@@ -146,8 +156,15 @@ func batchPut(x *requestState) (err error) {
 		return err
 	}
 	requests := make([]proto.Message, len(given.Items))
+	isStrict := sync.OnceValues(x.isStrict)
 	for i := range given.Items {
-		requests[i], err = given.Items[i].translate(x)
+		item := &given.Items[i]
+		if item.hasOnlyEmptyContext() {
+			if item.IfMatch, err = isStrict(); err != nil {
+				return err
+			}
+		}
+		requests[i], err = item.translate(x)
 		if err != nil {
 			return wrongItem(i, err)
 		}

@@ -104,7 +104,19 @@ type change struct {
 	Observe    *string    `json:"observe,omitempty" doc:"Is added to a HyperLogLog."`
 	ObserveB64 []byte     `json:"observe_b64,omitempty"`
 	Clear      bool       `json:"clear,omitempty" doc:"Removes everything in the field, or in the object."`
-	Context    string     `json:"context,omitempty" doc:"The context of the entry that is removed. If stale, a clear fails."`
+	Context    *string    `json:"context,omitempty" doc:"The context of the entry that is removed, or of the flag that is changed. Later changes stay. If stale, a clear fails."`
+}
+
+// parseContext returns the change's context, or nil if it has none. It refuses an empty context where
+// it would count as none, and so undo changes that the client has not read.
+func (c *change) parseContext() ([]byte, error) {
+	context, err := parseGiven("context", orZero(c.Context), parseContext)
+	mayUndo := c.Remove != nil || c.RemoveB64 != nil || c.Enable != nil || c.Clear
+	if err == nil && mayUndo && c.Context != nil && len(context) == 0 {
+		return nil, replica.Invalid("context",
+			"is empty, so the read has found nothing to undo: leave the change out, or send it without a context to apply it to whatever is there")
+	}
+	return context, err
 }
 
 func (c *change) translate() (*ringdv1.Change, error) {
@@ -112,7 +124,7 @@ func (c *change) translate() (*ringdv1.Change, error) {
 	remove, errRemove := bytesOf("remove", c.Remove, c.RemoveB64)
 	assign, errAssign := bytesOf("assign", c.Assign, c.AssignB64)
 	observe, errObserve := bytesOf("observe", c.Observe, c.ObserveB64)
-	context, errContext := parseGiven("context", c.Context, parseContext)
+	context, errContext := c.parseContext()
 	if err := cmp.Or(errAdd, errRemove, errAssign, errObserve, errContext); err != nil {
 		return nil, err
 	}

@@ -114,7 +114,7 @@ var (
 	headerModified = &responseHeader{"Last-Modified", "When the value was written."}
 	headerExpiry   = &responseHeader{"Ringd-Expiry", "When the value expires, in RFC 3339."}
 	headerVersion  = &responseHeader{"Ringd-Version", "The version of a strict key."}
-	headerSiblings = &responseHeader{"Ringd-Siblings", "How many siblings the key has."}
+	headerSiblings = &responseHeader{"Ringd-Siblings", "How many siblings the key has. After a write, equal ones count too."}
 )
 
 func (x *requestState) set(h *responseHeader, value string) { x.w.Header()[h.name] = []string{value} }
@@ -269,6 +269,21 @@ func (o *requestOptions) replaces() ([]byte, error) {
 	return o.ifMatch, nil
 }
 
+// isEmptyContext reports whether a request has named the context of a read that found no value.
+//
+// For a strict key, a context is a condition. The member sees to that, but can't tell an empty context
+// from none. So this front end sets if_match for it.
+func isEmptyContext(context []byte) bool { return context != nil && len(context) == 0 }
+
+// isStrict reports whether the request's bucket type is strict.
+func (x *requestState) isStrict() (bool, error) {
+	if x.names.bucketType == "" { // the default type is never strict
+		return false, nil
+	}
+	t, err := x.describeType()
+	return orZero(t.Strict), err
+}
+
 // put returns the request that stores a value. Without a context or a condition, it overwrites, as
 // HTTP promises of PUT.
 func (o *requestOptions) put(key *ringdv1.Key, value []byte, contentType string) (proto.Message, error) {
@@ -283,6 +298,7 @@ func (o *requestOptions) put(key *ringdv1.Key, value []byte, contentType string)
 	if o.keepsTTL && !o.ifAbsent { // a new key has no expiry to keep
 		r := o.putKeepingTTL(key, value, contentType)
 		r.Options = write
+		r.IfMatch = context // only strict keys take keep_ttl, and their context is a condition
 		return r, nil
 	}
 	if context == nil && !o.ifAbsent {
@@ -302,6 +318,13 @@ func putKey(x *requestState) error {
 	contentType := x.r.Header.Get("Content-Type")
 	if err := checkText("Content-Type", contentType); err != nil {
 		return err
+	}
+	if o := &x.options; isEmptyContext(o.context) && o.ifMatch == nil && !o.ifAbsent {
+		if isStrict, err := x.isStrict(); err != nil {
+			return err
+		} else if isStrict {
+			o.ifMatch = o.context
+		}
 	}
 	write, err := x.options.put(x.key(), x.body, contentType)
 	if err != nil {
@@ -351,8 +374,7 @@ func (o *requestOptions) delete(key *ringdv1.Key) (*ringdv1.DeleteRequest, error
 	}
 	// An empty causal context should delete nothing, but the member would treat it as absent and delete
 	// all values. So make such a delete conditional.
-	isEmptyContext := context != nil && len(context) == 0
-	ifMatch := o.ifMatch != nil || isEmptyContext
+	ifMatch := o.ifMatch != nil || isEmptyContext(context)
 	return &ringdv1.DeleteRequest{
 		Key:       key,
 		Context:   context,

@@ -123,7 +123,7 @@ var (
 		name:     "Ringd-Context",
 		isHeader: true,
 		schema:   text,
-		doc:      "The context of the read whose values the write replaces.",
+		doc:      "The context of the read whose values the write replaces. For a strict key, it counts as If-Match.",
 		set:      func(o *requestOptions, v string) (err error) { o.context, err = parseContext(v); return err },
 	}
 	paramIfMatch = &param{

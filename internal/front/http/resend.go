@@ -60,11 +60,9 @@ func (x *requestState) checkResendHeaders() error {
 		return nil
 	case !o.isResendable:
 		return replica.Invalid(paramResent.name, "needs the Ringd-Request-Id of the first attempt")
-	case x.names.bucketType == "": // the default type is never strict
-		return nil
 	}
-	t, err := x.describeType()
-	if err == nil && orZero(t.Strict) { // a strict key ignores the option, and could apply the write twice
+	isStrict, err := x.isStrict()
+	if isStrict { // a strict key ignores the option, and could apply the write twice
 		return replica.Invalid(paramResent.name,
 			"is not for strict bucket types: send their writes with an Idempotency-Key, from the first attempt on")
 	}

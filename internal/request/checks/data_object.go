@@ -6,6 +6,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
@@ -16,17 +17,16 @@ import (
 type DataObject struct {
 	Key        replica.Key // the key that the client uses, not that of a stored part
 	BucketType replica.BucketType
-	// NameMax bounds the names of fields and elements, in bytes.
-	NameMax int
+	limits     state.Settings
 }
 
 // DataObjectFrom checks a key and returns the object that it names. The bucket type must have a data type.
 func (c *Checker) DataObjectFrom(ctx context.Context, k *ringdv1.Key) (DataObject, error) {
-	state, err := c.State()
+	clusterState, err := c.State()
 	if err != nil {
 		return DataObject{}, err
 	}
-	limits := LimitsFor(ctx, state.Settings)
+	limits := LimitsFor(ctx, clusterState.Settings)
 	key, err := KeyFrom(k, limits)
 	if err != nil {
 		return DataObject{}, err
@@ -39,7 +39,24 @@ func (c *Checker) DataObjectFrom(ctx context.Context, k *ringdv1.Key) (DataObjec
 		return DataObject{}, replica.Invalid("key",
 			"the objects of bucket type %q are plain values: put, get and delete them, or name a bucket type that was created with a data type", key.Type)
 	}
-	return DataObject{Key: key, BucketType: t, NameMax: limits.KeyBytesMax}, nil
+	return DataObject{Key: key, BucketType: t, limits: limits}, nil
+}
+
+// CheckLength returns an error if a name of the part p exceeds key_bytes_max: that of its bucket, its
+// key, a field or an element. It is for writes that store a value, since reads and removals take any
+// name. An error about an element names requestField.
+func (w DataObject) CheckLength(p crdt.Part, requestField string) error {
+	most := w.limits.KeyBytesMax
+	for _, f := range p.Fields {
+		if len(f.Name) > most {
+			return replica.Invalid("fields", "a field's name has %d bytes: use 1 to %d", len(f.Name), most)
+		}
+	}
+	if p.Member != nil && len(p.Member.Name) > most {
+		return replica.Invalid(requestField, "an element has %d bytes, above the limit of %d (key_bytes_max)",
+			len(p.Member.Name), most)
+	}
+	return KeyLength(w.Key, w.limits)
 }
 
 // Bounded returns a context that ends after the request's timeout. A request that calls the member several
@@ -69,8 +86,8 @@ func (w DataObject) FieldsFrom(fields []*ringdv1.Field) ([]crdt.Field, crdt.Kind
 			return nil, kind, replica.Invalid("fields",
 				"a field of a map can't be a %v: use a counter, set, map, register or flag", kind)
 		}
-		if n := len(f.GetName()); n == 0 || n > w.NameMax {
-			return nil, kind, replica.Invalid("fields", "a field's name has %d bytes: use 1 to %d", n, w.NameMax)
+		if len(f.GetName()) == 0 {
+			return nil, kind, replica.Invalid("fields", "a field's name has 0 bytes: use 1 to %d", w.limits.KeyBytesMax)
 		}
 		out = append(out, crdt.Field{Kind: kind, Name: string(f.GetName())})
 	}
@@ -117,10 +134,6 @@ func (w DataObject) PartFrom(e *ringdv1.Entry) (crdt.Part, error) {
 	}
 	part := crdt.Part{Fields: fields}
 	if kind == crdt.Set || kind == crdt.GrowSet {
-		if n := len(e.GetElement()); n > w.NameMax {
-			return part, replica.Invalid("entry", "an element has %d bytes, above the limit of %d (key_bytes_max)",
-				n, w.NameMax)
-		}
 		part.Member = &crdt.Member{Name: string(e.GetElement())}
 	}
 	return part, nil

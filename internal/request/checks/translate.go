@@ -1,6 +1,7 @@
 package checks
 
 import (
+	"cmp"
 	"crypto/rand"
 	"slices"
 	"strings"
@@ -16,7 +17,8 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// KeyFrom checks a key and translates it.
+// KeyFrom checks a key and translates it. It takes names of any length, because the key may have been
+// stored under a higher key_bytes_max. A request that may create the key also needs [KeyLength].
 func KeyFrom(k *ringdv1.Key, limits state.Settings) (replica.Key, error) {
 	if k == nil {
 		return replica.Key{}, replica.Invalid("key", "is missing")
@@ -28,13 +30,26 @@ func KeyFrom(k *ringdv1.Key, limits state.Settings) (replica.Key, error) {
 	if len(k.Key) == 0 {
 		return replica.Key{}, replica.Invalid("key", "is empty: use 1 to %d bytes", limits.KeyBytesMax)
 	}
-	if len(k.Key) > limits.KeyBytesMax {
-		return replica.Key{}, replica.Invalid("key", "has %d bytes, above the limit of %d (key_bytes_max)",
-			len(k.Key), limits.KeyBytesMax)
-	}
 	names := string(k.Bucket) + string(k.Key) // bucket and key share one allocation
 	return replica.Key{Type: typeName, Bucket: names[:len(k.Bucket)], Key: names[len(k.Bucket):]}, nil
 }
+
+// KeyLength returns an error if the name of k, or of its bucket, exceeds key_bytes_max.
+func KeyLength(k replica.Key, limits state.Settings) error {
+	return cmp.Or(nameLength("bucket", len(k.Bucket), limits), nameLength("key", len(k.Key), limits))
+}
+
+func nameLength(field string, bytes int, limits state.Settings) error {
+	if bytes <= limits.KeyBytesMax {
+		return nil
+	}
+	return replica.Invalid(field, "has %d bytes, above the limit of %d (key_bytes_max)", bytes, limits.KeyBytesMax)
+}
+
+// NameBytesMax bounds the names in requests that create no key, but that send these names to all
+// partitions or leave a record of them. It is far above the default of key_bytes_max, so that such
+// requests still reach the keys that were stored before that setting was lowered.
+func NameBytesMax(limits state.Settings) int { return max(limits.KeyBytesMax, 64<<10) }
 
 // BucketFrom validates the names of a bucket and its type. It returns them as a replica.Key whose
 // Key field is empty.
@@ -42,6 +57,9 @@ func BucketFrom(typeName string, bucket []byte, limits state.Settings) (replica.
 	typeName, err := checkBucket(typeName, bucket, limits)
 	if err != nil {
 		return replica.Key{}, err
+	}
+	if len(bucket) > NameBytesMax(limits) {
+		return replica.Key{}, nameLength("bucket", len(bucket), limits)
 	}
 	return replica.Key{Type: typeName, Bucket: string(bucket)}, nil
 }
@@ -54,10 +72,6 @@ func checkBucket(typeName string, bucket []byte, limits state.Settings) (string,
 	}
 	if len(bucket) == 0 {
 		return "", replica.Invalid("bucket", "is empty: use 1 to %d bytes", limits.KeyBytesMax)
-	}
-	if len(bucket) > limits.KeyBytesMax {
-		return "", replica.Invalid("bucket", "has %d bytes, above the limit of %d (key_bytes_max)",
-			len(bucket), limits.KeyBytesMax)
 	}
 	return typeName, nil
 }

@@ -111,7 +111,7 @@ func (s *Service) groupsRestoreFrom(r *ringdv1.RefuseRestoredGroupsRequest) (out
 		if err := checkGroup(g.GetName()); err != nil {
 			return out, err
 		}
-		if len(g.Bucket) > clusterState.Settings.KeyBytesMax {
+		if len(g.Bucket) > checks.NameBytesMax(clusterState.Settings) {
 			// The bucket name is too long to store, so this group can't be blocked by name. It
 			// could become usable if key_bytes_max is raised, so mark the list of names as
 			// incomplete.

@@ -81,7 +81,7 @@ func (s *Service) collectionFrom(
 		err = replica.Invalid("collection", "needs a bucket")
 	case t.Separator == "":
 		err = replica.Invalid("collection", "bucket type %q has no separator, and so no collections", t.Name)
-	case len(name) > clusterState.Settings.KeyBytesMax:
+	case len(name) > checks.NameBytesMax(clusterState.Settings):
 		err = replica.Invalid("collection", "has %d bytes, above the limit of %d (key_bytes_max)",
 			len(name), clusterState.Settings.KeyBytesMax)
 	case rest != "":

@@ -18,7 +18,12 @@ import (
 // idempotentRequest is a request with an idempotency key. It is a CallRequest, or any message with
 // a "request_id" field and an "options" field of type WriteOptions. A new kind of write needs only
 // these two fields to support idempotency keys.
-type idempotentRequest struct{ proto.Message }
+type idempotentRequest struct {
+	proto.Message
+	// impliesMatch is true for a put or a deletion of a strict key that has a context. Such a context is a
+	// condition, even without if_match.
+	impliesMatch bool
+}
 
 // options returns the request's write options, or nil for a CallRequest.
 func (r idempotentRequest) options() *ringdv1.WriteOptions {
@@ -113,7 +118,7 @@ func (r idempotentRequest) condition() (context []byte, exists bool) {
 		GetIfMatch() bool
 		GetContext() []byte
 	}:
-		if m.GetIfMatch() {
+		if m.GetIfMatch() || r.impliesMatch {
 			return m.GetContext(), true
 		}
 	}
@@ -130,7 +135,7 @@ func (r idempotentRequest) copyWithID(id []byte) idempotentRequest {
 	if options := fields.ByName("options"); options != nil {
 		m.Mutable(options)
 	}
-	return idempotentRequest{m.Interface()}
+	return idempotentRequest{m.Interface(), r.impliesMatch}
 }
 
 // content encodes what a retry must repeat. It omits the options, because a retry may use another

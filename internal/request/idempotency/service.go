@@ -86,7 +86,14 @@ func (s *Service) Do(
 	if err != nil {
 		return nil, err
 	}
-	r := idempotentRequest{request}
+	r := idempotentRequest{Message: request}
+	if m, ok := request.(interface{ GetContext() []byte }); ok && len(m.GetContext()) > 0 {
+		t, err := s.member.BucketType(ctx, on.Type)
+		if err != nil {
+			return nil, err
+		}
+		r.impliesMatch = t.Linearizable
+	}
 	a := &keyedAttempt{
 		service: s, op: op, request: r, key: idempotencyKeyFrom(request.(requestWithID).GetRequestId()),
 		target: replica.Key{Type: on.Type, Bucket: string(on.Bucket), Key: string(r.storedKey().GetKey())},

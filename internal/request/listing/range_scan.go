@@ -64,7 +64,7 @@ func (s *Service) newRangeScan(ctx context.Context, r rangeRequest, q ordered.Qu
 	if err != nil {
 		return nil, err
 	}
-	if n := max(len(namedKey(q.Keys.From)), len(q.Keys.To)); n > clusterState.Settings.KeyBytesMax {
+	if n := max(len(namedKey(q.Keys.From)), len(q.Keys.To)); n > checks.NameBytesMax(clusterState.Settings) {
 		return nil, replica.Invalid("range", "has a prefix or a bound of %d bytes, and key_bytes_max is %d",
 			n, clusterState.Settings.KeyBytesMax)
 	}

@@ -84,6 +84,9 @@ func (s *Service) newEntryRestore(ctx context.Context, r *ringdv1.Record) (*entr
 	if err != nil {
 		return nil, err
 	}
+	if err := of.CheckLength(part, "entry"); err != nil {
+		return nil, err
+	}
 	e := &entryRestore{
 		service: s,
 		of:      of,

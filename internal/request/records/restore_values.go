@@ -124,6 +124,9 @@ func (s *Service) restoreStrict(
 func (s *Service) valuesFrom(ctx context.Context, r *ringdv1.Record) (replica.Key, []causal.Sibling, error) {
 	limits := checks.LimitsFor(ctx, s.member.State().Settings)
 	key, err := checks.KeyFrom(r.Key, limits)
+	if err == nil {
+		err = checks.KeyLength(key, limits)
+	}
 	if err != nil {
 		return key, nil, err
 	}
