@@ -257,6 +257,10 @@ func (e *endpoint) unary(ctx context.Context, a *requestAttempt) (*ringdv1.Pipel
 		var got *ringdv1.PutResponse
 		got, failure = kv.Put(ctx, r.Put)
 		out.Response = &ringdv1.PipelineResponse_Put{Put: got}
+	case *ringdv1.PipelineRequest_Overwrite:
+		var got *ringdv1.PutResponse
+		got, failure = ringdv1.NewValuesClient(cc).Overwrite(ctx, r.Overwrite)
+		out.Response = &ringdv1.PipelineResponse_Overwrite{Overwrite: got}
 	case *ringdv1.PipelineRequest_Delete:
 		var got *ringdv1.DeleteResponse
 		got, failure = kv.Delete(ctx, r.Delete)

@@ -158,7 +158,8 @@ func (s *bucketTypeState) learn(strict bool) {
 func (s *bucketTypeState) learnFrom(r *ringdv1.PipelineResponse) {
 	found := r.GetGet().GetSiblings()
 	readHasVersion := len(found) > 0 && found[0].GetVersion() != 0
-	provesStrict := r.GetPut().GetVersion() != 0 || r.GetTransact() != nil || readHasVersion
+	writeHasVersion := r.GetPut().GetVersion() != 0 || r.GetOverwrite().GetVersion() != 0
+	provesStrict := writeHasVersion || r.GetTransact() != nil || readHasVersion
 	if provesStrict && !s.isStrict() {
 		s.learn(true)
 	}

@@ -16,12 +16,12 @@ import (
 // is not an error if the key has no value, unless the delete has the option [IfExists].
 //
 // With Replaces, a nil context is the same as omitting the option. The empty context that Get
-// returns for a key that was never written deletes nothing, in any bucket type.
+// returns for a key that was never written deletes nothing.
 //
-// For a strict key, Replaces with a non-empty context deletes the current value, even if that is
-// newer than the context. Use IfMatch to delete only the value that was read.
+// For a strict key, Replaces is a condition, like IfMatch.
 func (b *Bucket) Delete(ctx context.Context, key string, opts ...DeleteOption) (Written, error) {
 	d := b.delete(key, opts)
+	new(strictnessOnce).matchIfStrict(ctx, b, &d.opHeader, &d.settings)
 	if b.needsContextRead(d) {
 		var cancel context.CancelFunc
 		ctx, cancel = b.c.bounded(ctx)
@@ -30,7 +30,7 @@ func (b *Bucket) Delete(ctx context.Context, key string, opts ...DeleteOption) (
 		if err != nil || len(all) == 0 {
 			return Written{}, err
 		}
-		d.settings.context = all
+		d.settings.context = b.contextToReplace(all)
 	}
 	if d.coversNothing() {
 		return Written{Context: d.settings.context}, nil
@@ -59,8 +59,10 @@ func (b *Bucket) BatchDelete(ctx context.Context, items []DeleteItem, opts ...De
 	results := make([]DeleteResult, len(items))
 	var ops []operation
 	var itemIndexes []int // the index in items of each element of ops
+	var strictness strictnessOnce
 	for i, item := range items {
 		deletes[i] = b.delete(item.Key, slices.Concat(opts, item.Options))
+		strictness.matchIfStrict(ctx, b, &deletes[i].opHeader, &deletes[i].settings)
 		if b.needsContextRead(deletes[i]) {
 			ops = append(ops, b.readContextOp(item.Key, &deletes[i].settings))
 			itemIndexes = append(itemIndexes, i)
@@ -68,8 +70,10 @@ func (b *Bucket) BatchDelete(ctx context.Context, items []DeleteItem, opts ...De
 	}
 	for j, o := range b.c.batch(ctx, ops, callBatchGet) {
 		i := itemIndexes[j]
-		deletes[i].settings.context, results[i].Err = ops[j].(*getOp).contextFrom(o.response, o.err)
-		if len(deletes[i].settings.context) == 0 {
+		var found Context
+		found, results[i].Err = ops[j].(*getOp).contextFrom(o.response, o.err)
+		deletes[i].settings.context = b.contextToReplace(found)
+		if len(found) == 0 {
 			deletes[i] = nil // the read has failed, or there is nothing to delete
 		}
 	}
@@ -121,7 +125,7 @@ func (b *Bucket) needsContextRead(d *deleteOp) bool {
 // coversNothing reports whether d carries an empty causal context, as read from a key without a
 // value. A member would treat that as a missing context, and delete everything.
 func (d *deleteOp) coversNothing() bool {
-	return d.settings.context != nil && len(d.settings.context) == 0 && !d.settings.ifMatch
+	return d.settings.hasOnlyContext() && len(d.settings.context) == 0 && d.invalidErr == nil
 }
 
 // prepare sets the fields that all attempts share.

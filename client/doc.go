@@ -91,7 +91,7 @@
 // fails or is silent. It waits four times Config.AttemptAfter for an owner that is only slow. If an
 // attempt of a write may have been applied, the next step depends on the write:
 //
-//   - A write with IfMatch and the context of a value is sent again. Success means that it was
+//   - A write with the context of a value is sent again. Success means that it was
 //     applied once, and [ErrPrecondition] means that it never will be. The error is [ErrUnknown]
 //     only if time runs out, or if an answer is lost and the key was written more than 16 times
 //     since it was read.
@@ -99,7 +99,8 @@
 //   - Any other write ends with ErrUnknown, because a second attempt might overwrite a later value.
 //
 // A program need not tell the client which types are strict. The client asks the cluster about a
-// bucket type before its first conditional write, and before its first retry of a write to that type.
+// bucket type before its first write with a condition or a context, and before its first retry of a
+// write to that type.
 //
 // [Client.RunTransaction] reads and changes several strict keys together, and [Client.Transact] does so in one request.
 //

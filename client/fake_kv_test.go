@@ -114,6 +114,20 @@ func (m *member) Put(ctx context.Context, r *ringdv1.PutRequest) (*ringdv1.PutRe
 	return a.GetPut(), nil
 }
 
+// memberValues is a member's service Values.
+type memberValues struct {
+	ringdv1.UnimplementedValuesServer
+	m *member
+}
+
+func (v memberValues) Overwrite(ctx context.Context, r *ringdv1.OverwriteRequest) (*ringdv1.PutResponse, error) {
+	a := v.m.answer(ctx, &ringdv1.PipelineRequest{Request: &ringdv1.PipelineRequest_Overwrite{Overwrite: r}}, "unary")
+	if d := a.GetError(); d != nil {
+		return nil, statusOf(d)
+	}
+	return a.GetOverwrite(), nil
+}
+
 func (m *member) Delete(ctx context.Context, r *ringdv1.DeleteRequest) (*ringdv1.DeleteResponse, error) {
 	a := m.answer(ctx, &ringdv1.PipelineRequest{Request: &ringdv1.PipelineRequest_Delete{Delete: r}}, "unary")
 	if d := a.GetError(); d != nil {

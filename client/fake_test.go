@@ -219,6 +219,7 @@ func (c *cluster) appliedOnce(t *testing.T, id client.RequestID) {
 func (m *member) start(tcp bool, options ...grpc.ServerOption) {
 	s := grpc.NewServer(append(options, grpc.MaxRecvMsgSize(32<<20))...)
 	ringdv1.RegisterKVServer(s, m)
+	ringdv1.RegisterValuesServer(s, memberValues{m: m})
 	ringdv1.RegisterAdminServer(s, m)
 	ringdv1.RegisterDataTypesServer(s, m)
 	healthpb.RegisterHealthServer(s, memberHealth{m: m})

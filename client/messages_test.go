@@ -53,6 +53,15 @@ func TestFieldsOfPlainValues(t *testing.T) {
 	})
 }
 
+func TestOverwriteAtMember(t *testing.T) {
+	scripted(t, func(t *testing.T, s *script, b *client.Bucket) {
+		ctx := t.Context()
+		s.expect(`overwrite{value:"v" options{}}`, timedOut, `overwrite{value:"v" options{resent:true}}`, `overwrite{sibling_count:1}`)
+		w, err := b.Put(ctx, "k", []byte("v"), client.OverwriteAtMember())
+		same(t, results(w.SiblingCount, err), 1, nil)
+	})
+}
+
 // A delete without a context and an overwrite read the key once. All their attempts replace what that read found.
 func TestWritesThatReadFirst(t *testing.T) {
 	scripted(t, func(t *testing.T, s *script, b *client.Bucket) {

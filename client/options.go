@@ -183,11 +183,22 @@ func Sloppy(on bool) SloppyOption { return SloppyOption(on) }
 
 // Replaces makes a write replace the values of the read that returned the causal context c. Without
 // this option, the new value becomes a sibling of the existing ones.
+//
+// For a strict key, Replaces is a condition, like [IfMatch]. A nil context is the same as omitting the
+// option. With last-write-wins, the newest write wins, whatever its context.
 func Replaces(c Context) WriteOption { return func(s *writeSettings) { s.context = c } }
 
 // Overwrite makes a put replace the key's current values, which the client first finds with a
 // quorum read. A value that is written between that read and the put remains as a sibling.
 func Overwrite() PutOption { return putOption(func(p *putOp) { p.overwrite = true }) }
+
+// OverwriteAtMember is like [Overwrite], but a member reads the key, as for a PUT over HTTP. That saves
+// a round trip, needs no grant to read, and needs no more owners than [W] asks for. But if the put
+// ends with [ErrUnknown], it may still be applied later, and then replaces what the key has by that
+// time. In a batch, the option is the same as Overwrite.
+func OverwriteAtMember() PutOption {
+	return putOption(func(p *putOp) { p.overwrite, p.isReadByMember = true, true })
+}
 
 // IfMatch is like [Replaces], but the write fails with [ErrPrecondition] if the key was written
 // after the read that returned c. If c comes from a read that found no value, the write succeeds

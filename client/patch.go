@@ -53,8 +53,7 @@ const (
 
 func (b *Bucket) patchOp(key string, format patchFormat, patch []byte, opts []PutOption) *patchOp {
 	op := &patchOp{b.put(key, patch, opts), format}
-	hasReplaces := op.settings.context != nil && !op.settings.ifMatch
-	if op.overwrite || op.ifAbsent || hasReplaces {
+	if op.overwrite || op.ifAbsent || op.settings.hasOnlyContext() {
 		op.invalidErr = invalid("options",
 			"a patch modifies the existing value, so it can't be combined with Overwrite, Replaces or IfAbsent: use IfMatch to require a version")
 	}

@@ -310,6 +310,8 @@ func matchesRequest(r *ringdv1.PipelineResponse, to *ringdv1.PipelineRequest) bo
 		return r.GetGet() != nil
 	case *ringdv1.PipelineRequest_Put:
 		return r.GetPut() != nil
+	case *ringdv1.PipelineRequest_Overwrite:
+		return r.GetOverwrite() != nil
 	case *ringdv1.PipelineRequest_Expire:
 		return r.GetExpire() != nil
 	case *ringdv1.PipelineRequest_Insert:

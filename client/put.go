@@ -19,8 +19,8 @@ type Written struct {
 	// Siblings are the siblings that the key has after the write, if [ReturnBody] or [ReturnHead] asked for them.
 	Siblings []Sibling
 	// SiblingCount is how many siblings the key has after a put. It is set regardless of the
-	// options. If it is above 1, the key has other values that the put did not replace. It is 0 if
-	// the member can't tell.
+	// options. If it is above 1, the key has other values that the put did not replace. Equal values
+	// count each, although a read shows them as one. It is 0 if the member can't tell.
 	SiblingCount int
 	// Version is the version that a put gave to a strict key: see [Sibling]. It is 0 after a
 	// delete, and for other keys.
@@ -29,27 +29,35 @@ type Written struct {
 	RequestID RequestID
 }
 
-// Put writes a value. The options [Replaces], [IfMatch] and [Overwrite] say which existing values
-// to replace. Without these options, the new value becomes a sibling of the existing ones. A strict
-// key has no siblings: a put replaces its value.
+// Put writes a value. The options [Replaces] and [Overwrite] say which existing values to replace.
+// Without these options, the new value becomes a sibling of the existing ones. A strict key has no
+// siblings: a put replaces its value, and Replaces is a condition.
 func (b *Bucket) Put(ctx context.Context, key string, value []byte, opts ...PutOption) (Written, error) {
 	p := b.put(key, value, opts)
-	if p.needsPatch() {
+	p.matchIfStrict(ctx, b, new(strictnessOnce))
+	switch {
+	case p.needsPatch():
 		return b.c.patch(ctx, &patchOp{p, wholeValue})
+	case b.needsOverwrite(p):
+		return b.putOver(ctx, p)
 	}
-	if p.overwrite {
-		var cancel context.CancelFunc
-		ctx, cancel = b.c.withProgressTimeout(ctx)
-		defer cancel()
-		if err := b.overwrite(ctx, p)[0]; err != nil {
-			return Written{}, err
-		}
-	}
-	r, err := b.c.do(ctx, p)
+	return b.c.sendPut(ctx, p)
+}
+
+func (c *Client) sendPut(ctx context.Context, p *putOp) (Written, error) {
+	r, err := c.do(ctx, p)
 	if err != nil {
 		return Written{}, err
 	}
 	return p.result(r.GetPut()), nil
+}
+
+// matchIfStrict makes the put's context a condition if the key is strict, unless other options say what
+// the put replaces.
+func (p *putOp) matchIfStrict(ctx context.Context, b *Bucket, o *strictnessOnce) {
+	if !p.ifAbsent && !p.overwrite {
+		o.matchIfStrict(ctx, b, &p.opHeader, &p.settings)
+	}
 }
 
 func (b *Bucket) put(key string, value []byte, opts []PutOption) *putOp {
@@ -72,6 +80,8 @@ type putOp struct {
 	metadata    map[string]string
 	ifAbsent    bool
 	overwrite   bool
+	// isReadByMember is set with overwrite if a member finds the values to replace.
+	isReadByMember bool
 	// At most one of ttl and expiry is set. The expiry is in Unix milliseconds.
 	ttl      *durationpb.Duration
 	expiry   *int64
@@ -86,6 +96,10 @@ func (p *putOp) prepare() {
 	p.needsStrict = p.needsStrict || p.ifAbsent
 	p.returnsValues = p.answer == ringdv1.PutRequest_RETURN_BODY
 	p.protoKey = protoKey(p.key)
+	if s := &p.settings; p.overwrite && !s.ifExists && (p.ifAbsent || s.ifMatch || len(s.context) > 0) {
+		p.invalidErr = invalid("options",
+			"Overwrite can't be combined with Replaces, IfMatch or IfAbsent: use one of them")
+	}
 	p.size += len(p.value) + len(p.contentType) + len(p.settings.context)
 	p.invalidErr = cmp.Or(p.invalidErr, checkTexts(textField{"content_type", p.contentType}))
 	for k, v := range p.metadata {

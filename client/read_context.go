@@ -30,30 +30,11 @@ func (g *getOp) contextFrom(r *ringdv1.PipelineResponse, err error) (Context, er
 	return r.GetGet().GetContext(), nil
 }
 
-// overwrite reads and sets the causal context of each put that has the option [Overwrite]. It
-// returns one error, or nil, for each put.
-func (b *Bucket) overwrite(ctx context.Context, puts ...*putOp) []error {
-	errs := make([]error, len(puts))
-	var reads []operation
-	var putIndexes []int // the index in puts of each element of reads
-	for i, p := range puts {
-		switch {
-		case !p.overwrite, p.settings.ifExists:
-		case p.ifAbsent || p.settings.ifMatch || len(p.settings.context) > 0:
-			errs[i] = invalid("options",
-				"Overwrite can't be combined with Replaces, IfMatch or IfAbsent: use one of them")
-		case b.c.typeState(b.bucketType).isStrict(): // a put to a strict key always overwrites
-		default:
-			reads = append(reads, b.readContextOp(p.key.key, &p.settings))
-			putIndexes = append(putIndexes, i)
-		}
+// contextToReplace returns the context for a write that replaces whatever a read with the context c has
+// found. That is nil if the read has shown the key to be strict, because c would be a condition.
+func (b *Bucket) contextToReplace(c Context) Context {
+	if b.c.typeState(b.bucketType).isStrict() {
+		return nil
 	}
-	if reads == nil {
-		return errs
-	}
-	for j, o := range b.c.batch(ctx, reads, callBatchGet) {
-		i := putIndexes[j]
-		puts[i].settings.context, errs[i] = reads[j].(*getOp).contextFrom(o.response, o.err)
-	}
-	return errs
+	return c
 }

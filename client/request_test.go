@@ -65,7 +65,7 @@ func TestRequestsAndOptions(t *testing.T) {
 		if _, err := b.Delete(ctx, "k\x00", client.Replaces(o.Context)); err != nil {
 			t.Fatal(err)
 		}
-		if d := seen[2].GetDelete(); string(d.Context) != string(o.Context) || d.IfMatch {
+		if d := seen[2].GetDelete(); string(d.Context) != string(o.Context) || !d.IfMatch { // the type is strict
 			t.Errorf("delete on the wire: %v", d)
 		}
 		o, err = b.Get(ctx, "k\x00")

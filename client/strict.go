@@ -65,6 +65,39 @@ func (h *opHeader) setWrite(s *writeSettings) {
 	}
 }
 
+// hasOnlyContext reports whether the write has a context from [Replaces], and no condition.
+func (s *writeSettings) hasOnlyContext() bool { return s.context != nil && !s.ifMatch }
+
+// strictnessOnce learns whether a bucket's type is strict, for all writes of one call.
+type strictnessOnce struct {
+	isKnown, isStrict bool
+	err               *Error
+}
+
+// matchIfStrict turns a write's [Replaces] into [IfMatch] if the type of b is strict. Members do so
+// too, but can't tell an empty context from none, and those of releases up to 0.8 ignore the context.
+// The write is then also retried as one with IfMatch.
+func (o *strictnessOnce) matchIfStrict(ctx context.Context, b *Bucket, h *opHeader, s *writeSettings) {
+	if !s.hasOnlyContext() || h.invalidErr != nil {
+		return
+	}
+	if !o.isKnown {
+		var err error
+		o.isStrict, err = b.Strict(ctx)
+		o.isKnown = true
+		if err != nil {
+			o.err, _ = errors.AsType[*Error](err)
+		}
+	}
+	switch {
+	case o.err != nil:
+		h.invalidErr = new(*o.err)
+	case o.isStrict:
+		s.ifMatch = true
+		h.setWrite(s)
+	}
+}
+
 // checkStrict sets invalidErr of each of ops that needs a strict key, unless its bucket type is
 // strict. All ops are for one bucket. Members refuse such writes too, but those of releases up to 0.8
 // carry them out as a read and a write, between which others can write.

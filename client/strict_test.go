@@ -47,10 +47,16 @@ func TestStrictWritesAfterALostAnswer(t *testing.T) {
 		steps []string
 		want  error
 	}{
-		"unconditional":           {put(), []string{"*", lostAnswer}, client.ErrUnknown},
-		"if absent":               {put(client.IfAbsent()), []string{"*", lostAnswer}, client.ErrUnknown},
-		"if match without value":  {put(client.IfMatch(client.Context{})), []string{"*", lostAnswer}, client.ErrUnknown},
-		"delete":                  {remove(client.Replaces(client.Context("c"))), []string{"*", lostAnswer}, client.ErrUnknown},
+		"unconditional":          {put(), []string{"*", lostAnswer}, client.ErrUnknown},
+		"if absent":              {put(client.IfAbsent()), []string{"*", lostAnswer}, client.ErrUnknown},
+		"if match without value": {put(client.IfMatch(client.Context{})), []string{"*", lostAnswer}, client.ErrUnknown},
+		"delete":                 {remove(), []string{`get{head:true r{symbol:QUORUM}}`, `get{context:"c" found:true siblings{version:1}}`, `delete{options{}}`, lostAnswer}, client.ErrUnknown},
+		"put with a context":     {put(client.Replaces(client.Context("c"))), []string{first, lostAnswer, again, "put{}"}, nil},
+		"delete with a context": {
+			remove(client.Replaces(client.Context("c"))),
+			[]string{`delete{` + match + ` options{}}`, lostAnswer, `delete{` + match + ` options{repeated:true}}`, "delete{}"},
+			nil,
+		},
 		"certainly not applied":   {put(), []string{"*", unavailable, "*", "put{}"}, nil},
 		"exactly once":            {put(once), []string{"*", lostAnswer, "*", "put{}"}, nil},
 		"exactly once, if absent": {put(once, client.IfAbsent()), []string{"*", lostAnswer, "*", precondition}, client.ErrUnknown},
@@ -267,16 +273,41 @@ func TestStrictWritesNeedNoRead(t *testing.T) {
 	})
 }
 
-func TestDeleteOfAnEmptyContextAsksNobody(t *testing.T) {
-	withStrict(t, func(t *testing.T, f *cluster, b *client.Bucket) {
-		var lookups atomic.Int32
-		f.describe = func(*member) (bool, error) { lookups.Add(1); return true, nil }
-		for known := range int32(2) {
-			is(t, errOf(b.Delete(t.Context(), "k", client.Replaces(client.Context{}))), nil)
-			same(t, results(lookups.Load(), len(f.log())), known, 0)
-			same(t, results(b.Strict(t.Context())), true, nil)
+// The client sets if_match itself: members of release 0.8 ignore the context of a strict key, and no
+// member can tell an empty context from none.
+func TestContextOfAStrictKeyIsSentAsACondition(t *testing.T) {
+	scriptedType(t, true, func(t *testing.T, s *script, b *client.Bucket) {
+		ctx := t.Context()
+		for _, read := range []string{"c", ""} {
+			replaces := client.Replaces(append(client.Context{}, read...))
+			fields := `{context:"` + read + `" if_match:true options{}}`
+			s.expect("put"+fields, precondition, "put"+fields, precondition)
+			is(t, errOf(b.Put(ctx, "k", nil, replaces)), client.ErrPrecondition)
+			is(t, b.BatchPut(ctx, []client.PutItem{{Key: "k"}}, replaces)[0].Err, client.ErrPrecondition)
+			s.expect("delete"+fields, precondition, "delete"+fields, precondition)
+			is(t, errOf(b.Delete(ctx, "k", replaces)), client.ErrPrecondition)
+			is(t, b.BatchDelete(ctx, []client.DeleteItem{{Key: "k"}}, replaces)[0].Err, client.ErrPrecondition)
 		}
+		s.expect("put{options{}}", "put{}")
+		is(t, errOf(b.Put(ctx, "k", nil, client.Replaces(nil))), nil)
 	})
+}
+
+// A write that replaces whatever is there must not become conditional, if its read shows the key to be strict.
+func TestReadBeforeAStrictWriteIsNoCondition(t *testing.T) {
+	for op, write := range map[string]func(context.Context, *client.Bucket) error{
+		"put": func(ctx context.Context, b *client.Bucket) error {
+			return b.BatchPut(ctx, []client.PutItem{{Key: "k"}}, client.Overwrite())[0].Err
+		},
+		"delete": func(ctx context.Context, b *client.Bucket) error {
+			return b.BatchDelete(ctx, []client.DeleteItem{{Key: "k"}})[0].Err
+		},
+	} {
+		scriptedType(t, true, func(t *testing.T, s *script, b *client.Bucket) {
+			s.expect(`get{head:true r{symbol:QUORUM}}`, `get{context:"c" found:true siblings{version:1}}`, op+"{options{}}", op+"{}")
+			is(t, write(t.Context(), b), nil)
+		})
+	}
 }
 
 func TestShortStrictRequestGetsPastACutOffOwner(t *testing.T) {
